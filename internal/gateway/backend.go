@@ -36,7 +36,8 @@ type Backend struct {
 	Others []*url.URL // where it is too, beside the first address, if it runs elsewhere; set before the gateway is opened
 
 	about      about // what Spec says of it
-	supervised bool  // it is a program that was started here
+	operations []operation
+	supervised bool // it is a program that was started here
 	transport  http.RoundTripper
 	probeMax   time.Duration // for the answer whether it is ready
 	short      atomic.Int64  // requests under way whose answer is not a stream
@@ -53,7 +54,8 @@ func NewBackend(name string, spec []byte, target *url.URL, transport http.RoundT
 	if target == nil {
 		state = Starting
 	}
-	return &Backend{Name: name, Spec: spec, Folder: name, about: readAbout(spec), supervised: target == nil, transport: transport, probeMax: probeTimeout,
+	return &Backend{Name: name, Spec: spec, Folder: name, about: readAbout(spec), operations: readOperations(spec),
+		supervised: target == nil, transport: transport, probeMax: probeTimeout,
 		target: target, state: state}
 }
 

@@ -115,7 +115,7 @@ func (s *steps) came() []string {
 // Only what may be done twice is sent twice, with the same body; the last answer is the client's.
 func TestRetries(t *testing.T) {
 	s := newSteps(t)
-	g := open(t, setup{targets: map[string]*url.URL{"chat": s.url, "once": s.url}, routes: `{"routes":{
+	g := open(t, setup{targets: map[string]*url.URL{"chat": s.url, "once": s.url}, specs: map[string]string{"chat": keyedSpec}, routes: `{"routes":{
 		"chat":{"retries":{"attempts":3,"body_bytes_max":10}},"once":{"retries":{"attempts":1}}}}`})
 	key := "Idempotency-Key: k"
 	for _, c := range []struct {
@@ -132,7 +132,7 @@ func TestRetries(t *testing.T) {
 		{"GET that took too long there", "GET", "/chat/", "", "", []int{504}, 1, 504, "answer 504"},
 		{"PUT", "PUT", "/chat/", "body", "", []int{503}, 2, 200, "answer 200"},
 		{"DELETE", "DELETE", "/chat/", "", "", []int{0}, 2, 200, "answer 200"},
-		{"POST with a key", "POST", "/chat/", "body", key, []int{0, 503}, 3, 200, "answer 200"},
+		{"POST with a key", "POST", "/chat/block", "body", key, []int{0, 503}, 3, 200, "answer 200"},
 		{"POST", "POST", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
 		{"POST that broke", "POST", "/chat/", "body", "", []int{0}, 1, 502, "unknown"},
 		{"PATCH", "PATCH", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},

@@ -63,7 +63,8 @@ func (p *passage) pass() error {
 			go p.lane.watch(to.endpoint, false)
 		}
 		if attempt < p.lane.Retries.Attempts && p.mayRepeat(verdict) {
-			if next := p.choose(now()); next != nil && budget.Retry(now()) {
+			next := p.choose(now())
+			if next != nil && p.mayRepeatAt(next) && budget.Retry(now()) {
 				p.giveUp(answer)
 				to = next
 				continue
@@ -126,17 +127,32 @@ func (p *passage) judge(answer *http.Response, err error) verdict {
 	return answered
 }
 
-// mayRepeat says whether a request may be sent once more: nothing of it was sent, or doing it twice is doing it once (RFC 9110,
-// section 9.2.2, and the Idempotency-Key).
+// mayRepeat reports whether a request may be sent again: nothing of it was sent, its method is
+// idempotent, or the service recognizes a duplicate by its Idempotency-Key.
 func (p *passage) mayRepeat(v verdict) bool {
 	if p.ctx.Err() != nil || p.upload.begun() {
 		return false
 	}
-	switch p.r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodPut, http.MethodDelete:
-		return v == unsent || v == failed
+	if v == unsent {
+		return true
 	}
-	return v == unsent || v == failed && p.r.Header.Get("Idempotency-Key") != ""
+	return v == failed && (isIdempotent(p.r.Method) || p.lane.deduplicates(p.r))
+}
+
+// mayRepeatAt reports whether the retry may go to next. A fallback is a different system, which
+// does not share the service's record of idempotency keys.
+func (p *passage) mayRepeatAt(next *way) bool {
+	isFallback := next.url == p.lane.Fallback || p.decision.Mode == control.Over
+	return !isFallback || !p.sent || isIdempotent(p.r.Method)
+}
+
+// isIdempotent reports whether a method is idempotent by RFC 9110, section 9.2.2.
+func isIdempotent(method string) bool {
+	switch method {
+	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodPut, http.MethodDelete:
+		return true
+	}
+	return false
 }
 
 // giveUp drops what came of an attempt, as there is another one.

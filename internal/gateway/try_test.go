@@ -266,7 +266,7 @@ func TestWhateverUpstreamsDo(t *testing.T) {
 							t.Errorf("%s after %v", what, took)
 						}
 						mu.Lock()
-						if arrivals := arrived[id]; arrivals > 1 && !keyed && (method == "POST" || method == "PATCH") {
+						if arrivals := arrived[id]; arrivals > 1 && (method == "POST" || method == "PATCH") {
 							t.Errorf("%s, and arrived %d times", what, arrivals)
 						}
 						mu.Unlock()

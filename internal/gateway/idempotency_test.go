@@ -1,0 +1,138 @@
+package gateway
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"testing"
+
+	"dongne/internal/gateway/control"
+)
+
+// keyedSpec declares Idempotency-Key in each way that OpenAPI allows, and mentions it where that
+// declares nothing.
+const keyedSpec = `openapi: 3.1.0
+info:
+  title: shop
+paths:
+  /block:
+    post:
+      parameters:
+        - in: header
+          name: Idempotency-Key
+    patch:
+      summary: Another method of the same path
+  /flow/{id}:
+    post:
+      parameters:
+        - { in: header, name: "idempotency-key", schema: { type: string } }
+  /flow/plain:
+    post:
+      summary: A fixed path that the template above also matches
+  /{index}/{action}:
+    post:
+      summary: A less specific template
+  /documents:bulk:
+    post:
+      parameters:
+        - $ref: "#/components/parameters/Key"
+  /shared:
+    parameters:
+      - $ref: "#/components/parameters/Key"
+    patch:
+      summary: Inherits the parameters of its path
+  /mentioned:
+    post:
+      description: |
+        name: Idempotency-Key
+      parameters:
+        - $ref: "#/components/parameters/KeyHint"
+components:
+  parameters:
+    Key:
+      name: Idempotency-Key
+      in: header
+    KeyHint:
+      name: Idempotency-Key-Hint
+      in: header
+`
+
+// The service stores each request and then drops the connection, so every retry is a duplicate
+// unless the service implements the key.
+func TestKeyedRetryNeedsDeclaration(t *testing.T) {
+	s := newSteps(t)
+	g := open(t, setup{
+		targets: map[string]*url.URL{"shop": s.url},
+		specs:   map[string]string{"shop": keyedSpec},
+		routes:  fmt.Sprintf(`{"routes":{"app":{"upstream":%q}}}`, s.url),
+	})
+	for _, c := range []struct {
+		method, path string
+		arrivals     int
+	}{
+		{"POST", "/shop/block", 2},
+		{"POST", "/shop/flow/17?x=1", 2},
+		{"POST", "/shop/documents:bulk", 2},
+		{"PATCH", "/shop/shared", 2},
+		{"PATCH", "/shop/block", 1},
+		{"POST", "/shop/flow/plain", 1},
+		{"POST", "/shop/flow/17/more", 1},
+		{"POST", "/shop/mentioned", 1},
+		{"POST", "/shop/unknown", 1},
+		{"POST", "/app/block", 1},
+	} {
+		s.next(0)
+		call(t, c.method, g.url+c.path, "{}", "Idempotency-Key: k")
+		if got := len(s.came()); got != c.arrivals {
+			t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.arrivals)
+		}
+		s.next()
+		get(t, g.url+c.path) // a success, so that the circuit stays closed
+	}
+}
+
+// The fixture is the spec that "new" generated in release 69627d4, whose service ignores the key.
+func TestReleasedTemplateIsNotRetried(t *testing.T) {
+	spec, err := os.ReadFile("testdata/template-69627d4.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newSteps(t)
+	g := open(t, setup{
+		targets: map[string]*url.URL{"reviews": s.url},
+		specs:   map[string]string{"reviews": string(spec)},
+	})
+	s.next(0)
+	response, body := call(t, "POST", g.url+"/reviews/items", `{"text":"once"}`, "Idempotency-Key: k")
+	if got := len(s.came()); got != 1 || response.StatusCode != 502 {
+		t.Errorf("the request arrived %d times with %d %s, want once with 502", got, response.StatusCode, body)
+	}
+}
+
+func TestKeyedRetryAvoidsFallback(t *testing.T) {
+	for _, c := range []struct {
+		method   string
+		arrivals int // at the fallback
+	}{{"POST", 0}, {"PUT", 1}} {
+		shop, fallback := newSteps(t), newSteps(t)
+		g := open(t, setup{
+			targets: map[string]*url.URL{"shop": shop.url},
+			specs:   map[string]string{"shop": keyedSpec},
+			routes: fmt.Sprintf(`{"routes":{"shop":{"fallback":%q,"retries":{"attempts":3}}}}`,
+				fallback.url),
+		})
+		candidate := newSteps(t)
+		candidate.next(0)
+		shop.next(0)
+		r := httptest.NewRequest(c.method, "/shop/block", nil)
+		r.Header.Set("Idempotency-Key", "k")
+		lane := g.front.Lane("shop")
+		decision := control.Decision{Mode: control.On, Side: control.SideCandidate, Upstream: candidate.url}
+		lane.send(&passage{lane: lane, w: httptest.NewRecorder(), r: r, decision: decision})
+		if len(candidate.came()) != 1 || len(shop.came()) != 1 || len(fallback.came()) != c.arrivals {
+			t.Errorf("%s reached the candidate %d, the primary %d and the fallback %d times, want 1, 1 and %d",
+				c.method, len(candidate.came()), len(shop.came()), len(fallback.came()), c.arrivals)
+		}
+	}
+}
