@@ -134,6 +134,7 @@ func variables() []serve.Var {
 			help += ", or several with commas, which share its requests"
 		}
 		vars = append(vars, serve.Var{Name: gateway.Variable(name), Help: help + "; empty: it is started here"})
+		vars = append(vars, gateway.OverrideVars(name)...)
 	}
 	return vars
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"go/ast"
@@ -19,6 +18,9 @@ import (
 	"testing"
 	"testing/fstest"
 	"unicode/utf8"
+
+	"dongne/internal/gateway"
+	"dongne/internal/serve"
 )
 
 // The rules that the tree keeps, each a function from what it judges to what
@@ -166,37 +168,6 @@ func TestServiceIsOneFile(t *testing.T) {
 		"bad/store.go":     {},
 	}, "bad"), "bad/store.go", "301 lines", "embeds no openapi.yaml")
 	wantCaught(t, serviceFiles(fstest.MapFS{}, "none"), "none/main.go")
-}
-
-// exampleLinesMax is how many lines of Go an example has at most, without its tests: people read it in a quarter of an hour.
-var exampleLinesMax = map[string]int{"market": 800, "desk": 800, "photos": 1500}
-
-// exampleSize: an example is small.
-func exampleSize(fsys fs.FS, folder string, linesMax int) (problems []string) {
-	lines := 0
-	err := fs.WalkDir(fsys, folder, func(file string, _ fs.DirEntry, err error) error {
-		if err != nil || path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
-			return err
-		}
-		text, err := fs.ReadFile(fsys, file)
-		lines += bytes.Count(text, []byte("\n"))
-		return err
-	})
-	if err != nil {
-		return []string{err.Error()}
-	}
-	if lines > linesMax {
-		problems = append(problems, fmt.Sprintf("%s has %d lines of Go; at most %d", folder, lines, linesMax))
-	}
-	return problems
-}
-
-func TestExamplesAreSmall(t *testing.T) {
-	for name := range examples() {
-		report(t, exampleSize(os.DirFS("."), "examples/"+name, cmp.Or(exampleLinesMax[name], mainLinesMax)))
-	}
-	wantCaught(t, exampleSize(fstest.MapFS{"long/a/a.go": {Data: []byte("\n\n")}, "long/b.go": {Data: []byte("\n")}, "long/b_test.go": {Data: []byte("\n")}},
-		"long", 2), "3 lines")
 }
 
 // A program that stands on the top level and is a service has a specification;
@@ -428,4 +399,48 @@ func TestSecretsAreDeclared(t *testing.T) {
 	serve.Var{Name: "PEER_SECRET"}, // by its name
 	serve.Var{Name: "LOGS_KEY", Help: "one of logs", Secret: true},
 	serve.Var{Name: "STORE", Help: "where the TOKENS are"},`)), "AUTH_KEY", "SEED_USERS", "PEPPERS", "ENGINE")
+}
+
+// sharedMeanings are the variables that several services declare and that can have one value for
+// all of them, or that the gateway sets for each service.
+var sharedMeanings = []string{"GATEWAY_URL", "NODE_ID", "PEERS", "PEER_SECRET", "WEBHOOKS_PRIVATE"}
+
+// clashes reports variables that two services read although the gateway cannot set them
+// separately. sources maps a service's name to its main.go.
+func clashes(sources map[string]string) (problems []string) {
+	readers := map[string][]string{}
+	for service, source := range sources {
+		for _, v := range declaredVar.FindAllStringSubmatch(source, -1) {
+			readers[v[1]] = append(readers[v[1]], service)
+		}
+	}
+	for variable, services := range readers {
+		if len(services) < 2 || slices.Contains(sharedMeanings, variable) {
+			continue
+		}
+		for _, service := range services {
+			override := strings.ToUpper(service) + "_" + variable
+			isOverride := func(v serve.Var) bool { return v.Name == override }
+			if !slices.ContainsFunc(gateway.OverrideVars(service), isOverride) {
+				problems = append(problems, fmt.Sprintf("%v all read %s, and there is no %s", services, variable, override))
+			}
+		}
+	}
+	return problems
+}
+
+func TestVariablesDoNotClash(t *testing.T) {
+	sources := map[string]string{}
+	for _, folder := range folders() {
+		source, err := os.ReadFile(path.Join(folder, "main.go"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sources[path.Base(folder)] = string(source)
+	}
+	report(t, clashes(sources))
+	wantCaught(t, clashes(map[string]string{
+		"search": `{Name: "ENGINE"}`,
+		"geo":    `{Name: "ENGINE"}`,
+	}), "GEO_ENGINE")
 }

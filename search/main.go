@@ -90,7 +90,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	if where != nil {
 		borders = geo.New(where, config.Client)
 	}
-	if address := getenv("ENGINE"); address != "" {
+	if address := clusterAddress(getenv); address != "" {
 		engine, err := elastic.Open(ctx, address, config.Shards, config.Client, time.Now)
 		if err != nil {
 			return fmt.Errorf("ENGINE: %w", err)
@@ -102,6 +102,17 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return err
 	}
 	return errors.Join(listen(ctx, getenv, stdout, config.Logger, borders, n, own(n, borders)), n.Close())
+}
+
+// clusterAddress returns ENGINE, or "" for the embedded engine. Under the gateway, search shares its
+// environment with photos, whose values of ENGINE do not concern search.
+func clusterAddress(getenv func(string) string) string {
+	switch address := getenv("ENGINE"); address {
+	case "auto", "go", "vips":
+		return ""
+	default:
+		return address
+	}
 }
 
 // engine is one that keeps the documents.

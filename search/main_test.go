@@ -235,3 +235,13 @@ func TestSettings(t *testing.T) {
 		t.Errorf("several nodes, each with a log of its own: %v", err)
 	}
 }
+
+// Under the gateway, ENGINE may hold a value that is meant for photos.
+func TestIgnoresEngineOfPhotos(t *testing.T) {
+	const cluster = "elasticsearch://127.0.0.1:9200/listings"
+	for value, want := range map[string]string{"": "", "auto": "", "go": "", "vips": "", cluster: cluster, "elastic": "elastic"} {
+		if got := clusterAddress(func(string) string { return value }); got != want {
+			t.Errorf("ENGINE=%s selects the cluster %q, want %q", value, got, want)
+		}
+	}
+}

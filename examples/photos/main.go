@@ -27,6 +27,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"dongne/examples/photos/album"
@@ -89,9 +90,10 @@ func open(ctx context.Context, getenv func(string) string) (*album.Album, purger
 	if err3 != nil {
 		err3 = fmt.Errorf("PURGE_URL, PURGE_SECRET, WEBHOOKS_PRIVATE: %w", err3)
 	}
-	e, err4 := engine.Open(getenv("ENGINE"), int64(decodeMB)<<20)
+	name := engineName(getenv)
+	e, err4 := engine.Open(name, int64(decodeMB)<<20)
 	if err4 != nil {
-		err4 = fmt.Errorf("ENGINE=%q: %w", getenv("ENGINE"), err4)
+		err4 = fmt.Errorf("ENGINE=%q: %w", name, err4)
 	}
 	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return nil, p, err
@@ -102,6 +104,16 @@ func open(ctx context.Context, getenv func(string) string) (*album.Album, purger
 	}
 	a, err := album.Open(ctx, getenv, originals, e, filepath.Join(getenv("DATA_DIR"), "sizes"), int64(cacheMB)<<20)
 	return a, p, err
+}
+
+// engineName returns ENGINE, or the default if it is a URL. Under the gateway, photos shares its
+// environment with search, which reads the URL of its cluster from ENGINE.
+func engineName(getenv func(string) string) string {
+	name := getenv("ENGINE")
+	if strings.Contains(name, "://") {
+		return "auto"
+	}
+	return name
 }
 
 func service(a *album.Album, purge purger) serve.Service {

@@ -210,3 +210,12 @@ func TestSettings(t *testing.T) {
 		}
 	}
 }
+
+// Under the gateway, ENGINE may hold the URL of search's cluster.
+func TestStartsWithEngineOfSearch(t *testing.T) {
+	url, stop := start(t, t.TempDir(), "ENGINE=elasticsearch://user:secret@127.0.0.1:9200/listings")
+	defer stop()
+	if response, body := ask(t, "GET", url+"/", "", minji); response.StatusCode != http.StatusOK {
+		t.Errorf("the page: %d %s", response.StatusCode, body)
+	}
+}

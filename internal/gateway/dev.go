@@ -282,6 +282,7 @@ func (d *Development) environment(b *Backend, port, auth, geo string) []string {
 		"HOST=127.0.0.1", "PORT="+port, "DEBUG_ADDR=", "DATA_DIR="+filepath.Join(d.Dir, b.Name), "TRUSTED_PROXIES=127.0.0.1",
 		"PEERS=", "PEER_SECRET=", // the gateway's, not the service's
 		"AUTH_URL="+auth, "GEO_URL="+geo, "GATEWAY_URL="+cmp.Or(value(d.Environ, "GATEWAY_URL"), d.url()))
+	env = append(env, overridesFor(b.Name, d.Environ)...)
 	if b == d.Auth {
 		env = append(env, "ISSUER="+cmp.Or(value(d.Environ, "ISSUER"), d.Issuer), "SEED="+cmp.Or(value(d.Environ, "SEED"), string(encode(d.logins))), "CLIENTS="+d.withClients(value(d.Environ, "CLIENTS")))
 	}

@@ -61,6 +61,10 @@ docs/your-service.md goes on from here.
 // their own, where this tree has them no more.
 var reserved = []string{"vendor", "testdata", "internal", "data", "bin", "store", "new", "take", "auth", "chat", "geo", "logs", "search"}
 
+// variableOwners maps a name to the service that already reads NAME_URL. The gateway would take
+// that variable for the address of the new service.
+var variableOwners = map[string]string{"messages": "auth", "purge": "photos"}
+
 func checkName(name string) error {
 	switch {
 	case !regexp.MustCompile(`^[a-z]+$`).MatchString(name):
@@ -70,6 +74,10 @@ func checkName(name string) error {
 	}
 	if _, err := os.Lstat(name); err == nil {
 		return fmt.Errorf("there is a %s here already", name)
+	}
+	if owner := variableOwners[name]; owner != "" {
+		return fmt.Errorf("%q is reserved: the gateway would read its address from %s, which is a setting of %s; choose another name",
+			name, gateway.Variable(name), owner)
 	}
 	if slices.Contains(reserved, name) || name == path.Base(module) || !gateway.ValidName(name) {
 		return fmt.Errorf("%s is a name that the gateway, git or Go has for something else, or too long", name)

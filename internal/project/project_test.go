@@ -88,6 +88,7 @@ func TestNewRefuses(t *testing.T) {
 		"": "letters", "Reviews": "letters", "my-reviews": "letters", "../x": "letters", "a/b": "letters", "리뷰": "letters", "v2": "letters",
 		"func": "keyword", "pay": "there is a pay here", "notes": "there is a notes here",
 		"vendor": "something else", "gateway": "something else", "status": "something else", "logs": "something else", "new": "something else",
+		"messages": "MESSAGES_URL", "purge": "PURGE_URL",
 		strings.Repeat("a", 33): "too long",
 	} {
 		if err := create([]string{name}, io.Discard); err == nil || !strings.Contains(err.Error(), want) {

@@ -1,0 +1,52 @@
+package gateway
+
+import (
+	"strings"
+
+	"dongne/internal/serve"
+)
+
+// overrides lists the variables that several services read but that may need a different value in
+// each. The services that the gateway starts inherit one environment, so each of these variables
+// also has a name for a single service: SEARCH_ENGINE sets ENGINE for search only.
+var overrides = []struct{ service, variable string }{
+	{"search", "ENGINE"},
+	{"photos", "ENGINE"},
+	{"chat", "SHARDS"},
+	{"pay", "SHARDS"},
+	{"search", "SHARDS"},
+	{"logs", "STORAGE"},
+	{"photos", "STORAGE"},
+}
+
+// OverrideVars returns the gateway's variables that configure only the given service.
+func OverrideVars(service string) []serve.Var {
+	var vars []serve.Var
+	for _, o := range overrides {
+		if o.service != service {
+			continue
+		}
+		vars = append(vars, serve.Var{
+			Name:   overrideName(service, o.variable),
+			Help:   "sets " + o.variable + " for " + service + " only, if the gateway starts it",
+			Secret: o.variable == "ENGINE", // the URL of a cluster may contain a password
+		})
+	}
+	return vars
+}
+
+// overridesFor returns the NAME=value entries to append to a service's inherited environment.
+func overridesFor(service string, environ []string) []string {
+	var entries []string
+	for _, o := range overrides {
+		setting := value(environ, overrideName(service, o.variable))
+		if o.service == service && setting != "" {
+			entries = append(entries, o.variable+"="+setting)
+		}
+	}
+	return entries
+}
+
+func overrideName(service, variable string) string {
+	return strings.ToUpper(service) + "_" + variable
+}

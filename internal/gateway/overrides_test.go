@@ -1,0 +1,26 @@
+package gateway
+
+import "testing"
+
+func TestOverridesReachOneService(t *testing.T) {
+	d := Development{self: NewBackend("gateway", nil, nil, nil), Environ: []string{
+		"SEARCH_ENGINE=elasticsearch://cluster/listings", "PHOTOS_ENGINE=go",
+		"PAY_SHARDS=32", "SHARDS=4", "CHAT_SHARDS=",
+		"STORAGE=s3://lines", "PHOTOS_STORAGE=dir",
+	}}
+	for _, c := range []struct{ service, variable, want string }{
+		{"search", "ENGINE", "elasticsearch://cluster/listings"},
+		{"photos", "ENGINE", "go"},
+		{"pay", "ENGINE", ""},
+		{"pay", "SHARDS", "32"},
+		{"chat", "SHARDS", "4"},
+		{"search", "SHARDS", "4"},
+		{"logs", "STORAGE", "s3://lines"},
+		{"photos", "STORAGE", "dir"},
+	} {
+		env := d.environment(NewBackend(c.service, nil, nil, nil), "0", "", "")
+		if got := value(env, c.variable); got != c.want {
+			t.Errorf("%s gets %s=%q, want %q", c.service, c.variable, got, c.want)
+		}
+	}
+}
