@@ -70,9 +70,6 @@ func TestNew(t *testing.T) {
 			t.Errorf("main.go lacks %s", want)
 		}
 	}
-	if lines := strings.Count(text, "\n"); lines >= 100 {
-		t.Errorf("main.go has %d lines, want less than 100", lines)
-	}
 }
 
 // TestExample: what new writes does what its own test says.

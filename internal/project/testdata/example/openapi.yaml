@@ -35,6 +35,13 @@ paths:
     post:
       operationId: writeItem
       summary: Write an item
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          description: |
+            Makes the request safe to retry. A repeated key returns the first response, or a 422 with
+            the code idempotency-key-reused if the text differs. The newest 10,000 keys are remembered.
+          schema: { type: string, minLength: 1, maxLength: 255 }
       requestBody:
         required: true
         content:
@@ -48,6 +55,10 @@ paths:
       responses:
         "201":
           description: The item, which is durable.
+          headers:
+            Idempotency-Replayed:
+              description: Present if an earlier request with the same key added the item.
+              schema: { type: string }
           content:
             application/json:
               schema: { $ref: "#/components/schemas/Item" }
