@@ -205,21 +205,23 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		"GET /.well-known/openid-configuration":       metadata,
 		"GET /.well-known/oauth-authorization-server": metadata,
 		"GET /.well-known/oauth-authorization-server/{path...}": api.MetadataBehind(config.Issuer, config.Alg),
-		"GET /revocations":              api.Revocations(n),
-		"/authz/ext-authz/{path...}":    forward,
-		"/authz/auth-request":           forward,
-		"/authz/traefik":                forward,
-		"/authz/caddy":                  forward,
-		"GET /users/{user}":             h.Admin(h.User),
-		"PUT /users/{user}/disabled":    h.Admin(h.Disable(true)),
-		"DELETE /users/{user}/disabled": h.Admin(h.Disable(false)),
-		"PUT /users/{user}/groups":      h.Admin(h.SetGroups),
-		"POST /users/{user}/reset-code": h.AddReset,
-		"POST /keys/rotate":             h.Admin(h.RotateKey),
-		"GET /events":                   h.Admin(h.Events),
-		"POST /migrate":                 h.Admin(h.Migrate),
-		"GET /migrate":                  h.Admin(h.Migration),
-		"PUT /migrate/routes/{route}":   h.Admin(h.SetStage),
+		"GET /revocations":                    api.Revocations(n),
+		"GET /revocations/sessions/{session}": h.SessionStatus,
+		"/authz/ext-authz/{path...}":          forward,
+		"/authz/auth-request":                 forward,
+		"/authz/traefik":                      forward,
+		"/authz/caddy":                        forward,
+		"GET /users/{user}":                   h.Admin(h.User),
+		"PUT /users/{user}/disabled":          h.Admin(h.Disable(true)),
+		"DELETE /users/{user}/disabled":       h.Admin(h.Disable(false)),
+		"PUT /users/{user}/groups":            h.Admin(h.SetGroups),
+		"PUT /users/{user}/email":             h.Admin(h.SetEmail),
+		"POST /users/{user}/reset-code":       h.AddReset,
+		"POST /keys/rotate":                   h.Admin(h.RotateKey),
+		"GET /events":                         h.Admin(h.Events),
+		"POST /migrate":                       h.Admin(h.Migrate),
+		"GET /migrate":                        h.Admin(h.Migration),
+		"PUT /migrate/routes/{route}":         h.Admin(h.SetStage),
 	}
 	for pattern, handler := range routes {
 		routes[pattern] = api.Handle(handler)
@@ -228,5 +230,6 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		Ready: n.Ready, Lost: n.Lost,
 		Strict: []string{"POST /users/{user}/reset-code"},
 		Quiet: []string{"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy", // and what every service asks:
-			"GET /.well-known/jwks.json", "GET /.well-known/oauth-authorization-server", "GET /revocations"}}
+			"GET /.well-known/jwks.json", "GET /.well-known/oauth-authorization-server", "GET /revocations",
+			"GET /revocations/sessions/{session}"}}
 }

@@ -1173,15 +1173,25 @@ paths:
   /oauth2/token:
     post:
       operationId: token
-      summary: Redeem a code, refresh a session, get a client's token, or exchange a token of the older system
+      summary: Redeem a code, refresh a session, get a service token, or exchange a token
       description: |
-        RFC 6749, section 3.2; there is no grant of the type password. authorization_code: what /authorize gave the app, with the same
-        redirect_uri and the code_verifier; the answer has an id_token, too, if the scope has openid. refresh_token: of a session that an app
-        has opened only for that app; the next pair; its scope is the user's
-        groups of now, and a scope in the request is not looked at. client_credentials: a token without a session, and without
-        a refresh token. urn:ietf:params:oauth:grant-type:token-exchange (RFC 8693), with a subject_token of the type
-        urn:dongne:params:oauth:token-type:legacy-session: a session for a token of the older system, once, though a retry
-        gets the same refresh token until that was used.
+        RFC 6749, section 3.2. There is no password grant.
+
+        authorization_code: send the code from /authorize with the same redirect_uri and the code_verifier. The response has an id_token
+        if the scope has openid.
+
+        refresh_token: returns the next pair. Only the app that opened a session can refresh it. The scope follows the user's current
+        groups.
+
+        client_credentials: returns a service token, which has no session and no refresh token.
+
+        urn:ietf:params:oauth:grant-type:token-exchange (RFC 8693) needs no client authentication, and has two subject_token_types:
+
+        - urn:ietf:params:oauth:token-type:access_token exchanges an access token or API key for an upstream token. It has the same
+          claims, or a narrower scope if you request one, and an act claim. It expires and is revoked with the subject token, and has
+          no refresh token. An invalid subject token, or an upstream token, is invalid_grant.
+        - urn:dongne:params:oauth:token-type:legacy-session exchanges a token of the older system for a session, once. A retry gets
+          the same refresh token until that is used.
       security: []
       requestBody:
         required: true
@@ -1408,6 +1418,36 @@ paths:
                 type: string
         default:
           $ref: "#/components/responses/ProblemAnswer"
+  /revocations/sessions/{session}:
+    get:
+      operationId: sessionStatus
+      summary: Check whether a session or API key is still active
+      description: |
+        For work that continues after a token has expired, such as push notifications. The route is public, because a session id cannot
+        be guessed and grants nothing. The response reflects every change that was acknowledged before the request.
+      security: []
+      parameters:
+        - name: session
+          in: path
+          required: true
+          description: The sid of a token.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: The status.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [active]
+                properties:
+                  active:
+                    type: boolean
+                    description: False if the session is unknown, revoked or expired, or if its user is disabled or deleted.
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
   /authz/ext-authz/{path}:
     description: |
       Envoy's and Istio's ext_authz over HTTP. The request is the client's, with its method, its host and its path behind this
@@ -1612,6 +1652,32 @@ paths:
       responses:
         "204":
           description: They are set.
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+  /users/{user}/email:
+    parameters:
+      - $ref: "#/components/parameters/UserParameter"
+    put:
+      operationId: setEmail
+      summary: Set or confirm a user's e-mail address
+      description: |
+        The address becomes the user's trusted_email until they change it; an address that they verified takes precedence. It does not
+        become email_verified or a way to log in. 400 email-invalid.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [email]
+              properties:
+                email:
+                  type: string
+                  description: An empty string removes the address.
+      responses:
+        "204":
+          description: The address is set.
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /users/{user}/reset-code:
@@ -2049,6 +2115,9 @@ components:
           type: string
         user:
           type: string
+        issued_token_type:
+          type: string
+          description: Present for an upstream token (RFC 8693, section 2.2.1).
         id_token:
           type: string
           description: Who has logged in, for an app (OpenID Connect Core, section 2).
@@ -2097,6 +2166,11 @@ components:
         email_verified:
           type: boolean
           description: Whether the user has proven that it is his. Anybody can say so of any address.
+        trusted_email:
+          type: string
+          description: |
+            The same address, if the user verified it, or if an operator entered it and the user has not changed it since. Only this
+            address is passed to apps as identity. The list of users omits it.
         phone_number:
           type: string
           description: As E.164 has it.

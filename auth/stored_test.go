@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +62,7 @@ func TestStored(t *testing.T) {
 		for _, q := range had.Answers {
 			got := as{a, had.Secrets[q.Token], ""}.do("GET", q.Path, nil).want(200, "").body
 			got = strings.Replace(got, `,"email_verified":false`, "", 1) // which is said since
+			got = regexp.MustCompile(`,"trusted_email":"[^"]*"`).ReplaceAllString(got, "")
 			if diff := cmp.Diff(q.Answer, strings.TrimSpace(got)); diff != "" {
 				t.Errorf("from the log %v: GET %s mismatch (-want +got):\n%s", fromLog, q.Path, diff)
 			}

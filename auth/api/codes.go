@@ -47,20 +47,21 @@ type (
 	// Person is a User with what is proven of where he can be reached: see OpenID Connect Core, section 5.1.
 	Person struct {
 		User
-		EmailProven *bool  `json:"email_verified,omitempty"` // nil: there is no address
-		Phone       string `json:"phone_number,omitempty"`
-		PhoneProven bool   `json:"phone_number_verified,omitempty"`
-		NoPassword  bool   `json:"no_password,omitempty"`
+		EmailProven  *bool  `json:"email_verified,omitempty"` // nil: there is no address
+		TrustedEmail string `json:"trusted_email,omitempty"`  // see realm.State.TrustedEmail
+		Phone        string `json:"phone_number,omitempty"`
+		PhoneProven  bool   `json:"phone_number_verified,omitempty"`
+		NoPassword   bool   `json:"no_password,omitempty"`
 	}
 )
 
-func personOf(u realm.User, c realm.Contact) Person {
+func personOf(u realm.User, c realm.Contact, trustedEmail string) Person {
 	u.Email = c.Email
 	var proven *bool
 	if c.Email != "" {
 		proven = &c.EmailProven
 	}
-	return Person{UserOf(u), proven, c.Phone, c.Phone != "", u.Password == ""}
+	return Person{UserOf(u), proven, trustedEmail, c.Phone, c.Phone != "", u.Password == ""}
 }
 
 // Ways is GET /login/ways.

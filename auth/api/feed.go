@@ -51,6 +51,20 @@ func Revocations(n *node.Node) serve.Handler {
 	}
 }
 
+// SessionStatus is GET /revocations/sessions/{session}. It is public, because a session id has 128
+// random bits and grants nothing.
+func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
+	id, ok := realm.ParseSession(r.PathValue("session"))
+	if !ok {
+		return serve.JSON(w, http.StatusOK, map[string]bool{"active": false})
+	}
+	active, err := h.Node.SessionActive(r.Context(), id)
+	if err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusOK, map[string]bool{"active": active})
+}
+
 // following reads after which sequence number a list is asked for, and whether it is to go on as a stream.
 func following(r *http.Request) (after uint64, stream bool, err error) {
 	stream = strings.Contains(r.Header.Get("Accept"), "text/event-stream")

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
@@ -16,6 +17,9 @@ const formBytesMax = 64 << 10
 
 // LegacyTokenType is the subject_token_type of a token of the older system, for which a pair is given in exchange (RFC 8693).
 const LegacyTokenType = "urn:dongne:params:oauth:token-type:legacy-session"
+
+// accessTokenType is the token type of an access token (RFC 8693, section 3).
+const accessTokenType = "urn:ietf:params:oauth:token-type:access_token"
 
 // exchangeGrant is the grant_type of RFC 8693.
 const exchangeGrant = "urn:ietf:params:oauth:grant-type:token-exchange"
@@ -132,8 +136,26 @@ func redeem(r *http.Request, n *node.Node, form url.Values) (any, error) {
 	return n.Redeem(r.Context(), app, node.Redemption{Code: form.Get("code"), Redirect: form.Get("redirect_uri"), Verifier: form.Get("code_verifier")}, From(r))
 }
 
-// Token is POST /oauth2/token: authorization_code, refresh_token, client_credentials, and the exchange of an older system's token. There is no
-// grant for passwords, on purpose.
+// exchange returns a session for an older system's token, or an upstream token for an access token
+// or API key (RFC 8693, section 2).
+func exchange(r *http.Request, n *node.Node, form url.Values) (any, error) {
+	subject, subjectType := form.Get("subject_token"), form.Get("subject_token_type")
+	if subject == "" || subjectType != accessTokenType && subjectType != LegacyTokenType {
+		return nil, invalid("invalid_request",
+			"send a subject_token with the subject_token_type "+accessTokenType+" or "+LegacyTokenType)
+	}
+	if subjectType == LegacyTokenType {
+		return n.Exchange(r.Context(), subject, From(r))
+	}
+	pair, err := n.ScopedUpstreamToken(r.Context(), subject, strings.Fields(form.Get("scope")))
+	return struct {
+		node.Pair
+		IssuedType string `json:"issued_token_type"`
+	}{pair, accessTokenType}, err
+}
+
+// Token is POST /oauth2/token: authorization_code, refresh_token, client_credentials and token
+// exchange. There is no grant for passwords, on purpose.
 func Token(n *node.Node) serve.Handler {
 	return OAuth(func(r *http.Request, form url.Values) (any, error) {
 		switch grant := form.Get("grant_type"); grant {
@@ -155,10 +177,7 @@ func Token(n *node.Node) serve.Handler {
 			}
 			return n.ForClient(r.Context(), id, secret, form.Get("scope"), From(r))
 		case exchangeGrant:
-			if form.Get("subject_token_type") != LegacyTokenType || form.Get("subject_token") == "" {
-				return nil, invalid("invalid_request", "want a subject_token, of type "+LegacyTokenType)
-			}
-			return n.Exchange(r.Context(), form.Get("subject_token"), From(r))
+			return exchange(r, n, form)
 		case "":
 			return nil, invalid("invalid_request", "grant_type is missing")
 		default:

@@ -181,14 +181,22 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	}
 	var u realm.User
 	var x realm.Session
+	var trustedEmail string
 	h.Node.Read(func(s *realm.State) {
 		u, _ = s.User(claims.Subject)
 		x, _ = s.Session(id)
+		trustedEmail = s.TrustedEmail(claims.Subject)
 	})
-	if x.App() {
-		return serve.JSON(w, http.StatusOK, h.Node.Known(&u, claims.Scope))
+	if !x.App() {
+		return h.tell(w, u.ID)
 	}
-	return h.tell(w, u.ID)
+	info := h.Node.Known(&u, claims.Scope)
+	// The gateway reads trusted_email, and only the tokens of first-party apps pass the gateway.
+	firstParty := slices.Contains(claims.Audience, serve.Audience)
+	if firstParty && claims.Has(node.ScopeEmail) && trustedEmail != "" {
+		info["trusted_email"] = trustedEmail
+	}
+	return serve.JSON(w, http.StatusOK, info)
 }
 
 // bearer is the token of a request; "" if it has none.
@@ -201,13 +209,12 @@ func bearer(r *http.Request) string {
 }
 
 func (h Handlers) tell(w http.ResponseWriter, user string) error {
-	var u realm.User
-	var c realm.Contact
+	var person Person
 	h.Node.Read(func(s *realm.State) {
-		u, _ = s.User(user)
-		c = s.Contact(user)
+		u, _ := s.User(user)
+		person = personOf(u, s.Contact(user), s.TrustedEmail(user))
 	})
-	return serve.JSON(w, http.StatusOK, personOf(u, c))
+	return serve.JSON(w, http.StatusOK, person)
 }
 
 // Enrol is POST /second-factor.
@@ -311,6 +318,25 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request, by string) e
 		_, err = h.Node.Do(r.Context(), &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: by, Address: address(r)})
 	}
 	return noContent(w, err)
+}
+
+// SetEmail is PUT /users/{user}/email.
+func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request, by string) error {
+	var body struct {
+		Email *string `json:"email"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return err
+	}
+	if body.Email == nil {
+		return serve.Problem(http.StatusBadRequest, "email-invalid",
+			`email is missing; send an address, or "" to remove it`)
+	}
+	id, err := h.whom(r)
+	if err != nil {
+		return err
+	}
+	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, by, From(r)))
 }
 
 // RotateKey is POST /keys/rotate.

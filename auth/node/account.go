@@ -75,6 +75,15 @@ func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, text s
 	return err
 }
 
+// SetEmail sets a user's address on behalf of the administrator by, which makes it trusted.
+func (n *Node) SetEmail(ctx context.Context, user, email, by string, from From) error {
+	if err := checkEmail(email); err != nil {
+		return err
+	}
+	_, err := n.do(ctx, &realm.SetEmail{User: user, Email: email, By: by, Address: from.address()})
+	return err
+}
+
 // Invite makes a code with which one person may sign up, who gets these groups, and says until when.
 func (n *Node) Invite(ctx context.Context, groups []string, life time.Duration, by string, from From) (code string, until time.Time, err error) {
 	code, hash, err := password.NewCode(n.config.Rand)

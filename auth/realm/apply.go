@@ -58,6 +58,7 @@ func (q *Seed) apply(s *State) Result {
 		default:
 			s.add(User{ID: row.User, Login: row.Login, Name: row.Name, Email: row.Email, Password: row.Password,
 				Groups: row.Groups})
+			s.markOperatorEmail(s.users[row.User])
 			result.Added++
 		}
 	}

@@ -33,6 +33,11 @@ func (s *State) checkUsers() error {
 	if len(s.names.reserved) != len(s.names.reservedDue.heap) {
 		return fmt.Errorf("%d reserved logins, %d with a deadline", len(s.names.reserved), len(s.names.reservedDue.heap))
 	}
+	for id := range s.operatorEmails {
+		if u := s.users[id]; u == nil || u.Email == "" {
+			return fmt.Errorf("an operator entered the address of user %q, who has none", id)
+		}
+	}
 	alive := 0
 	for id, u := range s.users {
 		alive += len(u.alive)

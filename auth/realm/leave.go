@@ -116,6 +116,7 @@ func (s *State) forgetUser(u *user) {
 	delete(s.users, u.ID)
 	delete(s.byLogin, u.Login)
 	delete(s.consents, u.ID)
+	delete(s.operatorEmails, u.ID)
 	s.removeIdentities(u, func(Proven) bool { return true })
 	i, _ := slices.BinarySearchFunc(s.order, u, compareUsers)
 	s.order = slices.Delete(s.order, i, i+1)
@@ -167,6 +168,9 @@ func (q *ChangeUser) apply(s *State) Result {
 	}
 	if q.Login != u.Login || q.Email != u.Email {
 		u.reset = nil // its code may be in the old mailbox
+	}
+	if q.Email != u.Email {
+		delete(s.operatorEmails, u.ID)
 	}
 	u.Login, u.Name, u.Email = q.Login, q.Name, q.Email
 	s.event(Event{Kind: EventUserChanged, User: u.ID, By: q.By, Address: q.Address, Detail: strings.Join(changed, " ")})

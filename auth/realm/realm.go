@@ -256,6 +256,8 @@ type State struct {
 	events      []Event              // by Seq, without gaps; RemoveUser alone takes something out of them
 	eventSeq    uint64
 	limits      limits
+
+	operatorEmails map[string]bool // ids of the users whose Email an operator entered
 }
 
 // user is a User with what is not shown: in all 256 bytes, for which the allocator has a size.
@@ -293,7 +295,8 @@ func New() *State {
 		clients: map[string]Client{}, consents: map[string]consents{}, grants: map[SessionID]*Grant{},
 		identities: map[string][]Proven{}, byIdentity: map[Identity]*user{}, codes: map[Hash]*code{},
 		names: names{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}}, invitations: map[Hash]*Invitation{},
-		limits: limits{UsersMax, SessionsMax, SessionsPerUserMax, KeysMax, RevocationsMax, LegacyMax, RoutesMax, EventsMax}}
+		operatorEmails: map[string]bool{},
+		limits:         limits{UsersMax, SessionsMax, SessionsPerUserMax, KeysMax, RevocationsMax, LegacyMax, RoutesMax, EventsMax}}
 }
 
 // Apply does a request at a place in the log. Places never go back in time.

@@ -273,6 +273,7 @@ const (
 	kindInvite
 	kindUninvite
 	kindAcceptInvite
+	kindSetEmail
 	kinds
 )
 
@@ -353,6 +354,8 @@ func blank(k kind) Request {
 		return &Uninvite{}
 	case kindAcceptInvite:
 		return &AcceptInvite{}
+	case kindSetEmail:
+		return &SetEmail{}
 	}
 	return nil
 }
@@ -394,3 +397,4 @@ func (*ChangeUser) kind() kind     { return kindChangeUser }
 func (*Invite) kind() kind         { return kindInvite }
 func (*Uninvite) kind() kind       { return kindUninvite }
 func (*AcceptInvite) kind() kind   { return kindAcceptInvite }
+func (*SetEmail) kind() kind       { return kindSetEmail }

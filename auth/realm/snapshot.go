@@ -64,6 +64,9 @@ func (s *State) Restore(snapshot []byte) error {
 	if err := c.end(); err != nil {
 		return err
 	}
+	if len(fresh.operatorEmails) == 0 { // an older version may have written the snapshot
+		fresh.recoverOperatorEmails()
+	}
 	if err := fresh.Check(); err != nil {
 		return err
 	}
@@ -114,6 +117,7 @@ func (s *State) sections() []section {
 		{len(s.codes), s.codeRows},
 		{len(s.names.reserved) + int(s.names.departure), s.nameRows},
 		{len(s.invitations), s.invitationRows},
+		{len(s.operatorEmails), s.operatorEmailRows},
 	}
 }
 

@@ -297,6 +297,7 @@ const (
 	EventResetRefused    = "password-reset-refused" // Detail: the Code
 	EventUserRemoved     = "user-removed"
 	EventUserChanged     = "user-changed" // Detail: what of him
+	EventEmailSet        = "email-set"
 	EventInvited         = "invitation-made"
 	EventUninvited       = "invitation-removed"
 )

@@ -37,6 +37,17 @@ func StartProvider(getenv func(string) string, log *slog.Logger) *verify.Verifie
 	return c.startVerifier(log)
 }
 
+// Sessions returns the client with which a service checks whether a session is still active. In
+// open development mode and with another provider's tokens it is nil, and its SessionActive returns
+// verify.ErrNoSessionStatus. The error names an invalid variable.
+func Sessions(getenv func(string) string) (*verify.Sessions, error) {
+	c, err := readConfig(getenv, false)
+	if err != nil || c.auth == nil || c.audience != "" {
+		return nil, err
+	}
+	return verify.NewSessions(c.auth, Transport(&http.Transport{})), nil
+}
+
 // startVerifier starts the verifier of the tokens of auth, or of another provider, and then says what does not work.
 func (c *config) startVerifier(log *slog.Logger) *verify.Verifier {
 	if c.audience == "" {

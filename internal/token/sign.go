@@ -40,6 +40,9 @@ func (p *Private) SignAs(typ string, claims []byte) (string, error) {
 
 // encode writes the claims as JSON.
 func (c *Claims) encode() ([]byte, error) {
+	type actor struct {
+		Sub string `json:"sub"`
+	}
 	out := struct {
 		Iss    string   `json:"iss"`
 		Aud    any      `json:"aud"` // a string if it is one
@@ -52,9 +55,11 @@ func (c *Claims) encode() ([]byte, error) {
 		Exp    int64    `json:"exp"`
 		Scope  string   `json:"scope,omitempty"`
 		Groups []string `json:"groups,omitempty"`
+		Act    actor    `json:"act,omitzero"`
 	}{
 		Iss: c.Issuer, Aud: c.Audience, Sub: c.Subject, Client: c.Client, Sid: c.Session, Jti: c.ID,
 		Iat: c.Issued.Unix(), Exp: c.Expires.Unix(), Scope: strings.Join(c.Scope, " "), Groups: c.Groups,
+		Act: actor{c.Actor},
 	}
 	if err := c.check(); err != nil {
 		return nil, err

@@ -79,6 +79,7 @@ type Claims struct {
 	Client   string   // client_id; "" if there is none
 	Scope    []string // scope, without the spaces between
 	Groups   []string // groups
+	Actor    string   // sub of act (RFC 8693, section 4.1); only a token for an upstream has one
 
 	Issued    time.Time // iat; Sign rounds it down to a second
 	Expires   time.Time // exp; Sign rounds it down to a second
@@ -128,7 +129,7 @@ func (c *Claims) check() error {
 		optional    bool
 	}{
 		{"iss", c.Issuer, false}, {"sub", c.Subject, false}, {"jti", c.ID, false},
-		{"sid", c.Session, true}, {"client_id", c.Client, true},
+		{"sid", c.Session, true}, {"client_id", c.Client, true}, {"act", c.Actor, true},
 	}
 	for _, t := range texts {
 		if t.value == "" && t.optional {

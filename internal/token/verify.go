@@ -110,7 +110,7 @@ func (p *parsed) readHeader(text string) error {
 	return nil
 }
 
-var claimsKnown = []string{"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "iat", "exp", "nbf"}
+var claimsKnown = []string{"iss", "aud", "sub", "jti", "sid", "client_id", "scope", "groups", "act", "iat", "exp", "nbf"}
 
 // readClaims reads and checks the claims, whoever they are from and for.
 func readClaims(text string) (*Claims, error) {
@@ -153,6 +153,8 @@ func (s *scanner) claim(c *Claims, name string) (err error) {
 		}
 	case "groups":
 		c.Groups, err = s.strs(groupsMax)
+	case "act":
+		err = s.actor(&c.Actor)
 	case "scope":
 		var scope string
 		if err = s.filled(&scope); err == nil {
@@ -171,6 +173,21 @@ func (s *scanner) claim(c *Claims, name string) (err error) {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
+}
+
+// actor reads the sub of an act claim. An act without one is an error, because its token would
+// otherwise pass for the user's own.
+func (s *scanner) actor(into *string) error {
+	err := s.object([]string{"sub"}, func(name string) error {
+		if name == "sub" {
+			return s.filled(into)
+		}
+		return s.skip()
+	})
+	if err == nil && *into == "" {
+		return errors.New("sub is missing")
+	}
+	return err
 }
 
 // filled reads a string of at least one byte.

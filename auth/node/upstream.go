@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"dongne/auth/realm"
+)
+
+// upstreamActor is the act claim of an upstream token. No user or client can have this id.
+const upstreamActor = "dongne/upstream"
+
+// UpstreamToken exchanges an access token or an API key for a token that may be passed to a
+// third-party upstream (RFC 8693). The new token identifies the same user with the same rights, but
+// auth accepts it only at /userinfo. It has the subject token's sid, jti and exp, so it expires and
+// is revoked with it. Nothing is written to the log.
+//
+// The error wraps ErrGrant if the subject token is invalid or is itself an upstream token. Any other
+// error means that the token could not be checked.
+func (n *Node) UpstreamToken(ctx context.Context, subjectToken string) (Pair, error) {
+	return n.ScopedUpstreamToken(ctx, subjectToken, nil)
+}
+
+// ScopedUpstreamToken is UpstreamToken with a narrower scope; nil keeps the subject token's scope.
+// The error wraps ErrScope if scope is wider.
+func (n *Node) ScopedUpstreamToken(ctx context.Context, subjectToken string, scope []string) (Pair, error) {
+	subject, err := n.Verify(ctx, subjectToken)
+	if undecided(err) {
+		return Pair{}, err
+	}
+	if err != nil {
+		return Pair{}, fmt.Errorf("%w: %w", ErrGrant, err)
+	}
+	if subject.Actor != "" {
+		return Pair{}, fmt.Errorf("%w: an upstream token cannot be exchanged", ErrGrant)
+	}
+	if err := checkScope(scope, subject.Scope); err != nil {
+		return Pair{}, err
+	}
+	claims := narrow(*subject, scope)
+	claims.Actor = upstreamActor
+	id, _ := realm.ParseSession(claims.Session)
+	session, hasSession := n.session(id)
+	// An API key can expire before the access token that stands for it.
+	if hasSession && session.Expires < claims.Expires.UnixMilli() {
+		claims.Expires = time.UnixMilli(session.Expires).Truncate(time.Second)
+	}
+	now := n.config.Now()
+	if !now.Before(claims.Expires) {
+		return Pair{}, ErrGrant
+	}
+	key, err := n.signing(now.UnixMilli())
+	if err != nil {
+		return Pair{}, err
+	}
+	text, err := key.Sign(claims)
+	if err != nil {
+		return Pair{}, err
+	}
+	return Pair{
+		Access:  text,
+		Type:    "Bearer",
+		Expires: int(claims.Expires.Sub(now) / time.Second),
+		Scope:   strings.Join(claims.Scope, " "),
+	}, nil
+}

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"net/url"
+	"testing"
+	"time"
+
+	"dongne/internal/serve"
+)
+
+// TestSessionStatus queries the route as a service does.
+func TestSessionStatus(t *testing.T) {
+	a := start(t)
+	env := map[string]string{"AUTH_URL": a.front.URL}
+	sessions, err := serve.Sessions(serve.Env(serve.Common("chat", 0), func(name string) string { return env[name] }))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := func(what, sid string, active bool) {
+		t.Helper()
+		if got, err := sessions.SessionActive(t.Context(), sid); got != active || err != nil {
+			t.Errorf("%s: SessionActive(%q) = %v, %v; want %v", what, sid, got, err, active)
+		}
+	}
+	root, ana, bo, loggedOut := a.as("root"), a.logIn("ana"), a.logIn("bo"), a.logIn("root")
+	key := root.createKey(object{"days": 1}).Session.ID
+	for _, sid := range []string{ana.Session, bo.Session, loggedOut.Session, key} {
+		want("new", sid, true)
+	}
+	a.nobody().do("POST", "/oauth2/revoke", url.Values{"token": {loggedOut.Refresh}}).want(200, "")
+	root.do("PUT", "/users/ana/disabled", nil).want(204, "")
+	root.do("DELETE", "/users/bo", nil).want(204, "")
+	want("logged out", loggedOut.Session, false)
+	want("disabled", ana.Session, false)
+	want("deleted", bo.Session, false)
+	want("malformed", "nonsense", false)
+	want("unknown", "s_AAAAAAAAAAAAAAAAAAAAAA", false)
+	a.advance(24 * time.Hour)
+	want("expired", key, false)
+}

@@ -1,0 +1,46 @@
+package verify
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+)
+
+// TestSessionActive: only a well-formed response decides. A missing route and a failure are
+// different errors, and neither counts as a logout.
+func TestSessionActive(t *testing.T) {
+	for _, test := range []struct {
+		status int
+		body   string
+		active bool
+		err    error
+	}{
+		{200, `{"active":true}`, true, nil},
+		{200, `{"active":false}`, false, nil},
+		{200, `{}`, false, ErrUnavailable},
+		{200, `<html>`, false, ErrUnavailable},
+		{503, `{"active":false}`, false, ErrUnavailable},
+		{404, `{"code":"not-found"}`, false, ErrNoSessionStatus},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if want := "/auth/revocations/sessions/s_a%2Fb"; r.URL.EscapedPath() != want {
+				t.Errorf("path %s, want %s", r.URL.EscapedPath(), want)
+			}
+			w.WriteHeader(test.status)
+			io.WriteString(w, test.body)
+		}))
+		base := &url.URL{Scheme: "http", Host: server.Listener.Addr().String(), Path: "/auth"}
+		active, err := NewSessions(base, server.Client().Transport).SessionActive(t.Context(), "s_a/b")
+		server.Close()
+		if active != test.active || !errors.Is(err, test.err) {
+			t.Errorf("%d %s: got %v, %v; want %v, %v", test.status, test.body, active, err, test.active, test.err)
+		}
+	}
+	var otherProvider *Sessions
+	if _, err := otherProvider.SessionActive(t.Context(), "s_a"); !errors.Is(err, ErrNoSessionStatus) {
+		t.Errorf("without auth: %v, want ErrNoSessionStatus", err)
+	}
+}
