@@ -179,7 +179,7 @@ func sellAndBuy(t *testing.T, browser context.Context, w *whole) {
 	sora.choose("Chats")
 	sora.until("the chat", "document.querySelector('#rooms a')")
 	look(sora, "chats")
-	eval[bool](sora, "[...document.querySelectorAll('#rooms a')].find((a) => a.textContent.startsWith('파란 자전거')).click(), true")
+	eval[bool](sora, "[...document.querySelectorAll('#rooms a')].find((a) => a.textContent.startsWith('파란 자전거 · minji')).click(), true")
 	sora.until("the question", "$('messages').textContent.includes('Is it still there?')")
 
 	eval[bool](minji, "history.back(), true")

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
@@ -12,7 +11,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// What a listing can be. Its seller alone sees what is hidden; paid is said in news alone, of what is reserved and paid for.
+// What a listing can be. Its seller alone sees what is hidden; paid appears only in notices, of what is reserved and paid for.
 const onSale, reserved, sold, hidden, deleted, paid = "on_sale", "reserved", "sold", "hidden", "deleted", "paid"
 const liftEvery = 24 * time.Hour
 
@@ -39,7 +38,7 @@ type Listing struct {
 	Purchase  *Purchase `json:"purchase,omitempty"` // only its two parties are told
 
 	regionID string
-	rooms    []string // in chat, where people talk about it
+	rooms    []room // in chat, where people talk about it
 }
 
 // A region is a neighbourhood of geo.
@@ -114,8 +113,8 @@ func (s *shelf) apply(at time.Time, c change) result {
 	case paid, "received", "free":
 		refused = l.follow(&c)
 	case "room":
-		if !slices.Contains(l.rooms, c.Room) {
-			l.rooms = append(slices.Clone(l.rooms), c.Room)
+		if !slices.ContainsFunc(l.rooms, func(r room) bool { return r.id == c.Room }) {
+			l.rooms = append(slices.Clone(l.rooms), room{id: c.Room, buyer: c.By})
 		}
 	}
 	if refused == nil {
@@ -189,28 +188,11 @@ func (s *shelf) put(before, l *Listing) {
 	default:
 		s.send("search", http.MethodDelete, "/documents/"+l.ID, nil)
 	}
-	for _, room := range l.rooms {
-		kind, text := l.news(), news[l.news()]
-		if kind == before.news() && l.Price != before.Price {
-			kind, text = "price-changed", fmt.Sprintf("가격 변경 · New price: ₩%d", l.Price)
-		}
-		if kind != before.news() && text != "" {
-			s.send("chat", http.MethodPost, "/rooms/"+room+"/messages", map[string]any{"type": kind, "text": text, "data": map[string]any{"listing": l.ID, "price": l.Price}})
+	for _, r := range l.rooms {
+		if n, ok := noticeFor(r, before, l); ok {
+			s.send("chat", http.MethodPost, "/rooms/"+r.id+"/messages", n)
 		}
 	}
-}
-
-// news are what people who talk about a listing are told, by the type of the message.
-var news = map[string]string{onSale: "다시 판매 중 · On sale again", reserved: "예약됨 · Reserved", paid: "안전결제 완료, 예약됨 · Paid safely, reserved", sold: "판매 완료 · Sold"}
-
-func (l *Listing) news() string {
-	switch {
-	case l.Status != reserved || l.Purchase == nil:
-		return l.Status
-	case l.Purchase.Transfer == "":
-		return onSale // it may come to nothing
-	}
-	return paid
 }
 
 // document is what search is to know of a listing; nil if it is not to be found.

@@ -111,6 +111,10 @@ paths:
     post:
       operationId: talk
       summary: Open the room of chat in which I talk about it with its seller
+      description: |
+        The market posts a system message to the room when the listing's status or price changes. Its type is on_sale, reserved,
+        sold or price-changed. A safe payment is reported only in the room of the buyer who paid: the types are paid, sold and
+        on_sale (refunded), and data.buyer names the buyer. Other rooms get reserved-for-other, sold-to-other and on_sale.
       responses:
         "200":
           description: The room, which may have been there.
