@@ -20,6 +20,7 @@ const silenceMax = 45_000; // ms; a live stream says something every 15 s
 const retryMax = 30_000; // ms
 const sendTries = 5;
 const readerMax = 2_000; // ms for the tab that reads to say that it is shown
+const pushChoice = 'push'; // in localStorage: the user who turned Web Push on, and the subscription's id
 
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
@@ -85,6 +86,56 @@ export class Chat extends EventTarget {
       const answer = await fetch(new URL(path, this.base), { cache: 'no-store', ...options, headers: { ...options.headers, ...who } }).catch(() => { throw lost(); });
       if (answer.status !== 401 || !this.token || refused) return answer;
     }
+  }
+
+  /** @returns {string | undefined} the id of the Web Push subscription, if this user turned it on in this browser */
+  get pushId() {
+    const choice = JSON.parse(localStorage.getItem(pushChoice));
+    return choice?.user === this.user ? choice.id : undefined;
+  }
+
+  /** Turns Web Push on, from a page under base. Call Notification.requestPermission first. */
+  async enablePush() {
+    await navigator.serviceWorker.register(new URL('worker.js', this.base));
+    await this.#subscribe(await navigator.serviceWorker.ready);
+  }
+
+  /** Turns Web Push off. */
+  async disablePush() {
+    try {
+      await this.request('DELETE', `push/subscriptions/${encodeURIComponent(this.pushId)}`);
+    } catch (error) {
+      if (error.status !== 404) throw error; // chat has already removed it
+    }
+    localStorage.removeItem(pushChoice);
+    const worker = await navigator.serviceWorker.getRegistration(this.base);
+    await (await worker?.pushManager.getSubscription())?.unsubscribe();
+  }
+
+  /**
+   * Binds this browser's Web Push subscription to the current session, without a prompt. Call it
+   * when a page loads, because a subscription ends with its session. If another user turned Web Push
+   * on here, this cancels their subscription and closes their notifications.
+   */
+  async renewPush() {
+    if (!localStorage.getItem(pushChoice)) return;
+    const worker = await navigator.serviceWorker?.getRegistration(this.base);
+    if (!worker || globalThis.Notification?.permission !== 'granted') {
+      localStorage.removeItem(pushChoice);
+    } else if (this.pushId) {
+      await this.#subscribe(worker);
+    } else {
+      await (await worker.pushManager.getSubscription())?.unsubscribe();
+      for (const notification of await worker.getNotifications()) notification.close();
+    }
+  }
+
+  async #subscribe(worker) {
+    const { key } = await this.request('GET', 'push/key');
+    // subscribe returns the existing subscription if there is one (https://w3c.github.io/push-api/).
+    const subscription = await worker.pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
+    const { id } = await this.request('POST', 'push/subscriptions', subscription);
+    localStorage.setItem(pushChoice, JSON.stringify({ user: this.user, id }));
   }
 
   /** Follows the stream until stop. */

@@ -15,7 +15,7 @@
 //	STRANGERS_PER_DAY 2000         strangers to whom one user may write, or whom it may bring into a group; 0: any number
 //	MESSAGE_RETENTION              how long messages are shown, by kind of room: direct=2y,group=90d; for ever if it says nothing; on all nodes alike
 //	NOTIFY_AFTER      15s          how long a message is unseen before people who are away are told of it
-//	PUSH_CONTACT                   whom browsers' push services tell of trouble: a mailto: or https: URL
+//	PUSH_CONTACT                   your contact for push services, as a mailto: or https: URL; some reject the default
 //	WEBHOOKS_PRIVATE  false        whether webhooks and push services may be at private addresses, and without TLS
 //
 // and what every service has. To read on: api has the routes, node is one running process, room says what everything means, and stream
@@ -70,7 +70,7 @@ var vars = append(append(serve.Common("chat", 8082), store.Vars...),
 	serve.Var{Name: "STRANGERS_PER_DAY", Default: "2000", Help: "strangers to whom one user may write, or whom it may bring into a group; 0: any number"},
 	serve.Var{Name: "MESSAGE_RETENTION", Help: "how long messages are shown, by kind of room: direct=2y,group=90d; for ever if it says nothing; on all nodes alike"},
 	serve.Var{Name: "NOTIFY_AFTER", Default: "15s", Help: "how long a message is unseen before people who are away are told of it"},
-	serve.Var{Name: "PUSH_CONTACT", Default: "mailto:webmaster@localhost", Help: "whom browsers' push services tell of trouble: a mailto: or https: URL"},
+	serve.Var{Name: "PUSH_CONTACT", Default: "mailto:webmaster@localhost", Help: "your contact for push services, as a mailto: or https: URL; some reject the default"},
 	serve.Var{Name: "WEBHOOKS_PRIVATE", Default: "false", Help: "whether webhooks and push services may be at private addresses, and without TLS"},
 )
 
@@ -105,11 +105,12 @@ func openNotifier(ctx context.Context, getenv func(string) string, config node.C
 	after, err1 := time.ParseDuration(getenv("NOTIFY_AFTER"))
 	private, err2 := strconv.ParseBool(getenv("WEBHOOKS_PRIVATE"))
 	s, err3 := store.Open(store.Where(getenv), config.Dir, "chat")
-	if err := errors.Join(err1, err2, err3); err != nil || n.Teller() != "" {
+	sessions, err4 := serve.Sessions(getenv)
+	if err := errors.Join(err1, err2, err3, err4); err != nil || n.Teller() != "" {
 		return nil, err
 	}
 	return notify.OpenIn(ctx, s, notify.Config{Chat: n, Name: config.Name, Contact: getenv("PUSH_CONTACT"), After: after, AllowPrivate: private,
-		Now: config.Now, Logger: config.Logger})
+		Sessions: sessions, Now: config.Now, Logger: config.Logger})
 }
 
 func configure(getenv func(string) string, stdout io.Writer) (node.Config, error) {

@@ -49,7 +49,8 @@ type cluster struct {
 	now func() time.Time
 	off map[string]time.Duration // how far a node's clock is off
 
-	auth *servetest.Auth // nil: open development mode
+	auth        *servetest.Auth // nil: open development mode
+	sessionsURL string          // replaces AUTH_URL for the notifier's session checks, if set
 }
 
 type member struct {
@@ -124,7 +125,13 @@ func (c *cluster) open(name string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	notifier, err := openNotifier(ctx, c.env(m), config, n)
+	notifierEnv := func(name string) string {
+		if name == "AUTH_URL" && c.sessionsURL != "" {
+			return c.sessionsURL
+		}
+		return c.env(m)(name)
+	}
+	notifier, err := openNotifier(ctx, notifierEnv, config, n)
 	if err != nil {
 		c.t.Fatal(err)
 	}

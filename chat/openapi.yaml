@@ -861,8 +861,14 @@ paths:
       operationId: subscribeBrowser
       summary: Have this browser told of messages that I have not seen
       description: |
-        The body is the browser's PushSubscription. A push is a JSON object with room, message, from, text (its beginning) and at. A browser is one
-        user's, the latest who registered it, and a user has the ten latest. The same request again has the same answer.
+        The body is the browser's PushSubscription. A push is a JSON object with room, message, from, text (the first 200 characters
+        of the current text, or a paper clip for a message with only attachments) and at.
+
+        The subscription ends with the login session or API key of the request, so send it again after each login. If chat cannot
+        check the session, room, message and from are empty and text is "New message". A service token, or a token that the gateway
+        passed to an upstream, is rejected with 403 not-allowed.
+
+        A browser belongs to the user who registered it last, and a user can have ten. Repeating the request returns the same id.
       requestBody:
         required: true
         content:

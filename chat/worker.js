@@ -2,7 +2,9 @@
 
 self.addEventListener('push', (event) => {
   const { room, from, text } = event.data.json();
-  event.waitUntil(self.registration.showNotification(from, { body: text, tag: room, data: { room } })); // one for each room
+  // A push has no sender or room if chat cannot check that the user is still logged in.
+  const title = from || 'Chat';
+  event.waitUntil(self.registration.showNotification(title, { body: text, tag: room, data: { room } })); // one for each room
 });
 
 self.addEventListener('notificationclick', (event) => {

@@ -568,14 +568,14 @@ func TestWebPush(t *testing.T) {
 	})()`)
 	minji.until("why not", "$('settings').querySelector('.error').textContent.startsWith('The browser does not let') && !$('push').checked && !$('push').disabled")
 	eval[bool](minji, "permission = 'granted', $('push').click(), true")
-	minji.until("the subscription", "pushed()?.id && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
+	minji.until("the subscription", "chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
 	minji.looks()
 	if scope := eval[string](minji, "navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
 		t.Errorf("the worker's scope is %s, want the page's folder %s", scope, c.url("n1"))
 	}
-	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', pushed().id)).then(String)") // as when a push service no longer knows it
+	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)") // as when a push service no longer knows it
 	eval[bool](minji, "$('push').click(), true")
-	minji.until("no subscription", "!pushed() && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
+	minji.until("no subscription", "!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
 }
 
 // TestWorker gives the service worker's script the events that a browser would, and looks at what it does with them.

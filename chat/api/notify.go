@@ -76,10 +76,22 @@ func (h notifying) key(w http.ResponseWriter, r *http.Request) error {
 	}{h.Key()})
 }
 
+// An upstream's token is valid for minutes. A subscription would send it the user's messages for
+// as long as the user stays logged in.
+var errUpstreamSubscription = serve.Problem(http.StatusForbidden, "not-allowed",
+	"a token that was passed to an upstream cannot subscribe to Web Push; subscribe from the user's browser")
+
 func (h notifying) subscribe(w http.ResponseWriter, r *http.Request) error {
-	user, err := serve.User(r)
+	caller, err := serve.Caller(r)
 	if err != nil {
 		return err
+	}
+	session := ""
+	if caller.Claims != nil {
+		if caller.Claims.Actor != "" {
+			return errUpstreamSubscription
+		}
+		session = caller.Claims.Session
 	}
 	var body struct {
 		webpush.Subscription
@@ -88,7 +100,7 @@ func (h notifying) subscribe(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	id, err := h.Subscribe(r.Context(), user, body.Subscription)
+	id, err := h.Subscribe(r.Context(), caller.User, session, body.Subscription)
 	if err != nil {
 		return err
 	}

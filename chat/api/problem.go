@@ -33,6 +33,7 @@ var Refusals = []serve.Refusal{
 	serve.Refuse(node.ErrMessage, http.StatusBadRequest, "message-malformed"),
 	serve.Refuse(notify.ErrInvalid, http.StatusBadRequest, "request-invalid"),
 	serve.Refuse(notify.ErrUnknown, http.StatusNotFound, "subscription-unknown"),
+	serve.Refuse(notify.ErrSession, http.StatusForbidden, "not-allowed"),
 	serve.Refuse(notify.ErrLimit, http.StatusConflict, "limit-reached"),
 	serve.Refuse(outbox.ErrInvalid, http.StatusBadRequest, "request-invalid"),
 	serve.Refuse(outbox.ErrUnknown, http.StatusNotFound, "webhook-unknown"),

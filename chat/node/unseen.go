@@ -49,7 +49,7 @@ func (n *Node) Messages(after string, limit int) (messages []notify.Message, nex
 		}
 		if err == nil && f.Kind == room.Posted {
 			m := f.View(f.ID)
-			messages = append(messages, notify.Message{ID: m.ID.String(), Room: m.Room.String(), From: m.From, Text: m.Text,
+			messages = append(messages, notify.Message{ID: m.ID.String(), Room: m.Room.String(), From: m.From,
 				At: time.UnixMilli(int64(m.At)), Place: next})
 		}
 	}
@@ -90,4 +90,33 @@ func (n *Node) Unseen(m notify.Message) []string {
 		return nil // a copy, which gave way: people are told of the one that stays
 	}
 	return slices.DeleteFunc(n.state.Unseen(id, message), func(user string) bool { return len(n.streams[user]) > 0 || n.presence.online(user) })
+}
+
+// Current implements notify.Chat.
+func (n *Node) Current(m notify.Message, users []string) (text string, recipients []string, err error) {
+	id, err1 := room.ParseID(m.Room)
+	message, err2 := room.ParseID(m.ID)
+	at, err3 := parseCursor(m.Place)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return "", nil, err
+	}
+	n.mu.RLock()
+	line, recipients, known := n.state.Recipients(id, message, users)
+	record := n.journal.of(line)
+	caughtUp := n.journal.have.Covers(at.seen)
+	n.mu.RUnlock()
+	if !known && !caughtUp {
+		return "", nil, fmt.Errorf("message %s has not reached this node yet", m.ID)
+	}
+	if len(recipients) == 0 {
+		return "", nil, nil
+	}
+	current, err := n.journal.message(id, line, record)
+	if errors.Is(err, room.ErrCorrupt) {
+		return "", nil, nil // a retry would fail too, and hold up the webhooks
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	return current.NotificationText(), recipients, nil
 }

@@ -1,19 +1,26 @@
 package notify
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/verify"
 	"dongne/internal/webpush/webpushtest"
 )
 
@@ -22,21 +29,26 @@ type talk struct {
 	mu       sync.Mutex
 	messages []Message
 	unseen   map[string][]string // by message
+	texts    map[string]string   // by message; a deleted one has none
+	behind   bool                // Current fails
 	lost     bool                // it knows no place of before
 	read     int                 // messages that were asked for
 	grown    chan struct{}       // closed and replaced with every message
 }
 
-func newTalk() *talk { return &talk{unseen: map[string][]string{}, grown: make(chan struct{})} }
+func newTalk() *talk {
+	return &talk{unseen: map[string][]string{}, texts: map[string]string{}, grown: make(chan struct{})}
+}
 
 // say adds a message that some users do not see, and returns its id.
 func (t *talk) say(unseen ...string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	number := len(t.messages) + 1
-	m := Message{ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", Text: fmt.Sprint("text ", number), At: time.Now(), Place: strconv.Itoa(number + 1)}
+	m := Message{ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", At: time.Now(), Place: strconv.Itoa(number + 1)}
 	t.messages = append(t.messages, m)
 	t.unseen[m.ID] = unseen
+	t.texts[m.ID] = fmt.Sprint("text ", number)
 	close(t.grown)
 	t.grown = make(chan struct{})
 	return m.ID
@@ -88,11 +100,65 @@ func (t *talk) Unseen(m Message) []string {
 	return slices.Clone(t.unseen[m.ID])
 }
 
+func (t *talk) Current(m Message, users []string) (string, []string, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.behind {
+		return "", nil, errors.New("the message has not arrived")
+	}
+	if t.texts[m.ID] == "" {
+		return "", nil, nil
+	}
+	return t.texts[m.ID], users, nil
+}
+
+// edit changes the text of a message. An empty text deletes it.
+func (t *talk) edit(message, text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.texts[message] = text
+}
+
+func (t *talk) setBehind(behind bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.behind = behind
+}
+
+// roundTripper is a handler as a transport.
+type roundTripper http.HandlerFunc
+
+func (handle roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	handle(w, r)
+	return w.Result(), nil
+}
+
+// fakeAuth reports the status of sessions.
+type fakeAuth struct {
+	ended  sync.Map     // sessions that are not active
+	status atomic.Int32 // of every response; 0 means 200
+	before func()       // called before each response, if set
+}
+
+func (a *fakeAuth) client() *verify.Sessions {
+	handle := func(w http.ResponseWriter, r *http.Request) {
+		_, ended := a.ended.Load(path.Base(r.URL.Path))
+		if a.before != nil {
+			a.before()
+		}
+		w.WriteHeader(cmp.Or(int(a.status.Load()), http.StatusOK))
+		fmt.Fprintf(w, `{"active":%t}`, !ended)
+	}
+	return verify.NewSessions(&url.URL{Scheme: "http", Host: "auth.example"}, roundTripper(handle))
+}
+
 // internet carries requests to browsers and to a webhook, without a network, so that time can be virtual.
 type internet struct {
-	t        *testing.T
-	browsers map[string]*webpushtest.Browser          // by path
-	answer   func(path string, w http.ResponseWriter) // of push services; nil: 201
+	t          *testing.T
+	browsers   map[string]*webpushtest.Browser          // by path
+	answer     func(path string, w http.ResponseWriter) // of push services; nil: 201
+	hookAnswer func(w http.ResponseWriter)              // of the webhook; nil: 200
 
 	mu     sync.Mutex
 	pushes []webpushtest.Push
@@ -113,6 +179,9 @@ func (i *internet) RoundTrip(r *http.Request) (*http.Response, error) {
 			i.t.Error(err)
 		}
 		i.hooks = append(i.hooks, string(body))
+		if i.hookAnswer != nil {
+			i.hookAnswer(w)
+		}
 		return w.Result(), nil
 	}
 	p, err := browser.Read(r, time.Now())
@@ -144,6 +213,9 @@ type cluster struct {
 	talk          *talk
 	internet      *internet
 	opened        byte
+	auth          fakeAuth
+	contact       string // "" means an ordinary address
+	logger        *slog.Logger
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -158,8 +230,12 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) open(name string) *Notifier {
 	c.t.Helper()
 	c.opened++
-	n, err := Open(c.t.Context(), Config{Log: c.log.Another(), Webhooks: c.webhooks.Another(), Chat: c.talk, Name: name, Contact: "mailto:ops@dongne.example",
-		AllowPrivate: true, Rand: rand.New(rand.NewPCG(1, uint64(c.opened))), Secret: &random{ChaCha8: rand.NewChaCha8([32]byte{c.opened})}, Transport: c.internet})
+	n, err := Open(c.t.Context(), Config{
+		Log: c.log.Another(), Webhooks: c.webhooks.Another(), Chat: c.talk, Sessions: c.auth.client(),
+		Name: name, Contact: cmp.Or(c.contact, "mailto:ops@dongne.example"), AllowPrivate: true,
+		Rand: rand.New(rand.NewPCG(1, uint64(c.opened))), Secret: &random{ChaCha8: rand.NewChaCha8([32]byte{c.opened})},
+		Transport: c.internet, Logger: c.logger,
+	})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -179,11 +255,16 @@ func (r *random) Read(p []byte) (int, error) {
 	return r.ChaCha8.Read(p)
 }
 
-// subscribe registers a browser of a user.
+// subscribe registers a browser of a user, in the session "s_" + user.
 func (c *cluster) subscribe(n *Notifier, user string, browser int) string {
 	c.t.Helper()
+	return c.subscribeIn(n, user, "s_"+user, browser)
+}
+
+func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) string {
+	c.t.Helper()
 	path := fmt.Sprintf("/browser/%d", browser)
-	id, err := n.Subscribe(c.t.Context(), user, c.internet.browsers[path].Subscription("http://push.example"+path))
+	id, err := n.Subscribe(c.t.Context(), user, session, c.internet.browsers[path].Subscription("http://push.example"+path))
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -8,9 +8,12 @@
 // counts sends the pushes. A push that is under way when its process is killed is lost; a webhook comes at least once, with the message's id
 // as its own. Of a message that is an hour old by then nobody is told any more.
 //
+// A decision contains no text. Every attempt to send a push or a webhook reads the message's current
+// state, and every push attempt first checks that the session that subscribed is still active.
+//
 // # The log
 //
-// Its entries are the JSON of command, and its snapshots that of registry: the browsers, the key that they subscribed for, the latest
+// Its entries are the JSON of command, and its snapshots that of registry: the browsers and their sessions, the key that they subscribed for, the latest
 // decisions, and how far chat was looked at. Browsers' addresses and the key are secrets: keep the log as safe as they should be. The
 // webhooks have a log of their own, as package outbox says.
 package notify
@@ -34,6 +37,7 @@ import (
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
+	"dongne/internal/verify"
 	"dongne/internal/webhook"
 	"dongne/internal/webpush"
 )
@@ -51,6 +55,10 @@ type Chat interface {
 	// Unseen returns who is to be told of a message now, sorted: the members of its room who may see it, but not its author, nor who has
 	// read it, has a stream on any node, has muted the room, or blocks the author. Of a message that was deleted that is nobody.
 	Unseen(m Message) []string
+	// Current returns the text to show for a message now, and the subset of users who may still be
+	// notified of it. There are none if it was deleted or has expired. It fails if the message is
+	// unknown and this process has not reached m.Place yet.
+	Current(m Message, users []string) (text string, recipients []string, err error)
 }
 
 // ErrPlace is what Chat answers when it does not know what came after a place.
@@ -59,7 +67,6 @@ var ErrPlace = errors.New("notify: not a place in the log")
 // Message is a message of chat.
 type Message struct {
 	ID, Room, From string
-	Text           string
 	At             time.Time
 	Place          string // behind it
 }
@@ -68,6 +75,7 @@ type Message struct {
 var (
 	ErrInvalid = errors.New("notify: invalid subscription") // the text says why
 	ErrUnknown = errors.New("notify: no such subscription of this user")
+	ErrSession = errors.New("a push subscription needs a login session or an API key; use a webhook for a service")
 	ErrLimit   = fmt.Errorf("notify: %d browsers are registered", SubscriptionsMax)
 )
 
@@ -79,6 +87,9 @@ type Config struct {
 	Log      live.Engine // of browsers and decisions
 	Webhooks live.Engine // of the webhooks' registrations
 	Chat     Chat
+	// Sessions checks the sessions that subscribed. It is nil where callers have none: in open
+	// development mode, and with another provider's tokens.
+	Sessions *verify.Sessions
 	Name     string // of this node
 	Contact  string // whom push services tell of trouble: a mailto: or https: URL
 	// After is how long a message may stay unseen; 0: the constant After. With several processes it should be 5 s at least: until then one may
@@ -127,8 +138,10 @@ type Notifier struct {
 	slots  chan struct{}  // has room for the pushes that are being sent
 	logs   []store.Log    // to close
 
-	pending                       atomic.Int64 // pushes that are sent or tried again
-	pushed, gone, failed, dropped atomic.Uint64
+	pending                                 atomic.Int64 // pushes that are sent or tried again
+	pushed, gone, failed, dropped, canceled atomic.Uint64
+
+	contactWarning, sessionWarning sync.Once
 }
 
 // Open reads the logs and begins to look for messages that nobody has seen. ctx bounds the opening alone.
@@ -144,7 +157,8 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 	if err := n.begin(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	n.hooks, err = outbox.Open(ctx, outbox.Config{Engine: config.Webhooks, Source: n.state, AllowPrivate: config.AllowPrivate, Types: []string{UnseenType},
+	source := webhookSource{state: n.state, chat: config.Chat}
+	n.hooks, err = outbox.Open(ctx, outbox.Config{Engine: config.Webhooks, Source: source, AllowPrivate: config.AllowPrivate, Types: []string{UnseenType},
 		Name: config.Name, Now: config.Now, Rand: config.Rand, Secret: config.Secret, Logger: config.Logger, Transport: config.Transport})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("notify: open webhooks: %w", err), n.Close())
@@ -173,7 +187,7 @@ func (n *Notifier) begin(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("notify: %w", err)
 	}
-	n.push, err = webpush.NewClient(webhook.NewClient(n.config.Transport, n.config.AllowPrivate), key, n.config.Contact, n.config.Secret)
+	n.push, err = webpush.NewClient(n.config.Transport, n.config.AllowPrivate, key, n.config.Contact, n.config.Secret)
 	return err
 }
 
@@ -184,12 +198,16 @@ func (n *Notifier) Webhooks() *outbox.Hooks { return n.hooks }
 func (n *Notifier) Key() string { return n.push.PublicKey() }
 
 // Subscribe registers a browser of a user, and returns the id of that. A browser is one user's at a time, the latest who registered it. Of
-// more than BrowsersMax the oldest is forgotten.
-func (n *Notifier) Subscribe(ctx context.Context, user string, s webpush.Subscription) (id string, err error) {
+// more than BrowsersMax the oldest is forgotten. The subscription lasts as long as session, the sid of the
+// caller's token. Subscribing again binds it to the new session.
+func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpush.Subscription) (id string, err error) {
+	if n.config.Sessions != nil && session == "" {
+		return "", ErrSession
+	}
 	if err := s.Check(n.config.AllowPrivate); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	_, err = n.ask(ctx, command{Kind: "subscribe", User: user, Subscription: &s})
+	_, err = n.ask(ctx, command{Kind: "subscribe", User: user, Session: session, Subscription: &s})
 	return subscriptionID(s), err
 }
 
@@ -221,7 +239,10 @@ func (n *Notifier) Metrics(w io.Writer) {
 	for _, outcome := range []struct {
 		name  string
 		count *atomic.Uint64
-	}{{"delivered", &n.pushed}, {"dropped", &n.dropped}, {"failed", &n.failed}, {"gone", &n.gone}} {
+	}{
+		{"canceled", &n.canceled}, {"delivered", &n.pushed}, {"dropped", &n.dropped},
+		{"failed", &n.failed}, {"gone", &n.gone},
+	} {
 		fmt.Fprintf(w, "webpush_messages_total{outcome=%q} %d\n", outcome.name, outcome.count.Load())
 	}
 }

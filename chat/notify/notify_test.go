@@ -175,7 +175,7 @@ func TestBrowsers(t *testing.T) {
 		if paths := told("sora"); paths != nil {
 			t.Errorf("sora is told by %q, which is forgotten", paths)
 		}
-		_, err := n.Subscribe(t.Context(), "sora", webpush.Subscription{Endpoint: "ftp://push.example"})
+		_, err := n.Subscribe(t.Context(), "sora", "s_sora", webpush.Subscription{Endpoint: "ftp://push.example"})
 		if !errors.Is(err, ErrInvalid) {
 			t.Errorf("a bad address: %v", err)
 		}
@@ -295,7 +295,10 @@ func TestBeginning(t *testing.T) {
 // A text with U+0000 reaches webhooks in a form that each can store.
 func TestUnstorableText(t *testing.T) {
 	var got struct{ Data unseen }
-	body := (&event{Text: "a\x00b"}).encode().Body
+	chat := newTalk()
+	chat.edit("m1", "a\x00b")
+	e, _, _ := webhookSource{chat: chat}.render(&event{ID: "m1", Users: []string{"junho"}}, "1")
+	body := e.Body
 	if err := json.Unmarshal(body, &got); err != nil || got.Data.Text != "a\uFFFDb" {
 		t.Errorf("the webhook gets %s, %v", body, err)
 	}

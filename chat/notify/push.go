@@ -1,60 +1,74 @@
 package notify
 
 import (
+	"context"
 	"encoding/json"
-	"slices"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
+	"dongne/internal/verify"
 	"dongne/internal/webpush"
 )
 
 const (
-	pushTTL      = 24 * time.Hour // how long a push waits for a browser that is away
-	pushesAtOnce = 32
-	pushesMax    = 10_000 // that are sent or wait for another try; what is more is dropped
+	pushTTL        = 24 * time.Hour // how long a push waits for a browser that is away
+	pushesAtOnce   = 32
+	pushesMax      = 10_000 // that are sent or wait for another try; what is more is dropped
+	sessionTimeout = 5 * time.Second
 )
 
 // pushWaits are the pauses after failed tries.
 var pushWaits = []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute}
 
-// pushEvent sends a message to the browsers of all who are to be told of it.
-func (n *Notifier) pushEvent(e *event) {
-	body, err := json.Marshal(struct {
-		Room    string    `json:"room"`
-		Message string    `json:"message"`
-		From    string    `json:"from"`
-		Text    string    `json:"text"`
-		At      time.Time `json:"at"`
-	}{e.Room, e.ID, e.From, e.Text, time.UnixMilli(e.At).UTC()})
-	if err != nil {
-		panic("notify: a push does not encode: " + err.Error())
-	}
-	// Of several messages in a room a browser that was away gets the latest.
-	m := webpush.Message{Body: body, TTL: pushTTL, Urgency: webpush.Normal, Topic: webpush.Topic(e.Room)}
+// errCanceled means that a push must not be sent: its message, subscription or session is gone.
+var errCanceled = errors.New("notify: push canceled")
+
+// A push is the notification of one message for one browser. It holds no text and no session,
+// because both can change between two attempts.
+type push struct {
+	message      Message
+	user         string
+	subscription string // its id
+}
+
+// payload is the JSON that a service worker receives.
+type payload struct {
+	Room    string    `json:"room"`
+	Message string    `json:"message"`
+	From    string    `json:"from"`
+	Text    string    `json:"text"`
+	At      time.Time `json:"at"`
+}
+
+// pushEvent starts a push to each browser of the event's users. place is after the event's message.
+func (n *Notifier) pushEvent(e *event, place string) {
 	for _, user := range e.Users {
-		for _, s := range n.state.browsers(user) {
+		for _, b := range n.state.browsers(user) {
 			if n.pending.Add(1) > pushesMax {
 				n.pending.Add(-1)
 				n.dropped.Add(1)
 				continue
 			}
+			p := push{message: e.message(place), user: user, subscription: subscriptionID(b.Subscription)}
 			n.active.Go(func() {
 				defer n.pending.Add(-1)
-				n.deliver(user, s, m)
+				n.deliver(p)
 			})
 		}
 	}
 }
 
-// deliver sends a push until its service takes it or it has failed too often.
-func (n *Notifier) deliver(user string, s webpush.Subscription, m webpush.Message) {
+// deliver attempts a push until it is accepted or canceled, or has failed too often.
+func (n *Notifier) deliver(p push) {
 	for try := 0; ; try++ {
 		select {
 		case n.slots <- struct{}{}:
 		case <-n.ctx.Done():
 			return
 		}
-		o := n.push.Send(n.ctx, s, m, n.config.Now())
+		o, err := n.attempt(p)
 		<-n.slots
 		switch {
 		case o.Delivered():
@@ -62,20 +76,109 @@ func (n *Notifier) deliver(user string, s webpush.Subscription, m webpush.Messag
 			return
 		case n.ctx.Err() != nil:
 			return
+		case errors.Is(err, errCanceled):
+			n.canceled.Add(1)
+			return
 		case o.Gone():
 			n.gone.Add(1)
-			if _, err := n.ask(n.ctx, command{Kind: "gone", ID: subscriptionID(s)}); err != nil && n.ctx.Err() == nil {
-				n.config.Logger.Warn("a browser that is gone was not forgotten", "user", user, "error", err)
-			}
+			n.removeSubscription(p.user, command{Kind: "gone", ID: p.subscription})
 			return
-		case !o.Passing() || try == len(pushWaits):
+		case err == nil && !o.Passing(), try == len(pushWaits):
 			n.failed.Add(1)
-			n.config.Logger.Warn("a push was not delivered", "user", user, "status", o.Status, "error", o.Explain())
+			if err == nil {
+				err = errors.New(o.Explain())
+			}
+			n.config.Logger.Warn("a push was not delivered",
+				"user", p.user, "status", o.Status, "error", err, "reason", o.Reason)
 			return
 		}
 		pause(n.ctx, min(max(pushWaits[try], o.RetryAfter), pushTTL))
-		if !slices.Contains(n.state.browsers(user), s) {
-			return // it is another user's now
-		}
 	}
+}
+
+// attempt checks the subscription and its session, reads the message, and sends it once. After an
+// error nothing was sent. Every error except errCanceled is worth a retry.
+func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
+	b, ok := n.state.browser(p.user, p.subscription)
+	if !ok {
+		return webpush.Outcome{}, errCanceled // unsubscribed, or now another user's browser
+	}
+	trusted, err := n.checkSession(p, b.Session)
+	if err != nil {
+		return webpush.Outcome{}, err
+	}
+	// The message is read last, because the session check can take seconds.
+	m := p.message
+	text, recipients, err := n.config.Chat.Current(m, []string{p.user})
+	if err != nil {
+		return webpush.Outcome{}, fmt.Errorf("read message: %w", err)
+	}
+	if len(recipients) == 0 {
+		return webpush.Outcome{}, errCanceled
+	}
+	// The room is private too: the ID of a direct room is a hash of its members.
+	content := payload{Text: "New message", At: m.At.UTC()}
+	if trusted {
+		content.Room, content.Message, content.From, content.Text = m.Room, m.ID, m.From, beginning(text)
+	}
+	body, err := json.Marshal(content)
+	if err != nil {
+		panic("notify: a push does not encode: " + err.Error())
+	}
+	n.checkContact(b.Subscription)
+	// A later push with the same topic replaces one that waits for an offline browser.
+	topic := webpush.Topic(content.Room)
+	message := webpush.Message{Body: body, TTL: pushTTL, Urgency: webpush.Normal, Topic: topic}
+	return n.push.Send(n.ctx, b.Subscription, message, n.config.Now()), nil
+}
+
+// checkSession reports whether a push may contain private data. It may not if there is no way to
+// find out whether the user has logged out. If the session has ended, checkSession removes the
+// subscription and returns errCanceled.
+func (n *Notifier) checkSession(p push, session string) (trusted bool, err error) {
+	if n.config.Sessions == nil {
+		return true, nil
+	}
+	if session == "" {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, sessionTimeout)
+	defer cancel()
+	active, err := n.config.Sessions.SessionActive(ctx, session)
+	switch {
+	case errors.Is(err, verify.ErrNoSessionStatus):
+		n.sessionWarning.Do(func() {
+			n.config.Logger.Warn("auth does not report the status of sessions, so pushes contain no " +
+				"sender or text; upgrade auth")
+		})
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("check session: %w", err)
+	case !active:
+		n.removeSubscription(p.user, command{Kind: "logout", ID: p.subscription, Session: session})
+		return false, errCanceled
+	}
+	return true, nil
+}
+
+// removeSubscription proposes a removal. If that fails, the next push to the browser tries again.
+func (n *Notifier) removeSubscription(user string, c command) {
+	_, err := n.ask(n.ctx, c)
+	if err != nil && !errors.Is(err, ErrUnknown) && n.ctx.Err() == nil {
+		n.config.Logger.Warn("cannot remove a push subscription", "user", user, "error", err)
+	}
+}
+
+// checkContact warns once if a contact at localhost, such as the default, is sent to a public push
+// service. Apple's is reported to reject it (github.com/web-push-libs/web-push/issues/947).
+func (n *Notifier) checkContact(s webpush.Subscription) {
+	contact := n.config.Contact
+	local := strings.HasSuffix(contact, "@localhost") || strings.HasPrefix(contact, "https://localhost")
+	if !local || s.Check(false) != nil {
+		return
+	}
+	n.contactWarning.Do(func() {
+		n.config.Logger.Warn("some push services reject a contact at localhost; "+
+			"set PUSH_CONTACT to your own mailto: or https: URL", "contact", contact)
+	})
 }

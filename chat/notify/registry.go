@@ -22,14 +22,16 @@ const (
 // command is one entry of the log, as JSON. Which fields it has depends on its kind:
 //
 //	begin        key, to
-//	subscribe    user, subscription
+//	subscribe    user, session, subscription
 //	unsubscribe  user, id
 //	gone         id
+//	logout       id, session
 //	tell         by, from, to, events
 type command struct {
 	Kind         string                `json:"kind"`
 	User         string                `json:"user,omitempty"`
 	ID           string                `json:"id,omitempty"`
+	Session      string                `json:"session,omitempty"`
 	Subscription *webpush.Subscription `json:"subscription,omitempty"`
 	Key          []byte                `json:"key,omitempty"`
 	By           string                `json:"by,omitempty"`
@@ -43,9 +45,16 @@ type event struct {
 	ID    string   `json:"id"`
 	Room  string   `json:"room"`
 	From  string   `json:"from"`
-	Text  string   `json:"text"` // its beginning
-	At    int64    `json:"at"`   // Unix milliseconds
+	At    int64    `json:"at"` // Unix milliseconds
 	Users []string `json:"users"`
+}
+
+// browser is a push subscription and the session that registered it.
+type browser struct {
+	webpush.Subscription
+	// Session is the sid of the token that subscribed. It is empty if the caller had no session, and
+	// in subscriptions that were stored before sessions were recorded.
+	Session string `json:"session,omitempty"`
 }
 
 // answer is what became of a command.
@@ -59,13 +68,13 @@ var (
 
 // registry is the machine behind the log. Its JSON is the snapshot.
 type registry struct {
-	Key        []byte                            `json:"key,omitempty"`        // PKCS #8
-	Place      string                            `json:"place,omitempty"`      // in chat: of what came before it people were told
-	By         string                            `json:"by,omitempty"`         // who decided last
-	Told       uint64                            `json:"told,omitempty"`       // decisions ever
-	Events     []event                           `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
-	Recipients int                               `json:"recipients,omitempty"` // in Events
-	Browsers   map[string][]webpush.Subscription `json:"browsers,omitempty"`   // by user, the oldest first; replaced, never changed in place
+	Key        []byte               `json:"key,omitempty"`        // PKCS #8
+	Place      string               `json:"place,omitempty"`      // in chat: of what came before it people were told
+	By         string               `json:"by,omitempty"`         // who decided last
+	Told       uint64               `json:"told,omitempty"`       // decisions ever
+	Events     []event              `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
+	Recipients int                  `json:"recipients,omitempty"` // in Events
+	Browsers   map[string][]browser `json:"browsers,omitempty"`   // by user, the oldest first; replaced, never changed in place
 
 	users map[string]string // who has a browser, by its id
 }
@@ -129,8 +138,8 @@ func (r *registry) Restore(state []byte) error {
 	}
 	restored.users = map[string]string{}
 	for user, browsers := range restored.Browsers {
-		for _, s := range browsers {
-			restored.users[subscriptionID(s)] = user
+		for _, b := range browsers {
+			restored.users[subscriptionID(b.Subscription)] = user
 		}
 	}
 	*r = restored
@@ -153,6 +162,12 @@ func (r *registry) judge(c command) (answer, func()) {
 			return answer{ErrUnknown}, nil
 		}
 		return answer{}, func() { r.forget(c.ID) }
+	case "logout":
+		b, ok := r.find(r.users[c.ID], c.ID)
+		if !ok || b.Session != c.Session {
+			return answer{}, nil // a new session has subscribed in the meantime
+		}
+		return answer{}, func() { r.forget(c.ID) }
 	case "tell":
 		if c.From != r.Place {
 			return answer{errMoved}, nil
@@ -167,9 +182,10 @@ func (r *registry) judgeSubscribe(c command) (answer, func()) {
 		return answer{errBadEntry}, nil
 	}
 	id := subscriptionID(*c.Subscription)
+	b := browser{Subscription: *c.Subscription, Session: c.Session}
 	user, known := r.users[id]
 	switch {
-	case known && user == c.User && slices.Contains(r.Browsers[user], *c.Subscription):
+	case known && user == c.User && slices.Contains(r.Browsers[user], b):
 		return answer{}, nil
 	case !known && len(r.users) >= SubscriptionsMax && len(r.Browsers[c.User]) < BrowsersMax:
 		return answer{ErrLimit}, nil
@@ -177,14 +193,24 @@ func (r *registry) judgeSubscribe(c command) (answer, func()) {
 	return answer{}, func() {
 		r.forget(id)
 		if mine := r.Browsers[c.User]; len(mine) >= BrowsersMax {
-			r.forget(subscriptionID(mine[0]))
+			r.forget(subscriptionID(mine[0].Subscription))
 		}
 		if r.Browsers == nil {
-			r.users, r.Browsers = map[string]string{}, map[string][]webpush.Subscription{}
+			r.users, r.Browsers = map[string]string{}, map[string][]browser{}
 		}
 		r.users[id] = c.User
-		r.Browsers[c.User] = append(slices.Clone(r.Browsers[c.User]), *c.Subscription)
+		r.Browsers[c.User] = append(slices.Clone(r.Browsers[c.User]), b)
 	}
+}
+
+// find returns the browser with that id, if it belongs to user.
+func (r *registry) find(user, id string) (browser, bool) {
+	for _, b := range r.Browsers[user] {
+		if subscriptionID(b.Subscription) == id {
+			return b, true
+		}
+	}
+	return browser{}, false
 }
 
 // forget removes a browser, if it is there.
@@ -194,7 +220,9 @@ func (r *registry) forget(id string) {
 		return
 	}
 	delete(r.users, id)
-	rest := slices.DeleteFunc(slices.Clone(r.Browsers[user]), func(s webpush.Subscription) bool { return subscriptionID(s) == id })
+	rest := slices.DeleteFunc(slices.Clone(r.Browsers[user]), func(b browser) bool {
+		return subscriptionID(b.Subscription) == id
+	})
 	if r.Browsers[user] = rest; len(rest) == 0 {
 		delete(r.Browsers, user)
 	}

@@ -48,9 +48,10 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 			s := webpush.Subscription{Endpoint: "https://push.example/" + rapid.StringMatching("[a-m]").Draw(t, "browser")}
 			s.Keys.Auth = rapid.SampledFrom([]string{"x", "y"}).Draw(t, "auth")
 			c := command{
-				Kind: rapid.SampledFrom([]string{"begin", "subscribe", "subscribe", "unsubscribe", "gone", "tell"}).Draw(t, "kind"),
-				User: rapid.SampledFrom([]string{"junho", "sora"}).Draw(t, "user"),
-				ID:   subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Place, To: fmt.Sprint(len(log)),
+				Kind:    rapid.SampledFrom([]string{"begin", "subscribe", "subscribe", "unsubscribe", "gone", "logout", "tell"}).Draw(t, "kind"),
+				User:    rapid.SampledFrom([]string{"junho", "sora"}).Draw(t, "user"),
+				Session: rapid.SampledFrom([]string{"", "s1", "s2"}).Draw(t, "session"),
+				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Place, To: fmt.Sprint(len(log)),
 				Events: []event{{ID: fmt.Sprint(len(log)), Users: []string{"junho"}}},
 			}
 			write(r, func(b *sharedlog.Batch) { log, states = append(log, b), append(states, encoded(t, r)) }, c)
@@ -72,7 +73,8 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 
 // A decision counts if none was made from the same place. The latest ones are kept for webhooks; a webhook further behind learns that.
 func TestDecisions(t *testing.T) {
-	s := newState()
+	s, chat := newState(), newTalk()
+	source := webhookSource{state: s, chat: chat}
 	tell := func(from, to string, events ...event) error {
 		return write(&s.r, nil, command{Kind: "tell", By: "n1", From: from, To: to, Events: events}).err
 	}
@@ -87,25 +89,27 @@ func TestDecisions(t *testing.T) {
 		t.Errorf("a second decision from one place: %v, want %v", err, errMoved)
 	}
 	many := make([]string, recipientsMax/4)
+	chat.edit("m1", "text")
 	for i := range 6 {
+		chat.edit(fmt.Sprint("m", i+2), "text")
 		if err := tell(fmt.Sprint(i+2), fmt.Sprint(i+3), event{ID: fmt.Sprint("m", i+2), Users: many}); err != nil {
 			t.Error(err)
 		}
 	}
-	if len(s.r.Events) != 4 || s.r.Recipients != recipientsMax || s.End() != "7" {
-		t.Errorf("%d events with %d users are kept, the end is %s", len(s.r.Events), s.r.Recipients, s.End())
+	if len(s.r.Events) != 4 || s.r.Recipients != recipientsMax || source.End() != "7" {
+		t.Errorf("%d events with %d users are kept, the end is %s", len(s.r.Events), s.r.Recipients, source.End())
 	}
-	if _, _, err := s.Events("2", 10); !errors.Is(err, outbox.ErrGone) {
+	if _, _, err := source.Events("2", 10); !errors.Is(err, outbox.ErrGone) {
 		t.Errorf("Events of what is not kept: %v", err)
 	}
-	events, next, err := s.Events("3", 3)
-	if err != nil || len(events) != 3 || events[0].ID != "m4" || next != "6" {
+	events, next, err := source.Events("3", 3)
+	if err != nil || len(events) != 1 || events[0].ID != "m4" || next != "4" {
 		t.Errorf("Events(3) = %d events, %s, %v", len(events), next, err)
 	}
-	if _, ok := s.Find("m1"); ok {
+	if _, ok := source.Find("m1"); ok {
 		t.Error("an event that is not kept was found")
 	}
-	if e, ok := s.Find("m7"); !ok || e.Type != UnseenType {
+	if e, ok := source.Find("m7"); !ok || e.Type != UnseenType {
 		t.Errorf("Find(m7) = %+v, %v", e, ok)
 	}
 }

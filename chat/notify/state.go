@@ -1,25 +1,12 @@
 package notify
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
-	"slices"
-	"strconv"
 	"sync"
-	"time"
 
-	"dongne/internal/outbox"
 	"dongne/internal/sharedlog"
-	"dongne/internal/webhook"
-	"dongne/internal/webpush"
 )
 
-// UnseenType is the type of the events that webhooks get.
-const UnseenType = "dongne.chat.message.unseen"
-
-// state is the registry behind a lock, for readers beside the log. It is the outbox of the webhooks: a cursor is how many decisions lie before
-// it.
+// state is the registry behind a lock, for readers beside the log.
 type state struct {
 	mu      sync.RWMutex
 	r       registry      // guarded by mu; only the log's goroutine changes it
@@ -94,87 +81,22 @@ func (s *state) hasBrowsers() bool {
 	return len(s.r.Browsers) > 0
 }
 
-func (s *state) browsers(user string) []webpush.Subscription {
+func (s *state) browsers(user string) []browser {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.r.Browsers[user]
 }
 
-// Events implements outbox.Source.
-func (s *state) Events(after string, limit int) (events []outbox.Event, next string, err error) {
-	seen := uint64(0)
-	if after != "" {
-		if seen, err = strconv.ParseUint(after, 10, 64); err != nil {
-			return nil, "", fmt.Errorf("notify: cursor %q", after)
-		}
-	}
+func (s *state) browser(user, id string) (browser, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	first := s.r.Told - uint64(len(s.r.Events))
-	switch {
-	case seen < first:
-		return nil, "", fmt.Errorf("notify: %w: %s", outbox.ErrGone, after)
-	case seen >= s.r.Told: // perhaps another process has more
-		return nil, strconv.FormatUint(seen, 10), nil
-	}
-	page := s.r.Events[seen-first:]
-	page = page[:min(limit, len(page))]
-	for i := range page {
-		events = append(events, page[i].encode())
-	}
-	return events, strconv.FormatUint(seen+uint64(len(page)), 10), nil
+	return s.r.find(user, id)
 }
 
-// End implements outbox.Source.
-func (s *state) End() string {
+// decisions returns the events that are retained, the number of earlier ones, and a place in chat
+// that is after all their messages. changed is closed at the next change.
+func (s *state) decisions() (events []event, dropped uint64, place string, changed <-chan struct{}) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return strconv.FormatUint(s.r.Told, 10)
-}
-
-// Wait implements outbox.Source.
-func (s *state) Wait(ctx context.Context, after string) error {
-	for {
-		s.mu.RLock()
-		changed := s.changed
-		s.mu.RUnlock()
-		if events, _, err := s.Events(after, 1); len(events) > 0 || err != nil {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-// Find implements outbox.Outbox.
-func (s *state) Find(id string) (outbox.Event, bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	i := slices.IndexFunc(s.r.Events, func(e event) bool { return e.ID == id })
-	if i < 0 {
-		return outbox.Event{}, false
-	}
-	return s.r.Events[i].encode(), true
-}
-
-// unseen is the data of an event of UnseenType.
-type unseen struct {
-	Room    string   `json:"room"`
-	Message string   `json:"message"`
-	From    string   `json:"from"`
-	Text    string   `json:"text"`
-	Users   []string `json:"users"`
-}
-
-func (e *event) encode() outbox.Event {
-	at := time.UnixMilli(e.At)
-	c := webhook.NewCloudEvent(e.ID, "/chat/rooms/"+e.Room, UnseenType, e.ID, at, unseen{e.Room, e.ID, e.From, outbox.Storable(e.Text), e.Users})
-	body, err := json.Marshal(c)
-	if err != nil {
-		panic("notify: an event does not encode: " + err.Error())
-	}
-	return outbox.Event{ID: e.ID, Type: UnseenType, Time: at, Body: body}
+	return s.r.Events, s.r.Told - uint64(len(s.r.Events)), s.r.Place, s.changed
 }

@@ -19,6 +19,7 @@ const (
 	pollInterval  = 2 * time.Second // of a log that others write to, too; and of what changes while there is nothing to do
 	snapshotSlots = 4096            // between two snapshots
 	textRunesMax  = 200             // of a message's text
+	eventBytes    = 100             // of an event in the log, without its user names
 	decisionBytes = 256 << 10       // of one entry of the log, and a message more
 )
 
@@ -106,7 +107,6 @@ func (w *watcher) fill() error {
 		}
 		now := w.config.Now()
 		for _, m := range messages {
-			m.Text = beginning(m.Text)                                     // thousands may wait
 			left := min(m.At.Add(w.config.After).Sub(now), w.config.After) // whatever the clock of its node says
 			w.queue = append(w.queue, waiting{m, now.Add(left)})
 		}
@@ -134,9 +134,9 @@ func (w *watcher) decide(now time.Time) (events []event, looked string) {
 		if len(users) == 0 {
 			continue
 		}
-		e := event{ID: m.ID, Room: m.Room, From: m.From, Text: m.Text, At: m.At.UnixMilli(), Users: users}
+		e := event{ID: m.ID, Room: m.Room, From: m.From, At: m.At.UnixMilli(), Users: users}
 		events = append(events, e)
-		bytes += len(e.Text)
+		bytes += eventBytes + len(e.From)
 		for _, user := range users {
 			bytes += len(user) + len(`"",`)
 		}
@@ -156,7 +156,7 @@ func (w *watcher) tell(events []event, looked string) error {
 	}
 	w.base, w.decided = looked, w.config.Now()
 	for i := range events {
-		w.pushEvent(&events[i])
+		w.pushEvent(&events[i], looked)
 	}
 	return nil
 }

@@ -1,6 +1,9 @@
 package room
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Unseen are the members of a room to whom a message is news, sorted: not its author, nor who has read it, has muted the room, was brought
 // into the group by a stranger and has not accepted that, or does not see the message because of a block.
@@ -23,6 +26,39 @@ func (s *State) Unseen(id, message ID) []string {
 	}
 	slices.Sort(names)
 	return names
+}
+
+// Recipients returns the current version of a message, and the subset of names who may still be
+// notified of it: members who can see it and do not block its author. A deleted message has no
+// recipients. known is false if the state does not have the message.
+func (s *State) Recipients(id, message ID, names []string) (l Line, recipients []string, known bool) {
+	r := s.rooms[id]
+	if r == nil {
+		return Line{}, nil, false
+	}
+	i, known := r.find(r.stays(message))
+	if !known {
+		return Line{}, nil, false
+	}
+	l = s.line(r, r.lines[i])
+	if l.Deleted {
+		return l, nil, true
+	}
+	for _, name := range names {
+		// History still shows a message that is older than a block, so sees is not enough.
+		if s.isMember(r, name) && s.sees(s.users[name], r, r.lines[i]) && !s.blocks(name, l.Author) {
+			recipients = append(recipients, name)
+		}
+	}
+	return l, recipients, true
+}
+
+// NotificationText returns the message's text, or a paper clip if it has only attachments.
+func (m Message) NotificationText() string {
+	if strings.TrimFunc(m.Text, blank) == "" {
+		return "📎"
+	}
+	return m.Text
 }
 
 // isUnread says whether a user has read neither a message nor a copy of it that gave way.

@@ -3,6 +3,7 @@ package room
 import (
 	"slices"
 	"testing"
+	"time"
 )
 
 // A message is news to whoever has not read it, wants to hear of the room, and does not block its author.
@@ -29,5 +30,33 @@ func TestUnseen(t *testing.T) {
 	b.must(Fact{Kind: Deleted, By: "ana", Room: id, Message: hello})
 	if got := b.state.Unseen(id, hello); got != nil {
 		t.Errorf("after it was deleted, to %v", got)
+	}
+}
+
+// A pending notification is dropped for users who can no longer see the message or block its author.
+func TestRecipients(t *testing.T) {
+	b := people(t)
+	names := []string{"blocks", "leaves", "stays"}
+	id := b.must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: append([]string{"ana"}, names...)}).ID
+	hello := b.must(Fact{Kind: Posted, By: "ana", Room: id, Text: "hello"}).ID
+	check := func(when string, want ...string) {
+		t.Helper()
+		if _, got, known := b.state.Recipients(id, hello, names); !known || !slices.Equal(got, want) {
+			t.Errorf("%s: recipients %v, known %v; want %v", when, got, known, want)
+		}
+	}
+	check("at first", names...)
+	b.must(Fact{Kind: Blocked, By: "blocks", Target: "ana"})
+	check("after a block", "leaves", "stays")
+	b.must(Fact{Kind: Left, By: "leaves", Room: id, Target: "leaves"})
+	check("after leaving", "stays")
+	b.state.Retain(Retention{Group: 24 * time.Hour}, hello.Time().Add(25*time.Hour))
+	check("after expiry")
+	b.state.Retain(nil, hello.Time())
+	check("without retention", "stays")
+	b.must(Fact{Kind: Deleted, By: "ana", Room: id, Message: hello})
+	check("after deletion")
+	if _, _, known := b.state.Recipients(id, hello+1, names); known {
+		t.Error("a message that was never posted is known")
 	}
 }

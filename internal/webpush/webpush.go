@@ -56,7 +56,10 @@ func Topic(text string) string {
 var topicForm = regexp.MustCompile(`^[A-Za-z0-9_-]{0,32}$`)
 
 // Outcome is what came of a message.
-type Outcome struct{ webhook.Outcome }
+type Outcome struct {
+	webhook.Outcome
+	Reason string // the start of the response body, if the push service rejected the message
+}
 
 // Gone says that the subscription has ended: there is no use in another message to it.
 func (o Outcome) Gone() bool { return o.Status == http.StatusNotFound || o.Status == http.StatusGone }
@@ -71,16 +74,17 @@ var errMessage = errors.New("webpush")
 
 // Client sends messages. Any number of goroutines may use it, if they may use its random.
 type Client struct {
-	http    *webhook.Client
-	key     *token.Private
-	public  string
-	contact string
-	random  io.Reader
+	transport    http.RoundTripper
+	allowPrivate bool
+	key          *token.Private
+	public       string
+	contact      string
+	random       io.Reader
 }
 
 // NewClient returns a client that signs with an ES256 key. Browsers subscribe for this key alone, so it must stay the same. contact is whom a push
-// service tells of trouble, as mailto: or https: URL. random draws what encrypts.
-func NewClient(http *webhook.Client, key *token.Private, contact string, random io.Reader) (*Client, error) {
+// service tells of trouble, as mailto: or https: URL. random draws what encrypts. transport and allowPrivate are as in webhook.NewClient.
+func NewClient(transport http.RoundTripper, allowPrivate bool, key *token.Private, contact string, random io.Reader) (*Client, error) {
 	public, ok := key.Key().Public.(*ecdsa.PublicKey)
 	if !ok {
 		return nil, fmt.Errorf("webpush: a key for %s, want %s", key.Key().Alg, token.ES256)
@@ -92,7 +96,10 @@ func NewClient(http *webhook.Client, key *token.Private, contact string, random 
 	if err != nil {
 		return nil, fmt.Errorf("webpush: %w", err)
 	}
-	return &Client{http: http, key: key, public: base64.RawURLEncoding.EncodeToString(point), contact: contact, random: random}, nil
+	return &Client{
+		transport: transport, allowPrivate: allowPrivate,
+		key: key, public: base64.RawURLEncoding.EncodeToString(point), contact: contact, random: random,
+	}, nil
 }
 
 // PublicKey is what a page gives to PushManager.subscribe as applicationServerKey.
@@ -108,11 +115,13 @@ func (c *Client) Send(ctx context.Context, s Subscription, m Message, now time.T
 	if err != nil {
 		return failed(err)
 	}
-	return Outcome{c.http.Post(ctx, s.Endpoint, header, body, now)}
+	recorder := &reasonRecorder{next: c.transport}
+	outcome := webhook.NewClient(recorder, c.allowPrivate).Post(ctx, s.Endpoint, header, body, now)
+	return Outcome{Outcome: outcome, Reason: recorder.reason}
 }
 
 func failed(err error) Outcome {
-	return Outcome{webhook.Outcome{Err: fmt.Errorf("%w: %w", errMessage, err)}}
+	return Outcome{Outcome: webhook.Outcome{Err: fmt.Errorf("%w: %w", errMessage, err)}}
 }
 
 func (c *Client) header(s Subscription, m Message, now time.Time) (http.Header, error) {

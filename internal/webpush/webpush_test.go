@@ -28,7 +28,7 @@ func newClient(t *testing.T, allowPrivate bool) *webpush.Client {
 	}
 	transport := webhook.NewTransport(allowPrivate)
 	t.Cleanup(transport.CloseIdleConnections)
-	c, err := webpush.NewClient(webhook.NewClient(transport, allowPrivate), key, "mailto:ops@dongne.example", random)
+	c, err := webpush.NewClient(transport, allowPrivate, key, "mailto:ops@dongne.example", random)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,6 +89,31 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
+// A rejection comes with the push service's reason, shortened and without the secret endpoint.
+func TestReason(t *testing.T) {
+	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
+	for _, test := range []struct {
+		status     int
+		body, want string
+	}{
+		{403, `{"reason":"BadJwtToken"}` + "\n", `{"reason":"BadJwtToken"}`},
+		{400, "no subscription at /push/secret-token", "no subscription at /push/[redacted]"},
+		{500, strings.Repeat("가", 1000), strings.Repeat("가", 170)},
+		{201, "created", ""},
+	} {
+		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(test.status)
+			w.Write([]byte(test.body))
+		}))
+		subscription := browser.Subscription(service.URL + "/push/secret-token")
+		o := c.Send(t.Context(), subscription, webpush.Message{}, time.Now())
+		service.Close()
+		if o.Status != test.status || o.Reason != test.want {
+			t.Errorf("status %d, reason %q; want %d, %q", o.Status, o.Reason, test.status, test.want)
+		}
+	}
+}
+
 // What cannot be sent is refused before anybody is asked, and so is a push service at an address that is not public.
 func TestRefused(t *testing.T) {
 	reached := false
@@ -126,7 +151,7 @@ func TestRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := webpush.NewClient(nil, edDSA, "mailto:a@b.example", random); err == nil {
+	if _, err := webpush.NewClient(nil, false, edDSA, "mailto:a@b.example", random); err == nil {
 		t.Error("a key that no push service takes was taken")
 	}
 }

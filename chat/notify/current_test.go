@@ -1,0 +1,284 @@
+package notify
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/webpush"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// wantTexts compares the texts of the pushes, and then of the webhook events, since the last call.
+func (c *cluster) wantTexts(when string, want ...string) {
+	c.t.Helper()
+	pushes, hooks := c.internet.heard()
+	var got []string
+	for _, p := range pushes {
+		var content payload
+		if err := json.Unmarshal([]byte(p.Text), &content); err != nil {
+			c.t.Fatal(err)
+		}
+		got = append(got, content.Text)
+	}
+	for _, body := range hooks {
+		var e struct{ Data unseen }
+		if err := json.Unmarshal([]byte(body), &e); err != nil {
+			c.t.Fatal(err)
+		}
+		got = append(got, e.Data.Text)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		c.t.Errorf("notifications %s (-want +got):\n%s", when, diff)
+	}
+}
+
+// unavailable is the response of a push service that fails temporarily.
+func unavailable(_ string, w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }
+
+func TestEveryPushAttemptReadsTheMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.internet.answer = unavailable
+		c.subscribe(c.open("n1"), "junho", 1)
+		id := c.talk.say("junho")
+		after(t, After-time.Second)
+		c.talk.edit(id, "first edit")
+		after(t, 2*time.Second)
+		c.wantTexts("at the first attempt", "first edit")
+		c.talk.edit(id, "second edit")
+		after(t, pushWaits[0])
+		c.wantTexts("at the second attempt", "second edit")
+		c.talk.edit(id, "")
+		after(t, time.Hour)
+		c.wantTexts("after the deletion")
+	})
+}
+
+func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		n := c.open("n1")
+		hook, _, err := n.Webhooks().Create(t.Context(), "admin", "k", "http://ops.example/", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		requests := 0
+		c.internet.hookAnswer = func(w http.ResponseWriter) {
+			requests++
+			switch requests {
+			case 1: // for the first message
+				c.talk.edit("m0001", "")
+				w.WriteHeader(http.StatusServiceUnavailable)
+			case 2: // for the second, while the third is already due
+				c.talk.edit("m0003", "edited")
+			}
+		}
+		c.talk.setBehind(true)
+		for range 3 {
+			c.talk.say("junho")
+		}
+		after(t, time.Minute)
+		c.wantTexts("while the messages cannot be read")
+		c.talk.setBehind(false)
+		after(t, time.Hour)
+		c.wantTexts("afterwards", "text 1", "text 2", "edited")
+		if _, err := n.Webhooks().Resend(t.Context(), hook.ID, "m0001"); err == nil {
+			t.Error("the event of a deleted message was resent")
+		}
+	})
+}
+
+// A logout counts even if it happened while chat was down, and only for that session's browser.
+func TestLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		n := c.open("n1")
+		id := c.subscribeIn(n, "junho", "laptop", 1)
+		c.subscribeIn(n, "junho", "phone", 2)
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		c.auth.ended.Store("laptop", true)
+		n = c.open("n1")
+		c.talk.say("junho")
+		after(t, time.Minute)
+		if pushes, _ := c.internet.heard(); len(pushes) != 1 || pushes[0].Path != "/browser/2" {
+			t.Errorf("pushes %+v, want one for the phone", pushes)
+		}
+		if err := n.Unsubscribe(t.Context(), "junho", id); !errors.Is(err, ErrUnknown) {
+			t.Errorf("Unsubscribe after the logout = %v, want %v", err, ErrUnknown)
+		}
+		c.subscribeIn(n, "junho", "laptop again", 1)
+		c.talk.say("junho")
+		after(t, time.Minute)
+		c.wantTexts("after a new login", "text 2", "text 2")
+	})
+}
+
+func TestRetryStopsWithTheSubscription(t *testing.T) {
+	for name, change := range map[string]func(*cluster, *Notifier){
+		"logout":       func(c *cluster, _ *Notifier) { c.auth.ended.Store("s_junho", true) },
+		"another user": func(c *cluster, n *Notifier) { c.subscribe(n, "sora", 1) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			c.internet.answer = unavailable
+			n := c.open("n1")
+			c.subscribe(n, "junho", 1)
+			c.talk.say("junho")
+			after(t, After+time.Second)
+			c.wantTexts("before "+name, "text 1")
+			change(c, n)
+			after(t, time.Hour)
+			c.wantTexts("after " + name)
+		})
+	}
+}
+
+// A subscription is not removed for its old session if a new one has just registered it.
+func TestLoginDuringSessionCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		n := c.open("n1")
+		c.subscribeIn(n, "junho", "old", 1)
+		c.auth.ended.Store("old", true)
+		c.auth.before = func() { c.subscribeIn(n, "junho", "new", 1) }
+		c.talk.say("junho")
+		after(t, time.Minute)
+		c.talk.say("junho")
+		after(t, time.Minute)
+		c.wantTexts("in the new session", "text 2")
+	})
+}
+
+func TestAuthCannotCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.subscribe(c.open("n1"), "junho", 1)
+		c.auth.status.Store(http.StatusServiceUnavailable)
+		c.talk.say("junho")
+		after(t, 2*time.Minute)
+		c.wantTexts("while auth is down")
+		c.auth.status.Store(http.StatusOK)
+		after(t, time.Hour)
+		c.wantTexts("when auth is back", "text 1")
+		c.auth.status.Store(http.StatusNotFound)
+		c.talk.say("junho")
+		after(t, time.Minute)
+		c.wantTexts("with an auth that lacks the route", "New message")
+	})
+}
+
+// In this data directory of 69627d4, junho subscribed browser 1 and got one push. The subscription
+// has no session, so its pushes contain nothing private until it is registered again.
+func TestStoredSubscription(t *testing.T) {
+	const key = "BIjNhcmfvsEL8epXGe4p1GQ8qrEEYFctzDHMu4XicCCzeMiZiX85j8HB98VAYaodwjok9gPSQLpsEC8NJ30iEz4"
+	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		s, err := store.Open("file", dir, "chat")
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, err := OpenIn(t.Context(), s, Config{
+			Chat: c.talk, Sessions: c.auth.client(), Name: "n1", Contact: "mailto:ops@dongne.example",
+			AllowPrivate: true, Transport: c.internet,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Close()
+		browsers := n.state.browsers("junho")
+		events, _, _, _ := n.state.decisions()
+		if n.Key() != key || len(browsers) != 1 || len(events) != 1 {
+			t.Fatalf("key %s, browsers %+v, events %+v", n.Key(), browsers, events)
+		}
+		after(t, time.Minute)
+
+		at := time.Now().UTC().Format(time.RFC3339)
+		c.talk.say("junho")
+		after(t, time.Minute)
+		want := `{"room":"","message":"","from":"","text":"New message","at":"` + at + `"}`
+		pushes, _ := c.internet.heard()
+		if len(pushes) != 1 || pushes[0].Text != want || pushes[0].Topic == webpush.Topic("r1") {
+			t.Errorf("pushes %+v, want %s without the room's topic", pushes, want)
+		}
+
+		if _, err := n.Subscribe(t.Context(), "junho", "s1", browsers[0].Subscription); err != nil {
+			t.Fatal(err)
+		}
+		c.talk.say("junho")
+		after(t, time.Minute)
+		c.wantTexts("after subscribing again", "text 2")
+	})
+}
+
+// A snapshot of 69627d4 has subscriptions without a session, and events with a text.
+func TestStoredSnapshot(t *testing.T) {
+	const browsers = `"browsers":{"junho":[{"endpoint":"https://push.example/1","keys":{"p256dh":"p","auth":"a"}}]}`
+	const event = `{"id":"m1","room":"r1","from":"minji",%s"at":1,"users":["junho"]}`
+	const snapshot = `{"told":1,"events":[` + event + `],"recipients":1,` + browsers + `}`
+	var r registry
+	if err := r.Restore(fmt.Appendf(nil, snapshot, `"text":"hello",`)); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(fmt.Sprintf(snapshot, ""), encoded(t, &r)); diff != "" {
+		t.Errorf("the next snapshot (-want +got):\n%s", diff)
+	}
+}
+
+// lineCounter counts the log lines that contain a text.
+type lineCounter struct {
+	text  string
+	count atomic.Int32
+}
+
+func (l *lineCounter) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), l.text) {
+		l.count.Add(1)
+	}
+	return len(line), nil
+}
+
+func TestRejectionIsExplained(t *testing.T) {
+	const defaultContact = "mailto:webmaster@localhost"
+	for _, test := range []struct {
+		contact, service, text string
+		lines                  int32
+	}{
+		{defaultContact, "https://push.example", "PUSH_CONTACT", 1},
+		{defaultContact, "http://127.0.0.1", "PUSH_CONTACT", 0},
+		{"mailto:ops@dongne.example", "https://push.example", "PUSH_CONTACT", 0},
+		{defaultContact, "http://127.0.0.1", "reason=BadJwtToken", 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			log := &lineCounter{text: test.text}
+			c := newCluster(t)
+			c.contact, c.logger = test.contact, slog.New(slog.NewTextHandler(log, nil))
+			c.internet.answer = func(_ string, w http.ResponseWriter) {
+				http.Error(w, "BadJwtToken", http.StatusForbidden)
+			}
+			s := c.internet.browsers["/browser/1"].Subscription(test.service + "/browser/1")
+			if _, err := c.open("n1").Subscribe(t.Context(), "junho", "s1", s); err != nil {
+				t.Fatal(err)
+			}
+			c.talk.say("junho")
+			c.talk.say("junho")
+			after(t, time.Minute)
+			if got := log.count.Load(); got != test.lines {
+				t.Errorf("%+v: %d log lines", test, got)
+			}
+		})
+	}
+}

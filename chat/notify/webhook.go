@@ -1,0 +1,125 @@
+package notify
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"dongne/internal/outbox"
+	"dongne/internal/webhook"
+)
+
+// UnseenType is the type of the events that webhooks get.
+const UnseenType = "dongne.chat.message.unseen"
+
+// unseen is the data of an event of UnseenType.
+type unseen struct {
+	Room    string   `json:"room"`
+	Message string   `json:"message"`
+	From    string   `json:"from"`
+	Text    string   `json:"text"`
+	Users   []string `json:"users"`
+}
+
+// webhookSource is the outbox of the webhooks. A cursor is the number of decisions before it.
+type webhookSource struct {
+	state *state
+	chat  Chat
+}
+
+// Events implements outbox.Source. It skips decisions that have no recipients left. It returns at
+// most one event, because the text of a second one could change while the first is being sent.
+func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, error) {
+	cursor, err := parseCursor(after)
+	if err != nil {
+		return nil, "", err
+	}
+	events, dropped, place, _ := s.state.decisions()
+	if cursor < dropped {
+		return nil, "", fmt.Errorf("notify: %w: %s", outbox.ErrGone, after)
+	}
+	// The cursor is past the end if another process has read more of the log.
+	for ; cursor-dropped < uint64(len(events)); cursor++ {
+		e, ok, err := s.render(&events[cursor-dropped], place)
+		if err != nil {
+			return nil, "", err
+		}
+		if ok {
+			return []outbox.Event{e}, strconv.FormatUint(cursor+1, 10), nil
+		}
+	}
+	return nil, strconv.FormatUint(cursor, 10), nil
+}
+
+// End implements outbox.Source.
+func (s webhookSource) End() string {
+	events, dropped, _, _ := s.state.decisions()
+	return strconv.FormatUint(dropped+uint64(len(events)), 10)
+}
+
+// Wait implements outbox.Source.
+func (s webhookSource) Wait(ctx context.Context, after string) error {
+	cursor, err := parseCursor(after)
+	if err != nil {
+		return err
+	}
+	for {
+		events, dropped, _, changed := s.state.decisions()
+		if cursor < dropped+uint64(len(events)) {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Find implements outbox.Outbox. It does not find an event that has no recipients left.
+func (s webhookSource) Find(id string) (outbox.Event, bool) {
+	events, _, place, _ := s.state.decisions()
+	i := slices.IndexFunc(events, func(e event) bool { return e.ID == id })
+	if i < 0 {
+		return outbox.Event{}, false
+	}
+	e, ok, err := s.render(&events[i], place)
+	return e, ok && err == nil
+}
+
+func parseCursor(text string) (uint64, error) {
+	if text == "" {
+		return 0, nil
+	}
+	cursor, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("notify: invalid cursor %q", text)
+	}
+	return cursor, nil
+}
+
+// render builds the webhook event of a decision from the message's current state. It returns false
+// if no recipients are left.
+func (s webhookSource) render(e *event, place string) (outbox.Event, bool, error) {
+	m := e.message(place)
+	text, users, err := s.chat.Current(m, e.Users)
+	if err != nil || len(users) == 0 {
+		return outbox.Event{}, false, err
+	}
+	text = outbox.Storable(beginning(text))
+	data := unseen{Room: m.Room, Message: m.ID, From: m.From, Text: text, Users: users}
+	cloudEvent := webhook.NewCloudEvent(m.ID, "/chat/rooms/"+m.Room, UnseenType, m.ID, m.At, data)
+	body, err := json.Marshal(cloudEvent)
+	if err != nil {
+		panic("notify: an event does not encode: " + err.Error())
+	}
+	return outbox.Event{ID: m.ID, Type: UnseenType, Time: m.At, Body: body}, true, nil
+}
+
+// message returns the message of a decision. place is any place after that message.
+func (e *event) message(place string) Message {
+	return Message{ID: e.ID, Room: e.Room, From: e.From, At: time.UnixMilli(e.At), Place: place}
+}

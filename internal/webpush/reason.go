@@ -1,0 +1,38 @@
+package webpush
+
+import (
+	"io"
+	"net/http"
+	"path"
+	"strings"
+)
+
+const (
+	maxReasonBytes = 512
+	minSecretBytes = 8 // a shorter path segment is not a secret, and may be an ordinary word
+)
+
+// reasonRecorder is the transport of one request. It records the start of an error response's body,
+// which package webhook discards.
+type reasonRecorder struct {
+	next   http.RoundTripper
+	reason string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *reasonRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.next.RoundTrip(r)
+	if err != nil || response.StatusCode/100 == 2 {
+		return response, err
+	}
+	// The status decides the outcome, so a body that breaks off is not an error.
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReasonBytes))
+	t.reason = strings.TrimSpace(strings.ToValidUTF8(string(body), ""))
+	// The reason is logged, and the endpoint is a secret.
+	for _, secret := range []string{path.Base(r.URL.Path), r.URL.RawQuery} {
+		if len(secret) >= minSecretBytes {
+			t.reason = strings.ReplaceAll(t.reason, secret, "[redacted]")
+		}
+	}
+	return response, nil
+}
