@@ -2,10 +2,13 @@ package main
 
 import (
 	"encoding/base64"
+	"errors"
 	"net/url"
 	"strings"
 	"testing"
 	"time"
+
+	"dongne/internal/token"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -68,4 +71,64 @@ func TestAPIKey(t *testing.T) {
 		ana.do("POST", "/api-keys", map[string]any{"name": name, "days": 2000}).want(400, want)
 	}
 	ana.do("POST", "/api-keys", map[string]any{"name": strings.Repeat("가", 40)}).want(201, "")
+}
+
+// TestLimitedKey: verifiers that do not know limited keys reject them, and so does forward
+// authentication.
+func TestLimitedKey(t *testing.T) {
+	a := start(t)
+	root := a.as("root")
+	limited := root.createKey(object{"scope": []string{"pay:write"}, "limited": true}).Key
+	unlimited := root.createKey(object{"scope": []string{"pay:write"}}).Key
+	a.stop()
+	a.open()
+	older := a.verifier()
+	older.want(t, "an unlimited key", unlimited, true)
+	as{a, unlimited, ""}.do("GET", "/authz/ext-authz/wiki", nil).want(200, "")
+	access := decode[pair](a.nobody().refresh(limited).want(200, "")).Access
+	for _, credential := range []string{limited, access, a.upstreamToken(limited)} {
+		if _, err := older.Verify(credential); !errors.Is(err, token.ErrAudience) {
+			t.Errorf("an older verifier returns %v, want ErrAudience", err)
+		}
+		as{a, credential, ""}.do("GET", "/authz/ext-authz/wiki", nil).want(401, "")
+	}
+}
+
+// TestReviewKeys: an administrator pages through all users' keys and revokes one.
+func TestReviewKeys(t *testing.T) {
+	a := start(t)
+	root, ana := a.as("root"), a.logIn("ana")
+	anaKey := as{a, ana.Access, ""}.createKey(object{})
+	rootKey := root.createKey(object{"scope": []string{"admin"}, "limited": true})
+	type listed struct {
+		User, Scope string
+		Limited     bool
+	}
+	list := func() map[string]listed {
+		keys := map[string]listed{}
+		for cursor, more := "", true; more; more = cursor != "" {
+			page := decode[pageOf[struct {
+				ID string
+				listed
+			}]](root.do("GET", "/api-keys?limit=1&cursor="+cursor, nil).want(200, ""))
+			for _, key := range page.Items {
+				keys[key.ID] = key.listed
+			}
+			cursor = page.Next
+		}
+		return keys
+	}
+	want := map[string]listed{anaKey.Session.ID: {"ana", "", false}, rootKey.Session.ID: {"root", "admin", true}}
+	if diff := cmp.Diff(want, list()); diff != "" {
+		t.Errorf("keys mismatch (-want +got):\n%s", diff)
+	}
+	root.do("GET", "/api-keys?cursor=x", nil).want(400, "query-invalid")
+	root.do("DELETE", "/api-keys/"+ana.Session, nil).want(404, "unknown") // a login is not a key
+	root.do("DELETE", "/api-keys/"+anaKey.Session.ID, nil).want(204, "")
+	root.do("DELETE", "/api-keys/"+anaKey.Session.ID, nil).want(204, "")
+	a.nobody().refresh(anaKey.Key).want(400, "invalid_grant")
+	delete(want, anaKey.Session.ID)
+	if diff := cmp.Diff(want, list()); diff != "" {
+		t.Errorf("keys after the revocation mismatch (-want +got):\n%s", diff)
+	}
 }

@@ -13,6 +13,10 @@ info:
     **Access tokens** are JWTs after RFC 9068 (ES256 or EdDSA, typ at+jwt), good for 5 minutes, with iss, aud (dongne), exp,
     iat, jti, sub, sid (of a session), client_id (of a client), scope and groups. A user's scope is his groups.
 
+    **Credentials.** Only a user's own login session can change their account or create credentials for it. An app's token, an API key
+    or a service token can administer other users if it has the scope admin. An upstream token (one with an act claim) is accepted only
+    at /userinfo. docs/auth.md has the complete table.
+
     **Refresh tokens** are opaque, good for 30 days since the last use and 180 days since the log-in, and each is good once. A
     client that lost the answer sends the same token again, at once or days later: until the successor was used it gets the same
     one, with a new access token. Two requests at the same time get the same successor, too. A token whose successor was used
@@ -182,7 +186,9 @@ paths:
     post:
       operationId: logOut
       summary: End the session of the access token
-      description: With a form in the body, it is the same as GET.
+      description: |
+        Ending a login session also ends the app sessions that it authorized without the scope offline_access. With a form in the body,
+        this route is the same as GET.
       responses:
         "200":
           $ref: "#/components/responses/Question"
@@ -574,13 +580,67 @@ paths:
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /api-keys:
+    get:
+      operationId: listAPIKeys
+      summary: List the API keys of all users, for administrators
+      parameters:
+        - name: limit
+          in: query
+          schema:
+            type: integer
+            minimum: 1
+            maximum: 500
+            default: 500
+        - name: cursor
+          in: query
+          description: The next of the previous page.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: A page of the keys that are neither revoked nor expired.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [id, user, name, scope, limited, created_at, expires_at]
+                      properties:
+                        id:
+                          type: string
+                        user:
+                          type: string
+                          description: The owner's id.
+                        name:
+                          type: string
+                        scope:
+                          type: string
+                          description: Separated by spaces.
+                        limited:
+                          type: boolean
+                        created_at:
+                          $ref: "#/components/schemas/Time"
+                        expires_at:
+                          $ref: "#/components/schemas/Time"
+                  next:
+                    type: string
+                    description: The cursor of the next page; absent on the last page.
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
     post:
       operationId: addAPIKey
-      summary: Get a key by which a program speaks for me
+      summary: Create an API key
       description: |
-        For programs that cannot renew tokens. Every service takes it as a bearer token, and POST /oauth2/token as a refresh token. It may
-        do what I may, but of rights only those of its scope, and it cannot change my account. It is among my sessions, where I can end it;
-        a new password ends it, too. 403 scope-missing for a right that I do not have; 507 full: a quarter of one's sessions can be keys.
+        For programs that cannot refresh tokens. Every service accepts a key as a bearer token, and POST /oauth2/token as a refresh token.
+        No key can change its owner's account. A key is listed among the owner's sessions, where they can revoke it; a new password also
+        revokes it. 403 scope-missing for a scope that is not one of the user's groups; 507 full beyond 25 keys.
       requestBody:
         required: true
         content:
@@ -603,6 +663,12 @@ paths:
                   minimum: 1
                   maximum: 1830
                   default: 90
+                limited:
+                  type: boolean
+                  default: false
+                  description: |
+                    Recommended. A limited key works only on routes that its scopes grant. An unlimited key also acts as its owner on
+                    all ordinary routes: it can read their chats and spend their money.
       responses:
         "201":
           description: The key, which nobody can tell later.
@@ -617,6 +683,23 @@ paths:
                     type: string
                   session:
                     $ref: "#/components/schemas/Session"
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+  /api-keys/{key}:
+    delete:
+      operationId: revokeAPIKey
+      summary: Revoke any user's API key, for administrators
+      description: 404 unknown. 403 not-a-session if a key or an app's token tries to revoke a key of its own owner.
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: The id from the list, not the secret key.
+          schema:
+            type: string
+      responses:
+        "204":
+          description: The key is revoked.
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /account:
@@ -1091,8 +1174,8 @@ paths:
           $ref: "#/components/responses/ProblemAnswer"
     delete:
       operationId: removeClient
-      summary: Forget an app
-      description: Its refresh tokens are worth nothing then, also if it is registered again. 404 client-unknown.
+      summary: Remove an app
+      description: This revokes its access and refresh tokens, and deletes the users' consents. 404 client-unknown.
       responses:
         "204":
           description: It is forgotten.
@@ -1181,7 +1264,8 @@ paths:
         if the scope has openid.
 
         refresh_token: returns the next pair. Only the app that opened a session can refresh it. The scope follows the user's current
-        groups.
+        groups. A narrower scope in the request narrows this access token and its groups, but not the refresh token; a wider one is
+        invalid_scope.
 
         client_credentials: returns a service token, which has no session and no refresh token.
 
@@ -1241,7 +1325,8 @@ paths:
       description: |
         Of a refresh token (any of its session that was ours, also one that was used) the session ends; an access token alone is
         revoked, and its session goes on. Who has a token may revoke it. What is no token of ours is answered like the others. 507
-        full when very many were revoked in the last minutes: of an access token alone; a session can always be ended.
+        full when very many were revoked in the last minutes: of an access token alone; a session can always be ended. An upstream
+        token is unsupported_token_type, because it ends with the token that it was exchanged for.
       security: []
       requestBody:
         $ref: "#/components/requestBodies/Token"
@@ -1856,7 +1941,7 @@ paths:
       description: |
         A JSON object a line, at most 16 KiB each and 256 MiB together: token_sha256 (64 hexadecimal digits) or token, user (his id
         or login), expires_at, and revoked. What is known stays, but that it may become revoked, or expire later. After an error the whole may be
-        sent again. 400 line-invalid.
+        sent again. 400 line-invalid. With an API key or an app's token, a valid session of the caller's own user counts as refused.
       requestBody:
         required: true
         content:
@@ -2054,14 +2139,14 @@ components:
             properties:
               error:
                 type: string
-                enum: [invalid_request, invalid_client, invalid_grant, invalid_scope, unauthorized_client, unsupported_grant_type]
+                enum: [invalid_request, invalid_client, invalid_grant, invalid_scope, unauthorized_client, unsupported_grant_type, unsupported_token_type]
               error_description:
                 type: string
     ProblemAnswer:
       description: |
         What went wrong, after RFC 9457. Beside what the operation says: 400 with codes that begin with json-, request-invalid,
-        query-invalid; 401 unauthenticated, token-invalid; 400 authorization-invalid; 403 scope-missing, not-a-session (a
-        client's token), cross-origin; 404 user-unknown; 413, 415; 429 throttled; 503 store-unavailable, keys-unavailable, busy, overloaded;
+        query-invalid; 401 unauthenticated, token-invalid; 400 authorization-invalid; 403 scope-missing, not-a-session (the
+        route needs a login session), cross-origin; 404 user-unknown; 413, 415; 429 throttled; 503 store-unavailable, keys-unavailable, busy, overloaded;
         507 store-full, full.
       headers:
         Retry-After:
@@ -2243,6 +2328,9 @@ components:
         scope:
           type: string
           description: The rights of that key.
+        limited:
+          type: boolean
+          description: Present if that key is limited to its scope.
     Revocation:
       type: object
       additionalProperties: false

@@ -27,11 +27,12 @@ type Profile struct {
 // ChangeProfile is PATCH /account.
 func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 	var body Profile
-	user, session, err := h.personSending(r, &body)
-	if err == nil {
-		err = h.Node.ChangeProfile(r.Context(), user, node.Profile{Login: body.Login, Name: body.Name, Email: body.Email}, body.Password, fromSession(r, session))
+	if err := serve.Decode(r, &body); err != nil {
+		return err
 	}
-	if err != nil {
+	user := callerOf(r).user
+	profile := node.Profile{Login: body.Login, Name: body.Name, Email: body.Email}
+	if err := h.Node.ChangeProfile(r.Context(), user, profile, body.Password, From(r)); err != nil {
 		return err
 	}
 	return h.tell(w, user)
@@ -40,24 +41,23 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 // DeleteAccount is DELETE /account.
 func (h Handlers) DeleteAccount(w http.ResponseWriter, r *http.Request) error {
 	var body Confirmation
-	user, session, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.Leave(r.Context(), user, body.Password, fromSession(r, session)))
+	return noContent(w, h.Node.Leave(r.Context(), callerOf(r).user, body.Password, From(r)))
 }
 
 // RemoveUser is DELETE /users/{user}.
-func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 	id, err := h.whom(r)
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Node.RemoveUser(r.Context(), &realm.RemoveUser{User: id, By: by, Address: address(r)}))
+	return noContent(w, h.Node.RemoveUser(r.Context(), &realm.RemoveUser{User: id, By: callerOf(r).user, Address: address(r)}))
 }
 
 // Users is GET /users, newest first.
-func (h Handlers) Users(w http.ResponseWriter, r *http.Request, _ string) error {
+func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 50, 500)
 	if err != nil {
 		return err
@@ -117,13 +117,6 @@ func (h Handlers) departures(after uint64) departures {
 
 // Departures is GET /departures: who has left, as a list or as a stream.
 func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
-	caller, err := h.caller(r)
-	if err == nil && !caller.May(adminScope) {
-		_, err = serve.Scope(r, DeparturesScope)
-	}
-	if err != nil {
-		return err
-	}
 	after, stream, err := following(r)
 	if err != nil {
 		return err

@@ -78,14 +78,7 @@ func Handle(handle serve.Handler) serve.Handler {
 
 // From says where a request comes from.
 func From(r *http.Request) node.From {
-	return node.From{Address: serve.Address(r), Agent: r.UserAgent()}
-}
-
-// fromSession is From, with the session that the request is of.
-func fromSession(r *http.Request, session realm.SessionID) node.From {
-	from := From(r)
-	from.Session = session
-	return from
+	return node.From{Address: serve.Address(r), Agent: r.UserAgent(), Session: callerOf(r).session}
 }
 
 // refused are the statuses of the realm's refusals; the others are conflicts.
@@ -167,12 +160,6 @@ func logProblem(err *sharedlog.Error) error {
 		detail = "the request was given up"
 	}
 	return serve.Problem(status, code, "%s", detail).Outcome(err.Outcome.String()).RetryAfter(time.Second).Because(err)
-}
-
-// unavailable says whether an error is about this service and not about what it was asked.
-func unavailable(err error) bool {
-	var log *sharedlog.Error
-	return errors.Is(err, verify.ErrUnavailable) || errors.As(err, &log)
 }
 
 // details say the refusals that a client may meet for people.

@@ -3,12 +3,14 @@ package api
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"dongne/auth/node"
+	"dongne/auth/realm"
 	"dongne/internal/serve"
 )
 
@@ -21,22 +23,32 @@ const (
 type (
 	// APIKeyAsked is the body of POST /api-keys.
 	APIKeyAsked struct {
-		Name  string   `json:"name"`
-		Scope []string `json:"scope"`
-		Days  int      `json:"days"`
+		Name    string   `json:"name"`
+		Scope   []string `json:"scope"`
+		Days    int      `json:"days"`
+		Limited bool     `json:"limited"`
 	}
 	// APIKey is the answer. Nobody can tell the key later.
 	APIKey struct {
 		Key     string  `json:"key"`
 		Session Session `json:"session"`
 	}
+	// ListedKey is an item of GET /api-keys.
+	ListedKey struct {
+		ID      string `json:"id"`
+		User    string `json:"user"`
+		Name    string `json:"name"`
+		Scope   string `json:"scope"`
+		Limited bool   `json:"limited"`
+		Created string `json:"created_at"`
+		Expires string `json:"expires_at"`
+	}
 )
 
 // AddAPIKey is POST /api-keys.
 func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	var body APIKeyAsked
-	user, current, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
 	if n := utf8.RuneCountInString(body.Name); n == 0 || n > apiKeyNameMax || strings.ContainsFunc(body.Name, unicode.IsControl) {
@@ -46,9 +58,65 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if body.Days < 0 || body.Days > apiKeyDaysMax {
 		return serve.Problem(http.StatusBadRequest, "days-invalid", "days: want 1 to %d", apiKeyDaysMax)
 	}
-	key, session, err := h.Node.AddAPIKey(r.Context(), user, node.APIKey{Name: body.Name, Scope: body.Scope, Life: life}, From(r))
+	request := node.APIKey{Name: body.Name, Scope: body.Scope, Life: life, Limited: body.Limited}
+	key, session, err := h.Node.AddAPIKey(r.Context(), callerOf(r).user, request, From(r))
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusCreated, APIKey{key, sessionOf(session, current.String())})
+	return serve.JSON(w, http.StatusCreated, APIKey{key, sessionOf(session, "")})
+}
+
+// APIKeys is GET /api-keys: the valid keys of all users.
+func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
+	limit, err := serve.Limit(r, 500, 500)
+	if err != nil {
+		return err
+	}
+	query, err := serve.Parameters(r, []string{"limit", "cursor"})
+	if err != nil {
+		return err
+	}
+	cursor := query.Get("cursor")
+	after, ok := realm.ParseSession(cursor)
+	if cursor != "" && !ok {
+		return serve.Invalid("cursor", "%q is not a cursor of this list; send the next of the previous page", cursor)
+	}
+	if err := h.Node.Fresh(r.Context()); err != nil {
+		return err
+	}
+	var keys []realm.Session
+	h.Node.Read(func(s *realm.State) { keys = s.APIKeys(h.Node.Now().UnixMilli()) })
+	keys = slices.DeleteFunc(keys, func(x realm.Session) bool { return slices.Compare(x.ID[:], after[:]) <= 0 })
+	next := ""
+	if len(keys) > limit {
+		keys = keys[:limit]
+		next = keys[limit-1].ID.String()
+	}
+	items := make([]ListedKey, len(keys))
+	for i, x := range keys {
+		items[i] = ListedKey{x.ID.String(), x.User, x.Agent, x.Scope, x.LimitedKey(), at(x.Created), at(x.Expires)}
+	}
+	return serve.List(w, items, next)
+}
+
+// RevokeAPIKey is DELETE /api-keys/{key}: an administrator revokes any user's key.
+func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
+	if err := h.Node.Fresh(r.Context()); err != nil {
+		return err
+	}
+	id, ok := realm.ParseSession(r.PathValue("key"))
+	key, _ := h.Node.Session(id)
+	if !ok || !key.APIKey() {
+		// The value is not repeated, because it may be the secret key itself.
+		return serve.Problem(http.StatusNotFound, "unknown", "there is no such API key; use an id from GET /api-keys")
+	}
+	c := callerOf(r)
+	if !c.mayChange(key.User) {
+		return errOwnAccount
+	}
+	result, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, Any: true, By: c.user, Address: address(r)})
+	if result.Code == realm.SessionEnded {
+		err = nil
+	}
+	return noContent(w, err)
 }

@@ -78,9 +78,8 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		return err
 	}
 	code := ""
-	if err = q.check(); err == nil {
-		err = h.whoAsks(r, q)
-	}
+	h.whoAsks(r, q)
+	err = q.check()
 	if err == nil && q.mustLogIn(h.Node) {
 		if !slices.Contains(q.prompt, "none") {
 			return h.sendToLogIn(w, r, q)
@@ -168,23 +167,13 @@ func (q *asking) check() error {
 	return nil
 }
 
-// whoAsks finds out who has logged in in this browser.
-func (h Handlers) whoAsks(r *http.Request, q *asking) error {
-	user, session, err := h.person(r)
-	var problem *serve.Error
-	if errors.As(err, &problem) && problem.Status() < http.StatusInternalServerError {
-		return nil // nobody, or none who may
-	}
-	if err == nil {
-		h.Node.Read(func(s *realm.State) {
-			q.user, _ = s.User(user)
-			q.session, _ = s.Session(session)
-		})
-		if q.session.App() {
-			q.session = realm.Session{}
-		}
-	}
-	return err
+// whoAsks fills in the user who is logged in in this browser, if there is one.
+func (h Handlers) whoAsks(r *http.Request, q *asking) {
+	c := callerOf(r)
+	h.Node.Read(func(s *realm.State) {
+		q.user, _ = s.User(c.user)
+		q.session, _ = s.Session(c.session)
+	})
 }
 
 // mustLogIn says whether the user has to log in first, or again.
@@ -245,6 +234,7 @@ var scopeTexts = map[string]string{
 	node.ScopeEmail:   "Your e-mail address",
 	node.ScopePhone:   "Your phone number",
 	node.ScopeGroups:  "Which groups you are in",
+	node.ScopeOffline: "It keeps this access after you log out here",
 }
 
 func askConsent(w http.ResponseWriter, r *http.Request, q *asking, scope []string, query string) error {

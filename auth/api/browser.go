@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dongne/auth/node"
-	"dongne/auth/realm"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 )
@@ -35,7 +34,14 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	return h.cookied(w, r)
+	if err := h.cookied(w, r); err != nil {
+		return err
+	}
+	if r.URL.Path == serve.ProcessPath {
+		_, err := h.checkAccess(r, access["GET "+serve.ProcessPath])
+		return Problem(err)
+	}
+	return nil
 }
 
 // isAppsForm says whether a request is the form by which an app may send a browser here, in place of a link.
@@ -55,8 +61,8 @@ func (h Handlers) cookied(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Add("Vary", "Cookie")
 	claims, err := h.Node.Verifier().Verify(held.Access)
 	if err != nil || claims.Expires.Sub(h.Node.Now()) < renewEarly {
-		pair, err := h.Node.RefreshFor(r.Context(), held.Refresh, "", "", From(r))
-		if errors.Is(err, node.ErrGrant) || errors.Is(err, node.ErrClient) {
+		pair, err := h.Node.RefreshLogin(r.Context(), held.Refresh, From(r))
+		if errors.Is(err, node.ErrGrant) {
 			h.Cookies.Clear(w, h.secure(r))
 			return nil
 		}
@@ -86,8 +92,8 @@ func (h Handlers) Keep(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	pair, err := h.Node.RefreshFor(r.Context(), body.Refresh, "", "", From(r))
-	if errors.Is(err, node.ErrGrant) || errors.Is(err, node.ErrClient) || realm.IsAPIKey(body.Refresh) {
+	pair, err := h.Node.RefreshLogin(r.Context(), body.Refresh, From(r))
+	if errors.Is(err, node.ErrGrant) {
 		return serve.Problem(http.StatusBadRequest, "refresh-token-invalid", "refresh_token: it is unknown, expired, used or revoked, or no person's")
 	}
 	if err != nil {

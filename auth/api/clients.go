@@ -25,7 +25,7 @@ func clientOf(c realm.Client, secret string) node.Registration {
 }
 
 // Clients is GET /clients.
-func (h Handlers) Clients(w http.ResponseWriter, r *http.Request, _ string) error {
+func (h Handlers) Clients(w http.ResponseWriter, r *http.Request) error {
 	apps, err := h.Node.Apps(r.Context())
 	if err != nil {
 		return err
@@ -38,13 +38,13 @@ func (h Handlers) Clients(w http.ResponseWriter, r *http.Request, _ string) erro
 }
 
 // SetClient is PUT /clients/{client}.
-func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	var body registration
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
 	body.ID = r.PathValue("client")
-	secret, err := h.Node.Register(r.Context(), body.Registration, body.Fresh, by, From(r))
+	secret, err := h.Node.Register(r.Context(), body.Registration, body.Fresh, callerOf(r).user, From(r))
 	if wrong, is := errors.AsType[node.ErrRegistration](err); is {
 		return serve.Problem(http.StatusBadRequest, "client-invalid", "%v", wrong)
 	}
@@ -59,8 +59,9 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request, by string) e
 }
 
 // RemoveClient is DELETE /clients/{client}.
-func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request, by string) error {
-	_, err := h.Node.Do(r.Context(), &realm.RemoveClient{ID: r.PathValue("client"), By: by, Address: address(r)})
+func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
+	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: address(r)}
+	_, err := h.Node.Do(r.Context(), &realm.RevokeClient{RemoveClient: remove})
 	if isUnknown(err) {
 		err = serve.Problem(http.StatusNotFound, "client-unknown", "no such client was registered here")
 	}
@@ -69,11 +70,7 @@ func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request, by string
 
 // Consents is GET /consents: the apps that the user has allowed to know who he is.
 func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
-	user, _, err := h.person(r)
-	if err == nil {
-		err = h.Node.Fresh(r.Context())
-	}
-	if err != nil {
+	if err := h.Node.Fresh(r.Context()); err != nil {
 		return err
 	}
 	type consent struct {
@@ -82,7 +79,7 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 		Scope  string `json:"scope"`
 	}
 	var all []consent
-	for _, c := range h.Node.Consents(user) {
+	for _, c := range h.Node.Consents(callerOf(r).user) {
 		all = append(all, consent{c.Client, h.Node.AppName(c.Client), c.Scope})
 	}
 	return serve.List(w, all, "")
@@ -90,11 +87,8 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 
 // LeaveClient is DELETE /consents/{client}: the app is to know no more of the user, and its sessions end.
 func (h Handlers) LeaveClient(w http.ResponseWriter, r *http.Request) error {
-	user, _, err := h.person(r)
-	if err != nil {
-		return err
-	}
-	_, err = h.Node.Do(r.Context(), &realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: address(r)})
+	user := callerOf(r).user
+	_, err := h.Node.Do(r.Context(), &realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: address(r)})
 	if isUnknown(err) {
 		err = nil // which is what he wanted
 	}

@@ -76,14 +76,7 @@ func (h Handlers) AskCode(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	user, _, err := h.person(r)
-	if len(r.Header["Authorization"]) == 0 {
-		user, err = "", nil
-	}
-	if err != nil {
-		return err
-	}
-	challenge, err := h.Node.AskCode(r.Context(), body.To, user, body.Invitation, From(r))
+	challenge, err := h.Node.AskCode(r.Context(), body.To, callerOf(r).user, body.Invitation, From(r))
 	if err != nil {
 		return err
 	}
@@ -117,16 +110,12 @@ func (h Handlers) Forgotten(w http.ResponseWriter, r *http.Request) error {
 
 // Identities is GET /identities.
 func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
-	user, _, err := h.person(r)
-	if err == nil {
-		err = h.Node.Fresh(r.Context())
-	}
-	if err != nil {
+	if err := h.Node.Fresh(r.Context()); err != nil {
 		return err
 	}
 	var items []Identity
 	h.Node.Read(func(s *realm.State) {
-		for _, p := range s.Identities(user) {
+		for _, p := range s.Identities(callerOf(r).user) {
 			items = append(items, Identity{p.Key(), p.Kind(), p.Value(), at(p.At)})
 		}
 	})
@@ -136,20 +125,15 @@ func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
 // AddIdentity is POST /identities.
 func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 	var body Proof
-	user, session, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.AddIdentity(r.Context(), user, node.ByCode{Challenge: body.Challenge, Code: body.Code}, fromSession(r, session)))
+	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, node.ByCode{Challenge: body.Challenge, Code: body.Code}, From(r)))
 }
 
 // RemoveIdentity is DELETE /identities/{identity}.
 func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
-	user, session, err := h.person(r)
-	if err != nil {
-		return err
-	}
-	return noContent(w, h.Node.RemoveIdentity(r.Context(), user, r.PathValue("identity"), fromSession(r, session)))
+	return noContent(w, h.Node.RemoveIdentity(r.Context(), callerOf(r).user, r.PathValue("identity"), From(r)))
 }
 
 // Depart is POST /login/providers/{provider}.

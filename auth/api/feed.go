@@ -131,7 +131,7 @@ func tell(w http.ResponseWriter, news node.News) error {
 }
 
 // Events is GET /events, the audit trail, newest first.
-func (h Handlers) Events(w http.ResponseWriter, r *http.Request, _ string) error {
+func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 50, 500)
 	if err != nil {
 		return err
@@ -174,12 +174,12 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request, _ string) error
 //	{"token_sha256":"<64 hexadecimal digits>","user":"minji","expires_at":"2026-12-01T00:00:00Z","revoked":false}
 //
 // or with "token", the token itself, of which only the hash is kept. The user is named by his id or login.
-func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request) error {
 	serve.LimitBody(r, migrateBytesMax)
 	if err := cmp.Or(serve.Stream(r), h.Node.Fresh(r.Context())); err != nil { // a stream, as it may take minutes
 		return err
 	}
-	return migrate(r.Context(), w, r, h.Node, by)
+	return migrate(r.Context(), w, r, h.Node)
 }
 
 const migrateBytesMax = 256 << 20
@@ -192,20 +192,21 @@ type legacyRow struct {
 	Revoked bool      `json:"revoked"`
 }
 
-func migrate(ctx context.Context, w http.ResponseWriter, r *http.Request, n *node.Node, by string) error {
+func migrate(ctx context.Context, w http.ResponseWriter, r *http.Request, n *node.Node) error {
+	c := callerOf(r)
 	var counts struct {
 		Added   int `json:"added"`
 		Kept    int `json:"kept"`
 		Refused int `json:"refused"`
 	}
-	rows := &realm.ImportLegacy{By: by}
+	rows := &realm.ImportLegacy{By: c.user}
 	send := func() error {
 		if len(rows.Tokens) == 0 {
 			return nil
 		}
 		result, err := n.Do(ctx, rows)
 		counts.Added, counts.Kept, counts.Refused = counts.Added+result.Added, counts.Kept+result.Kept, counts.Refused+result.Refused
-		rows = &realm.ImportLegacy{By: by}
+		rows = &realm.ImportLegacy{By: c.user}
 		return err
 	}
 	line := 1
@@ -222,7 +223,11 @@ func migrate(ctx context.Context, w http.ResponseWriter, r *http.Request, n *nod
 		if err != nil {
 			return bad(err)
 		}
-		row.User = n.UserID(row.User) // if there is none, only what was revoked is taken
+		row.User = n.UserID(row.User)               // if there is none, only what was revoked is taken
+		if !row.Revoked && !c.mayChange(row.User) { // the token could be exchanged for a login session
+			counts.Refused++
+			continue
+		}
 		if rows.Tokens = append(rows.Tokens, row); len(rows.Tokens) == realm.RowsMax {
 			if err := send(); err != nil {
 				return err

@@ -43,8 +43,8 @@ const (
 func invitationID(i realm.Invitation) string { return hex.EncodeToString(i.Code[:8]) }
 
 // Invite is POST /invitations. page is where auth's page is, for the link.
-func (h Handlers) Invite(page string) func(w http.ResponseWriter, r *http.Request, by string) error {
-	return func(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) Invite(page string) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		body := Invite{}
 		if err := serve.Decode(r, &body); err != nil {
 			return err
@@ -60,7 +60,7 @@ func (h Handlers) Invite(page string) func(w http.ResponseWriter, r *http.Reques
 			return err
 		}
 		slices.Sort(body.Groups)
-		code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), time.Duration(days)*24*time.Hour, by, From(r))
+		code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), time.Duration(days)*24*time.Hour, callerOf(r).user, From(r))
 		if err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (h Handlers) Invite(page string) func(w http.ResponseWriter, r *http.Reques
 }
 
 // Invitations is GET /invitations.
-func (h Handlers) Invitations(w http.ResponseWriter, r *http.Request, _ string) error {
+func (h Handlers) Invitations(w http.ResponseWriter, r *http.Request) error {
 	open, err := h.openInvitations(r)
 	if err != nil {
 		return err
@@ -91,14 +91,14 @@ func (h Handlers) openInvitations(r *http.Request) (open []realm.Invitation, err
 }
 
 // RemoveInvitation is DELETE /invitations/{invitation}.
-func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error {
 	open, err := h.openInvitations(r)
 	if err != nil {
 		return err
 	}
 	for _, x := range open {
 		if invitationID(x) == strings.ToLower(r.PathValue("invitation")) {
-			_, err := h.Node.Do(r.Context(), &realm.Uninvite{Code: x.Code, By: by, Address: address(r)})
+			_, err := h.Node.Do(r.Context(), &realm.Uninvite{Code: x.Code, By: callerOf(r).user, Address: address(r)})
 			return noContent(w, err)
 		}
 	}

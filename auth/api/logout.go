@@ -42,9 +42,7 @@ func (h Handlers) leave(w http.ResponseWriter, r *http.Request, query, answer st
 	}
 	hint, ours := h.Node.Hint(form.Get("id_token_hint"))
 	q := &asking{}
-	if err := h.whoAsks(r, q); err != nil {
-		return err
-	}
+	h.whoAsks(r, q)
 	say := languageOf(r).Say
 	if q.session.User != "" && answer == "" && (!ours || hint.User != q.user.ID) {
 		return question{Title: say("Log out?"), Text: say("You are %s.", q.user.Login), Yes: say("Log out"), No: say("No"), Action: "logout", Request: query}.write(w, r)

@@ -5,7 +5,6 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"dongne/auth/node"
@@ -38,6 +37,13 @@ func invalid(code, description string) error {
 	return &oauthError{http.StatusBadRequest, code, description}
 }
 
+func writeOAuthError(w http.ResponseWriter, e *oauthError) error {
+	if e.status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", `Basic realm="dongne"`)
+	}
+	return serve.JSON(w, e.status, e)
+}
+
 // OAuth is a handler of RFC 6749's kind: it reads a form and answers JSON, its errors too.
 func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -58,14 +64,14 @@ func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Han
 		if errors.Is(err, node.ErrGrant) {
 			err = invalid("invalid_grant", node.ErrGrant.Error())
 		}
+		if errors.Is(err, node.ErrUpstreamToken) {
+			err = invalid("unsupported_token_type", err.Error()) // RFC 7009, section 2.2.1
+		}
 		w.Header().Set("Pragma", "no-cache") // RFC 6749, section 5.1
 		var e *oauthError
 		switch {
 		case errors.As(err, &e):
-			if e.status == http.StatusUnauthorized {
-				w.Header().Set("WWW-Authenticate", `Basic realm="dongne"`)
-			}
-			return serve.JSON(w, e.status, e)
+			return writeOAuthError(w, e)
 		case err != nil:
 			return Problem(err)
 		case answer == nil:
@@ -167,7 +173,9 @@ func Token(n *node.Node) serve.Handler {
 			if err != nil {
 				return nil, err
 			}
-			return n.RefreshFor(r.Context(), form.Get("refresh_token"), id, secret, From(r))
+			request := node.RefreshRequest{Token: form.Get("refresh_token"), Client: id, Secret: secret,
+				Scope: strings.Fields(form.Get("scope"))}
+			return n.RefreshFor(r.Context(), request, From(r))
 		case "authorization_code":
 			return redeem(r, n, form)
 		case "client_credentials":
@@ -203,15 +211,7 @@ const IntrospectScope = "introspect"
 func Introspect(n *node.Node) serve.Handler {
 	return OAuth(func(r *http.Request, form url.Values) (any, error) {
 		app := realm.Client{Own: true}
-		if text := bearer(r); text != "" {
-			claims, err := n.Verify(r.Context(), text)
-			if unavailable(err) {
-				return nil, err
-			}
-			if err != nil || !slices.Contains(claims.Scope, IntrospectScope) {
-				return nil, &oauthError{http.StatusUnauthorized, "invalid_client", "the token is not good, or lacks the scope " + IntrospectScope}
-			}
-		} else {
+		if callerOf(r).kind == noCredential {
 			id, secret, err := client(r, form)
 			if err != nil {
 				return nil, err

@@ -10,7 +10,6 @@ import (
 	"dongne/auth/realm"
 	"dongne/internal/serve"
 	"dongne/internal/session"
-	"dongne/internal/verify"
 )
 
 // adminScope is what an administrator's token has.
@@ -47,51 +46,13 @@ func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, pair)
 }
 
-// caller returns who calls, with a token that counts by all that this node knows: also after a log-out that was answered a
-// moment ago.
-func (h Handlers) caller(r *http.Request) (serve.Identity, error) {
-	caller, err := serve.Caller(r)
-	if err == nil {
-		err = h.Node.Good(r.Context(), caller.Claims)
-	}
-	if errors.Is(err, verify.ErrRevoked) {
-		err = serve.Problem(http.StatusUnauthorized, "token-invalid", "%v", verify.ErrRevoked)
-	}
-	return caller, err
-}
-
-var errNoSession = serve.Problem(http.StatusForbidden, "not-a-session", "this is for users who have logged in")
-
-// person returns the user and session of a request. A client has no session, and an API key's is no person's: they cannot do what people do.
-func (h Handlers) person(r *http.Request) (user string, session realm.SessionID, err error) {
-	caller, err := h.caller(r)
-	if err != nil {
-		return "", session, err
-	}
-	session, ok := realm.ParseSession(caller.Claims.Session)
-	if !ok || h.Node.IsAPIKey(session) {
-		return "", session, errNoSession
-	}
-	return caller.User, session, nil
-}
-
-// personSending is person for a request with a body. Nobody else learns what is wrong with it.
-func (h Handlers) personSending(r *http.Request, body any) (user string, session realm.SessionID, err error) {
-	if user, session, err = h.person(r); err == nil {
-		err = serve.Decode(r, body)
-	}
-	return user, session, err
-}
-
 // LogOut is POST /logout: of who calls, or as a form what Leave is.
 func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if isForm(r) {
 		return h.leaveForm(w, r)
 	}
-	user, session, err := h.person(r)
-	if err == nil {
-		err = h.end(r, session, user)
-	}
+	c := callerOf(r)
+	err := h.end(r, c.session, c.user)
 	if err == nil {
 		h.Cookies.Clear(w, h.secure(r))
 	}
@@ -108,37 +69,30 @@ func address(r *http.Request) string {
 // ChangePassword is POST /password.
 func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 	var body Password
-	user, session, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.SetPassword(r.Context(), user, body.Password, body.NewPassword, session, fromSession(r, session)))
+	c := callerOf(r)
+	return noContent(w, h.Node.SetPassword(r.Context(), c.user, body.Password, body.NewPassword, c.session, From(r)))
 }
 
 // Sessions is GET /sessions.
 func (h Handlers) Sessions(w http.ResponseWriter, r *http.Request) error {
-	user, session, err := h.person(r)
+	c := callerOf(r)
+	sessions, err := h.Node.Sessions(r.Context(), c.user)
 	if err != nil {
 		return err
 	}
-	sessions, err := h.Node.Sessions(r.Context(), user)
-	if err != nil {
-		return err
-	}
-	return serve.List(w, SessionsOf(sessions, session.String()), "")
+	return serve.List(w, SessionsOf(sessions, c.session.String()), "")
 }
 
 // EndSession is DELETE /sessions/{session}.
 func (h Handlers) EndSession(w http.ResponseWriter, r *http.Request) error {
-	user, _, err := h.person(r)
-	if err != nil {
-		return err
-	}
 	id, ok := realm.ParseSession(r.PathValue("session"))
 	if !ok {
 		return serve.Problem(http.StatusNotFound, "unknown", "there is no such session")
 	}
-	return noContent(w, h.end(r, id, user))
+	return noContent(w, h.end(r, id, callerOf(r).user))
 }
 
 // end ends a session of a user's. That it has ended before is what he wanted.
@@ -153,29 +107,15 @@ func (h Handlers) end(r *http.Request, id realm.SessionID, user string) error {
 
 // EndSessions is DELETE /sessions.
 func (h Handlers) EndSessions(w http.ResponseWriter, r *http.Request) error {
-	user, _, err := h.person(r)
-	if err == nil {
-		_, err = h.Node.Do(r.Context(), &realm.EndSessions{User: user, By: user, Address: address(r)})
-	}
+	user := callerOf(r).user
+	_, err := h.Node.Do(r.Context(), &realm.EndSessions{User: user, By: user, Address: address(r)})
 	return noContent(w, err)
 }
 
 // UserInfo is GET and POST /userinfo: all of who calls, or for a client what its scope lets it know (OpenID Connect Core, section 5.3).
 func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
-	caller, err := h.caller(r)
-	claims := caller.Claims
-	if problem, is := errors.AsType[*serve.Error](err); is && problem.Status() == http.StatusUnauthorized {
-		if for1, no := h.Node.ForUserInfo(r.Context(), bearer(r)); no == nil {
-			claims, err = for1, nil
-		}
-	}
-	if err != nil {
-		return err
-	}
-	id, ok := realm.ParseSession(claims.Session)
-	if !ok {
-		return errNoSession
-	}
+	c := callerOf(r)
+	claims := c.claims
 	if err := h.Node.Fresh(r.Context()); err != nil {
 		return err
 	}
@@ -184,7 +124,7 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	var trustedEmail string
 	h.Node.Read(func(s *realm.State) {
 		u, _ = s.User(claims.Subject)
-		x, _ = s.Session(id)
+		x, _ = s.Session(c.session)
 		trustedEmail = s.TrustedEmail(claims.Subject)
 	})
 	if !x.App() {
@@ -192,20 +132,10 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	}
 	info := h.Node.Known(&u, claims.Scope)
 	// The gateway reads trusted_email, and only the tokens of first-party apps pass the gateway.
-	firstParty := slices.Contains(claims.Audience, serve.Audience)
-	if firstParty && claims.Has(node.ScopeEmail) && trustedEmail != "" {
+	if c.kind != thirdPartyToken && claims.Has(node.ScopeEmail) && trustedEmail != "" {
 		info["trusted_email"] = trustedEmail
 	}
 	return serve.JSON(w, http.StatusOK, info)
-}
-
-// bearer is the token of a request; "" if it has none.
-func bearer(r *http.Request) string {
-	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		return ""
-	}
-	return strings.TrimLeft(text, " ")
 }
 
 func (h Handlers) tell(w http.ResponseWriter, user string) error {
@@ -220,11 +150,10 @@ func (h Handlers) tell(w http.ResponseWriter, user string) error {
 // Enrol is POST /second-factor.
 func (h Handlers) Enrol(w http.ResponseWriter, r *http.Request) error {
 	var body Confirmation
-	user, session, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	enrolment, err := h.Node.Enrol(r.Context(), user, body.Password, fromSession(r, session))
+	enrolment, err := h.Node.Enrol(r.Context(), callerOf(r).user, body.Password, From(r))
 	if err != nil {
 		return err
 	}
@@ -234,11 +163,10 @@ func (h Handlers) Enrol(w http.ResponseWriter, r *http.Request) error {
 // Confirm is POST /second-factor/confirm.
 func (h Handlers) Confirm(w http.ResponseWriter, r *http.Request) error {
 	var body Code
-	user, _, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	codes, err := h.Node.Confirm(r.Context(), user, body.Code, From(r))
+	codes, err := h.Node.Confirm(r.Context(), callerOf(r).user, body.Code, From(r))
 	if err != nil {
 		return err
 	}
@@ -248,25 +176,10 @@ func (h Handlers) Confirm(w http.ResponseWriter, r *http.Request) error {
 // Unenrol is DELETE /second-factor.
 func (h Handlers) Unenrol(w http.ResponseWriter, r *http.Request) error {
 	var body Confirmation
-	user, session, err := h.personSending(r, &body)
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.Unenrol(r.Context(), user, body.Password, fromSession(r, session)))
-}
-
-// Admin is the handler of what an administrator does.
-func (h Handlers) Admin(handle func(w http.ResponseWriter, r *http.Request, by string) error) serve.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		caller, err := h.caller(r)
-		if err == nil {
-			_, err = serve.Scope(r, adminScope)
-		}
-		if err != nil {
-			return err
-		}
-		return handle(w, r, caller.User)
-	}
+	return noContent(w, h.Node.Unenrol(r.Context(), callerOf(r).user, body.Password, From(r)))
 }
 
 // whom returns the id of the user whom a path names by his id or login.
@@ -281,7 +194,7 @@ func (h Handlers) whom(r *http.Request) (id string, err error) {
 }
 
 // User is GET /users/{user}.
-func (h Handlers) User(w http.ResponseWriter, r *http.Request, _ string) error {
+func (h Handlers) User(w http.ResponseWriter, r *http.Request) error {
 	id, err := h.whom(r)
 	if err != nil {
 		return err
@@ -290,18 +203,18 @@ func (h Handlers) User(w http.ResponseWriter, r *http.Request, _ string) error {
 }
 
 // Disable is PUT, or with false DELETE, /users/{user}/disabled.
-func (h Handlers) Disable(disabled bool) func(w http.ResponseWriter, r *http.Request, by string) error {
-	return func(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) Disable(disabled bool) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		id, err := h.whom(r)
 		if err == nil {
-			_, err = h.Node.Do(r.Context(), &realm.SetDisabled{User: id, Disabled: disabled, By: by, Address: address(r)})
+			_, err = h.Node.Do(r.Context(), &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: address(r)})
 		}
 		return noContent(w, err)
 	}
 }
 
 // SetGroups is PUT /users/{user}/groups.
-func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 	var body Groups
 	if err := serve.Decode(r, &body); err != nil {
 		return err
@@ -315,13 +228,13 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request, by string) e
 	slices.Sort(body.Groups)
 	id, err := h.whom(r)
 	if err == nil {
-		_, err = h.Node.Do(r.Context(), &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: by, Address: address(r)})
+		_, err = h.Node.Do(r.Context(), &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: callerOf(r).user, Address: address(r)})
 	}
 	return noContent(w, err)
 }
 
 // SetEmail is PUT /users/{user}/email.
-func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Email *string `json:"email"`
 	}
@@ -336,12 +249,12 @@ func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request, by string) er
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, by, From(r)))
+	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, callerOf(r).user, From(r)))
 }
 
 // RotateKey is POST /keys/rotate.
-func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request, by string) error {
-	id, err := h.Node.RotateKey(r.Context(), by)
+func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request) error {
+	id, err := h.Node.RotateKey(r.Context(), callerOf(r).user)
 	if err != nil {
 		return err
 	}
@@ -349,7 +262,7 @@ func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request, by string) e
 }
 
 // Migration is GET /migrate.
-func (h Handlers) Migration(w http.ResponseWriter, r *http.Request, _ string) error {
+func (h Handlers) Migration(w http.ResponseWriter, r *http.Request) error {
 	if err := h.Node.Fresh(r.Context()); err != nil {
 		return err
 	}
@@ -357,7 +270,7 @@ func (h Handlers) Migration(w http.ResponseWriter, r *http.Request, _ string) er
 }
 
 // SetStage is PUT /migrate/routes/{route}.
-func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request, by string) error {
+func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
 	var body Stage
 	if err := serve.Decode(r, &body); err != nil {
 		return err
@@ -369,7 +282,7 @@ func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request, by string) er
 	route := strings.ToLower(r.PathValue("route"))
 	err := checkRoute(route)
 	if err == nil {
-		_, err = h.Node.Do(r.Context(), &realm.SetStage{Route: route, Stage: stage, By: by})
+		_, err = h.Node.Do(r.Context(), &realm.SetStage{Route: route, Stage: stage, By: callerOf(r).user})
 	}
 	return noContent(w, err)
 }

@@ -67,6 +67,7 @@ var korean = map[string]string{
 	"Your e-mail address":                                         "내 이메일 주소",
 	"Your phone number":                                           "내 전화번호",
 	"Which groups you are in":                                     "내가 속한 그룹",
+	"It keeps this access after you log out here":                 "여기에서 로그아웃해도 이 앱은 계속 알 수 있어요",
 	"It may also act for you here":                                "이 앱은 여기에서 나를 대신할 수도 있어요",
 	"Allow":                                                       "허용",
 	"No":                                                          "아니요",

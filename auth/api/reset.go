@@ -16,16 +16,9 @@ const ResetScope = "auth:reset"
 
 // AddReset is POST /users/{user}/reset-code. Whoever has ResetScope but is no administrator must not come to more rights by it.
 func (h Handlers) AddReset(w http.ResponseWriter, r *http.Request) error {
-	caller, err := h.caller(r)
-	admin := err == nil && caller.May(adminScope)
-	if err == nil && !admin {
-		_, err = serve.Scope(r, ResetScope)
-	}
+	c := callerOf(r)
 	var body AddReset
-	if err == nil {
-		err = serve.Decode(r, &body)
-	}
-	if err != nil {
+	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
 	id, err := h.whom(r)
@@ -35,8 +28,8 @@ func (h Handlers) AddReset(w http.ResponseWriter, r *http.Request) error {
 	var u realm.User
 	check := func() error {
 		h.Node.Read(func(s *realm.State) { u, _ = s.User(id) })
-		beyond := slices.ContainsFunc(u.Groups, func(group string) bool { return !caller.May(group) })
-		if !admin && (body.RemoveFactor || u.Disabled || beyond) {
+		beyond := slices.ContainsFunc(u.Groups, func(group string) bool { return !c.claims.Has(group) })
+		if !c.claims.Has(adminScope) && (body.RemoveFactor || u.Disabled || beyond) {
 			return serve.Problem(http.StatusForbidden, "scope-missing",
 				"to remove a second factor, or to help who is disabled or has groups that are not in the token's scope, takes the scope admin")
 		}
@@ -45,7 +38,7 @@ func (h Handlers) AddReset(w http.ResponseWriter, r *http.Request) error {
 	if err := check(); err != nil {
 		return err
 	}
-	code, until, err := h.Node.AddReset(r.Context(), node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: caller.User, Code: body.Code}, From(r))
+	code, until, err := h.Node.AddReset(r.Context(), node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: c.user, Code: body.Code}, From(r))
 	if err == nil {
 		err = check() // what groups he had when it was made; later ones make it useless
 	}

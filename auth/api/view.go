@@ -36,7 +36,8 @@ type (
 		Expires string `json:"expires_at"`
 		Current bool   `json:"current"`
 		APIKey  bool   `json:"api_key,omitempty"`
-		Scope   string `json:"scope,omitempty"` // of an API key
+		Scope   string `json:"scope,omitempty"`   // of an API key
+		Limited bool   `json:"limited,omitempty"` // of an API key
 	}
 	// Revocation is an item of GET /revocations.
 	Revocation struct {
@@ -84,7 +85,7 @@ func sessionOf(x realm.Session, current string) Session {
 	id := x.ID.String()
 	s := Session{ID: id, Agent: x.Agent, Address: x.Address, Created: at(x.Created), Used: at(x.Used), Expires: at(x.Expires), Current: id == current}
 	if x.APIKey() {
-		s.APIKey, s.Scope = true, x.Scope
+		s.APIKey, s.Scope, s.Limited = true, x.Scope, x.LimitedKey()
 	}
 	return s
 }

@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,20 +14,26 @@ type APIKey struct {
 	Name  string
 	Scope []string
 	Life  time.Duration
+
+	Limited bool // the key has only the rights of its scope, and never acts as the user
 }
 
 // AddAPIKey gives a user a key by which programs speak for him. It is told this once. The error is ErrScope, a *Refused, or that of the log.
 func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) (key string, session realm.Session, err error) {
 	var u realm.User
 	n.read(func(s *realm.State) { u, _ = s.User(user) })
-	for _, right := range q.Scope {
-		if !slices.Contains(u.Groups, right) {
-			return "", session, fmt.Errorf("%w: %q", ErrScope, right)
-		}
+	if err := checkScope(q.Scope, u.Groups); err != nil {
+		return "", session, err
 	}
 	open, first := n.opening(realm.APIKeyClient, q.Scope, from)
 	open.Agent = q.Name
-	_, err = n.do(ctx, &realm.AddAPIKey{User: user, Expires: n.config.Now().Add(q.Life).UnixMilli(), By: user, Opening: open})
+	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(q.Life).UnixMilli(), By: user, Opening: open}
+	if q.Limited {
+		add.Client = realm.LimitedKeyClient
+		_, err = n.do(ctx, &realm.AddLimitedKey{AddAPIKey: add})
+	} else {
+		_, err = n.do(ctx, &add)
+	}
 	if err != nil {
 		return "", session, err
 	}
@@ -37,17 +41,8 @@ func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) 
 	return first.APIKey(), session, nil
 }
 
-// IsAPIKey says whether a session is an API key's.
-func (n *Node) IsAPIKey(session realm.SessionID) (is bool) {
-	n.read(func(s *realm.State) {
-		x, _ := s.Session(session)
-		is = x.APIKey()
-	})
-	return is
-}
-
 // byAPIKey gives an access token for an API key; the key stays as it is.
-func (n *Node) byAPIKey(ctx context.Context, key realm.Token) (Pair, error) {
+func (n *Node) byAPIKey(ctx context.Context, key realm.Token, scope []string) (Pair, error) {
 	x, known, err := n.genuine(ctx, key)
 	if err != nil {
 		return Pair{}, err
@@ -56,10 +51,17 @@ func (n *Node) byAPIKey(ctx context.Context, key realm.Token) (Pair, error) {
 	if !known || !x.APIKey() || x.Current != key.Hash() || !x.Alive(now) {
 		return Pair{}, ErrGrant
 	}
+	if err := checkScope(scope, n.grantedScope(&x)); err != nil {
+		return Pair{}, err
+	}
 	var u realm.User
 	n.read(func(s *realm.State) { u, _ = s.User(x.User) })
-	rights := slices.DeleteFunc(strings.Fields(x.Scope), func(right string) bool { return !slices.Contains(u.Groups, right) })
-	p, err := n.access(token.Claims{Subject: x.User, Session: x.ID.String(), Client: ownClient, Scope: rights, Groups: rights}, now)
+	rights := intersect(strings.Fields(x.Scope), u.Groups)
+	claims := token.Claims{Subject: x.User, Session: x.ID.String(), Client: ownClient, Scope: rights, Groups: rights}
+	if x.LimitedKey() {
+		claims.Audience = []string{token.LimitedAudience}
+	}
+	p, err := n.access(narrow(claims, scope), now)
 	p.Refresh, p.Session, p.User = key.APIKey(), x.ID.String(), x.User
 	return p, err
 }

@@ -19,7 +19,7 @@ const (
 	ScopeEmail   = "email"
 	ScopePhone   = "phone"
 	ScopeGroups  = "groups"
-	ScopeOffline = "offline_access" // every client can refresh; it is taken so that who asks for it gets it
+	ScopeOffline = "offline_access" // the app's session outlives the user's logout
 )
 
 // IdentityScopes are those.
@@ -72,14 +72,18 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 	open.Session, open.Agent = id, cmp.Or(app.Name, app.ID)
 	refresh := realm.Successor(open.Key, id, 1, q.Code)
 	open.Token = refresh.Hash()
-	result, err := n.propose(ctx, &realm.UseGrant{Opening: open})
+	var use realm.Request = &realm.UseGrant{Opening: open}
+	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) { // OpenID Connect Core, section 11
+		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{Opening: open}}
+	}
+	result, err := n.propose(ctx, use)
 	switch {
 	case err != nil:
 		return Pair{}, err
 	case !result.Code.OK():
 		return Pair{}, fmt.Errorf("%w: %w", ErrGrant, &Refused{result.Code})
 	}
-	return n.appPair(result, refresh, &g)
+	return n.appPair(result, refresh, &g, nil)
 }
 
 // proves says whether a verifier is the one of a challenge (RFC 7636, section 4.6). One that comes without a challenge is refused
@@ -92,18 +96,26 @@ func proves(verifier string, challenge realm.Hash) bool {
 	return bytesMin <= len(verifier) && len(verifier) <= bytesMax && realm.HashOf(verifier) == challenge
 }
 
-// RefreshFor is Refresh for whoever may have it: of a session that a client opened, that client, as long as it is registered.
-func (n *Node) RefreshFor(ctx context.Context, text, client, secret string, from From) (Pair, error) {
-	old, ok := realm.ParseToken(text)
+// A RefreshRequest is the request of RFC 6749, section 6.
+type RefreshRequest struct {
+	Token          string
+	Client, Secret string   // needed only for an app's session
+	Scope          []string // empty: the session's full scope
+}
+
+// RefreshFor returns the next pair. Only the app that opened a session may refresh it, and only
+// while it is registered. The error is ErrGrant, ErrClient, ErrScope, or the log's.
+func (n *Node) RefreshFor(ctx context.Context, q RefreshRequest, from From) (Pair, error) {
+	old, ok := realm.ParseToken(q.Token)
 	if !ok {
-		return n.Refresh(ctx, text, from)
+		return n.refresh(ctx, q.Token, q.Scope, from)
 	}
 	x, known, err := n.genuine(ctx, old)
 	if err != nil {
 		return Pair{}, err
 	}
 	if known && x.App() {
-		app, err := n.Party(ctx, client, secret, from)
+		app, err := n.Party(ctx, q.Client, q.Secret, from)
 		if err != nil {
 			return Pair{}, err
 		}
@@ -111,11 +123,29 @@ func (n *Node) RefreshFor(ctx context.Context, text, client, secret string, from
 			return Pair{}, ErrGrant
 		}
 	}
+	return n.refresh(ctx, q.Token, q.Scope, from)
+}
+
+// RefreshLogin returns the next pair of a login session, which is all that a browser's cookies may
+// hold. For an API key or an app's refresh token the error is ErrGrant.
+func (n *Node) RefreshLogin(ctx context.Context, text string, from From) (Pair, error) {
+	old, ok := realm.ParseToken(text)
+	if !ok {
+		return Pair{}, ErrGrant
+	}
+	x, _, err := n.genuine(ctx, old)
+	if err != nil {
+		return Pair{}, err
+	}
+	if x.Client != "" {
+		return Pair{}, ErrGrant
+	}
 	return n.Refresh(ctx, text, from)
 }
 
-// appPair makes the tokens of a session of a client's. g is what its code stood for; nil if it is refreshed.
-func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant) (Pair, error) {
+// appPair returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
+// If requested is not empty, the tokens are narrowed to that scope.
+func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant, requested []string) (Pair, error) {
 	var x, by realm.Session
 	var u realm.User
 	var c Client
@@ -131,12 +161,13 @@ func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant)
 	claims := token.Claims{Subject: u.ID, Session: x.ID.String(), Client: x.Client, Scope: scope, Audience: []string{n.config.Issuer + UserInfoPath}}
 	if c.App.Own {
 		claims.Audience = nil
-		claims.Groups = slices.DeleteFunc(slices.Clone(scope), func(s string) bool { return !slices.Contains(u.Groups, s) })
+		claims.Groups = intersect(scope, u.Groups)
 	}
+	claims = narrow(claims, requested)
 	p, err := n.access(claims, result.At)
 	p.Refresh = refresh.String()
-	if err == nil && slices.Contains(scope, ScopeOpenID) {
-		p.ID, err = n.idToken(&c.App, &u, scope, result, g, by.Created)
+	if err == nil && claims.Has(ScopeOpenID) {
+		p.ID, err = n.idToken(&c.App, &u, claims.Scope, result, g, by.Created)
 	}
 	return p, err
 }

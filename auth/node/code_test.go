@@ -24,7 +24,7 @@ func TestSharedCode(t *testing.T) {
 	if hint, ours := n[0].Hint(alone.ID); !ours || hint.User != ana || hint.Client != "shop" {
 		t.Errorf("the ID token is %+v, ours: %v", hint, ours)
 	}
-	next, err := n[0].RefreshFor(t.Context(), alone.Refresh, "shop", secret, at(1))
+	next, err := n[0].RefreshFor(t.Context(), RefreshRequest{Token: alone.Refresh, Client: "shop", Secret: secret}, at(1))
 	wantError(t, "refresh elsewhere", err, nil)
 	if next.ID == "" || next.Scope != "openid" {
 		t.Errorf("refreshed: %+v", next)
@@ -40,7 +40,7 @@ func TestSharedCode(t *testing.T) {
 		}
 		return err
 	})
-	_, err = n[0].RefreshFor(t.Context(), won.Load().Refresh, "shop", secret, at(1))
+	_, err = n[0].RefreshFor(t.Context(), RefreshRequest{Token: won.Load().Refresh, Client: "shop", Secret: secret}, at(1))
 	wantError(t, "refresh of a code that came again", err, ErrGrant)
 	n[0].check()
 }

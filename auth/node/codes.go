@@ -171,7 +171,7 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 	}
 	try.succeeded()
 	n.cameIn(x.identity, open.ID, from)
-	return n.pair(result, refresh)
+	return n.pair(result, refresh, nil)
 }
 
 // claim is what a code proves.

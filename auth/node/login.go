@@ -174,7 +174,7 @@ func (n *Node) enter(ctx context.Context, open realm.LogIn, from From) (Pair, er
 	case !result.Code.OK():
 		return Pair{}, &Refused{result.Code}
 	}
-	return n.pair(result, refresh)
+	return n.pair(result, refresh, nil)
 }
 
 // refuseLogIn counts a failure and notes it. What was sent as the login of nobody is not noted: people mistype, and there

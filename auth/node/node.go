@@ -196,7 +196,7 @@ func (n *Node) open(ctx context.Context) error {
 	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
 	n.prove(ctx)
-	n.verifier = verify.Start(loops, source{n}, verify.Options{Audience: serve.Audience, Now: n.config.Now})
+	n.verifier = verify.Start(loops, source{n}, verify.Options{Audience: serve.Audience, Limited: true, Now: n.config.Now})
 	n.loop(loops, snapshotEvery, func(ctx context.Context) { n.snapshot(ctx, snapshotSlots) })
 	n.loop(loops, aliveEvery, n.prove)
 	if n.store.Shared() {

@@ -13,8 +13,8 @@ const recentMax = 15 * time.Minute
 // ErrRecent: whoever came by a session that is open somewhere must not make the account his own.
 var ErrRecent = errors.New("for this, log in again: it was a while ago")
 
-// recent says whether the session of a request was opened a moment ago by a log-in. That of an app was not, as it may have been opened where
-// somebody was logged in already, nor that for a token of an older system.
+// recent says whether the session of a request was opened a moment ago by a log-in. A session that was exchanged for a
+// token of an older system was not.
 func (n *Node) recent(from From) error {
 	var x realm.Session
 	var u realm.User
@@ -22,7 +22,7 @@ func (n *Node) recent(from From) error {
 		x, _ = s.Session(from.Session)
 		u, _ = s.User(x.User)
 	})
-	if x.Created == 0 || x.App() || u.LoggedIn < x.Created || n.config.Now().Sub(time.UnixMilli(x.Created)) > recentMax {
+	if x.Created == 0 || u.LoggedIn < x.Created || n.config.Now().Sub(time.UnixMilli(x.Created)) > recentMax {
 		return ErrRecent
 	}
 	return nil

@@ -142,7 +142,7 @@ func (s *setting) session(ctx context.Context) (Pair, error) {
 	if err != nil {
 		return Pair{}, err
 	}
-	return s.pair(result, refresh)
+	return s.pair(result, refresh, nil)
 }
 
 // TestRefreshRaces: of several refreshes of one token at once all get the same successor, which is good, and there is no

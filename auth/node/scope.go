@@ -3,9 +3,29 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"dongne/auth/realm"
 	"dongne/internal/token"
 )
+
+// NarrowedClient is the client_id of a login session's token after a refresh that left out some of
+// the user's groups. Auth treats it like an app's token: otherwise it could regain those groups
+// through an API key or a new way to log in. No registered client can have this id.
+const NarrowedClient = "dongne:narrowed"
+
+// grantedScope returns the scopes that a refresh of a session may request. It includes groups that
+// the user has lost since, so that a client can repeat its original scope; the token omits them.
+func (n *Node) grantedScope(x *realm.Session) []string {
+	granted := strings.Fields(x.Scope)
+	if x.Client == "" { // a login session follows the user's groups
+		n.read(func(s *realm.State) {
+			u, _ := s.User(x.User)
+			granted = append(granted, u.Groups...)
+		})
+	}
+	return granted
+}
 
 // checkScope returns an error that wraps ErrScope if requested has an entry that granted lacks.
 func checkScope(requested, granted []string) error {

@@ -25,6 +25,8 @@ var (
 	ErrClient = errors.New("the client is unknown, or its secret is wrong")
 	// ErrScope: more than the session, or the client, may have.
 	ErrScope = errors.New("the scope is more than may be given")
+	// ErrUpstreamToken: revoking it would also revoke its subject token, which has the same jti.
+	ErrUpstreamToken = errors.New("an upstream token cannot be revoked; it ends with the token that it was exchanged for")
 	// ErrNotService: people log in to this client, and it has no tokens of its own.
 	ErrNotService = errors.New("this client has no tokens of its own")
 )
@@ -44,18 +46,18 @@ type Pair struct {
 // ownClient is the client_id of tokens for who logged in here, and not to a client: RFC 9068, section 2.2, wants one in every token.
 const ownClient = serve.Audience
 
-// pair makes the tokens of a session that was opened or rotated.
-func (n *Node) pair(result realm.Result, refresh realm.Token) (Pair, error) {
-	app := false
-	n.read(func(s *realm.State) {
-		x, _ := s.Session(result.Session)
-		app = x.App()
-	})
-	if app {
-		return n.appPair(result, refresh, nil)
+// pair returns the tokens of a session that was opened or rotated. If scope is not empty, the access
+// token is narrowed to it.
+func (n *Node) pair(result realm.Result, refresh realm.Token, scope []string) (Pair, error) {
+	if x, _ := n.Session(result.Session); x.App() {
+		return n.appPair(result, refresh, nil, scope)
 	}
-	scope := result.Groups // of now: what was taken away since is not in the token
-	claims := token.Claims{Subject: result.User, Session: result.Session.String(), Client: ownClient, Scope: scope, Groups: result.Groups}
+	groups := result.Groups // of now: what was taken away since is not in the token
+	claims := token.Claims{Subject: result.User, Session: result.Session.String(), Client: ownClient, Scope: groups, Groups: groups}
+	claims = narrow(claims, scope)
+	if len(claims.Scope) < len(groups) {
+		claims.Client = NarrowedClient
+	}
 	p, err := n.access(claims, result.At)
 	p.Refresh, p.Session, p.User = refresh.String(), result.Session.String(), result.User
 	return p, err
@@ -85,8 +87,14 @@ func (n *Node) access(claims token.Claims, at int64) (Pair, error) {
 // detection). So a stolen token that is used beside the client's, which is what rotation is to find (RFC 9700, section 4.14.2), is
 // found when one of the two is two refreshes ahead; and each return that is no mere retry is in the audit trail.
 func (n *Node) Refresh(ctx context.Context, text string, from From) (Pair, error) {
+	return n.refresh(ctx, text, nil, from)
+}
+
+// refresh is Refresh with the scope that the client requested. A narrower scope applies only to this
+// access token, and a wider one is ErrScope (RFC 6749, section 6).
+func (n *Node) refresh(ctx context.Context, text string, scope []string, from From) (Pair, error) {
 	if key, ok := realm.ParseAPIKey(text); ok {
-		return n.byAPIKey(ctx, key)
+		return n.byAPIKey(ctx, key, scope)
 	}
 	old, ok := realm.ParseToken(text)
 	if !ok {
@@ -99,6 +107,9 @@ func (n *Node) Refresh(ctx context.Context, text string, from From) (Pair, error
 	if !known || session.Ended != 0 { // for good, so the log need not be asked
 		return Pair{}, ErrGrant
 	}
+	if err := checkScope(scope, n.grantedScope(&session)); err != nil {
+		return Pair{}, err
+	}
 	next := realm.Successor(session.Key, session.ID, old.Generation()+1, text)
 	agent := from.agent()
 	if session.App() {
@@ -110,11 +121,11 @@ func (n *Node) Refresh(ctx context.Context, text string, from From) (Pair, error
 		_, err = n.propose(ctx, &realm.Note{Kind: "refresh-late", User: session.User, Session: session.ID, Address: from.address(),
 			Detail: fmt.Sprintf("generation %d", old.Generation())})
 	}
-	return n.succeed(result, err, text, next)
+	return n.succeed(result, err, text, next, scope)
 }
 
 // succeed makes the answer to a request that gives a refresh token for another one.
-func (n *Node) succeed(result realm.Result, err error, before string, next realm.Token) (Pair, error) {
+func (n *Node) succeed(result realm.Result, err error, before string, next realm.Token, scope []string) (Pair, error) {
 	switch {
 	case err != nil:
 		return Pair{}, err
@@ -125,7 +136,7 @@ func (n *Node) succeed(result realm.Result, err error, before string, next realm
 			return Pair{}, err
 		}
 	}
-	return n.pair(result, next)
+	return n.pair(result, next, scope)
 }
 
 // genuine returns the session of a refresh token that was made for it.
@@ -151,10 +162,8 @@ func (n *Node) ForClient(ctx context.Context, id, secret, scope string, from Fro
 		return Pair{}, err
 	}
 	asked := strings.Fields(scope)
-	for _, s := range asked {
-		if !slices.Contains(c.Scope, s) {
-			return Pair{}, fmt.Errorf("%w: %q", ErrScope, s)
-		}
+	if err := checkScope(asked, c.Scope); err != nil {
+		return Pair{}, err
 	}
 	// Each once, however often it is asked for.
 	wanted := slices.DeleteFunc(slices.Clone(c.Scope), func(s string) bool { return len(asked) > 0 && !slices.Contains(asked, s) })
@@ -235,7 +244,7 @@ func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, erro
 	refresh := realm.Successor(open.Key, open.Session, 1, text)
 	open.Token = refresh.Hash()
 	result, err := n.propose(ctx, &realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: n.sealSuccessor(text, refresh), Opening: open})
-	return n.succeed(result, err, text, refresh)
+	return n.succeed(result, err, text, refresh, nil)
 }
 
 // revocationsMax is how many there may be for an access token to be revoked alone. Anybody can refresh and revoke thousands a
@@ -264,6 +273,9 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 	if err != nil {
 		return nil
 	}
+	if claims.Actor != "" {
+		return ErrUpstreamToken
+	}
 	id, ok := realm.ParseTokenID(claims.ID)
 	if !ok {
 		return nil
@@ -286,9 +298,19 @@ func lenient(err error, codes ...realm.Code) error {
 	return err
 }
 
-// Verify returns the claims of an access token of ours that is good now: also by what was revoked a moment ago. The error is
-// that of the verifier, or of the log.
+// Verify returns the claims of a valid access token or API key that may stand for its user, as
+// forward authentication needs it. It rejects a limited API key. The error is the verifier's or the log's.
 func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
+	claims, err := n.verifyCredential(ctx, text)
+	if err == nil && claims.Limited() {
+		return nil, fmt.Errorf("%w: the API key is limited to its scope", token.ErrAudience)
+	}
+	return claims, err
+}
+
+// verifyCredential returns the claims of a valid access token or API key. It also rejects one that
+// was revoked a moment ago.
+func (n *Node) verifyCredential(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.verifier.Verify(text)
 	if err == nil {
 		err = n.Good(ctx, claims)
@@ -299,9 +321,9 @@ func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 	return claims, nil
 }
 
-// verifyAny is Verify also for tokens that are made out to userinfo alone.
+// verifyAny is verifyCredential also for tokens that are made out to userinfo alone.
 func (n *Node) verifyAny(ctx context.Context, text string) (*token.Claims, error) {
-	claims, err := n.Verify(ctx, text)
+	claims, err := n.verifyCredential(ctx, text)
 	if errors.Is(err, token.ErrAudience) {
 		return n.ForUserInfo(ctx, text)
 	}
@@ -348,7 +370,7 @@ func (n *Node) over(claims *token.Claims) (over, known bool) {
 		} else {
 			known = false
 		}
-		over = over || x.Ended != 0
+		over = over || x.Ended != 0 || n.appRemoved(s, &x)
 	})
 	return over, known
 }
@@ -394,7 +416,7 @@ func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspect
 			x, known, err = n.genuine(ctx, t)
 		}
 	}
-	if err != nil || !known || x.Current != t.Hash() || !x.Alive(n.config.Now().UnixMilli()) {
+	if err != nil || !known || x.Current != t.Hash() || !n.active(&x) {
 		return Introspection{}, err
 	}
 	return Introspection{Active: true, Type: "refresh_token", Subject: x.User, Username: n.login(x.User), Scope: x.Scope, Client: x.Client,

@@ -26,7 +26,7 @@ func (n *Node) UpstreamToken(ctx context.Context, subjectToken string) (Pair, er
 // ScopedUpstreamToken is UpstreamToken with a narrower scope; nil keeps the subject token's scope.
 // The error wraps ErrScope if scope is wider.
 func (n *Node) ScopedUpstreamToken(ctx context.Context, subjectToken string, scope []string) (Pair, error) {
-	subject, err := n.Verify(ctx, subjectToken)
+	subject, err := n.verifyCredential(ctx, subjectToken)
 	if undecided(err) {
 		return Pair{}, err
 	}
@@ -42,7 +42,7 @@ func (n *Node) ScopedUpstreamToken(ctx context.Context, subjectToken string, sco
 	claims := narrow(*subject, scope)
 	claims.Actor = upstreamActor
 	id, _ := realm.ParseSession(claims.Session)
-	session, hasSession := n.session(id)
+	session, hasSession := n.Session(id)
 	// An API key can expire before the access token that stands for it.
 	if hasSession && session.Expires < claims.Expires.UnixMilli() {
 		claims.Expires = time.UnixMilli(session.Expires).Truncate(time.Second)

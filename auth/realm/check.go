@@ -161,6 +161,11 @@ func (s *State) checkClients() error {
 			return fmt.Errorf("%d consents of user %q", len(all), user)
 		}
 	}
+	for id := range s.boundTo {
+		if x := s.sessions[id]; x == nil || x.Ended != 0 || !x.App() {
+			return fmt.Errorf("session %v is bound to a login, but is not an app's open session", id)
+		}
+	}
 	waiting := 0
 	for i, id := range s.grantsDue {
 		if code := s.grants[id]; code != nil {

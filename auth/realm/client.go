@@ -42,7 +42,7 @@ type PutClient struct {
 	Address string
 }
 
-// RemoveClient forgets a client. Refused: Unknown.
+// RemoveClient forgets a client, but leaves its sessions. Older logs contain it; see RevokeClient. Refused: Unknown.
 type RemoveClient struct {
 	ID      string
 	By      string

@@ -124,3 +124,43 @@ func TestKeysForID(t *testing.T) {
 		t.Errorf("%d keys are published, want 2 now and 1 later", n)
 	}
 }
+
+// TestBoundGrant: a bound session ends with its login, however that ends. UseGrant, which older logs
+// contain, binds nothing.
+func TestBoundGrant(t *testing.T) {
+	for _, test := range []struct {
+		end          Request
+		unboundEnded bool
+	}{
+		{&EndSession{Session: opens("browser").Session, By: "ana"}, false},
+		{&EndSessions{User: "ana"}, true},
+		{&RemoveUser{User: "ana"}, true},
+	} {
+		y := shop(t)
+		y.do(1, &UseBoundGrant{*uses("one", "shop", "a")}, Done)
+		y.do(1, uses("two", "shop", "b"), Done)
+		y.s = restored(t, y.s)
+		y.do(2, test.end, Done)
+		if !y.s.RevokedSession(GrantSession("one")) || y.s.RevokedSession(GrantSession("two")) != test.unboundEnded {
+			t.Errorf("%T ended the wrong sessions: %v", test.end, y.s.revocations)
+		}
+	}
+}
+
+// TestRevokeClient: nothing of a removed client is left for another one with the same id.
+// RemoveClient, which older logs contain, still leaves the sessions.
+func TestRevokeClient(t *testing.T) {
+	y := shop(t)
+	consented := allows("three", "openid")
+	consented.Consented = true
+	y.do(0, consented, Done)
+	y.do(0, uses("one", "shop", "a"), Done)
+	y.do(0, &RemoveClient{ID: "shop"}, Done)
+	y.do(0, &RevokeClient{RemoveClient{ID: "shop"}}, Unknown)
+	y.do(0, &PutClient{Client: Client{ID: "shop"}}, Done)
+	result := y.do(1, &RevokeClient{RemoveClient{ID: "shop"}}, Done)
+	if result.Ended != 1 || !y.s.RevokedSession(GrantSession("one")) || y.s.Consents("ana") != nil {
+		t.Errorf("%d sessions ended, consents %v", result.Ended, y.s.Consents("ana"))
+	}
+	y.do(1, uses("two", "shop", "b"), Unknown)
+}

@@ -229,6 +229,8 @@ func busy(t testing.TB) *State {
 		&PutClient{Client: Client{ID: "app", Leaves: []string{"app:/"}, Own: true}},
 		&AddGrant{Session: SessionID{12}, Grant: Grant{User: "ana", LogIn: opens("kept").Session, Client: "shop", Scope: "openid"}, Consented: true},
 		&AddGrant{Session: SessionID{13}, Grant: Grant{User: "ana", LogIn: opens("kept").Session, Client: "app", Challenge: Hash{14}}},
+		&AddGrant{Session: GrantSession("bound"), Grant: Grant{User: "ana", LogIn: opens("kept").Session, Client: "shop"}},
+		&UseBoundGrant{*uses("bound", "shop", "bound")},
 		&Seed{Users: []SeedUser{{User: "bo", Login: "bo"}}}, &ChangeUser{User: "ana", Login: "anna", Reserved: 5}, &RemoveUser{User: "bo", Reserved: 5},
 		&Invite{Invitation: Invitation{Code: Hash{18}, Groups: []string{"a"}, By: "ana", Expires: s.now + day}},
 		&AddKey{ID: "i", Alg: IDAlg, Public: []byte{15}, Sealed: []byte{16}}, &AddKey{ID: "j", Alg: IDAlg, Cache: 17},

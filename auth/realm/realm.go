@@ -27,7 +27,8 @@
 // A session expires IdleLife after its last rotation and SessionLife after it was opened. It ends, with a revocation,
 // by EndSession, EndSessions, SetPassword, ResetPassword, SetDisabled, RemoveUser, reuse, and by a log-in beyond
 // SessionsPerUserMax, for which the one that was used the longest ago makes room. An ended one is known as such as long
-// as its revocation, an expired one for ExpiredKept.
+// as its revocation, an expired one for ExpiredKept. An app's session also ends by LeaveClient and RevokeClient, and, if
+// UseBoundGrant opened it, when its login session ends.
 //
 // # Log-ins
 //
@@ -257,7 +258,8 @@ type State struct {
 	eventSeq    uint64
 	limits      limits
 
-	operatorEmails map[string]bool // ids of the users whose Email an operator entered
+	operatorEmails map[string]bool         // ids of the users whose Email an operator entered
+	boundTo        map[SessionID]SessionID // the login session with which an app session ends
 }
 
 // user is a User with what is not shown: in all 256 bytes, for which the allocator has a size.
@@ -295,8 +297,8 @@ func New() *State {
 		clients: map[string]Client{}, consents: map[string]consents{}, grants: map[SessionID]*Grant{},
 		identities: map[string][]Proven{}, byIdentity: map[Identity]*user{}, codes: map[Hash]*code{},
 		names: names{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}}, invitations: map[Hash]*Invitation{},
-		operatorEmails: map[string]bool{},
-		limits:         limits{UsersMax, SessionsMax, SessionsPerUserMax, KeysMax, RevocationsMax, LegacyMax, RoutesMax, EventsMax}}
+		operatorEmails: map[string]bool{}, boundTo: map[SessionID]SessionID{},
+		limits: limits{UsersMax, SessionsMax, SessionsPerUserMax, KeysMax, RevocationsMax, LegacyMax, RoutesMax, EventsMax}}
 }
 
 // Apply does a request at a place in the log. Places never go back in time.

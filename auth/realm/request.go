@@ -274,6 +274,9 @@ const (
 	kindUninvite
 	kindAcceptInvite
 	kindSetEmail
+	kindAddLimitedKey
+	kindUseBoundGrant
+	kindRevokeClient
 	kinds
 )
 
@@ -356,6 +359,12 @@ func blank(k kind) Request {
 		return &AcceptInvite{}
 	case kindSetEmail:
 		return &SetEmail{}
+	case kindAddLimitedKey:
+		return &AddLimitedKey{}
+	case kindUseBoundGrant:
+		return &UseBoundGrant{}
+	case kindRevokeClient:
+		return &RevokeClient{}
 	}
 	return nil
 }
@@ -398,3 +407,6 @@ func (*Invite) kind() kind         { return kindInvite }
 func (*Uninvite) kind() kind       { return kindUninvite }
 func (*AcceptInvite) kind() kind   { return kindAcceptInvite }
 func (*SetEmail) kind() kind       { return kindSetEmail }
+func (*AddLimitedKey) kind() kind  { return kindAddLimitedKey }
+func (*UseBoundGrant) kind() kind  { return kindUseBoundGrant }
+func (*RevokeClient) kind() kind   { return kindRevokeClient }

@@ -17,6 +17,9 @@ const (
 	endedByReuse    = "reuse"
 	endedByLimit    = "limit"
 	endedByRemoval  = "removed"
+
+	endedByClientRemoval = "client-removed"
+	endedWithLogIn       = "log-in-ended" // the login session to which it was bound
 )
 
 func (q *LogIn) apply(s *State) Result {
@@ -223,7 +226,7 @@ func (s *State) rotate(x *session, q *Refresh) Result {
 	return result
 }
 
-// end ends a session that has not ended, and revokes it.
+// end ends and revokes a session that has not ended, and the app sessions that are bound to it.
 func (s *State) end(x *session, why, by, address string) {
 	u := s.users[x.User]
 	u.alive = slices.DeleteFunc(u.alive, func(other *session) bool { return other == x })
@@ -231,6 +234,8 @@ func (s *State) end(x *session, why, by, address string) {
 	x.Ended, x.Sealed = max(1, s.now), nil
 	s.revoke(RevokedSession, x.ID, 0)
 	s.event(Event{Kind: EventSessionEnded, User: x.User, By: by, Session: x.ID, Address: address, Detail: why})
+	delete(s.boundTo, x.ID)
+	s.endBound(x, by, address)
 }
 
 // endAll ends the sessions of a user but one, oldest first, revokes his tokens of the older system, and returns how
@@ -239,10 +244,13 @@ func (s *State) endAll(u *user, keep SessionID, why, by, address string) int {
 	u.cut = s.requests
 	ended := 0
 	for _, x := range slices.SortedFunc(slices.Values(u.alive), compareSessions) {
-		if x.ID != keep {
-			s.end(x, why, by, address)
-			ended++
+		if x.ID == keep {
+			continue
 		}
+		if x.Ended == 0 { // it may have ended with its login session
+			s.end(x, why, by, address)
+		}
+		ended++
 	}
 	return ended
 }
@@ -252,6 +260,7 @@ func (s *State) drop(x *session) {
 	u := s.users[x.User]
 	u.alive = slices.DeleteFunc(u.alive, func(other *session) bool { return other == x })
 	delete(s.sessions, x.ID)
+	delete(s.boundTo, x.ID)
 }
 
 func (q *EndSession) apply(s *State) Result {

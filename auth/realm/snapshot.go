@@ -118,6 +118,7 @@ func (s *State) sections() []section {
 		{len(s.names.reserved) + int(s.names.departure), s.nameRows},
 		{len(s.invitations), s.invitationRows},
 		{len(s.operatorEmails), s.operatorEmailRows},
+		{len(s.boundTo), s.boundRows},
 	}
 }
 

@@ -35,6 +35,7 @@ func (h handlers) export(w http.ResponseWriter, r *http.Request) error {
 
 // ownOrAdmin returns the user whom a request is about: the caller, also where it names nobody, or anybody for an administrator.
 func ownOrAdmin(r *http.Request, named string) (string, error) {
+	serve.AllowScopes(r, serve.AdminScope)
 	user, err := serve.User(r)
 	if err != nil || named == "" || named == user {
 		return user, err

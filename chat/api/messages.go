@@ -23,11 +23,14 @@ func (m newMessage) Fill(f *room.Fact) error {
 		if _, err := serve.Scope(m.request, systemScope); err != nil {
 			return err
 		}
+	} else if caller, _ := serve.Caller(m.request); caller.Limited() {
+		return serve.KeyLimited(caller) // an ordinary message would be written as the key's owner
 	}
 	return m.MessageBody.Fill(f)
 }
 
 func (h handlers) postMessage(w http.ResponseWriter, r *http.Request) error {
+	serve.AllowScopes(r, systemScope)
 	f, answer, err := h.write(w, r, room.Posted, &newMessage{request: r})
 	if err != nil {
 		return err

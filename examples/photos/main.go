@@ -142,6 +142,7 @@ func service(a *album.Album, purge purger) serve.Service {
 			return show(w, r, a, width)
 		},
 		"DELETE /photos/{id}": func(w http.ResponseWriter, r *http.Request) error {
+			serve.AllowScopes(r, operatorScope, serve.AdminScope)
 			caller, err := serve.Caller(r)
 			if err != nil {
 				return err

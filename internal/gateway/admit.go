@@ -50,7 +50,7 @@ func (l *Lane) subject(r *http.Request) (string, error) {
 	if l.hasTicket(r) {
 		return "", nil
 	}
-	caller, err := serve.Caller(r)
+	caller, err := l.authenticate(r)
 	if err != nil && l.Auth == Optional && (l.Name == authName || l.front.Sessions.Verify == nil) {
 		return "", nil
 	}

@@ -103,7 +103,7 @@ func (g *Gateway) sessions(ctx context.Context, auth *Backend, logger *slog.Logg
 		return s
 	}
 	source := verify.HTTP(&url.URL{Scheme: "http", Host: authName}, auth.To())
-	g.verifier = verify.Start(ctx, source, verify.Options{Audience: serve.Audience})
+	g.verifier = verify.Start(ctx, source, verify.Options{Audience: serve.Audience, Limited: true})
 	where := func() *url.URL { u, _ := auth.Where(); return u }
 	return &Sessions{Verify: g.verifier.Verify, Issuer: g.verifier.Issuer, Auth: where, Transport: auth.transport, Now: time.Now}
 }

@@ -30,6 +30,8 @@ type exchange struct {
 	caller  Identity // as far as a handler asked for it
 	life    *life    // of a stream whose caller has a token; nil otherwise
 
+	allowedScopes []string // with one of these, a limited API key is a Caller
+
 	own     bool     // a route or the shell writes; until then only the mux itself can
 	refused int      // the status of the mux's own plain-text error, which is held back; 0 for none
 	status  int      // 0 until the head is written

@@ -113,8 +113,22 @@ func validUser(s string) bool {
 }
 
 // Caller returns who calls, and puts it into the request's log line. The error is a problem: 401 when there is nobody, or a
-// token that is not good; 400 when it is malformed; 503 when that cannot be known just now.
+// token that is not good; 400 when it is malformed; 503 when that cannot be known just now; 403 for a limited API key, unless
+// Scope or AllowScopes has accepted one of its scopes for this request.
 func Caller(r *http.Request) (Identity, error) {
+	caller, err := Authenticate(r)
+	if err == nil {
+		err = checkLimited(r, caller)
+	}
+	if err != nil {
+		return Identity{}, err
+	}
+	return caller, nil
+}
+
+// Authenticate is Caller, except that it also returns a limited API key. It is for auth and the
+// gateway, which have their own rules for such keys.
+func Authenticate(r *http.Request) (Identity, error) {
 	x := exchangeOf(r.Context())
 	if x == nil {
 		return Identity{}, errors.New("serve: Caller: not a request of this shell")
@@ -150,14 +164,26 @@ func User(r *http.Request) (string, error) {
 	return caller.User, err
 }
 
-// Scope returns the Caller if it has a right; the error is a problem: that of Caller, or 403.
+// Scope returns the Caller if it has a scope, even if it is a limited API key. The error is a
+// problem: that of Caller, or 403.
 func Scope(r *http.Request, scope string) (Identity, error) {
-	caller, err := Caller(r)
-	if err == nil && !caller.May(scope) {
-		err = Problem(http.StatusForbidden, "scope-missing", "this needs a token with the scope %s", scope).
-			withHeader("WWW-Authenticate", `Bearer error="insufficient_scope", scope="`+scope+`"`)
+	caller, err := Authenticate(r)
+	if err != nil {
+		return caller, err
 	}
-	return caller, err
+	if !caller.May(scope) {
+		return caller, ScopeMissing(scope)
+	}
+	if caller.Limited() {
+		AllowScopes(r, scope)
+	}
+	return caller, nil
+}
+
+// ScopeMissing returns the 403 problem for a caller that lacks a scope.
+func ScopeMissing(scope string) error {
+	return Problem(http.StatusForbidden, "scope-missing", "this needs a token with the scope %s", scope).
+		withHeader("WWW-Authenticate", `Bearer error="insufficient_scope", scope="`+scope+`"`)
 }
 
 // Scoped is a Handler for callers with a right, whoever they are: in open development mode nobody need say it.

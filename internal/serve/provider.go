@@ -51,7 +51,8 @@ func Sessions(getenv func(string) string) (*verify.Sessions, error) {
 // startVerifier starts the verifier of the tokens of auth, or of another provider, and then says what does not work.
 func (c *config) startVerifier(log *slog.Logger) *verify.Verifier {
 	if c.audience == "" {
-		return verify.Start(context.Background(), verify.HTTP(c.auth, Transport(&http.Transport{})), verify.Options{Audience: Audience})
+		source := verify.HTTP(c.auth, Transport(&http.Transport{}))
+		return verify.Start(context.Background(), source, verify.Options{Audience: Audience, Limited: true})
 	}
 	log.Warn("tokens are those of another provider: each is good until it expires, also where it was revoked and on strict routes; "+
 		"API keys of auth are not taken, and pages have no log-in", "issuer", c.auth.Redacted(), "audience", c.audience, "rights", c.groups)

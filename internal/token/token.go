@@ -89,19 +89,28 @@ type Claims struct {
 // Has says whether scope is one of the token's.
 func (c *Claims) Has(scope string) bool { return slices.Contains(c.Scope, scope) }
 
+// LimitedAudience is the audience of a limited API key's token. A verifier that does not know about
+// limited keys rejects it, and so never mistakes the key for its owner.
+const LimitedAudience = "dongne:limited"
+
+// Limited reports whether the token stands for an API key that is limited to its scope.
+func (c *Claims) Limited() bool { return slices.Contains(c.Audience, LimitedAudience) }
+
 // Expect is what a verifier takes.
 type Expect struct {
 	Issuer   string        // iss must be this; an empty one matches nothing
 	Audience string        // aud must have this; an empty one matches nothing
 	Skew     time.Duration // how far in the future iat and nbf may lie: the issuer's clock may be ahead of ours
+	Limited  bool          // LimitedAudience is accepted in place of Audience
 }
 
 // judge compares claims with what is expected at the time now.
 func (e Expect) judge(c *Claims, now time.Time) error {
+	forUs := slices.Contains(c.Audience, e.Audience) || e.Limited && c.Limited()
 	switch {
 	case e.Issuer == "" || c.Issuer != e.Issuer:
 		return fmt.Errorf("%w: iss is %q, not %q", ErrIssuer, c.Issuer, e.Issuer)
-	case e.Audience == "" || !slices.Contains(c.Audience, e.Audience):
+	case e.Audience == "" || !forUs:
 		return fmt.Errorf("%w: aud is %q, without %q", ErrAudience, c.Audience, e.Audience)
 	}
 	return c.At(now, e.Skew)

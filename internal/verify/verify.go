@@ -58,6 +58,7 @@ var (
 // Options of a Verifier.
 type Options struct {
 	Audience string           // which must be in a token's aud
+	Limited  bool             // also accept limited API keys; the caller must then check Claims.Limited
 	Foreign  *token.Foreign   // how tokens are read that are not auth's; nil: they are
 	Skew     time.Duration    // how far ahead auth's clock may be; 0 is a minute
 	Tokens   int              // how many verified tokens are remembered, rounded up to a power of two; 0 is 65,536
@@ -170,7 +171,7 @@ func (v *Verifier) check(raw string, hash uint64) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	expect := token.Expect{Issuer: r.issuer, Audience: v.options.Audience, Skew: v.options.Skew}
+	expect := token.Expect{Issuer: r.issuer, Audience: v.options.Audience, Skew: v.options.Skew, Limited: v.options.Limited}
 	peek, verify := token.Peek, token.Verify
 	if foreign := v.options.Foreign; foreign != nil {
 		peek, verify = foreign.Peek, foreign.Verify

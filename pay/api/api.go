@@ -180,6 +180,7 @@ func caller(r *http.Request, right string) (serve.Identity, error) {
 // its URL may have.
 func Reads(right string, handle func(w http.ResponseWriter, r *http.Request, caller serve.Identity) error, parameters ...string) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
+		serve.AllowScopes(r, Read, Write)
 		caller, err := caller(r, right)
 		if err == nil && len(parameters) > 0 {
 			_, err = serve.Parameters(r, parameters)
@@ -195,6 +196,7 @@ func Reads(right string, handle func(w http.ResponseWriter, r *http.Request, cal
 // Idempotency-Key, which every POST needs; "" if there is none. Every error says what it knows of the request's outcome.
 func Writes(right string, handle func(w http.ResponseWriter, r *http.Request, caller serve.Identity, key string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
+		serve.AllowScopes(r, Write)
 		caller, err := caller(r, right)
 		var key string
 		if err == nil {

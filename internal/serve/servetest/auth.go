@@ -59,8 +59,11 @@ func (a *Auth) Sign(c token.Claims) string {
 	a.t.Helper()
 	a.mu.Lock()
 	a.tokens++
-	c.Issuer, c.Audience, c.ID = a.URL, []string{serve.Audience}, fmt.Sprintf("jti-%d", a.tokens)
+	c.Issuer, c.ID = a.URL, fmt.Sprintf("jti-%d", a.tokens)
 	a.mu.Unlock()
+	if c.Audience == nil {
+		c.Audience = []string{serve.Audience}
+	}
 	now := time.Now()
 	if c.Issued.IsZero() {
 		c.Issued = now.Add(-time.Second)
@@ -79,6 +82,13 @@ func (a *Auth) Sign(c token.Claims) string {
 func (a *Auth) Token(user string, scopes ...string) string {
 	a.t.Helper()
 	return a.Sign(token.Claims{Subject: user, Session: SessionOf(user), Scope: scopes})
+}
+
+// LimitedKey returns the access token that stands for a user's limited API key.
+func (a *Auth) LimitedKey(user string, scopes ...string) string {
+	a.t.Helper()
+	return a.Sign(token.Claims{Subject: user, Session: "s_key_" + user, Scope: scopes, Groups: scopes,
+		Audience: []string{token.LimitedAudience}})
 }
 
 // SessionOf is the session that a user's tokens come with.

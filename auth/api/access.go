@@ -1,0 +1,280 @@
+package api
+
+// This file decides which credential may call which route. Handlers do not check the kind of
+// credential themselves. docs/auth.md shows the same table.
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"dongne/auth/node"
+	"dongne/auth/realm"
+	"dongne/internal/serve"
+	"dongne/internal/token"
+	"dongne/internal/verify"
+)
+
+// credentials is a set of kinds of credential.
+type credentials uint8
+
+const (
+	noCredential    credentials = 1 << iota
+	loginSession                // the user's own login, with all its scopes
+	appToken                    // of a first-party app, or of a login after a narrower refresh
+	thirdPartyToken             // of any other app; its audience is /userinfo
+	apiKey
+	limitedKey
+	serviceToken
+	// upstreamToken always comes together with the kind of the token that it was exchanged for, and
+	// a rule must allow both.
+	upstreamToken
+
+	operators = loginSession | appToken | apiKey | limitedKey | serviceToken
+)
+
+// A rule says who may call a route. The zero rule rejects everyone.
+type rule struct {
+	public bool        // the Authorization header is ignored
+	allow  credentials // the kinds that may call it
+	scopes []string    // if set, a token also needs one of these
+
+	// changesUser marks a route that changes the account of {user}. If that is the caller's own
+	// account, the route needs a login session, whatever the scope.
+	changesUser bool
+	// page marks a route for browsers. A credential that is not allowed counts as not logged in.
+	page bool
+	// formIsPage applies the rule browser to a request that sends a form.
+	formIsPage bool
+	// oauth marks a route that also accepts a client's secret, which its handler checks. It rejects
+	// a token with the error invalid_client of RFC 6749.
+	oauth bool
+}
+
+var (
+	public      = rule{public: true}
+	browser     = rule{allow: noCredential | loginSession, page: true}
+	ownAccount  = rule{allow: loginSession}
+	userInfo    = rule{allow: loginSession | appToken | thirdPartyToken | apiKey | upstreamToken}
+	admin       = rule{allow: operators, scopes: []string{adminScope}}
+	adminOfUser = rule{allow: operators, scopes: []string{adminScope}, changesUser: true}
+)
+
+// access has a row for every route.
+var access = map[string]rule{
+	"GET /{$}":                                              public,
+	"GET /.well-known/jwks.json":                            public,
+	"GET /.well-known/openid-configuration":                 public,
+	"GET /.well-known/oauth-authorization-server":           public,
+	"GET /.well-known/oauth-authorization-server/{path...}": public,
+	"GET /revocations":                                      public,
+	"GET /revocations/sessions/{session}":                   public,
+	"GET /login/ways":                                       public,
+
+	// These routes check a password, code or token in the request itself.
+	"POST /signup":                     public,
+	"POST /invitations/accept":         public,
+	"POST /login":                      public,
+	"POST /login/by-code":              public,
+	"POST /login/providers/{provider}": public,
+	"GET /login/callback":              public,
+	"POST /password/forgotten":         public,
+	"POST /password/reset":             public,
+	"POST /session":                    public,
+	"POST /oauth2/token":               public,
+	"POST /oauth2/revoke":              public,
+	"/authz/ext-authz/{path...}":       public,
+	"/authz/auth-request":              public,
+	"/authz/traefik":                   public,
+	"/authz/caddy":                     public,
+
+	"GET /authorize":   browser,
+	"POST /authorize":  browser,
+	"POST /consent":    browser,
+	"GET /logout":      browser,
+	"POST /logout":     {allow: loginSession | appToken, formIsPage: true},
+	"POST /login/code": {allow: noCredential | loginSession},
+	"GET /userinfo":    userInfo,
+	"POST /userinfo":   userInfo,
+
+	"PATCH /account":                ownAccount,
+	"DELETE /account":               ownAccount,
+	"POST /password":                ownAccount,
+	"POST /second-factor":           ownAccount,
+	"POST /second-factor/confirm":   ownAccount,
+	"DELETE /second-factor":         ownAccount,
+	"GET /identities":               ownAccount,
+	"POST /identities":              ownAccount,
+	"DELETE /identities/{identity}": ownAccount,
+	"GET /sessions":                 ownAccount,
+	"DELETE /sessions":              ownAccount,
+	"DELETE /sessions/{session}":    ownAccount,
+	"POST /api-keys":                ownAccount,
+	"GET /consents":                 ownAccount,
+	"DELETE /consents/{client}":     ownAccount,
+
+	"GET /users":                       admin,
+	"GET /users/{user}":                admin,
+	"GET /api-keys":                    admin,
+	"DELETE /api-keys/{key}":           admin, // its handler applies mayChange to the key's owner
+	"GET /invitations":                 admin,
+	"POST /invitations":                admin,
+	"DELETE /invitations/{invitation}": admin,
+	"GET /clients":                     admin,
+	"PUT /clients/{client}":            admin,
+	"DELETE /clients/{client}":         admin,
+	"POST /keys/rotate":                admin,
+	"GET /events":                      admin,
+	"GET /migrate":                     admin,
+	"POST /migrate":                    admin, // its handler applies mayChange to each line
+	"PUT /migrate/routes/{route}":      admin,
+	"GET " + serve.ProcessPath:         admin, // a route of package serve; Guard applies this row
+	"DELETE /users/{user}":             adminOfUser,
+	"PUT /users/{user}/disabled":       adminOfUser,
+	"DELETE /users/{user}/disabled":    adminOfUser,
+	"PUT /users/{user}/groups":         adminOfUser,
+	"PUT /users/{user}/email":          adminOfUser,
+
+	"POST /users/{user}/reset-code": {allow: operators, scopes: []string{ResetScope, adminScope}, changesUser: true},
+	"GET /departures":               {allow: operators, scopes: []string{DeparturesScope, adminScope}},
+	"POST /oauth2/introspect":       {allow: operators | noCredential, scopes: []string{IntrospectScope}, oauth: true},
+}
+
+// A caller is the sender of a request that its rule has allowed.
+type caller struct {
+	kind    credentials
+	user    string          // a user's id, or a service's client id; "" without a credential
+	session realm.SessionID // zero for a service
+	claims  *token.Claims   // nil without a credential
+}
+
+// mayChange reports whether the caller's kind of credential may change a user's account, or create
+// a credential for it. Only a login session may do so for its own user.
+func (c caller) mayChange(user string) bool { return c.kind == loginSession || c.user != user }
+
+type callerKey struct{}
+
+// callerOf returns the caller that Protect found.
+func callerOf(r *http.Request) caller {
+	c, _ := r.Context().Value(callerKey{}).(caller)
+	return c
+}
+
+var (
+	errNoSession = serve.Problem(http.StatusForbidden, "not-a-session",
+		"this route does not accept this kind of token or key; log in and send that access token")
+	errOwnAccount = serve.Problem(http.StatusForbidden, "not-a-session",
+		"a key or an app's token cannot change its owner's account; log in and send that access token")
+	errUpstream = serve.Problem(http.StatusForbidden, "scope-missing",
+		"a token that was passed to an upstream cannot administer auth; use an API key or a service token")
+)
+
+// Protect returns a handler that calls handle only for requests that the route's row allows. A
+// route without a row rejects every request.
+func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		rule := access[pattern]
+		if rule.public {
+			return handle(w, r)
+		}
+		if rule.formIsPage && isForm(r) {
+			rule = browser
+		}
+		c, err := h.checkAccess(r, rule)
+		problem, isProblem := errors.AsType[*serve.Error](err)
+		rejected := isProblem && problem.Status() < http.StatusInternalServerError
+		switch {
+		case rejected && rule.page:
+			c = caller{kind: noCredential}
+		case rejected && rule.oauth:
+			return writeOAuthError(w, &oauthError{http.StatusUnauthorized, "invalid_client",
+				"the token is invalid, or may not use the scope " + rule.scopes[0]})
+		case err != nil:
+			return err
+		}
+		return handle(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, c)))
+	}
+}
+
+// checkAccess returns the caller of a request, or the reason why the rule rejects it.
+func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
+	anonymous := len(r.Header["Authorization"]) == 0 || rule.oauth && bearer(r) == ""
+	if anonymous && rule.allow&noCredential != 0 {
+		return caller{kind: noCredential}, nil
+	}
+	c, err := h.identify(r, rule)
+	if err != nil {
+		return caller{}, err
+	}
+	if c.kind&^rule.allow != 0 {
+		if len(rule.scopes) > 0 {
+			return caller{}, errUpstream // the only kind that a rule with scopes leaves out
+		}
+		return caller{}, errNoSession
+	}
+	if len(rule.scopes) > 0 && !slices.ContainsFunc(rule.scopes, c.claims.Has) {
+		return caller{}, serve.ScopeMissing(rule.scopes[0])
+	}
+	if rule.changesUser {
+		if err := h.Node.Fresh(r.Context()); err != nil {
+			return caller{}, err
+		}
+		if !c.mayChange(h.Node.UserID(r.PathValue("user"))) {
+			return caller{}, errOwnAccount
+		}
+	}
+	return c, nil
+}
+
+// identify verifies the credential of a request and finds its kind. It also rejects a token whose
+// revocation has not reached the verifier yet.
+func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
+	identity, err := serve.Authenticate(r)
+	claims := identity.Claims
+	if err == nil {
+		err = h.Node.Good(r.Context(), claims)
+	} else if rule.allow&thirdPartyToken != 0 {
+		userInfoClaims, userInfoErr := h.Node.ForUserInfo(r.Context(), bearer(r))
+		if userInfoErr == nil {
+			claims, err = userInfoClaims, nil
+		}
+	}
+	if errors.Is(err, verify.ErrRevoked) {
+		err = serve.Problem(http.StatusUnauthorized, "token-invalid", "%v", verify.ErrRevoked)
+	}
+	if err != nil {
+		return caller{}, err
+	}
+	id, _ := realm.ParseSession(claims.Session)
+	session, known := h.Node.Session(id)
+	c := caller{user: claims.Subject, session: id, claims: claims}
+	switch {
+	case !known:
+		c.kind = serviceToken
+	case session.LimitedKey():
+		c.kind = limitedKey
+	case session.APIKey():
+		c.kind = apiKey
+	case !slices.Contains(claims.Audience, serve.Audience):
+		c.kind = thirdPartyToken
+	case session.App() || claims.Client == node.NarrowedClient:
+		c.kind = appToken
+	default:
+		c.kind = loginSession
+	}
+	if claims.Actor != "" {
+		c.kind |= upstreamToken
+	}
+	return c, nil
+}
+
+// bearer returns the bearer token of a request, or "" if it has none.
+func bearer(r *http.Request) string {
+	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return ""
+	}
+	return strings.TrimLeft(text, " ")
+}

@@ -1,0 +1,36 @@
+package serve
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+)
+
+// Limited reports whether the caller sent a limited API key. Such a key has the rights of its
+// scopes, but never acts as its owner on ordinary routes.
+func (i Identity) Limited() bool { return i.Claims != nil && i.Claims.Limited() }
+
+// AllowScopes makes Caller and User accept a limited API key that has one of these scopes. Call it
+// first on a route that serves all users and gives more rights to holders of a scope. A route that
+// requires a scope needs only Scope or Scoped.
+func AllowScopes(r *http.Request, scopes ...string) {
+	if x := exchangeOf(r.Context()); x != nil {
+		x.allowedScopes = append(x.allowedScopes, scopes...)
+	}
+}
+
+// checkLimited rejects a limited API key unless the route has allowed one of its scopes.
+func checkLimited(r *http.Request, caller Identity) error {
+	if !caller.Limited() || slices.ContainsFunc(exchangeOf(r.Context()).allowedScopes, caller.May) {
+		return nil
+	}
+	return KeyLimited(caller)
+}
+
+// KeyLimited returns the 403 problem for a request that a limited API key's scopes do not grant.
+func KeyLimited(caller Identity) error {
+	return Problem(http.StatusForbidden, "scope-missing",
+		"this API key is limited to the scope %q, which does not grant this request; use another key",
+		strings.Join(caller.Claims.Scope, " ")).
+		withHeader("WWW-Authenticate", `Bearer error="insufficient_scope"`)
+}
