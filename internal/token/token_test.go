@@ -491,7 +491,7 @@ func TestTimes(t *testing.T) {
 		{c.Expires.Add(-1), time.Minute, nil}, {c.Expires, time.Minute, ErrExpired}, {time.Time{}, 0, ErrNotYet},
 		{issued.Add(-5 * time.Minute), time.Minute, ErrNotYet}, {issued.Add(5 * time.Minute), time.Minute, ErrExpired},
 	} {
-		_, err := Verify(raw, Set{p.Key()}.Find, Expect{expect.Issuer, expect.Audience, row.skew}, row.at)
+		_, err := Verify(raw, Set{p.Key()}.Find, Expect{Issuer: expect.Issuer, Audience: expect.Audience, Skew: row.skew}, row.at)
 		if !errors.Is(err, row.want) {
 			t.Errorf("at %v with skew %v: %v; want %v", row.at, row.skew, err, row.want)
 		}
