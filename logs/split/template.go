@@ -15,6 +15,7 @@ import (
 // Luo and Yuan, "CLP: Efficient and Scalable Search on Compressed Text Logs", OSDI 2021). All blocks of a split share the templates of a field.
 const (
 	hole        = 0    // stands in a template for a variable
+	placeholder = '0'  // replaces a variable in a blurred text; it is also a legal variable: see query.Blurred
 	variableEnd = '\n' // stands behind each variable
 	asItIs      = 0    // the template of texts that share theirs with no other: one hole, for all of it
 
@@ -139,7 +140,7 @@ func hasCodepoint(text []byte) bool {
 	}
 }
 
-// blur replaces all variables by 0.
+// blur replaces every variable by the placeholder.
 func blur(text string) string {
 	var b strings.Builder
 	for from := 0; ; {
@@ -148,7 +149,7 @@ func blur(text string) string {
 		if at == len(text) {
 			return b.String()
 		}
-		b.WriteByte('0')
+		b.WriteByte(placeholder)
 		from = end
 	}
 }

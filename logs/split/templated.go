@@ -74,7 +74,7 @@ func (m *matches) ask(template []byte, buf *scratch) uint32 {
 		if m.blurred == nil || !m.blurred.Exact && !ascii(template) {
 			return maybe
 		}
-		leaf, template = m.blurred.Leaf, bytes.ReplaceAll(template, []byte{hole}, []byte{'0'})
+		leaf, template = m.blurred.Leaf, bytes.ReplaceAll(template, []byte{hole}, []byte{placeholder})
 	}
 	switch {
 	case !fulfils(leaf, quoted, template, buf):
