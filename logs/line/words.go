@@ -92,22 +92,18 @@ func NextWord(text []byte, at int) (start, end int) {
 	return start, end
 }
 
-// WordStart returns where the word begins of which a character stands at place i, with no look at what is before from. In a terminal's colour it is the
-// end of that.
-func WordStart(text []byte, from, i int) int {
+// SkipTo returns a position between from and i at which NextWord can resume without missing or
+// cutting the word at i. The position from must not be inside a word or a colour code.
+func SkipTo(text []byte, from, i int) int {
+	if bytes.IndexByte(text[from:i], escapeCode) >= 0 { // i may be inside a colour code
+		return from + bytes.LastIndexByte(text[from:i], escapeCode)
+	}
 	for i > from {
 		r, n := utf8.DecodeLastRune(text[from:i])
 		if r < utf8.RuneSelf && !inWord[r] || r >= utf8.RuneSelf && !wordRune(r) {
 			break
 		}
 		i -= n
-	}
-	at := i
-	for at > from && text[at-1] >= '0' && text[at-1] <= '?' { // parameters of an order
-		at--
-	}
-	if at >= from+2 && text[at-1] == '[' && text[at-2] == escapeCode {
-		return max(i, at-2+order(text[at-2:]))
 	}
 	return i
 }

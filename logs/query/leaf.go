@@ -92,7 +92,7 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 
 // lookUp tries each phrase at most once, if its first word is there.
 func (l *Leaf) lookUp(kind line.Kind, plain []byte) bool {
-	var tried [2*WordsMax/64 + 1]uint64 // a phrase may have a twin
+	var tried [spellingsMax*WordsMax/64 + 1]uint64
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
 		for _, i := range l.first[line.Hash(plain[start:end])] {
 			if tried[i/64]>>(i%64)&1 == 0 && l.phrases[i].matches(kind, plain) {
@@ -184,6 +184,8 @@ func (l *Leaf) necessary(beginnings bool) (all [][]uint32) {
 func (l *Leaf) write(b *strings.Builder) {
 	if l.Path != "" {
 		b.WriteString(bareOrQuoted(l.Path) + ":")
+	} else if l.test == within {
+		b.WriteString("*:") // without a field, a comparison such as </ is read as text
 	}
 	switch {
 	case l.test == exists:

@@ -74,11 +74,14 @@ func (p *parser) fail(at int, format string, args ...any) error {
 	return &Error{utf8.RuneCountInString(p.text[:at]) + 1, fmt.Sprintf(format, args...)}
 }
 
-// space goes to the next character that is none, and returns it; 0 at the end.
+// endOfQuery is a byte that valid UTF-8, and therefore a query, never contains.
+const endOfQuery = 0xff
+
+// space skips white space and returns the next byte, or endOfQuery.
 func (p *parser) space() byte {
 	p.at = len(p.text) - len(strings.TrimLeftFunc(p.text[p.at:], unicode.IsSpace))
 	if p.at == len(p.text) {
-		return 0
+		return endOfQuery
 	}
 	return p.text[p.at]
 }
@@ -123,7 +126,7 @@ func (p *parser) and(field string) (*Node, error) {
 			return nil, err
 		}
 		kids = append(kids, kid)
-		if c := p.space(); !p.takes("AND") && (c == 0 || p.sees("OR")) {
+		if c := p.space(); !p.takes("AND") && (c == endOfQuery || p.sees("OR")) {
 			return join(And, kids), nil
 		}
 	}
@@ -179,7 +182,7 @@ func (p *parser) operand(field string) (*Node, error) {
 	}
 	named, start := false, p.at
 	name, ok := p.field()
-	if ok && p.space() != 0 && (p.isField(name) || p.text[p.at] != '=' && p.asks() || strings.HasPrefix(p.text[p.at:], `="`)) {
+	if ok && p.space() != endOfQuery && (p.isField(name) || p.text[p.at] != '=' && p.asks() || strings.HasPrefix(p.text[p.at:], `="`)) {
 		named, field = true, strings.TrimPrefix(name, star) // *: is any field
 	} else {
 		p.at = start
@@ -261,7 +264,7 @@ func (p *parser) field() (name string, ok bool) {
 // asks says whether an operator comes next, and not a text that looks like one, such as <b>, => or [main].
 func (p *parser) asks() bool {
 	c, rest := p.space(), ""
-	if c != 0 {
+	if c != endOfQuery {
 		rest = p.text[p.at+1:]
 		if end := strings.IndexFunc(rest, unicode.IsSpace); end >= 0 {
 			rest = rest[:end]

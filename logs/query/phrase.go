@@ -60,6 +60,9 @@ func newNear(text string, slop int) phrase {
 
 var asTyped = strings.NewReplacer("\xff", "*", "\xfe", "?", "\n", `\n`, "\r", `\r`, "\t", `\t`)
 
+// spellingsMax is how many phrases spellings returns at most.
+const spellingsMax = 4
+
 // spellings returns a phrase, and the other ways in which a text may have it: in the letters of its Hangul; with * and ? as characters;
 // with a \n that was meant as two, as in C:\new.
 func spellings(f phrase) []phrase {
@@ -138,12 +141,34 @@ func (f *phrase) in(text []byte) bool {
 			return true
 		}
 		if at == 0 && !f.near { // once, as it reads all of the text
-			if plain := line.Uncoloured(text); len(plain) < len(text) {
+			if plain := withoutColours(text); len(plain) < len(text) {
 				return f.in(plain)
 			}
 		}
 		at = end
 	}
+}
+
+// escapeCode starts a colour code.
+const escapeCode = 0x1b
+
+// withoutColours removes the colour codes of a text, except those that are all that separates two
+// words. The result has the same words as the text, which are the words that an index knows.
+func withoutColours(text []byte) []byte {
+	if bytes.IndexByte(text, escapeCode) < 0 {
+		return text
+	}
+	plain := make([]byte, 0, len(text))
+	for at := 0; at < len(text); {
+		start, end := line.NextWord(text, at)
+		signs := line.Uncoloured(text[at:start])
+		if len(signs) == 0 && at > 0 {
+			signs = text[at:start]
+		}
+		plain = append(append(plain, signs...), text[start:end]...)
+		at = end
+	}
+	return plain
 }
 
 // stands says whether all of the phrase is in text, given the place of its first word.
@@ -232,6 +257,9 @@ func (f *phrase) follows(text []byte, at int) bool {
 // hashes returns those of the words without wildcards, each once; of a long text only the first ones. beginnings says that the index has
 // the beginnings of words, too; or else it does not help with a word that finds longer ones.
 func (f *phrase) hashes(beginnings bool) (all []uint32) {
+	if strings.IndexByte(f.text, escapeCode) >= 0 {
+		return nil // some of its words are parts of colour codes, which no index has
+	}
 	for _, w := range f.words[:min(len(f.words), PhraseWordsMax)] {
 		if wild(w.pattern) || w.longer && !beginnings {
 			continue

@@ -71,6 +71,8 @@ func TestGrammar(t *testing.T) {
 		{`"a b"~2 a:"c"~0`, `and("a b"~2, a:c)`},
 		{`a:="Kim, J." b:=x/y?z=* c:="" d:= e`, `and(a:="Kim, J.", b:="x/y?z=*", c:="", d:=e)`},
 
+		{`*:</ >"a b"`, `and(*:</, *:>"a b")`},
+		{"a \x00 b:\x00 c:IN [\x00]", "and(a, \"\x00\", b:\"\x00\", c:\"\x00\")"},
 		{`a:>1 b:>= 2 c:<-3 d:<=2026-03-01T00:00:00Z e:>*`, `and(a:>1, b:>=2, c:<"-3", d:<="2026-03-01T00:00:00Z", e:*)`},
 		{`a:[1 TO 5} b:{a TO "b c"] c:[* TO 5} d:{5 TO *] e:["TO" TO "*"]`,
 			`and(a:[1 TO 5}, b:{a TO "b c"], c:<5, d:>5, e:["TO" TO "*"])`},
@@ -354,8 +356,11 @@ func TestPasted(t *testing.T) {
 
 // TestColours: the colours of a terminal are no part of words.
 func TestColours(t *testing.T) {
-	text := []byte("\x1b[31mFATAL\x1b[0m bank \x1b[1;32mgone\x1b[0m")
-	for q, want := range map[string]bool{"fatal": true, "gone": true, `"fatal bank gone"`: true, "31mfatal": false, "0m": false, "m": false} {
+	text := []byte("\x1b[31mFATAL\x1b[0m bank \x1b[1;32mgone\x1b[0m \x1b[2 qcursor hit\x1b[0mrate")
+	for q, want := range map[string]bool{
+		"fatal": true, "gone": true, `"fatal bank gone"`: true, "cursor": true, "hit": true, "rate": true,
+		"31mfatal": false, "0m": false, "m": false, "1": false, "32": false, "qcursor": false, `"cursor hitrate"`: false,
+	} {
 		parsed, err := Parse(q)
 		if err != nil {
 			t.Fatal(err)
@@ -390,5 +395,13 @@ func TestLike(t *testing.T) {
 		for _, text := range like {
 			mustParse(t, text)
 		}
+	}
+}
+
+// TestLongestList finds the last word of a list in which every other word has all its spellings.
+func TestLongestList(t *testing.T) {
+	q := mustParse(t, "IN ["+strings.Repeat("한? ", WordsMax-1)+"last]")
+	if !q.Root.Leaf.Match(line.String, []byte("the last")) {
+		t.Error("the last word of the list is not found")
 	}
 }

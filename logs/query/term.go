@@ -133,7 +133,7 @@ func (p *parser) list(l *Leaf) error {
 	p.at++
 	for {
 		switch c := p.space(); c {
-		case 0:
+		case endOfQuery:
 			return p.fail(open, "this list does not end; want a ] after it")
 		case ',':
 			p.at++

@@ -59,16 +59,14 @@ func manyForms(r rune) bool {
 // next returns the place of the first word at or after at that is this one; start is len(text) when there is none.
 func (w *word) next(text []byte, at int) (start, end int) {
 	for {
-		from := at
 		if w.gap >= 0 {
-			if from = w.candidate(text, at); from == len(text) {
-				return from, from
+			candidate := w.candidate(text, at)
+			if candidate == len(text) {
+				return len(text), len(text)
 			}
+			at = line.SkipTo(text, at, candidate)
 		}
-		start, end = line.NextWord(text, from)
-		if w.gap >= 0 && start < len(text) { // the candidate may be in its middle
-			start = line.WordStart(text, at, start)
-		}
+		start, end = line.NextWord(text, at)
 		if start == len(text) || w.fits(text[start:end]) {
 			return start, end
 		}
