@@ -175,7 +175,10 @@ func (p *Piece) countAhead(c *Count, t *Tally) (done bool, err error) {
 		if len(columns) != 1 || len(p.Block.columns[columns[0]].counts) == 0 {
 			return false, nil
 		}
-		counts = p.Block.columns[columns[0]].counts
+		counts = slices.Clone(p.Block.columns[columns[0]].counts)
+		for i := range counts {
+			counts[i].text = groupName(c.By[0], counts[i].text)
+		}
 	}
 	for _, value := range counts {
 		g, err := t.group(Key{c.bucket(p.Min), [2]string{value.text}})
@@ -186,6 +189,17 @@ func (p *Piece) countAhead(c *Count, t *Tally) (done bool, err error) {
 	}
 	t.Total += int64(p.Lines)
 	return true, nil
+}
+
+// groupName returns the name in a Key of a field's value, which is given as JSON.
+func groupName(path, value string) string {
+	if value[0] == '[' || value[0] == '{' { // empty, but there may be a line break inside
+		return value[:1] + value[len(value)-1:]
+	}
+	if path == levelPath {
+		return levelName(value)
+	}
+	return value
 }
 
 // labels are the values of a field in a block's lines.
@@ -221,15 +235,12 @@ func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
 	l := labels{[]string{""}, make([]uint16, p.Lines)}
 	ids := map[string]uint16{}
 	name := func(f form, text []byte) uint16 {
-		key := jsonText(nil, f, text)
-		if path == levelPath {
-			key = []byte(levelName(string(key)))
-		}
-		id, ok := ids[string(key)]
+		key := groupName(path, string(jsonText(nil, f, text)))
+		id, ok := ids[key]
 		if !ok {
 			id = uint16(len(l.names))
-			ids[string(key)] = id
-			l.names = append(l.names, string(key))
+			ids[key] = id
+			l.names = append(l.names, key)
 		}
 		return id
 	}
