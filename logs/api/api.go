@@ -37,6 +37,7 @@ type Engine interface {
 	Stats() store.Stats
 	Compact(context.Context) error
 	Retain(context.Context) error
+	PreviewDelete(ctx context.Context, q *query.Query, from, to int64) (int64, store.Coverage, error)
 	Delete(ctx context.Context, q *query.Query, from, to int64) (store.Deletion, error)
 	Deletions() []store.Deletion
 }

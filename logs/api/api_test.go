@@ -60,6 +60,9 @@ func (e *engine) Stats() store.Stats                                { return sto
 func (e *engine) Compact(context.Context) error                     { e.compacted = true; return e.err }
 func (e *engine) Retain(context.Context) error                      { return e.err }
 func (e *engine) Deletions() []store.Deletion                       { return nil }
+func (e *engine) PreviewDelete(context.Context, *query.Query, int64, int64) (int64, store.Coverage, error) {
+	return 0, store.Coverage{}, e.err
+}
 func (e *engine) Delete(context.Context, *query.Query, int64, int64) (store.Deletion, error) {
 	return store.Deletion{}, e.err
 }

@@ -78,7 +78,7 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	}
 	counting, cancel := context.WithTimeout(r.Context(), countWithin)
 	defer cancel()
-	counted, err := h.engine.Aggregate(counting, store.Aggregation{Query: q, From: span.from, To: span.to, Limit: 1})
+	lines, coverage, err := h.engine.PreviewDelete(counting, q, span.from, span.to)
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	answer := deletedOf(d)
-	answer.Lines, answer.Complete = &counted.Total, &counted.Coverage.Complete
+	answer.Lines, answer.Complete = &lines, &coverage.Complete
 	return serve.JSON(w, http.StatusOK, answer)
 }
 

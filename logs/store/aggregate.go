@@ -24,25 +24,30 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error
 	}
 	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
 	defer end()
-	places, err := l.places(ctx)
-	if err != nil {
-		return Aggregated{}, cmp.Or(over(ctx), err)
-	}
 	count := split.Count{Question: l.question, Interval: q.Interval, Origin: q.Origin, By: q.By, Of: q.Of}
-	tally, err := l.count(ctx, places, &count)
+	tally, err := l.count(ctx, func(p place, t *split.Tally) error {
+		return p.piece.Count(ctx, &count, p.granules, t)
+	})
 	if errors.Is(err, split.ErrGroups) {
 		return Aggregated{}, fmt.Errorf("%w: %w", ErrTooMuch, err)
 	}
-	if err := over(ctx); err != nil {
+	if err != nil {
 		return Aggregated{}, err
 	}
 	out := aggregated(tally, &q)
 	out.Coverage = l.done(ctx)
-	return out, err
+	return out, nil
 }
 
-// count looks at all places, some at a time.
-func (l *look) count(ctx context.Context, places []place, c *split.Count) (*split.Tally, error) {
+// blockCounter adds the lines of a block to a tally.
+type blockCounter func(block place, t *split.Tally) error
+
+// count counts all blocks that may have lines of interest, several concurrently.
+func (l *look) count(ctx context.Context, countBlock blockCounter) (*split.Tally, error) {
+	places, err := l.places(ctx)
+	if err != nil {
+		return nil, cmp.Or(over(ctx), err)
+	}
 	work := make(chan place)
 	tallies, errs := make([]*split.Tally, l.atATime), make([]error, l.atATime)
 	var group sync.WaitGroup
@@ -51,7 +56,7 @@ func (l *look) count(ctx context.Context, places []place, c *split.Count) (*spli
 		group.Go(func() {
 			for p := range work {
 				if errs[i] == nil && ctx.Err() == nil {
-					errs[i] = l.countPlace(ctx, p, c, tallies[i])
+					errs[i] = l.countPlace(ctx, p, countBlock, tallies[i])
 				}
 			}
 		})
@@ -66,22 +71,22 @@ func (l *look) count(ctx context.Context, places []place, c *split.Count) (*spli
 			return nil, err
 		}
 	}
-	return tallies[0], errors.Join(errs...)
+	return tallies[0], cmp.Or(errors.Join(errs...), over(ctx))
 }
 
 // countPlace counts a block, or all of a split. Only too many groups are an error; what cannot be read is noted.
-func (l *look) countPlace(ctx context.Context, p place, c *split.Count, t *split.Tally) (err error) {
+func (l *look) countPlace(ctx context.Context, p place, countBlock blockCounter, t *split.Tally) (err error) {
 	if p.piece == nil {
 		var places []place
 		l.do(ctx, p.split.ID, func() { places = l.expand(ctx, p) })
 		for _, inside := range places {
-			if err := l.countPlace(ctx, inside, c, t); err != nil {
+			if err := l.countPlace(ctx, inside, countBlock, t); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	l.do(ctx, p.split.ID, func() { err = p.piece.Count(ctx, c, p.granules, t) })
+	l.do(ctx, p.split.ID, func() { err = countBlock(p, t) })
 	if err != nil && !errors.Is(err, split.ErrGroups) {
 		l.fail(p.split.ID, err)
 		return nil

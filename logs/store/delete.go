@@ -52,9 +52,9 @@ func deletionOf(m *catalog.Manifest, d catalog.Deletion) Deletion {
 // those that other processes have when they see the manifest, and what comes in the next weeks when it is published. What was asked stays if
 // ctx ends earlier.
 func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Deletion, error) {
-	text := q.String()
-	if len(text) > deletionBytesMax {
-		return Deletion{}, fmt.Errorf("%w: the query of a deletion has at most %d bytes", ErrTooMuch, deletionBytesMax)
+	text, err := deletionText(q)
+	if err != nil {
+		return Deletion{}, err
 	}
 	d, err := s.catalog.Delete(ctx, catalog.Deletion{Query: text, From: from, To: to, At: s.options.Now().UnixNano()})
 	if errors.Is(err, catalog.ErrDeletions) {
@@ -72,6 +72,41 @@ func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Del
 		err = s.clean(ctx)
 	}
 	return deletionOf(s.catalog.Manifest(), d), err
+}
+
+// deletionText returns the query as the manifest stores it. It fails if that text is too long, or
+// would be read back as another query.
+func deletionText(q *query.Query) (string, error) {
+	text := q.String()
+	if len(text) > deletionBytesMax {
+		return "", fmt.Errorf("%w: the query of a deletion has at most %d bytes", ErrTooMuch, deletionBytesMax)
+	}
+	stored, err := query.Parse(text)
+	if err != nil || stored.String() != text {
+		return "", &query.Error{Column: 1, Text: fmt.Sprintf(
+			`the query %s cannot be stored as a deletion; use a regular expression, ~"…", instead`, text)}
+	}
+	return text, nil
+}
+
+// PreviewDelete returns how many lines Delete would delete now. It checks each line in the same way.
+// The count is too low if the coverage is not complete.
+func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int64) (int64, Coverage, error) {
+	if _, err := deletionText(q); err != nil {
+		return 0, Coverage{}, err
+	}
+	l, ctx, end := s.ask(ctx, q.Root, from, to)
+	defer end()
+	questions := []split.Question{{Root: q.Root, From: from, To: to}}
+	tally, err := l.count(ctx, func(p place, t *split.Tally) error {
+		discarded, err := s.discardedLines(ctx, p.piece, questions, []uint8{p.granules})
+		t.Total += int64(len(discarded))
+		return err
+	})
+	if err != nil {
+		return 0, Coverage{}, err
+	}
+	return tally.Total, l.done(ctx), nil
 }
 
 // deletions returns the questions of the deletions behind a number that are about lines from a time up to another one, that included.
@@ -136,9 +171,9 @@ func (s *Store) unwanted(m *catalog.Manifest, o *catalog.Split) (all []split.Que
 	if all, err = deletions(m, o.Deletions, o.Min, o.Max); err != nil {
 		return nil, 0, err
 	}
-	over, lines := s.options.Retention.over(o.Max, s.options.Now().UnixNano())
-	if lines != nil && over > s.expired[o.ID] {
-		all = append(all, split.Question{Root: lines, From: o.Min, To: o.Max + 1})
+	over, expired := s.options.Retention.over(o.Max, s.options.Now().UnixNano())
+	if over > s.expired[o.ID] {
+		all = append(all, expired)
 	}
 	return all, over, nil
 }
@@ -152,7 +187,7 @@ func (s *Store) finds(ctx context.Context, o *catalog.Split, questions []split.Q
 	if err != nil {
 		return false, err
 	}
-	return has(ctx, file, questions)
+	return s.hasDiscarded(ctx, file, questions)
 }
 
 // errClean: a split has none of the lines that were to go.
@@ -176,7 +211,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, questions []split
 		if err != nil {
 			return nil, 0, nil, err
 		}
-		blocks, gone, err := without(ctx, file, questions)
+		blocks, gone, err := s.discardFrom(ctx, file, questions)
 		if err == nil && gone == 0 {
 			err = errClean
 		}
@@ -222,7 +257,7 @@ func (s *Store) recalled(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	found, err := has(ctx, memory, questions)
+	found, err := s.hasDiscarded(ctx, memory, questions)
 	if found || err != nil || len(memory.Blocks) == 0 {
 		return found, err
 	}
@@ -244,59 +279,8 @@ func (s *Store) undeleted(ctx context.Context, m *catalog.Manifest, blocks []*sp
 		return nil, 0, err
 	}
 	memory := &split.Memory{Blocks: blocks, Cache: s.cache}
-	if found, err := has(ctx, memory, questions); !found || err != nil {
+	if found, err := s.hasDiscarded(ctx, memory, questions); !found || err != nil {
 		return blocks, 0, err
 	}
-	return without(ctx, memory, questions)
-}
-
-// lineID names a line among all.
-type lineID struct{ writer, number uint64 }
-
-// search calls do with each block of a set and the lines in it that one of the questions finds, until it returns false.
-func search(ctx context.Context, set split.Set, questions []split.Question, do func(p *split.Piece, found map[lineID]bool) (bool, error)) error {
-	granules := make([][]uint8, len(questions))
-	for i := range questions {
-		var err error
-		if granules[i], err = split.Candidates(ctx, set, questions[i].Root); err != nil {
-			return err
-		}
-	}
-	for at := range set.Len() {
-		p, found := set.Piece(at), map[lineID]bool{}
-		for i := range questions {
-			if q := &questions[i]; granules[i][at] != 0 && p.Max >= q.From && p.Min < q.To {
-				rows, err := p.Find(ctx, q, granules[i][at], false)
-				if err != nil {
-					return err
-				}
-				for _, row := range rows {
-					found[lineID{row.Writer, row.Number}] = true
-				}
-			}
-		}
-		if more, err := do(p, found); !more || err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// has says whether one of the questions finds a line of a set.
-func has(ctx context.Context, set split.Set, questions []split.Question) (some bool, err error) {
-	err = search(ctx, set, questions, func(_ *split.Piece, found map[lineID]bool) (bool, error) {
-		some = some || len(found) > 0
-		return !some, nil
-	})
-	return some, err
-}
-
-// without returns the lines of a set that none of the questions finds, as new blocks, and how many others there were.
-func without(ctx context.Context, set split.Set, questions []split.Question) (blocks []*split.Sealed, gone int, err error) {
-	rest := newCopier()
-	err = search(ctx, set, questions, func(p *split.Piece, found map[lineID]bool) (bool, error) {
-		gone += len(found)
-		return true, rest.add(ctx, p, func(id lineID) bool { return !found[id] })
-	})
-	return rest.end(), gone, err
+	return s.discardFrom(ctx, memory, questions)
 }

@@ -293,7 +293,7 @@ func (s *Store) rewrite(ctx context.Context, write writer, choose func(sound []c
 		if err == nil {
 			err = split.Verify(data)
 		}
-		if errors.Is(err, split.ErrDamaged) || errors.Is(err, bucket.ErrAbsent) || errors.Is(err, bucket.ErrShort) {
+		if isDamage(err) {
 			s.damaged[o.ID] = true // every answer names it; the others are merged without it
 			s.options.Logger.Error("a split is damaged", "split", o.ID, "error", err)
 			return true, nil
@@ -365,38 +365,64 @@ func (s *Store) Retain(ctx context.Context) error {
 	if err := s.redate(ctx); err != nil {
 		return err
 	}
-	if err := s.drop(ctx); err != nil {
-		return err
-	}
-	return s.clean(ctx)
+	return errors.Join(s.drop(ctx), s.clean(ctx))
 }
 
-// drop drops the splits of which all lines are too old, or too many.
+// drop removes whole splits: those beyond RetentionBytes, and those in which all lines have expired.
+// It runs before anything is rewritten, because it frees space without needing any.
 func (s *Store) drop(ctx context.Context) error {
 	s.mu.RLock()
-	old := toDrop(s.manifest.Splits, s.options.Now(), s.options.Retention, s.options.RetentionBytes)
+	splits := s.manifest.Splits
 	s.mu.RUnlock()
-	if len(old) == 0 {
+	excess := beyondBytes(splits, s.options.RetentionBytes)
+	errs := []error{s.remove(ctx, excess...)}
+	for _, o := range splits {
+		over, expired := s.options.Retention.over(o.Max, s.options.Now().UnixNano())
+		if over > 0 && over == len(s.options.Retention) && !slices.Contains(excess, o.ID) {
+			errs = append(errs, s.dropExpired(ctx, &o, expired))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// dropExpired removes a split if every line in it has expired; otherwise clean rewrites it. The
+// lines of a damaged split cannot be checked, so its time in the manifest decides.
+func (s *Store) dropExpired(ctx context.Context, o *catalog.Split, expired split.Question) error {
+	all, err := s.hasOnlyDiscarded(ctx, o, []split.Question{expired})
+	if all || isDamage(err) {
+		return s.remove(ctx, o.ID)
+	}
+	return err
+}
+
+// isDamage reports whether an error in reading a split means that it is damaged or missing.
+func isDamage(err error) bool {
+	return errors.Is(err, split.ErrDamaged) || errors.Is(err, bucket.ErrAbsent) || errors.Is(err, bucket.ErrShort)
+}
+
+// remove takes splits out of the manifest.
+func (s *Store) remove(ctx context.Context, ids ...string) error {
+	if len(ids) == 0 {
 		return nil
 	}
-	err := s.catalog.Replace(ctx, old, nil)
+	err := s.catalog.Replace(ctx, ids, nil)
 	s.install()
 	if errors.Is(err, catalog.ErrGone) {
 		return nil // merged or dropped by another process; what is left comes next time
 	}
 	if err == nil {
-		s.retained.Add(int64(len(old)))
+		s.retained.Add(int64(len(ids)))
 	}
 	return err
 }
 
-func toDrop(splits []catalog.Split, now time.Time, retention Retention, bytes int64) (ids []string) {
+// beyondBytes returns the oldest splits that do not fit into a number of bytes; 0 means no limit.
+func beyondBytes(splits []catalog.Split, bytes int64) (ids []string) {
 	newest := slices.SortedFunc(slices.Values(splits), func(a, b catalog.Split) int { return cmp.Compare(b.Max, a.Max) })
 	kept := int64(0)
 	for _, split := range newest {
 		kept += split.Bytes
-		over, some := retention.over(split.Max, now.UnixNano())
-		if over > 0 && some == nil || bytes > 0 && kept > bytes {
+		if bytes > 0 && kept > bytes {
 			ids = append(ids, split.ID)
 		}
 	}

@@ -40,6 +40,8 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 		r.cells = append(r.cells, query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain([]byte(text), nil)})
 		if c.Kind == line.String {
 			text = `"` + text + `"`
+		} else if c.Kind == line.Empty {
+			text = strings.Join(strings.Fields(text), "")
 		}
 		r.texts = append(r.texts, text)
 	}
@@ -158,11 +160,12 @@ func (l luck) term(rows []row) string {
 	return field + strconv.Quote(word)
 }
 
-func (l luck) question(rows []row, depth int) string {
+func (l luck) question(rows []row, term func([]row) string, depth int) string {
 	if depth == 0 || l.IntN(3) == 0 {
-		return l.pick("", "", "", "NOT ") + l.term(rows)
+		return l.pick("", "", "", "NOT ") + term(rows)
 	}
-	return l.pick("", "", "NOT ") + "(" + l.question(rows, depth-1) + l.pick(" ", " AND ", " OR ") + l.question(rows, depth-1) + ")"
+	left, right := l.question(rows, term, depth-1), l.question(rows, term, depth-1)
+	return l.pick("", "", "NOT ") + "(" + left + l.pick(" ", " AND ", " OR ") + right + ")"
 }
 
 // asked is a question about lines and about numbers, and the lines that match, the newest first.
@@ -173,9 +176,9 @@ type asked struct {
 	want []*row
 }
 
-func (l luck) ask(rows []row) (a asked) {
+func (l luck) ask(rows []row, term func([]row) string) (a asked) {
 	for {
-		a.text = l.question(rows, l.IntN(3))
+		a.text = l.question(rows, term, l.IntN(3))
 		if l.IntN(20) == 0 {
 			a.text = ""
 		}
@@ -327,7 +330,7 @@ func TestQuestions(t *testing.T) {
 	var questions []asked
 	matches := 0
 	for range count {
-		questions = append(questions, l.ask(rows))
+		questions = append(questions, l.ask(rows, l.term))
 		matches += min(1, len(questions[len(questions)-1].want))
 	}
 	t.Logf("%d of %d questions match lines", matches, len(questions))

@@ -1,10 +1,10 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -30,12 +30,13 @@ var errRetention = errors.New(`want a time such as 720h, and for some lines anot
 func ParseRetention(text string) (Retention, error) {
 	var rules Retention
 	others := Rule{Query: &query.Query{Root: &query.Node{Op: query.All}}}
-	rest, given := "", false
+	rest, unread, given := "", text, false
 	for part := range strings.SplitSeq(text, ",") {
 		rest += part
+		unread = unread[min(len(part)+1, len(unread)):]
 		at := strings.LastIndexByte(rest, '=')
 		age, err := time.ParseDuration(strings.TrimSpace(rest[at+1:]))
-		if err != nil { // the comma was one of the query
+		if err != nil || countQuotes(rest)%2 == 1 && countQuotes(unread) > 0 { // the comma is part of the query
 			rest += ","
 			continue
 		}
@@ -59,30 +60,32 @@ func ParseRetention(text string) (Retention, error) {
 	return append(rules, others), nil
 }
 
-// over returns how many rules have run out for lines of a time, and a query for the lines of these rules: nil if they are all lines.
-func (r Retention) over(t, now int64) (n int, lines *query.Node) {
-	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.Age > 0 && t < now-int64(rule.Age) }) {
-		return 0, nil
-	}
-	var before, found []*query.Node // queries of earlier rules: what they match is theirs
-	for _, rule := range r {
-		if rule.Age > 0 && t < now-int64(rule.Age) {
-			own := rule.Query.Root
-			if len(before) > 0 {
-				own = &query.Node{Op: query.And, Kids: append([]*query.Node{own}, before...)}
-			}
-			found = append(found, own)
-		}
-		before = append(before, &query.Node{Op: query.Not, Kids: []*query.Node{rule.Query.Root}})
-	}
-	switch len(found) {
-	case len(r):
-		return len(found), nil
-	case 1:
-		return 1, found[0]
-	}
-	return len(found), &query.Node{Op: query.Or, Kids: found}
+// countQuotes returns how many quotation marks of a query's text are not escaped.
+func countQuotes(text string) int {
+	text = strings.ReplaceAll(text, `\\`, "")
+	return strings.Count(text, `"`) - strings.Count(text, `\"`)
 }
+
+// over returns how many rules have expired for lines of the time t, and the question for the lines
+// of these rules up to that time. If n is len(r), the lines of all rules have expired.
+func (r Retention) over(t, now int64) (n int, expired split.Question) {
+	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
+		return 0, split.Question{}
+	}
+	var found []*query.Node
+	var notKept []*query.Node // the negations of the rules so far that keep their lines
+	for _, rule := range r {
+		if rule.hasExpired(t, now) {
+			found = append(found, query.Join(query.And, append([]*query.Node{rule.Query.Root}, notKept...)...))
+		} else {
+			notKept = append(notKept, query.Negate(rule.Query.Root))
+		}
+	}
+	return len(found), split.Question{Root: query.Join(query.Or, found...), From: math.MinInt64, To: t + 1}
+}
+
+// hasExpired reports whether lines of the time t are older than the rule allows.
+func (r Rule) hasExpired(t, now int64) bool { return r.Age > 0 && t < now-int64(r.Age) }
 
 // next returns the shortest age that lines of a time have not reached; 0 if there is none.
 func (r Retention) next(t, now int64) (least time.Duration) {
@@ -135,19 +138,13 @@ func (s *Store) Check(raw []byte, cells []line.Cell) error {
 	if !ok {
 		return nil
 	}
-	n, some := r.over(t, now)
+	n, expired := r.over(t, now)
 	if n == 0 {
 		return nil
 	}
-	if some != nil {
-		b := split.NewBuilder()
-		if err := b.AddAt(0, 0, raw, t); err != nil {
-			return err
-		}
-		found, err := has(context.Background(), &split.Memory{Open: []*split.Open{b.Take()}}, []split.Question{{Root: some, From: t, To: t + 1}})
-		if !found || err != nil {
-			return err
-		}
+	discard, err := mustDiscard([]split.Question{expired}, raw, t)
+	if !discard || err != nil {
+		return err
 	}
 	return fmt.Errorf("%w: it is of %s", ErrOld, time.Unix(0, t).UTC().Format(time.RFC3339))
 }

@@ -49,6 +49,8 @@ type Options struct {
 	Logger         *slog.Logger
 
 	segmentBytes int64 // of the journal; tests take less than usual
+	// findCandidates nominates lines for deletion and retention. Tests replace it with one that lies.
+	findCandidates func(*split.Piece, context.Context, *split.Question, uint8, bool) ([]split.Row, error)
 }
 
 // Store may be used by any number of goroutines.
@@ -112,6 +114,9 @@ func (o *Options) defaults() {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 96<<20)
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.findCandidates == nil {
+		o.findCandidates = (*split.Piece).Find
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

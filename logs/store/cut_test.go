@@ -1,0 +1,263 @@
+package store
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/internal/testsize"
+	"dongne/logs/query"
+	"dongne/logs/split"
+)
+
+// The tests in this file compare search, deletion and retention with a naive scan. The lines look
+// like the output of programs, so that splits store them by templates, and the queries are cut
+// from these lines. DONGNE_SEED sets the first seed, and DONGNE_SEEDS raises the number of seeds.
+
+// messageForms have a % for each variable.
+var messageForms = []string{
+	"job % ended with exit code %", "job % ended with exit code % after % ms", "worker % listens on %:%",
+	"GET /users/%/profile?page=% HTTP/1.1", "ERROR retry %/% failed: timeout (% ms)", "%", "% %", "[%] %=%",
+	`open C:\new\%.dll: "%" not found`, "panic: index [%]\n\tat main.go:%\n%", "took %s, %ms, v%_%",
+	"결제가 %원 실패 %", "주문% 결제 %", "\u1112\u1161\u11ab\u1100\u1173\u11af % %", "%\u212a İd% café %",
+	"\x1b[1;31mFATAL\x1b[0m bank % gone\x1b[0;32m%\x1b[m", "cache hit\x1b[0mrate % \x1b[2 qcursor %",
+	"* * ? -- <%> {%} a\x00b %", "no variable here", "",
+}
+
+// variable draws a part of a message that changes from line to line.
+func (l luck) variable() string {
+	switch l.IntN(8) {
+	case 0, 1:
+		return l.pick("0", "0", "0", "1", "00", "007", "-0", "0.0", "0x0", "0.0.0.0", "137", "none", "")
+	case 2:
+		return fmt.Sprintf("10.0.%d.%d", l.IntN(3), l.IntN(200))
+	case 3:
+		return fmt.Sprintf(l.pick("%x", "0x%X", "%08x", "u%d", "%04d"), l.IntN(5000))
+	}
+	return strconv.Itoa(l.IntN(3000))
+}
+
+func (l luck) message() string {
+	parts := strings.Split(l.pick(messageForms...), "%")
+	text := parts[0]
+	for _, part := range parts[1:] {
+		text += l.variable() + part
+	}
+	quoted, _ := json.Marshal(text) // a string always has an encoding
+	return string(quoted)
+}
+
+// programLine draws line number i.
+func (l luck) programLine(i int) string {
+	at := time.Unix(0, firstTime+int64(i)*1e9).UTC().Format(time.RFC3339)
+	level := l.pick(`"level":"info"`, `"level":"WARNING"`, `"level":0`, `"severity":"ERROR"`, `"ok":null`)
+	text := fmt.Sprintf(`{"time":%q,%s,"service":%q,"path":"/users/%d/profile","id":"%08x","ms":%d,"msg":%s`,
+		at, level, l.pick("pay", "chat", "0"), l.IntN(2)*i, i*7919, l.IntN(3)*l.IntN(300), l.message())
+	switch l.IntN(40) {
+	case 0, 1, 2:
+		text += fmt.Sprintf(`,"extra":{"a":%s},"tags":[%s,%s]`, l.value(), l.message(), l.message())
+	case 3:
+		text += `,"extra":{"a":` + l.pick("[\n]", "{ }") + "}"
+	case 4:
+		text += `,"many":[` + strings.Repeat("null,", 260) + "0]" // too wide for columns
+	}
+	return text + "}"
+}
+
+var (
+	wordOrSign  = regexp.MustCompile(`(?s)[\pL\pN\pM_]+|.`)
+	quoteEscape = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+)
+
+func quote(text string) string { return `"` + quoteEscape.Replace(text) + `"` }
+
+// cutTerm cuts a term from a value of one of the lines.
+func (l luck) cutTerm(rows []row) string {
+	r := &rows[l.IntN(len(rows))]
+	cells := slices.Concat(r.named, r.cells[:min(len(r.cells), 12)])
+	c := cells[l.IntN(len(cells))]
+	if i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" }); i >= 0 && l.IntN(2) == 0 {
+		c = cells[i]
+	}
+	field, value := quote(c.Path)+":", string(c.Plain)
+	tokens := wordOrSign.FindAllString(value, -1)
+	if len(tokens) == 0 || l.IntN(8) == 0 {
+		return field + l.pick("=", "=", "=", "=", ">=", "<") + quote(value)
+	}
+	tokens = tokens[l.IntN(len(tokens)):]
+	piece := strings.Join(tokens[:1+l.IntN(min(len(tokens), 7))], "")
+	runes := []rune(tokens[0])
+	prefix := string(runes[:1+l.IntN(len(runes))])
+	field = l.pick("", field)
+	switch l.IntN(12) {
+	case 0:
+		return field + quote(piece) + "~" + l.pick("0", "2")
+	case 1:
+		return field + l.pick("", "*") + prefix + l.pick("*", "?")
+	case 2:
+		return field + quote(prefix)
+	case 3:
+		return field + "IN [" + quote(piece) + " " + quote(l.variable()) + "]"
+	case 4:
+		return field + `~"` + strings.ReplaceAll(regexp.QuoteMeta(piece), `"`, `\"`) + `"`
+	case 5:
+		return field + piece // as it is pasted
+	case 6:
+		return field + quote(strings.ToUpper(piece))
+	case 7, 8:
+		return field + quote(tokens[0])
+	}
+	return field + quote(piece)
+}
+
+// forSeeds runs a test for each seed with lines drawn from it, on a clock that stands still.
+func forSeeds(t *testing.T, test func(t *testing.T, l luck, rows []row)) {
+	testsize.Long(t)
+	first := testsize.Number(t, "DONGNE_SEED", 1)
+	for i := range max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/16) {
+		t.Run(fmt.Sprintf("DONGNE_SEED=%d", first+i), func(t *testing.T) {
+			l := luck{rand.New(rand.NewPCG(uint64(first+i), 2))}
+			rows := make([]row, split.BlockRows+300)
+			for i := range rows {
+				rows[i] = rowOf(t, l.programLine(i), arrivedAt)
+			}
+			synctest.Test(t, func(t *testing.T) { test(t, l, rows) })
+		})
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// layouts are the places in which lines can be when they are searched or dropped.
+var layouts = []string{"memory", "splits", "merged split"}
+
+// openWithRows opens a store that has the lines in one of the layouts. Memory consists of
+// compressed blocks and an open one.
+func openWithRows(t *testing.T, rows []row, layout string, change func(*Options)) *Store {
+	t.Helper()
+	s := open(t, t.TempDir(), func(o *Options) {
+		o.Now = func() time.Time { return time.Unix(0, arrivedAt) }
+		if change != nil {
+			change(o)
+		}
+	})
+	for part := range slices.Chunk(rows, len(rows)*2/3) {
+		_, err := s.Append(t.Context(), "", entries(rawLines(part)...))
+		must(t, err)
+		if layout != "memory" {
+			must(t, s.publishAll(t.Context()))
+		}
+	}
+	if layout == "merged split" {
+		must(t, s.Compact(t.Context()))
+	}
+	synctest.Wait() // for full blocks to be compressed
+	return s
+}
+
+func rawLines(rows []row) (lines []string) {
+	for i := range rows {
+		lines = append(lines, rows[i].raw)
+	}
+	return lines
+}
+
+// checkRemaining fails unless the store has exactly the lines that are not dropped.
+func checkRemaining(t *testing.T, s *Store, what string, rows []row, dropped func(*row) bool) {
+	t.Helper()
+	want := rawLines(slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return dropped(&r) }))
+	got := pages(t, s, Search{Query: parse(t, "*"), Limit: len(rows), Ascending: true})
+	if !slices.Equal(got, want) {
+		t.Errorf("%s: %d lines remain, want %d, or they are the wrong ones", what, len(got), len(want))
+	}
+}
+
+func TestSearchLikeNaive(t *testing.T) { forSeeds(t, searchLikeNaive) }
+
+func searchLikeNaive(t *testing.T, l luck, rows []row) {
+	questions := make([]asked, 150)
+	for i := range questions {
+		questions[i] = l.ask(rows, l.cutTerm)
+	}
+	for _, layout := range layouts {
+		s := openWithRows(t, rows, layout, nil)
+		for i := range questions {
+			questions[i].checkLines(t, s)
+			questions[i].checkNumbers(t, s)
+		}
+		if t.Failed() {
+			t.Fatal("the lines were in", layout)
+		}
+	}
+}
+
+func TestDeletionLikeNaive(t *testing.T) { forSeeds(t, deletionLikeNaive) }
+
+func deletionLikeNaive(t *testing.T, l luck, rows []row) {
+	for _, layout := range slices.Repeat(layouts, 2) {
+		s, left := openWithRows(t, rows, layout, nil), rows
+		for range 4 {
+			a := l.ask(left, l.cutTerm)
+			if strings.HasPrefix(a.text, "other than") || len(a.want) == len(left) {
+				continue // the query has no text, or nothing would be left to compare
+			}
+			from, to := a.Search.From, a.Search.To
+			if to == 0 {
+				from, to = math.MinInt64, math.MaxInt64
+			}
+			what := fmt.Sprintf("%s: deleting %q from %d to %d", layout, a.text, from, to)
+			count, coverage, err := s.PreviewDelete(t.Context(), a.Search.Query, from, to)
+			if count != int64(len(a.want)) || !coverage.Complete || err != nil {
+				t.Errorf("%s: the preview counts %d lines (%+v, %v), want %d", what, count, coverage, err, len(a.want))
+			}
+			_, err = s.Delete(t.Context(), a.Search.Query, from, to)
+			must(t, err)
+			dropped := func(r *row) bool {
+				return from <= r.at && r.at < to && a.Search.Query.MatchRow(r.cells, r.named...)
+			}
+			checkRemaining(t, s, what, left, dropped)
+			left = slices.DeleteFunc(slices.Clone(left), func(r row) bool { return dropped(&r) })
+		}
+	}
+}
+
+func TestRetentionLikeNaive(t *testing.T) { forSeeds(t, retentionLikeNaive) }
+
+func retentionLikeNaive(t *testing.T, l luck, rows []row) {
+	const elapsed = 10 * time.Hour
+	ages := []time.Duration{time.Hour, time.Hour, 100 * time.Hour, 0}
+	for _, layout := range slices.Repeat(layouts, 4) {
+		var rules Retention
+		for range 1 + l.IntN(3) {
+			rules = append(rules, Rule{l.ask(rows, l.cutTerm).Search.Query, ages[l.IntN(len(ages))]})
+		}
+		rules = append(rules, Rule{parse(t, "*"), ages[l.IntN(len(ages))]})
+		now := time.Unix(0, arrivedAt)
+		s := openWithRows(t, rows, layout, func(o *Options) {
+			o.Retention = rules
+			o.Now = func() time.Time { return now }
+		})
+		must(t, s.publishAll(t.Context())) // retention applies to splits
+		synctest.Wait()
+		now = now.Add(elapsed)
+		must(t, s.Retain(t.Context()))
+		expired := func(r *row) bool {
+			first := slices.IndexFunc(rules, func(rule Rule) bool { return rule.Query.MatchRow(r.cells, r.named...) })
+			return rules[first].Age == time.Hour
+		}
+		checkRemaining(t, s, fmt.Sprintf("%s: retention %q", layout, rules), rows, expired)
+	}
+}

@@ -1,0 +1,145 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"dongne/logs/catalog"
+	"dongne/logs/line"
+	"dongne/logs/query"
+	"dongne/logs/split"
+)
+
+// Deletions and retention describe the lines to discard as questions. The optimized search only
+// nominates candidates, and mustDiscard decides. If the search is wrong, a line may stay too long,
+// but no other line is lost. For this reason a retention rule that keeps lines is part of the
+// question, as a negation, and is never searched for separately.
+
+// mustDiscard reports whether a line with the time t (Unix ns) matches one of the questions. It
+// uses only the full line and the plain matcher. It fails if the line is not a JSON object.
+func mustDiscard(questions []split.Question, raw []byte, t int64) (bool, error) {
+	cells, err := line.Scan(raw, nil)
+	if err != nil {
+		return false, err
+	}
+	paths := line.Paths(raw, cells)
+	values := make([]query.Cell, len(cells))
+	for i, c := range cells {
+		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)}
+	}
+	var named []query.Cell
+	which, texts := line.LevelCells(paths)
+	if level := line.Level(raw, cells, which, texts); level != "" {
+		named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
+	}
+	for _, q := range questions {
+		if q.From <= t && t < q.To && (&query.Query{Root: q.Root}).MatchRow(values, named...) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// lineID names a line among all.
+type lineID struct{ writer, number uint64 }
+
+// discardedLines returns the lines of a block that must be discarded. granules has the granules
+// to search for each question.
+func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []split.Question, granules []uint8) (map[lineID]bool, error) {
+	discarded := map[lineID]bool{}
+	for i := range questions {
+		q := &questions[i]
+		if granules[i] == 0 || p.Max < q.From || p.Min >= q.To {
+			continue
+		}
+		candidates, err := s.options.findCandidates(p, ctx, q, granules[i], false)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range candidates {
+			raw, err := row.Line(ctx)
+			if err != nil {
+				return nil, err
+			}
+			discard, err := mustDiscard(questions, raw, row.Time)
+			if err != nil {
+				return nil, fmt.Errorf("%w: line %d: %w", split.ErrDamaged, row.Number, err)
+			}
+			if discard {
+				discarded[lineID{row.Writer, row.Number}] = true
+			}
+		}
+	}
+	return discarded, nil
+}
+
+// eachBlock calls visit with each block of a set and its lines that must be discarded, until visit
+// returns false or an error.
+func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.Question, visit func(*split.Piece, map[lineID]bool) (bool, error)) error {
+	granules := make([][]uint8, set.Len()) // by block, then by question
+	for _, q := range questions {
+		candidates, err := split.Candidates(ctx, set, q.Root)
+		if err != nil {
+			return err
+		}
+		for block := range granules {
+			granules[block] = append(granules[block], candidates[block])
+		}
+	}
+	for block := range granules {
+		p := set.Piece(block)
+		discarded, err := s.discardedLines(ctx, p, questions, granules[block])
+		if err != nil {
+			return err
+		}
+		more, err := visit(p, discarded)
+		if !more || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasDiscarded reports whether a set has a line that must be discarded.
+func (s *Store) hasDiscarded(ctx context.Context, set split.Set, questions []split.Question) (found bool, err error) {
+	err = s.eachBlock(ctx, set, questions, func(_ *split.Piece, discarded map[lineID]bool) (bool, error) {
+		found = len(discarded) > 0
+		return !found, nil
+	})
+	return found, err
+}
+
+// hasOnlyDiscarded reports whether every line of a split must be discarded. It uses no index.
+func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, questions []split.Question) (bool, error) {
+	data, err := s.catalog.Read(ctx, o.ID, 0, o.Bytes)
+	if err != nil {
+		return false, err
+	}
+	file, err := openBytes(ctx, data, o.Footer)
+	if err != nil {
+		return false, err
+	}
+	all := true
+	for block := 0; block < file.Len() && all; block++ {
+		err := file.Piece(block).Each(ctx, func(_, _ uint64, raw []byte, t int64) error {
+			discard, err := mustDiscard(questions, raw, t)
+			all = all && discard
+			return err
+		})
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return false, err
+		}
+	}
+	return all, nil
+}
+
+// discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
+func (s *Store) discardFrom(ctx context.Context, set split.Set, questions []split.Question) (blocks []*split.Sealed, gone int, err error) {
+	rest := newCopier()
+	err = s.eachBlock(ctx, set, questions, func(p *split.Piece, discarded map[lineID]bool) (bool, error) {
+		gone += len(discarded)
+		return true, rest.add(ctx, p, func(id lineID) bool { return !discarded[id] })
+	})
+	return rest.end(), gone, err
+}

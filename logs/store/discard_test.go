@@ -1,0 +1,145 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/logs/line"
+	"dongne/logs/query"
+	"dongne/logs/split"
+)
+
+// lies are wrong search engines. Each searches for something else than it was asked for.
+var lies = []struct {
+	name     string
+	root     func(*query.Node) *query.Node
+	findsAll bool // it misses no line that matches
+}{
+	{"every line matches", func(*query.Node) *query.Node { return &query.Node{Op: query.All} }, true},
+	{"the other lines match", query.Negate, false},
+}
+
+func lyingSearch(root func(*query.Node) *query.Node) func(*Options) {
+	return func(o *Options) {
+		o.findCandidates = func(p *split.Piece, ctx context.Context, q *split.Question, _ uint8, whole bool) ([]split.Row, error) {
+			wrong := split.Question{Root: root(q.Root), From: math.MinInt64, To: math.MaxInt64}
+			return p.Find(ctx, &wrong, math.MaxUint8, whole)
+		}
+	}
+}
+
+func sampleRows(t *testing.T) []row {
+	l := luck{rand.New(rand.NewPCG(1, 3))}
+	rows := make([]row, 300)
+	for i := range rows {
+		rows[i] = rowOf(t, l.programLine(i), arrivedAt)
+	}
+	return rows
+}
+
+func isPay(r *row) bool { return strings.Contains(r.raw, `"service":"pay"`) }
+
+// TestDeletionWithLyingIndex checks that a wrong search can neither delete a line that does not
+// match nor falsify the count.
+func TestDeletionWithLyingIndex(t *testing.T) { synctest.Test(t, deletionWithLyingIndex) }
+
+func deletionWithLyingIndex(t *testing.T) {
+	rows, q := sampleRows(t), parse(t, "service:pay")
+	from, to := rows[50].at, rows[250].at
+	for _, lie := range lies {
+		for _, layout := range layouts {
+			s := openWithRows(t, rows, layout, lyingSearch(lie.root))
+			count, _, err := s.PreviewDelete(t.Context(), q, from, to)
+			must(t, err)
+			_, err = s.Delete(t.Context(), q, from, to)
+			must(t, err)
+			must(t, s.publishAll(t.Context()))
+			checkRemaining(t, s, lie.name+" in "+layout, rows, func(r *row) bool {
+				return lie.findsAll && isPay(r) && from <= r.at && r.at < to
+			})
+			if deleted := int64(len(rows)) - s.Stats().Lines; count != deleted {
+				t.Errorf("%s in %s: the preview counts %d lines, but %d were deleted", lie.name, layout, count, deleted)
+			}
+		}
+	}
+}
+
+// TestRetentionWithLyingIndex checks rules that expire lines early and rules that keep them longer.
+func TestRetentionWithLyingIndex(t *testing.T) { synctest.Test(t, retentionWithLyingIndex) }
+
+func retentionWithLyingIndex(t *testing.T) {
+	rows := sampleRows(t)
+	for _, lie := range lies {
+		for rules, payExpires := range map[string]bool{"service:pay=1h": true, "1h, service:pay=100h": false} {
+			now := time.Unix(0, arrivedAt)
+			s := openWithRows(t, rows, "splits", func(o *Options) {
+				lyingSearch(lie.root)(o)
+				o.Retention, o.Now = kept(t, rules), func() time.Time { return now }
+			})
+			now = now.Add(10 * time.Hour)
+			must(t, s.Retain(t.Context()))
+			checkRemaining(t, s, lie.name+" with "+rules, rows, func(r *row) bool {
+				return lie.findsAll && isPay(r) == payExpires
+			})
+			for _, r := range rows[:20] { // arriving lines are checked without any search
+				cells, err := line.Scan([]byte(r.raw), nil)
+				must(t, err)
+				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrOld) != (isPay(&r) == payExpires) {
+					t.Errorf("%s with %s: Check(%s) = %v", lie.name, rules, r.raw, err)
+				}
+			}
+		}
+	}
+}
+
+// TestRetentionWithLyingManifest checks that a split is not dropped only because the manifest
+// lists it as old.
+func TestRetentionWithLyingManifest(t *testing.T) { synctest.Test(t, retentionWithLyingManifest) }
+
+func retentionWithLyingManifest(t *testing.T) {
+	rows := sampleRows(t)
+	s := openWithRows(t, rows, "merged split", nil)
+	last := rows[100].at
+	s.catalog.Manifest().Splits[0].Max = last
+	s.options.Retention = Retention{{parse(t, "*"), time.Duration(arrivedAt - last - 1)}}
+	must(t, s.Retain(t.Context()))
+	checkRemaining(t, s, "after retention", rows, func(r *row) bool { return r.at <= last })
+}
+
+// TestDamagedSplitsExpire checks that splits whose lines cannot be read do not stay forever.
+func TestDamagedSplitsExpire(t *testing.T) { synctest.Test(t, damagedSplitsExpire) }
+
+func damagedSplitsExpire(t *testing.T) {
+	s := openWithRows(t, sampleRows(t), "splits", nil)
+	files, err := filepath.Glob(filepath.Join(s.options.Dir, "splits", "splits", "*"))
+	if len(files) != 2 || err != nil {
+		t.Fatalf("splits: %q, %v; want two", files, err)
+	}
+	data, err := os.ReadFile(files[0])
+	must(t, err)
+	slices.Reverse(data[100:200])
+	must(t, errors.Join(os.WriteFile(files[0], data, 0o600), os.Remove(files[1])))
+	s.options.Retention = kept(t, "1s")
+	must(t, s.Retain(t.Context()))
+	if stats := s.Stats(); stats.Splits != 0 || stats.Retained != 2 {
+		t.Errorf("%+v, want that both splits were dropped", stats)
+	}
+}
+
+// TestUnstorableDeletion checks that a query is rejected if the manifest would store another one.
+func TestUnstorableDeletion(t *testing.T) {
+	s := open(t, t.TempDir(), nil)
+	_, err := s.Delete(t.Context(), parse(t, `*\ *`), math.MinInt64, math.MaxInt64)
+	if _, ok := errors.AsType[*query.Error](err); !ok || len(s.Deletions()) > 0 {
+		t.Errorf("Delete: %v, and %d deletions are stored; want a query error and none", err, len(s.Deletions()))
+	}
+}
