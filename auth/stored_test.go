@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/auth/api"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
 
@@ -23,9 +25,9 @@ type stored struct {
 }
 
 // openStored brings up a service on data of an earlier version, a second after that was stopped.
-func openStored(t *testing.T, fromLog bool) (*auth, stored) {
+func openStored(t *testing.T, version string, fromLog bool) (*auth, stored) {
 	t.Helper()
-	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
+	dir := servetest.Stored(t, "testdata/"+version+".tar.gz")
 	var had stored
 	text, err := os.ReadFile(filepath.Join(dir, "answers.json"))
 	if err == nil {
@@ -39,7 +41,8 @@ func openStored(t *testing.T, fromLog bool) (*auth, stored) {
 		t.Fatalf("snapshots %q, %v: want one", snapshots, err)
 	}
 	if fromLog {
-		if err := os.Remove(snapshots[0]); err != nil {
+		// The file floor marks slots as trimmed, but the small log of an archive still has them all.
+		if err := errors.Join(os.Remove(snapshots[0]), os.RemoveAll(filepath.Join(dir, "realm", "floor"))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -58,7 +61,7 @@ func openStored(t *testing.T, fromLog bool) (*auth, stored) {
 func TestStored(t *testing.T) {
 	testsize.Long(t)
 	for _, fromLog := range []bool{false, true} {
-		a, had := openStored(t, fromLog)
+		a, had := openStored(t, "aa7bca6", fromLog)
 		for _, q := range had.Answers {
 			got := as{a, had.Secrets[q.Token], ""}.do("GET", q.Path, nil).want(200, "").body
 			got = strings.Replace(got, `,"email_verified":false`, "", 1) // which is said since
@@ -87,6 +90,33 @@ func TestStored(t *testing.T) {
 			nobody.do("POST", "/login", object{"login": "ana", "password": passes}).want(200, "")
 			nobody.do("POST", "/login", object{"login": "bo", "password": passes, "code": of["recovery"]}).want(200, "")
 		}
+		a.stop()
+	}
+}
+
+// TestStoredKeysAndApps opens data of 69627d4 from its snapshot and from its log alone. There SEED
+// created root, ana and bo with addresses, bo changed theirs, and eve signed up. Ana created a key.
+// Root logged in to the apps wiki and gone, wiki created an admin key, and gone was removed.
+func TestStoredKeysAndApps(t *testing.T) {
+	for _, fromLog := range []bool{false, true} {
+		a, had := openStored(t, "69627d4", fromLog)
+		with := func(name string) as { return as{a, had.Secrets[name], ""} }
+		for user, want := range map[string]any{"root": "root@example.com", "ana": "ana@example.com", "bo": nil, "eve": nil} {
+			info := decode[object](with("root_key").do("GET", "/users/"+user, nil).want(200, ""))
+			if info["trusted_email"] != want {
+				t.Errorf("from the log %v: %s is %v, want trusted_email %v", fromLog, user, info, want)
+			}
+		}
+		a.verifier().want(t, "an existing key stays unlimited", had.Secrets["ana_key"], true)
+		with("gone").do("GET", "/userinfo", nil).want(401, "token-invalid")
+		with("wiki").do("GET", "/userinfo", nil).want(200, "")
+		with("wiki").do("POST", "/api-keys", object{"name": "again"}).want(403, "not-a-session")
+		keys := decode[pageOf[api.ListedKey]](with("root").do("GET", "/api-keys", nil).want(200, "")).Items
+		if len(keys) != 2 || keys[0].Limited || keys[1].Limited {
+			t.Errorf("from the log %v: keys %+v, want two unlimited ones", fromLog, keys)
+		}
+		with("root").do("DELETE", "/clients/wiki", nil).want(204, "")
+		with("wiki").do("GET", "/userinfo", nil).want(401, "token-invalid")
 		a.stop()
 	}
 }

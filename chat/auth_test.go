@@ -87,3 +87,18 @@ func closed(t *testing.T, s *sse) {
 		t.Errorf("behind the last event comes %+v", e)
 	}
 }
+
+// TestLimitedKey: a limited key does what its scope grants, but never reads or writes as its owner.
+func TestLimitedKey(t *testing.T) {
+	c := startGuarded(t, "a")
+	key := c.as("minji", "a")
+	messages := "/rooms/" + key.create("group", "ana").String() + "/messages"
+	key.token = c.auth.LimitedKey("minji", "chat:system")
+	key.do("POST", messages, `{"type":"paid","text":"Paid"}`).want(201, "")
+	key.do("POST", messages, `{"text":"Hello"}`).want(403, "scope-missing")
+	key.do("GET", messages, nil).want(403, "scope-missing")
+	key.do("GET", "/export", nil).want(403, "scope-missing")
+	key.token = c.auth.LimitedKey("minji", "admin")
+	key.do("GET", "/export?user=ana", nil).want(200, "")
+	key.do("GET", "/rooms", nil).want(403, "scope-missing")
+}

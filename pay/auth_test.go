@@ -452,3 +452,17 @@ func TestStreamOfARevokedSession(t *testing.T) {
 		t.Errorf("behind %s comes %s, %v", position, text, err)
 	}
 }
+
+// TestLimitedKey: a limited key moves money only with pay:write, and reads only with a scope of pay.
+func TestLimitedKey(t *testing.T) {
+	p := startGuarded(t)
+	p.fund(p.as("ana"), "ana", 1000)
+	p.fund(p.as("bo"), "bo", 0)
+	key := func(scope string) as { return as{pay: p.pay, user: "ana", token: p.auth.LimitedKey("ana", scope)} }
+	transfer := object{"from": "ana", "to": "bo", "amount": won(1)}
+	key("logs:read").do("GET", "/accounts/ana", nil).want(403, "scope-missing")
+	key("logs:read").do("POST", "/transfers", transfer).want(403, "scope-missing")
+	key("pay:read").do("GET", "/accounts/bo", nil).want(200, "")
+	key("pay:read").do("POST", "/transfers", transfer).want(403, "scope-missing")
+	key("pay:write").do("POST", "/transfers", transfer).want(201, "")
+}

@@ -164,7 +164,11 @@ func TestOperator(t *testing.T) {
 	for _, c := range []struct {
 		who    string
 		status int
-	}{{bearer("sora", "search:write"), 403}, {bearer("sora", operatorScope), 204}, {bearer("minji"), 403}, {bearer("admin", "admin"), 204}} {
+	}{
+		{"Authorization: Bearer " + auth.LimitedKey("junho", "logs:read"), 403},
+		{bearer("sora", "search:write"), 403}, {bearer("sora", operatorScope), 204}, {bearer("minji"), 403}, {bearer("admin", "admin"), 204},
+		{"Authorization: Bearer " + auth.LimitedKey("sora", operatorScope), 204},
+	} {
 		if answer, body := ask(t, "DELETE", at, "", c.who); answer.StatusCode != c.status {
 			t.Errorf("%d %s, want %d", answer.StatusCode, body, c.status)
 		}

@@ -458,6 +458,8 @@ func TestRights(t *testing.T) {
 		{"POST", "/documents:bulk", any, 403}, {"PUT", "/regions", any, 403}, {"POST", "/shards/plan", any, 403},
 		{"POST", "/shards/plans/p/activate", any, 403}, {"POST", "/shards/rollback", any, 403}, {"POST", "/demo", any, 403},
 		{"GET", "/regions", any, 200},
+		{"GET", "/search", "Bearer " + authority.LimitedKey("minji", Write), 200},
+		{"GET", "/search", "Bearer " + authority.LimitedKey("minji", "logs:read"), 403},
 	} {
 		headers := []string{"Authorization", test.token}
 		if test.token == "" {
