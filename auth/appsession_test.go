@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"net/url"
+	"strings"
 	"testing"
 
 	"dongne/internal/verify"
@@ -63,4 +64,21 @@ func TestRemovingAppRevokesTokens(t *testing.T) {
 	a.env["CLIENTS"] = "" // which removes board
 	a.open()
 	as{a, kept[0].Access, ""}.do("GET", "/userinfo", nil).want(401, "token-invalid")
+}
+
+// TestWithdrawingConsentRevokesTokens: this includes offline_access, other services, and a code that
+// the app has not redeemed yet.
+func TestWithdrawingConsentRevokesTokens(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	b, revocations := a.browser(), a.follow("")
+	b.logIn("ana")
+	tokens := b.appTokens("shop", "openid email offline_access")
+	to, _ := b.open("/authorize?"+question("shop"), nil)
+	a.as("ana").do("DELETE", "/consents/shop", nil).want(204, "")
+	a.refreshAs("shop", tokens.Refresh, "").want(400, "invalid_grant")
+	a.nobody().redeem("shop", to.Query().Get("code"), "").want(400, "invalid_grant")
+	sid := claimsOf(t, tokens.Access)["sid"].(string)
+	if e := next(t, revocations, "revocation"); !strings.Contains(e.data, sid) {
+		t.Errorf("the feed reports %s, want the session %s", e.data, sid)
+	}
 }

@@ -38,8 +38,8 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if r.URL.Path == serve.ProcessPath {
-		_, err := h.checkAccess(r, access["GET "+serve.ProcessPath])
-		return Problem(err)
+		proceed := func(http.ResponseWriter, *http.Request) error { return nil }
+		return Handle(h.Protect("GET "+serve.ProcessPath, proceed))(w, r)
 	}
 	return nil
 }

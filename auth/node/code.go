@@ -68,6 +68,9 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 	if !waits && !used || waits && (g.Client != app.ID || g.Redirect != q.Redirect || !proves(q.Verifier, g.Challenge)) {
 		return Pair{}, ErrGrant // what anybody can make up does not reach the log
 	}
+	if waits && !app.Own && n.consentWithdrawn(&g) {
+		return Pair{}, ErrGrant
+	}
 	open, _ := n.opening(app.ID, nil, from)
 	open.Session, open.Agent = id, cmp.Or(app.Name, app.ID)
 	refresh := realm.Successor(open.Key, id, 1, q.Code)
@@ -84,6 +87,15 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 		return Pair{}, fmt.Errorf("%w: %w", ErrGrant, &Refused{result.Code})
 	}
 	return n.appPair(result, refresh, &g, nil)
+}
+
+// consentWithdrawn reports whether the user has withdrawn their consent since a code was issued.
+func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
+	n.read(func(s *realm.State) {
+		recorded := len(s.Consents(g.User)) < realm.ConsentsMax // the realm stores no more than that
+		withdrawn = recorded && !s.Allowed(g.User, g.Client, g.Scope)
+	})
+	return withdrawn
 }
 
 // proves says whether a verifier is the one of a challenge (RFC 7636, section 4.6). One that comes without a challenge is refused

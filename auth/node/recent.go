@@ -13,8 +13,8 @@ const recentMax = 15 * time.Minute
 // ErrRecent: whoever came by a session that is open somewhere must not make the account his own.
 var ErrRecent = errors.New("for this, log in again: it was a while ago")
 
-// recent says whether the session of a request was opened a moment ago by a log-in. A session that was exchanged for a
-// token of an older system was not.
+// recent returns ErrRecent unless a login opened the request's session a moment ago. A session that was
+// exchanged for a token of an older system never counts.
 func (n *Node) recent(from From) error {
 	var x realm.Session
 	var u realm.User

@@ -165,7 +165,7 @@ func User(r *http.Request) (string, error) {
 }
 
 // Scope returns the Caller if it has a scope, even if it is a limited API key. The error is a
-// problem: that of Caller, or 403.
+// problem: Caller's, or 403.
 func Scope(r *http.Request, scope string) (Identity, error) {
 	caller, err := Authenticate(r)
 	if err != nil {
