@@ -159,6 +159,9 @@ func probe(c as, pattern string, headers ...string) answer {
 	if strings.HasPrefix(path, "/oauth2/") {
 		return c.do(method, path, url.Values{}, headers...)
 	}
+	if pattern == "POST /migrate" { // an empty body would succeed, although openapi.yaml requires one
+		return c.do(method, path, "invalid", headers...)
+	}
 	return c.do(method, path, nil, headers...)
 }
 
@@ -294,7 +297,8 @@ func TestAdminCredentialAndItsOwner(t *testing.T) {
 			}
 			const line = `{"token":"%[1]s-%[2]s-%[3]d","user":%[1]q,"expires_at":"2100-01-01T00:00:00Z"}` + "\n"
 			lines := fmt.Sprintf(line, owner, owner, i) + fmt.Sprintf(line, "ana", owner, i)
-			counts := decode[map[string]int](script.do("POST", "/migrate", lines).want(200, ""))
+			response := script.do("POST", "/migrate", lines, "Content-Type", "application/x-ndjson")
+			counts := decode[map[string]int](response.want(200, ""))
 			if counts["added"] != 1 || counts["refused"] != 1 {
 				t.Errorf("imported sessions of %s and ana: %v, want only ana's", owner, counts)
 			}

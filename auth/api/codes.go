@@ -128,7 +128,8 @@ func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, node.ByCode{Challenge: body.Challenge, Code: body.Code}, From(r)))
+	proof := node.ByCode{Challenge: body.Challenge, Code: body.Code}
+	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, proof, From(r)))
 }
 
 // RemoveIdentity is DELETE /identities/{identity}.

@@ -60,7 +60,8 @@ func (h Handlers) Invite(page string) serve.Handler {
 			return err
 		}
 		slices.Sort(body.Groups)
-		code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), time.Duration(days)*24*time.Hour, callerOf(r).user, From(r))
+		life := time.Duration(days) * 24 * time.Hour
+		code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user, From(r))
 		if err != nil {
 			return err
 		}

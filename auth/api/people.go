@@ -207,7 +207,8 @@ func (h Handlers) Disable(disabled bool) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		id, err := h.whom(r)
 		if err == nil {
-			_, err = h.Node.Do(r.Context(), &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: address(r)})
+			set := &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: address(r)}
+			_, err = h.Node.Do(r.Context(), set)
 		}
 		return noContent(w, err)
 	}
@@ -228,7 +229,8 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 	slices.Sort(body.Groups)
 	id, err := h.whom(r)
 	if err == nil {
-		_, err = h.Node.Do(r.Context(), &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: callerOf(r).user, Address: address(r)})
+		set := &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: callerOf(r).user, Address: address(r)}
+		_, err = h.Node.Do(r.Context(), set)
 	}
 	return noContent(w, err)
 }
