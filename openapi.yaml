@@ -162,7 +162,8 @@ paths:
       operationId: adminRoutes
       summary: How every route fares, and what is set on it.
       description: |
-        Everything below /admin needs a token of the scope admin. It is served on ADMIN_ADDR, and on the gateway's own port
+        Everything below /admin needs a token of the scope admin that is not an upstream token.
+        It is served on ADMIN_ADDR, and on the gateway's own port
         only while that listens on loopback.
       responses:
         "200":
@@ -393,7 +394,8 @@ components:
     Problem:
       description: |
         What is wrong (RFC 9457). Of requests to services: service-down (the service behind does not answer now),
-        circuit-open (it takes no connections), overloaded, switched-off, rate-limited, auth-away, and a code for each form of
+        circuit-open (it takes no connections), overloaded, switched-off, rate-limited, auth-away, token-exchange-failed,
+        and a code for each form of
         request that is not let in.
       content:
         application/problem+json:

@@ -50,38 +50,23 @@ func insider(name string) bool {
 	case "Forwarded", "Proxy", "Client-Ip", "True-Client-Ip", "Fastly-Client-Ip", "Front-End-Https", refusedField:
 		return true
 	}
-	i := strings.IndexByte(name, '-')
-	if i < 0 {
-		return false
-	}
-	rest := name[i+1:]
-	switch name[:i] {
-	case "X":
-		return insiderX(rest)
-	case "Remote": // Authelia, Caddy, Apache: Remote-User, -Groups, -Name, -Email, -Addr
+	if rest, ok := strings.CutPrefix(name, "X-"); ok && insiderX(rest) {
 		return true
-	case "Cf":
-		return hasAnyPrefix(rest, "Access-", "Connecting-Ip", "Pseudo-Ipv4", "Visitor", "Ipcountry")
-	case "Tailscale":
-		return hasAnyPrefix(rest, "User-", "App-")
-	case "Ssl":
-		return hasAnyPrefix(rest, "Client-")
 	}
-	return false
+	return inIdentityFamily(name) ||
+		hasAnyPrefix(name, "Cf-Connecting-Ip", "Cf-Pseudo-Ipv4", "Cf-Visitor", "Cf-Ipcountry")
 }
 
-// insiderX is insider for what follows "X-".
+// insiderX is insider for what follows "X-", without the identity headers.
 func insiderX(rest string) bool {
 	switch rest {
-	case "User", "Email", "Groups", "Roles", "Client-Ip", "Real-Ip", "Cluster-Client-Ip", "Appengine-User-Ip",
+	case "Client-Ip", "Real-Ip", "Cluster-Client-Ip", "Appengine-User-Ip",
 		"Azure-Clientip", "Azure-Socketip", "Proxyuser-Ip", "Host", "Scheme", "Url-Scheme", "Arr-Ssl", "Forwarded",
 		"Rewrite-Url", "Http-Method-Override", "Http-Method", "Method-Override", "Middleware-Subrequest",
 		"Sendfile-Type", "Wap-Profile":
 		return true
 	}
-	return hasAnyPrefix(rest, "Forwarded-", "Auth-", "Authenticated-", "Authentik-", "Original-", "Envoy-", "User-",
-		"Remote-", "Webauth-", "Pomerium-", "Goog-Authenticated-User-", "Goog-Iap-", "Amzn-Oidc-", "Ms-Client-Principal",
-		"Client-Cert", "Ssl-", "Accel-")
+	return hasAnyPrefix(rest, "Original-", "Envoy-", "Accel-")
 }
 
 func hasAnyPrefix(s string, prefixes ...string) bool {

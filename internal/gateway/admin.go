@@ -49,10 +49,22 @@ func (a *Admin) Routes() map[string]serve.Handler {
 	}
 }
 
+var errUpstreamToken = serve.Problem(http.StatusForbidden, "scope-missing",
+	"a token that was issued for an upstream cannot do this; use a login session or an API key")
+
+// requireOperator returns the caller if they may operate the gateway. The error is a problem.
+func requireOperator(r *http.Request) (serve.Identity, error) {
+	caller, err := serve.Scope(r, AdminScope)
+	if err == nil && caller.Claims != nil && caller.Claims.Actor != "" {
+		return caller, errUpstreamToken
+	}
+	return caller, err
+}
+
 // admin is the handler of what an operator does.
 func (a *Admin) admin(handle func(w http.ResponseWriter, r *http.Request, by string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		caller, err := serve.Scope(r, AdminScope)
+		caller, err := requireOperator(r)
 		if err != nil {
 			return err
 		}

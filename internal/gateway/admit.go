@@ -41,18 +41,15 @@ func (l *Lane) serve(w http.ResponseWriter, r *http.Request) error {
 	return l.Handler(w, r)
 }
 
-// subject says who sent a request; "" is nobody. What is no token of ours passes only where nobody looks at it, or where auth itself reads
-// it, as it does of clients and of older systems.
-func (l *Lane) subject(r *http.Request) (string, error) {
-	if l.Auth == None || len(r.Header["Authorization"]) == 0 && l.Auth != Required {
-		return "", nil
-	}
-	if l.hasTicket(r) {
-		return "", nil
+// identify returns who sent a request, or the zero Identity. An invalid token passes only on a route
+// that checks no tokens, and on auth's route, where clients and older systems send other credentials.
+func (l *Lane) identify(r *http.Request) (serve.Identity, error) {
+	if l.Auth == None || len(r.Header["Authorization"]) == 0 && l.Auth != Required || l.hasTicket(r) {
+		return serve.Identity{}, nil
 	}
 	caller, err := l.authenticate(r)
 	if err != nil && l.Auth == Optional && (l.Name == authName || l.front.Sessions.Verify == nil) {
-		return "", nil
+		return serve.Identity{}, nil
 	}
 	if err == nil {
 		err = l.belongs(caller)
@@ -60,7 +57,7 @@ func (l *Lane) subject(r *http.Request) (string, error) {
 	if err == nil {
 		err = l.introduce(r, caller)
 	}
-	return caller.User, err
+	return caller, err
 }
 
 // hasTicket says whether a request comes without a token, but with a ticket for a stream of chat, which chat alone can read. Who has one

@@ -3,6 +3,7 @@ package gateway
 import (
 	"compress/gzip"
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httputil"
@@ -79,7 +80,15 @@ func (p *passage) answer(to *way, answer *http.Response) error {
 	p.lane.relocate(answer, to.url)
 	p.call.Answer(answer)
 	upgraded, bad := answer.StatusCode == http.StatusSwitchingProtocols, answer.StatusCode >= 500
-	if !upgraded && !isStream(answer) {
+	stream := upgraded || isStream(answer)
+	rights := watchOf(p.r)
+	if stream && p.lane.Backend != nil {
+		rights.skip() // such a stream ends with its token, after the service's last event
+	} else {
+		rights.start()
+		rights.limitToToken(answer, stream)
+	}
+	if !stream {
 		answer.Body = &answerBody{answer.Body, p, bad, took}
 		return p.write(answer, p.compress(answer))
 	}
@@ -88,9 +97,9 @@ func (p *passage) answer(to *way, answer *http.Response) error {
 	if err := serve.Stream(p.r); err != nil {
 		return err
 	}
-	over := serve.Draining // of a service of ours, whose own rule this is
+	over := serve.Draining
 	if p.lane.Backend == nil {
-		over = serve.SessionOver
+		over = serve.ShuttingDown
 	}
 	go p.end(p.ctx, over(p.r.Context()))
 	if upgraded {
@@ -114,6 +123,9 @@ func (p *passage) write(answer *http.Response, zip bool) error {
 	}
 	p.w.WriteHeader(answer.StatusCode)
 	if err := copyBody(p.w, answer, zip); err != nil {
+		if reason, cut := errors.AsType[*serve.Error](context.Cause(p.r.Context())); cut {
+			return reason // the server logs it and aborts the connection
+		}
 		panic(http.ErrAbortHandler)
 	}
 	if len(answer.Trailer) > 0 || p.upload.pending() { // in chunks: with a length there is no place for trailers
@@ -160,7 +172,10 @@ func (p *passage) join(answer *http.Response, protocol string) error {
 		return err
 	}
 	defer client.Close()
-	defer context.AfterFunc(p.ctx, func() { service.Close() })()
+	defer context.AfterFunc(p.ctx, func() {
+		service.Close()
+		client.Close()
+	})()
 	head := *answer
 	head.Body = nil
 	addAll(head.Header, p.w.Header())

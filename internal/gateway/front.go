@@ -37,7 +37,8 @@ type FrontOptions struct {
 	Control  func() *control.Table // what the operators have set
 	Known    <-chan struct{}       // closed when Control is what it was before the start: until then requests wait
 	Sessions *Sessions
-	Outside  bool // others than this machine reach the gateway
+	Verifier serve.Verifier // used only for callers with a token
+	Outside  bool           // others than this machine reach the gateway
 	Now      func() time.Time
 }
 
@@ -50,12 +51,12 @@ type Front struct {
 	sites   map[string]*site // by host
 	own     []string         // the patterns of what the gateway answers itself on its own host
 
-	profiles profiles
+	watchAfter, groupCheckEvery time.Duration // the constants, except in tests
 }
 
 // NewFront returns the way to routes. ctx ends the shadow requests.
 func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
-	f := &Front{FrontOptions: options, profiles: profiles{sessions: options.Sessions}}
+	f := &Front{FrontOptions: options, watchAfter: watchAfter, groupCheckEvery: groupCheckEvery}
 	policies := []limit.Policy{renewals}
 	for _, r := range options.Routes {
 		lane, err := newLane(ctx, r, f, options.Backends[r.Name])

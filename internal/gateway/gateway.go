@@ -82,7 +82,7 @@ func Open(ctx context.Context, getenv func(string) string, root []byte, backends
 	sessions.Domain = getenv("COOKIE_DOMAIN")
 	go g.catchUp(ctx, getenv("PEERS") != "", logger)
 	g.front, err = NewFront(ctx, FrontOptions{Routes: routes, Backends: byName, Control: g.control.Table, Known: g.known,
-		Sessions: sessions, Outside: !serve.IsLoopback(getenv("HOST")), Now: time.Now})
+		Sessions: sessions, Verifier: g.verifier, Outside: !serve.IsLoopback(getenv("HOST")), Now: time.Now})
 	if err != nil {
 		return nil, errors.Join(err, g.Close())
 	}

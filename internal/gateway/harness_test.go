@@ -286,6 +286,10 @@ type fakeAuth struct {
 	answers   map[string]int // statuses instead of what is right, by path
 	cookies   []string       // that its pages set
 	profile   string         // JSON of whoever asks for his own; "": that fails
+
+	apiKeys    map[string]string // API key → its access token
+	groups     []string          // that every session has now
+	noExchange bool              // it is a version without the token exchange
 }
 
 const fakeIssuer = "https://auth.example"
@@ -311,6 +315,7 @@ func newFakeAuth(t testing.TB) *fakeAuth {
 		w.Write(set)
 	})
 	mux.HandleFunc("GET /revocations", a.feed)
+	mux.HandleFunc("GET /revocations/sessions/{session}", a.sessionStatus)
 	mux.HandleFunc("POST /login", a.logIn)
 	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("POST /oauth2/token", a.refresh)
@@ -381,12 +386,56 @@ func (a *fakeAuth) mint(user string, life time.Duration, scope ...string) string
 func (a *fakeAuth) sign(user string, life time.Duration, scope ...string) string {
 	a.serial++
 	now := time.Now()
-	raw, err := a.key.Sign(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience}, Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
+	return a.signClaims(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience}, Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
 		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(life, 0) - time.Second).Truncate(time.Second), Expires: now.Add(life).Truncate(time.Second)})
+}
+
+func (a *fakeAuth) signClaims(c token.Claims) string {
+	raw, err := a.key.Sign(c)
 	if err != nil {
 		panic(err)
 	}
 	return raw
+}
+
+// claimsOf returns the claims of a valid token.
+func (a *fakeAuth) claimsOf(raw string) token.Claims {
+	key := func(string) *token.Key { return a.key.Key() }
+	expect := token.Expect{Issuer: fakeIssuer, Audience: serve.Audience, Limited: true}
+	claims, err := token.Verify(raw, key, expect, time.Now())
+	if err != nil {
+		panic(err)
+	}
+	return *claims
+}
+
+// upstreamToken returns the upstream token for a valid token.
+func (a *fakeAuth) upstreamToken(raw string) string {
+	claims := a.claimsOf(raw)
+	claims.Actor = "upstream"
+	return a.signClaims(claims)
+}
+
+const fakeExchangeLife = 5 * time.Minute
+
+// exchange responds to a token exchange. The caller holds mu.
+func (a *fakeAuth) exchange(w http.ResponseWriter, subject string) {
+	if a.noExchange {
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"error":"invalid_request"}`)
+		return
+	}
+	a.asked["exchange"]++
+	raw := a.upstreamToken(cmp.Or(a.apiKeys[subject], subject))
+	json.NewEncoder(w).Encode(map[string]any{"access_token": raw, "expires_in": fakeExchangeLife.Seconds()})
+}
+
+func (a *fakeAuth) sessionStatus(w http.ResponseWriter, r *http.Request) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.asked["/revocations/sessions"]++
+	member := slices.ContainsFunc(r.URL.Query()["group"], func(g string) bool { return slices.Contains(a.groups, g) })
+	json.NewEncoder(w).Encode(map[string]bool{"active": true, "in_group": member})
 }
 
 // bearer is the header line of mint, for an hour.
@@ -413,6 +462,14 @@ func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {
 	old := r.FormValue("refresh_token")
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if subject := r.FormValue("subject_token"); subject != "" {
+		a.exchange(w, subject)
+		return
+	}
+	if access := a.apiKeys[old]; access != "" {
+		json.NewEncoder(w).Encode(map[string]any{"access_token": access, "refresh_token": old, "expires_in": 300})
+		return
+	}
 	next := a.refreshes[old]
 	if next == "" {
 		w.WriteHeader(http.StatusBadRequest)

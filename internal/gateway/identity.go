@@ -15,8 +15,8 @@ type Fact string
 // The facts are told under the names that oauth2-proxy has for them (--set-xauthrequest), which many apps can read.
 const (
 	FactUser   Fact = "user"   // the id, which never changes
-	FactName   Fact = "name"   // by which the person logs in
-	FactEmail  Fact = "email"  //
+	FactName   Fact = "name"   // the login; see edge.Username
+	FactEmail  Fact = "email"  // only if it is verified, or an operator entered it
 	FactGroups Fact = "groups" // with commas between
 )
 
@@ -43,7 +43,7 @@ func (l *Lane) introduce(r *http.Request, caller serve.Identity) error {
 	var p profile
 	if caller.Claims != nil && caller.Claims.Session != "" && !caller.Limited() && (slices.Contains(l.Identity, FactName) || slices.Contains(l.Identity, FactEmail)) {
 		var err error
-		if p, err = l.front.profiles.of(r.Context(), r.Header.Get("Authorization")); err != nil {
+		if p, err = l.front.Sessions.profile(r.Context(), r.Header.Get("Authorization")); err != nil {
 			return err
 		}
 	}
@@ -51,9 +51,9 @@ func (l *Lane) introduce(r *http.Request, caller serve.Identity) error {
 		value := caller.User
 		switch {
 		case fact == FactName:
-			value = edge.Visible(p.Name)
+			value = edge.Visible(edge.Username(p.Login, p.TrustedEmail))
 		case fact == FactEmail:
-			value = edge.Visible(p.Email)
+			value = edge.Visible(p.TrustedEmail)
 		case fact == FactGroups && caller.Claims != nil:
 			value = edge.VisibleList(caller.Claims.Groups)
 		case fact == FactGroups:

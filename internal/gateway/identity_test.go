@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -17,7 +18,7 @@ func TestAuthNone(t *testing.T) {
 		"git": {"upstream":"` + echo(t).String() + `","auth":"none"},
 		"open": {"upstream":"` + echo(t).String() + `","auth":"optional"}}}`})
 	cookie := logIn(t, g)
-	for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7", "ApiKey a", "Bearer of-somebody-else", g.auth.bearer("minji")[len("Authorization: "):]} {
+	for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7", "ApiKey a", "Bearer of-somebody-else", "Bearer " + g.auth.mint("minji", -time.Minute)} {
 		_, got := get(t, g.url+"/git/", "Authorization: "+authorization, "X-Api-Key: k", cookie+"; a=b")
 		want := "Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" + insider
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -55,7 +56,9 @@ func TestIdentity(t *testing.T) {
 		"all": {` + to + `,"identity":["user","name","email","groups"],"pass_token":false},
 		"some": {` + to + `,"identity":["groups"],"pass_token":false},
 		"nothing": {` + to + `,"identity":[],"pass_token":false}}}`})
-	g.auth.set(func() { g.auth.profile = `{"sub":"u_1","preferred_username":"민지","email":"minji+a@example.com"}` })
+	g.auth.set(func() {
+		g.auth.profile = `{"sub":"u_1","preferred_username":"민지","trusted_email":"minji+a@example.com"}`
+	})
 	forged := []string{"X-Auth-Request-User: root", "x_auth_request_user: root", "X.Auth.Request.User: root", "X-Auth-Request-Preferred-Username: root",
 		"X-Auth-Request-Email: root@example.com", "X-AUTH-REQUEST-GROUPS: admin", "X-Forwarded-User: root", "Connection: X-Auth-Request-User"}
 	bearer := g.auth.bearer("u_1", "admin", "a,b")
@@ -79,11 +82,20 @@ func TestIdentity(t *testing.T) {
 	if n := g.auth.count("/userinfo"); n != 1 {
 		t.Errorf("auth was asked %d times about one token, want once", n)
 	}
-	g.auth.set(func() {
-		g.auth.profile = `{"preferred_username":"junho","email":"root@example.com","email_verified":false}`
-	})
-	if _, got := get(t, g.url+"/all/", g.auth.bearer("u_2")); strings.Contains(got, "root@") || !strings.Contains(got, "junho") {
-		t.Errorf("of somebody whose address is not proven the upstream is told %s", got)
+	const name, email = "X-Auth-Request-Preferred-Username: ", "X-Auth-Request-Email: "
+	for profile, want := range map[string]string{
+		`{"preferred_username":"junho","name":"root","email":"a@b.c","email_verified":false}`: name + "junho\r\n",
+		`{"preferred_username":"junho","email":"a@b.c"}`:                                      name + "junho\r\n",
+		`{"email":"a@b.c","email_verified":true}`:                                             email + "a@b.c\r\n",
+		`{"preferred_username":"a@b.c","email":"a@b.c","email_verified":false}`:               "",
+		`{"preferred_username":"a@b.c","trusted_email":"eve@b.c"}`:                            email + "eve@b.c\r\n",
+		`{"preferred_username":"a@b.c","trusted_email":"A@b.c"}`:                              email + "A@b.c\r\n" + name + "a@b.c\r\n",
+	} {
+		g.auth.set(func() { g.auth.profile = profile })
+		_, got := get(t, g.url+"/all/", g.auth.bearer("u_2"))
+		if diff := cmp.Diff(want+"X-Auth-Request-User: u_2\r\n"+insider, got); diff != "" {
+			t.Errorf("%s: mismatch (-want +got):\n%s", profile, diff)
+		}
 	}
 	g.auth.set(func() { g.auth.profile = "" })
 	answer, body := get(t, g.url+"/all/", g.auth.bearer("u_3"))

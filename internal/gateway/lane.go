@@ -92,7 +92,8 @@ func (l *Lane) Handler(w http.ResponseWriter, r *http.Request) error {
 		return r.Context().Err()
 	}
 	began := l.front.Now()
-	subject, refused := l.subject(r)
+	caller, refused := l.identify(r)
+	subject := caller.User
 	if err := l.admit(w, r, subject, began); err != nil {
 		return err // before refused: who sends one bad token after the other is counted too
 	}
@@ -116,6 +117,11 @@ func (l *Lane) Handler(w http.ResponseWriter, r *http.Request) error {
 			return nil
 		}
 		d = l.front.Control().Route(l.Name).Unswitched(key)
+	}
+	rights, r := l.newWatch(r, caller.Claims)
+	defer rights.close()
+	if l.Name != authName { // where a request may end its own session, and must still get its response
+		rights.start()
 	}
 	return l.send(&passage{lane: l, w: w, r: r, decision: d, subject: subject})
 }
@@ -154,6 +160,9 @@ func (l *Lane) send(p *passage) error {
 		return p.outcome(full.RetryAfter(retryAfter))
 	}
 	defer p.leave()
+	if err := l.exchangeCredential(p.r, p.ways); err != nil {
+		return p.outcome(err)
+	}
 	p.ctx, p.cancel = context.WithCancelCause(p.r.Context())
 	defer p.cancel(nil)
 	if err := p.keepBody(); err != nil {

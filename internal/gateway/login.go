@@ -111,6 +111,9 @@ func (s *Sessions) LogOut(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), refreshMax)
 		defer cancel()
 		status, _, err := s.post(ctx, "/logout", http.Header{"Authorization": bearer}, "application/json", "")
+		if status == http.StatusForbidden {
+			return serve.Problem(status, "not-a-session", "only a login session can log out; send its cookies or its token")
+		}
 		if err != nil || status >= 500 {
 			return serve.Problem(http.StatusServiceUnavailable, authAway, "the session cannot be ended just now").
 				Because(err).RetryAfter(retryAfter)

@@ -18,6 +18,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/session"
 	"dongne/internal/token"
+	"dongne/internal/tokencache"
 	"dongne/internal/verify"
 )
 
@@ -44,6 +45,9 @@ type Sessions struct {
 	answerMax time.Duration // for auth's answer; 0: refreshMax
 
 	cookies atomic.Pointer[session.Hosts] // of the issuer that was seen last
+
+	profiles       tokencache.Cache[profile]
+	upstreamTokens tokencache.Cache[string]
 
 	mu        sync.Mutex
 	refreshes map[refreshKey]*refresh // under way or remembered; guarded by mu
@@ -137,8 +141,13 @@ func (s *Sessions) Bearer(w http.ResponseWriter, r *http.Request, admit func() e
 // good returns the tokens of a session, with an access token that outlives the request: those that the browser holds, or new ones.
 // errRefused: there is no such session any more.
 func (s *Sessions) good(ctx context.Context, held session.Tokens, admit func() error) (session.Tokens, error) {
+	if verify.IsAPIKey(held.Access) || verify.IsAPIKey(held.Refresh) {
+		return held, errRefused
+	}
 	claims, err := s.Verify(held.Access)
 	switch {
+	case err == nil && s.Transport != nil && !isLoginToken(claims):
+		return held, errRefused
 	case err == nil && (held.Refresh == "" || claims.Expires.Sub(s.Now()) > refreshEarly):
 		return held, nil
 	case held.Access != "" && errors.Is(err, verify.ErrUnavailable):
@@ -151,6 +160,13 @@ func (s *Sessions) good(ctx context.Context, held session.Tokens, admit func() e
 		return held, nil // the old one is good for a little
 	}
 	return session.Tokens{Access: fresh.Access, Refresh: fresh.Refresh}, failed
+}
+
+// isLoginToken reports whether a token of auth may be a login session's. The token of an
+// unlimited API key looks the same, but cannot be refreshed through a cookie.
+func isLoginToken(claims *token.Claims) bool {
+	ownClient := claims.Client == "" || claims.Client == serve.Audience
+	return ownClient && claims.Actor == "" && !claims.Limited()
 }
 
 // refresh has auth replace a pair. Requests that come with the same refresh token share one answer, for as long as auth
@@ -229,29 +245,46 @@ func (s *Sessions) ask(ctx context.Context, old string) (pair, error) {
 	switch {
 	case status == http.StatusBadRequest && (p.Error == "invalid_grant" || p.Error == "invalid_request"):
 		return p, errRefused
+	case p.Error == "invalid_client": // the refresh token is an app's
+		return p, errRefused
 	case status != http.StatusOK || !p.good():
 		return p, fmt.Errorf("auth answered %d, without a token pair", status)
 	}
 	return p, nil
 }
 
-// post asks auth, and returns at most tokenBytesMax of what it says.
-func (s *Sessions) post(ctx context.Context, path string, header http.Header, kind, body string) (status int, answer []byte, err error) {
+// post sends a POST request to auth; see send.
+func (s *Sessions) post(ctx context.Context, path string, header http.Header, kind, body string) (int, []byte, error) {
+	header.Set("Content-Type", kind)
+	return s.send(ctx, http.MethodPost, path, nil, header, strings.NewReader(body))
+}
+
+// get sends a GET request to auth, with a timeout of refreshMax; see send.
+func (s *Sessions) get(ctx context.Context, path string, query url.Values, header http.Header) (int, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, refreshMax)
+	defer cancel()
+	return s.send(ctx, http.MethodGet, path, query, header, nil)
+}
+
+// send returns the status of auth's response and at most tokenBytesMax of its body.
+func (s *Sessions) send(ctx context.Context, method, path string, query url.Values, header http.Header,
+	body io.Reader) (int, []byte, error) {
 	auth := s.Auth()
 	if auth == nil {
 		return 0, nil, errors.New("auth is not up")
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, auth.JoinPath(path).String(), strings.NewReader(body))
+	target := auth.JoinPath(path)
+	target.RawQuery = query.Encode()
+	r, err := http.NewRequestWithContext(ctx, method, target.String(), body)
 	if err != nil {
 		return 0, nil, err
 	}
 	r.Header = header
-	r.Header.Set("Content-Type", kind)
-	w, err := s.Transport.RoundTrip(r)
+	response, err := s.Transport.RoundTrip(r)
 	if err != nil {
 		return 0, nil, err
 	}
-	defer w.Body.Close()
-	answer, err = io.ReadAll(io.LimitReader(w.Body, tokenBytesMax))
-	return w.StatusCode, answer, err
+	defer response.Body.Close()
+	data, err := io.ReadAll(io.LimitReader(response.Body, tokenBytesMax))
+	return response.StatusCode, data, err
 }

@@ -48,8 +48,8 @@ type RouteStatus struct {
 func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
 	operator := false
 	if len(r.Header["Authorization"]) > 0 {
-		caller, err := serve.Caller(r)
-		operator = err == nil && caller.May(AdminScope)
+		_, err := requireOperator(r)
+		operator = err == nil
 	}
 	if !strings.Contains(r.Header.Get("Accept"), "text/event-stream") {
 		return serve.List(w, a.status(r.Context(), operator), "")

@@ -2,122 +2,52 @@ package gateway
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"sync"
 	"time"
 
 	"dongne/internal/serve"
 )
 
-const (
-	profilesMax = 10_000      // that are remembered
-	profileLife = time.Minute // after which auth is asked again: people change their addresses
-)
+const profileLife = time.Minute // after which auth is queried again, as users change their addresses
 
-// A profile is what auth says of a user beyond the token.
+// A profile is the part of auth's /userinfo that routes can pass to their upstreams.
 type profile struct {
-	Name     string `json:"preferred_username"`
-	Email    string `json:"email"`
-	Verified *bool  `json:"email_verified"` // nil: auth does not say
+	Login        string `json:"preferred_username"`
+	TrustedEmail string `json:"trusted_email"`
 }
 
-// profiles asks auth for the profiles of callers, once for all requests with the same token within profileLife.
-type profiles struct {
-	sessions *Sessions
-
-	mu    sync.Mutex
-	known map[[sha256.Size]byte]*lookup // by the Authorization; guarded by mu
+// profile returns the profile for a verified Authorization header. The error is a problem.
+func (s *Sessions) profile(ctx context.Context, authorization string) (profile, error) {
+	return s.profiles.Get(authorization, s.Now(), func() (profile, time.Duration, error) {
+		p, err := s.fetchProfile(context.WithoutCancel(ctx), authorization) // others wait for it, too
+		return p, profileLife, err
+	})
 }
 
-// A lookup is a question that is asked once.
-type lookup struct {
-	until  time.Time
-	answer func() (profile, error)
-}
-
-// of returns the profile of who sent an Authorization, which is known to be good.
-func (p *profiles) of(ctx context.Context, authorization string) (profile, error) {
-	key, now := sha256.Sum256([]byte(authorization)), p.sessions.Now()
-	p.mu.Lock()
-	l := p.known[key]
-	if l == nil || !now.Before(l.until) {
-		p.forget(now)
-		l = &lookup{now.Add(profileLife), sync.OnceValues(func() (profile, error) {
-			return p.sessions.profile(context.WithoutCancel(ctx), authorization) // others wait for it, too
-		})}
-		p.known[key] = l
+func (s *Sessions) fetchProfile(ctx context.Context, authorization string) (profile, error) {
+	status, body, err := s.get(ctx, "userinfo", nil, http.Header{"Authorization": {authorization}})
+	if status == http.StatusUnauthorized {
+		return profile{}, errTokenRejected
 	}
-	p.mu.Unlock()
-	found, err := l.answer()
+	if err == nil && status != http.StatusOK {
+		err = fmt.Errorf("auth responded with status %d", status)
+	}
+	var info struct {
+		profile
+		Email    string `json:"email"`
+		Verified bool   `json:"email_verified"`
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &info)
+	}
 	if err != nil {
-		p.mu.Lock()
-		if p.known[key] == l {
-			delete(p.known, key)
-		}
-		p.mu.Unlock()
+		down := serve.Problem(http.StatusServiceUnavailable, authAway, "auth could not look up the user; try again")
+		return profile{}, down.Because(err).RetryAfter(retryAfter)
 	}
-	if _, said := errors.AsType[*serve.Error](err); err != nil && !said {
-		err = serve.Problem(http.StatusServiceUnavailable, authAway, "who calls cannot be looked up just now").Because(err).RetryAfter(retryAfter)
+	if info.Verified && info.TrustedEmail == "" { // an older auth has no trusted_email
+		info.TrustedEmail = info.Email
 	}
-	return found, err
-}
-
-// forget makes room for one more. The caller holds mu.
-func (p *profiles) forget(now time.Time) {
-	if p.known == nil {
-		p.known = map[[sha256.Size]byte]*lookup{}
-	}
-	if len(p.known) < profilesMax {
-		return
-	}
-	for key, l := range p.known {
-		if !now.Before(l.until) {
-			delete(p.known, key)
-		}
-	}
-	for key := range p.known { // any will do
-		if len(p.known) < profilesMax {
-			break
-		}
-		delete(p.known, key)
-	}
-}
-
-// profile asks auth who a token is of.
-func (s *Sessions) profile(ctx context.Context, authorization string) (p profile, err error) {
-	auth := s.Auth()
-	if auth == nil {
-		return p, errors.New("auth is not up")
-	}
-	ctx, cancel := context.WithTimeout(ctx, refreshMax)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, auth.JoinPath("userinfo").String(), nil)
-	if err != nil {
-		return p, err
-	}
-	r.Header.Set("Authorization", authorization)
-	answer, err := s.Transport.RoundTrip(r)
-	if err != nil {
-		return p, err
-	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, tokenBytesMax))
-	switch {
-	case err != nil:
-		return p, err
-	case answer.StatusCode == http.StatusUnauthorized:
-		return p, serve.Problem(http.StatusUnauthorized, "token-invalid", "auth does not take this token")
-	case answer.StatusCode != http.StatusOK:
-		return p, fmt.Errorf("auth answered %s", answer.Status)
-	}
-	err = json.Unmarshal(body, &p)
-	if p.Verified != nil && !*p.Verified {
-		p.Email = "" // anybody can say that he has it
-	}
-	return p, err
+	return info.profile, nil
 }

@@ -3,23 +3,61 @@ package serve
 import (
 	"context"
 	"time"
+
+	"dongne/internal/token"
 )
 
 const (
-	// sessionLooked is how often it is looked at whether the end of a session would still be known, and sessionUnknownMax how long
-	// that may not be so. Together they are at most the 6 minutes for which auth tells of a revocation at least, so that none is missed.
-	sessionLooked     = time.Minute
+	// sessionUnknownMax is how long the revocation feed may be down, and sessionCheckEvery how often
+	// that is checked. Their sum is at most the 6 minutes for which auth keeps a revocation, so
+	// none is missed.
+	sessionCheckEvery = time.Minute
 	sessionUnknownMax = 5 * time.Minute
 
-	// sessionMax is how long a stream goes on behind the end of its token: auth ends a session that was not refreshed for so long
-	// without a word.
+	// sessionMax is how long a response may outlive its token. After that time without a refresh,
+	// a session expires and no revocation is published.
 	sessionMax = 30 * 24 * time.Hour
 )
 
-// SessionOver is Draining for streams that may go on when the access token has ended by which they were opened, as those of
-// services do that know nothing of tokens: the channel closes when the service begins to shut down, and when the session of the
-// request's Caller ends, or can have ended without a word. A token without a session is good for itself alone. Of one request
-// either Draining or SessionOver may be asked.
+// AwaitRevocation blocks until the token of claims or its session is revoked, and returns true. It
+// also returns true if the token has expired and its session may have ended unnoticed. It returns
+// false if ctx is done first.
+func AwaitRevocation(ctx context.Context, v Verifier, claims *token.Claims) bool {
+	revoked := make(chan struct{})
+	stop := v.AfterRevoked(claims, func() { close(revoked) })
+	defer stop()
+	var check <-chan time.Time
+	if claims.Session != "" {
+		check = time.After(time.Until(claims.Expires))
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-revoked:
+			return true
+		case <-check:
+		}
+		if v.Age() > sessionUnknownMax || time.Since(claims.Expires) > sessionMax {
+			return true
+		}
+		check = time.After(sessionCheckEvery)
+	}
+}
+
+// ShuttingDown returns a channel that closes when the service starts to shut down. Unlike Draining,
+// it ignores the caller's token. Outside of a request the channel is nil.
+func ShuttingDown(ctx context.Context) <-chan struct{} {
+	x := exchangeOf(ctx)
+	if x == nil {
+		return nil
+	}
+	return x.server.draining.Done()
+}
+
+// SessionOver is Draining for a stream that may outlive the access token that opened it. The channel
+// closes at shutdown and when AwaitRevocation returns. For a token without a session it is Draining.
+// A request may call only one of Draining and SessionOver.
 func SessionOver(ctx context.Context) <-chan struct{} {
 	x := exchangeOf(ctx)
 	if x == nil || x.caller.Claims == nil || x.caller.Claims.Session == "" {
@@ -27,27 +65,12 @@ func SessionOver(ctx context.Context) <-chan struct{} {
 	}
 	if x.life == nil {
 		ctx, cancel := context.WithCancel(x.server.draining)
-		unwatch := x.server.verifier.AfterRevoked(x.caller.Claims, cancel)
-		x.life = &life{ctx, func() { unwatch(); cancel() }}
-		go x.server.watchSession(ctx, x.caller, cancel)
+		x.life = &life{ctx, cancel}
+		verifier, claims := x.server.verifier, x.caller.Claims
+		go func() {
+			AwaitRevocation(ctx, verifier, claims)
+			cancel()
+		}()
 	}
 	return x.life.Done()
-}
-
-// watchSession calls end once the caller's token has ended and the end of his session would not be heard of.
-func (s *Server) watchSession(ctx context.Context, caller Identity, end func()) {
-	next := time.NewTimer(caller.Claims.Expires.Sub(s.now()))
-	defer next.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-next.C:
-		}
-		if s.verifier.Age() > sessionUnknownMax || s.now().Sub(caller.Claims.Expires) > sessionMax {
-			end()
-			return
-		}
-		next.Reset(sessionLooked)
-	}
 }

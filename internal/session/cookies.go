@@ -97,7 +97,7 @@ func (c *Cookies) Take(h http.Header, secure bool) Held {
 		prefix = hostPrefix
 	}
 	if old := tokens(prefix, ""); old != (Tokens{}) {
-		return Held{Tokens: old, Released: true, Foreign: issuerOf(old.Access) != c.issuer}
+		return Held{Tokens: old, Released: true, Foreign: IssuerOf(old.Access) != c.issuer}
 	}
 	return Held{}
 }
@@ -154,8 +154,8 @@ func Owns(name string) bool {
 	return false
 }
 
-// issuerOf is what an access token says of its issuer; nothing is verified.
-func issuerOf(access string) string {
+// IssuerOf returns the iss claim of an access token without verifying it, or "" if it has none.
+func IssuerOf(access string) string {
 	parts := strings.Split(access, ".")
 	if len(parts) != 3 {
 		return ""

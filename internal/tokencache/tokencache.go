@@ -1,0 +1,92 @@
+// Package tokencache remembers the result of a lookup or exchange for each token, so that it is done
+// once and not for every request. Verify the token first: the cache knows nothing of revocations.
+package tokencache
+
+import (
+	"crypto/sha256"
+	"sync"
+	"time"
+)
+
+const (
+	entriesMax = 50_000
+	sampled    = 4 // entries that each insertion checks for expiry
+)
+
+// A Cache maps tokens to values, and stores only a hash of each token. The zero value is ready, and
+// is safe for concurrent use.
+type Cache[V any] struct {
+	mu      sync.Mutex
+	entries map[[sha256.Size]byte]*entry[V] // guarded by mu
+}
+
+type entry[V any] struct {
+	loaded  chan struct{} // closed when value and err are set
+	value   V
+	err     error
+	expires time.Time // zero while the value is being loaded; guarded by Cache.mu
+}
+
+func (e *entry[V]) expired(now time.Time) bool {
+	return !e.expires.IsZero() && !now.Before(e.expires)
+}
+
+// Get returns the value for a token. If there is none, it calls load, which also returns how long the
+// value may be reused. Concurrent calls for one token share one load. An error is not remembered.
+func (c *Cache[V]) Get(token string, now time.Time, load func() (V, time.Duration, error)) (V, error) {
+	e, added := c.entry(token, now)
+	if !added {
+		<-e.loaded
+		return e.value, e.err
+	}
+	defer close(e.loaded)
+	var life time.Duration
+	e.value, life, e.err = load()
+	if e.err != nil {
+		life = 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.expires = now.Add(life)
+	return e.value, e.err
+}
+
+// entry returns the current entry of a token, and adds one if there is none.
+func (c *Cache[V]) entry(token string, now time.Time) (e *entry[V], added bool) {
+	key := sha256.Sum256([]byte(token))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e = c.entries[key]
+	if e != nil && !e.expired(now) {
+		return e, false
+	}
+	if c.entries == nil {
+		c.entries = map[[sha256.Size]byte]*entry[V]{}
+	}
+	c.evict(now)
+	e = &entry[V]{loaded: make(chan struct{})}
+	c.entries[key] = e
+	return e, true
+}
+
+// evict removes the expired entries of a random sample, and any entry if the cache is full. The
+// caller holds mu.
+func (c *Cache[V]) evict(now time.Time) {
+	seen := 0
+	for key, e := range c.entries {
+		if e.expired(now) || len(c.entries) >= entriesMax {
+			delete(c.entries, key)
+		}
+		seen++
+		if seen == sampled {
+			return
+		}
+	}
+}
+
+// ReuseFor returns how long to reuse a token that expires in the given number of seconds. It leaves
+// the token's receiver 20 seconds to use it, or half of a shorter lifetime.
+func ReuseFor(expiresIn int) time.Duration {
+	life := time.Duration(expiresIn) * time.Second
+	return life - min(20*time.Second, life/2)
+}

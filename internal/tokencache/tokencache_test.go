@@ -1,0 +1,67 @@
+package tokencache
+
+import (
+	"errors"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var start = time.Unix(1_800_000_000, 0)
+
+func TestGetReusesValuesButNotErrors(t *testing.T) {
+	var cache Cache[int]
+	loads := 0
+	for _, step := range []struct {
+		token string
+		after time.Duration
+		err   error
+		want  int
+	}{
+		{"a", 0, nil, 1},
+		{"a", time.Minute - 1, nil, 1},
+		{"b", time.Minute - 1, nil, 2},
+		{"a", time.Minute, errors.New("down"), 3},
+		{"a", time.Minute, nil, 4},
+	} {
+		got, err := cache.Get(step.token, start.Add(step.after), func() (int, time.Duration, error) {
+			loads++
+			return loads, time.Minute, step.err
+		})
+		if got != step.want || err != step.err {
+			t.Errorf("%+v: got %d, %v", step, got, err)
+		}
+	}
+}
+
+func TestConcurrentGetsShareOneLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cache Cache[int]
+		release, results := make(chan int), make(chan int)
+		get := func() {
+			got, _ := cache.Get("a", start, func() (int, time.Duration, error) { return <-release, 0, nil })
+			results <- got
+		}
+		go get()
+		go get()
+		synctest.Wait()
+		release <- 7
+		if a, b := <-results, <-results; a != 7 || b != 7 {
+			t.Errorf("got %d and %d, want 7 twice", a, b)
+		}
+	})
+}
+
+func TestSizeIsBounded(t *testing.T) {
+	for life, want := range map[time.Duration]int{1000 * time.Hour: entriesMax, time.Minute: 1000} {
+		var cache Cache[int]
+		for i := range entriesMax + 100 {
+			now := start.Add(time.Duration(i) * time.Second)
+			cache.Get(strconv.Itoa(i), now, func() (int, time.Duration, error) { return i, life, nil })
+		}
+		if len(cache.entries) > want {
+			t.Errorf("with a life of %v: %d entries, want at most %d", life, len(cache.entries), want)
+		}
+	}
+}
