@@ -1,7 +1,10 @@
 package main
 
 import (
+	"encoding/base64"
+	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -79,4 +82,91 @@ func TestLogInPageOf(t *testing.T) {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
+}
+
+// forwardAuth sends a request for /rooms in each dialect, and returns the headers of the successes.
+func forwardAuth(c as, header ...string) (all []http.Header) {
+	forwarded := []string{"X-Forwarded-Method", "GET", "X-Forwarded-Proto", "https",
+		"X-Forwarded-Host", "shop.example", "X-Forwarded-Uri", "/rooms"}
+	for path, own := range map[string][]string{
+		"ext-authz/rooms": nil, "traefik": forwarded, "caddy": forwarded,
+		"auth-request": {"X-Original-Method", "GET", "X-Original-URL", "https://shop.example/rooms"},
+	} {
+		all = append(all, c.do("GET", "/authz/"+path, nil, slices.Concat(own, header)...).want(200, "").header)
+	}
+	return all
+}
+
+// cookieHeader returns the cookies of a browser that holds the tokens, under TLS.
+func cookieHeader(a *auth, tokens session.Tokens) string {
+	w := httptest.NewRecorder()
+	session.New(a.env["ISSUER"], "").Set(w, tokens, true)
+	var pairs []string
+	for _, c := range w.Result().Cookies() {
+		pairs = append(pairs, c.Name+"="+c.Value)
+	}
+	return strings.Join(pairs, "; ")
+}
+
+func TestForwardPassesOnlyTrustedNames(t *testing.T) {
+	a := start(t, "LOGIN_URL", "https://shop.example/login")
+	for _, login := range []string{"eve", "boss@corp.example"} {
+		body := map[string]string{"login": login, "password": passes, "name": "bo", "email": "boss@corp.example"}
+		a.nobody().do("POST", "/signup", body).want(202, "")
+	}
+	for login, want := range map[string][2]string{
+		"bo": {"bo", "bo@example.com"}, "eve": {"eve", ""}, "boss@corp.example": {"", ""},
+	} {
+		p := a.logIn(login)
+		for _, h := range slices.Concat(
+			forwardAuth(as{a, p.Access, ""}),
+			forwardAuth(a.nobody(), "Cookie", cookieHeader(a, session.Tokens{Refresh: p.Refresh})),
+		) {
+			name, email := h["X-Auth-Request-Preferred-Username"], h["X-Auth-Request-Email"]
+			if !slices.Equal(name, want[:1]) || !slices.Equal(email, want[1:]) {
+				t.Errorf("%s: name %q and e-mail %q, want %q", login, name, email, want)
+			}
+		}
+	}
+}
+
+func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
+	a := start(t, "LOGIN_URL", "https://shop.example/login")
+	p := a.logIn("bo")
+	upstream := forwardAuth(as{a, p.Access, ""})[0].Get("Authorization")
+	raw := strings.TrimPrefix(upstream, "Bearer ")
+	if claims, err := a.node.Verify(t.Context(), raw); err != nil || claims.Actor == "" || claims.Subject != "bo" {
+		t.Fatalf("the app gets %+v, %v, want an upstream token", claims, err)
+	}
+	cookie := cookieHeader(a, session.Tokens{Access: p.Access})
+	for _, c := range []struct{ header, want []string }{
+		{[]string{"Authorization", "Bearer " + p.Access}, []string{upstream}},
+		{[]string{"Authorization", upstream}, []string{upstream}},
+		{[]string{"Cookie", cookie}, nil},
+		{[]string{"Cookie", cookie, "Authorization", "Basic YTpi"}, []string{"Basic YTpi"}},
+	} {
+		for _, h := range forwardAuth(a.nobody(), c.header...) {
+			if got := h["Authorization"]; !slices.Equal(got, c.want) {
+				t.Errorf("%.40q: Authorization is %q, want %q", c.header, got, c.want)
+			}
+		}
+	}
+	a.nobody().do("GET", "/authz/ext-authz/rooms", nil, "Cookie", cookieHeader(a, session.Tokens{Access: raw})).want(401, "")
+}
+
+func TestForwardWithAPIKeys(t *testing.T) {
+	a := start(t, "LOGIN_URL", "https://shop.example/login")
+	create := func(limited bool) string {
+		body := map[string]any{"name": "script", "scope": []string{"admin"}, "limited": limited}
+		return decode[struct{ Key string }](a.as("root").do("POST", "/api-keys", body).want(201, "")).Key
+	}
+	key := create(false)
+	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+key))
+	for _, authorization := range []string{"Bearer " + key, basic} {
+		for _, h := range forwardAuth(a.nobody(), "Authorization", authorization) {
+			as{a, strings.TrimPrefix(h.Get("Authorization"), "Bearer "), ""}.do("GET", "/users", nil).want(403, "scope-missing")
+		}
+	}
+	a.nobody().do("GET", "/authz/ext-authz/rooms", nil, "Cookie", cookieHeader(a, session.Tokens{Access: key})).want(401, "")
+	as{a, create(true), ""}.do("GET", "/authz/ext-authz/rooms", nil).want(401, "")
 }

@@ -2069,14 +2069,22 @@ components:
         type: string
   responses:
     Allowed:
-      description: The request may pass. Replace these headers of the client's by those of the answer.
+      description: |
+        The request may pass. Overwrite the client's headers with these. All four X-Auth-Request headers are sent, even if empty. The
+        e-mail address is empty unless it is trusted, and so is a username that has an @ and is not that address.
       headers:
         X-Auth-Request-User:
+          $ref: "#/components/headers/Identity"
+        X-Auth-Request-Preferred-Username:
           $ref: "#/components/headers/Identity"
         X-Auth-Request-Email:
           $ref: "#/components/headers/Identity"
         X-Auth-Request-Groups:
           $ref: "#/components/headers/Identity"
+        Authorization:
+          description: Present if the request had one. A token or API key of auth is replaced by an upstream token.
+          schema:
+            type: string
         Cookie:
           description: Those of the request, without the session's.
           schema:
@@ -2084,8 +2092,8 @@ components:
     Denied:
       description: |
         It may not: 401 without a token or a session that counts, with WWW-Authenticate after RFC 6750; 303 to the log-in page in place of
-        that for who opens a page, but nginx gets 401 and the Location; 400 or 403 when the request cannot be understood, or the user's
-        groups fit no header. Without a body. What has one is a problem: it could not be decided.
+        that for who opens a page, but nginx gets 401 and the Location; 400 or 403 when the request cannot be understood, has an identity
+        header other than the four that the proxy overwrites, or the user's groups fit no header. Without a body. What has one is a problem: it could not be decided.
       headers:
         Location:
           schema:

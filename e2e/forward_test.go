@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,7 +28,7 @@ import (
 
 // Real proxies that ask auth, configured as docs/gateway.md says.
 
-// A proxy is a program that stands in front of a service and asks auth. The file has ADDRESS, DIR and RULES to be filled in;
+// A proxy is a program that stands in front of a service and asks auth. The file has ADDRESS, DIR, UPSTREAM and RULES to be filled in;
 // the rules are the documentation's.
 type proxy struct {
 	name    string
@@ -61,6 +63,15 @@ RULES
 }
 RULES
 `, "Caddy", "shop.example.com {", "http://ADDRESS {"},
+	{"traefik", []string{"--global.checknewversion=false", "--global.sendanonymoususage=false",
+		"--entrypoints.web.address=ADDRESS", "--entrypoints.web.reuseport=true", "--providers.file.filename=DIR/routes.yml",
+		"--entrypoints.web.http.sanitizepath=false"}, // so that auth sees the tricks
+		"routes.yml", `RULES
+  routers:
+    shop: { rule: 'PathPrefix("/")', service: shop, middlewares: [dongne] }
+  services:
+    shop: { loadBalancer: { servers: [{ url: "http://UPSTREAM" }] } }
+`, "Traefik", "", ""},
 }
 
 // documented is an example in docs/gateway.md: the code behind a paragraph that begins with the heading.
@@ -108,13 +119,16 @@ func (p *proxy) start(t *testing.T, auth, upstream string, spoil ...string) stri
 	dir, address := t.TempDir(), reserve(t)
 	rules := strings.NewReplacer(spoil...).Replace(documented(t, p.heading))
 	for old, new := range map[string]string{"127.0.0.1:8081": auth, "127.0.0.1:8082": upstream, p.listen: p.here} {
+		if old == "" || old == "127.0.0.1:8082" && strings.Contains(p.config, "UPSTREAM") {
+			continue // the documented rules are only a middleware
+		}
 		if !strings.Contains(rules, old) {
 			t.Fatalf("the documented %s has no %s", p.name, old)
 		}
 		rules = strings.ReplaceAll(rules, old, new)
 	}
 	rules = strings.ReplaceAll(rules, "ADDRESS", address)
-	fill := strings.NewReplacer("DIR", dir, "ADDRESS", address, "RULES", rules)
+	fill := strings.NewReplacer("DIR", dir, "ADDRESS", address, "UPSTREAM", upstream, "RULES", rules)
 	if err := os.WriteFile(filepath.Join(dir, p.file), []byte(fill.Replace(p.config)), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -137,11 +151,12 @@ func (p *proxy) start(t *testing.T, auth, upstream string, spoil ...string) stri
 		}
 	})
 	eventually(t, p.name+" listens", patience, func() bool {
-		conn, err := net.Dial("tcp", address)
-		if err == nil {
-			conn.Close()
+		response, err := http.Get("http://" + address + "/ready")
+		if err != nil {
+			return false
 		}
-		return err == nil
+		response.Body.Close()
+		return response.StatusCode != http.StatusNotFound // Traefik listens before it has its routes
 	})
 	return address
 }
@@ -216,6 +231,7 @@ func raw(t *testing.T, address, target string, lines ...string) *http.Response {
 // forged are headers that only a proxy, or auth, may write.
 var forged = []string{
 	"X-Auth-Request-User: admin", "X-Auth-Request-Email: admin@example.com", "X-Auth-Request-Groups: admin",
+	"X-Auth-Request-Preferred-Username: admin", "x-auth-request-preferred-username: root",
 	"X-Original-URL: http://example.com/public", "X-Original-Method: OPTIONS", "X-Real-IP: 10.0.0.1",
 	"X-Forwarded-Uri: /public", "X-Forwarded-Method: OPTIONS", "X-Forwarded-Host: example.com", "X-Forwarded-Proto: https",
 	"X-Forwarded-For: 10.0.0.1", "X-Envoy-External-Address: 10.0.0.1",
@@ -239,8 +255,8 @@ type attempt struct {
 func attempts(minji, admin tokens) (all []attempt) {
 	bearer := func(access string) string { return "Authorization: Bearer " + access }
 	ok, unauthorized := []int{http.StatusOK}, []int{http.StatusUnauthorized}
-	asMinji := map[string]string{"User": "minji", "Email": "minji@example.com", "Groups": "book%2Cclub,neighbours"}
-	asAdmin := map[string]string{"User": "admin", "Email": "", "Groups": "admin"}
+	asMinji := map[string]string{"User": "minji", "Preferred-Username": "minji", "Email": "minji@example.com", "Groups": "book%2Cclub,neighbours"}
+	asAdmin := map[string]string{"User": "admin", "Preferred-Username": "admin", "Email": "", "Groups": "admin"}
 	with := func(line string, more ...string) []string { return append([]string{line}, more...) }
 	all = []attempt{
 		{"minji", "/rooms?limit=1", with(bearer(minji.Access)), ok, asMinji},
@@ -283,12 +299,35 @@ func (a *attempt) try(t *testing.T, front string, home *house) string {
 			return fmt.Sprintf("%s: %s reaches the service: %q", a.what, name, values)
 		}
 	}
+	if problem := a.checkAuthorization(came[0]["Authorization"]); problem != "" {
+		return a.what + ": " + problem
+	}
 	got := map[string]string{}
 	for name := range a.identity {
 		got[name] = strings.Join(came[0].Values("X-Auth-Request-"+name), " and ")
 	}
 	if diff := cmp.Diff(a.identity, got); diff != "" {
 		return fmt.Sprintf("%s: X-Auth-Request-… mismatch (-want +got):\n%s", a.what, diff)
+	}
+	return ""
+}
+
+// checkAuthorization returns what is wrong with the Authorization headers that reached the service. A
+// bearer token must have become an upstream token, and a browser's request must have none.
+func (a *attempt) checkAuthorization(got []string) string {
+	if !strings.HasPrefix(a.lines[0], "Authorization: ") {
+		if len(got) > 0 {
+			return fmt.Sprintf("the service gets the Authorization %q", got)
+		}
+		return ""
+	}
+	parts := strings.Split(strings.Join(got, ""), ".")
+	if len(parts) != 3 {
+		return fmt.Sprintf("the service gets the Authorization %q, want one token", got)
+	}
+	claims, _ := base64.RawURLEncoding.DecodeString(parts[1])
+	if !strings.Contains(string(claims), `"act":`) {
+		return fmt.Sprintf("the service gets a token that is no upstream token: %s", claims)
 	}
 	return ""
 }
@@ -304,11 +343,42 @@ func (t tokens) cookies() string {
 	return "Cookie: " + strings.Join(pairs, "; ")
 }
 
-// spoofed sends names that frameworks take for those of auth's headers: either nothing comes through, or nothing of them.
+// identityHeaders has a name of each family that apps take for the caller's identity, and other spellings.
+var identityHeaders = []string{
+	"X_Auth_Request_User", "X-Auth_Request-User", "x_auth-request_groups", "X.Auth.Request.User",
+	"X_Auth_Request_Preferred_Username", "X-Auth-Request-Access-Token", "X-Auth-Request-Authorization", "X-Auth-Request-Cookie",
+	"X-User", "X_User", "X-User-Id", "X-Email", "X-Groups", "X-Roles", "X-Forwarded-User", "X_Forwarded_User", "X-Forwarded-Email",
+	"X-Forwarded-Client-Cert", "X-Forwarded-Tls-Client-Cert", "X-Auth-User", "X-Authenticated-User", "X-Authentik-Username",
+	"X-Remote-User", "X-Webauth-User", "X-Pomerium-Claim-Email", "X-Goog-Authenticated-User-Email", "X-Goog-Iap-Jwt-Assertion",
+	"X-Amzn-Oidc-Identity", "X-Ms-Client-Principal-Name", "X-Client-Cert", "X-Ssl-Client-Dn", "Ssl-Client-Cert",
+	"Remote-User", "remote_user", "Cf-Access-Authenticated-User-Email", "Tailscale-User-Login",
+}
+
+// Envoy is not run here, but its configuration must show auth every identity header.
+func TestEnvoySendsIdentityHeadersToAuth(t *testing.T) {
+	_, allowed, _ := strings.Cut(documented(t, "Envoy"), "allowed_headers:")
+	allowed, _, _ = strings.Cut(allowed, "http_service:")
+	prefixes := regexp.MustCompile(`prefix: (\S+)`).FindAllStringSubmatch(allowed, -1)
+	for _, name := range identityHeaders {
+		matches := func(prefix []string) bool { return strings.HasPrefix(strings.ToLower(name), prefix[1]) }
+		if !slices.ContainsFunc(prefixes, matches) {
+			t.Errorf("no allowed_headers pattern matches %s", name)
+		}
+	}
+}
+
+// spoofed sends each identity header, also as a hop-by-hop header that auth may not see. Either the
+// request is rejected, or the header is removed.
 func spoofed(t *testing.T, front string, home *house, minji tokens) {
 	t.Helper()
-	for _, name := range []string{"X_Auth_Request_User", "X-Auth_Request-User", "x_auth-request_groups", "X.Auth.Request.User"} {
-		answer := raw(t, front, "/rooms", minji.cookies(), name+": admin")
+	var all [][]string
+	for _, name := range identityHeaders {
+		all = append(all, []string{name + ": admin"}, []string{name + ": admin", "Connection: " + name},
+			[]string{name + ":", name + ": admin"})
+	}
+	for _, lines := range all {
+		name := strings.Join(lines, ", ")
+		answer := raw(t, front, "/rooms", append(lines, minji.cookies())...)
 		came := home.take()
 		for _, header := range came {
 			for got, values := range header {
@@ -397,6 +467,11 @@ func TestProxies(t *testing.T) {
 		{&proxies[0], "asks about another path", "$request_uri", "$uri"},
 		{&proxies[0], "lets the client say the path", "proxy_set_header X-Original-URL $scheme://$http_host$request_uri;", ""},
 		{&proxies[0], "hands the session on", "proxy_set_header Cookie $auth_cookie;", ""},
+		{&proxies[0], "leaves the header for the name", "proxy_set_header X-Auth-Request-Preferred-Username $auth_name;", ""},
+		{&proxies[0], "hands the token on", "proxy_set_header Authorization $auth_token;", ""},
+		{&proxies[1], "hands the token on", "request_header @token Authorization {header.X-Auth-Request-Authorization}", ""},
+		{&proxies[2], "hands the token on", ", Authorization]", "]"},
+		{&proxies[2], "leaves the header for the name", "X-Auth-Request-Preferred-Username,", ""},
 		{&proxies[1], "hands the session on", "request_header Cookie {header.X-Auth-Request-Cookie}", ""},
 		{&proxies[1], "clears the headers after it copied them", "route {", "handle {"},
 		{&proxies[1], "copies no user", "copy_headers X-Auth-Request-User", "copy_headers"},
@@ -406,6 +481,7 @@ func TestProxies(t *testing.T) {
 				t.Fatalf("the documentation has no %q", m.old)
 			}
 			front := m.p.start(t, auth.addr, home.Listener.Addr().String(), m.old, m.new)
+			home.take()
 			caught := 0
 			for _, a := range attempts(minji, admin) {
 				if a.try(t, front, home) != "" {

@@ -2,18 +2,24 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"dongne/auth/forward"
 	"dongne/auth/node"
+	"dongne/internal/edge"
 	"dongne/internal/serve"
 	"dongne/internal/session"
+	"dongne/internal/tokencache"
 )
+
+const exchangeTimeout = 5 * time.Second
 
 // Proxies is what Forward has to know to answer them.
 type Proxies struct {
@@ -42,8 +48,16 @@ func ReadProxies(getenv func(string) string, issuer string) (p Proxies, err erro
 	return p, nil
 }
 
+// A forwarder is the state of Forward.
+type forwarder struct {
+	Proxies
+	node           *node.Node
+	upstreamTokens tokencache.Cache[string]
+}
+
 // Forward answers proxies that ask whether a request may pass, in the dialect of its path.
 func Forward(n *node.Node, p Proxies) serve.Handler {
+	f := &forwarder{Proxies: p, node: n}
 	return func(w http.ResponseWriter, r *http.Request) error {
 		dialect, ok := forward.Of(r.URL.Path)
 		if !ok {
@@ -52,7 +66,7 @@ func Forward(n *node.Node, p Proxies) serve.Handler {
 		question, err := forward.Ask(dialect, r)
 		var denial *forward.Denial
 		if err == nil {
-			denial, err = p.decide(w, r, n, question)
+			denial, err = f.decide(w, r, question)
 		}
 		if err != nil && !errors.As(err, &denial) {
 			return err
@@ -77,21 +91,21 @@ func keepPath(r *http.Request) (asks bool) {
 }
 
 // decide answers a question with a yes in the header, or a denial.
-func (p *Proxies) decide(w http.ResponseWriter, r *http.Request, n *node.Node, q forward.Question) (*forward.Denial, error) {
+func (f *forwarder) decide(w http.ResponseWriter, r *http.Request, q forward.Question) (*forward.Denial, error) {
 	c := node.Credentials{Bearer: q.Bearer}
 	for _, cookie := range q.Cookies {
-		if cookie.Name == p.LegacyCookie {
+		if cookie.Name == f.LegacyCookie {
 			c.Legacy = cookie.Value
 		}
 	}
 	left := http.Header{"Cookie": slices.Clone(r.Header["Cookie"])}
-	c.Cookie = p.Cookies.At(q.Host).Take(left, p.scheme(q) == "https").Tokens
+	c.Cookie = f.Cookies.At(q.Host).Take(left, f.scheme(q) == "https").Tokens
 	if q.Bearer == "" && c.Cookie != (session.Tokens{}) && q.Foreign {
 		return &forward.Denial{Status: http.StatusForbidden, Detail: "a page of another origin may not do this with a cookie"}, nil
 	}
-	verdict, err := n.Judge(r.Context(), node.RouteOf(q.Path), c)
+	verdict, err := f.node.Judge(r.Context(), node.RouteOf(q.Path), c)
 	if err == nil {
-		err = forward.Allow(w.Header(), verdict.User, verdict.Email, verdict.Groups)
+		err = f.allow(w.Header(), r, q, verdict)
 	}
 	switch {
 	case err == nil:
@@ -105,8 +119,41 @@ func (p *Proxies) decide(w http.ResponseWriter, r *http.Request, n *node.Node, q
 		return &forward.Denial{Status: http.StatusUnauthorized, Code: forward.InvalidToken, Detail: "the token is not good here"}, nil
 	}
 	denial := forward.NoCredentials()
-	denial.LogIn = p.logIn(q)
+	denial.LogIn = f.logIn(q)
 	return denial, nil
+}
+
+// allow writes the identity headers, and the Authorization that replaces the client's.
+func (f *forwarder) allow(h http.Header, r *http.Request, q forward.Question, v node.Verdict) error {
+	authorization := r.Header.Get("Authorization")
+	if q.Bearer != "" && v.Actor == "" {
+		upstreamToken, err := f.upstreamToken(r.Context(), q.Bearer)
+		switch {
+		case err == nil:
+			authorization = "Bearer " + upstreamToken
+		case !errors.Is(err, node.ErrGrant):
+			return err
+		case !v.Legacy: // otherwise the token is the older system's, whose apps need it
+			return node.ErrNobody
+		}
+	}
+	username := edge.Username(v.Login, v.Email)
+	err := forward.Allow(h, forward.Identity{User: v.User, Username: username, Email: v.Email, Groups: v.Groups})
+	if err == nil && len(r.Header["Authorization"]) > 0 {
+		h.Set("Authorization", authorization)
+	}
+	return err
+}
+
+// upstreamToken is node.Node.UpstreamToken with a cache. It saves a signature for each request, and
+// lets the service behind the proxy cache its verification.
+func (f *forwarder) upstreamToken(ctx context.Context, bearer string) (string, error) {
+	return f.upstreamTokens.Get(bearer, f.node.Now(), func() (string, time.Duration, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), exchangeTimeout) // others wait for it, too
+		defer cancel()
+		pair, err := f.node.UpstreamToken(ctx, bearer)
+		return pair.Access, tokencache.ReuseFor(pair.Expires), err
+	})
 }
 
 // scheme is that of the question or, if its proxy does not say it, of the log-in page.

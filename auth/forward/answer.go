@@ -11,11 +11,12 @@ import (
 
 // The headers of an answer.
 const (
-	HeaderUser   = "X-Auth-Request-User"
-	HeaderEmail  = "X-Auth-Request-Email"
-	HeaderGroups = "X-Auth-Request-Groups"
-	HeaderStatus = "X-Auth-Request-Status" // of a denial to nginx: the status that it does not know
-	HeaderCookie = "Cookie"                // of a success: the request's cookies without the session's, which no service should see
+	HeaderUser     = "X-Auth-Request-User"
+	HeaderUsername = "X-Auth-Request-Preferred-Username"
+	HeaderEmail    = "X-Auth-Request-Email"
+	HeaderGroups   = "X-Auth-Request-Groups"
+	HeaderStatus   = "X-Auth-Request-Status" // of a denial to nginx: the status that it does not know
+	HeaderCookie   = "Cookie"                // of a success: the request's cookies without the session's, which no service should see
 )
 
 // IdentityBytesMax bounds each header of an answer, encoded: proxies take a few KiB of headers and no more.
@@ -48,16 +49,25 @@ func NoCredentials() *Denial {
 	return &Denial{Status: http.StatusUnauthorized, Detail: "no credentials"}
 }
 
-// Allow writes the headers of a success; the answer's status is 200. All three are always written, if empty, so that
-// a proxy has something to replace a client's by. They have visible ASCII alone: every other byte, and '%', is encoded as
-// in a URL ("%EA%B9%80"), and in Groups, which are joined by commas, a comma too. The error is ErrIdentity; nothing is
-// written then.
-func Allow(h http.Header, user, email string, groups []string) error {
-	user, email, joined := edge.Visible(user), edge.Visible(email), edge.VisibleList(groups)
-	if user == "" || max(len(user), len(email), len(joined)) > IdentityBytesMax {
+// Identity is what an app learns about the caller. Only User is required.
+type Identity struct {
+	User, Username, Email string
+	Groups                []string
+}
+
+// Allow writes the headers of a success, whose status is 200. It writes all four even if they are
+// empty, so that the proxy overwrites the client's. Values are encoded by [edge.Visible] and
+// [edge.VisibleList]. If the error is ErrIdentity, nothing was written.
+func Allow(h http.Header, id Identity) error {
+	user, name := edge.Visible(id.User), edge.Visible(id.Username)
+	email, groups := edge.Visible(id.Email), edge.VisibleList(id.Groups)
+	if user == "" || max(len(user), len(name), len(email), len(groups)) > IdentityBytesMax {
 		return ErrIdentity
 	}
-	h[HeaderUser], h[HeaderEmail], h[HeaderGroups] = []string{user}, []string{email}, []string{joined}
+	h.Set(HeaderUser, user)
+	h.Set(HeaderUsername, name)
+	h.Set(HeaderEmail, email)
+	h.Set(HeaderGroups, groups)
 	h.Set("Cache-Control", "no-store")
 	return nil
 }
@@ -66,7 +76,7 @@ func Allow(h http.Header, user, email string, groups []string) error {
 // that, too, and 403 for what is neither 401 nor 403. A status below 400 is a mistake of the caller's and becomes 403. Add Retry-After where it
 // applies.
 func Deny(d Dialect, h http.Header, denial *Denial) (status int) {
-	for _, name := range []string{HeaderUser, HeaderEmail, HeaderGroups, HeaderStatus} {
+	for _, name := range []string{HeaderUser, HeaderUsername, HeaderEmail, HeaderGroups, HeaderStatus} {
 		h.Del(name)
 	}
 	h.Set("Cache-Control", "no-store")

@@ -24,11 +24,12 @@ func TestAllow(t *testing.T) {
 		{"김", "a b@example.com", []string{"a,b", "100%", "동네"}, [3]string{"%EA%B9%80", "a%20b@example.com", "a%2Cb,100%25,%EB%8F%99%EB%84%A4"}},
 		{"a\r\nX-Evil: 1", "\x00\x7f\xff", []string{""}, [3]string{"a%0D%0AX-Evil:%201", "%00%7F%FF", ""}},
 	} {
-		h := http.Header{HeaderUser: {"root", "root"}, HeaderEmail: {"root"}, HeaderGroups: {"root"}}
-		if err := Allow(h, c.user, c.email, c.groups); err != nil {
+		h := http.Header{HeaderUser: {"root", "root"}, HeaderUsername: {"root"}, HeaderEmail: {"root"}, HeaderGroups: {"root"}}
+		if err := Allow(h, Identity{c.user, c.email, c.email, c.groups}); err != nil {
 			t.Errorf("Allow(%q): %v", c.user, err)
 		}
-		want := http.Header{HeaderUser: {c.want[0]}, HeaderEmail: {c.want[1]}, HeaderGroups: {c.want[2]}, "Cache-Control": {"no-store"}}
+		want := http.Header{HeaderUser: {c.want[0]}, HeaderUsername: {c.want[1]}, HeaderEmail: {c.want[1]},
+			HeaderGroups: {c.want[2]}, "Cache-Control": {"no-store"}}
 		if diff := cmp.Diff(want, h); diff != "" {
 			t.Errorf("Allow(%q) mismatch (-want +got):\n%s", c.user, diff)
 		}
@@ -52,7 +53,7 @@ func TestAllowRefuses(t *testing.T) {
 		"no user": {"", "a@example.com", "g"}, "a long user": {long, "", ""}, "a long email": {"u", long, ""}, "long groups": {"u", "", long},
 	} {
 		h := http.Header{}
-		if err := Allow(h, args[0], args[1], []string{args[2]}); !errors.Is(err, ErrIdentity) || len(h) != 0 {
+		if err := Allow(h, Identity{User: args[0], Email: args[1], Groups: args[2:]}); !errors.Is(err, ErrIdentity) || len(h) != 0 {
 			t.Errorf("Allow of %s: %v, %v", what, err, h)
 		}
 	}
@@ -60,9 +61,9 @@ func TestAllowRefuses(t *testing.T) {
 
 // unsafe says what is wrong with an identity's headers: a byte that is not visible ASCII, or another identity than that
 // which went in.
-func unsafe(write func(h http.Header, user, email string, groups []string) error, user, email string, groups []string) string {
+func unsafe(write func(http.Header, Identity) error, user, email string, groups []string) string {
 	h := http.Header{}
-	if err := write(h, user, email, groups); err != nil {
+	if err := write(h, Identity{user, user, email, groups}); err != nil {
 		return ""
 	}
 	for name, values := range h {
@@ -92,8 +93,8 @@ func TestIdentityIsSafeAndWhole(t *testing.T) {
 			t.Errorf("Allow(%q, %q, %q): %s", user, email, groups, problem)
 		}
 	})
-	mutant := func(h http.Header, user, email string, groups []string) error { // encodes no commas
-		err := Allow(h, user, email, groups)
+	mutant := func(h http.Header, id Identity) error { // encodes no commas
+		err := Allow(h, id)
 		h.Set(HeaderGroups, strings.ReplaceAll(h.Get(HeaderGroups), "%2C", ","))
 		return err
 	}
@@ -132,7 +133,7 @@ func TestDeny(t *testing.T) {
 					want.Set(HeaderStatus, c.header)
 				}
 			}
-			h := http.Header{HeaderUser: {"root"}, HeaderEmail: {"root"}, HeaderGroups: {"root"}, HeaderStatus: {"200"}}
+			h := http.Header{HeaderUser: {"root"}, HeaderUsername: {"root"}, HeaderEmail: {"root"}, HeaderGroups: {"root"}, HeaderStatus: {"200"}}
 			if got := Deny(d, h, c.denial); got != status {
 				t.Errorf("Deny(%v, %+v) = %d, want %d", d, c.denial, got, status)
 			}

@@ -13,19 +13,22 @@
 //	caddy                               X-Forwarded-Host                           one that the proxy itself wrote
 //
 // The address may be left out, everything else must come exactly once. Success is always 200, with
-// X-Auth-Request-User, -Email and -Groups, and Cookie (see [Allow]); forward them, and remove what came under these names from outside. A
+// X-Auth-Request-User, -Preferred-Username, -Email and -Groups (see [Allow]), Cookie, and Authorization if the request had one. The
+// proxy must overwrite the client's headers with these. A request with any other identity header is rejected. A
 // denial has the status that the client should see, with WWW-Authenticate of RFC 6750, or sends a browser to log in. nginx knows no
 // answers but 2xx, 401 and 403: it is answered 401 with the Location where others get a 303, 403 for anything else, and
 // X-Auth-Request-Status has what it should have been.
 package forward
 
 import (
+	"fmt"
 	"net/http"
 	"net/netip"
 	"strings"
 
 	"dongne/internal/edge"
 	"dongne/internal/session"
+	"dongne/internal/verify"
 )
 
 // Dialect is how a proxy asks.
@@ -78,14 +81,14 @@ type Question struct {
 	Path     string         // begins with '/', decoded once; see edge.Path for what is refused
 	RawQuery string         // without the '?', not decoded
 	Address  netip.Addr     // of the client, as the proxy saw it; the zero Addr when it did not say
-	Bearer   string         // token of "Authorization: Bearer"; "" when there is none, or another kind of credentials
+	Bearer   string         // token of "Authorization: Bearer", or an API key; "" when there is none, or another kind of credentials
 	Cookies  []*http.Cookie // in their order, those that are malformed left out
 	Opens    bool           // somebody opens a page, and can be sent elsewhere
 	Foreign  bool           // a page of another origin asks for what may change something
 }
 
 // Ask reads the question of a request in a dialect. It reads nothing but the request's line, its Host, Authorization,
-// Cookie, what a browser says of where it comes from, and the dialect's headers. The error is a *[Denial].
+// Cookie, what a browser says of where it comes from, the dialect's headers, and the names of the others. The error is a *[Denial].
 func Ask(d Dialect, r *http.Request) (Question, error) {
 	var q Question
 	var target string
@@ -107,7 +110,7 @@ func Ask(d Dialect, r *http.Request) (Question, error) {
 	if q.Bearer, err = bearer(r.Header["Authorization"]); err != nil {
 		return Question{}, err
 	}
-	if err := aliases(r.Header); err != nil {
+	if err := checkIdentityHeaders(d, r.Header); err != nil {
 		return Question{}, err
 	}
 	q.Cookies = r.Cookies()
@@ -115,19 +118,18 @@ func Ask(d Dialect, r *http.Request) (Question, error) {
 	return q, nil
 }
 
-// aliases refuses a header that frameworks take for one of the answer's: CGI and its heirs make one variable of X_Auth_Request_User and
-// X-Auth-Request-User, and some of every sign that is neither letter nor digit. Most proxies pass them on.
-func aliases(h http.Header) error {
-	const prefix = "x-auth-request-"
+// checkIdentityHeaders rejects a request with an identity header that the proxy would pass to the
+// app. Removing it is not an option, because nginx cannot remove headers by pattern. The headers of
+// [Allow] are accepted in their exact spelling, since the proxy overwrites them.
+func checkIdentityHeaders(d Dialect, h http.Header) error {
 	for name := range h {
-		plain := strings.Map(func(c rune) rune {
-			if 'a' <= c && c <= 'z' || '0' <= c && c <= '9' {
-				return c
-			}
-			return '-'
-		}, strings.ToLower(name))
-		if strings.HasPrefix(plain, prefix) && !strings.HasPrefix(strings.ToLower(name), prefix) {
-			return malformed("the name of a header")
+		switch {
+		case !edge.IsIdentityHeader(name):
+		case name == HeaderUser, name == HeaderUsername, name == HeaderEmail, name == HeaderGroups:
+		case d == ExtAuthz && name == "X-Forwarded-Client-Cert": // Envoy drops a client's, and sets its own
+		default:
+			return &Denial{Status: http.StatusBadRequest, Code: InvalidRequest,
+				Detail: fmt.Sprintf("a client may not send the identity header %.64s; remove it", name)}
 		}
 	}
 	return nil
@@ -302,13 +304,18 @@ func validHost(host string) bool {
 	return name != "" && len(host) <= hostBytesMax && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
 }
 
-// bearer returns the token of an Authorization header (RFC 6750 section 2.1).
+// bearer returns the token of an Authorization header (RFC 6750 section 2.1), or the API key that
+// is its Basic password, as the services do.
 func bearer(values []string) (string, error) {
 	if len(values) > 1 {
 		return "", &Denial{Status: http.StatusBadRequest, Code: InvalidRequest, Detail: "the request has two Authorizations"}
 	}
 	if len(values) == 0 {
 		return "", nil
+	}
+	basic := http.Request{Header: http.Header{"Authorization": values}}
+	if _, password, ok := basic.BasicAuth(); ok && verify.IsAPIKey(password) {
+		return password, nil
 	}
 	scheme, token, _ := strings.Cut(values[0], " ")
 	if !strings.EqualFold(scheme, "Bearer") {

@@ -14,6 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
+
+	"dongne/internal/edge"
 )
 
 // asking is a question before it is put into a dialect.
@@ -301,7 +303,7 @@ func TestAuthorization(t *testing.T) {
 	for _, d := range Dialects {
 		for value, want := range map[string]string{
 			"Bearer abc": "abc", "BEARER abc": "abc", "Bearer   abc ": "abc", "Bearer " + strings.Repeat("a", BearerBytesMax): strings.Repeat("a", BearerBytesMax),
-			"Basic YTpi": "", "Digest a=b": "", "": "", "Bearerabc": "", "Negotiate": "",
+			"Basic YTpka194": "dk_x", "Basic YTpi": "", "Digest a=b": "", "": "", "Bearerabc": "", "Negotiate": "",
 		} {
 			r := request(d, plain)
 			r.Header.Set("Authorization", value)
@@ -356,11 +358,13 @@ func TestBrowsers(t *testing.T) {
 	}
 }
 
-// TestAliases: what a framework could take for a header of the answer is refused; its name is the client's doing.
-func TestAliases(t *testing.T) {
+// An identity header is rejected in every spelling, unless the proxy overwrites it.
+func TestIdentityHeaders(t *testing.T) {
 	for name, good := range map[string]bool{
-		"X-Auth-Request-User": true, "X-Auth-Requests_seen": true, "X_auth": true,
+		HeaderUser: true, HeaderUsername: true, HeaderEmail: true, HeaderGroups: true, "X_auth": true,
+		"X-User-Agent": true, "X-Forwarded-Port": true, "X-Request-Id": true, "Cf-Connecting-Ip": true,
 		"X_auth_request_user": false, "X-Auth_request-User": false, "X.auth.request.email": false, "x_AUTH-Request_Groups": false,
+		"X-Auth-Request-Access-Token": false, "X-Forwarded-User": false, "X-User": false, "Remote-User": false, "Remote_user": false,
 	} {
 		for _, d := range Dialects {
 			r := request(d, plain)
@@ -379,7 +383,7 @@ func foreignHeaders(d Dialect) http.Header {
 	h := http.Header{
 		"X-Original-Uri": {"/admin"}, "X-Original-Host": {"evil.example"}, "Forwarded": {"for=203.0.113.1;host=evil.example;proto=http"},
 		"X-Client-Ip": {"203.0.113.1"}, "True-Client-Ip": {"203.0.113.1"}, "X-Http-Method-Override": {"GET"}, "X-Rewrite-Url": {"/admin"},
-		"X-Forwarded-User": {"root"}, "X-Auth-Request-User": {"root"}, "X-User": {"root"}, "X-Forwarded-Prefix": {"/admin"},
+		"X-Auth-Request-User": {"root"}, "X-Forwarded-Prefix": {"/admin"},
 		"X-Forwarded-Port": {"1"}, "X-Forwarded-Server": {"evil.example"}, "X-Forwarded-Scheme": {"http"}, "X-Forwarded-Ssl": {"off"},
 		"X-Envoy-Original-Path": {"/admin"}, "X-Envoy-Original-Method": {"GET"}, "X-Access-Token": {"abc"}, "Proxy-Authorization": {"Bearer abc"},
 	}
@@ -449,12 +453,12 @@ func TestForeignHeadersChangeNothing(t *testing.T) {
 	}
 }
 
-// Any header at all that is none of the dialect's changes nothing.
+// A header that is neither the dialect's nor an identity header changes nothing.
 func TestAnyHeaderChangesNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := rapid.SampledFrom(Dialects[:]).Draw(t, "dialect")
-		name := http.CanonicalHeaderKey(rapid.StringMatching(`X-(Forwarded|Original|Real|Envoy|Auth-Request)-[A-Za-z-]{1,8}`).Draw(t, "name"))
-		if name == addressed[d] || slices.Contains(needed[d], name) {
+		name := http.CanonicalHeaderKey(rapid.StringMatching(`X-(Forwarded|Original|Real|Envoy)-[A-Za-z-]{1,8}`).Draw(t, "name"))
+		if name == addressed[d] || slices.Contains(needed[d], name) || edge.IsIdentityHeader(name) {
 			return
 		}
 		r := request(d, plain)

@@ -11,8 +11,12 @@ import (
 // judgeBrowser says whose a browser's session is. Its access token has often ended, as whoever asks cannot give the browser a new one; so
 // its refresh token is looked at, and stays as it is.
 func (n *Node) judgeBrowser(ctx context.Context, held session.Tokens) (Verdict, error) {
-	if v, err := n.judgeToken(ctx, held.Access); err == nil || !errors.Is(err, ErrNobody) {
-		return v, err
+	byAccess, err := n.judgeToken(ctx, held.Access)
+	if err == nil && n.isLogin(byAccess) {
+		return byAccess, nil
+	}
+	if err != nil && !errors.Is(err, ErrNobody) {
+		return Verdict{}, err
 	}
 	t, ok := realm.ParseToken(held.Refresh)
 	if !ok {
@@ -30,13 +34,20 @@ func (n *Node) judgeBrowser(ctx context.Context, held session.Tokens) (Verdict, 
 	var v Verdict
 	n.read(func(s *realm.State) {
 		if u, known := s.User(x.User); counts && known && !u.Disabled {
-			v = Verdict{User: u.ID, Email: s.Contact(u.ID).Email, Groups: u.Groups, Session: x.ID.String()}
+			v = Verdict{User: u.ID, Login: u.Login, Email: s.TrustedEmail(u.ID), Groups: u.Groups, Session: x.ID.String()}
 		}
 	})
 	if v.User == "" {
 		return v, ErrNobody
 	}
 	return v, nil
+}
+
+// isLogin reports whether a verdict rests on a token of a login session. No other counts as a cookie.
+func (n *Node) isLogin(v Verdict) bool {
+	id, _ := realm.ParseSession(v.Session)
+	x, known := n.Session(id)
+	return known && v.Actor == "" && !x.App() && !x.APIKey()
 }
 
 // holds says whether a refresh token is what the browser of a session may have: the current one, or the one before, as answers with a new

@@ -14,10 +14,12 @@ import (
 // A Verdict is who sends a request, as forward authentication tells it.
 type Verdict struct {
 	User    string
-	Email   string
+	Login   string
+	Email   string // the trusted address, or ""
 	Groups  []string
 	Session string // "" of a client, and of the older system
 	Legacy  bool   // the older system's token decided
+	Actor   string // of an upstream token
 }
 
 // ErrNobody: the request has no token that counts.
@@ -79,9 +81,10 @@ func (n *Node) judgeToken(ctx context.Context, bearer string) (Verdict, error) {
 	case err != nil:
 		return Verdict{}, fmt.Errorf("%w: %w", ErrNobody, err)
 	}
-	v := Verdict{User: claims.Subject, Groups: claims.Groups, Session: claims.Session}
+	v := Verdict{User: claims.Subject, Groups: claims.Groups, Session: claims.Session, Actor: claims.Actor}
 	n.read(func(s *realm.State) {
-		v.Email = s.Contact(claims.Subject).Email
+		u, _ := s.User(claims.Subject)
+		v.Login, v.Email = u.Login, s.TrustedEmail(u.ID)
 	})
 	return v, nil
 }
@@ -98,7 +101,7 @@ func (n *Node) judgeLegacy(text string) (v Verdict, err error) {
 			err = ErrNobody
 			return
 		}
-		v = Verdict{User: u.ID, Email: s.Contact(u.ID).Email, Groups: u.Groups, Legacy: true}
+		v = Verdict{User: u.ID, Login: u.Login, Email: s.TrustedEmail(u.ID), Groups: u.Groups, Legacy: true}
 	})
 	return v, err
 }
