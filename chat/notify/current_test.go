@@ -254,13 +254,12 @@ func (l *lineCounter) Write(line []byte) (int, error) {
 func TestRejectionIsExplained(t *testing.T) {
 	const defaultContact = "mailto:webmaster@localhost"
 	for _, test := range []struct {
-		contact, service, text string
-		lines                  int32
+		contact, text string
+		lines         int32
 	}{
-		{defaultContact, "https://push.example", "PUSH_CONTACT", 1},
-		{defaultContact, "http://127.0.0.1", "PUSH_CONTACT", 0},
-		{"mailto:ops@dongne.example", "https://push.example", "PUSH_CONTACT", 0},
-		{defaultContact, "http://127.0.0.1", "reason=BadJwtToken", 2},
+		{defaultContact, "PUSH_CONTACT", 1},
+		{"mailto:ops@dongne.example", "PUSH_CONTACT", 0},
+		{defaultContact, "reason=BadJwtToken", 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			log := &lineCounter{text: test.text}
@@ -269,10 +268,7 @@ func TestRejectionIsExplained(t *testing.T) {
 			c.internet.answer = func(_ string, w http.ResponseWriter) {
 				http.Error(w, "BadJwtToken", http.StatusForbidden)
 			}
-			s := c.internet.browsers["/browser/1"].Subscription(test.service + "/browser/1")
-			if _, err := c.open("n1").Subscribe(t.Context(), "junho", "s1", s); err != nil {
-				t.Fatal(err)
-			}
+			c.subscribe(c.open("n1"), "junho", 1)
 			c.talk.say("junho")
 			c.talk.say("junho")
 			after(t, time.Minute)

@@ -125,7 +125,7 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	if err != nil {
 		panic("notify: a push does not encode: " + err.Error())
 	}
-	n.checkContact(b.Subscription)
+	n.contactWarning.Do(n.checkContact)
 	// A later push with the same topic replaces one that waits for an offline browser.
 	topic := webpush.Topic(content.Room)
 	message := webpush.Message{Body: body, TTL: pushTTL, Urgency: webpush.Normal, Topic: topic}
@@ -169,16 +169,12 @@ func (n *Notifier) removeSubscription(user string, c command) {
 	}
 }
 
-// checkContact warns once if a contact at localhost, such as the default, is sent to a public push
-// service. Apple's is reported to reject it (github.com/web-push-libs/web-push/issues/947).
-func (n *Notifier) checkContact(s webpush.Subscription) {
+// checkContact warns of a contact at localhost, such as the default. Apple's push service rejects
+// it with 403 BadJwtToken (github.com/web-push-libs/web-push/issues/947).
+func (n *Notifier) checkContact() {
 	contact := n.config.Contact
-	local := strings.HasSuffix(contact, "@localhost") || strings.HasPrefix(contact, "https://localhost")
-	if !local || s.Check(false) != nil {
-		return
-	}
-	n.contactWarning.Do(func() {
+	if strings.HasSuffix(contact, "@localhost") || strings.HasPrefix(contact, "https://localhost") {
 		n.config.Logger.Warn("some push services reject a contact at localhost; "+
 			"set PUSH_CONTACT to your own mailto: or https: URL", "contact", contact)
-	})
+	}
 }

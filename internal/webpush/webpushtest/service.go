@@ -37,7 +37,7 @@ func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 		return p, fmt.Errorf("%s with the coding %q", r.Method, r.Header.Get("Content-Encoding"))
 	}
 	scheme := "http://"
-	if r.TLS != nil || r.URL.Scheme == "https" { // the latter in a transport
+	if r.TLS != nil {
 		scheme = "https://"
 	}
 	if p.Contact, p.Key, err = identify(r.Header.Get("Authorization"), scheme+r.Host, now); err != nil {

@@ -1,0 +1,94 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/webpush/webpushtest"
+
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+)
+
+// pushStandInJS replaces the parts of the browser that need a real push service or a person. It
+// records in localStorage whether the browser is subscribed and how often the user was prompted.
+const pushStandInJS = `
+	Object.defineProperty(Notification, 'permission', { get: () => localStorage.prompts ? 'granted' : 'default' });
+	Notification.requestPermission = async () => {
+		localStorage.prompts = Number(localStorage.prompts ?? 0) + 1;
+		return 'granted';
+	};
+	PushManager.prototype.subscribe = async () => {
+		localStorage.subscribed = 'yes';
+		return %s;
+	};
+	PushManager.prototype.getSubscription = async () => ({
+		unsubscribe: async () => { localStorage.subscribed = 'no'; },
+	});`
+
+// TestPushFollowsLogin checks that pushes resume after a new login, and that another user's login
+// in the same browser cancels the subscription.
+func TestPushFollowsLogin(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	receiver, pushes := webpushtest.NewBrowser(1), make(chan string, 100)
+	service := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		p, err := receiver.Read(r, time.Now())
+		if err != nil {
+			t.Error(err)
+		}
+		pushes <- p.Text
+	}))
+	t.Cleanup(service.Close)
+	subscription, err := json.Marshal(receiver.Subscription(service.URL))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := startWhole(t, "NOTIFY_AFTER=10ms", "WEBHOOKS_PRIVATE=true")
+	minji, p := w.visit(t, browser, "minji", "/chat/"), w.visit(t, browser, "junho", "/chat/")
+	script := fmt.Sprintf(pushStandInJS, subscription)
+	call(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+	p.do(chromedp.Reload())
+	p.until("the page", "loaded")
+	minji.until("the page", "loaded")
+	minji.create("direct", "", "junho")
+	p.open("minji")
+	p.say("hello") // accepts the room, so that minji sees junho's presence
+	minji.until("junho online", "chat.online.has('junho')")
+	eval[bool](p, "$('settings-button').click(), $('push').click(), true")
+	p.until("the subscription", "chat.pushId")
+
+	switchUser := func(login string) {
+		t.Helper()
+		p.do(chromedp.Navigate(w.base + "/?services"))
+		p.until("the logout button", "!$('leave').hidden")
+		p.do(chromedp.Click(chromedp.CSS("#leave button")))
+		p.until("the login form", "!$('log-in').hidden")
+		p.do(chromedp.Navigate(w.base + "/?next=/market/"))
+		p.logIn(login, w.passwords[login])
+		p.until("the market", "location.pathname === '/market/'")
+	}
+	switchUser("junho")
+	p.until("the renewal", "performance.getEntriesByType('resource').some((e) => e.name.endsWith('/push/subscriptions'))")
+	minji.until("junho offline", "!chat.online.has('junho')")
+	minji.say("welcome back")
+	select {
+	case got := <-pushes:
+		if !strings.Contains(got, "welcome back") {
+			t.Errorf("pushed %s, want the new message", got)
+		}
+	case <-time.After(patience):
+		t.Fatal("no push after the new login")
+	}
+
+	switchUser("minji")
+	p.until("the end of junho's subscription", "localStorage.subscribed === 'no'")
+	if prompts := eval[string](p, "localStorage.prompts"); prompts != "1" {
+		t.Errorf("%s permission prompts, want 1", prompts)
+	}
+}
