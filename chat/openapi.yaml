@@ -865,8 +865,8 @@ paths:
         of the current text, or a paper clip for a message with only attachments) and at.
 
         The subscription ends with the login session or API key of the request, so send it again after each login. If chat cannot
-        check the session, room, message and from are empty and text is "New message". A service token, or a token that the gateway
-        passed to an upstream, is rejected with 403 not-allowed.
+        check the session, room, message and from are empty and text is "New message". A service token has no session and is
+        rejected with 403 not-allowed.
 
         A browser belongs to the user who registered it last, and a user can have ten. Repeating the request returns the same id.
       requestBody:

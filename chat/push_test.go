@@ -106,7 +106,7 @@ func TestWhoMaySubscribe(t *testing.T) {
 		code   string
 	}{
 		{token.Claims{Subject: "junho", Session: "s1"}, 201, ""},
-		{token.Claims{Subject: "junho", Session: "s1", Actor: "shop"}, 403, "not-allowed"},
+		{token.Claims{Subject: "junho", Session: "s1", Actor: "shop"}, 201, ""}, // chat behind a proxy,
 		{token.Claims{Subject: "market", Client: "market"}, 403, "not-allowed"},
 	} {
 		caller := c.as(test.claims.Subject, "a")

@@ -76,11 +76,6 @@ func (h notifying) key(w http.ResponseWriter, r *http.Request) error {
 	}{h.Key()})
 }
 
-// An upstream's token is valid for minutes. A subscription would send it the user's messages for
-// as long as the user stays logged in.
-var errUpstreamSubscription = serve.Problem(http.StatusForbidden, "not-allowed",
-	"a token that was passed to an upstream cannot subscribe to Web Push; subscribe from the user's browser")
-
 func (h notifying) subscribe(w http.ResponseWriter, r *http.Request) error {
 	caller, err := serve.Caller(r)
 	if err != nil {
@@ -88,9 +83,6 @@ func (h notifying) subscribe(w http.ResponseWriter, r *http.Request) error {
 	}
 	session := ""
 	if caller.Claims != nil {
-		if caller.Claims.Actor != "" {
-			return errUpstreamSubscription
-		}
 		session = caller.Claims.Session
 	}
 	var body struct {

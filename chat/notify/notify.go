@@ -13,9 +13,10 @@
 //
 // # The log
 //
-// Its entries are the JSON of command, and its snapshots that of registry: the browsers and their sessions, the key that they subscribed for, the latest
-// decisions, and how far chat was looked at. Browsers' addresses and the key are secrets: keep the log as safe as they should be. The
-// webhooks have a log of their own, as package outbox says.
+// Each entry is a command as JSON, and a snapshot is the registry as JSON: the browsers and their
+// sessions, the key that they subscribed for, the latest decisions, and how far chat was read. The
+// browsers' addresses and the key are secrets, so protect the log accordingly. The webhooks have
+// their own log (see package outbox).
 package notify
 
 import (

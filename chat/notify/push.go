@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	pushTTL        = 24 * time.Hour // how long a push waits for a browser that is away
+	pushTTL        = 24 * time.Hour // how long a push waits for an offline browser
 	pushesAtOnce   = 32
-	pushesMax      = 10_000 // that are sent or wait for another try; what is more is dropped
+	pushesMax      = 10_000 // in flight or waiting for a retry; further pushes are dropped
 	sessionTimeout = 5 * time.Second
 )
 

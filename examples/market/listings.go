@@ -11,7 +11,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// What a listing can be. Its seller alone sees what is hidden; paid appears only in notices, of what is reserved and paid for.
+// The statuses of a listing. Only the seller sees a hidden one. paid is not a status but a stage (see stage).
 const onSale, reserved, sold, hidden, deleted, paid = "on_sale", "reserved", "sold", "hidden", "deleted", "paid"
 const liftEvery = 24 * time.Hour
 

@@ -82,8 +82,9 @@ type Client struct {
 	random       io.Reader
 }
 
-// NewClient returns a client that signs with an ES256 key. Browsers subscribe for this key alone, so it must stay the same. contact is whom a push
-// service tells of trouble, as mailto: or https: URL. random draws what encrypts. transport and allowPrivate are as in webhook.NewClient.
+// NewClient returns a client that signs with an ES256 key. Browsers subscribe for this key, so it must
+// not change. contact is the operator's mailto: or https: URL for push services, and random supplies
+// the encryption's secrets. transport and allowPrivate are as in webhook.NewClient.
 func NewClient(transport http.RoundTripper, allowPrivate bool, key *token.Private, contact string, random io.Reader) (*Client, error) {
 	public, ok := key.Key().Public.(*ecdsa.PublicKey)
 	if !ok {
