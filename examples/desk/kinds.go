@@ -76,8 +76,10 @@ func readKind(file string) (*kind, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, _ = io.ReadAll(charset.NewReader(bytes.NewReader(data))) // as editors on Windows save it, too
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	data, err = io.ReadAll(charset.NewReader(bytes.NewReader(data), charset.Encoding{}))
+	if bad, is := errors.AsType[*charset.Error](err); is {
+		return nil, fmt.Errorf("%s:%d: %v; save the file as UTF-8, or convert it: %s", file, bad.Line, bad.Problem, bad.Iconv())
+	}
 	var k kind
 	var whole any
 	if syntax, is := errors.AsType[*json.SyntaxError](json.Unmarshal(data, &whole)); is {

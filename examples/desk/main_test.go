@@ -373,6 +373,11 @@ func TestRules(t *testing.T) {
 		}
 	}
 
+	write("{\n\"title\": \"\xb4\xed\xce\xf3\"}") // 错误 in GBK
+	if _, err := readKind(file); err == nil || !strings.HasPrefix(err.Error(), file+":2: unknown encoding") {
+		t.Errorf("GBK: %v, want an error about the encoding of line 2", err)
+	}
+
 	write(good)
 	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "KINDS": dir})
 	write(strings.Replace(good, "Club", "Society", 1))

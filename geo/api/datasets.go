@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/hex"
+	"mime"
 	"net/http"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"dongne/geo/dataset"
 	"dongne/geo/diff"
 	"dongne/geo/report"
+	"dongne/internal/charset"
 	"dongne/internal/serve"
 )
 
@@ -64,6 +66,10 @@ func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
 	}
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/") {
 		return serve.Problem(http.StatusUnsupportedMediaType, "content-type", "this is a form; want the file itself, as curl --data-binary @FILE sends it")
+	}
+	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if charset.Label(media["charset"]) != (charset.Encoding{}) {
+		o.Charset = media["charset"]
 	}
 	if o.SHA256, err = digest(r.Header.Get("Content-Digest")); err != nil {
 		return err

@@ -28,6 +28,7 @@ type Options struct {
 	Name      string `json:"name,omitempty"`
 	Layers    string `json:"layers,omitempty"`
 	CRS       string `json:"crs,omitempty"`
+	Charset   string `json:"charset,omitempty"` // the parameter of the upload's Content-Type
 	Activate  bool   `json:"activate"`
 	Force     bool   `json:"force,omitempty"`     // however much changes
 	Scheduled bool   `json:"scheduled,omitempty"` // nothing is built if the file is that of the last scheduled run

@@ -90,7 +90,7 @@ func (r *reader) file(f convert.File) error {
 	head, _ := text.Peek(len(dataset.Magic))
 	switch {
 	case string(head) == dataset.Magic:
-		if r.Options != (source.Options{}) {
+		if r.Options != (source.Options{Encoding: r.Encoding}) {
 			return ErrFinished
 		}
 		data, err := io.ReadAll(text)
@@ -99,7 +99,7 @@ func (r *reader) file(f convert.File) error {
 		}
 		return err
 	case strings.HasPrefix(string(head), zipMagic):
-		return convert.Archive(text, func(f convert.File) error {
+		return convert.Archive(text, r.Encoding, func(f convert.File) error {
 			if err := r.features(bufio.NewReaderSize(f, 1<<16), f); err != nil {
 				return fmt.Errorf("%s: %w", f.Name, err)
 			}
@@ -113,8 +113,18 @@ func (r *reader) file(f convert.File) error {
 
 // features reads GeoJSON, TopoJSON or a table.
 func (r *reader) features(text *bufio.Reader, f convert.File) error {
-	text = charset.NewReader(text)
-	if sample, _ := text.Peek(text.Size()); convert.HasWKT(sample) {
+	head, _ := text.Peek(512)
+	if err := source.CheckFormat(head); err != nil { // before its bytes are taken for text
+		return fmt.Errorf("build: %w", err)
+	}
+	if !f.IsUTF8 {
+		text = bufio.NewReaderSize(charset.NewReader(text, r.Encoding), 1<<16)
+	}
+	sample, err := text.Peek(text.Size())
+	if err != nil && err != io.EOF {
+		return fmt.Errorf("build: %w", err)
+	}
+	if convert.HasWKT(sample) {
 		table, err := convert.Table(text)
 		if err != nil {
 			return fmt.Errorf("build: %w", err)

@@ -17,6 +17,7 @@ import (
 	"dongne/geo/convert"
 	"dongne/geo/dataset"
 	"dongne/geo/source"
+	"dongne/internal/charset"
 	"dongne/internal/terminal"
 )
 
@@ -57,8 +58,19 @@ func (in *input) flags(set *flag.FlagSet) {
 	set.StringVar(&in.ID, "id", "", "the `property` that is a region's id; without it, guessed")
 	set.StringVar(&in.Name, "name", "", "the `property` that is its name")
 	set.StringVar(&in.CRS, "crs", "", "the `system` of coordinates that are no degrees, such as EPSG:5186; without it, what the file says")
+	set.Func("encoding", charset.FlagUsage+"; overrides the .cpg of a shapefile", in.setEncoding)
 	set.StringVar(&in.Layers, "layers", "", "`layers`, the finest first: neighbourhood,district for a file each, or with the properties that have their ids and names, "+
 		"such as neighbourhood=adm_cd:adm_nm,district=sgg")
+}
+
+// setEncoding also accepts an encoding that is known but not supported. Reading then fails with the
+// command that converts that kind of file, which is not iconv for a shapefile.
+func (in *input) setEncoding(name string) error {
+	in.Encoding = charset.Label(name)
+	if in.Encoding.IsDeclared() {
+		return nil
+	}
+	return in.Encoding.Set(name)
 }
 
 const barEvery = 100 * time.Millisecond
@@ -76,7 +88,7 @@ func open(ctx context.Context, c *terminal.Command, in input) (*dataset.Dataset,
 		}
 	}()
 	for _, name := range in.names {
-		f, size, err := openFile(c, name)
+		f, size, err := openFile(c, name, in.Encoding)
 		if err != nil {
 			return nil, err
 		}
@@ -94,12 +106,12 @@ func open(ctx context.Context, c *terminal.Command, in input) (*dataset.Dataset,
 }
 
 // openFile opens one, of so many bytes or 0 if that is not known.
-func openFile(c *terminal.Command, name string) (f convert.File, bytes int64, err error) {
+func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f convert.File, bytes int64, err error) {
 	if name == "-" {
 		return convert.File{ReadCloser: io.NopCloser(c.Stdin)}, 0, nil
 	}
 	if strings.EqualFold(filepath.Ext(name), ".shp") {
-		f, err = convert.Shapefile(os.DirFS(filepath.Dir(name)), filepath.Base(name))
+		f, err = convert.Shapefile(os.DirFS(filepath.Dir(name)), filepath.Base(name), encoding)
 		return f, 0, err
 	}
 	opened, err := os.Open(name)

@@ -13,6 +13,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"dongne/internal/charset"
 )
 
 // File is data as GeoJSON, and the system of its coordinates as projection.Parse knows it, if the data says so.
@@ -20,10 +22,14 @@ type File struct {
 	io.ReadCloser
 	Name string // of the file, if it has one
 	CRS  string
+
+	IsUTF8 bool // it is decoded already
 }
 
-// Shapefile opens the one of that name, such as borders.shp, with what is beside it: .dbf has the properties, .prj the system, and .cpg the encoding.
-func Shapefile(files fs.FS, name string) (File, error) {
+// Shapefile opens the shapefile of that name, such as borders.shp, and the files next to it: .dbf
+// has the properties, .prj the coordinate system, and .cpg the encoding. A declared encoding
+// overrides the .cpg.
+func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	shapes, err := files.Open(name)
 	if err != nil {
 		return File{}, err
@@ -35,17 +41,18 @@ func Shapefile(files fs.FS, name string) (File, error) {
 		return File{}, fmt.Errorf("%s: the .dbf beside it has the names: %w", name, err)
 	}
 	crs, err1 := readSibling(files, base, ".prj")
-	encoding, err2 := readSibling(files, base, ".cpg")
+	encoding, err2 := tableEncoding(files, base, declared)
 	if err := errors.Join(err1, err2); err != nil {
 		shapes.Close()
 		table.Close()
 		return File{}, err
 	}
-	return File{pipe(func(to io.Writer) error {
+	features := pipe(func(to io.Writer) error {
 		defer shapes.Close()
 		defer table.Close()
-		return writeShapes(to, bufio.NewReaderSize(shapes, 1<<16), bufio.NewReaderSize(table, sampleBytes), encoding)
-	}), path.Base(name), crs}, nil
+		return writeShapes(to, bufio.NewReaderSize(shapes, 1<<16), table, encoding)
+	})
+	return File{ReadCloser: features, Name: path.Base(name), CRS: crs, IsUTF8: true}, nil
 }
 
 // openSibling opens a file of the same name with another ending, in whatever case.
@@ -83,7 +90,7 @@ const FilesMax = 8
 
 // Archive calls each for every file of borders in a ZIP archive, which it reads to its end first, as the list of its files is there. Shapefiles are GeoJSON
 // then; other files are as they are. Beside shapefiles others do not count, and beside GeoJSON tables do not.
-func Archive(from io.Reader, each func(File) error) error {
+func Archive(from io.Reader, declared charset.Encoding, each func(File) error) error {
 	kept, err := os.CreateTemp("", "geo-*.zip")
 	if err != nil {
 		return err
@@ -98,6 +105,7 @@ func Archive(from io.Reader, each func(File) error) error {
 	if err != nil {
 		return fmt.Errorf("the ZIP archive: %w", err)
 	}
+	decodeNames(files, declared)
 	names := borders(files)
 	switch {
 	case len(names) == 0:
@@ -106,7 +114,7 @@ func Archive(from io.Reader, each func(File) error) error {
 		return fmt.Errorf("the ZIP archive has %d files of borders, more than %d: %.1000s", len(names), FilesMax, strings.Join(names, ", "))
 	}
 	for _, name := range names {
-		f, err := open(files, name)
+		f, err := open(files, name, declared)
 		if err != nil {
 			return err
 		}
@@ -133,12 +141,12 @@ func borders(files *zip.Reader) (names []string) {
 	return names
 }
 
-func open(files fs.FS, name string) (File, error) {
+func open(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	if strings.EqualFold(path.Ext(name), ".shp") {
-		return Shapefile(files, name)
+		return Shapefile(files, name, declared)
 	}
 	f, err := files.Open(name)
-	return File{f, path.Base(name), ""}, err
+	return File{ReadCloser: f, Name: path.Base(name)}, err
 }
 
 // piped is what a function writes. Closing it waits for the function, which has files open.

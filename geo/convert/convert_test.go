@@ -13,6 +13,7 @@ import (
 	"testing/fstest"
 
 	"dongne/geo/convert"
+	"dongne/internal/charset"
 )
 
 // shapes returns a .shp: each shape has rings of x and y in turn, and kind 5, or 15 with heights behind.
@@ -86,7 +87,7 @@ func read(f convert.File, err error) (string, error) {
 
 // unpack returns the files of borders in an archive, one after the other.
 func unpack(archive io.Reader) (all string, err error) {
-	err = convert.Archive(archive, func(f convert.File) error {
+	err = convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
 		text, err := io.ReadAll(f)
 		all += string(text)
 		return err
@@ -109,7 +110,7 @@ func TestShapefile(t *testing.T) {
 		if files[shp] == nil {
 			shp = "a.SHP"
 		}
-		f, err := convert.Shapefile(files, shp)
+		f, err := convert.Shapefile(files, shp, charset.Encoding{})
 		if got, err := read(f, err); got != village || err != nil {
 			t.Errorf("%s: %v\n%s, want\n%s", name, err, got, village)
 		}
@@ -170,7 +171,7 @@ func TestDamaged(t *testing.T) {
 		a, b := bytes.Clone(shp), bytes.Clone(dbf)
 		a[random.IntN(len(a))] = byte(random.Uint32())
 		b[random.IntN(len(b))] = byte(random.Uint32())
-		read(convert.Shapefile(fstest.MapFS{"a.shp": {Data: a}, "a.dbf": {Data: b}}, "a.shp"))
+		read(convert.Shapefile(fstest.MapFS{"a.shp": {Data: a}, "a.dbf": {Data: b}}, "a.shp", charset.Encoding{}))
 	}
 }
 

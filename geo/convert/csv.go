@@ -19,7 +19,7 @@ var wkt = regexp.MustCompile(`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON
 
 // HasWKT says whether a text may be a table with geometries. JSON is none, whatever its properties say.
 func HasWKT(sample []byte) bool {
-	sample = bytes.TrimLeft(sample, "\ufeff\x1e \t\r\n")
+	sample = bytes.TrimLeft(sample, "\x1e \t\r\n")
 	return !bytes.HasPrefix(sample, []byte("{")) && hasWKT.Match(sample)
 }
 
@@ -50,7 +50,7 @@ func Table(text io.Reader) (File, error) {
 		at, crs = geometryIn(values)
 		ahead, lines = append(ahead, slices.Clone(values)), append(lines, line)
 	}
-	return File{pipe(func(to io.Writer) error {
+	return File{CRS: crs, IsUTF8: true, ReadCloser: pipe(func(to io.Writer) error {
 		for i, values := range ahead {
 			if err := writeRow(to, rows.Header, values, at); err != nil {
 				return fmt.Errorf("line %d: %w", lines[i], err)
@@ -68,7 +68,7 @@ func Table(text io.Reader) (File, error) {
 				return fmt.Errorf("line %d: %w", line, err)
 			}
 		}
-	}), "", crs}, nil
+	})}, nil
 }
 
 // geometryIn returns which value of a row is a geometry, or -1, and its system if it says which.

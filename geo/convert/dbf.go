@@ -6,8 +6,8 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
-	"strings"
 	"unicode/utf8"
 
 	"dongne/internal/charset"
@@ -18,25 +18,29 @@ type rows struct {
 	from    *bufio.Reader
 	columns []column
 	row     []byte
-	decode  func(text []byte) string
+
+	languageDriver byte             // the header's hint at the encoding
+	encoding       charset.Encoding // see setEncoding
 }
 
 type column struct {
-	name   string // as JSON
+	name   []byte // as it is in the file
+	key    []byte // the name as JSON; see setEncoding
 	number bool
 	length int
 }
 
 // Where things are in a .dbf (dBASE III, as ESRI's description of shapefiles asks for).
 const (
-	tableHead   = 32 // bytes, and of each column's description
-	columnEnd   = 0x0d
-	sampleBytes = 256 << 10 // of rows, to find their encoding
+	tableHead        = 32 // bytes, and of each column's description
+	languageDriverAt = 29
+	nameBytes        = 10 // of a column, at most
+	columnEnd        = 0x0d
 )
 
-// openTable reads the head of a .dbf. encoding is what a .cpg says, or "".
-func openTable(file io.Reader, encoding string) (*rows, error) {
-	t := &rows{from: bufio.NewReaderSize(file, sampleBytes)}
+// openTable reads the header of a .dbf.
+func openTable(file io.Reader) (*rows, error) {
+	t := &rows{from: bufio.NewReaderSize(file, 1<<16)}
 	head := make([]byte, tableHead)
 	if _, err := io.ReadFull(t.from, head); err != nil {
 		return nil, errors.New("the .dbf is shorter than its head")
@@ -47,41 +51,43 @@ func openTable(file io.Reader, encoding string) (*rows, error) {
 		return nil, errors.New("the .dbf is shorter than its head")
 	}
 	used := 1 // whether the row is deleted
-	var names [][]byte
 	for d := described; len(d) >= tableHead && d[0] != columnEnd; d = d[tableHead:] {
 		name, _, _ := bytes.Cut(d[:11], []byte{0})
-		names = append(names, name)
-		t.columns = append(t.columns, column{number: d[11] == 'N' || d[11] == 'F', length: int(d[16])})
+		t.columns = append(t.columns, column{name: name, number: d[11] == 'N' || d[11] == 'F', length: int(d[16])})
 		used += int(d[16])
 	}
 	if len(t.columns) == 0 || used > rowBytes {
 		return nil, errors.New("the .dbf is no table of dBASE")
 	}
 	t.row = make([]byte, rowBytes)
-	sample, _ := t.from.Peek(sampleBytes)
-	t.decode = decoder(t.texts(sample), encoding)
-	for i := range t.columns {
-		name, err := json.Marshal(t.decode(names[i]))
-		if err != nil {
-			return nil, err
-		}
-		t.columns[i].name = string(name)
-	}
+	t.languageDriver = head[languageDriverAt]
 	return t, nil
 }
 
-// texts returns those of some rows that are more than ASCII.
-func (t *rows) texts(rows []byte) (all [][]byte) {
-	for ; len(rows) >= len(t.row); rows = rows[len(t.row):] {
-		at := 1
-		for _, c := range t.columns {
-			text := bytes.TrimRight(rows[at:at+c.length], " \x00")
-			if at += c.length; bytes.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) {
-				all = append(all, text)
-			}
+// setEncoding selects the encoding of the rows, and decodes the names of the columns.
+func (t *rows) setEncoding(encoding charset.Encoding) error {
+	t.encoding = encoding
+	for i := range t.columns {
+		c := &t.columns[i]
+		var err error
+		if c.key, err = t.appendText(nil, c.name, len(c.name) >= nameBytes); err != nil {
+			return fmt.Errorf("the name of column %d of the .dbf: %w", i+1, err)
 		}
 	}
-	return all
+	return nil
+}
+
+// values returns the columns and their values in the current row, without padding.
+func (t *rows) values(yield func(*column, []byte) bool) {
+	at := 1
+	for i := range t.columns {
+		c := &t.columns[i]
+		value, _, _ := bytes.Cut(t.row[at:at+c.length], []byte{0}) // C programs leave garbage after it
+		if !yield(c, bytes.TrimRight(value, " ")) {
+			return
+		}
+		at += c.length
+	}
 }
 
 // appendRow adds the next row as an object of JSON.
@@ -90,62 +96,35 @@ func (t *rows) appendRow(line []byte) ([]byte, error) {
 		return nil, errors.New("there is none: the table has less rows than the .shp has shapes")
 	}
 	line = append(line, '{')
-	at := 1
-	for i, c := range t.columns {
-		if i > 0 {
+	for c, text := range t.values {
+		if c != &t.columns[0] {
 			line = append(line, ',')
 		}
-		text := bytes.TrimRight(t.row[at:at+c.length], " \x00")
-		at += c.length
-		line = append(append(line, c.name...), ':')
+		line = append(append(line, c.key...), ':')
 		if number := bytes.TrimLeft(text, " "); c.number && json.Valid(number) {
 			line = append(line, number...)
 			continue
 		}
-		value, err := json.Marshal(t.decode(text))
-		if err != nil {
-			return nil, err
+		var err error
+		if line, err = t.appendText(line, text, len(text) == c.length); err != nil {
+			return nil, fmt.Errorf("column %s: %w", c.key, err)
 		}
-		line = append(line, value...)
 	}
 	return append(line, '}'), nil
 }
 
-// decoder returns what reads a table's texts. Some are what their .cpg does not say, so that is asked only where the texts leave it open. The last character
-// of a text may have been cut off.
-func decoder(texts [][]byte, encoding string) func([]byte) string {
-	isUTF8, korean := 0, 0
-	for _, text := range texts {
-		whole := trimCut(text)
-		if utf8.Valid(whole) {
-			isUTF8++
-		}
-		if _, rest := charset.FromCP949(nil, text); len(rest) < 2 {
-			korean++
-		}
+// appendText appends text as a JSON string, and fails if it is invalid in the table's encoding.
+//
+// Programs cut a value to the width of its column, even within a character. That remnant is
+// dropped if the value fills its column, or if its other characters show that the encoding is
+// right. Otherwise it is more likely a letter of another encoding, as in Café.
+func (t *rows) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
+	decoded, rest := t.encoding.Decode(nil, text)
+	hasMultibyte := utf8.RuneCount(decoded) < len(decoded)
+	isCut := t.encoding.IsIncomplete(rest) && (fillsColumn || hasMultibyte)
+	if len(rest) > 0 && !isCut {
+		return nil, encodingError(charset.NewProblem(t.encoding, rest))
 	}
-	latin := strings.Contains(strings.ToLower(encoding), "8859") || strings.Contains(encoding, "1252")
-	switch {
-	case 10*isUTF8 >= 9*len(texts):
-		return func(text []byte) string { return string(trimCut(text)) }
-	case 10*korean >= 9*len(texts) && !latin:
-		return func(text []byte) string {
-			out, _ := charset.FromCP949(nil, text)
-			return string(out)
-		}
-	}
-	return charset.FromWindows1252
-}
-
-// trimCut leaves out the beginning of a character of UTF-8 at the end of a text.
-func trimCut(text []byte) []byte {
-	for i := len(text) - 1; i >= 0 && i >= len(text)-utf8.UTFMax; i-- {
-		if utf8.RuneStart(text[i]) {
-			if !utf8.FullRune(text[i:]) {
-				return text[:i]
-			}
-			break
-		}
-	}
-	return text
+	value, err := json.Marshal(string(decoded))
+	return append(line, value...), err
 }

@@ -8,6 +8,8 @@ import (
 	"io"
 	"math"
 	"strconv"
+
+	"dongne/internal/charset"
 )
 
 // The kinds of shapes, and where the parts of one are (ESRI Shapefile Technical Description, 1998). Those with heights or measures have them behind
@@ -29,13 +31,16 @@ const (
 )
 
 // writeShapes writes each shape with its row of the table. A row without a shape has no geometry.
-func writeShapes(to io.Writer, shapes, rows io.Reader, encoding string) error {
+func writeShapes(to io.Writer, shapes, rows io.Reader, encoding charset.Encoding) error {
 	head := make([]byte, headerBytes)
 	if _, err := io.ReadFull(shapes, head); err != nil || binary.BigEndian.Uint32(head) != magicNumber {
 		return errors.New("the .shp is no shapefile")
 	}
-	table, err := openTable(rows, encoding)
+	table, err := openTable(rows)
 	if err != nil {
+		return err
+	}
+	if err := table.setEncoding(encoding); err != nil {
 		return err
 	}
 	var shape bytes.Buffer

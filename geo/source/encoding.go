@@ -13,9 +13,9 @@ import (
 // text returns a property as people type it: in composed characters, as file names of a Mac, for one, do not have them, and as it was before it was
 // read in another encoding than its own.
 func (r *reader) text(s *subject, name string) string {
-	text := strings.ToValidUTF8(value(s.fields, name), "\ufffd")
+	text := value(s.fields, name)
 	if strings.ContainsRune(text, '\ufffd') {
-		r.about(s, "encoding", fmt.Sprintf("%q is not UTF-8", text))
+		r.about(s, "encoding", fmt.Sprintf("%q has U+FFFD: an earlier conversion lost characters", text))
 	}
 	if was, ok := charset.Reread(text); ok {
 		r.about(s, "encoding", fmt.Sprintf("%q was read as Latin-1: it is %q", text, was))
@@ -43,8 +43,8 @@ func (r *reader) legible() error {
 		return fmt.Errorf("%d of %d regions have names such as %q: this is UTF-8 that was read as CP949. "+
 			"Convert the original again, as UTF-8; ogr2ogr needs no ENCODING for it", bad, len(r.subjects), such)
 	}
-	return fmt.Errorf("%d of %d regions have names such as %q: want UTF-8 or CP949, "+
-		"as iconv -t UTF-8 writes it, or for a shapefile ogr2ogr -oo ENCODING=CP949", bad, len(r.subjects), such)
+	return fmt.Errorf("%d of %d regions have names such as %q: an earlier conversion lost their characters. "+
+		"Use the original file, or convert it again with the right encoding", bad, len(r.subjects), such)
 }
 
 // garbled says whether half of a name or more is lost.

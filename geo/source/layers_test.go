@@ -79,7 +79,7 @@ func TestLayers(t *testing.T) {
 		{name: "equal names", file: features(`"name":"a"`, `"name":"b"`, `"name":"a"`), want: "neighbourhood; a a; b b; a-2 a", kinds: "duplicate-id:1"},
 		{name: "decomposed", file: features(`"id":1,"name":"\u1109\u1162\u11a8"`, `"id":2,"name":"Ange\u0301"`),
 			want: "neighbourhood; 1 색; 2 Angé", kinds: "decomposed:2"},
-		{name: "not UTF-8", file: features("\"id\":1,\"name\":\"\xbb\xf5\"", `"id":2,"name":"Å-dong"`), want: "neighbourhood; 1 \ufffd\ufffd; 2 Å-dong", kinds: "encoding:1"},
+		{name: "lost characters", file: features("\"id\":1,\"name\":\"\ufffd\ufffd\"", `"id":2,"name":"Å-dong"`), want: "neighbourhood; 1 \ufffd\ufffd; 2 Å-dong", kinds: "encoding:1"},
 		{name: "short names", file: features(`"id":1,"name":"Å","district":"Ærø"`, `"id":2,"name":"Öö","district":"Ærø"`),
 			want: "neighbourhood,district; 1 Å, Ærø Ærø; 2 Öö, Ærø Ærø"},
 		{name: "not JSON", file: features(`"id":1,"name":"a","x":NaN`), want: "neighbourhood; 1 a", kinds: "property:1"},

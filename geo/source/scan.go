@@ -6,8 +6,6 @@ import (
 	"io"
 	"strconv"
 	"unicode/utf8"
-
-	"dongne/internal/charset"
 )
 
 // Limits of a file's text. What is longer is an error that names the line.
@@ -31,13 +29,11 @@ type scanner struct {
 	err    error
 }
 
-// newScanner returns one of a file in any encoding that can be told. progress, unless nil, is told how many of its bytes are read.
+// newScanner returns a scanner of UTF-8 text. It calls progress, unless that is nil, with the number
+// of bytes read.
 func newScanner(r io.Reader, progress func(int64)) *scanner {
-	s := &scanner{r: charset.NewReader(&measured{Reader: r, progress: progress}), buf: make([]byte, 0, bufferBytes), from: -1}
+	s := &scanner{r: &measured{Reader: r, progress: progress}, buf: make([]byte, 0, bufferBytes), from: -1}
 	s.fill()
-	if bytes.HasPrefix(s.buf, []byte("\ufeff")) {
-		s.at = len("\ufeff")
-	}
 	return s
 }
 

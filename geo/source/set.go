@@ -23,7 +23,7 @@ type spent struct {
 	kept   int // bytes of properties
 }
 
-// Scan reads a file to its end and returns its features: of a Topology those of the object that has most, and then those of each other one. What they
+// Scan reads UTF-8 text to its end and returns its features: of a Topology those of the object that has most, and then those of each other one. What they
 // mean is up to Data. before are the sets of other files of the same data set: there are limits for all. progress, unless nil, is told how many bytes
 // are read.
 func Scan(in io.Reader, o Options, before []*Set, progress func(bytes int64)) ([]*Set, error) {

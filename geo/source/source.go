@@ -8,8 +8,10 @@ package source
 
 import (
 	"bytes"
+	"fmt"
 
 	"dongne/geo/plane"
+	"dongne/internal/charset"
 )
 
 // Data is what a file says.
@@ -49,6 +51,8 @@ type Options struct {
 	ID, Name string // of the finest layer; not needed with Layers
 	Layers   string // as neighbourhood=adm_cd:adm_nm,district=sgg:sggnm: the finest first, each with its id and, if there is one, its name
 	CRS      string // in which system the coordinates are, as projection.Parse knows it; empty: that of the file's crs, or degrees
+
+	Encoding charset.Encoding // of the files, for package build, which decodes them before Scan
 }
 
 // foreign are other forms of geographic data, by how they begin.
@@ -66,15 +70,24 @@ const (
 	featureBytes     = 300
 )
 
+// CheckFormat fails if head is the start of a file in another known format.
+func CheckFormat(head []byte) error {
+	head = bytes.TrimLeft(head, " \t\r\n")
+	for _, f := range foreign {
+		if bytes.HasPrefix(head, []byte(f.begin)) {
+			return fmt.Errorf("this is %s: want GeoJSON, TopoJSON, a shapefile or CSV, as ogr2ogr writes them", f.name)
+		}
+	}
+	return nil
+}
+
 // recognise fails if the file is of another known form. It returns false if the file begins with what is no JSON.
 func (r *reader) recognise() bool {
 	first := r.peek()
 	r.ahead()
-	for _, f := range foreign {
-		if bytes.HasPrefix(r.buf[r.at:], []byte(f.begin)) {
-			r.fail("this is %s: want GeoJSON, TopoJSON, a shapefile or CSV, as ogr2ogr writes them", f.name)
-			return true
-		}
+	if err := CheckFormat(r.buf[r.at:]); err != nil {
+		r.fail("%w", err)
+		return true
 	}
 	return first == 0 || first == '{' || first == '['
 }

@@ -187,10 +187,9 @@ func TestForms(t *testing.T) {
 		return `{"type":"FeatureCollection","crs":{"type":"name"},"features":[` + strings.Join(features, ",") + `]}`
 	}
 	for name, text := range map[string]string{
-		"CP949":       strings.ReplaceAll(collection(all), "새빛동", "\xbb\xf5\xba\xfb\xb5\xbf"),
 		"as Latin-1":  strings.ReplaceAll(collection(all), "새빛동", "»õºûµ¿"),
 		"collection":  collection(all),
-		"type last":   "\ufeff{ \"features\" : [\n" + strings.Join(all, " ,\r\n") + "]\t, \"type\":\"FeatureCollection\"}\n\n",
+		"type last":   "{ \"features\" : [\n" + strings.Join(all, " ,\r\n") + "]\t, \"type\":\"FeatureCollection\"}\n\n",
 		"lines":       strings.Join(all, "\n"),
 		"a comment":   "# borders\n" + collection(all),
 		"separators":  "\x1e" + strings.Join(all, "\n\x1e") + "\n",
@@ -219,9 +218,9 @@ func TestErrors(t *testing.T) {
 		village + village[:90]:                               "the file ends",
 		`{"type":"Polygon","coordinates":[[[953233,1952110],[953240,1952110],[953240,1952119]]]}`:// EPSG:5179
 		"1 of 1 features are not on Earth, such as 953240, 1952119",
-		`{"type":"` + strings.Repeat("x", 20<<20) + `"}`:            "a value of more than 16777216 bytes",
-		strings.ReplaceAll(village, "새빛동", "\x90V\x8c\xf5\x92\xac"): "want UTF-8 or CP949", // 新光町 in Shift JIS
-		strings.ReplaceAll(village, "새빛동", "꽦궡3룞"):                  "UTF-8 that was read as CP949",
+		`{"type":"` + strings.Repeat("x", 20<<20) + `"}`:          "a value of more than 16777216 bytes",
+		strings.ReplaceAll(village, "새빛동", "\ufffdV\ufffd\ufffd"): "an earlier conversion lost their characters",
+		strings.ReplaceAll(village, "새빛동", "꽦궡3룞"):                "UTF-8 that was read as CP949",
 		"\n<!DOCTYPE html>": "XML or HTML",
 		"name,code\n가동,1\n": "this is no JSON: want GeoJSON, TopoJSON, a shapefile, or CSV with a column of geometries",
 	} {

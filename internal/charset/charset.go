@@ -1,89 +1,139 @@
-// Package charset reads text that is not UTF-8, as programs and spreadsheets for Windows write it in Korea: CP949 and UTF-16.
+// Package charset converts text to UTF-8. It is the only place that decides which encoding a text
+// has; Sample.Encoding has the rules:
 //
-// CP949 (UHC, windows-949) is EUC-KR, which has the 2,350 usual syllables, the hanja and the signs of KS X 1001, and the other 8,822 syllables in the codes
-// that EUC-KR leaves free. The Encoding Standard calls all of it euc-kr. ASCII is ASCII there, and quotes, backslashes, commas and ends of lines are no part of
-// other characters: so lines and JSON can be cut before they are decoded.
+//  1. A byte order mark decides. UTF-16 without one is recognized by its zero bytes.
+//  2. A declared encoding is trusted, unless the text is provably UTF-8.
+//  3. Otherwise the text is UTF-8 if it is valid as that, or CP949 if it reads as Korean.
+//  4. Anything else is uncertain, and is never guessed.
+//
+// Reader decodes a file and fails on uncertain or invalid text. Sample and Encoding.Decode do the
+// same for the values of a binary format. DecodeLines is for logs, which must never fail: it
+// leaves the lines that it cannot decode unchanged.
 package charset
 
-import "unicode/utf8"
-
-const (
-	leadMin, trailMin = 0x81, 0x41 // the first bytes of a code of two
-	trails            = 0xff - trailMin
-	firstRow          = 0xa1 // of KS X 1001, in both bytes
-	hangul, hangulEnd = '가', '힣' + 1
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+	"unicode/utf8"
 )
 
-// codes has the character of each code of two bytes, in the order of the Encoding Standard's index; 0: none.
-var codes = func() (table [(0xff - leadMin) * trails]uint16) {
-	usual := [hangulEnd - hangul]bool{}
-	lead, trail := firstRow, firstRow
-	for _, c := range ksx1001 {
-		if c == '\n' {
-			lead, trail = lead+1, firstRow
-			continue
-		}
-		if c != ' ' {
-			table[(lead-leadMin)*trails+trail-trailMin] = uint16(c)
-		}
-		if c >= hangul && c < hangulEnd {
-			usual[c-hangul] = true
-		}
-		trail++
-	}
-	next := 0 // of the other syllables, which stand in their order
-	for code := range table {
-		lead, trail := code/trails+leadMin, code%trails+trailMin
-		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' || trail > 'z' && trail < leadMin {
-			continue
-		}
-		for next < len(usual) && usual[next] {
-			next++
-		}
-		if next == len(usual) {
-			break
-		}
-		table[code] = uint16(hangul + next)
-		next++
-	}
-	return table
-}()
+// Encoding is a character encoding. The zero value means that none was declared.
+type Encoding struct {
+	name string // as iconv spells it; empty if undeclared
 
-// codeOf is the reverse of codes: the place of each character there, plus 1.
-var codeOf = func() (table [1 << 16]uint16) {
-	for code, c := range codes {
-		if c != 0 {
-			table[c] = uint16(code + 1)
-		}
-	}
-	return table
-}()
-
-// encode returns the two bytes of a character beyond ASCII.
-func encode(r rune) (lead, trail int, ok bool) {
-	if r >= rune(len(codeOf)) || codeOf[r] == 0 {
-		return 0, 0, false
-	}
-	code := int(codeOf[r]) - 1
-	return code/trails + leadMin, code%trails + trailMin, true
+	// isDefault marks a label that software writes without looking at the text. It applies only
+	// if detection finds nothing.
+	isDefault bool
 }
 
-// decode returns the character that text begins with, and its length; 0 if there is none in CP949.
-func decode(text []byte) (r rune, n int) {
-	if text[0] < utf8.RuneSelf {
-		return rune(text[0]), 1
+var (
+	utf8Encoding = Encoding{name: "utf-8"}
+	utf16Any     = Encoding{name: "utf-16"}
+	utf16LE      = Encoding{name: "utf-16le"}
+	utf16BE      = Encoding{name: "utf-16be"}
+	cp949        = Encoding{name: "cp949"}
+	windows1252  = Encoding{name: "windows-1252"}
+)
+
+// Label returns the encoding that metadata declares, such as the charset parameter of a
+// Content-Type or the .cpg of a shapefile. An unknown name declares nothing. An encoding that is
+// known but not supported fails only when it is needed to decode something.
+//
+// Libraries write utf-8, us-ascii and iso-8859-1 by default, whatever the text is, so these three
+// do not turn off detection. For example, ContentType.TEXT_PLAIN of Apache HttpCore 4 and the
+// language driver in GDAL's .dbf files both mean ISO-8859-1.
+func Label(name string) Encoding {
+	switch normalize(name) {
+	case "utf8", "ascii", "usascii":
+		return Encoding{}
+	case "88591":
+		return Encoding{name: windows1252.name, isDefault: true}
 	}
-	if len(text) < 2 || text[0] < leadMin || text[0] == 0xff || text[1] < trailMin || text[1] == 0xff {
-		return 0, 0
-	}
-	if r = rune(codes[int(text[0]-leadMin)*trails+int(text[1]-trailMin)]); r == 0 {
-		return 0, 0
-	}
-	return r, 2
+	return Encoding{name: lookup(name)}
 }
 
-// FromCP949 appends a text in CP949 to dst as UTF-8. What it ends with has no character there; it is empty if all has.
-func FromCP949(dst, text []byte) (out, rest []byte) {
+// Set selects the encoding that a user named, and fails if it is not supported. With String, it
+// implements flag.Value.
+func (e *Encoding) Set(name string) error {
+	named := Encoding{name: lookup(name)}
+	switch {
+	case named.name == "":
+		return fmt.Errorf("unknown encoding %.50q; use utf-8, utf-16, cp949, windows-874, "+
+			"windows-1250 to windows-1258, iso-8859-1 to iso-8859-16, koi8-r, koi8-u, macintosh or "+
+			"a DOS code page such as cp850, or convert the file: %s", name, iconvCommand("ENCODING"))
+	case !named.isSupported():
+		return fmt.Errorf("%.50s is not supported; convert the file: %s", name, iconvCommand(named.name))
+	}
+	*e = named
+	return nil
+}
+
+// FlagUsage is the help text of the -encoding flag.
+const FlagUsage = "`name` of the files' encoding, such as windows-1252 or cp1251 " +
+	"(default: detect UTF-8, UTF-16 and Korean CP949)"
+
+// String returns the name of the encoding, or "" if none was declared.
+func (e Encoding) String() string { return e.name }
+
+// IsDeclared reports whether the encoding was chosen on purpose, and so turns off detection.
+func (e Encoding) IsDeclared() bool { return e.name != "" && !e.isDefault }
+
+func (e Encoding) isUTF16() bool { return strings.HasPrefix(e.name, utf16Any.name) }
+
+func (e Encoding) isUTF32() bool { return strings.HasPrefix(e.name, "utf-32") }
+
+func (e Encoding) isSupported() bool { return e.decoder() != nil }
+
+// decoder returns the function that reads the first character of a text and its length, which is
+// 0 if the character is invalid or incomplete. It returns nil if the encoding is not supported.
+func (e Encoding) decoder() func(text []byte) (r rune, n int) {
+	switch e {
+	case utf8Encoding:
+		return decodeUTF8
+	case cp949:
+		return decodeCP949
+	case utf16LE, utf16Any:
+		return func(text []byte) (rune, int) { return decodeUTF16(text, binary.LittleEndian) }
+	case utf16BE:
+		return func(text []byte) (rune, int) { return decodeUTF16(text, binary.BigEndian) }
+	}
+	page := codePages[e.name]
+	if page == nil {
+		return nil
+	}
+	return func(text []byte) (rune, int) {
+		if text[0] < utf8.RuneSelf {
+			return rune(text[0]), 1
+		}
+		r := page[text[0]-utf8.RuneSelf]
+		if r == '?' {
+			return 0, 0
+		}
+		return r, 1
+	}
+}
+
+func decodeUTF8(text []byte) (rune, int) {
+	r, n := utf8.DecodeRune(text)
+	if r == utf8.RuneError && n == 1 {
+		return 0, 0
+	}
+	return r, n
+}
+
+// Decode appends text to dst as UTF-8. It stops at the first invalid or incomplete character, and
+// returns the text from there on as rest. With an unsupported encoding, it decodes only ASCII.
+func (e Encoding) Decode(dst, text []byte) (out, rest []byte) {
+	decode := e.decoder()
+	switch {
+	case decode == nil:
+		n := asciiPrefix(text)
+		return append(dst, text[:n]...), text[n:]
+	case e == utf8Encoding:
+		n := ValidPrefix(text)
+		return append(dst, text[:n]...), text[n:]
+	}
 	for len(text) > 0 {
 		r, n := decode(text)
 		if n == 0 {
@@ -94,26 +144,45 @@ func FromCP949(dst, text []byte) (out, rest []byte) {
 	return dst, text
 }
 
-// IsCP949 says whether a text that is not UTF-8 is surely Korean in CP949: all of it has characters there, and of them, but for ASCII and signs, four in five are
-// usual syllables. In that encoding 21°C of Latin-1 is a rare syllable, and Chinese and Japanese are wild mixtures.
-func IsCP949(text []byte) bool {
-	usual, other := 0, 0
-	for len(text) > 0 {
-		r, n := decode(text)
-		switch {
-		case n == 0:
-			return false
-		case n == 1:
-		case r < hangul || r >= hangulEnd:
-			if r >= 'ぁ' && r < '！' { // kana, single letters, hanja
-				other++
-			}
-		case text[0] >= firstRow && text[1] >= firstRow:
-			usual++
-		default:
-			other++
-		}
-		text = text[n:]
+// IsIncomplete reports whether rest, as Decode returned it, is the start of a character that was
+// cut off.
+func (e Encoding) IsIncomplete(rest []byte) bool {
+	switch {
+	case len(rest) == 0:
+		return false
+	case e == utf8Encoding:
+		return !utf8.FullRune(rest)
+	case e == cp949:
+		return len(rest) == 1 && rest[0] >= leadMin && rest[0] != 0xff
 	}
-	return usual > 0 && usual >= 4*other
+	return e.isUTF16() && len(rest) < 4
+}
+
+// ValidPrefix returns the number of bytes before the first one that is not valid UTF-8.
+func ValidPrefix(text []byte) int {
+	n := max(0, len(text)-utf8.UTFMax) // a buffer often ends within a character
+	for n > 0 && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	if !utf8.Valid(text[:n]) {
+		n = 0
+	}
+	for n < len(text) {
+		_, size := decodeUTF8(text[n:])
+		if size == 0 {
+			break
+		}
+		n += size
+	}
+	return n
+}
+
+// asciiPrefix returns the number of bytes before the first one that is not ASCII.
+func asciiPrefix(text []byte) int {
+	for i, c := range text {
+		if c >= utf8.RuneSelf {
+			return i
+		}
+	}
+	return len(text)
 }

@@ -3,6 +3,8 @@ package charset
 import (
 	"bufio"
 	"crypto/sha256"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -26,84 +28,241 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestRoundTrip: whatever can be written in CP949 is read, also where the pieces of a stream cut characters.
+// Texts in other encodings, as iconv writes them.
+const (
+	korean       = "주문 17: 결제 실패\r\n"
+	koreanCP949  = "\xc1\xd6\xb9\xae 17: \xb0\xe1\xc1\xa6 \xbd\xc7\xc6\xd0\r\n"
+	chickenCP949 = "\xc4\xa1\xc5\xb2" // 치킨, and also ġŲ in UTF-8
+	fridge1252   = "K\xfchlschrank"
+	arbat1251    = "\xc0\xf0\xe1\xe0\xf2 "
+	errorGBK     = "\xb4\xed\xce\xf3"
+	bikeSJIS     = "\x8e\xa9\x93\x5d\x8e\xd4"
+)
+
+func named(t *testing.T, name string) (e Encoding) {
+	t.Helper()
+	if err := e.Set(name); err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func toUTF16(text string, order binary.AppendByteOrder) string {
+	var out []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		out = order.AppendUint16(out, unit)
+	}
+	return string(out)
+}
+
+// readAll decodes a text in one piece and byte by byte, and checks that the results agree.
+func readAll(t *testing.T, text string, declared Encoding) (string, error) {
+	t.Helper()
+	got, err := io.ReadAll(NewReader(strings.NewReader(text), declared))
+	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
+		slow, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(text)), declared))
+		if string(slow) != string(got) || err != nil {
+			t.Errorf("%.80q byte by byte = %.80q, %v; want %.80q", text, slow, err, got)
+		}
+	}
+	return string(got), err
+}
+
+// TestRoundTrip checks that every text is decoded, also where a stream cuts its characters.
 func TestRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 100 {
-		var text strings.Builder
-		var packed []byte
-		text.WriteString("결제 ") // tells what it is
-		packed = append(packed, "\xb0\xe1\xc1\xa6 "...)
+		text, packed := []rune(korean), []byte(koreanCP949)
 		for range random.IntN(400) {
 			code := random.IntN(len(codes))
 			if code%3 == 0 || codes[code] == 0 {
-				code = random.IntN(128)
-				text.WriteByte(byte(code))
-				packed = append(packed, byte(code))
+				c := 1 + random.IntN(127)
+				text, packed = append(text, rune(c)), append(packed, byte(c))
 				continue
 			}
-			text.WriteRune(rune(codes[code]))
+			text = append(text, rune(codes[code]))
 			packed = append(packed, byte(code/trails+leadMin), byte(code%trails+trailMin))
 		}
-		if got, rest := FromCP949(nil, packed); string(got) != text.String() || len(rest) > 0 {
-			t.Fatalf("FromCP949(%q) = %q, %q; want %q", packed, got, rest, &text)
-		}
-		k := &korean{text: NewReader(strings.NewReader("")), known: true, decoded: true}
-		k.text.Reset(iotest.OneByteReader(strings.NewReader(string(packed))))
-		if got, err := io.ReadAll(k); string(got) != text.String() || err != nil {
-			t.Fatalf("a stream of %q = %q, %v; want %q", packed, got, err, &text)
+		want := string(text)
+		for e, encoded := range map[Encoding]string{
+			cp949: string(packed), utf8Encoding: want, utf16BE: toUTF16(want, binary.BigEndian),
+		} {
+			got, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(encoded)), e))
+			if string(got) != want || err != nil {
+				t.Fatalf("%q in %v = %q, %v; want %q", encoded, e, got, err, want)
+			}
 		}
 	}
 }
 
-// TestReader: what can be told for sure is decoded, and nothing else.
-func TestReader(t *testing.T) {
-	const korean, packed = "주문 17: 결제 실패\r\n", "\xc1\xd6\xb9\xae 17: \xb0\xe1\xc1\xa6 \xbd\xc7\xc6\xd0\r\n"
-	wide := func(text string, high, low int) string {
-		var out []byte
-		for _, u := range utf16.Encode([]rune(text)) {
-			pair := [2]byte{byte(u >> 8), byte(u)}
-			out = append(out, pair[high], pair[low])
-		}
-		return string(out)
-	}
-	long := strings.Repeat("a line\n", windowBytes/5)
-	for name, test := range map[string]struct{ text, want string }{
-		"UTF-8":                      {korean, korean},
-		"CP949":                      {packed, korean},
-		"CP949 behind much ASCII":    {long + strings.Repeat(packed, 9000), long + strings.Repeat(korean, 9000)},
-		"CP949, then a byte of none": {strings.Repeat(packed, 9000) + "\xff\n", strings.Repeat(korean, 9000) + "\xff\n"},
-		"UTF-8, then CP949":          {strings.Repeat(korean, 9000) + packed, strings.Repeat(korean, 9000) + packed},
-		"UTF-16":                     {wide("\uFEFF😀"+korean, 1, 0), "\uFEFF😀" + korean},
-		"UTF-16, big-endian":         {wide("\uFEFF"+korean, 0, 1), "\uFEFF" + korean},
-		"UTF-16 without a mark":      {wide(korean, 1, 0), korean},
-		"UTF-16BE without a mark":    {wide(korean, 0, 1), korean},
-		"UTF-16, ASCII":              {wide("a\n", 1, 0), "a\n"},
-		"half a pair, half a unit":   {"\xff\xfe\x00\xd8a\x00b", "\uFEFF\uFFFDa\uFFFD"},
-		"Latin-1":                    {"21\xb0C \xc4pfel", "21\xb0C \xc4pfel"},
-		"GBK":                        {"\xc1\xac\xbd\xd3\xca\xa7\xb0\xdc \xb4\xed\xce\xf3", "\xc1\xac\xbd\xd3\xca\xa7\xb0\xdc \xb4\xed\xce\xf3"},
-		"Shift JIS":                  {"\x83\x47\x83\x89\x81\x5b", "\x83\x47\x83\x89\x81\x5b"},
-		"zeros":                      {"\xb0\x00\x00\x01", "\xb0\x00\x00\x01"},
-		"a single byte beyond ASCII": {"\xb0", "\xb0"},
-		"nothing":                    {"", ""},
+func TestReaderDecodes(t *testing.T) {
+	ascii := strings.Repeat("a line\n", windowBytes/5)
+	le, be := binary.LittleEndian, binary.BigEndian
+	for _, test := range []struct {
+		name, text string
+		declared   Encoding
+		want       string
+	}{
+		{"empty", "", Encoding{}, ""},
+		{"UTF-8", korean, Encoding{}, korean},
+		{"UTF-8 with a mark", "\ufeffé", named(t, "cp1251"), "é"},
+		{"CP949", koreanCP949, Encoding{}, korean},
+		{"CP949 after much ASCII", ascii + koreanCP949, Encoding{}, ascii + korean},
+		{"CP949 that is clear only later", "\xc2\xfb" + ascii + koreanCP949, Encoding{}, "찰" + ascii + korean},
+		{"UTF-16LE", toUTF16("\ufeff😀"+korean, le), Encoding{}, "😀" + korean},
+		{"UTF-16BE", toUTF16("\ufeff"+korean, be), named(t, "utf-16le"), korean},
+		{"UTF-16LE without a mark", toUTF16("가"+korean, le), Encoding{}, "가" + korean},
+		{"UTF-16BE without a mark", toUTF16(korean, be), Encoding{}, korean},
+		{"Cyrillic UTF-16 without a mark", toUTF16("имя;цена\n", le), Encoding{}, "имя;цена\n"},
+		{"declared UTF-16", toUTF16("渋谷区", le), named(t, "UTF-16"), "渋谷区"},
+		{"declared windows-1252", fridge1252 + "\x80", named(t, "latin1"), "Kühlschrank€"},
+		{"declared windows-1251", arbat1251, Label("ANSI 1251"), "Арбат "},
+		{"declared CP949 that is valid UTF-8", chickenCP949, Label("euc-kr"), "치킨"},
+		{"default label on Latin-1", fridge1252, Label("ISO-8859-1"), "Kühlschrank"},
+		{"default label on UTF-8", "Kühlschrank", Label("ISO-8859-1"), "Kühlschrank"},
+		{"default label on CP949", koreanCP949, Label("ISO-8859-1"), korean},
+		{"UTF-8 label on CP949", koreanCP949, Label("UTF-8"), korean},
+		{"wrong label on much UTF-8", "Красная площадь", Label("cp1251"), "Красная площадь"},
+		{"impossible label on UTF-8", "새빛동", Label("cp949"), "새빛동"},
+		{"UTF-16 label on ASCII", "a,b\n", Label("utf-16"), "a,b\n"},
+		{"unsupported label on ASCII", "abc", Label("Shift_JIS"), "abc"},
+		{"unknown label", korean, Label("binary"), korean},
 	} {
-		if got, err := io.ReadAll(NewReader(strings.NewReader(test.text))); string(got) != test.want || err != nil {
-			t.Errorf("%s: %.80q, %v; want %.80q", name, got, err, test.want)
+		if got, err := readAll(t, test.text, test.declared); got != test.want || err != nil {
+			t.Errorf("%s: %.80q, %v; want %.80q", test.name, got, err, test.want)
 		}
 	}
-	if _, err := io.ReadAll(NewReader(io.MultiReader(strings.NewReader(packed), iotest.ErrReader(iotest.ErrTimeout)))); err != iotest.ErrTimeout {
-		t.Errorf("a reader's error is lost: %v", err)
+}
+
+func TestReaderRejects(t *testing.T) {
+	ascii := strings.Repeat("a line\n", 20_000)
+	for _, test := range []struct {
+		name, text string
+		declared   Encoding
+		want       string
+	}{
+		{"windows-1252", "a\n" + fridge1252, Encoding{}, `line 2: unknown encoding: the text at "\xfchlschrank"`},
+		{"a last letter", "a\nCaf\xe9", Encoding{}, "line 2: unknown encoding"},
+		{"lines that end with CR", "a\rb\r" + fridge1252, Encoding{}, "line 3: unknown encoding"},
+		{"Shift JIS", bikeSJIS, Encoding{}, "iconv -f CP932 -t UTF-8"},
+		{"GBK after much ASCII", ascii + errorGBK + ascii, Encoding{}, "line 20001: unknown encoding"},
+		{"one GBK word, repeated", strings.Repeat("\xb1\xb1\xbe\xa9\n", 500), Encoding{}, "line 1: unknown encoding"},
+		{"default label on CP1251", arbat1251, Label("iso-8859-1"), "line 1: unknown encoding"},
+		{"UTF-8 and a bad byte", "Zürich\nab\xff\n", Encoding{}, "line 2: unknown encoding"},
+		{"UTF-8, then CP949", korean + ascii + koreanCP949, Encoding{}, "line 20002: the text at"},
+		{"CP949, then a bad byte", koreanCP949 + ascii + "\xff", Encoding{}, `line 20002: the text at "\xff" is not valid CP949`},
+		{"declared UTF-8", koreanCP949, named(t, "utf-8"), "is not valid UTF-8"},
+		{"a UTF-8 mark on CP949", "\ufeff" + koreanCP949, Encoding{}, "is not valid UTF-8"},
+		{"an undefined byte", "a\n\xe9\x81", named(t, "cp1252"), `line 2: the text at "\x81" is not valid WINDOWS-1252`},
+		{"an unpaired surrogate", "\xff\xfe\n\x00\x00\xd8a\x00", Encoding{}, "line 2: the text at"},
+		{"half a unit", "a\x00b\x00c", Encoding{}, "is not valid UTF-16LE"},
+		{"unsupported", "a\n" + errorGBK, Label("gb2312"), "line 2: the encoding GBK is not supported. Convert the file: iconv -f GBK"},
+		{"UTF-32", "\xff\xfe\x00\x00a\x00\x00\x00", Encoding{}, "iconv -f UTF-32 "},
+		{"UTF-32 without a mark", "a\x00\x00\x00", Encoding{}, "iconv -f UTF-32LE "},
+	} {
+		got, err := readAll(t, test.text, test.declared)
+		if _, ok := errors.AsType[*Error](err); !ok || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %.80q, %v; want %s", test.name, got, err, test.want)
+		}
+	}
+	source := io.MultiReader(strings.NewReader(koreanCP949), iotest.ErrReader(iotest.ErrTimeout))
+	if _, err := io.ReadAll(NewReader(source, Encoding{})); err != iotest.ErrTimeout {
+		t.Errorf("the error of the source is lost: %v", err)
+	}
+}
+
+// TestKoreanDetection uses texts that are all valid CP949, and all usual syllables there.
+func TestKoreanDetection(t *testing.T) {
+	for text, want := range map[string]bool{
+		"\xbc\xad\xbf\xef":         true,  // 서울
+		"\xbb\xf5\xba\xfb\xb5\xbf": true,  // 새빛동
+		"\xb1\xb1\xbe\xa9":         false, // 北京 in GBK
+		"\xb3\xc9\xb6\xbc":         false, // 成都 in GBK
+		"\xc5\xec\xb5\xfe":         false, // 東京 in EUC-JP
+		"\xb0\xaa\xb6\xaf":         false, // 高雄 in Big5
+		"\xc1\xc0\xc7\xc0":         false, // БАЗА in CP1251
+	} {
+		if got, err := readAll(t, text, Encoding{}); (err == nil) != want {
+			t.Errorf("%q = %q, %v; want Korean: %v", text, got, err, want)
+		}
+	}
+}
+
+// TestLongKorean checks that the many rare characters of a long text do not outweigh its start.
+func TestLongKorean(t *testing.T) {
+	var text []byte
+	for _, c := range "역삼동에서 자전거와 의자를 팝니다. 직거래만 가능합니다" + ksx1001 {
+		if lead, trail, ok := encode(c); ok {
+			text = append(text, byte(lead), byte(trail))
+		}
+	}
+	if _, err := readAll(t, string(text), Encoding{}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNames(t *testing.T) {
+	for want, spellings := range map[string][]string{
+		"windows-1252": {"Windows-1252", "CP1252", "latin1", "ISO_8859-1", "1252"},
+		"windows-1251": {"cp1251", "ANSI 1251", "win1251", "x-cp1251"},
+		"iso-8859-5":   {"88595", "8859-5", "ISO 88595", "28595"},
+		"iso-8859-15":  {"885915", "Latin-9"},
+		"cp866":        {"OEM 866", "IBM866"},
+		"cp949":        {"EUC-KR", "ks_c_5601-1987", "MS949", "x-windows-949"},
+		"macintosh":    {"MacRoman"},
+		"utf-8":        {"UTF8", "65001"},
+	} {
+		for _, name := range spellings {
+			if got := named(t, name).String(); got != want {
+				t.Errorf("Set(%q) selects %s, want %s", name, got, want)
+			}
+		}
+	}
+	for name, want := range map[string]string{
+		"Shift_JIS": "iconv -f CP932 -t UTF-8", "big5": "iconv -f BIG5", "klingon": "unknown encoding", "": "unknown encoding",
+	} {
+		if err := new(Encoding).Set(name); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Set(%q) = %v, want %s", name, err, want)
+		}
 	}
 }
 
 func TestFromUTF16(t *testing.T) {
 	for sent, want := range map[string]string{
-		"": "", "{": "{", "{}": "{}", "한": "한", "\xff\xfe": "\uFEFF", "\xff\xfea\x00": "\uFEFFa", "\xfe\xff\x00a": "\uFEFFa", "a\x00": "a", "\x00a": "a",
-		"a\x00\x3e\xd8\x55\xdd!\x00": "a🥕!", "a\x00\x3e\xd8!\x00\x55\xdd": "a\uFFFD!\uFFFD", "a\x00\x3e\xd8": "a\uFFFD", "a\x00b": "a\uFFFD",
-		strings.Repeat("a\x00", 10_000) + "\x00": strings.Repeat("a", 10_000) + "\uFFFD",
+		"": "", "{": "{", "{}": "{}", "한": "한", "ab\x00": "ab\x00",
+		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa", "a\x00": "a", "\x00a": "a",
+		"a\x00\x3e\xd8\x55\xdd!\x00": "a🥕!",
+		"a\x00\x3e\xd8!\x00\x55\xdd": "a\xed\xa0\xbe!\xed\xb5\x95",
+		"a\x00\x3e\xd8":              "a\xed\xa0\xbe",
+		"a\x00b":                     `a\x62`,
 	} {
-		if got, err := io.ReadAll(FromUTF16(bufio.NewReader(strings.NewReader(sent)))); string(got) != want || err != nil {
-			t.Errorf("FromUTF16(%.100q) = %.100q, %v, want %.100q", sent, got, err, want)
+		got, err := io.ReadAll(FromUTF16(bufio.NewReader(strings.NewReader(sent)), Encoding{}))
+		if string(got) != want || err != nil {
+			t.Errorf("FromUTF16(%q) = %q, %v; want %q", sent, got, err, want)
+		}
+	}
+}
+
+func TestDecodeLines(t *testing.T) {
+	for _, test := range []struct {
+		name, text  string
+		declared    Encoding
+		want        string
+		firstKorean int
+	}{
+		{"CP949", "a\n" + koreanCP949 + chickenCP949, Encoding{}, "a\n" + korean + "치킨", 2},
+		{"mixed", "Köln Zürich\n" + korean + koreanCP949 + "21\xb0C\n", Encoding{}, "Köln Zürich\n" + korean + korean + "21\xb0C\n", 3},
+		{"GBK", errorGBK + "\n", Encoding{}, errorGBK + "\n", 0},
+		{"a line that looks Korean among GBK", errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n", Encoding{}, errorGBK + bikeSJIS + "\n\xbc\xad\xbf\xef\n", 0},
+		{"declared", arbat1251 + "\n\x98\xe0\n", Label("cp1251"), "Арбат \n\x98\xe0\n", 0},
+		{"declared, with lines in UTF-8", arbat1251 + "\nКрасная площадь\n", Label("cp1251"), "Арбат \nКрасная площадь\n", 0},
+		{"default label", fridge1252 + "\nZürich", Label("iso-8859-1"), "Kühlschrank\nZürich", 0},
+		{"default label on cut UTF-8", "Zürich \xc3\n", Label("iso-8859-1"), "Zürich \xc3\n", 0},
+		{"unsupported", bikeSJIS, Label("sjis"), bikeSJIS, 0},
+	} {
+		got, first := DecodeLines([]byte(test.text), '\n', test.declared)
+		if string(got) != test.want || first != test.firstKorean {
+			t.Errorf("%s: %q, %d; want %q, %d", test.name, got, first, test.want, test.firstKorean)
 		}
 	}
 }

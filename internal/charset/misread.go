@@ -6,22 +6,6 @@ import (
 	"unicode/utf8"
 )
 
-// windows1252 has the characters that windows-1252 has in place of control characters of Latin-1, from 0x80 on (Encoding Standard).
-var windows1252 = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
-
-// FromWindows1252 returns a text in windows-1252, which has all characters of Latin-1.
-func FromWindows1252(text []byte) string {
-	var b strings.Builder
-	for _, c := range text {
-		if c >= 0x80 && c < 0xa0 {
-			b.WriteRune(windows1252[c-0x80])
-		} else {
-			b.WriteRune(rune(c))
-		}
-	}
-	return b.String()
-}
-
 // Reread returns what a text was before somebody read it as Latin-1 or windows-1252: ZÃ¼rich was Zürich, and »õºûµ¿ was 새빛동. ok is false if it was
 // nothing else.
 func Reread(text string) (was string, ok bool) {
@@ -31,7 +15,7 @@ func Reread(text string) (was string, ok bool) {
 	bytes := make([]byte, 0, len(text))
 	row, longest := 0, 0 // letters that are not ASCII, one after the other
 	for _, c := range text {
-		if i := slices.Index(windows1252, c); c > 0xff && i >= 0 {
+		if i := slices.Index(codePages[windows1252.name], c); c > 0xff && i >= 0 {
 			c = 0x80 + rune(i)
 		}
 		if c > 0xff {
@@ -43,12 +27,14 @@ func Reread(text string) (was string, ok bool) {
 		longest = max(longest, row)
 		bytes = append(bytes, byte(c))
 	}
-	switch {
-	case utf8.Valid(bytes):
+	if utf8.Valid(bytes) {
 		return string(bytes), true
-	case longest >= 4 && IsCP949(bytes): // no language has four such letters in a row, but Öö is a name
-		out, _ := FromCP949(nil, bytes)
-		return string(out), true
+	}
+	// No language has four such letters in a row, but Öö is a name. The text is wrong as it
+	// stands, so less evidence is enough here: it must only not speak against Korean.
+	korean, rest := cp949.Decode(nil, bytes)
+	if longest >= 4 && len(rest) == 0 && koreanScore(bytes) >= 0 {
+		return string(korean), true
 	}
 	return "", false
 }

@@ -4,63 +4,186 @@ import (
 	"bufio"
 	"bytes"
 	"io"
-	"unicode/utf8"
 )
 
-const windowBytes = 64 << 10 // that tell CP949, from the first character beyond ASCII on
+// windowBytes are sampled to choose the encoding, starting at the first non-ASCII byte.
+const windowBytes = 64 << 10
 
-// NewReader returns a text as UTF-8: of UTF-16 what FromUTF16 makes of it, of CP949 its characters, and everything else as it is.
-func NewReader(r io.Reader) *bufio.Reader {
-	plain := bufio.NewReaderSize(r, windowBytes)
-	if text := FromUTF16(plain); text != plain {
-		return text
-	}
-	return bufio.NewReaderSize(&korean{text: plain}, windowBytes)
+// Reader converts a text to UTF-8 and removes its byte order mark. It fails with an *Error if the
+// text is invalid or its encoding is uncertain.
+//
+// Text that may be Korean is decoded as CP949 while the evidence is collected, so the error can
+// come as late as the end. Before you store anything, read to the end or call Check.
+type Reader struct {
+	source   *bufio.Reader
+	declared Encoding
+	encoding Encoding // the zero value as long as all text is ASCII
+	started  bool     // the first bytes were examined
+	lenient  bool     // see FromUTF16
+
+	// If the encoding is tentatively CP949, korean is the evidence so far, and uncertain is the
+	// error to return if it stays too weak.
+	korean    *koreanEvidence
+	uncertain *Error
+
+	buffer, unread []byte // decoded text
+	lines          lineCounter
+	err            error // returned after unread, and then forever
 }
 
-// korean is a text that may be in CP949.
-type korean struct {
-	text    *bufio.Reader
-	known   bool
-	decoded bool // rather than left as it is
+// NewReader returns a Reader of source, which has the declared encoding unless that is the zero
+// value.
+func NewReader(source io.Reader, declared Encoding) *Reader {
+	return &Reader{source: bufio.NewReaderSize(source, windowBytes), declared: declared}
 }
 
-// Read implements io.Reader, for a p that has room for a character.
-func (k *korean) Read(p []byte) (n int, err error) {
-	if _, err := k.text.Peek(1); err != nil {
-		return 0, err
-	}
-	if !k.known {
-		ahead, _ := k.text.Peek(k.text.Buffered())
-		ascii := 0
-		for ascii < len(ahead) && ahead[ascii] < utf8.RuneSelf {
-			ascii++
+// Read implements io.Reader.
+func (r *Reader) Read(p []byte) (int, error) {
+	for len(r.unread) == 0 {
+		if r.err != nil {
+			return 0, r.err
 		}
-		if ascii > 0 {
-			return k.text.Read(p[:min(ascii, len(p))])
-		}
-		ahead, err := k.text.Peek(windowBytes)
-		if err == nil { // the last character may be cut
-			ahead = ahead[:1+bytes.LastIndexFunc(ahead, func(r rune) bool { return r < utf8.RuneSelf })]
-		}
-		k.known, k.decoded = true, !utf8.Valid(ahead) && IsCP949(ahead)
+		r.err = r.fill()
 	}
-	if !k.decoded {
-		return k.text.Read(p)
+	n := copy(p, r.unread)
+	r.unread = r.unread[n:]
+	return n, nil
+}
+
+// Check returns an *Error if the encoding of the text that was read so far is uncertain.
+func (r *Reader) Check() error {
+	if r.korean != nil && !r.korean.isKorean() {
+		return r.uncertain
 	}
-	for n+utf8.UTFMax <= len(p) && (n == 0 || k.text.Buffered() > 1) {
-		ahead, _ := k.text.Peek(2)
-		if len(ahead) == 0 {
+	return nil
+}
+
+// fill decodes the next part of the source into unread.
+func (r *Reader) fill() error {
+	if !r.started {
+		if err := r.start(); err != nil {
+			return err
+		}
+	}
+	text, err := r.peek(1)
+	if len(text) == 0 {
+		if err == io.EOF && r.Check() != nil {
+			return r.uncertain
+		}
+		return err
+	}
+	if r.encoding == (Encoding{}) && asciiPrefix(text) == 0 {
+		return r.chooseEncoding()
+	}
+	rest := r.decode(text)
+	if len(rest) < len(text) {
+		if r.korean != nil && r.korean.isSurelyOther() {
+			r.unread = nil
+			return r.uncertain
+		}
+		return nil
+	}
+	if r.encoding.IsIncomplete(rest) {
+		rest, err = r.peek(len(rest) + 1)
+		if err != io.EOF {
+			return err
+		}
+	}
+	return r.handleInvalid(rest)
+}
+
+// peek returns all buffered bytes of the source, and an error if there are fewer than least.
+func (r *Reader) peek(least int) ([]byte, error) {
+	_, err := r.source.Peek(least)
+	text, _ := r.source.Peek(r.source.Buffered())
+	return text, err
+}
+
+// start handles the encodings that show in the first bytes.
+func (r *Reader) start() error {
+	r.started = true
+	if _, err := r.peek(4); err != nil && err != io.EOF {
+		return err
+	}
+	r.declared = detectUnicode(r.source, r.declared)
+	if r.declared.isUTF32() {
+		return &Error{1, Problem{Encoding: r.declared}}
+	}
+	if r.declared.isUTF16() {
+		r.encoding = r.declared
+	}
+	head, _ := r.peek(0)
+	for _, mark := range []string{byteOrderMark, "\xff\xfe", "\xfe\xff"} {
+		if bytes.HasPrefix(head, []byte(mark)) {
+			r.source.Discard(len(mark))
 			break
 		}
-		r, size := decode(ahead)
-		if size == 0 { // the byte stays, for the caller to complain of
-			p[n], size = ahead[0], 1
-			n++
-		} else {
-			n += utf8.EncodeRune(p[n:], r)
-		}
-		k.text.Discard(size)
 	}
-	return n, nil
+	return nil
+}
+
+// chooseEncoding samples the source, which continues with its first non-ASCII byte.
+func (r *Reader) chooseEncoding() error {
+	window, err := r.peek(windowBytes)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	sample := Sample{Declared: r.declared}
+	sample.Add(window)
+	r.encoding = sample.Encoding()
+	if r.encoding.IsDeclared() && (r.encoding != cp949 || r.declared == cp949) {
+		return nil
+	}
+	valid := ValidPrefix(window)
+	lines := r.lines
+	lines.add(window[:valid])
+	r.uncertain = &Error{lines.current(), NewProblem(Encoding{}, window[valid:])}
+	if sample.korean.invalid && !sample.korean.isKorean() {
+		return r.uncertain
+	}
+	r.encoding, r.korean = cp949, new(koreanEvidence)
+	return nil
+}
+
+// decode consumes the valid start of text, which are the buffered bytes, and returns the rest.
+func (r *Reader) decode(text []byte) (rest []byte) {
+	r.buffer, rest = r.encoding.Decode(r.buffer[:0], text)
+	consumed := text[:len(text)-len(rest)]
+	if r.korean != nil {
+		r.korean.add(consumed)
+	}
+	r.source.Discard(len(consumed))
+	r.unread = r.buffer
+	r.lines.add(r.buffer)
+	return rest
+}
+
+// handleInvalid returns the error for the invalid character at the start of text.
+func (r *Reader) handleInvalid(text []byte) error {
+	if r.lenient {
+		var rest []byte
+		r.unread, rest = keepInvalidUTF16(nil, text, r.encoding)
+		r.source.Discard(len(text) - len(rest))
+		return nil
+	}
+	if err := r.Check(); err != nil {
+		return err
+	}
+	return &Error{r.lines.current(), NewProblem(r.encoding, text)}
+}
+
+// lineCounter counts lines that end with LF, CRLF or, as on old Macs, CR.
+type lineCounter struct{ feeds, returns int64 }
+
+func (c *lineCounter) add(text []byte) {
+	c.feeds += int64(bytes.Count(text, []byte("\n")))
+	c.returns += int64(bytes.Count(text, []byte("\r")))
+}
+
+// current returns the number of the line after the text so far.
+func (c *lineCounter) current() int64 {
+	if c.feeds == 0 {
+		return c.returns + 1
+	}
+	return c.feeds + 1
 }

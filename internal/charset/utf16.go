@@ -2,74 +2,114 @@ package charset
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
+	"fmt"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
-const headBytes = 1 << 10 // that tell UTF-16 without a byte-order mark
+const (
+	byteOrderMark = "\ufeff"
+	headBytes     = 1 << 10 // examined for UTF-16 without a byte order mark
+)
 
-// FromUTF16 returns text as UTF-8 if it is UTF-16, as programs for Windows write it, and else as it is. A byte-order mark tells, or a first character of
-// ASCII, of which the other byte is zero (RFC 4627, section 3). Where neither is there, and the text is no UTF-8, blanks and ends of lines tell.
-func FromUTF16(text *bufio.Reader) *bufio.Reader {
-	head, _ := text.Peek(2)
-	if len(head) < 2 {
-		return text
+// detectUnicode returns the encoding that the first bytes of a text reveal, or else the declared
+// one. Without a byte order mark, UTF-16 and UTF-32 show in the zero bytes of a first ASCII
+// character (RFC 4627, section 3), or of spaces and line breaks.
+func detectUnicode(text *bufio.Reader, declared Encoding) Encoding {
+	text.Peek(4)
+	head, _ := text.Peek(min(headBytes, text.Buffered())) // a live stream may not send more soon
+	starts := func(prefix string) bool { return bytes.HasPrefix(head, []byte(prefix)) }
+	switch {
+	case starts(byteOrderMark):
+		return utf8Encoding
+	case starts("\xff\xfe\x00\x00"), starts("\x00\x00\xfe\xff"):
+		return Encoding{name: "utf-32"}
+	case starts("\xff\xfe"):
+		return utf16LE
+	case starts("\xfe\xff"):
+		return utf16BE
+	case declared.isUTF16() && !bytes.Contains(head, []byte{0}) && bytes.Contains(head, []byte("\n")):
+		return Encoding{} // a line break in UTF-16 has a zero byte
+	case declared == utf16LE, declared == utf16BE, len(head) < 2:
+		return declared
 	}
+	if found := detectByZeros(head); found.IsDeclared() {
+		return found
+	}
+	return declared
+}
+
+func detectByZeros(head []byte) Encoding {
 	ascii := func(c byte) bool { return c > 0 && c < utf8.RuneSelf }
 	switch {
-	case string(head) == "\xff\xfe", ascii(head[0]) && head[1] == 0:
-		return bufio.NewReader(&units{text, binary.LittleEndian})
-	case string(head) == "\xfe\xff", head[0] == 0 && ascii(head[1]):
-		return bufio.NewReader(&units{text, binary.BigEndian})
-	case ascii(head[0]) && ascii(head[1]): // or the text begins with a hanja, of which that is a rare one
-		return text
+	case len(head) >= 4 && ascii(head[0]) && string(head[1:4]) == "\x00\x00\x00":
+		return Encoding{name: "utf-32le"}
+	case len(head) >= 4 && string(head[:3]) == "\x00\x00\x00" && ascii(head[3]):
+		return Encoding{name: "utf-32be"}
+	case ascii(head[0]) && head[1] == 0:
+		return utf16LE
+	case head[0] == 0 && ascii(head[1]):
+		return utf16BE
+	case utf8.Valid(head) && head[0] >= '\t' && head[1] >= '\t': // 0x04, for one, marks Cyrillic
+		return Encoding{}
 	}
-	head, _ = text.Peek(min(headBytes, text.Buffered())) // more need not come soon
-	zeros := [2]int{}
+	var zeros [2]int // at even and odd offsets
 	for i, c := range head {
 		if c == 0 {
 			zeros[i%2]++
 		}
 	}
+	// The other side has zeros only in characters such as 가 (U+AC00).
 	switch enough := len(head) / 32; {
-	case utf8.Valid(head):
-	case zeros[0] == 0 && zeros[1] > enough:
-		return bufio.NewReader(&units{text, binary.LittleEndian})
-	case zeros[1] == 0 && zeros[0] > enough:
-		return bufio.NewReader(&units{text, binary.BigEndian})
+	case zeros[1] > enough && zeros[1] > 4*zeros[0]:
+		return utf16LE
+	case zeros[0] > enough && zeros[0] > 4*zeros[1]:
+		return utf16BE
 	}
-	return text
+	return Encoding{}
 }
 
-// units are the 16-bit units of a text.
-type units struct {
-	text  *bufio.Reader
-	order binary.ByteOrder
+// decodeUTF16 returns the first character of text and its length, which is 0 if it is an unpaired
+// surrogate or incomplete.
+func decodeUTF16(text []byte, order binary.ByteOrder) (r rune, n int) {
+	if len(text) < 2 {
+		return 0, 0
+	}
+	r = rune(order.Uint16(text))
+	if !utf16.IsSurrogate(r) {
+		return r, 2
+	}
+	if len(text) < 4 {
+		return 0, 0
+	}
+	r = utf16.DecodeRune(r, rune(order.Uint16(text[2:])))
+	if r == utf8.RuneError {
+		return 0, 0
+	}
+	return r, 4
 }
 
-// Read implements io.Reader, for a p that has room for a character. Half a pair of surrogates, or half a unit at the end, becomes U+FFFD.
-func (u *units) Read(p []byte) (n int, err error) {
-	for n+utf8.UTFMax <= len(p) {
-		unit, err := u.text.Peek(2)
-		if len(unit) == 0 {
-			return n, err
-		}
-		r := rune(utf8.RuneError)
-		if len(unit) == 2 {
-			r = rune(u.order.Uint16(unit))
-		}
-		u.text.Discard(len(unit))
-		if utf16.IsSurrogate(r) {
-			low, _ := u.text.Peek(2)
-			if len(low) < 2 {
-				low = []byte{0, 0}
-			}
-			if r = utf16.DecodeRune(r, rune(u.order.Uint16(low))); r != utf8.RuneError {
-				u.text.Discard(2)
-			}
-		}
-		n += utf8.EncodeRune(p[n:], r)
+// FromUTF16 converts text to UTF-8 if it is UTF-16, and otherwise returns text itself. It is for
+// logs, so it keeps a byte order mark and never fails on bad input. An unpaired surrogate becomes
+// its three bytes in WTF-8, which are invalid in UTF-8, and a final odd byte becomes \xNN.
+func FromUTF16(text *bufio.Reader, declared Encoding) *bufio.Reader {
+	e := detectUnicode(text, declared)
+	if !e.isUTF16() {
+		return text
 	}
-	return n, nil
+	return bufio.NewReader(&Reader{source: text, encoding: e, started: true, lenient: true})
+}
+
+// keepInvalidUTF16 appends the invalid unit at the start of text, and returns the text after it.
+func keepInvalidUTF16(dst, text []byte, e Encoding) (out, rest []byte) {
+	if len(text) == 1 {
+		return fmt.Appendf(dst, `\x%02x`, text[0]), nil
+	}
+	unit := binary.LittleEndian.Uint16(text)
+	if e == utf16BE {
+		unit = binary.BigEndian.Uint16(text)
+	}
+	return append(dst, 0xe0|byte(unit>>12), 0x80|byte(unit>>6)&0x3f, 0x80|byte(unit)&0x3f), text[2:]
 }

@@ -6,7 +6,8 @@ import "dongne/internal/terminal"
 const usage = `Usage:
 
   logs ingest FILE…      sends lines, JSON or text, plain or gzip; - is the standard input. The same file sent again adds nothing; of one
-                         that has grown since, the last MiB of before may come twice
+                         that has grown since, the last MiB of before may come twice; -encoding windows-1252: the files' encoding, if it is not
+                         UTF-8, UTF-16 or Korean CP949
   logs ingest -f FILE…   sends them and goes on with what they get, over rotation and restarts; nothing comes twice
   logs search 'QUERY'    finds lines, and shows the newest last
   logs delete 'QUERY'    says how many lines it would delete, and with -yes deletes them for good

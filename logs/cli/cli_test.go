@@ -30,6 +30,7 @@ type service struct {
 	kept   map[string]string // key → body; guarded by mu
 	faults []int             // statuses of the next answers to /ingest; 0 cuts the connection; guarded by mu
 	asked  []string          // queries of the searches; guarded by mu
+	types  []string          // Content-Type of each call of /ingest; guarded by mu
 	search func(r *http.Request) string
 	tail   func(w http.ResponseWriter, r *http.Request)
 }
@@ -50,6 +51,7 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (s *service) ingest(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
+	s.types = append(s.types, r.Header.Get("Content-Type"))
 	key, fault := r.Header.Get("Idempotency-Key"), 200
 	if len(s.faults) > 0 {
 		fault, s.faults = s.faults[0], s.faults[1:]
@@ -156,6 +158,27 @@ func TestIngestSays(t *testing.T) {
 	}
 	if handled, _ := Commands.Run(t.Context(), []string{"-h"}, os.Getenv, nil, nil, nil); handled {
 		t.Error("-h is the service's own")
+	}
+}
+
+// TestIngestEncoding checks that -encoding reaches the service, and that a file which was first sent
+// without it does not count as a duplicate.
+func TestIngestEncoding(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "app.log")
+	if err := os.WriteFile(file, []byte("\xd8\xea\xe0\xf4\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := &service{kept: map[string]string{}}
+	run(t, s, "", "ingest", file)
+	run(t, s, "", "ingest", "-encoding", "CP1251", file)
+	run(t, s, "\x0b\x6e\x37\x8c", "ingest", "-encoding", "utf-16le", "-")
+	want := []string{"application/x-ndjson", "application/x-ndjson; charset=windows-1251", "application/x-ndjson"}
+	if diff := cmp.Diff(want, s.types); diff != "" {
+		t.Errorf("content types (-want +got):\n%s", diff)
+	}
+	want = []string{"\xd8\xea\xe0\xf4\n", "\xd8\xea\xe0\xf4\n", "渋谷"}
+	if diff := cmp.Diff(want, slices.Sorted(maps.Values(s.kept))); diff != "" {
+		t.Errorf("bodies (-want +got):\n%s", diff)
 	}
 }
 

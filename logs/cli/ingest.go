@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/charset"
 	"dongne/internal/terminal"
 	"dongne/logs/format"
 )
@@ -29,18 +30,21 @@ type ingest struct {
 	meter
 	format, zone string // of texts, and of times without an offset
 	reader       *format.Reader
+	encoding     charset.Encoding
 
 	mu                 sync.Mutex
-	rejected, repeated int64  // guarded by mu
-	untimed            int64  // lines that do not say when they were written; guarded by mu
-	foreign            string // the last file that was said not to be UTF-8; guarded by mu
+	rejected, repeated int64 // guarded by mu
+	untimed            int64 // lines that do not say when they were written; guarded by mu
+
+	warned map[[2]string]bool // files and the warnings about their encoding that were shown; guarded by mu
 }
 
 func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	in := &ingest{Command: c, meter: meter{began: time.Now()}}
+	in := &ingest{Command: c, meter: meter{began: time.Now()}, warned: map[[2]string]bool{}}
 	flags := flag.NewFlagSet("ingest", flag.ContinueOnError)
 	flags.StringVar(&in.format, "format", "auto", "how to read lines that are no JSON: "+strings.Join(format.Names(), ", "))
 	flags.StringVar(&in.zone, "time-zone", hereZone(), "of times that do not say theirs, such as Asia/Seoul; unasked that of this machine")
+	flags.Var(&in.encoding, "encoding", charset.FlagUsage)
 	follow := flags.Bool("f", false, "follow the files: send what they get, also over rotation, and after a restart what they got meanwhile")
 	positions := flags.String("positions", "", "`folder` in which -f remembers how far files are sent; unasked one among this user's settings")
 	files, err := c.Parse(flags, args)
@@ -124,6 +128,14 @@ func (in *ingest) way(format string) string {
 	return "?" + ask.Encode()
 }
 
+// charsetParameter returns what Content-Type needs for the service to decode the files.
+func (in *ingest) charsetParameter() string {
+	if !in.encoding.IsDeclared() {
+		return ""
+	}
+	return "; charset=" + in.encoding.String()
+}
+
 // report says what became of everything.
 func (in *ingest) report() int {
 	fmt.Fprintf(in.Stderr, "%s kept in %v", lines(in.lines.Load()), time.Since(in.began).Round(10*time.Millisecond))
@@ -158,7 +170,8 @@ func (in *ingest) try(ctx context.Context, p *piece) error {
 		Untimed              int64  `json:"without_time"`
 		Foreign              *fault `json:"not_utf8"`
 	}
-	err := in.Ask(ctx, http.MethodPost, "/ingest"+p.ask, p.text, http.Header{"Idempotency-Key": {p.key}, "Content-Type": {"application/x-ndjson"}}, &kept)
+	header := http.Header{"Idempotency-Key": {p.key}, "Content-Type": {"application/x-ndjson" + p.charset}}
+	err := in.Ask(ctx, http.MethodPost, "/ingest"+p.ask, p.text, header, &kept)
 	if refused, ok := errors.AsType[*terminal.Refusal](err); ok && refused.Code == "no-lines" {
 		in.reject(p, 1+int64(bytes.Count(bytes.TrimSpace(p.text), []byte{'\n'})), []fault{{1, refused.Detail}})
 		return nil
@@ -171,8 +184,8 @@ func (in *ingest) try(ctx context.Context, p *piece) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.repeated, in.untimed = in.repeated+kept.Duplicates, in.untimed+kept.Untimed
-	if f := kept.Foreign; f != nil && in.foreign != p.file { // once for a file
-		in.foreign = p.file
+	if f := kept.Foreign; f != nil && !in.warned[[2]string{p.file, f.Reason}] {
+		in.warned[[2]string{p.file, f.Reason}] = true
 		in.say(p, *f)
 	}
 	return nil

@@ -30,6 +30,8 @@ type piece struct {
 	ask  string // of the service, beside the lines
 	read int64  // bytes of the file, in which it may be packed
 	text []byte
+
+	charset string // appended to the Content-Type
 }
 
 // read cuts a file into pieces.
@@ -55,7 +57,10 @@ func (in *ingest) read(ctx context.Context, file string, pieces chan<- piece) er
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	text = charset.FromUTF16(text)
+	parameter := in.charsetParameter()
+	if decoded := charset.FromUTF16(text, in.encoding); decoded != text { // it cannot be cut at bytes
+		text, parameter = decoded, ""
+	}
 	fill := func(buf []byte) (int, error) { return io.ReadFull(text, buf) }
 	if file == "-" {
 		fill = newLive(ctx, text).fill
@@ -98,11 +103,11 @@ func (in *ingest) read(ctx context.Context, file string, pieces chan<- piece) er
 		if file == "-" {
 			read += int64(cut)
 		}
-		p := piece{name, line, "", ask, read - told, buf[:cut]}
+		p := piece{name, line, "", ask, read - told, buf[:cut], parameter}
 		if offset > 0 && table != nil {
 			p.under(table.Head)
 		}
-		p.key = keyOf(stream, offset, p.text)
+		p.key = keyOf(stream+parameter, offset, p.text)
 		told = read
 		select {
 		case pieces <- p:

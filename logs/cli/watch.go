@@ -156,17 +156,17 @@ func (w *watched) cut(buf []byte) int {
 
 func (w *watched) send(ctx context.Context, text []byte) error {
 	if w.Sent == 0 {
-		if err := followable(text); err != nil {
+		if err := followable(text, w.encoding); err != nil {
 			return err
 		}
 	}
-	p := piece{file: w.path, line: w.Line, ask: w.way(w.format), text: text}
+	p := piece{file: w.path, line: w.Line, ask: w.way(w.format), text: text, charset: w.charsetParameter()}
 	if w.Head != "" {
 		if p.ask = w.way("csv"); w.Sent > 0 {
 			p.under([]byte(w.Head))
 		}
 	}
-	p.key = keyOf(w.ID+p.ask, w.Sent, p.text)
+	p.key = keyOf(w.ID+p.ask+p.charset, w.Sent, p.text)
 	w.Sending = w.Sent + int64(len(text))
 	var err error
 	if w.Before, err = w.before(w.file); err != nil {
@@ -208,12 +208,12 @@ func (w *watched) remember() error {
 }
 
 // followable refuses what has no lines that can be cut from a file that grows.
-func followable(text []byte) error {
+func followable(text []byte, encoding charset.Encoding) error {
 	plain := bufio.NewReader(bytes.NewReader(text))
 	switch {
 	case bytes.HasPrefix(text, []byte("\x1f\x8b")):
 		return errors.New("a gzip file does not grow; send it without -f")
-	case charset.FromUTF16(plain) != plain:
+	case charset.FromUTF16(plain, encoding) != plain:
 		return errors.New("it is UTF-16, which cannot be followed; send it without -f")
 	}
 	return nil

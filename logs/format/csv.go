@@ -3,7 +3,6 @@ package format
 import (
 	"bytes"
 	"strings"
-	"unicode/utf8"
 
 	"dongne/internal/charset"
 	"dongne/logs/line"
@@ -67,11 +66,8 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 
 // named takes the names of the columns, if the header has several, and nothing else. One may have none, as pandas' index has.
 func (t *Table) named() bool {
-	head, names := t.Head, 0
-	if !utf8.Valid(head) && charset.IsCP949(head) { // whatever the records are in
-		head, _ = charset.FromCP949(nil, head)
-	}
-	for _, cell := range t.cells(head, 0) {
+	names := 0
+	for _, cell := range t.cells(t.Head, 0) {
 		cell = strings.TrimSpace(strings.TrimPrefix(cell, "\uFEFF"))
 		if cell != "" {
 			names++
@@ -81,10 +77,17 @@ func (t *Table) named() bool {
 		}
 		t.columns = append(t.columns, cell)
 	}
-	for _, stamp := range line.Stamps(t.columns) {
+	for _, stamp := range line.Stamps(decodeNames(t.columns)) {
 		t.times = append(t.times, stamp.At)
 	}
 	return names > 1
+}
+
+// decodeNames returns column names in UTF-8, to find the time column of a table that is not decoded
+// yet, as in the ingest command.
+func decodeNames(columns []string) []string {
+	names, _ := charset.DecodeLines([]byte(strings.Join(columns, "\n")), '\n', charset.Encoding{})
+	return strings.Split(string(names), "\n")
 }
 
 // fits says whether the first records have as many values as there are columns, and a time.

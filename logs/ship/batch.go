@@ -45,7 +45,8 @@ type batch struct {
 
 	rejected int
 	faults   []fault // the first of them
-	foreign  *fault  // the first text that is not UTF-8
+	foreign  *fault  // the first line with escaped bytes, or else the first that was detected as CP949
+	decoded  bool    // decodeBody has handled the encoding of all lines
 
 	reader *format.Reader // of texts
 	now    int64          // when the batch came, Unix ns
@@ -78,6 +79,7 @@ func (h *handlers) recycle(b *batch) {
 	b.body.Reset()
 	b.entries, b.made, b.faults = b.entries[:0], b.made[:0], nil
 	b.old, b.lines, b.rejected, b.took, b.charged, b.parts, b.err, b.foreign = 0, 0, 0, 0, 0, 0, nil, nil
+	b.decoded = false
 	h.batches.Put(b)
 }
 
@@ -176,7 +178,7 @@ func (b *batch) add(raw []byte, id string) error {
 func (b *batch) enter(raw []byte, id string) (err error) {
 	if b.cells, err = line.Scan(raw, b.cells[:0]); err != nil && len(raw) <= line.BytesMax && !utf8.Valid(raw) {
 		begin := len(b.made)
-		b.made = appendValid(b.made, readable(raw))
+		b.made = append(b.made, escapeJSON(b.decodeText(raw))...)
 		raw = b.made[begin:]
 		b.cells, err = line.Scan(raw, b.cells[:0])
 	}

@@ -34,7 +34,11 @@ type action struct{ op, index, id string }
 // success; to create it is a conflict, which shippers take for one. "errors" is about lines that are not here, so neither makes it true.
 func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error {
 	began := h.now()
-	items := b.actions(b.body.Bytes(), r.PathValue("index"))
+	body, err := b.decodeBody(r, '\n')
+	if err != nil {
+		return err
+	}
+	items := b.actions(body, r.PathValue("index"))
 	if len(items) == 0 {
 		return elasticError(w, http.StatusBadRequest, "parse_exception", "the body has no action")
 	}
@@ -149,6 +153,7 @@ func nextLine(data []byte) (raw, rest []byte) {
 func (b *batch) action(raw []byte, index string) (a action, err error) {
 	a = action{"index", index, ""}
 	known, other, kind := false, "", ""
+	raw = escapeJSON(raw)
 	if b.cells, err = line.Scan(raw, b.cells[:0]); err != nil {
 		return a, fmt.Errorf("not an action: %w", err)
 	}
@@ -190,7 +195,7 @@ func (b *batch) document(a action, doc []byte) error {
 	if a.index == "" || !bytes.HasPrefix(doc, []byte("{")) || !bytes.HasSuffix(doc, []byte("}")) {
 		return b.add(doc, id)
 	}
-	doc = readable(doc)
+	doc = escapeJSON(doc)
 	said, ns := b.message(doc)
 	begin := len(b.made)
 	b.made = appendString(appendKey(appendOpen(b.made, doc), indexField), a.index)
@@ -247,7 +252,11 @@ func (b *batch) speaks(doc []byte, key string) bool {
 // single answers the requests for one document, /{index}/_doc and /{index}/_create, with an _id behind it or without.
 func (h *handlers) single(w http.ResponseWriter, r *http.Request, b *batch) error {
 	a := action{r.PathValue("action"), r.PathValue("index"), r.PathValue("id")}
-	if err := b.document(a, bytes.TrimSpace(b.body.Bytes())); err != nil {
+	body, err := b.decodeBody(r, '\n')
+	if err != nil {
+		return err
+	}
+	if err := b.document(a, bytes.TrimSpace(body)); err != nil {
 		return elasticError(w, http.StatusBadRequest, elasticTypes[http.StatusBadRequest], err.Error())
 	}
 	oneLine(b.entries[0].Line)

@@ -1,17 +1,13 @@
 package ship
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 
-	"dongne/internal/charset"
 	"dongne/internal/serve"
 	"dongne/logs/format"
 	"dongne/logs/line"
@@ -23,7 +19,7 @@ const between = " \t\r\n,[]"
 
 // ingest answers POST /ingest.
 func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) error {
-	data, err := b.utf8()
+	data, err := b.decodeBody(r, '\n')
 	if err != nil {
 		return err
 	}
@@ -51,7 +47,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		Rejected   []fault `json:"rejected"`
 		Total      int     `json:"rejected_total"`
 		Untimed    int     `json:"without_time,omitempty"` // that were kept and do not say when they were written
-		Foreign    *fault  `json:"not_utf8,omitempty"`     // the first text that is not
+		Foreign    *fault  `json:"not_utf8,omitempty"`     // see batch.foreign
 	}{b.accepted(), 0, append([]fault{}, b.faults...), b.rejected, appended.Untimed, b.foreign}
 	if appended.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
@@ -62,34 +58,6 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 
 // mark is the byte-order mark, which a file may begin with, and so a line where files were put together.
 var mark = []byte("\uFEFF")
-
-// What becomes of a text that is not UTF-8, and what to do about it.
-const (
-	readCP949 = `not UTF-8: read as CP949; if it is another encoding, send what "iconv -f ENCODING -t UTF-8" makes of it`
-	notUTF8   = `neither UTF-8 nor surely CP949: such bytes are kept as \xb0 and so on; send what "iconv -f ENCODING -t UTF-8" makes of it`
-)
-
-// utf8 returns the body in that encoding if it is in another that can be told for sure.
-func (b *batch) utf8() ([]byte, error) {
-	body := b.body.Bytes()
-	sent := bufio.NewReader(bytes.NewReader(body))
-	if text := charset.FromUTF16(sent); text != sent {
-		if err := b.take(len(body)/2*3, batchBytesMax); err != nil { // no unit takes more than three bytes
-			return nil, err
-		}
-		return io.ReadAll(text)
-	}
-	if utf8.Valid(body) || !charset.IsCP949(body) { // as a whole; a single line may be
-		return body, nil
-	}
-	if err := b.take(len(body)/2*3, batchBytesMax); err != nil {
-		return nil, err
-	}
-	first := bytes.IndexFunc(body, func(r rune) bool { return r >= utf8.RuneSelf })
-	b.foreign = &fault{1 + bytes.Count(body[:first], []byte("\n")), readCP949}
-	text, _ := charset.FromCP949(make([]byte, 0, len(body)/2*3+1), body)
-	return text, nil
-}
 
 // arrayHead is how an array begins that is empty or has an object first, and hardly a text: [main] and [{'a': 1}] do not.
 var arrayHead = regexp.MustCompile(`^\[\s*(\]|\{\s*["}])`)
@@ -194,12 +162,6 @@ func (b *batch) several(data []byte, rest *[]byte) bool {
 
 // said keeps a line that is no object.
 func (b *batch) said(text []byte, number func() int) {
-	if b.foreign == nil && !utf8.Valid(text) {
-		b.foreign = &fault{number(), notUTF8}
-		if charset.IsCP949(text) {
-			b.foreign.Reason = readCP949
-		}
-	}
 	if len(text) <= line.BytesMax { // else add says so
 		text = b.lineOf(pushed{text: text})
 	}

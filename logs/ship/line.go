@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"dongne/logs/format"
 	"dongne/logs/line"
@@ -29,11 +28,8 @@ type label struct {
 // time comes before p's, but that before a text's, which may be of any zone.
 func (b *batch) lineOf(p pushed) []byte {
 	begin := len(b.made)
-	p.text = readable(p.text)
-	object := bytes.TrimSpace(p.text)
-	if !utf8.Valid(object) {
-		object = appendValid(nil, object)
-	}
+	p.text = b.decodeText(p.text)
+	object := escapeJSON(bytes.TrimSpace(p.text))
 	var said []format.Field
 	if b.object(object) {
 		b.names()

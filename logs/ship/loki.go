@@ -35,11 +35,15 @@ func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error 
 			b.reject(number, err)
 		}
 	}
+	body, err := b.protoOrJSON(r)
+	if err != nil {
+		return err
+	}
 	read := b.lokiJSON
 	if isProto(r) {
 		read = b.lokiProto
 	}
-	if err := read(b.body.Bytes(), each); err != nil {
+	if err := read(body, each); err != nil {
 		return err
 	}
 	if _, err := h.keep(r, b, times.key(b)); err != nil {
@@ -129,7 +133,7 @@ func (b *batch) lokiProto(body []byte, each func(pushed, error)) error {
 func readStream(message []byte, each func(pushed, error)) error {
 	var labels []label
 	odd := protoParts(message, 1, func(data []byte) (err error) { // which costs this stream, and no other
-		labels, err = parseLabels(string(data))
+		labels, err = parseLabels(string(appendEscaped(nil, data, `\x`, false))) // Unquote would lose invalid bytes
 		return err
 	})
 	return protoParts(message, 2, func(data []byte) error {

@@ -60,9 +60,9 @@ func TestLokiProto(t *testing.T) {
 	if diff := cmp.Diff(lokiLines, m.take()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	odd := message(1, message(1, "{app=a}", 2, entry(1, 0, "no such labels")), 1, message(1, "{}", 2, entry(1734485154, 0, "\xb0\xe1 17")))
+	odd := message(1, message(1, "{app=a}", 2, entry(1, 0, "no such labels")), 1, message(1, "{}", 2, entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17")))
 	status, answer, _ := send(t, srv.URL+"/loki/api/v1/push", literal(odd), "Content-Type", "application/x-protobuf")
-	if diff := cmp.Diff([]string{`{"msg":"결 17","time":"2024-12-18T01:25:54Z"}`}, m.take()); diff != "" || status != 400 || !strings.Contains(answer, "1 lines are kept, and others not; the first of those, line 1: not protobuf") {
+	if diff := cmp.Diff([]string{`{"msg":"결제 17","time":"2024-12-18T01:25:54Z"}`}, m.take()); diff != "" || status != 400 || !strings.Contains(answer, "1 lines are kept, and others not; the first of those, line 1: not protobuf") {
 		t.Errorf("an odd stream, and a text in CP949: %d %s (-want +got):\n%s", status, answer, diff)
 	}
 	for _, body := range []string{"", "x", literal([]byte("x")), literal(message(1, message(1, "{app=a}")))} {
@@ -108,7 +108,7 @@ func FuzzLoki(f *testing.F) {
 		if err := b.add(b.lineOf(pushed{ns: 1, text: text, labels: []label{{name, quoted}}, meta: []label{{name, quoted}}}), ""); err != nil && len(text) < 100_000 {
 			t.Errorf("%q, %q: %v", text, name, err)
 		}
-		if doc := bytes.TrimSpace(appendValid(nil, text)); b.object(doc) != (b.document(action{index: name}, doc) == nil) {
+		if doc := bytes.TrimSpace(escapeJSON(text)); b.object(doc) != (b.document(action{index: name}, doc) == nil) {
 			t.Errorf("%q: with its index it is a line, or without", doc)
 		}
 	})

@@ -66,11 +66,15 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 			b.reject(b.rejected+b.accepted()+1, err)
 		}
 	}
+	body, err := b.protoOrJSON(r)
+	if err != nil {
+		return err
+	}
 	read := b.exportJSON
 	if isProto(r) {
 		read = exportProto
 	}
-	warning, err := read(b.body.Bytes(), each)
+	warning, err := read(body, each)
 	if err != nil {
 		return err
 	}
@@ -79,6 +83,9 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 	}
 	if b.rejected > 0 {
 		warning = fmt.Errorf("record %d: %s", b.faults[0].Line, b.faults[0].Reason)
+	}
+	if warning == nil && b.foreign != nil {
+		warning = errors.New(b.foreign.Reason)
 	}
 	return otlpAnswer(w, r, b.rejected, warning)
 }

@@ -87,7 +87,7 @@ func TestOTLPRejects(t *testing.T) {
 	if want := string(message(1, message(1, 3, 2, "record 3: nested too deep"))); status != 200 || answer != strings.TrimSpace(want) {
 		t.Errorf("%d %q, want %q", status, answer, want)
 	}
-	if lines := m.take(); len(lines) != 3 || !strings.HasPrefix(lines[2], "{\"msg\":\"\uFFFDgood\"") {
+	if lines := m.take(); len(lines) != 3 || !strings.HasPrefix(lines[2], `{"msg":"\\xffgood"`) {
 		t.Errorf("%d lines: %.1000q", len(lines), lines)
 	}
 	odd := message(1, message(1, message(1, message(1, "k", 2, deep)), 2, message(2, message(5, message(1, "of an odd resource")))))

@@ -24,8 +24,8 @@
 // the text came. One bad line costs no other: it is rejected, with its number and the reason where the protocol can say so. The content type means
 // nothing where it need not. What becomes of a line that is odd:
 //
-//   - What is surely CP949 is read as that: the whole body, or else a line. Other bytes that are not UTF-8 become U+FFFD, one each; in a text \xb0 or
-//     the like, so that another encoding can still be read. A lone surrogate (\ud800) stays as it is written, and reads as U+FFFD.
+//   - Text is decoded by the rules of package charset. Bytes that it cannot decode are kept as \xb0 or the like, and are reported:
+//     see encoding.go. A lone surrogate (\ud800) stays as it is written, and reads as U+FFFD.
 //   - \u0000 is kept. With a raw control character in a string, NUL too, or nested deeper than 64 levels, it is no JSON.
 //   - A key that comes twice counts twice. A field may have another type in every line.
 //   - Numbers stay as they are written, whatever their size and precision.
@@ -102,6 +102,9 @@ func (h *handlers) receives(take func(http.ResponseWriter, *http.Request, *batch
 		}
 		if err == nil {
 			err = take(w, r, b)
+		}
+		if b.foreign != nil {
+			serve.Logger(r.Context()).Warn("text is not UTF-8", "reason", b.foreign.Reason)
 		}
 		for _, f := range refusals {
 			if errors.Is(err, f.err) {

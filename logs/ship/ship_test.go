@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -127,14 +128,12 @@ func TestIngest(t *testing.T) {
 		{"UTF-16", "\xff\xfe\x10\xac1\x00\n\x00{\x00}\x00", []string{`{"msg":"감1"}`, `{}`}, ""},
 		{"UTF-16, the higher byte first", "\x00{\x00}\x00\r\x00\n\xac\x10", []string{`{}`, `{"msg":"감"}`}, ""},
 		{"CP949", "one\n\xb0\xe1\xc1\xa6 17\n{\"a\":\"\xc8\xab\"}\n", []string{`{"msg":"one"}`, `{"msg":"결제 17"}`, `{"a":"홍"}`},
-			`{"accepted":3,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":"not UTF-8: read as CP949; ` +
-				`if it is another encoding, send what \"iconv -f ENCODING -t UTF-8\" makes of it"}}`},
+			`{"accepted":3,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":` + strconv.Quote(warningCP949) + `}}`},
 		{"CP949 beside UTF-8", "결제\n\xb0\xe1\xc1\xa6\n{\"a\":\"\xb0\xe1\xc1\xa6\"}\n", []string{`{"msg":"결제"}`, `{"msg":"결제"}`, `{"a":"결제"}`}, ""},
 		{"a table in CP949 with a stray byte", "\xc0\xcf\xbd\xc3,\xc0\xcc\xb8\xa7\n2026-12-21T10:00:00Z,\xb0\xe1\xc1\xa6\n2026-12-21T10:00:00Z,\xff\n", []string{
 			`{"msg":"2026-12-21T10:00:00Z,결제","time":"2026-12-21T10:00:00Z","이름":"결제"}`, `{"msg":"2026-12-21T10:00:00Z,\\xff","time":"2026-12-21T10:00:00Z","이름":"\\xff"}`}, ""},
 		{"Latin-1", "one\n21\xb0C\n", []string{`{"msg":"one"}`, `{"msg":"21\\xb0C"}`},
-			`{"accepted":2,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":"neither UTF-8 nor surely CP949: such bytes are kept as ` +
-				`\\xb0 and so on; send what \"iconv -f ENCODING -t UTF-8\" makes of it"}}`},
+			`{"accepted":2,"duplicates":0,"rejected":[],"rejected_total":0,"not_utf8":{"line":2,"reason":` + strconv.Quote(warningEscaped) + `}}`},
 		{"array", ` [{"a":"],\"{"}, {"a":[{"b":[2]}]},5,{"a":nil},{"a":3}]`, []string{`{"a":"],\"{"}`, `{"a":[{"b":[2]}]}`, `{"a":3}`},
 			`{"accepted":3,"duplicates":0,"rejected":[{"line":3,"reason":"byte 1: want a JSON object"},{"line":4,"reason":"byte 6: want a JSON value"}],"rejected_total":2}`},
 		{"array over lines", "[\n{\"a\":1}\n,{\n\"a\":2}\n]", []string{`{"a":1}`, `{ "a":2}`}, ""},
@@ -167,7 +166,7 @@ func TestOddLines(t *testing.T) {
 	}
 	fields := "{" + object.String() + `"end":1}`
 	for _, test := range []struct{ name, raw, kept, reason string }{
-		{"invalid UTF-8", "{\"a\":\"x\xff\xfey\xe2\x82\"}", `{"a":"x` + strings.Repeat("\uFFFD", 2) + "y" + strings.Repeat("\uFFFD", 2) + `"}`, ""},
+		{"invalid UTF-8", "{\"a\":\"x\xff\xfey\xe2\x82\"}", `{"a":"x\\xff\\xfey\\xe2\\x82"}`, ""},
 		{"lone surrogate", `{"a":"\ud800"}`, `{"a":"\ud800"}`, ""},
 		{"escaped NUL", `{"a":"\u0000"}`, `{"a":"\u0000"}`, ""},
 		{"NUL", "{\"a\":\"\x00\"}", `{"msg":"{\"a\":\"\u0000\"}"}`, ""},

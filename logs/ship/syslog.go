@@ -26,6 +26,9 @@ func Syslog(to Store, logger *slog.Logger) syslog.Keep {
 		if b.rejected > 0 {
 			logger.Warn("syslog: messages rejected", "messages", b.rejected, "from", messages[b.faults[0].Line].From, "reason", b.faults[0].Reason)
 		}
+		if b.foreign != nil {
+			logger.Warn("syslog: text is not UTF-8", "from", messages[min(b.foreign.Line, len(messages))-1].From, "reason", b.foreign.Reason)
+		}
 		if b.err != nil || len(b.entries) == 0 {
 			return b.err
 		}
@@ -36,7 +39,7 @@ func Syslog(to Store, logger *slog.Logger) syslog.Keep {
 
 // syslog reads the head of a message. Times without a zone are of this machine's, as syslog is for machines nearby.
 func (b *batch) syslog(m syslog.Message) pushed {
-	text := readable(bytes.TrimRight(m.Text, "\r\n\x00"))
+	text := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
 	said, ns, text := format.Syslog(text, line.Clock{Zone: time.Local, Now: b.now})
 	p := pushed{ns: ns, text: text}
 	hosted := false

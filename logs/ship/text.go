@@ -9,14 +9,16 @@ import (
 	"net/http"
 	"unicode/utf8"
 
-	"dongne/internal/charset"
 	"dongne/internal/serve"
 	"dongne/logs/store"
 )
 
 // readJSON reads what fits into v, and warns of the first thing that does not.
 func (b *batch) readJSON(body []byte, v any) (warning, err error) {
-	body = readable(body)
+	body, err = b.escapeBody(body)
+	if err != nil {
+		return nil, err
+	}
 	n := parts(body)
 	if n > partsMax {
 		return nil, serve.Problem(http.StatusRequestEntityTooLarge, "too-many-parts", "the JSON has more than %d values", partsMax)
@@ -58,39 +60,12 @@ func closing(text []byte, i int) int {
 	return i
 }
 
-// readable returns a text as UTF-8 if it is that, or surely CP949, and else as it is.
-func readable(text []byte) []byte {
-	if !utf8.Valid(text) && charset.IsCP949(text) {
-		text, _ = charset.FromCP949(nil, text)
-	}
-	return text
-}
-
-// appendValid appends text with U+FFFD in the place of every byte that is not UTF-8.
-func appendValid(dst, text []byte) []byte {
-	for len(text) > 0 {
-		r, n := utf8.DecodeRune(text)
-		dst, text = utf8.AppendRune(dst, r), text[n:]
-	}
-	return dst
-}
-
 // appendText appends text of any encoding as a JSON string. A byte that is not UTF-8 becomes \xb0 or the like: so it can still be read.
 func appendText(dst, text []byte) []byte {
 	if utf8.Valid(text) {
 		return appendString(dst, text)
 	}
-	var readable []byte
-	for len(text) > 0 {
-		r, n := utf8.DecodeRune(text)
-		if r == utf8.RuneError && n == 1 {
-			readable = fmt.Appendf(readable, `\x%02x`, text[0])
-		} else {
-			readable = append(readable, text[:n]...)
-		}
-		text = text[n:]
-	}
-	return appendString(dst, readable)
+	return appendString(dst, appendEscaped(nil, text, `\x`, false))
 }
 
 // appendString appends text as a JSON string.

@@ -174,7 +174,6 @@ func TestBulk(t *testing.T) {
 		{with(`"colour":"red"`), `"colour" is not a known field`},
 		{with(`"body":"\ud800"`), "half of a surrogate pair at byte 43"},
 		{with(`"body":"a\u0007"`), "body: there is a control character (U+0007) at byte 1"},
-		{with(`"body":"` + "\xff" + `"`), "invalid UTF-8 at byte 43"},
 		{with(`"body":"` + strings.Repeat("x", bodyMax+1) + `"`), "body: it has 20001 bytes, want 0 to 20000"},
 		{with(`"body":"` + strings.Repeat("x", 3*convert.LineBytesMax) + `"`), "it is over 65536 bytes long"},
 		{`{"delete":"a","id":"x","title":"t","region":"1"}`, "delete: it comes with a document"},

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"mime"
 	"net/http"
 	"slices"
 	"time"
 
+	"dongne/internal/charset"
 	"dongne/internal/serve"
 	"dongne/search/cause"
 	"dongne/search/convert"
@@ -72,7 +74,10 @@ func readLines(from io.Reader, r *http.Request, now time.Time) (*bulk, error) {
 	if err != nil {
 		return nil, serve.Invalid("columns", "%v", err)
 	}
-	lines, err := convert.Open(from, convert.Options{Columns: columns, Say: "?columns=", Zone: now.Location()})
+	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	lines, err := convert.Open(from, convert.Options{
+		Columns: columns, Say: "?columns=", Zone: now.Location(), Encoding: charset.Label(media["charset"]),
+	})
 	if unknown != nil && (err != nil || lines.Table) { // JSON lines came with any before there were tables
 		return nil, unknown
 	} else if err != nil {

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,7 @@ type loading struct {
 	meter
 	run      string // no other has it
 	columns  map[string]string
+	encoding charset.Encoding
 	pieces   int
 	rejected int64
 }
@@ -45,6 +47,8 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	flags := flag.NewFlagSet("load", flag.ContinueOnError)
 	columns := flags.String("columns", "", "what columns of a table are, if their names do not say it: `title=상품명,price=가격`")
 	regions := flags.Bool("regions", false, "the file is a country: it takes the place of the one before")
+	var encoding charset.Encoding
+	flags.Var(&encoding, "encoding", charset.FlagUsage)
 	files, err := c.Parse(flags, args)
 	if err != nil {
 		return terminal.Failed, err
@@ -52,20 +56,28 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	if len(files) == 0 || *regions && len(files) > 1 {
 		return terminal.Failed, errors.New("load what? Name files, or - for the standard input; of -regions there is one")
 	}
-	l := &loading{Command: c, meter: meter{began: c.Now(), shown: c.Now()}, run: rand.Text()}
+	l := &loading{Command: c, meter: meter{began: c.Now(), shown: c.Now()}, run: rand.Text(), encoding: encoding}
 	if l.columns, err = convert.ParseColumns(*columns); err != nil {
 		return terminal.Failed, fmt.Errorf("-columns: %w", err)
 	}
 	for _, file := range files {
-		about, err := os.Stat(file)
 		if file == "-" {
-			l.size = 0
-			break
+			continue
 		}
+		about, err := os.Stat(file)
 		if err != nil {
 			return terminal.Failed, err
 		}
 		l.size += about.Size()
+		if about.Mode().IsRegular() { // a pipe can be read only once
+			if err := l.open(file, l.checkEncoding); err != nil {
+				return terminal.Failed, fmt.Errorf("%w\nNothing was stored", err)
+			}
+		}
+	}
+	l.read = 0
+	if slices.Contains(files, "-") {
+		l.size = 0
 	}
 	send := l.documentsOf
 	if *regions {
@@ -74,7 +86,7 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	for _, file := range files {
 		if err := l.open(file, func(name string, text *bufio.Reader) error { return send(ctx, name, text) }); err != nil {
 			c.Clear()
-			return terminal.Failed, fmt.Errorf("%w; %s documents kept so far. The same files can be sent again", err, terminal.Grouped(l.documents))
+			return terminal.Failed, l.failure(err)
 		}
 	}
 	c.Clear()
@@ -90,6 +102,28 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	}
 	fmt.Fprintln(c.Stderr)
 	return terminal.Good, nil
+}
+
+// failure adds to an error what was stored before it.
+func (l *loading) failure(err error) error {
+	separator := "; "
+	if _, ok := errors.AsType[*charset.Error](err); ok {
+		separator = "\n" // it ends with a command
+	}
+	return fmt.Errorf("%w%s%s documents kept so far. The same files can be sent again",
+		err, separator, terminal.Grouped(l.documents))
+}
+
+// checkEncoding reads a file to its end, and fails if it cannot be decoded.
+func (l *loading) checkEncoding(name string, text *bufio.Reader) error {
+	err := convert.CheckFormat(text)
+	if err == nil {
+		_, err = io.Copy(io.Discard, charset.NewReader(text, l.encoding))
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
 }
 
 // open reads a file; what is in it, if it is packed.
@@ -114,7 +148,7 @@ func (l *loading) open(file string, read func(name string, text *bufio.Reader) e
 
 // country sends a file as it is.
 func (l *loading) country(ctx context.Context, name string, text *bufio.Reader) error {
-	all, err := io.ReadAll(charset.NewReader(text))
+	all, err := io.ReadAll(charset.NewReader(text, l.encoding))
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -123,7 +157,9 @@ func (l *loading) country(ctx context.Context, name string, text *bufio.Reader) 
 
 // documentsOf sends a file piece by piece. Each waits for the one before: of two lines about one document the last must win.
 func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Reader) error {
-	lines, err := convert.Open(text, convert.Options{Columns: l.columns, Say: "-columns ", Zone: l.Now().Location()})
+	lines, err := convert.Open(text, convert.Options{
+		Columns: l.columns, Say: "-columns ", Zone: l.Now().Location(), Encoding: l.encoding,
+	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -144,6 +180,9 @@ func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Read
 			p.text, p.numbers = append(append(p.text, line.JSON...), '\n'), append(p.numbers, line.Number)
 		}
 		if len(p.numbers) > 0 && (end != nil || len(p.numbers) == pieceLines || len(p.text) >= pieceBytes) {
+			if err := lines.CheckEncoding(); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
 			if err := l.keep(ctx, &p, &causes); err != nil {
 				return err
 			}

@@ -1,10 +1,12 @@
-// Package convert reads listings from what people have: JSON lines, a JSON array, or a table (CSV) as spreadsheets save it. Which of these a text is, and in which
-// encoding, its content says. Each listing comes as JSON, as a line of POST /documents:bulk has it.
+// Package convert reads listings from JSON lines, a JSON array, or a table (CSV) as spreadsheets
+// save it. It detects the format from the content. Each listing is returned as JSON, in the form
+// of a line of POST /documents:bulk.
 package convert
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +30,8 @@ type Options struct {
 	Columns map[string]string // what ParseColumns returns; columns that are not there are known by the usual names
 	Say     string            // how somebody names columns, for the error that asks for one: "-columns "
 	Zone    *time.Location    // of its days and times
+
+	Encoding charset.Encoding // the zero value means that it is detected
 }
 
 // Reader reads listings, one after the other.
@@ -36,7 +40,8 @@ type Reader struct {
 	Fields []string // columns of a table that are no attribute of a listing, and are kept in its fields
 	Days   bool     // a table has days or times, which are in Options.Zone
 
-	next func() (Line, error)
+	next    func() (Line, error)
+	decoder *charset.Reader
 }
 
 // Line is what stands for one listing.
@@ -49,6 +54,10 @@ type Line struct {
 // Next returns the next listing. At the end the error is io.EOF; any other is about the text as a whole, or from whom it is read.
 func (r *Reader) Next() (Line, error) { return r.next() }
 
+// CheckEncoding fails if the encoding of the listings so far is uncertain. Call it before you store
+// listings, unless Next has returned io.EOF.
+func (r *Reader) CheckEncoding() error { return r.decoder.Check() }
+
 // foreign are the beginnings of what is often sent in place of a table.
 var foreign = []struct{ magic, what string }{
 	{"PK\x03\x04", "this is an Excel workbook or another ZIP archive"},
@@ -58,19 +67,34 @@ var foreign = []struct{ magic, what string }{
 	{"<", "this is HTML or XML, even if a spreadsheet opens it"},
 }
 
+// CheckFormat fails if text starts like a file that is not supported, such as an Excel workbook.
+// It consumes nothing.
+func CheckFormat(text *bufio.Reader) error {
+	ahead, _ := text.Peek(4)
+	for _, f := range foreign {
+		if bytes.HasPrefix(ahead, []byte(f.magic)) {
+			return errors.New(f.what + ": save it as CSV, and send that")
+		}
+	}
+	return nil
+}
+
 // Open finds out what a text is. What is neither a table nor an array is read as lines, of which each may be wrong by itself.
 func Open(text io.Reader, o Options) (*Reader, error) {
 	plain := bufio.NewReaderSize(text, windowBytes)
-	ahead, _ := plain.Peek(4)
-	for _, f := range foreign {
-		if bytes.HasPrefix(ahead, []byte(f.magic)) {
-			return nil, errors.New(f.what + ": save it as CSV, and send that")
-		}
+	if err := CheckFormat(plain); err != nil {
+		return nil, err
 	}
-	plain = charset.NewReader(plain)
-	if mark, _ := plain.Peek(3); string(mark) == "\ufeff" { // Windows likes to begin a file so
-		plain.Discard(len(mark))
+	decoder := charset.NewReader(plain, o.Encoding)
+	r, err := openDecoded(bufio.NewReaderSize(decoder, windowBytes), o)
+	if err != nil {
+		return nil, cmp.Or(decoder.Check(), err) // a misread header has no known columns
 	}
+	r.decoder = decoder
+	return r, nil
+}
+
+func openDecoded(plain *bufio.Reader, o Options) (*Reader, error) {
 	switch first(plain) {
 	case '{', 0:
 		return &Reader{next: (&lines{text: plain}).next}, nil
@@ -79,7 +103,10 @@ func Open(text io.Reader, o Options) (*Reader, error) {
 		return &Reader{next: (&array{text: plain, line: 1 + int64(bytes.Count(before, []byte("\n")))}).next}, nil
 	}
 	plain = bufio.NewReaderSize(plain, sampleBytes)
-	sample, _ := plain.Peek(sampleBytes)
+	sample, err := plain.Peek(sampleBytes)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
 	if _, err := table.New(bytes.NewReader(sample)); err != nil || bytes.Contains(sample, []byte("\n{")) { // lines of which the first is damaged
 		return &Reader{next: (&lines{text: plain}).next}, nil
 	}

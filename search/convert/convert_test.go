@@ -113,7 +113,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%.50q: %v, want %s", text, err, want)
 		}
 	}
-	r, err := convert.Open(io.MultiReader(strings.NewReader("{}\n"), iotest.ErrReader(iotest.ErrTimeout)), convert.Options{})
+	r, err := convert.Open(io.MultiReader(strings.NewReader("{}\r\n"), iotest.ErrReader(iotest.ErrTimeout)), convert.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

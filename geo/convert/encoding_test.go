@@ -1,0 +1,94 @@
+package convert_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"dongne/geo/convert"
+	"dongne/internal/charset"
+)
+
+func TestShapefileEncodings(t *testing.T) {
+	const arbat, saebit, chaoyang = "\xc0\xf0\xe1\xe0\xf2", "\xbb\xf5\xba\xfb\xb5\xbf", "\xb3\xaf\xd1\xf4\xc7\xf8"
+	for _, test := range []struct {
+		name, option, cpg string
+		driver            byte
+		want              string // the name, or a part of the error
+	}{
+		{name: arbat, cpg: "1251", want: `"Арбат"`},
+		{name: arbat, cpg: "ANSI 1251\r\n", driver: 87, want: `"Арбат"`},
+		{name: arbat, cpg: "\ufeffCP1251", want: `"Арбат"`},
+		{name: arbat, cpg: "LDID/201", want: `"Арбат"`},
+		{name: arbat, driver: 201, want: `"Арбат"`},
+		{name: arbat, cpg: "1252", option: "cp1251", want: `"Арбат"`},
+		{name: "\xb0\xe0\xd1\xd0\xe2", cpg: "88595", want: `"Арбат"`},
+		{name: "\x80\xe0\xa1\xa0\xe2", cpg: "OEM 866", want: `"Арбат"`},
+		{name: "Plze\xf2", cpg: "ISO-8859-2", want: `"Plzeň"`},
+		{name: "Caf\xe9", driver: 87, want: `"Café"`},
+		{name: "Köln", driver: 87, want: `"Köln"`},
+		{name: "Köln\x00\xff", want: `"Köln"`},
+		{name: saebit, driver: 87, want: `"새빛동"`},
+		{name: saebit + "\xb0", cpg: "System", want: `"새빛동"`},
+		{name: "새빛동", cpg: "EUC-KR", want: `"새빛동"`},
+
+		{name: arbat, want: "row 2 of the .dbf, column 1: unknown encoding"},
+		{name: arbat, driver: 87, want: "unknown encoding"},
+		{name: "Caf\xe9", want: "unknown encoding"},
+		{name: chaoyang, cpg: "UTF-8", want: "unknown encoding"},
+		{name: "Caf\xe9", option: "utf-8", want: `row 2 of the .dbf: column "NAME": the text at "\xe9" is not valid UTF-8`},
+		{name: chaoyang, cpg: "GBK", want: "ogr2ogr -oo ENCODING=GBK -lco ENCODING=UTF-8"},
+		{name: chaoyang, driver: 77, want: "the encoding GBK is not supported"},
+	} {
+		var option charset.Encoding
+		if test.option != "" {
+			if err := option.Set(test.option); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dbf := rows("Plain", test.name)
+		dbf[29] = test.driver
+		files := fstest.MapFS{
+			"a.shp": {Data: shapes(5, [][]float64{square}, [][]float64{island})},
+			"a.dbf": {Data: dbf},
+			"a.cpg": {Data: []byte(test.cpg)},
+		}
+		got, err := read(convert.Shapefile(files, "a.shp", option))
+		if err != nil {
+			got = err.Error()
+		}
+		if !strings.Contains(got, test.want) {
+			t.Errorf("%#v: got %s", test, got)
+		}
+	}
+}
+
+// TestArchiveNames checks that the files of a ZIP archive from Windows can be opened.
+func TestArchiveNames(t *testing.T) {
+	for stored, want := range map[string]string{
+		"\xc0\xbe\xb8\xe9\xb5\xbf": "읍면동.shp",
+		"\x95\x5c\x8e\xa6":         "%95%5C%8E%A6.shp", // 表示 in Shift JIS
+	} {
+		var archive bytes.Buffer
+		z := zip.NewWriter(&archive)
+		for ending, data := range map[string][]byte{".shp": shapes(5, [][]float64{square}), ".dbf": rows("a")} {
+			w, err := z.Create(stored + ending)
+			if err != nil {
+				t.Fatal(err)
+			}
+			w.Write(data)
+		}
+		z.Close()
+		got := ""
+		err := convert.Archive(&archive, charset.Encoding{}, func(f convert.File) error {
+			got = f.Name
+			_, err := read(f, nil)
+			return err
+		})
+		if got != want || err != nil {
+			t.Errorf("%q: name %q, %v; want %q", stored, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+//go:build engines
+
+package charset
+
+import (
+	"bytes"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// TestCodePagesMatchIconv compares each byte of each table with glibc's iconv.
+func TestCodePagesMatchIconv(t *testing.T) {
+	// Here glibc has older versions of Apple's tables, or another character for Apple's logo.
+	differences := map[string]string{"macintosh": "\xc6\xf0", "mac-cyrillic": "\xff"}
+	var input []byte
+	for c := 0x80; c <= 0xff; c++ {
+		input = append(input, byte(c), '\n')
+	}
+	for name, page := range codePages {
+		iconv := exec.Command("iconv", "-c", "-f", name, "-t", "UTF-8") // -c omits undefined bytes
+		iconv.Stdin = bytes.NewReader(input)
+		output, err := iconv.Output()
+		lines := strings.Split(string(output), "\n")
+		if len(lines) != 129 || len(page) != 128 {
+			t.Fatalf("%s has %d characters; iconv: %q, %v", name, len(page), output, err)
+		}
+		for i, want := range lines[:128] {
+			if want < "\u00a0" {
+				want = "" // a C1 control
+			}
+			c := byte(0x80 + i)
+			got, _ := Encoding{name: name}.Decode(nil, []byte{c})
+			if (string(got) != want) != (strings.IndexByte(differences[name], c) >= 0) {
+				t.Errorf("%s: byte %#x is %q; iconv has %q", name, c, got, want)
+			}
+		}
+	}
+}
+
+// TestIconvKnowsUnsupportedNames checks the names that errors put into the iconv command.
+func TestIconvKnowsUnsupportedNames(t *testing.T) {
+	for name := range aliases {
+		if (Encoding{name: name}).isSupported() {
+			continue
+		}
+		if output, err := exec.Command("iconv", "-f", strings.ToUpper(name), "-t", "UTF-8").CombinedOutput(); err != nil {
+			t.Errorf("iconv -f %s: %v: %s", name, err, output)
+		}
+	}
+}

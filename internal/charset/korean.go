@@ -1,0 +1,88 @@
+package charset
+
+import "unicode/utf8"
+
+// Most Chinese, Japanese, Thai and Cyrillic text is also valid CP949, so validity proves little.
+// Instead, each distinct character scores points for or against Korean. Repetitions do not count,
+// because a column that repeats one name says no more than the name.
+const (
+	minKoreanScore = 3 // the text is Korean if it ends with at least this score
+
+	// Counting stops at these scores, as in a sequential probability ratio test. Otherwise the
+	// rare syllables of a long Korean text would outweigh its few hundred common ones.
+	surelyKoreanScore = 24
+	surelyOtherScore  = -48
+
+	uncommonScore = -1 // a rare syllable of KS X 1001, or a single jamo, a unit or a Greek letter
+	foreignScore  = -3 // hanja, kana, Cyrillic, a syllable outside KS X 1001, or an invalid byte
+)
+
+// scores holds the score of each two-byte code, in the order of codes.
+var scores = func() (table [len(codes)]int8) {
+	const lastPunctuationRow, lastSymbolRow = 0xa3, 0xa9
+	for code, c := range codes {
+		lead, trail := code/trails+leadMin, code%trails+trailMin
+		switch {
+		case lead < firstRow || trail < firstRow:
+			table[code] = foreignScore
+		case lead <= lastPunctuationRow: // the same in GBK and EUC-JP, so it says nothing
+		case lead <= lastSymbolRow || c >= hangul && c < hangulEnd:
+			table[code] = uncommonScore
+		default:
+			table[code] = foreignScore
+		}
+	}
+	for score, syllables := range syllablesByScore {
+		for _, c := range syllables {
+			table[codeOf[c]-1] = int8(score)
+		}
+	}
+	return table
+}()
+
+// koreanEvidence collects the evidence that bytes are Korean text in CP949.
+type koreanEvidence struct {
+	score   int
+	invalid bool                      // some bytes are not CP949
+	seen    [len(codes)/64 + 1]uint64 // a bit for each code that was counted
+}
+
+// add counts the characters of a text, which may end within a character.
+func (k *koreanEvidence) add(text []byte) {
+	for len(text) > 0 && !k.isSurelyKorean() && !k.isSurelyOther() {
+		r, n := decodeCP949(text)
+		switch {
+		case n == 0 && cp949.IsIncomplete(text):
+			return
+		case n == 0:
+			k.invalid = true
+			k.score += foreignScore
+		case r >= utf8.RuneSelf:
+			k.count(int(codeOf[r]) - 1)
+		}
+		text = text[max(n, 1):]
+	}
+}
+
+func (k *koreanEvidence) count(code int) {
+	word, bit := &k.seen[code/64], uint64(1)<<(code%64)
+	if *word&bit == 0 {
+		*word |= bit
+		k.score += int(scores[code])
+	}
+}
+
+func (k *koreanEvidence) isSurelyKorean() bool { return k.score >= surelyKoreanScore }
+
+func (k *koreanEvidence) isSurelyOther() bool { return k.score <= surelyOtherScore }
+
+func (k *koreanEvidence) isKorean() bool {
+	return k.isSurelyKorean() || k.score >= minKoreanScore && !k.invalid
+}
+
+// koreanScore returns the score of a single text.
+func koreanScore(text []byte) int {
+	var k koreanEvidence
+	k.add(text)
+	return k.score
+}

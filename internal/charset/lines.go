@@ -1,0 +1,83 @@
+package charset
+
+import (
+	"bytes"
+	"regexp"
+	"unicode/utf8"
+)
+
+// accentedWord matches a non-ASCII character next to an ASCII letter, as in Zürich.
+var accentedWord = regexp.MustCompile(`[A-Za-z][^[:ascii:]]|[^[:ascii:]][A-Za-z]`)
+
+// DecodeLines converts text to UTF-8 line by line, where separator ends a line. It is for logs,
+// whose lines may come from several programs. A line stays unchanged if it is invalid in the
+// encoding or its encoding is uncertain, so the result may contain invalid UTF-8.
+//
+// If no line changes, the result is text itself. firstKorean is the number of the first line that
+// was detected as CP949 without a declaration, or 0. Convert UTF-16 first, with FromUTF16.
+func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, firstKorean int) {
+	if declared.isUTF16() || bytes.HasPrefix(text, []byte(byteOrderMark)) {
+		declared = Encoding{}
+	}
+	if !declared.IsDeclared() && utf8.Valid(text) {
+		return text, 0
+	}
+	valid, invalid := &Sample{Declared: declared}, &Sample{Declared: declared}
+	for line := range bytes.SplitAfterSeq(text, []byte{separator}) {
+		if utf8.Valid(line) {
+			valid.Add(line)
+		} else {
+			invalid.Add(line)
+		}
+	}
+	var decoded []byte
+	number, start, copied := 0, 0, 0 // the result so far is out and text[copied:start]
+	for line := range bytes.SplitAfterSeq(text, []byte{separator}) {
+		number++
+		start += len(line)
+		e := lineEncoding(line, valid, invalid)
+		if e == utf8Encoding {
+			continue
+		}
+		var rest []byte
+		decoded, rest = e.Decode(decoded[:0], line)
+		if len(rest) > 0 {
+			continue
+		}
+		out = append(append(out, text[copied:start-len(line)]...), decoded...)
+		copied = start
+		if firstKorean == 0 && e == cp949 && !declared.IsDeclared() {
+			firstKorean = number
+		}
+	}
+	if copied == 0 {
+		return text, 0
+	}
+	return append(out, text[copied:]...), firstKorean
+}
+
+// lineEncoding returns the encoding of a line, given the samples of the lines that are valid and
+// invalid as UTF-8. It returns the zero value if the encoding is uncertain.
+func lineEncoding(line []byte, valid, invalid *Sample) Encoding {
+	if asciiPrefix(line) == len(line) {
+		return utf8Encoding
+	}
+	sample := invalid
+	if utf8.Valid(line) {
+		sample = valid
+	}
+	if sample.Declared.IsDeclared() {
+		return sample.Encoding()
+	}
+	// A line needs less evidence of its own if the other lines are Korean. Their invalid bytes
+	// lower the score, but do not rule that out.
+	score := koreanScore(line)
+	isKorean := score >= surelyKoreanScore || invalid.korean.score >= minKoreanScore && score >= 0
+	if isKorean && (sample == invalid || !accentedWord.Match(line)) { // it may be UTF-8 by chance
+		return cp949
+	}
+	if e := sample.Encoding(); e != cp949 {
+		return e
+	}
+	return Encoding{}
+}

@@ -1,0 +1,96 @@
+package charset
+
+import (
+	"slices"
+	"unicode/utf8"
+)
+
+const (
+	// utf8ProofRunes distinct non-ASCII characters prove that a text is UTF-8. One or two are
+	// valid by chance in other encodings: 치킨 in CP949 is ġŲ in UTF-8.
+	utf8ProofRunes = 8
+
+	// Western European words rarely have longRunBytes non-ASCII bytes in a row. Most words in
+	// other scripts do.
+	longRunBytes = 3
+)
+
+// Sample determines the encoding of the texts that are added to it, in constant memory. The texts
+// must be in an encoding that extends ASCII, so not in UTF-16.
+type Sample struct {
+	Declared Encoding
+
+	notUTF8     bool
+	utf8Runes   []rune // distinct and not ASCII, from before the first invalid byte
+	notDeclared bool   // some bytes are invalid in the declared encoding
+	korean      koreanEvidence
+	nonASCII    int // bytes
+	inLongRuns  int // bytes
+	scratch     []byte
+}
+
+// Add adds a text, which may end within a character.
+func (s *Sample) Add(text []byte) {
+	text = text[asciiPrefix(text):]
+	if len(text) == 0 {
+		return
+	}
+	s.addUTF8(text)
+	s.addRuns(text)
+	s.korean.add(text)
+	if s.Declared.IsDeclared() && s.Declared.isSupported() && !s.notDeclared {
+		var rest []byte
+		s.scratch, rest = s.Declared.Decode(s.scratch[:0], text)
+		s.notDeclared = len(rest) > 0 && !s.Declared.IsIncomplete(rest)
+	}
+}
+
+func (s *Sample) addUTF8(text []byte) {
+	if s.notUTF8 {
+		return
+	}
+	valid := ValidPrefix(text)
+	s.notUTF8 = utf8.FullRune(text[valid:])
+	for _, r := range string(text[:valid]) {
+		if len(s.utf8Runes) == utf8ProofRunes {
+			break
+		}
+		if r >= utf8.RuneSelf && !slices.Contains(s.utf8Runes, r) {
+			s.utf8Runes = append(s.utf8Runes, r)
+		}
+	}
+}
+
+func (s *Sample) addRuns(text []byte) {
+	for len(text) > 0 {
+		run := 0
+		for run < len(text) && text[run] >= utf8.RuneSelf {
+			run++
+		}
+		s.nonASCII += run
+		if run >= longRunBytes {
+			s.inLongRuns += run
+		}
+		text = text[run:]
+		text = text[asciiPrefix(text):]
+	}
+}
+
+// Encoding returns the encoding of the texts, or the zero value if it is uncertain. Some of the
+// texts may still be invalid in that encoding.
+func (s *Sample) Encoding() Encoding {
+	validUTF8 := !s.notUTF8 && len(s.utf8Runes) > 0
+	switch {
+	case s.nonASCII == 0, len(s.utf8Runes) == utf8ProofRunes:
+		return utf8Encoding
+	case validUTF8 && (s.notDeclared || !s.Declared.IsDeclared()):
+		return utf8Encoding
+	case s.Declared.IsDeclared():
+		return s.Declared
+	case s.korean.isKorean():
+		return cp949
+	case s.Declared.isDefault && len(s.utf8Runes) == 0 && 2*s.inLongRuns <= s.nonASCII:
+		return windows1252
+	}
+	return Encoding{}
+}

@@ -1,0 +1,129 @@
+package ship
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"io"
+	"mime"
+	"net/http"
+	"unicode/utf8"
+
+	"dongne/internal/charset"
+)
+
+// A line is never rejected for its encoding. These warnings go into the response where the protocol
+// has room for them, and into the service's log.
+const (
+	encodingAdvice = `declare the encoding, for example with -encoding windows-1252 (over HTTP, with ` +
+		`charset=windows-1252 in Content-Type), or convert the text: iconv -f ENCODING -t UTF-8`
+	warningCP949   = `not UTF-8, and read as Korean CP949; if that is wrong, ` + encodingAdvice
+	warningEscaped = `bytes that could not be decoded were stored as \xNN; ` + encodingAdvice
+)
+
+// decodeBody returns a text body with as many lines as possible converted to UTF-8, where separator
+// ends a line. The remaining invalid bytes are escaped later, in the way that their line needs.
+func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
+	b.decoded = true
+	body := b.body.Bytes()
+	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	declared := charset.Label(media["charset"])
+	sent := bufio.NewReader(bytes.NewReader(body))
+	if text := charset.FromUTF16(sent, declared); text != sent {
+		if err := b.take(len(body)/2*3, batchBytesMax); err != nil { // no unit takes more than three bytes
+			return nil, err
+		}
+		body, _ = io.ReadAll(text) // it is in memory
+		declared = charset.Encoding{}
+	}
+	if !declared.IsDeclared() && utf8.Valid(body) {
+		return body, nil
+	}
+	text, firstKorean := charset.DecodeLines(body, separator, declared)
+	if valid := charset.ValidPrefix(text); valid < len(text) {
+		b.warn(1+bytes.Count(text[:valid], []byte{separator}), warningEscaped)
+	} else if firstKorean > 0 {
+		b.warn(firstKorean, warningCP949)
+	}
+	if bytes.Equal(text, body) {
+		return body, nil
+	}
+	return text, b.take(len(text), batchBytesMax)
+}
+
+// protoOrJSON returns the body of a protocol that has both forms. JSON is often a single line, so it
+// is decoded string by string.
+func (b *batch) protoOrJSON(r *http.Request) ([]byte, error) {
+	if isProto(r) {
+		return b.body.Bytes(), nil
+	}
+	return b.decodeBody(r, '"')
+}
+
+// decodeText is decodeBody for a single line from syslog or protobuf, which declare no encoding.
+func (b *batch) decodeText(text []byte) []byte {
+	if b.decoded || utf8.Valid(text) {
+		return text
+	}
+	text, _ = charset.DecodeLines(text, '\n', charset.Encoding{})
+	if utf8.Valid(text) {
+		b.warn(b.lines+1, warningCP949)
+	} else {
+		b.warn(b.lines+1, warningEscaped)
+	}
+	return text
+}
+
+// warn remembers the first warning about an encoding, or the first that bytes were escaped.
+func (b *batch) warn(number int, warning string) {
+	if b.foreign == nil || b.foreign.Reason == warningCP949 && warning == warningEscaped {
+		b.foreign = &fault{number, warning}
+	}
+}
+
+// escapeBody escapes the invalid bytes of a JSON body, which encoding/json would replace by U+FFFD.
+func (b *batch) escapeBody(body []byte) ([]byte, error) {
+	if utf8.Valid(body) {
+		return body, nil
+	}
+	size := len(body)
+	for _, c := range body {
+		if c >= utf8.RuneSelf {
+			size += len(`\\xNN`) - 1
+		}
+	}
+	if err := b.take(size, batchBytesMax); err != nil {
+		return nil, err
+	}
+	return escapeJSON(body), nil
+}
+
+// escapeJSON returns JSON in which each invalid byte of a string reads as \xNN.
+func escapeJSON(text []byte) []byte {
+	if utf8.Valid(text) {
+		return text
+	}
+	escaped := appendEscaped(nil, text, `\\x`, false)
+	if json.Valid(escaped) {
+		return escaped
+	}
+	// In Shift JIS, GBK and Big5, the second byte of a character may be a backslash.
+	return appendEscaped(escaped[:0], text, `\\x`, true)
+}
+
+// appendEscaped appends text with each invalid byte as prefix and two hexadecimal digits. With
+// trailingBackslash, it also escapes a backslash that follows a non-ASCII byte.
+func appendEscaped(dst, text []byte, prefix string, trailingBackslash bool) []byte {
+	const hex = "0123456789abcdef"
+	for i := 0; i < len(text); {
+		r, n := utf8.DecodeRune(text[i:])
+		isTrail := trailingBackslash && r == '\\' && i > 0 && text[i-1] >= utf8.RuneSelf
+		if r == utf8.RuneError && n == 1 || isTrail {
+			dst = append(append(dst, prefix...), hex[text[i]>>4], hex[text[i]&15])
+		} else {
+			dst = append(dst, text[i:i+n]...)
+		}
+		i += n
+	}
+	return dst
+}

@@ -1,0 +1,90 @@
+package ship
+
+import (
+	"bytes"
+	"encoding/json"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve"
+	"dongne/logs/syslog"
+)
+
+func messageOf(t *testing.T, lines []string) string {
+	t.Helper()
+	var stored struct{ Msg string }
+	if len(lines) != 1 || json.Unmarshal([]byte(lines[0]), &stored) != nil {
+		t.Errorf("stored %q, want one line", lines)
+	}
+	return stored.Msg
+}
+
+// TestCharsets checks that no protocol loses bytes, and that each reports what it did.
+func TestCharsets(t *testing.T) {
+	var logged bytes.Buffer
+	m := &memory{}
+	getenv := serve.Env(nil, func(string) string { return "" })
+	handler, err := serve.New(t.Context(), getenv, &logged, serve.Service{Name: "logs", Routes: Routes(m, Keys{}, nil)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct{ text, charset, want, warning string }{
+		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"},
+		{"\xb1\xb1\xbe\xa9", "", `\xb1\xb1\xbe\xa9`, "could not be decoded"}, // 北京 in GBK
+		{"\xb0\xe1\xc1\xa6", "", "결제", "read as Korean"},
+		{"\xb0\xe1\xc1\xa6", "; charset=utf-8", "결제", "read as Korean"},
+		{"\xd8\xea\xe0\xf4", "; charset=cp1251", "Шкаф", ""},
+		{"Köln", "; charset=ISO-8859-1", "Köln", ""},
+		{"\x8e\xa9", "; charset=Shift_JIS", `\x8e\xa9`, "could not be decoded"},
+	} {
+		check := func(protocol, report string) {
+			t.Helper()
+			got := messageOf(t, m.take())
+			warned := strings.Contains(report, "declare the encoding")
+			if got != test.want || warned != (test.warning != "") || !strings.Contains(report, test.warning) {
+				t.Errorf("%s, %#v: stored %q and reported %s", protocol, test, got, report)
+			}
+		}
+		post := func(path, contentType, body string, warnsInResponse bool) {
+			t.Helper()
+			logged.Reset()
+			r := httptest.NewRequest("POST", "http://127.0.0.1"+path, strings.NewReader(body))
+			r.Header.Set("Content-Type", contentType)
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, r)
+			if warnsInResponse {
+				check(path, w.Body.String())
+			} else {
+				check(path, logged.String())
+			}
+		}
+		kind, object := "application/json"+test.charset, `{"msg":"`+test.text+`"}`
+		post("/ingest", kind, test.text, true)
+		post("/ingest", kind, object, true)
+		post("/app/_doc", kind, object, false)
+		post("/app/_bulk", kind, "{\"index\":{}}\n"+object+"\n", false)
+		post("/loki/api/v1/push", kind, `{"streams":[{"values":[["1","`+test.text+`"]]}]}`, false)
+		post("/v1/logs", kind, `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"`+test.text+`"}}]}]}]}`, true)
+		if test.charset != "" {
+			continue
+		}
+		post("/v1/logs", "application/x-protobuf", string(message(1, message(2, message(2, message(5, message(1, test.text)))))), true)
+		logged.Reset()
+		keep := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
+		if err := keep([]syslog.Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}); err != nil {
+			t.Fatal(err)
+		}
+		check("syslog", logged.String())
+	}
+}
+
+// TestBackslashInCharacter sends 表示 in Shift JIS, whose second byte is a backslash.
+func TestBackslashInCharacter(t *testing.T) {
+	srv, m := service(t, nil, Keys{})
+	send(t, srv.URL+"/app/_bulk", "{\"index\":{}}\n{\"msg\":\"\x95\x5c\x8e\xa6\"}\n")
+	if got, want := messageOf(t, m.take()), `\x95\x5c\x8e\xa6`; got != want {
+		t.Errorf("stored %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,36 @@
+package api
+
+import (
+	"strings"
+	"testing"
+
+	"dongne/search/segment"
+)
+
+func TestBulkEncodings(t *testing.T) {
+	for _, test := range []struct{ charset, title, want, problem string }{
+		{"", "K\xfchlschrank", "", "line 3: unknown encoding"},
+		{"", "\xb1\xb1\xbe\xa9", "", "line 3: unknown encoding"}, // 北京 in GBK
+		{"", "\xc0\xc7\xc0\xda", "의자", ""},
+		{"; charset=Windows-1251", "\xd8\xea\xe0\xf4", "Шкаф", ""},
+		{"; charset=windows-1251", "\xd8\x98\x98", "", "line 3: the text at"},
+		{"; charset=ISO-8859-1", "K\xfchlschrank", "Kühlschrank", ""},
+		{"; charset=ISO-8859-1", "Kühlschrank", "Kühlschrank", ""},
+		{"; charset=Shift_JIS", "\x8e\xa9\x93\x5d\x8e\xd4", "", "iconv -f CP932 -t UTF-8"},
+	} {
+		for _, body := range []string{
+			"id;title;region\r\nfirst;Chair;x\r\na;TITLE;x\r\n",
+			`{"id":"first","title":"Chair","region":"x"}` + "\n\n" + `{"id":"a","title":"TITLE","region":"x"}`,
+		} {
+			engine := &fake{documents: map[string]segment.Document{}}
+			body = strings.Replace(body, "TITLE", test.title, 1)
+			status, answer := ask(t, "POST", start(t, engine)+"/documents:bulk", body, "Content-Type", "text/plain"+test.charset)
+			if got := engine.documents["a"].Title; got != test.want || !strings.Contains(answer, test.problem) {
+				t.Errorf("%q%s: stored %q, %s; want %q, %s", body, test.charset, got, answer, test.want, test.problem)
+			}
+			if test.problem != "" && (status != 400 || len(engine.documents) > 0) {
+				t.Errorf("%q%s: status %d and %d documents, want 400 and none", body, test.charset, status, len(engine.documents))
+			}
+		}
+	}
+}

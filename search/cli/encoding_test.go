@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"dongne/internal/terminal"
+)
+
+func TestLoadEncodings(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*pieceLines)
+	late := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
+	for name, text := range map[string]string{"ascii": ascii, "late": late} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, test := range []struct {
+		args, stdin string
+		requests    int
+		message     []string
+	}{
+		{"load ascii late", "", 0, []string{"late: line 10001: unknown encoding", "Nothing was stored"}},
+		{"load -", late, 2, []string{"line 10001: unknown encoding", "10,000 documents kept so far"}},
+		{"load -", "{\"title\":\"\xb1\xb1\xbe\xa9\"}\n" + ascii, 0, []string{"line 1: unknown encoding"}}, // GBK
+		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: unknown encoding"}},
+		{"load -encoding gbk late", "", 0, []string{"iconv -f GBK -t UTF-8"}},
+	} {
+		s := &service{}
+		code, _, stderr := run(t, s, test.stdin, strings.Fields(test.args)...)
+		for _, want := range test.message {
+			if code != terminal.Failed || len(s.bodies) != test.requests || !strings.Contains(stderr, want) {
+				t.Errorf("%s: code %d after %d requests: %s; want %d requests and %s",
+					test.args, code, len(s.bodies), stderr, test.requests, want)
+			}
+		}
+	}
+	s := &service{}
+	code, _, stderr := run(t, s, "", "load", "-encoding", "CP1252", "late")
+	if code != terminal.Good || string(s.bodies[2]) != `{"title":"Kühlschrank"}`+"\n" {
+		t.Errorf("with -encoding: code %d: %s", code, stderr)
+	}
+}
