@@ -694,6 +694,10 @@ paths:
         that `geo build` wrote, each plain or gzip, of at most 1 GiB. The answer comes when it is on disk; then the run goes on by itself, also after a
         restart.
 
+        UTF-8, UTF-16 and Korean text in CP949 are detected, and a shapefile's .cpg or language driver is used. Declare a single-byte encoding in
+        Content-Type, as in `text/csv; charset=windows-1251`; it applies to all files of an archive and overrides a .cpg. The labels utf-8, us-ascii and
+        iso-8859-1, which libraries send by default, do neither that nor turn off detection. The run fails if the encoding is uncertain.
+
         Neighbourhoods, districts and provinces may be files of their own, at most 8 in one ZIP archive, or objects of one TopoJSON: these are the layers
         then, the one with the smallest regions first. For example:
 

@@ -414,9 +414,13 @@ paths:
       operationId: ingest
       summary: Keep lines
       description: |
-        JSON objects: one a line, one after the other, or in an array; whatever the content type says; plain, gzip or deflate; at most 32 MiB when
+        JSON objects: one a line, one after the other, or in an array; whatever the media type is; plain, gzip or deflate; at most 32 MiB when
         inflated. Lines of up to 1 MiB. A line that is no object is a text, which becomes the msg of one, with what it says as fields beside it.
-        So does each record of a CSV with a header. UTF-16 and CP949 are read, too.
+        So does each record of a CSV with a header.
+
+        UTF-8, UTF-16 and Korean text in CP949 are detected. Declare a single-byte encoding in Content-Type, as in `text/plain; charset=windows-1252`.
+        The labels utf-8, us-ascii and iso-8859-1, which libraries send by default, do not turn off detection. A line is never rejected for its
+        encoding: see not_utf8 in the response.
       parameters:
         - name: format
           in: query
@@ -470,7 +474,7 @@ paths:
                     description: Lines that were kept and do not say when they were written, if there are any. They are found by when they came.
                   not_utf8:
                     type: object
-                    description: The first text in another encoding, if there is one, and what became of it. CP949 is read; of others, each byte that is not UTF-8 is kept as \xb0 or the like.
+                    description: The first line with bytes that could not be decoded and were stored as \xb0 and so on. If there is none, the first line that was detected as CP949.
                     additionalProperties: false
                     required: [line, reason]
                     properties:

@@ -59,7 +59,11 @@ paths:
         type. Of one id the last line counts. A line, or what a row of a table makes as JSON, has at most 64 KiB, the whole 8 MiB and 10,000 lines. A line that
         is wrong is told, and costs no other; the others are written as one.
 
-        A table may have commas, semicolons, tabs or bars, rows above its header, and be in UTF-8, UTF-16 or CP949, as spreadsheets save it. Its
+        UTF-8, UTF-16 and Korean text in CP949 are detected. Declare a single-byte encoding in Content-Type, as in `text/csv; charset=windows-1252`.
+        The labels utf-8, us-ascii and iso-8859-1, which libraries send by default, do not turn off detection. If the encoding is uncertain or a byte
+        is invalid in it, the response is 400 `listings-invalid` with the line number, and nothing is written.
+
+        A table may have commas, semicolons, tabs or bars, and rows above its header, as spreadsheets save it. Its
         columns are known by names such as `title`, `price`, 상품명 and 가격; `columns` names others. Columns that are no part of a document go into its
         `fields`, and the answer lists them. The names of columns have at most 100 bytes each and 16 KiB together, and all rows at most 16 MiB as
         JSON, where each comes with these names. Days and times are in the time zone of the service, `TZ`. Without a column for the id, rows with the

@@ -4,7 +4,7 @@ package charset
 // lower half is ASCII. A question mark is a byte that has no character. That includes the C1
 // controls of ISO 8859, which in a file mean that it has another encoding.
 //
-// The tables are those of Python's codecs, which come from the vendor mappings at unicode.org.
+// The tables come from Python's codecs, which are built on the vendor mappings at unicode.org.
 // TestCodePagesMatchIconv compares them with iconv. ISO 8859-1 is read as windows-1252, its
 // superset, as in the WHATWG Encoding Standard.
 var codePages = map[string][]rune{
