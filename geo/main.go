@@ -38,6 +38,7 @@ import (
 	"dongne/geo/region"
 	"dongne/geo/source"
 	"dongne/internal/backup"
+	"dongne/internal/charset"
 	"dongne/internal/serve"
 )
 
@@ -100,7 +101,8 @@ func configure(getenv func(string) string, stdout io.Writer) (archive.Config, er
 }
 
 func buildFile(ctx context.Context, file io.Reader, o archive.Options, progress func(stage string, share float64)) (*dataset.Dataset, error) {
-	return build.File(ctx, file, o.Bytes, source.Options{ID: o.ID, Name: o.Name, Layers: o.Layers, CRS: o.CRS}, o.ValidFrom, progress)
+	options := source.Options{ID: o.ID, Name: o.Name, Layers: o.Layers, CRS: o.CRS, Encoding: charset.Label(o.Charset)}
+	return build.File(ctx, file, o.Bytes, options, o.ValidFrom, progress)
 }
 
 func changed(before, after *region.Coverage) float64 { return diff.Compare(before, after).Changed }

@@ -121,6 +121,17 @@ const (
 `
 )
 
+func TestUploadCharset(t *testing.T) {
+	url := start(t)
+	file := "code,name,WKT\n1,\xc0\xf0\xe1\xe0\xf2,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n"
+	publish(t, url, "activate=true", file, archive.Failed)
+	_, run := ask(t, "POST", url+"/datasets?activate=true", file, "Content-Type", "text/csv; charset=windows-1251")
+	await(t, url, run, archive.Done)
+	if _, got := ask(t, "GET", url+"/lookup?lon=1.5&lat=1.5", ""); !strings.Contains(got, `"Арбат"`) {
+		t.Errorf("lookup: %s, want Арбат", got)
+	}
+}
+
 // TestStory goes from an empty service to a second data set and back, by way of everything that can be asked.
 func TestStory(t *testing.T) {
 	url := start(t)
