@@ -109,6 +109,9 @@ func openNotifier(ctx context.Context, getenv func(string) string, config node.C
 	if err := errors.Join(err1, err2, err3, err4); err != nil || n.Teller() != "" {
 		return nil, err
 	}
+	if err := s.Await(ctx, config.Logger); err != nil {
+		return nil, err
+	}
 	return notify.OpenIn(ctx, s, notify.Config{Chat: n, Name: config.Name, Contact: getenv("PUSH_CONTACT"), After: after, AllowPrivate: private,
 		Sessions: sessions, Now: config.Now, Logger: config.Logger})
 }

@@ -40,6 +40,7 @@ import (
 	"dongne/internal/backup"
 	"dongne/internal/charset"
 	"dongne/internal/serve"
+	"dongne/internal/sharedlog/store"
 )
 
 //go:embed openapi.yaml
@@ -66,6 +67,9 @@ func main() {
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err error) {
 	config, err := configure(getenv, stdout)
 	if err != nil {
+		return err
+	}
+	if err := store.ClaimDirectory(ctx, config.Dir, "geo"); err != nil {
 		return err
 	}
 	a, err := archive.Open(config)

@@ -38,6 +38,7 @@ import (
 	"dongne/internal/backup"
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
+	sharedstore "dongne/internal/sharedlog/store"
 	"dongne/logs/alert"
 	"dongne/logs/api"
 	"dongne/logs/cli"
@@ -123,7 +124,10 @@ func configure(getenv func(string) string, stdout io.Writer) (store.Options, err
 	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return o, err
 	}
-	var err error
+	err := sharedstore.ClaimDirectory(context.Background(), o.Dir, "logs")
+	if err != nil {
+		return o, err
+	}
 	if o.Bucket, err = bucket.Open(getenv("STORAGE"), filepath.Join(o.Dir, "lines"), getenv); err == nil {
 		return o, nil
 	}

@@ -160,7 +160,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 
 func (n *Node) open(ctx context.Context) error {
 	if err := n.store.Await(ctx, n.config.Logger); err != nil {
-		return fmt.Errorf("auth: %w", err)
+		return err
 	}
 	engine, report, err := n.store.Log(ctx, "realm", store.Trim)
 	if err != nil {

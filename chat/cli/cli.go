@@ -40,12 +40,15 @@ func Commands(getenv func(string) string) *terminal.Set {
 }
 
 func erase(ctx context.Context, c *terminal.Command, getenv func(string) string) (int, error) {
-	s, err := store.Open(store.Where(getenv), "", "chat")
+	s, err := store.Open(store.Where(getenv), getenv("DATA_DIR"), "chat")
 	if err != nil {
 		return terminal.Failed, fmt.Errorf("STORE: %w", err)
 	}
 	if s.Shared() {
 		return terminal.Failed, errors.New("STORE: the log is shared, and nothing can be taken out of it")
+	}
+	if _, err := s.Exists(ctx); err != nil {
+		return terminal.Failed, err
 	}
 	kept, err := room.ParseRetention(getenv("MESSAGE_RETENTION"))
 	if err != nil {

@@ -28,18 +28,18 @@ type Shared struct {
 // openShared opens the shared logs that STORE names; nil for a log of this node's own. The first node that opens them fixes
 // their number and their incarnation, its present time in milliseconds: the store's setting "shards", two numbers.
 func openShared(ctx context.Context, config Config) (*Shared, error) {
-	if config.Shared != nil || config.Store == "" {
+	if config.Shared != nil {
 		return config.Shared, nil
 	}
 	s, err := store.Open(config.Store, config.Dir, "chat")
 	if err != nil {
 		return nil, fmt.Errorf("STORE: %w", err)
 	}
+	if err := s.Await(ctx, config.Logger); err != nil {
+		return nil, err
+	}
 	if !s.Shared() {
 		return nil, nil
-	}
-	if err := s.Await(ctx, config.Logger); err != nil {
-		return nil, fmt.Errorf("STORE: %w", err)
 	}
 	mine := fmt.Sprint(config.Shards, config.Now().UnixMilli())
 	stands, err := s.Setting(ctx, "shards", mine)

@@ -61,12 +61,3 @@ func TestFind(t *testing.T) {
 		t.Error("an auth that is off is asked if it is started here, or is not if it runs elsewhere")
 	}
 }
-
-// TestOnePrefix: chat and pay are not started where they would write into each other's logs.
-func TestOnePrefix(t *testing.T) {
-	d := Development{Dir: t.TempDir(), Environ: []string{"STORE=etcd://127.0.0.1:2379/town"},
-		Absent: []*Backend{NewBackend("chat", nil, nil, nil), NewBackend("pay", nil, nil, nil)}}
-	if err := d.Prepare(t.Context()); err == nil || !strings.HasPrefix(err.Error(), "STORE: below one prefix") {
-		t.Errorf("Prepare: %v", err)
-	}
-}

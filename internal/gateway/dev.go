@@ -176,8 +176,8 @@ func (d *Development) Own() io.Writer { return d.own }
 
 // Prepare finds the programs of the services, or builds them. It may be interrupted by ctx, without an error.
 func (d *Development) Prepare(ctx context.Context) (err error) {
-	if store.HasPrefix(value(d.Environ, "STORE")) && Find(d.Absent, "chat") != nil && Find(d.Absent, "pay") != nil {
-		return errors.New("STORE: below one prefix chat and pay would write into each other's logs: name none, and each service has its own")
+	if err := store.CheckRestored(d.Dir); err != nil {
+		return err
 	}
 	d.lines, d.self = NewLines(d.Console), NewBackend("gateway", nil, nil, nil)
 	d.own = NewRelay(d.lines, "gateway", "INFO", time.Now, func(a string) { d.self.listening(reachable(a)) })
@@ -283,6 +283,9 @@ func (d *Development) environment(b *Backend, port, auth, geo string) []string {
 		"PEERS=", "PEER_SECRET=", // the gateway's, not the service's
 		"AUTH_URL="+auth, "GEO_URL="+geo, "GATEWAY_URL="+cmp.Or(value(d.Environ, "GATEWAY_URL"), d.url()))
 	env = append(env, overridesFor(b.Name, d.Environ)...)
+	if where := value(d.Environ, "STORE"); where != "" {
+		env = append(env, "STORE="+store.ForInstallation(where))
+	}
 	if b == d.Auth {
 		env = append(env, "ISSUER="+cmp.Or(value(d.Environ, "ISSUER"), d.Issuer), "SEED="+cmp.Or(value(d.Environ, "SEED"), string(encode(d.logins))), "CLIENTS="+d.withClients(value(d.Environ, "CLIENTS")))
 	}

@@ -101,7 +101,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 // settleShards makes sure, once the store can be reached, that the number of shards is the one that the ledger began with.
 func settleShards(ctx context.Context, s *store.Store, config Config) error {
 	if err := s.Await(ctx, config.Logger); err != nil {
-		return fmt.Errorf("pay: %w", err)
+		return err
 	}
 	want := strconv.Itoa(config.Shards)
 	stands, err := s.Setting(ctx, "shards", want)

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strconv"
 
 	"dongne/internal/sharedlog"
@@ -29,8 +27,13 @@ func replayShards(ctx context.Context, config Config, each func(shard int, r rep
 	if err != nil {
 		return fmt.Errorf("STORE: %w", err)
 	}
-	if _, err := os.Stat(filepath.Join(config.Dir, "shard-0")); err != nil && !s.Shared() {
-		return fmt.Errorf("DATA_DIR: there is no ledger: %w", err)
+	exists, err := s.Exists(ctx)
+	if err != nil {
+		return err
+	}
+	if !exists {
+		return fmt.Errorf("there is no ledger for DATA_DIR=%s and this STORE; "+
+			"set both to the values that pay runs with", config.Dir)
 	}
 	if err := settleShards(ctx, s, config); err != nil {
 		return err

@@ -111,15 +111,20 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	secret, err := secretOf(config)
-	if err != nil {
-		return nil, err
-	}
 	n := &Node{config: config, began: config.Now(), state: newState(), asking: newAsking(config.Patience), cluster: &peer.Cluster{
-		Purpose: purpose, Self: config.Name, URLs: config.Peers, Secret: secret, Now: config.Now, Client: config.Client}}
+		Purpose: purpose, Self: config.Name, URLs: config.Peers, Secret: config.Secret, Now: config.Now, Client: config.Client}}
 	n.held.Store(new([]*held))
 	n.peers.known = map[string]speed{}
 	if err := n.cluster.Check(); err != nil {
+		return nil, err
+	}
+	var err error
+	n.store, err = openStore(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	n.cluster.Secret, err = secretOf(config)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.begin(ctx); err != nil {
@@ -132,9 +137,6 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 func secretOf(config Config) ([]byte, error) {
 	if len(config.Secret) > 0 {
 		return config.Secret, nil
-	}
-	if len(config.Peers) > 0 {
-		return nil, nil // Check says what is missing
 	}
 	path := filepath.Join(config.Dir, "secret")
 	secret, err := os.ReadFile(path)
@@ -158,22 +160,24 @@ func (n *Node) key(what string) []byte {
 	return sum[:]
 }
 
-func (n *Node) begin(ctx context.Context) error {
-	s, err := store.Open(n.config.Store, n.config.Dir, "search")
+// openStore waits for the store and verifies that it belongs to the data directory.
+func openStore(ctx context.Context, config Config) (*store.Store, error) {
+	s, err := store.Open(config.Store, config.Dir, "search")
 	if err != nil {
-		return fmt.Errorf("STORE: %w", err)
+		return nil, fmt.Errorf("STORE: %w", err)
 	}
-	if len(n.config.Peers) > 0 && !s.Shared() {
-		return errors.New("PEERS: nodes need a log that they share, such as STORE=etcd://host:port")
+	if len(config.Peers) > 0 && !s.Shared() {
+		return nil, errors.New("PEERS: nodes need a log that they share, such as STORE=etcd://host:port")
 	}
-	if err := s.Await(ctx, n.config.Logger); err != nil {
-		return fmt.Errorf("search: %w", err)
-	}
-	engine, report, err := s.Log(ctx, "log", store.TrimBased)
+	return s, s.Await(ctx, config.Logger)
+}
+
+func (n *Node) begin(ctx context.Context) error {
+	engine, report, err := n.store.Log(ctx, "log", store.TrimBased)
 	if err != nil {
 		return fmt.Errorf("search: open log: %w", err)
 	}
-	n.store, n.engine = s, engine
+	n.engine = engine
 	n.config.Logger.Info("reading the log", "found", report)
 	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax})
 	if err != nil {

@@ -49,26 +49,27 @@ func TestRestless(t *testing.T) {
 	})
 }
 
-// TestOtherStore: a node that changes between two logs has the documents of the one that it has.
+// TestOtherStore: a node rejects a STORE that its directory does not belong to, and loses nothing.
 func TestOtherStore(t *testing.T) {
 	t.Parallel()
-	inFiles, inEtcd := newModel(1, regions(10)), newModel(2, regions(10))
 	files := node.Config{Dir: t.TempDir(), Shards: 3}
-	etcd := files
-	etcd.Store = "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	for _, now := range []struct {
-		*model
-		node.Config
-		writes int
-	}{{inFiles, files, 40}, {inEtcd, etcd, 20}, {inFiles, files, 20}, {inEtcd, etcd, 80}, {inFiles, files, 1}} {
-		n := open(t, now.Config)
-		now.check(t, n)
-		for range now.writes {
-			now.write(t, n)
-		}
-		now.check(t, n)
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
+	etcd := node.Config{Dir: t.TempDir(), Shards: 3, Store: "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]}
+	for _, configs := range [][2]node.Config{{files, etcd}, {etcd, files}} {
+		right, wrong := configs[0], configs[0]
+		wrong.Store = configs[1].Store
+		m := newModel(1, regions(10))
+		for range 2 {
+			n := open(t, right)
+			m.check(t, n)
+			for range 20 {
+				m.write(t, n)
+			}
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := node.Open(t.Context(), wrong); err == nil || !strings.HasPrefix(err.Error(), "STORE:") {
+				t.Fatalf("Open with STORE=%q: %v", wrong.Store, err)
+			}
 		}
 	}
 }

@@ -40,9 +40,9 @@ func Open[C, R any](ctx context.Context, getenv func(string) string, service str
 	if err := place.Await(ctx, slog.New(slog.DiscardHandler)); err != nil {
 		return nil, err
 	}
-	name := "journal"
-	if store.HasPrefix(getenv("STORE")) { // which other services may have, too
-		name += "-" + service
+	name, err := place.JournalName(ctx)
+	if err != nil {
+		return nil, err
 	}
 	engine, _, err := place.Log(ctx, name)
 	if err != nil {

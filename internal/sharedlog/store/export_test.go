@@ -30,3 +30,6 @@ func (s *Store) Compact(ctx context.Context) (int64, error) {
 	c.at = time.Time{}
 	return revision, c.tend(ctx, s)
 }
+
+// Unclaimed opens a shared log without reading or writing markers, as earlier versions did.
+func (s *Store) Unclaimed(name string) (Log, error) { return s.inStore(name) }

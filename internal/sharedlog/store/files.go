@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"dongne/internal/sharedlog"
 )
@@ -49,7 +48,7 @@ func (s *files) SaveSnapshot(ctx context.Context, slot uint64, data []byte) erro
 // SaveSnapshotParts implements live.PartsStore.
 func (s *files) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte) error {
 	if err := writeFile(s.dir, snapshotName, os.Rename, all(parts...)); err != nil {
-		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		if isDiskFull(err) {
 			err = fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
 		}
 		return fmt.Errorf("store: save a snapshot of slot %d: %w", slot, err)

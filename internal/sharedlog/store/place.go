@@ -26,12 +26,47 @@ const (
 // been escaped may have any character.
 var credentials = regexp.MustCompile(`(?s)//.*@`)
 
-// HasPrefix says whether the text of STORE names a prefix. Services that are given the same one, as by a gateway, then share the names of their logs.
+// HasPrefix says whether the text of STORE names a prefix.
 func HasPrefix(store string) bool {
 	_, place, _ := strings.Cut(store, "://")
 	place, _, _ = strings.Cut(place, "?")
 	_, prefix, _ := strings.Cut(place, "/")
 	return strings.TrimSuffix(prefix, "/") != ""
+}
+
+// installationParameter is the parameter of STORE that ForInstallation adds.
+const installationParameter = "installation=true"
+
+// ForInstallation returns the value of STORE for the services of a gateway that was given this one.
+// Its prefix then names the whole installation, and a new service stores its data under
+// PREFIX/service.
+func ForInstallation(store string) string {
+	if !strings.Contains(store, "://") {
+		return store
+	}
+	store, _ = cutInstallation(store)
+	return addParameters(store, installationParameter)
+}
+
+// cutInstallation removes the parameter that ForInstallation adds, and reports whether it was there.
+func cutInstallation(store string) (string, bool) {
+	place, query, _ := strings.Cut(store, "?")
+	parameters := strings.Split(query, "&")
+	i := slices.Index(parameters, installationParameter)
+	if i < 0 {
+		return store, false
+	}
+	return addParameters(place, strings.Join(slices.Delete(parameters, i, i+1), "&")), true
+}
+
+func addParameters(store, query string) string {
+	switch {
+	case query == "":
+		return store
+	case strings.Contains(store, "?"):
+		return store + "&" + query
+	}
+	return store + "?" + query
 }
 
 // parse reads where an etcd is, and the prefix of the keys there.

@@ -26,9 +26,23 @@
 //
 // Now and then one of the processes puts its snapshot beside the log, under <prefix>/<log>/snapshots, see package snapshots: a process
 // without a file starts from there. A base has the same form, under <prefix>/<log>/base, see Based.
+//
+// # Markers
+//
+// Before a service reads or writes anything, this package verifies that its data directory and its
+// store belong together (claim.go). Three records make that possible:
+//
+//	store.json                            in the directory: service, engine, table, prefix and data ID
+//	<prefix>/settings/service-<service>   a log; its last slot has the data ID and any running restore
+//	<prefix>/<log>/owner                  a log; slot 1 is the name of the service that owns <log>
+//
+// The first two are JSON; see directoryMarker and sharedMarker. Earlier versions ignore all three.
+// Data without a marker is recognized by the names of its logs (names.go) and is marked at the first
+// start. Under the gateway, a prefix names the installation; Store.locate has the rule.
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,12 +81,21 @@ type Log interface {
 
 // Store is where a service keeps its logs.
 type Store struct {
-	dir    string
-	etcd   *etcdlog.Cluster // nil: files, or
-	table  *dynamolog.Table // nil: files, or etcd
-	where  string           // which etcd or table, for people
-	prefix string           // of all keys there
-	size   atomic.Pointer[etcdlog.Size]
+	service string
+	dir     string
+	etcd    *etcdlog.Cluster // nil: files, or
+	table   *dynamolog.Table // nil: files, or etcd
+	where   string           // which etcd or table, for people
+	size    atomic.Pointer[etcdlog.Size]
+	logger  *slog.Logger // the last one that was passed to Await
+
+	configured   string // the prefix in STORE, or the default
+	hasPrefix    bool   // STORE has a prefix
+	installation bool   // see ForInstallation
+
+	claiming sync.Mutex
+	claimed  bool   // guarded by claiming
+	prefix   string // of the service's keys; constant once claimed
 
 	due     func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
 	deleted atomic.Bool                                              // something, since etcd was last asked for its revision
@@ -94,14 +117,17 @@ const (
 // Open reads the text of STORE, as Where returns it; empty means file. dir is the service's data directory, service its name.
 // Nothing but the files of certificates is opened or reached yet; the error says what is wrong with the text, and has no password.
 func Open(store, dir, service string) (*Store, error) {
-	s := &Store{dir: dir, due: due}
-	if store == "" || store == "file" {
+	s := &Store{service: service, dir: dir, due: due, logger: slog.Default()}
+	if store == "" || store == fileEngine {
 		return s, nil
 	}
+	store, s.installation = cutInstallation(store)
+	s.hasPrefix = HasPrefix(store)
 	if strings.HasPrefix(store, tableScheme) {
 		if err := s.openTable(store, service); err != nil {
 			return nil, err
 		}
+		s.configured = s.prefix
 		return s, nil
 	}
 	config, err := parse(store, service)
@@ -109,6 +135,7 @@ func Open(store, dir, service string) (*Store, error) {
 		return nil, err
 	}
 	s.prefix, s.where = config.Prefix, "etcd at "+strings.Join(config.Endpoints, ", ")
+	s.configured = s.prefix
 	if s.etcd, err = etcdlog.Connect(config); err != nil {
 		return nil, err
 	}
@@ -121,30 +148,21 @@ func Open(store, dir, service string) (*Store, error) {
 // Shared says whether several processes may have its logs open at once.
 func (s *Store) Shared() bool { return s.etcd != nil || s.table != nil }
 
-// Await returns once the logs can be reached: files at once, etcd when a majority of its servers answers, a table when it does. What
-// it waits for stands in the service's log when the first look has failed, and every 10 s from then on. The error is that ctx ended, or
-// wraps sharedlog.ErrRefused: the store does not let this process in, which no waiting mends.
+// Await waits until the store can be reached, verifies that it belongs to the data directory, and
+// marks both. It logs a warning after the first failed attempt and then every 10 s. It fails if ctx
+// ends, if the store and the directory do not match, or if the store rejects this process
+// (sharedlog.ErrRefused). Log and Setting make the same checks, but do not wait.
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
-	if !s.Shared() {
-		return nil
-	}
-	log, err := s.inStore(settings)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
+	s.logger = cmp.Or(logger, s.logger)
 	waiting := "waiting for etcd: a majority of its servers must run, and STORE must name some that can be reached from here"
 	if s.table != nil {
 		waiting = "waiting for DynamoDB: it must be reachable from here, and STORE must name its region or endpoint"
 	}
 	began, reported := time.Now(), time.Time{}
 	for {
-		_, err := log.Get(ctx, 1) // etcd answers a read only when a majority agrees that it is fresh
-		if err == nil || errors.Is(err, sharedlog.ErrAbsent) {
-			return nil
-		}
-		if errors.Is(err, sharedlog.ErrRefused) {
-			return fmt.Errorf("store: %s: %w", s.where, err)
+		err := s.claim(ctx)
+		if !errors.Is(err, errRequest) {
+			return err
 		}
 		if ctx.Err() == nil && time.Since(reported) >= awaitReport {
 			reported = time.Now()
@@ -163,6 +181,9 @@ func (s *Store) Log(ctx context.Context, name string, options ...Option) (Log, s
 	if err := checkName(name); err != nil {
 		return nil, "", err
 	}
+	if err := s.claim(ctx); err != nil {
+		return nil, "", err
+	}
 	dir := filepath.Join(s.dir, name)
 	if !s.Shared() {
 		log, report, err := filelog.Open(dir, filelog.Options{})
@@ -170,6 +191,9 @@ func (s *Store) Log(ctx context.Context, name string, options ...Option) (Log, s
 			return nil, "", err
 		}
 		return log, fmt.Sprintf("log %s: %v", name, report), nil
+	}
+	if err := s.claimLog(ctx, name); err != nil {
+		return nil, "", err
 	}
 	log, err := s.inStore(name)
 	if err != nil {
@@ -194,11 +218,13 @@ type sharedEngine interface {
 	Trim(ctx context.Context, floor uint64) error
 }
 
-func (s *Store) inStore(name string) (sharedEngine, error) {
+func (s *Store) inStore(name string) (sharedEngine, error) { return s.openAt(s.prefix, name) }
+
+func (s *Store) openAt(prefix, name string) (sharedEngine, error) {
 	if s.table != nil {
-		return s.table.Log(s.prefix + "/" + name)
+		return s.table.Log(prefix + "/" + name)
 	}
-	return s.etcd.Log(s.prefix + "/" + name)
+	return s.etcd.Log(prefix + "/" + name)
 }
 
 // Setting records a value that must never change once anybody relied on it, such as a number of shards: the value of
@@ -209,6 +235,9 @@ func (s *Store) Setting(ctx context.Context, name, value string) (string, error)
 	}
 	if value == "" || len(value) > valueBytesMax {
 		return "", fmt.Errorf("store: setting %s of %d bytes, want 1 to %d", name, len(value), valueBytesMax)
+	}
+	if err := s.claim(ctx); err != nil {
+		return "", err
 	}
 	var stands string
 	var err error
@@ -224,30 +253,12 @@ func (s *Store) Setting(ctx context.Context, name, value string) (string, error)
 }
 
 func (s *Store) settingInStore(ctx context.Context, name, value string) (string, error) {
-	log, err := s.inStore(settings + "/" + name)
-	if err != nil {
+	log := settings + "/" + name
+	if err := s.claimLog(ctx, log); err != nil {
 		return "", err
 	}
-	defer log.Close()
-	for {
-		outcome, err := log.Create(ctx, 1, []byte(value))
-		switch outcome {
-		case sharedlog.Created:
-			return value, nil
-		case sharedlog.Taken:
-			var data []byte
-			if data, err = log.Get(ctx, 1); err == nil {
-				return string(data), nil
-			}
-		case sharedlog.NotApplied:
-			return "", err
-		}
-		select {
-		case <-ctx.Done():
-			return "", errors.Join(ctx.Err(), err)
-		case <-time.After(retryPause):
-		}
-	}
+	stands, err := s.createSlot(ctx, log, 1, []byte(value))
+	return string(stands), err
 }
 
 // settingInFile makes the file of a setting appear at once and whole, unless it is there.

@@ -21,13 +21,7 @@ func withKeys(store string, getenv func(string) string) string {
 			values.Set(v.Name, value)
 		}
 	}
-	if len(values) == 0 {
-		return store
-	}
-	if strings.Contains(store, "?") {
-		return store + "&" + values.Encode()
-	}
-	return store + "?" + values.Encode()
+	return addParameters(store, values.Encode())
 }
 
 // parseTable reads where a table is, and the prefix of its logs.

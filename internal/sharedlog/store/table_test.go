@@ -36,6 +36,7 @@ func TestTable(t *testing.T) {
 			t.Fatal(err)
 		}
 		log, report := openLog(t, s, "log")
+		memory.Replace("", nil) // the markers
 		if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created {
 			t.Errorf("%v %v", o, err)
 		}

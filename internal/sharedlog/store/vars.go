@@ -34,8 +34,5 @@ func Where(getenv func(string) string) string {
 			files.Set(p.name, file)
 		}
 	}
-	if len(files) == 0 {
-		return where
-	}
-	return where + "?" + files.Encode()
+	return addParameters(where, files.Encode())
 }

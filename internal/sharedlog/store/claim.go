@@ -1,0 +1,251 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"dongne/internal/sharedlog"
+)
+
+// location is what a shared store holds of a service under one prefix.
+type location struct {
+	prefix     string
+	marker     sharedMarker
+	markerSlot uint64 // 0 if there is no marker
+	found      bool   // there is a marker, or data that an earlier version wrote
+}
+
+// claim verifies that the data directory and the store belong together, and then marks both.
+// It does nothing once it has succeeded.
+func (s *Store) claim(ctx context.Context) error {
+	s.claiming.Lock()
+	defer s.claiming.Unlock()
+	if s.claimed {
+		return nil
+	}
+	dir, at, err := s.check(ctx)
+	if err != nil {
+		return err
+	}
+	id := ""
+	if s.Shared() {
+		id, err = s.markStore(ctx, dir, at)
+	}
+	if err == nil && dir.marker == nil && s.dir != "" {
+		err = writeMarker(s.dir, dir.markerName, s.directoryMarker(id))
+		if err != nil {
+			err = fmt.Errorf("DATA_DIR: %w", err)
+		}
+	}
+	// A service on a full disk or store still serves reads. A later start writes the markers.
+	if err != nil && !isDiskFull(err) && !errors.Is(err, sharedlog.ErrFull) {
+		return err
+	}
+	s.claimed = true
+	return nil
+}
+
+// markStore creates the marker in the shared store if there is none, and returns the data's ID.
+func (s *Store) markStore(ctx context.Context, dir *Directory, at location) (string, error) {
+	if at.markerSlot > 0 {
+		return at.marker.ID, nil
+	}
+	marker := sharedMarker{Service: s.service, ID: rand.Text()}
+	if dir.marker != nil {
+		marker.ID = dir.marker.ID // the store was restored from a backup that predates its marker
+	}
+	if _, err := s.createSlot(ctx, MarkerLog(s.service), 1, marker.encode()); err != nil {
+		return "", err
+	}
+	// Another process, or a restore, may have created the marker first.
+	at, err := s.probe(ctx, s.prefix, dir)
+	if err != nil {
+		return "", err
+	}
+	return at.marker.ID, s.checkLocation(dir, at)
+}
+
+func (s *Store) directoryMarker(id string) *directoryMarker {
+	marker := &directoryMarker{Service: s.service, Engine: fileEngine, Prefix: s.prefix, ID: id}
+	if s.etcd != nil {
+		marker.Engine = etcdEngine
+	}
+	if s.table != nil {
+		marker.Engine, marker.Table = tableEngine, s.table.Table
+	}
+	return marker
+}
+
+// Exists reports whether the service has data in this store. It makes the same checks as Await,
+// but writes nothing and does not wait.
+func (s *Store) Exists(ctx context.Context) (bool, error) {
+	s.claiming.Lock()
+	defer s.claiming.Unlock()
+	dir, at, err := s.check(ctx)
+	if err != nil {
+		return false, err
+	}
+	return at.found || !s.Shared() && dir.InFiles(), nil
+}
+
+// check verifies that the data directory and the store belong together, and sets s.prefix.
+func (s *Store) check(ctx context.Context) (*Directory, location, error) {
+	dir, err := ReadDirectory(s.dir, s.service)
+	if err == nil {
+		err = s.checkDirectory(dir)
+	}
+	if err != nil || !s.Shared() {
+		return dir, location{}, err
+	}
+	at, err := s.locate(ctx, dir)
+	if err != nil {
+		return nil, at, err
+	}
+	s.prefix = at.prefix
+	if err := s.checkLocation(dir, at); err != nil {
+		return nil, at, err
+	}
+	if !at.found && IsBuiltIn(s.service) {
+		log := builtIn[s.service].firstLog
+		owner, err := s.ownerOf(ctx, at.prefix, log)
+		return dir, at, cmp.Or(err, s.checkOwner(log, owner))
+	}
+	return dir, at, nil
+}
+
+// checkDirectory rejects a STORE that contradicts the data directory, without any request.
+func (s *Store) checkDirectory(dir *Directory) error {
+	selected := s.directoryMarker("")
+	recorded := dir.marker
+	switch {
+	case recorded != nil:
+		sameEngine := recorded.Engine == selected.Engine && recorded.Table == selected.Table
+		if sameEngine && (!s.Shared() || slices.Contains(s.prefixes(), recorded.Prefix)) {
+			return nil
+		}
+	case s.Shared() && dir.InFiles() && !dir.InSharedStore():
+		recorded = &directoryMarker{Engine: fileEngine}
+	case !s.Shared() && dir.InSharedStore() && !dir.InFiles():
+		return fmt.Errorf("STORE: it selects files, but the data of %s is in etcd or DynamoDB (%s has "+
+			"no log files); set STORE to the value that %s ran with",
+			s.service, filepath.Join(s.dir, dir.sharedLogs[0]), s.service)
+	default:
+		return nil
+	}
+	return fmt.Errorf("STORE: it selects %s, but the data of %s for DATA_DIR=%s is in %s; set %s to "+
+		"get back to it. Changing STORE does not move data; to use the other store, set DATA_DIR to "+
+		"an empty directory", selected.place(), s.service, s.dir, recorded.place(), recorded.setting())
+}
+
+// checkLocation rejects data that is incomplete or is not the data that the directory belongs to.
+func (s *Store) checkLocation(dir *Directory, at location) error {
+	place := fmt.Sprintf("%s under the prefix %q", s.where, at.prefix)
+	const advice = "set STORE to the servers and prefix that it ran with, or restore a backup. " +
+		"To use this store as it is, set DATA_DIR to an empty directory"
+	switch {
+	case at.marker.Restoring != "":
+		return fmt.Errorf("STORE: the restore of %s into %s is not complete; if it is no longer "+
+			"running, run the same restore command again", s.service, place)
+	case at.markerSlot > 0 && dir.marker != nil && dir.marker.ID != at.marker.ID:
+		return fmt.Errorf("STORE: %s holds other data (ID %s) than %s used with DATA_DIR=%s (ID %s); %s",
+			place, at.marker.ID, s.service, s.dir, dir.marker.ID, advice)
+	case at.found || !dir.InSharedStore():
+		return nil
+	case dir.marker != nil || IsBuiltIn(s.service) || dir.InFiles():
+		return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
+			"before; %s", place, s.service, s.dir, advice)
+	case s.installation:
+		// Before markers, an empty journal left no trace in the store. That is common under the
+		// gateway, where auth notices a wrong STORE before the other services start.
+		return nil
+	}
+	return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
+		"before; set STORE to the servers and prefix that it ran with. If %s has never stored "+
+		"anything, delete %s", place, s.service, s.dir, s.service, filepath.Join(s.dir, dir.sharedLogs[0]))
+}
+
+// prefixes returns the prefixes under which the service's data may be, in order of precedence.
+func (s *Store) prefixes() []string {
+	if !s.hasPrefix {
+		return []string{s.configured}
+	}
+	return []string{s.configured, s.configured + "/" + s.service}
+}
+
+// locate finds the service's data. A service with the prefix P stays where its data is, under P or
+// under P/service. A new service uses P/service if P names an installation, and otherwise P.
+func (s *Store) locate(ctx context.Context, dir *Directory) (location, error) {
+	if dir.marker != nil {
+		return s.probe(ctx, dir.marker.Prefix, dir)
+	}
+	prefixes := s.prefixes()
+	for _, prefix := range prefixes {
+		at, err := s.probe(ctx, prefix, dir)
+		if err != nil || at.found {
+			return at, err
+		}
+	}
+	if s.installation {
+		return location{prefix: prefixes[len(prefixes)-1]}, nil
+	}
+	return location{prefix: prefixes[0]}, nil
+}
+
+// probe looks for the service's marker under a prefix, and then for data without a marker.
+func (s *Store) probe(ctx context.Context, prefix string, dir *Directory) (location, error) {
+	marker, slot, err := s.readSharedMarker(ctx, prefix)
+	at := location{prefix: prefix, marker: marker, markerSlot: slot, found: slot > 0}
+	if err != nil || at.found {
+		return at, err
+	}
+	logs := []string{builtIn[s.service].firstLog}
+	if !IsBuiltIn(s.service) {
+		logs = slices.Concat([]string{journalName + "-" + s.service, journalName}, dir.sharedLogs, dir.others)
+	}
+	for _, log := range logs {
+		at.found, err = s.hasLog(ctx, prefix, log)
+		if err != nil || at.found {
+			break
+		}
+	}
+	return at, err
+}
+
+// hasLog reports whether a log has slots and belongs to this service.
+func (s *Store) hasLog(ctx context.Context, prefix, log string) (bool, error) {
+	first, err := s.readSlot(ctx, prefix, log, 1)
+	if err != nil || first == nil {
+		return false, err
+	}
+	owner, err := s.ownerOf(ctx, prefix, log)
+	if owner == "" && log == journalName {
+		owner = path.Base(prefix) // earlier versions used this name only under the default prefix
+	}
+	return owner == "" || owner == s.service, err
+}
+
+// JournalName returns the name of the log that package journal uses for this service.
+func (s *Store) JournalName(ctx context.Context) (string, error) {
+	if err := s.claim(ctx); err != nil || !s.Shared() {
+		return journalName, err
+	}
+	// The name of a new journal depends on STORE, but STORE may select the same keys in several
+	// ways, and a backup may be restored under another prefix.
+	names := []string{journalName, journalName + "-" + s.service}
+	if s.hasPrefix {
+		slices.Reverse(names)
+	}
+	for _, name := range names {
+		found, err := s.hasLog(ctx, s.prefix, name)
+		if err != nil || found {
+			return name, err
+		}
+	}
+	return names[0], nil
+}

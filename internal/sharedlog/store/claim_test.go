@@ -1,0 +1,269 @@
+package store_test
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/dynamodb/dynamodbtest"
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/store"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// cluster returns the value of STORE for a prefix ("" or "/name") in one etcd or DynamoDB.
+type cluster func(prefix string) string
+
+// eachEngine runs a test with both shared engines. newCluster starts an empty one.
+func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() cluster)) {
+	t.Run("etcd", func(t *testing.T) {
+		test(t, func() cluster {
+			endpoint := etcdtest.Start(t, 1).Endpoints()[0]
+			return func(prefix string) string { return "etcd://" + endpoint + prefix }
+		})
+	})
+	t.Run("dynamodb", func(t *testing.T) {
+		test(t, func() cluster {
+			endpoint := dynamodbtest.Start(t)
+			return func(prefix string) string { return inTable(endpoint, prefix) }
+		})
+	})
+}
+
+func startService(t *testing.T, where, dir, service string) (*store.Store, error) {
+	t.Helper()
+	s, err := store.Open(where, dir, service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s, s.Await(t.Context(), slog.New(slog.DiscardHandler))
+}
+
+func mustStart(t *testing.T, where, dir, service string) *store.Store {
+	t.Helper()
+	s, err := startService(t, where, dir, service)
+	if err != nil {
+		t.Fatalf("start %s: %v", service, err)
+	}
+	return s
+}
+
+// wantRejected checks that a start fails with a message and leaves the directory unchanged.
+func wantRejected(t *testing.T, where, dir, service, message string) {
+	t.Helper()
+	before := listing(t, dir)
+	_, err := startService(t, where, dir, service)
+	if err == nil || !strings.Contains(err.Error(), message) {
+		t.Errorf("start %s with %s: %v, want %q", service, where, err, message)
+	}
+	if diff := cmp.Diff(before, listing(t, dir)); diff != "" {
+		t.Errorf("the rejected start changed the directory (-before +after):\n%s", diff)
+	}
+}
+
+func listing(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
+		names = append(names, name)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return names
+}
+
+// directoryWith creates a directory with empty files, and subdirectories for names that end in "/".
+func directoryWith(t *testing.T, names ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, name := range names {
+		subdirectory, file := filepath.Split(name)
+		err := os.MkdirAll(filepath.Join(dir, subdirectory), 0o700)
+		if err == nil && file != "" {
+			err = os.WriteFile(filepath.Join(dir, name), nil, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// writeUnmarked writes the first slots of logs, as a version without markers did.
+func writeUnmarked(t *testing.T, where, service string, logs map[string]string) {
+	t.Helper()
+	s, err := store.Open(where, "", service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, value := range logs {
+		log, err := s.Unclaimed(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		enginetest.Create(t, log, 1, []byte(value))
+	}
+}
+
+// firstSlot returns slot 1 of a log, or "" if it is empty.
+func firstSlot(t *testing.T, s *store.Store, name string) string {
+	t.Helper()
+	log, _ := openLog(t, s, name)
+	defer log.Close()
+	data, err := log.Get(t.Context(), 1)
+	if err != nil && !errors.Is(err, sharedlog.ErrAbsent) {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+func TestChangedStoreIsRejected(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at, empty, other := newCluster(), newCluster(), newCluster()
+		inFiles, shared := t.TempDir(), t.TempDir()
+		mustStart(t, "file", inFiles, "pay")
+		mustStart(t, at("/town"), shared, "pay")
+		mustStart(t, other("/town"), t.TempDir(), "pay")
+
+		wantRejected(t, at("/town"), inFiles, "pay", "set STORE=file")
+		wantRejected(t, "file", inFiles, "auth", "holds the data of pay")
+		wantRejected(t, "", shared, "pay", "/town to get back to it")
+		wantRejected(t, at(""), shared, "pay", "/town to get back to it")
+		wantRejected(t, at("/city"), shared, "pay", "/town to get back to it")
+		wantRejected(t, other("/town"), shared, "pay", "holds other data")
+		for range 2 { // the first attempt must not have marked the empty cluster
+			wantRejected(t, empty("/town"), shared, "pay", "has no data of pay")
+		}
+
+		// Another address of the same servers, and a new directory, are accepted.
+		mustStart(t, strings.Replace(at("/town"), "127.0.0.1", "localhost", 1), shared, "pay")
+		joined := t.TempDir()
+		mustStart(t, at("/town"), joined, "pay")
+		first, err1 := os.ReadFile(filepath.Join(shared, store.MarkerName))
+		second, err2 := os.ReadFile(filepath.Join(joined, store.MarkerName))
+		if err := errors.Join(err1, err2); err != nil || string(first) != string(second) {
+			t.Errorf("markers %s and %s differ: %v", first, second, err)
+		}
+		if strings.Contains(string(first), "127.0.0.1") || strings.Contains(string(first), "hush") {
+			t.Errorf("the marker has an address or a secret: %s", first)
+		}
+	})
+}
+
+func TestDirectoryWithoutMarker(t *testing.T) {
+	const segment = "/00000000000000000001.log"
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		for service, c := range map[string]struct {
+			fileLog, sharedEntry, log, value string
+		}{
+			"auth":    {"realm", "realm/snapshot", "realm", "x"},
+			"chat":    {"log", "shard-0/", "settings/shards", "4 17"},
+			"pay":     {"shard-0", "shard-0/", "settings/shards", "1"},
+			"search":  {"log", "log/", "log", "x"},
+			"reviews": {"journal", "journal-reviews/", "journal-reviews", "x"},
+			"custom":  {"events", "events/snapshot", "events", "x"},
+		} {
+			where := at("/" + service + "-town")
+			writeUnmarked(t, where, service, map[string]string{c.log: c.value})
+			inFiles, shared := directoryWith(t, c.fileLog+segment), directoryWith(t, c.sharedEntry)
+			wantRejected(t, where, inFiles, service, "set STORE=file")
+			wantRejected(t, "file", shared, service, "is in etcd or DynamoDB")
+			wantRejected(t, at("/elsewhere"), shared, service, "has no data of "+service)
+			mustStart(t, "file", inFiles, service)
+			mustStart(t, where, shared, service)
+			wantRejected(t, at(""), shared, service, "to get back to it")
+		}
+		wantRejected(t, "file", directoryWith(t, "realm"+segment), "pay", "holds the data of auth")
+		// An empty journal has no keys. Under the gateway, it does not prevent the upgrade.
+		mustStart(t, store.ForInstallation(at("")), directoryWith(t, "journal/"), "desk")
+	})
+}
+
+// Earlier versions let services with different log names use one directory.
+func TestTwoServicesInOneDirectory(t *testing.T) {
+	dir := directoryWith(t, "realm/00000000000000000001.log", "shard-0/00000000000000000001.log")
+	for _, service := range []string{"auth", "pay", "auth", "pay"} {
+		mustStart(t, "file", dir, service)
+	}
+	wantRejected(t, "file", dir, "search", "holds the data of auth")
+}
+
+// A store that was restored from a backup made before the upgrade has the data but no marker.
+func TestStoreLostItsMarker(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		before, restored, dirs := newCluster(), newCluster(), []string{t.TempDir(), t.TempDir()}
+		writeUnmarked(t, restored(""), "auth", map[string]string{"realm": "users"})
+		for _, at := range []cluster{before, restored} {
+			for _, dir := range dirs {
+				mustStart(t, at(""), dir, "auth")
+			}
+		}
+	})
+}
+
+func TestInstallationPrefix(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		for _, c := range []struct{ first, shards, second string }{{"pay", "1", "chat"}, {"chat", "4 17", "pay"}} {
+			prefix := "/old-" + c.first
+			writeUnmarked(t, at(prefix), "", map[string]string{
+				"realm": "auth", "settings/shards": c.shards, "shard-0": c.first, "journal-desk": "desk"})
+			wantRejected(t, at(prefix), t.TempDir(), c.second, "belongs to "+c.first)
+
+			gateway := store.ForInstallation(at(prefix))
+			second := mustStart(t, gateway, t.TempDir(), c.second)
+			log, report := openLog(t, second, "shard-0")
+			enginetest.Create(t, log, 1, []byte(c.second))
+			if want := prefix[1:] + "/" + c.second + "/shard-0"; !strings.Contains(report, want) {
+				t.Errorf("%s is new and uses %q, want %q", c.second, report, want)
+			}
+			for _, where := range []string{gateway, at(prefix)} {
+				logs := map[string]string{"auth": "realm", "pay": "shard-0", "chat": "shard-0", "desk": "journal-desk"}
+				for service, name := range logs {
+					if got := firstSlot(t, mustStart(t, where, t.TempDir(), service), name); got != service {
+						t.Errorf("%s with %s reads %q", service, where, got)
+					}
+				}
+			}
+		}
+	})
+}
+
+func TestLogHasOneOwner(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("/town")
+		firstSlot(t, mustStart(t, where, t.TempDir(), "one"), "events")
+		_, _, err := mustStart(t, where, t.TempDir(), "two").Log(t.Context(), "events")
+		if err == nil || !strings.Contains(err.Error(), `belongs to one`) {
+			t.Errorf("open the log of another service: %v", err)
+		}
+	})
+}
+
+// The default prefix and the same prefix written out select the same journal.
+func TestJournalName(t *testing.T) {
+	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
+	writeUnmarked(t, where, "desk", map[string]string{"journal": "desk"})
+	for _, c := range []struct{ prefix, service, want string }{
+		{"", "desk", "journal"}, {"/dongne/desk", "desk", "journal"}, {"/dongne", "desk", "journal"},
+		{"/dongne/desk", "market", "journal-market"}, {"", "photos", "journal"},
+	} {
+		got, err := mustStart(t, where+c.prefix, t.TempDir(), c.service).JournalName(t.Context())
+		if got != c.want || err != nil {
+			t.Errorf("JournalName of %s under %q = %q, %v; want %q", c.service, c.prefix, got, err, c.want)
+		}
+	}
+}
+
+func TestDamagedMarker(t *testing.T) {
+	wantRejected(t, "file", directoryWith(t, store.MarkerName), "pay", "store.json is damaged")
+}

@@ -1,0 +1,251 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"syscall"
+)
+
+const (
+	// MarkerName is the file in a data directory that records whose data it holds, and where.
+	MarkerName = "store.json"
+	// RestoringName is the subdirectory that exists in a data directory until a restore completes.
+	RestoringName = ".restoring"
+
+	fileEngine  = "file"
+	etcdEngine  = "etcd"
+	tableEngine = "dynamodb"
+)
+
+// directoryMarker is the content of MarkerName. It has no server address and no credentials.
+type directoryMarker struct {
+	Service string `json:"service"`
+	Engine  string `json:"engine"`
+	Table   string `json:"table,omitempty"`
+	Prefix  string `json:"prefix,omitempty"`
+	ID      string `json:"id,omitempty"`
+}
+
+// place describes the location of the data for a message.
+func (m *directoryMarker) place() string {
+	switch m.Engine {
+	case fileEngine:
+		return "files"
+	case tableEngine:
+		return fmt.Sprintf("the DynamoDB table %q under the prefix %q", m.Table, m.Prefix)
+	}
+	return fmt.Sprintf("%s under the prefix %q", m.Engine, m.Prefix)
+}
+
+// setting returns the form of STORE that selects the data.
+func (m *directoryMarker) setting() string {
+	switch m.Engine {
+	case fileEngine:
+		return "STORE=file"
+	case tableEngine:
+		return fmt.Sprintf("STORE=dynamodb://%s/%s", m.Table, m.Prefix)
+	}
+	return fmt.Sprintf("STORE=%s://HOST:PORT/%s", m.Engine, m.Prefix)
+}
+
+// Directory is what a data directory shows about the location of a service's data.
+type Directory struct {
+	marker     *directoryMarker // nil if the directory has none for the service
+	markerName string
+
+	// The subdirectories are the evidence in a directory without a marker.
+	fileLogs   []string // hold a log of package filelog
+	sharedLogs []string // are named like a log of the service and hold at most its snapshot
+	others     []string
+}
+
+// InFiles reports whether the directory holds the service's logs.
+func (d *Directory) InFiles() bool {
+	if d.marker != nil {
+		return d.marker.Engine == fileEngine
+	}
+	return len(d.fileLogs) > 0
+}
+
+// InSharedStore reports whether the service's logs are in etcd or DynamoDB. Both InFiles and
+// InSharedStore are true if a version without markers used the directory in both ways.
+func (d *Directory) InSharedStore() bool {
+	if d.marker != nil {
+		return d.marker.Engine != fileEngine
+	}
+	return len(d.sharedLogs) > 0
+}
+
+// ReadDirectory examines the data directory of a service without changing it. It fails if the
+// directory belongs to another service or if a restore into it is incomplete.
+func ReadDirectory(dir, service string) (*Directory, error) {
+	d := &Directory{markerName: MarkerName}
+	if dir == "" {
+		return d, nil
+	}
+	if err := CheckRestored(dir); err != nil {
+		return nil, err
+	}
+	names, err := subdirectories(dir)
+	if err != nil {
+		return nil, err
+	}
+	d.marker, err = readMarker(filepath.Join(dir, MarkerName))
+	if err != nil {
+		return nil, err
+	}
+	owner := builtInOwner(names, service)
+	if d.marker != nil {
+		owner = d.marker.Service
+	} else if !IsBuiltIn(service) {
+		owner = "" // its logs may have any name
+	}
+	if owner != "" && owner != service {
+		// Earlier versions let services with different log names use one directory.
+		hasOwnLog := slices.ContainsFunc(names, func(name string) bool {
+			return usesDirectory(service, name) && !usesDirectory(owner, name)
+		})
+		if !hasOwnLog {
+			return nil, fmt.Errorf("DATA_DIR: %s holds the data of %s, not of %s; "+
+				"give each service its own directory", dir, owner, service)
+		}
+		d.markerName = "store-" + service + ".json"
+		d.marker, err = readMarker(filepath.Join(dir, d.markerName))
+		if err != nil {
+			return nil, err
+		}
+	}
+	if d.marker != nil {
+		return d, nil
+	}
+	return d, d.classify(dir, service, names)
+}
+
+// OwnerOf returns the service whose data directory dir is, or "" if nothing in it shows that.
+func OwnerOf(dir string) (string, error) {
+	marker, err := readMarker(filepath.Join(dir, MarkerName))
+	if err != nil {
+		return "", err
+	}
+	if marker != nil {
+		return marker.Service, nil
+	}
+	names, err := subdirectories(dir)
+	return builtInOwner(names, ""), err
+}
+
+var fileLogEntry = regexp.MustCompile(`^(\d{20}\.(log|snapshot)|floor)$`)
+
+// classify sorts the subdirectories of a directory that has no marker.
+func (d *Directory) classify(dir, service string, names []string) error {
+	for _, name := range names {
+		known := usesDirectory(service, name)
+		if IsBuiltIn(service) && !known {
+			continue
+		}
+		entries, err := os.ReadDir(filepath.Join(dir, name))
+		if err != nil && known {
+			return fmt.Errorf("DATA_DIR: %w", err)
+		}
+		isFileLog, hasSnapshot := false, false
+		for _, entry := range entries {
+			isFileLog = isFileLog || fileLogEntry.MatchString(entry.Name())
+			hasSnapshot = hasSnapshot || entry.Name() == snapshotName
+		}
+		if isFileLog {
+			d.fileLogs = append(d.fileLogs, name)
+		}
+		neverLocked := !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "LOCK" })
+		switch {
+		case hasSnapshot || known && !isFileLog && neverLocked:
+			d.sharedLogs = append(d.sharedLogs, name)
+		case !isFileLog && checkName(name) == nil:
+			d.others = append(d.others, name)
+		}
+	}
+	return nil
+}
+
+// subdirectories returns the names of the directories in dir, following symbolic links.
+func subdirectories(dir string) ([]string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	var names []string
+	for _, entry := range entries {
+		info, err := os.Stat(filepath.Join(dir, entry.Name()))
+		if err == nil && info.IsDir() {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, nil
+}
+
+// readMarker returns nil if the file does not exist.
+func readMarker(path string) (*directoryMarker, error) {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	var marker directoryMarker
+	err = json.Unmarshal(data, &marker)
+	if err != nil || marker.Service == "" || marker.Engine == "" {
+		return nil, fmt.Errorf("DATA_DIR: %s is damaged; check that STORE is correct, then delete "+
+			"the file, and the next start writes it again", path)
+	}
+	return &marker, nil
+}
+
+// writeMarker creates or replaces a marker file atomically.
+func writeMarker(dir, name string, marker *directoryMarker) error {
+	data, err := json.MarshalIndent(marker, "", "  ")
+	if err != nil {
+		return err
+	}
+	if err := makeDir(dir); err != nil {
+		return err
+	}
+	return writeFile(dir, name, os.Rename, func(file *os.File) error {
+		// The service must be able to read a marker that root's `pay verify` has written.
+		if err := file.Chmod(0o644); err != nil {
+			return err
+		}
+		return all(data, []byte("\n"))(file)
+	})
+}
+
+func isDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// CheckRestored returns an error if a restore into dir is running or was interrupted. It also
+// checks the parent, which is where the gateway restores all services.
+func CheckRestored(dir string) error {
+	for _, target := range []string{dir, filepath.Join(dir, "..")} {
+		if _, err := os.Stat(filepath.Join(target, RestoringName)); err == nil {
+			return fmt.Errorf("DATA_DIR: the restore into %s is not complete; "+
+				"if it is no longer running, run the same restore command again", target)
+		}
+	}
+	return nil
+}
+
+// ClaimDirectory checks and marks the data directory of a service that has no STORE.
+func ClaimDirectory(ctx context.Context, dir, service string) error {
+	s, err := Open(fileEngine, dir, service)
+	if err != nil {
+		return err
+	}
+	return s.claim(ctx)
+}

@@ -1,0 +1,137 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"dongne/internal/sharedlog"
+)
+
+// sharedMarker is a slot of a service's marker log in a shared store. The last slot applies.
+type sharedMarker struct {
+	Service   string `json:"service"`
+	ID        string `json:"id,omitempty"`        // random; identifies the data, also after a restore
+	Backup    string `json:"backup,omitempty"`    // SHA-256 of the backup that was restored here
+	Restoring string `json:"restoring,omitempty"` // random; set until that restore is complete
+}
+
+func (m sharedMarker) encode() []byte {
+	data, err := json.Marshal(m)
+	if err != nil {
+		panic("store: " + err.Error()) // strings always encode
+	}
+	return data
+}
+
+// MarkerLog returns the name of the log that holds a service's marker in a shared store.
+func MarkerLog(service string) string { return settings + "/service-" + service }
+
+// ownerLog returns the name of the log whose slot 1 is the name of the service that owns another.
+func ownerLog(log string) string { return log + "/owner" }
+
+// errRequest wraps the failure of a request to the shared store, which may succeed later.
+var errRequest = errors.New("request failed")
+
+// readSlot returns nil if the slot does not exist, and an empty slice if it was trimmed.
+func (s *Store) readSlot(ctx context.Context, prefix, name string, slot uint64) ([]byte, error) {
+	log, err := s.openAt(prefix, name)
+	if err != nil {
+		return nil, err
+	}
+	data, err := log.Get(ctx, slot)
+	switch {
+	case err == nil:
+		return data, nil
+	case errors.Is(err, sharedlog.ErrAbsent):
+		return nil, nil
+	case errors.Is(err, sharedlog.ErrTrimmed):
+		return []byte{}, nil
+	}
+	return nil, s.requestError(err)
+}
+
+func (s *Store) requestError(err error) error {
+	if errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrDamaged) {
+		return fmt.Errorf("store: %s: %w", s.where, err)
+	}
+	return fmt.Errorf("store: %s: %w: %w", s.where, errRequest, err)
+}
+
+// createSlot writes a slot unless it exists, and returns its content.
+func (s *Store) createSlot(ctx context.Context, name string, slot uint64, value []byte) ([]byte, error) {
+	log, err := s.inStore(name)
+	if err != nil {
+		return nil, err
+	}
+	defer log.Close()
+	for {
+		outcome, err := log.Create(ctx, slot, value)
+		switch outcome {
+		case sharedlog.Created:
+			return value, nil
+		case sharedlog.Taken:
+			var data []byte
+			data, err = log.Get(ctx, slot)
+			if err == nil {
+				return data, nil
+			}
+		case sharedlog.NotApplied:
+			return nil, s.requestError(err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, errors.Join(ctx.Err(), err)
+		case <-time.After(retryPause):
+		}
+	}
+}
+
+// readSharedMarker returns the service's marker under a prefix and its slot, which is 0 if there is
+// no marker.
+func (s *Store) readSharedMarker(ctx context.Context, prefix string) (sharedMarker, uint64, error) {
+	var marker sharedMarker
+	for slot := uint64(0); ; slot++ {
+		data, err := s.readSlot(ctx, prefix, MarkerLog(s.service), slot+1)
+		if err != nil || data == nil {
+			return marker, slot, err
+		}
+		marker = sharedMarker{}
+		if err := json.Unmarshal(data, &marker); err != nil {
+			return marker, 0, fmt.Errorf("STORE: the marker %s/%s in %s is damaged: %w",
+				prefix, MarkerLog(s.service), s.where, err)
+		}
+	}
+}
+
+// ownerOf returns the service that a log belongs to, or "" if that is not recorded.
+func (s *Store) ownerOf(ctx context.Context, prefix, log string) (string, error) {
+	owner, err := s.readSlot(ctx, prefix, ownerLog(log), 1)
+	if err != nil || owner != nil || log != ShardsLog || !IsBuiltIn(s.service) {
+		return string(owner), err
+	}
+	shards, err := s.readSlot(ctx, prefix, ShardsLog, 1)
+	return LegacyOwner(ShardsLog, string(shards)), err
+}
+
+// claimLog records that a log belongs to this service, and fails if it belongs to another.
+func (s *Store) claimLog(ctx context.Context, log string) error {
+	owner, err := s.createSlot(ctx, ownerLog(log), 1, []byte(s.service))
+	if errors.Is(err, sharedlog.ErrFull) {
+		owner, err = s.readSlot(ctx, s.prefix, ownerLog(log), 1) // a full store still serves reads
+	}
+	if err != nil {
+		return err
+	}
+	return s.checkOwner(log, string(owner))
+}
+
+func (s *Store) checkOwner(log, owner string) error {
+	if owner == "" || owner == s.service {
+		return nil
+	}
+	return fmt.Errorf("STORE: %s/%s in %s belongs to %s, so %s cannot use the prefix %q; "+
+		"use the prefix %q", s.prefix, log, s.where, owner, s.service, s.prefix, s.prefix+"/"+s.service)
+}
