@@ -167,7 +167,7 @@ func (n *Node) open(ctx context.Context) error {
 		return fmt.Errorf("auth: open the log: %w", err)
 	}
 	n.engine = engine
-	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax})
+	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax, Logger: n.config.Logger})
 	if err != nil {
 		return fmt.Errorf("auth: read the log: %w", err)
 	}

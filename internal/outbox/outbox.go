@@ -195,7 +195,7 @@ func Open(ctx context.Context, config Config) (*Hooks, error) {
 		ended:   map[string]chan struct{}{},
 	}
 	h.state = &state{changed: h.signal}
-	log, err := live.Open(ctx, config.Engine, h.state, live.Options{Now: config.Now})
+	log, err := live.Open(ctx, config.Engine, h.state, live.Options{Now: config.Now, Logger: config.Logger})
 	if err != nil {
 		return nil, fmt.Errorf("outbox: open log: %w", err)
 	}

@@ -27,8 +27,8 @@ type Machine[Q, R any] interface {
 
 // Streamed is a machine that can restore a state that is not in memory as a whole.
 type Streamed interface {
-	// RestoreFrom is Restore for a state of so many bytes. They are verified when the reader says io.EOF: after any other error the machine
-	// has the state that it had.
+	// RestoreFrom is Restore for a state of so many bytes. After an error the machine has the state
+	// that it had before.
 	RestoreFrom(state io.Reader, bytes int64) error
 }
 

@@ -1,6 +1,7 @@
 package sharedlog
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -131,6 +132,29 @@ func DecodeHead(data []byte) (*Head, error) {
 			Correction{int64(binary.LittleEndian.Uint64(data[at:])), int64(binary.LittleEndian.Uint64(data[at+8:]))})
 	}
 	return h, nil
+}
+
+// ReadHead reads the head of the snapshot in a file. The error wraps ErrDamaged if it is invalid.
+func ReadHead(file io.ReaderAt) (*Head, error) {
+	data, err := io.ReadAll(io.NewSectionReader(file, 0, HeadBytesMax))
+	if err != nil {
+		return nil, err
+	}
+	return DecodeHead(data)
+}
+
+// Verify reads the state that follows the head in a file of the given size. The error wraps
+// ErrDamaged if the state does not match its hash.
+func (h *Head) Verify(file io.ReaderAt, size int64) error {
+	sum := sha256.New()
+	state := io.NewSectionReader(file, int64(h.Bytes), size-int64(h.Bytes))
+	if _, err := io.Copy(sum, state); err != nil {
+		return err
+	}
+	if Hash(sum.Sum(nil)) != h.StateHash {
+		return fmt.Errorf("%w: state of the snapshot at slot %d does not match its hash", ErrDamaged, h.Slot)
+	}
+	return nil
 }
 
 // HeadBytesMax is the most that the head of a snapshot has.

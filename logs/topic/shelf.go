@@ -46,7 +46,7 @@ func openShelf(ctx context.Context, dir string, options Options) (*shelf, error)
 	if options.segmentBytes > 0 {
 		t.most = options.segmentBytes
 	}
-	t.log, err = live.Open(ctx, engine, t, live.Options{Now: options.Now, BatchBytesMax: slotBytesMax})
+	t.log, err = live.Open(ctx, engine, t, live.Options{Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), engine.Close())
 	}

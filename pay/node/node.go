@@ -123,7 +123,7 @@ func (n *Node) open(ctx context.Context) error {
 		}
 		sh.engine = engine
 		n.shards = append(n.shards, sh)
-		sh.log, err = live.Open(ctx, engine, machine{sh}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax})
+		sh.log, err = live.Open(ctx, engine, machine{sh}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax, Logger: n.config.Logger})
 		if err != nil {
 			return fmt.Errorf("pay: read log of shard %d: %w", i, err)
 		}

@@ -179,7 +179,7 @@ func (n *Node) begin(ctx context.Context) error {
 	}
 	n.engine = engine
 	n.config.Logger.Info("reading the log", "found", report)
-	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax})
+	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax, Logger: n.config.Logger})
 	if err != nil {
 		return fmt.Errorf("search: read log: %w", err)
 	}

@@ -108,7 +108,7 @@ func Open(ctx context.Context, options Options) (*Node, error) {
 	}
 	options.Logger.Info("control log opened", "found", report.String())
 	n.file = file
-	n.live, err = live.Open(ctx, file, machine{n}, live.Options{Now: options.Now, BatchBytesMax: slotBytesMax})
+	n.live, err = live.Open(ctx, file, machine{n}, live.Options{Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("control: read log: %w", err), file.Close())
 	}

@@ -113,6 +113,7 @@ func (r Report) String() string {
 // Log is an open log. Its methods may be called by any number of goroutines; reads wait for no write. It keeps 8 bytes of
 // memory per slot and one open file per segment.
 type Log struct {
+	dir          string
 	files        fileSystem
 	lock         io.Closer
 	random       io.Reader
@@ -122,6 +123,7 @@ type Log struct {
 
 	keep     sync.Mutex // serialises snapshots and trims, and is taken before write: slots are created meanwhile
 	snapshot uint64     // slot of the newest snapshot, 0 without; guarded by keep
+	damaged  bool       // that snapshot was abandoned; guarded by keep
 
 	write  sync.Mutex
 	failed error  // what ended writing; guarded by write
@@ -145,6 +147,7 @@ func Open(dir string, options Options) (*Log, Report, error) {
 
 func open(dir string, options Options) (*Log, Report, error) {
 	l := &Log{
+		dir:          dir,
 		files:        options.files,
 		random:       options.Rand,
 		segmentBytes: cmp.Or(options.SegmentBytes, SegmentBytes),

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -261,6 +262,9 @@ func (l *Log) Trim(slot uint64) error {
 	if slot <= l.First() {
 		return nil
 	}
+	if l.damaged {
+		return fmt.Errorf("filelog: trim below slot %d: the snapshot is damaged", slot)
+	}
 	if slot > l.snapshot+1 {
 		return fmt.Errorf("filelog: trim below slot %d: the newest snapshot is of slot %d", slot, l.snapshot)
 	}
@@ -362,7 +366,7 @@ func (l *Log) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte)
 		return fmt.Errorf("filelog: save a snapshot of slot %d: %w", slot, err)
 	}
 	old := l.snapshot
-	l.snapshot = slot
+	l.snapshot, l.damaged = slot, false
 	if old > 0 && old < slot {
 		if err := l.files.remove(fileName(old, snapshotSuffix)); err != nil {
 			return fmt.Errorf("filelog: remove the snapshot of slot %d: %w", old, err)
@@ -389,7 +393,7 @@ func (l *Log) LoadSnapshot(ctx context.Context) ([]byte, error) {
 func (l *Log) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 	l.keep.Lock()
 	defer l.keep.Unlock()
-	if l.snapshot == 0 {
+	if l.snapshot == 0 || l.damaged {
 		return nil, fmt.Errorf("filelog: %w: no snapshot", sharedlog.ErrAbsent)
 	}
 	f, err := l.files.open(fileName(l.snapshot, snapshotSuffix), false)
@@ -397,4 +401,28 @@ func (l *Log) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 		return nil, fmt.Errorf("filelog: open snapshot: %w", err)
 	}
 	return f, nil
+}
+
+// SnapshotFile returns the path of the newest snapshot, for messages.
+func (l *Log) SnapshotFile() string {
+	l.keep.Lock()
+	defer l.keep.Unlock()
+	return filepath.Join(l.dir, fileName(l.snapshot, snapshotSuffix))
+}
+
+// AbandonSnapshot implements live.Recoverer. Trim deletes only entire segments, so a trimmed log may
+// still have all its slots on disk. In that case they become readable again until the next Trim.
+// No file changes.
+func (l *Log) AbandonSnapshot(context.Context) error {
+	l.keep.Lock()
+	defer l.keep.Unlock()
+	l.write.Lock()
+	defer l.write.Unlock()
+	l.read.Lock()
+	defer l.read.Unlock()
+	l.damaged = true
+	if l.segments[0].first == 1 {
+		l.floor = 1
+	}
+	return nil
 }

@@ -1,13 +1,11 @@
 package live
 
 import (
-	"cmp"
+	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"dongne/internal/sharedlog"
 )
@@ -42,114 +40,146 @@ func (l *Log[Q, R]) skip(ctx context.Context, trimmed error) error {
 	return err
 }
 
-// install restores the newest snapshot, when there is one beyond the replica's slot.
+// Recoverer is a SnapshotStore that can help when its snapshot is damaged.
+type Recoverer interface {
+	// AbandonSnapshot stops using the newest snapshot. Afterwards LoadSnapshot returns another copy
+	// if there is one, and Get returns trimmed slots again if the store still has all of them.
+	AbandonSnapshot(ctx context.Context) error
+}
+
+// damagedSnapshot is the error for a snapshot that does not match its checksums.
+type damagedSnapshot struct{ error }
+
+func (d damagedSnapshot) Unwrap() error { return d.error }
+
+// install restores the newest snapshot, when there is one beyond the replica's slot. If it is
+// damaged, install uses another copy or leaves the replica to read the log. It fails if neither is
+// possible.
 func (l *Log[Q, R]) install(ctx context.Context) error {
 	store, ok := l.engine.(SnapshotStore)
 	if !ok {
 		return nil
 	}
-	s, done, err := l.load(ctx, store)
+	damage := l.installNewest(ctx, store)
+	if !errors.As(damage, &damagedSnapshot{}) {
+		return damage
+	}
+	if file, ok := store.(interface{ SnapshotFile() string }); ok {
+		damage = fmt.Errorf("%s: %w", file.SnapshotFile(), damage)
+	}
+	if recoverer, ok := store.(Recoverer); ok {
+		if err := recoverer.AbandonSnapshot(ctx); err != nil {
+			return errors.Join(damage, err)
+		}
+		err := l.installNewest(ctx, store)
+		if err != nil && !errors.As(err, &damagedSnapshot{}) {
+			return err
+		}
+	}
+	next := l.replica.Last().Slot + 1
+	if _, err := l.engine.Get(ctx, next); errors.Is(err, sharedlog.ErrTrimmed) {
+		return fmt.Errorf("sharedlog: the snapshot is damaged and cannot be rebuilt, because slot %d "+
+			"was trimmed from the log; restore a backup: %w", next, damage)
+	}
+	l.options.Logger.Warn("the snapshot is damaged; rebuilding the state from the log",
+		"from_slot", next, "error", damage)
+	l.rebuilt = true
+	return nil
+}
+
+// replaceSnapshot overwrites a damaged snapshot with the rebuilt state. Open calls it before run.
+func (l *Log[Q, R]) replaceSnapshot(ctx context.Context) {
+	snapshot, ok := l.replica.Snapshot()
+	if !ok || snapshot.Slot == 0 {
+		return
+	}
+	if err := save(ctx, l.engine.(SnapshotStore), snapshot); err != nil {
+		l.options.Logger.Warn("the damaged snapshot could not be replaced", "error", err)
+	}
+}
+
+func save(ctx context.Context, store SnapshotStore, snapshot *sharedlog.Snapshot) error {
+	if parts, ok := store.(PartsStore); ok {
+		return parts.SaveSnapshotParts(ctx, snapshot.Slot, snapshot.EncodeHead(), snapshot.State)
+	}
+	return store.SaveSnapshot(ctx, snapshot.Slot, snapshot.Encode())
+}
+
+// installNewest restores the newest snapshot. The machine sees it only after it has been verified.
+func (l *Log[Q, R]) installNewest(ctx context.Context, store SnapshotStore) error {
+	file, err := l.openSnapshot(ctx, store)
 	if errors.Is(err, sharedlog.ErrAbsent) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("sharedlog: load snapshot: %w", named(store, err))
+		return loadError(err)
 	}
-	defer done()
-	if s.Slot <= l.replica.Last().Slot {
-		return nil
-	}
-	slot, err := l.engine.Get(ctx, s.Slot)
-	switch {
-	case err == nil && sharedlog.Sum(slot) != s.Hash:
-		return fmt.Errorf("sharedlog: %w: the snapshot at slot %d was not taken from this log", sharedlog.ErrDamaged, s.Slot)
-	case errors.Is(err, sharedlog.ErrAbsent): // whoever went on behind it would write a log of his own
-		return fmt.Errorf("sharedlog: %w, which lacks slot %d: it was emptied, or restored from an older backup; restore a newer one, "+
-			"or move the file \"snapshot\" of this log out of the data directory to go on from what the log holds", sharedlog.ErrAhead, s.Slot)
-	case err != nil && !errors.Is(err, sharedlog.ErrTrimmed):
-		return fmt.Errorf("sharedlog: verify snapshot at slot %d: %w", s.Slot, err)
-	}
-	err = l.replica.Install(s)
-	if state, ok := s.Stream.(*verified); ok && err != nil {
-		err = cmp.Or(state.wrong(), err) // what is damaged may not even be readable
-	}
-	return named(store, err)
-}
-
-// load returns the newest snapshot, and what to do when it has been installed.
-func (l *Log[Q, R]) load(ctx context.Context, store SnapshotStore) (s *sharedlog.Snapshot, done func(), err error) {
-	files, ok := store.(FileStore)
-	if !ok || !l.streamed {
-		data, err := store.LoadSnapshot(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-		s, err = sharedlog.DecodeSnapshot(data)
-		return s, func() {}, err
-	}
-	file, err := files.OpenSnapshot(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	if s, err = stream(file); err != nil {
-		return nil, nil, errors.Join(err, file.Close())
-	}
-	return s, func() { file.Close() }, nil
-}
-
-// named adds which file it is, if that is damaged.
-func named(store SnapshotStore, err error) error {
-	if file, ok := store.(interface{ SnapshotFile() string }); ok && errors.Is(err, sharedlog.ErrDamaged) {
-		return fmt.Errorf("%s: %w", file.SnapshotFile(), err)
-	}
-	return err
-}
-
-// stream returns the snapshot that is in a file.
-func stream(file sharedlog.SnapshotFile) (*sharedlog.Snapshot, error) {
+	defer file.Close()
 	size, err := file.Size()
 	if err != nil {
-		return nil, err
+		return loadError(err)
 	}
-	start := make([]byte, min(size, sharedlog.HeadBytesMax))
-	if _, err := file.ReadAt(start, 0); err != nil && err != io.EOF {
-		return nil, err
-	}
-	head, err := sharedlog.DecodeHead(start)
+	head, err := sharedlog.ReadHead(file)
 	if err != nil {
-		return nil, err
+		return loadError(err)
 	}
-	s, left := &head.Snapshot, size-int64(head.Bytes)
-	s.Stream, s.Left = verify(file, head, left), left
-	return s, nil
-}
-
-// verified is a state that says io.EOF only if it has its hash.
-type verified struct {
-	io.Reader
-	wrong func() error // waits for the hash
-}
-
-// verify returns the state behind the head of a file. Its hash is computed meanwhile: on another processor, if there is one.
-func verify(file io.ReaderAt, head *sharedlog.Head, size int64) *verified {
-	state := func() io.Reader { return io.NewSectionReader(file, int64(head.Bytes), size) }
-	found := make(chan error, 1)
-	go func() {
-		sum := sha256.New()
-		_, err := io.Copy(sum, state())
-		if err == nil && sharedlog.Hash(sum.Sum(nil)) != head.StateHash {
-			err = fmt.Errorf("%w: state of the snapshot at slot %d does not match its hash", sharedlog.ErrDamaged, head.Slot)
-		}
-		found <- err
-	}()
-	return &verified{state(), sync.OnceValue(func() error { return <-found })}
-}
-
-// Read implements io.Reader.
-func (v *verified) Read(p []byte) (int, error) {
-	n, err := v.Reader.Read(p)
-	if err == io.EOF {
-		err = cmp.Or(v.wrong(), err)
+	if head.Slot <= l.replica.Last().Slot {
+		return nil
 	}
-	return n, err
+	if err := l.checkAgainstLog(ctx, head); err != nil {
+		return err
+	}
+	if err := head.Verify(file, size); err != nil {
+		return loadError(err)
+	}
+	s := &head.Snapshot
+	if loaded, ok := file.(loadedSnapshot); ok {
+		s.State = loaded.data[head.Bytes:]
+	} else {
+		s.Left = size - int64(head.Bytes)
+		s.Stream = io.NewSectionReader(file, int64(head.Bytes), s.Left)
+	}
+	return l.replica.Install(s)
 }
+
+func loadError(err error) error {
+	if errors.Is(err, sharedlog.ErrDamaged) {
+		return damagedSnapshot{err}
+	}
+	return fmt.Errorf("sharedlog: load snapshot: %w", err)
+}
+
+// checkAgainstLog rejects a snapshot of another log or of a slot that the log lacks. Rebuilding
+// would be wrong in both cases: it would hide that the log has lost acknowledged writes.
+func (l *Log[Q, R]) checkAgainstLog(ctx context.Context, head *sharedlog.Head) error {
+	slot, err := l.engine.Get(ctx, head.Slot)
+	switch {
+	case err == nil && sharedlog.Sum(slot) != head.Hash:
+		return fmt.Errorf("sharedlog: %w: the snapshot at slot %d was not taken from this log", sharedlog.ErrDamaged, head.Slot)
+	case errors.Is(err, sharedlog.ErrAbsent):
+		return fmt.Errorf("sharedlog: %w, which lacks slot %d: it was emptied, or restored from an older backup; restore a newer one, "+
+			"or move the file \"snapshot\" of this log out of the data directory to go on from what the log holds", sharedlog.ErrAhead, head.Slot)
+	case err != nil && !errors.Is(err, sharedlog.ErrTrimmed):
+		return fmt.Errorf("sharedlog: verify snapshot at slot %d: %w", head.Slot, err)
+	}
+	return nil
+}
+
+// openSnapshot opens the newest snapshot. It is read into memory unless the machine can stream it.
+func (l *Log[Q, R]) openSnapshot(ctx context.Context, store SnapshotStore) (sharedlog.SnapshotFile, error) {
+	if files, ok := store.(FileStore); ok && l.streamed {
+		return files.OpenSnapshot(ctx)
+	}
+	data, err := store.LoadSnapshot(ctx)
+	return loadedSnapshot{bytes.NewReader(data), data}, err
+}
+
+// loadedSnapshot is a sharedlog.SnapshotFile in memory.
+type loadedSnapshot struct {
+	io.ReaderAt
+	data []byte
+}
+
+func (s loadedSnapshot) Size() (int64, error) { return int64(len(s.data)), nil }
+
+func (s loadedSnapshot) Close() error { return nil }

@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"slices"
 	"sync"
@@ -51,6 +52,7 @@ type Options struct {
 	BatchBytesMax    int              // bytes of a slot; 1 MiB
 	BatchRequestsMax int              // requests of a slot; 1024
 	QueueMax         int              // requests that wait for a slot, beyond which they are refused; 8192
+	Logger           *slog.Logger     // receives the warning about a damaged snapshot; slog.Default()
 	// Pause waits before try number attempt (from 1) of an operation whose outcome was unknown, until ctx ends.
 	Pause func(ctx context.Context, attempt int)
 }
@@ -65,6 +67,7 @@ func (o Options) withDefaults() Options {
 	if o.Pause == nil {
 		o.Pause = backOff
 	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	o.BatchBytesMax = cmp.Or(o.BatchBytesMax, BatchBytesMax)
 	o.BatchRequestsMax = cmp.Or(o.BatchRequestsMax, BatchRequestsMax)
 	o.QueueMax = cmp.Or(o.QueueMax, QueueMax)
@@ -76,6 +79,7 @@ type Log[Q, R any] struct {
 	engine    Engine
 	exclusive bool
 	streamed  bool // the machine is
+	rebuilt   bool // a damaged snapshot was skipped
 	options   Options
 	replica   *sharedlog.Replica[Q, R] // owned by run
 	ctx       context.Context          // ends when Close begins: no more pauses
@@ -113,7 +117,8 @@ const (
 )
 
 // Open brings machine up to the end of the log (the newest snapshot and the slots after it, or all slots) and starts to
-// serve it. ctx bounds the opening alone. The engine stays the caller's to close, after the Log.
+// serve it. If the snapshot is damaged and the log is complete, it logs a warning, reads the log and
+// replaces the snapshot. ctx bounds the opening alone. The engine stays the caller's to close, after the Log.
 func Open[Q, R any](ctx context.Context, engine Engine, machine sharedlog.Machine[Q, R], options Options) (*Log[Q, R], error) {
 	options = options.withDefaults()
 	e, ok := engine.(Exclusive)
@@ -142,6 +147,9 @@ func Open[Q, R any](ctx context.Context, engine Engine, machine sharedlog.Machin
 	}
 	if err := l.replay(ctx); err != nil {
 		return nil, fmt.Errorf("sharedlog: replay: %w", err)
+	}
+	if l.rebuilt {
+		l.replaceSnapshot(ctx)
 	}
 	l.observe()
 	l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -259,10 +267,7 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	if snapshot.Slot == 0 {
 		return 0, nil
 	}
-	if parts, ok := store.(PartsStore); ok {
-		return snapshot.Slot, parts.SaveSnapshotParts(ctx, snapshot.Slot, snapshot.EncodeHead(), snapshot.State)
-	}
-	return snapshot.Slot, store.SaveSnapshot(ctx, snapshot.Slot, snapshot.Encode())
+	return snapshot.Slot, save(ctx, store, snapshot)
 }
 
 // Close lets the requests that wait finish, refuses new ones, and returns when the last is answered. A request whose

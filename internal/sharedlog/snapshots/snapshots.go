@@ -64,6 +64,7 @@ type Log interface {
 type Set struct {
 	Objects Objects
 	Log     func() Log
+	Damaged func(error) // if not nil, Copy calls it for each snapshot that it skips
 }
 
 // Stored is a snapshot in the store.
@@ -81,7 +82,10 @@ func (s *Stored) Takes(bytes int64) int64 {
 }
 
 // List returns the snapshots of this log, the newest first.
-func (s *Set) List(ctx context.Context) (all []*Stored, err error) {
+func (s *Set) List(ctx context.Context) ([]*Stored, error) { return s.list(ctx, func(error) {}) }
+
+// list is List, and calls skipped for each head that cannot be decoded.
+func (s *Set) list(ctx context.Context, skipped func(error)) (all []*Stored, err error) {
 	names, err := s.Objects.Names(ctx, heads, heads+":") // which comes after all digits
 	if err != nil {
 		return nil, err
@@ -97,6 +101,7 @@ func (s *Set) List(ctx context.Context) (all []*Stored, err error) {
 		}
 		found, err := decode(strings.TrimPrefix(name, heads), data)
 		if err != nil { // it is of a later version, perhaps
+			skipped(fmt.Errorf("snapshots: %s: %w", name, err))
 			continue
 		}
 		if ours, err := of(ctx, log, found.Head); err != nil {
@@ -152,7 +157,7 @@ func (s *Set) Load(ctx context.Context) ([]byte, error) {
 
 // Copy writes the state of the snapshot that Load returns. begin is called for each that is tried: what was written before it was not whole.
 func (s *Set) Copy(ctx context.Context, begin func(*Stored) (io.Writer, error)) error {
-	all, err := s.List(ctx)
+	all, err := s.list(ctx, s.report)
 	if err != nil {
 		return err
 	}
@@ -168,9 +173,16 @@ func (s *Set) Copy(ctx context.Context, begin func(*Stored) (io.Writer, error)) 
 		if !errors.Is(err, sharedlog.ErrDamaged) && !errors.Is(err, sharedlog.ErrAbsent) {
 			return err
 		}
+		s.report(err)
 		failed = err // an older one does as well
 	}
 	return failed
+}
+
+func (s *Set) report(damage error) {
+	if s.Damaged != nil {
+		s.Damaged(damage)
+	}
 }
 
 // read writes the state of a snapshot to w, and verifies it.

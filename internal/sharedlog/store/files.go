@@ -59,7 +59,7 @@ func (s *files) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byt
 // SnapshotFile names the file, should it be damaged.
 func (s *files) SnapshotFile() string { return filepath.Join(s.dir, snapshotName) }
 
-// OpenSnapshot implements live.FileStore. Who uses the state verifies it, and names the file.
+// OpenSnapshot implements live.FileStore. The caller verifies the state.
 func (s *files) OpenSnapshot(context.Context) (sharedlog.SnapshotFile, error) {
 	file, err := os.Open(s.SnapshotFile())
 	if errors.Is(err, os.ErrNotExist) {

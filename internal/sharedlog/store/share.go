@@ -55,6 +55,9 @@ func (s *Store) set(name, beside string) (set snapshots.Set) {
 	} else {
 		set.Objects = s.etcd.Objects(prefix)
 	}
+	set.Damaged = func(err error) {
+		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "error", err)
+	}
 	set.Log = func() snapshots.Log {
 		log, err := s.inStore(name)
 		if err != nil {
@@ -95,7 +98,7 @@ func (l *sharedLog) LoadSnapshot(ctx context.Context) ([]byte, error) {
 func (l *sharedLog) OpenSnapshot(ctx context.Context) (sharedlog.SnapshotFile, error) {
 	file, err := l.files.OpenSnapshot(ctx)
 	if err == nil {
-		head, err := headOf(file)
+		head, err := sharedlog.ReadHead(file)
 		if err != nil {
 			return nil, errors.Join(err, file.Close())
 		}
@@ -112,12 +115,14 @@ func (l *sharedLog) OpenSnapshot(ctx context.Context) (sharedlog.SnapshotFile, e
 	return l.files.OpenSnapshot(ctx)
 }
 
-func headOf(file io.ReaderAt) (*sharedlog.Head, error) {
-	data, err := io.ReadAll(io.NewSectionReader(file, 0, sharedlog.HeadBytesMax))
-	if err != nil {
-		return nil, err
+// AbandonSnapshot implements live.Recoverer. It deletes the snapshot of this process, so that the
+// shared one is used.
+func (l *sharedLog) AbandonSnapshot(context.Context) error {
+	err := os.Remove(l.SnapshotFile())
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
 	}
-	return sharedlog.DecodeHead(data)
+	return err
 }
 
 // fetch makes the snapshot that all share that of this process.
@@ -178,7 +183,7 @@ func (l *sharedLog) own(ctx context.Context, f func(head *sharedlog.Head, file i
 	if err != nil {
 		return err
 	}
-	head, err := headOf(file)
+	head, err := sharedlog.ReadHead(file)
 	if err != nil {
 		return err
 	}

@@ -266,7 +266,7 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// A log in etcd starts again from its snapshot; a damaged one is refused, by name; what was left unfinished is removed.
+// A log in etcd starts again from its snapshot; a damaged one is named in a warning and replaced; what was left unfinished is removed.
 func TestSnapshotFile(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, "etcd://"+etcdtest.Start(t, 1).Endpoints()[0], dir)
@@ -315,9 +315,14 @@ func TestSnapshotFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		data[at] ^= 1
-		_, err := live.Open(t.Context(), engine, &enginetest.Journal{}, live.Options{})
-		if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), path) {
-			t.Errorf("byte %d flipped: %v, want %v and the file's name", at, err, sharedlog.ErrDamaged)
+		said, rebuilt := &bytes.Buffer{}, &enginetest.Journal{}
+		log, err := live.Open(t.Context(), engine, rebuilt, live.Options{Logger: slog.New(slog.NewTextHandler(said, nil))})
+		if err != nil {
+			t.Fatalf("byte %d flipped: %v", at, err)
+		}
+		log.Close()
+		if len(rebuilt.Items()) != 5 || !strings.Contains(said.String(), path) {
+			t.Errorf("byte %d flipped: items %v, log %q; want 5 items and the file's name", at, rebuilt.Items(), said)
 		}
 	}
 }

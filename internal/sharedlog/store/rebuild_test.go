@@ -1,0 +1,159 @@
+package store_test
+
+import (
+	"bytes"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/store"
+)
+
+// writeWithSnapshot appends three items, a snapshot and a fourth item.
+func writeWithSnapshot(t *testing.T, engine store.Log) {
+	t.Helper()
+	log, err := live.Open(t.Context(), engine, &enginetest.Journal{}, live.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	for _, item := range []string{"a", "b", "c", "d"} {
+		_, err := log.Propose(t.Context(), item)
+		if err == nil && item == "c" {
+			_, err = log.Snapshot(t.Context())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func flipLastByte(t *testing.T, path string) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data[len(data)-1] ^= 1
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// reopen starts a process on the log, and returns its items and what it logged.
+func reopen(t *testing.T, where, dir string) (items, logged string, err error) {
+	t.Helper()
+	var lines bytes.Buffer
+	logger := slog.New(slog.NewTextHandler(&lines, nil))
+	s := open(t, where, dir)
+	if err := s.Await(t.Context(), logger); err != nil {
+		t.Fatal(err)
+	}
+	engine, _ := openLog(t, s, "shard-0")
+	defer engine.Close()
+	var journal enginetest.Journal
+	log, err := live.Open(t.Context(), engine, &journal, live.Options{Logger: logger})
+	if err != nil {
+		return "", "", err
+	}
+	return strings.Join(journal.Items(), ""), lines.String(), log.Close()
+}
+
+// wantRebuilt checks that the first start warns, and that the second one finds a good snapshot.
+func wantRebuilt(t *testing.T, where, dir string) {
+	t.Helper()
+	for _, wantWarning := range []bool{true, false} {
+		items, logged, err := reopen(t, where, dir)
+		if err != nil || items != "abcd" || strings.Contains(logged, "snapshot is damaged") != wantWarning {
+			t.Errorf("items %q, log %q, %v; want abcd, warning %v", items, logged, err, wantWarning)
+		}
+	}
+}
+
+func wantUnrecoverable(t *testing.T, where, dir string) {
+	t.Helper()
+	if _, _, err := reopen(t, where, dir); err == nil || !strings.Contains(err.Error(), "restore a backup") {
+		t.Errorf("open a trimmed log with a damaged snapshot: %v", err)
+	}
+}
+
+func TestDamagedSnapshotInFiles(t *testing.T) {
+	damage := func(t *testing.T, shorten func(*filelog.Log) error) string {
+		dir := t.TempDir()
+		engine, _ := openLog(t, open(t, "file", dir), "shard-0")
+		defer engine.Close()
+		writeWithSnapshot(t, engine)
+		if err := shorten(engine.(*filelog.Log)); err != nil {
+			t.Fatal(err)
+		}
+		flipLastByte(t, engine.(*filelog.Log).SnapshotFile())
+		return dir
+	}
+	t.Run("complete", func(t *testing.T) {
+		wantRebuilt(t, "file", damage(t, func(*filelog.Log) error { return nil }))
+	})
+	t.Run("trimmed but still on disk", func(t *testing.T) {
+		wantRebuilt(t, "file", damage(t, func(log *filelog.Log) error { return log.Trim(3) }))
+	})
+	t.Run("purged", func(t *testing.T) {
+		wantUnrecoverable(t, "file", damage(t, func(log *filelog.Log) error {
+			data, err := log.LoadSnapshot(t.Context())
+			if err == nil {
+				err = log.SaveSnapshot(t.Context(), 4, data)
+			}
+			if err == nil {
+				err = log.Trim(5)
+			}
+			if err != nil {
+				return err
+			}
+			return log.Purge()
+		}))
+	})
+}
+
+func TestDamagedSnapshotInEtcd(t *testing.T) {
+	for name, c := range map[string]struct {
+		trim, damageShared bool
+		check              func(t *testing.T, where, dir string)
+	}{
+		"own copy":                 {false, false, wantRebuilt},
+		"own copy, log trimmed":    {true, false, wantRebuilt},
+		"both copies":              {false, true, wantRebuilt},
+		"both copies, log trimmed": {true, true, wantUnrecoverable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			where, dir := "etcd://"+etcdtest.Start(t, 1).Endpoints()[0], t.TempDir()
+			s := open(t, where, dir)
+			engine, _ := openLog(t, s, "shard-0")
+			defer engine.Close()
+			writeWithSnapshot(t, engine)
+			s.Tend(t.Context(), slog.New(slog.DiscardHandler))
+			if c.trim {
+				if err := engine.(sharedLog).Trim(t.Context(), 3); err != nil {
+					t.Fatal(err)
+				}
+			}
+			flipLastByte(t, filepath.Join(dir, "shard-0", "snapshot"))
+			if c.damageShared {
+				cluster, prefix := s.Etcd()
+				objects := cluster.Objects(prefix + "/shard-0/snapshots")
+				names, err := objects.Names(t.Context(), "state/", "state0")
+				if err != nil || len(names) != 1 {
+					t.Fatalf("parts of the shared snapshot: %q, %v", names, err)
+				}
+				if err := objects.Put(t.Context(), names[0], []byte("garbage")); err != nil {
+					t.Fatal(err)
+				}
+				c.check(t, where, t.TempDir()) // a new process has only the shared copy
+			}
+			c.check(t, where, dir)
+		})
+	}
+}
