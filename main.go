@@ -60,7 +60,9 @@ var specs embed.FS
 
 func main() {
 	project.Command(os.Args[1:])
-	backup.MainAll(variables(), servicesAndExamples())
+	backup.MainAll(variables(), servicesAndExamples(), func(ctx context.Context, service string) (string, func(), error) {
+		return gateway.FindExecutable(ctx, module, service)
+	})
 	var named, flags []string
 	for _, arg := range os.Args[1:] {
 		if strings.HasPrefix(arg, "-") {

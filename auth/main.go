@@ -70,7 +70,7 @@ var vars = append(slices.Concat(serve.Common("auth", 8081), store.Vars, node.Var
 )
 
 func main() {
-	backup.Main("auth", vars)
+	backup.MainWithCounter("auth", vars, node.NewCounter())
 	serve.Main("auth: log-ins, tokens, and who may come in\n\n"+backup.Help, vars, run)
 }
 

@@ -76,7 +76,7 @@ var vars = append(append(serve.Common("chat", 8082), store.Vars...),
 
 func main() {
 	cli.Commands(serve.Env(vars, os.Getenv)).Main()
-	backup.Main("chat", vars)
+	backup.MainWithCounter("chat", vars, node.NewCounter())
 	serve.Main("chat: rooms, history, one resumable stream for each user\n\n"+cli.Help+"\n"+backup.Help, vars, run)
 }
 

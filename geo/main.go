@@ -27,6 +27,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"dongne/geo/api"
@@ -59,7 +60,7 @@ var vars = append(serve.Common("geo", 8083),
 
 func main() {
 	cli.Commands.Main()
-	backup.Main("geo", vars)
+	backup.MainWithCounter("geo", vars, &datasetCounter{})
 	serve.Main("geo: in which neighbourhood a point lies, and how it looks\n\n"+
 		"With arguments it does something else: generate, build, narrow, lookup, diff; each takes -h. "+backup.Help, vars, run)
 }
@@ -114,3 +115,15 @@ func changed(before, after *region.Coverage) float64 { return diff.Compare(befor
 func service(a *archive.Archive) serve.Service {
 	return serve.Service{Name: "geo", OpenAPI: openapi, Routes: api.Routes(a, serve.Page(page)), Streams: api.Streams, Refusals: api.Refusals}
 }
+
+// datasetCounter is the backup.Counter of geo.
+type datasetCounter struct{ datasets int }
+
+func (c *datasetCounter) Add(item backup.Item) error {
+	if strings.HasPrefix(item.Name, "versions/") && strings.HasSuffix(item.Name, ".geo") {
+		c.datasets++
+	}
+	return nil
+}
+
+func (c *datasetCounter) Summary() (string, error) { return backup.Count(c.datasets, "dataset"), nil }

@@ -68,7 +68,7 @@ var vars = append(append(serve.Common("logs", 8086), aws.Vars...),
 
 func main() {
 	cli.Commands.Main()
-	backup.Main("logs", vars)
+	backup.MainWithCounter("logs", vars, &store.Counter{})
 	serve.Main("logs: keeps log lines, and finds them\n\n"+
 		"With arguments it asks a running logs: ingest FILE… sends lines, search 'QUERY' finds them, delete 'QUERY' deletes them. "+backup.Help, vars, run)
 }

@@ -48,7 +48,7 @@ var vars = append(append(serve.Common("pay", 8085), store.Vars...),
 )
 
 func main() {
-	backup.Main("pay", vars)
+	backup.MainWithCounter("pay", vars, &node.Counter{})
 	if done, err := offline(os.Args[1:], os.Getenv, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

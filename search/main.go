@@ -72,7 +72,7 @@ var vars = append(append(serve.Common("search", 8084), store.Vars...),
 
 func main() {
 	cli.Commands.Main()
-	backup.Main("search", vars)
+	backup.MainWithCounter("search", vars, node.NewCounter())
 	serve.Main("search: finds listings, by what people type and where they are\n\n"+
 		"With arguments it does something else: generate makes up listings, load FILE… sends them to a running search, find 'WORDS' asks it. "+backup.Help, vars, run)
 }

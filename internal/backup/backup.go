@@ -20,6 +20,12 @@
 //
 // Of logs in an etcd, all keys are read as they were at one revision.
 //
+// # Where to start
+//
+// A backup finds where each service has its data (source.go), verifies and counts it (scan.go), and
+// writes it (write.go). A restore unpacks the archive into a staging directory (stage.go, unpack.go),
+// makes all checks, and only then writes to etcd and the data directory (restore.go).
+//
 // # The archive
 //
 // A header, and chunks. Integers are little endian.
@@ -45,6 +51,9 @@
 //
 //	files/pay/shard-0/…     a file below DATA_DIR of the gateway; a service's own is its folder there
 //	keys/pay/shard-0/slot/… a key in etcd, below the service's prefix, and its value
+//
+// The keys of a service start with its marker (see package store). Archives of earlier versions have
+// no markers, and may list a key under several services (assign.go).
 package backup
 
 import (
@@ -52,6 +61,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -63,12 +73,14 @@ import (
 const usage = `Usage:
 
   NAME backup FILE       copies all that NAME keeps, as it is at one moment, while it runs; - is the standard output
+                         it prints what it saved, and fails if it cannot save all data
                          -to KEY: only the holder of the private key can read it
   NAME restore FILE      puts it back, where nothing is yet; - is the standard input
+                         if it is interrupted, run the same command again
                          -expect HASH: only what backup printed that hash of; -key FILE: the private key
   NAME backup-key FILE   makes a private key in FILE, and prints the KEY for backup -to
 
-The environment is that of NAME: what it keeps is in DATA_DIR, and in STORE if that is an etcd.
+Set DATA_DIR and STORE to the values that NAME runs with.
 `
 
 // Help is for the -h of the programs.
@@ -76,55 +88,89 @@ const Help = "backup FILE copies all that it keeps, while it runs, and restore F
 
 // place is where a program keeps its data.
 type place struct {
-	service string // "": the gateway, below whose folder those of the services are
-	dir     string
-	stores  map[string]*store.Store // of the services that may have their logs in an etcd
+	service  string   // "" for the gateway, whose directory has a subdirectory for each service
+	services []string // that can be restored
+	dir      string
+	store    string // for store.Open
+	hasStore bool   // the program has the variable STORE
+	inEtcd   bool
+
+	// newCounter returns nil if the service has no Counter.
+	newCounter func(ctx context.Context, service string) (Counter, error)
 }
 
-// Main does what the command line says and ends the process, if that begins with one of the commands. Otherwise it returns. vars are those of
-// the service.
-func Main(service string, vars []serve.Var) { one(service, vars).Main() }
+func (p place) dirOf(service string) string {
+	if p.service != "" {
+		return p.dir
+	}
+	return filepath.Join(p.dir, service)
+}
 
-// MainAll is Main for the gateway, below whose DATA_DIR the services have theirs.
-func MainAll(vars []serve.Var, services []string) { all(vars, services).Main() }
+// Main runs the command on the command line and exits, if that is backup, restore or backup-key.
+// Otherwise it returns. vars are the service's variables. A backup reports the number of records.
+func Main(service string, vars []serve.Var) { MainWithCounter(service, vars, nil) }
 
-func one(service string, vars []serve.Var) *terminal.Set {
-	return commands(service, func() (place, error) {
+// MainWithCounter is Main for a service that describes its data in its own terms.
+func MainWithCounter(service string, vars []serve.Var, counter Counter) {
+	one(service, vars, counter).Main()
+}
+
+// FindExecutable returns the path of a service's executable, and a function to call after its use.
+type FindExecutable func(ctx context.Context, service string) (path string, release func(), err error)
+
+// MainAll is Main for the gateway, whose DATA_DIR has a subdirectory for each service. It runs the
+// executables of the services to count their data.
+func MainAll(vars []serve.Var, services []string, find FindExecutable) {
+	all(vars, services, find).Main()
+}
+
+func one(service string, vars []serve.Var, counter Counter) *terminal.Set {
+	set := commands(service, func() (place, error) {
 		getenv := serve.Env(vars, os.Getenv)
-		p := place{service: service, dir: getenv("DATA_DIR")}
+		p := place{service: service, services: []string{service}, dir: getenv("DATA_DIR")}
+		p.newCounter = func(context.Context, string) (Counter, error) {
+			if counter == nil {
+				return nil, nil
+			}
+			return guard(counter), nil
+		}
 		if !slices.ContainsFunc(vars, func(v serve.Var) bool { return v.Name == "STORE" }) {
 			return p, nil
 		}
-		return p, p.open(store.Where(getenv), service)
+		return p.withStore(store.Where(getenv))
 	})
+	if counter != nil {
+		set.Funcs[countCommand] = serveCounter(counter)
+	}
+	return set
 }
 
-func all(vars []serve.Var, services []string) *terminal.Set {
+func all(vars []serve.Var, services []string, find FindExecutable) *terminal.Set {
 	return commands("dongne", func() (place, error) {
 		getenv := serve.Env(append(vars, store.Vars...), os.Getenv)
-		p := place{dir: getenv("DATA_DIR")}
-		return p, p.open(store.Where(getenv), services...)
+		p := place{services: services, dir: getenv("DATA_DIR")}
+		p.newCounter = func(ctx context.Context, service string) (Counter, error) {
+			if !slices.Contains(countedServices, service) {
+				return nil, nil
+			}
+			return startCounter(ctx, find, service)
+		}
+		return p.withStore(store.ForInstallation(store.Where(getenv)))
 	})
 }
 
-// open connects to the etcd where the services may have their logs, if STORE names one.
-func (p *place) open(where string, services ...string) error {
-	for _, service := range services {
-		s, err := store.Open(where, "", service)
-		if err != nil {
-			return fmt.Errorf("STORE: %w", err)
-		}
-		if cluster, _ := s.Etcd(); s.Shared() && cluster == nil {
-			return errors.New("STORE: this command copies files and keys in an etcd; of a table in DynamoDB make a backup there, while the services that use it are stopped")
-		}
-		if s.Shared() {
-			if p.stores == nil {
-				p.stores = map[string]*store.Store{}
-			}
-			p.stores[service] = s
-		}
+// withStore validates STORE and adds it to the place.
+func (p place) withStore(where string) (place, error) {
+	s, err := store.Open(where, "", "any")
+	if err != nil {
+		return p, fmt.Errorf("STORE: %w", err)
 	}
-	return nil
+	if cluster, _ := s.Etcd(); s.Shared() && cluster == nil {
+		return p, errors.New("STORE: this command supports files and etcd; for DynamoDB, stop the services " +
+			"and use DynamoDB's own backups")
+	}
+	p.store, p.hasStore, p.inEtcd = where, true, s.Shared()
+	return p, nil
 }
 
 // commands are those of a program; open says where its data is.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -85,7 +86,11 @@ func fill(t *testing.T, files map[string]string) (dir string) {
 	return dir
 }
 
-var gatewayVars = []serve.Var{{Name: "DATA_DIR"}}
+// gateway returns the commands of a gateway that has no executables of its services.
+func gateway(services ...string) *terminal.Set {
+	find := func(context.Context, string) (string, func(), error) { return "", nil, fs.ErrNotExist }
+	return all([]serve.Var{{Name: "DATA_DIR"}}, services, find)
+}
 
 // TestCommands backs up all services, and restores all or one, with and without a key. What is not the expected backup, or would overwrite
 // something, is refused, and leaves nothing.
@@ -95,7 +100,7 @@ func TestCommands(t *testing.T) {
 	for name, text := range files {
 		with[name] = text
 	}
-	dongne, geo := all(gatewayVars, []string{"geo", "pay"}), one("geo", serve.Common("geo", 1))
+	dongne, geo := gateway("geo", "pay"), one("geo", serve.Common("geo", 1), nil)
 	t.Setenv("DATA_DIR", fill(t, with))
 	out := t.TempDir()
 	file, secret := filepath.Join(out, "backup"), filepath.Join(out, "key")
@@ -131,7 +136,7 @@ func TestCommands(t *testing.T) {
 	}
 	t.Setenv("DATA_DIR", filepath.Join(out, "nowhere"))
 	say(t, geo, nil, "backup", filepath.Join(out, "other")).bad(t, "no such file")
-	say(t, one("chat", serve.Common("chat", 1)), nil, "restore", file).bad(t, "nothing of chat")
+	say(t, one("chat", serve.Common("chat", 1), nil), nil, "restore", file).bad(t, "no data of chat")
 	if left := tree(t, out); len(left) != 2+len(files) {
 		t.Errorf("there are %d files at the end", len(left))
 	}
@@ -139,7 +144,7 @@ func TestCommands(t *testing.T) {
 
 // TestInPlace: a folder that has to stay itself, as it holds programs that were built, gets the files.
 func TestInPlace(t *testing.T) {
-	geo := one("geo", serve.Common("geo", 1))
+	geo := one("geo", serve.Common("geo", 1), nil)
 	t.Setenv("DATA_DIR", fill(t, map[string]string{"a/b": "c"}))
 	stream := say(t, geo, nil, "backup", "-").good(t)
 	t.Setenv("DATA_DIR", fill(t, map[string]string{"programs/CACHEDIR.TAG": ""}))
@@ -154,10 +159,10 @@ func TestInPlace(t *testing.T) {
 func TestEtcd(t *testing.T) {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
 	vars := append(serve.Common("pay", 1), store.Vars...)
-	pay := one("pay", vars)
+	pay := one("pay", vars, nil)
 	t.Setenv("DATA_DIR", filepath.Join(t.TempDir(), "data"))
 	t.Setenv("STORE", "etcd://"+endpoint)
-	say(t, pay, nil, "backup", "-").bad(t, "nothing below dongne/pay")
+	say(t, pay, nil, "backup", "-").bad(t, "no data of pay")
 	open := func() (logs [2]store.Log) {
 		t.Helper()
 		s, err := store.Open(os.Getenv("STORE"), t.TempDir(), "pay")
@@ -223,7 +228,8 @@ func TestEtcd(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
 	say(t, pay, nil, "backup", "-").bad(t, "DynamoDB")
 	t.Setenv("STORE", "file")
-	say(t, pay, strings.NewReader(stream.out), "restore", "-").bad(t, "logs from an etcd")
+	t.Setenv("DATA_DIR", t.TempDir())
+	say(t, pay, strings.NewReader(stream.out), "restore", "-").bad(t, "is from etcd")
 }
 
 // TestFilesBesideEtcd: a service that has its journal in an etcd and files of its own gets both back. What pay made of its log is left out.
@@ -249,11 +255,13 @@ func TestFilesBesideEtcd(t *testing.T) {
 			t.Fatalf("%s: %v, %v", service, outcome, err)
 		}
 	}
-	stream := say(t, all(gatewayVars, services), nil, "backup", "-").good(t)
+	stream := say(t, gateway(services...), nil, "backup", "-").good(t)
 	t.Setenv("STORE", "etcd://"+etcdtest.Start(t, 1).Endpoints()[0])
 	t.Setenv("DATA_DIR", t.TempDir())
-	say(t, all(gatewayVars, services), strings.NewReader(stream.out), "restore", "-").good(t)
-	if diff := cmp.Diff(map[string]string{"photos/originals/1": "sent"}, tree(t, os.Getenv("DATA_DIR"))); diff != "" {
+	say(t, gateway(services...), strings.NewReader(stream.out), "restore", "-").good(t)
+	restored := tree(t, os.Getenv("DATA_DIR"))
+	maps.DeleteFunc(restored, func(name, _ string) bool { return filepath.Base(name) == store.MarkerName })
+	if diff := cmp.Diff(map[string]string{"photos/originals/1": "sent"}, restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}
 	for _, service := range services {

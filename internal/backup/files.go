@@ -8,11 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
-
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
 )
 
 // write writes the files to an archive, below a prefix.
@@ -20,6 +16,9 @@ func (f *folder) write(ctx context.Context, to *tar.Writer, prefix string) error
 	for _, h := range f.files {
 		if err := ctx.Err(); err != nil {
 			return err
+		}
+		if h.omit {
+			continue
 		}
 		header := &tar.Header{Format: tar.FormatPAX, Name: prefix + h.name, Mode: int64(h.info.Mode().Perm()), ModTime: h.info.ModTime()}
 		if h.file == nil {
@@ -29,37 +28,17 @@ func (f *folder) write(ctx context.Context, to *tar.Writer, prefix string) error
 			}
 			continue
 		}
-		if err := h.verify(); err != nil {
-			return err
-		}
 		header.Size = h.bytes
 		if err := to.WriteHeader(header); err != nil {
 			return err
 		}
-		if n, err := io.Copy(to, io.NewSectionReader(h.file, 0, h.bytes)); err != nil {
+		if n, err := io.Copy(to, h.content()); err != nil {
 			return fmt.Errorf("%s: %w", h.file.Name(), err)
 		} else if n < h.bytes {
 			return fmt.Errorf("%s was cut to %d bytes while it was read: begin again", h.file.Name(), n)
 		}
 	}
 	return nil
-}
-
-// verify returns an error if a segment of a log, but the last, which was read before, has a record that is damaged. Else the backup would be
-// found to be of no use when it is needed.
-func (h *held) verify() error {
-	if h.tail != nil || !segmentName.MatchString(path.Base(h.name)) {
-		return nil
-	}
-	records, err := filelog.Follow(h.file)
-	if err != nil {
-		return err
-	}
-	end, settled, err := records.End()
-	if err == nil && !settled {
-		err = fmt.Errorf("%w: %s at byte %d holds no valid record", sharedlog.ErrDamaged, h.file.Name(), end)
-	}
-	return err
 }
 
 // extract writes a file or folder of an archive below root, durably but for its name.

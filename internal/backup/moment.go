@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -27,6 +28,9 @@ const (
 // segmentName is what package filelog calls a segment.
 var segmentName = regexp.MustCompile(`^\d{20}\.log$`)
 
+// firstSegment is the name of the segment that has slot 1.
+const firstSegment = "00000000000000000001.log"
+
 // held is a file as it was at one moment. It is open, so that it can be read even when its name was given to another, or deleted.
 type held struct {
 	name  string // with slashes, below the folder; a folder's own ends with one
@@ -35,7 +39,11 @@ type held struct {
 	tail  *filelog.Follower // of a log's last segment; of others nil
 	bytes int64             // that it had in that moment
 	doubt bool              // what follows them is no record, or not yet
+	omit  bool              // it is left out of the archive
 }
+
+// content returns the bytes that the file had in that moment.
+func (h *held) content() *io.SectionReader { return io.NewSectionReader(h.file, 0, h.bytes) }
 
 func (h *held) close() error {
 	if h.file == nil {

@@ -68,7 +68,7 @@ func TestDamagedLog(t *testing.T) {
 		t.Fatalf("segments %q, %v", segments, err)
 	}
 	t.Setenv("DATA_DIR", dir)
-	geo := one("geo", serve.Common("geo", 1))
+	geo := one("geo", serve.Common("geo", 1), nil)
 	say(t, geo, nil, "backup", "-").good(t)
 	for _, segment := range segments {
 		content, err := os.ReadFile(segment)

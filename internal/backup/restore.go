@@ -1,26 +1,21 @@
 package backup
 
 import (
-	"archive/tar"
+	"cmp"
 	"context"
 	"crypto/hpke"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"syscall"
 
-	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
-)
-
-const (
-	temporary = ".restoring" // ends the name of a folder that is not whole
-	laterName = ".keys"      // in it: the folder with what goes to etcd, a tar for each service
 )
 
 // restore is the command.
@@ -43,234 +38,170 @@ func restore(ctx context.Context, p place, c *terminal.Command, args []string) (
 		defer file.Close()
 		from = file
 	}
-	if err := p.empty(ctx); err != nil {
-		return err
-	}
 	archive, err := newOpener(from, func() (hpke.PrivateKey, error) { return privateKey(*key) })
 	if err != nil {
 		return err
 	}
-	s, err := newSite(p.dir)
+	s, err := openStage(p.dir)
 	if err != nil {
 		return err
 	}
-	defer s.clean()
-	files, keys, err := p.read(ctx, archive, s.dir)
-	if err != nil {
-		return err
-	}
-	if hash := archive.Hash(); *expect != "" && !strings.EqualFold(*expect, hash) {
-		return fmt.Errorf("this is another backup than the expected one: its hash is %s", hash)
-	}
-	if err := p.paste(ctx, filepath.Join(s.dir, laterName)); err != nil {
-		return err
-	}
-	if err := s.place(); err != nil {
-		return err
-	}
-	fmt.Fprintf(c.Stderr, "%s: %d files", p.dir, files)
-	if keys > 0 {
-		fmt.Fprintf(c.Stderr, "; in etcd: %d keys", keys)
-	}
-	fmt.Fprintln(c.Stderr)
-	return nil
-}
-
-// empty returns an error if there is anything that a restore could overwrite.
-func (p place) empty(ctx context.Context) error {
-	entries, err := os.ReadDir(p.dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("DATA_DIR: %w", err)
-	}
-	for _, e := range entries {
-		if _, err := os.Stat(filepath.Join(p.dir, e.Name(), cacheTag)); err != nil {
-			return fmt.Errorf("DATA_DIR: %s is not empty, and nothing is overwritten: end what uses it, and move it away", p.dir)
-		}
-	}
-	for _, s := range p.stores {
-		cluster, prefix := s.Etcd()
-		err := cluster.Copy(ctx, prefix, 0, func(etcdlog.Pair) error { return errFound })
-		if errors.Is(err, errFound) {
-			return fmt.Errorf("STORE: there are keys below %s, and nothing is overwritten: end what uses them, and delete them (etcdctl del --prefix %s/) "+
-				"or name another prefix", prefix, prefix)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// read reads an archive to its end, and writes all that belongs here into a folder.
-func (p place) read(ctx context.Context, archive io.Reader, dir string) (files, keys int, err error) {
-	later := later{dir: filepath.Join(dir, laterName), services: map[string]*tar.Writer{}}
-	defer func() { err = errors.Join(err, later.Close()) }()
-	for content := tar.NewReader(archive); ; {
-		header, err := content.Next()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return 0, 0, err
-		}
-		kind, name, _ := strings.Cut(header.Name, "/")
-		service, rest, _ := strings.Cut(name, "/")
-		switch {
-		case !filepath.IsLocal(name) || kind != filesFolder && kind != keysFolder:
-			err = fmt.Errorf("the archive has a file %q, which no backup has", header.Name)
-		case p.service != "" && p.service != service: // of another service
-		case kind == keysFolder:
-			keys++
-			err = later.add(service, rest, header.Size, content)
-		default:
-			if p.service != "" {
-				name = rest
-			}
-			files++
-			err = extract(dir, name, header, content)
-		}
-		if err != nil {
-			return 0, 0, err
-		}
-	}
-	if _, err := io.Copy(io.Discard, archive); err != nil { // what is wrong may come at the end
-		return 0, 0, err
-	}
-	switch {
-	case files+keys == 0:
-		err = fmt.Errorf("the backup has nothing of %s", p.service)
-	case keys > 0 && len(p.stores) == 0:
-		err = errors.New("STORE: the backup has logs from an etcd; say in which one they are to be")
-	case keys == 0 && len(p.stores) > 0:
-		err = errors.New("STORE: the backup has files alone, and goes where STORE is no etcd")
-	}
-	return files, keys, err
-}
-
-// later is what goes to etcd when the whole archive was read, and is good.
-type later struct {
-	dir      string
-	services map[string]*tar.Writer
-	files    []*os.File
-}
-
-func (l *later) add(service, key string, size int64, value io.Reader) error {
-	to := l.services[service]
-	if to == nil {
-		if err := os.MkdirAll(l.dir, 0o700); err != nil {
-			return err
-		}
-		file, err := os.Create(filepath.Join(l.dir, service))
-		if err != nil {
-			return err
-		}
-		to = tar.NewWriter(file)
-		l.services[service], l.files = to, append(l.files, file)
-	}
-	if err := to.WriteHeader(&tar.Header{Format: tar.FormatPAX, Name: key, Size: size}); err != nil {
-		return err
-	}
-	_, err := io.Copy(to, value)
-	return err
-}
-
-func (l *later) Close() (err error) {
-	for _, to := range l.services {
-		err = errors.Join(err, to.Close())
-	}
-	for _, file := range l.files {
-		err = errors.Join(err, file.Close())
-	}
-	return err
-}
-
-// paste writes to etcd what waits in a folder, and deletes that.
-func (p place) paste(ctx context.Context, dir string) error {
-	services, err := os.ReadDir(dir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	for _, service := range services {
-		s := p.stores[service.Name()]
-		if s == nil {
-			return fmt.Errorf("the backup has logs of %s, of which this program knows nothing", service.Name())
-		}
-		file, err := os.Open(filepath.Join(dir, service.Name()))
-		if err != nil {
-			return err
-		}
-		defer file.Close()
-		content := tar.NewReader(file)
-		cluster, prefix := s.Etcd()
-		err = cluster.Paste(ctx, prefix, func() (pair etcdlog.Pair, more bool, err error) {
-			header, err := content.Next()
-			if errors.Is(err, io.EOF) {
-				return pair, false, nil
-			}
-			if err == nil {
-				pair.Key = header.Name
-				pair.Value, err = io.ReadAll(content)
-			}
-			return pair, true, err
-		})
-		if err != nil {
-			return fmt.Errorf("%w; some keys are there by now: delete them before the next try (etcdctl del --prefix %s/)", err, prefix)
-		}
-	}
-	return os.RemoveAll(dir)
-}
-
-// site is a folder in which files get together before they are put in their place.
-type site struct {
-	dir, target string
-	taken       fs.FileInfo // the empty target, if it was there; it is removed meanwhile
-	inside      bool        // the target, which then keeps its own folder: it is a disk of its own, or the one above may not be changed
-}
-
-func newSite(target string) (*site, error) {
-	target, err := filepath.Abs(target)
-	if err != nil {
-		return nil, err
-	}
-	s := &site{dir: target + temporary, target: target}
-	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
-		return nil, err
-	}
-	err = os.Mkdir(s.dir, 0o700)
-	if errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("%s is left from a restore that did not end, or one is under way: delete it", s.dir)
+	defer s.lock.Close()
+	plan, err := p.planRestore(ctx, archive, *expect, s)
+	if err != nil && ctx.Err() == nil {
+		return errors.Join(err, s.abandon())
 	}
 	if err == nil {
-		s.taken, _ = os.Stat(target)
-		if err = os.Remove(target); err == nil || errors.Is(err, fs.ErrNotExist) {
-			return s, nil
+		err = plan.apply(ctx, s)
+	}
+	if err != nil {
+		return fmt.Errorf("the restore is not complete, and no service starts on its data; run the same "+
+			"command again: %w", err)
+	}
+	plan.report(c.Stderr, p.dir)
+	return nil
+}
+
+// restorePlan is a restore that has passed all checks.
+type restorePlan struct {
+	*unpacked
+	root   string // the staged directory whose entries go into DATA_DIR
+	shared []sharedRestore
+}
+
+// sharedRestore is the part of a restore that goes into etcd for one service.
+type sharedRestore struct {
+	*store.Restore
+	service, prefix string
+	logs            []*stagedLog
+}
+
+// planRestore stages the archive and makes all checks. It writes only to the staging directory.
+func (p place) planRestore(ctx context.Context, archive *opener, expectedHash string, s *stage) (*restorePlan, error) {
+	u, err := p.unpack(ctx, archive, s)
+	if err != nil {
+		return nil, err
+	}
+	hash := archive.Hash()
+	if expectedHash != "" && !strings.EqualFold(expectedHash, hash) {
+		return nil, fmt.Errorf("this is not the expected backup: its hash is %s", hash)
+	}
+	logs, err := p.assignLogs(u, s)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.checkContent(u, logs, s); err != nil {
+		return nil, err
+	}
+	plan := &restorePlan{unpacked: u, root: filepath.Join(s.files(), p.service)}
+	for _, service := range slices.Sorted(maps.Keys(logs)) {
+		target, err := store.Open(p.store, "", service)
+		if err != nil {
+			return nil, fmt.Errorf("STORE: %w", err)
 		}
-		os.Remove(s.dir)
+		var names []string
+		for _, log := range logs[service] {
+			names = append(names, log.name)
+		}
+		r, err := target.PlanRestore(ctx, s.id+" "+hash, u.markers[service], names)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.MarkDirectory(filepath.Join(s.files(), service)); err != nil {
+			return nil, err
+		}
+		_, prefix := target.Etcd()
+		plan.shared = append(plan.shared, sharedRestore{r, service, prefix, logs[service]})
 	}
-	s.dir, s.inside = filepath.Join(target, temporary), true
-	return s, os.Mkdir(s.dir, 0o700)
+	return plan, nil
 }
 
-// clean removes what was not put in its place.
-func (s *site) clean() {
-	if os.RemoveAll(s.dir); s.taken != nil && !s.inside {
-		os.Mkdir(s.target, s.taken.Mode().Perm()) // fails if all went well
+// checkContent verifies that the archive is complete and fits this executable and this STORE.
+func (p place) checkContent(u *unpacked, logs map[string][]*stagedLog, s *stage) error {
+	if err := checkLogsIncluded(logs, s); err != nil {
+		return err
 	}
+	switch {
+	case u.files == 0 && len(logs) == 0:
+		return fmt.Errorf("the backup has no data of %s", cmp.Or(p.service, "any service"))
+	case len(logs) > 0 && !p.inEtcd:
+		return errors.New("STORE: this backup is from etcd and cannot be restored into files; " +
+			"set STORE to an etcd")
+	case len(logs) == 0 && p.inEtcd:
+		return errors.New("STORE: this backup is from a file store and cannot be restored into etcd; " +
+			"unset STORE")
+	}
+	for _, service := range slices.Sorted(maps.Keys(logs)) {
+		if !slices.Contains(p.services, service) {
+			return fmt.Errorf("the backup has logs of %s, which is not a service of this gateway; restore "+
+				"it with a gateway that has %s, or restore each service with its own restore command",
+				service, service)
+		}
+	}
+	return nil
 }
 
-// place puts everything in its place, durably: at once, unless it has to stay inside.
-func (s *site) place() error {
-	syscall.Sync() // the names in it; the files were synced
-	defer syscall.Sync()
-	if !s.inside {
-		return os.Rename(s.dir, s.target)
+// checkLogsIncluded rejects a backup that an earlier version made without the STORE of a service.
+func checkLogsIncluded(logs map[string][]*stagedLog, s *stage) error {
+	entries, err := os.ReadDir(s.files())
+	if err != nil {
+		return err
 	}
-	entries, err := os.ReadDir(s.dir)
-	for _, e := range entries {
-		err = errors.Join(err, os.Rename(filepath.Join(s.dir, e.Name()), filepath.Join(s.target, e.Name())))
+	for _, entry := range entries {
+		service := entry.Name()
+		_, hasLogs := logs[service]
+		if hasLogs || !store.IsBuiltIn(service) {
+			continue
+		}
+		dir, err := store.ReadDirectory(filepath.Join(s.files(), service), service)
+		if err != nil {
+			return err
+		}
+		if dir.InSharedStore() && !dir.InFiles() {
+			return fmt.Errorf("the backup lacks the data of %s, which was in a shared store when the backup "+
+				"was made without STORE; use another backup, or restore the other services with their own "+
+				"restore commands", service)
+		}
 	}
-	return err
+	return nil
+}
+
+// apply writes the data. It marks all services in etcd as incomplete before it writes the first log,
+// and as complete after everything is in place.
+func (plan *restorePlan) apply(ctx context.Context, s *stage) error {
+	for _, r := range plan.shared {
+		if err := r.Begin(ctx); err != nil {
+			return err
+		}
+	}
+	for _, r := range plan.shared {
+		for _, log := range r.logs {
+			if err := log.paste(ctx, r.Restore); err != nil {
+				return err
+			}
+		}
+	}
+	if err := s.moveIn(plan.root); err != nil {
+		return err
+	}
+	for _, r := range plan.shared {
+		if err := r.Complete(ctx); err != nil {
+			return err
+		}
+	}
+	return s.finish()
+}
+
+func (plan *restorePlan) report(w io.Writer, dir string) {
+	for _, r := range plan.shared {
+		keys := 0
+		for _, log := range r.logs {
+			keys += log.keys
+		}
+		fmt.Fprintf(w, "%s: %s in etcd under %s\n", r.service, Count(keys, "key"), r.prefix)
+	}
+	if plan.foreign > 0 {
+		fmt.Fprintf(w, "warning: skipped %s of no service\n", Count(plan.foreign, "key"))
+	}
+	fmt.Fprintf(w, "%s: %s\n", dir, Count(plan.files, "file"))
 }

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
 )
 
@@ -23,10 +23,6 @@ const (
 	filesFolder = "files"
 	keysFolder  = "keys"
 )
-
-// keepCopies are the services whose folders hold nothing but what they made of their logs, if those are in an etcd. That would be newer than the
-// backup's revision, and is left out. Any other service may have files of its own beside its log, as photos has its originals.
-var keepCopies = []string{"auth", "chat", "pay", "search"}
 
 // backup is the command.
 func backup(ctx context.Context, p place, c *terminal.Command, args []string) (err error) {
@@ -49,7 +45,9 @@ func backup(ctx context.Context, p place, c *terminal.Command, args []string) (e
 			return errors.New("a backup is nothing for a terminal: let it go to a file or a program")
 		}
 		hash, err := p.write(ctx, c.Stdout, public, c.Stderr)
-		fmt.Fprintln(c.Stderr, hash)
+		if err == nil {
+			fmt.Fprintln(c.Stderr, hash)
+		}
 		return err
 	}
 	file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -67,22 +65,27 @@ func backup(ctx context.Context, p place, c *terminal.Command, args []string) (e
 	return err
 }
 
-// write writes an archive, tells people what is in it, and returns its hash.
-func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, people io.Writer) (hash string, err error) {
-	shared, revision, err := p.shared(ctx)
+// write writes an archive, describes its content on report, and returns its hash.
+func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, report io.Writer) (hash string, err error) {
+	inEtcd, err := p.findSources(ctx)
 	if err != nil {
 		return "", err
 	}
-	files := &folder{}
-	derived := func(service string) bool { return shared[service] && slices.Contains(keepCopies, service) }
-	if !derived(p.service) {
-		if files, err = moment(ctx, p.dir, func(name string) bool { return p.service == "" && derived(name) }); err != nil {
+	files, err := p.openFiles(ctx, inEtcd)
+	if err != nil {
+		return "", err
+	}
+	defer files.Close()
+	scans := p.newScans(files, inEtcd, report)
+	var summaries []string
+	for _, s := range scans {
+		s.counter, s.failure = p.newCounter(ctx, s.service)
+		err := s.run(ctx, inEtcd.copies[s.service])
+		summary := s.summary()
+		if err != nil {
 			return "", err
 		}
-		defer files.Close()
-	}
-	if len(files.files) == 0 && len(shared) == 0 {
-		return "", fmt.Errorf("DATA_DIR: there is nothing in %s", p.dir)
+		summaries = append(summaries, s.service+": "+summary)
 	}
 	archive, err := newSealer(to, public)
 	if err != nil {
@@ -92,54 +95,74 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, p
 	if err := files.write(ctx, content, path.Join(filesFolder, p.service)+"/"); err != nil {
 		return "", err
 	}
-	for _, service := range slices.Sorted(maps.Keys(shared)) {
-		if err := p.writeKeys(ctx, content, service, revision); err != nil {
+	for _, s := range scans {
+		if err := s.writeKeys(ctx, content, inEtcd.copies[s.service]); err != nil {
 			return "", err
 		}
 	}
 	if err := errors.Join(content.Close(), archive.Close()); err != nil {
 		return "", err
 	}
-	fmt.Fprintf(people, "%s: %d files", p.dir, len(files.files))
-	if len(shared) > 0 {
-		fmt.Fprintf(people, "; in etcd at revision %d: %s", revision, strings.Join(slices.Sorted(maps.Keys(shared)), ", "))
+	total := fmt.Sprintf("%s: %s", p.dir, Count(len(files.files), "file"))
+	if len(inEtcd.copies) > 0 {
+		services := strings.Join(slices.Sorted(maps.Keys(inEtcd.copies)), ", ")
+		total += fmt.Sprintf("; in etcd at revision %d: %s", inEtcd.revision, services)
 	}
-	fmt.Fprintf(people, "; %d bytes\n", archive.bytes)
+	summaries = append(summaries, fmt.Sprintf("%s; %d bytes", total, archive.bytes))
+	fmt.Fprintln(report, strings.Join(summaries, "\n"))
 	return archive.Hash(), nil
 }
 
-var errFound = errors.New("found")
-
-// shared returns the services that have their logs in an etcd, and its newest revision.
-func (p place) shared(ctx context.Context) (found map[string]bool, revision int64, err error) {
-	found = map[string]bool{}
-	for service, s := range p.stores {
-		cluster, prefix := s.Etcd()
-		err := cluster.Copy(ctx, prefix, 0, func(pair etcdlog.Pair) error {
-			revision = max(revision, pair.Revision)
-			return errFound
-		})
-		switch {
-		case errors.Is(err, errFound):
-			found[service] = true
-		case err != nil:
-			return nil, 0, err
-		case p.service != "":
-			return nil, 0, fmt.Errorf("STORE: there is nothing below %s", prefix)
-		}
+// openFiles opens the files to save. It leaves out the directory of a built-in service in etcd,
+// which holds only derived data that may be newer than the revision of the backup.
+func (p place) openFiles(ctx context.Context, inEtcd sources) (*folder, error) {
+	derived := func(service string) bool { return inEtcd.copies[service] != nil && store.IsBuiltIn(service) }
+	if derived(p.service) {
+		return &folder{}, nil
 	}
-	return found, revision, nil
+	files, err := moment(ctx, p.dir, func(name string) bool { return p.service == "" && derived(name) })
+	if err == nil && len(files.files) == 0 && len(inEtcd.copies) == 0 {
+		return nil, fmt.Errorf("DATA_DIR: there is nothing in %s", p.dir)
+	}
+	return files, err
 }
 
-// writeKeys writes what a service has in etcd.
-func (p place) writeKeys(ctx context.Context, to *tar.Writer, service string, revision int64) error {
-	cluster, prefix := p.stores[service].Etcd()
-	return cluster.Copy(ctx, prefix, revision, func(pair etcdlog.Pair) error {
-		header := &tar.Header{Format: tar.FormatPAX, Name: path.Join(keysFolder, service, pair.Key), Mode: 0o600, Size: int64(len(pair.Value))}
+// newScans returns a scan for each service that has files or keys, sorted by name.
+func (p place) newScans(files *folder, inEtcd sources, warnings io.Writer) []*scan {
+	if p.service != "" {
+		return []*scan{{service: p.service, held: files.files, warnings: warnings}}
+	}
+	byService := map[string][]*held{}
+	for service := range inEtcd.copies {
+		byService[service] = nil
+	}
+	for _, h := range files.files {
+		if service, _, inDirectory := strings.Cut(h.name, "/"); inDirectory {
+			byService[service] = append(byService[service], h)
+		}
+	}
+	var scans []*scan
+	for _, service := range slices.Sorted(maps.Keys(byService)) {
+		scans = append(scans, &scan{service: service, root: service + "/", held: byService[service], warnings: warnings})
+	}
+	return scans
+}
+
+// writeKeys writes what a service has in etcd, if anything.
+func (s *scan) writeKeys(ctx context.Context, to *tar.Writer, inEtcd *store.Copy) error {
+	if inEtcd == nil {
+		return nil
+	}
+	return inEtcd.Keys(ctx, func(key string, value []byte) error {
+		if s.omitsKey(key) {
+			return nil
+		}
+		name := path.Join(keysFolder, s.service, key)
+		header := &tar.Header{Format: tar.FormatPAX, Name: name, Mode: 0o600, Size: int64(len(value))}
 		if err := to.WriteHeader(header); err != nil {
 			return err
 		}
-		_, err := to.Write(pair.Value)
+		_, err := to.Write(value)
 		return err
 	})
 }

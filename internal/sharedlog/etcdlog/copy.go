@@ -19,14 +19,6 @@ const (
 	putBytesMax  = 1 << 20     // of one transaction, unless a single value has more
 )
 
-// copyRequest is a rangeRequest that says as of when.
-type copyRequest struct {
-	Key      []byte `json:"key"`
-	End      []byte `json:"range_end"`
-	Limit    int64  `json:"limit,string"`
-	Revision int64  `json:"revision,string,omitempty"`
-}
-
 // Pair is a key, without the prefix and the slash after it, and its value.
 type Pair struct {
 	Key      string
@@ -53,7 +45,7 @@ func (c *Cluster) insist(ctx context.Context, path string, request, answer any) 
 // Copy calls each with everything below a prefix as it was at one revision, in the order of the keys. 0 is the newest.
 func (c *Cluster) Copy(ctx context.Context, prefix string, revision int64, each func(Pair) error) error {
 	below := []byte(prefix + "/")
-	request := copyRequest{Key: below, End: afterPrefix(below), Limit: 1, Revision: revision}
+	request := rangeRequest{Key: below, End: afterPrefix(below), Limit: 1, Revision: revision}
 	for {
 		var reply struct {
 			rangeReply
@@ -89,15 +81,71 @@ func (c *Cluster) Copy(ctx context.Context, prefix string, revision int64, each 
 	}
 }
 
-// Paste writes pairs below a prefix, which nobody else may do meanwhile. next returns false after the last one.
-func (c *Cluster) Paste(ctx context.Context, prefix string, next func() (Pair, bool, error)) error {
+// Children returns the distinct path elements that follow a prefix in the keys at a revision, with
+// one request for each. 0 is the newest revision.
+func (c *Cluster) Children(ctx context.Context, prefix string, revision int64) ([]string, error) {
+	under := []byte(prefix + "/")
+	request := rangeRequest{Key: under, End: afterPrefix(under), Limit: 1, KeysOnly: true, Revision: revision}
+	var children []string
+	for {
+		var reply rangeReply
+		if err := c.insist(ctx, "/v3/kv/range", request, &reply); err != nil {
+			return nil, fmt.Errorf("etcdlog: list %s: %w", prefix, err)
+		}
+		if len(reply.KVs) == 0 {
+			return children, nil
+		}
+		key := reply.KVs[0].Key
+		child, _, hasChildren := strings.Cut(string(key[len(under):]), "/")
+		if !hasChildren {
+			request.Key = append(key, 0)
+			continue
+		}
+		children = append(children, child)
+		request.Key = afterPrefix([]byte(prefix + "/" + child + "/"))
+	}
+}
+
+// ErrFenced is the error of a Writer whose fence exists.
+var ErrFenced = errors.New("another writer has taken over")
+
+// Writer changes keys for as long as one key, its fence, does not exist.
+type Writer struct {
+	etcd  *Cluster
+	fence []byte
+}
+
+// WriterUntil returns a Writer that is fenced once a slot of this log is created.
+func (l *Log) WriterUntil(slot uint64) Writer { return Writer{l.etcd, l.key(slotKeys, slot)} }
+
+func (w Writer) transact(ctx context.Context, operations []operation) error {
+	absent := condition{Key: w.fence, Target: "CREATE", Result: "EQUAL", Revision: "0"}
+	var reply txnReply
+	err := w.etcd.insist(ctx, "/v3/kv/txn", txnRequest{Conditions: []condition{absent}, Success: operations}, &reply)
+	if err == nil && !reply.Succeeded {
+		return ErrFenced
+	}
+	return err
+}
+
+// Delete deletes all keys under a prefix.
+func (w Writer) Delete(ctx context.Context, prefix string) error {
+	under := []byte(prefix + "/")
+	if err := w.transact(ctx, []operation{{Delete: &rangeRequest{Key: under, End: afterPrefix(under)}}}); err != nil {
+		return fmt.Errorf("etcdlog: delete %s: %w", prefix, err)
+	}
+	return nil
+}
+
+// Paste writes pairs under a prefix. next returns false after the last one.
+func (w Writer) Paste(ctx context.Context, prefix string, next func() (Pair, bool, error)) error {
 	var txn txnRequest
 	bytes := 0
 	flush := func() error {
 		if len(txn.Success) == 0 {
 			return nil
 		}
-		err := c.insist(ctx, "/v3/kv/txn", txn, &txnReply{})
+		err := w.transact(ctx, txn.Success)
 		txn, bytes = txnRequest{}, 0
 		if err != nil {
 			return fmt.Errorf("etcdlog: write below %s: %w", prefix, err)

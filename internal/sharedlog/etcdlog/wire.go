@@ -52,6 +52,7 @@ type (
 		Order    string `json:"sort_order,omitempty"`
 		Target   string `json:"sort_target,omitempty"`
 		KeysOnly bool   `json:"keys_only,omitempty"`
+		Revision int64  `json:"revision,string,omitempty"` // 0: the newest
 	}
 	putRequest struct {
 		Key   []byte `json:"key"`

@@ -1,11 +1,16 @@
 package filelog
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
+	"slices"
+
+	"dongne/internal/sharedlog"
 )
 
 // Follower finds where the records of a segment end while its log goes on, in this process or another. It writes nothing.
@@ -80,4 +85,38 @@ func (f *Follower) Check() error {
 	}
 	f.segment.size = int64(len(content))
 	return f.segment.nothingAfter(content, f.next)
+}
+
+// ReadSegment calls each for the records of a segment, up to the first zeros or the byte end. The
+// data is valid only during the call. The error wraps sharedlog.ErrDamaged if a record is invalid.
+func ReadSegment(file *os.File, end int64, each func(slot uint64, data []byte) error) error {
+	f, err := Follow(file)
+	if err != nil {
+		return err
+	}
+	records := bufio.NewReaderSize(io.NewSectionReader(file, segmentHeaderBytes, end-segmentHeaderBytes), 1<<16)
+	var record []byte
+	for at, next := int64(segmentHeaderBytes), f.next; at+recordHeaderBytes <= end; next++ {
+		head, err := records.Peek(recordHeaderBytes)
+		if err != nil {
+			return fmt.Errorf("read %s: %w", file.Name(), err)
+		}
+		if [recordHeaderBytes]byte(head) == [recordHeaderBytes]byte{} {
+			return nil
+		}
+		size := min(recordBytes(int(binary.LittleEndian.Uint32(head))), end-at)
+		record = slices.Grow(record[:0], int(size))[:size]
+		if _, err := io.ReadFull(records, record); err != nil {
+			return fmt.Errorf("read %s: %w", file.Name(), err)
+		}
+		slot, data, ok := f.segment.parseRecord(record)
+		if !ok || slot != next {
+			return fmt.Errorf("%w: %s at byte %d holds no valid record", sharedlog.ErrDamaged, file.Name(), at)
+		}
+		if err := each(slot, data); err != nil {
+			return err
+		}
+		at += size
+	}
+	return nil
 }

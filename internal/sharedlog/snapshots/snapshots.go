@@ -64,7 +64,9 @@ type Log interface {
 type Set struct {
 	Objects Objects
 	Log     func() Log
-	Damaged func(error) // if not nil, Copy calls it for each snapshot that it skips
+	// Damaged, if not nil, is called for each snapshot that Copy or Verify skips. The names of its
+	// objects contain name.
+	Damaged func(name string, err error)
 }
 
 // Stored is a snapshot in the store.
@@ -82,10 +84,12 @@ func (s *Stored) Takes(bytes int64) int64 {
 }
 
 // List returns the snapshots of this log, the newest first.
-func (s *Set) List(ctx context.Context) ([]*Stored, error) { return s.list(ctx, func(error) {}) }
+func (s *Set) List(ctx context.Context) ([]*Stored, error) {
+	return s.list(ctx, func(string, error) {})
+}
 
 // list is List, and calls skipped for each head that cannot be decoded.
-func (s *Set) list(ctx context.Context, skipped func(error)) (all []*Stored, err error) {
+func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (all []*Stored, err error) {
 	names, err := s.Objects.Names(ctx, heads, heads+":") // which comes after all digits
 	if err != nil {
 		return nil, err
@@ -101,7 +105,7 @@ func (s *Set) list(ctx context.Context, skipped func(error)) (all []*Stored, err
 		}
 		found, err := decode(strings.TrimPrefix(name, heads), data)
 		if err != nil { // it is of a later version, perhaps
-			skipped(fmt.Errorf("snapshots: %s: %w", name, err))
+			skipped(strings.TrimPrefix(name, heads), err)
 			continue
 		}
 		if ours, err := of(ctx, log, found.Head); err != nil {
@@ -167,26 +171,46 @@ func (s *Set) Copy(ctx context.Context, begin func(*Stored) (io.Writer, error)) 
 		if err != nil {
 			return err
 		}
-		if err = s.read(ctx, stored, into); err == nil {
+		if err = s.Read(ctx, stored, into); err == nil {
 			return nil
 		}
 		if !errors.Is(err, sharedlog.ErrDamaged) && !errors.Is(err, sharedlog.ErrAbsent) {
 			return err
 		}
-		s.report(err)
+		s.report(stored.name, err)
 		failed = err // an older one does as well
 	}
 	return failed
 }
 
-func (s *Set) report(damage error) {
+// Verify reads all snapshots of this log and returns the intact ones, the newest first.
+func (s *Set) Verify(ctx context.Context) (intact []*Stored, err error) {
+	all, err := s.list(ctx, s.report)
+	if err != nil {
+		return nil, err
+	}
+	for _, stored := range all {
+		err := s.Read(ctx, stored, io.Discard)
+		switch {
+		case err == nil:
+			intact = append(intact, stored)
+		case errors.Is(err, sharedlog.ErrDamaged), errors.Is(err, sharedlog.ErrAbsent):
+			s.report(stored.name, err)
+		default:
+			return nil, err
+		}
+	}
+	return intact, nil
+}
+
+func (s *Set) report(name string, damage error) {
 	if s.Damaged != nil {
-		s.Damaged(damage)
+		s.Damaged(name, damage)
 	}
 }
 
-// read writes the state of a snapshot to w, and verifies it.
-func (s *Set) read(ctx context.Context, stored *Stored, w io.Writer) error {
+// Read writes the state of a snapshot to w, and verifies it.
+func (s *Set) Read(ctx context.Context, stored *Stored, w io.Writer) error {
 	stream := &reader{ctx: ctx, objects: s.Objects, stored: stored}
 	sum, to := sha256.New(), &target{to: w}
 	size, err := io.Copy(io.MultiWriter(sum, to), io.LimitReader(flate.NewReader(stream), stored.StateBytes+1))
@@ -232,7 +256,7 @@ func (s *Set) save(ctx context.Context, stored *Stored, state io.Reader) error {
 	if err := errors.Join(compressed.Close(), stream.flush()); err != nil {
 		return err
 	}
-	if err := s.read(ctx, stored, io.Discard); err != nil {
+	if err := s.Read(ctx, stored, io.Discard); err != nil {
 		return err
 	}
 	if ours, err := of(ctx, s.Log(), stored.Head); err != nil || !ours {

@@ -14,8 +14,8 @@ import (
 type sharedMarker struct {
 	Service   string `json:"service"`
 	ID        string `json:"id,omitempty"`        // random; identifies the data, also after a restore
-	Backup    string `json:"backup,omitempty"`    // SHA-256 of the backup that was restored here
-	Restoring string `json:"restoring,omitempty"` // random; set until that restore is complete
+	Restoring string `json:"restoring,omitempty"` // random; set while a restore is incomplete
+	Restored  string `json:"restored,omitempty"`  // the label of the restore that completed
 }
 
 func (m sharedMarker) encode() []byte {

@@ -55,8 +55,8 @@ func (s *Store) set(name, beside string) (set snapshots.Set) {
 	} else {
 		set.Objects = s.etcd.Objects(prefix)
 	}
-	set.Damaged = func(err error) {
-		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "error", err)
+	set.Damaged = func(snapshot string, err error) {
+		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "snapshot", snapshot, "error", err)
 	}
 	set.Log = func() snapshots.Log {
 		log, err := s.inStore(name)

@@ -140,7 +140,11 @@ func restore(t *testing.T, cluster *etcdlog.Cluster, prefix string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = cluster.Paste(t.Context(), prefix, func() (p etcdlog.Pair, more bool, err error) {
+	unused, err := cluster.Log("unused")
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = unused.WriterUntil(1).Paste(t.Context(), prefix, func() (p etcdlog.Pair, more bool, err error) {
 		if more = len(all) > 0; more {
 			p, all = all[0], all[1:]
 		}

@@ -1,0 +1,95 @@
+package backup
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/store"
+)
+
+// assignLogs returns the logs to restore, by service.
+//
+// Versions without markers saved all keys under a prefix for every service that was given that
+// prefix. In such an archive, the service that a log is listed under need not be its owner.
+func (p place) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog, error) {
+	shared := u.sharedPrefix()
+	assigned := map[string][]*stagedLog{}
+	for service := range u.markers {
+		assigned[service] = nil
+	}
+	for _, log := range u.logs {
+		owner, err := p.ownerOf(log, u, shared, s)
+		if err != nil {
+			return nil, err
+		}
+		listed := u.servicesListing(log.name)
+		// Of several copies, take the one that is listed under the owner.
+		if owner == log.service || owner != "" && !slices.Contains(listed, owner) && listed[0] == log.service {
+			assigned[owner] = append(assigned[owner], log)
+		}
+	}
+	for service := range assigned {
+		if p.service != "" && service != p.service {
+			delete(assigned, service)
+		}
+	}
+	return assigned, nil
+}
+
+func (u *unpacked) servicesListing(name string) (services []string) {
+	for _, log := range u.logs {
+		if log.name == name {
+			services = append(services, log.service)
+		}
+	}
+	return services
+}
+
+// ownerOf returns the service that wrote a log, or "" if it is not the one that is being restored.
+func (p place) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage) (string, error) {
+	if !shared && (u.markers[log.service] != nil || !store.IsBuiltIn(log.service)) {
+		return log.service, nil
+	}
+	if owner := store.LegacyOwner(log.name, u.shards[log.service]); owner != "" {
+		return owner, nil
+	}
+	if !shared {
+		return log.service, nil
+	}
+	// A service with logs of its own has a subdirectory for each.
+	for _, service := range u.servicesListing(log.name) {
+		if _, err := os.Stat(filepath.Join(s.files(), service, log.name)); err == nil {
+			return service, nil
+		}
+	}
+	switch {
+	case store.IsBuiltIn(p.service):
+		return "", nil
+	case p.service != "":
+		return p.service, nil
+	}
+	return "", fmt.Errorf("the backup does not show which service owns the log %q; restore each "+
+		"service with its own restore command", log.name)
+}
+
+// sharedPrefix reports whether the gateway made the archive with one prefix for all services. They
+// then all list the same logs with the same content.
+func (u *unpacked) sharedPrefix() bool {
+	listed := map[string]map[string]sharedlog.Hash{}
+	for _, log := range u.logs {
+		if listed[log.service] == nil {
+			listed[log.service] = map[string]sharedlog.Hash{}
+		}
+		listed[log.service][log.name] = log.firstValue
+	}
+	for _, logs := range listed {
+		if !maps.Equal(logs, listed[u.logs[0].service]) {
+			return false
+		}
+	}
+	return len(listed) > 1
+}

@@ -1,0 +1,192 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/terminal"
+)
+
+// Kind is the type of an Item.
+type Kind string
+
+// The kinds of items. A Counter receives all files first. Then, for one log after another, it
+// receives a snapshot if the log was trimmed, and the slots in order, including any that the
+// snapshot covers.
+const (
+	File     Kind = "file"
+	Snapshot Kind = "snapshot"
+	Slot     Kind = "slot"
+)
+
+// Item is a piece of a service's data in a backup. It is the same for files and etcd: the setting
+// "shards" in etcd is the file settings/shards, and the base of a log is the file <log>/base.
+type Item struct {
+	Kind Kind
+	Name string // of the file, relative to the data directory, or of the log
+	Slot uint64
+	Size int64
+	Body io.Reader // valid during Add
+}
+
+// Bytes reads the body of an item.
+func (i Item) Bytes() ([]byte, error) {
+	data := make([]byte, i.Size)
+	_, err := io.ReadFull(i.Body, data)
+	return data, err
+}
+
+func itemOf(kind Kind, name string, slot uint64, data []byte) Item {
+	return Item{Kind: kind, Name: name, Slot: slot, Size: int64(len(data)), Body: bytes.NewReader(data)}
+}
+
+// Counter describes a service's data in a backup in the service's own terms.
+type Counter interface {
+	// Add receives the next item. After an error, the backup reports generic counts instead.
+	Add(Item) error
+	// Summary returns a text such as "9 accounts, 624 transfers".
+	Summary() (string, error)
+}
+
+// Count formats a number and a noun: "1 account", "1,200 accounts".
+func Count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return terminal.Grouped(int64(n)) + " " + noun
+}
+
+// Replay returns a function that applies the snapshot and the slots of one log to a machine.
+func Replay[Q, R any](machine sharedlog.Machine[Q, R]) func(Item) error {
+	replica := sharedlog.NewReplica(machine, sharedlog.Config{BatchBytesMax: 1 << 20, BatchRequestsMax: 1})
+	return func(item Item) error {
+		if item.Kind == Slot && item.Slot <= replica.Last().Slot {
+			return nil
+		}
+		data, err := item.Bytes()
+		if err != nil {
+			return err
+		}
+		if item.Kind == Slot {
+			replica.Next(0)
+			return replica.Got(data)
+		}
+		snapshot, err := sharedlog.DecodeSnapshot(data)
+		if err != nil {
+			return err
+		}
+		return replica.Install(snapshot)
+	}
+}
+
+// Commands returns the commands in an item of the kind Slot.
+func Commands(item Item) ([]sharedlog.Command, error) {
+	data, err := item.Bytes()
+	if err != nil {
+		return nil, err
+	}
+	batch, err := sharedlog.DecodeBatch(data)
+	if err != nil {
+		return nil, err
+	}
+	return batch.Commands, nil
+}
+
+// tally receives the items of one service. It verifies that no slot is missing, passes the items to
+// the service's Counter, and keeps generic counts for the case that there is none or that it fails.
+type tally struct {
+	counter Counter // nil if there is none
+	failure error   // of the counter
+
+	records, files int
+	log            string // of the last slot
+	slot           uint64
+}
+
+func (t *tally) add(item Item) {
+	if item.Kind == File {
+		t.files++
+	}
+	if t.counter != nil && t.failure == nil {
+		t.failure = t.counter.Add(item)
+	}
+}
+
+func (t *tally) addSlot(log string, slot uint64, data []byte) error {
+	if log == t.log && slot != t.slot+1 {
+		return fmt.Errorf("%w: slot %d of the log %s is missing", sharedlog.ErrDamaged, t.slot+1, log)
+	}
+	t.log, t.slot = log, slot
+	if batch, err := sharedlog.DecodeBatch(data); err == nil {
+		t.records += len(batch.Commands)
+	} else {
+		t.records++ // a log with a format of its own
+	}
+	t.add(itemOf(Slot, log, slot, data))
+	return nil
+}
+
+// summary ends the count. It must be called, because a Counter may have a process to wait for.
+func (t *tally) summary() string {
+	generic := []string{Count(t.records, "record")}
+	if t.files > 0 {
+		generic = append(generic, Count(t.files, "file"))
+	}
+	text := strings.Join(generic, ", ")
+	if t.counter != nil {
+		summary, err := t.counter.Summary()
+		t.failure = cmp.Or(err, t.failure)
+		if t.failure == nil {
+			return summary
+		}
+	}
+	if t.failure != nil {
+		text += fmt.Sprintf(" (no detailed count: %v)", t.failure)
+	}
+	return text
+}
+
+// guardedCounter keeps a Counter from harming the backup or the running service. It turns a panic
+// into an error, and gives up before the Counter uses more than half of the available memory.
+type guardedCounter struct {
+	counter        Counter
+	maxMemoryBytes int64 // 0 if it is unknown
+	uncheckedBytes int64 // of the items since the last check
+	failure        error
+}
+
+const checkMemoryEveryBytes = 1 << 20
+
+func guard(counter Counter) *guardedCounter {
+	return &guardedCounter{counter: counter, maxMemoryBytes: availableMemory(os.DirFS("/")) / 2}
+}
+
+func (g *guardedCounter) Add(item Item) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("cannot read the log %s: %v", item.Name, cause)
+		}
+		g.failure = cmp.Or(g.failure, err)
+	}()
+	g.uncheckedBytes += item.Size
+	if g.maxMemoryBytes > 0 && g.uncheckedBytes >= checkMemoryEveryBytes {
+		g.uncheckedBytes = 0
+		if usedMemory() > g.maxMemoryBytes {
+			return errors.New("counting needs more than half of the available memory")
+		}
+	}
+	return g.counter.Add(item)
+}
+
+func (g *guardedCounter) Summary() (string, error) {
+	if g.failure != nil {
+		return "", g.failure
+	}
+	return g.counter.Summary()
+}

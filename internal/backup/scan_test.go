@@ -1,0 +1,149 @@
+package backup
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/sharedlog/store"
+)
+
+func TestBackupNeedsTheRightStore(t *testing.T) {
+	etcd, empty, dir := newEtcd(t), newEtcd(t), t.TempDir()
+	pay := filepath.Join(dir, "pay")
+	mustRun(t, etcd+"/town", pay, "pay", "money")
+	mustRun(t, etcd+"/city", t.TempDir(), "chat", "hello")
+	for _, marked := range []bool{true, false} {
+		if !marked {
+			err := errors.Join(os.Remove(filepath.Join(pay, store.MarkerName)),
+				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // as the real pay has it
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, where := range []string{"", etcd, etcd + "/city", empty + "/town"} {
+			useEnvironment(t, where, pay)
+			say(t, standalone("pay"), nil, "backup", "-").bad(t, "STORE")
+			say(t, gateway("chat", "pay"), nil, "backup", "-").bad(t, "run `pay backup`")
+			useEnvironment(t, where, dir)
+			say(t, gateway("chat", "pay"), nil, "backup", "-").bad(t, "STORE")
+			say(t, gateway("chat"), nil, "backup", "-").bad(t, "STORE")
+		}
+		useEnvironment(t, etcd+"/town", dir)
+		if got := say(t, gateway("chat"), nil, "backup", "-").good(t).err; !strings.HasPrefix(got, "pay: 1 record") {
+			t.Errorf("the backup reports %q", got)
+		}
+	}
+}
+
+func TestBackupHasEachKeyOnce(t *testing.T) {
+	etcd := newEtcd(t)
+	mustRun(t, etcd+"/town", t.TempDir(), "pay", "the payment")
+	mustRun(t, store.ForInstallation(etcd+"/town"), t.TempDir(), "chat", "the message")
+	useEnvironment(t, etcd+"/town", t.TempDir())
+	archive := say(t, gateway("auth", "chat", "geo", "pay"), nil, "backup", "-").good(t).out
+	opened, err := newOpener(strings.NewReader(archive), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content, err := io.ReadAll(opened)
+	for _, value := range []string{"the payment", "the message"} {
+		if n := strings.Count(string(content), value); n != 1 || err != nil {
+			t.Errorf("the backup has %q %d times: %v", value, n, err)
+		}
+	}
+}
+
+func TestBackupOfDamagedSnapshot(t *testing.T) {
+	damage := func(t *testing.T, shorten func(*filelog.Log) error) {
+		dir := t.TempDir()
+		useEnvironment(t, "file", dir)
+		mustRun(t, "file", dir, "pay", "a", "b")
+		log, _, err := filelog.Open(filepath.Join(dir, "shard-0"), filelog.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = errors.Join(shorten(log), os.Truncate(log.SnapshotFile(), 123), log.Close())
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	damage(t, func(log *filelog.Log) error { return log.Trim(2) })
+	backup := say(t, standalone("pay"), nil, "backup", "-").good(t)
+	if !strings.Contains(backup.err, "00000000000000000002.snapshot is damaged") {
+		t.Errorf("the backup reports %q", backup.err)
+	}
+	dir := t.TempDir()
+	useEnvironment(t, "file", dir)
+	say(t, standalone("pay"), strings.NewReader(backup.out), "restore", "-").good(t)
+	if _, found := tree(t, dir)["shard-0/00000000000000000002.snapshot"]; found {
+		t.Error("the damaged snapshot was restored")
+	}
+	if got := mustRun(t, "file", dir, "pay"); got != "a b" {
+		t.Errorf("pay has %q", got)
+	}
+
+	damage(t, func(log *filelog.Log) error { return errors.Join(log.Trim(3), log.Purge()) })
+	say(t, standalone("pay"), nil, "backup", "-").bad(t, "its log was trimmed")
+}
+
+func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
+	etcd, dir := newEtcd(t), t.TempDir()
+	useEnvironment(t, etcd, dir)
+	mustRun(t, etcd, dir, "pay", "a", "b")
+	s, err := store.Open(etcd, dir, "pay")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cluster, prefix := s.Etcd()
+	shard := cluster.Objects(prefix + "/shard-0")
+	if err := shard.Put(t.Context(), "snapshots/head/00000000000000000002-0", []byte("garbage")); err != nil {
+		t.Fatal(err)
+	}
+	backup := say(t, standalone("pay"), nil, "backup", "-").good(t)
+	if !strings.Contains(backup.err, "in etcd is damaged") {
+		t.Errorf("the backup reports %q", backup.err)
+	}
+	if err := shard.Put(t.Context(), "floor/00000000000000000002", nil); err != nil {
+		t.Fatal(err)
+	}
+	say(t, standalone("pay"), nil, "backup", "-").bad(t, "its log was trimmed")
+}
+
+// panickingCounter stands for a service that finds an entry of a later version.
+type panickingCounter struct{}
+
+func (panickingCounter) Add(Item) error           { panic("unknown entry") }
+func (panickingCounter) Summary() (string, error) { return "wrong", nil }
+
+func TestFailingCounterKeepsTheBackup(t *testing.T) {
+	dir := t.TempDir()
+	useEnvironment(t, "file", dir)
+	mustRun(t, "file", dir, "pay", "a", "b")
+	pay := one("pay", append(serve.Common("pay", 1), store.Vars...), panickingCounter{})
+	got := say(t, pay, nil, "backup", "-").good(t).err
+	if !strings.HasPrefix(got, "pay: 2 records (no detailed count: ") {
+		t.Errorf("the backup reports %q", got)
+	}
+	limited := &guardedCounter{counter: panickingCounter{}, maxMemoryBytes: 1}
+	if err := limited.Add(Item{Size: checkMemoryEveryBytes}); err == nil || !strings.Contains(err.Error(), "memory") {
+		t.Errorf("Add without memory: %v", err)
+	}
+}
+
+func TestAvailableMemory(t *testing.T) {
+	root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: 9000 kB\nMemAvailable:    4000 kB\n")},
+		"sys/fs/cgroup/memory.stat": {Data: []byte("anon_thp 1\nanon 300\n")}}
+	for limit, want := range map[string]int64{"max\n": 4000 << 10, "1000\n": 700, "9999999999\n": 4000 << 10} {
+		root["sys/fs/cgroup/memory.max"] = &fstest.MapFile{Data: []byte(limit)}
+		if got := availableMemory(root); got != want {
+			t.Errorf("availableMemory with memory.max %q = %d, want %d", limit, got, want)
+		}
+	}
+}

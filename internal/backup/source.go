@@ -1,0 +1,157 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"dongne/internal/sharedlog/store"
+)
+
+// sources are the services that have data in etcd, and the revision at which it is read.
+type sources struct {
+	copies   map[string]*store.Copy
+	revision int64
+}
+
+// findSources finds where every service has its data. It fails unless all of it can be read with
+// this STORE.
+func (p place) findSources(ctx context.Context) (sources, error) {
+	found := sources{copies: map[string]*store.Copy{}}
+	services, err := p.servicesWithData(ctx)
+	if err != nil {
+		return found, err
+	}
+	stores := map[string]*store.Store{}
+	for _, service := range services {
+		s, err := p.sharedSource(ctx, service)
+		if err != nil {
+			return found, err
+		}
+		if s == nil {
+			continue
+		}
+		stores[service] = s
+		cluster, prefix := s.Etcd()
+		found.revision, err = cluster.Objects(prefix).Revision(ctx)
+		if err != nil {
+			return found, err
+		}
+	}
+	if p.inEtcd && len(stores) == 0 {
+		return found, errors.New("STORE: this etcd has no data of any service under this prefix; " +
+			"set STORE to the value that the services run with")
+	}
+	for service, s := range stores {
+		found.copies[service], err = s.CopyAt(ctx, found.revision)
+		if err != nil {
+			return found, err
+		}
+	}
+	return found, nil
+}
+
+// servicesWithData returns the services to look for. The gateway's directory may hold services that
+// this executable does not have.
+func (p place) servicesWithData(ctx context.Context) ([]string, error) {
+	if p.service != "" {
+		return []string{p.service}, nil
+	}
+	if err := p.checkGatewayDirectory(); err != nil {
+		return nil, err
+	}
+	services := slices.Clone(p.services)
+	entries, err := os.ReadDir(p.dir)
+	if err != nil {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	for _, entry := range entries {
+		info, err := os.Stat(filepath.Join(p.dir, entry.Name()))
+		if err != nil || !info.IsDir() || slices.Contains(services, entry.Name()) {
+			continue
+		}
+		service, err := p.serviceIn(ctx, entry.Name())
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(services, service) {
+			services = append(services, service)
+		}
+	}
+	return services, nil
+}
+
+// serviceIn returns the service whose data is in a subdirectory of the gateway's. That is usually
+// its name, but a second process of pay may use data/p2. Such a directory must match STORE too.
+func (p place) serviceIn(ctx context.Context, name string) (string, error) {
+	path := filepath.Join(p.dir, name)
+	owner, err := store.OwnerOf(path)
+	if err != nil || owner == "" || owner == name {
+		return name, err
+	}
+	dir, err := store.ReadDirectory(path, owner)
+	if err != nil || !dir.InSharedStore() {
+		return owner, err
+	}
+	s, err := store.Open(p.store, path, owner)
+	if err == nil {
+		_, err = s.Exists(ctx)
+	}
+	return owner, err
+}
+
+// checkGatewayDirectory rejects the directory of a single service whose data is not in it.
+func (p place) checkGatewayDirectory() error {
+	if err := store.CheckRestored(p.dir); err != nil {
+		return err
+	}
+	owner, err := store.OwnerOf(p.dir)
+	if err != nil || owner == "" {
+		return err
+	}
+	dir, err := store.ReadDirectory(p.dir, owner)
+	if err == nil && dir.InSharedStore() {
+		return fmt.Errorf("DATA_DIR: %s is the directory of %s, not of the gateway; run `%s backup`",
+			p.dir, owner, owner)
+	}
+	return err
+}
+
+// sharedSource returns the store of a service that has data in etcd, and nil for any other service.
+func (p place) sharedSource(ctx context.Context, service string) (*store.Store, error) {
+	path := p.dirOf(service)
+	dir, err := store.ReadDirectory(path, service)
+	if err != nil {
+		return nil, err
+	}
+	if dir.InFiles() && dir.InSharedStore() {
+		return nil, fmt.Errorf("DATA_DIR: %s was used both with files and with a shared store; start "+
+			"%s once with this version, which records the one in use", path, service)
+	}
+	// Some of the gateway's services, such as geo, use files whatever STORE is.
+	ignoresStore := p.service == "" && p.inEtcd && dir.InFiles()
+	if ignoresStore {
+		path = ""
+	}
+	s, err := store.Open(p.store, path, service)
+	if err != nil {
+		return nil, fmt.Errorf("STORE: %w", err)
+	}
+	exists, err := s.Exists(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case ignoresStore && exists:
+		return nil, fmt.Errorf("STORE: %s has data both in etcd and in files in %s; move the directory "+
+			"away if the data in etcd is in use, or else unset STORE", service, p.dirOf(service))
+	case !exists && p.service != "" && p.hasStore:
+		return nil, fmt.Errorf("there is no data of %s for DATA_DIR=%s and this STORE; set both to the "+
+			"values that it runs with", service, p.dir)
+	case exists && s.Shared():
+		return s, nil
+	}
+	return nil, nil
+}

@@ -1,0 +1,167 @@
+package backup
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"dongne/internal/sharedlog/store"
+)
+
+// The staging directory is store.RestoringName in the target. No service starts while it exists.
+//
+//	LOCK     held with flock by the running restore
+//	id       random; stays the same when an interrupted restore is run again
+//	moved    the names that were, or were about to be, moved into the target; separated by zero bytes
+//	files/   the archive's files
+//	keys/    the archive's keys, a tar for each log
+const (
+	idName    = "id"
+	movedName = "moved"
+)
+
+// stage is the staging directory of a restore.
+type stage struct {
+	target, dir   string
+	id            string
+	lock          *os.File
+	createdTarget bool
+	resumed       bool // an earlier attempt was interrupted
+}
+
+// openStage creates the staging directory, or takes over that of an interrupted restore. It fails
+// if the target has any data that such a restore did not put there.
+func openStage(target string) (*stage, error) {
+	s := &stage{target: target, dir: filepath.Join(target, store.RestoringName)}
+	if err := s.checkEmpty(); err != nil {
+		return nil, err
+	}
+	_, err := os.Stat(target)
+	s.createdTarget = errors.Is(err, fs.ErrNotExist)
+	_, err = os.Stat(s.dir)
+	s.resumed = err == nil
+	if err := os.MkdirAll(filepath.Dir(filepath.Clean(target)), 0o755); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return nil, err
+	}
+	s.lock, err = os.OpenFile(filepath.Join(s.dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if syscall.Flock(int(s.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		s.lock.Close()
+		return nil, fmt.Errorf("DATA_DIR: another restore into %s is running", target)
+	}
+	if err := s.reset(); err != nil {
+		s.lock.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *stage) files() string { return filepath.Join(s.dir, filesFolder) }
+
+func (s *stage) keys() string { return filepath.Join(s.dir, keysFolder) }
+
+// reset empties the staging directory, and reads or creates the ID.
+func (s *stage) reset() error {
+	for _, dir := range []string{s.files(), s.keys()} {
+		if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
+			return err
+		}
+	}
+	id, _ := os.ReadFile(filepath.Join(s.dir, idName)) // the first attempt has none
+	s.id = string(id)
+	if s.id != "" {
+		return nil
+	}
+	s.id = rand.Text()
+	return os.WriteFile(filepath.Join(s.dir, idName), []byte(s.id), 0o600)
+}
+
+// moved returns the entries of the target that an interrupted restore has put there.
+func (s *stage) moved() []string {
+	list, _ := os.ReadFile(filepath.Join(s.dir, movedName)) // absent until the first move
+	return strings.FieldsFunc(string(list), func(r rune) bool { return r == 0 })
+}
+
+func (s *stage) checkEmpty() error {
+	entries, err := os.ReadDir(s.target)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("DATA_DIR: %w", err)
+	}
+	allowed := append(s.moved(), store.RestoringName)
+	for _, entry := range entries {
+		_, err := os.Stat(filepath.Join(s.target, entry.Name(), cacheTag))
+		if err != nil && !slices.Contains(allowed, entry.Name()) {
+			return fmt.Errorf("DATA_DIR: %s is not empty (it has %s), and nothing is overwritten; stop "+
+				"the services that use it and move it away", s.target, entry.Name())
+		}
+	}
+	return nil
+}
+
+// moveIn moves the entries of a staged directory into the target, durably.
+func (s *stage) moveIn(from string) error {
+	if err := s.checkEmpty(); err != nil {
+		return err
+	}
+	for _, name := range s.moved() {
+		if err := os.RemoveAll(filepath.Join(s.target, name)); err != nil {
+			return err
+		}
+	}
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	err = os.WriteFile(filepath.Join(s.dir, movedName), []byte(strings.Join(names, "\x00")), 0o600)
+	if err != nil {
+		return err
+	}
+	syscall.Sync()
+	for _, name := range names {
+		if err := os.Rename(filepath.Join(from, name), filepath.Join(s.target, name)); err != nil {
+			return err
+		}
+	}
+	syscall.Sync()
+	return nil
+}
+
+// finish removes the staging directory, which lets the services start. The rename does that in one
+// step, so that the directory never exists without its ID and its list of moved names.
+func (s *stage) finish() error {
+	if err := s.reset(); err != nil {
+		return err
+	}
+	done := s.dir + ".done"
+	if err := os.Rename(s.dir, done); err != nil {
+		return err
+	}
+	defer syscall.Sync()
+	return os.RemoveAll(done)
+}
+
+// abandon ends a restore that was rejected before it wrote anything outside the staging directory.
+func (s *stage) abandon() error {
+	if s.resumed {
+		return s.reset() // the earlier attempt is still incomplete
+	}
+	if err := os.RemoveAll(s.dir); err != nil || !s.createdTarget {
+		return err
+	}
+	return os.Remove(s.target)
+}

@@ -1,0 +1,35 @@
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+)
+
+// FindExecutable returns the path of a service's executable for a single run, and a function to call
+// afterwards. The executable is next to the gateway's or, in a checkout, is built in a temporary
+// directory. It is never taken from DATA_DIR, which a less privileged user may be able to write.
+func FindExecutable(ctx context.Context, module, service string) (path string, release func(), err error) {
+	dir, notInstalled := beside(module, []string{service})
+	if notInstalled == nil {
+		return filepath.Join(dir, service), func() {}, nil
+	}
+	runtime.LockOSThread() // see goCommand
+	defer runtime.UnlockOSThread()
+	if goCommand(ctx, "list", "-m", module).Run() != nil {
+		return "", nil, notInstalled
+	}
+	dir, err = os.MkdirTemp("", "dongne-")
+	if err != nil {
+		return "", nil, err
+	}
+	release = func() { os.RemoveAll(dir) }
+	path = filepath.Join(dir, service)
+	if err := goCommand(ctx, "build", "-buildvcs=false", "-o", path, module+"/"+service).Run(); err != nil {
+		release()
+		return "", nil, fmt.Errorf("go build ./%s: %w", service, err)
+	}
+	return path, release, nil
+}

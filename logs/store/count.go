@@ -1,0 +1,65 @@
+package store
+
+import (
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+
+	"dongne/internal/backup"
+	"dongne/logs/catalog"
+)
+
+// Counter is the backup.Counter of logs. It counts the lines in the splits and those in the journal
+// that are in no split yet.
+type Counter struct {
+	manifest     *catalog.Manifest // nil if the splits are in a bucket
+	writer       string
+	journalLines int
+}
+
+// Add implements backup.Counter.
+func (c *Counter) Add(item backup.Item) error {
+	switch {
+	case item.Kind == backup.File && item.Name == "lines/manifest.json.gz":
+		text, err := gzip.NewReader(item.Body)
+		if err != nil {
+			return err
+		}
+		return json.NewDecoder(text).Decode(&c.manifest)
+	case item.Kind == backup.File && item.Name == "journal/writer":
+		id, err := item.Bytes()
+		c.writer = fmt.Sprintf("%x", id)
+		return err
+	case item.Kind != backup.Slot || item.Name != "journal":
+		return nil
+	case c.manifest != nil && item.Slot <= c.manifest.Published[c.writer]:
+		return nil
+	}
+	data, err := item.Bytes()
+	if err != nil {
+		return err
+	}
+	lines, err := readSlot(data)
+	if err != nil {
+		return err
+	}
+	for {
+		line, err := lines.next()
+		if line == nil {
+			return err
+		}
+		c.journalLines++
+	}
+}
+
+// Summary implements backup.Counter.
+func (c *Counter) Summary() (string, error) {
+	lines := c.journalLines
+	if c.manifest == nil {
+		return backup.Count(lines, "line") + " in the journal; the bucket is not in the backup", nil
+	}
+	for _, split := range c.manifest.Splits {
+		lines += int(split.Rows)
+	}
+	return backup.Count(lines, "line"), nil
+}

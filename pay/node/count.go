@@ -1,0 +1,62 @@
+package node
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"dongne/internal/backup"
+	"dongne/pay/ledger"
+)
+
+// Counter is the backup.Counter of pay. It replays one shard at a time, because the log also has
+// the requests that the ledger rejected.
+type Counter struct {
+	accounts, transfers int
+
+	shards int
+	log    string // the shard that is being replayed
+	state  *ledger.State
+	replay func(backup.Item) error
+}
+
+// Add implements backup.Counter.
+func (c *Counter) Add(item backup.Item) error {
+	if item.Kind == backup.File && item.Name == "settings/shards" {
+		text, err := item.Bytes()
+		if err == nil {
+			c.shards, err = strconv.Atoi(string(text))
+		}
+		return err
+	}
+	number, isShard := strings.CutPrefix(item.Name, "shard-")
+	if item.Kind == backup.File || !isShard {
+		return nil
+	}
+	if item.Name != c.log {
+		shard, err := strconv.Atoi(number)
+		if err != nil || shard >= c.shards {
+			return fmt.Errorf("%s is not one of the ledger's %d shards", item.Name, c.shards)
+		}
+		c.finishShard()
+		c.log, c.state = item.Name, ledger.NewState(shard, c.shards)
+		c.replay = backup.Replay(ledger.Machine{State: c.state})
+	}
+	return c.replay(item)
+}
+
+func (c *Counter) finishShard() {
+	if c.state == nil {
+		return
+	}
+	accounts, transfers := c.state.Totals()
+	c.accounts += accounts
+	c.transfers += transfers
+	c.state = nil
+}
+
+// Summary implements backup.Counter.
+func (c *Counter) Summary() (string, error) {
+	c.finishShard()
+	return backup.Count(c.accounts, "account") + ", " + backup.Count(c.transfers, "transfer"), nil
+}
