@@ -1518,6 +1518,13 @@ paths:
           description: The sid of a token.
           schema:
             type: string
+        - name: group
+          in: query
+          description: Repeat it for several groups. The gateway uses it to close a stream when its user loses the route's groups.
+          schema:
+            type: array
+            items:
+              type: string
       responses:
         "200":
           description: The status.
@@ -1531,6 +1538,9 @@ paths:
                   active:
                     type: boolean
                     description: False if the session is unknown, revoked or expired, or if its user is disabled or deleted.
+                  in_group:
+                    type: boolean
+                    description: Present if the request has group. True if the session is active and its next token would have one of them.
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /authz/ext-authz/{path}:

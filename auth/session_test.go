@@ -38,3 +38,37 @@ func TestSessionStatus(t *testing.T) {
 	a.advance(24 * time.Hour)
 	want("expired", key, false)
 }
+
+// TestSessionInGroup: in_group follows the groups of the session's next token. It therefore reveals
+// nothing beyond the scope of a key or an app.
+func TestSessionInGroup(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	b, root := a.browser(), a.as("root")
+	b.logIn("root")
+	appSession := func(client, scope string) string {
+		return claimsOf(t, b.appTokens(client, scope).Access)["sid"].(string)
+	}
+	sessions := map[string]bool{
+		a.logIn("root").Session: true,
+		a.logIn("ana").Session:  false,
+		root.createKey(object{"scope": []string{"pay:write"}}).Session.ID: true,
+		root.createKey(object{"scope": []string{"admin"}}).Session.ID:     false,
+		appSession("board", "pay:write"):                                  true,
+		appSession("board", "openid groups"):                              false,
+		appSession("shop", "openid groups pay:write"):                     false,
+		"nonsense": false,
+	}
+	check := func(isMember bool) {
+		t.Helper()
+		for sid, hasGroup := range sessions {
+			path := "/revocations/sessions/" + sid + "?group=staff&group=pay:write"
+			got := decode[object](a.nobody().do("GET", path, nil).want(200, ""))
+			if want := isMember && hasGroup; got["in_group"] != want {
+				t.Errorf("GET %s: %v, want in_group %v", path, got, want)
+			}
+		}
+	}
+	check(true)
+	root.do("PUT", "/users/root/groups", object{"groups": []string{"admin"}}).want(204, "")
+	check(false)
+}

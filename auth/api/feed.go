@@ -54,15 +54,20 @@ func Revocations(n *node.Node) serve.Handler {
 // SessionStatus is GET /revocations/sessions/{session}. It is public, because a session id has 128
 // random bits and grants nothing.
 func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
+	var status node.SessionStatus
 	id, ok := realm.ParseSession(r.PathValue("session"))
-	if !ok {
-		return serve.JSON(w, http.StatusOK, map[string]bool{"active": false})
+	if ok {
+		var err error
+		status, err = h.Node.SessionStatus(r.Context(), id)
+		if err != nil {
+			return err
+		}
 	}
-	active, err := h.Node.SessionActive(r.Context(), id)
-	if err != nil {
-		return err
+	response := map[string]bool{"active": status.Active}
+	if groups := r.URL.Query()["group"]; len(groups) > 0 {
+		response["in_group"] = slices.ContainsFunc(groups, func(g string) bool { return slices.Contains(status.Groups, g) })
 	}
-	return serve.JSON(w, http.StatusOK, map[string]bool{"active": active})
+	return serve.JSON(w, http.StatusOK, response)
 }
 
 // following reads after which sequence number a list is asked for, and whether it is to go on as a stream.

@@ -12,14 +12,32 @@ func (n *Node) Session(id realm.SessionID) (x realm.Session, known bool) {
 	return x, known
 }
 
-// SessionActive reports whether a session or API key is still valid, after everything that was
-// acknowledged anywhere before the call. Disabling or deleting a user ends all their sessions.
-func (n *Node) SessionActive(ctx context.Context, id realm.SessionID) (bool, error) {
+// SessionStatus is the current state of a session or API key.
+type SessionStatus struct {
+	Active bool     // disabling or deleting a user ends all their sessions
+	Groups []string // that a new access token would have; none if it is not active
+}
+
+// SessionStatus returns the status after everything that was acknowledged anywhere before the call.
+func (n *Node) SessionStatus(ctx context.Context, id realm.SessionID) (SessionStatus, error) {
 	if err := n.fresh(ctx); err != nil {
-		return false, err
+		return SessionStatus{}, err
 	}
 	x, known := n.Session(id)
-	return known && n.active(&x), nil
+	if !known || !n.active(&x) {
+		return SessionStatus{}, nil
+	}
+	var u realm.User
+	var c Client
+	n.read(func(s *realm.State) {
+		u, _ = s.User(x.User)
+		c, _ = n.client(s, x.Client)
+	})
+	status := SessionStatus{Active: true}
+	if !x.App() || c.App.Own { // a third-party app's tokens have no groups
+		status.Groups = intersect(u.Groups, n.grantedScope(&x))
+	}
+	return status, nil
 }
 
 // active reports whether a session has neither ended nor expired, and its app, if any, still exists.
