@@ -59,22 +59,24 @@ func LevelCells(paths []string) (cells []int, texts int) {
 // Level returns a line's level, one of Levels, or "" if it has none. It is the one place that decides that. which and texts are of LevelCells.
 func Level(raw []byte, cells []Cell, which []int, texts int) string {
 	for i, at := range which {
-		cell := cells[at]
-		if cell.Kind != String && cell.Kind != Number {
-			continue
-		}
-		text := raw[cell.Start:cell.End]
-		level := ""
-		if i < texts {
-			level = LevelNamed(string(text))
-		} else {
-			level = LevelIn(Plain(text, nil))
-		}
-		if level != "" {
+		if level := CellLevel(raw, cells[at], i >= texts); level != "" {
 			return level
 		}
 	}
 	return ""
+}
+
+// CellLevel returns the level in one scalar of a line, or "" if it has none. The scalar is either a
+// message or the value of a field for the level.
+func CellLevel(raw []byte, cell Cell, isMessage bool) string {
+	if cell.Kind != String && cell.Kind != Number {
+		return ""
+	}
+	text := raw[cell.Start:cell.End]
+	if isMessage {
+		return LevelIn(Plain(text, nil))
+	}
+	return LevelNamed(string(text))
 }
 
 // LevelOf returns the level of a line that was not scanned yet, "" if it has none.

@@ -225,6 +225,7 @@ func (r *reader) footer() *Split {
 		for k := range b.columns {
 			b.columns[k] = r.columnOf(b.Lines, name)
 		}
+		b.addLevelColumn()
 	}
 	s.shared = map[string]section{}
 	offset := int64(len(magic))
@@ -306,7 +307,9 @@ func Verify(data []byte) error {
 		check(b.times)
 		check(b.shapes)
 		for _, c := range b.columns {
-			check(c.bytes)
+			if !c.derived {
+				check(c.bytes)
+			}
 		}
 	}
 	for _, p := range s.pages {

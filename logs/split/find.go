@@ -61,11 +61,13 @@ func (p *Piece) find(ctx context.Context, q *Question, granules uint8, whole boo
 	return p.match(ctx, q.Root, in)
 }
 
-// all loads the whole block.
+// all loads everything that is stored of the block.
 func (p *Piece) all(ctx context.Context) error {
-	parts := make([]int, len(p.Block.columns)+2)
-	for i := range parts {
-		parts[i] = i - 2
+	parts := append(make([]int, 0, len(p.Block.columns)+2), partTimes, partShapes)
+	for i := range p.Block.columns {
+		if !p.Block.columns[i].derived {
+			parts = append(parts, i)
+		}
 	}
 	return p.load(ctx, parts)
 }
@@ -88,7 +90,7 @@ func (r *Row) Line(ctx context.Context) ([]byte, error) {
 
 // HasField says whether a line of the time in question has a field; the question is for it.
 func (p *Piece) HasField(ctx context.Context, q *Question, path string) (bool, error) {
-	has, may := false, false
+	has, may := false, path == levelPath // a line may have a level without a field of that name
 	for i := range p.Block.columns {
 		c := &p.Block.columns[i]
 		has = has || c.form != whole && c.path == path && c.cells > 0

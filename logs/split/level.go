@@ -7,7 +7,7 @@ import (
 )
 
 // levelField is the column of the lines' levels (line.Level), "" for none, which is the first of a block and in no shape. Its name is no JSON text.
-// The field level is about it, too. Splits of earlier versions have none.
+// The field level is about it, too. In splits of the first version it is derived: see addLevelColumn.
 var levelField = field{"\xfe", quoted}
 
 const (
@@ -29,13 +29,7 @@ func levelName(text string) string {
 // levelCounts returns how many lines have each level, if that was counted for all of them when the block was written.
 func (p *Piece) levelCounts() []valueCount {
 	columns := p.columnsOf(levelPath)
-	if len(columns) == 0 {
-		return nil
-	}
 	c := &p.Block.columns[columns[0]]
-	if c.field != levelField && len(columns) > 1 {
-		return nil
-	}
 	counts := make([]valueCount, 0, len(c.counts))
 	for _, value := range c.counts {
 		if value.text = levelName(value.text); value.text == "" && len(columns) > 1 {

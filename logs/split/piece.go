@@ -80,6 +80,12 @@ func (p *Piece) load(ctx context.Context, parts []int) error {
 	for _, i := range parts {
 		missing = p.missing(i, missing)
 	}
+	if at := slices.IndexFunc(missing, p.isDerived); at >= 0 {
+		if err := p.deriveLevels(ctx, missing[at]); err != nil {
+			return err
+		}
+		return p.load(ctx, parts) // the rest
+	}
 	slices.Sort(missing)
 	missing = slices.Compact(missing)
 	var lexicons map[string]*lexicon
@@ -239,11 +245,17 @@ func (p *Piece) rowsOf(column, cells int) []uint16 {
 	return rows
 }
 
-// columnsOf returns the columns that a leaf is about. all says that the path is "".
+// columnsOf returns the columns of a field, or of any field if path is "". The column of levels
+// comes first, because it takes precedence in groups.
 func (p *Piece) columnsOf(path string) (found []int) {
 	for i := range p.Block.columns {
 		c := &p.Block.columns[i]
-		if c.form == whole || c.path == path && path != "" || path == "" && c.searchable() || path == levelPath && c.field == levelField {
+		switch {
+		case c.field == levelField:
+			if path == levelPath {
+				found = slices.Insert(found, 0, i)
+			}
+		case c.form == whole, path != "" && c.path == path, path == "" && c.searchable():
 			found = append(found, i)
 		}
 	}

@@ -386,6 +386,8 @@ type Column struct {
 	shared bool         // its texts have something in common with those of other blocks: see lexicon
 	has    uint32       // letters that its texts may have: see query.LettersOf
 	counts []valueCount // of a column with few values, such as a level or a service: how often each is there
+
+	derived bool // it is not in the file, but computed by deriveLevels
 }
 
 type valueCount struct {

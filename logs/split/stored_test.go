@@ -42,3 +42,19 @@ func TestStored(t *testing.T) {
 		}
 	}
 }
+
+// TestStoredColours finds a word that follows a colour code in a split of the first version, whose
+// index does not have that word. Every other one of the 200 lines starts with a red FATAL.
+func TestStoredColours(t *testing.T) {
+	data, err := os.ReadFile("testdata/dongneS1-colours")
+	if err != nil {
+		t.Fatal(err)
+	}
+	q, err := query.Parse("fatal")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := ask(t, file(t, data, int64(len(data)), nil), q, 0, 1<<62); len(got) != 100 {
+		t.Errorf("%d lines, want 100", len(got))
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -259,5 +261,32 @@ func retentionLikeNaive(t *testing.T, l luck, rows []row) {
 			return rules[first].Age == time.Hour
 		}
 		checkRemaining(t, s, fmt.Sprintf("%s: retention %q", layout, rules), rows, expired)
+	}
+}
+
+// TestReleasedSplitsLikeNaive searches the splits that released versions wrote of 400 lines of
+// programLine, without rewriting them.
+func TestReleasedSplitsLikeNaive(t *testing.T) {
+	testsize.Long(t)
+	for _, release := range []string{"aa7bca6", "69627d4"} {
+		dir := t.TempDir()
+		must(t, os.CopyFS(filepath.Join(dir, "splits"), os.DirFS(filepath.Join("testdata", release))))
+		s := open(t, dir, nil)
+		var rows []row
+		for _, raw := range pages(t, s, Search{Query: parse(t, "*"), Limit: 1000, Ascending: true}) {
+			rows = append(rows, rowOf(t, raw, arrivedAt))
+		}
+		if len(rows) != 400 {
+			t.Fatalf("%s: %d lines, want 400", release, len(rows))
+		}
+		l := luck{rand.New(rand.NewPCG(1, 4))}
+		for range 150 {
+			a := l.ask(rows, l.cutTerm)
+			a.checkLines(t, s)
+			a.checkNumbers(t, s)
+		}
+		if t.Failed() {
+			t.Fatal("the split was written by", release)
+		}
 	}
 }

@@ -42,3 +42,18 @@ func TestHasField(t *testing.T) {
 	}
 	check("in a split")
 }
+
+// TestHasLevel checks that level is a field of every line that has a level, under whatever name.
+func TestHasLevel(t *testing.T) {
+	s := open(t, t.TempDir(), nil)
+	for _, step := range []struct {
+		line string
+		want bool
+	}{{`{"msg":"paid"}`, false}, {`{"severity":"ERROR"}`, true}} {
+		_, err := s.Append(t.Context(), "", entries(step.line))
+		must(t, err)
+		if got, err := s.HasField(t.Context(), "level", 0, 0); got != step.want || err != nil {
+			t.Errorf("after %s: HasField(level) = %v, %v, want %v", step.line, got, err, step.want)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package split
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"dongne/logs/line"
+	"dongne/logs/query"
+)
+
+// Splits of the first version lack two things that a search relies on. Their blocks have no column
+// of levels, so it is derived from the lines. Their index took the end of a colour code for the
+// start of the next word, "31mfatal" for "fatal", so it cannot rule out a block that has colours.
+
+// addLevelColumn lists a derived column of levels in a block that was written without one.
+func (b *Block) addLevelColumn() {
+	if !slices.ContainsFunc(b.columns, func(c Column) bool { return c.field == levelField }) {
+		b.columns = append(b.columns, Column{field: levelField, cells: b.Lines, full: true, has: anyLetter, derived: true})
+	}
+}
+
+func (p *Piece) isDerived(part int) bool { return part >= 0 && p.Block.columns[part].derived }
+
+// deriveLevels computes the derived column with the given number. It reads only the columns that
+// decide the level of some line.
+func (p *Piece) deriveLevels(ctx context.Context, number int) error {
+	if err := p.load(ctx, []int{partShapes}); err != nil {
+		return err
+	}
+	sources := make([]levelSources, len(p.content.shapes))
+	for i, s := range p.content.shapes {
+		sources[i] = p.levelSourcesOf(s)
+	}
+	levels, buf := &values{}, new(scratch)
+	for row, shape := range p.shapeOf {
+		level, err := p.levelOf(ctx, row, sources[shape], buf)
+		if err != nil {
+			return err
+		}
+		levels.add([]byte(level))
+	}
+	c := &column{field: levelField, texts: levels}
+	p.source.Cache.add(cacheKey{p.source.ID, p.key, number}, c, c.bytes()+128)
+	p.set(number, c)
+	return nil
+}
+
+// levelSources are the columns that may contain the level of a line, in order of precedence.
+type levelSources struct {
+	columns []int
+	fields  int // how many of the first ones are fields for the level; the others are messages
+}
+
+func (p *Piece) levelSourcesOf(s shape) levelSources {
+	var paths []string
+	for _, column := range s.columns {
+		if p.Block.columns[column].form == whole {
+			return levelSources{columns: []int{column}}
+		}
+		paths = append(paths, p.Block.columns[column].path)
+	}
+	cells, fields := line.LevelCells(paths)
+	sources := levelSources{fields: fields}
+	for _, cell := range cells {
+		sources.columns = append(sources.columns, s.columns[cell])
+	}
+	return sources
+}
+
+// levelOf returns the level of a line as line.Level does, without reconstructing the line.
+func (p *Piece) levelOf(ctx context.Context, row int, sources levelSources, buf *scratch) (string, error) {
+	for i, number := range sources.columns {
+		if p.content.columns[number] == nil {
+			if err := p.load(ctx, []int{number}); err != nil {
+				return "", err
+			}
+		}
+		c := p.content.columns[number]
+		text := c.cell(c.cellOf(row), buf.text[:])
+		if c.form == whole {
+			return line.LevelOf(text), nil
+		}
+		cell := line.Cell{End: uint32(len(text)), Kind: c.form.kind(text)}
+		if level := line.CellLevel(text, cell, i >= sources.fields); level != "" {
+			return level, nil
+		}
+	}
+	return "", nil
+}
+
+// addUnindexed marks the blocks as candidates for a leaf about which the index may be wrong.
+func (f *File) addUnindexed(ctx context.Context, leaf *query.Leaf, granules []uint8) error {
+	if !f.old {
+		return nil
+	}
+	for block := range f.Blocks {
+		p := f.Piece(block)
+		for _, number := range p.columnsOf(leaf.Path) {
+			unindexed, err := f.isUnindexed(ctx, &p.Block.columns[number])
+			if err != nil {
+				return err
+			}
+			if unindexed {
+				granules[block] = everywhere
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// isUnindexed reports whether a column of an old split may have words that are not in the index.
+func (f *File) isUnindexed(ctx context.Context, c *Column) (bool, error) {
+	if c.has != anyLetter || !c.indexed() { // an escape would count as all letters
+		return false, nil
+	}
+	if c.derived || !c.shared {
+		return true, nil
+	}
+	l, err := f.lexicon(ctx, c.path)
+	return l == nil || l.mayHaveColours, err
+}
+
+// hasColourTokens reports whether the words of an old lexicon can spell \u001b, the start of a
+// colour code. It was cut into signs that end with the backslash, "u", "001" and the rest.
+func hasColourTokens(words *values) bool {
+	var backslash, u, digits bool
+	for i := range words.len() {
+		word := words.at(i)
+		backslash = backslash || bytes.HasSuffix(word, []byte(`\`))
+		u = u || string(word) == "u"
+		digits = digits || string(word) == "001"
+	}
+	return backslash && u && digits
+}
