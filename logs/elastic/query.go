@@ -208,7 +208,7 @@ func (c *calendar) value(kind, field string, raw json.RawMessage) (clause, error
 	case "wildcard":
 		pattern = wildcard(text)
 	default:
-		if !body.CaseInsensitive {
+		if !body.CaseInsensitive && text != "null" { // = would also find JSON's null
 			return clause{quoted(field) + ":=" + quoted(text), always}, nil
 		}
 		pattern = "^" + regexp.QuoteMeta(text) + "$"

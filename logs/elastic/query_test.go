@@ -61,7 +61,7 @@ func (l luck) doc(n int) doc {
 // term draws a query of one field, and which values it finds.
 func (l luck) term() (query string, holds func(*doc) bool) {
 	field := l.pick("a", "b")
-	value := l.pick("x", "xy", "x y", "5", "7.5", "true", `z"\*`)
+	value := l.pick("x", "xy", "x y", "5", "7.5", "true", "null", `z"\*`)
 	quoted, _ := json.Marshal(value)
 	any := func(test func(string) bool) func(*doc) bool {
 		return func(d *doc) bool { return slices.ContainsFunc(d.values[field], test) }

@@ -120,6 +120,16 @@ func TestClients(t *testing.T) {
 	}
 }
 
+// TestEmptyRange checks that the range from 0 to 0 has no lines, like every other empty range.
+func TestEmptyRange(t *testing.T) {
+	url := start(t)
+	send(t, url)
+	status, body := ask(t, "GET", url+"/loki/api/v1/query_range?query=%7B%7D&start=0&end=0", "")
+	if status != http.StatusOK || !strings.Contains(body, `"result":[]`) {
+		t.Errorf("%d %s, want an empty result", status, body)
+	}
+}
+
 // partial is a store that reads a part of what there is.
 type partial struct {
 	Engine

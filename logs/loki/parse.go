@@ -229,12 +229,14 @@ func (p *parser) lineFilter(except []string) (*query.Node, error) {
 // letters and words, but not their case, and of a number the whole text alone.
 func contains(sought string, except []string) *query.Node {
 	exactly := query.Matches("", regexp.MustCompile(regexp.QuoteMeta(sought)), except...)
-	if strings.Trim(sought, "0123456789.eE+-") == "" || strings.Contains(sought, "\x1b") {
+	// Our language does not look inside colour codes, and the text may start in one.
+	rest := sought[len(colourEnd.FindString(sought)):]
+	if strings.Contains(sought, "\x1b") || !canPrefilter(rest) {
 		return exactly
 	}
 	var about strings.Builder
-	for _, r := range sought {
-		if r != '_' && !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) {
+	for _, r := range rest {
+		if !isWordRune(r) {
 			about.WriteByte('\\')
 		}
 		about.WriteRune(r)
@@ -244,4 +246,20 @@ func contains(sought string, except []string) *query.Node {
 		return exactly
 	}
 	return query.Join(query.And, nearly.Root, exactly)
+}
+
+// colourEnd matches the start of a text as far as it could be the end of a colour code (ECMA-48,
+// section 5.4).
+var colourEnd = regexp.MustCompile(`^\[?[ -?]*[@-~]?`)
+
+// canPrefilter reports whether our language finds every value that contains a text. It does not
+// if the text has no word, may be part of a number, or has Hangul letters, which it would compose.
+func canPrefilter(text string) bool {
+	isJamo := func(r rune) bool { return r >= 0x1100 && r <= 0x11ff }
+	return strings.ContainsFunc(text, isWordRune) && strings.Trim(text, "0123456789.eE+-") != "" &&
+		!strings.ContainsFunc(text, isJamo)
+}
+
+func isWordRune(r rune) bool {
+	return r == '_' || unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
 }

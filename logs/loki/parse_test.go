@@ -15,7 +15,8 @@ import (
 // TestContains: a line filter finds a text where strings.Contains does.
 func TestContains(t *testing.T) {
 	luck := rand.New(rand.NewPCG(1, 1))
-	parts := []string{"a", "B", "ab", "_", "7", "42", " ", "  ", ".", "-", "*", "?", `\`, `"`, ":", "/", "(", "[", "é", "결제", "\n", "OR", "e"}
+	parts := []string{"a", "B", "ab", "_", "7", "42", " ", "  ", ".", "-", "*", "?", `\`, `"`, ":", "/", "(", "[", "é", "결제", "\n", "OR", "e",
+		"0", "\x1b[31m", "\x1b[0;1m", "\u1112\u1161", "Ⓐ"}
 	word := func(n int) string {
 		var b strings.Builder
 		for range 1 + luck.IntN(n) {

@@ -75,5 +75,8 @@ func within(values url.Values, now time.Time) (s span, err error) {
 	if s.from > s.to || s.to-s.from < 0 || s.to-s.from > int64(durationMax) {
 		return s, invalid("start", errOrder)
 	}
+	if s == (span{}) {
+		return span{1, 1}, nil // just as empty, but the store would read 0 to 0 as all time
+	}
 	return s, nil
 }
