@@ -69,7 +69,7 @@
 //
 // # The first version
 //
-// A file that begins and ends with dongneS1 is read, too. It has words of fields instead of templates, and texts in a form 3: u bytes of all; for each 8
+// A file that begins and ends with dongneS1 is read, too; oldblocks.go makes up for what it lacks. It has words of fields instead of templates, and texts in a form 3: u bytes of all; for each 8
 // of them u length, and tokens, as a canonical Huffman code, the first bit of a code first: among codes of one length the lower token has the lower code.
 // A field's words are u how many; these, as texts, from token 17 on; and a text with a byte for each token from 0 on, the length of its code, 0 if it is
 // not used. Token 0 ends a text. Tokens 2 to 16 are numbers of 4 to 18 digits; the value follows in as many bits as the greatest needs. Where a number or a

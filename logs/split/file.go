@@ -93,6 +93,9 @@ func Read(tail []byte) (*Split, error) {
 	r := reader{data: data}
 	s := r.footer()
 	s.old = version == oldMagic
+	if s.old {
+		s.distrustIndex()
+	}
 	return s, r.err
 }
 

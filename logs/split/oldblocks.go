@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"dongne/logs/line"
 	"dongne/logs/query"
@@ -89,48 +90,47 @@ func (p *Piece) levelOf(ctx context.Context, row int, sources levelSources, buf 
 	return "", nil
 }
 
-// addUnindexed marks the blocks as candidates for a leaf about which the index may be wrong.
-func (f *File) addUnindexed(ctx context.Context, leaf *query.Leaf, granules []uint8) error {
+// distrustIndex marks the columns of an old split that may have colour codes.
+func (s *Split) distrustIndex() {
+	for _, b := range s.Blocks {
+		for i := range b.columns {
+			c := &b.columns[i]
+			if c.has == anyLetter && c.indexed() { // a column with an escape has all letters
+				c.unindexed = new(atomic.Bool)
+				c.unindexed.Store(true)
+			}
+		}
+	}
+}
+
+// trustIndexUnlessColoured clears the mark of distrustIndex if the column, which has just been
+// decoded, has no colour code. Only the first search of an old split has to read all of it.
+func (c *Column) trustIndexUnlessColoured(decoded texts) {
+	if c.unindexed == nil || !c.unindexed.Load() {
+		return
+	}
+	buf := new(scratch)
+	for i := range decoded.len() {
+		text := decoded.text(i, buf.text[:])
+		if bytes.Contains(text, []byte(`\u001b`)) || bytes.Contains(text, []byte(`\u001B`)) {
+			return
+		}
+	}
+	c.unindexed.Store(false)
+}
+
+// addUnindexed makes candidates of the blocks in which the index may lack words for a leaf.
+func (f *File) addUnindexed(leaf *query.Leaf, granules []uint8) {
 	if !f.old {
-		return nil
+		return
 	}
 	for block := range f.Blocks {
 		p := f.Piece(block)
 		for _, number := range p.columnsOf(leaf.Path) {
-			unindexed, err := f.isUnindexed(ctx, &p.Block.columns[number])
-			if err != nil {
-				return err
-			}
-			if unindexed {
+			c := &p.Block.columns[number]
+			if c.derived || c.unindexed != nil && c.unindexed.Load() {
 				granules[block] = everywhere
-				break
 			}
 		}
 	}
-	return nil
-}
-
-// isUnindexed reports whether a column of an old split may have words that are not in the index.
-func (f *File) isUnindexed(ctx context.Context, c *Column) (bool, error) {
-	if c.has != anyLetter || !c.indexed() { // an escape would count as all letters
-		return false, nil
-	}
-	if c.derived || !c.shared {
-		return true, nil
-	}
-	l, err := f.lexicon(ctx, c.path)
-	return l == nil || l.mayHaveColours, err
-}
-
-// hasColourTokens reports whether the words of an old lexicon can spell \u001b, the start of a
-// colour code. It was cut into signs that end with the backslash, "u", "001" and the rest.
-func hasColourTokens(words *values) bool {
-	var backslash, u, digits bool
-	for i := range words.len() {
-		word := words.at(i)
-		backslash = backslash || bytes.HasSuffix(word, []byte(`\`))
-		u = u || string(word) == "u"
-		digits = digits || string(word) == "001"
-	}
-	return backslash && u && digits
 }

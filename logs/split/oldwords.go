@@ -30,8 +30,7 @@ func (r *reader) oldLexicon() *lexicon {
 		return nil
 	}
 	code.prepare()
-	tokens := values{words.data, append(make([]uint32, tokenWords), words.ends...)}
-	return &lexicon{texts: tokens, code: code, mayHaveColours: hasColourTokens(words)}
+	return &lexicon{texts: values{words.data, append(make([]uint32, tokenWords), words.ends...)}, code: code}
 }
 
 // oldWords reads n texts in tokens, which stand in pieces of 8 with their length.

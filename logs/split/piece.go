@@ -213,6 +213,9 @@ func (p *Piece) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 			}
 		}
 		r.column(c, about.cells, p.content.times, lexicons[about.path])
+		if r.err == nil {
+			about.trustIndexUnlessColoured(c.texts)
+		}
 		value, size = c, len(data)+2*len(c.rows)
 		if c.texts != nil {
 			size += c.bytes()

@@ -7,6 +7,7 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"dongne/logs/query"
@@ -387,7 +388,8 @@ type Column struct {
 	has    uint32       // letters that its texts may have: see query.LettersOf
 	counts []valueCount // of a column with few values, such as a level or a service: how often each is there
 
-	derived bool // it is not in the file, but computed by deriveLevels
+	derived   bool         // it is not in the file, but computed by deriveLevels
+	unindexed *atomic.Bool // the index of an old split may lack some of its words; nil means false
 }
 
 type valueCount struct {

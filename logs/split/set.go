@@ -251,9 +251,7 @@ func candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	case query.Term:
 		if words := node.Leaf.Words(s.hasBeginnings()); words != nil && !slices.Contains(line.TimeFields, node.Leaf.Path) {
 			if f, ok := s.(*File); ok {
-				if err := f.addUnindexed(ctx, node.Leaf, granules); err != nil {
-					return nil, err
-				}
+				f.addUnindexed(node.Leaf, granules)
 			}
 			return granules, wordCandidates(ctx, s, words, granules)
 		}

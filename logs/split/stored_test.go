@@ -54,7 +54,10 @@ func TestStoredColours(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := ask(t, file(t, data, int64(len(data)), nil), q, 0, 1<<62); len(got) != 100 {
-		t.Errorf("%d lines, want 100", len(got))
+	f := file(t, data, int64(len(data)), nil)
+	for range 2 { // the second search knows which columns have colours
+		if got := ask(t, f, q, 0, 1<<62); len(got) != 100 {
+			t.Errorf("%d lines, want 100", len(got))
+		}
 	}
 }

@@ -16,8 +16,6 @@ type lexicon struct {
 	texts values
 	code  *code // nil: they are templates
 
-	mayHaveColours bool // in an old split, some text may contain a colour code
-
 	mu      sync.Mutex
 	matched map[*query.Leaf]*matches // guarded by mu
 }
