@@ -19,26 +19,41 @@ import (
 // mustDiscard reports whether a line with the time t (Unix ns) matches one of the questions. It
 // uses only the full line and the plain matcher. It fails if the line is not a JSON object.
 func mustDiscard(questions []split.Question, raw []byte, t int64) (bool, error) {
-	cells, err := line.Scan(raw, nil)
-	if err != nil {
-		return false, err
-	}
-	paths := line.Paths(raw, cells)
-	values := make([]query.Cell, len(cells))
-	for i, c := range cells {
-		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)}
-	}
-	var named []query.Cell
-	which, texts := line.LevelCells(paths)
-	if level := line.Level(raw, cells, which, texts); level != "" {
-		named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
-	}
+	var values, named []query.Cell
 	for _, q := range questions {
-		if q.From <= t && t < q.To && (&query.Query{Root: q.Root}).MatchRow(values, named...) {
+		if t < q.From || t >= q.To {
+			continue
+		}
+		if values == nil && q.Root.Op != query.All { // * needs no values
+			var err error
+			values, named, err = valuesOf(raw)
+			if err != nil {
+				return false, err
+			}
+		}
+		if (&query.Query{Root: q.Root}).MatchRow(values, named...) {
 			return true, nil
 		}
 	}
 	return false, nil
+}
+
+// valuesOf returns the arguments of MatchRow for a line: its values, and its level if it has one.
+func valuesOf(raw []byte) (values, named []query.Cell, err error) {
+	cells, err := line.Scan(raw, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	paths := line.Paths(raw, cells)
+	values = make([]query.Cell, len(cells))
+	for i, c := range cells {
+		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)}
+	}
+	which, texts := line.LevelCells(paths)
+	if level := line.Level(raw, cells, which, texts); level != "" {
+		named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
+	}
+	return values, named, nil
 }
 
 // lineID names a line among all.
@@ -46,7 +61,8 @@ type lineID struct{ writer, number uint64 }
 
 // discardedLines returns the lines of a block that must be discarded. granules has the granules
 // to search for each question.
-func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []split.Question, granules []uint8) (map[lineID]bool, error) {
+func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []split.Question,
+	granules []uint8) (map[lineID]bool, error) {
 	discarded := map[lineID]bool{}
 	for i := range questions {
 		q := &questions[i]
@@ -76,7 +92,8 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []
 
 // eachBlock calls visit with each block of a set and its lines that must be discarded, until visit
 // returns false or an error.
-func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.Question, visit func(*split.Piece, map[lineID]bool) (bool, error)) error {
+func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.Question,
+	visit func(*split.Piece, map[lineID]bool) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // by block, then by question
 	for _, q := range questions {
 		candidates, err := split.Candidates(ctx, set, q.Root)
@@ -135,9 +152,9 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, question
 }
 
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
-func (s *Store) discardFrom(ctx context.Context, set split.Set, questions []split.Question) (blocks []*split.Sealed, gone int, err error) {
-	rest := newCopier()
-	err = s.eachBlock(ctx, set, questions, func(p *split.Piece, discarded map[lineID]bool) (bool, error) {
+func (s *Store) discardFrom(ctx context.Context, set split.Set, questions []split.Question) ([]*split.Sealed, int, error) {
+	rest, gone := newCopier(), 0
+	err := s.eachBlock(ctx, set, questions, func(p *split.Piece, discarded map[lineID]bool) (bool, error) {
 		gone += len(discarded)
 		return true, rest.add(ctx, p, func(id lineID) bool { return !discarded[id] })
 	})

@@ -81,7 +81,11 @@ func (r Retention) over(t, now int64) (n int, expired split.Question) {
 			notKept = append(notKept, query.Negate(rule.Query.Root))
 		}
 	}
-	return len(found), split.Question{Root: query.Join(query.Or, found...), From: math.MinInt64, To: t + 1}
+	root := query.Join(query.Or, found...)
+	if last := found[len(found)-1]; last.Op == query.All {
+		root = last // it includes the others
+	}
+	return len(found), split.Question{Root: root, From: math.MinInt64, To: t + 1}
 }
 
 // hasExpired reports whether lines of the time t are older than the rule allows.
