@@ -81,7 +81,7 @@ func (p *passage) answer(to *way, answer *http.Response) error {
 	p.call.Answer(answer)
 	upgraded, bad := answer.StatusCode == http.StatusSwitchingProtocols, answer.StatusCode >= 500
 	stream := upgraded || isStream(answer)
-	rights := watchOf(p.r)
+	rights := p.watch()
 	if stream && p.lane.Backend != nil {
 		rights.skip() // such a stream ends with its token, after the service's last event
 	} else {

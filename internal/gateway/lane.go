@@ -118,11 +118,6 @@ func (l *Lane) Handler(w http.ResponseWriter, r *http.Request) error {
 		}
 		d = l.front.Control().Route(l.Name).Unswitched(key)
 	}
-	rights, r := l.newWatch(r, caller.Claims)
-	defer rights.close()
-	if l.Name != authName { // where a request may end its own session, and must still get its response
-		rights.start()
-	}
 	return l.send(&passage{lane: l, w: w, r: r, decision: d, subject: subject})
 }
 
@@ -165,6 +160,11 @@ func (l *Lane) send(p *passage) error {
 	}
 	p.ctx, p.cancel = context.WithCancelCause(p.r.Context())
 	defer p.cancel(nil)
+	rights := p.newWatch(p.claims())
+	defer rights.close()
+	if l.Name != authName { // where a request may end its own session, and must still get its response
+		rights.start()
+	}
 	if err := p.keepBody(); err != nil {
 		return err
 	}

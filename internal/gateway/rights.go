@@ -30,40 +30,48 @@ var (
 	errGroupUnknown = serve.Problem(http.StatusServiceUnavailable, authAway, "auth could not confirm the user's groups")
 )
 
-// A watch cuts a request when its caller's rights end. A nil watch is an anonymous caller's.
+// A watch cuts a request when its caller's rights end. It is also the context of the client's
+// request, so that a cut counts as a client that left and not as a failed upstream. A nil watch is
+// an anonymous caller's.
 type watch struct {
-	lane    *Lane
-	claims  *token.Claims
-	request *http.Request // the client's, with a context that cancel ends
+	context.Context
 	cancel  context.CancelCauseFunc
+	passage *passage
+	claims  *token.Claims
 	started *time.Timer
 	expiry  *time.Timer
 }
 
-// newWatch returns the watch of a request, and the request to use from then on. Because a cut
-// cancels that request's context, it counts as a client that left and not as a failed upstream.
-func (l *Lane) newWatch(r *http.Request, claims *token.Claims) (*watch, *http.Request) {
+// newWatch returns the watch of a passage whose caller has these claims, and makes it the context of p.r.
+func (p *passage) newWatch(claims *token.Claims) *watch {
 	if claims == nil {
-		return nil, r
+		return nil
 	}
-	ctx, cancel := context.WithCancelCause(r.Context())
-	w := &watch{lane: l, claims: claims, cancel: cancel}
-	w.request = r.WithContext(context.WithValue(ctx, watchKey{}, w))
-	return w, w.request
+	w := &watch{passage: p, claims: claims}
+	w.Context, w.cancel = context.WithCancelCause(p.r.Context())
+	p.r = p.r.WithContext(w)
+	return w
 }
 
-type watchKey struct{}
-
-// watchOf returns the watch of a request that newWatch returned.
-func watchOf(r *http.Request) *watch {
-	w, _ := r.Context().Value(watchKey{}).(*watch)
+// watch returns what newWatch returned.
+func (p *passage) watch() *watch {
+	w, _ := p.r.Context().(*watch)
 	return w
+}
+
+// claims returns the caller's claims, or nil if the route knows of no token.
+func (p *passage) claims() *token.Claims {
+	if p.subject == "" {
+		return nil
+	}
+	caller, _ := serve.Authenticate(p.r) // it has succeeded before, and is not repeated
+	return caller.Claims
 }
 
 // start starts watching after watchAfter. Further calls do nothing.
 func (w *watch) start() {
 	if w != nil && w.started == nil {
-		w.started = time.AfterFunc(w.lane.front.watchAfter, w.run)
+		w.started = time.AfterFunc(w.passage.lane.front.watchAfter, w.run)
 	}
 }
 
@@ -86,30 +94,33 @@ func (w *watch) close() {
 	w.cancel(nil)
 }
 
-func (w *watch) cut(reason *serve.Error) { w.cancel(outcome(w.request, "unknown", reason)) }
+func (w *watch) cut(reason *serve.Error) {
+	cause := outcome(w.passage.r, "unknown", reason)
+	w.cancel(cause)
+	w.passage.cancel(cause)
+}
 
 func (w *watch) run() {
-	ctx := w.request.Context()
-	if len(w.lane.Groups) > 0 && w.claims.Session != "" {
-		go w.watchGroups(ctx)
+	if len(w.passage.lane.Groups) > 0 && w.claims.Session != "" {
+		go w.watchGroups()
 	}
-	if serve.AwaitRevocation(ctx, w.lane.front.Verifier, w.claims) {
+	if serve.AwaitRevocation(w, w.passage.lane.front.Verifier, w.claims) {
 		w.cut(errRevoked)
 	}
 }
 
 // watchGroups cuts the request when auth reports that the user is in none of the route's groups, or
 // before the last confirmation is older than a token lifetime. The token is the first confirmation.
-func (w *watch) watchGroups(ctx context.Context) {
-	front, confirmedUntil := w.lane.front, w.claims.Expires
+func (w *watch) watchGroups() {
+	front, confirmedUntil := w.passage.lane.front, w.claims.Expires
 	for {
 		select {
-		case <-ctx.Done():
+		case <-w.Done():
 			return
 		case <-time.After(min(front.groupCheckEvery, time.Until(confirmedUntil)/2)):
 		}
 		asked := time.Now()
-		member, err := front.Sessions.inGroup(ctx, w.claims.Session, w.lane.Groups)
+		member, err := front.Sessions.inGroup(w, w.claims.Session, w.passage.lane.Groups)
 		switch {
 		case err == nil && member:
 			confirmedUntil = asked.Add(groupUnknownMax)
@@ -130,9 +141,9 @@ func (w *watch) limitToToken(response *http.Response, stream bool) {
 	if w == nil || w.claims.Session != "" {
 		return
 	}
-	otherProvider := w.lane.front.Sessions.Transport == nil
-	if stream || len(w.lane.Groups) > 0 || otherProvider && response.ContentLength < 0 {
-		left := max(time.Until(w.claims.Expires), w.lane.front.watchAfter)
+	otherProvider := w.passage.lane.front.Sessions.Transport == nil
+	if stream || len(w.passage.lane.Groups) > 0 || otherProvider && response.ContentLength < 0 {
+		left := max(time.Until(w.claims.Expires), w.passage.lane.front.watchAfter)
 		w.expiry = time.AfterFunc(left, func() { w.cut(errExpired) })
 	}
 }

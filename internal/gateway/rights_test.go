@@ -155,6 +155,25 @@ func TestUploadEndsWithSession(t *testing.T) {
 	}
 }
 
+func TestLogoutGetsItsResponse(t *testing.T) {
+	g := open(t, setup{})
+	g.front.watchAfter = 0
+	access, release := g.auth.mint("minji", time.Hour), make(chan struct{})
+	g.auth.set(func() { g.auth.gate = release })
+	conn, r := dial(t, g.url)
+	fmt.Fprintf(conn, "POST /auth/logout HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n", access)
+	soon(t, "auth has the request", func() bool { return g.auth.count("/logout") == 1 })
+	g.auth.set(func() { g.auth.revoked = []string{"s_minji"} })
+	soon(t, "the gateway knows of the logout", func() bool {
+		_, err := g.verifier.Verify(access)
+		return err != nil
+	})
+	close(release)
+	if response, err := http.ReadResponse(r, nil); err != nil || response.StatusCode != http.StatusNoContent {
+		t.Errorf("got %v, %v, want status 204", response, err)
+	}
+}
+
 type roundTripFunc func(*http.Request) (*http.Response, error)
 
 func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
@@ -171,13 +190,15 @@ func cutAfter(t *testing.T, auth http.RoundTripper, groups []string, session str
 	front := &Front{FrontOptions: FrontOptions{Sessions: sessions, Verifier: neverRevoked{}},
 		watchAfter: watchAfter, groupCheckEvery: groupCheckEvery}
 	lane, start := &Lane{Route: Route{Groups: groups}, front: front}, time.Now()
-	w, r := lane.newWatch(httptest.NewRequest("GET", "/", nil), &token.Claims{Session: session, Expires: start.Add(5 * time.Minute)})
+	ctx, cancel := context.WithCancelCause(t.Context())
+	p := &passage{lane: lane, r: httptest.NewRequest("GET", "/", nil), cancel: cancel}
+	w := p.newWatch(&token.Claims{Session: session, Expires: start.Add(5 * time.Minute)})
 	defer w.close()
 	w.start()
 	w.limitToToken(&http.Response{ContentLength: length}, stream)
 	select {
-	case <-r.Context().Done():
-		t.Log(context.Cause(r.Context()))
+	case <-ctx.Done():
+		t.Log(context.Cause(ctx))
 		return time.Since(start)
 	case <-time.After(24 * time.Hour):
 		return 0
