@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -73,4 +74,20 @@ func TestStored(t *testing.T) {
 	ana.wantBalances("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop", "4020 0 4020")
 	ana.transfer(object{"from": "ana", "to": "bo", "amount": won(1)})
 	ana.wantBalances("ana", "92470 3002 89468", "bo", "2611 0 2611")
+}
+
+// TestStoredWithDamagedSnapshot: pay rebuilds the ledger from its log, and replaces the snapshot.
+func TestStoredWithDamagedSnapshot(t *testing.T) {
+	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
+	if err := os.Truncate(filepath.Join(dir, "shard-1", "00000000000000000029.snapshot"), 5000); err != nil {
+		t.Fatal(err)
+	}
+	t.Run("start", func(t *testing.T) {
+		p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false")
+		p.as("ana").wantBalances("bank", "100001 0 100001", "bo", "2610 0 2610", "shop", "4020 0 4020")
+	})
+	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
+	if _, err := offline([]string{"verify"}, func(name string) string { return env[name] }, io.Discard); err != nil {
+		t.Errorf("verify after the start: %v", err)
+	}
 }

@@ -2,11 +2,15 @@ package store_test
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"dongne/internal/dynamodb/dynamodbtest"
@@ -266,4 +270,25 @@ func TestJournalName(t *testing.T) {
 
 func TestDamagedMarker(t *testing.T) {
 	wantRejected(t, "file", directoryWith(t, store.MarkerName), "pay", "store.json is damaged")
+}
+
+// The first start after an upgrade serves reads even if the store has no space for the markers.
+func TestFullStoreWithoutMarker(t *testing.T) {
+	memory := etcdtest.NewMemory()
+	memory.Keys["dongne/auth/realm/slot/00000000000000000001"] = etcdtest.Value{Data: []byte("users"), Created: 1}
+	memory.Full = true
+	var mu sync.Mutex
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+		status, response := memory.Do(r.URL.Path, body)
+		w.WriteHeader(status)
+		io.WriteString(w, response)
+	}))
+	defer server.Close()
+	s := mustStart(t, "etcd://"+server.Listener.Addr().String(), directoryWith(t, "realm/"), "auth")
+	if got := firstSlot(t, s, "realm"); got != "users" {
+		t.Errorf("slot 1 is %q", got)
+	}
 }
