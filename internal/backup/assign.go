@@ -27,7 +27,7 @@ func (p place) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog, error
 			return nil, err
 		}
 		listed := u.servicesListing(log.name)
-		// Of several copies, take the one that is listed under the owner.
+		// Take one copy, preferably the one that is listed under the owner.
 		if owner == log.service || owner != "" && !slices.Contains(listed, owner) && listed[0] == log.service {
 			assigned[owner] = append(assigned[owner], log)
 		}

@@ -134,7 +134,7 @@ func (p place) checkContent(u *unpacked, logs map[string][]*stagedLog, s *stage)
 	for _, service := range slices.Sorted(maps.Keys(logs)) {
 		if !slices.Contains(p.services, service) {
 			return fmt.Errorf("the backup has logs of %s, which is not a service of this gateway; restore "+
-				"it with a gateway that has %s, or restore each service with its own restore command",
+				"it with a gateway that has %s, or restore the others one by one, as in `pay restore`",
 				service, service)
 		}
 	}

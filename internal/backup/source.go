@@ -148,7 +148,7 @@ func (p place) sharedSource(ctx context.Context, service string) (*store.Store, 
 		return nil, fmt.Errorf("STORE: %s has data both in etcd and in files in %s; move the directory "+
 			"away if the data in etcd is in use, or else unset STORE", service, p.dirOf(service))
 	case !exists && p.service != "" && p.hasStore:
-		return nil, fmt.Errorf("there is no data of %s for DATA_DIR=%s and this STORE; set both to the "+
+		return nil, fmt.Errorf("found no data of %s for DATA_DIR=%s and this STORE; set both to the "+
 			"values that it runs with", service, p.dir)
 	case exists && s.Shared():
 		return s, nil

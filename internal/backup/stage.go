@@ -35,7 +35,7 @@ type stage struct {
 	resumed       bool // an earlier attempt was interrupted
 }
 
-// openStage creates the staging directory, or takes over that of an interrupted restore. It fails
+// openStage creates the staging directory, or reuses the one of an interrupted restore. It fails
 // if the target has any data that such a restore did not put there.
 func openStage(target string) (*stage, error) {
 	s := &stage{target: target, dir: filepath.Join(target, store.RestoringName)}

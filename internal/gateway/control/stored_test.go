@@ -2,6 +2,8 @@ package control
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -12,9 +14,20 @@ import (
 
 // What operators set on a gateway of commit aa7bca6 stands, callers stay on their sides, and the next step is taken from there. Its
 // log has a snapshot and what came after.
-func TestStored(t *testing.T) {
+func TestStored(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
+
+// The log is trimmed, but its first segment is still on disk, so it yields the same state.
+func TestStoredWithDamagedSnapshot(t *testing.T) {
+	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
+	if err := os.Truncate(filepath.Join(dir, "00000000000000000256.snapshot"), 200); err != nil {
+		t.Fatal(err)
+	}
+	checkStored(t, dir)
+}
+
+func checkStored(t *testing.T, dir string) {
 	c := newCluster(t, "g1")
-	c.dirs["g1"] = servetest.Stored(t, "testdata/aa7bca6.tar.gz")
+	c.dirs["g1"] = dir
 	c.start("g1")
 	defer c.stopAll()
 	n := c.node("g1")

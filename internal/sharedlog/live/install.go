@@ -158,7 +158,7 @@ func (l *Log[Q, R]) checkAgainstLog(ctx context.Context, head *sharedlog.Head) e
 		return fmt.Errorf("sharedlog: %w: the snapshot at slot %d was not taken from this log", sharedlog.ErrDamaged, head.Slot)
 	case errors.Is(err, sharedlog.ErrAbsent):
 		return fmt.Errorf("sharedlog: %w, which lacks slot %d: it was emptied, or restored from an older backup; restore a newer one, "+
-			"or move the file \"snapshot\" of this log out of the data directory to go on from what the log holds", sharedlog.ErrAhead, head.Slot)
+			"or move the file \"snapshot\" of this log out of the data directory to continue with the log as it is", sharedlog.ErrAhead, head.Slot)
 	case err != nil && !errors.Is(err, sharedlog.ErrTrimmed):
 		return fmt.Errorf("sharedlog: verify snapshot at slot %d: %w", head.Slot, err)
 	}

@@ -61,7 +61,7 @@ func (s *Store) logsInEtcd(ctx context.Context, revision int64) ([]string, error
 	return logs, nil
 }
 
-// ownLogs returns those of the logs under the prefix that belong to the service, without its marker.
+// ownLogs filters logs down to the ones that belong to the service. It leaves out the markers.
 func (s *Store) ownLogs(ctx context.Context, logs []string, dir *Directory) (own []string, err error) {
 	shards, err := s.readSlot(ctx, s.prefix, ShardsLog, 1)
 	if err != nil {
