@@ -151,7 +151,7 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 	n := &Notifier{config: config, state: newState(), slots: make(chan struct{}, pushesAtOnce)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	var err error
-	if n.log, err = live.Open(ctx, config.Log, n.state, live.Options{Now: config.Now}); err != nil {
+	if n.log, err = live.Open(ctx, config.Log, n.state, live.Options{Now: config.Now, Logger: config.Logger}); err != nil {
 		n.cancel()
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}

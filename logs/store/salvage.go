@@ -35,7 +35,7 @@ func openJournal(ctx context.Context, o *Options) (*filelog.Log, filelog.Report,
 			}
 		}
 	}
-	journal, report, err := filelog.Open(dir, options)
+	journal, report, err := openVerified(ctx, dir, options)
 	if !errors.Is(err, sharedlog.ErrDamaged) && !errors.Is(err, sharedlog.ErrAhead) {
 		return journal, report, err
 	}
@@ -44,6 +44,22 @@ func openJournal(ctx context.Context, o *Options) (*filelog.Log, filelog.Report,
 		return nil, report, fmt.Errorf("%w; and what is whole in it could not be saved: %w", err, failure)
 	}
 	return filelog.Open(dir, options)
+}
+
+// openVerified opens a journal, and fails if its snapshot is damaged.
+func openVerified(ctx context.Context, dir string, options filelog.Options) (*filelog.Log, filelog.Report, error) {
+	journal, report, err := filelog.Open(dir, options)
+	if err != nil {
+		return nil, report, err
+	}
+	snapshot, err := journal.LoadSnapshot(ctx)
+	if err == nil {
+		_, err = sharedlog.DecodeSnapshot(snapshot)
+	}
+	if err != nil && !errors.Is(err, sharedlog.ErrAbsent) {
+		return nil, report, errors.Join(fmt.Errorf("%s: %w", journal.SnapshotFile(), err), journal.Close())
+	}
+	return journal, report, nil
 }
 
 // salvage replaces a damaged journal. The new one has another name, so what of the old one is in splits does not come along.
