@@ -32,11 +32,12 @@ type exchange struct {
 
 	allowedScopes []string // with one of these, a limited API key is a Caller
 
-	own     bool     // a route or the shell writes; until then only the mux itself can
-	refused int      // the status of the mux's own plain-text error, which is held back; 0 for none
-	status  int      // 0 until the head is written
-	bytes   int64    // of the answer's body
-	conn    net.Conn // after Hijack
+	own        bool      // a route or the shell writes; until then only the mux itself can
+	refused    int       // the status of the mux's own plain-text error, which is held back; 0 for none
+	status     int       // 0 until the head is written
+	bytes      int64     // of the answer's body
+	firstWrite time.Time // of the body, if the caller has a token
+	conn       net.Conn  // after Hijack
 
 	problem *Error // what the client was told, or would have been
 	stack   []byte // of a panic
@@ -69,6 +70,9 @@ func (x *exchange) WriteHeader(status int) {
 func (x *exchange) Write(p []byte) (int, error) {
 	if !x.own && x.refused != 0 {
 		return len(p), nil
+	}
+	if err := x.abortIfRevoked(); err != nil {
+		return 0, err
 	}
 	if x.status == 0 {
 		x.status = http.StatusOK

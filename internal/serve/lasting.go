@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"dongne/internal/token"
@@ -18,6 +19,32 @@ const (
 	// a session expires and no revocation is published.
 	sessionMax = 30 * 24 * time.Hour
 )
+
+// longResponse is the time after its first byte from which a response is checked for revocation.
+// A shorter one always finishes, so a request that ends its own session still gets its response.
+const longResponse = time.Second
+
+var errRevokedMidResponse = Problem(http.StatusUnauthorized, "token-invalid",
+	"the session ended during the response")
+
+// abortIfRevoked aborts a long response, such as an export, if the caller's token was revoked. It is
+// called before each write. A stream that uses Draining is exempt, because it ends with its own
+// last event.
+func (x *exchange) abortIfRevoked() error {
+	if x.caller.Claims == nil || x.life != nil {
+		return nil
+	}
+	if x.firstWrite.IsZero() {
+		x.firstWrite = time.Now()
+		return nil
+	}
+	if time.Since(x.firstWrite) < longResponse || !x.server.verifier.Revoked(x.caller.Claims) {
+		return nil
+	}
+	x.problem = errRevokedMidResponse
+	x.aborted = true
+	return errRevokedMidResponse
+}
 
 // AwaitRevocation blocks until the token of claims or its session is revoked, and returns true. It
 // also returns true if the token has expired and its session may have ended unnoticed. It returns

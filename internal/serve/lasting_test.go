@@ -64,3 +64,52 @@ func TestSessionOver(t *testing.T) {
 		})
 	}
 }
+
+// An export that is not a stream stops when its caller's session ends, and does not look complete.
+func TestLongResponseIsAborted(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		pause   time.Duration // between the two parts of the response
+		revoke  bool
+		want    string
+		aborted bool
+	}{
+		{"revoked", time.Minute, true, "first ", true},
+		{"still valid", time.Minute, false, "first second", false},
+		{"short response that ends its own session", 0, true, "first second", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFake(map[string]*token.Claims{"ana": claims("ana")})
+				export := func(w http.ResponseWriter, r *http.Request) error {
+					if _, err := User(r); err != nil {
+						return err
+					}
+					io.WriteString(w, "first ")
+					time.Sleep(tt.pause)
+					if tt.revoke {
+						f.revoke("s_ana")
+					}
+					io.WriteString(w, "second") // like a handler that ignores write errors
+					return nil
+				}
+				service := Service{Verifier: f, Routes: map[string]Handler{"GET /export": export}}
+				s, err := newServer(env(), io.Discard, service, defaultLimits)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer s.drain()
+				r := httptest.NewRequest("GET", "/export", nil)
+				r.Header.Set("Authorization", "Bearer ana")
+				w := httptest.NewRecorder()
+				defer func() {
+					aborted := recover() == http.ErrAbortHandler
+					if w.Body.String() != tt.want || aborted != tt.aborted {
+						t.Errorf("body %q, aborted %v; want %q, %v", w.Body, aborted, tt.want, tt.aborted)
+					}
+				}()
+				s.ServeHTTP(w, r)
+			})
+		})
+	}
+}
