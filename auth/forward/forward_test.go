@@ -362,7 +362,7 @@ func TestBrowsers(t *testing.T) {
 func TestIdentityHeaders(t *testing.T) {
 	for name, good := range map[string]bool{
 		HeaderUser: true, HeaderUsername: true, HeaderEmail: true, HeaderGroups: true, "X_auth": true,
-		"X-User-Agent": true, "X-Forwarded-Port": true, "X-Request-Id": true, "Cf-Connecting-Ip": true,
+		"X-User-Agent": true, "X-Auth-Token": true, "X-Forwarded-Port": true, "X-Request-Id": true, "Cf-Connecting-Ip": true,
 		"X_auth_request_user": false, "X-Auth_request-User": false, "X.auth.request.email": false, "x_AUTH-Request_Groups": false,
 		"X-Auth-Request-Access-Token": false, "X-Forwarded-User": false, "X-User": false, "Remote-User": false, "Remote_user": false,
 	} {

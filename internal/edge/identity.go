@@ -13,6 +13,8 @@ func IsIdentityHeader(name string) bool {
 	switch name {
 	case "X-User-Agent": // gRPC-Web clients send it
 		return false
+	case "X-Auth-Token": // an app's own credential, which the app verifies
+		return false
 	case "X-Forwarded-For", "X-Forwarded-By", "X-Forwarded-Host", "X-Forwarded-Server", "X-Forwarded-Port",
 		"X-Forwarded-Proto", "X-Forwarded-Protocol", "X-Forwarded-Scheme", "X-Forwarded-Ssl",
 		"X-Forwarded-Method", "X-Forwarded-Uri", "X-Forwarded-Url", "X-Forwarded-Path", "X-Forwarded-Prefix":
