@@ -1264,8 +1264,8 @@ paths:
         if the scope has openid.
 
         refresh_token: returns the next pair. Only the app that opened a session can refresh it. The scope follows the user's current
-        groups. A narrower scope in the request narrows this access token and its groups, but not the refresh token; a wider one is
-        invalid_scope.
+        groups. A scope in the request narrows this access token and its groups, but not the refresh token. Scopes that the session does
+        not have are left out. If that would drop all of the session's scopes, the error is invalid_scope.
 
         client_credentials: returns a service token, which has no session and no refresh token.
 

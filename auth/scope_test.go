@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestRefreshScope: a narrower scope narrows one access token and its groups. A wider scope is
-// rejected and does not use up the refresh token.
+// TestRefreshScope: a narrower scope narrows one access token and its groups. A scope that has
+// nothing in common with the session's is rejected and does not use up the refresh token.
 func TestRefreshScope(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
 	b, root := a.browser(), a.as("root")
@@ -19,11 +19,11 @@ func TestRefreshScope(t *testing.T) {
 		{"key", "", root.createKey(object{"scope": []string{"admin", "pay:write"}}).Key},
 	} {
 		slot := a.lastSlot()
-		a.refreshAs(test.client, test.token, "admin logs:read").want(400, "invalid_scope")
+		a.refreshAs(test.client, test.token, "logs:read").want(400, "invalid_scope")
 		if a.lastSlot() != slot {
 			t.Errorf("%s: the rejected refresh was written to the log", test.name)
 		}
-		narrow := decode[pair](a.refreshAs(test.client, test.token, "pay:write").want(200, ""))
+		narrow := decode[pair](a.refreshAs(test.client, test.token, "pay:write logs:read").want(200, ""))
 		claims := claimsOf(t, narrow.Access)
 		if narrow.Scope != "pay:write" || claims["scope"] != "pay:write" || !cmp.Equal(claims["groups"], []any{"pay:write"}) {
 			t.Errorf("%s: scope %q, claims %v; want only pay:write", test.name, narrow.Scope, claims)
@@ -47,6 +47,25 @@ func TestRefreshRepeatsScope(t *testing.T) {
 		t.Errorf("scope %q, want admin", next.Scope)
 	}
 	as{a, next.Access, ""}.do("GET", "/sessions", nil).want(200, "")
+}
+
+// TestRefreshRepeatsRequestedScope: many libraries refresh with the scope that they sent to
+// /authorize, although only a part of it was granted.
+func TestRefreshRepeatsRequestedScope(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	b := a.browser()
+	b.logIn("ana")
+	for _, test := range []struct{ client, requested, granted string }{
+		{"board", "openid email admin", "openid email"},
+		{"board", "admin", ""},
+		{"shop", "openid roles", "openid"},
+	} {
+		first := b.appTokens(test.client, test.requested)
+		next := decode[pair](a.refreshAs(test.client, first.Refresh, test.requested).want(200, ""))
+		if first.Scope != test.granted || next.Scope != test.granted {
+			t.Errorf("%+v: scope %q, and %q after the refresh", test, first.Scope, next.Scope)
+		}
+	}
 }
 
 // TestUpstreamTokenObtainsNothing: the token endpoints accept an upstream token in no role.

@@ -51,7 +51,7 @@ func (n *Node) byAPIKey(ctx context.Context, key realm.Token, scope []string) (P
 	if !known || !x.APIKey() || x.Current != key.Hash() || !x.Alive(now) {
 		return Pair{}, ErrGrant
 	}
-	if err := checkScope(scope, n.grantedScope(&x)); err != nil {
+	if err := n.checkRefreshScope(&x, scope); err != nil {
 		return Pair{}, err
 	}
 	var u realm.User

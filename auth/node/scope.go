@@ -14,8 +14,8 @@ import (
 // through an API key or a new way to log in. No registered client can have this id.
 const NarrowedClient = "dongne:narrowed"
 
-// grantedScope returns the scopes that a refresh of a session may request. It includes groups that
-// the user has lost since, so that a client can repeat its original scope; the token omits them.
+// grantedScope returns the scopes that were granted to a session. It includes groups that the user
+// has lost since, which a new token omits.
 func (n *Node) grantedScope(x *realm.Session) []string {
 	granted := strings.Fields(x.Scope)
 	if x.Client == "" { // a login session follows the user's groups
@@ -25,6 +25,17 @@ func (n *Node) grantedScope(x *realm.Session) []string {
 		})
 	}
 	return granted
+}
+
+// checkRefreshScope returns an error that wraps ErrScope if a refresh would drop all of a session's
+// scopes. Other scopes that were not granted are left out of the token, as at /authorize (RFC 6749,
+// section 3.3), because many libraries repeat the scope that they requested there.
+func (n *Node) checkRefreshScope(x *realm.Session, requested []string) error {
+	granted := n.grantedScope(x)
+	if len(granted) == 0 || len(intersect(requested, granted)) > 0 {
+		return nil
+	}
+	return checkScope(requested, granted)
 }
 
 // checkScope returns an error that wraps ErrScope if requested has an entry that granted lacks.

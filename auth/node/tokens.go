@@ -91,7 +91,7 @@ func (n *Node) Refresh(ctx context.Context, text string, from From) (Pair, error
 }
 
 // refresh is Refresh with the scope that the client requested. A narrower scope applies only to this
-// access token, and a wider one is ErrScope (RFC 6749, section 6).
+// access token (RFC 6749, section 6).
 func (n *Node) refresh(ctx context.Context, text string, scope []string, from From) (Pair, error) {
 	if key, ok := realm.ParseAPIKey(text); ok {
 		return n.byAPIKey(ctx, key, scope)
@@ -107,7 +107,7 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Fr
 	if !known || session.Ended != 0 { // for good, so the log need not be asked
 		return Pair{}, ErrGrant
 	}
-	if err := checkScope(scope, n.grantedScope(&session)); err != nil {
+	if err := n.checkRefreshScope(&session, scope); err != nil {
 		return Pair{}, err
 	}
 	next := realm.Successor(session.Key, session.ID, old.Generation()+1, text)
