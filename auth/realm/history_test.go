@@ -84,6 +84,7 @@ type history struct {
 	log     []placed
 	drawn   int // ids and secrets
 	old     []Request
+	apps    bool // half of the requests are those of model_apps_test.go
 }
 
 type placed struct {
@@ -175,6 +176,9 @@ func (h *history) compare() error {
 		got, _ := s.UserByLogin(u.Login)
 		if diff := different(u.show(), got); diff != "" {
 			return fmt.Errorf("UserByLogin(%q) mismatch (-want +got):\n%s", u.Login, diff)
+		}
+		if got := s.TrustedEmail(u.ID); got != u.trustedEmail {
+			return fmt.Errorf("TrustedEmail(%q) = %q, want %q", u.ID, got, u.trustedEmail)
 		}
 		if err := h.compareSessions(u); err != nil {
 			return err
@@ -350,6 +354,10 @@ func openingOf(q Request) *Opening {
 		return &q.Opening
 	case *ExchangeLegacy:
 		return &q.Opening
+	case *AddLimitedKey:
+		return &q.Opening
+	case *AddGrant:
+		return &Opening{Session: q.Session}
 	}
 	return nil
 }
@@ -410,6 +418,9 @@ func (h *history) session() *modelSession {
 
 // request makes one of any kind.
 func (h *history) request() Request {
+	if h.apps && h.roll("apps", 2) == 0 {
+		return h.appRequest()
+	}
 	if len(h.old) > 0 && h.roll("again", 15) == 0 {
 		q := pick(h.roll, "which", h.old...)
 		if o := openingOf(q); o == nil || h.model.session(o.Session) != nil {

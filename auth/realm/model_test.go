@@ -18,6 +18,8 @@ type model struct {
 	legacy   []*modelLegacy
 	stages   map[string]Stage
 	events   []Event // all there ever were
+	clients  []string
+	grants   []AddGrant // that were neither used nor revoked
 }
 
 type modelUser struct {
@@ -26,15 +28,17 @@ type modelUser struct {
 	cuts []int    // requests that ended everything
 	ages []uint64 // TOTP steps that were used, of the present secret
 
-	resets []modelReset // all there ever were
+	resets       []modelReset // all there ever were
+	trustedEmail string
 }
 
 type modelSession struct {
-	Session              // but for what the tokens say
-	tokens  []modelToken // by generation
-	rotated []int64      // when each became the current one
-	over    *Revocation  // that ended it
-	why     string       // it ended
+	Session               // but for what the tokens say
+	tokens  []modelToken  // by generation
+	rotated []int64       // when each became the current one
+	over    *Revocation   // that ended it
+	why     string        // it ended
+	login   *modelSession // with which it ends
 }
 
 type modelToken struct {
@@ -196,6 +200,18 @@ func (m *model) do(q Request) Result {
 		return m.addReset(q)
 	case *ResetPassword:
 		return m.resetPassword(q)
+	case *SetEmail:
+		return m.setEmail(q)
+	case *AddLimitedKey:
+		return m.addLimitedKey(q)
+	case *PutClient:
+		return m.putClient(q)
+	case *RevokeClient:
+		return m.revokeClient(q)
+	case *AddGrant:
+		return m.addGrant(q)
+	case *UseBoundGrant:
+		return m.useBoundGrant(q)
 	case *Note:
 		m.note(q.Kind, q.User, q.By, q.Session, q.Address, q.Detail)
 		return Result{}
@@ -300,6 +316,7 @@ func (u *modelUser) admit(checked uint32, step uint64, recovery Hash) Code {
 
 func (m *model) open(u *modelUser, o *Opening, sealed []byte) (x *modelSession, ended int) {
 	if has := m.of(u.ID); len(has) >= testPerUser {
+		has = slices.DeleteFunc(has, (*modelSession).LimitedKey)
 		oldest := has[0]
 		for _, other := range has {
 			if other.Used < oldest.Used {
@@ -320,6 +337,11 @@ func (m *model) end(x *modelSession, why, by, address string) {
 	r := m.revoke(RevokedSession, x.ID, 0)
 	x.Ended, x.over, x.why = m.now, &r, why
 	m.note("session-ended", x.User, by, x.ID, address, why)
+	for _, app := range m.of(x.User) {
+		if app.login == x && app.over == nil {
+			m.end(app, "log-in-ended", by, address)
+		}
+	}
 }
 
 func (m *model) revoke(kind RevocationKind, id [16]byte, expires int64) Revocation {
@@ -343,6 +365,8 @@ func (m *model) refresh(q *Refresh) Result {
 		return refused(UserDisabled)
 	case x.over != nil:
 		return refused(SessionEnded)
+	case x.LimitedKey():
+		return Result{Code: Invalid}
 	case m.now >= x.Expires:
 		return refused(SessionExpired)
 	}
@@ -522,10 +546,13 @@ func (u *modelUser) show() User {
 func (m *model) endAll(u *modelUser, keep SessionID, why, by, address string) (ended int) {
 	u.cuts = append(u.cuts, m.requests)
 	for _, x := range m.of(u.ID) {
-		if x.ID != keep {
-			m.end(x, why, by, address)
-			ended++
+		if x.ID == keep {
+			continue
 		}
+		if x.over == nil {
+			m.end(x, why, by, address)
+		}
+		ended++
 	}
 	return ended
 }
