@@ -35,7 +35,7 @@ const (
 	operators = loginSession | appToken | apiKey | limitedKey | serviceToken
 )
 
-// A rule says who may call a route. The zero rule rejects everyone.
+// A rule specifies who may call a route. The zero rule rejects everyone.
 type rule struct {
 	public bool        // the Authorization header is ignored
 	allow  credentials // the kinds that may call it
@@ -46,7 +46,7 @@ type rule struct {
 	changesUser bool
 	// page marks a route for browsers. A credential that is not allowed counts as not logged in.
 	page bool
-	// formIsPage applies the rule browser to a request that sends a form.
+	// formIsPage marks a route that is a page if the request has a form. Its rule is then browser.
 	formIsPage bool
 	// oauth marks a route that also accepts a client's secret, which its handler checks. It rejects
 	// a token with the error invalid_client of RFC 6749.
@@ -163,6 +163,7 @@ func callerOf(r *http.Request) caller {
 }
 
 var (
+	errRevoked   = serve.Problem(http.StatusUnauthorized, "token-invalid", "%v", verify.ErrRevoked)
 	errNoSession = serve.Problem(http.StatusForbidden, "not-a-session",
 		"this route does not accept this kind of token or key; log in and send that access token")
 	errOwnAccount = serve.Problem(http.StatusForbidden, "not-a-session",
@@ -242,7 +243,7 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 		}
 	}
 	if errors.Is(err, verify.ErrRevoked) {
-		err = serve.Problem(http.StatusUnauthorized, "token-invalid", "%v", verify.ErrRevoked)
+		err = errRevoked
 	}
 	if err != nil {
 		return caller{}, err
@@ -251,8 +252,10 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 	session, known := h.Node.Session(id)
 	c := caller{user: claims.Subject, session: id, claims: claims}
 	switch {
-	case !known:
+	case claims.Session == "":
 		c.kind = serviceToken
+	case !known: // it was forgotten after Good checked it
+		return caller{}, errRevoked
 	case session.LimitedKey():
 		c.kind = limitedKey
 	case session.APIKey():
