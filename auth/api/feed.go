@@ -228,8 +228,9 @@ func migrate(ctx context.Context, w http.ResponseWriter, r *http.Request, n *nod
 		if err != nil {
 			return bad(err)
 		}
-		row.User = n.UserID(row.User)               // if there is none, only what was revoked is taken
-		if !row.Revoked && !c.mayChange(row.User) { // the token could be exchanged for a login session
+		row.User = n.UserID(row.User) // for an unknown user, only a revoked token is imported
+		// An imported token can be exchanged for a login session, so it is a credential.
+		if !row.Revoked && !c.mayChange(row.User) {
 			counts.Refused++
 			continue
 		}

@@ -151,7 +151,7 @@ func (f *forwarder) upstreamToken(ctx context.Context, bearer string) (string, e
 	return f.upstreamTokens.Get(bearer, f.node.Now(), func() (string, time.Duration, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), exchangeTimeout) // others wait for it, too
 		defer cancel()
-		pair, err := f.node.UpstreamToken(ctx, bearer)
+		pair, err := f.node.UpstreamToken(ctx, bearer, nil)
 		return pair.Access, tokencache.ReuseFor(pair.Expires), err
 	})
 }

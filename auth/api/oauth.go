@@ -153,7 +153,7 @@ func exchange(r *http.Request, n *node.Node, form url.Values) (any, error) {
 	if subjectType == LegacyTokenType {
 		return n.Exchange(r.Context(), subject, From(r))
 	}
-	pair, err := n.ScopedUpstreamToken(r.Context(), subject, strings.Fields(form.Get("scope")))
+	pair, err := n.UpstreamToken(r.Context(), subject, strings.Fields(form.Get("scope")))
 	return struct {
 		node.Pair
 		IssuedType string `json:"issued_token_type"`

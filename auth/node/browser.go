@@ -43,7 +43,7 @@ func (n *Node) judgeBrowser(ctx context.Context, held session.Tokens) (Verdict, 
 	return v, nil
 }
 
-// isLogin reports whether a verdict rests on a token of a login session. No other counts as a cookie.
+// isLogin reports whether a verdict is for a login session's token. A cookie may hold no other kind.
 func (n *Node) isLogin(v Verdict) bool {
 	id, _ := realm.ParseSession(v.Session)
 	x, known := n.Session(id)

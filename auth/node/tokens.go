@@ -298,8 +298,8 @@ func lenient(err error, codes ...realm.Code) error {
 	return err
 }
 
-// Verify returns the claims of a valid access token or API key that may stand for its user, as
-// forward authentication needs it. It rejects a limited API key. The error is the verifier's or the log's.
+// Verify returns the claims of a valid access token or API key for forward authentication. It rejects
+// a limited API key, which must not identify its owner. The error is the verifier's or the log's.
 func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.verifyCredential(ctx, text)
 	if err == nil && claims.Limited() {
@@ -321,7 +321,7 @@ func (n *Node) verifyCredential(ctx context.Context, text string) (*token.Claims
 	return claims, nil
 }
 
-// verifyAny is verifyCredential also for tokens that are made out to userinfo alone.
+// verifyAny is verifyCredential, but also accepts a token whose audience is /userinfo.
 func (n *Node) verifyAny(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.verifyCredential(ctx, text)
 	if errors.Is(err, token.ErrAudience) {

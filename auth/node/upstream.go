@@ -13,19 +13,13 @@ import (
 const upstreamActor = "dongne/upstream"
 
 // UpstreamToken exchanges an access token or an API key for a token that may be passed to a
-// third-party upstream (RFC 8693). The new token identifies the same user with the same rights, but
-// auth accepts it only at /userinfo. It has the subject token's sid, jti and exp, so it expires and
-// is revoked with it. Nothing is written to the log.
+// third-party upstream (RFC 8693). The new token identifies the same user, but auth accepts it only
+// at /userinfo. It has the subject token's sid, jti and exp, so it expires and is revoked with it.
+// An empty scope keeps the subject token's scope. Nothing is written to the log.
 //
-// The error wraps ErrGrant if the subject token is invalid or is itself an upstream token. Any other
-// error means that the token could not be checked.
-func (n *Node) UpstreamToken(ctx context.Context, subjectToken string) (Pair, error) {
-	return n.ScopedUpstreamToken(ctx, subjectToken, nil)
-}
-
-// ScopedUpstreamToken is UpstreamToken with a narrower scope; nil keeps the subject token's scope.
-// The error wraps ErrScope if scope is wider.
-func (n *Node) ScopedUpstreamToken(ctx context.Context, subjectToken string, scope []string) (Pair, error) {
+// The error wraps ErrGrant if the subject token is invalid or is itself an upstream token, and
+// ErrScope if scope is wider than its scope. Any other error means that it could not be checked.
+func (n *Node) UpstreamToken(ctx context.Context, subjectToken string, scope []string) (Pair, error) {
 	subject, err := n.verifyCredential(ctx, subjectToken)
 	if undecided(err) {
 		return Pair{}, err

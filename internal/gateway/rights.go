@@ -31,8 +31,8 @@ var (
 )
 
 // A watch cuts a request when its caller's rights end. It is also the context of the client's
-// request, so that a cut counts as a client that left and not as a failed upstream. A nil watch is
-// an anonymous caller's.
+// request, so the gateway treats a cut like a client that disconnected, not like a failed upstream.
+// The watch of an anonymous caller is nil, and its methods do nothing.
 type watch struct {
 	context.Context
 	cancel  context.CancelCauseFunc
@@ -109,8 +109,9 @@ func (w *watch) run() {
 	}
 }
 
-// watchGroups cuts the request when auth reports that the user is in none of the route's groups, or
-// before the last confirmation is older than a token lifetime. The token is the first confirmation.
+// watchGroups polls auth, and cuts the request when the user is in none of the route's groups. If
+// auth does not respond, it cuts the request before the last confirmation expires. The first
+// confirmation is the token, and each later one is valid for groupUnknownMax.
 func (w *watch) watchGroups() {
 	front, confirmedUntil := w.passage.lane.front, w.claims.Expires
 	for {
@@ -135,8 +136,8 @@ func (w *watch) watchGroups() {
 }
 
 // limitToToken cuts a response when a token without a session expires, because nothing can be
-// learned about its owner after that. Downloads may finish if they have a known length and the route
-// requires no group, or if the token is a service's, which has no user to disable.
+// learned about its owner after that. On a route without groups, a response that is not a stream may
+// finish if its length is known, or if the token is a service's, which has no user to disable.
 func (w *watch) limitToToken(response *http.Response, stream bool) {
 	if w == nil || w.claims.Session != "" {
 		return

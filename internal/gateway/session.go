@@ -162,8 +162,9 @@ func (s *Sessions) good(ctx context.Context, held session.Tokens, admit func() e
 	return session.Tokens{Access: fresh.Access, Refresh: fresh.Refresh}, failed
 }
 
-// isLoginToken reports whether a token of auth may be a login session's. The token of an
-// unlimited API key looks the same, but cannot be refreshed through a cookie.
+// isLoginToken reports whether a token of auth may be a login session's. The access token of an
+// unlimited API key also passes, because its claims look the same. It gains nothing as a cookie: it
+// cannot be refreshed, and auth finds the kind of a credential by its session.
 func isLoginToken(claims *token.Claims) bool {
 	ownClient := claims.Client == "" || claims.Client == serve.Audience
 	return ownClient && claims.Actor == "" && !claims.Limited()
