@@ -139,15 +139,15 @@ func (s *Store) checkDirectory(dir *Directory) error {
 		return nil
 	}
 	return fmt.Errorf("STORE: it selects %s, but the data of %s for DATA_DIR=%s is in %s; set %s to "+
-		"get back to it. Changing STORE does not move data; to use the other store, set DATA_DIR to "+
-		"an empty directory", selected.place(), s.service, s.dir, recorded.place(), recorded.setting())
+		"get back to it. Changing STORE does not move data; to use the other store, first move the "+
+		"files out of that directory", selected.place(), s.service, s.dir, recorded.place(), recorded.setting())
 }
 
 // checkLocation rejects data that is incomplete or is not the data that the directory belongs to.
 func (s *Store) checkLocation(dir *Directory, at location) error {
 	place := fmt.Sprintf("%s under the prefix %q", s.where, at.prefix)
 	const advice = "set STORE to the servers and prefix that it ran with, or restore a backup. " +
-		"To use this store as it is, set DATA_DIR to an empty directory"
+		"To use this store as it is, first move the files out of that directory"
 	switch {
 	case at.marker.Restoring != "":
 		return fmt.Errorf("STORE: the restore of %s into %s is not complete; if it is no longer "+

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -194,11 +195,17 @@ func TestDirectoryWithoutMarker(t *testing.T) {
 
 // Earlier versions let services with different log names use one directory.
 func TestTwoServicesInOneDirectory(t *testing.T) {
-	dir := directoryWith(t, "realm/00000000000000000001.log", "shard-0/00000000000000000001.log")
-	for _, service := range []string{"auth", "pay", "auth", "pay"} {
+	const segment = "/00000000000000000001.log"
+	dir := directoryWith(t, "realm"+segment, "shard-0"+segment, "versions/")
+	for _, service := range []string{"auth", "pay", "geo", "auth", "pay", "geo"} {
 		mustStart(t, "file", dir, service)
 	}
 	wantRejected(t, "file", dir, "search", "holds the data of auth")
+
+	dir = directoryWith(t, "versions/", "journal"+segment)
+	for _, service := range []string{"geo", "logs", "geo", "logs"} {
+		mustStart(t, "file", dir, service)
+	}
 }
 
 // A store that was restored from a backup made before the upgrade has the data but no marker.
@@ -291,4 +298,35 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 	if got := firstSlot(t, s, "realm"); got != "users" {
 		t.Errorf("slot 1 is %q", got)
 	}
+}
+
+// The message must name a STORE that works for all services, because the gateway has only one.
+func TestAdviceFitsInstallation(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		for prefix, want := range map[string]string{
+			"":      `STORE=(etcd://HOST:PORT|dynamodb://[^/]+) to get`,
+			"/acme": `STORE=(etcd://HOST:PORT|dynamodb://[^/]+)/acme to get`,
+		} {
+			dir := t.TempDir()
+			mustStart(t, store.ForInstallation(at(prefix)), dir, "auth")
+			_, err := startService(t, "file", dir, "auth")
+			if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+				t.Errorf("prefix %q: %v, want %s", prefix, err, want)
+			}
+			mustStart(t, at(prefix), dir, "auth")
+		}
+	})
+}
+
+// Version 69627d4 removed DATA_DIR and restored into DATA_DIR.restoring.
+func TestInterruptedRestoreOfEarlierVersion(t *testing.T) {
+	parent := directoryWith(t, "data.restoring/pay/", "used.restoring/", "used/pay/")
+	for _, dir := range []string{"data", "data/pay"} {
+		_, err := startService(t, "file", filepath.Join(parent, dir), "pay")
+		if err == nil || !strings.Contains(err.Error(), "is not complete") {
+			t.Errorf("start in %s: %v", dir, err)
+		}
+	}
+	mustStart(t, "file", filepath.Join(parent, "used/pay"), "pay")
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -44,15 +45,21 @@ func (m *directoryMarker) place() string {
 	return fmt.Sprintf("%s under the prefix %q", m.Engine, m.Prefix)
 }
 
-// setting returns the form of STORE that selects the data.
+// setting returns the form of STORE that selects the data. It leaves the service's name out of the
+// prefix, so that the value is also right for a gateway, which passes it to all services.
 func (m *directoryMarker) setting() string {
-	switch m.Engine {
-	case fileEngine:
+	if m.Engine == fileEngine {
 		return "STORE=file"
-	case tableEngine:
-		return fmt.Sprintf("STORE=dynamodb://%s/%s", m.Table, m.Prefix)
 	}
-	return fmt.Sprintf("STORE=%s://HOST:PORT/%s", m.Engine, m.Prefix)
+	server, defaultPrefix := "HOST:PORT", "dongne/"+m.Service
+	if m.Engine == tableEngine {
+		server, defaultPrefix = m.Table, m.Service
+	}
+	setting := fmt.Sprintf("STORE=%s://%s", m.Engine, server)
+	if m.Prefix == defaultPrefix {
+		return setting
+	}
+	return setting + "/" + strings.TrimSuffix(m.Prefix, "/"+m.Service)
 }
 
 // Directory is what a data directory shows about the location of a service's data.
@@ -109,10 +116,10 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	}
 	if owner != "" && owner != service {
 		// Earlier versions let services with different log names use one directory.
-		hasOwnLog := slices.ContainsFunc(names, func(name string) bool {
-			return usesDirectory(service, name) && !usesDirectory(owner, name)
+		hasOwnData := slices.ContainsFunc(names, func(name string) bool {
+			return showsData(service, name) && !showsData(owner, name)
 		})
-		if !hasOwnLog {
+		if !hasOwnData {
 			return nil, fmt.Errorf("DATA_DIR: %s holds the data of %s, not of %s; "+
 				"give each service its own directory", dir, owner, service)
 		}
@@ -232,10 +239,19 @@ func isDiskFull(err error) bool {
 // CheckRestored returns an error if a restore into dir is running or was interrupted. It also
 // checks the parent, which is where the gateway restores all services.
 func CheckRestored(dir string) error {
-	for _, target := range []string{dir, filepath.Join(dir, "..")} {
+	for _, target := range []string{filepath.Clean(dir), filepath.Join(dir, "..")} {
 		if _, err := os.Stat(filepath.Join(target, RestoringName)); err == nil {
 			return fmt.Errorf("DATA_DIR: the restore into %s is not complete; "+
 				"if it is no longer running, run the same restore command again", target)
+		}
+		// Earlier versions restored into a directory next to the target, and then renamed it.
+		sibling := target + RestoringName
+		if _, err := os.Stat(sibling); err != nil {
+			continue
+		}
+		if entries, _ := os.ReadDir(target); len(entries) == 0 {
+			return fmt.Errorf("DATA_DIR: the restore into %s is not complete; "+
+				"run the restore again, and then delete %s", target, sibling)
 		}
 	}
 	return nil

@@ -44,6 +44,14 @@ func usesDirectory(service, name string) bool {
 	})
 }
 
+// showsData reports whether a subdirectory with this name shows that a service uses its parent.
+func showsData(service, name string) bool {
+	if service == "geo" { // it has no log
+		return name == "versions"
+	}
+	return usesDirectory(service, name)
+}
+
 // builtInOwner returns the built-in service that the subdirectories of a data directory belong to,
 // or "". If there are several, it prefers the given one.
 func builtInOwner(names []string, preferred string) string {
