@@ -89,7 +89,7 @@ const Help = "backup FILE copies all that it keeps, while it runs, and restore F
 // place is where a program keeps its data.
 type place struct {
 	service  string   // "" for the gateway, whose directory has a subdirectory for each service
-	services []string // that can be restored
+	services []string // that this executable has
 	dir      string
 	store    string // for store.Open
 	hasStore bool   // the program has the variable STORE

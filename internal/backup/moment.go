@@ -19,6 +19,7 @@ import (
 const (
 	lockName   = "LOCK"         // of a folder; says who uses it now
 	cacheTag   = "CACHEDIR.TAG" // marks a folder that backups leave out: https://bford.info/cachedir/
+	lostFound  = "lost+found"   // belongs to the file system at a mount point; only root can read it
 	foldersMax = 32             // below each other: a link may lead back
 	looksMax   = 10_000         // for a moment
 	doubtMax   = time.Second    // that a record may take to be written
@@ -187,7 +188,7 @@ func (l *look) add(below string, about fs.FileInfo, depth int) error {
 		info, err := os.Stat(filepath.Join(dir, e.Name())) // links are followed: a folder may be on another disk
 		switch {
 		case err != nil:
-		case info.IsDir() && !l.skip(name):
+		case info.IsDir() && e.Name() != lostFound && !l.skip(name):
 			err = l.add(name, info, depth+1)
 		case info.Mode().IsRegular() && e.Name() != lockName && !l.again(name, info, e.Name() == last):
 			err = l.open(name, e.Name() == last)

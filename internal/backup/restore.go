@@ -116,7 +116,7 @@ func (p place) planRestore(ctx context.Context, archive *opener, expectedHash st
 	return plan, nil
 }
 
-// checkContent verifies that the archive is complete and fits this executable and this STORE.
+// checkContent verifies that the archive is complete and fits this STORE.
 func (p place) checkContent(u *unpacked, logs map[string][]*stagedLog, s *stage) error {
 	if err := checkLogsIncluded(logs, s); err != nil {
 		return err
@@ -130,13 +130,6 @@ func (p place) checkContent(u *unpacked, logs map[string][]*stagedLog, s *stage)
 	case len(logs) == 0 && p.inEtcd:
 		return errors.New("STORE: this backup is from a file store and cannot be restored into etcd; " +
 			"unset STORE")
-	}
-	for _, service := range slices.Sorted(maps.Keys(logs)) {
-		if !slices.Contains(p.services, service) {
-			return fmt.Errorf("the backup has logs of %s, which is not a service of this gateway; restore "+
-				"it with a gateway that has %s, or restore the others one by one, as in `pay restore`",
-				service, service)
-		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"archive/tar"
 	"bytes"
 	"context"
 	"errors"
@@ -122,6 +123,92 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 	}
 }
 
+// A gateway can restore every backup that it makes, whatever else is in its directory.
+func TestRemovedServiceIsRestored(t *testing.T) {
+	etcd, dir := newEtcd(t), fill(t, map[string]string{"my notes/today": "text"})
+	for _, service := range []string{"chat", "pay"} {
+		mustRun(t, etcd, filepath.Join(dir, service), service, service)
+	}
+	useEnvironment(t, etcd, dir)
+	archive := say(t, gateway("chat"), nil, "backup", "-").good(t).out
+
+	dir = t.TempDir()
+	useEnvironment(t, etcd+"/new", dir)
+	say(t, gateway("chat"), strings.NewReader(archive), "restore", "-").good(t)
+	if got := mustRun(t, etcd+"/new", filepath.Join(dir, "pay"), "pay"); got != "pay" {
+		t.Errorf("pay has %q", got)
+	}
+	if got := tree(t, dir)["my notes/today"]; got != "text" {
+		t.Errorf("the file that belongs to no service has %q", got)
+	}
+}
+
+func TestMountPoint(t *testing.T) {
+	useEnvironment(t, "file", fill(t, map[string]string{"geo/a": "b", "lost+found/#12": "old"}))
+	backup := say(t, gateway("geo"), nil, "backup", "-").good(t)
+	if strings.Contains(backup.err, "lost+found") {
+		t.Errorf("the backup reports lost+found:\n%s", backup.err)
+	}
+	var earlier bytes.Buffer // earlier versions saved the directory
+	sealer, err := newSealer(&earlier, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	content := tar.NewWriter(sealer)
+	for _, name := range []string{"files/geo/a", "files/lost+found/#12"} {
+		err = errors.Join(err, content.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: 1}))
+		io.WriteString(content, "b") // Close reports a failure
+	}
+	if err := errors.Join(err, content.Close(), sealer.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, archive := range []string{backup.out, earlier.String()} {
+		dir := fill(t, map[string]string{"lost+found/#34": "new"})
+		useEnvironment(t, "file", dir)
+		say(t, gateway("geo"), strings.NewReader(archive), "restore", "-").good(t)
+		want := map[string]string{"geo/a": "b", "lost+found/#34": "new"}
+		if diff := cmp.Diff(want, tree(t, dir)); diff != "" {
+			t.Errorf("restored files (-want +got):\n%s", diff)
+		}
+	}
+}
+
+// A restore that is killed while it cleans up leaves a directory, which later backups include.
+func TestLeftoverOfCompletedRestore(t *testing.T) {
+	useEnvironment(t, "file", fill(t, map[string]string{"geo/a": "b", ".restoring.done/id": "x"}))
+	archive := say(t, gateway("geo"), nil, "backup", "-").good(t).out
+	useEnvironment(t, "file", t.TempDir())
+	say(t, gateway("geo"), strings.NewReader(archive), "restore", "-").good(t)
+}
+
+func TestBackupWarnsAboutExternalData(t *testing.T) {
+	etcd, dir := newEtcd(t), t.TempDir()
+	mustRun(t, etcd, t.TempDir(), "pay", "on another machine")
+	useEnvironment(t, etcd, dir)
+	for name, value := range map[string]string{
+		"PAY_URL": "http://pay", "CHAT_URL": "http://chat", "GEO_URL": "",
+		"ENGINE": "go", "SEARCH_ENGINE": "elasticsearch://user:secret@cluster/listings",
+		"STORAGE": "s3://bucket", "PHOTOS_STORAGE": "dir",
+	} {
+		t.Setenv(name, value)
+	}
+	dongne := gateway("chat", "geo", "logs", "pay", "photos", "search")
+	var got []string
+	for line := range strings.Lines(say(t, dongne, nil, "backup", "-").good(t).err) {
+		if strings.HasPrefix(line, "warning") {
+			got = append(got, line)
+		}
+	}
+	want := []string{
+		"warning: chat runs elsewhere (CHAT_URL); back it up there\n",
+		"warning: the bucket of logs (STORAGE) is not in the backup\n",
+		"warning: the Elasticsearch index of search (SEARCH_ENGINE) is not in the backup\n",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("warnings (-want +got):\n%s", diff)
+	}
+}
+
 func TestRejectedRestoreWritesNothing(t *testing.T) {
 	etcd := newEtcd(t)
 	archive := backUpChatAndPay(t, etcd)
@@ -131,7 +218,6 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 		commands     *terminal.Set
 		prefix, want string
 	}{
-		{gateway("chat"), "new", "logs of pay, which is not a service"},
 		{gateway("chat", "pay"), "taken", "already has data of pay"},
 		{standalone("pay"), "chats", "already has keys under chats/shard-0"},
 	} {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"dongne/internal/sharedlog/store"
@@ -54,6 +55,9 @@ func (p place) findSources(ctx context.Context) (sources, error) {
 	return found, nil
 }
 
+// serviceName matches the names that can be part of a prefix. Other directories are saved as files.
+var serviceName = regexp.MustCompile(`^[\w.-]+$`)
+
 // servicesWithData returns the services to look for. The gateway's directory may hold services that
 // this executable does not have.
 func (p place) servicesWithData(ctx context.Context) ([]string, error) {
@@ -70,14 +74,14 @@ func (p place) servicesWithData(ctx context.Context) ([]string, error) {
 	}
 	for _, entry := range entries {
 		info, err := os.Stat(filepath.Join(p.dir, entry.Name()))
-		if err != nil || !info.IsDir() || slices.Contains(services, entry.Name()) {
+		if err != nil || !info.IsDir() || entry.Name() == lostFound || slices.Contains(services, entry.Name()) {
 			continue
 		}
 		service, err := p.serviceIn(ctx, entry.Name())
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(services, service) {
+		if serviceName.MatchString(service) && !slices.Contains(services, service) {
 			services = append(services, service)
 		}
 	}

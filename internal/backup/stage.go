@@ -98,7 +98,7 @@ func (s *stage) checkEmpty() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
-	allowed := append(s.moved(), store.RestoringName)
+	allowed := append(s.moved(), store.RestoringName, lostFound)
 	for _, entry := range entries {
 		_, err := os.Stat(filepath.Join(s.target, entry.Name(), cacheTag))
 		if err != nil && !slices.Contains(allowed, entry.Name()) {
@@ -144,10 +144,10 @@ func (s *stage) moveIn(from string) error {
 // finish removes the staging directory, which lets the services start. The rename does that in one
 // step, so that the directory never exists without its ID and its list of moved names.
 func (s *stage) finish() error {
-	if err := s.reset(); err != nil {
+	done := s.dir + ".done" // the archive has one if an earlier restore was killed in this function
+	if err := errors.Join(s.reset(), os.RemoveAll(done)); err != nil {
 		return err
 	}
-	done := s.dir + ".done"
 	if err := os.Rename(s.dir, done); err != nil {
 		return err
 	}

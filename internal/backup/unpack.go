@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,6 +55,7 @@ func (p place) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpa
 			err = fmt.Errorf("the archive has an unexpected entry %q", header.Name)
 		case kind == keysFolder:
 			err = keys.add(service, key, content) // also of other services: see assignLogs
+		case slices.Contains(strings.Split(name, "/"), lostFound): // earlier versions saved it
 		case p.service == "" || p.service == service:
 			u.files++
 			err = extract(s.files(), name, header, content)

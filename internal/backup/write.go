@@ -103,6 +103,11 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 	if err := errors.Join(content.Close(), archive.Close()); err != nil {
 		return "", err
 	}
+	for _, service := range p.services {
+		if warning := p.externalData(service, inEtcd); warning != "" {
+			fmt.Fprintln(report, "warning:", warning)
+		}
+	}
 	total := fmt.Sprintf("%s: %s", p.dir, Count(len(files.files), "file"))
 	if len(inEtcd.copies) > 0 {
 		services := strings.Join(slices.Sorted(maps.Keys(inEtcd.copies)), ", ")

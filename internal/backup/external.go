@@ -1,0 +1,35 @@
+package backup
+
+import (
+	"fmt"
+	"os"
+	"strings"
+)
+
+// externalStores lists the variables that select another system for a service's data if they are URLs.
+var externalStores = map[string]struct{ variable, noun string }{
+	"logs":   {"STORAGE", "bucket"},
+	"photos": {"STORAGE", "bucket"},
+	"search": {"ENGINE", "Elasticsearch index"},
+}
+
+// externalData describes the data of a service that a backup cannot reach, or returns "".
+func (p place) externalData(service string, inEtcd sources) string {
+	isGateway := p.service == ""
+	prefix := strings.ToUpper(service) + "_"
+	if isGateway && os.Getenv(prefix+"URL") != "" && inEtcd.copies[service] == nil {
+		return fmt.Sprintf("%s runs elsewhere (%sURL); back it up there", service, prefix)
+	}
+	external, ok := externalStores[service]
+	if !ok {
+		return ""
+	}
+	variable := external.variable
+	if isGateway && os.Getenv(prefix+variable) != "" {
+		variable = prefix + variable
+	}
+	if !strings.Contains(os.Getenv(variable), "://") {
+		return ""
+	}
+	return fmt.Sprintf("the %s of %s (%s) is not in the backup", external.noun, service, variable)
+}
