@@ -41,7 +41,8 @@ func (r *Route) checkCallers() error {
 // introduce writes into a request what the route tells its upstream of the caller.
 func (l *Lane) introduce(r *http.Request, caller serve.Identity) error {
 	var p profile
-	if caller.Claims != nil && caller.Claims.Session != "" && !caller.Limited() && (slices.Contains(l.Identity, FactName) || slices.Contains(l.Identity, FactEmail)) {
+	hasProfile := caller.Claims != nil && caller.Claims.Session != "" && !caller.Limited()
+	if hasProfile && (slices.Contains(l.Identity, FactName) || slices.Contains(l.Identity, FactEmail)) {
 		var err error
 		if p, err = l.front.Sessions.profile(r.Context(), r.Header.Get("Authorization")); err != nil {
 			return err

@@ -24,9 +24,10 @@ const (
 
 // The reasons for which a request is cut. The client sees one only if its response has not started.
 var (
-	errRevoked      = serve.Problem(http.StatusUnauthorized, "token-invalid", "the session ended during the request")
-	errExpired      = serve.Problem(http.StatusUnauthorized, "token-invalid", "the token expired during the request")
-	errGroupLost    = serve.Problem(http.StatusForbidden, "group-missing", "the user left the route's groups during the request")
+	errRevoked   = serve.Problem(http.StatusUnauthorized, "token-invalid", "the session ended during the request")
+	errExpired   = serve.Problem(http.StatusUnauthorized, "token-invalid", "the token expired during the request")
+	errGroupLost = serve.Problem(http.StatusForbidden, "group-missing",
+		"the user left the route's groups during the request")
 	errGroupUnknown = serve.Problem(http.StatusServiceUnavailable, authAway, "auth could not confirm the user's groups")
 )
 

@@ -76,8 +76,8 @@ func checkName(name string) error {
 		return fmt.Errorf("there is a %s here already", name)
 	}
 	if owner := variableOwners[name]; owner != "" {
-		return fmt.Errorf("%q is reserved: the gateway would read its address from %s, which is a setting of %s; choose another name",
-			name, gateway.Variable(name), owner)
+		return fmt.Errorf("%q is reserved: the gateway would read its address from %s, "+
+			"which is a setting of %s; choose another name", name, gateway.Variable(name), owner)
 	}
 	if slices.Contains(reserved, name) || name == path.Base(module) || !gateway.ValidName(name) {
 		return fmt.Errorf("%s is a name that the gateway, git or Go has for something else, or too long", name)

@@ -17,7 +17,8 @@ import (
 // addLevelColumn lists a derived column of levels in a block that was written without one.
 func (b *Block) addLevelColumn() {
 	if !slices.ContainsFunc(b.columns, func(c Column) bool { return c.field == levelField }) {
-		b.columns = append(b.columns, Column{field: levelField, cells: b.Lines, full: true, has: anyLetter, derived: true})
+		level := Column{field: levelField, cells: b.Lines, full: true, has: anyLetter, derived: true}
+		b.columns = append(b.columns, level)
 	}
 }
 
