@@ -184,18 +184,18 @@ type claim struct {
 	taken    bool       // an account goes by the address otherwise
 }
 
+// claimed reads all of a claim from one state. Otherwise a concurrent login with the same code could
+// create the account in between, and it would look like another user's.
 func (n *Node) claimed(p realm.Proof) (x claim) {
-	var sealed []byte
 	n.read(func(s *realm.State) {
+		var sealed []byte
 		x.identity, sealed, x.proves = s.Proves(p)
 		x.user, x.known = s.UserByIdentity(x.identity)
-	})
-	x.profile = openSealed[profile](n, profileLabel, sealed)
-	address := x.identity
-	if !address.Address() {
-		address = x.profile.proven()
-	}
-	n.read(func(s *realm.State) {
+		x.profile = openSealed[profile](n, profileLabel, sealed)
+		address := x.identity
+		if !address.Address() {
+			address = x.profile.proven()
+		}
 		_, login := s.UserByLogin(address.Value())
 		_, proven := s.UserByIdentity(address)
 		x.taken = !x.known && (login || proven)
