@@ -4,6 +4,7 @@ package dynamodb
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -149,24 +150,57 @@ func (s *Server) makeTable(ctx context.Context, name string) error {
 	body := fmt.Sprintf(`{"TableName":%q,"BillingMode":"PAY_PER_REQUEST",
 		"AttributeDefinitions":[{"AttributeName":"log","AttributeType":"S"},{"AttributeName":"item","AttributeType":"S"}],
 		"KeySchema":[{"AttributeName":"log","KeyType":"HASH"},{"AttributeName":"item","KeyType":"RANGE"}]}`, name)
+	if _, err := s.call(ctx, "CreateTable", body); err != nil {
+		return fmt.Errorf("create table %s: %w", name, err)
+	}
+	return s.awaitTable(ctx, name)
+}
+
+// awaitTable returns when a table is active. CreateTable responds while the table is still
+// CREATING, and until that ends, reads and writes fail as if it did not exist.
+func (s *Server) awaitTable(ctx context.Context, name string) error {
+	for {
+		text, err := s.call(ctx, "DescribeTable", fmt.Sprintf(`{"TableName":%q}`, name))
+		var described struct{ Table struct{ TableStatus string } }
+		if err == nil {
+			err = json.Unmarshal(text, &described)
+		}
+		if err != nil {
+			return fmt.Errorf("describe table %s: %w", name, err)
+		}
+		if described.Table.TableStatus == "ACTIVE" {
+			return nil
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// call sends one request of DynamoDB's API and returns the response body. It fails unless the
+// status is 200.
+func (s *Server) call(ctx context.Context, action, body string) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.addr, strings.NewReader(body))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Target", "DynamoDB_20120810.CreateTable")
+	r.Header.Set("X-Amz-Target", "DynamoDB_20120810."+action)
 	r.Header.Set("X-Amz-Date", "20200101T000000Z")
-	r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=none, SignedHeaders=none, Signature=none") // it looks for their names alone
-	answer, err := (&http.Client{Transport: s.client.Transport}).Do(r)
+	// dynalite checks only that these parts are present.
+	r.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential=none, SignedHeaders=none, Signature=none")
+	response, err := (&http.Client{Transport: s.client.Transport}).Do(r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		text, _ := io.ReadAll(answer.Body)
-		return fmt.Errorf("make table %s: %s: %s", name, answer.Status, text)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", response.Status, text)
 	}
-	return nil
+	return text, err
 }
 
 // Kill ends the process by SIGKILL, and returns when it is gone. It is no error if there is none.
