@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// each runs a test on a directory and, with -tags engines, on S3.
+// each runs a test on a directory and, with -tags system, on S3.
 func each(t *testing.T, test func(t *testing.T, b Bucket)) {
 	for name, open := range kinds {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })

@@ -36,7 +36,7 @@ func TestClients(t *testing.T) {
 	}
 	documents := map[string][]byte{"all": combinedDocument(t)}
 	for _, name := range services(t) {
-		data, err := os.ReadFile("../" + name + "/openapi.yaml")
+		data, err := os.ReadFile("../../" + name + "/openapi.yaml")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -77,7 +77,7 @@ RULES
 // documented is an example in docs/gateway.md: the code behind a paragraph that begins with the heading.
 func documented(t *testing.T, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/gateway.md")
+	page, err := os.ReadFile("../../docs/gateway.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,8 +1,8 @@
-module dongne/e2e
+module dongne/test/e2e
 
 go 1.26.0
 
-replace dongne => ../
+replace dongne => ../..
 
 require (
 	dongne v0.0.0-00010101000000-000000000000

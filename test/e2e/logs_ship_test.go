@@ -133,7 +133,7 @@ input(type="imfile" file="%[1]s/in.log" tag="till")
 // room in memory, and logs has all lines when it is back.
 func TestRsyslogFile(t *testing.T) {
 	t.Parallel()
-	docs, err := os.ReadFile("../docs/logs-clients.md")
+	docs, err := os.ReadFile("../../docs/logs-clients.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 // The harness with nodes in other languages, and its reports in a browser. These tests wait most of the time, so they do it
 // together.
 
-const examples = "../maelstrom/examples"
+const examples = "../../maelstrom/examples"
 
 // A trial is one run of the harness.
 type trial struct {

@@ -26,7 +26,7 @@ func in(t *testing.T, dir string, env []string, program string, args ...string) 
 // keep every processor busy, and pages do not wait for ever.
 func TestTaken(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "market")
-	in(t, "..", nil, build(t, "."), "take", dir, "-module", "example.test/market", "-services", "auth")
+	in(t, "../..", nil, build(t, "."), "take", dir, "-module", "example.test/market", "-services", "auth")
 	program := filepath.Join(t.TempDir(), "market")
 	in(t, dir, nil, "go", "build", "-o", program, ".")
 	in(t, dir, nil, program, "new", "reviews")
@@ -79,13 +79,13 @@ func publish(t *testing.T) (env []string) {
 	t.Helper()
 	need(t, "git", "git")
 	repository := filepath.Join(t.TempDir(), "dongne.git")
-	in(t, "..", nil, "git", "init", "-q", "--bare", "-b", "main", repository)
+	in(t, "../..", nil, "git", "init", "-q", "--bare", "-b", "main", repository)
 	// The same tree is the same version, and so is compiled once.
 	dated := []string{"GIT_AUTHOR_DATE=2026-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2026-01-01T00:00:00Z"}
 	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} { // as it is, committed or not
-		in(t, "..", dated, "git", append([]string{"--git-dir=" + repository, "--work-tree=.", "-c", "user.name=e2e", "-c", "user.email=e2e@example.test"}, args...)...)
+		in(t, "../..", dated, "git", append([]string{"--git-dir=" + repository, "--work-tree=.", "-c", "user.name=e2e", "-c", "user.email=e2e@example.test"}, args...)...)
 	}
-	cache := strings.TrimSpace(in(t, "..", nil, "go", "env", "GOMODCACHE"))
+	cache := strings.TrimSpace(in(t, "../..", nil, "go", "env", "GOMODCACHE"))
 	return []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/you/dongne",
 		"GOPRIVATE=github.com/you/*", "GOPROXY=file://" + filepath.ToSlash(cache) + "/cache/download", "GOSUMDB=off",

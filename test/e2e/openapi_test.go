@@ -66,7 +66,7 @@ func loadContract(data []byte) (*contract, error) {
 // services are the names of the folders that hold a service's document.
 func services(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob("../*/openapi.yaml")
+	files, err := filepath.Glob("../../*/openapi.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no */openapi.yaml (%v)", err)
 	}
@@ -79,7 +79,7 @@ func services(t *testing.T) []string {
 // ownOperations are the ids of the operations in the root's document, the gateway's own.
 func ownOperations(t *testing.T) (ids []string) {
 	t.Helper()
-	doc, err := openapi3.NewLoader().LoadFromFile("../openapi.yaml")
+	doc, err := openapi3.NewLoader().LoadFromFile("../../openapi.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestDocuments(t *testing.T) {
 		files = append(files, name+"/openapi.yaml")
 	}
 	for _, file := range files {
-		data, err := os.ReadFile("../" + file)
+		data, err := os.ReadFile("../../" + file)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,7 +117,7 @@ func TestCombinedDocument(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range services(t) {
-		own, err := openapi3.NewLoader().LoadFromFile("../" + name + "/openapi.yaml")
+		own, err := openapi3.NewLoader().LoadFromFile("../../" + name + "/openapi.yaml")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,7 +232,7 @@ func exchanges(t *testing.T) string {
 		args = append(args, "./"+name)
 	}
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir = ".."
+	cmd.Dir = "../.."
 	cmd.Env = append(os.Environ(), "DONGNE_EXCHANGES="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
@@ -242,7 +242,7 @@ func exchanges(t *testing.T) string {
 
 func contractOf(t *testing.T, service string) *contract {
 	t.Helper()
-	data, err := os.ReadFile("../" + service + "/openapi.yaml")
+	data, err := os.ReadFile("../../" + service + "/openapi.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,12 +70,12 @@ func newData(t *testing.T) (dir string) {
 	if _, err := os.Stat(built); err != nil {
 		args := []string{"build", "-buildvcs=auto", "-o", built + string(filepath.Separator)} // as the gateway does
 		for _, pattern := range []string{"*/openapi.yaml", "examples/*/openapi.yaml"} {
-			contracts, _ := fs.Glob(os.DirFS(".."), pattern) // which is good
+			contracts, _ := fs.Glob(os.DirFS("../.."), pattern) // which is good
 			for _, contract := range contracts {
 				args = append(args, "./"+filepath.Dir(contract))
 			}
 		}
-		in(t, "..", nil, "go", args...)
+		in(t, "../..", nil, "go", args...)
 	}
 	dir = t.TempDir()
 	if err := os.CopyFS(filepath.Join(dir, "programs"), os.DirFS(built)); err != nil {
@@ -94,7 +94,7 @@ func build(t *testing.T, pkg string) string {
 		return program
 	}
 	cmd := exec.CommandContext(t.Context(), "go", "build", "-o", program, pkg)
-	cmd.Dir = ".."
+	cmd.Dir = "../.."
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("go build %s: %v\n%s", pkg, err, out)
 	}
@@ -145,7 +145,7 @@ func eventually(t *testing.T, what string, within time.Duration, so func() bool)
 // start runs a program and waits until it says where it listens. It is killed when the test ends.
 func start(t *testing.T, program string, env ...string) *process {
 	t.Helper()
-	return startIn(t, "..", program, env...)
+	return startIn(t, "../..", program, env...)
 }
 
 // startIn is start in a folder: that of the module whose services a gateway builds. What has no "=" is an argument.

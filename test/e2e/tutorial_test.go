@@ -53,7 +53,7 @@ func TestTutorial(t *testing.T) {
 	need(t, "python3", "python3")
 	var echo, broadcast string
 	var trials []trial
-	for _, b := range blocks(t, "../maelstrom/README.md") {
+	for _, b := range blocks(t, "../../maelstrom/README.md") {
 		switch {
 		case b.kind == "python" && echo == "":
 			echo = b.text
@@ -85,7 +85,7 @@ func TestTutorial(t *testing.T) {
 func TestGoTestPage(t *testing.T) {
 	t.Parallel()
 	var code []string
-	for _, b := range blocks(t, "../docs/maelstrom-go-test.md") {
+	for _, b := range blocks(t, "../../docs/maelstrom-go-test.md") {
 		if b.kind == "go" {
 			code = append(code, b.text)
 		}
@@ -94,7 +94,7 @@ func TestGoTestPage(t *testing.T) {
 		t.Fatalf("the page has %d pieces of Go, want main.go, main_test.go and three changes", len(code))
 	}
 	node, test, call, tell, confirm := code[0], code[1], code[2], code[3], code[4]
-	tree, err := filepath.Abs("..")
+	tree, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}

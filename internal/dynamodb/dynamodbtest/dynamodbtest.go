@@ -21,7 +21,7 @@ func Keys(name string) string {
 }
 
 // Start starts one that has the table and ends with the test, and returns its URL: in memory, or dynalite where tests are built with
-// -tags engines.
+// -tags system.
 func Start(t testing.TB) string {
 	t.Helper()
 	if !engines {

@@ -1,4 +1,4 @@
-//go:build engines
+//go:build system
 
 package etcdtest
 
@@ -13,7 +13,7 @@ import (
 // startMax is how long a cluster may take to serve on a busy machine.
 const startMax = 60 * time.Second
 
-// Start starts a cluster of 1 or 3 servers that ends with the test: real ones, as tests are built with -tags engines.
+// Start starts a cluster of 1 or 3 servers that ends with the test: real ones, as tests are built with -tags system.
 func Start(t testing.TB, nodes int) Cluster {
 	t.Helper()
 	return StartWith(t, etcd.Config{Nodes: nodes})

@@ -1,4 +1,4 @@
-//go:build !engines
+//go:build !system
 
 package etcdtest
 
@@ -22,7 +22,7 @@ type cluster struct {
 	changed chan struct{} // closed when that changes; guarded by mu
 }
 
-// Start starts a cluster of 1 or 3 servers that ends with the test: in memory, as tests are not built with -tags engines.
+// Start starts a cluster of 1 or 3 servers that ends with the test: in memory, as tests are not built with -tags system.
 func Start(t testing.TB, nodes int) Cluster {
 	t.Helper()
 	c := &cluster{size: nodes, memory: NewMemory(), away: map[int]bool{}, changed: make(chan struct{})}

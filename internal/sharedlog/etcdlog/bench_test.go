@@ -1,4 +1,4 @@
-//go:build engines
+//go:build system
 
 package etcdlog_test
 
@@ -21,7 +21,7 @@ import (
 // BenchmarkAppend measures appends of 256 bytes through a log over one etcd server with its data on the disk of the
 // working directory (a temporary one may lie in memory).
 //
-//	go test -tags engines -run '^$' -bench Append -benchtime 3s ./internal/sharedlog/etcdlog
+//	go test -tags system -run '^$' -bench Append -benchtime 3s ./internal/sharedlog/etcdlog
 func BenchmarkAppend(b *testing.B) {
 	dir, err := os.MkdirTemp(".", "bench-")
 	if err != nil {

@@ -1,4 +1,4 @@
-//go:build engines
+//go:build system
 
 package store_test
 
