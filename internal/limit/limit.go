@@ -1,0 +1,88 @@
+// Package limit implements rate limits with the generic cell rate algorithm (GCRA, ITU-T I.371,
+// "virtual scheduling"). It is pure: time is an argument, and callers do their own locking.
+//
+// GCRA behaves like a token bucket, but its whole state is one time, here called full: the time at
+// which the bucket will be full again. Each event moves that time forward by one interval, and an
+// event is allowed if the result is at most Burst intervals ahead. Any period d therefore has at
+// most Burst + d/Interval events.
+//
+// Use Bucket for one limit and Keyed for one limit per user. A caller with its own table stores the
+// time itself and uses the methods of Rate.
+package limit
+
+import (
+	"maps"
+	"time"
+)
+
+// A Rate allows one event per Interval on average, and up to Burst events at the same time.
+//
+// Its methods take times as nanoseconds since an epoch that the caller chooses. A bucket whose full
+// time is not after now is full, so zero is a new bucket as long as now is not negative.
+type Rate struct {
+	Interval time.Duration
+	Burst    int
+}
+
+// Charge returns the bucket's full time after one more event, whether or not it is allowed.
+func (r Rate) Charge(full, now int64) int64 {
+	return max(full, now) + int64(r.Interval)
+}
+
+// Wait returns the time until the next event is allowed, or zero if it is allowed now.
+func (r Rate) Wait(full, now int64) time.Duration {
+	ahead := time.Duration(r.Charge(full, now) - now)
+	return max(0, ahead-time.Duration(r.Burst)*r.Interval)
+}
+
+// Used returns how many events still count against the bucket, rounded up.
+func (r Rate) Used(full, now int64) int {
+	interval := int64(r.Interval)
+	return int((max(full-now, 0) + interval - 1) / interval)
+}
+
+// A Bucket is the state of one limit. The zero value is a full bucket.
+type Bucket struct {
+	full time.Time
+}
+
+// Take reports whether rate allows an event at now, and counts the event if it does.
+func (b *Bucket) Take(rate Rate, now time.Time) bool {
+	full := int64(max(b.full.Sub(now), 0)) // the epoch is now
+	if rate.Wait(full, 0) > 0 {
+		return false
+	}
+	b.full = now.Add(time.Duration(rate.Charge(full, 0)))
+	return true
+}
+
+// minSweepKeys is the smallest number of keys at which Keyed looks for full buckets.
+const minSweepKeys = 1024
+
+// Keyed applies one Rate to each key separately. Set Rate before the first call.
+//
+// It drops full buckets whenever the number of keys has doubled, so its memory is proportional to
+// the keys that were active within the last Burst intervals. Use it for keys that a client cannot
+// invent, such as authenticated users.
+type Keyed struct {
+	Rate    Rate
+	buckets map[string]Bucket
+	sweepAt int // number of keys
+}
+
+// Take reports whether key may have an event at now, and counts the event if it may.
+func (k *Keyed) Take(key string, now time.Time) bool {
+	bucket := k.buckets[key]
+	if !bucket.Take(k.Rate, now) {
+		return false
+	}
+	if k.buckets == nil {
+		k.buckets = map[string]Bucket{}
+	}
+	k.buckets[key] = bucket
+	if len(k.buckets) >= k.sweepAt {
+		maps.DeleteFunc(k.buckets, func(_ string, b Bucket) bool { return b.full.Before(now) })
+		k.sweepAt = max(minSweepKeys, 2*len(k.buckets))
+	}
+	return true
+}

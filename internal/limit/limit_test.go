@@ -1,0 +1,55 @@
+package limit
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"testing"
+	"time"
+)
+
+var epoch = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+
+// The model is a token bucket that gains one unit per nanosecond and pays one interval per event.
+func TestMatchesTokenBucket(t *testing.T) {
+	rate := Rate{Interval: 10, Burst: 3}
+	const capacity = 30
+	random := rand.New(rand.NewPCG(1, 2))
+	var bucket Bucket
+	var full, now int64
+	level := int64(capacity)
+	for range 10_000 {
+		elapsed := random.Int64N(5) * random.Int64N(9)
+		now += elapsed
+		level = min(capacity, level+elapsed)
+		if got, want := rate.Wait(full, now), time.Duration(max(0, 10-level)); got != want {
+			t.Fatalf("Wait(%d, %d) = %d, want %d", full, now, got, want)
+		}
+		if got, want := rate.Used(full, now), 3-int(level/10); got != want {
+			t.Fatalf("Used(%d, %d) = %d, want %d", full, now, got, want)
+		}
+		allowed := level >= 10
+		if got := bucket.Take(rate, epoch.Add(time.Duration(now))); got != allowed {
+			t.Fatalf("Take at %d = %v, want %v", now, got, allowed)
+		}
+		if allowed {
+			level -= 10
+			full = rate.Charge(full, now)
+		}
+	}
+}
+
+func TestKeyedForgetsOnlyFullBuckets(t *testing.T) {
+	k := Keyed{Rate: Rate{Interval: time.Second, Burst: 1}}
+	for i := range 10 * minSweepKeys {
+		now := epoch.Add(time.Duration(i) * 10 * time.Millisecond)
+		if !k.Take(strconv.Itoa(i), now) {
+			t.Fatalf("the first event of key %d was rejected", i)
+		}
+		if recent := max(0, i-99); k.Take(strconv.Itoa(recent), now) {
+			t.Fatalf("key %d had two events within a second", recent)
+		}
+	}
+	if len(k.buckets) > minSweepKeys {
+		t.Errorf("%d keys are stored, want at most %d", len(k.buckets), minSweepKeys)
+	}
+}
