@@ -1,0 +1,105 @@
+// Package disk writes files and creates directories so that they survive a crash, and locks files
+// against other processes.
+//
+// An atomic write fills a temporary file next to the target, syncs it, renames it and syncs the
+// directory. After a crash the target is either the old file or the complete new one. The
+// temporary file may be left behind: the next write overwrites it, unless its name is unique.
+package disk
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+)
+
+// ErrLocked means that a file is locked by another process, or by another open file of this one.
+var ErrLocked = errors.New("another process has it open")
+
+// Options adjust an atomic write. With the zero value, the temporary file is the target's path
+// plus ".tmp", and only its owner can read it.
+type Options struct {
+	// Suffix ends the name of the temporary file. Clean-up code and backups look for it.
+	Suffix string
+	// Unique puts a hyphen and a random string before Suffix, so that concurrent writers of the
+	// same target do not share a temporary file.
+	Unique bool
+	// Perm is the mode of the file, before the umask.
+	Perm fs.FileMode
+	// Rename replaces os.Rename. For example, os.Link fails with fs.ErrExist if the target exists.
+	Rename func(temporary, path string) error
+}
+
+// WriteFile atomically replaces the file at path with data. See Write.
+func WriteFile(path string, data []byte, o Options) error {
+	return Write(path, o, func(f *os.File) error {
+		_, err := f.Write(data)
+		return err
+	})
+}
+
+// Write atomically replaces the file at path with what write puts into f, which is open for
+// reading and writing. If it fails, the old file is unchanged, except that the last step, syncing
+// the directory, can fail with the new file in place. The temporary file is always removed.
+func Write(path string, o Options, write func(f *os.File) error) error {
+	temporary := path
+	if o.Unique {
+		temporary += "-" + rand.Text()
+	}
+	temporary += cmp.Or(o.Suffix, ".tmp")
+	f, err := os.OpenFile(temporary, os.O_RDWR|os.O_CREATE|os.O_TRUNC, cmp.Or(o.Perm, 0o600))
+	if err != nil {
+		return err
+	}
+	defer os.Remove(temporary) // no longer there after a rename
+	err = write(f)
+	if err == nil {
+		err = f.Sync()
+	}
+	closeErr := f.Close()
+	if err := cmp.Or(err, closeErr); err != nil {
+		return err
+	}
+	if o.Rename == nil {
+		o.Rename = os.Rename
+	}
+	if err := o.Rename(temporary, path); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// SyncDir makes the creation, renaming and removal of a directory's entries durable. It does
+// nothing on Windows, which cannot sync a directory.
+func SyncDir(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// MkdirAll is like os.MkdirAll, but also syncs the parent of each directory that it creates.
+func MkdirAll(dir string, perm fs.FileMode) error {
+	dir = filepath.Clean(dir)
+	if info, err := os.Stat(dir); err == nil && info.IsDir() {
+		return nil
+	}
+	parent := filepath.Dir(dir)
+	if parent != dir {
+		if err := MkdirAll(parent, perm); err != nil {
+			return err
+		}
+	}
+	// Unlike os.Mkdir, this succeeds if another process has just created the directory.
+	if err := os.MkdirAll(dir, perm); err != nil {
+		return err
+	}
+	return SyncDir(parent)
+}

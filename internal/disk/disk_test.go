@@ -1,0 +1,73 @@
+package disk
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestWrite(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state")
+	errFailed := errors.New("failed")
+	for _, c := range []struct {
+		options   Options
+		temporary string // a pattern
+		data      string
+		fail, err error
+		want      string
+	}{
+		{Options{Rename: os.Link}, "state.tmp", "first", nil, nil, "first"},
+		{Options{Rename: os.Link}, "state.tmp", "second", nil, fs.ErrExist, "first"},
+		{Options{Suffix: ".new"}, "state.new", "third", errFailed, errFailed, "first"},
+		{Options{Unique: true}, "state-?*.tmp", "4", nil, nil, "4"},
+	} {
+		err := Write(path, c.options, func(f *os.File) error {
+			if ok, _ := filepath.Match(c.temporary, filepath.Base(f.Name())); !ok {
+				t.Errorf("the temporary file is %s, want %s", f.Name(), c.temporary)
+			}
+			f.WriteString(c.data)
+			return c.fail
+		})
+		got, _ := os.ReadFile(path)
+		files, _ := filepath.Glob(path + "*")
+		if !errors.Is(err, c.err) || string(got) != c.want || len(files) != 1 {
+			t.Errorf("writing %q: %v, content %q, files %v; want %v, %q", c.data, err, got, files, c.err, c.want)
+		}
+	}
+}
+
+func TestWriteFileAfterCrash(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state")
+	os.WriteFile(path+".tmp", []byte("left by a crash"), 0o600)
+	err := WriteFile(path, []byte("new"), Options{})
+	if got, _ := os.ReadFile(path); err != nil || string(got) != "new" {
+		t.Errorf("WriteFile: %v, content %q", err, got)
+	}
+}
+
+func TestMkdirAll(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "a", "b") + "/"
+	err := errors.Join(MkdirAll(dir, 0o700), MkdirAll(dir, 0o700), WriteFile(dir+"file", nil, Options{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if MkdirAll(dir+"file", 0o700) == nil {
+		t.Error("MkdirAll accepts a file as a directory")
+	}
+}
+
+func TestLock(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "LOCK")
+	for range 2 { // Close releases the lock
+		f, err := Lock(path, 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Lock(path, 0o600); err != ErrLocked {
+			t.Errorf("second Lock = %v, want ErrLocked", err)
+		}
+		f.Close()
+	}
+}

@@ -1,0 +1,65 @@
+// Package wait has the ways in which a goroutine waits: for a duration, for the next tick, between
+// retries, and for a wake-up from another goroutine. All of them work in a testing/synctest bubble.
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for d and returns nil. If ctx is done before or when d has passed, it stops waiting
+// and returns context.Cause(ctx).
+func Sleep(ctx context.Context, d time.Duration) error {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
+// Every calls f once per interval until ctx is done, and then returns. The first call is after one
+// interval. Calls do not overlap: if f is slow, ticks are dropped.
+func Every(ctx context.Context, interval time.Duration, f func(context.Context)) {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			f(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// Wake signals the goroutine that receives from c, without blocking. With a capacity of 1, c
+// merges all signals that are sent while the receiver is busy into one.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Backoff describes a delay between retries that starts at Min and doubles up to Max.
+type Backoff struct{ Min, Max time.Duration }
+
+// Delay returns the delay before a retry. The first retry is number 0.
+func (b Backoff) Delay(retry int) time.Duration {
+	retry = max(retry, 0)
+	if b.Min > b.Max>>retry { // compared this way round, the shift cannot overflow
+		return b.Max
+	}
+	return b.Min << retry
+}
+
+// Jitter returns a random duration from half of Delay(retry) to all of it, so that clients that
+// failed together do not retry together. This is "equal jitter" in Marc Brooker's "Exponential
+// Backoff and Jitter" (2015). The source of randomness is rand.Int64N, or that method of a
+// seeded generator.
+func (b Backoff) Jitter(retry int, int64N func(int64) int64) time.Duration {
+	half := b.Delay(retry) / 2
+	return half + time.Duration(int64N(int64(half)+1))
+}
