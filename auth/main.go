@@ -27,7 +27,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -45,13 +45,16 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
+	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 const secretBytesMin = 32 // of AUTH_KEY
 

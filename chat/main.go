@@ -24,7 +24,7 @@ package main
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -44,13 +44,16 @@ import (
 	"dongne/internal/backup"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 // pageRules let the page show the pictures of items, which may come from a CDN.
 const pageRules = "form-action 'none'; img-src 'self' data: https:"

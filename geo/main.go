@@ -23,7 +23,7 @@ package main
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -42,13 +42,16 @@ import (
 	"dongne/internal/charset"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 var vars = append(serve.Common("geo", 8083),
 	serve.Var{Name: "SCHEDULE", Help: "such as daily@04:00: then the newest file of SOURCE becomes a data set, and is put into force"},

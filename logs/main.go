@@ -22,7 +22,7 @@ package main
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -39,6 +39,7 @@ import (
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
 	sharedstore "dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 	"dongne/logs/alert"
 	"dongne/logs/api"
 	"dongne/logs/cli"
@@ -53,8 +54,10 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 var vars = append(append(serve.Common("logs", 8086), aws.Vars...),
 	serve.Var{Name: "STORAGE", Default: "dir", Help: "dir, or s3://bucket[/prefix]?endpoint=http://host:port&region=…"},

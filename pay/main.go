@@ -21,7 +21,7 @@ package main
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -32,6 +32,7 @@ import (
 	"dongne/internal/backup"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 	"dongne/pay/api"
 	"dongne/pay/node"
 )
@@ -39,8 +40,10 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 var vars = append(append(serve.Common("pay", 8085), store.Vars...),
 	serve.Var{Name: "SHARDS", Default: "1", Help: "how many logs the accounts are spread over, 1 to 64; fixed by the first process"},

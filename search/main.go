@@ -26,7 +26,7 @@ package main
 import (
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"io"
@@ -38,6 +38,7 @@ import (
 	"dongne/internal/backup"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 	"dongne/search/api"
 	"dongne/search/cli"
 	"dongne/search/elastic"
@@ -49,8 +50,10 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 const (
 	replicasMax  = 9

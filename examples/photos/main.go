@@ -16,7 +16,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
+	"embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,14 +35,17 @@ import (
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 	"dongne/internal/webhook"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 //go:embed photos.js
 var script []byte

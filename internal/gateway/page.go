@@ -2,7 +2,7 @@ package gateway
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"html"
 	"net/http"
 	"net/url"
@@ -10,10 +10,13 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/session"
+	"dongne/internal/web"
 )
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 // Page is the start page: log-in, unless people do that elsewhere, every service with its links, and for operators what is set on the
 // routes.

@@ -46,7 +46,7 @@ func create(args []string, stdout io.Writer) error {
 	if err := s.write(); err != nil {
 		return err
 	}
-	fmt.Fprintf(stdout, `%s/ is a service: main.go, openapi.yaml, page.html, and a test.
+	fmt.Fprintf(stdout, `%s/ is a service: main.go, openapi.yaml, a page, and a test.
 
   go test ./%[1]s    tests it, and all that it answers against openapi.yaml
   go run ./%[1]s     runs it alone, on http://127.0.0.1:%d

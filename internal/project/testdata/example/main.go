@@ -9,7 +9,7 @@ package main
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"io"
 	"net/http"
@@ -20,13 +20,16 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/journal"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/web"
 )
 
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html
-var page []byte
+//go:embed page.html page.css page.js
+var pageFiles embed.FS
+
+var page = web.Page(pageFiles)
 
 const (
 	maxTextBytes = 2048
