@@ -54,7 +54,7 @@ func (n *Node) learn(p *peer, m Message) {
 	}
 	p.have.Merge(m.Vector)
 	if m.HasHash {
-		if m.Hash == n.have.hash() {
+		if m.Hash == n.have.Hash() {
 			p.have.Merge(n.have)
 		} else {
 			p.answer, p.answerWhen = true, n.acceptedCount

@@ -183,7 +183,7 @@ func (n *Node) compose(now time.Duration, p *peer, fresh Vector, kind pushKind) 
 		return m, false
 	}
 	if len(m.Entries) == 0 && !m.Ask && !m.Answer && !m.Hub && !m.Relay && (p.have.Equal(n.have) || now < n.source.until) {
-		m.Hash, m.HasHash = n.have.hash(), true
+		m.Hash, m.HasHash = n.have.Hash(), true
 	} else if show {
 		m.Vector = n.have.Clone()
 	}

@@ -129,8 +129,8 @@ func parseNumber(s string) (uint64, error) {
 	return n, nil
 }
 
-// hash is FNV-1a over the canonical encoding: two nodes with equal hashes have the same.
-func (v Vector) hash() uint64 {
+// Hash returns the FNV-1a hash of the binary encoding. A Message may carry it instead of the vector.
+func (v Vector) Hash() uint64 {
 	h := fnv.New64a()
 	h.Write(v.AppendBinary(nil))
 	return h.Sum64()

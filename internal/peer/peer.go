@@ -1,9 +1,10 @@
-// Package peer is how the processes of one cluster talk to each other: a message is a POST to /gossip at the other's
-// URL, a question one to /peer/<what>, signed with a secret that all of them share.
+// Package peer carries messages between the nodes of a cluster. A message is a POST to /gossip at the
+// other node's URL, and a query is a POST to /peer/<what>. [Cluster] signs, sends and verifies them.
+// [Driver] adds a queue for each node and runs the send loop of a gossip.Node.
 //
-// What a signature covers is the purpose of the cluster, the sender, the receiver, the time and the body, so a message
-// goes nowhere but where it was sent. Within two minutes it can be brought again: what a message says must be fit to be
-// heard twice, as gossip is. Nothing is encrypted; https URLs do that.
+// The signature uses a secret that all nodes share. It covers the cluster's purpose, the sender, the
+// receiver, the time and the body, so a message cannot be redirected. It can be replayed for two
+// minutes, so messages must be idempotent, as gossip is. Use https URLs for encryption.
 package peer
 
 import (

@@ -1,0 +1,231 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dongne/internal/gossip"
+	"dongne/internal/wait"
+)
+
+// The queue limits of one link. Messages beyond them are dropped and counted.
+const (
+	maxQueuedGossip     = 64 // anti-entropy repairs the loss
+	maxQueuedBroadcasts = 8
+)
+
+// ErrMessage reports a message that is correctly signed but cannot be decoded.
+var ErrMessage = errors.New("malformed message")
+
+// DriverOptions configures a Driver.
+type DriverOptions struct {
+	// Prefix is sent before each gossip message, for a cluster that has other messages too.
+	Prefix []byte
+	// Hint returns the message for SendHint. It is called just before the message is sent.
+	Hint func() []byte
+	// Report is called with the result of every send, from the goroutine of that link.
+	// wasDown is true if the previous send on the link failed.
+	Report func(to string, err error, wasDown bool)
+}
+
+// Driver sends messages to the other nodes of a cluster. Each node has its own link, with queues
+// and a goroutine, so a slow node delays neither the caller nor the other nodes. A failed send is
+// not retried. The methods are safe for concurrent use.
+type Driver struct {
+	cluster *Cluster
+	options DriverOptions
+	start   time.Time
+	links   map[string]*link
+	kick    chan struct{} // the gossip node may have something to send
+	dropped atomic.Int64
+	failed  atomic.Int64
+}
+
+// link holds the messages that wait for one node.
+type link struct {
+	mu         sync.Mutex
+	gossip     []gossip.Message // guarded by mu; sent before all other messages
+	queued     chan struct{}    // gossip is not empty
+	broadcasts chan []byte
+	hint       chan struct{}
+	down       atomic.Bool
+}
+
+// NewDriver returns a Driver that queues messages until Run is called.
+func NewDriver(c *Cluster, options DriverOptions) *Driver {
+	d := &Driver{
+		cluster: c,
+		options: options,
+		start:   c.Now(),
+		links:   map[string]*link{},
+		kick:    make(chan struct{}, 1),
+	}
+	for name := range c.URLs {
+		d.links[name] = &link{
+			queued:     make(chan struct{}, 1),
+			broadcasts: make(chan []byte, maxQueuedBroadcasts),
+			hint:       make(chan struct{}, 1),
+		}
+	}
+	return d
+}
+
+// Run sends the queued messages until ctx is canceled.
+func (d *Driver) Run(ctx context.Context) {
+	var links sync.WaitGroup
+	for name, l := range d.links {
+		links.Go(func() { d.runLink(ctx, name, l) })
+	}
+	links.Wait()
+}
+
+func (d *Driver) runLink(ctx context.Context, name string, l *link) {
+	for {
+		body := l.popGossip(d.options.Prefix)
+		if body == nil {
+			select {
+			case <-ctx.Done():
+				return
+			case <-l.queued:
+				continue
+			case body = <-l.broadcasts:
+			case <-l.hint:
+				body = d.options.Hint()
+			}
+		}
+		err := d.cluster.Send(ctx, name, body)
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil {
+			d.failed.Add(1)
+		}
+		wasDown := l.down.Swap(err != nil)
+		d.options.Report(name, err, wasDown)
+	}
+}
+
+// pushGossip queues m, or returns false if the queue is full. Consecutive messages without
+// entries are merged, so that outdated version vectors do not fill the queue of a slow link.
+func (l *link) pushGossip(m gossip.Message) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if last := len(l.gossip) - 1; last >= 0 {
+		if merged, ok := m.After(l.gossip[last]); ok {
+			l.gossip[last] = merged
+			return true
+		}
+	}
+	if len(l.gossip) == maxQueuedGossip {
+		return false
+	}
+	l.gossip = append(l.gossip, m)
+	wait.Wake(l.queued)
+	return true
+}
+
+// popGossip removes the oldest gossip message and returns its encoding, or nil if there is none.
+func (l *link) popGossip(prefix []byte) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.gossip) == 0 {
+		return nil
+	}
+	m := l.gossip[0]
+	l.gossip = slices.Delete(l.gossip, 0, 1)
+	return m.AppendBinary(slices.Clip(prefix))
+}
+
+// Broadcast queues a message for every other node. The caller must not change body afterwards.
+func (d *Driver) Broadcast(body []byte) {
+	for _, l := range d.links {
+		select {
+		case l.broadcasts <- body:
+		default:
+			d.dropped.Add(1)
+		}
+	}
+}
+
+// SendHint makes every link send the result of DriverOptions.Hint. All calls that arrive while a
+// link is busy result in one message.
+func (d *Driver) SendHint() {
+	for _, l := range d.links {
+		wait.Wake(l.hint)
+	}
+}
+
+// Down reports whether the last message to a node failed.
+func (d *Driver) Down(name string) bool { return d.links[name].down.Load() }
+
+// Dropped returns the number of messages that were dropped because a queue was full.
+func (d *Driver) Dropped() int64 { return d.dropped.Load() }
+
+// Failed returns the number of messages whose delivery failed.
+func (d *Driver) Failed() int64 { return d.failed.Load() }
+
+// NewGossip returns a gossip node for the cluster. restored lists the entries that storage holds.
+// The node gets its own random source, seeded from random.
+func (d *Driver) NewGossip(restored gossip.Vector, storage gossip.Storage, random *rand.Rand) *gossip.Node {
+	return gossip.New(gossip.Config{
+		Self:        d.cluster.Self,
+		Peers:       d.cluster.Names(),
+		Incarnation: uint64(d.cluster.Now().UnixMilli()),
+		Restored:    restored,
+		Storage:     storage,
+		Profile:     gossip.LAN,
+		Rand:        rand.New(rand.NewPCG(random.Uint64(), random.Uint64())),
+	})
+}
+
+// Elapsed returns the time since NewDriver. Pass it as now to the methods of the gossip node.
+func (d *Driver) Elapsed() time.Duration { return d.cluster.Now().Sub(d.start) }
+
+// RunGossip queues the messages of node when they are due, until ctx is canceled.
+// It holds mu whenever it calls node.
+func (d *Driver) RunGossip(ctx context.Context, mu sync.Locker, node *gossip.Node) {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-d.kick:
+		}
+		mu.Lock()
+		envelopes := node.Ready(d.Elapsed())
+		due := node.Wake()
+		mu.Unlock()
+		for _, e := range envelopes {
+			if !d.links[e.To].pushGossip(e.Message) {
+				d.dropped.Add(1)
+			}
+		}
+		timer.Reset(max(0, due-d.Elapsed()))
+	}
+}
+
+// Kick makes RunGossip check for messages now. Call it after the node's Receive and Persisted.
+func (d *Driver) Kick() { wait.Wake(d.kick) }
+
+// ParseGossip decodes a gossip message and calls check with the data of each entry.
+// If either fails, the error wraps ErrMessage.
+func ParseGossip(body []byte, check func(data []byte) error) (*gossip.Message, error) {
+	m, err := gossip.ParseMessage(body)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %v", ErrMessage, err)
+	}
+	for _, e := range m.Entries {
+		if err := check(e.Data); err != nil {
+			return nil, fmt.Errorf("%w: entry %d of %v: %v", ErrMessage, e.Seq, e.Origin, err)
+		}
+	}
+	return &m, nil
+}
