@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ func TestMutants(t *testing.T) {
 		{"-h", exitValid, []string{"usage: maelstrom mutants"}},
 	} {
 		var out bytes.Buffer
-		code := run(t.Context(), world{stdout: &out, stderr: &out, args: append([]string{"mutants"}, strings.Fields(c.args)...)})
+		code := Run(t.Context(), append([]string{"mutants"}, strings.Fields(c.args)...), nil, &out, &out, nil)
 		if code != c.code {
 			t.Errorf("mutants %s exits with %d, want %d", c.args, code, c.code)
 		}

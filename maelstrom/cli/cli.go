@@ -1,0 +1,92 @@
+// Package cli implements the commands of the maelstrom program. Run dispatches to them, and each
+// command has a file of its own.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// The exit codes.
+const (
+	exitValid     = 0
+	exitInvalid   = 1
+	exitUnknown   = 2
+	exitArguments = 254
+	exitFailed    = 255
+)
+
+const usage = `usage: maelstrom COMMAND [OPTIONS] [-- NODE ARGUMENTS]
+
+  test       run a workload against node processes, and judge it
+  sim        run a built-in node in virtual time, seed after seed
+  mutants    measure how well the checkers find programs that are wrong on purpose
+  services   run one of our own services as processes, under faults
+  serve      browse the reports of past runs, and compare two
+  analyze    judge a run of the past again
+  demo       run every workload with its built-in node
+  doc        say what nodes are asked and must answer: protocol, workloads, services, errors
+  node       be a built-in node, speaking on stdin and stdout
+
+maelstrom COMMAND -h lists a command's options.
+`
+
+// world is what a command has around it.
+type world struct {
+	stdin          io.Reader
+	stdout, stderr io.Writer
+	getenv         func(string) string
+	args           []string // after the command
+}
+
+// errArguments is wrapped by what is wrong with the command line.
+var errArguments = errors.New("bad arguments")
+
+// Run executes the command that args names and returns the exit code. Cancelling ctx interrupts it.
+func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer, getenv func(string) string) int {
+	w := world{stdin, stdout, stderr, getenv, args}
+	commands := map[string]func(context.Context, world) (int, error){
+		"test": test, "sim": simulateCommand, "services": servicesCommand, "serve": serveStore, "node": runNode,
+		"analyze": analyze, "demo": demo, "doc": document, "mutants": mutantsCommand,
+	}
+	if len(w.args) == 0 || commands[w.args[0]] == nil {
+		if len(w.args) > 0 && (w.args[0] == "-h" || w.args[0] == "--help" || w.args[0] == "help") {
+			fmt.Fprint(w.stdout, usage)
+			return exitValid
+		}
+		if len(w.args) > 0 {
+			fmt.Fprintf(w.stderr, "maelstrom: %s\n\n", noCommand(w.args[0], slices.Sorted(maps.Keys(commands))))
+		}
+		fmt.Fprint(w.stderr, usage)
+		return exitArguments
+	}
+	command := commands[w.args[0]]
+	w.args = w.args[1:]
+	code, err := command(ctx, w)
+	if errors.Is(err, errHelp) {
+		return exitValid
+	}
+	if err != nil {
+		fmt.Fprintf(w.stderr, "maelstrom: %v\n", err)
+		if errors.Is(err, errArguments) {
+			return exitArguments
+		}
+		return exitFailed
+	}
+	return code
+}
+
+func noCommand(word string, names []string) string {
+	if option := plain(word); strings.HasPrefix(option, "-") {
+		return fmt.Sprintf("the command comes first, and then its options: maelstrom test %s …", dashed(strings.TrimLeft(option, "-")))
+	}
+	if meant := nearest(word, names); meant != "" {
+		return fmt.Sprintf("there is no command %q: do you mean %s?", word, meant)
+	}
+	return fmt.Sprintf("there is no command %q", word)
+}
