@@ -47,7 +47,6 @@ import (
 	"dongne/logs/loki"
 	"dongne/logs/ship"
 	"dongne/logs/store"
-	"dongne/logs/syslog"
 	"dongne/logs/topic"
 )
 
@@ -105,7 +104,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 	}
 	defer alerts.Close()
 	if address := getenv("SYSLOG_ADDR"); address != "" {
-		receiver, err := syslog.Listen(address, ship.Syslog(lines, options.Logger), options.Logger)
+		receiver, err := ship.ListenSyslog(address, ship.Syslog(lines, options.Logger), options.Logger)
 		if err != nil {
 			return fmt.Errorf("SYSLOG_ADDR=%q: %w", address, err)
 		}

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"dongne/internal/serve"
-	"dongne/logs/syslog"
 )
 
 func messageOf(t *testing.T, lines []string) string {
@@ -73,7 +72,7 @@ func TestCharsets(t *testing.T) {
 		post("/v1/logs", "application/x-protobuf", string(message(1, message(2, message(2, message(5, message(1, test.text)))))), true)
 		logged.Reset()
 		keep := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
-		if err := keep([]syslog.Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}); err != nil {
+		if err := keep([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}); err != nil {
 			t.Fatal(err)
 		}
 		check("syslog", logged.String())

@@ -9,13 +9,12 @@ import (
 
 	"dongne/logs/format"
 	"dongne/logs/line"
-	"dongne/logs/syslog"
 )
 
 // Syslog keeps messages of syslog as lines: what follows a message's head is the text, the head's parts are fields. Who sends no host has that of its address.
-func Syslog(to Store, logger *slog.Logger) syslog.Keep {
+func Syslog(to Store, logger *slog.Logger) Keep {
 	room := new(atomic.Int64)
-	return func(messages []syslog.Message) error {
+	return func(messages []Message) error {
 		b := &batch{room: room, reader: new(format.Reader), now: time.Now().UnixNano()}
 		defer func() { room.Add(-int64(b.took)) }()
 		for i, m := range messages {
@@ -38,7 +37,7 @@ func Syslog(to Store, logger *slog.Logger) syslog.Keep {
 }
 
 // syslog reads the head of a message. Times without a zone are of this machine's, as syslog is for machines nearby.
-func (b *batch) syslog(m syslog.Message) pushed {
+func (b *batch) syslog(m Message) pushed {
 	text := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
 	said, ns, text := format.Syslog(text, line.Clock{Zone: time.Local, Now: b.now})
 	p := pushed{ns: ns, text: text}

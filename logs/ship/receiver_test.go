@@ -1,4 +1,4 @@
-package syslog
+package ship
 
 import (
 	"bufio"
@@ -33,7 +33,7 @@ func TestFrame(t *testing.T) {
 			if len(text) > 0 {
 				got = append(got, string(text))
 			}
-			if err == errLong {
+			if err == errMessageLong {
 				got = append(got, "!")
 			} else if err != nil {
 				break
@@ -48,7 +48,7 @@ func TestFrame(t *testing.T) {
 // TestReceive: messages are kept whichever way they come, and those that were received when it closes, too.
 func TestReceive(t *testing.T) {
 	kept := make(chan Message)
-	r, err := Listen("127.0.0.1:0", func(batch []Message) error {
+	r, err := ListenSyslog("127.0.0.1:0", func(batch []Message) error {
 		for _, m := range batch {
 			kept <- m
 		}
@@ -72,7 +72,7 @@ func TestReceive(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Listen(r.Address(), nil, nil); err == nil {
+	if _, err := ListenSyslog(r.Address(), nil, nil); err == nil {
 		t.Error("a second one listens at the same address")
 	}
 	if err := r.Close(); err != nil {

@@ -1,4 +1,4 @@
-package syslog
+package ship
 
 import (
 	"bufio"
@@ -7,9 +7,9 @@ import (
 	"io"
 )
 
-var errLong = fmt.Errorf("a message has at most %d bytes", messageBytesMax)
+var errMessageLong = fmt.Errorf("a message has at most %d bytes", messageBytesMax)
 
-// frame reads the next message of a stream: behind its length, or to the end of its line (RFC 6587, section 3.4). After errLong the next one follows.
+// frame reads the next message of a stream: behind its length, or to the end of its line (RFC 6587, section 3.4). After errMessageLong the next one follows.
 func frame(in *bufio.Reader) (text []byte, err error) {
 	length, err := counted(in)
 	if err != nil {
@@ -19,7 +19,7 @@ func frame(in *bufio.Reader) (text []byte, err error) {
 		if _, err := in.Discard(length); err != nil {
 			return nil, err
 		}
-		return nil, errLong
+		return nil, errMessageLong
 	}
 	if length > 0 {
 		text = make([]byte, length)
@@ -39,7 +39,7 @@ func frame(in *bufio.Reader) (text []byte, err error) {
 			text = append(text, part...)
 		}
 		if in.Discard(len(part)); end > 0 && long {
-			return nil, errLong
+			return nil, errMessageLong
 		} else if end > 0 {
 			return text, nil
 		}

@@ -1,9 +1,4 @@
-// Package syslog receives messages of syslog over UDP (RFC 5426) and TCP (RFC 6587), on one port of both.
-//
-// The protocol has no acknowledgement. What was received is kept in batches, the next of which is collected while one is written. While the store takes nothing,
-// senders over TCP wait, and datagrams are lost as soon as the system's buffer is full. So is what the system has received and nobody has read when this process
-// ends, and with kill -9 the batch that is being written.
-package syslog
+package ship
 
 import (
 	"bufio"
@@ -14,6 +9,12 @@ import (
 	"sync"
 	"time"
 )
+
+// A Receiver receives messages of syslog over UDP (RFC 5426) and TCP (RFC 6587), on one port of both.
+//
+// The protocol has no acknowledgement. What was received is kept in batches, the next of which is collected while one is written. While the store takes nothing,
+// senders over TCP wait, and datagrams are lost as soon as the system's buffer is full. So is what the system has received and nobody has read when this process
+// ends, and with kill -9 the batch that is being written.
 
 const (
 	messageBytesMax = 256 << 10
@@ -57,8 +58,8 @@ func newReceiver(keep Keep, logger *slog.Logger) *Receiver {
 	return r
 }
 
-// Listen begins to receive at an address, such as 127.0.0.1:5514.
-func Listen(address string, keep Keep, logger *slog.Logger) (*Receiver, error) {
+// ListenSyslog begins to receive at an address, such as 127.0.0.1:5514.
+func ListenSyslog(address string, keep Keep, logger *slog.Logger) (*Receiver, error) {
 	r := newReceiver(keep, logger)
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -162,7 +163,7 @@ func (r *Receiver) stream(c net.Conn) {
 		if len(text) > 0 {
 			r.add(text, c.RemoteAddr())
 		}
-		if err == errLong {
+		if err == errMessageLong {
 			r.logger.Warn("syslog: message rejected", "from", c.RemoteAddr().String(), "error", err)
 			continue
 		}
