@@ -12,7 +12,6 @@ import (
 
 	"dongne/internal/charset"
 	"dongne/internal/serve"
-	"dongne/search/cause"
 	"dongne/search/convert"
 	"dongne/search/node"
 )
@@ -184,19 +183,19 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 
 // bulkAnswer says what came of a bulk.
 type bulkAnswer struct {
-	Accepted int            `json:"accepted"`
-	Rejected []rejection    `json:"rejected"`
-	Total    int            `json:"rejected_total"`
-	Position string         `json:"position,omitempty"`
-	Causes   []*cause.Cause `json:"causes,omitempty"`
-	Fields   []string       `json:"fields,omitempty"`
-	TimeZone string         `json:"time_zone,omitempty"`
+	Accepted int              `json:"accepted"`
+	Rejected []rejection      `json:"rejected"`
+	Total    int              `json:"rejected_total"`
+	Position string           `json:"position,omitempty"`
+	Causes   []*convert.Cause `json:"causes,omitempty"`
+	Fields   []string         `json:"fields,omitempty"`
+	TimeZone string           `json:"time_zone,omitempty"`
 }
 
 func (b *bulk) answer(position string) bulkAnswer {
-	var causes cause.List
+	var causes convert.Causes
 	for _, r := range b.rejections {
-		causes.Add(cause.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})
+		causes.Add(convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})
 	}
 	first := append([]rejection{}, b.rejections[:min(len(b.rejections), rejectionsMax)]...)
 	return bulkAnswer{len(b.writes), first, len(b.rejections), position, causes.All, b.fields, b.zone}

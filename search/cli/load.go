@@ -16,7 +16,6 @@ import (
 
 	"dongne/internal/charset"
 	"dongne/internal/terminal"
-	"dongne/search/cause"
 	"dongne/search/convert"
 )
 
@@ -166,7 +165,7 @@ func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Read
 	if len(lines.Fields) > 0 {
 		fmt.Fprintf(l.Stderr, "%s: kept in fields: %s\n", name, terminal.Harmless(strings.Join(lines.Fields, ", "), ""))
 	}
-	var causes cause.List
+	var causes convert.Causes
 	defer func() { l.tell(name, &causes) }()
 	for p := (piece{}); ; {
 		line, end := lines.Next()
@@ -175,7 +174,7 @@ func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Read
 		}
 		if line.Err != nil {
 			l.rejected++
-			causes.Add(cause.Cause{Reason: line.Err.Error(), Count: 1, Lines: []int64{line.Number}})
+			causes.Add(convert.Cause{Reason: line.Err.Error(), Count: 1, Lines: []int64{line.Number}})
 		} else if end == nil {
 			p.text, p.numbers = append(append(p.text, line.JSON...), '\n'), append(p.numbers, line.Number)
 		}
@@ -195,7 +194,7 @@ func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Read
 }
 
 // tell says why lines of a file were rejected, once for each reason.
-func (l *loading) tell(file string, causes *cause.List) {
+func (l *loading) tell(file string, causes *convert.Causes) {
 	causes.Sort()
 	if len(causes.All) > 0 {
 		l.Clear()
@@ -213,7 +212,7 @@ func (l *loading) tell(file string, causes *cause.List) {
 	}
 }
 
-func (l *loading) keep(ctx context.Context, p *piece, causes *cause.List) error {
+func (l *loading) keep(ctx context.Context, p *piece, causes *convert.Causes) error {
 	var kept struct {
 		Accepted int64
 		Rejected []struct {
@@ -221,7 +220,7 @@ func (l *loading) keep(ctx context.Context, p *piece, causes *cause.List) error 
 			Reason string
 		}
 		Total  int64 `json:"rejected_total"`
-		Causes []cause.Cause
+		Causes []convert.Cause
 	}
 	l.pieces++
 	key := fmt.Sprintf("cli:%s:%d", l.run, l.pieces)
@@ -231,7 +230,7 @@ func (l *loading) keep(ctx context.Context, p *piece, causes *cause.List) error 
 	}
 	if kept.Causes == nil { // of an older search
 		for _, r := range kept.Rejected {
-			kept.Causes = append(kept.Causes, cause.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})
+			kept.Causes = append(kept.Causes, convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})
 		}
 	}
 	for _, c := range kept.Causes {

@@ -11,7 +11,6 @@ import (
 	"dongne/search/query"
 	"dongne/search/rank"
 	"dongne/search/segment"
-	"dongne/search/synonym"
 )
 
 // readings are the ways in which a question is read, one after the other, until enough listings answer. Each adds something that words may stand for,
@@ -42,7 +41,7 @@ const (
 type reading struct {
 	*question
 	words    *segment.Lexicon
-	synonyms *synonym.Set
+	synonyms *synonymSet
 	others   map[int][]string // by the place of a word: what else it may stand for, each as a question
 	parts    []operand        // not nil: one of them may be missing
 }

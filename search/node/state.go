@@ -14,7 +14,6 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/search/segment"
 	"dongne/search/shard"
-	"dongne/search/synonym"
 )
 
 // A command of the log begins with its kind:
@@ -105,7 +104,7 @@ type state struct {
 	centres map[string]*shard.Region // by ID
 	named   map[string][]string      // IDs of regions, see regionsByName
 	extents map[string]*extent       // by region
-	same    *synonym.Set             // Synonyms, and the common ones
+	same    *synonymSet              // Synonyms, and the common ones
 }
 
 // extent is the box around all places that a region's documents ever had, in degrees.
@@ -115,7 +114,7 @@ type extent struct {
 }
 
 func newState() *state {
-	return &state{extents: map[string]*extent{}, Keys: keys{by: map[digest]keyUse{}}, same: synonym.New(synonym.Common)}
+	return &state{extents: map[string]*extent{}, Keys: keys{by: map[digest]keyUse{}}, same: newSynonyms(commonSynonyms)}
 }
 
 // apply changes the state as a slot says. A command that cannot be read is an error: then this program is older than the one that
@@ -159,7 +158,7 @@ func (s *state) index() {
 	for _, e := range s.Extents {
 		s.extents[e.Region] = e
 	}
-	s.same = synonym.New(s.Synonyms, synonym.Common)
+	s.same = newSynonyms(s.Synonyms, commonSynonyms)
 	for _, t := range s.Tables {
 		if t.keys == nil {
 			t.keys = t.Table.Keys()

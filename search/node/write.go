@@ -13,7 +13,6 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/search/segment"
 	"dongne/search/shard"
-	"dongne/search/synonym"
 )
 
 const (
@@ -162,7 +161,7 @@ func (n *Node) Regions() []shard.Region {
 // SetSynonyms replaces the groups of words that mean the same, which count beside the common ones: from the next search on, on every node once it has heard
 // of them. The error is about the groups.
 func (n *Node) SetSynonyms(ctx context.Context, groups [][]string) error {
-	if err := synonym.Check(groups); err != nil {
+	if err := checkSynonyms(groups); err != nil {
 		return fmt.Errorf("%w: %w", ErrSynonyms, err)
 	}
 	_, err := n.propose(ctx, &request{control: func(*state) ([]*change, error) { return []*change{{Synonyms: &groups}}, nil }})
@@ -176,7 +175,7 @@ func (n *Node) Synonyms() [][]string {
 	return n.state.Synonyms
 }
 
-func (n *Node) synonyms() *synonym.Set {
+func (n *Node) synonyms() *synonymSet {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	return n.state.same

@@ -1,4 +1,4 @@
-package cause_test
+package convert_test
 
 import (
 	"fmt"
@@ -6,16 +6,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/search/cause"
+	"dongne/search/convert"
 )
 
-func TestList(t *testing.T) {
-	var l cause.List
+func TestCauses(t *testing.T) {
+	var l convert.Causes
 	for i, reason := range []string{`price: -1 is too low`, `price: "a \" 1" is none`, `price: "b" is none`, `"a": unknown`, `"b": unknown`, `price: -2.5 is too low`} {
-		l.Add(cause.Cause{Reason: reason, Count: 1, Lines: []int64{int64(i + 10)}})
+		l.Add(convert.Cause{Reason: reason, Count: 1, Lines: []int64{int64(i + 10)}})
 	}
-	l.Add(cause.Cause{Reason: `price: -3 is too low`, Count: 9, Lines: []int64{1, 2, 3, 4, 5}})
-	want := []*cause.Cause{
+	l.Add(convert.Cause{Reason: `price: -3 is too low`, Count: 9, Lines: []int64{1, 2, 3, 4, 5}})
+	want := []*convert.Cause{
 		{Reason: "price: -1 is too low", Count: 11, Lines: []int64{10, 15, 1, 2, 3}},
 		{Reason: `price: "a \" 1" is none`, Count: 2, Lines: []int64{11, 12}},
 		{Reason: `"a": unknown`, Count: 1, Lines: []int64{13}},
@@ -25,7 +25,7 @@ func TestList(t *testing.T) {
 		t.Errorf("causes mismatch (-want +got):\n%s", diff)
 	}
 	for i := range 200 {
-		l.Add(cause.Cause{Reason: fmt.Sprintf("%c", 'a'+i), Count: 1, Lines: []int64{1}})
+		l.Add(convert.Cause{Reason: fmt.Sprintf("%c", 'a'+i), Count: 1, Lines: []int64{1}})
 	}
 	if len(l.All) != 100 {
 		t.Errorf("%d causes are kept, want 100", len(l.All))

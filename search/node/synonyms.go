@@ -1,5 +1,4 @@
-// Package synonym says which words mean the same to people who buy and sell: brands in two scripts, and words that are written in several ways.
-package synonym
+package node
 
 import (
 	_ "embed"
@@ -10,11 +9,11 @@ import (
 	"dongne/internal/text"
 )
 
-//go:embed common.txt
-var common string
+//go:embed synonyms.txt
+var synonymsFile string
 
-// Common are the groups that come along, of the usual second-hand goods.
-var Common = groupsOf(common)
+// commonSynonyms are the groups that come along, of the usual second-hand goods.
+var commonSynonyms = groupsOf(synonymsFile)
 
 func groupsOf(list string) (groups [][]string) {
 	for line := range strings.Lines(list) {
@@ -27,19 +26,19 @@ func groupsOf(list string) (groups [][]string) {
 
 // Bounds of groups that somebody gives.
 const (
-	GroupsMax    = 10_000
-	WordsMax     = 20 // of a group
-	wordBytesMax = 200
+	synonymGroupsMax = 10_000
+	synonymWordsMax  = 20 // of a group
+	wordBytesMax     = 200
 )
 
-// Check says what is wrong with groups: each needs two words or more, and each of these is one word.
-func Check(groups [][]string) error {
-	if len(groups) > GroupsMax {
-		return fmt.Errorf("there are %d groups, at most %d", len(groups), GroupsMax)
+// checkSynonyms says what is wrong with groups: each needs two words or more, and each of these is one word.
+func checkSynonyms(groups [][]string) error {
+	if len(groups) > synonymGroupsMax {
+		return fmt.Errorf("there are %d groups, at most %d", len(groups), synonymGroupsMax)
 	}
 	for i, group := range groups {
-		if len(group) < 2 || len(group) > WordsMax {
-			return fmt.Errorf("groups[%d]: %d words, want 2 to %d", i, len(group), WordsMax)
+		if len(group) < 2 || len(group) > synonymWordsMax {
+			return fmt.Errorf("groups[%d]: %d words, want 2 to %d", i, len(group), synonymWordsMax)
 		}
 		for _, word := range group {
 			folded := string(text.Fold(nil, word))
@@ -51,12 +50,12 @@ func Check(groups [][]string) error {
 	return nil
 }
 
-// Set finds the synonyms of a word. It does not change.
-type Set struct{ others map[string][]string }
+// synonymSet finds the synonyms of a word. It does not change.
+type synonymSet struct{ others map[string][]string }
 
-// New returns the set of some groups. A word may be in several.
-func New(groups ...[][]string) *Set {
-	s := &Set{others: map[string][]string{}}
+// newSynonyms returns the set of some groups. A word may be in several.
+func newSynonyms(groups ...[][]string) *synonymSet {
+	s := &synonymSet{others: map[string][]string{}}
 	for _, group := range slices.Concat(groups...) {
 		folded := make([]string, len(group))
 		for i, word := range group {
@@ -74,4 +73,4 @@ func New(groups ...[][]string) *Set {
 }
 
 // Of returns the words that mean the same as a folded word, without itself. They are not to be changed.
-func (s *Set) Of(word string) []string { return s.others[word] }
+func (s *synonymSet) Of(word string) []string { return s.others[word] }

@@ -1,5 +1,4 @@
-// Package cause tells once why many lines were rejected.
-package cause
+package convert
 
 import (
 	"cmp"
@@ -8,8 +7,8 @@ import (
 )
 
 const (
-	causesMax = 100 // that are told apart
-	linesMax  = 5   // named of each
+	causesMax     = 100 // that are told apart
+	causeLinesMax = 5   // named of each
 )
 
 // Cause is why some lines were rejected.
@@ -19,8 +18,8 @@ type Cause struct {
 	Lines  []int64 `json:"lines"`  // the first of them
 }
 
-// List is the causes of one file, in the order of their first lines. The zero value is empty.
-type List struct {
+// Causes is the causes of one file, in the order of their first lines. The zero value is empty.
+type Causes struct {
 	All []*Cause
 
 	alike map[string]*Cause
@@ -30,7 +29,7 @@ type List struct {
 var differs = regexp.MustCompile(` "(\\.|[^"\\])*"| '[^']+'|-?\d+(\.\d+)?`)
 
 // Add notes that lines were rejected for a reason; c.Lines may be fewer than c.Count.
-func (l *List) Add(c Cause) {
+func (l *Causes) Add(c Cause) {
 	key := differs.ReplaceAllString(c.Reason, "…")
 	known := l.alike[key]
 	if known == nil {
@@ -45,10 +44,10 @@ func (l *List) Add(c Cause) {
 		l.All = append(l.All, known)
 	}
 	known.Count += c.Count
-	known.Lines = append(known.Lines, c.Lines[:min(len(c.Lines), linesMax-len(known.Lines))]...)
+	known.Lines = append(known.Lines, c.Lines[:min(len(c.Lines), causeLinesMax-len(known.Lines))]...)
 }
 
 // Sort puts the causes into the order of their first lines.
-func (l *List) Sort() {
+func (l *Causes) Sort() {
 	slices.SortStableFunc(l.All, func(a, b *Cause) int { return cmp.Compare(a.Lines[0], b.Lines[0]) })
 }
