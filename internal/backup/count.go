@@ -63,7 +63,7 @@ func Count(n int, noun string) string {
 }
 
 // Replay returns a function that applies the snapshot and the slots of one log to a machine.
-func Replay[Q, R any](machine sharedlog.Machine[Q, R]) func(Item) error {
+func Replay[Q, R any](machine sharedlog.StateMachine[Q, R]) func(Item) error {
 	replica := sharedlog.NewReplica(machine, sharedlog.Config{BatchBytesMax: 1 << 20, BatchRequestsMax: 1})
 	return func(item Item) error {
 		if item.Kind == Slot && item.Slot <= replica.Last().Slot {

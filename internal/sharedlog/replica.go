@@ -6,9 +6,10 @@ import (
 	"io"
 )
 
-// Machine is a deterministic state machine behind a log. One goroutine drives it. Q is a request as the service has it,
-// R its answer.
-type Machine[Q, R any] interface {
+// StateMachine is a deterministic state machine behind a log. One goroutine drives it. Q is a
+// request as the service has it, and R is its result. A state machine may also implement Abandoner,
+// Streamed and Timed.
+type StateMachine[Q, R any] interface {
 	// Prepare turns requests into the commands of the slot that is about to be written: one Prepared per request, in
 	// order. What an earlier request of the same call did may be taken as done. If any of them has a command, Apply of
 	// exactly these commands or Abandon comes before the next Prepare; Abandon first when another's batch is applied.
@@ -17,12 +18,23 @@ type Machine[Q, R any] interface {
 	// Apply applies a slot, ours or another's, in slot order, and returns one R per command. It must depend on the
 	// batch and the state alone.
 	Apply(b *Batch) []R
-	// Abandon says that the last prepared commands did not land. Their requests are prepared anew or refused.
-	Abandon()
 	// Snapshot returns the state after the last Apply; false from a machine that takes none.
 	Snapshot() ([]byte, bool)
 	// Restore replaces the state by that of a snapshot.
 	Restore(state []byte) error
+}
+
+// Abandoner is a state machine whose Prepare leaves something behind that may have to be undone.
+type Abandoner interface {
+	// Abandon reports that the last prepared commands were not written. Their requests are prepared
+	// again or rejected.
+	Abandon()
+}
+
+// Machine is a StateMachine that is also an Abandoner.
+type Machine[Q, R any] interface {
+	StateMachine[Q, R]
+	Abandoner
 }
 
 // Streamed is a machine that can restore a state that is not in memory as a whole.
@@ -96,7 +108,7 @@ type Answer[R any] struct {
 //	Got, Absent, Missed     what came of a get
 //	Answers                 requests that ended since the last call
 type Replica[Q, R any] struct {
-	machine  Machine[Q, R]
+	machine  StateMachine[Q, R]
 	config   Config
 	last     Position // of the last applied slot
 	hash     Hash     // of its bytes
@@ -127,7 +139,7 @@ type proposal[Q, R any] struct {
 }
 
 // NewReplica returns a replica before slot 1. Its first operations read the log up to its end.
-func NewReplica[Q, R any](machine Machine[Q, R], config Config) *Replica[Q, R] {
+func NewReplica[Q, R any](machine StateMachine[Q, R], config Config) *Replica[Q, R] {
 	if config.BatchBytesMax <= batchHeaderBytes || config.BatchRequestsMax <= 0 {
 		panic("sharedlog: a batch needs room")
 	}
@@ -216,7 +228,7 @@ func (r *Replica[Q, R]) propose(at Position) {
 			r.take(at, requests, prepared, commands)
 			return
 		}
-		r.machine.Abandon()
+		r.abandon()
 		if fit == 0 {
 			r.fail(r.queue[0], NotApplied, fmt.Errorf("%w of %d bytes", ErrTooLarge, r.config.BatchBytesMax))
 			r.queue = r.queue[1:]
@@ -355,7 +367,7 @@ func (r *Replica[Q, R]) Got(data []byte) error {
 
 // again puts the requests of the proposal back to the head of the queue, to be prepared anew.
 func (r *Replica[Q, R]) again(requests []request[Q]) {
-	r.machine.Abandon()
+	r.abandon()
 	r.proposal = nil
 	r.queue = append(requests[:len(requests):len(requests)], r.queue...)
 }
@@ -387,7 +399,7 @@ func (r *Replica[Q, R]) Stop(cause error) {
 		if p.unproven || r.busy == OpCreate {
 			outcome = Unknown
 		}
-		r.machine.Abandon()
+		r.abandon()
 		for _, q := range p.requests {
 			r.fail(q, outcome, cause)
 		}
@@ -418,7 +430,7 @@ func (r *Replica[Q, R]) Install(s *Snapshot) error {
 		r.again(p.requests)
 	} else if p != nil {
 		r.proposal = nil
-		r.machine.Abandon()
+		r.abandon()
 		for _, q := range p.requests {
 			r.fail(q, Unknown, ErrTrimmed)
 		}
@@ -483,6 +495,12 @@ func (r *Replica[Q, R]) land(b *Batch, data []byte) {
 	}
 }
 
+func (r *Replica[Q, R]) abandon() {
+	if m, ok := r.machine.(Abandoner); ok {
+		m.Abandon()
+	}
+}
+
 func (r *Replica[Q, R]) setClock(c Clock) {
 	r.clock = c
 	if m, ok := r.machine.(Timed); ok {
@@ -511,7 +529,7 @@ func (r *Replica[Q, R]) apply(b *Batch, data []byte) []R {
 func (r *Replica[Q, R]) refuse(cause error) {
 	p := r.proposal
 	r.proposal = nil
-	r.machine.Abandon()
+	r.abandon()
 	var again []request[Q]
 	for i, q := range p.requests {
 		if p.prepared[i].Done && len(p.batch.Commands) > 0 {

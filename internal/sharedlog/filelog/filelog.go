@@ -57,6 +57,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"sync"
 
@@ -379,7 +380,9 @@ func (l *Log) Close() error {
 	defer l.write.Unlock()
 	var errs []error
 	for _, s := range l.segments {
-		errs = append(errs, s.file.Close())
+		if err := s.file.Close(); !errors.Is(err, os.ErrClosed) { // Close may be called again
+			errs = append(errs, err)
+		}
 	}
 	if l.lock != nil {
 		errs = append(errs, l.lock.Close())

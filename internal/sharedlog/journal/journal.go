@@ -21,10 +21,10 @@ import (
 // openMax is how long an etcd may take to answer at the start.
 const openMax = 30 * time.Second
 
-// Journal takes changes by Propose. Fresh returns once the state has all that was written before, by other processes too.
+// Journal accepts changes through Propose. Read runs a function while apply does not run. Fresh and
+// PollEvery bring in the changes of other processes.
 type Journal[C, R any] struct {
 	*live.Log[C, R]
-	engine store.Log
 }
 
 // Open reads the journal of a service, where the variables STORE and DATA_DIR say. It calls apply for every change that is in
@@ -48,21 +48,21 @@ func Open[C, R any](ctx context.Context, getenv func(string) string, service str
 	if err != nil {
 		return nil, err
 	}
-	log, err := live.Open(ctx, engine, machine[C, R]{apply}, live.Options{})
+	log, err := live.Start(ctx, engine, machine[C, R]{apply}, live.Options{})
 	if err != nil {
-		return nil, errors.Join(err, engine.Close())
+		return nil, err
 	}
-	return &Journal[C, R]{log, engine}, nil
+	return &Journal[C, R]{log}, nil
 }
 
 // Close lets the changes under way finish.
-func (j *Journal[C, R]) Close() error { return errors.Join(j.Log.Close(), j.engine.Close()) }
+func (j *Journal[C, R]) Close() error { return j.Log.Close() }
 
 type machine[C, R any] struct {
 	apply func(at time.Time, change C) R
 }
 
-// Prepare implements sharedlog.Machine: each request is a command.
+// Prepare implements sharedlog.StateMachine: each request is a command.
 func (machine[C, R]) Prepare(_ sharedlog.Position, changes []C) []sharedlog.Prepared[R] {
 	prepared := make([]sharedlog.Prepared[R], len(changes))
 	for i, change := range changes {
@@ -75,7 +75,7 @@ func (machine[C, R]) Prepare(_ sharedlog.Position, changes []C) []sharedlog.Prep
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m machine[C, R]) Apply(b *sharedlog.Batch) []R {
 	answers := make([]R, len(b.Commands))
 	for i, command := range b.Commands {
@@ -88,13 +88,10 @@ func (m machine[C, R]) Apply(b *sharedlog.Batch) []R {
 	return answers
 }
 
-// Abandon implements sharedlog.Machine: Prepare left nothing behind.
-func (machine[C, R]) Abandon() {}
-
-// Snapshot implements sharedlog.Machine: there are none.
+// Snapshot implements sharedlog.StateMachine: there are none.
 func (machine[C, R]) Snapshot() ([]byte, bool) { return nil, false }
 
-// Restore implements sharedlog.Machine.
+// Restore implements sharedlog.StateMachine.
 func (machine[C, R]) Restore([]byte) error {
 	return errors.New("journal: there are no snapshots to restore")
 }

@@ -35,7 +35,6 @@ func (m *sum) Apply(b *sharedlog.Batch) (totals []int) {
 	return totals
 }
 
-func (m *sum) Abandon()                 {}
 func (m *sum) Snapshot() ([]byte, bool) { return []byte(strconv.Itoa(m.total)), true }
 
 func (m *sum) Restore(state []byte) (err error) {
@@ -58,7 +57,7 @@ func Example() {
 			fmt.Println(err)
 			return
 		}
-		log, err := live.Open(ctx, engine, &sum{}, live.Options{})
+		log, err := live.Start(ctx, engine, &sum{}, live.Options{})
 		if err != nil {
 			fmt.Println(err)
 			return
@@ -68,7 +67,6 @@ func Example() {
 		total, err = log.Propose(ctx, 1)
 		fmt.Println(total, err)
 		log.Close()
-		engine.Close()
 	}
 	// Output:
 	// no slots -> 20 <nil>

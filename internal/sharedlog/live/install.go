@@ -93,16 +93,22 @@ func (l *Log[Q, R]) replaceSnapshot(ctx context.Context) {
 	if !ok || snapshot.Slot == 0 {
 		return
 	}
-	if err := save(ctx, l.engine.(SnapshotStore), snapshot); err != nil {
+	if err := l.save(ctx, l.engine.(SnapshotStore), snapshot); err != nil {
 		l.options.Logger.Warn("the damaged snapshot could not be replaced", "error", err)
 	}
 }
 
-func save(ctx context.Context, store SnapshotStore, snapshot *sharedlog.Snapshot) error {
+func (l *Log[Q, R]) save(ctx context.Context, store SnapshotStore, s *sharedlog.Snapshot) error {
+	var err error
 	if parts, ok := store.(PartsStore); ok {
-		return parts.SaveSnapshotParts(ctx, snapshot.Slot, snapshot.EncodeHead(), snapshot.State)
+		err = parts.SaveSnapshotParts(ctx, s.Slot, s.EncodeHead(), s.State)
+	} else {
+		err = store.SaveSnapshot(ctx, s.Slot, s.Encode())
 	}
-	return store.SaveSnapshot(ctx, snapshot.Slot, snapshot.Encode())
+	if err == nil {
+		l.upkeep.saved.Store(s.Slot)
+	}
+	return err
 }
 
 // installNewest restores the newest snapshot. The machine sees it only after it has been verified.
@@ -139,7 +145,12 @@ func (l *Log[Q, R]) installNewest(ctx context.Context, store SnapshotStore) erro
 		s.Left = size - int64(head.Bytes)
 		s.Stream = io.NewSectionReader(file, int64(head.Bytes), s.Left)
 	}
-	return l.replica.Install(s)
+	if err := l.replica.Install(s); err != nil {
+		return err
+	}
+	l.upkeep.saved.Store(s.Slot)
+	l.machine.announce(s.Slot, nil)
+	return nil
 }
 
 func loadError(err error) error {

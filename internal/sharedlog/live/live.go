@@ -1,7 +1,18 @@
-// Package live runs a sharedlog.Replica over an engine: it owns the goroutine, the clock and the contexts that the replica
-// has not.
+// Package live runs a state machine on a log. It owns everything that the pure sharedlog.Replica
+// lacks: the goroutine, the clock, the lock that readers take, polling, snapshots and closing.
 //
-// Commits are grouped without a timer: while one slot is being written, requests gather; the next slot carries them all.
+//	log, err := live.Start(ctx, engine, machine, live.Options{})
+//	defer log.Close()                                           // closes the engine, too
+//	log.PollEvery(time.Second)                                  // see what other processes write
+//	log.KeepSnapshots(live.Snapshots{Slots: 1000, Trim: true})  // keep the next start short
+//
+//	result, err := log.Propose(ctx, request)                    // write
+//	log.Read(func() { total = machine.total })                  // read
+//
+// The machine needs no lock of its own. Problem turns the errors of a log into HTTP responses.
+//
+// Commits are grouped without a timer: requests gather while one slot is being written, and the
+// next slot carries them all.
 package live
 
 import (
@@ -10,6 +21,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"runtime"
 	"slices"
@@ -38,6 +50,10 @@ type Exclusive interface{ Exclusive() bool }
 // write nothing: neither do they fill the store, nor does a full one keep them from answering.
 type Linearizable interface{ Linearizable() bool }
 
+// LargeBatchBytes is the largest Options.BatchBytesMax that works in every store. It is what etcd
+// accepts in one request, less room for etcd's own fields.
+const LargeBatchBytes = 5 << 18 // 1.25 MiB
+
 // Defaults of Options.
 const (
 	BatchBytesMax    = 1 << 20
@@ -45,16 +61,20 @@ const (
 	QueueMax         = 8192
 )
 
-// Options of Open; the zero value takes the defaults.
+// Options of Start and Open; the zero value takes the defaults.
 type Options struct {
 	Now              func() time.Time // proposes the time of slots; time.Now
 	Writer           sharedlog.Writer // random
 	BatchBytesMax    int              // bytes of a slot; 1 MiB
 	BatchRequestsMax int              // requests of a slot; 1024
 	QueueMax         int              // requests that wait for a slot, beyond which they are refused; 8192
-	Logger           *slog.Logger     // receives the warning about a damaged snapshot; slog.Default()
+	Logger           *slog.Logger     // receives warnings about snapshots and clocks; slog.Default()
 	// Pause waits before try number attempt (from 1) of an operation whose outcome was unknown, until ctx ends.
 	Pause func(ctx context.Context, attempt int)
+	// OnChange is called after each slot, or with nil after a snapshot was restored, also during
+	// Start. It runs on the log's goroutine, before the slot's requests return and without the lock,
+	// so it may read the state directly. It must not wait for the log.
+	OnChange func(slot *sharedlog.Batch)
 }
 
 func (o Options) withDefaults() Options {
@@ -78,7 +98,7 @@ func (o Options) withDefaults() Options {
 type Log[Q, R any] struct {
 	engine    Engine
 	exclusive bool
-	streamed  bool // the machine is
+	streamed  bool // the machine implements sharedlog.Streamed
 	rebuilt   bool // a damaged snapshot was skipped
 	options   Options
 	replica   *sharedlog.Replica[Q, R] // owned by run
@@ -91,6 +111,10 @@ type Log[Q, R any] struct {
 	missed    bool  // owned by run: the last get told nothing
 	lead      int64 // owned by run: by which the log was ahead of the clock when checkClock looked into that
 	counts    counts
+	machine   *guarded[Q, R]
+	upkeep    upkeep
+	owned     io.Closer // the engine, if Close closes it
+	closeOnce func() error
 
 	mu      sync.Mutex
 	queue   []*ticket[Q, R] // guarded by mu
@@ -116,22 +140,44 @@ const (
 	givenUp
 )
 
-// Open brings machine up to the end of the log (the newest snapshot and the slots after it, or all slots) and starts to
-// serve it. If the snapshot is damaged and the log is complete, it logs a warning, reads the log and
-// replaces the snapshot. ctx bounds the opening alone. The engine stays the caller's to close, after the Log.
+// Start brings machine up to the end of the log (the newest snapshot and the slots after it, or all
+// slots) and starts to serve it. If the snapshot is damaged and the log is complete, it logs a
+// warning, reads the log and replaces the snapshot. ctx bounds only the start.
+//
+// The Log owns the engine: if that is an io.Closer, it is closed by Close, or when Start fails.
+func Start[Q, R any](ctx context.Context, engine Engine, machine sharedlog.StateMachine[Q, R],
+	options Options) (*Log[Q, R], error) {
+	closer, _ := engine.(io.Closer)
+	l, err := open(ctx, engine, machine, options)
+	if err == nil {
+		l.owned = closer
+	} else if closer != nil {
+		err = errors.Join(err, closer.Close())
+	}
+	return l, err
+}
+
+// Open is like Start, but the caller keeps the engine and closes it after the Log.
 func Open[Q, R any](ctx context.Context, engine Engine, machine sharedlog.Machine[Q, R], options Options) (*Log[Q, R], error) {
+	return open(ctx, engine, machine, options)
+}
+
+func open[Q, R any](ctx context.Context, engine Engine, machine sharedlog.StateMachine[Q, R],
+	options Options) (*Log[Q, R], error) {
 	options = options.withDefaults()
 	e, ok := engine.(Exclusive)
 	exclusive := ok && e.Exclusive()
 	r, ok := engine.(Linearizable)
 	linearizable := ok && r.Linearizable()
 	_, streamed := machine.(sharedlog.Streamed)
+	guarded := &guarded[Q, R]{StateMachine: machine, options: options}
 	l := &Log[Q, R]{
+		machine:   guarded,
 		engine:    engine,
 		exclusive: exclusive,
 		streamed:  streamed,
 		options:   options,
-		replica: sharedlog.NewReplica(machine, sharedlog.Config{
+		replica: sharedlog.NewReplica(guarded, sharedlog.Config{
 			Writer:           options.Writer,
 			BatchBytesMax:    options.BatchBytesMax,
 			BatchRequestsMax: options.BatchRequestsMax,
@@ -153,6 +199,8 @@ func Open[Q, R any](ctx context.Context, engine Engine, machine sharedlog.Machin
 	}
 	l.observe()
 	l.ctx, l.cancel = context.WithCancel(context.Background())
+	l.upkeep.ctx, l.upkeep.cancel = context.WithCancel(context.Background())
+	l.closeOnce = sync.OnceValue(l.close)
 	go l.run()
 	return l, nil
 }
@@ -267,23 +315,43 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 	if snapshot.Slot == 0 {
 		return 0, nil
 	}
-	return snapshot.Slot, save(ctx, store, snapshot)
+	return snapshot.Slot, l.save(ctx, store, snapshot)
 }
 
-// Close lets the requests that wait finish, refuses new ones, and returns when the last is answered. A request whose
-// outcome the engine does not know after one more try is answered Unknown. The error is what stopped the log before that,
-// if anything did. Close may be called more than once.
-func (l *Log[Q, R]) Close() error {
+// Close stops polling, stores a last snapshot if one is due, lets waiting requests finish and
+// rejects new ones. A request whose outcome is still unknown after one more try fails with Unknown.
+// Close returns the error that stopped the log earlier, if any, and that of closing the engine. It
+// may be called more than once.
+func (l *Log[Q, R]) Close() error { return l.closeOnce() }
+
+// CloseAll closes logs concurrently, because each takes seconds if its store is unreachable.
+func CloseAll(logs ...io.Closer) error {
+	errs := make([]error, len(logs))
+	var closing sync.WaitGroup
+	for i, log := range logs {
+		closing.Go(func() { errs[i] = log.Close() })
+	}
+	closing.Wait()
+	return errors.Join(errs...)
+}
+
+func (l *Log[Q, R]) close() error {
+	l.upkeep.cancel()
+	l.upkeep.running.Wait()
 	l.mu.Lock()
 	l.closing = true
 	l.mu.Unlock()
 	l.cancel()
 	l.signal()
 	<-l.done
-	if err := l.replica.Stopped(); !errors.Is(err, sharedlog.ErrClosed) {
-		return err
+	err := l.replica.Stopped()
+	if errors.Is(err, sharedlog.ErrClosed) {
+		err = nil // the engine was unreachable, and the requests that waited for it have failed
 	}
-	return nil // the engine was out of reach: whoever waited for it has been told
+	if l.owned != nil {
+		return errors.Join(err, l.owned.Close())
+	}
+	return err
 }
 
 func (l *Log[Q, R]) enqueue(q Q, fresh bool) (*ticket[Q, R], error) {

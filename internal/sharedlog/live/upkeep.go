@@ -1,0 +1,145 @@
+package live
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dongne/internal/sharedlog"
+)
+
+// snapshotRetry is the pause after a failed snapshot when there is no Snapshots.Every.
+const snapshotRetry = time.Minute
+
+// upkeep is the background work of a Log. Close ends it while the log still accepts requests.
+type upkeep struct {
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	saved   atomic.Uint64 // slot of the last snapshot that was stored or restored
+}
+
+// Shared reports whether other processes may write to the log.
+func (l *Log[Q, R]) Shared() bool { return !l.exclusive }
+
+// PollEvery calls Poll at an interval until Close. It does nothing unless the log is Shared.
+func (l *Log[Q, R]) PollEvery(interval time.Duration) {
+	if l.exclusive {
+		return
+	}
+	l.upkeep.running.Go(func() {
+		for tick := time.Tick(interval); ; {
+			select {
+			case <-tick:
+				l.Poll()
+			case <-l.upkeep.ctx.Done():
+				return
+			}
+		}
+	})
+}
+
+// Snapshots is the policy of KeepSnapshots. Due and Saved are called on one goroutine, and may use
+// the Log.
+type Snapshots struct {
+	// Every is the interval between checks. If it is 0, there is a check after every slot.
+	Every time.Duration
+	// Slots is the number of slots since the last snapshot at which the next one is due.
+	Slots uint64
+	// Due replaces Slots. It receives the number of slots since the last snapshot, which may be 0.
+	// Close calls it one last time, with closing set.
+	Due func(slots uint64, closing bool) bool
+	// Trim removes the slots that a snapshot covers from a log in files, once the snapshot has been
+	// read back. A shared log is trimmed by its store instead.
+	Trim bool
+	// Saved is called after a snapshot was stored and the log was trimmed. Its error is logged.
+	Saved func(slot uint64) error
+}
+
+// KeepSnapshots stores snapshots in the background until Close, and logs failures. Call it at most
+// once. It does nothing if the engine is not a SnapshotStore.
+func (l *Log[Q, R]) KeepSnapshots(policy Snapshots) {
+	if _, ok := l.engine.(SnapshotStore); !ok {
+		return
+	}
+	if policy.Due == nil {
+		policy.Due = func(slots uint64, closing bool) bool {
+			return !closing && slots >= max(policy.Slots, 1)
+		}
+	}
+	l.upkeep.running.Go(func() {
+		if policy.Every > 0 {
+			l.snapshotOnTicks(policy)
+		} else {
+			l.snapshotOnChanges(policy)
+		}
+		l.snapshotIfDue(context.Background(), policy, true)
+	})
+}
+
+func (l *Log[Q, R]) snapshotOnTicks(policy Snapshots) {
+	for tick := time.Tick(policy.Every); ; {
+		select {
+		case <-tick:
+			l.snapshotIfDue(l.upkeep.ctx, policy, false)
+		case <-l.upkeep.ctx.Done():
+			return
+		}
+	}
+}
+
+func (l *Log[Q, R]) snapshotOnChanges(policy Snapshots) {
+	for {
+		changed := l.Changed()
+		var retry <-chan time.Time
+		ok := l.snapshotIfDue(l.upkeep.ctx, policy, false)
+		if !ok {
+			changed, retry = nil, time.After(snapshotRetry)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-l.upkeep.ctx.Done():
+			return
+		}
+	}
+}
+
+// snapshotIfDue stores a snapshot if the policy asks for one. It returns false if that failed.
+func (l *Log[Q, R]) snapshotIfDue(ctx context.Context, policy Snapshots, closing bool) bool {
+	saved := l.upkeep.saved.Load()
+	if !policy.Due(max(l.machine.slot.Load(), saved)-saved, closing) {
+		return true
+	}
+	slot, err := l.Snapshot(ctx)
+	if err == nil && policy.Trim && slot > 0 {
+		err = l.trim(ctx, slot)
+	}
+	if err == nil && policy.Saved != nil {
+		err = policy.Saved(slot)
+	}
+	if err != nil && ctx.Err() == nil {
+		l.options.Logger.Error("snapshot failed", "error", err)
+	}
+	return err == nil
+}
+
+// trim removes the slots before the snapshot of a slot from an exclusive engine.
+func (l *Log[Q, R]) trim(ctx context.Context, slot uint64) error {
+	files, ok := l.engine.(interface {
+		SnapshotStore
+		Trim(slot uint64) error
+	})
+	if !ok || !l.exclusive {
+		return nil
+	}
+	data, err := files.LoadSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := sharedlog.DecodeSnapshot(data); err != nil {
+		return err
+	}
+	return files.Trim(slot)
+}
