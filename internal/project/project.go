@@ -21,11 +21,18 @@ const Help = `In a checkout of its source it also has two commands:
 // module is the path of this module, whatever it is called now.
 var module = strings.TrimSuffix(reflect.TypeFor[service]().PkgPath(), "/internal/project")
 
-// Command does what args say and ends the process, if they begin with one of the commands. Otherwise it returns.
+// Command runs Dispatch and exits if args name a command.
 func Command(args []string) {
+	if code, handled := Dispatch(args); handled {
+		os.Exit(code)
+	}
+}
+
+// Dispatch is the serve.Command that runs new and take.
+func Dispatch(args []string) (exitCode int, handled bool) {
 	commands := map[string]func(args []string, stdout io.Writer) error{"new": create, "take": take}
 	if len(args) == 0 || commands[args[0]] == nil {
-		return
+		return 0, false
 	}
 	err := checkout()
 	if err == nil {
@@ -33,9 +40,9 @@ func Command(args []string) {
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", args[0], err)
-		os.Exit(1)
+		return 1, true
 	}
-	os.Exit(0)
+	return 0, true
 }
 
 // checkout returns nil if the current folder is the root of this module's source.

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	"time"
 	_ "time/tzdata" // for TZ where the system has no time zones, as in an image
 
 	"dongne/internal/edge"
@@ -112,46 +110,8 @@ func printHelp(w io.Writer, about string, vars []Var) {
 	tw.Flush()
 }
 
-// badValue is the one form of a configuration error: NAME="value": what is wrong.
-func badValue(name, value, format string, args ...any) error {
-	return fmt.Errorf("%s=%q: %s", name, value, fmt.Sprintf(format, args...))
-}
-
-// Int reads a decimal integer in [min, max]. The error names the variable and the value.
-func Int(getenv func(string) string, name string, min, max int) (int, error) {
-	value := getenv(name)
-	n, err := strconv.Atoi(value)
-	if err != nil || n < min || n > max {
-		return 0, badValue(name, value, "want a whole number from %d to %d", min, max)
-	}
-	return n, nil
-}
-
-// Duration reads a duration in Go's notation ("1.5s") in [min, max]. The error names the variable and the value.
-func Duration(getenv func(string) string, name string, min, max time.Duration) (time.Duration, error) {
-	value := getenv(name)
-	d, err := time.ParseDuration(value)
-	if err != nil || d < min || d > max {
-		return 0, badValue(name, value, "want a duration from %v to %v, such as %v", min, max, min)
-	}
-	return d, nil
-}
-
-// URL reads an absolute http or https URL without query and fragment; a trailing slash is cut off. It returns nil when
-// the variable is empty. The error names the variable and the value, without a password.
-func URL(getenv func(string) string, name string) (*url.URL, error) {
-	value := getenv(name)
-	if value == "" {
-		return nil, nil
-	}
-	u, err := ParseURL(value)
-	if err != nil {
-		return nil, fmt.Errorf("%s=%w", name, err)
-	}
-	return u, nil
-}
-
-// ParseURL is URL for a value from elsewhere.
+// ParseURL parses an absolute http or https URL without query and fragment, and removes a trailing
+// slash. The error shows the value, but no password.
 func ParseURL(value string) (*url.URL, error) {
 	u, err := url.Parse(value)
 	switch {
@@ -169,11 +129,8 @@ func ParseURL(value string) (*url.URL, error) {
 	return u, nil
 }
 
-// IsLoopback says whether a HOST is one that only this machine reaches.
-func IsLoopback(host string) bool { return isLoopback(host) }
-
-// isLoopback reports whether host (no port, no brackets) is a loopback address or the name localhost.
-func isLoopback(host string) bool {
+// IsLoopback reports whether host, without port and brackets, is a loopback address or localhost.
+func IsLoopback(host string) bool {
 	if strings.EqualFold(host, "localhost") {
 		return true
 	}
@@ -181,13 +138,13 @@ func isLoopback(host string) bool {
 	return err == nil && addr.Unmap().IsLoopback()
 }
 
-// isLoopbackHost is isLoopback for a Host header or a host:port: the port is optional, an IPv6 address has brackets.
+// isLoopbackHost is IsLoopback for a Host header or a host:port: the port is optional, an IPv6 address has brackets.
 func isLoopbackHost(hostport string) bool {
 	host, _, err := net.SplitHostPort(hostport)
 	if err != nil {
 		host = strings.TrimSuffix(strings.TrimPrefix(hostport, "["), "]")
 	}
-	return isLoopback(host)
+	return IsLoopback(host)
 }
 
 // isLocalName reports whether a Host is a name below localhost, which is nobody's to give (RFC 6761, section 6.3).
@@ -196,53 +153,55 @@ func isLocalName(hostport string) bool {
 	return strings.HasSuffix(host, ".localhost")
 }
 
-// config is what the shell itself reads from the environment.
+// config holds the variables that all services have.
 type config struct {
 	addr      string   // host:port to listen on
-	auth      *url.URL // who says which tokens are good; nil for nobody
-	audience  string   // of the tokens of another provider, which auth is then; "" for none
-	groups    []string // claims of such tokens with a user's rights
+	auth      *url.URL // the issuer of tokens; nil if there is none
+	audience  string   // set if the issuer is another provider than the auth service
+	groups    []string // the claims in which that provider lists a user's permissions
 	trusted   []netip.Prefix
 	debugAddr string   // "" for off
 	otlp      *url.URL // nil for off
 	notify    string   // socket of the service manager; "" for none
 }
 
-// Check says what is wrong with the common variables, for who has much to do before Run would. open says that without AUTH_URL the
-// service is in open development mode.
-func Check(getenv func(string) string, open bool) error {
-	_, err1 := readConfig(getenv, open)
-	_, err2 := NewLogger(getenv, io.Discard)
-	return cmp.Or(err1, err2)
-}
+// readCommon reads and validates the variables that all services have.
+func (s *Settings) readCommon() config {
+	host := s.String("HOST")
+	c := config{
+		addr:      net.JoinHostPort(host, strconv.Itoa(s.Int("PORT", 0, 65535))),
+		auth:      s.URL("AUTH_URL"),
+		audience:  s.String("AUDIENCE"),
+		debugAddr: s.String("DEBUG_ADDR"),
+		otlp:      s.URL("OTEL_EXPORTER_OTLP_ENDPOINT"),
+		notify:    s.String(notifySocket),
+	}
+	s.URL("LOGS_URL") // Main uses these two before the server exists
+	s.logLevel()
 
-// readConfig reads it; open says that without AUTH_URL the service is in open development mode.
-func readConfig(getenv func(string) string, open bool) (c config, err error) {
-	if c.auth, err = URL(getenv, "AUTH_URL"); err != nil {
-		return c, err
+	hasAuth := s.String("AUTH_URL") != ""
+	if !hasAuth && !s.AnyHost && !IsLoopback(host) {
+		s.Reject("HOST", "without AUTH_URL callers are not authenticated, "+
+			"so only a loopback address such as 127.0.0.1 is allowed")
 	}
-	if c.audience, c.groups, err = readProvider(getenv, c.auth); err != nil {
-		return c, err
+	if !hasAuth && c.audience != "" {
+		s.Reject("AUDIENCE", "set AUTH_URL to the issuer of the provider's tokens")
 	}
-	host := getenv("HOST")
-	if open && c.auth == nil && !isLoopback(host) {
-		return c, badValue("HOST", host,
-			"without AUTH_URL every caller is believed, so only a loopback address such as 127.0.0.1 is allowed")
-	}
-	if c.trusted, err = edge.ParsePrefixes(getenv("TRUSTED_PROXIES")); err != nil {
-		return c, badValue("TRUSTED_PROXIES", getenv("TRUSTED_PROXIES"), "%v", err)
-	}
-	port, err := Int(getenv, "PORT", 0, 65535)
-	if err != nil {
-		return c, err
-	}
-	c.addr = net.JoinHostPort(host, strconv.Itoa(port))
-	c.debugAddr, c.notify = getenv("DEBUG_ADDR"), getenv(notifySocket)
-	if c.debugAddr != "" {
-		if _, _, err := net.SplitHostPort(c.debugAddr); err != nil || !isLoopbackHost(c.debugAddr) {
-			return c, badValue("DEBUG_ADDR", c.debugAddr, "want host:port with a loopback host, such as 127.0.0.1:6060")
+	for name := range strings.SplitSeq(s.String("GROUPS_CLAIM"), ",") {
+		if name = strings.TrimSpace(name); name != "" {
+			c.groups = append(c.groups, name)
 		}
 	}
-	c.otlp, err = URL(getenv, "OTEL_EXPORTER_OTLP_ENDPOINT")
-	return c, err
+	var err error
+	c.trusted, err = edge.ParsePrefixes(s.String("TRUSTED_PROXIES"))
+	if err != nil {
+		s.Reject("TRUSTED_PROXIES", "%w", err)
+	}
+	if c.debugAddr != "" {
+		host, _, err := net.SplitHostPort(c.debugAddr)
+		if err != nil || !IsLoopback(host) {
+			s.Reject("DEBUG_ADDR", "want host:port with a loopback host, such as 127.0.0.1:6060")
+		}
+	}
+	return c
 }

@@ -3,7 +3,9 @@ package serve
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -46,7 +48,7 @@ func TestVariableAgain(t *testing.T) {
 func TestHelpListsEveryVariable(t *testing.T) {
 	vars := append(Common("chat", 8082), Var{Name: "NODE_ID", Default: "n1", Help: "name of this node"})
 	var out bytes.Buffer
-	if code := refuse("-h", &out, io.Discard, "chat: rooms", vars); code != 0 {
+	if code := (Program{About: "chat: rooms", Vars: vars}).execute([]string{"-h"}, &out, io.Discard); code != 0 {
 		t.Errorf("exit code of -h = %d, want 0", code)
 	}
 	for _, v := range withCommon(vars) {
@@ -59,13 +61,49 @@ func TestHelpListsEveryVariable(t *testing.T) {
 	}
 }
 
-func TestArgumentsAreRefused(t *testing.T) {
-	var errs bytes.Buffer
-	if code := refuse("--port=1", io.Discard, &errs, "", nil); code != 2 {
-		t.Errorf("exit code = %d, want 2", code)
+func TestProgramArguments(t *testing.T) {
+	seven := func(args []string) (int, bool) { return 7, args[0] == "seven" }
+	for _, tt := range []struct {
+		args        string
+		acceptsArgs bool
+		code        int
+		stderr      string
+	}{
+		{"seven -h", false, 7, ""},
+		{"--port=1", false, 2, `"--port=1"`},
+		{"chat -h", false, 2, `"chat"`},
+		{"chat -h", true, 0, ""},
+		{"chat -x", true, 2, `"-x"`},
+	} {
+		var stderr strings.Builder
+		p := Program{Commands: []Command{seven}, AcceptsArgs: tt.acceptsArgs}
+		code := p.execute(strings.Fields(tt.args), io.Discard, &stderr)
+		if code != tt.code || !strings.Contains(stderr.String(), tt.stderr) {
+			t.Errorf("%+v: exit code %d, stderr %q", tt, code, &stderr)
+		}
 	}
-	if !strings.Contains(errs.String(), `"--port=1"`) {
-		t.Errorf("stderr = %q, want the argument named", errs.String())
+}
+
+func TestSettingsReportEveryVariableOnce(t *testing.T) {
+	values := map[string]string{"N": "x", "B": "x", "C": "x", "KEY": "hush", "OK": "true", "LOG_LEVEL": "x", "PORT": "x"}
+	vars := []Var{{Name: "N"}, {Name: "B"}, {Name: "C"}, {Name: "KEY"}, {Name: "OK"}}
+	s := NewSettings(Env(vars, func(name string) string { return values[name] }))
+	s.Int("N", 1, 2)
+	s.Bool("B")
+	s.OneOf("C", "a", "b", "c")
+	Parse(s, "KEY", func(string) (int, error) { return 0, io.EOF })
+	s.Logger(io.Discard)
+	if !s.Bool("OK") || !Parse(s, "OK", strconv.ParseBool) {
+		t.Error("OK=true was read as false")
+	}
+	want := `N="x": want a whole number from 1 to 2
+B="x": want true or false
+C="x": want a, b or c
+KEY: EOF
+LOG_LEVEL="x": want debug, info, warn or error
+PORT="x": want a whole number from 0 to 65535`
+	if err := s.Err(); !errors.Is(err, io.EOF) || err.Error() != want {
+		t.Errorf("Err() = %v\nwant %s", err, want)
 	}
 }
 
@@ -107,6 +145,7 @@ func TestBadVariableStopsTheStart(t *testing.T) {
 		{"AUTH_URL", "localhost:8081", "http"},
 		{"AUDIENCE", "shop", "AUTH_URL"},
 		{"TRUSTED_PROXIES", "10.0.0.1,proxy", "neither a prefix"},
+		{"LOGS_URL", "localhost:8086", "http"},
 		{"LOG_LEVEL", "loud", "debug, info"},
 		{"DEBUG_ADDR", "0.0.0.0:6060", "loopback"},
 		{"DEBUG_ADDR", "6060", "host:port"},

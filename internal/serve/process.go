@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -21,33 +20,72 @@ type RunFunc = func(ctx context.Context, getenv func(string) string, stdout io.W
 // parent that it ends may signal its child besides; timeout(1) signals its child and then its group, the child once more.
 const moment = 500 * time.Millisecond
 
-// Main is the whole of a service's main. about is the service's name, a colon, and one line on what it is, for -h, which lists
-// vars and the common variables. The first SIGINT, SIGTERM or SIGHUP ends run's context; a second one, which comes half a second
-// later or more, ends the process at once with exit code 1. Otherwise the exit code is 0 when run returned nil, 1 with one line on
-// stderr when it returned an error, 2 for arguments. Main also sets what a process has only once: the Go memory limit, from the
-// cgroup's unless GOMEMLIMIT is set, the profiles under DATA_DIR/profiles that are taken when CPU or memory stay high, and, with
-// LOGS_URL, the Shipper that is run's standard output.
+// A Command runs if args[0] is one of its names, and returns the exit code. Otherwise it does
+// nothing, and handled is false.
+type Command = func(args []string) (exitCode int, handled bool)
+
+// A Program describes the executable of a service.
+type Program struct {
+	// About is the start of the -h text: the service's name, a colon, and what the service does.
+	About string
+	// Vars are the service's variables. The -h text lists them after the common ones.
+	Vars []Var
+	// Run is the service. Main calls it unless the arguments name a command.
+	Run RunFunc
+	// Commands are what the executable can do besides, such as backup and restore.
+	Commands []Command
+
+	// AcceptsArgs allows arguments that are neither commands nor flags. Run finds them in os.Args.
+	AcceptsArgs bool
+	// Log receives the log lines. The default is standard output.
+	Log io.Writer
+}
+
+// Main runs the command that the arguments name, or else the service, and exits.
+//
+// The first SIGINT, SIGTERM or SIGHUP cancels the context of Run. A second one, at least half a
+// second later, exits immediately with code 1. Otherwise the exit code is 0 if Run returns nil, 1
+// if it returns an error, which is printed as one line, and 2 for an unknown argument.
+//
+// Main also sets up what exists once per process: the Go memory limit (from the cgroup, unless
+// GOMEMLIMIT is set), the profiles that are written to DATA_DIR/profiles when CPU or memory use
+// stays high, and the Shipper that sends the log to LOGS_URL.
+func (p Program) Main() {
+	os.Exit(p.execute(os.Args[1:], os.Stdout, os.Stderr))
+}
+
+// Main is Program.Main for a service without commands.
 func Main(about string, vars []Var, run RunFunc) {
-	MainWith(os.Args[1:], os.Stdout, about, vars, run)
+	Program{About: about, Vars: vars, Run: run}.Main()
 }
 
-// MainWith is Main for a program that understands arguments, and whose log may go elsewhere than to standard output: args are those
-// that it has not taken, and log is run's stdout.
+// MainWith is Main with other arguments than those of the process, and another writer for the log.
 func MainWith(args []string, log io.Writer, about string, vars []Var, run RunFunc) {
-	if len(args) > 0 {
-		os.Exit(refuse(args[0], os.Stdout, os.Stderr, about, vars))
-	}
-	os.Exit(runMain(log, os.Stderr, about, vars, run))
+	p := Program{About: about, Vars: vars, Run: run, Log: log}
+	os.Exit(p.execute(args, os.Stdout, os.Stderr))
 }
 
-// refuse answers an argument: there is none but -h.
-func refuse(arg string, stdout, stderr io.Writer, about string, vars []Var) (code int) {
-	if slices.Contains([]string{"-h", "-help", "--help"}, arg) {
-		printHelp(stdout, about, vars)
-		return 0
+// execute does the work of Main and returns the exit code.
+func (p Program) execute(args []string, stdout, stderr io.Writer) int {
+	for _, command := range p.Commands {
+		if code, handled := command(args); handled {
+			return code
+		}
 	}
-	fmt.Fprintf(stderr, "unknown argument %q: configuration is the environment, -h lists it\n", arg)
-	return 2
+	for _, arg := range args {
+		switch {
+		case arg == "-h" || arg == "-help" || arg == "--help":
+			printHelp(stdout, p.About, p.Vars)
+			return 0
+		case !p.AcceptsArgs || strings.HasPrefix(arg, "-"):
+			fmt.Fprintf(stderr, "unknown argument %q: configuration is the environment, -h lists it\n", arg)
+			return 2
+		}
+	}
+	if p.Log != nil {
+		stdout = p.Log
+	}
+	return runMain(stdout, stderr, p.About, p.Vars, p.Run)
 }
 
 func runMain(stdout, stderr io.Writer, about string, vars []Var, run RunFunc) int {
@@ -91,19 +129,13 @@ func heed(signals <-chan os.Signal, end func()) {
 // runProcess is run with what a process has only once around it.
 func runProcess(ctx context.Context, name string, getenv func(string) string, stdout io.Writer, run RunFunc) error {
 	getenv = keepSocket(getenv)
-	logs, err := URL(getenv, "LOGS_URL")
-	if err != nil {
-		return err
-	}
-	if logs != nil {
+	env := NewSettings(getenv) // run reports invalid values, together with those of its own variables
+	if logs := env.URL("LOGS_URL"); logs != nil {
 		shipper := Ship(logs, getenv("LOGS_KEY"), name, stdout)
 		defer shipper.Close()
 		stdout = shipper
 	}
-	log, err := NewLogger(getenv, stdout)
-	if err != nil {
-		return err
-	}
+	log := env.Logger(stdout)
 	limit := readCgroup(os.DirFS("/"))
 	if bytes := setMemoryLimit(limit.memory, os.Getenv("GOMEMLIMIT")); bytes > 0 {
 		log.Info("memory limit", "bytes", bytes)

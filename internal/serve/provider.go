@@ -4,34 +4,17 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"net/url"
-	"strings"
 
 	"dongne/internal/token"
 	"dongne/internal/verify"
 )
 
-// readProvider reads what says that tokens are another provider's than auth's.
-func readProvider(getenv func(string) string, auth *url.URL) (audience string, groups []string, err error) {
-	audience = getenv("AUDIENCE")
-	if audience == "" {
-		return "", nil, nil
-	}
-	if auth == nil {
-		return "", nil, badValue("AUDIENCE", audience, "it is for tokens of the provider whose issuer AUTH_URL names, which is empty")
-	}
-	for name := range strings.SplitSeq(getenv("GROUPS_CLAIM"), ",") {
-		if name = strings.TrimSpace(name); name != "" {
-			groups = append(groups, name)
-		}
-	}
-	return audience, groups, nil
-}
-
-// StartProvider starts the verifier of another provider's tokens, for who needs one before New; nil: they are auth's. Check has seen getenv.
+// StartProvider starts the verifier of another provider's tokens, for a program that needs it
+// before New. It returns nil if AUDIENCE is unset or a common variable is invalid.
 func StartProvider(getenv func(string) string, log *slog.Logger) *verify.Verifier {
-	c, err := readConfig(getenv, false)
-	if err != nil || c.audience == "" {
+	env := Settings{getenv: getenv, AnyHost: true}
+	c := env.readCommon()
+	if env.readErr() != nil || c.audience == "" {
 		return nil
 	}
 	return c.startVerifier(log)
@@ -39,13 +22,20 @@ func StartProvider(getenv func(string) string, log *slog.Logger) *verify.Verifie
 
 // Sessions returns the client with which a service checks whether a session is still active. In
 // open development mode and with another provider's tokens it is nil, and its SessionActive returns
-// verify.ErrNoSessionStatus. The error names an invalid variable.
-func Sessions(getenv func(string) string) (*verify.Sessions, error) {
-	c, err := readConfig(getenv, false)
-	if err != nil || c.auth == nil || c.audience != "" {
-		return nil, err
+// verify.ErrNoSessionStatus.
+func (s *Settings) Sessions() *verify.Sessions {
+	auth := s.URL("AUTH_URL")
+	if auth == nil || s.String("AUDIENCE") != "" {
+		return nil
 	}
-	return verify.NewSessions(c.auth, Transport(&http.Transport{})), nil
+	return verify.NewSessions(auth, Transport(&http.Transport{}))
+}
+
+// Sessions is Settings.Sessions for a program that reads no other variable.
+func Sessions(getenv func(string) string) (*verify.Sessions, error) {
+	env := NewSettings(getenv)
+	sessions := env.Sessions()
+	return sessions, env.readErr()
 }
 
 // startVerifier starts the verifier of the tokens of auth, or of another provider, and then says what does not work.

@@ -170,12 +170,9 @@ func New(ctx context.Context, getenv func(string) string, stdout io.Writer, serv
 }
 
 func newServer(getenv func(string) string, stdout io.Writer, service Service, lim limits) (*Server, error) {
-	c, err := readConfig(getenv, service.Verifier == nil)
-	if err != nil {
-		return nil, err
-	}
-	log, err := NewLogger(getenv, stdout)
-	if err != nil {
+	env := Settings{getenv: getenv, AnyHost: service.Verifier != nil}
+	c, log := env.readCommon(), env.Logger(stdout)
+	if err := env.readErr(); err != nil {
 		return nil, err
 	}
 	s := &Server{

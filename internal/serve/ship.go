@@ -96,7 +96,7 @@ func newShipper(base *url.URL, key, service string, out io.Writer) *Shipper {
 	}
 	s.closing, s.close = context.WithCancel(context.Background())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	if !isLoopback(base.Hostname()) {
+	if !IsLoopback(base.Hostname()) {
 		s.zip, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed) // which is a level
 	}
 	return s

@@ -50,15 +50,23 @@ type Set struct {
 	Funcs   map[string]Func
 }
 
-// Main does what the command line says and ends the process, or returns if that is no command of the set.
+// Main runs the command that the arguments name and exits, or returns if the set has no such command.
 func (s *Set) Main() {
-	if !s.has(os.Args[1:]) {
-		return // before signals are caught: one that is meant for the service would be lost here
+	if code, handled := s.Dispatch(os.Args[1:]); handled {
+		os.Exit(code)
+	}
+}
+
+// Dispatch is the set as a serve.Command: Run with the environment and the streams of the process.
+// SIGINT and SIGTERM cancel the command's context.
+func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
+	if !s.has(args) {
+		return Good, false // before signals are caught: one that is meant for the service would be lost
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	_, code := s.Run(ctx, os.Args[1:], os.Getenv, os.Stdin, os.Stdout, os.Stderr)
-	stop()
-	os.Exit(code)
+	defer stop()
+	_, exitCode = s.Run(ctx, args, os.Getenv, os.Stdin, os.Stdout, os.Stderr)
+	return exitCode, true
 }
 
 func (s *Set) has(args []string) bool { return len(args) > 0 && s.Funcs[args[0]] != nil }

@@ -1,0 +1,188 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Settings reads typed values from the environment and collects the errors, so that a program can
+// report all invalid variables together before it opens anything:
+//
+//	env := serve.NewSettings(getenv)
+//	config := node.Config{
+//		Dir:       env.String("DATA_DIR"),
+//		Shards:    env.Int("SHARDS", 1, 16),
+//		Retention: serve.Parse(env, "RETENTION", room.ParseRetention),
+//	}
+//	if err := env.Err(); err != nil {
+//		return err
+//	}
+//
+// The result for an invalid variable must not be used. Defaults and help texts are in the
+// program's list of Var.
+type Settings struct {
+	// AnyHost lets HOST be a public address although AUTH_URL is unset. Set it in a program that
+	// verifies tokens itself, and in a command that does not listen.
+	AnyHost bool
+
+	getenv  func(string) string
+	invalid []string // the names that errs are about
+	errs    []error
+}
+
+// NewSettings returns a reader of the variables in getenv, which comes from Env.
+func NewSettings(getenv func(string) string) *Settings {
+	return &Settings{getenv: getenv}
+}
+
+// Err checks the variables that all services have, and returns the first error of every invalid
+// variable. It returns nil if there is none.
+func (s *Settings) Err() error {
+	s.readCommon()
+	return s.readErr()
+}
+
+// readErr is Err for only the variables that were read.
+func (s *Settings) readErr() error { return errors.Join(s.errs...) }
+
+// Check records that a variable is invalid, unless err is nil. It puts the name before the message
+// if that does not start with it. It does not add the value, which may be a secret.
+func (s *Settings) Check(name string, err error) {
+	if err == nil || slices.Contains(s.invalid, name) {
+		return
+	}
+	if !strings.HasPrefix(err.Error(), name+":") && !strings.HasPrefix(err.Error(), name+"=") {
+		err = fmt.Errorf("%s: %w", name, err)
+	}
+	s.invalid = append(s.invalid, name)
+	s.errs = append(s.errs, err)
+}
+
+// Reject records that a variable is invalid, as NAME="value": reason. Use Check for a secret.
+func (s *Settings) Reject(name, format string, args ...any) {
+	s.Check(name, fmt.Errorf("%s=%q: %w", name, s.getenv(name), fmt.Errorf(format, args...)))
+}
+
+// Parse returns the result of parse for a variable, and passes its error to Check. It also calls
+// parse for an empty value.
+func Parse[T any](s *Settings, name string, parse func(value string) (T, error)) T {
+	value, err := parse(s.getenv(name))
+	s.Check(name, err)
+	return value
+}
+
+// String returns the value of a variable, or its default. It can stand in for getenv.
+func (s *Settings) String(name string) string { return s.getenv(name) }
+
+// OneOf returns the value of a variable, which must be one of two or more choices.
+func (s *Settings) OneOf(name string, choices ...string) string {
+	value := s.getenv(name)
+	if !slices.Contains(choices, value) {
+		last := len(choices) - 1
+		s.Reject(name, "want %s or %s", strings.Join(choices[:last], ", "), choices[last])
+	}
+	return value
+}
+
+// Bool returns a variable that is true or false, in any form that strconv.ParseBool accepts.
+func (s *Settings) Bool(name string) bool {
+	value, err := strconv.ParseBool(s.getenv(name))
+	if err != nil {
+		s.Reject(name, "want true or false")
+	}
+	return value
+}
+
+// Int returns a variable that is a decimal integer from min to max.
+func (s *Settings) Int(name string, min, max int) int {
+	n, err := strconv.Atoi(s.getenv(name))
+	if err != nil || n < min || n > max {
+		s.Reject(name, "want a whole number from %d to %d", min, max)
+		return 0
+	}
+	return n
+}
+
+// Duration returns a variable that is a duration from min to max, written like 1.5s.
+func (s *Settings) Duration(name string, min, max time.Duration) time.Duration {
+	d, err := time.ParseDuration(s.getenv(name))
+	if err != nil || d < min || d > max {
+		s.Reject(name, "want a duration from %v to %v, such as %v", min, max, min)
+		return 0
+	}
+	return d
+}
+
+// URL returns a variable that ParseURL accepts, or nil if the variable is empty.
+func (s *Settings) URL(name string) *url.URL {
+	if s.getenv(name) == "" {
+		return nil
+	}
+	u, err := ParseURL(s.getenv(name))
+	if err != nil {
+		s.Check(name, fmt.Errorf("%s=%w", name, err))
+	}
+	return u
+}
+
+// Logger returns the service's logger, which writes JSON lines from LOG_LEVEL up, with times in
+// UTC. A handler uses the function Logger instead, which adds the trace ID.
+func (s *Settings) Logger(stdout io.Writer) *slog.Logger {
+	options := &slog.HandlerOptions{Level: s.logLevel()}
+	return slog.New(utcHandler{slog.NewJSONHandler(stdout, options)})
+}
+
+func (s *Settings) logLevel() slog.Level {
+	switch s.OneOf("LOG_LEVEL", "debug", "info", "warn", "error") {
+	case "debug":
+		return slog.LevelDebug
+	case "warn":
+		return slog.LevelWarn
+	case "error":
+		return slog.LevelError
+	}
+	return slog.LevelInfo
+}
+
+// Int is Settings.Int for a single variable.
+func Int(getenv func(string) string, name string, min, max int) (int, error) {
+	s := NewSettings(getenv)
+	n := s.Int(name, min, max)
+	return n, s.readErr()
+}
+
+// Duration is Settings.Duration for a single variable.
+func Duration(getenv func(string) string, name string, min, max time.Duration) (time.Duration, error) {
+	s := NewSettings(getenv)
+	d := s.Duration(name, min, max)
+	return d, s.readErr()
+}
+
+// URL is Settings.URL for a single variable.
+func URL(getenv func(string) string, name string) (*url.URL, error) {
+	s := NewSettings(getenv)
+	u := s.URL(name)
+	return u, s.readErr()
+}
+
+// NewLogger is Settings.Logger for a program that reads no other variable.
+func NewLogger(getenv func(string) string, stdout io.Writer) (*slog.Logger, error) {
+	s := NewSettings(getenv)
+	logger := s.Logger(stdout)
+	return logger, s.readErr()
+}
+
+// Check validates the variables that all services have. If open is set, HOST must be a loopback
+// address unless AUTH_URL is set.
+func Check(getenv func(string) string, open bool) error {
+	s := NewSettings(getenv)
+	s.AnyHost = !open
+	return s.Err()
+}
