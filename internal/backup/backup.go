@@ -106,9 +106,15 @@ func (p place) dirOf(service string) string {
 	return filepath.Join(p.dir, service)
 }
 
+// Command returns the commands backup, restore and backup-key of a service, for serve.Program. vars
+// are the service's variables. If counter is nil, a backup reports the number of records.
+func Command(service string, vars []serve.Var, counter Counter) serve.Command {
+	return one(service, vars, counter).Dispatch
+}
+
 // Main runs the command on the command line and exits, if that is backup, restore or backup-key.
-// Otherwise it returns. vars are the service's variables. A backup reports the number of records.
-func Main(service string, vars []serve.Var) { MainWithCounter(service, vars, nil) }
+// Otherwise it returns. It is for services that call serve.Main.
+func Main(service string, vars []serve.Var) { one(service, vars, nil).Main() }
 
 // MainWithCounter is Main for a service that describes its data in its own terms.
 func MainWithCounter(service string, vars []serve.Var, counter Counter) {
@@ -117,6 +123,12 @@ func MainWithCounter(service string, vars []serve.Var, counter Counter) {
 
 // FindExecutable returns the path of a service's executable, and a function to call after its use.
 type FindExecutable func(ctx context.Context, service string) (path string, release func(), err error)
+
+// GatewayCommand is Command for the gateway, whose DATA_DIR has a subdirectory for each service. It
+// runs the executables of the services to count their data.
+func GatewayCommand(vars []serve.Var, services []string, find FindExecutable) serve.Command {
+	return all(vars, services, find).Dispatch
+}
 
 // MainAll is Main for the gateway, whose DATA_DIR has a subdirectory for each service. It runs the
 // executables of the services to count their data.

@@ -36,3 +36,11 @@ func Where(getenv func(string) string) string {
 	}
 	return addParameters(where, files.Encode())
 }
+
+// Read returns what Where returns, and records an error in env if Open would reject that.
+func Read(env *serve.Settings) string {
+	where := Where(env.String)
+	_, err := Open(where, "", "any")
+	env.Check("STORE", err)
+	return where
+}
