@@ -130,28 +130,3 @@ func (a *Auth) feed(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 }
-
-// AwaitReady waits until a service at url has what it needs to verify tokens.
-func AwaitReady(t testing.TB, url string) {
-	t.Helper()
-	const patience = time.Minute
-	late, tick := time.After(patience), time.NewTicker(5*time.Millisecond)
-	defer tick.Stop()
-	for {
-		answer, err := http.Get(url + "/ready")
-		if err == nil {
-			answer.Body.Close()
-			if answer.StatusCode == http.StatusOK {
-				return
-			}
-			if answer.StatusCode != http.StatusServiceUnavailable {
-				t.Fatalf("%s/ready: %s, which no waiting mends", url, answer.Status)
-			}
-		}
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("%s/ready: %v, %v", url, answer, err)
-		}
-	}
-}

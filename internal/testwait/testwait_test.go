@@ -1,0 +1,52 @@
+package testwait
+
+import (
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// fakeTest notes a failure instead of failing the real test.
+type fakeTest struct {
+	testing.TB
+	failed bool
+}
+
+func (f *fakeTest) Failed() bool { return f.failed }
+
+func (f *fakeTest) Fatalf(string, ...any) {
+	f.failed = true
+	runtime.Goexit()
+}
+
+func TestWaits(t *testing.T) {
+	never := func() bool { return false }
+	for name, c := range map[string]struct {
+		wait  func(*fakeTest)
+		takes time.Duration
+		fails bool
+	}{
+		"condition holds later": {func(f *fakeTest) {
+			end := time.Now().Add(time.Minute)
+			Eventually(f, "", func() bool { return time.Now().After(end) })
+		}, time.Minute, false},
+		"condition never holds": {func(f *fakeTest) { Eventually(f, "", never) }, Timeout, true},
+		"test has failed":       {func(f *fakeTest) { f.failed = true; Eventually(f, "", never) }, 0, true},
+		"value arrives":         {func(f *fakeTest) { Receive(f, "", time.After(time.Minute)) }, time.Minute, false},
+		"value never arrives":   {func(f *fakeTest) { Receive(f, "", make(chan int)) }, Timeout, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			fake, start, done := &fakeTest{TB: t}, time.Now(), make(chan struct{})
+			go func() {
+				defer close(done)
+				c.wait(fake)
+			}()
+			<-done
+			took := time.Since(start).Truncate(time.Second)
+			if took != c.takes || fake.failed != c.fails {
+				t.Errorf("%s: took %v, failed %v; want %v, %v", name, took, fake.failed, c.takes, c.fails)
+			}
+		})
+	}
+}
