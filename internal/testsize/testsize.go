@@ -1,24 +1,59 @@
-// Package testsize says how much a test does that can do more or less: little with go test, more in the long runs of .ci/run.
-// It is apart from servetest so that the tests of an engine need not link HTTP.
+// Package testsize chooses the sizes and random seeds of tests. By default, tests are small and
+// their seeds are fixed. Three variables change that:
+//
+//	DONGNE_SEEDS=64     run this many seeds of each simulation, and other tests at full size
+//	DONGNE_SEED=7       replay this seed; with DONGNE_SEEDS, it is the first seed
+//	DONGNE_SEED=random  start from a fresh seed, which a failing test prints (use -count=1)
+//	DONGNE_KILLS=5      kill and restart each service this often
+//
+// Importing the package also fixes the seed of pgregory.net/rapid and turns off its failure files.
+// A test package that uses rapid and nothing from here imports it with a blank name.
 package testsize
 
 import (
 	"cmp"
-	"iter"
-	"maps"
+	"flag"
+	"math/rand/v2"
 	"os"
 	"runtime/debug"
-	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
-// Tests have heaps of some megabytes, which would be collected hundreds of times. Collected less often, many need half the CPU.
+const seedVariable = "DONGNE_SEED"
+
+// freshSeed stands for DONGNE_SEED=random in this process.
+var freshSeed = 1 + rand.IntN(1<<30)
+
+// Tests have small heaps, which the default setting would collect hundreds of times.
 var _ = debug.SetGCPercent(400)
 
-// Fewer returns how many times, or how large, a test should be that repeats itself: n in the long runs, for which DONGNE_SEEDS is
-// set, and usually a sixteenth of it, at least 1. So it is under the race detector, always: code that one goroutine runs is 5 to 10
-// times slower there, and has no race that could be found.
+var _ = configureRapid()
+
+func configureRapid() bool {
+	setRapidDefault("nofailfile", "true")
+	seed := cmp.Or(os.Getenv(seedVariable), "1")
+	if seed != "random" { // rapid then draws a seed and prints it on failure
+		setRapidDefault("seed", seed)
+	}
+	return true
+}
+
+// setRapidDefault sets an option without linking rapid: in its flag if rapid is initialized
+// already, and in its variable otherwise. The user's own flag or variable takes precedence.
+func setRapidDefault(option, value string) {
+	variable := "RAPID_" + strings.ToUpper(option)
+	if os.Getenv(variable) != "" {
+		return
+	}
+	if flag.Set("rapid."+option, value) != nil {
+		os.Setenv(variable, value)
+	}
+}
+
+// Fewer returns n if DONGNE_SEEDS is set, and otherwise a sixteenth of n, at least 1. Under the
+// race detector, which is 5 to 10 times slower, it always returns the smaller number.
 func Fewer(n int) int {
 	if Racing || os.Getenv("DONGNE_SEEDS") == "" {
 		return max(1, n/16)
@@ -26,40 +61,45 @@ func Fewer(n int) int {
 	return n
 }
 
-// Long skips a test with -short, as .ci/run does under the race detector. It is for tests that compute for many seconds there, and do
-// nothing at the same time that other tests do not.
-func Long(t testing.TB) {
+// Seed returns the seed for a test that runs once, and logs it. It is 1 unless DONGNE_SEED is set.
+func Seed(t testing.TB) uint64 {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("takes long")
-	}
+	seed := Number(t, seedVariable, 1)
+	t.Logf("%s=%d", seedVariable, seed)
+	return uint64(seed)
 }
 
-// Cases returns how many of n different cases a test should do, mutants above all: every one, or an eighth under the race detector.
-func Cases(n int) int {
-	if Racing {
-		return max(1, n/8)
+// Seeds returns consecutive seeds, starting at Seed. It returns as many as DONGNE_SEEDS specifies,
+// up to limit. Without that variable it returns usual seeds, or one if DONGNE_SEED is a number.
+func Seeds(t testing.TB, usual, limit int) []uint64 {
+	t.Helper()
+	if text := os.Getenv(seedVariable); text != "" && text != "random" {
+		usual = 1
 	}
-	return n
+	first := Seed(t)
+	seeds := make([]uint64, min(Number(t, "DONGNE_SEEDS", usual), limit))
+	for i := range seeds {
+		seeds[i] = first + uint64(i)
+	}
+	return seeds
 }
 
-// Some iterates over a map in the order of its keys, over as many of them as Cases says.
-func Some[K cmp.Ordered, V any](m map[K]V) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) {
-		for _, k := range slices.Sorted(maps.Keys(m))[:Cases(len(m))] {
-			if !yield(k, m[k]) {
-				return
-			}
-		}
-	}
+// Kills returns how often a test should kill and restart a service: DONGNE_KILLS, or once.
+func Kills(t testing.TB) int {
+	t.Helper()
+	return Number(t, "DONGNE_KILLS", 1)
 }
 
-// Number reads a number from the environment: how often, or which luck. A test that uses it says so in its comment.
+// Number returns the value of an environment variable, or usual if it is not set. It stops the
+// test if the value is not an integer.
 func Number(t testing.TB, name string, usual int) int {
 	t.Helper()
 	text := os.Getenv(name)
 	if text == "" {
 		return usual
+	}
+	if name == seedVariable && text == "random" {
+		return freshSeed
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {

@@ -1,0 +1,39 @@
+package testsize
+
+import (
+	"flag"
+	"os"
+	"slices"
+	"testing"
+
+	_ "pgregory.net/rapid"
+)
+
+func TestSeeds(t *testing.T) {
+	fresh := uint64(freshSeed)
+	for _, c := range []struct {
+		seed, seeds string
+		want        []uint64
+	}{
+		{"", "", []uint64{1, 2}},
+		{"7", "", []uint64{7}},
+		{"7", "64", []uint64{7, 8, 9}},
+		{"random", "", []uint64{fresh, fresh + 1}},
+	} {
+		t.Setenv("DONGNE_SEED", c.seed)
+		t.Setenv("DONGNE_SEEDS", c.seeds)
+		if got := Seeds(t, 2, 3); !slices.Equal(got, c.want) {
+			t.Errorf("DONGNE_SEED=%s DONGNE_SEEDS=%s: %v, want %v", c.seed, c.seeds, got, c.want)
+		}
+	}
+}
+
+func TestRapidDefaults(t *testing.T) {
+	seed := flag.Lookup("rapid.seed").Value.String()
+	if (seed == "0") != (os.Getenv("DONGNE_SEED") == "random") {
+		t.Errorf("rapid's seed is %s with DONGNE_SEED=%s", seed, os.Getenv("DONGNE_SEED"))
+	}
+	if flag.Lookup("rapid.nofailfile").Value.String() != "true" {
+		t.Error("rapid writes failure files")
+	}
+}
