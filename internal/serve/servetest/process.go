@@ -1,114 +1,262 @@
 package servetest
 
 import (
-	"bufio"
 	"encoding/json"
-	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
+	"regexp"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
-	"dongne/internal/testsize"
+	"dongne/internal/subprocess"
+	"dongne/internal/testwait"
 )
 
-// serving is set in the environment of what tests start, where the tests' own program is the service, too.
-const serving = "DONGNE_TEST_SERVES"
+const (
+	maxOutputBytes = 64 << 20 // captured of each output stream
+	maxLoggedBytes = 8 << 10  // of each output stream, in the log of a failed test
+)
 
-// Main is the TestMain of a service: it runs the tests, and main in the processes that they start from what Build returns.
-func Main(m *testing.M, main func()) {
-	tests := slices.ContainsFunc(os.Args, func(arg string) bool { return strings.HasPrefix(arg, "-test.") }) // go test says so
-	if os.Getenv(serving) != "" && !tests {
-		main()
-		return
-	}
-	os.Setenv(serving, "yes")
-	os.Exit(m.Run())
-}
-
-// Build returns where the program is whose tests run; with -short it skips the test. With Main nothing is built, but under the race
-// detector, where a service would be too slow.
-func Build(t testing.TB) (binary string) {
-	t.Helper()
-	if os.Getenv(serving) == "" || testsize.Racing || testing.Short() {
-		return Program(t, ".")
-	}
-	binary, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return binary
-}
-
-// Program builds a program and returns where it is; with -short it skips the test. Every test may have its own: go run, unlike
-// go build, links only what changed (https://go.dev/doc/go1.24#go-command).
-func Program(t testing.TB, path string) (binary string) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
-	binary = filepath.Join(t.TempDir(), "program")
-	if out, err := exec.Command("go", "run", "-exec", "cp", path, binary).CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", path, err, out)
-	}
-	return binary
-}
-
-// A Process is a built service on a free port, which a test kills and starts again. It is used by one goroutine at a time.
+// A Process is a program that a test starts, stops and starts again. It runs in its own process
+// group, which is killed when the test ends. If the test fails, the end of the output is logged.
+// URL and Client are safe for concurrent use; call the other methods from one goroutine at a time.
 type Process struct {
 	Binary string
-	Env    []string // beside the test's own and PORT=0; the last one of a name counts
-	Addr   string   // host:port of the last start
+	Args   []string
+	Env    []string  // added to the test's environment and PORT=0; the last value of a name wins
+	Dir    string    // the working directory; by default the test's
+	Stdin  io.Reader // optional
+	Addr   string    // host:port, set by Start
 
-	cmd *exec.Cmd
+	addrMu sync.Mutex
+	run    *run // the latest
 }
 
-// URL is where it listens, or did.
-func (p *Process) URL() string { return "http://" + p.Addr }
+// A run is one execution of a Process.
+type run struct {
+	cmd            *exec.Cmd
+	group          subprocess.Group
+	stdout, stderr kept
+	exited         chan struct{}  // closed when the output is complete, too
+	awaited        map[string]int // how many lines awaitLine has returned for each description
+}
 
-// Start starts it and waits until it listens; it is killed at the test's end at the latest.
+func (r *run) hasExited() bool {
+	select {
+	case <-r.exited:
+		return true
+	default:
+		return false
+	}
+}
+
+func (r *run) kill() {
+	if !r.hasExited() {
+		r.group.Signal(syscall.SIGKILL) // fails only if it has just exited
+	}
+	<-r.exited
+}
+
+// Launch starts the program and returns immediately.
+func (p *Process) Launch(t testing.TB) {
+	t.Helper()
+	r := &run{cmd: exec.Command(p.Binary, p.Args...), exited: make(chan struct{}), awaited: map[string]int{}}
+	r.stdout.max, r.stderr.max = maxOutputBytes, maxOutputBytes
+	r.cmd.Dir = p.Dir
+	r.cmd.Env = slices.Concat(r.cmd.Environ(), []string{"PORT=0"}, p.Env)
+	r.cmd.Stdin, r.cmd.Stdout, r.cmd.Stderr = p.Stdin, &r.stdout, &r.stderr
+	r.cmd.WaitDelay = 10 * time.Second // for orphans that hold the output open
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
+		defer close(r.exited)
+		var err error
+		r.group, err = subprocess.Start(r.cmd)
+		started <- err
+		r.cmd.Wait() // ProcessState has the result
+	}()
+	if err := <-started; err != nil {
+		t.Fatal(err)
+	}
+	p.run = r
+	t.Cleanup(func() {
+		r.kill()
+		if t.Failed() {
+			t.Logf("%v: %v\n%s%s", r.cmd, r.cmd.ProcessState, tail(&r.stdout), tail(&r.stderr))
+		}
+	})
+}
+
+func tail(output *kept) string {
+	text := output.String()
+	return text[max(0, len(text)-maxLoggedBytes):]
+}
+
+// Start starts a service or the gateway, waits until it listens, and sets Addr.
 func (p *Process) Start(t testing.TB) {
 	t.Helper()
-	p.cmd = exec.Command(p.Binary)
-	p.cmd.Env, p.cmd.Stderr = append(append(os.Environ(), "PORT=0"), p.Env...), os.Stderr
-	out, err := p.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Kill)
-	var line struct{ Msg, Addr string }
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if json.Unmarshal(lines.Bytes(), &line) == nil && line.Msg == "listening" {
-			p.Addr = line.Addr
-			go io.Copy(io.Discard, out)
-			return
-		}
-	}
-	t.Fatal("the service ended before it listened")
+	p.Launch(t)
+	var line LogLine
+	p.awaitLine(t, "the address", func(text string) bool {
+		line = parseLogLine(text)
+		// A gateway also relays the lines of its children, with their names.
+		return line.Msg == "listening" && (line.Service == "" || line.Service == "gateway")
+	})
+	p.addrMu.Lock()
+	defer p.addrMu.Unlock()
+	p.Addr = line.Addr
 }
 
-// End has it end by itself, and waits for that.
+// URL returns the address of the latest Start as a URL.
+func (p *Process) URL() string {
+	p.addrMu.Lock()
+	defer p.addrMu.Unlock()
+	return "http://" + p.Addr
+}
+
+// Client returns a client for URL. Call it again after a restart, which changes the port.
+func (p *Process) Client(t testing.TB) Client { return NewClient(t, p.URL()) }
+
+// Pid returns the process ID.
+func (p *Process) Pid() int { return p.run.cmd.Process.Pid }
+
+// Stdout returns the standard output since the latest start.
+func (p *Process) Stdout() string { return p.run.stdout.String() }
+
+// Stderr returns the standard error output since the latest start.
+func (p *Process) Stderr() string { return p.run.stderr.String() }
+
+// AwaitLine waits for a line of either output that matches a regular expression, and returns the
+// match and its groups. Another call with the same pattern waits for the next such line. It stops
+// the test if the process exits first.
+func (p *Process) AwaitLine(t testing.TB, pattern string) []string {
+	t.Helper()
+	re := regexp.MustCompile(pattern)
+	return re.FindStringSubmatch(p.awaitLine(t, pattern, re.MatchString))
+}
+
+// A LogLine holds the common attributes of a JSON log line.
+type LogLine struct {
+	Service, Level, Msg, Child, Addr string
+	Pid                              int
+}
+
+func parseLogLine(text string) (line LogLine) {
+	json.Unmarshal([]byte(text), &line) // other output leaves it empty
+	return line
+}
+
+// AwaitLog is AwaitLine for a JSON log line with the given message. The line must also have the
+// given string attributes, which are pairs of name and value.
+func (p *Process) AwaitLog(t testing.TB, msg string, attributes ...string) LogLine {
+	t.Helper()
+	attributes = append([]string{"msg", msg}, attributes...)
+	return parseLogLine(p.awaitLine(t, fmt.Sprintf("%q", attributes), func(text string) bool {
+		var line map[string]any
+		json.Unmarshal([]byte(text), &line) // other output leaves it empty
+		for pair := range slices.Chunk(attributes, 2) {
+			if line[pair[0]] != pair[1] {
+				return false
+			}
+		}
+		return true
+	}))
+}
+
+func (p *Process) awaitLine(t testing.TB, what string, matches func(string) bool) (found string) {
+	t.Helper()
+	r := p.run
+	skip := r.awaited[what]
+	r.awaited[what]++
+	offsets := map[*kept]int{}
+	testwait.Eventually(t, p.Binary+" prints "+what, func() bool {
+		exited := r.hasExited()
+		for _, output := range []*kept{&r.stdout, &r.stderr} {
+			for line := range strings.Lines(output.from(offsets[output])) {
+				text, complete := strings.CutSuffix(line, "\n")
+				if !complete {
+					break
+				}
+				offsets[output] += len(line)
+				if !matches(text) {
+					continue
+				}
+				if skip == 0 {
+					found = text
+					return true
+				}
+				skip--
+			}
+		}
+		if exited {
+			t.Fatalf("%s exited before it printed %s", p.Binary, what)
+		}
+		return false
+	})
+	return found
+}
+
+// Signal sends a signal to the process, but not to its children.
+func (p *Process) Signal(t testing.TB, signal os.Signal) {
+	t.Helper()
+	if err := p.run.cmd.Process.Signal(signal); err != nil {
+		t.Fatalf("signal %s: %v", p.Binary, err)
+	}
+}
+
+// Wait waits until the process exits, and returns its exit code, or -1 if a signal killed it.
+func (p *Process) Wait(t testing.TB) int {
+	t.Helper()
+	testwait.Receive(t, "the exit of "+p.Binary, p.run.exited)
+	return p.run.cmd.ProcessState.ExitCode()
+}
+
+// End sends SIGTERM, and fails the test unless the process then exits with code 0.
 func (p *Process) End(t testing.TB) {
 	t.Helper()
-	if err := errors.Join(p.cmd.Process.Signal(syscall.SIGTERM), p.cmd.Wait()); err != nil {
-		t.Error(err)
+	p.Signal(t, syscall.SIGTERM)
+	if code := p.Wait(t); code != 0 {
+		t.Errorf("%s exited with code %d after SIGTERM", p.Binary, code)
 	}
-	p.cmd = nil
 }
 
-// Kill ends it at once, as kill -9 does, and waits for that. One that does not run stays as it is.
+// Kill sends SIGKILL to the process group and waits for the process. It does nothing if the
+// process is not running.
 func (p *Process) Kill() {
-	if p.cmd == nil {
-		return
+	if p.run != nil {
+		p.run.kill()
 	}
-	p.cmd.Process.Kill() // an error means that it has ended by itself
-	p.cmd.Wait()
-	p.cmd = nil
+}
+
+// A Result is the outcome of Run.
+type Result struct {
+	Code           int
+	Stdout, Stderr string
+}
+
+// Run runs the program to completion with args instead of Args. It uses a separate process, so p
+// may be running. Only the timeout of go test limits it, because it may be a build.
+func (p *Process) Run(t testing.TB, args ...string) Result {
+	t.Helper()
+	command := &Process{Binary: p.Binary, Args: args, Env: p.Env, Dir: p.Dir, Stdin: p.Stdin}
+	command.Launch(t)
+	<-command.run.exited
+	return Result{command.Wait(t), command.Stdout(), command.Stderr()}
+}
+
+// MustRun is Run for a command that must exit with code 0. It returns the standard output.
+func (p *Process) MustRun(t testing.TB, args ...string) string {
+	t.Helper()
+	result := p.Run(t, args...)
+	if result.Code != 0 {
+		t.Fatalf("%s %q exited with code %d", p.Binary, args, result.Code)
+	}
+	return result.Stdout
 }

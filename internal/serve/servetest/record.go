@@ -180,6 +180,16 @@ func (k *kept) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// String returns all bytes that were kept.
+func (k *kept) String() string { return k.from(0) }
+
+// from returns the bytes that were kept, starting at offset.
+func (k *kept) from(offset int) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return string(k.bytes[offset:])
+}
+
 // fill puts what was kept into m.
 func (k *kept) fill(m *Message) {
 	k.mu.Lock()

@@ -1,0 +1,176 @@
+package servetest
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/testsize"
+)
+
+// servingVariable is set for the children of a test binary that is also the service.
+const servingVariable = "DONGNE_TEST_SERVES"
+
+// buildTags makes password hashing cheap in the programs that tests build.
+const buildTags = "-tags=cheaphash"
+
+// Main is the TestMain of a service. It runs the tests, or main if a test has started this binary
+// as the program that Build returns.
+func Main(m *testing.M, main func()) {
+	isTestFlag := func(arg string) bool { return strings.HasPrefix(arg, "-test.") }
+	if os.Getenv(servingVariable) != "" && !slices.ContainsFunc(os.Args, isTestFlag) {
+		main()
+		return
+	}
+	os.Setenv(servingVariable, "yes")
+	os.Exit(m.Run())
+}
+
+// Build returns the path of the program that is being tested. With Main, that is the test binary
+// itself, except under the race detector, where a service would be too slow.
+func Build(t testing.TB) (binary string) {
+	t.Helper()
+	if os.Getenv(servingVariable) == "" || testsize.Racing {
+		return Program(t, ".")
+	}
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return binary
+}
+
+// programs maps the absolute or import path of a package to a func() (string, error) that builds it once.
+var programs sync.Map
+
+// Program builds a main package, such as "dongne/auth" or ".", and returns the path of the
+// executable. The file is in Go's build cache, so all test packages share one build; do not change
+// it. Program calls DependOn for the package.
+func Program(t testing.TB, path string) (binary string) {
+	t.Helper()
+	key := path
+	if strings.HasPrefix(path, ".") {
+		key, _ = filepath.Abs(path) // a test may have changed the directory
+	}
+	build, _ := programs.LoadOrStore(key, sync.OnceValues(func() (string, error) {
+		return buildProgram(path)
+	}))
+	binary, err := build.(func() (string, error))()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return binary
+}
+
+// Programs returns a new directory with a copy of each Program, named after its package. A gateway
+// in that directory finds its services there.
+func Programs(t testing.TB, paths ...string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	for _, path := range paths {
+		(&Process{Binary: "cp"}).MustRun(t, Program(t, path), dir)
+	}
+	return dir
+}
+
+// buildProgram uses go run because it caches executables, unlike go build. A run that has to link
+// prints a temporary path, and the next run prints the path in the cache.
+func buildProgram(path string) (string, error) {
+	if err := statSources(path); err != nil {
+		return "", err
+	}
+	for range 2 {
+		out, err := runGo("run", buildTags, "-exec", "echo", path)
+		if err != nil {
+			return "", err
+		}
+		binary := strings.TrimSpace(string(out))
+		if _, err := os.Stat(binary); err == nil {
+			return binary, nil
+		}
+	}
+	return "", fmt.Errorf("go run did not keep %s in the build cache", path)
+}
+
+// DependOn makes go test rerun the test, instead of reporting a cached result, when a source or
+// embedded file of the packages or their dependencies changes. Call it if a child process, such as
+// the gateway, builds those packages.
+func DependOn(t testing.TB, paths ...string) {
+	t.Helper()
+	if err := statSources(paths...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// statSources calls os.Stat on the inputs of a build. The test cache tracks the files that the test
+// process looks at, but not those that its children read.
+func statSources(paths ...string) error {
+	const fields = "-json=Dir,Module,GoFiles,SFiles,IgnoredGoFiles,EmbedFiles"
+	out, err := runGo(append([]string{"list", buildTags, "-deps", fields}, paths...)...)
+	if err != nil {
+		return err
+	}
+	wd, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	for packages := json.NewDecoder(bytes.NewReader(out)); packages.More(); {
+		var p listedPackage
+		if err := packages.Decode(&p); err != nil {
+			return err
+		}
+		for _, input := range p.inputs() {
+			relative, err := filepath.Rel(wd, input)
+			if err != nil {
+				return err
+			}
+			// The cache ignores paths that do not start with the test's module directory. An
+			// uncleaned path lets a nested module depend on the module around it.
+			os.Stat(wd + string(filepath.Separator) + relative)
+		}
+	}
+	return nil
+}
+
+// A listedPackage is a package as go list describes it.
+type listedPackage struct {
+	Dir                                         string
+	Module                                      struct{ Dir, GoMod string }
+	GoFiles, SFiles, IgnoredGoFiles, EmbedFiles []string
+}
+
+// inputs returns the files of the package, and their directories, which change when a file is
+// added. It leaves out the module's root directory, which also changes when a README is replaced.
+func (p listedPackage) inputs() []string {
+	if p.Module.Dir == "" { // the standard library
+		return nil
+	}
+	inputs := []string{p.Module.GoMod}
+	for _, name := range slices.Concat(p.GoFiles, p.SFiles, p.IgnoredGoFiles, p.EmbedFiles) {
+		for path := filepath.Join(p.Dir, name); len(path) >= len(p.Dir); path = filepath.Dir(path) {
+			if path != p.Module.Dir {
+				inputs = append(inputs, path)
+			}
+		}
+	}
+	slices.Sort(inputs)
+	return slices.Compact(inputs)
+}
+
+func runGo(args ...string) ([]byte, error) {
+	var stderr strings.Builder
+	cmd := exec.Command("go", args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w\n%s", cmd, err, &stderr)
+	}
+	return out, nil
+}
