@@ -25,7 +25,10 @@ const pushChoice = 'push'; // in localStorage: the user who turned Web Push on, 
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /** @returns {string} an idempotency key */
-export const newKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, '0')).join('');
+export const newKey = () =>
+  Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) =>
+    b.toString(16).padStart(2, '0'),
+  ).join('');
 
 /**
  * All that concerns a user. Beside the events of the stream, whose data is in `detail` (see GET /stream in /openapi.yaml), there are
@@ -41,9 +44,14 @@ export class Chat extends EventTarget {
   /** @type {Set<string>} who is there */ online = new Set();
   #begin;
   /** Resolves when the stream has begun, or waits for the server: what is fetched then has no gap before what comes live. */
-  begun = new Promise((done) => { this.#begin = done; });
+  begun = new Promise((done) => {
+    this.#begin = done;
+  });
   /** @type {Map<string, Room>} */ #rooms = new Map();
-  #channel; #turn; #wake; #hangUp;
+  #channel;
+  #turn;
+  #wake;
+  #hangUp;
   #served = false; // whether another tab reads that is shown, too
   #retry = 1_000; // ms until the stream is opened again; the server says
   #wait; // ms until the next try
@@ -74,16 +82,36 @@ export class Chat extends EventTarget {
    * @returns {Promise<any>} the answer's JSON
    */
   async request(method, path, body, key) {
-    const headers = { ...body !== undefined && { 'Content-Type': 'application/json' }, ...key && { 'Idempotency-Key': key } };
-    const answer = await this.#fetch(path, { method, headers, body: JSON.stringify(body), signal: AbortSignal.timeout(answerMax) });
+    const headers = {
+      ...(body !== undefined && { 'Content-Type': 'application/json' }),
+      ...(key && { 'Idempotency-Key': key }),
+    };
+    const answer = await this.#fetch(path, {
+      method,
+      headers,
+      body: JSON.stringify(body),
+      signal: AbortSignal.timeout(answerMax),
+    });
     if (!answer.ok) throw await refusal(answer);
-    return /json/.test(answer.headers.get('Content-Type')) ? answer.json().catch(() => { throw lost(); }) : null;
+    return /json/.test(answer.headers.get('Content-Type'))
+      ? answer.json().catch(() => {
+          throw lost();
+        })
+      : null;
   }
 
   async #fetch(path, options) {
     for (let refused = false; ; refused = true) {
-      const who = this.token ? { Authorization: `Bearer ${await this.token(refused)}` } : { 'X-User': this.user };
-      const answer = await fetch(new URL(path, this.base), { cache: 'no-store', ...options, headers: { ...options.headers, ...who } }).catch(() => { throw lost(); });
+      const who = this.token
+        ? { Authorization: `Bearer ${await this.token(refused)}` }
+        : { 'X-User': this.user };
+      const answer = await fetch(new URL(path, this.base), {
+        cache: 'no-store',
+        ...options,
+        headers: { ...options.headers, ...who },
+      }).catch(() => {
+        throw lost();
+      });
       if (answer.status !== 401 || !this.token || refused) return answer;
     }
   }
@@ -133,7 +161,10 @@ export class Chat extends EventTarget {
   async #subscribe(worker) {
     const { key } = await this.request('GET', 'push/key');
     // subscribe returns the existing subscription if there is one (https://w3c.github.io/push-api/).
-    const subscription = await worker.pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
+    const subscription = await worker.pushManager.subscribe({
+      userVisibleOnly: true,
+      applicationServerKey: key,
+    });
     const { id } = await this.request('POST', 'push/subscriptions', subscription);
     localStorage.setItem(pushChoice, JSON.stringify({ user: this.user, id }));
   }
@@ -141,7 +172,8 @@ export class Chat extends EventTarget {
   /** Follows the stream until stop. */
   start() {
     document.addEventListener('visibilitychange', this.#shown);
-    if (!navigator.locks) { // an old browser, or a page that came by http from another machine: each tab has a stream while it is shown
+    if (!navigator.locks) {
+      // an old browser, or a page that came by http from another machine: each tab has a stream while it is shown
       this.#turn = new AbortController();
       this.#follow(this.#turn.signal);
       return;
@@ -163,15 +195,20 @@ export class Chat extends EventTarget {
     Object.assign(this, { position: '', connection: 'connecting' }); // others may go on, and will not say what was missed meanwhile
   }
 
-  get #name() { return `chat ${this.base} ${this.user}`; }
+  get #name() {
+    return `chat ${this.base} ${this.user}`;
+  }
 
   // Reads the stream when it is this tab's turn, or takes the turn of another.
   async #lead(steal = false) {
     this.#turn?.abort();
-    const { signal } = this.#turn = new AbortController();
+    const { signal } = (this.#turn = new AbortController());
     try {
-      await navigator.locks.request(this.#name, steal ? { steal } : { signal }, () => this.#follow(signal));
-    } catch { // another tab took the turn, or it is no longer wanted
+      await navigator.locks.request(this.#name, steal ? { steal } : { signal }, () =>
+        this.#follow(signal),
+      );
+    } catch {
+      // another tab took the turn, or it is no longer wanted
       if (signal.aborted) return;
       this.#yield();
       this.#lead();
@@ -190,7 +227,9 @@ export class Chat extends EventTarget {
   #ask() {
     this.#served = false;
     this.#channel.postMessage(['hello']);
-    setTimeout(() => { if (this.#channel && !this.#served && !this.#hangUp && !document.hidden) this.#lead(true); }, readerMax);
+    setTimeout(() => {
+      if (this.#channel && !this.#served && !this.#hangUp && !document.hidden) this.#lead(true);
+    }, readerMax);
   }
 
   #shown = () => {
@@ -200,7 +239,9 @@ export class Chat extends EventTarget {
   };
 
   /** Ends the wait for the next try, as when the network is back. */
-  wake() { this.#tell('wake'); }
+  wake() {
+    this.#tell('wake');
+  }
 
   #tell(type, data) {
     this.#hear(type, data);
@@ -211,14 +252,18 @@ export class Chat extends EventTarget {
   #hear(type, data) {
     if (type === 'wake') return data && data !== this.#wait ? undefined : this.#wake?.();
     if (type === 'hello') {
-      const { position, connection, online } = this, reader = document.hidden ? 'hidden' : 'shown';
-      if (this.#hangUp) this.#channel.postMessage(['state', { position, connection, online, reader }]);
+      const { position, connection, online } = this,
+        reader = document.hidden ? 'hidden' : 'shown';
+      if (this.#hangUp)
+        this.#channel.postMessage(['state', { position, connection, online, reader }]);
       return;
     }
     if (type === 'state') return this.#change(data);
-    if (type === 'presence') data.online ? this.online.add(data.user) : this.online.delete(data.user);
+    if (type === 'presence')
+      data.online ? this.online.add(data.user) : this.online.delete(data.user);
     if (type === 'reset') for (const room of this.#rooms.values()) room.forget();
-    if (type === 'member' && data.user === this.user && !data.joined) this.#rooms.get(data.room)?.forget(); // until I am back, nothing comes
+    if (type === 'member' && data.user === this.user && !data.joined)
+      this.#rooms.get(data.room)?.forget(); // until I am back, nothing comes
     this.#emit(type, data);
     if (type === 'message' || type === 'edited') this.#rooms.get(data.room)?.learn(data);
     if (type === 'deleted') this.#rooms.get(data.room)?.remove(data.id, data.stays);
@@ -226,7 +271,8 @@ export class Chat extends EventTarget {
   }
 
   #change({ wait, reader, ...state }) {
-    const first = this.position === '' && Boolean(state.position), before = this.connection;
+    const first = this.position === '' && Boolean(state.position),
+      before = this.connection;
     Object.assign(this, state);
     if (wait) setTimeout(() => this.#tell('wake', wait), wait); // in all tabs, as browsers slow down the timers of those that nobody sees
     if (this.position || wait) this.#begin();
@@ -235,21 +281,32 @@ export class Chat extends EventTarget {
     this.#emit('change');
   }
 
-  #emit(type, detail) { this.dispatchEvent(new CustomEvent(type, { detail })); }
+  #emit(type, detail) {
+    this.dispatchEvent(new CustomEvent(type, { detail }));
+  }
 
   async #follow(signal) {
     for (let failures = 0; !signal.aborted; failures++) {
-      while (!navigator.locks && document.hidden && !signal.aborted) await new Promise((done) => { this.#wake = done; });
+      while (!navigator.locks && document.hidden && !signal.aborted)
+        await new Promise((done) => {
+          this.#wake = done;
+        });
       try {
-        await this.#read(() => { failures = -1; });
+        await this.#read(() => {
+          failures = -1;
+        });
       } catch (error) {
         if (error.status === 401) return this.#tell('signedout');
         if (error.code === 'position-invalid') this.#tell('state', { position: '' });
         if (error.status && !error.retryable) this.#tell('refused', error.message);
       }
       if (signal.aborted) return;
-      const woken = new Promise((done) => { this.#wake = done; });
-      this.#wait = Math.min(this.#retry * 2 ** Math.min(Math.max(failures, 0), 6), retryMax) * (.5 + Math.random());
+      const woken = new Promise((done) => {
+        this.#wake = done;
+      });
+      this.#wait =
+        Math.min(this.#retry * 2 ** Math.min(Math.max(failures, 0), 6), retryMax) *
+        (0.5 + Math.random());
       this.#tell('state', { connection: 'waiting', wait: this.#wait });
       await woken;
     }
@@ -261,7 +318,10 @@ export class Chat extends EventTarget {
     this.#hangUp = () => gone.abort();
     let silence = setTimeout(this.#hangUp, answerMax);
     try {
-      const headers = { Accept: 'text/event-stream, application/problem+json', ...this.position && { 'Last-Event-ID': this.position } };
+      const headers = {
+        Accept: 'text/event-stream, application/problem+json',
+        ...(this.position && { 'Last-Event-ID': this.position }),
+      };
       const answer = await this.#fetch('stream', { headers, signal: gone.signal });
       if (!answer.ok) throw await refusal(answer);
       opened();
@@ -269,8 +329,12 @@ export class Chat extends EventTarget {
       const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
       const feed = eventParser({
         event: (type, data) => this.#tell(type, JSON.parse(data)),
-        retry: (ms) => { this.#retry = ms; },
-        position: (id) => { if (id && id !== this.position) this.#tell('state', { position: id, connection: 'live' }); },
+        retry: (ms) => {
+          this.#retry = ms;
+        },
+        position: (id) => {
+          if (id && id !== this.position) this.#tell('state', { position: id, connection: 'live' });
+        },
       });
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         clearTimeout(silence);
@@ -283,14 +347,20 @@ export class Chat extends EventTarget {
   }
 }
 
-const lost = () => Object.assign(new Error('The server did not answer.'), { status: 0, retryable: true, wait: 0 });
+const lost = () =>
+  Object.assign(new Error('The server did not answer.'), { status: 0, retryable: true, wait: 0 });
 
 async function refusal(answer) {
   const problem = await answer.json().catch(() => ({}));
-  return Object.assign(new Error(problem.detail || problem.title || `The server answered ${answer.status}.`), {
-    status: answer.status, code: problem.code, retryable: problem.retryable ?? answer.status >= 502,
-    wait: 1_000 * (Number(answer.headers.get('Retry-After')) || 0),
-  });
+  return Object.assign(
+    new Error(problem.detail || problem.title || `The server answered ${answer.status}.`),
+    {
+      status: answer.status,
+      code: problem.code,
+      retryable: problem.retryable ?? answer.status >= 502,
+      wait: 1_000 * (Number(answer.headers.get('Retry-After')) || 0),
+    },
+  );
 }
 
 /** A room's messages, as far as they were fetched or came live. What is to be sent stays in `pending` until it is answered. */
@@ -300,14 +370,22 @@ export class Room {
   /** @type {Message | undefined} the newest one */ last;
   /** @type {Pending[]} oldest first */ pending = [];
   loading = false;
-  #chat; #sent = Promise.resolve(); #sending = false; #unsettled = new Set();
+  #chat;
+  #sent = Promise.resolve();
+  #sending = false;
+  #unsettled = new Set();
 
-  constructor(chat, id) { this.#chat = chat; this.id = id; }
+  constructor(chat, id) {
+    this.#chat = chat;
+    this.id = id;
+  }
 
   /** @returns {Message[]} from the floor on, by id: a late one is at its place */
   get messages() {
     if (this.floor === undefined) return [];
-    return [...this.known.values()].filter((m) => m.id >= this.floor && !this.#unsettled.has(m.id)).sort((a, b) => a.id < b.id ? -1 : 1);
+    return [...this.known.values()]
+      .filter((m) => m.id >= this.floor && !this.#unsettled.has(m.id))
+      .sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   /**
@@ -316,9 +394,14 @@ export class Room {
    */
   learn(message) {
     const known = this.known.get(message.id);
-    if (known && (known.deleted || !message.deleted && (known.edited_at ?? '') > (message.edited_at ?? ''))) return false;
+    if (
+      known &&
+      (known.deleted || (!message.deleted && (known.edited_at ?? '') > (message.edited_at ?? '')))
+    )
+      return false;
     // While something is being sent, a message of mine may be just that. The answer says which one it is: until then pending stands for it.
-    if (!known && this.#sending && message.from === this.#chat.user) this.#unsettled.add(message.id);
+    if (!known && this.#sending && message.from === this.#chat.user)
+      this.#unsettled.add(message.id);
     this.known.set(message.id, message);
     if (!this.last || message.id >= this.last.id) this.last = message;
     return !known;
@@ -331,7 +414,9 @@ export class Room {
     else if (known) this.learn({ ...known, deleted: true });
   }
 
-  forget() { Object.assign(this, { known: new Map(), floor: undefined, loading: false }); }
+  forget() {
+    Object.assign(this, { known: new Map(), floor: undefined, loading: false });
+  }
 
   /** Fetches the newest messages, and then those before them. */
   async older(limit = 50) {
@@ -340,7 +425,10 @@ export class Room {
     this.loading = true;
     const { known } = this;
     try {
-      const page = await this.#chat.request('GET', `rooms/${this.id}/messages?limit=${limit}${this.floor ? '&before=' + this.floor : ''}`);
+      const page = await this.#chat.request(
+        'GET',
+        `rooms/${this.id}/messages?limit=${limit}${this.floor ? '&before=' + this.floor : ''}`,
+      );
       if (known !== this.known) return; // it was all forgotten meanwhile
       page.items.forEach((m) => this.learn(m));
       this.floor = page.next === undefined ? '' : page.items[0].id;
@@ -362,23 +450,33 @@ export class Room {
   /** Tries again what has failed. @param {Pending} item */
   deliver(item) {
     item.state = 'sending';
-    this.#sent = this.#sent.then(() => this.#post(item)).then(() => this.#chat.dispatchEvent(new CustomEvent('change')));
+    this.#sent = this.#sent
+      .then(() => this.#post(item))
+      .then(() => this.#chat.dispatchEvent(new CustomEvent('change')));
   }
 
   /** Gives up what has failed. @param {Pending} item */
-  discard(item) { this.pending = this.pending.filter((other) => other !== item); }
+  discard(item) {
+    this.pending = this.pending.filter((other) => other !== item);
+  }
 
   async #post(item) {
     this.#sending = true;
     for (let attempt = 1; item.state === 'sending'; attempt++) {
       try {
-        const message = await this.#chat.request('POST', `rooms/${this.id}/messages`, { text: item.text, reply_to: item.reply_to }, item.key);
+        const message = await this.#chat.request(
+          'POST',
+          `rooms/${this.id}/messages`,
+          { text: item.text, reply_to: item.reply_to },
+          item.key,
+        );
         this.discard(item);
         this.learn(message);
         break;
       } catch (error) {
-        if (!error.retryable || attempt === sendTries) Object.assign(item, { state: 'failed', error: error.message });
-        else await sleep(Math.max(error.wait, 400 * 2 ** attempt * (.5 + Math.random())));
+        if (!error.retryable || attempt === sendTries)
+          Object.assign(item, { state: 'failed', error: error.message });
+        else await sleep(Math.max(error.wait, 400 * 2 ** attempt * (0.5 + Math.random())));
       }
     }
     this.#sending = false;
@@ -391,7 +489,11 @@ export class Room {
  * (https://html.spec.whatwg.org/multipage/server-sent-events.html#event-stream-interpretation).
  */
 export function eventParser(on) {
-  let rest = '', afterCR = false, type = '', data = [], id = '';
+  let rest = '',
+    afterCR = false,
+    type = '',
+    data = [],
+    id = '';
   const field = (name, value) => {
     if (name === 'event') type = value;
     else if (name === 'data') data.push(value);
@@ -402,7 +504,7 @@ export function eventParser(on) {
     if (text === '') {
       on.position(id);
       if (data.length) on.event(type || 'message', data.join('\n'));
-      type = '', data = [];
+      ((type = ''), (data = []));
       return;
     }
     const colon = text.indexOf(':');

@@ -3,46 +3,143 @@
 // ---- Texts: English stands where it is used, and this table has the Korean for it; {0} is a value -------------------
 
 const korean = {
-  '동네 chat': '동네 채팅', 'Chat with your neighbourhood. 이웃과 이야기해요.': '이웃과 이야기해요.', 'Your name': '이름', 'Come in': '들어가기',
+  '동네 chat': '동네 채팅',
+  'Chat with your neighbourhood. 이웃과 이야기해요.': '이웃과 이야기해요.',
+  'Your name': '이름',
+  'Come in': '들어가기',
   'Letters, digits, dot, underscore and hyphen. There is no password: this is the open development mode.':
     '영문자, 숫자, 점, 밑줄, 붙임표를 쓸 수 있어요. 비밀번호가 없는 개발 모드예요.',
-  'This service wants a token: come through the gateway, and log in there.': '이 서비스에는 토큰이 필요해요. 게이트웨이에서 로그인해 주세요.',
-  'Rooms': '채팅방', 'Use another name': '다른 이름 쓰기', 'To the start page, to log out': '로그아웃하러 첫 화면으로', 'New room': '새 채팅방',
-  'No rooms yet. Start one with the + above.': '아직 채팅방이 없어요. 위의 +로 시작해 보세요.', 'More rooms': '채팅방 더 보기',
-  'Connecting…': '연결하는 중…', 'The connection is lost. Trying again…': '연결이 끊겼어요. 다시 잇는 중…', 'The server did not answer.': '서버가 응답하지 않았어요.',
-  'One moment…': '잠시만요…', 'Choose a room, or start a new one with a neighbour.': '채팅방을 고르거나 이웃과 새로 시작해 보세요.',
-  'You are not in this room.': '이 채팅방에 들어와 있지 않아요.', 'You are no longer in this room.': '이제 이 채팅방에 없어요.', 'Join this room': '이 채팅방에 들어가기',
-  'Back to the rooms': '채팅방 목록으로', 'About this room': '채팅방 정보', 'Messages': '메시지 목록', 'Earlier messages': '이전 메시지', '{0} Try again': '{0} 다시 시도',
-  'New messages ↓': '새 메시지 ↓', 'Message': '메시지', 'Send': '보내기', 'Cancel': '취소', 'Close': '닫기', 'Dismiss': '닫기',
-  'Here now': '접속 중', 'Away': '자리 비움', 'Channel': '채널', '{0} member': '{0}명', '{0} members': '{0}명', '{0} here now': '{0}명 접속 중',
-  'Only you': '나 혼자', ', online': ', 접속 중', '{0} unread': '안 읽음 {0}', 'Only {0} writes in this channel.': '이 채널에는 {0} 님만 글을 써요.',
-  '{0} is typing': '{0} 님이 입력하는 중', '{0} are typing': '{0} 님이 입력하는 중', 'typing…': '입력하는 중…',
-  'A new channel': '새 채널', 'Say hello': '인사해 보세요', 'You: {0}': '나: {0}', 'a deleted message': '삭제된 메시지', 'an attachment': '첨부 파일', 'an earlier message': '이전 메시지',
-  'New': '새 메시지', 'This message was deleted.': '삭제된 메시지예요.', 'edited': '수정됨', 'Seen': '읽음', 'Seen by {0}': '{0} 님이 읽음',
-  'Reply': '답장', 'Edit': '수정', 'Delete': '삭제', '{0}: sure?': '{0}: 정말요?', 'Reply to {0}: {1}': '{0} 님에게 답장: {1}', 'Edit: {0}': '수정: {0}',
-  'sending…': '보내는 중…', 'Not sent: {0}': '보내지 못했어요: {0}', 'Try again': '다시 보내기', 'Discard': '버리기',
-  'A new room': '새 채팅방', 'Kind of room': '채팅방 종류', 'Direct': '1:1', 'you and one neighbour': '이웃 한 명과', 'Group': '모임', 'everybody writes': '모두가 써요', 'you write, all read': '나만 쓰고 모두 읽어요',
-  'Name': '이름', 'With whom': '누구와', 'One name.': '이름 하나를 적어 주세요.', 'Names, with commas between. More can come later.': '이름을 쉼표로 나눠 적어 주세요. 나중에 더할 수 있어요.', 'Create': '만들기',
-  'Rename': '이름 바꾸기', 'Add a neighbour': '이웃 초대하기', 'Add': '초대', 'Remove': '내보내기', 'you': '나', 'owner': '방장',
-  'Find messages': '메시지 찾기', 'Found messages': '찾은 메시지', 'More messages': '메시지 더 보기', 'Searching…': '찾는 중…', 'Nothing found.': '찾은 메시지가 없어요.',
-  '{0} message': '메시지 {0}개', '{0} messages': '메시지 {0}개', 'Message requests': '대화 요청', 'Archived · {0}': '보관함 · {0}', 'muted': '알림 꺼짐',
-  '{0} is new to you, and does not see yet whether you read this.': '{0} 님과는 처음이에요. 수락하기 전에는 읽었는지 알 수 없어요.', 'Accept': '수락', 'Block': '차단',
-  'Mute': '알림 끄기', 'no notifications': '알리지 않아요', 'Archive': '보관하기', 'below the other rooms': '목록 아래에 따로 보여요', 'Hide': '숨기기', 'Until the next message': '다음 메시지가 올 때까지',
-  'Tell me of messages when this page is closed': '이 페이지를 닫아도 새 메시지 알림 받기', 'This browser cannot do that here.': '이 브라우저에서는 할 수 없어요.',
-  'The browser does not let this page notify you. Its settings can change that.': '브라우저가 이 페이지의 알림을 막고 있어요. 브라우저 설정에서 바꿀 수 있어요.',
-  'Settings': '설정', 'Blocked people': '차단한 사람', 'Unblock': '차단 풀기',
-  'You block nobody. To block somebody, open the room with them, and press ⓘ.': '차단한 사람이 없어요. 차단하려면 그 사람과의 채팅방에서 ⓘ를 누르세요.',
-  'Anybody can join the channel at': '이 주소로 누구나 채널에 들어올 수 있어요:', 'Leave this room': '채팅방 나가기', 'Block {0}': '{0} 님 차단', 'Unblock {0}': '{0} 님 차단 풀기',
+  'This service wants a token: come through the gateway, and log in there.':
+    '이 서비스에는 토큰이 필요해요. 게이트웨이에서 로그인해 주세요.',
+  Rooms: '채팅방',
+  'Use another name': '다른 이름 쓰기',
+  'To the start page, to log out': '로그아웃하러 첫 화면으로',
+  'New room': '새 채팅방',
+  'No rooms yet. Start one with the + above.': '아직 채팅방이 없어요. 위의 +로 시작해 보세요.',
+  'More rooms': '채팅방 더 보기',
+  'Connecting…': '연결하는 중…',
+  'The connection is lost. Trying again…': '연결이 끊겼어요. 다시 잇는 중…',
+  'The server did not answer.': '서버가 응답하지 않았어요.',
+  'One moment…': '잠시만요…',
+  'Choose a room, or start a new one with a neighbour.':
+    '채팅방을 고르거나 이웃과 새로 시작해 보세요.',
+  'You are not in this room.': '이 채팅방에 들어와 있지 않아요.',
+  'You are no longer in this room.': '이제 이 채팅방에 없어요.',
+  'Join this room': '이 채팅방에 들어가기',
+  'Back to the rooms': '채팅방 목록으로',
+  'About this room': '채팅방 정보',
+  Messages: '메시지 목록',
+  'Earlier messages': '이전 메시지',
+  '{0} Try again': '{0} 다시 시도',
+  'New messages ↓': '새 메시지 ↓',
+  Message: '메시지',
+  Send: '보내기',
+  Cancel: '취소',
+  Close: '닫기',
+  Dismiss: '닫기',
+  'Here now': '접속 중',
+  Away: '자리 비움',
+  Channel: '채널',
+  '{0} member': '{0}명',
+  '{0} members': '{0}명',
+  '{0} here now': '{0}명 접속 중',
+  'Only you': '나 혼자',
+  ', online': ', 접속 중',
+  '{0} unread': '안 읽음 {0}',
+  'Only {0} writes in this channel.': '이 채널에는 {0} 님만 글을 써요.',
+  '{0} is typing': '{0} 님이 입력하는 중',
+  '{0} are typing': '{0} 님이 입력하는 중',
+  'typing…': '입력하는 중…',
+  'A new channel': '새 채널',
+  'Say hello': '인사해 보세요',
+  'You: {0}': '나: {0}',
+  'a deleted message': '삭제된 메시지',
+  'an attachment': '첨부 파일',
+  'an earlier message': '이전 메시지',
+  New: '새 메시지',
+  'This message was deleted.': '삭제된 메시지예요.',
+  edited: '수정됨',
+  Seen: '읽음',
+  'Seen by {0}': '{0} 님이 읽음',
+  Reply: '답장',
+  Edit: '수정',
+  Delete: '삭제',
+  '{0}: sure?': '{0}: 정말요?',
+  'Reply to {0}: {1}': '{0} 님에게 답장: {1}',
+  'Edit: {0}': '수정: {0}',
+  'sending…': '보내는 중…',
+  'Not sent: {0}': '보내지 못했어요: {0}',
+  'Try again': '다시 보내기',
+  Discard: '버리기',
+  'A new room': '새 채팅방',
+  'Kind of room': '채팅방 종류',
+  Direct: '1:1',
+  'you and one neighbour': '이웃 한 명과',
+  Group: '모임',
+  'everybody writes': '모두가 써요',
+  'you write, all read': '나만 쓰고 모두 읽어요',
+  Name: '이름',
+  'With whom': '누구와',
+  'One name.': '이름 하나를 적어 주세요.',
+  'Names, with commas between. More can come later.':
+    '이름을 쉼표로 나눠 적어 주세요. 나중에 더할 수 있어요.',
+  Create: '만들기',
+  Rename: '이름 바꾸기',
+  'Add a neighbour': '이웃 초대하기',
+  Add: '초대',
+  Remove: '내보내기',
+  you: '나',
+  owner: '방장',
+  'Find messages': '메시지 찾기',
+  'Found messages': '찾은 메시지',
+  'More messages': '메시지 더 보기',
+  'Searching…': '찾는 중…',
+  'Nothing found.': '찾은 메시지가 없어요.',
+  '{0} message': '메시지 {0}개',
+  '{0} messages': '메시지 {0}개',
+  'Message requests': '대화 요청',
+  'Archived · {0}': '보관함 · {0}',
+  muted: '알림 꺼짐',
+  '{0} is new to you, and does not see yet whether you read this.':
+    '{0} 님과는 처음이에요. 수락하기 전에는 읽었는지 알 수 없어요.',
+  Accept: '수락',
+  Block: '차단',
+  Mute: '알림 끄기',
+  'no notifications': '알리지 않아요',
+  Archive: '보관하기',
+  'below the other rooms': '목록 아래에 따로 보여요',
+  Hide: '숨기기',
+  'Until the next message': '다음 메시지가 올 때까지',
+  'Tell me of messages when this page is closed': '이 페이지를 닫아도 새 메시지 알림 받기',
+  'This browser cannot do that here.': '이 브라우저에서는 할 수 없어요.',
+  'The browser does not let this page notify you. Its settings can change that.':
+    '브라우저가 이 페이지의 알림을 막고 있어요. 브라우저 설정에서 바꿀 수 있어요.',
+  Settings: '설정',
+  'Blocked people': '차단한 사람',
+  Unblock: '차단 풀기',
+  'You block nobody. To block somebody, open the room with them, and press ⓘ.':
+    '차단한 사람이 없어요. 차단하려면 그 사람과의 채팅방에서 ⓘ를 누르세요.',
+  'Anybody can join the channel at': '이 주소로 누구나 채널에 들어올 수 있어요:',
+  'Leave this room': '채팅방 나가기',
+  'Block {0}': '{0} 님 차단',
+  'Unblock {0}': '{0} 님 차단 풀기',
 };
 const inKorean = navigator.language.startsWith('ko');
-const t = (text, ...values) => ((inKorean && korean[text]) || text).replace(/\{(\d)\}/g, (_, i) => values[i]);
+const t = (text, ...values) =>
+  ((inKorean && korean[text]) || text).replace(/\{(\d)\}/g, (_, i) => values[i]);
 
-if (inKorean) { // what stands in the page's markup
+if (inKorean) {
+  // what stands in the page's markup
   document.documentElement.lang = 'ko';
   const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
-  while (texts.nextNode()) texts.currentNode.data = texts.currentNode.data.replace(/\S(.*\S)?/s, (text) => korean[text] ?? text);
+  while (texts.nextNode())
+    texts.currentNode.data = texts.currentNode.data.replace(
+      /\S(.*\S)?/s,
+      (text) => korean[text] ?? text,
+    );
   for (const name of ['aria-label', 'title', 'placeholder']) {
-    for (const node of document.querySelectorAll(`[${name}]`)) node.setAttribute(name, t(node.getAttribute(name)));
+    for (const node of document.querySelectorAll(`[${name}]`))
+      node.setAttribute(name, t(node.getAttribute(name)));
   }
 }
 
@@ -50,7 +147,8 @@ if (inKorean) { // what stands in the page's markup
 
 const pageSize = 50; // messages fetched at once
 const shownMax = 400; // messages on the page while its reader is at the end; older ones are fetched again on the way up
-const typingEvery = 2_000, typingShown = 4_000; // ms
+const typingEvery = 2_000,
+  typingShown = 4_000; // ms
 const readDelay = 300; // ms
 const targetPagesMax = 25; // pages of 200 messages back to one that was found
 const foundMin = 30; // messages found before one is asked whether to go on
@@ -101,10 +199,14 @@ function showError(error) {
 function merge(fetched) {
   const r = chat.room(fetched.id);
   const reads = r.reads ?? new Map();
-  for (const [user, to] of Object.entries(fetched.reads ?? {})) if (to > (reads.get(user) ?? '')) reads.set(user, to);
+  for (const [user, to] of Object.entries(fetched.reads ?? {}))
+    if (to > (reads.get(user) ?? '')) reads.set(user, to);
   r.typing ??= new Map();
   const read = r.read > (fetched.read ?? '') ? r.read : fetched.read;
-  Object.assign(r, { name: undefined, last: undefined, request: false, settings: {} }, fetched, { read, reads });
+  Object.assign(r, { name: undefined, last: undefined, request: false, settings: {} }, fetched, {
+    read,
+    reads,
+  });
   if (r.last && read >= r.last.id) r.unread = 0; // our position may be on its way to the server still
   rooms.set(r.id, r);
 }
@@ -112,7 +214,10 @@ function merge(fetched) {
 // loadRooms fetches the list from a cursor on, or anew. A room that an event was about meanwhile is fetched again by itself.
 async function loadRooms(cursor) {
   const since = events;
-  const list = await request('GET', 'rooms?limit=100' + (cursor ? '&cursor=' + encodeURIComponent(cursor) : ''));
+  const list = await request(
+    'GET',
+    'rooms?limit=100' + (cursor ? '&cursor=' + encodeURIComponent(cursor) : ''),
+  );
   if (!cursor) forget(new Set(list.items.map((r) => r.id)));
   list.items.forEach(merge);
   roomsNext = list.next;
@@ -134,7 +239,7 @@ async function refresh(id) {
   if (refreshing.has(id)) return; // it will see that the room was touched again
   refreshing.add(id);
   try {
-    for (let since = -1; since < (touched.get(id) ?? 0); ) {
+    for (let since = -1; since < (touched.get(id) ?? 0);) {
       since = events;
       const fetched = await request('GET', pathOf('rooms', id));
       if (since < touched.get(id) && rooms.has(id)) fetched.request &&= rooms.get(id).request; // it may have been accepted meanwhile
@@ -182,7 +287,11 @@ function go(id) {
 
 // configure mutes or archives a room, or no longer, on all devices of the user.
 async function configure(r, settings) {
-  await request('PUT', pathOf('rooms', r.id, 'settings'), { ...r.settings, hidden: false, ...settings });
+  await request('PUT', pathOf('rooms', r.id, 'settings'), {
+    ...r.settings,
+    hidden: false,
+    ...settings,
+  });
 }
 
 // Whom the user blocks. The stream does not tell of it, so that it is fetched again when it is shown.
@@ -190,10 +299,14 @@ const blocked = new Set();
 let blockChanges = 0; // counts what was done here, which an answer may not know of yet
 
 async function loadBlocked() {
-  const before = blockChanges, names = [];
+  const before = blockChanges,
+    names = [];
   try {
     for (let next = ''; next !== undefined;) {
-      const page = await request('GET', 'blocks?limit=200' + (next && '&cursor=' + encodeURIComponent(next)));
+      const page = await request(
+        'GET',
+        'blocks?limit=200' + (next && '&cursor=' + encodeURIComponent(next)),
+      );
       names.push(...page.items);
       next = page.next;
     }
@@ -217,8 +330,12 @@ async function block(user, on) {
   startAnew();
 }
 
-const titleOf = (r) => r.name?.trim() || r.members.filter((m) => m !== me).join(', ') || (r.kind === 'direct' ? me : t('Only you'));
-const partnerIn = (r) => r.kind === 'direct' ? r.members.find((m) => m !== me) ?? me : undefined;
+const titleOf = (r) =>
+  r.name?.trim() ||
+  r.members.filter((m) => m !== me).join(', ') ||
+  (r.kind === 'direct' ? me : t('Only you'));
+const partnerIn = (r) =>
+  r.kind === 'direct' ? (r.members.find((m) => m !== me) ?? me) : undefined;
 const activityOf = (r) => r.last?.at ?? r.created_at;
 
 // ---- Messages ------------------------------------------------------------------------------------------------------
@@ -233,7 +350,8 @@ async function openRoom() {
     try {
       merge(await request('GET', pathOf('rooms', id)));
     } catch (error) {
-      if (id === current) currentError = error.status === 403 ? 'You are not in this room.' : error.message;
+      if (id === current)
+        currentError = error.status === 403 ? 'You are not in this room.' : error.message;
       return render();
     }
   }
@@ -256,7 +374,12 @@ async function openRoom() {
 // showTarget goes back in a room's history to the message that was found.
 async function showTarget(r) {
   const id = target;
-  for (let pages = 0; id === target && r.floor > id && !r.loadError && pages < targetPagesMax; pages++) await loadOlder(r, 200);
+  for (
+    let pages = 0;
+    id === target && r.floor > id && !r.loadError && pages < targetPagesMax;
+    pages++
+  )
+    await loadOlder(r, 200);
   if (id !== target) return; // its reader went elsewhere meanwhile
   const node = [...$('messages').querySelectorAll('.message')].find((m) => m.dataset.id >= id);
   target = '';
@@ -278,7 +401,11 @@ async function loadOlder(r, count = pageSize) {
 
 async function change(method, message, body) {
   try {
-    const changed = await request(method, pathOf('rooms', message.room, 'messages', message.id), body);
+    const changed = await request(
+      method,
+      pathOf('rooms', message.room, 'messages', message.id),
+      body,
+    );
     const r = rooms.get(message.room);
     r?.learn(changed ?? { ...message, deleted: true });
     render();
@@ -293,8 +420,16 @@ let readTimer = 0;
 function markRead() {
   readTimer ||= setTimeout(async () => {
     readTimer = 0;
-    const r = room(), last = r?.messages.at(-1);
-    if (!last || r.request || document.visibilityState !== 'visible' || !atEnd() || last.id <= (r.read ?? '')) return;
+    const r = room(),
+      last = r?.messages.at(-1);
+    if (
+      !last ||
+      r.request ||
+      document.visibilityState !== 'visible' ||
+      !atEnd() ||
+      last.id <= (r.read ?? '')
+    )
+      return;
     const before = r.read;
     r.read = last.id;
     if (last.id >= (r.last?.id ?? '')) r.unread = 0; // a late answer may know of no message yet
@@ -321,13 +456,17 @@ function tellTyping() {
 // follow has the page told of all that concerns the user.
 function follow() {
   chat = new Chat({ user: me });
-  for (const type of Object.keys(handlers)) chat.addEventListener(type, (e) => handlers[type](e.detail));
+  for (const type of Object.keys(handlers))
+    chat.addEventListener(type, (e) => handlers[type](e.detail));
   chat.addEventListener('change', render);
   chat.start();
   chat.renewPush().catch(showError);
 }
 
-const touch = (id) => { touched.set(id, ++events); return rooms.get(id); };
+const touch = (id) => {
+  touched.set(id, ++events);
+  return rooms.get(id);
+};
 
 // What each event of the chat changes.
 const handlers = {
@@ -335,8 +474,12 @@ const handlers = {
     if (state === 'live') catchUp();
     else if (!loaded) startAnew(); // what there is may be had without a stream
   },
-  signedout() { if (signedIn) logIn(); },
-  refused(message) { showError({ message }); },
+  signedout() {
+    if (signedIn) logIn();
+  },
+  refused(message) {
+    showError({ message });
+  },
   message(m) {
     const r = touch(m.room);
     if (!r) return refresh(m.room);
@@ -354,7 +497,7 @@ const handlers = {
   deleted({ room: id, id: gone, stays }) {
     const r = touch(id);
     const known = r?.known.get(gone);
-    if (r && (stays || r.unread || r.last?.id === gone && !known)) refresh(id); // it may have been an unread one
+    if (r && (stays || r.unread || (r.last?.id === gone && !known))) refresh(id); // it may have been an unread one
   },
   read({ room: id, user, message }) {
     const r = touch(id);
@@ -374,8 +517,11 @@ const handlers = {
       if (id === current) currentError = 'You are no longer in this room.';
     } else if (user === me) {
       refresh(id);
-    } else if (r) { // to fetch the room for everybody who comes would cost the square of its members
-      r.members = joined ? [...new Set([...r.members, user])].sort() : r.members.filter((m) => m !== user);
+    } else if (r) {
+      // to fetch the room for everybody who comes would cost the square of its members
+      r.members = joined
+        ? [...new Set([...r.members, user])].sort()
+        : r.members.filter((m) => m !== user);
     }
   },
   room({ room: id, name }) {
@@ -384,8 +530,11 @@ const handlers = {
     else refresh(id);
   },
   settings({ room: id, request: asks = false, ...settings }) {
-    if (settings.hidden) { // or it was, and a message came since: the list knows
-      return loadRooms().then(() => { if (id === current && !rooms.has(id)) go(''); }, showError);
+    if (settings.hidden) {
+      // or it was, and a message came since: the list knows
+      return loadRooms().then(() => {
+        if (id === current && !rooms.has(id)) go('');
+      }, showError);
     }
     const r = touch(id);
     if (!r) return refresh(id);
@@ -396,10 +545,18 @@ const handlers = {
     const r = rooms.get(id);
     if (!r || user === me) return;
     clearTimeout(r.typing.get(user));
-    r.typing.set(user, setTimeout(() => { stopTyping(r, user); render(); }, typingShown));
+    r.typing.set(
+      user,
+      setTimeout(() => {
+        stopTyping(r, user);
+        render();
+      }, typingShown),
+    );
     chat.online.add(user);
   },
-  reset() { startAnew(); },
+  reset() {
+    startAnew();
+  },
 };
 
 function stopTyping(r, user) {
@@ -441,11 +598,15 @@ function arrange(parent, items) {
     else parent.insertBefore(node, at);
   }
   for (const node of old.values()) node.remove();
-  if (focused !== document.activeElement && focused?.isConnected && parent.contains(focused)) focused.focus();
+  if (focused !== document.activeElement && focused?.isConnected && parent.contains(focused))
+    focused.focus();
 }
 
 function avatar(name, { many = false, small = false, here = false, image = '' } = {}) {
-  const node = make('span', { className: `avatar${many ? ' many' : ''}${small ? ' small' : ''}${here ? ' here' : ''}`, textContent: [...name][0] ?? '·' });
+  const node = make('span', {
+    className: `avatar${many ? ' many' : ''}${small ? ' small' : ''}${here ? ' here' : ''}`,
+    textContent: [...name][0] ?? '·',
+  });
   node.ariaHidden = 'true';
   let hue = 7;
   for (const c of name) hue = (hue * 31 + c.codePointAt(0)) % 360;
@@ -456,10 +617,15 @@ function avatar(name, { many = false, small = false, here = false, image = '' } 
 
 // imageOf is the picture of what a room is about. One that a stranger chose is not fetched: its server would learn of the reader.
 // The page's policy allows https, and http of its own origin.
-const imageOf = ({ request: asks, item: { image = '' } = {} }) => !asks && (image.startsWith('https:') || image.startsWith(location.origin + '/')) ? image : '';
+const imageOf = ({ request: asks, item: { image = '' } = {} }) =>
+  !asks && (image.startsWith('https:') || image.startsWith(location.origin + '/')) ? image : '';
 
 const clock = new Intl.DateTimeFormat(navigator.language, { hour: 'numeric', minute: '2-digit' });
-const day = new Intl.DateTimeFormat(navigator.language, { weekday: 'long', month: 'long', day: 'numeric' });
+const day = new Intl.DateTimeFormat(navigator.language, {
+  weekday: 'long',
+  month: 'long',
+  day: 'numeric',
+});
 const shortDay = new Intl.DateTimeFormat(navigator.language, { month: 'short', day: 'numeric' });
 const dayOf = (at) => new Date(at).toDateString(); // with its year, and far quicker than day.format
 
@@ -475,7 +641,10 @@ function renderNow() {
   const unread = [...rooms.values()].reduce((sum, r) => sum + (r.settings.muted ? 0 : r.unread), 0);
   document.title = `${unread ? `(${unread}) ` : ''}${room() ? titleOf(room()) + ' · ' : ''}${t('동네 chat')}`;
   $('connection').hidden = chat.connection === 'live';
-  $('connection').textContent = chat.connection === 'connecting' ? t('Connecting…') : t('The connection is lost. Trying again…');
+  $('connection').textContent =
+    chat.connection === 'connecting'
+      ? t('Connecting…')
+      : t('The connection is lost. Trying again…');
   $('connection').dataset.state = chat.connection;
   renderRooms();
   renderConversation();
@@ -484,8 +653,9 @@ function renderNow() {
 }
 
 function renderRooms() {
-  const list = [...rooms.values()].sort((a, b) => activityOf(a) < activityOf(b) ? 1 : -1);
-  const requests = list.filter((r) => r.request), archived = list.filter((r) => !r.request && r.settings.archived);
+  const list = [...rooms.values()].sort((a, b) => (activityOf(a) < activityOf(b) ? 1 : -1));
+  const requests = list.filter((r) => r.request),
+    archived = list.filter((r) => !r.request && r.settings.archived);
   arrange($('requests').querySelector('ul'), requests.map(roomItem));
   arrange($('rooms'), list.filter((r) => !r.request && !r.settings.archived).map(roomItem));
   arrange($('archived').querySelector('ul'), archived.map(roomItem));
@@ -497,20 +667,50 @@ function renderRooms() {
 }
 
 function roomItem(r) {
-  const title = titleOf(r), partner = partnerIn(r), here = partner !== undefined && chat.online.has(partner), muted = r.settings.muted;
-  const preview = previewOf(r), time = timeOf(activityOf(r)), isCurrent = r.id === current, image = imageOf(r), about = r.item?.title;
+  const title = titleOf(r),
+    partner = partnerIn(r),
+    here = partner !== undefined && chat.online.has(partner),
+    muted = r.settings.muted;
+  const preview = previewOf(r),
+    time = timeOf(activityOf(r)),
+    isCurrent = r.id === current,
+    image = imageOf(r),
+    about = r.item?.title;
   return {
-    key: r.id, state: JSON.stringify([title, here, preview, time, isCurrent, r.unread, r.kind, muted, image, about]),
+    key: r.id,
+    state: JSON.stringify([
+      title,
+      here,
+      preview,
+      time,
+      isCurrent,
+      r.unread,
+      r.kind,
+      muted,
+      image,
+      about,
+    ]),
     build: () => {
-      const link = make('a', { href: hashOf(r.id), className: `${r.unread ? 'unread' : ''}${muted ? ' muted' : ''}` },
+      const link = make(
+        'a',
+        { href: hashOf(r.id), className: `${r.unread ? 'unread' : ''}${muted ? ' muted' : ''}` },
         avatar(r.kind === 'channel' ? '#' : title, { many: !partner || image, here, image }),
-        make('span', { className: 'room-name', textContent: title },
+        make(
+          'span',
+          { className: 'room-name', textContent: title },
           about && make('span', { className: 'item', textContent: ' · ' + about }),
           here && make('span', { className: 'hidden-text', textContent: t(', online') }),
-          muted && make('span', { className: 'item', textContent: ' · ' + t('muted') })),
+          muted && make('span', { className: 'item', textContent: ' · ' + t('muted') }),
+        ),
         make('time', { textContent: time, dateTime: activityOf(r) }),
         make('span', { className: 'preview', textContent: preview }),
-        r.unread && make('span', { className: 'badge', textContent: r.unread > 99 ? '99+' : r.unread, ariaLabel: t('{0} unread', r.unread) }));
+        r.unread &&
+          make('span', {
+            className: 'badge',
+            textContent: r.unread > 99 ? '99+' : r.unread,
+            ariaLabel: t('{0} unread', r.unread),
+          }),
+      );
       if (isCurrent) link.ariaCurrent = 'true';
       return make('li', {}, link);
     },
@@ -518,44 +718,75 @@ function roomItem(r) {
 }
 
 function previewOf(r) {
-  if (r.typing.size) return (partnerIn(r) ? '' : [...r.typing.keys()].join(', ') + ' ') + t('typing…');
+  if (r.typing.size)
+    return (partnerIn(r) ? '' : [...r.typing.keys()].join(', ') + ' ') + t('typing…');
   const last = r.last;
   if (!last) return r.kind === 'channel' ? t('A new channel') : t('Say hello');
-  const text = (last.deleted ? t('a deleted message') : last.text || t('an attachment')).slice(0, 120);
-  return last.from === me ? t('You: {0}', text) : partnerIn(r) || last.type ? text : `${last.from}: ${text}`;
+  const text = (last.deleted ? t('a deleted message') : last.text || t('an attachment')).slice(
+    0,
+    120,
+  );
+  return last.from === me
+    ? t('You: {0}', text)
+    : partnerIn(r) || last.type
+      ? text
+      : `${last.from}: ${text}`;
 }
 
 function timeOf(at) {
   const then = new Date(at);
-  return then.toDateString() === new Date().toDateString() ? clock.format(then) : shortDay.format(then);
+  return then.toDateString() === new Date().toDateString()
+    ? clock.format(then)
+    : shortDay.format(then);
 }
 
 function renderConversation() {
   const r = room();
   $('app').toggleAttribute('data-room', current !== '');
-  for (const part of [document.querySelector('#conversation > header'), $('log'), $('foot')]) part.hidden = !r;
+  for (const part of [document.querySelector('#conversation > header'), $('log'), $('foot')])
+    part.hidden = !r;
   $('welcome').hidden = Boolean(r);
   if (!r) {
     $('messages').replaceChildren();
-    $('welcome-text').textContent = currentError ? t(currentError) : current ? t('One moment…') : t('Choose a room, or start a new one with a neighbour.');
+    $('welcome-text').textContent = currentError
+      ? t(currentError)
+      : current
+        ? t('One moment…')
+        : t('Choose a room, or start a new one with a neighbour.');
     $('join').hidden = currentError !== 'You are not in this room.';
     return;
   }
   const partner = partnerIn(r);
   $('title').textContent = titleOf(r);
-  const presence = partner === undefined ? aboutMembers(r) : chat.online.has(partner) ? t('Here now') : t('Away');
+  const presence =
+    partner === undefined ? aboutMembers(r) : chat.online.has(partner) ? t('Here now') : t('Away');
   $('about').textContent = r.item?.title ? `${r.item.title} · ${presence}` : presence;
   const image = imageOf(r);
-  arrange($('picture'), image ? [{ key: image, state: '', build: () => avatar(r.item.title ?? '', { many: true, image }) }] : []);
+  arrange(
+    $('picture'),
+    image
+      ? [{ key: image, state: '', build: () => avatar(r.item.title ?? '', { many: true, image }) }]
+      : [],
+  );
   $('request').hidden = !r.request;
-  if (r.request) $('request').firstElementChild.textContent = t('{0} is new to you, and does not see yet whether you read this.', strangerIn(r));
-  $('typing').textContent = r.typing.size ? t(r.typing.size > 1 ? '{0} are typing' : '{0} is typing', [...r.typing.keys()].join(', ')) : '';
+  if (r.request)
+    $('request').firstElementChild.textContent = t(
+      '{0} is new to you, and does not see yet whether you read this.',
+      strangerIn(r),
+    );
+  $('typing').textContent = r.typing.size
+    ? t(r.typing.size > 1 ? '{0} are typing' : '{0} is typing', [...r.typing.keys()].join(', '))
+    : '';
   const mayWrite = r.kind !== 'channel' || r.owner === me;
   $('composer').hidden = !mayWrite;
   $('listen').hidden = mayWrite;
   $('listen').textContent = t('Only {0} writes in this channel.', r.owner);
   $('older').hidden = r.floor === '';
-  $('older').textContent = r.loading ? t('One moment…') : r.loadError ? t('{0} Try again', t(r.loadError)) : t('Earlier messages');
+  $('older').textContent = r.loading
+    ? t('One moment…')
+    : r.loadError
+      ? t('{0} Try again', t(r.loadError))
+      : t('Earlier messages');
   renderMessages(r);
 }
 
@@ -564,16 +795,21 @@ const membersOf = (r) => t(r.members.length === 1 ? '{0} member' : '{0} members'
 
 function aboutMembers(r) {
   const here = r.members.filter((m) => m !== me && chat.online.has(m)).length;
-  return [r.kind === 'channel' && t('Channel'), membersOf(r), here > 0 && t('{0} here now', here)].filter(Boolean).join(' · ');
+  return [r.kind === 'channel' && t('Channel'), membersOf(r), here > 0 && t('{0} here now', here)]
+    .filter(Boolean)
+    .join(' · ');
 }
 
 const atEnd = () => $('log').scrollHeight - $('log').scrollTop - $('log').clientHeight < 40;
-const toEnd = () => { $('log').scrollTop = $('log').scrollHeight; };
+const toEnd = () => {
+  $('log').scrollTop = $('log').scrollHeight;
+};
 
 // renderMessages keeps the end in view if it was, and otherwise what was in view where it was.
 let arrangedRoom = '';
 function renderMessages(r) {
-  const log = $('log'), same = arrangedRoom === r.id;
+  const log = $('log'),
+    same = arrangedRoom === r.id;
   const stay = !target && (!same || atEnd());
   const list = r.messages;
   if (stay && list.length > shownMax) {
@@ -583,7 +819,9 @@ function renderMessages(r) {
   }
   const top = log.getBoundingClientRect().top;
   const messageNodes = () => [...$('messages').querySelectorAll('[data-id]')];
-  const anchor = stay ? undefined : messageNodes().find((node) => node.getBoundingClientRect().bottom > top);
+  const anchor = stay
+    ? undefined
+    : messageNodes().find((node) => node.getBoundingClientRect().bottom > top);
   const before = anchor?.getBoundingClientRect().top;
   const newest = same && list.at(-1)?.id > ($('messages').dataset.last ?? '');
   arrange($('messages'), itemsOf(r, list));
@@ -599,17 +837,26 @@ function renderMessages(r) {
 // itemsOf are the lines of a room: days, the line above what is new, messages, and what is still to be sent.
 function itemsOf(r, list) {
   const items = [];
-  let previous, lined = newFrom === undefined;
+  let previous,
+    lined = newFrom === undefined;
   const seenBy = seenAt(r, list);
   for (const m of list) {
     if (!previous || dayOf(previous.at) !== dayOf(m.at)) {
-      items.push({ key: 'day ' + dayOf(m.at), state: '', build: () => make('li', { className: 'day', textContent: day.format(new Date(m.at)) }) });
+      items.push({
+        key: 'day ' + dayOf(m.at),
+        state: '',
+        build: () => make('li', { className: 'day', textContent: day.format(new Date(m.at)) }),
+      });
       previous = undefined;
     }
     if (!lined && m.from !== me && m.id > newFrom) {
       lined = true;
       previous = undefined;
-      items.push({ key: 'new', state: '', build: () => make('li', { className: 'new', textContent: t('New') }) });
+      items.push({
+        key: 'new',
+        state: '',
+        build: () => make('li', { className: 'new', textContent: t('New') }),
+      });
     }
     items.push(messageItem(r, m, previous, seenBy.get(m.id)));
     previous = m;
@@ -623,7 +870,8 @@ function seenAt(r, list) {
   const seen = new Map();
   for (const [user, read] of r.reads) {
     const last = list.findLast((m) => m.from === me && !m.deleted && m.id <= read);
-    if (last && last === list.findLast((m) => m.from === me)) seen.set(last.id, [...(seen.get(last.id) ?? []), user]);
+    if (last && last === list.findLast((m) => m.from === me))
+      seen.set(last.id, [...(seen.get(last.id) ?? []), user]);
   }
   return seen;
 }
@@ -640,50 +888,117 @@ function messageItem(r, m, previous, seenBy) {
 function messageNode(r, m, joined, quoted, seenBy) {
   if (m.type && !m.deleted) return noteNode(m);
   const mine = m.from === me;
-  const bubble = make('div', { className: 'bubble' }, quoted && !m.deleted && quoteNode(quoted),
-    (m.text || m.deleted) && make('div', { className: 'text', textContent: m.deleted ? t('This message was deleted.') : m.text }),
-    ...(m.deleted ? [] : m.attachments ?? []).map(attachmentNode));
-  const meta = make('div', { className: 'meta' }, m.edited_at && !m.deleted && make('span', { textContent: t('edited') }),
-    make('time', { textContent: clock.format(new Date(m.at)), dateTime: m.at }));
-  const node = make('li', { className: `message${mine ? ' mine' : ''}${joined ? ' joined' : ''}${m.deleted ? ' gone' : ''}`, tabIndex: -1 },
+  const bubble = make(
+    'div',
+    { className: 'bubble' },
+    quoted && !m.deleted && quoteNode(quoted),
+    (m.text || m.deleted) &&
+      make('div', {
+        className: 'text',
+        textContent: m.deleted ? t('This message was deleted.') : m.text,
+      }),
+    ...(m.deleted ? [] : (m.attachments ?? [])).map(attachmentNode),
+  );
+  const meta = make(
+    'div',
+    { className: 'meta' },
+    m.edited_at && !m.deleted && make('span', { textContent: t('edited') }),
+    make('time', { textContent: clock.format(new Date(m.at)), dateTime: m.at }),
+  );
+  const node = make(
+    'li',
+    {
+      className: `message${mine ? ' mine' : ''}${joined ? ' joined' : ''}${m.deleted ? ' gone' : ''}`,
+      tabIndex: -1,
+    },
     avatar(m.from, { small: true }),
-    make('div', {}, make('p', { className: mine ? 'hidden-text' : 'author', textContent: m.from }), make('div', { className: 'row' }, bubble, meta),
-      seenBy && make('p', { className: 'seen', textContent: partnerIn(r) ? t('Seen') : t('Seen by {0}', seenBy.join(', ')) }),
-      !m.deleted && actionsNode(r, m, mine)));
+    make(
+      'div',
+      {},
+      make('p', { className: mine ? 'hidden-text' : 'author', textContent: m.from }),
+      make('div', { className: 'row' }, bubble, meta),
+      seenBy &&
+        make('p', {
+          className: 'seen',
+          textContent: partnerIn(r) ? t('Seen') : t('Seen by {0}', seenBy.join(', ')),
+        }),
+      !m.deleted && actionsNode(r, m, mine),
+    ),
+  );
   node.dataset.id = m.id;
   return node;
 }
 
 // noteNode is a message of the system, whose type this page need not know.
 function noteNode(m) {
-  const node = make('li', { className: 'message note', tabIndex: -1 }, make('div', {}, make('p', { className: 'text', textContent: m.text }),
-    make('time', { className: 'meta', textContent: clock.format(new Date(m.at)), dateTime: m.at })));
+  const node = make(
+    'li',
+    { className: 'message note', tabIndex: -1 },
+    make(
+      'div',
+      {},
+      make('p', { className: 'text', textContent: m.text }),
+      make('time', {
+        className: 'meta',
+        textContent: clock.format(new Date(m.at)),
+        dateTime: m.at,
+      }),
+    ),
+  );
   node.dataset.id = m.id;
   return node;
 }
 
-const quoteNode = (quoted) => make('span', { className: 'quote', textContent: quoted.deleted ? t('a deleted message') : quoted.text ? `${quoted.from}: ${quoted.text}` : t('an earlier message') });
+const quoteNode = (quoted) =>
+  make('span', {
+    className: 'quote',
+    textContent: quoted.deleted
+      ? t('a deleted message')
+      : quoted.text
+        ? `${quoted.from}: ${quoted.text}`
+        : t('an earlier message'),
+  });
 
 function attachmentNode({ url, type }) {
   const to = URL.canParse(url) ? new URL(url) : null;
   const text = `📎 ${to?.host ?? url} (${type})`;
-  if (!to || !/^https?:$/.test(to.protocol)) return make('span', { className: 'attachment', textContent: text });
-  return make('a', { className: 'attachment', textContent: text, href: to.href, target: '_blank', rel: 'noopener noreferrer' });
+  if (!to || !/^https?:$/.test(to.protocol))
+    return make('span', { className: 'attachment', textContent: text });
+  return make('a', {
+    className: 'attachment',
+    textContent: text,
+    href: to.href,
+    target: '_blank',
+    rel: 'noopener noreferrer',
+  });
 }
 
 function actionsNode(r, m, mine) {
   const mayWrite = r.kind !== 'channel' || r.owner === me;
-  const bar = make('div', { className: 'actions' },
-    mayWrite && make('button', { textContent: t('Reply'), onclick: () => startPurpose({ reply: m }) }),
-    mine && make('button', { className: 'edit', textContent: t('Edit'), onclick: () => startPurpose({ edit: m }) }),
-    (mine || r.owner === me && r.kind !== 'direct') && sureButton(t('Delete'), () => change('DELETE', m)));
+  const bar = make(
+    'div',
+    { className: 'actions' },
+    mayWrite &&
+      make('button', { textContent: t('Reply'), onclick: () => startPurpose({ reply: m }) }),
+    mine &&
+      make('button', {
+        className: 'edit',
+        textContent: t('Edit'),
+        onclick: () => startPurpose({ edit: m }),
+      }),
+    (mine || (r.owner === me && r.kind !== 'direct')) &&
+      sureButton(t('Delete'), () => change('DELETE', m)),
+  );
   return bar.children.length > 0 && bar;
 }
 
 // sureButton does its work at the second press.
 function sureButton(label, action) {
   const button = make('button', { className: 'wrong-button', textContent: label });
-  button.onblur = () => { button.textContent = label; delete button.dataset.sure; };
+  button.onblur = () => {
+    button.textContent = label;
+    delete button.dataset.sure;
+  };
   button.onclick = () => {
     if (button.dataset.sure) return action();
     button.dataset.sure = 'yes';
@@ -695,15 +1010,51 @@ function sureButton(label, action) {
 
 function pendingItem(r, item) {
   return {
-    key: 'pending ' + item.key, state: item.state + item.error,
+    key: 'pending ' + item.key,
+    state: item.state + item.error,
     build: () => {
       const failed = item.state === 'failed';
-      return make('li', { className: `message mine ${failed ? 'failed' : 'waiting'}`, tabIndex: -1 }, make('div', {},
-        make('div', { className: 'row' }, make('div', { className: 'bubble' }, make('div', { className: 'text', textContent: item.text })),
-          make('div', { className: 'meta', textContent: failed ? '' : t('sending…') })),
-        failed && make('p', { className: 'failure', role: 'alert', textContent: t('Not sent: {0}', t(item.error)) },
-          make('button', { textContent: t('Try again'), onclick: () => { r.deliver(item); render(); } }),
-          make('button', { textContent: t('Discard'), onclick: () => { r.discard(item); render(); } }))));
+      return make(
+        'li',
+        { className: `message mine ${failed ? 'failed' : 'waiting'}`, tabIndex: -1 },
+        make(
+          'div',
+          {},
+          make(
+            'div',
+            { className: 'row' },
+            make(
+              'div',
+              { className: 'bubble' },
+              make('div', { className: 'text', textContent: item.text }),
+            ),
+            make('div', { className: 'meta', textContent: failed ? '' : t('sending…') }),
+          ),
+          failed &&
+            make(
+              'p',
+              {
+                className: 'failure',
+                role: 'alert',
+                textContent: t('Not sent: {0}', t(item.error)),
+              },
+              make('button', {
+                textContent: t('Try again'),
+                onclick: () => {
+                  r.deliver(item);
+                  render();
+                },
+              }),
+              make('button', {
+                textContent: t('Discard'),
+                onclick: () => {
+                  r.discard(item);
+                  render();
+                },
+              }),
+            ),
+        ),
+      );
     },
   };
 }
@@ -714,7 +1065,11 @@ function startPurpose(next) {
   purpose = next;
   const m = next?.edit ?? next?.reply;
   $('purpose').hidden = !m;
-  $('purpose').firstElementChild.textContent = !m ? '' : next.edit ? t('Edit: {0}', m.text) : t('Reply to {0}: {1}', m.from, m.text);
+  $('purpose').firstElementChild.textContent = !m
+    ? ''
+    : next.edit
+      ? t('Edit: {0}', m.text)
+      : t('Reply to {0}: {1}', m.from, m.text);
   if (next?.edit) setText(m.text);
   if (m) $('text').focus();
 }
@@ -731,7 +1086,8 @@ function setText(text) {
 }
 
 function submit() {
-  const text = $('text').value.trim(), r = room();
+  const text = $('text').value.trim(),
+    r = room();
   if (!r || text === '') return;
   if (purpose?.edit) {
     if (text !== purpose.edit.text) change('PATCH', purpose.edit, { text });
@@ -747,7 +1103,10 @@ function submit() {
   typingSent = 0;
 }
 
-$('composer').onsubmit = (e) => { e.preventDefault(); submit(); };
+$('composer').onsubmit = (e) => {
+  e.preventDefault();
+  submit();
+};
 $('text').oninput = () => {
   setText($('text').value);
   if (purpose?.edit) return;
@@ -763,24 +1122,36 @@ $('text').onkeydown = (e) => {
     endPurpose();
   } else if (e.key === 'ArrowUp' && $('text').value === '' && room()) {
     const mine = room().messages.findLast((m) => m.from === me && !m.deleted);
-    if (mine) { e.preventDefault(); startPurpose({ edit: mine }); }
+    if (mine) {
+      e.preventDefault();
+      startPurpose({ edit: mine });
+    }
   }
 };
 $('purpose-end').onclick = endPurpose;
 $('log').onscroll = () => {
-  if (atEnd()) { $('jump').hidden = true; markRead(); }
+  if (atEnd()) {
+    $('jump').hidden = true;
+    markRead();
+  }
   if ($('log').scrollTop < 150 && room()?.floor && !room().loadError && !target) loadOlder(room());
 };
-$('log').onkeydown = (e) => { // the arrows go through the messages; Tab then reaches what can be done with one
-  if (e.key !== 'ArrowUp' && e.key !== 'ArrowDown' || e.target.closest('button')) return;
+$('log').onkeydown = (e) => {
+  // the arrows go through the messages; Tab then reaches what can be done with one
+  if ((e.key !== 'ArrowUp' && e.key !== 'ArrowDown') || e.target.closest('button')) return;
   const all = [...$('messages').querySelectorAll('.message')];
   const at = all.indexOf(document.activeElement);
   const next = all[at < 0 ? all.length - 1 : at + (e.key === 'ArrowUp' ? -1 : 1)];
-  if (next) { e.preventDefault(); next.focus(); }
+  if (next) {
+    e.preventDefault();
+    next.focus();
+  }
 };
 $('older').onclick = () => room() && loadOlder(room());
 $('jump').onclick = toEnd;
-$('back').onclick = () => { location.hash = hashOf(''); };
+$('back').onclick = () => {
+  location.hash = hashOf('');
+};
 $('more-rooms').onclick = () => loadRooms(roomsNext).catch(showError);
 $('leave-session').onclick = () => {
   sessionStorage.removeItem('user');
@@ -788,16 +1159,22 @@ $('leave-session').onclick = () => {
   location.hash = '';
   location.reload();
 };
-$('join').onclick = () => request('POST', pathOf('rooms', current, 'members'), { user: me }).then(openRoom, showError);
+$('join').onclick = () =>
+  request('POST', pathOf('rooms', current, 'members'), { user: me }).then(openRoom, showError);
 
 // ---- Dialogs -------------------------------------------------------------------------------------------------------
 
 for (const dialog of document.querySelectorAll('dialog')) {
-  for (const button of dialog.querySelectorAll('[data-close]')) button.onclick = () => dialog.close();
-  dialog.onclick = (e) => { if (e.target === dialog) dialog.close(); };
+  for (const button of dialog.querySelectorAll('[data-close]'))
+    button.onclick = () => dialog.close();
+  dialog.onclick = (e) => {
+    if (e.target === dialog) dialog.close();
+  };
 }
 
-const complain = (dialog, error) => { dialog.querySelector('.error').textContent = error ? t(error.message) : ''; };
+const complain = (dialog, error) => {
+  dialog.querySelector('.error').textContent = error ? t(error.message) : '';
+};
 
 let createKey = '';
 $('new-room-button').onclick = () => {
@@ -813,14 +1190,17 @@ function describeKind() {
   complain($('new-room'));
   $('room-name-label').hidden = kind === 'direct';
   $('room-members').required = kind === 'direct';
-  $('members-hint').textContent = kind === 'direct' ? t('One name.') : t('Names, with commas between. More can come later.');
+  $('members-hint').textContent =
+    kind === 'direct' ? t('One name.') : t('Names, with commas between. More can come later.');
 }
 $('new-room').oninput = describeKind;
 
 $('new-room').querySelector('form').onsubmit = async (e) => {
   e.preventDefault();
   const kind = $('new-room').querySelector(':checked').value;
-  const members = $('room-members').value.split(/[\s,]+/).filter(Boolean);
+  const members = $('room-members')
+    .value.split(/[\s,]+/)
+    .filter(Boolean);
   const name = kind === 'direct' ? undefined : $('room-name').value.trim() || undefined;
   try {
     const made = await request('POST', 'rooms', { kind, name, members }, createKey);
@@ -845,9 +1225,10 @@ $('info').onclick = () => {
 function renderInfo() {
   const r = room();
   if (!r) return $('room-info').close();
-  const owner = r.owner === me, partner = partnerIn(r);
+  const owner = r.owner === me,
+    partner = partnerIn(r);
   $('room-info-title').textContent = titleOf(r);
-  $('rename').hidden = r.kind === 'direct' || r.kind === 'channel' && !owner;
+  $('rename').hidden = r.kind === 'direct' || (r.kind === 'channel' && !owner);
   $('add-member').hidden = $('rename').hidden;
   $('link-hint').hidden = r.kind !== 'channel';
   $('link').textContent = new URL('#room=' + r.id, location);
@@ -856,22 +1237,50 @@ function renderInfo() {
   $('block').hidden = partner === undefined || partner === me;
   $('block').textContent = t(blocked.has(partner) ? 'Unblock {0}' : 'Block {0}', partner);
   $('members-title').textContent = membersOf(r);
-  arrange($('members'), r.members.map((name) => {
-    const here = name === me || chat.online.has(name);
-    return {
-      key: name, state: `${here} ${owner}`,
-      build: () => make('li', {}, avatar(name, { small: true, here }),
-        make('span', { textContent: name }, make('small', { textContent: [name === me && t('you'), name === r.owner && r.kind !== 'direct' && t('owner')].filter(Boolean).join(', ') })),
-        owner && name !== me && r.kind !== 'direct' && sureButton(t('Remove'), () => inRoom('DELETE', ['members', name]))),
-    };
-  }));
+  arrange(
+    $('members'),
+    r.members.map((name) => {
+      const here = name === me || chat.online.has(name);
+      return {
+        key: name,
+        state: `${here} ${owner}`,
+        build: () =>
+          make(
+            'li',
+            {},
+            avatar(name, { small: true, here }),
+            make(
+              'span',
+              { textContent: name },
+              make('small', {
+                textContent: [
+                  name === me && t('you'),
+                  name === r.owner && r.kind !== 'direct' && t('owner'),
+                ]
+                  .filter(Boolean)
+                  .join(', '),
+              }),
+            ),
+            owner &&
+              name !== me &&
+              r.kind !== 'direct' &&
+              sureButton(t('Remove'), () => inRoom('DELETE', ['members', name])),
+          ),
+      };
+    }),
+  );
 }
 
 // inRoom does something to the open room and fetches it again.
 async function inRoom(method, path, body) {
   const id = current;
   try {
-    await request(method, pathOf('rooms', id, ...path), body, method === 'POST' ? newKey() : undefined);
+    await request(
+      method,
+      pathOf('rooms', id, ...path),
+      body,
+      method === 'POST' ? newKey() : undefined,
+    );
     complain($('room-info'));
     await refresh(id);
     return true;
@@ -880,13 +1289,17 @@ async function inRoom(method, path, body) {
   }
 }
 
-$('rename').onsubmit = (e) => { e.preventDefault(); inRoom('PATCH', [], { name: $('rename-name').value.trim() }); };
+$('rename').onsubmit = (e) => {
+  e.preventDefault();
+  inRoom('PATCH', [], { name: $('rename-name').value.trim() });
+};
 $('add-member').onsubmit = async (e) => {
   e.preventDefault();
-  if (await inRoom('POST', ['members'], { user: $('add-name').value.trim() })) $('add-name').value = '';
+  if (await inRoom('POST', ['members'], { user: $('add-name').value.trim() }))
+    $('add-name').value = '';
 };
 const leaveButton = sureButton(t('Leave this room'), async () => {
-  if (!await inRoom('DELETE', ['members', me])) return;
+  if (!(await inRoom('DELETE', ['members', me]))) return;
   $('room-info').close();
   location.hash = hashOf('');
 });
@@ -903,22 +1316,37 @@ async function trying(dialog, action) {
   render();
 }
 
-$('block').onclick = () => trying($('room-info'), () => block(partnerIn(room()), !blocked.has(partnerIn(room()))));
-$('muted').onchange = () => trying($('room-info'), () => configure(room(), { muted: $('muted').checked }));
-$('archive').onchange = () => trying($('room-info'), () => configure(room(), { archived: $('archive').checked }));
-$('hide').onclick = () => trying($('room-info'), async () => {
-  await configure(room(), { hidden: true });
-  $('room-info').close();
-  go('');
-});
+$('block').onclick = () =>
+  trying($('room-info'), () => block(partnerIn(room()), !blocked.has(partnerIn(room()))));
+$('muted').onchange = () =>
+  trying($('room-info'), () => configure(room(), { muted: $('muted').checked }));
+$('archive').onchange = () =>
+  trying($('room-info'), () => configure(room(), { archived: $('archive').checked }));
+$('hide').onclick = () =>
+  trying($('room-info'), async () => {
+    await configure(room(), { hidden: true });
+    $('room-info').close();
+    go('');
+  });
 
 $('request').append(
-  make('button', { id: 'accept', className: 'main-button', textContent: t('Accept'), onclick: () => {
-    const r = room();
-    request('POST', pathOf('rooms', r.id, 'accept')).then(() => { touch(r.id); r.request = false; render(); markRead(); }, showError);
-    $('text').focus();
-  } }),
-  sureButton(t('Block'), () => block(strangerIn(room()), true).catch(showError)));
+  make('button', {
+    id: 'accept',
+    className: 'main-button',
+    textContent: t('Accept'),
+    onclick: () => {
+      const r = room();
+      request('POST', pathOf('rooms', r.id, 'accept')).then(() => {
+        touch(r.id);
+        r.request = false;
+        render();
+        markRead();
+      }, showError);
+      $('text').focus();
+    },
+  }),
+  sureButton(t('Block'), () => block(strangerIn(room()), true).catch(showError)),
+);
 
 $('settings-button').onclick = () => {
   complain($('settings'));
@@ -932,10 +1360,26 @@ $('settings-button').onclick = () => {
 
 function renderSettings() {
   $('none-blocked').hidden = blocked.size > 0;
-  arrange($('blocked'), [...blocked].sort().map((name) => ({
-    key: name, state: '', build: () => make('li', {}, avatar(name, { small: true }), make('span', { textContent: name }),
-      make('button', { className: 'line-button', textContent: t('Unblock'), ariaLabel: t('Unblock {0}', name), onclick: () => trying($('settings'), () => block(name, false)) })),
-  })));
+  arrange(
+    $('blocked'),
+    [...blocked].sort().map((name) => ({
+      key: name,
+      state: '',
+      build: () =>
+        make(
+          'li',
+          {},
+          avatar(name, { small: true }),
+          make('span', { textContent: name }),
+          make('button', {
+            className: 'line-button',
+            textContent: t('Unblock'),
+            ariaLabel: t('Unblock {0}', name),
+            onclick: () => trying($('settings'), () => block(name, false)),
+          }),
+        ),
+    })),
+  );
 }
 
 // ---- Web Push: the browser tells of messages while the page is closed ----------------------------------------------
@@ -944,7 +1388,8 @@ const canPush = 'serviceWorker' in navigator && 'PushManager' in window; // brow
 
 async function subscribe() {
   // First of all, as some browsers ask their user only right after he has pressed something.
-  if (await Notification.requestPermission() !== 'granted') throw new Error('The browser does not let this page notify you. Its settings can change that.');
+  if ((await Notification.requestPermission()) !== 'granted')
+    throw new Error('The browser does not let this page notify you. Its settings can change that.');
   await chat.enablePush();
 }
 
@@ -961,7 +1406,8 @@ if (canPush) navigator.serviceWorker.addEventListener('message', ({ data }) => g
 
 let found = []; // messages, the newest first
 let foundNext; // cursor; undefined at the end
-let findTimer = 0, findings = 0; // counts what was looked for: an answer to older words is dropped
+let findTimer = 0,
+  findings = 0; // counts what was looked for: an answer to older words is dropped
 
 function find() {
   clearTimeout(findTimer);
@@ -977,11 +1423,15 @@ function find() {
 
 // findMore goes on until there is something to show: one answer looks through a part of the history alone.
 async function findMore(words) {
-  const turn = findings, enough = found.length + foundMin;
+  const turn = findings,
+    enough = found.length + foundMin;
   try {
     while (foundNext !== undefined && found.length < enough) {
       $('found-count').textContent = t('Searching…');
-      const page = await request('GET', 'messages?' + new URLSearchParams({ q: words, ...foundNext && { cursor: foundNext } }));
+      const page = await request(
+        'GET',
+        'messages?' + new URLSearchParams({ q: words, ...(foundNext && { cursor: foundNext }) }),
+      );
       if (turn !== findings) return;
       found.push(...page.items);
       foundNext = page.next;
@@ -994,28 +1444,51 @@ async function findMore(words) {
 
 function renderFound() {
   const count = found.length;
-  $('found-count').textContent = count ? t(count === 1 ? '{0} message' : '{0} messages', foundNext === undefined ? count : count + '+') : t('Nothing found.');
+  $('found-count').textContent = count
+    ? t(count === 1 ? '{0} message' : '{0} messages', foundNext === undefined ? count : count + '+')
+    : t('Nothing found.');
   $('more-found').hidden = !foundNext || !count;
-  arrange($('found').querySelector('ul'), found.map((m) => ({
-    key: m.id, state: '', build: () => {
-      const r = rooms.get(m.room);
-      return make('li', {}, make('a', { href: hashOf(m.room, m.id) }, avatar(m.from), make('span', { className: 'room-name', textContent: r ? titleOf(r) : m.from }),
-        make('time', { textContent: timeOf(m.at), dateTime: m.at }),
-        make('span', { className: 'preview', textContent: m.from === me ? t('You: {0}', m.text) : m.text })));
-    },
-  })));
+  arrange(
+    $('found').querySelector('ul'),
+    found.map((m) => ({
+      key: m.id,
+      state: '',
+      build: () => {
+        const r = rooms.get(m.room);
+        return make(
+          'li',
+          {},
+          make(
+            'a',
+            { href: hashOf(m.room, m.id) },
+            avatar(m.from),
+            make('span', { className: 'room-name', textContent: r ? titleOf(r) : m.from }),
+            make('time', { textContent: timeOf(m.at), dateTime: m.at }),
+            make('span', {
+              className: 'preview',
+              textContent: m.from === me ? t('You: {0}', m.text) : m.text,
+            }),
+          ),
+        );
+      },
+    })),
+  );
 }
 
 $('words').oninput = () => {
   clearTimeout(findTimer);
   findTimer = setTimeout(find, $('words').value ? findDelay : 0);
 };
-$('search').onsubmit = (e) => { e.preventDefault(); find(); };
+$('search').onsubmit = (e) => {
+  e.preventDefault();
+  find();
+};
 $('more-found').onclick = () => findMore($('words').value.trim());
 
 // ---- Start: #user=minji&room=…&message=… says who and where --------------------------------------------------------
 
-const hashOf = (id, message) => '#' + new URLSearchParams({ user: me, ...id && { room: id }, ...message && { message } });
+const hashOf = (id, message) =>
+  '#' + new URLSearchParams({ user: me, ...(id && { room: id }), ...(message && { message }) });
 
 function navigate() {
   const wanted = new URLSearchParams(location.hash.slice(1));
@@ -1047,11 +1520,16 @@ function begin(user) {
   render();
 }
 
-$('sign-in').querySelector('form').onsubmit = (e) => { e.preventDefault(); begin($('name').value); };
+$('sign-in').querySelector('form').onsubmit = (e) => {
+  e.preventDefault();
+  begin($('name').value);
+};
 addEventListener('hashchange', navigate);
 addEventListener('online', () => chat?.wake());
 addEventListener('pagehide', () => chat?.stop()); // the browser may keep a page that one left, but nobody is there
-addEventListener('pageshow', (e) => { if (e.persisted) chat?.start(); });
+addEventListener('pageshow', (e) => {
+  if (e.persisted) chat?.start();
+});
 document.addEventListener('visibilitychange', () => {
   if (document.visibilityState === 'visible') markRead();
 });
@@ -1064,11 +1542,16 @@ function logIn() {
 // Behind a gateway its session says who it is, and without one it asks to log in; in open development mode anybody says a name.
 async function start() {
   ({ Chat, newKey } = await import('./client.js'));
-  const answer = await fetch('whoami', { cache: 'no-store', signal: AbortSignal.timeout(15_000) }).catch(() => null);
+  const answer = await fetch('whoami', {
+    cache: 'no-store',
+    signal: AbortSignal.timeout(15_000),
+  }).catch(() => null);
   const who = answer?.ok ? await answer.json().catch(() => null) : null;
   if (answer?.status === 401) {
     if (location.pathname !== '/') return logIn();
-    $('name-hint').textContent = t('This service wants a token: come through the gateway, and log in there.');
+    $('name-hint').textContent = t(
+      'This service wants a token: come through the gateway, and log in there.',
+    );
   }
   if (who && !who.open) {
     signedIn = who.user;

@@ -4,27 +4,99 @@
 const locale = navigator.language || 'en';
 const ko = /^ko\b/i.test(locale);
 const words = {
-  startPage: ['Start page', '첫 화면'], query: ['What to look for', '찾을 내용'], queryHint: ['What to look for, such as level:error "connection refused"', '찾을 내용, 예: level:error "connection refused"'], how: ['How to ask', '찾는 방법'], suggestions: ['Suggestions', '추천'],
-  time: ['Time', '시간'], search: ['Search', '찾기'], live: ['Live', '실시간'], liveHint: ['Show lines as they come', '들어오는 줄을 바로 보기'], from: ['From', '시작'], to: ['To', '끝'], show: ['Show', '보기'],
-  overTime: ['Lines over time', '시간별 줄 수'], chart: ['Lines over time. Arrow keys choose a time, with Shift a range; Enter looks closer.', '시간별 줄 수. 화살표 키로 시간을, Shift와 함께 범위를 골라요. Enter로 자세히 봐요.'], wider: ['Zoom out', '넓게 보기'], fields: ['Fields', '필드'], newestFirst: ['Lines, newest first', '줄, 최신순'],
-  keys: ['Upper and lower case are one. </> goes to the query, <j> and <k> go through the lines, <Enter> opens one. Drag over the chart to look closer.', '대문자와 소문자를 가리지 않아요. </> 키로 검색창에 가고, <j>와 <k>로 줄을 옮겨 다니고, <Enter>로 열어요. 차트를 끌면 자세히 볼 수 있어요.'],
-  minutes15: ['Last 15 minutes', '최근 15분'], hour: ['Last hour', '최근 1시간'], hours24: ['Last 24 hours', '최근 24시간'], days7: ['Last 7 days', '최근 7일'], days30: ['Last 30 days', '최근 30일'], allTime: ['All time', '모든 시간'], otherTimes: ['Other times…', '다른 시간…'],
-  line: ['{0} line', '{0}줄'], lines: ['{0} lines', '{0}줄'], today: ['today', '오늘'], beginning: ['the beginning', '처음'], now: ['now', '지금'], kept: ['{0} kept', '{0} 보관 중'],
-  needToken: ['This service wants a token: come through the gateway, and log in there.', '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.'], answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
-  older: ['Older lines come as you scroll.', '아래로 내리면 더 오래된 줄이 나와요.'], everything: ['That is everything.', '이게 전부예요.'], allReadable: ['That is all that could be read.', '읽을 수 있는 것은 이게 전부예요.'],
-  unreadable: ['A part of the store could not be read, so lines may be missing:', '저장소의 일부를 읽지 못해 빠진 줄이 있을 수 있어요:'], noTime: ['There was no time to look at everything, so lines may be missing. A shorter range of time is faster.', '시간이 모자라 다 살펴보지 못했어요. 시간 범위를 줄이면 더 빨라요.'],
-  again: ['Try again', '다시 하기'], noLines: ['There are no lines yet. Send one, and press Live:', '아직 줄이 없어요. 하나 보내고 “실시간”을 눌러 보세요:'], nothing: ['Nothing found. This looked for {0}.', '찾은 것이 없어요. 이렇게 찾았어요: {0}'],
-  newest: ['The newest such line is from {0}.', '이런 줄은 {0}에 마지막으로 있었어요.'], thatTime: ['Show that time', '그때 보기'], nearest: ['The nearest question that finds something:', '무언가 찾을 수 있는 가장 비슷한 검색:'],
-  only: ['only', '이것만'], not: ['not', '빼기'], onlyValue: ['Only lines with this value', '이 값이 있는 줄만'], withoutValue: ['Without lines with this value', '이 값이 있는 줄 빼고'], around: ['What happened around it', '앞뒤로 있었던 일'], copy: ['Copy the line', '줄 복사하기'], copied: ['Copied', '복사했어요'], trace: ['All lines of this trace', '이 추적의 모든 줄'],
-  came: ['{0} came ↑', '새로 {0} ↑'], gap: ['More lines came here than could be shown. Search again to see them.', '여기에 다 보여 주지 못한 줄이 있어요. 다시 찾으면 볼 수 있어요.'], took: ['in {0} ms', '{0}ms 걸림'], other: ['other', '기타'], errors: ['{0} of errors', '오류 {0}줄'],
-  noneHas: ['No such line has it.', '이 필드가 있는 줄이 없어요.'], tryIt: ['Try it', '해 보기'], fires: [' fires since {0}', ' 알림: {0}부터'],
+  startPage: ['Start page', '첫 화면'],
+  query: ['What to look for', '찾을 내용'],
+  queryHint: [
+    'What to look for, such as level:error "connection refused"',
+    '찾을 내용, 예: level:error "connection refused"',
+  ],
+  how: ['How to ask', '찾는 방법'],
+  suggestions: ['Suggestions', '추천'],
+  time: ['Time', '시간'],
+  search: ['Search', '찾기'],
+  live: ['Live', '실시간'],
+  liveHint: ['Show lines as they come', '들어오는 줄을 바로 보기'],
+  from: ['From', '시작'],
+  to: ['To', '끝'],
+  show: ['Show', '보기'],
+  overTime: ['Lines over time', '시간별 줄 수'],
+  chart: [
+    'Lines over time. Arrow keys choose a time, with Shift a range; Enter looks closer.',
+    '시간별 줄 수. 화살표 키로 시간을, Shift와 함께 범위를 골라요. Enter로 자세히 봐요.',
+  ],
+  wider: ['Zoom out', '넓게 보기'],
+  fields: ['Fields', '필드'],
+  newestFirst: ['Lines, newest first', '줄, 최신순'],
+  keys: [
+    'Upper and lower case are one. </> goes to the query, <j> and <k> go through the lines, <Enter> opens one. Drag over the chart to look closer.',
+    '대문자와 소문자를 가리지 않아요. </> 키로 검색창에 가고, <j>와 <k>로 줄을 옮겨 다니고, <Enter>로 열어요. 차트를 끌면 자세히 볼 수 있어요.',
+  ],
+  minutes15: ['Last 15 minutes', '최근 15분'],
+  hour: ['Last hour', '최근 1시간'],
+  hours24: ['Last 24 hours', '최근 24시간'],
+  days7: ['Last 7 days', '최근 7일'],
+  days30: ['Last 30 days', '최근 30일'],
+  allTime: ['All time', '모든 시간'],
+  otherTimes: ['Other times…', '다른 시간…'],
+  line: ['{0} line', '{0}줄'],
+  lines: ['{0} lines', '{0}줄'],
+  today: ['today', '오늘'],
+  beginning: ['the beginning', '처음'],
+  now: ['now', '지금'],
+  kept: ['{0} kept', '{0} 보관 중'],
+  needToken: [
+    'This service wants a token: come through the gateway, and log in there.',
+    '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.',
+  ],
+  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
+  older: ['Older lines come as you scroll.', '아래로 내리면 더 오래된 줄이 나와요.'],
+  everything: ['That is everything.', '이게 전부예요.'],
+  allReadable: ['That is all that could be read.', '읽을 수 있는 것은 이게 전부예요.'],
+  unreadable: [
+    'A part of the store could not be read, so lines may be missing:',
+    '저장소의 일부를 읽지 못해 빠진 줄이 있을 수 있어요:',
+  ],
+  noTime: [
+    'There was no time to look at everything, so lines may be missing. A shorter range of time is faster.',
+    '시간이 모자라 다 살펴보지 못했어요. 시간 범위를 줄이면 더 빨라요.',
+  ],
+  again: ['Try again', '다시 하기'],
+  noLines: [
+    'There are no lines yet. Send one, and press Live:',
+    '아직 줄이 없어요. 하나 보내고 “실시간”을 눌러 보세요:',
+  ],
+  nothing: ['Nothing found. This looked for {0}.', '찾은 것이 없어요. 이렇게 찾았어요: {0}'],
+  newest: ['The newest such line is from {0}.', '이런 줄은 {0}에 마지막으로 있었어요.'],
+  thatTime: ['Show that time', '그때 보기'],
+  nearest: ['The nearest question that finds something:', '무언가 찾을 수 있는 가장 비슷한 검색:'],
+  only: ['only', '이것만'],
+  not: ['not', '빼기'],
+  onlyValue: ['Only lines with this value', '이 값이 있는 줄만'],
+  withoutValue: ['Without lines with this value', '이 값이 있는 줄 빼고'],
+  around: ['What happened around it', '앞뒤로 있었던 일'],
+  copy: ['Copy the line', '줄 복사하기'],
+  copied: ['Copied', '복사했어요'],
+  trace: ['All lines of this trace', '이 추적의 모든 줄'],
+  came: ['{0} came ↑', '새로 {0} ↑'],
+  gap: [
+    'More lines came here than could be shown. Search again to see them.',
+    '여기에 다 보여 주지 못한 줄이 있어요. 다시 찾으면 볼 수 있어요.',
+  ],
+  took: ['in {0} ms', '{0}ms 걸림'],
+  other: ['other', '기타'],
+  errors: ['{0} of errors', '오류 {0}줄'],
+  noneHas: ['No such line has it.', '이 필드가 있는 줄이 없어요.'],
+  tryIt: ['Try it', '해 보기'],
+  fires: [' fires since {0}', ' 알림: {0}부터'],
 };
 const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
 document.documentElement.lang = ko ? 'ko' : 'en';
 for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-label]')) node.ariaLabel = t(node.dataset.label);
+for (const node of document.querySelectorAll('[data-label]'))
+  node.ariaLabel = t(node.dataset.label);
 for (const node of document.querySelectorAll('[data-title]')) node.title = t(node.dataset.title);
-for (const node of document.querySelectorAll('[data-hint]')) node.placeholder = t(node.dataset.hint);
+for (const node of document.querySelectorAll('[data-hint]'))
+  node.placeholder = t(node.dataset.hint);
 
 const pageSize = 100; // lines fetched at once
 const liveMax = 1_000; // lines on the page while more come live; older ones are fetched again on the way down
@@ -38,11 +110,47 @@ const valuesMax = 12; // of a field, in a list
 const valueMax = 300; // characters of one in a query
 const endNear = 800; // px below the window from which older lines are fetched
 
-const second = 1_000, minute = 60 * second, hour = 60 * minute, day = 24 * hour;
+const second = 1_000,
+  minute = 60 * second,
+  hour = 60 * minute,
+  day = 24 * hour;
 const units = { ms: 1, s: second, m: minute, h: hour, d: day, w: 7 * day };
-const steps = [1, 5, 20, 100, 500, second, 2 * second, 5 * second, 10 * second, 30 * second, minute, 2 * minute, 5 * minute, 10 * minute, 15 * minute, 30 * minute,
-  hour, 2 * hour, 6 * hour, 12 * hour, day, 2 * day, 7 * day, 28 * day, 91 * day, 364 * day];
-const ranges = { '-15m': t('minutes15'), '-1h': t('hour'), '-24h': t('hours24'), '-7d': t('days7'), '-30d': t('days30'), '': t('allTime') };
+const steps = [
+  1,
+  5,
+  20,
+  100,
+  500,
+  second,
+  2 * second,
+  5 * second,
+  10 * second,
+  30 * second,
+  minute,
+  2 * minute,
+  5 * minute,
+  10 * minute,
+  15 * minute,
+  30 * minute,
+  hour,
+  2 * hour,
+  6 * hour,
+  12 * hour,
+  day,
+  2 * day,
+  7 * day,
+  28 * day,
+  91 * day,
+  364 * day,
+];
+const ranges = {
+  '-15m': t('minutes15'),
+  '-1h': t('hour'),
+  '-24h': t('hours24'),
+  '-7d': t('days7'),
+  '-30d': t('days30'),
+  '': t('allTime'),
+};
 
 let asked = { q: '', from: '-1h', to: '' }; // as the address has it: times are as the API takes them, '' is open
 let running = new AbortController(); // of the present search
@@ -68,21 +176,38 @@ const now = () => Date.now() + skew;
 
 // get answers a text, or throws an error with what the problem says.
 async function get(path, parameters, signal) {
-  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== '' && value !== undefined));
-  const answer = await fetch(query.size ? `${path}?${query}` : path, { cache: 'no-store', signal: AbortSignal.any([signal, AbortSignal.timeout(answerMax)]) });
+  const query = new URLSearchParams(
+    Object.entries(parameters).filter(([, value]) => value !== '' && value !== undefined),
+  );
+  const answer = await fetch(query.size ? `${path}?${query}` : path, {
+    cache: 'no-store',
+    signal: AbortSignal.any([signal, AbortSignal.timeout(answerMax)]),
+  });
   skew = Math.round((Date.parse(answer.headers.get('Date')) - Date.now()) / skewMin) * skewMin || 0;
   if (answer.ok) return answer.text();
-  if (answer.status === 401 && location.pathname !== '/') location.assign('../?next=' + encodeURIComponent(location.pathname + location.search)); // to log in
+  if (answer.status === 401 && location.pathname !== '/')
+    location.assign('../?next=' + encodeURIComponent(location.pathname + location.search)); // to log in
   const problem = await answer.json().catch(() => ({}));
-  throw new Error(answer.status === 401 ? t('needToken')
-    : problem.detail || problem.title || t('answered', answer.status));
+  throw new Error(
+    answer.status === 401
+      ? t('needToken')
+      : problem.detail || problem.title || t('answered', answer.status),
+  );
 }
 
 // Exact is a number that JavaScript would round or write in another way than it stands in its line.
-class Exact { constructor(text) { this.text = text; } }
-const exactly = (_, value, context) => typeof value === 'number' && context && context.source !== String(value) ? new Exact(context.source) : value;
+class Exact {
+  constructor(text) {
+    this.text = text;
+  }
+}
+const exactly = (_, value, context) =>
+  typeof value === 'number' && context && context.source !== String(value)
+    ? new Exact(context.source)
+    : value;
 
-const aggregate = async (parameters, signal) => JSON.parse(await get('aggregate', parameters, signal), exactly);
+const aggregate = async (parameters, signal) =>
+  JSON.parse(await get('aggregate', parameters, signal), exactly);
 
 // itemOf reads a line with its time and id. The line comes last, so it can be had as it is, too.
 function itemOf(text) {
@@ -100,10 +225,22 @@ async function find(parameters, signal) {
 
 // ---- The query language --------------------------------------------------------------------------------------------
 
-const quote = (text) => '"' + text.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n').replaceAll('\r', '\\r').replaceAll('\t', '\\t') + '"';
+const quote = (text) =>
+  '"' +
+  text
+    .replace(/[\\"]/g, '\\$&')
+    .replaceAll('\n', '\\n')
+    .replaceAll('\r', '\\r')
+    .replaceAll('\t', '\\t') +
+  '"';
 const isWord = (text) => /^[\p{L}\p{M}\p{N}_]+$/u.test(text) && !/^(AND|OR|NOT|TO|IN)$/.test(text);
-const nameOf = (path) => path.split(/[.@/-]/).every((part, i) => isWord(part) || part === '' && i === 0 && path[0] === '@') ? path : quote(path);
-const textOf = (value) => value instanceof Exact ? value.text : String(value);
+const nameOf = (path) =>
+  path
+    .split(/[.@/-]/)
+    .every((part, i) => isWord(part) || (part === '' && i === 0 && path[0] === '@'))
+    ? path
+    : quote(path);
+const textOf = (value) => (value instanceof Exact ? value.text : String(value));
 
 // termOf is the term for a value of a field: its word if it is one, or else the whole, or of a long one how it begins.
 function termOf(path, value) {
@@ -122,25 +259,46 @@ function narrow(term, without = false) {
 
 // wordsOf is what finds the words in a line that a query looks for in any field, or null.
 function wordsOf(q) {
-  const terms = [...q.matchAll(/(?<![^\s(])(?<!NOT\s+)(?:"((?:[^"\\]|\\.)+)"|([^\s"()~<>=*-][^\s"()*]*))/gu)].filter(([, , text]) => !text || !fields.some((f) => text.startsWith(f.path + ':')))
+  const terms = [
+    ...q.matchAll(/(?<![^\s(])(?<!NOT\s+)(?:"((?:[^"\\]|\\.)+)"|([^\s"()~<>=*-][^\s"()*]*))/gu),
+  ]
+    .filter(([, , text]) => !text || !fields.some((f) => text.startsWith(f.path + ':')))
     .map(([, phrase, text]) => phrase ?? text);
-  const patterns = terms.filter((term) => !/^(AND|OR|NOT)$/.test(term)).map((term) => term.match(/[\p{L}\p{M}\p{N}_]+/gu)?.join('[^\\p{L}\\p{M}\\p{N}_]+'))
-    .filter(Boolean).map((pattern) => /\p{Script=Hangul}$/u.test(pattern) ? pattern : pattern + '(?![\\p{L}\\p{M}\\p{N}_])');
-  return patterns.length ? new RegExp(`(?<![\\p{L}\\p{M}\\p{N}_])(${patterns.join('|')})`, 'giu') : null;
+  const patterns = terms
+    .filter((term) => !/^(AND|OR|NOT)$/.test(term))
+    .map((term) => term.match(/[\p{L}\p{M}\p{N}_]+/gu)?.join('[^\\p{L}\\p{M}\\p{N}_]+'))
+    .filter(Boolean)
+    .map((pattern) =>
+      /\p{Script=Hangul}$/u.test(pattern) ? pattern : pattern + '(?![\\p{L}\\p{M}\\p{N}_])',
+    );
+  return patterns.length
+    ? new RegExp(`(?<![\\p{L}\\p{M}\\p{N}_])(${patterns.join('|')})`, 'giu')
+    : null;
 }
 
 let wanted = null; // the wordsOf the present query
-const lit = (text) => wanted ? text.split(wanted).map((part, i) => i % 2 ? make('mark', { textContent: part }) : part) : [text];
+const lit = (text) =>
+  wanted
+    ? text.split(wanted).map((part, i) => (i % 2 ? make('mark', { textContent: part }) : part))
+    : [text];
 
 // cellsOf lists what a line says as [path, value], an array's elements under its own path.
 function cellsOf(value, path = '', cells = []) {
-  if (value === null || typeof value !== 'object' || value instanceof Exact) cells.push([path, value]);
-  else for (const [key, inside] of Object.entries(value)) cellsOf(inside, Array.isArray(value) ? path : path ? `${path}.${key}` : key, cells);
+  if (value === null || typeof value !== 'object' || value instanceof Exact)
+    cells.push([path, value]);
+  else
+    for (const [key, inside] of Object.entries(value))
+      cellsOf(inside, Array.isArray(value) ? path : path ? `${path}.${key}` : key, cells);
   return cells;
 }
 
-const severities = [['error', /^(err|fatal|crit|alert|emerg|panic|severe|[56]0$)/i], ['warn', /^(warn|40$)/i], ['info', /^(info|notice|30$)/i],
-  ['debug', /^(debug|trace|verbose|[12]0$)/i], ['none', /^/]];
+const severities = [
+  ['error', /^(err|fatal|crit|alert|emerg|panic|severe|[56]0$)/i],
+  ['warn', /^(warn|40$)/i],
+  ['info', /^(info|notice|30$)/i],
+  ['debug', /^(debug|trace|verbose|[12]0$)/i],
+  ['none', /^/],
+];
 const severityOf = (level) => severities.find(([, pattern]) => pattern.test(level ?? ''))[0];
 
 // ---- Time ----------------------------------------------------------------------------------------------------------
@@ -148,11 +306,22 @@ const severityOf = (level) => severities.find(([, pattern]) => pattern.test(leve
 // timeOf is a time of the address in ms, or null where only the service knows. It reads what label writes, and what people type: 15m, 22:47.
 function timeOf(text) {
   const relative = /^(?:now)?-?((?:\d+(?:ms|[smhdw]))+)$/.exec(text);
-  if (relative) return [...relative[1].matchAll(/(\d+)(ms|[smhdw])/g)].reduce((at, [, n, unit]) => at - n * units[unit], now());
-  const [, date = '', time = ''] = /^(\d{4}-\d\d-\d\d|\d{1,2} [A-Z][a-z]{2,3}(?: \d{4})?|today|오늘)? ?(\d{1,2}:\d\d(?::\d\d(?:\.\d+)?)?)?$/.exec(text) ?? [];
-  if (date || time) { // of the place where the page is
-    const on = new Date(), year = on.getFullYear();
-    const at = Date.parse(`${!date || /^(today|오늘)$/.test(date) ? on.toDateString() : / [A-Z][a-z]+$/.test(date) ? `${date} ${year}` : date.replaceAll('-', '/')} ${time || '00:00'}`);
+  if (relative)
+    return [...relative[1].matchAll(/(\d+)(ms|[smhdw])/g)].reduce(
+      (at, [, n, unit]) => at - n * units[unit],
+      now(),
+    );
+  const [, date = '', time = ''] =
+    /^(\d{4}-\d\d-\d\d|\d{1,2} [A-Z][a-z]{2,3}(?: \d{4})?|today|오늘)? ?(\d{1,2}:\d\d(?::\d\d(?:\.\d+)?)?)?$/.exec(
+      text,
+    ) ?? [];
+  if (date || time) {
+    // of the place where the page is
+    const on = new Date(),
+      year = on.getFullYear();
+    const at = Date.parse(
+      `${!date || /^(today|오늘)$/.test(date) ? on.toDateString() : / [A-Z][a-z]+$/.test(date) ? `${date} ${year}` : date.replaceAll('-', '/')} ${time || '00:00'}`,
+    );
     return date || at <= now() ? at : at - day;
   }
   const at = /^\d{4}-/.test(text) ? Date.parse(text) : NaN;
@@ -160,23 +329,39 @@ function timeOf(text) {
 }
 
 const iso = (ms) => new Date(ms).toISOString();
-const years = ko ? new Intl.DateTimeFormat('sv', { dateStyle: 'short' }) : new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' }); // as timeOf reads it: 2026-01-31, or 31 Jan 2026
+const years = ko
+  ? new Intl.DateTimeFormat('sv', { dateStyle: 'short' })
+  : new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' }); // as timeOf reads it: 2026-01-31, or 31 Jan 2026
 const calendar = ko ? years : new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
-const clock = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit', fractionalSecondDigits: 3 });
+const clock = new Intl.DateTimeFormat('en-GB', {
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+  fractionalSecondDigits: 3,
+});
 
 // label says a time as precisely as steps of that many ms need, with the day unless it is today.
 function label(ms, step) {
-  const today = new Date(), at = new Date(ms);
-  const date = at.toDateString() === today.toDateString() ? '' : (at.getFullYear() === today.getFullYear() ? calendar : years).format(at);
+  const today = new Date(),
+    at = new Date(ms);
+  const date =
+    at.toDateString() === today.toDateString()
+      ? ''
+      : (at.getFullYear() === today.getFullYear() ? calendar : years).format(at);
   if (step >= day) return date || t('today');
   return `${date} ${clock.format(at).slice(0, step >= minute ? 5 : step >= second ? 8 : 12)}`.trim();
 }
 
 function showRange() {
   const known = !asked.to && ranges[asked.from];
-  const [from, to] = [asked.from, asked.to].map((text) => timeOf(text) === null ? text : label(timeOf(text), second));
-  $('range').replaceChildren(...Object.entries(ranges).map(([value, text]) => new Option(text, value)),
-    ...known ? [] : [new Option(`${from || t('beginning')} – ${to || t('now')}`, 'own')], new Option(t('otherTimes'), 'custom'));
+  const [from, to] = [asked.from, asked.to].map((text) =>
+    timeOf(text) === null ? text : label(timeOf(text), second),
+  );
+  $('range').replaceChildren(
+    ...Object.entries(ranges).map(([value, text]) => new Option(text, value)),
+    ...(known ? [] : [new Option(`${from || t('beginning')} – ${to || t('now')}`, 'own')]),
+    new Option(t('otherTimes'), 'custom'),
+  );
   $('range').value = known ? asked.from : 'own';
   $('wider').hidden = Boolean(known);
   $('custom').hidden = true;
@@ -191,7 +376,9 @@ $('range').onchange = () => {
   $('from').focus();
 };
 $('custom-show').onclick = () => {
-  const [from, to] = [$('from'), $('to')].map((input) => input.value && iso(Date.parse(input.value)));
+  const [from, to] = [$('from'), $('to')].map(
+    (input) => input.value && iso(Date.parse(input.value)),
+  );
   ask({ from, to });
 };
 
@@ -200,20 +387,27 @@ $('custom-show').onclick = () => {
 // ask changes what is asked, and the address with it.
 function ask(change) {
   Object.assign(asked, change);
-  const address = '?' + new URLSearchParams({ ...asked.q && { q: asked.q }, from: asked.from, ...asked.to && { to: asked.to } });
+  const address =
+    '?' +
+    new URLSearchParams({
+      ...(asked.q && { q: asked.q }),
+      from: asked.from,
+      ...(asked.to && { to: asked.to }),
+    });
   if (address !== location.search) history.pushState(null, '', address);
   search();
 }
 
 // readAddress takes over what the address asks; a query without a time is about all of it.
 function readAddress() {
-  const address = new URLSearchParams(location.search), q = address.get('q') ?? '';
+  const address = new URLSearchParams(location.search),
+    q = address.get('q') ?? '';
   asked = { q, from: address.get('from') ?? (q ? '' : '-1h'), to: address.get('to') ?? '' };
 }
 
 async function search() {
   running.abort();
-  const { signal } = running = new AbortController();
+  const { signal } = (running = new AbortController());
   $('query').value = asked.q;
   document.title = asked.q ? `${asked.q} · 동네 logs` : '동네 logs';
   showRange();
@@ -225,7 +419,12 @@ async function search() {
     setLive(live && !asked.to);
     if (live) await follow(''); // before the search, so that nothing falls between the two
     const from = timeOf(asked.from);
-    question = { q: asked.q, from: from === null ? asked.from : iso(from), to: timeOf(asked.to) === null ? asked.to : iso(timeOf(asked.to)), limit: pageSize };
+    question = {
+      q: asked.q,
+      from: from === null ? asked.from : iso(from),
+      to: timeOf(asked.to) === null ? asked.to : iso(timeOf(asked.to)),
+      limit: pageSize,
+    };
     const [found] = await Promise.all([find(question, signal), draw(signal)]);
     showError('');
     shown.clear();
@@ -260,13 +459,28 @@ function showPage(found, by) {
   for (const item of fresh) shown.add(item.id);
   $('rows').append(...fresh.map(rowOf));
   showCoverage(found.coverage);
-  $('end').replaceChildren(more ? t('older') : !shown.size ? '' : t(found.coverage.complete ? 'everything' : 'allReadable'));
+  $('end').replaceChildren(
+    more
+      ? t('older')
+      : !shown.size
+        ? ''
+        : t(found.coverage.complete ? 'everything' : 'allReadable'),
+  );
 }
 
 // showCoverage says it when an answer does not rest on everything.
 function showCoverage({ failed, complete }) {
   const what = failed.length ? t('unreadable') : complete ? '' : t('noTime');
-  $('partial').replaceChildren(what, failed.length > 0 && make('ul', {}, ...failed.map((f) => make('li', { textContent: `${f.split}: ${f.reason}` }))) || '');
+  $('partial').replaceChildren(
+    what,
+    (failed.length > 0 &&
+      make(
+        'ul',
+        {},
+        ...failed.map((f) => make('li', { textContent: `${f.split}: ${f.reason}` })),
+      )) ||
+      '',
+  );
 }
 
 // fill fetches lines further down as long as their end is near.
@@ -281,7 +495,11 @@ async function fill() {
       showPage(await find(by, signal), by);
     }
   } catch (error) {
-    if (!signal.aborted) $('end').replaceChildren(make('p', { textContent: error.message }), make('button', { type: 'button', textContent: t('again'), onclick: fill }));
+    if (!signal.aborted)
+      $('end').replaceChildren(
+        make('p', { textContent: error.message }),
+        make('button', { type: 'button', textContent: t('again'), onclick: fill }),
+      );
   }
   filling = false;
 }
@@ -293,18 +511,38 @@ function showNothing(nothing) {
   const near = nothing?.nearest;
   if (!nothing) return;
   if (!asked.q && !near) {
-    $('end').replaceChildren(make('p', {}, t('noLines')),
-      make('code', { textContent: `curl ${new URL('ingest', location)} -d '{"level":"info","msg":"hello"}'` }));
+    $('end').replaceChildren(
+      make('p', {}, t('noLines')),
+      make('code', {
+        textContent: `curl ${new URL('ingest', location)} -d '{"level":"info","msg":"hello"}'`,
+      }),
+    );
     return;
   }
-  const read = asked.q && make('p', {}, t('nothing', nothing.read)), at = near && Date.parse(near.time);
+  const read = asked.q && make('p', {}, t('nothing', nothing.read)),
+    at = near && Date.parse(near.time);
   if (!near) $('end').replaceChildren(read);
   else if (near.q === asked.q) {
-    $('end').replaceChildren(read || '', make('p', {}, t('newest', label(at, second))),
-      make('button', { type: 'button', textContent: t('thatTime'), onclick: () => ask({ from: iso(at - 30 * minute), to: iso(at + minute) }) }));
+    $('end').replaceChildren(
+      read || '',
+      make('p', {}, t('newest', label(at, second))),
+      make('button', {
+        type: 'button',
+        textContent: t('thatTime'),
+        onclick: () => ask({ from: iso(at - 30 * minute), to: iso(at + minute) }),
+      }),
+    );
   } else {
-    $('end').replaceChildren(read, make('p', {}, t('nearest')),
-      make('button', { type: 'button', className: 'code', textContent: near.q, onclick: () => ask({ q: near.q }) }));
+    $('end').replaceChildren(
+      read,
+      make('p', {}, t('nearest')),
+      make('button', {
+        type: 'button',
+        className: 'code',
+        textContent: near.q,
+        onclick: () => ask({ q: near.q }),
+      }),
+    );
   }
 }
 
@@ -317,21 +555,42 @@ const dull = /^(process|pid|host|hostname|_index|(trace|span|request)_?id)$/i; /
 function rowOf(item) {
   const cells = cellsOf(item.line);
   const take = (...paths) => {
-    const i = cells.findIndex(([path, value]) => paths.includes(path) && value !== null && textOf(value) !== '');
+    const i = cells.findIndex(
+      ([path, value]) => paths.includes(path) && value !== null && textOf(value) !== '',
+    );
     return i < 0 ? '' : textOf(cells.splice(i, 1)[0][1]);
   };
   const level = item.level ?? take('level'); // which says the same as the chart and level:error
   if (item.level) take('level', 'severity', 'severity_text', 'log.level', 'lvl', 'levelname');
   const service = take('service', 'service.name', 'app', 'logger');
   const message = take('msg', 'message', 'body', 'log', 'event');
-  const rest = cells.filter(([path]) => !timeFields.includes(path)).sort(([a], [b]) => dull.test(a) - dull.test(b)).slice(0, restMax)
-    .map(([path, value]) => `${path}=${textOf(value)}`).join('  ');
+  const rest = cells
+    .filter(([path]) => !timeFields.includes(path))
+    .sort(([a], [b]) => dull.test(a) - dull.test(b))
+    .slice(0, restMax)
+    .map(([path, value]) => `${path}=${textOf(value)}`)
+    .join('  ');
   const at = Date.parse(item.time);
-  const details = make('details', {}, make('summary', {},
-    make('time', { dateTime: item.time, title: item.time, textContent: label(at, 1) }),
-    make('span', { className: 'level', textContent: level }), make('span', { className: 'service', textContent: service }),
-    make('span', { className: 'said' }, make('span', { className: 'text' }, ...lit(message)), make('span', { className: 'rest' }, ...lit(rest)))));
-  details.ontoggle = () => { if (details.open && !details.querySelector('.all')) details.append(wholeOf(item, at)); };
+  const details = make(
+    'details',
+    {},
+    make(
+      'summary',
+      {},
+      make('time', { dateTime: item.time, title: item.time, textContent: label(at, 1) }),
+      make('span', { className: 'level', textContent: level }),
+      make('span', { className: 'service', textContent: service }),
+      make(
+        'span',
+        { className: 'said' },
+        make('span', { className: 'text' }, ...lit(message)),
+        make('span', { className: 'rest' }, ...lit(rest)),
+      ),
+    ),
+  );
+  details.ontoggle = () => {
+    if (details.open && !details.querySelector('.all')) details.append(wholeOf(item, at));
+  };
   const row = make('li', { className: severityOf(level) + '-level' }, details);
   row.dataset.id = item.id;
   row.dataset.time = item.time;
@@ -340,26 +599,54 @@ function rowOf(item) {
 
 // wholeOf shows all fields of a line, each with what can be asked of its value.
 function wholeOf(item, at) {
-  const fields = cellsOf(item.line).map(([path, value]) => make('li', {}, make('span', { className: 'path', textContent: path }), valueOf(path, value),
-    make('span', {}, askButton(false, path, value), ' ', askButton(true, path, value))));
-  const around = make('button', { type: 'button', textContent: t('around'), onclick: () => ask({ q: '', from: iso(at - 10 * second), to: iso(at + 10 * second) }) });
+  const fields = cellsOf(item.line).map(([path, value]) =>
+    make(
+      'li',
+      {},
+      make('span', { className: 'path', textContent: path }),
+      valueOf(path, value),
+      make('span', {}, askButton(false, path, value), ' ', askButton(true, path, value)),
+    ),
+  );
+  const around = make('button', {
+    type: 'button',
+    textContent: t('around'),
+    onclick: () => ask({ q: '', from: iso(at - 10 * second), to: iso(at + 10 * second) }),
+  });
   const copy = make('button', { type: 'button', textContent: t('copy') });
   copy.onclick = async () => {
     await navigator.clipboard.writeText(item.raw);
     copy.textContent = t('copied');
   };
-  return make('div', { className: 'all' }, make('ul', {}, ...fields), make('div', { className: 'tools' }, around, navigator.clipboard && copy));
+  return make(
+    'div',
+    { className: 'all' },
+    make('ul', {}, ...fields),
+    make('div', { className: 'tools' }, around, navigator.clipboard && copy),
+  );
 }
 
 // valueOf leads from a trace id to all lines of its trace.
 function valueOf(path, value) {
   const text = textOf(value);
-  if (!/trace/i.test(path) || !/^[0-9a-f]{32}$/i.test(text)) return make('span', { className: 'value', textContent: text });
-  return make('a', { className: 'value', textContent: text, title: t('trace'), href: '?' + new URLSearchParams({ q: `${nameOf(path)}:${text}` }) });
+  if (!/trace/i.test(path) || !/^[0-9a-f]{32}$/i.test(text))
+    return make('span', { className: 'value', textContent: text });
+  return make('a', {
+    className: 'value',
+    textContent: text,
+    title: t('trace'),
+    href: '?' + new URLSearchParams({ q: `${nameOf(path)}:${text}` }),
+  });
 }
 
-const askButton = (without, path, value) => make('button', { type: 'button', textContent: t(without ? 'not' : 'only'), title: t(without ? 'withoutValue' : 'onlyValue'),
-  ariaLabel: `${t(without ? 'not' : 'only')} ${path} ${textOf(value)}`, onclick: () => narrow(termOf(path, value), without) });
+const askButton = (without, path, value) =>
+  make('button', {
+    type: 'button',
+    textContent: t(without ? 'not' : 'only'),
+    title: t(without ? 'withoutValue' : 'onlyValue'),
+    ariaLabel: `${t(without ? 'not' : 'only')} ${path} ${textOf(value)}`,
+    onclick: () => narrow(termOf(path, value), without),
+  });
 
 // ---- Live ----------------------------------------------------------------------------------------------------------
 
@@ -389,19 +676,24 @@ $('live').onclick = () => {
 function follow(from) {
   stream?.close();
   if (!from) [held, position, missed] = [[], '', false];
-  const own = stream = new EventSource('tail?' + new URLSearchParams({ q: asked.q, ...from && { last_event_id: from } }));
+  const own = (stream = new EventSource(
+    'tail?' + new URLSearchParams({ q: asked.q, ...(from && { last_event_id: from }) }),
+  ));
   own.onmessage = (event) => {
     position = event.lastEventId;
     held.push(itemOf(event.data));
     if (held.length > heldMax) missed = Boolean(held.shift());
     showing ||= setTimeout(showHeld, 150);
   };
-  own.addEventListener('reset', () => { missed = true; });
+  own.addEventListener('reset', () => {
+    missed = true;
+  });
   return new Promise((done) => {
     own.onopen = done;
     own.onerror = () => {
       done();
-      if (own.readyState === EventSource.CLOSED && own === stream) setTimeout(() => own === stream && follow(position), 3 * second);
+      if (own.readyState === EventSource.CLOSED && own === stream)
+        setTimeout(() => own === stream && follow(position), 3 * second);
     };
   });
 }
@@ -410,7 +702,11 @@ function follow(from) {
 function showHeld(now = false) {
   clearTimeout(showing);
   showing = 0;
-  const reading = !now && ($('rows').querySelector('details[open]') || $('rows').getBoundingClientRect().top < 0 || !getSelection().isCollapsed);
+  const reading =
+    !now &&
+    ($('rows').querySelector('details[open]') ||
+      $('rows').getBoundingClientRect().top < 0 ||
+      !getSelection().isCollapsed);
   $('fresh').hidden = !reading || held.length === 0; // lines that were missed are told with the next that come
   $('fresh').textContent = t('came', lines(held.length));
   if (held.length === 0) return;
@@ -420,7 +716,9 @@ function showHeld(now = false) {
   }
   if (missed) $('rows').prepend(make('li', { className: 'gap', textContent: t('gap') }));
   let below = $('rows').firstElementChild; // each goes to its time, as lines of several services come in any order
-  for (const item of held.filter((i) => !shown.has(i.id)).sort((a, b) => a.time < b.time ? 1 : -1)) {
+  for (const item of held
+    .filter((i) => !shown.has(i.id))
+    .sort((a, b) => (a.time < b.time ? 1 : -1))) {
     while (below && below.dataset.time > item.time) below = below.nextElementSibling;
     if (!below && more) break; // it is fetched on the way down
     shown.add(item.id);
@@ -446,7 +744,9 @@ $('fresh').onclick = () => {
   showHeld(true);
   scrollTo({ top: 0 });
 };
-setInterval(() => { if (live && !document.hidden) draw(running.signal).catch(() => {}); }, redrawEvery);
+setInterval(() => {
+  if (live && !document.hidden) draw(running.signal).catch(() => {});
+}, redrawEvery);
 
 // ---- The chart -----------------------------------------------------------------------------------------------------
 
@@ -457,35 +757,74 @@ let dragging = false;
 
 // draw fetches and shows how many lines there are over the time that is asked about.
 async function draw(signal) {
-  const { q } = asked, began = performance.now();
+  const { q } = asked,
+    began = performance.now();
   let [from, to] = [timeOf(asked.from), timeOf(asked.to) ?? (timeOf(asked.from) && now())];
-  if (from === null || to === null) { // then from the first line to the last
-    const [[first], [last]] = (await Promise.all(['asc', 'desc'].map((order) => find({ q, from: asked.from, to: asked.to, order, limit: 1 }, signal)))).map((f) => f.items);
+  if (from === null || to === null) {
+    // then from the first line to the last
+    const [[first], [last]] = (
+      await Promise.all(
+        ['asc', 'desc'].map((order) =>
+          find({ q, from: asked.from, to: asked.to, order, limit: 1 }, signal),
+        ),
+      )
+    ).map((f) => f.items);
     [from, to] = first ? [from ?? Date.parse(first.time), to ?? Date.parse(last.time) + 1] : [0, 1];
     to = Math.max(to, from + 30); // a moment alone would be one broad bar
   }
   const step = steps.find((s) => (to - from) / s <= barsMax) ?? steps.at(-1);
-  const found = await aggregate({ q, from: iso(from), to: iso(to), by: 'level', interval: step + 'ms', limit: 10_000 }, signal);
+  const found = await aggregate(
+    { q, from: iso(from), to: iso(to), by: 'level', interval: step + 'ms', limit: 10_000 },
+    signal,
+  );
   const start = Math.floor(from / step) * step;
-  chart = { from, to, step, start, bars: Array.from({ length: Math.ceil((to - start) / step) }, () => ({})), sums: new Map() };
+  chart = {
+    from,
+    to,
+    step,
+    start,
+    bars: Array.from({ length: Math.ceil((to - start) / step) }, () => ({})),
+    sums: new Map(),
+  };
   for (const { time, by, count: n } of found.items) {
-    const level = by?.level ?? null, bar = chart.bars[Math.floor((Date.parse(time) - start) / step)];
+    const level = by?.level ?? null,
+      bar = chart.bars[Math.floor((Date.parse(time) - start) / step)];
     if (bar) bar[severityOf(level)] = (bar[severityOf(level)] ?? 0) + n;
     chart.sums.set(level, (chart.sums.get(level) ?? 0) + n);
   }
   $('total').textContent = lines(found.total);
-  $('reading').dataset.usual = $('reading').textContent = t('took', Math.round(performance.now() - began));
+  $('reading').dataset.usual = $('reading').textContent = t(
+    'took',
+    Math.round(performance.now() - began),
+  );
   showLegend();
   paint();
 }
 
 function showLegend() {
-  $('legend').replaceChildren(...severities.map(([severity]) => {
-    const levels = [...chart.sums.keys()].filter((level) => severityOf(level) === severity);
-    const sum = levels.reduce((n, level) => n + chart.sums.get(level), 0);
-    const term = severity === 'none' && levels.includes(null) ? 'NOT level:*' : levels.length === 1 ? termOf('level', levels[0]) : `level:IN [${levels.map((level) => quote(textOf(level))).join(' ')}]`;
-    return sum > 0 && make('button', { type: 'button', className: severity + '-level', textContent: `${severity === 'none' ? t('other') : severity} ${count.format(sum)}`, onclick: () => narrow(term) });
-  }).filter(Boolean));
+  $('legend').replaceChildren(
+    ...severities
+      .map(([severity]) => {
+        const levels = [...chart.sums.keys()].filter((level) => severityOf(level) === severity);
+        const sum = levels.reduce((n, level) => n + chart.sums.get(level), 0);
+        const term =
+          severity === 'none' && levels.includes(null)
+            ? 'NOT level:*'
+            : levels.length === 1
+              ? termOf('level', levels[0])
+              : `level:IN [${levels.map((level) => quote(textOf(level))).join(' ')}]`;
+        return (
+          sum > 0 &&
+          make('button', {
+            type: 'button',
+            className: severity + '-level',
+            textContent: `${severity === 'none' ? t('other') : severity} ${count.format(sum)}`,
+            onclick: () => narrow(term),
+          })
+        );
+      })
+      .filter(Boolean),
+  );
 }
 
 const drawn = (tag, attributes, text = '') => {
@@ -496,24 +835,53 @@ const drawn = (tag, attributes, text = '') => {
 };
 
 function paint() {
-  const width = $('histogram').clientWidth, floor = $('histogram').clientHeight - 18, nodes = [];
+  const width = $('histogram').clientWidth,
+    floor = $('histogram').clientHeight - 18,
+    nodes = [];
   if (!chart || !width) return;
-  const { bars, start, step } = chart, wide = width / bars.length;
+  const { bars, start, step } = chart,
+    wide = width / bars.length;
   const most = Math.max(1, ...bars.map((bar) => Object.values(bar).reduce((a, b) => a + b, 0)));
-  if (marked) nodes.push(drawn('rect', { class: 'mark', x: marked[0] * wide, y: 0, width: (marked[1] - marked[0] + 1) * wide, height: floor }));
+  if (marked)
+    nodes.push(
+      drawn('rect', {
+        class: 'mark',
+        x: marked[0] * wide,
+        y: 0,
+        width: (marked[1] - marked[0] + 1) * wide,
+        height: floor,
+      }),
+    );
   bars.forEach((bar, i) => {
     let y = floor;
     for (const [severity] of severities) {
       if (!bar[severity]) continue;
-      const high = Math.max(2, bar[severity] / most * (floor - 8)); // one error among many lines is still to be seen
-      nodes.push(drawn('rect', { class: severity + '-level', x: i * wide + .5, y: y -= high, width: Math.max(1, wide - 1), height: high }));
+      const high = Math.max(2, (bar[severity] / most) * (floor - 8)); // one error among many lines is still to be seen
+      nodes.push(
+        drawn('rect', {
+          class: severity + '-level',
+          x: i * wide + 0.5,
+          y: (y -= high),
+          width: Math.max(1, wide - 1),
+          height: high,
+        }),
+      );
     }
   });
   nodes.push(drawn('line', { class: 'base', x1: 0, x2: width, y1: floor, y2: floor }));
-  const tick = steps.find((s) => s / step * wide >= tickWidth) ?? steps.at(-1), zone = new Date(start).getTimezoneOffset() * minute;
-  for (let at = Math.ceil((start - zone) / tick) * tick + zone; at < start + bars.length * step; at += tick) {
-    const x = (at - start) / step * wide;
-    if (x + tickWidth * .8 < width) nodes.push(drawn('text', { x: x + 3, y: floor + 14 }, label(at, tick)), drawn('line', { class: 'base', x1: x, x2: x, y1: floor, y2: floor + 14 }));
+  const tick = steps.find((s) => (s / step) * wide >= tickWidth) ?? steps.at(-1),
+    zone = new Date(start).getTimezoneOffset() * minute;
+  for (
+    let at = Math.ceil((start - zone) / tick) * tick + zone;
+    at < start + bars.length * step;
+    at += tick
+  ) {
+    const x = ((at - start) / step) * wide;
+    if (x + tickWidth * 0.8 < width)
+      nodes.push(
+        drawn('text', { x: x + 3, y: floor + 14 }, label(at, tick)),
+        drawn('line', { class: 'base', x1: x, x2: x, y1: floor, y2: floor + 14 }),
+      );
   }
   $('histogram').replaceChildren(...nodes);
 }
@@ -523,12 +891,16 @@ new ResizeObserver(paint).observe($('histogram'));
 function mark(range) {
   marked = range;
   paint();
-  if (!marked) return $('reading').textContent = $('reading').dataset.usual;
+  if (!marked) return ($('reading').textContent = $('reading').dataset.usual);
   const inside = chart.bars.slice(marked[0], marked[1] + 1).flatMap((bar) => Object.entries(bar));
-  const sum = (severity) => inside.reduce((n, [s, m]) => n + (!severity || s === severity ? m : 0), 0);
+  const sum = (severity) =>
+    inside.reduce((n, [s, m]) => n + (!severity || s === severity ? m : 0), 0);
   const errors = sum('error');
-  const [from, to] = [marked[0], marked[1] + 1].map((i) => label(chart.start + i * chart.step, chart.step));
-  $('reading').textContent = `${from} – ${to}: ${lines(sum())}${errors ? `, ${t('errors', count.format(errors))}` : ''}`;
+  const [from, to] = [marked[0], marked[1] + 1].map((i) =>
+    label(chart.start + i * chart.step, chart.step),
+  );
+  $('reading').textContent =
+    `${from} – ${to}: ${lines(sum())}${errors ? `, ${t('errors', count.format(errors))}` : ''}`;
 }
 
 function zoom() {
@@ -540,7 +912,13 @@ function zoom() {
 
 const barAt = (event) => {
   const box = $('histogram').getBoundingClientRect();
-  return Math.max(0, Math.min(chart.bars.length - 1, Math.floor((event.clientX - box.left) / box.width * chart.bars.length)));
+  return Math.max(
+    0,
+    Math.min(
+      chart.bars.length - 1,
+      Math.floor(((event.clientX - box.left) / box.width) * chart.bars.length),
+    ),
+  );
 };
 let anchor = 0; // the bar where a range began
 $('histogram').onpointerdown = (event) => {
@@ -559,8 +937,12 @@ $('histogram').onpointerup = () => {
   if (dragging) zoom();
   dragging = false;
 };
-$('histogram').onpointercancel = () => { dragging = false; };
-$('histogram').onpointerleave = $('histogram').onblur = () => { if (chart && !dragging) mark(null); };
+$('histogram').onpointercancel = () => {
+  dragging = false;
+};
+$('histogram').onpointerleave = $('histogram').onblur = () => {
+  if (chart && !dragging) mark(null);
+};
 $('histogram').onkeydown = (event) => {
   const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
   if (event.key === 'Enter') zoom();
@@ -586,10 +968,18 @@ let fields = []; // as the service lists them, most lines first
 // showFields lists the fields; those that are open get their values among the lines that were found.
 async function showFields(signal) {
   const first = fields.length === 0;
-  fields = JSON.parse(await get('fields', {}, signal)).items.filter((f) => !timeFields.includes(f.path));
-  const known = new Map([...$('fields').querySelectorAll('details')].map((node) => [node.dataset.path, node]));
+  fields = JSON.parse(await get('fields', {}, signal)).items.filter(
+    (f) => !timeFields.includes(f.path),
+  );
+  const known = new Map(
+    [...$('fields').querySelectorAll('details')].map((node) => [node.dataset.path, node]),
+  );
   const open = first && usual.find((path) => fields.some((f) => f.path === path));
-  $('field-list').replaceChildren(...fields.slice(0, fieldsMax).map(({ path }) => known.get(path) ?? fieldOf(path, path === open)));
+  $('field-list').replaceChildren(
+    ...fields
+      .slice(0, fieldsMax)
+      .map(({ path }) => known.get(path) ?? fieldOf(path, path === open)),
+  );
   $('fields').hidden = fields.length === 0;
   for (const node of $('fields').querySelectorAll('details[open]')) showValues(node, signal);
 }
@@ -597,21 +987,48 @@ async function showFields(signal) {
 function fieldOf(path, open) {
   const node = make('details', { open }, make('summary', { textContent: path }), make('ul'));
   node.dataset.path = path;
-  node.ontoggle = () => { if (node.open && !node.lastChild.hasChildNodes()) showValues(node, running.signal); };
+  node.ontoggle = () => {
+    if (node.open && !node.lastChild.hasChildNodes()) showValues(node, running.signal);
+  };
   return node;
 }
 
-const valuesOf = async (path, question, signal) => (await aggregate({ ...question, by: path, limit: valuesMax }, signal)).items.filter((group) => group.by);
+const valuesOf = async (path, question, signal) =>
+  (await aggregate({ ...question, by: path, limit: valuesMax }, signal)).items.filter(
+    (group) => group.by,
+  );
 
 async function showValues(node, signal) {
   const { path } = node.dataset;
   try {
-    const groups = await valuesOf(path, { q: asked.q, from: iso(chart.from), to: iso(chart.to) }, signal);
-    node.lastChild.replaceChildren(...groups.map(({ by, count: n }) => make('li', {}, make('button', { type: 'button', title: t('onlyValue'), onclick: () => narrow(termOf(path, by[path])) },
-      make('span', { textContent: textOf(by[path]) }), make('small', { textContent: count.format(n) })))));
-    if (groups.length === 0) node.lastChild.replaceChildren(make('li', { className: 'hint', textContent: t('noneHas') }));
+    const groups = await valuesOf(
+      path,
+      { q: asked.q, from: iso(chart.from), to: iso(chart.to) },
+      signal,
+    );
+    node.lastChild.replaceChildren(
+      ...groups.map(({ by, count: n }) =>
+        make(
+          'li',
+          {},
+          make(
+            'button',
+            {
+              type: 'button',
+              title: t('onlyValue'),
+              onclick: () => narrow(termOf(path, by[path])),
+            },
+            make('span', { textContent: textOf(by[path]) }),
+            make('small', { textContent: count.format(n) }),
+          ),
+        ),
+      ),
+    );
+    if (groups.length === 0)
+      node.lastChild.replaceChildren(make('li', { className: 'hint', textContent: t('noneHas') }));
   } catch (error) {
-    if (!signal.aborted) node.lastChild.replaceChildren(make('li', { className: 'hint', textContent: error.message }));
+    if (!signal.aborted)
+      node.lastChild.replaceChildren(make('li', { className: 'hint', textContent: error.message }));
   }
 }
 
@@ -627,31 +1044,69 @@ function wordBefore() {
   const before = $('query').value.slice(0, $('query').selectionStart);
   const word = /(?:"(?:[^"\\]|\\.)*"|[^\s()"])*$/.exec(before)[0].replace(/^-/, '');
   const [, path, value] = /^((?:"(?:[^"\\]|\\.)*"|[^":])+):(.*)$/.exec(word) ?? [];
-  return { start: before.length - word.length, path: path?.replace(/^"(.*)"$/, '$1'), text: value ?? word };
+  return {
+    start: before.length - word.length,
+    path: path?.replace(/^"(.*)"$/, '$1'),
+    text: value ?? word,
+  };
 }
 
 async function suggest() {
-  const mine = ++typed, { path, text } = wordBefore(), part = text.replace(/^="?/, '').toLowerCase();
+  const mine = ++typed,
+    { path, text } = wordBefore(),
+    part = text.replace(/^="?/, '').toLowerCase();
   let found = [];
   if (path !== undefined && fields.some((f) => f.path === path)) {
-    if (!values.has(path)) values.set(path, valuesOf(path, chart ? { from: iso(chart.from), to: iso(chart.to) } : {}, running.signal).catch(() => []));
-    found = (await values.get(path)).map(({ by, count: n }) => ({ text: textOf(by[path]), about: lines(n), term: termOf(path, by[path]) }));
+    if (!values.has(path))
+      values.set(
+        path,
+        valuesOf(
+          path,
+          chart ? { from: iso(chart.from), to: iso(chart.to) } : {},
+          running.signal,
+        ).catch(() => []),
+      );
+    found = (await values.get(path)).map(({ by, count: n }) => ({
+      text: textOf(by[path]),
+      about: lines(n),
+      term: termOf(path, by[path]),
+    }));
   } else if (path === undefined && part) {
-    found = fields.map((f) => ({ text: f.path, about: f.kinds.join(', '), term: nameOf(f.path) + ':' }));
+    found = fields.map((f) => ({
+      text: f.path,
+      about: f.kinds.join(', '),
+      term: nameOf(f.path) + ':',
+    }));
   }
   if (mine !== typed) return;
-  found = found.filter((s) => s.text.toLowerCase().includes(part)).sort((a, b) => b.text.toLowerCase().startsWith(part) - a.text.toLowerCase().startsWith(part));
-  showSuggestions(found.slice(0, suggestionsMax).filter((s) => s.term !== (path === undefined ? text : `${path}:${text}`)));
+  found = found
+    .filter((s) => s.text.toLowerCase().includes(part))
+    .sort((a, b) => b.text.toLowerCase().startsWith(part) - a.text.toLowerCase().startsWith(part));
+  showSuggestions(
+    found
+      .slice(0, suggestionsMax)
+      .filter((s) => s.term !== (path === undefined ? text : `${path}:${text}`)),
+  );
 }
 
 function showSuggestions(found) {
   choice = -1;
-  $('suggestions').replaceChildren(...found.map(({ text, about, term }, i) => {
-    const option = make('li', { id: 'suggestion-' + i, role: 'option', ariaSelected: 'false' }, make('span', { textContent: text }), make('small', { textContent: about }));
-    option.onpointerdown = (event) => { event.preventDefault(); accept(term); };
-    option.dataset.term = term;
-    return option;
-  }));
+  $('suggestions').replaceChildren(
+    ...found.map(({ text, about, term }, i) => {
+      const option = make(
+        'li',
+        { id: 'suggestion-' + i, role: 'option', ariaSelected: 'false' },
+        make('span', { textContent: text }),
+        make('small', { textContent: about }),
+      );
+      option.onpointerdown = (event) => {
+        event.preventDefault();
+        accept(term);
+      };
+      option.dataset.term = term;
+      return option;
+    }),
+  );
   $('suggestions').hidden = found.length === 0;
   $('query').ariaExpanded = String(found.length > 0);
   $('query').removeAttribute('aria-activedescendant');
@@ -665,7 +1120,9 @@ function hideSuggestions() {
 function choose(by) {
   const options = [...$('suggestions').children];
   choice = (choice + by + options.length + (choice < 0 && by < 0 ? 1 : 0)) % options.length;
-  options.forEach((option, i) => { option.ariaSelected = String(i === choice); });
+  options.forEach((option, i) => {
+    option.ariaSelected = String(i === choice);
+  });
   options[choice].scrollIntoView({ block: 'nearest' });
   $('query').setAttribute('aria-activedescendant', options[choice].id);
 }
@@ -673,7 +1130,12 @@ function choose(by) {
 // accept puts a suggestion in the place of what was being typed.
 function accept(term) {
   const { start, path } = wordBefore();
-  $('query').setRangeText(term + (path === undefined ? '' : ' '), start, $('query').selectionStart, 'end');
+  $('query').setRangeText(
+    term + (path === undefined ? '' : ' '),
+    start,
+    $('query').selectionStart,
+    'end',
+  );
   if (path === undefined) suggest();
   else hideSuggestions();
 }
@@ -685,7 +1147,8 @@ $('query').onkeydown = (event) => {
   if (by && !$('suggestions').hidden) choose(by);
   else if (by === 1) suggest();
   else if (event.key === 'Escape' && !$('suggestions').hidden) hideSuggestions();
-  else if ((event.key === 'Enter' || event.key === 'Tab') && choice >= 0) accept($('suggestions').children[choice].dataset.term);
+  else if ((event.key === 'Enter' || event.key === 'Tab') && choice >= 0)
+    accept($('suggestions').children[choice].dataset.term);
   else return;
   event.preventDefault();
 };
@@ -695,15 +1158,52 @@ $('ask').onsubmit = (event) => {
 };
 
 const examples = [
-  ['127.0.0.1:5432', 'any piece of a line, as it stands there', '줄의 아무 부분이나 그대로'], ['refused timeout', 'both words, in any field', '어느 필드든 두 낱말이 모두'], ['"connection refused"', 'this text', '이 글 그대로'],
-  ['level:error', 'in one field; a click on a value writes this', '한 필드에서. 값을 누르면 이렇게 써져요'], ['service:pay*', 'words that begin like this', '이렇게 시작하는 낱말'], ['*fus*', 'a part of a word', '낱말의 한 부분'],
-  ['~"time(d )?out"', 'a regular expression', '정규 표현식'], ['level:IN [warn error]', 'one of several', '여럿 가운데 하나'], ['status:>=500', 'also >, <=, < and ranges: [400 TO 500}', '>, <=, <와 범위도: [400 TO 500}'],
-  ['user:="Kim, J."', 'the whole value, to the letter', '값 전체가 똑같이'], ['trace_id:*', 'lines that have the field', '이 필드가 있는 줄'], ['level:error service:pay', 'both; AND may stand between them', '둘 다. 사이에 AND를 써도 돼요'],
-  ['(timeout OR refused) NOT path:health', 'one of the two, and not the last', '둘 가운데 하나이고 마지막은 아닌 것'],
+  ['127.0.0.1:5432', 'any piece of a line, as it stands there', '줄의 아무 부분이나 그대로'],
+  ['refused timeout', 'both words, in any field', '어느 필드든 두 낱말이 모두'],
+  ['"connection refused"', 'this text', '이 글 그대로'],
+  [
+    'level:error',
+    'in one field; a click on a value writes this',
+    '한 필드에서. 값을 누르면 이렇게 써져요',
+  ],
+  ['service:pay*', 'words that begin like this', '이렇게 시작하는 낱말'],
+  ['*fus*', 'a part of a word', '낱말의 한 부분'],
+  ['~"time(d )?out"', 'a regular expression', '정규 표현식'],
+  ['level:IN [warn error]', 'one of several', '여럿 가운데 하나'],
+  ['status:>=500', 'also >, <=, < and ranges: [400 TO 500}', '>, <=, <와 범위도: [400 TO 500}'],
+  ['user:="Kim, J."', 'the whole value, to the letter', '값 전체가 똑같이'],
+  ['trace_id:*', 'lines that have the field', '이 필드가 있는 줄'],
+  ['level:error service:pay', 'both; AND may stand between them', '둘 다. 사이에 AND를 써도 돼요'],
+  [
+    '(timeout OR refused) NOT path:health',
+    'one of the two, and not the last',
+    '둘 가운데 하나이고 마지막은 아닌 것',
+  ],
 ];
-$('examples').replaceChildren(...examples.map(([q, ...about]) => make('li', {}, make('button', { type: 'button', className: 'code', textContent: q, title: t('tryIt'),
-  onclick: () => { $('help').hidePopover(); ask({ q }); } }), make('span', { textContent: about[ko ? 1 : 0] }))));
-$('keys').append(...t('keys').split(/[<>]/).map((part, i) => i % 2 ? make('kbd', { textContent: part }) : part));
+$('examples').replaceChildren(
+  ...examples.map(([q, ...about]) =>
+    make(
+      'li',
+      {},
+      make('button', {
+        type: 'button',
+        className: 'code',
+        textContent: q,
+        title: t('tryIt'),
+        onclick: () => {
+          $('help').hidePopover();
+          ask({ q });
+        },
+      }),
+      make('span', { textContent: about[ko ? 1 : 0] }),
+    ),
+  ),
+);
+$('keys').append(
+  ...t('keys')
+    .split(/[<>]/)
+    .map((part, i) => (i % 2 ? make('kbd', { textContent: part }) : part)),
+);
 
 // ---- Alerts --------------------------------------------------------------------------------------------------------
 
@@ -713,25 +1213,56 @@ const firingEvery = 30_000; // ms
 async function showFiring() {
   if (document.hidden) return;
   const { items } = JSON.parse(await get('alerts', {}, new AbortController().signal));
-  $('firing').replaceChildren(...items.filter((alert) => alert.state === 'firing').flatMap((alert, i) => [i > 0 && ' · ', make('a', { href: '?' + new URLSearchParams({ q: alert.q, from: '-' + alert.within }),
-    textContent: alert.name }), t('fires', label(Date.parse(alert.since), minute))]).filter(Boolean));
+  $('firing').replaceChildren(
+    ...items
+      .filter((alert) => alert.state === 'firing')
+      .flatMap((alert, i) => [
+        i > 0 && ' · ',
+        make('a', {
+          href: '?' + new URLSearchParams({ q: alert.q, from: '-' + alert.within }),
+          textContent: alert.name,
+        }),
+        t('fires', label(Date.parse(alert.since), minute)),
+      ])
+      .filter(Boolean),
+  );
 }
 
 // ---- Keys, and the start -------------------------------------------------------------------------------------------
 
 addEventListener('keydown', (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, select, svg, [popover]')) return;
-  const by = { j: 1, ArrowDown: 1, k: -1, ArrowUp: -1 }[event.key], at = event.target.closest('#rows > li');
+  if (
+    event.ctrlKey ||
+    event.metaKey ||
+    event.altKey ||
+    event.target.closest('input, select, svg, [popover]')
+  )
+    return;
+  const by = { j: 1, ArrowDown: 1, k: -1, ArrowUp: -1 }[event.key],
+    at = event.target.closest('#rows > li');
   if (event.key === '/') $('query').focus();
-  else if (by && (at || event.key === 'j')) (at ? by > 0 ? at.nextElementSibling : at.previousElementSibling : $('rows').firstElementChild)?.querySelector('summary')?.focus();
+  else if (by && (at || event.key === 'j'))
+    (at
+      ? by > 0
+        ? at.nextElementSibling
+        : at.previousElementSibling
+      : $('rows').firstElementChild
+    )
+      ?.querySelector('summary')
+      ?.focus();
   else return;
   event.preventDefault();
 });
 
-addEventListener('popstate', () => { readAddress(); search(); });
+addEventListener('popstate', () => {
+  readAddress();
+  search();
+});
 
 const wide = matchMedia('(min-width: 901px)');
-wide.onchange = () => { $('fields').open = wide.matches; };
+wide.onchange = () => {
+  $('fields').open = wide.matches;
+};
 
 async function start() {
   wide.onchange();
@@ -746,7 +1277,10 @@ async function start() {
     }
     setLive(!location.search); // who comes without a question sees what happens
     search();
-    $('about').textContent = t('kept', lines(JSON.parse(await get('stats', {}, new AbortController().signal)).lines));
+    $('about').textContent = t(
+      'kept',
+      lines(JSON.parse(await get('stats', {}, new AbortController().signal)).lines),
+    );
   } catch (error) {
     showError(error.message);
   }

@@ -11,7 +11,8 @@ const sendTries = 4;
 
 let me = '';
 let signedIn = ''; // who the gateway's session says it is; '' in open development mode
-let seesAll = true, movesAll = true; // whether the caller sees and moves what is not his; in open development mode anybody does
+let seesAll = true,
+  movesAll = true; // whether the caller sees and moves what is not his; in open development mode anybody does
 const accounts = new Map(); // id → account
 let position = ''; // of the stream
 let retryAfter = 1_000; // ms
@@ -21,57 +22,174 @@ let stale = new Set(); // ids of accounts to fetch again
 
 const $ = (id) => document.getElementById(id);
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
-const newKey = () => crypto.randomUUID?.() ?? Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, '0')).join('');
+const newKey = () =>
+  crypto.randomUUID?.() ??
+  Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) =>
+    b.toString(16).padStart(2, '0'),
+  ).join('');
 
 // ---- Language: what the page says in English and Korean; amounts and dates are as the browser's language has them -----
 
 const locale = navigator.language || 'en';
 const ko = /^ko\b/i.test(locale);
 const words = {
-  tagline: ['Pay in your neighbourhood.', '이웃에게 송금해요.'], name: ['Your name', '이름'], comeIn: ['Come in', '들어가기'],
-  nameHint: ['Letters, digits, dots, dashes and underscores. Whoever types a name has it: this is for trying things out.', '영문자, 숫자, 점, 줄표, 밑줄을 쓸 수 있어요. 누구나 아무 이름이나 쓸 수 있으니 시험해 볼 때만 쓰세요.'],
-  needToken: ['This service wants a token: come through the gateway, and log in there.', '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.'],
-  leave: ['Use another name', '다른 이름 쓰기'], startPage: ['Start page', '첫 화면'], live: ['live', '연결됨'], cut: ['not connected', '연결 끊김'],
-  transfer: ['Transfer', '송금'], spend: ['to spend from {0}', '{0}에서 쓸 수 있어요'], from: ['From', '보내는 계좌'], to: ['To', '받는 사람'], toHint: ['an account, or @junho for a person', '계좌, 또는 @junho처럼 사람 이름'],
-  amount: ['Amount', '금액'], currency: ['Currency', '통화'], memo: ['Memo', '메모'], reference: ['Reference', '참조 번호'], referenceHint: ['what it is for, such as item-7', '무엇 때문인지, 예: item-7'],
-  hold: ['Only hold it, to be captured later', '지금은 맡아만 두고 나중에 받게 하기'], escrow: ['Hold it until I confirm that I got what I pay for', '물건을 받았다고 확인할 때까지 맡아 두기'], send: ['Send', '보내기'],
-  sent: ['Sent {0} to {1}.', '{1}에게 {0}을 보냈어요.'], heldFor: ['Held {0} for {1}.', '{1}에게 줄 {0}을 맡아 두었어요.'], keptFor: ['Kept {0} for {1}.', '{1}에게 줄 {0}을 보관하고 있어요.'],
-  goesTo: ['Goes to {0} ({1}).', '{0} 님에게 보내요 ({1}).'], noAccount: ['{0} has no account. Is the name right?', '{0} 님은 계좌가 없어요. 이름이 맞나요?'],
-  keep: ['Keep it until {0} claims it', '{0} 님이 받아 갈 때까지 보관하기'], whole: ['An amount of {0} is a whole number.', '{0} 금액은 소수점 없이 써 주세요.'],
-  decimals: ['An amount of {0} is a number with at most {1} decimals, such as {2}.', '{0} 금액은 소수점 아래 {1}자리까지 쓸 수 있어요. 예: {2}'],
-  waiting: ['Open payments', '진행 중인 결제'], until: ['until {0}', '{0}까지'], newest: ['the newest {0}', '최근 {0}건'],
-  confirm: ['Confirm', '물건 받았어요'], giveBack: ['Give back', '돈 돌려주기'], capture: ['Capture', '받기'], void: ['Void', '취소'], claim: ['Claim', '받기'], takeBack: ['Take back', '되찾기'],
-  refund: ['Refund', '환불'], refundAmount: ['Refund in {0}', '환불 금액({0})'], cancel: ['Cancel', '그만두기'], refunded: ['Refunded {0}.', '{0}을 환불했어요.'], allRefunded: ['All of it is refunded.', '이미 모두 환불했어요.'],
-  accounts: ['Accounts', '계좌'], yourAccounts: ['Your accounts', '내 계좌'], firstOnes: ['the first {0}', '처음 {0}개'], yoursFirst: ['yours first', '내 계좌 먼저'], yours: ['yours', '내 계좌'], bankShort: ['bank', '은행'], closed: ['closed', '닫힘'],
-  held: ['{0} held', '{0} 맡아 둠'], payFrom: ['Pay from this account', '이 계좌에서 보내기'], notYours: ['It is for its owner to pay from it', '계좌 주인만 보낼 수 있어요'],
-  noAccounts: ['No accounts yet. Open one below; a bank account of ours may pay out what it does not have yet.', '아직 계좌가 없어요. 아래에서 열어 보세요. 우리 은행 계좌는 잔액이 없어도 보낼 수 있어요.'],
-  noneOfYours: ['You have no accounts yet. Open one below; then others can pay into it.', '아직 계좌가 없어요. 아래에서 열면 다른 사람이 보낸 돈을 받을 수 있어요.'],
-  openAccount: ['Open an account', '계좌 열기'], id: ['Id', '계좌 이름'], idHint: ['if empty, others pay you by name', '비워 두면 내 이름으로 받아요'], kind: ['Kind', '종류'], wallet: ['Wallet', '지갑'], bank: ['Bank account of ours', '우리 은행 계좌'], open: ['Open', '열기'],
-  statement: ['Statement', '거래 내역'], csv: ['Save as CSV', 'CSV로 저장'], account: ['Account', '계좌'], month: ['Month', '월'], ends: ['{0} before, {1} after', '월초 {0}, 월말 {1}'], endsNow: ['{0} before, {1} now', '월초 {0}, 지금 {1}'],
-  noLines: ['Nothing in this month.', '이달에는 거래가 없어요.'], more: ['More', '더 보기'], balance: ['then {0}', '잔액 {0}'], paidBy: [' from {0}', ' · 보낸 쪽 {0}'], paidTo: [' to {0}', ' · 받는 쪽 {0}'],
-  feed: ['As it happens', '실시간 소식'], feedHint: ['all events, newest first', '모든 소식, 최신순'], yourFeed: ['yours, newest first', '내 소식, 최신순'], noEvents: ['Nothing has happened since you came.', '들어온 뒤로 아직 아무 일도 없어요.'],
-  find: ['Find payments by their reference', '참조 번호로 결제 찾기'], none: ['There is none.', '찾는 결제가 없어요.'],
-  notYourAccount: ['You may only pay from accounts of your own.', '내 계좌에서만 보낼 수 있어요.'], noAnswer: ['The service does not answer. Send again: it will be done once.', '서비스가 답하지 않아요. 다시 보내도 한 번만 처리돼요.'], answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
-  'transfer.posted': ['Transfer', '송금'], 'transfer.held': ['Held', '맡아 둠'], 'transfer.claimable': ['Kept', '보관'], 'transfer.captured': ['Captured', '지급'], 'transfer.voided': ['Voided', '취소'],
-  'transfer.refunded': ['Refunded', '환불'], 'transfer.claimed': ['Claimed', '수령'], 'transfer.returned': ['Returned', '반환'], 'transfer.expired': ['Expired', '기한 지남'], 'transfer.failed': ['Failed', '실패'],
-  'transfer.settling': ['On its way', '처리 중'], 'account.opened': ['Account opened', '계좌 열림'], 'account.changed': ['Account changed', '계좌 바뀜'],
+  tagline: ['Pay in your neighbourhood.', '이웃에게 송금해요.'],
+  name: ['Your name', '이름'],
+  comeIn: ['Come in', '들어가기'],
+  nameHint: [
+    'Letters, digits, dots, dashes and underscores. Whoever types a name has it: this is for trying things out.',
+    '영문자, 숫자, 점, 줄표, 밑줄을 쓸 수 있어요. 누구나 아무 이름이나 쓸 수 있으니 시험해 볼 때만 쓰세요.',
+  ],
+  needToken: [
+    'This service wants a token: come through the gateway, and log in there.',
+    '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.',
+  ],
+  leave: ['Use another name', '다른 이름 쓰기'],
+  startPage: ['Start page', '첫 화면'],
+  live: ['live', '연결됨'],
+  cut: ['not connected', '연결 끊김'],
+  transfer: ['Transfer', '송금'],
+  spend: ['to spend from {0}', '{0}에서 쓸 수 있어요'],
+  from: ['From', '보내는 계좌'],
+  to: ['To', '받는 사람'],
+  toHint: ['an account, or @junho for a person', '계좌, 또는 @junho처럼 사람 이름'],
+  amount: ['Amount', '금액'],
+  currency: ['Currency', '통화'],
+  memo: ['Memo', '메모'],
+  reference: ['Reference', '참조 번호'],
+  referenceHint: ['what it is for, such as item-7', '무엇 때문인지, 예: item-7'],
+  hold: ['Only hold it, to be captured later', '지금은 맡아만 두고 나중에 받게 하기'],
+  escrow: [
+    'Hold it until I confirm that I got what I pay for',
+    '물건을 받았다고 확인할 때까지 맡아 두기',
+  ],
+  send: ['Send', '보내기'],
+  sent: ['Sent {0} to {1}.', '{1}에게 {0}을 보냈어요.'],
+  heldFor: ['Held {0} for {1}.', '{1}에게 줄 {0}을 맡아 두었어요.'],
+  keptFor: ['Kept {0} for {1}.', '{1}에게 줄 {0}을 보관하고 있어요.'],
+  goesTo: ['Goes to {0} ({1}).', '{0} 님에게 보내요 ({1}).'],
+  noAccount: ['{0} has no account. Is the name right?', '{0} 님은 계좌가 없어요. 이름이 맞나요?'],
+  keep: ['Keep it until {0} claims it', '{0} 님이 받아 갈 때까지 보관하기'],
+  whole: ['An amount of {0} is a whole number.', '{0} 금액은 소수점 없이 써 주세요.'],
+  decimals: [
+    'An amount of {0} is a number with at most {1} decimals, such as {2}.',
+    '{0} 금액은 소수점 아래 {1}자리까지 쓸 수 있어요. 예: {2}',
+  ],
+  waiting: ['Open payments', '진행 중인 결제'],
+  until: ['until {0}', '{0}까지'],
+  newest: ['the newest {0}', '최근 {0}건'],
+  confirm: ['Confirm', '물건 받았어요'],
+  giveBack: ['Give back', '돈 돌려주기'],
+  capture: ['Capture', '받기'],
+  void: ['Void', '취소'],
+  claim: ['Claim', '받기'],
+  takeBack: ['Take back', '되찾기'],
+  refund: ['Refund', '환불'],
+  refundAmount: ['Refund in {0}', '환불 금액({0})'],
+  cancel: ['Cancel', '그만두기'],
+  refunded: ['Refunded {0}.', '{0}을 환불했어요.'],
+  allRefunded: ['All of it is refunded.', '이미 모두 환불했어요.'],
+  accounts: ['Accounts', '계좌'],
+  yourAccounts: ['Your accounts', '내 계좌'],
+  firstOnes: ['the first {0}', '처음 {0}개'],
+  yoursFirst: ['yours first', '내 계좌 먼저'],
+  yours: ['yours', '내 계좌'],
+  bankShort: ['bank', '은행'],
+  closed: ['closed', '닫힘'],
+  held: ['{0} held', '{0} 맡아 둠'],
+  payFrom: ['Pay from this account', '이 계좌에서 보내기'],
+  notYours: ['It is for its owner to pay from it', '계좌 주인만 보낼 수 있어요'],
+  noAccounts: [
+    'No accounts yet. Open one below; a bank account of ours may pay out what it does not have yet.',
+    '아직 계좌가 없어요. 아래에서 열어 보세요. 우리 은행 계좌는 잔액이 없어도 보낼 수 있어요.',
+  ],
+  noneOfYours: [
+    'You have no accounts yet. Open one below; then others can pay into it.',
+    '아직 계좌가 없어요. 아래에서 열면 다른 사람이 보낸 돈을 받을 수 있어요.',
+  ],
+  openAccount: ['Open an account', '계좌 열기'],
+  id: ['Id', '계좌 이름'],
+  idHint: ['if empty, others pay you by name', '비워 두면 내 이름으로 받아요'],
+  kind: ['Kind', '종류'],
+  wallet: ['Wallet', '지갑'],
+  bank: ['Bank account of ours', '우리 은행 계좌'],
+  open: ['Open', '열기'],
+  statement: ['Statement', '거래 내역'],
+  csv: ['Save as CSV', 'CSV로 저장'],
+  account: ['Account', '계좌'],
+  month: ['Month', '월'],
+  ends: ['{0} before, {1} after', '월초 {0}, 월말 {1}'],
+  endsNow: ['{0} before, {1} now', '월초 {0}, 지금 {1}'],
+  noLines: ['Nothing in this month.', '이달에는 거래가 없어요.'],
+  more: ['More', '더 보기'],
+  balance: ['then {0}', '잔액 {0}'],
+  paidBy: [' from {0}', ' · 보낸 쪽 {0}'],
+  paidTo: [' to {0}', ' · 받는 쪽 {0}'],
+  feed: ['As it happens', '실시간 소식'],
+  feedHint: ['all events, newest first', '모든 소식, 최신순'],
+  yourFeed: ['yours, newest first', '내 소식, 최신순'],
+  noEvents: ['Nothing has happened since you came.', '들어온 뒤로 아직 아무 일도 없어요.'],
+  find: ['Find payments by their reference', '참조 번호로 결제 찾기'],
+  none: ['There is none.', '찾는 결제가 없어요.'],
+  notYourAccount: ['You may only pay from accounts of your own.', '내 계좌에서만 보낼 수 있어요.'],
+  noAnswer: [
+    'The service does not answer. Send again: it will be done once.',
+    '서비스가 답하지 않아요. 다시 보내도 한 번만 처리돼요.',
+  ],
+  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
+  'transfer.posted': ['Transfer', '송금'],
+  'transfer.held': ['Held', '맡아 둠'],
+  'transfer.claimable': ['Kept', '보관'],
+  'transfer.captured': ['Captured', '지급'],
+  'transfer.voided': ['Voided', '취소'],
+  'transfer.refunded': ['Refunded', '환불'],
+  'transfer.claimed': ['Claimed', '수령'],
+  'transfer.returned': ['Returned', '반환'],
+  'transfer.expired': ['Expired', '기한 지남'],
+  'transfer.failed': ['Failed', '실패'],
+  'transfer.settling': ['On its way', '처리 중'],
+  'account.opened': ['Account opened', '계좌 열림'],
+  'account.changed': ['Account changed', '계좌 바뀜'],
 };
 const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
 
 // What the service refuses it says in English, in detail; these are for readers of Korean.
 const refusals = {
-  'insufficient-funds': '잔액이 모자라요.', 'account-unknown': '그런 계좌가 없어요.', 'account-closed': '닫힌 계좌예요.', 'account-exists': '이미 있는 계좌예요.', 'limit-exceeded': '이 계좌의 한도를 넘어요.',
-  forbidden: '이 일을 할 권한이 없어요.', 'currency-mismatch': '계좌의 통화와 달라요.', 'not-pending': '이미 끝난 결제예요.', 'hold-expired': '기한이 지났어요.', 'amount-exceeds': '남은 금액보다 많아요.',
+  'insufficient-funds': '잔액이 모자라요.',
+  'account-unknown': '그런 계좌가 없어요.',
+  'account-closed': '닫힌 계좌예요.',
+  'account-exists': '이미 있는 계좌예요.',
+  'limit-exceeded': '이 계좌의 한도를 넘어요.',
+  forbidden: '이 일을 할 권한이 없어요.',
+  'currency-mismatch': '계좌의 통화와 달라요.',
+  'not-pending': '이미 끝난 결제예요.',
+  'hold-expired': '기한이 지났어요.',
+  'amount-exceeds': '남은 금액보다 많아요.',
 };
 
 const date = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
-const clock = new Intl.DateTimeFormat(locale, { hour: '2-digit', minute: '2-digit', second: '2-digit' });
-const accountDate = new Intl.DateTimeFormat(locale, { month: 'short', day: 'numeric', hour: 'numeric', minute: '2-digit', timeZone: 'UTC' }); // of what atAccount returns
-const monthName = new Intl.DateTimeFormat(locale, { year: 'numeric', month: 'long', timeZone: 'UTC' });
+const clock = new Intl.DateTimeFormat(locale, {
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+});
+const accountDate = new Intl.DateTimeFormat(locale, {
+  month: 'short',
+  day: 'numeric',
+  hour: 'numeric',
+  minute: '2-digit',
+  timeZone: 'UTC',
+}); // of what atAccount returns
+const monthName = new Intl.DateTimeFormat(locale, {
+  year: 'numeric',
+  month: 'long',
+  timeZone: 'UTC',
+});
 
 document.documentElement.lang = ko ? 'ko' : 'en';
 for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-hint]')) node.placeholder = t(node.dataset.hint);
+for (const node of document.querySelectorAll('[data-hint]'))
+  node.placeholder = t(node.dataset.hint);
 
 // make builds an element; strings become text, never markup.
 function make(tag, properties, ...children) {
@@ -85,17 +203,29 @@ function make(tag, properties, ...children) {
 // digitsOf is how many decimals ISO 4217 gives a currency.
 const noDigits = 'BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF';
 const threeDigits = 'BHD IQD JOD KWD LYD OMR TND';
-const digitsOf = (currency) => noDigits.includes(currency) ? 0 : threeDigits.includes(currency) ? 3 : 2;
+const digitsOf = (currency) =>
+  noDigits.includes(currency) ? 0 : threeDigits.includes(currency) ? 3 : 2;
 
 // decimal writes minor units as a number with a point.
 function decimal({ amount, currency }) {
-  const digits = digitsOf(currency), all = amount.replace('-', '').padStart(digits + 1, '0');
-  return (amount.startsWith('-') ? '-' : '') + all.slice(0, all.length - digits) + (digits ? '.' + all.slice(-digits) : '');
+  const digits = digitsOf(currency),
+    all = amount.replace('-', '').padStart(digits + 1, '0');
+  return (
+    (amount.startsWith('-') ? '-' : '') +
+    all.slice(0, all.length - digits) +
+    (digits ? '.' + all.slice(-digits) : '')
+  );
 }
 
 function formatMoney(money, signDisplay = 'auto') {
   const digits = digitsOf(money.currency);
-  return new Intl.NumberFormat(locale, { style: 'currency', currency: money.currency, minimumFractionDigits: digits, maximumFractionDigits: digits, signDisplay }).format(decimal(money));
+  return new Intl.NumberFormat(locale, {
+    style: 'currency',
+    currency: money.currency,
+    minimumFractionDigits: digits,
+    maximumFractionDigits: digits,
+    signDisplay,
+  }).format(decimal(money));
 }
 
 // How people write numbers: 1250.5, 1,250.50, 1 250.50; or 1250,5, 1.250,50, 1 250,50.
@@ -105,8 +235,12 @@ const commaed = /^(\d+|[1-9]\d{0,2}(?:\.\d{3})+|[1-9]\d{0,2}(?:\s\d{3})+),(\d+)$
 // minorUnits turns what people write into what the API counts; null if it is no amount of the currency, or may be two: 1,250 KWD.
 function minorUnits(text, currency) {
   const digits = digitsOf(currency);
-  const narrow = text.trim().replace(/[０-９．，]/g, (c) => String.fromCharCode(c.charCodeAt(0) - 0xfee0)); // as East Asian keyboards have them
-  const read = [pointed, commaed].map((form) => form.exec(narrow)).filter((match) => match && (match[2] ?? '').length <= digits);
+  const narrow = text
+    .trim()
+    .replace(/[０-９．，]/g, (c) => String.fromCharCode(c.charCodeAt(0) - 0xfee0)); // as East Asian keyboards have them
+  const read = [pointed, commaed]
+    .map((form) => form.exec(narrow))
+    .filter((match) => match && (match[2] ?? '').length <= digits);
   if (read.length !== 1) return null;
   const [, whole, decimals = ''] = read[0];
   return (whole.replace(/\D/g, '') + decimals.padEnd(digits, '0')).replace(/^0+(?=\d)/, '');
@@ -119,11 +253,22 @@ async function request(method, path, body, key) {
   const headers = { 'X-User': me };
   if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (key) headers['Idempotency-Key'] = key;
-  const answer = await fetch(path, { method, headers, cache: 'no-store', signal: AbortSignal.timeout(answerMax), body: body === undefined ? undefined : JSON.stringify(body) });
+  const answer = await fetch(path, {
+    method,
+    headers,
+    cache: 'no-store',
+    signal: AbortSignal.timeout(answerMax),
+    body: body === undefined ? undefined : JSON.stringify(body),
+  });
   if (answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) return answer.blob();
   const value = await answer.json().catch(() => ({}));
   if (answer.ok) return value;
-  throw Object.assign(new Error(ko && refusals[value.code] || value.detail || value.title || t('answered', answer.status)), { status: answer.status, code: value.code, retryable: value.retryable });
+  throw Object.assign(
+    new Error(
+      (ko && refusals[value.code]) || value.detail || value.title || t('answered', answer.status),
+    ),
+    { status: answer.status, code: value.code, retryable: value.retryable },
+  );
 }
 
 // change sends a POST until its outcome is certain: the same key makes sure that it is done once.
@@ -133,7 +278,8 @@ async function change(path, body, key) {
       return await request('POST', path + '?wait=10s', body, key);
     } catch (error) {
       const open = error.status === undefined || error.retryable;
-      if (!open || n === sendTries) throw error.status === undefined ? new Error(t('noAnswer')) : error;
+      if (!open || n === sendTries)
+        throw error.status === undefined ? new Error(t('noAnswer')) : error;
       await sleep(400 * 2 ** n);
     }
   }
@@ -162,7 +308,12 @@ function startAnew() {
 // keep takes an account over, unless a later state of it is there, or it is of the ledger itself.
 function keep(a) {
   const before = accounts.get(a.id);
-  if (a.id.startsWith('@') || before?.version > a.version || !before && accounts.size >= accountsMax) return;
+  if (
+    a.id.startsWith('@') ||
+    before?.version > a.version ||
+    (!before && accounts.size >= accountsMax)
+  )
+    return;
   accounts.set(a.id, a);
 }
 
@@ -177,8 +328,12 @@ async function fetchStale() {
   stale = new Set();
   try {
     if (ids.length > 20) return await loadAccounts();
-    const unseen = (error) => { if (error.status === undefined || error.retryable) throw error; }; // a refusal is for good: the account is another's
-    const fresh = await Promise.all(ids.map((id) => request('GET', 'accounts/' + encodeURIComponent(id)).catch(unseen)));
+    const unseen = (error) => {
+      if (error.status === undefined || error.retryable) throw error;
+    }; // a refusal is for good: the account is another's
+    const fresh = await Promise.all(
+      ids.map((id) => request('GET', 'accounts/' + encodeURIComponent(id)).catch(unseen)),
+    );
     for (const a of fresh) if (a) keep(a);
     render();
     if (ids.includes($('past-account').value)) loadPast();
@@ -192,12 +347,17 @@ async function fetchStale() {
 async function follow() {
   for (let failures = 0; ; failures++) {
     try {
-      await readStream(() => { failures = -1; });
+      await readStream(() => {
+        failures = -1;
+      });
     } catch (error) {
       if (error.status === 401 && signedIn) return logIn(); // the session has ended; anything else is tried again
     }
     setConnection(false);
-    await sleep(Math.min(retryAfter * 2 ** Math.min(Math.max(failures, 0), 6), retryMax) * (.5 + Math.random()));
+    await sleep(
+      Math.min(retryAfter * 2 ** Math.min(Math.max(failures, 0), 6), retryMax) *
+        (0.5 + Math.random()),
+    );
   }
 }
 
@@ -208,7 +368,8 @@ async function readStream(opened) {
     const headers = { 'X-User': me, Accept: 'text/event-stream' };
     if (position) headers['Last-Event-ID'] = position;
     const answer = await fetch('events', { headers, cache: 'no-store', signal: gone.signal });
-    if (!answer.ok) throw Object.assign(new Error(t('answered', answer.status)), { status: answer.status });
+    if (!answer.ok)
+      throw Object.assign(new Error(t('answered', answer.status)), { status: answer.status });
     opened();
     setConnection(true);
     await loadAccounts();
@@ -229,7 +390,10 @@ async function readStream(opened) {
 
 // eventParser takes a stream's text in pieces.
 function eventParser() {
-  let rest = '', name = '', data = '', id;
+  let rest = '',
+    name = '',
+    data = '',
+    id;
   return (text) => {
     const lines = (rest + text).split('\n');
     rest = lines.pop();
@@ -259,10 +423,17 @@ function setConnection(live) {
 
 function happened(event) {
   const type = event.type.replace('dongne.pay.', '');
-  const touched = event.data.legs && [...event.data.legs.map((l) => l.account), ...parties.get(event.data.parent) ?? []];
+  const touched = event.data.legs && [
+    ...event.data.legs.map((l) => l.account),
+    ...(parties.get(event.data.parent) ?? []),
+  ];
   refresh(touched ? touched.filter((id) => seesAll || accounts.has(id)) : [event.subject]);
   if (type.startsWith('portion.')) return; // another shard's part of a transfer that is told by itself
-  if (event.data.legs && !event.data.parent) parties.set(event.data.id, event.data.legs.map((l) => l.account));
+  if (event.data.legs && !event.data.parent)
+    parties.set(
+      event.data.id,
+      event.data.legs.map((l) => l.account),
+    );
   if (event.data.parent) done(event.data.parent);
   if (event.data.parent || type === 'transfer.held' || type === 'transfer.claimable') loadWaiting();
   $('no-events').hidden = true;
@@ -277,7 +448,8 @@ const parties = new Map(); // id of a transfer on the page → its accounts
 
 // done takes the buttons of a transfer away once something was done with it.
 function done(id) {
-  for (const node of document.querySelectorAll('.events li')) if (node.dataset.id === id) node.querySelector('.todo')?.remove();
+  for (const node of document.querySelectorAll('.events li'))
+    if (node.dataset.id === id) node.querySelector('.todo')?.remove();
 }
 
 // nameOf shows the account that people pay by a person's name as that person.
@@ -293,26 +465,54 @@ function phrase(key, names) {
 }
 
 function eventNode(type, event, when = clock) {
-  const data = event.data, open = type === 'transfer.held' || type === 'transfer.claimable', what = make('p', { className: 'what' }, make('b', { textContent: words[type] ? t(type) : type }));
+  const data = event.data,
+    open = type === 'transfer.held' || type === 'transfer.claimable',
+    what = make(
+      'p',
+      { className: 'what' },
+      make('b', { textContent: words[type] ? t(type) : type }),
+    );
   if (data.legs) {
-    what.append(` ${formatMoney(open && data.remaining || data.amount)}`);
-    const names = (sign) => data.legs.filter((l) => l.amount.amount.startsWith('-') === sign && !l.account.startsWith('@')).map((l) => nameOf(l.account)).join(', ');
+    what.append(` ${formatMoney((open && data.remaining) || data.amount)}`);
+    const names = (sign) =>
+      data.legs
+        .filter((l) => l.amount.amount.startsWith('-') === sign && !l.account.startsWith('@'))
+        .map((l) => nameOf(l.account))
+        .join(', ');
     if (names(true)) what.append(...phrase('paidBy', names(true)));
     const to = data.recipient ? '@' + data.recipient : names(false);
     if (to) what.append(...phrase('paidTo', to));
   } else {
     what.append(' ', make('b', { textContent: data.id }), ` (${data.currency})`);
   }
-  const node = make('li', {}, what, make('time', { dateTime: event.time, textContent: when.format(new Date(event.time)) }), memoNode(data),
-    open && data.expires_at && make('p', { className: 'memo until', textContent: t('until', date.format(new Date(data.expires_at))) }), open && todoNode(data));
+  const node = make(
+    'li',
+    {},
+    what,
+    make('time', { dateTime: event.time, textContent: when.format(new Date(event.time)) }),
+    memoNode(data),
+    open &&
+      data.expires_at &&
+      make('p', {
+        className: 'memo until',
+        textContent: t('until', date.format(new Date(data.expires_at))),
+      }),
+    open && todoNode(data),
+  );
   node.dataset.id = data.id;
   return node;
 }
 
-const memoNode = ({ memo, reference }) => (memo || reference) && make('p', { className: 'memo', textContent: [memo, reference].filter(Boolean).join(' · ') });
+const memoNode = ({ memo, reference }) =>
+  (memo || reference) &&
+  make('p', { className: 'memo', textContent: [memo, reference].filter(Boolean).join(' · ') });
 
 // has says whether the caller decides for who pays a transfer, or for who receives it.
-const has = (data, pays) => movesAll || data.legs.some((l) => l.amount.amount.startsWith('-') === pays && accounts.get(l.account)?.owner === me);
+const has = (data, pays) =>
+  movesAll ||
+  data.legs.some(
+    (l) => l.amount.amount.startsWith('-') === pays && accounts.get(l.account)?.owner === me,
+  );
 
 // pressable is a button whose work is done under one key, until that is refused for good.
 function pressable(label, said, work) {
@@ -335,38 +535,69 @@ function pressable(label, said, work) {
 // todoNode offers what the caller can do with money that is held or kept, if anything: an escrow is captured by who pays it.
 function todoNode(data) {
   const said = make('span', { className: 'hint', role: 'status' });
-  const does = (label, path) => pressable(t(label), said, (key) => change(`transfers/${data.id}/${path}`, {}, key));
-  const buttons = data.kind === 'claimable'
-    ? [data.recipient === me && pressable(t('claim'), said, (key) => claim(data, key)), has(data, true) && does('takeBack', 'void')]
-    : [has(data, Boolean(data.escrow)) && does(data.escrow ? 'confirm' : 'capture', 'capture'), has(data, false) && does(data.escrow ? 'giveBack' : 'void', 'void')];
+  const does = (label, path) =>
+    pressable(t(label), said, (key) => change(`transfers/${data.id}/${path}`, {}, key));
+  const buttons =
+    data.kind === 'claimable'
+      ? [
+          data.recipient === me && pressable(t('claim'), said, (key) => claim(data, key)),
+          has(data, true) && does('takeBack', 'void'),
+        ]
+      : [
+          has(data, Boolean(data.escrow)) && does(data.escrow ? 'confirm' : 'capture', 'capture'),
+          has(data, false) && does(data.escrow ? 'giveBack' : 'void', 'void'),
+        ];
   return buttons.some(Boolean) && make('div', { className: 'todo' }, ...buttons, said);
 }
 
 // claim takes what is kept for the caller into his account, which is opened if there is none.
 async function claim(data, key) {
-  const fits = (a) => a?.owner === me && a.currency === data.amount.currency && a.kind === 'liability' && !a.closed;
-  const account = [accounts.get($('from').value), ...accounts.values()].find(fits) ?? await change('accounts', { user: me, currency: data.amount.currency }, key + '-account');
+  const fits = (a) =>
+    a?.owner === me && a.currency === data.amount.currency && a.kind === 'liability' && !a.closed;
+  const account =
+    [accounts.get($('from').value), ...accounts.values()].find(fits) ??
+    (await change('accounts', { user: me, currency: data.amount.currency }, key + '-account'));
   await change(`transfers/${data.id}/claim`, { account: account.id }, key);
   refresh([account.id]);
 }
 
 // refundNode gives back what was received, or a part of it; what was already given back is asked for first.
 function refundNode(id) {
-  const said = make('span', { className: 'hint', role: 'status' }), box = make('div', { className: 'todo' });
+  const said = make('span', { className: 'hint', role: 'status' }),
+    box = make('div', { className: 'todo' });
   const ask = pressable(t('refund'), said, async () => {
     let paid = await request('GET', 'transfers/' + id);
     if (paid.parent) paid = await request('GET', 'transfers/' + paid.parent);
-    const { currency } = paid.amount, rest = BigInt((paid.captured ?? paid.amount).amount) - BigInt(paid.refunded?.amount ?? 0);
+    const { currency } = paid.amount,
+      rest = BigInt((paid.captured ?? paid.amount).amount) - BigInt(paid.refunded?.amount ?? 0);
     if (rest <= 0n) {
       said.textContent = t('allRefunded');
       return;
     }
-    const amount = make('input', { required: true, inputMode: 'decimal', autocomplete: 'off', value: decimal({ amount: String(rest), currency }) });
-    const end = () => { form.remove(); ask.hidden = ask.disabled = false; ask.focus(); };
+    const amount = make('input', {
+      required: true,
+      inputMode: 'decimal',
+      autocomplete: 'off',
+      value: decimal({ amount: String(rest), currency }),
+    });
+    const end = () => {
+      form.remove();
+      ask.hidden = ask.disabled = false;
+      ask.focus();
+    };
     const give = make('button', { textContent: t('refund') });
-    const form = make('form', {}, make('label', {}, t('refundAmount', currency), amount), give, make('button', { type: 'button', textContent: t('cancel'), onclick: end }));
+    const form = make(
+      'form',
+      {},
+      make('label', {}, t('refundAmount', currency), amount),
+      give,
+      make('button', { type: 'button', textContent: t('cancel'), onclick: end }),
+    );
     let key = newKey();
-    form.oninput = () => { key = newKey(); said.textContent = ''; };
+    form.oninput = () => {
+      key = newKey();
+      said.textContent = '';
+    };
     form.onsubmit = async (e) => {
       e.preventDefault();
       const units = minorUnits(amount.value, currency);
@@ -376,7 +607,11 @@ function refundNode(id) {
       }
       give.disabled = true;
       try {
-        const made = await change(`transfers/${paid.id}/refund`, { amount: { amount: units, currency } }, key);
+        const made = await change(
+          `transfers/${paid.id}/refund`,
+          { amount: { amount: units, currency } },
+          key,
+        );
         end();
         said.textContent = t('refunded', formatMoney(made.amount));
       } catch (error) {
@@ -397,7 +632,8 @@ function refundNode(id) {
 
 // single makes work that is asked for while it is done be done once more behind it, not beside it.
 function single(work, said) {
-  let running = false, again = false;
+  let running = false,
+    again = false;
   return async () => {
     again = true;
     if (running) return;
@@ -418,12 +654,15 @@ function single(work, said) {
 function showList(list, wanted, keyOf, nodeOf) {
   const there = new Map([...list.children].map((node) => [node.dataset.key, node]));
   const nodes = wanted.map((item) => {
-    const key = keyOf(item), node = there.get(key) ?? nodeOf(item);
+    const key = keyOf(item),
+      node = there.get(key) ?? nodeOf(item);
     node.dataset.key = key;
     return node;
   });
   for (const node of there.values()) if (!nodes.includes(node)) node.remove();
-  nodes.forEach((node, i) => { if (list.children[i] !== node) list.insertBefore(node, list.children[i] ?? null); });
+  nodes.forEach((node, i) => {
+    if (list.children[i] !== node) list.insertBefore(node, list.children[i] ?? null);
+  });
 }
 
 const loadWaiting = single(async () => {
@@ -432,14 +671,26 @@ const loadWaiting = single(async () => {
   for (const status of ['claimable', 'held']) {
     let next = '';
     do {
-      const page = await request('GET', `transfers?status=${status}&limit=${waitingMax}&cursor=${encodeURIComponent(next)}`);
+      const page = await request(
+        'GET',
+        `transfers?status=${status}&limit=${waitingMax}&cursor=${encodeURIComponent(next)}`,
+      );
       found.push(...page.items);
       next = page.next ?? '';
     } while (next && found.length < waitingMax);
     more ||= next !== '';
   }
-  for (const data of found) parties.set(data.id, data.legs.map((l) => l.account)); // what ends it may not say whose it was
-  showList($('waiting'), found, (data) => data.id + ' ' + data.remaining?.amount, (data) => eventNode('transfer.' + data.status, { data, time: data.created_at }, date));
+  for (const data of found)
+    parties.set(
+      data.id,
+      data.legs.map((l) => l.account),
+    ); // what ends it may not say whose it was
+  showList(
+    $('waiting'),
+    found,
+    (data) => data.id + ' ' + data.remaining?.amount,
+    (data) => eventNode('transfer.' + data.status, { data, time: data.created_at }, date),
+  );
   $('waiting-said').textContent = more ? t('newest', found.length) : '';
   $('waiting-part').hidden = found.length === 0;
 }, $('waiting-said'));
@@ -453,68 +704,152 @@ const atAccount = (account, time) => new Date(new Date(time).getTime() + shiftOf
 
 // monthsOf lists the months of an account, the newest first.
 function monthsOf(account) {
-  const now = atAccount(account, Date.now()), first = atAccount(account, account.created_at ?? Date.now());
-  const count = (now.getUTCFullYear() - first.getUTCFullYear()) * 12 + now.getUTCMonth() - first.getUTCMonth();
-  return Array.from({ length: Math.min(Math.max(count, 0) + 1, monthsMax) }, (_, i) => new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - i, 1)));
+  const now = atAccount(account, Date.now()),
+    first = atAccount(account, account.created_at ?? Date.now());
+  const count =
+    (now.getUTCFullYear() - first.getUTCFullYear()) * 12 + now.getUTCMonth() - first.getUTCMonth();
+  return Array.from(
+    { length: Math.min(Math.max(count, 0) + 1, monthsMax) },
+    (_, i) => new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - i, 1)),
+  );
 }
 
 // setOptions changes a list to choose from only if it is another one.
 function setOptions(select, options) {
   const chosen = select.value;
-  if (JSON.stringify(options) === JSON.stringify([...select.options].map((o) => [o.value, o.textContent]))) return;
-  select.replaceChildren(...options.map(([value, textContent]) => make('option', { value, textContent })));
+  if (
+    JSON.stringify(options) ===
+    JSON.stringify([...select.options].map((o) => [o.value, o.textContent]))
+  )
+    return;
+  select.replaceChildren(
+    ...options.map(([value, textContent]) => make('option', { value, textContent })),
+  );
   if (options.some(([value]) => value === chosen)) select.value = chosen;
 }
 
 // monthQuery is the chosen month as the API has it: by the days of the account.
 function monthQuery(account) {
-  const [year, month] = $('past-month').value.split('-').map(Number), offset = account.utc_offset ?? 'Z';
+  const [year, month] = $('past-month').value.split('-').map(Number),
+    offset = account.utc_offset ?? 'Z';
   const begin = (m) => new Date(Date.UTC(year, m, 1)).toISOString().slice(0, 19) + offset;
   return new URLSearchParams({ from: begin(month - 1), to: begin(month) });
 }
 
-let entries = [], entriesOf = '', entriesNext = '', wantsMore = false; // of the statement that is shown
+let entries = [],
+  entriesOf = '',
+  entriesNext = '',
+  wantsMore = false; // of the statement that is shown
 
 const loadPast = single(async () => {
   const account = accounts.get($('past-account').value);
   if (!account) return;
-  setOptions($('past-month'), monthsOf(account).map((m) => [m.toISOString().slice(0, 7), monthName.format(m)]));
-  const query = monthQuery(account), of = account.id + ' ' + query;
+  setOptions(
+    $('past-month'),
+    monthsOf(account).map((m) => [m.toISOString().slice(0, 7), monthName.format(m)]),
+  );
+  const query = monthQuery(account),
+    of = account.id + ' ' + query;
   const more = wantsMore && of === entriesOf;
   wantsMore = false;
-  const page = await request('GET', `accounts/${encodeURIComponent(account.id)}/entries?order=newest&limit=100&${query}${more ? '&cursor=' + encodeURIComponent(entriesNext) : ''}`);
-  const joins = of === entriesOf && entries.length > 0 && page.items.length > 0 && (more || page.items.at(-1).entry <= entries[0].entry + 1);
+  const page = await request(
+    'GET',
+    `accounts/${encodeURIComponent(account.id)}/entries?order=newest&limit=100&${query}${more ? '&cursor=' + encodeURIComponent(entriesNext) : ''}`,
+  );
+  const joins =
+    of === entriesOf &&
+    entries.length > 0 &&
+    page.items.length > 0 &&
+    (more || page.items.at(-1).entry <= entries[0].entry + 1);
   if (of !== entriesOf) $('past').replaceChildren();
   if (more || !joins) entriesNext = page.next ?? '';
-  entries = joins ? [...new Map([...entries, ...page.items].map((e) => [e.entry, e])).values()].sort((a, b) => b.entry - a.entry) : page.items;
+  entries = joins
+    ? [...new Map([...entries, ...page.items].map((e) => [e.entry, e])).values()].sort(
+        (a, b) => b.entry - a.entry,
+      )
+    : page.items;
   entriesOf = of;
-  showList($('past'), entries, (e) => String(e.entry), (e) => entryNode(account, e));
+  showList(
+    $('past'),
+    entries,
+    (e) => String(e.entry),
+    (e) => entryNode(account, e),
+  );
   const money = (amount) => formatMoney({ amount, currency: account.currency });
-  $('past-ends').textContent = t($('past-month').selectedIndex === 0 ? 'endsNow' : 'ends', money(page.range.opening), money(page.range.closing));
+  $('past-ends').textContent = t(
+    $('past-month').selectedIndex === 0 ? 'endsNow' : 'ends',
+    money(page.range.opening),
+    money(page.range.closing),
+  );
   $('past-said').textContent = entries.length ? '' : t('noLines');
   $('past-more').hidden = !entriesNext;
 }, $('past-said'));
 
-const became = { capture: 'captured', void: 'voided', refund: 'refunded', claimable: 'claimable', claim: 'claimed', return: 'returned', expire: 'expired', portion: 'settling', abort: 'failed' };
+const became = {
+  capture: 'captured',
+  void: 'voided',
+  refund: 'refunded',
+  claimable: 'claimable',
+  claim: 'claimed',
+  return: 'returned',
+  expire: 'expired',
+  portion: 'settling',
+  abort: 'failed',
+};
 
 function entryNode(account, entry) {
-  const { currency } = account, received = entry.amount.startsWith('-') === (account.kind === 'asset');
-  const others = (entry.counterparties ?? []).filter((id) => !id.startsWith('@')).map(nameOf).join(', ') || entry.recipient && '@' + entry.recipient;
-  const refunds = received && ['transfer', 'capture', 'claim'].includes(entry.kind) && (movesAll || account.owner === me);
-  return make('li', {}, make('p', { className: 'what' }, make('b', { textContent: t('transfer.' + (became[entry.kind] ?? 'posted')) }), ...others ? phrase(received ? 'paidBy' : 'paidTo', others) : []),
-    make('span', { className: 'sum', textContent: formatMoney({ amount: entry.amount, currency }, 'exceptZero') }),
-    make('time', { dateTime: entry.time, textContent: accountDate.format(atAccount(account, entry.time)) }), make('small', { textContent: t('balance', formatMoney({ amount: entry.balance, currency })) }),
-    memoNode(entry), refunds && refundNode(entry.transfer));
+  const { currency } = account,
+    received = entry.amount.startsWith('-') === (account.kind === 'asset');
+  const others =
+    (entry.counterparties ?? [])
+      .filter((id) => !id.startsWith('@'))
+      .map(nameOf)
+      .join(', ') ||
+    (entry.recipient && '@' + entry.recipient);
+  const refunds =
+    received &&
+    ['transfer', 'capture', 'claim'].includes(entry.kind) &&
+    (movesAll || account.owner === me);
+  return make(
+    'li',
+    {},
+    make(
+      'p',
+      { className: 'what' },
+      make('b', { textContent: t('transfer.' + (became[entry.kind] ?? 'posted')) }),
+      ...(others ? phrase(received ? 'paidBy' : 'paidTo', others) : []),
+    ),
+    make('span', {
+      className: 'sum',
+      textContent: formatMoney({ amount: entry.amount, currency }, 'exceptZero'),
+    }),
+    make('time', {
+      dateTime: entry.time,
+      textContent: accountDate.format(atAccount(account, entry.time)),
+    }),
+    make('small', { textContent: t('balance', formatMoney({ amount: entry.balance, currency })) }),
+    memoNode(entry),
+    refunds && refundNode(entry.transfer),
+  );
 }
 
 $('past-account').onchange = $('past-month').onchange = () => loadPast();
-$('past-more').onclick = () => { wantsMore = true; loadPast(); };
+$('past-more').onclick = () => {
+  wantsMore = true;
+  loadPast();
+};
 $('csv').onclick = async () => {
   const account = accounts.get($('past-account').value);
   $('past-said').textContent = '';
   try {
-    const table = await request('GET', `accounts/${encodeURIComponent(account.id)}/entries?format=csv&${monthQuery(account)}`);
-    const link = make('a', { href: URL.createObjectURL(table), download: `${account.id.replace(/[^\w.-]/g, '_')}-${$('past-month').value}.csv` });
+    const table = await request(
+      'GET',
+      `accounts/${encodeURIComponent(account.id)}/entries?format=csv&${monthQuery(account)}`,
+    );
+    const link = make('a', {
+      href: URL.createObjectURL(table),
+      download: `${account.id.replace(/[^\w.-]/g, '_')}-${$('past-month').value}.csv`,
+    });
     link.click();
     setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
   } catch (error) {
@@ -525,9 +860,14 @@ $('csv').onclick = async () => {
 // ---- Accounts ------------------------------------------------------------------------------------------------------
 
 function render() {
-  const list = [...accounts.values()].sort((a, b) => (b.owner === me) - (a.owner === me) || a.id.localeCompare(b.id));
+  const list = [...accounts.values()].sort(
+    (a, b) => (b.owner === me) - (a.owner === me) || a.id.localeCompare(b.id),
+  );
   const focused = document.activeElement?.closest('#accounts button')?.dataset.id;
-  const own = !suggested && !$('from').value && list.find((a) => a.owner === me && a.kind === 'liability' && !a.closed);
+  const own =
+    !suggested &&
+    !$('from').value &&
+    list.find((a) => a.owner === me && a.kind === 'liability' && !a.closed);
   if (own) {
     suggested = true;
     choose(own);
@@ -535,7 +875,12 @@ function render() {
   $('accounts').replaceChildren(...list.map(accountNode));
   $('account-ids').replaceChildren(...list.map((a) => make('option', { value: a.id })));
   $('no-accounts').hidden = !loaded || list.length > 0;
-  $('accounts-hint').textContent = list.length >= accountsMax ? t('firstOnes', accountsMax) : list.some((a) => a.owner !== me) ? t('yoursFirst') : '';
+  $('accounts-hint').textContent =
+    list.length >= accountsMax
+      ? t('firstOnes', accountsMax)
+      : list.some((a) => a.owner !== me)
+        ? t('yoursFirst')
+        : '';
   setOptions($('past-account'), list.map(optionOf));
   $('past-part').hidden = list.length === 0;
   const from = accounts.get($('from').value);
@@ -545,15 +890,28 @@ function render() {
     $('spend').lastChild.textContent = t('spend', nameOf(from.id));
   }
   if (loaded && list.length === 0) $('open-part').open = true;
-  if (focused) [...$('accounts').querySelectorAll('button')].find((b) => b.dataset.id === focused)?.focus();
+  if (focused)
+    [...$('accounts').querySelectorAll('button')].find((b) => b.dataset.id === focused)?.focus();
 }
 
 function accountNode(a) {
-  const facts = [a.kind === 'asset' && t('bankShort'), a.owner === me ? t('yours') : a.owner, a.closed && t('closed')].filter(Boolean).join(' · ');
+  const facts = [
+    a.kind === 'asset' && t('bankShort'),
+    a.owner === me ? t('yours') : a.owner,
+    a.closed && t('closed'),
+  ]
+    .filter(Boolean)
+    .join(' · ');
   const held = a.held.amount !== '0' && t('held', formatMoney(a.held));
   const pays = movesAll || a.owner === me;
-  const button = make('button', { type: 'button', disabled: !pays, title: t(pays ? 'payFrom' : 'notYours') }, make('span', { className: 'account-id', textContent: a.id }),
-    make('span', { className: 'sum', textContent: formatMoney(a.available) }), make('small', { textContent: facts }), make('small', { textContent: held || '' }));
+  const button = make(
+    'button',
+    { type: 'button', disabled: !pays, title: t(pays ? 'payFrom' : 'notYours') },
+    make('span', { className: 'account-id', textContent: a.id }),
+    make('span', { className: 'sum', textContent: formatMoney(a.available) }),
+    make('small', { textContent: facts }),
+    make('small', { textContent: held || '' }),
+  );
   button.dataset.id = a.id;
   button.setAttribute('aria-pressed', String($('from').value === a.id));
   button.onclick = () => {
@@ -575,7 +933,8 @@ function choose(account) {
 
 // ---- Forms: a key stands for what a form says, until that changes or is answered ------------------------------------
 
-let openKey = newKey(), transferKey = newKey();
+let openKey = newKey(),
+  transferKey = newKey();
 
 function renew() {
   transferKey = newKey();
@@ -584,15 +943,30 @@ function renew() {
   $('keep').hidden = true;
 }
 
-const amountHint = (currency) => digitsOf(currency) ? t('decimals', currency, digitsOf(currency), (1250.5).toFixed(digitsOf(currency))) : t('whole', currency);
+const amountHint = (currency) =>
+  digitsOf(currency)
+    ? t('decimals', currency, digitsOf(currency), (1250.5).toFixed(digitsOf(currency)))
+    : t('whole', currency);
 
-$('open').oninput = () => { openKey = newKey(); $('open-error').textContent = ''; };
+$('open').oninput = () => {
+  openKey = newKey();
+  $('open-error').textContent = '';
+};
 $('open').onsubmit = async (e) => {
   e.preventDefault();
   $('open-error').textContent = '';
   const id = $('open-id').value.trim();
   try {
-    const made = await change('accounts', { ...(id ? { id } : $('open-kind').value === 'liability' && { user: me }), currency: $('open-currency').value, kind: $('open-kind').value, overdraft: false }, openKey);
+    const made = await change(
+      'accounts',
+      {
+        ...(id ? { id } : $('open-kind').value === 'liability' && { user: me }),
+        currency: $('open-currency').value,
+        kind: $('open-kind').value,
+        overdraft: false,
+      },
+      openKey,
+    );
     $('open').reset();
     openKey = newKey();
     refresh([made.id]);
@@ -602,19 +976,30 @@ $('open').onsubmit = async (e) => {
   }
 };
 
-$('transfer').oninput = () => { renew(); render(); };
-$('from').onchange = () => { $('currency').value = accounts.get($('from').value)?.currency ?? $('currency').value; };
-$('transfer').onsubmit = (e) => { e.preventDefault(); send(false); };
+$('transfer').oninput = () => {
+  renew();
+  render();
+};
+$('from').onchange = () => {
+  $('currency').value = accounts.get($('from').value)?.currency ?? $('currency').value;
+};
+$('transfer').onsubmit = (e) => {
+  e.preventDefault();
+  send(false);
+};
 $('keep').onclick = () => send(true);
 
 // Before anything is sent, the form says who gets it.
-$('to').oninput = () => { $('receiver').textContent = ''; };
+$('to').oninput = () => {
+  $('receiver').textContent = '';
+};
 $('to').onchange = async () => {
   const to = $('to').value.trim();
   if (!/^@./.test(to)) return;
   const said = await request('GET', 'users/' + encodeURIComponent(to.slice(1))).then(
     (person) => t('goesTo', person.name, person.accounts.map((a) => a.currency).join(', ')),
-    (error) => error.code === 'account-unknown' ? t('noAccount', to) : '');
+    (error) => (error.code === 'account-unknown' ? t('noAccount', to) : ''),
+  );
   if ($('to').value.trim() === to) $('receiver').textContent = said;
 };
 
@@ -622,22 +1007,45 @@ $('to').onchange = async () => {
 async function send(keeps) {
   $('transfer-error').textContent = $('transfer-said').textContent = '';
   $('keep').hidden = true;
-  const currency = $('currency').value, amount = minorUnits($('amount').value, currency);
+  const currency = $('currency').value,
+    amount = minorUnits($('amount').value, currency);
   if (amount === null) {
     $('transfer-error').textContent = amountHint(currency);
     $('amount').focus();
     return;
   }
-  const from = $('from').value.trim(), to = $('to').value.trim(), user = to.startsWith('@') && to.slice(1); // a phone writes a blank behind a word
-  const memo = $('memo').value, reference = $('reference').value.trim(), escrow = $('escrow').checked, hold = $('hold').checked || escrow;
+  const from = $('from').value.trim(),
+    to = $('to').value.trim(),
+    user = to.startsWith('@') && to.slice(1); // a phone writes a blank behind a word
+  const memo = $('memo').value,
+    reference = $('reference').value.trim(),
+    escrow = $('escrow').checked,
+    hold = $('hold').checked || escrow;
   $('send').disabled = true;
   try {
-    const made = await change('transfers', { from, ...(keeps ? { recipient: user } : user ? { to_user: user } : { to }), amount: { amount, currency }, ...(memo && { memo }), ...(reference && { reference }), ...(hold && { hold }), ...(escrow && { escrow }) }, transferKey);
+    const made = await change(
+      'transfers',
+      {
+        from,
+        ...(keeps ? { recipient: user } : user ? { to_user: user } : { to }),
+        amount: { amount, currency },
+        ...(memo && { memo }),
+        ...(reference && { reference }),
+        ...(hold && { hold }),
+        ...(escrow && { escrow }),
+      },
+      transferKey,
+    );
     $('amount').value = $('memo').value = $('reference').value = '';
     renew();
-    $('transfer-said').textContent = t(keeps ? 'keptFor' : hold ? 'heldFor' : 'sent', formatMoney(made.amount), to);
+    $('transfer-said').textContent = t(
+      keeps ? 'keptFor' : hold ? 'heldFor' : 'sent',
+      formatMoney(made.amount),
+      to,
+    );
   } catch (error) {
-    $('transfer-error').textContent = error.code === 'forbidden' ? t('notYourAccount') : error.message;
+    $('transfer-error').textContent =
+      error.code === 'forbidden' ? t('notYourAccount') : error.message;
     if (error.status !== undefined && !error.retryable) transferKey = newKey(); // a refusal is final for its key
     $('keep').hidden = !(error.code === 'account-unknown' && user && !hold && accounts.has(from));
     $('keep').textContent = t('keep', to);
@@ -653,8 +1061,15 @@ $('find').onsubmit = async (e) => {
   $('find-said').textContent = '';
   if (!reference) return;
   try {
-    const { items, next } = await request('GET', 'transfers?reference=' + encodeURIComponent(reference));
-    $('found').replaceChildren(...items.map((data) => eventNode('transfer.' + data.status, { data, time: data.created_at }, date)));
+    const { items, next } = await request(
+      'GET',
+      'transfers?reference=' + encodeURIComponent(reference),
+    );
+    $('found').replaceChildren(
+      ...items.map((data) =>
+        eventNode('transfer.' + data.status, { data, time: data.created_at }, date),
+      ),
+    );
     $('find-said').textContent = next ? t('newest', items.length) : items.length ? '' : t('none');
   } catch (error) {
     $('find-said').textContent = error.message;
@@ -664,7 +1079,11 @@ $('find').onsubmit = async (e) => {
 // ---- Start: #user=minji says who -----------------------------------------------------------------------------------
 
 function navigate() {
-  const user = signedIn || new URLSearchParams(location.hash.slice(1)).get('user') || sessionStorage.getItem('user') || '';
+  const user =
+    signedIn ||
+    new URLSearchParams(location.hash.slice(1)).get('user') ||
+    sessionStorage.getItem('user') ||
+    '';
   if (me && user !== me) return location.reload(); // another user is another page
   if (!me && user) begin(user);
 }
@@ -687,7 +1106,10 @@ $('leave-session').onclick = () => {
   location.hash = '';
   location.reload();
 };
-$('sign-in').querySelector('form').onsubmit = (e) => { e.preventDefault(); begin($('name').value); };
+$('sign-in').querySelector('form').onsubmit = (e) => {
+  e.preventDefault();
+  begin($('name').value);
+};
 addEventListener('hashchange', navigate);
 
 // showRights leaves out what the caller may not do.
@@ -710,7 +1132,10 @@ function logIn() {
 
 // Behind a gateway its session says who it is, and without one it asks to log in; in open development mode anybody says a name.
 async function start() {
-  const answer = await fetch('whoami', { cache: 'no-store', signal: AbortSignal.timeout(answerMax) }).catch(() => null);
+  const answer = await fetch('whoami', {
+    cache: 'no-store',
+    signal: AbortSignal.timeout(answerMax),
+  }).catch(() => null);
   const who = answer?.ok ? await answer.json().catch(() => null) : null;
   if (answer?.status === 401) {
     if (location.pathname !== '/') return logIn();

@@ -3,7 +3,9 @@
 const pageSize = 20; // listings fetched at once
 const pause = 120; // ms without a key until what is typed is looked for
 const answerMax = 30_000; // ms until a request counts as lost
-const minute = 60_000, hour = 60 * minute, day = 24 * hour;
+const minute = 60_000,
+  hour = 60 * minute,
+  day = 24 * hour;
 
 const $ = (id) => document.getElementById(id);
 
@@ -11,29 +13,102 @@ const $ = (id) => document.getElementById(id);
 const locale = navigator.language || 'en';
 const ko = /^ko\b/i.test(locale);
 const words = {
-  listingsPart: ['Listings', '물건'], shards: ['Shards', '샤드'], parts: ['Parts', '화면'], startPage: ['Start page', '첫 화면'], query: ['What to look for', '찾을 물건'], place: ['Neighbourhood', '동네'], everywhere: ['Everywhere', '모든 동네'],
-  km: ['How far around', '얼마나 멀리까지'], onlyThere: ['only there', '그 동네만'], km3: ['3 km around', '3km 안'], km6: ['6 km around', '6km 안'], km20: ['20 km around', '20km 안'], suggestions: ['Suggestions', '추천 검색어'],
-  filters: ['Filters', '필터'], category: ['Category', '종류'], price: ['Price', '가격'], order: ['Order', '정렬'], best: ['Best first', '정확도순'], newest: ['Newest first', '최신순'], cheapest: ['Cheapest first', '낮은 가격순'], dearest: ['Dearest first', '높은 가격순'], nearest: ['Nearest first', '가까운 순'],
-  free: ['Free', '나눔'], upTo: ['up to {0}', '{0} 이하'], over: ['over {0}', '{0} 초과'],
-  listing: ['{0} listing', '물건 {0}개'], listings: ['{0} listings', '물건 {0}개'], places: ['In {0}.', '{0}에서 찾았어요.'], similar: ['Nothing has exactly these words. These listings have similar ones.', '꼭 맞는 물건이 없어 비슷한 것을 보여 드려요.'],
-  partial: ['{0} of {1} shards did not answer, so listings are missing: only {2} of those in question were looked at.', '샤드 {1}개 중 {0}개가 답하지 않아 빠진 물건이 있어요. 찾을 물건의 {2}만 살펴봤어요.'],
-  more: ['Load more', '더 보기'], again: ['Try again', '다시 하기'], nothing: ['Nothing like this is here.', '이런 물건은 없어요.'], unfiltered: ['Without the filters', '필터 없이 찾기'], lookEverywhere: ['Look everywhere', '모든 동네에서 찾기'],
-  without: ['without {0}', '{0} 없음'], moreBySeller: ['{0} more by this seller', '이 판매자의 물건 {0}개 더'], posted: ['posted', '올린 때'], noPlace: ['No neighbourhood is called {0}.', '{0}(이)라는 동네가 없어요.'],
-  needToken: ['This service wants a token: come through the gateway, and log in there.', '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.'], answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
-  empty: ['There are no listings yet', '아직 물건이 없어요'], emptyText: ['Send some to documents:bulk, or look around among 20,000 that nobody wrote, in a country that does not exist.', 'documents:bulk로 물건을 보내거나, 세상에 없는 나라의 지어낸 물건 20,000개를 둘러보세요.'],
-  demo: ['Load the demo set', '예시 물건 불러오기'], loaded: ['Listings loaded', '불러온 물건'],
-  shardsHint: ["Neighbourhoods whose people look at each other's listings share a shard, so a search asks few of them.", '서로의 물건을 자주 보는 동네끼리 한 샤드에 모아, 검색할 때 적은 샤드에만 물어요.'],
-  searches: ['Searches', '검색'], people: ['People', '사람'], compute: ['Compute a plan', '계획 계산하기'], largest: ['Largest load', '가장 큰 부하'], asks: ['Shards a search asks', '검색 한 번에 묻는 샤드'], moved: ['Listings that move', '옮겨지는 물건'], islands: ['Islands', '외딴 조각'],
-  noRegions: ['No neighbourhoods are known yet. They come with the demo set, or by a PUT to regions.', '아직 아는 동네가 없어요. 예시 물건을 불러오거나 regions에 PUT으로 보내 주세요.'],
-  inForce: ['In force', '지금 쓰는 계획'], back: ['Go back to the one before', '이전 계획으로 돌아가기'], plan: ['Plan {0}', '계획 {0}'], activate: ['Activate', '적용하기'],
-  preparing: ['{0} shards are being prepared, and take over once every node has them. Until then all goes on as it was.', '샤드 {0}개를 준비하고 있어요. 모든 노드가 갖추면 바뀌고, 그때까지는 그대로예요.'],
-  closer: ['Look closer', '크게 보기'], map: ['Map of {0} shards', '샤드 {0}개의 지도'], shard: ['Shard', '샤드'], regions: ['Regions', '지역'], load: ['Load', '부하'], perSecond: ['Searches/s', '초당 검색'], nodes: ['Nodes', '노드'], state: ['State', '상태'],
+  listingsPart: ['Listings', '물건'],
+  shards: ['Shards', '샤드'],
+  parts: ['Parts', '화면'],
+  startPage: ['Start page', '첫 화면'],
+  query: ['What to look for', '찾을 물건'],
+  place: ['Neighbourhood', '동네'],
+  everywhere: ['Everywhere', '모든 동네'],
+  km: ['How far around', '얼마나 멀리까지'],
+  onlyThere: ['only there', '그 동네만'],
+  km3: ['3 km around', '3km 안'],
+  km6: ['6 km around', '6km 안'],
+  km20: ['20 km around', '20km 안'],
+  suggestions: ['Suggestions', '추천 검색어'],
+  filters: ['Filters', '필터'],
+  category: ['Category', '종류'],
+  price: ['Price', '가격'],
+  order: ['Order', '정렬'],
+  best: ['Best first', '정확도순'],
+  newest: ['Newest first', '최신순'],
+  cheapest: ['Cheapest first', '낮은 가격순'],
+  dearest: ['Dearest first', '높은 가격순'],
+  nearest: ['Nearest first', '가까운 순'],
+  free: ['Free', '나눔'],
+  upTo: ['up to {0}', '{0} 이하'],
+  over: ['over {0}', '{0} 초과'],
+  listing: ['{0} listing', '물건 {0}개'],
+  listings: ['{0} listings', '물건 {0}개'],
+  places: ['In {0}.', '{0}에서 찾았어요.'],
+  similar: [
+    'Nothing has exactly these words. These listings have similar ones.',
+    '꼭 맞는 물건이 없어 비슷한 것을 보여 드려요.',
+  ],
+  partial: [
+    '{0} of {1} shards did not answer, so listings are missing: only {2} of those in question were looked at.',
+    '샤드 {1}개 중 {0}개가 답하지 않아 빠진 물건이 있어요. 찾을 물건의 {2}만 살펴봤어요.',
+  ],
+  more: ['Load more', '더 보기'],
+  again: ['Try again', '다시 하기'],
+  nothing: ['Nothing like this is here.', '이런 물건은 없어요.'],
+  unfiltered: ['Without the filters', '필터 없이 찾기'],
+  lookEverywhere: ['Look everywhere', '모든 동네에서 찾기'],
+  without: ['without {0}', '{0} 없음'],
+  moreBySeller: ['{0} more by this seller', '이 판매자의 물건 {0}개 더'],
+  posted: ['posted', '올린 때'],
+  noPlace: ['No neighbourhood is called {0}.', '{0}(이)라는 동네가 없어요.'],
+  needToken: [
+    'This service wants a token: come through the gateway, and log in there.',
+    '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.',
+  ],
+  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
+  empty: ['There are no listings yet', '아직 물건이 없어요'],
+  emptyText: [
+    'Send some to documents:bulk, or look around among 20,000 that nobody wrote, in a country that does not exist.',
+    'documents:bulk로 물건을 보내거나, 세상에 없는 나라의 지어낸 물건 20,000개를 둘러보세요.',
+  ],
+  demo: ['Load the demo set', '예시 물건 불러오기'],
+  loaded: ['Listings loaded', '불러온 물건'],
+  shardsHint: [
+    "Neighbourhoods whose people look at each other's listings share a shard, so a search asks few of them.",
+    '서로의 물건을 자주 보는 동네끼리 한 샤드에 모아, 검색할 때 적은 샤드에만 물어요.',
+  ],
+  searches: ['Searches', '검색'],
+  people: ['People', '사람'],
+  compute: ['Compute a plan', '계획 계산하기'],
+  largest: ['Largest load', '가장 큰 부하'],
+  asks: ['Shards a search asks', '검색 한 번에 묻는 샤드'],
+  moved: ['Listings that move', '옮겨지는 물건'],
+  islands: ['Islands', '외딴 조각'],
+  noRegions: [
+    'No neighbourhoods are known yet. They come with the demo set, or by a PUT to regions.',
+    '아직 아는 동네가 없어요. 예시 물건을 불러오거나 regions에 PUT으로 보내 주세요.',
+  ],
+  inForce: ['In force', '지금 쓰는 계획'],
+  back: ['Go back to the one before', '이전 계획으로 돌아가기'],
+  plan: ['Plan {0}', '계획 {0}'],
+  activate: ['Activate', '적용하기'],
+  preparing: [
+    '{0} shards are being prepared, and take over once every node has them. Until then all goes on as it was.',
+    '샤드 {0}개를 준비하고 있어요. 모든 노드가 갖추면 바뀌고, 그때까지는 그대로예요.',
+  ],
+  closer: ['Look closer', '크게 보기'],
+  map: ['Map of {0} shards', '샤드 {0}개의 지도'],
+  shard: ['Shard', '샤드'],
+  regions: ['Regions', '지역'],
+  load: ['Load', '부하'],
+  perSecond: ['Searches/s', '초당 검색'],
+  nodes: ['Nodes', '노드'],
+  state: ['State', '상태'],
 };
 const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
 document.documentElement.lang = ko ? 'ko' : 'en';
 for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-label]')) node.ariaLabel = t(node.dataset.label);
-for (const node of document.querySelectorAll('[data-hint]')) node.placeholder = t(node.dataset.hint);
+for (const node of document.querySelectorAll('[data-label]'))
+  node.ariaLabel = t(node.dataset.label);
+for (const node of document.querySelectorAll('[data-hint]'))
+  node.placeholder = t(node.dataset.hint);
 
 const count = new Intl.NumberFormat(locale);
 const won = new Intl.NumberFormat(locale, { style: 'currency', currency: 'KRW' });
@@ -47,18 +122,33 @@ function make(tag, properties, ...children) {
   return node;
 }
 
-const button = (text, onclick, className = '') => make('button', { type: 'button', className, onclick }, text);
+const button = (text, onclick, className = '') =>
+  make('button', { type: 'button', className, onclick }, text);
 
 // ---- The API -------------------------------------------------------------------------------------------------------
 
 // call makes a request; a problem becomes an error that says it.
 async function call(method, path, body, signal = AbortSignal.timeout(answerMax)) {
-  const answer = await fetch(path, { method, cache: 'no-store', signal, ...body !== undefined && { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) } });
+  const answer = await fetch(path, {
+    method,
+    cache: 'no-store',
+    signal,
+    ...(body !== undefined && {
+      headers: { 'Content-Type': 'application/json' },
+      body: JSON.stringify(body),
+    }),
+  });
   if (answer.ok) return answer;
-  if (answer.status === 401 && location.pathname !== '/') location.assign('../?next=' + encodeURIComponent(location.pathname + location.search + location.hash)); // to log in
+  if (answer.status === 401 && location.pathname !== '/')
+    location.assign(
+      '../?next=' + encodeURIComponent(location.pathname + location.search + location.hash),
+    ); // to log in
   const problem = await answer.json().catch(() => ({}));
-  throw new Error(answer.status === 401 ? t('needToken')
-    : problem.detail || problem.title || t('answered', answer.status));
+  throw new Error(
+    answer.status === 401
+      ? t('needToken')
+      : problem.detail || problem.title || t('answered', answer.status),
+  );
 }
 
 const get = async (path, signal) => (await call('GET', path, undefined, signal)).json();
@@ -77,7 +167,14 @@ async function attempt(work) {
 // ---- What is asked -------------------------------------------------------------------------------------------------
 
 const between = (low, high) => `${won.format(low)} – ${count.format(high)}`;
-const prices = [['0', t('free')], ['1..10000', t('upTo', won.format(10_000))], ['10000..50000', between(10_000, 50_000)], ['50000..100000', between(50_000, 100_000)], ['100000..300000', between(100_000, 300_000)], ['300000..', t('over', won.format(300_000))]];
+const prices = [
+  ['0', t('free')],
+  ['1..10000', t('upTo', won.format(10_000))],
+  ['10000..50000', between(10_000, 50_000)],
+  ['50000..100000', between(50_000, 100_000)],
+  ['100000..300000', between(100_000, 300_000)],
+  ['300000..', t('over', won.format(300_000))],
+];
 let asked = {}; // as the address has it: q, place (a region's id), km, category (a list), price, sort
 let regions = new Map(); // id → region
 let running = new AbortController(); // of the present search
@@ -85,7 +182,12 @@ let next = ''; // the cursor of more
 
 function readAddress() {
   const address = new URLSearchParams(location.search);
-  asked = { ...Object.fromEntries(['q', 'place', 'km', 'price', 'sort'].map((name) => [name, address.get(name) ?? ''])), category: address.getAll('category') };
+  asked = {
+    ...Object.fromEntries(
+      ['q', 'place', 'km', 'price', 'sort'].map((name) => [name, address.get(name) ?? '']),
+    ),
+    category: address.getAll('category'),
+  };
   $('query').value = asked.q;
 }
 
@@ -93,10 +195,17 @@ function readAddress() {
 function ask(change, typing = false) {
   clearTimeout(typed);
   Object.assign(asked, { q: $('query').value.trim() }, change);
-  const pairs = Object.entries(asked).flatMap(([name, value]) => [value].flat().filter(Boolean).map((one) => [name, one]));
-  const address = location.pathname + (pairs.length ? '?' + new URLSearchParams(pairs) : '') + location.hash;
+  const pairs = Object.entries(asked).flatMap(([name, value]) =>
+    [value]
+      .flat()
+      .filter(Boolean)
+      .map((one) => [name, one]),
+  );
+  const address =
+    location.pathname + (pairs.length ? '?' + new URLSearchParams(pairs) : '') + location.hash;
   if (typing) history.replaceState(null, '', address);
-  else if (address !== location.pathname + location.search + location.hash) history.pushState(null, '', address);
+  else if (address !== location.pathname + location.search + location.hash)
+    history.pushState(null, '', address);
   search();
 }
 
@@ -104,12 +213,23 @@ const quote = (text) => '"' + text.replace(/[\\"]/g, '\\$&') + '"';
 
 // parameters are those of a search for what is asked, but for some of it.
 function parameters(without = []) {
-  const { q, place, km, category, price, sort } = { ...asked, ...Object.fromEntries(without.map((name) => [name, ''])) };
-  const region = regions.get(place), all = new URLSearchParams({ facet: 'category', count: true });
+  const { q, place, km, category, price, sort } = {
+    ...asked,
+    ...Object.fromEntries(without.map((name) => [name, ''])),
+  };
+  const region = regions.get(place),
+    all = new URLSearchParams({ facet: 'category', count: true });
   if (q) all.set('q', q);
-  if (km && region) for (const [name, value] of Object.entries({ lon: region.lon, lat: region.lat, km })) all.set(name, value);
+  if (km && region)
+    for (const [name, value] of Object.entries({ lon: region.lon, lat: region.lat, km }))
+      all.set(name, value);
   else if (place) all.set('region', place);
-  const filter = [category.length > 0 && 'category:' + category.map(quote).join(), price && 'price:' + price].filter(Boolean).join(' ');
+  const filter = [
+    category.length > 0 && 'category:' + category.map(quote).join(),
+    price && 'price:' + price,
+  ]
+    .filter(Boolean)
+    .join(' ');
   if (filter) all.set('filter', filter);
   const order = sort === 'nearest' && !all.has('km') ? '' : sort;
   if (order || !q) all.set('sort', order || 'newest');
@@ -120,7 +240,7 @@ function parameters(without = []) {
 
 async function search() {
   running.abort();
-  const { signal } = running = new AbortController();
+  const { signal } = (running = new AbortController());
   showQuestion();
   $('parts').ariaBusy = 'true';
   try {
@@ -129,7 +249,10 @@ async function search() {
     question.set('highlight', true);
     const others = parameters(['category']); // so that the others can be chosen, too
     others.set('limit', 1);
-    const [found, all] = await Promise.all([get('search?' + question, signal), asked.category.length ? get('search?' + others, signal) : null]);
+    const [found, all] = await Promise.all([
+      get('search?' + question, signal),
+      asked.category.length ? get('search?' + others, signal) : null,
+    ]);
     $('error').textContent = '';
     $('query').ariaInvalid = 'false';
     $('results').replaceChildren();
@@ -157,12 +280,48 @@ function showQuestion() {
 }
 
 function showFilters(categories) {
-  const choice = (text, chosen, onclick, n) => make('li', {}, make('button', { type: 'button', ariaPressed: String(chosen), onclick }, make('span', {}, text), n !== undefined && make('small', {}, count.format(n))));
-  $('filters').querySelector('summary').textContent = [t('filters'), asked.category.length + Boolean(asked.price) || ''].join(' ');
-  const known = categories.map(({ value }) => value), chosen = asked.category;
-  $('categories').replaceChildren(...[...categories, ...chosen.filter((c) => !known.includes(c)).map((value) => ({ value, count: 0 }))].filter((c) => c.value).map(({ value, count: n }) =>
-    choice(value, chosen.includes(value), () => ask({ category: chosen.includes(value) ? chosen.filter((c) => c !== value) : [...chosen, value] }), n)));
-  $('prices').replaceChildren(...prices.map(([range, text]) => choice(text, asked.price === range, () => ask({ price: asked.price === range ? '' : range }))));
+  const choice = (text, chosen, onclick, n) =>
+    make(
+      'li',
+      {},
+      make(
+        'button',
+        { type: 'button', ariaPressed: String(chosen), onclick },
+        make('span', {}, text),
+        n !== undefined && make('small', {}, count.format(n)),
+      ),
+    );
+  $('filters').querySelector('summary').textContent = [
+    t('filters'),
+    asked.category.length + Boolean(asked.price) || '',
+  ].join(' ');
+  const known = categories.map(({ value }) => value),
+    chosen = asked.category;
+  $('categories').replaceChildren(
+    ...[
+      ...categories,
+      ...chosen.filter((c) => !known.includes(c)).map((value) => ({ value, count: 0 })),
+    ]
+      .filter((c) => c.value)
+      .map(({ value, count: n }) =>
+        choice(
+          value,
+          chosen.includes(value),
+          () =>
+            ask({
+              category: chosen.includes(value)
+                ? chosen.filter((c) => c !== value)
+                : [...chosen, value],
+            }),
+          n,
+        ),
+      ),
+  );
+  $('prices').replaceChildren(
+    ...prices.map(([range, text]) =>
+      choice(text, asked.price === range, () => ask({ price: asked.price === range ? '' : range })),
+    ),
+  );
 }
 
 // showPage appends what was found.
@@ -170,22 +329,32 @@ function showPage(found) {
   next = found.next ?? '';
   $('results').append(...found.items.map(rowOf));
   $('total').textContent = found.total === undefined ? '' : listings(found.total);
-  $('corrected').textContent = [found.places ? t('places', found.places.join(' ')) : '', found.corrected ? t('similar') : ''].join(' ').trim();
+  $('corrected').textContent = [
+    found.places ? t('places', found.places.join(' ')) : '',
+    found.corrected ? t('similar') : '',
+  ]
+    .join(' ')
+    .trim();
   const { complete, answered, shards_total: all, doc_share: share } = found.coverage;
-  $('partial').textContent = complete ? '' : t('partial', count.format(all - answered), count.format(all), percent.format(share));
+  $('partial').textContent = complete
+    ? ''
+    : t('partial', count.format(all - answered), count.format(all), percent.format(share));
   $('end').replaceChildren(next ? button(t('more'), loadMore) : '');
 }
 
 async function loadMore(event) {
-  const { signal } = running, last = $('results').lastElementChild;
+  const { signal } = running,
+    last = $('results').lastElementChild;
   event.target.disabled = true;
   try {
     const question = parameters();
-    for (const [name, value] of Object.entries({ limit: pageSize, highlight: true, cursor: next })) question.set(name, value);
+    for (const [name, value] of Object.entries({ limit: pageSize, highlight: true, cursor: next }))
+      question.set(name, value);
     showPage(await get('search?' + question, signal));
     last.nextElementSibling?.querySelector('summary').focus({ preventScroll: true });
   } catch (error) {
-    if (!signal.aborted) $('end').replaceChildren(make('p', {}, error.message), button(t('again'), loadMore));
+    if (!signal.aborted)
+      $('end').replaceChildren(make('p', {}, error.message), button(t('again'), loadMore));
   }
 }
 
@@ -196,8 +365,11 @@ function showNothing({ items, coverage }) {
   $('empty').hidden = !nothing || Boolean(asked.q || asked.place || filtered);
   $('parts').hidden = !$('empty').hidden;
   if (!nothing || !$('empty').hidden) return;
-  $('end').replaceChildren(make('p', {}, t('nothing')),
-    filtered ? button(t('unfiltered'), () => ask({ category: [], price: '' })) : '', asked.place ? button(t('lookEverywhere'), () => ask({ place: '', km: '' })) : '');
+  $('end').replaceChildren(
+    make('p', {}, t('nothing')),
+    filtered ? button(t('unfiltered'), () => ask({ category: [], price: '' })) : '',
+    asked.place ? button(t('lookEverywhere'), () => ask({ place: '', km: '' })) : '',
+  );
 }
 
 // ---- Listings ------------------------------------------------------------------------------------------------------
@@ -205,29 +377,78 @@ function showNothing({ items, coverage }) {
 const nameOf = ({ id, name, parent }) => [name || id, parent].filter(Boolean).join(', ');
 
 // marked shows a text in pieces, of which every second was looked for.
-const marked = (pieces) => pieces.map((piece, i) => i % 2 ? make('mark', {}, piece) : piece);
+const marked = (pieces) => pieces.map((piece, i) => (i % 2 ? make('mark', {}, piece) : piece));
 
 // ago says how long ago something was.
 function ago(time) {
   const past = Date.now() - Date.parse(time);
-  const [unit, size] = [['year', 365 * day], ['month', 30 * day], ['day', day], ['hour', hour], ['minute', minute]].find(([, ms]) => Math.abs(past) >= ms) ?? ['minute', minute];
-  return new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }).format(-Math.trunc(past / size), unit);
+  const [unit, size] = [
+    ['year', 365 * day],
+    ['month', 30 * day],
+    ['day', day],
+    ['hour', hour],
+    ['minute', minute],
+  ].find(([, ms]) => Math.abs(past) >= ms) ?? ['minute', minute];
+  return new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }).format(
+    -Math.trunc(past / size),
+    unit,
+  );
 }
 
 function rowOf({ document: d, highlights = {}, km, lacks, more_by_seller: more }) {
   const region = regions.get(d.region);
-  const about = [region ? region.name || d.region : d.region, km !== undefined && `${km.toFixed(1)} km`, ago(d.created_at), d.category, lacks && t('without', lacks.join(', ')), more && t('moreBySeller', more)].filter(Boolean).join(' · ');
+  const about = [
+    region ? region.name || d.region : d.region,
+    km !== undefined && `${km.toFixed(1)} km`,
+    ago(d.created_at),
+    d.category,
+    lacks && t('without', lacks.join(', ')),
+    more && t('moreBySeller', more),
+  ]
+    .filter(Boolean)
+    .join(' · ');
   const excerpt = highlights.body ? marked(highlights.body) : [d.body ?? ''];
-  const details = make('details', {}, make('summary', {},
-    make('h3', {}, ...marked(highlights.title ?? [d.title])), make('span', { className: 'price' }, d.price === undefined ? '' : d.price === 0 ? t('free') : won.format(d.price)),
-    make('p', { className: 'about', title: region ? nameOf(region) : '' }, about), d.body && make('p', { className: 'excerpt' }, ...excerpt)));
-  details.ontoggle = () => { if (details.open && !details.querySelector('.whole')) details.append(wholeOf(d)); };
+  const details = make(
+    'details',
+    {},
+    make(
+      'summary',
+      {},
+      make('h3', {}, ...marked(highlights.title ?? [d.title])),
+      make(
+        'span',
+        { className: 'price' },
+        d.price === undefined ? '' : d.price === 0 ? t('free') : won.format(d.price),
+      ),
+      make('p', { className: 'about', title: region ? nameOf(region) : '' }, about),
+      d.body && make('p', { className: 'excerpt' }, ...excerpt),
+    ),
+  );
+  details.ontoggle = () => {
+    if (details.open && !details.querySelector('.whole')) details.append(wholeOf(d));
+  };
   return make('li', {}, details);
 }
 
 function wholeOf(d) {
-  const more = Object.entries({ ...d.fields, [t('posted')]: new Date(d.created_at).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' }), id: d.id });
-  return make('div', { className: 'whole' }, d.body, make('dl', {}, ...more.flatMap(([name, value]) => [make('dt', {}, name), make('dd', {}, value)])));
+  const more = Object.entries({
+    ...d.fields,
+    [t('posted')]: new Date(d.created_at).toLocaleString(locale, {
+      dateStyle: 'medium',
+      timeStyle: 'short',
+    }),
+    id: d.id,
+  });
+  return make(
+    'div',
+    { className: 'whole' },
+    d.body,
+    make(
+      'dl',
+      {},
+      ...more.flatMap(([name, value]) => [make('dt', {}, name), make('dd', {}, value)]),
+    ),
+  );
 }
 
 // ---- Typing --------------------------------------------------------------------------------------------------------
@@ -248,13 +469,34 @@ $('query').oninput = () => {
 
 async function suggest() {
   suggesting.abort();
-  const { signal } = suggesting = new AbortController();
+  const { signal } = (suggesting = new AbortController());
   const word = /[\p{L}\p{M}\p{N}]*$/u.exec($('query').value)[0];
-  const found = word ? (await get('suggest?' + new URLSearchParams({ q: word }), signal).catch(() => ({ items: [] }))).items : [];
+  const found = word
+    ? (
+        await get('suggest?' + new URLSearchParams({ q: word }), signal).catch(() => ({
+          items: [],
+        }))
+      ).items
+    : [];
   if (signal.aborted) return;
   choice = -1;
   $('suggestions').hidden = !$('query').value; // while somebody types its place is kept, so that nothing jumps
-  $('suggestions').replaceChildren(...found.filter((s) => s.value !== word).map(({ value }, i) => make('li', { id: 'suggestion-' + i, role: 'option', ariaSelected: 'false', onclick: () => accept(value) }, value)));
+  $('suggestions').replaceChildren(
+    ...found
+      .filter((s) => s.value !== word)
+      .map(({ value }, i) =>
+        make(
+          'li',
+          {
+            id: 'suggestion-' + i,
+            role: 'option',
+            ariaSelected: 'false',
+            onclick: () => accept(value),
+          },
+          value,
+        ),
+      ),
+  );
   $('query').ariaExpanded = String($('suggestions').childElementCount > 0);
   $('query').removeAttribute('aria-activedescendant');
 }
@@ -269,10 +511,13 @@ function accept(word) {
 
 $('query').onkeydown = (event) => {
   if (event.isComposing || event.keyCode === 229) return;
-  const options = [...$('suggestions').children], by = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  const options = [...$('suggestions').children],
+    by = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (by && options.length) {
     choice = (choice + by + options.length + 1) % (options.length + 1); // the last is none of them
-    options.forEach((option, i) => { option.ariaSelected = String(i === choice); });
+    options.forEach((option, i) => {
+      option.ariaSelected = String(i === choice);
+    });
     options[choice]?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
     if (options[choice]) $('query').setAttribute('aria-activedescendant', options[choice].id);
     else $('query').removeAttribute('aria-activedescendant');
@@ -287,12 +532,19 @@ $('ask').onsubmit = (event) => {
 };
 
 $('place').onchange = () => {
-  const text = $('place').value.trim(), all = [...regions.values()];
-  const region = text ? all.find((r) => nameOf(r) === text || r.id === text) ?? all.find((r) => nameOf(r).includes(text)) : null;
+  const text = $('place').value.trim(),
+    all = [...regions.values()];
+  const region = text
+    ? (all.find((r) => nameOf(r) === text || r.id === text) ??
+      all.find((r) => nameOf(r).includes(text)))
+    : null;
   if (region === undefined) $('error').textContent = t('noPlace', text);
-  else if ((region?.id ?? '') !== asked.place) ask({ place: region?.id ?? '', km: region ? asked.km || '6' : '' });
+  else if ((region?.id ?? '') !== asked.place)
+    ask({ place: region?.id ?? '', km: region ? asked.km || '6' : '' });
 };
-$('place').oninput = () => { if ([...regions.values()].some((r) => nameOf(r) === $('place').value)) $('place').onchange(); }; // it was chosen from the list
+$('place').oninput = () => {
+  if ([...regions.values()].some((r) => nameOf(r) === $('place').value)) $('place').onchange();
+}; // it was chosen from the list
 $('km').onchange = () => ask({ km: $('km').value });
 $('sort').onchange = () => ask({ sort: $('sort').value });
 
@@ -300,30 +552,33 @@ $('sort').onchange = () => ask({ sort: $('sort').value });
 
 async function loadRegions() {
   regions = new Map((await get('regions')).items.map((r) => [r.id, r]));
-  $('places').replaceChildren(...[...regions.values()].map((r) => make('option', { value: nameOf(r) })));
+  $('places').replaceChildren(
+    ...[...regions.values()].map((r) => make('option', { value: nameOf(r) })),
+  );
 }
 
-$('demo').onclick = () => attempt(async () => {
-  $('demo').disabled = true;
-  try {
-    const answer = await call('POST', 'demo', undefined, new AbortController().signal);
-    $('progress').hidden = false;
-    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let text = '';;) {
-      const { done, value } = await reader.read();
-      if (done) break;
-      const lines = (text + value).split('\n');
-      text = lines.pop();
-      const { loaded, of } = JSON.parse(lines.at(-1) || '{}');
-      if (of) [$('progress').max, $('progress').value] = [of, loaded];
+$('demo').onclick = () =>
+  attempt(async () => {
+    $('demo').disabled = true;
+    try {
+      const answer = await call('POST', 'demo', undefined, new AbortController().signal);
+      $('progress').hidden = false;
+      const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+      for (let text = ''; ;) {
+        const { done, value } = await reader.read();
+        if (done) break;
+        const lines = (text + value).split('\n');
+        text = lines.pop();
+        const { loaded, of } = JSON.parse(lines.at(-1) || '{}');
+        if (of) [$('progress').max, $('progress').value] = [of, loaded];
+      }
+      await loadRegions();
+    } finally {
+      $('demo').disabled = false;
+      $('progress').hidden = true;
     }
-    await loadRegions();
-  } finally {
-    $('demo').disabled = false;
-    $('progress').hidden = true;
-  }
-  search();
-});
+    search();
+  });
 
 // ---- Shards --------------------------------------------------------------------------------------------------------
 
@@ -331,7 +586,8 @@ const shares = ['documents', 'queries', 'users'];
 
 function showShares() {
   const sum = shares.reduce((n, name) => n + $(name).valueAsNumber, 0) || 1;
-  for (const name of shares) $('of-' + name).textContent = percent.format($(name).valueAsNumber / sum);
+  for (const name of shares)
+    $('of-' + name).textContent = percent.format($(name).valueAsNumber / sum);
 }
 $('plan-form').oninput = showShares;
 
@@ -339,15 +595,25 @@ $('plan-form').onsubmit = (event) => {
   event.preventDefault();
   $('compute').disabled = true;
   attempt(async () => {
-    await post('shards/plan', { k: $('k').valueAsNumber, weights: Object.fromEntries(shares.map((name) => [name, $(name).valueAsNumber / 100])) });
+    await post('shards/plan', {
+      k: $('k').valueAsNumber,
+      weights: Object.fromEntries(shares.map((name) => [name, $(name).valueAsNumber / 100])),
+    });
     await showShards();
-  }).finally(() => { $('compute').disabled = false; });
+  }).finally(() => {
+    $('compute').disabled = false;
+  });
 };
 
 let waiting = 0; // the timer until another look at shards that are being prepared
 const plansMax = 3; // that are shown
-const figures = { [t('shards')]: (p) => count.format(p.k), [t('largest')]: (p) => p.measures.max_over_mean.toFixed(2), [t('asks')]: (p) => p.measures.shards_per_query.toFixed(2),
-  [t('moved')]: (p) => p.id === 'live' ? '–' : percent.format(p.measures.documents_moved), [t('islands')]: (p) => count.format(p.measures.islands) };
+const figures = {
+  [t('shards')]: (p) => count.format(p.k),
+  [t('largest')]: (p) => p.measures.max_over_mean.toFixed(2),
+  [t('asks')]: (p) => p.measures.shards_per_query.toFixed(2),
+  [t('moved')]: (p) => (p.id === 'live' ? '–' : percent.format(p.measures.documents_moved)),
+  [t('islands')]: (p) => count.format(p.measures.islands),
+};
 
 // showShards compares what is in force with the latest plans, all measured by the weights of the last of them.
 async function showShards(now) {
@@ -355,36 +621,104 @@ async function showShards(now) {
   if (regions.size === 0) return $('maps').replaceChildren(make('p', {}, t('noRegions')));
   const [shards, plans] = await Promise.all([now ?? get('shards'), get('shards/plans')]);
   const regionsOf = JSON.stringify(shards.table.shards.map((s) => s.regions));
-  const others = plans.items.filter((p) => JSON.stringify(p.shards) !== regionsOf).reverse().slice(0, plansMax);
+  const others = plans.items
+    .filter((p) => JSON.stringify(p.shards) !== regionsOf)
+    .reverse()
+    .slice(0, plansMax);
   const live = await get('shards/plans/live?' + new URLSearchParams(others[0]?.weights ?? {}));
   $('maps').replaceChildren(
-    mapOf(t('inForce'), live, shards.table.version, shards.table.version > 1 && button(t('back'), () => change('shards/rollback'))),
-    ...others.map((p) => mapOf(t('plan', p.id), p, p.id, button(t('activate'), () => change(`shards/plans/${encodeURIComponent(p.id)}/activate`), 'main-button'))));
+    mapOf(
+      t('inForce'),
+      live,
+      shards.table.version,
+      shards.table.version > 1 && button(t('back'), () => change('shards/rollback')),
+    ),
+    ...others.map((p) =>
+      mapOf(
+        t('plan', p.id),
+        p,
+        p.id,
+        button(
+          t('activate'),
+          () => change(`shards/plans/${encodeURIComponent(p.id)}/activate`),
+          'main-button',
+        ),
+      ),
+    ),
+  );
   showTable(shards, live);
   const coming = shards.tables.find((one) => one.state === 'preparing');
   $('preparing').textContent = coming ? t('preparing', coming.shards) : '';
   clearTimeout(waiting);
-  if (coming) waiting = setTimeout(() => { if (!$('sharding').hidden) attempt(showShards); }, 1_000);
+  if (coming)
+    waiting = setTimeout(() => {
+      if (!$('sharding').hidden) attempt(showShards);
+    }, 1_000);
 }
 
 const change = (path) => attempt(async () => showShards(await post(path)));
 
 // mapOf is a card with a plan's map; version is for the browser, which keeps pictures.
 function mapOf(name, plan, version, ...tools) {
-  const src = `shards/plans/${encodeURIComponent(plan.id)}/map?` + new URLSearchParams({ ...plan.weights, version });
-  return make('figure', {}, make('h2', {}, name), make('a', { href: src, target: '_blank', title: t('closer') }, make('img', { src, alt: t('map', plan.k) })),
-    make('dl', {}, ...Object.entries(figures).flatMap(([text, show]) => [make('dt', {}, text), make('dd', {}, show(plan))])),
-    make('div', { className: 'tools' }, ...tools));
+  const src =
+    `shards/plans/${encodeURIComponent(plan.id)}/map?` +
+    new URLSearchParams({ ...plan.weights, version });
+  return make(
+    'figure',
+    {},
+    make('h2', {}, name),
+    make(
+      'a',
+      { href: src, target: '_blank', title: t('closer') },
+      make('img', { src, alt: t('map', plan.k) }),
+    ),
+    make(
+      'dl',
+      {},
+      ...Object.entries(figures).flatMap(([text, show]) => [
+        make('dt', {}, text),
+        make('dd', {}, show(plan)),
+      ]),
+    ),
+    make('div', { className: 'tools' }, ...tools),
+  );
 }
 
 function showTable({ table, shards }, live) {
   const most = Math.max(1, ...shards.map((s) => s.load));
-  const columns = { [t('shard')]: (s, i) => String(i), [t('regions')]: (s, i) => count.format(live.shards[i]?.length ?? 0), [t('listingsPart')]: (s) => count.format(s.documents), 'MB': (s) => (s.bytes / 1e6).toFixed(1),
-    [t('load')]: (s) => [make('meter', { max: most, value: s.load }), s.load.toFixed(2)], [t('asks')]: (s, i) => live.fan_out[i].toFixed(2), [t('perSecond')]: (s) => s.searches.toFixed(1),
-    [t('nodes')]: (s, i) => table.shards[i].nodes.join(', '), [t('state')]: (s) => s.state };
-  $('shard-table').replaceChildren(make('table', {},
-    make('thead', {}, make('tr', {}, ...Object.keys(columns).map((text) => make('th', { scope: 'col' }, text)))),
-    make('tbody', {}, ...shards.map((s, i) => make('tr', {}, ...Object.values(columns).map((show) => make('td', {}, ...[show(s, i)].flat())))))));
+  const columns = {
+    [t('shard')]: (s, i) => String(i),
+    [t('regions')]: (s, i) => count.format(live.shards[i]?.length ?? 0),
+    [t('listingsPart')]: (s) => count.format(s.documents),
+    MB: (s) => (s.bytes / 1e6).toFixed(1),
+    [t('load')]: (s) => [make('meter', { max: most, value: s.load }), s.load.toFixed(2)],
+    [t('asks')]: (s, i) => live.fan_out[i].toFixed(2),
+    [t('perSecond')]: (s) => s.searches.toFixed(1),
+    [t('nodes')]: (s, i) => table.shards[i].nodes.join(', '),
+    [t('state')]: (s) => s.state,
+  };
+  $('shard-table').replaceChildren(
+    make(
+      'table',
+      {},
+      make(
+        'thead',
+        {},
+        make('tr', {}, ...Object.keys(columns).map((text) => make('th', { scope: 'col' }, text))),
+      ),
+      make(
+        'tbody',
+        {},
+        ...shards.map((s, i) =>
+          make(
+            'tr',
+            {},
+            ...Object.values(columns).map((show) => make('td', {}, ...[show(s, i)].flat())),
+          ),
+        ),
+      ),
+    ),
+  );
 }
 
 // ---- The start -----------------------------------------------------------------------------------------------------
@@ -398,16 +732,28 @@ function showPart() {
   if (sharding) attempt(showShards);
 }
 
-addEventListener('popstate', () => { readAddress(); search(); });
+addEventListener('popstate', () => {
+  readAddress();
+  search();
+});
 addEventListener('hashchange', showPart);
 addEventListener('keydown', (event) => {
-  if (event.key !== '/' || event.ctrlKey || event.metaKey || event.altKey || event.target.closest('input, select')) return;
+  if (
+    event.key !== '/' ||
+    event.ctrlKey ||
+    event.metaKey ||
+    event.altKey ||
+    event.target.closest('input, select')
+  )
+    return;
   event.preventDefault();
   $('query').focus();
 });
 
 const wide = matchMedia('(min-width: 761px)');
-wide.onchange = () => { $('filters').open = wide.matches; };
+wide.onchange = () => {
+  $('filters').open = wide.matches;
+};
 
 attempt(async () => {
   wide.onchange();

@@ -1,26 +1,80 @@
 // ---- Words: one table; the kinds' files have their own -------------------------------------------------------------
 const language = navigator.language.startsWith('ko') ? 'ko' : 'en';
 const words = {
-  desk: ['Help', '도움'], report: ['Report or ask', '신고·문의'], mine: ['My reports', '내 신고'], queue: ['Queue', '처리할 일'], day: ['Today', '오늘'],
-  about: ['What is it about?', '무엇에 대한 것인가요?'], send: ['Send', '보내기'], optional: ['if you like', '선택'], choose: ['Choose', '고르세요'],
-  thanks: ['Thank you. Your report is number', '고맙습니다. 접수 번호는'], next: ['We answer here.', '답변은 여기에서 볼 수 있어요.'], login: ['Log in to report or ask', '로그인하고 신고·문의하기'],
-  none: ['Nothing here.', '아무것도 없어요.'], open: ['waits', '기다리는 중'], taken: ['in work', '처리 중'], decided: ['decided', '처리됨'],
-  number: ['No.', '번호'], when: ['When', '언제'], who: ['By', '신고한 사람'], by: ['Who', '누가'], operator: ['Operator', '담당자'], state: ['State', '상태'],
-  said: ['What was said', '신고 내용'], then: ['As it was when it was reported', '신고할 때의 모습'], take: ['Take the case', '맡기'], takeFrom: ['Take it over from', '넘겨받기:'],
-  again: ['Open it again', '다시 열기'], answer: ['Answer in chat', '채팅으로 답하기'], talk: ['Conversation', '대화'], message: ['Message', '메시지'], decide: ['Decide', '결정하기'],
-  decision: ['What the reporter reads', '신고한 사람이 읽을 결정'], actions: ['Actions', '조치'], trail: ['Who did what', '누가 무엇을 했나'], done: ['done', '했음'], refused: ['refused', '거절됨'],
-  begun: ['begun; press again to find out how it went', '시작함; 다시 눌러 결과를 확인하세요'], sure: ['Do this now?', '지금 할까요?'], away: ['There is no answer. Try again.', '응답이 없어요. 다시 시도하세요.'],
-  rules: ['Wrong in the rules', '규칙의 잘못'], old: ['Decided cases', '처리된 신고'], contact: ['The reporter had not logged in: use the contact above.', '로그인하지 않은 신고예요. 위의 연락처를 쓰세요.'],
+  desk: ['Help', '도움'],
+  report: ['Report or ask', '신고·문의'],
+  mine: ['My reports', '내 신고'],
+  queue: ['Queue', '처리할 일'],
+  day: ['Today', '오늘'],
+  about: ['What is it about?', '무엇에 대한 것인가요?'],
+  send: ['Send', '보내기'],
+  optional: ['if you like', '선택'],
+  choose: ['Choose', '고르세요'],
+  thanks: ['Thank you. Your report is number', '고맙습니다. 접수 번호는'],
+  next: ['We answer here.', '답변은 여기에서 볼 수 있어요.'],
+  login: ['Log in to report or ask', '로그인하고 신고·문의하기'],
+  none: ['Nothing here.', '아무것도 없어요.'],
+  open: ['waits', '기다리는 중'],
+  taken: ['in work', '처리 중'],
+  decided: ['decided', '처리됨'],
+  number: ['No.', '번호'],
+  when: ['When', '언제'],
+  who: ['By', '신고한 사람'],
+  by: ['Who', '누가'],
+  operator: ['Operator', '담당자'],
+  state: ['State', '상태'],
+  said: ['What was said', '신고 내용'],
+  then: ['As it was when it was reported', '신고할 때의 모습'],
+  take: ['Take the case', '맡기'],
+  takeFrom: ['Take it over from', '넘겨받기:'],
+  again: ['Open it again', '다시 열기'],
+  answer: ['Answer in chat', '채팅으로 답하기'],
+  talk: ['Conversation', '대화'],
+  message: ['Message', '메시지'],
+  decide: ['Decide', '결정하기'],
+  decision: ['What the reporter reads', '신고한 사람이 읽을 결정'],
+  actions: ['Actions', '조치'],
+  trail: ['Who did what', '누가 무엇을 했나'],
+  done: ['done', '했음'],
+  refused: ['refused', '거절됨'],
+  begun: ['begun; press again to find out how it went', '시작함; 다시 눌러 결과를 확인하세요'],
+  sure: ['Do this now?', '지금 할까요?'],
+  away: ['There is no answer. Try again.', '응답이 없어요. 다시 시도하세요.'],
+  rules: ['Wrong in the rules', '규칙의 잘못'],
+  old: ['Decided cases', '처리된 신고'],
+  contact: [
+    'The reporter had not logged in: use the contact above.',
+    '로그인하지 않은 신고예요. 위의 연락처를 쓰세요.',
+  ],
   // What other services call the things that a table shows.
-  of_title: ['Title', '제목'], of_seller: ['Seller', '판매자'], of_from: ['From', '보낸 사람'], of_text: ['Text', '내용'], of_amount: ['Amount', '금액'], of_memo: ['Memo', '메모'],
-  does: ['What', '무엇'], case: ['Case', '신고'], note: ['Note', '메모'], begin: ['begun', '시작함'], step_report: ['reported', '신고'], step_take: ['taken', '맡음'], step_answer: ['answered', '답변'], step_decide: ['decided', '결정'],
+  of_title: ['Title', '제목'],
+  of_seller: ['Seller', '판매자'],
+  of_from: ['From', '보낸 사람'],
+  of_text: ['Text', '내용'],
+  of_amount: ['Amount', '금액'],
+  of_memo: ['Memo', '메모'],
+  does: ['What', '무엇'],
+  case: ['Case', '신고'],
+  note: ['Note', '메모'],
+  begin: ['begun', '시작함'],
+  step_report: ['reported', '신고'],
+  step_take: ['taken', '맡음'],
+  step_answer: ['answered', '답변'],
+  step_decide: ['decided', '결정'],
 };
-const t = key => words[key]?.[language === 'ko' ? 1 : 0] ?? key;
-const say = both => both[language];
-const time = at => new Date(at).toLocaleString(language, { dateStyle: 'medium', timeStyle: 'short' });
+const t = (key) => words[key]?.[language === 'ko' ? 1 : 0] ?? key;
+const say = (both) => both[language];
+const time = (at) =>
+  new Date(at).toLocaleString(language, { dateStyle: 'medium', timeStyle: 'short' });
 // money writes an amount of pay, which counts minor units, with the decimals that ISO 4217 gives its currency: 1250 is 12.50 EUR.
 function money({ amount, currency }) {
-  const digits = 'BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF'.includes(currency) ? 0 : 'BHD IQD JOD KWD LYD OMR TND'.includes(currency) ? 3 : 2;
+  const digits = 'BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF'.includes(
+    currency,
+  )
+    ? 0
+    : 'BHD IQD JOD KWD LYD OMR TND'.includes(currency)
+      ? 3
+      : 2;
   return `${new Intl.NumberFormat(language, { minimumFractionDigits: digits }).format(`${amount}e-${digits}`)} ${currency}`; // as a text it is exact
 }
 
@@ -30,21 +84,29 @@ function el(tag, attributes = {}, ...inside) {
   const made = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
     if (name.startsWith('on')) made.addEventListener(name.slice(2), value);
-    else if (value !== undefined && value !== false) made.setAttribute(name, value === true ? '' : value);
+    else if (value !== undefined && value !== false)
+      made.setAttribute(name, value === true ? '' : value);
   }
-  made.append(...inside.flat().filter(one => one !== undefined && one !== null && one !== false));
+  made.append(...inside.flat().filter((one) => one !== undefined && one !== null && one !== false));
   return made;
 }
 
 let who = { user: '', open: false };
-const main = document.querySelector('main'), said = document.getElementById('said'), name = document.querySelector('#name input');
+const main = document.querySelector('main'),
+  said = document.getElementById('said'),
+  name = document.querySelector('#name input');
 
 // ask answers the JSON of a request; an error has what went wrong as its message.
 async function ask(path, body, method = body === undefined ? 'GET' : 'POST') {
   const headers = { 'Content-Type': 'application/json' };
   if (who.open && name.value) headers['X-User'] = name.value;
-  if (path.startsWith('../chat') && body) headers['Idempotency-Key'] = Date.now() + '-' + Math.random();
-  const answer = await fetch(path, { method, headers, body: body && JSON.stringify(body) }).catch(() => { throw new Error(t('away')); });
+  if (path.startsWith('../chat') && body)
+    headers['Idempotency-Key'] = Date.now() + '-' + Math.random();
+  const answer = await fetch(path, { method, headers, body: body && JSON.stringify(body) }).catch(
+    () => {
+      throw new Error(t('away'));
+    },
+  );
   const got = await answer.json().catch(() => null);
   if (!answer.ok) throw new Error(got?.detail ?? got?.title ?? t('away'));
   return got;
@@ -52,213 +114,627 @@ async function ask(path, body, method = body === undefined ? 'GET' : 'POST') {
 
 // tell says what happened, also to who does not see it; '' takes it away.
 function tell(text, wrong, ...more) {
-  said.replaceChildren(...text ? [el('div', { class: 'card narrow' + (wrong ? ' wrong' : '') }, text, ...more)] : []);
+  said.replaceChildren(
+    ...(text ? [el('div', { class: 'card narrow' + (wrong ? ' wrong' : '') }, text, ...more)] : []),
+  );
   if (text) said.scrollIntoView({ block: 'nearest' });
 }
 
 // doing is the handler of a button or form that does something: meanwhile it cannot be pressed again.
-const doing = work => async event => {
+const doing = (work) => async (event) => {
   event.preventDefault();
   const button = event.submitter ?? event.currentTarget;
   button.disabled = true;
   tell('');
-  try { await work(event); } catch (error) { tell(error.message, true); }
+  try {
+    await work(event);
+  } catch (error) {
+    tell(error.message, true);
+  }
   button.disabled = false;
 };
 
 // ---- The form for neighbours: the rules draw it --------------------------------------------------------------------
 // What one can name is offered from what the other services know of me; ?about= brings any other.
 const offers = {
-  payment: async () => (await ask('../pay/transfers?limit=30')).items.map(p => [p.id, `${money(p.amount)} · ${p.memo ?? ''} · ${time(p.created_at)}`]),
-  listing: async () => (await ask('../market/listings?bought')).items.map(l => [l.id, `${l.title} · ${l.seller}`]),
-  person: async () => [...new Set((await ask('../chat/rooms')).items.flatMap(room => room.members))].filter(user => user !== who.user).map(user => [user, user]),
-  message: async () => (await Promise.all((await ask('../chat/rooms?limit=10')).items.map(room => ask(`../chat/rooms/${room.id}/messages?limit=20`))))
-    .flatMap(page => page.items.toReversed()).filter(m => m.from !== who.user && m.text).map(m => [`${m.room}/${m.id}`, `${m.from}: ${m.text.slice(0, 60)}`]),
+  payment: async () =>
+    (await ask('../pay/transfers?limit=30')).items.map((p) => [
+      p.id,
+      `${money(p.amount)} · ${p.memo ?? ''} · ${time(p.created_at)}`,
+    ]),
+  listing: async () =>
+    (await ask('../market/listings?bought')).items.map((l) => [l.id, `${l.title} · ${l.seller}`]),
+  person: async () =>
+    [...new Set((await ask('../chat/rooms')).items.flatMap((room) => room.members))]
+      .filter((user) => user !== who.user)
+      .map((user) => [user, user]),
+  message: async () =>
+    (
+      await Promise.all(
+        (await ask('../chat/rooms?limit=10')).items.map((room) =>
+          ask(`../chat/rooms/${room.id}/messages?limit=20`),
+        ),
+      )
+    )
+      .flatMap((page) => page.items.toReversed())
+      .filter((m) => m.from !== who.user && m.text)
+      .map((m) => [`${m.room}/${m.id}`, `${m.from}: ${m.text.slice(0, 60)}`]),
 };
 
 // named answers how people call a thing.
 async function named(type, id) {
-  if (type === 'listing') return (await ask('../market/listings/' + encodeURIComponent(id)).catch(() => ask('../search/documents/' + encodeURIComponent(id)))).title;
+  if (type === 'listing')
+    return (
+      await ask('../market/listings/' + encodeURIComponent(id)).catch(() =>
+        ask('../search/documents/' + encodeURIComponent(id)),
+      )
+    ).title;
   if (type === 'message') return (await offers.message()).find(([known]) => known === id)[1];
-  return type === 'payment' ? (await ask('../pay/transfers/' + encodeURIComponent(id))).memo ?? id : id;
+  return type === 'payment'
+    ? ((await ask('../pay/transfers/' + encodeURIComponent(id))).memo ?? id)
+    : id;
 }
 
 async function form() {
-  const [thing, ...rest] = (new URLSearchParams(location.search).get('about') ?? '').split(':'), about = rest.join(':');
-  const fits = kinds.filter(k => (who.user || who.open || k.anonymous) && (!about || k.fields.some(f => f.type === thing)));
-  const fields = el('div'), values = {};
+  const [thing, ...rest] = (new URLSearchParams(location.search).get('about') ?? '').split(':'),
+    about = rest.join(':');
+  const fits = kinds.filter(
+    (k) =>
+      (who.user || who.open || k.anonymous) && (!about || k.fields.some((f) => f.type === thing)),
+  );
+  const fields = el('div'),
+    values = {};
   const send = el('button', { class: 'main', hidden: true }, t('send'));
   let kind;
-  const choose = chosen => {
+  const choose = (chosen) => {
     kind = chosen;
     for (const key in values) delete values[key];
-    fields.replaceChildren(...kind.fields.map(f => field(f, values, f.type === thing ? about : '', ask_)));
+    fields.replaceChildren(
+      ...kind.fields.map((f) => field(f, values, f.type === thing ? about : '', ask_)),
+    );
     send.hidden = false;
     ask_();
   };
   // ask_ shows the fields that are asked, by what was said so far.
-  const ask_ = () => kind.fields.forEach((f, i) => {
-    const asked = Object.entries(f.when ?? {}).every(([on, wanted]) => wanted.includes(values[on] ?? ''));
-    fields.children[i].hidden = fields.children[i].disabled = !asked;
-  });
-  const made = el('form', { class: 'card narrow', onsubmit: doing(async () => {
-    const shown = kind.fields.filter((f, i) => !fields.children[i].hidden && values[f.name]);
-    const report = await ask('cases', { kind: kind.name, values: Object.fromEntries(shown.map(f => [f.name, values[f.name]])) });
-    if (who.user || who.open) { history.pushState(null, '', '#mine'); await show(); } else main.replaceChildren();
-    tell(`${t('thanks')} ${report.id}. ${who.user || who.open ? t('next') : ''}`);
-  }) },
-    el('fieldset', {}, el('legend', {}, t('about')), fits.map(k => radio('which kind', k.name, say(k.title), () => choose(k)))), fields, send);
-  if (fits.length === 1) { made.querySelector('input').checked = true; choose(fits[0]); }
-  return [el('h1', {}, t('report')), !who.user && !who.open && el('p', {}, el('a', { href: '../?next=' + encodeURIComponent(location.pathname + location.search) }, t('login'))), fits.length > 0 && made];
+  const ask_ = () =>
+    kind.fields.forEach((f, i) => {
+      const asked = Object.entries(f.when ?? {}).every(([on, wanted]) =>
+        wanted.includes(values[on] ?? ''),
+      );
+      fields.children[i].hidden = fields.children[i].disabled = !asked;
+    });
+  const made = el(
+    'form',
+    {
+      class: 'card narrow',
+      onsubmit: doing(async () => {
+        const shown = kind.fields.filter((f, i) => !fields.children[i].hidden && values[f.name]);
+        const report = await ask('cases', {
+          kind: kind.name,
+          values: Object.fromEntries(shown.map((f) => [f.name, values[f.name]])),
+        });
+        if (who.user || who.open) {
+          history.pushState(null, '', '#mine');
+          await show();
+        } else main.replaceChildren();
+        tell(`${t('thanks')} ${report.id}. ${who.user || who.open ? t('next') : ''}`);
+      }),
+    },
+    el(
+      'fieldset',
+      {},
+      el('legend', {}, t('about')),
+      fits.map((k) => radio('which kind', k.name, say(k.title), () => choose(k))),
+    ),
+    fields,
+    send,
+  );
+  if (fits.length === 1) {
+    made.querySelector('input').checked = true;
+    choose(fits[0]);
+  }
+  return [
+    el('h1', {}, t('report')),
+    !who.user &&
+      !who.open &&
+      el(
+        'p',
+        {},
+        el(
+          'a',
+          { href: '../?next=' + encodeURIComponent(location.pathname + location.search) },
+          t('login'),
+        ),
+      ),
+    fits.length > 0 && made,
+  ];
 }
 
-const radio = (group, value, text, onchange) => el('label', { class: 'choice' }, el('input', { type: 'radio', name: group, value, required: true, onchange }), text);
+const radio = (group, value, text, onchange) =>
+  el(
+    'label',
+    { class: 'choice' },
+    el('input', { type: 'radio', name: group, value, required: true, onchange }),
+    text,
+  );
 
 // field draws one field of a kind. It is a fieldset, which can be disabled as a whole: what is not asked is not needed.
 function field(f, values, given, changed) {
-  const set = event => { values[f.name] = event.target.value.trim(); changed(); };
+  const set = (event) => {
+    values[f.name] = event.target.value.trim();
+    changed();
+  };
   const title = [say(f.title), !f.required && el('small', {}, ' ', t('optional'))];
-  if (f.type === 'choice') return el('fieldset', {}, el('legend', {}, title), f.choices.map(c => radio(f.name, c.value, say(c.title), set)));
+  if (f.type === 'choice')
+    return el(
+      'fieldset',
+      {},
+      el('legend', {}, title),
+      f.choices.map((c) => radio(f.name, c.value, say(c.title), set)),
+    );
   values[f.name] = given;
   const common = { name: f.name, required: f.required, oninput: set, maxlength: 2000 };
-  let input = el(f.type === 'text' ? 'textarea' : 'input', { ...common, value: given || undefined, readonly: Boolean(given) });
+  let input = el(f.type === 'text' ? 'textarea' : 'input', {
+    ...common,
+    value: given || undefined,
+    readonly: Boolean(given),
+  });
   const label = el('label', { class: 'field' }, el('span', {}, title), input);
-  if (given) named(f.type, given).then(text => { input.value = text; }, () => {}); // values has the id
-  if (offers[f.type] && !given) offers[f.type]().then(all => {
-    if (!all.length) return;
-    const select = el('select', { ...common, maxlength: undefined }, el('option', { value: '' }, t('choose')), all.map(([id, text]) => el('option', { value: id }, text)));
-    select.value = values[f.name];
-    input.replaceWith(select);
-  }, () => {}); // a service that is away offers nothing, and one types
+  if (given)
+    named(f.type, given).then(
+      (text) => {
+        input.value = text;
+      },
+      () => {},
+    ); // values has the id
+  if (offers[f.type] && !given)
+    offers[f.type]().then(
+      (all) => {
+        if (!all.length) return;
+        const select = el(
+          'select',
+          { ...common, maxlength: undefined },
+          el('option', { value: '' }, t('choose')),
+          all.map(([id, text]) => el('option', { value: id }, text)),
+        );
+        select.value = values[f.name];
+        input.replaceWith(select);
+      },
+      () => {},
+    ); // a service that is away offers nothing, and one types
   return el('fieldset', {}, label);
 }
 
 // ---- What was said, and any JSON -----------------------------------------------------------------------------------
-const kindOf = c => kinds.find(k => k.name === c.kind) ?? { title: { en: c.kind, ko: c.kind }, fields: [], columns: [] };
-const titleOf = (kind, path) => { const f = kind.fields.find(f => f.name === path); return f ? say(f.title) : t('of_' + path.split('.').at(-1)).replace('of_', ''); };
-const valueOf = (kind, name, value) => { const c = kind.fields.find(f => f.name === name)?.choices?.find(c => c.value === value); return c ? say(c.title) : value; };
-const state = c => el('span', { class: 'state ' + c.state }, t(c.state));
-const isThing = f => !['line', 'text', 'choice'].includes(f.type);
+const kindOf = (c) =>
+  kinds.find((k) => k.name === c.kind) ?? {
+    title: { en: c.kind, ko: c.kind },
+    fields: [],
+    columns: [],
+  };
+const titleOf = (kind, path) => {
+  const f = kind.fields.find((f) => f.name === path);
+  return f ? say(f.title) : t('of_' + path.split('.').at(-1)).replace('of_', '');
+};
+const valueOf = (kind, name, value) => {
+  const c = kind.fields.find((f) => f.name === name)?.choices?.find((c) => c.value === value);
+  return c ? say(c.title) : value;
+};
+const state = (c) => el('span', { class: 'state ' + c.state }, t(c.state));
+const isThing = (f) => !['line', 'text', 'choice'].includes(f.type);
 // answers are what was said and, in place of an id, what the columns have of the thing.
 function answers(c) {
-  const k = kindOf(c), said = k.fields.filter(f => c.values[f.name] && (!isThing(f) || !c.columns)).map(f => [say(f.title), valueOf(k, f.name, c.values[f.name])]);
-  const things = (c.columns ?? []).map((text, i) => [titleOf(k, k.columns[i]), text]).filter(([, text], i) => text && (k.columns[i].includes('.') || isThing(k.fields.find(f => f.name === k.columns[i]))));
-  return el('dl', {}, [...things, ...said].flatMap(([title, text]) => [el('dt', {}, title), el('dd', {}, text)]));
+  const k = kindOf(c),
+    said = k.fields
+      .filter((f) => c.values[f.name] && (!isThing(f) || !c.columns))
+      .map((f) => [say(f.title), valueOf(k, f.name, c.values[f.name])]);
+  const things = (c.columns ?? [])
+    .map((text, i) => [titleOf(k, k.columns[i]), text])
+    .filter(
+      ([, text], i) =>
+        text &&
+        (k.columns[i].includes('.') || isThing(k.fields.find((f) => f.name === k.columns[i]))),
+    );
+  return el(
+    'dl',
+    {},
+    [...things, ...said].flatMap(([title, text]) => [el('dt', {}, title), el('dd', {}, text)]),
+  );
 }
 
 function json(value) {
-  if (Array.isArray(value)) return value.length ? el('div', {}, value.map(one => el('div', {}, json(one)))) : '–';
+  if (Array.isArray(value))
+    return value.length
+      ? el(
+          'div',
+          {},
+          value.map((one) => el('div', {}, json(one))),
+        )
+      : '–';
   if (value?.amount && value.currency) return money(value);
-  if (value && typeof value === 'object') return el('dl', {}, Object.entries(value).flatMap(([key, inner]) => [el('dt', {}, key), el('dd', {}, json(inner))]));
+  if (value && typeof value === 'object')
+    return el(
+      'dl',
+      {},
+      Object.entries(value).flatMap(([key, inner]) => [
+        el('dt', {}, key),
+        el('dd', {}, json(inner)),
+      ]),
+    );
   return /^\d{4}-\d\d-\d\dT/.test(value) ? time(value) : String(value ?? '–');
 }
 
 // talk is a room of chat.
 function talk(room) {
-  const list = el('ol', { 'aria-live': 'polite' }), text = el('input', { 'aria-label': t('message'), required: true, maxlength: 2000 });
+  const list = el('ol', { 'aria-live': 'polite' }),
+    text = el('input', { 'aria-label': t('message'), required: true, maxlength: 2000 });
   const shown = new Set();
   const load = async () => {
-    const { items } = await ask(`../chat/rooms/${room}/messages`), fresh = items.filter(m => !shown.has(m.id));
+    const { items } = await ask(`../chat/rooms/${room}/messages`),
+      fresh = items.filter((m) => !shown.has(m.id));
     if (!fresh.length) return;
-    fresh.forEach(m => shown.add(m.id));
-    list.append(...fresh.map(m => el('li', {}, el('strong', {}, m.from), ' ', el('span', { class: 'soft' }, time(m.at)), el('br'), m.text)));
+    fresh.forEach((m) => shown.add(m.id));
+    list.append(
+      ...fresh.map((m) =>
+        el(
+          'li',
+          {},
+          el('strong', {}, m.from),
+          ' ',
+          el('span', { class: 'soft' }, time(m.at)),
+          el('br'),
+          m.text,
+        ),
+      ),
+    );
     list.scrollTop = list.scrollHeight;
     await ask(`../chat/rooms/${room}/read`, { message: items.at(-1).id }, 'PUT');
   };
-  const again = setInterval(() => list.isConnected ? load().catch(() => {}) : clearInterval(again), 5000);
-  load().catch(error => tell(error.message, true));
-  return el('div', { class: 'talk' }, list, el('form', { onsubmit: doing(async () => {
-    await ask(`../chat/rooms/${room}/messages`, { text: text.value });
-    text.value = '';
-    await load();
-  }) }, text, el('button', {}, t('send'))));
+  const again = setInterval(
+    () => (list.isConnected ? load().catch(() => {}) : clearInterval(again)),
+    5000,
+  );
+  load().catch((error) => tell(error.message, true));
+  return el(
+    'div',
+    { class: 'talk' },
+    list,
+    el(
+      'form',
+      {
+        onsubmit: doing(async () => {
+          await ask(`../chat/rooms/${room}/messages`, { text: text.value });
+          text.value = '';
+          await load();
+        }),
+      },
+      text,
+      el('button', {}, t('send')),
+    ),
+  );
 }
 
 async function mine() {
   const { items } = await ask('cases?mine');
-  return [el('h1', {}, t('mine')), items.length ? items.map(c => el('section', { class: 'narrow' },
-    el('h2', {}, `${say(kindOf(c).title)} ${c.id} `, state(c)), el('p', { class: 'soft' }, time(c.at)), answers(c),
-    c.decision && el('p', {}, el('strong', {}, c.decision)), c.room && el('details', { open: c.state !== 'decided' }, el('summary', {}, t('talk')), talk(c.room)))) : el('p', {}, t('none'))];
+  return [
+    el('h1', {}, t('mine')),
+    items.length
+      ? items.map((c) =>
+          el(
+            'section',
+            { class: 'narrow' },
+            el('h2', {}, `${say(kindOf(c).title)} ${c.id} `, state(c)),
+            el('p', { class: 'soft' }, time(c.at)),
+            answers(c),
+            c.decision && el('p', {}, el('strong', {}, c.decision)),
+            c.room &&
+              el(
+                'details',
+                { open: c.state !== 'decided' },
+                el('summary', {}, t('talk')),
+                talk(c.room),
+              ),
+          ),
+        )
+      : el('p', {}, t('none')),
+  ];
 }
 
 // ---- For operators -------------------------------------------------------------------------------------------------
 async function queue(query = '') {
-  const { items } = await ask('cases' + query), problems = (await ask('kinds')).problems;
-  const tables = kinds.filter(k => items.some(c => c.kind === k.name)).map(k => {
-    const rows = items.filter(c => c.kind === k.name), columns = k.columns ?? [];
-    const heads = [t('number'), ...columns.map(path => titleOf(k, path)), t('who'), t('when'), t('operator')];
-    return el('section', {}, el('table', { class: 'wide' }, el('caption', {}, `${say(k.title)} (${rows.length})`),
-      el('thead', {}, el('tr', {}, heads.map(text => el('th', { scope: 'col' }, text)))),
-      el('tbody', {}, rows.map(c => el('tr', {}, [el('a', { href: '#case/' + c.id }, String(c.id)), ...columns.map((path, i) => valueOf(k, path, c.columns[i]).slice(0, 120)),
-        c.by, time(c.at), c.operator ?? ''].map((inside, i) => el('td', { 'data-title': heads[i], class: i > 0 && i <= columns.length ? '' : 'tight' }, inside)))))));
-  });
-  return [el('h1', {}, t(query ? 'old' : 'queue')), problems.length > 0 && el('section', { class: 'wrong' }, el('h2', {}, t('rules')), problems.map(text => el('p', {}, text))),
-    tables.length ? tables : el('p', {}, t('none')), !query && el('p', {}, el('a', { href: '#decided' }, t('old')))];
+  const { items } = await ask('cases' + query),
+    problems = (await ask('kinds')).problems;
+  const tables = kinds
+    .filter((k) => items.some((c) => c.kind === k.name))
+    .map((k) => {
+      const rows = items.filter((c) => c.kind === k.name),
+        columns = k.columns ?? [];
+      const heads = [
+        t('number'),
+        ...columns.map((path) => titleOf(k, path)),
+        t('who'),
+        t('when'),
+        t('operator'),
+      ];
+      return el(
+        'section',
+        {},
+        el(
+          'table',
+          { class: 'wide' },
+          el('caption', {}, `${say(k.title)} (${rows.length})`),
+          el(
+            'thead',
+            {},
+            el(
+              'tr',
+              {},
+              heads.map((text) => el('th', { scope: 'col' }, text)),
+            ),
+          ),
+          el(
+            'tbody',
+            {},
+            rows.map((c) =>
+              el(
+                'tr',
+                {},
+                [
+                  el('a', { href: '#case/' + c.id }, String(c.id)),
+                  ...columns.map((path, i) => valueOf(k, path, c.columns[i]).slice(0, 120)),
+                  c.by,
+                  time(c.at),
+                  c.operator ?? '',
+                ].map((inside, i) =>
+                  el(
+                    'td',
+                    { 'data-title': heads[i], class: i > 0 && i <= columns.length ? '' : 'tight' },
+                    inside,
+                  ),
+                ),
+              ),
+            ),
+          ),
+        ),
+      );
+    });
+  return [
+    el('h1', {}, t(query ? 'old' : 'queue')),
+    problems.length > 0 &&
+      el(
+        'section',
+        { class: 'wrong' },
+        el('h2', {}, t('rules')),
+        problems.map((text) => el('p', {}, text)),
+      ),
+    tables.length ? tables : el('p', {}, t('none')),
+    !query && el('p', {}, el('a', { href: '#decided' }, t('old'))),
+  ];
 }
 
 async function oneCase(id) {
-  const { case: c, requests } = await ask('cases/' + id), kind = kindOf(c);
-  const step = body => doing(async () => { await ask(`cases/${id}/steps`, body()); await show(); main.focus({ preventScroll: true }); });
+  const { case: c, requests } = await ask('cases/' + id),
+    kind = kindOf(c);
+  const step = (body) =>
+    doing(async () => {
+      await ask(`cases/${id}/steps`, body());
+      await show();
+      main.focus({ preventScroll: true });
+    });
   const others = c.operator && c.operator !== (who.user || name.value);
   const decision = el('textarea', { required: true, maxlength: 2000, id: 'decision' });
-  const isFact = q => q.request.startsWith('GET ');
-  return [el('h1', {}, `${say(kind.title)} ${c.id} `, state(c)), el('p', { class: 'soft' }, `${c.by} · ${time(c.at)}${c.operator ? ` · ${t('operator')}: ${c.operator}` : ''}`),
-    el('div', { class: 'columns' },
-      el('div', {},
-        el('section', {}, el('h2', {}, t('said')), answers(c), c.decision && el('p', {}, el('strong', {}, c.decision))),
-        Object.keys(c.copies).length > 0 && el('section', {}, el('h2', {}, t('then')),
-          Object.entries(c.copies).map(([field, copy]) => el('details', { open: true }, el('summary', {}, titleOf(kind, field)), json(copy)))),
-        requests.filter(isFact).map(fact)),
-      el('div', {},
-        (c.state !== 'taken' || others || !c.room) && el('section', { class: 'row' },
-          (c.state !== 'taken' || others) && el('button', { class: c.operator ? '' : 'main', onclick: step(() => ({ do: 'take', note: c.operator ?? '' })) },
-            c.state === 'decided' ? t('again') : others ? `${t('takeFrom')} ${c.operator}` : t('take')),
-          c.by.startsWith('@') ? el('p', {}, t('contact')) : !c.room && el('button', { onclick: step(() => ({ do: 'answer' })) }, t('answer'))),
+  const isFact = (q) => q.request.startsWith('GET ');
+  return [
+    el('h1', {}, `${say(kind.title)} ${c.id} `, state(c)),
+    el(
+      'p',
+      { class: 'soft' },
+      `${c.by} · ${time(c.at)}${c.operator ? ` · ${t('operator')}: ${c.operator}` : ''}`,
+    ),
+    el(
+      'div',
+      { class: 'columns' },
+      el(
+        'div',
+        {},
+        el(
+          'section',
+          {},
+          el('h2', {}, t('said')),
+          answers(c),
+          c.decision && el('p', {}, el('strong', {}, c.decision)),
+        ),
+        Object.keys(c.copies).length > 0 &&
+          el(
+            'section',
+            {},
+            el('h2', {}, t('then')),
+            Object.entries(c.copies).map(([field, copy]) =>
+              el('details', { open: true }, el('summary', {}, titleOf(kind, field)), json(copy)),
+            ),
+          ),
+        requests.filter(isFact).map(fact),
+      ),
+      el(
+        'div',
+        {},
+        (c.state !== 'taken' || others || !c.room) &&
+          el(
+            'section',
+            { class: 'row' },
+            (c.state !== 'taken' || others) &&
+              el(
+                'button',
+                {
+                  class: c.operator ? '' : 'main',
+                  onclick: step(() => ({ do: 'take', note: c.operator ?? '' })),
+                },
+                c.state === 'decided'
+                  ? t('again')
+                  : others
+                    ? `${t('takeFrom')} ${c.operator}`
+                    : t('take'),
+              ),
+            c.by.startsWith('@')
+              ? el('p', {}, t('contact'))
+              : !c.room && el('button', { onclick: step(() => ({ do: 'answer' })) }, t('answer')),
+          ),
         c.room && el('section', {}, el('h2', {}, t('talk')), talk(c.room)),
-        requests.some(q => !isFact(q)) && el('section', {}, el('h2', {}, t('actions')), requests.filter(q => !isFact(q)).map(q => action(c, q))),
-        c.state !== 'decided' && el('form', { class: 'card', onsubmit: step(() => ({ do: 'decide', note: decision.value })) },
-          el('h2', {}, t('decide')), el('label', { class: 'field' }, el('span', {}, t('decision')), decision), el('button', { class: 'main' }, t('decide'))))),
-    el('section', {}, steps(c.trail, t('trail'), requests))];
+        requests.some((q) => !isFact(q)) &&
+          el(
+            'section',
+            {},
+            el('h2', {}, t('actions')),
+            requests.filter((q) => !isFact(q)).map((q) => action(c, q)),
+          ),
+        c.state !== 'decided' &&
+          el(
+            'form',
+            { class: 'card', onsubmit: step(() => ({ do: 'decide', note: decision.value })) },
+            el('h2', {}, t('decide')),
+            el('label', { class: 'field' }, el('span', {}, t('decision')), decision),
+            el('button', { class: 'main' }, t('decide')),
+          ),
+      ),
+    ),
+    el('section', {}, steps(c.trail, t('trail'), requests)),
+  ];
 }
 
 // fact is what another service says now; it comes when it comes.
 function fact(q) {
   const inside = el('div', { class: 'soft' }, '…');
-  ask('..' + q.request.slice('GET '.length)).then(answer => {
-    const cases = q.request.startsWith('GET /desk/cases') && answer.items.map(c => el('p', {}, el('a', { href: '#case/' + c.id }, `${say(kindOf(c).title)} ${c.id}`), ' ', time(c.at), ' ', state(c)));
-    inside.className = '';
-    inside.replaceChildren(...(cases || [json(answer)]));
-  }, error => inside.replaceChildren(error.message));
+  ask('..' + q.request.slice('GET '.length)).then(
+    (answer) => {
+      const cases =
+        q.request.startsWith('GET /desk/cases') &&
+        answer.items.map((c) =>
+          el(
+            'p',
+            {},
+            el('a', { href: '#case/' + c.id }, `${say(kindOf(c).title)} ${c.id}`),
+            ' ',
+            time(c.at),
+            ' ',
+            state(c),
+          ),
+        );
+      inside.className = '';
+      inside.replaceChildren(...(cases || [json(answer)]));
+    },
+    (error) => inside.replaceChildren(error.message),
+  );
   return el('section', {}, el('details', { open: true }, el('summary', {}, say(q.title)), inside));
 }
 
 function action(c, q) {
-  const result = el('div'), last = q.last;
-  const note = last && `${t(last.do === 'begin' ? 'begun' : last.do)} · ${last.by} · ${time(last.at)}${last.note ? ' · ' + last.note : ''}`;
+  const result = el('div'),
+    last = q.last;
+  const note =
+    last &&
+    `${t(last.do === 'begin' ? 'begun' : last.do)} · ${last.by} · ${time(last.at)}${last.note ? ' · ' + last.note : ''}`;
   const press = doing(async () => {
     if (!confirm(`${say(q.title)}\n\n${t('sure')}`)) return;
     try {
       const { answer } = await ask(`cases/${c.id}/actions/${q.name}`, {});
       await show();
       tell(`${say(q.title)}: ${t('done')}`, false, answer ? json(answer) : '');
-    } catch (error) { await show(); throw error; }
+    } catch (error) {
+      await show();
+      throw error;
+    }
   });
-  return el('div', { class: 'act' }, el('button', { onclick: press, disabled: last?.do === 'done' }, say(q.title)), note && el('span', { class: 'soft' }, note), result);
+  return el(
+    'div',
+    { class: 'act' },
+    el('button', { onclick: press, disabled: last?.do === 'done' }, say(q.title)),
+    note && el('span', { class: 'soft' }, note),
+    result,
+  );
 }
 
 function steps(trail, caption, requests = []) {
-  const heads = ['when', 'by', 'case', 'does', 'note'].map(t), named = action => say(requests.find(q => q.name === action)?.title ?? { en: action, ko: action });
-  return el('table', { class: 'wide' }, el('caption', {}, caption), el('thead', {}, el('tr', {}, heads.map(text => el('th', { scope: 'col' }, text)))),
-    el('tbody', {}, trail.map(s => el('tr', {}, [time(s.at), s.by, el('a', { href: '#case/' + s.case }, String(s.case)), s.action ? `${named(s.action)}: ${t(s.do)}` : t('step_' + s.do),
-      s.do === 'answer' ? '' : s.note ?? ''].map((inside, i) => el('td', { 'data-title': heads[i] }, inside))))));
+  const heads = ['when', 'by', 'case', 'does', 'note'].map(t),
+    named = (action) =>
+      say(requests.find((q) => q.name === action)?.title ?? { en: action, ko: action });
+  return el(
+    'table',
+    { class: 'wide' },
+    el('caption', {}, caption),
+    el(
+      'thead',
+      {},
+      el(
+        'tr',
+        {},
+        heads.map((text) => el('th', { scope: 'col' }, text)),
+      ),
+    ),
+    el(
+      'tbody',
+      {},
+      trail.map((s) =>
+        el(
+          'tr',
+          {},
+          [
+            time(s.at),
+            s.by,
+            el('a', { href: '#case/' + s.case }, String(s.case)),
+            s.action ? `${named(s.action)}: ${t(s.do)}` : t('step_' + s.do),
+            s.do === 'answer' ? '' : (s.note ?? ''),
+          ].map((inside, i) => el('td', { 'data-title': heads[i] }, inside)),
+        ),
+      ),
+    ),
+  );
 }
 
 async function day() {
-  const { items } = await ask('trail'), does = ['report', 'take', 'answer', 'done', 'decide'];
-  const title = d => t(d === 'done' ? 'actions' : 'step_' + d), counted = kinds.filter(k => items.some(s => s.kind === k.name));
-  return [el('h1', {}, t('day')), el('section', {}, el('table', { class: 'wide' }, el('thead', {}, el('tr', {}, el('td'), does.map(d => el('th', { scope: 'col' }, title(d))))),
-    el('tbody', {}, counted.map(k => el('tr', {}, el('th', { scope: 'row' }, say(k.title)), does.map(d => el('td', { 'data-title': title(d) }, String(items.filter(s => s.kind === k.name && s.do === d).length)))))))),
-    el('section', {}, steps(items.toReversed(), t('trail')))];
+  const { items } = await ask('trail'),
+    does = ['report', 'take', 'answer', 'done', 'decide'];
+  const title = (d) => t(d === 'done' ? 'actions' : 'step_' + d),
+    counted = kinds.filter((k) => items.some((s) => s.kind === k.name));
+  return [
+    el('h1', {}, t('day')),
+    el(
+      'section',
+      {},
+      el(
+        'table',
+        { class: 'wide' },
+        el(
+          'thead',
+          {},
+          el(
+            'tr',
+            {},
+            el('td'),
+            does.map((d) => el('th', { scope: 'col' }, title(d))),
+          ),
+        ),
+        el(
+          'tbody',
+          {},
+          counted.map((k) =>
+            el(
+              'tr',
+              {},
+              el('th', { scope: 'row' }, say(k.title)),
+              does.map((d) =>
+                el(
+                  'td',
+                  { 'data-title': title(d) },
+                  String(items.filter((s) => s.kind === k.name && s.do === d).length),
+                ),
+              ),
+            ),
+          ),
+        ),
+      ),
+    ),
+    el('section', {}, steps(items.toReversed(), t('trail'))),
+  ];
 }
 
 // ---- Where we are: the part of the address behind # -----------------------------------------------------------------
@@ -266,21 +742,39 @@ let kinds = [];
 async function show() {
   const [place, id] = location.hash.slice(1).split('/');
   kinds = (await ask('kinds')).items;
-  const links = { '': 'report', ...(who.user || who.open ? { mine: 'mine' } : {}), ...(kinds.some(k => k.operator) ? { queue: 'queue', day: 'day' } : {}) };
-  document.querySelector('nav').replaceChildren(...Object.entries(links).map(([to, text]) => el('a', { href: '#' + to, 'aria-current': to === place && 'page' }, t(text))));
-  const view = { mine, queue, day, decided: () => queue('?decided'), case: () => oneCase(id) }[place] ?? form;
-  const inside = await view().catch(error => [el('p', { class: 'wrong' }, error.message)]);
+  const links = {
+    '': 'report',
+    ...(who.user || who.open ? { mine: 'mine' } : {}),
+    ...(kinds.some((k) => k.operator) ? { queue: 'queue', day: 'day' } : {}),
+  };
+  document
+    .querySelector('nav')
+    .replaceChildren(
+      ...Object.entries(links).map(([to, text]) =>
+        el('a', { href: '#' + to, 'aria-current': to === place && 'page' }, t(text)),
+      ),
+    );
+  const view =
+    { mine, queue, day, decided: () => queue('?decided'), case: () => oneCase(id) }[place] ?? form;
+  const inside = await view().catch((error) => [el('p', { class: 'wrong' }, error.message)]);
   main.replaceChildren(...inside.flat().filter(Boolean));
   document.title = `${main.querySelector('h1')?.textContent ?? t('desk')} · 동네`;
 }
 
-addEventListener('popstate', async () => { tell(''); await show(); main.focus({ preventScroll: true }); scrollTo(0, 0); });
+addEventListener('popstate', async () => {
+  tell('');
+  await show();
+  main.focus({ preventScroll: true });
+  scrollTo(0, 0);
+});
 name.addEventListener('change', show); // without the gateway anybody says a name; behind it the session says it
 document.documentElement.lang = language;
 document.querySelector('header > a').textContent = `동네 ${t('desk')}`;
-fetch('whoami').then(answer => answer.ok ? answer.json() : who).then(me => {
-  who = me;
-  document.getElementById('name').hidden = !who.open;
-  if (who.open) name.value = 'minji';
-  show();
-});
+fetch('whoami')
+  .then((answer) => (answer.ok ? answer.json() : who))
+  .then((me) => {
+    who = me;
+    document.getElementById('name').hidden = !who.open;
+    if (who.open) name.value = 'minji';
+    show();
+  });

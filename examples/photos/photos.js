@@ -6,9 +6,14 @@ const SIDE_MAX = 2048; // pixels; the service keeps no more
 // Error whose message is for people. user names the sender where there is no log-in.
 export async function upload(file, user) {
   const headers = user ? { 'X-User': user } : {};
-  const answer = await fetch(new URL('photos', import.meta.url), { method: 'POST', headers, body: await smaller(file) });
+  const answer = await fetch(new URL('photos', import.meta.url), {
+    method: 'POST',
+    headers,
+    body: await smaller(file),
+  });
   const body = await answer.json().catch(() => ({}));
-  if (!answer.ok) throw new Error(body.detail ?? body.title ?? `The photo was not taken (${answer.status}).`);
+  if (!answer.ok)
+    throw new Error(body.detail ?? body.title ?? `The photo was not taken (${answer.status}).`);
   return { id: body.id, url: new URL(`photos/${body.id}`, import.meta.url).pathname };
 }
 
@@ -26,5 +31,5 @@ async function smaller(file) {
   pen.imageSmoothingQuality = 'high';
   pen.drawImage(picture, 0, 0, canvas.width, canvas.height);
   picture.close();
-  return await new Promise(done => canvas.toBlob(done, 'image/jpeg', 0.9)) ?? file;
+  return (await new Promise((done) => canvas.toBlob(done, 'image/jpeg', 0.9))) ?? file;
 }
