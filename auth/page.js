@@ -3,7 +3,6 @@
 // What the page says is in English where it stands; this is the same in Korean, and the refusal that people see most.
 const korean = {
   'The service does not answer.': '서비스가 답하지 않아요.',
-  'The service answered {0}.': '서비스가 {0}(으)로 답했어요.',
   'The new password': '새 비밀번호',
   'Sign up': '가입하기',
   'Set the password': '비밀번호 정하기',
@@ -189,24 +188,8 @@ const korean = {
   'Latin letters, digits, and any of . _ -': '영문자, 숫자, . _ -',
   '6 digits': '숫자 6자리',
 };
-const locale = navigator.language || 'en';
-const ko = /^ko\b/i.test(locale);
-const t = (text, ...values) =>
-  (ko && Object.hasOwn(korean, text) ? korean[text] : text).replace(
-    /\{(\d)\}/g,
-    (all, i) => values[i] ?? all,
-  );
-if (ko) {
-  document.documentElement.lang = 'ko';
-  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
-  while (texts.nextNode()) {
-    const node = texts.currentNode,
-      text = node.data.trim();
-    if (text && node.parentNode.tagName !== 'SCRIPT')
-      node.data = node.data.replace(text, () => t(text));
-  }
-  for (const node of document.querySelectorAll('[title]')) node.title = t(node.title);
-}
+const t = translator(korean);
+translateMarkup(t);
 
 const answerMax = 60_000; // ms until a request counts as lost; on a busy machine passwords wait, as they are hashed at a low priority
 
@@ -231,40 +214,21 @@ let way = 'log in'; // or 'sign up', or 'reset' the password
 let older = ''; // cursor of the audit trail
 let user = null; // that was found
 
-const $ = (id) => document.getElementById(id);
 const when = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
-
-// make builds an element; strings become text, never markup.
-function make(tag, properties, ...children) {
-  const node = Object.assign(document.createElement(tag), properties);
-  node.append(...children.filter((c) => c !== false && c !== undefined && c !== null && c !== ''));
-  return node;
-}
 
 // ---- The API -------------------------------------------------------------------------------------------------------
 
 // send answers the JSON, or throws an error with what the problem says.
 async function send(method, path, headers, body) {
-  const answer = await fetch(path, {
-    method,
-    headers,
-    body,
-    cache: 'no-store',
-    signal: AbortSignal.timeout(answerMax),
-  }).catch(() => {
-    throw new Error(t('The service does not answer.'));
-  });
-  const value = await answer.json().catch(() => ({}));
-  if (answer.ok) return value;
-  throw Object.assign(
-    new Error(
-      t(
-        value.detail || value.error_description || value.title || 'The service answered {0}.',
-        answer.status,
-      ),
-    ),
-    { status: answer.status, code: value.code || value.error },
+  const response = await sendRequest(method, path, { headers, body, timeout: answerMax }).catch(
+    () => {
+      throw new Error(t('The service does not answer.'));
+    },
   );
+  if (response.ok) return response.json().catch(() => ({}));
+  const error = await problemOf(response);
+  error.message = t(error.message);
+  throw error;
 }
 
 async function request(method, path, body) {
@@ -639,17 +603,7 @@ onForm('profile', 'profile', async () => {
 function sure(what, text) {
   $('sure-title').textContent = t('Delete {0}?', what);
   $('sure-text').textContent = text;
-  $('sure').showModal();
-  return new Promise((resolve) => {
-    // not onclose: that comes later, perhaps when the next question is open
-    const answer = (yes) => () => {
-      $('sure').close();
-      resolve(yes);
-    };
-    $('sure-yes').onclick = answer(true);
-    $('sure-no').onclick = answer(false);
-    $('sure').oncancel = () => resolve(false);
-  });
+  return confirmWith($('sure'), $('sure-yes'), $('sure-no'));
 }
 
 $('remove-me').onclick = () =>

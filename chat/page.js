@@ -124,24 +124,9 @@ const korean = {
   'Block {0}': '{0} 님 차단',
   'Unblock {0}': '{0} 님 차단 풀기',
 };
-const inKorean = navigator.language.startsWith('ko');
-const t = (text, ...values) =>
-  ((inKorean && korean[text]) || text).replace(/\{(\d)\}/g, (_, i) => values[i]);
+const t = translator(korean);
 
-if (inKorean) {
-  // what stands in the page's markup
-  document.documentElement.lang = 'ko';
-  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
-  while (texts.nextNode())
-    texts.currentNode.data = texts.currentNode.data.replace(
-      /\S(.*\S)?/s,
-      (text) => korean[text] ?? text,
-    );
-  for (const name of ['aria-label', 'title', 'placeholder']) {
-    for (const node of document.querySelectorAll(`[${name}]`))
-      node.setAttribute(name, t(node.getAttribute(name)));
-  }
-}
+translateMarkup(t);
 
 // ---- What is known -------------------------------------------------------------------------------------------------
 
@@ -175,8 +160,6 @@ const drafts = new Map(); // room → text
 const touched = new Map(); // room → number of the latest event about it
 let events = 0; // counts them
 
-const $ = (id) => document.getElementById(id);
-const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 const room = () => rooms.get(current);
 
 // ---- Requests ------------------------------------------------------------------------------------------------------
@@ -565,13 +548,6 @@ function stopTyping(r, user) {
 }
 
 // ---- Showing it ----------------------------------------------------------------------------------------------------
-
-// make builds an element. Text goes in as textContent alone, so no message is ever read as markup.
-function make(tag, properties = {}, ...children) {
-  const node = Object.assign(document.createElement(tag), properties);
-  node.append(...children.filter(Boolean));
-  return node;
-}
 
 // arrange makes parent's children those of items, in order: [{key, state, build}]. A child whose state is unchanged stays
 // as it is, and focus stays where it was.

@@ -6,7 +6,6 @@ const tilesMax = 300; // kept out of view
 const imagesMax = 40; // of them that are painted
 const paintMax = 8; // ms in a frame for painting what can wait
 const restAfter = 120; // ms without movement until all is painted anew, for its zoom
-const answerMax = 30_000; // ms until a request counts as lost
 const pageSize = 1_000; // regions fetched at once
 const namesMax = 10_000; // of a layer within one region of the next
 const pause = 120; // ms without a key until what is typed is looked for
@@ -15,11 +14,7 @@ const rowsMax = 200; // of a list in the panel
 const runsMax = 10;
 const changeMin = 0.005; // of a region's area
 
-const $ = (id) => document.getElementById(id);
-
 // What the page says in English and Korean. Numbers and dates are as the browser's language has them.
-const locale = navigator.language || 'en';
-const ko = /^ko\b/i.test(locale);
 const words = {
   parts: ['Parts', '화면'],
   places: ['Places', '장소'],
@@ -44,7 +39,6 @@ const words = {
     'This service wants a token: come through the gateway, and log in there.',
     '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.',
   ],
-  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
   tooEarly: [
     'Nothing is known of that day: all begins on {0}.',
     '그날의 자료는 없어요. {0}부터 있어요.',
@@ -116,7 +110,7 @@ const words = {
   shareTo: ['{0} to {1}', '{1}(으)로 {0}'],
   changed: ['{0} changed, {1} of the land', '{0}곳 바뀜, 땅의 {1}'],
 };
-const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
+const t = translator(words);
 
 // termOf says in Korean what the service calls layers, and the states and stages of its work; other names stay as they are.
 const korean = {
@@ -141,11 +135,7 @@ const korean = {
 };
 const termOf = (name) => (ko && Object.hasOwn(korean, name) ? korean[name] : name);
 
-document.documentElement.lang = ko ? 'ko' : 'en';
-for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-label]'))
-  node.ariaLabel = t(node.dataset.label);
-for (const node of document.querySelectorAll('[data-title]')) node.title = t(node.dataset.title);
+fillMarkup(t);
 
 const count = new Intl.NumberFormat(locale);
 const percent = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 });
@@ -157,15 +147,6 @@ const today = () => new Date().toLocaleDateString('sv'); // here, written as 202
 const dayOf = (day) =>
   new Date(day).toLocaleDateString(locale, { dateStyle: 'medium', timeZone: 'UTC' });
 
-// make builds an element; strings become text, never markup.
-function make(tag, properties, ...children) {
-  const node = Object.assign(document.createElement(tag), properties);
-  node.append(...children.filter((c) => c !== false && c !== undefined && c !== null && c !== ''));
-  return node;
-}
-
-const button = (text, onclick, className = '') =>
-  make('button', { type: 'button', className, onclick }, text);
 const card = (...children) => make('div', { className: 'card' }, ...children);
 const tools = (...children) => make('div', { className: 'tools' }, ...children);
 const hint = (text) => make('p', { className: 'hint' }, text);
@@ -173,32 +154,14 @@ const hint = (text) => make('p', { className: 'hint' }, text);
 // ---- The API -------------------------------------------------------------------------------------------------------
 
 // call makes a request; a problem becomes an error that says it.
-async function call(
-  method,
-  path,
-  { signal = AbortSignal.timeout(answerMax), cache = 'no-cache', ...rest } = {},
-) {
-  const answer = await fetch(path, { method, signal, cache, ...rest });
-  if (answer.ok) return answer;
-  const here = location.pathname + location.search + location.hash;
-  if (answer.status === 401 && location.pathname !== '/')
-    location.assign('../?next=' + encodeURIComponent(here)); // to log in
-  const problem = await answer.json().catch(() => ({}));
-  throw Object.assign(
-    new Error(
-      answer.status === 401
-        ? t('needToken')
-        : problem.detail || problem.title || t('answered', answer.status),
-    ),
-    { code: problem.code },
-  );
+async function call(method, path, options = {}) {
+  const response = await sendRequest(method, path, { cache: 'no-cache', ...options });
+  return requireOK(response, t('needToken'));
 }
 
 async function get(path, query = {}, signal = undefined) {
-  const pairs = Object.entries(query).filter(([, value]) => value !== undefined && value !== '');
-  return (
-    await call('GET', path + (pairs.length ? '?' + new URLSearchParams(pairs) : ''), { signal })
-  ).json();
+  const response = await call('GET', withQuery(path, query), { signal });
+  return response.json();
 }
 
 // attempt shows what goes wrong.

@@ -1,8 +1,6 @@
 'use strict';
 
 // What the page says in English and Korean. Levels and fields are as the lines have them.
-const locale = navigator.language || 'en';
-const ko = /^ko\b/i.test(locale);
 const words = {
   startPage: ['Start page', '첫 화면'],
   query: ['What to look for', '찾을 내용'],
@@ -48,7 +46,6 @@ const words = {
     'This service wants a token: come through the gateway, and log in there.',
     '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.',
   ],
-  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
   older: ['Older lines come as you scroll.', '아래로 내리면 더 오래된 줄이 나와요.'],
   everything: ['That is everything.', '이게 전부예요.'],
   allReadable: ['That is all that could be read.', '읽을 수 있는 것은 이게 전부예요.'],
@@ -89,14 +86,8 @@ const words = {
   tryIt: ['Try it', '해 보기'],
   fires: [' fires since {0}', ' 알림: {0}부터'],
 };
-const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
-document.documentElement.lang = ko ? 'ko' : 'en';
-for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-label]'))
-  node.ariaLabel = t(node.dataset.label);
-for (const node of document.querySelectorAll('[data-title]')) node.title = t(node.dataset.title);
-for (const node of document.querySelectorAll('[data-hint]'))
-  node.placeholder = t(node.dataset.hint);
+const t = translator(words);
+fillMarkup(t);
 
 const pageSize = 100; // lines fetched at once
 const liveMax = 1_000; // lines on the page while more come live; older ones are fetched again on the way down
@@ -158,16 +149,8 @@ let question = {}; // of the present search, with times that stay: its pages are
 let more = null; // what to ask for the lines further down; null at the end
 const shown = new Set(); // ids of the lines on the page
 
-const $ = (id) => document.getElementById(id);
 const count = new Intl.NumberFormat(locale);
 const lines = (n) => t(n === 1 ? 'line' : 'lines', count.format(n));
-
-// make builds an element; strings become text, never markup.
-function make(tag, properties, ...children) {
-  const node = Object.assign(document.createElement(tag), properties);
-  node.append(...children.filter((c) => c !== false && c !== undefined && c !== null));
-  return node;
-}
 
 // ---- The API -------------------------------------------------------------------------------------------------------
 
@@ -176,23 +159,13 @@ const now = () => Date.now() + skew;
 
 // get answers a text, or throws an error with what the problem says.
 async function get(path, parameters, signal) {
-  const query = new URLSearchParams(
-    Object.entries(parameters).filter(([, value]) => value !== '' && value !== undefined),
-  );
-  const answer = await fetch(query.size ? `${path}?${query}` : path, {
-    cache: 'no-store',
+  const response = await sendRequest('GET', withQuery(path, parameters), {
     signal: AbortSignal.any([signal, AbortSignal.timeout(answerMax)]),
   });
-  skew = Math.round((Date.parse(answer.headers.get('Date')) - Date.now()) / skewMin) * skewMin || 0;
-  if (answer.ok) return answer.text();
-  if (answer.status === 401 && location.pathname !== '/')
-    location.assign('../?next=' + encodeURIComponent(location.pathname + location.search)); // to log in
-  const problem = await answer.json().catch(() => ({}));
-  throw new Error(
-    answer.status === 401
-      ? t('needToken')
-      : problem.detail || problem.title || t('answered', answer.status),
-  );
+  skew =
+    Math.round((Date.parse(response.headers.get('Date')) - Date.now()) / skewMin) * skewMin || 0;
+  await requireOK(response, t('needToken'));
+  return response.text();
 }
 
 // Exact is a number that JavaScript would round or write in another way than it stands in its line.

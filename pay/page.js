@@ -20,8 +20,6 @@ let loaded = false;
 let suggested = false; // whether the first account of the caller's own was put into the form
 let stale = new Set(); // ids of accounts to fetch again
 
-const $ = (id) => document.getElementById(id);
-const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 const newKey = () =>
   crypto.randomUUID?.() ??
   Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) =>
@@ -30,8 +28,6 @@ const newKey = () =>
 
 // ---- Language: what the page says in English and Korean; amounts and dates are as the browser's language has them -----
 
-const locale = navigator.language || 'en';
-const ko = /^ko\b/i.test(locale);
 const words = {
   tagline: ['Pay in your neighbourhood.', '이웃에게 송금해요.'],
   name: ['Your name', '이름'],
@@ -136,7 +132,6 @@ const words = {
     'The service does not answer. Send again: it will be done once.',
     '서비스가 답하지 않아요. 다시 보내도 한 번만 처리돼요.',
   ],
-  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
   'transfer.posted': ['Transfer', '송금'],
   'transfer.held': ['Held', '맡아 둠'],
   'transfer.claimable': ['Kept', '보관'],
@@ -151,7 +146,7 @@ const words = {
   'account.opened': ['Account opened', '계좌 열림'],
   'account.changed': ['Account changed', '계좌 바뀜'],
 };
-const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
+const t = translator(words);
 
 // What the service refuses it says in English, in detail; these are for readers of Korean.
 const refusals = {
@@ -186,17 +181,7 @@ const monthName = new Intl.DateTimeFormat(locale, {
   timeZone: 'UTC',
 });
 
-document.documentElement.lang = ko ? 'ko' : 'en';
-for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-hint]'))
-  node.placeholder = t(node.dataset.hint);
-
-// make builds an element; strings become text, never markup.
-function make(tag, properties, ...children) {
-  const node = Object.assign(document.createElement(tag), properties);
-  node.append(...children.filter((c) => c !== false && c !== undefined && c !== null));
-  return node;
-}
+fillMarkup(t);
 
 // ---- Money: the API counts minor units in strings; people read decimals -------------------------------------------
 
@@ -249,26 +234,17 @@ function minorUnits(text, currency) {
 // ---- The API -------------------------------------------------------------------------------------------------------
 
 // request answers the JSON, or throws an error with what the problem says.
-async function request(method, path, body, key) {
+async function request(method, path, json, key) {
   const headers = { 'X-User': me };
-  if (body !== undefined) headers['Content-Type'] = 'application/json';
   if (key) headers['Idempotency-Key'] = key;
-  const answer = await fetch(path, {
-    method,
-    headers,
-    cache: 'no-store',
-    signal: AbortSignal.timeout(answerMax),
-    body: body === undefined ? undefined : JSON.stringify(body),
-  });
-  if (answer.ok && answer.headers.get('Content-Type')?.startsWith('text/csv')) return answer.blob();
-  const value = await answer.json().catch(() => ({}));
-  if (answer.ok) return value;
-  throw Object.assign(
-    new Error(
-      (ko && refusals[value.code]) || value.detail || value.title || t('answered', answer.status),
-    ),
-    { status: answer.status, code: value.code, retryable: value.retryable },
-  );
+  const response = await sendRequest(method, path, { json, headers, timeout: answerMax });
+  if (!response.ok) {
+    const error = await problemOf(response);
+    if (ko && refusals[error.code]) error.message = refusals[error.code];
+    throw error;
+  }
+  if (response.headers.get('Content-Type')?.startsWith('text/csv')) return response.blob();
+  return response.json().catch(() => ({}));
 }
 
 // change sends a POST until its outcome is certain: the same key makes sure that it is done once.
@@ -368,8 +344,7 @@ async function readStream(opened) {
     const headers = { 'X-User': me, Accept: 'text/event-stream' };
     if (position) headers['Last-Event-ID'] = position;
     const answer = await fetch('events', { headers, cache: 'no-store', signal: gone.signal });
-    if (!answer.ok)
-      throw Object.assign(new Error(t('answered', answer.status)), { status: answer.status });
+    if (!answer.ok) throw await problemOf(answer);
     opened();
     setConnection(true);
     await loadAccounts();

@@ -2,16 +2,11 @@
 
 const pageSize = 20; // listings fetched at once
 const pause = 120; // ms without a key until what is typed is looked for
-const answerMax = 30_000; // ms until a request counts as lost
 const minute = 60_000,
   hour = 60 * minute,
   day = 24 * hour;
 
-const $ = (id) => document.getElementById(id);
-
 // What the page says in English and Korean. Numbers and dates are as the browser's language has them.
-const locale = navigator.language || 'en';
-const ko = /^ko\b/i.test(locale);
 const words = {
   listingsPart: ['Listings', '물건'],
   shards: ['Shards', '샤드'],
@@ -62,7 +57,6 @@ const words = {
     'This service wants a token: come through the gateway, and log in there.',
     '토큰이 필요한 서비스예요. 게이트웨이에서 로그인하고 들어와 주세요.',
   ],
-  answered: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
   empty: ['There are no listings yet', '아직 물건이 없어요'],
   emptyText: [
     'Send some to documents:bulk, or look around among 20,000 that nobody wrote, in a country that does not exist.',
@@ -102,53 +96,20 @@ const words = {
   nodes: ['Nodes', '노드'],
   state: ['State', '상태'],
 };
-const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
-document.documentElement.lang = ko ? 'ko' : 'en';
-for (const node of document.querySelectorAll('[data-t]')) node.textContent = t(node.dataset.t);
-for (const node of document.querySelectorAll('[data-label]'))
-  node.ariaLabel = t(node.dataset.label);
-for (const node of document.querySelectorAll('[data-hint]'))
-  node.placeholder = t(node.dataset.hint);
+const t = translator(words);
+fillMarkup(t);
 
 const count = new Intl.NumberFormat(locale);
 const won = new Intl.NumberFormat(locale, { style: 'currency', currency: 'KRW' });
 const percent = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 });
 const listings = (n) => t(n === 1 ? 'listing' : 'listings', count.format(n));
 
-// make builds an element; strings become text, never markup.
-function make(tag, properties, ...children) {
-  const node = Object.assign(document.createElement(tag), properties);
-  node.append(...children.filter((c) => c !== false && c !== undefined && c !== null && c !== ''));
-  return node;
-}
-
-const button = (text, onclick, className = '') =>
-  make('button', { type: 'button', className, onclick }, text);
-
 // ---- The API -------------------------------------------------------------------------------------------------------
 
 // call makes a request; a problem becomes an error that says it.
-async function call(method, path, body, signal = AbortSignal.timeout(answerMax)) {
-  const answer = await fetch(path, {
-    method,
-    cache: 'no-store',
-    signal,
-    ...(body !== undefined && {
-      headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify(body),
-    }),
-  });
-  if (answer.ok) return answer;
-  if (answer.status === 401 && location.pathname !== '/')
-    location.assign(
-      '../?next=' + encodeURIComponent(location.pathname + location.search + location.hash),
-    ); // to log in
-  const problem = await answer.json().catch(() => ({}));
-  throw new Error(
-    answer.status === 401
-      ? t('needToken')
-      : problem.detail || problem.title || t('answered', answer.status),
-  );
+async function call(method, path, json, signal) {
+  const response = await sendRequest(method, path, { json, signal });
+  return requireOK(response, t('needToken'));
 }
 
 const get = async (path, signal) => (await call('GET', path, undefined, signal)).json();

@@ -2,17 +2,20 @@ package api
 
 import (
 	"bytes"
-	_ "embed"
+	"embed"
 	"fmt"
 	"html/template"
 	"net/http"
 	"regexp"
 
 	"dongne/internal/serve"
+	"dongne/internal/web"
 )
 
-//go:embed consent.html
-var questionHTML string
+//go:embed consent.html consent.css
+var questionFiles embed.FS
+
+var questionHTML = string(web.Assemble(questionFiles, "consent.html"))
 
 var questionPage = template.Must(template.New("question").Parse(questionHTML))
 

@@ -1,5 +1,7 @@
+'use strict';
+
 // ---- Words: one table; the kinds' files have their own -------------------------------------------------------------
-const language = navigator.language.startsWith('ko') ? 'ko' : 'en';
+const language = ko ? 'ko' : 'en';
 const words = {
   desk: ['Help', '도움'],
   report: ['Report or ask', '신고·문의'],
@@ -62,7 +64,7 @@ const words = {
   step_answer: ['answered', '답변'],
   step_decide: ['decided', '결정'],
 };
-const t = (key) => words[key]?.[language === 'ko' ? 1 : 0] ?? key;
+const t = translator(words);
 const say = (both) => both[language];
 const time = (at) =>
   new Date(at).toLocaleString(language, { dateStyle: 'medium', timeStyle: 'short' });
@@ -79,17 +81,6 @@ function money({ amount, currency }) {
 }
 
 // ---- Elements and requests -----------------------------------------------------------------------------------------
-// el makes an element: el('a', { href: '#' }, 'text', other). Texts are never read as markup.
-function el(tag, attributes = {}, ...inside) {
-  const made = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) {
-    if (name.startsWith('on')) made.addEventListener(name.slice(2), value);
-    else if (value !== undefined && value !== false)
-      made.setAttribute(name, value === true ? '' : value);
-  }
-  made.append(...inside.flat().filter((one) => one !== undefined && one !== null && one !== false));
-  return made;
-}
 
 let who = { user: '', open: false };
 const main = document.querySelector('main'),
@@ -115,7 +106,9 @@ async function ask(path, body, method = body === undefined ? 'GET' : 'POST') {
 // tell says what happened, also to who does not see it; '' takes it away.
 function tell(text, wrong, ...more) {
   said.replaceChildren(
-    ...(text ? [el('div', { class: 'card narrow' + (wrong ? ' wrong' : '') }, text, ...more)] : []),
+    ...(text
+      ? [make('div', { class: 'card narrow' + (wrong ? ' wrong' : '') }, text, ...more)]
+      : []),
   );
   if (text) said.scrollIntoView({ block: 'nearest' });
 }
@@ -182,9 +175,9 @@ async function form() {
     (k) =>
       (who.user || who.open || k.anonymous) && (!about || k.fields.some((f) => f.type === thing)),
   );
-  const fields = el('div'),
+  const fields = make('div'),
     values = {};
-  const send = el('button', { class: 'main', hidden: true }, t('send'));
+  const send = make('button', { class: 'main', hidden: true }, t('send'));
   let kind;
   const choose = (chosen) => {
     kind = chosen;
@@ -203,7 +196,7 @@ async function form() {
       );
       fields.children[i].hidden = fields.children[i].disabled = !asked;
     });
-  const made = el(
+  const made = make(
     'form',
     {
       class: 'card narrow',
@@ -220,10 +213,10 @@ async function form() {
         tell(`${t('thanks')} ${report.id}. ${who.user || who.open ? t('next') : ''}`);
       }),
     },
-    el(
+    make(
       'fieldset',
       {},
-      el('legend', {}, t('about')),
+      make('legend', {}, t('about')),
       fits.map((k) => radio('which kind', k.name, say(k.title), () => choose(k))),
     ),
     fields,
@@ -234,13 +227,13 @@ async function form() {
     choose(fits[0]);
   }
   return [
-    el('h1', {}, t('report')),
+    make('h1', {}, t('report')),
     !who.user &&
       !who.open &&
-      el(
+      make(
         'p',
         {},
-        el(
+        make(
           'a',
           { href: '../?next=' + encodeURIComponent(location.pathname + location.search) },
           t('login'),
@@ -251,10 +244,10 @@ async function form() {
 }
 
 const radio = (group, value, text, onchange) =>
-  el(
+  make(
     'label',
     { class: 'choice' },
-    el('input', { type: 'radio', name: group, value, required: true, onchange }),
+    make('input', { type: 'radio', name: group, value, required: true, onchange }),
     text,
   );
 
@@ -264,22 +257,22 @@ function field(f, values, given, changed) {
     values[f.name] = event.target.value.trim();
     changed();
   };
-  const title = [say(f.title), !f.required && el('small', {}, ' ', t('optional'))];
+  const title = [say(f.title), !f.required && make('small', {}, ' ', t('optional'))];
   if (f.type === 'choice')
-    return el(
+    return make(
       'fieldset',
       {},
-      el('legend', {}, title),
+      make('legend', {}, title),
       f.choices.map((c) => radio(f.name, c.value, say(c.title), set)),
     );
   values[f.name] = given;
   const common = { name: f.name, required: f.required, oninput: set, maxlength: 2000 };
-  let input = el(f.type === 'text' ? 'textarea' : 'input', {
+  let input = make(f.type === 'text' ? 'textarea' : 'input', {
     ...common,
     value: given || undefined,
     readonly: Boolean(given),
   });
-  const label = el('label', { class: 'field' }, el('span', {}, title), input);
+  const label = make('label', { class: 'field' }, make('span', {}, title), input);
   if (given)
     named(f.type, given).then(
       (text) => {
@@ -291,18 +284,18 @@ function field(f, values, given, changed) {
     offers[f.type]().then(
       (all) => {
         if (!all.length) return;
-        const select = el(
+        const select = make(
           'select',
           { ...common, maxlength: undefined },
-          el('option', { value: '' }, t('choose')),
-          all.map(([id, text]) => el('option', { value: id }, text)),
+          make('option', { value: '' }, t('choose')),
+          all.map(([id, text]) => make('option', { value: id }, text)),
         );
         select.value = values[f.name];
         input.replaceWith(select);
       },
       () => {},
     ); // a service that is away offers nothing, and one types
-  return el('fieldset', {}, label);
+  return make('fieldset', {}, label);
 }
 
 // ---- What was said, and any JSON -----------------------------------------------------------------------------------
@@ -320,7 +313,7 @@ const valueOf = (kind, name, value) => {
   const c = kind.fields.find((f) => f.name === name)?.choices?.find((c) => c.value === value);
   return c ? say(c.title) : value;
 };
-const state = (c) => el('span', { class: 'state ' + c.state }, t(c.state));
+const state = (c) => make('span', { class: 'state ' + c.state }, t(c.state));
 const isThing = (f) => !['line', 'text', 'choice'].includes(f.type);
 // answers are what was said and, in place of an id, what the columns have of the thing.
 function answers(c) {
@@ -335,30 +328,30 @@ function answers(c) {
         text &&
         (k.columns[i].includes('.') || isThing(k.fields.find((f) => f.name === k.columns[i]))),
     );
-  return el(
+  return make(
     'dl',
     {},
-    [...things, ...said].flatMap(([title, text]) => [el('dt', {}, title), el('dd', {}, text)]),
+    [...things, ...said].flatMap(([title, text]) => [make('dt', {}, title), make('dd', {}, text)]),
   );
 }
 
 function json(value) {
   if (Array.isArray(value))
     return value.length
-      ? el(
+      ? make(
           'div',
           {},
-          value.map((one) => el('div', {}, json(one))),
+          value.map((one) => make('div', {}, json(one))),
         )
       : '–';
   if (value?.amount && value.currency) return money(value);
   if (value && typeof value === 'object')
-    return el(
+    return make(
       'dl',
       {},
       Object.entries(value).flatMap(([key, inner]) => [
-        el('dt', {}, key),
-        el('dd', {}, json(inner)),
+        make('dt', {}, key),
+        make('dd', {}, json(inner)),
       ]),
     );
   return /^\d{4}-\d\d-\d\dT/.test(value) ? time(value) : String(value ?? '–');
@@ -366,8 +359,8 @@ function json(value) {
 
 // talk is a room of chat.
 function talk(room) {
-  const list = el('ol', { 'aria-live': 'polite' }),
-    text = el('input', { 'aria-label': t('message'), required: true, maxlength: 2000 });
+  const list = make('ol', { 'aria-live': 'polite' }),
+    text = make('input', { 'aria-label': t('message'), required: true, maxlength: 2000 });
   const shown = new Set();
   const load = async () => {
     const { items } = await ask(`../chat/rooms/${room}/messages`),
@@ -376,13 +369,13 @@ function talk(room) {
     fresh.forEach((m) => shown.add(m.id));
     list.append(
       ...fresh.map((m) =>
-        el(
+        make(
           'li',
           {},
-          el('strong', {}, m.from),
+          make('strong', {}, m.from),
           ' ',
-          el('span', { class: 'soft' }, time(m.at)),
-          el('br'),
+          make('span', { class: 'soft' }, time(m.at)),
+          make('br'),
           m.text,
         ),
       ),
@@ -395,11 +388,11 @@ function talk(room) {
     5000,
   );
   load().catch((error) => tell(error.message, true));
-  return el(
+  return make(
     'div',
     { class: 'talk' },
     list,
-    el(
+    make(
       'form',
       {
         onsubmit: doing(async () => {
@@ -409,7 +402,7 @@ function talk(room) {
         }),
       },
       text,
-      el('button', {}, t('send')),
+      make('button', {}, t('send')),
     ),
   );
 }
@@ -417,26 +410,26 @@ function talk(room) {
 async function mine() {
   const { items } = await ask('cases?mine');
   return [
-    el('h1', {}, t('mine')),
+    make('h1', {}, t('mine')),
     items.length
       ? items.map((c) =>
-          el(
+          make(
             'section',
             { class: 'narrow' },
-            el('h2', {}, `${say(kindOf(c).title)} ${c.id} `, state(c)),
-            el('p', { class: 'soft' }, time(c.at)),
+            make('h2', {}, `${say(kindOf(c).title)} ${c.id} `, state(c)),
+            make('p', { class: 'soft' }, time(c.at)),
             answers(c),
-            c.decision && el('p', {}, el('strong', {}, c.decision)),
+            c.decision && make('p', {}, make('strong', {}, c.decision)),
             c.room &&
-              el(
+              make(
                 'details',
                 { open: c.state !== 'decided' },
-                el('summary', {}, t('talk')),
+                make('summary', {}, t('talk')),
                 talk(c.room),
               ),
           ),
         )
-      : el('p', {}, t('none')),
+      : make('p', {}, t('none')),
   ];
 }
 
@@ -456,37 +449,37 @@ async function queue(query = '') {
         t('when'),
         t('operator'),
       ];
-      return el(
+      return make(
         'section',
         {},
-        el(
+        make(
           'table',
           { class: 'wide' },
-          el('caption', {}, `${say(k.title)} (${rows.length})`),
-          el(
+          make('caption', {}, `${say(k.title)} (${rows.length})`),
+          make(
             'thead',
             {},
-            el(
+            make(
               'tr',
               {},
-              heads.map((text) => el('th', { scope: 'col' }, text)),
+              heads.map((text) => make('th', { scope: 'col' }, text)),
             ),
           ),
-          el(
+          make(
             'tbody',
             {},
             rows.map((c) =>
-              el(
+              make(
                 'tr',
                 {},
                 [
-                  el('a', { href: '#case/' + c.id }, String(c.id)),
+                  make('a', { href: '#case/' + c.id }, String(c.id)),
                   ...columns.map((path, i) => valueOf(k, path, c.columns[i]).slice(0, 120)),
                   c.by,
                   time(c.at),
                   c.operator ?? '',
                 ].map((inside, i) =>
-                  el(
+                  make(
                     'td',
                     { 'data-title': heads[i], class: i > 0 && i <= columns.length ? '' : 'tight' },
                     inside,
@@ -499,16 +492,16 @@ async function queue(query = '') {
       );
     });
   return [
-    el('h1', {}, t(query ? 'old' : 'queue')),
+    make('h1', {}, t(query ? 'old' : 'queue')),
     problems.length > 0 &&
-      el(
+      make(
         'section',
         { class: 'wrong' },
-        el('h2', {}, t('rules')),
-        problems.map((text) => el('p', {}, text)),
+        make('h2', {}, t('rules')),
+        problems.map((text) => make('p', {}, text)),
       ),
-    tables.length ? tables : el('p', {}, t('none')),
-    !query && el('p', {}, el('a', { href: '#decided' }, t('old'))),
+    tables.length ? tables : make('p', {}, t('none')),
+    !query && make('p', {}, make('a', { href: '#decided' }, t('old'))),
   ];
 }
 
@@ -522,48 +515,53 @@ async function oneCase(id) {
       main.focus({ preventScroll: true });
     });
   const others = c.operator && c.operator !== (who.user || name.value);
-  const decision = el('textarea', { required: true, maxlength: 2000, id: 'decision' });
+  const decision = make('textarea', { required: true, maxlength: 2000, id: 'decision' });
   const isFact = (q) => q.request.startsWith('GET ');
   return [
-    el('h1', {}, `${say(kind.title)} ${c.id} `, state(c)),
-    el(
+    make('h1', {}, `${say(kind.title)} ${c.id} `, state(c)),
+    make(
       'p',
       { class: 'soft' },
       `${c.by} · ${time(c.at)}${c.operator ? ` · ${t('operator')}: ${c.operator}` : ''}`,
     ),
-    el(
+    make(
       'div',
       { class: 'columns' },
-      el(
+      make(
         'div',
         {},
-        el(
+        make(
           'section',
           {},
-          el('h2', {}, t('said')),
+          make('h2', {}, t('said')),
           answers(c),
-          c.decision && el('p', {}, el('strong', {}, c.decision)),
+          c.decision && make('p', {}, make('strong', {}, c.decision)),
         ),
         Object.keys(c.copies).length > 0 &&
-          el(
+          make(
             'section',
             {},
-            el('h2', {}, t('then')),
+            make('h2', {}, t('then')),
             Object.entries(c.copies).map(([field, copy]) =>
-              el('details', { open: true }, el('summary', {}, titleOf(kind, field)), json(copy)),
+              make(
+                'details',
+                { open: true },
+                make('summary', {}, titleOf(kind, field)),
+                json(copy),
+              ),
             ),
           ),
         requests.filter(isFact).map(fact),
       ),
-      el(
+      make(
         'div',
         {},
         (c.state !== 'taken' || others || !c.room) &&
-          el(
+          make(
             'section',
             { class: 'row' },
             (c.state !== 'taken' || others) &&
-              el(
+              make(
                 'button',
                 {
                   class: c.operator ? '' : 'main',
@@ -576,43 +574,43 @@ async function oneCase(id) {
                     : t('take'),
               ),
             c.by.startsWith('@')
-              ? el('p', {}, t('contact'))
-              : !c.room && el('button', { onclick: step(() => ({ do: 'answer' })) }, t('answer')),
+              ? make('p', {}, t('contact'))
+              : !c.room && make('button', { onclick: step(() => ({ do: 'answer' })) }, t('answer')),
           ),
-        c.room && el('section', {}, el('h2', {}, t('talk')), talk(c.room)),
+        c.room && make('section', {}, make('h2', {}, t('talk')), talk(c.room)),
         requests.some((q) => !isFact(q)) &&
-          el(
+          make(
             'section',
             {},
-            el('h2', {}, t('actions')),
+            make('h2', {}, t('actions')),
             requests.filter((q) => !isFact(q)).map((q) => action(c, q)),
           ),
         c.state !== 'decided' &&
-          el(
+          make(
             'form',
             { class: 'card', onsubmit: step(() => ({ do: 'decide', note: decision.value })) },
-            el('h2', {}, t('decide')),
-            el('label', { class: 'field' }, el('span', {}, t('decision')), decision),
-            el('button', { class: 'main' }, t('decide')),
+            make('h2', {}, t('decide')),
+            make('label', { class: 'field' }, make('span', {}, t('decision')), decision),
+            make('button', { class: 'main' }, t('decide')),
           ),
       ),
     ),
-    el('section', {}, steps(c.trail, t('trail'), requests)),
+    make('section', {}, steps(c.trail, t('trail'), requests)),
   ];
 }
 
 // fact is what another service says now; it comes when it comes.
 function fact(q) {
-  const inside = el('div', { class: 'soft' }, '…');
+  const inside = make('div', { class: 'soft' }, '…');
   ask('..' + q.request.slice('GET '.length)).then(
     (answer) => {
       const cases =
         q.request.startsWith('GET /desk/cases') &&
         answer.items.map((c) =>
-          el(
+          make(
             'p',
             {},
-            el('a', { href: '#case/' + c.id }, `${say(kindOf(c).title)} ${c.id}`),
+            make('a', { href: '#case/' + c.id }, `${say(kindOf(c).title)} ${c.id}`),
             ' ',
             time(c.at),
             ' ',
@@ -624,11 +622,15 @@ function fact(q) {
     },
     (error) => inside.replaceChildren(error.message),
   );
-  return el('section', {}, el('details', { open: true }, el('summary', {}, say(q.title)), inside));
+  return make(
+    'section',
+    {},
+    make('details', { open: true }, make('summary', {}, say(q.title)), inside),
+  );
 }
 
 function action(c, q) {
-  const result = el('div'),
+  const result = make('div'),
     last = q.last;
   const note =
     last &&
@@ -644,11 +646,11 @@ function action(c, q) {
       throw error;
     }
   });
-  return el(
+  return make(
     'div',
     { class: 'act' },
-    el('button', { onclick: press, disabled: last?.do === 'done' }, say(q.title)),
-    note && el('span', { class: 'soft' }, note),
+    make('button', { onclick: press, disabled: last?.do === 'done' }, say(q.title)),
+    note && make('span', { class: 'soft' }, note),
     result,
   );
 }
@@ -657,33 +659,33 @@ function steps(trail, caption, requests = []) {
   const heads = ['when', 'by', 'case', 'does', 'note'].map(t),
     named = (action) =>
       say(requests.find((q) => q.name === action)?.title ?? { en: action, ko: action });
-  return el(
+  return make(
     'table',
     { class: 'wide' },
-    el('caption', {}, caption),
-    el(
+    make('caption', {}, caption),
+    make(
       'thead',
       {},
-      el(
+      make(
         'tr',
         {},
-        heads.map((text) => el('th', { scope: 'col' }, text)),
+        heads.map((text) => make('th', { scope: 'col' }, text)),
       ),
     ),
-    el(
+    make(
       'tbody',
       {},
       trail.map((s) =>
-        el(
+        make(
           'tr',
           {},
           [
             time(s.at),
             s.by,
-            el('a', { href: '#case/' + s.case }, String(s.case)),
+            make('a', { href: '#case/' + s.case }, String(s.case)),
             s.action ? `${named(s.action)}: ${t(s.do)}` : t('step_' + s.do),
             s.do === 'answer' ? '' : (s.note ?? ''),
-          ].map((inside, i) => el('td', { 'data-title': heads[i] }, inside)),
+          ].map((inside, i) => make('td', { 'data-title': heads[i] }, inside)),
         ),
       ),
     ),
@@ -696,33 +698,33 @@ async function day() {
   const title = (d) => t(d === 'done' ? 'actions' : 'step_' + d),
     counted = kinds.filter((k) => items.some((s) => s.kind === k.name));
   return [
-    el('h1', {}, t('day')),
-    el(
+    make('h1', {}, t('day')),
+    make(
       'section',
       {},
-      el(
+      make(
         'table',
         { class: 'wide' },
-        el(
+        make(
           'thead',
           {},
-          el(
+          make(
             'tr',
             {},
-            el('td'),
-            does.map((d) => el('th', { scope: 'col' }, title(d))),
+            make('td'),
+            does.map((d) => make('th', { scope: 'col' }, title(d))),
           ),
         ),
-        el(
+        make(
           'tbody',
           {},
           counted.map((k) =>
-            el(
+            make(
               'tr',
               {},
-              el('th', { scope: 'row' }, say(k.title)),
+              make('th', { scope: 'row' }, say(k.title)),
               does.map((d) =>
-                el(
+                make(
                   'td',
                   { 'data-title': title(d) },
                   String(items.filter((s) => s.kind === k.name && s.do === d).length),
@@ -733,7 +735,7 @@ async function day() {
         ),
       ),
     ),
-    el('section', {}, steps(items.toReversed(), t('trail'))),
+    make('section', {}, steps(items.toReversed(), t('trail'))),
   ];
 }
 
@@ -751,12 +753,12 @@ async function show() {
     .querySelector('nav')
     .replaceChildren(
       ...Object.entries(links).map(([to, text]) =>
-        el('a', { href: '#' + to, 'aria-current': to === place && 'page' }, t(text)),
+        make('a', { href: '#' + to, 'aria-current': to === place && 'page' }, t(text)),
       ),
     );
   const view =
     { mine, queue, day, decided: () => queue('?decided'), case: () => oneCase(id) }[place] ?? form;
-  const inside = await view().catch((error) => [el('p', { class: 'wrong' }, error.message)]);
+  const inside = await view().catch((error) => [make('p', { class: 'wrong' }, error.message)]);
   main.replaceChildren(...inside.flat().filter(Boolean));
   document.title = `${main.querySelector('h1')?.textContent ?? t('desk')} · 동네`;
 }
@@ -768,7 +770,6 @@ addEventListener('popstate', async () => {
   scrollTo(0, 0);
 });
 name.addEventListener('change', show); // without the gateway anybody says a name; behind it the session says it
-document.documentElement.lang = language;
 document.querySelector('header > a').textContent = `동네 ${t('desk')}`;
 fetch('whoami')
   .then((answer) => (answer.ok ? answer.json() : who))

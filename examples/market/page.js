@@ -1,7 +1,4 @@
 'use strict';
-const $ = (id) => document.getElementById(id);
-const ko = (navigator.language || '').startsWith('ko');
-document.documentElement.lang = ko ? 'ko' : 'en';
 
 // What the page says, in English and Korean.
 const words = {
@@ -153,7 +150,7 @@ const words = {
   ],
   name: ['Your name', '이름'],
 };
-const t = (key, ...values) => words[key][ko ? 1 : 0].replace(/\{(\d)\}/g, (_, i) => values[i]);
+const t = translator(words);
 const categories = {
   digital: 'digital',
   furniture: 'furniture',
@@ -166,22 +163,12 @@ const categories = {
   other: 'other',
 };
 
-// make makes an element; what is text stays text.
-function make(tag, props = {}, ...children) {
-  const e = document.createElement(tag);
-  for (const [name, value] of Object.entries(props))
-    name in e && name !== 'form' ? (e[name] = value) : e.setAttribute(name, value);
-  e.append(...children.filter((c) => c !== null && c !== undefined && c !== false));
-  return e;
-}
 function draw(tag, attributes, ...children) {
   const e = document.createElementNS('http://www.w3.org/2000/svg', tag);
   for (const [name, value] of Object.entries(attributes)) e.setAttribute(name, value);
   e.append(...children);
   return e;
 }
-const button = (text, onclick, className = '') =>
-  make('button', { type: 'button', className, onclick }, text);
 const won = (n) => (n === 0 ? t('free') : '₩' + n.toLocaleString());
 const ago = (time) => {
   const minutes = (Date.now() - new Date(time)) / 60000,

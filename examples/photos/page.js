@@ -1,4 +1,4 @@
-const $ = (id) => document.getElementById(id);
+'use strict';
 
 const korean = {
   'Your name': '이름',
@@ -8,11 +8,8 @@ const korean = {
   'Its id is {0}.': '아이디는 {0}이에요.',
   'The photo, {0} pixels wide': '너비 {0}픽셀 사진',
 };
-const ko = navigator.language.startsWith('ko'),
-  t = (text, value) => (ko ? korean[text] : text).replace('{0}', value);
-document.documentElement.lang = ko ? 'ko' : 'en';
-for (const label of document.querySelectorAll('form span, form button'))
-  label.textContent = t(label.textContent);
+const t = translator(korean);
+translateMarkup(t);
 
 $('send').addEventListener('submit', async (event) => {
   event.preventDefault();

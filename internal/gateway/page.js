@@ -1,10 +1,4 @@
 'use strict';
-const $ = (id) => document.getElementById(id);
-const make = (tag, props = {}, ...inside) => {
-  const e = Object.assign(document.createElement(tag), props);
-  e.append(...inside);
-  return e;
-};
 let operator = false;
 const rows = new Map(); // name → its elements
 
@@ -113,19 +107,8 @@ const korean = {
   '(secret, set)': '(비밀, 설정됨)',
   '{0} process {1}': '{0} 프로세스 {1}',
 };
-const ko = /^ko\b/i.test(navigator.language);
-const t = (text, ...values) =>
-  (ko && Object.hasOwn(korean, text) ? korean[text] : text).replace(
-    /\{(\d)\}/g,
-    (_, i) => values[i],
-  );
-if (ko) document.documentElement.lang = 'ko';
-for (const part of ko ? ['all', 'sure'] : []) {
-  const texts = document.createTreeWalker($(part), NodeFilter.SHOW_TEXT);
-  while (texts.nextNode())
-    texts.currentNode.data = texts.currentNode.data.replace(/\S.*\S/, (text) => t(text));
-}
-for (const node of document.querySelectorAll('[aria-label]')) node.ariaLabel = t(node.ariaLabel);
+const t = translator(korean);
+translateMarkup(t);
 
 // ---- Who --------------------------------------------------------------------
 
@@ -334,17 +317,7 @@ async function change(method, path, body) {
 // sure asks before a service is switched off.
 function sure(name) {
   $('sure-title').textContent = t('Switch {0} off?', name);
-  $('sure').showModal();
-  return new Promise((resolve) => {
-    // not onclose: that comes later, perhaps when the next question is open
-    const answer = (yes) => () => {
-      $('sure').close();
-      resolve(yes);
-    };
-    $('sure-off').onclick = answer(true);
-    $('sure-not').onclick = answer(false);
-    $('sure').oncancel = () => resolve(false);
-  });
+  return confirmWith($('sure'), $('sure-off'), $('sure-not'));
 }
 
 function controls(name, row) {

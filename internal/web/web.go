@@ -1,24 +1,39 @@
-// Package web builds the services' pages from their HTML, CSS and JavaScript files.
+// Package web builds the services' pages from their HTML, CSS and JavaScript files, and holds the
+// files that all pages share. A page links to those under shared/:
+//
+//	<link rel="stylesheet" href="shared/base.css">     colors, fonts and the reset
+//	<link rel="stylesheet" href="shared/service.css">  text, controls and the header
+//	<script src="shared/base.js"></script>             helpers for elements, languages and requests
 //
 // A page is sent as one document, so it needs no routes for its parts, and serve.Page can allow
 // exactly its scripts and styles by their hashes.
 package web
 
 import (
+	"embed"
 	"fmt"
 	"io/fs"
 	"regexp"
+	"strings"
 )
+
+//go:embed shared
+var shared embed.FS
 
 var (
 	styleTag  = regexp.MustCompile(`<link rel="stylesheet" href="([^"]+)" ?/?>`)
 	scriptTag = regexp.MustCompile(`<script src="([^"]+)"></script>`)
 )
 
-// Page returns page.html from files, with each style sheet and script that it links to in
-// place of the link. It panics if a file is missing, because the files are embedded.
+// Page assembles page.html from files.
 func Page(files fs.FS) []byte {
-	html := read(files, "page.html")
+	return Assemble(files, "page.html")
+}
+
+// Assemble returns the named HTML file with each style sheet and script that it links to in place
+// of the link. It panics if a file is missing, which is a programming error in embedded files.
+func Assemble(files fs.FS, name string) []byte {
+	html := read(files, name)
 	html = inline(html, files, styleTag, "style")
 	return inline(html, files, scriptTag, "script")
 }
@@ -32,6 +47,9 @@ func inline(html []byte, files fs.FS, link *regexp.Regexp, element string) []byt
 }
 
 func read(files fs.FS, name string) []byte {
+	if strings.HasPrefix(name, "shared/") {
+		files = shared
+	}
 	text, err := fs.ReadFile(files, name)
 	if err != nil {
 		panic("web: " + err.Error())

@@ -664,9 +664,9 @@ func TestKorean(t *testing.T) {
 	junho.looks()
 	const missing = `(async () => {
 		const page = new DOMParser().parseFromString(await (await fetch('./')).text(), 'text/html');
-		const script = page.querySelector('script').textContent;
+		const script = page.querySelector('script:last-of-type').textContent;
 		page.querySelectorAll('script, #link').forEach((node) => node.remove());
-		const said = Array.from(script.matchAll(/\bt\((?:[^'()]*\? )?'([^']+)'(?: : '([^']+)')?/g), (m) => m.slice(1)).flat();
+		const said = Array.from(script.matchAll(/\bt\(\s*(?:[^'()]*\? )?'([^']+)'(?:\s+: '([^']+)')?/g), (m) => m.slice(1)).flat();
 		const texts = page.createTreeWalker(page.body, NodeFilter.SHOW_TEXT);
 		while (texts.nextNode()) said.push(texts.currentNode.data.trim());
 		for (const name of ['aria-label', 'title']) page.querySelectorAll('[' + name + ']').forEach((node) => said.push(node.getAttribute(name)));

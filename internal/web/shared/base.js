@@ -1,0 +1,135 @@
+// Helpers that all pages share. They are globals: load this file before the page's own script.
+'use strict';
+
+const $ = (id) => document.getElementById(id);
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+// ---- Elements ----
+
+// make creates an element. Each entry of properties sets the element's property of that name, or an
+// attribute if it has no such property. Strings among the children become text, never markup.
+// Children that are false, null, undefined or empty are left out.
+function make(tag, properties = {}, ...children) {
+  const node = document.createElement(tag);
+  for (const [name, value] of Object.entries(properties ?? {})) {
+    if (value === undefined) continue;
+    if (name in node) {
+      node[name] = value;
+    } else if (value !== false) {
+      node.setAttribute(name, value);
+    }
+  }
+  const omitted = [false, null, undefined, ''];
+  node.append(...children.flat().filter((child) => !omitted.includes(child)));
+  return node;
+}
+
+const button = (text, onclick, className = '') =>
+  make('button', { type: 'button', className, onclick }, text);
+
+// confirmWith shows a dialog and resolves to whether the user chose the button yes.
+function confirmWith(dialog, yes, no) {
+  dialog.showModal();
+  // The close event is not used because it can arrive after the dialog was opened again.
+  return new Promise((resolve) => {
+    const choose = (confirmed) => {
+      dialog.close();
+      resolve(confirmed);
+    };
+    yes.onclick = () => choose(true);
+    no.onclick = () => choose(false);
+    dialog.oncancel = () => resolve(false);
+  });
+}
+
+// ---- Languages ----
+
+const locale = navigator.language || 'en';
+const ko = /^ko\b/i.test(locale);
+document.documentElement.lang = ko ? 'ko' : 'en';
+
+// translator returns the function t(key, ...values), which looks up a text in the user's language
+// and replaces {0}, {1} and so on with the values. An entry of the table is either
+// key: [English, Korean] or 'English text': Korean. An unknown key is its own text.
+function translator(table) {
+  return (key, ...values) => {
+    const entry = Object.hasOwn(table, key) ? table[key] : key;
+    const [english, korean] = Array.isArray(entry) ? entry : [key, entry];
+    const text = ko ? korean : english;
+    return text.replace(/\{(\d)\}/g, (placeholder, i) => values[i] ?? placeholder);
+  };
+}
+
+// fillMarkup sets the texts of elements that name a key in data-t, data-label, data-title or
+// data-hint.
+function fillMarkup(t) {
+  const properties = { t: 'textContent', label: 'ariaLabel', title: 'title', hint: 'placeholder' };
+  for (const [name, property] of Object.entries(properties)) {
+    for (const node of document.querySelectorAll(`[data-${name}]`)) {
+      node[property] = t(node.dataset[name]);
+    }
+  }
+}
+
+// translateMarkup translates the English texts that the page's HTML contains.
+function translateMarkup(t) {
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    const node = texts.currentNode;
+    if (node.parentNode.tagName !== 'SCRIPT') {
+      node.data = node.data.replace(/\S(.*\S)?/s, (text) => t(text));
+    }
+  }
+  for (const name of ['aria-label', 'title', 'placeholder']) {
+    for (const node of document.querySelectorAll(`[${name}]`)) {
+      node.setAttribute(name, t(node.getAttribute(name)));
+    }
+  }
+}
+
+// ---- Requests ----
+
+const commonText = translator({
+  status: ['The service answered {0}.', '서비스가 {0}(으)로 답했어요.'],
+});
+
+// sendRequest returns the response to a request, whatever its status. It takes the options of
+// fetch and two more: json is sent as the body, and timeout is in milliseconds.
+function sendRequest(method, path, { json, timeout = 30_000, headers = {}, ...options } = {}) {
+  if (json !== undefined) {
+    headers = { ...headers, 'Content-Type': 'application/json' };
+    options.body = JSON.stringify(json);
+  }
+  const signal = options.signal ?? AbortSignal.timeout(timeout);
+  return fetch(path, { cache: 'no-store', ...options, method, headers, signal });
+}
+
+// problemOf returns the Error for a failed response, with the problem's status, code and retryable.
+async function problemOf(response) {
+  const problem = await response.json().catch(() => ({}));
+  const detail = problem.detail || problem.error_description || problem.title;
+  return Object.assign(new Error(detail || commonText('status', response.status)), {
+    status: response.status,
+    code: problem.code || problem.error,
+    retryable: problem.retryable,
+  });
+}
+
+// requireOK returns a successful response and throws the problem of any other. On status 401 the
+// error has the message needLogin, and behind the gateway the browser goes to the login page.
+async function requireOK(response, needLogin) {
+  if (response.ok) return response;
+  const error = await problemOf(response);
+  if (response.status === 401) {
+    error.message = needLogin;
+    const here = location.pathname + location.search + location.hash;
+    if (location.pathname !== '/') location.assign('../?next=' + encodeURIComponent(here));
+  }
+  throw error;
+}
+
+// withQuery appends the parameters that have a value to a path.
+function withQuery(path, parameters) {
+  const pairs = Object.entries(parameters).filter(([, value]) => ![undefined, ''].includes(value));
+  return pairs.length > 0 ? `${path}?${new URLSearchParams(pairs)}` : path;
+}
