@@ -66,7 +66,7 @@ func replayNodes(out io.Writer, files []string) (int, error) {
 		if err != nil {
 			return 0, badArgument("replay: %w", err)
 		}
-		calls, err := node.Replay(f)
+		calls, err := node.Replay(f, findProgram)
 		f.Close()
 		if err == nil {
 			fmt.Fprintf(out, "%s: %d calls, the same outputs\n", name, calls)
@@ -101,4 +101,12 @@ func listNodes(out io.Writer) {
 	for _, m := range node.Mutants() {
 		fmt.Fprintf(out, "  %-24s %s: %s\n", m.Name, m.Workload, m.Wrong)
 	}
+}
+
+// findProgram returns the correct program or the mutant with the given name.
+func findProgram(name string) (node.Spec, bool) {
+	if m, ok := node.FindMutant(name); ok {
+		return m.Spec, true
+	}
+	return node.Find(name)
 }

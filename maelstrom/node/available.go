@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"dongne/maelstrom/raw"
 )
 
 // available is a Program that runs transactions on registers at once, from what it has, whoever else can be reached. What
@@ -58,47 +60,35 @@ func newAvailable(s Start) (Program, error) {
 
 // Receive implements Program.
 func (p *available) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, answer := parseRequest(data)
-	if answer == nil && r.Type == "gossip" {
-		p.broadcast.Receive(now, src, data)
-		return
-	}
 	p.speaks = true
-	var value json.RawMessage
-	if answer == nil {
-		answer, value = p.transact(r, data)
-	}
-	if value == nil {
-		p.send = append(p.send, r.reply(src, answer)...)
-		return
-	}
-	p.accept(now, r.reply(src, answer), p.gossip.Append(now, value))
+	p.Handle(now, src, data, p.handle)
 }
 
-// transact returns the answer, and what is to be spread and written to disk before it is given; nil: nothing.
-func (p *available) transact(r request, data json.RawMessage) (answer body, value json.RawMessage) {
-	steps, refusal := readTxn(r, data, doWrite)
-	if refusal != nil {
-		return refusal, nil
+// handle runs a transaction. It returns nil for one that writes, whose reply waits for the disk.
+func (p *available) handle(now time.Duration, r Request) Body {
+	if r.Type == "gossip" {
+		return p.broadcast.handle(now, r)
+	}
+	steps, errBody := readTxn(r, DoWrite)
+	if errBody != nil {
+		return errBody
 	}
 	p.catchUp()
-	o, written := carryOut(steps, func(key string) json.RawMessage { return p.values[key].value })
+	o, written := Execute(steps, func(key string) json.RawMessage { return p.values[key].value })
 	if len(written) == 0 {
-		return txnAnswer(steps, o), nil
+		return txnAnswer(steps, o)
 	}
 	c := commit{stamp: stamp{p.clock + 1, p.writer}}
 	for _, key := range slices.Sorted(maps.Keys(written)) {
 		c.Writes = append(c.Writes, [2]json.RawMessage{json.RawMessage(key), written[key]})
 	}
-	value, err := json.Marshal(c)
-	if err != nil {
-		panic("node: " + err.Error()) // it was read from JSON
-	}
+	value := raw.Marshal(c)
 	if len(value) > valueBytesMax {
-		return refuse(codeMalformedRequest, "txn writes %d bytes, at most %d fit into a line", len(value), valueBytesMax), nil
+		return ErrorBody(CodeMalformedRequest, "txn writes %d bytes, at most %d fit into a line", len(value), valueBytesMax)
 	}
 	p.clock++
-	return txnAnswer(steps, o), value
+	p.accept(now, r.reply(txnAnswer(steps, o)), p.gossip.Append(now, value))
+	return nil
 }
 
 // catchUp takes in what was spread, and is durable here.

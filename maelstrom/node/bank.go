@@ -6,41 +6,42 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/raw"
 	"dongne/pay/ledger"
 )
 
 const (
 	// bankAccountsMax bounds the accounts, as a read shows all of them.
 	bankAccountsMax = 100
-	// bankHoldsMax bounds the holds that a bank knows by the names that clients gave them.
-	bankHoldsMax = 1 << 16
-	// bankIDBytesMax bounds those names, and the ids of all that clients ask for.
+	// bankIDBytesMax bounds the ids that clients give to their requests.
 	bankIDBytesMax = ledger.ReferenceCharactersMax
 )
 
 // bankCash is the account that pays what the others open with.
 const bankCash = "bank:cash"
 
-func bankSpec() Spec { return newBankSpec(func(Start) bankMachine { return newBank() }) }
-
-// bankMachine is a *bank, or a mutant of it.
-type bankMachine = sharedlog.Machine[bankRequest, bankResult]
-
-type bankPrepared = sharedlog.Prepared[bankResult]
-
-// bankCalls says what the ledger is asked for when a client asks for something.
-type bankCalls = func(bankRequest) []ledger.Request
-
-func newBankSpec(machine func(Start) bankMachine) Spec {
-	return loggedSpec("bank", "keeps accounts with the ledger and the shared log of pay",
-		[]string{"open", "transfer", "hold", "capture", "void", "refund", "read"}, machine, understandBank)
+func bankSpec() Spec {
+	return Spec{
+		Name:     "bank",
+		Help:     "keeps accounts with the ledger and the" + logHelp,
+		Requests: []string{"open", "transfer", "hold", "capture", "void", "refund", "read", "forward"},
+		New:      func(s Start) (Program, error) { return StartBank(s, NewBank()) },
+	}
 }
 
-// bankRequest is what a client asks for, as it travels between nodes.
-type bankRequest struct {
+// BankMachine is the state machine that a bank node replicates.
+type BankMachine = sharedlog.Machine[BankRequest, BankResult]
+
+// BankPrepared is what a BankMachine prepares for one request.
+type BankPrepared = sharedlog.Prepared[BankResult]
+
+// StartBank returns a bank node. It fails if an argument is invalid.
+func StartBank(s Start, m BankMachine) (Program, error) { return startLogged(s, m, translateBank) }
+
+// BankRequest is what a client asks for, as it travels between nodes.
+type BankRequest struct {
 	Kind     string           `json:"k"`           // the type of the client's request
 	ID       string           `json:"i,omitempty"` // the same: the same effect, and no second one
 	From     string           `json:"f,omitempty"`
@@ -50,24 +51,24 @@ type bankRequest struct {
 	Accounts map[string]int64 `json:"a,omitempty"` // of open: what each has
 }
 
-// bankResult is a refusal, or, for a read, what every account has and how much of that is held.
-type bankResult struct {
+// BankResult is a refusal, or, for a read, what every account has and how much of that is held.
+type BankResult struct {
 	Refused  string              `json:"x,omitempty"`
 	Balances map[string][2]int64 `json:"b,omitempty"`
 }
 
-func understandBank(_ callID, r request, data json.RawMessage) (q bankRequest, tell func(bankResult) body, answer body) {
-	q, problem := readBankRequest(r.Type, data)
+func translateBank(_ CallID, r Request) (BankRequest, func(BankResult) Body, Body) {
+	q, problem := readBankRequest(r.Type, r.Data)
 	switch {
 	case q.Kind == "":
-		return q, nil, r.unsupported()
+		return q, nil, r.Unsupported()
 	case problem != "":
-		return q, nil, refuse(codeMalformedRequest, "%s: %s", r.Type, problem)
+		return q, nil, ErrorBody(CodeMalformedRequest, "%s: %s", r.Type, problem)
 	}
-	return q, func(result bankResult) body {
-		answer := body{"type": r.Type + "_ok"}
+	return q, func(result BankResult) Body {
+		answer := Body{"type": r.Type + "_ok"}
 		if result.Refused != "" {
-			answer = refuse(codePreconditionFailed, "%s", result.Refused)
+			answer = ErrorBody(CodePreconditionFailed, "%s", result.Refused)
 		} else if r.Type == "read" {
 			answer["balances"] = shownBalances(result.Balances)
 		}
@@ -75,16 +76,16 @@ func understandBank(_ callID, r request, data json.RawMessage) (q bankRequest, t
 	}, nil
 }
 
-func shownBalances(all map[string][2]int64) map[string]body {
-	shown := make(map[string]body, len(all))
+func shownBalances(all map[string][2]int64) map[string]Body {
+	shown := make(map[string]Body, len(all))
 	for name, of := range all {
-		shown[name] = body{"posted": of[0], "held": of[1]}
+		shown[name] = Body{"posted": of[0], "held": of[1]}
 	}
 	return shown
 }
 
 // readBankRequest reads a client's request, and says what is wrong with it; its Kind is "" for an unknown type.
-func readBankRequest(kind string, data json.RawMessage) (q bankRequest, problem string) {
+func readBankRequest(kind string, data json.RawMessage) (q BankRequest, problem string) {
 	var asked struct {
 		ID, From, To, Hold string
 		Amount             int64
@@ -93,7 +94,7 @@ func readBankRequest(kind string, data json.RawMessage) (q bankRequest, problem 
 	if err := json.Unmarshal(data, &asked); err != nil {
 		problem = err.Error()
 	}
-	q = bankRequest{Kind: kind}
+	q = BankRequest{Kind: kind}
 	switch kind {
 	case "read":
 		return q, ""
@@ -110,7 +111,7 @@ func readBankRequest(kind string, data json.RawMessage) (q bankRequest, problem 
 			problem = cmp.Or(problem, `want the id of a "hold"`)
 		}
 	default:
-		return bankRequest{}, ""
+		return BankRequest{}, ""
 	}
 	if q.ID = asked.ID; q.ID == "" || len(q.ID) > bankIDBytesMax {
 		problem = cmp.Or(problem, fmt.Sprintf(`want an "id" of 1 to %d bytes`, bankIDBytesMax))
@@ -133,22 +134,28 @@ func wrongAccounts(accounts map[string]int64) string {
 // wrongAccount says that no account of a client can have that name.
 func wrongAccount(name string) bool { return ledger.ValidAccount(name) != nil || name == bankCash }
 
-// bank is the machine behind a bank: pay's own, whose commands are those that pay would write. It adds the names of holds:
+// Bank is the machine behind a bank: pay's own, whose commands are those that pay would write. It adds the names of holds:
 // a client knows a hold by the id with which it asked for it, the ledger by a number of its own.
-type bank struct {
+type Bank struct {
 	ledger.Machine
-	holds map[string]ledger.ID
-	named []string // holds, those that came first are forgotten first
+	holds Recent[string, ledger.ID]
 }
 
-func newBank() *bank {
-	return &bank{Machine: ledger.Machine{State: ledger.NewState(0, 1)}, holds: map[string]ledger.ID{}}
+// NewBank returns a bank without accounts.
+func NewBank() *Bank {
+	return &Bank{Machine: ledger.Machine{State: ledger.NewState(0, 1)}}
 }
 
 var bankCurrency = ledger.Currency{'K', 'R', 'W'}
 
-// calls returns the ledger's requests for a client's.
-func (m *bank) calls(q bankRequest) []ledger.Request {
+// HoldID returns the ledger's id for the hold that a client named, or the zero ID if there is none.
+func (m *Bank) HoldID(name string) ledger.ID {
+	id, _ := m.holds.Get(name)
+	return id
+}
+
+// Calls returns the ledger requests that carry out a client's request.
+func (m *Bank) Calls(q BankRequest) []ledger.Request {
 	one := ledger.Request{Any: true, By: "bank", Key: ledger.NewKey("deed", q.ID)}
 	switch q.Kind {
 	case "open":
@@ -160,11 +167,11 @@ func (m *bank) calls(q bankRequest) []ledger.Request {
 		hold.Reference = q.ID
 		one.Do = hold
 	case "capture":
-		one.Do = &ledger.Capture{Transfer: m.holds[q.Hold]}
+		one.Do = &ledger.Capture{Transfer: m.HoldID(q.Hold)}
 	case "void":
-		one.Do = &ledger.Void{Transfer: m.holds[q.Hold]}
+		one.Do = &ledger.Void{Transfer: m.HoldID(q.Hold)}
 	case "refund":
-		one.Do = &ledger.Refund{Transfer: m.holds[q.Hold]}
+		one.Do = &ledger.Refund{Transfer: m.HoldID(q.Hold)}
 	}
 	return []ledger.Request{one}
 }
@@ -193,39 +200,38 @@ func opened(accounts map[string]int64) []ledger.Request {
 }
 
 // Prepare implements sharedlog.Machine. A read shows what was before the slot: all that was acknowledged when it came.
-func (m *bank) Prepare(at sharedlog.Position, requests []bankRequest) []bankPrepared {
-	return m.prepare(at, requests, m.calls)
-}
-
-// prepare is Prepare, where calls says what the ledger is asked for.
-func (m *bank) prepare(at sharedlog.Position, requests []bankRequest, calls bankCalls) []bankPrepared {
-	prepared := make([]bankPrepared, len(requests))
-	holds := map[string]bool{} // of this call
+func (m *Bank) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
+	prepared := make([]BankPrepared, len(requests))
+	holds := map[string]bool{} // that this batch creates
 	for i, q := range requests {
-		if holds[q.ID] = holds[q.ID] || q.Kind == "hold"; holds[q.Hold] {
-			prepared[i].Later = true // what the hold's number is, is not known yet
-			continue
+		if q.Kind == "hold" {
+			holds[q.ID] = true
 		}
-		prepared[i] = m.one(at, q, calls)
+		switch {
+		case holds[q.Hold]:
+			prepared[i].Later = true // the ledger has not numbered the hold yet
+		case q.Kind == "read":
+			prepared[i] = BankPrepared{Done: true, Result: BankResult{Balances: m.Balances()}}
+		default:
+			prepared[i] = m.PrepareCall(at, m.Calls(q))
+		}
 	}
 	return prepared
 }
 
-func (m *bank) one(at sharedlog.Position, q bankRequest, calls bankCalls) bankPrepared {
-	if q.Kind == "read" {
-		return bankPrepared{Done: true, Result: bankResult{Balances: m.balances()}}
-	}
-	call := ledger.NewCall(calls(q)...)
+// PrepareCall lets the ledger prepare requests that take effect together.
+func (m *Bank) PrepareCall(at sharedlog.Position, requests []ledger.Request) BankPrepared {
+	call := ledger.NewCall(requests...)
 	p := m.Machine.Prepare(at, []*ledger.Call{call})[0]
 	if p.Done {
-		return bankPrepared{Done: true, Result: resultOf(call.Requests, p.Result)}
+		return BankPrepared{Done: true, Result: resultOf(call.Requests, p.Result)}
 	}
-	return bankPrepared{Commands: p.Commands}
+	return BankPrepared{Commands: p.Commands}
 }
 
 // Apply implements sharedlog.Machine.
-func (m *bank) Apply(b *sharedlog.Batch) []bankResult {
-	results := make([]bankResult, len(b.Commands))
+func (m *Bank) Apply(b *sharedlog.Batch) []BankResult {
+	results := make([]BankResult, len(b.Commands))
 	for i, came := range m.Machine.Apply(b) {
 		requests, err := ledger.Decode(b.Commands[i].Data)
 		if err != nil {
@@ -240,7 +246,7 @@ func (m *bank) Apply(b *sharedlog.Batch) []bankResult {
 }
 
 // name remembers a hold by its client's name.
-func (m *bank) name(q *ledger.Request, result ledger.Result) {
+func (m *Bank) name(q *ledger.Request, result ledger.Result) {
 	hold, is := q.Do.(*ledger.Hold)
 	if !is || result.Refused != 0 || result.Replayed {
 		return
@@ -249,39 +255,33 @@ func (m *bank) name(q *ledger.Request, result ledger.Result) {
 	if !ok {
 		panic("node: the ledger made an id that it cannot read")
 	}
-	m.holds[hold.Reference] = id
-	if m.named = append(m.named, hold.Reference); len(m.named) > bankHoldsMax {
-		delete(m.holds, m.named[0])
-		m.named = m.named[1:]
-	}
+	m.holds.Add(hold.Reference, id)
 }
 
-func resultOf(requests []ledger.Request, results []ledger.Result) bankResult {
+func resultOf(requests []ledger.Request, results []ledger.Result) BankResult {
 	for i, result := range results {
 		if result.Refused != 0 {
-			return bankResult{Refused: ledger.Explain(&requests[i], result)}
+			return BankResult{Refused: ledger.Explain(&requests[i], result)}
 		}
 	}
-	return bankResult{}
+	return BankResult{}
 }
 
-// balances returns what every account that was opened has, and what of that is held.
-func (m *bank) balances() map[string][2]int64 {
+// Balances returns what every account that was opened has, and what of that is held.
+func (m *Bank) Balances() map[string][2]int64 {
 	all := map[string][2]int64{}
 	accounts, _ := m.State.Accounts(0, "", bankAccountsMax+1)
 	for _, a := range accounts {
 		if a.ID == bankCash {
 			continue
 		}
-		posted, err := strconv.ParseInt(a.Posted.Amount, 10, 64)
-		held, err2 := strconv.ParseInt(a.Held.Amount, 10, 64)
-		if err != nil || err2 != nil {
-			panic("node: the ledger shows amounts that are none")
-		}
-		all[a.ID] = [2]int64{posted, held}
+		all[a.ID] = [2]int64{Amount(a.Posted), Amount(a.Held)}
 	}
 	return all
 }
 
 // Snapshot implements sharedlog.Machine: a bank's log is read whole.
-func (m *bank) Snapshot() ([]byte, bool) { return nil, false }
+func (m *Bank) Snapshot() ([]byte, bool) { return nil, false }
+
+// Amount returns an amount of the bank's currency, which has no fractions, as a number.
+func Amount(m ledger.Money) int64 { return raw.Unmarshal[int64]([]byte(m.Amount)) }

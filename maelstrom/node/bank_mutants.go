@@ -14,59 +14,66 @@ import (
 // The bank's mutants are a bank with another machine, or one that speaks otherwise with its store.
 func bankMutants() []Mutant {
 	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
-		return Mutant{name, "bank", wrong, nemesis, rule, spec, bankSpec()}
+		return Mutant{name, "bank", wrong, nemesis, rule, spec, correct("bank")}
 	}
-	asks := func(calls func(*bank, bankRequest) []ledger.Request) Spec {
-		return newBankSpec(func(Start) bankMachine { return &otherwise{newBank(), calls} })
+	asks := func(calls func(*Bank, BankRequest) []ledger.Request) Spec {
+		return withMachine("bank", StartBank, func(Start) BankMachine { return &otherwise{NewBank(), calls} })
 	}
-	everybody := everybodyProposes(bankSpec())
+	everybody := withStart(correct("bank"), alone) // no node forwards, so all compete for the same slots
+	everybody.Name += ", everybody for himself"
 	return []Mutant{
 		mutant("bank-debit-first", "writes debits down, and credits when there are three of them", "kill", "torn",
-			newBankSpec(func(Start) bankMachine { return &debiting{bank: newBank()} })),
+			withMachine("bank", StartBank, func(Start) BankMachine { return &debiting{Bank: NewBank()} })),
 		mutant("bank-spends-holds", "lets an account pay what is held of it", "", "overdrawn", asks(spendHolds)),
 		mutant("bank-captures-voided", "captures a hold that was voided, too", "", "ended-twice", asks(captureVoided)),
 		mutant("bank-refunds-twice", "refunds what it has refunded", "", "ended-twice", asks(refundAgain)),
 		mutant("bank-keyless", "takes what is asked for again for something new", "", "wrong-effect",
-			newBankSpec(func(s Start) bankMachine { return &otherwise{newBank(), keyless(s)} })),
+			withMachine("bank", StartBank, func(s Start) BankMachine { return &otherwise{NewBank(), keyless(s)} })),
 		{"bank-reads-and-writes", "bank", "looks whether a slot is free and then writes it, without a cas", "", "wrong-effect",
 			wrap(everybody, func(p Program, _ Start) Program { return &casless{Program: p, open: map[int64]*overwriting{}} }), everybody},
 		mutant("bank-old-reads", "shows while it is busy what there was an entry of its log ago", "", "no-order",
-			newBankSpec(func(Start) bankMachine { return &remembering{bank: newBank()} })),
+			withMachine("bank", StartBank, func(Start) BankMachine { return &remembering{Bank: NewBank()} })),
 	}
 }
 
-// everybodyProposes lets no node hand its requests to another: all are after the same slots.
-func everybodyProposes(spec Spec) Spec {
-	right := spec.New
-	spec.Name += ", everybody for himself"
-	spec.New = func(s Start) (Program, error) {
-		s.Nodes = []string{s.ID}
-		return right(s)
+// prepareWith prepares requests as a bank does, but with the ledger requests that calls returns.
+func prepareWith(m *Bank, at sharedlog.Position, requests []BankRequest, calls func(BankRequest) []ledger.Request) []BankPrepared {
+	prepared := make([]BankPrepared, len(requests))
+	for i, q := range requests {
+		createsHold := func(other BankRequest) bool { return other.Kind == "hold" && other.ID == q.Hold }
+		switch {
+		case slices.ContainsFunc(requests[:i], createsHold):
+			prepared[i].Later = true
+		case q.Kind == "read":
+			prepared[i] = m.Prepare(at, requests[i:i+1])[0]
+		default:
+			prepared[i] = m.PrepareCall(at, calls(q))
+		}
 	}
-	return spec
+	return prepared
 }
 
 // otherwise is a bank that asks the ledger for something else than it should.
 type otherwise struct {
-	*bank
-	calls func(*bank, bankRequest) []ledger.Request
+	*Bank
+	calls func(*Bank, BankRequest) []ledger.Request
 }
 
 // Prepare implements sharedlog.Machine.
-func (m *otherwise) Prepare(at sharedlog.Position, requests []bankRequest) []bankPrepared {
-	return m.prepare(at, requests, func(q bankRequest) []ledger.Request { return m.calls(m.bank, q) })
+func (m *otherwise) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
+	return prepareWith(m.Bank, at, requests, func(q BankRequest) []ledger.Request { return m.calls(m.Bank, q) })
 }
 
 // undecided returns a request's call, and whether its key is new.
-func (m *bank) undecided(q bankRequest) (call []ledger.Request, is bool) {
-	call = m.calls(q)
+func undecided(m *Bank, q BankRequest) (call []ledger.Request, is bool) {
+	call = m.Calls(q)
 	_, known := m.State.Replay(&call[0])
 	return call, !known
 }
 
 // parties returns who pays a hold, and who gets it; "" if there is no such hold.
-func (m *bank) parties(hold string) (t ledger.Transfer, from, to string) {
-	t, known := m.State.Transfer(m.holds[hold])
+func parties(m *Bank, hold string) (t ledger.Transfer, from, to string) {
+	t, known := m.State.Transfer(m.HoldID(hold))
 	if !known {
 		return t, "", ""
 	}
@@ -74,8 +81,8 @@ func (m *bank) parties(hold string) (t ledger.Transfer, from, to string) {
 }
 
 // spendHolds lets the ledger overdraw accounts, and looks itself whether there is enough; what is held is overlooked.
-func spendHolds(m *bank, q bankRequest) []ledger.Request {
-	call, isNew := m.undecided(q)
+func spendHolds(m *Bank, q BankRequest) []ledger.Request {
+	call, isNew := undecided(m, q)
 	if q.Kind == "open" {
 		for i := range call {
 			if open, is := call[i].Do.(*ledger.OpenAccount); is {
@@ -86,49 +93,49 @@ func spendHolds(m *bank, q bankRequest) []ledger.Request {
 	}
 	payer, amount := q.From, q.Amount
 	if q.Kind == "refund" {
-		t, _, to := m.parties(q.Hold)
+		t, _, to := parties(m, q.Hold)
 		payer = to
-		fmt.Sscan(t.Amount.Amount, &amount)
+		if to != "" {
+			amount = Amount(t.Amount)
+		}
 	}
-	if has, some := m.balances()[payer]; isNew && some && has[0] < amount {
+	if has, some := m.Balances()[payer]; isNew && some && has[0] < amount {
 		call[0].Do = &ledger.Void{} // of what there is not: it is refused
 	}
 	return call
 }
 
 // captureVoided moves the money of a hold that was voided.
-func captureVoided(m *bank, q bankRequest) []ledger.Request {
-	call, isNew := m.undecided(q)
-	if t, from, to := m.parties(q.Hold); isNew && q.Kind == "capture" && t.Status == "voided" {
-		return m.insteadOf(call, from, to, t)
+func captureVoided(m *Bank, q BankRequest) []ledger.Request {
+	call, isNew := undecided(m, q)
+	if t, from, to := parties(m, q.Hold); isNew && q.Kind == "capture" && t.Status == "voided" {
+		return insteadOf(m, call, from, to, t)
 	}
 	return call
 }
 
 // refundAgain moves back the money of a hold that was refunded.
-func refundAgain(m *bank, q bankRequest) []ledger.Request {
-	call, isNew := m.undecided(q)
-	t, from, to := m.parties(q.Hold)
+func refundAgain(m *Bank, q BankRequest) []ledger.Request {
+	call, isNew := undecided(m, q)
+	t, from, to := parties(m, q.Hold)
 	if isNew && q.Kind == "refund" && t.Status == "captured" && t.Refunded.Amount == t.Amount.Amount {
-		return m.insteadOf(call, to, from, t)
+		return insteadOf(m, call, to, from, t)
 	}
 	return call
 }
 
 // insteadOf returns a transfer of a hold's amount, under the key of another call.
-func (m *bank) insteadOf(call []ledger.Request, from, to string, hold ledger.Transfer) []ledger.Request {
-	var amount int64
-	fmt.Sscan(hold.Amount.Amount, &amount)
-	other := m.calls(bankRequest{Kind: "transfer", From: from, To: to, Amount: amount})
+func insteadOf(m *Bank, call []ledger.Request, from, to string, hold ledger.Transfer) []ledger.Request {
+	other := m.Calls(BankRequest{Kind: "transfer", From: from, To: to, Amount: Amount(hold.Amount)})
 	other[0].Key = call[0].Key
 	return other
 }
 
 // keyless gives every call a key of its own.
-func keyless(s Start) func(*bank, bankRequest) []ledger.Request {
+func keyless(s Start) func(*Bank, BankRequest) []ledger.Request {
 	count := 0
-	return func(m *bank, q bankRequest) []ledger.Request {
-		call := m.calls(q)
+	return func(m *Bank, q BankRequest) []ledger.Request {
+		call := m.Calls(q)
 		if q.Kind != "open" {
 			count++
 			call[0].Key = ledger.NewKey("keyless", fmt.Sprint(s.ID, s.Incarnation, count))
@@ -140,7 +147,7 @@ func keyless(s Start) func(*bank, bankRequest) []ledger.Request {
 // debiting writes only the debit of a transfer: the credit is owed, and written when there are some. Until then its reads
 // show it as if it were there. A crash in between leaves nobody who knows of it.
 type debiting struct {
-	*bank
+	*Bank
 	owed     []ledger.Request // credits
 	debits   []ledger.Request // that were prepared
 	credits  []ledger.Request // of these
@@ -152,28 +159,28 @@ const (
 	owedMax   = 2            // credits that wait for more
 )
 
-func (m *debiting) halves(q bankRequest) (debit, credit ledger.Request) {
-	debit, credit = m.calls(q)[0], m.calls(q)[0]
-	debit.Do, credit.Do = moves(q.From, bankLimbo, q.Amount), moves(bankLimbo, q.To, q.Amount)
+func (m *debiting) halves(q BankRequest) (debit, credit ledger.Request) {
+	in, out := q, q
+	in.To, out.From = bankLimbo, bankLimbo
+	debit, credit = m.Calls(in)[0], m.Calls(out)[0]
 	credit.Key = ledger.NewKey("credit", q.ID)
 	return debit, credit
 }
 
 // Prepare implements sharedlog.Machine.
-func (m *debiting) Prepare(at sharedlog.Position, requests []bankRequest) []bankPrepared {
+func (m *debiting) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
 	m.Abandon()
-	prepared := m.prepare(at, requests, func(q bankRequest) []ledger.Request {
+	prepared := prepareWith(m.Bank, at, requests, func(q BankRequest) []ledger.Request {
 		switch q.Kind {
 		case "open":
-			accounts := maps.Clone(q.Accounts)
-			accounts[bankLimbo] = 0
-			return opened(accounts)
+			q.Accounts = maps.Clone(q.Accounts)
+			q.Accounts[bankLimbo] = 0
 		case "transfer":
 			debit, credit := m.halves(q)
 			m.debits, m.credits = append(m.debits, debit), append(m.credits, credit)
 			return []ledger.Request{debit}
 		}
-		return m.calls(q)
+		return m.Calls(q)
 	})
 	for i := range prepared {
 		p := &prepared[i]
@@ -198,8 +205,8 @@ func (m *debiting) pretend(all map[string][2]int64) {
 }
 
 // Apply implements sharedlog.Machine.
-func (m *debiting) Apply(b *sharedlog.Batch) []bankResult {
-	results := m.bank.Apply(b)
+func (m *debiting) Apply(b *sharedlog.Batch) []BankResult {
+	results := m.Bank.Apply(b)
 	m.owed = slices.Clone(m.owed[m.settling:])
 	for i := range m.debits {
 		if result, known := m.State.Replay(&m.debits[i]); known && result.Refused == 0 {
@@ -223,7 +230,7 @@ func (m *debiting) Abandon() { m.debits, m.credits, m.settling = nil, nil, 0 }
 
 // remembering shows what there was before the last entry, if that is not old.
 type remembering struct {
-	*bank
+	*Bank
 	before, now map[string][2]int64
 	at          int64 // of the last entry
 }
@@ -231,8 +238,8 @@ type remembering struct {
 const rememberingFor = int64(time.Second)
 
 // Prepare implements sharedlog.Machine.
-func (m *remembering) Prepare(at sharedlog.Position, requests []bankRequest) []bankPrepared {
-	prepared := m.bank.Prepare(at, requests)
+func (m *remembering) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
+	prepared := m.Bank.Prepare(at, requests)
 	for i := range prepared {
 		if shown := &prepared[i].Result.Balances; *shown != nil && len(m.before) > 0 && at.Time < m.at+rememberingFor {
 			*shown = m.before
@@ -242,9 +249,9 @@ func (m *remembering) Prepare(at sharedlog.Position, requests []bankRequest) []b
 }
 
 // Apply implements sharedlog.Machine.
-func (m *remembering) Apply(b *sharedlog.Batch) []bankResult {
-	results := m.bank.Apply(b)
-	m.before, m.now, m.at = m.now, m.balances(), b.Time
+func (m *remembering) Apply(b *sharedlog.Batch) []BankResult {
+	results := m.Bank.Apply(b)
+	m.before, m.now, m.at = m.now, m.Balances(), b.Time
 	return results
 }
 
@@ -252,7 +259,7 @@ func (m *remembering) Apply(b *sharedlog.Batch) []bankResult {
 type casless struct {
 	Program
 	open map[int64]*overwriting // by msg_id
-	send []Message
+	out  Outbox
 }
 
 type overwriting struct {
@@ -265,19 +272,19 @@ type overwriting struct {
 func (p *casless) Ready(now time.Duration) Output {
 	out := p.Program.Ready(now)
 	for i, m := range out.Send {
-		if b, is := m.Body.(body); is && b["type"] == "cas" {
+		if b, is := m.Body.(Body); is && b["type"] == "cas" {
 			p.open[b["msg_id"].(int64)] = &overwriting{store: m.To, key: b["key"], value: b["to"]}
-			out.Send[i].Body = body{"type": "read", "msg_id": b["msg_id"], "key": b["key"]}
+			out.Send[i].Body = Body{"type": "read", "msg_id": b["msg_id"], "key": b["key"]}
 		}
 	}
-	out.Send, p.send = append(out.Send, p.send...), nil
+	out.Send = append(out.Send, p.out.Ready(now).Send...)
 	return out
 }
 
 // Receive implements Program.
 func (p *casless) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, refusal := parseRequest(data)
-	if refusal != nil || r.InReplyTo == nil || p.open[*r.InReplyTo] == nil {
+	r, errBody := ParseRequest(src, data)
+	if errBody != nil || r.InReplyTo == nil || p.open[*r.InReplyTo] == nil {
 		p.Program.Receive(now, src, data)
 		return
 	}
@@ -288,11 +295,11 @@ func (p *casless) Receive(now time.Duration, src string, data json.RawMessage) {
 	case r.Type == "write_ok":
 		p.Program.Receive(now, src, fmt.Appendf(nil, `{"type":"cas_ok","in_reply_to":%d}`, id))
 	case r.Type == "read_ok":
-		p.Program.Receive(now, src, fmt.Appendf(nil, `{"type":"error","code":%d,"in_reply_to":%d}`, codePreconditionFailed, id))
-	case r.Code == codeKeyDoesNotExist && !o.thought: // it takes its time, so that others can come in between
+		p.Program.Receive(now, src, fmt.Appendf(nil, `{"type":"error","code":%d,"in_reply_to":%d}`, CodePreconditionFailed, id))
+	case r.Code == CodeKeyDoesNotExist && !o.thought: // it takes its time, so that others can come in between
 		o.thought = true
-		p.send = append(p.send, Message{o.store, body{"type": "read", "msg_id": id, "key": "nothing"}})
-	case r.Code == codeKeyDoesNotExist:
-		p.send = append(p.send, Message{o.store, body{"type": "write", "msg_id": id, "key": o.key, "value": o.value}})
+		p.out.Send(o.store, Body{"type": "read", "msg_id": id, "key": "nothing"})
+	case r.Code == CodeKeyDoesNotExist:
+		p.out.Send(o.store, Body{"type": "write", "msg_id": id, "key": o.key, "value": o.value})
 	}
 }

@@ -9,16 +9,16 @@ import (
 	"testing"
 	"time"
 
-	"dongne/maelstrom/service"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/maelstrom/raw"
+	"dongne/maelstrom/service"
 )
 
 // branches are the nodes of a bank, and seq-kv, without a network: every message is there at once.
 type branches struct {
 	t        testing.TB
 	spec     Spec
-	alone    bool // no node knows of another
 	kv       service.Service
 	names    []string
 	programs map[string]Program
@@ -40,12 +40,8 @@ func newBranches(t testing.TB, spec Spec, seed uint64) *branches {
 // start starts a node, again if it runs.
 func (b *branches) start(name string) {
 	b.t.Helper()
-	nodes := b.names
-	if b.alone {
-		nodes = []string{name}
-	}
 	b.life++
-	p, err := b.spec.New(Start{ID: name, Nodes: nodes, Incarnation: b.life, Rand: rand.New(rand.NewPCG(b.life, 1))})
+	p, err := b.spec.New(Start{ID: name, Nodes: b.names, Incarnation: b.life, Rand: rand.New(rand.NewPCG(b.life, 1))})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -84,7 +80,7 @@ func (b *branches) settle() {
 }
 
 func (b *branches) deliver(from string, m Message) {
-	data := json.RawMessage(encode(m.Body))
+	data := raw.Marshal(m.Body)
 	switch {
 	case m.To == "seq-kv":
 		if reply, ok := b.kv.Handle(from, data); ok {
@@ -201,62 +197,5 @@ func TestBank(t *testing.T) {
 				t.Errorf("answers mismatch (-want +got):\n%s", diff)
 			}
 		})
-	}
-}
-
-func TestBankArguments(t *testing.T) {
-	for args, want := range map[string]string{"": "", "--store lin-kv --delay=5ms": "", "--store lww-kv": "want seq-kv or lin-kv", "--delay x": "want a duration",
-		"--delay -1s": "want a duration", "--stale": "unknown argument"} {
-		_, err := bankSpec().New(Start{ID: "n0", Nodes: []string{"n0"}, Args: strings.Fields(args)})
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("New(%q) fails with %v, want %q", args, err, want)
-		}
-	}
-}
-
-// Each mutant of the bank answers as it says it does, where its twin does right.
-func TestBankMutantsAreWrong(t *testing.T) {
-	scripts := map[string]struct {
-		lines        []string
-		right, wrong string // the last answer
-		alone        bool
-	}{
-		"bank-debit-first":      {[]string{"n0 " + openAB, "n0 " + transfer1, "n0 restart", "n0 " + readAll}, "a:4 b:26", "a:4 b:20", false},
-		"bank-spends-holds":     {[]string{"n0 " + openAB, "n0 " + hold3, "n0 " + transfer8, "n0 " + readAll}, "a:10-8 b:20", "a:5-8 b:25", false},
-		"bank-captures-voided":  {[]string{"n0 " + openAB, "n0 " + hold3, "n0 " + void5, "n0 " + capture4, "n0 " + readAll}, openedTail, "a:2 b:28", false},
-		"bank-refunds-twice":    {[]string{"n0 " + openAB, "n0 " + hold3, "n0 " + capture4, "n0 " + refund6, "n0 " + refund7, "n0 " + readAll}, openedTail, "a:18 b:12", false},
-		"bank-keyless":          {[]string{"n0 " + openAB, "n0 " + transfer2, "n1 " + transfer2, "n0 " + readAll}, "a:16 b:14", "a:22 b:8", false},
-		"bank-old-reads":        {[]string{"n0 " + openAB, "n0 " + transfer1, "n0 " + readAll}, "a:4 b:26", openedTail, false},
-		"bank-reads-and-writes": {[]string{"n0 " + openAB, "n0 " + transfer1, "n1 " + transfer2, "n2 " + readAll}, openedTail, "", true},
-	}
-	for _, m := range bankMutants() {
-		s, some := scripts[m.Name]
-		if !some {
-			t.Errorf("%s: no script", m.Name)
-			continue
-		}
-		wrong := false
-		for seed := uint64(1); seed <= 20 && !wrong; seed++ { // what seq-kv shows is luck
-			last := func(spec Spec) string {
-				b := newBranches(t, spec, seed)
-				b.alone = s.alone
-				for _, name := range b.names {
-					b.start(name)
-				}
-				answers := b.play(s.lines...)
-				return answers[len(answers)-1]
-			}
-			if right := last(m.Twin); right != s.right {
-				t.Fatalf("%s, seed %d: its twin answers %q, want %q", m.Name, seed, right, s.right)
-			}
-			got := last(m.Spec)
-			wrong = got == s.wrong || s.wrong == "" && got != s.right
-			if !wrong && got != s.right {
-				t.Errorf("%s, seed %d: answers %q, want %q", m.Name, seed, got, s.wrong)
-			}
-		}
-		if !wrong {
-			t.Errorf("%s: is not wrong", m.Name)
-		}
 	}
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"dongne/internal/gossip"
+	"dongne/maelstrom/raw"
 )
 
 const (
@@ -42,7 +42,7 @@ func broadcastSpec() Spec {
 			if err != nil {
 				return nil, err
 			}
-			return newBroadcast(s, profile, broadcastDialect)
+			return StartBroadcast(s, profile)
 		},
 	}
 }
@@ -54,10 +54,15 @@ type dialect struct {
 	once       bool   // a value that was brought twice is shown once
 }
 
-var broadcastDialect = dialect{add: "broadcast", value: "message", all: "messages"}
+// StartBroadcast returns a broadcast node that gossips with the given profile. It fails if a node's
+// name is invalid or the disk is damaged.
+func StartBroadcast(s Start, profile gossip.Profile) (Program, error) {
+	return newBroadcast(s, profile, dialect{add: "broadcast", value: "message", all: "messages"})
+}
 
 // broadcast is a Program on a gossip.Node: each value is an entry of it, and a record on disk.
 type broadcast struct {
+	Outbox
 	dialect
 	id       string
 	durable  bool
@@ -67,7 +72,6 @@ type broadcast struct {
 	shown    map[string]bool   // are in messages; only if each is to be there once
 	accepted []accepted        // not yet durable, in order
 	writing  int               // so many of accepted were given to the disk
-	send     []Message
 	speaks   bool
 	speaksAt time.Duration // at the latest; 0: not known yet
 }
@@ -109,18 +113,15 @@ func newBroadcast(s Start, profile gossip.Profile, d dialect) (*broadcast, error
 // broadcastProfile reads the arguments.
 func broadcastProfile(args []string, nodes int) (gossip.Profile, error) {
 	name, delay := "auto", time.Duration(-1)
-	for len(args) > 0 {
-		option, value, joined := strings.Cut(args[0], "=")
-		if args = args[1:]; !joined && len(args) > 0 {
-			value, args = args[0], args[1:]
-		}
+	for option, value := range options(args) {
 		switch option {
 		case "--profile":
 			name = value
 		case "--delay":
 			var err error
-			if delay, err = time.ParseDuration(value); err != nil || delay < 0 {
-				return gossip.Profile{}, fmt.Errorf("node: --delay %q: want a duration like 100ms", value)
+			delay, err = parseDuration(option, value, "100ms")
+			if err != nil {
+				return gossip.Profile{}, err
 			}
 		default:
 			return gossip.Profile{}, fmt.Errorf("node: unknown argument %q: want --profile or --delay", option)
@@ -149,55 +150,48 @@ func broadcastProfile(args []string, nodes int) (gossip.Profile, error) {
 // Receive implements Program.
 func (b *broadcast) Receive(now time.Duration, src string, data json.RawMessage) {
 	b.speaks = true
-	r, refusal := parseRequest(data)
-	if refusal == nil && r.Type == "gossip" {
-		if m, err := decodeGossip(data); err == nil { // a bad one is like one that got lost
-			b.accept(now, nil, b.gossip.Receive(now, src, m)...)
-		}
-		return
-	}
-	if refusal == nil && r.Type == b.add {
-		var value json.RawMessage
-		if value, refusal = b.valueOf(r); refusal == nil {
-			b.accept(now, r.reply(src, body{"type": b.add + "_ok"}), b.gossip.Append(now, value))
-			return
-		}
-	}
-	if refusal == nil {
-		refusal = b.answer(r)
-	}
-	b.send = append(b.send, r.reply(src, refusal)...)
+	b.Handle(now, src, data, b.handle)
 }
 
-// valueOf returns the value as it will be passed on.
-func (d dialect) valueOf(r request) (value json.RawMessage, refusal body) {
-	given := map[string]json.RawMessage{"message": r.Message, "element": r.Element}[d.value]
-	if given == nil {
-		return nil, r.lacks(d.value)
-	}
-	value, err := canonical(given)
-	if err != nil {
-		return nil, refuse(codeMalformedRequest, "%s: %v", d.value, err)
-	}
-	if len(value) > valueBytesMax {
-		return nil, refuse(codeMalformedRequest, "%s of %d bytes, at most %d fit into a line", d.value, len(value), valueBytesMax)
-	}
-	return value, nil
-}
-
-// answer answers what needs no disk.
-func (b *broadcast) answer(r request) body {
+// handle returns the reply to a message, or nil if it has none yet.
+func (b *broadcast) handle(now time.Duration, r Request) Body {
 	switch r.Type {
+	case "gossip":
+		if m, err := decodeGossip(r.Data); err == nil { // a malformed message counts as lost
+			b.accept(now, nil, b.gossip.Receive(now, r.Src, m)...)
+		}
+		return nil
+	case b.add:
+		value, errBody := b.valueOf(r)
+		if errBody != nil {
+			return errBody
+		}
+		ack := r.reply(Body{"type": b.add + "_ok"}) // sent once the value is on disk
+		b.accept(now, ack, b.gossip.Append(now, value))
+		return nil
 	case "read":
-		return body{"type": "read_ok", b.all: slices.Clip(b.messages)}
+		return Body{"type": "read_ok", b.all: slices.Clip(b.messages)}
 	case "topology":
 		if r.Topology == nil {
-			return r.lacks("topology")
+			return r.missing("topology")
 		}
 		b.gossip.SetNeighbors(r.Topology[b.id])
-		return body{"type": "topology_ok"}
+		return Body{"type": "topology_ok"}
 	}
-	return r.unsupported()
+	return r.Unsupported()
+}
+
+// valueOf returns the request's value in the form in which it is gossiped, or an error reply.
+func (d dialect) valueOf(r Request) (value json.RawMessage, errBody Body) {
+	given := map[string]json.RawMessage{"message": r.Message, "element": r.Element}[d.value]
+	if given == nil {
+		return nil, r.missing(d.value)
+	}
+	value = raw.Marshal(given) // escaped as on every later hop, so its length is final
+	if len(value) > valueBytesMax {
+		return nil, ErrorBody(CodeMalformedRequest, "%s of %d bytes, at most %d fit into a line", d.value, len(value), valueBytesMax)
+	}
+	return value, nil
 }
 
 // accept takes in entries; the reply is sent when they are durable.
@@ -235,8 +229,7 @@ func (b *broadcast) show(e gossip.Entry) {
 
 // Ready implements Program.
 func (b *broadcast) Ready(now time.Duration) Output {
-	out := Output{Send: b.send}
-	b.send = nil
+	out := b.Outbox.Ready(now)
 	for _, a := range b.accepted[b.writing:] {
 		out.Write = append(out.Write, a.AppendBinary(nil))
 	}
@@ -244,7 +237,8 @@ func (b *broadcast) Ready(now time.Duration) Output {
 	if b.speaksAt == 0 {
 		b.speaksAt = now + startDelay
 	}
-	if b.speaks = b.speaks || now >= b.speaksAt; b.speaks {
+	b.speaks = b.speaks || now >= b.speaksAt
+	if b.speaks {
 		for _, e := range b.gossip.Ready(now) {
 			out.Send = append(out.Send, Message{e.To, gossipBody{e.Message}})
 		}

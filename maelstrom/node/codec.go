@@ -70,7 +70,7 @@ func appendVector(b []byte, v gossip.Vector) []byte {
 	return append(append(append(b, '"'), v.String()...), '"')
 }
 
-// decodeGossip reads what a gossipBody writes; unknown members are ignored. The entries' Data are canonical.
+// decodeGossip reads what a gossipBody writes; unknown members are ignored. The entries' Data are compact.
 func decodeGossip(data json.RawMessage) (m gossip.Message, err error) {
 	sent := false
 	for member := range raw.Members(data) {
@@ -138,8 +138,8 @@ func parseEntry(parts []json.RawMessage) (e gossip.Entry, err error) {
 	if _, self := e.Deps[e.Origin]; self {
 		return e, fmt.Errorf("%s depends on itself", e.Origin)
 	}
-	e.Data, err = canonical(parts[2])
-	return e, err
+	e.Data = raw.Marshal(parts[2])
+	return e, nil
 }
 
 func parseVector(quoted json.RawMessage) (gossip.Vector, error) {
@@ -148,14 +148,6 @@ func parseVector(quoted json.RawMessage) (gossip.Vector, error) {
 		return nil, fmt.Errorf("%.20s is no string", quoted)
 	}
 	return gossip.ParseVector(text)
-}
-
-// canonical returns the value without blanks, and escaped as it will be on every further way: its length is final.
-func canonical(value json.RawMessage) (json.RawMessage, error) {
-	if raw.IsCompact(value) {
-		return value, nil
-	}
-	return json.Marshal(value)
 }
 
 func formatNumber(n uint64) string { return strconv.FormatUint(n, 36) }

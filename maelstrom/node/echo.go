@@ -7,16 +7,16 @@ func echoSpec() Spec {
 		Name:     "echo",
 		Help:     "answers with what it was sent",
 		Requests: []string{"echo"},
-		New:      newResponder(func(Start) func(time.Duration, request) body { return echo }),
+		New:      func(s Start) (Program, error) { return StartResponder(s, echo) },
 	}
 }
 
-func echo(_ time.Duration, r request) body {
+func echo(_ time.Duration, r Request) Body {
 	switch {
 	case r.Type != "echo":
-		return r.unsupported()
+		return r.Unsupported()
 	case r.Echo == nil:
-		return r.lacks("echo")
+		return r.missing("echo")
 	}
-	return body{"type": "echo_ok", "echo": r.Echo}
+	return Body{"type": "echo_ok", "echo": r.Echo}
 }

@@ -13,21 +13,27 @@ import (
 // kafkaPollBytesMax bounds the messages that one poll shows; the client gets the others with the next.
 const kafkaPollBytesMax = 256 << 10
 
-func kafkaSpec() Spec { return newKafkaSpec(func(Start) kafkaMachine { return newKafka() }) }
-
-// kafkaMachine is a *kafka, or a mutant of it.
-type kafkaMachine = sharedlog.Machine[kafkaRequest, kafkaResult]
-
-type kafkaPrepared = sharedlog.Prepared[kafkaResult]
-
-func newKafkaSpec(machine func(Start) kafkaMachine) Spec {
-	return loggedSpec("kafka", "keeps a log for each key with the queue of logs in the shared log of pay",
-		[]string{"send", "poll", "commit_offsets", "list_committed_offsets"}, machine, understandKafka)
+func kafkaSpec() Spec {
+	return Spec{
+		Name:     "kafka",
+		Help:     "keeps a log for each key with the queue of logs in the" + logHelp,
+		Requests: []string{"send", "poll", "commit_offsets", "list_committed_offsets", "forward"},
+		New:      func(s Start) (Program, error) { return StartKafka(s, NewKafka()) },
+	}
 }
 
-// kafkaRequest is what a client asks for, as it travels between nodes.
-type kafkaRequest struct {
-	ID      callID           `json:"i"`
+// KafkaMachine is the state machine that a kafka node replicates.
+type KafkaMachine = sharedlog.Machine[KafkaRequest, KafkaResult]
+
+// KafkaPrepared is what a KafkaMachine prepares for one request.
+type KafkaPrepared = sharedlog.Prepared[KafkaResult]
+
+// StartKafka returns a kafka node. It fails if an argument is invalid.
+func StartKafka(s Start, m KafkaMachine) (Program, error) { return startLogged(s, m, translateKafka) }
+
+// KafkaRequest is what a client asks for, as it travels between nodes.
+type KafkaRequest struct {
+	ID      CallID           `json:"i"`
 	Kind    string           `json:"k"` // the type of the client's request
 	Key     string           `json:"y,omitempty"`
 	Message json.RawMessage  `json:"m,omitempty"`
@@ -35,96 +41,94 @@ type kafkaRequest struct {
 	Keys    []string         `json:"s,omitempty"` // whose committed offsets are asked
 }
 
-// kafkaResult is a refusal, or what the request's kind has.
-type kafkaResult struct {
-	Refused  string                  `json:"x,omitempty"`
-	Offset   int64                   `json:"o,omitempty"`
-	Offsets  map[string]int64        `json:"c,omitempty"`
-	Messages map[string][]kafkaShown `json:"m,omitempty"`
+// KafkaResult is a refusal, or what the request's kind has.
+type KafkaResult struct {
+	Refused  string                    `json:"x,omitempty"`
+	Offset   int64                     `json:"o,omitempty"`
+	Offsets  map[string]int64          `json:"c,omitempty"`
+	Messages map[string][]KafkaMessage `json:"m,omitempty"`
 }
 
-// kafkaShown is a message as a poll shows it: its offset, and itself.
-type kafkaShown [2]json.RawMessage
+// KafkaMessage is a message as a poll shows it: its offset, and itself.
+type KafkaMessage [2]json.RawMessage
 
-func understandKafka(id callID, r request, data json.RawMessage) (q kafkaRequest, tell func(kafkaResult) body, answer body) {
+func translateKafka(id CallID, r Request) (KafkaRequest, func(KafkaResult) Body, Body) {
 	var asked struct {
 		Key     *string
 		Msg     json.RawMessage
 		Offsets map[string]int64
 		Keys    []string
 	}
-	data, err := canonical(data)
-	if err == nil {
-		err = json.Unmarshal(data, &asked)
-	}
-	q = kafkaRequest{ID: id, Kind: r.Type, Offsets: asked.Offsets, Keys: asked.Keys}
+	errBody := r.decode(&asked)
+	q := KafkaRequest{ID: id, Kind: r.Type, Offsets: asked.Offsets, Keys: asked.Keys}
 	switch {
 	case !slices.Contains([]string{"send", "poll", "commit_offsets", "list_committed_offsets"}, r.Type):
-		return q, nil, r.unsupported()
-	case err != nil:
-		return q, nil, refuse(codeMalformedRequest, "%s: %v", r.Type, err)
+		return q, nil, r.Unsupported()
+	case errBody != nil:
+		return q, nil, errBody
 	case r.Type == "send" && asked.Key == nil:
-		return q, nil, r.lacks("key")
+		return q, nil, r.missing("key")
 	case r.Type == "send" && asked.Msg == nil:
-		return q, nil, r.lacks("msg")
+		return q, nil, r.missing("msg")
 	case r.Type == "list_committed_offsets" && asked.Keys == nil:
-		return q, nil, r.lacks("keys")
+		return q, nil, r.missing("keys")
 	case (r.Type == "poll" || r.Type == "commit_offsets") && asked.Offsets == nil:
-		return q, nil, r.lacks("offsets")
+		return q, nil, r.missing("offsets")
 	case r.Type == "send":
 		q.Key, q.Message = *asked.Key, asked.Msg
 	}
 	for key, offset := range asked.Offsets {
 		if offset < 0 {
-			return q, nil, refuse(codeMalformedRequest, "%s: the offset %d of key %q is below 0", r.Type, offset, key)
+			return q, nil, ErrorBody(CodeMalformedRequest, "%s: the offset %d of key %q is below 0", r.Type, offset, key)
 		}
 	}
-	return q, func(result kafkaResult) body { return answerOf(r.Type, result) }, nil
+	return q, func(result KafkaResult) Body { return answerOf(r.Type, result) }, nil
 }
 
-func answerOf(kind string, result kafkaResult) body {
-	answer := body{"type": kind + "_ok"}
+func answerOf(kind string, result KafkaResult) Body {
+	answer := Body{"type": kind + "_ok"}
 	switch {
 	case result.Refused != "":
-		return refuse(codeAbort, "%s", result.Refused)
+		return ErrorBody(CodeAbort, "%s", result.Refused)
 	case kind == "send":
 		answer["offset"] = result.Offset
 	case kind == "poll" && result.Messages == nil:
-		answer["msgs"] = body{}
+		answer["msgs"] = Body{}
 	case kind == "poll":
 		answer["msgs"] = result.Messages
 	case kind == "list_committed_offsets" && result.Offsets == nil:
-		answer["offsets"] = body{}
+		answer["offsets"] = Body{}
 	case kind == "list_committed_offsets":
 		answer["offsets"] = result.Offsets
 	}
 	return answer
 }
 
-// kafka is the machine behind the logs: that of our service logs, whose commands are those that it would write, and whose
+// Kafka is the machine behind the logs: that of our service logs, whose commands are those that it would write, and whose
 // partitions are the keys. What is committed is the offset of the last message read.
-type kafka struct{ queue.Machine }
+type Kafka struct{ queue.Machine }
 
-func newKafka() *kafka {
-	return &kafka{queue.Machine{State: queue.NewState(), Memory: queue.Memory{}}}
+// NewKafka returns a machine without messages.
+func NewKafka() *Kafka {
+	return &Kafka{queue.Machine{State: queue.NewState(), Memory: queue.Memory{}}}
 }
 
 // Prepare implements sharedlog.Machine. A poll shows what was before the slot: all that was acknowledged when it came.
-func (m *kafka) Prepare(at sharedlog.Position, requests []kafkaRequest) []kafkaPrepared {
-	prepared := make([]kafkaPrepared, len(requests))
+func (m *Kafka) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
+	prepared := make([]KafkaPrepared, len(requests))
 	for i, q := range requests {
 		prepared[i] = m.one(at, q)
 	}
 	return prepared
 }
 
-func (m *kafka) one(at sharedlog.Position, q kafkaRequest) kafkaPrepared {
+func (m *Kafka) one(at sharedlog.Position, q KafkaRequest) KafkaPrepared {
 	command := queue.Request{ID: fmt.Sprint(q.ID.Client, "/", q.ID.Number)}
 	switch q.Kind {
 	case "poll":
-		return kafkaPrepared{Done: true, Result: kafkaResult{Messages: m.poll(q.Offsets)}}
+		return KafkaPrepared{Done: true, Result: KafkaResult{Messages: m.Poll(q.Offsets)}}
 	case "list_committed_offsets":
-		return kafkaPrepared{Done: true, Result: kafkaResult{Offsets: m.committed(q.Keys)}}
+		return KafkaPrepared{Done: true, Result: KafkaResult{Offsets: m.committed(q.Keys)}}
 	case "commit_offsets":
 		for _, key := range slices.Sorted(maps.Keys(q.Offsets)) {
 			if before, some := m.State.Committed("", key); !some || before < q.Offsets[key] {
@@ -132,34 +136,34 @@ func (m *kafka) one(at sharedlog.Position, q kafkaRequest) kafkaPrepared {
 			}
 		}
 		if len(command.Commits) == 0 {
-			return kafkaPrepared{Done: true}
+			return KafkaPrepared{Done: true}
 		}
 	default:
 		command.Sends = []queue.Send{{Partition: q.Key, Messages: []queue.Message{{Value: q.Message}}}}
 	}
 	p := m.Machine.Prepare(at, [][]byte{queue.Encode(&command)})[0]
-	return kafkaPrepared{Done: p.Done, Result: placed(p.Result), Commands: p.Commands}
+	return KafkaPrepared{Done: p.Done, Result: placed(p.Result), Commands: p.Commands}
 }
 
-func placed(r queue.Result) kafkaResult {
+func placed(r queue.Result) KafkaResult {
 	if len(r.Placed) == 0 {
-		return kafkaResult{Refused: string(r.Refused)}
+		return KafkaResult{Refused: string(r.Refused)}
 	}
-	return kafkaResult{Offset: r.Placed[0].Offset}
+	return KafkaResult{Offset: r.Placed[0].Offset}
 }
 
 // Apply implements sharedlog.Machine.
-func (m *kafka) Apply(b *sharedlog.Batch) []kafkaResult {
-	results := make([]kafkaResult, len(b.Commands))
+func (m *Kafka) Apply(b *sharedlog.Batch) []KafkaResult {
+	results := make([]KafkaResult, len(b.Commands))
 	for i, r := range m.Machine.Apply(b) {
 		results[i] = placed(r)
 	}
 	return results
 }
 
-// poll returns messages from offsets on, without keys that have none.
-func (m *kafka) poll(offsets map[string]int64) map[string][]kafkaShown {
-	all, left := map[string][]kafkaShown{}, kafkaPollBytesMax
+// Poll returns messages from offsets on, without keys that have none.
+func (m *Kafka) Poll(offsets map[string]int64) map[string][]KafkaMessage {
+	all, left := map[string][]KafkaMessage{}, kafkaPollBytesMax
 	for _, key := range slices.Sorted(maps.Keys(offsets)) {
 		found, err := queue.Read(m.Memory, m.State.Find(key, offsets[key], left, left), offsets[key], left)
 		if err != nil {
@@ -167,14 +171,14 @@ func (m *kafka) poll(offsets map[string]int64) map[string][]kafkaShown {
 		}
 		for _, message := range found {
 			offset := fmt.Append(nil, message.Offset)
-			all[key] = append(all[key], kafkaShown{offset, message.Value})
+			all[key] = append(all[key], KafkaMessage{offset, message.Value})
 			left -= len(offset) + len(message.Value)
 		}
 	}
 	return all
 }
 
-func (m *kafka) committed(keys []string) map[string]int64 {
+func (m *Kafka) committed(keys []string) map[string]int64 {
 	all := map[string]int64{}
 	for _, key := range keys {
 		if offset, some := m.State.Committed("", key); some {

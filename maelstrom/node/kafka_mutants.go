@@ -6,57 +6,57 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/raw"
 )
 
 func kafkaMutants() []Mutant {
 	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
-		return Mutant{name, "kafka", wrong, nemesis, rule, spec, kafkaSpec()}
+		return Mutant{name, "kafka", wrong, nemesis, rule, spec, correct("kafka")}
 	}
 	return []Mutant{
 		mutant("kafka-islands", "keeps logs of its own, and tells the others nothing", "", "conflict", islands()),
 		mutant("kafka-keyless", "does not know a send again that another node has proposed too", "loss", "duplicate",
-			mishearing(func(slot uint64, q *kafkaRequest) { q.ID.Client += fmt.Sprint("@", slot) })),
-		mutant("kafka-guesses", "shows the message that it expects next", "", "phantom", showing(func(_ Start, all []kafkaShown) []kafkaShown {
+			mishearing(func(slot uint64, q *KafkaRequest) { q.ID.Client += fmt.Sprint("@", slot) })),
+		mutant("kafka-guesses", "shows the message that it expects next", "", "phantom", showing(func(_ Start, all []KafkaMessage) []KafkaMessage {
 			last := all[len(all)-1]
-			return append(all, kafkaShown{jsonOf(numberOf(last[0]) + 1), jsonOf(numberOf(last[1]) + 1)})
+			return append(all, KafkaMessage{raw.Marshal(numberOf(last[0]) + 1), raw.Marshal(numberOf(last[1]) + 1)})
 		})),
 		mutant("kafka-denies", "answers every tenth send with an error, and has done it", "", "refused",
-			onReply(kafkaSpec(), "send_ok", func(count int, reply body) bool {
+			onReply(correct("kafka"), "send_ok", func(count int, reply Body) bool {
 				if count%10 == 0 {
 					delete(reply, "offset")
-					maps.Copy(reply, refuse(codeAbort, "not now"))
+					maps.Copy(reply, ErrorBody(CodeAbort, "not now"))
 				}
 				return true
 			})),
-		mutant("kafka-forgets", "never shows the third message of a key", "", "lost", showing(func(_ Start, all []kafkaShown) []kafkaShown {
-			return slices.DeleteFunc(all, func(m kafkaShown) bool { return string(m[0]) == "2" })
+		mutant("kafka-forgets", "never shows the third message of a key", "", "lost", showing(func(_ Start, all []KafkaMessage) []KafkaMessage {
+			return slices.DeleteFunc(all, func(m KafkaMessage) bool { return string(m[0]) == "2" })
 		})),
 		mutant("kafka-holds-back", "shows a message only when there is another behind it", "", "lost",
-			showing(func(_ Start, all []kafkaShown) []kafkaShown { return all[:len(all)-1] })),
+			showing(func(_ Start, all []KafkaMessage) []KafkaMessage { return all[:len(all)-1] })),
 		mutant("kafka-stops", "shows, on its last node, only the first three messages of a key", "", "missing-final",
-			showing(func(s Start, all []kafkaShown) []kafkaShown {
-				return slices.DeleteFunc(all, func(m kafkaShown) bool { return s.ID == s.Nodes[len(s.Nodes)-1] && numberOf(m[0]) > 2 })
+			showing(func(s Start, all []KafkaMessage) []KafkaMessage {
+				return slices.DeleteFunc(all, func(m KafkaMessage) bool { return s.ID == s.Nodes[len(s.Nodes)-1] && numberOf(m[0]) > 2 })
 			})),
 		mutant("kafka-again", "begins a poll with the message before the one that was asked for", "", "back", mishearing(polledFrom(-1))),
-		mutant("kafka-newest-first", "shows the newest message first", "", "back", showing(func(_ Start, all []kafkaShown) []kafkaShown {
+		mutant("kafka-newest-first", "shows the newest message first", "", "back", showing(func(_ Start, all []KafkaMessage) []KafkaMessage {
 			slices.Reverse(all)
 			return all
 		})),
 		mutant("kafka-behind", "begins a poll behind the message that was asked for", "", "skipped", mishearing(polledFrom(1))),
 		mutant("kafka-thins-out", "shows the first and the last message where there are more", "", "skipped",
-			showing(func(_ Start, all []kafkaShown) []kafkaShown { return slices.Delete(all, 1, max(1, len(all)-1)) })),
+			showing(func(_ Start, all []KafkaMessage) []KafkaMessage { return slices.Delete(all, 1, max(1, len(all)-1)) })),
 		mutant("kafka-crosses", "lets two messages at a time change places", "", "misordered",
-			newKafkaSpec(func(Start) kafkaMachine { return crossing{newKafka()} })),
+			withMachine("kafka", StartKafka, func(Start) KafkaMachine { return crossing{NewKafka()} })),
 		mutant("kafka-reticent", "does not answer which offsets were committed as long as none was", "", "unanswered",
-			onReply(kafkaSpec(), "list_committed_offsets_ok", func(_ int, reply body) bool {
+			onReply(correct("kafka"), "list_committed_offsets_ok", func(_ int, reply Body) bool {
 				offsets, _ := reply["offsets"].(map[string]int64)
 				return len(offsets) > 0
 			})),
 		mutant("kafka-commits-ahead", "says that two more messages were committed than were", "", "bad-reply",
-			onReply(kafkaSpec(), "list_committed_offsets_ok", func(_ int, reply body) bool {
+			onReply(correct("kafka"), "list_committed_offsets_ok", func(_ int, reply Body) bool {
 				offsets, _ := reply["offsets"].(map[string]int64)
 				for key := range offsets {
 					offsets[key] += 2
@@ -67,18 +67,16 @@ func kafkaMutants() []Mutant {
 }
 
 func numberOf(text json.RawMessage) int64 {
-	n, _ := strconv.ParseInt(string(text), 10, 64)
+	n, _ := raw.Integer(text)
 	return n
 }
 
-func jsonOf(n int64) json.RawMessage { return strconv.AppendInt(nil, n, 10) }
-
 // showing changes what polls show of a key that has something new.
-func showing(change func(Start, []kafkaShown) []kafkaShown) Spec {
-	return wrap(kafkaSpec(), func(p Program, s Start) Program {
+func showing(change func(Start, []KafkaMessage) []KafkaMessage) Spec {
+	return wrap(correct("kafka"), func(p Program, s Start) Program {
 		return altered{p, func(out *Output) {
-			for _, reply := range replies(*out) {
-				all, _ := reply["msgs"].(map[string][]kafkaShown)
+			for reply := range replies(*out) {
+				all, _ := reply["msgs"].(map[string][]KafkaMessage)
 				for key := range all {
 					all[key] = change(s, all[key])
 				}
@@ -89,15 +87,9 @@ func showing(change func(Start, []kafkaShown) []kafkaShown) Spec {
 
 // islands lets every node believe that it is alone, and keep its log under a name of its own.
 func islands() Spec {
-	alone := kafkaSpec()
-	right := alone.New
-	alone.New = func(s Start) (Program, error) {
-		s.Nodes = []string{s.ID}
-		return right(s)
-	}
-	return wrap(alone, func(p Program, s Start) Program {
+	return wrap(withStart(correct("kafka"), alone), func(p Program, s Start) Program {
 		return altered{p, func(out *Output) {
-			for _, b := range replies(*out) {
+			for b := range replies(*out) {
 				if key, some := b["key"]; some {
 					b["key"] = fmt.Sprint(s.ID, "/", key)
 				}
@@ -108,25 +100,25 @@ func islands() Spec {
 
 // misheard is a kafka that takes a request for another.
 type misheard struct {
-	*kafka
-	hears func(slot uint64, q *kafkaRequest)
+	*Kafka
+	hears func(slot uint64, q *KafkaRequest)
 }
 
-func mishearing(hears func(slot uint64, q *kafkaRequest)) Spec {
-	return newKafkaSpec(func(Start) kafkaMachine { return misheard{newKafka(), hears} })
+func mishearing(hears func(slot uint64, q *KafkaRequest)) Spec {
+	return withMachine("kafka", StartKafka, func(Start) KafkaMachine { return misheard{NewKafka(), hears} })
 }
 
 // Prepare implements sharedlog.Machine.
-func (m misheard) Prepare(at sharedlog.Position, requests []kafkaRequest) []kafkaPrepared {
+func (m misheard) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
 	requests = slices.Clone(requests)
 	for i := range requests {
 		m.hears(at.Slot, &requests[i])
 	}
-	return m.kafka.Prepare(at, requests)
+	return m.Kafka.Prepare(at, requests)
 }
 
-func polledFrom(shift int64) func(uint64, *kafkaRequest) {
-	return func(_ uint64, q *kafkaRequest) {
+func polledFrom(shift int64) func(uint64, *KafkaRequest) {
+	return func(_ uint64, q *KafkaRequest) {
 		if q.Kind != "poll" {
 			return
 		}
@@ -138,17 +130,17 @@ func polledFrom(shift int64) func(uint64, *kafkaRequest) {
 }
 
 // crossing is a kafka in which offsets 0 and 1 have changed places, 2 and 3, and so on.
-type crossing struct{ *kafka }
+type crossing struct{ *Kafka }
 
 // Prepare implements sharedlog.Machine.
-func (m crossing) Prepare(at sharedlog.Position, requests []kafkaRequest) []kafkaPrepared {
-	prepared := m.kafka.Prepare(at, requests)
+func (m crossing) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
+	prepared := m.Kafka.Prepare(at, requests)
 	for i, q := range requests {
 		switch result := &prepared[i].Result; {
 		case q.Kind == "send":
 			result.Offset ^= 1
 		case q.Kind == "poll":
-			result.Messages = map[string][]kafkaShown{}
+			result.Messages = map[string][]KafkaMessage{}
 			for key, offset := range q.Offsets {
 				m.cross(key, offset, result.Messages)
 			}
@@ -157,18 +149,18 @@ func (m crossing) Prepare(at sharedlog.Position, requests []kafkaRequest) []kafk
 	return prepared
 }
 
-func (m crossing) cross(key string, from int64, into map[string][]kafkaShown) {
-	for _, message := range m.poll(map[string]int64{key: from &^ 1})[key] {
+func (m crossing) cross(key string, from int64, into map[string][]KafkaMessage) {
+	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
 		if offset := numberOf(message[0]) ^ 1; offset >= from {
-			into[key] = append(into[key], kafkaShown{jsonOf(offset), message[1]})
+			into[key] = append(into[key], KafkaMessage{raw.Marshal(offset), message[1]})
 		}
 	}
-	slices.SortFunc(into[key], func(a, b kafkaShown) int { return cmp.Compare(numberOf(a[0]), numberOf(b[0])) })
+	slices.SortFunc(into[key], func(a, b KafkaMessage) int { return cmp.Compare(numberOf(a[0]), numberOf(b[0])) })
 }
 
 // Apply implements sharedlog.Machine.
-func (m crossing) Apply(b *sharedlog.Batch) []kafkaResult {
-	results := m.kafka.Apply(b)
+func (m crossing) Apply(b *sharedlog.Batch) []KafkaResult {
+	results := m.Kafka.Apply(b)
 	for i := range results {
 		results[i].Offset ^= 1
 	}

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/sharedlog"
+	"dongne/maelstrom/raw"
 )
 
 // Every node has every log, from whichever offset on, and knows what was committed.
@@ -36,18 +37,18 @@ func TestKafkaMalformed(t *testing.T) {
 // A poll shows no more than fits, and the next one goes on.
 func TestKafkaPollIsBounded(t *testing.T) {
 	const messages = 400
-	m, long := newKafka(), json.RawMessage(`"`+strings.Repeat("x", 1<<10)+`"`)
+	m, long := NewKafka(), json.RawMessage(`"`+strings.Repeat("x", 1<<10)+`"`)
 	for i := range int64(messages) {
 		at := sharedlog.Position{Slot: uint64(i + 1), Time: i + 1}
-		p := m.Prepare(at, []kafkaRequest{{ID: callID{"c1", i}, Kind: "send", Key: "9", Message: long}})
+		p := m.Prepare(at, []KafkaRequest{{ID: CallID{"c1", i}, Kind: "send", Key: "9", Message: long}})
 		b := &sharedlog.Batch{Slot: at.Slot, Time: at.Time, Commands: []sharedlog.Command{{Data: p[0].Commands[0]}}}
 		b.Encode()
 		m.Apply(b)
 	}
 	seen, polls := int64(0), 0
 	for ; seen < messages && polls < 10; polls++ {
-		for _, message := range m.poll(map[string]int64{"9": seen})["9"] {
-			if numberOf(message[0]) != seen {
+		for _, message := range m.Poll(map[string]int64{"9": seen})["9"] {
+			if raw.Unmarshal[int64](message[0]) != seen {
 				t.Fatalf("offset %s, want %d", message[0], seen)
 			}
 			seen++

@@ -2,62 +2,66 @@ package node
 
 import "encoding/json"
 
-func linKVSpec() Spec { return newLinKVSpec(tables(atOnce)) }
-
-func newLinKVSpec(machine func(Start) tableMachine) Spec {
-	return loggedSpec("lin-kv", "keeps registers with read, write and cas in the shared log of pay", []string{"read", "write", "cas"},
-		machine, understandRegister)
+func linKVSpec() Spec {
+	return Spec{
+		Name:     "lin-kv",
+		Help:     "keeps registers with read, write and cas in the" + logHelp,
+		Requests: []string{"read", "write", "cas", "forward"},
+		New:      func(s Start) (Program, error) { return StartLinKV(s, NewTable()) },
+	}
 }
 
-// understandRegister takes a request to one key for a transaction of one step. A key that nobody wrote is not there, as in
+// StartLinKV returns a lin-kv node. It fails if an argument is invalid.
+func StartLinKV(s Start, m TableMachine) (Program, error) {
+	return startLogged(s, m, translateRegister)
+}
+
+// translateRegister takes a request to one key for a transaction of one step. A key that nobody wrote is not there, as in
 // Maelstrom's service of that name.
-func understandRegister(id callID, r request, data json.RawMessage) (q transaction, tell func(outcome) body, answer body) {
-	s, answer := readRegisterStep(r, data)
-	if answer != nil {
-		return q, nil, answer
+func translateRegister(id CallID, r Request) (Transaction, func(Outcome) Body, Body) {
+	s, errBody := readRegisterStep(r)
+	if errBody != nil {
+		return Transaction{}, nil, errBody
 	}
-	return transaction{id, []step{s}}, func(o outcome) body {
+	return Transaction{id, []Step{s}}, func(o Outcome) Body {
 		switch {
-		case o.Refused == codeKeyDoesNotExist:
-			return refuse(o.Refused, "there is no key %s", s.Key)
+		case o.Refused == CodeKeyDoesNotExist:
+			return ErrorBody(o.Refused, "there is no key %s", s.Key)
 		case o.Refused != 0:
-			return refuse(o.Refused, "key %s does not have the value %s", s.Key, s.From)
-		case s.Do == doRead:
-			return body{"type": "read_ok", "value": o.Reads[0]}
+			return ErrorBody(o.Refused, "key %s does not have the value %s", s.Key, s.From)
+		case s.Do == DoRead:
+			return Body{"type": "read_ok", "value": o.Reads[0]}
 		}
-		return body{"type": r.Type + "_ok"}
+		return Body{"type": r.Type + "_ok"}
 	}, nil
 }
 
-func readRegisterStep(r request, data json.RawMessage) (s step, refusal body) {
+func readRegisterStep(r Request) (s Step, errBody Body) {
 	var asked struct {
 		Key, Value, From, To json.RawMessage
 		Create               bool `json:"create_if_not_exists"`
 	}
-	data, err := canonical(data)
-	if err == nil {
-		err = json.Unmarshal(data, &asked)
+	if errBody := r.decode(&asked); errBody != nil {
+		return s, errBody
 	}
 	switch {
-	case err != nil:
-		return s, refuse(codeMalformedRequest, "%s: %v", r.Type, err)
 	case r.Type == "read":
-		s = step{Do: doRead, Key: asked.Key, Exists: true}
+		s = Step{Do: DoRead, Key: asked.Key, Exists: true}
 	case r.Type == "write" && asked.Value == nil:
-		return s, r.lacks("value")
+		return s, r.missing("value")
 	case r.Type == "write":
-		s = step{Do: doWrite, Key: asked.Key, Value: asked.Value}
+		s = Step{Do: DoWrite, Key: asked.Key, Value: asked.Value}
 	case r.Type == "cas" && asked.From == nil:
-		return s, r.lacks("from")
+		return s, r.missing("from")
 	case r.Type == "cas" && asked.To == nil:
-		return s, r.lacks("to")
+		return s, r.missing("to")
 	case r.Type == "cas":
-		s = step{Do: doCAS, Key: asked.Key, Value: asked.To, From: asked.From, Exists: !asked.Create}
+		s = Step{Do: DoCAS, Key: asked.Key, Value: asked.To, From: asked.From, Exists: !asked.Create}
 	default:
-		return s, r.unsupported()
+		return s, r.Unsupported()
 	}
 	if asked.Key == nil {
-		return s, r.lacks("key")
+		return s, r.missing("key")
 	}
 	return s, nil
 }

@@ -2,120 +2,113 @@ package node
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"dongne/internal/sharedlog"
 )
 
-// logDelay is how long requests wait for company: they then share a slot. It is short, as those that come while a slot is being
-// written share the next one anyway, and a client may wait for two.
+// logDelay is how long requests wait to share a slot. It is short, because requests that arrive
+// during a write share the next slot anyway, and a client may have to wait for both.
 const logDelay = time.Millisecond
 
-// callID tells a client's request from all others.
-type callID struct {
+// logHelp ends the help line of the programs that startLogged starts.
+const logHelp = " shared log of pay, in seq-kv: --store seq-kv|lin-kv, --delay 1ms"
+
+// A CallID identifies a client's request.
+type CallID struct {
 	Client string `json:"c"`
 	Number int64  `json:"n"`
 }
 
-// An understanding says what the log is asked for when a client asks for something, and how the client is told what came of
-// it; or it returns the answer, if there is one already.
-type understanding[Q, R any] = func(id callID, r request, data json.RawMessage) (q Q, tell func(R) body, answer body)
+// A translator turns a client's request into a request for the log, and a function that builds the
+// reply from its result. It returns an error reply instead if the client's request is invalid.
+type translator[Q, R any] = func(id CallID, r Request) (q Q, reply func(R) Body, errBody Body)
 
-// logged is a Program that answers when what was asked for stands in the log. So it does with reads: they are fresh.
-type logged[Q, R any] struct {
-	log        *replicated[Q, R]
-	understand understanding[Q, R]
-	send       []Message
+// onLog is the part of a Program that all programs on the shared log have in common.
+type onLog[Q, R any] struct {
+	Outbox
+	log    *replicated[Q, R]
+	handle Handler // of the messages that are not for the log
 }
 
-// loggedSpec returns a program on the log.
-func loggedSpec[Q, R any](name, does string, requests []string, machine func(Start) sharedlog.Machine[Q, R],
-	u understanding[Q, R]) Spec {
-	return Spec{
-		Name:     name,
-		Help:     fmt.Sprintf("%s, in seq-kv: --store seq-kv|lin-kv, --delay %v", does, logDelay),
-		Requests: append(slices.Clone(requests), "forward"),
-		New: func(s Start) (Program, error) {
-			store, delay, err := readLogOptions(s.Args)
-			if err != nil {
-				return nil, err
-			}
-			return &logged[Q, R]{log: newReplicated(s, store, delay, machine(s)), understand: u}, nil
-		},
+// Receive implements Program.
+func (p *onLog[Q, R]) Receive(now time.Duration, src string, data json.RawMessage) {
+	if !p.log.receive(now, src, data) {
+		p.Handle(now, src, data, p.handle)
 	}
+}
+
+// Ready implements Program.
+func (p *onLog[Q, R]) Ready(now time.Duration) Output {
+	send := p.log.ready(now) // first, because it may complete requests
+	return Output{Send: append(send, p.Outbox.Ready(now).Send...)}
+}
+
+// Wake implements Program.
+func (p *onLog[Q, R]) Wake() time.Duration { return p.log.wake() }
+
+// startLogged returns a program that replies to a request once it is in the log. Reads go through
+// the log too, so they are never stale.
+func startLogged[Q, R any](s Start, m sharedlog.Machine[Q, R], translate translator[Q, R]) (Program, error) {
+	store, delay, err := readLogOptions(s.Args)
+	if err != nil {
+		return nil, err
+	}
+	p := &onLog[Q, R]{log: newReplicated(s, store, delay, m)}
+	p.handle = func(now time.Duration, r Request) Body {
+		var id CallID
+		if r.MsgID != nil {
+			id = CallID{r.Src, *r.MsgID}
+		} else {
+			id = CallID{s.ID, p.log.ids.Next()}
+		}
+		q, reply, errBody := translate(id, r)
+		if errBody != nil {
+			return errBody
+		}
+		p.log.ask(now, q, func(result R, err error) {
+			if err != nil {
+				p.Reply(r, logError(err))
+				return
+			}
+			p.Reply(r, reply(result))
+		})
+		return nil
+	}
+	return p, nil
 }
 
 func readLogOptions(args []string) (store string, delay time.Duration, err error) {
 	store, delay = "seq-kv", logDelay
-	for len(args) > 0 {
-		option, value, joined := strings.Cut(args[0], "=")
-		if args = args[1:]; !joined && len(args) > 0 {
-			value, args = args[0], args[1:]
-		}
+	for option, value := range options(args) {
 		switch option {
 		case "--store":
-			if store = value; value != "seq-kv" && value != "lin-kv" {
-				return "", 0, fmt.Errorf("node: --store %q: want seq-kv or lin-kv", value)
-			}
+			store, err = value, checkStore(value)
 		case "--delay":
-			if delay, err = time.ParseDuration(value); err != nil || delay < 0 {
-				return "", 0, fmt.Errorf("node: --delay %q: want a duration like 20ms", value)
-			}
+			delay, err = parseDuration(option, value, "20ms")
 		default:
-			return "", 0, fmt.Errorf("node: unknown argument %q: want --store or --delay", option)
+			err = fmt.Errorf("node: unknown argument %q: want --store or --delay", option)
 		}
-	}
-	return store, delay, nil
-}
-
-// Receive implements Program.
-func (p *logged[Q, R]) Receive(now time.Duration, src string, data json.RawMessage) {
-	if p.log.receive(now, src, data) {
-		return
-	}
-	r, answer := parseRequest(data)
-	if answer == nil {
-		answer = p.begin(now, src, r, data)
-	}
-	p.send = append(p.send, r.reply(src, answer)...)
-}
-
-// begin returns the answer, if there is one already.
-func (p *logged[Q, R]) begin(now time.Duration, src string, r request, data json.RawMessage) body {
-	var id callID
-	if r.MsgID != nil {
-		id = callID{src, *r.MsgID}
-	} else { // one like no other
-		id = callID{p.log.id, p.log.ids.next()}
-	}
-	q, tell, answer := p.understand(id, r, data)
-	if answer != nil {
-		return answer
-	}
-	p.log.ask(now, q, func(result R, err error) {
 		if err != nil {
-			answer = refusal(err)
-		} else {
-			answer = tell(result)
+			break
 		}
-		p.send = append(p.send, r.reply(src, answer)...)
-	})
+	}
+	return store, delay, err
+}
+
+func checkStore(name string) error {
+	if name != "seq-kv" && name != "lin-kv" {
+		return fmt.Errorf("node: --store %q: want seq-kv or lin-kv", name)
+	}
 	return nil
 }
 
-// Persisted implements Program.
-func (p *logged[Q, R]) Persisted(time.Duration, int) {}
+// withoutSnapshots completes a sharedlog.Machine whose Prepare changes nothing, and whose log is
+// always read from the start.
+type withoutSnapshots struct{}
 
-// Ready implements Program.
-func (p *logged[Q, R]) Ready(now time.Duration) Output {
-	send := p.log.ready(now)
-	out := Output{Send: append(send, p.send...)}
-	p.send = nil
-	return out
-}
-
-// Wake implements Program.
-func (p *logged[Q, R]) Wake() time.Duration { return p.log.wake() }
+func (withoutSnapshots) Abandon()                 {}
+func (withoutSnapshots) Snapshot() ([]byte, bool) { return nil, false }
+func (withoutSnapshots) Restore([]byte) error     { return errors.New("node: there are no snapshots") }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"dongne/internal/gossip"
 )
 
 // A Mutant is a program that is wrong on purpose: a checker must say so, and a learner can see how it says it.
@@ -71,25 +69,25 @@ func FindMutant(name string) (Mutant, bool) {
 }
 
 func echoMutants() []Mutant {
-	mutant := func(name, wrong, rule string, change func(count int, reply body) bool) Mutant {
-		return Mutant{name, "echo", wrong, "", rule, onReply(echoSpec(), "echo_ok", change), echoSpec()}
+	mutant := func(name, wrong, rule string, change func(count int, reply Body) bool) Mutant {
+		return Mutant{name, "echo", wrong, "", rule, onReply(correct("echo"), "echo_ok", change), correct("echo")}
 	}
 	return []Mutant{
-		mutant("echo-other", "answers another text", "wrong-echo", func(_ int, reply body) bool {
+		mutant("echo-other", "answers another text", "wrong-echo", func(_ int, reply Body) bool {
 			reply["echo"] = "something else"
 			return true
 		}),
-		mutant("echo-silent", "never answers one request in five", "unanswered", func(count int, _ body) bool {
+		mutant("echo-silent", "never answers one request in five", "unanswered", func(count int, _ Body) bool {
 			return count%5 != 0
 		}),
-		mutant("echo-unavailable", "answers one request in five with error 11", "failed", func(count int, reply body) bool {
+		mutant("echo-unavailable", "answers one request in five with error 11", "failed", func(count int, reply Body) bool {
 			if count%5 == 0 {
 				delete(reply, "echo")
-				reply["type"], reply["code"], reply["text"] = "error", codeUnavailable, "come back later"
+				reply["type"], reply["code"], reply["text"] = "error", CodeUnavailable, "come back later"
 			}
 			return true
 		}),
-		mutant("echo-chatty", "answers with a member too many", "bad-reply", func(_ int, reply body) bool {
+		mutant("echo-chatty", "answers with a member too many", "bad-reply", func(_ int, reply Body) bool {
 			reply["debug"] = "all is well"
 			return true
 		}),
@@ -97,36 +95,38 @@ func echoMutants() []Mutant {
 }
 
 func uniqueMutants() []Mutant {
-	mutant := func(name, wrong, nemesis string, answer func(Start) func(time.Duration, request) body) Mutant {
-		spec := uniqueSpec()
-		spec.New = newResponder(answer)
-		return Mutant{name, "unique-ids", wrong, nemesis, "duplicate", spec, uniqueSpec()}
+	mutant := func(name, wrong, nemesis string, handler func(Start) Handler) Mutant {
+		spec := withMachine("unique-ids", StartResponder, handler)
+		return Mutant{name, "unique-ids", wrong, nemesis, "duplicate", spec, correct("unique-ids")}
+	}
+	clock := func(now time.Duration, r Request) Body {
+		if r.Type != "generate" {
+			return r.Unsupported()
+		}
+		return Body{"type": "generate_ok", "id": now.Milliseconds() / 10}
 	}
 	return []Mutant{
-		mutant("ids-clock", "takes the time for an id, in hundredths of a second", "", func(Start) func(time.Duration, request) body {
-			return generator(func(now time.Duration) any { return now.Milliseconds() / 10 })
-		}),
-		mutant("ids-restart", "counts from one again after a kill", "kill", func(s Start) func(time.Duration, request) body {
-			return counter(s.ID + ".")
-		}),
-		mutant("ids-nameless", "counts without its name", "", func(Start) func(time.Duration, request) body {
-			return counter("")
-		}),
+		mutant("ids-clock", "takes the time for an id, in hundredths of a second", "",
+			func(Start) Handler { return clock }),
+		mutant("ids-restart", "counts from one again after a kill", "kill",
+			func(s Start) Handler { return CountIDs(s.ID + ".") }),
+		mutant("ids-nameless", "counts without its name", "",
+			func(Start) Handler { return CountIDs("") }),
 	}
 }
 
 func broadcastMutants() []Mutant {
 	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
-		return Mutant{name, "broadcast", wrong, nemesis, rule, spec, broadcastSpec()}
+		return Mutant{name, "broadcast", wrong, nemesis, rule, spec, correct("broadcast")}
 	}
 	naive := func(name, wrong, nemesis string, tries int, deaf bool) Mutant {
 		return Mutant{name, "broadcast", wrong, nemesis, "missing-final", naiveSpec(tries, deaf), naiveSpec(triesEnough, false)}
 	}
 	return []Mutant{
 		mutant("broadcast-hasty", "acknowledges a second before it stores", "kill", "lost",
-			wrap(broadcastSpec(), func(p Program, _ Start) Program { return &hasty{Program: p, acknowledges: true} })),
+			wrap(correct("broadcast"), acknowledgeEarly)),
 		mutant("broadcast-early", "shows a second before it stores", "kill", "lost",
-			wrap(broadcastSpec(), func(p Program, _ Start) Program { return &hasty{Program: p, shows: true} })),
+			wrap(correct("broadcast"), func(p Program, _ Start) Program { return &hasty{Program: p, shows: true} })),
 		mutant("broadcast-forgetful", "forgets the value 7 once it has more than 20", "", "lost",
 			onRead(func(messages []json.RawMessage) []json.RawMessage {
 				if len(messages) <= 20 {
@@ -134,10 +134,7 @@ func broadcastMutants() []Mutant {
 				}
 				return slices.DeleteFunc(messages, func(value json.RawMessage) bool { return string(value) == "7" })
 			})),
-		mutant("broadcast-twice", "shows its first value twice", "", "duplicate",
-			onRead(func(messages []json.RawMessage) []json.RawMessage {
-				return append(messages, messages[:min(1, len(messages))]...)
-			})),
+		mutant("broadcast-twice", "shows its first value twice", "", "duplicate", onRead(repeatFirst)),
 		mutant("broadcast-phantom", "shows a value that nobody sent", "", "phantom",
 			onRead(func(messages []json.RawMessage) []json.RawMessage {
 				return append(messages, json.RawMessage("-1000"))
@@ -148,9 +145,9 @@ func broadcastMutants() []Mutant {
 		naive("broadcast-deaf-at-first", "confirms and forgets the first value that a node tells after a second of silence", "partition",
 			triesEnough, true),
 		mutant("broadcast-no-repair", "never compares what it has with the others", "partition", "missing-final",
-			withProfile(func(p *gossip.Profile) { p.Tick = time.Hour })),
+			withMachine("broadcast", StartBroadcast, withoutRepair)),
 		mutant("broadcast-only-when-busy", "repairs only while values are coming in", "partition", "missing-final",
-			wrap(broadcastSpec(), func(p Program, _ Start) Program { return &lazy{Program: p} })),
+			wrap(correct("broadcast"), func(p Program, _ Start) Program { return &lazy{Program: p} })),
 	}
 }
 
@@ -158,7 +155,7 @@ func broadcastMutants() []Mutant {
 func outlaws() []Mutant {
 	const patience = 20 // replies until they do
 	mutant := func(name, wrong, rule string, offend func(s Start, out *Output)) Mutant {
-		spec := wrap(broadcastSpec(), func(p Program, s Start) Program {
+		spec := wrap(correct("broadcast"), func(p Program, s Start) Program {
 			count := 0
 			return altered{p, func(out *Output) {
 				before := count
@@ -170,14 +167,14 @@ func outlaws() []Mutant {
 				}
 			}}
 		})
-		return Mutant{name, "broadcast", wrong, "", rule, spec, broadcastSpec()}
+		return Mutant{name, "broadcast", wrong, "", rule, spec, correct("broadcast")}
 	}
 	return []Mutant{
 		mutant("broadcast-babbler", "prints a line that is not JSON", "bad-line", func(_ Start, out *Output) {
 			out.Print = append(out.Print, "all is well so far")
 		}),
 		mutant("broadcast-astray", "sends to a node that does not exist", "bad-address", func(_ Start, out *Output) {
-			out.Send = append(out.Send, Message{To: "nobody", Body: body{"type": "gossip"}})
+			out.Send = append(out.Send, Message{To: "nobody", Body: Body{"type": "gossip"}})
 		}),
 		mutant("broadcast-impostor", "sends in the name of another node", "bad-address", func(s Start, out *Output) {
 			other := s.Nodes[(slices.Index(s.Nodes, s.ID)+1)%len(s.Nodes)]
@@ -192,10 +189,10 @@ func counterMutants() []Mutant {
 		return Mutant{name, workload, wrong, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(mistakes{})}
 	}
 	log := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
-		return Mutant{name, "g-counter", wrong, nemesis, rule, spec, gCounterSpec()}
+		return Mutant{name, "g-counter", wrong, nemesis, rule, spec, correct("g-counter")}
 	}
 	seventh := func(change func(sum int64) int64) Spec {
-		return onReply(gCounterSpec(), "read_ok", func(count int, reply body) bool {
+		return onReply(correct("g-counter"), "read_ok", func(count int, reply Body) bool {
 			if count%7 == 0 {
 				reply["value"] = change(reply["value"].(int64))
 			}
@@ -209,9 +206,11 @@ func counterMutants() []Mutant {
 		cas("counter-narrow", "g-counter", "keeps its sum in 6 bits, as others keep it in 32", "", mistakes{narrow: true}),
 		cas("counter-only-up", "pn-counter", "acknowledges negative deltas, and adds nothing", "", mistakes{grows: true}),
 		log("counter-hasty", "acknowledges a second before it adds", "kill", "wrong-sum",
-			wrap(gCounterSpec(), func(p Program, _ Start) Program { return &hasty{Program: p, acknowledges: true} })),
+			wrap(correct("g-counter"), acknowledgeEarly)),
 		log("counter-no-ids", "does not know an add again that another node has proposed too", "loss", "wrong-sum",
-			counterSpec("g-counter", "", false)),
+			withMachine("g-counter", StartCounter, func(Start) CounterMachine {
+				return &recounting{Counter: Counter{GrowsOnly: true}}
+			})),
 		log("counter-back", "shows half the sum every seventh time", "", "backwards", seventh(func(sum int64) int64 { return sum / 2 })),
 		log("counter-generous", "shows a thousand more every seventh time", "", "impossible", seventh(func(sum int64) int64 { return sum + 1000 })),
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
+	"dongne/maelstrom/raw"
 )
 
 func TestPrograms(t *testing.T) {
@@ -52,7 +52,7 @@ func ask(p Program, data string) (out Output, sent []string) {
 	p.Receive(0, "c1", json.RawMessage(data))
 	out = p.Ready(0)
 	for _, m := range out.Send {
-		sent = append(sent, m.To+" "+strings.TrimSpace(encode(m.Body)))
+		sent = append(sent, m.To+" "+string(raw.Marshal(m.Body)))
 	}
 	return out, sent
 }
@@ -105,6 +105,13 @@ func TestArguments(t *testing.T) {
 		{"broadcast", []string{"--profile"}, `--profile ""`},
 		{"broadcast", []string{"--delay=soon"}, `--delay "soon"`},
 		{"broadcast", []string{"--delay=-1s"}, `--delay "-1s"`},
+		{"bank", []string{"--store", "lww-kv"}, "want seq-kv or lin-kv"},
+		{"bank", []string{"--store=lin-kv", "--delay", "x"}, "want a duration"},
+		{"bank", []string{"--delay=5ms", "--stale"}, "unknown argument"},
+		{"txn-rw-register", []string{"--profile"}, `--profile ""`},
+		{"txn-rw-register", []string{"--profile=lax"}, "want strict or available"},
+		{"txn-rw-register", []string{"--profile", "available", "--store", "lin-kv"}, `unknown argument "--store"`},
+		{"txn-rw-register", []string{"--delay", "1ms", "--profile", "strict", "--stale"}, `unknown argument "--stale"`},
 		{"g-counter", []string{"--store", "lww-kv"}, `--store "lww-kv": want seq-kv or lin-kv`},
 		{"g-counter", []string{"--staleness=old"}, `--staleness "old": want a duration`},
 		{"pn-counter", []string{"--delay=-1s"}, `--delay "-1s": want a duration`},
@@ -196,49 +203,6 @@ func TestBroadcastFollowsTopology(t *testing.T) {
 	}
 }
 
-func TestProgramsAreRight(t *testing.T) {
-	for _, s := range []scenario{scenarioOf("echo", "kill"), scenarioOf("unique-ids", "kill"), scenarioOf("broadcast", ""), scenarioOf("g-set", "kill")} {
-		for seed := range uint64(5) {
-			if wrong := s.run(seed); len(wrong) > 0 {
-				t.Errorf("%s, seed %d: %q", s.workload, seed, wrong)
-			}
-		}
-	}
-}
-
-// Everybody agrees within 5 s of the last fault, and nothing acknowledged is lost.
-func TestBroadcastConverges(t *testing.T) {
-	small := scenarioOf("broadcast", "")
-	small.latency, small.faults = 100*time.Millisecond, everything
-	large := small
-	large.nodes, large.rate, large.faults = 25, 10, partitions
-	for _, c := range []struct {
-		scenario
-		args  string
-		seeds int
-	}{
-		{small, "auto", 30}, {small, "topology", 10}, {small, "balanced", 10}, {large, "auto", 2}, {large, "topology", 1},
-	} {
-		c.scenario.args = []string{"--profile", c.args}
-		for seed := range uint64(testsize.Fewer(c.seeds)) {
-			if wrong := c.run(seed); len(wrong) > 0 {
-				t.Errorf("%d nodes, profile %s, seed %d: %q", c.nodes, c.args, seed, wrong)
-			}
-		}
-	}
-}
-
-// Without a disk a kill may lose what only its node had, but the others agree.
-func TestBroadcastWithoutDisk(t *testing.T) {
-	s := scenarioOf("broadcast", "kill")
-	s.disk = -1
-	for seed := range uint64(testsize.Fewer(10)) {
-		if wrong := s.run(seed); len(wrong) > 0 && !slices.Equal(wrong, []string{"lost"}) {
-			t.Errorf("seed %d: %q", seed, wrong)
-		}
-	}
-}
-
 // No line gets longer than the demo library can read, however large the values and long the names.
 func TestBroadcastLinesAreBounded(t *testing.T) {
 	const lineMax = 48 << 10
@@ -261,16 +225,27 @@ func TestBroadcastLinesAreBounded(t *testing.T) {
 		for now := startDelay; now < 20*time.Second; now += 50 * time.Millisecond {
 			for from, pair := range [][2]Program{{a, b}, {b, a}} {
 				for _, m := range pair[0].Ready(now).Send {
-					line := encode(m.Body)
+					line := raw.Marshal(m.Body)
 					if len(line) > lineMax {
 						t.Errorf("a line of %d bytes", len(line))
 					}
-					pair[1].Receive(now, nodes[from], json.RawMessage(line))
+					pair[1].Receive(now, nodes[from], line)
 				}
 			}
 		}
 		if got := len(b.(*broadcast).messages); got != values {
 			t.Errorf("%d of %d values arrived", got, values)
 		}
+	}
+}
+
+func TestRecentIsBounded(t *testing.T) {
+	var m Recent[int, bool]
+	for i := range recentMax + 10 {
+		m.Add(i, true)
+	}
+	_, oldest := m.Get(10)
+	if !oldest || len(m.values) != recentMax || len(m.order) != recentMax {
+		t.Errorf("%d entries, want the last %d", len(m.values), recentMax)
 	}
 }

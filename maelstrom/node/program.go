@@ -1,5 +1,10 @@
-// Package node has the built-in node programs. Each is pure, a Program: package stdio runs it as a Maelstrom node, and the
-// simulator runs it in virtual time, the same lines.
+// Package node has the built-in node programs, one for each workload. All of them are correct; the
+// deliberately wrong ones are in package mutant.
+//
+// Each is a Program, a state machine without I/O: package stdio runs it as a Maelstrom node, and
+// package simulate runs the same code in virtual time. Read echo.go first, then broadcast.go, which
+// uses gossip, and counter.go, which uses the shared log. A program on the log has two parts: a
+// Start function that speaks the workload's protocol, and the state machine that it is given.
 package node
 
 import (
@@ -31,7 +36,7 @@ type Output struct {
 	Write [][]byte // records; none without a disk
 	Send  []Message
 
-	// Only mutants do the following.
+	// A process can also do the following. No correct program needs to.
 	Print []string // lines for stdout, as they are
 	Exit  bool     // the process ends by itself
 }

@@ -9,6 +9,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"time"
+
+	"dongne/maelstrom/raw"
 )
 
 // An entry is a line of a recording: the start of a program, or one call of it and what it then wanted.
@@ -73,21 +75,14 @@ func (r *recorder) Persisted(now time.Duration, count int) {
 // Ready implements Program.
 func (r *recorder) Ready(now time.Duration) Output {
 	out := r.Program.Ready(now)
-	r.note(entry{Now: now, Output: encodeOutput(out)})
+	r.note(entry{Now: now, Output: raw.Marshal(out)})
 	return out
-}
-
-func encodeOutput(out Output) json.RawMessage {
-	b, err := json.Marshal(out)
-	if err != nil {
-		panic("node: " + err.Error()) // a program's own bodies
-	}
-	return b
 }
 
 // Replay tells the program what a recording says that it was told, and compares what it wants. It returns how many calls there
 // were. The error says at which line it does something else. A last line without an end is ignored: the process was killed.
-func Replay(recording io.Reader) (calls int, err error) {
+// find returns the program that the recording names.
+func Replay(recording io.Reader, find func(name string) (Spec, bool)) (calls int, err error) {
 	lines := bufio.NewReader(recording)
 	var p Program
 	for number := 1; ; number++ {
@@ -100,7 +95,7 @@ func Replay(recording io.Reader) (calls int, err error) {
 			err = json.Unmarshal(line, &e)
 		}
 		if err == nil && p == nil {
-			p, err = e.start()
+			p, err = e.start(find)
 		} else if err == nil {
 			err = e.call(p)
 		}
@@ -110,13 +105,8 @@ func Replay(recording io.Reader) (calls int, err error) {
 	}
 }
 
-func (e *entry) start() (Program, error) {
-	spec, ok := Find(e.Program)
-	if !ok {
-		var m Mutant
-		m, ok = FindMutant(e.Program)
-		spec = m.Spec
-	}
+func (e *entry) start(find func(string) (Spec, bool)) (Program, error) {
+	spec, ok := find(e.Program)
 	if !ok || e.Start == nil || e.Seeds == nil {
 		return nil, fmt.Errorf("it starts no built-in program, but %q", e.Program)
 	}
@@ -131,7 +121,7 @@ func (e *entry) call(p Program) error {
 	case e.Written > 0:
 		p.Persisted(e.Now, e.Written)
 	default:
-		if out := encodeOutput(p.Ready(e.Now)); !bytes.Equal(out, e.Output) {
+		if out := raw.Marshal(p.Ready(e.Now)); !bytes.Equal(out, e.Output) {
 			return fmt.Errorf("the program wants %.300s, and wanted %.300s", out, e.Output)
 		}
 	}

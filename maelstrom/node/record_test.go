@@ -30,7 +30,7 @@ func TestReplay(t *testing.T) {
 		}
 	}
 	recording := file.String()
-	calls, err := Replay(strings.NewReader(recording + `{"torn`))
+	calls, err := Replay(strings.NewReader(recording+`{"torn`), Find)
 	if err != nil || calls != 70 {
 		t.Errorf("Replay = %d, %v; want 70 calls", calls, err)
 	}
@@ -41,7 +41,7 @@ func TestReplay(t *testing.T) {
 		"line 1: it starts no":      lines[1:],
 		"line 2: unexpected end":    {lines[0], "{\n"},
 	} {
-		if _, err := Replay(strings.NewReader(strings.Join(wrong, ""))); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Replay(strings.NewReader(strings.Join(wrong, "")), Find); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %q", err, want)
 		}
 	}

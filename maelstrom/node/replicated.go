@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/raw"
 )
 
 const (
@@ -45,7 +46,7 @@ type replicated[Q, R any] struct {
 	id      string
 	nodes   []string // in the order in which they are preferred
 	delay   time.Duration
-	ids     *ids
+	ids     *IDs
 	replica *sharedlog.Replica[Q, R]
 	slots   *slots
 	open    int // requests that the replica has not answered
@@ -85,7 +86,7 @@ type handover[Q, R any] struct {
 // newReplicated returns a node's part in the log that the store keeps.
 func newReplicated[Q, R any](s Start, store string, delay time.Duration, machine sharedlog.Machine[Q, R]) *replicated[Q, R] {
 	writer := sha256.Sum256(fmt.Appendf(nil, "%s %d", s.ID, s.Incarnation))
-	numbers, nodes := newIDs(s.Incarnation), slices.Clone(s.Nodes)
+	numbers, nodes := NewIDs(s.Incarnation), slices.Clone(s.Nodes)
 	if !slices.Contains(nodes, s.ID) {
 		nodes = append(nodes, s.ID)
 	}
@@ -146,8 +147,9 @@ func (p *replicated[Q, R]) proposer(now time.Duration) string {
 
 // receive takes a message; false if it is none of the log's business.
 func (p *replicated[Q, R]) receive(now time.Duration, src string, data json.RawMessage) bool {
-	switch r, refusal := parseRequest(data); {
-	case refusal != nil:
+	r, errBody := ParseRequest(src, data)
+	switch {
+	case errBody != nil:
 		return false
 	case r.Type == "forward":
 		p.takeOver(now, src, r)
@@ -162,7 +164,7 @@ func (p *replicated[Q, R]) receive(now time.Duration, src string, data json.RawM
 }
 
 // takeOver takes what another node wants proposed. It is not handed on: the other's choice is as good as ours.
-func (p *replicated[Q, R]) takeOver(now time.Duration, src string, r reply) {
+func (p *replicated[Q, R]) takeOver(now time.Duration, src string, r Request) {
 	var requests []Q
 	if json.Unmarshal(r.Requests, &requests) != nil || r.MsgID == nil {
 		return // like one that got lost
@@ -174,11 +176,11 @@ func (p *replicated[Q, R]) takeOver(now time.Duration, src string, r reply) {
 			switch {
 			case left > 0:
 			case failed: // the other will see to it
-				answer := refuse(codeCrash, "not all landed")
+				answer := ErrorBody(CodeCrash, "not all landed")
 				answer["in_reply_to"] = *r.MsgID
 				p.send = append(p.send, Message{src, answer})
 			default:
-				p.send = append(p.send, Message{src, body{"type": "forward_ok", "in_reply_to": *r.MsgID, "results": fitting(results)}})
+				p.send = append(p.send, Message{src, Body{"type": "forward_ok", "in_reply_to": *r.MsgID, "results": fitting(results)}})
 			}
 		})
 		if one != nil {
@@ -188,7 +190,7 @@ func (p *replicated[Q, R]) takeOver(now time.Duration, src string, r reply) {
 }
 
 // handedBack takes another node's answer.
-func (p *replicated[Q, R]) handedBack(now time.Duration, r reply) {
+func (p *replicated[Q, R]) handedBack(now time.Duration, r Request) {
 	h := p.handed
 	var results []R
 	if r.Type != "forward_ok" || json.Unmarshal(r.Results, &results) != nil || len(results) == 0 || len(results) > len(h.requests) {
@@ -238,11 +240,9 @@ func (p *replicated[Q, R]) ready(now time.Duration) []Message {
 func fitting[T any](items []T) (fit []json.RawMessage) {
 	bytes := 0
 	for _, item := range items {
-		text, err := json.Marshal(item)
-		if err != nil {
-			panic("node: " + err.Error()) // a program's own
-		}
-		if bytes += len(text); len(fit) > 0 && bytes > forwardBytesMax {
+		text := raw.Marshal(item)
+		bytes += len(text)
+		if len(fit) > 0 && bytes > forwardBytesMax {
 			break
 		}
 		fit = append(fit, text)
@@ -268,9 +268,9 @@ func (p *replicated[Q, R]) handOver(now time.Duration) {
 		waiting = append(waiting, r.q)
 	}
 	requests := fitting(waiting)
-	p.handed = &handover[Q, R]{to, p.ids.next(), now + forwardTimeout, p.outbox[:len(requests):len(requests)]}
+	p.handed = &handover[Q, R]{to, p.ids.Next(), now + forwardTimeout, p.outbox[:len(requests):len(requests)]}
 	p.outbox = p.outbox[len(requests):]
-	p.send = append(p.send, Message{to, body{"type": "forward", "msg_id": p.handed.id, "requests": requests}})
+	p.send = append(p.send, Message{to, Body{"type": "forward", "msg_id": p.handed.id, "requests": requests}})
 }
 
 // propose asks the replica for what was gathered.
@@ -369,10 +369,10 @@ func (p *replicated[Q, R]) wake() time.Duration {
 	return wake
 }
 
-// refusal is the answer to a client whose request failed.
-func refusal(err error) body {
+// logError returns the error reply for a request that the log did not confirm.
+func logError(err error) Body {
 	if sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
-		return refuse(codeUnavailable, "%v", errors.Unwrap(err))
+		return ErrorBody(CodeUnavailable, "%v", errors.Unwrap(err))
 	}
-	return refuse(codeCrash, "%v", err)
+	return ErrorBody(CodeCrash, "%v", err)
 }

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/sharedlog"
 )
 
 // bench is a counter on a bench: a test says what its messages bring.
@@ -21,7 +19,7 @@ type bench struct {
 	t   *testing.T
 	p   Program
 	now time.Duration
-	out []body // sent and not yet taken
+	out []Body // sent and not yet taken
 	to  []string
 }
 
@@ -36,7 +34,7 @@ func (b *bench) receive(src, data string, args ...any) {
 
 func (b *bench) ready() {
 	for _, m := range b.p.Ready(b.now).Send {
-		b.out, b.to = append(b.out, m.Body.(body)), append(b.to, m.To)
+		b.out, b.to = append(b.out, m.Body.(Body)), append(b.to, m.To)
 	}
 }
 
@@ -57,7 +55,7 @@ func (b *bench) pass(d time.Duration) {
 }
 
 // take returns the next message that was sent, which must be of that type, and to that node.
-func (b *bench) take(to, kind string) body {
+func (b *bench) take(to, kind string) Body {
 	b.t.Helper()
 	if len(b.out) == 0 {
 		b.t.Fatalf("sends nothing, want %s to %s", kind, to)
@@ -197,12 +195,12 @@ func TestDamagedSlot(t *testing.T) {
 		b.receive("seq-kv", `{"type":"error","code":22,"text":"","in_reply_to":%d}`, b.take("seq-kv", "cas")["msg_id"])
 		b.p.Receive(b.now, "seq-kv", json.RawMessage(fmt.Sprint(`{"type":"read_ok","value":`, value, `,"in_reply_to":`, b.take("seq-kv", "read")["msg_id"], `}`)))
 		b.ready()
-		if answer := b.take("c1", "error"); answer["code"] != codeCrash {
+		if answer := b.take("c1", "error"); answer["code"] != CodeCrash {
 			t.Errorf("%s: answers %v, want an error that says nothing of the add", value, answer)
 		}
 		b.receive("c1", `{"type":"add","msg_id":2,"delta":4}`)
 		b.pass(counterDelay)
-		if answer := b.take("c1", "error"); answer["code"] != codeUnavailable {
+		if answer := b.take("c1", "error"); answer["code"] != CodeUnavailable {
 			t.Errorf("%s: the next add is answered with %v", value, answer)
 		}
 	}
@@ -304,7 +302,7 @@ func TestCatchUp(t *testing.T) {
 
 // A sum that would not fit is refused, and so is less in a g-counter; an add that is not new changes nothing.
 func TestSums(t *testing.T) {
-	m := &sums{dedups: true, known: map[callID]bool{}}
+	m := &Counter{}
 	for i, c := range []struct {
 		client        string
 		number, delta int64
@@ -315,48 +313,12 @@ func TestSums(t *testing.T) {
 		{"b", 2, math.MinInt64, false, -1}, {"b", 2, math.MaxInt64, true, math.MaxInt64 - 1}, {"a", 3, 2, false, math.MaxInt64 - 1},
 		{"a", 3, 1, true, math.MaxInt64}, {"a", 4, 0, true, math.MaxInt64},
 	} {
-		if ok := m.add(counterRequest{Client: c.client, Number: c.number, Delta: c.delta}); ok != c.ok || m.sum != c.sum {
+		if ok := m.add(CounterRequest{Client: c.client, Number: c.number, Delta: c.delta}); ok != c.ok || m.sum != c.sum {
 			t.Errorf("%d: add %+v: %v, sum %d", i, c, ok, m.sum)
 		}
 	}
-	m.grows = true
-	if m.add(counterRequest{Client: "a", Number: 9, Delta: -1}) {
+	m.GrowsOnly = true
+	if m.add(CounterRequest{Client: "a", Number: 9, Delta: -1}) {
 		t.Error("a g-counter shrinks")
-	}
-	for i := range addsMax + 10 {
-		m.add(counterRequest{Client: "c", Number: int64(i)})
-	}
-	if len(m.known) != addsMax || len(m.order) != addsMax {
-		t.Errorf("remembers %d adds, at most %d", len(m.known), addsMax)
-	}
-}
-
-// What a counter costs: messages between nodes and with the store for each request, at three nodes and 100 requests a second.
-func TestCounterCost(t *testing.T) {
-	for workload, most := range map[string]float64{"g-counter": 1.1, "pn-counter": 1.5} {
-		s := scenarioOf(workload, "")
-		s.nodes, s.rate, s.latency = 3, 100, time.Millisecond
-		w := s.play(1)
-		if perOp := float64(w.sent) / float64(len(w.ops)); perOp > most || perOp < 0.2 {
-			t.Errorf("%s: %.2f messages per request, at most %v", workload, perOp, most)
-		}
-		if wrong := w.verdict(); len(wrong) > 0 {
-			t.Errorf("%s: %q", workload, wrong)
-		}
-	}
-}
-
-// Every acknowledged add is in the end counted, once, whatever happens on the way.
-func TestCountersConverge(t *testing.T) {
-	for _, workload := range []string{"g-counter", "pn-counter"} {
-		for _, args := range [][]string{nil, {"--store", "lin-kv"}, {"--staleness", "0s", "--delay", "0s"}} {
-			s := scenarioOf(workload, "")
-			s.faults, s.args = everything, args
-			for seed := range uint64(testsize.Fewer(20)) {
-				if wrong := s.run(seed); len(wrong) > 0 {
-					t.Errorf("%s %s, seed %d: %q", workload, strings.Join(args, " "), seed, wrong)
-				}
-			}
-		}
 	}
 }

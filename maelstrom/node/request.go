@@ -3,51 +3,54 @@ package node
 import (
 	"encoding/json"
 	"fmt"
-	"time"
 
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/raw"
 )
 
-// request is what the programs read of a message's body. Its values are parts of that.
-type request struct {
+// A Request is a received message: a client's request, or a reply from a service or another node.
+// Its raw values are slices of Data.
+type Request struct {
 	network.Head
+	Src  string
+	Data json.RawMessage // the whole body
+
 	Echo, Message, Element, Delta json.RawMessage
 	Topology                      map[string][]string
 
+	// The members of replies, and of forwarded requests.
 	Code                     int64
 	Value, Requests, Results json.RawMessage
 }
 
-// reply is a request that answers one, of the store or of another node.
-type reply = request
+// A Body is the body of an outgoing message.
+type Body = map[string]any
 
-// body is that of a reply.
-type body = map[string]any
-
-// The codes of Maelstrom's errors that our programs answer with, or understand.
+// The Maelstrom error codes that the programs send or interpret.
 const (
-	codeNotSupported       = 10
-	codeUnavailable        = 11
-	codeMalformedRequest   = 12
-	codeCrash              = 13
-	codeAbort              = 14
-	codeKeyDoesNotExist    = 20
-	codePreconditionFailed = 22
-	codeTxnConflict        = 30
+	CodeNotSupported       = 10
+	CodeUnavailable        = 11
+	CodeMalformedRequest   = 12
+	CodeCrash              = 13
+	CodeAbort              = 14
+	CodeKeyDoesNotExist    = 20
+	CodePreconditionFailed = 22
+	CodeTxnConflict        = 30
 )
 
-// parseRequest reads a body. If it is none that a program could answer, refusal says so.
-func parseRequest(data json.RawMessage) (r request, refusal body) {
+// ParseRequest parses the body of a message from src. If the body is malformed, errBody is the
+// error to reply with.
+func ParseRequest(src string, data json.RawMessage) (r Request, errBody Body) {
+	r.Src, r.Data = src, data
 	for m := range raw.Members(data) {
-		if err := r.take(m); err != nil {
-			return r, refuse(codeMalformedRequest, "%v", err)
+		if err := r.setMember(m); err != nil {
+			return r, ErrorBody(CodeMalformedRequest, "%v", err)
 		}
 	}
 	return r, nil
 }
 
-func (r *request) take(m raw.Member) error {
+func (r *Request) setMember(m raw.Member) error {
 	switch string(m.Name) {
 	case "echo":
 		r.Echo = m.Value
@@ -71,61 +74,36 @@ func (r *request) take(m raw.Member) error {
 	return r.Head.Take(m)
 }
 
-func refuse(code int, format string, args ...any) body {
-	return body{"type": "error", "code": code, "text": fmt.Sprintf(format, args...)}
+// decode unmarshals the whole body into v, with raw values in compact form. It returns the error to
+// reply with if the body does not fit v.
+func (r Request) decode(v any) (errBody Body) {
+	if err := json.Unmarshal(raw.Marshal(r.Data), v); err != nil {
+		return ErrorBody(CodeMalformedRequest, "%s: %v", r.Type, err)
+	}
+	return nil
 }
 
-func (r request) unsupported() body {
-	return refuse(codeNotSupported, "message type %q is not supported", r.Type)
+// ErrorBody returns the body of an error reply.
+func ErrorBody(code int, format string, args ...any) Body {
+	return Body{"type": "error", "code": code, "text": fmt.Sprintf(format, args...)}
 }
 
-func (r request) lacks(member string) body {
-	return refuse(codeMalformedRequest, "%s without %q", r.Type, member)
+// Unsupported returns the error reply for a message type that the program does not handle.
+func (r Request) Unsupported() Body {
+	return ErrorBody(CodeNotSupported, "message type %q is not supported", r.Type)
 }
 
-// reply returns the message that answers the request; none if there is nothing to say, or it wants no answer.
-func (r request) reply(src string, b body) []Message {
+// missing returns the error reply for a request without a required member.
+func (r Request) missing(member string) Body {
+	return ErrorBody(CodeMalformedRequest, "%s without %q", r.Type, member)
+}
+
+// reply returns the message that replies to r with b. It returns none if b is nil, r has no msg_id,
+// or r is itself a reply.
+func (r Request) reply(b Body) []Message {
 	if b == nil || r.MsgID == nil || r.InReplyTo != nil {
 		return nil
 	}
 	b["in_reply_to"] = *r.MsgID
-	return []Message{{To: src, Body: b}}
-}
-
-// responder is a Program that answers each request at once, and does nothing else.
-type responder struct {
-	answer func(now time.Duration, r request) body
-	send   []Message
-}
-
-// Receive implements Program.
-func (p *responder) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, answer := parseRequest(data)
-	if answer == nil {
-		answer = p.answer(now, r)
-	}
-	p.send = append(p.send, r.reply(src, answer)...)
-}
-
-// Persisted implements Program.
-func (p *responder) Persisted(time.Duration, int) {}
-
-// Ready implements Program.
-func (p *responder) Ready(time.Duration) Output {
-	out := Output{Send: p.send}
-	p.send = nil
-	return out
-}
-
-// Wake implements Program.
-func (p *responder) Wake() time.Duration { return -1 }
-
-// newResponder returns a Spec's New for a program without arguments.
-func newResponder(answer func(Start) func(time.Duration, request) body) func(Start) (Program, error) {
-	return func(s Start) (Program, error) {
-		if len(s.Args) > 0 {
-			return nil, fmt.Errorf("node: unknown argument %q: there are none", s.Args[0])
-		}
-		return &responder{answer: answer(s)}, nil
-	}
+	return []Message{{To: r.Src, Body: b}}
 }

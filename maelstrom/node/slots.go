@@ -23,13 +23,16 @@ const (
 	slotBytesMax = 12 << 10
 )
 
-// ids numbers requests, no two alike in all starts of a node: the answer to one that a killed process made must not be
-// taken for that to another's. The numbers stay below 2^53, which every JSON library reads.
-type ids struct{ last int64 }
+// IDs generates msg_ids that are unique across all starts of a node, so that a reply to a killed
+// process is never mistaken for a reply to its successor. They stay below 2^53, which every JSON
+// library can represent.
+type IDs struct{ last int64 }
 
-func newIDs(incarnation uint64) *ids { return &ids{int64(incarnation%(1<<32)) << 20} }
+// NewIDs returns the generator for one start of a node.
+func NewIDs(incarnation uint64) *IDs { return &IDs{int64(incarnation%(1<<32)) << 20} }
 
-func (n *ids) next() int64 {
+// Next returns a new msg_id.
+func (n *IDs) Next() int64 {
 	n.last++
 	return n.last
 }
@@ -45,7 +48,7 @@ func (n *ids) next() int64 {
 // not miss it learns by creating a slot, which is the write that moves its view of seq-kv to the newest state.
 type slots struct {
 	store string
-	ids   *ids
+	ids   *IDs
 	op    sharedlog.Op      // under way; OpNone: none
 	wait  time.Duration     // from a try to the next
 	due   time.Duration     // of the next
@@ -67,7 +70,7 @@ type came struct {
 	data    []byte
 }
 
-func newSlots(store string, ids *ids) *slots {
+func newSlots(store string, ids *IDs) *slots {
 	return &slots{store: store, ids: ids, asked: map[int64]asking{}, ahead: map[uint64][]byte{}}
 }
 
@@ -101,14 +104,14 @@ func (s *slots) begin(now time.Duration, op sharedlog.Op, count int) {
 }
 
 func (s *slots) create() {
-	s.request(asking{s.op.Slot, true}, body{"type": "cas", "from": nil, "to": base64.StdEncoding.EncodeToString(s.op.Data),
+	s.request(asking{s.op.Slot, true}, Body{"type": "cas", "from": nil, "to": base64.StdEncoding.EncodeToString(s.op.Data),
 		"create_if_not_exists": true})
 }
 
-func (s *slots) get(slot uint64) { s.request(asking{slot, false}, body{"type": "read"}) }
+func (s *slots) get(slot uint64) { s.request(asking{slot, false}, Body{"type": "read"}) }
 
-func (s *slots) request(a asking, b body) {
-	id := s.ids.next()
+func (s *slots) request(a asking, b Body) {
+	id := s.ids.Next()
 	s.asked[id] = a
 	b["msg_id"], b["key"] = id, fmt.Sprint("log/", a.slot)
 	s.send = append(s.send, Message{s.store, b})
@@ -132,7 +135,7 @@ func (s *slots) expire(now time.Duration) {
 }
 
 // receive takes an answer of the store.
-func (s *slots) receive(r reply) {
+func (s *slots) receive(r Request) {
 	a, known := s.asked[*r.InReplyTo]
 	if !known {
 		return
@@ -150,15 +153,15 @@ func (s *slots) receive(r reply) {
 	case !current:
 	case r.Type == "cas_ok":
 		s.come = &came{outcome: sharedlog.Created}
-	case r.Type == "error" && r.Code == codePreconditionFailed && a.create:
+	case r.Type == "error" && r.Code == CodePreconditionFailed && a.create:
 		s.come = &came{outcome: sharedlog.Taken}
-	case r.Type == "error" && r.Code == codeKeyDoesNotExist && !a.create:
+	case r.Type == "error" && r.Code == CodeKeyDoesNotExist && !a.create:
 		s.come = &came{}
 	}
 }
 
 // slot returns the batch of a read_ok; what is none becomes a batch that no Replica takes.
-func (r reply) slot() []byte {
+func (r Request) slot() []byte {
 	var text string
 	if json.Unmarshal(r.Value, &text) == nil {
 		if data, err := base64.StdEncoding.DecodeString(text); err == nil {

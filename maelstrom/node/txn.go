@@ -7,32 +7,42 @@ import (
 	"strings"
 )
 
-func listAppendSpec() Spec { return newListAppendSpec(tables(atOnce)) }
-
-func newListAppendSpec(machine func(Start) tableMachine) Spec {
-	return loggedSpec("txn-list-append", "runs transactions on lists in the shared log of pay", []string{"txn"},
-		machine, understandTxn(doAppend))
+func listAppendSpec() Spec {
+	return Spec{
+		Name:     "txn-list-append",
+		Help:     "runs transactions on lists in the" + logHelp,
+		Requests: []string{"txn", "forward"},
+		New:      func(s Start) (Program, error) { return StartListAppend(s, NewTable()) },
+	}
 }
 
-func rwRegisterSpec() Spec { return newRWRegisterSpec(tables(atOnce)) }
+// StartListAppend returns a txn-list-append node. It fails if an argument is invalid.
+func StartListAppend(s Start, m TableMachine) (Program, error) {
+	return startLogged(s, m, translateTxn(DoAppend))
+}
 
-func newRWRegisterSpec(machine func(Start) tableMachine) Spec {
-	spec := loggedSpec("txn-rw-register", "runs transactions on registers in the shared log of pay", []string{"txn"},
-		machine, understandTxn(doWrite))
-	spec.Help += "; or, less strictly, with the gossip of chat: --profile available, --delay 100ms"
-	spec.Requests = append(spec.Requests, "gossip")
-	strict := spec.New
-	spec.New = func(s Start) (Program, error) {
-		profile, args := cutProfile(s.Args)
-		switch s.Args = args; profile {
-		case "strict":
-			return strict(s)
-		case "available":
-			return newAvailable(s)
-		}
-		return nil, fmt.Errorf("node: --profile %q: want strict or available", profile)
+func rwRegisterSpec() Spec {
+	return Spec{
+		Name: "txn-rw-register",
+		Help: "runs transactions on registers in the" + logHelp +
+			"; or, less strictly, with the gossip of chat: --profile available, --delay 100ms",
+		Requests: []string{"txn", "forward", "gossip"},
+		New:      func(s Start) (Program, error) { return StartRWRegister(s, NewTable()) },
 	}
-	return spec
+}
+
+// StartRWRegister returns a txn-rw-register node, which does not use m with --profile available.
+// It fails if an argument is invalid.
+func StartRWRegister(s Start, m TableMachine) (Program, error) {
+	profile, args := cutProfile(s.Args)
+	s.Args = args
+	switch profile {
+	case "strict":
+		return startLogged(s, m, translateTxn(DoWrite))
+	case "available":
+		return newAvailable(s)
+	}
+	return nil, fmt.Errorf("node: --profile %q: want strict or available", profile)
 }
 
 // cutProfile returns the value of --profile, and the other arguments.
@@ -51,41 +61,37 @@ func cutProfile(args []string) (profile string, others []string) {
 	return "strict", args
 }
 
-// understandTxn understands transactions whose writes are of one kind.
-func understandTxn(write string) understanding[transaction, outcome] {
-	return func(id callID, r request, data json.RawMessage) (q transaction, tell func(outcome) body, answer body) {
-		steps, answer := readTxn(r, data, write)
-		return transaction{id, steps}, func(o outcome) body { return txnAnswer(steps, o) }, answer
+// translateTxn returns the translator for transactions whose writes are of one kind.
+func translateTxn(write string) translator[Transaction, Outcome] {
+	return func(id CallID, r Request) (Transaction, func(Outcome) Body, Body) {
+		steps, errBody := readTxn(r, write)
+		return Transaction{id, steps}, func(o Outcome) Body { return txnAnswer(steps, o) }, errBody
 	}
 }
 
 // readTxn reads the steps of a client's transaction.
-func readTxn(r request, data json.RawMessage, write string) (steps []step, refusal body) {
+func readTxn(r Request, write string) (steps []Step, errBody Body) {
 	if r.Type != "txn" {
-		return nil, r.unsupported()
+		return nil, r.Unsupported()
 	}
 	var asked struct{ Txn [][]json.RawMessage }
-	data, err := canonical(data)
-	if err == nil {
-		err = json.Unmarshal(data, &asked)
-	}
-	if err != nil {
-		return nil, refuse(codeMalformedRequest, "txn: %v", err)
+	if errBody := r.decode(&asked); errBody != nil {
+		return nil, errBody
 	}
 	if asked.Txn == nil {
-		return nil, r.lacks("txn")
+		return nil, r.missing("txn")
 	}
 	for i, parts := range asked.Txn {
-		var s step
+		var s Step
 		if len(parts) == 3 && json.Unmarshal(parts[0], &s.Do) == nil {
 			s.Key = parts[1]
 		}
 		switch s.Do {
-		case doRead:
+		case DoRead:
 		case write:
 			s.Value = parts[2]
 		default:
-			return nil, refuse(codeMalformedRequest, "txn: micro-operation %d: want [%q, key, null] or [%q, key, value]", i, doRead, write)
+			return nil, ErrorBody(CodeMalformedRequest, "txn: micro-operation %d: want [%q, key, null] or [%q, key, value]", i, DoRead, write)
 		}
 		steps = append(steps, s)
 	}
@@ -93,16 +99,16 @@ func readTxn(r request, data json.RawMessage, write string) (steps []step, refus
 }
 
 // txnAnswer returns the transaction as it was asked for, with what its reads found.
-func txnAnswer(steps []step, o outcome) body {
+func txnAnswer(steps []Step, o Outcome) Body {
 	if o.Refused != 0 {
-		return refuse(o.Refused, "the transaction changed nothing")
+		return ErrorBody(o.Refused, "the transaction changed nothing")
 	}
 	done := make([][3]any, len(steps))
 	for i, s := range steps {
 		done[i] = [3]any{s.Do, s.Key, s.Value}
-		if s.Do == doRead {
+		if s.Do == DoRead {
 			done[i][2], o.Reads = o.Reads[0], o.Reads[1:]
 		}
 	}
-	return body{"type": "txn_ok", "txn": done}
+	return Body{"type": "txn_ok", "txn": done}
 }

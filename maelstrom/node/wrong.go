@@ -7,9 +7,49 @@ import (
 	"time"
 
 	"dongne/internal/gossip"
+	"dongne/maelstrom/raw"
 )
 
-// The pieces of which mutants are made: wrappers of right programs, and one that is too simple.
+// correct returns the correct program of a workload.
+func correct(workload string) Spec {
+	spec, _ := Find(workload)
+	return spec
+}
+
+// withMachine returns the workload's program, started with another state machine or configuration.
+func withMachine[M any](workload string, start func(Start, M) (Program, error), machine func(Start) M) Spec {
+	spec := correct(workload)
+	spec.New = func(s Start) (Program, error) { return start(s, machine(s)) }
+	return spec
+}
+
+// withStart changes what a program starts from.
+func withStart(spec Spec, change func(*Start)) Spec {
+	right := spec.New
+	spec.New = func(s Start) (Program, error) {
+		change(&s)
+		return right(s)
+	}
+	return spec
+}
+
+// withArgs puts arguments before those that a program is given.
+func withArgs(spec Spec, args ...string) Spec {
+	return withStart(spec, func(s *Start) { s.Args = slices.Concat(args, s.Args) })
+}
+
+// alone hides the other nodes from a program.
+func alone(s *Start) { s.Nodes = []string{s.ID} }
+
+// others returns the names of the other nodes.
+func others(s Start) []string {
+	return slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return name == s.ID })
+}
+
+// repeatFirst appends the first value again.
+func repeatFirst(values []json.RawMessage) []json.RawMessage {
+	return append(values, values[:min(1, len(values))]...)
+}
 
 // wrap returns the program with something around it.
 func wrap(spec Spec, with func(Program, Start) Program) Spec {
@@ -37,11 +77,11 @@ func (a altered) Ready(now time.Duration) Output {
 	return out
 }
 
-// replies yields the index and body of each message that is no gossip.
-func replies(out Output) iter.Seq2[int, body] {
-	return func(yield func(int, body) bool) {
-		for i, m := range out.Send {
-			if b, is := m.Body.(body); is && !yield(i, b) {
+// replies yields the body of each message that is no gossip.
+func replies(out Output) iter.Seq[Body] {
+	return func(yield func(Body) bool) {
+		for _, m := range out.Send {
+			if b, is := m.Body.(Body); is && !yield(b) {
 				return
 			}
 		}
@@ -49,12 +89,12 @@ func replies(out Output) iter.Seq2[int, body] {
 }
 
 // onReply changes a program's replies of one type, or leaves them out where change returns false. They are counted from 1.
-func onReply(spec Spec, kind string, change func(count int, reply body) bool) Spec {
+func onReply(spec Spec, kind string, change func(count int, reply Body) bool) Spec {
 	return wrap(spec, func(p Program, _ Start) Program {
 		count := 0
 		return altered{p, func(out *Output) {
 			out.Send = slices.DeleteFunc(out.Send, func(m Message) bool {
-				b, is := m.Body.(body)
+				b, is := m.Body.(Body)
 				if !is || b["type"] != kind {
 					return false
 				}
@@ -67,21 +107,17 @@ func onReply(spec Spec, kind string, change func(count int, reply body) bool) Sp
 
 // onRead changes what broadcast's reads show.
 func onRead(change func([]json.RawMessage) []json.RawMessage) Spec {
-	return onReply(broadcastSpec(), "read_ok", func(_ int, reply body) bool {
+	return onReply(correct("broadcast"), "read_ok", func(_ int, reply Body) bool {
 		reply["messages"] = change(slices.Clone(reply["messages"].([]json.RawMessage)))
 		return true
 	})
 }
 
-// withProfile returns broadcast with another profile, made from Fast.
-func withProfile(change func(*gossip.Profile)) Spec {
-	spec := broadcastSpec()
-	spec.New = func(s Start) (Program, error) {
-		profile := gossip.Fast
-		change(&profile)
-		return newBroadcast(s, profile, broadcastDialect)
-	}
-	return spec
+// withoutRepair returns a gossip profile whose anti-entropy never runs.
+func withoutRepair(Start) gossip.Profile {
+	profile := gossip.Fast
+	profile.Tick = time.Hour
+	return profile
 }
 
 // hasty keeps each value, or add, to itself for a while before the program gets it, but acknowledges or shows it at once.
@@ -89,7 +125,7 @@ type hasty struct {
 	Program
 	acknowledges, shows bool
 	held                []heldRequest
-	acks                []Message
+	acks                Outbox
 }
 
 type heldRequest struct {
@@ -101,15 +137,17 @@ type heldRequest struct {
 
 const hastyDelay = time.Second
 
+func acknowledgeEarly(p Program, _ Start) Program { return &hasty{Program: p, acknowledges: true} }
+
 // Receive implements Program.
 func (p *hasty) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, refusal := parseRequest(data)
-	if refusal != nil || r.Message == nil && r.Element == nil && r.Delta == nil {
+	r, errBody := ParseRequest(src, data)
+	if errBody != nil || r.Message == nil && r.Element == nil && r.Delta == nil {
 		p.Program.Receive(now, src, data)
 		return
 	}
 	if p.acknowledges {
-		p.acks = append(p.acks, r.reply(src, body{"type": r.Type + "_ok"})...)
+		p.acks.Reply(r, Body{"type": r.Type + "_ok"})
 		data = unanswered(data)
 	}
 	p.held = append(p.held, heldRequest{now + hastyDelay, src, slices.Clone(data), r.Message})
@@ -117,16 +155,9 @@ func (p *hasty) Receive(now time.Duration, src string, data json.RawMessage) {
 
 // unanswered returns a request that wants no answer.
 func unanswered(data json.RawMessage) json.RawMessage {
-	var members map[string]json.RawMessage
-	if err := json.Unmarshal(data, &members); err != nil {
-		panic("node: " + err.Error()) // it was read before
-	}
+	members := raw.Unmarshal[map[string]json.RawMessage](data)
 	delete(members, "msg_id")
-	silent, err := json.Marshal(members)
-	if err != nil {
-		panic("node: " + err.Error())
-	}
-	return silent
+	return raw.Marshal(members)
 }
 
 // Ready implements Program.
@@ -136,7 +167,7 @@ func (p *hasty) Ready(now time.Duration) Output {
 		p.held = p.held[1:]
 	}
 	out := p.Program.Ready(now)
-	for _, reply := range replies(out) {
+	for reply := range replies(out) {
 		if messages, is := reply["messages"].([]json.RawMessage); is && p.shows {
 			for _, h := range p.held {
 				messages = append(messages, h.value)
@@ -144,7 +175,7 @@ func (p *hasty) Ready(now time.Duration) Output {
 			reply["messages"] = messages
 		}
 	}
-	out.Send, p.acks = append(out.Send, p.acks...), nil
+	out.Send = append(out.Send, p.acks.Ready(now).Send...)
 	return out
 }
 
@@ -167,7 +198,7 @@ const lazyMoment = 300 * time.Millisecond
 
 // Receive implements Program.
 func (p *lazy) Receive(now time.Duration, src string, data json.RawMessage) {
-	if r, refusal := parseRequest(data); refusal == nil && r.Type == "broadcast" {
+	if r, errBody := ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
 		p.until = now + lazyMoment
 	}
 	p.Program.Receive(now, src, data)
@@ -177,7 +208,10 @@ func (p *lazy) Receive(now time.Duration, src string, data json.RawMessage) {
 func (p *lazy) Ready(now time.Duration) Output {
 	out := p.Program.Ready(now)
 	if now >= p.until {
-		out.Send = slices.DeleteFunc(out.Send, func(m Message) bool { _, is := m.Body.(gossipBody); return is })
+		out.Send = slices.DeleteFunc(out.Send, func(m Message) bool {
+			_, isReply := m.Body.(Body)
+			return !isReply
+		})
 	}
 	return out
 }
@@ -185,13 +219,13 @@ func (p *lazy) Ready(now time.Duration) Output {
 // naive is what one writes first: it tells its neighbours of each value that is new to it, so many times a quarter of a second apart
 // until they confirm. What it gave up telling, it never tells.
 type naive struct {
+	Outbox
 	id        string
 	neighbors []string
 	tries     int
 	known     map[string]bool // JSON
 	messages  []json.RawMessage
 	open      []telling
-	send      []Message
 	// deaf: the first value that another node tells after a silence is confirmed and forgotten.
 	deaf  bool
 	heard map[string]time.Duration // node → when it told something last
@@ -215,8 +249,7 @@ func naiveSpec(tries int, deaf bool) Spec {
 	return Spec{
 		Requests: []string{"topology", "broadcast", "read", "tell", "told"},
 		New: func(s Start) (Program, error) {
-			others := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return name == s.ID })
-			return &naive{id: s.ID, neighbors: others, tries: tries, known: map[string]bool{}, messages: []json.RawMessage{}, deaf: deaf,
+			return &naive{id: s.ID, neighbors: others(s), tries: tries, known: map[string]bool{}, messages: []json.RawMessage{}, deaf: deaf,
 				heard: map[string]time.Duration{}}, nil
 		},
 	}
@@ -224,36 +257,32 @@ func naiveSpec(tries int, deaf bool) Spec {
 
 // Receive implements Program.
 func (p *naive) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, answer := parseRequest(data)
-	if answer == nil {
-		answer = p.answer(now, src, r)
-	}
-	p.send = append(p.send, r.reply(src, answer)...)
+	p.Handle(now, src, data, p.handle)
 }
 
-func (p *naive) answer(now time.Duration, src string, r request) body {
+func (p *naive) handle(now time.Duration, r Request) Body {
 	switch r.Type {
 	case "topology":
 		p.neighbors = r.Topology[p.id]
-		return body{"type": "topology_ok"}
+		return Body{"type": "topology_ok"}
 	case "broadcast":
-		p.take(now, src, r.Message)
-		return body{"type": "broadcast_ok"}
+		p.take(now, r.Src, r.Message)
+		return Body{"type": "broadcast_ok"}
 	case "read":
-		return body{"type": "read_ok", "messages": slices.Clip(p.messages)}
+		return Body{"type": "read_ok", "messages": slices.Clip(p.messages)}
 	case "tell":
-		last, before := p.heard[src]
-		p.heard[src] = now
+		last, before := p.heard[r.Src]
+		p.heard[r.Src] = now
 		if awake := !before || now-last < naiveSilence; awake || !p.deaf {
-			p.take(now, src, r.Message)
+			p.take(now, r.Src, r.Message)
 		}
-		p.send = append(p.send, Message{src, body{"type": "told", "message": r.Message}})
+		p.Send(r.Src, Body{"type": "told", "message": r.Message})
 		return nil
 	case "told":
-		p.open = slices.DeleteFunc(p.open, func(t telling) bool { return t.to == src && string(t.value) == string(r.Message) })
+		p.open = slices.DeleteFunc(p.open, func(t telling) bool { return t.to == r.Src && string(t.value) == string(r.Message) })
 		return nil
 	}
-	return r.unsupported()
+	return r.Unsupported()
 }
 
 func (p *naive) take(now time.Duration, src string, value json.RawMessage) {
@@ -269,21 +298,16 @@ func (p *naive) take(now time.Duration, src string, value json.RawMessage) {
 	}
 }
 
-// Persisted implements Program.
-func (p *naive) Persisted(time.Duration, int) {}
-
 // Ready implements Program.
 func (p *naive) Ready(now time.Duration) Output {
-	out := Output{Send: p.send}
-	p.send = nil
 	for i := range p.open {
 		if t := &p.open[i]; t.next <= now {
-			out.Send = append(out.Send, Message{t.to, body{"type": "tell", "message": t.value}})
+			p.Send(t.to, Body{"type": "tell", "message": t.value})
 			t.left, t.next = t.left-1, now+naivePause
 		}
 	}
 	p.open = slices.DeleteFunc(p.open, func(t telling) bool { return t.left == 0 })
-	return out
+	return p.Outbox.Ready(now)
 }
 
 // Wake implements Program.

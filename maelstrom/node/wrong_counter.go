@@ -4,6 +4,9 @@ import (
 	"encoding/json"
 	"strconv"
 	"time"
+
+	"dongne/internal/sharedlog"
+	"dongne/maelstrom/raw"
 )
 
 // casCounter is what one writes first over a store: the sum is one key. An add reads it and tries to set what it then must
@@ -11,13 +14,13 @@ import (
 // what the others have written. It is right: a cas that is not answered is given up, with the client's add, because
 // nobody knows whether it happened. The mistakes are what makes mutants of it.
 type casCounter struct {
+	Outbox
 	mistakes
 	id    string
-	ids   *ids
+	ids   *IDs
 	tasks []*casTask // one after the other
 	asked int64      // msg_id of the request that the first one waits for
 	due   time.Duration
-	send  []Message
 }
 
 type mistakes struct {
@@ -31,10 +34,12 @@ type mistakes struct {
 // narrowBits is few, as a run of the workload does not add up to more than 32 bits.
 const narrowBits = 6
 
+// casTimeout is how long a casCounter waits for the store.
+const casTimeout = time.Second
+
 // casTask is a client's request.
 type casTask struct {
-	src   string
-	r     request
+	r     Request
 	delta int64
 	step  casStep
 	sum   int64 // that was read
@@ -51,40 +56,44 @@ const (
 
 func casCounterSpec(m mistakes) Spec {
 	return Spec{Requests: []string{"add", "read"}, New: func(s Start) (Program, error) {
-		return &casCounter{mistakes: m, id: s.ID, ids: newIDs(s.Incarnation)}, nil
+		return &casCounter{mistakes: m, id: s.ID, ids: NewIDs(s.Incarnation)}, nil
 	}}
 }
 
 // Receive implements Program.
 func (p *casCounter) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, refusal := parseRequest(data)
-	if refusal == nil && r.InReplyTo != nil {
+	p.Handle(now, src, data, p.handle)
+}
+
+func (p *casCounter) handle(now time.Duration, r Request) Body {
+	t := &casTask{r: r}
+	switch {
+	case r.InReplyTo != nil:
 		if len(p.tasks) > 0 && *r.InReplyTo == p.asked {
 			p.next(now, r)
 		}
-		return
-	}
-	t := &casTask{src: src, r: r}
-	switch {
-	case refusal != nil:
+		return nil
 	case r.Type == "read" && p.stale:
 		t.step = stepShow
 	case r.Type == "read":
+		t.step = stepMark
 	case r.Type == "add":
-		t.step = stepRead
-		if t.delta, refusal = addend(r); refusal == nil && p.grows && t.delta < 0 {
-			refusal = body{"type": "add_ok"}
+		delta, errBody := ParseDelta(r)
+		if errBody != nil {
+			return errBody
 		}
+		if p.grows && delta < 0 {
+			return Body{"type": "add_ok"}
+		}
+		t.step, t.delta = stepRead, delta
 	default:
-		refusal = r.unsupported()
+		return r.Unsupported()
 	}
-	if refusal != nil {
-		p.send = append(p.send, r.reply(src, refusal)...)
-		return
-	}
-	if p.tasks = append(p.tasks, t); len(p.tasks) == 1 {
+	p.tasks = append(p.tasks, t)
+	if len(p.tasks) == 1 {
 		p.ask(now)
 	}
+	return nil
 }
 
 // ask asks the store for what the first task needs.
@@ -93,8 +102,8 @@ func (p *casCounter) ask(now time.Duration) {
 		return
 	}
 	t := p.tasks[0]
-	p.asked, p.due = p.ids.next(), now+storeTimeout
-	b := body{"type": "read", "key": "sum", "msg_id": p.asked}
+	p.asked, p.due = p.ids.Next(), now+casTimeout
+	b := Body{"type": "read", "key": "sum", "msg_id": p.asked}
 	sum := t.sum + t.delta
 	if p.narrow {
 		sum = sum << (64 - narrowBits) >> (64 - narrowBits)
@@ -107,18 +116,18 @@ func (p *casCounter) ask(now time.Duration) {
 	case t.step == stepSet:
 		b["type"], b["from"], b["to"], b["create_if_not_exists"] = "cas", t.sum, sum, true
 	}
-	p.send = append(p.send, Message{"seq-kv", b})
+	p.Send("seq-kv", b)
 }
 
 // next goes on with the store's answer.
-func (p *casCounter) next(now time.Duration, answer reply) {
+func (p *casCounter) next(now time.Duration, answer Request) {
 	t := p.tasks[0]
 	t.sum, _ = strconv.ParseInt(string(answer.Value), 10, 64) // 0 while there is none
 	switch {
 	case t.step == stepShow:
-		p.end(body{"type": "read_ok", "value": t.sum})
+		p.end(Body{"type": "read_ok", "value": t.sum})
 	case t.step == stepSet && answer.Type != "error":
-		p.end(body{"type": "add_ok"})
+		p.end(Body{"type": "add_ok"})
 	case t.step == stepSet: // somebody was faster
 		t.step = stepRead
 	default:
@@ -128,13 +137,10 @@ func (p *casCounter) next(now time.Duration, answer reply) {
 }
 
 // end ends the first task.
-func (p *casCounter) end(answer body) {
-	p.send = append(p.send, p.tasks[0].r.reply(p.tasks[0].src, answer)...)
+func (p *casCounter) end(answer Body) {
+	p.Reply(p.tasks[0].r, answer)
 	p.tasks = p.tasks[1:]
 }
-
-// Persisted implements Program.
-func (p *casCounter) Persisted(time.Duration, int) {}
 
 // Ready implements Program.
 func (p *casCounter) Ready(now time.Duration) Output {
@@ -148,9 +154,7 @@ func (p *casCounter) Ready(now time.Duration) Output {
 		}
 		p.ask(now)
 	}
-	out := Output{Send: p.send}
-	p.send = nil
-	return out
+	return p.Outbox.Ready(now)
 }
 
 // Wake implements Program.
@@ -159,4 +163,21 @@ func (p *casCounter) Wake() time.Duration {
 		return -1
 	}
 	return p.due
+}
+
+// recounting is a counter that gives every add a new id, so it applies a repeated add twice.
+type recounting struct {
+	Counter
+	adds int64
+}
+
+// Apply implements sharedlog.Machine.
+func (m *recounting) Apply(b *sharedlog.Batch) []CounterResult {
+	renamed := &sharedlog.Batch{Slot: b.Slot}
+	for _, command := range b.Commands {
+		m.adds++
+		add := CounterRequest{Number: m.adds, Delta: raw.Unmarshal[CounterRequest](command.Data).Delta}
+		renamed.Commands = append(renamed.Commands, sharedlog.Command{Data: raw.Marshal(add)})
+	}
+	return m.Counter.Apply(renamed)
 }

@@ -5,17 +5,15 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"dongne/internal/sharedlog"
 )
 
 // forked shows to every other transaction that only reads even keys as they are and odd ones as they were, and to the rest the
 // other way round. Who writes may not touch both kinds. So each sees a possible past, but they do not agree on what came first.
 func forked() running {
-	run, before, taken := atOnce(), map[string]json.RawMessage{}, int64(0)
-	return func(t *table, at sharedlog.Position, q transaction) outcome {
-		if q.readsOnly() {
-			o, _ := carryOut(q.Steps, func(key string) json.RawMessage {
+	before, taken := map[string]json.RawMessage{}, int64(0)
+	return func(t *flawed, now int64, q Transaction) Outcome {
+		if q.ReadsOnly() {
+			o, _ := Execute(q.Steps, func(key string) json.RawMessage {
 				if parity([]byte(key)) == byte(q.ID.Number%2) {
 					return before[key]
 				}
@@ -23,13 +21,13 @@ func forked() running {
 			})
 			return o
 		}
-		if at.Time >= taken+forkedFor {
-			before, taken = maps.Clone(t.values), at.Time
+		if now >= taken+forkedFor {
+			before, taken = maps.Clone(t.values), now
 		}
-		if slices.ContainsFunc(q.Steps, func(s step) bool { return parity(s.Key) != parity(q.Steps[0].Key) }) {
-			return outcome{Refused: codeTxnConflict}
+		if slices.ContainsFunc(q.Steps, func(s Step) bool { return parity(s.Key) != parity(q.Steps[0].Key) }) {
+			return Outcome{Refused: CodeTxnConflict}
 		}
-		return run(t, at, q)
+		return runAtomically(t, now, q)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 
 func gSetMutants() []Mutant {
 	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
-		return Mutant{name, "g-set", wrong, nemesis, rule, spec, gSetSpec()}
+		return Mutant{name, "g-set", wrong, nemesis, rule, spec, correct("g-set")}
 	}
 	joined := func(name, wrong, nemesis, rule string, m joiningMistakes) Mutant {
 		return Mutant{name, "g-set", wrong, nemesis, rule, joiningSpec(m), joiningSpec(joiningMistakes{})}
@@ -17,12 +17,11 @@ func gSetMutants() []Mutant {
 		joined("g-set-replaces", "takes the set of another node instead of its own, not both together", "", "lost", joiningMistakes{replaces: true}),
 		joined("g-set-once", "tells the others of an element once, and never again", "partition", "missing-final", joiningMistakes{once: true}),
 		mutant("g-set-hasty", "acknowledges a second before it stores", "kill", "lost",
-			wrap(gSetSpec(), func(p Program, _ Start) Program { return &hasty{Program: p, acknowledges: true} })),
+			wrap(correct("g-set"), acknowledgeEarly)),
 		mutant("g-set-refuses-late", "answers every seventh add with an error, and has added", "", "refused",
-			abortedLate(gSetSpec(), "add_ok", codeUnavailable)),
-		mutant("g-set-twice", "shows its first element twice", "", "duplicate", onReply(gSetSpec(), "read_ok", func(_ int, reply body) bool {
-			elements := reply["value"].([]json.RawMessage)
-			reply["value"] = append(elements, elements[:min(1, len(elements))]...)
+			abortedLate(correct("g-set"), "add_ok", CodeUnavailable)),
+		mutant("g-set-twice", "shows its first element twice", "", "duplicate", onReply(correct("g-set"), "read_ok", func(_ int, reply Body) bool {
+			reply["value"] = repeatFirst(reply["value"].([]json.RawMessage))
 			return true
 		})),
 	}
@@ -31,12 +30,12 @@ func gSetMutants() []Mutant {
 // joining is a set as one learns it: each node tells the others all that it has, again and again, and adds what it is told. It
 // has no disk.
 type joining struct {
+	Outbox
 	joiningMistakes
 	others   []string
 	elements []json.RawMessage
 	told     int // of elements; of those that are told once
 	tells    time.Duration
-	send     []Message
 }
 
 type joiningMistakes struct {
@@ -50,32 +49,27 @@ func joiningSpec(m joiningMistakes) Spec {
 	return Spec{
 		Requests: []string{"add", "read", "join"},
 		New: func(s Start) (Program, error) {
-			others := slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return name == s.ID })
-			return &joining{joiningMistakes: m, others: others, elements: []json.RawMessage{}}, nil
+			return &joining{joiningMistakes: m, others: others(s), elements: []json.RawMessage{}}, nil
 		},
 	}
 }
 
 // Receive implements Program.
-func (p *joining) Receive(_ time.Duration, src string, data json.RawMessage) {
-	r, answer := parseRequest(data)
-	if answer == nil {
-		answer = p.answer(r)
-	}
-	p.send = append(p.send, r.reply(src, answer)...)
+func (p *joining) Receive(now time.Duration, src string, data json.RawMessage) {
+	p.Handle(now, src, data, p.handle)
 }
 
-func (p *joining) answer(r request) body {
+func (p *joining) handle(_ time.Duration, r Request) Body {
 	switch r.Type {
 	case "add":
 		p.join(r.Element)
-		return body{"type": "add_ok"}
+		return Body{"type": "add_ok"}
 	case "read":
-		return body{"type": "read_ok", "value": slices.Clip(p.elements)}
+		return Body{"type": "read_ok", "value": slices.Clip(p.elements)}
 	case "join":
 		var elements []json.RawMessage
 		if err := json.Unmarshal(r.Message, &elements); err != nil {
-			return refuse(codeMalformedRequest, "join: %v", err)
+			return ErrorBody(CodeMalformedRequest, "join: %v", err)
 		}
 		if p.replaces {
 			p.elements = elements
@@ -83,7 +77,7 @@ func (p *joining) answer(r request) body {
 		p.join(elements...)
 		return nil
 	}
-	return r.unsupported()
+	return r.Unsupported()
 }
 
 func (p *joining) join(elements ...json.RawMessage) {
@@ -94,13 +88,10 @@ func (p *joining) join(elements ...json.RawMessage) {
 	}
 }
 
-// Persisted implements Program.
-func (p *joining) Persisted(time.Duration, int) {}
-
 // Ready implements Program.
 func (p *joining) Ready(now time.Duration) Output {
 	if p.tells == 0 {
-		p.tells = now + startDelay
+		p.tells = now + time.Second // the other nodes may still be starting
 	}
 	if now >= p.tells {
 		p.tells = now + joiningPause
@@ -109,12 +100,10 @@ func (p *joining) Ready(now time.Duration) Output {
 			p.told = len(p.elements)
 		}
 		for _, to := range p.others {
-			p.send = append(p.send, Message{to, body{"type": "join", "message": news}})
+			p.Send(to, Body{"type": "join", "message": news})
 		}
 	}
-	out := Output{Send: p.send}
-	p.send = nil
-	return out
+	return p.Outbox.Ready(now)
 }
 
 // Wake implements Program.

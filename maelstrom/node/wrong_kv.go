@@ -8,21 +8,84 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/raw"
 )
 
-// What mutants of lin-kv and of the transactions are made of: ways to run transactions that each break one promise, and a
-// program that is too simple.
+// A flawed is a table that leaves it to a function how a transaction runs.
+type flawed struct {
+	Table   // only encodes commands
+	values  map[string]json.RawMessage
+	applied Recent[CallID, Outcome]
+	run     running
+}
+
+// A running runs a transaction on a table at a time of the log. It must not change the table if the
+// transaction is read-only.
+type running = func(t *flawed, now int64, q Transaction) Outcome
+
+func newFlawed(run running) *flawed { return &flawed{values: map[string]json.RawMessage{}, run: run} }
+
+// tables returns a function that creates a table for each start of a node.
+func tables(run func() running) func(Start) TableMachine {
+	return func(Start) TableMachine { return newFlawed(run()) }
+}
+
+func (t *flawed) get(key string) json.RawMessage { return t.values[key] }
+
+// runAtomically is the correct way to run a transaction.
+func runAtomically(t *flawed, _ int64, q Transaction) Outcome {
+	o, written := Execute(q.Steps, t.get)
+	maps.Copy(t.values, written)
+	return o
+}
+
+// Prepare implements sharedlog.Machine.
+func (t *flawed) Prepare(at sharedlog.Position, requests []Transaction) []TablePrepared {
+	prepared := t.Table.Prepare(at, requests)
+	for i, q := range requests {
+		if q.ReadsOnly() {
+			prepared[i].Result = t.run(t, at.Time, q)
+		}
+	}
+	return prepared
+}
+
+// Apply implements sharedlog.Machine.
+func (t *flawed) Apply(b *sharedlog.Batch) (outcomes []Outcome) {
+	for _, q := range transactions(b) {
+		o, known := t.applied.Get(q.ID)
+		if !known {
+			o = t.run(t, b.Time, q)
+			t.applied.Add(q.ID, o)
+		}
+		outcomes = append(outcomes, o)
+	}
+	return outcomes
+}
+
+func transactions(b *sharedlog.Batch) (all []Transaction) {
+	for _, command := range b.Commands {
+		all = append(all, raw.Unmarshal[Transaction](command.Data))
+	}
+	return all
+}
+
+// only returns a transaction with the reads of q, or with its writes.
+func only(q Transaction, reads bool) Transaction {
+	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s Step) bool { return (s.Do == DoRead) != reads })
+	return q
+}
 
 // oldReads shows to who only reads what there was before the last write, if that is not old: of the first key alone, or of all.
 func oldReads(first bool) func() running {
 	return func() running {
-		run, before, last := atOnce(), map[string]json.RawMessage{}, int64(0)
-		return func(t *table, at sharedlog.Position, q transaction) outcome {
+		before, last := map[string]json.RawMessage{}, int64(0)
+		return func(t *flawed, now int64, q Transaction) Outcome {
 			switch {
-			case !q.readsOnly():
-				before, last = maps.Clone(t.values), at.Time
-			case at.Time < last+rememberingFor:
-				o, _ := carryOut(q.Steps, func(key string) json.RawMessage {
+			case !q.ReadsOnly():
+				before, last = maps.Clone(t.values), now
+			case now < last+rememberingFor:
+				o, _ := Execute(q.Steps, func(key string) json.RawMessage {
 					if first && key != string(q.Steps[0].Key) {
 						return t.get(key)
 					}
@@ -30,22 +93,21 @@ func oldReads(first bool) func() running {
 				})
 				return o
 			}
-			return run(t, at, q)
+			return runAtomically(t, now, q)
 		}
 	}
 }
 
 // blindCAS sets what is there, whatever it is.
 func blindCAS() running {
-	run := atOnce()
-	return func(t *table, at sharedlog.Position, q transaction) outcome {
+	return func(t *flawed, now int64, q Transaction) Outcome {
 		q.Steps = slices.Clone(q.Steps)
 		for i := range q.Steps {
-			if q.Steps[i].Do == doCAS {
-				q.Steps[i].Do = doWrite
+			if q.Steps[i].Do == DoCAS {
+				q.Steps[i].Do = DoWrite
 			}
 		}
-		return run(t, at, q)
+		return runAtomically(t, now, q)
 	}
 }
 
@@ -53,21 +115,21 @@ func blindCAS() running {
 // write would overwrite one that they have not seen: that is snapshot isolation.
 func fromSnapshot(careful bool) func() running {
 	return func() running {
-		run, snapshot, taken := atOnce(), map[string]json.RawMessage{}, int64(0)
-		return func(t *table, at sharedlog.Position, q transaction) outcome {
-			if q.readsOnly() {
-				return run(t, at, q)
+		snapshot, taken := map[string]json.RawMessage{}, int64(0)
+		return func(t *flawed, now int64, q Transaction) Outcome {
+			if q.ReadsOnly() {
+				return runAtomically(t, now, q)
 			}
-			if at.Time >= taken+snapshotFor {
-				snapshot, taken = maps.Clone(t.values), at.Time
+			if now >= taken+snapshotFor {
+				snapshot, taken = maps.Clone(t.values), now
 			}
-			o, written := carryOut(q.Steps, func(key string) json.RawMessage { return snapshot[key] })
+			o, written := Execute(q.Steps, func(key string) json.RawMessage { return snapshot[key] })
 			for key := range written {
 				if careful && !bytes.Equal(snapshot[key], t.values[key]) {
-					return outcome{Refused: codeTxnConflict}
+					return Outcome{Refused: CodeTxnConflict}
 				}
 			}
-			run(t, at, q)
+			runAtomically(t, now, q)
 			return o
 		}
 	}
@@ -79,82 +141,70 @@ const snapshotFor = int64(300 * time.Millisecond)
 func inParts(same bool) func() running {
 	type part struct {
 		due int64
-		q   transaction
+		q   Transaction
 	}
 	return func() running {
 		var later []part
-		run := atOnce()
-		return func(t *table, at sharedlog.Position, q transaction) outcome {
-			if q.readsOnly() {
-				return run(t, at, q)
+		return func(t *flawed, now int64, q Transaction) Outcome {
+			if q.ReadsOnly() {
+				return runAtomically(t, now, q)
 			}
-			for len(later) > 0 && later[0].due <= at.Time {
-				run(t, at, later[0].q)
+			for len(later) > 0 && later[0].due <= now {
+				runAtomically(t, now, later[0].q)
 				later = later[1:]
 			}
 			first, last := q, q
 			first.Steps, last.Steps = q.Steps[:len(q.Steps)-1], q.Steps[len(q.Steps)-1:]
-			if last.readsOnly() || first.readsOnly() || writes(first.Steps, last.Steps[0].Key) != same || !same && q.ID.Number%2 == 0 {
-				return run(t, at, q)
+			if last.ReadsOnly() || first.ReadsOnly() || writes(first.Steps, last.Steps[0].Key) != same || !same && q.ID.Number%2 == 0 {
+				return runAtomically(t, now, q)
 			}
-			later = append(later, part{at.Time + snapshotFor, last})
-			return run(t, at, first)
+			later = append(later, part{now + snapshotFor, last})
+			return runAtomically(t, now, first)
 		}
 	}
 }
 
 // blindToItself lets a transaction read what there was before it, whatever it has written.
 func blindToItself() running {
-	run := atOnce()
-	return func(t *table, at sharedlog.Position, q transaction) outcome {
-		reads := transaction{Steps: slices.DeleteFunc(slices.Clone(q.Steps), func(s step) bool { return s.Do != doRead })}
-		o := run(t, at, reads)
-		run(t, at, q)
+	return func(t *flawed, now int64, q Transaction) Outcome {
+		o := runAtomically(t, now, only(q, true))
+		runAtomically(t, now, q)
 		return o
 	}
 }
 
 // writesFirst lets a transaction write before it reads.
 func writesFirst() running {
-	run := atOnce()
-	return func(t *table, at sharedlog.Position, q transaction) outcome {
-		writes, reads := q, q
-		reads.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s step) bool { return s.Do != doRead })
-		writes.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s step) bool { return s.Do == doRead })
-		run(t, at, writes)
-		return run(t, at, reads)
+	return func(t *flawed, now int64, q Transaction) Outcome {
+		runAtomically(t, now, only(q, false))
+		return runAtomically(t, now, only(q, true))
 	}
 }
 
 // amnesiac knows no transaction again.
-type amnesiac struct{ *table }
+type amnesiac struct{ *flawed }
 
 // Apply implements sharedlog.Machine.
-func (m amnesiac) Apply(b *sharedlog.Batch) []outcome {
-	clear(m.known)
-	return m.table.Apply(b)
+func (m amnesiac) Apply(b *sharedlog.Batch) []Outcome {
+	m.applied = Recent[CallID, Outcome]{}
+	return m.flawed.Apply(b)
 }
 
 // peeking shows to transactions that share a slot what the others write to registers: to those that it does not write itself,
 // or, before it does, to these.
 type peeking struct {
-	*table
+	*Table
 	own bool
 }
 
 // Apply implements sharedlog.Machine.
-func (m peeking) Apply(b *sharedlog.Batch) []outcome {
-	outcomes := m.table.Apply(b)
-	together := make([]transaction, len(b.Commands))
-	for i, command := range b.Commands {
-		if err := json.Unmarshal(command.Data, &together[i]); err != nil {
-			panic("node: " + err.Error()) // the table took it
-		}
-	}
+func (m peeking) Apply(b *sharedlog.Batch) []Outcome {
+	outcomes := m.Table.Apply(b)
+	together := transactions(b)
 	for i, q := range together {
 		reads := 0
 		for k, s := range q.Steps {
-			if s.Do != doRead {
+			if s.Do != DoRead {
 				continue
 			}
 			if value := writtenBeside(together, i, s.Key); value != nil && !writes(q.Steps[:k], s.Key) && writes(q.Steps, s.Key) == m.own {
@@ -167,16 +217,13 @@ func (m peeking) Apply(b *sharedlog.Batch) []outcome {
 }
 
 // interleaved does the steps of transactions that share a slot in turns, each on what the others have left: it isolates nothing.
-type interleaved struct{ *table }
+type interleaved struct{ *flawed }
 
 // Apply implements sharedlog.Machine.
-func (m interleaved) Apply(b *sharedlog.Batch) []outcome {
-	outcomes, together := make([]outcome, len(b.Commands)), make([]transaction, len(b.Commands))
-	for i, command := range b.Commands {
-		if err := json.Unmarshal(command.Data, &together[i]); err != nil {
-			panic("node: " + err.Error()) // a table wrote it
-		}
-		if o, known := m.known[together[i].ID]; known {
+func (m interleaved) Apply(b *sharedlog.Batch) []Outcome {
+	outcomes, together := make([]Outcome, len(b.Commands)), transactions(b)
+	for i, q := range together {
+		if o, known := m.applied.Get(q.ID); known {
 			outcomes[i], together[i].Steps = o, nil
 		}
 	}
@@ -184,22 +231,22 @@ func (m interleaved) Apply(b *sharedlog.Batch) []outcome {
 		left = false
 		for i := range together {
 			if q := &together[i]; len(q.Steps) > 0 {
-				o := m.run(m.table, sharedlog.Position{Slot: b.Slot, Time: b.Time}, transaction{Steps: q.Steps[:1]})
+				o := m.run(m.flawed, b.Time, Transaction{Steps: q.Steps[:1]})
 				outcomes[i].Reads, q.Steps, left = append(outcomes[i].Reads, o.Reads...), q.Steps[1:], true
 			}
 		}
 	}
 	for i, q := range together {
-		m.remember(q.ID, outcomes[i])
+		m.applied.Add(q.ID, outcomes[i])
 	}
 	return outcomes
 }
 
 // writtenBeside returns the last value that another than the transaction of that index writes to a key, nil for none.
-func writtenBeside(together []transaction, index int, key json.RawMessage) (value json.RawMessage) {
+func writtenBeside(together []Transaction, index int, key json.RawMessage) (value json.RawMessage) {
 	for i, q := range together {
 		for _, s := range q.Steps {
-			if i != index && s.Do != doRead && bytes.Equal(s.Key, key) {
+			if i != index && s.Do != DoRead && bytes.Equal(s.Key, key) {
 				value = s.Value
 			}
 		}
@@ -207,67 +254,40 @@ func writtenBeside(together []transaction, index int, key json.RawMessage) (valu
 	return value
 }
 
-func writes(steps []step, key json.RawMessage) bool {
-	return slices.ContainsFunc(steps, func(s step) bool { return s.Do != doRead && bytes.Equal(s.Key, key) })
-}
-
-// withArgs puts arguments before those that a program is given.
-func withArgs(spec Spec, args ...string) Spec {
-	right := spec.New
-	spec.New = func(s Start) (Program, error) {
-		s.Args = slices.Concat(args, s.Args)
-		return right(s)
-	}
-	return spec
+func writes(steps []Step, key json.RawMessage) bool {
+	return slices.ContainsFunc(steps, func(s Step) bool { return s.Do != DoRead && bytes.Equal(s.Key, key) })
 }
 
 // proxy hands every request to a service, and the answer back: that is what one writes first, and as good as the service.
 type proxy struct {
+	Outbox
 	store string
-	ids   *ids
-	open  map[int64]proxied // by the msg_id that the service sees
-	send  []Message
-}
-
-type proxied struct {
-	src string
-	r   request
+	ids   *IDs
+	open  map[int64]Request // by the msg_id that the service sees
 }
 
 func proxySpec(store string) Spec {
 	return Spec{Requests: []string{"read", "write", "cas"}, New: func(s Start) (Program, error) {
-		return &proxy{store: store, ids: newIDs(s.Incarnation), open: map[int64]proxied{}}, nil
+		return &proxy{store: store, ids: NewIDs(s.Incarnation), open: map[int64]Request{}}, nil
 	}}
 }
 
 // Receive implements Program.
 func (p *proxy) Receive(_ time.Duration, src string, data json.RawMessage) {
-	r, refusal := parseRequest(data)
-	var b body
-	if refusal != nil || json.Unmarshal(data, &b) != nil {
+	r, errBody := ParseRequest(src, data)
+	var b Body
+	if errBody != nil || json.Unmarshal(data, &b) != nil {
 		return
 	}
 	if r.InReplyTo != nil {
 		asked, known := p.open[*r.InReplyTo]
-		if delete(p.open, *r.InReplyTo); known {
-			p.send = append(p.send, asked.r.reply(asked.src, b)...)
+		delete(p.open, *r.InReplyTo)
+		if known {
+			p.Reply(asked, b)
 		}
 		return
 	}
-	id := p.ids.next()
-	p.open[id], b["msg_id"] = proxied{src, r}, id
-	p.send = append(p.send, Message{p.store, b})
+	id := p.ids.Next()
+	p.open[id], b["msg_id"] = r, id
+	p.Send(p.store, b)
 }
-
-// Persisted implements Program.
-func (p *proxy) Persisted(time.Duration, int) {}
-
-// Ready implements Program.
-func (p *proxy) Ready(time.Duration) Output {
-	out := Output{Send: p.send}
-	p.send = nil
-	return out
-}
-
-// Wake implements Program.
-func (p *proxy) Wake() time.Duration { return -1 }

@@ -40,13 +40,30 @@ func Append(b []byte, value any) []byte {
 			return appendObject(b, v)
 		}
 	}
+	return append(b, Marshal(value)...)
+}
+
+// Marshal is json.Marshal for values that always encode: it panics instead of returning an error.
+// It returns a json.RawMessage that is already compact without copying it.
+func Marshal[T any](value T) json.RawMessage {
+	if text, ok := any(value).(json.RawMessage); ok && text != nil && IsCompact(text) {
+		return text
+	}
 	text, err := json.Marshal(value)
 	if err != nil {
 		panic("raw: " + err.Error())
 	}
-	return append(b, text...)
+	return text
 }
 
+// Unmarshal is json.Unmarshal for text that the caller wrote or validated: it panics instead of
+// returning an error.
+func Unmarshal[T any](text []byte) (value T) {
+	if err := json.Unmarshal(text, &value); err != nil {
+		panic("raw: " + err.Error())
+	}
+	return value
+}
 func appendArray(b []byte, elements []json.RawMessage) []byte {
 	b = append(b, '[')
 	for i, element := range elements {

@@ -1,26 +1,56 @@
 package simulate
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/testsize"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/workload"
-
-	"github.com/google/go-cmp/cmp"
 )
 
+// schedule is a run of five nodes, 10 ms apart and with two clients each, that does about 200
+// operations in 10 s.
 func schedule(name string, seed uint64, kinds ...string) Schedule {
-	nodes := []string{"n0", "n1", "n2", "n3", "n4"}
+	return scheduleOf(name, 5, seed, kinds...)
+}
+
+func scheduleOf(name string, count int, seed uint64, kinds ...string) Schedule {
+	var nodes []string
+	for i := range count {
+		nodes = append(nodes, fmt.Sprint("n", i))
+	}
 	topology, _ := workload.Topology("grid", nodes)
-	return Schedule{Workload: name, Nodes: nodes, Options: workload.Options{Topology: topology, Nodes: 5, Concurrency: 10, Rate: 20}, Seed: seed,
-		Concurrency: 10, Rate: 20, TimeLimit: 10 * time.Second, Timeout: 5 * time.Second, Recovery: 10 * time.Second, Kinds: kinds,
-		Interval: 2 * time.Second, Latency: 10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond}
+	return Schedule{Workload: name, Nodes: nodes, Seed: seed, Kinds: kinds, Concurrency: 2 * count, Rate: 20,
+		Options:   workload.Options{Topology: topology, Nodes: count, Concurrency: 2 * count, Rate: 20},
+		TimeLimit: 10 * time.Second, Timeout: 5 * time.Second, Recovery: 10 * time.Second, Interval: 2 * time.Second,
+		Latency: 10 * time.Millisecond, Spread: network.Exponential, Disk: 500 * time.Microsecond}
+}
+
+// play runs and judges a schedule with the program that it names.
+func play(t testing.TB, s Schedule) Outcome {
+	t.Helper()
+	spec, err := s.Spec()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return playWith(t, s, spec)
+}
+
+func playWith(t testing.TB, s Schedule, spec node.Spec) Outcome {
+	t.Helper()
+	outcome, err := s.Play(spec)
+	if err != nil {
+		t.Fatalf("seed %d: %v", s.Seed, err)
+	}
+	return outcome
 }
 
 // What a run did, given to it as a script, is the same run, event by event.
