@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"dongne/maelstrom/check"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 )
 
@@ -34,7 +35,7 @@ const missedMost = 0.05
 type contest struct {
 	workload, nemesis string
 	twin              node.Spec
-	mutants           []node.Mutant
+	mutants           []mutant.Mutant
 
 	mu      sync.Mutex
 	tallies []tally  // by mutant
@@ -101,7 +102,7 @@ func mutantsCommand(ctx context.Context, w world) (int, error) {
 // contests returns the mutants that are meant by the names, those together that have the same twin in the same runs.
 func contests(names []string) (all []*contest, err error) {
 	var known []string
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		known = append(known, m.Name, m.Workload)
 	}
 	for _, name := range names {
@@ -109,7 +110,7 @@ func contests(names []string) (all []*contest, err error) {
 			return nil, badArgument("there is no mutant %q, nor a workload that has any: %s", name, instead(name, known))
 		}
 	}
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		if len(names) > 0 && !slices.Contains(names, m.Name) && !slices.Contains(names, m.Workload) {
 			continue
 		}

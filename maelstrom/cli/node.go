@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dongne/internal/sim"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/node/stdio"
 )
@@ -42,8 +43,8 @@ func runNode(_ context.Context, w world) (int, error) {
 		known = append(known, s.Name)
 	}
 	if name == "mutant" && len(args) > 0 {
-		var m node.Mutant
-		m, ok = node.FindMutant(args[0])
+		var m mutant.Mutant
+		m, ok = mutant.Find(args[0])
 		spec, name, args, known = m.Spec, args[0], args[1:], mutantNames()
 	}
 	if !ok {
@@ -79,7 +80,7 @@ func replayNodes(out io.Writer, files []string) (int, error) {
 }
 
 func mutantNames() (names []string) {
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		names = append(names, m.Name)
 	}
 	return names
@@ -98,14 +99,14 @@ func listNodes(out io.Writer) {
 		fmt.Fprintf(out, "  %-24s %s\n", s.Name, s.Help)
 	}
 	fmt.Fprintln(out, "\nMutants are wrong on purpose, so that a harness can show that it finds it:")
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		fmt.Fprintf(out, "  %-24s %s: %s\n", m.Name, m.Workload, m.Wrong)
 	}
 }
 
 // findProgram returns the correct program or the mutant with the given name.
 func findProgram(name string) (node.Spec, bool) {
-	if m, ok := node.FindMutant(name); ok {
+	if m, ok := mutant.Find(name); ok {
 		return m.Spec, true
 	}
 	return node.Find(name)

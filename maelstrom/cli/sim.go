@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/report"
 	"dongne/maelstrom/shrink"
@@ -66,7 +67,7 @@ func readSimulation(w world) (*simulation, error) {
 	set.BoolVar(&s.swarm, "swarm", true, "let each seed leave out some kinds of faults, and draw how often the others come")
 	set.BoolVar(&s.shrink, "shrink", false, "reduce what fails to the fewest faults and operations, and write a Go test of it")
 	set.StringVar(&s.file, "schedule", "", "run the schedule in `FILE`, or in a folder that --shrink left; other options but --store do not count")
-	set.Var(mutant{set, &s.mutant}, "mutant",
+	set.Var(mutantFlag{set, &s.mutant}, "mutant",
 		"run the program `NAME`, which is wrong on purpose, under the faults that show it; maelstrom node lists them")
 	if err := s.parse(&f, w); err != nil {
 		return nil, err
@@ -90,14 +91,14 @@ func readSimulation(w world) (*simulation, error) {
 	return &s, s.readSeeds(seeds)
 }
 
-// A mutant is the value of --mutant. It brings its workload and faults with it, where they are not given.
-type mutant struct {
+// A mutantFlag is the value of --mutant. It brings its workload and faults with it, where they are not given.
+type mutantFlag struct {
 	set  *flag.FlagSet
 	name *string
 }
 
 // String implements flag.Value.
-func (m mutant) String() string {
+func (m mutantFlag) String() string {
 	if m.name == nil {
 		return "" // package flag asks that of a zero value
 	}
@@ -105,9 +106,9 @@ func (m mutant) String() string {
 }
 
 // Set implements flag.Value.
-func (m mutant) Set(name string) error {
+func (m mutantFlag) Set(name string) error {
 	*m.name = name
-	found, ok := node.FindMutant(name)
+	found, ok := mutant.Find(name)
 	if !ok {
 		return errors.New(instead(name, mutantNames()))
 	}

@@ -8,7 +8,7 @@ import (
 
 	"dongne/internal/testsize"
 	"dongne/maelstrom/check"
-	"dongne/maelstrom/node"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/simulate"
 )
 
@@ -35,7 +35,7 @@ type reduced struct {
 func TestMutants(t *testing.T) {
 	count, all := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsEach), os.Getenv("DONGNE_SEEDS") != ""
 	var own, every []reduced
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		if !all && !slices.Contains(usual[:testsize.Fewer(len(usual))], m.Name) {
 			continue
 		}
@@ -55,7 +55,7 @@ func TestMutants(t *testing.T) {
 }
 
 // reduceSome reduces the first failures of a mutant.
-func reduceSome(t *testing.T, m node.Mutant, count int, kinds []string) (all []reduced) {
+func reduceSome(t *testing.T, m mutant.Mutant, count int, kinds []string) (all []reduced) {
 	for seed := uint64(1); seed <= triedMax && len(all) < count; seed++ {
 		s := schedule(t, m.Workload, seed, kinds...)
 		s.Mutant = m.Name
@@ -72,7 +72,7 @@ func reduceSome(t *testing.T, m node.Mutant, count int, kinds []string) (all []r
 }
 
 // reduce reduces a failure, and checks what is left.
-func reduce(t *testing.T, m node.Mutant, s simulate.Schedule, reason string) reduced {
+func reduce(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason string) reduced {
 	var r reduced
 	began, fails := time.Now(), Fails(m.Spec, ClassOf(reason, s.Nodes))
 	smallest, outcome := Smallest(s, func(c simulate.Schedule) (simulate.Outcome, bool) {

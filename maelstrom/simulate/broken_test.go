@@ -9,6 +9,7 @@ import (
 
 	"dongne/internal/sim"
 	"dongne/maelstrom/check"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/service"
 )
@@ -16,8 +17,8 @@ import (
 // The harness has mutants too: where its network or a service breaks its promise, programs that rely on it are wrong, and so it
 // shows. Where nothing is broken they are right.
 func TestBrokenHarness(t *testing.T) {
-	mutant := func(name string) node.Mutant {
-		m, ok := node.FindMutant(name)
+	find := func(name string) mutant.Mutant {
+		m, ok := mutant.Find(name)
 		if !ok {
 			t.Fatalf("there is no mutant %s", name)
 		}
@@ -30,10 +31,10 @@ func TestBrokenHarness(t *testing.T) {
 		part             string // a service, or the network
 		mutate           func(service.Service) service.Service
 	}{
-		{"loses messages without a fault", "broadcast", mutant("broadcast-once").Spec, "missing-final", "network", nil},
-		{"compares, and sets later", "lin-kv", mutant("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", setsLater},
-		{"compares, and sets later", "g-counter", mutant("counter-retries").Twin, "wrong-sum", "seq-kv", setsLater},
-		{"shows a client less than it has written", "g-counter", mutant("counter-stale").Twin, "wrong-sum", "seq-kv", forgetsClients},
+		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final", "network", nil},
+		{"compares, and sets later", "lin-kv", find("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", setsLater},
+		{"compares, and sets later", "g-counter", find("counter-retries").Twin, "wrong-sum", "seq-kv", setsLater},
+		{"shows a client less than it has written", "g-counter", find("counter-stale").Twin, "wrong-sum", "seq-kv", forgetsClients},
 		{"acknowledges what it does not store", "echo", storing("lww-kv"), "unanswered", "lww-kv", ignoresWrites},
 		{"goes back", "unique-ids", stamping(), "duplicate", "lin-tso", goesBack},
 	} {

@@ -10,6 +10,7 @@ import (
 	"dongne/internal/sim"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/interpreter"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/service"
@@ -57,7 +58,7 @@ func (s *Schedule) Spec() (node.Spec, error) {
 		}
 		return node.Spec{}, fmt.Errorf("there is no built-in node for the workload %q", s.Workload)
 	}
-	m, ok := node.FindMutant(s.Mutant)
+	m, ok := mutant.Find(s.Mutant)
 	if !ok || m.Workload != s.Workload {
 		return node.Spec{}, fmt.Errorf("--mutant %q: none of the workload %s", s.Mutant, s.Workload)
 	}

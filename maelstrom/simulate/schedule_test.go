@@ -11,6 +11,7 @@ import (
 
 	"dongne/internal/testsize"
 	"dongne/maelstrom/check"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/workload"
@@ -139,7 +140,7 @@ func TestClock(t *testing.T) {
 // The clock of nodes is heard: ids that are made of the time are not what they are without the fault, and no less unique.
 func TestClockFault(t *testing.T) {
 	spec := node.Spec{}
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		if m.Name == "ids-clock" {
 			spec = m.Spec
 		}

@@ -13,16 +13,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dongne/internal/sim"
 	"dongne/internal/testsize"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/service"
 	"dongne/maelstrom/workload"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // config is a run of five nodes, 10 ms from each other and with two clients each, that does some 200 operations in 10 s.
@@ -78,7 +79,7 @@ func seeds() uint64 {
 // Each mutant is found, by the rule that is there for it; and its twin, which differs in nothing else, is right in the same
 // runs.
 func TestMutantsAreCaught(t *testing.T) {
-	rules, all := map[string]bool{}, node.Mutants()
+	rules, all := map[string]bool{}, mutant.All()
 	right := map[string]bool{} // runs of twins, which mutants share if they have a name
 	for i, m := range all {
 		if rules[m.Rule] = true; i%(len(all)/testsize.Cases(len(all))) != 0 {
@@ -114,8 +115,8 @@ func TestMutantsAreCaught(t *testing.T) {
 // What upstream's checkers overlook, ours find; with Compat the verdict is upstream's.
 func TestUpstreamOverlooks(t *testing.T) {
 	for _, name := range []string{"broadcast-twice", "broadcast-phantom"} {
-		i := slices.IndexFunc(node.Mutants(), func(m node.Mutant) bool { return m.Name == name })
-		run, results := judge(t, config(t, "broadcast", node.Mutants()[i].Spec, 1), "broadcast")
+		i := slices.IndexFunc(mutant.All(), func(m mutant.Mutant) bool { return m.Name == name })
+		run, results := judge(t, config(t, "broadcast", mutant.All()[i].Spec, 1), "broadcast")
 		compat := check.Check(run, check.Options{Compat: true})
 		if results.Valid != check.False || results.Upstream != check.True || compat.Valid != check.True || compat.Ours != check.False {
 			t.Errorf("%s: ours %v, upstream %v; with Compat %v, ours %v", name, results.Valid, results.Upstream, compat.Valid, compat.Ours)

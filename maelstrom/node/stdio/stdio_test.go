@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
 )
 
@@ -34,7 +35,7 @@ type process struct {
 
 func program(t *testing.T, name string) node.Spec {
 	t.Helper()
-	for _, m := range node.Mutants() {
+	for _, m := range mutant.All() {
 		if m.Name == name {
 			return m.Spec
 		}

@@ -1,4 +1,4 @@
-package node
+package mutant
 
 import (
 	"encoding/json"
@@ -8,39 +8,42 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/node"
 	"dongne/pay/ledger"
 )
 
 // The bank's mutants are a bank with another machine, or one that speaks otherwise with its store.
 func bankMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "bank", wrong, nemesis, rule, spec, correct("bank")}
 	}
-	asks := func(calls func(*Bank, BankRequest) []ledger.Request) Spec {
-		return withMachine("bank", StartBank, func(Start) BankMachine { return &otherwise{NewBank(), calls} })
+	asks := func(calls func(*node.Bank, node.BankRequest) []ledger.Request) node.Spec {
+		return withMachine("bank", node.StartBank, func(node.Start) node.BankMachine { return &otherwise{node.NewBank(), calls} })
 	}
 	everybody := withStart(correct("bank"), alone) // no node forwards, so all compete for the same slots
 	everybody.Name += ", everybody for himself"
 	return []Mutant{
 		mutant("bank-debit-first", "writes debits down, and credits when there are three of them", "kill", "torn",
-			withMachine("bank", StartBank, func(Start) BankMachine { return &debiting{Bank: NewBank()} })),
+			withMachine("bank", node.StartBank, func(node.Start) node.BankMachine { return &debiting{Bank: node.NewBank()} })),
 		mutant("bank-spends-holds", "lets an account pay what is held of it", "", "overdrawn", asks(spendHolds)),
 		mutant("bank-captures-voided", "captures a hold that was voided, too", "", "ended-twice", asks(captureVoided)),
 		mutant("bank-refunds-twice", "refunds what it has refunded", "", "ended-twice", asks(refundAgain)),
 		mutant("bank-keyless", "takes what is asked for again for something new", "", "wrong-effect",
-			withMachine("bank", StartBank, func(s Start) BankMachine { return &otherwise{NewBank(), keyless(s)} })),
+			withMachine("bank", node.StartBank, func(s node.Start) node.BankMachine { return &otherwise{node.NewBank(), keyless(s)} })),
 		{"bank-reads-and-writes", "bank", "looks whether a slot is free and then writes it, without a cas", "", "wrong-effect",
-			wrap(everybody, func(p Program, _ Start) Program { return &casless{Program: p, open: map[int64]*overwriting{}} }), everybody},
+			wrap(everybody, func(p node.Program, _ node.Start) node.Program {
+				return &casless{Program: p, open: map[int64]*overwriting{}}
+			}), everybody},
 		mutant("bank-old-reads", "shows while it is busy what there was an entry of its log ago", "", "no-order",
-			withMachine("bank", StartBank, func(Start) BankMachine { return &remembering{Bank: NewBank()} })),
+			withMachine("bank", node.StartBank, func(node.Start) node.BankMachine { return &remembering{Bank: node.NewBank()} })),
 	}
 }
 
 // prepareWith prepares requests as a bank does, but with the ledger requests that calls returns.
-func prepareWith(m *Bank, at sharedlog.Position, requests []BankRequest, calls func(BankRequest) []ledger.Request) []BankPrepared {
-	prepared := make([]BankPrepared, len(requests))
+func prepareWith(m *node.Bank, at sharedlog.Position, requests []node.BankRequest, calls func(node.BankRequest) []ledger.Request) []node.BankPrepared {
+	prepared := make([]node.BankPrepared, len(requests))
 	for i, q := range requests {
-		createsHold := func(other BankRequest) bool { return other.Kind == "hold" && other.ID == q.Hold }
+		createsHold := func(other node.BankRequest) bool { return other.Kind == "hold" && other.ID == q.Hold }
 		switch {
 		case slices.ContainsFunc(requests[:i], createsHold):
 			prepared[i].Later = true
@@ -55,24 +58,24 @@ func prepareWith(m *Bank, at sharedlog.Position, requests []BankRequest, calls f
 
 // otherwise is a bank that asks the ledger for something else than it should.
 type otherwise struct {
-	*Bank
-	calls func(*Bank, BankRequest) []ledger.Request
+	*node.Bank
+	calls func(*node.Bank, node.BankRequest) []ledger.Request
 }
 
 // Prepare implements sharedlog.Machine.
-func (m *otherwise) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
-	return prepareWith(m.Bank, at, requests, func(q BankRequest) []ledger.Request { return m.calls(m.Bank, q) })
+func (m *otherwise) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
+	return prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request { return m.calls(m.Bank, q) })
 }
 
 // undecided returns a request's call, and whether its key is new.
-func undecided(m *Bank, q BankRequest) (call []ledger.Request, is bool) {
+func undecided(m *node.Bank, q node.BankRequest) (call []ledger.Request, is bool) {
 	call = m.Calls(q)
 	_, known := m.State.Replay(&call[0])
 	return call, !known
 }
 
 // parties returns who pays a hold, and who gets it; "" if there is no such hold.
-func parties(m *Bank, hold string) (t ledger.Transfer, from, to string) {
+func parties(m *node.Bank, hold string) (t ledger.Transfer, from, to string) {
 	t, known := m.State.Transfer(m.HoldID(hold))
 	if !known {
 		return t, "", ""
@@ -81,7 +84,7 @@ func parties(m *Bank, hold string) (t ledger.Transfer, from, to string) {
 }
 
 // spendHolds lets the ledger overdraw accounts, and looks itself whether there is enough; what is held is overlooked.
-func spendHolds(m *Bank, q BankRequest) []ledger.Request {
+func spendHolds(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := undecided(m, q)
 	if q.Kind == "open" {
 		for i := range call {
@@ -96,7 +99,7 @@ func spendHolds(m *Bank, q BankRequest) []ledger.Request {
 		t, _, to := parties(m, q.Hold)
 		payer = to
 		if to != "" {
-			amount = Amount(t.Amount)
+			amount = node.Amount(t.Amount)
 		}
 	}
 	if has, some := m.Balances()[payer]; isNew && some && has[0] < amount {
@@ -106,7 +109,7 @@ func spendHolds(m *Bank, q BankRequest) []ledger.Request {
 }
 
 // captureVoided moves the money of a hold that was voided.
-func captureVoided(m *Bank, q BankRequest) []ledger.Request {
+func captureVoided(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := undecided(m, q)
 	if t, from, to := parties(m, q.Hold); isNew && q.Kind == "capture" && t.Status == "voided" {
 		return insteadOf(m, call, from, to, t)
@@ -115,7 +118,7 @@ func captureVoided(m *Bank, q BankRequest) []ledger.Request {
 }
 
 // refundAgain moves back the money of a hold that was refunded.
-func refundAgain(m *Bank, q BankRequest) []ledger.Request {
+func refundAgain(m *node.Bank, q node.BankRequest) []ledger.Request {
 	call, isNew := undecided(m, q)
 	t, from, to := parties(m, q.Hold)
 	if isNew && q.Kind == "refund" && t.Status == "captured" && t.Refunded.Amount == t.Amount.Amount {
@@ -125,16 +128,16 @@ func refundAgain(m *Bank, q BankRequest) []ledger.Request {
 }
 
 // insteadOf returns a transfer of a hold's amount, under the key of another call.
-func insteadOf(m *Bank, call []ledger.Request, from, to string, hold ledger.Transfer) []ledger.Request {
-	other := m.Calls(BankRequest{Kind: "transfer", From: from, To: to, Amount: Amount(hold.Amount)})
+func insteadOf(m *node.Bank, call []ledger.Request, from, to string, hold ledger.Transfer) []ledger.Request {
+	other := m.Calls(node.BankRequest{Kind: "transfer", From: from, To: to, Amount: node.Amount(hold.Amount)})
 	other[0].Key = call[0].Key
 	return other
 }
 
 // keyless gives every call a key of its own.
-func keyless(s Start) func(*Bank, BankRequest) []ledger.Request {
+func keyless(s node.Start) func(*node.Bank, node.BankRequest) []ledger.Request {
 	count := 0
-	return func(m *Bank, q BankRequest) []ledger.Request {
+	return func(m *node.Bank, q node.BankRequest) []ledger.Request {
 		call := m.Calls(q)
 		if q.Kind != "open" {
 			count++
@@ -147,7 +150,7 @@ func keyless(s Start) func(*Bank, BankRequest) []ledger.Request {
 // debiting writes only the debit of a transfer: the credit is owed, and written when there are some. Until then its reads
 // show it as if it were there. A crash in between leaves nobody who knows of it.
 type debiting struct {
-	*Bank
+	*node.Bank
 	owed     []ledger.Request // credits
 	debits   []ledger.Request // that were prepared
 	credits  []ledger.Request // of these
@@ -159,7 +162,7 @@ const (
 	owedMax   = 2            // credits that wait for more
 )
 
-func (m *debiting) halves(q BankRequest) (debit, credit ledger.Request) {
+func (m *debiting) halves(q node.BankRequest) (debit, credit ledger.Request) {
 	in, out := q, q
 	in.To, out.From = bankLimbo, bankLimbo
 	debit, credit = m.Calls(in)[0], m.Calls(out)[0]
@@ -168,9 +171,9 @@ func (m *debiting) halves(q BankRequest) (debit, credit ledger.Request) {
 }
 
 // Prepare implements sharedlog.Machine.
-func (m *debiting) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
+func (m *debiting) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	m.Abandon()
-	prepared := prepareWith(m.Bank, at, requests, func(q BankRequest) []ledger.Request {
+	prepared := prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request {
 		switch q.Kind {
 		case "open":
 			q.Accounts = maps.Clone(q.Accounts)
@@ -205,7 +208,7 @@ func (m *debiting) pretend(all map[string][2]int64) {
 }
 
 // Apply implements sharedlog.Machine.
-func (m *debiting) Apply(b *sharedlog.Batch) []BankResult {
+func (m *debiting) Apply(b *sharedlog.Batch) []node.BankResult {
 	results := m.Bank.Apply(b)
 	m.owed = slices.Clone(m.owed[m.settling:])
 	for i := range m.debits {
@@ -230,7 +233,7 @@ func (m *debiting) Abandon() { m.debits, m.credits, m.settling = nil, nil, 0 }
 
 // remembering shows what there was before the last entry, if that is not old.
 type remembering struct {
-	*Bank
+	*node.Bank
 	before, now map[string][2]int64
 	at          int64 // of the last entry
 }
@@ -238,7 +241,7 @@ type remembering struct {
 const rememberingFor = int64(time.Second)
 
 // Prepare implements sharedlog.Machine.
-func (m *remembering) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
+func (m *remembering) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	prepared := m.Bank.Prepare(at, requests)
 	for i := range prepared {
 		if shown := &prepared[i].Result.Balances; *shown != nil && len(m.before) > 0 && at.Time < m.at+rememberingFor {
@@ -249,7 +252,7 @@ func (m *remembering) Prepare(at sharedlog.Position, requests []BankRequest) []B
 }
 
 // Apply implements sharedlog.Machine.
-func (m *remembering) Apply(b *sharedlog.Batch) []BankResult {
+func (m *remembering) Apply(b *sharedlog.Batch) []node.BankResult {
 	results := m.Bank.Apply(b)
 	m.before, m.now, m.at = m.now, m.Balances(), b.Time
 	return results
@@ -257,9 +260,9 @@ func (m *remembering) Apply(b *sharedlog.Batch) []BankResult {
 
 // casless lets a program that creates slots by cas read them first, and if there is nothing write them.
 type casless struct {
-	Program
+	node.Program
 	open map[int64]*overwriting // by msg_id
-	out  Outbox
+	out  node.Outbox
 }
 
 type overwriting struct {
@@ -269,12 +272,12 @@ type overwriting struct {
 }
 
 // Ready implements Program.
-func (p *casless) Ready(now time.Duration) Output {
+func (p *casless) Ready(now time.Duration) node.Output {
 	out := p.Program.Ready(now)
 	for i, m := range out.Send {
-		if b, is := m.Body.(Body); is && b["type"] == "cas" {
+		if b, is := m.Body.(node.Body); is && b["type"] == "cas" {
 			p.open[b["msg_id"].(int64)] = &overwriting{store: m.To, key: b["key"], value: b["to"]}
-			out.Send[i].Body = Body{"type": "read", "msg_id": b["msg_id"], "key": b["key"]}
+			out.Send[i].Body = node.Body{"type": "read", "msg_id": b["msg_id"], "key": b["key"]}
 		}
 	}
 	out.Send = append(out.Send, p.out.Ready(now).Send...)
@@ -283,7 +286,7 @@ func (p *casless) Ready(now time.Duration) Output {
 
 // Receive implements Program.
 func (p *casless) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, errBody := ParseRequest(src, data)
+	r, errBody := node.ParseRequest(src, data)
 	if errBody != nil || r.InReplyTo == nil || p.open[*r.InReplyTo] == nil {
 		p.Program.Receive(now, src, data)
 		return
@@ -295,11 +298,11 @@ func (p *casless) Receive(now time.Duration, src string, data json.RawMessage) {
 	case r.Type == "write_ok":
 		p.Program.Receive(now, src, fmt.Appendf(nil, `{"type":"cas_ok","in_reply_to":%d}`, id))
 	case r.Type == "read_ok":
-		p.Program.Receive(now, src, fmt.Appendf(nil, `{"type":"error","code":%d,"in_reply_to":%d}`, CodePreconditionFailed, id))
-	case r.Code == CodeKeyDoesNotExist && !o.thought: // it takes its time, so that others can come in between
+		p.Program.Receive(now, src, fmt.Appendf(nil, `{"type":"error","code":%d,"in_reply_to":%d}`, node.CodePreconditionFailed, id))
+	case r.Code == node.CodeKeyDoesNotExist && !o.thought: // it takes its time, so that others can come in between
 		o.thought = true
-		p.out.Send(o.store, Body{"type": "read", "msg_id": id, "key": "nothing"})
-	case r.Code == CodeKeyDoesNotExist:
-		p.out.Send(o.store, Body{"type": "write", "msg_id": id, "key": o.key, "value": o.value})
+		p.out.Send(o.store, node.Body{"type": "read", "msg_id": id, "key": "nothing"})
+	case r.Code == node.CodeKeyDoesNotExist:
+		p.out.Send(o.store, node.Body{"type": "write", "msg_id": id, "key": o.key, "value": o.value})
 	}
 }

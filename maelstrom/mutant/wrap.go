@@ -1,4 +1,4 @@
-package node
+package mutant
 
 import (
 	"encoding/json"
@@ -7,26 +7,27 @@ import (
 	"time"
 
 	"dongne/internal/gossip"
+	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
 )
 
 // correct returns the correct program of a workload.
-func correct(workload string) Spec {
-	spec, _ := Find(workload)
+func correct(workload string) node.Spec {
+	spec, _ := node.Find(workload)
 	return spec
 }
 
 // withMachine returns the workload's program, started with another state machine or configuration.
-func withMachine[M any](workload string, start func(Start, M) (Program, error), machine func(Start) M) Spec {
+func withMachine[M any](workload string, start func(node.Start, M) (node.Program, error), machine func(node.Start) M) node.Spec {
 	spec := correct(workload)
-	spec.New = func(s Start) (Program, error) { return start(s, machine(s)) }
+	spec.New = func(s node.Start) (node.Program, error) { return start(s, machine(s)) }
 	return spec
 }
 
 // withStart changes what a program starts from.
-func withStart(spec Spec, change func(*Start)) Spec {
+func withStart(spec node.Spec, change func(*node.Start)) node.Spec {
 	right := spec.New
-	spec.New = func(s Start) (Program, error) {
+	spec.New = func(s node.Start) (node.Program, error) {
 		change(&s)
 		return right(s)
 	}
@@ -34,15 +35,15 @@ func withStart(spec Spec, change func(*Start)) Spec {
 }
 
 // withArgs puts arguments before those that a program is given.
-func withArgs(spec Spec, args ...string) Spec {
-	return withStart(spec, func(s *Start) { s.Args = slices.Concat(args, s.Args) })
+func withArgs(spec node.Spec, args ...string) node.Spec {
+	return withStart(spec, func(s *node.Start) { s.Args = slices.Concat(args, s.Args) })
 }
 
 // alone hides the other nodes from a program.
-func alone(s *Start) { s.Nodes = []string{s.ID} }
+func alone(s *node.Start) { s.Nodes = []string{s.ID} }
 
 // others returns the names of the other nodes.
-func others(s Start) []string {
+func others(s node.Start) []string {
 	return slices.DeleteFunc(slices.Clone(s.Nodes), func(name string) bool { return name == s.ID })
 }
 
@@ -52,9 +53,9 @@ func repeatFirst(values []json.RawMessage) []json.RawMessage {
 }
 
 // wrap returns the program with something around it.
-func wrap(spec Spec, with func(Program, Start) Program) Spec {
+func wrap(spec node.Spec, with func(node.Program, node.Start) node.Program) node.Spec {
 	right := spec.New
-	spec.New = func(s Start) (Program, error) {
+	spec.New = func(s node.Start) (node.Program, error) {
 		p, err := right(s)
 		if err != nil {
 			return nil, err
@@ -66,22 +67,22 @@ func wrap(spec Spec, with func(Program, Start) Program) Spec {
 
 // altered changes what a program wants done.
 type altered struct {
-	Program
-	alter func(*Output)
+	node.Program
+	alter func(*node.Output)
 }
 
 // Ready implements Program.
-func (a altered) Ready(now time.Duration) Output {
+func (a altered) Ready(now time.Duration) node.Output {
 	out := a.Program.Ready(now)
 	a.alter(&out)
 	return out
 }
 
 // replies yields the body of each message that is no gossip.
-func replies(out Output) iter.Seq[Body] {
-	return func(yield func(Body) bool) {
+func replies(out node.Output) iter.Seq[node.Body] {
+	return func(yield func(node.Body) bool) {
 		for _, m := range out.Send {
-			if b, is := m.Body.(Body); is && !yield(b) {
+			if b, is := m.Body.(node.Body); is && !yield(b) {
 				return
 			}
 		}
@@ -89,12 +90,12 @@ func replies(out Output) iter.Seq[Body] {
 }
 
 // onReply changes a program's replies of one type, or leaves them out where change returns false. They are counted from 1.
-func onReply(spec Spec, kind string, change func(count int, reply Body) bool) Spec {
-	return wrap(spec, func(p Program, _ Start) Program {
+func onReply(spec node.Spec, kind string, change func(count int, reply node.Body) bool) node.Spec {
+	return wrap(spec, func(p node.Program, _ node.Start) node.Program {
 		count := 0
-		return altered{p, func(out *Output) {
-			out.Send = slices.DeleteFunc(out.Send, func(m Message) bool {
-				b, is := m.Body.(Body)
+		return altered{p, func(out *node.Output) {
+			out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {
+				b, is := m.Body.(node.Body)
 				if !is || b["type"] != kind {
 					return false
 				}
@@ -106,15 +107,15 @@ func onReply(spec Spec, kind string, change func(count int, reply Body) bool) Sp
 }
 
 // onRead changes what broadcast's reads show.
-func onRead(change func([]json.RawMessage) []json.RawMessage) Spec {
-	return onReply(correct("broadcast"), "read_ok", func(_ int, reply Body) bool {
+func onRead(change func([]json.RawMessage) []json.RawMessage) node.Spec {
+	return onReply(correct("broadcast"), "read_ok", func(_ int, reply node.Body) bool {
 		reply["messages"] = change(slices.Clone(reply["messages"].([]json.RawMessage)))
 		return true
 	})
 }
 
 // withoutRepair returns a gossip profile whose anti-entropy never runs.
-func withoutRepair(Start) gossip.Profile {
+func withoutRepair(node.Start) gossip.Profile {
 	profile := gossip.Fast
 	profile.Tick = time.Hour
 	return profile
@@ -122,10 +123,10 @@ func withoutRepair(Start) gossip.Profile {
 
 // hasty keeps each value, or add, to itself for a while before the program gets it, but acknowledges or shows it at once.
 type hasty struct {
-	Program
+	node.Program
 	acknowledges, shows bool
 	held                []heldRequest
-	acks                Outbox
+	acks                node.Outbox
 }
 
 type heldRequest struct {
@@ -137,17 +138,19 @@ type heldRequest struct {
 
 const hastyDelay = time.Second
 
-func acknowledgeEarly(p Program, _ Start) Program { return &hasty{Program: p, acknowledges: true} }
+func acknowledgeEarly(p node.Program, _ node.Start) node.Program {
+	return &hasty{Program: p, acknowledges: true}
+}
 
 // Receive implements Program.
 func (p *hasty) Receive(now time.Duration, src string, data json.RawMessage) {
-	r, errBody := ParseRequest(src, data)
+	r, errBody := node.ParseRequest(src, data)
 	if errBody != nil || r.Message == nil && r.Element == nil && r.Delta == nil {
 		p.Program.Receive(now, src, data)
 		return
 	}
 	if p.acknowledges {
-		p.acks.Reply(r, Body{"type": r.Type + "_ok"})
+		p.acks.Reply(r, node.Body{"type": r.Type + "_ok"})
 		data = unanswered(data)
 	}
 	p.held = append(p.held, heldRequest{now + hastyDelay, src, slices.Clone(data), r.Message})
@@ -161,7 +164,7 @@ func unanswered(data json.RawMessage) json.RawMessage {
 }
 
 // Ready implements Program.
-func (p *hasty) Ready(now time.Duration) Output {
+func (p *hasty) Ready(now time.Duration) node.Output {
 	for len(p.held) > 0 && p.held[0].until <= now {
 		p.Program.Receive(now, p.held[0].src, p.held[0].data)
 		p.held = p.held[1:]
@@ -190,7 +193,7 @@ func (p *hasty) Wake() time.Duration {
 
 // lazy lets a program gossip for a moment after each value that a client brings, and at no other time.
 type lazy struct {
-	Program
+	node.Program
 	until time.Duration
 }
 
@@ -198,18 +201,18 @@ const lazyMoment = 300 * time.Millisecond
 
 // Receive implements Program.
 func (p *lazy) Receive(now time.Duration, src string, data json.RawMessage) {
-	if r, errBody := ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
+	if r, errBody := node.ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
 		p.until = now + lazyMoment
 	}
 	p.Program.Receive(now, src, data)
 }
 
 // Ready implements Program.
-func (p *lazy) Ready(now time.Duration) Output {
+func (p *lazy) Ready(now time.Duration) node.Output {
 	out := p.Program.Ready(now)
 	if now >= p.until {
-		out.Send = slices.DeleteFunc(out.Send, func(m Message) bool {
-			_, isReply := m.Body.(Body)
+		out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {
+			_, isReply := m.Body.(node.Body)
 			return !isReply
 		})
 	}
@@ -219,7 +222,7 @@ func (p *lazy) Ready(now time.Duration) Output {
 // naive is what one writes first: it tells its neighbours of each value that is new to it, so many times a quarter of a second apart
 // until they confirm. What it gave up telling, it never tells.
 type naive struct {
-	Outbox
+	node.Outbox
 	id        string
 	neighbors []string
 	tries     int
@@ -245,10 +248,10 @@ const (
 	triesEnough  = 1000            // for any run
 )
 
-func naiveSpec(tries int, deaf bool) Spec {
-	return Spec{
+func naiveSpec(tries int, deaf bool) node.Spec {
+	return node.Spec{
 		Requests: []string{"topology", "broadcast", "read", "tell", "told"},
-		New: func(s Start) (Program, error) {
+		New: func(s node.Start) (node.Program, error) {
 			return &naive{id: s.ID, neighbors: others(s), tries: tries, known: map[string]bool{}, messages: []json.RawMessage{}, deaf: deaf,
 				heard: map[string]time.Duration{}}, nil
 		},
@@ -260,23 +263,23 @@ func (p *naive) Receive(now time.Duration, src string, data json.RawMessage) {
 	p.Handle(now, src, data, p.handle)
 }
 
-func (p *naive) handle(now time.Duration, r Request) Body {
+func (p *naive) handle(now time.Duration, r node.Request) node.Body {
 	switch r.Type {
 	case "topology":
 		p.neighbors = r.Topology[p.id]
-		return Body{"type": "topology_ok"}
+		return node.Body{"type": "topology_ok"}
 	case "broadcast":
 		p.take(now, r.Src, r.Message)
-		return Body{"type": "broadcast_ok"}
+		return node.Body{"type": "broadcast_ok"}
 	case "read":
-		return Body{"type": "read_ok", "messages": slices.Clip(p.messages)}
+		return node.Body{"type": "read_ok", "messages": slices.Clip(p.messages)}
 	case "tell":
 		last, before := p.heard[r.Src]
 		p.heard[r.Src] = now
 		if awake := !before || now-last < naiveSilence; awake || !p.deaf {
 			p.take(now, r.Src, r.Message)
 		}
-		p.Send(r.Src, Body{"type": "told", "message": r.Message})
+		p.Send(r.Src, node.Body{"type": "told", "message": r.Message})
 		return nil
 	case "told":
 		p.open = slices.DeleteFunc(p.open, func(t telling) bool { return t.to == r.Src && string(t.value) == string(r.Message) })
@@ -299,10 +302,10 @@ func (p *naive) take(now time.Duration, src string, value json.RawMessage) {
 }
 
 // Ready implements Program.
-func (p *naive) Ready(now time.Duration) Output {
+func (p *naive) Ready(now time.Duration) node.Output {
 	for i := range p.open {
 		if t := &p.open[i]; t.next <= now {
-			p.Send(t.to, Body{"type": "tell", "message": t.value})
+			p.Send(t.to, node.Body{"type": "tell", "message": t.value})
 			t.left, t.next = t.left-1, now+naivePause
 		}
 	}

@@ -1,10 +1,17 @@
-package node
+// Package mutant has node programs that are wrong on purpose. Each rule of package check has a
+// mutant that it must catch. Do not learn from these programs: the correct ones are in package node.
+//
+// Most mutants wrap a correct program, or start one with another state machine. A few are simple
+// programs of their own, as a beginner would write them.
+package mutant
 
 import (
 	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
+
+	"dongne/maelstrom/node"
 )
 
 // A Mutant is a program that is wrong on purpose: a checker must say so, and a learner can see how it says it.
@@ -43,12 +50,12 @@ type Mutant struct {
 	//	bad-address     a message from somebody else, or to nobody
 	//	exited          the process ends by itself
 	Rule string
-	Spec Spec
-	Twin Spec // right where this is wrong, and otherwise the same
+	Spec node.Spec
+	Twin node.Spec // right where this is wrong, and otherwise the same
 }
 
-// Mutants returns all, those of a workload together.
-func Mutants() []Mutant {
+// All returns all, those of a workload together.
+func All() []Mutant {
 	all := slices.Concat(echoMutants(), uniqueMutants(), broadcastMutants(), outlaws(), counterMutants(), gSetMutants(), bankMutants(), kafkaMutants(),
 		linKVMutants(), listAppendMutants(), rwRegisterMutants())
 	for i := range all {
@@ -58,9 +65,9 @@ func Mutants() []Mutant {
 	return all
 }
 
-// FindMutant returns the mutant of that name; false if there is none.
-func FindMutant(name string) (Mutant, bool) {
-	for _, m := range Mutants() {
+// Find returns the mutant of that name; false if there is none.
+func Find(name string) (Mutant, bool) {
+	for _, m := range All() {
 		if m.Name == name {
 			return m, true
 		}
@@ -69,25 +76,25 @@ func FindMutant(name string) (Mutant, bool) {
 }
 
 func echoMutants() []Mutant {
-	mutant := func(name, wrong, rule string, change func(count int, reply Body) bool) Mutant {
+	mutant := func(name, wrong, rule string, change func(count int, reply node.Body) bool) Mutant {
 		return Mutant{name, "echo", wrong, "", rule, onReply(correct("echo"), "echo_ok", change), correct("echo")}
 	}
 	return []Mutant{
-		mutant("echo-other", "answers another text", "wrong-echo", func(_ int, reply Body) bool {
+		mutant("echo-other", "answers another text", "wrong-echo", func(_ int, reply node.Body) bool {
 			reply["echo"] = "something else"
 			return true
 		}),
-		mutant("echo-silent", "never answers one request in five", "unanswered", func(count int, _ Body) bool {
+		mutant("echo-silent", "never answers one request in five", "unanswered", func(count int, _ node.Body) bool {
 			return count%5 != 0
 		}),
-		mutant("echo-unavailable", "answers one request in five with error 11", "failed", func(count int, reply Body) bool {
+		mutant("echo-unavailable", "answers one request in five with error 11", "failed", func(count int, reply node.Body) bool {
 			if count%5 == 0 {
 				delete(reply, "echo")
-				reply["type"], reply["code"], reply["text"] = "error", CodeUnavailable, "come back later"
+				reply["type"], reply["code"], reply["text"] = "error", node.CodeUnavailable, "come back later"
 			}
 			return true
 		}),
-		mutant("echo-chatty", "answers with a member too many", "bad-reply", func(_ int, reply Body) bool {
+		mutant("echo-chatty", "answers with a member too many", "bad-reply", func(_ int, reply node.Body) bool {
 			reply["debug"] = "all is well"
 			return true
 		}),
@@ -95,28 +102,28 @@ func echoMutants() []Mutant {
 }
 
 func uniqueMutants() []Mutant {
-	mutant := func(name, wrong, nemesis string, handler func(Start) Handler) Mutant {
-		spec := withMachine("unique-ids", StartResponder, handler)
+	mutant := func(name, wrong, nemesis string, handler func(node.Start) node.Handler) Mutant {
+		spec := withMachine("unique-ids", node.StartResponder, handler)
 		return Mutant{name, "unique-ids", wrong, nemesis, "duplicate", spec, correct("unique-ids")}
 	}
-	clock := func(now time.Duration, r Request) Body {
+	clock := func(now time.Duration, r node.Request) node.Body {
 		if r.Type != "generate" {
 			return r.Unsupported()
 		}
-		return Body{"type": "generate_ok", "id": now.Milliseconds() / 10}
+		return node.Body{"type": "generate_ok", "id": now.Milliseconds() / 10}
 	}
 	return []Mutant{
 		mutant("ids-clock", "takes the time for an id, in hundredths of a second", "",
-			func(Start) Handler { return clock }),
+			func(node.Start) node.Handler { return clock }),
 		mutant("ids-restart", "counts from one again after a kill", "kill",
-			func(s Start) Handler { return CountIDs(s.ID + ".") }),
+			func(s node.Start) node.Handler { return node.CountIDs(s.ID + ".") }),
 		mutant("ids-nameless", "counts without its name", "",
-			func(Start) Handler { return CountIDs("") }),
+			func(node.Start) node.Handler { return node.CountIDs("") }),
 	}
 }
 
 func broadcastMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "broadcast", wrong, nemesis, rule, spec, correct("broadcast")}
 	}
 	naive := func(name, wrong, nemesis string, tries int, deaf bool) Mutant {
@@ -126,7 +133,7 @@ func broadcastMutants() []Mutant {
 		mutant("broadcast-hasty", "acknowledges a second before it stores", "kill", "lost",
 			wrap(correct("broadcast"), acknowledgeEarly)),
 		mutant("broadcast-early", "shows a second before it stores", "kill", "lost",
-			wrap(correct("broadcast"), func(p Program, _ Start) Program { return &hasty{Program: p, shows: true} })),
+			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &hasty{Program: p, shows: true} })),
 		mutant("broadcast-forgetful", "forgets the value 7 once it has more than 20", "", "lost",
 			onRead(func(messages []json.RawMessage) []json.RawMessage {
 				if len(messages) <= 20 {
@@ -145,19 +152,19 @@ func broadcastMutants() []Mutant {
 		naive("broadcast-deaf-at-first", "confirms and forgets the first value that a node tells after a second of silence", "partition",
 			triesEnough, true),
 		mutant("broadcast-no-repair", "never compares what it has with the others", "partition", "missing-final",
-			withMachine("broadcast", StartBroadcast, withoutRepair)),
+			withMachine("broadcast", node.StartBroadcast, withoutRepair)),
 		mutant("broadcast-only-when-busy", "repairs only while values are coming in", "partition", "missing-final",
-			wrap(correct("broadcast"), func(p Program, _ Start) Program { return &lazy{Program: p} })),
+			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &lazy{Program: p} })),
 	}
 }
 
 // outlaws break the protocol rather than their workload's promise.
 func outlaws() []Mutant {
 	const patience = 20 // replies until they do
-	mutant := func(name, wrong, rule string, offend func(s Start, out *Output)) Mutant {
-		spec := wrap(correct("broadcast"), func(p Program, s Start) Program {
+	mutant := func(name, wrong, rule string, offend func(s node.Start, out *node.Output)) Mutant {
+		spec := wrap(correct("broadcast"), func(p node.Program, s node.Start) node.Program {
 			count := 0
-			return altered{p, func(out *Output) {
+			return altered{p, func(out *node.Output) {
 				before := count
 				for range replies(*out) {
 					count++
@@ -170,17 +177,17 @@ func outlaws() []Mutant {
 		return Mutant{name, "broadcast", wrong, "", rule, spec, correct("broadcast")}
 	}
 	return []Mutant{
-		mutant("broadcast-babbler", "prints a line that is not JSON", "bad-line", func(_ Start, out *Output) {
+		mutant("broadcast-babbler", "prints a line that is not JSON", "bad-line", func(_ node.Start, out *node.Output) {
 			out.Print = append(out.Print, "all is well so far")
 		}),
-		mutant("broadcast-astray", "sends to a node that does not exist", "bad-address", func(_ Start, out *Output) {
-			out.Send = append(out.Send, Message{To: "nobody", Body: Body{"type": "gossip"}})
+		mutant("broadcast-astray", "sends to a node that does not exist", "bad-address", func(_ node.Start, out *node.Output) {
+			out.Send = append(out.Send, node.Message{To: "nobody", Body: node.Body{"type": "gossip"}})
 		}),
-		mutant("broadcast-impostor", "sends in the name of another node", "bad-address", func(s Start, out *Output) {
+		mutant("broadcast-impostor", "sends in the name of another node", "bad-address", func(s node.Start, out *node.Output) {
 			other := s.Nodes[(slices.Index(s.Nodes, s.ID)+1)%len(s.Nodes)]
 			out.Print = append(out.Print, fmt.Sprintf(`{"src":%q,"dest":%q,"body":{"type":"gossip"}}`, other, s.ID))
 		}),
-		mutant("broadcast-quitter", "ends after its twentieth answer", "exited", func(_ Start, out *Output) { out.Exit = true }),
+		mutant("broadcast-quitter", "ends after its twentieth answer", "exited", func(_ node.Start, out *node.Output) { out.Exit = true }),
 	}
 }
 
@@ -188,11 +195,11 @@ func counterMutants() []Mutant {
 	cas := func(name, workload, wrong, nemesis string, m mistakes) Mutant {
 		return Mutant{name, workload, wrong, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(mistakes{})}
 	}
-	log := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	log := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "g-counter", wrong, nemesis, rule, spec, correct("g-counter")}
 	}
-	seventh := func(change func(sum int64) int64) Spec {
-		return onReply(correct("g-counter"), "read_ok", func(count int, reply Body) bool {
+	seventh := func(change func(sum int64) int64) node.Spec {
+		return onReply(correct("g-counter"), "read_ok", func(count int, reply node.Body) bool {
 			if count%7 == 0 {
 				reply["value"] = change(reply["value"].(int64))
 			}
@@ -208,8 +215,8 @@ func counterMutants() []Mutant {
 		log("counter-hasty", "acknowledges a second before it adds", "kill", "wrong-sum",
 			wrap(correct("g-counter"), acknowledgeEarly)),
 		log("counter-no-ids", "does not know an add again that another node has proposed too", "loss", "wrong-sum",
-			withMachine("g-counter", StartCounter, func(Start) CounterMachine {
-				return &recounting{Counter: Counter{GrowsOnly: true}}
+			withMachine("g-counter", node.StartCounter, func(node.Start) node.CounterMachine {
+				return &recounting{Counter: node.Counter{GrowsOnly: true}}
 			})),
 		log("counter-back", "shows half the sum every seventh time", "", "backwards", seventh(func(sum int64) int64 { return sum / 2 })),
 		log("counter-generous", "shows a thousand more every seventh time", "", "impossible", seventh(func(sum int64) int64 { return sum + 1000 })),

@@ -1,4 +1,4 @@
-package node
+package mutant
 
 import (
 	"cmp"
@@ -8,55 +8,58 @@ import (
 	"slices"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
 )
 
 func kafkaMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "kafka", wrong, nemesis, rule, spec, correct("kafka")}
 	}
 	return []Mutant{
 		mutant("kafka-islands", "keeps logs of its own, and tells the others nothing", "", "conflict", islands()),
 		mutant("kafka-keyless", "does not know a send again that another node has proposed too", "loss", "duplicate",
-			mishearing(func(slot uint64, q *KafkaRequest) { q.ID.Client += fmt.Sprint("@", slot) })),
-		mutant("kafka-guesses", "shows the message that it expects next", "", "phantom", showing(func(_ Start, all []KafkaMessage) []KafkaMessage {
+			mishearing(func(slot uint64, q *node.KafkaRequest) { q.ID.Client += fmt.Sprint("@", slot) })),
+		mutant("kafka-guesses", "shows the message that it expects next", "", "phantom", showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 			last := all[len(all)-1]
-			return append(all, KafkaMessage{raw.Marshal(numberOf(last[0]) + 1), raw.Marshal(numberOf(last[1]) + 1)})
+			return append(all, node.KafkaMessage{raw.Marshal(numberOf(last[0]) + 1), raw.Marshal(numberOf(last[1]) + 1)})
 		})),
 		mutant("kafka-denies", "answers every tenth send with an error, and has done it", "", "refused",
-			onReply(correct("kafka"), "send_ok", func(count int, reply Body) bool {
+			onReply(correct("kafka"), "send_ok", func(count int, reply node.Body) bool {
 				if count%10 == 0 {
 					delete(reply, "offset")
-					maps.Copy(reply, ErrorBody(CodeAbort, "not now"))
+					maps.Copy(reply, node.ErrorBody(node.CodeAbort, "not now"))
 				}
 				return true
 			})),
-		mutant("kafka-forgets", "never shows the third message of a key", "", "lost", showing(func(_ Start, all []KafkaMessage) []KafkaMessage {
-			return slices.DeleteFunc(all, func(m KafkaMessage) bool { return string(m[0]) == "2" })
+		mutant("kafka-forgets", "never shows the third message of a key", "", "lost", showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+			return slices.DeleteFunc(all, func(m node.KafkaMessage) bool { return string(m[0]) == "2" })
 		})),
 		mutant("kafka-holds-back", "shows a message only when there is another behind it", "", "lost",
-			showing(func(_ Start, all []KafkaMessage) []KafkaMessage { return all[:len(all)-1] })),
+			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage { return all[:len(all)-1] })),
 		mutant("kafka-stops", "shows, on its last node, only the first three messages of a key", "", "missing-final",
-			showing(func(s Start, all []KafkaMessage) []KafkaMessage {
-				return slices.DeleteFunc(all, func(m KafkaMessage) bool { return s.ID == s.Nodes[len(s.Nodes)-1] && numberOf(m[0]) > 2 })
+			showing(func(s node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+				return slices.DeleteFunc(all, func(m node.KafkaMessage) bool { return s.ID == s.Nodes[len(s.Nodes)-1] && numberOf(m[0]) > 2 })
 			})),
 		mutant("kafka-again", "begins a poll with the message before the one that was asked for", "", "back", mishearing(polledFrom(-1))),
-		mutant("kafka-newest-first", "shows the newest message first", "", "back", showing(func(_ Start, all []KafkaMessage) []KafkaMessage {
+		mutant("kafka-newest-first", "shows the newest message first", "", "back", showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
 			slices.Reverse(all)
 			return all
 		})),
 		mutant("kafka-behind", "begins a poll behind the message that was asked for", "", "skipped", mishearing(polledFrom(1))),
 		mutant("kafka-thins-out", "shows the first and the last message where there are more", "", "skipped",
-			showing(func(_ Start, all []KafkaMessage) []KafkaMessage { return slices.Delete(all, 1, max(1, len(all)-1)) })),
+			showing(func(_ node.Start, all []node.KafkaMessage) []node.KafkaMessage {
+				return slices.Delete(all, 1, max(1, len(all)-1))
+			})),
 		mutant("kafka-crosses", "lets two messages at a time change places", "", "misordered",
-			withMachine("kafka", StartKafka, func(Start) KafkaMachine { return crossing{NewKafka()} })),
+			withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine { return crossing{node.NewKafka()} })),
 		mutant("kafka-reticent", "does not answer which offsets were committed as long as none was", "", "unanswered",
-			onReply(correct("kafka"), "list_committed_offsets_ok", func(_ int, reply Body) bool {
+			onReply(correct("kafka"), "list_committed_offsets_ok", func(_ int, reply node.Body) bool {
 				offsets, _ := reply["offsets"].(map[string]int64)
 				return len(offsets) > 0
 			})),
 		mutant("kafka-commits-ahead", "says that two more messages were committed than were", "", "bad-reply",
-			onReply(correct("kafka"), "list_committed_offsets_ok", func(_ int, reply Body) bool {
+			onReply(correct("kafka"), "list_committed_offsets_ok", func(_ int, reply node.Body) bool {
 				offsets, _ := reply["offsets"].(map[string]int64)
 				for key := range offsets {
 					offsets[key] += 2
@@ -72,11 +75,11 @@ func numberOf(text json.RawMessage) int64 {
 }
 
 // showing changes what polls show of a key that has something new.
-func showing(change func(Start, []KafkaMessage) []KafkaMessage) Spec {
-	return wrap(correct("kafka"), func(p Program, s Start) Program {
-		return altered{p, func(out *Output) {
+func showing(change func(node.Start, []node.KafkaMessage) []node.KafkaMessage) node.Spec {
+	return wrap(correct("kafka"), func(p node.Program, s node.Start) node.Program {
+		return altered{p, func(out *node.Output) {
 			for reply := range replies(*out) {
-				all, _ := reply["msgs"].(map[string][]KafkaMessage)
+				all, _ := reply["msgs"].(map[string][]node.KafkaMessage)
 				for key := range all {
 					all[key] = change(s, all[key])
 				}
@@ -86,9 +89,9 @@ func showing(change func(Start, []KafkaMessage) []KafkaMessage) Spec {
 }
 
 // islands lets every node believe that it is alone, and keep its log under a name of its own.
-func islands() Spec {
-	return wrap(withStart(correct("kafka"), alone), func(p Program, s Start) Program {
-		return altered{p, func(out *Output) {
+func islands() node.Spec {
+	return wrap(withStart(correct("kafka"), alone), func(p node.Program, s node.Start) node.Program {
+		return altered{p, func(out *node.Output) {
 			for b := range replies(*out) {
 				if key, some := b["key"]; some {
 					b["key"] = fmt.Sprint(s.ID, "/", key)
@@ -100,16 +103,16 @@ func islands() Spec {
 
 // misheard is a kafka that takes a request for another.
 type misheard struct {
-	*Kafka
-	hears func(slot uint64, q *KafkaRequest)
+	*node.Kafka
+	hears func(slot uint64, q *node.KafkaRequest)
 }
 
-func mishearing(hears func(slot uint64, q *KafkaRequest)) Spec {
-	return withMachine("kafka", StartKafka, func(Start) KafkaMachine { return misheard{NewKafka(), hears} })
+func mishearing(hears func(slot uint64, q *node.KafkaRequest)) node.Spec {
+	return withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine { return misheard{node.NewKafka(), hears} })
 }
 
 // Prepare implements sharedlog.Machine.
-func (m misheard) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
+func (m misheard) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
 	requests = slices.Clone(requests)
 	for i := range requests {
 		m.hears(at.Slot, &requests[i])
@@ -117,8 +120,8 @@ func (m misheard) Prepare(at sharedlog.Position, requests []KafkaRequest) []Kafk
 	return m.Kafka.Prepare(at, requests)
 }
 
-func polledFrom(shift int64) func(uint64, *KafkaRequest) {
-	return func(_ uint64, q *KafkaRequest) {
+func polledFrom(shift int64) func(uint64, *node.KafkaRequest) {
+	return func(_ uint64, q *node.KafkaRequest) {
 		if q.Kind != "poll" {
 			return
 		}
@@ -130,17 +133,17 @@ func polledFrom(shift int64) func(uint64, *KafkaRequest) {
 }
 
 // crossing is a kafka in which offsets 0 and 1 have changed places, 2 and 3, and so on.
-type crossing struct{ *Kafka }
+type crossing struct{ *node.Kafka }
 
 // Prepare implements sharedlog.Machine.
-func (m crossing) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
+func (m crossing) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
 	prepared := m.Kafka.Prepare(at, requests)
 	for i, q := range requests {
 		switch result := &prepared[i].Result; {
 		case q.Kind == "send":
 			result.Offset ^= 1
 		case q.Kind == "poll":
-			result.Messages = map[string][]KafkaMessage{}
+			result.Messages = map[string][]node.KafkaMessage{}
 			for key, offset := range q.Offsets {
 				m.cross(key, offset, result.Messages)
 			}
@@ -149,17 +152,17 @@ func (m crossing) Prepare(at sharedlog.Position, requests []KafkaRequest) []Kafk
 	return prepared
 }
 
-func (m crossing) cross(key string, from int64, into map[string][]KafkaMessage) {
+func (m crossing) cross(key string, from int64, into map[string][]node.KafkaMessage) {
 	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
 		if offset := numberOf(message[0]) ^ 1; offset >= from {
-			into[key] = append(into[key], KafkaMessage{raw.Marshal(offset), message[1]})
+			into[key] = append(into[key], node.KafkaMessage{raw.Marshal(offset), message[1]})
 		}
 	}
-	slices.SortFunc(into[key], func(a, b KafkaMessage) int { return cmp.Compare(numberOf(a[0]), numberOf(b[0])) })
+	slices.SortFunc(into[key], func(a, b node.KafkaMessage) int { return cmp.Compare(numberOf(a[0]), numberOf(b[0])) })
 }
 
 // Apply implements sharedlog.Machine.
-func (m crossing) Apply(b *sharedlog.Batch) []KafkaResult {
+func (m crossing) Apply(b *sharedlog.Batch) []node.KafkaResult {
 	results := m.Kafka.Apply(b)
 	for i := range results {
 		results[i].Offset ^= 1

@@ -1,26 +1,27 @@
-package node
+package mutant
 
 import (
 	"encoding/json"
 	"slices"
 
+	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
 )
 
 func linKVMutants() []Mutant {
-	mutant := func(name, wrong, rule string, spec, twin Spec) Mutant {
+	mutant := func(name, wrong, rule string, spec, twin node.Spec) Mutant {
 		return Mutant{name, "lin-kv", wrong, "", rule, spec, twin}
 	}
 	log := func(name, wrong string, run func() running) Mutant {
-		return mutant(name, wrong, "not-linearizable", withMachine("lin-kv", StartLinKV, tables(run)), correct("lin-kv"))
+		return mutant(name, wrong, "not-linearizable", withMachine("lin-kv", node.StartLinKV, tables(run)), correct("lin-kv"))
 	}
 	return []Mutant{
 		log("linkv-old-reads", "shows while it is busy what there was a write ago", oldReads(false)),
 		log("linkv-blind-cas", "sets by cas what is there, without comparing", blindCAS),
 		mutant("linkv-refuses-late", "answers every seventh write with an error, and has written", "not-linearizable",
-			abortedLate(correct("lin-kv"), "write_ok", CodePreconditionFailed), correct("lin-kv")),
+			abortedLate(correct("lin-kv"), "write_ok", node.CodePreconditionFailed), correct("lin-kv")),
 		mutant("linkv-null", "answers every seventh read with null", "null-read",
-			onReply(correct("lin-kv"), "read_ok", func(count int, reply Body) bool {
+			onReply(correct("lin-kv"), "read_ok", func(count int, reply node.Body) bool {
 				if count%7 == 0 {
 					reply["value"] = nil
 				}
@@ -32,11 +33,11 @@ func linKVMutants() []Mutant {
 }
 
 func listAppendMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "txn-list-append", wrong, nemesis, rule, spec, correct("txn-list-append")}
 	}
 	log := func(name, wrong, rule string, run func() running) Mutant {
-		return mutant(name, wrong, "", rule, withMachine("txn-list-append", StartListAppend, tables(run)))
+		return mutant(name, wrong, "", rule, withMachine("txn-list-append", node.StartListAppend, tables(run)))
 	}
 	return []Mutant{
 		log("append-old-reads", "shows while it is busy what there was a transaction ago", "G-single-item-realtime", oldReads(false)),
@@ -48,9 +49,9 @@ func listAppendMutants() []Mutant {
 		log("append-blind", "does not show a transaction what it has written itself", "internal", blindToItself),
 		log("append-ahead", "shows a transaction what it is about to write", "future-read", writesFirst),
 		mutant("append-no-ids", "does not know a transaction again that another node has proposed too", "loss", "duplicate-elements",
-			withMachine("txn-list-append", StartListAppend, func(Start) TableMachine { return amnesiac{newFlawed(runAtomically)} })),
+			withMachine("txn-list-append", node.StartListAppend, func(node.Start) node.TableMachine { return amnesiac{newFlawed(runAtomically)} })),
 		mutant("append-aborts-late", "answers every seventh transaction with a conflict, and has written", "", "dirty-update",
-			abortedLate(correct("txn-list-append"), "txn_ok", CodeTxnConflict)),
+			abortedLate(correct("txn-list-append"), "txn_ok", node.CodeTxnConflict)),
 		mutant("append-disorder", "shows the last two elements of a list the other way round, now and then", "", "incompatible-order",
 			onTxnRead(correct("txn-list-append"), func(list json.RawMessage) json.RawMessage {
 				all := raw.Unmarshal[[]json.RawMessage](list)
@@ -62,7 +63,7 @@ func listAppendMutants() []Mutant {
 				return raw.Marshal(append(raw.Unmarshal[[]json.RawMessage](list), json.RawMessage("-1000")))
 			})),
 		mutant("append-other-answer", "answers every seventh transaction without its last step", "", "other-answer",
-			onReply(correct("txn-list-append"), "txn_ok", func(count int, reply Body) bool {
+			onReply(correct("txn-list-append"), "txn_ok", func(count int, reply node.Body) bool {
 				if txn := reply["txn"].([][3]any); count%7 == 0 {
 					reply["txn"] = txn[:len(txn)-1]
 				}
@@ -72,21 +73,21 @@ func listAppendMutants() []Mutant {
 }
 
 func rwRegisterMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "txn-rw-register", wrong, nemesis, rule, spec, correct("txn-rw-register")}
 	}
 	log := func(name, wrong, rule string, run func() running) Mutant {
-		return mutant(name, wrong, "", rule, withMachine("txn-rw-register", StartRWRegister, tables(run)))
+		return mutant(name, wrong, "", rule, withMachine("txn-rw-register", node.StartRWRegister, tables(run)))
 	}
 	peeks := func(name, wrong, rule string, own bool) Mutant {
 		return mutant(name, wrong, "", rule,
-			withArgs(withMachine("txn-rw-register", StartRWRegister, func(Start) TableMachine { return peeking{NewTable(), own} }), "--delay", "300ms"))
+			withArgs(withMachine("txn-rw-register", node.StartRWRegister, func(node.Start) node.TableMachine { return peeking{node.NewTable(), own} }), "--delay", "300ms"))
 	}
 	return []Mutant{
 		peeks("register-peeks", "shows transactions that come together what the others write", "G1c", false),
 		peeks("register-swaps", "lets each of two transactions overwrite what the other writes", "G0", true),
 		mutant("register-interleaves", "does the steps of transactions that come together in turns", "", "G0",
-			withArgs(withMachine("txn-rw-register", StartRWRegister, func(Start) TableMachine { return interleaved{newFlawed(runAtomically)} }), "--delay", "300ms")),
+			withArgs(withMachine("txn-rw-register", node.StartRWRegister, func(node.Start) node.TableMachine { return interleaved{newFlawed(runAtomically)} }), "--delay", "300ms")),
 		log("register-old-reads", "shows while it is busy what there was a transaction ago", "G-single-item-realtime", oldReads(false)),
 		log("register-lost-updates", "overwrites what a transaction has not read", "lost-update", fromSnapshot(false)),
 		log("register-in-parts", "writes the second of two values for a register a moment later", "G1b", inParts(true)),
@@ -94,15 +95,15 @@ func rwRegisterMutants() []Mutant {
 		mutant("register-available", "answers at once from what it has, which is right for read-committed alone", "partition", "G-single-item-realtime",
 			withArgs(correct("txn-rw-register"), "--profile", "available")),
 		mutant("register-aborts-late", "answers every seventh transaction with a conflict, and has written", "", "G1a",
-			abortedLate(correct("txn-rw-register"), "txn_ok", CodeTxnConflict)),
+			abortedLate(correct("txn-rw-register"), "txn_ok", node.CodeTxnConflict)),
 		mutant("register-phantom", "shows a value that nobody has written, now and then", "", "garbage-read",
 			onTxnRead(correct("txn-rw-register"), func(json.RawMessage) json.RawMessage { return json.RawMessage("-1000") })),
 	}
 }
 
 // abortedLate answers every seventh request of a kind with an error that says that nothing has happened.
-func abortedLate(spec Spec, kind string, code int) Spec {
-	return onReply(spec, kind, func(count int, reply Body) bool {
+func abortedLate(spec node.Spec, kind string, code int) node.Spec {
+	return onReply(spec, kind, func(count int, reply node.Body) bool {
 		if count%7 == 0 {
 			delete(reply, "txn")
 			reply["type"], reply["code"], reply["text"] = "error", code, "it did not happen"
@@ -112,11 +113,11 @@ func abortedLate(spec Spec, kind string, code int) Spec {
 }
 
 // onTxnRead changes what every seventh transaction shows where its reads have found something.
-func onTxnRead(spec Spec, change func(json.RawMessage) json.RawMessage) Spec {
-	return onReply(spec, "txn_ok", func(count int, reply Body) bool {
+func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) node.Spec {
+	return onReply(spec, "txn_ok", func(count int, reply node.Body) bool {
 		for i, did := range reply["txn"].([][3]any) {
 			found := did[2].(json.RawMessage)
-			if count%7 == 0 && did[0] == DoRead && found != nil && string(found) != "null" {
+			if count%7 == 0 && did[0] == node.DoRead && found != nil && string(found) != "null" {
 				reply["txn"].([][3]any)[i][2] = change(found)
 			}
 		}

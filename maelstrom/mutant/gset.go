@@ -1,13 +1,15 @@
-package node
+package mutant
 
 import (
 	"encoding/json"
 	"slices"
 	"time"
+
+	"dongne/maelstrom/node"
 )
 
 func gSetMutants() []Mutant {
-	mutant := func(name, wrong, nemesis, rule string, spec Spec) Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "g-set", wrong, nemesis, rule, spec, correct("g-set")}
 	}
 	joined := func(name, wrong, nemesis, rule string, m joiningMistakes) Mutant {
@@ -19,8 +21,8 @@ func gSetMutants() []Mutant {
 		mutant("g-set-hasty", "acknowledges a second before it stores", "kill", "lost",
 			wrap(correct("g-set"), acknowledgeEarly)),
 		mutant("g-set-refuses-late", "answers every seventh add with an error, and has added", "", "refused",
-			abortedLate(correct("g-set"), "add_ok", CodeUnavailable)),
-		mutant("g-set-twice", "shows its first element twice", "", "duplicate", onReply(correct("g-set"), "read_ok", func(_ int, reply Body) bool {
+			abortedLate(correct("g-set"), "add_ok", node.CodeUnavailable)),
+		mutant("g-set-twice", "shows its first element twice", "", "duplicate", onReply(correct("g-set"), "read_ok", func(_ int, reply node.Body) bool {
 			reply["value"] = repeatFirst(reply["value"].([]json.RawMessage))
 			return true
 		})),
@@ -30,7 +32,7 @@ func gSetMutants() []Mutant {
 // joining is a set as one learns it: each node tells the others all that it has, again and again, and adds what it is told. It
 // has no disk.
 type joining struct {
-	Outbox
+	node.Outbox
 	joiningMistakes
 	others   []string
 	elements []json.RawMessage
@@ -45,10 +47,10 @@ type joiningMistakes struct {
 
 const joiningPause = 500 * time.Millisecond // between two times that it tells
 
-func joiningSpec(m joiningMistakes) Spec {
-	return Spec{
+func joiningSpec(m joiningMistakes) node.Spec {
+	return node.Spec{
 		Requests: []string{"add", "read", "join"},
-		New: func(s Start) (Program, error) {
+		New: func(s node.Start) (node.Program, error) {
 			return &joining{joiningMistakes: m, others: others(s), elements: []json.RawMessage{}}, nil
 		},
 	}
@@ -59,17 +61,17 @@ func (p *joining) Receive(now time.Duration, src string, data json.RawMessage) {
 	p.Handle(now, src, data, p.handle)
 }
 
-func (p *joining) handle(_ time.Duration, r Request) Body {
+func (p *joining) handle(_ time.Duration, r node.Request) node.Body {
 	switch r.Type {
 	case "add":
 		p.join(r.Element)
-		return Body{"type": "add_ok"}
+		return node.Body{"type": "add_ok"}
 	case "read":
-		return Body{"type": "read_ok", "value": slices.Clip(p.elements)}
+		return node.Body{"type": "read_ok", "value": slices.Clip(p.elements)}
 	case "join":
 		var elements []json.RawMessage
 		if err := json.Unmarshal(r.Message, &elements); err != nil {
-			return ErrorBody(CodeMalformedRequest, "join: %v", err)
+			return node.ErrorBody(node.CodeMalformedRequest, "join: %v", err)
 		}
 		if p.replaces {
 			p.elements = elements
@@ -89,7 +91,7 @@ func (p *joining) join(elements ...json.RawMessage) {
 }
 
 // Ready implements Program.
-func (p *joining) Ready(now time.Duration) Output {
+func (p *joining) Ready(now time.Duration) node.Output {
 	if p.tells == 0 {
 		p.tells = now + time.Second // the other nodes may still be starting
 	}
@@ -100,7 +102,7 @@ func (p *joining) Ready(now time.Duration) Output {
 			p.told = len(p.elements)
 		}
 		for _, to := range p.others {
-			p.Send(to, Body{"type": "join", "message": news})
+			p.Send(to, node.Body{"type": "join", "message": news})
 		}
 	}
 	return p.Outbox.Ready(now)

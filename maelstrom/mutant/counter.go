@@ -1,4 +1,4 @@
-package node
+package mutant
 
 import (
 	"encoding/json"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
 )
 
@@ -14,10 +15,10 @@ import (
 // what the others have written. It is right: a cas that is not answered is given up, with the client's add, because
 // nobody knows whether it happened. The mistakes are what makes mutants of it.
 type casCounter struct {
-	Outbox
+	node.Outbox
 	mistakes
 	id    string
-	ids   *IDs
+	ids   *node.IDs
 	tasks []*casTask // one after the other
 	asked int64      // msg_id of the request that the first one waits for
 	due   time.Duration
@@ -39,7 +40,7 @@ const casTimeout = time.Second
 
 // casTask is a client's request.
 type casTask struct {
-	r     Request
+	r     node.Request
 	delta int64
 	step  casStep
 	sum   int64 // that was read
@@ -54,9 +55,9 @@ const (
 	stepSet                 // and then set
 )
 
-func casCounterSpec(m mistakes) Spec {
-	return Spec{Requests: []string{"add", "read"}, New: func(s Start) (Program, error) {
-		return &casCounter{mistakes: m, id: s.ID, ids: NewIDs(s.Incarnation)}, nil
+func casCounterSpec(m mistakes) node.Spec {
+	return node.Spec{Requests: []string{"add", "read"}, New: func(s node.Start) (node.Program, error) {
+		return &casCounter{mistakes: m, id: s.ID, ids: node.NewIDs(s.Incarnation)}, nil
 	}}
 }
 
@@ -65,7 +66,7 @@ func (p *casCounter) Receive(now time.Duration, src string, data json.RawMessage
 	p.Handle(now, src, data, p.handle)
 }
 
-func (p *casCounter) handle(now time.Duration, r Request) Body {
+func (p *casCounter) handle(now time.Duration, r node.Request) node.Body {
 	t := &casTask{r: r}
 	switch {
 	case r.InReplyTo != nil:
@@ -78,12 +79,12 @@ func (p *casCounter) handle(now time.Duration, r Request) Body {
 	case r.Type == "read":
 		t.step = stepMark
 	case r.Type == "add":
-		delta, errBody := ParseDelta(r)
+		delta, errBody := node.ParseDelta(r)
 		if errBody != nil {
 			return errBody
 		}
 		if p.grows && delta < 0 {
-			return Body{"type": "add_ok"}
+			return node.Body{"type": "add_ok"}
 		}
 		t.step, t.delta = stepRead, delta
 	default:
@@ -103,7 +104,7 @@ func (p *casCounter) ask(now time.Duration) {
 	}
 	t := p.tasks[0]
 	p.asked, p.due = p.ids.Next(), now+casTimeout
-	b := Body{"type": "read", "key": "sum", "msg_id": p.asked}
+	b := node.Body{"type": "read", "key": "sum", "msg_id": p.asked}
 	sum := t.sum + t.delta
 	if p.narrow {
 		sum = sum << (64 - narrowBits) >> (64 - narrowBits)
@@ -120,14 +121,14 @@ func (p *casCounter) ask(now time.Duration) {
 }
 
 // next goes on with the store's answer.
-func (p *casCounter) next(now time.Duration, answer Request) {
+func (p *casCounter) next(now time.Duration, answer node.Request) {
 	t := p.tasks[0]
 	t.sum, _ = strconv.ParseInt(string(answer.Value), 10, 64) // 0 while there is none
 	switch {
 	case t.step == stepShow:
-		p.end(Body{"type": "read_ok", "value": t.sum})
+		p.end(node.Body{"type": "read_ok", "value": t.sum})
 	case t.step == stepSet && answer.Type != "error":
-		p.end(Body{"type": "add_ok"})
+		p.end(node.Body{"type": "add_ok"})
 	case t.step == stepSet: // somebody was faster
 		t.step = stepRead
 	default:
@@ -137,13 +138,13 @@ func (p *casCounter) next(now time.Duration, answer Request) {
 }
 
 // end ends the first task.
-func (p *casCounter) end(answer Body) {
+func (p *casCounter) end(answer node.Body) {
 	p.Reply(p.tasks[0].r, answer)
 	p.tasks = p.tasks[1:]
 }
 
 // Ready implements Program.
-func (p *casCounter) Ready(now time.Duration) Output {
+func (p *casCounter) Ready(now time.Duration) node.Output {
 	if len(p.tasks) > 0 && now >= p.due {
 		switch t := p.tasks[0]; {
 		case t.step != stepSet:
@@ -167,16 +168,16 @@ func (p *casCounter) Wake() time.Duration {
 
 // recounting is a counter that gives every add a new id, so it applies a repeated add twice.
 type recounting struct {
-	Counter
+	node.Counter
 	adds int64
 }
 
 // Apply implements sharedlog.Machine.
-func (m *recounting) Apply(b *sharedlog.Batch) []CounterResult {
+func (m *recounting) Apply(b *sharedlog.Batch) []node.CounterResult {
 	renamed := &sharedlog.Batch{Slot: b.Slot}
 	for _, command := range b.Commands {
 		m.adds++
-		add := CounterRequest{Number: m.adds, Delta: raw.Unmarshal[CounterRequest](command.Data).Delta}
+		add := node.CounterRequest{Number: m.adds, Delta: raw.Unmarshal[node.CounterRequest](command.Data).Delta}
 		renamed.Commands = append(renamed.Commands, sharedlog.Command{Data: raw.Marshal(add)})
 	}
 	return m.Counter.Apply(renamed)

@@ -1,4 +1,4 @@
-package node
+package mutant
 
 import (
 	"bytes"
@@ -8,39 +8,40 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
 )
 
 // A flawed is a table that leaves it to a function how a transaction runs.
 type flawed struct {
-	Table   // only encodes commands
-	values  map[string]json.RawMessage
-	applied Recent[CallID, Outcome]
-	run     running
+	node.Table // only encodes commands
+	values     map[string]json.RawMessage
+	applied    node.Recent[node.CallID, node.Outcome]
+	run        running
 }
 
 // A running runs a transaction on a table at a time of the log. It must not change the table if the
 // transaction is read-only.
-type running = func(t *flawed, now int64, q Transaction) Outcome
+type running = func(t *flawed, now int64, q node.Transaction) node.Outcome
 
 func newFlawed(run running) *flawed { return &flawed{values: map[string]json.RawMessage{}, run: run} }
 
 // tables returns a function that creates a table for each start of a node.
-func tables(run func() running) func(Start) TableMachine {
-	return func(Start) TableMachine { return newFlawed(run()) }
+func tables(run func() running) func(node.Start) node.TableMachine {
+	return func(node.Start) node.TableMachine { return newFlawed(run()) }
 }
 
 func (t *flawed) get(key string) json.RawMessage { return t.values[key] }
 
 // runAtomically is the correct way to run a transaction.
-func runAtomically(t *flawed, _ int64, q Transaction) Outcome {
-	o, written := Execute(q.Steps, t.get)
+func runAtomically(t *flawed, _ int64, q node.Transaction) node.Outcome {
+	o, written := node.Execute(q.Steps, t.get)
 	maps.Copy(t.values, written)
 	return o
 }
 
 // Prepare implements sharedlog.Machine.
-func (t *flawed) Prepare(at sharedlog.Position, requests []Transaction) []TablePrepared {
+func (t *flawed) Prepare(at sharedlog.Position, requests []node.Transaction) []node.TablePrepared {
 	prepared := t.Table.Prepare(at, requests)
 	for i, q := range requests {
 		if q.ReadsOnly() {
@@ -51,7 +52,7 @@ func (t *flawed) Prepare(at sharedlog.Position, requests []Transaction) []TableP
 }
 
 // Apply implements sharedlog.Machine.
-func (t *flawed) Apply(b *sharedlog.Batch) (outcomes []Outcome) {
+func (t *flawed) Apply(b *sharedlog.Batch) (outcomes []node.Outcome) {
 	for _, q := range transactions(b) {
 		o, known := t.applied.Get(q.ID)
 		if !known {
@@ -63,16 +64,16 @@ func (t *flawed) Apply(b *sharedlog.Batch) (outcomes []Outcome) {
 	return outcomes
 }
 
-func transactions(b *sharedlog.Batch) (all []Transaction) {
+func transactions(b *sharedlog.Batch) (all []node.Transaction) {
 	for _, command := range b.Commands {
-		all = append(all, raw.Unmarshal[Transaction](command.Data))
+		all = append(all, raw.Unmarshal[node.Transaction](command.Data))
 	}
 	return all
 }
 
 // only returns a transaction with the reads of q, or with its writes.
-func only(q Transaction, reads bool) Transaction {
-	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s Step) bool { return (s.Do == DoRead) != reads })
+func only(q node.Transaction, reads bool) node.Transaction {
+	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s node.Step) bool { return (s.Do == node.DoRead) != reads })
 	return q
 }
 
@@ -80,12 +81,12 @@ func only(q Transaction, reads bool) Transaction {
 func oldReads(first bool) func() running {
 	return func() running {
 		before, last := map[string]json.RawMessage{}, int64(0)
-		return func(t *flawed, now int64, q Transaction) Outcome {
+		return func(t *flawed, now int64, q node.Transaction) node.Outcome {
 			switch {
 			case !q.ReadsOnly():
 				before, last = maps.Clone(t.values), now
 			case now < last+rememberingFor:
-				o, _ := Execute(q.Steps, func(key string) json.RawMessage {
+				o, _ := node.Execute(q.Steps, func(key string) json.RawMessage {
 					if first && key != string(q.Steps[0].Key) {
 						return t.get(key)
 					}
@@ -100,11 +101,11 @@ func oldReads(first bool) func() running {
 
 // blindCAS sets what is there, whatever it is.
 func blindCAS() running {
-	return func(t *flawed, now int64, q Transaction) Outcome {
+	return func(t *flawed, now int64, q node.Transaction) node.Outcome {
 		q.Steps = slices.Clone(q.Steps)
 		for i := range q.Steps {
-			if q.Steps[i].Do == DoCAS {
-				q.Steps[i].Do = DoWrite
+			if q.Steps[i].Do == node.DoCAS {
+				q.Steps[i].Do = node.DoWrite
 			}
 		}
 		return runAtomically(t, now, q)
@@ -116,17 +117,17 @@ func blindCAS() running {
 func fromSnapshot(careful bool) func() running {
 	return func() running {
 		snapshot, taken := map[string]json.RawMessage{}, int64(0)
-		return func(t *flawed, now int64, q Transaction) Outcome {
+		return func(t *flawed, now int64, q node.Transaction) node.Outcome {
 			if q.ReadsOnly() {
 				return runAtomically(t, now, q)
 			}
 			if now >= taken+snapshotFor {
 				snapshot, taken = maps.Clone(t.values), now
 			}
-			o, written := Execute(q.Steps, func(key string) json.RawMessage { return snapshot[key] })
+			o, written := node.Execute(q.Steps, func(key string) json.RawMessage { return snapshot[key] })
 			for key := range written {
 				if careful && !bytes.Equal(snapshot[key], t.values[key]) {
-					return Outcome{Refused: CodeTxnConflict}
+					return node.Outcome{Refused: node.CodeTxnConflict}
 				}
 			}
 			runAtomically(t, now, q)
@@ -141,11 +142,11 @@ const snapshotFor = int64(300 * time.Millisecond)
 func inParts(same bool) func() running {
 	type part struct {
 		due int64
-		q   Transaction
+		q   node.Transaction
 	}
 	return func() running {
 		var later []part
-		return func(t *flawed, now int64, q Transaction) Outcome {
+		return func(t *flawed, now int64, q node.Transaction) node.Outcome {
 			if q.ReadsOnly() {
 				return runAtomically(t, now, q)
 			}
@@ -166,7 +167,7 @@ func inParts(same bool) func() running {
 
 // blindToItself lets a transaction read what there was before it, whatever it has written.
 func blindToItself() running {
-	return func(t *flawed, now int64, q Transaction) Outcome {
+	return func(t *flawed, now int64, q node.Transaction) node.Outcome {
 		o := runAtomically(t, now, only(q, true))
 		runAtomically(t, now, q)
 		return o
@@ -175,7 +176,7 @@ func blindToItself() running {
 
 // writesFirst lets a transaction write before it reads.
 func writesFirst() running {
-	return func(t *flawed, now int64, q Transaction) Outcome {
+	return func(t *flawed, now int64, q node.Transaction) node.Outcome {
 		runAtomically(t, now, only(q, false))
 		return runAtomically(t, now, only(q, true))
 	}
@@ -185,26 +186,26 @@ func writesFirst() running {
 type amnesiac struct{ *flawed }
 
 // Apply implements sharedlog.Machine.
-func (m amnesiac) Apply(b *sharedlog.Batch) []Outcome {
-	m.applied = Recent[CallID, Outcome]{}
+func (m amnesiac) Apply(b *sharedlog.Batch) []node.Outcome {
+	m.applied = node.Recent[node.CallID, node.Outcome]{}
 	return m.flawed.Apply(b)
 }
 
 // peeking shows to transactions that share a slot what the others write to registers: to those that it does not write itself,
 // or, before it does, to these.
 type peeking struct {
-	*Table
+	*node.Table
 	own bool
 }
 
 // Apply implements sharedlog.Machine.
-func (m peeking) Apply(b *sharedlog.Batch) []Outcome {
+func (m peeking) Apply(b *sharedlog.Batch) []node.Outcome {
 	outcomes := m.Table.Apply(b)
 	together := transactions(b)
 	for i, q := range together {
 		reads := 0
 		for k, s := range q.Steps {
-			if s.Do != DoRead {
+			if s.Do != node.DoRead {
 				continue
 			}
 			if value := writtenBeside(together, i, s.Key); value != nil && !writes(q.Steps[:k], s.Key) && writes(q.Steps, s.Key) == m.own {
@@ -220,8 +221,8 @@ func (m peeking) Apply(b *sharedlog.Batch) []Outcome {
 type interleaved struct{ *flawed }
 
 // Apply implements sharedlog.Machine.
-func (m interleaved) Apply(b *sharedlog.Batch) []Outcome {
-	outcomes, together := make([]Outcome, len(b.Commands)), transactions(b)
+func (m interleaved) Apply(b *sharedlog.Batch) []node.Outcome {
+	outcomes, together := make([]node.Outcome, len(b.Commands)), transactions(b)
 	for i, q := range together {
 		if o, known := m.applied.Get(q.ID); known {
 			outcomes[i], together[i].Steps = o, nil
@@ -231,7 +232,7 @@ func (m interleaved) Apply(b *sharedlog.Batch) []Outcome {
 		left = false
 		for i := range together {
 			if q := &together[i]; len(q.Steps) > 0 {
-				o := m.run(m.flawed, b.Time, Transaction{Steps: q.Steps[:1]})
+				o := m.run(m.flawed, b.Time, node.Transaction{Steps: q.Steps[:1]})
 				outcomes[i].Reads, q.Steps, left = append(outcomes[i].Reads, o.Reads...), q.Steps[1:], true
 			}
 		}
@@ -243,10 +244,10 @@ func (m interleaved) Apply(b *sharedlog.Batch) []Outcome {
 }
 
 // writtenBeside returns the last value that another than the transaction of that index writes to a key, nil for none.
-func writtenBeside(together []Transaction, index int, key json.RawMessage) (value json.RawMessage) {
+func writtenBeside(together []node.Transaction, index int, key json.RawMessage) (value json.RawMessage) {
 	for i, q := range together {
 		for _, s := range q.Steps {
-			if i != index && s.Do != DoRead && bytes.Equal(s.Key, key) {
+			if i != index && s.Do != node.DoRead && bytes.Equal(s.Key, key) {
 				value = s.Value
 			}
 		}
@@ -254,28 +255,28 @@ func writtenBeside(together []Transaction, index int, key json.RawMessage) (valu
 	return value
 }
 
-func writes(steps []Step, key json.RawMessage) bool {
-	return slices.ContainsFunc(steps, func(s Step) bool { return s.Do != DoRead && bytes.Equal(s.Key, key) })
+func writes(steps []node.Step, key json.RawMessage) bool {
+	return slices.ContainsFunc(steps, func(s node.Step) bool { return s.Do != node.DoRead && bytes.Equal(s.Key, key) })
 }
 
 // proxy hands every request to a service, and the answer back: that is what one writes first, and as good as the service.
 type proxy struct {
-	Outbox
+	node.Outbox
 	store string
-	ids   *IDs
-	open  map[int64]Request // by the msg_id that the service sees
+	ids   *node.IDs
+	open  map[int64]node.Request // by the msg_id that the service sees
 }
 
-func proxySpec(store string) Spec {
-	return Spec{Requests: []string{"read", "write", "cas"}, New: func(s Start) (Program, error) {
-		return &proxy{store: store, ids: NewIDs(s.Incarnation), open: map[int64]Request{}}, nil
+func proxySpec(store string) node.Spec {
+	return node.Spec{Requests: []string{"read", "write", "cas"}, New: func(s node.Start) (node.Program, error) {
+		return &proxy{store: store, ids: node.NewIDs(s.Incarnation), open: map[int64]node.Request{}}, nil
 	}}
 }
 
 // Receive implements Program.
 func (p *proxy) Receive(_ time.Duration, src string, data json.RawMessage) {
-	r, errBody := ParseRequest(src, data)
-	var b Body
+	r, errBody := node.ParseRequest(src, data)
+	var b node.Body
 	if errBody != nil || json.Unmarshal(data, &b) != nil {
 		return
 	}
