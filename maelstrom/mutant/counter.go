@@ -10,6 +10,38 @@ import (
 	"dongne/maelstrom/raw"
 )
 
+func counterMutants() []Mutant {
+	cas := func(name, workload, wrong, nemesis string, m mistakes) Mutant {
+		return Mutant{name, workload, wrong, nemesis, "wrong-sum", casCounterSpec(m), casCounterSpec(mistakes{})}
+	}
+	log := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "g-counter", wrong, nemesis, rule, spec, correct("g-counter")}
+	}
+	seventh := func(change func(sum int64) int64) node.Spec {
+		return onReply(correct("g-counter"), "read_ok", func(count int, reply node.Body) bool {
+			if count%7 == 0 {
+				reply["value"] = change(reply["value"].(int64))
+			}
+			return true
+		})
+	}
+	return []Mutant{
+		cas("counter-read-then-write", "g-counter", "reads the sum and writes the new one, whatever came in between", "", mistakes{writes: true}),
+		cas("counter-retries", "g-counter", "adds again when its cas was not answered", "lost-reply", mistakes{retries: true}),
+		cas("counter-stale", "g-counter", "reads from seq-kv without writing first", "", mistakes{stale: true}),
+		cas("counter-narrow", "g-counter", "keeps its sum in 6 bits, as others keep it in 32", "", mistakes{narrow: true}),
+		cas("counter-only-up", "pn-counter", "acknowledges negative deltas, and adds nothing", "", mistakes{grows: true}),
+		log("counter-hasty", "acknowledges a second before it adds", "kill", "wrong-sum",
+			wrap(correct("g-counter"), acknowledgeEarly)),
+		log("counter-no-ids", "does not know an add again that another node has proposed too", "loss", "wrong-sum",
+			withMachine("g-counter", node.StartCounter, func(node.Start) node.CounterMachine {
+				return &recounting{Counter: node.Counter{GrowsOnly: true}}
+			})),
+		log("counter-back", "shows half the sum every seventh time", "", "backwards", seventh(func(sum int64) int64 { return sum / 2 })),
+		log("counter-generous", "shows a thousand more every seventh time", "", "impossible", seventh(func(sum int64) int64 { return sum + 1000 })),
+	}
+}
+
 // casCounter is what one writes first over a store: the sum is one key. An add reads it and tries to set what it then must
 // be, again and again until nobody was faster; a read first writes something new, as over seq-kv only that makes it see
 // what the others have written. It is right: a cas that is not answered is given up, with the client's add, because

@@ -3,6 +3,7 @@ package mutant
 import (
 	"encoding/json"
 	"slices"
+	"time"
 
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
@@ -101,17 +102,6 @@ func rwRegisterMutants() []Mutant {
 	}
 }
 
-// abortedLate answers every seventh request of a kind with an error that says that nothing has happened.
-func abortedLate(spec node.Spec, kind string, code int) node.Spec {
-	return onReply(spec, kind, func(count int, reply node.Body) bool {
-		if count%7 == 0 {
-			delete(reply, "txn")
-			reply["type"], reply["code"], reply["text"] = "error", code, "it did not happen"
-		}
-		return true
-	})
-}
-
 // onTxnRead changes what every seventh transaction shows where its reads have found something.
 func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) node.Spec {
 	return onReply(spec, "txn_ok", func(count int, reply node.Body) bool {
@@ -123,4 +113,38 @@ func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) nod
 		}
 		return true
 	})
+}
+
+// proxy hands every request to a service, and the answer back: that is what one writes first, and as good as the service.
+type proxy struct {
+	node.Outbox
+	store string
+	ids   *node.IDs
+	open  map[int64]node.Request // by the msg_id that the service sees
+}
+
+func proxySpec(store string) node.Spec {
+	return node.Spec{Requests: []string{"read", "write", "cas"}, New: func(s node.Start) (node.Program, error) {
+		return &proxy{store: store, ids: node.NewIDs(s.Incarnation), open: map[int64]node.Request{}}, nil
+	}}
+}
+
+// Receive implements Program.
+func (p *proxy) Receive(_ time.Duration, src string, data json.RawMessage) {
+	r, errBody := node.ParseRequest(src, data)
+	var b node.Body
+	if errBody != nil || json.Unmarshal(data, &b) != nil {
+		return
+	}
+	if r.InReplyTo != nil {
+		asked, known := p.open[*r.InReplyTo]
+		delete(p.open, *r.InReplyTo)
+		if known {
+			p.Reply(asked, b)
+		}
+		return
+	}
+	id := p.ids.Next()
+	p.open[id], b["msg_id"] = r, id
+	p.Send(p.store, b)
 }

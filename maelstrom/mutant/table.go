@@ -182,6 +182,35 @@ func writesFirst() running {
 	}
 }
 
+// forked shows to every other transaction that only reads even keys as they are and odd ones as they were, and to the rest the
+// other way round. Who writes may not touch both kinds. So each sees a possible past, but they do not agree on what came first.
+func forked() running {
+	before, taken := map[string]json.RawMessage{}, int64(0)
+	return func(t *flawed, now int64, q node.Transaction) node.Outcome {
+		if q.ReadsOnly() {
+			o, _ := node.Execute(q.Steps, func(key string) json.RawMessage {
+				if parity([]byte(key)) == byte(q.ID.Number%2) {
+					return before[key]
+				}
+				return t.get(key)
+			})
+			return o
+		}
+		if now >= taken+forkedFor {
+			before, taken = maps.Clone(t.values), now
+		}
+		if slices.ContainsFunc(q.Steps, func(s node.Step) bool { return parity(s.Key) != parity(q.Steps[0].Key) }) {
+			return node.Outcome{Refused: node.CodeTxnConflict}
+		}
+		return runAtomically(t, now, q)
+	}
+}
+
+const forkedFor = int64(4 * time.Second)
+
+// parity of a number in JSON.
+func parity(key []byte) byte { return key[len(key)-1] % 2 }
+
 // amnesiac knows no transaction again.
 type amnesiac struct{ *flawed }
 
@@ -257,38 +286,4 @@ func writtenBeside(together []node.Transaction, index int, key json.RawMessage) 
 
 func writes(steps []node.Step, key json.RawMessage) bool {
 	return slices.ContainsFunc(steps, func(s node.Step) bool { return s.Do != node.DoRead && bytes.Equal(s.Key, key) })
-}
-
-// proxy hands every request to a service, and the answer back: that is what one writes first, and as good as the service.
-type proxy struct {
-	node.Outbox
-	store string
-	ids   *node.IDs
-	open  map[int64]node.Request // by the msg_id that the service sees
-}
-
-func proxySpec(store string) node.Spec {
-	return node.Spec{Requests: []string{"read", "write", "cas"}, New: func(s node.Start) (node.Program, error) {
-		return &proxy{store: store, ids: node.NewIDs(s.Incarnation), open: map[int64]node.Request{}}, nil
-	}}
-}
-
-// Receive implements Program.
-func (p *proxy) Receive(_ time.Duration, src string, data json.RawMessage) {
-	r, errBody := node.ParseRequest(src, data)
-	var b node.Body
-	if errBody != nil || json.Unmarshal(data, &b) != nil {
-		return
-	}
-	if r.InReplyTo != nil {
-		asked, known := p.open[*r.InReplyTo]
-		delete(p.open, *r.InReplyTo)
-		if known {
-			p.Reply(asked, b)
-		}
-		return
-	}
-	id := p.ids.Next()
-	p.open[id], b["msg_id"] = r, id
-	p.Send(p.store, b)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/gossip"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/raw"
 )
@@ -106,21 +105,6 @@ func onReply(spec node.Spec, kind string, change func(count int, reply node.Body
 	})
 }
 
-// onRead changes what broadcast's reads show.
-func onRead(change func([]json.RawMessage) []json.RawMessage) node.Spec {
-	return onReply(correct("broadcast"), "read_ok", func(_ int, reply node.Body) bool {
-		reply["messages"] = change(slices.Clone(reply["messages"].([]json.RawMessage)))
-		return true
-	})
-}
-
-// withoutRepair returns a gossip profile whose anti-entropy never runs.
-func withoutRepair(node.Start) gossip.Profile {
-	profile := gossip.Fast
-	profile.Tick = time.Hour
-	return profile
-}
-
 // hasty keeps each value, or add, to itself for a while before the program gets it, but acknowledges or shows it at once.
 type hasty struct {
 	node.Program
@@ -191,135 +175,13 @@ func (p *hasty) Wake() time.Duration {
 	return wake
 }
 
-// lazy lets a program gossip for a moment after each value that a client brings, and at no other time.
-type lazy struct {
-	node.Program
-	until time.Duration
-}
-
-const lazyMoment = 300 * time.Millisecond
-
-// Receive implements Program.
-func (p *lazy) Receive(now time.Duration, src string, data json.RawMessage) {
-	if r, errBody := node.ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
-		p.until = now + lazyMoment
-	}
-	p.Program.Receive(now, src, data)
-}
-
-// Ready implements Program.
-func (p *lazy) Ready(now time.Duration) node.Output {
-	out := p.Program.Ready(now)
-	if now >= p.until {
-		out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {
-			_, isReply := m.Body.(node.Body)
-			return !isReply
-		})
-	}
-	return out
-}
-
-// naive is what one writes first: it tells its neighbours of each value that is new to it, so many times a quarter of a second apart
-// until they confirm. What it gave up telling, it never tells.
-type naive struct {
-	node.Outbox
-	id        string
-	neighbors []string
-	tries     int
-	known     map[string]bool // JSON
-	messages  []json.RawMessage
-	open      []telling
-	// deaf: the first value that another node tells after a silence is confirmed and forgotten.
-	deaf  bool
-	heard map[string]time.Duration // node → when it told something last
-}
-
-// telling is a value that a neighbour has not confirmed.
-type telling struct {
-	to    string
-	value json.RawMessage
-	left  int // tries
-	next  time.Duration
-}
-
-const (
-	naivePause   = time.Second / 4 // between two tries
-	naiveSilence = time.Second     // after which one is deaf at first
-	triesEnough  = 1000            // for any run
-)
-
-func naiveSpec(tries int, deaf bool) node.Spec {
-	return node.Spec{
-		Requests: []string{"topology", "broadcast", "read", "tell", "told"},
-		New: func(s node.Start) (node.Program, error) {
-			return &naive{id: s.ID, neighbors: others(s), tries: tries, known: map[string]bool{}, messages: []json.RawMessage{}, deaf: deaf,
-				heard: map[string]time.Duration{}}, nil
-		},
-	}
-}
-
-// Receive implements Program.
-func (p *naive) Receive(now time.Duration, src string, data json.RawMessage) {
-	p.Handle(now, src, data, p.handle)
-}
-
-func (p *naive) handle(now time.Duration, r node.Request) node.Body {
-	switch r.Type {
-	case "topology":
-		p.neighbors = r.Topology[p.id]
-		return node.Body{"type": "topology_ok"}
-	case "broadcast":
-		p.take(now, r.Src, r.Message)
-		return node.Body{"type": "broadcast_ok"}
-	case "read":
-		return node.Body{"type": "read_ok", "messages": slices.Clip(p.messages)}
-	case "tell":
-		last, before := p.heard[r.Src]
-		p.heard[r.Src] = now
-		if awake := !before || now-last < naiveSilence; awake || !p.deaf {
-			p.take(now, r.Src, r.Message)
+// abortedLate answers every seventh request of a kind with an error that says that nothing has happened.
+func abortedLate(spec node.Spec, kind string, code int) node.Spec {
+	return onReply(spec, kind, func(count int, reply node.Body) bool {
+		if count%7 == 0 {
+			delete(reply, "txn")
+			reply["type"], reply["code"], reply["text"] = "error", code, "it did not happen"
 		}
-		p.Send(r.Src, node.Body{"type": "told", "message": r.Message})
-		return nil
-	case "told":
-		p.open = slices.DeleteFunc(p.open, func(t telling) bool { return t.to == r.Src && string(t.value) == string(r.Message) })
-		return nil
-	}
-	return r.Unsupported()
-}
-
-func (p *naive) take(now time.Duration, src string, value json.RawMessage) {
-	if p.known[string(value)] {
-		return
-	}
-	p.known[string(value)] = true
-	p.messages = append(p.messages, value)
-	for _, to := range p.neighbors {
-		if to != src && p.tries > 0 {
-			p.open = append(p.open, telling{to, value, p.tries, now})
-		}
-	}
-}
-
-// Ready implements Program.
-func (p *naive) Ready(now time.Duration) node.Output {
-	for i := range p.open {
-		if t := &p.open[i]; t.next <= now {
-			p.Send(t.to, node.Body{"type": "tell", "message": t.value})
-			t.left, t.next = t.left-1, now+naivePause
-		}
-	}
-	p.open = slices.DeleteFunc(p.open, func(t telling) bool { return t.left == 0 })
-	return p.Outbox.Ready(now)
-}
-
-// Wake implements Program.
-func (p *naive) Wake() time.Duration {
-	wake := time.Duration(-1)
-	for _, t := range p.open {
-		if wake < 0 || t.next < wake {
-			wake = t.next
-		}
-	}
-	return wake
+		return true
+	})
 }

@@ -1,0 +1,123 @@
+package mutant
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"dongne/internal/gossip"
+	"dongne/maelstrom/node"
+)
+
+func broadcastMutants() []Mutant {
+	mutant := func(name, wrong, nemesis, rule string, spec node.Spec) Mutant {
+		return Mutant{name, "broadcast", wrong, nemesis, rule, spec, correct("broadcast")}
+	}
+	naive := func(name, wrong, nemesis string, tries int, deaf bool) Mutant {
+		return Mutant{name, "broadcast", wrong, nemesis, "missing-final", naiveSpec(tries, deaf), naiveSpec(triesEnough, false)}
+	}
+	return []Mutant{
+		mutant("broadcast-hasty", "acknowledges a second before it stores", "kill", "lost",
+			wrap(correct("broadcast"), acknowledgeEarly)),
+		mutant("broadcast-early", "shows a second before it stores", "kill", "lost",
+			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &hasty{Program: p, shows: true} })),
+		mutant("broadcast-forgetful", "forgets the value 7 once it has more than 20", "", "lost",
+			onRead(func(messages []json.RawMessage) []json.RawMessage {
+				if len(messages) <= 20 {
+					return messages
+				}
+				return slices.DeleteFunc(messages, func(value json.RawMessage) bool { return string(value) == "7" })
+			})),
+		mutant("broadcast-twice", "shows its first value twice", "", "duplicate", onRead(repeatFirst)),
+		mutant("broadcast-phantom", "shows a value that nobody sent", "", "phantom",
+			onRead(func(messages []json.RawMessage) []json.RawMessage {
+				return append(messages, json.RawMessage("-1000"))
+			})),
+		naive("broadcast-island", "tells the others nothing", "", 0, false),
+		naive("broadcast-once", "tells its neighbours of a value once, and never again", "partition", 1, false),
+		naive("broadcast-four-tries", "tells its neighbours, tries three times more, and gives up", "partition", 4, false),
+		naive("broadcast-deaf-at-first", "confirms and forgets the first value that a node tells after a second of silence", "partition",
+			triesEnough, true),
+		mutant("broadcast-no-repair", "never compares what it has with the others", "partition", "missing-final",
+			withMachine("broadcast", node.StartBroadcast, withoutRepair)),
+		mutant("broadcast-only-when-busy", "repairs only while values are coming in", "partition", "missing-final",
+			wrap(correct("broadcast"), func(p node.Program, _ node.Start) node.Program { return &lazy{Program: p} })),
+	}
+}
+
+// outlaws break the protocol rather than their workload's promise.
+func outlaws() []Mutant {
+	const patience = 20 // replies until they do
+	mutant := func(name, wrong, rule string, offend func(s node.Start, out *node.Output)) Mutant {
+		spec := wrap(correct("broadcast"), func(p node.Program, s node.Start) node.Program {
+			count := 0
+			return altered{p, func(out *node.Output) {
+				before := count
+				for range replies(*out) {
+					count++
+				}
+				if before < patience && count >= patience {
+					offend(s, out)
+				}
+			}}
+		})
+		return Mutant{name, "broadcast", wrong, "", rule, spec, correct("broadcast")}
+	}
+	return []Mutant{
+		mutant("broadcast-babbler", "prints a line that is not JSON", "bad-line", func(_ node.Start, out *node.Output) {
+			out.Print = append(out.Print, "all is well so far")
+		}),
+		mutant("broadcast-astray", "sends to a node that does not exist", "bad-address", func(_ node.Start, out *node.Output) {
+			out.Send = append(out.Send, node.Message{To: "nobody", Body: node.Body{"type": "gossip"}})
+		}),
+		mutant("broadcast-impostor", "sends in the name of another node", "bad-address", func(s node.Start, out *node.Output) {
+			other := s.Nodes[(slices.Index(s.Nodes, s.ID)+1)%len(s.Nodes)]
+			out.Print = append(out.Print, fmt.Sprintf(`{"src":%q,"dest":%q,"body":{"type":"gossip"}}`, other, s.ID))
+		}),
+		mutant("broadcast-quitter", "ends after its twentieth answer", "exited", func(_ node.Start, out *node.Output) { out.Exit = true }),
+	}
+}
+
+// onRead changes what broadcast's reads show.
+func onRead(change func([]json.RawMessage) []json.RawMessage) node.Spec {
+	return onReply(correct("broadcast"), "read_ok", func(_ int, reply node.Body) bool {
+		reply["messages"] = change(slices.Clone(reply["messages"].([]json.RawMessage)))
+		return true
+	})
+}
+
+// withoutRepair returns a gossip profile whose anti-entropy never runs.
+func withoutRepair(node.Start) gossip.Profile {
+	profile := gossip.Fast
+	profile.Tick = time.Hour
+	return profile
+}
+
+// lazy lets a program gossip for a moment after each value that a client brings, and at no other time.
+type lazy struct {
+	node.Program
+	until time.Duration
+}
+
+const lazyMoment = 300 * time.Millisecond
+
+// Receive implements Program.
+func (p *lazy) Receive(now time.Duration, src string, data json.RawMessage) {
+	if r, errBody := node.ParseRequest(src, data); errBody == nil && r.Type == "broadcast" {
+		p.until = now + lazyMoment
+	}
+	p.Program.Receive(now, src, data)
+}
+
+// Ready implements Program.
+func (p *lazy) Ready(now time.Duration) node.Output {
+	out := p.Program.Ready(now)
+	if now >= p.until {
+		out.Send = slices.DeleteFunc(out.Send, func(m node.Message) bool {
+			_, isReply := m.Body.(node.Body)
+			return !isReply
+		})
+	}
+	return out
+}
