@@ -13,7 +13,6 @@ import (
 
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/service"
 	"dongne/maelstrom/simulate"
 	"dongne/maelstrom/workload"
 )
@@ -177,7 +176,7 @@ func inOrder(members map[string]json.RawMessage) string {
 
 func documentServices(out io.Writer) {
 	fmt.Fprintln(out, "They answer as if they were nodes. Keys and values are any JSON.")
-	all := service.All(rand.New(rand.NewPCG(1, 1)), false)
+	all := network.Services(rand.New(rand.NewPCG(1, 1)), false)
 	for _, s := range stores {
 		fmt.Fprintf(out, "\n%s: %s\n", s.name, s.promise)
 		for _, request := range s.asked {

@@ -23,7 +23,6 @@ import (
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/report"
-	"dongne/maelstrom/service"
 	"dongne/maelstrom/simulate"
 	"dongne/maelstrom/workload"
 )
@@ -177,7 +176,7 @@ func faultsInWords(kinds []string) string {
 // cluster puts together what the run needs. Everything random comes from the seed.
 func (o *options) cluster(program string, args []string, dir string, console *console) (cluster.Config, error) {
 	c := cluster.Config{Program: program, Args: args, Nodes: o.nodes, Dir: dir, Compat: o.compat, Log: console.line,
-		Services: service.All(o.rand("services"), o.compat), Network: network.New(o.latency, o.spread, o.rand("network"))}
+		Services: network.Services(o.rand("services"), o.compat), Network: network.New(o.latency, o.spread, o.rand("network"))}
 	if console.terminal {
 		c.Progress = console.progress
 	} else {

@@ -17,7 +17,6 @@ import (
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/service"
 )
 
 const (
@@ -31,7 +30,7 @@ type Config struct {
 	Program     string   // path of the node program
 	Args        []string // of every node
 	Nodes       []string
-	Services    map[string]service.Service // endpoints beside the nodes
+	Services    map[string]network.Service // endpoints beside the nodes
 	Network     *network.Network
 	Interpreter interpreter.Config
 	Dir         string          // node-logs/ is written below

@@ -7,7 +7,6 @@ import (
 
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/service"
 )
 
 // A pump takes an endpoint's messages from the network when their time has come.
@@ -172,10 +171,10 @@ func (c *cluster) Asked(client string, request json.RawMessage) bool {
 }
 
 // serve lets a service answer.
-func (c *cluster) serve(name string, s service.Service, m network.Message) {
+func (c *cluster) serve(name string, s network.Service, m network.Message) {
 	reply, ok := s.Handle(m.Src, m.Body)
 	if !ok {
 		return
 	}
-	c.send(network.Message{Src: name, Dest: m.Src, Body: service.Reply(m.Body, reply)}) // fails when the asker is gone
+	c.send(network.Message{Src: name, Dest: m.Src, Body: network.Reply(m.Body, reply)}) // fails when the asker is gone
 }

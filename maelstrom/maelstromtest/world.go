@@ -10,13 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
+
 	"dongne/internal/sim"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
-	"dongne/maelstrom/service"
-
-	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
 const gathering = 10 * time.Millisecond // of messages for a node, with the race detector
@@ -28,7 +27,7 @@ type world struct {
 	players  interpreter.Config
 	program  func(*maelstrom.Node)
 	net      *network.Network
-	services map[string]service.Service
+	services map[string]network.Service
 	hosts    []*host
 	luck     *rand.Rand
 
@@ -48,7 +47,7 @@ func newWorld(c config, program func(*maelstrom.Node)) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &world{config: c, players: players, program: program, services: service.All(sim.Stream(c.seed, "services"), false),
+	w := &world{config: c, players: players, program: program, services: network.Services(sim.Stream(c.seed, "services"), false),
 		net: network.New(c.latency, c.spread, sim.Stream(c.seed, "network")), luck: sim.Stream(c.seed, "starts")}
 	for i, name := range players.Nodes {
 		w.hosts = append(w.hosts, &host{name: name, asker: fmt.Sprintf("c%d", i), log: &nodeLog{node: name}})
@@ -179,7 +178,7 @@ func (w *world) deliver() (did bool) {
 		for m, ok := w.net.Take(now, name); ok; m, ok = w.net.Take(now, name) {
 			did = true
 			if reply, answers := w.services[name].Handle(m.Src, m.Body); answers {
-				w.send(network.Message{Src: name, Dest: m.Src, Body: service.Reply(m.Body, reply)})
+				w.send(network.Message{Src: name, Dest: m.Src, Body: network.Reply(m.Body, reply)})
 			}
 		}
 	}

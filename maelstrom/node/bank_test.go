@@ -11,15 +11,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/maelstrom/network"
 	"dongne/maelstrom/raw"
-	"dongne/maelstrom/service"
 )
 
 // branches are the nodes of a bank, and seq-kv, without a network: every message is there at once.
 type branches struct {
 	t        testing.TB
 	spec     Spec
-	kv       service.Service
+	kv       network.Service
 	names    []string
 	programs map[string]Program
 	life     uint64
@@ -30,7 +30,7 @@ type branches struct {
 
 func newBranches(t testing.TB, spec Spec, seed uint64) *branches {
 	b := &branches{t: t, spec: spec, names: []string{"n0", "n1", "n2"}, programs: map[string]Program{}, replies: map[int]string{},
-		kv: service.All(rand.New(rand.NewPCG(seed, 1)), false)["seq-kv"]}
+		kv: network.Services(rand.New(rand.NewPCG(seed, 1)), false)["seq-kv"]}
 	for _, name := range b.names {
 		b.start(name)
 	}
@@ -84,7 +84,7 @@ func (b *branches) deliver(from string, m Message) {
 	switch {
 	case m.To == "seq-kv":
 		if reply, ok := b.kv.Handle(from, data); ok {
-			b.programs[from].Receive(b.now, m.To, service.Reply(data, reply))
+			b.programs[from].Receive(b.now, m.To, network.Reply(data, reply))
 		}
 	case b.programs[m.To] != nil:
 		b.programs[m.To].Receive(b.now, from, data)

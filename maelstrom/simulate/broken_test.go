@@ -10,8 +10,8 @@ import (
 	"dongne/internal/sim"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/mutant"
+	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/service"
 )
 
 // The harness has mutants too: where its network or a service breaks its promise, programs that rely on it are wrong, and so it
@@ -29,7 +29,7 @@ func TestBrokenHarness(t *testing.T) {
 		spec             node.Spec
 		rule             string // by which it is noticed
 		part             string // a service, or the network
-		mutate           func(service.Service) service.Service
+		mutate           func(network.Service) network.Service
 	}{
 		{"loses messages without a fault", "broadcast", find("broadcast-once").Spec, "missing-final", "network", nil},
 		{"compares, and sets later", "lin-kv", find("linkv-seq-kv").Twin, "not-linearizable", "lin-kv", setsLater},
@@ -71,7 +71,7 @@ func losing(latency sim.Latency) sim.Latency {
 }
 
 // ask asks a service as a client would.
-func ask(s service.Service, src string, question members) json.RawMessage {
+func ask(s network.Service, src string, question members) json.RawMessage {
 	text, err := json.Marshal(question)
 	if err != nil {
 		panic(err)
@@ -82,12 +82,12 @@ func ask(s service.Service, src string, question members) json.RawMessage {
 
 // An impostor answers requests of one type instead of the service.
 type impostor struct {
-	service.Service
+	network.Service
 	kind   string
 	answer func(src string, question members) json.RawMessage
 }
 
-// Handle implements service.Service.
+// Handle implements network.Service.
 func (i impostor) Handle(src string, body json.RawMessage) (json.RawMessage, bool) {
 	var question members
 	if json.Unmarshal(body, &question) == nil && question["type"] == i.kind {
@@ -97,7 +97,7 @@ func (i impostor) Handle(src string, body json.RawMessage) (json.RawMessage, boo
 }
 
 // setsLater lets a cas compare, and sets when the next one has compared too.
-func setsLater(right service.Service) service.Service {
+func setsLater(right network.Service) network.Service {
 	var late members
 	return impostor{right, "cas", func(src string, q members) json.RawMessage {
 		write := members{"type": "write", "key": q["key"], "value": q["to"]}
@@ -115,7 +115,7 @@ func setsLater(right service.Service) service.Service {
 }
 
 // forgetsClients takes every reader for somebody new.
-func forgetsClients(right service.Service) service.Service {
+func forgetsClients(right network.Service) network.Service {
 	count := 0
 	return impostor{right, "read", func(_ string, q members) json.RawMessage {
 		count++
@@ -123,7 +123,7 @@ func forgetsClients(right service.Service) service.Service {
 	}}
 }
 
-func ignoresWrites(right service.Service) service.Service {
+func ignoresWrites(right network.Service) network.Service {
 	count := 0
 	return impostor{right, "write", func(src string, q members) json.RawMessage {
 		if count++; count%10 == 0 {
@@ -133,7 +133,7 @@ func ignoresWrites(right service.Service) service.Service {
 	}}
 }
 
-func goesBack(right service.Service) service.Service {
+func goesBack(right network.Service) network.Service {
 	var last json.RawMessage
 	count := 0
 	return impostor{right, "ts", func(src string, q members) json.RawMessage {

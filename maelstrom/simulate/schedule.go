@@ -13,7 +13,6 @@ import (
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/service"
 	"dongne/maelstrom/workload"
 )
 
@@ -96,7 +95,7 @@ func (s *Schedule) config(spec node.Spec) (Config, error) {
 	}
 	players, err := s.Interpreter()
 	return Config{Seed: s.Seed, Spec: spec, Args: s.Args, Nodes: s.Nodes, Disk: s.Disk, Latency: s.latency(),
-		Services: service.All(sim.Stream(s.Seed, "services"), s.Compat), Interpreter: players}, err
+		Services: network.Services(sim.Stream(s.Seed, "services"), s.Compat), Interpreter: players}, err
 }
 
 // Interpreter returns the part of clients and nemesis, for other drivers too.

@@ -13,7 +13,6 @@ import (
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/service"
 )
 
 // Kinds are the faults that a simulation knows.
@@ -27,7 +26,7 @@ type Config struct {
 	Spec        node.Spec
 	Args        []string // of every node
 	Nodes       []string
-	Services    map[string]service.Service
+	Services    map[string]network.Service
 	Latency     sim.Latency   // between nodes and services; clients have none
 	Disk        time.Duration // of a write
 	Interpreter interpreter.Config
@@ -199,7 +198,7 @@ func (w *world) arrived(from, to string, data []byte) network.Message {
 	return m
 }
 
-func (w *world) serve(name string, s service.Service, from string, data []byte) {
+func (w *world) serve(name string, s network.Service, from string, data []byte) {
 	m := w.arrived(from, name, data)
 	if w.stalled {
 		w.stalls = append(w.stalls, func() { w.reply(name, s, m) })
@@ -208,12 +207,12 @@ func (w *world) serve(name string, s service.Service, from string, data []byte) 
 	w.reply(name, s, m)
 }
 
-func (w *world) reply(name string, s service.Service, m network.Message) {
+func (w *world) reply(name string, s network.Service, m network.Message) {
 	reply, ok := s.Handle(m.Src, m.Body)
 	if !ok {
 		return
 	}
-	r := network.Message{Src: name, Dest: m.Src, Body: service.Reply(m.Body, reply)}
+	r := network.Message{Src: name, Dest: m.Src, Body: network.Reply(m.Body, reply)}
 	w.number(&r)
 	if w.deaf > 0 && w.luck.Float64() < w.deaf {
 		w.net.Dropped++

@@ -21,8 +21,8 @@ import (
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/mutant"
+	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/service"
 	"dongne/maelstrom/workload"
 )
 
@@ -39,7 +39,7 @@ func config(t testing.TB, name string, spec node.Spec, seed uint64, kinds ...str
 		t.Fatal(err)
 	}
 	r := func(stream uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, stream)) }
-	return Config{Seed: seed, Spec: spec, Nodes: nodes, Services: service.All(r(1), false), Latency: sim.Exponential(10 * time.Millisecond),
+	return Config{Seed: seed, Spec: spec, Nodes: nodes, Services: network.Services(r(1), false), Latency: sim.Exponential(10 * time.Millisecond),
 		Disk: 500 * time.Microsecond, Interpreter: interpreter.Config{Workload: load, Nodes: nodes, Concurrency: 10, Rate: 20,
 			TimeLimit: 10 * time.Second, Timeout: 5 * time.Second, Recovery: 10 * time.Second, Kinds: kinds, Interval: 2 * time.Second,
 			Rand: r(2), Faults: r(3)}}
@@ -153,7 +153,7 @@ func TestCountersAreFresh(t *testing.T) {
 		}
 		for seed := uint64(1); seed <= uint64(last); seed++ {
 			run := config(t, c.workload, spec, seed, faults...)
-			run.Args, run.Services = c.args, service.All(rand.New(rand.NewPCG(seed, 1)), c.compat)
+			run.Args, run.Services = c.args, network.Services(rand.New(rand.NewPCG(seed, 1)), c.compat)
 			_, results := judgeBy(t, run, c.workload, c.options)
 			if right = right && results.Ours != check.False; !right && !c.right {
 				break

@@ -1,15 +1,4 @@
-// Package service has the services that Maelstrom puts on the network beside the nodes: three key-value stores, of which
-// lin-kv is linearizable, seq-kv sequentially consistent and lww-kv eventually consistent, and lin-tso, which counts.
-//
-// The stores take these requests; keys and values are any JSON, null included, and are equal if they mean the same:
-// members of objects have no order, 1.0 is 1.00 and is not 1.
-//
-//	{"type":"read","key":k}                                                  read_ok with a value, error 20
-//	{"type":"write","key":k,"value":v}                                       write_ok
-//	{"type":"cas","key":k,"from":v,"to":w,"create_if_not_exists":true}       cas_ok, error 20, error 22
-//
-// The services are pure: time, network and luck are their caller's. Nothing is ever deleted, as a run is short.
-package service
+package network
 
 import (
 	"encoding/json"
@@ -20,6 +9,18 @@ import (
 	"dongne/maelstrom/raw"
 )
 
+// These are the services that Maelstrom puts on the network beside the nodes: three key-value stores, of which
+// lin-kv is linearizable, seq-kv sequentially consistent and lww-kv eventually consistent, and lin-tso, which counts.
+//
+// The stores take these requests; keys and values are any JSON, null included, and are equal if they mean the same:
+// members of objects have no order, 1.0 is 1.00 and is not 1.
+//
+//	{"type":"read","key":k}                                                  read_ok with a value, error 20
+//	{"type":"write","key":k,"value":v}                                       write_ok
+//	{"type":"cas","key":k,"from":v,"to":w,"create_if_not_exists":true}       cas_ok, error 20, error 22
+//
+// The services are pure: time, network and luck are their caller's. Nothing is ever deleted, as a run is short.
+
 // A Service answers requests; it is pure and not safe for concurrent use.
 type Service interface {
 	// Handle takes a request's body from src and returns the reply's body, without in_reply_to (the caller adds it); ok is
@@ -27,12 +28,12 @@ type Service interface {
 	Handle(src string, body json.RawMessage) (reply json.RawMessage, ok bool)
 }
 
-// All returns the services, new, by endpoint name. With compat they do as upstream's: an unknown type has no answer, a
+// Services returns the services, new, by endpoint name. With compat they do as upstream's: an unknown type has no answer, a
 // missing member is null, a seq-kv client may go back in time (see seqKV), and lww-kv's replicas stay apart (see lwwKV).
-func All(r *rand.Rand, compat bool) map[string]Service {
+func Services(r *rand.Rand, compat bool) map[string]Service {
 	all := make(map[string]Service)
 	add := func(name string, takes map[string][]string, run func(string, request) json.RawMessage) {
-		all[name] = &endpoint{name, compat, takes, run}
+		all[name] = &server{name, compat, takes, run}
 	}
 	add("lin-kv", storeRequests, linKV{}.run)
 	add("seq-kv", storeRequests, newSeqKV(r, compat).run)
@@ -47,8 +48,8 @@ var (
 	tsoRequests   = map[string][]string{"ts": nil}
 )
 
-// An endpoint reads requests for what is behind it.
-type endpoint struct {
+// An server reads requests for what is behind it.
+type server struct {
 	name   string
 	compat bool
 	takes  map[string][]string
@@ -70,7 +71,7 @@ const (
 	preconditionFailed = 22
 )
 
-func (e *endpoint) Handle(src string, body json.RawMessage) (json.RawMessage, bool) {
+func (e *server) Handle(src string, body json.RawMessage) (json.RawMessage, bool) {
 	q, refusal := e.parse(body)
 	if refusal != nil {
 		return refusal, !e.compat
@@ -79,7 +80,7 @@ func (e *endpoint) Handle(src string, body json.RawMessage) (json.RawMessage, bo
 }
 
 // parse returns a request, or else the error to answer.
-func (e *endpoint) parse(body json.RawMessage) (q request, refusal json.RawMessage) {
+func (e *server) parse(body json.RawMessage) (q request, refusal json.RawMessage) {
 	members := map[string]json.RawMessage{}
 	for m := range raw.Members(body) {
 		members[string(m.Name)] = m.Value
@@ -114,7 +115,7 @@ func (q *request) member(name string) *string {
 	case "to":
 		return &q.to
 	}
-	panic("service: requests have no " + name)
+	panic("network: requests have no " + name)
 }
 
 // truthy is Clojure's notion of true.
@@ -141,7 +142,7 @@ func (q request) on(current string) (next string, stored bool, reply json.RawMes
 func failure(code int, format string, args ...any) json.RawMessage {
 	text, err := json.Marshal(fmt.Sprintf(format, args...))
 	if err != nil {
-		panic("service: " + err.Error())
+		panic("network: " + err.Error())
 	}
 	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, text)
 }

@@ -1,4 +1,4 @@
-package service
+package network
 
 import (
 	"bytes"
@@ -29,13 +29,13 @@ func rewrite(raw json.RawMessage) string {
 	decoder.UseNumber()
 	var value any
 	if err := decoder.Decode(&value); err != nil {
-		panic("service: " + err.Error())
+		panic("network: " + err.Error())
 	}
 	var text strings.Builder
 	encoder := json.NewEncoder(&text) // sorts the members of objects
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(withCanonicalNumbers(value)); err != nil {
-		panic("service: " + err.Error())
+		panic("network: " + err.Error())
 	}
 	return strings.TrimSuffix(text.String(), "\n")
 }

@@ -1,4 +1,4 @@
-package service
+package network
 
 import (
 	"encoding/json"
@@ -54,11 +54,11 @@ func handle(s Service, src, body string) string {
 
 // store puts a store behind an endpoint.
 func store(run func(string, request) json.RawMessage) Service {
-	return &endpoint{"store", false, storeRequests, run}
+	return &server{"store", false, storeRequests, run}
 }
 
 func TestStores(t *testing.T) {
-	services := All(seeded(1), false)
+	services := Services(seeded(1), false)
 	// One client that always begins with a write sees no difference.
 	for _, c := range []struct{ request, want string }{
 		{read(`"x"`), missing},
@@ -106,7 +106,7 @@ func TestStores(t *testing.T) {
 }
 
 func TestTimestamps(t *testing.T) {
-	tso := All(seeded(1), false)["lin-tso"]
+	tso := Services(seeded(1), false)["lin-tso"]
 	for i := range 3 {
 		want := fmt.Sprintf(`{"type":"ts_ok","ts":%d}`, i)
 		if got := handle(tso, fmt.Sprint("n", i), `{"type":"ts","msg_id":7}`); got != want {
@@ -134,10 +134,10 @@ func TestRefusals(t *testing.T) {
 		{"lin-kv", `{"type":"cas","key":1,"from":1}`, malformed(`a cas needs a "to"`), missing},
 		{"lin-kv", `{"type":"cas","key":1,"create_if_not_exists":true}`, malformed(`a cas needs a "to"`), casOK},
 	} {
-		if got := handle(All(seeded(1), false)[c.name], "n1", c.request); got != c.want {
+		if got := handle(Services(seeded(1), false)[c.name], "n1", c.request); got != c.want {
 			t.Errorf("%s: Handle(%s) = %s, want %s", c.name, c.request, got, c.want)
 		}
-		if got := handle(All(seeded(1), true)[c.name], "n1", c.request); got != c.compat {
+		if got := handle(Services(seeded(1), true)[c.name], "n1", c.request); got != c.compat {
 			t.Errorf("%s: Handle(%s) with compat = %s, want %s", c.name, c.request, got, c.compat)
 		}
 	}
@@ -261,7 +261,7 @@ func (o operation) on(before model) (after model, reply string) {
 
 func TestLinKVIsAMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		lin, state := All(seeded(1), false)["lin-kv"], model{}
+		lin, state := Services(seeded(1), false)["lin-kv"], model{}
 		for _, o := range genOperations.Draw(t, "operations") {
 			var want string
 			state, want = o.on(state)
@@ -273,12 +273,12 @@ func TestLinKVIsAMap(t *testing.T) {
 }
 
 func TestServicesShareNothing(t *testing.T) {
-	services := All(seeded(1), false)
+	services := Services(seeded(1), false)
 	if diff := cmp.Diff([]string{"lin-kv", "lin-tso", "lww-kv", "seq-kv"}, slices.Sorted(maps.Keys(services))); diff != "" {
-		t.Errorf("All's names mismatch (-want +got):\n%s", diff)
+		t.Errorf("Services' names mismatch (-want +got):\n%s", diff)
 	}
 	handle(services["lin-kv"], "n1", write(`1`, `1`))
-	for _, s := range []Service{services["seq-kv"], services["lww-kv"], All(seeded(1), false)["lin-kv"]} {
+	for _, s := range []Service{services["seq-kv"], services["lww-kv"], Services(seeded(1), false)["lin-kv"]} {
 		if got := handle(s, "n1", read(`1`)); got != missing {
 			t.Errorf("a read after a write elsewhere = %s, want %s", got, missing)
 		}
@@ -293,7 +293,7 @@ func FuzzHandle(f *testing.F) {
 	f.Add(create(`"\u0000"`, `-0.0`, strings.Repeat(`[`, 100)+strings.Repeat(`]`, 100)))
 	f.Fuzz(func(t *testing.T, body string) {
 		for _, compat := range []bool{false, true} {
-			for name, s := range All(seeded(1), compat) {
+			for name, s := range Services(seeded(1), compat) {
 				for range 3 {
 					if reply, ok := s.Handle("n1", json.RawMessage(body)); ok && !json.Valid(reply) || !ok && !compat {
 						t.Errorf("%s: Handle(%s) = %s, %v", name, body, reply, ok)
@@ -323,7 +323,7 @@ func BenchmarkHandle(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			name, _, _ := strings.Cut(c.name, "/")
-			s := All(seeded(1), false)[name]
+			s := Services(seeded(1), false)[name]
 			var requests []json.RawMessage
 			for i := range keys {
 				requests = append(requests, json.RawMessage(c.request(i)))
