@@ -58,7 +58,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -93,7 +92,7 @@ type place struct {
 	dir      string
 	store    string // for store.Open
 	hasStore bool   // the program has the variable STORE
-	inEtcd   bool
+	isShared bool   // STORE is not files
 
 	// newCounter returns nil if the service has no Counter.
 	newCounter func(ctx context.Context, service string) (Counter, error)
@@ -174,14 +173,13 @@ func all(vars []serve.Var, services []string, find FindExecutable) *terminal.Set
 // withStore validates STORE and adds it to the place.
 func (p place) withStore(where string) (place, error) {
 	s, err := store.Open(where, "", "any")
+	if err == nil {
+		err = s.CheckCopyable()
+	}
 	if err != nil {
 		return p, fmt.Errorf("STORE: %w", err)
 	}
-	if cluster, _ := s.Etcd(); s.Shared() && cluster == nil {
-		return p, errors.New("STORE: this command supports files and etcd; for DynamoDB, stop the services " +
-			"and use DynamoDB's own backups")
-	}
-	p.store, p.hasStore, p.inEtcd = where, true, s.Shared()
+	p.store, p.hasStore, p.isShared = where, true, s.Shared()
 	return p, nil
 }
 

@@ -14,10 +14,10 @@ var externalStores = map[string]struct{ variable, noun string }{
 }
 
 // externalData describes the data of a service that a backup cannot reach, or returns "".
-func (p place) externalData(service string, inEtcd sources) string {
+func (p place) externalData(service string, shared sources) string {
 	isGateway := p.service == ""
 	prefix := strings.ToUpper(service) + "_"
-	if isGateway && os.Getenv(prefix+"URL") != "" && inEtcd.copies[service] == nil {
+	if isGateway && os.Getenv(prefix+"URL") != "" && shared.copies[service] == nil {
 		return fmt.Sprintf("%s runs elsewhere (%sURL); back it up there", service, prefix)
 	}
 	external, ok := externalStores[service]

@@ -72,8 +72,8 @@ type restorePlan struct {
 // sharedRestore is the part of a restore that goes into etcd for one service.
 type sharedRestore struct {
 	*store.Restore
-	service, prefix string
-	logs            []*stagedLog
+	service string
+	logs    []*stagedLog
 }
 
 // planRestore stages the archive and makes all checks. It writes only to the staging directory.
@@ -110,8 +110,7 @@ func (p place) planRestore(ctx context.Context, archive *opener, expectedHash st
 		if err := r.MarkDirectory(filepath.Join(s.files(), service)); err != nil {
 			return nil, err
 		}
-		_, prefix := target.Etcd()
-		plan.shared = append(plan.shared, sharedRestore{r, service, prefix, logs[service]})
+		plan.shared = append(plan.shared, sharedRestore{r, service, logs[service]})
 	}
 	return plan, nil
 }
@@ -124,10 +123,10 @@ func (p place) checkContent(u *unpacked, logs map[string][]*stagedLog, s *stage)
 	switch {
 	case u.files == 0 && len(logs) == 0:
 		return fmt.Errorf("the backup has no data of %s", cmp.Or(p.service, "any service"))
-	case len(logs) > 0 && !p.inEtcd:
+	case len(logs) > 0 && !p.isShared:
 		return errors.New("STORE: this backup is from etcd and cannot be restored into files; " +
 			"set STORE to an etcd")
-	case len(logs) == 0 && p.inEtcd:
+	case len(logs) == 0 && p.isShared:
 		return errors.New("STORE: this backup is from a file store and cannot be restored into etcd; " +
 			"unset STORE")
 	}
@@ -191,7 +190,7 @@ func (plan *restorePlan) report(w io.Writer, dir string) {
 		for _, log := range r.logs {
 			keys += log.keys
 		}
-		fmt.Fprintf(w, "%s: %s in etcd under %s\n", r.service, Count(keys, "key"), r.prefix)
+		fmt.Fprintf(w, "%s: %s in etcd under %s\n", r.service, Count(keys, "key"), r.Prefix())
 	}
 	if plan.foreign > 0 {
 		fmt.Fprintf(w, "warning: skipped %s of no service\n", Count(plan.foreign, "key"))

@@ -27,7 +27,7 @@ type scan struct {
 	held     []*held // the service's files
 	warnings io.Writer
 
-	damagedInEtcd []string // names of shared snapshots
+	damagedShared []string // names of shared snapshots
 }
 
 var snapshotName = regexp.MustCompile(`^\d{20}\.snapshot$`)
@@ -39,10 +39,10 @@ type fileLog struct {
 	floor               *held   // nil unless the log was trimmed
 }
 
-func (s *scan) run(ctx context.Context, inEtcd *store.Copy) error {
+func (s *scan) run(ctx context.Context, shared *store.Copy) error {
 	logs := s.fileLogs()
 	for _, h := range s.held {
-		if err := s.scanFile(h, logs, inEtcd); err != nil {
+		if err := s.scanFile(h, logs, shared); err != nil {
 			return err
 		}
 	}
@@ -51,11 +51,11 @@ func (s *scan) run(ctx context.Context, inEtcd *store.Copy) error {
 			return err
 		}
 	}
-	if inEtcd == nil {
+	if shared == nil {
 		return nil
 	}
-	for _, log := range inEtcd.Logs {
-		if err := s.scanSharedLog(ctx, inEtcd, log); err != nil {
+	for _, log := range shared.Logs {
+		if err := s.scanSharedLog(ctx, shared, log); err != nil {
 			return err
 		}
 	}
@@ -90,13 +90,13 @@ func (l *fileLog) has(h *held) bool {
 }
 
 // scanFile handles a file that is not part of a log.
-func (s *scan) scanFile(h *held, logs []*fileLog, inEtcd *store.Copy) error {
+func (s *scan) scanFile(h *held, logs []*fileLog, shared *store.Copy) error {
 	name := strings.TrimPrefix(h.name, s.root)
 	switch {
 	case h.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool { return log.has(h) }):
 	case name == store.MarkerName:
-		h.omit = inEtcd != nil // a restore writes it, with the new prefix
-	case inEtcd != nil && path.Base(name) == "snapshot" && slices.Contains(inEtcd.Logs, path.Dir(name)):
+		h.omit = shared != nil // a restore writes it, with the new prefix
+	case shared != nil && path.Base(name) == "snapshot" && slices.Contains(shared.Logs, path.Dir(name)):
 		h.omit = true // it may be newer than the revision of the backup
 	case s.service == "chat" && name == "snapshot":
 		intact, err := endsWithOwnHash(h)
@@ -179,23 +179,23 @@ func errTrimmed(service, snapshot string, damage error) error {
 		snapshot, service, service, damage)
 }
 
-func (s *scan) scanSharedLog(ctx context.Context, inEtcd *store.Copy, log string) error {
+func (s *scan) scanSharedLog(ctx context.Context, shared *store.Copy, log string) error {
 	if strings.HasPrefix(log, "settings/") {
-		return inEtcd.Slots(ctx, log, func(_ uint64, value []byte) error {
+		return shared.Slots(ctx, log, func(_ uint64, value []byte) error {
 			s.add(itemOf(File, log, 0, value))
 			return nil
 		})
 	}
-	trimmed, err := inEtcd.Trimmed(ctx, log)
+	trimmed, err := shared.Trimmed(ctx, log)
 	if err != nil {
 		return err
 	}
 	for _, kind := range []string{"base", "snapshots"} {
-		if err := s.scanSharedSnapshots(ctx, inEtcd.Snapshots(log, kind), log, kind, trimmed); err != nil {
+		if err := s.scanSharedSnapshots(ctx, shared.Snapshots(log, kind), log, kind, trimmed); err != nil {
 			return err
 		}
 	}
-	return inEtcd.Slots(ctx, log, func(slot uint64, data []byte) error { return s.addSlot(log, slot, data) })
+	return shared.Slots(ctx, log, func(slot uint64, data []byte) error { return s.addSlot(log, slot, data) })
 }
 
 // scanSharedSnapshots verifies the snapshots or the bases of a log. A trimmed log needs an intact one.
@@ -212,7 +212,7 @@ func (s *scan) scanSharedSnapshots(ctx context.Context, set *snapshots.Set, log,
 			return errTrimmed(s.service, description, err)
 		}
 		s.warnDamaged(description, err)
-		s.damagedInEtcd = append(s.damagedInEtcd, name)
+		s.damagedShared = append(s.damagedShared, name)
 	}
 	if !trimmed || len(intact) == 0 {
 		return nil
@@ -233,7 +233,7 @@ func (s *scan) scanSharedSnapshots(ctx context.Context, set *snapshots.Set, log,
 
 // omitsKey reports whether a key in etcd is part of a damaged snapshot.
 func (s *scan) omitsKey(key string) bool {
-	return slices.ContainsFunc(s.damagedInEtcd, func(name string) bool {
+	return slices.ContainsFunc(s.damagedShared, func(name string) bool {
 		return strings.HasSuffix(key, "/head/"+name) || strings.Contains(key, "/state/"+name+"/")
 	})
 }

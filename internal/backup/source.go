@@ -36,13 +36,12 @@ func (p place) findSources(ctx context.Context) (sources, error) {
 			continue
 		}
 		stores[service] = s
-		cluster, prefix := s.Etcd()
-		found.revision, err = cluster.Objects(prefix).Revision(ctx)
+		found.revision, err = s.Revision(ctx)
 		if err != nil {
 			return found, err
 		}
 	}
-	if p.inEtcd && len(stores) == 0 {
+	if p.isShared && len(stores) == 0 {
 		return found, errors.New("STORE: this etcd has no data of any service under this prefix; " +
 			"set STORE to the value that the services run with")
 	}
@@ -136,7 +135,7 @@ func (p place) sharedSource(ctx context.Context, service string) (*store.Store, 
 			"%s once with this version, which records the one in use", path, service)
 	}
 	// Some of the gateway's services, such as geo, use files whatever STORE is.
-	ignoresStore := p.service == "" && p.inEtcd && dir.InFiles()
+	ignoresStore := p.service == "" && p.isShared && dir.InFiles()
 	if ignoresStore {
 		path = ""
 	}

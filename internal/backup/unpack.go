@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/store"
 )
 
@@ -142,15 +141,15 @@ func (l *stagedLog) paste(ctx context.Context, into *store.Restore) error {
 	}
 	defer file.Close()
 	keys := tar.NewReader(bufio.NewReader(file))
-	return into.Paste(ctx, func() (etcdlog.Pair, bool, error) {
+	return into.Paste(ctx, func() (store.Pair, bool, error) {
 		header, err := keys.Next()
 		if errors.Is(err, io.EOF) {
-			return etcdlog.Pair{}, false, nil
+			return store.Pair{}, false, nil
 		}
 		if err != nil {
-			return etcdlog.Pair{}, false, err
+			return store.Pair{}, false, err
 		}
 		value, err := io.ReadAll(keys)
-		return etcdlog.Pair{Key: header.Name, Value: value}, true, err
+		return store.Pair{Key: header.Name, Value: value}, true, err
 	})
 }

@@ -67,20 +67,20 @@ func backup(ctx context.Context, p place, c *terminal.Command, args []string) (e
 
 // write writes an archive, describes its content on report, and returns its hash.
 func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, report io.Writer) (hash string, err error) {
-	inEtcd, err := p.findSources(ctx)
+	shared, err := p.findSources(ctx)
 	if err != nil {
 		return "", err
 	}
-	files, err := p.openFiles(ctx, inEtcd)
+	files, err := p.openFiles(ctx, shared)
 	if err != nil {
 		return "", err
 	}
 	defer files.Close()
-	scans := p.newScans(files, inEtcd, report)
+	scans := p.newScans(files, shared, report)
 	var summaries []string
 	for _, s := range scans {
 		s.counter, s.failure = p.newCounter(ctx, s.service)
-		err := s.run(ctx, inEtcd.copies[s.service])
+		err := s.run(ctx, shared.copies[s.service])
 		summary := s.summary()
 		if err != nil {
 			return "", err
@@ -96,7 +96,7 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 		return "", err
 	}
 	for _, s := range scans {
-		if err := s.writeKeys(ctx, content, inEtcd.copies[s.service]); err != nil {
+		if err := s.writeKeys(ctx, content, shared.copies[s.service]); err != nil {
 			return "", err
 		}
 	}
@@ -104,14 +104,14 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 		return "", err
 	}
 	for _, service := range p.services {
-		if warning := p.externalData(service, inEtcd); warning != "" {
+		if warning := p.externalData(service, shared); warning != "" {
 			fmt.Fprintln(report, "warning:", warning)
 		}
 	}
 	total := fmt.Sprintf("%s: %s", p.dir, Count(len(files.files), "file"))
-	if len(inEtcd.copies) > 0 {
-		services := strings.Join(slices.Sorted(maps.Keys(inEtcd.copies)), ", ")
-		total += fmt.Sprintf("; in etcd at revision %d: %s", inEtcd.revision, services)
+	if len(shared.copies) > 0 {
+		services := strings.Join(slices.Sorted(maps.Keys(shared.copies)), ", ")
+		total += fmt.Sprintf("; in etcd at revision %d: %s", shared.revision, services)
 	}
 	summaries = append(summaries, fmt.Sprintf("%s; %d bytes", total, archive.bytes))
 	fmt.Fprintln(report, strings.Join(summaries, "\n"))
@@ -120,25 +120,25 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 
 // openFiles opens the files to save. It leaves out the directory of a built-in service in etcd,
 // which holds only derived data that may be newer than the revision of the backup.
-func (p place) openFiles(ctx context.Context, inEtcd sources) (*folder, error) {
-	derived := func(service string) bool { return inEtcd.copies[service] != nil && store.IsBuiltIn(service) }
+func (p place) openFiles(ctx context.Context, shared sources) (*folder, error) {
+	derived := func(service string) bool { return shared.copies[service] != nil && store.IsBuiltIn(service) }
 	if derived(p.service) {
 		return &folder{}, nil
 	}
 	files, err := moment(ctx, p.dir, func(name string) bool { return p.service == "" && derived(name) })
-	if err == nil && len(files.files) == 0 && len(inEtcd.copies) == 0 {
+	if err == nil && len(files.files) == 0 && len(shared.copies) == 0 {
 		return nil, fmt.Errorf("DATA_DIR: there is nothing in %s", p.dir)
 	}
 	return files, err
 }
 
 // newScans returns a scan for each service that has files or keys, sorted by name.
-func (p place) newScans(files *folder, inEtcd sources, warnings io.Writer) []*scan {
+func (p place) newScans(files *folder, shared sources, warnings io.Writer) []*scan {
 	if p.service != "" {
 		return []*scan{{service: p.service, held: files.files, warnings: warnings}}
 	}
 	byService := map[string][]*held{}
-	for service := range inEtcd.copies {
+	for service := range shared.copies {
 		byService[service] = nil
 	}
 	for _, h := range files.files {
@@ -154,11 +154,11 @@ func (p place) newScans(files *folder, inEtcd sources, warnings io.Writer) []*sc
 }
 
 // writeKeys writes what a service has in etcd, if anything.
-func (s *scan) writeKeys(ctx context.Context, to *tar.Writer, inEtcd *store.Copy) error {
-	if inEtcd == nil {
+func (s *scan) writeKeys(ctx context.Context, to *tar.Writer, shared *store.Copy) error {
+	if shared == nil {
 		return nil
 	}
-	return inEtcd.Keys(ctx, func(key string, value []byte) error {
+	return shared.Keys(ctx, func(key string, value []byte) error {
 		if s.omitsKey(key) {
 			return nil
 		}

@@ -71,10 +71,10 @@ func named(what, name string, err error) error {
 	return fmt.Errorf("etcdlog: %s object %s: %w", what, name, err)
 }
 
-// Revision returns the present one, which is that of the whole etcd.
-func (o Objects) Revision(ctx context.Context) (int64, error) {
+// Revision returns the current revision of the whole etcd. It reads a key under a prefix for that.
+func (c *Cluster) Revision(ctx context.Context, prefix string) (int64, error) {
 	var found rangeReply
-	err := o.etcd.ask(ctx, "/v3/kv/range", rangeRequest{Key: []byte(o.prefix)}, &found)
+	err := c.ask(ctx, "/v3/kv/range", rangeRequest{Key: []byte(prefix + "/")}, &found)
 	return found.Header.Revision, err
 }
 

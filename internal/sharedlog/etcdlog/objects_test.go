@@ -53,7 +53,7 @@ func TestCompact(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	revision, err := c.Objects("a").Revision(t.Context())
+	revision, err := c.Revision(t.Context(), "a")
 	if err != nil || revision < 3 {
 		t.Fatal(revision, err)
 	}

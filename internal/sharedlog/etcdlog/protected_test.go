@@ -30,7 +30,7 @@ func TestUsersOnEtcd(t *testing.T) {
 		t.Error(err)
 	}
 	mine := connect(t, config)
-	if revision, err := mine.Objects("pay").Revision(t.Context()); err != nil || mine.Compact(t.Context(), revision) != nil {
+	if revision, err := mine.Revision(t.Context(), "pay"); err != nil || mine.Compact(t.Context(), revision) != nil {
 		t.Errorf("compact up to revision %d: %v, %v", revision, err, mine.Compact(t.Context(), revision))
 	}
 	wantRefused(t, logOf(t, connect(t, config), "payments"), "permission denied")

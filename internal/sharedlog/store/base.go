@@ -9,8 +9,8 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/snapshots"
 )
@@ -34,7 +34,7 @@ func (l *sharedLog) ShareBase(ctx context.Context, logger *slog.Logger, slot uin
 	if err != nil {
 		return err
 	}
-	if etcd := l.store.size.Load(); etcd != nil && !fits(*etcd, takes(stored, size)/2, false) { // the one before is in use already
+	if quota, ok := l.store.backend.(limited); ok && !quota.fits(takes(stored, size)/2, false) { // the one before is in use already
 		return fmt.Errorf("store: %w for a base of %d bytes: the log is not trimmed", sharedlog.ErrFull, size)
 	}
 	head, err := l.headAt(ctx, slot, io.NewSectionReader(file, 0, size))
@@ -75,7 +75,7 @@ func (l *sharedLog) headAt(ctx context.Context, slot uint64, state io.Reader) (*
 // FetchBase implements Based.
 func (l *sharedLog) FetchBase(ctx context.Context, path string) (err error) {
 	for range fetchTries {
-		err = writeFile(filepath.Dir(path), filepath.Base(path), os.Rename, func(to *os.File) error {
+		err = disk.Write(path, unique, func(to *os.File) error {
 			return l.bases.Copy(ctx, func(*snapshots.Stored) (io.Writer, error) { return to, empty(to) })
 		})
 		if !errors.Is(err, sharedlog.ErrAbsent) {

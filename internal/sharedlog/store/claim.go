@@ -1,9 +1,7 @@
 package store
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"path"
@@ -13,7 +11,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// location is what a shared store holds of a service under one prefix.
+// location is what a store holds of a service under one prefix.
 type location struct {
 	prefix     string
 	marker     sharedMarker
@@ -29,14 +27,11 @@ func (s *Store) claim(ctx context.Context) error {
 	if s.claimed {
 		return nil
 	}
-	dir, at, err := s.check(ctx)
+	dir, at, err := s.verify(ctx)
 	if err != nil {
 		return err
 	}
-	id := ""
-	if s.Shared() {
-		id, err = s.markStore(ctx, dir, at)
-	}
+	id, err := s.backend.mark(ctx, dir, at)
 	if err == nil && dir.marker == nil && s.dir != "" {
 		err = writeMarker(s.dir, dir.markerName, s.directoryMarker(id))
 		if err != nil {
@@ -51,35 +46,8 @@ func (s *Store) claim(ctx context.Context) error {
 	return nil
 }
 
-// markStore creates the marker in the shared store if there is none, and returns the data's ID.
-func (s *Store) markStore(ctx context.Context, dir *Directory, at location) (string, error) {
-	if at.markerSlot > 0 {
-		return at.marker.ID, nil
-	}
-	marker := sharedMarker{Service: s.service, ID: rand.Text()}
-	if dir.marker != nil {
-		marker.ID = dir.marker.ID // the store was restored from a backup that predates its marker
-	}
-	if _, err := s.createSlot(ctx, MarkerLog(s.service), 1, marker.encode()); err != nil {
-		return "", err
-	}
-	// Another process, or a restore, may have created the marker first.
-	at, err := s.probe(ctx, s.prefix, dir)
-	if err != nil {
-		return "", err
-	}
-	return at.marker.ID, s.checkLocation(dir, at)
-}
-
 func (s *Store) directoryMarker(id string) *directoryMarker {
-	marker := &directoryMarker{Service: s.service, Engine: fileEngine, Prefix: s.prefix, ID: id}
-	if s.etcd != nil {
-		marker.Engine = etcdEngine
-	}
-	if s.table != nil {
-		marker.Engine, marker.Table = tableEngine, s.table.Table
-	}
-	return marker
+	return &directoryMarker{Service: s.service, Engine: s.kind.engine, Table: s.table, Prefix: s.prefix, ID: id}
 }
 
 // Exists reports whether the service has data in this store. It makes the same checks as Await,
@@ -87,36 +55,21 @@ func (s *Store) directoryMarker(id string) *directoryMarker {
 func (s *Store) Exists(ctx context.Context) (bool, error) {
 	s.claiming.Lock()
 	defer s.claiming.Unlock()
-	dir, at, err := s.check(ctx)
-	if err != nil {
-		return false, err
-	}
-	return at.found || !s.Shared() && dir.InFiles(), nil
+	_, at, err := s.verify(ctx)
+	return err == nil && at.found, err
 }
 
-// check verifies that the data directory and the store belong together, and sets s.prefix.
-func (s *Store) check(ctx context.Context) (*Directory, location, error) {
+// verify checks that the data directory and the store belong together.
+func (s *Store) verify(ctx context.Context) (*Directory, location, error) {
 	dir, err := ReadDirectory(s.dir, s.service)
 	if err == nil {
 		err = s.checkDirectory(dir)
 	}
-	if err != nil || !s.Shared() {
-		return dir, location{}, err
-	}
-	at, err := s.locate(ctx, dir)
 	if err != nil {
-		return nil, at, err
+		return nil, location{}, err
 	}
-	s.prefix = at.prefix
-	if err := s.checkLocation(dir, at); err != nil {
-		return nil, at, err
-	}
-	if !at.found && IsBuiltIn(s.service) {
-		log := builtIn[s.service].firstLog
-		owner, err := s.ownerOf(ctx, at.prefix, log)
-		return dir, at, cmp.Or(err, s.checkOwner(log, owner))
-	}
-	return dir, at, nil
+	at, err := s.backend.check(ctx, dir)
+	return dir, at, err
 }
 
 // checkDirectory rejects a STORE that contradicts the data directory, without any request.

@@ -14,8 +14,42 @@ import (
 	"dongne/internal/sharedlog/snapshots"
 )
 
-// Etcd returns the cluster and the prefix of the service's keys. The cluster is nil for other engines.
-func (s *Store) Etcd() (cluster *etcdlog.Cluster, prefix string) { return s.etcd, s.prefix }
+// copyable is a shared store that backups support. It shows logs as keys and values, in the layout
+// of package etcdlog, and can read all of them as they were at one revision. 0 is the newest.
+type copyable interface {
+	Revision(ctx context.Context, prefix string) (int64, error)
+	// Children returns the distinct path elements that follow a prefix.
+	Children(ctx context.Context, prefix string, revision int64) ([]string, error)
+	// Copy calls each for all keys under a prefix, in order.
+	Copy(ctx context.Context, prefix string, revision int64, each func(Pair) error) error
+	objectsAsOf(path string, revision int64) snapshots.Objects
+	// writerUntil returns a writer that fails once a slot of a log exists.
+	writerUntil(path string, slot uint64) (keyWriter, error)
+}
+
+// keyWriter changes the keys under a prefix.
+type keyWriter interface {
+	Delete(ctx context.Context, prefix string) error
+	Paste(ctx context.Context, prefix string, next func() (Pair, bool, error)) error
+}
+
+// Pair is a key, without its prefix, and its value.
+type Pair = etcdlog.Pair
+
+// CheckCopyable returns an error if the store is shared and backups do not support it. Revision,
+// CopyAt and PlanRestore need a shared store that passes this check.
+func (s *Store) CheckCopyable() error {
+	if _, ok := s.backend.(copyable); ok || !s.Shared() {
+		return nil
+	}
+	return fmt.Errorf("this command supports files and etcd; for %[1]s, stop the services and use "+
+		"%[1]s's own backups", s.kind.title)
+}
+
+func (s *Store) keys() copyable { return s.backend.(copyable) }
+
+// Revision returns the current revision of the whole store.
+func (s *Store) Revision(ctx context.Context) (int64, error) { return s.keys().Revision(ctx, s.prefix) }
 
 // logParts are the path elements that follow the name of a log in its keys. Any other key under
 // that name belongs to a longer prefix.
@@ -35,13 +69,13 @@ func LogOf(key string) string {
 	return strings.Join(elements[:length], "/")
 }
 
-// logsInEtcd returns the names of all logs under the prefix, whichever service they belong to.
-func (s *Store) logsInEtcd(ctx context.Context, revision int64) ([]string, error) {
-	names, err := s.etcd.Children(ctx, s.prefix, revision)
+// listLogs returns the names of all logs under the prefix, whichever service they belong to.
+func (s *Store) listLogs(ctx context.Context, revision int64) ([]string, error) {
+	names, err := s.keys().Children(ctx, s.prefix, revision)
 	if err != nil {
 		return nil, err
 	}
-	settingNames, err := s.etcd.Children(ctx, s.prefix+"/"+settings, revision)
+	settingNames, err := s.keys().Children(ctx, s.prefix+"/"+settings, revision)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +84,7 @@ func (s *Store) logsInEtcd(ctx context.Context, revision int64) ([]string, error
 		logs = append(logs, settings+"/"+name)
 	}
 	for _, name := range names {
-		parts, err := s.etcd.Children(ctx, s.prefix+"/"+name, revision)
+		parts, err := s.keys().Children(ctx, s.prefix+"/"+name, revision)
 		if err != nil {
 			return nil, err
 		}
@@ -96,7 +130,7 @@ func (s *Store) wroteUnmarked(log, shards string, dir *Directory) bool {
 	return owner == "" || slices.Contains(dir.sharedLogs, log) || slices.Contains(dir.others, log)
 }
 
-// Copy is a service's data in etcd at one revision.
+// Copy is a service's data in a shared store at one revision.
 type Copy struct {
 	Logs []string // the settings first
 
@@ -105,15 +139,15 @@ type Copy struct {
 	id       string
 }
 
-// CopyAt returns the service's data at a revision of its etcd. It writes nothing.
+// CopyAt returns the service's data at a revision of its store. It writes nothing.
 func (s *Store) CopyAt(ctx context.Context, revision int64) (*Copy, error) {
 	s.claiming.Lock()
 	defer s.claiming.Unlock()
-	dir, at, err := s.check(ctx)
+	dir, at, err := s.verify(ctx)
 	if err != nil {
 		return nil, err
 	}
-	logs, err := s.logsInEtcd(ctx, revision)
+	logs, err := s.listLogs(ctx, revision)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +170,7 @@ func (c *Copy) Keys(ctx context.Context, each func(key string, value []byte) err
 				continue // a restore writes it
 			}
 			under := log + "/" + part
-			err := s.etcd.Copy(ctx, s.prefix+"/"+under, c.revision, func(pair etcdlog.Pair) error {
+			err := s.keys().Copy(ctx, s.prefix+"/"+under, c.revision, func(pair Pair) error {
 				return each(under+"/"+pair.Key, pair.Value)
 			})
 			if err != nil {
@@ -150,7 +184,7 @@ func (c *Copy) Keys(ctx context.Context, each func(key string, value []byte) err
 // Slots calls each for the slots of a log, in order.
 func (c *Copy) Slots(ctx context.Context, log string, each func(slot uint64, data []byte) error) error {
 	under := c.store.prefix + "/" + log + "/slot"
-	return c.store.etcd.Copy(ctx, under, c.revision, func(pair etcdlog.Pair) error {
+	return c.store.keys().Copy(ctx, under, c.revision, func(pair Pair) error {
 		slot, err := strconv.ParseUint(pair.Key, 10, 64)
 		if err != nil {
 			return fmt.Errorf("%w: %s/%s is not the key of a slot", sharedlog.ErrDamaged, under, pair.Key)
@@ -173,12 +207,12 @@ func (c *Copy) Snapshots(log, kind string) *snapshots.Set {
 	}
 }
 
-func (c *Copy) objects(name string) etcdlog.Objects {
-	return c.store.etcd.Objects(c.store.prefix + "/" + name).At(c.revision)
+func (c *Copy) objects(name string) snapshots.Objects {
+	return c.store.keys().objectsAsOf(c.store.prefix+"/"+name, c.revision)
 }
 
 // copiedLog is a snapshots.Log at the revision of a Copy.
-type copiedLog struct{ keys etcdlog.Objects }
+type copiedLog struct{ keys snapshots.Objects }
 
 func (l copiedLog) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return l.keys.Get(ctx, slotKey(slot))

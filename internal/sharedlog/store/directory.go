@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"dongne/internal/disk"
 )
 
 const (
@@ -20,9 +23,7 @@ const (
 	// RestoringName is the subdirectory that exists in a data directory until a restore completes.
 	RestoringName = ".restoring"
 
-	fileEngine  = "file"
-	etcdEngine  = "etcd"
-	tableEngine = "dynamodb"
+	fileEngine = "file"
 )
 
 // directoryMarker is the content of MarkerName. It has no server address and no credentials.
@@ -36,13 +37,14 @@ type directoryMarker struct {
 
 // place describes the location of the data for a message.
 func (m *directoryMarker) place() string {
-	switch m.Engine {
-	case fileEngine:
-		return "files"
-	case tableEngine:
-		return fmt.Sprintf("the DynamoDB table %q under the prefix %q", m.Table, m.Prefix)
+	place := kindNamed(m.Engine).title
+	if m.Table != "" {
+		place = fmt.Sprintf("the %s table %q", place, m.Table)
 	}
-	return fmt.Sprintf("%s under the prefix %q", m.Engine, m.Prefix)
+	if m.Prefix != "" {
+		place += fmt.Sprintf(" under the prefix %q", m.Prefix)
+	}
+	return place
 }
 
 // setting returns the form of STORE that selects the data. It leaves the service's name out of the
@@ -51,12 +53,8 @@ func (m *directoryMarker) setting() string {
 	if m.Engine == fileEngine {
 		return "STORE=file"
 	}
-	server, defaultPrefix := "HOST:PORT", "dongne/"+m.Service
-	if m.Engine == tableEngine {
-		server, defaultPrefix = m.Table, m.Service
-	}
-	setting := fmt.Sprintf("STORE=%s://%s", m.Engine, server)
-	if m.Prefix == defaultPrefix {
+	setting := fmt.Sprintf("STORE=%s://%s", m.Engine, cmp.Or(m.Table, "HOST:PORT"))
+	if m.Prefix == kindNamed(m.Engine).prefix+m.Service {
 		return setting
 	}
 	return setting + "/" + strings.TrimSuffix(m.Prefix, "/"+m.Service)
@@ -220,15 +218,16 @@ func writeMarker(dir, name string, marker *directoryMarker) error {
 	if err != nil {
 		return err
 	}
-	if err := makeDir(dir); err != nil {
+	if err := disk.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return writeFile(dir, name, os.Rename, func(file *os.File) error {
+	return disk.Write(filepath.Join(dir, name), unique, func(file *os.File) error {
 		// The service must be able to read a marker that root's `pay verify` has written.
 		if err := file.Chmod(0o644); err != nil {
 			return err
 		}
-		return all(data, []byte("\n"))(file)
+		_, err := file.Write(append(data, '\n'))
+		return err
 	})
 }
 

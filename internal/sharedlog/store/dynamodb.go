@@ -9,33 +9,51 @@ import (
 
 	"dongne/internal/aws"
 	"dongne/internal/sharedlog/dynamolog"
+	"dongne/internal/sharedlog/snapshots"
 )
 
-const tableScheme = "dynamodb://"
-
-// withKeys adds to a store the credentials, as parameters with the names of their variables.
-func withKeys(store string, getenv func(string) string) string {
-	values := url.Values{}
-	for _, v := range aws.Vars {
-		if value := getenv(v.Name); value != "" {
-			values.Set(v.Name, value)
-		}
-	}
-	return addParameters(store, values.Encode())
+var dynamoKind = &kind{
+	engine:  "dynamodb",
+	title:   "DynamoDB",
+	usage:   "dynamodb://table/prefix?region=…",
+	waiting: "it must be reachable from here, and STORE must name its region or endpoint",
+	vars:    aws.Vars,
+	schemes: map[string]map[string]string{"dynamodb": awsParameters()},
+	open:    openDynamo,
 }
 
-// parseTable reads where a table is, and the prefix of its logs.
-func parseTable(store, service string) (c dynamolog.Config, prefix string, err error) {
-	place, query, _ := strings.Cut(strings.TrimPrefix(store, tableScheme), "?")
+// awsParameters passes the credentials as parameters with the names of their variables.
+func awsParameters() map[string]string {
+	parameters := map[string]string{}
+	for _, v := range aws.Vars {
+		parameters[v.Name] = v.Name
+	}
+	return parameters
+}
+
+// dynamoBackend keeps logs in a table of DynamoDB.
+type dynamoBackend struct {
+	shared
+	client *dynamolog.Table
+}
+
+func (d dynamoBackend) engineAt(path string) (sharedEngine, error) { return d.client.Log(path) }
+
+func (d dynamoBackend) objectsAt(path string) snapshots.Objects { return d.client.Objects(path) }
+
+func openDynamo(s *Store, store string) (backend, error) {
+	place, query, _ := strings.Cut(strings.TrimPrefix(store, "dynamodb://"), "?")
 	if strings.Contains(place, "@") {
-		return c, "", errors.New("credentials belong into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+		return nil, errors.New("credentials belong into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
 	values, err := url.ParseQuery(query)
 	if err != nil { // its text repeats a part
-		return c, "", errors.New("parameters, want region=… and endpoint=… with & between them")
+		return nil, errors.New("parameters, want region=… and endpoint=… with & between them")
 	}
-	if c.Keys, err = aws.Environment(values.Get); err != nil {
-		return c, "", err
+	var c dynamolog.Config
+	c.Keys, err = aws.Environment(values.Get)
+	if err != nil {
+		return nil, err
 	}
 	c.Region, c.Endpoint = cmp.Or(values.Get("region"), aws.Region(values.Get)), values.Get("endpoint")
 	values.Del("region")
@@ -44,24 +62,13 @@ func parseTable(store, service string) (c dynamolog.Config, prefix string, err e
 		values.Del(v.Name)
 	}
 	for name := range values {
-		return c, "", fmt.Errorf("parameter %q, want region or endpoint", name)
+		return nil, fmt.Errorf("parameter %q, want region or endpoint", name)
 	}
-	c.Table, prefix, _ = strings.Cut(place, "/")
-	return c, cmp.Or(strings.TrimSuffix(prefix, "/"), service), nil
-}
-
-func (s *Store) openTable(store, service string) error {
-	config, prefix, err := parseTable(store, service)
-	if err != nil {
-		return err
+	c.Table, s.prefix, _ = strings.Cut(place, "/")
+	s.table, s.where = c.Table, fmt.Sprintf("DynamoDB's table %s in %s", c.Table, c.Region)
+	if c.Endpoint != "" {
+		s.where = fmt.Sprintf("the table %s of DynamoDB at %s", c.Table, c.Endpoint)
 	}
-	s.prefix, s.where = prefix, fmt.Sprintf("DynamoDB's table %s in %s", config.Table, config.Region)
-	if config.Endpoint != "" {
-		s.where = fmt.Sprintf("the table %s of DynamoDB at %s", config.Table, config.Endpoint)
-	}
-	if s.table, err = dynamolog.Connect(config); err != nil {
-		return err
-	}
-	_, err = s.inStore("x") // whether the prefix can be one
-	return err
+	client, err := dynamolog.Connect(c)
+	return dynamoBackend{shared{s}, client}, err
 }

@@ -1,109 +1,182 @@
 package store
 
 import (
-	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net"
 	"net/url"
 	"os"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
+	"time"
 
+	"dongne/internal/metrics"
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/sharedlog/snapshots"
 )
 
 const (
-	openScheme   = "etcd://"
-	secureScheme = "etcds://"
+	almostFull   = 0.8       // of the quota
+	fullRepeat   = time.Hour // between two warnings about that
+	compactAfter = time.Hour // deleted keys stay readable for this long, because a backup reads an old revision
 )
 
-// credentials are what no error and no line of a log may repeat of a store: all up to the last @, as a password that should have
-// been escaped may have any character.
-var credentials = regexp.MustCompile(`(?s)//.*@`)
+// tlsParameters are the parameters of an etcds:// store, and the variables that they come from.
+var tlsParameters = map[string]string{"ca": "STORE_CA", "cert": "STORE_CERT", "key": "STORE_KEY"}
 
-// HasPrefix says whether the text of STORE names a prefix.
-func HasPrefix(store string) bool {
-	_, place, _ := strings.Cut(store, "://")
-	place, _, _ = strings.Cut(place, "?")
-	_, prefix, _ := strings.Cut(place, "/")
-	return strings.TrimSuffix(prefix, "/") != ""
+var etcdKind = &kind{
+	engine: "etcd",
+	title:  "etcd",
+	usage: "etcd://user:password@host:port,host:port/prefix, of which user and prefix may be left out; " +
+		"etcds:// with TLS",
+	waiting: "a majority of its servers must run, and STORE must name some that can be reached from here",
+	prefix:  "dongne/",
+	vars: []serve.Var{
+		{Name: "STORE_CA", Help: "file of the certificates, in PEM, that vouch for an etcds:// store; empty: those of the system"},
+		{Name: "STORE_CERT", Help: "file of the certificate, in PEM, that this process shows an etcds:// store"},
+		{Name: "STORE_KEY", Help: "file of its private key"},
+	},
+	schemes: map[string]map[string]string{"etcd": nil, "etcds": tlsParameters},
+	open:    openEtcd,
 }
 
-// installationParameter is the parameter of STORE that ForInstallation adds.
-const installationParameter = "installation=true"
+// etcdBackend keeps logs in etcd.
+type etcdBackend struct {
+	shared
+	*etcdlog.Cluster
+	size atomic.Pointer[etcdlog.Size] // nil until it was measured
 
-// ForInstallation returns the value of STORE for the services of a gateway that was given this one.
-// Its prefix then names the whole installation, and a new service stores its data under
-// PREFIX/service.
-func ForInstallation(store string) string {
-	if !strings.Contains(store, "://") {
-		return store
+	// These are owned by maintain.
+	warned          time.Time
+	compactRevision int64 // 0 if no compaction is planned
+	compactAt       time.Time
+}
+
+var (
+	_ limited  = (*etcdBackend)(nil)
+	_ copyable = (*etcdBackend)(nil)
+)
+
+func openEtcd(s *Store, store string) (backend, error) {
+	config, prefix, err := parseEtcd(store)
+	if err != nil {
+		return nil, err
 	}
-	store, _ = cutInstallation(store)
-	return addParameters(store, installationParameter)
+	s.prefix, s.where = prefix, "etcd at "+strings.Join(config.Endpoints, ", ")
+	cluster, err := etcdlog.Connect(config)
+	return &etcdBackend{shared: shared{s}, Cluster: cluster}, err
 }
 
-// cutInstallation removes the parameter that ForInstallation adds, and reports whether it was there.
-func cutInstallation(store string) (string, bool) {
-	place, query, _ := strings.Cut(store, "?")
-	parameters := strings.Split(query, "&")
-	i := slices.Index(parameters, installationParameter)
-	if i < 0 {
-		return store, false
+// Etcd returns the cluster and the prefix of the service's keys. The cluster is nil for other stores.
+func (s *Store) Etcd() (cluster *etcdlog.Cluster, prefix string) {
+	if e, ok := s.backend.(*etcdBackend); ok {
+		cluster = e.Cluster
 	}
-	return addParameters(place, strings.Join(slices.Delete(parameters, i, i+1), "&")), true
+	return cluster, s.prefix
 }
 
-func addParameters(store, query string) string {
-	switch {
-	case query == "":
-		return store
-	case strings.Contains(store, "?"):
-		return store + "&" + query
+func (e *etcdBackend) engineAt(path string) (sharedEngine, error) { return e.Log(path) }
+
+func (e *etcdBackend) objectsAt(path string) snapshots.Objects { return e.Objects(path) }
+
+func (e *etcdBackend) objectsAsOf(path string, revision int64) snapshots.Objects {
+	return e.Objects(path).At(revision)
+}
+
+func (e *etcdBackend) writerUntil(path string, slot uint64) (keyWriter, error) {
+	log, err := e.Log(path)
+	if err != nil {
+		return nil, err
 	}
-	return store + "?" + query
+	return log.WriterUntil(slot), nil
 }
 
-// parse reads where an etcd is, and the prefix of the keys there.
-func parse(store, service string) (c etcdlog.Config, err error) {
-	rest, secure := strings.CutPrefix(store, secureScheme)
-	if !secure {
-		var ok bool
-		if rest, ok = strings.CutPrefix(store, openScheme); !ok {
-			return c, fmt.Errorf("%q, want file, or etcd:// or etcds:// and host:port,host:port, or dynamodb://table", credentials.ReplaceAllString(store, "//…@"))
+func (e *etcdBackend) maintain(ctx context.Context, logger *slog.Logger) {
+	if size, err := e.Size(ctx); err == nil {
+		e.size.Store(&size)
+		if size.Part() >= almostFull && time.Since(e.warned) >= fullRepeat {
+			e.warned = time.Now()
+			logger.Warn("etcd is almost full, and then takes no writes: raise its quota, or compact and defragment it",
+				"bytes", size.Bytes, "in_use", size.InUse, "quota", size.Quota)
 		}
 	}
+	if err := e.compact(ctx); err != nil && ctx.Err() == nil {
+		logger.Warn("etcd not compacted: what was deleted goes on taking room", "error", err)
+	}
+}
+
+// compact plans a compaction if keys were deleted, or runs the planned one if its time has come.
+func (e *etcdBackend) compact(ctx context.Context) (err error) {
+	if e.compactRevision > 0 && time.Now().After(e.compactAt) {
+		revision := e.compactRevision
+		e.compactRevision = 0
+		return e.Compact(ctx, revision)
+	}
+	if e.compactRevision == 0 && e.deleted.Swap(false) {
+		e.compactRevision, err = e.Revision(ctx, e.prefix)
+		e.compactAt = time.Now().Add(compactAfter)
+	}
+	return err
+}
+
+// fits allows for the previous snapshot, which is deleted later, and for a third if the log is trimmed.
+func (e *etcdBackend) fits(bytes int64, trimmed bool) bool {
+	if trimmed {
+		bytes += bytes / 2
+	}
+	size := e.size.Load()
+	return size == nil || size.Quota <= 0 || float64(size.InUse+2*bytes) <= almostFull*float64(size.Quota)
+}
+
+func (e *etcdBackend) metrics(w io.Writer) {
+	size := e.size.Load()
+	if size == nil {
+		return
+	}
+	metrics.Gauge(w, "etcd_db_bytes", "Bytes of the database of etcd's fullest server, which its quota is about.").
+		Sample(size.Bytes)
+	metrics.Gauge(w, "etcd_db_in_use_bytes", "Of these, bytes that are in use.").Sample(size.InUse)
+	metrics.Gauge(w, "etcd_quota_bytes", "Bytes of the database from which on etcd takes no writes; 0: unknown.").
+		Sample(size.Quota)
+}
+
+// parseEtcd returns the servers and the prefix in STORE.
+func parseEtcd(store string) (c etcdlog.Config, prefix string, err error) {
+	scheme, rest, _ := strings.Cut(store, "://")
 	rest, query, _ := strings.Cut(rest, "?")
-	authority, prefix, _ := strings.Cut(rest, "/")
-	hosts := authority
-	if at := strings.LastIndexByte(authority, '@'); at >= 0 {
-		hosts = authority[at+1:]
-		if c.User, c.Password, err = parseUser(authority[:at]); err != nil {
-			return c, err
+	hosts, prefix, _ := strings.Cut(rest, "/")
+	if at := strings.LastIndexByte(hosts, '@'); at >= 0 {
+		c.User, c.Password, err = parseUser(hosts[:at])
+		if err != nil {
+			return c, "", err
 		}
+		hosts = hosts[at+1:]
 	}
-	c.Endpoints, c.Prefix = strings.Split(hosts, ","), cmp.Or(strings.TrimSuffix(prefix, "/"), "dongne/"+service)
+	c.Endpoints = strings.Split(hosts, ",")
 	for _, e := range c.Endpoints {
-		if !isAddress(e) {
-			if c.User == "" && strings.Contains(rest, "@") { // what was taken for a host may be a part of the password
-				return c, errEscape
-			}
-			return c, fmt.Errorf("%q in %q, want host:port", e, credentials.ReplaceAllString(store, "//…@"))
+		if isAddress(e) {
+			continue
 		}
+		if c.User == "" && strings.Contains(rest, "@") { // the supposed host may be part of the password
+			return c, "", errEscape
+		}
+		return c, "", fmt.Errorf("%q in %q, want host:port", e, redact(store))
 	}
-	if _, after, ok := strings.Cut(c.Prefix, "@"); ok && c.User == "" && isAddress(strings.SplitN(after, "/", 2)[0]) {
-		return c, errEscape
+	if _, after, ok := strings.Cut(prefix, "@"); ok && c.User == "" && isAddress(strings.SplitN(after, "/", 2)[0]) {
+		return c, "", errEscape
 	}
-	if strings.ContainsAny(c.Prefix, "# ") {
-		return c, fmt.Errorf("prefix %q, want none of ?, # and blanks", c.Prefix)
+	if strings.ContainsAny(prefix, "# ") {
+		return c, "", fmt.Errorf("prefix %q, want none of ?, # and blanks", prefix)
 	}
-	c.TLS, err = parseFiles(secure, query)
-	return c, err
+	c.TLS, err = parseFiles(scheme == "etcds", query)
+	return c, prefix, err
 }
 
 var errEscape = errors.New("in a user and a password, write %2F for /, %3F for ?, %40 for @, %3A for : and %25 for %")
@@ -116,9 +189,11 @@ func isAddress(text string) bool {
 
 func parseUser(text string) (user, password string, err error) {
 	name, secret, _ := strings.Cut(text, ":")
-	user, err1 := url.PathUnescape(name)
-	password, err2 := url.PathUnescape(secret)
-	if err1 != nil || err2 != nil { // their texts repeat a part
+	user, err = url.PathUnescape(name)
+	if err == nil {
+		password, err = url.PathUnescape(secret)
+	}
+	if err != nil { // its text repeats a part
 		return "", "", errEscape
 	}
 	if user == "" {
@@ -134,7 +209,7 @@ func parseFiles(secure bool, query string) (*tls.Config, error) {
 		return nil, fmt.Errorf("parameters %q: %w", query, err)
 	}
 	for name := range files {
-		if !secure || !slices.ContainsFunc(parameters, func(p struct{ name, variable string }) bool { return p.name == name }) {
+		if !secure || tlsParameters[name] == "" {
 			return nil, fmt.Errorf("parameter %q, which is none", name)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 // sharedMarker is a slot of a service's marker log in a shared store. The last slot applies.
@@ -37,7 +37,7 @@ var errRequest = errors.New("request failed")
 
 // readSlot returns nil if the slot does not exist, and an empty slice if it was trimmed.
 func (s *Store) readSlot(ctx context.Context, prefix, name string, slot uint64) ([]byte, error) {
-	log, err := s.openAt(prefix, name)
+	log, err := s.remote.engineAt(prefix + "/" + name)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +81,8 @@ func (s *Store) createSlot(ctx context.Context, name string, slot uint64, value 
 		case sharedlog.NotApplied:
 			return nil, s.requestError(err)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, retryPause) != nil {
 			return nil, errors.Join(ctx.Err(), err)
-		case <-time.After(retryPause):
 		}
 	}
 }

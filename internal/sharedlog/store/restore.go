@@ -9,11 +9,9 @@ import (
 	"fmt"
 	"path"
 	"slices"
-
-	"dongne/internal/sharedlog/etcdlog"
 )
 
-// Restore writes a service's data into etcd. From Begin until Complete, the service's marker keeps
+// Restore writes a service's data into a shared store. From Begin until Complete, the service's marker keeps
 // every process from starting on that data. A later Restore may take over in between; the earlier
 // one can then write nothing more.
 type Restore struct {
@@ -54,7 +52,7 @@ func (s *Store) PlanRestore(ctx context.Context, label string, marker []byte, lo
 		return nil, fmt.Errorf("STORE: %s already has data of %s under the prefix %q, and nothing is "+
 			"overwritten; %s", s.where, s.service, s.prefix, advice)
 	}
-	existing, err := s.logsInEtcd(ctx, 0)
+	existing, err := s.listLogs(ctx, 0)
 	if err == nil && at.found {
 		r.stale, err = s.claimedLogs(ctx, existing)
 	}
@@ -114,7 +112,7 @@ func (r *Restore) Begin(ctx context.Context) error {
 }
 
 // Paste writes keys, which have no prefix. next returns false after the last one.
-func (r *Restore) Paste(ctx context.Context, next func() (etcdlog.Pair, bool, error)) error {
+func (r *Restore) Paste(ctx context.Context, next func() (Pair, bool, error)) error {
 	if r.done {
 		return nil
 	}
@@ -138,13 +136,11 @@ func (r *Restore) Complete(ctx context.Context) error {
 	return r.appendMarker(ctx, sharedMarker{Restored: r.label})
 }
 
-func (r *Restore) writer() (etcdlog.Writer, error) {
-	s := r.store
-	log, err := s.etcd.Log(s.prefix + "/" + MarkerLog(s.service))
-	if err != nil {
-		return etcdlog.Writer{}, err
-	}
-	return log.WriterUntil(r.slot + 1), nil
+// Prefix returns the prefix under which the data is restored.
+func (r *Restore) Prefix() string { return r.store.prefix }
+
+func (r *Restore) writer() (keyWriter, error) {
+	return r.store.keys().writerUntil(r.Prefix()+"/"+MarkerLog(r.store.service), r.slot+1)
 }
 
 func (r *Restore) appendMarker(ctx context.Context, marker sharedMarker) error {

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/snapshots"
 )
 
@@ -22,9 +22,6 @@ const (
 	shareEvery = 10 * time.Minute // at most, by the log's time; for as long any process may be away from a log that is trimmed
 	shareSlots = 20_000           // at least, since the last one: more than any process, of whatever version, leaves between its own
 	slotBytes  = 256              // of the state, that a slot more is worth
-
-	// compactAfter is for how long etcd can still tell what was trimmed: a backup reads all keys as they were at its beginning.
-	compactAfter = time.Hour
 )
 
 // sharedLog is a shared log with the snapshots of this process, in files, and of all, in the store.
@@ -43,18 +40,13 @@ func (s *Store) share(name string, log sharedEngine, own *files, trim Option) *s
 	l := &sharedLog{sharedEngine: log, files: own, store: s, name: name, trim: trim, all: s.set(name, "snapshots"), bases: s.set(name, "base")}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.shared = append(s.shared, l)
+	s.logs = append(s.logs, l)
 	return l
 }
 
 // set returns the snapshots that stand beside a log.
 func (s *Store) set(name, beside string) (set snapshots.Set) {
-	prefix := s.prefix + "/" + name + "/" + beside
-	if s.table != nil {
-		set.Objects = s.table.Objects(prefix)
-	} else {
-		set.Objects = s.etcd.Objects(prefix)
-	}
+	set.Objects = s.remote.objectsAt(s.prefix + "/" + name + "/" + beside)
 	set.Damaged = func(snapshot string, err error) {
 		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "snapshot", snapshot, "error", err)
 	}
@@ -71,7 +63,7 @@ func (s *Store) set(name, beside string) (set snapshots.Set) {
 // Close closes the log, and ends what Watch does for it.
 func (l *sharedLog) Close() error {
 	l.store.mu.Lock()
-	l.store.shared = slices.DeleteFunc(l.store.shared, func(other *sharedLog) bool { return other == l })
+	l.store.logs = slices.DeleteFunc(l.store.logs, func(other *sharedLog) bool { return other == l })
 	l.store.mu.Unlock()
 	return l.sharedEngine.Close()
 }
@@ -127,7 +119,7 @@ func (l *sharedLog) AbandonSnapshot(context.Context) error {
 
 // fetch makes the snapshot that all share that of this process.
 func (l *sharedLog) fetch(ctx context.Context) error {
-	return writeFile(l.dir, snapshotName, os.Rename, func(to *os.File) error {
+	return disk.Write(l.SnapshotFile(), unique, func(to *os.File) error {
 		return l.all.Copy(ctx, func(s *snapshots.Stored) (io.Writer, error) {
 			err := empty(to)
 			if err == nil {
@@ -146,7 +138,7 @@ func empty(file *os.File) error {
 // tend looks after the snapshots of all logs.
 func (s *Store) tend(ctx context.Context, logger *slog.Logger) {
 	s.mu.Lock()
-	logs := slices.Clone(s.shared)
+	logs := slices.Clone(s.logs)
 	s.mu.Unlock()
 	for _, l := range logs {
 		if err := l.tend(ctx, logger); err != nil && ctx.Err() == nil {
@@ -196,7 +188,7 @@ func (l *sharedLog) offer(ctx context.Context, logger *slog.Logger, head *shared
 	if err != nil || len(stored) > 0 && !l.store.due(head, stored[0]) {
 		return err
 	}
-	if etcd := l.store.size.Load(); etcd != nil && !fits(*etcd, takes(stored, size), l.trim != 0) {
+	if quota, ok := l.store.backend.(limited); ok && !quota.fits(takes(stored, size), l.trim != 0) {
 		return fmt.Errorf("%w for a snapshot of %d bytes: a process without one of its own reads more of the log, which is not trimmed", sharedlog.ErrFull, size)
 	}
 	return l.put(ctx, logger, head, snapshot, size)
@@ -266,11 +258,11 @@ func (s *Store) LoadShared(ctx context.Context, name string) (*sharedlog.Snapsho
 func (s *Store) find(name string) (*sharedLog, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.shared, func(l *sharedLog) bool { return l.name == name })
+	i := slices.IndexFunc(s.logs, func(l *sharedLog) bool { return l.name == name })
 	if i < 0 {
 		return nil, fmt.Errorf("store: %w: no shared log %s is open", sharedlog.ErrClosed, name)
 	}
-	return s.shared[i], nil
+	return s.logs[i], nil
 }
 
 // due says whether a snapshot is to be shared behind the newest one that is.
@@ -285,32 +277,4 @@ func takes(stored []*snapshots.Stored, bytes int64) int64 {
 		return bytes
 	}
 	return stored[0].Takes(bytes)
-}
-
-// fits says whether an etcd has room for a snapshot that takes so much. In the end there is another, which is on its way out, and where the log is
-// trimmed a third.
-func fits(size etcdlog.Size, bytes int64, trim bool) bool {
-	if trim {
-		bytes += bytes / 2
-	}
-	return size.Quota <= 0 || float64(size.InUse+2*bytes) <= almostFull*float64(size.Quota)
-}
-
-// compaction frees in etcd what was deleted, some time later.
-type compaction struct {
-	revision int64 // 0: there is nothing to do
-	at       time.Time
-}
-
-func (c *compaction) tend(ctx context.Context, s *Store) (err error) {
-	if c.revision > 0 && time.Now().After(c.at) {
-		revision := c.revision
-		c.revision = 0
-		return s.etcd.Compact(ctx, revision)
-	}
-	if c.revision == 0 && s.deleted.Swap(false) {
-		c.revision, err = s.etcd.Objects(s.prefix).Revision(ctx)
-		c.at = time.Now().Add(compactAfter)
-	}
-	return err
 }

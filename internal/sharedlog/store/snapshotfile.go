@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 )
 
@@ -19,25 +20,19 @@ const (
 // files keeps the newest snapshot of a log in a directory.
 type files struct{ dir string }
 
-func openFiles(dir string) (*files, error) {
-	if err := makeDir(dir); err != nil {
-		return nil, err
-	}
-	left, err := filepath.Glob(filepath.Join(escape(dir), "*"+unfinished))
-	if err != nil {
-		return nil, err
-	}
-	for _, path := range left { // by a process that ended while it wrote
-		if err := os.Remove(path); err != nil {
-			return nil, err
-		}
-	}
-	return &files{dir}, nil
-}
+// unique lets several processes write the same file without sharing a temporary one.
+var unique = disk.Options{Unique: true, Suffix: unfinished}
 
-// escape makes a path match itself alone.
-func escape(path string) string {
-	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(path)
+// openFiles creates the directory, and removes the files that a crash left unfinished.
+func openFiles(dir string) (*files, error) {
+	if err := disk.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	left, err := fs.Glob(os.DirFS(dir), "*"+unfinished)
+	for _, name := range left {
+		err = errors.Join(err, os.Remove(filepath.Join(dir, name)))
+	}
+	return &files{dir}, err
 }
 
 // SaveSnapshot implements live.SnapshotStore.
@@ -47,10 +42,18 @@ func (s *files) SaveSnapshot(ctx context.Context, slot uint64, data []byte) erro
 
 // SaveSnapshotParts implements live.PartsStore.
 func (s *files) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte) error {
-	if err := writeFile(s.dir, snapshotName, os.Rename, all(parts...)); err != nil {
-		if isDiskFull(err) {
-			err = fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
+	err := disk.Write(s.SnapshotFile(), unique, func(f *os.File) error {
+		for _, part := range parts {
+			if _, err := f.Write(part); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+	if isDiskFull(err) {
+		err = fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
+	}
+	if err != nil {
 		return fmt.Errorf("store: save a snapshot of slot %d: %w", slot, err)
 	}
 	return nil
@@ -80,61 +83,4 @@ func (f snapshotFile) Size() (int64, error) {
 		return 0, err
 	}
 	return info.Size(), nil
-}
-
-// writeFile writes a whole file beside its name, and when it is on the disk gives it the name by place: os.Rename
-// replaces what has the name, os.Link fails with os.ErrExist.
-func writeFile(dir, name string, place func(from, to string) error, write func(*os.File) error) error {
-	f, err := os.CreateTemp(dir, name+"-*"+unfinished)
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // gone already when it was renamed
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := place(f.Name(), filepath.Join(dir, name)); err != nil {
-		return err
-	}
-	return syncDir(dir)
-}
-
-// all writes these parts of a file.
-func all(parts ...[]byte) func(*os.File) error {
-	return func(f *os.File) error {
-		for _, part := range parts {
-			if _, err := f.Write(part); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-}
-
-// makeDir makes a directory, durably, with what leads to it.
-func makeDir(dir string) error {
-	if _, err := os.Stat(dir); err == nil {
-		return nil
-	}
-	parent := filepath.Dir(dir)
-	if parent != dir {
-		if err := makeDir(parent); err != nil {
-			return err
-		}
-	}
-	if err := os.Mkdir(dir, 0o755); err != nil && !errors.Is(err, os.ErrExist) {
-		return err
-	}
-	return syncDir(parent)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

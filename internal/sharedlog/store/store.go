@@ -11,6 +11,8 @@
 // The parameters ?ca=FILE&cert=FILE&key=FILE of a store with TLS come from variables of their own, see Vars, and so do the
 // credentials for a table.
 //
+// Each kind of store has a file of its own, which implements the interface backend; start at kind.go.
+//
 // # Places
 //
 // In files, under the directory:
@@ -48,19 +50,15 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/dynamolog"
-	"dongne/internal/sharedlog/etcdlog"
-	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/snapshots"
+	"dongne/internal/wait"
 )
 
 const (
@@ -68,7 +66,7 @@ const (
 	valueBytesMax = 4096
 	settings      = "settings"
 	retryPause    = 50 * time.Millisecond
-	awaitPause    = 250 * time.Millisecond // between two looks for etcd
+	awaitPause    = 250 * time.Millisecond // between two attempts to reach the store
 	awaitReport   = 10 * time.Second       // between two lines that say so
 )
 
@@ -83,11 +81,12 @@ type Log interface {
 type Store struct {
 	service string
 	dir     string
-	etcd    *etcdlog.Cluster // nil: files, or
-	table   *dynamolog.Table // nil: files, or etcd
-	where   string           // which etcd or table, for people
-	size    atomic.Pointer[etcdlog.Size]
-	logger  *slog.Logger // the last one that was passed to Await
+	kind    *kind
+	backend backend
+	remote  sharedBackend // the backend again; nil unless it is shared
+	where   string        // the servers, for messages
+	table   string        // empty unless the kind has tables
+	logger  *slog.Logger  // the last one that was passed to Await
 
 	configured   string // the prefix in STORE, or the default
 	hasPrefix    bool   // STORE has a prefix
@@ -98,10 +97,10 @@ type Store struct {
 	prefix   string // of the service's keys; constant once claimed
 
 	due     func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
-	deleted atomic.Bool                                              // something, since etcd was last asked for its revision
+	deleted atomic.Bool                                              // something was deleted since the last compaction was planned
 
-	mu     sync.Mutex
-	shared []*sharedLog // that are open; guarded by mu
+	mu   sync.Mutex
+	logs []*sharedLog // that are open; guarded by mu
 }
 
 // Option of Log.
@@ -117,36 +116,31 @@ const (
 // Open reads the text of STORE, as Where returns it; empty means file. dir is the service's data directory, service its name.
 // Nothing but the files of certificates is opened or reached yet; the error says what is wrong with the text, and has no password.
 func Open(store, dir, service string) (*Store, error) {
-	s := &Store{service: service, dir: dir, due: due, logger: slog.Default()}
-	if store == "" || store == fileEngine {
-		return s, nil
-	}
-	store, s.installation = cutInstallation(store)
-	s.hasPrefix = HasPrefix(store)
-	if strings.HasPrefix(store, tableScheme) {
-		if err := s.openTable(store, service); err != nil {
-			return nil, err
-		}
-		s.configured = s.prefix
-		return s, nil
-	}
-	config, err := parse(store, service)
+	kind, err := kindOf(store)
 	if err != nil {
 		return nil, err
 	}
-	s.prefix, s.where = config.Prefix, "etcd at "+strings.Join(config.Endpoints, ", ")
-	s.configured = s.prefix
-	if s.etcd, err = etcdlog.Connect(config); err != nil {
+	s := &Store{service: service, dir: dir, kind: kind, due: due, logger: slog.Default()}
+	store, s.installation = cutInstallation(store)
+	s.backend, err = kind.open(s, store)
+	if err != nil {
 		return nil, err
 	}
-	if _, err := s.inStore("x"); err != nil { // whether the prefix can be one
+	s.remote, _ = s.backend.(sharedBackend)
+	if !s.Shared() {
+		return s, nil
+	}
+	s.hasPrefix = HasPrefix(store)
+	s.configured = cmp.Or(strings.TrimSuffix(s.prefix, "/"), kind.prefix+service)
+	s.prefix = s.configured
+	if _, err := s.inStore("x"); err != nil { // the prefix is invalid
 		return nil, err
 	}
 	return s, nil
 }
 
 // Shared says whether several processes may have its logs open at once.
-func (s *Store) Shared() bool { return s.etcd != nil || s.table != nil }
+func (s *Store) Shared() bool { return s.remote != nil }
 
 // Await waits until the store can be reached, verifies that it belongs to the data directory, and
 // marks both. It logs a warning after the first failed attempt and then every 10 s. It fails if ctx
@@ -154,10 +148,7 @@ func (s *Store) Shared() bool { return s.etcd != nil || s.table != nil }
 // (sharedlog.ErrRefused). Log and Setting make the same checks, but do not wait.
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 	s.logger = cmp.Or(logger, s.logger)
-	waiting := "waiting for etcd: a majority of its servers must run, and STORE must name some that can be reached from here"
-	if s.table != nil {
-		waiting = "waiting for DynamoDB: it must be reachable from here, and STORE must name its region or endpoint"
-	}
+	waiting := "waiting for " + s.kind.title + ": " + s.kind.waiting
 	began, reported := time.Now(), time.Time{}
 	for {
 		err := s.claim(ctx)
@@ -168,10 +159,8 @@ func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 			reported = time.Now()
 			logger.Warn(waiting, "store", s.where, "waited", reported.Sub(began).Round(time.Second).String(), "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, awaitPause) != nil {
 			return fmt.Errorf("store: ended while it waited for %s: %w", s.where, ctx.Err())
-		case <-time.After(awaitPause):
 		}
 	}
 }
@@ -184,47 +173,15 @@ func (s *Store) Log(ctx context.Context, name string, options ...Option) (Log, s
 	if err := s.claim(ctx); err != nil {
 		return nil, "", err
 	}
-	dir := filepath.Join(s.dir, name)
-	if !s.Shared() {
-		log, report, err := filelog.Open(dir, filelog.Options{})
-		if err != nil {
-			return nil, "", err
-		}
-		return log, fmt.Sprintf("log %s: %v", name, report), nil
-	}
-	if err := s.claimLog(ctx, name); err != nil {
-		return nil, "", err
-	}
-	log, err := s.inStore(name)
-	if err != nil {
-		return nil, "", err
-	}
-	own, err := openFiles(dir)
-	if err != nil {
-		return nil, "", errors.Join(fmt.Errorf("store: snapshots of log %s: %w", name, err), log.Close())
-	}
-	report := fmt.Sprintf("log %s: %s/%s in %s", name, s.prefix, name, s.where)
 	trim := Option(0)
 	if len(options) > 0 {
 		trim = options[0]
 	}
-	return s.share(name, log, own, trim), report, nil
-}
-
-// sharedEngine is what both kinds of shared logs are.
-type sharedEngine interface {
-	Log
-	live.Linearizable
-	Trim(ctx context.Context, floor uint64) error
-}
-
-func (s *Store) inStore(name string) (sharedEngine, error) { return s.openAt(s.prefix, name) }
-
-func (s *Store) openAt(prefix, name string) (sharedEngine, error) {
-	if s.table != nil {
-		return s.table.Log(prefix + "/" + name)
+	log, found, err := s.backend.openLog(ctx, name, trim)
+	if err != nil {
+		return nil, "", err
 	}
-	return s.etcd.Log(prefix + "/" + name)
+	return log, "log " + name + ": " + found, nil
 }
 
 // Setting records a value that must never change once anybody relied on it, such as a number of shards: the value of
@@ -239,42 +196,11 @@ func (s *Store) Setting(ctx context.Context, name, value string) (string, error)
 	if err := s.claim(ctx); err != nil {
 		return "", err
 	}
-	var stands string
-	var err error
-	if s.Shared() {
-		stands, err = s.settingInStore(ctx, name, value)
-	} else {
-		stands, err = settingInFile(filepath.Join(s.dir, settings), name, value)
-	}
+	stands, err := s.backend.setting(ctx, name, value)
 	if err != nil {
 		return "", fmt.Errorf("store: setting %s: %w", name, err)
 	}
 	return stands, nil
-}
-
-func (s *Store) settingInStore(ctx context.Context, name, value string) (string, error) {
-	log := settings + "/" + name
-	if err := s.claimLog(ctx, log); err != nil {
-		return "", err
-	}
-	stands, err := s.createSlot(ctx, log, 1, []byte(value))
-	return string(stands), err
-}
-
-// settingInFile makes the file of a setting appear at once and whole, unless it is there.
-func settingInFile(dir, name, value string) (string, error) {
-	if err := makeDir(dir); err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, name)
-	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-		err := writeFile(dir, name, os.Link, all([]byte(value)))
-		if err != nil && !errors.Is(err, os.ErrExist) {
-			return "", err
-		}
-	}
-	data, err := os.ReadFile(path)
-	return string(data), err
 }
 
 func checkName(name string) error {

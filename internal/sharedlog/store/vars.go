@@ -2,39 +2,35 @@ package store
 
 import (
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 
-	"dongne/internal/aws"
 	"dongne/internal/serve"
 )
 
-// Vars are the variables that say where a service keeps its logs; Where reads them.
-var Vars = append([]serve.Var{
-	{Name: "STORE", Default: "file", Help: "file, or etcd://user:password@host:port,host:port/prefix, of which user and prefix may be left out; etcds:// with TLS; or dynamodb://table/prefix?region=…"},
-	{Name: "STORE_CA", Help: "file of the certificates, in PEM, that vouch for an etcds:// store; empty: those of the system"},
-	{Name: "STORE_CERT", Help: "file of the certificate, in PEM, that this process shows an etcds:// store"},
-	{Name: "STORE_KEY", Help: "file of its private key"},
-}, aws.Vars...)
+// Vars are the variables that say where a service keeps its logs. Read and Where use them.
+var Vars = func() []serve.Var {
+	vars := []serve.Var{{Name: "STORE", Default: fileEngine, Help: usage()}}
+	for _, k := range kinds {
+		vars = append(vars, k.vars...)
+	}
+	return vars
+}()
 
-// parameters are those of an etcds:// store, and the variables that they come from.
-var parameters = []struct{ name, variable string }{{"ca", "STORE_CA"}, {"cert", "STORE_CERT"}, {"key", "STORE_KEY"}}
-
-// Where returns what Open reads: STORE, with the files or credentials that it needs.
+// Where returns what Open reads: STORE, with the files or credentials that it needs. It does not
+// read the variables of other kinds of stores, so those need not be declared.
 func Where(getenv func(string) string) string {
 	where := getenv("STORE")
-	if strings.HasPrefix(where, tableScheme) {
-		return withKeys(where, getenv)
-	}
-	if !strings.HasPrefix(where, secureScheme) {
-		return where // and the others need not be declared
-	}
-	files := url.Values{}
-	for _, p := range parameters {
-		if file := getenv(p.variable); file != "" {
-			files.Set(p.name, file)
+	values := url.Values{}
+	for _, k := range kinds {
+		for parameter, variable := range k.schemes[schemeOf(where)] {
+			if value := getenv(variable); value != "" {
+				values.Set(parameter, value)
+			}
 		}
 	}
-	return addParameters(where, files.Encode())
+	return addParameters(where, values.Encode())
 }
 
 // Read returns what Where returns, and records an error in env if Open would reject that.
@@ -44,3 +40,52 @@ func Read(env *serve.Settings) string {
 	env.Check("STORE", err)
 	return where
 }
+
+// credentials are what no error and no line of a log may repeat of a store: all up to the last @, as a password that should have
+// been escaped may have any character.
+var credentials = regexp.MustCompile(`(?s)//.*@`)
+
+// HasPrefix says whether the text of STORE names a prefix.
+func HasPrefix(store string) bool {
+	_, place, _ := strings.Cut(store, "://")
+	place, _, _ = strings.Cut(place, "?")
+	_, prefix, _ := strings.Cut(place, "/")
+	return strings.TrimSuffix(prefix, "/") != ""
+}
+
+// installationParameter is the parameter of STORE that ForInstallation adds.
+const installationParameter = "installation=true"
+
+// ForInstallation returns the value of STORE for the services of a gateway that was given this one.
+// Its prefix then names the whole installation, and a new service stores its data under
+// PREFIX/service.
+func ForInstallation(store string) string {
+	if !strings.Contains(store, "://") {
+		return store
+	}
+	store, _ = cutInstallation(store)
+	return addParameters(store, installationParameter)
+}
+
+// cutInstallation removes the parameter that ForInstallation adds, and reports whether it was there.
+func cutInstallation(store string) (string, bool) {
+	place, query, _ := strings.Cut(store, "?")
+	parameters := strings.Split(query, "&")
+	i := slices.Index(parameters, installationParameter)
+	if i < 0 {
+		return store, false
+	}
+	return addParameters(place, strings.Join(slices.Delete(parameters, i, i+1), "&")), true
+}
+
+func addParameters(store, query string) string {
+	switch {
+	case query == "":
+		return store
+	case strings.Contains(store, "?"):
+		return store + "&" + query
+	}
+	return store + "?" + query
+}
+
+func redact(store string) string { return credentials.ReplaceAllString(store, "//…@") }

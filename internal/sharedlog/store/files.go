@@ -1,0 +1,51 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"dongne/internal/disk"
+	"dongne/internal/sharedlog/filelog"
+)
+
+var fileKind = &kind{
+	engine: fileEngine,
+	title:  "files",
+	usage:  fileEngine,
+	open:   func(s *Store, _ string) (backend, error) { return fileBackend{s.dir}, nil },
+}
+
+// fileBackend keeps logs in the data directory, for one process at a time. The directory's own
+// marker is all that it needs.
+type fileBackend struct{ dir string }
+
+func (fileBackend) check(_ context.Context, dir *Directory) (location, error) {
+	return location{found: dir.InFiles()}, nil
+}
+
+func (fileBackend) mark(context.Context, *Directory, location) (string, error) { return "", nil }
+
+func (f fileBackend) openLog(_ context.Context, name string, _ Option) (Log, string, error) {
+	log, report, err := filelog.Open(filepath.Join(f.dir, name), filelog.Options{})
+	if err != nil {
+		return nil, "", err
+	}
+	return log, report.String(), nil
+}
+
+func (f fileBackend) setting(_ context.Context, name, value string) (string, error) {
+	path := filepath.Join(f.dir, settings, name)
+	if err := disk.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return "", err
+	}
+	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
+		err := disk.WriteFile(path, []byte(value), disk.Options{Unique: true, Rename: os.Link})
+		if err != nil && !errors.Is(err, os.ErrExist) {
+			return "", err
+		}
+	}
+	data, err := os.ReadFile(path)
+	return string(data), err
+}

@@ -1,0 +1,106 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/snapshots"
+)
+
+// kinds are the stores that STORE can select. To add one, write a file like dynamodb.go and list
+// its kind here.
+var kinds = []*kind{fileKind, etcdKind, dynamoKind}
+
+// kind describes one type of store.
+type kind struct {
+	engine  string // its name in the directory marker, and its main scheme
+	title   string // its name in messages
+	usage   string // the form of STORE
+	waiting string // what to check if the store is unreachable
+	prefix  string // comes before the service's name in the default prefix
+	vars    []serve.Var
+
+	// schemes are the schemes of STORE that select the kind. For each, it lists the variables that
+	// Where adds to STORE as parameters, by the name of the parameter.
+	schemes map[string]map[string]string
+	// open validates STORE and sets s.where, s.prefix (if STORE has one) and s.table (if the kind has
+	// tables). It sends no request, and its errors contain no secret.
+	open func(s *Store, store string) (backend, error)
+}
+
+// backend is an open store of some kind.
+type backend interface {
+	// check finds the service's data, and fails if it is not the data that dir belongs to.
+	check(ctx context.Context, dir *Directory) (location, error)
+	// mark records in the store that the service uses it, and returns the ID of its data.
+	mark(ctx context.Context, dir *Directory, at location) (id string, err error)
+	// openLog opens a log, and describes what it found.
+	openLog(ctx context.Context, name string, trim Option) (log Log, found string, err error)
+	// setting stores a value unless the setting has one, and returns the value that it has then.
+	setting(ctx context.Context, name, value string) (string, error)
+}
+
+// sharedBackend is a store that several processes use. A kind provides these two methods, and gets
+// those of backend by embedding shared.
+type sharedBackend interface {
+	backend
+	// engineAt returns the log with a full name. It sends no request.
+	engineAt(path string) (sharedEngine, error)
+	// objectsAt returns the objects under a full name. It sends no request.
+	objectsAt(path string) snapshots.Objects
+}
+
+// sharedEngine is a log in a shared store.
+type sharedEngine interface {
+	Log
+	live.Linearizable
+	Trim(ctx context.Context, floor uint64) error
+}
+
+// limited is a shared store with a quota.
+type limited interface {
+	// maintain measures the store and frees the space of deleted data. Watch calls it every minute.
+	maintain(ctx context.Context, logger *slog.Logger)
+	// fits reports whether there is space for a snapshot of a log.
+	fits(bytes int64, trimmed bool) bool
+	metrics(w io.Writer)
+}
+
+// kindOf returns the kind that STORE selects.
+func kindOf(store string) (*kind, error) {
+	if store == "" || store == fileEngine {
+		return fileKind, nil
+	}
+	for _, k := range kinds {
+		if _, ok := k.schemes[schemeOf(store)]; ok {
+			return k, nil
+		}
+	}
+	return nil, fmt.Errorf("%q, want %s", redact(store), usage())
+}
+
+// schemeOf returns what comes before "://", or "".
+func schemeOf(store string) string { return store[:max(0, strings.Index(store, "://"))] }
+
+// kindNamed returns the kind that a directory marker names, which a later version may have added.
+func kindNamed(engine string) *kind {
+	for _, k := range kinds {
+		if k.engine == engine {
+			return k
+		}
+	}
+	return &kind{engine: engine, title: engine}
+}
+
+func usage() string {
+	var forms []string
+	for _, k := range kinds {
+		forms = append(forms, k.usage)
+	}
+	return strings.Join(forms, ", or ")
+}
