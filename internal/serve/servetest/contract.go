@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve"
+	"dongne/internal/yaml"
 )
 
 // Contract returns handler, wrapped so that the test fails unless each of its answers is as openapi, the service's OpenAPI document,
@@ -47,7 +48,8 @@ type Document struct{ root map[string]any }
 
 // ReadDocument reads a document. Its error names the line.
 func ReadDocument(openapi []byte) (*Document, error) {
-	value, err := readYAML(openapi)
+	parsed, _ := yaml.Parse(openapi) // Value reports the error
+	value, err := parsed.Value()
 	if err != nil {
 		return nil, err
 	}
@@ -61,8 +63,7 @@ func ReadDocument(openapi []byte) (*Document, error) {
 // Check returns nil if an answer is as the document says. The shell's own routes need not be in it, and what the shell refuses
 // before any route sees it is a problem as its schema Problem describes them.
 func (d *Document) Check(e Exchange) error {
-	path := e.Route[max(0, strings.Index(e.Route, "/")):] // a pattern may be for any method
-	path = strings.ReplaceAll(strings.TrimSuffix(path, "{$}"), "...}", "}")
+	path := specPath(e.Route[max(0, strings.Index(e.Route, "/")):]) // a pattern may be for any method
 	method := e.Method
 	if method == http.MethodHead {
 		method = http.MethodGet

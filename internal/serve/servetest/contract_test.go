@@ -4,11 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 const document = `openapi: 3.1.0
@@ -160,55 +157,12 @@ func TestContract(t *testing.T) {
 			w.Header().Set("Retry-After", "1")
 			io.WriteString(w, body)
 		})
-		server := httptest.NewServer(Contract(inner, "test", []byte(document), mux))
-		if got := get(t, server.URL+"/items/1"); got != body {
-			t.Errorf("the answer is %q, want %q", got, body)
-		}
-		server.Close()
+		Serve(t, Contract(inner, "test", []byte(document), mux)).Get("/items/1").WantBody(body)
 		for _, end := range inner.cleanups {
 			end()
 		}
 		if len(inner.errors) != wrong {
 			t.Errorf("%s: errors are %q, want %d", body, inner.errors, wrong)
-		}
-	}
-}
-
-func TestYAML(t *testing.T) {
-	got, err := readYAML([]byte(`# a comment
-a: 1 # another
-"b c": "x: \"y\" # z"
-d: 'it''s'
-e:
-- 1.5
-- f: null
-  g: [true, "no", {h: -2e3, i: plain text}]
--
-  j: http://127.0.0.1:8080/x#y
-k: |
-  first
-
-    second: 'x
-l:
-/m:batch: {}
-n: 2026-12-22
-`))
-	want := map[string]any{
-		"a": 1.0, "b c": `x: "y" # z`, "d": "it's",
-		"e": []any{1.5, map[string]any{"f": nil, "g": []any{true, "no", map[string]any{"h": -2000.0, "i": "plain text"}}},
-			map[string]any{"j": "http://127.0.0.1:8080/x#y"}},
-		"k": "first\n\n  second: 'x\n", "l": nil, "/m:batch": map[string]any{}, "n": "2026-12-22",
-	}
-	if diff := cmp.Diff(any(want), got); diff != "" || err != nil {
-		t.Errorf("readYAML: %v, mismatch (-want +got):\n%s", err, diff)
-	}
-	for _, bad := range []string{
-		"a: &x 1", "a: *x", "a: !!str 1", "a: >\n  b", "a: |-\n  b", "\ta: 1", "a: b\n  c", "a: 1\n b: 2", "a: 1\na: 2", "a: [1, 2", "a: {b: 1",
-		"a: {b}", "a: {b: 1, b: 2}", "a: [1 2: 3]", "a: 'b", `a: "b`, `a: "b" c`, "a: b: c", "a: 0x10", "a: True", "a: ~", "a: .5", "a: 010", "- a\nb: 1", "a:\n  - b\n   - c",
-		"---\na: 1", "<<: 1\n? a", "text", "a: [,]", "a: @b",
-	} {
-		if got, err := readYAML([]byte(bad)); err == nil || !strings.HasPrefix(err.Error(), "line ") {
-			t.Errorf("readYAML(%q) = %v, %v, want an error with its line", bad, got, err)
 		}
 	}
 }

@@ -1,27 +1,7 @@
-// Package servetest holds a service to its own contract: Routes compares openapi.yaml with the route table, Contract holds each
-// answer of a service's tests against it, and Record keeps every exchange of them so that a validator of others can do so, too.
-//
-// # The record
-//
-// Record does nothing unless the environment variable DONGNE_EXCHANGES names a directory. Then every exchange of the test
-// is appended to <directory>/<service>.jsonl, one JSON object a line, of the type Exchange:
-//
-//	{"test":"TestRooms/create","method":"POST","url":"/rooms?x=1","host":"127.0.0.1:41234","route":"POST /rooms",
-//	 "stream":false,
-//	 "request":{"header":{"Content-Type":["application/json"]},"body":"{…}"},
-//	 "response":{"status":201,"header":{"Content-Type":["application/json"]},"body":"{…}"}}
-//
-// route is the ServeMux pattern, "" when none matched. The shell's own routes (serve.ShellRoutes) are recorded too; no
-// service's contract has to describe them. A body that is not UTF-8 is in base64, with "base64":true. The request's body
-// is as much of it as the handler read; a body that went on after what is kept has "truncated":true. Headers that net/http
-// adds by itself (Date, Content-Length, a sniffed Content-Type) are in the record of a hijacked answer alone. With
-// "stream":true the answer was flushed in the middle or hijacked, and its body is the first bytes of the stream. Exchanges
-// whose connection was cut on purpose are not recorded: they have no answer.
 package servetest
 
 import (
-	"bufio"
-	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +9,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve"
+	"dongne/internal/yaml"
 )
 
 // Routes fails the test unless the operations of an OpenAPI document and the patterns of a route table are the same:
@@ -36,7 +17,7 @@ import (
 // "{rest...}" as "{rest}". The shell's own routes may be in the document or not. A pattern without a method that ends in
 // a slash is a mount: what is below it is another document's.
 //
-// The document is read line by line: "paths:" at the margin, paths indented by two spaces, methods by four.
+// Routes reads only the paths and their methods, and tolerates unsupported YAML elsewhere.
 func Routes(t testing.TB, openapi []byte, routes map[string]serve.Handler) {
 	t.Helper()
 	for _, problem := range compare(openapi, slices.Sorted(maps.Keys(routes))) {
@@ -46,11 +27,12 @@ func Routes(t testing.TB, openapi []byte, routes map[string]serve.Handler) {
 
 // compare returns what is wrong, in words.
 func compare(openapi []byte, patterns []string) []string {
-	described, err := operations(openapi)
-	if err != nil {
-		return []string{err.Error()}
-	}
+	document, syntaxErr := yaml.Parse(openapi)
+	described, err := readOperations(document.Get("paths"))
 	var problems []string
+	if err != nil {
+		problems = append(problems, "openapi.yaml: "+err.Error())
+	}
 	served := map[string]bool{}
 	for _, pattern := range patterns {
 		method, path, ok := strings.Cut(pattern, " ")
@@ -61,9 +43,9 @@ func compare(openapi []byte, patterns []string) []string {
 			problems = append(problems, fmt.Sprintf("pattern %q has no method", pattern))
 			continue
 		}
-		path = strings.ReplaceAll(strings.TrimSuffix(path, "{$}"), "...}", "}")
-		served[method+" "+path] = true
-		if !described[method+" "+path] {
+		operation := method + " " + specPath(path)
+		served[operation] = true
+		if !described[operation] {
 			problems = append(problems, fmt.Sprintf("%q is served, but not in openapi.yaml", pattern))
 		}
 	}
@@ -72,63 +54,37 @@ func compare(openapi []byte, patterns []string) []string {
 			problems = append(problems, fmt.Sprintf("%q is in openapi.yaml, but not served", op))
 		}
 	}
+	if len(problems) > 0 && syntaxErr != nil {
+		problems = append(problems, "the cause may be in openapi.yaml: "+syntaxErr.Error())
+	}
 	return problems
 }
 
-// operationKeys are the keys of an OpenAPI 3.1 path item; true for those that are methods.
-var operationKeys = map[string]bool{
-	"get": true, "put": true, "post": true, "delete": true, "options": true, "head": true, "patch": true, "trace": true,
-	"parameters": false, "summary": false, "description": false, "servers": false,
+// specPath converts the path of a ServeMux pattern to its form in OpenAPI.
+func specPath(path string) string {
+	return strings.ReplaceAll(strings.TrimSuffix(path, "{$}"), "...}", "}")
 }
 
-// operations returns the operations of a document as a set of "GET /path".
-func operations(openapi []byte) (map[string]bool, error) {
-	ops := map[string]bool{}
-	inPaths, path, seen := false, "", map[string]bool{}
-	scanner := bufio.NewScanner(bytes.NewReader(openapi))
-	scanner.Buffer(nil, 1<<20)
-	for n := 1; scanner.Scan(); n++ {
-		line := strings.TrimRight(scanner.Text(), " \r")
-		text := strings.TrimLeft(line, " ")
-		if text == "" || strings.HasPrefix(text, "#") {
-			continue
+// readOperations returns the operations of a paths section as a set of "GET /path".
+func readOperations(paths *yaml.Node) (map[string]bool, error) {
+	if len(paths.Children()) == 0 {
+		return nil, errors.New("it has no paths")
+	}
+	operations := map[string]bool{}
+	for _, path := range paths.Children() {
+		if path.Kind == yaml.Mapping && path.Err != nil {
+			return nil, path.Err
 		}
-		indent := len(line) - len(text)
-		key, _, isKey := strings.Cut(text+" ", ": ") // a path may have colons of its own
-		key = strings.Trim(key, `"'`)
-		fail := func(what string) error { return fmt.Errorf("openapi.yaml:%d: %s: %s", n, what, text) }
-		switch {
-		case strings.HasPrefix(text, "\t"):
-			return nil, fail("indented by a tab")
-		case indent == 0:
-			inPaths = key == "paths"
-		case !inPaths || indent > 4:
-		case indent == 2 && isKey && strings.HasPrefix(key, "/"):
-			if seen[key] {
-				return nil, fail("path comes twice")
+		for _, field := range path.Children() {
+			switch field.Key {
+			case "get", "put", "post", "delete", "options", "head", "patch", "trace":
+				operations[strings.ToUpper(field.Key)+" "+path.Key] = true
+			case "parameters", "summary", "description", "servers":
+			default:
+				return nil, fmt.Errorf("line %d: %q is not a method or another field of a path",
+					field.Line, field.Key)
 			}
-			path, seen[key] = key, true
-		case indent == 4 && isKey && path != "":
-			method, known := operationKeys[key]
-			op := strings.ToUpper(key) + " " + path
-			if !known {
-				return nil, fail("not a method or another key of a path")
-			}
-			if ops[op] {
-				return nil, fail("method comes twice")
-			}
-			if method {
-				ops[op] = true
-			}
-		default:
-			return nil, fail("want a path indented by 2 spaces or a method indented by 4")
 		}
 	}
-	if err := scanner.Err(); err != nil {
-		return nil, fmt.Errorf("openapi.yaml: %w", err)
-	}
-	if len(seen) == 0 {
-		return nil, fmt.Errorf("openapi.yaml: it has no paths")
-	}
-	return ops, nil
+	return operations, paths.Err
 }

@@ -1,9 +1,7 @@
 package servetest
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -63,6 +61,7 @@ func table(patterns ...string) map[string]serve.Handler {
 func TestRoutesAgree(t *testing.T) {
 	Routes(t, []byte(spec), table("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /{$}"))
 	Routes(t, []byte(spec), table("GET /rooms", "POST /rooms", "GET /rooms/{room}", "GET /", "/mount/"))
+	Routes(t, []byte("---\ninfo: *alias\npaths:\n  /x:\n    get:\n      summary: a: b\n"), table("GET /x"))
 	Routes(t, []byte("paths:\n  /files/{path}:\n    get:\n"), table("GET /files/{path...}"))
 	Routes(t, []byte("paths:\n  /x:\n    post:\n  /x:batch:\n    post:\n"), table("POST /x", "POST /x:batch"))
 }
@@ -80,9 +79,9 @@ func TestRoutesCatchesMutants(t *testing.T) {
 		"other method":          {strings.Replace(spec, "post:", "put:", 1), all, `"PUT /rooms" is in openapi.yaml, but not served`},
 		"other parameter":       {strings.Replace(spec, "{room}", "{id}", 1), all, `"GET /rooms/{id}" is in openapi.yaml, but not served`},
 		"no method":             {spec, append([]string{"/x"}, all...), `"/x" has no method`},
-		"path twice":            {strings.Replace(spec, "\"/rooms/{room}\":", "/rooms:", 1), all, "path comes twice"},
-		"method twice":          {strings.Replace(spec, "post:", "get:", 1), all, "method comes twice"},
-		"tab":                   {strings.Replace(spec, "    post", "\tpost", 1), all, "tab"},
+		"path twice":            {strings.Replace(spec, "\"/rooms/{room}\":", "/rooms:", 1), all, `duplicate key "/rooms"`},
+		"method twice":          {strings.Replace(spec, "post:", "get:", 1), all, `duplicate key "get"`},
+		"tab":                   {strings.Replace(spec, "    post", "\tpost", 1), all, "line 11"},
 		"indented by three":     {strings.Replace(spec, "    post", "   post", 1), all, "indented"},
 		"not a method":          {strings.Replace(spec, "post:", "fetch:", 1), all, "not a method"},
 		"no paths":              {"openapi: 3.1.0\n", nil, "no paths"},
@@ -147,13 +146,13 @@ func shell(t *testing.T) http.Handler {
 }
 
 // recorded plays requests against a recorded service and returns the record by URL.
-func recorded(t *testing.T, play func(url string)) map[string]Exchange {
+func recorded(t *testing.T, play func(Client)) map[string]Exchange {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "sub", "test.jsonl")
 	t.Run("service", func(t *testing.T) {
 		srv := httptest.NewServer(record(t, file, shell(t)))
 		defer srv.Close()
-		play(srv.URL)
+		play(NewClient(t, srv.URL))
 	})
 	f, err := os.Open(file)
 	if err != nil {
@@ -172,34 +171,16 @@ func recorded(t *testing.T, play func(url string)) map[string]Exchange {
 	}
 }
 
-func get(t *testing.T, url string) string {
-	t.Helper()
-	resp, err := http.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(body)
-}
 
 func TestRecord(t *testing.T) {
 	var host string
-	got := recorded(t, func(url string) {
-		host = strings.TrimPrefix(url, "http://")
-		resp, err := http.Post(url+"/echo/7?q=1", "application/json", strings.NewReader(`{"a": "<동네>"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Body.Close()
+	got := recorded(t, func(c Client) {
+		host = strings.TrimPrefix(c.URL, "http://")
+		c.Post("/echo/7?q=1", `{"a": "<동네>"}`)
 		for _, path := range []string{"/binary", "/large", "/nothing", "/flush", "/missing"} {
-			get(t, url+path)
+			c.Get(path)
 		}
-		if resp, err := http.Get(url + "/abort"); err == nil {
-			resp.Body.Close()
+		if _, err := c.Try("GET", "/abort", nil); err == nil {
 			t.Error("abort: want a cut connection")
 		}
 	})
@@ -240,20 +221,11 @@ func TestRecord(t *testing.T) {
 }
 
 func TestRecordHijacked(t *testing.T) {
-	got := recorded(t, func(url string) {
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel() // the client goes; the relay has to end both sides
-		req, err := http.NewRequestWithContext(ctx, "GET", url+"/hijack", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		if line, err := bufio.NewReader(resp.Body).ReadString('\n'); line != "data: 1\n" {
-			t.Errorf("first line = %q, %v", line, err)
+	got := recorded(t, func(c Client) {
+		stream := c.Stream("/hijack")
+		defer stream.Close() // the relay has to end both sides
+		if event := stream.Next(); event.Data != "1" {
+			t.Errorf("first event = %v", event)
 		}
 	})
 	e := got["/hijack"]
@@ -274,9 +246,7 @@ func TestRecordWritesWhereTheVariableSays(t *testing.T) {
 	dir := t.TempDir()
 	t.Run("service", func(t *testing.T) {
 		t.Setenv("DONGNE_EXCHANGES", dir)
-		srv := httptest.NewServer(Record(t, "chat", shell(t)))
-		defer srv.Close()
-		get(t, srv.URL+"/nothing")
+		Serve(t, Record(t, "chat", shell(t))).Get("/nothing")
 	})
 	if b, err := os.ReadFile(filepath.Join(dir, "chat.jsonl")); err != nil || bytes.Count(b, []byte("\n")) != 1 {
 		t.Errorf("chat.jsonl = %q, %v; want one line", b, err)
