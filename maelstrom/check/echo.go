@@ -46,7 +46,7 @@ func (o *operations) upstreamEcho() part {
 }
 
 func echoed(reply, sent json.RawMessage) bool {
-	return canonical(echo(reply)) == canonical(sent)
+	return edn.Canonical(echo(reply)) == edn.Canonical(sent)
 }
 
 // echo returns what a reply's body has under "echo", the whole body if there is none.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/workload"
 )
@@ -125,7 +126,7 @@ func (k *kafkaRun) log(key string) *kafkaLog {
 
 // message returns the message with that value, a new one if there was none.
 func (l *kafkaLog) message(value json.RawMessage) *kafkaMessage {
-	name := canonical(value)
+	name := edn.Canonical(value)
 	m := l.byValue[name]
 	if m == nil {
 		m = &kafkaMessage{log: l, value: value, sent: -1, done: -1, index: -1, early: -1, seen: -1}

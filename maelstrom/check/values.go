@@ -4,27 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
-	"maps"
 	"math/big"
 	"slices"
-	"strconv"
 	"strings"
+
+	"dongne/maelstrom/edn"
 )
 
 // JSON values as Clojure compares them: 1 is not 1.0, and the order of an object's members does not matter.
-
-// canonical returns the same text for equal values, and for no others. It is for comparing only.
-func canonical(raw []byte) string {
-	if isInteger(raw) {
-		return string(raw)
-	}
-	value, err := decode(raw)
-	if err != nil {
-		return string(raw) // equal to itself at least
-	}
-	return string(appendCanonical(nil, value))
-}
 
 func isInteger(text []byte) bool { return len(text) > 0 && digits(text) == len(text) }
 
@@ -32,41 +19,7 @@ func decode(raw []byte) (value any, err error) {
 	if isInteger(raw) {
 		return json.Number(raw), nil
 	}
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	dec.UseNumber()
-	err = dec.Decode(&value)
-	return value, err
-}
-
-func appendCanonical(b []byte, value any) []byte {
-	switch v := value.(type) {
-	case nil:
-		return append(b, "null"...)
-	case bool:
-		return strconv.AppendBool(b, v)
-	case string:
-		return strconv.AppendQuote(b, v)
-	case json.Number:
-		if n, ok := integer(v); ok {
-			return n.Append(b, 10)
-		}
-		f, _ := v.Float64()
-		return strconv.AppendFloat(b, f, 'e', -1, 64) // never looks like an integer
-	case []any:
-		b = append(b, '[')
-		for _, one := range v {
-			b = append(appendCanonical(b, one), ',')
-		}
-		return append(b, ']')
-	case map[string]any:
-		b = append(b, '{')
-		for _, key := range slices.Sorted(maps.Keys(v)) {
-			b = append(strconv.AppendQuote(b, key), ':')
-			b = append(appendCanonical(b, v[key]), ',')
-		}
-		return append(b, '}')
-	}
-	panic(fmt.Sprintf("check: JSON cannot be a %T", value))
+	return edn.Decode(raw)
 }
 
 func integer(n json.Number) (*big.Int, bool) { return new(big.Int).SetString(string(n), 10) }
@@ -245,7 +198,7 @@ func (x *index) number(value []byte) (n int, isNew bool) {
 		}
 		return x.small[i] - 1, false
 	}
-	key := canonical(value)
+	key := edn.Canonical(value)
 	n, known := x.others[key]
 	if known {
 		return n, false

@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"dongne/maelstrom/edn"
 )
 
 func TestCanonical(t *testing.T) {
@@ -20,7 +22,7 @@ func TestCanonical(t *testing.T) {
 		{`{"a":1,"b":[2]}`, ` {"b": [2], "a": 1}`, true}, {`{"a":1}`, `{"a":2}`, false}, {`{"a":{"b":1}}`, `{"a":{},"b":1}`, false},
 		{"[1,2]", "[1, 2]", true}, {"[1,2]", "[2,1]", false}, {"[[1],2]", "[[1,2]]", false}, {`["a","b"]`, `["a,b"]`, false},
 	} {
-		if got := canonical([]byte(c.a)) == canonical([]byte(c.b)); got != c.equal {
+		if got := edn.Canonical([]byte(c.a)) == edn.Canonical([]byte(c.b)); got != c.equal {
 			t.Errorf("%s equals %s: %v, want %v", c.a, c.b, got, c.equal)
 		}
 	}

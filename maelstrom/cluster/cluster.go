@@ -115,8 +115,7 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 	}
 	elapsed := c.now()
 	if err == nil {
-		ops, _, _ := p.History()
-		c.accuse(ops)
+		c.accuse(p.History())
 	}
 	err = errors.Join(err, c.close(ctx))
 	return c.result(p, elapsed), err
@@ -133,14 +132,12 @@ func (c *cluster) open() error {
 			return err
 		}
 		n := &node{name: name, log: log}
-		n.pump = c.newPump(name, func(batch []byte) { c.feed(n, batch) })
+		n.pump = &pump{name: name, wake: make(chan struct{}, 1), node: n}
 		c.nodes[name] = n
 	}
 	for name, s := range c.Services {
 		c.Network.Open(name)
-		p := c.newPump(name, nil)
-		p.handle = func(m network.Message) { c.serve(name, s, m) }
-		c.services[name] = p
+		c.services[name] = &pump{name: name, wake: make(chan struct{}, 1), service: s}
 	}
 	for _, p := range c.services {
 		c.startPump(p)
@@ -202,21 +199,14 @@ func (c *cluster) close(ctx context.Context) error {
 func (c *cluster) result(p *interpreter.Interpreter, elapsed time.Duration) *history.Run {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r := &history.Run{Nodes: c.Nodes, Started: c.begun, Journal: c.Network.Journal(), Lag: c.Network.Late(), Interrupted: p.Interrupted()}
-	r.Lag.Timeout = c.Interpreter.Timeout
-	var origin time.Duration
-	r.Ops, r.Findings, origin = p.History()
-	r.Started, r.Elapsed = c.begun.Add(origin), elapsed-origin
-	for i := range r.Journal.Events {
-		r.Journal.Events[i].Time -= origin
-	}
+	var found []history.Finding
 	for _, f := range c.findings {
-		for _, one := range f.first {
-			one.Time -= origin
-			r.Findings = append(r.Findings, one)
-		}
-		r.Findings[len(r.Findings)-1].More = f.more
+		found = append(found, f.first...)
+		found[len(found)-1].More = f.more
 	}
+	r := p.Result(elapsed, c.Network.Journal(), found)
+	r.Started, r.Lag = c.begun.Add(elapsed-r.Elapsed), c.Network.Late()
+	r.Lag.Timeout = c.Interpreter.Timeout
 	slices.SortFunc(r.Findings, func(a, b history.Finding) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), strings.Compare(a.Node, b.Node))
 	})
@@ -309,7 +299,7 @@ func (c *cluster) act(a interpreter.Action, done chan<- *interpreter.Fault) {
 		c.mu.Unlock()
 	case a.Close != "":
 		c.mu.Lock()
-		c.forget(a.Close)
+		c.Network.Close(a.Close)
 		c.mu.Unlock()
 	case a.Send != nil:
 		c.asks(a.Send)
@@ -322,11 +312,6 @@ func (c *cluster) act(a interpreter.Action, done chan<- *interpreter.Fault) {
 			done <- a.Fault
 		})
 	}
-}
-
-// forget closes a client's endpoint. The caller holds c.mu.
-func (c *cluster) forget(client string) {
-	c.Network.Close(client)
 }
 
 func (c *cluster) find(f history.Finding) {

@@ -379,7 +379,7 @@ func TestInterrupted(t *testing.T) {
 // A killed node finds again what it wrote, is told init anew, and serves; a paused one goes on.
 func TestKillAndPause(t *testing.T) {
 	c, _ := config(t, program(t), "remember")
-	c.Interpreter.Workload = around{c.Interpreter.Workload}
+	askAround(&c)
 	c.Interpreter.Kinds, c.Interpreter.TimeLimit, c.Interpreter.Timeout = []string{"kill", "pause"}, time.Second, time.Second
 	r, err := Run(t.Context(), c)
 	if err != nil || len(r.Findings) > 0 && r.Findings[0].Kind != history.LateReply {
@@ -407,15 +407,6 @@ func TestKillAndPause(t *testing.T) {
 	if kills == 0 || !ends["n0"] || !ends["n1"] {
 		t.Errorf("%d kills; who answered after them: %v", kills, ends)
 	}
-}
-
-// around is a workload that also asks each node once before all faults, and once after them.
-type around struct{ workload.Workload }
-
-func (around) Setup(string) any { return map[string]string{"type": "echo", "echo": "before"} }
-
-func (w around) Final() (workload.Invocation, bool) {
-	return w.Next(rand.New(rand.NewPCG(1, 1)), workload.Worker{}), true
 }
 
 func TestProgram(t *testing.T) {
@@ -520,4 +511,10 @@ func BenchmarkMessages(b *testing.B) {
 			b.ReportMetric(float64(messages)/elapsed.Seconds(), "messages/s")
 		})
 	}
+}
+
+// askAround makes a run also ask each node once before all faults, and once after them.
+func askAround(c *Config) {
+	c.Interpreter.Workload.Setup = map[string]string{"type": "echo", "echo": "before"}
+	c.Interpreter.Workload.Final = workload.Invocation{F: "echo", Value: []byte(`"after"`)}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dongne/internal/subprocess"
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
@@ -79,7 +80,7 @@ func (c *cluster) listen(n *node) {
 	c.mu.Lock()
 	c.Network.Listen(n.name)
 	c.mu.Unlock()
-	n.pump.signal()
+	wait.Wake(n.pump.wake)
 }
 
 // summary returns the first error, and how many more there were: one program mostly fails for one reason.
@@ -109,7 +110,7 @@ func (c *cluster) start(n *node, awake func()) error {
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.forget(client)
+		c.Network.Close(client)
 		delete(c.callers, client)
 	}()
 	p, err := spawn(c.Program, c.Args, env, n.log, func(line []byte) {
@@ -135,7 +136,7 @@ func (c *cluster) start(n *node, awake func()) error {
 	c.mu.Lock()
 	c.Network.Started(n.name)
 	c.mu.Unlock()
-	n.pump.signal()
+	wait.Wake(n.pump.wake)
 	return nil
 }
 
@@ -296,7 +297,7 @@ func (c *cluster) signal(names []string, s syscall.Signal) {
 	defer c.mu.Unlock()
 	for _, name := range names {
 		if p := c.nodes[name].proc; p != nil {
-			p.signal(s)
+			p.group.Signal(s)
 		}
 	}
 }

@@ -122,7 +122,7 @@ func (p *process) wait(stdout, stderr *os.File, log io.Writer, outLine, errLine 
 	if p.cmd.Wait(); p.stacks.Load() {
 		listen(endTime) // a shell ends at once, and the node that it started still prints
 	}
-	p.signal(syscall.SIGKILL) // what it has started and left behind
+	p.group.Signal(syscall.SIGKILL) // what it has started and left behind
 	listen(drainTime)
 	close(p.ended)
 }
@@ -174,20 +174,17 @@ func readLines(r io.Reader, f func(line []byte, whole bool)) {
 	}
 }
 
-// signal reaches the process and those that it started.
-func (p *process) signal(s syscall.Signal) { p.group.Signal(s) }
-
 // part lets the process end by itself, at the end of its input.
 func (p *process) part() {
 	p.killed.Store(true)
-	p.signal(subprocess.Continue) // it may be paused
+	p.group.Signal(subprocess.Continue) // it may be paused
 	p.stdin.Close()
 }
 
 // kill ends the process, and waits for it.
 func (p *process) kill() error {
 	p.killed.Store(true)
-	p.signal(syscall.SIGKILL)
+	p.group.Signal(syscall.SIGKILL)
 	select {
 	case <-p.ended:
 		return nil
@@ -198,14 +195,12 @@ func (p *process) kill() error {
 
 // tails returns the last lines of both outputs.
 func (p *process) tails() []string {
-	var all []string
-	for _, t := range []struct {
-		name string
-		tail *tail
-	}{{"stdout", &p.out}, {"stderr", &p.errs}} {
-		for _, line := range t.tail.lines() {
-			all = append(all, t.name+": "+line)
-		}
+	return slices.Concat(prefixed("stdout: ", p.out.lines()), prefixed("stderr: ", p.errs.lines()))
+}
+
+func prefixed(prefix string, lines []string) (all []string) {
+	for _, line := range lines {
+		all = append(all, prefix+line)
 	}
 	return all
 }
@@ -213,26 +208,23 @@ func (p *process) tails() []string {
 // tail keeps the last lines.
 type tail struct {
 	mu   sync.Mutex
-	ring [tailLines]string // guarded by mu
-	next int               // guarded by mu
+	last []string // guarded by mu
 }
 
 func (t *tail) add(line []byte) {
 	text := strings.ToValidUTF8(string(line[:min(len(line), tailLineMax)]), "\uFFFD")
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.ring[t.next%tailLines] = text
-	t.next++
+	t.last = append(t.last, text)
+	if len(t.last) > tailLines {
+		t.last = slices.Delete(t.last, 0, 1)
+	}
 }
 
 func (t *tail) lines() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.next <= tailLines {
-		return slices.Clone(t.ring[:t.next])
-	}
-	at := t.next % tailLines
-	return slices.Concat(t.ring[at:], t.ring[:at])
+	return slices.Clone(t.last)
 }
 
 // A halfLine is what was printed since the last line feed, or its beginning.

@@ -35,7 +35,7 @@ func TestChildren(t *testing.T) {
 		}
 	case <-time.After(time.Minute):
 		t.Error("the child still runs")
-		p.signal(syscall.SIGKILL)
+		p.group.Signal(syscall.SIGKILL)
 	}
 	<-p.ended
 }

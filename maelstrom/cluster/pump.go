@@ -5,27 +5,17 @@ import (
 	"encoding/json"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
 )
 
 // A pump takes an endpoint's messages from the network when their time has come.
 type pump struct {
-	name   string
-	wake   chan struct{} // a message was sent to the endpoint, or it came up
-	write  func(batch []byte)
-	handle func(network.Message) // instead of write
-}
-
-func (c *cluster) newPump(name string, write func([]byte)) *pump {
-	return &pump{name: name, wake: make(chan struct{}, 1), write: write}
-}
-
-func (p *pump) signal() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	name    string
+	wake    chan struct{} // a message was sent to the endpoint, or it came up
+	node    *node         // the endpoint is one of these two
+	service network.Service
 }
 
 func (c *cluster) startPump(p *pump) {
@@ -36,7 +26,7 @@ func (c *cluster) startPump(p *pump) {
 		for {
 			var due time.Duration
 			if batch, due = c.take(p, batch[:0]); len(batch) > 0 {
-				p.write(batch)
+				c.feed(p.node, batch)
 				continue
 			}
 			timer.Reset(due - c.now())
@@ -62,9 +52,11 @@ func (c *cluster) take(p *pump, batch []byte) ([]byte, time.Duration) {
 		if c.Taken != nil {
 			c.Taken(&m)
 		}
-		if p.handle != nil {
+		if p.service != nil {
 			c.mu.Unlock()
-			p.handle(m)
+			if reply, ok := network.Serve(p.service, m); ok {
+				c.send(reply) // fails if the requester is gone
+			}
 			c.mu.Lock()
 			continue
 		}
@@ -103,7 +95,7 @@ func (c *cluster) send(m network.Message) error {
 			p = n.pump
 		}
 		c.mu.Unlock()
-		p.signal()
+		wait.Wake(p.wake)
 		return nil
 	}
 	m, _ = c.Network.Take(c.now(), m.Dest)
@@ -168,13 +160,4 @@ func (c *cluster) Asked(client string, request json.RawMessage) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.Network.Asked(client, request)
-}
-
-// serve lets a service answer.
-func (c *cluster) serve(name string, s network.Service, m network.Message) {
-	reply, ok := s.Handle(m.Src, m.Body)
-	if !ok {
-		return
-	}
-	c.send(network.Message{Src: name, Dest: m.Src, Body: network.Reply(m.Body, reply)}) // fails when the asker is gone
 }

@@ -27,7 +27,7 @@ func (p *process) dump(log *os.File, most time.Duration) string {
 	begin := size()
 	p.killed.Store(true)
 	p.stacks.Store(true)
-	p.signal(syscall.SIGQUIT)
+	p.group.Signal(syscall.SIGQUIT)
 	for before, waited := begin, time.Duration(0); ; waited += dumpPauseTime {
 		ended := false
 		select {

@@ -144,9 +144,7 @@ const saidShown = 4 // lines
 func examine(name string, owes debt, never string, p *process, log *os.File) history.Finding {
 	f := history.Finding{Time: owes.from, Node: name, Kind: history.Stuck, Line: fmt.Sprintf("asked %s: %.400s", name, owes.first.Body)}
 	said := p.out.lines()
-	for _, line := range said[max(0, len(said)-saidShown):] {
-		f.Tail = append(f.Tail, "stdout: "+line)
-	}
+	f.Tail = prefixed("stdout: ", said[max(0, len(said)-saidShown):])
 	dump := p.dump(log, dumpTime)
 	if f.Text = explainStuck(name, owes, never, dump != ""); dump != "" {
 		f.Tail = append(f.Tail, places(dump)...)

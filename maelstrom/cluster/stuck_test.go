@@ -20,7 +20,7 @@ func TestStuck(t *testing.T) {
 		c.Nodes = c.Nodes[:1] // of two, a busy machine may ask but one
 		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond, 300*time.Millisecond
 		if mode == "hangs" {
-			c.Interpreter.Workload = around{c.Interpreter.Workload} // it answers once
+			askAround(&c) // it answers once
 		}
 		r, err := Run(t.Context(), c)
 		if err != nil || len(r.Findings) != len(c.Nodes) {

@@ -5,6 +5,7 @@
 package edn
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -12,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"dongne/maelstrom/raw"
 )
 
 type (
@@ -37,6 +40,14 @@ func (m Map) Get(key string) any {
 		}
 	}
 	return nil
+}
+
+// In returns the map that the path of keywords leads to, or nil if there is none.
+func (m Map) In(path ...string) Map {
+	for _, key := range path {
+		m, _ = m.Get(key).(Map)
+	}
+	return m
 }
 
 // With returns the map with one more pair under a keyword.
@@ -91,10 +102,8 @@ func appendFloat(b []byte, f float64) []byte {
 	}
 	at := len(b)
 	b = strconv.AppendFloat(b, f, 'g', -1, 64)
-	for _, c := range b[at:] {
-		if c == '.' || c == 'e' {
-			return b
-		}
+	if bytes.ContainsAny(b[at:], ".e") {
+		return b
 	}
 	return append(b, ".0"...)
 }
@@ -170,18 +179,15 @@ func appendString(b []byte, s string) []byte {
 }
 
 // appendRaw rewrites JSON: white space and commas become one space, colons go, null is nil, strings are escaped anew.
-func appendRaw(b []byte, raw []byte) []byte {
-	if raw == nil {
+func appendRaw(b []byte, text []byte) []byte {
+	if text == nil {
 		return append(b, "nil"...)
 	}
-	for i := 0; i < len(raw); {
-		switch c := raw[i]; c {
+	for i := 0; i < len(text); {
+		switch c := text[i]; c {
 		case '"':
-			end := stringEnd(raw, i)
-			var s string
-			if err := json.Unmarshal(raw[i:end], &s); err != nil {
-				panic("edn: " + err.Error())
-			}
+			end := raw.SkipValue(text, i)
+			s, _ := raw.Text(text[i:end])
 			b = appendString(b, s)
 			i = end
 			continue
@@ -200,16 +206,6 @@ func appendRaw(b []byte, raw []byte) []byte {
 	return b
 }
 
-// stringEnd returns the index after the string that begins at i.
-func stringEnd(raw []byte, i int) int {
-	for i++; raw[i] != '"'; i++ {
-		if raw[i] == '\\' {
-			i++
-		}
-	}
-	return i + 1
-}
-
 // MarshalJSON writes an object, keys in order.
 func (m Map) MarshalJSON() ([]byte, error) {
 	b := []byte{'{'}
@@ -217,15 +213,11 @@ func (m Map) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		key, err := json.Marshal(keyText(p.Key))
-		if err != nil {
-			return nil, err
-		}
 		value, err := json.Marshal(p.Value)
 		if err != nil {
 			return nil, err
 		}
-		b = append(append(append(b, key...), ':'), value...)
+		b = append(append(raw.Append(b, keyText(p.Key)), ':'), value...)
 	}
 	return append(b, '}'), nil
 }

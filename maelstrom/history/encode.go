@@ -115,22 +115,17 @@ func nemesisValue(value json.RawMessage) any {
 	if !ok {
 		return edn.Raw(value)
 	}
-	dec := json.NewDecoder(bytes.NewReader(pair[1]))
-	if first, err := dec.Token(); err != nil || first != json.Delim('{') {
+	var isolated map[string][]string
+	if pair[1][0] != '{' || json.Unmarshal(pair[1], &isolated) != nil {
 		return edn.Vector{edn.Keyword(word), edn.Raw(pair[1])}
 	}
 	var cut edn.Map
-	for dec.More() {
-		key, _ := dec.Token()
-		var from []string
-		if dec.Decode(&from) != nil {
-			return edn.Vector{edn.Keyword(word), edn.Raw(pair[1])}
+	for m := range raw.Members(pair[1]) { // in their order
+		from := edn.Set{}
+		for _, name := range isolated[string(m.Name)] {
+			from = append(from, name)
 		}
-		set := edn.Set{}
-		for _, name := range from {
-			set = append(set, name)
-		}
-		cut = append(cut, edn.Pair{Key: key, Value: set})
+		cut = append(cut, edn.Pair{Key: string(m.Name), Value: from})
 	}
 	return edn.Vector{edn.Keyword(word), cut}
 }
@@ -187,15 +182,11 @@ func ReadJSON(r io.Reader) ([]Op, error) {
 		case string:
 			op.Process = Nemesis
 		}
-		known := false
-		for t, name := range typeNames {
-			if name == l.Type {
-				op.Type, known = Type(t), true
-			}
-		}
-		if !known {
+		t := slices.Index(typeNames[:], l.Type)
+		if t < 0 {
 			return nil, fmt.Errorf("history: line %d: unknown type %q", n, l.Type)
 		}
+		op.Type = Type(t)
 		if len(l.Error) == 2 {
 			op.Error = Error{l.Error[0], l.Error[1]}
 		}

@@ -23,7 +23,7 @@ func TestAgain(t *testing.T) {
 				}
 				return ok(m, head)
 			})
-			ops, _, _ := w.p.History()
+			ops := w.p.History()
 			asked := 0
 			for _, op := range ops {
 				if op.Type == history.Invoke && op.Node == "n1" && (op.Final || name == "unique-ids") {

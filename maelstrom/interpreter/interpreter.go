@@ -103,11 +103,16 @@ type worker struct {
 	expects workload.Shape // of the reply
 	final   bool
 	due     time.Duration // the reply's
-	again   time.Duration // when a workload.Finisher is asked again
+	again   time.Duration // when Workload.Finish is called again
 	over    bool          // it has nothing left to do
 }
 
 func (w *worker) who() workload.Worker { return workload.Worker{Number: w.number, Process: w.process} }
+
+// op returns a history entry for the worker's current operation.
+func (w *worker) op(t history.Type, value json.RawMessage) history.Op {
+	return history.Op{Type: t, Process: w.process, F: w.doing.F, Value: value, Final: w.final, Node: w.node}
+}
 
 // New returns a run that has not begun.
 func New(c Config) *Interpreter {
@@ -128,15 +133,13 @@ const setupTimeout = 15 * time.Second
 
 // Start begins with the preparation of the nodes.
 func (p *Interpreter) Start(now time.Duration) {
-	for _, node := range p.Nodes {
-		body := p.Workload.Setup(node)
-		if body == nil {
-			continue
+	if p.Workload.Setup != nil {
+		for _, node := range p.Nodes {
+			w := &worker{number: -1, node: node}
+			p.workers = append(p.workers, w)
+			p.request(now, w, workload.Exchange{Request: p.Workload.Setup})
+			w.due = now + setupTimeout
 		}
-		w := &worker{number: -1, node: node}
-		p.workers = append(p.workers, w)
-		p.request(now, w, body)
-		w.due = now + setupTimeout
 	}
 	p.settle(now)
 }
@@ -155,9 +158,6 @@ func (p *Interpreter) Interrupt() bool {
 	}
 	return true
 }
-
-// Interrupted says whether Interrupt ended the run.
-func (p *Interpreter) Interrupted() bool { return p.ending }
 
 // A SetupError is a node that did not take what Setup sent.
 type SetupError struct{ Node, What string }
@@ -192,7 +192,7 @@ func (p *Interpreter) settle(now time.Duration) {
 	case p.phase == main && now >= p.origin+p.TimeLimit:
 		p.phase, p.patient = drain, now+patience
 	case p.phase == drain && !p.anyBusy() && !p.acting:
-		if _, wanted := p.Workload.Final(); !wanted || p.ending {
+		if p.Workload.Final.F == "" || p.ending {
 			p.finish()
 			return
 		}
@@ -207,14 +207,9 @@ func (p *Interpreter) settle(now time.Duration) {
 		p.phase, p.wake, p.patient = final, now+finalMax, now+patience
 		for _, w := range p.workers {
 			w.over = p.Script != nil && !slices.Contains(p.Script.Last, w.number)
-		}
-		if _, several := p.Workload.(workload.Finisher); !several {
-			inv, _ := p.Workload.Final()
-			for _, w := range p.workers {
-				if !w.over {
-					w.over = true
-					p.invoke(now, w, inv, true)
-				}
+			if !w.over && p.Workload.Finish == nil {
+				w.over = true
+				p.invoke(now, w, p.Workload.Final, true)
 			}
 		}
 	default:
@@ -241,7 +236,7 @@ func (p *Interpreter) end(now time.Duration) {
 	for _, w := range p.workers {
 		w.over = w.over || now >= p.wake
 		for !w.busy && !w.over && w.again <= now {
-			inv, pause, more := p.Workload.(workload.Finisher).Finish(p.last, w.who())
+			inv, pause, more := p.Workload.Finish(p.last, w.who())
 			switch {
 			case !more:
 				w.over = true
@@ -340,43 +335,41 @@ func (p *Interpreter) note(line string) { p.actions = append(p.actions, Action{N
 // invoke lets a worker begin an operation.
 func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocation, last bool) {
 	w.doing, w.final = inv, last
-	p.record(now, history.Op{Type: history.Invoke, Process: w.process, F: inv.F, Value: inv.Value, Final: last, Node: w.node})
-	if _, talks := p.Workload.(workload.Talker); !talks {
-		w.expects = p.Workload.Reply(inv.F)
+	p.record(now, w.op(history.Invoke, inv.Value))
+	if p.Workload.Talk == nil {
 		p.request(now, w, p.Workload.Request(inv))
 	} else if err := p.talk(now, w, nil); err != nil {
 		panic("interpreter: " + err.Error()) // nothing was said yet
 	}
 }
 
-// talk goes on with an operation of a workload.Talker. The error says what is wrong with what the client has heard.
+// talk goes on with an operation of a workload with Talk. The error says what is wrong with what the client has heard.
 func (p *Interpreter) talk(now time.Duration, w *worker, heard json.RawMessage) error {
-	next, value, err := p.Workload.(workload.Talker).Talk(w.who(), w.doing, heard)
-	op := history.Op{Type: history.OK, Process: w.process, F: w.doing.F, Value: value, Final: w.final, Node: w.node}
+	next, value, err := p.Workload.Talk(w.who(), w.doing, heard)
+	op := w.op(history.OK, value)
 	switch {
 	case err != nil:
 		return err
 	case next != nil:
-		w.expects = next.Reply
-		p.request(now, w, next.Request)
+		p.request(now, w, *next)
 		return nil
 	case value == nil:
-		op.Type, op.Value = history.Info, w.doing.Value
+		op = w.op(history.Info, w.doing.Value)
 	}
 	p.complete(now, w, op)
 	return nil
 }
 
 // request sends the worker's next message, from a new client if it has none.
-func (p *Interpreter) request(now time.Duration, w *worker, body any) {
+func (p *Interpreter) request(now time.Duration, w *worker, x workload.Exchange) {
 	if w.client == "" {
 		w.client, w.msgID, w.missed = fmt.Sprintf("c%d", p.clients), 0, nil
 		p.clients++
 		p.actions = append(p.actions, Action{Open: w.client})
 	}
 	w.msgID++
-	w.busy, w.due = true, now+p.Timeout
-	p.actions = append(p.actions, Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: withID(body, w.msgID)}})
+	w.busy, w.due, w.expects = true, now+p.Timeout, x.Reply
+	p.actions = append(p.actions, Action{Send: &network.Message{Src: w.client, Dest: w.node, Body: withID(x.Request, w.msgID)}})
 }
 
 // withID encodes a body with its msg_id.
@@ -423,15 +416,15 @@ func (p *Interpreter) reply(now time.Duration, w *worker, head network.Head, bod
 		p.setupReply(w, head, body)
 		return
 	}
-	op := history.Op{Type: history.OK, Process: w.process, F: w.doing.F, Final: w.final, Node: w.node}
 	if err == nil && head.Type == "error" {
-		p.refusal(now, w, op, members)
+		p.refusal(now, w, members)
 		return
 	}
+	op := w.op(history.OK, nil)
 	if err == nil {
 		op.Value, err = w.expects.Read(w.doing, head, body, members)
 	}
-	if _, talks := p.Workload.(workload.Talker); err == nil && talks {
+	if err == nil && p.Workload.Talk != nil {
 		if err = p.talk(now, w, op.Value); err == nil {
 			return
 		}
@@ -450,31 +443,29 @@ func (p *Interpreter) badReply(now time.Duration, w *worker, text string, body j
 
 func (p *Interpreter) setupReply(w *worker, head network.Head, body json.RawMessage) {
 	p.closeClient(w)
-	if want := setupType(p.Workload.Setup(w.node)) + "_ok"; head.Type != want {
+	if want := p.setupType() + "_ok"; head.Type != want {
 		p.err = &SetupError{w.node, fmt.Sprintf("answered %.200s, not %s", body, want)}
 		p.finish()
 	}
 }
 
-func setupType(body any) string {
-	b, _ := json.Marshal(body)
-	head, _, _ := network.ParseBody(b)
+func (p *Interpreter) setupType() string {
+	head, _ := network.ParseHead(raw.Marshal(p.Workload.Setup))
 	return head.Type
 }
 
 // refusal takes an error body.
-func (p *Interpreter) refusal(now time.Duration, w *worker, op history.Op, members map[string]json.RawMessage) {
-	var text string
+func (p *Interpreter) refusal(now time.Duration, w *worker, members map[string]json.RawMessage) {
 	code, ok := raw.Integer(members["code"])
 	if !ok && string(members["code"]) != "null" {
-		op.Type, op.Value, op.Exception = history.Info, w.doing.Value, "an error without an integer code"
+		op := w.op(history.Info, w.doing.Value)
+		op.Exception = "an error without an integer code"
 		p.badReply(now, w, "an error body needs an integer \"code\" (specification of errors: 0 to 30, or your own from 1000)", members["code"])
 		p.complete(now, w, op)
 		return
 	}
-	json.Unmarshal(members["text"], &text) // none is well
-	op.Value, op.Error = w.doing.Value, history.Error{Name: history.ErrorName(int(code)), Text: text}
-	p.unsure(now, w, op)
+	text, _ := raw.Text(members["text"]) // it is optional
+	p.unsure(now, w, history.Error{Name: history.ErrorName(int(code)), Text: text})
 }
 
 // timeout ends an operation that was not answered in time.
@@ -482,20 +473,19 @@ func (p *Interpreter) timeout(now time.Duration, w *worker) {
 	w.busy, w.missed = false, append(w.missed, w.msgID)
 	if w.number < 0 {
 		p.err = &SetupError{w.node, fmt.Sprintf("did not answer %[1]q within %[2]v; it must, with %[1]s_ok, even if it has no use for it",
-			setupType(p.Workload.Setup(w.node)), setupTimeout)}
+			p.setupType(), setupTimeout)}
 		p.finish()
 		return
 	}
-	op := history.Op{Process: w.process, F: w.doing.F, Value: w.doing.Value, Final: w.final, Node: w.node, Error: history.Error{Name: "net-timeout"}}
-	p.unsure(now, w, op)
+	p.unsure(now, w, history.Error{Name: "net-timeout"})
 	p.askAgain(now, w)
 }
 
 // askAgain lets a worker ask once more if that was its last request, and the workload itself does not go on.
 func (p *Interpreter) askAgain(now time.Duration, w *worker) {
-	last, recovers := p.Workload.Final()
-	_, several := p.Workload.(workload.Finisher)
-	ends := p.phase == drain && !recovers || p.phase == final && !several
+	last := p.Workload.Final
+	recovers := last.F != ""
+	ends := p.phase == drain && !recovers || p.phase == final && p.Workload.Finish == nil
 	if !ends || now >= p.patient || p.Again == nil || !p.Again(w.node) {
 		return
 	}
@@ -506,12 +496,13 @@ func (p *Interpreter) askAgain(now time.Duration, w *worker) {
 }
 
 // unsure completes an operation that did not end well: as failed, if it did not happen or did not change anything.
-func (p *Interpreter) unsure(now time.Duration, w *worker, op history.Op) {
-	op.Type = history.Info
+func (p *Interpreter) unsure(now time.Duration, w *worker, reason history.Error) {
+	op := w.op(history.Info, w.doing.Value)
+	op.Error = reason
 	switch {
-	case !p.Workload.Refusable():
+	case p.Workload.IgnoresErrors:
 		op.Exception = strings.TrimSuffix(op.Error.Name+": "+op.Error.Text, ": ")
-	case op.Error.Definite(), p.Workload.Idempotent(op.F):
+	case op.Error.Definite(), op.F == p.Workload.Idempotent:
 		op.Type = history.Fail
 	}
 	p.complete(now, w, op)
@@ -519,14 +510,11 @@ func (p *Interpreter) unsure(now time.Duration, w *worker, op history.Op) {
 
 func (p *Interpreter) complete(now time.Duration, w *worker, op history.Op) {
 	p.record(now, op)
-	if o, ok := p.Workload.(workload.Observer); ok {
-		o.Ended(w.who(), &p.ops[len(p.ops)-1])
-	}
 	if op.Type != history.Info {
 		return
 	}
 	w.process += p.Concurrency
-	if !p.Workload.Reusable() {
+	if !p.Workload.Reusable {
 		p.closeClient(w)
 	}
 }
@@ -581,12 +569,19 @@ func (p *Interpreter) Progress(now time.Duration) Progress {
 		Phase: [...]string{"setup", "running", "draining", "healing", "recovering", "final reads", "done"}[p.phase]}
 }
 
-// History returns what was recorded, its times counted from the begin of the main phase at origin, and what nodes
-// answered against the protocol.
-func (p *Interpreter) History() (ops []history.Op, findings []history.Finding, origin time.Duration) {
-	findings = slices.Clone(p.findings)
-	for i := range findings {
-		findings[i].Time -= p.origin
+// History returns the operations so far.
+func (p *Interpreter) History() []history.Op { return p.ops }
+
+// Result returns the record of a run that ended at end. The driver adds its journal and its own
+// findings, whose times Result changes to count from the start of the main phase.
+func (p *Interpreter) Result(end time.Duration, journal history.Journal, findings []history.Finding) *history.Run {
+	r := &history.Run{Nodes: p.Nodes, Ops: p.ops, Journal: journal, Findings: slices.Concat(p.findings, findings),
+		Elapsed: end - p.origin, Interrupted: p.ending}
+	for i := range r.Journal.Events {
+		r.Journal.Events[i].Time -= p.origin
 	}
-	return p.ops, findings, p.origin
+	for i := range r.Findings {
+		r.Findings[i].Time -= p.origin
+	}
+	return r
 }

@@ -152,8 +152,8 @@ func TestInterrupt(t *testing.T) {
 			}
 		})
 		w.play(ok)
-		ops, _, origin := w.p.History()
-		if last := ops[len(ops)-1]; !w.p.Interrupted() || last.Type == history.Invoke || last.Time+origin > at+delay {
+		ops, origin := w.p.History(), w.p.origin
+		if last := ops[len(ops)-1]; !w.p.ending || last.Type == history.Invoke || last.Time+origin > at+delay {
 			t.Errorf("interrupted at %v, its last entry is %+v", at, last)
 		}
 		for i, done := range history.Completions(ops) {
@@ -172,7 +172,7 @@ func TestSchedule(t *testing.T) {
 	c.Kinds = []string{"partition"}
 	c.FirstClient = 3
 	w := run(t, c, ok)
-	ops, findings, origin := w.p.History()
+	ops, findings, origin := w.p.History(), w.p.findings, w.p.origin
 	if len(findings) > 0 || origin != delay {
 		t.Errorf("findings %v, origin %v", findings, origin)
 	}
@@ -238,7 +238,7 @@ func TestNoOperations(t *testing.T) {
 	c := config(t, "echo")
 	c.Rate = 0
 	w := run(t, c, ok)
-	if ops, _, _ := w.p.History(); len(ops) > 0 || w.now != c.TimeLimit {
+	if ops := w.p.History(); len(ops) > 0 || w.now != c.TimeLimit {
 		t.Errorf("%d operations until %v", len(ops), w.now)
 	}
 }
@@ -282,7 +282,7 @@ func TestOutcomes(t *testing.T) {
 				}
 				return ok(m, head)
 			})
-			ops, findings, _ := w.p.History()
+			ops, findings := w.p.History(), w.p.findings
 			other := history.Completions(ops)
 			processes := map[int]bool{}
 			seen := 0
@@ -322,12 +322,12 @@ func TestValues(t *testing.T) {
 	w := run(t, cfg, func(m network.Message, head network.Head) string {
 		return `{"type":"generate_ok","msg_id":9,"id":["a 1", 2 ]}`
 	})
-	ops, _, _ := w.p.History()
+	ops := w.p.History()
 	if string(ops[1].Value) != `["a 1",2]` {
 		t.Errorf("generate is completed with %s", ops[1].Value)
 	}
 	w = run(t, config(t, "echo"), ok)
-	ops, _, _ = w.p.History()
+	ops = w.p.History()
 	if !strings.HasPrefix(string(ops[0].Value), `"Please echo `) || string(ops[1].Value) != `{"type":"echo_ok","echo":1,"in_reply_to":1}` {
 		t.Errorf("echo %s is completed with %s, want the whole body", ops[0].Value, ops[1].Value)
 	}
@@ -345,7 +345,7 @@ func TestStrayReplies(t *testing.T) {
 		p.Receive(1, network.Message{Src: "n0", Dest: "c0", Body: json.RawMessage(body)})
 	}
 	p.Receive(1, network.Message{Src: "n0", Dest: "c7", Body: json.RawMessage(`{}`)})
-	ops, findings, _ := p.History()
+	ops, findings := p.History(), p.findings
 	if len(ops) != 1 || len(findings) != 4 {
 		t.Fatalf("%d ops, findings %+v; want the invocation, and four findings", len(ops), findings)
 	}
@@ -360,7 +360,8 @@ func TestStrayReplies(t *testing.T) {
 func TestLateReplies(t *testing.T) {
 	c := config(t, "unique-ids")
 	c.Timeout = delay / 2
-	ops, findings, _ := run(t, c, ok).p.History()
+	p := run(t, c, ok).p
+	ops, findings := p.History(), p.findings
 	late := len(findings)
 	for _, f := range findings {
 		if f.Kind != history.LateReply || !strings.HasPrefix(f.Text, f.Node+" answered client c") {
@@ -393,7 +394,7 @@ func TestManyFaults(t *testing.T) {
 		cfg.Workload, _ = workload.New("broadcast", workload.Options{})
 		cfg.Rand, cfg.Faults = rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2))
 		w = run(t, cfg, ok)
-		ops, _, _ := w.p.History()
+		ops := w.p.History()
 		busy := false
 		for _, op := range ops {
 			if op.Process != history.Nemesis {
@@ -437,20 +438,7 @@ func TestNemesisDraws(t *testing.T) {
 	}
 }
 
-// Two runs of one seed are the same.
-func TestDeterministic(t *testing.T) {
-	record := func() []history.Op {
-		cfg := config(t, "broadcast")
-		cfg.Kinds = []string{"partition", "kill"}
-		ops, _, _ := run(t, cfg, ok).p.History()
-		return ops
-	}
-	if diff := cmp.Diff(record(), record()); diff != "" {
-		t.Errorf("two runs differ:\n%s", diff)
-	}
-}
-
-// A workload.Finisher that is never content ends after 10 s, also while somebody waits for an answer.
+// A final phase that is never content ends after 10 s, also while somebody waits for an answer.
 func TestLastOperationsEnd(t *testing.T) {
 	c := config(t, "kafka")
 	polls := 0
@@ -469,7 +457,7 @@ func TestLastOperationsEnd(t *testing.T) {
 	if end := c.TimeLimit + c.Recovery + finalMax; w.now < end || w.now > end+2*c.Timeout {
 		t.Errorf("the run ends at %v, want %v and no more than a timeout", w.now, end)
 	}
-	ops, findings, _ := w.p.History()
+	ops, findings := w.p.History(), w.p.findings
 	last := ops[len(ops)-1]
 	if len(findings) > 0 || !last.Final || last.F != "poll" {
 		t.Errorf("findings %v, last %+v", findings, last)

@@ -8,6 +8,7 @@ import (
 
 	"dongne/internal/sim"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/raw"
 )
 
 // A Fault is what the nemesis wants done: one thing begins, or all of its kind end.
@@ -173,13 +174,7 @@ func (n *nemesis) end(kind string) Fault {
 	return f
 }
 
-func value(word string, what any) json.RawMessage {
-	b, err := json.Marshal([]any{word, what})
-	if err != nil {
-		panic("interpreter: " + err.Error()) // strings and maps of strings
-	}
-	return b
-}
+func value(word string, what any) json.RawMessage { return raw.Marshal([]any{word, what}) }
 
 // cut draws one of Jepsen's four partitions. Upstream also draws those that cut nothing in so small a cluster.
 func (n *nemesis) cut() sim.Cut {

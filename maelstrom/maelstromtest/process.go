@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
+
+	"dongne/internal/wait"
 )
 
 // A process is one life of a node: the Stdin and Stdout of the library's Node, and what is known of its end.
@@ -52,7 +54,7 @@ func (p *process) run(node func(*maelstrom.Node)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended, p.err = true, err
-	p.wake()
+	wait.Wake(p.woke)
 }
 
 // Read is stdin. Whoever reads when the process is killed is gone at once, and does not go on after n.Run.
@@ -61,7 +63,7 @@ func (p *process) Read(b []byte) (int, error) {
 	defer p.mu.Unlock()
 	if !p.read {
 		p.read = true
-		p.wake()
+		wait.Wake(p.woke)
 	}
 	for !p.killed && (len(p.in) == 0 || p.paused) {
 		p.heard.Wait()
@@ -80,7 +82,7 @@ func (p *process) Write(b []byte) (int, error) {
 	defer p.mu.Unlock()
 	if !p.killed {
 		p.out = append(p.out, b...)
-		p.wake()
+		wait.Wake(p.woke)
 	}
 	return len(b), nil
 }
@@ -89,13 +91,6 @@ func (p *process) reads() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.read
-}
-
-func (p *process) wake() {
-	select {
-	case p.woke <- struct{}{}:
-	default:
-	}
 }
 
 // hear puts a line on stdin.

@@ -177,8 +177,8 @@ func (w *world) deliver() (did bool) {
 	for _, name := range slices.Sorted(maps.Keys(w.services)) {
 		for m, ok := w.net.Take(now, name); ok; m, ok = w.net.Take(now, name) {
 			did = true
-			if reply, answers := w.services[name].Handle(m.Src, m.Body); answers {
-				w.send(network.Message{Src: name, Dest: m.Src, Body: network.Reply(m.Body, reply)})
+			if reply, ok := network.Serve(w.services[name], m); ok {
+				w.send(reply)
 			}
 		}
 	}
@@ -244,17 +244,8 @@ func (w *world) find(f history.Finding) {
 
 // result puts together what was recorded.
 func (w *world) result() *history.Run {
-	r := &history.Run{Workload: w.workload, Simulated: true, Nodes: w.players.Nodes, Settings: w.settings(), Journal: w.net.Journal()}
-	var origin time.Duration
-	r.Ops, r.Findings, origin = w.play.History()
-	r.Elapsed = w.elapsed - origin
-	for i := range r.Journal.Events {
-		r.Journal.Events[i].Time -= origin
-	}
-	for _, f := range w.findings {
-		f.Time -= origin
-		r.Findings = append(r.Findings, f)
-	}
+	r := w.play.Result(w.elapsed, w.net.Journal(), w.findings)
+	r.Workload, r.Simulated, r.Settings = w.workload, true, w.settings()
 	slices.SortStableFunc(r.Findings, func(a, b history.Finding) int { return cmp.Compare(a.Time, b.Time) })
 	return r
 }

@@ -62,7 +62,7 @@ type otherwise struct {
 	calls func(*node.Bank, node.BankRequest) []ledger.Request
 }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m *otherwise) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	return prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request { return m.calls(m.Bank, q) })
 }
@@ -170,7 +170,7 @@ func (m *debiting) halves(q node.BankRequest) (debit, credit ledger.Request) {
 	return debit, credit
 }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m *debiting) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	m.Abandon()
 	prepared := prepareWith(m.Bank, at, requests, func(q node.BankRequest) []ledger.Request {
@@ -207,7 +207,7 @@ func (m *debiting) pretend(all map[string][2]int64) {
 	}
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m *debiting) Apply(b *sharedlog.Batch) []node.BankResult {
 	results := m.Bank.Apply(b)
 	m.owed = slices.Clone(m.owed[m.settling:])
@@ -228,7 +228,7 @@ func (m *debiting) owe(credit ledger.Request) {
 	}
 }
 
-// Abandon implements sharedlog.Machine.
+// Abandon forgets what was prepared. The replica calls it when a batch is not written.
 func (m *debiting) Abandon() { m.debits, m.credits, m.settling = nil, nil, 0 }
 
 // remembering shows what there was before the last entry, if that is not old.
@@ -240,7 +240,7 @@ type remembering struct {
 
 const rememberingFor = int64(time.Second)
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m *remembering) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	prepared := m.Bank.Prepare(at, requests)
 	for i := range prepared {
@@ -251,7 +251,7 @@ func (m *remembering) Prepare(at sharedlog.Position, requests []node.BankRequest
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m *remembering) Apply(b *sharedlog.Batch) []node.BankResult {
 	results := m.Bank.Apply(b)
 	m.before, m.now, m.at = m.now, m.Balances(), b.Time

@@ -204,7 +204,7 @@ type recounting struct {
 	adds int64
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m *recounting) Apply(b *sharedlog.Batch) []node.CounterResult {
 	renamed := &sharedlog.Batch{Slot: b.Slot}
 	for _, command := range b.Commands {

@@ -111,7 +111,7 @@ func mishearing(hears func(slot uint64, q *node.KafkaRequest)) node.Spec {
 	return withMachine("kafka", node.StartKafka, func(node.Start) node.KafkaMachine { return misheard{node.NewKafka(), hears} })
 }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m misheard) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
 	requests = slices.Clone(requests)
 	for i := range requests {
@@ -135,7 +135,7 @@ func polledFrom(shift int64) func(uint64, *node.KafkaRequest) {
 // crossing is a kafka in which offsets 0 and 1 have changed places, 2 and 3, and so on.
 type crossing struct{ *node.Kafka }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m crossing) Prepare(at sharedlog.Position, requests []node.KafkaRequest) []node.KafkaPrepared {
 	prepared := m.Kafka.Prepare(at, requests)
 	for i, q := range requests {
@@ -161,7 +161,7 @@ func (m crossing) cross(key string, from int64, into map[string][]node.KafkaMess
 	slices.SortFunc(into[key], func(a, b node.KafkaMessage) int { return cmp.Compare(numberOf(a[0]), numberOf(b[0])) })
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m crossing) Apply(b *sharedlog.Batch) []node.KafkaResult {
 	results := m.Kafka.Apply(b)
 	for i := range results {

@@ -40,7 +40,7 @@ func runAtomically(t *flawed, _ int64, q node.Transaction) node.Outcome {
 	return o
 }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (t *flawed) Prepare(at sharedlog.Position, requests []node.Transaction) []node.TablePrepared {
 	prepared := t.Table.Prepare(at, requests)
 	for i, q := range requests {
@@ -51,7 +51,7 @@ func (t *flawed) Prepare(at sharedlog.Position, requests []node.Transaction) []n
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (t *flawed) Apply(b *sharedlog.Batch) (outcomes []node.Outcome) {
 	for _, q := range transactions(b) {
 		o, known := t.applied.Get(q.ID)
@@ -214,7 +214,7 @@ func parity(key []byte) byte { return key[len(key)-1] % 2 }
 // amnesiac knows no transaction again.
 type amnesiac struct{ *flawed }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m amnesiac) Apply(b *sharedlog.Batch) []node.Outcome {
 	m.applied = node.Recent[node.CallID, node.Outcome]{}
 	return m.flawed.Apply(b)
@@ -227,7 +227,7 @@ type peeking struct {
 	own bool
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m peeking) Apply(b *sharedlog.Batch) []node.Outcome {
 	outcomes := m.Table.Apply(b)
 	together := transactions(b)
@@ -249,7 +249,7 @@ func (m peeking) Apply(b *sharedlog.Batch) []node.Outcome {
 // interleaved does the steps of transactions that share a slot in turns, each on what the others have left: it isolates nothing.
 type interleaved struct{ *flawed }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m interleaved) Apply(b *sharedlog.Batch) []node.Outcome {
 	outcomes, together := make([]node.Outcome, len(b.Commands)), transactions(b)
 	for i, q := range together {

@@ -3,8 +3,9 @@ package network
 import (
 	"bytes"
 	"encoding/json"
-	"reflect"
 	"slices"
+
+	"dongne/maelstrom/edn"
 )
 
 // Clients are those that are or were in a network, by name.
@@ -55,17 +56,8 @@ func (c Clients) Asked(name string, request json.RawMessage) bool {
 	if who == nil {
 		return false
 	}
-	said := parse(request)
+	said := edn.Canonical(request)
 	return slices.ContainsFunc(who.asked, func(asked json.RawMessage) bool {
-		return bytes.Equal(asked, request) || reflect.DeepEqual(parse(asked), said)
+		return bytes.Equal(asked, request) || edn.Canonical(asked) == said
 	})
-}
-
-func parse(body json.RawMessage) (value any) {
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.UseNumber()
-	if err := decoder.Decode(&value); err != nil {
-		panic("network: " + err.Error()) // bodies are valid
-	}
-	return value
 }

@@ -107,19 +107,17 @@ func (n *Network) Asked(client string, request json.RawMessage) bool {
 	return n.clients.Asked(client, request)
 }
 
-// An AddressError is a message from or to somebody who is not in the network.
-type AddressError struct{ Name string }
+func absent(name string) error { return fmt.Errorf("there is no %q in the network", name) }
 
-func (e *AddressError) Error() string { return fmt.Sprintf("there is no %q in the network", e.Name) }
-
-// Send numbers the message, returns it, and puts it on its way; Take gives it to its receiver. The error is an *AddressError.
+// Send numbers the message, returns it, and puts it on its way; Take gives it to its receiver. It fails if
+// the sender or the receiver is not in the network.
 func (n *Network) Send(now time.Duration, m Message) (Message, error) {
 	to := n.ends[m.Dest]
 	if to == nil {
-		return m, &AddressError{m.Dest}
+		return m, absent(m.Dest)
 	}
 	if n.ends[m.sender()] == nil {
-		return m, &AddressError{m.sender()}
+		return m, absent(m.sender())
 	}
 	m.ID = n.next
 	n.next++
@@ -127,7 +125,7 @@ func (n *Network) Send(now time.Duration, m Message) (Message, error) {
 	if !m.withClient() {
 		due += n.spread.Draw(n.mean, n.rand)
 	}
-	n.note(now, &m, false)
+	Note(&n.journal, now, &m, false)
 	asks := history.IsClient(m.Src) && !history.IsClient(m.Dest)
 	if asks && m.By == "" {
 		n.clients.Ask(&m)
@@ -144,8 +142,8 @@ func (n *Network) Send(now time.Duration, m Message) (Message, error) {
 func (n *Network) Carry(now time.Duration, m Message) Message {
 	m.ID = n.next
 	n.next++
-	n.note(now, &m, false)
-	n.note(now, &m, true)
+	Note(&n.journal, now, &m, false)
+	Note(&n.journal, now, &m, true)
 	return m
 }
 
@@ -164,7 +162,7 @@ func (n *Network) Take(now time.Duration, name string) (Message, bool) {
 		n.late.Messages++
 	}
 	e.current = nil
-	n.note(now, &m, true)
+	Note(&n.journal, now, &m, true)
 	return m, true
 }
 
@@ -218,10 +216,6 @@ func (n *Network) Late() history.Lag { return n.late }
 
 // Journal returns what was noted so far.
 func (n *Network) Journal() history.Journal { return n.journal }
-
-func (n *Network) note(now time.Duration, m *Message, received bool) {
-	Note(&n.journal, now, m, received)
-}
 
 // Note enters one end of a message's way into a journal.
 func Note(j *history.Journal, now time.Duration, m *Message, received bool) {

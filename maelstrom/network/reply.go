@@ -6,9 +6,18 @@ import (
 	"dongne/maelstrom/raw"
 )
 
-// Reply returns a service's reply with the in_reply_to of its request, if that had a msg_id. That is the node's own, and comes back
+// Serve lets a service handle a message and returns its reply, or false if it does not reply.
+func Serve(s Service, m Message) (Message, bool) {
+	reply, ok := s.Handle(m.Src, m.Body)
+	if !ok {
+		return Message{}, false
+	}
+	return Message{Src: m.Dest, Dest: m.Src, Body: inReplyTo(m.Body, reply)}, true
+}
+
+// inReplyTo returns a service's reply with the in_reply_to of its request, if that had a msg_id. That is the node's own, and comes back
 // whatever it is, as from upstream's services (src/maelstrom/service.clj).
-func Reply(request, reply json.RawMessage) json.RawMessage {
+func inReplyTo(request, reply json.RawMessage) json.RawMessage {
 	var id json.RawMessage
 	for m := range raw.Members(request) {
 		if string(m.Name) == "msg_id" {

@@ -31,15 +31,12 @@ type Service interface {
 // Services returns the services, new, by endpoint name. With compat they do as upstream's: an unknown type has no answer, a
 // missing member is null, a seq-kv client may go back in time (see seqKV), and lww-kv's replicas stay apart (see lwwKV).
 func Services(r *rand.Rand, compat bool) map[string]Service {
-	all := make(map[string]Service)
-	add := func(name string, takes map[string][]string, run func(string, request) json.RawMessage) {
-		all[name] = &server{name, compat, takes, run}
+	return map[string]Service{
+		"lin-kv":  &server{"lin-kv", compat, storeRequests, linKV{}.run},
+		"seq-kv":  &server{"seq-kv", compat, storeRequests, newSeqKV(r, compat).run},
+		"lww-kv":  &server{"lww-kv", compat, storeRequests, newLWWKV(r, compat).run},
+		"lin-tso": &server{"lin-tso", compat, tsoRequests, new(linTSO).run},
 	}
-	add("lin-kv", storeRequests, linKV{}.run)
-	add("seq-kv", storeRequests, newSeqKV(r, compat).run)
-	add("lww-kv", storeRequests, newLWWKV(r, compat).run)
-	add("lin-tso", tsoRequests, new(linTSO).run)
-	return all
 }
 
 // The members that a request must have, by type.
@@ -48,7 +45,7 @@ var (
 	tsoRequests   = map[string][]string{"ts": nil}
 )
 
-// An server reads requests for what is behind it.
+// A server reads requests for what is behind it.
 type server struct {
 	name   string
 	compat bool
@@ -99,23 +96,15 @@ func (e *server) parse(body json.RawMessage) (q request, refusal json.RawMessage
 		if members[name] == nil && !optional {
 			return q, failure(malformedRequest, "a %s needs a %q", q.kind, name)
 		}
-		*q.member(name) = canonical(members[name])
+	}
+	q.key = edn.Canonical(members["key"])
+	switch q.kind {
+	case "write":
+		q.value = edn.Canonical(members["value"])
+	case "cas":
+		q.from, q.to = edn.Canonical(members["from"]), edn.Canonical(members["to"])
 	}
 	return q, nil
-}
-
-func (q *request) member(name string) *string {
-	switch name {
-	case "key":
-		return &q.key
-	case "value":
-		return &q.value
-	case "from":
-		return &q.from
-	case "to":
-		return &q.to
-	}
-	panic("network: requests have no " + name)
 }
 
 // truthy is Clojure's notion of true.
@@ -140,11 +129,7 @@ func (q request) on(current string) (next string, stored bool, reply json.RawMes
 }
 
 func failure(code int, format string, args ...any) json.RawMessage {
-	text, err := json.Marshal(fmt.Sprintf(format, args...))
-	if err != nil {
-		panic("network: " + err.Error())
-	}
-	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, text)
+	return fmt.Appendf(nil, `{"type":"error","code":%d,"text":%s}`, code, raw.Marshal(fmt.Sprintf(format, args...)))
 }
 
 // A linKV is one atomic copy: canonical keys and values.

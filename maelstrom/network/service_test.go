@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"dongne/maelstrom/edn"
 )
 
 const (
@@ -153,8 +155,8 @@ func TestReply(t *testing.T) {
 		{`{"type":"ts"}`, `{"type":"ts_ok","ts":0}`},
 	} {
 		reply := json.RawMessage(`{"type":"ts_ok","ts":0}`)
-		if got := string(Reply(json.RawMessage(c.request), reply)); got != c.want {
-			t.Errorf("Reply(%s, %s) = %s, want %s", c.request, reply, got, c.want)
+		if got := string(inReplyTo(json.RawMessage(c.request), reply)); got != c.want {
+			t.Errorf("inReplyTo(%s, %s) = %s, want %s", c.request, reply, got, c.want)
 		}
 	}
 }
@@ -184,8 +186,8 @@ var spellings = [][]string{
 func TestCanonical(t *testing.T) {
 	for _, row := range spellings {
 		for _, text := range row {
-			if got := canonical(json.RawMessage(text)); got != row[0] {
-				t.Errorf("canonical(%s) = %s, want %s", text, got, row[0])
+			if got := edn.Canonical(json.RawMessage(text)); got != row[0] {
+				t.Errorf("edn.Canonical(%s) = %s, want %s", text, got, row[0])
 			}
 		}
 	}
@@ -195,13 +197,13 @@ func TestCanonical(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text := canonical(raw)
-		if again := rewrite(json.RawMessage(text)); again != text {
-			t.Errorf("canonical(%s) = %s, and that of it %s", raw, text, again)
+		text := edn.Canonical(raw)
+		if again := edn.Canonical([]byte(" " + text)); again != text {
+			t.Errorf("edn.Canonical(%s) = %s, and that of it %s", raw, text, again)
 		}
 		var want, got any
 		if json.Unmarshal(raw, &want) != nil || json.Unmarshal([]byte(text), &got) != nil || !cmp.Equal(want, got) {
-			t.Errorf("canonical(%s) = %s, which means something else", raw, text)
+			t.Errorf("edn.Canonical(%s) = %s, which means something else", raw, text)
 		}
 	})
 }

@@ -32,7 +32,7 @@ func bankSpec() Spec {
 }
 
 // BankMachine is the state machine that a bank node replicates.
-type BankMachine = sharedlog.Machine[BankRequest, BankResult]
+type BankMachine = sharedlog.StateMachine[BankRequest, BankResult]
 
 // BankPrepared is what a BankMachine prepares for one request.
 type BankPrepared = sharedlog.Prepared[BankResult]
@@ -199,7 +199,7 @@ func opened(accounts map[string]int64) []ledger.Request {
 	return all
 }
 
-// Prepare implements sharedlog.Machine. A read shows what was before the slot: all that was acknowledged when it came.
+// Prepare implements sharedlog.StateMachine. A read shows what was before the slot: all that was acknowledged when it came.
 func (m *Bank) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrepared {
 	prepared := make([]BankPrepared, len(requests))
 	holds := map[string]bool{} // that this batch creates
@@ -229,7 +229,7 @@ func (m *Bank) PrepareCall(at sharedlog.Position, requests []ledger.Request) Ban
 	return BankPrepared{Commands: p.Commands}
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m *Bank) Apply(b *sharedlog.Batch) []BankResult {
 	results := make([]BankResult, len(b.Commands))
 	for i, came := range m.Machine.Apply(b) {
@@ -280,7 +280,7 @@ func (m *Bank) Balances() map[string][2]int64 {
 	return all
 }
 
-// Snapshot implements sharedlog.Machine: a bank's log is read whole.
+// Snapshot implements sharedlog.StateMachine: a bank's log is read whole.
 func (m *Bank) Snapshot() ([]byte, bool) { return nil, false }
 
 // Amount returns an amount of the bank's currency, which has no fractions, as a number.

@@ -83,8 +83,8 @@ func (b *branches) deliver(from string, m Message) {
 	data := raw.Marshal(m.Body)
 	switch {
 	case m.To == "seq-kv":
-		if reply, ok := b.kv.Handle(from, data); ok {
-			b.programs[from].Receive(b.now, m.To, network.Reply(data, reply))
+		if reply, ok := network.Serve(b.kv, network.Message{Src: from, Body: data}); ok {
+			b.programs[from].Receive(b.now, m.To, reply.Body)
 		}
 	case b.programs[m.To] != nil:
 		b.programs[m.To].Receive(b.now, from, data)

@@ -33,7 +33,7 @@ func counterSpec(name, does string) Spec {
 }
 
 // CounterMachine is the state machine that a counter node replicates.
-type CounterMachine = sharedlog.Machine[CounterRequest, CounterResult]
+type CounterMachine = sharedlog.StateMachine[CounterRequest, CounterResult]
 
 // StartCounter returns a counter node. It fails if an argument is invalid.
 func StartCounter(s Start, m CounterMachine) (Program, error) {
@@ -166,7 +166,7 @@ type Counter struct {
 	applied   Recent[CallID, bool]
 }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m *Counter) Prepare(at sharedlog.Position, requests []CounterRequest) []sharedlog.Prepared[CounterResult] {
 	prepared := make([]sharedlog.Prepared[CounterResult], len(requests))
 	for i, q := range requests {
@@ -179,7 +179,7 @@ func (m *Counter) Prepare(at sharedlog.Position, requests []CounterRequest) []sh
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m *Counter) Apply(b *sharedlog.Batch) []CounterResult {
 	results := make([]CounterResult, len(b.Commands))
 	for i, command := range b.Commands {

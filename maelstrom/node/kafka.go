@@ -23,7 +23,7 @@ func kafkaSpec() Spec {
 }
 
 // KafkaMachine is the state machine that a kafka node replicates.
-type KafkaMachine = sharedlog.Machine[KafkaRequest, KafkaResult]
+type KafkaMachine = sharedlog.StateMachine[KafkaRequest, KafkaResult]
 
 // KafkaPrepared is what a KafkaMachine prepares for one request.
 type KafkaPrepared = sharedlog.Prepared[KafkaResult]
@@ -113,7 +113,7 @@ func NewKafka() *Kafka {
 	return &Kafka{queue.Machine{State: queue.NewState(), Memory: queue.Memory{}}}
 }
 
-// Prepare implements sharedlog.Machine. A poll shows what was before the slot: all that was acknowledged when it came.
+// Prepare implements sharedlog.StateMachine. A poll shows what was before the slot: all that was acknowledged when it came.
 func (m *Kafka) Prepare(at sharedlog.Position, requests []KafkaRequest) []KafkaPrepared {
 	prepared := make([]KafkaPrepared, len(requests))
 	for i, q := range requests {
@@ -152,7 +152,7 @@ func placed(r queue.Result) KafkaResult {
 	return KafkaResult{Offset: r.Placed[0].Offset}
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m *Kafka) Apply(b *sharedlog.Batch) []KafkaResult {
 	results := make([]KafkaResult, len(b.Commands))
 	for i, r := range m.Machine.Apply(b) {

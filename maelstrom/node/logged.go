@@ -51,7 +51,7 @@ func (p *onLog[Q, R]) Wake() time.Duration { return p.log.wake() }
 
 // startLogged returns a program that replies to a request once it is in the log. Reads go through
 // the log too, so they are never stale.
-func startLogged[Q, R any](s Start, m sharedlog.Machine[Q, R], translate translator[Q, R]) (Program, error) {
+func startLogged[Q, R any](s Start, m sharedlog.StateMachine[Q, R], translate translator[Q, R]) (Program, error) {
 	store, delay, err := readLogOptions(s.Args)
 	if err != nil {
 		return nil, err
@@ -105,10 +105,8 @@ func checkStore(name string) error {
 	return nil
 }
 
-// withoutSnapshots completes a sharedlog.Machine whose Prepare changes nothing, and whose log is
-// always read from the start.
+// withoutSnapshots completes a sharedlog.StateMachine whose log is always read from the start.
 type withoutSnapshots struct{}
 
-func (withoutSnapshots) Abandon()                 {}
 func (withoutSnapshots) Snapshot() ([]byte, bool) { return nil, false }
 func (withoutSnapshots) Restore([]byte) error     { return errors.New("node: there are no snapshots") }

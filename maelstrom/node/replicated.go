@@ -84,7 +84,7 @@ type handover[Q, R any] struct {
 }
 
 // newReplicated returns a node's part in the log that the store keeps.
-func newReplicated[Q, R any](s Start, store string, delay time.Duration, machine sharedlog.Machine[Q, R]) *replicated[Q, R] {
+func newReplicated[Q, R any](s Start, store string, delay time.Duration, machine sharedlog.StateMachine[Q, R]) *replicated[Q, R] {
 	writer := sha256.Sum256(fmt.Appendf(nil, "%s %d", s.ID, s.Incarnation))
 	numbers, nodes := NewIDs(s.Incarnation), slices.Clone(s.Nodes)
 	if !slices.Contains(nodes, s.ID) {

@@ -79,7 +79,7 @@ func appended(list, element json.RawMessage) json.RawMessage {
 }
 
 // TableMachine is the state machine that lin-kv and the transaction nodes replicate.
-type TableMachine = sharedlog.Machine[Transaction, Outcome]
+type TableMachine = sharedlog.StateMachine[Transaction, Outcome]
 
 // TablePrepared is what a TableMachine prepares for one transaction.
 type TablePrepared = sharedlog.Prepared[Outcome]
@@ -103,7 +103,7 @@ func (t *Table) run(q Transaction) Outcome {
 	return o
 }
 
-// Prepare implements sharedlog.Machine. A read-only transaction sees the state before the slot,
+// Prepare implements sharedlog.StateMachine. A read-only transaction sees the state before the slot,
 // which has everything that was acknowledged when the transaction arrived.
 func (t *Table) Prepare(_ sharedlog.Position, requests []Transaction) []TablePrepared {
 	prepared := make([]TablePrepared, len(requests))
@@ -117,7 +117,7 @@ func (t *Table) Prepare(_ sharedlog.Position, requests []Transaction) []TablePre
 	return prepared
 }
 
-// Apply implements sharedlog.Machine. A transaction that was applied before keeps its first outcome.
+// Apply implements sharedlog.StateMachine. A transaction that was applied before keeps its first outcome.
 func (t *Table) Apply(b *sharedlog.Batch) []Outcome {
 	outcomes := make([]Outcome, len(b.Commands))
 	for i, command := range b.Commands {

@@ -23,7 +23,7 @@ type Member struct {
 func Members(object []byte) iter.Seq[Member] {
 	return func(yield func(Member) bool) {
 		for i, more := next(object, 0, '{'); more; i, more = next(object, i, ',') {
-			end := skipValue(object, i)
+			end := SkipValue(object, i)
 			if object[i] != '"' || end < i+2 {
 				return
 			}
@@ -35,7 +35,7 @@ func Members(object []byte) iter.Seq[Member] {
 			if i, more = next(object, end, ':'); !more {
 				return
 			}
-			end = skipValue(object, i)
+			end = SkipValue(object, i)
 			if !yield(Member{name, object[i:end:end], i}) {
 				return
 			}
@@ -48,7 +48,7 @@ func Members(object []byte) iter.Seq[Member] {
 func Elements(array []byte) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
 		for i, more := next(array, 0, '['); more; i, more = next(array, i, ',') {
-			end := skipValue(array, i)
+			end := SkipValue(array, i)
 			if !yield(array[i:end:end]) {
 				return
 			}
@@ -107,8 +107,8 @@ func skipSpace(b []byte, i int) int {
 	return i
 }
 
-// skipValue returns the index after the value that begins at i.
-func skipValue(b []byte, i int) int {
+// SkipValue returns the index after the value that begins at i.
+func SkipValue(b []byte, i int) int {
 	for depth := 0; i < len(b); {
 		switch c := b[i]; {
 		case c == '"':

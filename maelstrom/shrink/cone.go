@@ -15,10 +15,8 @@ func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) 
 		return nil, err
 	}
 	preparation := 0
-	for _, node := range s.Nodes {
-		if load.Setup(node) != nil {
-			preparation++
-		}
+	if load.Setup != nil {
+		preparation = len(s.Nodes)
 	}
 	return cone(events, preparation), nil
 }

@@ -246,11 +246,8 @@ func times(s *simulate.Schedule) (all []*time.Duration) {
 
 func (r *reduction) first() time.Duration {
 	first := r.best.TimeLimit
-	for _, f := range r.best.Script.Faults {
-		first = min(first, f.At)
-	}
-	for _, d := range r.best.Script.Ops {
-		first = min(first, d.At)
+	for _, at := range times(&r.best) {
+		first = min(first, *at)
 	}
 	return first
 }
@@ -266,11 +263,8 @@ func (r *reduction) end() (last time.Duration) {
 }
 
 func shift(s *simulate.Schedule, by time.Duration) {
-	for i := range s.Script.Faults {
-		s.Script.Faults[i].At += by
-	}
-	for i := range s.Script.Ops {
-		s.Script.Ops[i].At += by
+	for _, at := range times(s) {
+		*at += by
 	}
 	s.TimeLimit += by
 }

@@ -92,7 +92,8 @@ func TestAvailable(t *testing.T) {
 		s.Options.Keys, s.Options.WritesMax, s.Timeout = 3, 1000, 2*s.Disk+1
 		spec, _ := s.Spec()
 		config, _ := s.config(spec)
-		config.Interpreter.Workload = readsAtEnd{config.Interpreter.Workload}
+		config.Interpreter.Workload.Final = workload.Invocation{F: "txn",
+			Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}
 		run, results := judgeBy(t, config, s.Workload, s.Rules)
 		finals := map[string]bool{}
 		for _, op := range run.Ops {
@@ -104,11 +105,4 @@ func TestAvailable(t *testing.T) {
 			t.Errorf("seed %d: %q, final reads %v, findings %+v", seed, results.Reasons, finals, run.Findings)
 		}
 	}
-}
-
-// readsAtEnd is a workload on three registers that reads them all after recovery.
-type readsAtEnd struct{ workload.Workload }
-
-func (readsAtEnd) Final() (workload.Invocation, bool) {
-	return workload.Invocation{F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}, true
 }

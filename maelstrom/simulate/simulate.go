@@ -75,7 +75,7 @@ func Run(c Config) (Record, error) {
 		w.net.Listen(name, h.hear)
 	}
 	for name, s := range c.Services {
-		w.net.Listen(name, func(from string, data []byte) { w.serve(name, s, from, data) })
+		w.net.Listen(name, func(from string, data []byte) { w.serve(s, w.arrived(from, name, data)) })
 	}
 	for _, name := range c.Nodes { // when all are there: they may talk at once
 		w.hosts[name].start()
@@ -89,23 +89,10 @@ func Run(c Config) (Record, error) {
 	if w.err == nil {
 		w.err = w.play.Err()
 	}
-	return Record{w.result(), w.play.Performed(), w.sim.Hash()}, w.err
-}
-
-func (w *world) result() *history.Run {
-	r := &history.Run{Simulated: true, Nodes: w.Nodes, Journal: w.journal}
-	var origin time.Duration
-	r.Ops, r.Findings, origin = w.play.History()
-	r.Elapsed = w.ended - origin
-	r.Journal.Dropped = int(w.net.Dropped)
-	for i := range r.Journal.Events {
-		r.Journal.Events[i].Time -= origin
-	}
-	for _, f := range w.findings {
-		f.Time -= origin
-		r.Findings = append(r.Findings, f)
-	}
-	return r
+	w.journal.Dropped = int(w.net.Dropped)
+	run := w.play.Result(w.ended, w.journal, w.findings)
+	run.Simulated = true
+	return Record{run, w.play.Performed(), w.sim.Hash()}, w.err
 }
 
 // step does what the interpreter wants now, and plans when it is asked again.
@@ -198,21 +185,16 @@ func (w *world) arrived(from, to string, data []byte) network.Message {
 	return m
 }
 
-func (w *world) serve(name string, s network.Service, from string, data []byte) {
-	m := w.arrived(from, name, data)
+// serve lets a service reply to a message, as soon as the services are not stalled.
+func (w *world) serve(s network.Service, m network.Message) {
 	if w.stalled {
-		w.stalls = append(w.stalls, func() { w.reply(name, s, m) })
+		w.stalls = append(w.stalls, func() { w.serve(s, m) })
 		return
 	}
-	w.reply(name, s, m)
-}
-
-func (w *world) reply(name string, s network.Service, m network.Message) {
-	reply, ok := s.Handle(m.Src, m.Body)
+	r, ok := network.Serve(s, m)
 	if !ok {
 		return
 	}
-	r := network.Message{Src: name, Dest: m.Src, Body: network.Reply(m.Body, reply)}
 	w.number(&r)
 	if w.deaf > 0 && w.luck.Float64() < w.deaf {
 		w.net.Dropped++

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+
+	"dongne/maelstrom/raw"
 )
 
 // The bank's accounts are named "0" to "7". They open with 10 to 80, so that some are soon empty.
@@ -51,12 +53,18 @@ type bank struct {
 	asked    []Invocation // the newest
 }
 
-func (*bank) Setup(string) any {
+func newBank() Workload {
 	accounts := map[string]int64{}
 	for i, amount := range BankOpening() {
 		accounts[strconv.Itoa(i)] = amount
 	}
-	return map[string]any{"type": "open", "accounts": accounts}
+	return Workload{
+		Setup:      body{"type": "open", "accounts": accounts},
+		Final:      Invocation{F: "read"},
+		Next:       new(bank).Next,
+		Request:    requestBank,
+		Idempotent: "read",
+	}
 }
 
 func (b *bank) Next(r *rand.Rand, _ Worker) Invocation {
@@ -104,11 +112,7 @@ func (b *bank) move(r *rand.Rand, f string) Invocation {
 func (b *bank) ask(f string, v BankValue) Invocation {
 	b.count++
 	v.ID = strconv.Itoa(b.count)
-	value, err := json.Marshal(v)
-	if err != nil {
-		panic("workload: " + err.Error()) // our own value
-	}
-	inv := Invocation{f, value}
+	inv := Invocation{f, raw.Marshal(v)}
 	b.asked = newest(b.asked, inv, bankRepeats)
 	return inv
 }
@@ -119,22 +123,10 @@ func newest[T any](all []T, one T, most int) []T {
 	return all[max(0, len(all)-most):]
 }
 
-func (*bank) Final() (Invocation, bool) { return Invocation{F: "read"}, true }
-
-func (*bank) Request(inv Invocation) any {
+func requestBank(inv Invocation) Exchange {
 	if inv.F == "read" {
-		return map[string]any{"type": "read"}
+		return Exchange{body{"type": "read"}, Shape{Type: "read_ok", Member: "balances"}}
 	}
-	return json.RawMessage(fmt.Appendf(nil, `{"type":%q,%s`, inv.F, inv.Value[1:]))
+	request := fmt.Appendf(nil, `{"type":%q,%s`, inv.F, inv.Value[1:])
+	return Exchange{json.RawMessage(request), Shape{Type: inv.F + "_ok"}}
 }
-
-func (*bank) Reply(f string) Shape {
-	if f == "read" {
-		return Shape{Type: "read_ok", Member: "balances"}
-	}
-	return Shape{Type: f + "_ok"}
-}
-
-func (*bank) Idempotent(f string) bool { return f == "read" }
-func (*bank) Reusable() bool           { return false }
-func (*bank) Refusable() bool          { return true }

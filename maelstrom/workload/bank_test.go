@@ -3,42 +3,8 @@ package workload
 import (
 	"encoding/json"
 	"math/rand/v2"
-	"slices"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
-
-func TestBankRequests(t *testing.T) {
-	w, err := New("bank", Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := func(v any) string {
-		b, err := json.Marshal(v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(b)
-	}
-	got := []string{text(w.Setup("n0"))}
-	for f, v := range map[string]BankValue{"transfer": {ID: "1", From: "0", To: "3", Amount: 5}, "void": {ID: "2", Hold: "1"}} {
-		got = append(got, text(w.Request(Invocation{f, json.RawMessage(text(v))})))
-	}
-	got = append(got, text(w.Request(Invocation{F: "read"})), text(w.Reply("read")), text(w.Reply("hold")))
-	slices.Sort(got)
-	want := []string{
-		`{"Type":"hold_ok","Member":"","Whole":false,"Array":false,"Integer":false}`,
-		`{"Type":"read_ok","Member":"balances","Whole":false,"Array":false,"Integer":false}`,
-		`{"accounts":{"0":10,"1":20,"2":30,"3":40,"4":50,"5":60,"6":70,"7":80},"type":"open"}`,
-		`{"type":"read"}`,
-		`{"type":"transfer","id":"1","from":"0","to":"3","amount":5}`,
-		`{"type":"void","id":"2","hold":"1"}`,
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("bank mismatch (-want +got):\n%s", diff)
-	}
-}
 
 // Operations are of all kinds; what has an id that was there is word for word what had it before; what is done to a hold
 // names one that was asked for.

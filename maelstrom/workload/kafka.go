@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"dongne/maelstrom/raw"
 )
 
 // Kafka's clients do what Jepsen's do (jepsen/tests/kafka.clj), and as often.
@@ -20,7 +22,6 @@ const (
 	kafkaAssigns               = 64                     // one of so many operations is replaced by an assign
 	kafkaCrashes               = 30                     // seconds from a client's crash to the next
 	kafkaPause                 = 400 * time.Millisecond // at most, from one of the last polls to the next
-	kafkaPolled                = `[["poll"]]`
 	kafkaSendText, kafkaOkText = `[["send",%s,%s]]`, `[["send",%s,[%s,%s]]]`
 )
 
@@ -76,7 +77,11 @@ func (k *kafka) consumer(by Worker) *consumer {
 	return c
 }
 
-func (*kafka) Setup(string) any { return nil }
+func (k *kafka) workload() Workload {
+	return Workload{Final: pollInvocation(), Next: k.Next, Talk: k.Talk, Finish: k.Finish, Idempotent: "assign"}
+}
+
+func pollInvocation() Invocation { return Invocation{"poll", json.RawMessage(`[["poll"]]`)} }
 
 func (k *kafka) Next(r *rand.Rand, by Worker) Invocation {
 	if r.Float64() < k.crashes {
@@ -109,7 +114,7 @@ func (k *kafka) draw(r *rand.Rand) Invocation {
 		key := k.keys[i]
 		k.key = strconv.Itoa(key)
 		if r.IntN(2) == 0 {
-			return Invocation{"poll", json.RawMessage(kafkaPolled)}
+			return pollInvocation()
 		}
 		if k.written[key] < k.writesMax {
 			k.written[key]++
@@ -121,19 +126,10 @@ func (k *kafka) draw(r *rand.Rand) Invocation {
 }
 
 func assignTo(keys map[string]int64) Invocation {
-	text, err := json.Marshal(slices.Sorted(maps.Keys(keys)))
-	if err != nil {
-		panic("workload: " + err.Error()) // our own keys
-	}
-	return Invocation{"assign", text}
+	return Invocation{"assign", raw.Marshal(slices.Sorted(maps.Keys(keys)))}
 }
 
-// Final says that there is a last phase: Finish has it.
-func (*kafka) Final() (Invocation, bool) {
-	return Invocation{"poll", json.RawMessage(kafkaPolled)}, true
-}
-
-// Finish implements Finisher: a fresh client is assigned all keys, from the beginning, and polls until it has seen all that
+// Finish is the final phase: a fresh client is assigned all keys, from the beginning, and polls until it has seen all that
 // is known to be there.
 func (k *kafka) Finish(r *rand.Rand, by Worker) (inv Invocation, pause time.Duration, more bool) {
 	switch c := k.consumer(by); {
@@ -149,11 +145,11 @@ func (k *kafka) Finish(r *rand.Rand, by Worker) (inv Invocation, pause time.Dura
 		return assignTo(k.newest), 0, true
 	default:
 		c.rested = false
-		return Invocation{"poll", json.RawMessage(kafkaPolled)}, 0, true
+		return pollInvocation(), 0, true
 	}
 }
 
-// Talk implements Talker. Its errors are of replies that no log can give.
+// Talk continues an operation. It fails on a reply that no log can give.
 func (k *kafka) Talk(by Worker, inv Invocation, heard json.RawMessage) (*Exchange, json.RawMessage, error) {
 	c := k.consumer(by)
 	switch inv.F {
@@ -173,7 +169,7 @@ func (k *kafka) send(inv Invocation, heard json.RawMessage) (*Exchange, json.Raw
 		panic("workload: " + err.Error()) // our own operation
 	}
 	if heard == nil {
-		return &Exchange{map[string]any{"type": "send", "key": key, "msg": message.Message},
+		return &Exchange{body{"type": "send", "key": key, "msg": message.Message},
 			Shape{Type: "send_ok", Member: "offset", Integer: true}}, nil, nil
 	}
 	offset, err := strconv.ParseInt(string(heard), 10, 64)
@@ -187,14 +183,11 @@ func (k *kafka) send(inv Invocation, heard json.RawMessage) (*Exchange, json.Raw
 }
 
 func (k *kafka) assign(c *consumer, inv Invocation, heard json.RawMessage) (*Exchange, json.RawMessage, error) {
-	var keys []string
-	if err := json.Unmarshal(inv.Value, &keys); err != nil {
-		panic("workload: " + err.Error()) // our own operation
-	}
+	keys := raw.Unmarshal[[]string](inv.Value)
 	var committed map[string]int64
 	if c.left == nil { // otherwise it begins at the beginning, and nobody is asked
 		if heard == nil {
-			return &Exchange{map[string]any{"type": "list_committed_offsets", "keys": keys},
+			return &Exchange{body{"type": "list_committed_offsets", "keys": keys},
 				Shape{Type: "list_committed_offsets_ok", Member: "offsets"}}, nil, nil
 		}
 		if json.Unmarshal(heard, &committed) != nil || bytes.Contains(heard, []byte("null")) {
@@ -228,7 +221,7 @@ func (k *kafka) poll(c *consumer, heard json.RawMessage) (*Exchange, json.RawMes
 		if c.polled = nil; c.next == nil {
 			c.next = map[string]int64{}
 		}
-		return &Exchange{map[string]any{"type": "poll", "offsets": c.next}, Shape{Type: "poll_ok", Member: "msgs"}}, nil, nil
+		return &Exchange{body{"type": "poll", "offsets": c.next}, Shape{Type: "poll_ok", Member: "msgs"}}, nil, nil
 	}
 	if c.polled == nil {
 		var messages map[string][]Stored
@@ -239,7 +232,7 @@ func (k *kafka) poll(c *consumer, heard json.RawMessage) (*Exchange, json.RawMes
 			for key, offset := range c.highest {
 				k.committed[key] = max(k.committed[key], offset)
 			}
-			return &Exchange{map[string]any{"type": "commit_offsets", "offsets": c.highest}, Shape{Type: "commit_offsets_ok"}}, nil, nil
+			return &Exchange{body{"type": "commit_offsets", "offsets": c.highest}, Shape{Type: "commit_offsets_ok"}}, nil, nil
 		}
 	}
 	k.saw(c)
@@ -269,14 +262,6 @@ func (k *kafka) saw(c *consumer) {
 		}
 	}
 }
-
-// Request and Reply are not asked: Talk says what there is to say.
-func (*kafka) Request(Invocation) any { return nil }
-func (*kafka) Reply(string) Shape     { return Shape{} }
-
-func (*kafka) Idempotent(f string) bool { return f == "assign" }
-func (*kafka) Reusable() bool           { return false }
-func (*kafka) Refusable() bool          { return true }
 
 // Stored is a message in a log of kafka, in JSON [offset, message].
 type Stored struct {

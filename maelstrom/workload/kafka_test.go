@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/maelstrom/raw"
 )
 
 // broker answers kafka's clients at once, as a node that is right.
@@ -26,7 +28,7 @@ func newBroker(t *testing.T) *broker {
 }
 
 // do carries out an operation, and returns its value; nil: its client is gone.
-func (b *broker) do(k Talker, by Worker, inv Invocation) json.RawMessage {
+func (b *broker) do(k *kafka, by Worker, inv Invocation) json.RawMessage {
 	b.t.Helper()
 	var heard json.RawMessage
 	for {
@@ -37,10 +39,7 @@ func (b *broker) do(k Talker, by Worker, inv Invocation) json.RawMessage {
 		if next == nil {
 			return value
 		}
-		request, err := json.Marshal(next.Request)
-		if err != nil {
-			b.t.Fatal(err)
-		}
+		request := raw.Marshal(next.Request)
 		b.asked = append(b.asked, string(request))
 		if heard = b.answer(request); heard == nil {
 			heard = inv.Value // as Shape.Read does
@@ -83,11 +82,7 @@ func (b *broker) answer(request json.RawMessage) json.RawMessage {
 		}
 		answer = found
 	}
-	text, err := json.Marshal(answer)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	return text
+	return raw.Marshal(answer)
 }
 
 // A client polls from where it is: where it was, what was committed, or the beginning; and commits what it has.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+
+	"dongne/maelstrom/raw"
 )
 
 const (
@@ -36,13 +38,11 @@ func newLinKV(o Options) (Workload, error) {
 	size := 2 * w.nodes
 	workers := cmp.Or(o.Concurrency, size)
 	if workers%size != 0 {
-		return nil, fmt.Errorf("lin-kv has two clients for each node and key: %d nodes want %d clients, or a multiple of that, not %d",
+		return Workload{}, fmt.Errorf("lin-kv has two clients for each node and key: %d nodes want %d clients, or a multiple of that, not %d",
 			w.nodes, size, workers)
 	}
-	return w, nil
+	return Workload{Next: w.Next, Request: requestLinKV, Idempotent: "read", Reusable: true}, nil
 }
-
-func (*linKV) Setup(string) any { return nil }
 
 func (w *linKV) Next(r *rand.Rand, by Worker) Invocation {
 	group, member := by.Number/(2*w.nodes), by.Number%(2*w.nodes)
@@ -76,39 +76,22 @@ func (w *linKV) newGroup() linKVGroup {
 	return linKVGroup{key: w.keys - 1}
 }
 
-func (*linKV) Final() (Invocation, bool) { return Invocation{}, false }
-
-func (*linKV) Request(inv Invocation) any {
+func requestLinKV(inv Invocation) Exchange {
 	key, value := pair(inv.Value)
-	request := map[string]any{"type": inv.F, "key": key}
+	request, reply := body{"type": inv.F, "key": key}, Shape{Type: inv.F + "_ok"}
 	switch inv.F {
+	case "read":
+		reply.Member, reply.Key = "value", key
 	case "write":
 		request["value"] = value
 	case "cas":
 		request["from"], request["to"] = pair(value)
 	}
-	return request
+	return Exchange{request, reply}
 }
 
-// pair returns the two values of an array, one of our own.
+// pair returns the two elements of an array that this package wrote.
 func pair(array json.RawMessage) (first, second json.RawMessage) {
-	var both [2]json.RawMessage
-	if err := json.Unmarshal(array, &both); err != nil {
-		panic("workload: " + err.Error())
-	}
+	both := raw.Unmarshal[[2]json.RawMessage](array)
 	return both[0], both[1]
 }
-
-func (*linKV) Reply(f string) Shape {
-	if f != "read" {
-		return Shape{Type: f + "_ok"}
-	}
-	return Shape{Type: "read_ok", Member: "value", Value: func(inv Invocation, value json.RawMessage) (json.RawMessage, error) {
-		key, _ := pair(inv.Value)
-		return fmt.Appendf(nil, "[%s,%s]", key, value), nil
-	}}
-}
-
-func (*linKV) Idempotent(f string) bool { return f == "read" }
-func (*linKV) Reusable() bool           { return true }
-func (*linKV) Refusable() bool          { return true }

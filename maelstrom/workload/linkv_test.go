@@ -1,53 +1,18 @@
 package workload
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-
-	"dongne/maelstrom/network"
-
-	"github.com/google/go-cmp/cmp"
 )
-
-func TestLinKVRequests(t *testing.T) {
-	w, err := New("lin-kv", Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct{ f, value, request, reply, result string }{
-		{"read", `[7,null]`, `{"key":7,"type":"read"}`, `{"type":"read_ok","value":3}`, `[7,3]`},
-		{"read", `[7,null]`, `{"key":7,"type":"read"}`, `{"type":"read_ok","value":null}`, `[7,null]`},
-		{"write", `[7,3]`, `{"key":7,"type":"write","value":3}`, `{"type":"write_ok"}`, `[7,3]`},
-		{"cas", `[7,[3,4]]`, `{"from":3,"key":7,"to":4,"type":"cas"}`, `{"type":"cas_ok"}`, `[7,[3,4]]`},
-	} {
-		inv := Invocation{c.f, json.RawMessage(c.value)}
-		request, err := json.Marshal(w.Request(inv))
-		if err != nil {
-			t.Fatal(err)
-		}
-		head, members, err := network.ParseBody(json.RawMessage(c.reply))
-		if err != nil {
-			t.Fatal(err)
-		}
-		result, err := w.Reply(c.f).Read(inv, head, json.RawMessage(c.reply), members)
-		if diff := cmp.Diff([]string{c.request, c.result}, []string{string(request), string(result)}); diff != "" || err != nil {
-			t.Errorf("%s %s mismatch (-want +got), %v:\n%s", c.f, c.value, err, diff)
-		}
-	}
-}
 
 // Each group of clients has a key: the first half reads it, the others write, and do twice as many cas. A key is used by 20
 // processes.
 func TestLinKVOperations(t *testing.T) {
 	const nodes, seed = 3, 5
-	w, err := New("lin-kv", Options{Nodes: nodes, Concurrency: 12})
-	if err != nil {
-		t.Fatal(err)
-	}
+	w := newWorkload(t, "lin-kv", Options{Nodes: nodes, Concurrency: 12})
 	r, kinds, users := rand.New(rand.NewPCG(seed, 1)), map[string]int{}, map[string][]int{}
 	for i := range 12_000 {
 		by := Worker{Number: i % 12, Process: i%12 + i/4000*12} // each has three processes

@@ -37,7 +37,12 @@ func newTxn(name string, o Options) *txn {
 	return t
 }
 
-func (*txn) Setup(string) any { return nil }
+func (t *txn) workload() Workload {
+	request := func(inv Invocation) Exchange {
+		return Exchange{body{"type": "txn", "txn": inv.Value}, Shape{Type: "txn_ok", Member: "txn", Array: true}}
+	}
+	return Workload{Next: t.Next, Request: request, Reusable: true}
+}
 
 func (t *txn) Next(r *rand.Rand, _ Worker) Invocation {
 	value := []byte("[")
@@ -74,14 +79,3 @@ func (t *txn) draw(r *rand.Rand) int {
 		}
 	}
 }
-
-func (*txn) Final() (Invocation, bool) { return Invocation{}, false }
-
-func (*txn) Request(inv Invocation) any {
-	return map[string]any{"type": "txn", "txn": inv.Value}
-}
-
-func (*txn) Reply(string) Shape     { return Shape{Type: "txn_ok", Member: "txn", Array: true} }
-func (*txn) Idempotent(string) bool { return false }
-func (*txn) Reusable() bool         { return true }
-func (*txn) Refusable() bool        { return true }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
 )
 
@@ -26,50 +25,36 @@ type Worker struct {
 	Process int // grows by the number of workers each time it is not known whether an operation happened
 }
 
-// A Workload makes operations and reads their replies. It is not safe for concurrent use.
-type Workload interface {
-	// Setup returns the request that a node is sent before the operations begin; nil: none.
-	Setup(node string) any
+// A Workload generates operations and says how they are requested. It is not safe for concurrent use.
+type Workload struct {
+	Setup any        // the request that each node gets before the operations start; nil: none
+	Final Invocation // the operation that every worker does after recovery; zero: no such phase
+
 	// Next returns the next operation of a worker.
-	Next(r *rand.Rand, by Worker) Invocation
-	// Final returns the operation that every worker does after recovery; false: there is no such phase.
-	Final() (Invocation, bool)
-	// Request returns the body that asks for the operation, without msg_id.
-	Request(Invocation) any
-	// Reply returns the shape of the operation's reply.
-	Reply(f string) Shape
-	// Idempotent says whether an operation that may have happened can be taken as failed.
-	Idempotent(f string) bool
-	// Reusable says whether a client goes on after an operation of which it does not know whether it happened.
-	Reusable() bool
-	// Refusable says whether an error can say that an operation did not happen. Upstream's clients of some workloads know
-	// no errors: to them an operation that is not ok may have happened, a read too.
-	Refusable() bool
-}
+	Next func(r *rand.Rand, by Worker) Invocation
+	// Request returns the exchange that carries out an operation.
+	Request func(Invocation) Exchange
+	// Talk replaces Request where clients have state, and an operation takes any number of exchanges.
+	// It is given the value of the last reply, nil at first. It returns the next exchange, or the
+	// value of the successful operation, or neither if the client crashed. It fails on an invalid reply.
+	Talk func(by Worker, inv Invocation, heard json.RawMessage) (next *Exchange, value json.RawMessage, err error)
+	// Finish is set where a worker does several operations in the final phase. It is called until
+	// there are no more, or the phase has taken 10 s. An Invocation without F is a pause.
+	Finish func(r *rand.Rand, by Worker) (inv Invocation, pause time.Duration, more bool)
 
-// An Observer is a Workload that is told how operations ended, those of the last phase too.
-type Observer interface {
-	Ended(by Worker, op *history.Op)
-}
-
-// A Finisher is a Workload whose workers do several operations at the end. It is asked for each until there is none left, or the phase has taken
-// 10 s; an Invocation without F is a pause.
-type Finisher interface {
-	Finish(r *rand.Rand, by Worker) (inv Invocation, pause time.Duration, more bool)
+	// Idempotent names the operation that counts as failed when its outcome is unknown, if there is one.
+	Idempotent string
+	// Reusable means that a client continues after an operation with an unknown outcome.
+	Reusable bool
+	// IgnoresErrors means that no error proves that an operation did not happen, not even for a read.
+	// Upstream's clients of some workloads behave like this.
+	IgnoresErrors bool
 }
 
 // An Exchange is a request and what its reply must look like.
 type Exchange struct {
-	Request any
+	Request any // the body, without msg_id
 	Reply   Shape
-}
-
-// A Talker is a Workload whose clients remember things, and whose operations take any number of exchanges. Its Request and
-// Reply are not asked.
-type Talker interface {
-	// Talk goes on with an operation after the value of the last reply, nil at the beginning. It returns the next exchange; or the
-	// value of the operation, which is ok with that; or neither: the client is gone. The error says what is wrong with the reply.
-	Talk(by Worker, inv Invocation, heard json.RawMessage) (next *Exchange, value json.RawMessage, err error)
 }
 
 // Options are what a workload may need to know of a run. Zero is what is usual.
@@ -91,8 +76,8 @@ type Shape struct {
 
 	Array, Integer bool // what the member must be; null is an empty array, as upstream has it: Go writes a nil slice so
 
-	// Value returns the operation's value from the member's, or what is wrong with that; nil: they are the same.
-	Value func(Invocation, json.RawMessage) (json.RawMessage, error) `json:"-"`
+	// Key, if set, makes the operation's value the pair of this key and the member's value.
+	Key json.RawMessage
 }
 
 // Names are the workloads that there are.
@@ -104,25 +89,25 @@ func Names() []string {
 func New(name string, o Options) (Workload, error) {
 	switch name {
 	case "bank":
-		return &bank{}, nil
+		return newBank(), nil
 	case "broadcast":
-		return &broadcast{topology: o.Topology}, nil
+		return newBroadcast(o.Topology), nil
 	case "echo":
-		return echo{}, nil
+		return newEcho(), nil
 	case "g-counter", "pn-counter":
-		return counter{grows: name == "g-counter"}, nil
+		return newCounter(name == "g-counter"), nil
 	case "g-set":
-		return &gSet{}, nil
+		return newGSet(), nil
 	case "kafka":
-		return newKafka(o), nil
+		return newKafka(o).workload(), nil
 	case "txn-list-append", "txn-rw-register":
-		return newTxn(name, o), nil
+		return newTxn(name, o).workload(), nil
 	case "lin-kv":
 		return newLinKV(o)
 	case "unique-ids":
-		return uniqueIDs{}, nil
+		return newUniqueIDs(), nil
 	}
-	return nil, fmt.Errorf("no workload %q; there are %s", name, strings.Join(Names(), ", "))
+	return Workload{}, fmt.Errorf("no workload %q; there are %s", name, strings.Join(Names(), ", "))
 }
 
 // Read returns the operation's value from a reply that is no error. The error says how the reply differs from its shape.
@@ -154,8 +139,8 @@ func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, mem
 	if s.Whole {
 		return body, nil
 	}
-	if s.Value != nil {
-		return s.Value(inv, value)
+	if s.Key != nil {
+		return fmt.Appendf(nil, "[%s,%s]", s.Key, value), nil
 	}
 	return value, nil
 }
@@ -166,65 +151,5 @@ func isInteger(value json.RawMessage) bool {
 	return len(digits) > 0 && len(bytes.Trim(digits, "0123456789")) == 0
 }
 
-type echo struct{}
-
-func (echo) Setup(string) any { return nil }
-func (echo) Next(r *rand.Rand, _ Worker) Invocation {
-	return Invocation{"echo", fmt.Appendf(nil, `"Please echo %d"`, r.IntN(128))}
-}
-func (echo) Final() (Invocation, bool) { return Invocation{}, false }
-func (echo) Request(inv Invocation) any {
-	return map[string]any{"type": "echo", "echo": inv.Value}
-}
-func (echo) Reply(string) Shape     { return Shape{Type: "echo_ok", Member: "echo", Whole: true} }
-func (echo) Idempotent(string) bool { return false }
-func (echo) Reusable() bool         { return false }
-func (echo) Refusable() bool        { return true }
-
-type uniqueIDs struct{}
-
-func (uniqueIDs) Setup(string) any                   { return nil }
-func (uniqueIDs) Next(*rand.Rand, Worker) Invocation { return Invocation{F: "generate"} }
-func (uniqueIDs) Final() (Invocation, bool)          { return Invocation{}, false }
-func (uniqueIDs) Request(Invocation) any             { return map[string]any{"type": "generate"} }
-func (uniqueIDs) Reply(string) Shape                 { return Shape{Type: "generate_ok", Member: "id"} }
-func (uniqueIDs) Idempotent(string) bool             { return false }
-func (uniqueIDs) Reusable() bool                     { return true }
-func (uniqueIDs) Refusable() bool                    { return true }
-
-type broadcast struct {
-	topology map[string][]string
-	next     int
-}
-
-func (b *broadcast) Setup(string) any {
-	return map[string]any{"type": "topology", "topology": b.topology}
-}
-
-func (b *broadcast) Next(r *rand.Rand, _ Worker) Invocation {
-	if r.IntN(2) == 0 {
-		return Invocation{F: "read"}
-	}
-	b.next++
-	return Invocation{"broadcast", fmt.Append(nil, b.next-1)}
-}
-
-func (b *broadcast) Final() (Invocation, bool) { return Invocation{F: "read"}, true }
-
-func (b *broadcast) Request(inv Invocation) any {
-	if inv.F == "read" {
-		return map[string]any{"type": "read"}
-	}
-	return map[string]any{"type": "broadcast", "message": inv.Value}
-}
-
-func (b *broadcast) Reply(f string) Shape {
-	if f == "read" {
-		return Shape{Type: "read_ok", Member: "messages", Array: true}
-	}
-	return Shape{Type: f + "_ok"}
-}
-
-func (b *broadcast) Idempotent(f string) bool { return f == "read" }
-func (b *broadcast) Reusable() bool           { return false }
-func (b *broadcast) Refusable() bool          { return true }
+// body is the body of a request.
+type body = map[string]any

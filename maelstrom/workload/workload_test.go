@@ -8,8 +8,7 @@ import (
 	"testing"
 
 	"dongne/maelstrom/network"
-
-	"github.com/google/go-cmp/cmp"
+	"dongne/maelstrom/raw"
 )
 
 func names(n int) (all []string) {
@@ -73,57 +72,77 @@ func TestTopologiesConnect(t *testing.T) {
 	}
 }
 
-func TestWorkloads(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
-	for _, c := range []struct {
-		name, request, setup, final string
-	}{
-		{"echo", `{"echo":"Please echo N","type":"echo"}`, "null", ""},
-		{"unique-ids", `{"type":"generate"}`, "null", ""},
-		{"broadcast", `{"message":N,"type":"broadcast"}`, `{"topology":{"n0":["n1"]},"type":"topology"}`, "read"},
-		{"g-counter", `{"delta":N,"type":"add"}`, "null", "read"},
-		{"g-set", `{"element":N,"type":"add"}`, "null", "read"},
-		{"pn-counter", `{"delta":N,"type":"add"}`, "null", "read"},
+// Each workload sends the requests that upstream sends, and reads its operations' values from replies.
+func TestExchanges(t *testing.T) {
+	for _, c := range []struct{ workload, f, value, request, reply, result string }{
+		{"echo", "echo", `"a"`, `{"echo":"a","type":"echo"}`, `{"type":"echo_ok","echo":1}`, `{"type":"echo_ok","echo":1}`},
+		{"unique-ids", "generate", ``, `{"type":"generate"}`, `{"type":"generate_ok","id":4}`, `4`},
+		{"broadcast", "broadcast", `5`, `{"message":5,"type":"broadcast"}`, `{"type":"broadcast_ok"}`, `5`},
+		{"broadcast", "read", ``, `{"type":"read"}`, `{"type":"read_ok","messages":[5]}`, `[5]`},
+		{"g-set", "add", `5`, `{"element":5,"type":"add"}`, `{"type":"add_ok"}`, `5`},
+		{"g-counter", "add", `5`, `{"delta":5,"type":"add"}`, `{"type":"add_ok"}`, `5`},
+		{"pn-counter", "read", ``, `{"type":"read"}`, `{"type":"read_ok","value":-1}`, `-1`},
+		{"lin-kv", "read", `[7,null]`, `{"key":7,"type":"read"}`, `{"type":"read_ok","value":3}`, `[7,3]`},
+		{"lin-kv", "read", `[7,null]`, `{"key":7,"type":"read"}`, `{"type":"read_ok","value":null}`, `[7,null]`},
+		{"lin-kv", "write", `[7,3]`, `{"key":7,"type":"write","value":3}`, `{"type":"write_ok"}`, `[7,3]`},
+		{"lin-kv", "cas", `[7,[3,4]]`, `{"from":3,"key":7,"to":4,"type":"cas"}`, `{"type":"cas_ok"}`, `[7,[3,4]]`},
+		{"bank", "read", ``, `{"type":"read"}`, `{"type":"read_ok","balances":{}}`, `{}`},
+		{"bank", "void", `{"id":"2","hold":"1"}`, `{"type":"void","id":"2","hold":"1"}`, `{"type":"void_ok"}`, `{"id":"2","hold":"1"}`},
 	} {
-		w, err := New(c.name, Options{Topology: map[string][]string{"n0": {"n1"}}})
-		if err != nil {
-			t.Fatal(err)
+		inv := Invocation{c.f, json.RawMessage(c.value)}
+		x := newWorkload(t, c.workload, Options{}).Request(inv)
+		if request, result := string(raw.Marshal(x.Request)), read(x.Reply, inv, c.reply); request != c.request || result != c.result {
+			t.Errorf("%+v: request %s, result %s", c, request, result)
 		}
-		if b, _ := json.Marshal(w.Setup("n0")); string(b) != c.setup {
-			t.Errorf("%s: Setup = %s, want %s", c.name, b, c.setup)
-		}
-		if inv, ok := w.Final(); inv.F != c.final || ok != (c.final != "") {
-			t.Errorf("%s: Final = %v, %v", c.name, inv, ok)
-		}
-		kinds, values := map[string]int{}, map[string]bool{}
-		for range 1000 {
-			inv := w.Next(r, Worker{})
-			kinds[inv.F]++
-			b, err := json.Marshal(w.Request(inv))
-			if err != nil {
-				t.Fatal(err)
-			}
-			shown := strings.Map(func(c rune) rune {
-				if '0' <= c && c <= '9' || c == '-' {
-					return -1
-				}
-				return c
-			}, string(b))
-			if want := strings.Replace(c.request, "N", "", 1); shown != want && string(b) != `{"type":"read"}` {
-				t.Errorf("%s: Request = %s, want like %s", c.name, b, c.request)
-			}
-			if c.name == "broadcast" && inv.F == "broadcast" && values[string(inv.Value)] {
-				t.Errorf("%s is broadcast twice", inv.Value)
-			}
-			values[string(inv.Value)] = true
-		}
-		if c.name == "broadcast" && (kinds["read"] < 400 || kinds["broadcast"] < 400) {
-			t.Errorf("operations %v, want as many of both", kinds)
+	}
+}
+
+func TestSetupAndFinal(t *testing.T) {
+	for name, want := range map[string]string{
+		"echo": "null ", "unique-ids": "null ", "g-counter": "null read", "g-set": "null read", "pn-counter": "null read",
+		"broadcast": `{"topology":{"n0":["n1"]},"type":"topology"} read`,
+		"bank":      `{"accounts":{"0":10,"1":20,"2":30,"3":40,"4":50,"5":60,"6":70,"7":80},"type":"open"} read`,
+	} {
+		w := newWorkload(t, name, Options{Topology: map[string][]string{"n0": {"n1"}}})
+		if got := string(raw.Marshal(w.Setup)) + " " + w.Final.F; got != want {
+			t.Errorf("%s: setup and final operation %s, want %s", name, got, want)
 		}
 	}
 	if _, err := New("paxos", Options{}); err == nil || !strings.Contains(err.Error(), strings.Join(Names(), ", ")) {
 		t.Errorf("New(paxos) fails with %v", err)
 	}
+}
+
+// Half of broadcast's operations are reads, and no value is broadcast twice.
+func TestBroadcastOperations(t *testing.T) {
+	w, r, sent := newBroadcast(nil), rand.New(rand.NewPCG(1, 1)), 0
+	for range 1000 {
+		if inv := w.Next(r, Worker{}); inv.F == "broadcast" && string(inv.Value) == fmt.Sprint(sent) {
+			sent++
+		}
+	}
+	if sent < 400 || sent > 600 {
+		t.Errorf("%d of 1000 operations broadcast a new value, want half", sent)
+	}
+}
+
+func newWorkload(t *testing.T, name string, o Options) Workload {
+	t.Helper()
+	w, err := New(name, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+// read returns the value that a shape reads from a reply, or the text of its error.
+func read(s Shape, inv Invocation, reply string) string {
+	head, members, _ := network.ParseBody([]byte(reply))
+	value, err := s.Read(inv, head, []byte(reply), members)
+	if err != nil {
+		return err.Error()
+	}
+	return string(value)
 }
 
 // The operations of counters are as frequent, and their deltas as large, as upstream's: a g-counter draws anew what it
@@ -133,10 +152,7 @@ func TestCounterOperations(t *testing.T) {
 		adds float64 // of all operations
 		low  int
 	}{"g-counter": {1. / 3, 0}, "pn-counter": {1. / 2, -5}} {
-		w, err := New(name, Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		w := newWorkload(t, name, Options{})
 		const all = 30_000
 		r, deltas, adds := rand.New(rand.NewPCG(1, 2)), map[string]int{}, 0
 		for range all {
@@ -159,7 +175,7 @@ func TestCounterOperations(t *testing.T) {
 		if len(deltas) != 5-want.low {
 			t.Errorf("%s: deltas %v, want %d to 4", name, deltas, want.low)
 		}
-		if w.Idempotent("read") || w.Reusable() || w.Refusable() {
+		if w.Idempotent != "" || w.Reusable || !w.IgnoresErrors {
 			t.Errorf("%s: to upstream's clients every error is one of which nobody knows", name)
 		}
 	}
@@ -185,16 +201,8 @@ func TestShapes(t *testing.T) {
 		{Shape{Type: "f_ok", Member: "m"}, `{"type":"f_ok"}`, `f_ok has no member "m"`},
 		{Shape{Type: "f_ok", Member: "m", Array: true}, `{"type":"f_ok","m":"[3]"}`, `"m" of f_ok must be an array, not "[3]"`},
 	} {
-		head, members, err := network.ParseBody(json.RawMessage(c.body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := c.shape.Read(inv, head, json.RawMessage(c.body), members)
-		if err != nil {
-			got = json.RawMessage(err.Error())
-		}
-		if diff := cmp.Diff(c.want, string(got)); diff != "" {
-			t.Errorf("Read(%s) mismatch (-want +got):\n%s", c.body, diff)
+		if got := read(c.shape, inv, c.body); got != c.want {
+			t.Errorf("Read(%s) = %s, want %s", c.body, got, c.want)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/wire"
 )
 
 // disk keeps records in a file log. A slot is a batch of them:
@@ -53,19 +54,16 @@ func (d *disk) load() (records [][]byte, incarnation uint64, err error) {
 		if err != nil {
 			return nil, 0, err
 		}
-		n, size := binary.Uvarint(b)
-		if size <= 0 {
+		r := wire.NewReader(b)
+		incarnation = max(incarnation, r.Uvarint())
+		if r.Err() != nil {
 			return nil, 0, fmt.Errorf("slot %d starts with no incarnation", slot)
 		}
-		incarnation = max(incarnation, n)
-		for b = b[size:]; len(b) > 0; {
-			length, size := binary.Uvarint(b)
-			if size <= 0 || length > uint64(len(b)-size) {
+		for r.Len() > 0 {
+			records = append(records, r.Bytes())
+			if r.Err() != nil {
 				return nil, 0, fmt.Errorf("slot %d ends within a record", slot)
 			}
-			end := size + int(length)
-			records = append(records, b[size:end:end])
-			b = b[end:]
 		}
 	}
 	return records, incarnation, nil
@@ -75,7 +73,7 @@ func (d *disk) load() (records [][]byte, incarnation uint64, err error) {
 func (d *disk) append(records [][]byte) error {
 	b := binary.AppendUvarint(nil, d.incarnation)
 	for _, record := range records {
-		b = append(binary.AppendUvarint(b, uint64(len(record))), record...)
+		b = wire.AppendString(b, record)
 	}
 	_, err := d.log.Create(context.Background(), d.log.Tail()+1, b)
 	return err

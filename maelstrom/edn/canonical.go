@@ -1,0 +1,88 @@
+package edn
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// Canonical returns the same text for all JSON values that Clojure considers equal, and for no
+// others. The order of an object's members does not matter. Integers have any number of digits,
+// other numbers are float64, and the two are never equal; a number that float64 cannot hold stays as
+// it is. An empty value is null, and invalid JSON is equal only to itself.
+func Canonical(value []byte) string {
+	if len(value) == 0 {
+		return "null"
+	}
+	if isCanonical(value) {
+		return string(value)
+	}
+	return rewrite(value)
+}
+
+func rewrite(text []byte) string {
+	value, err := Decode(text)
+	if err != nil {
+		return string(text)
+	}
+	var b strings.Builder
+	encoder := json.NewEncoder(&b) // sorts the members of objects
+	encoder.SetEscapeHTML(false)
+	encoder.Encode(withCanonicalNumbers(value)) // it was decoded, so it encodes
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// Decode decodes JSON with numbers as json.Number, so that they lose no digits.
+func Decode(text []byte) (value any, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err = decoder.Decode(&value)
+	return value, err
+}
+
+// isCanonical recognizes the most common canonical values without decoding them.
+func isCanonical(value []byte) bool {
+	switch value[0] {
+	case '"':
+		return value[len(value)-1] == '"' && !slices.ContainsFunc(value, func(c byte) bool { return c == '\\' || c >= utf8.RuneSelf })
+	case '0', '1', '2', '3', '4', '5', '6', '7', '8', '9':
+		return !bytes.ContainsAny(value, ".eE \t\r\n")
+	}
+	return false
+}
+
+func withCanonicalNumbers(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for name, member := range v {
+			v[name] = withCanonicalNumbers(member)
+		}
+	case []any:
+		for i, element := range v {
+			v[i] = withCanonicalNumbers(element)
+		}
+	case json.Number:
+		return canonicalNumber(v)
+	}
+	return value
+}
+
+func canonicalNumber(n json.Number) json.Number {
+	if n == "-0" {
+		return "0"
+	}
+	if !strings.ContainsAny(string(n), ".eE") {
+		return n
+	}
+	f, err := strconv.ParseFloat(string(n), 64)
+	if err != nil {
+		return n
+	}
+	if f == 0 {
+		f = 0 // and not -0
+	}
+	return json.Number(appendFloat(nil, f))
+}

@@ -1,0 +1,91 @@
+package workload
+
+import (
+	"fmt"
+	"math/rand/v2"
+)
+
+// These are the workloads whose operations carry a single value, or none.
+
+func newEcho() Workload {
+	return Workload{
+		Next: func(r *rand.Rand, _ Worker) Invocation {
+			return Invocation{"echo", fmt.Appendf(nil, `"Please echo %d"`, r.IntN(128))}
+		},
+		Request: func(inv Invocation) Exchange {
+			return Exchange{body{"type": "echo", "echo": inv.Value}, Shape{Type: "echo_ok", Member: "echo", Whole: true}}
+		},
+	}
+}
+
+func newUniqueIDs() Workload {
+	return Workload{
+		Next: func(*rand.Rand, Worker) Invocation { return Invocation{F: "generate"} },
+		Request: func(Invocation) Exchange {
+			return Exchange{body{"type": "generate"}, Shape{Type: "generate_ok", Member: "id"}}
+		},
+		Reusable: true,
+	}
+}
+
+func newBroadcast(topology map[string][]string) Workload {
+	return Workload{
+		Setup:      body{"type": "topology", "topology": topology},
+		Final:      Invocation{F: "read"},
+		Next:       readOrCount("broadcast"),
+		Request:    readOrUpdate("message", Shape{Type: "read_ok", Member: "messages", Array: true}),
+		Idempotent: "read",
+	}
+}
+
+// newGSet returns the workload of a set that only grows.
+func newGSet() Workload {
+	return Workload{
+		Final:         Invocation{F: "read"},
+		Next:          readOrCount("add"),
+		Request:       readOrUpdate("element", Shape{Type: "read_ok", Member: "value", Array: true}),
+		IgnoresErrors: true,
+	}
+}
+
+// newCounter returns the workload pn-counter, or g-counter if it only grows. Adds and reads are
+// equally likely, and a delta is one of -5 to 4. A g-counter draws again instead of subtracting.
+func newCounter(growsOnly bool) Workload {
+	next := func(r *rand.Rand, _ Worker) Invocation {
+		for r.IntN(2) != 0 {
+			if delta := r.IntN(10) - 5; delta >= 0 || !growsOnly {
+				return Invocation{"add", fmt.Append(nil, delta)}
+			}
+		}
+		return Invocation{F: "read"}
+	}
+	return Workload{
+		Final:         Invocation{F: "read"},
+		Next:          next,
+		Request:       readOrUpdate("delta", Shape{Type: "read_ok", Member: "value", Integer: true}),
+		IgnoresErrors: true,
+	}
+}
+
+// readOrCount generates reads and as many operations f, whose values are 0, 1, 2 and so on.
+func readOrCount(f string) func(*rand.Rand, Worker) Invocation {
+	value := -1
+	return func(r *rand.Rand, _ Worker) Invocation {
+		if r.IntN(2) == 0 {
+			return Invocation{F: "read"}
+		}
+		value++
+		return Invocation{f, fmt.Append(nil, value)}
+	}
+}
+
+// readOrUpdate requests a read, whose reply has the given shape, or an update, which carries its
+// value in the given member.
+func readOrUpdate(member string, read Shape) func(Invocation) Exchange {
+	return func(inv Invocation) Exchange {
+		if inv.F == "read" {
+			return Exchange{body{"type": "read"}, read}
+		}
+		return Exchange{body{"type": inv.F, member: inv.Value}, Shape{Type: inv.F + "_ok"}}
+	}
+}
