@@ -1,11 +1,9 @@
 //go:build system
 
-package main
+package system
 
 import (
-	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,23 +13,15 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// restored backs up the data of a gateway that runs, and returns another folder with it.
-func restored(t *testing.T, path, from string) (to string) {
+// backUpAndRestore backs up the data of a running gateway, and restores it into a new directory.
+func backUpAndRestore(t *testing.T, binary, from string) (to string) {
 	t.Helper()
 	to = t.TempDir()
 	file := filepath.Join(t.TempDir(), "backup")
-	command := func(dir string, args ...string) string {
-		t.Helper()
-		cmd := exec.Command(path, args...)
-		var said bytes.Buffer
-		cmd.Env, cmd.Stderr = append(os.Environ(), "DATA_DIR="+dir), &said
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, &said)
-		}
-		return strings.TrimSpace(string(out))
-	}
-	command(to, "restore", "-expect", command(from, "backup", file), file)
+	source := &servetest.Process{Binary: binary, Env: []string{"DATA_DIR=" + from}}
+	target := &servetest.Process{Binary: binary, Env: []string{"DATA_DIR=" + to}}
+	hash := strings.TrimSpace(source.MustRun(t, "backup", file))
+	target.MustRun(t, "restore", "-expect", hash, file)
 	for _, name := range []string{"development-logins.json", "chat/log", "auth/realm", "gateway"} {
 		before, err := os.Stat(filepath.Join(from, name))
 		if err != nil {
@@ -45,63 +35,52 @@ func restored(t *testing.T, path, from string) (to string) {
 }
 
 // backupReport runs the gateway's backup command and returns what it says about the content.
-func backupReport(t *testing.T, path string, env ...string) string {
+func backupReport(t *testing.T, binary string, env ...string) string {
 	t.Helper()
-	cmd := exec.Command(path, "backup", filepath.Join(t.TempDir(), "backup"))
-	cmd.Env = append(os.Environ(), env...)
-	report, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("backup: %v\n%s", err, report)
+	p := &servetest.Process{Binary: binary, Env: env}
+	result := p.Run(t, "backup", filepath.Join(t.TempDir(), "backup"))
+	if result.Code != 0 {
+		t.Fatalf("backup: %+v", result)
 	}
-	return string(report)
+	return result.Stderr
 }
 
 // TestBackupCounts backs up the data that a released version wrote, which has no markers.
 func TestBackupCounts(t *testing.T) {
-	path, dir := build(t), t.TempDir()
+	dir := t.TempDir()
 	var want []string
 	for service, counts := range map[string]string{
 		"auth": "3 users, 7 sessions", "chat": "4 rooms, 7 messages", "geo": "3 datasets",
 		"logs": "7 lines", "pay": "5 accounts, 1,012 transfers", "search": "10 listings",
 	} {
-		if !slices.Contains(services(), service) {
-			continue // a copy of the project may have fewer services
-		}
 		stored := servetest.Stored(t, service+"/testdata/aa7bca6.tar.gz")
 		if err := os.Symlink(stored, filepath.Join(dir, service)); err != nil {
 			t.Fatal(err)
 		}
 		want = append(want, service+": "+counts+"\n")
 	}
-	if len(want) == 0 {
-		return
-	}
 	slices.Sort(want)
-	if got := backupReport(t, path, "DATA_DIR="+dir); !strings.HasPrefix(got, strings.Join(want, "")) {
+	got := backupReport(t, install(t), "DATA_DIR="+dir)
+	if !strings.HasPrefix(got, strings.Join(want, "")) {
 		t.Errorf("the backup reports\n%swant\n%s", got, strings.Join(want, ""))
 	}
 }
 
 // TestInstallationPrefix: chat and pay use the same log names, and run under one gateway's prefix.
 func TestInstallationPrefix(t *testing.T) {
-	want := map[string]string{"chat": " room", "pay": " account"} // the demo may have written some
-	names := slices.DeleteFunc(services(), func(name string) bool { return want[name] == "" })
-	if len(names) == 0 {
-		return // a copy of the project may have fewer services
-	}
-	path, dir := build(t), t.TempDir()
-	env := []string{"DATA_DIR=" + dir, "STORE=etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"}
-	p := start(t, path, append(names, env...)...)
-	servetest.AwaitReady(t, p.url())
-	report := backupReport(t, path, env...)
-	p.cleanEnd()
-	for _, name := range names {
+	binary, dir := install(t), t.TempDir()
+	store := "STORE=etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
+	g := launch(t, binary, "chat", "pay", "DATA_DIR="+dir, store)
+	g.awaitUp().AwaitReady()
+	report := backupReport(t, binary, "DATA_DIR="+dir, store)
+	g.stop()
+	for name, counted := range map[string]string{"chat": " room", "pay": " account"} {
 		marker, err := os.ReadFile(filepath.Join(dir, name, "store.json"))
 		if err != nil || !strings.Contains(string(marker), `"prefix": "town/`+name+`"`) {
 			t.Errorf("the marker of %s is %s, %v", name, marker, err)
 		}
-		if !strings.Contains(report, want[name]) {
-			t.Errorf("the backup reports\n%swant %s", report, want[name])
+		if !strings.Contains(report, counted) {
+			t.Errorf("the backup reports\n%swant %s", report, counted)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 //go:build system
 
-package main
+package system
 
 import (
 	"bufio"
@@ -13,6 +13,9 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 )
 
 // openTerminal returns both ends of a pseudo-terminal; see pts(4).
@@ -38,8 +41,9 @@ func openTerminal(t *testing.T) (ours, theirs *os.File) {
 
 // Somebody at a terminal reads what happens and what to do next, and no JSON.
 func TestTerminal(t *testing.T) {
+	servetest.DependOn(t, "dongne/auth")
 	data := t.TempDir()
-	cmd := exec.Command(build(t), "auth")
+	cmd := exec.Command(servetest.Program(t, "dongne"), "auth")
 	ours, theirs := openTerminal(t)
 	cmd.Stdout, cmd.Stderr = theirs, theirs
 	cmd.Env = append(os.Environ(), "PORT=0", "ADMIN_ADDR=off", "DATA_DIR="+data)
@@ -47,7 +51,7 @@ func TestTerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	theirs.Close()
-	limit := time.AfterFunc(patience, func() { cmd.Process.Kill() })
+	limit := time.AfterFunc(testwait.Timeout, func() { cmd.Process.Kill() })
 	defer limit.Stop()
 	var said strings.Builder
 	for lines := bufio.NewScanner(ours); lines.Scan(); { // until the terminal is nobody's

@@ -1,0 +1,90 @@
+//go:build system
+
+package system
+
+import (
+	"fmt"
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// listAPI returns the exported declarations of the package in dir, one for each constant, variable,
+// function, type, field and method.
+func listAPI(t *testing.T, dir string) (api []string) {
+	servetest.DependOn(t, "./"+dir)
+	exportFile := strings.TrimSpace(goTool.MustRun(t, "list", "-export", "-f", "{{.Export}}", "./"+dir))
+	open := func(string) (io.ReadCloser, error) { return os.Open(exportFile) }
+	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", open).Import("dongne/" + dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range pkg.Scope().Names() {
+		if !token.IsExported(name) {
+			continue
+		}
+		switch object := pkg.Scope().Lookup(name).(type) {
+		case *types.TypeName:
+			api = append(api, "type "+name)
+			api = append(api, listMembers(name, object.Type())...)
+		case *types.Const:
+			api = append(api, "const "+name+" "+formatType(object.Type()))
+		default:
+			api = append(api, name+" "+formatType(object.Type()))
+		}
+	}
+	return api
+}
+
+// listMembers describes a type by its exported fields and methods, or by its underlying type if it
+// is not a struct. An interface is one item, because a new method breaks its implementations.
+func listMembers(name string, typ types.Type) (members []string) {
+	if structure, ok := typ.Underlying().(*types.Struct); ok {
+		for field := range structure.Fields() {
+			if field.Exported() {
+				members = append(members, name+"."+field.Name()+" "+formatType(field.Type()))
+			}
+		}
+	} else {
+		members = append(members, name+" = "+formatType(typ.Underlying()))
+	}
+	for method := range types.NewMethodSet(types.NewPointer(typ)).Methods() {
+		if method.Obj().Exported() {
+			members = append(members, name+"."+method.Obj().Name()+" "+formatType(method.Type()))
+		}
+	}
+	return members
+}
+
+// formatType writes a type without the names of parameters, which callers do not depend on.
+func formatType(typ types.Type) string {
+	switch typ := typ.(type) {
+	case *types.Signature:
+		text := fmt.Sprintf("func(%s) (%s)", formatTuple(typ.Params()), formatTuple(typ.Results()))
+		if typ.Variadic() {
+			text += " variadic"
+		}
+		return text
+	case *types.Interface:
+		var methods []string
+		for method := range typ.Methods() {
+			methods = append(methods, method.Name()+" "+formatType(method.Type()))
+		}
+		return "interface{" + strings.Join(methods, "; ") + "}"
+	}
+	return types.TypeString(typ, (*types.Package).Name)
+}
+
+func formatTuple(tuple *types.Tuple) string {
+	var parts []string
+	for v := range tuple.Variables() {
+		parts = append(parts, formatType(v.Type()))
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,145 @@
+//go:build system
+
+// Package system tests the built programs together: the gateway with its services, backups, and
+// what the released versions promise. The tests run in the repository's root.
+package system
+
+import (
+	"encoding/json"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// noUsers leaves out the development users, for tests that do not log in.
+const noUsers = "SEED=[]"
+
+// withGo lets a gateway find the go command, with which it builds its services.
+var withGo = "PATH=" + os.Getenv("PATH")
+
+func TestMain(m *testing.M) {
+	if err := os.Chdir("../.."); err != nil {
+		log.Fatal(err)
+	}
+	m.Run()
+}
+
+// serviceDirs returns the directories of all services, including the examples.
+func serviceDirs() (dirs []string) {
+	for _, pattern := range []string{"*/openapi.yaml", "examples/*/openapi.yaml"} {
+		specs, _ := filepath.Glob(pattern) // the pattern is valid
+		for _, spec := range specs {
+			dirs = append(dirs, filepath.Dir(spec))
+		}
+	}
+	return dirs
+}
+
+// install returns the path of the gateway's executable in a directory that also has every service,
+// as go install ./... leaves it.
+func install(t *testing.T) string {
+	t.Helper()
+	packages := []string{"dongne"}
+	for _, dir := range serviceDirs() {
+		packages = append(packages, "dongne/"+dir)
+	}
+	return filepath.Join(servetest.Programs(t, packages...), "dongne")
+}
+
+// A gateway is a running gateway process.
+type gateway struct {
+	*servetest.Process
+	t       *testing.T
+	tempDir string
+}
+
+// newProcess returns a process with new data and without Go on its PATH. Words with "=" are
+// environment variables, and the others are arguments.
+func newProcess(t *testing.T, binary string, words ...string) *servetest.Process {
+	p := &servetest.Process{Binary: binary}
+	p.Env = []string{"PATH=", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir()}
+	for _, word := range words {
+		if strings.Contains(word, "=") {
+			p.Env = append(p.Env, word)
+		} else {
+			p.Args = append(p.Args, word)
+		}
+	}
+	return p
+}
+
+// launch starts the gateway, with words as for newProcess.
+func launch(t *testing.T, binary string, words ...string) *gateway {
+	t.Helper()
+	g := &gateway{Process: newProcess(t, binary, words...), t: t, tempDir: t.TempDir()}
+	g.Env = append(g.Env, "TMPDIR="+g.tempDir)
+	g.Launch(t)
+	return g
+}
+
+// awaitUp waits until the gateway says that all services are up, and returns a client for it.
+func (g *gateway) awaitUp() servetest.Client {
+	g.t.Helper()
+	return servetest.NewClient(g.t, g.AwaitLine(g.t, `^dongne is up: (http://\S+) `)[1])
+}
+
+// awaitChild waits for the next start of a service and returns its process ID.
+func (g *gateway) awaitChild(name string) int {
+	g.t.Helper()
+	return g.AwaitLog(g.t, "service started", "child", name).Pid
+}
+
+// logIn returns a client for a development user, whose password the gateway has printed.
+func (g *gateway) logIn(c servetest.Client, user string) servetest.Client {
+	g.t.Helper()
+	password := g.AwaitLine(g.t, `^  log in as `+user+` +with (\S+)$`)[1]
+	reply := c.Post("/auth/login", map[string]string{"login": user, "password": password}).Want(200)
+	return c.Bearer(servetest.Decode[map[string]any](reply)["access_token"].(string))
+}
+
+// wantFailure expects exit code 1 and an error message that contains reason.
+func (g *gateway) wantFailure(reason string) {
+	g.t.Helper()
+	if code := g.Wait(g.t); code != 1 || !strings.Contains(g.Stderr(), reason) {
+		g.t.Errorf("exit code %d, want 1 and the message %q", code, reason)
+	}
+}
+
+// stop stops the gateway. It checks that the given processes and all temporary files are gone, and
+// that every log line was JSON and named its service.
+func (g *gateway) stop(pids ...int) {
+	g.t.Helper()
+	g.End(g.t)
+	if i := slices.IndexFunc(pids, isRunning); i >= 0 {
+		g.t.Errorf("process %d is still running", pids[i])
+	}
+	g.wantNoTempFiles()
+	for text := range strings.Lines(g.Stdout()) {
+		var line struct{ Service string }
+		if err := json.Unmarshal([]byte(text), &line); err != nil || line.Service == "" {
+			g.t.Errorf("the log line %q names no service: %v", text, err)
+		}
+	}
+}
+
+func (g *gateway) wantNoTempFiles() {
+	g.t.Helper()
+	if left, err := os.ReadDir(g.tempDir); len(left) > 0 || err != nil {
+		g.t.Errorf("the temporary directory contains %v: %v", left, err)
+	}
+}
+
+func isRunning(pid int) bool { return syscall.Kill(pid, 0) != syscall.ESRCH }
+
+func signal(t *testing.T, pid int, signal syscall.Signal) {
+	t.Helper()
+	if err := syscall.Kill(pid, signal); err != nil {
+		t.Fatal(err)
+	}
+}
