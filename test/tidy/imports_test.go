@@ -1,0 +1,130 @@
+package tidy
+
+import (
+	"go/ast"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const porcupine = "github.com/anishathalye/porcupine"
+
+// cores are the packages without I/O, clock or randomness. The rule also applies to all that they
+// import.
+var cores = strings.Fields(`
+	auth/realm auth/throttle chat/room pay/ledger
+	geo/narrow geo/region geo/source geo/tile logs/line logs/query search/query search/rank search/shard
+	internal/charset internal/country internal/gossip internal/limit internal/nfc internal/queue
+	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
+	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
+	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
+	geo/diff geo/outline geo/report`)
+
+// pureImports are the packages that a core may import. The result of porcupine's search depends
+// only on the history, unless its caller sets a timeout.
+var pureImports = strings.Fields(`
+	bufio bytes cmp container/heap crypto crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hmac
+	crypto/rsa crypto/sha256 crypto/x509 encoding encoding/base32 encoding/base64 encoding/binary
+	encoding/hex encoding/json errors fmt hash hash/crc32 hash/fnv html io iter maps math math/big
+	math/bits math/rand/v2 net/netip net/url reflect regexp slices sort strconv strings time unicode
+	unicode/utf16 unicode/utf8 ` + porcupine)
+
+// impureNames are what a core may not use of those packages.
+var impureNames = map[string][]string{
+	"time": strings.Fields("Now Since Until Sleep After AfterFunc Tick NewTicker NewTimer Local LoadLocation"),
+	"fmt":  strings.Fields("Print Printf Println Scan Scanf Scanln"),
+}
+
+// pureRand is all that a core may use of math/rand/v2.
+var pureRand = strings.Fields("New NewPCG NewChaCha8 NewZipf PCG ChaCha8 Rand Source Zipf")
+
+// pure is the rule for cores, which may also import the allowed packages.
+func pure(allowed ...string) rule {
+	return func(f file) (problems []string) {
+		paths := map[string]string{}
+		for importPath, name := range f.imports() {
+			paths[name] = importPath
+			ours := strings.HasPrefix(importPath, "dongne/")
+			if !ours && !slices.Contains(pureImports, importPath) && !slices.Contains(allowed, importPath) {
+				problems = append(problems, "imports "+importPath)
+			}
+		}
+		for node := range ast.Preorder(f.parse(0)) {
+			switch node := node.(type) {
+			case *ast.GoStmt:
+				problems = append(problems, "starts a goroutine")
+			case *ast.SelectorExpr:
+				if pkg, ok := node.X.(*ast.Ident); ok && isImpure(paths[pkg.Name], node.Sel.Name) {
+					problems = append(problems, "uses "+pkg.Name+"."+node.Sel.Name)
+				}
+			}
+		}
+		return problems
+	}
+}
+
+func isImpure(importPath, name string) bool {
+	if importPath == "math/rand/v2" {
+		return !slices.Contains(pureRand, name)
+	}
+	return slices.Contains(impureNames[importPath], name)
+}
+
+func TestCoresArePure(t *testing.T) {
+	for _, core := range cores {
+		if _, err := fs.Stat(root, core); err != nil {
+			t.Error(err)
+		}
+	}
+	pure().check(t, withDependencies(goFiles(false), cores...))
+	// Many goroutines count in this package, but what they count depends only on their calls.
+	pure("sync", "sync/atomic").check(t, withDependencies(goFiles(false), "internal/gateway/limit"))
+
+	pure("sync").wantProblems(t, file{"core.go", `package core
+		import ("fmt"; "os"; "sync"; clock "time"; "math/rand/v2")
+		func f(r *rand.Rand, n interface{ Now() clock.Time }) {
+			_ = n.Now().Add(clock.Second)
+			_ = r.IntN(3) + rand.IntN(3)
+			fmt.Println(fmt.Sprint(clock.Now))
+			go f(r, n)
+		}`}, "imports os", "rand.IntN", "clock.Now", "fmt.Println", "goroutine")
+}
+
+func TestServicesUseOnlyTheStandardLibrary(t *testing.T) {
+	standard := rule(func(f file) (problems []string) {
+		for importPath := range f.imports() {
+			if host, _, _ := strings.Cut(importPath, "/"); strings.Contains(host, ".") {
+				problems = append(problems, "imports "+importPath)
+			}
+		}
+		return problems
+	})
+	standard.check(t, withDependencies(goFiles(false), append(serviceDirs(), "deploy")...))
+
+	needed := withDependencies([]file{
+		{"unused/u.go", `package u`},
+		{"below/b.go", `package b; import ("net/http"; "example.com/lib")`},
+		{"service/main.go", `package main; import "dongne/below"`},
+	}, "service")
+	standard.wantProblems(t, needed[len(needed)-1], "example.com/lib")
+}
+
+// Only tests and the harness may use these modules.
+func TestRequirements(t *testing.T) {
+	goMod, err := fs.ReadFile(root, "go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var direct []string
+	for _, match := range regexp.MustCompile(`(?m)(\S+) v\S+$`).FindAllStringSubmatch(string(goMod), -1) {
+		direct = append(direct, match[1])
+	}
+	want := []string{
+		porcupine, "github.com/google/go-cmp", "github.com/jepsen-io/maelstrom/demo/go", "pgregory.net/rapid",
+	}
+	if !slices.Equal(direct, want) {
+		t.Errorf("go.mod requires %q, want %q", direct, want)
+	}
+}

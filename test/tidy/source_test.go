@@ -1,0 +1,118 @@
+package tidy
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+// The only Go file of a service's directory, apart from tests, is main.go. The root has no tests.
+func TestServiceIsOneFile(t *testing.T) {
+	dirs := serviceDirs()
+	layout := rule(func(f file) []string {
+		switch {
+		case !slices.Contains(dirs, f.dir()) || f.isTest() && f.dir() != ".":
+			return nil
+		case path.Base(f.name) != "main.go":
+			return []string{"is next to main.go; move it into a package of its own"}
+		case !regexp.MustCompile(`(?m)^//go:embed .*\bopenapi\.yaml`).MatchString(f.text):
+			return []string{"does not embed openapi.yaml"}
+		}
+		return nil
+	})
+	layout.check(t, slices.Concat(goFiles(false), goFiles(true)))
+	layout.wantProblems(t, file{name: "chat/store.go"}, "next to main.go")
+	layout.wantProblems(t, file{name: "main_test.go"}, "next to main.go")
+	layout.wantProblems(t, file{"chat/main.go", "// openapi.yaml"}, "does not embed")
+}
+
+// mechanisms maps a telltale of a mechanism to the one package that implements it.
+var mechanisms = map[string]string{
+	"syscall.Flock(":   "internal/disk",
+	"crc32.MakeTable(": "internal/wire",
+	"# TYPE ":          "internal/metrics",
+}
+
+func TestOneImplementation(t *testing.T) {
+	once := rule(func(f file) (problems []string) {
+		for telltale, dir := range mechanisms {
+			if f.dir() != dir && strings.Contains(f.text, telltale) {
+				problems = append(problems, "contains "+telltale+"; use "+dir)
+			}
+		}
+		return problems
+	})
+	once.check(t, goFiles(false))
+	once.wantProblems(t, file{"chat/node/sum.go", "crc32.MakeTable(p)"}, "use internal/wire")
+}
+
+var (
+	systemTag     = regexp.MustCompile(`(?m)^//go:build (.* )?(system|installed)\b`)
+	startsProcess = regexp.MustCompile(`"os/exec"|servetest\.(Process|Programs?|Build)\b`)
+)
+
+// go test ./... runs in process. Tests that start programs have the build tag system.
+func TestFirstTierStartsNoProcess(t *testing.T) {
+	inProcess := rule(func(f file) []string {
+		mayStart := strings.Contains(f.text, "os/exec") || strings.Contains(f.text, "servetest.")
+		if !mayStart || f.dir() == "test/tidy" || systemTag.MatchString(f.text) {
+			return nil
+		}
+		if use := startsProcess.FindString(f.text); use != "" {
+			return []string{"uses " + use + " without the build tag system"}
+		}
+		return nil
+	})
+	inProcess.check(t, goFiles(true))
+	inProcess.wantProblems(t, file{"a_test.go", "//go:build !system\nservetest.Build(t)"}, "servetest.Build")
+}
+
+// Importing testsize, which servetest does too, gives rapid a fixed seed.
+func TestPropertyTestsAreSeeded(t *testing.T) {
+	seeded := map[string]bool{}
+	for _, f := range goFiles(true) {
+		imports := f.imports()
+		fixesSeed := imports["dongne/internal/testsize"]+imports["dongne/internal/serve/servetest"] != ""
+		if fixesSeed && !systemTag.MatchString(f.text) {
+			seeded[f.dir()] = true
+		}
+	}
+	fixed := rule(func(f file) []string {
+		if !seeded[f.dir()] && f.imports()["pgregory.net/rapid"] != "" {
+			return []string{"uses rapid, but no test of its package imports internal/testsize"}
+		}
+		return nil
+	})
+	fixed.check(t, goFiles(true))
+	fixed.wantProblems(t, file{"new/a_test.go", `package a; import "pgregory.net/rapid"`}, "testsize")
+}
+
+// place matches a path on somebody's machine and the host of a package registry, which mean nothing
+// to the next reader. It is written so that it does not match itself.
+var place = regexp.MustCompile(`(^|[^\w.~-])/(work|root|home/[a-z]+|Users/[a-z]+|tmp)/` +
+	`|(proxy|sum)\.golang\.org|registry\.npmjs\.org|deb\.debian\.org|index\.crates\.io|\bpypi\.org`)
+
+// placeHints are parts of all that place matches. Looking for them first is ten times as fast.
+var placeHints = strings.Fields("work/ root/ home/ Users/ tmp/ .org .io")
+
+func TestNoPlaces(t *testing.T) {
+	noPlaces := rule(func(f file) (problems []string) {
+		if !utf8.ValidString(f.text) {
+			return nil
+		}
+		for line := range strings.Lines(f.text) {
+			hinted := slices.ContainsFunc(placeHints, func(hint string) bool { return strings.Contains(line, hint) })
+			if hinted && place.MatchString(line) {
+				problems = append(problems, "names a path or a registry in: "+line)
+			}
+		}
+		return problems
+	})
+	noPlaces.check(t, allFiles())
+	bad := "see @home@me@notes\nTMP=@tmp@x\nfrom proxy$golang$org\nfine: data@tmp@x https:@@a.example@work@"
+	bad = strings.NewReplacer("@", "/", "$", ".").Replace(bad)
+	noPlaces.wantProblems(t, file{"notes", bad}, "see", "TMP", "from")
+}

@@ -1,0 +1,105 @@
+package tidy
+
+import (
+	"go/ast"
+	"go/types"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/internal/gateway"
+	"dongne/internal/serve"
+)
+
+var variableName = regexp.MustCompile(`^"[A-Z][A-Z0-9_]+"$`)
+
+// declaredVariables returns the serve.Var literals in a Go file, without their defaults.
+func declaredVariables(f file) (vars []serve.Var) {
+	if !strings.Contains(f.text, "Var{") {
+		return nil
+	}
+	for node := range ast.Preorder(f.parse(0)) {
+		literal, ok := node.(*ast.CompositeLit)
+		if !ok {
+			continue
+		}
+		fields := map[string]string{}
+		for _, element := range literal.Elts {
+			if field, ok := element.(*ast.KeyValueExpr); ok {
+				fields[types.ExprString(field.Key)] = types.ExprString(field.Value)
+			}
+		}
+		if variableName.MatchString(fields["Name"]) {
+			name := strings.Trim(fields["Name"], `"`)
+			vars = append(vars, serve.Var{Name: name, Help: fields["Help"], Secret: fields["Secret"] == "true"})
+		}
+	}
+	return vars
+}
+
+var (
+	// looksSecret matches the name of a secret, or what the help of one says.
+	looksSecret = regexp.MustCompile(`^[A-Z_]*(KEY|SECRET|TOKEN|PASSWORD|SEED)|\ba secret\b|\bid:secret\b|:password@`)
+	// secretByName matches the names that serve.Var treats as secret without being told.
+	secretByName = regexp.MustCompile(`(SECRET|TOKEN|PASSWORD)$`)
+	// notSecret only look like secrets: a duration, files, an algorithm, and an address that is shown
+	// without its password.
+	notSecret = strings.Fields(`KEY_CACHE STORE STORE_KEY TLS_KEY TOKEN_ALG
+		AWS_WEB_IDENTITY_TOKEN_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE`)
+)
+
+// The inventory shows the value of every variable that is not declared secret.
+func TestSecretsAreDeclared(t *testing.T) {
+	declared := rule(func(f file) (problems []string) {
+		for _, v := range declaredVariables(f) {
+			hidden := v.Secret || secretByName.MatchString(v.Name)
+			if !hidden && !slices.Contains(notSecret, v.Name) && looksSecret.MatchString(v.Name+v.Help) {
+				problems = append(problems, v.Name+" looks like a secret, but is not declared as one")
+			}
+		}
+		return problems
+	})
+	declared.check(t, goFiles(false))
+	declared.wantProblems(t, file{"main.go", `package main; var vars = []serve.Var{
+		{Name: "AUTH_KEY"},
+		{Name: "PEPPERS", Help: "id:secret,…"},
+		{Name: "ENGINE", Help: "http://user:password@host"},
+		{Name: "PEER_SECRET"},
+		{Name: "LOGS_KEY", Secret: true},
+		{Name: "STORE", Help: "where the TOKENS are"},
+	}`}, "AUTH_KEY", "PEPPERS", "ENGINE")
+}
+
+// sharedVariables can have one value for all services, or the gateway sets them for each.
+var sharedVariables = []string{"GATEWAY_URL", "NODE_ID", "PEERS", "PEER_SECRET", "WEBHOOKS_PRIVATE"}
+
+// If two services read the same variable, the gateway needs a way to set it for each.
+func TestVariablesDoNotClash(t *testing.T) {
+	readers := map[string][]string{}
+	var mains []file
+	for _, f := range goFiles(false) {
+		if f.dir() != "." && slices.Contains(serviceDirs(), f.dir()) {
+			mains = append(mains, f)
+			for _, v := range declaredVariables(f) {
+				readers[v.Name] = append(readers[v.Name], f.dir())
+			}
+		}
+	}
+	separate := rule(func(f file) (problems []string) {
+		service := path.Base(f.dir())
+		for _, v := range declaredVariables(f) {
+			shared := slices.ContainsFunc(readers[v.Name], func(dir string) bool { return dir != f.dir() })
+			override := strings.ToUpper(service) + "_" + v.Name
+			isOverride := func(v serve.Var) bool { return v.Name == override }
+			canOverride := slices.ContainsFunc(gateway.OverrideVars(service), isOverride)
+			if shared && !canOverride && !slices.Contains(sharedVariables, v.Name) {
+				problems = append(problems, "another service reads "+v.Name+" too, and there is no "+override)
+			}
+		}
+		return problems
+	})
+	separate.check(t, mains)
+	separate.wantProblems(t, file{"geo/main.go", `package main; var v = serve.Var{Name: "ENGINE"}`}, "GEO_ENGINE")
+}
