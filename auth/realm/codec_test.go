@@ -2,6 +2,9 @@ package realm
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -81,6 +84,21 @@ func TestEncoding(t *testing.T) {
 	}
 	if blank(0) != nil || blank(kinds) != nil {
 		t.Error("there is a request of no kind")
+	}
+}
+
+// TestEncodingIsStable pins the number and the fields of every kind of command, and every section
+// of a snapshot. Existing logs contain them, so a new kind needs a new test, not a new hash.
+func TestEncodingIsStable(t *testing.T) {
+	rng, sum := rand.New(rand.NewPCG(3, 1)), sha256.New()
+	for k := range kind(41) {
+		q := full(k+1, rng)
+		command, err := Encode(q)
+		fmt.Fprintf(sum, "%T %x %v", q, command, err)
+	}
+	sum.Write(busy(t).Snapshot())
+	if got := hex.EncodeToString(sum.Sum(nil)[:8]); got != "3abf08bf3c9718e7" {
+		t.Errorf("the encoding has changed: its hash is %s", got)
 	}
 }
 
