@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"dongne/auth/idtoken"
 	"dongne/auth/realm"
 )
 
@@ -56,15 +55,15 @@ func (n *Node) signerFor(alg string, at int64) (signer, error) {
 	return n.idKey(k)
 }
 
-func (n *Node) idKey(k realm.Key) (*idtoken.Key, error) {
+func (n *Node) idKey(k realm.Key) (*Key, error) {
 	if known, ok := n.idKeys.known.Load(k.ID); ok {
-		return known.(*idtoken.Key), nil
+		return known.(*Key), nil
 	}
 	der, err := n.sealer.open("key "+k.ID, k.Sealed)
 	if err != nil {
 		return nil, err
 	}
-	key, err := idtoken.Parse(der)
+	key, err := Parse(der)
 	if err == nil {
 		n.idKeys.known.Store(k.ID, key)
 	}
@@ -82,7 +81,7 @@ func (n *Node) makeIDKey(ctx context.Context) error {
 }
 
 func (n *Node) rotateIDKey(ctx context.Context, by string) error {
-	key, err := idtoken.Generate()
+	key, err := Generate()
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package idtoken
+package node
 
 import (
 	"bytes"

@@ -1,6 +1,4 @@
-// Package idtoken has the keys that sign ID tokens with RS256, which every client of OpenID Connect can verify: Discovery 1.0, section 3,
-// has every provider offer it. Access tokens have smaller keys: see package token.
-package idtoken
+package node
 
 import (
 	"crypto"
