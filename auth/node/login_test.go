@@ -85,7 +85,7 @@ func TestLogInRefused(t *testing.T) {
 		}
 	}
 	var events []realm.Event
-	s.read(func(st *realm.State) { events = st.Events(0, realm.Filter{}, 1000) })
+	s.read(func(st *realm.State) { events = st.EventsBefore(0, realm.Filter{}, 1000) })
 	if len(events) < 9 {
 		t.Errorf("%d events", len(events))
 	}

@@ -90,7 +90,7 @@ func TestRefreshAnswerLost(t *testing.T) {
 	}
 	var late []string
 	s.read(func(st *realm.State) {
-		for _, e := range st.Events(0, realm.Filter{Kind: "refresh-late"}, 99) {
+		for _, e := range st.EventsBefore(0, realm.Filter{Kind: "refresh-late"}, 99) {
 			late = append(late, e.User+" "+e.Address+" "+e.Detail)
 		}
 	})

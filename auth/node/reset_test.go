@@ -77,7 +77,7 @@ func TestResetRefused(t *testing.T) {
 		}
 	}
 	var events []realm.Event
-	s.read(func(st *realm.State) { events = st.Events(0, realm.Filter{Kind: realm.EventResetRefused}, 1000) })
+	s.read(func(st *realm.State) { events = st.EventsBefore(0, realm.Filter{Kind: realm.EventResetRefused}, 1000) })
 	if text := fmt.Sprintf("%+v", events); len(events) != 8 || strings.Contains(text, code) || strings.Contains(text, "nobody") {
 		t.Errorf("the audit trail: %s", text)
 	}

@@ -69,10 +69,7 @@ func normalEmail(text string) (string, error) {
 // dotted says whether each part has letters, digits, and characters of others.
 func dotted(parts []string, others string) bool {
 	for _, part := range parts {
-		odd := func(r rune) bool {
-			return (r < 'a' || r > 'z') && (r < '0' || r > '9') && !strings.ContainsRune(others, r)
-		}
-		if part == "" || strings.ContainsFunc(part, odd) {
+		if part == "" || strings.Trim(part, lowerAndDigits+others) != "" {
 			return false
 		}
 	}

@@ -89,7 +89,7 @@ func (s *State) addAPIKey(q *AddAPIKey, client string) Result {
 		code = Full
 	}
 	if code != Done {
-		return Result{Code: code, User: u.ID}
+		return u.result(code)
 	}
 	result := s.addSession(u, &q.Opening, nil, q.Expires, q.Expires)
 	s.event(Event{Kind: EventAPIKey, User: u.ID, By: q.By, Session: q.Session, Address: q.Address, Detail: q.Agent})

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
 func (q *SignUp) apply(s *State) Result {
 	if u := s.users[q.User]; u != nil {
 		if u.Login == q.Login && u.Password == q.Password && u.Version == 1 {
-			return Result{Code: Same, User: u.ID}
+			return u.result(Same)
 		}
 		return refuse(UserExists)
 	}
@@ -71,6 +72,9 @@ func (q *Seed) apply(s *State) Result {
 // checked says whether what a request was checked against still holds: it was not checked, or nothing changed since.
 func (u *user) checked(version uint32) bool { return version == 0 || version == u.Version }
 
+// result returns a result that names the user.
+func (u *user) result(c Code) Result { return Result{Code: c, User: u.ID} }
+
 // renew makes what was checked against the password or the second factor stale.
 func (u *user) renew() {
 	u.Version++
@@ -83,9 +87,9 @@ func (q *SetPassword) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case !u.checked(q.Checked):
-		return Result{Code: Stale, User: u.ID}
+		return u.result(Stale)
 	case q.Short && u.TOTP.Secret == nil:
-		return Result{Code: PasswordShort, User: u.ID}
+		return u.result(PasswordShort)
 	}
 	u.Password, u.Short, u.Changed = q.Password, q.Short, s.now
 	u.renew()
@@ -99,10 +103,10 @@ func (q *Rehash) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case u.Version != q.Checked:
-		return Result{Code: Stale, User: u.ID}
+		return u.result(Stale)
 	}
 	u.Password = q.Password
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 func (q *SetDisabled) apply(s *State) Result {
@@ -111,7 +115,7 @@ func (q *SetDisabled) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case u.Disabled == q.Disabled:
-		return Result{Code: Same, User: u.ID}
+		return u.result(Same)
 	}
 	u.Disabled = q.Disabled
 	kind := EventEnabled
@@ -140,15 +144,8 @@ func (q *SetGroups) apply(s *State) Result {
 		}
 		detail += " " + g
 	}
-	s.event(Event{Kind: EventGroups, User: u.ID, By: q.By, Address: q.Address, Detail: trimSpace(detail)})
+	s.event(Event{Kind: EventGroups, User: u.ID, By: q.By, Address: q.Address, Detail: strings.TrimPrefix(detail, " ")})
 	return Result{User: u.ID, Groups: u.Groups}
-}
-
-func trimSpace(text string) string {
-	if text != "" {
-		return text[1:]
-	}
-	return text
 }
 
 func (q *AddTOTP) apply(s *State) Result {
@@ -157,13 +154,13 @@ func (q *AddTOTP) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case !u.checked(q.Checked):
-		return Result{Code: Stale, User: u.ID}
+		return u.result(Stale)
 	case len(q.Secret) == 0:
 		return refuse(Invalid)
 	}
 	u.TOTP.Pending = q.Secret
 	s.event(Event{Kind: EventTOTPAdded, User: u.ID, By: q.By, Address: q.Address})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 func (q *ConfirmTOTP) apply(s *State) Result {
@@ -172,13 +169,13 @@ func (q *ConfirmTOTP) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case u.TOTP.Pending == nil || !bytes.Equal(u.TOTP.Pending, q.Secret):
-		return Result{Code: NotPending, User: u.ID}
+		return u.result(NotPending)
 	}
 	u.TOTP = TOTP{Secret: u.TOTP.Pending, Step: q.Step}
 	u.Recovery = q.Recovery
 	u.renew()
 	s.event(Event{Kind: EventTOTPConfirmed, User: u.ID, By: q.By, Address: q.Address})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 func (q *RemoveTOTP) apply(s *State) Result {
@@ -187,16 +184,16 @@ func (q *RemoveTOTP) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case !u.checked(q.Checked):
-		return Result{Code: Stale, User: u.ID}
+		return u.result(Stale)
 	case u.TOTP.Secret == nil && u.TOTP.Pending == nil:
-		return Result{Code: NotPending, User: u.ID}
+		return u.result(NotPending)
 	case u.Short:
-		return Result{Code: PasswordShort, User: u.ID}
+		return u.result(PasswordShort)
 	}
 	u.TOTP, u.Recovery = TOTP{}, nil
 	u.renew()
 	s.event(Event{Kind: EventTOTPRemoved, User: u.ID, By: q.By, Address: q.Address})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 // keysFor are the keys that sign what is signed with an algorithm.

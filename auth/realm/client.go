@@ -3,6 +3,7 @@ package realm
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -77,14 +78,12 @@ func (c *coder) urls(p *[]string) {
 func (q *PutClient) fields(c *coder) {
 	q.Client.fields(c)
 	number(c, &q.Created)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *RemoveClient) fields(c *coder) {
 	c.text(&q.ID, "client", ClientBytesMax)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *LeaveClient) fields(c *coder) {
@@ -128,7 +127,7 @@ func (q *LeaveClient) apply(s *State) Result {
 	_, allowed := s.consents[u.ID][q.Client]
 	s.forgetConsent(u.ID, q.Client)
 	result := Result{User: u.ID}
-	for _, x := range slices.SortedFunc(slices.Values(u.alive), compareSessions) {
+	for _, x := range u.sessions() {
 		if x.App() && x.Client == q.Client {
 			s.end(x, endedByLogOut, u.ID, q.Address)
 			result.Ended++
@@ -183,10 +182,9 @@ type Consent struct {
 // Consents returns what a user has allowed clients, by their ids.
 func (s *State) Consents(user string) []Consent {
 	var all []Consent
-	for client, scope := range s.consents[user] {
-		all = append(all, Consent{client, scope})
+	for _, client := range slices.Sorted(maps.Keys(s.consents[user])) {
+		all = append(all, Consent{client, s.consents[user][client]})
 	}
-	slices.SortFunc(all, func(a, b Consent) int { return cmp.Compare(a.Client, b.Client) })
 	return all
 }
 
@@ -213,24 +211,23 @@ func (s *State) clientRows(c *coder) {
 		s.clients[x.ID] = *x
 	})
 	if len(s.clients) != len(rows) {
-		c.fail("a client is there twice")
+		c.Failf("a client is there twice")
 	}
 }
 
 func (s *State) consentRows(c *coder) {
 	type row struct{ user, client, scope string }
 	var rows []row
-	for user, all := range s.consents {
-		for client, scope := range all {
-			rows = append(rows, row{user, client, scope})
+	for _, user := range slices.Sorted(maps.Keys(s.consents)) {
+		for _, consent := range s.Consents(user) {
+			rows = append(rows, row{user, consent.Client, consent.Scope})
 		}
 	}
-	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.user, b.user), cmp.Compare(a.client, b.client)) })
 	list(c, &rows, "consents", math.MaxInt32, 3, func(c *coder, r *row) {
 		c.user(&r.user)
 		c.text(&r.client, "client", ClientBytesMax)
 		c.text(&r.scope, "scope", ScopeBytesMax)
-		if c.reading && c.err == nil {
+		if c.decoded() {
 			if s.consents[r.user] == nil {
 				s.consents[r.user] = consents{}
 			}

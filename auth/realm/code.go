@@ -203,11 +203,7 @@ func (s *State) Proves(p Proof) (i Identity, sealed []byte, ok bool) {
 
 func (s *State) codeRows(c *coder) {
 	rows := sorted(s.codes, func(a, b *code) int { return slices.Compare(a.id[:], b.id[:]) })
-	list(c, &rows, "codes", CodesMax, 2*len(Hash{})+4, func(c *coder, p **code) {
-		if c.reading {
-			*p = new(code)
-		}
-		x := *p
+	pointerList(c, &rows, "codes", 2*len(Hash{})+4, func(c *coder, x *code) {
 		c.fixed(x.id[:])
 		c.identity(&x.identity)
 		c.fixed(x.hash[:])
@@ -215,14 +211,13 @@ func (s *State) codeRows(c *coder) {
 		number(c, &x.expires)
 		number(c, &x.tries)
 	})
+	if !c.decoded() {
+		return
+	}
 	for _, x := range rows {
-		if !c.reading || c.err != nil {
-			return
-		}
-		if s.codes[x.id] != nil {
-			c.fail("a code is there twice")
-			return
-		}
 		s.keepCode(x)
+	}
+	if len(s.codes) != len(rows) || len(rows) > CodesMax {
+		c.Failf("a code is there twice, or there are too many")
 	}
 }

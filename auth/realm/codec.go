@@ -5,7 +5,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
+	"reflect"
 	"unicode/utf8"
+
+	"dongne/internal/wire"
 )
 
 // commandVersion is the first byte of a command, the second its kind; its fields follow as its fields method lists
@@ -15,10 +19,14 @@ const commandVersion = 1
 
 // Encode returns the command for a request. The error names the field that exceeds its limit, or is not UTF-8.
 func Encode(q Request) ([]byte, error) {
-	c := &coder{out: append(make([]byte, 0, 256), commandVersion, byte(q.kind()))}
+	k, known := kindOf[reflect.TypeOf(q)]
+	if !known {
+		panic(fmt.Sprintf("realm: %T is missing from requestTypes", q))
+	}
+	c := &coder{out: append(make([]byte, 0, 256), commandVersion, byte(k))}
 	q.fields(c)
-	if c.err != nil {
-		return nil, c.err
+	if err := c.end(); err != nil {
+		return nil, err
 	}
 	return c.out, nil
 }
@@ -32,7 +40,7 @@ func Decode(command []byte) (Request, error) {
 	if q == nil {
 		return nil, fmt.Errorf("realm: command of unknown kind %d", command[1])
 	}
-	c := &coder{in: command, at: 2, reading: true}
+	c := newDecoder(command[2:])
 	q.fields(c)
 	if err := c.end(); err != nil {
 		return nil, err
@@ -40,51 +48,31 @@ func Decode(command []byte) (Request, error) {
 	return q, nil
 }
 
-// coder writes or reads fields, so that one list of them serves both ways. After the first error it does nothing; what
-// was read by then is of no use.
+// coder writes or reads fields, so that one list of them serves both directions. After the first
+// error, its results must not be used.
 type coder struct {
-	out     []byte // what was written
-	in      []byte // what is read,
-	at      int    // up to here
-	reading bool
-	err     error
+	wire.Reader        // the input; it also holds the error while writing
+	out         []byte // the output
+	reading     bool
 }
 
-func (c *coder) fail(format string, args ...any) {
-	if c.err == nil {
-		c.err = fmt.Errorf("realm: "+format, args...)
-	}
+func newDecoder(data []byte) *coder {
+	return &coder{Reader: *wire.NewStrictReader(data), reading: true}
 }
 
-// end is the error of a whole that was read.
+// decoded reports whether the coder reads, and has found no error so far.
+func (c *coder) decoded() bool { return c.reading && c.Err() == nil }
+
+// end returns the first error. Input that is left over is an error too.
 func (c *coder) end() error {
-	if c.err == nil && c.at != len(c.in) {
-		c.fail("%d bytes behind the end", len(c.in)-c.at)
-	}
-	return c.err
-}
-
-// take returns the next n bytes of what is read, or nil.
-func (c *coder) take(n uint64) []byte {
-	if c.err != nil || n > uint64(len(c.in)-c.at) {
-		c.fail("the bytes end at %d, within a field", c.at)
+	err := c.Close()
+	if err == nil {
 		return nil
 	}
-	c.at += int(n)
-	return c.in[c.at-int(n) : c.at]
-}
-
-func (c *coder) uvarint() uint64 {
-	if c.err != nil {
-		return 0
+	if !c.reading {
+		err = errors.Unwrap(err) // an offset in the input means nothing
 	}
-	x, n := binary.Uvarint(c.in[c.at:])
-	if n <= 0 || n > 1 && c.in[c.at+n-1] == 0 {
-		c.fail("no number at byte %d", c.at)
-		return 0
-	}
-	c.at += n
-	return x
+	return fmt.Errorf("realm: %w", err)
 }
 
 // number codes a number. A negative one takes ten bytes.
@@ -93,9 +81,9 @@ func number[T ~uint8 | ~uint32 | ~uint64 | ~int64](c *coder, p *T) {
 		c.out = binary.AppendUvarint(c.out, uint64(*p))
 		return
 	}
-	at, x := c.at, c.uvarint()
+	x := c.Uvarint()
 	if uint64(T(x)) != x {
-		c.fail("the number at byte %d is too large", at)
+		c.Failf("the number %d is too large", x)
 	}
 	*p = T(x)
 }
@@ -106,8 +94,9 @@ func (c *coder) flag(p *bool) {
 		x = 1
 	}
 	number(c, &x)
-	if *p = x == 1; x > 1 {
-		c.fail("the flag before byte %d is %d", c.at, x)
+	*p = x == 1
+	if x > 1 {
+		c.Failf("a flag is %d", x)
 	}
 }
 
@@ -117,17 +106,17 @@ func (c *coder) fixed(b []byte) {
 		c.out = append(c.out, b...)
 		return
 	}
-	copy(b, c.take(uint64(len(b))))
+	copy(b, c.Next(len(b)))
 }
 
 // length codes how many bytes, or rows of a list, follow.
 func (c *coder) length(n int, what string, most int) int {
 	x := uint64(n)
 	if c.reading {
-		x = c.uvarint()
+		x = c.Uvarint()
 	}
 	if x > uint64(most) {
-		c.fail("%s has %d, at most %d", what, x, most)
+		c.Failf("%s has %d, at most %d", what, x, most)
 		return 0
 	}
 	if !c.reading {
@@ -139,12 +128,12 @@ func (c *coder) length(n int, what string, most int) int {
 func (c *coder) text(p *string, what string, bytesMax int) {
 	n := c.length(len(*p), what, bytesMax)
 	if c.reading {
-		*p = string(c.take(uint64(n)))
-	} else if c.err == nil {
+		*p = string(c.Next(n))
+	} else {
 		c.out = append(c.out, *p...)
 	}
 	if !utf8.ValidString(*p) {
-		c.fail("%s is not UTF-8", what)
+		c.Failf("%s is not UTF-8", what)
 	}
 }
 
@@ -152,8 +141,8 @@ func (c *coder) bytes(p *[]byte, what string, bytesMax int) {
 	n := c.length(len(*p), what, bytesMax)
 	if !c.reading {
 		c.out = append(c.out, *p...)
-	} else if *p = nil; n > 0 {
-		*p = bytes.Clone(c.take(uint64(n)))
+	} else if n > 0 {
+		*p = bytes.Clone(c.Next(n))
 	}
 }
 
@@ -163,19 +152,29 @@ func list[T any](c *coder, p *[]T, what string, rowsMax, rowBytesMin int, row fu
 	n := c.length(len(*p), what, rowsMax)
 	if c.reading {
 		*p = nil
-		if n > (len(c.in)-c.at)/rowBytesMin {
-			c.fail("%s has %d, more than the bytes have", what, n)
+		if n > c.Len()/rowBytesMin {
+			c.Failf("%s has %d, more than the bytes have", what, n)
 		}
-		if c.err == nil && n > 0 {
+		if c.Err() == nil && n > 0 {
 			*p = make([]T, n)
 		}
 	}
 	for i := range *p {
-		if c.err != nil {
+		if c.Err() != nil {
 			return
 		}
 		row(c, &(*p)[i])
 	}
+}
+
+// pointerList is list for a slice of pointers, with no limit but the size of the input.
+func pointerList[T any](c *coder, p *[]*T, what string, rowBytesMin int, row func(*coder, *T)) {
+	list(c, p, what, math.MaxInt32, rowBytesMin, func(c *coder, item **T) {
+		if c.reading {
+			*item = new(T)
+		}
+		row(c, *item)
+	})
 }
 
 func (c *coder) groups(p *[]string) {
@@ -190,4 +189,8 @@ func (c *coder) user(p *string)    { c.text(p, "user", UserBytesMax) }
 func (c *coder) by(p *string)      { c.text(p, "by", UserBytesMax) }
 func (c *coder) address(p *string) { c.text(p, "address", AddressBytesMax) }
 
-var errNotSnapshot = errors.New("realm: not a snapshot of a realm")
+// origin codes the last two fields of most requests: who sent it, and from where.
+func (c *coder) origin(by, address *string) {
+	c.by(by)
+	c.address(address)
+}

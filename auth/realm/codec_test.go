@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/internal/testsize"
+	"dongne/internal/wire"
 )
 
 // filled fills every field of a request, or of a part of one, with something.
@@ -51,6 +52,8 @@ func filled(v reflect.Value, rng *rand.Rand) {
 		panic("a field of kind " + v.Kind().String())
 	}
 }
+
+const kinds = kind(len(requestTypes))
 
 // full returns a request of a kind with every field set.
 func full(k kind, rng *rand.Rand) Request {
@@ -149,18 +152,19 @@ func TestDecodeJunk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	const setDisabled, importLegacy, note = 9, 15, 20 // kinds
 	for name, junk := range map[string][]byte{
-		"another version":    {2, byte(kindNote)},
+		"another version":    {2, note},
 		"no kind":            {1, 0},
 		"an unknown kind":    {1, byte(kinds)},
 		"a long number":      bytes.Replace(rehash, []byte{'u', 1}, []byte{'u', 0x81, 0}, 1),
 		"a number too large": bytes.Replace(rehash, []byte{'u', 1}, []byte{'u', 0xff, 0xff, 0xff, 0xff, 0x1f}, 1),
 		"not UTF-8":          bytes.Replace(rehash, []byte{'u'}, []byte{0xff}, 1),
-		"a flag of 2":        append([]byte{1, byte(kindSetDisabled), 0}, 2, 0, 0),
-		"a length of 2^63":   {1, byte(kindNote), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f},
-		"a million rows":     {1, byte(kindImportLegacy), 0xc0, 0x84, 0x3d},
-		"999 absent rows":    {1, byte(kindImportLegacy), 0xe7, 0x07},
-		"endless number":     append([]byte{1, byte(kindNote)}, bytes.Repeat([]byte{0xff}, 20)...),
+		"a flag of 2":        append([]byte{1, setDisabled, 0}, 2, 0, 0),
+		"a length of 2^63":   {1, note, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f},
+		"a million rows":     {1, importLegacy, 0xc0, 0x84, 0x3d},
+		"999 absent rows":    {1, importLegacy, 0xe7, 0x07},
+		"endless number":     append([]byte{1, note}, bytes.Repeat([]byte{0xff}, 20)...),
 	} {
 		if got, err := Decode(junk); err == nil {
 			t.Errorf("Decode of %s = %+v", name, got)
@@ -296,7 +300,7 @@ func TestRestoreDamaged(t *testing.T) {
 func TestRestoreForged(t *testing.T) {
 	whole := busy(t).Snapshot()
 	taken := 0
-	for at := len(snapshotMagic); at < len(whole)-checksumBytes; at++ {
+	for at := len(snapshotMagic); at < len(whole)-wire.ChecksumBytes; at++ {
 		values := []byte{0, 0x7f, 0xff, whole[at] + 1}
 		for i := range testsize.Fewer(len(values)) {
 			damaged := slices.Clone(whole)
@@ -313,9 +317,9 @@ func TestRestoreForged(t *testing.T) {
 
 func restoreForged(t testing.TB, body []byte) bool {
 	t.Helper()
-	body = body[:max(0, len(body)-checksumBytes)]
+	body = body[:max(0, len(body)-wire.ChecksumBytes)]
 	s := newTestState()
-	if s.Restore(sealedUp(body)) != nil {
+	if s.Restore(wire.AppendChecksum(slices.Clip(body), 0)) != nil {
 		return false
 	}
 	if err := s.Check(); err != nil {
@@ -325,12 +329,6 @@ func restoreForged(t testing.TB, body []byte) bool {
 		t.Fatalf("Restore took what is not taken again: %v", err)
 	}
 	return true
-}
-
-// sealedUp returns a snapshot of these rows with its checksum.
-func sealedUp(body []byte) []byte {
-	sum := checksum(body)
-	return append(slices.Clone(body), byte(sum), byte(sum>>8), byte(sum>>16), byte(sum>>24))
 }
 
 // FuzzRestore restores anything whose checksum is right.

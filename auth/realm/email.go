@@ -20,8 +20,7 @@ type SetEmail struct {
 func (q *SetEmail) fields(c *coder) {
 	c.user(&q.User)
 	c.text(&q.Email, "email", EmailBytesMax)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *SetEmail) apply(s *State) Result {
@@ -35,7 +34,7 @@ func (q *SetEmail) apply(s *State) Result {
 	u.Email = q.Email
 	s.markOperatorEmail(u)
 	s.event(Event{Kind: EventEmailSet, User: u.ID, By: q.By, Address: q.Address})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 // markOperatorEmail records that an operator entered the user's current address.

@@ -9,8 +9,7 @@ func (q *SignUp) fields(c *coder) {
 	c.text(&q.Email, "email", EmailBytesMax)
 	c.text(&q.Password, "password", PasswordBytesMax)
 	c.flag(&q.Short)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (o *Opening) fields(c *coder) {
@@ -45,23 +44,20 @@ func (q *Refresh) fields(c *coder) {
 func (q *EndSession) fields(c *coder) {
 	c.fixed(q.Session[:])
 	c.flag(&q.Any)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *EndSessions) fields(c *coder) {
 	c.user(&q.User)
 	c.fixed(q.Keep[:])
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *RevokeToken) fields(c *coder) {
 	c.fixed(q.ID[:])
 	number(c, &q.Expires)
 	c.user(&q.User)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *SetPassword) fields(c *coder) {
@@ -70,8 +66,7 @@ func (q *SetPassword) fields(c *coder) {
 	c.text(&q.Password, "password", PasswordBytesMax)
 	c.flag(&q.Short)
 	c.fixed(q.Keep[:])
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *Rehash) fields(c *coder) {
@@ -83,23 +78,20 @@ func (q *Rehash) fields(c *coder) {
 func (q *SetDisabled) fields(c *coder) {
 	c.user(&q.User)
 	c.flag(&q.Disabled)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *SetGroups) fields(c *coder) {
 	c.user(&q.User)
 	c.groups(&q.Groups)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *AddTOTP) fields(c *coder) {
 	c.user(&q.User)
 	number(c, &q.Checked)
 	c.bytes(&q.Secret, "secret", SecretBytesMax)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *ConfirmTOTP) fields(c *coder) {
@@ -107,15 +99,13 @@ func (q *ConfirmTOTP) fields(c *coder) {
 	c.bytes(&q.Secret, "secret", SecretBytesMax)
 	number(c, &q.Step)
 	c.recovery(&q.Recovery)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *RemoveTOTP) fields(c *coder) {
 	c.user(&q.User)
 	number(c, &q.Checked)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *AddKey) fields(c *coder) {
@@ -140,8 +130,7 @@ func (q *ImportLegacy) fields(c *coder) {
 func (q *RevokeLegacy) fields(c *coder) {
 	c.fixed(q.Hash[:])
 	number(c, &q.Expires)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *ExchangeLegacy) fields(c *coder) {

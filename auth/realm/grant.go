@@ -124,7 +124,7 @@ func (s *State) grantAgain(x *session, q *UseGrant) Result {
 	if x.Ended == 0 && x.Generation == 1 && x.Current == q.Token {
 		return s.about(Same, x) // the same request again
 	}
-	result := Result{Code: Reuse, User: x.User, Session: x.ID}
+	result := x.result(Reuse)
 	if x.Ended == 0 {
 		s.end(x, endedByReuse, "", q.Address)
 		result.Ended = 1
@@ -169,12 +169,12 @@ func (s *State) grantRows(c *coder) {
 		}
 		c.fixed(r.session[:])
 		r.code.fields(c)
-		if c.reading && c.err == nil {
+		if c.decoded() {
 			s.grants[r.session] = r.code
 			s.grantsDue = append(s.grantsDue, r.session)
 		}
 	})
 	if len(s.grants) != len(rows) {
-		c.fail("a code is there twice")
+		c.Failf("a code is there twice")
 	}
 }

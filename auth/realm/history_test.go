@@ -279,8 +279,10 @@ func (h *history) compareRest() error {
 		}
 	}
 	after := h.roll("after", len(m.events)+1)
-	if got := s.Events(uint64(after), Filter{}, len(m.events)); !slices.Equal(m.events[after:], got) {
-		return fmt.Errorf("Events(%d) mismatch (-want +got):\n%s", after, cmp.Diff(m.events[after:], got))
+	got := s.EventsBefore(0, Filter{}, len(m.events)-after)
+	slices.Reverse(got)
+	if !slices.Equal(m.events[after:], got) || len(s.events) != len(m.events) {
+		return fmt.Errorf("events after %d mismatch (-want +got):\n%s", after, cmp.Diff(m.events[after:], got))
 	}
 	return nil
 }

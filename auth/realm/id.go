@@ -133,12 +133,8 @@ func validLogin(login string) error {
 	if len(login) == 0 || len(login) > LoginBytesMax {
 		return fmt.Errorf("has %d characters, want 1 to %d", len(login), LoginBytesMax)
 	}
-	for _, c := range login {
-		switch {
-		case 'a' <= c && c <= 'z', '0' <= c && c <= '9', strings.ContainsRune(".-_+@", c):
-		default:
-			return fmt.Errorf("has %q; want letters a to z, digits, and any of .-_+@", c)
-		}
+	if rest := strings.TrimLeft(login, lowerAndDigits+".-_+@"); rest != "" {
+		return fmt.Errorf("has %q; want letters a to z, digits, and any of .-_+@", []rune(rest)[0])
 	}
 	return nil
 }
@@ -152,25 +148,15 @@ func ValidUser(id string) error {
 	if strings.Trim(id, ".") == "" {
 		return errors.New("cannot be part of a URL")
 	}
-	for _, c := range []byte(id) {
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '.', c == '_', c == ':', c == '-':
-		default:
-			return fmt.Errorf("has %q; want letters, digits, '.', '_', ':' and '-'", c)
-		}
+	if rest := strings.TrimLeft(id, lowerAndDigits+"ABCDEFGHIJKLMNOPQRSTUVWXYZ._:-"); rest != "" {
+		return fmt.Errorf("has %q; want letters, digits, '.', '_', ':' and '-'", rest[0])
 	}
 	return nil
 }
 
 // validWord says whether a text is 1 to bytesMax of a-z, 0-9, '-', '_', '.' and '/'.
 func validWord(text string, bytesMax int) bool {
-	if len(text) == 0 || len(text) > bytesMax {
-		return false
-	}
-	for _, c := range []byte(text) {
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && !strings.ContainsRune("-_./", rune(c)) {
-			return false
-		}
-	}
-	return true
+	return text != "" && len(text) <= bytesMax && strings.Trim(text, lowerAndDigits+"-_./") == ""
 }
+
+const lowerAndDigits = "abcdefghijklmnopqrstuvwxyz0123456789"

@@ -75,15 +75,13 @@ type RemoveIdentity struct {
 func (q *AddIdentity) fields(c *coder) {
 	c.user(&q.User)
 	q.Proof.fields(c)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *RemoveIdentity) fields(c *coder) {
 	c.user(&q.User)
 	c.identity(&q.Identity)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (c *coder) identity(i *Identity) { c.text((*string)(i), "identity", IdentityBytesMax) }
@@ -98,14 +96,14 @@ func (q *AddIdentity) apply(s *State) Result {
 		code = s.addable(u, proof.identity)
 	}
 	if !code.OK() {
-		return Result{Code: code, User: u.ID}
+		return u.result(code)
 	}
 	s.forgetCode(proof)
 	if code == Done {
 		s.addIdentity(u, proof.identity)
 		s.event(Event{Kind: EventIdentityAdded, User: u.ID, By: q.By, Address: q.Address, Detail: proof.identity.Kind()})
 	}
-	return Result{Code: code, User: u.ID}
+	return u.result(code)
 }
 
 func (s *State) addable(u *user, i Identity) Code {
@@ -133,14 +131,14 @@ func (q *RemoveIdentity) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case s.byIdentity[q.Identity] != u:
-		return Result{Code: Unknown, User: u.ID}
+		return u.result(Unknown)
 	case u.Password == "" && len(s.identities[u.ID]) == 1:
-		return Result{Code: IdentityLast, User: u.ID}
+		return u.result(IdentityLast)
 	}
 	s.removeIdentities(u, func(p Proven) bool { return p.Identity == q.Identity })
 	u.reset = nil // its code may be in that mailbox
 	s.event(Event{Kind: EventIdentityRemoved, User: u.ID, By: q.By, Address: q.Address, Detail: q.Identity.Kind()})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 // removeIdentities takes those from a user that which says. What views hold stays.
@@ -163,10 +161,7 @@ func (s *State) Identities(user string) []Proven { return slices.Clip(s.identiti
 
 // UserByIdentity returns whose an identity is; false: nobody's.
 func (s *State) UserByIdentity(i Identity) (User, bool) {
-	if u := s.byIdentity[i]; u != nil {
-		return u.User, true
-	}
-	return User{}, false
+	return s.byIdentity[i].view()
 }
 
 // Contact is how a user can be reached, as OpenID Connect Core, section 5.1, has it.
@@ -214,12 +209,12 @@ func (s *State) identityRows(c *coder) {
 		number(c, &r.At)
 	})
 	for _, r := range rows {
-		if !c.reading || c.err != nil {
+		if !c.decoded() {
 			return
 		}
 		u := s.users[r.user]
 		if u == nil || s.byIdentity[r.Identity] != nil {
-			c.fail("an identity is of user %q, who does not exist, or of two", r.user)
+			c.Failf("an identity is of user %q, who does not exist, or of two", r.user)
 			return
 		}
 		s.byIdentity[r.Identity] = u

@@ -1,6 +1,7 @@
 package realm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -53,8 +54,7 @@ func (q *Invite) fields(c *coder) {
 
 func (q *Uninvite) fields(c *coder) {
 	c.fixed(q.Code[:])
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *AcceptInvite) fields(c *coder) {
@@ -119,35 +119,30 @@ func (s *State) Invited(code Hash) bool {
 // Invitations returns those that are good, the next to end first. Their Groups are not to be changed.
 func (s *State) Invitations() []Invitation {
 	var all []Invitation
-	for _, i := range s.invitations {
+	for _, i := range sorted(s.invitations, compareInvitations) {
 		if s.now < i.Expires {
 			all = append(all, *i)
 		}
 	}
-	slices.SortFunc(all, compareInvitations)
 	return all
 }
 
-func compareInvitations(a, b Invitation) int {
-	if a.Expires != b.Expires {
-		return int(a.Expires - b.Expires)
-	}
-	return slices.Compare(a.Code[:], b.Code[:])
+func compareInvitations(a, b *Invitation) int {
+	return cmp.Or(cmp.Compare(a.Expires, b.Expires), slices.Compare(a.Code[:], b.Code[:]))
 }
 
 func (s *State) invitationRows(c *coder) {
 	var rows []Invitation
-	for _, i := range s.invitations {
+	for _, i := range sorted(s.invitations, compareInvitations) {
 		rows = append(rows, *i)
 	}
-	slices.SortFunc(rows, compareInvitations)
 	list(c, &rows, "invitations", InvitationsMax, len(Hash{})+3, func(c *coder, i *Invitation) {
 		i.fields(c)
-		if c.reading && c.err == nil {
+		if c.decoded() {
 			s.invitations[i.Code] = i
 		}
 	})
 	if len(s.invitations) != len(rows) {
-		c.fail("an invitation is there twice")
+		c.Failf("an invitation is there twice")
 	}
 }

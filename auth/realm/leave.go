@@ -2,6 +2,7 @@ package realm
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -70,8 +71,7 @@ func (q *RemoveUser) fields(c *coder) {
 	c.user(&q.User)
 	number(c, &q.Checked)
 	number(c, &q.Reserved)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *ChangeUser) fields(c *coder) {
@@ -81,8 +81,7 @@ func (q *ChangeUser) fields(c *coder) {
 	c.text(&q.Name, "name", NameBytesMax)
 	c.text(&q.Email, "email", EmailBytesMax)
 	number(c, &q.Reserved)
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *RemoveUser) apply(s *State) Result {
@@ -91,7 +90,7 @@ func (q *RemoveUser) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case !u.checked(q.Checked):
-		return Result{Code: Stale, User: u.ID}
+		return u.result(Stale)
 	case q.Reserved < 0 || q.Reserved > ReservedMax.Milliseconds():
 		return refuse(Invalid)
 	}
@@ -141,11 +140,11 @@ func (q *ChangeUser) apply(s *State) Result {
 	case u == nil:
 		return refuse(UserUnknown)
 	case !u.checked(q.Checked):
-		return Result{Code: Stale, User: u.ID}
+		return u.result(Stale)
 	case validLogin(q.Login) != nil || q.Reserved < 0 || q.Reserved > ReservedMax.Milliseconds():
 		return refuse(Invalid)
 	case q.Login != u.Login && !s.free(q.Login, u.ID):
-		return Result{Code: LoginTaken, User: u.ID}
+		return u.result(LoginTaken)
 	}
 	var changed []string
 	for _, x := range []struct {
@@ -174,7 +173,7 @@ func (q *ChangeUser) apply(s *State) Result {
 	}
 	u.Login, u.Name, u.Email = q.Login, q.Name, q.Email
 	s.event(Event{Kind: EventUserChanged, User: u.ID, By: q.By, Address: q.Address, Detail: strings.Join(changed, " ")})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 // free says whether somebody may have a login; "" is a newcomer.
@@ -243,32 +242,19 @@ func (s *State) Retired(id string) bool { return s.names.retired[HashOf(id)] }
 
 // Departures is like Revocations, of users who have left.
 func (s *State) Departures(after uint64) (items []Departure, seq uint64, reset bool) {
-	all, seq := s.names.departures, s.names.departure
-	n := len(all)
-	floor := seq - uint64(n)
-	if after < floor || after > seq {
-		return all[:n:n], seq, true
-	}
-	return all[after-floor : n : n], seq, false
+	return itemsAfter(s.names.departures, s.names.departure, after)
 }
 
 // nameRows codes the names, but for the departures, whose rows follow.
 func (s *State) nameRows(c *coder) {
 	n := &s.names
 	reserved := sorted(n.reserved, func(a, b *reservation) int { return slices.Compare(a.login[:], b.login[:]) })
-	list(c, &reserved, "reserved logins", math.MaxInt32, len(Hash{})+2, func(c *coder, p **reservation) {
-		if c.reading {
-			*p = new(reservation)
-		}
-		c.fixed((*p).login[:])
-		number(c, &(*p).until)
-		c.user(&(*p).user)
+	pointerList(c, &reserved, "reserved logins", len(Hash{})+2, func(c *coder, r *reservation) {
+		c.fixed(r.login[:])
+		number(c, &r.until)
+		c.user(&r.user)
 	})
-	var retired []Hash
-	for id := range n.retired {
-		retired = append(retired, id)
-	}
-	slices.SortFunc(retired, func(a, b Hash) int { return slices.Compare(a[:], b[:]) })
+	retired := slices.SortedFunc(maps.Keys(n.retired), func(a, b Hash) int { return slices.Compare(a[:], b[:]) })
 	list(c, &retired, "retired ids", math.MaxInt32, len(Hash{}), func(c *coder, h *Hash) { c.fixed(h[:]) })
 	number(c, &n.departure)
 	list(c, &n.departures, "departures", math.MaxInt32, 3, func(c *coder, d *Departure) {
@@ -276,7 +262,7 @@ func (s *State) nameRows(c *coder) {
 		c.user(&d.User)
 		number(c, &d.At)
 	})
-	if !c.reading || c.err != nil {
+	if !c.decoded() {
 		return
 	}
 	for _, r := range reserved {
@@ -287,7 +273,7 @@ func (s *State) nameRows(c *coder) {
 		n.retired[id] = true
 	}
 	if len(n.reserved) != len(reserved) || uint64(len(n.departures)) > n.departure {
-		c.fail("a login is reserved twice, or more users have left than ever did")
+		c.Failf("a login is reserved twice, or more users have left than ever did")
 	}
 }
 

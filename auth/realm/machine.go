@@ -8,8 +8,7 @@ import (
 
 // Call is a request that is to land in the log.
 type Call struct {
-	Request Request
-	Command []byte // Encode(Request)
+	Command []byte // the encoded request
 }
 
 // NewCall returns the call of a request. The error names the field that exceeds its limit.
@@ -18,13 +17,13 @@ func NewCall(q Request) (*Call, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Call{q, command}, nil
+	return &Call{command}, nil
 }
 
-// Machine makes a State a sharedlog.Machine.
+// Machine makes a State a sharedlog.StateMachine.
 type Machine struct{ State *State }
 
-// Prepare implements sharedlog.Machine: it decides nothing, as only the log's order does.
+// Prepare implements sharedlog.StateMachine: it decides nothing, as only the log's order does.
 func (m Machine) Prepare(_ sharedlog.Position, calls []*Call) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(calls))
 	for i, call := range calls {
@@ -33,7 +32,7 @@ func (m Machine) Prepare(_ sharedlog.Position, calls []*Call) []sharedlog.Prepar
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	at := sharedlog.Position{Slot: b.Slot, Time: m.State.clock.TimeOfDay(b.Time)}
 	m.State.advance(at)
@@ -48,11 +47,8 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	return results
 }
 
-// Abandon implements sharedlog.Machine.
-func (m Machine) Abandon() {}
-
-// Snapshot implements sharedlog.Machine.
+// Snapshot implements sharedlog.StateMachine.
 func (m Machine) Snapshot() ([]byte, bool) { return m.State.Snapshot(), true }
 
-// Restore implements sharedlog.Machine.
+// Restore implements sharedlog.StateMachine.
 func (m Machine) Restore(state []byte) error { return m.State.Restore(state) }

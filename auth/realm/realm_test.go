@@ -79,7 +79,7 @@ func TestRefreshGrace(t *testing.T) {
 			items[0].Kind.String() != "session" {
 			t.Errorf("Revocations(0) = %v, %d, %v", items, seq, reset)
 		}
-		if events := y.s.Events(0, Filter{Kind: EventReuse}, 9); len(events) != 1 || events[0].User != "u1" {
+		if events := y.s.EventsBefore(0, Filter{Kind: EventReuse}, 9); len(events) != 1 || events[0].User != "u1" {
 			t.Errorf("events of the reuse: %+v", events)
 		}
 	})
@@ -223,32 +223,27 @@ func TestEventsFilter(t *testing.T) {
 	y := story{t, New()}
 	for n := range 20 {
 		kind := []string{"odd", "even"}[n%2]
-		y.do(int64(n), &Note{Kind: kind, User: "u" + strconv.Itoa(n%3), By: "u9", Session: SessionID{byte(n % 4)}}, Done)
-	}
-	seqs := func(events []Event) (all []uint64) {
-		for _, e := range events {
-			all = append(all, e.Seq)
-		}
-		return all
+		y.do(int64(n), &Note{Kind: kind, User: "u" + strconv.Itoa(n%3), By: "u9"}, Done)
 	}
 	for _, c := range []struct {
-		name      string
-		got, want []uint64
+		before uint64
+		filter Filter
+		want   []uint64
 	}{
-		{"all", seqs(y.s.Events(0, Filter{}, 3)), []uint64{1, 2, 3}},
-		{"after", seqs(y.s.Events(17, Filter{}, 9)), []uint64{18, 19, 20}},
-		{"after the last", seqs(y.s.Events(20, Filter{}, 9)), nil},
-		{"kind", seqs(y.s.Events(12, Filter{Kind: "odd"}, 2)), []uint64{13, 15}},
-		{"user", seqs(y.s.Events(0, Filter{User: "u2"}, 9)), []uint64{3, 6, 9, 12, 15, 18}},
-		{"by", seqs(y.s.Events(18, Filter{User: "u9"}, 9)), []uint64{19, 20}},
-		{"session", seqs(y.s.Events(0, Filter{Session: SessionID{1}}, 9)), []uint64{2, 6, 10, 14, 18}},
-		{"time", seqs(y.s.Events(0, Filter{Since: startTime + 5, Until: startTime + 8}, 9)), []uint64{6, 7, 8}},
-		{"newest", seqs(y.s.EventsBefore(0, Filter{}, 2)), []uint64{20, 19}},
-		{"before", seqs(y.s.EventsBefore(4, Filter{}, 9)), []uint64{3, 2, 1}},
-		{"before the first", seqs(y.s.EventsBefore(1, Filter{}, 9)), nil},
+		{0, Filter{}, []uint64{20, 19, 18, 17}},
+		{4, Filter{}, []uint64{3, 2, 1}},
+		{1, Filter{}, nil},
+		{6, Filter{Kind: "odd"}, []uint64{5, 3, 1}},
+		{0, Filter{User: "u2"}, []uint64{18, 15, 12, 9}},
+		{3, Filter{User: "u9"}, []uint64{2, 1}},
+		{0, Filter{Since: startTime + 5, Until: startTime + 8}, []uint64{8, 7, 6}},
 	} {
-		if !slices.Equal(c.got, c.want) {
-			t.Errorf("%s: %v, want %v", c.name, c.got, c.want)
+		var got []uint64
+		for _, e := range y.s.EventsBefore(c.before, c.filter, 4) {
+			got = append(got, e.Seq)
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("EventsBefore(%d, %+v) = %v, want %v", c.before, c.filter, got, c.want)
 		}
 	}
 }

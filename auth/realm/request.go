@@ -1,9 +1,10 @@
 package realm
 
+import "reflect"
+
 // Request is one thing to do: a pointer to one of the types of this file, or of a file of its own. Unless a comment says otherwise, texts may be
 // empty, By is who asked for it ("" for the service itself), and Address where from; both are for the audit trail.
 type Request interface {
-	kind() kind
 	fields(c *coder)
 	apply(s *State) Result
 }
@@ -235,178 +236,66 @@ type Note struct {
 // kind is the second byte of a command.
 type kind uint8
 
-const (
-	kindSignUp kind = 1 + iota
-	kindLogIn
-	kindRefresh
-	kindEndSession
-	kindEndSessions
-	kindRevokeToken
-	kindSetPassword
-	kindRehash
-	kindSetDisabled
-	kindSetGroups
-	kindAddTOTP
-	kindConfirmTOTP
-	kindRemoveTOTP
-	kindAddKey
-	kindImportLegacy
-	kindRevokeLegacy
-	kindExchangeLegacy
-	kindSetStage
-	kindSeed
-	kindNote
-	kindAddReset
-	kindResetPassword
-	kindAddAPIKey
-	kindPutClient
-	kindRemoveClient
-	kindLeaveClient
-	kindAddGrant
-	kindUseGrant
-	kindAddCode
-	kindLogInByCode
-	kindAddIdentity
-	kindRemoveIdentity
-	kindRemoveUser
-	kindChangeUser
-	kindInvite
-	kindUninvite
-	kindAcceptInvite
-	kindSetEmail
-	kindAddLimitedKey
-	kindUseBoundGrant
-	kindRevokeClient
-	kinds
-)
-
-// blank returns a request of a kind to read into; nil: there is no such kind.
-func blank(k kind) Request {
-	switch k {
-	case kindSignUp:
-		return &SignUp{}
-	case kindLogIn:
-		return &LogIn{}
-	case kindRefresh:
-		return &Refresh{}
-	case kindEndSession:
-		return &EndSession{}
-	case kindEndSessions:
-		return &EndSessions{}
-	case kindRevokeToken:
-		return &RevokeToken{}
-	case kindSetPassword:
-		return &SetPassword{}
-	case kindRehash:
-		return &Rehash{}
-	case kindSetDisabled:
-		return &SetDisabled{}
-	case kindSetGroups:
-		return &SetGroups{}
-	case kindAddTOTP:
-		return &AddTOTP{}
-	case kindConfirmTOTP:
-		return &ConfirmTOTP{}
-	case kindRemoveTOTP:
-		return &RemoveTOTP{}
-	case kindAddKey:
-		return &AddKey{}
-	case kindImportLegacy:
-		return &ImportLegacy{}
-	case kindRevokeLegacy:
-		return &RevokeLegacy{}
-	case kindExchangeLegacy:
-		return &ExchangeLegacy{}
-	case kindSetStage:
-		return &SetStage{}
-	case kindSeed:
-		return &Seed{}
-	case kindNote:
-		return &Note{}
-	case kindAddReset:
-		return &AddReset{}
-	case kindResetPassword:
-		return &ResetPassword{}
-	case kindAddAPIKey:
-		return &AddAPIKey{}
-	case kindPutClient:
-		return &PutClient{}
-	case kindRemoveClient:
-		return &RemoveClient{}
-	case kindLeaveClient:
-		return &LeaveClient{}
-	case kindAddGrant:
-		return &AddGrant{}
-	case kindUseGrant:
-		return &UseGrant{}
-	case kindAddCode:
-		return &AddCode{}
-	case kindLogInByCode:
-		return &LogInByCode{}
-	case kindAddIdentity:
-		return &AddIdentity{}
-	case kindRemoveIdentity:
-		return &RemoveIdentity{}
-	case kindRemoveUser:
-		return &RemoveUser{}
-	case kindChangeUser:
-		return &ChangeUser{}
-	case kindInvite:
-		return &Invite{}
-	case kindUninvite:
-		return &Uninvite{}
-	case kindAcceptInvite:
-		return &AcceptInvite{}
-	case kindSetEmail:
-		return &SetEmail{}
-	case kindAddLimitedKey:
-		return &AddLimitedKey{}
-	case kindUseBoundGrant:
-		return &UseBoundGrant{}
-	case kindRevokeClient:
-		return &RevokeClient{}
-	}
-	return nil
+// requestTypes has a constructor for each kind. Logs contain these numbers, so they never change.
+var requestTypes = [...]func() Request{
+	1:  newRequest[SignUp],
+	2:  newRequest[LogIn],
+	3:  newRequest[Refresh],
+	4:  newRequest[EndSession],
+	5:  newRequest[EndSessions],
+	6:  newRequest[RevokeToken],
+	7:  newRequest[SetPassword],
+	8:  newRequest[Rehash],
+	9:  newRequest[SetDisabled],
+	10: newRequest[SetGroups],
+	11: newRequest[AddTOTP],
+	12: newRequest[ConfirmTOTP],
+	13: newRequest[RemoveTOTP],
+	14: newRequest[AddKey],
+	15: newRequest[ImportLegacy],
+	16: newRequest[RevokeLegacy],
+	17: newRequest[ExchangeLegacy],
+	18: newRequest[SetStage],
+	19: newRequest[Seed],
+	20: newRequest[Note],
+	21: newRequest[AddReset],
+	22: newRequest[ResetPassword],
+	23: newRequest[AddAPIKey],
+	24: newRequest[PutClient],
+	25: newRequest[RemoveClient],
+	26: newRequest[LeaveClient],
+	27: newRequest[AddGrant],
+	28: newRequest[UseGrant],
+	29: newRequest[AddCode],
+	30: newRequest[LogInByCode],
+	31: newRequest[AddIdentity],
+	32: newRequest[RemoveIdentity],
+	33: newRequest[RemoveUser],
+	34: newRequest[ChangeUser],
+	35: newRequest[Invite],
+	36: newRequest[Uninvite],
+	37: newRequest[AcceptInvite],
+	38: newRequest[SetEmail],
+	39: newRequest[AddLimitedKey],
+	40: newRequest[UseBoundGrant],
+	41: newRequest[RevokeClient],
 }
 
-func (*SignUp) kind() kind         { return kindSignUp }
-func (*LogIn) kind() kind          { return kindLogIn }
-func (*Refresh) kind() kind        { return kindRefresh }
-func (*EndSession) kind() kind     { return kindEndSession }
-func (*EndSessions) kind() kind    { return kindEndSessions }
-func (*RevokeToken) kind() kind    { return kindRevokeToken }
-func (*SetPassword) kind() kind    { return kindSetPassword }
-func (*Rehash) kind() kind         { return kindRehash }
-func (*SetDisabled) kind() kind    { return kindSetDisabled }
-func (*SetGroups) kind() kind      { return kindSetGroups }
-func (*AddTOTP) kind() kind        { return kindAddTOTP }
-func (*ConfirmTOTP) kind() kind    { return kindConfirmTOTP }
-func (*RemoveTOTP) kind() kind     { return kindRemoveTOTP }
-func (*AddKey) kind() kind         { return kindAddKey }
-func (*ImportLegacy) kind() kind   { return kindImportLegacy }
-func (*RevokeLegacy) kind() kind   { return kindRevokeLegacy }
-func (*ExchangeLegacy) kind() kind { return kindExchangeLegacy }
-func (*SetStage) kind() kind       { return kindSetStage }
-func (*Seed) kind() kind           { return kindSeed }
-func (*Note) kind() kind           { return kindNote }
-func (*AddReset) kind() kind       { return kindAddReset }
-func (*ResetPassword) kind() kind  { return kindResetPassword }
-func (*AddAPIKey) kind() kind      { return kindAddAPIKey }
-func (*PutClient) kind() kind      { return kindPutClient }
-func (*RemoveClient) kind() kind   { return kindRemoveClient }
-func (*LeaveClient) kind() kind    { return kindLeaveClient }
-func (*AddGrant) kind() kind       { return kindAddGrant }
-func (*UseGrant) kind() kind       { return kindUseGrant }
-func (*AddCode) kind() kind        { return kindAddCode }
-func (*LogInByCode) kind() kind    { return kindLogInByCode }
-func (*AddIdentity) kind() kind    { return kindAddIdentity }
-func (*RemoveIdentity) kind() kind { return kindRemoveIdentity }
-func (*RemoveUser) kind() kind     { return kindRemoveUser }
-func (*ChangeUser) kind() kind     { return kindChangeUser }
-func (*Invite) kind() kind         { return kindInvite }
-func (*Uninvite) kind() kind       { return kindUninvite }
-func (*AcceptInvite) kind() kind   { return kindAcceptInvite }
-func (*SetEmail) kind() kind       { return kindSetEmail }
-func (*AddLimitedKey) kind() kind  { return kindAddLimitedKey }
-func (*UseBoundGrant) kind() kind  { return kindUseBoundGrant }
-func (*RevokeClient) kind() kind   { return kindRevokeClient }
+func newRequest[T any]() Request { return any(new(T)).(Request) }
+
+// kindOf is the inverse of requestTypes.
+var kindOf = func() map[reflect.Type]kind {
+	kinds := map[reflect.Type]kind{}
+	for k := kind(1); blank(k) != nil; k++ {
+		kinds[reflect.TypeOf(blank(k))] = k
+	}
+	return kinds
+}()
+
+// blank returns an empty request of a kind, or nil if the kind is unknown.
+func blank(k kind) Request {
+	if k == 0 || int(k) >= len(requestTypes) {
+		return nil
+	}
+	return requestTypes[k]()
+}

@@ -45,8 +45,7 @@ func (q *AddReset) fields(c *coder) {
 	number(c, &q.Checked)
 	number(c, &q.Step)
 	c.fixed(q.Recovery[:])
-	c.by(&q.By)
-	c.address(&q.Address)
+	c.origin(&q.By, &q.Address)
 }
 
 func (q *ResetPassword) fields(c *coder) {
@@ -68,7 +67,7 @@ func (q *AddReset) apply(s *State) Result {
 		code = by.admits(q.Checked, q.Step, q.Recovery)
 	}
 	if code != Done {
-		return Result{Code: code, User: u.ID}
+		return u.result(code)
 	}
 	if by != nil && by.TOTP.Secret != nil {
 		by.spend(q.Step, q.Recovery)
@@ -79,7 +78,7 @@ func (q *AddReset) apply(s *State) Result {
 		detail = "removes the second factor"
 	}
 	s.event(Event{Kind: EventResetAdded, User: u.ID, By: q.By, Address: q.Address, Detail: detail})
-	return Result{User: u.ID}
+	return u.result(Done)
 }
 
 func (q *ResetPassword) apply(s *State) Result {

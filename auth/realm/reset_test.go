@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/hex"
 	"os"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 // modelReset is a code of AddReset.
@@ -234,14 +236,14 @@ func TestOldLog(t *testing.T) {
 		if err != nil {
 			t.Fatalf("line %d: %v", i+1, err)
 		}
-		kinds[q.kind()] = true
+		kinds[kindOf[reflect.TypeOf(q)]] = true
 		s.Apply(sharedlog.Position{Slot: uint64(i + 1), Time: nanoseconds}, q)
 	}
-	if len(kinds) != int(kindNote) {
-		t.Errorf("%d kinds of requests, want %d", len(kinds), kindNote)
+	if len(kinds) != int(kindOf[reflect.TypeFor[*Note]()]) {
+		t.Errorf("%d kinds of requests, want %d", len(kinds), kindOf[reflect.TypeFor[*Note]()])
 	}
 	// The section with the seeded addresses follows the old rows.
-	if !bytes.HasPrefix(s.Snapshot(), whole[:len(whole)-checksumBytes]) {
+	if !bytes.HasPrefix(s.Snapshot(), whole[:len(whole)-wire.ChecksumBytes]) {
 		t.Error("the old log ends otherwise than it did")
 	}
 	restored := newTestState()

@@ -36,7 +36,7 @@ func (q *LogIn) apply(s *State) Result {
 	}
 	if code != Done {
 		s.event(Event{Kind: EventLogInRefused, User: u.ID, Address: q.Address, Detail: code.String()})
-		return Result{Code: code, User: u.ID}
+		return u.result(code)
 	}
 	if u.TOTP.Secret != nil {
 		u.spend(q.Step, q.Recovery)
@@ -105,6 +105,9 @@ func (s *State) opened(u *user, x *session, o *Opening) Result {
 	return s.about(Same, x)
 }
 
+// result returns a result that names the session and its user.
+func (x *session) result(c Code) Result { return Result{Code: c, User: x.User, Session: x.ID} }
+
 // about is a result of a session that is alive.
 func (s *State) about(c Code, x *session) Result {
 	return Result{Code: c, User: x.User, Session: x.ID, Generation: x.Generation, Scope: x.Scope,
@@ -147,6 +150,15 @@ func (x *session) lastUse() int64 {
 	return x.Used
 }
 
+// sessions returns a copy of the user's sessions that have not ended, oldest first.
+func (u *user) sessions() []*session {
+	return slices.SortedFunc(slices.Values(u.alive), compareSessions)
+}
+
+func (u *user) removeSession(x *session) {
+	u.alive = slices.DeleteFunc(u.alive, func(other *session) bool { return other == x })
+}
+
 // compareSessions orders sessions by when they were opened.
 func compareSessions(a, b *session) int {
 	return cmp.Or(cmp.Compare(a.Created, b.Created), slices.Compare(a.ID[:], b.ID[:]))
@@ -185,13 +197,13 @@ func (q *Refresh) apply(s *State) Result {
 	case x == nil:
 		return refuse(Unknown)
 	case s.users[x.User] != nil && s.users[x.User].Disabled:
-		return Result{Code: UserDisabled, User: x.User, Session: x.ID}
+		return x.result(UserDisabled)
 	case x.Ended != 0:
-		return Result{Code: SessionEnded, User: x.User, Session: x.ID}
+		return x.result(SessionEnded)
 	case x.APIKey():
 		return refuse(Invalid)
 	case s.now >= x.Expires || x.Generation == math.MaxUint32:
-		return Result{Code: SessionExpired, User: x.User, Session: x.ID}
+		return x.result(SessionExpired)
 	case q.Generation == x.Generation && q.Token == x.Current:
 		return s.rotate(x, q)
 	case q.Generation == x.Generation-1 && q.Token == x.Previous && q.Next == x.Current:
@@ -205,7 +217,7 @@ func (q *Refresh) apply(s *State) Result {
 		s.end(x, endedByReuse, "", q.Address)
 		return Result{Code: Reuse, User: x.User, Session: x.ID, Ended: 1}
 	}
-	return Result{Code: Unknown, User: x.User, Session: x.ID}
+	return x.result(Unknown)
 }
 
 // rotate makes the successor the current token.
@@ -228,8 +240,7 @@ func (s *State) rotate(x *session, q *Refresh) Result {
 
 // end ends and revokes a session that has not ended, and the app sessions that are bound to it.
 func (s *State) end(x *session, why, by, address string) {
-	u := s.users[x.User]
-	u.alive = slices.DeleteFunc(u.alive, func(other *session) bool { return other == x })
+	s.users[x.User].removeSession(x)
 	s.due.remove(x)
 	x.Ended, x.Sealed = max(1, s.now), nil
 	s.revoke(RevokedSession, x.ID, 0)
@@ -243,7 +254,7 @@ func (s *State) end(x *session, why, by, address string) {
 func (s *State) endAll(u *user, keep SessionID, why, by, address string) int {
 	u.cut = s.requests
 	ended := 0
-	for _, x := range slices.SortedFunc(slices.Values(u.alive), compareSessions) {
+	for _, x := range u.sessions() {
 		if x.ID == keep {
 			continue
 		}
@@ -257,8 +268,7 @@ func (s *State) endAll(u *user, keep SessionID, why, by, address string) int {
 
 // drop forgets a session that expired long ago, and that no deadline holds any more.
 func (s *State) drop(x *session) {
-	u := s.users[x.User]
-	u.alive = slices.DeleteFunc(u.alive, func(other *session) bool { return other == x })
+	s.users[x.User].removeSession(x)
 	delete(s.sessions, x.ID)
 	delete(s.boundTo, x.ID)
 }
@@ -268,7 +278,7 @@ func (q *EndSession) apply(s *State) Result {
 	if x == nil || x.User != q.By && !q.Any {
 		return refuse(Unknown)
 	}
-	result := Result{Code: SessionEnded, User: x.User, Session: x.ID}
+	result := x.result(SessionEnded)
 	if x.Ended == 0 {
 		why := endedByLogOut
 		if x.User != q.By {

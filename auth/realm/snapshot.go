@@ -1,12 +1,15 @@
 package realm
 
 import (
+	"bytes"
 	"cmp"
-	"encoding/binary"
+	"errors"
 	"fmt"
-	"hash/crc32"
+	"maps"
 	"math"
 	"slices"
+
+	"dongne/internal/wire"
 )
 
 // The form of a snapshot: "dRM1"; then fields as in a command: slot, time (nanoseconds, milliseconds), requests; users,
@@ -27,8 +30,6 @@ const (
 	stageBytesMin       = 2
 	eventBytesMin       = 23
 	resetBytesMin       = 35
-	snapshotBytesMin    = len(snapshotMagic) + 13 + checksumBytes
-	checksumBytes       = 4
 	userBytesTypical    = 256
 	sessionBytesTypical = 320
 )
@@ -39,27 +40,26 @@ func (s *State) Snapshot() []byte {
 		len(s.events)*96+len(s.legacy)*96+len(s.revocations)*32)}
 	c.out = append(c.out, snapshotMagic...)
 	s.rows(c)
-	if c.err != nil {
-		panic("realm: a state that cannot be written: " + c.err.Error())
+	if c.Err() != nil {
+		panic("realm: a state that cannot be written: " + c.Err().Error())
 	}
-	return binary.LittleEndian.AppendUint32(c.out, checksum(c.out))
+	return wire.AppendChecksum(c.out, 0)
 }
-
-func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
 // Restore replaces the state by one that Snapshot wrote. The error says what is wrong with it; the state is then as it
 // was.
 func (s *State) Restore(snapshot []byte) error {
-	if len(snapshot) < snapshotBytesMin || string(snapshot[:len(snapshotMagic)]) != snapshotMagic {
-		return errNotSnapshot
+	if !bytes.HasPrefix(snapshot, []byte(snapshotMagic)) {
+		return errors.New("realm: not a snapshot of a realm")
 	}
-	body := snapshot[:len(snapshot)-checksumBytes]
-	if sum := binary.LittleEndian.Uint32(snapshot[len(body):]); sum != checksum(body) {
-		return fmt.Errorf("realm: the snapshot of %d bytes has checksum %08x, not %08x", len(snapshot), checksum(body), sum)
+	body, ok := wire.CutChecksum(snapshot)
+	if !ok {
+		return fmt.Errorf("realm: the snapshot of %d bytes has a wrong checksum", len(snapshot))
 	}
 	fresh := New()
 	fresh.limits = s.limits
-	c := &coder{in: body, at: len(snapshotMagic), reading: true}
+	c := newDecoder(body)
+	c.Next(len(snapshotMagic))
 	fresh.rows(c)
 	if err := c.end(); err != nil {
 		return err
@@ -81,20 +81,20 @@ func (s *State) rows(c *coder) {
 	number(c, &s.now)
 	number(c, &s.requests)
 	users := sorted(s.users, func(a, b *user) int { return cmp.Compare(a.ID, b.ID) })
-	list(c, &users, "users", math.MaxInt32, userBytesMin, userRow)
+	pointerList(c, &users, "users", userBytesMin, userRow)
 	sessions := sorted(s.sessions, func(a, b *session) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	list(c, &sessions, "sessions", math.MaxInt32, sessionBytesMin, sessionRow)
+	pointerList(c, &sessions, "sessions", sessionBytesMin, sessionRow)
 	list(c, &s.keys, "keys", math.MaxInt32, keyBytesMin, keyRow)
 	number(c, &s.seq)
 	list(c, &s.revocations, "revocations", math.MaxInt32, revocationBytes, revocationRow)
 	legacies := sorted(s.legacy, func(a, b *legacy) int { return slices.Compare(a.hash[:], b.hash[:]) })
-	list(c, &legacies, "tokens", math.MaxInt32, legacyBytesMin, legacyRow)
+	pointerList(c, &legacies, "tokens", legacyBytesMin, legacyRow)
 	routes := s.Stages()
 	list(c, &routes, "stages", math.MaxInt32, stageBytesMin, stageRow)
 	number(c, &s.eventSeq)
 	list(c, &s.events, "events", math.MaxInt32, eventBytesMin, eventRow)
 	s.resetRows(c, users)
-	if c.reading && c.err == nil {
+	if c.decoded() {
 		s.index(c, users, sessions, legacies, routes)
 	}
 	s.sectionRows(c)
@@ -125,7 +125,12 @@ func (s *State) sections() []section {
 func (s *State) sectionRows(c *coder) {
 	for i, section := range s.sections() {
 		n := uint8(i + 1)
-		if c.reading && c.err == nil && c.at < len(c.in) && c.in[c.at] == n || !c.reading && section.rows > 0 {
+		present := section.rows > 0
+		if c.reading {
+			ahead := c.Reader // a copy, so that the number is not consumed
+			present = ahead.Len() > 0 && ahead.Byte() == n
+		}
+		if present {
 			number(c, &n)
 			section.code(c)
 		}
@@ -146,7 +151,7 @@ func (s *State) resetRows(c *coder, users []*user) {
 		}
 	}
 	follows := slices.ContainsFunc(s.sections(), func(x section) bool { return x.rows > 0 })
-	if len(rows) == 0 && c.at == len(c.in) && !follows {
+	if len(rows) == 0 && c.Len() == 0 && !follows {
 		return // also in snapshots of before there were any
 	}
 	list(c, &rows, "reset codes", len(users), resetBytesMin, func(c *coder, r *resetRow) {
@@ -160,7 +165,7 @@ func (s *State) resetRows(c *coder, users []*user) {
 	}
 	for _, r := range rows {
 		if int(r.user) >= len(users) || users[r.user].reset != nil {
-			c.fail("a reset code is of user %d of %d, or his second", r.user, len(users))
+			c.Failf("a reset code is of user %d of %d, or his second", r.user, len(users))
 			return
 		}
 		users[r.user].reset = &r.reset
@@ -169,9 +174,7 @@ func (s *State) resetRows(c *coder, users []*user) {
 
 func sorted[K comparable, V any](m map[K]V, compare func(a, b V) int) []V {
 	all := make([]V, 0, len(m))
-	for _, v := range m {
-		all = append(all, v)
-	}
+	all = slices.AppendSeq(all, maps.Values(m))
 	slices.SortFunc(all, compare)
 	return all
 }
@@ -185,7 +188,7 @@ func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*
 	for _, x := range sessions {
 		u := s.users[x.User]
 		if u == nil && x.Ended == 0 {
-			c.fail("session %v is of user %q, who does not exist", x.ID, x.User)
+			c.Failf("session %v is of user %q, who does not exist", x.ID, x.User)
 			return
 		}
 		if u != nil {
@@ -219,15 +222,11 @@ func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*
 	}
 	if len(s.users) != len(users) || len(s.sessions) != len(sessions) || len(s.legacy) != len(legacies) ||
 		len(s.stages) != len(routes) {
-		c.fail("a row is there twice")
+		c.Failf("a row is there twice")
 	}
 }
 
-func userRow(c *coder, p **user) {
-	if c.reading {
-		*p = new(user)
-	}
-	u := *p
+func userRow(c *coder, u *user) {
 	c.user(&u.ID)
 	c.text(&u.Login, "login", LoginBytesMax)
 	c.text(&u.Name, "name", NameBytesMax)
@@ -247,11 +246,7 @@ func userRow(c *coder, p **user) {
 	number(c, &u.cut)
 }
 
-func sessionRow(c *coder, p **session) {
-	if c.reading {
-		*p = new(session)
-	}
-	x := *p
+func sessionRow(c *coder, x *session) {
 	c.fixed(x.ID[:])
 	c.user(&x.User)
 	c.text(&x.Client, "client", ClientBytesMax)
@@ -285,11 +280,7 @@ func revocationRow(c *coder, r *Revocation) {
 	number(c, &r.Expires)
 }
 
-func legacyRow(c *coder, p **legacy) {
-	if c.reading {
-		*p = new(legacy)
-	}
-	l := *p
+func legacyRow(c *coder, l *legacy) {
 	c.fixed(l.hash[:])
 	c.user(&l.User)
 	number(c, &l.Expires)

@@ -1,7 +1,7 @@
 package realm
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 	"sort"
 
@@ -116,20 +116,22 @@ func (s *State) Position() sharedlog.Position { return s.position }
 // Now returns its time in Unix milliseconds.
 func (s *State) Now() int64 { return s.now }
 
+// view returns a copy of the user, or false if u is nil.
+func (u *user) view() (User, bool) {
+	if u == nil {
+		return User{}, false
+	}
+	return u.User, true
+}
+
 // User returns a user; false: there is none of this id.
 func (s *State) User(id string) (User, bool) {
-	if u := s.users[id]; u != nil {
-		return u.User, true
-	}
-	return User{}, false
+	return s.users[id].view()
 }
 
 // UserByLogin returns the user of a normal login; false: there is none.
 func (s *State) UserByLogin(login string) (User, bool) {
-	if u := s.byLogin[login]; u != nil {
-		return u.User, true
-	}
-	return User{}, false
+	return s.byLogin[login].view()
 }
 
 // Session returns a session, alive or not; false: there is none, or it is long over.
@@ -147,7 +149,7 @@ func (s *State) Sessions(user string, now int64) []Session {
 		return nil
 	}
 	var all []Session
-	for _, x := range slices.SortedFunc(slices.Values(u.alive), compareSessions) {
+	for _, x := range u.sessions() {
 		if x.Alive(now) {
 			all = append(all, x.Session)
 		}
@@ -198,12 +200,16 @@ func signing(keys []Key, now int64) (Key, bool) {
 // between is no longer known, or never was here: then items are all that there are, and whoever asks must forget the
 // others.
 func (s *State) Revocations(after uint64) (items []Revocation, seq uint64, reset bool) {
-	n := len(s.revocations)
-	floor := s.seq - uint64(n) // the newest that was forgotten
-	if after < floor || after > s.seq {
-		return s.revocations[:n:n], s.seq, true
+	return itemsAfter(s.revocations, s.seq, after)
+}
+
+// itemsAfter implements Revocations for any list that is numbered without gaps up to newest.
+func itemsAfter[T any](all []T, newest, after uint64) (items []T, seq uint64, reset bool) {
+	forgotten := newest - uint64(len(all))
+	if after < forgotten || after > newest {
+		return slices.Clip(all), newest, true
 	}
-	return s.revocations[after-floor : n : n], s.seq, false
+	return slices.Clip(all[after-forgotten:]), newest, false
 }
 
 // RevokedSession says whether a session is revoked, by what is known now.
@@ -237,11 +243,10 @@ type RouteStage struct {
 
 // Stages returns the routes whose stage was set, in order.
 func (s *State) Stages() []RouteStage {
-	all := make([]RouteStage, 0, len(s.stages))
-	for route, stage := range s.stages {
-		all = append(all, RouteStage{route, stage})
+	var all []RouteStage
+	for _, route := range slices.Sorted(maps.Keys(s.stages)) {
+		all = append(all, RouteStage{route, s.stages[route]})
 	}
-	slices.SortFunc(all, func(a, b RouteStage) int { return cmp.Compare(a.Route, b.Route) })
 	return all
 }
 
@@ -316,35 +321,23 @@ type Event struct {
 
 // Filter selects events. Its zero fields select all.
 type Filter struct {
-	Kind    string
-	User    string // whom they are about, or who did it
-	Session SessionID
-	Since   int64 // Unix milliseconds
-	Until   int64 // before this
+	Kind  string
+	User  string // whom they are about, or who did it
+	Since int64  // Unix milliseconds
+	Until int64  // before this
 }
 
 func (f *Filter) selects(e *Event) bool {
 	return (f.Kind == "" || f.Kind == e.Kind) && (f.User == "" || f.User == e.User || f.User == e.By) &&
-		(f.Session == SessionID{} || f.Session == e.Session) && e.At >= f.Since && (f.Until == 0 || e.At < f.Until)
+		e.At >= f.Since && (f.Until == 0 || e.At < f.Until)
 }
 
-// Events returns up to limit events after a sequence number, oldest first. Of those before the newest EventsMax it
-// knows nothing.
-func (s *State) Events(after uint64, f Filter, limit int) []Event {
-	var found []Event
-	for i := s.eventAt(after + 1); i < len(s.events) && len(found) < limit; i++ {
-		if f.selects(&s.events[i]) {
-			found = append(found, s.events[i])
-		}
-	}
-	return found
-}
-
-// EventsBefore returns up to limit events before a sequence number, newest first; 0: the newest of all.
+// EventsBefore returns up to limit events before a sequence number, newest first. With 0 it starts at
+// the newest. Only the newest EventsMax events are in memory.
 func (s *State) EventsBefore(before uint64, f Filter, limit int) []Event {
 	at := len(s.events)
 	if before > 0 {
-		at = s.eventAt(before)
+		at = sort.Search(at, func(i int) bool { return s.events[i].Seq >= before })
 	}
 	var found []Event
 	for i := at - 1; i >= 0 && len(found) < limit; i-- {
@@ -353,9 +346,4 @@ func (s *State) EventsBefore(before uint64, f Filter, limit int) []Event {
 		}
 	}
 	return found
-}
-
-// eventAt returns the index of the first event of this sequence number or a later one.
-func (s *State) eventAt(seq uint64) int {
-	return sort.Search(len(s.events), func(i int) bool { return s.events[i].Seq >= seq })
 }
