@@ -208,7 +208,9 @@ func (s *State) clientRows(c *coder) {
 	list(c, &rows, "clients", ClientsMax, clientBytesMin, func(c *coder, x *Client) {
 		x.fields(c)
 		number(c, &x.Created)
-		s.clients[x.ID] = *x
+		if c.reading {
+			s.clients[x.ID] = *x
+		}
 	})
 	if len(s.clients) != len(rows) {
 		c.Failf("a client is there twice")

@@ -94,7 +94,9 @@ func (c *coder) flag(p *bool) {
 		x = 1
 	}
 	number(c, &x)
-	*p = x == 1
+	if c.reading {
+		*p = x == 1
+	}
 	if x > 1 {
 		c.Failf("a flag is %d", x)
 	}

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -266,6 +267,16 @@ func busy(t testing.TB) *State {
 	s.limits.events = 30
 	s.Apply(h.at, &Note{Kind: "older-ones-are-dropped"})
 	return s
+}
+
+// TestSnapshotOnlyReads needs the race detector: requests read the state during a snapshot.
+func TestSnapshotOnlyReads(t *testing.T) {
+	s := busy(t)
+	var snapshots sync.WaitGroup
+	for range 2 {
+		snapshots.Go(func() { s.Snapshot() })
+	}
+	snapshots.Wait()
 }
 
 // TestRestoreDamaged cuts a snapshot at every byte and flips every bit: none is taken, and the state stays as it was.
