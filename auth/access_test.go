@@ -1,12 +1,10 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 	"dongne/auth/api"
 	"dongne/auth/node"
 	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
 	"dongne/internal/session"
 )
 
@@ -77,22 +76,20 @@ func startWithAllScopes(t *testing.T) *auth {
 	robot := fmt.Sprintf(`[{"client_id":"robot","client_secret":%q,"scope":%q},`, secret, allScopes)
 	a := start(t, "CLIENTS", robot+apps[1:])
 	groups := strings.Fields(allScopes + " pay:write")
-	a.as("root").do("PUT", "/users/root/groups", object{"groups": groups}).want(204, "")
+	a.as("root").Put("/users/root/groups", object{"groups": groups}).Want(204)
 	return a
 }
 
 // appTokens logs a user's browser in to an app that has the common secret.
 func (b *browser) appTokens(client, scope string) pair {
-	b.auth.t.Helper()
-	to, _ := b.open("/consent", url.Values{"request": {question(client, "scope", scope)}, "answer": {"yes"}})
-	return decode[pair](b.auth.nobody().redeem(client, to.Query().Get("code"), "").want(200, ""))
+	b.T.Helper()
+	to := b.answer("/consent", question(client, "scope", scope), "yes")
+	return tokens(b.auth.redeem(client, to.Query().Get("code"), ""))
 }
 
 // refreshAs refreshes as a client ("" for none) with a scope ("" for all).
-func (a *auth) refreshAs(client, token, scope string) answer {
-	a.t.Helper()
-	return a.nobody().do("POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"},
-		"refresh_token": {token}, "client_id": {client}, "client_secret": {secret}, "scope": {scope}})
+func (a *auth) refreshAs(client, token, scope string) reply {
+	return a.refresh(token, "client_id", client, "client_secret", secret, "scope", scope)
 }
 
 // testCredentials returns root's and robot's credentials.
@@ -100,26 +97,21 @@ func testCredentials() []testCredential {
 	type create = func(*auth) string
 	login := func(a *auth) string { return a.logIn("root").Access }
 	narrowed := func(a *auth) string {
-		return decode[pair](a.refreshAs("", a.logIn("root").Refresh, "pay:write").want(200, "")).Access
+		return tokens(a.refreshAs("", a.logIn("root").Refresh, "pay:write")).Access
 	}
 	app := func(client, scope string) create {
 		return func(a *auth) string {
-			b := a.browser()
-			b.logIn("root")
+			b := a.browserOf("root")
 			return b.appTokens(client, scope).Access
 		}
 	}
 	key := func(scope string, limited bool) create {
 		return func(a *auth) string {
-			return a.as("root").createKey(object{"scope": strings.Fields(scope), "limited": limited}).Key
+			return createKey(a.as("root"), object{"scope": strings.Fields(scope), "limited": limited}).Key
 		}
 	}
 	service := func(scope string) create {
-		return func(a *auth) string {
-			form := url.Values{"grant_type": {"client_credentials"}, "client_id": {"robot"},
-				"client_secret": {secret}, "scope": {scope}}
-			return decode[pair](a.nobody().do("POST", "/oauth2/token", form).want(200, "")).Access
-		}
+		return func(a *auth) string { return a.serviceToken("robot", scope) }
 	}
 	upstream := func(subject create) create {
 		return func(a *auth) string { return a.upstreamToken(subject(a)) }
@@ -150,34 +142,36 @@ func testCredentials() []testCredential {
 }
 
 // probe calls a route with placeholders in its path and an empty body.
-func probe(c as, pattern string, headers ...string) answer {
+func probe(c servetest.Client, pattern string, headers ...string) reply {
 	method, path, found := strings.Cut(pattern, " ")
 	if !found {
 		method, path = "GET", pattern
 	}
 	path = regexp.MustCompile(`\{.*\}`).ReplaceAllString(strings.TrimSuffix(path, "{$}"), "unknown")
 	if strings.HasPrefix(path, "/oauth2/") {
-		return c.do(method, path, url.Values{}, headers...)
+		return c.Do(method, path, form(), headers...)
 	}
 	if pattern == "POST /migrate" { // an empty body would succeed, although openapi.yaml requires one
-		return c.do(method, path, "invalid", headers...)
+		return c.Do(method, path, "invalid", headers...)
 	}
-	return c.do(method, path, nil, headers...)
+	return c.Do(method, path, nil, headers...)
 }
 
-// cookie returns the Cookie header of a browser that holds an access token.
-func (a *auth) cookie(access string) string {
+// cookies returns the Cookie header of a browser that holds tokens, for a domain or for one host.
+func (a *auth) cookies(held session.Tokens, domain string, secure bool) string {
 	w := httptest.NewRecorder()
-	api.CookiesOf(a.front.URL, "").Set(w, session.Tokens{Access: access}, false)
-	return w.Result().Cookies()[0].Name + "=" + access
+	session.New(a.URL, domain).Set(w, held, secure)
+	var pairs []string
+	for _, c := range w.Result().Cookies() {
+		pairs = append(pairs, c.Name+"="+c.Value)
+	}
+	return strings.Join(pairs, "; ")
 }
 
 // denied reports whether a response rejects the credential, as opposed to the rest of the request.
-func (a answer) denied() bool {
-	var problem struct{ Code, Error string }
-	_ = json.Unmarshal([]byte(a.body), &problem) // a page has no code
+func denied(r reply) bool {
 	codes := []string{"unauthenticated", "token-invalid", "not-a-session", "scope-missing", "invalid_client"}
-	return slices.Contains(codes, problem.Code+problem.Error)
+	return slices.Contains(codes, errorCode(r))
 }
 
 // TestAccess calls every route with every kind of credential, as a header and as a cookie.
@@ -198,22 +192,22 @@ func TestAccess(t *testing.T) {
 			a := startWithAllScopes(t)
 			token := credential.create(a)
 			if credential.name == "login" { // or the checks with cookies would prove nothing
-				probe(a.nobody(), "GET /sessions", "Cookie", a.cookie(token)).want(200, "")
+				probe(a.Client, "GET /sessions", "Cookie", a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
 			}
 			for _, pattern := range slices.Sorted(maps.Keys(needs)) {
 				allowed := needs[pattern] == anyone || slices.Contains(credential.privileges, needs[pattern])
-				got := probe(as{a, token, ""}, pattern)
-				if got.denied() == allowed || got.status >= 500 {
-					t.Errorf("%s: %d %s; want allowed = %v", pattern, got.status, got.body, allowed)
+				got := probe(a.Bearer(token), pattern)
+				if denied(got) == allowed || got.Status >= 500 {
+					t.Errorf("%v; want allowed = %v", got, allowed)
 				}
-				if got.status == http.StatusNoContent { // it may have logged out
+				if got.Status == http.StatusNoContent { // it may have logged out
 					token = credential.create(a)
 				}
 				if allowed || needs[pattern] == loginOrNobody { // an invalid cookie is no credential
 					continue
 				}
-				if got := probe(a.nobody(), pattern, "Cookie", a.cookie(token)); !got.denied() {
-					t.Errorf("%s with the token as a cookie: %d %s", pattern, got.status, got.body)
+				if got := probe(a.Client, pattern, "Cookie", a.cookies(session.Tokens{Access: token}, "", false)); !denied(got) {
+					t.Errorf("with the token as a cookie: %v", got)
 				}
 			}
 		})
@@ -224,17 +218,9 @@ func TestAccess(t *testing.T) {
 func TestRouteWithoutRow(t *testing.T) {
 	a := start(t)
 	handler := api.Handlers{Node: a.node}.Protect("GET /new", func(http.ResponseWriter, *http.Request) error { return nil })
-	server, err := serve.New(t.Context(), serve.Env(vars, func(string) string { return "" }), t.Output(),
-		serve.Service{Name: "auth", Verifier: a.node.Verifier(), Routes: map[string]serve.Handler{"GET /new": handler}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, w := httptest.NewRequest("GET", "/new", nil), httptest.NewRecorder()
-	r.Header.Set("Authorization", "Bearer "+a.logIn("root").Access)
-	server.ServeHTTP(w, r)
-	if w.Code != http.StatusForbidden {
-		t.Errorf("status %d, want 403", w.Code)
-	}
+	server := must(serve.New(t.Context(), getenv(nil), t.Output(),
+		serve.Service{Name: "auth", Verifier: a.node.Verifier(), Routes: map[string]serve.Handler{"GET /new": handler}}))
+	servetest.Serve(t, server).Bearer(a.logIn("root").Access).Get("/new").Want(403)
 }
 
 // TestOnlyLoginAuthorizesApps: the pages for browsers treat any other credential as not logged in,
@@ -244,65 +230,56 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 	for _, credential := range testCredentials() {
 		token, isLogin := credential.create(a), credential.name == "login"
 		b := a.browser()
-		b.http.Transport = withHeader{"Authorization", "Bearer " + token}
-		to, _ := b.open("/authorize?"+question("board"), nil)
+		b.Client = b.Bearer(token)
+		to := b.authorize("board")
 		if to.Query().Has("code") != isLogin {
 			t.Errorf("%s: /authorize leads to %v", credential.name, to)
 		}
-		to, _ = b.open("/consent", url.Values{"request": {question("shop")}, "answer": {"yes"}})
+		to = b.answer("/consent", question("shop"), "yes")
 		if to.Query().Has("code") != isLogin {
 			t.Errorf("%s: /consent leads to %v", credential.name, to)
 		}
-		a.nobody().do("POST", "/session", object{"refresh_token": token}).want(400, "refresh-token-invalid")
+		a.Post("/session", object{"refresh_token": token}).WantProblem(400, "refresh-token-invalid")
 		before := a.lastSlot()
-		b.open("/logout", url.Values{"request": {""}, "answer": {"yes"}})
+		b.answer("/logout", "", "yes")
 		if ended := a.lastSlot() != before; ended != isLogin {
 			t.Errorf("%s: the logout page ended a session: %v", credential.name, ended)
 		}
 	}
-	b := a.browser()
-	b.logIn("root")
+	b := a.browserOf("root")
 	appRefresh := b.appTokens("board", "openid").Refresh
-	a.nobody().do("POST", "/session", object{"refresh_token": appRefresh}).want(400, "refresh-token-invalid")
-}
-
-type withHeader struct{ name, value string }
-
-func (h withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Set(h.name, h.value)
-	return http.DefaultTransport.RoundTrip(r)
+	a.Post("/session", object{"refresh_token": appRefresh}).WantProblem(400, "refresh-token-invalid")
 }
 
 // TestAdminCredentialAndItsOwner: with the scope admin, a key or an app manages other users. It
 // cannot get a login of its owner or change that account, even with the owner's password.
 func TestAdminCredentialAndItsOwner(t *testing.T) {
 	a := startWithAllScopes(t)
-	a.as("root").do("PATCH", "/account", object{"login": "boss"}).want(200, "")
-	login := decode[pair](a.nobody().do("POST", "/login", object{"login": "boss", "password": passes}).want(200, ""))
-	root, b := as{a, login.Access, ""}, a.browser()
-	b.http.Transport = withHeader{"Authorization", "Bearer " + login.Access}
-	key := root.createKey(object{"scope": []string{"admin"}})
-	limited := root.createKey(object{"scope": []string{"admin"}, "limited": true})
+	a.as("root").Patch("/account", object{"login": "boss"}).Want(200)
+	login := tokens(a.tryLogIn("boss", passes))
+	root, b := a.Bearer(login.Access), a.browser()
+	b.Client = b.Bearer(login.Access)
+	key := createKey(root, object{"scope": []string{"admin"}})
+	limited := createKey(root, object{"scope": []string{"admin"}, "limited": true})
 	for i, token := range []string{key.Key, limited.Key, b.appTokens("board", "admin").Access} {
-		script := as{a, token, ""}
-		script.do("POST", "/users/ana/reset-code", object{}).want(201, "")
-		script.do("PUT", "/users/ana/groups", object{"groups": []string{"staff"}}).want(204, "")
-		script.do("POST", "/password", object{"password": passes, "new_password": other}).want(403, "not-a-session")
-		script.do("DELETE", "/api-keys/"+key.Session.ID, nil).want(403, "not-a-session")
+		script := a.Bearer(token)
+		script.Post("/users/ana/reset-code", object{}).Want(201)
+		script.Put("/users/ana/groups", object{"groups": []string{"staff"}}).Want(204)
+		script.Post("/password", object{"password": passes, "new_password": other}).WantProblem(403, "not-a-session")
+		script.Delete("/api-keys/"+key.Session.ID).WantProblem(403, "not-a-session")
 		for _, owner := range []string{"root", "Boss"} { // by id and by login
 			for _, route := range []string{"POST /reset-code", "PUT /groups", "PUT /email", "PUT /disabled", "DELETE "} {
 				method, path, _ := strings.Cut(route, " ")
-				script.do(method, "/users/"+owner+path, object{}).want(403, "not-a-session")
+				script.Do(method, "/users/"+owner+path, object{}).WantProblem(403, "not-a-session")
 			}
 			const line = `{"token":"%[1]s-%[2]s-%[3]d","user":%[1]q,"expires_at":"2100-01-01T00:00:00Z"}` + "\n"
 			lines := fmt.Sprintf(line, owner, owner, i) + fmt.Sprintf(line, "ana", owner, i)
-			response := script.do("POST", "/migrate", lines, "Content-Type", "application/x-ndjson")
-			counts := decode[map[string]int](response.want(200, ""))
+			response := script.Post("/migrate", lines, "Content-Type", "application/x-ndjson")
+			counts := decode[map[string]int](response)
 			if counts["added"] != 1 || counts["refused"] != 1 {
 				t.Errorf("imported sessions of %s and ana: %v, want only ana's", owner, counts)
 			}
 		}
 	}
-	root.do("POST", "/users/root/reset-code", object{}).want(201, "")
+	root.Post("/users/root/reset-code", object{}).Want(201)
 }

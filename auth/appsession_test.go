@@ -1,12 +1,8 @@
 package main
 
 import (
-	"errors"
-	"net/url"
 	"strings"
 	"testing"
-
-	"dongne/internal/verify"
 )
 
 // TestLogoutEndsAppSessions: a logout ends the app sessions of that login, unless they have
@@ -18,18 +14,14 @@ func TestLogoutEndsAppSessions(t *testing.T) {
 	phone.logIn("ana")
 	bound, offline := laptop.appTokens("board", "openid"), laptop.appTokens("board", "openid offline_access")
 	otherLogin := phone.appTokens("board", "openid")
-	a.stop()
-	a.open()
+	a.restart()
 	v := a.verifier()
-	v.want(t, "before the logout", bound.Access, true)
-	laptop.open("/logout", url.Values{"request": {""}, "answer": {"yes"}})
-	a.refreshAs("board", bound.Refresh, "").want(400, "invalid_grant")
-	until(t, "other services reject the token", func() bool {
-		_, err := v.Verify(bound.Access)
-		return errors.Is(err, verify.ErrRevoked)
-	})
-	a.refreshAs("board", offline.Refresh, "").want(200, "")
-	a.refreshAs("board", otherLogin.Refresh, "").want(200, "")
+	v.want("before the logout", bound.Access, true)
+	laptop.answer("/logout", "", "yes")
+	wantOAuthError(a.refreshAs("board", bound.Refresh, ""), "invalid_grant")
+	v.awaitRevoked(bound.Access)
+	a.refreshAs("board", offline.Refresh, "").Want(200)
+	a.refreshAs("board", otherLogin.Refresh, "").Want(200)
 }
 
 // TestRemovingAppRevokesTokens: this holds for every user, in other services too, and for an app
@@ -38,47 +30,42 @@ func TestRemovingAppRevokesTokens(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
 	v, root := a.verifier(), a.as("root")
 	registration := object{"redirect_uris": []string{shopBack}, "token_endpoint_auth_method": "none", "first_party": true}
-	root.do("PUT", "/clients/wiki", registration).want(200, "")
+	root.Put("/clients/wiki", registration).Want(200)
 	var removed, kept []pair
 	for _, user := range []string{"ana", "bo"} {
-		b := a.browser()
-		b.logIn(user)
-		to, _ := b.open("/authorize?"+question("wiki", "scope", "openid offline_access"), nil)
-		response := a.nobody().redeem("wiki", to.Query().Get("code"), "", "client_secret", "")
-		removed = append(removed, decode[pair](response.want(200, "")))
+		b := a.browserOf(user)
+		to := b.authorize("wiki", "scope", "openid offline_access")
+		response := a.redeem("wiki", to.Query().Get("code"), "", "client_secret", "")
+		removed = append(removed, tokens(response))
 		kept = append(kept, b.appTokens("board", "openid"))
 	}
-	root.do("DELETE", "/clients/wiki", nil).want(204, "")
-	root.do("PUT", "/clients/wiki", registration).want(200, "")
-	for i, tokens := range removed {
-		until(t, "other services reject the token", func() bool {
-			_, err := v.Verify(tokens.Access)
-			return errors.Is(err, verify.ErrRevoked)
-		})
-		form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {tokens.Refresh}, "client_id": {"wiki"}}
-		a.nobody().do("POST", "/oauth2/token", form).want(400, "invalid_grant")
-		v.want(t, "another app's token", kept[i].Access, true)
+	root.Delete("/clients/wiki").Want(204)
+	root.Put("/clients/wiki", registration).Want(200)
+	for i, p := range removed {
+		v.awaitRevoked(p.Access)
+		wantOAuthError(a.refresh(p.Refresh, "client_id", "wiki"), "invalid_grant")
+		v.want("another app's token", kept[i].Access, true)
 	}
 
 	a.stop()
 	a.env["CLIENTS"] = "" // which removes board
 	a.open()
-	as{a, kept[0].Access, ""}.do("GET", "/userinfo", nil).want(401, "token-invalid")
+	a.wantRejected(kept[0].Access)
 }
 
 // TestWithdrawingConsentRevokesTokens: this includes offline_access, other services, and a code that
 // the app has not redeemed yet.
 func TestWithdrawingConsentRevokesTokens(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
-	b, revocations := a.browser(), a.follow("")
+	b, revocations := a.browser(), a.Stream("/revocations")
 	b.logIn("ana")
-	tokens := b.appTokens("shop", "openid email offline_access")
-	to, _ := b.open("/authorize?"+question("shop"), nil)
-	a.as("ana").do("DELETE", "/consents/shop", nil).want(204, "")
-	a.refreshAs("shop", tokens.Refresh, "").want(400, "invalid_grant")
-	a.nobody().redeem("shop", to.Query().Get("code"), "").want(400, "invalid_grant")
-	sid := claimsOf(t, tokens.Access)["sid"].(string)
-	if e := next(t, revocations, "revocation"); !strings.Contains(e.data, sid) {
-		t.Errorf("the feed reports %s, want the session %s", e.data, sid)
+	p := b.appTokens("shop", "openid email offline_access")
+	to := b.authorize("shop")
+	a.as("ana").Delete("/consents/shop").Want(204)
+	wantOAuthError(a.refreshAs("shop", p.Refresh, ""), "invalid_grant")
+	wantOAuthError(a.redeem("shop", to.Query().Get("code"), ""), "invalid_grant")
+	sid := claimsOf(p.Access)["sid"].(string)
+	if e := next(revocations, "revocation"); !strings.Contains(e.Data, sid) {
+		t.Errorf("the feed reports %s, want the session %s", e.Data, sid)
 	}
 }

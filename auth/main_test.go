@@ -1,10 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +22,9 @@ import (
 	"dongne/auth/node"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sse"
+	"dongne/internal/testwait"
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
@@ -45,23 +48,22 @@ func TestContract(t *testing.T) {
 }
 
 const (
-	patience = time.Minute // how long a test waits for what must come: one that passes never waits that long
-	passes   = "five grey herons wade"
-	other    = "nine loud magpies sing"
-	secret   = "a client's secret of thirty-two bytes"
+	passes = "five grey herons wade"
+	other  = "nine loud magpies sing"
+	secret = "a client's secret of thirty-two bytes"
 )
 
-// auth is a service in this process, behind an HTTP server of its own, on a real log.
+// auth is a service in this process, on a real log. Its client has no credentials.
 type auth struct {
-	t     *testing.T
-	env   map[string]string
-	began time.Time    // where its clock stands, unless
-	ahead atomic.Int64 // a test moves it: a retry must come within seconds, a code within half a minute
-	node  *node.Node
-	front *httptest.Server
-	luck  io.Reader    // from the next open on; nil: crypto/rand
-	logs  bytes.Buffer // read it when the service is down
-	stop  func()
+	servetest.Client
+	env    map[string]string
+	adjust func(*node.Config) // optional; applies from the next open
+	began  time.Time          // its clock stands still, unless a test moves it ahead
+	ahead  atomic.Int64
+	node   *node.Node
+	front  *httptest.Server
+	logs   bytes.Buffer // read it when the service is down
+	stop   func()
 
 	mu      sync.RWMutex // held for reading by every request
 	handler http.Handler // nil while it is down; guarded by mu
@@ -71,7 +73,7 @@ type auth struct {
 // administrator, root, and the client mailer.
 func start(t *testing.T, env ...string) *auth {
 	t.Helper()
-	a := &auth{t: t, began: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(), "TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + secret + ":introspect mail",
+	a := &auth{began: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(), "TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + secret + ":introspect mail",
 		"SEED": fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},{"login":"bo","password":%[1]q,"email":"bo@example.com"},
 			{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, passes)}}
 	for i := 0; i < len(env); i += 2 {
@@ -85,7 +87,9 @@ func start(t *testing.T, env ...string) *auth {
 		}
 		a.handler.ServeHTTP(w, r)
 	}))
-	a.env["ISSUER"] = a.front.URL
+	a.Client = servetest.NewClient(t, a.front.URL).With("X-Forwarded-For", "192.0.2.1")
+	a.HTTP.Transport, a.Check = a.front.Client().Transport, checkError
+	a.env["ISSUER"] = a.URL
 	t.Cleanup(a.front.Close)
 	a.open()
 	t.Cleanup(func() { a.stop() })
@@ -97,41 +101,47 @@ func (a *auth) advance(d time.Duration) { a.ahead.Add(int64(d)) }
 
 // open starts it on the folder, and at the URL, that it has.
 func (a *auth) open() {
-	a.t.Helper()
+	a.T.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	getenv := serve.Env(vars, func(name string) string { return a.env[name] })
-	config, err := configure(getenv, io.Discard)
+	config, proxies, err := configure(a.env)
 	if err != nil {
-		a.t.Fatal(err)
+		a.T.Fatal(err)
 	}
-	config.Now, config.Hasher.Rounds, config.AnswerMax = a.now, 10, patience
-	if a.luck != nil {
-		config.Rand = a.luck
+	config.Now, config.Hasher.Rounds, config.RSAKeyBits, config.AnswerMax = a.now, 10, 1024, testwait.Timeout
+	config.Logger = slog.New(slog.NewTextHandler(a.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if a.adjust != nil {
+		a.adjust(&config)
 	}
-	config.Logger = slog.New(slog.NewTextHandler(a.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	if a.node, err = node.Open(ctx, config); err != nil {
-		a.t.Fatal(err)
-	}
-	until(a.t, "it is ready", func() bool { return a.node.Verifier().Ready() == nil })
-	proxies, err := api.ReadProxies(getenv, config.Issuer)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	server, err := serve.New(ctx, getenv, &a.logs, service(a.node, config, proxies))
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	a.serve(servetest.Record(a.t, "auth", server))
+	a.node = must(node.Open(ctx, config))
+	testwait.Eventually(a.T, "it is ready", func() bool { return a.node.Verifier().Ready() == nil })
+	server := must(serve.New(ctx, getenv(a.env), &a.logs, service(a.node, config, proxies)))
+	a.serve(servetest.Record(a.T, "auth", server))
 	a.stop = func() {
 		cancel()
 		a.front.CloseClientConnections()
-		http.DefaultClient.CloseIdleConnections() // or the next request might go into one of them
+		a.HTTP.CloseIdleConnections() // or the next request might go into one of them
 		a.serve(nil)
 		if err := a.node.Close(); err != nil {
-			a.t.Errorf("close: %v", err)
+			a.T.Errorf("close: %v", err)
 		}
 		a.stop = func() {}
 	}
+}
+
+func (a *auth) restart() {
+	a.stop()
+	a.open()
+}
+
+func getenv(values map[string]string) func(string) string {
+	return serve.Env(vars, func(name string) string { return values[name] })
+}
+
+// configure reads the settings as run does.
+func configure(values map[string]string) (node.Config, api.Proxies, error) {
+	env := serve.NewSettings(getenv(values))
+	config := readConfig(env, io.Discard)
+	return config, api.ReadProxies(env, config.Issuer), env.Err()
 }
 
 // serve changes the handler, when no request is with the one before any more.
@@ -139,21 +149,6 @@ func (a *auth) serve(handler http.Handler) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.handler = handler
-}
-
-// until waits for what comes without a signal.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline, tick := time.NewTimer(patience), time.NewTicker(time.Millisecond)
-	defer deadline.Stop()
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
 }
 
 // pair is what a log-in or a refresh gives.
@@ -165,121 +160,10 @@ type pair struct {
 	Scope   string `json:"scope"`
 	Session string `json:"session"`
 	User    string `json:"user"`
-	Error   string `json:"error"`
-}
-
-// as is a client: somebody with a token, or nobody, at an address.
-type as struct {
-	auth    *auth
-	token   string
-	address string
-}
-
-func (a *auth) nobody() as { return as{a, "", "192.0.2.1"} }
-
-// as logs a user in.
-func (a *auth) as(login string) as {
-	a.t.Helper()
-	return as{a, a.logIn(login).Access, "192.0.2.1"}
-}
-
-func (a *auth) logIn(login string) pair {
-	a.t.Helper()
-	a.advance(time.Millisecond) // sessions are listed by when they began
-	return decode[pair](a.nobody().do("POST", "/login", object{"login": login, "password": passes}).want(200, ""))
+	ID      string `json:"id_token"`
 }
 
 type object = map[string]any
-
-type answer struct {
-	t      *testing.T
-	what   string
-	status int
-	header http.Header
-	body   string
-}
-
-// do sends a request; body is marshalled unless it is a string, a form or nil. headers are pairs.
-func (c as) do(method, path string, body any, headers ...string) answer {
-	c.auth.t.Helper()
-	a, err := c.try(method, path, body, headers...)
-	if err != nil {
-		c.auth.t.Fatal(err)
-	}
-	return a
-}
-
-func (c as) try(method, path string, body any, headers ...string) (answer, error) {
-	content, kind := "", ""
-	switch b := body.(type) {
-	case nil:
-	case string:
-		content, kind = b, "application/json"
-	case url.Values:
-		content, kind = b.Encode(), "application/x-www-form-urlencoded"
-	default:
-		text, err := json.Marshal(b)
-		if err != nil {
-			return answer{}, err
-		}
-		content, kind = string(text), "application/json"
-	}
-	r, err := http.NewRequest(method, c.auth.front.URL+path, strings.NewReader(content))
-	if err != nil {
-		return answer{}, err
-	}
-	if c.address != "" {
-		r.Header.Set("X-Forwarded-For", c.address)
-	}
-	if kind != "" {
-		r.Header.Set("Content-Type", kind)
-	}
-	if c.token != "" {
-		r.Header.Set("Authorization", "Bearer "+c.token)
-	}
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return answer{}, err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	return answer{c.auth.t, method + " " + path, response.StatusCode, response.Header, string(text)}, err
-}
-
-// want fails the test unless the status is that, and the code, of a problem or of OAuth.
-func (a answer) want(status int, code string) answer {
-	a.t.Helper()
-	got := ""
-	if a.status >= 400 && a.body != "" {
-		var p struct{ Code, Error string }
-		if err := json.Unmarshal([]byte(a.body), &p); err != nil {
-			a.t.Fatalf("%s: %d is not JSON: %s", a.what, a.status, a.body)
-		}
-		if kind := a.header.Get("Content-Type"); (p.Error == "") != (kind == "application/problem+json") || (p.Error != "") != (kind == "application/json") {
-			a.t.Errorf("%s: %d is of type %q: %s", a.what, a.status, kind, a.body)
-		}
-		got = p.Code + p.Error
-	}
-	if a.status == 401 && a.header.Get("WWW-Authenticate") == "" {
-		a.t.Errorf("%s: 401 without WWW-Authenticate", a.what)
-	}
-	if a.status != status || got != code {
-		a.t.Fatalf("%s: %d %s, want %d %s", a.what, a.status, a.body, status, code)
-	}
-	return a
-}
-
-func decode[T any](a answer) T {
-	a.t.Helper()
-	var v T
-	if err := json.Unmarshal([]byte(a.body), &v); err != nil {
-		a.t.Fatalf("%s: %v in %s", a.what, err, a.body)
-	}
-	return v
-}
 
 type pageOf[T any] struct {
 	Items []T
@@ -288,97 +172,156 @@ type pageOf[T any] struct {
 	Reset bool
 }
 
-// refresh asks for the next pair.
-func (c as) refresh(token string) answer {
-	c.auth.t.Helper()
-	return c.do("POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"}, "refresh_token": {token}})
+type reply = *servetest.Reply
+
+// checkError checks what every error response must have.
+func checkError(r reply) {
+	if r.Status == 401 && r.Header.Get("WWW-Authenticate") == "" {
+		r.T.Errorf("%v: no WWW-Authenticate", r)
+	}
+	if r.Status >= 400 && r.Body != "" && errorCode(r) == "" {
+		r.T.Errorf("%v: neither a problem nor an OAuth error", r)
+	}
 }
 
-// event is one of the feed's.
-type event struct{ name, id, data string }
-
-// follow opens the stream of revocations; the channel closes with it.
-func (a *auth) follow(after string) <-chan event {
-	a.t.Helper()
-	r, err := http.NewRequestWithContext(a.t.Context(), "GET", a.front.URL+"/revocations"+after, nil)
-	if err != nil {
-		a.t.Fatal(err)
+// errorCode returns the code of a problem or of an OAuth error, or "".
+func errorCode(r reply) string {
+	if r.Status >= 400 && r.Header.Get("Content-Type") == "application/json" {
+		return servetest.Decode[struct{ Error string }](r).Error
 	}
-	r.Header.Set("Accept", "text/event-stream")
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	if response.StatusCode != 200 || response.Header.Get("Content-Type") != "text/event-stream" {
-		a.t.Fatalf("GET /revocations: %s %v", response.Status, response.Header)
-	}
-	events := make(chan event, 1000)
-	go func() {
-		defer close(events)
-		defer response.Body.Close()
-		var e event
-		for lines := bufio.NewScanner(response.Body); lines.Scan(); {
-			field, value, _ := strings.Cut(lines.Text(), ": ")
-			switch field {
-			case "event":
-				e.name = value
-			case "id":
-				e.id = value
-			case "data":
-				e.data = value
-			case "":
-				events <- e
-				e = event{}
-			}
-		}
-	}()
-	return events
+	return r.Code()
 }
 
-// next waits for an event of a name; others may come before it.
-func next(t *testing.T, events <-chan event, name string) event {
-	t.Helper()
+// wantOAuthError checks an error of RFC 6749, section 5.2, whose status follows from its code.
+func wantOAuthError(r reply, code string) {
+	r.T.Helper()
+	status := 400
+	if code == "invalid_client" {
+		status = 401
+	}
+	r.WantProblem(status, "").WantText(`"error":"` + code + `"`)
+}
+
+// decode returns the body of a response with status 200.
+func decode[T any](r reply) T {
+	r.T.Helper()
+	return servetest.Decode[T](r.Want(200))
+}
+
+// created returns the body of a response with status 201.
+func created[T any](r reply) T {
+	r.T.Helper()
+	return servetest.Decode[T](r.Want(201))
+}
+
+var tokens = decode[pair]
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// as returns a client of a user who has just logged in.
+func (a *auth) as(login string) servetest.Client { return a.Bearer(a.logIn(login).Access) }
+
+func (a *auth) logIn(login string) pair {
+	a.T.Helper()
+	a.advance(time.Millisecond) // sessions are listed by when they began
+	return tokens(a.tryLogIn(login, passes))
+}
+
+func (a *auth) tryLogIn(login, password string) reply {
+	return a.Post("/login", object{"login": login, "password": password})
+}
+
+func (a *auth) signUp(login string) reply {
+	return a.Post("/signup", object{"login": login, "password": passes})
+}
+
+// form returns a form with pairs of name and value.
+func form(pairs ...string) url.Values {
+	values := url.Values{}
+	for pair := range slices.Chunk(pairs, 2) {
+		values.Set(pair[0], pair[1])
+	}
+	return values
+}
+
+// grant calls the token endpoint. The fields are pairs of name and value.
+func (a *auth) grant(grantType string, fields ...string) reply {
+	return a.Post("/oauth2/token", form(append(fields, "grant_type", grantType)...))
+}
+
+func (a *auth) refresh(token string, fields ...string) reply {
+	return a.grant("refresh_token", append(fields, "refresh_token", token)...)
+}
+
+// serviceToken returns the token of a client that has the common secret.
+func (a *auth) serviceToken(client, scope string) string {
+	return tokens(a.grant("client_credentials", "client_id", client, "client_secret", secret, "scope", scope)).Access
+}
+
+func (a *auth) revoke(token string) reply { return a.Post("/oauth2/revoke", form("token", token)) }
+
+// wantRejected checks that an access token or an API key is no longer valid.
+func (a *auth) wantRejected(token string) {
+	a.T.Helper()
+	a.Bearer(token).Get("/userinfo").WantProblem(401, "token-invalid")
+}
+
+// next returns the next event of a name, and skips the others.
+func next(stream *servetest.Stream, name string) sse.Event {
 	for {
-		select {
-		case e, open := <-events:
-			if !open {
-				t.Fatalf("the stream ended before an event %q", name)
-			}
-			if e.name == name {
-				return e
-			}
-		case <-time.After(patience):
-			t.Fatalf("no event %q comes", name)
+		if e := stream.Next(); e.Name == name {
+			return e
 		}
 	}
 }
 
-// TestBadConfiguration: a value that cannot be stops the start, and names its variable without repeating a secret.
+// TestBadConfiguration: an invalid value stops the start. The error names it, but shows no secret.
 func TestBadConfiguration(t *testing.T) {
-	for _, test := range [][2]string{
-		{"PORT", "x"}, {"TOKEN_ALG", "none"}, {"TOKEN_ALG", "HS256"}, {"AUTH_KEY", "secret, too short"}, {"KEY_CACHE", "0s"}, {"KEY_CACHE", "soon"},
-		{"CLIENTS", "mailer:secret, too short:mail"}, {"CLIENTS", "mailer"}, {"CLIENTS", ":" + secret + ":mail"}, {"CLIENTS", "a:" + secret + ":x,a:" + secret + ":y"},
-		{"CLIENTS", `a:` + secret + `:"`}, {"PEPPERS", "secret, without an id"}, {"PEPPERS", "p:" + secret + ",p:" + secret},
-		{"SEED", "{}"}, {"SEED", `[{"login":"a","secret":"b"}]`}, {"ISSUER", "auth"}, {"ISSUER", "ftp://auth"}, {"ISSUER", "http://auth?x=1"},
-		{"SIGNUP", "maybe"}, {"PASSWORD_MIN", "7"}, {"PHONE_COUNTRY", "KR"}, {"MAIL", "smtp://u:secret, with a space@mail.example.com"}, {"MAIL", "mail.example.com"},
-		{"MESSAGES_URL", "sms"},
+	seed := func(more string) string { return `[{"login":"k","password":"` + passes + `",` + more + `}]` }
+	for name, values := range map[string][]string{
+		"PORT": {"x"}, "STORE": {"paper"}, "TOKEN_ALG": {"none", "HS256"}, "KEY_CACHE": {"0s", "soon"},
+		"SIGNUP": {"maybe"}, "PASSWORD_MIN": {"7"}, "PHONE_COUNTRY": {"KR"}, "MESSAGES_URL": {"sms"},
+		"AUTH_KEY": {"secret, too short"}, "LOGIN_URL": {"/login"}, "NAME_KEPT": {"-1h"}, "PROVIDERS": {"[1]"},
+		"ISSUER":  {"auth", "ftp://auth", "http://auth?x=1"},
+		"MAIL":    {"smtp://u:secret, with a space@mail.example.com", "mail.example.com"},
+		"PEPPERS": {"secret, without an id", "p:" + secret + ",p:" + secret, "p:secret,"},
+		"CLIENTS": {"mailer:secret, too short:mail", "mailer", ":" + secret + ":mail",
+			"a:" + secret + ":x,a:" + secret + ":y", `a:` + secret + `:"`},
+		"SEED": {"{}", `[{"login":"a","secret":"b"}]`, `[{"login":"a","password":"secret,"}]`,
+			seed(`"groups":["two words"]`), seed(`"email":"nowhere"`)},
 	} {
-		getenv := serve.Env(vars, func(name string) string {
-			if name == test[0] {
-				return test[1]
+		for _, value := range values {
+			_, _, err := configure(map[string]string{name: value})
+			text := fmt.Sprint(err)
+			if !strings.HasPrefix(text, name) || strings.Contains(text, "secret,") || strings.Contains(text, secret) {
+				t.Errorf("%s=%q: error %v", name, value, err)
 			}
-			return ""
-		})
-		_, err := configure(getenv, io.Discard)
-		if err == nil || !strings.HasPrefix(err.Error(), test[0]) || strings.Contains(err.Error(), "secret,") || strings.Contains(err.Error(), secret) {
-			t.Errorf("%s=%q: error %v", test[0], test[1], err)
 		}
 	}
-	good := serve.Env(vars, func(name string) string {
-		return map[string]string{"PEPPERS": "new:" + secret + ",old:another " + secret, "CLIENTS": "a:" + secret + ":x y,b:" + secret + ":", "ISSUER": "https://dongne.example/auth/"}[name]
-	})
-	config, err := configure(good, io.Discard)
-	if err != nil || config.Hasher.Pepper != "new" || len(config.Hasher.Peppers) != 2 || len(config.Clients) != 2 || config.Issuer != "https://dongne.example/auth" {
-		t.Errorf("configuration %+v, %v", config, err)
+	c, _, err := configure(map[string]string{"PEPPERS": "new:" + secret + ",old:another " + secret,
+		"CLIENTS": "a:" + secret + ":x y,b:" + secret + ":", "ISSUER": "https://dongne.example/auth/"})
+	if err != nil || c.Hasher.Pepper != "new" || len(c.Hasher.Peppers) != 2 || len(c.Clients) != 2 ||
+		c.Issuer != "https://dongne.example/auth" {
+		t.Errorf("configuration %+v, %v", c, err)
+	}
+}
+
+// TestLogProblems: a failed write says why it failed.
+func TestLogProblems(t *testing.T) {
+	for cause, want := range map[error]string{
+		sharedlog.ErrFull:    "507 store-full: there is no space",
+		sharedlog.ErrStopped: "503 store-unavailable: nothing can be written",
+		sharedlog.ErrBusy:    "503 store-unavailable: the store did not answer",
+	} {
+		err := api.Problem(errors.Join(node.ErrCredentials, &sharedlog.Error{Outcome: sharedlog.NotApplied, Err: cause}))
+		if !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%v becomes %v", cause, err)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/url"
 	"testing"
 	"time"
 
@@ -11,11 +10,8 @@ import (
 // TestSessionStatus queries the route as a service does.
 func TestSessionStatus(t *testing.T) {
 	a := start(t)
-	env := map[string]string{"AUTH_URL": a.front.URL}
-	sessions, err := serve.Sessions(serve.Env(serve.Common("chat", 0), func(name string) string { return env[name] }))
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := map[string]string{"AUTH_URL": a.URL}
+	sessions := serve.NewSettings(serve.Env(serve.Common("chat", 0), func(name string) string { return env[name] })).Sessions()
 	want := func(what, sid string, active bool) {
 		t.Helper()
 		if got, err := sessions.SessionActive(t.Context(), sid); got != active || err != nil {
@@ -23,13 +19,13 @@ func TestSessionStatus(t *testing.T) {
 		}
 	}
 	root, ana, bo, loggedOut := a.as("root"), a.logIn("ana"), a.logIn("bo"), a.logIn("root")
-	key := root.createKey(object{"days": 1}).Session.ID
+	key := createKey(root, object{"days": 1}).Session.ID
 	for _, sid := range []string{ana.Session, bo.Session, loggedOut.Session, key} {
 		want("new", sid, true)
 	}
-	a.nobody().do("POST", "/oauth2/revoke", url.Values{"token": {loggedOut.Refresh}}).want(200, "")
-	root.do("PUT", "/users/ana/disabled", nil).want(204, "")
-	root.do("DELETE", "/users/bo", nil).want(204, "")
+	a.revoke(loggedOut.Refresh).Want(200)
+	root.Put("/users/ana/disabled", nil).Want(204)
+	root.Delete("/users/bo").Want(204)
 	want("logged out", loggedOut.Session, false)
 	want("disabled", ana.Session, false)
 	want("deleted", bo.Session, false)
@@ -46,29 +42,29 @@ func TestSessionInGroup(t *testing.T) {
 	b, root := a.browser(), a.as("root")
 	b.logIn("root")
 	appSession := func(client, scope string) string {
-		return claimsOf(t, b.appTokens(client, scope).Access)["sid"].(string)
+		return claimsOf(b.appTokens(client, scope).Access)["sid"].(string)
 	}
 	sessions := map[string]bool{
 		a.logIn("root").Session: true,
 		a.logIn("ana").Session:  false,
-		root.createKey(object{"scope": []string{"pay:write"}}).Session.ID: true,
-		root.createKey(object{"scope": []string{"admin"}}).Session.ID:     false,
-		appSession("board", "pay:write"):                                  true,
-		appSession("board", "openid groups"):                              false,
-		appSession("shop", "openid groups pay:write"):                     false,
+		createKey(root, object{"scope": []string{"pay:write"}}).Session.ID: true,
+		createKey(root, object{"scope": []string{"admin"}}).Session.ID:     false,
+		appSession("board", "pay:write"):                                   true,
+		appSession("board", "openid groups"):                               false,
+		appSession("shop", "openid groups pay:write"):                      false,
 		"nonsense": false,
 	}
 	check := func(isMember bool) {
 		t.Helper()
 		for sid, hasGroup := range sessions {
 			path := "/revocations/sessions/" + sid + "?group=staff&group=pay:write"
-			got := decode[object](a.nobody().do("GET", path, nil).want(200, ""))
+			got := decode[object](a.Get(path))
 			if want := isMember && hasGroup; got["in_group"] != want {
 				t.Errorf("GET %s: %v, want in_group %v", path, got, want)
 			}
 		}
 	}
 	check(true)
-	root.do("PUT", "/users/root/groups", object{"groups": []string{"admin"}}).want(204, "")
+	root.Put("/users/root/groups", object{"groups": []string{"admin"}}).Want(204)
 	check(false)
 }

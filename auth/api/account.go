@@ -1,12 +1,10 @@
 package api
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
@@ -18,10 +16,8 @@ const DeparturesScope = "auth:departures"
 
 // Profile is the body of PATCH /account. What is absent stays as it is.
 type Profile struct {
-	Login    *string `json:"login"`
-	Name     *string `json:"name"`
-	Email    *string `json:"email"`
-	Password string  `json:"password"`
+	node.Profile
+	Password string `json:"password"`
 }
 
 // ChangeProfile is PATCH /account.
@@ -31,8 +27,7 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	user := callerOf(r).user
-	profile := node.Profile{Login: body.Login, Name: body.Name, Email: body.Email}
-	if err := h.Node.ChangeProfile(r.Context(), user, profile, body.Password, From(r)); err != nil {
+	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password, From(r)); err != nil {
 		return err
 	}
 	return h.tell(w, user)
@@ -53,7 +48,7 @@ func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Node.RemoveUser(r.Context(), &realm.RemoveUser{User: id, By: callerOf(r).user, Address: address(r)}))
+	return noContent(w, h.Node.RemoveUser(r.Context(), &realm.RemoveUser{User: id, By: callerOf(r).user, Address: From(r).IP()}))
 }
 
 // Users is GET /users, newest first.
@@ -80,15 +75,12 @@ func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	var found []realm.User
 	var end realm.Place
 	h.Node.Read(func(s *realm.State) { found, end = s.Users(after, query.Get("query"), limit) })
-	users := make([]User, len(found))
-	for i, u := range found {
-		users[i] = UserOf(u)
-	}
+
 	next := ""
 	if end != (realm.Place{}) {
 		next = fmt.Sprintf("%d.%s", end.Created, end.ID)
 	}
-	return serve.List(w, users, next)
+	return serve.List(w, viewsOf(found, UserOf), next)
 }
 
 // Left is an item of GET /departures.
@@ -98,21 +90,11 @@ type Left struct {
 	At   string `json:"left_at"`
 }
 
-// departures are what whoever knows those up to a sequence number has to learn.
-type departures struct {
-	Items []Left `json:"items"`
-	Seq   uint64 `json:"seq"`
-	Reset bool   `json:"reset"`
-}
-
-func (h Handlers) departures(after uint64) departures {
+func (h Handlers) departures(after uint64) (page feedPage[Left]) {
 	var left []realm.Departure
-	d := departures{Items: []Left{}}
-	h.Node.Read(func(s *realm.State) { left, d.Seq, d.Reset = s.Departures(after) })
-	for _, x := range left {
-		d.Items = append(d.Items, Left{x.Seq, x.User, at(x.At)})
-	}
-	return d
+	h.Node.Read(func(s *realm.State) { left, page.Seq, page.Reset = s.Departures(after) })
+	page.Items = viewsOf(left, func(x realm.Departure) Left { return Left{x.Seq, x.User, at(x.At)} })
+	return page
 }
 
 // Departures is GET /departures: who has left, as a list or as a stream.
@@ -136,30 +118,20 @@ func (h Handlers) followDepartures(w http.ResponseWriter, r *http.Request, after
 		return err
 	}
 	serve.SetEventStream(w.Header())
-	rc := http.NewResponseController(w)
 	for {
 		news := h.departures(after)
 		if news.Reset {
-			fmt.Fprintf(w, "event: reset\ndata: {\"seq\":%d}\n\n", news.Seq)
+			writeEvent(w, "", "reset", feedPosition{news.Seq})
 		}
 		for _, item := range news.Items {
-			data, err := json.Marshal(item)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(w, "event: departure\nid: %d\ndata: %s\n\n", item.Seq, data)
+			writeEvent(w, fmt.Sprint(item.Seq), "departure", item)
 		}
-		fmt.Fprint(w, ": \n\n") // or nobody finds out that the client has gone
-		rc.SetWriteDeadline(time.Now().Add(writeWithin))
-		if err := rc.Flush(); err != nil {
+		fmt.Fprint(w, ": \n\n") // a write is the only way to notice that the client has gone
+		if err := flush(w); err != nil {
 			return err
 		}
 		after = news.Seq
-		select {
-		case <-h.Node.News(0).Alive:
-		case <-serve.Draining(r.Context()):
-			return nil
-		case <-r.Context().Done():
+		if !awaitNews(r, h.Node.News(0).Alive, nil) {
 			return nil
 		}
 	}

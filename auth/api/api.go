@@ -2,6 +2,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -12,24 +13,12 @@ import (
 	"dongne/auth/realm"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 	"dongne/internal/verify"
 )
 
 // The bodies of requests.
 type (
-	// SignUp is the body of POST /signup.
-	SignUp struct {
-		Login    string `json:"login"`
-		Password string `json:"password"`
-		Name     string `json:"name"`
-		Email    string `json:"email"`
-	}
-	// LogIn is the body of POST /login.
-	LogIn struct {
-		Login    string `json:"login"`
-		Password string `json:"password"`
-		Code     string `json:"code"`
-	}
 	// Password is the body of POST /password.
 	Password struct {
 		Password    string `json:"password"`
@@ -39,12 +28,6 @@ type (
 	AddReset struct {
 		RemoveFactor bool   `json:"remove_second_factor"`
 		Code         string `json:"code"`
-	}
-	// ResetPassword is the body of POST /password/reset.
-	ResetPassword struct {
-		Login       string `json:"login"`
-		Code        string `json:"code"`
-		NewPassword string `json:"new_password"`
 	}
 	// Confirmation is the body of what wants the password again.
 	Confirmation struct {
@@ -97,69 +80,84 @@ var refused = map[realm.Code]int{
 	realm.Full:            http.StatusInsufficientStorage,
 }
 
-// Problem is what an error of the node is over HTTP.
+// nodeProblems are the node's errors that have a fixed response. The detail is the text of the error
+// here, not of what wraps it.
+var nodeProblems = []struct {
+	err    error
+	status int
+	code   string
+}{
+	{node.ErrCredentials, http.StatusUnauthorized, "credentials-wrong"},
+	{node.ErrFactorNeeded, http.StatusUnauthorized, "second-factor-needed"},
+	{node.ErrFactor, http.StatusUnauthorized, "second-factor-wrong"},
+	{node.ErrCode, http.StatusUnauthorized, "login-code-wrong"},
+	{node.ErrNoProvider, http.StatusNotFound, "provider-unknown"},
+	{node.ErrElsewhere, http.StatusConflict, "address-elsewhere"},
+	{node.ErrSignUp, http.StatusForbidden, "sign-up-closed"},
+	{node.ErrRecent, http.StatusForbidden, "log-in-again"},
+	{node.ErrReset, http.StatusUnauthorized, "reset-code-wrong"},
+}
+
+var logFailures = []live.Failure{
+	{Err: sharedlog.ErrFull, Status: http.StatusInsufficientStorage, Code: "store-full",
+		Detail: "there is no space left to write this down"},
+	storeUnavailable(sharedlog.ErrStopped, "nothing can be written until this service is started again"),
+	storeUnavailable(context.Canceled, "the request was given up"),
+	storeUnavailable(nil, "the store did not answer in time"),
+}
+
+func storeUnavailable(err error, detail string) live.Failure {
+	return live.Failure{Err: err, Status: http.StatusServiceUnavailable, Code: "store-unavailable", Detail: detail}
+}
+
+// Problem returns the response for an error of the node. It returns any other error unchanged.
 func Problem(err error) error {
-	var weak *password.Weak
-	var no *node.Refused
-	var wait *node.Throttled
-	var log *sharedlog.Error
-	switch {
-	case err == nil:
+	if err == nil {
 		return nil
-	case errors.As(err, &weak):
-		return serve.Problem(http.StatusBadRequest, weak.Code, "%s: %s", weak.Field, weak.Detail)
-	case errors.As(err, &wait):
+	}
+	if weak, ok := errors.AsType[*password.Weak](err); ok {
+		return badRequest(weak.Code, "%v", weak)
+	}
+	if wait, ok := errors.AsType[*node.Throttled](err); ok {
 		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", wait).RetryAfter(wait.Wait)
+	}
+	if failure, ok := errors.AsType[*sharedlog.Error](err); ok {
+		p, _ := live.Problem(failure, logFailures...) // the last row matches all
+		return p.RetryAfter(time.Second)
+	}
+	switch {
 	case errors.Is(err, password.ErrBusy):
-		return serve.Problem(http.StatusServiceUnavailable, "busy", "too many passwords are being checked").RetryAfter(time.Second)
-	case errors.As(err, &log):
-		return logProblem(log)
+		return retryable(http.StatusServiceUnavailable, "busy", "too many passwords are being checked")
 	case errors.Is(err, verify.ErrUnavailable):
-		return serve.Problem(http.StatusServiceUnavailable, "keys-unavailable", "the key of this token cannot be had now").RetryAfter(time.Second)
-	case errors.Is(err, node.ErrCredentials):
-		return serve.Problem(http.StatusUnauthorized, "credentials-wrong", "%v", node.ErrCredentials)
-	case errors.Is(err, node.ErrFactorNeeded):
-		return serve.Problem(http.StatusUnauthorized, "second-factor-needed", "%v", node.ErrFactorNeeded)
-	case errors.Is(err, node.ErrFactor):
-		return serve.Problem(http.StatusUnauthorized, "second-factor-wrong", "%v", node.ErrFactor)
-	case errors.Is(err, node.ErrCode):
-		return serve.Problem(http.StatusUnauthorized, "login-code-wrong", "%v", node.ErrCode)
-	case errors.Is(err, node.ErrNoProvider):
-		return serve.Problem(http.StatusNotFound, "provider-unknown", "%v", node.ErrNoProvider)
+		return retryable(http.StatusServiceUnavailable, "keys-unavailable", "the key of this token cannot be had now")
 	case errors.Is(err, node.ErrProvider):
-		return serve.Problem(http.StatusBadGateway, "provider-away", "%v", node.ErrProvider).RetryAfter(time.Second)
-	case errors.Is(err, node.ErrElsewhere):
-		return serve.Problem(http.StatusConflict, "address-elsewhere", "%v", node.ErrElsewhere)
-	case errors.Is(err, node.ErrSignUp):
-		return serve.Problem(http.StatusForbidden, "sign-up-closed", "%v", node.ErrSignUp)
-	case errors.Is(err, node.ErrRecent):
-		return serve.Problem(http.StatusForbidden, "log-in-again", "%v", node.ErrRecent)
-	case errors.Is(err, node.ErrReset):
-		return serve.Problem(http.StatusUnauthorized, "reset-code-wrong", "%v", node.ErrReset)
+		return retryable(http.StatusBadGateway, "provider-away", node.ErrProvider.Error())
 	case errors.Is(err, node.ErrScope):
 		return serve.Problem(http.StatusForbidden, "scope-missing", "%v", err)
-	case errors.As(err, &no):
-		status := refused[no.Code]
-		if status == 0 {
-			status = http.StatusConflict
+	}
+	for _, p := range nodeProblems {
+		if errors.Is(err, p.err) {
+			return serve.Problem(p.status, p.code, "%v", p.err)
 		}
-		return serve.Problem(status, no.Code.String(), "%s", details[no.Code])
+	}
+	if no, ok := errors.AsType[*node.Refused](err); ok {
+		return serve.Problem(cmp.Or(refused[no.Code], http.StatusConflict), no.Code.String(), "%s", details[no.Code])
 	}
 	return err
 }
 
-// logProblem says what is known of a request that the log did not answer.
-func logProblem(err *sharedlog.Error) error {
-	status, code, detail := http.StatusServiceUnavailable, "store-unavailable", "the store did not answer in time"
-	switch {
-	case errors.Is(err, sharedlog.ErrFull):
-		status, code, detail = http.StatusInsufficientStorage, "store-full", "there is no space left to write this down"
-	case errors.Is(err, sharedlog.ErrStopped):
-		detail = "nothing can be written until this service is started again"
-	case errors.Is(err, context.Canceled):
-		detail = "the request was given up"
-	}
-	return serve.Problem(status, code, "%s", detail).Outcome(err.Outcome.String()).RetryAfter(time.Second).Because(err)
+func retryable(status int, code, detail string) error {
+	return serve.Problem(status, code, "%s", detail).RetryAfter(time.Second)
+}
+
+func badRequest(code, format string, args ...any) *serve.Error {
+	return serve.Problem(http.StatusBadRequest, code, format, args...)
+}
+
+// submit writes a request to the log, and responds with 204 if it was done.
+func (h Handlers) submit(w http.ResponseWriter, r *http.Request, q realm.Request) error {
+	_, err := h.Node.Do(r.Context(), q)
+	return noContent(w, err)
 }
 
 // details say the refusals that a client may meet for people.

@@ -52,18 +52,18 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if n := utf8.RuneCountInString(body.Name); n == 0 || n > apiKeyNameMax || strings.ContainsFunc(body.Name, unicode.IsControl) {
-		return serve.Problem(http.StatusBadRequest, "name-invalid", "name: want 1 to %d characters", apiKeyNameMax)
+		return badRequest("name-invalid", "name: want 1 to %d characters", apiKeyNameMax)
 	}
 	life := time.Duration(cmp.Or(body.Days, apiKeyDays)) * 24 * time.Hour
 	if body.Days < 0 || body.Days > apiKeyDaysMax {
-		return serve.Problem(http.StatusBadRequest, "days-invalid", "days: want 1 to %d", apiKeyDaysMax)
+		return badRequest("days-invalid", "days: want 1 to %d", apiKeyDaysMax)
 	}
 	request := node.APIKey{Name: body.Name, Scope: body.Scope, Life: life, Limited: body.Limited}
 	key, session, err := h.Node.AddAPIKey(r.Context(), callerOf(r).user, request, From(r))
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusCreated, APIKey{key, sessionOf(session, "")})
+	return serve.JSON(w, http.StatusCreated, APIKey{key, sessionOf(session, realm.SessionID{})})
 }
 
 // APIKeys is GET /api-keys: the valid keys of all users.
@@ -92,10 +92,9 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 		keys = keys[:limit]
 		next = keys[limit-1].ID.String()
 	}
-	items := make([]ListedKey, len(keys))
-	for i, x := range keys {
-		items[i] = ListedKey{x.ID.String(), x.User, x.Agent, x.Scope, x.LimitedKey(), at(x.Created), at(x.Expires)}
-	}
+	items := viewsOf(keys, func(x realm.Session) ListedKey {
+		return ListedKey{x.ID.String(), x.User, x.Agent, x.Scope, x.LimitedKey(), at(x.Created), at(x.Expires)}
+	})
 	return serve.List(w, items, next)
 }
 
@@ -114,9 +113,6 @@ func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if !c.mayChange(key.User) {
 		return errOwnAccount
 	}
-	result, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, Any: true, By: c.user, Address: address(r)})
-	if result.Code == realm.SessionEnded {
-		err = nil
-	}
-	return noContent(w, err)
+	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, Any: true, By: c.user, Address: From(r).IP()})
+	return noContent(w, node.IgnoreRefusal(err, realm.SessionEnded))
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"maps"
@@ -34,11 +35,6 @@ type asking struct {
 	session realm.Session // the user's own; zero: nobody has logged in
 }
 
-// refusal is an error that goes to the client: RFC 6749, section 4.1.2.1, and OpenID Connect Core, section 3.1.2.6.
-type refusal struct{ code, description string }
-
-func (e *refusal) Error() string { return e.code + ": " + e.description }
-
 // Authorize is GET /authorize: a client's question for a code, which the browser takes back to it. On the way people log in, and say
 // whether a client that is not ours may know who they are.
 func (h Handlers) Authorize(w http.ResponseWriter, r *http.Request) error {
@@ -49,7 +45,7 @@ func (h Handlers) Authorize(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) AuthorizeForm(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
-		return Problem(plain(err))
+		return plain(err)
 	}
 	return lead(w, r, h.Node.Issuer()+"/authorize?"+form.Encode(), false)
 }
@@ -58,7 +54,7 @@ func (h Handlers) AuthorizeForm(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) Consent(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
-		return Problem(plain(err))
+		return plain(err)
 	}
 	return h.authorize(w, r, form.Get("request"), form.Get("answer"))
 }
@@ -84,17 +80,17 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 		if !slices.Contains(q.prompt, "none") {
 			return h.sendToLogIn(w, r, q)
 		}
-		err = &refusal{"login_required", "nobody has logged in, or not lately"}
+		err = invalid("login_required", "nobody has logged in, or not lately")
 	}
 	scope := node.Granted(&q.app, &q.user, strings.Fields(q.Get("scope")))
 	if err == nil && answer == "" && h.mustConsent(q, scope) {
 		if !slices.Contains(q.prompt, "none") {
 			return askConsent(w, r, q, scope, query)
 		}
-		err = &refusal{"consent_required", "the user has not allowed this yet"}
+		err = invalid("consent_required", "the user has not allowed this yet")
 	}
 	if err == nil && answer != "" && answer != "yes" {
-		err = &refusal{"access_denied", "the user said no"}
+		err = invalid("access_denied", "the user said no")
 	}
 	if err == nil {
 		code, err = h.Node.Grant(r.Context(), q.grant(scope), answer != "" && !q.app.Own, From(r))
@@ -110,7 +106,7 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 func (h Handlers) ask(r *http.Request, query string) (*asking, error) {
 	form, err := url.ParseQuery(query)
 	if err != nil {
-		return nil, serve.Problem(http.StatusBadRequest, "query-invalid", "the question of the app cannot be read")
+		return nil, badRequest("query-invalid", "the question of the app cannot be read")
 	}
 	q := &asking{Values: form, to: form.Get("redirect_uri")}
 	known := false
@@ -118,13 +114,13 @@ func (h Handlers) ask(r *http.Request, query string) (*asking, error) {
 		return nil, err
 	}
 	if !known {
-		return nil, serve.Problem(http.StatusBadRequest, "client-unknown", "client_id: %q is no app that is registered here", form.Get("client_id"))
+		return nil, badRequest("client-unknown", "client_id: %q is no app that is registered here", form.Get("client_id"))
 	}
 	if q.to == "" && len(q.app.Redirects) == 1 {
 		q.to = q.app.Redirects[0]
 	}
 	if !node.Redirects(&q.app, q.to) || len(form["redirect_uri"]) > 1 {
-		return nil, serve.Problem(http.StatusBadRequest, "redirect-unknown", "redirect_uri: %q is not registered for %s", q.to, q.app.ID)
+		return nil, badRequest("redirect-unknown", "redirect_uri: %q is not registered for %s", q.to, q.app.ID)
 	}
 	return q, nil
 }
@@ -133,7 +129,7 @@ func (h Handlers) ask(r *http.Request, query string) (*asking, error) {
 func (q *asking) check() error {
 	for _, name := range slices.Sorted(maps.Keys(q.Values)) {
 		if len(q.Values[name]) > 1 {
-			return &refusal{"invalid_request", name + " comes more than once"}
+			return invalidRequest(name + " comes more than once")
 		}
 	}
 	challenge, method := q.Get("code_challenge"), q.Get("code_challenge_method")
@@ -143,26 +139,25 @@ func (q *asking) check() error {
 	if notNumber == nil {
 		q.maxAge = time.Duration(seconds) * time.Second
 	}
-	invalid := func(description string) error { return &refusal{"invalid_request", description} }
 	switch {
 	case q.Get("request") != "":
-		return &refusal{"request_not_supported", "send the parameters by themselves"}
+		return invalid("request_not_supported", "send the parameters by themselves")
 	case q.Get("request_uri") != "":
-		return &refusal{"request_uri_not_supported", "send the parameters by themselves"}
+		return invalid("request_uri_not_supported", "send the parameters by themselves")
 	case q.Get("response_type") != "code":
-		return &refusal{"unsupported_response_type", "response_type: there is code"}
+		return invalid("unsupported_response_type", "response_type: there is code")
 	case q.Get("response_mode") != "" && q.Get("response_mode") != "query":
-		return invalid("response_mode: there is query")
+		return invalidRequest("response_mode: there is query")
 	case challenge == "" && (q.app.Public() || method != ""):
-		return invalid("code_challenge is missing")
+		return invalidRequest("code_challenge is missing")
 	case challenge != "" && (method != "S256" || err != nil || len(hash) != len(realm.Hash{})):
-		return invalid("code_challenge: want one of the method S256")
+		return invalidRequest("code_challenge: want one of the method S256")
 	case len(q.Get("nonce")) > realm.NonceBytesMax:
-		return invalid("nonce: at most " + strconv.Itoa(realm.NonceBytesMax) + " bytes")
+		return invalidRequest("nonce: at most " + strconv.Itoa(realm.NonceBytesMax) + " bytes")
 	case q.Get("max_age") != "" && notNumber != nil:
-		return invalid("max_age: want a number of seconds")
+		return invalidRequest("max_age: want a number of seconds")
 	case len(q.prompt) > 1 && slices.Contains(q.prompt, "none"):
-		return invalid("prompt: none goes with nothing else")
+		return invalidRequest("prompt: none goes with nothing else")
 	}
 	return nil
 }
@@ -170,10 +165,8 @@ func (q *asking) check() error {
 // whoAsks fills in the user who is logged in in this browser, if there is one.
 func (h Handlers) whoAsks(r *http.Request, q *asking) {
 	c := callerOf(r)
-	h.Node.Read(func(s *realm.State) {
-		q.user, _ = s.User(c.user)
-		q.session, _ = s.Session(c.session)
-	})
+	q.user = h.Node.User(c.user)
+	q.session, _ = h.Node.Session(c.session)
 }
 
 // mustLogIn says whether the user has to log in first, or again.
@@ -207,12 +200,7 @@ func (h Handlers) sendToLogIn(w http.ResponseWriter, r *http.Request, q *asking)
 	return lead(w, r, issuer.String()+"/?"+page.Encode(), false)
 }
 
-func (q *asking) name() string {
-	if q.app.Name != "" {
-		return q.app.Name
-	}
-	return q.app.ID
-}
+func (q *asking) name() string { return cmp.Or(q.app.Name, q.app.ID) }
 
 // mustConsent says whether the user is to be asked what the client may know. Any program on his machine can say that it is a public client
 // there; so he is asked each time, and sees that one wants to come in (RFC 8252, section 8.6).
@@ -266,14 +254,14 @@ func (q *asking) grant(scope []string) realm.Grant {
 // answer returns where the browser goes with the code, or with the error that there is for the client. Any other error stays.
 func (q *asking) answer(issuer, code string, err error) (string, error) {
 	out := url.Values{"iss": {issuer}} // RFC 9207
-	var no *refusal
+	var no *oauthError
 	var refused *node.Refused
 	switch {
 	case err == nil:
 		out.Set("code", code)
 	case errors.As(err, &no):
-		out.Set("error", no.code)
-		out.Set("error_description", no.description)
+		out.Set("error", no.Code)
+		out.Set("error_description", no.Description)
 	case errors.As(err, &refused):
 		out.Set("error", "temporarily_unavailable")
 	default:

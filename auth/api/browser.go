@@ -94,12 +94,11 @@ func (h Handlers) Keep(w http.ResponseWriter, r *http.Request) error {
 	}
 	pair, err := h.Node.RefreshLogin(r.Context(), body.Refresh, From(r))
 	if errors.Is(err, node.ErrGrant) {
-		return serve.Problem(http.StatusBadRequest, "refresh-token-invalid", "refresh_token: it is unknown, expired, used or revoked, or no person's")
+		return badRequest("refresh-token-invalid", "refresh_token: it is unknown, expired, used or revoked, or no person's")
 	}
 	if err != nil {
 		return err
 	}
 	h.Cookies.Set(w, session.Tokens{Access: pair.Access, Refresh: pair.Refresh}, h.secure(r))
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	return noContent(w, nil)
 }

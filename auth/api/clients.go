@@ -15,9 +15,9 @@ type registration struct {
 	Fresh bool `json:"new_secret"`
 }
 
-// clientOf tells of a client. secret is one that was made just now.
-func clientOf(c realm.Client, secret string) node.Registration {
-	r := node.Registration{ID: c.ID, Name: c.Name, Secret: secret, Redirects: c.Redirects, Leaves: c.Leaves, Alg: c.Alg, Own: c.Own, Public: "client_secret_basic"}
+// clientOf returns the view of a client, without its secret.
+func clientOf(c realm.Client) node.Registration {
+	r := node.Registration{ID: c.ID, Name: c.Name, Redirects: c.Redirects, Leaves: c.Leaves, Alg: c.Alg, Own: c.Own, Public: "client_secret_basic"}
 	if c.Public() {
 		r.Public = "none"
 	}
@@ -30,11 +30,7 @@ func (h Handlers) Clients(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	all := make([]node.Registration, len(apps))
-	for i, c := range apps {
-		all[i] = clientOf(c, "")
-	}
-	return serve.List(w, all, "")
+	return serve.List(w, viewsOf(apps, clientOf), "")
 }
 
 // SetClient is PUT /clients/{client}.
@@ -46,7 +42,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	body.ID = r.PathValue("client")
 	secret, err := h.Node.Register(r.Context(), body.Registration, body.Fresh, callerOf(r).user, From(r))
 	if wrong, is := errors.AsType[node.ErrRegistration](err); is {
-		return serve.Problem(http.StatusBadRequest, "client-invalid", "%v", wrong)
+		return badRequest("client-invalid", "%v", wrong)
 	}
 	if err != nil {
 		return err
@@ -55,14 +51,16 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusOK, clientOf(app, secret))
+	view := clientOf(app)
+	view.Secret = secret
+	return serve.JSON(w, http.StatusOK, view)
 }
 
 // RemoveClient is DELETE /clients/{client}.
 func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
-	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: address(r)}
-	_, err := h.Node.Do(r.Context(), &realm.RevokeClient{RemoveClient: remove})
-	if isUnknown(err) {
+	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: From(r).IP()}
+	result, err := h.Node.Do(r.Context(), &realm.RevokeClient{RemoveClient: remove})
+	if result.Code == realm.Unknown {
 		err = serve.Problem(http.StatusNotFound, "client-unknown", "no such client was registered here")
 	}
 	return noContent(w, err)
@@ -70,7 +68,9 @@ func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
 
 // Consents is GET /consents: the apps that the user has allowed to know who he is.
 func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
-	if err := h.Node.Fresh(r.Context()); err != nil {
+	var consents []realm.Consent
+	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) { consents = s.Consents(callerOf(r).user) })
+	if err != nil {
 		return err
 	}
 	type consent struct {
@@ -79,7 +79,7 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 		Scope  string `json:"scope"`
 	}
 	var all []consent
-	for _, c := range h.Node.Consents(callerOf(r).user) {
+	for _, c := range consents {
 		all = append(all, consent{c.Client, h.Node.AppName(c.Client), c.Scope})
 	}
 	return serve.List(w, all, "")
@@ -88,14 +88,6 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 // LeaveClient is DELETE /consents/{client}: the app is to know no more of the user, and its sessions end.
 func (h Handlers) LeaveClient(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
-	_, err := h.Node.Do(r.Context(), &realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: address(r)})
-	if isUnknown(err) {
-		err = nil // which is what he wanted
-	}
-	return noContent(w, err)
-}
-
-func isUnknown(err error) bool {
-	refused, is := errors.AsType[*node.Refused](err)
-	return is && refused.Code == realm.Unknown
+	_, err := h.Node.Do(r.Context(), &realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: From(r).IP()})
+	return noContent(w, node.IgnoreRefusal(err, realm.Unknown))
 }

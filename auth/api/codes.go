@@ -16,14 +16,6 @@ type (
 		To         string `json:"to"`
 		Invitation string `json:"invitation"`
 	}
-	// ByCode is the body of POST /login/by-code.
-	ByCode struct {
-		Challenge  string `json:"challenge"`
-		Code       string `json:"code"`
-		Factor     string `json:"second_factor"`
-		New        bool   `json:"new"`
-		Invitation string `json:"invitation"`
-	}
 	// Proof is the body of POST /identities.
 	Proof struct {
 		Challenge string `json:"challenge"`
@@ -85,11 +77,11 @@ func (h Handlers) AskCode(w http.ResponseWriter, r *http.Request) error {
 
 // LogInByCode is POST /login/by-code.
 func (h Handlers) LogInByCode(w http.ResponseWriter, r *http.Request) error {
-	var body ByCode
+	var body node.ByCode
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	pair, err := h.Node.LogInByCode(r.Context(), node.ByCode(body), From(r))
+	pair, err := h.Node.LogInByCode(r.Context(), body, From(r))
 	if err != nil {
 		return err
 	}
@@ -144,7 +136,7 @@ func (h Handlers) Depart(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if to := body.Return; to != "" && (!strings.HasPrefix(to, "/") || strings.HasPrefix(to, "//") || len(to) > returnBytesMax || strings.Trim(to, pathLetters) != "") {
-		return serve.Problem(http.StatusBadRequest, "return-invalid", "return: want the path of a page here, such as /")
+		return badRequest("return-invalid", "return: want the path of a page here, such as /")
 	}
 	departure, err := h.Node.Depart(r.Context(), r.PathValue("provider"), body.Return, From(r))
 	if err != nil {
@@ -166,9 +158,5 @@ func (h Handlers) Arrive(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Referrer-Policy", "no-referrer") // the URL has the provider's code
-	w.Header().Set("Location", to)
-	w.WriteHeader(http.StatusSeeOther)
-	return nil
+	return lead(w, r, to, false)
 }

@@ -29,10 +29,10 @@ type Proxies struct {
 }
 
 // ReadProxies returns the settings of Forward for an issuer.
-func ReadProxies(getenv func(string) string, issuer string) (p Proxies, err error) {
-	domain, page := getenv("COOKIE_DOMAIN"), getenv("LOGIN_URL")
+func ReadProxies(env *serve.Settings, issuer string) Proxies {
+	domain, page := env.String("COOKIE_DOMAIN"), env.String("LOGIN_URL")
 	if err := session.CheckDomain(domain); err != nil {
-		return p, fmt.Errorf("COOKIE_DOMAIN=%w", err)
+		env.Check("COOKIE_DOMAIN", fmt.Errorf("COOKIE_DOMAIN=%w", err))
 	}
 	if page == "" {
 		page = issuer + "/" // this service's own
@@ -40,12 +40,12 @@ func ReadProxies(getenv func(string) string, issuer string) (p Proxies, err erro
 			page = gateway + "/gateway/login"
 		}
 	}
-	p = Proxies{LegacyCookie: getenv("LEGACY_COOKIE"), Cookies: session.NewHosts(issuer, domain)}
-	p.LogIn, err = url.Parse(page)
-	if err != nil || p.LogIn.Scheme != "http" && p.LogIn.Scheme != "https" || p.LogIn.Host == "" {
-		return p, fmt.Errorf("LOGIN_URL=%q: want an http or https URL", page)
+	u, err := url.Parse(page)
+	valid := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if !valid && env.String("LOGIN_URL") != "" { // otherwise ISSUER is at fault
+		env.Reject("LOGIN_URL", "want an http or https URL")
 	}
-	return p, nil
+	return Proxies{LegacyCookie: env.String("LEGACY_COOKIE"), LogIn: u, Cookies: session.NewHosts(issuer, domain)}
 }
 
 // A forwarder is the state of Forward.

@@ -23,7 +23,7 @@ type (
 	// Accept is the body of POST /invitations/accept.
 	Accept struct {
 		Code string `json:"code"`
-		SignUp
+		node.SignUp
 	}
 	// Invitation is an item of GET /invitations.
 	Invitation struct {
@@ -42,32 +42,30 @@ const (
 // invitationID names an invitation without its code.
 func invitationID(i realm.Invitation) string { return hex.EncodeToString(i.Code[:8]) }
 
-// Invite is POST /invitations. page is where auth's page is, for the link.
-func (h Handlers) Invite(page string) serve.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		body := Invite{}
-		if err := serve.Decode(r, &body); err != nil {
-			return err
-		}
-		days := inviteDays
-		if body.Days != nil {
-			days = *body.Days
-		}
-		if days < 1 || days > inviteDaysMax {
-			return serve.Problem(http.StatusBadRequest, "days-invalid", "days: %d, want 1 to %d", days, inviteDaysMax)
-		}
-		if err := node.CheckGroups(body.Groups); err != nil {
-			return err
-		}
-		slices.Sort(body.Groups)
-		life := time.Duration(days) * 24 * time.Hour
-		code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user, From(r))
-		if err != nil {
-			return err
-		}
-		return serve.JSON(w, http.StatusCreated, map[string]string{
-			"code": code, "url": page + "/#" + url.Values{"invitation": {code}}.Encode(), "expires_at": at(until.UnixMilli())})
+// Invite is POST /invitations.
+func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
+	body := Invite{}
+	if err := serve.Decode(r, &body); err != nil {
+		return err
 	}
+	days := inviteDays
+	if body.Days != nil {
+		days = *body.Days
+	}
+	if days < 1 || days > inviteDaysMax {
+		return badRequest("days-invalid", "days: %d, want 1 to %d", days, inviteDaysMax)
+	}
+	if err := node.CheckGroups(body.Groups); err != nil {
+		return err
+	}
+	slices.Sort(body.Groups)
+	life := time.Duration(days) * 24 * time.Hour
+	code, until, err := h.Node.Invite(r.Context(), slices.Compact(body.Groups), life, callerOf(r).user, From(r))
+	if err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusCreated, map[string]string{
+		"code": code, "url": h.Node.Issuer() + "/#" + url.Values{"invitation": {code}}.Encode(), "expires_at": at(until.UnixMilli())})
 }
 
 // Invitations is GET /invitations.
@@ -76,19 +74,15 @@ func (h Handlers) Invitations(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	items := make([]Invitation, len(open))
-	for i, x := range open {
-		items[i] = Invitation{invitationID(x), append([]string{}, x.Groups...), x.By, at(x.Expires)}
-	}
+	items := viewsOf(open, func(x realm.Invitation) Invitation {
+		return Invitation{invitationID(x), append([]string{}, x.Groups...), x.By, at(x.Expires)}
+	})
 	return serve.List(w, items, "")
 }
 
 func (h Handlers) openInvitations(r *http.Request) (open []realm.Invitation, err error) {
-	if err := h.Node.Fresh(r.Context()); err != nil {
-		return nil, err
-	}
-	h.Node.Read(func(s *realm.State) { open = s.Invitations() })
-	return open, nil
+	err = h.Node.ReadFresh(r.Context(), func(s *realm.State) { open = s.Invitations() })
+	return open, err
 }
 
 // RemoveInvitation is DELETE /invitations/{invitation}.
@@ -99,8 +93,7 @@ func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error
 	}
 	for _, x := range open {
 		if invitationID(x) == strings.ToLower(r.PathValue("invitation")) {
-			_, err := h.Node.Do(r.Context(), &realm.Uninvite{Code: x.Code, By: callerOf(r).user, Address: address(r)})
-			return noContent(w, err)
+			return h.submit(w, r, &realm.Uninvite{Code: x.Code, By: callerOf(r).user, Address: From(r).IP()})
 		}
 	}
 	return &node.Refused{Code: realm.InviteUnknown}
@@ -112,7 +105,7 @@ func (h Handlers) Accept(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	user, err := h.Node.Accept(r.Context(), body.Code, node.SignUp(body.SignUp), From(r))
+	user, err := h.Node.Accept(r.Context(), body.Code, body.SignUp, From(r))
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ func (h Handlers) Leave(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) leaveForm(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
-		return Problem(plain(err))
+		return plain(err)
 	}
 	if form.Get("answer") == "" { // from another site's form a browser brings no cookie
 		return lead(w, r, h.Node.Issuer()+"/logout?"+form.Encode(), false)
@@ -34,7 +34,7 @@ func (h Handlers) leaveForm(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) leave(w http.ResponseWriter, r *http.Request, query, answer string) error {
 	form, err := url.ParseQuery(query)
 	if err != nil {
-		return serve.Problem(http.StatusBadRequest, "query-invalid", "the question of the app cannot be read")
+		return badRequest("query-invalid", "the question of the app cannot be read")
 	}
 	to, err := h.afterLeaving(r, form)
 	if err != nil {
@@ -72,7 +72,7 @@ func (h Handlers) endBoth(r *http.Request, q *asking, hint node.Hint) error {
 		if x.User == "" {
 			continue
 		}
-		if err := h.end(r, x.ID, x.User); err != nil && !isUnknown(err) {
+		if err := node.IgnoreRefusal(h.end(r, x.ID, x.User), realm.Unknown); err != nil {
 			return err
 		}
 	}
@@ -94,7 +94,7 @@ func (h Handlers) afterLeaving(r *http.Request, form url.Values) (string, error)
 		return "", err
 	}
 	if !slices.Contains(app.Leaves, to) {
-		return "", serve.Problem(http.StatusBadRequest, "redirect-unknown", "post_logout_redirect_uri: %q is not registered for %q", to, client)
+		return "", badRequest("redirect-unknown", "post_logout_redirect_uri: %q is not registered for %q", to, client)
 	}
 	if form.Has("state") {
 		to = withQuery(to, url.Values{"state": {form.Get("state")}})

@@ -23,7 +23,7 @@ const accessTokenType = "urn:ietf:params:oauth:token-type:access_token"
 // exchangeGrant is the grant_type of RFC 8693.
 const exchangeGrant = "urn:ietf:params:oauth:grant-type:token-exchange"
 
-// oauthError is an error of RFC 6749, section 5.2.
+// oauthError is an error of RFC 6749, section 5.2 or 4.1.2.1, or OpenID Connect Core, section 3.1.2.6.
 type oauthError struct {
 	status      int
 	Code        string `json:"error"`
@@ -36,6 +36,8 @@ func (e *oauthError) Error() string { return e.Code + ": " + e.Description }
 func invalid(code, description string) error {
 	return &oauthError{http.StatusBadRequest, code, description}
 }
+
+func invalidRequest(description string) error { return invalid("invalid_request", description) }
 
 func writeOAuthError(w http.ResponseWriter, e *oauthError) error {
 	if e.status == http.StatusUnauthorized {
@@ -52,19 +54,16 @@ func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Han
 		if err == nil {
 			answer, err = handle(r, form)
 		}
-		if errors.Is(err, node.ErrClient) {
+		switch {
+		case errors.Is(err, node.ErrClient):
 			err = &oauthError{http.StatusUnauthorized, "invalid_client", node.ErrClient.Error()}
-		}
-		if errors.Is(err, node.ErrNotService) {
+		case errors.Is(err, node.ErrNotService):
 			err = invalid("unauthorized_client", node.ErrNotService.Error())
-		}
-		if errors.Is(err, node.ErrScope) {
+		case errors.Is(err, node.ErrScope):
 			err = invalid("invalid_scope", err.Error())
-		}
-		if errors.Is(err, node.ErrGrant) {
+		case errors.Is(err, node.ErrGrant):
 			err = invalid("invalid_grant", node.ErrGrant.Error())
-		}
-		if errors.Is(err, node.ErrUpstreamToken) {
+		case errors.Is(err, node.ErrUpstreamToken):
 			err = invalid("unsupported_token_type", err.Error()) // RFC 7009, section 2.2.1
 		}
 		w.Header().Set("Pragma", "no-cache") // RFC 6749, section 5.1
@@ -73,7 +72,7 @@ func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Han
 		case errors.As(err, &e):
 			return writeOAuthError(w, e)
 		case err != nil:
-			return Problem(err)
+			return err
 		case answer == nil:
 			w.Header().Set("Cache-Control", "no-store")
 			w.WriteHeader(http.StatusOK)
@@ -91,7 +90,7 @@ func isForm(r *http.Request) bool {
 // readForm reads a body of form fields, each of which may come once.
 func readForm(r *http.Request) (url.Values, error) {
 	if !isForm(r) {
-		return nil, invalid("invalid_request", "Content-Type must be application/x-www-form-urlencoded")
+		return nil, invalidRequest("Content-Type must be application/x-www-form-urlencoded")
 	}
 	serve.LimitBody(r, formBytesMax)
 	if err := r.ParseForm(); err != nil {
@@ -99,11 +98,11 @@ func readForm(r *http.Request) (url.Values, error) {
 		if errors.As(err, &tooLarge) {
 			return nil, err
 		}
-		return nil, invalid("invalid_request", "the body is not a form")
+		return nil, invalidRequest("the body is not a form")
 	}
 	for name, values := range r.PostForm {
 		if len(values) > 1 {
-			return nil, invalid("invalid_request", "a field comes more than once: "+name)
+			return nil, invalidRequest("a field comes more than once: " + name)
 		}
 	}
 	return r.PostForm, nil
@@ -114,12 +113,12 @@ func client(r *http.Request, form url.Values) (id, secret string, err error) {
 	user, password, basic := r.BasicAuth()
 	switch {
 	case basic && form.Has("client_secret"):
-		return "", "", invalid("invalid_request", "the client's secret comes twice")
+		return "", "", invalidRequest("the client's secret comes twice")
 	case basic:
-		id, err1 := url.QueryUnescape(user)
-		secret, err2 := url.QueryUnescape(password)
-		if err1 != nil || err2 != nil {
-			return "", "", invalid("invalid_request", "the client's id or secret is not form-encoded")
+		id, idErr := url.QueryUnescape(user)
+		secret, secretErr := url.QueryUnescape(password)
+		if idErr != nil || secretErr != nil {
+			return "", "", invalidRequest("the client's id or secret is not form-encoded")
 		}
 		return id, secret, nil
 	}
@@ -127,33 +126,32 @@ func client(r *http.Request, form url.Values) (id, secret string, err error) {
 }
 
 // redeem gives a client tokens for a code (RFC 6749, section 4.1.3).
-func redeem(r *http.Request, n *node.Node, form url.Values) (any, error) {
+func (h Handlers) redeem(r *http.Request, form url.Values) (any, error) {
 	id, secret, err := client(r, form)
 	if err != nil {
 		return nil, err
 	}
-	app, err := n.Party(r.Context(), id, secret, From(r))
+	app, err := h.Node.Party(r.Context(), id, secret, From(r))
 	if err != nil {
 		return nil, err
 	}
 	if form.Get("code") == "" {
-		return nil, invalid("invalid_request", "code is missing")
+		return nil, invalidRequest("code is missing")
 	}
-	return n.Redeem(r.Context(), app, node.Redemption{Code: form.Get("code"), Redirect: form.Get("redirect_uri"), Verifier: form.Get("code_verifier")}, From(r))
+	return h.Node.Redeem(r.Context(), app, node.Redemption{Code: form.Get("code"), Redirect: form.Get("redirect_uri"), Verifier: form.Get("code_verifier")}, From(r))
 }
 
 // exchange returns a session for an older system's token, or an upstream token for an access token
 // or API key (RFC 8693, section 2).
-func exchange(r *http.Request, n *node.Node, form url.Values) (any, error) {
+func (h Handlers) exchange(r *http.Request, form url.Values) (any, error) {
 	subject, subjectType := form.Get("subject_token"), form.Get("subject_token_type")
 	if subject == "" || subjectType != accessTokenType && subjectType != LegacyTokenType {
-		return nil, invalid("invalid_request",
-			"send a subject_token with the subject_token_type "+accessTokenType+" or "+LegacyTokenType)
+		return nil, invalidRequest("send a subject_token with the subject_token_type " + accessTokenType + " or " + LegacyTokenType)
 	}
 	if subjectType == LegacyTokenType {
-		return n.Exchange(r.Context(), subject, From(r))
+		return h.Node.Exchange(r.Context(), subject, From(r))
 	}
-	pair, err := n.UpstreamToken(r.Context(), subject, strings.Fields(form.Get("scope")))
+	pair, err := h.Node.UpstreamToken(r.Context(), subject, strings.Fields(form.Get("scope")))
 	return struct {
 		node.Pair
 		IssuedType string `json:"issued_token_type"`
@@ -162,75 +160,69 @@ func exchange(r *http.Request, n *node.Node, form url.Values) (any, error) {
 
 // Token is POST /oauth2/token: authorization_code, refresh_token, client_credentials and token
 // exchange. There is no grant for passwords, on purpose.
-func Token(n *node.Node) serve.Handler {
-	return OAuth(func(r *http.Request, form url.Values) (any, error) {
-		switch grant := form.Get("grant_type"); grant {
-		case "refresh_token":
-			if form.Get("refresh_token") == "" {
-				return nil, invalid("invalid_request", "refresh_token is missing")
-			}
-			id, secret, err := client(r, form)
-			if err != nil {
-				return nil, err
-			}
-			request := node.RefreshRequest{Token: form.Get("refresh_token"), Client: id, Secret: secret,
-				Scope: strings.Fields(form.Get("scope"))}
-			return n.RefreshFor(r.Context(), request, From(r))
-		case "authorization_code":
-			return redeem(r, n, form)
-		case "client_credentials":
-			id, secret, err := client(r, form)
-			if err != nil {
-				return nil, err
-			}
-			return n.ForClient(r.Context(), id, secret, form.Get("scope"), From(r))
-		case exchangeGrant:
-			return exchange(r, n, form)
-		case "":
-			return nil, invalid("invalid_request", "grant_type is missing")
-		default:
-			return nil, invalid("unsupported_grant_type", "there are authorization_code, refresh_token, client_credentials and "+exchangeGrant)
+func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
+	switch grant := form.Get("grant_type"); grant {
+	case "refresh_token":
+		if form.Get("refresh_token") == "" {
+			return nil, invalidRequest("refresh_token is missing")
 		}
-	})
+		id, secret, err := client(r, form)
+		if err != nil {
+			return nil, err
+		}
+		request := node.RefreshRequest{Token: form.Get("refresh_token"), Client: id, Secret: secret,
+			Scope: strings.Fields(form.Get("scope"))}
+		return h.Node.RefreshFor(r.Context(), request, From(r))
+	case "authorization_code":
+		return h.redeem(r, form)
+	case "client_credentials":
+		id, secret, err := client(r, form)
+		if err != nil {
+			return nil, err
+		}
+		return h.Node.ForClient(r.Context(), id, secret, form.Get("scope"), From(r))
+	case exchangeGrant:
+		return h.exchange(r, form)
+	case "":
+		return nil, invalidRequest("grant_type is missing")
+	default:
+		return nil, invalid("unsupported_grant_type", "there are authorization_code, refresh_token, client_credentials and "+exchangeGrant)
+	}
 }
 
 // Revoke is POST /oauth2/revoke (RFC 7009). Who has a token may revoke it.
-func Revoke(n *node.Node) serve.Handler {
-	return OAuth(func(r *http.Request, form url.Values) (any, error) {
-		if form.Get("token") == "" {
-			return nil, invalid("invalid_request", "token is missing")
-		}
-		return nil, n.Revoke(r.Context(), form.Get("token"), From(r))
-	})
+func (h Handlers) Revoke(r *http.Request, form url.Values) (any, error) {
+	if form.Get("token") == "" {
+		return nil, invalidRequest("token is missing")
+	}
+	return nil, h.Node.Revoke(r.Context(), form.Get("token"), From(r))
 }
 
 // IntrospectScope is what a token needs to introspect others, if the caller is no client.
 const IntrospectScope = "introspect"
 
 // Introspect is POST /oauth2/introspect (RFC 7662), for clients and for tokens of the scope introspect.
-func Introspect(n *node.Node) serve.Handler {
-	return OAuth(func(r *http.Request, form url.Values) (any, error) {
-		app := realm.Client{Own: true}
-		if callerOf(r).kind == noCredential {
-			id, secret, err := client(r, form)
-			if err != nil {
-				return nil, err
-			}
-			c, err := n.Client(r.Context(), id, secret, From(r))
-			if err != nil {
-				return nil, err
-			}
-			if c.App.Redirects != nil {
-				app = c.App
-			}
+func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
+	app := realm.Client{Own: true}
+	if callerOf(r).kind == noCredential {
+		id, secret, err := client(r, form)
+		if err != nil {
+			return nil, err
 		}
-		if form.Get("token") == "" {
-			return nil, invalid("invalid_request", "token is missing")
+		c, err := h.Node.Client(r.Context(), id, secret, From(r))
+		if err != nil {
+			return nil, err
 		}
-		answer, err := n.Introspect(r.Context(), form.Get("token"))
-		if !app.Own && answer.Client != app.ID {
-			answer = node.Introspection{} // of others' tokens, others' apps learn nothing (RFC 7662, section 4)
+		if c.App.Redirects != nil {
+			app = c.App
 		}
-		return answer, err
-	})
+	}
+	if form.Get("token") == "" {
+		return nil, invalidRequest("token is missing")
+	}
+	answer, err := h.Node.Introspect(r.Context(), form.Get("token"))
+	if !app.Own && answer.Client != app.ID {
+		answer = node.Introspection{} // of others' tokens, others' apps learn nothing (RFC 7662, section 4)
+	}
+	return answer, err
 }

@@ -1,10 +1,8 @@
 package api
 
 import (
-	"errors"
 	"net/http"
 	"slices"
-	"strings"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
@@ -23,11 +21,11 @@ type Handlers struct {
 
 // SignUp is POST /signup.
 func (h Handlers) SignUp(w http.ResponseWriter, r *http.Request) error {
-	var body SignUp
+	var body node.SignUp
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if err := h.Node.SignUp(r.Context(), node.SignUp(body), From(r)); err != nil {
+	if err := h.Node.SignUp(r.Context(), body, From(r)); err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusAccepted, map[string]string{"status": "accepted"})
@@ -35,11 +33,11 @@ func (h Handlers) SignUp(w http.ResponseWriter, r *http.Request) error {
 
 // LogIn is POST /login.
 func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
-	var body LogIn
+	var body node.LogIn
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	pair, err := h.Node.LogIn(r.Context(), node.LogIn(body), From(r))
+	pair, err := h.Node.LogIn(r.Context(), body, From(r))
 	if err != nil {
 		return err
 	}
@@ -59,13 +57,6 @@ func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, err)
 }
 
-func address(r *http.Request) string {
-	if a := serve.Address(r); a.IsValid() {
-		return a.String()
-	}
-	return ""
-}
-
 // ChangePassword is POST /password.
 func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 	var body Password
@@ -79,11 +70,16 @@ func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 // Sessions is GET /sessions.
 func (h Handlers) Sessions(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
-	sessions, err := h.Node.Sessions(r.Context(), c.user)
+	var items []Session
+	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) {
+		for _, x := range s.Sessions(c.user, h.Node.Now().UnixMilli()) {
+			items = append(items, sessionOf(x, c.session))
+		}
+	})
 	if err != nil {
 		return err
 	}
-	return serve.List(w, SessionsOf(sessions, c.session.String()), "")
+	return serve.List(w, items, "")
 }
 
 // EndSession is DELETE /sessions/{session}.
@@ -97,19 +93,14 @@ func (h Handlers) EndSession(w http.ResponseWriter, r *http.Request) error {
 
 // end ends a session of a user's. That it has ended before is what he wanted.
 func (h Handlers) end(r *http.Request, id realm.SessionID, user string) error {
-	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, By: user, Address: address(r)})
-	var refused *node.Refused
-	if errors.As(err, &refused) && refused.Code == realm.SessionEnded {
-		return nil
-	}
-	return err
+	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, By: user, Address: From(r).IP()})
+	return node.IgnoreRefusal(err, realm.SessionEnded)
 }
 
 // EndSessions is DELETE /sessions.
 func (h Handlers) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
-	_, err := h.Node.Do(r.Context(), &realm.EndSessions{User: user, By: user, Address: address(r)})
-	return noContent(w, err)
+	return h.submit(w, r, &realm.EndSessions{User: user, By: user, Address: From(r).IP()})
 }
 
 // UserInfo is GET and POST /userinfo: all of who calls, or for a client what its scope lets it know (OpenID Connect Core, section 5.3).
@@ -187,7 +178,8 @@ func (h Handlers) whom(r *http.Request) (id string, err error) {
 	if err := h.Node.Fresh(r.Context()); err != nil {
 		return "", err
 	}
-	if id = h.Node.UserID(r.PathValue("user")); id == "" {
+	id = h.Node.UserID(r.PathValue("user"))
+	if id == "" {
 		return "", &node.Refused{Code: realm.UserUnknown}
 	}
 	return id, nil
@@ -206,11 +198,10 @@ func (h Handlers) User(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) Disable(disabled bool) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		id, err := h.whom(r)
-		if err == nil {
-			set := &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: address(r)}
-			_, err = h.Node.Do(r.Context(), set)
+		if err != nil {
+			return err
 		}
-		return noContent(w, err)
+		return h.submit(w, r, &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: From(r).IP()})
 	}
 }
 
@@ -221,18 +212,18 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if body.Groups == nil { // which would take them all away
-		return serve.Problem(http.StatusBadRequest, "groups-invalid", "groups: it is missing; want an array, [] for none")
+		return badRequest("groups-invalid", "groups: it is missing; want an array, [] for none")
 	}
 	if err := node.CheckGroups(body.Groups); err != nil {
 		return err
 	}
 	slices.Sort(body.Groups)
 	id, err := h.whom(r)
-	if err == nil {
-		set := &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: callerOf(r).user, Address: address(r)}
-		_, err = h.Node.Do(r.Context(), set)
+	if err != nil {
+		return err
 	}
-	return noContent(w, err)
+	groups := slices.Compact(body.Groups)
+	return h.submit(w, r, &realm.SetGroups{User: id, Groups: groups, By: callerOf(r).user, Address: From(r).IP()})
 }
 
 // SetEmail is PUT /users/{user}/email.
@@ -244,7 +235,7 @@ func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if body.Email == nil {
-		return serve.Problem(http.StatusBadRequest, "email-invalid",
+		return badRequest("email-invalid",
 			`email is missing; send an address, or "" to remove it`)
 	}
 	id, err := h.whom(r)
@@ -263,60 +254,9 @@ func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusCreated, map[string]string{"kid": id})
 }
 
-// Migration is GET /migrate.
-func (h Handlers) Migration(w http.ResponseWriter, r *http.Request) error {
-	if err := h.Node.Fresh(r.Context()); err != nil {
-		return err
-	}
-	return serve.JSON(w, http.StatusOK, migrationOf(h.Node))
-}
-
-// SetStage is PUT /migrate/routes/{route}.
-func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
-	var body Stage
-	if err := serve.Decode(r, &body); err != nil {
-		return err
-	}
-	stage, ok := realm.ParseStage(body.Stage)
-	if !ok {
-		return serve.Problem(http.StatusBadRequest, "stage-unknown", "stage: %q, want legacy, shadow, dual or new", body.Stage)
-	}
-	route := strings.ToLower(r.PathValue("route"))
-	err := checkRoute(route)
-	if err == nil {
-		_, err = h.Node.Do(r.Context(), &realm.SetStage{Route: route, Stage: stage, By: callerOf(r).user})
-	}
-	return noContent(w, err)
-}
-
-// checkRoute refuses what node.RouteOf never returns: its stage would do nothing.
-func checkRoute(route string) error {
-	if len(route) > realm.RouteBytesMax || strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
-		return serve.Problem(http.StatusBadRequest, "invalid", "route: %q, want the first segment of its paths, such as chat, or root", route)
-	}
-	return nil
-}
-
 func noContent(w http.ResponseWriter, err error) error {
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
 	}
 	return err
-}
-
-// migrationOf tells of the move from the older system.
-func migrationOf(n *node.Node) any {
-	stages := map[string]string{}
-	var legacy int
-	n.Read(func(s *realm.State) {
-		for _, x := range s.Stages() {
-			stages[x.Route] = x.Stage.String()
-		}
-		legacy = s.Counts().Legacy
-	})
-	return struct {
-		Stages map[string]string `json:"stages"`
-		Tokens int               `json:"tokens"`
-		Shadow node.ShadowCounts `json:"shadow"`
-	}{stages, legacy, n.Shadow()}
 }

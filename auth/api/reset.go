@@ -27,7 +27,7 @@ func (h Handlers) AddReset(w http.ResponseWriter, r *http.Request) error {
 	}
 	var u realm.User
 	check := func() error {
-		h.Node.Read(func(s *realm.State) { u, _ = s.User(id) })
+		u = h.Node.User(id)
 		beyond := slices.ContainsFunc(u.Groups, func(group string) bool { return !c.claims.Has(group) })
 		if !c.claims.Has(adminScope) && (body.RemoveFactor || u.Disabled || beyond) {
 			return serve.Problem(http.StatusForbidden, "scope-missing",
@@ -59,9 +59,9 @@ func (h Handlers) AddReset(w http.ResponseWriter, r *http.Request) error {
 
 // ResetPassword is POST /password/reset.
 func (h Handlers) ResetPassword(w http.ResponseWriter, r *http.Request) error {
-	var body ResetPassword
+	var body node.ResetPassword
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	return noContent(w, h.Node.ResetPassword(r.Context(), node.ResetPassword(body), From(r)))
+	return noContent(w, h.Node.ResetPassword(r.Context(), body, From(r)))
 }

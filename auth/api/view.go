@@ -2,8 +2,8 @@ package api
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	"dongne/auth/node"
@@ -72,44 +72,37 @@ func UserOf(u realm.User) User {
 	return User{u.ID, u.Login, u.Name, u.Email, append([]string{}, u.Groups...), u.TOTP.Secret != nil, len(u.Recovery), u.Disabled, at(u.Created), at(u.LoggedIn)}
 }
 
-// SessionsOf tells of sessions; current is that of the request.
-func SessionsOf(sessions []realm.Session, current string) []Session {
-	all := make([]Session, len(sessions))
-	for i, x := range sessions {
-		all[i] = sessionOf(x, current)
-	}
-	return all
-}
-
-func sessionOf(x realm.Session, current string) Session {
-	id := x.ID.String()
-	s := Session{ID: id, Agent: x.Agent, Address: x.Address, Created: at(x.Created), Used: at(x.Used), Expires: at(x.Expires), Current: id == current}
+// sessionOf returns the view of a session. current is the session of the request.
+func sessionOf(x realm.Session, current realm.SessionID) Session {
+	s := Session{ID: x.ID.String(), Agent: x.Agent, Address: x.Address, Current: x.ID == current,
+		Created: at(x.Created), Used: at(x.Used), Expires: at(x.Expires)}
 	if x.APIKey() {
 		s.APIKey, s.Scope, s.Limited = true, x.Scope, x.LimitedKey()
 	}
 	return s
 }
 
-// RevocationsOf tells of revocations.
-func RevocationsOf(items []realm.Revocation) []Revocation {
-	all := make([]Revocation, len(items))
-	for i, x := range items {
-		all[i] = Revocation{x.Seq, x.Kind.String(), x.Text(), at(x.Expires)}
-	}
-	return all
+// revocationOf returns the view of a revocation.
+func revocationOf(x realm.Revocation) Revocation {
+	return Revocation{x.Seq, x.Kind.String(), x.Text(), at(x.Expires)}
 }
 
-// EventsOf tells of the audit trail.
-func EventsOf(events []realm.Event) []Event {
-	all := make([]Event, len(events))
-	for i, e := range events {
-		session := ""
-		if e.Session != (realm.SessionID{}) {
-			session = e.Session.String()
-		}
-		all[i] = Event{e.Seq, at(e.At), e.Kind, e.User, e.By, session, e.Address, e.Detail}
+// eventOf returns the view of an entry of the audit trail.
+func eventOf(e realm.Event) Event {
+	session := ""
+	if e.Session != (realm.SessionID{}) {
+		session = e.Session.String()
 	}
-	return all
+	return Event{e.Seq, at(e.At), e.Kind, e.User, e.By, session, e.Address, e.Detail}
+}
+
+// viewsOf returns the view of each item. The result is never nil, so it is an array in JSON.
+func viewsOf[T, V any](items []T, view func(T) V) []V {
+	views := make([]V, len(items))
+	for i, item := range items {
+		views[i] = view(item)
+	}
+	return views
 }
 
 // Keys is GET /.well-known/jwks.json.
@@ -119,9 +112,7 @@ func Keys(n *node.Node, cache time.Duration) serve.Handler {
 		if err != nil {
 			return err
 		}
-		w.Header().Set("Cache-Control", "public, max-age="+seconds(cache))
+		w.Header().Set("Cache-Control", fmt.Sprintf("public, max-age=%d", cache/time.Second))
 		return serve.JSON(w, http.StatusOK, json.RawMessage(body))
 	}
 }
-
-func seconds(d time.Duration) string { return strconv.Itoa(int(d / time.Second)) }

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -27,9 +28,8 @@ var ErrIdentity = errors.New("forward: an identity that fits no header")
 
 // The error codes of RFC 6750 section 3.1.
 const (
-	InvalidRequest    = "invalid_request"
-	InvalidToken      = "invalid_token"
-	InsufficientScope = "insufficient_scope"
+	InvalidRequest = "invalid_request"
+	InvalidToken   = "invalid_token"
 )
 
 // Denial is why a request may not pass. As an error its text is the detail.
@@ -37,7 +37,6 @@ type Denial struct {
 	Status int    // what the client should see: 401 without valid credentials, 403 with those of somebody else, 429, 503 …
 	Code   string // one of RFC 6750, or ""; a request without any credentials has none
 	Detail string // a sentence for people
-	Scope  string // that would be needed, with InsufficientScope
 	LogIn  string // of a 401: the URL where a browser goes instead; "": nowhere
 }
 
@@ -102,16 +101,11 @@ func Deny(d Dialect, h http.Header, denial *Denial) (status int) {
 
 // challenge is the WWW-Authenticate of RFC 6750 section 3.
 func challenge(denial *Denial) string {
-	var b strings.Builder
-	b.WriteString(`Bearer realm="dongne"`)
-	for _, parameter := range [][2]string{
-		{"error", denial.Code}, {"error_description", denial.Detail}, {"scope", denial.Scope},
-	} {
-		if denial.Code != "" && parameter[1] != "" { // who brought no credentials is told nothing more
-			b.WriteString(", " + parameter[0] + `="` + quotable(parameter[1]) + `"`)
-		}
+	const scheme = `Bearer realm="dongne"`
+	if denial.Code == "" { // a request without credentials gets no details
+		return scheme
 	}
-	return b.String()
+	return fmt.Sprintf(`%s, error="%s", error_description="%s"`, scheme, denial.Code, quotable(denial.Detail))
 }
 
 // quotable replaces what RFC 6750 does not allow in a parameter.

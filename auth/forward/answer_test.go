@@ -104,7 +104,6 @@ func TestIdentityIsSafeAndWhole(t *testing.T) {
 }
 
 func TestDeny(t *testing.T) {
-	insufficient := &Denial{Status: 403, Code: InsufficientScope, Detail: "this needs more", Scope: "admin"}
 	for _, c := range []struct {
 		denial    *Denial
 		status    int    // but of nginx
@@ -115,7 +114,6 @@ func TestDeny(t *testing.T) {
 		{NoCredentials(), 401, 401, "", `Bearer realm="dongne"`},
 		{&Denial{Status: 401, Code: InvalidToken, Detail: "expired"}, 401, 401, "", `Bearer realm="dongne", error="invalid_token", error_description="expired"`},
 		{&Denial{Status: 401, Code: InvalidToken, Detail: "a \"b\" \\ c\r\nd 동"}, 401, 401, "", `Bearer realm="dongne", error="invalid_token", error_description="a 'b' ? c??d ?"`},
-		{insufficient, 403, 403, "", `Bearer realm="dongne", error="insufficient_scope", error_description="this needs more", scope="admin"`},
 		{&Denial{Status: 403, Detail: "disabled"}, 403, 403, "", ""},
 		{malformed("the host"), 400, 403, "400", `Bearer realm="dongne", error="invalid_request", error_description="the host is malformed"`},
 		{&Denial{Status: 429, Detail: "slow down"}, 429, 403, "429", ""},

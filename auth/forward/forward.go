@@ -74,17 +74,16 @@ const (
 
 // Question is what a proxy asks: may this request pass, and whose is it?
 type Question struct {
-	Method   string         // A-Z, '_' and '-'
-	Scheme   string         // "http" or "https"; "" when the dialect does not say
-	Host     string         // in lower case, with the port if it was named
-	Target   string         // path and query as they came
-	Path     string         // begins with '/', decoded once; see edge.Path for what is refused
-	RawQuery string         // without the '?', not decoded
-	Address  netip.Addr     // of the client, as the proxy saw it; the zero Addr when it did not say
-	Bearer   string         // token of "Authorization: Bearer", or an API key; "" when there is none, or another kind of credentials
-	Cookies  []*http.Cookie // in their order, those that are malformed left out
-	Opens    bool           // somebody opens a page, and can be sent elsewhere
-	Foreign  bool           // a page of another origin asks for what may change something
+	Method  string         // A-Z, '_' and '-'
+	Scheme  string         // "http" or "https"; "" when the dialect does not say
+	Host    string         // in lower case, with the port if it was named
+	Target  string         // path and query as they came
+	Path    string         // begins with '/', decoded once; see edge.Path for what is refused
+	Address netip.Addr     // of the client, as the proxy saw it; the zero Addr when it did not say
+	Bearer  string         // token of "Authorization: Bearer", or an API key; "" when there is none, or another kind of credentials
+	Cookies []*http.Cookie // in their order, those that are malformed left out
+	Opens   bool           // somebody opens a page, and can be sent elsewhere
+	Foreign bool           // a page of another origin asks for what may change something
 }
 
 // Ask reads the question of a request in a dialect. It reads nothing but the request's line, its Host, Authorization,
@@ -128,8 +127,7 @@ func checkIdentityHeaders(d Dialect, h http.Header) error {
 		case name == HeaderUser, name == HeaderUsername, name == HeaderEmail, name == HeaderGroups:
 		case d == ExtAuthz && name == "X-Forwarded-Client-Cert": // Envoy drops a client's, and sets its own
 		default:
-			return &Denial{Status: http.StatusBadRequest, Code: InvalidRequest,
-				Detail: fmt.Sprintf("a client may not send the identity header %.64s; remove it", name)}
+			return badRequest(fmt.Sprintf("a client may not send the identity header %.64s; remove it", name))
 		}
 	}
 	return nil
@@ -240,10 +238,9 @@ func (q *Question) judge(target string) error {
 	}
 	path, err := edge.Path(q.Method, target)
 	if err != nil {
-		return &Denial{Status: http.StatusBadRequest, Code: InvalidRequest, Detail: err.Error()}
+		return badRequest(err.Error())
 	}
 	q.Path, q.Target = path, target
-	_, q.RawQuery, _ = strings.Cut(target, "?")
 	return nil
 }
 
@@ -251,14 +248,16 @@ func (q *Question) judge(target string) error {
 func one(h http.Header, name string) (string, error) {
 	values := h[name]
 	if len(values) != 1 || values[0] == "" {
-		return "", &Denial{Status: http.StatusBadRequest, Code: InvalidRequest, Detail: "the proxy must send " + name + " once"}
+		return "", badRequest("the proxy must send " + name + " once")
 	}
 	return values[0], nil
 }
 
-func malformed(what string) *Denial {
-	return &Denial{Status: http.StatusBadRequest, Code: InvalidRequest, Detail: what + " is malformed"}
+func badRequest(detail string) *Denial {
+	return &Denial{Status: http.StatusBadRequest, Code: InvalidRequest, Detail: detail}
 }
+
+func malformed(what string) *Denial { return badRequest(what + " is malformed") }
 
 // address returns the last address of a header that may be missing: those before it are hearsay.
 func address(h http.Header, name string) (netip.Addr, error) {
@@ -279,13 +278,13 @@ func address(h http.Header, name string) (netip.Addr, error) {
 
 // validMethod: what the gateway and nginx take, which is less than HTTP's token.
 func validMethod(method string) bool {
-	for i := range len(method) {
-		if c := method[i]; !('A' <= c && c <= 'Z' || c == '_' || c == '-') {
-			return false
-		}
-	}
-	return 1 <= len(method) && len(method) <= methodBytesMax
+	return method != "" && len(method) <= methodBytesMax && strings.Trim(method, upperCase+"_-") == ""
 }
+
+const (
+	upperCase      = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+	lowerAndDigits = "abcdefghijklmnopqrstuvwxyz0123456789"
+)
 
 // validHost: a name of letters, digits, '.', '-' and '_', or an IP address, in brackets if it has colons; and a port or none.
 func validHost(host string) bool {
@@ -301,14 +300,14 @@ func validHost(host string) bool {
 		a, err := netip.ParseAddr(inside)
 		return ok && err == nil && a.Is6() && a.Zone() == ""
 	}
-	return name != "" && len(host) <= hostBytesMax && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
+	return name != "" && len(host) <= hostBytesMax && strings.Trim(name, lowerAndDigits+".-_") == ""
 }
 
 // bearer returns the token of an Authorization header (RFC 6750 section 2.1), or the API key that
 // is its Basic password, as the services do.
 func bearer(values []string) (string, error) {
 	if len(values) > 1 {
-		return "", &Denial{Status: http.StatusBadRequest, Code: InvalidRequest, Detail: "the request has two Authorizations"}
+		return "", badRequest("the request has two Authorizations")
 	}
 	if len(values) == 0 {
 		return "", nil
@@ -331,12 +330,5 @@ func bearer(values []string) (string, error) {
 // token68 is RFC 9110's, of which a bearer token is one.
 func token68(text string) bool {
 	text = strings.TrimRight(text, "=")
-	for i := range len(text) {
-		switch c := text[i]; {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', strings.IndexByte("-._~+/", c) >= 0:
-		default:
-			return false
-		}
-	}
-	return text != ""
+	return text != "" && strings.Trim(text, upperCase+lowerAndDigits+"-._~+/") == ""
 }

@@ -2,7 +2,6 @@ package forward
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/internal/edge"
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
 // asking is a question before it is put into a dialect.
@@ -48,7 +48,7 @@ func request(d Dialect, a asking) *http.Request {
 
 // want is what Ask makes of plain.
 func want(d Dialect) Question {
-	q := Question{Method: "PUT", Scheme: "https", Host: "shop.example:8443", Target: "/rooms/%EB%8F%99?after=%2F", Path: "/rooms/동", RawQuery: "after=%2F",
+	q := Question{Method: "PUT", Scheme: "https", Host: "shop.example:8443", Target: "/rooms/%EB%8F%99?after=%2F", Path: "/rooms/동",
 		Address: netip.MustParseAddr("192.0.2.7"), Cookies: []*http.Cookie{}}
 	if d == ExtAuthz {
 		q.Scheme = ""
@@ -68,14 +68,14 @@ func asked(t *testing.T, d Dialect, r *http.Request) Question {
 	return q
 }
 
-// wantDenial fails unless err is a Denial of a status, and the question that came with it empty.
-func wantDenial(t *testing.T, what string, q Question, err error, status int) {
+// wantDenial checks that Ask returns a Denial with a status, and an empty question.
+func wantDenial(t *testing.T, d Dialect, r *http.Request, status int) {
 	t.Helper()
-	var denial *Denial
-	if !errors.As(err, &denial) || denial.Status != status {
-		t.Errorf("%s: %+v, %v; want a denial of %d", what, q, err, status)
-	} else if diff := cmp.Diff(Question{}, q, comparers); diff != "" {
-		t.Errorf("%s: a question beside an error:\n%s", what, diff)
+	q, err := Ask(d, r)
+	denial, _ := errors.AsType[*Denial](err)
+	if denial == nil || denial.Status != status || !cmp.Equal(Question{}, q, comparers) {
+		t.Errorf("Ask(%v, %s %.100q at %q, %.100q) = %+v, %v; want a denial with %d",
+			d, r.Method, r.RequestURI, r.Host, r.Header, q, err, status)
 	}
 }
 
@@ -113,51 +113,28 @@ func TestOf(t *testing.T) {
 }
 
 func TestTargets(t *testing.T) {
-	for _, c := range []struct {
-		target      string
-		path, query string // path "": refused with 400
-	}{
-		{"/", "/", ""},
-		{"/?", "/", ""},
-		{"/a?b=c?d", "/a", "b=c?d"},
-		{"/a%20b/%ED%95%9C", "/a b/한", ""},
-		{"/100%25", "/100%", ""},
-		{"/a/?x=../..%2f%00", "/a/", "x=../..%2f%00"},
-		{"/a%2fb", "", ""},
-		{"/a%2Fb", "", ""},
-		{"/a%5cb", "", ""},
-		{`/a\b`, "", ""},
-		{"/a/../b", "", ""},
-		{"/a/%2e%2E/b", "", ""},
-		{"/./a", "", ""},
-		{"/a/..", "", ""},
-		{"/a/..;x=1/b", "", ""},
-		{"//a", "", ""},
-		{"/a//b", "", ""},
-		{"/a%00", "", ""},
-		{"/a%0d%0ab", "", ""},
-		{"/a%7f", "", ""},
-		{"/a%252e", "", ""},
-		{"/a%252fb", "", ""},
-		{"/a%c0%af", "", ""},
-		{"/a%", "", ""},
-		{"/a%g0", "", ""},
-		{"/a#b", "", ""},
-		{"/a?b#c", "", ""},
-		{"/a b", "", ""},
-		{"/a?b c", "", ""},
-		{"/a\x01", "", ""},
-		{"/a?\x7f", "", ""},
-	} {
-		for _, d := range Dialects {
-			a := plain
-			a.target = c.target
-			q, err := Ask(d, request(d, a))
-			if c.path == "" {
-				wantDenial(t, fmt.Sprintf("Ask(%v, %q)", d, c.target), q, err, http.StatusBadRequest)
-			} else if err != nil || q.Path != c.path || q.RawQuery != c.query {
-				t.Errorf("Ask(%v, %q) = %q, %q, %v; want %q, %q", d, c.target, q.Path, q.RawQuery, err, c.path, c.query)
+	for _, d := range Dialects {
+		a := plain
+		for target, want := range map[string]string{
+			"/":                 "/",
+			"/?":                "/",
+			"/a?b=c?d":          "/a",
+			"/a%20b/%ED%95%9C":  "/a b/한",
+			"/100%25":           "/100%",
+			"/a/?x=../..%2f%00": "/a/",
+		} {
+			a.target = target
+			if q := asked(t, d, request(d, a)); q.Path != want || q.Target != target {
+				t.Errorf("Ask(%v, %q) = %+v; want the path %q", d, target, q, want)
 			}
+		}
+		for _, a.target = range []string{
+			"/a%2fb", "/a%2Fb", "/a%5cb", `/a\b`, "/a/../b", "/a/%2e%2E/b", "/./a",
+			"/a/..", "/a/..;x=1/b", "//a", "/a//b", "/a%00", "/a%0d%0ab", "/a%7f",
+			"/a%252e", "/a%252fb", "/a%c0%af", "/a%", "/a%g0", "/a#b", "/a?b#c",
+			"/a b", "/a?b c", "/a\x01", "/a?\x7f",
+		} {
+			wantDenial(t, d, request(d, a), http.StatusBadRequest)
 		}
 	}
 }
@@ -174,74 +151,55 @@ func TestOddTargets(t *testing.T) {
 	} {
 		a := plain
 		a.target = c.target
-		q, err := Ask(c.d, request(c.d, a))
 		if c.want == "" {
-			wantDenial(t, fmt.Sprintf("Ask(%v, %q)", c.d, c.target), q, err, http.StatusBadRequest)
-		} else if err != nil || q.Path != c.want {
-			t.Errorf("Ask(%v, %q) = %q, %v; want %q", c.d, c.target, q.Path, err, c.want)
+			wantDenial(t, c.d, request(c.d, a), http.StatusBadRequest)
+		} else if q := asked(t, c.d, request(c.d, a)); q.Path != c.want {
+			t.Errorf("Ask(%v, %q) = %q; want %q", c.d, c.target, q.Path, c.want)
 		}
 	}
 	for _, uri := range []string{"", "http://auth.test/authz/ext-authz/a", "/authz/caddy", "/AUTHZ/ext-authz/a"} {
 		r := request(ExtAuthz, plain)
 		r.RequestURI = uri
-		q, err := Ask(ExtAuthz, r)
-		wantDenial(t, uri, q, err, http.StatusBadRequest)
+		wantDenial(t, ExtAuthz, r, http.StatusBadRequest)
 	}
 	long := plain
 	long.target = "/" + strings.Repeat("a", TargetBytesMax)
 	for _, d := range Dialects {
-		q, err := Ask(d, request(d, long))
-		wantDenial(t, d.String(), q, err, http.StatusRequestURITooLong)
+		wantDenial(t, d, request(d, long), http.StatusRequestURITooLong)
 	}
 }
 
 func TestFields(t *testing.T) {
+	var a asking
 	for _, c := range []struct {
-		what string
-		set  func(a *asking)
-		want func(q *Question) // nil: refused
+		field    *string
+		read     func(Question) string
+		accepted map[string]string
+		rejected []string
 	}{
-		{"lower-case method", func(a *asking) { a.method = "get" }, nil},
-		{"method with a space", func(a *asking) { a.method = "GET /" }, nil},
-		{"long method", func(a *asking) { a.method = strings.Repeat("A", 33) }, nil},
-		{"WebDAV", func(a *asking) { a.method = "VERSION-CONTROL" }, func(q *Question) { q.Method = "VERSION-CONTROL" }},
-		{"upper-case host", func(a *asking) { a.host = "SHOP.Example" }, func(q *Question) { q.Host = "shop.example" }},
-		{"IPv6 host", func(a *asking) { a.host = "[2001:db8::1]:80" }, func(q *Question) { q.Host = "[2001:db8::1]:80" }},
-		{"IPv6 host without port", func(a *asking) { a.host = "[::1]" }, func(q *Question) { q.Host = "[::1]" }},
-		{"zone", func(a *asking) { a.host = "[fe80::1%eth0]" }, nil},
-		{"open bracket", func(a *asking) { a.host = "[::1" }, nil},
-		{"no brackets", func(a *asking) { a.host = "::1" }, nil},
-		{"IPv4 in brackets", func(a *asking) { a.host = "[192.0.2.1]" }, nil},
-		{"no host", func(a *asking) { a.host = "" }, nil},
-		{"port alone", func(a *asking) { a.host = ":80" }, nil},
-		{"no port", func(a *asking) { a.host = "shop.example:" }, nil},
-		{"odd port", func(a *asking) { a.host = "shop.example:8a" }, nil},
-		{"long port", func(a *asking) { a.host = "shop.example:000080" }, nil},
-		{"user in the host", func(a *asking) { a.host = "ann@shop.example" }, nil},
-		{"two hosts", func(a *asking) { a.host = "a.example,b.example" }, nil},
-		{"host not ASCII", func(a *asking) { a.host = "동네.example" }, nil},
-		{"long host", func(a *asking) { a.host = strings.Repeat("a", 256) }, nil},
-		{"IPv6 client", func(a *asking) { a.address = "2001:db8::7" }, func(q *Question) { q.Address = netip.MustParseAddr("2001:db8::7") }},
-		{"mapped client", func(a *asking) { a.address = "::ffff:192.0.2.9" }, func(q *Question) { q.Address = netip.MustParseAddr("192.0.2.9") }},
-		{"client with a port", func(a *asking) { a.address = "192.0.2.9:5000" }, func(q *Question) { q.Address = netip.MustParseAddr("192.0.2.9") }},
-		{"IPv6 client with a port", func(a *asking) { a.address = "[::2]:5000" }, func(q *Question) { q.Address = netip.MustParseAddr("::2") }},
-		{"client after hearsay", func(a *asking) { a.address = "10.0.0.1, 192.0.2.9" }, func(q *Question) { q.Address = netip.MustParseAddr("192.0.2.9") }},
-		{"no client", func(a *asking) { a.address = "" }, nil},
-		{"odd client", func(a *asking) { a.address = "unknown" }, nil},
-		{"client after a comma", func(a *asking) { a.address = "192.0.2.9," }, nil},
+		{&a.method, func(q Question) string { return q.Method },
+			map[string]string{"VERSION-CONTROL": "VERSION-CONTROL"},
+			[]string{"get", "GET /", strings.Repeat("A", 33)}},
+		{&a.host, func(q Question) string { return q.Host },
+			map[string]string{"SHOP.Example": "shop.example", "[2001:db8::1]:80": "[2001:db8::1]:80", "[::1]": "[::1]"},
+			[]string{"[fe80::1%eth0]", "[::1", "::1", "[192.0.2.1]", "", ":80", "shop.example:", "shop.example:8a",
+				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example", strings.Repeat("a", 256)}},
+		{&a.address, func(q Question) string { return q.Address.String() },
+			map[string]string{"2001:db8::7": "2001:db8::7", "::ffff:192.0.2.9": "192.0.2.9",
+				"192.0.2.9:5000": "192.0.2.9", "[::2]:5000": "::2", "10.0.0.1, 192.0.2.9": "192.0.2.9"},
+			[]string{"", "unknown", "192.0.2.9,"}},
 	} {
+		a = plain
 		for _, d := range Dialects {
-			a := plain
-			c.set(&a)
-			got, err := Ask(d, request(d, a))
-			if c.want == nil {
-				wantDenial(t, fmt.Sprintf("Ask(%v) with %s", d, c.what), got, err, http.StatusBadRequest)
-				continue
+			for value, want := range c.accepted {
+				*c.field = value
+				if got := c.read(asked(t, d, request(d, a))); got != want {
+					t.Errorf("Ask(%v) reads %q as %q, want %q", d, value, got, want)
+				}
 			}
-			q := want(d)
-			c.want(&q)
-			if diff := cmp.Diff(q, got, comparers); err != nil || diff != "" {
-				t.Errorf("Ask(%v) with %s: %v, mismatch (-want +got):\n%s", d, c.what, err, diff)
+			for _, value := range c.rejected {
+				*c.field = value
+				wantDenial(t, d, request(d, a), http.StatusBadRequest)
 			}
 		}
 	}
@@ -252,11 +210,10 @@ func TestScheme(t *testing.T) {
 		for _, d := range []Dialect{AuthRequest, Traefik, Caddy} {
 			a := plain
 			a.scheme = scheme
-			q, err := Ask(d, request(d, a))
 			if want == "" {
-				wantDenial(t, fmt.Sprintf("Ask(%v) with scheme %q", d, scheme), q, err, http.StatusBadRequest)
-			} else if err != nil || q.Scheme != want {
-				t.Errorf("Ask(%v) with scheme %q = %q, %v; want %q", d, scheme, q.Scheme, err, want)
+				wantDenial(t, d, request(d, a), http.StatusBadRequest)
+			} else if q := asked(t, d, request(d, a)); q.Scheme != want {
+				t.Errorf("Ask(%v) with scheme %q = %q; want %q", d, scheme, q.Scheme, want)
 			}
 		}
 	}
@@ -276,15 +233,11 @@ var addressed = map[Dialect]string{ExtAuthz: "X-Envoy-External-Address", AuthReq
 func TestMissingAndDuplicate(t *testing.T) {
 	for _, d := range Dialects {
 		for _, name := range needed[d] {
-			for what, spoil := range map[string]func(h http.Header){
-				"without": func(h http.Header) { h.Del(name) },
-				"empty":   func(h http.Header) { h.Set(name, "") },
-				"twice":   func(h http.Header) { h.Add(name, h.Get(name)) },
-			} {
+			value := request(d, plain).Header.Get(name)
+			for _, values := range [][]string{nil, {""}, {value, value}} {
 				r := request(d, plain)
-				spoil(r.Header)
-				q, err := Ask(d, r)
-				wantDenial(t, fmt.Sprintf("Ask(%v) %s %s", d, what, name), q, err, http.StatusBadRequest)
+				r.Header[name] = values
+				wantDenial(t, d, r, http.StatusBadRequest)
 			}
 		}
 		r := request(d, plain)
@@ -315,14 +268,12 @@ func TestAuthorization(t *testing.T) {
 			"Bearer " + strings.Repeat("a", BearerBytesMax+1)} {
 			r := request(d, plain)
 			r.Header.Set("Authorization", value)
-			q, err := Ask(d, r)
-			wantDenial(t, fmt.Sprintf("Ask(%v) with %.40q", d, value), q, err, http.StatusUnauthorized)
+			wantDenial(t, d, r, http.StatusUnauthorized)
 		}
 		for _, values := range [][]string{{"Bearer a", "Bearer a"}, {"Basic YTpi", "Bearer a"}, {"", ""}} {
 			r := request(d, plain)
 			r.Header["Authorization"] = values
-			q, err := Ask(d, r)
-			wantDenial(t, fmt.Sprintf("Ask(%v) with %q", d, values), q, err, http.StatusBadRequest)
+			wantDenial(t, d, r, http.StatusBadRequest)
 		}
 	}
 }
@@ -369,10 +320,10 @@ func TestIdentityHeaders(t *testing.T) {
 		for _, d := range Dialects {
 			r := request(d, plain)
 			r.Header[name] = []string{"root"}
-			if q, err := Ask(d, r); !good {
-				wantDenial(t, name, q, err, http.StatusBadRequest)
-			} else if err != nil {
-				t.Errorf("%s: %v", name, err)
+			if good {
+				asked(t, d, r)
+			} else {
+				wantDenial(t, d, r, http.StatusBadRequest)
 			}
 		}
 	}
@@ -512,7 +463,7 @@ func broken(d Dialect, q Question) string {
 	case !strings.HasPrefix(q.Path, "/") || strings.ContainsAny(q.Path, "\\\x00\r\n\x7f") || strings.Contains(q.Path+"/", "/../") ||
 		strings.Contains(q.Path+"/", "/./") || strings.Contains(q.Path, "//"):
 		return "path"
-	case strings.ContainsAny(q.RawQuery, "# \x00\r\n"):
+	case strings.ContainsAny(q.Target, "# \x00\r\n"):
 		return "query"
 	case (q.Scheme == "") != (d == ExtAuthz) || q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https":
 		return "scheme"

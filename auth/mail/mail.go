@@ -6,18 +6,21 @@ package mail
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net/mail"
 	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"dongne/internal/serve"
+	"dongne/internal/metrics"
+	"dongne/internal/wait"
 	"dongne/internal/webhook"
 )
 
@@ -76,22 +79,14 @@ type Sender struct {
 	sent, failed, dropped atomic.Uint64
 }
 
-// New returns a Sender. The error is that of a webhook that cannot be.
-func New(c Config) (*Sender, error) {
-	if c.Webhook != "" {
-		if err := webhook.CheckURL(c.Webhook, true); err != nil {
-			return nil, fmt.Errorf("MESSAGES_URL: it %w", err)
-		}
-		if _, err := webhook.Sign(c.Secret, "test", time.Time{}, nil); err != nil {
-			return nil, fmt.Errorf("MESSAGES_SECRET: %w", err)
-		}
-	}
+// New returns a Sender.
+func New(c Config) *Sender {
 	if c.Waits == nil {
 		c.Waits = waits
 	}
 	s := &Sender{config: c, slots: make(chan struct{}, atOnceMax), client: webhook.NewClient(webhook.NewTransport(true), true)}
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	return s, nil
+	return s
 }
 
 // Reaches says whether there is a way to send what goes by a channel.
@@ -116,7 +111,7 @@ func (s *Sender) Send(m Message) {
 }
 
 func (s *Sender) deliver(m Message) {
-	id := messageID()
+	id := "msg_" + rand.Text() // for the webhook, and the first half of a mail's Message-ID
 	for try := 0; ; try++ {
 		err := s.attempt(id, m)
 		if err == nil {
@@ -124,7 +119,12 @@ func (s *Sender) deliver(m Message) {
 			return
 		}
 		s.failed.Add(1)
-		if try == len(s.config.Waits) || permanent(err) || !s.pause(s.config.Waits[try]) {
+		_, permanent := errors.AsType[permanentError](err)
+		if permanent || try == len(s.config.Waits) {
+			s.drop(m, err)
+			return
+		}
+		if wait.Sleep(s.ctx, s.config.Waits[try]) != nil {
 			s.drop(m, err)
 			return
 		}
@@ -135,16 +135,6 @@ func (s *Sender) deliver(m Message) {
 func (s *Sender) drop(m Message, err error) {
 	s.dropped.Add(1)
 	s.config.Logger.Warn("message not sent", "channel", m.Channel, "purpose", m.Purpose, "error", err.Error())
-}
-
-// pause waits; false: the service ends.
-func (s *Sender) pause(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-s.ctx.Done():
-		return false
-	}
 }
 
 func (s *Sender) attempt(id string, m Message) error {
@@ -195,17 +185,14 @@ func (s *Sender) Close() {
 
 // Metrics writes what became of messages in Prometheus text.
 func (s *Sender) Metrics(w io.Writer) {
-	serve.WriteCounter(w, "auth_messages_total", "Attempts to send a code by mail or text message, and messages that were given up.", "outcome",
+	messages := metrics.Counter(w, "auth_messages_total",
+		"Attempts to send a code by mail or text message, and messages that were given up.")
+	messages.SampleBy("outcome",
 		map[string]uint64{"sent": s.sent.Load(), "failed": s.failed.Load(), "dropped": s.dropped.Load()})
 }
 
 // permanentError is one that another attempt does not mend.
 type permanentError struct{ error }
-
-func permanent(err error) bool {
-	var p permanentError
-	return errors.As(err, &p)
-}
 
 // ReadServer reads smtp://user:password@host:587/?from=…, or smtps:// for a port that speaks TLS from the start. The errors do not
 // repeat it, as it has a password.
@@ -216,13 +203,14 @@ func ReadServer(text string) (*Server, error) {
 	}
 	s := &Server{host: u.Hostname(), port: u.Port(), tls: u.Scheme == "smtps", user: u.User.Username()}
 	s.password, _ = u.User.Password()
-	if s.port == "" {
-		s.port = map[bool]string{true: "465", false: "587"}[s.tls] // RFC 8314, section 3.3
+	if s.tls {
+		s.port = cmp.Or(s.port, "465") // RFC 8314, section 3.3
 	}
+	s.port = cmp.Or(s.port, "587")
 	if s.host == "" || u.Scheme != "smtp" && u.Scheme != "smtps" {
 		return nil, errors.New("want smtp:// or smtps:// and a host")
 	}
-	if s.from, err = parseFrom(cmp.Or(u.Query().Get("from"), s.user)); err != nil {
+	if s.from, err = mail.ParseAddress(cmp.Or(u.Query().Get("from"), s.user)); err != nil {
 		return nil, errors.New("?from= is no e-mail address")
 	}
 	return s, nil

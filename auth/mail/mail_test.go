@@ -22,17 +22,12 @@ const secret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 var message = Message{Channel: Email, To: "minji@example.com", Purpose: "log-in", Code: "042137", Subject: "동네 042137",
 	Text: "코드: 042137\n.\nA line that begins with a dot ends no mail.\n", Expires: time.Unix(1_790_000_300, 0).UTC()}
 
-func sender(t *testing.T, c Config) *Sender {
-	t.Helper()
+func sender(c Config) *Sender {
 	c.Now, c.Waits = func() time.Time { return time.Unix(1_790_000_000, 0) }, []time.Duration{0, 0}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	s, err := New(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return New(c)
 }
 
 // wantCounts waits for what is under way.
@@ -51,18 +46,12 @@ func TestSMTP(t *testing.T) {
 		"busy at first": {mechanisms: "PLAIN", busy: 2}, "here, without TLS": {bare: true, mechanisms: "PLAIN"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			to, err := ReadServer(server.start(t) + "?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E")
-			if err != nil {
-				t.Fatal(err)
-			}
-			s := sender(t, Config{SMTP: to, Roots: server.roots})
+			to := must(ReadServer(server.start(t) + "?from=%EB%8F%99%EB%84%A4+%3Cno-reply@dongne.example%3E"))
+			s := sender(Config{SMTP: to, Roots: server.roots})
 			defer s.Close()
 			s.Send(message)
 			s.wantCounts(t, name, 1, uint64(server.busy), 0)
-			got, err := mail.ReadMessage(strings.NewReader(server.taken()))
-			if err != nil {
-				t.Fatal(err)
-			}
+			got := must(mail.ReadMessage(strings.NewReader(server.taken())))
 			if text := server.text(t, got); text != message.Text {
 				t.Errorf("the mail says %q, want %q", text, message.Text)
 			}
@@ -86,11 +75,8 @@ func TestSMTPRefused(t *testing.T) {
 		"wrong password":  {mailServer{mechanisms: "PLAIN", password: "another"}, 3},
 	} {
 		var log bytes.Buffer
-		to, err := ReadServer(c.server.start(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := sender(t, Config{SMTP: to, Roots: c.server.roots, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		to := must(ReadServer(c.server.start(t)))
+		s := sender(Config{SMTP: to, Roots: c.server.roots, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		s.Send(message)
 		s.wantCounts(t, name, 0, c.failed, 1)
 		s.Close()
@@ -119,7 +105,7 @@ func TestWebhook(t *testing.T) {
 		}
 	}))
 	defer hook.Close()
-	s := sender(t, Config{Webhook: hook.URL, Secret: secret})
+	s := sender(Config{Webhook: hook.URL, Secret: secret})
 	defer s.Close()
 	text := message
 	text.Channel, text.To = SMS, "+821012345678"
@@ -136,7 +122,7 @@ func TestReaches(t *testing.T) {
 		Config
 		email, sms bool
 	}{{Config{}, false, false}, {Config{SMTP: server}, true, false}, {Config{Webhook: "https://sms.example/", Secret: secret}, true, true}, {Config{Log: true}, true, true}} {
-		if s := sender(t, c.Config); s.Reaches(Email) != c.email || s.Reaches(SMS) != c.sms {
+		if s := sender(c.Config); s.Reaches(Email) != c.email || s.Reaches(SMS) != c.sms {
 			t.Errorf("%+v reaches e-mail: %v, phones: %v", c.Config, s.Reaches(Email), s.Reaches(SMS))
 		}
 	}
@@ -162,4 +148,12 @@ func TestReadServer(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

@@ -43,10 +43,7 @@ func (s *mailServer) start(t *testing.T) string {
 	if s.password == "" {
 		s.password = "s3cret"
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	ended := make(chan struct{})
 	t.Cleanup(func() { l.Close(); <-ended })
 	go func() {

@@ -3,7 +3,6 @@ package mail
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -27,11 +26,6 @@ type Server struct {
 	user, password string
 	from           *mail.Address
 }
-
-func parseFrom(text string) (*mail.Address, error) { return mail.ParseAddress(text) }
-
-// messageID is one for a webhook, and the first half of one of a mail.
-func messageID() string { return "msg_" + rand.Text() }
 
 // send hands a mail over. An answer from 500 on is final (RFC 5321, section 4.2.1).
 func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, roots *x509.CertPool) error {

@@ -14,11 +14,10 @@ func (n *Node) sure(ctx context.Context, user, text string, from From) (u realm.
 	if text != "" {
 		return n.confirm(ctx, user, text, from)
 	}
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return u, err
 	}
-	n.read(func(s *realm.State) { u, _ = s.User(user) })
-	return u, n.recent(from)
+	return n.User(user), n.recent(from)
 }
 
 // Leave removes a user who asks for it.
@@ -27,31 +26,34 @@ func (n *Node) Leave(ctx context.Context, user, text string, from From) error {
 	if err != nil {
 		return err
 	}
-	return n.RemoveUser(ctx, &realm.RemoveUser{User: user, Checked: u.Version, By: user, Address: from.address()})
+	return n.RemoveUser(ctx, &realm.RemoveUser{User: user, Checked: u.Version, By: user, Address: from.IP()})
 }
 
 // RemoveUser removes a user. His login is reserved as long as the configuration says.
 func (n *Node) RemoveUser(ctx context.Context, q *realm.RemoveUser) error {
 	q.Reserved = n.config.NameKept.Milliseconds()
-	_, err := n.do(ctx, q)
+	_, err := n.Do(ctx, q)
 	return err
 }
 
 // Profile is how a user wants to be called; nil: as he is.
-type Profile struct{ Login, Name, Email *string }
+type Profile struct {
+	Login *string `json:"login"`
+	Name  *string `json:"name"`
+	Email *string `json:"email"`
+}
 
 // ChangeProfile changes how a user is called. For another login or e-mail address he has to be sure; text is his password.
 func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, text string, from From) error {
-	var u realm.User
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return err
 	}
-	n.read(func(s *realm.State) { u, _ = s.User(user) })
-	q := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: u.Email, Reserved: n.config.NameKept.Milliseconds(), By: user, Address: from.address()}
+	u := n.User(user)
+	q := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: u.Email, Reserved: n.config.NameKept.Milliseconds(), By: user, Address: from.IP()}
 	if p.Login != nil {
 		login, err := normalLogin(*p.Login)
 		if err != nil {
-			return &password.Weak{Field: "login", Code: "login-invalid", Detail: err.Error()}
+			return err
 		}
 		q.Login = login
 	}
@@ -71,7 +73,7 @@ func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, text s
 		}
 		q.Checked = sure.Version
 	}
-	_, err := n.do(ctx, q)
+	_, err := n.Do(ctx, q)
 	return err
 }
 
@@ -80,19 +82,16 @@ func (n *Node) SetEmail(ctx context.Context, user, email, by string, from From) 
 	if err := checkEmail(email); err != nil {
 		return err
 	}
-	_, err := n.do(ctx, &realm.SetEmail{User: user, Email: email, By: by, Address: from.address()})
+	_, err := n.Do(ctx, &realm.SetEmail{User: user, Email: email, By: by, Address: from.IP()})
 	return err
 }
 
 // Invite makes a code with which one person may sign up, who gets these groups, and says until when.
 func (n *Node) Invite(ctx context.Context, groups []string, life time.Duration, by string, from From) (code string, until time.Time, err error) {
-	code, hash, err := password.NewCode(n.config.Rand)
-	if err != nil {
-		return "", until, err
-	}
+	code, hash := n.newOneTimeCode()
 	until = n.config.Now().Add(life)
-	_, err = n.do(ctx, &realm.Invite{Address: from.address(),
-		Invitation: realm.Invitation{Code: codeHash(hash), Groups: groups, By: by, Expires: until.UnixMilli()}})
+	_, err = n.Do(ctx, &realm.Invite{Address: from.IP(),
+		Invitation: realm.Invitation{Code: hash, Groups: groups, By: by, Expires: until.UnixMilli()}})
 	return code, until, err
 }
 
@@ -105,25 +104,25 @@ func (n *Node) Accept(ctx context.Context, code string, q SignUp, from From) (us
 	if err != nil {
 		return "", err
 	}
-	try, err := n.admit("invitation "+from.address(), from)
+	try, err := n.admit("invitation "+from.IP(), from)
 	if err != nil {
 		return "", err
 	}
 	defer try.end()
-	if err := n.fresh(ctx); err != nil {
+	invited := false
+	err = n.ReadFresh(ctx, func(s *realm.State) { invited = s.Invited(password.HashCode(code)) })
+	if err != nil {
 		return "", err
 	}
-	ok := false
-	n.read(func(s *realm.State) { ok = s.Invited(inviteHash(code)) })
-	if !ok { // before a password is hashed for who was not
+	if !invited { // before a password is hashed for who was not
 		try.failed()
 		return "", &Refused{realm.InviteUnknown}
 	}
-	accept := &realm.AcceptInvite{Code: inviteHash(code), SignUp: realm.SignUp{User: n.userID(login), Login: login, Name: q.Name, Email: q.Email, Address: from.address()}}
+	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login), Login: login, Name: q.Name, Email: q.Email, Address: from.IP()}}
 	if accept.Password, err = n.workers.Hash(ctx, q.Password); err != nil {
 		return "", err
 	}
-	result, err := n.do(ctx, accept)
+	result, err := n.Do(ctx, accept)
 	if result.Code == realm.UserExists { // whose id the login is
 		err = &Refused{realm.LoginTaken}
 	}

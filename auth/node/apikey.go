@@ -20,9 +20,7 @@ type APIKey struct {
 
 // AddAPIKey gives a user a key by which programs speak for him. It is told this once. The error is ErrScope, a *Refused, or that of the log.
 func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) (key string, session realm.Session, err error) {
-	var u realm.User
-	n.read(func(s *realm.State) { u, _ = s.User(user) })
-	if err := checkScope(q.Scope, u.Groups); err != nil {
+	if err := checkScope(q.Scope, n.User(user).Groups); err != nil {
 		return "", session, err
 	}
 	open, first := n.opening(realm.APIKeyClient, q.Scope, from)
@@ -30,14 +28,14 @@ func (n *Node) AddAPIKey(ctx context.Context, user string, q APIKey, from From) 
 	add := realm.AddAPIKey{User: user, Expires: n.config.Now().Add(q.Life).UnixMilli(), By: user, Opening: open}
 	if q.Limited {
 		add.Client = realm.LimitedKeyClient
-		_, err = n.do(ctx, &realm.AddLimitedKey{AddAPIKey: add})
+		_, err = n.Do(ctx, &realm.AddLimitedKey{AddAPIKey: add})
 	} else {
-		_, err = n.do(ctx, &add)
+		_, err = n.Do(ctx, &add)
 	}
 	if err != nil {
 		return "", session, err
 	}
-	n.read(func(s *realm.State) { session, _ = s.Session(open.Session) })
+	session, _ = n.Session(open.Session)
 	return first.APIKey(), session, nil
 }
 
@@ -54,9 +52,7 @@ func (n *Node) byAPIKey(ctx context.Context, key realm.Token, scope []string) (P
 	if err := n.checkRefreshScope(&x, scope); err != nil {
 		return Pair{}, err
 	}
-	var u realm.User
-	n.read(func(s *realm.State) { u, _ = s.User(x.User) })
-	rights := intersect(strings.Fields(x.Scope), u.Groups)
+	rights := intersect(strings.Fields(x.Scope), n.User(x.User).Groups)
 	claims := token.Claims{Subject: x.User, Session: x.ID.String(), Client: ownClient, Scope: rights, Groups: rights}
 	if x.LimitedKey() {
 		claims.Audience = []string{token.LimitedAudience}

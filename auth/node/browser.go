@@ -22,25 +22,20 @@ func (n *Node) judgeBrowser(ctx context.Context, held session.Tokens) (Verdict, 
 	if !ok {
 		return Verdict{}, ErrNobody
 	}
-	x, counts, err := n.holds(ctx, t)
-	if err == nil && !counts && n.store.Shared() { // rotated elsewhere just now, to this one
-		if err = n.fresh(ctx); err == nil {
-			x, counts, err = n.holds(ctx, t)
-		}
-	}
+	var x realm.Session
+	holds := false
+	err = n.find(ctx, func(s *realm.State) bool {
+		x, _ = s.Session(t.Session())
+		holds = n.browserHolds(&x, t)
+		return holds
+	})
 	if err != nil {
 		return Verdict{}, err
 	}
-	var v Verdict
-	n.read(func(s *realm.State) {
-		if u, known := s.User(x.User); counts && known && !u.Disabled {
-			v = Verdict{User: u.ID, Login: u.Login, Email: s.TrustedEmail(u.ID), Groups: u.Groups, Session: x.ID.String()}
-		}
-	})
-	if v.User == "" {
-		return v, ErrNobody
+	if !holds {
+		return Verdict{}, ErrNobody
 	}
-	return v, nil
+	return n.judgeUser(x.User, Verdict{Session: x.ID.String()})
 }
 
 // isLogin reports whether a verdict is for a login session's token. A cookie may hold no other kind.
@@ -50,10 +45,9 @@ func (n *Node) isLogin(v Verdict) bool {
 	return known && v.Actor == "" && !x.App() && !x.APIKey()
 }
 
-// holds says whether a refresh token is what the browser of a session may have: the current one, or the one before, as answers with a new
-// one can be on their way. What a client or a program got for itself is no log-in.
-func (n *Node) holds(ctx context.Context, t realm.Token) (x realm.Session, counts bool, err error) {
-	x, known, err := n.genuine(ctx, t)
-	counts = known && (t.Hash() == x.Current || t.Hash() == x.Previous) && x.Alive(n.config.Now().UnixMilli()) && !x.App() && !x.APIKey()
-	return x, counts, err
+// browserHolds reports whether a browser may have t for a login session: the current refresh token,
+// or the previous one, because responses with the new one can still be on their way.
+func (n *Node) browserHolds(x *realm.Session, t realm.Token) bool {
+	latest := t.Hash() == x.Current || t.Hash() == x.Previous
+	return latest && t.Genuine(x.Key) && x.Alive(n.config.Now().UnixMilli()) && x.Client == ""
 }

@@ -22,23 +22,16 @@ func TestJudgeBrowser(t *testing.T) {
 			wantError(t, what, err, ErrNobody)
 		}
 	}
-	refresh := func(p Pair) Pair {
-		t.Helper()
-		next, err := s.Refresh(t.Context(), p.Refresh, at(1))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return next
-	}
+
 	first := s.logIn(ana)
 	want("both tokens", session.Tokens{Access: first.Access, Refresh: first.Refresh}, ana)
 	want("the access token", session.Tokens{Access: first.Access}, ana)
 	s.clock.advance(29 * 24 * time.Hour)
 	want("weeks later", session.Tokens{Access: first.Access, Refresh: first.Refresh}, ana)
 	want("weeks later, without the refresh token", session.Tokens{Access: first.Access}, "")
-	second := refresh(first) // asking has left it as it was
+	second := s.rotate(first.Refresh) // asking has left it as it was
 	want("the token before", session.Tokens{Refresh: first.Refresh}, ana)
-	third := refresh(second)
+	third := s.rotate(second.Refresh)
 	want("one that is older", session.Tokens{Refresh: first.Refresh}, "")
 	want("the current one, after that", session.Tokens{Refresh: third.Refresh}, ana)
 	forged, _ := realm.ParseToken(third.Refresh)
@@ -49,9 +42,7 @@ func TestJudgeBrowser(t *testing.T) {
 	if v, err := s.Judge(t.Context(), "shop", Credentials{Bearer: "x", Cookie: session.Tokens{Refresh: third.Refresh}}); err == nil {
 		t.Errorf("a bad token beside a good session: %+v", v)
 	}
-	if err := s.Revoke(t.Context(), third.Refresh, at(1)); err != nil {
-		t.Fatal(err)
-	}
+	s.revoke(third.Refresh)
 	want("after the log-out", session.Tokens{Access: third.Access, Refresh: third.Refresh}, "")
 	idle := s.logIn(ana)
 	s.clock.advance(realm.IdleLife)

@@ -12,7 +12,7 @@ import (
 
 // checkClients refuses a client whose id is a user's: its tokens would speak for him everywhere.
 func (n *Node) checkClients() (err error) {
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		for _, c := range n.config.Clients {
 			if _, taken := s.User(c.ID); taken {
 				err = fmt.Errorf("CLIENTS: %q is the id of a user, for whom the client would be taken; give it another", c.ID)

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -50,22 +49,25 @@ func ReadClients(text string) (all []Client, err error) {
 	} else {
 		all, err = readServices(text)
 	}
+	if err != nil {
+		return nil, err
+	}
 	for i, c := range all {
-		if err == nil && slices.ContainsFunc(all[:i], func(other Client) bool { return other.ID == c.ID }) {
-			err = fmt.Errorf("CLIENTS: item %d has the id of another", i+1)
+		if slices.ContainsFunc(all[:i], func(other Client) bool { return other.ID == c.ID }) {
+			return nil, fmt.Errorf("item %d has the id of another", i+1)
 		}
-		if no := CheckGroups(c.Scope); err == nil && no != nil {
-			err = fmt.Errorf("CLIENTS: item %d: %w", i+1, no)
+		if err := CheckGroups(c.Scope); err != nil {
+			return nil, fmt.Errorf("item %d: %w", i+1, err)
 		}
 	}
-	return all, err
+	return all, nil
 }
 
 func readServices(text string) (all []Client, err error) {
 	for i, item := range strings.Split(text, ",") {
 		parts := strings.SplitN(item, ":", 3)
 		if len(parts) != 3 || realm.ValidUser(parts[0]) != nil || len(parts[1]) < secretBytesMin {
-			return nil, fmt.Errorf("CLIENTS: item %d is not id:secret:scope scope, with a secret of %d bytes or more", i+1, secretBytesMin)
+			return nil, fmt.Errorf("item %d is not id:secret:scope scope, with a secret of %d bytes or more", i+1, secretBytesMin)
 		}
 		all = append(all, Client{ID: parts[0], Secret: parts[1], Scope: strings.Fields(parts[2])})
 	}
@@ -75,7 +77,7 @@ func readServices(text string) (all []Client, err error) {
 func readRegistrations(text string) (all []Client, err error) {
 	var rows []Registration
 	if err := serve.Unmarshal([]byte(text), &rows); err != nil {
-		return nil, fmt.Errorf("CLIENTS: %s", serve.Detail(err))
+		return nil, errors.New(serve.Detail(err))
 	}
 	for i, row := range rows {
 		c := Client{ID: row.ID, Secret: row.Secret, Scope: strings.Fields(row.Scope)}
@@ -89,7 +91,7 @@ func readRegistrations(text string) (all []Client, err error) {
 			err = fmt.Errorf("client_secret: want %d bytes or more", secretBytesMin)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("CLIENTS: item %d, %q: %w", i+1, row.ID, err)
+			return nil, fmt.Errorf("item %d, %q: %w", i+1, row.ID, err)
 		}
 		all = append(all, c)
 	}
@@ -162,42 +164,36 @@ func withoutPort(text string) string {
 	return u.Hostname() + " " + rest
 }
 
-// client returns a client by its id: one of CLIENTS, or one that an administrator has registered.
-func (n *Node) client(s *realm.State, id string) (Client, bool) {
+// client returns a client from CLIENTS, or one that an administrator has registered. An unknown
+// one has nothing but its id.
+func (n *Node) client(s *realm.State, id string) Client {
 	if c, known := n.clients[id]; known {
-		return c, true
+		return c
 	}
-	app, known := s.Client(id)
-	return Client{ID: id, App: app}, known
+	app, _ := s.Client(id)
+	return Client{ID: id, App: app}
 }
 
 // App returns a client that people can log in to.
 func (n *Node) App(ctx context.Context, id string) (realm.Client, bool, error) {
 	var c Client
-	find := func(s *realm.State) { c, _ = n.client(s, id) }
-	n.read(find)
-	if c.App.Redirects == nil && n.store.Shared() { // registered elsewhere just now, it may be
-		if err := n.fresh(ctx); err != nil {
-			return c.App, false, err
-		}
-		n.read(find)
-	}
-	return c.App, c.App.Redirects != nil, nil
+	err := n.find(ctx, func(s *realm.State) bool {
+		c = n.client(s, id)
+		return c.App.Redirects != nil
+	})
+	return c.App, c.App.Redirects != nil, err
 }
 
 // Apps returns the clients that people can log in to: first those of CLIENTS.
 func (n *Node) Apps(ctx context.Context) ([]realm.Client, error) {
-	if err := n.fresh(ctx); err != nil {
-		return nil, err
-	}
 	var all []realm.Client
 	for _, c := range n.config.Clients {
 		if c.App.Redirects != nil {
 			all = append(all, n.clients[c.ID].App)
 		}
 	}
-	n.read(func(s *realm.State) { all = append(all, s.Clients()...) })
-	return all, nil
+	err := n.ReadFresh(ctx, func(s *realm.State) { all = append(all, s.Clients()...) })
+	return all, err
 }
 
 // Party returns the client that asks for a code's tokens, or for the next ones: it knows its secret, or is a public one. The error is
@@ -232,10 +228,10 @@ func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by stri
 	if err != nil {
 		return "", ErrRegistration{err}
 	}
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return "", err
 	}
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		before, _ := s.Client(r.ID)
 		app.Secret = before.Secret
 	})
@@ -248,27 +244,18 @@ func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by stri
 	if err := n.makeIDKey(ctx); err != nil {
 		return "", err
 	}
-	_, err = n.do(ctx, &realm.PutClient{Client: app, By: by, Address: from.address()})
+	_, err = n.Do(ctx, &realm.PutClient{Client: app, By: by, Address: from.IP()})
 	return secret, err
 }
 
 func (n *Node) newSecret() string {
 	var luck [32]byte
 	n.random(luck[:])
-	return base64.RawURLEncoding.EncodeToString(luck[:])
-}
-
-// Consents returns what a user has allowed clients.
-func (n *Node) Consents(user string) (all []realm.Consent) {
-	n.read(func(s *realm.State) { all = s.Consents(user) })
-	return all
+	return encodeBase64(luck[:])
 }
 
 // AppName is what people call a client.
 func (n *Node) AppName(id string) (name string) {
-	n.read(func(s *realm.State) {
-		c, _ := n.client(s, id)
-		name = cmp.Or(c.App.Name, id)
-	})
+	n.Read(func(s *realm.State) { name = cmp.Or(n.client(s, id).App.Name, id) })
 	return name
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -42,7 +41,7 @@ func Granted(app *realm.Client, u *realm.User, asked []string) []string {
 // Grant makes a code with which a client gets the tokens of a user who has logged in. The error is a *Refused, or that of the log.
 func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from From) (code string, err error) {
 	code = n.newSecret()
-	_, err = n.do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g, Consented: consented, Address: from.address()})
+	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g, Consented: consented, Address: from.IP()})
 	return code, err
 }
 
@@ -54,16 +53,13 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 	id := realm.GrantSession(q.Code)
 	var g realm.Grant
 	var waits, used bool
-	find := func(s *realm.State) {
+	err := n.find(ctx, func(s *realm.State) bool {
 		g, waits = s.Grant(id)
 		_, used = s.Session(id)
-	}
-	n.read(find)
-	if !waits && n.store.Shared() {
-		if err := n.fresh(ctx); err != nil {
-			return Pair{}, err
-		}
-		n.read(find)
+		return waits
+	})
+	if err != nil {
+		return Pair{}, err
 	}
 	if !waits && !used || waits && (g.Client != app.ID || g.Redirect != q.Redirect || !proves(q.Verifier, g.Challenge)) {
 		return Pair{}, ErrGrant // what anybody can make up does not reach the log
@@ -79,19 +75,16 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) { // OpenID Connect Core, section 11
 		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{Opening: open}}
 	}
-	result, err := n.propose(ctx, use)
-	switch {
-	case err != nil:
+	result, err := n.proposeGrant(ctx, use)
+	if err != nil {
 		return Pair{}, err
-	case !result.Code.OK():
-		return Pair{}, fmt.Errorf("%w: %w", ErrGrant, &Refused{result.Code})
 	}
 	return n.appPair(result, refresh, &g, nil)
 }
 
 // consentWithdrawn reports whether the user has withdrawn their consent since a code was issued.
 func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		recorded := len(s.Consents(g.User)) < realm.ConsentsMax // the realm stores no more than that
 		withdrawn = recorded && !s.Allowed(g.User, g.Client, g.Scope)
 	})
@@ -152,7 +145,7 @@ func (n *Node) RefreshLogin(ctx context.Context, text string, from From) (Pair, 
 	if x.Client != "" {
 		return Pair{}, ErrGrant
 	}
-	return n.Refresh(ctx, text, from)
+	return n.refresh(ctx, text, nil, from)
 }
 
 // appPair returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
@@ -161,10 +154,10 @@ func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant,
 	var x, by realm.Session
 	var u realm.User
 	var c Client
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		x, _ = s.Session(result.Session)
 		u, _ = s.User(result.User)
-		c, _ = n.client(s, x.Client)
+		c = n.client(s, x.Client)
 		if g != nil {
 			by, _ = s.Session(g.LogIn)
 		}
@@ -187,7 +180,7 @@ func (n *Node) appPair(result realm.Result, refresh realm.Token, g *realm.Grant,
 // Known is what a scope lets a client know of a user, by the names of OpenID Connect Core, section 5.1.
 func (n *Node) Known(u *realm.User, scope []string) map[string]any {
 	var c realm.Contact
-	n.read(func(s *realm.State) { c = s.Contact(u.ID) })
+	n.Read(func(s *realm.State) { c = s.Contact(u.ID) })
 	known := map[string]any{"sub": u.ID}
 	if slices.Contains(scope, ScopeProfile) {
 		known["preferred_username"] = u.Login

@@ -11,27 +11,21 @@ import (
 // it came more than once, these are good for nothing.
 func TestSharedCode(t *testing.T) {
 	n := three(t, nil)
-	secret, err := n[0].Register(t.Context(), Registration{ID: "shop", Redirects: []string{"https://shop.example/"}}, false, "root", at(1))
-	wantError(t, "register", err, nil)
-	app, err := n[1].Party(t.Context(), "shop", secret, at(1))
-	wantError(t, "the app elsewhere", err, nil)
+	secret := must(n[0].Register(t.Context(), Registration{ID: "shop", Redirects: []string{"https://shop.example/"}}, false, "root", at(1)))
+	app := must(n[1].Party(t.Context(), "shop", secret, at(1)))
 	session, _ := realm.ParseSession(n[1].logIn(ana).Session)
 	grant := realm.Grant{User: ana, LogIn: session, Client: "shop", Scope: "openid"}
-	code, err := n[1].Grant(t.Context(), grant, true, at(1))
-	wantError(t, "grant", err, nil)
-	alone, err := n[2].Redeem(t.Context(), app, Redemption{Code: code}, at(1))
-	wantError(t, "redeem elsewhere", err, nil)
+	code := must(n[1].Grant(t.Context(), grant, true, at(1)))
+	alone := must(n[2].Redeem(t.Context(), app, Redemption{Code: code}, at(1)))
 	if hint, ours := n[0].Hint(alone.ID); !ours || hint.User != ana || hint.Client != "shop" {
 		t.Errorf("the ID token is %+v, ours: %v", hint, ours)
 	}
-	next, err := n[0].RefreshFor(t.Context(), RefreshRequest{Token: alone.Refresh, Client: "shop", Secret: secret}, at(1))
-	wantError(t, "refresh elsewhere", err, nil)
+	next := must(n[0].RefreshFor(t.Context(), RefreshRequest{Token: alone.Refresh, Client: "shop", Secret: secret}, at(1)))
 	if next.ID == "" || next.Scope != "openid" {
 		t.Errorf("refreshed: %+v", next)
 	}
 
-	code, err = n[1].Grant(t.Context(), grant, false, at(1))
-	wantError(t, "grant", err, nil)
+	code = must(n[1].Grant(t.Context(), grant, false, at(1)))
 	var won atomic.Pointer[Pair]
 	wantOne(t, "redeem", 9, ErrGrant, func(i int) error {
 		p, err := n[i%3].Redeem(t.Context(), app, Redemption{Code: code}, at(i))
@@ -40,7 +34,7 @@ func TestSharedCode(t *testing.T) {
 		}
 		return err
 	})
-	_, err = n[0].RefreshFor(t.Context(), RefreshRequest{Token: won.Load().Refresh, Client: "shop", Secret: secret}, at(1))
+	_, err := n[0].RefreshFor(t.Context(), RefreshRequest{Token: won.Load().Refresh, Client: "shop", Secret: secret}, at(1))
 	wantError(t, "refresh of a code that came again", err, ErrGrant)
 	n[0].check()
 }

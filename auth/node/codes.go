@@ -56,16 +56,16 @@ func (n *Node) AskCode(ctx context.Context, typed, user, invitation string, from
 	if err := n.admitCode(askedFor(to, realm.Hash{}), from); err != nil {
 		return Challenge{}, err
 	}
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return Challenge{}, err
 	}
 	secret, code := n.newSecret(), n.newCode()
-	result, err := n.do(ctx, &realm.AddCode{ID: realm.HashOf(secret), Identity: to, Code: realm.CodeHash(secret, code)})
+	result, err := n.Do(ctx, &realm.AddCode{ID: realm.HashOf(secret), Identity: to, Code: realm.CodeHash(secret, code)})
 	if err != nil {
 		return Challenge{}, err
 	}
 	known := false
-	n.read(func(s *realm.State) { _, known = s.UserByIdentity(to) })
+	n.Read(func(s *realm.State) { _, known = s.UserByIdentity(to) })
 	if known || user != "" || n.maySignUp(invitation) == nil {
 		n.config.Sender.Send(n.logInMessage(to, code, time.UnixMilli(result.At).Add(realm.CodeLife)))
 	}
@@ -81,11 +81,7 @@ func channelOf(i realm.Identity) mail.Channel {
 
 // newCode draws six digits, each code as likely as any other.
 func (n *Node) newCode() string {
-	x, err := rand.Int(n.config.Rand, big.NewInt(1_000_000))
-	if err != nil {
-		panic("auth: no randomness: " + err.Error())
-	}
-	return fmt.Sprintf("%0*d", codeDigits, x)
+	return fmt.Sprintf("%0*d", codeDigits, must(rand.Int(n.config.Rand, big.NewInt(1_000_000))))
 }
 
 // admitCode counts a code that is to be sent.
@@ -117,35 +113,30 @@ func askedFor(i realm.Identity, id realm.Hash) string {
 
 // ByCode is what a user says who got a code.
 type ByCode struct {
-	Challenge  string
-	Code       string
-	Factor     string // the code of his second factor
-	New        bool   // he wants an account of his own, though another goes by the address
-	Invitation string
+	Challenge  string `json:"challenge"`
+	Code       string `json:"code"`
+	Factor     string `json:"second_factor"`
+	New        bool   `json:"new"` // create an account, although another one uses the address
+	Invitation string `json:"invitation"`
 }
 
 func (q *ByCode) proof() realm.Proof {
 	if len(q.Code) > codeDigitsMax { // of another provider
 		return providerProof(realm.HashOf(q.Challenge), q.Code)
 	}
-	code := strings.Map(func(r rune) rune { // as people copy it
-		if r == ' ' || r == '-' {
-			return -1
-		}
-		return r
-	}, q.Code)
+	code := strings.ReplaceAll(unspaced(q.Code), "-", "") // as people copy it
 	return realm.Proof{ID: realm.HashOf(q.Challenge), Code: realm.CodeHash(q.Challenge, code)}
 }
 
 // LogInByCode opens a session for whose the address is that the code was sent to, and makes him if he is new. The error is ErrCode,
 // ErrElsewhere, ErrFactorNeeded, ErrFactor, ErrSignUp, a *Throttled, or that of the log.
 func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, error) {
-	try, err := n.admit("code "+from.address(), from)
+	try, err := n.admit("code "+from.IP(), from)
 	if err != nil {
 		return Pair{}, err
 	}
 	defer try.end()
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return Pair{}, err
 	}
 	open := &realm.LogInByCode{Proof: q.proof()}
@@ -161,7 +152,7 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 	switch {
 	case err != nil:
 		return Pair{}, err
-	case result.Code == realm.StepUsed, result.Code == realm.RecoveryUnknown, result.Code == realm.FactorNeeded:
+	case wrongFactor(result.Code):
 		return Pair{}, ErrFactor
 	case result.Code == realm.Full, result.Code == realm.InviteUnknown:
 		return Pair{}, &Refused{result.Code}
@@ -187,7 +178,7 @@ type claim struct {
 // claimed reads all of a claim from one state. Otherwise a concurrent login with the same code could
 // create the account in between, and it would look like another user's.
 func (n *Node) claimed(p realm.Proof) (x claim) {
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		var sealed []byte
 		x.identity, sealed, x.proves = s.Proves(p)
 		x.user, x.known = s.UserByIdentity(x.identity)
@@ -218,7 +209,8 @@ func (n *Node) prepare(ctx context.Context, open *realm.LogInByCode, x *claim, q
 	}
 	open.User, open.Name, open.Email, open.Also = n.userID("@"), x.profile.Name, x.profile.Email, x.profile.proven()
 	if q.Invitation != "" {
-		if open.Invite = inviteHash(q.Invitation); open.Invite == (realm.Hash{}) {
+		open.Invite = password.HashCode(q.Invitation)
+		if open.Invite == (realm.Hash{}) {
 			return &Refused{realm.InviteUnknown}
 		}
 	}
@@ -227,7 +219,7 @@ func (n *Node) prepare(ctx context.Context, open *realm.LogInByCode, x *claim, q
 
 // AddIdentity gives a user who has logged in of late what a code proves.
 func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From) error {
-	try, err := n.admit("code "+from.address(), from)
+	try, err := n.admit("code "+from.IP(), from)
 	if err != nil {
 		return err
 	}
@@ -235,7 +227,7 @@ func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From
 	if err := n.recent(from); err != nil {
 		return err
 	}
-	result, err := n.propose(ctx, &realm.AddIdentity{User: user, Proof: q.proof(), By: user, Address: from.address()})
+	result, err := n.propose(ctx, &realm.AddIdentity{User: user, Proof: q.proof(), By: user, Address: from.IP()})
 	switch {
 	case err != nil:
 		return err
@@ -254,14 +246,14 @@ func (n *Node) RemoveIdentity(ctx context.Context, user, key string, from From) 
 	if err := n.recent(from); err != nil {
 		return err
 	}
-	q := &realm.RemoveIdentity{User: user, By: user, Address: from.address()}
-	n.read(func(s *realm.State) {
+	q := &realm.RemoveIdentity{User: user, By: user, Address: from.IP()}
+	n.Read(func(s *realm.State) {
 		for _, p := range s.Identities(user) {
 			if p.Key() == key {
 				q.Identity = p.Identity
 			}
 		}
 	})
-	_, err := n.do(ctx, q)
+	_, err := n.Do(ctx, q)
 	return err
 }

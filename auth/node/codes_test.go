@@ -17,33 +17,27 @@ func (l logged) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (l logged) sender(t testing.TB, c *Config) {
-	t.Helper()
-	var err error
-	if c.Sender, err = mail.New(mail.Config{Log: true, Logger: slog.New(slog.NewTextHandler(l, nil)), Now: c.Now}); err != nil {
-		t.Fatal(err)
-	}
+func (l logged) sendTo(c *Config) {
+	c.Sender = mail.New(mail.Config{Log: true, Logger: slog.New(slog.NewTextHandler(l, nil)), Now: c.Now})
 }
 
 // TestSharedCodes: a code that one process sent is good at another, once.
 func TestSharedCodes(t *testing.T) {
 	codes := make(logged, 10)
-	n := three(t, func(c *Config) { codes.sender(t, c) })
+	n := three(t, codes.sendTo)
 	first := ""
 	for i := range testsize.Fewer(6) {
 		a, b, c := n[i%3], n[(i+1)%3], n[(i+2)%3]
-		asked, err := a.AskCode(t.Context(), "minji@example.com", "", "", at(1))
-		wantError(t, "ask for a code", err, nil)
+		asked := must(a.AskCode(t.Context(), "minji@example.com", "", "", at(1)))
 		proof := ByCode{Challenge: asked.Secret, Code: <-codes}
-		p, err := b.LogInByCode(t.Context(), proof, at(1))
-		wantError(t, "log in elsewhere", err, nil)
+		p := must(b.LogInByCode(t.Context(), proof, at(1)))
 		if first == "" {
 			first = p.User
 		}
 		if p.User != first {
 			t.Errorf("log-in %d is that of %s, the first that of %s", i, p.User, first)
 		}
-		_, err = c.LogInByCode(t.Context(), proof, at(1))
+		_, err := c.LogInByCode(t.Context(), proof, at(1))
 		wantError(t, "log in again with the same code", err, ErrCode)
 	}
 }
@@ -51,9 +45,8 @@ func TestSharedCodes(t *testing.T) {
 // TestCodesRace: of many who use one code at once, one comes in.
 func TestCodesRace(t *testing.T) {
 	codes := make(logged, 1)
-	s := open(t, func(c *Config) { codes.sender(t, c) })
-	asked, err := s.AskCode(t.Context(), "+82 10-1234-5678", ana, "", at(1))
-	wantError(t, "ask for a code", err, nil)
+	s := open(t, codes.sendTo)
+	asked := must(s.AskCode(t.Context(), "+82 10-1234-5678", ana, "", at(1)))
 	proof := ByCode{Challenge: asked.Secret, Code: <-codes}
 	wantOne(t, "one code", 8, ErrCode, func(i int) error {
 		_, err := s.LogInByCode(t.Context(), proof, at(i))

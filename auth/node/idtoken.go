@@ -3,18 +3,15 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"dongne/auth/realm"
 )
-
-// idKeys are the keys for RS256 that were unsealed, by kid.
-type idKeys struct{ known sync.Map }
 
 // signer signs ID tokens.
 type signer interface {
@@ -34,15 +31,12 @@ func (n *Node) idToken(app *realm.Client, u *realm.User, scope []string, result 
 			claims["nonce"] = g.Nonce
 		}
 	}
-	text, err := json.Marshal(claims)
-	if err != nil {
-		return "", err
-	}
+
 	key, err := n.signerFor(cmp.Or(app.Alg, realm.IDAlg), result.At)
 	if err != nil {
 		return "", err
 	}
-	return key.SignAs("JWT", text)
+	return key.SignAs("JWT", must(json.Marshal(claims)))
 }
 
 // signerFor returns the key that signs ID tokens with an algorithm at a time of the log.
@@ -51,55 +45,37 @@ func (n *Node) signerFor(alg string, at int64) (signer, error) {
 		return n.signing(at)
 	}
 	var k realm.Key
-	n.read(func(s *realm.State) { k, _ = s.SigningID(at) })
-	return n.idKey(k)
-}
-
-func (n *Node) idKey(k realm.Key) (*Key, error) {
-	if known, ok := n.idKeys.known.Load(k.ID); ok {
-		return known.(*Key), nil
-	}
-	der, err := n.sealer.open("key "+k.ID, k.Sealed)
-	if err != nil {
-		return nil, err
-	}
-	key, err := Parse(der)
-	if err == nil {
-		n.idKeys.known.Store(k.ID, key)
-	}
-	return key, err
+	n.Read(func(s *realm.State) { k, _ = s.SigningID(at) })
+	return n.unsealed(k)
 }
 
 // makeIDKey makes the first key for RS256, unless there is one. It takes longer than the others, and who has no client needs none.
 func (n *Node) makeIDKey(ctx context.Context) error {
-	known := false
-	n.read(func(s *realm.State) { _, known = s.SigningID(0) })
-	if known {
+	if n.hasIDKey() {
 		return nil
 	}
 	return n.rotateIDKey(ctx, "")
 }
 
+func (n *Node) hasIDKey() (known bool) {
+	n.Read(func(s *realm.State) { _, known = s.SigningID(0) })
+	return known
+}
+
 func (n *Node) rotateIDKey(ctx context.Context, by string) error {
-	key, err := Generate()
+	key, err := generateRSAKey(n.config.RSAKeyBits)
 	if err != nil {
 		return err
 	}
-	public, err1 := key.Set()
-	private, err2 := key.Marshal()
-	if err := cmp.Or(err1, err2); err != nil {
-		return err
-	}
-	_, err = n.do(ctx, &realm.AddKey{ID: key.ID(), Alg: realm.IDAlg, Public: public, Sealed: n.sealer.seal("key "+key.ID(), private),
-		Cache: n.config.KeyCache.Milliseconds(), By: by})
-	return err
+	private := must(x509.MarshalPKCS8PrivateKey(key.private))
+	return n.addKey(ctx, &realm.AddKey{ID: key.id, Alg: realm.IDAlg, Public: key.publicSet(), By: by}, private)
 }
 
 // KeySet returns the public keys that are published now, as a JWK Set.
 func (n *Node) KeySet() ([]byte, error) {
 	var keys []realm.Key
 	now := n.config.Now().UnixMilli()
-	n.read(func(s *realm.State) { keys = slices.Concat(s.Keys(now), s.IDKeys(now)) })
+	n.Read(func(s *realm.State) { keys = slices.Concat(s.Keys(now), s.IDKeys(now)) })
 	type set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
@@ -132,14 +108,9 @@ func (n *Node) Hint(text string) (h Hint, ours bool) {
 		return h, false
 	}
 	var keys []realm.Key
-	n.read(func(s *realm.State) { keys = slices.Concat(s.Keys(0), s.IDKeys(0)) })
+	n.Read(func(s *realm.State) { keys = slices.Concat(s.Keys(0), s.IDKeys(0)) })
 	for _, k := range keys {
-		var key signer
-		if k.Alg == realm.IDAlg {
-			key, err = n.idKey(k)
-		} else {
-			key, err = n.unsealed(k)
-		}
+		key, err := n.unsealed(k)
 		if err != nil {
 			continue
 		}

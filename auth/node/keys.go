@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +12,7 @@ import (
 // checkKeys makes sure that the keys that there are can be used, and makes one if there is none, or the newest is for another
 // algorithm than the configuration says.
 func (n *Node) checkKeys(ctx context.Context) error {
-	var keys []realm.Key
-	n.read(func(s *realm.State) { keys = s.Keys(n.config.Now().UnixMilli()) })
+	keys := n.published()
 	for _, k := range keys {
 		if _, err := n.unsealed(k); err != nil {
 			return err
@@ -29,9 +27,7 @@ func (n *Node) checkKeys(ctx context.Context) error {
 
 // RotateKey publishes a new key, which signs once every verifier has it, and returns its id. So it does for RS256, if there is one.
 func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
-	rs256 := false
-	n.read(func(s *realm.State) { _, rs256 = s.SigningID(0) })
-	if rs256 {
+	if n.hasIDKey() {
 		if err := n.rotateIDKey(ctx, by); err != nil {
 			return "", err
 		}
@@ -40,61 +36,68 @@ func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	public, err := token.Set{key.Key()}.Encode()
-	if err != nil {
-		return "", err
-	}
-	private, err := key.Marshal()
-	if err != nil {
-		return "", err
-	}
-	id := key.Key().ID
-	_, err = n.do(ctx, &realm.AddKey{ID: id, Alg: string(key.Key().Alg), Public: public, Sealed: n.sealer.seal("key "+id, private),
-		Cache: n.config.KeyCache.Milliseconds(), By: by})
-	return id, err
+	public := key.Key()
+	add := &realm.AddKey{ID: public.ID, Alg: string(public.Alg), Public: must(token.Set{public}.Encode()), By: by}
+	return public.ID, n.addKey(ctx, add, must(key.Marshal()))
 }
 
-// unsealed returns a key that can sign.
-func (n *Node) unsealed(k realm.Key) (*token.Private, error) {
+// addKey completes q with the encrypted private key and the cache time, and writes it to the log.
+func (n *Node) addKey(ctx context.Context, q *realm.AddKey, private []byte) error {
+	q.Sealed = n.sealer.seal("key "+q.ID, private)
+	q.Cache = n.config.KeyCache.Milliseconds()
+	_, err := n.Do(ctx, q)
+	return err
+}
+
+// published returns the keys for access tokens that are published now.
+func (n *Node) published() (keys []realm.Key) {
+	n.Read(func(s *realm.State) { keys = s.Keys(n.config.Now().UnixMilli()) })
+	return keys
+}
+
+// unsealed returns a key that can sign: an *rsaKey for realm.IDAlg, and otherwise a *token.Private.
+func (n *Node) unsealed(k realm.Key) (signer, error) {
 	n.keysMu.Lock()
 	defer n.keysMu.Unlock()
-	if p := n.private[k.ID]; p != nil {
-		return p, nil
+	if key := n.signers[k.ID]; key != nil {
+		return key, nil
 	}
 	der, err := n.sealer.open("key "+k.ID, k.Sealed)
 	if err != nil {
 		return nil, err
 	}
-	p, err := token.ParsePrivate(der)
+	var key signer
+	if k.Alg == realm.IDAlg {
+		key, err = parseRSAKey(der)
+	} else {
+		key, err = token.ParsePrivate(der)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
 	}
-	for id := range n.private { // of keys that were retired
-		if len(n.private) < realm.KeysMax {
-			break
-		}
-		delete(n.private, id)
+	if len(n.signers) >= 2*realm.KeysMax { // so some of them are retired
+		clear(n.signers)
 	}
-	n.private[k.ID] = p
-	return p, nil
+	n.signers[k.ID] = key
+	return key, nil
 }
 
 // signing returns the key that signs at a time of the log, in milliseconds.
 func (n *Node) signing(at int64) (*token.Private, error) {
 	var k realm.Key
-	var any bool
-	n.read(func(s *realm.State) { k, any = s.Signing(at) })
-	if !any {
+	var known bool
+	n.Read(func(s *realm.State) { k, known = s.Signing(at) })
+	if !known {
 		return nil, errors.New("auth: there is no key")
 	}
-	return n.unsealed(k)
+	key, err := n.unsealed(k)
+	private, _ := key.(*token.Private)
+	return private, err
 }
 
 // Keys returns the public keys that are published now.
 func (n *Node) Keys() (set token.Set, err error) {
-	var keys []realm.Key
-	n.read(func(s *realm.State) { keys = s.Keys(n.config.Now().UnixMilli()) })
-	for _, k := range keys {
+	for _, k := range n.published() {
 		one, err := token.ParseSet(k.Public)
 		if err != nil {
 			return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
@@ -107,16 +110,9 @@ func (n *Node) Keys() (set token.Set, err error) {
 // seed makes the users that are to be there from the start.
 func (n *Node) seed(ctx context.Context) error {
 	q := &realm.Seed{By: "start"}
-	for i, s := range n.config.Seeds {
-		login, err := realm.NormalLogin(s.Login)
-		if err == nil {
-			err = cmp.Or(n.config.Policy.Check("password", login, s.Password, false), checkName(s.Name), checkEmail(s.Email), CheckGroups(s.Groups))
-		}
-		if err != nil {
-			return fmt.Errorf("user %d, %q: %w", i+1, s.Login, err)
-		}
+	for _, s := range n.config.Seeds {
 		known := false
-		n.read(func(st *realm.State) { known = !st.Free(login) || st.Retired(login) }) // or he has left
+		n.Read(func(st *realm.State) { known = !st.Free(s.Login) || st.Retired(s.Login) }) // or he has left
 		if known {
 			continue
 		}
@@ -124,11 +120,11 @@ func (n *Node) seed(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		q.Users = append(q.Users, realm.SeedUser{User: n.userID(login), Login: login, Name: s.Name, Email: s.Email, Password: hash, Groups: s.Groups})
+		q.Users = append(q.Users, realm.SeedUser{User: n.userID(s.Login), Login: s.Login, Name: s.Name, Email: s.Email, Password: hash, Groups: s.Groups})
 	}
 	if len(q.Users) == 0 {
 		return nil
 	}
-	_, err := n.do(ctx, q)
+	_, err := n.Do(ctx, q)
 	return err
 }

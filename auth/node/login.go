@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base32"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -36,8 +35,15 @@ func (t *Throttled) Error() string {
 	return fmt.Sprintf("too many attempts; try again in %v", (t.Wait + time.Second - 1).Truncate(time.Second))
 }
 
-// normalLogin is realm.NormalLogin of what was typed: phones put a space behind a word that they complete.
-func normalLogin(typed string) (string, error) { return realm.NormalLogin(strings.TrimSpace(typed)) }
+// normalLogin is realm.NormalLogin of what was typed: phones put a space after a completed word.
+// The error is a *password.Weak.
+func normalLogin(typed string) (string, error) {
+	login, err := realm.NormalLogin(strings.TrimSpace(typed))
+	if err != nil {
+		return "", &password.Weak{Field: "login", Code: "login-invalid", Detail: err.Error()}
+	}
+	return login, nil
+}
 
 // anyLogin is normalLogin, or of what cannot be a login nobody's, which is found out as slowly as with any other.
 func anyLogin(typed string) string {
@@ -49,7 +55,12 @@ func anyLogin(typed string) string {
 }
 
 // SignUp is what a new user says.
-type SignUp struct{ Login, Password, Name, Email string }
+type SignUp struct {
+	Login    string `json:"login"`
+	Password string `json:"password"`
+	Name     string `json:"name"`
+	Email    string `json:"email"`
+}
 
 // SignUp makes a user, unless the login is taken, which it does not tell: a sign-up of either kind takes the same time and
 // gets the same answer. The error is that of a login or a password that cannot be, a *Throttled, or that of the log.
@@ -62,7 +73,7 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 		return err
 	}
 	// Whoever signs up often, maybe to find out who is here, is slowed like one who guesses passwords.
-	try, err := n.admit("sign-up "+from.address(), from)
+	try, err := n.admit("sign-up "+from.IP(), from)
 	if err != nil {
 		return err
 	}
@@ -72,20 +83,20 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 		try.failed()
 	}
 	if err == nil {
-		err = n.fresh(ctx)
+		err = n.Fresh(ctx)
 	}
 	if err != nil {
 		return err
 	}
 	taken := false
-	n.read(func(s *realm.State) { taken = !s.Free(login) })
-	refused := &realm.Note{Kind: "sign-up-refused", Address: from.address(), Detail: login + ": " + realm.LoginTaken.String()}
+	n.Read(func(s *realm.State) { taken = !s.Free(login) })
+	refused := &realm.Note{Kind: "sign-up-refused", Address: from.IP(), Detail: login + ": " + realm.LoginTaken.String()}
 	if taken { // one entry of the log, as for a login that is free: so both take the same time
 		_, err = n.propose(ctx, refused)
 		return err
 	}
 	result, err := n.propose(ctx, &realm.SignUp{User: n.userID(login), Login: login, Name: q.Name, Email: q.Email,
-		Password: hash, Address: from.address()})
+		Password: hash, Address: from.IP()})
 	switch {
 	case err == nil && result.Code == realm.Full:
 		return &Refused{result.Code}
@@ -98,7 +109,7 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 // checkSignUp returns the login, or says what is wrong with what a new user says.
 func (n *Node) checkSignUp(q SignUp) (login string, err error) {
 	if login, err = normalLogin(q.Login); err != nil {
-		return "", &password.Weak{Field: "login", Code: "login-invalid", Detail: err.Error()}
+		return "", err
 	}
 	return login, cmp.Or(n.config.Policy.Check("password", login, q.Password, false), checkName(q.Name), checkEmail(q.Email))
 }
@@ -108,7 +119,7 @@ func (n *Node) checkSignUp(q SignUp) (login string, err error) {
 // sorts by time.
 func (n *Node) userID(login string) string {
 	_, taken := n.clients[login]
-	n.read(func(s *realm.State) { taken = taken || s.Retired(login) })
+	n.Read(func(s *realm.State) { taken = taken || s.Retired(login) })
 	if !taken && !strings.ContainsAny(login, "@+") && !strings.HasPrefix(login, "u_") && realm.ValidUser(login) == nil {
 		return login
 	}
@@ -119,7 +130,11 @@ func (n *Node) userID(login string) string {
 }
 
 // LogIn is what a user says to come in.
-type LogIn struct{ Login, Password, Code string }
+type LogIn struct {
+	Login    string `json:"login"`
+	Password string `json:"password"`
+	Code     string `json:"code"`
+}
 
 // logIn is LogIn for the first of those that come together. open is what let him in.
 func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open realm.LogIn, err error) {
@@ -138,9 +153,11 @@ func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open real
 		return p, open, n.refuseLogIn(ctx, try, u.ID, "password", ErrCredentials)
 	}
 	open = realm.LogIn{User: u.ID, Checked: u.Version}
-	if open.Step, open.Recovery, err = n.second(&u, q.Code); errors.Is(err, ErrFactor) {
+	open.Step, open.Recovery, err = n.second(&u, q.Code)
+	if errors.Is(err, ErrFactor) {
 		return p, open, n.refuseLogIn(ctx, try, u.ID, "second factor", err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return p, open, err
 	}
 	if n.workers.NeedsRehash(u.Password) {
@@ -159,15 +176,13 @@ func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open real
 
 // enter opens a session for who was let in.
 func (n *Node) enter(ctx context.Context, open realm.LogIn, from From) (Pair, error) {
-	var u realm.User
-	n.read(func(s *realm.State) { u, _ = s.User(open.User) })
 	var refresh realm.Token
-	open.Opening, refresh = n.opening("", u.Groups, from)
+	open.Opening, refresh = n.opening("", n.User(open.User).Groups, from)
 	result, err := n.propose(ctx, &open)
 	switch {
 	case err != nil:
 		return Pair{}, err
-	case result.Code == realm.StepUsed, result.Code == realm.RecoveryUnknown, result.Code == realm.FactorNeeded:
+	case wrongFactor(result.Code):
 		return Pair{}, ErrFactor
 	case result.Code == realm.UserDisabled, result.Code == realm.Stale, result.Code == realm.UserUnknown:
 		return Pair{}, ErrCredentials
@@ -177,6 +192,11 @@ func (n *Node) enter(ctx context.Context, open realm.LogIn, from From) (Pair, er
 	return n.pair(result, refresh, nil)
 }
 
+// wrongFactor reports whether the realm rejected a login because of its second factor.
+func wrongFactor(c realm.Code) bool {
+	return c == realm.StepUsed || c == realm.RecoveryUnknown || c == realm.FactorNeeded
+}
+
 // refuseLogIn counts a failure and notes it. What was sent as the login of nobody is not noted: people mistype, and there
 // passwords come too.
 func (n *Node) refuseLogIn(ctx context.Context, try *attempt, user, what string, err error) error {
@@ -184,7 +204,7 @@ func (n *Node) refuseLogIn(ctx context.Context, try *attempt, user, what string,
 	if user == "" {
 		what = "unknown login"
 	}
-	_, failed := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user, Address: try.from.address(), Detail: what})
+	_, failed := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user, Address: try.from.IP(), Detail: what})
 	return errors.Join(err, failed)
 }
 
@@ -198,17 +218,17 @@ func printable(login string) string {
 	}, login)
 }
 
-// verify says whether the password is that of the user, who need not exist; u is zero if he does not.
+// verify reports whether text is the password of a login. If there is no such user, u is zero.
 func (n *Node) verify(ctx context.Context, login, text string) (u realm.User, right bool, err error) {
-	if err := n.fresh(ctx); err != nil { // he may have signed up, or changed his password, elsewhere just now
+	// The user may have just signed up or changed their password at another process.
+	err = n.ReadFresh(ctx, func(s *realm.State) { u, _ = s.UserByLogin(login) })
+	if err != nil {
 		return u, false, err
 	}
-	known := false
-	n.read(func(s *realm.State) { u, known = s.UserByLogin(login) })
 	if len(text) > password.BytesMax {
 		text = "" // hashed all the same, for the time it takes
 	}
-	if !known || u.Password == "" || text == "" {
+	if u.Password == "" || text == "" {
 		return u, false, n.workers.VerifyUnknown(ctx, text)
 	}
 	right, err = n.workers.Verify(ctx, u.Password, text)
@@ -230,12 +250,8 @@ func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.H
 	if step, right := password.VerifyTOTP(secret, unspaced(code), n.config.Now()); right {
 		return uint64(step), recovery, nil
 	}
-	hashes := make([]string, len(u.Recovery))
-	for i, h := range u.Recovery {
-		hashes[i] = hex.EncodeToString(h[:])
-	}
-	if i, right := password.VerifyRecovery(hashes, code); right {
-		return 0, u.Recovery[i], nil
+	if password.VerifyRecovery(u.Recovery, code) {
+		return 0, password.HashCode(code), nil
 	}
 	return 0, recovery, ErrFactor
 }
@@ -245,7 +261,7 @@ func unspaced(code string) string { return strings.ReplaceAll(code, " ", "") }
 
 // opening makes what a new session needs.
 func (n *Node) opening(client string, scope []string, from From) (realm.Opening, realm.Token) {
-	o := realm.Opening{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(), Address: from.address()}
+	o := realm.Opening{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(), Address: from.IP()}
 	var luck [16]byte
 	n.random(o.Session[:])
 	n.random(o.Key[:])
@@ -268,18 +284,17 @@ func (n *Node) SetPassword(ctx context.Context, user, before, after string, keep
 	if err != nil {
 		return err
 	}
-	_, err = n.do(ctx, &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: n.config.Policy.Check("", u.Login, after, false) != nil,
-		Keep: keep, By: user, Address: from.address()})
+	_, err = n.Do(ctx, &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: n.config.Policy.Check("", u.Login, after, false) != nil,
+		Keep: keep, By: user, Address: from.IP()})
 	return err
 }
 
 // confirm has a user who is logged in say his password again. One who has none must have logged in a moment ago.
 func (n *Node) confirm(ctx context.Context, user, text string, from From) (realm.User, error) {
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return realm.User{}, err
 	}
-	var u realm.User
-	n.read(func(s *realm.State) { u, _ = s.User(user) })
+	u := n.User(user)
 	if u.Password == "" {
 		return u, n.recent(from)
 	}
@@ -297,7 +312,7 @@ func (n *Node) confirm(ctx context.Context, user, text string, from From) (realm
 		try.succeeded()
 	} else {
 		try.failed()
-		_, err = n.propose(ctx, &realm.Note{Kind: "password-refused", User: user, By: user, Address: from.address()})
+		_, err = n.propose(ctx, &realm.Note{Kind: "password-refused", User: user, By: user, Address: from.IP()})
 		err = errors.Join(ErrCredentials, err)
 	}
 	return u, err
@@ -315,11 +330,9 @@ func (n *Node) Enrol(ctx context.Context, user, text string, from From) (Enrolme
 	if err != nil {
 		return Enrolment{}, err
 	}
-	secret, err := password.NewTOTPSecret(n.config.Rand)
-	if err != nil {
-		return Enrolment{}, err
-	}
-	_, err = n.do(ctx, &realm.AddTOTP{User: user, Checked: u.Version, Secret: n.sealer.seal("totp "+user, secret), By: user, Address: from.address()})
+	secret := make([]byte, password.TOTPSecretBytes)
+	n.random(secret)
+	_, err = n.Do(ctx, &realm.AddTOTP{User: user, Checked: u.Version, Secret: n.sealer.seal("totp "+user, secret), By: user, Address: from.IP()})
 	return Enrolment{password.TOTPSecretText(secret), password.TOTPURI("dongne", u.Login, secret)}, err
 }
 
@@ -330,11 +343,10 @@ func (n *Node) Confirm(ctx context.Context, user, code string, from From) (codes
 		return nil, err
 	}
 	defer try.end()
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return nil, err
 	}
-	var u realm.User
-	n.read(func(s *realm.State) { u, _ = s.User(user) })
+	u := n.User(user)
 	if u.TOTP.Pending == nil {
 		return nil, &Refused{realm.NotPending}
 	}
@@ -347,15 +359,14 @@ func (n *Node) Confirm(ctx context.Context, user, code string, from From) (codes
 		try.failed()
 		return nil, ErrFactor
 	}
-	codes, hashes, err := password.NewRecoveryCodes(n.config.Rand)
-	if err != nil {
-		return nil, err
+
+	q := &realm.ConfirmTOTP{User: user, Secret: u.TOTP.Pending, Step: uint64(step), By: user, Address: from.IP()}
+	for range password.RecoveryCodes {
+		code, hash := n.newOneTimeCode()
+		codes = append(codes, code)
+		q.Recovery = append(q.Recovery, hash)
 	}
-	q := &realm.ConfirmTOTP{User: user, Secret: u.TOTP.Pending, Step: uint64(step), By: user, Address: from.address()}
-	for _, h := range hashes {
-		q.Recovery = append(q.Recovery, codeHash(h))
-	}
-	_, err = n.do(ctx, q)
+	_, err = n.Do(ctx, q)
 	return codes, err
 }
 
@@ -363,7 +374,7 @@ func (n *Node) Confirm(ctx context.Context, user, code string, from From) (codes
 func (n *Node) Unenrol(ctx context.Context, user, text string, from From) error {
 	u, err := n.confirm(ctx, user, text, from)
 	if err == nil {
-		_, err = n.do(ctx, &realm.RemoveTOTP{User: user, Checked: u.Version, By: user, Address: from.address()})
+		_, err = n.Do(ctx, &realm.RemoveTOTP{User: user, Checked: u.Version, By: user, Address: from.IP()})
 	}
 	return err
 }
@@ -380,9 +391,9 @@ type attempt struct {
 func (n *Node) admit(login string, from From) (*attempt, error) {
 	now := n.config.Now()
 	here := false // has he been here before, in the life of another process maybe?
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		u, _ := s.UserByLogin(login)
-		here = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()), func(x realm.Session) bool { return x.Address == from.address() })
+		here = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()), func(x realm.Session) bool { return x.Address == from.IP() })
 	})
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()

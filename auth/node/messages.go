@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dongne/auth/mail"
-	"dongne/auth/password"
 	"dongne/auth/realm"
 )
 
@@ -42,19 +41,16 @@ func (n *Node) Forgotten(ctx context.Context, typed string, from From) error {
 	if err := n.admitCode("forgotten "+n.loginOf(typed), from); err != nil {
 		return err
 	}
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return err
 	}
 	u, to := n.reachable(typed)
-	code, hash, err := password.NewCode(n.config.Rand)
-	if err != nil {
-		return err
-	}
+	code, hash := n.newOneTimeCode()
 	if to == "" { // one entry of the log, as for somebody who is sent one
-		_, err := n.propose(ctx, &realm.Note{Kind: "reset-code-refused", User: u.ID, Address: from.address()})
+		_, err := n.propose(ctx, &realm.Note{Kind: "reset-code-refused", User: u.ID, Address: from.IP()})
 		return err
 	}
-	result, err := n.propose(ctx, &realm.AddReset{User: u.ID, Code: codeHash(hash), Address: from.address()})
+	result, err := n.propose(ctx, &realm.AddReset{User: u.ID, Code: hash, Address: from.IP()})
 	if err != nil || !result.Code.OK() {
 		return err
 	}
@@ -68,7 +64,7 @@ func (n *Node) Forgotten(ctx context.Context, typed string, from From) error {
 // proven. "": nowhere.
 func (n *Node) reachable(typed string) (u realm.User, to realm.Identity) {
 	named, _ := realm.ReadAddress(typed, n.config.Country)
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		u, _ = s.UserByLogin(n.loginIn(s, typed))
 		for _, p := range s.Identities(u.ID) {
 			if p.Address() && n.config.Sender.Reaches(channelOf(p.Identity)) && (to == "" || p.Identity == named) {
@@ -84,7 +80,7 @@ func (n *Node) reachable(typed string) (u realm.User, to realm.Identity) {
 
 // loginOf returns the login that was typed, or that of the user who has proven the address that was.
 func (n *Node) loginOf(typed string) (login string) {
-	n.read(func(s *realm.State) { login = n.loginIn(s, typed) })
+	n.Read(func(s *realm.State) { login = n.loginIn(s, typed) })
 	return login
 }
 

@@ -16,7 +16,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -29,12 +28,11 @@ import (
 	"dongne/auth/realm"
 	"dongne/auth/throttle"
 	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
 	"dongne/internal/verify"
+	"dongne/internal/wait"
 )
 
 // Config is what a node is told at the start.
@@ -60,10 +58,11 @@ type Config struct {
 	Rand     io.Reader
 	Logger   *slog.Logger
 
-	AnswerMax time.Duration // that an answer of the log is waited for; then the outcome is unknown; 0: 5 s
+	RSAKeyBits int           // of keys for ID tokens; 0: 2048. Fewer are only for tests
+	AnswerMax  time.Duration // that an answer of the log is waited for; then the outcome is unknown; 0: 5 s
 }
 
-// A Seed is a user who is there from the start.
+// A Seed is a user who is there from the start. ReadSeeds returns valid ones.
 type Seed struct {
 	Login    string   `json:"login"`
 	Password string   `json:"password"`
@@ -80,13 +79,10 @@ type From struct {
 }
 
 const (
-	slotBytesMax  = 5 << 18         // 1.25 MiB: what etcd takes in one request, with room for its own
-	answerMax     = 5 * time.Second // see Config.AnswerMax
-	pollEvery     = 25 * time.Millisecond
-	aliveEvery    = time.Second // how often a node makes sure, for all who follow its feed, that it misses nothing
-	provenMax     = 3 * aliveEvery / 2
-	snapshotEvery = time.Minute
-	snapshotSlots = 10_000 // written since the last snapshot
+	answerMax  = 5 * time.Second // see Config.AnswerMax
+	pollEvery  = 25 * time.Millisecond
+	aliveEvery = time.Second // how often a node makes sure, for all who follow its feed, that it misses nothing
+	provenMax  = 3 * aliveEvery / 2
 )
 
 // Node is a running node. Its methods may be called by any number of goroutines.
@@ -101,12 +97,8 @@ type Node struct {
 	verifier *verify.Verifier
 	stop     context.CancelFunc
 	loops    sync.WaitGroup
-	stored   uint64     // slot of the newest snapshot; owned by its loop, and by Close after that
-	forget   forgetting // owned like stored
 
-	mu      sync.RWMutex
-	state   *realm.State  // the log's goroutine writes it, with mu held
-	changed chan struct{} // closed when there are new revocations; guarded by mu
+	state *realm.State // use Read
 
 	throttleMu sync.Mutex
 	throttle   *throttle.Throttle // guarded by throttleMu
@@ -115,8 +107,7 @@ type Node struct {
 	together together
 
 	keysMu  sync.Mutex
-	private map[string]*token.Private // by kid; guarded by keysMu
-	idKeys  idKeys
+	signers map[string]signer // by kid; guarded by keysMu
 
 	feed     feed
 	refusals refusals
@@ -129,25 +120,22 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("STORE: %w", err)
 	}
-	sealer, err := newSealer(config.Secret, config.Rand)
-	if err != nil {
-		return nil, err
-	}
+
 	hasher, err := password.New(config.Hasher)
 	if err != nil {
 		return nil, fmt.Errorf("PEPPERS: %w", err)
 	}
 	config.AnswerMax = cmp.Or(config.AnswerMax, answerMax)
 	if config.Sender == nil {
-		if config.Sender, err = mail.New(mail.Config{Logger: config.Logger}); err != nil {
-			return nil, err
-		}
+		config.Sender = mail.New(mail.Config{Logger: config.Logger})
 	}
-	n := &Node{config: config, store: s, sealer: sealer, workers: password.NewWorkers(hasher, config.Workers, 0),
-		clients: map[string]Client{}, state: realm.New(), changed: make(chan struct{}), private: map[string]*token.Private{},
-		throttle: throttle.New(), codes: throttle.NewWith(codeLimits), feed: feed{alive: make(chan struct{})}}
+	n := &Node{config: config, store: s, sealer: newSealer(config.Secret), workers: password.NewWorkers(hasher, config.Workers, 0),
+		clients: map[string]Client{}, state: realm.New(), signers: map[string]signer{},
+		throttle: throttle.New(), codes: throttle.NewWith(codeLimits),
+		feed: feed{alive: make(chan struct{}), more: make(chan struct{})}}
 	for _, c := range config.Clients {
-		if c.App.ID = c.ID; c.Secret != "" {
+		c.App.ID = c.ID
+		if c.Secret != "" {
 			c.App.Secret = realm.HashOf(c.Secret)
 		}
 		n.clients[c.ID] = c
@@ -167,14 +155,12 @@ func (n *Node) open(ctx context.Context) error {
 		return fmt.Errorf("auth: open the log: %w", err)
 	}
 	n.engine = engine
-	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax, Logger: n.config.Logger})
+	n.log, err = live.Start(ctx, engine, realm.Machine{State: n.state}, live.Options{Now: n.config.Now,
+		BatchBytesMax: live.LargeBatchBytes, Logger: n.config.Logger, OnChange: n.announceRevocations})
 	if err != nil {
 		return fmt.Errorf("auth: read the log: %w", err)
 	}
-	n.stored = n.state.Position().Slot
-	if n.forget.look(n.state); n.forget.snapshots > 0 {
-		n.forget.snapshots = 1 // the process before may have owed it
-	}
+	snapshots := n.snapshotPolicy()
 	n.config.Logger.Info("log opened", "found", report, "slot", n.state.Position().Slot)
 	if ahead := time.UnixMilli(n.state.Now()).Sub(n.config.Now()); ahead > realm.Skew {
 		n.config.Logger.Warn("the clock is behind the log; until it has caught up, neither sessions nor revocations expire", "by", ahead.String())
@@ -197,12 +183,10 @@ func (n *Node) open(ctx context.Context) error {
 	n.stop = stop
 	n.prove(ctx)
 	n.verifier = verify.Start(loops, source{n}, verify.Options{Audience: serve.Audience, Limited: true, Now: n.config.Now})
-	n.loop(loops, snapshotEvery, func(ctx context.Context) { n.snapshot(ctx, snapshotSlots) })
-	n.loop(loops, aliveEvery, n.prove)
-	if n.store.Shared() {
-		n.loop(loops, pollEvery, func(context.Context) { n.log.Poll() })
-		n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
-	}
+	n.log.KeepSnapshots(snapshots)
+	n.log.PollEvery(pollEvery)
+	n.loops.Go(func() { wait.Every(loops, aliveEvery, n.prove) })
+	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
 	return nil
 }
 
@@ -210,161 +194,50 @@ func (n *Node) open(ctx context.Context) error {
 func (n *Node) Close() error {
 	n.workers.Close()
 	n.config.Sender.Close()
-	var errs []error
 	if n.stop != nil {
 		n.stop()
 		n.verifier.Close()
 		n.loops.Wait()
-		n.snapshot(context.Background(), 1)
 	}
-	if n.log != nil {
-		errs = append(errs, n.log.Close())
+	if n.log == nil {
+		return nil
 	}
-	if n.engine != nil {
-		errs = append(errs, n.engine.Close())
-	}
-	return errors.Join(errs...)
+	return n.log.Close()
 }
 
-func (n *Node) loop(ctx context.Context, every time.Duration, f func(context.Context)) {
-	n.loops.Go(func() {
-		tick := time.NewTicker(every)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				f(ctx)
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
+// Read calls f while the state does not change. f must be quick, and must not call n.
+func (n *Node) Read(f func(s *realm.State)) {
+	n.log.Read(func() { f(n.state) })
 }
 
-// snapshot stores the state, if as many slots were written since it was stored, or a user has left, of whom the log is to say nothing any
-// more. Nobody asks for what was before; a shared log is trimmed by its store.
-func (n *Node) snapshot(ctx context.Context, slots uint64) {
-	var end uint64
-	n.read(func(s *realm.State) {
-		end = s.Position().Slot
-		n.forget.look(s)
-	})
-	if end-n.stored < slots && (n.forget.snapshots == 0 || end == n.stored) {
-		return
-	}
-	slot, err := n.log.Snapshot(ctx)
-	if err != nil {
-		n.config.Logger.Warn("no snapshot", "error", err)
-		return
-	}
-	n.stored = slot
-	if files, ok := n.engine.(*filelog.Log); ok {
-		err := trimFiles(ctx, files, slot)
-		if err == nil && n.forget.snapshots == forgetSnapshots {
-			err = files.Purge()
-		}
-		if err != nil {
-			n.config.Logger.Warn("log not trimmed", "error", err)
-			return
-		}
-	}
-	n.forget.snapshots = max(0, n.forget.snapshots-1)
-}
-
-// forgetSnapshots are stored soon after somebody has left: with the first the log begins a new file, as the last slot stays, and with the second
-// it lets go of the one before.
-const forgetSnapshots = 2
-
-// forgetting says how many snapshots are to be stored soon.
-type forgetting struct {
-	departed  uint64 // how many users had left when it was looked last
-	snapshots int
-}
-
-func (f *forgetting) look(s *realm.State) {
-	if _, departed, _ := s.Departures(math.MaxUint64); departed != f.departed {
-		f.departed, f.snapshots = departed, forgetSnapshots
-	}
-}
-
-// trimFiles lets a log in files go of what its snapshot of a slot covers, once that was read back.
-func trimFiles(ctx context.Context, files *filelog.Log, slot uint64) error {
-	data, err := files.LoadSnapshot(ctx)
+// ReadFresh is Read after Fresh.
+func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
+	err := n.Fresh(ctx)
 	if err == nil {
-		_, err = sharedlog.DecodeSnapshot(data)
+		n.Read(f)
 	}
-	if err != nil {
-		return err
+	return err
+}
+
+// find calls look as Read does. If look returns false, another process may have just written what
+// it looks for, so find catches up with a shared log and calls it once more.
+func (n *Node) find(ctx context.Context, look func(s *realm.State) bool) error {
+	found := false
+	n.Read(func(s *realm.State) { found = look(s) })
+	if found || !n.store.Shared() {
+		return nil
 	}
-	return files.Trim(slot)
+	return n.ReadFresh(ctx, func(s *realm.State) { look(s) })
 }
 
-// machine is the realm as the log drives it, with the lock of its readers.
-type machine struct{ *Node }
-
-func (m machine) inner() realm.Machine { return realm.Machine{State: m.state} }
-
-// Prepare implements sharedlog.Machine.
-func (m machine) Prepare(at sharedlog.Position, calls []*realm.Call) []sharedlog.Prepared[realm.Result] {
-	return m.inner().Prepare(at, calls)
+// User returns the user with an id, or the zero User.
+func (n *Node) User(id string) (u realm.User) {
+	n.Read(func(s *realm.State) { u, _ = s.User(id) })
+	return u
 }
 
-// Apply implements sharedlog.Machine.
-func (m machine) Apply(b *sharedlog.Batch) []realm.Result {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	_, before, _ := m.state.Revocations(math.MaxUint64)
-	results := m.inner().Apply(b)
-	if _, after, _ := m.state.Revocations(math.MaxUint64); after != before {
-		m.wake()
-	}
-	return results
-}
-
-// wake tells those who follow the revocations that there may be more.
-func (m machine) wake() {
-	close(m.changed)
-	m.changed = make(chan struct{})
-}
-
-// Abandon implements sharedlog.Machine.
-func (m machine) Abandon() {}
-
-// Snapshot implements sharedlog.Machine.
-func (m machine) Snapshot() ([]byte, bool) { return m.inner().Snapshot() }
-
-// SetClock implements sharedlog.Timed.
-func (m machine) SetClock(c sharedlog.Clock) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.inner().SetClock(c)
-}
-
-// Correct implements sharedlog.Timed.
-func (m machine) Correct(right, by int64) {
-	m.config.Logger.Warn("the log was written to by a clock that was ahead: its times are corrected", "ahead", time.Duration(by).String())
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.inner().Correct(right, by)
-}
-
-// Restore implements sharedlog.Machine: at the start, or after this process was away for too long.
-func (m machine) Restore(state []byte) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	defer m.wake()
-	return m.inner().Restore(state)
-}
-
-// read runs f while the state stands still.
-func (n *Node) read(f func(s *realm.State)) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	f(n.state)
-}
-
-// fresh makes sure that memory holds all that was acknowledged anywhere before the call.
-func (n *Node) fresh(ctx context.Context) error {
+// Fresh returns once the state has every write that any process acknowledged before the call.
+func (n *Node) Fresh(ctx context.Context) error {
 	if !n.store.Shared() {
 		return nil // what is acknowledged was applied here
 	}
@@ -387,8 +260,8 @@ func (n *Node) propose(ctx context.Context, q realm.Request) (realm.Result, erro
 	return n.log.Propose(ctx, call)
 }
 
-// do is propose for requests whose refusals are the client's to see.
-func (n *Node) do(ctx context.Context, q realm.Request) (realm.Result, error) {
+// Do is like propose, but returns a *Refused if the realm rejects the request.
+func (n *Node) Do(ctx context.Context, q realm.Request) (realm.Result, error) {
 	result, err := n.propose(ctx, q)
 	if err == nil && !result.Code.OK() {
 		err = &Refused{result.Code}
@@ -402,18 +275,15 @@ type Refused struct{ Code realm.Code }
 // Error is the code.
 func (e *Refused) Error() string { return e.Code.String() }
 
-func (n *Node) random(b []byte) {
-	if _, err := io.ReadFull(n.config.Rand, b); err != nil {
-		panic("auth: no randomness: " + err.Error())
-	}
-}
+func (n *Node) random(b []byte) { must(io.ReadFull(n.config.Rand, b)) }
 
 // trim shortens a text that clients send as they like.
 func trim(text string, bytesMax int) string {
 	return strings.ToValidUTF8(text[:min(len(text), bytesMax)], "")
 }
 
-func (f From) address() string {
+// IP returns the address as text, or "" if it is unknown.
+func (f From) IP() string {
 	if !f.Address.IsValid() {
 		return ""
 	}

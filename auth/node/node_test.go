@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +15,7 @@ import (
 
 	"dongne/auth/password"
 	"dongne/auth/realm"
+	"dongne/internal/testwait"
 	"dongne/internal/token"
 )
 
@@ -40,11 +43,10 @@ func (l *luck) Read(p []byte) (int, error) {
 }
 
 const (
-	ana      = "ana"
-	passes   = "five grey herons wade" // the password of everybody
-	other    = "nine loud magpies sing"
-	rounds   = 10          // of PBKDF2
-	patience = time.Minute // for what must come: who passes does not wait
+	ana    = "ana"
+	passes = "five grey herons wade" // the password of everybody
+	other  = "nine loud magpies sing"
+	rounds = 10 // of PBKDF2
 )
 
 // setting is a node on a folder of its own, which can be closed and opened again.
@@ -60,7 +62,8 @@ func open(t testing.TB, change func(c *Config)) *setting {
 	t.Helper()
 	s := &setting{t: t, clock: &clock{}}
 	s.config = Config{Store: "file", Dir: t.TempDir(), Issuer: "http://auth.test", Alg: token.ES256, Hasher: password.Config{Rounds: rounds},
-		Workers: 2, KeyCache: time.Minute, AnswerMax: patience, Now: s.clock.now, Rand: newLuck(1), Logger: slog.New(slog.DiscardHandler)}
+		Workers: 2, KeyCache: time.Minute, RSAKeyBits: 1024, AnswerMax: testwait.Timeout,
+		Now: s.clock.now, Rand: newLuck(1), Logger: slog.New(slog.DiscardHandler)}
 	for _, login := range []string{ana, "bo", "root"} {
 		s.config.Seeds = append(s.config.Seeds, Seed{Login: login, Password: passes, Email: login + "@example.com"})
 	}
@@ -75,12 +78,8 @@ func open(t testing.TB, change func(c *Config)) *setting {
 
 func (s *setting) reopen() {
 	s.t.Helper()
-	n, err := Open(context.Background(), s.config)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.Node = n
-	until(s.t, "the verifier is ready", func() bool { return n.verifier.Ready() == nil })
+	s.Node = must(Open(context.Background(), s.config))
+	testwait.Eventually(s.t, "the verifier is ready", func() bool { return s.verifier.Ready() == nil })
 }
 
 func (s *setting) close() {
@@ -94,18 +93,22 @@ func (s *setting) close() {
 	s.Node = nil
 }
 
-// until waits for what comes without a signal.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline, tick := time.NewTimer(patience), time.NewTicker(time.Millisecond)
-	defer deadline.Stop()
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("not within %v: %s", patience, what)
-		}
+func (s *setting) restart() {
+	s.close()
+	s.reopen()
+}
+
+// wantNoStart closes the node, and checks that its configuration now fails with an error that
+// contains text.
+func (s *setting) wantNoStart(text string) {
+	s.t.Helper()
+	s.close()
+	n, err := Open(s.t.Context(), s.config)
+	if err == nil {
+		n.Close()
+	}
+	if !strings.Contains(fmt.Sprint(err), text) || strings.Contains(fmt.Sprint(err), "long enough") {
+		s.t.Errorf("Open: %v, want an error that has %s and no secret", err, text)
 	}
 }
 
@@ -115,12 +118,59 @@ func at(n int) From {
 }
 
 func (s *setting) logIn(login string) Pair {
+	return must(s.LogIn(s.t.Context(), LogIn{Login: login, Password: passes}, at(1)))
+}
+
+// tryLogIn logs in from an address, which is a number for at.
+func (s *setting) tryLogIn(login, password string, address int) error {
+	_, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: password}, at(address))
+	return err
+}
+
+// rotate refreshes, and checks that the new access token is valid.
+func (s *setting) rotate(token string) Pair {
 	s.t.Helper()
-	p, err := s.LogIn(s.t.Context(), LogIn{Login: login, Password: passes}, at(1))
-	if err != nil {
-		s.t.Fatalf("log-in of %s: %v", login, err)
-	}
+	p := must(s.Refresh(s.t.Context(), token, at(1)))
+	s.wantGood("a refreshed token", p.Access, true)
 	return p
+}
+
+func (s *setting) tryRefresh(token string) error {
+	_, err := s.Refresh(s.t.Context(), token, at(1))
+	return err
+}
+
+func (s *setting) revoke(token string) {
+	s.t.Helper()
+	wantError(s.t, "revoke", s.Revoke(s.t.Context(), token, at(1)), nil)
+}
+
+// apply writes a request that must succeed.
+func (s *setting) apply(q realm.Request) realm.Result { return must(s.Do(s.t.Context(), q)) }
+
+// events returns the audit trail, newest first.
+func (s *setting) events(kind string) (all []realm.Event) {
+	s.Read(func(st *realm.State) { all = st.EventsBefore(0, realm.Filter{Kind: kind}, 1000) })
+	return all
+}
+
+// attemptsUntilThrottled calls try until it returns a *Throttled, and returns how many calls did not.
+func attemptsUntilThrottled(t *testing.T, try func(i int) error) int {
+	t.Helper()
+	for i := range 200 {
+		if _, throttled := errors.AsType[*Throttled](try(i)); throttled {
+			return i
+		}
+	}
+	t.Fatal("200 attempts were not throttled")
+	return 0
+}
+
+// in returns where the requests of a session come from.
+func in(p Pair) From {
+	from := at(1)
+	from.Session, _ = realm.ParseSession(p.Session)
+	return from
 }
 
 // wantGood says whether an access token counts here.
@@ -168,6 +218,6 @@ func wantRefused(t testing.TB, what string, got error, want realm.Code) {
 
 // slots is how many slots the log has.
 func (s *setting) slots() (slot uint64) {
-	s.read(func(st *realm.State) { slot = st.Position().Slot })
+	s.Read(func(st *realm.State) { slot = st.Position().Slot })
 	return slot
 }

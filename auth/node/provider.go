@@ -67,14 +67,14 @@ func (n *Node) Depart(ctx context.Context, id, back string, from From) (Departur
 	if err := n.admitCode(askedFor("", hash), from); err != nil {
 		return Departure{}, err
 	}
-	flow := provider.Flow{State: base64.RawURLEncoding.EncodeToString(hash[:]), Nonce: n.newSecret(), Verifier: n.newSecret(),
+	flow := provider.Flow{State: encodeBase64(hash[:]), Nonce: n.newSecret(), Verifier: n.newSecret(),
 		Redirect: n.config.Issuer + "/login/callback"}
 	to, err := p.Begin(ctx, flow)
 	if err != nil {
 		n.config.Logger.Warn("no log-in with a provider", "provider", id, "error", err.Error())
 		return Departure{}, ErrProvider
 	}
-	_, err = n.do(ctx, &realm.AddCode{ID: hash, Sealed: n.sealJSON(awayLabel, away{id, back, flow})})
+	_, err = n.Do(ctx, &realm.AddCode{ID: hash, Sealed: n.sealJSON(awayLabel, away{id, back, flow})})
 	return Departure{Challenge{secret, int(realm.ProviderLife / time.Second)}, to}, err
 }
 
@@ -91,7 +91,7 @@ func (n *Node) provider(id string) *provider.Provider {
 // that: to the page where he began, with a code for LogInByCode or AddIdentity in the fragment, or with why there is none.
 func (n *Node) Arrive(ctx context.Context, state, code, issuer string) (string, error) {
 	refused := func(back, why string) string { return n.page(back, url.Values{"refused": {why}}) }
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return "", err
 	}
 	id, err := base64.RawURLEncoding.DecodeString(state)
@@ -99,7 +99,7 @@ func (n *Node) Arrive(ctx context.Context, state, code, issuer string) (string, 
 		return refused("", "login-code-wrong"), nil
 	}
 	var sealed []byte
-	n.read(func(s *realm.State) { sealed, _ = s.Waiting(realm.Hash(id)) })
+	n.Read(func(s *realm.State) { sealed, _ = s.Waiting(realm.Hash(id)) })
 	x := openSealed[away](n, awayLabel, sealed)
 	p := n.provider(x.Provider)
 	if p == nil {
@@ -116,7 +116,7 @@ func (n *Node) Arrive(ctx context.Context, state, code, issuer string) (string, 
 	own := n.newSecret()
 	add := &realm.AddCode{ID: realm.Hash(id), Identity: realm.Identity(p.ID + ":" + who.Subject), Second: true,
 		Code: providerProof(realm.Hash(id), own).Code, Sealed: n.sealJSON(profileLabel, profileOf(who))}
-	if _, err := n.do(ctx, add); err != nil {
+	if _, err := n.Do(ctx, add); err != nil {
 		return refused(x.Return, "login-code-wrong"), err
 	}
 	return n.page(x.Return, url.Values{"code": {own}}), nil
@@ -136,10 +136,7 @@ func profileOf(who provider.Person) profile {
 
 // page is the URL of a page of ours: of auth, or beside it at the gateway.
 func (n *Node) page(path string, fragment url.Values) string {
-	to, err := url.Parse(n.config.Issuer)
-	if err != nil {
-		panic("auth: an issuer that is no URL: " + err.Error())
-	}
+	to := must(url.Parse(n.config.Issuer)) // checked at the start
 	if path == "" {
 		path = to.Path + "/"
 	}
@@ -148,15 +145,11 @@ func (n *Node) page(path string, fragment url.Values) string {
 
 // providerProof is a proof by a code that another provider's answer was given for. It has 128 random bits, so that its hash needs no secret.
 func providerProof(id realm.Hash, code string) realm.Proof {
-	return realm.Proof{ID: id, Code: realm.CodeHash(base64.RawURLEncoding.EncodeToString(id[:]), code)}
+	return realm.Proof{ID: id, Code: realm.CodeHash(encodeBase64(id[:]), code)}
 }
 
 func (n *Node) sealJSON(label string, v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("auth: " + label + " is no JSON: " + err.Error())
-	}
-	return n.sealer.seal(label, text)
+	return n.sealer.seal(label, must(json.Marshal(v)))
 }
 
 // openSealed reads what sealJSON wrote; the zero value where nothing was.

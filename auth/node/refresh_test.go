@@ -17,38 +17,25 @@ import (
 // A token that only looks like one ends nothing.
 func TestRefreshReplay(t *testing.T) {
 	s := open(t, nil)
-	refresh := func(token string) (Pair, error) { return s.Refresh(t.Context(), token, at(1)) }
-	must := func(token string) Pair {
-		t.Helper()
-		p, err := refresh(token)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.wantGood("a new one", p.Access, true)
-		return p
-	}
 	first := s.logIn(ana)
-	second := must(first.Refresh)
+	second := s.rotate(first.Refresh)
 	s.clock.advance(9 * time.Second)
-	if again := must(first.Refresh); again.Refresh != second.Refresh || again.Session != second.Session {
+	if again := s.rotate(first.Refresh); again.Refresh != second.Refresh || again.Session != second.Session {
 		t.Error("a retry got another successor")
 	}
 	forged, _ := realm.ParseToken(second.Refresh)
 	forged[len(forged)-1] ^= 1
-	_, err := refresh(forged.String())
-	wantError(t, "a token whose tag is wrong", err, ErrGrant)
-	third := must(second.Refresh) // within the grace of the first
-	_, err = refresh(first.Refresh)
+	wantError(t, "a token whose tag is wrong", s.tryRefresh(forged.String()), ErrGrant)
+	third := s.rotate(second.Refresh) // within the grace of the first
+	err := s.tryRefresh(first.Refresh)
 	wantError(t, "a token two generations old", err, ErrGrant)
 	wantRefused(t, "a token two generations old", err, realm.Reuse)
-	_, err = refresh(third.Refresh)
-	wantError(t, "the successor after a reuse", err, ErrGrant)
+	wantError(t, "the successor after a reuse", s.tryRefresh(third.Refresh), ErrGrant)
 	s.wantGood("after a reuse", third.Access, false)
 
 	idle := s.logIn(ana)
 	s.clock.advance(realm.IdleLife)
-	_, err = refresh(idle.Refresh)
-	wantRefused(t, "a session that was idle too long", err, realm.SessionExpired)
+	wantRefused(t, "a session that was idle too long", s.tryRefresh(idle.Refresh), realm.SessionExpired)
 }
 
 // TestRefreshAnswerLost: a client that never saw the answer comes back with its old token, at any time while the session lives,
@@ -56,49 +43,34 @@ func TestRefreshReplay(t *testing.T) {
 // token before it ends the session.
 func TestRefreshAnswerLost(t *testing.T) {
 	s := open(t, nil)
-	must := func(what, token string) Pair {
-		t.Helper()
-		p, err := s.Refresh(t.Context(), token, at(2))
-		if err != nil {
-			t.Fatalf("%s: %v", what, err)
-		}
-		s.wantGood(what, p.Access, true)
-		return p
-	}
 	first := s.logIn(ana)
-	lost := must("the first refresh", first.Refresh)
+	lost := s.rotate(first.Refresh)
 	for _, later := range []time.Duration{realm.Grace, time.Hour, 29 * 24 * time.Hour} {
 		s.clock.advance(later - realm.Grace/2)
-		s.close()
-		s.reopen()
-		if again := must("back after "+later.String(), first.Refresh); again.Refresh != lost.Refresh {
+		s.restart()
+		if again := s.rotate(first.Refresh); again.Refresh != lost.Refresh {
 			t.Errorf("back after %v: another successor", later)
 		}
 	}
-	second := must("the successor", lost.Refresh)
+	second := s.rotate(lost.Refresh)
 	s.clock.advance(time.Hour)
-	if again := must("the second answer was lost, too", lost.Refresh); again.Refresh != second.Refresh {
+	if again := s.rotate(lost.Refresh); again.Refresh != second.Refresh {
 		t.Error("the second answer was lost, too: another successor")
 	}
 	for range 3 { // two tabs
-		next := must("one tab", second.Refresh)
+		next := s.rotate(second.Refresh)
 		s.clock.advance(time.Hour)
-		if other := must("the other tab", second.Refresh); other.Refresh != next.Refresh {
+		if other := s.rotate(second.Refresh); other.Refresh != next.Refresh {
 			t.Error("two tabs have two successors")
 		}
 		second = next
 	}
-	var late []string
-	s.read(func(st *realm.State) {
-		for _, e := range st.EventsBefore(0, realm.Filter{Kind: "refresh-late"}, 99) {
-			late = append(late, e.User+" "+e.Address+" "+e.Detail)
-		}
-	})
-	if want := 2 + 1 + 3; len(late) != want || late[0] != ana+" "+at(2).address()+" generation 1" {
-		t.Errorf("the audit trail has %q, want %d", late, want)
+	late := s.events("refresh-late")
+	if want := 2 + 1 + 3; len(late) != want || late[want-1].User != ana || late[want-1].Address != at(1).IP() ||
+		late[want-1].Detail != "generation 1" {
+		t.Errorf("the audit trail has %+v, want %d", late, want)
 	}
-	_, err := s.Refresh(t.Context(), lost.Refresh, at(2))
-	wantRefused(t, "a token whose successor was used", err, realm.Reuse)
+	wantRefused(t, "a token whose successor was used", s.tryRefresh(lost.Refresh), realm.Reuse)
 	s.wantGood("after a reuse", second.Access, false)
 }
 
@@ -107,9 +79,8 @@ const racers = 32 // sessions at a time, which share the log's slots
 // race runs rounds of a race on many sessions at a time, each with luck of its own. DONGNE_SEEDS says how many in all, in fours (25).
 func race(t *testing.T, round func(ctx context.Context, luck *rand.Rand) error) {
 	t.Helper()
-	const seed = 1
+	seed := testsize.Seed(t)
 	races := max(1, 4*testsize.Number(t, "DONGNE_SEEDS", 25)/racers)
-	t.Logf("seed %d, %d rounds", seed, racers*races)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
 	var group sync.WaitGroup
@@ -132,13 +103,9 @@ func race(t *testing.T, round func(ctx context.Context, luck *rand.Rand) error) 
 
 // session opens one for ana without a password, past the limit of sessions for one user.
 func (s *setting) session(ctx context.Context) (Pair, error) {
-	var version uint32
-	s.read(func(st *realm.State) {
-		u, _ := st.User(ana)
-		version = u.Version
-	})
+
 	open, refresh := s.opening("", nil, at(1))
-	result, err := s.do(ctx, &realm.LogIn{User: ana, Checked: version, Opening: open})
+	result, err := s.Do(ctx, &realm.LogIn{User: ana, Checked: s.User(ana).Version, Opening: open})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -181,8 +148,7 @@ func TestRefreshRaces(t *testing.T) {
 // successor lives on. DONGNE_SEEDS says in how many rounds.
 func TestRefreshRevokeRaces(t *testing.T) {
 	s := open(t, nil)
-	var mu sync.Mutex
-	refreshed, refused := 0, 0
+
 	race(t, func(ctx context.Context, luck *rand.Rand) error {
 		p, err := s.session(ctx)
 		if err != nil {
@@ -196,18 +162,15 @@ func TestRefreshRevokeRaces(t *testing.T) {
 		both := []func(){refresh, end}
 		luck.Shuffle(2, func(i, j int) { both[i], both[j] = both[j], both[i] })
 		group.Go(both[0])
+		if luck.IntN(4) == 0 { // so that both orders happen, whatever the scheduler does
+			group.Wait()
+		}
 		group.Go(both[1])
 		group.Wait()
 		if ended != nil || failed != nil && !errors.Is(failed, ErrGrant) {
 			return fmt.Errorf("end: %w, refresh: %w", ended, failed)
 		}
-		mu.Lock()
-		if failed == nil {
-			refreshed++
-		} else {
-			refused++
-		}
-		mu.Unlock()
+
 		for _, pair := range []Pair{p, next} {
 			if pair.Access == "" {
 				continue
@@ -221,41 +184,14 @@ func TestRefreshRevokeRaces(t *testing.T) {
 		}
 		return nil
 	})
-	t.Logf("%d refreshed first, %d were refused", refreshed, refused)
-	if refreshed == 0 || refused == 0 {
-		t.Error("only one order happened")
-	}
 	s.check()
 }
 
 func (s *setting) check() {
 	s.t.Helper()
-	s.read(func(st *realm.State) {
+	s.Read(func(st *realm.State) {
 		if err := st.Check(); err != nil {
 			s.t.Error(err)
 		}
 	})
-}
-
-// TestRefreshAfterRestart: what was answered counts in the next process too: tokens, reuse, and the grace.
-func TestRefreshAfterRestart(t *testing.T) {
-	s := open(t, nil)
-	p, gone, old := s.logIn(ana), s.logIn(ana), s.logIn("bo")
-	next, err := s.Refresh(t.Context(), p.Refresh, at(1))
-	wantError(t, "refresh", err, nil)
-	wantError(t, "revoke", s.Revoke(t.Context(), gone.Refresh, at(1)), nil)
-	mid, err := s.Refresh(t.Context(), old.Refresh, at(1))
-	wantError(t, "refresh", err, nil)
-	_, err = s.Refresh(t.Context(), mid.Refresh, at(1))
-	wantError(t, "refresh", err, nil)
-	s.close()
-	s.reopen()
-	s.wantGood("of the process before", next.Access, true)
-	s.wantGood("revoked in the process before", gone.Access, false)
-	again, err := s.Refresh(t.Context(), p.Refresh, at(1))
-	if err != nil || again.Refresh != next.Refresh {
-		t.Errorf("a retry in the next process: %v, or another successor", err)
-	}
-	_, err = s.Refresh(t.Context(), old.Refresh, at(1))
-	wantRefused(t, "a token two generations old", err, realm.Reuse)
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"time"
 
@@ -24,20 +23,15 @@ type AddReset struct {
 // AddReset makes the code, which nobody can tell later, and says until when it is good. The error is ErrFactorNeeded or
 // ErrFactor about By, a *Throttled, a *Refused, or that of the log.
 func (n *Node) AddReset(ctx context.Context, q AddReset, from From) (code string, until time.Time, err error) {
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return "", until, err
 	}
-	var by realm.User // zero if it is a service
-	n.read(func(s *realm.State) { by, _ = s.User(q.By) })
-	add := &realm.AddReset{User: q.User, RemoveTOTP: q.RemoveFactor, Checked: by.Version, By: q.By, Address: from.address()}
+	by := n.User(q.By) // zero if it is a service
+	add := &realm.AddReset{User: q.User, RemoveTOTP: q.RemoveFactor, Checked: by.Version, By: q.By, Address: from.IP()}
 	if add.Step, add.Recovery, err = n.secondAgain(ctx, &by, q.Code, from); err != nil {
 		return "", until, err
 	}
-	code, hash, err := password.NewCode(n.config.Rand)
-	if err != nil {
-		return "", until, err
-	}
-	add.Code = codeHash(hash)
+	code, add.Code = n.newOneTimeCode()
 	result, err := n.propose(ctx, add)
 	switch {
 	case err != nil:
@@ -62,14 +56,18 @@ func (n *Node) secondAgain(ctx context.Context, u *realm.User, code string, from
 	step, recovery, err = n.second(u, code)
 	if errors.Is(err, ErrFactor) {
 		try.failed()
-		_, failed := n.propose(ctx, &realm.Note{Kind: "second-factor-refused", User: u.ID, By: u.ID, Address: from.address()})
+		_, failed := n.propose(ctx, &realm.Note{Kind: "second-factor-refused", User: u.ID, By: u.ID, Address: from.IP()})
 		err = errors.Join(err, failed)
 	}
 	return step, recovery, err
 }
 
 // ResetPassword is what a user says who has such a code.
-type ResetPassword struct{ Login, Code, NewPassword string }
+type ResetPassword struct {
+	Login       string `json:"login"`
+	Code        string `json:"code"`
+	NewPassword string `json:"new_password"`
+}
 
 // ResetPassword sets a new password, and ends all sessions of the user. The error is that of a password that cannot be,
 // ErrReset, a *Throttled, password.ErrBusy, or that of the log. Whoever the user is, or is not, it costs one hash and one entry
@@ -79,10 +77,7 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 	if err := n.config.Policy.Check("new_password", login, q.NewPassword, false); err != nil {
 		return err
 	}
-	reset := &realm.ResetPassword{Address: from.address()}
-	if hash, ok := password.HashCode(q.Code); ok {
-		reset.Code = codeHash(hash)
-	}
+	reset := &realm.ResetPassword{Code: password.HashCode(q.Code), Address: from.IP()}
 	n.welcome(login, reset.Code, from)
 	try, err := n.admit(login, from)
 	if err != nil {
@@ -90,7 +85,7 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 	}
 	defer try.end()
 	if reset.Password, err = n.workers.Hash(ctx, q.NewPassword); err == nil {
-		err = n.fresh(ctx)
+		err = n.Fresh(ctx)
 	}
 	if err != nil {
 		try.left(ctx)
@@ -98,7 +93,7 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 	}
 	var u realm.User
 	find := func(s *realm.State) { u, _ = s.UserByLogin(login) }
-	n.read(find)
+	n.Read(find)
 	reset.User = u.ID
 	result, err := n.propose(ctx, reset)
 	if err != nil {
@@ -109,7 +104,8 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 		try.failed()
 		return ErrReset
 	}
-	if n.read(find); u.TOTP.Secret == nil { // or he has yet to show that he is who he says
+	n.Read(find)
+	if u.TOTP.Secret == nil { // or he has yet to show that he is who he says
 		try.succeeded()
 	}
 	return nil
@@ -119,7 +115,7 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 // second factor has yet to show that he is who he says.
 func (n *Node) welcome(login string, code realm.Hash, from From) {
 	good := false
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		u, _ := s.UserByLogin(login)
 		good = u.TOTP.Secret == nil && s.GoodReset(u.ID, code)
 	})
@@ -130,11 +126,10 @@ func (n *Node) welcome(login string, code realm.Hash, from From) {
 	}
 }
 
-// codeHash is the hash of a code as the realm has it.
-func codeHash(text string) realm.Hash {
-	b, err := hex.DecodeString(text)
-	if err != nil || len(b) != len(realm.Hash{}) {
-		panic("auth: a code's hash that is none")
-	}
-	return realm.Hash(b)
+// newOneTimeCode returns a reset, recovery or invitation code, and the hash to store.
+func (n *Node) newOneTimeCode() (string, realm.Hash) {
+	var random [password.CodeRunes]byte
+	n.random(random[:])
+	code := password.NewCode(random)
+	return code, password.HashCode(code)
 }

@@ -44,15 +44,13 @@ func TestReset(t *testing.T) {
 	wantError(t, "a code, as people type it", reset(strings.ToUpper(strings.ReplaceAll(code, "-", " ")), other), nil)
 	wantError(t, "a code that was used", reset(code, passes), ErrReset)
 	s.wantGood("a session of before", before.Access, false)
-	_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: passes}, at(1))
-	wantError(t, "the password of before", err, ErrCredentials)
-	_, err = s.LogIn(t.Context(), LogIn{Login: ana, Password: other}, at(1))
-	wantError(t, "the new password", err, nil)
+	wantError(t, "the password of before", s.tryLogIn(ana, passes, 1), ErrCredentials)
+	wantError(t, "the new password", s.tryLogIn(ana, other, 1), nil)
 
 	code = s.resetCode(ana, false)
 	s.clock.advance(time.Hour)
 	wantError(t, "a code of an hour ago", reset(code, passes), ErrReset)
-	_, _, err = s.AddReset(t.Context(), AddReset{User: "nobody", By: "root"}, at(9))
+	_, _, err := s.AddReset(t.Context(), AddReset{User: "nobody", By: "root"}, at(9))
 	wantRefused(t, "a code for nobody", err, realm.UserUnknown)
 	s.check()
 }
@@ -62,8 +60,7 @@ func TestReset(t *testing.T) {
 func TestResetRefused(t *testing.T) {
 	s := open(t, nil)
 	code := s.resetCode("bo", false)
-	_, err := s.Do(t.Context(), &realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
-	wantError(t, "disable", err, nil)
+	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
 	for i, q := range []ResetPassword{{Login: ana, Code: code}, {Login: "bo", Code: code}, {Login: "nobody", Code: code}, {Login: code, Code: code},
 		{Login: ana}, {Login: ana, Code: strings.Repeat("x", 1<<20)}, {Login: strings.Repeat("ㅋ", 100_000), Code: code}, {}} {
 		q.NewPassword = other
@@ -76,8 +73,7 @@ func TestResetRefused(t *testing.T) {
 			t.Errorf("reset %d wrote %d slots", i, n)
 		}
 	}
-	var events []realm.Event
-	s.read(func(st *realm.State) { events = st.EventsBefore(0, realm.Filter{Kind: realm.EventResetRefused}, 1000) })
+	events := s.events(realm.EventResetRefused)
 	if text := fmt.Sprintf("%+v", events); len(events) != 8 || strings.Contains(text, code) || strings.Contains(text, "nobody") {
 		t.Errorf("the audit trail: %s", text)
 	}
@@ -96,17 +92,14 @@ func TestResetOnce(t *testing.T) {
 func TestResetFactor(t *testing.T) {
 	s := open(t, nil)
 	s.enrolled(ana)
-	logIn := func() error {
-		_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: other}, at(1))
-		return err
-	}
+
 	reset := func(removeFactor bool) error {
 		return s.ResetPassword(t.Context(), ResetPassword{ana, s.resetCode(ana, removeFactor), other}, at(1))
 	}
 	wantError(t, "a reset", reset(false), nil)
-	wantError(t, "a log-in after it", logIn(), ErrFactorNeeded)
+	wantError(t, "a log-in after it", s.tryLogIn(ana, other, 1), ErrFactorNeeded)
 	wantError(t, "a reset that removes the second factor", reset(true), nil)
-	wantError(t, "a log-in after it", logIn(), nil)
+	wantError(t, "a log-in after it", s.tryLogIn(ana, other, 1), nil)
 
 	secret, _ := s.enrolled("root")
 	s.clock.advance(time.Minute)
@@ -125,27 +118,16 @@ func TestResetFactor(t *testing.T) {
 // TestResetGuessing: wrong codes are slowed like wrong passwords.
 func TestResetGuessing(t *testing.T) {
 	s := open(t, nil)
-	var wait *Throttled
-	for i := 0; i < 100 && wait == nil; i++ {
-		errors.As(s.ResetPassword(t.Context(), ResetPassword{ana, "x", other}, at(i)), &wait)
-	}
-	if wait == nil {
-		t.Error("a hundred wrong codes were looked at")
-	}
+	attemptsUntilThrottled(t, func(i int) error { return s.ResetPassword(t.Context(), ResetPassword{ana, "x", other}, at(i)) })
 }
 
 // TestResetUnderAttack: those who guess a password do not keep out who has a code, wherever he is.
 func TestResetUnderAttack(t *testing.T) {
 	s := open(t, nil)
 	code := s.resetCode(ana, false)
-	var wait *Throttled
-	for i := 0; i < 1000 && wait == nil; i++ {
-		_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: other}, at(100+i))
-		errors.As(err, &wait)
-	}
+	attemptsUntilThrottled(t, func(i int) error { return s.tryLogIn(ana, other, 100+i) })
 	wantError(t, "a reset", s.ResetPassword(t.Context(), ResetPassword{ana, code, other}, at(2)), nil)
-	_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: other}, at(2))
-	wantError(t, "a log-in after it", err, nil)
+	wantError(t, "a log-in after it", s.tryLogIn(ana, other, 2), nil)
 }
 
 // leaving is the context of a client who goes away when his request is about to be written down: its deadline is asked for then.
@@ -162,14 +144,10 @@ func (l leaving) Deadline() (time.Time, bool) {
 // TestResetHangingUp: who goes away before he is answered has tried a code.
 func TestResetHangingUp(t *testing.T) {
 	s := open(t, nil)
-	var wait *Throttled
-	for i := 0; i < 100 && wait == nil; i++ {
+	attemptsUntilThrottled(t, func(i int) error {
 		ctx, leave := context.WithCancel(t.Context())
-		errors.As(s.ResetPassword(leaving{ctx, leave}, ResetPassword{ana, "x", other}, at(i)), &wait)
-	}
-	if wait == nil {
-		t.Error("whoever hangs up can try codes without end")
-	}
+		return s.ResetPassword(leaving{ctx, leave}, ResetPassword{ana, "x", other}, at(i))
+	})
 }
 
 // TestResetAtBusyAddress: an administrator can help when many others have failed to log in from where he is.
@@ -177,11 +155,7 @@ func TestResetAtBusyAddress(t *testing.T) {
 	s := open(t, nil)
 	secret, _ := s.enrolled("root")
 	s.clock.advance(30 * time.Second) // to the next code of the second factor
-	var wait *Throttled
-	for i := 0; i < 1000 && wait == nil; i++ {
-		_, err := s.LogIn(t.Context(), LogIn{Login: fmt.Sprint("n", i), Password: other}, at(1))
-		errors.As(err, &wait)
-	}
+	attemptsUntilThrottled(t, func(i int) error { return s.tryLogIn(fmt.Sprint("n", i), other, 1) })
 	_, _, err := s.AddReset(t.Context(), AddReset{User: ana, By: "root", Code: s.code(secret)}, at(1))
 	wantError(t, "a code, at an address that must wait", err, nil)
 }

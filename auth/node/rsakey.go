@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/rand"
 	"crypto/rsa"
@@ -13,69 +14,65 @@ import (
 	"math/big"
 )
 
-const keyBits = 2048 // RFC 7518, section 3.3, wants as many or more
+const rsaKeyBits = 2048 // RFC 7518, section 3.3, wants as many or more
 
-// Key is a private key. It is safe for concurrent use.
-type Key struct {
+// rsaKey signs ID tokens with RS256, which every OpenID Connect client can verify (Discovery 1.0,
+// section 3). Access tokens use the smaller keys of package token.
+type rsaKey struct {
 	id      string
 	private *rsa.PrivateKey
 }
 
-// Generate makes a key, which takes a tenth of a second or so.
-func Generate() (*Key, error) {
-	private, err := rsa.GenerateKey(rand.Reader, keyBits)
+// generateRSAKey makes a key, which takes a tenth of a second or so.
+func generateRSAKey(bits int) (*rsaKey, error) {
+	private, err := rsa.GenerateKey(rand.Reader, cmp.Or(bits, rsaKeyBits))
 	if err != nil {
-		return nil, fmt.Errorf("idtoken: make a key: %w", err)
+		return nil, fmt.Errorf("auth: RS256 key: make a key: %w", err)
 	}
-	return newKey(private), nil
+	return newRSAKey(private), nil
 }
 
-func newKey(private *rsa.PrivateKey) *Key {
-	k := &Key{private: private}
+func newRSAKey(private *rsa.PrivateKey) *rsaKey {
+	k := &rsaKey{private: private}
 	n, e := k.numbers()
 	sum := sha256.Sum256([]byte(`{"e":"` + e + `","kty":"RSA","n":"` + n + `"}`)) // RFC 7638, section 3
-	k.id = encode(sum[:])
+	k.id = encodeBase64(sum[:])
 	return k
 }
 
-func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
+func encodeBase64(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
 
-func (k *Key) numbers() (n, e string) {
-	return encode(k.private.N.Bytes()), encode(big.NewInt(int64(k.private.E)).Bytes())
+func (k *rsaKey) numbers() (n, e string) {
+	return encodeBase64(k.private.N.Bytes()), encodeBase64(big.NewInt(int64(k.private.E)).Bytes())
 }
 
-// ID is the kid: the key's thumbprint.
-func (k *Key) ID() string { return k.id }
-
-// Marshal returns the key in PKCS #8, DER.
-func (k *Key) Marshal() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(k.private) }
-
-// Parse reads what Marshal wrote.
-func Parse(der []byte) (*Key, error) {
+// parseRSAKey reads a private key in PKCS #8, DER.
+func parseRSAKey(der []byte) (*rsaKey, error) {
 	parsed, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
-		return nil, fmt.Errorf("idtoken: private key: %w", err)
+		return nil, fmt.Errorf("auth: RS256 key: private key: %w", err)
 	}
 	private, ok := parsed.(*rsa.PrivateKey)
 	if !ok {
-		return nil, errors.New("idtoken: private key of another kind")
+		return nil, errors.New("auth: RS256 key: private key of another kind")
 	}
-	return newKey(private), nil
+	return newRSAKey(private), nil
 }
 
-// Set returns a JWK Set of the public key (RFC 7517, section 5; RFC 7518, section 6.3.1).
-func (k *Key) Set() ([]byte, error) {
+// publicSet returns a JWK Set of the public key (RFC 7517, section 5; RFC 7518, section 6.3.1).
+func (k *rsaKey) publicSet() []byte {
 	n, e := k.numbers()
-	return json.Marshal(map[string]any{"keys": []any{map[string]string{"kty": "RSA", "use": "sig", "alg": "RS256", "kid": k.id, "n": n, "e": e}}})
+	jwk := map[string]string{"kty": "RSA", "use": "sig", "alg": "RS256", "kid": k.id, "n": n, "e": e}
+	return must(json.Marshal(map[string]any{"keys": []any{jwk}}))
 }
 
 // SignAs returns a JWT of a type with these claims, which are JSON. The same claims always give the same token.
-func (k *Key) SignAs(typ string, claims []byte) (string, error) {
-	text := encode(fmt.Appendf(nil, `{"alg":"RS256","kid":%q,"typ":%q}`, k.id, typ)) + "." + encode(claims)
+func (k *rsaKey) SignAs(typ string, claims []byte) (string, error) {
+	text := encodeBase64(fmt.Appendf(nil, `{"alg":"RS256","kid":%q,"typ":%q}`, k.id, typ)) + "." + encodeBase64(claims)
 	digest := sha256.Sum256([]byte(text))
 	signature, err := rsa.SignPKCS1v15(nil, k.private, crypto.SHA256, digest[:])
 	if err != nil {
-		return "", fmt.Errorf("idtoken: sign: %w", err)
+		return "", fmt.Errorf("auth: RS256 key: sign: %w", err)
 	}
-	return text + "." + encode(signature), nil
+	return text + "." + encodeBase64(signature), nil
 }

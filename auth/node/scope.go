@@ -19,10 +19,7 @@ const NarrowedClient = "dongne:narrowed"
 func (n *Node) grantedScope(x *realm.Session) []string {
 	granted := strings.Fields(x.Scope)
 	if x.Client == "" { // a login session follows the user's groups
-		n.read(func(s *realm.State) {
-			u, _ := s.User(x.User)
-			granted = append(granted, u.Groups...)
-		})
+		granted = append(granted, n.User(x.User).Groups...)
 	}
 	return granted
 }

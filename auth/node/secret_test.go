@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"context"
 	"crypto/x509"
 	"encoding/base32"
 	"encoding/base64"
@@ -36,21 +35,9 @@ func stored(t *testing.T, dir string) (all []byte) {
 
 // privates are the secrets of the node's own: its signing keys.
 func (s *setting) privates() (secrets [][]byte) {
-	s.t.Helper()
-	var keys []realm.Key
-	s.read(func(st *realm.State) { keys = st.Keys(s.clock.now().UnixMilli()) })
-	for _, k := range keys {
-		p, err := s.unsealed(k)
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		der, err := p.Marshal()
-		if err != nil {
-			s.t.Fatal(err)
-		}
-		if _, err := x509.ParsePKCS8PrivateKey(der); err != nil {
-			s.t.Fatalf("the test takes for a key what is none: %v", err)
-		}
+	for _, k := range s.published() {
+		der := must(must(s.unsealed(k)).(*token.Private).Marshal())
+		must(x509.ParsePKCS8PrivateKey(der))
 		secrets = append(secrets, der)
 	}
 	return secrets
@@ -58,20 +45,9 @@ func (s *setting) privates() (secrets [][]byte) {
 
 // enrolled gives a user a second factor.
 func (s *setting) enrolled(user string) (secret []byte, codes []string) {
-	s.t.Helper()
-	e, err := s.Enrol(s.t.Context(), user, passes, at(1))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	secret, err = base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(strings.ReplaceAll(e.Secret, " ", ""))
-	if err != nil {
-		s.t.Fatalf("secret %q: %v", e.Secret, err)
-	}
-	codes, err = s.Confirm(s.t.Context(), user, s.code(secret), at(1))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return secret, codes
+	e := must(s.Enrol(s.t.Context(), user, passes, at(1)))
+	secret = must(base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(e.Secret))
+	return secret, must(s.Confirm(s.t.Context(), user, s.code(secret), at(1)))
 }
 
 // code is what an authenticator shows now.
@@ -80,14 +56,9 @@ func (s *setting) code(secret []byte) string {
 }
 
 // header is the JOSE header of a token.
-func header(t *testing.T, raw string) string {
-	t.Helper()
+func header(raw string) string {
 	head, _, _ := strings.Cut(raw, ".")
-	text, err := base64.RawURLEncoding.DecodeString(head)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
+	return string(must(base64.RawURLEncoding.DecodeString(head)))
 }
 
 // TestSecretsAtRest: passwords and tokens are never in the log or in a snapshot; private keys and secrets of second factors
@@ -100,11 +71,9 @@ func TestSecretsAtRest(t *testing.T) {
 			}
 		})
 		p := s.logIn(ana)
-		next, err := s.Refresh(t.Context(), p.Refresh, at(1))
-		wantError(t, "refresh", err, nil)
+		next := s.rotate(p.Refresh)
 		totp, codes := s.enrolled("bo")
-		_, err = s.RotateKey(t.Context(), "root")
-		wantError(t, "rotate", err, nil)
+		must(s.RotateKey(t.Context(), "root"))
 		own := append(s.privates(), totp)
 		s.close() // stores a snapshot too
 		all := stored(t, s.config.Dir)
@@ -138,19 +107,11 @@ func TestWrongKey(t *testing.T) {
 	right := []byte("the right key, which is long enough")
 	s := open(t, func(c *Config) { c.Secret = right })
 	p := s.logIn(ana)
-	s.close()
 	for _, wrong := range [][]byte{nil, []byte("another key, which is long enough too")} {
-		c := s.config
-		c.Secret = wrong
-		n, err := Open(context.Background(), c)
-		if err == nil {
-			n.Close()
-			t.Fatalf("key %q: it starts", wrong)
-		}
-		if !strings.Contains(err.Error(), "AUTH_KEY") || strings.Contains(err.Error(), string(right)) {
-			t.Errorf("key %q: error %q, want one that names AUTH_KEY", wrong, err)
-		}
+		s.config.Secret = wrong
+		s.wantNoStart("AUTH_KEY")
 	}
+	s.config.Secret = right
 	s.reopen()
 	s.wantGood("with the right key", p.Access, true)
 }
@@ -159,60 +120,41 @@ func TestWrongKey(t *testing.T) {
 func TestOpenKeysStay(t *testing.T) {
 	s := open(t, nil)
 	p := s.logIn(ana)
-	s.close()
 	s.config.Secret = []byte("a key of thirty-two bytes or more")
-	s.reopen()
+	s.restart()
 	s.wantGood("from before", p.Access, true)
-	_, err := s.RotateKey(t.Context(), "root")
-	wantError(t, "rotate", err, nil)
-	s.close()
+	must(s.RotateKey(t.Context(), "root"))
 	s.config.Secret = nil
-	_, err = Open(context.Background(), s.config)
-	if err == nil || !strings.Contains(err.Error(), "AUTH_KEY") {
-		t.Errorf("without the key again: %v, want an error that names AUTH_KEY", err)
-	}
+	s.wantNoStart("AUTH_KEY")
 }
 
 // TestPeppers: a log-in moves a password from an old pepper to the first one; one whose pepper is gone does not count, and
 // tells nobody but the log.
 func TestPeppers(t *testing.T) {
 	s := open(t, nil)
-	s.close()
 	first := map[string][]byte{"p1": []byte("a pepper of enough bytes")}
 	s.config.Hasher = password.Config{Rounds: rounds, Peppers: first, Pepper: "p1"}
-	s.reopen()
-	hash := func() (text string) {
-		s.read(func(st *realm.State) {
-			u, _ := st.User(ana)
-			text = u.Password
-		})
-		return text
-	}
-	before := hash()
+	s.restart()
+
+	before := s.User(ana).Password
 	s.logIn(ana)
-	if after := hash(); before == after || !strings.Contains(after, "p=p1") {
+	if after := s.User(ana).Password; before == after || !strings.Contains(after, "p=p1") {
 		t.Errorf("a log-in left the hash as %q", after)
 	}
-	s.close()
 	s.config.Hasher.Pepper = "p2"
 	s.config.Hasher.Peppers = map[string][]byte{"p1": first["p1"], "p2": []byte("another pepper, long enough")}
-	s.reopen()
+	s.restart()
 	s.logIn(ana)
-	if after := hash(); !strings.Contains(after, "p=p2") {
+	if after := s.User(ana).Password; !strings.Contains(after, "p=p2") {
 		t.Errorf("a log-in left the hash as %q", after)
 	}
 	s.logIn(ana)
-	s.close()
 	s.config.Hasher = password.Config{Rounds: rounds, Peppers: first, Pepper: "p1"}
-	s.reopen()
-	_, err := s.LogIn(t.Context(), LogIn{Login: ana, Password: passes}, at(1))
-	wantError(t, "a log-in whose pepper is gone", err, password.ErrPepper)
+	s.restart()
+	wantError(t, "a log-in whose pepper is gone", s.tryLogIn(ana, passes, 1), password.ErrPepper)
 	s.logIn("bo")
-	s.close()
 	s.config.Hasher.Peppers = map[string][]byte{"p1": []byte("short")}
-	if _, err := Open(context.Background(), s.config); err == nil || !strings.Contains(err.Error(), "PEPPERS") {
-		t.Errorf("a short pepper: %v, want an error that names PEPPERS", err)
-	}
+	s.wantNoStart("PEPPERS")
 }
 
 // TestKeyRotation: a new key is published before it signs, and the one before until its last token has expired.
@@ -220,27 +162,19 @@ func TestKeyRotation(t *testing.T) {
 	for _, alg := range []token.Alg{token.ES256, token.EdDSA} {
 		s := open(t, func(c *Config) { c.Alg = alg })
 		kids := func() (ids []string) {
-			set, err := s.Keys()
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, k := range set {
+			for _, k := range must(s.Keys()) {
 				ids = append(ids, k.ID)
 			}
 			return ids
 		}
 		// signed says by the set of keys alone whose key signed.
 		signed := func(p Pair) string {
-			set, err := s.Keys()
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, k := range set {
-				if strings.Contains(header(t, p.Access), k.ID) {
+			for _, k := range must(s.Keys()) {
+				if strings.Contains(header(p.Access), k.ID) {
 					return k.ID
 				}
 			}
-			t.Fatalf("no published key signed %s", header(t, p.Access))
+			t.Fatalf("no published key signed %s", header(p.Access))
 			return ""
 		}
 		old := s.logIn(ana)

@@ -8,7 +8,7 @@ import (
 
 // Session returns a session, alive or not, and whether it is known.
 func (n *Node) Session(id realm.SessionID) (x realm.Session, known bool) {
-	n.read(func(s *realm.State) { x, known = s.Session(id) })
+	n.Read(func(s *realm.State) { x, known = s.Session(id) })
 	return x, known
 }
 
@@ -20,22 +20,18 @@ type SessionStatus struct {
 
 // SessionStatus returns the status after everything that was acknowledged anywhere before the call.
 func (n *Node) SessionStatus(ctx context.Context, id realm.SessionID) (SessionStatus, error) {
-	if err := n.fresh(ctx); err != nil {
+	if err := n.Fresh(ctx); err != nil {
 		return SessionStatus{}, err
 	}
 	x, known := n.Session(id)
 	if !known || !n.active(&x) {
 		return SessionStatus{}, nil
 	}
-	var u realm.User
 	var c Client
-	n.read(func(s *realm.State) {
-		u, _ = s.User(x.User)
-		c, _ = n.client(s, x.Client)
-	})
+	n.Read(func(s *realm.State) { c = n.client(s, x.Client) })
 	status := SessionStatus{Active: true}
 	if !x.App() || c.App.Own { // a third-party app's tokens have no groups
-		status.Groups = intersect(u.Groups, n.grantedScope(&x))
+		status.Groups = intersect(n.User(x.User).Groups, n.grantedScope(&x))
 	}
 	return status, nil
 }
@@ -43,7 +39,7 @@ func (n *Node) SessionStatus(ctx context.Context, id realm.SessionID) (SessionSt
 // active reports whether a session has neither ended nor expired, and its app, if any, still exists.
 func (n *Node) active(x *realm.Session) bool {
 	removed := false
-	n.read(func(s *realm.State) { removed = n.appRemoved(s, x) })
+	n.Read(func(s *realm.State) { removed = n.appRemoved(s, x) })
 	return !removed && x.Alive(n.config.Now().UnixMilli())
 }
 
@@ -53,6 +49,6 @@ func (n *Node) appRemoved(s *realm.State, x *realm.Session) bool {
 	if !x.App() {
 		return false
 	}
-	c, _ := n.client(s, x.Client)
+	c := n.client(s, x.Client)
 	return c.App.Redirects == nil || x.Created < c.App.Created
 }

@@ -1,16 +1,19 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
-	"slices"
 	"strings"
+	"time"
 
 	"dongne/auth/mail"
 	"dongne/auth/password"
 	"dongne/auth/provider"
+	"dongne/auth/realm"
 	"dongne/internal/serve"
+	"dongne/internal/webhook"
 )
 
 // Vars are the settings of the ways to log in.
@@ -24,31 +27,49 @@ var Vars = []serve.Var{
 	{Name: "PHONE_COUNTRY", Default: "82", Help: "country calling code of phone numbers that are typed without one, and with a 0 in front"},
 }
 
-// ReadWays reads them, when Issuer, Logger and Now are known.
-func (c *Config) ReadWays(getenv func(string) string) (err error) {
-	if c.SignUps = SignUps(getenv("SIGNUP")); !slices.Contains([]SignUps{SignUpsOpen, SignUpsInvited, SignUpsOff}, c.SignUps) {
-		return fmt.Errorf("SIGNUP=%q: want open, invited or off", c.SignUps)
+// ReadWays reads Vars into c, whose Issuer, Logger and Now must be set.
+func (c *Config) ReadWays(env *serve.Settings) {
+	c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
+	c.Policy.RunesMin = env.Int("PASSWORD_MIN", password.RunesMinSecondFactor, 64)
+	c.Country = env.String("PHONE_COUNTRY")
+	if len(c.Country) > 3 || strings.Trim(c.Country, "0123456789") != "" || strings.HasPrefix(c.Country, "0") {
+		env.Reject("PHONE_COUNTRY", "want a calling code, such as 82")
 	}
-	if c.Policy.RunesMin, err = serve.Int(getenv, "PASSWORD_MIN", password.RunesMinSecondFactor, 64); err != nil {
-		return err
-	}
-	if c.Country = getenv("PHONE_COUNTRY"); len(c.Country) > 3 || strings.Trim(c.Country, "0123456789") != "" || strings.HasPrefix(c.Country, "0") {
-		return fmt.Errorf("PHONE_COUNTRY=%q: want a calling code, such as 82", c.Country)
-	}
-	if c.Others, err = provider.Read(getenv("PROVIDERS"), c.Now); err != nil {
-		return fmt.Errorf("PROVIDERS: %w", err)
-	}
-	m := mail.Config{Webhook: getenv("MESSAGES_URL"), Secret: getenv("MESSAGES_SECRET"), Logger: c.Logger, Now: c.Now}
-	if text := getenv("MAIL"); text != "" {
-		if m.SMTP, err = mail.ReadServer(text); err != nil {
-			return fmt.Errorf("MAIL: %w", err)
+	var err error
+	c.Others, err = provider.Read(env.String("PROVIDERS"), c.Now)
+	env.Check("PROVIDERS", err)
+
+	m := mail.Config{Webhook: env.String("MESSAGES_URL"), Secret: env.String("MESSAGES_SECRET"),
+		Logger: c.Logger, Now: c.Now}
+	if m.Webhook != "" {
+		if err := webhook.CheckURL(m.Webhook, true); err != nil {
+			env.Check("MESSAGES_URL", fmt.Errorf("it %w", err))
 		}
+		_, err = webhook.Sign(m.Secret, "test", time.Time{}, nil)
+		env.Check("MESSAGES_SECRET", err)
+	}
+	if env.String("MAIL") != "" {
+		m.SMTP = serve.Parse(env, "MAIL", mail.ReadServer)
 	}
 	issuer, err := url.Parse(c.Issuer)
-	if err != nil {
-		return errors.New("ISSUER is no URL")
+	m.Log = m.SMTP == nil && m.Webhook == "" && err == nil && serve.IsLoopback(issuer.Hostname())
+	c.Sender = mail.New(m)
+}
+
+// ReadSeeds reads SEED, and returns its users with normalized logins. It fails if one of them
+// could not sign up under the policy, or has invalid groups.
+func (c *Config) ReadSeeds(text string) (seeds []Seed, err error) {
+	if err := serve.Unmarshal([]byte(cmp.Or(text, "[]")), &seeds); err != nil {
+		return nil, errors.New(serve.Detail(err))
 	}
-	m.Log = m.SMTP == nil && m.Webhook == "" && serve.IsLoopback(issuer.Hostname())
-	c.Sender, err = mail.New(m)
-	return err
+	for i, s := range seeds {
+		login, err := realm.NormalLogin(s.Login)
+		err = cmp.Or(err, c.Policy.Check("password", login, s.Password, false),
+			checkName(s.Name), checkEmail(s.Email), CheckGroups(s.Groups))
+		if err != nil {
+			return nil, fmt.Errorf("user %d, %q: %w", i+1, s.Login, err)
+		}
+		seeds[i].Login = login
+	}
+	return seeds, nil
 }

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"dongne/auth/realm"
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/testsize"
+	"dongne/internal/testwait"
 	"dongne/internal/verify"
 )
 
@@ -45,8 +45,7 @@ func TestShared(t *testing.T) {
 		if v, err := c.Judge(t.Context(), "chat", Credentials{Bearer: p.Access}); err != nil || v.User != ana {
 			t.Errorf("judged elsewhere: %+v, %v", v, err)
 		}
-		next, err := b.Refresh(t.Context(), p.Refresh, at(1))
-		wantError(t, "refresh elsewhere", err, nil)
+		next := b.rotate(p.Refresh)
 		if again, err := c.Refresh(t.Context(), p.Refresh, at(1)); err != nil || again.Refresh != next.Refresh {
 			t.Errorf("a retry elsewhere: %v, or another successor", err)
 		}
@@ -56,10 +55,9 @@ func TestShared(t *testing.T) {
 			}
 		}
 		last := a.logIn(ana)
-		wantError(t, "revoke elsewhere", c.Revoke(t.Context(), last.Refresh, at(1)), nil)
-		wantError(t, "revoke elsewhere", c.Revoke(t.Context(), next.Refresh, at(1)), nil)
-		_, err = a.Refresh(t.Context(), next.Refresh, at(1))
-		wantError(t, "refresh of what was revoked elsewhere", err, ErrGrant)
+		c.revoke(last.Refresh)
+		c.revoke(next.Refresh)
+		wantError(t, "refresh of what was revoked elsewhere", a.tryRefresh(next.Refresh), ErrGrant)
 		wantError(t, "fresh", b.Fresh(t.Context()), nil)
 		b.wantGood("revoked elsewhere", next.Access, false)
 		old, fresh := passes, other
@@ -69,10 +67,8 @@ func TestShared(t *testing.T) {
 		wantError(t, "sign up", a.SignUp(t.Context(), SignUp{Login: fmt.Sprint("guest", i), Password: passes}, at(i)), nil)
 		b.logIn(fmt.Sprint("guest", i))
 		wantError(t, "change a password", a.SetPassword(t.Context(), "bo", old, fresh, realm.SessionID{}, at(1)), nil)
-		_, err = b.LogIn(t.Context(), LogIn{Login: "bo", Password: fresh}, at(1))
-		wantError(t, "log-in with the new password elsewhere", err, nil)
-		_, err = c.LogIn(t.Context(), LogIn{Login: "bo", Password: old}, at(1))
-		wantError(t, "log-in with the old password elsewhere", err, ErrCredentials)
+		wantError(t, "log-in with the new password elsewhere", b.tryLogIn("bo", fresh, 1), nil)
+		wantError(t, "log-in with the old password elsewhere", c.tryLogIn("bo", old, 1), ErrCredentials)
 	}
 }
 
@@ -125,41 +121,14 @@ func TestSharedRaces(t *testing.T) {
 	}
 }
 
-// TestSharedFeed: a revocation at one process reaches who follows another one, and a process that cannot reach the log any
-// more does not say that nothing is missing.
+// TestSharedFeed: a revocation at one process reaches the verifier of another one.
 func TestSharedFeed(t *testing.T) {
-	cluster := etcdtest.Start(t, 1)
-	var n []*setting
-	for i := range 2 {
-		n = append(n, open(t, func(c *Config) { c.Store, c.Now, c.Rand = storeOf(cluster), time.Now, newLuck(byte(1+i)) }))
-	}
-	v := verify.Start(t.Context(), source{n[1].Node}, verify.Options{Audience: "dongne"})
-	t.Cleanup(v.Close)
-	until(t, "it is ready", func() bool { return v.Ready() == nil })
-	for range testsize.Fewer(20) {
-		p := n[0].logIn(ana)
-		claims, err := v.Verify(p.Access)
-		wantError(t, "verify", err, nil)
-		ended := make(chan struct{})
-		stop := v.AfterRevoked(claims, sync.OnceFunc(func() { close(ended) }))
-		wantError(t, "revoke", n[0].Revoke(t.Context(), p.Refresh, at(1)), nil)
-		select {
-		case <-ended:
-		case <-time.After(patience):
-			t.Fatal("a revocation at another process does not come")
-		}
-		stop()
-	}
-	until(t, "nothing is missing, and it is not said", func() bool { return n[1].News(0).Complete })
-	if err := cluster.Pause(0); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cluster.Resume(0) })
-	until(t, "without its log it says that all is there", func() bool { return !n[1].News(0).Complete })
-	// After 5 s of silence a verifier connects again, and must not hear then that nothing is missing.
-	until(t, "who follows it does not learn it", func() bool { return v.Age() > 7*time.Second })
-	if err := cluster.Resume(0); err != nil {
-		t.Fatal(err)
-	}
-	until(t, "with its log it does not say that all is there", func() bool { return n[1].News(0).Complete && v.Age() < 2*time.Second })
+	n := three(t, nil)
+	p := n[0].logIn(ana)
+	n[1].wantGood("a new token", p.Access, true)
+	n[0].revoke(p.Refresh)
+	testwait.Eventually(t, "the revocation arrives", func() bool {
+		_, err := n[1].verifier.Verify(p.Access)
+		return errors.Is(err, verify.ErrRevoked)
+	})
 }

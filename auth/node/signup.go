@@ -25,20 +25,11 @@ var ErrSignUp = errors.New("not everybody may sign up here: ask for an invitatio
 // maySignUp is nil, or ErrSignUp. invitation is the code of one, or "".
 func (n *Node) maySignUp(invitation string) error {
 	invited := false
-	n.read(func(s *realm.State) { invited = s.Invited(inviteHash(invitation)) })
+	n.Read(func(s *realm.State) { invited = s.Invited(password.HashCode(invitation)) })
 	if n.config.SignUps == SignUpsOff || n.config.SignUps == SignUpsInvited && !invited {
 		return ErrSignUp
 	}
 	return nil
-}
-
-// inviteHash is how the realm knows an invitation; zero for what can be none.
-func inviteHash(code string) realm.Hash {
-	hash, ok := password.HashCode(code)
-	if !ok {
-		return realm.Hash{}
-	}
-	return codeHash(hash)
 }
 
 // Ways are the ways to log in that a page offers.

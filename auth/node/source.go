@@ -3,12 +3,11 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
 	"dongne/auth/realm"
-	"dongne/internal/serve"
+	"dongne/internal/metrics"
 	"dongne/internal/token"
 	"dongne/internal/verify"
 )
@@ -64,23 +63,17 @@ func (s source) Follow(ctx context.Context, after uint64, on func(verify.Event))
 // Metrics writes how much there is in Prometheus text.
 func (n *Node) Metrics(w io.Writer) {
 	var c realm.Counts
-	n.read(func(s *realm.State) { c = s.Counts() })
-	for _, g := range []struct {
-		name, help string
-		value      int
-	}{
-		{"auth_users", "Users.", c.Users},
-		{"auth_sessions", "Sessions that have not ended.", c.Sessions},
-		{"auth_keys", "Signing keys that are published, or will be.", c.Keys},
-		{"auth_revocations", "Revocations that verifiers must know.", c.Revocations},
-		{"auth_legacy_tokens", "Tokens of the older system that are known.", c.Legacy},
-	} {
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s gauge\n%s %d\n", g.name, g.help, g.name, g.name, g.value)
-	}
-	fmt.Fprintf(w, "# HELP auth_clients_refused_total Clients whose id or secret was wrong.\n# TYPE auth_clients_refused_total counter\n"+
-		"auth_clients_refused_total %d\n", n.refusals.counted())
+	n.Read(func(s *realm.State) { c = s.Counts() })
+	metrics.Gauge(w, "auth_users", "Users.").Sample(c.Users)
+	metrics.Gauge(w, "auth_sessions", "Sessions that have not ended.").Sample(c.Sessions)
+	metrics.Gauge(w, "auth_keys", "Signing keys that are published, or will be.").Sample(c.Keys)
+	metrics.Gauge(w, "auth_revocations", "Revocations that verifiers must know.").Sample(c.Revocations)
+	metrics.Gauge(w, "auth_legacy_tokens", "Tokens of the older system that are known.").Sample(c.Legacy)
+	refused := metrics.Counter(w, "auth_clients_refused_total", "Clients whose id or secret was wrong.")
+	refused.Sample(n.refusals.total.Load())
 	s := n.Shadow()
-	serve.WriteCounter(w, "auth_shadow_total", "Comparisons at stage shadow of a migration, by outcome.", "outcome", map[string]uint64{
+	shadow := metrics.Counter(w, "auth_shadow_total", "Comparisons at stage shadow of a migration, by outcome.")
+	shadow.SampleBy("outcome", map[string]uint64{
 		"same": s.Same, "only_legacy": s.OnlyLegacy, "only_new": s.OnlyNew, "other_user": s.OtherUser})
 	n.config.Sender.Metrics(w)
 	n.logs().Metrics(w)

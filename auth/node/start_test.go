@@ -2,9 +2,9 @@ package node
 
 import (
 	"bytes"
-	"encoding/binary"
 	"log/slog"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,16 +17,8 @@ import (
 func TestClientsAreNobodyElse(t *testing.T) {
 	s := open(t, nil)
 	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: passes}, at(1)), nil)
-	s.close()
-	c := s.config
-	withMailer(&c)
-	n, err := Open(t.Context(), c)
-	if err == nil {
-		n.Close()
-	}
-	if err == nil || !strings.Contains(err.Error(), `CLIENTS: "mailer"`) {
-		t.Errorf("a client with a user's id: error %v", err)
-	}
+	withMailer(&s.config)
+	s.wantNoStart(`CLIENTS: "mailer"`)
 }
 
 // TestAlgorithmChanges: TOKEN_ALG also counts in a folder that has keys, as soon as verifiers have the new one.
@@ -34,16 +26,15 @@ func TestAlgorithmChanges(t *testing.T) {
 	s := open(t, nil)
 	old := s.logIn(ana)
 	for range 2 {
-		s.close()
 		s.config.Alg = token.EdDSA
-		s.reopen()
+		s.restart()
 	}
 	if set, err := s.Keys(); err != nil || len(set) != 2 {
 		t.Errorf("%d keys after a change of the algorithm and a restart, %v", len(set), err)
 	}
 	s.wantGood("of the old key", old.Access, true)
 	s.clock.advance(s.config.KeyCache)
-	if head := header(t, s.logIn(ana).Access); !strings.Contains(head, "EdDSA") {
+	if head := header(s.logIn(ana).Access); !strings.Contains(head, "EdDSA") {
 		t.Errorf("signed by %s", head)
 	}
 }
@@ -54,14 +45,12 @@ func TestClockBehindLog(t *testing.T) {
 	s := open(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&lines, nil)) })
 	s.clock.advance(time.Hour)
 	s.logIn(ana)
-	s.close()
-	s.reopen()
+	s.restart()
 	if strings.Contains(lines.String(), "behind") {
 		t.Error("a clock that is right is told of")
 	}
 	s.clock.advance(-time.Hour)
-	s.close()
-	s.reopen()
+	s.restart()
 	if !strings.Contains(lines.String(), "the clock is behind the log") || !strings.Contains(lines.String(), "by=1h0m0s") {
 		t.Errorf("log lines:\n%s", &lines)
 	}
@@ -71,17 +60,19 @@ func TestClockBehindLog(t *testing.T) {
 func TestRevocationsLeaveRoom(t *testing.T) {
 	s := open(t, nil)
 	p, last := s.logIn(ana), s.logIn(ana)
-	wantError(t, "revoke", s.Revoke(t.Context(), last.Access, at(1)), nil)
-	s.mu.Lock()
-	for i := range uint32(revocationsMax) {
-		q := &realm.RevokeToken{Expires: start.Add(realm.AccessLife).UnixMilli()}
-		binary.BigEndian.PutUint32(q.ID[:], i)
-		s.state.Apply(s.state.Position(), q)
+	s.revoke(last.Access)
+	var requests sync.WaitGroup
+	for worker := range 512 { // concurrent requests share slots
+		requests.Go(func() {
+			for i := range revocationsMax / 512 {
+				s.apply(&realm.RevokeToken{ID: realm.TokenID{byte(worker), byte(worker >> 8), byte(i)}})
+			}
+		})
 	}
-	s.mu.Unlock()
+	requests.Wait()
 	wantRefused(t, "one more", s.Revoke(t.Context(), p.Access, at(1)), realm.Full)
-	wantError(t, "one that is revoked", s.Revoke(t.Context(), last.Access, at(1)), nil)
-	wantError(t, "log out", s.Revoke(t.Context(), p.Refresh, at(1)), nil)
+	s.revoke(last.Access)
+	s.revoke(p.Refresh)
 	s.wantGood("logged out", p.Access, false)
 }
 
@@ -90,13 +81,10 @@ func TestTrimmed(t *testing.T) {
 	s := open(t, nil)
 	p := s.logIn(ana)
 	for range 2 {
-		s.close()
-		s.reopen()
+		s.restart()
 		if first, slot := s.engine.(*filelog.Log).First(), s.state.Position().Slot; first < 2 || first > slot {
 			t.Errorf("the log begins with slot %d, and ends with %d", first, slot)
 		}
-		next, err := s.Refresh(t.Context(), p.Refresh, at(1))
-		wantError(t, "refresh", err, nil)
-		p = next
+		p = s.rotate(p.Refresh)
 	}
 }

@@ -49,7 +49,7 @@ func (t *together) end(said [sha256.Size]byte, a *shared) {
 // LogIn opens a session. The error is ErrCredentials, ErrFactorNeeded, ErrFactor, a *Throttled, password.ErrBusy, or that
 // of the log. It takes the same time for users that there are and that there are not.
 func (n *Node) LogIn(ctx context.Context, q LogIn, from From) (Pair, error) {
-	said := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", anyLogin(q.Login), q.Password, q.Code, from.address()))
+	said := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", anyLogin(q.Login), q.Password, q.Code, from.IP()))
 	for {
 		a, first := n.together.join(said)
 		if first {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dongne/auth/realm"
@@ -67,10 +68,6 @@ func (n *Node) pair(result realm.Result, refresh realm.Token, scope []string) (P
 // once, so that who has the right time takes the token.
 func (n *Node) access(claims token.Claims, at int64) (Pair, error) {
 	issued := time.UnixMilli(min(at, n.config.Now().UnixMilli()))
-	key, err := n.signing(at)
-	if err != nil {
-		return Pair{}, err
-	}
 	var id realm.TokenID
 	n.random(id[:])
 	claims.Issuer, claims.ID = n.config.Issuer, id.String()
@@ -78,8 +75,17 @@ func (n *Node) access(claims token.Claims, at int64) (Pair, error) {
 		claims.Audience = []string{serve.Audience}
 	}
 	claims.Issued, claims.Expires = issued, issued.Add(realm.AccessLife)
+	return n.sign(claims, at, realm.AccessLife)
+}
+
+// sign returns an access token that is valid for life, signed by the key of the log's time at.
+func (n *Node) sign(claims token.Claims, at int64, life time.Duration) (Pair, error) {
+	key, err := n.signing(at)
+	if err != nil {
+		return Pair{}, err
+	}
 	text, err := key.Sign(claims)
-	return Pair{Access: text, Type: "Bearer", Expires: int(realm.AccessLife / time.Second), Scope: strings.Join(claims.Scope, " ")}, err
+	return Pair{Access: text, Type: "Bearer", Expires: int(life / time.Second), Scope: strings.Join(claims.Scope, " ")}, err
 }
 
 // Refresh gives the next pair for a refresh token; ErrGrant if there is none. A client that lost the answer gets the same
@@ -115,41 +121,47 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Fr
 	if session.App() {
 		agent = "" // it stays the client's name
 	}
-	result, err := n.propose(ctx, &realm.Refresh{Session: session.ID, Generation: old.Generation(), Token: old.Hash(),
-		Next: next.Hash(), Sealed: n.sealSuccessor(text, next), Agent: agent, Address: from.address()})
-	if err == nil && result.Code.OK() && session.Previous == old.Hash() && result.At >= session.Rotated+realm.Grace.Milliseconds() {
-		_, err = n.propose(ctx, &realm.Note{Kind: "refresh-late", User: session.User, Session: session.ID, Address: from.address(),
+	result, err := n.proposeGrant(ctx, &realm.Refresh{Session: session.ID, Generation: old.Generation(), Token: old.Hash(),
+		Next: next.Hash(), Sealed: sealSuccessor(text, next), Agent: agent, Address: from.IP()})
+	if err == nil && session.Previous == old.Hash() && result.At >= session.Rotated+realm.Grace.Milliseconds() {
+		_, err = n.propose(ctx, &realm.Note{Kind: "refresh-late", User: session.User, Session: session.ID, Address: from.IP(),
 			Detail: fmt.Sprintf("generation %d", old.Generation())})
 	}
-	return n.succeed(result, err, text, next, scope)
+	if err != nil {
+		return Pair{}, err
+	}
+	return n.nextPair(result, text, next, scope)
 }
 
-// succeed makes the answer to a request that gives a refresh token for another one.
-func (n *Node) succeed(result realm.Result, err error, before string, next realm.Token, scope []string) (Pair, error) {
-	switch {
-	case err != nil:
-		return Pair{}, err
-	case !result.Code.OK():
-		return Pair{}, fmt.Errorf("%w: %w", ErrGrant, &Refused{result.Code})
-	case result.Code == realm.Same:
-		if next, err = openSuccessor(before, result.Sealed); err != nil {
-			return Pair{}, err
+// proposeGrant is Do for a request that gives tokens. A rejection also wraps ErrGrant.
+func (n *Node) proposeGrant(ctx context.Context, q realm.Request) (realm.Result, error) {
+	result, err := n.Do(ctx, q)
+	if !result.Code.OK() {
+		err = fmt.Errorf("%w: %w", ErrGrant, err)
+	}
+	return result, err
+}
+
+// nextPair returns the tokens that replace the token before. The refresh token is next, unless an
+// earlier request has already stored another successor.
+func (n *Node) nextPair(result realm.Result, before string, next realm.Token, scope []string) (Pair, error) {
+	if result.Code == realm.Same {
+		stored, err := successorCipher(before).Open(nil, nil, result.Sealed, nil)
+		if err != nil || len(stored) != len(next) {
+			return Pair{}, errors.New("auth: the log has a successor that cannot be decrypted")
 		}
+		next = realm.Token(stored)
 	}
 	return n.pair(result, next, scope)
 }
 
 // genuine returns the session of a refresh token that was made for it.
 func (n *Node) genuine(ctx context.Context, t realm.Token) (x realm.Session, known bool, err error) {
-	find := func(s *realm.State) { x, known = s.Session(t.Session()) }
-	n.read(find)
-	if !known && n.store.Shared() { // opened elsewhere just now, it may be
-		if err := n.fresh(ctx); err != nil {
-			return x, false, err
-		}
-		n.read(find)
-	}
-	return x, known && t.Genuine(x.Key), nil
+	err = n.find(ctx, func(s *realm.State) bool {
+		x, known = s.Session(t.Session())
+		return known
+	})
+	return x, known && t.Genuine(x.Key), err
 }
 
 // ForClient gives a service a token of its own.
@@ -166,8 +178,8 @@ func (n *Node) ForClient(ctx context.Context, id, secret, scope string, from Fro
 		return Pair{}, err
 	}
 	// Each once, however often it is asked for.
-	wanted := slices.DeleteFunc(slices.Clone(c.Scope), func(s string) bool { return len(asked) > 0 && !slices.Contains(asked, s) })
-	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.address(), Detail: trim(strings.Join(wanted, " "), realm.DetailBytesMax)})
+	wanted := narrow(token.Claims{Scope: c.Scope}, asked).Scope
+	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.IP(), Detail: trim(strings.Join(wanted, " "), realm.DetailBytesMax)})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -180,7 +192,7 @@ type refusals struct {
 	mu    sync.Mutex
 	since time.Time // of the present minute; guarded by mu
 	noted int       // in it; guarded by mu
-	total uint64    // guarded by mu
+	total atomic.Uint64
 }
 
 const refusalsNotedMax = 60 // a minute
@@ -189,7 +201,7 @@ const refusalsNotedMax = 60 // a minute
 func (r *refusals) count(now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.total++
+	r.total.Add(1)
 	if age := now.Sub(r.since); age < 0 || age >= time.Minute {
 		r.since, r.noted = now, 0
 	}
@@ -197,16 +209,10 @@ func (r *refusals) count(now time.Time) bool {
 	return r.noted <= refusalsNotedMax
 }
 
-func (r *refusals) counted() uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.total
-}
-
 // Client returns the client who knows the secret, or ErrClient. Nobody guesses a secret of 32 bytes, so nobody is slowed.
 func (n *Node) Client(ctx context.Context, id, secret string, from From) (Client, error) {
 	var c Client
-	n.read(func(s *realm.State) { c, _ = n.client(s, id) })
+	n.Read(func(s *realm.State) { c = n.client(s, id) })
 	got := realm.HashOf(secret)
 	if subtle.ConstantTimeCompare(c.App.Secret[:], got[:]) == 1 { // which is no hash of anything where there is none
 		return c, nil
@@ -214,7 +220,7 @@ func (n *Node) Client(ctx context.Context, id, secret string, from From) (Client
 	if !n.refusals.count(n.config.Now()) {
 		return Client{}, ErrClient
 	}
-	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.address(), Detail: printable(trim(id, realm.ClientBytesMax))})
+	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.IP(), Detail: printable(trim(id, realm.ClientBytesMax))})
 	return Client{}, errors.Join(ErrClient, err)
 }
 
@@ -222,17 +228,14 @@ func (n *Node) Client(ctx context.Context, id, secret string, from From) (Client
 func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, error) {
 	var known bool
 	var x realm.Session // that it was exchanged for
-	find := func(s *realm.State) {
+	err := n.find(ctx, func(s *realm.State) bool {
 		var l realm.Legacy
 		l, known = s.Legacy(realm.HashOf(text))
 		x, _ = s.Session(l.Session)
-	}
-	n.read(find)
-	if !known && n.store.Shared() {
-		if err := n.fresh(ctx); err != nil {
-			return Pair{}, err
-		}
-		n.read(find)
+		return known
+	})
+	if err != nil {
+		return Pair{}, err
 	}
 	if !known { // what anybody can make up does not reach the log
 		return Pair{}, ErrGrant
@@ -243,8 +246,11 @@ func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, erro
 	}
 	refresh := realm.Successor(open.Key, open.Session, 1, text)
 	open.Token = refresh.Hash()
-	result, err := n.propose(ctx, &realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: n.sealSuccessor(text, refresh), Opening: open})
-	return n.succeed(result, err, text, refresh, nil)
+	result, err := n.proposeGrant(ctx, &realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), Opening: open})
+	if err != nil {
+		return Pair{}, err
+	}
+	return n.nextPair(result, text, refresh, nil)
 }
 
 // revocationsMax is how many there may be for an access token to be revoked alone. Anybody can refresh and revoke thousands a
@@ -263,8 +269,8 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 		if err != nil || !known || session.Ended != 0 {
 			return err
 		}
-		_, err = n.do(ctx, &realm.EndSession{Session: session.ID, By: session.User, Address: from.address()})
-		return lenient(err, realm.SessionEnded, realm.Unknown)
+		_, err = n.Do(ctx, &realm.EndSession{Session: session.ID, By: session.User, Address: from.IP()})
+		return IgnoreRefusal(err, realm.SessionEnded, realm.Unknown)
 	}
 	claims, err := n.verifyAny(ctx, text)
 	if undecided(err) {
@@ -281,18 +287,17 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 		return nil
 	}
 	full := false
-	n.read(func(s *realm.State) { full = s.Counts().Revocations >= revocationsMax && !s.RevokedToken(id) })
+	n.Read(func(s *realm.State) { full = s.Counts().Revocations >= revocationsMax && !s.RevokedToken(id) })
 	if full {
 		return &Refused{realm.Full}
 	}
-	_, err = n.do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(), User: claims.Subject, By: claims.Subject, Address: from.address()})
+	_, err = n.Do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(), User: claims.Subject, By: claims.Subject, Address: from.IP()})
 	return err
 }
 
-// lenient takes some refusals for what was wanted anyway.
-func lenient(err error, codes ...realm.Code) error {
-	var refused *Refused
-	if errors.As(err, &refused) && slices.Contains(codes, refused.Code) {
+// IgnoreRefusal returns nil if err is a *Refused with one of the codes, and otherwise err.
+func IgnoreRefusal(err error, codes ...realm.Code) error {
+	if refused, ok := errors.AsType[*Refused](err); ok && slices.Contains(codes, refused.Code) {
 		return nil
 	}
 	return err
@@ -339,41 +344,26 @@ func undecided(err error) bool {
 // Good says whether what a verified token came with still counts, by all that this node knows: nil, verify.ErrRevoked, or an
 // error of the log.
 func (n *Node) Good(ctx context.Context, claims *token.Claims) error {
-	over, known := n.over(claims)
-	if !known && n.store.Shared() { // its session was opened elsewhere just now
-		if err := n.fresh(ctx); err != nil {
-			return err
+	tokenID, hasID := realm.ParseTokenID(claims.ID)
+	sessionID, wellFormed := realm.ParseSession(claims.Session)
+	revoked := false
+	err := n.find(ctx, func(s *realm.State) bool {
+		revoked = hasID && s.RevokedToken(tokenID)
+		if claims.Session == "" {
+			return true
 		}
-		over, known = n.over(claims)
-	}
-	if over || !known {
+		x, known := s.Session(sessionID)
+		revoked = revoked || !wellFormed || !known || x.Ended != 0 || n.appRemoved(s, &x)
+		return known
+	})
+	if err == nil && revoked {
 		return verify.ErrRevoked
 	}
-	return nil
+	return err
 }
 
 // Verifier verifies the tokens of this service's own callers.
 func (n *Node) Verifier() *verify.Verifier { return n.verifier }
-
-// over says whether a token, or its session, is over; known: the session, if there is one, is.
-func (n *Node) over(claims *token.Claims) (over, known bool) {
-	known = true
-	n.read(func(s *realm.State) {
-		id, ok := realm.ParseTokenID(claims.ID)
-		over = ok && s.RevokedToken(id)
-		if claims.Session == "" {
-			return
-		}
-		var x realm.Session
-		if id, ok := realm.ParseSession(claims.Session); ok {
-			x, known = s.Session(id)
-		} else {
-			known = false
-		}
-		over = over || x.Ended != 0 || n.appRemoved(s, &x)
-	})
-	return over, known
-}
 
 // Introspection is what RFC 7662 tells of a token.
 type Introspection struct {
@@ -405,28 +395,19 @@ func (n *Node) Introspect(ctx context.Context, text string) (Introspection, erro
 	if err != nil {
 		return Introspection{}, nil
 	}
-	return Introspection{Active: true, Type: "Bearer", Subject: c.Subject, Username: n.login(c.Subject), Scope: strings.Join(c.Scope, " "), Client: c.Client,
+	return Introspection{Active: true, Type: "Bearer", Subject: c.Subject, Username: n.User(c.Subject).Login, Scope: strings.Join(c.Scope, " "), Client: c.Client,
 		Expires: c.Expires.Unix(), Issued: c.Issued.Unix(), Issuer: c.Issuer, Audience: c.Audience, ID: c.ID, Session: c.Session}, nil
 }
 
 func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspection, error) {
-	x, known, err := n.genuine(ctx, t)
-	if err == nil && known && x.Current != t.Hash() && n.store.Shared() { // rotated elsewhere just now, to this one
-		if err = n.fresh(ctx); err == nil {
-			x, known, err = n.genuine(ctx, t)
-		}
-	}
-	if err != nil || !known || x.Current != t.Hash() || !n.active(&x) {
+	var x realm.Session
+	err := n.find(ctx, func(s *realm.State) bool {
+		x, _ = s.Session(t.Session())
+		return x.Current == t.Hash()
+	})
+	if err != nil || x.Current != t.Hash() || !t.Genuine(x.Key) || !n.active(&x) {
 		return Introspection{}, err
 	}
-	return Introspection{Active: true, Type: "refresh_token", Subject: x.User, Username: n.login(x.User), Scope: x.Scope, Client: x.Client,
+	return Introspection{Active: true, Type: "refresh_token", Subject: x.User, Username: n.User(x.User).Login, Scope: x.Scope, Client: x.Client,
 		Expires: x.Expires / 1000, Issued: x.Rotated / 1000, Issuer: n.config.Issuer, Session: x.ID.String()}, nil
-}
-
-func (n *Node) login(user string) (login string) {
-	n.read(func(s *realm.State) {
-		u, _ := s.User(user)
-		login = u.Login
-	})
-	return login
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -12,8 +11,6 @@ import (
 	"dongne/internal/testsize"
 )
 
-var discard = slog.New(slog.DiscardHandler)
-
 var mailer = Client{ID: "mailer", Secret: strings.Repeat("m", 32), Scope: []string{"introspect", "mail"}}
 
 func withMailer(c *Config) { c.Clients = []Client{mailer} }
@@ -22,8 +19,7 @@ func withMailer(c *Config) { c.Clients = []Client{mailer} }
 // do not fill the log.
 func TestClients(t *testing.T) {
 	s := open(t, withMailer)
-	p, err := s.ForClient(t.Context(), "mailer", mailer.Secret, "mail", at(1))
-	wantError(t, "a client", err, nil)
+	p := must(s.ForClient(t.Context(), "mailer", mailer.Secret, "mail", at(1)))
 	claims, err := s.Verify(t.Context(), p.Access)
 	if err != nil || claims.Subject != "mailer" || claims.Client != "mailer" || claims.Session != "" || p.Refresh != "" || len(claims.Scope) != 1 || !claims.Has("mail") {
 		t.Errorf("a client's token: %+v, %v", claims, err)
@@ -46,7 +42,7 @@ func TestClients(t *testing.T) {
 	if n := s.slots() - before; n > refusalsNotedMax {
 		t.Errorf("1000 wrong secrets wrote %d slots", n)
 	}
-	wantError(t, "revoke", s.Revoke(t.Context(), p.Access, at(1)), nil)
+	s.revoke(p.Access)
 	s.wantGood("revoked", p.Access, false)
 }
 
@@ -54,14 +50,13 @@ func TestClients(t *testing.T) {
 func TestStrangersWriteNothing(t *testing.T) {
 	s := open(t, nil)
 	p := s.logIn(ana)
-	wantError(t, "log out", s.Revoke(t.Context(), p.Refresh, at(1)), nil)
+	s.revoke(p.Refresh)
 	before := s.slots()
 	for _, text := range []string{"", "x", p.Refresh, p.Access, realm.MakeToken(realm.FamilyKey{1}, realm.SessionID{2}, 1, [16]byte{3}).String()} {
-		_, err := s.Refresh(t.Context(), text, at(1))
-		wantError(t, "refresh "+text, err, ErrGrant)
-		_, err = s.Exchange(t.Context(), text, at(1))
+		wantError(t, "refresh "+text, s.tryRefresh(text), ErrGrant)
+		_, err := s.Exchange(t.Context(), text, at(1))
 		wantError(t, "exchange "+text, err, ErrGrant)
-		wantError(t, "revoke "+text, s.Revoke(t.Context(), text, at(1)), nil)
+		s.revoke(text)
 		got, err := s.Introspect(t.Context(), text)
 		if err != nil || got.Active {
 			t.Errorf("introspect %q: %+v, %v", text, got, err)
@@ -76,12 +71,7 @@ func TestStrangersWriteNothing(t *testing.T) {
 func TestIntrospection(t *testing.T) {
 	s := open(t, withMailer)
 	p := s.logIn("root")
-	active := func(text string) Introspection {
-		t.Helper()
-		i, err := s.Introspect(t.Context(), text)
-		wantError(t, "introspect", err, nil)
-		return i
-	}
+	active := func(text string) Introspection { return must(s.Introspect(t.Context(), text)) }
 	if i := active(p.Access); !i.Active || i.Username != "root" || i.Subject != "root" || i.Type != "Bearer" || i.Scope != "admin" || i.Session != p.Session ||
 		i.Expires-i.Issued != 300 || i.Issuer != s.config.Issuer || i.ID == "" {
 		t.Errorf("an access token: %+v", i)
@@ -89,12 +79,11 @@ func TestIntrospection(t *testing.T) {
 	if i := active(p.Refresh); !i.Active || i.Username != "root" || i.Type != "refresh_token" || i.Session != p.Session || i.Expires-i.Issued != 30*24*3600 {
 		t.Errorf("a refresh token: %+v", i)
 	}
-	next, err := s.Refresh(t.Context(), p.Refresh, at(1))
-	wantError(t, "refresh", err, nil)
+	next := s.rotate(p.Refresh)
 	if active(p.Refresh).Active || !active(next.Refresh).Active || !active(p.Access).Active {
 		t.Error("after a refresh: want the old refresh token alone to be over")
 	}
-	wantError(t, "revoke an access token", s.Revoke(t.Context(), p.Access, at(1)), nil)
+	s.revoke(p.Access)
 	if active(p.Access).Active || !active(next.Access).Active || !active(next.Refresh).Active {
 		t.Error("after one access token was revoked: want it alone to be over")
 	}
@@ -102,7 +91,7 @@ func TestIntrospection(t *testing.T) {
 	if active(next.Access).Active || !active(next.Refresh).Active {
 		t.Error("after five minutes: want the access token alone to be over")
 	}
-	wantError(t, "revoke a used refresh token", s.Revoke(t.Context(), p.Refresh, at(1)), nil)
+	s.revoke(p.Refresh)
 	if active(next.Refresh).Active {
 		t.Error("the session goes on")
 	}
@@ -113,30 +102,26 @@ func TestIntrospection(t *testing.T) {
 func TestClockSteps(t *testing.T) {
 	s := open(t, nil)
 	p, other, out, one := s.logIn(ana), s.logIn("bo"), s.logIn("bo"), s.logIn("bo")
-	wantError(t, "log out", s.Revoke(t.Context(), out.Refresh, at(1)), nil)
-	wantError(t, "revoke an access token", s.Revoke(t.Context(), one.Access, at(1)), nil)
+	s.revoke(out.Refresh)
+	s.revoke(one.Access)
 	step := func(by time.Duration) {
 		s.clock.advance(by)
-		var err error
-		p, err = s.Refresh(t.Context(), p.Refresh, at(1))
-		wantError(t, fmt.Sprintf("refresh after a step of %v", by), err, nil)
-		s.wantGood(fmt.Sprintf("refreshed after a step of %v", by), p.Access, true)
+		p = s.rotate(p.Refresh)
 		s.wantGood("of a session that ended", out.Access, false)
 		s.wantGood("revoked", one.Access, false)
 		fresh := s.logIn(ana)
 		s.wantGood("after a log-in", fresh.Access, true)
-		wantError(t, "revoke it", s.Revoke(t.Context(), fresh.Access, at(1)), nil)
+		s.revoke(fresh.Access)
 		s.wantGood("revoked at once", fresh.Access, false)
 		fresh = s.logIn(ana)
-		wantError(t, "log out", s.Revoke(t.Context(), fresh.Refresh, at(1)), nil)
+		s.revoke(fresh.Refresh)
 		s.wantGood("logged out", fresh.Access, false)
 	}
 	for _, by := range []time.Duration{5 * time.Minute, -5 * time.Minute, -5 * time.Minute, 5 * time.Minute} {
 		step(by)
 	}
 	s.wantGood("of before, as the clock is what it was", other.Access, true)
-	s.close()
-	s.reopen()
+	s.restart()
 	s.wantGood("of before, after a restart", other.Access, true)
 	s.wantGood("of a session that ended, after a restart", out.Access, false)
 	s.wantGood("revoked, after a restart", one.Access, false)
@@ -147,8 +132,7 @@ func TestClockSteps(t *testing.T) {
 // importLegacy makes a token of the older system known.
 func (s *setting) importLegacy(text, user string, expires time.Time) {
 	s.t.Helper()
-	_, err := s.Do(s.t.Context(), &realm.ImportLegacy{Tokens: []realm.LegacyToken{{Hash: realm.HashOf(text), User: user, Expires: expires.UnixMilli()}}, By: "root"})
-	wantError(s.t, "import", err, nil)
+	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{{Hash: realm.HashOf(text), User: user, Expires: expires.UnixMilli()}}, By: "root"})
 }
 
 // TestExchange: a token of the older system is exchanged once, though a retry gets the same; one that was revoked never is.
@@ -156,8 +140,7 @@ func TestExchange(t *testing.T) {
 	s := open(t, nil)
 	const old = "0123456789abcdef"
 	s.importLegacy(old, ana, start.Add(24*time.Hour))
-	first, err := s.Exchange(t.Context(), old, at(1))
-	wantError(t, "exchange", err, nil)
+	first := must(s.Exchange(t.Context(), old, at(1)))
 	again, err := s.Exchange(t.Context(), old, at(1))
 	if err != nil || again.Refresh != first.Refresh {
 		t.Errorf("a retry: %v, or another refresh token", err)
@@ -167,13 +150,11 @@ func TestExchange(t *testing.T) {
 	if err != nil || again.Refresh != first.Refresh {
 		t.Errorf("a retry hours later: %v, or another refresh token", err)
 	}
-	next, err := s.Refresh(t.Context(), first.Refresh, at(1))
-	wantError(t, "refresh", err, nil)
+	next := s.rotate(first.Refresh)
 	_, err = s.Exchange(t.Context(), old, at(1))
 	wantRefused(t, "again, after a refresh", err, realm.LegacyExchanged)
 	s.wantGood("what it was exchanged for", next.Access, true)
-	_, err = s.Do(t.Context(), &realm.RevokeLegacy{Hash: realm.HashOf("dead"), Expires: start.Add(48 * time.Hour).UnixMilli(), By: "root"})
-	wantError(t, "revoke", err, nil)
+	s.apply(&realm.RevokeLegacy{Hash: realm.HashOf("dead"), Expires: start.Add(48 * time.Hour).UnixMilli(), By: "root"})
 	s.importLegacy("dead", ana, start.Add(24*time.Hour))
 	_, err = s.Exchange(t.Context(), "dead", at(1))
 	wantRefused(t, "one that was revoked before it was imported", err, realm.LegacyRevoked)
@@ -182,11 +163,7 @@ func TestExchange(t *testing.T) {
 	var group sync.WaitGroup
 	pairs := make([]Pair, 8)
 	for i := range pairs {
-		group.Go(func() {
-			var err error
-			pairs[i], err = s.Exchange(t.Context(), "raced", at(1))
-			wantError(t, "exchange at once", err, nil)
-		})
+		group.Go(func() { pairs[i] = must(s.Exchange(t.Context(), "raced", at(1))) })
 	}
 	group.Wait()
 	for _, p := range pairs {
@@ -200,7 +177,6 @@ func TestExchange(t *testing.T) {
 func TestMigration(t *testing.T) {
 	count := min(10*testsize.Number(t, "DONGNE_SEEDS", 40), 100_000)
 	s := open(t, nil)
-	began := time.Now()
 	old := func(i int) string { return fmt.Sprintf("%s-%08x", []string{"legacy", "a.j.wt"}[i%2], i) } // some have the form of a JWT
 	user := func(i int) string { return fmt.Sprint("m", i/2) }                                        // each has two
 	for i := 0; i < count; i += realm.RowsMax {
@@ -209,31 +185,22 @@ func TestMigration(t *testing.T) {
 			users.Users = append(users.Users, realm.SeedUser{User: user(j), Login: user(j)})
 			q.Tokens = append(q.Tokens, realm.LegacyToken{Hash: realm.HashOf(old(j)), User: user(j), Expires: start.Add(30 * 24 * time.Hour).UnixMilli()})
 		}
-		if _, err := s.Do(t.Context(), users); err != nil {
-			t.Fatal(err)
-		}
-		result, err := s.Do(t.Context(), q)
-		if err != nil || result.Added != len(q.Tokens) {
-			t.Fatalf("import: %+v, %v", result, err)
+		s.apply(users)
+		if result := s.apply(q); result.Added != len(q.Tokens) {
+			t.Fatalf("import: %+v", result)
 		}
 	}
-	t.Logf("import of %d: %v", count, time.Since(began).Round(time.Millisecond))
 	pairs := make([]Pair, count)
 	replay := func(stage realm.Stage, step int, ask func(i int) Credentials) {
 		t.Helper()
-		if _, err := s.Do(t.Context(), &realm.SetStage{Route: "chat", Stage: stage, By: "root"}); err != nil {
-			t.Fatal(err)
-		}
-		began, out := time.Now(), 0
+		s.apply(&realm.SetStage{Route: "chat", Stage: stage, By: "root"})
+
 		for i := 0; i < count; i += step {
 			v, err := s.Judge(t.Context(), "chat", ask(i))
 			if err != nil || v.User != user(i) {
-				if out++; out < 5 {
-					t.Errorf("stage %v, session %d: %+v, %v", stage, i, v, err)
-				}
+				t.Fatalf("stage %v, session %d: %+v, %v", stage, i, v, err)
 			}
 		}
-		t.Logf("stage %v: %d forced log-outs, %v each", stage, out, time.Since(began)/time.Duration(count/step))
 	}
 	legacy := func(i int) Credentials { return Credentials{Legacy: old(i)} }
 	bearer := func(i int) Credentials { return Credentials{Bearer: old(i)} }
@@ -252,22 +219,16 @@ func TestMigration(t *testing.T) {
 	}
 	exchange := func(from, step int) {
 		t.Helper()
-		began = time.Now()
+
 		var group sync.WaitGroup
 		for w := range 64 {
 			group.Go(func() {
 				for i := from + w*step; i < count; i += 64 * step {
-					p, err := s.Exchange(t.Context(), old(i), at(1))
-					if err != nil {
-						t.Errorf("exchange %d: %v", i, err)
-						return
-					}
-					pairs[i] = p
+					pairs[i] = must(s.Exchange(t.Context(), old(i), at(1)))
 				}
 			})
 		}
 		group.Wait()
-		t.Logf("exchange of %d: %v", count/step, time.Since(began).Round(time.Millisecond))
 	}
 	exchange(0, 2)
 	replay(realm.StageShadow, 1, both)
@@ -279,8 +240,7 @@ func TestMigration(t *testing.T) {
 	replay(realm.StageNew, 1, both)
 	replay(realm.StageDual, 1, legacy) // back, at once
 	replay(realm.StageLegacy, 1, legacy)
-	s.close()
-	s.reopen()
+	s.restart()
 	replay(realm.StageNew, 10, both)
 	_, err := s.Judge(t.Context(), "chat", legacy(0))
 	wantError(t, "an old token alone, at the last stage", err, ErrNobody)

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"dongne/auth/realm"
@@ -45,18 +44,5 @@ func (n *Node) UpstreamToken(ctx context.Context, subjectToken string, scope []s
 	if !now.Before(claims.Expires) {
 		return Pair{}, ErrGrant
 	}
-	key, err := n.signing(now.UnixMilli())
-	if err != nil {
-		return Pair{}, err
-	}
-	text, err := key.Sign(claims)
-	if err != nil {
-		return Pair{}, err
-	}
-	return Pair{
-		Access:  text,
-		Type:    "Bearer",
-		Expires: int(claims.Expires.Sub(now) / time.Second),
-		Scope:   strings.Join(claims.Scope, " "),
-	}, nil
+	return n.sign(claims, now.UnixMilli(), claims.Expires.Sub(now))
 }

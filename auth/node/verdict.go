@@ -40,7 +40,7 @@ func (n *Node) Judge(ctx context.Context, route string, c Credentials) (Verdict,
 		c.Legacy = c.Bearer // which may be of either system; only who knows it can say
 	}
 	var stage realm.Stage
-	n.read(func(s *realm.State) { stage = s.Stage(route) })
+	n.Read(func(s *realm.State) { stage = s.Stage(route) })
 	switch stage {
 	case realm.StageLegacy:
 		return n.judgeLegacy(c.Legacy)
@@ -82,28 +82,34 @@ func (n *Node) judgeToken(ctx context.Context, bearer string) (Verdict, error) {
 		return Verdict{}, fmt.Errorf("%w: %w", ErrNobody, err)
 	}
 	v := Verdict{User: claims.Subject, Groups: claims.Groups, Session: claims.Session, Actor: claims.Actor}
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		u, _ := s.User(claims.Subject)
 		v.Login, v.Email = u.Login, s.TrustedEmail(u.ID)
 	})
 	return v, nil
 }
 
-func (n *Node) judgeLegacy(text string) (v Verdict, err error) {
-	if text == "" {
-		return v, ErrNobody
+func (n *Node) judgeLegacy(text string) (Verdict, error) {
+	var l realm.Legacy // an unknown one has expired
+	n.Read(func(s *realm.State) { l, _ = s.Legacy(realm.HashOf(text)) })
+	if text == "" || l.Revoked || l.Expires <= n.config.Now().UnixMilli() {
+		return Verdict{}, ErrNobody
 	}
-	now := n.config.Now().UnixMilli()
-	n.read(func(s *realm.State) {
-		l, known := s.Legacy(realm.HashOf(text))
-		u, _ := s.User(l.User)
-		if !known || l.Revoked || l.Expires <= now || u.ID == "" || u.Disabled {
-			err = ErrNobody
-			return
-		}
-		v = Verdict{User: u.ID, Login: u.Login, Email: s.TrustedEmail(u.ID), Groups: u.Groups, Legacy: true}
+	return n.judgeUser(l.User, Verdict{Legacy: true})
+}
+
+// judgeUser adds a user's identity to v. It returns ErrNobody for an unknown or disabled user.
+func (n *Node) judgeUser(id string, v Verdict) (Verdict, error) {
+	var u realm.User
+	n.Read(func(s *realm.State) {
+		u, _ = s.User(id)
+		v.Email = s.TrustedEmail(id)
 	})
-	return v, err
+	if u.ID == "" || u.Disabled {
+		return Verdict{}, ErrNobody
+	}
+	v.User, v.Login, v.Groups = u.ID, u.Login, u.Groups
+	return v, nil
 }
 
 // shadowCounts counts what came of the comparisons at stage shadow.
@@ -144,15 +150,9 @@ func RouteOf(path string) string {
 	return strings.ToLower(trim(first, realm.RouteBytesMax))
 }
 
-// Do does what an administrator, or a user with himself, asks of the realm.
-func (n *Node) Do(ctx context.Context, q realm.Request) (realm.Result, error) { return n.do(ctx, q) }
-
-// Read runs f while the realm stands still; f must be quick and keep nothing that it may not.
-func (n *Node) Read(f func(s *realm.State)) { n.read(f) }
-
 // UserID returns the id of the user who is meant by his id or, if it is nobody's, by his login; "": there is none.
 func (n *Node) UserID(name string) (id string) {
-	n.read(func(s *realm.State) {
+	n.Read(func(s *realm.State) {
 		u, known := s.User(name)
 		if login, err := normalLogin(name); !known && err == nil {
 			u, _ = s.UserByLogin(login)
@@ -161,15 +161,3 @@ func (n *Node) UserID(name string) (id string) {
 	})
 	return id
 }
-
-// Sessions returns a user's sessions that are alive, after all that was acknowledged anywhere before the call.
-func (n *Node) Sessions(ctx context.Context, user string) (sessions []realm.Session, err error) {
-	if err := n.fresh(ctx); err != nil {
-		return nil, err
-	}
-	n.read(func(s *realm.State) { sessions = s.Sessions(user, n.config.Now().UnixMilli()) })
-	return sessions, nil
-}
-
-// Fresh returns once memory holds all that was acknowledged anywhere before the call.
-func (n *Node) Fresh(ctx context.Context) error { return n.fresh(ctx) }

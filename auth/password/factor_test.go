@@ -1,8 +1,7 @@
 package password
 
 import (
-	"bytes"
-	"encoding/hex"
+	"crypto/sha256"
 	"fmt"
 	"net/url"
 	"slices"
@@ -84,23 +83,6 @@ func TestVerifyTOTPWindow(t *testing.T) {
 	})
 }
 
-func TestTOTPSecret(t *testing.T) {
-	secret, err := NewTOTPSecret(bytes.NewReader(rfcSecret))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff("GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ", TOTPSecretText(secret)); diff != "" {
-		t.Errorf("TOTPSecretText mismatch (-want +got):\n%s", diff)
-	}
-	if _, err := NewTOTPSecret(bytes.NewReader(rfcSecret[1:])); err == nil {
-		t.Error("NewTOTPSecret of too little randomness")
-	}
-	a, _ := NewTOTPSecret(nil)
-	if b, _ := NewTOTPSecret(nil); len(a) != TOTPSecretBytes || bytes.Equal(a, b) {
-		t.Errorf("NewTOTPSecret: %x, %x", a, b)
-	}
-}
-
 func TestTOTPURI(t *testing.T) {
 	got := TOTPURI("dongne 동네", "minsu+a@example.com", rfcSecret)
 	want := "otpauth://totp/dongne%20%EB%8F%99%EB%84%A4:minsu+a@example.com?secret=GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ" +
@@ -108,81 +90,31 @@ func TestTOTPURI(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("TOTPURI mismatch (-want +got):\n%s", diff)
 	}
-	u, err := url.Parse(TOTPURI("a:b", "c?d&issuer=x/y#z", rfcSecret))
-	if err != nil {
-		t.Fatal(err)
-	}
+	u := must(url.Parse(TOTPURI("a:b", "c?d&issuer=x/y#z", rfcSecret)))
 	if u.Path != "/ab:c?d&issuer=x/y#z" || u.Query().Get("issuer") != "a:b" || u.Fragment != "" {
 		t.Errorf("TOTPURI of odd names: path %q, query %v, fragment %q", u.Path, u.Query(), u.Fragment)
 	}
 }
 
 func TestRecoveryCodes(t *testing.T) {
-	codes, hashes, err := NewRecoveryCodes(seeded())
-	if err != nil {
-		t.Fatal(err)
+	var low, high [CodeRunes]byte
+	for i := range byte(CodeRunes) {
+		low[i], high[i] = i, 240+i // only the last 5 bits count
 	}
-	if len(codes) != RecoveryCodes || len(hashes) != RecoveryCodes {
-		t.Fatalf("%d codes, %d hashes", len(codes), len(hashes))
+	code := NewCode(low)
+	if got := code + " " + NewCode(high); got != "0123-4567-89ab-cdef ghjk-mnpq-rstv-wxyz" {
+		t.Errorf("the codes are %s", got)
 	}
-	seen := map[string]bool{}
-	for i, code := range codes {
-		if len(code) != 19 || strings.Count(code, "-") != 3 || seen[code] {
-			t.Errorf("code %q", code)
-		}
-		seen[code] = true
-		sloppy := strings.NewReplacer("0", "O", "1", "l", "-", " ").Replace(strings.ToUpper(code))
-		for _, typed := range []string{code, strings.ReplaceAll(code, "-", ""), sloppy} {
-			if index, right := VerifyRecovery(hashes, typed); !right || index != i {
-				t.Errorf("VerifyRecovery(%q) = %d, %v; want %d", typed, index, right, i)
-			}
-		}
-		rest := slices.Delete(slices.Clone(hashes), i, i+1)
-		if index, right := VerifyRecovery(rest, code); right {
-			t.Errorf("VerifyRecovery of a used code: %d", index)
+	hashes := [][32]byte{{}, sha256.Sum256([]byte("0123456789abcdef"))}
+	for _, typed := range []string{code, "0123456789abcdef", "Ol23 4567 89AB CDEF"} {
+		if !VerifyRecovery(hashes, typed) || VerifyRecovery(hashes[:1], typed) {
+			t.Errorf("%q is rejected, or accepted without its hash", typed)
 		}
 	}
-}
-
-func TestRecoveryRefuses(t *testing.T) {
-	codes, hashes, err := NewRecoveryCodes(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, bad := range []string{"", "-", codes[0][1:], codes[0] + "x", codes[0] + codes[1], hashes[0], strings.Repeat("x", 1<<20),
-		"uuuu-uuuu-uuuu-uuuu", strings.Repeat("-", 60), codes[0][:15] + "ééé"} {
-		if index, right := VerifyRecovery(hashes, bad); right {
-			t.Errorf("VerifyRecovery(%.40q) = %d", bad, index)
+	for _, bad := range []string{"", "-", code[1:], code + "x", code + code, NewCode(high), strings.Repeat("x", 1<<20),
+		"uuuu-uuuu-uuuu-uuuu", strings.Repeat("-", 60), code[:15] + "ééé"} {
+		if VerifyRecovery(hashes, bad) {
+			t.Errorf("%.40q is accepted", bad)
 		}
-	}
-	if _, _, err := NewRecoveryCodes(bytes.NewReader(make([]byte, 100))); err == nil {
-		t.Error("NewRecoveryCodes of too little randomness")
-	}
-	if _, right := VerifyRecovery([]string{""}, ""); right {
-		t.Error("an empty code is right")
-	}
-}
-
-// Any code is of the alphabet's 32 characters, each as often as the others, and the hash is that of the plain characters.
-func TestRecoveryAlphabet(t *testing.T) {
-	random := make([]byte, RecoveryCodes*recoveryRunes)
-	for i := range random {
-		random[i] = byte(i)
-	}
-	codes, hashes, err := NewRecoveryCodes(bytes.NewReader(random))
-	if err != nil {
-		t.Fatal(err)
-	}
-	count := map[rune]int{}
-	for _, r := range strings.ReplaceAll(strings.Join(codes, ""), "-", "") {
-		count[r]++
-	}
-	for _, r := range recoveryAlphabet {
-		if count[r] != RecoveryCodes*recoveryRunes/32 {
-			t.Errorf("%c comes %d times", r, count[r])
-		}
-	}
-	if b, err := hex.DecodeString(hashes[0]); err != nil || len(b) != 32 {
-		t.Errorf("hash %q", hashes[0])
 	}
 }

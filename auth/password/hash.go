@@ -20,7 +20,7 @@
 //
 // # Time
 //
-// Every refused log-in costs the same: [Hasher.VerifyUnknown] does for a user who does not exist what [Hasher.Verify]
+// Every refused log-in costs the same: [Workers.VerifyUnknown] does for a user who does not exist what [Hasher.Verify]
 // does for one who does, and a hash with fewer rounds than today's is topped up to today's when the password is wrong.
 package password
 
@@ -34,7 +34,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
@@ -68,27 +67,22 @@ type Config struct {
 	Rounds  int               // of PBKDF2; 0: RoundsDefault. Fewer are for tests alone.
 	Peppers map[string][]byte // all that stored hashes may need, by id: 1 to 32 of a-z, 0-9, '-' and '_'
 	Pepper  string            // id of the one for new hashes; "": none
-	Random  io.Reader         // of salts; nil: crypto/rand
 }
 
-// Hasher hashes and verifies in the caller's goroutine; see [Workers] for the bounded way. It is safe for concurrent use
-// if Config.Random is.
+// Hasher hashes and verifies in the caller's goroutine; see [Workers] for the bounded way. It is safe for concurrent use.
 type Hasher struct {
 	rounds  int
 	peppers map[string][]byte
 	pepper  string
-	random  io.Reader
 	dummy   string // what unknown users are verified against
 	derive  func(password string, salt []byte, rounds int) []byte
 }
 
 // New returns a Hasher. The error names the field of c that is wrong.
 func New(c Config) (*Hasher, error) {
-	h := &Hasher{rounds: cmp.Or(c.Rounds, RoundsDefault), pepper: c.Pepper, random: c.Random, derive: derive,
+	h := &Hasher{rounds: cmp.Or(c.Rounds, RoundsDefault), pepper: c.Pepper, derive: derive,
 		peppers: map[string][]byte{}}
-	if h.random == nil {
-		h.random = rand.Reader
-	}
+
 	if h.rounds < 1 || h.rounds > RoundsMax {
 		return nil, fmt.Errorf("password: Rounds: %d is not in 1 to %d", h.rounds, RoundsMax)
 	}
@@ -106,25 +100,19 @@ func New(c Config) (*Hasher, error) {
 		return nil, fmt.Errorf("password: Pepper: %q is none of Peppers", c.Pepper)
 	}
 	dummy := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes), key: make([]byte, keyBytes)}
-	for _, random := range [][]byte{dummy.salt, dummy.key} { // of a key that was never derived no password is known
-		if _, err := io.ReadFull(h.random, random); err != nil {
-			return nil, fmt.Errorf("password: Random: %w", err)
-		}
-	}
+	rand.Read(dummy.salt)
+	rand.Read(dummy.key) // no password is known for a key that was never derived
 	h.dummy = dummy.String()
 	return h, nil
 }
 
-// Hash returns the text to keep of a password. It does not judge it: see [Check]. The error is ErrTooLong or that of
-// Config.Random.
+// Hash returns the text to keep of a password. It does not judge it: see [Check]. The error is ErrTooLong.
 func (h *Hasher) Hash(password string) (string, error) {
 	if len(password) > BytesMax {
 		return "", ErrTooLong
 	}
 	s := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes)}
-	if _, err := io.ReadFull(h.random, s.salt); err != nil {
-		return "", fmt.Errorf("password: salt: %w", err)
-	}
+	rand.Read(s.salt)
 	s.key = h.derive(h.peppered(nfc.String(password), h.pepper), s.salt, s.rounds)
 	return s.String(), nil
 }
@@ -159,12 +147,6 @@ func (h *Hasher) verify(stored, password string) (bool, error) {
 		h.derive(peppered, s.salt, missing)
 	}
 	return false, nil
-}
-
-// VerifyUnknown does the work of Verify for a user who does not exist. No password is right. The error is ErrTooLong.
-func (h *Hasher) VerifyUnknown(password string) error {
-	_, err := h.Verify(h.dummy, password)
-	return err
 }
 
 // NeedsRehash says whether a hash that Verify accepted was made with fewer rounds or another pepper than new ones are:
@@ -220,23 +202,38 @@ func parse(stored string) (s hash, ok bool) {
 	if !found || peppered && !validPepperID(pepper) {
 		return hash{}, false
 	}
-	var errs [3]error
+	// A part that cannot be decoded is not written back the same way, so the comparison rejects it.
 	s.pepper = pepper
-	s.rounds, errs[0] = strconv.Atoi(rounds)
-	s.salt, errs[1] = base64.RawURLEncoding.DecodeString(parts[1])
-	s.key, errs[2] = base64.RawURLEncoding.DecodeString(parts[2])
+	s.rounds, _ = strconv.Atoi(rounds)
+	s.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])
+	s.key, _ = base64.RawURLEncoding.DecodeString(parts[2])
 	sized := 1 <= s.rounds && s.rounds <= RoundsMax && len(s.salt) == saltBytes && len(s.key) == keyBytes
-	if errors.Join(errs[:]...) != nil || !sized {
-		return hash{}, false
-	}
-	return s, s.String() == stored // one way to write it: no sign, no leading zero, no line break, no stray bits
+	return s, sized && s.String() == stored // one way to write it: no sign, no leading zero, no line break, no stray bits
 }
 
 func validPepperID(id string) bool {
-	for i := range len(id) {
-		if c := id[i]; !('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_') {
-			return false
-		}
+	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+	return id != "" && len(id) <= pepperIDBytesMax && strings.Trim(id, alphabet) == ""
+}
+
+// ParsePeppers reads a list of id:secret, separated by commas. New hashes use the first one. The
+// errors do not contain secrets.
+func ParsePeppers(text string) (Config, error) {
+	c := Config{Peppers: map[string][]byte{}}
+	if text == "" {
+		return c, nil
 	}
-	return 1 <= len(id) && len(id) <= pepperIDBytesMax
+	for i, item := range strings.Split(text, ",") {
+		id, secret, ok := strings.Cut(item, ":")
+		if !ok {
+			return c, fmt.Errorf("item %d is not id:secret", i+1)
+		}
+		if c.Peppers[id] != nil {
+			return c, fmt.Errorf("item %d has the id of another", i+1)
+		}
+		c.Peppers[id] = []byte(secret)
+		c.Pepper = cmp.Or(c.Pepper, id)
+	}
+	_, err := New(c)
+	return c, err
 }

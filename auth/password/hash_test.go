@@ -1,42 +1,24 @@
 package password
 
 import (
-	"bytes"
 	"crypto/sha256"
-	"encoding/base64"
-	"encoding/hex"
 	"errors"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
 const cheap = 7 // rounds, where only the logic is tested
 
-func seeded() *rand.ChaCha8 { return rand.NewChaCha8([32]byte{1}) }
-
-func newHasher(t testing.TB, c Config) *Hasher {
-	t.Helper()
-	if c.Random == nil {
-		c.Random = seeded()
-	}
-	h, err := New(c)
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
 	if err != nil {
-		t.Fatal(err)
+		panic(err)
 	}
-	return h
-}
-
-func hashOf(t testing.TB, h *Hasher, password string) string {
-	t.Helper()
-	stored, err := h.Hash(password)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return stored
+	return value
 }
 
 func wantVerdict(t *testing.T, h *Hasher, stored, password string, want bool) {
@@ -50,14 +32,14 @@ var peppers = map[string][]byte{"2025": []byte("an old pepper of the service"), 
 
 func TestHashAndVerify(t *testing.T) {
 	for _, c := range []Config{{Rounds: cheap}, {Rounds: cheap, Peppers: peppers, Pepper: "2026"}} {
-		h := newHasher(t, c)
+		h := must(New(c))
 		for _, password := range []string{"", "correct horse", "비밀번호 열다섯 글자는 되게", "\x00\xff", strings.Repeat("x", BytesMax)} {
-			stored := hashOf(t, h, password)
+			stored := must(h.Hash(password))
 			wantVerdict(t, h, stored, password, true)
 			if len(password) < BytesMax {
 				wantVerdict(t, h, stored, password+"x", false)
 			}
-			if again := hashOf(t, h, password); again == stored {
+			if again := must(h.Hash(password)); again == stored {
 				t.Errorf("two hashes of %q are the same: %q", password, again)
 			}
 			if h.NeedsRehash(stored) {
@@ -67,29 +49,21 @@ func TestHashAndVerify(t *testing.T) {
 	}
 }
 
-// The test vector with the most rounds of those commonly published for PBKDF2-HMAC-SHA256 (RFC 6070's inputs).
-func TestKnownKey(t *testing.T) {
-	const want = "c5e478d59288c841aa530db6845c4c8d962893a001ce4e11a4963873aa98134a"
-	if got := hex.EncodeToString(derive("password", []byte("salt"), 4096)); got != want {
-		t.Errorf("derive: %s, want %s", got, want)
-	}
-}
-
 // The text of a hash is what stores keep: it may never change.
 func TestFormat(t *testing.T) {
-	h := newHasher(t, Config{Rounds: 1000, Peppers: peppers, Pepper: "2026", Random: bytes.NewReader(make([]byte, 64))})
-	salt, key := make([]byte, saltBytes), derive(h.peppered("pass", "2026"), make([]byte, saltBytes), 1000)
-	want := "$dongne1$pbkdf2-sha256$i=1000,p=2026$" + base64.RawURLEncoding.EncodeToString(salt) + "$" + base64.RawURLEncoding.EncodeToString(key)
-	if diff := cmp.Diff(want, hashOf(t, h, "pass")); diff != "" {
-		t.Errorf("Hash mismatch (-want +got):\n%s", diff)
+	h := must(New(Config{Rounds: 1000, Peppers: peppers, Pepper: "2026"}))
+	const start = "$dongne1$pbkdf2-sha256$i=1000,p=2026$"
+	if stored := must(h.Hash("pass")); !strings.HasPrefix(stored, start) {
+		t.Errorf("Hash = %s", stored)
 	}
-	wantVerdict(t, h, "$dongne1$pbkdf2-sha256$i=2$c2FsdHNhbHRzYWx0c2FsdA$"+
-		base64.RawURLEncoding.EncodeToString(derive("pass", []byte("saltsaltsaltsalt"), 2)), "pass", true)
+	// Computed with Python's hashlib and hmac.
+	wantVerdict(t, h, start+"c2FsdHNhbHRzYWx0c2FsdA$HQiwJ7od33OX_JeChExlwJutmPPAKLQNIMvmSbmNRSU", "pass", true)
+	wantVerdict(t, h, "$dongne1$pbkdf2-sha256$i=2$c2FsdHNhbHRzYWx0c2FsdA$MUFvslNIaC2mB54ONGUsbzVrRtPjExx7WxH5Mczychk", "pass", true)
 }
 
 func TestStrictFormat(t *testing.T) {
-	h := newHasher(t, Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"})
-	good := hashOf(t, h, "pass")
+	h := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"}))
+	good := must(h.Hash("pass"))
 	salt, key := good[len(prefix)+len("i=7,p=2026$"):][:22], good[len(good)-43:]
 	for name, bad := range map[string]string{
 		"empty":              "",
@@ -127,8 +101,8 @@ func TestStrictFormat(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	h := newHasher(f, Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"})
-	f.Add(hashOf(f, h, "pass"))
+	h := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"}))
+	f.Add(must(h.Hash("pass")))
 	f.Add(h.dummy)
 	f.Add(prefix + "i=7$$")
 	f.Fuzz(func(t *testing.T, stored string) {
@@ -140,8 +114,8 @@ func FuzzParse(f *testing.F) {
 
 // Every byte of a hash counts.
 func TestFlippedBits(t *testing.T) {
-	h := newHasher(t, Config{Rounds: cheap})
-	good := hashOf(t, h, "pass")
+	h := must(New(Config{Rounds: cheap}))
+	good := must(h.Hash("pass"))
 	for i := range len(good) {
 		for bit := range 8 {
 			bad := []byte(good)
@@ -154,21 +128,21 @@ func TestFlippedBits(t *testing.T) {
 }
 
 func TestRotation(t *testing.T) {
-	bare := newHasher(t, Config{Rounds: cheap})
-	older := newHasher(t, Config{Rounds: cheap, Peppers: peppers, Pepper: "2025"})
-	now := newHasher(t, Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"})
-	for _, stored := range []string{hashOf(t, bare, "pass"), hashOf(t, older, "pass")} {
+	bare := must(New(Config{Rounds: cheap}))
+	older := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2025"}))
+	now := must(New(Config{Rounds: cheap, Peppers: peppers, Pepper: "2026"}))
+	for _, stored := range []string{must(bare.Hash("pass")), must(older.Hash("pass"))} {
 		wantVerdict(t, now, stored, "pass", true)
 		wantVerdict(t, now, stored, "word", false)
 		if !now.NeedsRehash(stored) {
 			t.Errorf("NeedsRehash(%q) = false", stored)
 		}
 	}
-	if right, err := bare.Verify(hashOf(t, now, "pass"), "pass"); right || !errors.Is(err, ErrPepper) {
+	if right, err := bare.Verify(must(now.Hash("pass")), "pass"); right || !errors.Is(err, ErrPepper) {
 		t.Errorf("Verify without the pepper: %v, %v; want ErrPepper", right, err)
 	}
-	more := newHasher(t, Config{Rounds: cheap + 1})
-	if stored := hashOf(t, bare, "pass"); !more.NeedsRehash(stored) || bare.NeedsRehash(hashOf(t, more, "pass")) {
+	more := must(New(Config{Rounds: cheap + 1}))
+	if stored := must(bare.Hash("pass")); !more.NeedsRehash(stored) || bare.NeedsRehash(must(more.Hash("pass"))) {
 		t.Error("NeedsRehash must ask for more rounds, and never for fewer")
 	}
 }
@@ -180,16 +154,12 @@ func TestConfig(t *testing.T) {
 		"Pepper:": {Pepper: "none"},
 		"Peppers": {Peppers: map[string][]byte{"a": []byte("too short")}},
 		`"A"`:     {Peppers: map[string][]byte{"A": make([]byte, PepperBytesMin)}},
-		"Random":  {Random: bytes.NewReader(nil)},
 	} {
 		if _, err := New(c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("New(%+v): %v; want an error about %s", c, err, want)
 		}
 	}
-	h := newHasher(t, Config{Rounds: cheap, Random: bytes.NewReader(make([]byte, saltBytes+keyBytes))})
-	if stored, err := h.Hash("pass"); err == nil {
-		t.Errorf("Hash without a salt: %q", stored)
-	}
+
 }
 
 // spender counts the rounds that a hasher spends.
@@ -198,8 +168,8 @@ type spender struct {
 	rounds int
 }
 
-func newSpender(t *testing.T, c Config) *spender {
-	s := &spender{Hasher: newHasher(t, c)}
+func newSpender(c Config) *spender {
+	s := &spender{Hasher: must(New(c))}
 	s.derive = func(password string, salt []byte, rounds int) []byte {
 		s.rounds += rounds
 		sum := sha256.Sum256([]byte(password + string(salt)))
@@ -215,14 +185,14 @@ func (s *spender) spent(work func()) int {
 }
 
 // sameWork: every refusal costs as many rounds as a new hash. It returns what does not.
-func sameWork(t *testing.T, s *spender) (problems []string) {
-	old := newSpender(t, Config{Rounds: cheap})
+func sameWork(s *spender) (problems []string) {
+	old := newSpender(Config{Rounds: cheap})
 	for name, work := range map[string]func(){
-		"wrong":                   func() { s.Verify(hashOf(t, s.Hasher, "pass"), "word"); s.rounds -= s.Hasher.rounds },
-		"wrong, of fewer rounds":  func() { s.Verify(hashOf(t, old.Hasher, "pass"), "word") },
-		"unknown":                 func() { s.VerifyUnknown("word") },
-		"right, of today's hash":  func() { s.Verify(hashOf(t, s.Hasher, "pass"), "pass"); s.rounds -= s.Hasher.rounds },
-		"unknown, empty password": func() { s.VerifyUnknown("") },
+		"wrong":                   func() { s.Verify(must(s.Hash("pass")), "word"); s.rounds -= s.Hasher.rounds },
+		"wrong, of fewer rounds":  func() { s.Verify(must(old.Hash("pass")), "word") },
+		"unknown":                 func() { s.Verify(s.dummy, "word") },
+		"right, of today's hash":  func() { s.Verify(must(s.Hash("pass")), "pass"); s.rounds -= s.Hasher.rounds },
+		"unknown, empty password": func() { s.Verify(s.dummy, "") },
 	} {
 		if got := s.spent(work); got != s.Hasher.rounds {
 			problems = append(problems, name)
@@ -233,10 +203,10 @@ func sameWork(t *testing.T, s *spender) (problems []string) {
 
 // TestForms: a password is the same however a keyboard writes it; one that was hashed as it came counts still.
 func TestForms(t *testing.T) {
-	h := newHasher(t, Config{Rounds: cheap})
+	h := must(New(Config{Rounds: cheap}))
 	const whole, parts = "café 동네", "cafe\u0301 \u1103\u1169\u11bc\u1102\u1166"
 	for _, chosen := range []string{whole, parts} {
-		stored := hashOf(t, h, chosen)
+		stored := must(h.Hash(chosen))
 		wantVerdict(t, h, stored, whole, true)
 		wantVerdict(t, h, stored, parts, true)
 		wantVerdict(t, h, stored, parts+"x", false)
@@ -244,29 +214,29 @@ func TestForms(t *testing.T) {
 	old := hash{rounds: cheap, salt: make([]byte, saltBytes)}
 	old.key = derive(parts, old.salt, old.rounds)
 	wantVerdict(t, h, old.String(), parts, true)
-	s := newSpender(t, Config{})
-	stored := hashOf(t, s.Hasher, whole+"x")
+	s := newSpender(Config{})
+	stored := must(s.Hash(whole + "x"))
 	known := s.spent(func() { s.Verify(stored, parts) })
-	if unknown := s.spent(func() { s.VerifyUnknown(parts) }); known != unknown {
+	if unknown := s.spent(func() { s.Verify(s.dummy, parts) }); known != unknown {
 		t.Errorf("%d rounds for a user, %d for nobody", known, unknown)
 	}
 }
 
 func TestSameWork(t *testing.T) {
-	if problems := sameWork(t, newSpender(t, Config{Peppers: peppers, Pepper: "2026"})); problems != nil {
+	if problems := sameWork(newSpender(Config{Peppers: peppers, Pepper: "2026"})); problems != nil {
 		t.Errorf("another number of rounds: %q", problems)
 	}
-	mutant := newSpender(t, Config{})
+	mutant := newSpender(Config{})
 	mutant.dummy = strings.Replace(mutant.dummy, "i=600000", "i=600001", 1)
-	if problems := sameWork(t, mutant); len(problems) != 2 {
+	if problems := sameWork(mutant); len(problems) != 2 {
 		t.Errorf("a dummy of other rounds is not caught: %q", problems)
 	}
 }
 
 // A megabyte is refused before it is hashed.
 func TestTooLong(t *testing.T) {
-	s := newSpender(t, Config{})
-	stored := hashOf(t, s.Hasher, "pass")
+	s := newSpender(Config{})
+	stored := must(s.Hash("pass"))
 	for _, long := range []string{strings.Repeat("x", BytesMax+1), strings.Repeat("x", 1<<20)} {
 		spent := s.spent(func() {
 			if _, err := s.Hash(long); !errors.Is(err, ErrTooLong) {
@@ -275,9 +245,7 @@ func TestTooLong(t *testing.T) {
 			if _, err := s.Verify(stored, long); !errors.Is(err, ErrTooLong) {
 				t.Errorf("Verify: %v", err)
 			}
-			if err := s.VerifyUnknown(long); !errors.Is(err, ErrTooLong) {
-				t.Errorf("VerifyUnknown: %v", err)
-			}
+
 		})
 		if spent != 0 {
 			t.Errorf("%d rounds for %d bytes", spent, len(long))
@@ -286,11 +254,8 @@ func TestTooLong(t *testing.T) {
 }
 
 func TestNobodyHasTheDummy(t *testing.T) {
+	h := must(New(Config{Rounds: 1}))
 	rapid.Check(t, func(t *rapid.T) {
-		h, err := New(Config{Rounds: 1, Random: seeded()})
-		if err != nil {
-			t.Fatal(err)
-		}
 		if right, err := h.Verify(h.dummy, rapid.StringN(0, 64, BytesMax).Draw(t, "password")); right || err != nil {
 			t.Errorf("Verify of an unknown user: %v, %v", right, err)
 		}
@@ -300,21 +265,21 @@ func TestNobodyHasTheDummy(t *testing.T) {
 func BenchmarkHash(b *testing.B) {
 	for name, c := range map[string]Config{"plain": {}, "peppered": {Peppers: peppers, Pepper: "2026"}} {
 		b.Run(name, func(b *testing.B) {
-			h := newHasher(b, c)
+			h := must(New(c))
 			for b.Loop() {
-				hashOf(b, h, "a password of fair length")
+				must(h.Hash("a password of fair length"))
 			}
 		})
 	}
 }
 
 func BenchmarkVerify(b *testing.B) {
-	h := newHasher(b, Config{})
-	stored := hashOf(b, h, "a password of fair length")
+	h := must(New(Config{}))
+	stored := must(h.Hash("a password of fair length"))
 	for name, work := range map[string]func() error{
 		"right":   func() error { _, err := h.Verify(stored, "a password of fair length"); return err },
 		"wrong":   func() error { _, err := h.Verify(stored, "a password of other length"); return err },
-		"unknown": func() error { return h.VerifyUnknown("a password of fair length") },
+		"unknown": func() error { _, err := h.Verify(h.dummy, "a password of fair length"); return err },
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -1,7 +1,6 @@
 package password
 
 import (
-	"bufio"
 	"cmp"
 	_ "embed"
 	"fmt"
@@ -166,8 +165,9 @@ var blocklistText string
 // blocklist returns the folded passwords of blocklist.txt, one a line; '#' begins a line of comment.
 var blocklist = sync.OnceValue(func() map[string]bool {
 	list := map[string]bool{}
-	for lines := bufio.NewScanner(strings.NewReader(blocklistText)); lines.Scan(); {
-		if line := strings.TrimSpace(lines.Text()); line != "" && !strings.HasPrefix(line, "#") {
+	for line := range strings.Lines(blocklistText) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "#") {
 			list[fold(line)] = true
 		}
 	}

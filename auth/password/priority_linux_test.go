@@ -1,3 +1,5 @@
+//go:build system
+
 package password
 
 import (
@@ -5,28 +7,21 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+
+	"dongne/internal/testwait"
 )
 
 // loweredThreads returns how many threads have a lower priority than the main one, which is no worker's. Under nice -n 19
 // there can be none, and the test is skipped.
 func loweredThreads(t *testing.T) (n int) {
 	t.Helper()
-	own, err := syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid())
-	if err != nil {
-		t.Fatal(err)
-	}
+	own := must(syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid()))
 	if own == 20-nicenessMax {
 		t.Skip("this process has the lowest priority itself")
 	}
-	tasks, err := os.ReadDir("/proc/self/task")
-	if err != nil {
-		t.Fatal(err)
-	}
+	tasks := must(os.ReadDir("/proc/self/task"))
 	for _, task := range tasks {
-		id, err := strconv.Atoi(task.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
+		id := must(strconv.Atoi(task.Name()))
 		// A thread that has just ended is none.
 		if priority, err := syscall.Getpriority(syscall.PRIO_PROCESS, id); err == nil && priority < own {
 			n++
@@ -50,7 +45,7 @@ func TestThreadsOfWorkers(t *testing.T) {
 	for range 3 {
 		<-g.entered
 	}
-	eventually(t, "earlier threads have ended", func() bool { return before == 0 || loweredThreads(t) <= 3 })
+	testwait.Eventually(t, "earlier threads have ended", func() bool { return before == 0 || loweredThreads(t) <= 3 })
 	release := blockThreads(t, 20)
 	if n := loweredThreads(t); n != 3 {
 		t.Errorf("%d threads have a lower priority, want 3", n)
@@ -60,7 +55,7 @@ func TestThreadsOfWorkers(t *testing.T) {
 		g.leave <- struct{}{}
 	}
 	w.Close()
-	eventually(t, "the threads have ended", func() bool { return loweredThreads(t) == 0 })
+	testwait.Eventually(t, "the threads have ended", func() bool { return loweredThreads(t) == 0 })
 }
 
 // blockThreads has n threads wait in a system call, so that the runtime needs new ones.
@@ -93,7 +88,7 @@ func blockThreads(t *testing.T, n int) (release func()) {
 
 // The checker sees a thread that has the priority and is no worker's.
 func TestThreadsOfWorkersMutant(t *testing.T) {
-	eventually(t, "no threads", func() bool { return loweredThreads(t) == 0 })
+	testwait.Eventually(t, "no threads", func() bool { return loweredThreads(t) == 0 })
 	started, end, ended := make(chan error), make(chan struct{}), make(chan struct{})
 	go func() {
 		onThread(started, func() { <-end })
@@ -107,5 +102,5 @@ func TestThreadsOfWorkersMutant(t *testing.T) {
 	}
 	close(end)
 	<-ended
-	eventually(t, "the thread has ended", func() bool { return loweredThreads(t) == 0 })
+	testwait.Eventually(t, "the thread has ended", func() bool { return loweredThreads(t) == 0 })
 }

@@ -1,83 +1,54 @@
 package password
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/hex"
-	"fmt"
-	"io"
 	"strings"
 )
 
 // RecoveryCodes is how many codes a user gets.
 const RecoveryCodes = 10
 
+// CodeRunes is the length of a code without its dashes.
+const CodeRunes = 16 // of 5 bits each; a plain hash of 80 random bits cannot be searched
+
 const (
-	recoveryRunes    = 16 // of 5 bits: with 80 bits a plain hash cannot be searched
 	recoveryGroup    = 4
 	recoveryAlphabet = "0123456789abcdefghjkmnpqrstvwxyz" // Crockford's base32: no i, l, o and u
 )
 
-// NewCode returns a code that stands once for something that a user has lost, and the hash to keep of it. It has 80 random
-// bits and is written "x4k7-0m2p-9tqw-3bnd"; show it once. random nil is crypto/rand; the error is random's.
-func NewCode(random io.Reader) (code, hash string, err error) {
-	if random == nil {
-		random = rand.Reader
-	}
-	var bits [recoveryRunes]byte
-	if _, err := io.ReadFull(random, bits[:]); err != nil {
-		return "", "", fmt.Errorf("password: recovery code: %w", err)
-	}
+// NewCode returns a one-time code, such as "x4k7-0m2p-9tqw-3bnd", for recovering an account or
+// accepting an invitation. Show it once, and store only its HashCode.
+func NewCode(random [CodeRunes]byte) string {
 	var text strings.Builder
-	for i, b := range bits {
+	for i, b := range random {
 		if i > 0 && i%recoveryGroup == 0 {
 			text.WriteByte('-')
 		}
-		text.WriteByte(recoveryAlphabet[b%32]) // 32 divides 256: every one as likely
+		text.WriteByte(recoveryAlphabet[b%32]) // 32 divides 256, so all are equally likely
 	}
-	hash, _ = HashCode(text.String())
-	return text.String(), hash, nil
+	return text.String()
 }
 
-// NewRecoveryCodes returns RecoveryCodes codes of NewCode, each of which stands once for the second factor, and their hashes,
-// in the same order.
-func NewRecoveryCodes(random io.Reader) (codes, hashes []string, err error) {
-	for range RecoveryCodes {
-		code, hash, err := NewCode(random)
-		if err != nil {
-			return nil, nil, err
-		}
-		codes, hashes = append(codes, code), append(hashes, hash)
+// VerifyRecovery reports whether one of the hashes is the HashCode of code. It compares all of
+// them in constant time. Remove that hash when you accept the code, because it is valid only once.
+func VerifyRecovery[H ~[sha256.Size]byte](hashes []H, code string) bool {
+	hash, matches := HashCode(code), 0
+	for _, stored := range hashes {
+		matches += subtle.ConstantTimeCompare(stored[:], hash[:])
 	}
-	return codes, hashes, nil
+	return matches > 0 && hash != [sha256.Size]byte{}
 }
 
-// VerifyRecovery says which of the hashes, by index, is that of the code, as HashCode reads it. Remove the hash together with
-// accepting the code: it is good once. It looks at all hashes and compares in constant time.
-func VerifyRecovery(hashes []string, code string) (index int, right bool) {
-	hash, ok := HashCode(code)
-	if !ok {
-		return 0, false
-	}
-	for i, kept := range hashes {
-		if subtle.ConstantTimeCompare([]byte(kept), []byte(hash)) == 1 {
-			index, right = i, true
-		}
-	}
-	return index, right
-}
-
-// HashCode returns SHA-256 of a code's 16 characters in hexadecimal, if it is a code. Case, spaces and dashes do not matter, and
-// o, i and l are read as 0, 1 and 1.
-func HashCode(code string) (hash string, ok bool) {
-	if len(code) > 4*recoveryRunes {
-		return "", false
+// HashCode returns the SHA-256 of a code's 16 characters, or zeros if it is not a code. Case,
+// spaces and dashes do not matter, and o, i and l are read as 0, 1 and 1.
+func HashCode(code string) (hash [sha256.Size]byte) {
+	if len(code) > 4*CodeRunes {
+		return hash
 	}
 	plain := strings.NewReplacer("-", "", " ", "", "o", "0", "i", "1", "l", "1").Replace(strings.ToLower(code))
-	if len(plain) != recoveryRunes || strings.Trim(plain, recoveryAlphabet) != "" {
-		return "", false
+	if len(plain) != CodeRunes || strings.Trim(plain, recoveryAlphabet) != "" {
+		return hash
 	}
-	sum := sha256.Sum256([]byte(plain))
-	return hex.EncodeToString(sum[:]), true
+	return sha256.Sum256([]byte(plain))
 }

@@ -2,13 +2,11 @@ package password
 
 import (
 	"crypto/hmac"
-	"crypto/rand"
 	"crypto/sha1"
 	"crypto/subtle"
 	"encoding/base32"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"net/url"
 	"strings"
 	"time"
@@ -22,18 +20,6 @@ const (
 
 	totpWindow = 1 // steps before and after the present one that are accepted: clocks differ, and people type slowly
 )
-
-// NewTOTPSecret returns a secret of TOTPSecretBytes random bytes. random nil is crypto/rand; the error is random's.
-func NewTOTPSecret(random io.Reader) ([]byte, error) {
-	if random == nil {
-		random = rand.Reader
-	}
-	secret := make([]byte, TOTPSecretBytes)
-	if _, err := io.ReadFull(random, secret); err != nil {
-		return nil, fmt.Errorf("password: TOTP secret: %w", err)
-	}
-	return secret, nil
-}
 
 // TOTPSecretText returns a secret as people type it: base32 without padding.
 func TOTPSecretText(secret []byte) string {

@@ -37,31 +37,18 @@ var (
 // priority again; and Go starts no thread from a locked one, so that none inherits it.
 type Workers struct {
 	hasher   *Hasher
-	jobs     chan job
+	jobs     chan func()
 	closing  chan struct{}
 	close    func() // once
 	running  sync.WaitGroup
 	priority error // of the first worker that has none
 }
 
-// job is one password's work.
-type job struct {
-	ctx  context.Context
-	work func(h *Hasher) (text string, right bool, err error)
-	done chan<- answer // has room
-}
-
-type answer struct {
-	text  string
-	right bool
-	err   error
-}
-
 // NewWorkers starts n workers (0: half of GOMAXPROCS, which knows the container's limit; at least one) in front of
 // which queue callers may wait (0: 32 for each worker).
 func NewWorkers(h *Hasher, n, queue int) *Workers {
 	n = cmp.Or(max(n, 0), max(1, runtime.GOMAXPROCS(0)/2))
-	w := &Workers{hasher: h, jobs: make(chan job, cmp.Or(max(queue, 0), n*QueuePerWorker)), closing: make(chan struct{})}
+	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queue, 0), n*QueuePerWorker)), closing: make(chan struct{})}
 	w.close = sync.OnceFunc(func() { close(w.closing) })
 	started := make(chan error)
 	for range n {
@@ -106,17 +93,11 @@ func (w *Workers) work() {
 		select {
 		case <-w.closing:
 			return
-		case j := <-w.jobs:
+		case job := <-w.jobs:
 			if w.closed() {
 				return // a select with two choices picks either
 			}
-			if err := j.ctx.Err(); err != nil {
-				j.done <- answer{err: err} // nobody waits any more
-				continue
-			}
-			var a answer
-			a.text, a.right, a.err = j.work(w.hasher)
-			j.done <- a
+			job()
 		}
 	}
 }
@@ -130,52 +111,49 @@ func (w *Workers) closed() bool {
 	}
 }
 
-// do has a worker do the work. The error is ErrBusy, ErrClosed, ctx's, or the work's.
-func (w *Workers) do(ctx context.Context, work func(h *Hasher) (string, bool, error)) (string, bool, error) {
+// submit has a worker call work. The error is ErrTooLong, ErrBusy, ErrClosed, ctx's, or work's.
+func submit[T any](ctx context.Context, w *Workers, password string, work func() (T, error)) (T, error) {
+	var zero, result T
+	if len(password) > BytesMax {
+		return zero, ErrTooLong // before it takes a place in the queue
+	}
 	if w.closed() {
-		return "", false, ErrClosed
+		return zero, ErrClosed
 	}
-	done := make(chan answer, 1)
+	done := make(chan error, 1)
+	job := func() {
+		err := ctx.Err() // the caller may have stopped waiting
+		if err == nil {
+			result, err = work()
+		}
+		done <- err
+	}
 	select {
-	case w.jobs <- job{ctx, work, done}:
+	case w.jobs <- job:
 	default:
-		return "", false, ErrBusy
+		return zero, ErrBusy
 	}
 	select {
-	case a := <-done:
-		return a.text, a.right, a.err
+	case err := <-done:
+		return result, err
 	case <-ctx.Done():
-		return "", false, ctx.Err()
+		return zero, ctx.Err()
 	case <-w.closing:
-		return "", false, ErrClosed
+		return zero, ErrClosed
 	}
 }
 
 // Hash is [Hasher.Hash] by a worker. The error may also be ErrBusy, ErrClosed or ctx's.
-func (w *Workers) Hash(ctx context.Context, password string) (stored string, err error) {
-	if len(password) > BytesMax {
-		return "", ErrTooLong // takes no place in the queue
-	}
-	stored, _, err = w.do(ctx, func(h *Hasher) (string, bool, error) {
-		stored, err := h.Hash(password)
-		return stored, false, err
-	})
-	return stored, err
+func (w *Workers) Hash(ctx context.Context, password string) (string, error) {
+	return submit(ctx, w, password, func() (string, error) { return w.hasher.Hash(password) })
 }
 
 // Verify is [Hasher.Verify] by a worker. The error may also be ErrBusy, ErrClosed or ctx's.
-func (w *Workers) Verify(ctx context.Context, stored, password string) (right bool, err error) {
-	if len(password) > BytesMax {
-		return false, ErrTooLong
-	}
-	_, right, err = w.do(ctx, func(h *Hasher) (string, bool, error) {
-		right, err := h.Verify(stored, password)
-		return "", right, err
-	})
-	return right, err
+func (w *Workers) Verify(ctx context.Context, stored, password string) (bool, error) {
+	return submit(ctx, w, password, func() (bool, error) { return w.hasher.Verify(stored, password) })
 }
 
-// VerifyUnknown is [Hasher.VerifyUnknown] by a worker. The error may also be ErrBusy, ErrClosed or ctx's.
+// VerifyUnknown does the work of Verify for a user who does not exist, and fails like it.
 func (w *Workers) VerifyUnknown(ctx context.Context, password string) error {
 	_, err := w.Verify(ctx, w.hasher.dummy, password)
 	return err

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
+
+	"dongne/internal/testwait"
 )
 
 // gated is a hasher whose derivations begin and end when the test says so.
@@ -19,7 +20,7 @@ type gated struct {
 
 // newGated returns one that lets everything through when the test ends: a test that fails must not wait for its workers.
 func newGated(t *testing.T) *gated {
-	g := &gated{Hasher: newHasher(t, Config{Rounds: 1}), entered: make(chan struct{}, 1000), leave: make(chan struct{}, 1000)}
+	g := &gated{Hasher: must(New(Config{Rounds: 1})), entered: make(chan struct{}, 1000), leave: make(chan struct{}, 1000)}
 	real := g.derive
 	g.derive = func(password string, salt []byte, rounds int) []byte {
 		g.calls.Add(1)
@@ -44,27 +45,10 @@ func newWorkers(t *testing.T, h *Hasher, n, queue int) *Workers {
 	return w
 }
 
-// eventually polls until what holds.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	deadline, tick := time.After(time.Minute), time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
 func TestWorkers(t *testing.T) {
-	h := newHasher(t, Config{Rounds: cheap})
+	h := must(New(Config{Rounds: cheap}))
 	w := newWorkers(t, h, 2, 0)
-	stored, err := w.Hash(t.Context(), "pass")
-	if err != nil {
-		t.Fatal(err)
-	}
+	stored := must(w.Hash(t.Context(), "pass"))
 	for password, want := range map[string]bool{"pass": true, "word": false} {
 		if right, err := w.Verify(t.Context(), stored, password); right != want || err != nil {
 			t.Errorf("Verify(%q) = %v, %v; want %v", password, right, err, want)
@@ -90,7 +74,7 @@ func TestFullQueue(t *testing.T) {
 	<-g.entered // or it might still be in the queue, which has room for two
 	go verify()
 	go verify()
-	eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
+	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
 	if err := w.VerifyUnknown(t.Context(), "pass"); !errors.Is(err, ErrBusy) {
 		t.Errorf("with a full queue: %v", err)
 	}
@@ -116,7 +100,7 @@ func TestTooLongTakesNoPlace(t *testing.T) {
 	go w.VerifyUnknown(t.Context(), "pass")
 	<-g.entered // or it might still be in the queue, which has room for one
 	go w.VerifyUnknown(t.Context(), "pass")
-	eventually(t, "one waits", func() bool { return len(w.jobs) == 1 })
+	testwait.Eventually(t, "one waits", func() bool { return len(w.jobs) == 1 })
 	long := strings.Repeat("x", 1<<20)
 	if _, err := w.Hash(t.Context(), long); !errors.Is(err, ErrTooLong) {
 		t.Errorf("Hash: %v", err)
@@ -142,7 +126,7 @@ func TestBoundedAtATime(t *testing.T) {
 	for range 3 {
 		<-g.entered
 	}
-	eventually(t, "the others wait", func() bool { return len(w.jobs) == 17 })
+	testwait.Eventually(t, "the others wait", func() bool { return len(w.jobs) == 17 })
 	for range 20 {
 		g.leave <- struct{}{}
 		if err := <-results; err != nil {
@@ -164,7 +148,7 @@ func TestCancelled(t *testing.T) {
 		go func() { results <- w.VerifyUnknown(ctx, "pass") }()
 	}
 	<-g.entered
-	eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
+	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
 	cancel()
 	for range 3 {
 		if err := <-results; !errors.Is(err, context.Canceled) {
@@ -189,7 +173,7 @@ func TestClose(t *testing.T) {
 		go func() { results <- w.VerifyUnknown(t.Context(), "pass") }()
 	}
 	<-g.entered
-	eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
+	testwait.Eventually(t, "two wait", func() bool { return len(w.jobs) == 2 })
 	closed := make(chan struct{})
 	go func() {
 		w.Close()
@@ -217,7 +201,7 @@ func TestClose(t *testing.T) {
 }
 
 func BenchmarkWorkers(b *testing.B) {
-	w := NewWorkers(newHasher(b, Config{Rounds: 1}), 0, 0)
+	w := NewWorkers(must(New(Config{Rounds: 1})), 0, 0)
 	b.Cleanup(w.Close)
 	for b.Loop() {
 		if err := w.VerifyUnknown(b.Context(), "pass"); err != nil {

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,9 +21,6 @@ const (
 	failedMin      = 5 * time.Second // until who did not answer is asked again
 	keysReadMin    = time.Minute     // between two looks for a key that is not known
 )
-
-// jsonNumber is what numbers are read as: ids may have more digits than a float64.
-type jsonNumber = json.Number
 
 // endpoints is what is used of a discovery document (OpenID Connect Discovery, section 3).
 type endpoints struct {
@@ -59,7 +57,8 @@ func (p *Provider) discover(ctx context.Context) (endpoints, error) {
 	if err == nil {
 		p.endpoints = fresh
 	}
-	if p.failed = err; p.endpoints.Token != "" {
+	p.failed = err
+	if p.endpoints.Token != "" {
 		p.failed = nil
 	}
 	return p.endpoints, p.failed
@@ -93,7 +92,12 @@ func (p *Provider) do(r *http.Request, into any) error {
 	if answer.StatusCode != http.StatusOK || problem.Error != "" {
 		return fmt.Errorf("%s answered %d %s", r.URL.Host, answer.StatusCode, problem.Error)
 	}
-	decoder := json.NewDecoder(strings.NewReader(string(data)))
+	return unmarshal(data, into)
+}
+
+// unmarshal reads numbers as json.Number, because ids may have more digits than a float64.
+func unmarshal(data []byte, into any) error {
+	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	return decoder.Decode(into)
 }

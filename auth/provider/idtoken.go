@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"math/big"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -86,20 +87,13 @@ func decode(part string, into any) error {
 	if err != nil {
 		return err
 	}
-	decoder := json.NewDecoder(strings.NewReader(string(data)))
-	decoder.UseNumber()
-	return decoder.Decode(into)
+	return unmarshal(data, into)
 }
 
 // audience says whether an ID token is for this client, of several audiences for it above all.
 func (p *Provider) audience(aud any, azp string) bool {
 	if all, several := aud.([]any); several {
-		for _, one := range all {
-			if one == p.ClientID {
-				return len(all) == 1 || azp == p.ClientID
-			}
-		}
-		return false
+		return slices.Contains(all, any(p.ClientID)) && (len(all) == 1 || azp == p.ClientID)
 	}
 	return aud == p.ClientID
 }
@@ -135,7 +129,7 @@ func (k key) signed(alg, text string, signature []byte) bool {
 		return n.BitLen() >= rsaBitsMin && e.IsInt64() && e.Int64() < 1<<31 &&
 			rsa.VerifyPKCS1v15(&rsa.PublicKey{N: n, E: int(e.Int64())}, crypto.SHA256, digest[:], signature) == nil
 	case alg == "ES256" && k.Kty == "EC" && k.Crv == "P-256" && len(signature) == 64:
-		point := append([]byte{4}, append(number(k.X).FillBytes(make([]byte, 32)), number(k.Y).FillBytes(make([]byte, 32))...)...)
+		point := append([]byte{4}, joinP256(number(k.X), number(k.Y))...)
 		public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point)
 		return err == nil && ecdsa.Verify(public, digest[:], new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:]))
 	}
@@ -174,15 +168,20 @@ func readKey(s Setting) (signer, error) {
 		return nil, errors.New("want a key on P-256, with its key_id and team_id")
 	}
 	return func(now time.Time) (string, error) {
-		header, err1 := json.Marshal(map[string]any{"alg": "ES256", "kid": s.KeyID})
-		claims, err2 := json.Marshal(map[string]any{"iss": s.TeamID, "sub": s.ClientID, "aud": s.Issuer, "iat": now.Unix(), "exp": now.Add(secretLife).Unix()})
+		header, _ := json.Marshal(map[string]any{"alg": "ES256", "kid": s.KeyID}) // neither can fail
+		claims, _ := json.Marshal(map[string]any{"iss": s.TeamID, "sub": s.ClientID, "aud": s.Issuer,
+			"iat": now.Unix(), "exp": now.Add(secretLife).Unix()})
 		text := encode(header) + "." + encode(claims)
 		digest := sha256.Sum256([]byte(text))
-		r, v, err3 := ecdsa.Sign(rand.Reader, private, digest[:])
-		if err := errors.Join(err1, err2, err3); err != nil {
+		r, v, err := ecdsa.Sign(rand.Reader, private, digest[:])
+		if err != nil {
 			return "", err
 		}
-		signature := append(r.FillBytes(make([]byte, 32)), v.FillBytes(make([]byte, 32))...)
-		return text + "." + encode(signature), nil
+		return text + "." + encode(joinP256(r, v)), nil
 	}, nil
+}
+
+// joinP256 returns two numbers of 32 bytes each: the coordinates of a point, or a signature.
+func joinP256(a, b *big.Int) []byte {
+	return append(a.FillBytes(make([]byte, 32)), b.FillBytes(make([]byte, 32))...)
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -229,7 +230,7 @@ func (p *Provider) claim(claims map[string]any, name string) string {
 		value = members[part]
 	}
 	switch value.(type) {
-	case string, bool, jsonNumber:
+	case string, bool, json.Number:
 		return fmt.Sprint(value)
 	}
 	return ""

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"dongne/auth/provider/providertest"
+	"dongne/internal/testhttp"
 	"dongne/internal/token"
 )
 
@@ -25,47 +25,25 @@ var flow = Flow{State: "s", Nonce: "n", Verifier: strings.Repeat("v", 43), Redir
 // visit logs in at a provider, and returns what it sends back.
 func visit(t *testing.T, p *Provider) url.Values {
 	t.Helper()
-	to, err := p.Begin(t.Context(), flow)
-	if err != nil {
-		t.Fatal(err)
-	}
-	stay := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	answer, err := stay.Get(to)
-	if err != nil {
-		t.Fatal(err)
-	}
-	answer.Body.Close()
-	back, err := answer.Location()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return back.Query()
+	reply := testhttp.NewClient(t, "").Get(must(p.Begin(t.Context(), flow)))
+	return must(url.Parse(reply.Header.Get("Location"))).Query()
 }
 
 func setting(other *providertest.Provider) Setting {
 	return Setting{ID: "own", Issuer: other.URL, ClientID: providertest.ClientID, Secret: providertest.Secret}
 }
 
-func open(t *testing.T, s Setting) *Provider {
-	t.Helper()
-	p, err := New(s, clock)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
-}
-
 func TestLogIn(t *testing.T) {
 	other := providertest.Start(t, clock)
 	other.Claims = map[string]any{"sub": "1158", "name": "민지", "email": "minji@example.com", "email_verified": true}
 	for believed, s := range map[bool]Setting{false: setting(other), true: {ID: "own", Issuer: other.URL + "/", ClientID: providertest.ClientID, Secret: providertest.Secret, EmailProven: true}} {
-		p := open(t, s)
+		p := must(New(s, clock))
 		who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code"))
 		if want := (Person{"1158", "민지", "minji@example.com", believed}); err != nil || who != want {
 			t.Errorf("it is %+v, %v, want %+v", who, err, want)
 		}
 	}
-	p := open(t, setting(other))
+	p := must(New(setting(other), clock))
 	code := visit(t, p).Get("code")
 	if who, err := p.Finish(t.Context(), Flow{Nonce: "n", Verifier: "x", Redirect: flow.Redirect}, code); err == nil {
 		t.Errorf("with another verifier it is %+v", who)
@@ -88,14 +66,14 @@ func TestIDTokenRefused(t *testing.T) {
 			other.Claims[claim] = value
 		}
 		other.Alg, _ = wrong["alg"].(string)
-		p := open(t, setting(other))
+		p := must(New(setting(other), clock))
 		if who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code")); err == nil {
 			t.Errorf("%s: it is %+v", name, who)
 		}
 	}
 	other := providertest.Start(t, clock)
 	other.Claims = map[string]any{"sub": "1", "aud": []string{"dongne", "another"}, "azp": "dongne"}
-	p := open(t, setting(other))
+	p := must(New(setting(other), clock))
 	if _, err := p.Finish(t.Context(), flow, visit(t, p).Get("code")); err != nil {
 		t.Errorf("a token for two clients, above all ours: %v", err)
 	}
@@ -105,7 +83,7 @@ func TestIDTokenRefused(t *testing.T) {
 func TestMapping(t *testing.T) {
 	other := providertest.Start(t, clock)
 	other.Claims = map[string]any{"id": 12345678901234567, "email": "minji@example.com", "name": "민지"}
-	p := open(t, Setting{ID: "naver", ClientID: providertest.ClientID, Secret: providertest.Secret, Authorize: other.URL + "/authorize", Token: other.URL + "/token", UserInfo: other.URL + "/me"})
+	p := must(New(Setting{ID: "naver", ClientID: providertest.ClientID, Secret: providertest.Secret, Authorize: other.URL + "/authorize", Token: other.URL + "/token", UserInfo: other.URL + "/me"}, clock))
 	who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code"))
 	if want := (Person{"12345678901234567", "민지", "minji@example.com", false}); err != nil || who != want {
 		t.Errorf("it is %+v, %v, want %+v", who, err, want)
@@ -116,19 +94,14 @@ func TestMapping(t *testing.T) {
 func TestAway(t *testing.T) {
 	now := clock()
 	other := providertest.Start(t, clock)
-	known, err := New(setting(other), func() time.Time { return now })
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := known.Begin(t.Context(), flow); err != nil {
-		t.Fatal(err)
-	}
+	known := must(New(setting(other), func() time.Time { return now }))
+	must(known.Begin(t.Context(), flow))
 	other.Close()
 	now = now.Add(2 * time.Hour)
 	if _, err := known.Begin(t.Context(), flow); err != nil {
 		t.Errorf("when it is away: %v", err)
 	}
-	unknown := open(t, setting(other))
+	unknown := must(New(setting(other), clock))
 	if to, err := unknown.Begin(t.Context(), flow); err == nil {
 		t.Errorf("nobody has said where to send people, but they go to %s", to)
 	}
@@ -136,23 +109,14 @@ func TestAway(t *testing.T) {
 
 // TestSignedSecret: Apple's clients sign their secret.
 func TestSignedSecret(t *testing.T) {
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	der, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	private := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	der := must(x509.MarshalPKCS8PrivateKey(private))
 	file := filepath.Join(t.TempDir(), "AuthKey.p8")
 	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := open(t, Setting{ID: "apple", ClientID: "com.example.dongne", TeamID: "DEF123GHIJ", KeyID: "ABC123DEFG", Key: file})
-	secret, err := p.secret(clock())
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := must(New(Setting{ID: "apple", ClientID: "com.example.dongne", TeamID: "DEF123GHIJ", KeyID: "ABC123DEFG", Key: file}, clock))
+	secret := must(p.secret(clock()))
 	var header, claims map[string]any
 	parts := strings.Split(secret, ".")
 	if err := decode(parts[0], &header); err != nil || header["kid"] != "ABC123DEFG" || header["alg"] != "ES256" {
@@ -161,14 +125,8 @@ func TestSignedSecret(t *testing.T) {
 	if err := decode(parts[1], &claims); err != nil || claims["iss"] != "DEF123GHIJ" || claims["sub"] != "com.example.dongne" || claims["aud"] != "https://appleid.apple.com" {
 		t.Errorf("claims %v, %v", claims, err)
 	}
-	public, err := token.NewKey(private.Public())
-	if err != nil {
-		t.Fatal(err)
-	}
-	set, err := token.Set{public}.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	public := must(token.NewKey(private.Public()))
+	set := must(token.Set{public}.Encode())
 	var keys struct{ Keys []key }
 	if err := decode(encode(set), &keys); err != nil {
 		t.Fatal(err)
@@ -191,4 +149,12 @@ func TestRead(t *testing.T) {
 			t.Errorf("%s: %+v, %v", text, all, err)
 		}
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

@@ -35,13 +35,7 @@ func benchState(b *testing.B, users, sessions int) *State {
 
 // benchApply applies a request as it comes from the log.
 func benchApply(b *testing.B, s *State, q Request) {
-	command, err := Encode(q)
-	if err != nil {
-		b.Fatal(err)
-	}
-	if q, err = Decode(command); err != nil {
-		b.Fatal(err)
-	}
+	q = must(Decode(must(Encode(q))))
 	if result := s.Apply(at(0), q); result.Code != Done {
 		b.Fatalf("%T: %v", q, result.Code)
 	}
@@ -107,17 +101,7 @@ func BenchmarkRefresh(b *testing.B) {
 			Sealed: make([]byte, 80), Address: "192.0.2.1"}
 		commands[i], _ = Encode(q)
 	}
-	b.ReportAllocs()
-	b.ResetTimer()
-	for i, command := range commands {
-		q, err := Decode(command)
-		if err != nil {
-			b.Fatal(err)
-		}
-		if result := s.Apply(at(int64(i)), q); result.Code != Done {
-			b.Fatalf("refresh %d: %v", i, result.Code)
-		}
-	}
+	benchCommands(b, s, commands)
 }
 
 // BenchmarkLogIn opens sessions, from the command on; beyond SessionsPerUserMax each ends another.
@@ -130,15 +114,16 @@ func BenchmarkLogIn(b *testing.B) {
 		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1, Opening: Opening{Session: SessionID(id[:16]),
 			Token: id}})
 	}
+	benchCommands(b, s, commands)
+}
+
+// benchCommands measures decoding and applying commands that must succeed.
+func benchCommands(b *testing.B, s *State, commands [][]byte) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for i, command := range commands {
-		q, err := Decode(command)
-		if err != nil {
-			b.Fatal(err)
-		}
-		if result := s.Apply(at(int64(i)), q); result.Code != Done {
-			b.Fatalf("log-in %d: %v", i, result.Code)
+		if result := s.Apply(at(int64(i)), must(Decode(command))); result.Code != Done {
+			b.Fatalf("command %d: %v", i, result.Code)
 		}
 	}
 }

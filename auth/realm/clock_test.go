@@ -14,10 +14,7 @@ func TestClockThatWasAhead(t *testing.T) {
 	m, slot := Machine{New()}, uint64(0)
 	do := func(at time.Duration, q Request) Result {
 		t.Helper()
-		command, err := Encode(q)
-		if err != nil {
-			t.Fatal(err)
-		}
+		command := must(Encode(q))
 		slot++
 		result := m.Apply(&sharedlog.Batch{Slot: slot, Time: start.Add(at).UnixNano(), Commands: []sharedlog.Command{{Data: command}}})[0]
 		if err := m.State.Check(); err != nil {

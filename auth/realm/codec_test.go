@@ -75,11 +75,7 @@ func TestEncoding(t *testing.T) {
 				requests = append(requests, q)
 			}
 			for _, want := range requests {
-				command, err := Encode(want)
-				if err != nil {
-					t.Fatalf("seed %d: Encode(%T%+v): %v", seed, want, want, err)
-				}
-				got, err := Decode(command)
+				got, err := Decode(must(Encode(want)))
 				if diff := cmp.Diff(want, got); err != nil || diff != "" {
 					t.Fatalf("seed %d: Decode(Encode(…)): %v, mismatch (-want +got):\n%s", seed, err, diff)
 				}
@@ -136,10 +132,7 @@ func TestEncodeLimits(t *testing.T) {
 func TestDecodeJunk(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for k := kind(1); k < kinds; k++ {
-		command, err := Encode(full(k, rng))
-		if err != nil {
-			t.Fatal(err)
-		}
+		command := must(Encode(full(k, rng)))
 		for n := range command {
 			if got, err := Decode(command[:n]); err == nil {
 				t.Fatalf("Decode of %d of %d bytes = %+v", n, len(command), got)
@@ -149,10 +142,7 @@ func TestDecodeJunk(t *testing.T) {
 			t.Fatalf("Decode with a byte behind = %+v", got)
 		}
 	}
-	rehash, err := Encode(&Rehash{User: "u", Checked: 1, Password: "p"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	rehash := must(Encode(&Rehash{User: "u", Checked: 1, Password: "p"}))
 	const setDisabled, importLegacy, note = 9, 15, 20 // kinds
 	for name, junk := range map[string][]byte{
 		"another version":    {2, note},
@@ -178,18 +168,10 @@ func TestDecodeJunk(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	rng := rand.New(rand.NewPCG(2, 1))
 	for k := kind(1); k < kinds; k++ {
-		command, err := Encode(full(k, rng))
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(command)
+		f.Add(must(Encode(full(k, rng))))
 	}
 	for _, q := range raceStart() {
-		command, err := Encode(q)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(command)
+		f.Add(must(Encode(q)))
 	}
 	f.Fuzz(func(t *testing.T, command []byte) {
 		q, err := Decode(command)

@@ -34,6 +34,14 @@ func seededDice(seed uint64) dice {
 
 func pick[T any](d dice, label string, from ...T) T { return from[d(label, len(from))] }
 
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
 // different is cmp.Diff, but fast when there is none.
 func different[T any](want, got T) string {
 	if reflect.DeepEqual(want, got) {
@@ -139,14 +147,8 @@ func (h *history) pause() {
 // step does a request, and compares the state with the model.
 func (h *history) step(q Request) error {
 	h.at.Slot++
-	command, err := Encode(q)
-	if err != nil {
-		return err
-	}
-	decoded, err := Decode(command)
-	if err != nil {
-		return err
-	}
+	command := must(Encode(q))
+	decoded := must(Decode(command))
 	h.log = append(h.log, placed{h.at, command})
 	h.old = append(h.old, q)
 	got := h.apply(h.state, h.at, decoded)
@@ -304,11 +306,7 @@ func (h *history) snapshot() error {
 func (h *history) replayed() error {
 	again := newTestState()
 	for _, p := range h.log {
-		q, err := Decode(p.command)
-		if err != nil {
-			return err
-		}
-		h.apply(again, p.at, q)
+		h.apply(again, p.at, must(Decode(p.command)))
 	}
 	if !bytes.Equal(again.Snapshot(), h.state.Snapshot()) {
 		return errors.New("a replay ends otherwise")

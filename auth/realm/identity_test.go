@@ -32,9 +32,8 @@ func (v *village) do(q Request, want Code) Result {
 	if err := v.state.Check(); err != nil {
 		v.t.Fatalf("after %T: %v", q, err)
 	}
-	again := newTestState()
-	if err := again.Restore(v.state.Snapshot()); err != nil || !bytes.Equal(again.Snapshot(), v.state.Snapshot()) {
-		v.t.Fatalf("after %T: a snapshot is read as something else: %v", q, err)
+	if !bytes.Equal(restored(v.t, v.state).Snapshot(), v.state.Snapshot()) {
+		v.t.Fatalf("after %T: a snapshot is read as something else", q)
 	}
 	return result
 }

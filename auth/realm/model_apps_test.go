@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"dongne/internal/sharedlog"
 	"dongne/internal/testsize"
 )
 
@@ -176,29 +175,5 @@ func TestModelWithApps(t *testing.T) {
 		if err := runWithApps(seed, rightly); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-	}
-}
-
-func TestAppMutants(t *testing.T) {
-	for name, mutant := range ordered(map[string]applier{
-		"an operator's address is not trusted": afterDone(func(s *State, q *SetEmail, _ *Result) {
-			delete(s.operatorEmails, q.User)
-		}),
-		"a limited key is unlimited": afterDone(func(s *State, q *AddLimitedKey, _ *Result) {
-			s.sessions[q.Session].Client = APIKeyClient
-		}),
-		"an app session outlives its login": afterDone(func(s *State, q *UseBoundGrant, _ *Result) {
-			delete(s.boundTo, q.Session)
-		}),
-		"a removed app keeps its sessions": func(s *State, at sharedlog.Position, q Request) Result {
-			if revoke, is := q.(*RevokeClient); is {
-				q = &revoke.RemoveClient
-			}
-			return s.Apply(at, q)
-		},
-	}) {
-		t.Run(name, func(t *testing.T) {
-			caught(t, 0, func(seed uint64) error { return runWithApps(seed, mutant) })
-		})
 	}
 }

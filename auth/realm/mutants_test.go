@@ -1,3 +1,5 @@
+//go:build system
+
 package realm
 
 import (
@@ -5,7 +7,6 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
 )
 
 // after is a realm with one mistake, made after requests that were done.
@@ -265,12 +266,12 @@ func catchers() map[string]uint64 {
 
 // TestMutants runs the model's histories against every mutant, which must be caught by one of the seeds.
 func TestMutants(t *testing.T) {
-	for name := range testsize.Some(mutants()) {
+	for name := range ordered(mutants()) {
 		t.Run(name, func(t *testing.T) {
 			caught(t, catchers()[name], func(seed uint64) error { return newHistory(seededDice(seed), mutants()[name]).run(250) })
 		})
 	}
-	for name, damage := range testsize.Some(snapshotMutants()) {
+	for name, damage := range ordered(snapshotMutants()) {
 		t.Run("snapshot "+name, func(t *testing.T) {
 			caught(t, catchers()[name], func(seed uint64) error {
 				h := newHistory(seededDice(seed), rightly)
@@ -319,5 +320,112 @@ func TestMutantsAreMistakes(t *testing.T) {
 		if err := newHistory(seededDice(7), wrap).run(150); err != nil {
 			t.Errorf("%s of nothing: %v", name, err)
 		}
+	}
+}
+
+// keepsReset is a realm in which a code of AddReset outlives requests of a type.
+func keepsReset[Q Request](user func(q Q) string) applier {
+	return func(s *State, at sharedlog.Position, q Request) Result {
+		typed, is := q.(Q)
+		if !is || s.users[user(typed)] == nil {
+			return s.Apply(at, q)
+		}
+		u := s.users[user(typed)]
+		before := u.reset
+		result := s.Apply(at, q)
+		u.reset = before
+		return result
+	}
+}
+
+// resetMutants are mistakes with codes of AddReset.
+func resetMutants() map[string]applier {
+	change := func(f func(s *State, u *user, q *ResetPassword)) applier {
+		return before(func(s *State, q *ResetPassword) {
+			if u := s.users[q.User]; u != nil && u.reset != nil {
+				of := *u.reset
+				u.reset = &of
+				f(s, u, q)
+			}
+		})
+	}
+	return map[string]applier{
+		"a reset code counts again":           keepsReset(func(q *ResetPassword) string { return q.User }),
+		"a reset code outlives other changes": keepsReset(func(q Request) string { return userOf(q) }),
+		"a reset code outlives new groups":    keepsReset(func(q *SetGroups) string { return q.User }),
+		"a reset code outlives a disabling":   keepsReset(func(q *SetDisabled) string { return q.User }),
+		"a reset code without an end":         change(func(s *State, u *user, _ *ResetPassword) { u.reset.expires = s.now + 1 }),
+		"any reset code counts":               change(func(_ *State, u *user, q *ResetPassword) { u.reset.code = q.Code }),
+		"a reset always takes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
+			u.reset.removeTOTP = true
+		}),
+		"a reset keeps the second factor": change(func(_ *State, u *user, _ *ResetPassword) { u.reset.removeTOTP = false }),
+		"a reset keeps a second factor that waits": func(s *State, at sharedlog.Position, q Request) Result {
+			reset, is := q.(*ResetPassword)
+			if !is || s.users[reset.User] == nil {
+				return s.Apply(at, q)
+			}
+			u := s.users[reset.User]
+			waits := u.TOTP.Pending
+			result := s.Apply(at, q)
+			u.TOTP.Pending = waits
+			return result
+		},
+		"a reset keeps sessions": afterDone(func(s *State, _ *ResetPassword, result *Result) {
+			for _, r := range s.revocations[len(s.revocations)-result.Ended:] {
+				reopen(s, s.sessions[r.ID])
+			}
+		}),
+		"a reset code for any second factor": before(func(s *State, q *AddReset) {
+			if by := s.users[q.By]; by != nil {
+				q.Step, q.Recovery = by.TOTP.Step+1, Hash{}
+			}
+		}),
+		"a reset code does not use up a second factor": func(s *State, at sharedlog.Position, q Request) Result {
+			add, is := q.(*AddReset)
+			if !is || s.users[add.By] == nil {
+				return s.Apply(at, q)
+			}
+			by := s.users[add.By]
+			step, codes := by.TOTP.Step, by.Recovery
+			result := s.Apply(at, q)
+			by.TOTP.Step, by.Recovery = step, codes
+			return result
+		},
+	}
+}
+
+// TestRacesMutants sees to it that races find mistakes.
+func TestRacesMutants(t *testing.T) {
+	for _, name := range []string{"reuse does not end the family", "grace without limit", "no grace", "another successor",
+		"disabled users log in", "a log-in wins against a password change", "an ended session is refreshed",
+		"password change keeps sessions", "disabled users keep sessions"} {
+		t.Run(name, func(t *testing.T) {
+			caught(t, 0, func(seed uint64) error { return newRace(seed, mutants()[name]).run() })
+		})
+	}
+}
+
+func TestAppMutants(t *testing.T) {
+	for name, mutant := range ordered(map[string]applier{
+		"an operator's address is not trusted": afterDone(func(s *State, q *SetEmail, _ *Result) {
+			delete(s.operatorEmails, q.User)
+		}),
+		"a limited key is unlimited": afterDone(func(s *State, q *AddLimitedKey, _ *Result) {
+			s.sessions[q.Session].Client = APIKeyClient
+		}),
+		"an app session outlives its login": afterDone(func(s *State, q *UseBoundGrant, _ *Result) {
+			delete(s.boundTo, q.Session)
+		}),
+		"a removed app keeps its sessions": func(s *State, at sharedlog.Position, q Request) Result {
+			if revoke, is := q.(*RevokeClient); is {
+				q = &revoke.RemoveClient
+			}
+			return s.Apply(at, q)
+		},
+	}) {
+		t.Run(name, func(t *testing.T) {
+			caught(t, 0, func(seed uint64) error { return runWithApps(seed, mutant) })
+		})
 	}
 }

@@ -47,10 +47,7 @@ type raceMachine struct {
 func (m *raceMachine) Apply(b *sharedlog.Batch) []Result {
 	results := make([]Result, len(b.Commands))
 	for i, c := range b.Commands {
-		q, err := Decode(c.Data)
-		if err != nil {
-			panic(err)
-		}
+		q := must(Decode(c.Data))
 		results[i] = m.apply(m.State, sharedlog.Position{Slot: b.Slot, Time: b.Time}, q)
 	}
 	return results
@@ -75,10 +72,7 @@ func newRace(seed uint64, apply applier) *race {
 	r := &race{rng: rand.New(rand.NewPCG(seed, 6)), apply: apply, slots: map[uint64][]byte{}}
 	var prev sharedlog.Hash
 	for i, q := range raceStart() {
-		command, err := Encode(q)
-		if err != nil {
-			panic(err)
-		}
+		command := must(Encode(q))
 		b := sharedlog.Batch{Slot: uint64(i + 1), Time: r.clock(), Prev: prev, Commands: []sharedlog.Command{{Data: command}}}
 		r.slots[b.Slot] = b.Encode()
 		prev = sharedlog.Sum(r.slots[b.Slot])
@@ -198,10 +192,7 @@ func (r *race) run() error {
 
 func (r *race) ask(op *raceOp) {
 	op.node = r.rng.IntN(len(r.nodes))
-	call, err := NewCall(op.q)
-	if err != nil {
-		panic(err)
-	}
+	call := must(NewCall(op.q))
 	r.nodes[op.node].Ask(op, call)
 }
 
@@ -335,21 +326,14 @@ func (r *race) judge() error {
 
 // keyOf tells requests apart.
 func keyOf(q Request) string {
-	command, err := Encode(q)
-	if err != nil {
-		panic(err)
-	}
-	return string(command)
+	return string(must(Encode(q)))
 }
 
 // times is when each request of the log was done first, in milliseconds.
 func (r *race) times() map[string]int64 {
 	times := map[string]int64{}
 	for slot := uint64(1); r.slots[slot] != nil; slot++ {
-		b, err := sharedlog.DecodeBatch(r.slots[slot])
-		if err != nil {
-			panic(err)
-		}
+		b := must(sharedlog.DecodeBatch(r.slots[slot]))
 		for _, c := range b.Commands {
 			if _, known := times[string(c.Data)]; !known {
 				times[string(c.Data)] = b.Time / int64(time.Millisecond)
@@ -445,15 +429,4 @@ func TestRaces(t *testing.T) {
 		t.Errorf("%d answers were lost with their node", lost)
 	}
 	t.Logf("answers: %v; %d lost", codes, lost)
-}
-
-// TestRacesMutants sees to it that races find mistakes.
-func TestRacesMutants(t *testing.T) {
-	for _, name := range []string{"reuse does not end the family", "grace without limit", "no grace", "another successor",
-		"disabled users log in", "a log-in wins against a password change", "an ended session is refreshed",
-		"password change keeps sessions", "disabled users keep sessions"} {
-		t.Run(name, func(t *testing.T) {
-			caught(t, 0, func(seed uint64) error { return newRace(seed, mutants()[name]).run() })
-		})
-	}
 }

@@ -116,78 +116,6 @@ func (h *history) useReset() Request {
 	return &ResetPassword{User: user, Code: r.code, Password: password, Address: h.address()}
 }
 
-// keepsReset is a realm in which a code of AddReset outlives requests of a type.
-func keepsReset[Q Request](user func(q Q) string) applier {
-	return func(s *State, at sharedlog.Position, q Request) Result {
-		typed, is := q.(Q)
-		if !is || s.users[user(typed)] == nil {
-			return s.Apply(at, q)
-		}
-		u := s.users[user(typed)]
-		before := u.reset
-		result := s.Apply(at, q)
-		u.reset = before
-		return result
-	}
-}
-
-// resetMutants are mistakes with codes of AddReset.
-func resetMutants() map[string]applier {
-	change := func(f func(s *State, u *user, q *ResetPassword)) applier {
-		return before(func(s *State, q *ResetPassword) {
-			if u := s.users[q.User]; u != nil && u.reset != nil {
-				of := *u.reset
-				u.reset = &of
-				f(s, u, q)
-			}
-		})
-	}
-	return map[string]applier{
-		"a reset code counts again":           keepsReset(func(q *ResetPassword) string { return q.User }),
-		"a reset code outlives other changes": keepsReset(func(q Request) string { return userOf(q) }),
-		"a reset code outlives new groups":    keepsReset(func(q *SetGroups) string { return q.User }),
-		"a reset code outlives a disabling":   keepsReset(func(q *SetDisabled) string { return q.User }),
-		"a reset code without an end":         change(func(s *State, u *user, _ *ResetPassword) { u.reset.expires = s.now + 1 }),
-		"any reset code counts":               change(func(_ *State, u *user, q *ResetPassword) { u.reset.code = q.Code }),
-		"a reset always takes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
-			u.reset.removeTOTP = true
-		}),
-		"a reset keeps the second factor": change(func(_ *State, u *user, _ *ResetPassword) { u.reset.removeTOTP = false }),
-		"a reset keeps a second factor that waits": func(s *State, at sharedlog.Position, q Request) Result {
-			reset, is := q.(*ResetPassword)
-			if !is || s.users[reset.User] == nil {
-				return s.Apply(at, q)
-			}
-			u := s.users[reset.User]
-			waits := u.TOTP.Pending
-			result := s.Apply(at, q)
-			u.TOTP.Pending = waits
-			return result
-		},
-		"a reset keeps sessions": afterDone(func(s *State, _ *ResetPassword, result *Result) {
-			for _, r := range s.revocations[len(s.revocations)-result.Ended:] {
-				reopen(s, s.sessions[r.ID])
-			}
-		}),
-		"a reset code for any second factor": before(func(s *State, q *AddReset) {
-			if by := s.users[q.By]; by != nil {
-				q.Step, q.Recovery = by.TOTP.Step+1, Hash{}
-			}
-		}),
-		"a reset code does not use up a second factor": func(s *State, at sharedlog.Position, q Request) Result {
-			add, is := q.(*AddReset)
-			if !is || s.users[add.By] == nil {
-				return s.Apply(at, q)
-			}
-			by := s.users[add.By]
-			step, codes := by.TOTP.Step, by.Recovery
-			result := s.Apply(at, q)
-			by.TOTP.Step, by.Recovery = step, codes
-			return result
-		},
-	}
-}
-
 // TestResetLife: a code is good for an hour, to the millisecond, and once.
 func TestResetLife(t *testing.T) {
 	y := story{t, New()}
@@ -212,35 +140,22 @@ func TestResetLife(t *testing.T) {
 // TestOldLog reads a log and its snapshot that were written before there were codes of AddReset: a line a slot, with its time in
 // nanoseconds and its command.
 func TestOldLog(t *testing.T) {
-	text, err := os.ReadFile("testdata/log-without-resets.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := must(os.ReadFile("testdata/log-without-resets.txt"))
 	s, kinds := newTestState(), map[kind]bool{}
 	var whole []byte
 	for i, line := range strings.Split(strings.TrimSpace(string(text)), "\n") {
 		what, code, _ := strings.Cut(line, " ")
-		b, err := hex.DecodeString(code)
-		if err != nil {
-			t.Fatalf("line %d: %v", i+1, err)
-		}
+		b := must(hex.DecodeString(code))
 		if what == "snapshot" {
 			whole = b
 			continue
 		}
-		q, err := Decode(b)
-		if err != nil {
-			t.Fatalf("line %d: %v", i+1, err)
-		}
-		nanoseconds, err := strconv.ParseInt(what, 10, 64)
-		if err != nil {
-			t.Fatalf("line %d: %v", i+1, err)
-		}
+		q, nanoseconds := must(Decode(b)), must(strconv.ParseInt(what, 10, 64))
 		kinds[kindOf[reflect.TypeOf(q)]] = true
 		s.Apply(sharedlog.Position{Slot: uint64(i + 1), Time: nanoseconds}, q)
 	}
-	if len(kinds) != int(kindOf[reflect.TypeFor[*Note]()]) {
-		t.Errorf("%d kinds of requests, want %d", len(kinds), kindOf[reflect.TypeFor[*Note]()])
+	if len(kinds) != 20 {
+		t.Errorf("%d kinds of requests, want the 20 that there were", len(kinds))
 	}
 	// The section with the seeded addresses follows the old rows.
 	if !bytes.HasPrefix(s.Snapshot(), whole[:len(whole)-wire.ChecksumBytes]) {

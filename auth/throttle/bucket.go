@@ -3,13 +3,15 @@ package throttle
 import (
 	"math/bits"
 	"time"
+
+	"dongne/internal/limit"
 )
 
 // bucket counts the failures of one key. The zero value has none. Times are those of Throttle.at, all
 // positive.
 //
 // The count is kept as the time at which it will be zero: a failure moves it by the limit's Cap, so that one is forgotten
-// in each Cap without anybody doing anything (the virtual scheduling of a leaky bucket, ITU-T I.371).
+// in each Cap without anybody doing anything (see package limit).
 type bucket struct {
 	zero    int64 // when the last failure is forgotten
 	open    int64 // when the next attempt may come
@@ -50,7 +52,7 @@ func (b *bucket) expire(at int64) {
 
 // failures is how many are not forgotten, a part of one being one.
 func (b *bucket) failures(l Limit, at int64) int {
-	return int((max(b.zero-at, 0) + int64(l.Cap) - 1) / int64(l.Cap))
+	return limit.Rate{Interval: l.Cap}.Used(b.zero, at)
 }
 
 // wait says how long the next attempt must wait.
@@ -80,7 +82,7 @@ func (b *bucket) end(at int64) {
 
 // fail counts a failure.
 func (b *bucket) fail(l Limit, at int64) {
-	b.zero = max(b.zero, at) + int64(l.Cap)
+	b.zero = limit.Rate{Interval: l.Cap}.Charge(b.zero, at)
 	b.settle(l, at)
 	b.open = max(b.open, at+int64(l.delay(b.failures(l, at))))
 }

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build system
 
 package node
 
@@ -7,14 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testwait"
+	"dongne/internal/verify"
 )
 
 // TestLogInCost: a log-in costs as much processor time for a user that there is not as for one that there is. What decides it is
 // that both do the same; the bounds are wide, and see a hash that is left out. The time itself would be that of whoever else uses
 // the machine.
 func TestLogInCost(t *testing.T) {
-	testsize.Long(t)
+
 	s := open(t, func(c *Config) { c.Hasher.Rounds = 10_000 })
 	var known, unknown time.Duration
 	for i := range 20 {
@@ -40,4 +42,21 @@ func processorTime(t *testing.T) time.Duration {
 		t.Fatal(err)
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// TestFeedWithoutLog: a process that cannot reach the shared log stops claiming that its feed is
+// complete, also to a verifier that reconnects. That takes 7 seconds of real time.
+func TestFeedWithoutLog(t *testing.T) {
+	cluster := etcdtest.Start(t, 1)
+	s := open(t, func(c *Config) { c.Store, c.Now = storeOf(cluster), time.Now })
+	v := verify.Start(t.Context(), source{s.Node}, verify.Options{Audience: "dongne"})
+	t.Cleanup(v.Close)
+	testwait.Eventually(t, "the feed is complete", func() bool { return v.Ready() == nil && s.News(0).Complete })
+	wantError(t, "pause", cluster.Pause(0), nil)
+	t.Cleanup(func() { cluster.Resume(0) })
+	testwait.Eventually(t, "the feed is incomplete", func() bool { return !s.News(0).Complete })
+	// After 5 s of silence a verifier reconnects, and must not hear then that nothing is missing.
+	testwait.Eventually(t, "the verifier notices", func() bool { return v.Age() > 7*time.Second })
+	wantError(t, "resume", cluster.Resume(0), nil)
+	testwait.Eventually(t, "the feed is complete again", func() bool { return v.Age() < 2*time.Second })
 }

@@ -1,0 +1,50 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+	"strconv"
+	"time"
+
+	"dongne/auth/realm"
+	"dongne/internal/serve"
+)
+
+// Events is GET /events, the audit trail, newest first.
+func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
+	limit, err := serve.Limit(r, 50, 500)
+	if err != nil {
+		return err
+	}
+	query, err := serve.Parameters(r, []string{"kind", "user", "since", "until", "limit", "cursor"})
+	if err != nil {
+		return err
+	}
+	filter := realm.Filter{Kind: query.Get("kind"), User: query.Get("user")}
+	var before uint64
+	if text := query.Get("cursor"); text != "" {
+		if before, err = strconv.ParseUint(text, 10, 64); err != nil || before == 0 {
+			return badRequest("query-invalid", "cursor: %q is none of this list", text)
+		}
+	}
+	for name, to := range map[string]*int64{"since": &filter.Since, "until": &filter.Until} {
+		if text := query.Get(name); text != "" {
+			t, err := time.Parse(time.RFC3339, text)
+			if err != nil {
+				return badRequest("query-invalid", "%s: %q is not a time such as 2026-01-02T15:04:05Z", name, text)
+			}
+			*to = cmp.Or(t.UnixMilli(), -1) // 0 is no limit
+		}
+	}
+	if err := h.Node.Fresh(r.Context()); err != nil {
+		return err
+	}
+	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User) // which may be a client's
+	var events []realm.Event
+	h.Node.Read(func(s *realm.State) { events = s.EventsBefore(before, filter, limit) })
+	next := ""
+	if len(events) == limit {
+		next = strconv.FormatUint(events[limit-1].Seq, 10)
+	}
+	return serve.List(w, viewsOf(events, eventOf), next)
+}

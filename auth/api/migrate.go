@@ -1,0 +1,160 @@
+package api
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"dongne/auth/node"
+	"dongne/auth/realm"
+	"dongne/internal/serve"
+)
+
+// Migrate is POST /migrate: the older system's sessions, a JSON object a line:
+//
+//	{"token_sha256":"<64 hexadecimal digits>","user":"minji","expires_at":"2026-12-01T00:00:00Z","revoked":false}
+//
+// or with "token", the token itself, of which only the hash is kept. The user is named by his id or login.
+func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request) error {
+	serve.LimitBody(r, migrateBytesMax)
+	if err := cmp.Or(serve.Stream(r), h.Node.Fresh(r.Context())); err != nil { // a stream, as it may take minutes
+		return err
+	}
+	return h.importLines(w, r)
+}
+
+const migrateBytesMax = 256 << 20
+
+type legacyRow struct {
+	Token   string    `json:"token"`
+	Hash    string    `json:"token_sha256"`
+	User    string    `json:"user"`
+	Expires time.Time `json:"expires_at"`
+	Revoked bool      `json:"revoked"`
+}
+
+func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
+	c := callerOf(r)
+	var counts struct {
+		Added   int `json:"added"`
+		Kept    int `json:"kept"`
+		Refused int `json:"refused"`
+	}
+	rows := &realm.ImportLegacy{By: c.user}
+	send := func() error {
+		if len(rows.Tokens) == 0 {
+			return nil
+		}
+		result, err := h.Node.Do(r.Context(), rows)
+		counts.Added, counts.Kept, counts.Refused = counts.Added+result.Added, counts.Kept+result.Kept, counts.Refused+result.Refused
+		rows = &realm.ImportLegacy{By: c.user}
+		return err
+	}
+	line := 1
+	bad := func(err error) error {
+		return badRequest("line-invalid", "line %d: %s; the lines before it, but for the last %d, were taken",
+			line, serve.Detail(err), len(rows.Tokens)).Outcome("unknown")
+	}
+	lines := bufio.NewScanner(r.Body)
+	lines.Buffer(nil, lineBytesMax)
+	for ; lines.Scan(); line++ {
+		if len(lines.Bytes()) == 0 {
+			continue
+		}
+		row, err := legacyToken(lines.Bytes())
+		if err != nil {
+			return bad(err)
+		}
+		row.User = h.Node.UserID(row.User) // for an unknown user, only a revoked token is imported
+		// An imported token can be exchanged for a login session, so it is a credential.
+		if !row.Revoked && !c.mayChange(row.User) {
+			counts.Refused++
+			continue
+		}
+		rows.Tokens = append(rows.Tokens, row)
+		if len(rows.Tokens) == realm.RowsMax {
+			if err := send(); err != nil {
+				return err
+			}
+		}
+	}
+	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
+		return bad(fmt.Errorf("it has over %d bytes", lineBytesMax))
+	} else if err != nil {
+		return err
+	}
+	if err := send(); err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusOK, counts)
+}
+
+const lineBytesMax = 16 << 10
+
+// legacyToken reads a line of POST /migrate.
+func legacyToken(line []byte) (row realm.LegacyToken, err error) {
+	var j legacyRow
+	if err := serve.Unmarshal(line, &j); err != nil {
+		return row, err
+	}
+	switch {
+	case (j.Token == "") == (j.Hash == ""):
+		return row, errors.New("want one of token and token_sha256")
+	case j.User == "":
+		return row, errors.New("user is missing")
+	case j.Expires.IsZero():
+		return row, errors.New("expires_at is missing")
+	case j.Token != "":
+		row.Hash = realm.HashOf(j.Token)
+	default:
+		sum, err := hex.DecodeString(j.Hash)
+		if err != nil || len(sum) != len(row.Hash) {
+			return row, fmt.Errorf("token_sha256 is not %d hexadecimal digits", 2*len(row.Hash))
+		}
+		row.Hash = realm.Hash(sum)
+	}
+	row.User, row.Expires, row.Revoked = j.User, j.Expires.UnixMilli(), j.Revoked
+	return row, nil
+}
+
+// Migration is GET /migrate.
+func (h Handlers) Migration(w http.ResponseWriter, r *http.Request) error {
+	stages, tokens := map[string]string{}, 0
+	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) {
+		for _, x := range s.Stages() {
+			stages[x.Route] = x.Stage.String()
+		}
+		tokens = s.Counts().Legacy
+	})
+	if err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusOK, struct {
+		Stages map[string]string `json:"stages"`
+		Tokens int               `json:"tokens"`
+		Shadow node.ShadowCounts `json:"shadow"`
+	}{stages, tokens, h.Node.Shadow()})
+}
+
+// SetStage is PUT /migrate/routes/{route}.
+func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
+	var body Stage
+	if err := serve.Decode(r, &body); err != nil {
+		return err
+	}
+	stage, ok := realm.ParseStage(body.Stage)
+	if !ok {
+		return badRequest("stage-unknown", "stage: %q, want legacy, shadow, dual or new", body.Stage)
+	}
+	route := strings.ToLower(r.PathValue("route"))
+	// node.RouteOf returns nothing else, so any other route's stage would have no effect.
+	if len(route) > realm.RouteBytesMax || strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+		return badRequest("invalid", "route: %q, want the first segment of its paths, such as chat, or root", route)
+	}
+	return h.submit(w, r, &realm.SetStage{Route: route, Stage: stage, By: callerOf(r).user})
+}

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"math"
+	"time"
+
+	"dongne/auth/realm"
+	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/sharedlog/live"
+)
+
+const (
+	snapshotEvery = time.Minute
+	snapshotSlots = 10_000 // written since the last snapshot
+
+	// erasingSnapshots is the number of snapshots that it takes to erase a deleted user from a log
+	// in files. The first one starts a new file, because the last slot stays, and the second one
+	// removes the old file.
+	erasingSnapshots = 2
+)
+
+// snapshotPolicy asks for a snapshot after many slots, on Close, and soon after a user was deleted.
+func (n *Node) snapshotPolicy() live.Snapshots {
+	countDeleted := func() (count uint64) {
+		n.Read(func(s *realm.State) { _, count, _ = s.Departures(math.MaxUint64) })
+		return count
+	}
+	deleted, owed := countDeleted(), 0
+	if deleted > 0 {
+		owed = 1 // the previous process may have stopped between the two
+	}
+	due := func(slots uint64, closing bool) bool {
+		if count := countDeleted(); count != deleted {
+			deleted, owed = count, erasingSnapshots
+		}
+		return slots >= snapshotSlots || slots > 0 && (closing || owed > 0)
+	}
+	saved := func(uint64) error {
+		if files, ok := n.engine.(*filelog.Log); ok && owed == erasingSnapshots {
+			if err := files.Purge(); err != nil {
+				return err
+			}
+		}
+		owed = max(0, owed-1)
+		return nil
+	}
+	return live.Snapshots{Every: snapshotEvery, Due: due, Trim: true, Saved: saved}
+}

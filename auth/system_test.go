@@ -1,0 +1,166 @@
+//go:build system
+
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog/etcdlog"
+	"dongne/internal/testsize"
+	"dongne/internal/testwait"
+)
+
+// startProcess starts the program with the user ana.
+func startProcess(t *testing.T, env ...string) *servetest.Process {
+	p := &servetest.Process{Binary: servetest.Build(t), Env: append(env, "DATA_DIR="+t.TempDir(),
+		"ISSUER=http://auth.test", "AUTH_KEY="+secret, fmt.Sprintf(`SEED=[{"login":"ana","password":%q}]`, passes))}
+	p.Start(t)
+	return p
+}
+
+// connect waits until a process is ready. Only the result's methods that send requests work.
+func connect(t *testing.T, p *servetest.Process) *auth {
+	p.Client(t).AwaitReady()
+	return &auth{Client: p.Client(t)}
+}
+
+// chain is what a client knows of its session.
+type chain struct {
+	given   []pair // every pair that it received, the newest last
+	ending  bool   // a logout was sent
+	ended   bool   // and acknowledged
+	unknown bool   // the last request got no response
+}
+
+func (c *chain) last() pair { return c.given[len(c.given)-1] }
+
+// step sends the chain's next request, or the last one again.
+func (c *chain) step(a *auth) {
+	var r reply
+	if c.ending {
+		r, _ = a.Bearer(c.last().Access).Try("POST", "/logout", nil)
+	} else {
+		r, _ = a.Try("POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", c.last().Refresh))
+	}
+	c.unknown = r.Status == 0 || r.Status == 503
+	switch {
+	case c.unknown:
+	case c.ending && (r.Status == 204 || r.Status == 401): // a logout without a response may have ended it
+		c.ended = true
+	case !c.ending && r.Status == 200 && tokens(r).Session == c.last().Session:
+		c.given = append(c.given, tokens(r))
+	default:
+		a.T.Error(r)
+		c.ended = true
+	}
+}
+
+// audit checks that the newest access token is valid unless the session has ended.
+func (c *chain) audit(a *auth) {
+	if c.ended {
+		a.wantRejected(c.last().Access)
+	} else {
+		a.Bearer(c.last().Access).Get("/userinfo").Want(200)
+	}
+}
+
+// TestKilled kills a process under load, as often as DONGNE_KILLS says. After each restart it repeats
+// the requests that got no response. Nothing that was acknowledged is lost: tokens, logouts, users.
+// In the end, an old token of a session must end it, so there was only one line of successors.
+func TestKilled(t *testing.T) {
+	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
+	p := startProcess(t)
+	a := connect(t, p)
+	var all []*chain
+	live := make([]*chain, 6)
+	for n := range min(testsize.Kills(t), 50) { // each costs a second, mostly for passwords
+		var load sync.WaitGroup
+		var steps atomic.Int64
+		var signUp reply
+		guest, leaving := fmt.Sprint("guest", n), rng.IntN(len(live))
+		for i, c := range live {
+			if c == nil || c.ending {
+				live[i] = &chain{given: []pair{a.logIn("ana")}}
+				all = append(all, live[i])
+			}
+		}
+		load.Go(func() { signUp, _ = a.Try("POST", "/signup", object{"login": guest, "password": passes}) })
+		for i, c := range live {
+			last := len(c.given) + 20 + rng.IntN(200)
+			load.Go(func() {
+				for ; !c.unknown && !c.ended; steps.Add(1) {
+					c.ending = i == leaving && len(c.given) >= last
+					c.step(a)
+				}
+			})
+		}
+		enough := 100 + rng.Int64N(1500)
+		testwait.Eventually(t, "the load runs", func() bool { return steps.Load() >= enough || t.Failed() })
+		p.Kill()
+		load.Wait()
+
+		p.Start(t)
+		a = connect(t, p)
+		for _, c := range live {
+			testwait.Eventually(t, "a repeated request gets a response", func() bool {
+				if c.unknown {
+					c.step(a)
+				}
+				return !c.unknown
+			})
+		}
+		for _, c := range all {
+			c.audit(a)
+		}
+		if signUp.Status == 202 {
+			a.logIn(guest)
+		}
+	}
+	for _, c := range live {
+		if n := len(c.given); n > 2 && !c.ended {
+			wantOAuthError(a.refresh(c.given[n-3].Refresh), "invalid_grant")
+			a.wantRejected(c.last().Access)
+		}
+	}
+}
+
+// TestEmptyDisk: a process loses its disk, and its etcd no longer has the start of the log. It
+// continues from the snapshot that it stored there.
+func TestEmptyDisk(t *testing.T) {
+	endpoints := etcdtest.Start(t, 1).Endpoints()
+	p := startProcess(t, "STORE=etcd://"+endpoints[0])
+	login := connect(t, p).logIn("ana")
+	p.End(t) // with a snapshot, which it shares once it runs again
+	p.Start(t)
+	cluster := must(etcdlog.Connect(etcdlog.Config{Endpoints: endpoints}))
+	var names []string
+	testwait.Eventually(t, "there is a snapshot in etcd", func() bool {
+		names = must(cluster.Objects("dongne/auth/realm/snapshots").Names(t.Context(), "head/", "head/~"))
+		return len(names) > 0
+	})
+	p.Kill()
+	var slot uint64
+	if _, err := fmt.Sscanf(names[0], "head/%d-", &slot); err != nil || slot < 2 {
+		t.Fatal(names, err)
+	}
+	if err := must(cluster.Log("dongne/auth/realm")).Trim(t.Context(), slot); err != nil {
+		t.Fatal(err)
+	}
+	p.Env = append(p.Env, "DATA_DIR="+t.TempDir())
+	p.Start(t)
+	connect(t, p).refresh(login.Refresh).Want(200)
+}
+
+// TestStoredPasswords logs in with a password hash and a recovery code that aa7bca6 stored. Each
+// hash has all of its 600,000 rounds.
+func TestStoredPasswords(t *testing.T) {
+	a, had := openStored(t, "aa7bca6", false)
+	a.logIn("ana")
+	a.Post("/login", object{"login": "bo", "password": passes, "code": had.Secrets["recovery"]}).Want(200)
+}

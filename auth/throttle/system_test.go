@@ -1,0 +1,148 @@
+//go:build system
+
+package throttle
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"runtime"
+	"testing"
+	"time"
+)
+
+// mutant is a Throttle that does something else in one place.
+type mutant struct {
+	*Throttle
+	check     func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
+	failed    func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
+	succeeded func(t *Throttle, user string, address netip.Addr, now time.Time)
+	dropped   func(t *Throttle, user string, address netip.Addr, now time.Time)
+	where     func(netip.Addr) netip.Addr
+	when      func(m *mutant, now time.Time) time.Time
+	latest    time.Time
+}
+
+func (m *mutant) see(address netip.Addr, now time.Time) (netip.Addr, time.Time) {
+	if m.where != nil {
+		address = m.where(address)
+	}
+	if m.when != nil {
+		now = m.when(m, now)
+	}
+	return address, now
+}
+
+func (m *mutant) Check(user string, address netip.Addr, now time.Time) time.Duration {
+	address, now = m.see(address, now)
+	if m.check != nil {
+		return m.check(m.Throttle, user, address, now)
+	}
+	return m.Throttle.Check(user, address, now)
+}
+
+func (m *mutant) Failed(user string, address netip.Addr, now time.Time) time.Duration {
+	address, now = m.see(address, now)
+	if m.failed != nil {
+		return m.failed(m.Throttle, user, address, now)
+	}
+	return m.Throttle.Failed(user, address, now)
+}
+
+func (m *mutant) Succeeded(user string, address netip.Addr, now time.Time) {
+	address, now = m.see(address, now)
+	if m.succeeded != nil {
+		m.succeeded(m.Throttle, user, address, now)
+		return
+	}
+	m.Throttle.Succeeded(user, address, now)
+}
+
+func (m *mutant) Dropped(user string, address netip.Addr, now time.Time) {
+	address, now = m.see(address, now)
+	if m.dropped != nil {
+		m.dropped(m.Throttle, user, address, now)
+		return
+	}
+	m.Throttle.Dropped(user, address, now)
+}
+
+// Each mistake is found by the property named.
+func TestMutants(t *testing.T) {
+	for name, m := range map[string]struct {
+		mutant mutant
+		caught string
+	}{
+		"a success forgives the address": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+			t.Succeeded(user, address, now)
+			if b := t.addresses.find(keysOf(user, address).address); b != nil {
+				b.forget()
+			}
+		}}, "one address"},
+		"each address of a household by itself": {mutant{where: func(a netip.Addr) netip.Addr {
+			sixteen := a.As16()
+			copy(sixteen[:], sixteen[8:])
+			return netip.AddrFrom16(sixteen)
+		}}, "one address"},
+		"strangers by address alone": {mutant{failed: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+			wait := t.Failed(user, address, now)
+			if b := t.users.find(keysOf(user, address).user); b != nil {
+				b.forget()
+			}
+			return wait
+		}}, "one user"},
+		"acquaintances are strangers": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+			if k := keysOf(user, address).pair; t.known.find(k) != nil {
+				t.known.remove(k)
+			}
+			return t.Check(user, address, now)
+		}}, "acquaintance"},
+		"a wait twice as long": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+			return 2 * t.Check(user, address, now)
+		}}, "capped"},
+		"time that only goes forward": {mutant{when: func(m *mutant, now time.Time) time.Time {
+			if now.After(m.latest) {
+				m.latest = now
+			}
+			return m.latest
+		}}, "capped"},
+		"a success forgets nothing": {mutant{succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+			t.Dropped(user, address, now)
+			t.Remember(user, address, now)
+		}}, "reset"},
+		"what is under way does not count": {mutant{check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+			wait := t.Check(user, address, now)
+			t.Dropped(user, address, now)
+			return wait
+		}}, "parallel"},
+		"dropped is failed": {mutant{dropped: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+			t.Failed(user, address, now)
+		}}, "dropped"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			build := func() throttler {
+				c := m.mutant
+				c.Throttle = NewWith(small)
+				return &c
+			}
+			for seed := range uint64(300) {
+				random := rand.New(rand.NewPCG(seed, 0))
+				if properties[m.caught](build, func(_ string, n int) int { return random.IntN(n) }) != nil {
+					return
+				}
+			}
+			t.Errorf("property %q does not catch it", m.caught)
+		})
+	}
+}
+
+func TestBoundedMemory(t *testing.T) {
+	th := New()
+	overfull(th, 300_000)
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	if m.HeapAlloc > 80e6 {
+		t.Errorf("the heap has %d bytes, want at most 80 MB", m.HeapAlloc)
+	}
+	runtime.KeepAlive(th)
+}
