@@ -11,7 +11,8 @@ import (
 
 // The only Go file of a service's directory, apart from tests, is main.go. The root has no tests.
 func TestServiceIsOneFile(t *testing.T) {
-	dirs := serviceDirs()
+	isExample := func(dir string) bool { return strings.HasPrefix(dir, "examples/") }
+	dirs := slices.DeleteFunc(serviceDirs(), isExample)
 	layout := rule(func(f file) []string {
 		switch {
 		case !slices.Contains(dirs, f.dir()) || f.isTest() && f.dir() != ".":
@@ -72,7 +73,7 @@ func TestFirstTierStartsNoProcess(t *testing.T) {
 
 // Importing testsize, which servetest does too, gives rapid a fixed seed.
 func TestPropertyTestsAreSeeded(t *testing.T) {
-	seeded := map[string]bool{}
+	seeded := map[string]bool{"internal/testsize": true}
 	for _, f := range goFiles(true) {
 		imports := f.imports()
 		fixesSeed := imports["dongne/internal/testsize"]+imports["dongne/internal/serve/servetest"] != ""

@@ -44,9 +44,9 @@ var (
 	looksSecret = regexp.MustCompile(`^[A-Z_]*(KEY|SECRET|TOKEN|PASSWORD|SEED)|\ba secret\b|\bid:secret\b|:password@`)
 	// secretByName matches the names that serve.Var treats as secret without being told.
 	secretByName = regexp.MustCompile(`(SECRET|TOKEN|PASSWORD)$`)
-	// notSecret only look like secrets: a duration, files, an algorithm, and an address that is shown
+	// notSecret only look like secrets: numbers, files, an algorithm, and an address that is shown
 	// without its password.
-	notSecret = strings.Fields(`KEY_CACHE STORE STORE_KEY TLS_KEY TOKEN_ALG
+	notSecret = strings.Fields(`KEY_CACHE PASSWORD_MIN STORE STORE_KEY TLS_KEY TOKEN_ALG
 		AWS_WEB_IDENTITY_TOKEN_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE`)
 )
 
