@@ -23,16 +23,7 @@ type visitor struct {
 
 func newVisitor(t *testing.T, base string) *visitor {
 	t.Helper()
-	answer, err := http.Get(base + "/openapi.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	data, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c, err := loadContract(data)
+	c, err := loadContract([]byte(servetest.NewClient(t, base).Get("/openapi.yaml").Want(200).Body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,15 +56,9 @@ func (v *visitor) hold(want int, e servetest.Exchange) {
 
 func (v *visitor) exchange(method, path, body string, lines []string) servetest.Exchange {
 	v.t.Helper()
-	r, err := http.NewRequestWithContext(v.t.Context(), method, v.base, strings.NewReader(body))
-	if err != nil {
-		v.t.Fatal(err)
-	}
+	r := servetest.NewClient(v.t, v.base).Request(method, "", body)
 	target, query, _ := strings.Cut(path, "?")
 	r.URL.Opaque, r.URL.RawQuery = "//"+r.URL.Host+target, query // just as it is
-	if body != "" {
-		r.Header.Set("Content-Type", "application/json")
-	}
 	for _, line := range lines {
 		name, value, _ := strings.Cut(line, ": ")
 		r.Header.Set(name, value)
@@ -134,7 +119,7 @@ func TestGatewayAnswers(t *testing.T) {
 	for _, operation := range slices.Sorted(maps.Keys(v.seen)) {
 		t.Logf("%6d %s", v.seen[operation], operation)
 	}
-	w.stop(t)
+	w.End(t)
 }
 
 // pages asks for what everybody may, and logs in as a browser does.

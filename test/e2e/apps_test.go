@@ -33,7 +33,7 @@ func TestAppAndOtherSites(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := startWhole(t, "chat", "ROUTES="+routes)
-	_, port, _ := strings.Cut(w.addr, ":")
+	_, port, _ := strings.Cut(w.Addr, ":")
 	app := "http://shop.localhost:" + port
 
 	p := newTab(t, browser, "minji", app+"/cart")

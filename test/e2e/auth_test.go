@@ -34,9 +34,9 @@ func (p *tab) press(id string) {
 func TestAuth(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	service := start(t, build(t, "./auth"), "DATA_DIR="+t.TempDir(), "ISSUER=http://auth.test",
+	service := start(t, "auth", "ISSUER=http://auth.test",
 		fmt.Sprintf(`SEED=[{"login":"root","password":%q,"name":"Root","groups":["admin"]}]`, passes))
-	base := "http://" + service.addr + "/"
+	base := service.URL() + "/"
 	minji := newTab(t, browser, "minji", base)
 	minji.until("the log-in form", "!$('sign-in').hidden")
 	minji.speak("ko-KR")

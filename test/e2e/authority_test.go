@@ -1,13 +1,10 @@
 package e2e
 
 import (
-	"bytes"
-	"encoding/json"
-	"io"
-	"net/http"
 	"net/url"
-	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // The users of an authority.
@@ -20,15 +17,15 @@ const (
 
 // An authority is one auth that runs, behind an address that it knew before it had one.
 type authority struct {
-	*process
+	*servetest.Process
 	issuer string
 }
 
 func startAuth(t *testing.T, env ...string) *authority {
 	t.Helper()
 	front := newRelay(t)
-	p := start(t, build(t, "./auth"), append([]string{"DATA_DIR=" + t.TempDir(), "ISSUER=" + front.url(), "SEED=" + seeds}, env...)...)
-	front.lead(p.addr)
+	p := start(t, "auth", append([]string{"ISSUER=" + front.url(), "SEED=" + seeds}, env...)...)
+	front.lead(p.Addr)
 	return &authority{p, front.url()}
 }
 
@@ -42,58 +39,28 @@ type tokens struct {
 // logIn logs a user in.
 func (a *authority) logIn(t *testing.T, login, password string) tokens {
 	t.Helper()
-	body, err := json.Marshal(map[string]string{"login": login, "password": password, "code": ""})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return a.pair(t, "/login", "application/json", string(body))
+	return a.requestTokens(t, "/login", map[string]string{"login": login, "password": password})
 }
 
 // refresh spends a refresh token.
 func (a *authority) refresh(t *testing.T, old tokens) tokens {
 	t.Helper()
-	return a.pair(t, "/oauth2/token", "application/x-www-form-urlencoded",
-		url.Values{"grant_type": {"refresh_token"}, "refresh_token": {old.Refresh}}.Encode())
+	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {old.Refresh}}
+	return a.requestTokens(t, "/oauth2/token", form)
 }
 
-func (a *authority) pair(t *testing.T, path, kind, body string) (p tokens) {
+func (a *authority) requestTokens(t *testing.T, path string, body any) tokens {
 	t.Helper()
-	status, answer := a.post(t, path, kind, "", body)
-	if err := json.Unmarshal(answer, &p); err != nil || status != http.StatusOK || p.Access == "" || p.Refresh == "" {
-		t.Fatalf("POST %s: %d, %v: %s", path, status, err, answer)
-	}
-	p.issuer = a.issuer
-	return p
+	reply := servetest.NewClient(t, a.issuer).Post(path, body).Want(200)
+	pair := servetest.Decode[tokens](reply.WantText(`"access_token"`, `"refresh_token"`))
+	pair.issuer = a.issuer
+	return pair
 }
 
 // order asks for what is answered with success, with an access token.
 func (a *authority) order(t *testing.T, path, access string) {
 	t.Helper()
-	if status, answer := a.post(t, path, "application/json", access, ""); status >= 300 {
-		t.Fatalf("POST %s: %d: %s", path, status, answer)
+	if reply := servetest.NewClient(t, a.issuer).Bearer(access).Post(path, nil); reply.Status >= 300 {
+		t.Fatal(reply)
 	}
-}
-
-func (a *authority) post(t *testing.T, path, kind, access, body string) (status int, answer []byte) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, a.issuer+path, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if body != "" {
-		r.Header.Set("Content-Type", kind)
-	}
-	if access != "" {
-		r.Header.Set("Authorization", "Bearer "+access)
-	}
-	w, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Body.Close()
-	answer, err = io.ReadAll(w.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return w.StatusCode, bytes.TrimSpace(answer)
 }

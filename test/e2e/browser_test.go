@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 
+	"dongne/internal/testwait"
+
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/input"
@@ -144,7 +146,7 @@ func as(base, user, room string) string {
 // do does actions one after the other.
 func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, patience)
+	ctx, end := context.WithTimeout(p.ctx, testwait.Timeout)
 	defer end()
 	if err := chromedp.Do(ctx, actions...); err != nil {
 		p.t.Fatalf("%s: %v", p.name, err)
@@ -154,7 +156,7 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 // get does an action that has a value.
 func get[T any](p *tab, action chromedp.Action[T]) T {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, patience)
+	ctx, end := context.WithTimeout(p.ctx, testwait.Timeout)
 	defer end()
 	value, err := chromedp.Run(ctx, action)
 	if err != nil {
@@ -188,7 +190,7 @@ func (p *tab) until(what, condition string) {
 		const observer = new MutationObserver(look), timer = setInterval(look, 100), limit = setTimeout(() => end(met()), %d);
 		observer.observe(document, { subtree: true, childList: true, attributes: true, characterData: true });
 		look();
-	})`, condition, (patience / 2).Milliseconds()))
+	})`, condition, (testwait.Timeout / 2).Milliseconds()))
 	if !met {
 		p.save("failed")
 		p.t.Fatalf("%s: waited in vain: %s\nnot true: %s\nthe page:\n%s", p.name, what, condition, eval[string](p, "document.body.innerText.slice(-1500)"))
@@ -198,7 +200,7 @@ func (p *tab) until(what, condition string) {
 // await evaluates a promise, and again when the page went to another address meanwhile.
 func (p *tab) await(promise string) bool {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, patience)
+	ctx, end := context.WithTimeout(p.ctx, testwait.Timeout)
 	defer end()
 	for {
 		met, err := chromedp.Run(ctx, chromedp.Evaluate[bool](promise, chromedp.EvalAwaitPromise))

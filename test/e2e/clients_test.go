@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -18,12 +17,7 @@ func TestClients(t *testing.T) {
 	tools := installNode(t, "contracts")
 	run := func(dir, program string, args ...string) {
 		t.Helper()
-		cmd := exec.CommandContext(t.Context(), program, args...)
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "REDOCLY_TELEMETRY=off")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s %q: %v\n%s", program, args, err, out)
-		}
+		in(t, dir, []string{"REDOCLY_TELEMETRY=off"}, program, args...)
 	}
 	tool := func(name string) string { return filepath.Join(tools, "node_modules", ".bin", name) }
 	write := func(name string, data []byte) string {

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+
 	"github.com/chromedp/chromedp"
 )
 
@@ -26,10 +29,10 @@ func TestEventSource(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	front := newRelay(t)
-	var chat *process
+	var chat *servetest.Process
 	w := startWholeWith(t, func(base string) {
-		chat = start(t, build(t, "./chat"), "DATA_DIR="+t.TempDir(), "AUTH_URL="+base+"/auth")
-		front.lead(chat.addr)
+		chat = start(t, "chat", "AUTH_URL="+base+"/auth")
+		front.lead(chat.Addr)
 	}, "chat", "CHAT_URL="+front.url())
 
 	minji := w.visit(t, browser, "minji", "/chat/")
@@ -67,9 +70,9 @@ func TestEventSource(t *testing.T) {
 
 	front.lead("") // chat takes no connections: the gateway says so, and not by a status that ends an EventSource
 	minji.until("several tries", "said.filter((text) => text === 'open').length >= 3")
-	front.lead(chat.addr)
+	front.lead(chat.Addr)
 	other.until("asked for another ticket", "said.at(-1) === 'ticket true'")
-	eventually(t, "chat takes a message", patience, func() bool { return strings.HasPrefix(minji.fetched("/chat/rooms"), "200") })
+	testwait.Eventually(t, "chat takes a message", func() bool { return strings.HasPrefix(minji.fetched("/chat/rooms"), "200") })
 	post("after all")
 	minji.until("the message", "said.at(-1) === 'after all'")
 	minji.do(chromedp.Navigate("about:blank"))

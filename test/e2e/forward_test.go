@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,7 +22,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/serve/servetest"
 	"dongne/internal/session"
+	"dongne/internal/testwait"
 )
 
 // Real proxies that ask auth, configured as docs/gateway.md says.
@@ -64,7 +65,7 @@ RULES
 RULES
 `, "Caddy", "shop.example.com {", "http://ADDRESS {"},
 	{"traefik", []string{"--global.checknewversion=false", "--global.sendanonymoususage=false",
-		"--entrypoints.web.address=ADDRESS", "--entrypoints.web.reuseport=true", "--providers.file.filename=DIR/routes.yml",
+		"--entrypoints.web.Address=ADDRESS", "--entrypoints.web.reuseport=true", "--providers.file.filename=DIR/routes.yml",
 		"--entrypoints.web.http.sanitizepath=false"}, // so that auth sees the tricks
 		"routes.yml", `RULES
   routers:
@@ -136,27 +137,11 @@ func (p *proxy) start(t *testing.T, auth, upstream string, spoil ...string) stri
 	for i, arg := range p.args {
 		args[i] = fill.Replace(arg)
 	}
-	cmd := exec.Command(p.name, args...)
-	cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
-	said := &tail{}
-	cmd.Stdout, cmd.Stderr = said, said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if t.Failed() {
-			t.Logf("%s:\n%s", p.name, said)
-		}
-	})
-	eventually(t, p.name+" listens", patience, func() bool {
-		response, err := http.Get("http://" + address + "/ready")
-		if err != nil {
-			return false
-		}
-		response.Body.Close()
-		return response.StatusCode != http.StatusNotFound // Traefik listens before it has its routes
+	env := []string{"HOME=" + dir, "XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}
+	(&servetest.Process{Binary: p.name, Args: args, Env: env}).Launch(t)
+	testwait.Eventually(t, p.name+" listens", func() bool {
+		reply, err := servetest.NewClient(t, "http://"+address).Try("GET", "/ready", nil)
+		return err == nil && reply.Status != 404 // Traefik listens before it has its routes
 	})
 	return address
 }
@@ -210,12 +195,12 @@ func (h *house) take() []http.Header {
 // raw sends a GET with a target and header lines just as they are, and returns the answer.
 func raw(t *testing.T, address, target string, lines ...string) *http.Response {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", address, patience)
+	conn, err := net.DialTimeout("tcp", address, testwait.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(testwait.Timeout))
 	head := append([]string{"GET " + target + " HTTP/1.1", "Host: " + address, "Connection: close"}, lines...)
 	if _, err := io.WriteString(conn, strings.Join(head, "\r\n")+"\r\n\r\n"); err != nil {
 		t.Fatal(err)
@@ -396,12 +381,12 @@ func spoofed(t *testing.T, front string, home *house, minji tokens) {
 // talk opens a WebSocket, and looks whether the service is told the host that the client named.
 func talk(t *testing.T, front string, home *house, minji tokens) {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", front, patience)
+	conn, err := net.DialTimeout("tcp", front, testwait.Timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(testwait.Timeout))
 	io.WriteString(conn, "GET /rooms HTTP/1.1\r\nHost: "+front+"\r\nConnection: keep-alive, Upgrade\r\nUpgrade: websocket\r\n"+
 		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\nOrigin: http://"+front+"\r\n"+minji.cookies()+"\r\n\r\n")
 	r := bufio.NewReader(conn)
@@ -428,7 +413,7 @@ func TestProxies(t *testing.T) {
 	minji, admin := auth.logIn(t, "minji", minjiPassword), auth.logIn(t, "admin", adminPassword)
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
-			front := p.start(t, auth.addr, home.Listener.Addr().String())
+			front := p.start(t, auth.Addr, home.Listener.Addr().String())
 			minji, admin := auth.logIn(t, "minji", minjiPassword), auth.logIn(t, "admin", adminPassword) // older tokens may have expired
 			for _, a := range attempts(minji, admin) {
 				if wrong := a.try(t, front, home); wrong != "" {
@@ -451,7 +436,7 @@ func TestProxies(t *testing.T) {
 			}
 			auth.order(t, "/logout", again.Access)
 			began := time.Now()
-			eventually(t, "401 after the log-out", patience, func() bool {
+			testwait.Eventually(t, "401 after the log-out", func() bool {
 				return raw(t, front, "/rooms", bearer).StatusCode == http.StatusUnauthorized
 			})
 			t.Logf("%s answers 401 %v after the log-out", p.name, time.Since(began).Round(time.Millisecond))
@@ -480,7 +465,7 @@ func TestProxies(t *testing.T) {
 			if !strings.Contains(documented(t, m.p.heading), m.old) {
 				t.Fatalf("the documentation has no %q", m.old)
 			}
-			front := m.p.start(t, auth.addr, home.Listener.Addr().String(), m.old, m.new)
+			front := m.p.start(t, auth.Addr, home.Listener.Addr().String(), m.old, m.new)
 			home.take()
 			caught := 0
 			for _, a := range attempts(minji, admin) {

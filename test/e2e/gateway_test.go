@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+
 	"github.com/chromedp/chromedp"
 )
 
@@ -20,7 +23,7 @@ import (
 
 // A whole is the gateway with all services, and the passwords that it announced, by login.
 type whole struct {
-	*process
+	*servetest.Process
 	base      string
 	passwords map[string]string
 }
@@ -36,14 +39,14 @@ func startWhole(t *testing.T, env ...string) *whole {
 // startWholeWith is startWhole with services that are started beside it, once the gateway listens at base.
 func startWholeWith(t *testing.T, others func(base string), env ...string) *whole {
 	t.Helper()
-	w := &whole{process: start(t, build(t, "."), append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
-	w.base = "http://" + w.addr
+	w := &whole{Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
+	w.base = w.URL()
 	others(w.base)
-	eventually(t, "the gateway announces itself", patience, func() bool {
-		said := w.stderr.String()
+	testwait.Eventually(t, "the gateway announces itself", func() bool {
+		said := w.Stderr()
 		return strings.Contains(said, "dongne is up: "+w.base+" ") && strings.HasSuffix(said, "\n\n")
 	})
-	for _, login := range announced.FindAllStringSubmatch(w.stderr.String(), -1) {
+	for _, login := range announced.FindAllStringSubmatch(w.Stderr(), -1) {
 		w.passwords[login[1]] = login[2]
 	}
 	return w
@@ -127,7 +130,7 @@ func TestGateway(t *testing.T) {
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, browser, w) })
 	}
-	w.stop(t)
+	w.End(t)
 }
 
 // neighboursWrite: two neighbours log in and write to each other in chat, and see pay.

@@ -1,30 +1,26 @@
 package e2e
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // ogr runs GDAL's ogrinfo, which must have nothing to complain of, and returns what it says.
 func ogr(t *testing.T, args ...string) string {
 	t.Helper()
 	need(t, "ogrinfo", "gdal-bin")
-	var complaints bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), "ogrinfo", append([]string{"-ro"}, args...)...)
-	cmd.Stderr = &complaints
-	out, err := cmd.Output()
-	if err != nil || complaints.Len() > 0 {
-		t.Errorf("ogrinfo %s: %v\n%s%s", args, err, out, complaints.Bytes())
+	result := (&servetest.Process{Binary: "ogrinfo"}).Run(t, append([]string{"-ro"}, args...)...)
+	if result.Code != 0 || result.Stderr != "" {
+		t.Errorf("ogrinfo %s: %+v", args, result)
 	}
-	return string(out)
+	return result.Stdout
 }
 
 // TestGeoClients: programs that others wrote read the land of geo.
@@ -50,14 +46,13 @@ func TestGeoClients(t *testing.T) {
 		}
 	})
 	t.Run("tiles in JavaScript", func(t *testing.T) {
-		cmd := exec.CommandContext(t.Context(), "node", "tiles.mjs", base)
-		cmd.Dir = installNode(t, "map")
-		out, err := cmd.CombinedOutput()
+		node := &servetest.Process{Binary: "node", Dir: installNode(t, "map")}
+		out := node.MustRun(t, "tiles.mjs", base)
 		var said struct {
 			Places int
 			Wrong  []string
 		}
-		if err != nil || json.Unmarshal(out, &said) != nil || said.Places != 3*80 || len(said.Wrong) > 0 {
+		if err := json.Unmarshal([]byte(out), &said); err != nil || said.Places != 3*80 || len(said.Wrong) > 0 {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
@@ -127,13 +122,8 @@ func TestWorld(t *testing.T) {
 	putLand(t, base, string(file), "2026-01-01")
 	ask := func(path string, into any) {
 		t.Helper()
-		answer, err := http.Get(base + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer answer.Body.Close()
-		if err := json.NewDecoder(answer.Body).Decode(into); err != nil || answer.StatusCode != http.StatusOK {
-			t.Fatalf("%s: %s, %v", path, answer.Status, err)
+		if err := json.Unmarshal(getJSON[json.RawMessage](t, base+path), into); err != nil {
+			t.Fatalf("%s: %v", path, err)
 		}
 	}
 	var regions struct {

@@ -1,12 +1,12 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"os/exec"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -15,44 +15,30 @@ import (
 // startGeo starts one geo without land, and returns the address of its page.
 func startGeo(t *testing.T) (base string) {
 	t.Helper()
-	return "http://" + start(t, build(t, "./geo"), "DATA_DIR="+t.TempDir()).addr + "/"
+	return start(t, "geo").URL() + "/"
 }
 
 // smallLand makes up a country of 80 neighbourhoods.
 func smallLand(t *testing.T) string {
 	t.Helper()
-	land, err := exec.CommandContext(t.Context(), build(t, "./geo"), "generate", "-regions", "80", "-buildings", "2000").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(land)
+	return in(t, root, nil, servetest.Program(t, "dongne/geo"), "generate", "-regions", "80", "-buildings", "2000")
 }
 
 // putLand lets geo build a data set that holds from a day on, and waits until it is in force.
 func putLand(t *testing.T, base, land, from string) {
 	t.Helper()
-	answer, err := http.Post(base+"datasets?activate=true&force=true&valid_from="+from, "application/geo+json", strings.NewReader(land))
-	if err != nil {
-		t.Fatal(err)
-	}
-	answer.Body.Close()
-	if answer.StatusCode != http.StatusAccepted {
-		t.Fatalf("a data set from %s on: %s", from, answer.Status)
-	}
-	eventually(t, "the data set from "+from+" on is in force", patience, func() bool {
-		answer, err := http.Get(base + "datasets")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer answer.Body.Close()
-		var sets struct {
+	path := "datasets?activate=true&force=true&valid_from=" + from
+	servetest.NewClient(t, base).Post(path, land, "Content-Type", "application/geo+json").Want(202)
+	testwait.Eventually(t, "the data set from "+from+" on is in force", func() bool {
+		type datasets struct {
 			Timeline []struct {
 				From string `json:"valid_from"`
 			}
 			Runs []struct{ State, Error string }
 		}
-		if err := json.NewDecoder(answer.Body).Decode(&sets); err != nil || len(sets.Runs) > 0 && sets.Runs[0].Error != "" {
-			t.Fatalf("%v, %+v", err, sets.Runs)
+		sets := getJSON[datasets](t, base+"datasets")
+		if len(sets.Runs) > 0 && sets.Runs[0].Error != "" {
+			t.Fatalf("%+v", sets.Runs)
 		}
 		for _, entry := range sets.Timeline {
 			if entry.From == from {

@@ -42,9 +42,9 @@ func TestLogInWithoutPassword(t *testing.T) {
 	other := providertest.Start(t, time.Now)
 	other.Claims = map[string]any{"sub": "1158", "name": "Junho"}
 	front := newRelay(t)
-	service := start(t, build(t, "./auth"), "DATA_DIR="+t.TempDir(), "ISSUER="+front.url(), "MESSAGES_URL="+hook, "MESSAGES_SECRET="+hookSecret,
+	service := start(t, "auth", "ISSUER="+front.url(), "MESSAGES_URL="+hook, "MESSAGES_SECRET="+hookSecret,
 		fmt.Sprintf(`PROVIDERS=[{"id":"own","name":"Work","issuer":%q,"client_id":%q,"client_secret":%q}]`, other.URL, providertest.ClientID, providertest.Secret))
-	front.lead(service.addr)
+	front.lead(service.Addr)
 
 	minji := newTab(t, browser, "minji", front.url()+"/")
 	minji.until("the ways to log in", "!$('sign-in').hidden && !$('code-ways').hidden && $('providers').children.length === 1")

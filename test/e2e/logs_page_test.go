@@ -11,28 +11,25 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/serve/servetest"
+
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 )
 
 // startLogs starts one logs.
-func startLogs(t *testing.T) *process {
+func startLogs(t *testing.T) *servetest.Process {
 	t.Helper()
-	return start(t, build(t, "./logs"), "DATA_DIR="+t.TempDir())
+	return start(t, "logs")
 }
+
+const ndjson = "application/x-ndjson"
 
 // keepLines sends lines, and expects that all are kept.
 func keepLines(t *testing.T, base string, lines ...string) {
 	t.Helper()
-	answer, err := http.Post(base+"ingest", "application/x-ndjson", strings.NewReader(strings.Join(lines, "\n")))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		t.Fatalf("POST /ingest: %s", answer.Status)
-	}
+	servetest.NewClient(t, base).Post("ingest", strings.Join(lines, "\n"), "Content-Type", ndjson).Want(200)
 }
 
 // lineAgo is a line of some time ago; more are further fields.
@@ -67,18 +64,10 @@ func TestFiring(t *testing.T) {
 	told := make(chan string, 10)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { told <- r.Header.Get("webhook-id") }))
 	defer endpoint.Close()
-	base := "http://" + start(t, build(t, "./logs"), "DATA_DIR="+t.TempDir(), "WEBHOOKS_PRIVATE=true").addr + "/"
+	base := start(t, "logs", "WEBHOOKS_PRIVATE=true").URL() + "/"
 	keepLines(t, base, lineAgo(time.Minute, "error", "no bank", ""), lineAgo(time.Minute, "info", "sold", ""))
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, base+"alerts/bank", strings.NewReader(`{"q":"level:error","count":">0","within":"1h","url":"`+endpoint.URL+`"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	answer.Body.Close()
+	alert := `{"q":"level:error","count":">0","within":"1h","url":"` + endpoint.URL + `"}`
+	servetest.NewClient(t, base).Put("alerts/bank", alert).Want(201)
 	if id := <-told; !strings.HasPrefix(id, "bank-") {
 		t.Errorf("the webhook's id is %q", id)
 	}
@@ -94,7 +83,7 @@ const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 func TestLogs(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	base := "http://" + startLogs(t).addr + "/"
+	base := startLogs(t).URL() + "/"
 	const attack = `refused <script>hacked = 1</script><img src=x onerror="hacked = 1"> &amp;`
 	keepLines(t, base,
 		lineAgo(5*time.Minute, "error", attack, `,"service":"pay","status":500,"trace_id":"`+trace+`","n":12345678901234567890`),
@@ -143,7 +132,7 @@ func TestLogs(t *testing.T) {
 func TestLogsQuery(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	base := "http://" + startLogs(t).addr + "/"
+	base := startLogs(t).URL() + "/"
 	keepLines(t, base, lineAgo(time.Minute, "info", "one", `,"service":"pay","to whom":"Kim, J."`), lineAgo(2*time.Minute, "info", "two", `,"service":"chat"`))
 	p := newTab(t, browser, "minji", base)
 	p.untilLines("one", "two")
@@ -182,7 +171,7 @@ func TestLogsQuery(t *testing.T) {
 func TestLogsHistory(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	base := "http://" + startLogs(t).addr + "/"
+	base := startLogs(t).URL() + "/"
 	const count = 350
 	var lines, want []string
 	for i := range count {
@@ -215,9 +204,9 @@ func TestLogsHistory(t *testing.T) {
 func TestLogsLive(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	front, program, dir := newRelay(t), build(t, "./logs"), t.TempDir()
+	front, program, dir := newRelay(t), "logs", t.TempDir()
 	service := start(t, program, "DATA_DIR="+dir)
-	front.lead(service.addr)
+	front.lead(service.Addr)
 	base := front.url() + "/"
 	keepLines(t, base, lineAgo(time.Minute, "info", "before", ""))
 	p := newTab(t, browser, "minji", base)
@@ -236,27 +225,25 @@ func TestLogsLive(t *testing.T) {
 	p.do(chromedp.Click(chromedp.CSS("#live")))
 	p.untilLines("two", "one", "before")
 
-	service.stop(t)
+	service.End(t)
 	front.lead("")
 	service = start(t, program, "DATA_DIR="+dir)
-	front.lead(service.addr)
+	front.lead(service.Addr)
 	keepLines(t, base, lineAgo(0, "info", "three", ""))
 	p.until("what came meanwhile, or word that something did", linesJS+"[0] === 'three' || document.querySelector('.gap')")
-	service.stop(t)
+	service.End(t)
 }
 
 // TestLogsDamaged: a part of the store that cannot be read is named, and the rest is shown.
 func TestLogsDamaged(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	program, dir := build(t, "./logs"), t.TempDir()
+	program, dir := "logs", t.TempDir()
 	service := start(t, program, "DATA_DIR="+dir)
-	base := "http://" + service.addr + "/"
+	base := service.URL() + "/"
 	keepLines(t, base, lineAgo(time.Minute, "info", "in a file", ""))
-	if answer, err := http.Post(base+"admin/compact", "", nil); err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("POST /admin/compact: %v, %v", answer, err)
-	}
-	service.stop(t)
+	service.Client(t).Post("/admin/compact", nil).Want(200)
+	service.End(t)
 	splits, err := filepath.Glob(filepath.Join(dir, "lines", "splits", "*"))
 	if err != nil || len(splits) != 1 {
 		t.Fatalf("files of lines: %q, %v", splits, err)
@@ -269,20 +256,20 @@ func TestLogsDamaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	service = start(t, program, "DATA_DIR="+dir)
-	base = "http://" + service.addr + "/"
+	base = service.URL() + "/"
 	keepLines(t, base, lineAgo(0, "info", "in memory", ""))
 	p := newTab(t, browser, "minji", base)
 	p.untilLines("in memory")
 	p.until("the name of the file", "$('partial').textContent.includes("+quoted(filepath.Base(splits[0]))+")")
 	p.save("partial")
-	service.stop(t)
+	service.End(t)
 }
 
 // TestLogsLooks: light and dark, wide and narrow; all text stands out from what is behind it.
 func TestLogsLooks(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	base := "http://" + startLogs(t).addr + "/"
+	base := startLogs(t).URL() + "/"
 	var lines []string
 	for i := range 400 {
 		level := []string{"info", "info", "debug", "info", "warn", "info", "info", "error", "info", ""}[i%10]
@@ -329,5 +316,5 @@ func TestLogsBehindGateway(t *testing.T) {
 	p.until("the gateway and chat in one trace",
 		"['chat', 'gateway'].every((name) => [...document.querySelectorAll('#rows .service')].some((s) => s.textContent === name))")
 	p.save("trace")
-	w.stop(t)
+	w.End(t)
 }

@@ -2,10 +2,9 @@ package e2e
 
 import (
 	"encoding/json"
-	"net/http"
-	"os/exec"
-	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -26,27 +25,15 @@ const soldLines = `{"index":{"_index":"shop-a"}}
 // TestSearchClients: what the official clients of Elasticsearch and OpenSearch understand of the answers to their searches.
 func TestSearchClients(t *testing.T) {
 	t.Parallel()
-	dir, service := installNode(t, "shippers"), start(t, build(t, "./logs"), "DATA_DIR="+t.TempDir())
-	url := "http://" + service.addr
-	answer, err := http.Post(url+"/_bulk", "application/x-ndjson", strings.NewReader(soldLines))
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatal(answer, err)
-	}
-	answer.Body.Close()
+	dir, service := installNode(t, "shippers"), start(t, "logs")
+	service.Client(t).Post("/_bulk", soldLines, "Content-Type", ndjson).Want(200)
 	const want = `{"total":2,"found":[{"n":1,"order":{"id":7}},{"n":2,"order":{"id":8}}],"count":2,"pages":[5,4,3,2,1],
 		"average":[["pay",3,4],["chat",1,4],["geo",1,null]],"several":[2,"query: no [fuzzy] here"],"fields":[["ms","double"],["service","keyword"]],"mapping":"double",
 		"refused":["ResponseError",400,"parsing_exception","query: no [more_like_this] here"]}`
 	for _, kind := range []string{"elasticsearch", "opensearch"} {
-		cmd := exec.CommandContext(t.Context(), "node", "search.mjs", url, kind)
-		cmd.Dir = dir
-		said := &tail{}
-		cmd.Stderr = said
-		text, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%s: %v\n%s", kind, err, said)
-		}
+		text := (&servetest.Process{Binary: "node", Dir: dir}).MustRun(t, "search.mjs", service.URL(), kind)
 		var got, expected any
-		for text, v := range map[string]*any{string(text): &got, want: &expected} {
+		for text, v := range map[string]*any{text: &got, want: &expected} {
 			if err := json.Unmarshal([]byte(text), v); err != nil {
 				t.Fatalf("%s: %v: %s", kind, err, text)
 			}

@@ -5,19 +5,18 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 	"dongne/logs/line"
 	"dongne/logs/ship"
 	"dongne/logs/store"
@@ -49,25 +48,8 @@ const anonymous = "winston-elasticsearch"
 // script starts a program of the folder shippers, which is installed in dir.
 func script(name string, args ...string) func(t *testing.T, url, dir string) shipper {
 	return func(t *testing.T, url, dir string) shipper {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), programMax)
-		cmd := exec.CommandContext(ctx, "node", append([]string{name, url}, args...)...)
-		cmd.Dir = dir
-		said := &tail{}
-		cmd.Stdout, cmd.Stderr = said, said
-		in, err := cmd.StdinPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(cancel)
-		return shipper{in, func() {
-			in.Close()
-			if err := cmd.Wait(); err != nil {
-				t.Errorf("%s: %v\n%s", name, err, said)
-			}
-		}}
+		_, input, stop := launchNode(t, dir, append([]string{name, url}, args...)...)
+		return shipper{input, stop}
 	}
 }
 
@@ -106,19 +88,10 @@ func rsyslogd(t *testing.T, dir, conf string) (stop func()) {
 	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("rsyslogd", "-n", "-f", filepath.Join(dir, "conf"), "-i", filepath.Join(dir, "pid"))
-	said := &tail{}
-	cmd.Stdout, cmd.Stderr = said, said
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { cmd.Process.Kill() })
-	return func() {
-		cmd.Process.Signal(syscall.SIGTERM)
-		if err := cmd.Wait(); err != nil {
-			t.Errorf("rsyslogd: %v\n%s", err, said)
-		}
-	}
+	p := &servetest.Process{Binary: "rsyslogd"}
+	p.Args = []string{"-n", "-f", filepath.Join(dir, "conf"), "-i", filepath.Join(dir, "pid")}
+	p.Launch(t)
+	return func() { p.End(t) }
 }
 
 // machineConf is like Debian's rsyslog.conf, where the files of rsyslog.d come before what writes the machine's own logs.
@@ -155,16 +128,16 @@ func TestRsyslogFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop := rsyslogd(t, dir, conf)
-	eventually(t, "the machine's own log has all lines", patience, func() bool {
+	testwait.Eventually(t, "the machine's own log has all lines", func() bool {
 		own, _ := os.ReadFile(filepath.Join(dir, "syslog"))
 		return strings.Count(string(own), "paid ") == lines
 	})
 	if waiting, err := filepath.Glob(filepath.Join(dir, "logs.0*")); len(waiting) == 0 || err != nil {
 		t.Errorf("no lines wait on the disk (%v)", err)
 	}
-	service := start(t, build(t, "./logs"), "DATA_DIR="+t.TempDir())
-	front.lead(service.addr)
-	eventually(t, "all lines arrive", patience, func() bool { return count(t, "http://"+service.addr, "paid") == lines })
+	service := start(t, "logs")
+	front.lead(service.Addr)
+	testwait.Eventually(t, "all lines arrive", func() bool { return count(t, service.URL(), "paid") == lines })
 	stop()
 }
 
@@ -178,13 +151,13 @@ func ships(t *testing.T, s shipper, arrived func() []int, disturb func()) {
 		}
 		written := make(chan error, 1)
 		go func() { _, err := io.WriteString(s.lines, text.String()); written <- err }()
-		eventually(t, "more lines arrive", patience, func() bool { return len(arrived()) > half*shippedLines/2 })
+		testwait.Eventually(t, "more lines arrive", func() bool { return len(arrived()) > half*shippedLines/2 })
 		disturb()
 		if err := <-written; err != nil {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "all lines arrive", patience, func() bool { return len(arrived()) >= shippedLines })
+	testwait.Eventually(t, "all lines arrive", func() bool { return len(arrived()) >= shippedLines })
 	s.end()
 	got := arrived()
 	slices.Sort(got)
@@ -198,7 +171,7 @@ func ships(t *testing.T, s shipper, arrived func() []int, disturb func()) {
 // TestShippers: logs is killed while they ship, and started again on what it had on the disk; and it refuses every third batch.
 func TestShippers(t *testing.T) {
 	t.Parallel()
-	dir, program := installNode(t, "shippers"), build(t, "./logs")
+	dir, program := installNode(t, "shippers"), "logs"
 	for name, begin := range shippers {
 		if name != anonymous {
 			t.Run("killed/"+name, func(t *testing.T) { t.Parallel(); killed(t, program, dir, begin) })
@@ -222,49 +195,34 @@ func TestShippers(t *testing.T) {
 // killed has a shipper ship to a logs that is killed and started again.
 func killed(t *testing.T, program, dir string, begin func(t *testing.T, url, dir string) shipper) {
 	front, data := newRelay(t), t.TempDir()
-	var service *process
+	var service *servetest.Process
 	restart := func() {
 		if service != nil {
-			service.kill(t)
+			service.Kill()
 		}
 		service = start(t, program, "DATA_DIR="+data)
-		front.lead(service.addr)
+		front.lead(service.Addr)
 	}
 	restart()
-	ships(t, begin(t, front.url(), dir), func() []int { return numbers(t, "http://"+service.addr) }, restart)
+	ships(t, begin(t, front.url(), dir), func() []int { return numbers(t, service.URL()) }, restart)
 }
 
 // count counts the lines of a logs that match.
 func count(t *testing.T, base, query string) int {
 	t.Helper()
-	var found struct{ Total int }
-	ask(t, base+"/aggregate?q="+query, &found)
-	return found.Total
+	return getJSON[struct{ Total int }](t, base+"/aggregate?q="+query).Total
 }
 
 // numbers finds the lines that a logs has.
 func numbers(t *testing.T, base string) (all []int) {
 	t.Helper()
-	var found struct {
+	type found struct {
 		Items []struct{ Line struct{ N int } }
 	}
-	ask(t, base+"/search?limit=10000&q=n:*", &found)
-	for _, item := range found.Items {
+	for _, item := range getJSON[found](t, base+"/search?limit=10000&q=n:*").Items {
 		all = append(all, item.Line.N)
 	}
 	return all
-}
-
-func ask(t *testing.T, url string, found any) {
-	t.Helper()
-	answer, err := http.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	if err := json.NewDecoder(answer.Body).Decode(found); err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("GET %s: %s %v", url, answer.Status, err)
-	}
 }
 
 // A moody store is busy or full every third time, and keeps the rest in memory.

@@ -3,6 +3,8 @@ package e2e
 import (
 	"path/filepath"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // A node may talk to the services before it answers init: here it writes the first version of a database.
@@ -15,5 +17,5 @@ func TestStoreBeforeInit(t *testing.T) {
 	for _, workload := range []string{"txn-list-append", "txn-rw-register"} {
 		trials = append(trials, trial{workload, bin, append([]string{"-w", workload}, options...), 0, []string{"VALID"}})
 	}
-	try(t, build(t, "./maelstrom"), t.TempDir(), trials...)
+	try(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), trials...)
 }

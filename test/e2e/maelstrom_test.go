@@ -1,16 +1,14 @@
 package e2e
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 
 	"github.com/chromedp/chromedp"
 )
@@ -46,15 +44,10 @@ func try(t *testing.T, harness, store string, trials ...trial) (reports []string
 			turns <- true
 			defer func() { <-turns }()
 			args := append([]string{"test", "--store", store, "--bin", tr.bin}, tr.args...)
-			cmd := exec.Command(harness, args...)
-			cmd.Env = append(os.Environ(), "PYTHONUNBUFFERED=", path) // unbuffered, a node that does not flush would be right
-			out, err := cmd.CombinedOutput()
-			outputs[i], codes[i] = string(out), 0
-			if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-				codes[i] = exit.ExitCode()
-			} else if err != nil {
-				outputs[i], codes[i] = err.Error(), -1
-			}
+			// Unbuffered, a node that does not flush would pass.
+			p := &servetest.Process{Binary: harness, Env: []string{"PYTHONUNBUFFERED=", path}}
+			result := p.Run(t, args...)
+			outputs[i], codes[i] = result.Stdout+result.Stderr, result.Code
 		})
 	}
 	running.Wait()
@@ -80,11 +73,7 @@ func try(t *testing.T, harness, store string, trials ...trial) (reports []string
 // of Python.
 func pythonFolder(t *testing.T) string {
 	t.Helper()
-	out, err := exec.Command("python3", "-c", "import os, sys; print(os.path.dirname(sys.executable), end='')").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(out)
+	return in(t, root, nil, "python3", "-c", "import os, sys; print(os.path.dirname(sys.executable), end='')")
 }
 
 // Nodes as a learner writes them, in two languages, are right, partitions or not.
@@ -92,7 +81,7 @@ func TestForeignNodes(t *testing.T) {
 	t.Parallel()
 	need(t, "python3", "python3")
 	need(t, "node", "nodejs")
-	harness := build(t, "./maelstrom")
+	harness := servetest.Program(t, "dongne/maelstrom")
 	var trials []trial
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
 		bin := func(name string) string { return filepath.Join(examples, fmt.Sprintf(language, name)) }
@@ -124,13 +113,13 @@ func TestForeignNodes(t *testing.T) {
 // A learner's machine has room for hundreds of processes, and the simulator for thousands of nodes.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
-	harness := build(t, "./maelstrom")
+	harness := servetest.Program(t, "dongne/maelstrom")
 	for _, args := range [][]string{
 		{"test", "-w", "echo", "--node-count", "200", "--time-limit", "2", "--rate", "400"},
 		{"sim", "-w", "echo", "--node-count", "5000", "--time-limit", "2", "--rate", "2500"},
 	} {
-		if out, err := exec.Command(harness, append(args, "--store", t.TempDir())...).CombinedOutput(); err != nil || !strings.Contains(string(out), "VALID") {
-			t.Errorf("%q: %v\n%.3000s", args, err, out)
+		if out := in(t, root, nil, harness, append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
+			t.Errorf("%q:\n%.3000s", args, out)
 		}
 	}
 }
@@ -157,7 +146,7 @@ func TestForeignMistakes(t *testing.T) {
 	t.Parallel()
 	need(t, "python3", "python3")
 	need(t, "node", "nodejs")
-	harness := build(t, "./maelstrom")
+	harness := servetest.Program(t, "dongne/maelstrom")
 	echo := []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}
 	broadcast := []string{"-w", "broadcast", "--node-count", "3", "--time-limit", "3", "--rate", "40", "--recovery", "3"}
 	cut := append(broadcast[:len(broadcast):len(broadcast)], "--nemesis", "partition", "--nemesis-interval", "10", "--nemesis-seed", "2", "--topology", "total")
@@ -202,26 +191,9 @@ func TestForeignMistakes(t *testing.T) {
 // serveReports starts maelstrom serve, and returns its address.
 func serveReports(t *testing.T, harness, store string) string {
 	t.Helper()
-	cmd := exec.Command(harness, "serve", "--port", "0", "--store", store)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	line, err := bufio.NewReader(stdout).ReadString('\n')
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, address, _ := strings.Cut(line, "http://")
-	address, _, _ = strings.Cut(address, " ")
-	return "http://" + address
+	p := &servetest.Process{Binary: harness, Args: []string{"serve", "--port", "0", "--store", store}}
+	p.Launch(t)
+	return p.AwaitLine(t, `http://\S+`)[0]
 }
 
 const loadedJS = `[...document.images].every((i) => i.complete && i.naturalWidth > 0) && document.images.length`
@@ -247,7 +219,7 @@ func TestReports(t *testing.T) {
 	t.Parallel()
 	need(t, "python3", "python3")
 	browser := newBrowser(t)
-	harness := build(t, "./maelstrom")
+	harness := servetest.Program(t, "dongne/maelstrom")
 	markup := altered(t, "python/broadcast.py", `    kind = body["type"]`,
 		"    kind = body[\"type\"]\n    print('heard <b>', kind, file=sys.stderr)\n"+
 			"    if kind == \"read\":\n        print('<script>document.title = \"taken\"</script>', flush=True)")

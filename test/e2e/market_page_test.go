@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testwait"
+
 	"github.com/chromedp/chromedp"
 )
 
@@ -15,7 +17,7 @@ import (
 func TestMarket(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	sellAndBuy(t, browser, startWhole(t, "DATA_DIR="+newData(t)))
+	sellAndBuy(t, browser, startWhole(t, "DATA_DIR="+t.TempDir()))
 }
 
 // cardJS finds a listing in view by its title.
@@ -86,7 +88,7 @@ func sellAndBuy(t *testing.T, browser context.Context, w *whole) {
 		}
 	}
 	minji, sora := w.visit(t, browser, "minji", "/market/"), w.signUp(t, browser, "sora")
-	eventually(t, "the first start has brought its listings and its payment", patience, func() bool { // which comes after the gateway says that it is up
+	testwait.Eventually(t, "the first start has brought its listings and its payment", func() bool { // which comes after the gateway says that it is up
 		return eval[bool](minji, `Promise.all(['mine', 'bought', 'sort=newest'].map((query) => fetch('listings?' + query).then((answer) => answer.json())))
 			.then(([mine, bought, found]) => [...mine.items, ...bought.items].some((l) => l.purchase?.transfer) && found.items?.length >= 20)`)
 	})
@@ -160,7 +162,7 @@ func sellAndBuy(t *testing.T, browser context.Context, w *whole) {
 		t.Errorf("it is moved to %s, want %s", got, west)
 	}
 
-	eventually(t, "search has heard of it", patience, func() bool { // the page asks once
+	testwait.Eventually(t, "search has heard of it", func() bool { // the page asks once
 		return eval[bool](minji, "fetch('listings?q=자전겨').then((a) => a.json()).then(({ items }) => items.some((l) => l.seller === 'sora'))")
 	})
 	eval[bool](minji, "document.querySelector('#search input').value = '자전겨', document.querySelector('#search input').dispatchEvent(new Event('input')), true")

@@ -1,32 +1,20 @@
 package e2e
 
 import (
-	"io"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-// in runs a program in a folder, with env on top of this process's environment, and returns what it says.
-func in(t *testing.T, dir string, env []string, program string, args ...string) string {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", program, strings.Join(args, " "), err, out)
-	}
-	return string(out)
-}
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+)
 
 // TestTaken: what take copies is a module that works, and a new service has its place in it. This and the others that compile whole modules run alone: they
 // keep every processor busy, and pages do not wait for ever.
 func TestTaken(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "market")
-	in(t, "../..", nil, build(t, "."), "take", dir, "-module", "example.test/market", "-services", "auth")
+	in(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market", "-services", "auth")
 	program := filepath.Join(t.TempDir(), "market")
 	in(t, dir, nil, "go", "build", "-o", program, ".")
 	in(t, dir, nil, program, "new", "reviews")
@@ -34,43 +22,25 @@ func TestTaken(t *testing.T) {
 	in(t, dir, nil, "go", "test", "./reviews", "./internal/project")
 
 	in(t, dir, nil, "go", "build", "-o", program, ".") // it knows the new service now
-	g := startIn(t, dir, program, "DATA_DIR="+t.TempDir())
-	url := "http://" + g.addr
-	ask := func(path string) (status int, text string) {
-		t.Helper()
-		answer, err := http.Get(url + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer answer.Body.Close()
-		body, err := io.ReadAll(answer.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return answer.StatusCode, string(body)
-	}
-	answers := func() bool { status, _ := ask("/reviews/items"); return status == http.StatusOK }
-	eventually(t, "reviews answers behind the gateway", patience, answers)
-	for path, want := range map[string]string{"/openapi.yaml": "\n  /reviews/items:\n", "/status": `"name":"reviews"`} {
-		if _, text := ask(path); !strings.Contains(text, want) {
-			t.Errorf("%s lacks %q:\n%s", path, want, text)
-		}
-	}
-	g.stop(t)
+	g := startIn(t, dir, program)
+	answers := func() bool { return g.Client(t).Get("/reviews/items").Status == 200 }
+	testwait.Eventually(t, "reviews responds behind the gateway", answers)
+	g.Client(t).Get("/openapi.yaml").WantText("\n  /reviews/items:\n")
+	g.Client(t).Get("/status").WantText(`"name":"reviews"`)
+	g.End(t)
 
 	if err := os.RemoveAll(filepath.Join(dir, "auth")); err != nil { // whoever does not want a service deletes its folder
 		t.Fatal(err)
 	}
 	in(t, dir, nil, "go", "build", "-o", program, ".")
-	g = startIn(t, dir, program, "DATA_DIR="+t.TempDir())
-	url = "http://" + g.addr
-	eventually(t, "reviews answers without auth", patience, answers)
-	if _, text := ask("/status"); strings.Contains(text, `"name":"auth"`) {
+	g = startIn(t, dir, program)
+	testwait.Eventually(t, "reviews answers without auth", answers)
+	if text := g.Client(t).Get("/status").Body; strings.Contains(text, `"name":"auth"`) {
 		t.Errorf("/status speaks of auth, which is not there:\n%s", text)
 	}
-	page := newTab(t, newBrowser(t), "stranger", url)
+	page := newTab(t, newBrowser(t), "stranger", g.URL())
 	page.until("no log-in, and nobody", "!$('open').hidden && $('log-in').hidden && $('who').hidden")
-	g.stop(t)
+	g.End(t)
 }
 
 // publish makes a repository of this tree on this disk, and returns the environment in which git takes it for one on a known host. What
@@ -79,13 +49,13 @@ func publish(t *testing.T) (env []string) {
 	t.Helper()
 	need(t, "git", "git")
 	repository := filepath.Join(t.TempDir(), "dongne.git")
-	in(t, "../..", nil, "git", "init", "-q", "--bare", "-b", "main", repository)
+	in(t, root, nil, "git", "init", "-q", "--bare", "-b", "main", repository)
 	// The same tree is the same version, and so is compiled once.
 	dated := []string{"GIT_AUTHOR_DATE=2026-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2026-01-01T00:00:00Z"}
 	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} { // as it is, committed or not
-		in(t, "../..", dated, "git", append([]string{"--git-dir=" + repository, "--work-tree=.", "-c", "user.name=e2e", "-c", "user.email=e2e@example.test"}, args...)...)
+		in(t, root, dated, "git", append([]string{"--git-dir=" + repository, "--work-tree=.", "-c", "user.name=e2e", "-c", "user.email=e2e@example.test"}, args...)...)
 	}
-	cache := strings.TrimSpace(in(t, "../..", nil, "go", "env", "GOMODCACHE"))
+	cache := strings.TrimSpace(in(t, root, nil, "go", "env", "GOMODCACHE"))
 	return []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/you/dongne",
 		"GOPRIVATE=github.com/you/*", "GOPROXY=file://" + filepath.ToSlash(cache) + "/cache/download", "GOSUMDB=off",

@@ -83,5 +83,5 @@ func TestNeighbours(t *testing.T) {
 		p.save("statement")
 		p.untroubled()
 	}
-	w.stop(t)
+	w.End(t)
 }

@@ -23,14 +23,11 @@ const appSecret = "thirty-two bytes or more of an app"
 // apps are those in the folder oidc, installed in dir, by the names of their libraries: where they are.
 func apps(t *testing.T, dir, issuer string, passport *relay) map[string]string {
 	t.Helper()
-	out, _, said := nodeProgram(t, dir, "apps.mjs", issuer, passport.url(), appSecret)
+	node, _, stop := launchNode(t, dir, "apps.mjs", issuer, passport.url(), appSecret)
+	t.Cleanup(stop)
 	where := map[string]string{}
-	line, err := out.ReadBytes('\n')
-	if err == nil {
-		err = json.Unmarshal(line, &where)
-	}
-	if err != nil {
-		t.Fatalf("apps.mjs: %v\n%s", err, said)
+	if err := json.Unmarshal([]byte(node.AwaitLine(t, `^\{.*`)[0]), &where); err != nil {
+		t.Fatal(err)
 	}
 	passport.lead(strings.TrimPrefix(where["passport"], "http://"))
 	return where
@@ -127,8 +124,8 @@ func oauth2Proxy(t *testing.T, issuer string, at *relay) (runs bool) {
 		"--client-id=oauth2-proxy", "--client-secret="+appSecret, "--redirect-url="+at.url()+"/oauth2/callback", "--code-challenge-method=S256",
 		"--cookie-secret=0123456789abcdef0123456789abcdef", "--cookie-secure=false", "--email-domain=*", "--skip-provider-button", "--insecure-oidc-allow-unverified-email", "--upstream="+behind.URL)
 	cmd.Env, cmd.ExtraFiles = append(os.Environ(), "LISTEN_FDS=1"), []*os.File{file}
-	said := &tail{}
-	cmd.Stdout, cmd.Stderr = said, said
+	var said strings.Builder
+	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +133,7 @@ func oauth2Proxy(t *testing.T, issuer string, at *relay) (runs bool) {
 		cmd.Process.Kill()
 		cmd.Wait()
 		if t.Failed() {
-			t.Logf("oauth2-proxy: %s", said)
+			t.Logf("oauth2-proxy: %s", &said)
 		}
 	})
 	at.lead(l.Addr().String())
@@ -179,8 +176,8 @@ func appsBehindGateway(t *testing.T, browser context.Context, dir string) {
 	for _, name := range services(t) {
 		env = append(env, strings.ToUpper(name)+"_URL="+nowhere.url())
 	}
-	gateway := start(t, build(t, "."), append(env, "AUTH_URL=http://"+auth.addr)...)
-	front.lead(gateway.addr)
+	gateway := startGateway(t, append(env, "AUTH_URL=http://"+auth.Addr)...)
+	front.lead(gateway.Addr)
 	where := apps(t, dir, issuer, passport)
 
 	minji := newTab(t, browser, "minji", where["oauth4webapi"])

@@ -18,7 +18,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -141,18 +140,9 @@ func TestCombinedDocument(t *testing.T) {
 
 func combinedDocument(t *testing.T) []byte {
 	t.Helper()
-	g := start(t, build(t, "."), gatewayData(t))
-	defer g.stop(t)
-	answer, err := http.Get("http://" + g.addr + "/openapi.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	data, err := io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("GET /openapi.yaml: %s, %v", answer.Status, err)
-	}
-	return data
+	g := startGateway(t, gatewayData(t))
+	defer g.End(t)
+	return []byte(g.Client(t).Get("/openapi.yaml").Want(200).Body)
 }
 
 // alikeMax is how many exchanges of one test, by one route and with one status, are looked at. Some tests make thousands.
@@ -231,12 +221,7 @@ func exchanges(t *testing.T) string {
 	for _, name := range services(t) {
 		args = append(args, "./"+name)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir = "../.."
-	cmd.Env = append(os.Environ(), "DONGNE_EXCHANGES="+dir)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
+	in(t, root, []string{"DONGNE_EXCHANGES=" + dir}, "go", args...)
 	return dir
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/serve/servetest"
+
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
@@ -141,8 +143,8 @@ func TestRestart(t *testing.T) {
 	t.Parallel()
 	for _, end := range []struct {
 		name string
-		how  func(*process, *testing.T)
-	}{{"stopped", (*process).stop}, {"killed", (*process).kill}} {
+		how  func(*servetest.Process, testing.TB)
+	}{{"stopped", (*servetest.Process).End}, {"killed", func(p *servetest.Process, _ testing.TB) { p.Kill() }}} {
 		t.Run(end.name, func(t *testing.T) {
 			t.Parallel()
 			c, minji, junho := pair(t)
@@ -190,7 +192,7 @@ func TestLostDisk(t *testing.T) {
 	eval[bool](junho, "globalThis.resets = 0, handlers.reset = ((whole) => () => { resets++; whole(); })(handlers.reset), true")
 	n := c.nodes["n2"]
 	n.front.lead("")
-	n.kill(t)
+	n.Kill()
 	if err := os.RemoveAll(n.dir); err != nil {
 		t.Fatal(err)
 	}

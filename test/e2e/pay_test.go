@@ -3,17 +3,18 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 
 	"github.com/chromedp/chromedp"
 )
 
 // startPay starts one pay and returns where its page is.
-func startPay(t *testing.T, env ...string) *process {
+func startPay(t *testing.T, env ...string) *servetest.Process {
 	t.Helper()
-	return start(t, build(t, "./pay"), append([]string{"DATA_DIR=" + t.TempDir()}, env...)...)
+	return start(t, "pay", env...)
 }
 
 // openAccount opens an account through the form.
@@ -50,7 +51,7 @@ func TestPay(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	service := startPay(t)
-	base := "http://" + service.addr + "/"
+	base := service.URL() + "/"
 	minji := newTab(t, browser, "minji", as(base, "minji", ""))
 	junho := newTab(t, browser, "junho", as(base, "junho", ""))
 	minji.openAccount("bank", "asset")
@@ -127,7 +128,7 @@ func (p *tab) untilLine(n int, what, sum, memo string) {
 func TestPayPast(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	base := "http://" + startPay(t).addr + "/"
+	base := startPay(t).URL() + "/"
 	minji := newTab(t, browser, "minji", as(base, "minji", ""))
 	minji.openAccount("bank", "asset")
 	minji.openAccount("minji", "liability")
@@ -177,7 +178,7 @@ func TestPayPast(t *testing.T) {
 func TestPayAmounts(t *testing.T) {
 	t.Parallel()
 	service := startPay(t)
-	p := newTab(t, newBrowser(t), "anna", as("http://"+service.addr+"/", "anna", ""))
+	p := newTab(t, newBrowser(t), "anna", as(service.URL()+"/", "anna", ""))
 	p.until("the accounts", "loaded")
 	for _, test := range []struct{ text, currency, want string }{
 		{"12,50", "EUR", "1250"}, {"12.50", "EUR", "1250"}, {"12,5", "EUR", "1250"}, {"12.5", "EUR", "1250"}, {" 12 ", "EUR", "1200"}, {"0,05", "EUR", "5"},
@@ -202,18 +203,18 @@ func TestPayResumes(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	front := newRelay(t)
-	program, dir := build(t, "./pay"), t.TempDir()
+	program, dir := "pay", t.TempDir()
 	service := start(t, program, "DATA_DIR="+dir)
-	front.lead(service.addr)
+	front.lead(service.Addr)
 	minji := newTab(t, browser, "minji", as(front.url()+"/", "minji", ""))
 	minji.openAccount("bank", "asset")
 	minji.openAccount("minji", "liability")
-	service.kill(t)
+	service.Kill()
 	front.lead("")
 	minji.until("the cut", "$('connection').textContent === 'not connected'")
 	service = start(t, program, "DATA_DIR="+dir)
-	post(t, "http://"+service.addr+"/transfers", `{"from":"bank","to":"minji","amount":{"amount":"700","currency":"KRW"},"memo":"meanwhile"}`)
-	front.lead(service.addr)
+	post(t, service.URL()+"/transfers", `{"from":"bank","to":"minji","amount":{"amount":"700","currency":"KRW"},"memo":"meanwhile"}`)
+	front.lead(service.Addr)
 	minji.untilSum("minji", "₩700")
 	minji.until("what was missed", "$('feed').firstChild.querySelector('.memo')?.textContent === 'meanwhile'")
 
@@ -228,27 +229,13 @@ func TestPayResumes(t *testing.T) {
 	} true`)
 	minji.send("bank", "minji", "300", "")
 	minji.untilSum("minji", "₩1,000")
-	service.stop(t)
+	service.End(t)
 }
 
 // post makes a change as junho.
 func post(t *testing.T, url, body string) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("X-User", "junho")
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("Idempotency-Key", "one")
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	answer.Body.Close()
-	if answer.StatusCode != http.StatusCreated {
-		t.Fatalf("POST %s: %s", url, answer.Status)
-	}
+	servetest.NewClient(t, url).As("junho").Post("", body, "Idempotency-Key", "one").Want(201)
 }
 
 // payBehindGateway: who has logged in at the gateway is who he is in pay: a neighbour gets money from the bank, and does not
@@ -277,7 +264,7 @@ func TestPayLooks(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	service := startPay(t)
-	p := newTab(t, browser, "minji", "http://"+service.addr+"/")
+	p := newTab(t, browser, "minji", service.URL()+"/")
 	p.save("sign-in")
 	p.do(chromedp.SendKeys(chromedp.CSS("#name"), "minji"), enter)
 	p.openAccount("bank", "asset")
@@ -311,5 +298,5 @@ func TestPayLooks(t *testing.T) {
 		p.until("no wider than the window", "document.documentElement.scrollWidth <= innerWidth")
 		p.save(fmt.Sprintf("korean-%d", width))
 	}
-	service.stop(t)
+	service.End(t)
 }

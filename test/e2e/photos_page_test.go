@@ -9,7 +9,7 @@ import (
 // TestPhotos: a photo of 6 megapixels is made smaller in the browser, and shown in its sizes.
 func TestPhotos(t *testing.T) {
 	t.Parallel()
-	p := newTab(t, newBrowser(t), "minji", "http://"+start(t, build(t, "./examples/photos"), "DATA_DIR="+t.TempDir()).addr+"/")
+	p := newTab(t, newBrowser(t), "minji", start(t, "examples/photos").URL()+"/")
 	p.until("the name", "!$('name').hidden")
 	p.await(`new Promise(done => {
 		const canvas = document.createElement('canvas');

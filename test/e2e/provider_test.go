@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"io"
 	"log/slog"
 	"net/http"
@@ -13,6 +12,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 
 	"github.com/zitadel/oidc/v3/example/server/exampleop"
 	"github.com/zitadel/oidc/v3/example/server/storage"
@@ -54,76 +56,40 @@ func startProvider(t *testing.T) (issuer string) {
 func foreignToken(t *testing.T, issuer string) string {
 	t.Helper()
 	form := url.Values{"grant_type": {"client_credentials"}, "scope": {"openid"}}
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, issuer+"/oauth/token", strings.NewReader(form.Encode()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.SetBasicAuth(serviceUser, serviceSecret)
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	var pair tokens
-	if err := json.NewDecoder(answer.Body).Decode(&pair); err != nil || strings.Count(pair.Access, ".") != 2 {
-		t.Fatalf("%s: no token but %q, %v", answer.Status, pair.Access, err)
-	}
-	return pair.Access
+	c := servetest.NewClient(t, issuer)
+	c.Prepare = func(r *http.Request) { r.SetBasicAuth(serviceUser, serviceSecret) }
+	return servetest.Decode[tokens](c.Post("/oauth/token", form).Want(200)).Access
 }
 
 // TestOtherProvider: a service, and the gateway before it, take the tokens of a provider that others wrote.
 func TestOtherProvider(t *testing.T) {
 	issuer := startProvider(t)
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
-	pay := start(t, build(t, "./pay"), append(env, "DATA_DIR="+t.TempDir())...)
+	pay := start(t, "pay", append(env)...)
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	if err := os.WriteFile(routes, []byte(`{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	gateway := start(t, build(t, "."), append(env, gatewayData(t), "PAY_URL=http://"+pay.addr, "ROUTES="+routes)...)
+	gateway := startGateway(t, append(env, gatewayData(t), "PAY_URL=http://"+pay.Addr, "ROUTES="+routes)...)
 	token := foreignToken(t, issuer)
 	for _, test := range []struct {
 		base, token string
 		status      int
 	}{
-		{pay.addr, token, 201}, {gateway.addr + "/pay", token, 201},
-		{pay.addr, token + "x", 401}, {gateway.addr + "/pay", token[:len(token)-9], 401}, {gateway.addr + "/pay", "", 401},
+		{pay.Addr, token, 201}, {gateway.Addr + "/pay", token, 201},
+		{pay.Addr, token + "x", 401}, {gateway.Addr + "/pay", token[:len(token)-9], 401}, {gateway.Addr + "/pay", "", 401},
 	} {
-		eventually(t, "keys are there", patience, func() bool {
-			status, said := openAccount(t, test.base, test.token)
-			if status != 503 && status != test.status {
-				t.Fatalf("%s: status %d, want %d: %s", test.base, status, test.status, said)
+		testwait.Eventually(t, "keys are there", func() bool {
+			// A strict route of pay, which must not trust X-User.
+			c := servetest.NewClient(t, "http://"+test.base).As("minji").Bearer(test.token)
+			reply := c.Post("/accounts", `{"currency":"KRW"}`, "Idempotency-Key", rand.Text())
+			if reply.Status != 503 {
+				reply.Want(test.status)
 			}
-			return status != 503
+			return reply.Status != 503
 		})
 	}
-	if text := "tokens are those of another provider"; !strings.Contains(pay.output.String(), text) {
+	if text := "tokens are those of another provider"; !strings.Contains(pay.Stdout(), text) {
 		t.Errorf("it does not say at the start that %s", text)
 	}
-}
-
-// openAccount is a request to a strict route of pay. Nobody is believed to be who X-User says.
-func openAccount(t *testing.T, base, token string) (status int, said string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+base+"/accounts", strings.NewReader(`{"currency":"KRW"}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("X-User", "minji")
-	r.Header.Set("Idempotency-Key", rand.Text())
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return answer.StatusCode, string(body)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testwait"
 	"dongne/internal/webpush/webpushtest"
 
 	"github.com/chromedp/cdproto/page"
@@ -82,7 +83,7 @@ func TestPushFollowsLogin(t *testing.T) {
 		if !strings.Contains(got, "welcome back") {
 			t.Errorf("pushed %s, want the new message", got)
 		}
-	case <-time.After(patience):
+	case <-time.After(testwait.Timeout):
 		t.Fatal("no push after the new login")
 	}
 

@@ -2,10 +2,11 @@ package e2e
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -14,21 +15,9 @@ import (
 // startSearch starts one search, with the demo set if demo says so, and returns the address of its page.
 func startSearch(t *testing.T, demo bool) (base string) {
 	t.Helper()
-	base = "http://" + start(t, build(t, "./search"), "DATA_DIR="+t.TempDir(), "PATIENCE=10").addr + "/"
-	if !demo {
-		return base
-	}
-	answer, err := http.Post(base+"demo", "", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		t.Fatalf("POST /demo: %s", answer.Status)
-	}
-	text, err := io.ReadAll(answer.Body)
-	if err != nil || !strings.HasSuffix(string(text), "{\"loaded\":20000,\"of\":20000}\n") {
-		t.Fatalf("POST /demo: %s (%v)", text, err)
+	base = start(t, "search", "PATIENCE=10").URL() + "/"
+	if demo {
+		servetest.NewClient(t, base).Post("demo", nil).Want(200).WantText(`{"loaded":20000,"of":20000}`)
 	}
 	return base
 }
@@ -68,14 +57,8 @@ func TestSearch(t *testing.T) {
 	p.save("empty")
 	p.do(chromedp.Click(chromedp.CSS("#demo")))
 	p.until("listings", "document.querySelectorAll('#results > li').length === 20 && $('total').textContent === '20,000 listings'")
-	eventually(t, "their words are counted", patience, func() bool {
-		answer, err := http.Get(base + "suggest?q=%EC%9E%90%EC%A0%84")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer answer.Body.Close()
-		text, err := io.ReadAll(answer.Body)
-		return err == nil && strings.Contains(string(text), "자전거")
+	testwait.Eventually(t, "their words are counted", func() bool {
+		return strings.Contains(servetest.NewClient(t, base).Get("suggest?q=%EC%9E%90%EC%A0%84").Body, "자전거")
 	})
 
 	p.do(chromedp.Click(chromedp.CSS("#query")))
@@ -156,12 +139,8 @@ func TestSearchHostile(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
 	const attack = `<script>hacked = 1</script><img src=x onerror='hacked = 1'> &amp; 자전거`
-	answer, err := http.Post(base+"documents:bulk", "application/x-ndjson", strings.NewReader(fmt.Sprintf(
-		`{"id":"<b>","title":%[1]q,"body":%[1]q,"category":%[1]q,"region":%[1]q,"fields":{%[1]q:%[1]q}}`, attack)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	answer.Body.Close()
+	listing := fmt.Sprintf(`{"id":"<b>","title":%[1]q,"body":%[1]q,"category":%[1]q,"region":%[1]q,"fields":{%[1]q:%[1]q}}`, attack)
+	servetest.NewClient(t, base).Post("documents:bulk", listing, "Content-Type", ndjson).Want(200)
 	p := newTab(t, newBrowser(t), "minji", base+"?q=%EC%9E%90%EC%A0%84%EA%B1%B0")
 	p.until("the listing", "JSON.stringify("+titlesJS+") === JSON.stringify(["+quoted(attack)+"])")
 	eval[bool](p, "document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
@@ -239,5 +218,5 @@ func TestSearchBehindGateway(t *testing.T) {
 	minji.until("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
 	minji.do(chromedp.Click(chromedp.CSS("#compute")))
 	minji.until("why not", "$('error').textContent === 'this needs a token with the scope search:write'")
-	w.stop(t)
+	w.End(t)
 }

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // The pages for learners, followed word for word: what they say to save is saved, and what they say to run is run.
@@ -78,7 +80,7 @@ func TestTutorial(t *testing.T) {
 	if len(trials) != 4 {
 		t.Errorf("the tutorial has %d runs of a node, want an echo and three broadcasts", len(trials))
 	}
-	try(t, build(t, "./maelstrom"), t.TempDir(), trials...)
+	try(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), trials...)
 }
 
 // TestGoTestPage: the node of the page fails the test with a partition, and passes it with the changes that the page asks for.

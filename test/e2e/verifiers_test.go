@@ -1,16 +1,15 @@
 package e2e
 
 import (
-	"bufio"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
+
+	"dongne/internal/testwait"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 )
@@ -57,18 +56,16 @@ func kidOf(t *testing.T, raw string) string {
 // jose is npm's jose, in a process that verifies one token a line; see jose/verify.mjs. dir has it installed.
 func jose(t *testing.T, dir, issuer, audience string) foreigner {
 	t.Helper()
-	lines, in, said := nodeProgram(t, dir, "verify.mjs", issuer, audience)
+	node, input, stop := launchNode(t, dir, "verify.mjs", issuer, audience)
+	t.Cleanup(stop)
 	return func(raw string) (subject, kid string, err error) {
-		fmt.Fprintln(in, raw)
-		line, err := lines.ReadBytes('\n')
-		if err != nil {
-			return "", "", fmt.Errorf("jose says nothing: %w\n%s", err, said)
-		}
+		fmt.Fprintln(input, raw)
+		line := node.AwaitLine(t, `^\{.*`)[0]
 		var answer struct {
 			Kid, Error string
 			Claims     struct{ Sub string }
 		}
-		if err := json.Unmarshal(line, &answer); err != nil {
+		if err := json.Unmarshal([]byte(line), &answer); err != nil {
 			return "", "", err
 		}
 		if answer.Error != "" {
@@ -76,32 +73,6 @@ func jose(t *testing.T, dir, issuer, audience string) foreigner {
 		}
 		return answer.Claims.Sub, answer.Kid, nil
 	}
-}
-
-// nodeProgram runs a program of Node.js in a folder until the test ends, and then closes its input, at which it ends.
-func nodeProgram(t *testing.T, dir string, args ...string) (out *bufio.Reader, in io.Writer, said *tail) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), programMax)
-	cmd := exec.CommandContext(ctx, "node", args...)
-	cmd.Dir = dir
-	said = &tail{}
-	cmd.Stderr = said
-	input, err1 := cmd.StdinPipe()
-	output, err2 := cmd.StdoutPipe()
-	if err1 != nil || err2 != nil {
-		t.Fatal(err1, err2)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		defer cancel()
-		input.Close()
-		if err := cmd.Wait(); err != nil || t.Failed() {
-			t.Errorf("%s: %v\n%s", args[0], err, said)
-		}
-	})
-	return bufio.NewReader(output), input, said
 }
 
 // installNode installs what the programs in a folder need, as its package-lock.json pins it, in a copy, which it returns.
@@ -113,11 +84,7 @@ func installNode(t *testing.T, folder string) string {
 	if err := os.CopyFS(dir, os.DirFS(folder)); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--omit=optional")
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("npm ci: %v\n%s", err, out)
-	}
+	in(t, dir, nil, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--omit=optional")
 	return dir
 }
 
@@ -143,7 +110,7 @@ func TestForeignVerifiers(t *testing.T) {
 			verify(first.Access)
 			auth.order(t, "/keys/rotate", auth.logIn(t, "admin", adminPassword).Access)
 			now, rotated := first, 0
-			eventually(t, "the new key signs", patience, func() bool {
+			testwait.Eventually(t, "the new key signs", func() bool {
 				now = auth.refresh(t, now)
 				verify(now.Access)
 				rotated++

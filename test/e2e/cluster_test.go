@@ -1,0 +1,66 @@
+package e2e
+
+import (
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// A cluster is two chat nodes.
+type cluster struct {
+	t     *testing.T
+	nodes map[string]*node
+	isCut bool
+}
+
+type node struct {
+	*servetest.Process
+	front *relay // for pages
+	back  *relay // for the other node
+	dir   string
+}
+
+const peerSecret = "a secret that both nodes know"
+
+// startCluster starts n1 and n2.
+func startCluster(t *testing.T) *cluster {
+	t.Helper()
+	c := &cluster{t: t, nodes: make(map[string]*node)}
+	for _, name := range []string{"n1", "n2"} {
+		c.nodes[name] = &node{front: newRelay(t), back: newRelay(t), dir: t.TempDir()}
+	}
+	c.start("n1")
+	c.start("n2")
+	return c
+}
+
+// start starts a node that does not run, on the disk that it had.
+func (c *cluster) start(name string) {
+	c.t.Helper()
+	other := map[string]string{"n1": "n2", "n2": "n1"}[name]
+	n := c.nodes[name]
+	n.Process = start(c.t, "chat", "NODE_ID="+name, "PEERS="+other+"="+c.nodes[other].back.url(),
+		"PEER_SECRET="+peerSecret, "DATA_DIR="+n.dir, "SENDS_PER_SECOND=10000")
+	n.front.lead(n.Addr)
+	if !c.isCut {
+		n.back.lead(n.Addr)
+	}
+}
+
+// cut takes the link between the nodes away, in both directions; heal gives it back.
+func (c *cluster) cut() {
+	c.isCut = true
+	for _, n := range c.nodes {
+		n.back.lead("")
+	}
+}
+
+func (c *cluster) heal() {
+	c.isCut = false
+	for _, n := range c.nodes {
+		n.back.lead(n.Addr)
+	}
+}
+
+// url is where a node's page is.
+func (c *cluster) url(name string) string { return c.nodes[name].front.url() + "/" }

@@ -1,0 +1,96 @@
+package e2e
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"testing"
+)
+
+// A relay is an address that stays while the process behind it comes and goes. Nodes need each other's address before
+// any of them runs, and a page needs the same address after its node was started again; each process takes a free port
+// (PORT=0), and the relay, which listens from before the first to after the last, leads there. So no port is guessed, and
+// a link between two nodes can be cut.
+type relay struct {
+	listener net.Listener
+
+	mu     sync.Mutex
+	target string            // guarded by mu; "" refuses every connection
+	open   map[net.Conn]bool // guarded by mu
+}
+
+func newRelay(t *testing.T) *relay {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &relay{listener: l, open: make(map[net.Conn]bool)}
+	t.Cleanup(func() {
+		l.Close()
+		r.lead("")
+	})
+	go func() {
+		for {
+			conn, err := l.Accept()
+			if errors.Is(err, net.ErrClosed) {
+				return
+			}
+			if err == nil {
+				go r.serve(conn)
+			}
+		}
+	}()
+	return r
+}
+
+func (r *relay) url() string { return "http://" + r.listener.Addr().String() }
+
+// lead cuts all connections and leads new ones to target, or nowhere.
+func (r *relay) lead(target string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.target = target
+	for conn := range r.open {
+		conn.Close()
+	}
+	clear(r.open)
+}
+
+func (r *relay) serve(client net.Conn) {
+	defer client.Close()
+	server := r.dial(client)
+	if server == nil {
+		return
+	}
+	defer server.Close()
+	done := make(chan struct{}, 2)
+	pass := func(to, from net.Conn) {
+		io.Copy(to, from)
+		to.(*net.TCPConn).CloseWrite()
+		done <- struct{}{}
+	}
+	go pass(server, client)
+	go pass(client, server)
+	<-done
+	<-done
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.open, client)
+	delete(r.open, server)
+}
+
+func (r *relay) dial(client net.Conn) net.Conn {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.target == "" {
+		return nil
+	}
+	server, err := net.Dial("tcp", r.target)
+	if err != nil {
+		return nil
+	}
+	r.open[client], r.open[server] = true, true
+	return server
+}
