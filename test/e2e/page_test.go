@@ -152,7 +152,7 @@ func TestRestart(t *testing.T) {
 			junho.untilTexts("before")
 
 			c.nodes["n2"].front.lead("") // no new connection, as with a node that is down
-			end.how(c.nodes["n2"].process, t)
+			end.how(c.nodes["n2"].Process, t)
 			junho.until("the loss shown", "$('connection').dataset.state === 'waiting' && !$('connection').hidden")
 			want := []string{"before"}
 			for i := range 5 {
