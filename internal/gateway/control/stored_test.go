@@ -72,3 +72,24 @@ func checkStored(t *testing.T, dir string) {
 		t.Errorf("the next step: %v", err)
 	}
 }
+
+// Release 69627d4 added redirects. This log also has a snapshot and later slots.
+func TestStored69627d4(t *testing.T) {
+	c := newCluster(t, "g1")
+	c.dirs["g1"] = servetest.Stored(t, "testdata/69627d4.tar.gz")
+	c.start("g1")
+	defer c.stopAll()
+	n := c.node("g1")
+	blog, shop := n.Table().Route("blog"), n.Table().Route("shop")
+	got := []any{blog.Switch, blog.Strangler.Legacy, shop.Canary, len(n.Audit(AuditMax))}
+	want := []any{
+		Switch{Mode: Redirect, Upstream: "https://cdn.example.com", Path: "/img/"},
+		"http://127.0.0.1:36249/old",
+		Canary{Phase: Releasing, Holder: "admin", Candidate: "http://127.0.0.1:36249/v2", Weight: 25,
+			Release: 16469002183644728630},
+		265,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("stored state mismatch (-want +got):\n%s", diff)
+	}
+}
