@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dongne/internal/gateway/limit"
+	"dongne/internal/gateway/quota"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 )
@@ -78,11 +78,11 @@ func (l *Lane) belongs(caller serve.Identity) error {
 // admit counts the request against the rates, and refuses it when one is used up.
 func (l *Lane) admit(w http.ResponseWriter, r *http.Request, subject string, now time.Time) error {
 	limiter := l.front.limiter
-	var asks [limit.AsksMax]limit.Ask
-	var results [limit.AsksMax]limit.Result
+	var asks [quota.AsksMax]quota.Ask
+	var results [quota.AsksMax]quota.Result
 	n := 0
 	for i, rate := range l.Rates {
-		ask := limit.Ask{Policy: l.policies[i]}
+		ask := quota.Ask{Policy: l.policies[i]}
 		switch {
 		case rate.By == ByAddress:
 			address, _ := netip.ParseAddr(addressOf(r))
@@ -105,7 +105,7 @@ func (l *Lane) admit(w http.ResponseWriter, r *http.Request, subject string, now
 	if passes {
 		return nil
 	}
-	worst := results[limit.Tightest(results[:n])]
+	worst := results[quota.Tightest(results[:n])]
 	l.stats.limited.Add(1)
 	limited := serve.Problem(http.StatusTooManyRequests, "rate-limited", "too many requests to %s", l.Name)
 	return outcome(r, "not_applied", limited.RetryAfter(worst.RetryAfter))

@@ -11,7 +11,7 @@ import (
 
 	"dongne/internal/edge"
 	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/limit"
+	"dongne/internal/gateway/quota"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 )
@@ -25,7 +25,7 @@ const (
 
 // renewals bound how many sessions the clients at one address may have renewed: who asks for more is guessing, or many
 // thousands of people.
-var renewals = limit.Policy{Name: "session.address", Requests: 600, Window: time.Minute, Burst: 200}
+var renewals = quota.Policy{Name: "session.address", Requests: 600, Window: time.Minute, Burst: 200}
 
 // renewalPolicy is the place of renewals among the limiter's policies.
 const renewalPolicy = 0
@@ -45,8 +45,8 @@ type FrontOptions struct {
 // A Front is the way of requests to the services: who may, how many, and where to.
 type Front struct {
 	FrontOptions
-	limiter *limit.Limiter
-	budget  *limit.Budget
+	limiter *quota.Limiter
+	budget  *quota.Budget
 	lanes   []*Lane
 	sites   map[string]*site // by host
 	own     []string         // the patterns of what the gateway answers itself on its own host
@@ -57,7 +57,7 @@ type Front struct {
 // NewFront returns the way to routes. ctx ends the shadow requests.
 func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
 	f := &Front{FrontOptions: options, watchAfter: watchAfter, groupCheckEvery: groupCheckEvery}
-	policies := []limit.Policy{renewals}
+	policies := []quota.Policy{renewals}
 	for _, r := range options.Routes {
 		lane, err := newLane(ctx, r, f, options.Backends[r.Name])
 		if err != nil {
@@ -65,21 +65,21 @@ func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
 		}
 		for i, rate := range r.Rates {
 			lane.policies = append(lane.policies, len(policies))
-			policies = append(policies, limit.Policy{Name: policyName(r, i), Requests: rate.Requests, Window: rate.Window, Burst: rate.Burst})
+			policies = append(policies, quota.Policy{Name: policyName(r, i), Requests: rate.Requests, Window: rate.Window, Burst: rate.Burst})
 		}
 		f.lanes = append(f.lanes, lane)
 	}
 	f.sites = newSites(f.lanes)
-	if len(policies) > limit.PoliciesMax {
-		return nil, fmt.Errorf("ROUTES: %d rates on all routes, want at most %d", len(policies)-1, limit.PoliciesMax-1)
+	if len(policies) > quota.PoliciesMax {
+		return nil, fmt.Errorf("ROUTES: %d rates on all routes, want at most %d", len(policies)-1, quota.PoliciesMax-1)
 	}
 	var secret [16]byte
 	for i := range secret {
 		secret[i] = byte(rand.Uint32()) // of ChaCha8, seeded by the system
 	}
 	var err1, err2 error
-	f.limiter, err1 = limit.New(secret, options.Now(), rateKeysMax, policies...)
-	f.budget, err2 = limit.NewBudget(options.Now(), retryPercent, retryFloor, retryWindow)
+	f.limiter, err1 = quota.New(secret, options.Now(), rateKeysMax, policies...)
+	f.budget, err2 = quota.NewBudget(options.Now(), retryPercent, retryFloor, retryWindow)
 	return f, errors.Join(err1, err2)
 }
 

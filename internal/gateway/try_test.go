@@ -18,14 +18,14 @@ import (
 	"time"
 
 	"dongne/internal/gateway/control"
-	"dongne/internal/gateway/limit"
+	"dongne/internal/gateway/quota"
 	"dongne/internal/serve"
 )
 
 // bench is a lane in virtual time, with upstreams in memory.
 func bench(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Lane {
 	t.Helper()
-	budget, err := limit.NewBudget(time.Now(), retryPercent, retryFloor, retryWindow)
+	budget, err := quota.NewBudget(time.Now(), retryPercent, retryFloor, retryWindow)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Package limit says which requests are too many: rate limits by key, and a
+// Package quota says which requests are too many: rate limits by key, and a
 // budget for retries. It is pure: the time is an argument, a secret is given,
 // and nothing is done but counting. Everything is safe for concurrent use.
 //
@@ -45,7 +45,7 @@
 //
 // Times should carry Go's monotonic reading, as time.Now's do: then a step of the
 // wall clock changes nothing.
-package limit
+package quota
 
 import (
 	"errors"

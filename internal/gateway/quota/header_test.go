@@ -1,4 +1,4 @@
-package limit
+package quota
 
 import (
 	"net/http"
