@@ -101,12 +101,11 @@ func (l *Lane) admit(w http.ResponseWriter, r *http.Request, subject string, now
 		return nil
 	}
 	passes := limiter.Take(now, asks[:n], results[:n])
-	limiter.SetHeader(w.Header(), asks[:n], results[:n])
+	wait := limiter.SetHeader(w.Header(), asks[:n], results[:n])
 	if passes {
 		return nil
 	}
-	worst := results[quota.Tightest(results[:n])]
 	l.stats.limited.Add(1)
 	limited := serve.Problem(http.StatusTooManyRequests, "rate-limited", "too many requests to %s", l.Name)
-	return outcome(r, "not_applied", limited.RetryAfter(worst.RetryAfter))
+	return outcome(r, "not_applied", limited.RetryAfter(wait))
 }

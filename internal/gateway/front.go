@@ -16,12 +16,7 @@ import (
 	"dongne/internal/session"
 )
 
-const (
-	rateKeysMax  = 1_000_000 // that the limiter has room for: 24 MB
-	retryPercent = 20        // of the requests may be sent once more
-	retryFloor   = 3         // a second, whatever the requests
-	retryWindow  = 10 * time.Second
-)
+const rateKeysMax = 1_000_000 // that the limiter has room for: 24 MB
 
 // renewals bound how many sessions the clients at one address may have renewed: who asks for more is guessing, or many
 // thousands of people.
@@ -46,7 +41,7 @@ type FrontOptions struct {
 type Front struct {
 	FrontOptions
 	limiter *quota.Limiter
-	budget  *quota.Budget
+	budget  quota.Budget
 	lanes   []*Lane
 	sites   map[string]*site // by host
 	own     []string         // the patterns of what the gateway answers itself on its own host
@@ -59,10 +54,7 @@ func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
 	f := &Front{FrontOptions: options, watchAfter: watchAfter, groupCheckEvery: groupCheckEvery}
 	policies := []quota.Policy{renewals}
 	for _, r := range options.Routes {
-		lane, err := newLane(ctx, r, f, options.Backends[r.Name])
-		if err != nil {
-			return nil, err
-		}
+		lane := newLane(ctx, r, f, options.Backends[r.Name])
 		for i, rate := range r.Rates {
 			lane.policies = append(lane.policies, len(policies))
 			policies = append(policies, quota.Policy{Name: policyName(r, i), Requests: rate.Requests, Window: rate.Window, Burst: rate.Burst})
@@ -77,10 +69,9 @@ func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
 	for i := range secret {
 		secret[i] = byte(rand.Uint32()) // of ChaCha8, seeded by the system
 	}
-	var err1, err2 error
-	f.limiter, err1 = quota.New(secret, options.Now(), rateKeysMax, policies...)
-	f.budget, err2 = quota.NewBudget(options.Now(), retryPercent, retryFloor, retryWindow)
-	return f, errors.Join(err1, err2)
+	f.limiter = quota.New(secret, options.Now(), rateKeysMax, policies...)
+	f.budget.Start = options.Now()
+	return f, nil
 }
 
 // policyName is how RateLimit-Policy names the i-th rate of a route: chat.subject, and with the window too if it is not

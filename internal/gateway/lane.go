@@ -64,7 +64,7 @@ type Lane struct {
 	troubles  []Trouble            // the latest first, at most troublesMax; guarded by mu
 }
 
-func newLane(ctx context.Context, r Route, f *Front, backend *Backend) (*Lane, error) {
+func newLane(ctx context.Context, r Route, f *Front, backend *Backend) *Lane {
 	l := &Lane{Route: r, front: f, pool: &upstream.Pool{}, endpoints: map[string]*endpoint{}}
 	l.ctx, l.end = context.WithCancel(ctx)
 	if r.Upstream == nil && backend != nil {
@@ -73,9 +73,8 @@ func newLane(ctx context.Context, r Route, f *Front, backend *Backend) (*Lane, e
 			l.BodyMax = max(l.BodyMax, backend.about.bodyMax)
 		}
 	}
-	var err error
-	l.shadow, err = shadow.New(ctx, shadow.Settings{})
-	return l, err
+	l.shadow = shadow.New(ctx)
+	return l
 }
 
 func (l *Lane) close() {

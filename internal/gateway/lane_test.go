@@ -175,11 +175,11 @@ func TestRetryBudget(t *testing.T) {
 		get(t, g.url+"/chat/")
 	}
 	retried := g.front.Lane("chat").stats.retried.Load()
-	most := uint64(requests*retryPercent/100 + retryFloor*int(retryWindow/time.Second))
+	most := uint64(requests/5 + 30)
 	if retried < most/2 || retried > most {
 		t.Errorf("%d of %d were sent again, want %d to %d", retried, requests, most/2, most)
 	}
-	if refused := g.front.budget.State(g.front.Now()).Refused; refused == 0 {
+	if refused := g.front.budget.Refused(); refused == 0 {
 		t.Error("the budget refused nothing")
 	}
 }

@@ -32,5 +32,5 @@ func (f *Front) Metrics(w io.Writer) {
 	fmt.Fprintf(w, "# HELP gateway_circuits_open Upstreams that are away, or fail too often.\n"+
 		"# TYPE gateway_circuits_open gauge\ngateway_circuits_open %d\n", open)
 	fmt.Fprintf(w, "# HELP gateway_retries_refused_total Retries that the budget refused.\n"+
-		"# TYPE gateway_retries_refused_total counter\ngateway_retries_refused_total %d\n", f.budget.State(now).Refused)
+		"# TYPE gateway_retries_refused_total counter\ngateway_retries_refused_total %d\n", f.budget.Refused())
 }

@@ -49,7 +49,7 @@ type way struct {
 // pass is the whole way of a request: choose an upstream, try it, judge what came of it, and try again or answer. All attempts share
 // one time-out. The error is a problem, and nothing was written then.
 func (p *passage) pass() error {
-	now, budget := p.lane.front.Now, p.lane.front.budget
+	now, budget := p.lane.front.Now, &p.lane.front.budget
 	budget.Request(now())
 	to := p.choose(now())
 	if to == nil {

@@ -25,15 +25,8 @@ import (
 // bench is a lane in virtual time, with upstreams in memory.
 func bench(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Lane {
 	t.Helper()
-	budget, err := quota.NewBudget(time.Now(), retryPercent, retryFloor, retryWindow)
-	if err != nil {
-		t.Fatal(err)
-	}
 	r.Upstream = &url.URL{Scheme: "http", Host: "a"}
-	lane, err := newLane(t.Context(), r, &Front{FrontOptions: FrontOptions{Now: time.Now}, budget: budget}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	lane := newLane(t.Context(), r, &Front{FrontOptions: FrontOptions{Now: time.Now}, budget: quota.Budget{Start: time.Now()}}, nil)
 	lane.pool.Dial = dial
 	return lane
 }

@@ -20,7 +20,7 @@ func BenchmarkTake(b *testing.B) {
 }
 
 func benchTake(b *testing.B, keys, policies int) {
-	l := newLimiter(b, min(2, policies)*keys+1,
+	l := newLimiter(min(2, policies)*keys+1,
 		Policy{Name: "address", Requests: 100, Window: time.Minute},
 		Policy{Name: "subject", Requests: 100, Window: time.Minute},
 		Policy{Name: "route", Requests: 100_000, Window: time.Second})
@@ -51,7 +51,7 @@ func benchTake(b *testing.B, keys, policies int) {
 
 // BenchmarkFlood is the cost of a new key each time, in a full table.
 func BenchmarkFlood(b *testing.B) {
-	l := newLimiter(b, 1_000_000, Policy{Name: "address", Requests: 100, Window: time.Hour})
+	l := newLimiter(1_000_000, Policy{Name: "address", Requests: 100, Window: time.Hour})
 	for k := range 2_000_000 {
 		l.Take1(epoch, 0, Key(k))
 	}
@@ -64,7 +64,7 @@ func BenchmarkFlood(b *testing.B) {
 
 // BenchmarkKey hashes a subject of the usual length.
 func BenchmarkKey(b *testing.B) {
-	l := newLimiter(b, 1)
+	l := newLimiter(1)
 	var last Key
 	for range b.N {
 		last ^= l.Key("u_0123456789abcdefghij")
@@ -77,7 +77,7 @@ func BenchmarkKey(b *testing.B) {
 // BenchmarkBudget is a request and the wish to retry it, by all processors at
 // once.
 func BenchmarkBudget(b *testing.B) {
-	budget := newBudget(b)
+	budget := Budget{Start: epoch}
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		for i := 0; pb.Next(); i++ {

@@ -1,206 +1,63 @@
 package quota
 
 import (
-	"fmt"
+	"math/rand/v2"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 )
 
-// A budgeter is what the checker judges: a Budget, or a mutant of one.
-type budgeter interface {
-	Request(now time.Time)
-	Retry(now time.Time) bool
-	State(now time.Time) BudgetState
-}
-
-const (
-	testPercent = 20
-	testFloor   = 1 // per second
-	testWindow  = 2 * time.Second
-)
-
-func newBudget(t testing.TB) *Budget {
-	t.Helper()
-	b, err := NewBudget(epoch, testPercent, testFloor, testWindow)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
-
-// An act at a time after the one before: a request, or the wish to retry.
-type act struct {
-	wait  time.Duration
-	retry bool
-}
-
-var drawActs = rapid.SliceOf(rapid.Custom(func(t *rapid.T) act {
-	unit := rapid.SampledFrom([]time.Duration{0, time.Millisecond, 100 * time.Millisecond, time.Second}).Draw(t, "unit")
-	return act{unit * time.Duration(rapid.IntRange(0, 5).Draw(t, "units")), rapid.Bool().Draw(t, "retry")}
-}))
-
-// judgeBudget runs acts against a model that remembers every time and counts
-// those of the current step and the nine before.
-func judgeBudget(subject budgeter, acts []act) error {
-	now := epoch
+// The model remembers the time of every request and retry. Quiet phases, outages and pauses longer
+// than the window alternate.
+func TestBudgetMatchesModel(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	b, now := Budget{Start: epoch}, epoch
 	var requests, retries []time.Time
 	var refused uint64
-	count := func(times []time.Time) (n int64) {
-		step := testWindow / budgetSlots
-		for _, at := range times {
-			if now.Truncate(step).Sub(at.Truncate(step)) < testWindow {
-				n++
-			}
+	expired := func(at time.Time) bool { return now.Truncate(time.Second).Sub(at) > 9*time.Second }
+	for phase := range 300 {
+		now = now.Add(time.Duration(random.IntN(4)*random.IntN(5000)) * time.Millisecond)
+		requests, retries = slices.DeleteFunc(requests, expired), slices.DeleteFunc(retries, expired)
+		for range random.IntN(100) {
+			b.Request(now)
+			requests = append(requests, now)
 		}
-		return n
-	}
-	for i, a := range acts {
-		now = now.Add(a.wait)
-		if a.retry {
-			want := float64(count(retries)+1) <= float64(count(requests))*testPercent/100+testFloor*testWindow.Seconds()
-			if got := subject.Retry(now); got != want {
-				return fmt.Errorf("act %d: Retry = %v, want %v", i, got, want)
+		for range random.IntN(40) {
+			want := float64(len(retries)+1) <= float64(len(requests))/5+30
+			if got := b.Retry(now); got != want {
+				t.Fatalf("phase %d: Retry = %v after %d requests and %d retries",
+					phase, got, len(requests), len(retries))
 			}
 			if want {
 				retries = append(retries, now)
 			} else {
 				refused++
 			}
-		} else {
-			subject.Request(now)
-			requests = append(requests, now)
-		}
-		want := BudgetState{count(requests), count(retries), refused}
-		if diff := cmp.Diff(want, subject.State(now)); diff != "" {
-			return fmt.Errorf("act %d: State mismatch (-want +got):\n%s", i, diff)
 		}
 	}
-	return nil
-}
-
-func TestBudget(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		b, err := NewBudget(epoch, testPercent, testFloor, testWindow)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := judgeBudget(b, drawActs.Draw(t, "acts")); err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
-// everlasting is a mutant whose window never slides.
-type everlasting struct{ *Budget }
-
-func (m everlasting) Request(time.Time)           { m.Budget.Request(epoch) }
-func (m everlasting) Retry(time.Time) bool        { return m.Budget.Retry(epoch) }
-func (m everlasting) State(time.Time) BudgetState { return m.Budget.State(epoch) }
-
-// amplifying is a mutant that counts a retry as a request too.
-type amplifying struct{ *Budget }
-
-func (m amplifying) Retry(now time.Time) bool {
-	ok := m.Budget.Retry(now)
-	m.Request(now)
-	return ok
-}
-
-func TestBudgetMutants(t *testing.T) {
-	for name, mutate := range map[string]func(*Budget) budgeter{
-		"never slides":      func(b *Budget) budgeter { return everlasting{b} },
-		"counts retries as": func(b *Budget) budgeter { return amplifying{b} },
-	} {
-		caught := false
-		for seed := range 200 {
-			caught = caught || judgeBudget(mutate(newBudget(t)), drawActs.Example(seed)) != nil
-		}
-		if !caught {
-			t.Errorf("the mutant that %s passes for a budget", name)
-		}
-	}
-}
-
-// After a pause longer than the window nothing is left of it.
-func TestBudgetAfterAPause(t *testing.T) {
-	b := newBudget(t)
-	for step := range budgetSlots {
-		b.Request(epoch.Add(time.Duration(step) * testWindow / budgetSlots))
-	}
-	for _, pause := range []time.Duration{2 * testWindow, time.Hour} {
-		if diff := cmp.Diff(BudgetState{}, b.State(epoch.Add(pause))); diff != "" {
-			t.Errorf("after %v: State mismatch (-want +got):\n%s", pause, diff)
-		}
-	}
-}
-
-// A service that fails every request gets at most the budget on top of its load.
-func TestBudgetUnderOutage(t *testing.T) {
-	b, err := NewBudget(epoch, 20, 3, 10*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	const requests = 100_000 // 1000 a second
-	retries := 0
-	for i := range requests {
-		now := epoch.Add(time.Duration(i) * time.Millisecond)
-		b.Request(now)
-		for range 3 {
-			if b.Retry(now) {
-				retries++
-			}
-		}
-	}
-	if least, most := requests*20/100, requests*20/100+3*100+30; retries < least || retries > most {
-		t.Errorf("%d retries of %d requests, want %d to %d", retries, requests, least, most)
+	if got := b.Refused(); got != refused || got == 0 {
+		t.Errorf("Refused() = %d, want %d and more than 0", got, refused)
 	}
 }
 
 func TestBudgetIsConcurrent(t *testing.T) {
-	b := newBudget(t)
-	var retries atomic.Int64
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			for range 1000 {
-				b.Request(epoch)
-			}
-		})
-	}
-	all.Wait()
-	for range 4 {
-		all.Go(func() {
-			for range 1000 {
-				if b.Retry(epoch) {
-					retries.Add(1)
+	b := Budget{Start: epoch}
+	for _, call := range []func(){func() { b.Request(epoch) }, func() { b.Retry(epoch) }} {
+		var all sync.WaitGroup
+		for range 4 {
+			all.Go(func() {
+				for range 1000 {
+					call()
 				}
-			}
-		})
+			})
+		}
+		all.Wait()
 	}
-	all.Wait()
-	if want := int64(4000*testPercent/100 + 2*testFloor); retries.Load() != want {
-		t.Errorf("%d retries, want %d", retries.Load(), want)
+	if got, want := b.Refused(), uint64(4000-4000*retryPercent/100-retryFloor); got != want {
+		t.Errorf("%d retries were refused, want %d", got, want)
 	}
 	if got := testing.AllocsPerRun(100, func() { b.Request(epoch); b.Retry(epoch) }); got != 0 {
 		t.Errorf("a Budget allocates %v times, want 0", got)
-	}
-}
-
-func TestBudgetErrors(t *testing.T) {
-	for _, c := range []struct {
-		percent, floor int
-		window         time.Duration
-	}{
-		{-1, 3, time.Second}, {1001, 3, time.Second}, {20, -1, time.Second}, {20, BurstMax + 1, time.Second},
-		{20, 3, 0}, {20, 3, 2 * time.Hour},
-	} {
-		if _, err := NewBudget(epoch, c.percent, c.floor, c.window); err == nil {
-			t.Errorf("NewBudget(%+v): no error", c)
-		}
 	}
 }

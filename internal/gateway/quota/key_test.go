@@ -23,7 +23,7 @@ func TestSipHash(t *testing.T) {
 }
 
 func TestAddressKey(t *testing.T) {
-	l := newLimiter(t, 10)
+	l := newLimiter(10)
 	key := func(addr string) Key { return l.AddressKey(netip.MustParseAddr(addr)) }
 	for _, same := range [][2]string{
 		{"2001:db8:1:2::1", "2001:db8:1:2:ffff:ffff:ffff:ffff"},
@@ -49,14 +49,7 @@ func TestAddressKey(t *testing.T) {
 
 // Another secret gives other keys, so that places cannot be learned elsewhere.
 func TestKeysDependOnTheSecret(t *testing.T) {
-	one, err := New([16]byte{1}, epoch, 10)
-	if err != nil {
-		t.Fatal(err)
-	}
-	two, err := New([16]byte{2}, epoch, 10)
-	if err != nil {
-		t.Fatal(err)
-	}
+	one, two := New([16]byte{1}, epoch, 10), New([16]byte{2}, epoch, 10)
 	if one.Key("a") == two.Key("a") || one.AddressKey(ipv6(1)) == two.AddressKey(ipv6(1)) {
 		t.Error("two secrets give one key")
 	}

@@ -1,17 +1,12 @@
-// Package quota says which requests are too many: rate limits by key, and a
-// budget for retries. It is pure: the time is an argument, a secret is given,
-// and nothing is done but counting. Everything is safe for concurrent use.
+// Package quota decides which of the gateway's requests are too many: it has rate limits by key,
+// their response headers, and a budget for retries. The time and the hash secret are arguments.
+// Everything is safe for concurrent use.
 //
 // # The algorithm
 //
-// A Limiter runs the generic cell rate algorithm (ITU-T I.371, "virtual
-// scheduling") for every policy and key: of each it keeps one number, the
-// theoretical arrival time, which is when the key's whole allowance will be
-// back. A request moves it on by the emission interval, Window/Requests, and is
-// refused where that would put it further than Burst intervals ahead. So a key
-// may do Burst requests at once, and in the long run Requests per Window: in any
-// span of time d at most Burst + d·Requests/Window. The interval is rounded to
-// the nanosecond and at least a microsecond, so a rate is wrong by at most 0.05 %.
+// A Limiter applies package limit's algorithm to every policy and key, in a table of fixed size,
+// because clients can invent keys. A policy's interval is Window/Requests. It is rounded to the
+// nanosecond and is at least a microsecond, so a rate is wrong by at most 0.05 %.
 //
 // # Several policies on one request
 //
@@ -23,9 +18,9 @@
 //
 // # Memory
 //
-// All policies share one table of at most Limiter.Bytes, 16 bytes an entry, of
-// which each part is made with its first key: a key has two sets of 4 entries, a cache line each, in which it
-// may lie. A key whose allowance is whole again, at the latest Burst intervals
+// All policies share one table of 24 bytes per key, whose shards are allocated
+// on first use. An entry has 16 bytes. A key can be in two sets of 4 entries, a cache
+// line each. A key whose allowance is whole again, at the latest Burst intervals
 // after its last request, is worth nothing and its entry is free. If all 8 are in
 // use, the entry whose allowance is the fullest in proportion to its burst goes,
 // and the newcomer starts afresh. So a flood of new keys, which have used one request
@@ -48,12 +43,12 @@
 package quota
 
 import (
-	"errors"
-	"fmt"
 	"math/bits"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/limit"
 )
 
 const (
@@ -62,69 +57,33 @@ const (
 	// AsksMax is how many policies one request may ask.
 	AsksMax = 8
 
-	// BurstMax bounds a policy's burst, and its Requests: over a second or more
-	// that is one per microsecond, at which rounding costs no more than 0.05 %.
-	BurstMax = 1_000_000
-	// WindowMax bounds a policy's window.
-	WindowMax = 24 * time.Hour
-
-	keysMax  = 64_000_000           // a Limiter's: 1.5 GB
-	depthMax = 366 * 24 * time.Hour // of a burst; far from an overflow
-
 	shardCount    = 256 // locks
 	waysPerSet    = 4   // entries of 16 bytes in a cache line of 64
 	entriesPerKey = 1.5 // spare room, so that two sets of 4 are hardly ever both full
 	shardBytes    = 128 // without its sets
 )
 
-// A Policy is a rate: Requests per Window for each key, of which Burst at once.
+// A Policy allows each key Requests per Window, and Burst of them at the same time. The caller
+// must validate the fields.
 type Policy struct {
-	Name     string        // of the header items: 1 to 64 of a-z, 0-9, '-', '_', '.'
-	Requests int           // per Window, 1 to BurstMax
-	Window   time.Duration // whole seconds, 1 s to WindowMax
-	Burst    int           // 1 to BurstMax; 0 means Requests
+	Name     string        // in the headers; only a-z, 0-9, '-', '_' and '.'
+	Requests int           // 1 to 1,000,000
+	Window   time.Duration // whole seconds, at most a day
+	Burst    int           // at least 1
 }
 
-// check returns what is wrong with a policy, or nil.
-func (p Policy) check() error {
-	switch {
-	case !validName(p.Name):
-		return fmt.Errorf("limit: policy name %q: want 1 to 64 of a-z, 0-9, '-', '_', '.'", p.Name)
-	case p.Requests < 1 || p.Requests > BurstMax:
-		return fmt.Errorf("limit: policy %s: %d requests, want 1 to %d", p.Name, p.Requests, BurstMax)
-	case p.Burst < 0 || p.Burst > BurstMax:
-		return fmt.Errorf("limit: policy %s: burst %d, want 0 to %d", p.Name, p.Burst, BurstMax)
-	case p.Window < time.Second || p.Window > WindowMax || p.Window%time.Second != 0:
-		return fmt.Errorf("limit: policy %s: window %v, want whole seconds, 1s to %v", p.Name, p.Window, WindowMax)
-	case float64(p.Window)/float64(p.Requests)*float64(p.Burst) > float64(depthMax):
-		return fmt.Errorf("limit: policy %s: a burst that takes more than %v to come back", p.Name, depthMax)
-	}
-	return nil
-}
-
-func validName(name string) bool {
-	for i := range len(name) {
-		c := name[i]
-		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' && c != '_' && c != '.' {
-			return false
-		}
-	}
-	return 1 <= len(name) && len(name) <= 64
-}
-
-// A rule is a policy as the table needs it.
+// A rule is a policy in the form that the table needs.
 type rule struct {
-	Policy
-	interval int64  // ns between two requests at the policy's rate
-	depth    int64  // ns that the burst is worth: Burst intervals
-	item     string // of RateLimit-Policy
+	limit.Rate
+	name  string
+	depth int64  // the nanoseconds that an empty bucket needs to fill
+	item  string // in RateLimit-Policy
 }
 
 // A Result is what one policy says of one request.
 type Result struct {
 	Allowed    bool          // by this policy; the request passes if every policy says so
 	Remaining  int           // requests that could follow at once
-	ResetAfter time.Duration // until the whole burst is back
 	RetryAfter time.Duration // until one more request could pass; 0 if one could now
 }
 
@@ -160,48 +119,25 @@ type entry struct {
 	full int64  // ns after start when the whole allowance is back: GCRA's theoretical arrival time
 }
 
-// New returns a Limiter with room for keys live keys in all, over all policies
-// (rounded up). The secret decides where keys lie and should be random; start is
-// any time not after the first request's, of the same clock.
-func New(secret [16]byte, start time.Time, keys int, policies ...Policy) (*Limiter, error) {
-	if keys < 1 || keys > keysMax {
-		return nil, fmt.Errorf("limit: room for %d keys, want 1 to %d", keys, keysMax)
-	}
-	if len(policies) > PoliciesMax {
-		return nil, fmt.Errorf("limit: %d policies, want at most %d", len(policies), PoliciesMax)
-	}
+// New returns a Limiter with room for the given number of live keys over all policies, of which
+// there must not be more than PoliciesMax. The secret decides where keys are stored and should be
+// random. The start must not be after the time of the first request.
+func New(secret [16]byte, start time.Time, keys int, policies ...Policy) *Limiter {
 	l := &Limiter{secret: secretWords(secret), start: start, shards: make([]shard, shardCount)}
-	var problems []error
 	for _, p := range policies {
-		if err := p.check(); err != nil {
-			problems = append(problems, err)
-			continue
-		}
-		if p.Burst == 0 {
-			p.Burst = p.Requests
-		}
-		interval := (int64(p.Window) + int64(p.Requests)/2) / int64(p.Requests)
-		l.rules = append(l.rules, rule{p, interval, interval * int64(p.Burst), policyItem(p)})
-	}
-	if err := errors.Join(problems...); err != nil {
-		return nil, err
+		requests := time.Duration(p.Requests)
+		rate := limit.Rate{Interval: (p.Window + requests/2) / requests, Burst: p.Burst}
+		depth := int64(rate.Interval) * int64(p.Burst)
+		l.rules = append(l.rules, rule{rate, p.Name, depth, policyItem(p)})
 	}
 	const keysPerSet = waysPerSet * shardCount / entriesPerKey
 	l.sets = max(2, int((float64(keys)+keysPerSet-1)/keysPerSet))
-	return l, nil
-}
-
-// Bytes returns the size of the whole table in bytes; it never changes.
-func (l *Limiter) Bytes() int {
-	return len(l.shards) * (shardBytes + l.sets*waysPerSet*16)
+	return l
 }
 
 // Evicted returns how many keys were forgotten before their allowance was whole
 // again, since the table was full where they lay.
 func (l *Limiter) Evicted() uint64 { return l.evicted.Load() }
-
-// Policy returns the policy of an index, its Burst filled in.
-func (l *Limiter) Policy(i int) Policy { return l.rules[i].Policy }
 
 // Take asks one request's policies, each at most once, and reports whether all
 // of them let it pass. Only then it costs each of them one. results gets one
@@ -226,17 +162,17 @@ func (l *Limiter) Take(now time.Time, asks []Ask, results []Result) bool {
 		if p.entry != nil {
 			p.full = p.entry.full
 		}
-		p.full = max(p.full, at)
-		passes = passes && p.full+p.rule.interval-at <= p.rule.depth
+		results[i].Allowed = p.rule.Wait(p.full, at) == 0
+		passes = passes && results[i].Allowed
 	}
 	for i := range asks {
 		p := &places[i]
-		allowed := p.full+p.rule.interval-at <= p.rule.depth
 		if passes {
-			p.full += p.rule.interval
+			p.full = p.rule.Charge(p.full, at)
 			l.keep(p, at)
 		}
-		results[i] = p.rule.result(allowed, p.full-at)
+		results[i].Remaining = max(0, p.rule.Burst-p.rule.Used(p.full, at))
+		results[i].RetryAfter = p.rule.Wait(p.full, at)
 	}
 	for _, i := range locked {
 		l.shards[i].mu.Unlock()
@@ -251,22 +187,11 @@ func (l *Limiter) Take1(now time.Time, policy int, key Key) Result {
 	return results[0]
 }
 
-// result describes a key whose whole allowance will be back in used.
-func (r *rule) result(allowed bool, used int64) Result {
-	left := max(0, r.depth-used)
-	return Result{
-		Allowed:    allowed,
-		Remaining:  int(left / r.interval),
-		ResetAfter: time.Duration(used),
-		RetryAfter: time.Duration(max(0, used+r.interval-r.depth)),
-	}
-}
-
 // A place is where an asked key lies, or would.
 type place struct {
 	rule  *rule
 	tag   uint64
-	full  int64  // of the key; not before now
+	full  int64  // of the key
 	entry *entry // nil: it has none
 	pair  [2]uint32
 	shard uint8
@@ -275,14 +200,14 @@ type place struct {
 // locate fills in the rule and the place of each ask.
 func (l *Limiter) locate(asks []Ask, places *[AsksMax]place) {
 	if len(asks) > AsksMax {
-		panic("limit: one request asks more than AsksMax policies")
+		panic("quota: one request asks more than AsksMax policies")
 	}
 	count := uint64(l.sets)
 	for i := range asks {
 		a := &asks[i]
 		for j := range i {
 			if asks[j].Policy == a.Policy {
-				panic("limit: one request asks a policy twice")
+				panic("quota: one request asks a policy twice")
 			}
 		}
 		h := a.Key.under(a.Policy)

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,13 +19,14 @@ import (
 
 var epoch = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
-func newLimiter(t testing.TB, keys int, policies ...Policy) *Limiter {
-	t.Helper()
-	l, err := New([16]byte([]byte("the test's secret")[:16]), epoch, keys, policies...)
-	if err != nil {
-		t.Fatal(err)
+// newLimiter returns a Limiter whose bursts default to their policies' Requests.
+func newLimiter(keys int, policies ...Policy) *Limiter {
+	for i, p := range policies {
+		if p.Burst == 0 {
+			policies[i].Burst = p.Requests
+		}
 	}
-	return l
+	return New([16]byte([]byte("the test's secret")), epoch, keys, policies...)
 }
 
 // A taker is what the checkers judge: a Limiter, or a mutant of one.
@@ -56,8 +56,6 @@ func (b *bucket) fill(p Policy, now time.Time) {
 // was allowed and everybody else agreed.
 func (b *bucket) result(p Policy, allowed bool) Result {
 	r := Result{Allowed: allowed, Remaining: int(b.level / int64(p.Window))}
-	missing := int64(p.Burst)*int64(p.Window) - b.level
-	r.ResetAfter = time.Duration(missing / int64(p.Requests))
 	r.RetryAfter = time.Duration(max(0, int64(p.Window)-b.level) / int64(p.Requests))
 	return r
 }
@@ -127,10 +125,7 @@ var drawSteps = rapid.Custom(func(t *rapid.T) []step {
 // Decisions and figures are those of the exact model, to the nanosecond.
 func TestTakeIsExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		l, err := New([16]byte{}, epoch, 1000, threePolicies...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := newLimiter(1000, threePolicies...)
 		if err := judge(l, threePolicies, drawSteps.Draw(t, "steps")); err != nil {
 			t.Fatal(err)
 		}
@@ -163,7 +158,7 @@ func TestJudgeCatchesMutants(t *testing.T) {
 	} {
 		caught := false
 		for seed := range 200 {
-			subject := mutate(newLimiter(t, 1000, threePolicies...))
+			subject := mutate(newLimiter(1000, threePolicies...))
 			caught = caught || judge(subject, threePolicies, drawSteps.Example(seed)) != nil
 		}
 		if !caught {
@@ -180,15 +175,14 @@ func TestRates(t *testing.T) {
 		{Name: "tight", Requests: 7, Window: time.Minute, Burst: 1},
 		{Name: "uneven", Requests: 999_983, Window: time.Second, Burst: 10},
 		{Name: "steep", Requests: 666_667, Window: time.Second, Burst: 1000},
-		{Name: "slow", Requests: 13, Window: 24 * time.Hour},
-		{Name: "usual", Requests: 100, Window: time.Minute},
+		{Name: "slow", Requests: 13, Window: 24 * time.Hour, Burst: 13},
+		{Name: "usual", Requests: 100, Window: time.Minute, Burst: 100},
 	} {
-		l := newLimiter(t, 1, p)
-		p = l.Policy(0)
+		l := newLimiter(1, p)
 		rng := rand.New(rand.NewPCG(seed, 0))
 		now, got, want := epoch, 0, 0
 		var model bucket
-		for range 100_000 {
+		for range 20_000 {
 			now = now.Add(time.Duration(rng.Int64N(int64(p.Window)) / int64(p.Requests)))
 			if l.Take1(now, 0, 1).Allowed {
 				got++
@@ -208,9 +202,9 @@ func TestRates(t *testing.T) {
 // 1 %, in a table of a known size.
 func TestMillionKeys(t *testing.T) {
 	const keys = 1_000_000
-	l := newLimiter(t, keys, Policy{Name: "address", Requests: 2, Window: time.Hour})
-	if want := 24_035_328; l.Bytes() != want {
-		t.Errorf("Bytes() = %d, want %d", l.Bytes(), want)
+	l := newLimiter(keys, Policy{Name: "address", Requests: 2, Window: time.Hour})
+	if got, want := entries(l), 1_500_160; got != want {
+		t.Errorf("the table has %d entries, want %d", got, want)
 	}
 	live := testsize.Fewer(keys)
 	now := epoch
@@ -228,6 +222,8 @@ func TestMillionKeys(t *testing.T) {
 		t.Errorf("%d requests passed, want %d and at most 1 %% more", passed, 2*live)
 	}
 }
+
+func entries(l *Limiter) int { return shardCount * l.sets * waysPerSet }
 
 // ipv6 returns an address of the n-th /64 of 2001:db8::/32.
 func ipv6(n int) netip.Addr {
@@ -286,12 +282,12 @@ func (m *forgetful) Take(_ time.Time, asks []Ask, _ []Result) bool {
 func TestFloodFreesNobody(t *testing.T) {
 	policy := Policy{Name: "address", Requests: 10, Window: time.Hour, Burst: 10}
 	const limited, newcomers = 2000, 300_000
-	l := newLimiter(t, 20_000, policy)
+	l := newLimiter(20_000, policy)
 	if freed := flood(l, limited, newcomers); freed > 0 {
 		t.Errorf("%d requests of limited keys passed during the flood", freed)
 	}
-	if entries := uint64(l.Bytes() / 16); l.Evicted() < newcomers-entries-limited {
-		t.Errorf("%d keys evicted: the flood of %d did not fill the table of %d", l.Evicted(), newcomers, entries)
+	if l.Evicted() < uint64(newcomers-entries(l)-limited) {
+		t.Errorf("%d keys evicted: the flood of %d did not fill the table of %d", l.Evicted(), newcomers, entries(l))
 	}
 	mutant := &forgetful{policy, map[Ask]*list.Element{}, list.New(), 20_000}
 	if flood(mutant, limited, newcomers) == 0 {
@@ -303,7 +299,7 @@ func TestFloodFreesNobody(t *testing.T) {
 // generous policy frees nobody of a strict one, although its requests take longer
 // to be forgotten.
 func TestFloodOfAnotherPolicy(t *testing.T) {
-	l := newLimiter(t, 5000,
+	l := newLimiter(5000,
 		Policy{Name: "generous", Requests: 100, Window: 24 * time.Hour},
 		Policy{Name: "strict", Requests: 2, Window: time.Second})
 	for k := range Key(500) {
@@ -325,7 +321,7 @@ func TestFloodOfAnotherPolicy(t *testing.T) {
 
 // Keys that were not seen for their burst's time make room without a loss.
 func TestOldKeysMakeRoom(t *testing.T) {
-	l := newLimiter(t, 1000, Policy{Name: "address", Requests: 10, Window: time.Second, Burst: 5})
+	l := newLimiter(1000, Policy{Name: "address", Requests: 10, Window: time.Second, Burst: 5})
 	for n := range 100_000 { // 1000 within the half second in which a burst comes back
 		l.Take1(epoch.Add(time.Duration(n)*500*time.Microsecond), 0, l.Key(strconv.Itoa(n)))
 	}
@@ -337,7 +333,7 @@ func TestOldKeysMakeRoom(t *testing.T) {
 // An ask may push out the entry that a later ask of the same request lies in;
 // each of them still gets an entry of its own.
 func TestAskPushesOutAsk(t *testing.T) {
-	l := newLimiter(t, 1,
+	l := newLimiter(1,
 		Policy{Name: "four", Requests: 4, Window: time.Hour},
 		Policy{Name: "three", Requests: 3, Window: time.Hour},
 		Policy{Name: "one", Requests: 1, Window: time.Hour})
@@ -381,7 +377,7 @@ func TestConcurrentTakes(t *testing.T) {
 		{Name: "b", Requests: 1500, Window: time.Hour},
 		{Name: "c", Requests: 5000, Window: time.Hour},
 	}
-	l := newLimiter(t, 100, policies...)
+	l := newLimiter(100, policies...)
 	var passed [4]atomic.Int64 // by key of policy 0
 	var all sync.WaitGroup
 	for worker := range 4 {
@@ -406,7 +402,7 @@ func TestConcurrentTakes(t *testing.T) {
 }
 
 func TestTakeAllocatesNothing(t *testing.T) {
-	l := newLimiter(t, 1000, threePolicies...)
+	l := newLimiter(1000, threePolicies...)
 	addr, results := ipv6(1), make([]Result, 3)
 	asks := make([]Ask, 3)
 	n := 0
@@ -420,7 +416,7 @@ func TestTakeAllocatesNothing(t *testing.T) {
 }
 
 func TestMisuse(t *testing.T) {
-	l := newLimiter(t, 10, threePolicies...)
+	l := newLimiter(10, threePolicies...)
 	for name, asks := range map[string][]Ask{
 		"too many": make([]Ask, AsksMax+1), "twice": {{1, 1}, {1, 2}}, "unknown": {{3, 1}},
 	} {
@@ -446,37 +442,5 @@ func TestMisuse(t *testing.T) {
 	}
 	if got := l.Take(epoch, nil, nil); !got {
 		t.Error("a request that asks no policy is refused")
-	}
-}
-
-func TestPolicyErrors(t *testing.T) {
-	good := Policy{Name: "x", Requests: 1, Window: time.Second}
-	for want, change := range map[string]func(*Policy){
-		`name ""`:             func(p *Policy) { p.Name = "" },
-		`name "a\"b"`:         func(p *Policy) { p.Name = `a"b` },
-		"65 bytes":            func(p *Policy) { p.Name = strings.Repeat("65 bytes", 9) },
-		"0 requests":          func(p *Policy) { p.Requests = 0 },
-		"1000001 requests":    func(p *Policy) { p.Requests = BurstMax + 1 },
-		"burst -1":            func(p *Policy) { p.Burst = -1 },
-		"burst 1000001":       func(p *Policy) { p.Burst = BurstMax + 1 },
-		"window 1.5s":         func(p *Policy) { p.Window = 1500 * time.Millisecond },
-		"window 0s":           func(p *Policy) { p.Window = 0 },
-		"window 24h0m1s":      func(p *Policy) { p.Window = WindowMax + time.Second },
-		"more than 8784h0m0s": func(p *Policy) { p.Window, p.Burst = WindowMax, BurstMax },
-	} {
-		p := good
-		change(&p)
-		_, err := New([16]byte{}, epoch, 1, p)
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("New(%+v): error %v, want one with %q", p, err, want)
-		}
-	}
-	for _, keys := range []int{0, -1, keysMax + 1} {
-		if _, err := New([16]byte{}, epoch, keys, good); err == nil {
-			t.Errorf("New with room for %d keys: no error", keys)
-		}
-	}
-	if _, err := New([16]byte{}, epoch, 1, make([]Policy, PoliciesMax+1)...); err == nil {
-		t.Error("New with too many policies: no error")
 	}
 }

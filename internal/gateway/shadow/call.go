@@ -12,7 +12,6 @@ import (
 // A Call is one request that the shadow was asked too. A nil Call does nothing.
 // Its methods may be called from any goroutine.
 type Call struct {
-	shadow    *Shadow
 	request   Request
 	cancel    context.CancelFunc
 	primary   chan *answer // gets at most one
@@ -20,9 +19,9 @@ type Call struct {
 	abandoned atomic.Bool
 }
 
-// Answer takes the primary's answer, in a ReverseProxy's ModifyResponse or
-// wherever its Body has not been read. It puts a reader in front of the Body that
-// keeps a copy, up to BodyBytesMax, while the client's goroutine reads; what that
+// Answer takes the primary's answer, whose Body must not have
+// been read. It puts a reader in front of the Body that
+// keeps a copy, up to maxBodyBytes, while the client's goroutine reads; what that
 // reads, and its errors, stay the same. A stream and an upgrade are let alone.
 func (c *Call) Answer(r *http.Response) {
 	if c == nil {
@@ -33,11 +32,11 @@ func (c *Call) Answer(r *http.Response) {
 		c.Abandon()
 		return
 	}
-	a := c.shadow.head(c.request.Method, r)
+	a := newAnswer(c.request.Method, r)
 	switch {
 	case c.request.Method == http.MethodHead || r.Body == nil || r.Body == http.NoBody:
 		c.settle(a)
-	case r.ContentLength > int64(c.shadow.settings.BodyBytesMax):
+	case r.ContentLength > maxBodyBytes:
 		a.cut = true
 		c.settle(a)
 	default:
@@ -90,7 +89,7 @@ func (t *tee) Read(p []byte) (int, error) {
 	if t.answer == nil {
 		return n, err
 	}
-	if len(t.answer.body)+n > t.call.shadow.settings.BodyBytesMax {
+	if len(t.answer.body)+n > maxBodyBytes {
 		t.answer.body, t.answer.cut = nil, true
 	} else {
 		t.answer.body = append(t.answer.body, p[:n]...)

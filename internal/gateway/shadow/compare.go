@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
 	"slices"
@@ -17,25 +18,24 @@ const whereBytesMax = 256 // of the path in an example
 
 // An answer is what is compared of one.
 type answer struct {
-	status   int
-	fields   [][]string // by Settings.Headers
-	encoding string     // of the body; "" is identity
-	json     bool       // the body says it is
-	body     []byte
-	cut      bool // there is more of the body than what may be kept, which is nothing
+	status      int
+	contentType []string
+	location    []string
+	encoding    string // of the body; "" is identity
+	json        bool   // the body says it is
+	body        []byte
+	cut         bool // there is more of the body than what may be kept, which is nothing
 }
 
-// head returns all of an answer but its body.
-func (s *Shadow) head(method string, r *http.Response) *answer {
-	a := &answer{status: r.StatusCode, encoding: strings.ToLower(strings.Join(r.Header.Values("Content-Encoding"), ","))}
-	for _, name := range s.settings.Headers {
-		values := slices.Clone(r.Header.Values(name))
-		if http.CanonicalHeaderKey(name) == "Content-Type" {
-			for i := range values {
-				values[i] = plainType(values[i])
-			}
-		}
-		a.fields = append(a.fields, values)
+// newAnswer returns all of an answer but its body.
+func newAnswer(method string, r *http.Response) *answer {
+	a := &answer{
+		status:   r.StatusCode,
+		location: slices.Clone(r.Header["Location"]),
+		encoding: strings.ToLower(strings.Join(r.Header["Content-Encoding"], ",")),
+	}
+	for _, value := range r.Header["Content-Type"] {
+		a.contentType = append(a.contentType, plainType(value))
 	}
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	a.json = kind == "application/json" || strings.HasSuffix(kind, "+json")
@@ -59,34 +59,32 @@ func plainType(value string) string {
 }
 
 // compare returns the first difference of two answers, and where it is.
-func (s *Shadow) compare(first, second *answer) (Outcome, string) {
-	if first.status != second.status {
+func compare(first, second *answer) (Outcome, string) {
+	switch {
+	case first.status != second.status:
 		return Status, ""
-	}
-	for i, name := range s.settings.Headers {
-		if !slices.Equal(first.fields[i], second.fields[i]) {
-			return Header, http.CanonicalHeaderKey(name)
-		}
-	}
-	if first.cut || second.cut {
+	case !slices.Equal(first.contentType, second.contentType):
+		return Header, "Content-Type"
+	case !slices.Equal(first.location, second.location):
+		return Header, "Location"
+	case first.cut || second.cut:
 		return Uncompared, ""
-	}
-	if first.encoding == second.encoding && bytes.Equal(first.body, second.body) {
+	case first.encoding == second.encoding && bytes.Equal(first.body, second.body):
 		return Same, ""
 	}
-	one, oneOK := s.decoded(first)
-	two, twoOK := s.decoded(second)
+	one, oneOK := decoded(first)
+	two, twoOK := decoded(second)
 	if !oneOK || !twoOK {
 		return Uncompared, ""
 	}
-	if where := s.difference(one, two, first.json && second.json); where != "" {
+	if where := difference(one, two, first.json && second.json); where != "" {
 		return Body, where
 	}
 	return Same, ""
 }
 
 // decoded returns what is in a body, or false if that cannot be told.
-func (s *Shadow) decoded(a *answer) ([]byte, bool) {
+func decoded(a *answer) ([]byte, bool) {
 	switch a.encoding {
 	case "":
 		return a.body, true
@@ -95,28 +93,25 @@ func (s *Shadow) decoded(a *answer) ([]byte, bool) {
 		if err != nil {
 			return nil, false
 		}
-		body, err := io.ReadAll(io.LimitReader(unzip, int64(s.settings.BodyBytesMax)+1))
-		return body, err == nil && len(body) <= s.settings.BodyBytesMax
+		body, err := io.ReadAll(io.LimitReader(unzip, maxBodyBytes+1))
+		return body, err == nil && len(body) <= maxBodyBytes
 	}
 	return nil, false
 }
 
 // difference returns where two bodies differ first, or "".
-func (s *Shadow) difference(one, two []byte, asJSON bool) string {
+func difference(one, two []byte, asJSON bool) string {
 	if asJSON {
 		a, errA := parse(one)
 		b, errB := parse(two)
 		if errA == nil && errB == nil {
-			return s.walk(nil, a, b)
+			return walk(nil, a, b)
 		}
 	}
-	for i := range min(len(one), len(two)) {
-		if one[i] != two[i] {
+	for i := range max(len(one), len(two)) {
+		if i == len(one) || i == len(two) || one[i] != two[i] {
 			return "byte " + strconv.Itoa(i)
 		}
-	}
-	if len(one) != len(two) {
-		return "byte " + strconv.Itoa(min(len(one), len(two)))
 	}
 	return ""
 }
@@ -136,92 +131,56 @@ func parse(text []byte) (v any, err error) {
 
 // walk returns the pointer of the first difference of two values that stand at
 // path, members in their names' order, or "".
-func (s *Shadow) walk(path []string, a, b any) string {
-	if s.ignored(path) {
-		return ""
-	}
+func walk(path []string, a, b any) string {
 	switch a := a.(type) {
 	case map[string]any:
 		if b, ok := b.(map[string]any); ok {
-			return s.walkObject(path, a, b)
+			return walkObject(path, a, b)
 		}
 	case []any:
 		if b, ok := b.([]any); ok {
-			return s.walkArray(path, a, b)
+			return walkArray(path, a, b)
 		}
 	case json.Number:
 		if b, ok := b.(json.Number); ok && sameNumber(string(a), string(b)) {
 			return ""
 		}
-	default: // a string, true, false or null, which an == of unlike types tells apart
-		switch b.(type) {
-		case map[string]any, []any:
-		default:
-			if a == b {
-				return ""
-			}
+	default: // a string, a bool or nil, so the comparison cannot panic
+		if a == b {
+			return ""
 		}
 	}
 	return pointer(path)
 }
 
-func (s *Shadow) walkObject(path []string, a, b map[string]any) string {
-	names := make([]string, 0, len(a))
-	for name := range a {
-		names = append(names, name)
-	}
-	for name := range b {
-		if _, both := a[name]; !both {
-			names = append(names, name)
-		}
-	}
+func walkObject(path []string, a, b map[string]any) string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Compact(names) {
 		below := append(path, name)
 		one, inA := a[name]
 		two, inB := b[name]
-		if inA && inB {
-			if where := s.walk(below, one, two); where != "" {
-				return where
-			}
-		} else if !s.ignored(below) {
+		if !inA || !inB {
 			return pointer(below)
+		}
+		if where := walk(below, one, two); where != "" {
+			return where
 		}
 	}
 	return ""
 }
 
-func (s *Shadow) walkArray(path []string, a, b []any) string {
+func walkArray(path []string, a, b []any) string {
 	for i := range max(len(a), len(b)) {
 		below := append(path, strconv.Itoa(i))
-		if i < len(a) && i < len(b) {
-			if where := s.walk(below, a[i], b[i]); where != "" {
-				return where
-			}
-		} else if !s.ignored(below) {
+		if i == len(a) || i == len(b) {
 			return pointer(below)
+		}
+		if where := walk(below, a[i], b[i]); where != "" {
+			return where
 		}
 	}
 	return ""
-}
-
-// ignored reports whether a pattern names just this path.
-func (s *Shadow) ignored(path []string) bool {
-	return slices.ContainsFunc(s.ignore, func(pattern []string) bool {
-		return slices.EqualFunc(pattern, path, func(want, segment string) bool { return want == "*" || want == segment })
-	})
-}
-
-// parsePointer splits a JSON pointer (RFC 6901).
-func parsePointer(text string) ([]string, error) {
-	if !strings.HasPrefix(text, "/") {
-		return nil, fmt.Errorf("shadow: ignored path %q does not begin with /", text)
-	}
-	segments := strings.Split(text[1:], "/")
-	for i, segment := range segments {
-		segments[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(segment)
-	}
-	return segments, nil
 }
 
 // pointer writes a path as a JSON pointer, cut to whereBytesMax; the one of the

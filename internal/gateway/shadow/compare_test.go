@@ -15,23 +15,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-func newShadow(t testing.TB, settings Settings) *Shadow {
-	t.Helper()
-	s, err := New(t.Context(), settings)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.Close)
-	return s
-}
-
 // said is a JSON answer with a status of 200.
-func (s *Shadow) said(body string, header ...string) *answer {
+func said(body string, header ...string) *answer {
 	r := &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"application/json"}}}
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	a := s.head(http.MethodGet, r)
+	a := newAnswer(http.MethodGet, r)
 	a.body = []byte(body)
 	return a
 }
@@ -45,7 +35,6 @@ func gzipped(text string) string {
 }
 
 func TestCompareJSON(t *testing.T) {
-	s := newShadow(t, Settings{Ignore: []string{"/trace_id", "/items/*/at", "/a~1b/~0"}})
 	for _, c := range []struct{ first, second, where string }{
 		{`{"a":1,"b":[true,null,"x"]}`, " {\"b\" : [ true, null, \"\\u0078\" ], \"a\" : 1 }\n", ""},
 		{`{"n":1}`, `{"n":1.0}`, ""},
@@ -69,20 +58,14 @@ func TestCompareJSON(t *testing.T) {
 		{`{"x/y":{"~":1}}`, `{"x/y":{"~":2}}`, "/x~1y/~0"},
 		{`1`, `2`, "whole"},
 		{`{}`, `[]`, "whole"},
-		{`{"trace_id":"a"}`, `{"trace_id":"b"}`, ""},
-		{`{"trace_id":"a"}`, `{}`, ""},
-		{`{"items":[{"at":1,"id":2}]}`, `{"items":[{"at":2,"id":2}]}`, ""},
-		{`{"items":[{"at":1,"id":2}]}`, `{"items":[{"at":2,"id":3}]}`, "/items/0/id"},
-		{`{"items":[{"at":{"at":1}}]}`, `{"items":[{}]}`, ""},
-		{`{"at":1}`, `{"at":2}`, "/at"},
-		{`{"a/b":{"~":1}}`, `{"a/b":{"~":2}}`, ""},
+		{`{"items":[{"at":1,"id":2}]}`, `{"items":[{"at":1,"id":3}]}`, "/items/0/id"},
 		{`{"a":1}`, `{"a":1} `, ""},
 		{`{"a":1}`, `{"a":1}{}`, "byte 7"}, // not one value: byte by byte
 		{`{"a":`, `{"b":`, "byte 2"},
 		{``, ``, ""},
 		{``, `{}`, "byte 0"},
 	} {
-		outcome, where := s.compare(s.said(c.first), s.said(c.second))
+		outcome, where := compare(said(c.first), said(c.second))
 		if where != c.where || (outcome == Same) != (c.where == "") {
 			t.Errorf("compare(%s, %s) = %v at %q, want %q", c.first, c.second, outcome, where, c.where)
 		}
@@ -90,10 +73,9 @@ func TestCompareJSON(t *testing.T) {
 }
 
 func TestCompare(t *testing.T) {
-	s := newShadow(t, Settings{BodyBytesMax: 100, Headers: []string{"content-type", "ETag"}})
-	failed := s.said(`{}`)
+	failed := said(`{}`)
 	failed.status = 500
-	cut := s.said("")
+	cut := said("")
 	cut.cut = true
 	const ct, ce = "Content-Type", "Content-Encoding"
 	const text, zip, brotli, problem = "text/plain", "gzip", "br", "application/problem+json"
@@ -102,33 +84,33 @@ func TestCompare(t *testing.T) {
 		want          Outcome
 		where         string
 	}{
-		"status before all": {s.said(`{}`), failed, Status, ""},
-		"a field":           {s.said(`{}`, "ETag", `"1"`), s.said(`{}`, "ETag", `"2"`), Header, "Etag"},
-		"a field less":      {s.said(`{}`, "ETag", `"1"`), s.said(`{}`), Header, "Etag"},
-		"another field":     {s.said(`{}`, "Date", "1"), s.said(`{}`, "Date", "2"), Same, ""},
-		"the kind":          {s.said(`{}`), s.said(`{}`, ct, text), Header, "Content-Type"},
+		"status before all": {said(`{}`), failed, Status, ""},
+		"a field":           {said(`{}`, "Location", `"1"`), said(`{}`, "Location", `"2"`), Header, "Location"},
+		"a field less":      {said(`{}`, "Location", `"1"`), said(`{}`), Header, "Location"},
+		"another field":     {said(`{}`, "Date", "1"), said(`{}`, "Date", "2"), Same, ""},
+		"the kind":          {said(`{}`), said(`{}`, ct, text), Header, "Content-Type"},
 		"the spelling": {
-			s.said(`{}`, ct, "Application/JSON;charset=UTF-8"),
-			s.said(`{ }`, ct, `application/json; charset="utf-8"`), Same, "",
+			said(`{}`, ct, "Application/JSON;charset=UTF-8"),
+			said(`{ }`, ct, `application/json; charset="utf-8"`), Same, "",
 		},
-		"problem+json":        {s.said(`{}`, ct, problem), s.said(`{ }`, ct, problem), Same, ""},
-		"text is bytes":       {s.said(`{}`, ct, text), s.said(`{ }`, ct, text), Body, "byte 1"},
-		"text is shorter":     {s.said(`ab`, ct, text), s.said(`a`, ct, text), Body, "byte 1"},
-		"too large":           {cut, s.said(`{}`), Uncompared, ""},
-		"the other too large": {s.said(`{}`), cut, Uncompared, ""},
-		"zipped":              {s.said(gzipped(`{"a":1}`), ce, zip), s.said(`{ "a":1}`), Same, ""},
+		"problem+json":        {said(`{}`, ct, problem), said(`{ }`, ct, problem), Same, ""},
+		"text is bytes":       {said(`{}`, ct, text), said(`{ }`, ct, text), Body, "byte 1"},
+		"text is shorter":     {said(`ab`, ct, text), said(`a`, ct, text), Body, "byte 1"},
+		"too large":           {cut, said(`{}`), Uncompared, ""},
+		"the other too large": {said(`{}`), cut, Uncompared, ""},
+		"zipped":              {said(gzipped(`{"a":1}`), ce, zip), said(`{ "a":1}`), Same, ""},
 		"zipped, not the same": {
-			s.said(gzipped(`{"a":1}`), ce, zip), s.said(`{"a":2}`, ce, "identity"), Body, "/a",
+			said(gzipped(`{"a":1}`), ce, zip), said(`{"a":2}`, ce, "identity"), Body, "/a",
 		},
-		"zipped and damaged text": {s.said(gzipped(`{`), ce, zip), s.said(`{`), Same, ""},
-		"no media type at all":    {s.said(`a`, ct, "//"), s.said(`a`, ct, "/"), Header, "Content-Type"},
-		"zipped badly":            {s.said(`{}`, ce, zip), s.said(`{}`), Uncompared, ""},
-		"zipped and cut off":      {s.said(gzipped(`{}`)[:20], ce, zip), s.said(`{}`), Uncompared, ""},
-		"a bomb":                  {s.said(gzipped(strings.Repeat(" ", 101)), ce, zip), s.said(`{}`), Uncompared, ""},
-		"unknown and the same":    {s.said(`x`, ce, brotli), s.said(`x`, ce, brotli), Same, ""},
-		"unknown and different":   {s.said(`x`, ce, brotli), s.said(`y`, ce, brotli), Uncompared, ""},
+		"zipped and damaged text": {said(gzipped(`{`), ce, zip), said(`{`), Same, ""},
+		"no media type at all":    {said(`a`, ct, "//"), said(`a`, ct, "/"), Header, "Content-Type"},
+		"zipped badly":            {said(`{}`, ce, zip), said(`{}`), Uncompared, ""},
+		"zipped and cut off":      {said(gzipped(`{}`)[:20], ce, zip), said(`{}`), Uncompared, ""},
+		"a bomb":                  {said(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip), said(`{}`), Uncompared, ""},
+		"unknown and the same":    {said(`x`, ce, brotli), said(`x`, ce, brotli), Same, ""},
+		"unknown and different":   {said(`x`, ce, brotli), said(`y`, ce, brotli), Uncompared, ""},
 	} {
-		if got, where := s.compare(c.first, c.second); got != c.want || where != c.where {
+		if got, where := compare(c.first, c.second); got != c.want || where != c.where {
 			t.Errorf("%s: compare = %v at %q, want %v at %q", name, got, where, c.want, c.where)
 		}
 	}
@@ -229,22 +211,18 @@ func judge(difference func(one, two []byte, asJSON bool) string, seed uint64) er
 }
 
 func TestDifference(t *testing.T) {
-	s := newShadow(t, Settings{})
 	rapid.Check(t, func(t *rapid.T) {
-		if err := judge(s.difference, rapid.Uint64().Draw(t, "seed")); err != nil {
+		if err := judge(difference, rapid.Uint64().Draw(t, "seed")); err != nil {
 			t.Fatal(err)
 		}
 	})
 }
 
 func TestJudgeCatchesMutants(t *testing.T) {
-	s := newShadow(t, Settings{})
-	forgiving := newShadow(t, Settings{Ignore: []string{"/*/0", "/*/m~00~1"}})
 	for name, mutant := range map[string]func(one, two []byte, asJSON bool) string{
-		"compares bytes":          func(one, two []byte, _ bool) string { return s.difference(one, two, false) },
+		"compares bytes":          func(one, two []byte, _ bool) string { return difference(one, two, false) },
 		"compares nothing":        func(_, _ []byte, _ bool) string { return "" },
-		"ignores too much":        forgiving.difference,
-		"does not know where":     func(one, two []byte, _ bool) string { return min(s.difference(one, two, true), "/") },
+		"does not know where":     func(one, two []byte, _ bool) string { return min(difference(one, two, true), "/") },
 		"compares what it prints": func(one, two []byte, _ bool) string { return printed(one, two) },
 	} {
 		caught := false
@@ -271,16 +249,12 @@ func printed(one, two []byte) string {
 func FuzzDifference(f *testing.F) {
 	f.Add([]byte(`{"a":[1,{"b":null}]}`), []byte(`{"a":[1.0,{"b":0e9}]}`))
 	f.Add([]byte(`-1e-5`), []byte(`"\ud800"`))
-	s, err := New(f.Context(), Settings{Ignore: []string{"/a/*/b"}})
-	if err != nil {
-		f.Fatal(err)
-	}
 	f.Fuzz(func(t *testing.T, one, two []byte) {
-		there, back := s.difference(one, two, true), s.difference(two, one, true)
+		there, back := difference(one, two, true), difference(two, one, true)
 		if there != back {
 			t.Errorf("%q one way, %q the other", there, back)
 		}
-		if got := s.difference(one, slices.Clone(one), true); got != "" {
+		if got := difference(one, slices.Clone(one), true); got != "" {
 			t.Errorf("%q between a body and itself", got)
 		}
 	})

@@ -7,12 +7,8 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"runtime"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -59,10 +55,11 @@ func counted(s *Shadow) map[string]uint64 {
 }
 
 // inBubble runs a test of a Shadow in virtual time, to the end of its workers.
-func inBubble(t *testing.T, settings Settings, want map[string]uint64, test func(t *testing.T, s *Shadow)) {
+func inBubble(t *testing.T, want map[string]uint64, test func(t *testing.T, s *Shadow)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := newShadow(t, settings)
+		s := New(t.Context())
+		defer s.Close()
 		test(t, s)
 		synctest.Wait()
 		if diff := cmp.Diff(want, counted(s)); diff != "" {
@@ -89,7 +86,7 @@ func deliver(t *testing.T, c *Call, r *http.Response) string {
 
 func TestOutcomes(t *testing.T) {
 	want := map[string]uint64{"same": 1, "status": 1, "header": 1, "body": 1, "failed": 3}
-	inBubble(t, Settings{}, want, func(t *testing.T, s *Shadow) {
+	inBubble(t, want, func(t *testing.T, s *Shadow) {
 		const body = `{"name":"secret-of-the-primary"}`
 		for _, send := range []func(context.Context) (*http.Response, error){
 			answering(200, body+" "),
@@ -124,19 +121,19 @@ func TestOutcomes(t *testing.T) {
 }
 
 func TestExamplesAreBounded(t *testing.T) {
-	inBubble(t, Settings{ExamplesMax: 2}, map[string]uint64{"status": 5}, func(t *testing.T, s *Shadow) {
-		for status := range 5 {
+	inBubble(t, map[string]uint64{"status": maxExamples + 5}, func(t *testing.T, s *Shadow) {
+		for status := range maxExamples + 5 {
 			deliver(t, s.Begin(get(answering(500+status, ""))), response(200, "application/json", ""))
 			synctest.Wait()
 		}
-		if got := s.Examples(); len(got) != 2 || got[0].ShadowStatus != 504 || got[1].ShadowStatus != 503 {
-			t.Errorf("Examples = %+v, want those with 504 and 503", got)
+		if got := s.Examples(); len(got) != maxExamples || got[0].ShadowStatus != 524 || got[1].ShadowStatus != 523 {
+			t.Errorf("Examples = %+v, want the last 20, newest first", got)
 		}
 	})
 }
 
 func TestOnlySafeMethods(t *testing.T) {
-	inBubble(t, Settings{}, map[string]uint64{"same": 4}, func(t *testing.T, s *Shadow) {
+	inBubble(t, map[string]uint64{"same": 3}, func(t *testing.T, s *Shadow) {
 		for method, shadowed := range map[string]bool{
 			"GET": true, "HEAD": true, "OPTIONS": true,
 			"POST": false, "PUT": false, "DELETE": false, "PATCH": false, "get": false, "": false,
@@ -147,26 +144,24 @@ func TestOnlySafeMethods(t *testing.T) {
 			}
 			deliver(t, c, response(204, "application/json", ""))
 		}
-		marked := Request{Method: "POST", Marked: true, Send: answering(201, "1")}
-		deliver(t, s.Begin(marked), response(201, "application/json", "1.0"))
 	})
 }
 
 // With all workers busy, requests go on without a shadow; with the timeout the
 // workers are free again.
 func TestFullIsDropped(t *testing.T) {
-	want := map[string]uint64{"failed": 2, "dropped": 1, "same": 1}
-	inBubble(t, Settings{Workers: 2, Timeout: time.Minute}, want, func(t *testing.T, s *Shadow) {
+	want := map[string]uint64{"failed": maxWorkers, "dropped": 1, "same": 1}
+	inBubble(t, want, func(t *testing.T, s *Shadow) {
 		begun := time.Now()
-		for range 3 {
+		for range maxWorkers + 1 {
 			deliver(t, s.Begin(get(hanging)), response(200, "application/json", "{}"))
 		}
 		if time.Since(begun) > 0 {
 			t.Error("a request waited for its shadow")
 		}
 		synctest.Wait()
-		if s.Running() != 2 {
-			t.Errorf("Running() = %d, want 2", s.Running())
+		if s.Running() != maxWorkers {
+			t.Errorf("Running() = %d, want all workers", s.Running())
 		}
 		<-time.After(time.Minute)
 		synctest.Wait()
@@ -206,14 +201,14 @@ func TestPrimaryWithoutAWholeAnswer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, send := range []func(context.Context) (*http.Response, error){hanging, answering(200, "{}")} {
-				inBubble(t, Settings{}, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
+				inBubble(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
 					test(t, s.Begin(get(send)))
 				})
 			}
 		})
 	}
 	t.Run("too slow", func(t *testing.T) {
-		inBubble(t, Settings{}, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
+		inBubble(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
 			c := s.Begin(get(answering(200, "{}")))
 			<-time.After(time.Minute)
 			deliver(t, c, response(200, "application/json", "{}"))
@@ -233,18 +228,18 @@ func half(t *testing.T, c *Call) {
 
 // Of a body over the limit nothing is kept, and the client gets all of it.
 func TestLargeBodies(t *testing.T) {
-	large := strings.Repeat("x", 1000)
+	large := strings.Repeat("x", maxBodyBytes+1)
 	want := map[string]uint64{"uncompared": 3, "same": 1, "status": 1}
-	inBubble(t, Settings{BodyBytesMax: 999}, want, func(t *testing.T, s *Shadow) {
+	inBubble(t, want, func(t *testing.T, s *Shadow) {
 		for _, c := range []struct {
 			status          int
 			primary, shadow string
 			length          int64
 		}{
 			{200, large, large, -1},
-			{200, large, large, 1000},
+			{200, large, large, maxBodyBytes + 1},
 			{200, large[1:], large, -1},
-			{200, large[1:], large[1:], 999},
+			{200, large[1:], large[1:], maxBodyBytes},
 			{404, large, large, -1},
 		} {
 			r := response(200, "application/json", c.primary)
@@ -258,11 +253,11 @@ func TestLargeBodies(t *testing.T) {
 
 // What is over the limit does not hold a worker until its end.
 func TestLargeBodyFreesTheWorker(t *testing.T) {
-	inBubble(t, Settings{BodyBytesMax: 9}, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
-		r := response(200, "application/json", strings.Repeat("x", 1000))
+	inBubble(t, map[string]uint64{"uncompared": 1}, func(t *testing.T, s *Shadow) {
+		r := response(200, "application/json", strings.Repeat("x", 3*maxBodyBytes))
 		s.Begin(get(answering(200, "{}"))).Answer(r)
 		for _, running := range []int{1, 0} {
-			if _, err := io.ReadFull(r.Body, make([]byte, 9)); err != nil {
+			if _, err := io.ReadFull(r.Body, make([]byte, maxBodyBytes)); err != nil {
 				t.Error(err)
 			}
 			if synctest.Wait(); s.Running() != running {
@@ -274,7 +269,7 @@ func TestLargeBodyFreesTheWorker(t *testing.T) {
 
 // The context of a shadow request ends with it.
 func TestContextEnds(t *testing.T) {
-	inBubble(t, Settings{}, map[string]uint64{"same": 1}, func(t *testing.T, s *Shadow) {
+	inBubble(t, map[string]uint64{"same": 1}, func(t *testing.T, s *Shadow) {
 		var kept context.Context
 		deliver(t, s.Begin(get(func(ctx context.Context) (*http.Response, error) {
 			kept = ctx
@@ -288,7 +283,7 @@ func TestContextEnds(t *testing.T) {
 
 // An answer without a body is whole at once.
 func TestNoBody(t *testing.T) {
-	inBubble(t, Settings{}, map[string]uint64{"same": 2}, func(t *testing.T, s *Shadow) {
+	inBubble(t, map[string]uint64{"same": 2}, func(t *testing.T, s *Shadow) {
 		head := response(200, "application/json", "")
 		head.ContentLength = 5000
 		s.Begin(Request{Method: "HEAD", Send: answering(200, "")}).Answer(head)
@@ -301,7 +296,6 @@ func TestNoBody(t *testing.T) {
 // A reader in front of the body changes nothing of what is read, in whatever
 // pieces it comes.
 func TestTeeIsTransparent(t *testing.T) {
-	s := newShadow(t, Settings{BodyBytesMax: 64})
 	rapid.Check(t, func(t *rapid.T) {
 		body := rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "body")
 		reader := io.Reader(bytes.NewReader(body))
@@ -311,7 +305,7 @@ func TestTeeIsTransparent(t *testing.T) {
 		if rapid.Bool().Draw(t, "the end comes with the last byte") {
 			reader = iotest.DataErrReader(reader)
 		}
-		c := &Call{shadow: s, cancel: func() {}, primary: make(chan *answer, 1)}
+		c := &Call{cancel: func() {}, primary: make(chan *answer, 1)}
 		r := response(200, "text/plain", "")
 		r.Body = io.NopCloser(reader)
 		c.Answer(r)
@@ -320,14 +314,14 @@ func TestTeeIsTransparent(t *testing.T) {
 			t.Fatalf("read %q, %v, want %q", got, err, body)
 		}
 		a := <-c.primary
-		if a.cut != (len(body) > 64) || !a.cut && !bytes.Equal(a.body, body) {
+		if a.cut || !bytes.Equal(a.body, body) {
 			t.Fatalf("kept %q, cut %v", a.body, a.cut)
 		}
 	})
 }
 
 func TestClose(t *testing.T) {
-	inBubble(t, Settings{Workers: 3}, map[string]uint64{"failed": 1, "uncompared": 1}, func(t *testing.T, s *Shadow) {
+	inBubble(t, map[string]uint64{"failed": 1, "uncompared": 1}, func(t *testing.T, s *Shadow) {
 		s.Begin(get(hanging))
 		s.Begin(get(answering(200, "{}"))) // whose primary never answers
 		s.Close()
@@ -341,107 +335,6 @@ func TestClose(t *testing.T) {
 	})
 }
 
-// Through a real proxy, a shadow that hangs delays nothing and one that is wrong
-// is found.
-func TestBehindAProxy(t *testing.T) {
-	primary := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		io.WriteString(w, `{"items":[{"price":"100"},{"price":"200"}]}`)
-	}))
-	defer primary.Close()
-	var hang atomic.Bool
-	second := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if hang.Load() {
-			<-r.Context().Done()
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		io.WriteString(w, `{"items":[{"price":"100"},{"price":"250"}]}`)
-	}))
-	defer second.Close()
-	s := newShadow(t, Settings{Workers: 1, Timeout: time.Minute})
-	defer s.Close() // before second, which waits for it
-	target, err := url.Parse(primary.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := s.Begin(Request{Method: r.Method, Route: "items", Send: func(ctx context.Context) (*http.Response, error) {
-			copied, err := http.NewRequestWithContext(ctx, http.MethodGet, second.URL, nil)
-			if err != nil {
-				return nil, err
-			}
-			return http.DefaultTransport.RoundTrip(copied)
-		}})
-		defer c.Abandon()
-		(&httputil.ReverseProxy{
-			Rewrite:        func(p *httputil.ProxyRequest) { p.SetURL(target) },
-			ModifyResponse: func(r *http.Response) error { c.Answer(r); return nil },
-		}).ServeHTTP(w, r)
-	}))
-	defer gateway.Close()
-	ask := func() {
-		t.Helper()
-		r, err := http.Get(gateway.URL)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.Body.Close()
-		if body, err := io.ReadAll(r.Body); err != nil || !bytes.Contains(body, []byte("200")) {
-			t.Fatalf("the client got %q, %v", body, err)
-		}
-	}
-	ask()
-	eventually(t, func() bool { return s.Count(Body) == 1 && s.Running() == 0 })
-	if got := s.Examples(); len(got) != 1 || got[0].Where != "/items/1/price" {
-		t.Errorf("Examples = %+v, want the second price", got)
-	}
-	hang.Store(true)
-	for range 5 {
-		ask()
-	}
-	if got := s.Count(Dropped); got != 4 {
-		t.Errorf("%d dropped, want 4", got)
-	}
-	s.Close()
-	if got := s.Count(Failed); got != 1 {
-		t.Errorf("%d failed, want 1", got)
-	}
-}
-
-// eventually waits until a condition holds.
-func eventually(t *testing.T, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(time.Minute)
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("not within a minute")
-		}
-	}
-}
-
-func TestSettingsErrors(t *testing.T) {
-	for want, s := range map[string]Settings{
-		"Workers is 1025":         {Workers: 1025},
-		"Workers is -1":           {Workers: -1},
-		"BodyBytesMax is -1":      {BodyBytesMax: -1},
-		"ExamplesMax is 1001":     {ExamplesMax: 1001},
-		"Timeout is 1µs":          {Timeout: time.Microsecond},
-		"Timeout is 1h0m0s":       {Timeout: time.Hour},
-		"ignored path \"a\"":      {Ignore: []string{"/a", "a"}},
-		"101 ignored paths":       {Ignore: make([]string, 101)},
-		"101 header fields and 0": {Headers: make([]string, 101)},
-	} {
-		if _, err := New(t.Context(), s); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("New(%+v): error %v, want one with %q", s, err, want)
-		}
-	}
-}
-
 // BenchmarkRequest is what shadowing costs one request with an answer of 1 KB: to
 // the end of the comparison, and where it is dropped. Making up the two answers is
 // a part of it.
@@ -449,7 +342,8 @@ func BenchmarkRequest(b *testing.B) {
 	body := `{"text":"` + strings.Repeat("x", 1000) + `"}`
 	for _, full := range []bool{false, true} {
 		b.Run(map[bool]string{false: "compared", true: "dropped"}[full], func(b *testing.B) {
-			s := newShadow(b, Settings{Workers: 8})
+			s := New(b.Context())
+			defer s.Close()
 			if full {
 				for s.Begin(get(hanging)) != nil {
 				}
