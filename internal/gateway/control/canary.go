@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -61,9 +62,7 @@ type Step struct {
 
 // Next returns where the release is after the step that by takes, or ErrInvalid, ErrStep or ErrLocked. luck is random.
 func (c Canary) Next(by string, s Step, luck uint64) (Canary, error) {
-	if c.Phase == "" {
-		c.Phase = Idle
-	}
+	c.Phase = cmp.Or(c.Phase, Idle)
 	if err := s.check(); err != nil {
 		return c, err
 	}
@@ -155,12 +154,7 @@ func (s Step) check() error {
 	return validText("reason", s.Reason, reasonBytesMax)
 }
 
-func (s Step) reason(by string) string {
-	if s.Reason == "" {
-		return "by " + by
-	}
-	return s.Reason
-}
+func (s Step) reason(by string) string { return cmp.Or(s.Reason, "by "+by) }
 
 // what says in words what the step does.
 func (s Step) what() string {

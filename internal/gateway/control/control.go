@@ -136,10 +136,10 @@ func ParseStamp(text string) (Stamp, error) {
 	}
 	wall, rest, _ := strings.Cut(text, ".")
 	count, node, _ := strings.Cut(rest, ".")
-	w, err1 := strconv.ParseInt(wall, 10, 64)
-	c, err2 := strconv.ParseUint(count, 10, 64)
+	w, _ := strconv.ParseInt(wall, 10, 64) // after an error, String differs from the text
+	c, _ := strconv.ParseUint(count, 10, 64)
 	s := Stamp{w, c, node}
-	if errors.Join(err1, err2) != nil || w < 0 || w > stampWallMax || c > stampCountMax || node == "" || s.String() != text {
+	if w < 0 || w > stampWallMax || c > stampCountMax || node == "" || s.String() != text {
 		return Stamp{}, fmt.Errorf("%w: %.100q is no stamp", ErrInvalid, text)
 	}
 	return s, nil
@@ -285,12 +285,6 @@ func checkUpstream(what, text string) error {
 
 // upstreamOf reads a URL that was checked; nil for none, and for one that a newer gateway has checked.
 func upstreamOf(text string) *url.URL {
-	if text == "" {
-		return nil
-	}
-	u, err := parseUpstream("upstream", text)
-	if err != nil {
-		return nil
-	}
+	u, _ := parseUpstream("upstream", text)
 	return u
 }

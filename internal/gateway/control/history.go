@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 
 	"dongne/internal/gossip"
+	"dongne/internal/wire"
 )
 
 const (
@@ -133,86 +133,49 @@ func (h *history) overtaken(stable gossip.Vector) func(kept) bool {
 //
 // n is an unsigned varint, vector and entry as package gossip writes them, entries by origin and sequence number.
 func (h *history) snapshot() []byte {
-	vector := h.have.AppendBinary(nil)
 	b := binary.AppendUvarint(nil, snapshotVersion)
-	b = append(binary.AppendUvarint(b, uint64(len(vector))), vector...)
+	b = wire.AppendString(b, h.have.AppendBinary(nil))
 	b = binary.AppendUvarint(b, uint64(h.count))
 	for _, o := range h.have.Origins() {
 		for _, k := range h.kept[o] {
-			entry := k.AppendBinary(nil)
-			b = append(binary.AppendUvarint(b, uint64(len(entry))), entry...)
+			b = wire.AppendString(b, k.AppendBinary(nil))
 		}
 	}
 	return b
 }
 
-// restoreHistory reads what snapshot wrote.
+// restoreHistory decodes what snapshot returned. It fails if the data is damaged or too new.
 func restoreHistory(b []byte) (*history, error) {
-	h := newHistory()
-	r := snapshotReader{b: b}
-	if version := r.number(); r.err == nil && version != snapshotVersion {
-		return nil, fmt.Errorf("control: a snapshot of version %d, this program reads %d", version, snapshotVersion)
+	h, r := newHistory(), wire.NewReader(b)
+	if version := r.Uvarint(); version != snapshotVersion {
+		r.Failf("version %d, but this program reads %d", version, snapshotVersion)
 	}
-	vector := r.part()
-	for n := r.number(); n > 0 && r.err == nil; n-- {
-		r.entry(h)
+	var err error
+	h.have, err = gossip.ParseBinaryVector(r.Bytes())
+	for n := r.Count(1); n > 0 && err == nil; n-- {
+		err = h.restoreEntry(r.Bytes())
 	}
-	have, err := gossip.ParseBinaryVector(vector)
-	if len(r.b) > 0 {
-		r.err = cmp.Or(r.err, errors.New("more than there should be"))
+	if err := cmp.Or(r.Err(), err, r.Close()); err != nil {
+		return nil, fmt.Errorf("control: bad snapshot: %w", err)
 	}
-	if err := cmp.Or(r.err, err); err != nil {
-		return nil, fmt.Errorf("control: bad snapshot, %d bytes before its end: %w", len(r.b), err)
-	}
-	for o, log := range h.kept {
-		if log[len(log)-1].Seq > have[o] {
-			return nil, fmt.Errorf("control: bad snapshot: entry %d of %v, of %d", log[len(log)-1].Seq, o, have[o])
-		}
-	}
-	h.have = have
 	h.nextAt = h.count + max(h.count, compactStep)
 	return h, nil
 }
 
-// snapshotReader consumes b; after its first error every read returns nothing.
-type snapshotReader struct {
-	b   []byte
-	err error
-}
-
-func (r *snapshotReader) number() uint64 {
-	n, size := binary.Uvarint(r.b)
-	if size <= 0 {
-		r.err = cmp.Or(r.err, errors.New("no number"))
-		return 0
-	}
-	r.b = r.b[size:]
-	return n
-}
-
-func (r *snapshotReader) part() []byte {
-	n := r.number()
-	if r.err != nil || n > uint64(len(r.b)) {
-		r.err = cmp.Or(r.err, fmt.Errorf("a part of %d bytes", n))
-		return nil
-	}
-	part := r.b[:n:n]
-	r.b = r.b[n:]
-	return part
-}
-
-func (r *snapshotReader) entry(h *history) {
-	g, err := gossip.ParseEntry(r.part())
-	var e Entry
-	if err == nil {
-		e, err = decodeEntry(g.Data)
-	}
-	if log := h.kept[g.Origin]; err == nil && len(log) > 0 && log[len(log)-1].Seq >= g.Seq {
-		err = fmt.Errorf("entry %d of %v after %d", g.Seq, g.Origin, log[len(log)-1].Seq)
-	}
+// restoreEntry adds an entry of a snapshot. It fails unless the entry is in order and in h.have.
+func (h *history) restoreEntry(data []byte) error {
+	g, err := gossip.ParseEntry(data)
 	if err != nil {
-		r.err = cmp.Or(r.err, err)
-		return
+		return err
+	}
+	e, err := decodeEntry(g.Data)
+	if err != nil {
+		return err
+	}
+	log := h.kept[g.Origin]
+	if g.Seq > h.have[g.Origin] || len(log) > 0 && log[len(log)-1].Seq >= g.Seq {
+		return fmt.Errorf("entry %d of %v is out of order", g.Seq, g.Origin)
 	}
 	h.keep(kept{g, e})
+	return nil
 }

@@ -25,6 +25,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/metrics"
 	"dongne/internal/peer"
 	"dongne/internal/sharedlog"
 	"dongne/internal/testsize"
@@ -70,7 +71,7 @@ func (c *cluster) options(name string) Options {
 		Dir: c.dirs[name], Self: name, Peers: peers, Secret: testSecret, Routes: testRoutes,
 		Now:    func() time.Time { return time.Now().Add(c.skew[name]) },
 		Rand:   rand.New(rand.NewPCG(1, uint64(len(name)))),
-		Client: &http.Client{Transport: wire{c}},
+		Client: &http.Client{Transport: network{c}},
 		Logger: slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
 }
@@ -120,10 +121,10 @@ func (c *cluster) link(a, b string, up bool) {
 	c.cut[[2]string{a, b}], c.cut[[2]string{b, a}] = !up, !up
 }
 
-// wire brings a message to a gateway of the cluster.
-type wire struct{ *cluster }
+// network brings a message to a gateway of the cluster.
+type network struct{ *cluster }
 
-func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w network) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return nil, err

@@ -1,9 +1,9 @@
 package control
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // register names what entries of one kind on one route set.
@@ -13,10 +13,7 @@ type register struct {
 }
 
 func (r register) compare(other register) int {
-	if c := strings.Compare(r.route, other.route); c != 0 {
-		return c
-	}
-	return strings.Compare(string(r.kind), string(other.kind))
+	return cmp.Or(cmp.Compare(r.route, other.route), cmp.Compare(r.kind, other.kind))
 }
 
 // A State is what a set of entries amounts to: the newest of each register, and the newest 1,000 of all without their

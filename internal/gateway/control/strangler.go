@@ -1,5 +1,7 @@
 package control
 
+import "cmp"
+
 // A Strangler moves a route from a legacy upstream to a new one by weight (Fowler's strangler fig). The zero value does
 // nothing.
 type Strangler struct {
@@ -18,19 +20,12 @@ func (s Strangler) checked(old Strangler, luck uint64) (Strangler, error) {
 	if s == (Strangler{}) {
 		return s, nil
 	}
-	if _, err := parseUpstream("legacy", s.Legacy); err != nil {
-		return Strangler{}, err
-	}
-	if err := checkUpstream("new", s.New); err != nil {
-		return Strangler{}, err
-	}
-	if err := checkWeight(s.Weight); err != nil {
+	_, err := parseUpstream("legacy", s.Legacy)
+	if err := cmp.Or(err, checkUpstream("new", s.New), checkWeight(s.Weight)); err != nil {
 		return Strangler{}, err
 	}
 	s.Weight = roundWeight(s.Weight)
-	if s.Salt = old.Salt; s.Salt == 0 {
-		s.Salt = max(luck, 1)
-	}
+	s.Salt = cmp.Or(old.Salt, luck, 1)
 	return s, nil
 }
 
@@ -39,10 +34,7 @@ func (s Strangler) what() string {
 	if s.Legacy == "" {
 		return "no strangler"
 	}
-	text := formatWeight(s.Weight) + " to the new upstream, the rest to " + s.Legacy
-	if s.New != "" {
-		text = formatWeight(s.Weight) + " to " + s.New + ", the rest to " + s.Legacy
-	}
+	text := formatWeight(s.Weight) + " to " + cmp.Or(s.New, "the new upstream") + ", the rest to " + s.Legacy
 	if s.Shadow {
 		text += ", with shadow"
 	}
