@@ -30,7 +30,8 @@ func (c *clock) stand(still bool) {
 	if c.over {
 		return
 	}
-	if c.stands = still; still {
+	c.stands = still
+	if still {
 		c.timer.Stop()
 	} else {
 		c.timer.Reset(c.limit)
@@ -57,6 +58,7 @@ type upload struct {
 
 	failed atomic.Pointer[error]
 	reader chan struct{} // has room for one
+	atEOF  bool          // guarded by reader
 }
 
 // newUpload has the client's body read while the answer is written: net/http would wait for its end before.
@@ -69,6 +71,9 @@ func (p *passage) newUpload() *upload {
 func (u *upload) Read(p []byte) (int, error) {
 	u.reader <- struct{}{}
 	defer func() { <-u.reader }()
+	if u.atEOF {
+		return 0, io.EOF // Request.Write reads once more after Content-Length bytes
+	}
 	if u.ended.Load() {
 		return 0, http.ErrBodyReadAfterClose
 	}
@@ -76,6 +81,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	u.clock.stand(true)
 	n, err := u.ReadCloser.Read(p)
 	u.clock.stand(false)
+	u.atEOF = err == io.EOF
 	if err != nil {
 		u.ended.Store(true)
 	}
@@ -98,12 +104,10 @@ func (u *upload) settle() {
 	if u == nil {
 		return
 	}
-	late := time.NewTimer(readEndMax)
-	defer late.Stop()
 	select {
 	case u.reader <- struct{}{}:
 		<-u.reader
-	case <-late.C:
+	case <-time.After(readEndMax):
 	}
 }
 
