@@ -2,12 +2,12 @@ package edge
 
 import (
 	"bufio"
-	"cmp"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,28 +22,19 @@ const (
 
 // watch is what the connections of a listener share.
 type watch struct {
-	Options
 	boxes     sync.Pool // of *[boxBytes]byte
 	lingering chan struct{}
 }
 
-func newWatch(o Options) *watch {
-	o.HeadBytes = cmp.Or(o.HeadBytes, headBytesDefault)
-	o.Fields = cmp.Or(o.Fields, fieldsDefault)
-	o.Target = cmp.Or(o.Target, "/")
+func newWatch() *watch {
 	return &watch{
-		Options:   o,
 		boxes:     sync.Pool{New: func() any { return new([boxBytes]byte) }},
 		lingering: make(chan struct{}, lingerMax),
 	}
 }
 
-func (w *watch) wrap(conn net.Conn) *Conn {
-	return &Conn{Conn: conn, watch: w, scan: scanner{headBytes: w.HeadBytes, fieldsMax: w.Fields}}
-}
-
 // Listener returns inner, whose connections are all *Conn.
-func Listener(inner net.Listener, o Options) net.Listener { return listener{inner, newWatch(o)} }
+func Listener(inner net.Listener) net.Listener { return listener{inner, newWatch()} }
 
 type listener struct {
 	net.Listener
@@ -55,18 +46,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.watch.wrap(conn), nil
-}
-
-// Wrap returns conn, scanned. A *tls.Conn must have done its handshake and not have chosen "h2"; net/http then sets
-// Request.TLS as it does for a *tls.Conn of its own.
-func Wrap(conn net.Conn, o Options) net.Conn { return newWatch(o).wrapAny(conn) }
-
-func (w *watch) wrapAny(conn net.Conn) net.Conn {
-	if secure, ok := conn.(*tls.Conn); ok {
-		return &secureConn{w.wrap(conn), secure}
-	}
-	return w.wrap(conn)
+	return &Conn{Conn: conn, watch: l.watch}, nil
 }
 
 // secureConn is a Conn over TLS: net/http asks a connection that is no *tls.Conn for its ConnectionState.
@@ -159,12 +139,9 @@ func (c *Conn) substitute() {
 	if c.scan.refused == nil {
 		return
 	}
-	c.held = c.scan.substitute(c.held[:c.judged], c.watch.Target)
+	c.held = c.scan.substitute(c.held[:c.judged])
 	c.judged = len(c.held)
 	c.refused.Store(true)
-	if c.watch.OnRefusal != nil {
-		c.watch.OnRefusal(c.RemoteAddr(), c.scan.refused)
-	}
 }
 
 // readHeld reads more behind what is held and not judged, and judges it. The limits of the scanner bound what is held.
@@ -173,11 +150,7 @@ func (c *Conn) readHeld() error {
 		c.held = append(c.held[:0], c.held[c.given:]...)
 		c.given, c.judged = 0, 0
 	}
-	if len(c.held) == cap(c.held) {
-		grown := make([]byte, len(c.held), 2*cap(c.held))
-		copy(grown, c.held)
-		c.held = grown
-	}
+	c.held = slices.Grow(c.held, 1)
 	n, err := c.Conn.Read(c.held[len(c.held):cap(c.held)])
 	if n == 0 {
 		return err

@@ -2,7 +2,6 @@ package edge
 
 import (
 	"bufio"
-	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -10,9 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -21,20 +17,21 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
-)
 
-// patience is how long a test waits for what must come: who passes does not wait.
-const patience = time.Minute
+	"dongne/internal/testnet"
+	"dongne/internal/testwait"
+)
 
 // front is a real server behind a Listener. Its handler answers refusals, and everything else with the request's
 // message as JSON; it remembers what reached it.
 type front struct {
-	addr string
+	network testnet.Network
+	addr    string
+	server  http.Server
 
-	mu       sync.Mutex
-	reached  []message // guarded by mu
-	failed   []error   // guarded by mu; of reading bodies
-	refusals []string  // guarded by mu
+	mu      sync.Mutex
+	reached []message // guarded by mu
+	failed  []error   // guarded by mu; of reading bodies
 }
 
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -58,70 +55,61 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(m)
 }
 
-func (f *front) seen() (reached []message, failed []error, refusals []string) {
+func (f *front) seen() (reached []message, failed []error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.reached, f.failed, f.refusals
+	return f.reached, f.failed
 }
 
-// start returns a front whose server config changes before it starts.
-func start(t testing.TB, config func(*http.Server), handler http.Handler) *front {
-	t.Helper()
+// newFront returns a front that does not serve yet, so that a test can change its server.
+func newFront() *front {
 	f := &front{}
-	if handler == nil {
-		handler = f
-	}
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.addr = inner.Addr().String()
-	server := &http.Server{Handler: handler, DisableGeneralOptionsHandler: true}
-	if config != nil {
-		config(server)
-	}
-	listener := Listener(inner, Options{OnRefusal: func(peer net.Addr, r *Refusal) {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.refusals = append(f.refusals, r.Code)
-	}})
-	done := make(chan struct{})
-	go func() { defer close(done); server.Serve(listener) }()
-	t.Cleanup(func() { server.Close(); <-done })
+	f.server.Handler, f.server.DisableGeneralOptionsHandler = f, true
 	return f
 }
 
-// talk sends stream and returns what came back until the server closed the connection; it fails the test if it does
-// not.
-func talk(t testing.TB, addr, stream string) string {
-	t.Helper()
-	conn, err := net.Dial("tcp", addr)
+// start serves, until the test ends, on a listener in memory that wrap has wrapped.
+func (f *front) start(t *testing.T, wrap func(net.Listener) net.Listener) *front {
+	inner := f.network.Listen()
+	f.addr = inner.Addr().String()
+	go f.server.Serve(wrap(inner))
+	t.Cleanup(func() { f.server.Close() })
+	return f
+}
+
+// dial connects to the front and sends data.
+func (f *front) dial(t testing.TB, data string) net.Conn {
+	conn, err := f.network.Dial(t.Context(), "tcp", f.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { conn.Close() })
+	io.WriteString(conn, data)
+	return conn
+}
+
+// readAll returns what arrives until the server closes the connection.
+func readAll(t testing.TB, conn net.Conn) string {
+	t.Helper()
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
-	go io.WriteString(conn, stream) // the server may answer and close before it has read all
+	conn.SetDeadline(time.Now().Add(testwait.Timeout))
 	answer, err := io.ReadAll(conn)
 	if err != nil {
-		t.Fatalf("%q: after %q: %v", stream, answer, err)
+		t.Fatalf("after %q: %v", answer, err)
 	}
 	return string(answer)
 }
 
-// statuses returns the status codes of the answers in a stream, and the last one's body.
-func statuses(t testing.TB, answers string, methods ...string) (codes []int, last *http.Response, body string) {
+// statuses returns the status codes of the responses on a connection, and the last one's body.
+func statuses(t testing.TB, conn net.Conn) (codes []int, last *http.Response, body string) {
 	t.Helper()
+	answers := readAll(t, conn)
 	in := bufio.NewReader(strings.NewReader(answers))
-	for i := 0; ; i++ {
+	for {
 		if _, err := in.Peek(1); err != nil {
 			return codes, last, body
 		}
-		var req *http.Request
-		if i < len(methods) {
-			req = &http.Request{Method: methods[i]}
-		}
-		answer, err := http.ReadResponse(in, req)
+		answer, err := http.ReadResponse(in, nil)
 		if err != nil {
 			t.Fatalf("%q: %v", answers, err)
 		}
@@ -141,17 +129,17 @@ const (
 	after  = "GET /after HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 )
 
-// Each request of the corpus, between two innocent ones, over TCP: the one before is answered, a bad one is refused
+// Each request of the corpus, between two innocent ones: the one before is answered, a bad one is refused
 // and ends the connection, and then nothing reaches the handler any more.
-func TestCorpusOverTCP(t *testing.T) {
+func TestCorpusThroughServer(t *testing.T) {
 	status := map[string]int{}
 	for _, r := range refusals {
 		status[r.Code] = r.Status
 	}
 	for _, r := range corpus(t) {
-		f := start(t, nil, nil)
-		codes, last, body := statuses(t, talk(t, f.addr, before+r.bytes+after))
-		reached, failed, noted := f.seen()
+		f := newFront().start(t, Listener)
+		codes, last, body := statuses(t, f.dial(t, before+r.bytes+after))
+		reached, failed := f.seen()
 		if len(reached) == 0 || reached[0] != (message{"POST", "/before", "a", "hi"}) {
 			t.Errorf("%q: the request before it did not reach the handler as it was: %v", r.bytes, reached)
 		}
@@ -169,8 +157,8 @@ func TestCorpusOverTCP(t *testing.T) {
 			continue
 		}
 		if r.code == "ok" {
-			if len(reached) != len(want) || len(failed)+len(noted) > 0 {
-				t.Errorf("%q: %d requests reached the handler, want %d; %v %v", r.bytes, len(reached), len(want), failed, noted)
+			if len(reached) != len(want) || len(failed) > 0 {
+				t.Errorf("%q: %d requests reached the handler, want %d; %v", r.bytes, len(reached), len(want), failed)
 			}
 			continue
 		}
@@ -178,8 +166,8 @@ func TestCorpusOverTCP(t *testing.T) {
 			t.Errorf("%q: %d requests reached the handler, want 1; last answer %q, closing %v",
 				r.bytes, len(reached), body, last.Close)
 		}
-		if diff := cmp.Diff([]string{r.code}, noted); diff != "" || r.inBody != (len(failed) == 1) {
-			t.Errorf("%q: %v; refusals mismatch (-want +got):\n%s", r.bytes, failed, diff)
+		if r.inBody != (len(failed) == 1) {
+			t.Errorf("%q: reading the bodies failed with %v", r.bytes, failed)
 		}
 		if last.StatusCode == 405 && last.Header.Get("Allow") != Allow {
 			t.Errorf("%q: Allow = %q", r.bytes, last.Header.Get("Allow"))
@@ -188,36 +176,38 @@ func TestCorpusOverTCP(t *testing.T) {
 }
 
 // Heads larger than what net/http reads at a time come through, up to the limit; over it the answer is ours.
-func TestLargeHeadsOverTCP(t *testing.T) {
-	f := start(t, nil, nil)
+func TestLargeHeads(t *testing.T) {
+	f := newFront().start(t, Listener)
 	head := func(n int) string {
 		return "GET /large HTTP/1.1\r\nHost: a\r\nX: " + strings.Repeat("x", n) + "\r\n\r\n"
 	}
-	codes, _, _ := statuses(t, talk(t, f.addr, before+head(5000)+head(60_000)+after))
+	codes, _, _ := statuses(t, f.dial(t, before+head(5000)+head(60_000)+after))
 	if diff := cmp.Diff([]int{200, 200, 200, 200}, codes); diff != "" {
 		t.Errorf("below the limit: statuses mismatch (-want +got):\n%s", diff)
 	}
-	codes, _, body := statuses(t, talk(t, f.addr, before+head(headBytesDefault)+after))
+	codes, _, body := statuses(t, f.dial(t, before+head(headBytesMax)+after))
 	if diff := cmp.Diff([]int{200, 431}, codes); diff != "" || body != "head-too-large\n" {
 		t.Errorf("over the limit: last body %q, statuses mismatch (-want +got):\n%s", body, diff)
 	}
 }
 
-// The answer to a refused request arrives although its sender goes on sending: closing at once would reset it away.
+// After a refusal the connection still accepts data for a moment. Closing it immediately would reset
+// it, and the client could lose the response.
 func TestRefusedSenderReadsItsAnswer(t *testing.T) {
-	f := start(t, nil, nil)
-	conn, err := net.Dial("tcp", f.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
-	// In one piece: the server waits for lingerTime alone for more.
-	io.WriteString(conn, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n"+strings.Repeat("x", 100_000))
-	answer, err := io.ReadAll(conn)
-	if err != nil || !strings.HasPrefix(string(answer), "HTTP/1.1 400 ") {
-		t.Errorf("after 100000 bytes more: %q, %v; want a 400 and the end", answer, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		conn := newFront().start(t, Listener).dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
+		time.Sleep(lingerTime / 2)
+		if _, err := conn.Write(make([]byte, 100_000)); err != nil {
+			t.Errorf("the rest of the request: %v", err)
+		}
+		time.Sleep(lingerTime)
+		if _, err := conn.Write([]byte("more")); err == nil {
+			t.Error("the connection stays open")
+		}
+		if answer := readAll(t, conn); !strings.HasPrefix(answer, "HTTP/1.1 400 ") {
+			t.Errorf("the response is %q, want a 400", answer)
+		}
+	})
 }
 
 // pieceConn is a net.Conn's reading side that gives the pieces it is told to.
@@ -236,7 +226,7 @@ func (c *pieceConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func (c *pieceConn) RemoteAddr() net.Addr { return &net.TCPAddr{} }
+func wrap(conn net.Conn) *Conn { return &Conn{Conn: conn, watch: newWatch()} }
 
 // What is accepted comes through unchanged, in whatever pieces it arrives and is read; what is refused becomes what
 // was passed and the substitute.
@@ -250,15 +240,15 @@ func TestReadPassesBytesUnchanged(t *testing.T) {
 		_, passed, code := scanAll(stream, whole)
 		want := stream[:passed]
 		if code != "" {
-			s := newScanner()
+			s := scanner{}
 			s.scan([]byte(stream))
-			want = string(s.substitute([]byte(want), "/"))
+			want = string(s.substitute([]byte(want)))
 		}
 		incoming := rapid.SliceOfN(rapid.IntRange(1, 60), 1, -1).Draw(t, "incoming")
 		reading := rapid.SliceOfN(rapid.IntRange(1, 60), 1, -1).Draw(t, "reading")
 		i := 0
 		cut := func(n int) int { i++; return min(n, incoming[i%len(incoming)]) }
-		conn := Wrap(&pieceConn{rest: stream, cut: cut}, Options{})
+		conn := wrap(&pieceConn{rest: stream, cut: cut})
 		var got strings.Builder
 		for j := 0; got.Len() < len(want); j++ {
 			p := make([]byte, reading[j%len(reading)])
@@ -274,9 +264,10 @@ func TestReadPassesBytesUnchanged(t *testing.T) {
 	})
 }
 
-// Generated good requests over TCP, in random pieces, reach the handler as they are.
+// Generated good requests, in random pieces, reach the handler as they are.
 func TestGoodRequestsReachTheHandler(t *testing.T) {
-	f := start(t, nil, nil)
+	f := newFront().start(t, Listener)
+	outer := t
 	rapid.Check(t, func(t *rapid.T) {
 		var stream string
 		var want []message
@@ -284,12 +275,7 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 			raw, m := goodRequest(t)
 			stream, want = stream+raw, append(want, m)
 		}
-		conn, err := net.Dial("tcp", f.addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Close()
-		conn.SetDeadline(time.Now().Add(patience))
+		conn := f.dial(outer, "")
 		sizes := rapid.SliceOfN(rapid.IntRange(1, 500), 1, -1).Draw(t, "pieces")
 		go func() {
 			for i, rest := 0, stream; rest != ""; i++ {
@@ -354,81 +340,33 @@ func goodRequest(t *rapid.T) (string, message) {
 func TestPiecesDuringAHandler(t *testing.T) {
 	entered, leave := make(chan struct{}), make(chan struct{})
 	var ended error
-	f := start(t, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	f := newFront()
+	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			entered <- struct{}{}
 			<-leave
 			ended = r.Context().Err()
 		}
-		io.WriteString(w, cmpOr(Refused(r), r.URL.Path))
-	}))
+		f.ServeHTTP(w, r)
+	})
+	f.start(t, Listener)
 	for _, c := range []struct{ rest, want string }{
 		{"T /next HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", "/next"},
 		{"T /next HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", "duplicate-host"},
 		{"\x00", "bad-method"},
 	} {
-		conn, err := net.Dial("tcp", f.addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		conn.SetDeadline(time.Now().Add(patience))
-		io.WriteString(conn, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
+		conn := f.dial(t, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
 		<-entered
 		io.WriteString(conn, "GE")
 		io.WriteString(conn, c.rest[:1])
 		leave <- struct{}{}
 		io.WriteString(conn, c.rest[1:])
-		answers, err := io.ReadAll(conn)
-		if err != nil {
-			t.Fatal(err)
-		}
-		codes, _, body := statuses(t, string(answers))
-		if len(codes) != 2 || body != c.want || ended != nil {
+		codes, _, body := statuses(t, conn)
+		if len(codes) != 2 || !strings.Contains(body, c.want) || ended != nil {
 			t.Errorf("%q: statuses %v, last body %q, want two and %q; first request's context: %v",
 				c.rest, codes, body, c.want, ended)
 		}
-		conn.Close()
 	}
-}
-
-func cmpOr(r *Refusal, s string) string {
-	if r != nil {
-		return r.Code
-	}
-	return s
-}
-
-// pipes is a listener of connections in memory.
-type pipes chan net.Conn
-
-func (p pipes) Accept() (net.Conn, error) {
-	if conn, open := <-p; open {
-		return conn, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (p pipes) Close() error   { close(p); return nil }
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{} }
-
-// wait sends stream to a server of its own, in virtual time, and returns what came back until the server closed the connection.
-func wait(t *testing.T, config func(*http.Server), stream string) (answer string) {
-	synctest.Test(t, func(t *testing.T) {
-		near, far := net.Pipe()
-		listener := make(pipes, 1)
-		listener <- far
-		server := &http.Server{Handler: &front{}}
-		config(server)
-		go server.Serve(Listener(listener, Options{}))
-		go io.WriteString(near, stream)
-		all, err := io.ReadAll(near)
-		if err != nil {
-			t.Errorf("after %q: %v", all, err)
-		}
-		server.Close()
-		answer = string(all)
-	})
-	return answer
 }
 
 // Slow senders are still the server's to end: heads by ReadHeaderTimeout, also the second of a connection, bodies by
@@ -454,10 +392,12 @@ func TestSlowSendersAreCut(t *testing.T) {
 		{"idle", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", []int{200}},
 		{"idle in the method", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			codes, _, _ := statuses(t, wait(t, c.config, c.stream))
+		synctest.Test(t, func(t *testing.T) {
+			f := newFront()
+			c.config(&f.server)
+			codes, _, _ := statuses(t, f.start(t, Listener).dial(t, c.stream))
 			if diff := cmp.Diff(c.want, codes); diff != "" {
-				t.Errorf("%q: statuses mismatch (-want +got):\n%s", c.stream, diff)
+				t.Errorf("%s: statuses mismatch (-want +got):\n%s", c.name, diff)
 			}
 		})
 	}
@@ -466,82 +406,39 @@ func TestSlowSendersAreCut(t *testing.T) {
 const upgradeHead = "GET /ws HTTP/1.1\r\nHost: a\r\n" +
 	"Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: eA==\r\n\r\n"
 
-// upgrading returns a front whose handler is a reverse proxy to a service that switches to a protocol of echoes. Each
-// request waits at the service until released.
-func upgrading(t *testing.T, release <-chan struct{}) *front {
-	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		<-release
-		w.Header().Set("Connection", "Upgrade")
-		w.Header().Set("Upgrade", "websocket")
-		w.WriteHeader(http.StatusSwitchingProtocols)
-		conn, rw, err := http.NewResponseController(w).Hijack()
-		if err != nil {
-			t.Error(err)
-			return
+// upgrading returns a front whose handler switches to a protocol that echoes.
+func upgrading(t *testing.T) *front {
+	f := newFront()
+	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		conn, _, err := http.NewResponseController(Upgradable(w)).Hijack()
+		if err == nil {
+			defer conn.Close()
+			io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\n\r\n")
+			io.Copy(conn, conn)
 		}
-		defer conn.Close()
-		io.Copy(conn, rw)
-	}))
-	t.Cleanup(service.Close)
-	target, err := url.Parse(service.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := &httputil.ReverseProxy{
-		Rewrite:      func(p *httputil.ProxyRequest) { p.SetURL(target) },
-		ErrorHandler: func(http.ResponseWriter, *http.Request, error) {},
-	}
-	return start(t, nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if refusal := Refused(r); refusal != nil {
-			http.Error(w, refusal.Code, refusal.Status)
-			return
-		}
-		proxy.ServeHTTP(Upgradable(w), r)
-	}))
+	})
+	return f.start(t, Listener)
 }
 
 func TestUpgradedConnectionsAreOpaque(t *testing.T) {
-	release := make(chan struct{}, 1)
-	f := upgrading(t, release)
-	conn, err := net.Dial("tcp", f.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
-	io.WriteString(conn, upgradeHead)
-	release <- struct{}{}
-	in := bufio.NewReader(conn)
-	answer, err := http.ReadResponse(in, nil)
-	if err != nil || answer.StatusCode != http.StatusSwitchingProtocols {
+	conn := upgrading(t).dial(t, upgradeHead)
+	if answer, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || answer.StatusCode != 101 {
 		t.Fatalf("answer %v, %v; want 101", answer, err)
 	}
 	const frames = "\x81\x85\x00\r\nnot HTTP\n\n" + "GET / HTTP/1.1\r\nHost : x\r\n\r\n"
-	for range 3 {
-		io.WriteString(conn, frames)
-		got := make([]byte, len(frames))
-		if _, err := io.ReadFull(in, got); err != nil || string(got) != frames {
-			t.Fatalf("echo %q, %v; want %q", got, err, frames)
-		}
+	io.WriteString(conn, frames)
+	conn.(interface{ CloseWrite() error }).CloseWrite()
+	if got := readAll(t, conn); got != frames {
+		t.Errorf("echo %q, want %q", got, frames)
 	}
 }
 
 // Bytes sent before the answer are HTTP to us and frames to the service: the connection ends before either reads them.
 func TestEarlyBytesEndAnUpgrade(t *testing.T) {
 	for _, early := range []string{"GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n", "\x81\x85", "G", "GET /par"} {
-		release := make(chan struct{}, 1)
-		f := upgrading(t, release)
-		conn, err := net.Dial("tcp", f.addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		conn.SetDeadline(time.Now().Add(patience))
-		io.WriteString(conn, upgradeHead+early) // one segment: the bytes are here before the service is asked
-		release <- struct{}{}
-		if answer, _ := io.ReadAll(conn); strings.Contains(string(answer), "101") {
+		if answer := readAll(t, upgrading(t).dial(t, upgradeHead+early)); answer != "" {
 			t.Errorf("early %q: switched: %q", early, answer)
 		}
-		conn.Close()
 	}
 }
 
@@ -552,7 +449,7 @@ func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 		upgradeHead + "x": errEarly,
 		upgradeHead + "G": errEarly,
 	} {
-		conn := Wrap(&pieceConn{rest: stream, cut: whole}, Options{}).(*Conn)
+		conn := wrap(&pieceConn{rest: stream, cut: whole})
 		if _, err := conn.Read(make([]byte, 4096)); err != nil {
 			t.Fatal(err)
 		}
@@ -564,36 +461,16 @@ func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 
 // A server's shutdown sees the connections as its own: idle ones end at once.
 func TestShutdown(t *testing.T) {
-	inner, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := &front{}
-	server := &http.Server{Handler: f}
-	done := make(chan error, 1)
-	go func() { done <- server.Serve(Listener(inner, Options{})) }()
-	conn, err := net.Dial("tcp", inner.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
-	io.WriteString(conn, before)
-	in := bufio.NewReader(conn)
-	answer, err := http.ReadResponse(in, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	io.Copy(io.Discard, answer.Body)
-	if err := server.Shutdown(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := in.ReadByte(); err != io.EOF {
-		t.Errorf("after the shutdown: %v, want EOF", err)
-	}
-	if err := <-done; !errors.Is(err, http.ErrServerClosed) {
-		t.Errorf("Serve = %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFront().start(t, Listener)
+		conn := f.dial(t, before)
+		synctest.Wait()
+		began := time.Now()
+		err := f.server.Shutdown(t.Context())
+		if codes, _, _ := statuses(t, conn); err != nil || len(codes) != 1 || time.Since(began) > 0 {
+			t.Errorf("Shutdown = %v after %v, with the responses %v", err, time.Since(began), codes)
+		}
+	})
 }
 
 func TestRefusedOfUnscannedRequests(t *testing.T) {
@@ -634,7 +511,7 @@ var typicalHead = func() []byte {
 }()
 
 func TestCommonRequestsDoNotAllocate(t *testing.T) {
-	conn := Wrap(&fixed{bytes: typicalHead}, Options{})
+	conn := wrap(&fixed{bytes: typicalHead})
 	p := make([]byte, 4096)
 	if n := testing.AllocsPerRun(1000, func() { conn.Read(p) }); n > 0 {
 		t.Errorf("a Read of a 500 byte head allocates %v times", n)
@@ -642,7 +519,7 @@ func TestCommonRequestsDoNotAllocate(t *testing.T) {
 }
 
 func BenchmarkRead500(b *testing.B) {
-	conn := Wrap(&fixed{bytes: typicalHead}, Options{})
+	conn := wrap(&fixed{bytes: typicalHead})
 	p := make([]byte, 4096)
 	b.SetBytes(int64(len(typicalHead)))
 	b.ReportAllocs()

@@ -39,7 +39,7 @@
 //
 // # Use
 //
-//	listener = edge.Listener(listener, edge.Options{})                      // or TLSListener
+//	listener = edge.Listener(listener)                                      // or TLSListener
 //	…
 //	if r := edge.Refused(req); r != nil { … answer r.Status, r.Code … }     // before anything else
 //	path, err := edge.Path(req.Method, req.RequestURI)
@@ -54,34 +54,20 @@
 // proxies of ours may say; [Client] finds the client's address behind trusted proxies. All four are pure.
 package edge
 
-import (
-	"net"
-	"net/http"
-)
+import "net/http"
 
 // Allow is the Allow header of a 405: every method but CONNECT and TRACE.
 const Allow = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 
-// Options are the limits of scanned connections; the zero value has the defaults.
-type Options struct {
-	HeadBytes int    // of a head from its target on; default 64 KiB, at most the server's MaxHeaderBytes; over it: 431
-	Fields    int    // header fields of a head; default 100 (as HAProxy); more is answered 431
-	Target    string // the origin-form target of the head that stands in for a refused one; default "/"
-
-	// OnRefusal, if set, is told of each refusal with the peer's address, even where the answer cannot say it (in a
-	// body). It runs within a Read of the connection, so it must be quick.
-	OnRefusal func(peer net.Addr, r *Refusal)
-}
-
 const (
-	headBytesDefault = 64 << 10
-	fieldsDefault    = 100
-	trailerBytesMax  = 2 << 10 // a last chunk with its trailers; net/http needs them within 4 KiB
-	chunkLineMax     = 256     // bytes of a chunk's size, its extension and CRLF
-	chunkDigitsMax   = 8
-	chunkBytesMax    = 1<<31 - 1
-	methodBytesMax   = 32
-	lengthDigitsMax  = 19
+	headBytesMax    = 64 << 10 // of a head, from its target on
+	fieldsMax       = 100      // as in HAProxy
+	trailerBytesMax = 2 << 10  // a last chunk with its trailers; net/http needs them within 4 KiB
+	chunkLineMax    = 256      // bytes of a chunk's size, its extension and CRLF
+	chunkDigitsMax  = 8
+	chunkBytesMax   = 1<<31 - 1
+	methodBytesMax  = 32
+	lengthDigitsMax = 19
 )
 
 // A Refusal says why a request was not accepted. It is an error. Values are shared and not to be changed.

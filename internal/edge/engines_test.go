@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testwait"
 )
 
 // engines are proxies whose reading of requests ours must not differ from. Each is started on the socket SELF in
@@ -88,22 +90,19 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 	exited := make(chan struct{})
 	go func() { defer close(exited); cmd.Wait() }()
 	t.Cleanup(func() { cmd.Process.Kill(); <-exited })
-	deadline := time.After(patience)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if conn, err := net.Dial("unix", self); err == nil {
-			conn.Close()
-			return self
-		}
+	testwait.Eventually(t, name+" listens", func() bool {
 		select {
 		case <-exited:
 			t.Fatalf("%s ended: %s", name, said.String())
-		case <-deadline:
-			t.Fatalf("%s does not listen", name)
-		case <-tick.C:
+		default:
 		}
-	}
+		conn, err := net.Dial("unix", self)
+		if err == nil {
+			conn.Close()
+		}
+		return err == nil
+	})
+	return self
 }
 
 // echo starts a service on a socket that answers each request with what it saw.
@@ -143,7 +142,7 @@ func through(socket, stream string, want message) error {
 		return err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(testwait.Timeout))
 	go io.WriteString(conn, stream+after)
 	answers, err := io.ReadAll(conn)
 	if err != nil {

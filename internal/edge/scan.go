@@ -42,8 +42,6 @@ type span struct{ from, to int }
 // The method is handed on as it comes, so that net/http sees that a request has begun and starts the time limit of its
 // head; every valid beginning of a method can still become a substitute head.
 type scanner struct {
-	headBytes, fieldsMax int
-
 	state   state
 	refused *Refusal // once set, nothing more is judged
 
@@ -82,7 +80,7 @@ func (s *scanner) scan(b []byte) int {
 func (s *scanner) step(b []byte) int {
 	switch s.state {
 	case atStart:
-		*s = scanner{headBytes: s.headBytes, fieldsMax: s.fieldsMax, state: inMethod}
+		*s = scanner{state: inMethod}
 		return s.scanMethod(b)
 	case inMethod:
 		return s.scanMethod(b)
@@ -161,7 +159,7 @@ func (s *scanner) scanHead(b []byte) int {
 		if refused != nil {
 			return s.refuse(refused)
 		}
-		if end > s.headBytes || end == 0 && len(b) >= s.headBytes {
+		if end > headBytesMax || end == 0 && len(b) >= headBytesMax {
 			return s.refuse(headTooLarge)
 		}
 		switch {
@@ -286,7 +284,7 @@ func (s *scanner) field(b, line []byte) *Refusal {
 		return refused
 	}
 	s.fields++
-	if s.fields > s.fieldsMax {
+	if s.fields > fieldsMax {
 		return tooManyFields
 	}
 	switch len(name) {
@@ -478,7 +476,7 @@ func (s *scanner) scanTrailer(b []byte) int {
 
 // substitute appends to b what net/http gets in place of the refused bytes: in a head, the rest of one that says why;
 // in a chunked body, bytes that are neither a chunk nor the CRLF behind one.
-func (s *scanner) substitute(b []byte, target string) []byte {
+func (s *scanner) substitute(b []byte) []byte {
 	switch s.state {
 	case inMethod:
 		if s.methodLen == 0 {
@@ -489,9 +487,8 @@ func (s *scanner) substitute(b []byte, target string) []byte {
 	default:
 		return append(b, "\x00\r\n\r\n"...)
 	}
-	b = append(b, target...)
 	// Host: a name that the shell's guard against rebinding (serve) lets through to the handler.
-	b = append(b, " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"+refusedField+": "...)
+	b = append(b, "/ HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"+refusedField+": "...)
 	b = append(b, s.refused.Detail...)
 	return append(b, "\r\n\r\n"...)
 }

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testsize"
 )
 
 // raw is one entry of testdata/requests.txt.
@@ -49,12 +51,10 @@ type message struct {
 	Method, Target, Host, Body string
 }
 
-func newScanner() scanner { return scanner{headBytes: headBytesDefault, fieldsMax: fieldsDefault} }
-
 // scanAll feeds stream to a scanner in pieces and returns the whole requests it saw, how many bytes it passed and the
 // code of its refusal, if any. cut(n) says how many of at most n bytes come next.
 func scanAll(stream string, cut func(n int) int) (messages []message, passed int, code string) {
-	s, all := newScanner(), []byte(stream)
+	s, all := scanner{}, []byte(stream)
 	var m message
 	for fed := 0; fed < len(stream); {
 		fed += cut(len(stream) - fed)
@@ -145,11 +145,11 @@ func TestLimits(t *testing.T) {
 	extension := func(n int) string { return chunked + "1;" + strings.Repeat("x", n-4) + "\r\nx\r\n0\r\n\r\n" }
 	trailer := func(n int) string { return chunked + "0\r\nX: " + strings.Repeat("x", n-10) + "\r\n\r\n" }
 	for _, c := range []struct{ name, stream, want string }{
-		{"head", pad(headBytesDefault), ""},
-		{"head", pad(headBytesDefault + 1), "head-too-large"},
-		{"unending head", pad(headBytesDefault + 1)[:len(start)+headBytesDefault], "head-too-large"},
-		{"fields", fields(fieldsDefault), ""},
-		{"fields", fields(fieldsDefault + 1), "too-many-fields"},
+		{"head", pad(headBytesMax), ""},
+		{"head", pad(headBytesMax + 1), "head-too-large"},
+		{"unending head", pad(headBytesMax + 1)[:len(start)+headBytesMax], "head-too-large"},
+		{"fields", fields(fieldsMax), ""},
+		{"fields", fields(fieldsMax + 1), "too-many-fields"},
 		{"chunk extension", extension(chunkLineMax), ""},
 		{"chunk extension", extension(chunkLineMax + 1), "bad-chunk"},
 		{"unending chunk size", extension(chunkLineMax + 1)[:len(chunked)+chunkLineMax], "bad-chunk"},
@@ -169,7 +169,7 @@ func TestLimits(t *testing.T) {
 
 // The scanner looks at each byte a bounded number of times, however slowly they come.
 func TestScanningIsLinear(t *testing.T) {
-	s := newScanner()
+	s := scanner{}
 	stream := []byte("GET /" + strings.Repeat("x", 60_000))
 	steps := 0
 	for fed, passed := 1, 0; fed <= len(stream); fed++ {
@@ -260,7 +260,8 @@ func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	all := corpus(t)
 	accepted := 0
-	for range 5000 {
+	mutants := testsize.Fewer(16_000)
+	for range mutants {
 		stream := all[rng.IntN(len(all))].bytes
 		for range rng.IntN(3) {
 			stream = mutate(rng, stream)
@@ -271,8 +272,8 @@ func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 			accepted++
 		}
 	}
-	if accepted < 250 {
-		t.Errorf("%d of 5000 were accepted: the test sees too little", accepted)
+	if accepted < mutants/20 {
+		t.Errorf("%d of %d were accepted: the test sees too little", accepted, mutants)
 	}
 }
 
@@ -333,9 +334,9 @@ func TestSubstituteIsARequest(t *testing.T) {
 		if r.code == "ok" || r.inBody {
 			continue
 		}
-		s := newScanner()
+		s := scanner{}
 		passed := s.scan([]byte(r.bytes))
-		stream := s.substitute([]byte(r.bytes[:passed]), "/")
+		stream := s.substitute([]byte(r.bytes[:passed]))
 		req, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(stream)))
 		if err != nil {
 			t.Errorf("%q becomes %q: %v", r.bytes, stream, err)

@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,43 +14,35 @@ import (
 	"time"
 )
 
-// TLSOptions are the limits of handshakes; the zero value has the defaults.
-type TLSOptions struct {
-	Options
-	Handshakes       int           // at a time; default 1024; further connections wait to be accepted
-	HandshakeTimeout time.Duration // of each; default 5 s
-}
+const (
+	handshakesMax    = 1024 // at a time; further connections wait to be accepted
+	handshakeTimeout = 5 * time.Second
+)
 
 // TLSListener returns inner with TLS. Handshakes run beside each other, before Accept returns a connection. Those that
-// chose HTTP/2 come as *tls.Conn, from which net/http recognises them; all others are scanned (see [Wrap]). An
-// http.Server without a TLSConfig of its own serves both kinds: Serve(TLSListener(…)). Without NextProtos, config
-// offers h2 and http/1.1. Close ends the handshakes under way.
-func TLSListener(inner net.Listener, config *tls.Config, o TLSOptions) net.Listener {
-	config = config.Clone()
-	if len(config.NextProtos) == 0 {
-		config.NextProtos = []string{"h2", "http/1.1"}
-	}
-	ctx, cancel := context.WithCancel(context.Background())
+// chose HTTP/2 come as *tls.Conn, from which net/http recognises them; all others are scanned. An
+// http.Server without a TLSConfig of its own serves both kinds. Close ends the handshakes under way.
+func TLSListener(inner net.Listener, config *tls.Config) net.Listener {
 	l := &tlsListener{
-		Listener: inner, config: config, watch: newWatch(o.Options),
-		timeout: cmp.Or(o.HandshakeTimeout, 5*time.Second),
-		slots:   make(chan struct{}, cmp.Or(o.Handshakes, 1024)),
-		ready:   make(chan accepted),
-		ctx:     ctx, cancel: cancel,
+		Listener: inner,
+		config:   config,
+		watch:    newWatch(),
+		slots:    make(chan struct{}, handshakesMax),
+		ready:    make(chan accepted),
 	}
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	go l.acceptAll()
 	return l
 }
 
 type tlsListener struct {
 	net.Listener
-	config  *tls.Config
-	watch   *watch
-	timeout time.Duration
-	slots   chan struct{} // one for each handshake under way
-	ready   chan accepted
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
+	config *tls.Config
+	watch  *watch
+	slots  chan struct{} // one for each handshake under way
+	ready  chan accepted
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
 }
 
 type accepted struct {
@@ -109,7 +100,7 @@ func (l *tlsListener) offer(a accepted) bool {
 
 // shake makes a connection ready or closes it.
 func (l *tlsListener) shake(conn net.Conn) {
-	ctx, cancel := context.WithTimeout(l.ctx, l.timeout)
+	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 	defer cancel()
 	secure := tls.Server(conn, l.config)
 	if err := secure.HandshakeContext(ctx); err != nil {
@@ -119,7 +110,7 @@ func (l *tlsListener) shake(conn net.Conn) {
 	}
 	a := accepted{conn: secure}
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
-		a.conn = l.watch.wrapAny(secure)
+		a.conn = &secureConn{&Conn{Conn: secure, watch: l.watch}, secure}
 	}
 	if !l.offer(a) {
 		conn.Close()
@@ -146,50 +137,53 @@ const checkEvery = time.Second
 // A Certificate is a TLS certificate and its key in PEM files that may be replaced while it is in use.
 type Certificate struct {
 	certFile, keyFile string
-	report            func(error)
-	now               func() time.Time
 
 	current atomic.Pointer[tls.Certificate]
-	checked atomic.Int64 // when, in Unix nanoseconds
-	mu      sync.Mutex   // held while the files are looked at
+
+	mu      sync.Mutex // guards what follows
+	checked time.Time
 	stamps  [2]os.FileInfo
 }
 
-// LoadCertificate reads a pair of files. The error says why it is of no use. Later problems, a broken new pair or a
-// file that is gone, go to report, once for each change of the files; the old pair stays in use. now is time.Now, but
-// for tests.
-func LoadCertificate(certFile, keyFile string, report func(error), now func() time.Time) (*Certificate, error) {
-	c := &Certificate{certFile: certFile, keyFile: keyFile, report: report, now: now}
+// LoadCertificate reads a certificate and its key. It fails if they are unreadable or do not match.
+func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
+	c := &Certificate{certFile: certFile, keyFile: keyFile, checked: time.Now()}
 	c.stamps = c.stat()
-	c.checked.Store(now().UnixNano())
 	if err := c.load(); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// Get is for tls.Config.GetCertificate. At most once a second it looks whether the files have changed.
-func (c *Certificate) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	now := c.now().UnixNano()
-	if now-c.checked.Load() >= int64(checkEvery) && c.mu.TryLock() {
-		c.reload()
-		c.checked.Store(now)
-		c.mu.Unlock()
+// Config returns a server configuration for HTTP/2 and HTTP/1.1 that reloads the files when they
+// change. If the new files are broken or missing, the old certificate stays in use, and report is
+// called once per change.
+func (c *Certificate) Config(report func(error)) *tls.Config {
+	get := func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		if err := c.reload(); err != nil {
+			report(fmt.Errorf("the certificate in use stays: %w", err))
+		}
+		return c.current.Load(), nil
 	}
-	return c.current.Load(), nil
+	return &tls.Config{GetCertificate: get, MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
 }
 
-// reload takes a changed pair, if it is good. The files are looked at before they are read, so that what is written in
-// between is found the next time.
-func (c *Certificate) reload() {
-	stamps := c.stat()
-	if sameFile(stamps[0], c.stamps[0]) && sameFile(stamps[1], c.stamps[1]) {
-		return
+// reload loads the files if they have changed. It checks at most once per checkEvery, and never
+// waits for another handshake's check. It takes the stamps first, so that it cannot miss a write.
+func (c *Certificate) reload() error {
+	if !c.mu.TryLock() {
+		return nil
 	}
-	c.stamps = stamps
-	if err := c.load(); err != nil {
-		c.report(fmt.Errorf("the certificate in use stays: %w", err))
+	defer c.mu.Unlock()
+	if time.Since(c.checked) < checkEvery {
+		return nil
 	}
+	old := c.stamps
+	c.stamps, c.checked = c.stat(), time.Now()
+	if sameFile(old[0], c.stamps[0]) && sameFile(old[1], c.stamps[1]) {
+		return nil
+	}
+	return c.load()
 }
 
 func (c *Certificate) load() error {
@@ -204,9 +198,7 @@ func (c *Certificate) load() error {
 // stat looks at both files; nil for one that cannot be looked at.
 func (c *Certificate) stat() (stamps [2]os.FileInfo) {
 	for i, name := range []string{c.certFile, c.keyFile} {
-		if info, err := os.Stat(name); err == nil {
-			stamps[i] = info
-		}
+		stamps[i], _ = os.Stat(name)
 	}
 	return stamps
 }

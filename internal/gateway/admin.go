@@ -1,14 +1,15 @@
 package gateway
 
 import (
-	"errors"
+	"cmp"
+	"context"
 	"net/http"
 	"strings"
-	"time"
 
 	"dongne/internal/gateway/control"
+	"dongne/internal/peer"
 	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 )
 
 // AdminScope is what a token needs to operate the gateway.
@@ -21,7 +22,7 @@ var Refusals = []serve.Refusal{
 	serve.Refuse(control.ErrStep, http.StatusConflict, "step-illegal"),
 	serve.Refuse(control.ErrLocked, http.StatusLocked, "route-locked"),
 	serve.Refuse(control.ErrChanged, http.StatusPreconditionFailed, "changed-meanwhile"),
-	serve.Refuse(control.ErrMessage, http.StatusBadRequest, "gossip-malformed"),
+	serve.Refuse(peer.ErrMessage, http.StatusBadRequest, "gossip-malformed"),
 }
 
 // Admin is what operators see and change, and what everybody sees.
@@ -32,18 +33,13 @@ type Admin struct {
 	inventory *inventory
 }
 
-// NewAdmin returns the operators' way to a front and what is set on it.
-func NewAdmin(front *Front, set *control.Node, processes *inventory) *Admin {
-	return &Admin{front: front, control: set, inventory: processes, prober: prober{lanes: front.lanes, now: front.Now}}
-}
-
 // Routes are the patterns of the API, each of which wants a token of AdminScope.
 func (a *Admin) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
 		"GET /admin/routes":                   a.admin(a.routes),
-		"PUT /admin/routes/{route}/switch":    a.admin(a.setSwitch),
-		"POST /admin/routes/{route}/canary":   a.admin(a.step),
-		"PUT /admin/routes/{route}/strangler": a.admin(a.setStrangler),
+		"PUT /admin/routes/{route}/switch":    a.admin(change(a.setSwitch)),
+		"POST /admin/routes/{route}/canary":   a.admin(change(a.control.Step)),
+		"PUT /admin/routes/{route}/strangler": a.admin(change(a.control.SetStrangler)),
 		"GET /admin/audit":                    a.admin(a.audit),
 		"GET /admin/inventory":                a.admin(a.inventory.answer),
 	}
@@ -61,18 +57,25 @@ func requireOperator(r *http.Request) (serve.Identity, error) {
 	return caller, err
 }
 
-// admin is the handler of what an operator does.
-func (a *Admin) admin(handle func(w http.ResponseWriter, r *http.Request, by string) error) serve.Handler {
+// An operatorHandler handles a request of the operator named by.
+type operatorHandler func(w http.ResponseWriter, r *http.Request, by string) error
+
+var storeUnavailable = live.Failure{
+	Status: http.StatusServiceUnavailable,
+	Code:   "store-unavailable",
+	Detail: "the change is not known to be on disk",
+}
+
+// admin returns a handler that only operators may call.
+func (a *Admin) admin(handle operatorHandler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		caller, err := requireOperator(r)
 		if err != nil {
 			return err
 		}
 		err = handle(w, r, caller.User)
-		var log *sharedlog.Error
-		if errors.As(err, &log) {
-			return serve.Problem(http.StatusServiceUnavailable, "store-unavailable", "the change is not known to be on disk").
-				Outcome(log.Outcome.String()).RetryAfter(time.Second).Because(err)
+		if problem, ok := live.Problem(err, storeUnavailable); ok {
+			return problem
 		}
 		return err
 	}
@@ -85,9 +88,7 @@ func request(r *http.Request, by string) (control.Request, error) {
 	if err != nil {
 		return q, err
 	}
-	if q.ID = key; key == "" {
-		q.ID = serve.TraceID(r.Context())
-	}
+	q.ID = cmp.Or(key, serve.TraceID(r.Context()))
 	if tag := r.Header.Get("If-Match"); tag != "" && tag != "*" {
 		stamp, err := control.ParseStamp(strings.Trim(tag, `"`))
 		if err != nil {
@@ -98,56 +99,33 @@ func request(r *http.Request, by string) (control.Request, error) {
 	return q, nil
 }
 
-func answerEntry(w http.ResponseWriter, e control.Entry, err error) error {
-	if err != nil {
-		return err
-	}
-	w.Header().Set("ETag", `"`+e.Stamp.String()+`"`)
-	return serve.JSON(w, http.StatusOK, e)
-}
-
-func (a *Admin) setSwitch(w http.ResponseWriter, r *http.Request, by string) error {
-	var s control.Switch
-	q, err := request(r, by)
-	if err == nil {
-		err = serve.Decode(r, &s)
-	}
-	if err != nil {
-		return err
-	}
-	if (s.Mode == control.Over || s.Mode == control.Redirect) && s.Upstream == "" {
-		if lane := a.front.Lane(r.PathValue("route")); lane != nil && lane.Fallback == nil {
-			return serve.Problem(http.StatusBadRequest, "no-fallback", "%s has no fallback; name an upstream", lane.Name)
+// change returns the handler that decodes a change of a route, applies it, and responds with the
+// new entry.
+func change[T any](apply func(context.Context, string, control.Request, T) (control.Entry, error)) operatorHandler {
+	return func(w http.ResponseWriter, r *http.Request, by string) error {
+		q, err := request(r, by)
+		if err != nil {
+			return err
 		}
+		var value T
+		if err := serve.Decode(r, &value); err != nil {
+			return err
+		}
+		e, err := apply(r.Context(), r.PathValue("route"), q, value)
+		if err != nil {
+			return err
+		}
+		w.Header().Set("ETag", `"`+e.Stamp.String()+`"`)
+		return serve.JSON(w, http.StatusOK, e)
 	}
-	e, err := a.control.SetSwitch(r.Context(), r.PathValue("route"), q, s)
-	return answerEntry(w, e, err)
 }
 
-func (a *Admin) step(w http.ResponseWriter, r *http.Request, by string) error {
-	var s control.Step
-	q, err := request(r, by)
-	if err == nil {
-		err = serve.Decode(r, &s)
+func (a *Admin) setSwitch(ctx context.Context, route string, q control.Request, s control.Switch) (control.Entry, error) {
+	needsFallback := (s.Mode == control.Over || s.Mode == control.Redirect) && s.Upstream == ""
+	if lane := a.front.Lane(route); needsFallback && lane != nil && lane.Fallback == nil {
+		return control.Entry{}, serve.Problem(http.StatusBadRequest, "no-fallback", "%s has no fallback; name an upstream", route)
 	}
-	if err != nil {
-		return err
-	}
-	e, err := a.control.Step(r.Context(), r.PathValue("route"), q, s)
-	return answerEntry(w, e, err)
-}
-
-func (a *Admin) setStrangler(w http.ResponseWriter, r *http.Request, by string) error {
-	var s control.Strangler
-	q, err := request(r, by)
-	if err == nil {
-		err = serve.Decode(r, &s)
-	}
-	if err != nil {
-		return err
-	}
-	e, err := a.control.SetStrangler(r.Context(), r.PathValue("route"), q, s)
-	return answerEntry(w, e, err)
+	return a.control.SetSwitch(ctx, route, q, s)
 }
 
 func (a *Admin) audit(w http.ResponseWriter, r *http.Request, _ string) error {

@@ -1,16 +1,16 @@
 package gateway
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -20,637 +20,395 @@ import (
 	"dongne/internal/testsize"
 )
 
-const asJSON = "Content-Type: application/json"
-
-// operate does what an operator does and returns the entry; the answer must be 200.
+// operate changes a route as an operator, which must succeed.
 func (g *gate) operate(method, path, body string, header ...string) control.Entry {
 	g.t.Helper()
-	answer, text := call(g.t, method, g.url+"/admin/routes/"+path, body, append(header, asJSON, g.auth.bearer("ana", AdminScope))...)
-	var e control.Entry
-	if err := json.Unmarshal([]byte(text), &e); err != nil || answer.StatusCode != http.StatusOK || answer.Header.Get("ETag") != `"`+e.Stamp.String()+`"` {
-		g.t.Fatalf("%s %s %s: %d %v %s, %v", method, path, body, answer.StatusCode, answer.Header, text, err)
-	}
+	reply := g.operator().Do(method, "/admin/routes/"+path, body, header...).Want(200)
+	e := servetest.Decode[control.Entry](reply)
+	reply.WantHeader("ETag", `"`+e.Stamp.String()+`"`)
 	return e
 }
 
-// stamps returns what If-Match may say of a route.
-func (g *gate) stamps(route string) map[string]string {
+// release sends a percentage of a route's callers to a candidate.
+func (g *gate) release(route string, candidate *url.URL, weight int) {
 	g.t.Helper()
-	for _, s := range g.status() {
-		if s.Name == route {
-			return s.Stamps
-		}
-	}
-	g.t.Fatalf("no route %s", route)
-	return nil
+	g.operate("POST", route+"/canary", `{"do":"lock"}`)
+	g.operate("POST", route+"/canary", fmt.Sprintf(`{"do":"stage","candidate":%q,"guard":{"samples_min":20}}`, candidate))
+	g.operate("POST", route+"/canary", fmt.Sprintf(`{"do":"canary","weight":%d}`, weight))
 }
 
-func (g *gate) status() []RouteStatus {
-	g.t.Helper()
-	var list struct{ Items []RouteStatus }
-	_, text := get(g.t, g.url+"/admin/routes", g.auth.bearer("ana", AdminScope))
-	if err := json.Unmarshal([]byte(text), &list); err != nil {
-		g.t.Fatalf("%s: %v", text, err)
-	}
-	return list.Items
+// items returns the items of a list.
+func items[T any](reply *servetest.Reply) []T {
+	reply.T.Helper()
+	return servetest.Decode[struct{ Items []T }](reply.Want(200)).Items
 }
 
-// Who operates needs the scope, whatever the way.
-func TestAdminScope(t *testing.T) {
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "")}, env: map[string]string{"ADMIN_ADDR": "127.0.0.1:0"}})
-	for _, base := range []string{g.url, g.admin} {
-		for path, method := range map[string]string{"/admin/routes": "GET", "/admin/routes/chat/switch": "PUT", "/admin/routes/chat/canary": "POST",
-			"/admin/routes/chat/strangler": "PUT", "/admin/audit": "GET", "/admin/inventory": "GET"} {
-			answer, body := call(t, method, base+path, "{}", asJSON)
-			wantProblem(t, answer, body, http.StatusUnauthorized, "unauthenticated")
-			answer, body = call(t, method, base+path, "{}", asJSON, g.auth.bearer("minji", "chat", "administrator"))
-			wantProblem(t, answer, body, http.StatusForbidden, "scope-missing")
-			answer, body = call(t, method, base+path, "{}", asJSON, g.auth.bearer("ana", AdminScope), "Origin: https://evil.example")
-			if method != "GET" {
-				wantProblem(t, answer, body, http.StatusForbidden, "cross-origin")
+func (g *gate) status() []RouteStatus { return items[RouteStatus](g.operator().Get("/admin/routes")) }
+
+// callers returns clients of n different users.
+func (g *gate) callers(n int) (all []servetest.Client) {
+	for i := range n {
+		all = append(all, g.as(fmt.Sprint("u", i)))
+	}
+	return all
+}
+
+// bodies returns what each caller gets from chat.
+func bodies(callers []servetest.Client) (all []string) {
+	for _, c := range callers {
+		all = append(all, c.Get("/chat/").Want(200).Body)
+	}
+	return all
+}
+
+// during makes a change while all callers send requests to chat, and passes every reply to judge.
+func during(callers []servetest.Client, change func(), judge func(*servetest.Reply)) {
+	var wg sync.WaitGroup
+	for _, c := range callers {
+		wg.Go(func() {
+			for range 2 {
+				reply, _ := c.Try("GET", "/chat/", nil)
+				judge(reply)
 			}
-		}
-		if answer, body := get(t, base+"/admin/routes", g.auth.bearer("ana", AdminScope)); answer.StatusCode != http.StatusOK {
-			t.Errorf("with the scope: %d %s", answer.StatusCode, body)
-		}
+		})
 	}
-	if answer, _ := get(t, g.admin+"/chat/"); answer.StatusCode != http.StatusNotFound {
-		t.Errorf("ADMIN_ADDR has services too: %d", answer.StatusCode)
-	}
+	change()
+	wg.Wait()
 }
 
-// A gateway that others than this machine reach has its admin API on ADMIN_ADDR alone.
-func TestAdminNotOutside(t *testing.T) {
-	g := open(t, setup{env: map[string]string{"HOST": "0.0.0.0", "ADMIN_ADDR": "127.0.0.1:0"}})
-	outside := strings.Replace(strings.Replace(g.url, "0.0.0.0", "127.0.0.1", 1), "[::]", "127.0.0.1", 1)
-	answer, body := get(t, outside+"/admin/routes", g.auth.bearer("ana", AdminScope))
-	wantProblem(t, answer, body, http.StatusNotFound, "not-found")
-	if answer, body := get(t, g.admin+"/admin/routes", g.auth.bearer("ana", AdminScope)); answer.StatusCode != http.StatusOK {
-		t.Errorf("on ADMIN_ADDR: %d %s", answer.StatusCode, body)
-	}
+// The admin API needs an operator's own token on both ports.
+func TestAdminScope(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{targets: targets{"chat": text(t, "")}, env: texts{"ADMIN_ADDR": "127.0.0.1:0"}})
+		upstream := g.Bearer(t.auth.upstreamToken(t.auth.mint("root", time.Hour, AdminScope)))
+		for _, base := range []string{g.URL, g.adminURL} {
+			for pattern := range g.operators.Routes() {
+				method, path, _ := strings.Cut(strings.Replace(pattern, "{route}", "chat", 1), " ")
+				g.Do(method, base+path, "{}").WantProblem(401, "unauthenticated")
+				g.as("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403, "scope-missing")
+				upstream.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
+				if method != "GET" {
+					g.operator().Do(method, base+path, "{}", "Origin", foreign).WantProblem(403, "cross-origin")
+				}
+			}
+			g.operator().Get(base + "/admin/routes").Want(200)
+		}
+		g.Get(g.adminURL + "/chat/").Want(404)
+		upstream.Get("/status").WantBody(g.Get("/status").Body)
+		t.auth.set(func() { t.auth.answers["/logout"] = http.StatusForbidden })
+		upstream.Post("/logout", nil).WantProblem(403, "not-a-session")
+	})
 }
 
 // What cannot be done has its status, and changes nothing.
 func TestAdminRefuses(t *testing.T) {
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "")}})
-	bearer, junho := g.auth.bearer("ana", AdminScope), g.auth.bearer("junho", AdminScope)
-	g.operate("PUT", "chat/switch", `{"mode":"on"}`, `If-Match: ""`)
-	old := g.stamps("chat")["switch"]
-	g.operate("PUT", "chat/switch", `{"mode":"off"}`, "If-Match: "+`"`+old+`"`)
-	g.operate("POST", "chat/canary", `{"do":"lock"}`)
-	for _, c := range []struct {
-		method, path, body string
-		header             []string
-		status             int
-		code               string
-	}{
-		{"PUT", "chat/switch", `{"mode":"on"}`, []string{bearer, `If-Match: "` + old + `"`}, 412, "changed-meanwhile"},
-		{"PUT", "chat/switch", `{"mode":"on"}`, []string{bearer, `If-Match: ""`}, 412, "changed-meanwhile"}, // decided when nothing was set
-		{"PUT", "chat/switch", `{"mode":"on"}`, []string{bearer, `If-Match: "nonsense"`}, 400, "if-match-invalid"},
-		{"PUT", "chat/switch", `{"mode":"sideways"}`, []string{bearer}, 400, "change-invalid"},
-		{"PUT", "chat/switch", `{"mode":"static","status":99}`, []string{bearer}, 400, "change-invalid"},
-		{"PUT", "chat/switch", `{"mode":"off","expires":"2020-01-01T00:00:00Z"}`, []string{bearer}, 400, "change-invalid"},
-		{"PUT", "chat/switch", `{"mode":"over"}`, []string{bearer}, 400, "no-fallback"},
-		{"PUT", "chat/switch", `{"mode":"off","more":1}`, []string{bearer}, 400, ""},
-		{"PUT", "none/switch", `{"mode":"off"}`, []string{bearer}, 404, "route-unknown"},
-		{"POST", "chat/canary", `{"do":"lock"}`, []string{junho}, 423, "route-locked"},
-		{"POST", "chat/canary", `{"do":"canary","weight":5}`, []string{bearer}, 409, "step-illegal"},
-		{"POST", "chat/canary", `{"do":"stage","candidate":"http://a.example"}`, []string{junho}, 409, "step-illegal"},
-		{"POST", "chat/canary", `{"do":"stage","candidate":"a.example"}`, []string{bearer}, 400, "change-invalid"},
-		{"POST", "chat/canary", `{"do":"dance"}`, []string{bearer}, 400, "change-invalid"},
-		{"PUT", "chat/strangler", `{"legacy":"http://a.example","weight":101}`, []string{bearer}, 400, "change-invalid"},
-		{"PUT", "chat/strangler", `{"weight":20}`, []string{bearer}, 400, "change-invalid"}, // would send everybody to the new one
-	} {
-		answer, body := call(t, c.method, g.url+"/admin/routes/"+c.path, c.body, append(c.header, asJSON)...)
-		if c.code == "" {
-			if answer.StatusCode != c.status {
-				t.Errorf("%s %s: %d %s, want %d", c.path, c.body, answer.StatusCode, body, c.status)
+	simulate(t, func(t *world) {
+		g := openChat(t, text(t, ""))
+		g.operate("PUT", "chat/switch", `{"mode":"on"}`, "If-Match", `""`)
+		old := `"` + g.status()[1].Stamps["switch"] + `"`
+		g.operate("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", old)
+		g.operate("POST", "chat/canary", `{"do":"lock"}`)
+
+		ana, junho := g.operator(), g.as("junho", AdminScope)
+		const switches, canary = "/admin/routes/chat/switch", "/admin/routes/chat/canary"
+		ana.Put(switches, `{"mode":"on"}`, "If-Match", old).WantProblem(412, "changed-meanwhile")
+		ana.Put(switches, `{"mode":"on"}`, "If-Match", `""`).WantProblem(412, "changed-meanwhile")
+		ana.Put(switches, `{"mode":"on"}`, "If-Match", `"nonsense"`).WantProblem(400, "if-match-invalid")
+		for _, body := range []string{
+			`{"mode":"sideways"}`, `{"mode":"static","status":99}`, `{"mode":"off","expires":"1999-01-01T00:00:00Z"}`,
+		} {
+			ana.Put(switches, body).WantProblem(400, "change-invalid")
+		}
+		ana.Put(switches, `{"mode":"over"}`).WantProblem(400, "no-fallback")
+		ana.Put(switches, `{"mode":"off","more":1}`).Want(400)
+		ana.Put("/admin/routes/none/switch", `{"mode":"off"}`).WantProblem(404, "route-unknown")
+		junho.Post(canary, `{"do":"lock"}`).WantProblem(423, "route-locked")
+		junho.Post(canary, `{"do":"stage","candidate":"http://a.example"}`).WantProblem(409, "step-illegal")
+		ana.Post(canary, `{"do":"canary","weight":5}`).WantProblem(409, "step-illegal")
+		ana.Post(canary, `{"do":"stage","candidate":"a.example"}`).WantProblem(400, "change-invalid")
+		ana.Post(canary, `{"do":"dance"}`).WantProblem(400, "change-invalid")
+		for _, body := range []string{`{"legacy":"http://a.example","weight":101}`, `{"weight":20}`} {
+			ana.Put("/admin/routes/chat/strangler", body).WantProblem(400, "change-invalid")
+		}
+		if got := g.front.Control().Route("chat"); got.Switch.Mode != control.Off || got.Canary.Phase != control.Locked || got.Canary.Holder != "ana" {
+			t.Errorf("a refusal has changed the route: %+v", got)
+		}
+		audit := items[control.Entry](ana.Get("/admin/audit?limit=2"))
+		for i, want := range []string{"lock", "off"} {
+			if e := audit[i]; len(audit) != 2 || e.By != "ana" || e.Route != "chat" || e.What != want || e.RequestID == "" || !e.At.Equal(time.Now()) || e.Value != nil {
+				t.Errorf("audit %d: %+v, want %s by ana", i, e, want)
 			}
-			continue
 		}
-		wantProblem(t, answer, body, c.status, c.code)
-	}
-	if got := g.front.Control().Route("chat"); got.Switch.Mode != control.Off || got.Canary.Phase != control.Locked || got.Canary.Holder != "ana" {
-		t.Errorf("a refusal has changed the route: %+v", got)
-	}
-	// Who did what, newest first.
-	var audit struct{ Items []control.Entry }
-	_, body := get(t, g.url+"/admin/audit?limit=2", bearer)
-	if err := json.Unmarshal([]byte(body), &audit); err != nil || len(audit.Items) != 2 {
-		t.Fatalf("audit: %s, %v", body, err)
-	}
-	for i, want := range []string{"lock", "off"} {
-		if e := audit.Items[i]; e.By != "ana" || e.Route != "chat" || e.What != want || e.RequestID == "" || time.Since(e.At) > time.Hour || e.Value != nil {
-			t.Errorf("audit %d: %+v, want %s by ana", i, e, want)
-		}
-	}
+	})
 }
 
 func TestSwitchModes(t *testing.T) {
-	over := text(t, "over")
-	fallback := text(t, "fallback")
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "service")},
-		routes: `{"routes":{"images":{"upstream":"` + text(t, "images").String() + `","fallback":"` + fallback.String() + `"}}}`})
-	g.operate("PUT", "chat/switch", `{"mode":"off"}`)
-	answer, body := call(t, "POST", g.url+"/chat/", "{}")
-	if outcome := wantProblem(t, answer, body, http.StatusServiceUnavailable, "switched-off"); outcome != "not_applied" || answer.Header.Get("Retry-After") == "" {
-		t.Errorf("off: outcome %q, %v", outcome, answer.Header)
-	}
-	g.operate("PUT", "chat/switch", `{"mode":"static","status":451,"content_type":"text/html; charset=utf-8","body":"<p>gone</p>"}`)
-	for _, method := range []string{"GET", "HEAD", "POST"} {
-		want := "<p>gone</p>"
-		if method == "HEAD" {
-			want = ""
+	simulate(t, func(t *world) {
+		g := open(t, setup{targets: targets{"chat": text(t, "service")},
+			routes: fmt.Sprintf(`{"routes":{"images":{"upstream":%q,"fallback":%q}}}`, text(t, "images"), text(t, "fallback"))})
+		g.operate("PUT", "chat/switch", `{"mode":"off"}`)
+		g.Post("/chat/", "{}").WantProblem(503, "switched-off").WantText(notApplied).WantHeader("Retry-After", "1")
+		g.operate("PUT", "chat/switch", `{"mode":"static","status":451,"content_type":"text/html; charset=utf-8","body":"<p>gone</p>"}`)
+		for method, body := range map[string]string{"GET": "<p>gone</p>", "HEAD": "", "POST": "<p>gone</p>"} {
+			g.Do(method, "/chat/", nil).Want(451).WantBody(body).
+				WantHeader("Content-Type", "text/html; charset=utf-8").WantHeader("Cache-Control", "no-store")
 		}
-		answer, body = call(t, method, g.url+"/chat/", "")
-		if answer.StatusCode != 451 || body != want || answer.Header.Get("Content-Type") != "text/html; charset=utf-8" || answer.Header.Get("Cache-Control") != "no-store" {
-			t.Errorf("static, %s: %d %v %q", method, answer.StatusCode, answer.Header, body)
-		}
-	}
-	g.operate("PUT", "chat/switch", `{"mode":"over","upstream":"`+over.String()+`"}`)
-	if _, body := get(t, g.url+"/chat/"); body != "over" {
-		t.Errorf("over: %s", body)
-	}
-	g.operate("PUT", "images/switch", `{"mode":"over"}`)
-	if _, body := get(t, g.url+"/images/"); body != "fallback" {
-		t.Errorf("over to the fallback: %s", body)
-	}
-	// It ends by itself.
-	for life := 300 * time.Millisecond; ; life *= 2 { // until it is not over before it arrives, however busy the machine is
-		body := fmt.Sprintf(`{"mode":"off","expires":%q}`, time.Now().Add(life).UTC().Format(time.RFC3339Nano))
-		answer, said := call(t, "PUT", g.url+"/admin/routes/chat/switch", body, asJSON, g.auth.bearer("ana", AdminScope))
-		if answer.StatusCode == http.StatusOK {
-			break
-		} else if life > patience {
-			t.Fatalf("a switch that expires: %d %s", answer.StatusCode, said)
-		}
-	}
-	soon(t, "the switch has expired", func() bool { _, body := get(t, g.url+"/chat/"); return body == "service" })
-}
+		g.operate("PUT", "chat/switch", fmt.Sprintf(`{"mode":"over","upstream":%q}`, text(t, "over")))
+		g.Get("/chat/").WantBody("over")
+		g.operate("PUT", "images/switch", `{"mode":"over"}`)
+		g.Get("/images/").WantBody("fallback")
 
-// load has some clients send requests to url until stop, which says how many. Each request is done by a function, which is told
-// of the client and has to call send once.
-func load(t *testing.T, url string, clients int, request func(client int, send func(header ...string) (*http.Response, string))) (stop func() int) {
-	t.Helper()
-	var sent atomic.Int64
-	ended := make(chan struct{})
-	var wg sync.WaitGroup
-	transport := &http.Transport{MaxIdleConnsPerHost: clients}
-	send := func(header ...string) (*http.Response, string) {
-		r, err := http.NewRequest("GET", url, nil)
-		if err != nil {
-			panic(err)
-		}
-		for _, line := range header {
-			name, value, _ := strings.Cut(line, ": ")
-			r.Header.Set(name, value)
-		}
-		answer, err := transport.RoundTrip(r)
-		if err != nil {
-			t.Errorf("under load: %v", err)
-			return &http.Response{}, ""
-		}
-		defer answer.Body.Close()
-		body, err := io.ReadAll(answer.Body)
-		if err != nil {
-			t.Errorf("under load: %v", err)
-		}
-		sent.Add(1)
-		return answer, string(body)
-	}
-	for c := range clients {
-		wg.Go(func() {
-			for {
-				select {
-				case <-ended:
-					return
-				default:
-					request(c, send)
-				}
-			}
-		})
-	}
-	stopped := sync.OnceFunc(func() { close(ended); wg.Wait(); transport.CloseIdleConnections() })
-	t.Cleanup(stopped)
-	return func() int { stopped(); return int(sent.Load()) }
+		expires := time.Now().Add(time.Second).UTC().Format(time.RFC3339Nano)
+		g.operate("PUT", "chat/switch", `{"mode":"off","expires":"`+expires+`"}`)
+		g.Get("/chat/").Want(503)
+		pass(time.Second)
+		g.Get("/chat/").WantBody("service")
+	})
 }
 
 // A switch acts on the next request, and under load nobody sees anything but one of its two sides.
 func TestSwitchUnderLoad(t *testing.T) {
-	toggles := testsize.Fewer(300)
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "service")}, routes: `{"defaults":{"rates":[]}}`})
-	var on, off atomic.Int64
-	stop := load(t, g.url+"/chat/", 4, func(_ int, send func(...string) (*http.Response, string)) {
-		switch answer, body := send(); {
-		case answer.StatusCode == http.StatusOK && body == "service":
-			on.Add(1)
-		case answer.StatusCode == http.StatusServiceUnavailable && strings.Contains(body, `"code":"switched-off"`):
-			off.Add(1)
-		default:
-			t.Errorf("%d %s", answer.StatusCode, body)
+	simulate(t, func(t *world) {
+		const cdn = "https://cdn.example.com"
+		g := open(t, setup{targets: targets{"chat": text(t, "service")},
+			routes: `{"defaults":{"rates":[]},"routes":{"chat":{"fallback":"` + cdn + `"}}}`})
+		modeOf := func(r *servetest.Reply) string {
+			switch {
+			case r.Status == 200 && r.Body == "service":
+				return "on"
+			case r.Status == 302 && r.Header.Get("Location") == cdn+"/":
+				return "redirect"
+			}
+			return strings.TrimPrefix(r.Code(), "switched-")
+		}
+		callers, before := g.callers(4), "on"
+		for i := range testsize.Fewer(300) {
+			after := []string{"off", "on", "redirect", "on"}[i%4]
+			change := func() { g.operate("PUT", "chat/switch", `{"mode":"`+after+`"}`) }
+			during(callers, change, func(r *servetest.Reply) {
+				if got := modeOf(r); got != before && got != after {
+					t.Errorf("from %s to %s: %v", before, after, r)
+				}
+			})
+			if r := g.Get("/chat/"); modeOf(r) != after {
+				t.Fatalf("the next request after %s: %v", after, r)
+			}
+			before = after
 		}
 	})
-	request := control.Request{By: "ana"}
-	for i := range toggles {
-		mode, status, seen := control.Off, http.StatusServiceUnavailable, &off
-		if i%2 == 1 {
-			mode, status, seen = control.On, http.StatusOK, &on
-		}
-		if _, err := g.control.SetSwitch(t.Context(), "chat", request, control.Switch{Mode: mode}); err != nil {
-			t.Fatal(err)
-		}
-		if answer, body := get(t, g.url+"/chat/"); answer.StatusCode != status {
-			t.Fatalf("toggle %d to %s: the next request gets %d %s", i, mode, answer.StatusCode, body)
-		}
-		if i < 2 {
-			soon(t, "the others see it "+string(mode), func() bool { return seen.Load() > 0 })
-		}
-	}
-	t.Logf("of %d requests %d saw it on and %d off", stop(), on.Load(), off.Load())
-}
-
-// sides are where callers were served in one phase of a release.
-type sides struct {
-	mu  sync.Mutex
-	of  map[int]string // guarded by mu
-	now int            // the phase, odd while a step is under way; guarded by mu
-}
-
-// phase returns the present one.
-func (s *sides) phase() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.now
-}
-
-// note says that a caller who asked in a phase was served by a side, and returns the other one if that was different before.
-func (s *sides) note(phase, caller int, side string) (mixed string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if phase != s.now || phase%2 == 1 {
-		return ""
-	}
-	if before, ok := s.of[caller]; ok && before != side {
-		return before
-	}
-	s.of[caller] = side
-	return ""
-}
-
-// next is the next phase; it returns where everybody was in the one before.
-func (s *sides) next() map[int]string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	before := s.of
-	s.now, s.of = s.now+1, map[int]string{}
-	return before
-}
-
-// The checker of TestCanaryUnderLoad sees who is mixed, and accuses nobody who asked while a step was taken.
-func TestSides(t *testing.T) {
-	s := sides{of: map[int]string{}}
-	s.note(0, 1, "primary")
-	if other := s.note(0, 1, "candidate"); other != "primary" {
-		t.Errorf("a caller on both sides is noted as %q", other)
-	}
-	s.next()
-	if other := s.note(0, 1, "candidate") + s.note(1, 1, "primary") + s.note(1, 1, "candidate"); other != "" {
-		t.Errorf("while a step is taken: %q", other)
-	}
 }
 
 // A release goes through every step under load, and is rolled back from every one: nobody fails, and between two steps each
 // caller stays on one side, and on the candidate as long as its weight grows.
 func TestCanaryUnderLoad(t *testing.T) {
-	candidate := text(t, "candidate")
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "primary")}, routes: `{"defaults":{"rates":[]}}`})
-	const callers = 24
-	seen := sides{of: map[int]string{}}
-	var headers [callers]string
-	for c := range callers {
-		headers[c] = g.auth.bearer(fmt.Sprint("u", c))
-	}
-	stop := load(t, g.url+"/chat/", callers, func(c int, send func(...string) (*http.Response, string)) {
-		phase := seen.phase()
-		answer, side := send(headers[c])
-		if answer.StatusCode != http.StatusOK || side != "primary" && side != "candidate" {
-			t.Errorf("caller %d: %d %s", c, answer.StatusCode, side)
-		}
-		if other := seen.note(phase, c, side); other != "" {
-			t.Errorf("caller %d is on %s, and was on %s since the same step", c, side, other)
-		}
-	})
-	// step takes one, waits until everybody was served since, and returns who is on the candidate.
-	step := func(body string) (onCandidate map[int]bool) {
-		seen.next()
-		g.operate("POST", "chat/canary", body)
-		seen.next()
-		soon(t, "everybody is served", func() bool { seen.mu.Lock(); defer seen.mu.Unlock(); return len(seen.of) == callers })
-		onCandidate = map[int]bool{}
-		seen.mu.Lock()
-		defer seen.mu.Unlock()
-		for c, side := range seen.of {
-			if side == "candidate" {
-				onCandidate[c] = true
-			}
-		}
-		return onCandidate
-	}
-	steps := []struct {
-		body        string
-		least, most int // on the candidate
-	}{
-		{`{"do":"lock"}`, 0, 0},
-		{`{"do":"stage","candidate":"` + candidate.String() + `","guard":{"off":true}}`, 0, 0},
-		{`{"do":"canary","weight":10}`, 0, callers / 2},
-		{`{"do":"canary","weight":50}`, 1, callers - 1}, // by chance all are on one side once in eight million times
-		{`{"do":"all"}`, callers, callers},
-		{`{"do":"unlock"}`, callers, callers},
-	}
-	for last := range steps {
-		before := map[int]bool{}
-		for _, s := range steps[:last+1] {
-			after := step(s.body)
-			if n := len(after); n < s.least || n > s.most {
-				t.Errorf("after %s %d of %d are on the candidate, want %d to %d", s.body, n, callers, s.least, s.most)
-			}
-			for c := range before {
-				if !after[c] {
-					t.Errorf("caller %d left the candidate at %s", c, s.body)
-				}
-			}
-			before = after
-		}
-		if after := step(`{"do":"rollback"}`); len(after) > 0 {
-			t.Errorf("after the rollback from %s %d are on the candidate", steps[last].body, len(after))
-		}
-	}
-	t.Logf("%d requests", stop())
-}
-
-// A candidate that does worse is rolled back by the gateway itself, which says why, however it fares worse. The primary's callers
-// notice nothing.
-func TestCanaryRollsBack(t *testing.T) {
-	hangs := make(chan bool)
-	for _, c := range []struct {
-		name      string
-		candidate http.HandlerFunc // nil: nobody listens
-		why       string
-	}{
-		{"answers 500", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusInternalServerError) }, "failed"},
-		{"is dead", nil, "failed"},
-		{"breaks off", func(w http.ResponseWriter, r *http.Request) {
-			io.WriteString(w, "half")
-			http.NewResponseController(w).Flush()
-			panic(http.ErrAbortHandler)
-		}, "failed"},
-		{"hangs until its clients leave", func(w http.ResponseWriter, r *http.Request) { hangs <- true; <-r.Context().Done() }, "took more"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			candidate := "http://" + servetest.Nobody(t)
-			if c.candidate != nil {
-				candidate = service(t, c.candidate).String()
-			}
-			g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "primary")}, routes: `{"defaults":{"rates":[]}}`})
-			advance := g.freeze() // a breaker that has opened stays open
-			wantRollback(t, g, candidate, c.why, func(ctx context.Context, leave func()) {
-				select {
-				case <-hangs:
-					advance(time.Second)
-					leave()
-				case <-ctx.Done():
+	simulate(t, func(t *world) {
+		g := openChat(t, text(t, "primary"))
+		callers := g.callers(8)
+		// step takes a step under load, and returns who is on the candidate afterwards.
+		step := func(body string) (onCandidate []int) {
+			during(callers, func() { g.operate("POST", "chat/canary", body) }, func(r *servetest.Reply) {
+				if r.Body != "primary" && r.Body != "candidate" {
+					t.Errorf("during %s: %v", body, r)
 				}
 			})
-		})
-	}
+			sides := bodies(callers)
+			if again := bodies(callers); !slices.Equal(sides, again) {
+				t.Errorf("after %s the callers were on %v, and then on %v", body, sides, again)
+			}
+			for i, side := range sides {
+				if side == "candidate" {
+					onCandidate = append(onCandidate, i)
+				}
+			}
+			return onCandidate
+		}
+		steps := []struct {
+			body        string
+			least, most int // on the candidate
+		}{
+			{`{"do":"lock"}`, 0, 0},
+			{fmt.Sprintf(`{"do":"stage","candidate":%q,"guard":{"off":true}}`, text(t, "candidate")), 0, 0},
+			{`{"do":"canary","weight":10}`, 0, 4},
+			{`{"do":"canary","weight":50}`, 1, 7},
+			{`{"do":"all"}`, 8, 8},
+			{`{"do":"unlock"}`, 8, 8},
+		}
+		for last := range steps {
+			var before []int
+			for _, s := range steps[:last+1] {
+				after := step(s.body)
+				left := slices.ContainsFunc(before, func(i int) bool { return !slices.Contains(after, i) })
+				if left || len(after) < s.least || len(after) > s.most {
+					t.Errorf("after %s the candidate has %v, before %v; want %d to %d", s.body, after, before, s.least, s.most)
+				}
+				before = after
+			}
+			if after := step(`{"do":"rollback"}`); len(after) > 0 {
+				t.Errorf("after the rollback from %s the candidate has %v", steps[last].body, after)
+			}
+		}
+	})
 }
 
-// A candidate on the primary's host takes nobody down with it.
-func TestCanaryOnTheSameHost(t *testing.T) {
-	both := service(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/v2/") {
-			w.WriteHeader(http.StatusBadGateway)
-			return
-		}
-		io.WriteString(w, "primary")
-	})
-	g := open(t, setup{targets: map[string]*url.URL{"chat": both}, routes: `{"defaults":{"rates":[]}}`})
-	g.freeze()
-	wantRollback(t, g, both.String()+"/v2", "failed", func(context.Context, func()) {})
+// The gateway rolls back a candidate that does worse, and records why. The primary's callers notice
+// nothing, even if the candidate is only another path on the same host.
+func TestCanaryRollsBack(t *testing.T) {
+	for path, why := range map[string]string{"dead": "failed", "500": "failed", "502": "failed", "breaks": "failed", "hangs": "took more"} {
+		simulate(t, func(t *world) {
+			primary := service(t, func(w http.ResponseWriter, r *http.Request) {
+				switch r.URL.Path {
+				case "/500/":
+					w.WriteHeader(500)
+				case "/502/":
+					w.WriteHeader(502)
+				case "/breaks/":
+					http.NewResponseController(w).Flush()
+					panic(http.ErrAbortHandler)
+				case "/hangs/":
+					<-r.Context().Done()
+				default:
+					io.WriteString(w, "primary")
+				}
+			})
+			g, candidate := openChat(t, primary), primary.JoinPath(path)
+			if path == "dead" {
+				candidate = nobody
+			}
+			g.release("chat", candidate, 50)
+			g.HTTP.Timeout = time.Second // the clients of a hanging candidate leave
+			for i, c := range g.callers(60) {
+				side := g.front.Control().Route("chat").Decide(time.Now(), fmt.Sprint("u", i)).Side
+				if reply, _ := c.Try("GET", "/chat/", nil); side == control.SideOwn {
+					reply.WantBody("primary")
+				}
+			}
+			pass(time.Second)
+			c := g.front.Control().Route("chat").Canary
+			if c.Phase != control.Idle || c.Holder != "" || !strings.Contains(c.RolledBack, why) {
+				t.Errorf("%s: the release is %+v", path, c)
+			}
+			g.operator().Get("/admin/audit?limit=1").WantText(`"by":"gateway g1"`, "of the candidate's")
+		})
+	}
 }
 
 // A primary that is not up fails its callers, and a release hears of it: else a candidate that fails as few looks worse.
 func TestCanaryOfWhatIsAway(t *testing.T) {
-	g := open(t, setup{targets: map[string]*url.URL{"chat": nil}})
-	g.operate("POST", "chat/canary", `{"do":"lock"}`)
-	g.operate("POST", "chat/canary", `{"do":"stage","candidate":"`+text(t, "").String()+`"}`)
-	g.operate("POST", "chat/canary", `{"do":"canary","weight":0}`)
-	const requests = 3
-	for range requests {
-		answer, body := get(t, g.url+"/chat/")
-		wantProblem(t, answer, body, http.StatusServiceUnavailable, "service-down")
-	}
-	if primary, _, _ := g.control.Outcomes("chat"); primary.Requests != requests || primary.Errors != requests {
-		t.Errorf("of %d requests that failed the release counts %+v", requests, primary)
-	}
-}
-
-// wantRollback releases a candidate to every second caller of chat until it is rolled back. While a request is under way, meanwhile
-// may have its client leave.
-func wantRollback(t *testing.T, g *gate, candidate, why string, meanwhile func(ctx context.Context, leave func())) {
-	t.Helper()
-	g.operate("POST", "chat/canary", `{"do":"lock"}`)
-	g.operate("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate+`","guard":{"samples_min":20}}`)
-	g.operate("POST", "chat/canary", `{"do":"canary","weight":50}`)
-	ask := func(user string) string {
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go meanwhile(ctx, cancel)
-		r, err := http.NewRequestWithContext(ctx, "GET", g.url+"/chat/", nil)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *world) {
+		g := openChat(t, nil)
+		g.release("chat", text(t, ""), 0)
+		for range 3 {
+			g.Get("/chat/").WantProblem(503, "service-down")
 		}
-		r.Header.Set("Authorization", strings.TrimPrefix(g.auth.bearer(user), "Authorization: "))
-		answer, err := http.DefaultTransport.RoundTrip(r)
-		if err != nil {
-			return err.Error()
+		if primary, _, _ := g.control.Outcomes("chat"); primary.Requests != 3 || primary.Errors != 3 {
+			t.Errorf("of 3 requests that failed the release counts %+v", primary)
 		}
-		defer answer.Body.Close()
-		body, _ := io.ReadAll(answer.Body)
-		return string(body)
-	}
-	i := 0
-	soon(t, "the release is rolled back", func() bool {
-		i++
-		user := fmt.Sprint("u", i)
-		side := g.front.Control().Route("chat").Decide(time.Now(), user).Side
-		if got := ask(user); side == control.SideOwn && got != "primary" {
-			t.Fatalf("a caller of the primary gets %s", got)
-		}
-		return g.front.Control().Route("chat").Canary.Phase == control.Idle
 	})
-	c := g.front.Control().Route("chat").Canary
-	if !strings.Contains(c.RolledBack, "of the candidate's") || !strings.Contains(c.RolledBack, why) || c.Holder != "" {
-		t.Errorf("rolled back: %+v", c)
-	}
-	var audit struct{ Items []control.Entry }
-	_, body := get(t, g.url+"/admin/audit?limit=1", g.auth.bearer("ana", AdminScope))
-	if json.Unmarshal([]byte(body), &audit); len(audit.Items) != 1 || audit.Items[0].By != "gateway g1" {
-		t.Errorf("audit: %s", body)
-	}
 }
 
 // A gateway that starts again is where it was, with everything that was set.
 func TestRestartInCanary(t *testing.T) {
-	dir, auth := t.TempDir(), newFakeAuth(t)
-	primary, candidate := text(t, "primary"), text(t, "candidate")
-	s := setup{auth: auth, targets: map[string]*url.URL{"chat": primary, "geo": primary}, env: map[string]string{"DATA_DIR": dir}}
-	g := open(t, s)
-	g.operate("POST", "chat/canary", `{"do":"lock"}`)
-	g.operate("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate.String()+`"}`)
-	g.operate("POST", "chat/canary", `{"do":"canary","weight":50}`)
-	g.operate("PUT", "geo/switch", `{"mode":"off"}`)
-	served := func(g *gate) (all []string) {
-		for i := range 50 {
-			_, side := get(t, g.url+"/chat/", auth.bearer(fmt.Sprint("u", i)))
-			all = append(all, side)
+	simulate(t, func(t *world) {
+		primary := text(t, "primary")
+		s := setup{targets: targets{"chat": primary, "geo": primary}, env: texts{"DATA_DIR": t.TempDir()}}
+		g := open(t, s)
+		g.release("chat", text(t, "candidate"), 50)
+		g.operate("PUT", "geo/switch", `{"mode":"off"}`)
+		before := bodies(g.callers(20))
+		g.stop()
+		g = open(t, s)
+		if diff := cmp.Diff(before, bodies(g.callers(20))); diff != "" {
+			t.Errorf("sides before and after mismatch (-before +after):\n%s", diff)
 		}
-		return all
-	}
-	before := served(g)
-	g.stop()
-	g = open(t, s)
-	if diff := cmp.Diff(before, served(g)); diff != "" {
-		t.Errorf("sides before and after mismatch (-before +after):\n%s", diff)
-	}
-	if answer, _ := get(t, g.url+"/geo/"); answer.StatusCode != http.StatusServiceUnavailable {
-		t.Errorf("the switch is forgotten: %d", answer.StatusCode)
-	}
-	g.operate("POST", "chat/canary", `{"do":"all"}`)
-	g.operate("POST", "chat/canary", `{"do":"unlock"}`)
-	for i, side := range served(g) {
-		if side != "candidate" {
-			t.Errorf("u%d is on %s after the release", i, side)
+		g.Get("/geo/").Want(503)
+		g.operate("POST", "chat/canary", `{"do":"all"}`)
+		g.operate("POST", "chat/canary", `{"do":"unlock"}`)
+		if after := bodies(g.callers(20)); slices.Contains(after, "primary") {
+			t.Errorf("after the release the callers are on %v", after)
 		}
-	}
+	})
 }
 
 // A monolith is moved over by weight while the other side's answers are compared, and back at once.
 func TestStrangler(t *testing.T) {
-	var shadowed atomic.Int64
-	answer := func(name, body string) *url.URL {
-		return service(t, func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/ready" {
-				return
-			}
-			if r.Header.Get("X-Forwarded-Prefix") != "/chat" {
-				t.Errorf("%s got %v", name, r.Header)
-			}
-			shadowed.Add(1)
-			w.Header().Set("Content-Type", "application/json")
-			fmt.Fprintf(w, body, r.URL.Path, r.Method)
-		})
-	}
-	legacy := answer("legacy", `{"path":%q,"method":%q}`)
-	g := open(t, setup{targets: map[string]*url.URL{"chat": answer("new", `{"method":%[2]q,"path":%[1]q,"new":1}`)}, routes: `{"defaults":{"rates":[]}}`})
-	set := func(weight int, shadow bool) {
-		g.operate("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`, legacy, weight, shadow))
-	}
-	share := func() (moved int) {
-		for i := range 100 {
-			answer, body := get(t, g.url+"/chat/rooms", "X-Forwarded-For: ignored", g.auth.bearer(fmt.Sprint("u", i)))
-			if answer.StatusCode != http.StatusOK {
-				t.Errorf("%d %s", answer.StatusCode, body)
-			}
-			if strings.Contains(body, "new") {
-				moved++
-			}
-			soon(t, "its shadow has ended", func() bool { return g.front.Lane("chat").shadow.Running() == 0 }) // or the next may find no room
+	simulate(t, func(t *world) {
+		var arrived atomic.Int64
+		upstream := func(body string) *url.URL {
+			return service(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.Header.Get("X-Forwarded-Prefix") == "/chat" {
+					arrived.Add(1)
+				}
+				w.Header().Set("Content-Type", "application/json")
+				fmt.Fprintf(w, body, r.URL.Path, r.Method)
+			})
 		}
-		return moved
-	}
-	set(0, false)
-	if n := share(); n != 0 || shadowed.Load() != 100 {
-		t.Errorf("with weight 0 %d of 100 are moved, and %d requests came", n, shadowed.Load())
-	}
-	set(0, true)
-	if n := share(); n != 0 {
-		t.Errorf("shadows were returned: %d", n)
-	}
-	soon(t, "all were compared", func() bool {
+		legacy := upstream(`{"path":%q,"method":%q}`)
+		g := openChat(t, upstream(`{"method":%[2]q,"path":%[1]q,"new":1}`))
+		callers := g.callers(20)
+		for _, c := range []struct {
+			weight      int
+			shadow      bool
+			least, most int // of the callers get the new response
+			arrivals    int64
+		}{{0, false, 0, 0, 21}, {0, true, 0, 0, 41}, {30, false, 2, 10, 21}, {100, false, 20, 20, 21}, {0, false, 0, 0, 21}} {
+			g.operate("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`, legacy, c.weight, c.shadow))
+			moved := strings.Count(fmt.Sprint(bodies(callers)), "new")
+			g.Post("/chat/", "{}") // a write is never sent twice
+			synctest.Wait()
+			if n := arrived.Swap(0); moved < c.least || moved > c.most || n != c.arrivals {
+				t.Errorf("%+v: %d callers were moved, and %d requests arrived", c, moved, n)
+			}
+		}
 		s := g.status()[1]
-		total := uint64(0)
-		for _, n := range s.Shadow {
-			total += n
+		if fmt.Sprint(s.Shadow) != "map[body:20]" || s.Examples[0].Where != "/new" || s.Examples[0].TraceID == "" {
+			t.Errorf("the status says %v, %+v", s.Shadow, s.Examples)
 		}
-		return total == 100 && s.Shadow["body"] == 100
+		g.Get("/metrics").WantText(`gateway_shadow_mismatches_total{route="chat"} 20` + "\n")
 	})
-	s := g.status()[1]
-	if len(s.Examples) == 0 || s.Examples[0].Where != "/new" || s.Examples[0].TraceID == "" {
-		t.Errorf("the status says %v, %+v", s.Shadow, s.Examples)
-	}
-	if _, text := get(t, g.url+"/metrics"); !strings.Contains(text, fmt.Sprintf("gateway_shadow_mismatches_total{route=\"chat\"} %d\n", s.Shadow["body"])) {
-		t.Errorf("the metrics do not count %d mismatches:\n%s", s.Shadow["body"], text)
-	}
-	// What asks for a change is never sent twice.
-	before := shadowed.Load()
-	call(t, "POST", g.url+"/chat/rooms", "{}")
-	soon(t, "the POST came", func() bool { return shadowed.Load() > before })
-	set(30, false)
-	if n := share(); n < 8 || n > 58 { // six standard deviations or so: who is moved is drawn anew each time
-		t.Errorf("with weight 30 %d of 100 are moved", n)
-	}
-	if got := shadowed.Load() - before; got != 101 {
-		t.Errorf("%d requests came of 101", got)
-	}
-	set(100, false)
-	if n := share(); n != 100 {
-		t.Errorf("with weight 100 %d of 100 are moved", n)
-	}
-	set(0, false)
-	if n := share(); n != 0 {
-		t.Errorf("back: %d of 100 are moved", n)
-	}
 }
 
 // What is set on one gateway acts on the other, within moments, and on one that comes later before it takes requests.
 func TestPeers(t *testing.T) {
-	auth := newFakeAuth(t)
-	target := text(t, "service")
-	s := func(name, peer string, at *door) setup {
-		return setup{auth: auth, targets: map[string]*url.URL{"chat": target},
-			env: map[string]string{"GATEWAY_ID": name, "PEERS": peer + "=" + at.url.String(), "PEER_SECRET": "sixteen bytes or more"}}
-	}
-	first, second := newDoor(t), newDoor(t)
-	one, two := s("g1", "g2", second), s("g2", "g1", first)
-	began := time.Now()
-	waits := func() bool { return time.Since(began) < syncedMax } // for the other gateway
-	a := first.open(t, one)
-	if answer, _ := get(t, a.url+"/ready"); answer.StatusCode != http.StatusServiceUnavailable && waits() {
-		t.Errorf("ready before the other has said what is set: %d", answer.StatusCode)
-	}
-	if answer, body := get(t, a.url+"/chat/"); body != "service" { // waits for a while, and goes on
-		t.Errorf("while the other is away: %d %s", answer.StatusCode, body)
-	}
-	b := second.open(t, two)
-	for i, mode := range []string{"off", "on", "off"} {
-		set, other := a, b
-		if i%2 == 1 {
-			set, other = b, a
-		}
-		set.operate("PUT", "chat/switch", `{"mode":"`+mode+`"}`)
-		want := map[string]int{"off": 503, "on": 200}[mode]
+	simulate(t, func(t *world) {
+		target := text(t, "service")
+		a := openPeer(t, "g1", "g2", target)
+		a.Get("/ready").Want(503)
 		began := time.Now()
-		soon(t, "the switch acts on the other gateway", func() bool { answer, _ := get(t, other.url+"/chat/"); return answer.StatusCode == want })
-		t.Logf("%s acts on the other gateway after %v", mode, time.Since(began).Round(time.Microsecond))
-	}
-	b.stop()
-	two.env["DATA_DIR"] = t.TempDir() // it comes with an empty disk
-	began = time.Now()
-	b = second.open(t, two)
-	if answer, _ := get(t, b.url+"/chat/"); answer.StatusCode != http.StatusServiceUnavailable && waits() {
-		t.Errorf("one with an empty disk forgets what is switched off: %d", answer.StatusCode)
-	}
-	answer, body := call(t, "POST", b.url+"/gossip", "made up", "X-Peer-From: g1")
-	wantProblem(t, answer, body, http.StatusUnauthorized, "signature-wrong")
+		a.Get("/chat/").WantBody("service")
+		if waited := time.Since(began); waited < syncedMax/2 || waited > syncedMax {
+			t.Errorf("a request waited %v for the peer that is down, want about %v", waited, syncedMax)
+		}
+		b := openPeer(t, "g2", "g1", target)
+		for _, mode := range []string{"off", "on", "off"} {
+			a.operate("PUT", "chat/switch", `{"mode":"`+mode+`"}`)
+			pass(time.Second)
+			b.Get("/chat/").Want(map[string]int{"off": 503, "on": 200}[mode])
+			a, b = b, a
+		}
+		a.stop()
+		restarted := openPeer(t, "g2", "g1", target) // with an empty disk
+		restarted.Get("/chat/").WantProblem(503, "switched-off")
+		restarted.Post("/gossip", "made up", "X-Peer-From", "g1").WantProblem(401, "signature-wrong")
+	})
+}
+
+// openPeer runs a gateway that has one peer.
+func openPeer(t *world, name, peer string, chat *url.URL) *gate {
+	return open(t, setup{targets: targets{"chat": chat},
+		env: texts{"GATEWAY_ID": name, "PEERS": peer + "=http://" + peer, "PEER_SECRET": "sixteen bytes or more"}})
+}
+
+// Reads are redirected to the same path of the CDN. Writes, the CDN's own requests and other paths stay.
+func TestRedirect(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{targets: targets{"photos": text(t, "service")}})
+		const cdn = "https://cdn.example.com/market/"
+		g.operate("PUT", "photos/switch", `{"mode":"redirect","path":"/photos/","upstream":"`+cdn+`"}`)
+		g.Get("/photos/photos/a%20b/320?x=1").Want(302).
+			WantHeader("Location", cdn+"photos/a%20b/320?x=1").WantHeader("Cache-Control", "max-age=1")
+		g.Do("HEAD", "/photos/photos/a", nil).Want(302).WantHeader("Location", cdn+"photos/a")
+		g.Get("/photos/photos/a", "CDN-Loop", "cdn.example.com").WantBody("service")
+		g.Post("/photos/photos/a", nil).WantBody("service")
+		g.Get("/photos/photos.js").WantBody("service").WantHeader("Cache-Control", "")
+	})
 }

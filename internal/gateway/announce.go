@@ -22,8 +22,8 @@ var tries = []struct{ service, what, as string }{ // as whom, if people log in
 
 const triesMax = 3
 
-// Announce says to people where to go, and as whom, once everything is up.
-func (d *Development) Announce(ctx context.Context, g *Gateway) {
+// announce prints where to go and how to log in, once everything is up.
+func (d *Development) announce(ctx context.Context, g *Gateway) {
 	if d.self.Await(ctx) == "" {
 		return
 	}

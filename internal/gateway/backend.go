@@ -3,12 +3,15 @@ package gateway
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
+	"path"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // probeTimeout bounds the question whether a service is ready.
@@ -35,28 +38,28 @@ type Backend struct {
 
 	Others []*url.URL // where it is too, beside the first address, if it runs elsewhere; set before the gateway is opened
 
-	about      about // what Spec says of it
-	operations []operation
-	supervised bool // it is a program that was started here
+	about      about              // what Spec says of it
+	operations func() []operation // only a retry needs them
+	supervised bool               // it does not run elsewhere, so the gateway starts it unless it is Off
 	transport  http.RoundTripper
-	probeMax   time.Duration // for the answer whether it is ready
-	short      atomic.Int64  // requests under way whose answer is not a stream
+	short      atomic.Int64 // requests under way whose answer is not a stream
 
 	mu     sync.Mutex
 	target *url.URL // guarded by mu; nil while the service has no address
 	state  State    // guarded by mu
 }
 
-// NewBackend returns the service at target, or, when target is nil, one that a
-// Supervisor will start. Requests to it go through transport.
-func NewBackend(name string, spec []byte, target *url.URL, transport http.RoundTripper) *Backend {
-	state := Up
-	if target == nil {
-		state = Starting
+// NewBackend returns the service in a directory of the module. It has no address yet.
+func NewBackend(folder string, spec []byte) *Backend {
+	return &Backend{
+		Name:       path.Base(folder),
+		Spec:       spec,
+		Folder:     folder,
+		about:      readAbout(spec),
+		operations: sync.OnceValue(func() []operation { return readOperations(spec) }),
+		supervised: true,
+		state:      Starting,
 	}
-	return &Backend{Name: name, Spec: spec, Folder: name, about: readAbout(spec), operations: readOperations(spec),
-		supervised: target == nil, transport: transport, probeMax: probeTimeout,
-		target: target, state: state}
 }
 
 // Where returns the service's address, nil while it has none, and its state.
@@ -111,20 +114,41 @@ func (b *Backend) Ready(ctx context.Context, released *url.URL) error {
 }
 
 func (b *Backend) readyAt(ctx context.Context, target *url.URL) error {
-	ctx, cancel := context.WithTimeout(ctx, b.probeMax)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target.JoinPath("ready").String(), nil)
-	if err != nil {
-		return &away{b.Name + " has no address that makes sense", err}
-	}
-	answer, err := b.transport.RoundTrip(req)
-	if err != nil {
+	answer, _, err := fetch(ctx, b.transport, target.JoinPath("ready"), nil, drainBytesMax)
+	if answer == nil {
 		return &away{b.Name + " does not answer", err}
 	}
-	defer answer.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 4<<10)) // so that the connection can be used again
 	if answer.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s is not ready: %s", b.Name, answer.Status)
 	}
 	return nil
+}
+
+// RoundTrip sends a request to the service's current address, whatever host the request names.
+func (b *Backend) RoundTrip(r *http.Request) (*http.Response, error) {
+	target, state := b.Where()
+	if target == nil {
+		if r.Body != nil {
+			r.Body.Close()
+		}
+		return nil, fmt.Errorf("%s is %s", b.Name, state)
+	}
+	out := r.Clone(r.Context())
+	out.URL.Scheme, out.URL.Host, out.Host = target.Scheme, target.Host, ""
+	out.URL.Path = strings.TrimSuffix(target.Path, "/") + r.URL.Path
+	return b.transport.RoundTrip(out)
+}
+
+// Await waits until the service has an address, and returns its URL, or "" if ctx ends first.
+func (b *Backend) Await(ctx context.Context) string {
+	for {
+		if target, _ := b.Where(); target != nil {
+			return target.String()
+		}
+		if wait.Sleep(ctx, readyTick) != nil {
+			return ""
+		}
+	}
 }

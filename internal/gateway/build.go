@@ -18,6 +18,7 @@ import (
 	"strings"
 	"syscall"
 
+	"dongne/internal/disk"
 	"dongne/internal/subprocess"
 )
 
@@ -42,13 +43,12 @@ func makeFolder(folder string) (release func(), err error) {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return nil, err
 	}
-	tag, err := os.OpenFile(filepath.Join(folder, "CACHEDIR.TAG"), os.O_RDWR|os.O_CREATE, 0o644)
+	tag, err := disk.Lock(filepath.Join(folder, "CACHEDIR.TAG"), 0o644)
+	if errors.Is(err, disk.ErrLocked) {
+		return nil, fmt.Errorf("another gateway builds in %s just now: wait for it, or give this one a DATA_DIR of its own", folder)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if syscall.Flock(int(tag.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		tag.Close()
-		return nil, fmt.Errorf("another gateway builds in %s just now: wait for it, or give this one a DATA_DIR of its own", folder)
 	}
 	_, err = tag.WriteAt([]byte(cacheTag), 0)
 	err = errors.Join(err, os.RemoveAll(temporary), os.Mkdir(temporary, 0o755))
@@ -62,7 +62,7 @@ func makeFolder(folder string) (release func(), err error) {
 // Programs returns the folder with the programs of services, which are named by their folders in module. In a checkout, with Go, it builds
 // them, into a folder below dir; elsewhere they lie beside this program. The error says what to do, and names the variables that make it
 // unnecessary.
-func Programs(ctx context.Context, module, dir string, services []string, log *slog.Logger, console *Console) (folder string, err error) {
+func Programs(ctx context.Context, dir string, services []string, log *slog.Logger, console *Console) (folder string, err error) {
 	variables := make([]string, len(services))
 	for i, s := range services {
 		variables[i] = Variable(path.Base(s))
@@ -81,7 +81,7 @@ func Programs(ctx context.Context, module, dir string, services []string, log *s
 		}
 		return folder, err
 	}
-	if folder, err = beside(module, services); err != nil {
+	if folder, err = beside(services); err != nil {
 		return "", fmt.Errorf("%s: not set, and not all of these services can be started: %w. "+
 			"Put all programs that one go install ./... makes into one folder, name as arguments those services that are to be there, "+
 			"or start the gateway in a checkout, with Go (%s)",
@@ -93,7 +93,7 @@ func Programs(ctx context.Context, module, dir string, services []string, log *s
 
 // beside returns the folder of this program, if those of all the named services of module lie there too, of the same version:
 // go install ./... and go build -o bin/ ./... put them so. Otherwise the error names the first that does not fit, and why.
-func beside(module string, services []string) (folder string, err error) {
+func beside(services []string) (folder string, err error) {
 	program, err := os.Executable()
 	if err == nil {
 		program, err = filepath.EvalSymlinks(program) // os.Executable may return a link

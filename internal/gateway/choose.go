@@ -4,22 +4,25 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"dongne/internal/gateway/quota"
 )
 
 const authName = "auth"
 
-// Choose switches those services off that are not wanted: what the configuration at routes says no to, and, if services are named, all
-// but those and what they need: auth, which all ask who calls, and what their specifications say. The error says which there are.
-func Choose(backends []*Backend, named []string, routes string) error {
+// chooseRoutes switches off the services that the ROUTES file at path disables and, if services are
+// named, all but those, auth, and the services that their specs need. It returns the routes that
+// remain. It fails if the file is invalid or a name is unknown.
+func chooseRoutes(backends []*Backend, named []string, path string) ([]Route, error) {
 	var all []string
 	for _, b := range backends {
 		if !b.Off {
 			all = append(all, b.Name)
 		}
 	}
-	left, err := ReadRoutes(routes, all)
+	routes, err := ReadRoutes(path, all)
 	if err != nil {
-		return fmt.Errorf("ROUTES: %w", err)
+		return nil, fmt.Errorf("ROUTES: %w", err)
 	}
 	wanted := all
 	if len(named) > 0 {
@@ -27,42 +30,51 @@ func Choose(backends []*Backend, named []string, routes string) error {
 	}
 	for _, name := range named {
 		if !slices.Contains(all, name) {
-			return fmt.Errorf("there is no service %q, but %s", name, strings.Join(all, ", "))
+			return nil, fmt.Errorf("there is no service %q, but %s", name, strings.Join(all, ", "))
 		}
-		if !slices.ContainsFunc(left, func(r Route) bool { return r.Name == name }) {
-			return fmt.Errorf("%s is asked for, but ROUTES=%s says false of it", name, routes)
+		if !slices.ContainsFunc(routes, func(r Route) bool { return r.Name == name }) {
+			return nil, fmt.Errorf("%s is asked for, but ROUTES=%s says false of it", name, path)
 		}
 	}
-	for i := 0; i < len(wanted); i++ { // what is needed may need more
-		if at := slices.IndexFunc(backends, func(b *Backend) bool { return b.Name == wanted[i] }); at >= 0 {
-			wanted = slices.Concat(wanted, slices.DeleteFunc(slices.Clone(backends[at].about.needs),
-				func(name string) bool { return slices.Contains(wanted, name) }))
+	for i := 0; i < len(wanted); i++ { // a needed service may need more
+		for _, need := range findBackend(backends, wanted[i]).needs() {
+			if !slices.Contains(wanted, need) {
+				wanted = append(wanted, need)
+			}
 		}
 	}
 	for _, b := range backends {
-		example := b.Folder != b.Name // a route of the same name that leads elsewhere goes before
-		routed := slices.ContainsFunc(left, func(r Route) bool { return r.Name == b.Name && (r.Upstream == nil || !example) })
+		example := b.Folder != b.Name // a route with the same name and an upstream replaces it
+		routed := slices.ContainsFunc(routes, func(r Route) bool { return r.Name == b.Name && (r.Upstream == nil || !example) })
 		b.Off = b.Off || !routed || !slices.Contains(wanted, b.Name)
+		if b.Off {
+			routes = slices.DeleteFunc(routes, func(r Route) bool { return r.Name == b.Name && r.Upstream == nil })
+		}
 	}
-	return nil
+	rates := 0
+	for _, r := range routes {
+		rates += len(r.Rates)
+	}
+	if most := quota.PoliciesMax - 1; rates > most { // renewals is a policy too
+		return nil, fmt.Errorf("ROUTES: %d rates on all routes, want at most %d", rates, most)
+	}
+	return routes, nil
 }
 
-// Find returns a service that can be asked, even if no requests go there through the gateway; nil: there is none.
-func Find(backends []*Backend, name string) *Backend {
+// needs returns the services that b's spec lists in x-needs. A nil Backend needs none.
+func (b *Backend) needs() []string {
+	if b == nil {
+		return nil
+	}
+	return b.about.needs
+}
+
+// findBackend returns the named service, or nil if it is switched off and does not run elsewhere.
+func findBackend(backends []*Backend, name string) *Backend {
 	for _, b := range backends {
-		if target, _ := b.Where(); b.Name == name && (!b.Off || target != nil) {
+		if b.Name == name && !(b.Off && b.supervised) {
 			return b
 		}
 	}
 	return nil
-}
-
-// ToStart returns those that somebody has to start.
-func ToStart(backends []*Backend) (absent []*Backend) {
-	for _, b := range backends {
-		if target, _ := b.Where(); target == nil && !b.Off {
-			absent = append(absent, b)
-		}
-	}
-	return absent
 }

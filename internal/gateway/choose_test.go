@@ -1,7 +1,7 @@
 package gateway
 
 import (
-	"net/url"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -12,6 +12,11 @@ func TestChoose(t *testing.T) {
 	off := func(services string) string {
 		return routesFile(t, `{"routes": {"`+strings.ReplaceAll(services, " ", `": false, "`)+`": false}}`)
 	}
+	manyRates := `{"routes":{"a":{"upstream":"http://a"}` // with the services, 128 routes of two rates
+	for i := range 121 {
+		manyRates += fmt.Sprintf(`,"a%d":{"upstream":"http://a"}`, i)
+	}
+	manyRates += "}}"
 	for _, c := range []struct {
 		named, routes string
 		want          string // those that are there
@@ -28,36 +33,30 @@ func TestChoose(t *testing.T) {
 		{"", off("chat pay"), "auth geo market search", ""},
 		{"chat", off("chat"), "", "chat is asked for, but"},
 		{"chat chta", "", "", `there is no service "chta", but auth, chat, geo, market, pay, search`},
+		{"", routesFile(t, manyRates), "", "ROUTES: 256 rates"},
 		{"", "none.json", "", "ROUTES: "},
 	} {
 		var all []*Backend
 		for _, name := range strings.Fields("auth chat geo market pay search") {
 			about := map[string]string{"search": "info:\n  x-needs: geo\n", "market": "info:\n  x-needs: chat search\n"}[name]
-			all = append(all, NewBackend(name, []byte(about), nil, nil))
+			all = append(all, backend(name, about))
 		}
 		all[3].Folder = "examples/market"
-		err := Choose(all, strings.Fields(c.named), c.routes)
+		_, err := chooseRoutes(all, strings.Fields(c.named), c.routes)
 		if c.refused != "" {
 			if err == nil || !strings.Contains(err.Error(), c.refused) {
-				t.Errorf("Choose(%q, %s): %v, want %q", c.named, c.routes, err, c.refused)
+				t.Errorf("chooseRoutes(%q, %s): %v, want %q", c.named, c.routes, err, c.refused)
 			}
 			continue
 		}
 		var got []string
-		for _, b := range ToStart(all) {
-			got = append(got, b.Name)
+		for _, b := range all {
+			if !b.Off {
+				got = append(got, b.Name)
+			}
 		}
 		if diff := cmp.Diff(c.want, strings.Join(got, " ")); err != nil || diff != "" {
-			t.Errorf("Choose(%q, %s): %v, mismatch (-want +got):\n%s", c.named, c.routes, err, diff)
+			t.Errorf("chooseRoutes(%q, %s): %v, mismatch (-want +got):\n%s", c.named, c.routes, err, diff)
 		}
-	}
-}
-
-// An auth that runs elsewhere says who calls, even where it has no route.
-func TestFind(t *testing.T) {
-	here, elsewhere := NewBackend("auth", nil, nil, nil), NewBackend("auth", nil, &url.URL{Host: "a"}, nil)
-	here.Off, elsewhere.Off = true, true
-	if Find([]*Backend{here}, "auth") != nil || Find([]*Backend{elsewhere}, "auth") != elsewhere || len(ToStart([]*Backend{here, elsewhere})) > 0 {
-		t.Error("an auth that is off is asked if it is started here, or is not if it runs elsewhere")
 	}
 }

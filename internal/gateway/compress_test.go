@@ -1,120 +1,106 @@
 package gateway
 
 import (
-	"bufio"
 	"compress/gzip"
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Text is compressed where the client takes it, and only text; tags and caches tell both forms apart.
 func TestCompress(t *testing.T) {
-	long := strings.Repeat("some text ", 5000)
-	target := service(t, func(w http.ResponseWriter, r *http.Request) {
-		q := r.URL.Query()
-		for name := range q {
-			w.Header().Set(name, q.Get(name))
-		}
-		w.Header().Set("Seen", r.Header.Get("If-Match")+r.Header.Get("If-None-Match")+r.Header.Get("If-Range"))
-		switch {
-		case r.Header.Get("If-None-Match") != "" && r.Header.Get("If-None-Match") == q.Get("Etag"):
-			w.WriteHeader(http.StatusNotModified)
-		case r.URL.Path == "/short":
-			io.WriteString(w, "short")
-		case r.URL.Path == "/long":
-			io.WriteString(w, long)
-		case r.URL.Path == "/page":
-			w.Header().Set("Content-Length", "1030")
-			io.WriteString(w, long[:1030])
+	simulate(t, func(t *world) {
+		long := strings.Repeat("some text ", 5000)
+		target := service(t, func(w http.ResponseWriter, r *http.Request) {
+			q := r.URL.Query()
+			for name := range q {
+				w.Header().Set(name, q.Get(name))
+			}
+			w.Header().Set("Seen", r.Header.Get("If-Match")+r.Header.Get("If-None-Match")+r.Header.Get("If-Range"))
+			switch {
+			case r.Header.Get("If-None-Match") != "" && r.Header.Get("If-None-Match") == q.Get("Etag"):
+				w.WriteHeader(http.StatusNotModified)
+			case r.URL.Path == "/short":
+				io.WriteString(w, "short")
+			case r.URL.Path == "/long":
+				io.WriteString(w, long)
+			case r.URL.Path == "/page":
+				w.Header().Set("Content-Length", "1030")
+				io.WriteString(w, long[:1030])
+			}
+		})
+		g := open(t, setup{targets: targets{"chat": target, "plain": target}, routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
+		const page, gz = "/chat/page?Content-Type=text/html", "br, GZIP;q=0.5"
+		for _, c := range []struct {
+			path, accept, condition string
+			zipped, vary            bool
+			tag, seen               string
+		}{
+			{page, gz, "", true, true, "", ""},
+			{"/chat/long?Content-Type=application/geo%2Bjson", gz, "", true, true, "", ""},
+			{page, "*", "", true, true, "", ""},
+			{page, "gzip;q=0, *", "", false, true, "", ""},
+			{page, "br", "", false, true, "", ""},
+			{"/chat/short?Content-Type=text/html", gz, "", false, false, "", ""},
+			{"/chat/long?Content-Type=image/png", gz, "", false, false, "", ""},
+			{page + "&Content-Encoding=br", gz, "", false, false, "", ""},
+			{page + "&Cache-Control=no-transform,max-age%3D1", gz, "", false, false, "", ""},
+			{"/plain/page?Content-Type=text/html", gz, "", false, false, "", ""},
+			{page + `&Etag="v7"&Vary=accept-encoding`, gz, "", true, true, `"v7~gzip"`, ""},
+			{page + `&Etag=W/"v7"`, gz, "", true, true, `W/"v7"`, ""},
+			{page + `&Etag="v7"`, "identity", "", false, true, `"v7"`, ""},
+			{page + `&Etag="v7"`, gz, `If-None-Match: "v7~gzip"`, false, true, `"v7~gzip"`, `"v7"`}, // 304
+			{page + `&Etag="v7"`, gz, `If-None-Match: "v7"`, false, false, `"v7"`, `"v7"`},
+			{page + `&Etag="v8"`, gz, `If-Match: "v7~gzip"`, true, true, `"v8~gzip"`, `"v7"`},
+			{page + `&Etag="v7"`, gz, `If-Range: "v7~gzip"`, true, true, `"v7~gzip"`, `"v7~gzip"`},
+		} {
+			name, value, _ := strings.Cut(c.condition, ": ")
+			client := g.With("Accept-Encoding", c.accept, name, value)
+			reply := client.Get(c.path)
+			h, body := reply.Header, reply.Body
+			zipped := h.Get("Content-Encoding") == "gzip"
+			vary := len(h["Vary"]) == 1 && strings.EqualFold(h.Get("Vary"), "Accept-Encoding")
+			if zipped != c.zipped || vary != c.vary || h.Get("Etag") != c.tag || h.Get("Seen") != c.seen {
+				t.Errorf("%s, %s, %s: %d %v", c.path, c.accept, c.condition, reply.Status, h)
+			}
+			if zipped {
+				z, err := gzip.NewReader(strings.NewReader(body))
+				check(t, err)
+				plain, err := io.ReadAll(z)
+				if !strings.HasPrefix(long, string(plain)) || len(plain) < gzipMin || err != nil || len(body) > len(plain)/2 {
+					t.Errorf("%s: %d bytes are %d, %v", c.path, len(body), len(plain), err)
+				}
+			}
+			if got := client.Do("HEAD", c.path, nil).Header; got.Get("Etag") != h.Get("Etag") || zipped && (got.Get("Content-Encoding") != "gzip" || got.Get("Content-Length") != "") {
+				t.Errorf("HEAD %s: %v, but GET: %v", c.path, got, h)
+			}
 		}
 	})
-	g := open(t, setup{targets: map[string]*url.URL{"chat": target, "plain": target}, routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
-	const page, gz = "/chat/page?Content-Type=text/html", "Accept-Encoding: br, GZIP;q=0.5"
-	for _, c := range []struct {
-		path, accept, more string
-		zipped, vary       bool
-		tag, seen          string
-	}{
-		{page, gz, "", true, true, "", ""},
-		{"/chat/long?Content-Type=application/geo%2Bjson", gz, "", true, true, "", ""},
-		{page, "Accept-Encoding: *", "", true, true, "", ""},
-		{page, "Accept-Encoding: gzip;q=0, *", "", false, true, "", ""},
-		{page, "Accept-Encoding: br", "", false, true, "", ""},
-		{"/chat/short?Content-Type=text/html", gz, "", false, false, "", ""},
-		{"/chat/long?Content-Type=image/png", gz, "", false, false, "", ""},
-		{page + "&Content-Encoding=br", gz, "", false, false, "", ""},
-		{page + "&Cache-Control=no-transform,max-age%3D1", gz, "", false, false, "", ""},
-		{"/plain/page?Content-Type=text/html", gz, "", false, false, "", ""},
-		{page + `&Etag="v7"&Vary=accept-encoding`, gz, "", true, true, `"v7~gzip"`, ""},
-		{page + `&Etag=W/"v7"`, gz, "", true, true, `W/"v7"`, ""},
-		{page + `&Etag="v7"`, "Accept-Encoding: identity", "", false, true, `"v7"`, ""},
-		{page + `&Etag="v7"`, gz, `If-None-Match: "v7~gzip"`, false, true, `"v7~gzip"`, `"v7"`}, // 304
-		{page + `&Etag="v7"`, gz, `If-None-Match: "v7"`, false, false, `"v7"`, `"v7"`},
-		{page + `&Etag="v8"`, gz, `If-Match: "v7~gzip"`, true, true, `"v8~gzip"`, `"v7"`},
-		{page + `&Etag="v7"`, gz, `If-Range: "v7~gzip"`, true, true, `"v7~gzip"`, `"v7~gzip"`},
-	} {
-		answer, body := get(t, g.url+c.path, c.accept, c.more)
-		h := answer.Header
-		zipped := h.Get("Content-Encoding") == "gzip"
-		vary := len(h["Vary"]) == 1 && strings.EqualFold(h.Get("Vary"), "Accept-Encoding")
-		if zipped != c.zipped || vary != c.vary || h.Get("Etag") != c.tag || h.Get("Seen") != c.seen {
-			t.Errorf("%s, %s, %s: %d %v", c.path, c.accept, c.more, answer.StatusCode, h)
-		}
-		if zipped {
-			z, err := gzip.NewReader(strings.NewReader(body))
-			if err != nil {
-				t.Fatal(err)
-			}
-			plain, err := io.ReadAll(z)
-			if !strings.HasPrefix(long, string(plain)) || len(plain) < gzipMin || err != nil || len(body) > len(plain)/2 {
-				t.Errorf("%s: %d bytes are %d, %v", c.path, len(body), len(plain), err)
-			}
-		}
-		head, _ := call(t, "HEAD", g.url+c.path, "", c.accept, c.more)
-		if got := head.Header; got.Get("Etag") != h.Get("Etag") || zipped && (got.Get("Content-Encoding") != "gzip" || got.Get("Content-Length") != "") {
-			t.Errorf("HEAD %s: %v, but GET: %v", c.path, got, h)
-		}
-	}
 }
 
 // What a service writes now and then the client can read then, compressed or not.
 func TestCompressAsItComes(t *testing.T) {
-	next := make(chan bool)
-	target := service(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "text/plain")
+	simulate(t, func(t *world) {
+		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Type", "text/plain")
+			for i := range 3 {
+				fmt.Fprint(w, i)
+				http.NewResponseController(w).Flush()
+				time.Sleep(time.Second)
+			}
+		}))
+		began := time.Now()
+		z, err := gzip.NewReader(g.Open("GET", "/chat/", nil, "Accept-Encoding", "gzip").Body)
+		check(t, err)
 		for i := range 3 {
-			fmt.Fprintln(w, i)
-			http.NewResponseController(w).Flush()
-			<-next
+			wantRead(t, z, fmt.Sprint(i))
+			if after := time.Since(began); after != time.Duration(i)*time.Second {
+				t.Errorf("piece %d arrived after %v", i, after)
+			}
 		}
+		wantEnd(t, z, nil)
 	})
-	_, base := front(t, target)
-	r, err := http.NewRequestWithContext(t.Context(), "GET", base+"/chat/", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Accept-Encoding", "gzip")
-	answer, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	z, err := gzip.NewReader(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := bufio.NewReader(z)
-	for i := range 3 {
-		if line, err := lines.ReadString('\n'); line != fmt.Sprintln(i) {
-			t.Errorf("line %d: %q, %v", i, line, err)
-		}
-		next <- true
-	}
-	if rest, err := io.ReadAll(lines); len(rest) > 0 || err != nil {
-		t.Errorf("the end: %q, %v", rest, err)
-	}
 }

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"bytes"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -76,10 +75,10 @@ func TestProgress(t *testing.T) {
 
 // Who starts everything for the first time is sent to the page for people before any other.
 func TestWelcome(t *testing.T) {
-	d := &Development{Dir: "data", self: NewBackend("gateway", nil, &url.URL{Scheme: "http", Host: "127.0.0.1:8080"}, nil)}
-	market := NewBackend("market", []byte("info:\n  summary: What neighbours sell\n  x-home: true\n"), nil, nil)
+	d := &Development{Dir: "data", self: listeningGateway(), Scheme: "http"}
+	market := backend("market", "info:\n  summary: What neighbours sell\n  x-home: true\n")
 	people := []*person{{Login: Login{Login: "admin"}}, {Login: Login{Login: "minji"}}}
-	text := d.welcome(people, []*Backend{NewBackend("chat", nil, nil, nil), market})
+	text := d.welcome(people, []*Backend{backend("chat", ""), market})
 	if want := "try first:\n  http://127.0.0.1:8080/        What neighbours sell; as minji\n  http://127.0.0.1:8080/chat/ "; !strings.Contains(text, want) {
 		t.Errorf("it says\n%s\nwithout\n%s", text, want)
 	}

@@ -10,17 +10,15 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/subprocess"
@@ -60,10 +58,7 @@ func DevLogins(dir string) ([]Login, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(path+".new", encode(all), 0o600); err != nil { // half a file would be of no use
-		return nil, err
-	}
-	return all, os.Rename(path+".new", path)
+	return all, disk.WriteFile(path, encode(all), disk.Options{Suffix: ".new"})
 }
 
 // newPassword is 80 random bits, in groups that can be typed.
@@ -74,81 +69,18 @@ func newPassword() string {
 	return text[:4] + "-" + text[4:8] + "-" + text[8:12] + "-" + text[12:]
 }
 
-// Await waits until a service has an address, and returns its URL; "" when ctx ends before.
-func (b *Backend) Await(ctx context.Context) string {
-	for {
-		if target, _ := b.Where(); target != nil {
-			return target.String()
-		}
-		select {
-		case <-time.After(readyTick):
-		case <-ctx.Done():
-			return ""
-		}
-	}
-}
-
-// A Port keeps a program on one TCP port: the one that it was given first.
-type Port struct {
-	mu   sync.Mutex
-	port string // guarded by mu
-}
-
-// Get returns the port to listen on: "0" at first.
-func (p *Port) Get() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.port == "" {
-		return "0"
-	}
-	return p.port
-}
-
-// Set remembers the port of "host:port".
-func (p *Port) Set(addr string) {
-	if _, port, err := net.SplitHostPort(addr); err == nil {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.port = port
-	}
-}
-
-// To is a transport to a service wherever it is now, whatever host a request names.
-func (b *Backend) To() http.RoundTripper { return to{b} }
-
-type to struct{ backend *Backend }
-
-// RoundTrip implements http.RoundTripper.
-func (t to) RoundTrip(r *http.Request) (*http.Response, error) {
-	target, state := t.backend.Where()
-	if target == nil {
-		if r.Body != nil {
-			r.Body.Close()
-		}
-		return nil, fmt.Errorf("%s is %s", t.backend.Name, state)
-	}
-	out := r.Clone(r.Context())
-	out.URL.Scheme, out.URL.Host, out.Host = target.Scheme, target.Host, ""
-	out.URL.Path = strings.TrimSuffix(target.Path, "/") + r.URL.Path
-	return t.backend.transport.RoundTrip(out)
-}
-
 const (
 	searchName = "search"
 	geoWait    = 10 * time.Second // search waits so long for geo, and then starts without
 )
 
-// drainMax is a little more than a service gives itself to drain, so that one that is late can still say so.
-const drainMax = 17 * time.Second
-
 // Development is what the gateway does beside its work in development: it runs the services that it was not told of, and in a
 // checkout builds them before.
 type Development struct {
-	Module  string // whose services they are
 	Dir     string // of all data
 	Environ []string
 	Issuer  string     // the URL by which clients know auth, unless Environ says
-	Secure  bool       // the gateway speaks TLS
+	Scheme  string     // of the gateway
 	Auth    *Backend   // nil: there is none, and the services believe their callers
 	Chat    *Backend   // nil: there is none
 	Geo     *Backend   // whose neighbourhoods are search's regions; nil: there is none
@@ -156,8 +88,8 @@ type Development struct {
 	LogsURL *url.URL   // where log lines go; nil: to the logs that is started here, if there is one
 	LogsKey string     // by which it takes them; "": one is made
 	Console *Console
-	Logger  func(w io.Writer) *slog.Logger
 
+	env         *serve.Settings
 	lines       *Lines
 	own         io.Writer
 	shipper     *serve.Shipper // own, if lines go to logs
@@ -171,16 +103,42 @@ type Development struct {
 	log         *slog.Logger
 }
 
-// Own is where the gateway's own log goes.
-func (d *Development) Own() io.Writer { return d.own }
+// NewDevelopment returns the runner of the chosen services that have no URL. They inherit environ.
+func NewDevelopment(config *Config, environ []string, console *Console) *Development {
+	// With PORT=0 the issuer has no port, so that it stays the same after a restart.
+	host := reachable(net.JoinHostPort(config.env.String("HOST"), config.env.String("PORT")))
+	d := &Development{
+		Dir:     config.dir,
+		Environ: environ,
+		Issuer:  config.scheme() + "://" + strings.TrimSuffix(host, ":0") + "/auth",
+		Scheme:  config.scheme(),
+		Auth:    config.auth,
+		Chat:    findBackend(config.backends, "chat"),
+		Geo:     findBackend(config.backends, "geo"),
+		LogsURL: config.logsURL,
+		LogsKey: config.env.String("LOGS_KEY"),
+		Console: console,
+		env:     config.env,
+		lines:   &Lines{out: console},
+		self:    NewBackend("gateway", nil),
+	}
+	for _, b := range config.backends {
+		if b.supervised && !b.Off {
+			d.Absent = append(d.Absent, b)
+		}
+	}
+	return d
+}
 
-// Prepare finds the programs of the services, or builds them. It may be interrupted by ctx, without an error.
+// Log returns the writer for the gateway's own log. Call it after Prepare.
+func (d *Development) Log() io.Writer { return d.own }
+
+// Prepare finds or builds the programs of the services. It returns nil if ctx interrupts it.
 func (d *Development) Prepare(ctx context.Context) (err error) {
 	if err := store.CheckRestored(d.Dir); err != nil {
 		return err
 	}
-	d.lines, d.self = NewLines(d.Console), NewBackend("gateway", nil, nil, nil)
-	d.own = NewRelay(d.lines, "gateway", "INFO", time.Now, func(a string) { d.self.listening(reachable(a)) })
+	d.own = NewRelay(d.lines, "gateway", "INFO", func(a string) { d.self.listening(reachable(a)) })
 	if i := slices.IndexFunc(d.Absent, func(b *Backend) bool { return b.Name == logsName }); i >= 0 {
 		if err := d.openLogs(d.Absent[i]); err != nil {
 			return err
@@ -193,7 +151,7 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 	if len(d.Absent) == 0 {
 		return nil
 	}
-	d.log = d.Logger(d.own)
+	d.log = d.env.Logger(d.own)
 	if slices.Contains(d.Absent, d.Auth) {
 		_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
 		d.first = errors.Is(err, os.ErrNotExist) && value(d.Environ, "SEED") == "" && value(d.Environ, "ISSUER") == ""
@@ -208,26 +166,34 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 		if b.about.scope != "" {
 			d.clients[b] = newPassword() + newPassword()
 		}
-		d.supervisors = append(d.supervisors, &Supervisor{
-			Backend: b,
-			Backoff: NewBackoff(mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64()))),
-			Drain:   drainMax,
-			Log:     d.log,
-			Start:   d.start(b),
-		})
+		d.supervisors = append(d.supervisors, &Supervisor{Backend: b, Log: d.log, Start: d.start(b)})
 	}
-	d.folder, err = Programs(ctx, d.Module, d.Dir, folders, d.log, d.Console)
-	if err != nil || ctx.Err() != nil {
-		d.Clean()
-	}
+	d.folder, err = Programs(ctx, d.Dir, folders, d.log, d.Console)
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-// Clean sends the gateway's last lines to logs.
-func (d *Development) Clean() {
+// Run runs the gateway and the services until ctx ends or the gateway fails. It returns when all of
+// them have stopped.
+func (d *Development) Run(ctx context.Context, g *Gateway) error {
+	if slices.Contains(d.Absent, d.Auth) && d.env.String("ISSUER") == "" && !g.config.loopback {
+		d.log.Warn("apps on other machines cannot log people in: set ISSUER to the URL by which they reach auth",
+			"issuer", d.Issuer)
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- d.Supervise(ctx) }()
+	go d.announce(ctx, g)
+	err := g.Run(ctx)
+	stop()
+	return errors.Join(err, <-ended)
+}
+
+// Close sends the gateway's last lines to logs.
+func (d *Development) Close() {
 	if d.shipper != nil {
 		d.shipper.Close()
 	}
@@ -238,9 +204,9 @@ func (d *Development) Clean() {
 
 // start returns what starts a service's program. Auth and geo keep their ports, which others are told, and come before them.
 func (d *Development) start(b *Backend) func(ctx context.Context, listening func(addr string)) (Process, error) {
-	var port Port
+	port := "0" // needs no lock: the output of one process is read before the next one starts
 	if b == d.Auth {
-		port.port = value(d.Environ, "AUTH_PORT")
+		port = cmp.Or(value(d.Environ, "AUTH_PORT"), port)
 	}
 	return func(ctx context.Context, listening func(addr string)) (Process, error) {
 		auth, geo := "", ""
@@ -256,19 +222,19 @@ func (d *Development) start(b *Backend) func(ctx context.Context, listening func
 			}
 		}
 		if b.Name == searchName && d.Geo != nil {
-			wait, cancel := context.WithTimeout(ctx, geoWait)
-			geo = d.Geo.Await(wait)
+			ctx, cancel := context.WithTimeout(ctx, geoWait)
+			geo = d.Geo.Await(ctx)
 			cancel()
 		}
-		process, err := subprocess.Exec(filepath.Join(d.folder, b.Name), d.environment(b, port.Get(), auth, geo),
-			NewRelay(d.lines, b.Name, "INFO", time.Now, func(addr string) {
+		process, err := subprocess.Exec(filepath.Join(d.folder, b.Name), d.environment(b, port, auth, geo),
+			NewRelay(d.lines, b.Name, "INFO", func(addr string) {
 				if b == d.Auth || b == d.Geo {
-					port.Set(addr)
+					_, port, _ = net.SplitHostPort(addr)
 				}
 				listening(addr)
 				d.Console.Say("  " + b.Name + " is up")
 			}),
-			NewRelay(d.lines, b.Name, "ERROR", time.Now, nil))
+			NewRelay(d.lines, b.Name, "ERROR", nil))
 		if err != nil {
 			return nil, err // not a nil *subprocess.Process
 		}
@@ -278,7 +244,7 @@ func (d *Development) start(b *Backend) func(ctx context.Context, listening func
 
 // environment is that of a service; auth is where auth is, "" for auth itself, and geo where geo is, for search.
 func (d *Development) environment(b *Backend, port, auth, geo string) []string {
-	env := append(d.Environ[:len(d.Environ):len(d.Environ)],
+	env := append(slices.Clip(d.Environ),
 		"HOST=127.0.0.1", "PORT="+port, "DEBUG_ADDR=", "DATA_DIR="+filepath.Join(d.Dir, b.Name), "TRUSTED_PROXIES=127.0.0.1",
 		"PEERS=", "PEER_SECRET=", // the gateway's, not the service's
 		"AUTH_URL="+auth, "GEO_URL="+geo, "GATEWAY_URL="+cmp.Or(value(d.Environ, "GATEWAY_URL"), d.url()))
@@ -328,8 +294,8 @@ func (d *Development) withClients(text string) string {
 
 // value is that of a variable in an environment.
 func value(environ []string, name string) string {
-	for i := len(environ) - 1; i >= 0; i-- {
-		if v, ok := strings.CutPrefix(environ[i], name+"="); ok {
+	for _, entry := range slices.Backward(environ) {
+		if v, ok := strings.CutPrefix(entry, name+"="); ok {
 			return v
 		}
 	}
@@ -342,10 +308,7 @@ func (d *Development) url() string {
 	if target == nil {
 		return ""
 	}
-	if d.Secure {
-		return "https://" + target.Host
-	}
-	return target.String()
+	return d.Scheme + "://" + target.Host
 }
 
 // reachable is an address by which this machine reaches who listens on addr, which may be that of all interfaces.

@@ -3,8 +3,6 @@
 package gateway
 
 import (
-	"bytes"
-	"net/url"
 	"os/exec"
 	"strings"
 	"testing"
@@ -12,9 +10,10 @@ import (
 
 // Prometheus' own tool has nothing against the metrics.
 func TestPromtool(t *testing.T) {
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "")}})
-	get(t, g.url+"/chat/")
-	_, body := get(t, g.url+"/metrics")
+	w := newWorld(t)
+	g := openChat(w, text(w, ""))
+	g.Get("/chat/")
+	body := g.Get("/metrics").Body
 	path, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Fatalf("%v: apt-get install prometheus", err)
@@ -22,10 +21,8 @@ func TestPromtool(t *testing.T) {
 	check := func(metrics string) (string, error) {
 		cmd := exec.Command(path, "check", "metrics")
 		cmd.Stdin = strings.NewReader(metrics)
-		var out bytes.Buffer
-		cmd.Stdout, cmd.Stderr = &out, &out
-		err := cmd.Run()
-		return out.String(), err
+		out, err := cmd.CombinedOutput()
+		return string(out), err
 	}
 	if out, err := check(body); err != nil || out != "" {
 		t.Errorf("promtool: %v\n%s", err, out)

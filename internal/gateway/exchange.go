@@ -84,7 +84,7 @@ func (s *Sessions) mayHaveIssued(credential string) bool {
 		return true
 	}
 	expect := token.Expect{Issuer: session.IssuerOf(credential), Audience: serve.Audience, Limited: true}
-	_, err := token.Peek(credential, expect, s.Now())
+	_, err := token.Peek(credential, expect, time.Now())
 	return err == nil || errors.Is(err, token.ErrNotYet)
 }
 
@@ -95,7 +95,7 @@ func isWorthless(err error) bool {
 
 // upstreamToken returns the upstream token for a verified token or API key.
 func (s *Sessions) upstreamToken(ctx context.Context, credential string) (string, error) {
-	return s.upstreamTokens.Get(credential, s.Now(), func() (string, time.Duration, error) {
+	return s.upstreamTokens.Get(credential, time.Now(), func() (string, time.Duration, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), refreshMax) // others wait for it, too
 		defer cancel()
 		return s.exchange(ctx, credential)

@@ -11,8 +11,8 @@ import (
 // FindExecutable returns the path of a service's executable for a single run, and a function to call
 // afterwards. The executable is next to the gateway's or, in a checkout, is built in a temporary
 // directory. It is never taken from DATA_DIR, which a less privileged user may be able to write.
-func FindExecutable(ctx context.Context, module, service string) (path string, release func(), err error) {
-	dir, notInstalled := beside(module, []string{service})
+func FindExecutable(ctx context.Context, service string) (path string, release func(), err error) {
+	dir, notInstalled := beside([]string{service})
 	if notInstalled == nil {
 		return filepath.Join(dir, service), func() {}, nil
 	}

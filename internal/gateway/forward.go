@@ -5,14 +5,17 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httputil"
 	"net/textproto"
+	"slices"
 	"strings"
 	"time"
 
 	"dongne/internal/edge"
 	"dongne/internal/serve"
+	"dongne/internal/wait"
 )
 
 // streamGrace is what a stream of a service of ours has for a last event, when the gateway ends or the caller's token does: longer
@@ -42,9 +45,7 @@ func (p *passage) outgoing(to *way) *http.Request {
 		out.Body = body(p.kept)
 	}
 	out.Header = make(http.Header, len(in.Header)+6)
-	for name, values := range in.Header {
-		out.Header[name] = values
-	}
+	maps.Copy(out.Header, in.Header)
 	endHere(out.Header)
 	unmark(out.Header)
 	if hasToken(in.Header["Te"], "trailers") {
@@ -67,7 +68,7 @@ func (p *passage) answer(to *way, answer *http.Response) error {
 	if !p.clock.stop() {
 		return p.problem(context.DeadlineExceeded) // while the head came
 	}
-	took := p.lane.front.Now().Sub(p.began)
+	took := time.Since(p.began)
 	p.lane.count(p.r, answer.StatusCode, took)
 	protocol := upgradeOf(answer.Header)
 	endHere(answer.Header)
@@ -115,11 +116,7 @@ func (p *passage) write(answer *http.Response, zip bool) error {
 	addAll(header, answer.Header)
 	announced := len(answer.Trailer)
 	if announced > 0 {
-		names := make([]string, 0, announced)
-		for name := range answer.Trailer {
-			names = append(names, name)
-		}
-		header.Add("Trailer", strings.Join(names, ", "))
+		header.Add("Trailer", strings.Join(slices.Sorted(maps.Keys(answer.Trailer)), ", "))
 	}
 	p.w.WriteHeader(answer.StatusCode)
 	if err := copyBody(p.w, answer, zip); err != nil {
@@ -150,12 +147,7 @@ func (p *passage) end(ctx context.Context, draining <-chan struct{}) {
 		return
 	}
 	if p.lane.Backend != nil && p.lane.Backend.supervised {
-		grace := time.NewTimer(streamGrace)
-		defer grace.Stop()
-		select {
-		case <-grace.C:
-		case <-ctx.Done():
-		}
+		wait.Sleep(ctx, streamGrace)
 	}
 	p.cancel(nil)
 }
@@ -238,14 +230,14 @@ func hasToken(lists []string, word string) bool {
 func addAll(h, from http.Header) {
 	for name, values := range from {
 		if old := h[name]; old != nil {
-			values = append(old[:len(old):len(old)], values...)
+			values = slices.Concat(old, values)
 		}
 		h[name] = values
 	}
 }
 
-// copyBody writes an answer's body, through gzip if zip says so. What is not all there yet goes to the client as it comes, and the head
-// before it.
+// copyBody writes a response body, through gzip if zip is set. If it may have to wait for the
+// upstream, it flushes the header first and then every piece as it arrives.
 func copyBody(w http.ResponseWriter, answer *http.Response, zip bool) error {
 	b := buffers.Get().(*[bufferBytes]byte)
 	defer buffers.Put(b)
@@ -257,29 +249,30 @@ func copyBody(w http.ResponseWriter, answer *http.Response, zip bool) error {
 		z.Reset(w)
 		to = z
 	}
-	whole := isWhole(answer)
-	for n, err := 0, error(nil); ; n, err = answer.Body.Read(b[:]) {
+	mayWait := !isWhole(answer)
+	for {
+		if mayWait {
+			if err := http.NewResponseController(w).Flush(); err != nil {
+				return err
+			}
+		}
+		n, readErr := answer.Body.Read(b[:])
 		if n > 0 {
 			if _, err := to.Write(b[:n]); err != nil {
 				return err
 			}
 		}
 		switch {
-		case err == io.EOF && zip:
+		case readErr == io.EOF && zip:
 			return z.Close()
-		case err == io.EOF:
+		case readErr == io.EOF:
 			return nil
-		case err != nil:
-			return err
-		case whole:
-			continue
-		case zip && n > 0:
+		case readErr != nil:
+			return readErr
+		case mayWait && zip && n > 0:
 			if err := z.Flush(); err != nil {
 				return err
 			}
-		}
-		if err := http.NewResponseController(w).Flush(); err != nil {
-			return err
 		}
 	}
 }

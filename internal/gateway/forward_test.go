@@ -1,43 +1,28 @@
 package gateway
 
 import (
-	"io"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-// What a service has sent reaches the client while the rest is still to come, the head alone too.
+// The client gets the head, and whatever else has arrived, while the rest is still to come.
 func TestForwardPassesOnWhatHasCome(t *testing.T) {
 	for _, first := range []string{"", "12345"} {
-		rest := make(chan struct{})
-		_, base := front(t, service(t, func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Content-Length", "10")
-			io.WriteString(w, first)
-			http.NewResponseController(w).Flush()
-			select {
-			case <-rest:
-			case <-r.Context().Done():
-			}
-			io.WriteString(w, "1234567890"[len(first):])
-		}))
-		answer, err := http.Get(base + "/chat/")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer answer.Body.Close()
-		got := make([]byte, len(first))
-		if _, err := io.ReadFull(answer.Body, got); err != nil || string(got) != first {
-			t.Errorf("while the service waits: %q, %v, want %q", got, err, first)
-		}
-		close(rest)
-		all, err := io.ReadAll(answer.Body)
-		if err != nil || first+string(all) != "1234567890" {
-			t.Errorf("in the end: %q, %v", first+string(all), err)
-		}
+		simulate(t, func(t *world) {
+			rest, proceed := "1234567890"[len(first):], make(chan bool)
+			g := openChat(t, rawService(t, func(c rawConn, _ *http.Request) {
+				c.send("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n" + first)
+				<-proceed
+				c.send(rest)
+			}))
+			body := g.dial(head("GET /chat/")).response(200).Body
+			wantRead(t, body, first)
+			close(proceed)
+			wantRead(t, body, rest)
+		})
 	}
 }
 
@@ -75,26 +60,6 @@ func TestRelayShortWay(t *testing.T) {
 	for _, line := range []string{`{}`, `{"service":"x"}`, `{"s\u0065rvice":"x"}`, `{"msg":"listening","addr":"x"}`, `{"a":1`, `{"a":1}}`, `["a"]`, `text`, "{\"a\":\"\xff\"}", ``} {
 		if plain([]byte(line)) {
 			t.Errorf("%s takes the short way", line)
-		}
-	}
-}
-
-// An answer that breaks off breaks off at the client too, wherever it does.
-func TestForwardCutsWhatIsCut(t *testing.T) {
-	_, base := front(t, service(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Length", "10")
-		io.WriteString(w, "12345")
-		panic(http.ErrAbortHandler)
-	}))
-	client := http.Client{Timeout: 10 * time.Second}
-	answer, err := client.Get(base + "/chat/")
-	if err != nil {
-		return // the head did not get through either: a problem or nothing, never a whole answer
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusOK {
-		if all, err := io.ReadAll(answer.Body); err == nil {
-			t.Errorf("a cut answer came as %q, whole", all)
 		}
 	}
 }

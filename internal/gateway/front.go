@@ -2,9 +2,10 @@ package gateway
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/netip"
 	"time"
@@ -25,36 +26,27 @@ var renewals = quota.Policy{Name: "session.address", Requests: 600, Window: time
 // renewalPolicy is the place of renewals among the limiter's policies.
 const renewalPolicy = 0
 
-// FrontOptions are what a Front is made of.
-type FrontOptions struct {
-	Routes   []Route
-	Backends map[string]*Backend   // of the routes that have no upstream of their own, by name
+// A Front decides which requests reach the services: who may send them, how many, and where to.
+type Front struct {
 	Control  func() *control.Table // what the operators have set
-	Known    <-chan struct{}       // closed when Control is what it was before the start: until then requests wait
+	Known    <-chan struct{}       // requests wait until it is closed: Control is up to date then
 	Sessions *Sessions
 	Verifier serve.Verifier // used only for callers with a token
-	Outside  bool           // others than this machine reach the gateway
-	Now      func() time.Time
-}
+	Outside  bool           // other machines can reach the gateway
 
-// A Front is the way of requests to the services: who may, how many, and where to.
-type Front struct {
-	FrontOptions
+	dial    func(ctx context.Context, network, addr string) (net.Conn, error)
 	limiter *quota.Limiter
 	budget  quota.Budget
 	lanes   []*Lane
 	sites   map[string]*site // by host
 	own     []string         // the patterns of what the gateway answers itself on its own host
-
-	watchAfter, groupCheckEvery time.Duration // the constants, except in tests
 }
 
-// NewFront returns the way to routes. ctx ends the shadow requests.
-func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
-	f := &Front{FrontOptions: options, watchAfter: watchAfter, groupCheckEvery: groupCheckEvery}
+// openLanes creates the lanes of the routes and their limits. ctx ends the shadow requests.
+func (f *Front) openLanes(ctx context.Context, routes []Route, backends []*Backend) {
 	policies := []quota.Policy{renewals}
-	for _, r := range options.Routes {
-		lane := newLane(ctx, r, f, options.Backends[r.Name])
+	for _, r := range routes {
+		lane := newLane(ctx, r, f, findBackend(backends, r.Name))
 		for i, rate := range r.Rates {
 			lane.policies = append(lane.policies, len(policies))
 			policies = append(policies, quota.Policy{Name: policyName(r, i), Requests: rate.Requests, Window: rate.Window, Burst: rate.Burst})
@@ -62,16 +54,10 @@ func NewFront(ctx context.Context, options FrontOptions) (*Front, error) {
 		f.lanes = append(f.lanes, lane)
 	}
 	f.sites = newSites(f.lanes)
-	if len(policies) > quota.PoliciesMax {
-		return nil, fmt.Errorf("ROUTES: %d rates on all routes, want at most %d", len(policies)-1, quota.PoliciesMax-1)
-	}
 	var secret [16]byte
-	for i := range secret {
-		secret[i] = byte(rand.Uint32()) // of ChaCha8, seeded by the system
-	}
-	f.limiter = quota.New(secret, options.Now(), rateKeysMax, policies...)
-	f.budget.Start = options.Now()
-	return f, nil
+	rand.Read(secret[:]) // never fails
+	f.limiter = quota.New(secret, time.Now(), rateKeysMax, policies...)
+	f.budget.Start = time.Now()
 }
 
 // policyName is how RateLimit-Policy names the i-th rate of a route: chat.subject, and with the window too if it is not
@@ -86,9 +72,6 @@ func policyName(r Route, i int) string {
 	return name
 }
 
-// Lanes are all routes, in order.
-func (f *Front) Lanes() []*Lane { return f.lanes }
-
 // Lane returns a route; nil: there is none of this name.
 func (f *Front) Lane(name string) *Lane {
 	for _, l := range f.lanes {
@@ -97,13 +80,6 @@ func (f *Front) Lane(name string) *Lane {
 		}
 	}
 	return nil
-}
-
-// Close ends what the routes still do by themselves.
-func (f *Front) Close() {
-	for _, lane := range f.lanes {
-		lane.close()
-	}
 }
 
 // Guard is what every request meets first: what two programs could read differently is refused, what only insiders may say is
@@ -211,7 +187,7 @@ func secure(r *http.Request) bool { return r.Header.Get("X-Forwarded-Proto") == 
 // admitRenewal counts a session that is to be renewed, and refuses it when its address has had too many.
 func (f *Front) admitRenewal(r *http.Request) error {
 	address, _ := netip.ParseAddr(addressOf(r))
-	result := f.limiter.Take1(f.Now(), renewalPolicy, f.limiter.AddressKey(address))
+	result := f.limiter.Take1(time.Now(), renewalPolicy, f.limiter.AddressKey(address))
 	if result.Allowed {
 		return nil
 	}

@@ -1,5 +1,12 @@
-// Package gateway is the engine of the gateway: the way of requests to the services, what operators set on it, log-ins of
-// browsers, and in development the services themselves: which there are, how they are built and run, and what people are told of that.
+// Package gateway implements the gateway: it proxies requests to the services, applies what
+// operators set, keeps browsers logged in, and builds and runs the services that have no URL.
+//
+// A start goes through Discover (catalog.go), ReadConfig (settings.go), Development (dev.go) and
+// Open. A request goes through Front.Guard (front.go), Lane.Handler (lane.go), passage.pass
+// (try.go) and passage.answer (forward.go).
+//
+// A Backend is one of our services. A Lane is a route at run time, a passage is one proxied request,
+// and a way is an upstream that the request may be sent to.
 package gateway
 
 import (
@@ -11,12 +18,12 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"dongne/internal/edge"
@@ -38,8 +45,8 @@ const syncedMax = 2 * time.Second // that a gateway waits for its peers before i
 type Gateway struct {
 	Service serve.Service
 
-	backends  []*Backend
-	getenv    func(string) string
+	config    *Config
+	backends  []*Backend // without those that are switched off
 	out       io.Writer
 	control   *control.Node
 	front     *Front
@@ -51,168 +58,134 @@ type Gateway struct {
 	tls       *tls.Config
 }
 
-// Open makes a gateway of its environment. root is its own specification; out is where its log goes. Without an auth among the backends
-// nobody can know who calls: the gateway listens on loopback alone, and believes the X-User header, as the services behind it do.
-func Open(ctx context.Context, getenv func(string) string, root []byte, backends []*Backend, out io.Writer) (*Gateway, error) {
-	g := &Gateway{known: make(chan struct{}), getenv: getenv, out: out}
-	logger, err := serve.NewLogger(getenv, out)
+// Open returns a gateway that logs to out. It fails if its log cannot be opened or the specs cannot
+// be combined. Without auth or another provider, the gateway trusts the X-User header, as the
+// services behind it do.
+func Open(ctx context.Context, config *Config, out io.Writer) (*Gateway, error) {
+	g := &Gateway{config: config, known: make(chan struct{}), out: out}
+	g.backends = slices.DeleteFunc(slices.Clone(config.backends), func(b *Backend) bool { return b.Off })
+	spec, err := MergeSpecs(config.spec, g.backends, config.routes...)
 	if err != nil {
 		return nil, err
 	}
-	if g.tls, err = tlsConfig(getenv, logger); err != nil {
-		return nil, err
+	logger := config.env.Logger(out)
+	if config.certificate != nil {
+		g.tls = config.certificate.Config(func(err error) { logger.Error("certificate not read anew", "error", err) })
 	}
-	names, byName := []string{}, map[string]*Backend{}
-	for _, b := range backends {
-		names, byName[b.Name] = append(names, b.Name), b
-		if !b.Off {
-			g.backends = append(g.backends, b)
-		}
-	}
-	routes, err := ReadRoutes(getenv("ROUTES"), names)
+	g.control, err = openControl(ctx, config, logger)
 	if err != nil {
-		return nil, fmt.Errorf("ROUTES: %w", err)
-	}
-	routes = slices.DeleteFunc(routes, func(r Route) bool { return r.Upstream == nil && byName[r.Name].Off })
-	if g.control, err = openControl(ctx, getenv, routes, logger); err != nil {
 		return nil, err
 	}
 	ctx, g.stop = context.WithCancel(context.WithoutCancel(ctx))
-	sessions := g.sessions(ctx, Find(backends, authName), logger)
-	sessions.Domain = getenv("COOKIE_DOMAIN")
-	go g.catchUp(ctx, getenv("PEERS") != "", logger)
-	g.front, err = NewFront(ctx, FrontOptions{Routes: routes, Backends: byName, Control: g.control.Table, Known: g.known,
-		Sessions: sessions, Verifier: g.verifier, Outside: !serve.IsLoopback(getenv("HOST")), Now: time.Now})
-	if err != nil {
-		return nil, errors.Join(err, g.Close())
+	go g.catchUp(ctx, logger)
+	sessions := g.startVerifier(ctx, logger)
+	g.front = &Front{
+		Control:  g.control.Table,
+		Known:    g.known,
+		Sessions: sessions,
+		Verifier: g.verifier,
+		Outside:  !config.loopback,
+		dial:     config.transport.DialContext,
 	}
-	if err := g.describe(root, sessions); err != nil {
-		return nil, errors.Join(err, g.Close())
-	}
+	g.front.openLanes(ctx, config.routes, g.backends)
+	g.addRoutes(spec)
 	return g, nil
 }
 
-// sessions are the log-ins at auth, by which the gateway also verifies tokens. Without auth there are none, and the tokens are another
-// provider's, if any.
-func (g *Gateway) sessions(ctx context.Context, auth *Backend, logger *slog.Logger) *Sessions {
-	if auth == nil {
-		s := &Sessions{Auth: func() *url.URL { return nil }, Now: time.Now}
-		if g.verifier = serve.StartProvider(g.getenv, logger); g.verifier != nil {
-			s.Verify, s.Issuer = g.verifier.Verify, g.verifier.Issuer
-		}
-		return s
+// startVerifier starts the verifier of auth's or another provider's tokens, if there is either, and
+// returns the sessions that use it.
+func (g *Gateway) startVerifier(ctx context.Context, logger *slog.Logger) *Sessions {
+	s := &Sessions{Domain: g.config.cookieDomain}
+	if auth := g.config.auth; auth != nil {
+		source := verify.HTTP(&url.URL{Scheme: "http", Host: authName}, auth)
+		g.verifier = verify.Start(ctx, source, verify.Options{Audience: serve.Audience, Limited: true})
+		s.Transport = auth
+	} else {
+		g.verifier = serve.StartProvider(g.config.env.String, logger)
 	}
-	source := verify.HTTP(&url.URL{Scheme: "http", Host: authName}, auth.To())
-	g.verifier = verify.Start(ctx, source, verify.Options{Audience: serve.Audience, Limited: true})
-	where := func() *url.URL { u, _ := auth.Where(); return u }
-	return &Sessions{Verify: g.verifier.Verify, Issuer: g.verifier.Issuer, Auth: where, Transport: auth.transport, Now: time.Now}
+	if g.verifier != nil {
+		s.Verify, s.Issuer = g.verifier.Verify, g.verifier.Issuer
+	}
+	return s
 }
 
-func tlsConfig(getenv func(string) string, logger *slog.Logger) (*tls.Config, error) {
-	cert, key := getenv("TLS_CERT"), getenv("TLS_KEY")
-	if cert == "" && key == "" {
-		return nil, nil
-	}
-	if cert == "" || key == "" {
-		return nil, errors.New("TLS_CERT and TLS_KEY: one without the other")
-	}
-	c, err := edge.LoadCertificate(cert, key, func(err error) { logger.Error("certificate not read anew", "error", err) }, time.Now)
-	if err != nil {
-		return nil, fmt.Errorf("TLS_CERT and TLS_KEY: %w", err)
-	}
-	return &tls.Config{GetCertificate: c.Get, MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}, nil
-}
-
-func openControl(ctx context.Context, getenv func(string) string, routes []Route, logger *slog.Logger) (*control.Node, error) {
-	self, peers, err := readPeers(getenv)
-	if err != nil {
-		return nil, err
-	}
+func openControl(ctx context.Context, config *Config, logger *slog.Logger) (*control.Node, error) {
 	options := control.Options{
-		Dir: filepath.Join(getenv("DATA_DIR"), "gateway"), Self: self, Peers: peers, Secret: []byte(getenv("PEER_SECRET")),
-		Now: time.Now, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), Client: &http.Client{Transport: NewTransport()},
+		Dir:    filepath.Join(config.dir, "gateway"),
+		Rand:   config.random,
 		Logger: logger,
 	}
-	for _, r := range routes {
+	for _, r := range config.routes {
 		options.Routes = append(options.Routes, r.Name)
 	}
-	return control.Open(ctx, options)
+	return control.Open(ctx, config.peers, options)
 }
 
-// catchUp lets requests pass when the peers have told what they know: a gateway that comes with an empty disk must not forget
-// what is switched off. They are not waited for for ever, as they may be away.
-func (g *Gateway) catchUp(ctx context.Context, peers bool, logger *slog.Logger) {
+// catchUp lets requests pass once the peers have sent their changes, so that a gateway with an
+// empty disk does not forget what is switched off. It waits at most syncedMax.
+func (g *Gateway) catchUp(ctx context.Context, logger *slog.Logger) {
 	defer close(g.known)
-	if !peers {
-		return
-	}
-	late := time.NewTimer(syncedMax)
-	defer late.Stop()
 	select {
 	case <-g.control.Synced():
-	case <-late.C:
+	case <-time.After(syncedMax):
 		logger.Warn("not every peer answered; going on with what is known here", "waited", syncedMax.String())
 	case <-ctx.Done():
 	}
 }
 
-// describe makes the services: the gateway's own, and that of ADMIN_ADDR.
-func (g *Gateway) describe(root []byte, sessions *Sessions) error {
-	spec, err := MergeSpecs(root, g.backends, g.front.Routes...)
-	if err != nil {
-		return err
+// addRoutes builds the route tables of the main listener and of ADMIN_ADDR.
+func (g *Gateway) addRoutes(spec []byte) {
+	processes := &inventory{
+		self:     serve.Describe("gateway", time.Now(), g.config.env.String),
+		front:    g.front,
+		backends: g.backends,
+		peers:    g.config.peers,
 	}
-	processes, err := newInventory(g.getenv, g.front, g.backends)
-	if err != nil {
-		return err
-	}
-	admin := NewAdmin(g.front, g.control, processes)
-	g.operators = admin
+	g.operators = &Admin{front: g.front, control: g.control, inventory: processes, prober: prober{lanes: g.front.lanes}}
 	operated := map[string]serve.Handler{
-		"GET /{$}":     g.front.startPage(Page(g.getenv("AUDIENCE") != "")),
-		"GET /status":  admin.Status,
+		"GET /{$}":     g.front.startPage(Page(g.config.env.String("AUDIENCE") != "")),
+		"GET /status":  g.operators.Status,
 		"GET /login":   g.front.LogInPage,
-		"POST /login":  sessions.LogIn,
-		"POST /logout": sessions.LogOut,
+		"POST /login":  g.front.Sessions.LogIn,
+		"POST /logout": g.front.Sessions.LogOut,
 	}
-	routes := maps.Clone(operated)
-	routes[gossipPattern], routes[processPattern], routes[metadataPattern] = g.gossip, processes.answerPeer, g.front.metadata
-	local := serve.IsLoopback(g.getenv("HOST"))
-	for pattern, handler := range admin.Routes() {
-		operated[pattern] = handler
-		if local {
-			routes[pattern] = handler
-		}
+	routes := map[string]serve.Handler{
+		gossipPattern:   g.gossip,
+		processPattern:  processes.answerPeer,
+		metadataPattern: g.front.metadata,
+	}
+	maps.Copy(routes, operated)
+	maps.Copy(operated, g.operators.Routes())
+	if g.config.loopback {
+		maps.Copy(routes, operated)
 	}
 	chosen := map[string]serve.Handler{preflightPattern: preflight, ownPrefix: toHome, homeElsewhere: toLogIn}
-	for _, lane := range g.front.Lanes() {
+	for _, lane := range g.front.lanes {
 		chosen[lane.pattern()] = lane.serve
 	}
 	g.front.own = slices.Concat(slices.Collect(maps.Keys(routes)), serve.ShellRoutes)
-	g.Service = serve.Service{
-		Name:     "gateway",
-		OpenAPI:  spec,
-		Routes:   routes,
-		Refusals: Refusals,
-		Guard:    g.front.Guard,
-		Chosen:   chosen,
-		Listener: func(l net.Listener) (net.Listener, error) {
-			processes.addr.Store(g.Scheme() + "://" + l.Addr().String())
-			return g.listener(l)
-		},
+	g.admin = serve.Service{
+		Name:      "gateway-admin",
+		OpenAPI:   spec,
+		Routes:    operated,
+		Refusals:  Refusals,
+		Guard:     g.front.GuardOperators,
+		Listener:  g.listener,
 		Secure:    g.tls != nil,
 		AnyOrigin: true,
-		Metrics:   func(w io.Writer) { g.front.Metrics(w); g.control.Metrics(w) },
+		Metrics:   g.writeMetrics,
 		Ready:     g.Ready,
 	}
 	if g.verifier != nil {
-		g.Service.Verifier = publicly{g.verifier}
+		g.admin.Verifier = publicly{g.verifier}
 	}
-	g.Service.Quiet = []string{gossipPattern}
-	g.admin = g.Service
-	g.admin.Quiet, g.admin.Listener = nil, g.listener
-	g.admin.Name, g.admin.Routes, g.admin.Chosen, g.admin.Guard = "gateway-admin", operated, nil, g.front.GuardOperators
-	return nil
+	g.Service = g.admin
+	g.Service.Name, g.Service.Guard = "gateway", g.front.Guard
+	g.Service.Routes, g.Service.Chosen, g.Service.Quiet = routes, chosen, []string{gossipPattern}
+	g.Service.Listener = func(l net.Listener) (net.Listener, error) {
+		processes.addr.Store(g.config.scheme() + "://" + l.Addr().String())
+		return g.listener(l)
+	}
 }
 
 // Ready says why requests should not come yet: the peers have not said what is set, tokens cannot be verified, or a service is
@@ -240,27 +213,19 @@ func (p publicly) Ready() error {
 	return nil
 }
 
-// Scheme is http or https.
-func (g *Gateway) Scheme() string {
-	if g.tls != nil {
-		return "https"
-	}
-	return "http"
-}
-
 // listener puts the scanner of requests, and TLS if there is any, between the network and net/http.
 func (g *Gateway) listener(l net.Listener) (net.Listener, error) {
 	if g.tls != nil {
-		return edge.TLSListener(l, g.tls, edge.TLSOptions{}), nil
+		return edge.TLSListener(l, g.tls), nil
 	}
-	return edge.Listener(l, edge.Options{}), nil
+	return edge.Listener(l), nil
 }
 
 var errNoPeer = serve.Problem(http.StatusUnauthorized, "signature-wrong", "this is for the gateway's peers")
 
 // gossip is what another gateway has to say.
 func (g *Gateway) gossip(w http.ResponseWriter, r *http.Request) error {
-	serve.LimitBody(r, control.MessageBytesMax)
+	serve.LimitBody(r, peer.MessageBytesMax)
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err
@@ -275,19 +240,27 @@ func (g *Gateway) gossip(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// Run serves until ctx ends.
+// Run serves on the main port and on ADMIN_ADDR until ctx ends or either fails, and closes g.
 func (g *Gateway) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	addr := g.getenv("ADMIN_ADDR")
-	if addr == "off" {
-		return errors.Join(serve.Run(ctx, g.getenv, g.out, g.Service), g.Close())
+	var adminErr error
+	var admin sync.WaitGroup
+	if g.config.adminAddr != "" {
+		admin.Go(func() {
+			adminErr = g.runAdmin(ctx)
+			cancel()
+		})
 	}
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return errors.Join(fmt.Errorf("ADMIN_ADDR=%q: want host:port, or off", addr), g.Close())
-	}
-	admin := func(name string) string {
+	err := serve.Run(ctx, g.config.env.String, g.out, g.Service)
+	cancel()
+	admin.Wait()
+	return errors.Join(err, adminErr, g.Close())
+}
+
+func (g *Gateway) runAdmin(ctx context.Context) error {
+	host, port, _ := net.SplitHostPort(g.config.adminAddr)
+	getenv := func(name string) string {
 		switch name {
 		case "HOST":
 			return host
@@ -296,20 +269,12 @@ func (g *Gateway) Run(ctx context.Context) error {
 		case "DEBUG_ADDR", "NOTIFY_SOCKET": // the main listener's
 			return ""
 		}
-		return g.getenv(name)
+		return g.config.env.String(name)
 	}
-	ended := make(chan error, 1)
-	go func() {
-		err := serve.Run(ctx, admin, quietly{g.out}, g.admin)
-		if err != nil {
-			err = fmt.Errorf("ADMIN_ADDR: %w", err)
-		}
-		cancel()
-		ended <- err
-	}()
-	err = serve.Run(ctx, g.getenv, g.out, g.Service)
-	cancel()
-	return errors.Join(err, <-ended, g.Close())
+	if err := serve.Run(ctx, getenv, quietly{g.out}, g.admin); err != nil {
+		return fmt.Errorf("ADMIN_ADDR: %w", err)
+	}
+	return nil
 }
 
 // quietly renames the line by which a service says where it listens: who waits for the gateway's waits for the other one.
@@ -323,12 +288,10 @@ func (q quietly) Write(p []byte) (int, error) {
 
 // Close ends what Open began.
 func (g *Gateway) Close() error {
-	if g.front != nil {
-		g.front.Close()
+	for _, lane := range g.front.lanes {
+		lane.close()
 	}
-	if g.stop != nil {
-		g.stop()
-	}
+	g.stop()
 	if g.verifier != nil {
 		g.verifier.Close()
 	}

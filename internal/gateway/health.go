@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -92,7 +91,8 @@ func (e *endpoint) note(v verdict, began, now time.Time) (watch bool) {
 	default:
 		e.missed = 0
 	}
-	if e.failed++; e.failed >= failuresMax {
+	e.failed++
+	if e.failed >= failuresMax {
 		e.until, e.troubled = now.Add(checkEvery), true
 	}
 	watch = e.missed >= failuresMax && !e.watched
@@ -124,7 +124,7 @@ func (l *Lane) watch(e *endpoint, several bool) {
 	}
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
-	for e.checked(l.check(e.url, path), several, l.front.Now()) {
+	for e.checked(l.check(e.url, path), several, time.Now()) {
 		select {
 		case <-tick.C:
 		case <-l.ctx.Done():
@@ -140,21 +140,9 @@ func (l *Lane) check(u *url.URL, path string) error {
 	if path == "" {
 		return l.pool.Reach(ctx, u)
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, u.JoinPath(path).String(), nil)
-	if err != nil {
-		return err
-	}
-	answer, err := l.pool.RoundTrip(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode >= http.StatusBadRequest {
+	answer, _, err := fetch(ctx, l.pool, u.JoinPath(path), nil, drainBytesMax)
+	if answer != nil && answer.StatusCode >= http.StatusBadRequest {
 		return errors.New(answer.Status)
-	}
-	_, err = io.CopyN(io.Discard, answer.Body, 4<<10) // so that the connection can be used again
-	if err == io.EOF {
-		err = nil
 	}
 	return err
 }

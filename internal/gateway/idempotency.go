@@ -6,17 +6,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"dongne/internal/yaml"
 )
 
 // An Idempotency-Key makes a retry safe only if the service implements it, and a client can send
 // the header to any service. So the gateway trusts the key only for operations whose OpenAPI spec
 // declares it as a parameter.
 
-var (
-	// keyParameter matches the line that names the header, in block or flow style.
-	keyParameter = regexp.MustCompile(`(?i)(^[\s-]*|[{,]\s*)name:\s*["']?idempotency-key["']?\s*([,}#]|$)`)
-	pathVariable = regexp.MustCompile(`\\\{[^/]*?\\\}`) // as regexp.QuoteMeta writes it
-)
+var pathVariable = regexp.MustCompile(`\\\{[^/]*?\\\}`) // as regexp.QuoteMeta writes it
 
 // An operation is one method on one path of a service's OpenAPI spec.
 type operation struct {
@@ -26,30 +24,25 @@ type operation struct {
 	declaresKey bool
 }
 
-// readOperations returns the operations of a spec, the most specific paths first. It returns none
-// if the spec cannot be parsed; MergeSpecs reports why.
+// readOperations returns the operations of a spec, the most specific paths first.
 func readOperations(text []byte) []operation {
-	s, err := parseSpec(text)
-	if err != nil {
-		return nil
-	}
-	keyRefs := keyParameterRefs(kindsOf(s.sections["components"])["parameters"])
+	spec, _ := yaml.Parse(text) // an error affects only its own node
 	var all []operation
-	for template, lines := range groupByKey(s.sections["paths"], 2) {
-		pattern := pathVariable.ReplaceAllString(regexp.QuoteMeta(template), `[^/]+`)
-		path := regexp.MustCompile("^" + pattern + "$")
-		item := groupByKey(lines, 4)
-		for _, method := range methods {
-			if item[method] == nil {
-				continue
+	for _, item := range spec.Get("paths").Children() {
+		pattern := pathVariable.ReplaceAllString(regexp.QuoteMeta(item.Key), `[^/]+`)
+		path, err := regexp.Compile("^" + pattern + "$")
+		if err != nil {
+			continue // the path is not UTF-8
+		}
+		for _, op := range item.Children() {
+			if slices.Contains(methods, op.Key) {
+				all = append(all, operation{
+					method:      strings.ToUpper(op.Key),
+					path:        path,
+					variables:   strings.Count(item.Key, "{"),
+					declaresKey: declaresKey(spec, item) || declaresKey(spec, op),
+				})
 			}
-			parameters := slices.Concat(item["parameters"], groupByKey(item[method], 6)["parameters"])
-			all = append(all, operation{
-				method:      strings.ToUpper(method),
-				path:        path,
-				variables:   strings.Count(template, "{"),
-				declaresKey: declaresKey(parameters, keyRefs),
-			})
 		}
 	}
 	slices.SortFunc(all, func(a, b operation) int {
@@ -58,43 +51,14 @@ func readOperations(text []byte) []operation {
 	return all
 }
 
-// groupByKey returns the lines that belong to each key at the given indentation, starting with the
-// key's own line.
-func groupByKey(lines []string, indent int) map[string][]string {
-	groups := map[string][]string{}
-	current := ""
-	for _, line := range lines {
-		if at, key := keyOf(line); at == indent {
-			current = key
+// declaresKey reports whether the parameters of a path or an operation include the header.
+func declaresKey(spec, owner *yaml.Node) bool {
+	for _, parameter := range owner.Get("parameters").Children() {
+		if name, ok := strings.CutPrefix(parameter.Get("$ref").Text(), "#/components/parameters/"); ok {
+			parameter = spec.Get("components", "parameters", name)
 		}
-		if current != "" {
-			groups[current] = append(groups[current], line)
-		}
-	}
-	return groups
-}
-
-// keyParameterRefs returns the references to the shared parameters that define the header.
-func keyParameterRefs(parameters []string) []string {
-	var refs []string
-	for name, lines := range groupByKey(parameters, 4) {
-		if declaresKey(lines, nil) {
-			refs = append(refs, "#/components/parameters/"+name)
-		}
-	}
-	return refs
-}
-
-// declaresKey reports whether a list of parameters names the header or refers to one of keyRefs.
-func declaresKey(parameters, keyRefs []string) bool {
-	for _, line := range parameters {
-		if keyParameter.MatchString(line) {
+		if strings.EqualFold(parameter.Get("name").Text(), "Idempotency-Key") {
 			return true
-		}
-		for _, ref := range reference.FindAllString(line, -1) {
-			if slices.Contains(keyRefs, ref) {
-				return true
-			}
 		}
 	}
 	return false
@@ -110,7 +74,7 @@ func (l *Lane) deduplicates(r *http.Request) bool {
 	if !l.KeepPrefix {
 		path = behindPrefix(path)
 	}
-	for _, op := range l.Backend.operations {
+	for _, op := range l.Backend.operations() {
 		if op.method == r.Method && op.path.MatchString(path) {
 			return op.declaresKey
 		}

@@ -3,7 +3,6 @@ package gateway
 import (
 	"fmt"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"testing"
 
@@ -61,53 +60,55 @@ components:
 // The service stores each request and then drops the connection, so every retry is a duplicate
 // unless the service implements the key.
 func TestKeyedRetryNeedsDeclaration(t *testing.T) {
-	s := newSteps(t)
-	g := open(t, setup{
-		targets: map[string]*url.URL{"shop": s.url},
-		specs:   map[string]string{"shop": keyedSpec},
-		routes:  fmt.Sprintf(`{"routes":{"app":{"upstream":%q}}}`, s.url),
-	})
-	for _, c := range []struct {
-		method, path string
-		arrivals     int
-	}{
-		{"POST", "/shop/block", 2},
-		{"POST", "/shop/flow/17?x=1", 2},
-		{"POST", "/shop/documents:bulk", 2},
-		{"PATCH", "/shop/shared", 2},
-		{"PATCH", "/shop/block", 1},
-		{"POST", "/shop/flow/plain", 1},
-		{"POST", "/shop/flow/17/more", 1},
-		{"POST", "/shop/mentioned", 1},
-		{"POST", "/shop/unknown", 1},
-		{"POST", "/app/block", 1},
-	} {
-		s.next(0)
-		call(t, c.method, g.url+c.path, "{}", "Idempotency-Key: k")
-		if got := len(s.came()); got != c.arrivals {
-			t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.arrivals)
+	simulate(t, func(t *world) {
+		s := newSteps(t)
+		g := open(t, setup{
+			targets: targets{"shop": s.url},
+			specs:   texts{"shop": keyedSpec},
+			routes:  fmt.Sprintf(`{"routes":{"app":{"upstream":%q}}}`, s.url),
+		})
+		for _, c := range []struct {
+			method, path string
+			arrivals     int
+		}{
+			{"POST", "/shop/block", 2},
+			{"POST", "/shop/flow/17?x=1", 2},
+			{"POST", "/shop/documents:bulk", 2},
+			{"PATCH", "/shop/shared", 2},
+			{"PATCH", "/shop/block", 1},
+			{"POST", "/shop/flow/plain", 1},
+			{"POST", "/shop/flow/17/more", 1},
+			{"POST", "/shop/mentioned", 1},
+			{"POST", "/shop/unknown", 1},
+			{"POST", "/app/block", 1},
+		} {
+			s.next(0)
+			g.Do(c.method, c.path, "{}", "Idempotency-Key", "k")
+			if got := len(s.came()); got != c.arrivals {
+				t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.arrivals)
+			}
+			s.next()
+			g.Get(c.path) // a success, so that the circuit stays closed
 		}
-		s.next()
-		get(t, g.url+c.path) // a success, so that the circuit stays closed
-	}
+	})
 }
 
 // The fixture is the spec that "new" generated in release 69627d4, whose service ignores the key.
 func TestReleasedTemplateIsNotRetried(t *testing.T) {
-	spec, err := os.ReadFile("testdata/template-69627d4.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := newSteps(t)
-	g := open(t, setup{
-		targets: map[string]*url.URL{"reviews": s.url},
-		specs:   map[string]string{"reviews": string(spec)},
+	simulate(t, func(t *world) {
+		spec, err := os.ReadFile("testdata/template-69627d4.yaml")
+		check(t, err)
+		s := newSteps(t)
+		g := open(t, setup{
+			targets: targets{"reviews": s.url},
+			specs:   texts{"reviews": string(spec)},
+		})
+		s.next(0)
+		g.Post("/reviews/items", `{"text":"once"}`, "Idempotency-Key", "k").Want(502)
+		if got := len(s.came()); got != 1 {
+			t.Errorf("the request arrived %d times, want once", got)
+		}
 	})
-	s.next(0)
-	response, body := call(t, "POST", g.url+"/reviews/items", `{"text":"once"}`, "Idempotency-Key: k")
-	if got := len(s.came()); got != 1 || response.StatusCode != 502 {
-		t.Errorf("the request arrived %d times with %d %s, want once with 502", got, response.StatusCode, body)
-	}
 }
 
 func TestKeyedRetryAvoidsFallback(t *testing.T) {
@@ -115,24 +116,26 @@ func TestKeyedRetryAvoidsFallback(t *testing.T) {
 		method   string
 		arrivals int // at the fallback
 	}{{"POST", 0}, {"PUT", 1}} {
-		shop, fallback := newSteps(t), newSteps(t)
-		g := open(t, setup{
-			targets: map[string]*url.URL{"shop": shop.url},
-			specs:   map[string]string{"shop": keyedSpec},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"fallback":%q,"retries":{"attempts":3}}}}`,
-				fallback.url),
+		simulate(t, func(t *world) {
+			shop, fallback := newSteps(t), newSteps(t)
+			g := open(t, setup{
+				targets: targets{"shop": shop.url},
+				specs:   texts{"shop": keyedSpec},
+				routes: fmt.Sprintf(`{"routes":{"shop":{"fallback":%q,"retries":{"attempts":3}}}}`,
+					fallback.url),
+			})
+			candidate := newSteps(t)
+			candidate.next(0)
+			shop.next(0)
+			r := httptest.NewRequest(c.method, "/shop/block", nil)
+			r.Header.Set("Idempotency-Key", "k")
+			lane := g.front.Lane("shop")
+			decision := control.Decision{Mode: control.On, Side: control.SideCandidate, Upstream: candidate.url}
+			lane.send(&passage{lane: lane, w: httptest.NewRecorder(), r: r, decision: decision})
+			if len(candidate.came()) != 1 || len(shop.came()) != 1 || len(fallback.came()) != c.arrivals {
+				t.Errorf("%s reached the candidate %d, the primary %d and the fallback %d times, want 1, 1 and %d",
+					c.method, len(candidate.came()), len(shop.came()), len(fallback.came()), c.arrivals)
+			}
 		})
-		candidate := newSteps(t)
-		candidate.next(0)
-		shop.next(0)
-		r := httptest.NewRequest(c.method, "/shop/block", nil)
-		r.Header.Set("Idempotency-Key", "k")
-		lane := g.front.Lane("shop")
-		decision := control.Decision{Mode: control.On, Side: control.SideCandidate, Upstream: candidate.url}
-		lane.send(&passage{lane: lane, w: httptest.NewRecorder(), r: r, decision: decision})
-		if len(candidate.came()) != 1 || len(shop.came()) != 1 || len(fallback.came()) != c.arrivals {
-			t.Errorf("%s reached the candidate %d, the primary %d and the fallback %d times, want 1, 1 and %d",
-				c.method, len(candidate.came()), len(shop.came()), len(fallback.came()), c.arrivals)
-		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"dongne/internal/peer"
 	"dongne/internal/serve"
@@ -38,16 +37,6 @@ type inventory struct {
 	front    *Front
 	backends []*Backend
 	peers    *peer.Cluster
-	peerMax  time.Duration // for a peer's answer
-}
-
-func newInventory(getenv func(string) string, front *Front, backends []*Backend) (*inventory, error) {
-	self, urls, err := readPeers(getenv)
-	return &inventory{
-		self: serve.Describe("gateway", time.Now(), getenv), front: front, backends: backends, peerMax: probeTimeout,
-		peers: &peer.Cluster{Purpose: "dongne-gateway-1", Self: self, URLs: urls, Secret: []byte(getenv("PEER_SECRET")), Now: time.Now,
-			Client: &http.Client{Transport: bounded{NewTransport()}}},
-	}, err
 }
 
 // answer is GET /admin/inventory.
@@ -80,9 +69,7 @@ func (i *inventory) list(ctx context.Context, authorization string) []Listed {
 	}
 	all := make([]Listed, 1+len(asks))
 	all[0].Process = i.self
-	if addr, ok := i.addr.Load().(string); ok {
-		all[0].Address = addr
-	}
+	all[0].Address, _ = i.addr.Load().(string)
 	var wg sync.WaitGroup
 	for n, ask := range asks {
 		wg.Go(func() { all[1+n] = ask() })
@@ -125,19 +112,16 @@ func (b *Backend) ask(ctx context.Context, at *url.URL, authorization string) Li
 		_, state := b.Where()
 		return Listed{Process: serve.Process{Service: b.Name}, Why: fmt.Sprintf("%s is %s", b.Name, state)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.probeMax)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	body, err := read(ctx, b.transport, at.JoinPath(serve.ProcessPath), authorization)
 	return listed(ctx, b.transport, b.Name, at, body, err)
 }
 
 func (i *inventory) askPeer(ctx context.Context, name string) Listed {
-	ctx, cancel := context.WithTimeout(ctx, i.peerMax)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	at, err := url.Parse(i.peers.URLs[name])
-	if err != nil {
-		panic("gateway: " + err.Error()) // peer.Parse has let it in
-	}
+	at, _ := url.Parse(i.peers.URLs[name]) // peer.Parse has checked it
 	body, err := i.peers.Ask(ctx, name, peerProcess, []byte("?"))
 	return listed(ctx, i.peers.Client.Transport, "gateway", at, body, err)
 }
@@ -178,19 +162,14 @@ func decode(body []byte, to *serve.Process) error {
 
 // read gets what a URL has, with a token if there is one. No redirection is followed: the token is for this address.
 func read(ctx context.Context, via http.RoundTripper, from *url.URL, authorization string) ([]byte, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, from.String(), nil)
-	if err != nil {
-		return nil, err
-	}
+	header := http.Header{}
 	if authorization != "" {
-		r.Header.Set("Authorization", authorization)
+		header.Set("Authorization", authorization)
 	}
-	answer, err := bounded{via}.RoundTrip(r)
-	if err != nil {
+	answer, body, err := fetch(ctx, via, from, header, processBytesMax)
+	if answer == nil {
 		return nil, fmt.Errorf("it does not answer: %w", err)
 	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
 	if answer.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("it answers %s", answer.Status)
 	}

@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -19,11 +18,7 @@ import (
 )
 
 const (
-	dialTimeout   = 2 * time.Second
-	answerTimeout = 30 * time.Second // from the request's last byte to the answer's header
-	idleTimeout   = 30 * time.Second // shorter than a service's own, so that it is not the one to hang up
-	idlePerHost   = 256              // connections kept for the next request
-	retryAfter    = time.Second      // what a client is told while a service is away
+	retryAfter = time.Second // what a client is told while a service is away
 
 	endpointsPerRoute = 32 // of which is known how they fare
 
@@ -31,18 +26,6 @@ const (
 	// service that hangs does not keep the others from theirs.
 	waitingMax = 1024
 )
-
-// NewTransport returns the way to the services for the gateway's own questions: nothing is compressed or followed, and no proxy of the
-// environment is used.
-func NewTransport() *http.Transport {
-	return &http.Transport{
-		DialContext:           (&net.Dialer{Timeout: dialTimeout}).DialContext,
-		ResponseHeaderTimeout: answerTimeout,
-		IdleConnTimeout:       idleTimeout,
-		MaxIdleConnsPerHost:   idlePerHost,
-		DisableCompression:    true,
-	}
-}
 
 // A Lane is one route with all that it keeps.
 type Lane struct {
@@ -65,7 +48,7 @@ type Lane struct {
 }
 
 func newLane(ctx context.Context, r Route, f *Front, backend *Backend) *Lane {
-	l := &Lane{Route: r, front: f, pool: &upstream.Pool{}, endpoints: map[string]*endpoint{}}
+	l := &Lane{Route: r, front: f, pool: &upstream.Pool{Dial: f.dial}, endpoints: map[string]*endpoint{}}
 	l.ctx, l.end = context.WithCancel(ctx)
 	if r.Upstream == nil && backend != nil {
 		l.Backend, l.Others, l.Health = backend, backend.Others, "ready"
@@ -90,7 +73,7 @@ func (l *Lane) Handler(w http.ResponseWriter, r *http.Request) error {
 	case <-r.Context().Done():
 		return r.Context().Err()
 	}
-	began := l.front.Now()
+	began := time.Now()
 	caller, refused := l.identify(r)
 	subject := caller.User
 	if err := l.admit(w, r, subject, began); err != nil {
@@ -168,7 +151,7 @@ func (l *Lane) send(p *passage) error {
 		return err
 	}
 	defer p.upload.leave(p.w)
-	p.began = l.front.Now()
+	p.began = time.Now()
 	p.call = l.compare(p)
 	defer p.call.Abandon()
 	p.clock.start(l.Timeout, func() { p.cancel(context.DeadlineExceeded) })
@@ -245,7 +228,7 @@ func (l *Lane) compare(p *passage) *shadow.Call {
 		}
 	}
 	copied := p.r.Clone(context.WithoutCancel(p.r.Context()))
-	return l.shadow.Begin(shadow.Request{Method: copied.Method, Route: l.Name, TraceID: serve.TraceID(copied.Context()), At: l.front.Now(),
+	return l.shadow.Begin(shadow.Request{Method: copied.Method, Route: l.Name, TraceID: serve.TraceID(copied.Context()), At: time.Now(),
 		Send: func(ctx context.Context) (*http.Response, error) {
 			alike := passage{lane: l, r: copied, kept: p.kept, ctx: ctx}
 			return l.pool.RoundTrip(alike.outgoing(&way{url: other}))
@@ -298,7 +281,7 @@ func (l *Lane) forget() {
 	victim := ""
 	for name, e := range l.endpoints {
 		if !e.watched {
-			if victim = name; e.health(l.front.Now()) == healthy {
+			if victim = name; e.health(time.Now()) == healthy {
 				break
 			}
 		}

@@ -38,14 +38,10 @@ func (s *Sessions) LogIn(w http.ResponseWriter, r *http.Request) error {
 	for _, field := range []string{"login", "password", "code"} {
 		asked[field] = form.Get(field)
 	}
-	body, err := json.Marshal(asked)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 	defer cancel()
 	header := http.Header{"X-Forwarded-For": {addressOf(r)}, "User-Agent": {r.UserAgent()}}
-	status, data, err := s.post(ctx, "/login", header, "application/json", string(body))
+	status, data, err := s.post(ctx, "/login", header, "application/json", string(encode(asked)))
 	p, refused := loggedIn(status, data, err)
 	cookies := s.cookiesOf(r)
 	if refused == "" && cookies == nil {

@@ -29,7 +29,7 @@ func (d *Development) openLogs(logs *Backend) error {
 	mux := http.NewServeMux()
 	mux.Handle("POST /ingest", &httputil.ReverseProxy{
 		Rewrite:      func(*httputil.ProxyRequest) {}, // the transport knows where to
-		Transport:    logs.To(),
+		Transport:    logs,
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusServiceUnavailable) },
 		ErrorLog:     quiet,
 	})

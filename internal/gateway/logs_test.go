@@ -3,11 +3,11 @@ package gateway
 import (
 	"bytes"
 	"context"
-	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,41 +15,36 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/serve/servetest"
 )
 
-// The services know where log lines go before logs is there, and by which key it takes them.
+// The services know where log lines go, and with which key, before logs is up.
 func TestLogsAddress(t *testing.T) {
-	logs := NewBackend("logs", nil, nil, NewTransport())
-	d := &Development{}
-	if err := d.openLogs(logs); err != nil {
-		t.Fatal(err)
-	}
-	to := d.LogsURL.String()
-	if answer, _ := call(t, "POST", to+"/ingest", "{}"); answer.StatusCode != http.StatusServiceUnavailable {
-		t.Errorf("before logs listens: %s, want one that makes a shipper come again", answer.Status)
-	}
-	there := service(t, func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		io.WriteString(w, r.URL.Path+" "+r.Header.Get("Authorization")+" "+string(body))
-	})
-	logs.listening(there.Host)
-	if _, got := call(t, "POST", to+"/ingest", "{}", "Authorization: Bearer "+d.LogsKey); got != "/ingest Bearer "+d.LogsKey+" {}" || len(d.LogsKey) < 16 {
-		t.Errorf("logs got %q, with the key %q", got, d.LogsKey)
-	}
-	if answer, _ := get(t, to+"/search"); answer.StatusCode != http.StatusNotFound {
-		t.Errorf("another path: %s", answer.Status)
-	}
-	d.Clean()
-	if answer, err := http.Get(to); err == nil {
-		t.Errorf("after the end: %s", answer.Status)
+	w, logs, d := newWorld(t), backend("logs", ""), &Development{}
+	logs.transport = &http.Transport{DialContext: w.dial}
+	check(t, d.openLogs(logs))
+	defer d.Close()
+	shipper := servetest.NewClient(t, d.LogsURL.String()).Bearer(d.LogsKey)
+	shipper.Post("/ingest", "{}").Want(503) // so that it retries
+	logs.listening(echo(w).Host)
+	shipper.Post("/ingest", "{}").WantText("Authorization: Bearer " + d.LogsKey)
+	shipper.Get("/search").Want(404)
+	if len(d.LogsKey) < 16 {
+		t.Errorf("the key is %q", d.LogsKey)
 	}
 }
 
+func listeningGateway() *Backend {
+	b := backend("gateway", "")
+	b.listening("127.0.0.1:8080")
+	return b
+}
+
 func TestEnvironment(t *testing.T) {
-	auth, chat, logs := NewBackend("auth", nil, nil, nil), NewBackend("chat", nil, nil, nil), NewBackend("logs", nil, nil, nil)
-	geo, search := NewBackend("geo", nil, nil, nil), NewBackend("search", nil, nil, nil)
-	self := NewBackend("gateway", nil, &url.URL{Scheme: "http", Host: "127.0.0.1:8080"}, nil)
-	d := &Development{self: self, Dir: "data", Auth: auth, Geo: geo, Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
+	auth, chat, logs := backend("auth", ""), backend("chat", ""), backend("logs", "")
+	geo, search := backend("geo", ""), backend("search", "")
+	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo, Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
 	names := []string{"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET", "GEO_URL", "DEMO", "GATEWAY_URL", "MORE"}
 	for _, c := range []struct {
 		environ string
@@ -82,8 +77,8 @@ func TestEnvironment(t *testing.T) {
 
 // A service with a scope of its own gets a client, which auth knows beside those of CLIENTS, in both forms of that.
 func TestClients(t *testing.T) {
-	auth, market := NewBackend("auth", nil, nil, nil), NewBackend("market", []byte("info:\n  x-scope: search:write chat:system\n"), nil, nil)
-	d := &Development{self: NewBackend("gateway", nil, &url.URL{}, nil), Auth: auth, Absent: []*Backend{auth, market}, clients: map[*Backend]string{market: "s3cret"}}
+	auth, market := backend("auth", ""), backend("market", "info:\n  x-scope: search:write chat:system\n")
+	d := &Development{self: listeningGateway(), Auth: auth, Absent: []*Backend{auth, market}, clients: map[*Backend]string{market: "s3cret"}}
 	for own, want := range map[string]string{
 		"":                        `dongne-market:s3cret:search:write chat:system`,
 		"mailer:x:mail":           `mailer:x:mail,dongne-market:s3cret:search:write chat:system`,
@@ -119,8 +114,8 @@ func TestLogsEndsLast(t *testing.T) {
 		d := &Development{}
 		for _, name := range []string{"chat", "logs", "pay"} {
 			d.supervisors = append(d.supervisors, &Supervisor{
-				Backend: NewBackend(name, nil, nil, nil), Backoff: NewBackoff(rand.New(rand.NewPCG(1, 2))),
-				Log: slog.New(slog.DiscardHandler), Drain: time.Minute,
+				Backend: backend(name, ""),
+				Log:     slog.New(slog.DiscardHandler),
 				Start: func(_ context.Context, listening func(string)) (Process, error) {
 					listening(name)
 					return slowly{&fakeProcess{ended: make(chan error, 1)}, takes}, nil
@@ -150,12 +145,30 @@ func TestLogsEndsLast(t *testing.T) {
 
 // Nobody is told a password that is not good.
 func TestAnnounce(t *testing.T) {
-	g := open(t, setup{})
-	var said bytes.Buffer
-	d := &Development{Dir: "kept", Auth: g.backends["auth"], self: NewBackend("gateway", nil, g.backends["auth"].target, nil), Console: &Console{errors: &said},
-		logins: []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}}}
-	d.Announce(t.Context(), g.Gateway)
-	if text := said.String(); !strings.Contains(text, "log in as minji  with right\n") || strings.Contains(text, "with old") {
-		t.Errorf("it says %s", text)
+	simulate(t, func(t *world) {
+		g := open(t, setup{})
+		var said bytes.Buffer
+		d := &Development{Auth: g.config.auth, self: listeningGateway(), Console: &Console{errors: &said},
+			logins: []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}}}
+		d.announce(t.Context(), g.Gateway)
+		if text := said.String(); !strings.Contains(text, "log in as minji  with right\n") || strings.Contains(text, "with old") {
+			t.Errorf("it says %s", text)
+		}
+	})
+}
+
+// The passwords are created once. The fixture was written by release 69627d4.
+func TestDevLogins(t *testing.T) {
+	released, err := os.ReadFile("testdata/logins-69627d4.json")
+	check(t, err)
+	dir := t.TempDir()
+	created, err := DevLogins(dir)
+	check(t, err)
+	if again, err := DevLogins(dir); !cmp.Equal(created, again) {
+		t.Errorf("the second call returns %v, %v; want %v", again, err, created)
+	}
+	check(t, os.WriteFile(filepath.Join(dir, loginsFile), released, 0o600))
+	if got, err := DevLogins(dir); !bytes.Equal(encode(got), released) {
+		t.Errorf("got %v, %v; want %s", got, err, released)
 	}
 }

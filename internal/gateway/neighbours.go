@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -62,7 +61,7 @@ func perform(ctx context.Context, people []*person, backends []*Backend) error {
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if geo := Find(backends, "geo"); geo != nil { // which is up before it has built its country
+	if geo := findBackend(backends, "geo"); geo != nil { // which is up before it has built its country
 		AwaitReady(ctx, func(ctx context.Context) error { return people[0].send(ctx, geo, "GET", "/regions?limit=1", nil, nil) })
 	}
 	ids := []string{""}
@@ -75,7 +74,7 @@ func perform(ctx context.Context, people []*person, backends []*Backend) error {
 			return ids[min(i, len(ids)-1)]
 		})
 		service, path, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-		p, b := slices.IndexFunc(people, func(p *person) bool { return p.Login.Login == who }), Find(backends, service)
+		p, b := slices.IndexFunc(people, func(p *person) bool { return p.Login.Login == who }), findBackend(backends, service)
 		if p < 0 || b == nil {
 			return fmt.Errorf("line %d: nobody is %q, or there is no %s", len(ids), who, service)
 		}
@@ -112,20 +111,14 @@ func (p *person) say(ctx context.Context, chat *Backend, room, text string) erro
 
 // send makes a request with JSON, and reads the answer into a value, if there is one.
 func (p *person) send(ctx context.Context, to *Backend, method, path string, body, answer any) error {
-	r, err := http.NewRequestWithContext(ctx, method, "http://"+to.Name+path, bytes.NewReader(encode(body)))
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("Idempotency-Key", newPassword()) // of a request that is sent once
+	header := http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {newPassword()}}
 	if p.token != "" {
-		r.Header.Set("Authorization", "Bearer "+p.token)
+		header.Set("Authorization", "Bearer "+p.token)
 	}
-	got, err := to.To().RoundTrip(r)
+	got, data, err := send(ctx, to, method, "http://"+to.Name+path, header, encode(body), 1<<20)
 	if err != nil {
 		return err
 	}
-	defer got.Body.Close()
 	if got.StatusCode == http.StatusUnauthorized {
 		return errWrong
 	}
@@ -135,5 +128,5 @@ func (p *person) send(ctx context.Context, to *Backend, method, path string, bod
 	if answer == nil {
 		return nil
 	}
-	return json.NewDecoder(got.Body).Decode(answer)
+	return json.Unmarshal(data, answer)
 }

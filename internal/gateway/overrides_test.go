@@ -3,7 +3,7 @@ package gateway
 import "testing"
 
 func TestOverridesReachOneService(t *testing.T) {
-	d := Development{self: NewBackend("gateway", nil, nil, nil), Environ: []string{
+	d := Development{self: backend("gateway", ""), Environ: []string{
 		"SEARCH_ENGINE=elasticsearch://cluster/listings", "PHOTOS_ENGINE=go",
 		"PAY_SHARDS=32", "SHARDS=4", "CHAT_SHARDS=",
 		"STORAGE=s3://lines", "PHOTOS_STORAGE=dir",
@@ -18,7 +18,7 @@ func TestOverridesReachOneService(t *testing.T) {
 		{"logs", "STORAGE", "s3://lines"},
 		{"photos", "STORAGE", "dir"},
 	} {
-		env := d.environment(NewBackend(c.service, nil, nil, nil), "0", "", "")
+		env := d.environment(backend(c.service, ""), "0", "", "")
 		if got := value(env, c.variable); got != c.want {
 			t.Errorf("%s gets %s=%q, want %q", c.service, c.variable, got, c.want)
 		}

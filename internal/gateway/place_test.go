@@ -1,167 +1,160 @@
 package gateway
 
 import (
+	"cmp"
+	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // whoSees is a server that answers with its name and the request's line as it came.
-func whoSees(t *testing.T, name string) string {
+func whoSees(t *world, name string) string {
 	return service(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, name+" "+r.RequestURI) }).String()
 }
 
 // A path goes on as it came, to a route that asks for it; and nowhere else, however it is written.
 func TestRawPaths(t *testing.T) {
-	app, wiki := whoSees(t, "app"), whoSees(t, "wiki")
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "chat")}, routes: `{"defaults":{"raw_paths":true}, "routes":{
+	simulate(t, func(t *world) {
+		app, wiki := whoSees(t, "app"), whoSees(t, "wiki")
+		g := open(t, setup{targets: targets{"chat": text(t, "chat")}, routes: `{"defaults":{"raw_paths":true}, "routes":{
 		"wiki": {"upstream":"` + wiki + `/base"},
 		"kept": {"upstream":"` + wiki + `","keep_prefix":true},
 		"strict": {"upstream":"` + wiki + `","raw_paths":false},
 		"app": {"upstream":"` + app + `","path":"/"},
 		"inner": {"upstream":"` + app + `","keep_prefix":true,"auth":"required"}}}`})
-	for _, c := range []struct{ target, want string }{
-		{"/wiki/a%2Fb%2f//c%25?q=%2F/", "wiki /base/a%2Fb%2f//c%25?q=%2F/"},
-		{"/wiki/a%252Fb", "wiki /base/a%252Fb"},
-		{"/wiki//", "wiki /base//"},
-		{"/wiki/%7Ea|b%2Fc", "wiki /base/%7Ea%7Cb%2Fc"}, // a '|' is in no URL
-		{"/wiki/%E9", "wiki /base/%E9"},
-		{"/kept/@scope%2Fname", "wiki /kept/@scope%2Fname"},
-		{"/kept?a", "wiki /kept?a"},
-		{"/a%2Fb", "app /a%2Fb"},
-		{"//a//", "app //a//"},
-		{"/", "app /"},
+		for _, c := range []struct{ target, want string }{
+			{"/wiki/a%2Fb%2f//c%25?q=%2F/", "wiki /base/a%2Fb%2f//c%25?q=%2F/"},
+			{"/wiki/a%252Fb", "wiki /base/a%252Fb"},
+			{"/wiki//", "wiki /base//"},
+			{"/wiki/%7Ea|b%2Fc", "wiki /base/%7Ea%7Cb%2Fc"}, // a '|' is in no URL
+			{"/wiki/%E9", "wiki /base/%E9"},
+			{"/kept/@scope%2Fname", "wiki /kept/@scope%2Fname"},
+			{"/kept?a", "wiki /kept?a"},
+			{"/a%2Fb", "app /a%2Fb"},
+			{"//a//", "app //a//"},
+			{"/", "app /"},
 
-		{"/wiki/%2e%2e/b", "path-dot-segment"},
-		{"/wiki/..%2fb", "path-encoded-slash"},
-		{"/wiki/%252e%252e%252fb", "path-double-encoding"},
-		{"/wiki%2Fb", "path-encoded-slash"},
-		{"/%77iki/a%2Fb", "path-encoded-slash"},
-		{"/strict/a%2Fb", "path-encoded-slash"},
-		{"/chat//a", "path-empty-segment"},
-		{"/chat/a%2Fb", "path-encoded-slash"},
-		// The app has /inner/ too, but not for everybody.
-		{"/inner/a", "unauthenticated"},
-		{"/%69nner/a", "unauthenticated"},
-		{"//inner/a", "path-empty-segment"},
-		{"/%2Finner/a", "path-encoded-slash"},
-		{"/%2569nner/a", "path-double-encoding"},
-		{"/inner%2Fa", "path-encoded-slash"},
-		{"/Inner/a", "not-found"},
-		{"/INNER%2Fa", "path-encoded-slash"},
-		{"/inner;a=b/a", "not-found"},
-		{"/inner.;a/a", "not-found"},
-		{"/inner%20/a", "not-found"},
-	} {
-		answer, got := raw(t, g.url, "GET "+c.target+" HTTP/1.1\r\nHost: localhost\r\n\r\n")
-		if answer.StatusCode != http.StatusOK {
-			_, got, _ = strings.Cut(got, `"code":"`)
-			got, _, _ = strings.Cut(got, `"`)
+			{"/wiki/%2e%2e/b", "path-dot-segment"},
+			{"/wiki/..%2fb", "path-encoded-slash"},
+			{"/wiki/%252e%252e%252fb", "path-double-encoding"},
+			{"/wiki%2Fb", "path-encoded-slash"},
+			{"/%77iki/a%2Fb", "path-encoded-slash"},
+			{"/strict/a%2Fb", "path-encoded-slash"},
+			{"/chat//a", "path-empty-segment"},
+			{"/chat/a%2Fb", "path-encoded-slash"},
+			// The app has /inner/ too, but not for everybody.
+			{"/inner/a", "unauthenticated"},
+			{"/%69nner/a", "unauthenticated"},
+			{"//inner/a", "path-empty-segment"},
+			{"/%2Finner/a", "path-encoded-slash"},
+			{"/%2569nner/a", "path-double-encoding"},
+			{"/inner%2Fa", "path-encoded-slash"},
+			{"/Inner/a", "not-found"},
+			{"/INNER%2Fa", "path-encoded-slash"},
+			{"/inner;a=b/a", "not-found"},
+			{"/inner.;a/a", "not-found"},
+			{"/inner%20/a", "not-found"},
+		} {
+			reply := g.dial(head("GET " + c.target)).reply()
+			if got := cmp.Or(reply.Code(), reply.Body); got != c.want {
+				t.Errorf("%s: %q, want %q", c.target, got, c.want)
+			}
 		}
-		if got != c.want {
-			t.Errorf("%s: %q, want %q", c.target, got, c.want)
-		}
-	}
+	})
 }
 
 // A route has a host of its own, or what nothing else has of the gateway's.
 func TestPlaces(t *testing.T) {
-	to := func(name string) string { return `"upstream":"` + whoSees(t, name) + `"` }
-	g := open(t, setup{targets: map[string]*url.URL{"chat": text(t, "chat")}, routes: `{"routes":{
+	simulate(t, func(t *world) {
+		to := func(name string) string { return `"upstream":"` + whoSees(t, name) + `"` }
+		g := open(t, setup{targets: targets{"chat": text(t, "chat")}, routes: `{"routes":{
 		"shop": {` + to("shop") + `,"host":"Shop.example.com"},
 		"api": {` + to("api") + `,"host":"shop.example.com","path":"/api/"},
 		"closed": {` + to("closed") + `,"host":"closed.example.com","auth":"required"},
 		"front": {` + to("front") + `,"path":"/"}}}`})
-	for _, c := range []struct {
-		host, path, want string
-	}{
-		{"shop.example.com", "/", "shop /"},
-		{"SHOP.example.com.:8080", "/login?a=b", "shop /login?a=b"},
-		{"shop.example.com", "/chat/", "shop /chat/"},
-		{"shop.example.com", "/admin/routes", "shop /admin/routes"},
-		{"shop.example.com", "/api/x", "api /x"},
-		{"shop.example.com", "/api?a=b", "307 /api/?a=b"},
-		{"shop.example.com", "/gateway/login", "<!doctype html>"},
-		{"shop.example.com", "/gateway/login?next=https://evil.example", "303 /gateway/login"},
-		{"shop.example.com", "/gateway/", "303 /gateway/login"},
-		{"shop.example.com", "/gateway/status", "404"},
-		{"shop.example.com", "/gateway/whoami", "401"},
-		{"shop.example.com", "/gateway/admin/routes", "404"},
-		{"shop.example.com", "/gateway/chat/", "404"},
-		{"localhost", "/", "front /"},
-		{"localhost", "/x/y", "front /x/y"},
-		{"localhost", "/login/github", "front /login/github"},
-		{"localhost", "/admin/", "front /admin/"},
-		{"localhost", "/login", "<!doctype html>"},
-		{"localhost", "/admin/routes", "401"},
-		{"localhost", "/chat/", "chat"},
-		{"localhost", "/chat", "307 /chat/"},
-		{"localhost", "/shop/", "front /shop/"},
-		{"localhost", "/api/x", "front /api/x"},
-		{"localhost", "/gateway", "307 /gateway/"},
-		{"localhost", "/gateway/", "<!doctype html>"},
-		{"localhost", "/gateway/admin/routes", "401"},
-		{"localhost", "/gateway/chat/", "404"},
-		{"other.example.com", "/", "front /"},
-	} {
-		answer, got := raw(t, g.url, "GET "+c.path+" HTTP/1.1\r\nHost: "+c.host+"\r\n\r\n")
-		if answer.StatusCode != http.StatusOK {
-			got = strings.TrimSpace(answer.Status[:3] + " " + answer.Header.Get("Location"))
+		for _, c := range []struct {
+			host, path, want string
+		}{
+			{"shop.example.com", "/", "shop /"},
+			{"SHOP.example.com.:8080", "/login?a=b", "shop /login?a=b"},
+			{"shop.example.com", "/chat/", "shop /chat/"},
+			{"shop.example.com", "/admin/routes", "shop /admin/routes"},
+			{"shop.example.com", "/api/x", "api /x"},
+			{"shop.example.com", "/api?a=b", "307 /api/?a=b"},
+			{"shop.example.com", "/gateway/login", "<!doctype html>"},
+			{"shop.example.com", "/gateway/login?next=https://evil.example", "303 /gateway/login"},
+			{"shop.example.com", "/gateway/", "303 /gateway/login"},
+			{"shop.example.com", "/gateway/status", "404"},
+			{"shop.example.com", "/gateway/whoami", "401"},
+			{"shop.example.com", "/gateway/admin/routes", "404"},
+			{"shop.example.com", "/gateway/chat/", "404"},
+			{"localhost", "/", "front /"},
+			{"localhost", "/x/y", "front /x/y"},
+			{"localhost", "/login/github", "front /login/github"},
+			{"localhost", "/admin/", "front /admin/"},
+			{"localhost", "/login", "<!doctype html>"},
+			{"localhost", "/admin/routes", "401"},
+			{"localhost", "/chat/", "chat"},
+			{"localhost", "/chat", "307 /chat/"},
+			{"localhost", "/shop/", "front /shop/"},
+			{"localhost", "/api/x", "front /api/x"},
+			{"localhost", "/gateway", "307 /gateway/"},
+			{"localhost", "/gateway/", "<!doctype html>"},
+			{"localhost", "/gateway/admin/routes", "401"},
+			{"localhost", "/gateway/chat/", "404"},
+			{"other.example.com", "/", "front /"},
+		} {
+			reply := g.Get(c.path, "Host", c.host)
+			got, _, _ := strings.Cut(reply.Body, "\n")
+			if reply.Status != http.StatusOK {
+				got = strings.TrimSpace(fmt.Sprint(reply.Status, " ", reply.Header.Get("Location")))
+			}
+			if !strings.EqualFold(got, c.want) {
+				t.Errorf("%s%s: %q, want %q", c.host, c.path, got, c.want)
+			}
 		}
-		if got, _, _ = strings.Cut(got, "\n"); !strings.EqualFold(got, c.want) {
-			t.Errorf("%s%s: %q, want %q", c.host, c.path, got, c.want)
+		if spec := g.Get("/openapi.yaml").Body; strings.Contains(spec, "\n  /:\n") || !strings.Contains(spec, "\n  /chat/stream:\n") {
+			t.Errorf("the contract has the page in the app's place:\n%s", spec)
 		}
-	}
-	if _, spec := get(t, g.url+"/openapi.yaml"); strings.Contains(spec, "\n  /:\n") || !strings.Contains(spec, "\n  /chat/stream:\n") {
-		t.Errorf("the contract has the page in the app's place:\n%s", spec)
-	}
-	// Who logs in beside an app comes back to the gateway's page, and not to the app.
-	for page, want := range map[string]string{"": "/gateway/?", "login": "/gateway/login?", "/evil": "/gateway/?"} {
-		answer, _ := call(t, "POST", g.url+"/gateway/login", "login=minji&password=wrong&page="+page, form)
-		if got := answer.Header.Get("Location"); got != want+"next=%2F&refused=credentials-wrong" {
-			t.Errorf("a log-in on %q that fails leads to %s", page, got)
+		// Who logs in beside an app comes back to the gateway's page, and not to the app.
+		for page, want := range map[string]string{"": "/gateway/?", "login": "/gateway/login?", "/evil": "/gateway/?"} {
+			g.form().Post("/gateway/login", "login=minji&password=wrong&page="+page).
+				WantHeader("Location", want+"next=%2F&refused=credentials-wrong")
 		}
-	}
-	answer, _ := raw(t, g.url, "GET /a?b HTTP/1.1\r\nHost: closed.example.com\r\nSec-Fetch-Mode: navigate\r\n\r\n")
-	if got := answer.Header.Get("Location"); got != "/gateway/login?next=%2Fa%3Fb" {
-		t.Errorf("who has no session is sent to %s", got)
-	}
+		g.Get("/a?b", "Host", "closed.example.com", "Sec-Fetch-Mode", "navigate").WantHeader("Location", "/gateway/login?next=%2Fa%3Fb")
+	})
 }
 
 // Without an app in their place, the gateway's own paths are where they always were.
 func TestOwnPlaces(t *testing.T) {
-	g := open(t, setup{})
-	want := map[string]int{"/": 200, "/gateway/": 200, "/status": 200, "/gateway/status": 200, "/x": 404, "/gateway": 307, "/gateway/x": 404}
-	got := map[string]int{}
-	for path := range want {
-		answer, _ := get(t, g.url+path)
-		got[path] = answer.StatusCode
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("statuses mismatch (-want +got):\n%s", diff)
-	}
+	simulate(t, func(t *world) {
+		g := open(t, setup{})
+		for path, status := range map[string]int{"/": 200, "/gateway/": 200, "/status": 200, "/gateway/status": 200, "/x": 404, "/gateway": 307, "/gateway/x": 404} {
+			g.Get(path).Want(status)
+		}
+	})
 }
 
 // An app can be told the client's Host, and what it says of itself is true either way.
 func TestHost(t *testing.T) {
-	app := service(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Location", "http://"+r.Host+r.URL.Path)
-		io.WriteString(w, r.Host+" "+r.Header.Get("Origin"))
-	})
-	g := open(t, setup{routes: `{"routes":{"own": {"upstream":"` + app.String() + `"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
+	simulate(t, func(t *world) {
+		app := service(t, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Location", "http://"+r.Host+r.URL.Path)
+			io.WriteString(w, r.Host+" "+r.Header.Get("Origin"))
+		})
+		g := open(t, setup{routes: `{"routes":{"own": {"upstream":"` + app.String() + `"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
 		"rest": {"upstream":"` + app.String() + `","path":"/","raw_paths":true}}}`})
-	for path, want := range map[string]string{
-		"/own/a":         app.Host + " http://" + app.Host + " /own/a",
-		"/kept/a":        "shop.example:1 https://shop.example:1 /kept/a",
-		"//evil.example": app.Host + " http://" + app.Host + " /.//evil.example", // a path, and no host
-	} {
-		answer, got := raw(t, g.url, "GET "+path+" HTTP/1.1\r\nHost: shop.example:1\r\nOrigin: https://shop.example:1\r\n\r\n")
-		if got += " " + answer.Header.Get("Location"); got != want {
-			t.Errorf("%s: %s, want %s", path, got, want)
+		for path, want := range map[string]string{
+			"/own/a":         app.Host + " http://" + app.Host + " /own/a",
+			"/kept/a":        "shop.example:1 https://shop.example:1 /kept/a",
+			"//evil.example": app.Host + " http://" + app.Host + " /.//evil.example", // a path, and no host
+		} {
+			reply := g.Get(path, "Host", "shop.example:1", "Origin", "https://shop.example:1")
+			if got := reply.Body + " " + reply.Header.Get("Location"); got != want {
+				t.Errorf("%s: %s, want %s", path, got, want)
+			}
 		}
-	}
+	})
 }

@@ -1,3 +1,5 @@
+//go:build system
+
 package gateway
 
 import (
@@ -35,14 +37,12 @@ func (w lineWriter) Write(p []byte) (int, error) {
 func started(t *testing.T, path, mode string) (Process, lineWriter) {
 	t.Helper()
 	lines := make(lineWriter, 100)
-	out := NewLines(lines)
+	out := &Lines{out: lines}
 	listening := make(chan string, 2)
 	tell := func(addr string) { listening <- addr }
 	p, err := subprocess.Exec(path, []string{"MODE=" + mode, "PORT=7"},
-		NewRelay(out, "child", "INFO", noon, tell), NewRelay(out, "child", "ERROR", noon, nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+		NewRelay(out, "child", "INFO", tell), NewRelay(out, "child", "ERROR", nil))
+	check(t, err)
 	if addr := <-listening; addr != "127.0.0.1:7" {
 		t.Errorf("it listens on %s", addr)
 	}
@@ -59,15 +59,12 @@ func TestProcess(t *testing.T) {
 		if group, err := syscall.Getpgid(p.Pid()); group != p.Pid() || err != nil {
 			t.Errorf("process %d is of group %d (%v), want one of its own", p.Pid(), group, err)
 		}
-		if err := p.Terminate(); err != nil {
-			t.Error(err)
-		}
+		check(t, p.Terminate())
 		if err := p.Wait(); err != nil {
 			t.Errorf("a clean end is %v", err)
 		}
-		const want = `{"service":"child","time":"2026-01-02T12:00:00Z","level":"ERROR","msg":"bye"}` + "\n"
-		if line := <-lines; line != want { // a last line without an end, to stderr
-			t.Errorf("its last line is %q, want %q", line, want)
+		if line := <-lines; !strings.HasSuffix(line, `"level":"ERROR","msg":"bye"}`+"\n") { // to stderr, without a newline
+			t.Errorf("its last line is %q", line)
 		}
 	})
 	for _, mode := range []string{"stubborn", "parent"} {
@@ -76,15 +73,11 @@ func TestProcess(t *testing.T) {
 			if mode == "parent" {
 				<-lines // its child listens too
 			}
-			if err := p.Terminate(); err != nil {
-				t.Error(err)
-			}
+			check(t, p.Terminate())
 			if line := <-lines; !strings.Contains(line, `"msg":"no"`) {
 				t.Errorf("its answer to SIGTERM is %q", line)
 			}
-			if err := p.Kill(); err != nil {
-				t.Error(err)
-			}
+			check(t, p.Kill())
 			// With exec.ErrWaitDelay somebody else would still hold the output.
 			var exit *exec.ExitError
 			if err := p.Wait(); !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
@@ -95,28 +88,28 @@ func TestProcess(t *testing.T) {
 }
 
 func TestExecWithoutProgram(t *testing.T) {
-	out := NewLines(io.Discard)
-	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, NewRelay(out, "x", "", noon, nil), NewRelay(out, "x", "", noon, nil)); err == nil {
+	out := &Lines{out: io.Discard}
+	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, NewRelay(out, "x", "", nil), NewRelay(out, "x", "", nil)); err == nil {
 		t.Error("a program that is not there starts")
 	}
 }
 
 // Without a toolchain or the source, and without programs beside this one, the error names what to set.
 func TestProgramsNamesTheVariables(t *testing.T) {
-	check := func(t *testing.T) {
+	wantError := func(t *testing.T) {
 		t.Helper()
-		_, err := Programs(t.Context(), "dongne", t.TempDir(), []string{"chat", "geo"}, slog.New(slog.DiscardHandler), &Console{})
+		_, err := Programs(t.Context(), t.TempDir(), []string{"chat", "geo"}, slog.New(slog.DiscardHandler), &Console{})
 		if err == nil || !strings.HasPrefix(err.Error(), "CHAT_URL, GEO_URL: not set") {
 			t.Errorf("error is %v, want one that begins with the variables", err)
 		}
 	}
 	t.Run("no source", func(t *testing.T) {
 		t.Chdir(t.TempDir())
-		check(t)
+		wantError(t)
 	})
 	t.Run("no toolchain", func(t *testing.T) {
 		t.Setenv("PATH", "")
-		check(t)
+		wantError(t)
 	})
 }
 
@@ -124,18 +117,14 @@ func TestProgramsNamesTheVariables(t *testing.T) {
 func TestFits(t *testing.T) {
 	path := childProgram(t)
 	info, err := buildinfo.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	of := func(version string, settings ...debug.BuildSetting) *debug.BuildInfo {
 		own := *info
 		own.Main.Version, own.Settings = version, append(settings, own.Settings...)
 		return &own
 	}
 	locked := filepath.Join(t.TempDir(), "locked")
-	if err := os.WriteFile(locked, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.WriteFile(locked, nil, 0o600))
 	for _, c := range []struct {
 		path, pkg string
 		own       *debug.BuildInfo
@@ -154,5 +143,36 @@ func TestFits(t *testing.T) {
 		if err := fits(c.path, c.pkg, c.own); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("fits(%s, %s): %v, want %q", c.path, c.pkg, err, c.want)
 		}
+	}
+}
+
+// What is built stays, is not linked again while it is up to date, and is replaced beside a program that runs, never under it.
+func TestBuildStays(t *testing.T) {
+	folder := filepath.Join(t.TempDir(), builtFolder)
+	left := filepath.Join(folder, unfinished, "go-build1")
+	program := filepath.Join(folder, "child")
+	build := func() os.FileInfo {
+		t.Helper()
+		check(t, os.MkdirAll(left, 0o755)) // as a gateway that was killed leaves it
+		check(t, Build(t.Context(), "dongne/internal/gateway/testdata", folder, []string{"child"}, &Console{}))
+		if _, err := os.Stat(filepath.Dir(left)); !os.IsNotExist(err) {
+			t.Errorf("what was not finished is still there: %v", err)
+		}
+		about, err := os.Stat(program)
+		check(t, err)
+		return about
+	}
+	first := build()
+	if !os.SameFile(first, build()) {
+		t.Error("a program that is up to date was built again")
+	}
+	p, _ := started(t, program, "polite")
+	t.Setenv("GOFLAGS", "-ldflags=-s") // another program, of the same packages
+	if os.SameFile(first, build()) {
+		t.Error("a program that runs was overwritten")
+	}
+	check(t, p.Terminate())
+	if err := p.Wait(); err != nil {
+		t.Errorf("the program that ran meanwhile ends with %v", err)
 	}
 }

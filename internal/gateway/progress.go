@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // compiled is what go build -v says of each package that it compiles: its path alone.
@@ -46,17 +48,7 @@ func follow(ctx context.Context, module, folder string, services []string, conso
 		names, _ := list.Output() // go build says what is wrong
 		p.all = bytes.Count(names, []byte("\n"))
 	}
-	p.ended.Go(func() {
-		for tick := time.NewTicker(time.Second); ; {
-			select {
-			case <-tick.C:
-				p.show()
-			case <-ctx.Done():
-				tick.Stop()
-				return
-			}
-		}
-	})
+	p.ended.Go(func() { wait.Every(ctx, time.Second, func(context.Context) { p.show() }) })
 	return p
 }
 

@@ -20,9 +20,6 @@ type Lines struct {
 	out io.Writer // guarded by mu
 }
 
-// NewLines writes to out.
-func NewLines(out io.Writer) *Lines { return &Lines{out: out} }
-
 // Write passes p on in one piece.
 func (l *Lines) Write(p []byte) (int, error) {
 	l.mu.Lock()
@@ -39,7 +36,6 @@ type Relay struct {
 	service   string
 	labelled  []byte            // how a line begins that has the service's name in front
 	level     string            // of a wrapped line
-	now       func() time.Time  // stamps a wrapped line
 	listening func(addr string) // told the address in a line whose msg is "listening"; may be nil
 
 	mu   sync.Mutex
@@ -49,11 +45,10 @@ type Relay struct {
 }
 
 // NewRelay passes the lines of service on to out. Lines that are not JSON get
-// the level and the time now. The address of a "listening" line is told to
+// the level and the current time. The address of a "listening" line is told to
 // listening, if that is not nil.
-func NewRelay(out *Lines, service, level string, now func() time.Time, listening func(addr string)) *Relay {
-	name, _ := json.Marshal(service) // a string always can be
-	return &Relay{out: out, service: service, labelled: fmt.Appendf(nil, `{"service":%s,`, name), level: level, now: now, listening: listening}
+func NewRelay(out *Lines, service, level string, listening func(addr string)) *Relay {
+	return &Relay{out: out, service: service, labelled: fmt.Appendf(nil, `{"service":%s`, encode(service)), level: level, listening: listening}
 }
 
 // Write takes the next bytes. The error is that of the output.
@@ -62,13 +57,12 @@ func (r *Relay) Write(p []byte) (int, error) {
 	defer r.mu.Unlock()
 	n := len(p)
 	for {
-		end := bytes.IndexByte(p, '\n')
-		if end < 0 {
-			r.keep(p)
+		piece, rest, ended := bytes.Cut(p, []byte("\n"))
+		r.keep(piece)
+		if !ended {
 			return n, nil
 		}
-		r.keep(p[:end])
-		p = p[end+1:]
+		p = rest
 		if err := r.pass(); err != nil {
 			return n - len(p), err
 		}
@@ -97,13 +91,11 @@ func (r *Relay) pass() error {
 		return nil
 	}
 	if lost == 0 && plain(line) {
-		r.full = append(append(append(r.full[:0], r.labelled...), line[1:]...), '\n')
-		_, err := r.out.Write(r.full)
-		return err
+		return r.label(line)
 	}
 	var fields map[string]json.RawMessage
 	if lost > 0 || !utf8.Valid(line) || json.Unmarshal(line, &fields) != nil || fields == nil {
-		return r.wrap(line, lost)
+		return r.write(r.wrap(line, lost))
 	}
 	if r.listening != nil && string(fields["msg"]) == `"listening"` {
 		var addr string
@@ -111,7 +103,10 @@ func (r *Relay) pass() error {
 			r.listening(addr)
 		}
 	}
-	return r.label(line, fields)
+	if _, labelled := fields["service"]; labelled {
+		return r.write(append(r.full[:0], line...))
+	}
+	return r.label(line)
 }
 
 // plain says of a line that it surely is a JSON object which has fields, and among them neither a service nor the message
@@ -125,36 +120,30 @@ func plain(line []byte) bool {
 	return len(line) > 2 && line[0] == '{' && line[1] == '"' && utf8.Valid(line) && json.Valid(line)
 }
 
-// label writes a line that is a JSON object with the service's name in front.
-func (r *Relay) label(line []byte, fields map[string]json.RawMessage) error {
-	var b bytes.Buffer
-	if _, has := fields["service"]; !has {
-		name, _ := json.Marshal(r.service)
-		b.WriteString(`{"service":`)
-		b.Write(name)
-		if len(fields) > 0 {
-			b.WriteByte(',')
-		}
-		line = line[1:]
+// label writes a JSON object with the service's name as its first field.
+func (r *Relay) label(object []byte) error {
+	rest := object[1:]
+	r.full = append(r.full[:0], r.labelled...)
+	if bytes.TrimSpace(rest)[0] != '}' {
+		r.full = append(r.full, ',')
 	}
-	b.Write(line)
-	b.WriteByte('\n')
-	_, err := r.out.Write(b.Bytes())
+	return r.write(append(r.full, rest...))
+}
+
+// write ends a line and passes it on. It keeps the line's memory for the next one.
+func (r *Relay) write(line []byte) error {
+	r.full = append(line, '\n')
+	_, err := r.out.Write(r.full)
 	return err
 }
 
-// wrap writes a line that is not JSON, or was cut, as the message of one that is.
-func (r *Relay) wrap(line []byte, lost int) error {
-	b, err := json.Marshal(struct {
+// wrap returns a JSON object whose message is a line that is not JSON, or was cut.
+func (r *Relay) wrap(line []byte, lost int) []byte {
+	return encode(struct {
 		Service string    `json:"service"`
 		Time    time.Time `json:"time"`
 		Level   string    `json:"level"`
 		Msg     string    `json:"msg"`
 		Lost    int       `json:"lost_bytes,omitempty"`
-	}{r.service, r.now().UTC(), r.level, string(line), lost})
-	if err != nil {
-		return err
-	}
-	_, err = r.out.Write(append(b, '\n'))
-	return err
+	}{r.service, time.Now().UTC(), r.level, string(line), lost})
 }

@@ -5,20 +5,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
 
-func noon() time.Time { return time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC) }
+var timeField = regexp.MustCompile(`"time":"\d{4}-[^"]*Z"`)
 
-// relayed returns what becomes of input, written in the given pieces.
+// relayed returns what becomes of input that is written in the given pieces, with times replaced.
 func relayed(pieces ...string) (output string, addrs []string) {
 	var out bytes.Buffer
-	r := NewRelay(NewLines(&out), "chat", "INFO", noon, func(addr string) { addrs = append(addrs, addr) })
+	r := NewRelay(&Lines{out: &out}, "chat", "INFO", func(addr string) { addrs = append(addrs, addr) })
 	for _, p := range pieces {
 		if n, err := r.Write([]byte(p)); n != len(p) || err != nil {
 			panic(fmt.Sprintf("Write(%q) = %d, %v", p, n, err))
@@ -27,11 +27,11 @@ func relayed(pieces ...string) (output string, addrs []string) {
 	if err := r.Close(); err != nil {
 		panic(err)
 	}
-	return out.String(), addrs
+	return timeField.ReplaceAllString(out.String(), `"time":"now"`), addrs
 }
 
 func TestRelay(t *testing.T) {
-	const wrapped = `{"service":"chat","time":"2026-01-02T12:00:00Z","level":"INFO","msg":`
+	const wrapped = `{"service":"chat","time":"now","level":"INFO","msg":`
 	for _, c := range []struct{ name, in, want string }{
 		{"object", `{"level":"INFO","msg":"x"}` + "\n", `{"service":"chat","level":"INFO","msg":"x"}` + "\n"},
 		{"empty object", "{}\n", `{"service":"chat"}` + "\n"},
@@ -121,12 +121,12 @@ func TestRelayPieces(t *testing.T) {
 	})
 }
 
-type failing struct{}
+type fullDisk struct{}
 
-func (failing) Write([]byte) (int, error) { return 0, errors.New("no room") }
+func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no room") }
 
 func TestRelayReportsAFailingOutput(t *testing.T) {
-	r := NewRelay(NewLines(failing{}), "chat", "INFO", noon, nil)
+	r := NewRelay(&Lines{out: fullDisk{}}, "chat", "INFO", nil)
 	if _, err := r.Write([]byte("{}\n")); err == nil {
 		t.Error("Write to a failing output succeeds")
 	}

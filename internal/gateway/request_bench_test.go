@@ -2,10 +2,10 @@ package gateway
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 )
@@ -13,9 +13,7 @@ import (
 // BenchmarkRequest is a GET with a token of 200 bytes, with the service that answers it.
 func BenchmarkRequest(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
+	check(b, err)
 	defer l.Close()
 	answer := []byte("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 200\r\n\r\n" + strings.Repeat("x", 200))
 	go func() {
@@ -36,12 +34,24 @@ func BenchmarkRequest(b *testing.B) {
 			}()
 		}
 	}()
-	g := open(b, setup{env: map[string]string{"LOG_LEVEL": "warn"}, targets: map[string]*url.URL{"chat": {Scheme: "http", Host: l.Addr().String()}}, routes: `{"defaults":{"rates":[{"by":"address","requests":1000000,"window":"1s","burst":1000000},{"by":"subject","requests":1000000,"window":"1s","burst":1000000}]}}`})
-	request := "GET /chat/rooms HTTP/1.1\r\nHost: localhost\r\n" + g.auth.bearer("minji") + "\r\n\r\n"
+	w := newWorld(b)
+	w.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if addr == w.auth.url.Host {
+			return w.network.Dial(ctx, network, addr)
+		}
+		return net.Dial(network, addr)
+	}
+	front, err := net.Listen("tcp", "127.0.0.1:0")
+	check(b, err)
+	g := open(w, setup{listener: front, env: texts{"LOG_LEVEL": "warn"},
+		targets: targets{"chat": {Scheme: "http", Host: l.Addr().String()}},
+		routes: `{"defaults":{"rates":[{"by":"address","requests":1000000,"window":"1s"},
+			{"by":"subject","requests":1000000,"window":"1s"}]}}`})
+	request := head("GET /chat/rooms", "Authorization: "+w.auth.bearer("minji"))
 	b.ReportAllocs()
 	b.SetParallelism(32)
 	b.RunParallel(func(pb *testing.PB) {
-		c, err := net.Dial("tcp", strings.TrimPrefix(g.url, "http://"))
+		c, err := net.Dial("tcp", g.addr)
 		if err != nil {
 			b.Error(err)
 			return

@@ -36,7 +36,8 @@ func (l *Lane) rewrite(p *httputil.ProxyRequest, target *url.URL, subject string
 	}
 	for _, fact := range l.Identity {
 		name := factHeaders[fact]
-		if delete(h, name); subject != "" && p.In.Header[name] != nil {
+		delete(h, name)
+		if subject != "" && p.In.Header[name] != nil {
 			h[name] = p.In.Header[name] // though the client may have named it in Connection
 		}
 	}

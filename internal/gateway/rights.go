@@ -11,6 +11,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/token"
+	"dongne/internal/wait"
 )
 
 // A request is authorized once, when it arrives. If it is still unfinished after watchAfter, the
@@ -72,7 +73,7 @@ func (p *passage) claims() *token.Claims {
 // start starts watching after watchAfter. Further calls do nothing.
 func (w *watch) start() {
 	if w != nil && w.started == nil {
-		w.started = time.AfterFunc(w.passage.lane.front.watchAfter, w.run)
+		w.started = time.AfterFunc(watchAfter, w.run)
 	}
 }
 
@@ -116,10 +117,8 @@ func (w *watch) run() {
 func (w *watch) watchGroups() {
 	front, confirmedUntil := w.passage.lane.front, w.claims.Expires
 	for {
-		select {
-		case <-w.Done():
+		if wait.Sleep(w, min(groupCheckEvery, time.Until(confirmedUntil)/2)) != nil {
 			return
-		case <-time.After(min(front.groupCheckEvery, time.Until(confirmedUntil)/2)):
 		}
 		asked := time.Now()
 		member, err := front.Sessions.inGroup(w, w.claims.Session, w.passage.lane.Groups)
@@ -145,15 +144,15 @@ func (w *watch) limitToToken(response *http.Response, stream bool) {
 	}
 	otherProvider := w.passage.lane.front.Sessions.Transport == nil
 	if stream || len(w.passage.lane.Groups) > 0 || otherProvider && response.ContentLength < 0 {
-		left := max(time.Until(w.claims.Expires), w.passage.lane.front.watchAfter)
+		left := max(time.Until(w.claims.Expires), watchAfter)
 		w.expiry = time.AfterFunc(left, func() { w.cut(errExpired) })
 	}
 }
 
 // inGroup reports whether a session is active and a new token for it would have one of the groups.
 func (s *Sessions) inGroup(ctx context.Context, session string, groups []string) (bool, error) {
-	path := "revocations/sessions/" + url.PathEscape(session)
-	status, body, err := s.get(ctx, path, url.Values{"group": groups}, http.Header{})
+	path := "/revocations/sessions/" + url.PathEscape(session) + "?" + url.Values{"group": groups}.Encode()
+	status, body, err := s.get(ctx, path, nil)
 	if err != nil {
 		return false, err
 	}

@@ -1,16 +1,15 @@
 package gateway
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,148 +29,105 @@ var endless = map[string]string{
 	"long-poll": "",
 }
 
-// stalling is an upstream that starts one of the endless responses. It reports when a request
-// arrives, and when its connection closes.
-func stalling(t *testing.T) (target *url.URL, arrived, closed chan bool) {
-	arrived, closed = make(chan bool, 100), make(chan bool, 100)
-	target = rawService(t, func(c net.Conn, r *bufio.Reader) {
-		request, err := http.ReadRequest(r)
-		if err != nil {
-			return
+// stalling returns an upstream that starts one of the endless responses, and the number of its open
+// requests.
+func stalling(t *world) (*url.URL, *atomic.Int64) {
+	var pending atomic.Int64
+	return rawService(t, func(c rawConn, r *http.Request) {
+		pending.Add(1)
+		defer pending.Add(-1)
+		if start := endless[r.URL.Path[1:]]; start != "" {
+			c.send("HTTP/1.1 " + start)
 		}
-		if start := endless[request.URL.Path[1:]]; start != "" {
-			io.WriteString(c, "HTTP/1.1 "+start)
-		}
-		arrived <- true
-		io.Copy(io.Discard, r)
-		closed <- true
-	})
-	return target, arrived, closed
+		io.Copy(io.Discard, c.in)
+	}), &pending
 }
 
 // openUnfinished starts a request. The function that it returns waits for the end, and checks that
 // the response was cut, or that a response which had not started has the given status.
-func openUnfinished(t *testing.T, g *gate, route, kind, credential string) (wantCut func(status int)) {
-	t.Helper()
-	conn, r := dial(t, g.url)
-	header := credential + "\r\nAccept-Encoding: gzip"
-	if kind == "websocket" {
-		header += "\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
-			"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13"
+func openUnfinished(g *gate, route, kind, credential string) (wantCut func(status int)) {
+	request := "GET /" + route + "/" + kind
+	switch kind {
+	case "long-poll":
+		c := g.dial(head(request, credential))
+		return func(status int) { c.response(status) }
+	case "websocket":
+		c := g.dial(head(request, credential, upgrade))
+		c.response(101)
+		return func(int) { wantEnd(g.t, c.in, nil) } // the missing close frame shows that it was cut
 	}
-	fmt.Fprintf(conn, "GET /%s/%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n\r\n", route, kind, header)
-	if kind == "long-poll" {
-		return func(status int) {
-			response, err := http.ReadResponse(r, nil)
-			if err != nil || response.StatusCode != status {
-				t.Errorf("%s/%s: got %v, %v, want status %d", route, kind, response, err, status)
-			}
-		}
-	}
-	response, err := http.ReadResponse(r, nil)
-	if err != nil || response.StatusCode > 200 {
-		t.Fatalf("%s/%s: got %v, %v", route, kind, response, err)
-	}
-	body, want := io.Reader(response.Body), io.ErrUnexpectedEOF
-	if kind == "websocket" {
-		body, want = r, nil // the missing close frame shows that it was cut
-	}
+	body := g.dial(head(request, credential, "Accept-Encoding: gzip")).response(200).Body
 	return func(int) {
-		if _, err := io.ReadAll(body); err != want {
-			t.Errorf("%s/%s ended with %v, want %v", route, kind, err, want)
-		}
-	}
-}
-
-func awaitAll(t *testing.T, what string, events <-chan bool, n int) {
-	t.Helper()
-	for i := range n {
-		select {
-		case <-events:
-		case <-time.After(patience):
-			t.Fatalf("only %d of %d %s", i, n, what)
+		if _, err := io.ReadAll(body); err != io.ErrUnexpectedEOF {
+			g.t.Errorf("%s ended with %v, want an unexpected EOF", request, err)
 		}
 	}
 }
 
 func TestUnfinishedResponsesEndWithRights(t *testing.T) {
-	for event, c := range map[string]struct {
-		change func(a *fakeAuth)
-		status int
-	}{
-		"revoked":    {func(a *fakeAuth) { a.revoked = []string{"s_minji"} }, http.StatusUnauthorized},
-		"group lost": {func(a *fakeAuth) { a.groups = []string{"other"} }, http.StatusForbidden},
+	for status, loseRights := range map[int]func(a *fakeAuth){
+		http.StatusUnauthorized: (*fakeAuth).revoke,
+		http.StatusForbidden:    func(a *fakeAuth) { a.set(func() { a.groups = []string{"other"} }) },
 	} {
-		t.Run(event, func(t *testing.T) {
-			target, arrived, closed := stalling(t)
-			g := open(t, setup{targets: map[string]*url.URL{"logs": target}, routes: `{"routes":{
-				"logs": {"groups":["staff"]}, "shop": {"upstream":"` + target.String() + `","groups":["a","staff"]}}}`})
-			g.front.watchAfter, g.front.groupCheckEvery = 0, 20*time.Millisecond
-			access := g.auth.mint("minji", time.Hour, "staff")
-			g.auth.set(func() { g.auth.groups, g.auth.apiKeys = []string{"staff"}, map[string]string{"dk_1": access} })
+		simulate(t, func(t *world) {
+			target, pending := stalling(t)
+			g := open(t, setup{targets: targets{"logs": target}, routes: fmt.Sprintf(`{"defaults":{"timeout":"10m"},"routes":{
+				"logs": {"groups":["staff"]}, "shop": {"upstream":%q,"groups":["a","staff"]}}}`, target)})
+			access := t.auth.mint("minji", time.Hour, "staff")
+			t.auth.set(func() { t.auth.groups, t.auth.apiKeys = []string{"staff"}, texts{"dk_1": access} })
 			var cuts []func(int)
 			for _, credential := range []string{
 				"Cookie: " + accessCookie + "=" + access, "Authorization: Bearer " + access, "Authorization: Bearer dk_1",
 			} {
 				for kind := range endless {
-					cuts = append(cuts, openUnfinished(t, g, "shop", kind, credential))
+					cuts = append(cuts, openUnfinished(g, "shop", kind, credential))
 				}
-				cuts = append(cuts, openUnfinished(t, g, "logs", "ndjson", credential))
+				cuts = append(cuts, openUnfinished(g, "logs", "ndjson", credential))
 			}
-			awaitAll(t, "requests arrived", arrived, len(cuts))
-			soon(t, "the groups were confirmed", func() bool { return g.auth.count("/revocations/sessions") > 2*len(cuts) })
-			if len(closed) > 0 {
-				t.Fatalf("%d responses were closed while the user had their rights", len(closed))
+			pass(watchAfter + groupCheckEvery)
+			t.wantCount("/revocations/sessions", len(cuts))
+			before := pending.Load()
+			loseRights(t.auth)
+			pass(groupCheckEvery)
+			if after := pending.Load(); before != int64(len(cuts)) || after != 0 {
+				t.Fatalf("of %d requests %d were open with the rights, and %d without", len(cuts), before, after)
 			}
-			g.auth.set(func() { c.change(g.auth) })
-			awaitAll(t, "upstream connections closed", closed, len(cuts))
 			for _, wantCut := range cuts {
-				wantCut(c.status)
+				wantCut(status)
 			}
-			if e := g.front.Lane("shop").endpoint(target); e.health(time.Now()) != healthy {
-				t.Error("the cuts count as failures of the upstream")
-			}
+			g.wantNoFailure("shop", target)
 		})
 	}
 }
 
 func TestUploadEndsWithSession(t *testing.T) {
-	target, arrived, closed := stalling(t)
-	g := open(t, setup{routes: `{"routes":{"shop":{"upstream":"` + target.String() + `"}}}`})
-	g.front.watchAfter = 0
-	conn, r := dial(t, g.url)
-	fmt.Fprintf(conn, "POST /shop/long-poll HTTP/1.1\r\nHost: localhost\r\n%s\r\nTransfer-Encoding: chunked\r\n\r\n8000\r\n%s\r\n",
-		g.auth.bearer("minji"), strings.Repeat("a", 0x8000))
-	awaitAll(t, "requests arrived", arrived, 1)
-	g.auth.set(func() { g.auth.revoked = []string{"s_minji"} })
-	awaitAll(t, "upstream connections closed", closed, 1)
-	response, err := http.ReadResponse(r, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	body, _ := io.ReadAll(response.Body)
-	if got := wantProblem(t, response, string(body), http.StatusUnauthorized, "token-invalid"); got != "unknown" {
-		t.Errorf("the outcome is %q, want unknown", got)
-	}
+	simulate(t, func(t *world) {
+		target, pending := stalling(t)
+		g := open(t, setup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
+		c := g.dial(head("POST /shop/long-poll", "Authorization: "+t.auth.bearer("minji"), "Transfer-Encoding: chunked"))
+		c.send("8000\r\n" + strings.Repeat("a", 0x8000) + "\r\n")
+		pass(watchAfter)
+		before := pending.Load()
+		t.auth.revoke()
+		c.reply().WantProblem(401, "token-invalid").WantText(unknownEnd)
+		synctest.Wait()
+		if after := pending.Load(); before != 1 || after != 0 {
+			t.Errorf("%d uploads were open before the logout, and %d after it", before, after)
+		}
+	})
 }
 
 func TestLogoutGetsItsResponse(t *testing.T) {
-	g := open(t, setup{})
-	g.front.watchAfter = 0
-	access, release := g.auth.mint("minji", time.Hour), make(chan struct{})
-	g.auth.set(func() { g.auth.gate = release })
-	conn, r := dial(t, g.url)
-	fmt.Fprintf(conn, "POST /auth/logout HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n\r\n", access)
-	soon(t, "auth has the request", func() bool { return g.auth.count("/logout") == 1 })
-	g.auth.set(func() { g.auth.revoked = []string{"s_minji"} })
-	soon(t, "the gateway knows of the logout", func() bool {
-		_, err := g.verifier.Verify(access)
-		return err != nil
+	simulate(t, func(t *world) {
+		g := open(t, setup{})
+		t.auth.set(func() { t.auth.gate = make(chan struct{}) })
+		c := g.dial(head("POST /auth/logout", "Authorization: "+t.auth.bearer("minji")))
+		synctest.Wait()
+		t.auth.revoke()
+		pass(2 * watchAfter)
+		close(t.auth.gate)
+		c.response(204)
 	})
-	close(release)
-	if response, err := http.ReadResponse(r, nil); err != nil || response.StatusCode != http.StatusNoContent {
-		t.Errorf("got %v, %v, want status 204", response, err)
-	}
 }
 
 type roundTripFunc func(*http.Request) (*http.Response, error)
@@ -186,9 +142,7 @@ func (neverRevoked) Age() time.Duration                        { return 0 }
 
 // cutAfter returns when a response is cut whose token expires after 5 minutes, or 0 if it lasts a day.
 func cutAfter(t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool) time.Duration {
-	sessions := &Sessions{Transport: auth, Auth: func() *url.URL { return &url.URL{Scheme: "http", Host: "auth"} }}
-	front := &Front{FrontOptions: FrontOptions{Sessions: sessions, Verifier: neverRevoked{}},
-		watchAfter: watchAfter, groupCheckEvery: groupCheckEvery}
+	front := &Front{Sessions: &Sessions{Transport: auth}, Verifier: neverRevoked{}}
 	lane, start := &Lane{Route: Route{Groups: groups}, front: front}, time.Now()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	p := &passage{lane: lane, r: httptest.NewRequest("GET", "/", nil), cancel: cancel}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -236,32 +237,24 @@ func readRoute(text []byte, base Route) (Route, error) {
 // ownNames are the first segments of the gateway's own paths.
 var ownNames = []string{"admin", "gateway", "gossip", "login", "logout", "health", "ready", "metrics", "status", "whoami"}
 
+var routeName = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
+
 // ValidName says whether a route may have a name.
 func ValidName(name string) bool {
-	for _, c := range name {
-		if !('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-') {
-			return false
-		}
-	}
-	return 1 <= len(name) && len(name) <= 32 && !slices.Contains(ownNames, name)
+	return routeName.MatchString(name) && !slices.Contains(ownNames, name)
 }
 
 // over returns base with what j says.
 func (j routeJSON) over(base Route) (Route, error) {
 	r := base
-	for _, u := range []struct {
-		name, text string
-		to         **url.URL
-	}{{"upstream", j.Upstream, &r.Upstream}, {"fallback", j.Fallback, &r.Fallback}} {
-		if u.text == "" {
-			continue
-		}
-		var err error
-		if *u.to, err = parseUpstream(u.name, u.text); err != nil {
-			return r, err
-		}
+	var upstreamErr, fallbackErr error
+	if j.Upstream != "" {
+		r.Upstream, upstreamErr = parseUpstream("upstream", j.Upstream)
 	}
-	if err := j.several(&r); err != nil {
+	if j.Fallback != "" {
+		r.Fallback, fallbackErr = parseUpstream("fallback", j.Fallback)
+	}
+	if err := cmp.Or(upstreamErr, fallbackErr, j.several(&r)); err != nil {
 		return r, err
 	}
 	r.Host, r.Path = strings.ToLower(j.Host), j.Path
@@ -280,9 +273,7 @@ func (j routeJSON) over(base Route) (Route, error) {
 	set(&r.BodyMax, j.BodyMax)
 	if j.Retries != nil {
 		r.Retries.Attempts = j.Retries.Attempts
-		if j.Retries.BodyMax != nil {
-			r.Retries.BodyMax = *j.Retries.BodyMax
-		}
+		set(&r.Retries.BodyMax, j.Retries.BodyMax)
 	}
 	if j.Rates != nil {
 		r.Rates = nil

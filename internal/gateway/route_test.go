@@ -11,12 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func routesFile(t *testing.T, text string) string {
+func routesFile(t testing.TB, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "routes.json")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 

@@ -1,16 +1,13 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,12 +34,8 @@ const (
 type Sessions struct {
 	Verify    func(raw string) (*token.Claims, error) // nil: there is no auth
 	Issuer    func() string                           // of the tokens; "" until auth has said it
-	Auth      func() *url.URL                         // where auth is; nil while it is nowhere
-	Transport http.RoundTripper                       // to auth; nil: people log in elsewhere
+	Transport http.RoundTripper                       // to auth, wherever it is; nil: people log in elsewhere
 	Domain    string                                  // whose hosts share the session; "": each host has its own
-	Now       func() time.Time
-
-	answerMax time.Duration // for auth's answer; 0: refreshMax
 
 	cookies atomic.Pointer[session.Hosts] // of the issuer that was seen last
 
@@ -148,7 +141,7 @@ func (s *Sessions) good(ctx context.Context, held session.Tokens, admit func() e
 	switch {
 	case err == nil && s.Transport != nil && !isLoginToken(claims):
 		return held, errRefused
-	case err == nil && (held.Refresh == "" || claims.Expires.Sub(s.Now()) > refreshEarly):
+	case err == nil && (held.Refresh == "" || time.Until(claims.Expires) > refreshEarly):
 		return held, nil
 	case held.Access != "" && errors.Is(err, verify.ErrUnavailable):
 		return held, nil // whoever wants to know the caller says that it is not known
@@ -190,7 +183,7 @@ func (s *Sessions) refresh(ctx context.Context, old string, admit func() error) 
 func (s *Sessions) join(ctx context.Context, key refreshKey, old string, admit func() error) (*refresh, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forget(s.Now())
+	s.forget(time.Now())
 	if f := s.refreshes[key]; f != nil {
 		return f, nil
 	}
@@ -211,7 +204,7 @@ func (s *Sessions) join(ctx context.Context, key refreshKey, old string, admit f
 
 // renew asks auth. What is refused is not remembered: anybody can make up tokens.
 func (s *Sessions) renew(ctx context.Context, key refreshKey, f *refresh, old string) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.answerMax, refreshMax))
+	ctx, cancel := context.WithTimeout(ctx, refreshMax)
 	defer cancel()
 	f.pair, f.err = s.ask(ctx, old)
 	s.mu.Lock()
@@ -219,7 +212,7 @@ func (s *Sessions) renew(ctx context.Context, key refreshKey, f *refresh, old st
 	if f.err != nil {
 		delete(s.refreshes, key)
 	} else {
-		s.settled = append(s.settled, settled{key, s.Now()})
+		s.settled = append(s.settled, settled{key, time.Now()})
 	}
 	close(f.done)
 }
@@ -257,35 +250,25 @@ func (s *Sessions) ask(ctx context.Context, old string) (pair, error) {
 // post sends a POST request to auth; see send.
 func (s *Sessions) post(ctx context.Context, path string, header http.Header, kind, body string) (int, []byte, error) {
 	header.Set("Content-Type", kind)
-	return s.send(ctx, http.MethodPost, path, nil, header, strings.NewReader(body))
+	return s.send(ctx, http.MethodPost, path, header, []byte(body))
 }
 
 // get sends a GET request to auth, with a timeout of refreshMax; see send.
-func (s *Sessions) get(ctx context.Context, path string, query url.Values, header http.Header) (int, []byte, error) {
+func (s *Sessions) get(ctx context.Context, path string, header http.Header) (int, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshMax)
 	defer cancel()
-	return s.send(ctx, http.MethodGet, path, query, header, nil)
+	return s.send(ctx, http.MethodGet, path, header, nil)
 }
 
 // send returns the status of auth's response and at most tokenBytesMax of its body.
-func (s *Sessions) send(ctx context.Context, method, path string, query url.Values, header http.Header,
-	body io.Reader) (int, []byte, error) {
-	auth := s.Auth()
-	if auth == nil {
+func (s *Sessions) send(ctx context.Context, method, path string, header http.Header,
+	body []byte) (int, []byte, error) {
+	if s.Transport == nil {
 		return 0, nil, errors.New("auth is not up")
 	}
-	target := auth.JoinPath(path)
-	target.RawQuery = query.Encode()
-	r, err := http.NewRequestWithContext(ctx, method, target.String(), body)
-	if err != nil {
+	response, data, err := send(ctx, s.Transport, method, "http://"+authName+path, header, body, tokenBytesMax)
+	if response == nil {
 		return 0, nil, err
 	}
-	r.Header = header
-	response, err := s.Transport.RoundTrip(r)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer response.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(response.Body, tokenBytesMax))
 	return response.StatusCode, data, err
 }

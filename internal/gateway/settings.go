@@ -1,78 +1,173 @@
 package gateway
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
+	"math/rand/v2"
 	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"strings"
+	"time"
 
+	"dongne/internal/edge"
 	"dongne/internal/gossip"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 )
 
-// Check says what would stop the start and can be known before anything is opened or built, which takes minutes the first time. Choose
-// has looked at ROUTES. open says that there is no auth.
-func Check(getenv func(string) string, open bool) error {
-	if err := serve.Check(getenv, open); err != nil {
-		return err
-	}
-	if _, _, err := readPeers(getenv); err != nil {
-		return err
-	}
-	if _, err := tlsConfig(getenv, slog.New(slog.DiscardHandler)); err != nil {
-		return err
-	}
-	if err := session.CheckDomain(getenv("COOKIE_DOMAIN")); err != nil {
-		return fmt.Errorf("COOKIE_DOMAIN=%w", err)
-	}
-	if err := checkAddresses(getenv, open); err != nil {
-		return err
-	}
-	if err := writable(getenv("DATA_DIR")); err != nil {
-		return fmt.Errorf("DATA_DIR: %w", err)
-	}
-	return nil
+// Config holds the validated settings of a gateway.
+type Config struct {
+	env          *serve.Settings // for the variables that all services have
+	spec         []byte
+	backends     []*Backend // including those that are switched off
+	auth         *Backend   // nil if there is none
+	routes       []Route
+	dir          string
+	loopback     bool   // only this machine can reach the gateway
+	adminAddr    string // empty if it is off
+	cookieDomain string
+	logsURL      *url.URL
+	peers        *peer.Cluster
+	certificate  *edge.Certificate // nil without TLS
+	transport    *http.Transport   // its dialer opens all outgoing connections
+	random       *rand.Rand        // salts the releases
 }
 
-// readPeers returns the gateway's own name and the URLs of the others.
-func readPeers(getenv func(string) string) (self string, peers map[string]string, err error) {
-	self = getenv("GATEWAY_ID")
-	if err := gossip.ValidName(self); err != nil {
-		return "", nil, fmt.Errorf("GATEWAY_ID: %w", err)
+// ReadConfig validates all settings, and chooses the named services and those that they need, or
+// all services if there are no names. The error lists every invalid variable.
+func ReadConfig(getenv func(string) string, catalog Catalog, named []string) (*Config, error) {
+	env := serve.NewSettings(getenv)
+	c := &Config{
+		env:          env,
+		spec:         catalog.Spec,
+		backends:     catalog.Backends,
+		dir:          env.String("DATA_DIR"),
+		loopback:     serve.IsLoopback(env.String("HOST")),
+		cookieDomain: env.String("COOKIE_DOMAIN"),
+		logsURL:      env.URL("LOGS_URL"),
+		transport:    newTransport(),
+		random:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	}
-	peers, err = peer.Parse(getenv("PEERS"), self)
-	if err == nil {
-		err = (&peer.Cluster{Self: self, URLs: peers, Secret: []byte(getenv("PEER_SECRET"))}).Check()
+	if err := session.CheckDomain(c.cookieDomain); err != nil {
+		env.Check("COOKIE_DOMAIN", fmt.Errorf("COOKIE_DOMAIN=%w", err))
 	}
-	if err != nil { // it speaks of nodes of a service
-		err = errors.New(strings.ReplaceAll(err.Error(), "NODE_ID", "GATEWAY_ID"))
-	}
-	return self, peers, err
+	env.Check("TLS_CERT and TLS_KEY", c.readCertificate())
+	c.readPeers()
+	c.locateBackends()
+	var err error
+	c.routes, err = chooseRoutes(c.backends, named, env.String("ROUTES"))
+	c.auth = findBackend(c.backends, authName)
+	env.AnyHost = c.auth != nil
+	c.readAdminAddr()
+	return c, errors.Join(err, env.Err())
 }
 
-// checkAddresses finds out whether others listen where the gateway is to.
-func checkAddresses(getenv func(string) string, open bool) error {
-	addrs := map[string]string{"HOST and PORT": net.JoinHostPort(getenv("HOST"), getenv("PORT"))}
-	if admin := getenv("ADMIN_ADDR"); admin != "off" {
-		if host, _, err := net.SplitHostPort(admin); err == nil && open && !serve.IsLoopback(host) {
-			return fmt.Errorf("ADMIN_ADDR=%q: without auth everybody is an operator, so only a loopback address is allowed", admin)
+func (c *Config) readCertificate() (err error) {
+	cert, key := c.env.String("TLS_CERT"), c.env.String("TLS_KEY")
+	switch {
+	case cert != "" && key != "":
+		c.certificate, err = edge.LoadCertificate(cert, key)
+	case cert != "" || key != "":
+		err = errors.New("one without the other")
+	}
+	return err
+}
+
+func (c *Config) readPeers() {
+	c.peers = &peer.Cluster{
+		Purpose: "dongne-gateway-1",
+		Self:    c.env.String("GATEWAY_ID"),
+		Secret:  []byte(c.env.String("PEER_SECRET")),
+		Now:     time.Now,
+		Client:  &http.Client{Transport: bounded{c.transport}},
+	}
+	if err := gossip.ValidName(c.peers.Self); err != nil {
+		c.env.Check("GATEWAY_ID", err)
+		return
+	}
+	var err error
+	c.peers.URLs, err = peer.Parse(c.env.String("PEERS"), c.peers.Self)
+	if err := cmp.Or(err, c.peers.Check()); err != nil {
+		// The message starts with its variable, and uses the services' name for GATEWAY_ID.
+		message := strings.ReplaceAll(err.Error(), "NODE_ID", "GATEWAY_ID")
+		name, _, _ := strings.Cut(message, ":")
+		c.env.Check(name, errors.New(message))
+	}
+}
+
+// locateBackends gives each service the URLs in its variable. It adds an auth that runs elsewhere
+// even if the catalog has none, because the gateway needs it to verify tokens.
+func (c *Config) locateBackends() {
+	otherProvider := c.env.String("AUDIENCE") != "" // AUTH_URL is its issuer
+	if !otherProvider && findBackend(c.backends, authName) == nil {
+		auth := NewBackend(authName, nil)
+		auth.Off = true
+		c.backends = append(c.backends, auth)
+	}
+	for _, b := range c.backends {
+		b.transport = serve.Transport(c.transport)
+		urls, err := parseURLs(b.Name, c.env.String(Variable(b.Name)))
+		c.env.Check(Variable(b.Name), err)
+		switch {
+		case otherProvider && b.Name == authName:
+			b.Off = true
+		case len(urls) > 0:
+			b.move(urls[0], Up)
+			b.Others, b.supervised = urls[1:], false
 		}
-		addrs["ADMIN_ADDR: want a free host:port, or off"] = admin
 	}
-	if port := getenv("AUTH_PORT"); port != "" && getenv("AUTH_URL") == "" {
+}
+
+func (c *Config) readAdminAddr() {
+	addr := c.env.String("ADMIN_ADDR")
+	host, _, err := net.SplitHostPort(addr)
+	switch {
+	case addr == "off":
+	case err != nil:
+		c.env.Reject("ADMIN_ADDR", "want host:port, or off")
+	case c.auth == nil && !serve.IsLoopback(host):
+		c.env.Reject("ADMIN_ADDR", "without auth everybody is an operator, so only a loopback address is allowed")
+	default:
+		c.adminAddr = addr
+	}
+}
+
+// scheme returns "http" or "https".
+func (c *Config) scheme() string {
+	if c.certificate != nil {
+		return "https"
+	}
+	return "http"
+}
+
+// CheckResources fails if one of the gateway's ports is taken or DATA_DIR is not writable. Call it
+// before the services are built, which takes minutes the first time.
+func (c *Config) CheckResources() error {
+	addrs := map[string]string{
+		"HOST and PORT": net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT")),
+		"ADMIN_ADDR: want a free host:port, or off": c.adminAddr,
+		"DEBUG_ADDR": c.env.String("DEBUG_ADDR"),
+	}
+	if port := c.env.String("AUTH_PORT"); port != "" && c.env.String("AUTH_URL") == "" {
 		addrs["AUTH_PORT"] = net.JoinHostPort("127.0.0.1", port)
 	}
 	for what, addr := range addrs {
+		if addr == "" {
+			continue
+		}
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}
 		l.Close()
+	}
+	if err := writable(c.dir); err != nil {
+		return fmt.Errorf("DATA_DIR: %w", err)
 	}
 	return nil
 }

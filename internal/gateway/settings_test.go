@@ -1,56 +1,91 @@
 package gateway
 
 import (
+	"fmt"
+	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-
-	"dongne/internal/serve"
 )
 
-// Each setting that cannot be is named before anything is opened or built.
-func TestCheck(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct {
-		env  string
-		open bool // there is no auth
-		want string
-	}{
-		{"", false, ""},
-		{"HOST=0.0.0.0", false, ""},
-		{"", true, ""},
-		{"HOST=0.0.0.0", true, `HOST="0.0.0.0": without AUTH_URL every caller is believed`},
-		{"ADMIN_ADDR=0.0.0.0:0", true, `ADMIN_ADDR="0.0.0.0:0": without auth`},
-		{"ADMIN_ADDR=here", false, "ADMIN_ADDR: want a free host:port"},
-		{"LOG_LEVEL=loud", false, "LOG_LEVEL="},
-		{"DEBUG_ADDR=0.0.0.0:1", false, "DEBUG_ADDR="},
-		{"GATEWAY_ID=a/b", false, "GATEWAY_ID: "},
-		{"PEERS=there", false, "PEERS: "},
-		{"PEERS=g1=http://a.example PEER_SECRET=0123456789abcdef", false, "by GATEWAY_ID"},
-		{"PEERS=g2=http://a.example", false, "PEER_SECRET: "},
-		{"TLS_CERT=" + file, false, "TLS_CERT and TLS_KEY: "},
-		{"TLS_CERT=" + file + " TLS_KEY=" + file, false, "TLS_CERT and TLS_KEY: "},
-		{"AUTH_PORT=99999", false, "AUTH_PORT: "},
-		{"COOKIE_DOMAIN=https://example.com", false, `COOKIE_DOMAIN="https://example.com": want a domain`},
-		{"DATA_DIR=" + file, false, "DATA_DIR: "},
-		{"DATA_DIR=" + file + "/below", false, "DATA_DIR: "},
+// Every invalid setting and every port that is taken is named before anything is opened or built.
+func TestInvalidSettings(t *testing.T) {
+	file := routesFile(t, `{"routes":{"auth":false}}`)
+	noAuth := "ROUTES=" + file + " "
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	defer taken.Close()
+	addr := taken.Addr().String()
+	_, port, _ := net.SplitHostPort(addr)
+	for environ, want := range map[string]string{
+		"":                              "<nil>",
+		"HOST=0.0.0.0":                  "<nil>",
+		noAuth:                          "<nil>",
+		noAuth + "HOST=0.0.0.0":         `HOST="0.0.0.0": without AUTH_URL`,
+		noAuth + "ADMIN_ADDR=0.0.0.0:0": `ADMIN_ADDR="0.0.0.0:0": without auth`,
+		"ADMIN_ADDR=here":               `ADMIN_ADDR="here": want host:port`,
+		"LOG_LEVEL=loud":                "LOG_LEVEL=",
+		"DEBUG_ADDR=0.0.0.0:1":          "DEBUG_ADDR=",
+		"GATEWAY_ID=a/b":                "GATEWAY_ID: ",
+		"PEERS=there":                   "PEERS: ",
+		"PEERS=g1=http://a.example":     "by GATEWAY_ID",
+		"PEERS=g2=http://a.example":     "PEER_SECRET: ",
+		"AUTH_URL=auth":                 "AUTH_URL=",
+		"ROUTES=none.json":              "ROUTES: ",
+		"TLS_CERT=" + file:              "TLS_CERT and TLS_KEY: ",
+		"TLS_KEY=" + file:               "TLS_CERT and TLS_KEY: ",
+		"AUTH_PORT=99999":               "AUTH_PORT: ",
+		"PORT=" + port:                  "HOST and PORT: ",
+		"ADMIN_ADDR=" + addr:            "ADMIN_ADDR: ",
+		"DEBUG_ADDR=" + addr:            "DEBUG_ADDR: ",
+		"DATA_DIR=" + file:              "DATA_DIR: ",
+		"DATA_DIR=" + file + "/below":   "DATA_DIR: ",
+
+		"TLS_CERT=" + file + " TLS_KEY=" + file: "TLS_CERT and TLS_KEY: ",
+		"COOKIE_DOMAIN=https://example.com":     `COOKIE_DOMAIN="https://example.com": want a domain`,
+		"ADMIN_ADDR=here PEERS=there":           "\nADMIN_ADDR=",
 	} {
-		dir := t.TempDir()
-		getenv := serve.Env(variables, func(name string) string {
-			if v := value(strings.Fields(c.env), name); v != "" || name != "DATA_DIR" {
-				return v
-			}
-			return dir
-		})
-		if err := Check(getenv, c.open); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("Check with %q, without auth %v: %v, want %q", c.env, c.open, err, c.want)
+		config, err := readTestConfig(t, Catalog{Backends: []*Backend{backend("auth", "")}}, environ)
+		if err == nil {
+			err = config.CheckResources()
 		}
-		if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
-			t.Errorf("Check with %q left %v, %v", c.env, left, err)
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("with %q: %v, want %q", environ, err, want)
+		}
+		if left, _ := os.ReadDir(config.dir); len(left) > 0 {
+			t.Errorf("with %q the check left %v", environ, left)
+		}
+	}
+}
+
+// readTestConfig calls ReadConfig with NAME=value pairs that are separated by spaces.
+func readTestConfig(t *testing.T, catalog Catalog, environ string) (*Config, error) {
+	env := texts{}
+	for _, pair := range strings.Fields(environ) {
+		name, value, _ := strings.Cut(pair, "=")
+		env[name] = value
+	}
+	return ReadConfig(testEnv(t, catalog, env), catalog, nil)
+}
+
+// An auth that runs elsewhere verifies tokens even without a route, and is never started here.
+func TestWhichAuth(t *testing.T) {
+	noRoute := "ROUTES=" + routesFile(t, `{"routes":{"auth":false}}`)
+	for _, c := range []struct{ service, environ, want string }{
+		{"auth", "PORT=8080", "auth true, 1 routes, 1 to start, http://127.0.0.1:8080/auth"},
+		{"auth", "HOST=0.0.0.0", "auth true, 1 routes, 1 to start, http://127.0.0.1/auth"},
+		{"auth", noRoute, "auth false, 0 routes, 0 to start"},
+		{"auth", noRoute + " AUTH_URL=http://a", "auth true, 0 routes, 0 to start"},
+		{"auth", "AUTH_URL=https://a AUDIENCE=shop", "auth false, 0 routes, 0 to start"},
+		{"chat", "AUTH_URL=http://a", "auth true, 1 routes, 1 to start"},
+		{"chat", "", "auth false, 1 routes, 1 to start"},
+	} {
+		config, err := readTestConfig(t, Catalog{Backends: []*Backend{backend(c.service, "")}}, c.environ)
+		check(t, err)
+		d := NewDevelopment(config, nil, nil)
+		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s", d.Auth != nil, len(config.routes), len(d.Absent), d.Issuer)
+		if !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s with %q: %s, want %s", c.service, c.environ, got, c.want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -11,31 +12,30 @@ import (
 // upstreamsMax is how many servers may share the requests of a route.
 const upstreamsMax = 16
 
-// MaySpread says whether a service may run as several processes that share its requests. What auth and logs know one process has.
-func MaySpread(service string) bool { return service != authName && service != logsName }
+// maySpread says whether a service may run as several processes that share its requests. What auth and logs know one process has.
+func maySpread(service string) bool { return service != authName && service != logsName }
 
-// ReadURLs returns where a service runs that is not to be started here: the first URL of its variable, nil if that is empty, and the
-// others.
-func ReadURLs(getenv func(string) string, service string) (first *url.URL, others []*url.URL, err error) {
-	variable := Variable(service)
-	all := strings.Split(getenv(variable), ",")
-	if len(all) > 1 && !MaySpread(service) {
-		return nil, nil, fmt.Errorf("%s: want one URL; %s is one process", variable, service)
+// parseURLs returns the comma-separated URLs in a service's variable, or none if it is empty.
+func parseURLs(service, list string) (urls []*url.URL, err error) {
+	if strings.TrimSpace(list) == "" {
+		return nil, nil
 	}
-	for i, text := range all {
-		u, err := serve.URL(func(string) string { return strings.TrimSpace(text) }, variable)
-		switch {
-		case err != nil:
-			return nil, nil, err
-		case i == 0:
-			first = u
-		case u == nil || first == nil:
-			return nil, nil, fmt.Errorf("%s: a comma without a URL beside it", variable)
-		default:
-			others = append(others, u)
+	all := strings.Split(list, ",")
+	if len(all) > 1 && !maySpread(service) {
+		return nil, fmt.Errorf("want one URL; %s is one process", service)
+	}
+	for _, text := range all {
+		text = strings.TrimSpace(text)
+		if text == "" {
+			return nil, errors.New("a comma without a URL beside it")
 		}
+		u, err := serve.ParseURL(text)
+		if err != nil {
+			return nil, fmt.Errorf("%s=%w", Variable(service), err)
+		}
+		urls = append(urls, u)
 	}
-	return first, others, checkCount(variable, len(all))
+	return urls, checkCount(Variable(service), len(urls))
 }
 
 func checkCount(name string, n int) error {

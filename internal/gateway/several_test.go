@@ -1,14 +1,11 @@
 package gateway
 
 import (
-	"bufio"
-	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,113 +14,86 @@ import (
 // Several servers share a route's requests. One that is away, and one that says so at its health path, gets none, and no client notices;
 // it comes back by itself.
 func TestSeveral(t *testing.T) {
-	var ill atomic.Bool
-	server := func(name string) *url.URL {
-		return service(t, func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/health" && name == "b" && ill.Load() {
-				w.WriteHeader(http.StatusServiceUnavailable)
-			}
-			io.WriteString(w, name)
-		})
-	}
-	a, b := server("a"), server("b")
-	g := open(t, setup{routes: fmt.Sprintf(`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b)})
-	var gone atomic.Pointer[string]
-	pool := g.front.Lane("shop").pool
-	pool.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		if away := gone.Load(); away != nil && *away == addr {
-			return nil, errors.New("nobody listens")
+	simulate(t, func(t *world) {
+		var ill atomic.Bool
+		server := func(name string) *url.URL {
+			return service(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/health" && name == "b" && ill.Load() {
+					w.WriteHeader(http.StatusServiceUnavailable)
+				}
+				io.WriteString(w, name)
+			})
 		}
-		return unhurried(ctx, network, addr)
-	}
-	answered := func() string { // by whom six posts are
-		names := ""
-		for range 6 {
-			answer, body := call(t, "POST", g.url+"/shop/", "{}")
-			if answer.StatusCode != http.StatusOK {
-				t.Errorf("%d %s", answer.StatusCode, body)
+		a, b := server("a"), server("b")
+		g := open(t, setup{routes: fmt.Sprintf(`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b)})
+		// wantServers checks which servers respond to six requests after the next health check.
+		wantServers := func(want string) {
+			t.Helper()
+			pass(4 * checkEvery)
+			var got []string
+			for range 6 {
+				got = append(got, g.Post("/shop/", "{}").Want(200).Body)
 			}
-			names += body
+			slices.Sort(got)
+			if strings.Join(got, "") != want {
+				t.Errorf("the requests went to %v, want %s", got, want)
+			}
 		}
-		return names
-	}
-	both := func() bool { names := answered(); return names == "ababab" || names == "bababa" }
-	soon(t, "both share", both)
-	gone.Store(&a.Host)
-	pool.CloseIdleConnections()
-	soon(t, "b has all", func() bool { return answered() == "bbbbbb" })
-	gone.Store(nil)
-	soon(t, "a is back", both)
-	ill.Store(true)
-	soon(t, "a has all", func() bool { return answered() == "aaaaaa" })
-	ill.Store(false)
-	soon(t, "b is back", both)
+		wantServers("aaabbb")
+		t.aliases.Store(a.Host, nobody.Host)
+		g.front.Lane("shop").pool.CloseIdleConnections()
+		g.Post("/shop/", "{}").WantBody("b") // before any check
+		g.Post("/shop/", "{}").WantBody("b")
+		wantServers("bbbbbb")
+		t.aliases.Clear()
+		wantServers("aaabbb")
+		ill.Store(true)
+		wantServers("aaaaaa")
+		ill.Store(false)
+		wantServers("aaabbb")
+	})
 }
 
 // A client that resumes a stream goes on at the other server.
 func TestStreamMovesOn(t *testing.T) {
-	server := func(name string) (*url.URL, chan struct{}) {
-		ended := make(chan struct{})
-		return rawService(t, func(c net.Conn, r *bufio.Reader) {
-			select {
-			case <-ended:
-				return
-			default:
-			}
-			request, err := http.ReadRequest(r)
-			if err != nil {
-				return
-			}
-			if request.URL.Path == "/ready" {
-				io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
-				return
-			}
-			fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\ndata: %s%s\n", name, request.Header.Get("Last-Event-ID"))
-			<-ended
-		}), ended
-	}
-	a, endA := server("a")
-	b, endB := server("b")
-	defer close(endB)
-	g := open(t, setup{targets: map[string]*url.URL{"chat": a}, others: map[string][]*url.URL{"chat": {b}}})
-	stream := func(last string) *bufio.Reader {
-		r, _ := http.NewRequestWithContext(t.Context(), "GET", g.url+"/chat/", nil)
-		r.Header.Set("Last-Event-ID", last)
-		answer, err := http.DefaultTransport.RoundTrip(r)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *world) {
+		server := func(name string, ended chan bool) *url.URL {
+			return rawService(t, func(c rawConn, r *http.Request) {
+				select {
+				case <-ended:
+					return
+				default:
+				}
+				c.send("HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n")
+				if r.URL.Path != "/ready" {
+					c.send("data: " + name + r.Header.Get("Last-Event-ID") + "\n\n")
+					<-ended
+				}
+			})
 		}
-		t.Cleanup(func() { answer.Body.Close() })
-		return bufio.NewReader(answer.Body)
-	}
-	for { // until one is at a
-		events := stream("")
-		if line, _ := events.ReadString('\n'); line == "data: a\n" {
-			close(endA)
-			if rest, _ := io.ReadAll(events); len(rest) > 0 {
-				t.Errorf("after its end: %q", rest)
-			}
-			break
+		endA, endB := make(chan bool), make(chan bool)
+		defer close(endB)
+		g := open(t, setup{targets: targets{"chat": nil}, env: texts{"CHAT_URL": fmt.Sprint(server("b", endB), ",", server("a", endA))}})
+		first := g.Open("GET", "/chat/", nil).Body // the first turn is the second server's
+		wantRead(t, first, "data: a\n\n")
+		close(endA)
+		wantEnd(t, first, nil)
+		for range 4 {
+			wantRead(t, g.Open("GET", "/chat/", nil, "Last-Event-ID", "7").Body, "data: b7\n\n")
 		}
-	}
-	for range 4 {
-		if line, err := stream("7").ReadString('\n'); line != "data: b7\n" {
-			t.Errorf("the client goes on with %q, %v", line, err)
-		}
-	}
+	})
 }
 
-func TestReadURLs(t *testing.T) {
+func TestParseURLs(t *testing.T) {
 	for value, want := range map[string]string{
-		"": "<nil> []", "http://a": "http://a []", "http://a, https://b/c/": "http://a [https://b/c]",
+		"": "[] <nil>", "http://a": "[http://a] <nil>", "http://a, https://b/c/": "[http://a https://b/c] <nil>",
 		"http://a,": "comma", ",http://a": "comma", "http://a,ftp://b": "absolute", strings.Repeat("http://a,", upstreamsMax) + "http://a": "at most",
 	} {
-		first, others, err := ReadURLs(func(string) string { return value }, "chat")
-		if got := fmt.Sprint(first, others, err); !strings.Contains(got, want) {
+		if got := fmt.Sprint(parseURLs("chat", value)); !strings.Contains(got, want) {
 			t.Errorf("CHAT_URL=%q: %s, want %s", value, got, want)
 		}
 	}
-	if _, _, err := ReadURLs(func(string) string { return "http://a,http://b" }, "auth"); err == nil {
+	if _, err := parseURLs("auth", "http://a,http://b"); err == nil {
 		t.Error("several auths are taken")
 	}
 }

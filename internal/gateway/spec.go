@@ -1,20 +1,20 @@
 package gateway
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"dongne/internal/yaml"
 )
 
-// The specifications are our own, so they are read by lines and not by a YAML
-// parser, which the standard library does not have: block mappings indented by
-// two spaces, sections at column 0, paths and kinds of components at 2, methods
-// and names of components at 4, the fields of an operation at 6; no tabs, no
-// anchors, no quotes around keys.
+// The combined spec keeps the services' formatting and comments, so it is made by editing lines.
+// That needs block mappings that are indented by two spaces: sections at column 0, paths and kinds
+// of components at 2, methods and names of components at 4, and the fields of an operation at 6.
+// These keys must not be quoted, and there must be no tabs or anchors.
 
 // mergedSections are the sections of a service's specification that go into
 // the combined one; droppedSections speak of the service alone.
@@ -25,7 +25,6 @@ var (
 )
 
 var (
-	keyLine     = regexp.MustCompile(`^( *)([^\s#"'-][^\s"']*):(?: .*)?$`)
 	reference   = regexp.MustCompile(`(#/components/[a-zA-Z]+/)([a-zA-Z0-9._-]+)`)
 	operationID = regexp.MustCompile(`^( {6}operationId: )(\S+)$`)
 	outOfSubset = regexp.MustCompile(`^\s*\t|:\s+[&*]\w`)
@@ -67,11 +66,11 @@ func parseSpec(text []byte) (spec, error) {
 
 // keyOf returns the key that a line begins and how far it is indented, or -1.
 func keyOf(line string) (int, string) {
-	m := keyLine.FindStringSubmatch(line)
-	if m == nil {
+	indent, key, ok := yaml.Key(line)
+	if !ok {
 		return -1, ""
 	}
-	return len(m[1]), m[2]
+	return indent, key
 }
 
 // MergeSpecs returns root's specification with the paths of every service
@@ -164,7 +163,7 @@ func (s spec) fits(all spec) error {
 		return fmt.Errorf("no paths")
 	}
 	for _, line := range slices.Concat(s.sections["paths"], s.sections["components"]) {
-		if named.MatchString(line) && !keyLine.MatchString(line) {
+		if indent, _ := keyOf(line); indent < 0 && named.MatchString(line) {
 			return fmt.Errorf("not a plain key: %q", line)
 		}
 	}
@@ -279,27 +278,20 @@ func kindsOf(components []string) map[string][]string {
 
 // text writes the specification out, with kinds for its components.
 func (s spec) text(kinds map[string][]string) []byte {
-	var b bytes.Buffer
+	var lines []string
 	for _, section := range s.order {
 		if section != "components" {
-			writeLines(&b, s.sections[section])
+			lines = append(lines, s.sections[section]...)
 		}
 	}
 	if len(kinds) > 0 {
-		b.WriteString("components:\n")
+		lines = append(lines, "components:")
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		fmt.Fprintf(&b, "  %s:\n", kind)
-		writeLines(&b, kinds[kind])
+		lines = append(lines, "  "+kind+":")
+		lines = append(lines, kinds[kind]...)
 	}
-	return b.Bytes()
-}
-
-func writeLines(b *bytes.Buffer, lines []string) {
-	for _, line := range lines {
-		b.WriteString(line)
-		b.WriteByte('\n')
-	}
+	return []byte(strings.Join(lines, "\n") + "\n")
 }
 
 // about is what a specification says of its service as a whole, in the lines of its info section. Those that begin with x- are for the
@@ -312,26 +304,17 @@ type about struct {
 	bodyMax int64    // x-body-bytes-max: 33554432: of a request's body, where ROUTES says nothing
 }
 
-func readAbout(text []byte) (a about) {
-	s, _ := parseSpec(text) // MergeSpecs reports what is wrong with it
-	for _, line := range s.sections["info"] {
-		indent, key := keyOf(line)
-		if indent != 2 {
-			continue
-		}
-		value := strings.Trim(strings.TrimSpace(line[strings.Index(line, ":")+1:]), `"'`)
-		switch key {
-		case "summary":
-			a.summary = value
-		case "x-needs":
-			a.needs = strings.Fields(value)
-		case "x-scope":
-			a.scope = value
-		case "x-home":
-			a.home = value == "true"
-		case "x-body-bytes-max":
-			a.bodyMax, _ = strconv.ParseInt(value, 10, 64)
-		}
+// readAbout parses only the info section, because parsing whole specs would delay the start.
+func readAbout(text []byte) about {
+	s, _ := parseSpec(text) // MergeSpecs reports the error
+	root, _ := yaml.Parse([]byte(strings.Join(s.sections["info"], "\n")))
+	info := root.Get("info")
+	a := about{
+		summary: info.Get("summary").Text(),
+		needs:   strings.Fields(info.Get("x-needs").Text()),
+		scope:   info.Get("x-scope").Text(),
+		home:    info.Get("x-home").Text() == "true",
 	}
+	a.bodyMax, _ = strconv.ParseInt(info.Get("x-body-bytes-max").Text(), 10, 64)
 	return a
 }

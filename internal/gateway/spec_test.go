@@ -138,7 +138,7 @@ components:
     chat_other: { type: http, scheme: bearer }
 `
 
-func backend(name, spec string) *Backend { return NewBackend(name, []byte(spec), nil, nil) }
+func backend(name, spec string) *Backend { return NewBackend(name, []byte(spec)) }
 
 func TestMergeSpecs(t *testing.T) {
 	got, err := MergeSpecs([]byte(rootSpec), []*Backend{backend("chat", chatSpec)})
@@ -205,8 +205,15 @@ func TestMergeSpecsRefuses(t *testing.T) {
 	}
 }
 
-func TestSummary(t *testing.T) {
-	if got := readAbout([]byte(chatSpec)).summary; got != "Rooms: for talk" {
-		t.Errorf("summary = %q, want that of chat", got)
+// Specs that are not valid YAML in a place that the gateway does not read have always been accepted.
+func TestSloppySpec(t *testing.T) {
+	b := backend("shop", strings.NewReplacer(
+		"  title: shop\n", "  title: @shop\n  summary: Sell: things\n  x-needs: chat geo\n",
+		"summary: Another", "summary: `code`: another",
+	).Replace(keyedSpec))
+	_, err := MergeSpecs([]byte(rootSpec), []*Backend{b})
+	check(t, err)
+	if b.about.summary != "Sell: things" || len(b.about.needs) != 2 || len(b.operations()) != 8 {
+		t.Errorf("read %+v and %d operations", b.about, len(b.operations()))
 	}
 }

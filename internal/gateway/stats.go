@@ -54,7 +54,7 @@ func (l *Lane) count(r *http.Request, status int, took time.Duration) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.troubles = append([]Trouble{{serve.TraceID(r.Context()), l.front.Now().UTC(), status, float64(took.Microseconds()) / 1000}},
+	l.troubles = append([]Trouble{{serve.TraceID(r.Context()), time.Now().UTC(), status, float64(took.Microseconds()) / 1000}},
 		l.troubles[:min(len(l.troubles), troublesMax-1)]...)
 }
 

@@ -1,10 +1,10 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -13,6 +13,7 @@ import (
 	"dongne/internal/gateway/control"
 	"dongne/internal/gateway/shadow"
 	"dongne/internal/serve"
+	"dongne/internal/sse"
 )
 
 const (
@@ -65,7 +66,8 @@ func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
 	for {
 		changed := a.control.Changed()
 		rc.SetWriteDeadline(time.Now().Add(statusWithin)) // an error means a connection of a test, without time-outs
-		if _, err := fmt.Fprintf(w, "event: status\ndata: %s\n\n", encode(a.status(r.Context(), operator))); err != nil {
+		event := sse.Append(nil, "", "status", encode(a.status(r.Context(), operator)))
+		if _, err := w.Write(event); err != nil {
 			return err
 		}
 		if err := rc.Flush(); err != nil {
@@ -84,7 +86,7 @@ func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
 
 // status is how all routes fare, with every service asked whether it is ready.
 func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
-	now, table, ready := a.front.Now(), a.front.Control(), a.prober.look(ctx)
+	now, table, ready := time.Now(), a.front.Control(), a.prober.look(ctx)
 	all := make([]RouteStatus, len(a.front.lanes))
 	for i, l := range a.front.lanes {
 		s := RouteStatus{Name: l.Name, Host: l.Host, Path: l.Path, Up: true}
@@ -129,11 +131,9 @@ func (l *Lane) describe(s *RouteStatus, set *control.Route, now time.Time) {
 		}
 	}
 	l.mu.Unlock()
+	s.Shadow = map[string]uint64{}
 	for _, o := range shadow.Outcomes() {
 		if n := l.shadow.Count(o); n > 0 {
-			if s.Shadow == nil {
-				s.Shadow = map[string]uint64{}
-			}
 			s.Shadow[o.String()] = n
 		}
 	}
@@ -142,18 +142,12 @@ func (l *Lane) describe(s *RouteStatus, set *control.Route, now time.Time) {
 
 // Ready returns the first reason, in the order of the routes, why a service of ours is not ready.
 func (a *Admin) Ready(ctx context.Context) error {
-	for _, err := range a.prober.look(ctx) {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(a.prober.look(ctx)...)
 }
 
 // A prober asks the services of all lanes whether they are ready, seldom and for everybody who wants to know.
 type prober struct {
 	lanes []*Lane
-	now   func() time.Time
 
 	mu    sync.Mutex
 	at    time.Time     // of the last answers; guarded by mu
@@ -164,7 +158,7 @@ type prober struct {
 // look returns why each lane's service is not ready; nil: it is, or the lane has none of ours.
 func (p *prober) look(ctx context.Context) []error {
 	p.mu.Lock()
-	if p.under == nil && (p.ready == nil || p.now().Sub(p.at) >= probeEvery) {
+	if p.under == nil && (p.ready == nil || time.Since(p.at) >= probeEvery) {
 		p.under = make(chan struct{})
 		go p.probe(context.WithoutCancel(ctx), p.under)
 	}
@@ -188,7 +182,7 @@ func (p *prober) probe(ctx context.Context, under chan struct{}) {
 	}
 	wg.Wait()
 	p.mu.Lock()
-	p.ready, p.at, p.under = ready, p.now(), nil
+	p.ready, p.at, p.under = ready, time.Now(), nil
 	p.mu.Unlock()
 	close(under)
 }

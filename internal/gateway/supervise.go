@@ -5,18 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"os/exec"
 	"runtime"
 	"slices"
 	"sync"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 const (
 	settleMax  = 5 * time.Second // how long requests under way keep the services from being told to end
 	settleTick = 20 * time.Millisecond
 	readyTick  = 50 * time.Millisecond
+	healthyMin = time.Minute // a run of this length resets the restart backoff
+
+	// drainMax is the time from SIGTERM to SIGKILL. It is a little more than a service allows itself
+	// to drain, so that one that is late can still log that.
+	drainMax = 17 * time.Second
 )
+
+var restartBackoff = wait.Backoff{Min: 200 * time.Millisecond, Max: 30 * time.Second}
 
 // Supervise runs all supervisors until ctx ends, and returns when every
 // program has ended; nil when all did so cleanly. The programs are told to end
@@ -32,7 +42,7 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 	}
 	<-ctx.Done()
 	for began := time.Now(); time.Since(began) < settleMax; {
-		<-time.After(settleTick) // first of all, for what has just been accepted
+		time.Sleep(settleTick) // first of all, for what has just been accepted
 		if !slices.ContainsFunc(supervisors, func(s *Supervisor) bool { return s.Backend.short.Load() > 0 }) {
 			break
 		}
@@ -45,12 +55,8 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 // AwaitReady asks until ready returns nil, or returns the error of ctx when
 // that ends first.
 func AwaitReady(ctx context.Context, ready func(context.Context) error) error {
-	for ready(ctx) != nil {
-		select {
-		case <-time.After(readyTick):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	for ctx.Err() == nil && ready(ctx) != nil {
+		wait.Sleep(ctx, readyTick)
 	}
 	return ctx.Err()
 }
@@ -71,36 +77,34 @@ type Process interface {
 type Supervisor struct {
 	Backend *Backend
 	// Start runs the program once more and tells listening the address it serves on.
-	Start   func(ctx context.Context, listening func(addr string)) (Process, error)
-	Backoff *Backoff
-	Drain   time.Duration // from SIGTERM to SIGKILL
-	Log     *slog.Logger
+	Start func(ctx context.Context, listening func(addr string)) (Process, error)
+	Log   *slog.Logger
 }
 
 // Run starts the program, again after a pause whenever it ended, until ctx
-// ends; then it asks the program to end and kills it when Drain has passed.
+// ends; then it asks the program to end and kills it when drainMax has passed.
 // It returns nil when the program ended cleanly, and only after it has ended.
 func (s *Supervisor) Run(ctx context.Context) error {
 	// The kernel ties the program's life to this thread, see subprocess.Exec.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	for {
+	defer s.Backend.away(Stopped)
+	for retry := 0; ; retry++ {
 		began := time.Now()
 		err := s.once(ctx)
 		if ctx.Err() != nil {
-			s.Backend.away(Stopped)
 			if err != nil && !errors.Is(err, context.Canceled) { // of Start: it did not begin any more
 				return fmt.Errorf("%s: %w", s.Backend.Name, err)
 			}
 			return nil
 		}
-		pause := s.Backoff.Next(time.Since(began))
+		if time.Since(began) >= healthyMin {
+			retry = 0
+		}
+		pause := restartBackoff.Jitter(retry, rand.Int64N)
 		s.Backend.away(Restarting)
 		s.Log.Error("service ended", "child", s.Backend.Name, "error", fmt.Sprint(err), "restart_in", pause.String())
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			s.Backend.away(Stopped)
+		if wait.Sleep(ctx, pause) != nil {
 			return nil
 		}
 	}
@@ -129,11 +133,11 @@ func (s *Supervisor) once(ctx context.Context) error {
 			return nil // by the signal itself: the program had just begun, and did not listen for it yet
 		}
 		return err
-	case <-time.After(s.Drain):
+	case <-time.After(drainMax):
 	}
 	if err := process.Kill(); err != nil {
 		s.Log.Warn("service not killed", "child", s.Backend.Name, "error", err)
 	}
 	<-ended
-	return fmt.Errorf("not ended within %v of SIGTERM, and killed", s.Drain)
+	return fmt.Errorf("not ended within %v of SIGTERM, and killed", drainMax)
 }

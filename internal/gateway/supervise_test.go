@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -46,11 +45,9 @@ func supervised(t *testing.T, start func(n int, p *fakeProcess, listening func(s
 	synctest.Test(t, func(t *testing.T) {
 		var calls []string
 		starts := 0
-		b := NewBackend("chat", nil, nil, nil)
+		b := backend("chat", "")
 		s := &Supervisor{
 			Backend: b,
-			Backoff: NewBackoff(rand.New(rand.NewPCG(1, 2))),
-			Drain:   15 * time.Second,
 			Log:     slog.New(slog.DiscardHandler),
 			Start: func(_ context.Context, listening func(string)) (Process, error) {
 				p := &fakeProcess{ended: make(chan error, 2), calls: &calls}
@@ -69,12 +66,6 @@ func supervised(t *testing.T, start func(n int, p *fakeProcess, listening func(s
 			return <-ended
 		})
 	})
-}
-
-// pass lets d of the bubble's virtual time go by.
-func pass(d time.Duration) {
-	<-time.After(d)
-	synctest.Wait()
 }
 
 func wantState(t *testing.T, b *Backend, want State, addr string) {
@@ -113,11 +104,11 @@ func TestSuperviseKillsAfterDrain(t *testing.T) {
 		wantState(t, b, Starting, "")
 		asked := time.Now()
 		err := stop()
-		if err == nil || !strings.Contains(err.Error(), "chat: not ended within 15s") {
+		if err == nil || !strings.Contains(err.Error(), "chat: not ended within 17s") {
 			t.Errorf("error of a killed service is %v", err)
 		}
-		if took := time.Since(asked); took != 15*time.Second {
-			t.Errorf("killed after %v, want 15s", took)
+		if took := time.Since(asked); took != drainMax {
+			t.Errorf("killed after %v, want 17s", took)
 		}
 		if diff := cmp.Diff([]string{"start", "terminate", "kill"}, *calls); diff != "" {
 			t.Errorf("calls mismatch (-want +got):\n%s", diff)
@@ -160,7 +151,7 @@ func TestSuperviseRestarts(t *testing.T) {
 		if len(at) != 6 {
 			t.Fatalf("%d starts, want 6", len(at))
 		}
-		ceiling := backoffMin
+		ceiling := restartBackoff.Min
 		for i := range 5 {
 			if pause := at[i+1].Sub(at[i]); pause < ceiling/2 || pause > ceiling {
 				t.Errorf("pause %d is %v, want between %v and %v", i, pause, ceiling/2, ceiling)
@@ -172,9 +163,9 @@ func TestSuperviseRestarts(t *testing.T) {
 		last.ended <- nil // an exit nobody asked for, though its code is 0
 		synctest.Wait()
 		wantState(t, b, Restarting, "")
-		pass(backoffMin)
-		if pause := at[len(at)-1].Sub(fell); len(at) != 7 || pause > backoffMin {
-			t.Errorf("%d starts, the last %v after the fall; want 7 and at most %v", len(at), pause, backoffMin)
+		pass(restartBackoff.Min)
+		if pause := at[len(at)-1].Sub(fell); len(at) != 7 || pause > restartBackoff.Min {
+			t.Errorf("%d starts, the last %v after the fall; want 7 and at most %v", len(at), pause, restartBackoff.Min)
 		}
 		if err := stop(); err != nil {
 			t.Errorf("a clean end returns %v", err)
@@ -211,9 +202,9 @@ func TestSuperviseWaitsForRequests(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var calls []string
-				b := NewBackend("chat", nil, nil, nil)
+				b := backend("chat", "")
 				s := &Supervisor{
-					Backend: b, Backoff: NewBackoff(rand.New(rand.NewPCG(1, 2))), Log: slog.New(slog.DiscardHandler), Drain: time.Second,
+					Backend: b, Log: slog.New(slog.DiscardHandler),
 					Start: func(context.Context, func(string)) (Process, error) {
 						return &fakeProcess{ended: make(chan error, 2), calls: &calls}, nil
 					},

@@ -49,22 +49,22 @@ type way struct {
 // pass is the whole way of a request: choose an upstream, try it, judge what came of it, and try again or answer. All attempts share
 // one time-out. The error is a problem, and nothing was written then.
 func (p *passage) pass() error {
-	now, budget := p.lane.front.Now, &p.lane.front.budget
-	budget.Request(now())
-	to := p.choose(now())
+	budget := &p.lane.front.budget
+	budget.Request(time.Now())
+	to := p.choose(time.Now())
 	if to == nil {
 		return p.refuse()
 	}
 	for attempt := 1; ; attempt++ {
-		began := now()
+		began := time.Now()
 		answer, err := p.try(to)
 		verdict := p.judge(answer, err)
-		if to.note(verdict, began, now()) {
+		if to.note(verdict, began, time.Now()) {
 			go p.lane.watch(to.endpoint, false)
 		}
 		if attempt < p.lane.Retries.Attempts && p.mayRepeat(verdict) {
-			next := p.choose(now())
-			if next != nil && p.mayRepeatAt(next) && budget.Retry(now()) {
+			next := p.choose(time.Now())
+			if next != nil && p.mayRepeatAt(next) && budget.Retry(time.Now()) {
 				p.giveUp(answer)
 				to = next
 				continue
@@ -157,7 +157,7 @@ func isIdempotent(method string) bool {
 
 // giveUp drops what came of an attempt, as there is another one.
 func (p *passage) giveUp(answer *http.Response) {
-	p.tell(true, p.lane.front.Now().Sub(p.began))
+	p.tell(true, time.Since(p.began))
 	p.lane.stats.retried.Add(1)
 	if answer != nil {
 		answer.Body.Close()
@@ -182,7 +182,7 @@ func (p *passage) refuse() error {
 // problem says what the last attempt's failure means to the client: 502 (the service did not answer properly) or 504 (it took too
 // long), if it is not the client's own.
 func (p *passage) problem(err error) error {
-	took := p.lane.front.Now().Sub(p.began)
+	took := time.Since(p.began)
 	if failure := p.upload.failure(); failure != nil {
 		return failure // too large, too slow, broken off; net/http has it gone then
 	}

@@ -20,15 +20,14 @@ import (
 	"dongne/internal/gateway/control"
 	"dongne/internal/gateway/quota"
 	"dongne/internal/serve"
+	"dongne/internal/testsize"
 )
 
 // bench is a lane in virtual time, with upstreams in memory.
 func bench(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Lane {
 	t.Helper()
 	r.Upstream = &url.URL{Scheme: "http", Host: "a"}
-	lane := newLane(t.Context(), r, &Front{FrontOptions: FrontOptions{Now: time.Now}, budget: quota.Budget{Start: time.Now()}}, nil)
-	lane.pool.Dial = dial
-	return lane
+	return newLane(t.Context(), r, &Front{dial: dial, budget: quota.Budget{Start: time.Now()}}, nil)
 }
 
 // headed notes when an answer begins.
@@ -209,7 +208,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 // after somebody has come back.
 func TestWhateverUpstreamsDo(t *testing.T) {
 	const timeout = 3 * time.Second
-	for seed := range uint64(60) {
+	for seed := range uint64(testsize.Fewer(160)) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
 			arrived, mu := map[string]int{}, sync.Mutex{}

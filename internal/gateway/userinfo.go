@@ -20,14 +20,14 @@ type profile struct {
 
 // profile returns the profile for a verified Authorization header. The error is a problem.
 func (s *Sessions) profile(ctx context.Context, authorization string) (profile, error) {
-	return s.profiles.Get(authorization, s.Now(), func() (profile, time.Duration, error) {
+	return s.profiles.Get(authorization, time.Now(), func() (profile, time.Duration, error) {
 		p, err := s.fetchProfile(context.WithoutCancel(ctx), authorization) // others wait for it, too
 		return p, profileLife, err
 	})
 }
 
 func (s *Sessions) fetchProfile(ctx context.Context, authorization string) (profile, error) {
-	status, body, err := s.get(ctx, "userinfo", nil, http.Header{"Authorization": {authorization}})
+	status, body, err := s.get(ctx, "/userinfo", http.Header{"Authorization": {authorization}})
 	if status == http.StatusUnauthorized {
 		return profile{}, errTokenRejected
 	}

@@ -75,15 +75,12 @@ var (
 	ErrLocked = errors.New("locked")
 	// ErrChanged: the register is no longer the one that the change expects.
 	ErrChanged = errors.New("changed meanwhile")
-	// ErrMessage: a peer's message, signed but not to be understood.
-	ErrMessage = errors.New("malformed message")
 )
 
 // Limits.
 const (
 	BodyBytesMax   = 64 << 10 // of a static answer
 	AuditMax       = 1000     // entries in the audit
-	RoutesMax      = 1024     // of a gateway
 	nameBytesMax   = 128      // of a route, of who changes, of a request id, of a content type
 	upstreamMax    = 2048     // bytes of a URL
 	reasonBytesMax = 512

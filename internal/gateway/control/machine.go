@@ -30,7 +30,7 @@ func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.
 }
 
 func (m machine) hear(q *request, round map[register]bool) (p sharedlog.Prepared[answer]) {
-	for _, e := range m.gossip.Receive(m.elapsed(), q.from, *q.message) {
+	for _, e := range m.gossip.Receive(m.driver.Elapsed(), q.from, *q.message) {
 		if entry, err := decodeEntry(e.Data); err == nil {
 			round[entry.register()] = true
 		}
@@ -61,15 +61,15 @@ func (m machine) accept(q *request, round map[register]bool) (p sharedlog.Prepar
 	if err != nil {
 		return refuse(err)
 	}
-	now := m.options.Now()
-	m.clock = m.clock.next(now, m.options.Self)
+	now := m.cluster.Now()
+	m.clock = m.clock.next(now, m.cluster.Self)
 	e := Entry{Stamp: m.clock, At: now.UTC().Truncate(time.Millisecond), By: q.By, RequestID: q.ID,
 		Route: q.route, Kind: q.kind, What: q.what}
 	if e.Value, err = json.Marshal(value); err != nil {
 		panic(fmt.Sprintf("control: a value that cannot be encoded: %v", err))
 	}
 	round[of] = true
-	entry := m.gossip.Append(m.elapsed(), e.encode())
+	entry := m.gossip.Append(m.driver.Elapsed(), e.encode())
 	return sharedlog.Prepared[answer]{Commands: [][]byte{entry.AppendBinary(nil)}}
 }
 
@@ -98,9 +98,6 @@ func (m machine) Apply(b *sharedlog.Batch) []answer {
 			panic(fmt.Sprintf("control: slot %d was written by something else: %v", b.Slot, err))
 		}
 	}
-	if m.slots++; m.slots >= snapshotSlots {
-		wake(m.grown)
-	}
 	if m.gossip != nil {
 		m.show(routes, len(b.Commands))
 	}
@@ -114,22 +111,19 @@ func (m machine) show(routes map[string]bool, count int) {
 	}
 	table := m.Table()
 	for name := range routes {
-		table = table.with(name, &m.history.state, m.options.Now())
+		table = table.with(name, &m.history.state, m.cluster.Now())
 	}
 	m.table.Store(table)
-	m.gossip.Persisted(m.elapsed(), count)
+	m.gossip.Persisted(m.driver.Elapsed(), count)
 	m.history.compact(m.gossip.Stable)
-	close(m.changed)
-	m.changed = make(chan struct{})
 	m.checkSynced()
-	wake(m.kick)
+	m.driver.Kick()
 }
 
 // Snapshot implements sharedlog.Machine.
 func (m machine) Snapshot() ([]byte, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.slots = 0
 	return m.history.snapshot(), true
 }
 

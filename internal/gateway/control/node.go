@@ -8,17 +8,17 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dongne/internal/gossip"
+	"dongne/internal/metrics"
 	"dongne/internal/peer"
-	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/wait"
 )
 
 const (
@@ -28,30 +28,21 @@ const (
 	judgeInterval = time.Second // between two looks at the releases
 )
 
-// Options is what a node is told at the start.
+// Options configures a Node.
 type Options struct {
-	Dir    string            // of the log
-	Self   string            // this gateway's name, which no other ever has
-	Peers  map[string]string // the other gateways' URLs by name; see peer.Parse
-	Secret []byte            // shared with them, at least 16 bytes; needed with Peers
-	Routes []string          // those that may be changed, at most 1,024
-	Now    func() time.Time
-	Rand   *rand.Rand   // used by the node alone
-	Client *http.Client // for the peers
+	Dir    string     // of the log
+	Routes []string   // the routes that may be changed
+	Rand   *rand.Rand // used only by the node
 	Logger *slog.Logger
 }
 
 // A Node is one gateway's part of the control. Its methods may be called by any number of goroutines.
 type Node struct {
 	options Options
-	start   time.Time
 	cluster *peer.Cluster
 	table   atomic.Pointer[Table]
-	file    *filelog.Log
 	live    *live.Log[*request, answer]
-	links   map[string]*link
-	kick    chan struct{} // there may be something to send; holds one
-	grown   chan struct{} // the log has grown enough to be snapshotted; holds one
+	driver  *peer.Driver
 	synced  chan struct{}
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
@@ -62,8 +53,6 @@ type Node struct {
 	history *history
 	gossip  *gossip.Node             // nil until the log has been read
 	clock   Stamp                    // the highest given out or heard of
-	slots   int                      // since the last snapshot
-	changed chan struct{}            // closed at the next change
 	shown   map[string]gossip.Vector // what peers showed, until that is here too; nil once synced is closed
 }
 
@@ -84,95 +73,55 @@ type answer struct {
 	err   error
 }
 
-// Open reads the log, or begins one, and starts to listen to the peers.
-func Open(ctx context.Context, options Options) (*Node, error) {
+// Open reads or creates the log, and starts to exchange changes with the cluster's other gateways.
+func Open(ctx context.Context, cluster *peer.Cluster, options Options) (*Node, error) {
 	n := &Node{
 		options: options,
-		start:   options.Now(),
-		links:   map[string]*link{},
-		kick:    make(chan struct{}, 1),
-		grown:   make(chan struct{}, 1),
+		cluster: cluster,
 		synced:  make(chan struct{}),
 		history: newHistory(),
-		changed: make(chan struct{}),
 		shown:   map[string]gossip.Vector{},
 	}
-	n.cluster = &peer.Cluster{Purpose: "dongne-gateway-1", Self: options.Self, URLs: options.Peers, Secret: options.Secret,
-		Now: options.Now, Client: options.Client}
-	if err := n.check(); err != nil {
-		return nil, err
-	}
+	n.driver = peer.NewDriver(cluster, peer.DriverOptions{Report: n.logLink})
 	file, report, err := filelog.Open(options.Dir, filelog.Options{SegmentBytes: segmentBytes})
 	if err != nil {
 		return nil, fmt.Errorf("control: open log: %w", err)
 	}
 	options.Logger.Info("control log opened", "found", report.String())
-	n.file = file
-	n.live, err = live.Open(ctx, file, machine{n}, live.Options{Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
+	logOptions := live.Options{Now: cluster.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger}
+	n.live, err = live.Start(ctx, file, machine{n}, logOptions)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("control: read log: %w", err), file.Close())
+		return nil, fmt.Errorf("control: read log: %w", err)
 	}
-	n.begin(context.WithoutCancel(ctx))
+	n.start(context.WithoutCancel(ctx))
 	return n, nil
 }
 
-func (n *Node) check() error {
-	if err := n.cluster.Check(); err != nil {
-		return err
-	}
-	if len(n.options.Routes) > RoutesMax {
-		return fmt.Errorf("control: %d routes, at most %d", len(n.options.Routes), RoutesMax)
-	}
-	for _, route := range n.options.Routes {
-		if err := validName("route", route); err != nil {
-			return fmt.Errorf("control: %w", err)
-		}
-	}
-	return nil
-}
-
-// begin shows what the log said, and starts the goroutines.
-func (n *Node) begin(ctx context.Context) {
+// start publishes the state that was read from the log, and starts the background work.
+func (n *Node) start(ctx context.Context) {
 	ctx, n.stop = context.WithCancel(ctx)
-	random := n.options.Rand
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.clock = n.history.state.Newest()
 	table := &Table{}
 	for _, e := range n.history.state.Entries() {
-		table = table.with(e.Route, &n.history.state, n.start)
+		table = table.with(e.Route, &n.history.state, n.cluster.Now())
 	}
 	n.table.Store(table)
-	n.gossip = gossip.New(gossip.Config{
-		Self:        n.options.Self,
-		Peers:       n.cluster.Names(),
-		Incarnation: uint64(n.start.UnixMilli()),
-		Restored:    n.history.have.Clone(),
-		Storage:     storage{n},
-		Profile:     gossip.LAN,
-		Rand:        rand.New(rand.NewPCG(random.Uint64(), random.Uint64())),
-	})
+	n.gossip = n.driver.NewGossip(n.history.have.Clone(), storage{n}, n.options.Rand)
 	n.checkSynced()
-	for _, name := range n.cluster.Names() {
-		l := &link{name: name, queue: make(chan []byte, linkQueueMax)}
-		n.links[name] = l
-		n.loop(ctx, func(ctx context.Context) { n.runLink(ctx, l) })
-	}
-	n.loop(ctx, n.sendLoop)
-	n.loop(ctx, n.judgeLoop)
-	n.loop(ctx, n.upkeepLoop)
+	n.loops.Go(func() { n.driver.Run(ctx) })
+	n.loops.Go(func() { n.driver.RunGossip(ctx, &n.mu, n.gossip) })
+	n.loops.Go(func() { wait.Every(ctx, judgeInterval, n.judge) })
+	n.live.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 }
 
-func (n *Node) loop(ctx context.Context, f func(context.Context)) {
-	n.loops.Go(func() { f(ctx) })
-}
-
-// Close ends the exchange with the peers and closes the log. What was acknowledged is on disk; peers that were not told
-// are told after the next Open.
+// Close stops the exchange with the peers and closes the log. Acknowledged changes are on disk, and
+// peers that have not received them get them after the next Open.
 func (n *Node) Close() error {
 	n.stop()
 	n.loops.Wait()
-	return errors.Join(n.live.Close(), n.file.Close())
+	return n.live.Close()
 }
 
 // Table returns what is set now: one load of a pointer. A change that was answered is in it.
@@ -185,7 +134,7 @@ func (n *Node) SetSwitch(ctx context.Context, route string, r Request, s Switch)
 	if err != nil {
 		return Entry{}, err
 	}
-	if s.At(n.options.Now()) != s.Mode {
+	if s.At(n.cluster.Now()) != s.Mode {
 		return Entry{}, fmt.Errorf("%w: expired at %v", ErrInvalid, s.Expires)
 	}
 	next := func(json.RawMessage, uint64) (any, error) { return s, nil }
@@ -257,11 +206,7 @@ func (n *Node) Audit(limit int) []Entry {
 }
 
 // Changed returns a channel that is closed at the next change, on whatever gateway. Take it before the Table.
-func (n *Node) Changed() <-chan struct{} {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.changed
-}
+func (n *Node) Changed() <-chan struct{} { return n.live.Changed() }
 
 // Synced returns a channel that is closed once this node has everything that each peer had when it was heard of first.
 // A gateway with an empty disk knows of no switch before; it waits for this a while, and not for ever, as a peer may be
@@ -275,26 +220,13 @@ func (n *Node) Outcomes(route string) (primary, candidate Counts, ok bool) {
 	if r.outcomes == nil {
 		return primary, candidate, false
 	}
-	w := r.window(n.options.Now())
+	w := r.window(n.cluster.Now())
 	return w[primarySide].counts(), w[candidateSide].counts(), true
 }
 
-// judgeLoop rolls back candidates that are worse than their primaries.
-func (n *Node) judgeLoop(ctx context.Context) {
-	ticker := time.NewTicker(judgeInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			n.judge(ctx)
-		}
-	}
-}
-
+// judge rolls back candidates that are worse than their primaries.
 func (n *Node) judge(ctx context.Context) {
-	now := n.options.Now()
+	now := n.cluster.Now()
 	for name, r := range n.Table().routes { // in whatever order: routes do not meet
 		if r.outcomes == nil {
 			continue
@@ -304,7 +236,7 @@ func (n *Node) judge(ctx context.Context) {
 		if reason == "" || !slices.Contains(n.options.Routes, name) {
 			continue
 		}
-		by := Request{By: "gateway " + n.options.Self, Expect: r.CanaryStamp}
+		by := Request{By: "gateway " + n.cluster.Self, Expect: r.CanaryStamp}
 		_, err := n.Step(ctx, name, by, Step{Do: Rollback, Reason: reason})
 		if errors.Is(err, ErrChanged) {
 			continue // another gateway was first
@@ -322,66 +254,19 @@ func (r *Route) window(now time.Time) [sides]sample {
 	return r.outcomes.window(now, uint64(r.Canary.Guard.withDefaults().SamplesMin))
 }
 
-// upkeepLoop keeps the log short.
-func (n *Node) upkeepLoop(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-n.grown:
-		}
-		slot, err := n.live.Snapshot(ctx)
-		if err == nil && slot > 0 {
-			err = n.file.Trim(slot)
-		}
-		if err != nil && ctx.Err() == nil {
-			n.options.Logger.Error("control snapshot", "err", err)
-		}
-	}
-}
-
 // Metrics writes what the node counts as Prometheus text.
 func (n *Node) Metrics(w io.Writer) {
 	n.mu.Lock()
 	stats, kept, registers := n.gossip.Stats(), n.history.count, len(n.history.state.registers)
 	n.mu.Unlock()
-	var dropped, failed int64
-	for _, l := range n.links {
-		dropped += l.dropped.Load()
-		failed += l.failed.Load()
-	}
-	for _, m := range []struct {
-		name, kind, help string
-		value            int64
-	}{
-		{"gateway_control_registers", "gauge", "what is set, by route and kind", int64(registers)},
-		{"gateway_control_kept", "gauge", "changes of which more than the number is kept", int64(kept)},
-		{"gateway_control_rollbacks_total", "counter", "releases that this gateway rolled back by itself", n.rollbacks.Load()},
-		{"gateway_control_messages_dropped_total", "counter", "messages to peers for which the queue had no room", dropped},
-		{"gateway_control_messages_failed_total", "counter", "messages to peers that did not arrive", failed},
-		{"gateway_control_restored_total", "counter", "times that peers knew more than our disk of us", int64(stats.Rollbacks)},
-	} {
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n%s %d\n", m.name, m.help, m.name, m.kind, m.name, m.value)
-	}
-}
-
-// elapsed is the time since the start.
-func (n *Node) elapsed() time.Duration { return n.options.Now().Sub(n.start) }
-
-// wake sends to a channel that holds one, which is then full.
-func wake(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// Outcome says what is known of a change that failed: refusals are of what was not applied.
-func Outcome(err error) sharedlog.Outcome {
-	for _, refused := range []error{ErrInvalid, ErrRoute, ErrStep, ErrLocked, ErrChanged} {
-		if errors.Is(err, refused) {
-			return sharedlog.NotApplied
-		}
-	}
-	return sharedlog.OutcomeOf(err)
+	metrics.Gauge(w, "gateway_control_registers", "what is set, by route and kind").Sample(registers)
+	metrics.Gauge(w, "gateway_control_kept", "changes of which more than the number is kept").Sample(kept)
+	metrics.Counter(w, "gateway_control_rollbacks_total",
+		"releases that this gateway rolled back by itself").Sample(n.rollbacks.Load())
+	metrics.Counter(w, "gateway_control_messages_dropped_total",
+		"messages to peers for which the queue had no room").Sample(n.driver.Dropped())
+	metrics.Counter(w, "gateway_control_messages_failed_total",
+		"messages to peers that did not arrive").Sample(n.driver.Failed())
+	metrics.Counter(w, "gateway_control_restored_total",
+		"times that peers knew more than our disk of us").Sample(stats.Rollbacks)
 }

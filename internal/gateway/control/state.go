@@ -66,12 +66,6 @@ func (s *State) noted(e Entry) bool {
 	return found
 }
 
-// Entry returns the entry that a register has its value from.
-func (s *State) Entry(route string, kind Kind) (Entry, bool) {
-	e, ok := s.registers[register{route, kind}]
-	return e, ok
-}
-
 // Entries returns the newest entry of each register, by route and kind.
 func (s *State) Entries() []Entry {
 	entries := make([]Entry, 0, len(s.registers))

@@ -29,7 +29,6 @@ func checkStored(t *testing.T, dir string) {
 	c := newCluster(t, "g1")
 	c.dirs["g1"] = dir
 	c.start("g1")
-	defer c.stopAll()
 	n := c.node("g1")
 	type route struct {
 		Switch    Switch
@@ -78,7 +77,6 @@ func TestStored69627d4(t *testing.T) {
 	c := newCluster(t, "g1")
 	c.dirs["g1"] = servetest.Stored(t, "testdata/69627d4.tar.gz")
 	c.start("g1")
-	defer c.stopAll()
 	n := c.node("g1")
 	blog, shop := n.Table().Route("blog"), n.Table().Route("shop")
 	got := []any{blog.Switch, blog.Strangler.Legacy, shop.Canary, len(n.Audit(AuditMax))}

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	_ "dongne/internal/testsize" // fixes rapid's seed
 )
 
 // said is a JSON answer with a status of 200.

@@ -10,6 +10,7 @@ package upstream
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,9 +37,9 @@ const (
 // ErrNotSent wraps the errors of requests of which no byte was sent.
 var ErrNotSent = errors.New("the service cannot be reached")
 
-// Pool is an http.RoundTripper. The zero value is ready. Its methods may be called by any number of goroutines.
+// Pool is an http.RoundTripper. Set Dial before you use it. Its methods may be called by any number of goroutines.
 type Pool struct {
-	// Dial opens a connection, within 2 s; nil: TCP.
+	// Dial opens a connection, and is given 2 s.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	secure sync.Once
@@ -80,7 +81,9 @@ func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	c, err := p.get(r.Context(), addrOf(r.URL))
 	if err != nil {
-		closeBody(r)
+		if r.Body != nil {
+			r.Body.Close()
+		}
 		return nil, cause(r.Context(), err)
 	}
 	answer, untouched, err := c.exchange(r)
@@ -114,12 +117,6 @@ func cause(ctx context.Context, err error) error {
 	return context.Cause(ctx)
 }
 
-func closeBody(r *http.Request) {
-	if r.Body != nil {
-		r.Body.Close()
-	}
-}
-
 func addrOf(u *url.URL) string {
 	switch {
 	case u.Port() != "":
@@ -130,11 +127,11 @@ func addrOf(u *url.URL) string {
 	return net.JoinHostPort(u.Hostname(), "80")
 }
 
-func (p *Pool) overTLS() http.RoundTripper {
+func (p *Pool) overTLS() *http.Transport {
 	p.secure.Do(func() {
 		p.tls = &http.Transport{DialContext: p.open, TLSHandshakeTimeout: dialMax,
 			IdleConnTimeout: idleMax, MaxIdleConnsPerHost: idlePerHost, DisableCompression: true, MaxResponseHeaderBytes: headBytesMax,
-			ForceAttemptHTTP2: p.Dial == nil}
+			ForceAttemptHTTP2: true}
 	})
 	return p.tls
 }
@@ -174,11 +171,7 @@ func (p *Pool) dial(ctx context.Context, addr string) (*conn, error) {
 func (p *Pool) open(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialMax)
 	defer cancel()
-	dial := p.Dial
-	if dial == nil {
-		dial = (&net.Dialer{}).DialContext
-	}
-	c, err := dial(ctx, network, addr)
+	c, err := p.Dial(ctx, network, addr)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
@@ -228,9 +221,7 @@ func (p *Pool) CloseIdleConnections() {
 			c.Close()
 		}
 	}
-	if t, ok := p.overTLS().(*http.Transport); ok {
-		t.CloseIdleConnections()
-	}
+	p.overTLS().CloseIdleConnections()
 }
 
 // exchange sends a request and reads the head of its answer. untouched says of an error that not a byte of an answer came.
@@ -254,7 +245,7 @@ func (c *conn) exchange(r *http.Request) (answer *http.Response, untouched bool,
 // closed is a channel for what has ended.
 var closed = func() chan error { c := make(chan error); close(c); return c }()
 
-// send writes a request. What it returns is closed when the body is no longer touched; it is nil when nothing can be answered.
+// send writes a request. The channel that it returns is ready when the body is no longer touched; it is nil when nothing can be answered.
 func (c *conn) send(r *http.Request) (<-chan error, error) {
 	write := func() error {
 		if err := r.Write(c.w); err != nil {
@@ -270,12 +261,7 @@ func (c *conn) send(r *http.Request) (<-chan error, error) {
 		return closed, err // it may have answered what it would not read to the end
 	}
 	done := make(chan error, 1)
-	go func() {
-		defer close(done)
-		if err := write(); err != nil {
-			done <- err
-		}
-	}()
+	go func() { done <- write() }()
 	return done, nil
 }
 
@@ -324,10 +310,7 @@ type body struct {
 // Read reads on; at the end the connection is free.
 func (b *body) Read(p []byte) (int, error) {
 	if b.over {
-		if b.err == nil {
-			b.err = io.EOF
-		}
-		return 0, b.err
+		return 0, cmp.Or(b.err, io.EOF)
 	}
 	n, err := b.inner.Read(p)
 	if err != nil {

@@ -1,0 +1,68 @@
+package gateway
+
+import (
+	"io/fs"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"dongne/internal/serve"
+)
+
+// module is the path of this module, which may have been renamed.
+var module = strings.TrimSuffix(reflect.TypeFor[Gateway]().PkgPath(), "/internal/gateway")
+
+// A Catalog lists the services that the gateway knows.
+type Catalog struct {
+	Spec     []byte     // the gateway's own openapi.yaml
+	Backends []*Backend // without addresses; ReadConfig sets them
+}
+
+// Discover returns the services that have a directory with an openapi.yaml in embedded. If workDir
+// is a checkout of this module, the services in its examples/ follow. They are not embedded,
+// because users may delete them.
+func Discover(embedded, workDir fs.FS) Catalog {
+	var c Catalog
+	c.Spec, _ = fs.ReadFile(embedded, "openapi.yaml") // without it, Open fails
+	c.add(embedded, "*/openapi.yaml")
+	goMod, _ := fs.ReadFile(workDir, "go.mod")
+	if slices.Contains(strings.Split(string(goMod), "\n"), "module "+module) {
+		c.add(workDir, "examples/*/openapi.yaml")
+	}
+	return c
+}
+
+// add adds the services whose specs match a pattern. It skips names that are invalid or taken.
+func (c *Catalog) add(tree fs.FS, pattern string) {
+	files, _ := fs.Glob(tree, pattern) // fails only for a malformed pattern
+	for _, file := range files {
+		folder := path.Dir(file)
+		name := path.Base(folder)
+		spec, err := fs.ReadFile(tree, file)
+		if err == nil && ValidName(name) && !slices.Contains(c.Names(), name) {
+			c.Backends = append(c.Backends, NewBackend(folder, spec))
+		}
+	}
+}
+
+// Names returns the names of the services.
+func (c Catalog) Names() (names []string) {
+	for _, b := range c.Backends {
+		names = append(names, b.Name)
+	}
+	return names
+}
+
+// Vars returns the variables that the gateway has for each service, such as CHAT_URL.
+func (c Catalog) Vars() (vars []serve.Var) {
+	for _, name := range c.Names() {
+		help := "base URL of " + name
+		if maySpread(name) {
+			help += ", or several with commas, which share its requests"
+		}
+		vars = append(vars, serve.Var{Name: Variable(name), Help: help + "; empty: it is started here"})
+		vars = append(vars, OverrideVars(name)...)
+	}
+	return vars
+}

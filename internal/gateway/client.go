@@ -1,0 +1,57 @@
+package gateway
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const (
+	dialTimeout   = 2 * time.Second
+	answerTimeout = 30 * time.Second // from the request's last byte to the response's header
+	idleTimeout   = 30 * time.Second // shorter than a service's, so that the gateway closes first
+	idlePerHost   = 256              // connections kept for the next request
+	drainBytesMax = 4 << 10          // of an unused body, which is read so that the connection is kept
+)
+
+// newTransport returns the transport for the gateway's own requests. It uses neither compression
+// nor the environment's proxy.
+func newTransport() *http.Transport {
+	return &http.Transport{
+		DialContext:           (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		ResponseHeaderTimeout: answerTimeout,
+		IdleConnTimeout:       idleTimeout,
+		MaxIdleConnsPerHost:   idlePerHost,
+		DisableCompression:    true,
+	}
+}
+
+// fetch sends a GET request; see send.
+func fetch(ctx context.Context, via http.RoundTripper, target *url.URL, header http.Header,
+	maxBytes int64) (*http.Response, []byte, error) {
+	return send(ctx, via, http.MethodGet, target.String(), header, nil, maxBytes)
+}
+
+// send returns the response to a request and at most maxBytes of its body. It follows no redirect,
+// because credentials in the header are meant for this URL. If only reading the body fails, it
+// returns the response together with the error.
+func send(ctx context.Context, via http.RoundTripper, method, target string, header http.Header,
+	body []byte, maxBytes int64) (*http.Response, []byte, error) {
+	r, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
+	if err != nil {
+		return nil, nil, err
+	}
+	maps.Copy(r.Header, header)
+	response, err := via.RoundTrip(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer response.Body.Close()
+	data, err := io.ReadAll(io.LimitReader(response.Body, maxBytes))
+	return response, data, err
+}

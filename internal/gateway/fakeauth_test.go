@@ -1,0 +1,280 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"dongne/internal/serve"
+	"dongne/internal/token"
+)
+
+// fakeAuth is an auth that gives anybody tokens, and does as it is told.
+type fakeAuth struct {
+	url *url.URL
+	key *token.Private
+
+	mu        sync.Mutex
+	refreshes map[string]string // refresh token → successor; "" is refused
+	asked     map[string]int    // requests by path
+	last      http.Header       // of the last request to a path of ours, beside those of verifiers
+	body      string
+	life      time.Duration  // of the tokens of log-ins and refreshes
+	serial    int            // of tokens
+	revoked   []string       // sessions
+	changed   chan struct{}  // closed at the next change
+	gate      chan struct{}  // log-ins, refreshes and log-outs wait until it is closed; nil: they do not
+	answers   map[string]int // statuses instead of what is right, by path
+	cookies   []string       // that its pages set
+	profile   string         // JSON of whoever asks for his own; "": that fails
+
+	apiKeys    map[string]string // API key → its access token
+	groups     []string          // that every session has now
+	noExchange bool              // it is a version without the token exchange
+}
+
+const fakeIssuer = "https://auth.example"
+
+// newFakeAuth returns an auth whose key comes from seed.
+func newFakeAuth(t *world, seed byte) *fakeAuth {
+	key, err := token.Generate(token.ES256, rand.NewChaCha8([32]byte{seed}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &fakeAuth{key: key, refreshes: map[string]string{}, asked: map[string]int{}, life: 5 * time.Minute, changed: make(chan struct{}), answers: map[string]int{}}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
+		json.NewEncoder(w).Encode(map[string]string{"issuer": fakeIssuer})
+	})
+	mux.HandleFunc("GET /.well-known/jwks.json", func(w http.ResponseWriter, r *http.Request) {
+		set, err := token.Set{key.Key()}.Encode()
+		if err != nil {
+			t.Error(err)
+		}
+		w.Write(set)
+	})
+	mux.HandleFunc("GET /revocations", a.feed)
+	mux.HandleFunc("GET /revocations/sessions/{session}", a.sessionStatus)
+	mux.HandleFunc("POST /login", a.logIn)
+	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	mux.HandleFunc("POST /oauth2/token", a.refresh)
+	mux.HandleFunc("GET /userinfo", a.userInfo)
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		a.mu.Lock()
+		w.Header()["Set-Cookie"] = a.cookies
+		a.mu.Unlock()
+		fmt.Fprintf(w, "auth %s %s", r.URL.Path, r.Header.Get("Authorization"))
+	})
+	a.url = service(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPost || a.note(w, r) {
+			mux.ServeHTTP(w, r)
+		}
+	})
+	return a
+}
+
+// note keeps what was asked; false: it is answered.
+func (a *fakeAuth) note(w http.ResponseWriter, r *http.Request) bool {
+	body, _ := io.ReadAll(r.Body)
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	a.mu.Lock()
+	a.asked[r.URL.Path]++
+	a.last, a.body = r.Header.Clone(), string(body)
+	gate, status := a.gate, a.answers[r.URL.Path]
+	a.mu.Unlock()
+	if gate != nil {
+		select {
+		case <-gate:
+		case <-r.Context().Done():
+		}
+	}
+	if status != 0 {
+		w.WriteHeader(status)
+		fmt.Fprintf(w, `{"code":"status-%d"}`, status)
+	}
+	return status == 0
+}
+
+// set changes what it does.
+func (a *fakeAuth) set(change func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change()
+	close(a.changed)
+	a.changed = make(chan struct{})
+}
+
+func (a *fakeAuth) count(path string) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.asked[path]
+}
+
+// wantCount checks how often a path was requested.
+func (t *world) wantCount(path string, want int) {
+	t.Helper()
+	if got := t.auth.count(path); got != want {
+		t.Errorf("auth got %d requests for %s, want %d", got, path, want)
+	}
+}
+
+// mint returns a token of a user's session s_<user>, good for life.
+func (a *fakeAuth) mint(user string, life time.Duration, scope ...string) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.sign(user, life, scope...)
+}
+
+// sign is mint with mu held.
+func (a *fakeAuth) sign(user string, life time.Duration, scope ...string) string {
+	a.serial++
+	now := time.Now()
+	return a.signClaims(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience}, Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
+		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(life, 0) - time.Second).Truncate(time.Second), Expires: now.Add(life).Truncate(time.Second)})
+}
+
+func (a *fakeAuth) signClaims(c token.Claims) string {
+	raw, err := a.key.Sign(c)
+	if err != nil {
+		panic(err)
+	}
+	return raw
+}
+
+// claimsOf returns the claims of a valid token.
+func (a *fakeAuth) claimsOf(raw string) token.Claims {
+	key := func(string) *token.Key { return a.key.Key() }
+	expect := token.Expect{Issuer: fakeIssuer, Audience: serve.Audience, Limited: true}
+	claims, err := token.Verify(raw, key, expect, time.Now())
+	if err != nil {
+		panic(err)
+	}
+	return *claims
+}
+
+// limitedKey returns the access token of minji's API key that is limited to a scope.
+func (a *fakeAuth) limitedKey(scope string) string {
+	claims := a.claimsOf(a.mint("minji", time.Hour, scope))
+	claims.Audience = []string{token.LimitedAudience}
+	return a.signClaims(claims)
+}
+
+// revoke ends minji's session.
+func (a *fakeAuth) revoke() { a.set(func() { a.revoked = []string{"s_minji"} }) }
+
+// upstreamToken returns the upstream token for a valid token.
+func (a *fakeAuth) upstreamToken(raw string) string {
+	claims := a.claimsOf(raw)
+	claims.Actor = "upstream"
+	return a.signClaims(claims)
+}
+
+const fakeExchangeLife = 5 * time.Minute
+
+// exchange responds to a token exchange. The caller holds mu.
+func (a *fakeAuth) exchange(w http.ResponseWriter, subject string) {
+	if a.noExchange {
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"error":"invalid_request"}`)
+		return
+	}
+	a.asked["exchange"]++
+	raw := a.upstreamToken(cmp.Or(a.apiKeys[subject], subject))
+	json.NewEncoder(w).Encode(map[string]any{"access_token": raw, "expires_in": fakeExchangeLife.Seconds()})
+}
+
+func (a *fakeAuth) sessionStatus(w http.ResponseWriter, r *http.Request) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.asked["/revocations/sessions"]++
+	member := slices.ContainsFunc(r.URL.Query()["group"], func(g string) bool { return slices.Contains(a.groups, g) })
+	json.NewEncoder(w).Encode(map[string]bool{"active": true, "in_group": member})
+}
+
+// bearer is the Authorization value of mint, for an hour.
+func (a *fakeAuth) bearer(user string, scope ...string) string {
+	return "Bearer " + a.mint(user, time.Hour, scope...)
+}
+
+func (a *fakeAuth) logIn(w http.ResponseWriter, r *http.Request) {
+	var q struct{ Login, Password, Code string }
+	json.NewDecoder(r.Body).Decode(&q)
+	if q.Password != "right" {
+		w.WriteHeader(http.StatusUnauthorized)
+		io.WriteString(w, `{"code":"credentials-wrong"}`)
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	refresh := fmt.Sprintf("dr_%d", a.serial)
+	a.refreshes[refresh] = refresh + "x"
+	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign(q.Login, a.life, "admin"), "refresh_token": refresh})
+}
+
+func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {
+	old := r.FormValue("refresh_token")
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if subject := r.FormValue("subject_token"); subject != "" {
+		a.exchange(w, subject)
+		return
+	}
+	if access := a.apiKeys[old]; access != "" {
+		json.NewEncoder(w).Encode(map[string]any{"access_token": access, "refresh_token": old, "expires_in": 300})
+		return
+	}
+	next := a.refreshes[old]
+	if next == "" {
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"error":"invalid_grant"}`)
+		return
+	}
+	a.refreshes[next] = next + "x"
+	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign("minji", a.life), "refresh_token": next})
+}
+
+// userInfo says the same of everybody, in the manner of auth.
+func (a *fakeAuth) userInfo(w http.ResponseWriter, r *http.Request) {
+	a.mu.Lock()
+	a.asked[r.URL.Path]++
+	answer := a.profile
+	a.mu.Unlock()
+	if answer == "" {
+		w.WriteHeader(http.StatusInternalServerError)
+	}
+	io.WriteString(w, answer)
+}
+
+// feed tells on revocations.
+func (a *fakeAuth) feed(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "text/event-stream")
+	tick := time.NewTicker(500 * time.Millisecond)
+	defer tick.Stop()
+	for told := 0; ; {
+		a.mu.Lock()
+		revoked, changed := a.revoked, a.changed
+		a.mu.Unlock()
+		for ; told < len(revoked); told++ {
+			fmt.Fprintf(w, "event: revocation\ndata: {\"seq\":%d,\"kind\":\"session\",\"id\":%q,\"expires_at\":%q}\n\n", told+1, revoked[told],
+				time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+		}
+		fmt.Fprintf(w, "event: alive\ndata: {\"seq\":%d}\n\n", told)
+		if http.NewResponseController(w).Flush() != nil {
+			return
+		}
+		select {
+		case <-changed:
+		case <-tick.C:
+		case <-r.Context().Done():
+			return
+		}
+	}
+}
