@@ -47,7 +47,9 @@ func setRapidDefault(option, value string) {
 	if os.Getenv(variable) != "" {
 		return
 	}
-	if flag.Set("rapid."+option, value) != nil {
+	if f := flag.Lookup("rapid." + option); f != nil {
+		f.Value.Set(value)
+	} else {
 		os.Setenv(variable, value)
 	}
 }

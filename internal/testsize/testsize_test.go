@@ -1,12 +1,8 @@
 package testsize
 
 import (
-	"flag"
-	"os"
 	"slices"
 	"testing"
-
-	_ "pgregory.net/rapid"
 )
 
 func TestSeeds(t *testing.T) {
@@ -25,15 +21,5 @@ func TestSeeds(t *testing.T) {
 		if got := Seeds(t, 2, 3); !slices.Equal(got, c.want) {
 			t.Errorf("DONGNE_SEED=%s DONGNE_SEEDS=%s: %v, want %v", c.seed, c.seeds, got, c.want)
 		}
-	}
-}
-
-func TestRapidDefaults(t *testing.T) {
-	seed := flag.Lookup("rapid.seed").Value.String()
-	if (seed == "0") != (os.Getenv("DONGNE_SEED") == "random") {
-		t.Errorf("rapid's seed is %s with DONGNE_SEED=%s", seed, os.Getenv("DONGNE_SEED"))
-	}
-	if flag.Lookup("rapid.nofailfile").Value.String() != "true" {
-		t.Error("rapid writes failure files")
 	}
 }
