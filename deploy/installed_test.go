@@ -5,27 +5,22 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 )
 
 const (
-	patience   = 3 * time.Minute
 	nobody     = 65534
 	kubernetes = "1.30" // the newest whose schemas kubectl-validate has in itself
 )
@@ -33,11 +28,11 @@ const (
 // command runs one, fails with the test, and returns what it says.
 func command(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	out, err := exec.Command(name, args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", name, strings.Join(args, " "), err, out)
+	result := (&servetest.Process{Binary: name}).Run(t, args...)
+	if result.Code != 0 {
+		t.Fatalf("%s %q exited with code %d", name, args, result.Code)
 	}
-	return string(out)
+	return result.Stdout + result.Stderr
 }
 
 // released makes the files for this machine of a clone of the last commit, and returns the folder that they are in.
@@ -45,11 +40,7 @@ func released(t *testing.T, clone string) (folder string) {
 	t.Helper()
 	folder = t.TempDir()
 	command(t, "git", "clone", "-q", "..", clone)
-	run := exec.Command("go", "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", folder)
-	run.Dir = clone
-	if out, err := run.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", run, err, out)
-	}
+	command(t, "go", "-C", clone, "run", "./deploy", "-for", "linux/"+runtime.GOARCH, "-o", folder)
 	return folder
 }
 
@@ -153,11 +144,9 @@ func goodManifests(t *testing.T, programs string) {
 		if err := os.WriteFile(path, []byte(manifests), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		validate := exec.Command("kubectl-validate", "--version", kubernetes, path)
-		validate.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull, "KUBERNETES_SERVICE_HOST=") // it would ask a cluster first
-		if out, err := validate.CombinedOutput(); err != nil {
-			t.Errorf("%v: %v\n%s", validate, err, out)
-		}
+		// Without these variables, it would query a cluster first.
+		command(t, "env", "KUBECONFIG="+os.DevNull, "KUBERNETES_SERVICE_HOST=",
+			"kubectl-validate", "--version", kubernetes, path)
 		workloads := 0
 		for _, manifest := range strings.Split(manifests, "\n---\n") {
 			program := regexp.MustCompile(`- args:\n +- (\w+)\n`).FindStringSubmatch(manifest)
@@ -198,47 +187,19 @@ func lives(t *testing.T, root, path string) {
 		t.Fatal(err)
 	}
 	defer manager.Close()
-	manager.SetReadDeadline(time.Now().Add(patience))
+	manager.SetReadDeadline(time.Now().Add(testwait.Timeout))
 	// The mounts are in a namespace of their own, and end with it.
 	const enter = `mount --rbind /proc "$1/proc" && mount --rbind /dev "$1/dev" && exec chroot --userspec=65534:65534 "$1" "$2"`
-	cmd := exec.Command("unshare", "--mount", "sh", "-c", enter, "sh", root, path)
-	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "PORT=0", "ADMIN_ADDR=off", "DATA_DIR=/data", "NOTIFY_SOCKET=@" + root}
-	var log bytes.Buffer
-	cmd.Stdout = &log
-	stderr, err := cmd.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer cmd.Process.Kill()
-	late := time.AfterFunc(patience, func() { cmd.Process.Kill() })
-	defer late.Stop()
-	said, passwords := "", map[string]string{}
-	base := ""
-	for lines := bufio.NewScanner(stderr); len(passwords) < 3 && lines.Scan(); {
-		said += lines.Text() + "\n"
-		if m := regexp.MustCompile(`^dongne is up: (\S+) `).FindStringSubmatch(lines.Text()); m != nil {
-			base = m[1]
-		} else if m := regexp.MustCompile(`^  log in as (\S+) +with (\S+)$`).FindStringSubmatch(lines.Text()); m != nil {
-			passwords[m[1]] = m[2]
-		}
-	}
-	if len(passwords) < 3 {
-		cmd.Wait()
-		t.Fatalf("it does not come up:\n%s%s", said, log.String())
-	}
+	p := &servetest.Process{Binary: "env", Args: []string{
+		"-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "PORT=0", "ADMIN_ADDR=off", "DATA_DIR=/data",
+		"NOTIFY_SOCKET=@" + root, "unshare", "--mount", "sh", "-c", enter, "sh", root, path,
+	}}
+	p.Launch(t)
+	url := p.AwaitLine(t, `^dongne is up: (\S+) `)[1]
 	hear(t, manager, "READY=1")
-	use(t, base, passwords)
-	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	use(t, p, servetest.NewClient(t, url))
+	p.End(t)
 	hear(t, manager, "STOPPING=1")
-	rest, _ := io.ReadAll(stderr)
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("it ends with %v:\n%s%s%s", err, said, rest, log.String())
-	}
 	left, err := filepath.Glob("/proc/[0-9]*/root")
 	if err != nil {
 		t.Fatal(err)
@@ -261,41 +222,17 @@ func hear(t *testing.T, manager *net.UnixConn, want string) {
 }
 
 // use does what docs/services.md shows: a log-in, a room and a payment.
-func use(t *testing.T, base string, passwords map[string]string) {
-	t.Helper()
-	post := func(path, token, key, body string, want int) (answer map[string]any) {
-		t.Helper()
-		r, err := http.NewRequest(http.MethodPost, base+path, strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + token}}
-		if key != "" {
-			r.Header.Set("Idempotency-Key", key)
-		}
-		if token == "" {
-			r.Header.Del("Authorization")
-		}
-		response, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer response.Body.Close()
-		if err := json.NewDecoder(response.Body).Decode(&answer); err != nil || response.StatusCode != want {
-			t.Fatalf("POST %s: %s, %v, %v; want %d", path, response.Status, answer, err, want)
-		}
-		return answer
+func use(t *testing.T, p *servetest.Process, c servetest.Client) {
+	logIn := func(user string) servetest.Client {
+		password := p.AwaitLine(t, `^  log in as `+user+` +with (\S+)$`)[1]
+		reply := c.Post("/auth/login", map[string]string{"login": user, "password": password}).Want(200)
+		return c.Bearer(fmt.Sprint(servetest.Decode[map[string]any](reply)["access_token"]))
 	}
-	logIn := func(user string) string {
-		t.Helper()
-		return fmt.Sprint(post("/auth/login", "", "", fmt.Sprintf(`{"login":%q,"password":%q}`, user, passwords[user]), http.StatusOK)["access_token"])
-	}
-	post("/chat/rooms", logIn("minji"), "", `{"kind":"group","name":"market","members":["junho"]}`, http.StatusCreated)
+	logIn("minji").Post("/chat/rooms", `{"kind":"group","name":"market","members":["junho"]}`).Want(201)
+	const key = "Idempotency-Key"
 	admin := logIn("admin")
-	post("/pay/accounts", admin, "k1", `{"id":"cash","currency":"KRW","kind":"asset"}`, http.StatusCreated)
-	post("/pay/accounts", admin, "k2", `{"id":"u1","currency":"KRW"}`, http.StatusCreated)
-	paid := post("/pay/transfers", admin, "k3", `{"from":"cash","to":"u1","amount":{"amount":"10000","currency":"KRW"}}`, http.StatusCreated)
-	if paid["status"] != "posted" {
-		t.Errorf("the payment is %v", paid)
-	}
+	admin.Post("/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`, key, "k1").Want(201)
+	admin.Post("/pay/accounts", `{"id":"u1","currency":"KRW"}`, key, "k2").Want(201)
+	admin.Post("/pay/transfers", `{"from":"cash","to":"u1","amount":{"amount":"10000","currency":"KRW"}}`, key, "k3").
+		Want(201).WantText(`"status":"posted"`)
 }

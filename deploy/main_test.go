@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,21 +37,6 @@ func TestDebianVersion(t *testing.T) {
 		if got, err := debianVersion(none); err == nil {
 			t.Errorf("debianVersion(%q) = %q, want an error", none, got)
 		}
-	}
-}
-
-// What is not committed has no version that anybody else could make.
-func TestDirty(t *testing.T) {
-	t.Chdir(t.TempDir())
-	if _, err := output(t.Context(), nil, "git", "init", "-q"); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile("new", nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	err := run(t.Context(), nil, io.Discard, io.Discard)
-	if err == nil || !strings.Contains(err.Error(), "say -dirty:\n?? new") {
-		t.Errorf("with a new file the error is %v, want one that names it and -dirty", err)
 	}
 }
 

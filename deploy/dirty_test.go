@@ -1,0 +1,25 @@
+//go:build system
+
+package main
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+)
+
+// What is not committed has no version that anybody else could make.
+func TestDirty(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if _, err := output(t.Context(), nil, "git", "init", "-q"); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile("new", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	err := run(t.Context(), nil, io.Discard, io.Discard)
+	if err == nil || !strings.Contains(err.Error(), "say -dirty:\n?? new") {
+		t.Errorf("with a new file the error is %v, want one that names it and -dirty", err)
+	}
+}
