@@ -3,19 +3,18 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"dongne/geo/archive"
 	"dongne/geo/demo"
 	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testsize"
 )
 
 // nullWriter is a ResponseWriter that costs next to nothing.
@@ -49,13 +48,13 @@ func BenchmarkHTTP(b *testing.B) {
 		b.Run("batch/"+name, func(b *testing.B) {
 			body := []byte(`{"layers":` + layers + `,"points":[[` + strings.Join(places, "],[") + `]]}`)
 			b.ReportAllocs()
-			began := cpu(b)
+			began := testsize.CPUTime(b)
 			for b.Loop() {
 				r := httptest.NewRequest("POST", "http://localhost/lookup:batch", bytes.NewReader(body))
 				r.Header.Set("Content-Type", "application/json")
 				handler.ServeHTTP(nullWriter{http.Header{}}, r)
 			}
-			b.ReportMetric(float64(b.N*len(places))/(cpu(b)-began).Seconds(), "points/cpu-s")
+			b.ReportMetric(float64(b.N*len(places))/(testsize.CPUTime(b)-began).Seconds(), "points/cpu-s")
 		})
 	}
 }
@@ -66,11 +65,10 @@ func benchRequests(b *testing.B, handler http.Handler, urls []string) {
 		requests[i] = httptest.NewRequest("GET", "http://localhost"+url, nil)
 	}
 	b.ReportAllocs()
-	began := cpu(b)
+	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for i := 0; b.Loop(); i++ {
 		handler.ServeHTTP(nullWriter{http.Header{}}, requests[i%len(requests)])
 	}
-	b.ReportMetric(float64((cpu(b)-began).Nanoseconds())/float64(b.N), "cpu-ns/op")
 }
 
 // benchLoopback asks over one connection, with a client that does as little as possible.
@@ -80,53 +78,21 @@ func benchLoopback(b *testing.B, address string, urls []string) {
 		b.Fatal(err)
 	}
 	defer conn.Close()
-	answer, began := make([]byte, 4096), cpu(b)
+	answer := make([]byte, 4096)
+	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for i := 0; b.Loop(); i++ {
 		fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", urls[i%len(urls)])
 		if n, err := conn.Read(answer); err != nil || string(answer[9:12]) != "200" {
 			b.Fatalf("%v: %s", err, answer[:n])
 		}
 	}
-	b.ReportMetric(float64((cpu(b)-began).Nanoseconds())/float64(b.N), "cpu-ns/op")
 }
 
-// cpu is the time that this process has used: others may use the machine, too.
-func cpu(b *testing.B) time.Duration {
-	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
-}
-
-// benchService is a geo with the demo country, and a handler that does nothing.
+// benchService returns a geo with the demo country, and a route that does nothing.
 func benchService(b *testing.B) http.Handler {
-	getenv := serve.Env(vars, func(name string) string { return map[string]string{"DATA_DIR": b.TempDir()}[name] })
-	config, err := configure(getenv, io.Discard)
-	if err != nil {
-		b.Fatal(err)
-	}
-	a, err := archive.Open(config)
-	if err != nil {
-		b.Fatal(err)
-	}
-	b.Cleanup(func() { a.Close() })
-	var country bytes.Buffer
-	if err := demo.Write(&country, demo.Options{Seed: 1, Regions: 300, Buildings: 5000}); err != nil {
-		b.Fatal(err)
-	}
-	run, err := a.Add(&country, archive.Options{Activate: true})
-	for ; err == nil && run.State == archive.Running; run, err = a.Run(run.ID) {
-		time.Sleep(10 * time.Millisecond)
-	}
-	if err != nil || run.State != archive.Done {
-		b.Fatal(err, run.Error)
-	}
-	s := service(a)
-	s.Routes["GET /empty"] = func(http.ResponseWriter, *http.Request) error { return nil }
-	handler, err := serve.New(b.Context(), getenv, io.Discard, s)
-	if err != nil {
-		b.Fatal(err)
-	}
+	empty := func(http.ResponseWriter, *http.Request) error { return nil }
+	handler := newHandler(b, b.TempDir(), map[string]serve.Handler{"GET /empty": empty})
+	country := demoFile(b, demo.Options{Seed: 1, Regions: 300, Buildings: 5000})
+	geo{servetest.Serve(b, handler)}.publish("activate=true", country, archive.Done)
 	return handler
 }

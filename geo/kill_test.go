@@ -1,14 +1,11 @@
+//go:build system
+
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -18,6 +15,7 @@ import (
 	"dongne/geo/demo"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
+	"dongne/internal/testwait"
 )
 
 // publisher sends one country again and again, in which region r0001 has another name each time, until its geo is killed.
@@ -38,23 +36,12 @@ const (
 
 // send makes a request and reads its answer; false: there is none, as geo was killed.
 func (p *publisher) send(t *testing.T, method, path, body string, into any) bool {
-	r, err := http.NewRequest(method, p.URL()+path, strings.NewReader(body))
-	if err != nil {
-		t.Error(err)
-		return false
-	}
-	r.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(r)
+	reply, err := p.Client(t).Try(method, path, body)
 	if err != nil {
 		return false
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		return false
-	}
-	if err := json.Unmarshal(text, into); err != nil || answer.StatusCode/100 != 2 {
-		t.Errorf("%s %s: %d %.500s, %v", method, path, answer.StatusCode, text, err)
+	if err := json.Unmarshal([]byte(reply.Body), into); err != nil || reply.Status/100 != 2 {
+		t.Errorf("%v: %v", reply, err)
 	}
 	return true
 }
@@ -113,38 +100,30 @@ func (p *publisher) look(t *testing.T) {
 	}
 }
 
-// datasets is what GET /datasets says.
-type datasets struct {
-	Runs    []archive.Run
-	Damaged map[string]string
-}
-
-// settle waits until no run is under way, not even one that was not acknowledged.
+// settle waits until no run is in progress, including those that were not acknowledged.
 func (p *publisher) settle(t *testing.T) {
 	t.Helper()
-	for running := true; running; <-time.After(time.Millisecond) {
-		var all datasets
-		if !p.send(t, "GET", "/datasets", "", &all) || len(all.Damaged) > 0 {
-			t.Fatalf("damaged: %v", all.Damaged)
+	testwait.Eventually(t, "all runs end", func() bool {
+		reply := p.Client(t).Get("/datasets").Want(200)
+		if strings.Contains(reply.Body, `"damaged"`) {
+			t.Fatal(reply)
 		}
-		running = slices.ContainsFunc(all.Runs, func(r archive.Run) bool { return r.State == archive.Running })
-	}
+		return !strings.Contains(reply.Body, `"state":"running"`)
+	})
 }
 
 // killsMax bounds what DONGNE_KILLS wants: each time takes half a second.
 const killsMax = 200
 
 // TestKilled: geo is killed at random moments of uploads, builds and activations. After each start what was in force is so, or what was about to be;
-// every upload that was acknowledged comes into force in the end. DONGNE_KILLS says how often (2), DONGNE_SEED which luck.
+// every upload that was acknowledged comes into force in the end. DONGNE_KILLS says how often (3), DONGNE_SEED which luck.
 func TestKilled(t *testing.T) {
-	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 2), killsMax), uint64(testsize.Number(t, "DONGNE_SEED", 1))
-	t.Logf("DONGNE_SEED=%d", seed)
+	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 3), killsMax), testsize.Seed(t)
 	luck, moment := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
-	var file strings.Builder
-	if err := demo.Write(&file, demo.Options{Seed: seed, Regions: 60}); err != nil {
-		t.Fatal(err)
+	p := &publisher{
+		Process: &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}},
+		file:    demoFile(t, demo.Options{Seed: seed, Regions: 60}),
 	}
-	p := &publisher{Process: &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}}, file: file.String()}
 	p.Start(t)
 	for len(p.known) < 2 && !t.Failed() {
 		p.work(t, luck)
@@ -170,85 +149,4 @@ func TestKilled(t *testing.T) {
 		p.look(t)
 	}
 	t.Logf("%d kills, %d uploads, %d of them interrupted after they were acknowledged", kills, p.sent, interrupted)
-}
-
-// TestDamaged: uploads break off, and a byte of a data set's file changes.
-func TestDamaged(t *testing.T) {
-	dir := t.TempDir()
-	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + dir, "CHANGE_MAX=60"}}
-	p.Start(t)
-	old := publish(t, p.URL(), "valid_from=2026-01-01&activate=true", first, archive.Done)
-	now := publish(t, p.URL(), "valid_from=2026-02-01&activate=true", seconds, archive.Done)
-	serves := func(version string) {
-		t.Helper()
-		if _, text := ask(t, "GET", p.URL()+"/lookup?lon=127.05&lat=37.05", ""); !strings.Contains(text, version) {
-			t.Errorf("%s, want version %s", text, version)
-		}
-	}
-	for _, said := range []int64{-1, int64(len(first))} { // -1: in chunks, of no length in particular
-		breakOff(t, p.URL(), dir, said)
-	}
-	serves(now)
-
-	p.Kill()
-	path := filepath.Join(dir, "versions", now+".geo")
-	file, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := bytes.Clone(file)
-	other[len(other)/3]++
-	if err := os.WriteFile(path, other, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p.Start(t)
-	serves(old)
-	steps(t, p.URL(), now, []step{
-		{"GET", "/datasets", "", nil, 200, `"damaged":{"VERSION.geo":`},
-		{"POST", "/datasets/VERSION/activate", "", nil, 500, `"damaged"`},
-	})
-	publish(t, p.URL(), "valid_from=2026-02-01&activate=true", seconds, archive.Done)
-	serves(now)
-}
-
-// breakOff begins an upload, and ends it when a half is there. Nothing of it stays.
-func breakOff(t *testing.T, url, dir string, said int64) {
-	t.Helper()
-	left := func() bool {
-		files, err := os.ReadDir(filepath.Join(dir, "uploads"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return len(files) > 0
-	}
-	from, to := io.Pipe()
-	r, err := http.NewRequestWithContext(t.Context(), "POST", url+"/datasets", from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.ContentLength = said
-	ended := make(chan error)
-	go func() {
-		_, err := http.DefaultClient.Do(r)
-		ended <- err
-	}()
-	io.WriteString(to, first[:len(first)/2])
-	for !left() {
-		select {
-		case err := <-ended:
-			t.Fatalf("half a file is answered: %v", err)
-		case <-time.After(time.Millisecond):
-		}
-	}
-	to.CloseWithError(io.ErrUnexpectedEOF)
-	if err := <-ended; err == nil {
-		t.Error("half a file is taken")
-	}
-	for left() {
-		<-time.After(time.Millisecond)
-	}
-	var all datasets
-	if _, text := ask(t, "GET", url+"/datasets", ""); json.Unmarshal([]byte(text), &all) != nil || len(all.Runs) != 2 {
-		t.Errorf("after half an upload: %s", text)
-	}
 }

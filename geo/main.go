@@ -1,34 +1,17 @@
 // Geo: in which neighbourhood a point lies, exactly one, what lies next to it, and how it looks on a map; as it is today, or was on any day.
 //
-// A data set is built of boundaries as people have them, GeoJSON, TopoJSON, shapefiles or tables with their faults, and holds from a day on. It replaces the one before
-// for everybody at once.
-//
-//	PORT        8083      port to listen on
-//	DATA_DIR    data/geo  folder of the data sets
-//	SCHEDULE              such as daily@04:00: then the newest file of SOURCE becomes a data set, and is put into force
-//	SOURCE                folder
-//	CHANGE_MAX  20        percent of the land that may change hands without force
-//	REPAIR_MAX  10        percent of the land that repairs may take or give without force
-//	DEMO        false     true: without any data set a made-up city is built at the start
-//
-// and what every service has. Everybody may read; a token with the scope geo:write changes data sets.
-//
-//	go run ./geo generate            makes up a country
-//	go run ./geo build FILE…         makes a data set, and says what is wrong with the files
-//	go run ./geo narrow FILE…        divides neighbourhoods by what people do not walk across
-//	go run ./geo lookup 127.1,37.5   asks a running geo, or a data set
-//	go run ./geo diff OLD NEW        compares two data sets
+// A dataset is built from GeoJSON, TopoJSON, shapefiles or CSV, and is valid from a given day. It
+// replaces the previous one atomically. Anyone may read; changing datasets requires the scope
+// geo:write. Run geo -h for the settings and commands.
 package main
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"dongne/geo/api"
 	"dongne/geo/archive"
@@ -62,17 +45,23 @@ var vars = append(serve.Common("geo", 8083),
 )
 
 func main() {
-	cli.Commands.Main()
-	backup.MainWithCounter("geo", vars, &datasetCounter{})
-	serve.Main("geo: in which neighbourhood a point lies, and how it looks\n\n"+
-		"With arguments it does something else: generate, build, narrow, lookup, diff; each takes -h. "+backup.Help, vars, run)
+	serve.Program{
+		About: "geo: in which neighbourhood a point lies, and how it looks\n\n" +
+			"With arguments it does something else: generate, build, narrow, lookup, diff; each takes -h. " + backup.Help,
+		Vars:     vars,
+		Run:      run,
+		Commands: []serve.Command{cli.Commands.Dispatch, backup.Command("geo", vars, &datasetCounter{})},
+	}.Main()
 }
 
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err error) {
-	config, err := configure(getenv, stdout)
-	if err != nil {
+	env := serve.NewSettings(getenv)
+	config := readConfig(env, stdout)
+	demo := env.OneOf("DEMO", "true", "false") == "true"
+	if err := env.Err(); err != nil {
 		return err
 	}
+
 	if err := store.ClaimDirectory(ctx, config.Dir, "geo"); err != nil {
 		return err
 	}
@@ -81,31 +70,32 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, a.Close()) }()
-	switch value := getenv("DEMO"); {
-	case value != "true" && value != "false":
-		return fmt.Errorf("DEMO=%q: want true or false", value)
-	case value == "true" && len(a.Versions())+len(a.Runs()) == 0:
+	if demo && len(a.Versions())+len(a.Runs()) == 0 {
 		if _, err := api.Demo(a); err != nil {
 			return err
 		}
 	}
+
 	return serve.Run(ctx, getenv, stdout, service(a))
 }
 
-func configure(getenv func(string) string, stdout io.Writer) (archive.Config, error) {
-	schedule, err1 := archive.ParseSchedule(getenv("SCHEDULE"))
-	if err1 != nil {
-		err1 = fmt.Errorf("SCHEDULE=%w", err1)
-	} else if getenv("SCHEDULE") != "" && getenv("SOURCE") == "" {
-		err1 = errors.New("SOURCE: it is empty; SCHEDULE needs a folder")
+func readConfig(env *serve.Settings, stdout io.Writer) archive.Config {
+	schedule, err := archive.ParseSchedule(env.String("SCHEDULE"))
+	if err != nil {
+		env.Check("SCHEDULE", fmt.Errorf("SCHEDULE=%w", err))
+	} else if env.String("SCHEDULE") != "" && env.String("SOURCE") == "" {
+		env.Check("SOURCE", errors.New("it is empty; SCHEDULE needs a folder"))
 	}
-	percent, err2 := serve.Int(getenv, "CHANGE_MAX", 0, 100)
-	repaired, err3 := serve.Int(getenv, "REPAIR_MAX", 0, 100)
-	logger, err4 := serve.NewLogger(getenv, stdout)
 	return archive.Config{
-		Dir: getenv("DATA_DIR"), Build: buildFile, Changed: changed, ChangedMax: float64(percent) / 100, RepairedMax: float64(repaired) / 100,
-		Schedule: schedule, Source: getenv("SOURCE"), Now: time.Now, Logger: logger,
-	}, cmp.Or(err1, err2, err3, err4)
+		Dir:         env.String("DATA_DIR"),
+		Schedule:    schedule,
+		Source:      env.String("SOURCE"),
+		ChangedMax:  float64(env.Int("CHANGE_MAX", 0, 100)) / 100,
+		RepairedMax: float64(env.Int("REPAIR_MAX", 0, 100)) / 100,
+		Logger:      env.Logger(stdout),
+		Build:       buildFile,
+		Changed:     changed,
+	}
 }
 
 func buildFile(ctx context.Context, file io.Reader, o archive.Options, progress func(stage string, share float64)) (*dataset.Dataset, error) {

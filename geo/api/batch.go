@@ -1,7 +1,7 @@
 package api
 
 import (
-	"io"
+	"bytes"
 	"mime"
 	"net/http"
 	"sync"
@@ -16,8 +16,9 @@ const pointsMax = 10_000
 
 // batch is what a request with many points is read into, and its answer. It is reused.
 type batch struct {
-	body, answer []byte
-	points       []plane.Point
+	body   bytes.Buffer
+	answer []byte
+	points []plane.Point
 }
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
@@ -25,7 +26,8 @@ var batches = sync.Pool{New: func() any { return new(batch) }}
 func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
 	b := batches.Get().(*batch)
 	defer batches.Put(b)
-	if err := b.read(r.Body); err != nil {
+	b.body.Reset()
+	if _, err := b.body.ReadFrom(r.Body); err != nil {
 		return err
 	}
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
@@ -44,7 +46,7 @@ func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
 // object answers points that are in one JSON object.
 func (h *handlers) object(w http.ResponseWriter, b *batch) (err error) {
 	var asked options
-	if b.points, asked, err = readObject(b.body, b.points[:0]); err != nil {
+	if b.points, asked, err = readObject(b.body.Bytes(), b.points[:0]); err != nil {
 		return err
 	}
 	edition, err := h.archive.View().On(asked.At)
@@ -55,25 +57,19 @@ func (h *handlers) object(w http.ResponseWriter, b *batch) (err error) {
 	if !(q.near >= 0 && q.near <= nearMax) {
 		return serve.Invalid("near_m", "%v is not a number from 0 to %d", q.near, nearMax)
 	}
-	layers, err := q.layersOf(asked.Layers)
-	if err != nil {
-		return err
+	layers := q.layersOf(asked.Layers)
+	if q.err != nil {
+		return q.err
 	}
-	b.answer = append(b.answer[:0], `{"items":[`...)
-	for i, p := range b.points {
-		if i > 0 {
-			b.answer = append(b.answer, ',')
-		}
-		b.answer = q.appendItem(b.answer, p, layers)
-	}
-	b.answer = append(b.answer, `],"layers":[`...)
-	for i, layer := range layers {
-		if i > 0 {
-			b.answer = append(b.answer, ',')
-		}
-		b.answer = appendText(b.answer, q.Coverage.Layers()[layer].Name)
-	}
-	b.answer = append(appendText(append(b.answer, `],"version":`...), q.Version), "}\n"...)
+	b.answer = append(b.answer[:0], `{"items":`...)
+	b.answer = plane.AppendArray(b.answer, b.points, func(buf []byte, p plane.Point) []byte {
+		return q.appendItem(buf, p, layers)
+	})
+	b.answer = append(b.answer, `,"layers":`...)
+	b.answer = plane.AppendArray(b.answer, layers, func(buf []byte, layer int) []byte {
+		return appendText(buf, q.Coverage.Layers()[layer].Name)
+	})
+	b.answer = append(appendText(append(b.answer, `,"version":`...), q.Version), "}\n"...)
 	return send(w, typeJSON, b.answer)
 }
 
@@ -83,14 +79,12 @@ func (h *handlers) lines(w http.ResponseWriter, r *http.Request, b *batch) error
 	if err != nil {
 		return err
 	}
-	layers, err := q.layers()
-	if err != nil {
-		return err
+	layers := q.layers()
+	q.near = q.number("near_m", 0, 0, nearMax)
+	if q.err != nil {
+		return q.err
 	}
-	if q.near, err = q.number("near_m", 0, 0, nearMax); err != nil {
-		return err
-	}
-	if b.points, err = readLines(b.body, b.points[:0]); err != nil {
+	if b.points, err = readLines(b.body.Bytes(), b.points[:0]); err != nil {
 		return err
 	}
 	b.answer = b.answer[:0]
@@ -112,27 +106,9 @@ func (q question) appendItem(buf []byte, p plane.Point, layers []int) []byte {
 			if number := q.Coverage.Above(layer, finest); number == region.None {
 				buf = append(buf, "null"...)
 			} else {
-				buf = appendText(buf, q.Coverage.Layers()[layer].Regions[number].ID)
+				buf = appendText(buf, q.Coverage.Region(layer, number).ID)
 			}
 		}
 	}
 	return append(appendBorder(append(buf, ']', ','), q.Coverage.ToBorder(p)), '}')
-}
-
-// read reads a whole body.
-func (b *batch) read(body io.Reader) error {
-	b.body = b.body[:0]
-	for {
-		if len(b.body) == cap(b.body) {
-			b.body = append(b.body, 0)[:len(b.body)]
-		}
-		n, err := body.Read(b.body[len(b.body):cap(b.body)])
-		b.body = b.body[:len(b.body)+n]
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
 }

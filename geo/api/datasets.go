@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/hex"
+	"maps"
 	"mime"
 	"net/http"
 	"strconv"
@@ -119,9 +120,7 @@ func (h *handlers) report(w http.ResponseWriter, r *http.Request) error {
 		Repaired report.Repaired  `json:"repaired,omitzero"`
 		Pictures []string         `json:"pictures"`
 	}{map[string]int{}, append([]report.Finding{}, d.Report.Findings...), d.Report.Repaired, []string{}}
-	for _, kind := range d.Report.Kinds() {
-		answer.Counts[kind] = d.Report.Counts[kind]
-	}
+	maps.Copy(answer.Counts, d.Report.Counts)
 	for _, p := range d.Pictures {
 		answer.Pictures = append(answer.Pictures, p.Name)
 	}
@@ -160,7 +159,7 @@ func (h *handlers) diff(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	if known(w, r, before.Version+"-"+after.Version, "no-cache") {
+	if notModified(w, r, `"`+before.Version+"-"+after.Version+`"`, "no-cache") {
 		return nil
 	}
 	body, err := h.last.of(before, after)

@@ -31,7 +31,7 @@ const toleranceMax = 1e6 // metres
 
 // appendFeature appends a region as a GeoJSON feature, whose shape is at most so many metres off.
 func (q question) appendFeature(buf []byte, layer int, number int32, tolerance float64) ([]byte, error) {
-	r, facts := &q.Coverage.Layers()[layer].Regions[number], q.Coverage.Facts(layer, number)
+	r, facts := q.Coverage.Region(layer, number), q.Coverage.Facts(layer, number)
 	own := properties{Layer: q.Coverage.Layers()[layer].Name, ID: r.ID, Name: r.Name, Parent: q.parent(layer, number), Area: km2(facts.Area),
 		Centroid: at(facts.Centroid), Label: at(facts.Label), Version: q.Version}
 	from, to := q.Valid(layer, number)
@@ -68,13 +68,10 @@ func (h *handlers) region(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	tolerance, err := q.number("tolerance", 0, 0, toleranceMax)
-	if err != nil {
-		return err
-	}
-	layer, number, err := q.named(r)
-	if err != nil {
-		return err
+	tolerance := q.number("tolerance", 0, 0, toleranceMax)
+	layer, number := q.named(r)
+	if q.err != nil {
+		return q.err
 	}
 	body, err := q.appendFeature(nil, layer, number, tolerance)
 	if err != nil {

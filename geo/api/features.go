@@ -1,10 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -39,13 +41,9 @@ func linkTo(r *http.Request, path, rel, kind, title string) link {
 func address(r *http.Request) string {
 	scheme, host, prefix := "http", r.Host, ""
 	if serve.Proxied(r) {
-		header := func(name, usual string) string {
-			if value := r.Header.Get(name); value != "" {
-				return value
-			}
-			return usual
-		}
-		scheme, host, prefix = header("X-Forwarded-Proto", scheme), header("X-Forwarded-Host", host), header("X-Forwarded-Prefix", "")
+		scheme = cmp.Or(r.Header.Get("X-Forwarded-Proto"), scheme)
+		host = cmp.Or(r.Header.Get("X-Forwarded-Host"), host)
+		prefix = r.Header.Get("X-Forwarded-Prefix")
 	}
 	return scheme + "://" + host + prefix
 }
@@ -106,13 +104,8 @@ func (q question) collection(r *http.Request, entries []archive.Entry, layer int
 
 // bounds returns west, south, east and north of all land.
 func bounds(c *region.Coverage) [4]float64 {
-	box := plane.Nowhere
-	for number := range c.Layers()[0].Regions {
-		b := c.Facts(0, int32(number)).Box
-		box = box.Add(b.Min, b.Max)
-	}
-	west, south := box.Min.LonLat()
-	east, north := box.Max.LonLat()
+	west, south := c.Box().Min.LonLat()
+	east, north := c.Box().Max.LonLat()
 	return [4]float64{west, south, east, north}
 }
 
@@ -149,7 +142,7 @@ func (h *handlers) collection(w http.ResponseWriter, r *http.Request) error {
 
 func pathLayer(r *http.Request, c *region.Coverage) (int, error) {
 	name := r.PathValue("layer")
-	if i := layerOf(c, name); i >= 0 {
+	if i := c.LayerNumber(name); i >= 0 {
 		return i, nil
 	}
 	return 0, noLayer(c, name)
@@ -182,9 +175,9 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	first, err := q.place()
-	if err != nil {
-		return err
+	first := q.place()
+	if q.err != nil {
+		return q.err
 	}
 	limit := itemsUsual
 	if text := q.Get("limit"); text != "" {
@@ -198,11 +191,8 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 func (q question) sendItems(w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int) error {
 	var matched []int32
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
-		for _, box := range boxes {
-			if q.Coverage.Facts(layer, number).Box.Meets(box) {
-				matched = append(matched, number)
-				break
-			}
+		if slices.ContainsFunc(boxes, q.Coverage.Facts(layer, number).Box.Meets) {
+			matched = append(matched, number)
 		}
 	}
 	numbers, next := page(q, matched, first, limit)
@@ -252,8 +242,11 @@ func dayOf(interval, today string) (string, error) {
 
 // boxesOf reads west,south,east,north; behind the south and the north there may be heights. Across the antimeridian it is two boxes.
 func boxesOf(text string) ([]plane.Box, error) {
+	box := func(west, south, east, north int32) plane.Box {
+		return plane.Box{Min: plane.Point{X: west, Y: south}, Max: plane.Point{X: east, Y: north}}
+	}
 	if text == "" {
-		return []plane.Box{{Min: plane.Point{X: plane.MinX, Y: plane.MinY}, Max: plane.Point{X: plane.MaxX, Y: plane.MaxY}}}, nil
+		return []plane.Box{box(plane.MinX, plane.MinY, plane.MaxX, plane.MaxY)}, nil
 	}
 	parts := strings.Split(text, ",")
 	if len(parts) == 6 {
@@ -272,8 +265,7 @@ func boxesOf(text string) ([]plane.Box, error) {
 	case south > north:
 		return nil, serve.Invalid("bbox", "its south is north of its north")
 	case west > east:
-		return []plane.Box{{Min: plane.Point{X: west, Y: south}, Max: plane.Point{X: plane.MaxX, Y: north}},
-			{Min: plane.Point{X: plane.MinX, Y: south}, Max: plane.Point{X: east, Y: north}}}, nil
+		return []plane.Box{box(west, south, plane.MaxX, north), box(plane.MinX, south, east, north)}, nil
 	}
-	return []plane.Box{{Min: plane.Point{X: west, Y: south}, Max: plane.Point{X: east, Y: north}}}, nil
+	return []plane.Box{box(west, south, east, north)}, nil
 }

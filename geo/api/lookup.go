@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"strconv"
 	"strings"
 
 	"dongne/geo/plane"
@@ -38,16 +39,11 @@ func (h *handlers) lookupAny(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	p, err := q.point()
-	if err != nil {
-		return err
-	}
-	layers, err := q.layers()
-	if err != nil {
-		return err
-	}
-	if q.near, err = q.number("near_m", 0, 0, nearMax); err != nil {
-		return err
+	p := q.point()
+	layers := q.layers()
+	q.near = q.number("near_m", 0, 0, nearMax)
+	if q.err != nil {
+		return q.err
 	}
 	return q.answer(w, p, layers)
 }
@@ -60,8 +56,8 @@ func (q question) answer(w http.ResponseWriter, p plane.Point, layers []int) err
 }
 
 func (q question) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
-	buf = appendDegrees(append(buf, `{"lon":`...), p.X)
-	buf = appendDegrees(append(buf, `,"lat":`...), p.Y)
+	buf = plane.AppendDegrees(append(buf, `{"lon":`...), p.X)
+	buf = plane.AppendDegrees(append(buf, `,"lat":`...), p.Y)
 	buf = append(buf, `,"regions":[`...)
 	finest, first := q.locate(p), true
 	for _, layer := range layers {
@@ -92,8 +88,5 @@ func (q question) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
 
 func appendBorder(buf []byte, metres float64) []byte {
 	buf = appendMetres(append(buf, `"border_m":`...), metres)
-	if metres == 0 {
-		return append(buf, `,"on_border":true`...)
-	}
-	return append(buf, `,"on_border":false`...)
+	return strconv.AppendBool(append(buf, `,"on_border":`...), metres == 0)
 }

@@ -8,8 +8,10 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/internal/serve"
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 )
 
@@ -30,11 +32,11 @@ func TestPoints(t *testing.T) {
 		space := rapid.SampledFrom([]string{"", " ", "\n\t"}).Draw(t, "space")
 		text := strings.ReplaceAll(`{"at":"x", "points":[`+strings.Join(pairs, ",")+`],"layers":["points","]"]}`, ",", space+","+space)
 		got, asked, ok := readQuickly([]byte(text), nil)
-		if diff := cmp.Diff(append([]plane.Point{}, points...), append([]plane.Point{}, got...)); !ok || diff != "" || asked.At != "x" || len(asked.Layers) != 2 {
+		if diff := cmp.Diff(points, got, cmpopts.EquateEmpty()); !ok || diff != "" || asked.At != "x" || len(asked.Layers) != 2 {
 			t.Fatalf("%s: quickly: %v, %+v (-want +got):\n%s", text, ok, asked, diff)
 		}
 		got, err := readLines([]byte(strings.Join(lines, "")), nil)
-		if diff := cmp.Diff(append([]plane.Point{}, points...), append([]plane.Point{}, got...)); err != nil || diff != "" {
+		if diff := cmp.Diff(points, got, cmpopts.EquateEmpty()); err != nil || diff != "" {
 			t.Fatalf("%v: %v (-want +got):\n%s", lines, err, diff)
 		}
 	})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +19,17 @@ type question struct {
 	url.Values
 	*archive.Edition
 	near float64 // metres: a point without a region gets one that is no farther away
+
+	// err is the error of the first invalid parameter. The methods that read parameters set it, and
+	// their results must not be used until it was checked.
+	err error
+}
+
+// fail sets q.err, unless it is set already.
+func (q *question) fail(err error) {
+	if q.err == nil {
+		q.err = err
+	}
 }
 
 const nearMax = 10_000 // metres
@@ -45,55 +55,57 @@ func (h *handlers) ask(r *http.Request, known ...string) (q question, err error)
 }
 
 // point reads lon and lat.
-func (q question) point() (plane.Point, error) {
+func (q *question) point() plane.Point {
 	x, ok := coordinate(q.Get("lon"), 180)
 	if !ok {
-		return plane.Point{}, serve.Invalid("lon", "%.100q is not a longitude, a number from -180 to 180", q.Get("lon"))
+		q.fail(serve.Invalid("lon", "%.100q is not a longitude, a number from -180 to 180", q.Get("lon")))
 	}
 	y, ok := coordinate(q.Get("lat"), 90)
 	if !ok {
-		return plane.Point{}, serve.Invalid("lat", "%.100q is not a latitude, a number from -90 to 90", q.Get("lat"))
+		q.fail(serve.Invalid("lat", "%.100q is not a latitude, a number from -90 to 90", q.Get("lat")))
 	}
-	return plane.Point{X: int32(x), Y: int32(y)}, nil
+	return plane.Point{X: int32(x), Y: int32(y)}
 }
 
-// number reads one from least to most; usual, if it is not there.
-func (q question) number(name string, usual, least, most float64) (float64, error) {
+// number reads a number from least to most, or returns usual if the parameter is absent.
+func (q *question) number(name string, usual, least, most float64) float64 {
 	if !q.Has(name) {
-		return usual, nil
+		return usual
 	}
 	v, err := decimal(q.Get(name))
 	if err != nil || !(v >= least && v <= most) {
-		return 0, serve.Invalid(name, "%.100q is not a number from %v to %v", q.Get(name), least, most)
+		q.fail(serve.Invalid(name, "%.100q is not a number from %v to %v", q.Get(name), least, most))
 	}
-	return v, nil
+	return v
+}
+
+// limit reads the page size of a list of regions.
+func (q *question) limit(r *http.Request) int {
+	limit, err := serve.Limit(r, regionsUsual, regionsMax)
+	q.fail(err)
+	return limit
 }
 
 // usualLayer is the one about which people ask, if there is one of this name.
 const usualLayer = "neighbourhood"
 
-// layer reads the layer that is asked for, or returns the usual one.
-func (q question) layer() (int, error) {
-	name := q.Get("layer")
-	if i := layerOf(q.Coverage, cmp.Or(name, usualLayer)); i >= 0 || name == "" {
-		return max(i, 0), nil
+// layer reads the parameter layer. The default is usualLayer, or else the finest layer.
+func (q *question) layer() int {
+	if name := q.Get("layer"); name != "" {
+		return q.findLayer("layer", name)
 	}
-	return 0, q.invalidLayer("layer", name)
+	return max(q.Coverage.LayerNumber(usualLayer), 0)
 }
 
-// layersOf finds the layers of these names; without any, all.
-func (q question) layersOf(names []string) (layers []int, err error) {
+// layersOf returns the layers with these names, or all layers if there are no names.
+func (q *question) layersOf(names []string) (layers []int) {
+	if len(names) == 0 {
+		return q.allLayers()
+	}
 	for _, name := range names {
-		i := layerOf(q.Coverage, name)
-		if i < 0 {
-			return nil, q.invalidLayer("layers", name)
-		}
-		layers = append(layers, i)
+		layers = append(layers, q.findLayer("layers", name))
 	}
-	if len(layers) == 0 {
-		return q.allLayers(), nil
-	}
-	return layers, nil
+	return layers
 }
 
 func (q question) allLayers() []int {
@@ -105,12 +117,16 @@ func (q question) allLayers() []int {
 }
 
 // layers reads names with commas between them.
-func (q question) layers() ([]int, error) {
+func (q *question) layers() []int {
 	return q.layersOf(strings.FieldsFunc(q.Get("layers"), func(r rune) bool { return r == ',' }))
 }
 
-func (q question) invalidLayer(parameter, name string) error {
-	return serve.Invalid(parameter, "%.100q is none of %s", name, strings.Join(layerNames(q.Coverage), ", "))
+func (q *question) findLayer(parameter, name string) int {
+	layer := q.Coverage.LayerNumber(name)
+	if layer < 0 && q.err == nil {
+		q.err = serve.Invalid(parameter, "%.100q is none of %s", name, strings.Join(layerNames(q.Coverage), ", "))
+	}
+	return layer
 }
 
 func layerNames(c *region.Coverage) (names []string) {
@@ -120,49 +136,36 @@ func layerNames(c *region.Coverage) (names []string) {
 	return names
 }
 
-// layerOf returns the number of a layer, or -1.
-func layerOf(c *region.Coverage, name string) int {
-	return slices.IndexFunc(c.Layers(), func(l region.Layer) bool { return l.Name == name })
-}
-
-// find returns the number of a region, or region.None.
-func find(c *region.Coverage, layer int, id string) int32 {
-	i, ok := slices.BinarySearchFunc(c.Layers()[layer].Regions, id, func(r region.Region, id string) int { return cmp.Compare(r.ID, id) })
-	if !ok {
-		return region.None
-	}
-	return int32(i)
-}
-
 // named finds the region that a request's path names: of the layer that is asked for, or of the finest that has it.
-func (q question) named(r *http.Request) (layer int, number int32, err error) {
+func (q *question) named(r *http.Request) (layer int, number int32) {
 	id, name := r.PathValue("id"), cmp.Or(r.PathValue("layer"), q.Get("layer"))
 	for i, l := range q.Coverage.Layers() {
 		if name != "" && name != l.Name {
 			continue
 		}
-		if number := find(q.Coverage, i, id); number != region.None {
-			return i, number, nil
+		if number := l.Find(id); number != region.None {
+			return i, number
 		}
 	}
-	return 0, 0, serve.Problem(http.StatusNotFound, "unknown", "there is no region %.100q in %s", id, cmp.Or(name, "any layer"))
+	q.fail(serve.Problem(http.StatusNotFound, "unknown", "there is no region %.100q in %s", id, cmp.Or(name, "any layer")))
+	return 0, 0
 }
 
 // place is where a page of a list goes on: an index, in the list of one version.
-func (q question) place() (int, error) {
+func (q *question) place() int {
 	text := q.Get("cursor")
 	if text == "" {
-		return 0, nil
+		return 0
 	}
 	version, index, ok := strings.Cut(text, ".")
 	at, err := strconv.Atoi(index)
 	if !ok || err != nil || at < 0 {
-		return 0, serve.Problem(http.StatusBadRequest, "cursor-invalid", "cursor: %.100q is none", text)
+		q.fail(serve.Problem(http.StatusBadRequest, "cursor-invalid", "cursor: %.100q is none", text))
 	}
 	if version != q.Version {
-		return 0, serve.Problem(http.StatusGone, "cursor-forgotten", "the data set has changed since the first page; begin again")
+		q.fail(serve.Problem(http.StatusGone, "cursor-forgotten", "the data set has changed since the first page; begin again"))
 	}
-	return at, nil
+	return at
 }
 
 // page returns what part of a list a page has, and the cursor of the next one, which is empty at the end.

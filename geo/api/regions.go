@@ -30,12 +30,12 @@ type place struct {
 
 // parent returns where a region lies; nil: in none.
 func (q question) parent(layer int, number int32) *place {
-	layers := q.Coverage.Layers()
-	up := layers[layer].Regions[number].Parent
+	up := q.Coverage.Region(layer, number).Parent
 	if up == region.None {
 		return nil
 	}
-	return &place{layers[layer+1].Name, layers[layer+1].Regions[up].ID, layers[layer+1].Regions[up].Name, q.parent(layer+1, up)}
+	parent := q.Coverage.Region(layer+1, up)
+	return &place{q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.parent(layer+1, up)}
 }
 
 // listed is a region in a list.
@@ -73,17 +73,11 @@ func (h *handlers) regions(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	layer, err := q.layer()
-	if err != nil {
-		return err
-	}
-	limit, err := serve.Limit(r, regionsUsual, regionsMax)
-	if err != nil {
-		return err
-	}
-	first, err := q.place()
-	if err != nil {
-		return err
+	layer := q.layer()
+	limit := q.limit(r)
+	first := q.place()
+	if q.err != nil {
+		return q.err
 	}
 	if n := utf8.RuneCountInString(q.Get("q")); n > queryMax {
 		return serve.Invalid("q", "it has %d characters, at most %d are possible", n, queryMax)
@@ -151,7 +145,7 @@ func (q question) score(layer int, number int32, words []word) (score int) {
 	for _, w := range words {
 		best := 0
 		for i, at := layer, number; i < len(q.Coverage.Layers()) && at != region.None; i++ {
-			r := &q.Coverage.Layers()[i].Regions[at]
+			r := q.Coverage.Region(i, at)
 			if class := int(w.match(r.Name)); class > 0 {
 				best = max(best, 2*class-min(i-layer, 1))
 			}
@@ -189,16 +183,13 @@ func (h *handlers) neighbors(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	depth, err := q.number("depth", 1, 1, depthMax)
-	if err == nil && depth != math.Trunc(depth) {
-		err = serve.Invalid("depth", "%v is not a whole number", depth)
+	depth := q.number("depth", 1, 1, depthMax)
+	if depth != math.Trunc(depth) {
+		q.fail(serve.Invalid("depth", "%v is not a whole number", depth))
 	}
-	if err != nil {
-		return err
-	}
-	layer, number, err := q.named(r)
-	if err != nil {
-		return err
+	layer, number := q.named(r)
+	if q.err != nil {
+		return q.err
 	}
 	return sendJSON(w, r, struct {
 		Items   []neighbor `json:"items"`
@@ -238,21 +229,12 @@ func (h *handlers) near(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	p, err := q.point()
-	if err != nil {
-		return err
-	}
-	km, err := q.number("km", kmUsual, 0, kmMax)
-	if err != nil {
-		return err
-	}
-	layer, err := q.layer()
-	if err != nil {
-		return err
-	}
-	limit, err := serve.Limit(r, regionsUsual, regionsMax)
-	if err != nil {
-		return err
+	p := q.point()
+	km := q.number("km", kmUsual, 0, kmMax)
+	layer := q.layer()
+	limit := q.limit(r)
+	if q.err != nil {
+		return q.err
 	}
 	type near struct {
 		ID   string  `json:"id"`
@@ -262,7 +244,7 @@ func (h *handlers) near(w http.ResponseWriter, r *http.Request) error {
 	items := []near{}
 	found := q.Coverage.Near(layer, p, km*1000)
 	for _, n := range found[:min(limit, len(found))] {
-		r := &q.Coverage.Layers()[layer].Regions[n.Region]
+		r := q.Coverage.Region(layer, n.Region)
 		items = append(items, near{r.ID, r.Name, round(n.Metres/1000, 4)})
 	}
 	return serve.JSON(w, http.StatusOK, struct {

@@ -27,8 +27,8 @@ type tilePacked []byte
 
 func pack(tile []byte) tilePacked {
 	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, gzip.DefaultCompression) // which is a level
-	w.Write(tile)                                                 // into memory
+	w := gzip.NewWriter(&packed)
+	w.Write(tile) // into memory
 	w.Close()
 	return packed.Bytes()
 }
@@ -111,7 +111,7 @@ func (h *handlers) tile(w http.ResponseWriter, r *http.Request) error {
 		k.version, keep = edition.Version, "public, max-age=60"
 	}
 	w.Header().Add("Vary", "Accept-Encoding")
-	if knownAs(w, r, `W/"`+k.version+`"`, keep) { // weak, as it is that of the packed tile and of the plain one (RFC 9110, section 8.8.3.3)
+	if notModified(w, r, `W/"`+k.version+`"`, keep) { // weak, as it is that of the packed tile and of the plain one (RFC 9110, section 8.8.3.3)
 		return nil
 	}
 	made, ok := h.tiles.get(k)
@@ -146,16 +146,13 @@ func (h *handlers) tile(w http.ResponseWriter, r *http.Request) error {
 func tileOf(r *http.Request) (tileKey, error) {
 	k := tileKey{version: r.PathValue("version"), layer: r.PathValue("layer")}
 	y, ok := strings.CutSuffix(r.PathValue("tile"), ".mvt")
-	for _, part := range []struct {
-		text string
-		to   *int
-		most int
-	}{{r.PathValue("z"), &k.z, zoomMax}, {r.PathValue("x"), &k.x, 1<<zoomMax - 1}, {y, &k.y, 1<<zoomMax - 1}} {
-		n, err := strconv.Atoi(part.text)
-		ok = ok && err == nil && n >= 0 && n <= part.most
-		*part.to = n
+	number := func(text string) int {
+		n, err := strconv.Atoi(text)
+		ok = ok && err == nil && n >= 0
+		return n
 	}
-	if !ok || k.x>>k.z != 0 || k.y>>k.z != 0 {
+	k.z, k.x, k.y = number(r.PathValue("z")), number(r.PathValue("x")), number(y)
+	if !ok || k.z > zoomMax || k.x>>k.z != 0 || k.y>>k.z != 0 {
 		return k, serve.Problem(http.StatusNotFound, "unknown",
 			"there is no such tile: z is up to %d, x and y below 2 to the power of z, and .mvt ends it", zoomMax)
 	}

@@ -47,7 +47,7 @@ func send(w http.ResponseWriter, kind []string, body []byte) error {
 // sendTagged writes an answer that clients may keep, if they ask each time whether it is still right.
 func sendTagged(w http.ResponseWriter, r *http.Request, kind []string, body []byte) error {
 	sum := sha256.Sum256(body)
-	if known(w, r, hex.EncodeToString(sum[:8]), "no-cache") {
+	if notModified(w, r, `"`+hex.EncodeToString(sum[:8])+`"`, "no-cache") {
 		return nil
 	}
 	return send(w, kind, body)
@@ -70,13 +70,9 @@ func marshal(v any) ([]byte, error) {
 	return bytes.TrimSuffix(body.Bytes(), []byte("\n")), err
 }
 
-// known says how an answer is to be kept, and tells a client that has it that it is still right (RFC 9110, section 13.1.2).
-func known(w http.ResponseWriter, r *http.Request, tag, keep string) bool {
-	return knownAs(w, r, `"`+tag+`"`, keep)
-}
-
-// knownAs is known for a whole entity tag, which may be a weak one.
-func knownAs(w http.ResponseWriter, r *http.Request, tag, keep string) bool {
+// notModified sets the entity tag and Cache-Control. If the client already has that tag, it responds
+// with 304 and returns true (RFC 9110, section 13.1.2).
+func notModified(w http.ResponseWriter, r *http.Request, tag, keep string) bool {
 	header := w.Header()
 	header["Etag"], header["Cache-Control"] = []string{tag}, []string{keep}
 	for _, tags := range r.Header["If-None-Match"] {
@@ -111,11 +107,6 @@ func appendMetres(buf []byte, metres float64) []byte {
 	}
 	tenths := int64(math.Round(metres * 10))
 	return append(strconv.AppendInt(buf, tenths/10, 10), '.', byte('0'+tenths%10))
-}
-
-// appendDegrees appends a coordinate.
-func appendDegrees(buf []byte, units int32) []byte {
-	return strconv.AppendFloat(buf, float64(units)/plane.Unit, 'f', -1, 64)
 }
 
 // round returns a number with so many digits behind its point.

@@ -29,6 +29,7 @@ import (
 
 	"dongne/geo/dataset"
 	"dongne/geo/region"
+	"dongne/internal/disk"
 )
 
 var (
@@ -132,11 +133,11 @@ func Open(c Config) (*Archive, error) {
 
 func (a *Archive) open() (err error) {
 	for _, dir := range []string{versionsDir, uploadsDir} {
-		if err := makeDir(filepath.Join(a.Dir, dir)); err != nil {
+		if err := disk.MkdirAll(filepath.Join(a.Dir, dir), 0o700); err != nil {
 			return err
 		}
 	}
-	if a.lock, err = lock(a.Dir); err != nil {
+	if a.lock, err = disk.Lock(filepath.Join(a.Dir, "LOCK"), 0o600); err != nil {
 		return err
 	}
 	defer func() {

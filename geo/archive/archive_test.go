@@ -8,6 +8,8 @@ import (
 	"io"
 	"math"
 	"os"
+	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -73,17 +75,30 @@ func open(t *testing.T, dir string, set ...func(*Config)) *Archive {
 		s(&c)
 	}
 	a, err := Open(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { a.Close() }) // a second time, usually
 	return a
 }
 
-func closed(t *testing.T, a *Archive) {
+func must(t *testing.T, err error) {
 	t.Helper()
-	if err := a.Close(); err != nil {
+	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func wantError(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("got the error %v, want %v", err, want)
+	}
+}
+
+// wantNoUploads fails the test if the file of an upload is left.
+func wantNoUploads(t *testing.T, a *Archive) {
+	t.Helper()
+	if files, err := os.ReadDir(filepath.Join(a.Dir, uploadsDir)); err != nil || len(files) > 0 {
+		t.Errorf("uploads left: %v, %v", files, err)
 	}
 }
 
@@ -92,9 +107,7 @@ func built(t *testing.T, a *Archive, text string, o Options) Run {
 	t.Helper()
 	o.Activate = true
 	r, err := a.Add(strings.NewReader(text), o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	synctest.Wait()
 	if r, err = a.Run(r.ID); err != nil || r.State == Running {
 		t.Fatalf("%+v, %v", r, err)
@@ -152,7 +165,7 @@ func TestTimeline(t *testing.T) {
 		if e.From != "2000-01-01" || e.To != "2000-01-03" {
 			t.Errorf("from %q to %q", e.From, e.To)
 		}
-		closed(t, a)
+		must(t, a.Close())
 		a = open(t, dir)
 		check()
 		time.Sleep(2*24*time.Hour - time.Second)
@@ -167,39 +180,25 @@ func TestActivate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		a := open(t, dir)
-		if err := a.Rollback(""); !errors.Is(err, ErrRollback) {
-			t.Errorf("nothing to roll back: %v", err)
-		}
+		wantError(t, a.Rollback(""), ErrRollback)
 		first := built(t, a, "a 가동 100\nb 나동 100\n", Options{})
-		if err := a.Rollback(first.Version); !errors.Is(err, ErrRollback) {
-			t.Errorf("rolled back to nothing: %v", err)
-		}
+		wantError(t, a.Rollback(first.Version), ErrRollback)
 		second := built(t, a, "a 가동 150\nb 나동 50\n", Options{})
 		if second.State != Refused || second.Version == "" || !strings.Contains(second.Error, "25.0 %") {
 			t.Fatalf("%+v, want it refused", second)
 		}
 		wantOn(t, a, "", first.Version)
-		if err := a.Activate(second.Version, false); !errors.Is(err, ErrChanges) {
-			t.Error(err)
-		}
-		if err := a.Activate(second.Version, true); err != nil {
-			t.Fatal(err)
-		}
+		wantError(t, a.Activate(second.Version, false), ErrChanges)
+		must(t, a.Activate(second.Version, true))
 		wantOn(t, a, "", second.Version)
-		if err := a.Rollback(first.Version); !errors.Is(err, ErrRollback) {
-			t.Errorf("rolled back what does not hold: %v", err)
-		}
-		closed(t, a)
+		wantError(t, a.Rollback(first.Version), ErrRollback)
+		must(t, a.Close())
 		a = open(t, dir)
 		wantOn(t, a, "", second.Version)
-		if err := a.Rollback(second.Version); err != nil {
-			t.Fatal(err)
-		}
+		must(t, a.Rollback(second.Version))
 		wantOn(t, a, "", first.Version)
 		for _, version := range []string{"", "../../timeline", "0123456789ab"} {
-			if err := a.Activate(version, true); !errors.Is(err, ErrAbsent) {
-				t.Errorf("Activate(%q) = %v", version, err)
-			}
+			wantError(t, a.Activate(version, true), ErrAbsent)
 			if _, err := a.Dataset(version); !errors.Is(err, ErrAbsent) {
 				t.Errorf("Dataset(%q) = %v", version, err)
 			}
@@ -229,9 +228,7 @@ func TestRuns(t *testing.T) {
 			}
 		})
 		r, err := a.Add(strings.NewReader("a 가동 100\n"), Options{Source: "a.txt"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		time.Sleep(4 * time.Second)
 		if r, _ = a.Run(r.ID); r.State != Running || r.Stage != "arrange" || r.Share != 0.5 || !slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
 			t.Errorf("under way: %+v", r)
@@ -259,9 +256,7 @@ func TestRuns(t *testing.T) {
 		if _, err := a.Run(r.ID); !errors.Is(err, ErrAbsent) || len(a.Runs()) != runsMax || len(a.Versions()) != 0 {
 			t.Errorf("a run of long ago: %v; %d runs, versions %v", err, len(a.Runs()), a.Versions())
 		}
-		if files, err := os.ReadDir(dir + "/" + uploadsDir); err != nil || len(files) > 0 {
-			t.Errorf("uploads left: %v, %v", files, err)
-		}
+		wantNoUploads(t, a)
 	})
 }
 
@@ -286,11 +281,11 @@ func TestInterrupted(t *testing.T) {
 		}
 		for range attemptsMax + 1 {
 			synctest.Wait()
-			closed(t, a)
+			must(t, a.Close())
 			a = open(t, dir, stuck)
 		}
 		synctest.Wait()
-		closed(t, a)
+		must(t, a.Close())
 		a = open(t, dir)
 		synctest.Wait()
 		for _, r := range a.Runs() {
@@ -300,4 +295,21 @@ func TestInterrupted(t *testing.T) {
 		}
 		wantOn(t, a, "", a.Runs()[0].Version)
 	})
+}
+
+// TestEndIsKept: whoever sees that a run has ended finds it so after a crash, too.
+func TestEndIsKept(t *testing.T) {
+	dir := t.TempDir()
+	a := open(t, dir)
+	for i := range 10 {
+		r, err := a.Add(strings.NewReader(fmt.Sprintf("a 가동 %d\n", 100+i)), Options{ValidFrom: "1999-01-01", Activate: true})
+		for ; err == nil && r.State == Running; r, err = a.Run(r.ID) {
+			runtime.Gosched()
+		}
+		must(t, err)
+		var kept []Run
+		if err := a.load(runsName, &kept); err != nil || kept[0].State != Done {
+			t.Fatalf("%+v, %v; on the disk %+v", r, err, kept[0])
+		}
+	}
 }

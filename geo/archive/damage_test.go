@@ -20,14 +20,10 @@ import (
 func flip(t *testing.T, path string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	other := bytes.Clone(data)
 	other[len(other)/2] ^= 4
-	if err := os.WriteFile(path, other, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, other, 0o600))
 	return data
 }
 
@@ -39,10 +35,8 @@ func TestFlipped(t *testing.T) {
 		past := built(t, a, "a 가동 100\n", Options{ValidFrom: "1999-01-01"}).Version
 		present := built(t, a, "a 가동 101\n", Options{}).Version
 		other := built(t, a, "a 가동 102\n", Options{Activate: true}).Version
-		if err := a.Rollback(other); err != nil {
-			t.Fatal(err)
-		}
-		closed(t, a)
+		must(t, a.Rollback(other))
+		must(t, a.Close())
 
 		// It serves.
 		a = open(t, dir)
@@ -62,7 +56,7 @@ func TestFlipped(t *testing.T) {
 		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, whole) || len(a.Damaged()) != 2 {
 			t.Errorf("not written anew the next day: %v; damaged: %v", err, a.Damaged())
 		}
-		closed(t, a)
+		must(t, a.Close())
 
 		// It starts.
 		flip(t, a.path(past))
@@ -71,10 +65,8 @@ func TestFlipped(t *testing.T) {
 		if e := wantOn(t, a, "", past); e.To != "" || a.Damaged()[present+suffix] == "" {
 			t.Errorf("until %s; damaged: %v", e.To, a.Damaged())
 		}
-		closed(t, a)
-		if err := os.Remove(a.path(past)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, a.Close())
+		must(t, os.Remove(a.path(past)))
 		a = open(t, dir)
 		wantOn(t, a, "", "")
 		if len(a.Damaged()) != 3 {
@@ -95,16 +87,12 @@ func TestTimelineDamaged(t *testing.T) {
 		a := open(t, dir)
 		before := built(t, a, "a 가동 100\n", Options{}).Version
 		last := built(t, a, "a 가동 101\n", Options{}).Version
-		closed(t, a)
+		must(t, a.Close())
 		path := filepath.Join(dir, timelineName)
 		old, err := os.ReadFile(path + ".before")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		whole, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		try := func(data []byte, want string) {
 			t.Helper()
 			os.WriteFile(path, data, 0o600)
@@ -114,7 +102,7 @@ func TestTimelineDamaged(t *testing.T) {
 			if (len(a.Damaged()) > 0) != (want == before) {
 				t.Errorf("damaged: %v", a.Damaged())
 			}
-			closed(t, a)
+			must(t, a.Close())
 		}
 		try(whole, last)
 		for at := 0; at < len(whole); at += 5 {
@@ -169,7 +157,7 @@ func TestUpload(t *testing.T) {
 func TestOneProcess(t *testing.T) {
 	dir := t.TempDir()
 	a := open(t, dir)
-	defer closed(t, a)
+	defer a.Close()
 	if b, err := Open(Config{Dir: dir}); err == nil || !strings.Contains(fmt.Sprint(err), "another process") {
 		t.Errorf("opened twice: %v, %v", b, err)
 	}

@@ -5,13 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"dongne/internal/disk"
+	"dongne/internal/wire"
 )
 
 const (
@@ -30,59 +32,21 @@ func full(err error) error {
 	return err
 }
 
-// write writes a new file durably, and gives it its name only then. What was there before is kept, too, if asked for.
-func write(path string, data io.Reader, keep bool) (err error) {
-	f, err := os.Create(path + unfinished)
-	if err != nil {
-		return full(err)
-	}
-	defer func() {
-		if err != nil {
-			os.Remove(f.Name())
-			err = full(err)
-		}
-	}()
-	_, err = io.Copy(f, data)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
+// write atomically replaces the file at path with data. rename is as in disk.Options.
+func write(path string, data io.Reader, rename func(temporary, path string) error) error {
+	options := disk.Options{Suffix: unfinished, Perm: 0o666, Rename: rename}
+	return full(disk.Write(path, options, func(f *os.File) error {
+		_, err := io.Copy(f, data)
 		return err
-	}
-	if keep {
-		if err := os.Rename(path, path+before); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(path))
+	}))
 }
 
-// makeDir makes a directory and those above it, durably.
-func makeDir(path string) error {
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return nil
-	}
-	parent := filepath.Dir(path)
-	if parent != path {
-		if err := makeDir(parent); err != nil {
-			return err
-		}
-	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+// renameWithBackup is os.Rename, but keeps the replaced file under the suffix before.
+func renameWithBackup(temporary, path string) error {
+	if err := os.Rename(path, path+before); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return syncDir(parent)
-}
-
-func syncDir(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return os.Rename(temporary, path)
 }
 
 // sweep removes files from a directory.
@@ -96,22 +60,6 @@ func sweep(dir string, gone func(name string) bool) error {
 	return err
 }
 
-// lock keeps other processes out for as long as this one lives, or until it is closed.
-func lock(dir string) (io.Closer, error) {
-	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			err = errors.New("another process uses it")
-		}
-		return nil, err
-	}
-	return f, nil
-}
-
 // sealed is a JSON file with a checksum.
 type sealed struct {
 	Sum     string          `json:"crc32c"` // of the content, 8 hexadecimal digits
@@ -119,7 +67,7 @@ type sealed struct {
 }
 
 func sumOf(data []byte) string {
-	return fmt.Sprintf("%08x", crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
+	return fmt.Sprintf("%08x", wire.Checksum(data))
 }
 
 // save replaces a JSON file.
@@ -131,7 +79,7 @@ func (a *Archive) save(name string, content any) error {
 	if data, err = json.Marshal(sealed{sumOf(data), data}); err != nil {
 		return err
 	}
-	return write(filepath.Join(a.Dir, name), bytes.NewReader(data), true)
+	return write(filepath.Join(a.Dir, name), bytes.NewReader(data), renameWithBackup)
 }
 
 // load reads a JSON file. One that is damaged is put aside, and the one before it counts.

@@ -1,3 +1,5 @@
+//go:build system
+
 package archive
 
 import (
@@ -22,9 +24,7 @@ func fill(t *testing.T, dir string) (free func()) {
 		t.Fatalf("the disk is not full: %v", err)
 	}
 	return func() {
-		if err := os.Remove(path); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.Remove(path))
 	}
 }
 
@@ -43,9 +43,7 @@ func TestFullDisk(t *testing.T) {
 		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrFull) {
 			t.Errorf("a file was taken: %+v, %v", r, err)
 		}
-		if err := a.Activate(next.Version, true); !errors.Is(err, ErrFull) {
-			t.Errorf("activated: %v", err)
-		}
+		wantError(t, a.Activate(next.Version, true), ErrFull)
 		wantOn(t, a, "", old)
 		free()
 		a.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string, float64)) (*dataset.Dataset, error) {
@@ -57,10 +55,10 @@ func TestFullDisk(t *testing.T) {
 			t.Errorf("built on a full disk: %+v", r)
 		}
 		wantOn(t, a, "", old)
-		closed(t, a)
+		must(t, a.Close())
 		a = open(t, dir) // the disk is still full, and does not know that the run has ended
 		wantOn(t, a, "", old)
-		closed(t, a)
+		must(t, a.Close())
 		free()
 		a = open(t, dir)
 		synctest.Wait()
@@ -69,9 +67,7 @@ func TestFullDisk(t *testing.T) {
 		} else {
 			wantOn(t, a, "", r.Version)
 		}
-		if err := a.Activate(next.Version, true); err != nil {
-			t.Error(err)
-		}
+		must(t, a.Activate(next.Version, true))
 		wantOn(t, a, "", next.Version)
 		unused := built(t, a, "b 가동 100\n", Options{}).Version // refused
 		fill(t, dir)

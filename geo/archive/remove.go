@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"dongne/internal/disk"
 )
 
 // Withdraw takes a version out of the timeline: what holds before its first day holds on. Rollback undoes that, too. It is refused if nothing would
@@ -49,7 +51,7 @@ func (a *Archive) Delete(version string) error {
 	err := a.drop(version)
 	a.mu.Unlock()
 	if err == nil {
-		err = syncDir(filepath.Join(a.Dir, versionsDir))
+		err = disk.SyncDir(filepath.Join(a.Dir, versionsDir))
 	}
 	if err != nil {
 		return fmt.Errorf("archive: delete version %s: %w", version, err)

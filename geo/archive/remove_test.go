@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -22,39 +21,26 @@ func TestRemove(t *testing.T) {
 			wantOn(t, a, "", now)
 			wantOn(t, a, "2000-06-01", later)
 		}
-		refused := func(err, as error) {
-			t.Helper()
-			if !errors.Is(err, as) {
-				t.Errorf("%v, want %v", err, as)
-			}
-		}
-		done := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-
-		refused(a.Delete(second), ErrTimeline)
-		done(a.Withdraw(second))
+		wantError(t, a.Delete(second), ErrTimeline)
+		must(t, a.Withdraw(second))
 		want(first, future)
-		refused(a.Withdraw(second), ErrTimeline)
-		refused(a.Withdraw(first), ErrTimeline) // nothing would hold
-		done(a.Rollback(second))
+		wantError(t, a.Withdraw(second), ErrTimeline)
+		wantError(t, a.Withdraw(first), ErrTimeline) // nothing would hold
+		must(t, a.Rollback(second))
 		want(second, future)
 
-		done(a.Withdraw(future))
+		must(t, a.Withdraw(future))
 		want(second, second)
-		done(a.Delete(future))
-		refused(a.Rollback(future), ErrRollback)
-		refused(a.Delete(future), ErrAbsent)
-		refused(a.Activate(future, true), ErrAbsent)
-		refused(a.Delete("../runs"), ErrAbsent)
-		refused(a.lose(future, fs.ErrNotExist), ErrAbsent) // someone was about to read it
+		must(t, a.Delete(future))
+		wantError(t, a.Rollback(future), ErrRollback)
+		wantError(t, a.Delete(future), ErrAbsent)
+		wantError(t, a.Activate(future, true), ErrAbsent)
+		wantError(t, a.Delete("../runs"), ErrAbsent)
+		wantError(t, a.lose(future, fs.ErrNotExist), ErrAbsent) // someone was about to read it
 		if len(a.Damaged()) > 0 {
 			t.Errorf("damaged: %v", a.Damaged())
 		}
-		closed(t, a)
+		must(t, a.Close())
 		a = open(t, dir)
 		want(second, second)
 		if _, err := os.Stat(a.path(future)); err == nil || len(a.Versions()) != 2 || len(a.Damaged()) > 0 {
@@ -62,9 +48,9 @@ func TestRemove(t *testing.T) {
 		}
 
 		wrong := built(t, a, "a 라동 100\n", Options{ValidFrom: "1999-01-01"}).Version
-		done(a.Rollback(wrong))
-		done(a.Delete(wrong))
-		closed(t, a)
+		must(t, a.Rollback(wrong))
+		must(t, a.Delete(wrong))
+		must(t, a.Close())
 		flip(t, filepath.Join(dir, timelineName))
 		a = open(t, dir)
 		want(second, second) // the timeline that was before has no deleted version, either

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // Schedule is a time of the day. The zero value is no time at all.
@@ -39,13 +41,10 @@ func (s Schedule) due(last, now time.Time) bool {
 
 // watch does what is due, once a minute.
 func (a *Archive) watch(ctx context.Context) {
-	for {
+	for ctx.Err() == nil {
 		a.tick(a.Now())
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(time.Minute - a.Now().Sub(a.Now().Truncate(time.Minute))):
-		}
+		now := a.Now()
+		wait.Sleep(ctx, time.Minute-now.Sub(now.Truncate(time.Minute)))
 	}
 }
 

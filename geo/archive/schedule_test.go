@@ -25,9 +25,7 @@ func TestParseSchedule(t *testing.T) {
 func TestDue(t *testing.T) {
 	at := func(text string) time.Time {
 		when, err := time.Parse("2 15:04", text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		return when
 	}
 	for _, test := range []struct {
@@ -52,12 +50,8 @@ func TestSchedule(t *testing.T) {
 		put := func(name, text string, age time.Duration) {
 			t.Helper()
 			path, when := filepath.Join(source, name), time.Now().Add(-age)
-			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Chtimes(path, when, when); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(path, []byte(text), 0o600))
+			must(t, os.Chtimes(path, when, when))
 		}
 		daily := func(c *Config) {
 			c.Source = source
@@ -86,24 +80,20 @@ func TestSchedule(t *testing.T) {
 		if r := want(2, Done, true, "new.txt"); r.Version != first.Version {
 			t.Errorf("%+v, want version %s", r, first.Version)
 		}
-		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 {
-			t.Errorf("uploads left: %v, %v", files, err)
-		}
+		wantNoUploads(t, a)
 		put("old.txt", "a 가동 102\n", 0)
 		time.Sleep(24 * time.Hour)
 		second := want(3, Done, false, "old.txt")
 		if e := wantOn(t, a, "", second.Version); e.From != "2000-01-02" {
 			t.Errorf("from %s on", e.From)
 		}
-		closed(t, a)
+		must(t, a.Close())
 		put("old.txt", "a 가동 999\n", 0)
 		time.Sleep(30 * 24 * time.Hour)
 		a = open(t, dir, daily) // once for all that it missed
 		want(4, Refused, false, "old.txt")
 		wantOn(t, a, "", second.Version)
-		if err := os.RemoveAll(source); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.RemoveAll(source))
 		time.Sleep(24 * time.Hour)
 		if r := want(5, Failed, false, ""); !strings.Contains(r.Error, source) {
 			t.Errorf("%+v", r)

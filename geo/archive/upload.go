@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // UploadBytesMax is the size of the largest file that a data set is built of.
@@ -44,7 +46,7 @@ func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 		a.mu.Unlock()
 	}()
 	u := &upload{from: file, said: o, sum: sha256.New()}
-	if err := write(a.uploaded(id), u, false); err != nil {
+	if err := write(a.uploaded(id), u, nil); err != nil {
 		return Run{}, err
 	}
 	o.Bytes, o.SHA256 = u.bytes, u.digest()
@@ -90,10 +92,7 @@ func (a *Archive) enter(r Run) error {
 		a.mu.Unlock()
 		return err
 	}
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
+	wait.Wake(a.wake)
 	return nil
 }
 

@@ -198,7 +198,7 @@ func (a *Archive) store(d *dataset.Dataset) (version string, err error) {
 func (a *Archive) keep(d *dataset.Dataset) (version string, err error) {
 	file, named := dataset.Encode(d), *d
 	named.Version = dataset.VersionOf(file)
-	if err := write(a.path(named.Version), bytes.NewReader(file), false); err != nil {
+	if err := write(a.path(named.Version), bytes.NewReader(file), nil); err != nil {
 		return "", fmt.Errorf("archive: store version %s: %w", named.Version, err)
 	}
 	a.loaded.get(named.Version, func() (*dataset.Dataset, error) { return &named, nil })

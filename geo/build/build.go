@@ -13,7 +13,6 @@ import (
 	"dongne/geo/dataset"
 	"dongne/geo/narrow"
 	"dongne/geo/outline"
-	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/report"
 	"dongne/geo/source"
@@ -43,7 +42,7 @@ func Build(ctx context.Context, data *source.Data, found *report.Report, validFr
 	owners := land.divide(regions, found)
 	regions, owners = landed(regions, owners, found)
 	progress("simplify", 0.5)
-	c, err := Coverage(land.Arrangement, owners, layers(data.Layers, regions, found))
+	c, err := outline.Coverage(land.Arrangement, owners, layers(data.Layers, regions, found)...)
 	if err != nil || ctx.Err() != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
@@ -52,9 +51,10 @@ func Build(ctx context.Context, data *source.Data, found *report.Report, validFr
 		progress("narrow", 0.7)
 		blocks, pictures, err := narrow.Divide(c, data.Barriers, data.Buildings, narrow.Options{})
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("narrow: %w", err)
 		}
-		if d.Pictures = pictures; len(blocks.Layers()[0].Regions) > len(c.Layers()[0].Regions) { // else some points on the map divide nothing
+		d.Pictures = pictures
+		if len(blocks.Layers()[0].Regions) > len(c.Layers()[0].Regions) { // else some points on the map divide nothing
 			d.Coverage = blocks
 		}
 	}
@@ -71,17 +71,6 @@ func shareOf(c *region.Coverage, squareMetres int64) float64 {
 		all += c.Facts(0, int32(i)).Area
 	}
 	return min(math.Round(1e6*float64(squareMetres)/max(all, 1))/1e6, 1) // rounded, as it becomes a part of the version
-}
-
-// Coverage returns that of an arrangement whose faces belong to regions of the first layer.
-func Coverage(a *plane.Arrangement, owners []int32, layers []region.Layer) (*region.Coverage, error) {
-	borders := a.Borders(owners)
-	arcs := make([]region.Arc, len(borders))
-	for i, zooms := range outline.Zooms(borders) {
-		b := &borders[i]
-		arcs[i] = region.Arc{Points: b.Points, Zooms: zooms, Left: b.Left, Right: b.Right}
-	}
-	return region.New(arcs, layers)
 }
 
 // tinySquareMetres is the area of a region in which there may be no point of the grid.

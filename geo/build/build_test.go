@@ -126,10 +126,9 @@ func TestCountry(t *testing.T) {
 	thousands := testsize.Number(t, "DONGNE_SEEDS", 2)
 	regions := min(3500, 20*thousands)
 	c := made(t, regions).Coverage
-	o := newOracle(c)
 	luck := rand.New(rand.NewPCG(1, 1))
 	check := func(p plane.Point) {
-		if got, want := c.Locate(p), o.locate(t, p); got != want {
+		if got, want := c.Locate(p), locateExactly(t, c, p); got != want {
 			t.Fatalf("Locate(%v) = %d, want %d", p, got, want)
 		}
 	}
@@ -143,7 +142,7 @@ func TestCountry(t *testing.T) {
 			q := points[max(j-1, 0)]
 			if luck.IntN(all) < left {
 				check(p)
-				check(plane.Point{X: int32((int64(p.X) + int64(q.X)) >> 1), Y: int32((int64(p.Y) + int64(q.Y)) >> 1)})
+				check(plane.Midpoint(p, q))
 			}
 		}
 	}
@@ -154,29 +153,12 @@ func TestCountry(t *testing.T) {
 	t.Logf("%d regions, %d points of borders and middles between them", len(c.Layers()[0].Regions), all)
 }
 
-// oracle has the rings of all regions.
-type oracle struct {
-	*region.Coverage
-	rings [][][]plane.Point
-}
-
-func newOracle(c *region.Coverage) *oracle {
-	o := &oracle{c, make([][][]plane.Point, len(c.Layers()[0].Regions))}
-	for i := range o.rings {
-		for _, polygon := range c.Polygons(0, int32(i)) {
-			for _, ring := range polygon {
-				o.rings[i] = append(o.rings[i], c.AppendRing(nil, ring, region.ZoomMax))
-			}
-		}
-	}
-	return o
-}
-
-func (o *oracle) locate(t *testing.T, p plane.Point) (found int32) {
-	found = region.None
-	o.Within(0, plane.Box{Min: p, Max: p}, func(r int32) bool {
+// locateExactly finds the region of a point by counting ring crossings, and fails if there are two.
+func locateExactly(t *testing.T, c *region.Coverage, p plane.Point) int32 {
+	found := int32(region.None)
+	for r := range c.Within(0, plane.Box{Min: p, Max: p}) {
 		odd := false
-		for _, ring := range o.rings[r] {
+		for _, ring := range c.Rings(0, r, region.ZoomMax) {
 			for i, b := range ring[1:] {
 				if (ring[i].Y <= p.Y) != (b.Y <= p.Y) && west(ring[i], b, p) {
 					odd = !odd
@@ -189,8 +171,7 @@ func (o *oracle) locate(t *testing.T, p plane.Point) (found int32) {
 		if odd {
 			found = r
 		}
-		return true
-	})
+	}
 	return found
 }
 

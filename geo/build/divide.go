@@ -50,19 +50,14 @@ func arrange(regions []source.Region) (*land, error) {
 	return l, nil
 }
 
-// somewhere returns a place at a face's border.
-func (l *land) somewhere(face int32) (lon, lat float64) {
-	return l.Points[l.Edges[l.edges[face]].From].LonLat()
-}
+// somewhere returns a point on a face's border.
+func (l *land) somewhere(face int32) plane.Point { return l.Points[l.Edges[l.edges[face]].From] }
 
 // squareMetres returns the area of a face.
 func (l *land) squareMetres(face int32) float64 {
-	_, lat := l.somewhere(face)
-	return l.Faces[face].Size * unitMetres * unitMetres * math.Cos(lat*math.Pi/180)
+	scale := plane.LonScale(float64(l.somewhere(face).Y))
+	return l.Faces[face].Size * plane.UnitMetres * plane.UnitMetres * scale
 }
-
-// unitMetres is a unit of latitude, as in package region.
-const unitMetres = 6371008.8 * math.Pi / 180 / plane.Unit
 
 // divide gives every face to one region, or none. Where regions overlap the smaller one has the land: so a town that is drawn on top of a county is
 // not lost, and a ring that is drawn wrongly around everything takes nothing away.
@@ -84,7 +79,7 @@ func (l *land) divide(regions []source.Region, found *report.Report) (owners []i
 		}
 	}
 	for _, pair := range pairs {
-		lon, lat := l.somewhere(first[pair])
+		lon, lat := l.somewhere(first[pair]).LonLat()
 		found.Add(report.Finding{Kind: "overlap", Feature: regions[pair[1]].Places[0].ID, Lon: lon, Lat: lat, Area: int64(overlaps[pair]),
 			Detail: fmt.Sprintf("%s also belong to %q, which is smaller and has them", report.Area(overlaps[pair]), regions[pair[0]].Places[0].ID)})
 	}
@@ -152,7 +147,7 @@ func (l *land) close(regions []source.Region, owners []int32, found *report.Repo
 				continue
 			}
 			owners[g.face], gaps[i].metres, again = longest, nil, true
-			lon, lat := l.somewhere(g.face)
+			lon, lat := l.somewhere(g.face).LonLat()
 			found.Add(report.Finding{Kind: "gap", Feature: regions[longest].Places[0].ID, Lon: lon, Lat: lat, Area: int64(size),
 				Detail: fmt.Sprintf("%s between regions belonged to none; this one has the longest border with them", report.Area(size))})
 		}
@@ -172,7 +167,7 @@ func (l *land) gaps(owners []int32) (gaps []gap) {
 			if n := number[side[0]]; n > 0 && e.Left != e.Right {
 				p, q := l.Points[e.From], l.Points[e.To]
 				dx, dy := float64(q.X)-float64(p.X), float64(q.Y)-float64(p.Y)
-				gaps[n-1].metres[side[1]] += math.Hypot(dx*math.Cos(float64(p.Y)/plane.Unit*math.Pi/180), dy) * unitMetres
+				gaps[n-1].metres[side[1]] += math.Hypot(dx*plane.LonScale(float64(p.Y)), dy) * plane.UnitMetres
 			}
 		}
 	}

@@ -78,7 +78,6 @@ type scanned struct {
 
 // file reads one, of whatever form it is.
 func (r *reader) file(f convert.File) error {
-	r.progress("read", r.share())
 	text := bufio.NewReaderSize(&counter{r, f}, 1<<16)
 	if head, _ := text.Peek(2); string(head) == "\x1f\x8b" {
 		z, err := gzip.NewReader(text)
@@ -144,7 +143,7 @@ func (r *reader) features(text *bufio.Reader, f convert.File) error {
 	if len(r.files) > 0 {
 		before = r.files[0].sets
 	}
-	sets, err := source.Scan(text, o, before, func(int64) { r.progress("read", r.share()) })
+	sets, err := source.Scan(text, o, before)
 	r.files = append(r.files, scanned{f.Name, sets})
 	return err
 }
@@ -181,7 +180,7 @@ const (
 	shapeMagic = "\x00\x00\x27\x0a"
 )
 
-// counter counts what is read, until the context ends.
+// counter reports the progress of reading, and fails when the context is canceled.
 type counter struct {
 	*reader
 	from io.Reader
@@ -194,5 +193,6 @@ func (c *counter) Read(p []byte) (int, error) {
 	}
 	n, err := c.from.Read(p)
 	c.read += int64(n)
+	c.progress("read", c.share())
 	return n, err
 }

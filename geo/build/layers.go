@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -52,7 +53,7 @@ func layers(names []string, regions []source.Region, found *report.Report) []reg
 			}
 		}
 		upper := &all[i+1].Regions
-		slices.SortStableFunc(*upper, byID)
+		slices.SortStableFunc(*upper, func(a, b region.Region) int { return cmp.Compare(a.ID, b.ID) })
 		*upper = slices.CompactFunc(*upper, func(a, b region.Region) bool { return a.ID == b.ID })
 	}
 	for _, r := range regions {
@@ -65,25 +66,14 @@ func layers(names []string, regions []source.Region, found *report.Report) []reg
 	return all
 }
 
-func byID(a, b region.Region) int {
-	switch {
-	case a.ID < b.ID:
-		return -1
-	case a.ID > b.ID:
-		return 1
-	}
-	return 0
-}
-
 // nest notes in which region of the next layer one lies.
 func nest(layer, next *region.Layer, r *source.Region, i int, found *report.Report) {
-	number, _ := slices.BinarySearchFunc(layer.Regions, region.Region{ID: r.Places[i].ID}, byID)
-	parent, _ := slices.BinarySearchFunc(next.Regions, region.Region{ID: r.Places[i+1].ID}, byID)
+	number, parent := layer.Find(r.Places[i].ID), next.Find(r.Places[i+1].ID)
 	known := &layer.Regions[number].Parent
 	if *known == region.None {
-		*known = int32(parent)
+		*known = parent
 	}
-	if *known != int32(parent) {
+	if *known != parent {
 		lon, lat := r.Polygons[0][0][0].LonLat()
 		found.Add(report.Finding{Kind: "two-parents", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Detail: fmt.Sprintf("%s %q lies in %q and, as is said here, in %q; it stays in the first",
 			layer.Name, layer.Regions[number].ID, next.Regions[*known].ID, next.Regions[parent].ID)})

@@ -27,12 +27,12 @@ var (
 )
 
 // files makes a data set of files, whose names and texts are given in turn.
-func files(t *testing.T, o source.Options, namesAndTexts ...string) (*dataset.Dataset, error) {
+func files(t *testing.T, layers string, namesAndTexts ...string) (*dataset.Dataset, error) {
 	var all []convert.File
 	for i := 0; i < len(namesAndTexts); i += 2 {
 		all = append(all, convert.File{ReadCloser: io.NopCloser(strings.NewReader(namesAndTexts[i+1])), Name: namesAndTexts[i]})
 	}
-	return build.Files(t.Context(), all, 0, o, "2026-01-01", func(string, float64) {})
+	return build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01", func(string, float64) {})
 }
 
 // places says which layers there are, in what the middle of each square of the lower row lies, and what was found.
@@ -55,49 +55,53 @@ func places(d *dataset.Dataset) string {
 	return strings.TrimSpace(strings.Join(names, ",") + ": " + strings.TrimSpace(strings.Join(row, " ")) + "; " + strings.Join(d.Report.Kinds(), " "))
 }
 
+// wantPlaces builds a dataset from files, and compares its places with want.
+func wantPlaces(t *testing.T, name, want, layers string, namesAndTexts ...string) {
+	t.Helper()
+	d, err := files(t, layers, namesAndTexts...)
+	if err != nil {
+		t.Errorf("%s: %v", name, err)
+	} else if diff := cmp.Diff(want, places(d)); diff != "" {
+		t.Errorf("%s (-want +got):\n%s\n%v", name, diff, d.Report.Findings)
+	}
+}
+
 func TestLevels(t *testing.T) {
 	const all = "1101<11<1 1102<11<1 1201<12<1 1202<12<1;"
 	river := `{"type":"Feature","properties":{"waterway":"river"},"geometry":{"type":"LineString","coordinates":[[0,0.01],[0.04,0.01]]}}`
 	houses := `{"type":"Feature","properties":{"weight":9999},"geometry":{"type":"MultiPoint","coordinates":[[0.005,0.005],[0.005,0.015]]}}`
 	for _, test := range []struct {
-		name  string
-		o     source.Options
-		files []string
-		want  string
+		name   string
+		layers string
+		files  []string
+		want   string
 	}{
-		{"in any order", source.Options{}, []string{"a", sido, "b", dongs, "c", gus}, "neighbourhood,district,province: " + all},
-		{"names of files", source.Options{}, []string{"sigungu_2026.json", gus, "skorea-provinces.json", sido}, "district,province: 11<1 11<1 12<1 12<1;"},
-		{"names that are asked for", source.Options{Layers: "town, county,state"}, []string{"sigungu.json", gus, "dong", dongs, "c", sido}, "town,county,state: " + all},
-		{"and properties", source.Options{Layers: "town=id,county"}, []string{"a", gus, "b", dongs}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
-		{"a coarser layer by properties", source.Options{}, []string{"a", dongs, "b", strings.ReplaceAll(gus, `"id"`, `"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
-		{"of the finest regions, too", source.Options{}, []string{"a", strings.ReplaceAll(dongs, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", gus}, "neighbourhood,district,province: " + all},
-		{"borders that do not match", source.Options{}, []string{"a", dongs, "b", square("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1)},
+		{"in any order", "", []string{"a", sido, "b", dongs, "c", gus}, "neighbourhood,district,province: " + all},
+		{"names of files", "", []string{"sigungu_2026.json", gus, "skorea-provinces.json", sido}, "district,province: 11<1 11<1 12<1 12<1;"},
+		{"names that are asked for", "town, county,state", []string{"sigungu.json", gus, "dong", dongs, "c", sido}, "town,county,state: " + all},
+		{"and properties", "town=id,county", []string{"a", gus, "b", dongs}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
+		{"a coarser layer by properties", "", []string{"a", dongs, "b", strings.ReplaceAll(gus, `"id"`, `"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
+		{"of the finest regions, too", "", []string{"a", strings.ReplaceAll(dongs, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", gus}, "neighbourhood,district,province: " + all},
+		{"borders that do not match", "", []string{"a", dongs, "b", square("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1)},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; straddles"},
-		{"land says otherwise than an id", source.Options{}, []string{"a", strings.ReplaceAll(dongs, "1201", "1103"), "b", gus},
+		{"land says otherwise than an id", "", []string{"a", strings.ReplaceAll(dongs, "1201", "1103"), "b", gus},
 			"neighbourhood,district: 1101<11 1102<11 1103<12 1202<12; parent-code"},
-		{"an island that only the finer level has", source.Options{}, []string{"a", dongs + square("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", gus},
+		{"an island that only the finer level has", "", []string{"a", dongs + square("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", gus},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  1203<12; parent-code"},
-		{"the same without codes", source.Options{}, []string{"a", dongs + square("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", gus},
+		{"the same without codes", "", []string{"a", dongs + square("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", gus},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  x; no-parent"},
-		{"a district without neighbourhoods", source.Options{}, []string{"a", dongs, "b", gus + square("13", 4, 0, 5, 0, 5, 2, 4, 2), "c", square("1", 0, 0, 6, 0, 6, 2, 0, 2)},
+		{"a district without neighbourhoods", "", []string{"a", dongs, "b", gus + square("13", 4, 0, 5, 0, 5, 2, 4, 2), "c", square("1", 0, 0, 6, 0, 6, 2, 0, 2)},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<12<1 1202<12<1 13<13<1 1<1<1; uncovered"},
-		{"neighbourhoods of one district alone", source.Options{}, []string{"a", gus + square("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", dongs[:strings.Index(dongs, "1201")-strings.Index(dongs, "1101")]},
+		{"neighbourhoods of one district alone", "", []string{"a", gus + square("13", 4, 0, 5, 0, 5, 2, 4, 2), "b", dongs[:strings.Index(dongs, "1201")-strings.Index(dongs, "1101")]},
 			"neighbourhood,district: 1101<11 1102<11 12<12 12<12 13<13; uncovered"},
-		{"districts of one town alone", source.Options{}, []string{"a", square("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", dongs + square("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", square("1", 0, 0, 5, 0, 5, 9, 0, 9)},
+		{"districts of one town alone", "", []string{"a", square("11", 0, 0, 2, 0, 2, 2, 0, 2), "b", dongs + square("13", 4, 0, 5, 0, 5, 9, 4, 9), "c", square("1", 0, 0, 5, 0, 5, 9, 0, 9)},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<1<1 1202<1<1 13<1<1; uncovered"},
-		{"some land without them", source.Options{}, []string{"a", dongs, "b", square("11", 0, 0, 2, 0, 2, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
+		{"some land without them", "", []string{"a", dongs, "b", square("11", 0, 0, 2, 0, 2, 2, 0, 2) + square("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2)},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; uncovered"},
-		{"with a river and houses", source.Options{}, []string{"a", dongs, "river", river, "houses", houses, "b", gus},
+		{"with a river and houses", "", []string{"a", dongs, "river", river, "houses", houses, "b", gus},
 			"block,neighbourhood,district: 1101-1<1101<11 1102-1<1102<11 1201-1<1201<12 1202-1<1202<12;"},
 	} {
-		d, err := files(t, test.o, test.files...)
-		if err != nil {
-			t.Errorf("%s: %v", test.name, err)
-			continue
-		}
-		if diff := cmp.Diff(test.want, places(d)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s\n%v", test.name, diff, d.Report.Findings)
-		}
+		wantPlaces(t, test.name, test.want, test.layers, test.files...)
 	}
 }
 
@@ -114,7 +118,7 @@ func TestNoLevels(t *testing.T) {
 		"9 files are more than 8":                      append([]string{""}, strings.Split(strings.Repeat("a,b,", 9)+"a", ",")[:18]...),
 		"a data set that is built has all of its laye": {"", "a", dongs, "b", string(dataset.Encode(built(t, gus)))},
 	} {
-		if _, err := files(t, source.Options{Layers: test[0]}, test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := files(t, test[0], test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -122,7 +126,7 @@ func TestNoLevels(t *testing.T) {
 
 // TestWrongLine: of a table that is converted on the way, an error names the line of the table.
 func TestWrongLine(t *testing.T) {
-	_, err := files(t, source.Options{}, "a.csv", "id,geom\n1,\"POLYGON ((0 0, 1 0, 1 1))\"\n2,here\n")
+	_, err := files(t, "", "a.csv", "id,geom\n1,\"POLYGON ((0 0, 1 0, 1 1))\"\n2,here\n")
 	if err == nil || !strings.HasPrefix(err.Error(), `source: read: line 3: "here" is no geometry`) {
 		t.Error(err)
 	}
@@ -155,14 +159,7 @@ func TestObjects(t *testing.T) {
 		{"names", "x,y", topology("a", dongs, "b", gus), "x,y: 1101<11 1102<11 1201<12 1202<12;"},
 		{"properties of the largest", "x=id", topology("a", dongs, "b", gus), "x: 1101 1102 1201 1202; layer"},
 	} {
-		d, err := files(t, source.Options{Layers: test.layers}, "", test.file)
-		if err != nil {
-			t.Errorf("%s: %v", test.name, err)
-			continue
-		}
-		if diff := cmp.Diff(test.want, places(d)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s\n%v", test.name, diff, d.Report.Findings)
-		}
+		wantPlaces(t, test.name, test.want, test.layers, "", test.file)
 	}
 }
 
@@ -173,7 +170,7 @@ func TestArchive(t *testing.T) {
 	if got := places(d); !strings.HasPrefix(got, "neighbourhood,district: 1101<11 ") {
 		t.Error(got)
 	}
-	if _, err := files(t, source.Options{}, "", zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id\n11\n")); err == nil || !strings.HasPrefix(err.Error(), "sigungu.csv: ") {
+	if _, err := files(t, "", "", zipped(t, "x/dong.csv", dong, "x/sigungu.csv", "id\n11\n")); err == nil || !strings.HasPrefix(err.Error(), "sigungu.csv: ") {
 		t.Error(err)
 	}
 }

@@ -113,11 +113,14 @@ func narrow(ctx context.Context, c *terminal.Command, args []string) (int, error
 			}
 		}
 	}
-	to, err := create(c, *out)
+	if *out == "" || *out == "-" {
+		return terminal.Good, writeFeatures(bufio.NewWriter(c.Stdout), d.Coverage)
+	}
+	file, err := os.Create(*out)
 	if err != nil {
 		return terminal.Failed, err
 	}
-	return terminal.Good, errors.Join(writeFeatures(bufio.NewWriter(to), d.Coverage), to.Close())
+	return terminal.Good, errors.Join(writeFeatures(bufio.NewWriter(file), d.Coverage), file.Close())
 }
 
 // writeFeatures writes the regions of the finest layer, a feature a line.

@@ -123,16 +123,3 @@ func openFile(c *terminal.Command, name string, encoding charset.Encoding) (f co
 	}
 	return convert.File{ReadCloser: opened, Name: filepath.Base(name)}, bytes, nil
 }
-
-// create opens what a command writes to: a file, or the standard output.
-func create(c *terminal.Command, name string) (io.WriteCloser, error) {
-	if name == "" || name == "-" {
-		return unclosed{c.Stdout}, nil
-	}
-	return os.Create(name)
-}
-
-type unclosed struct{ io.Writer }
-
-// Close implements io.Closer.
-func (unclosed) Close() error { return nil }

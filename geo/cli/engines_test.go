@@ -3,10 +3,10 @@
 package cli
 
 import (
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // TestShapefilesOfGDAL reads what ogr2ogr writes. Where the encoding is not supported, it runs the
@@ -15,9 +15,7 @@ func TestShapefilesOfGDAL(t *testing.T) {
 	execute := func(line string) {
 		t.Helper()
 		words := strings.Fields(line)
-		if output, err := exec.Command(words[0], words[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", line, err, output)
-		}
+		(&servetest.Process{Binary: words[0]}).MustRun(t, words[1:]...)
 	}
 	for encoding, name := range map[string]string{
 		"CP1251": "Арбат", "88595": "Арбат", "LDID/38": "Арбат", "LDID/87": "Zürich", "1250": "Śródmieście",
@@ -25,9 +23,7 @@ func TestShapefilesOfGDAL(t *testing.T) {
 	} {
 		t.Chdir(t.TempDir())
 		table := "code,name,WKT\n1," + name + ",\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n"
-		if err := os.WriteFile("table.csv", []byte(table), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeFile(t, "table.csv", table)
 		execute("ogr2ogr -select code,name -lco ENCODING=" + encoding + " FILE.shp table.csv")
 		_, stdout, stderr := run(t, "", "", "lookup -in FILE.shp 1.5,1.5")
 		if _, command, ok := strings.Cut(stderr, "Convert the shapefile: "); ok {

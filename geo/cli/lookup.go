@@ -81,9 +81,9 @@ func service(ctx context.Context, c *terminal.Command, at string) func(lon, lat 
 
 func parsePoint(text string) (lon, lat float64, err error) {
 	x, y, ok := strings.Cut(text, ",")
-	lon, err1 := strconv.ParseFloat(strings.TrimSpace(x), 64)
-	lat, err2 := strconv.ParseFloat(strings.TrimSpace(y), 64)
-	if !ok || err1 != nil || err2 != nil || !(lon >= -180 && lon <= 180 && lat >= -90 && lat <= 90) {
+	lon, lonErr := strconv.ParseFloat(strings.TrimSpace(x), 64)
+	lat, latErr := strconv.ParseFloat(strings.TrimSpace(y), 64)
+	if !ok || lonErr != nil || latErr != nil || !(lon >= -180 && lon <= 180 && lat >= -90 && lat <= 90) {
 		return 0, 0, fmt.Errorf("%.100q is no point such as 127.1,37.5, longitude first", text)
 	}
 	return lon, lat, nil

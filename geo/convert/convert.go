@@ -40,9 +40,9 @@ func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error
 		shapes.Close()
 		return File{}, fmt.Errorf("%s: the .dbf beside it has the names: %w", name, err)
 	}
-	crs, err1 := readSibling(files, base, ".prj")
-	encoding, err2 := tableEncoding(files, base, declared)
-	if err := errors.Join(err1, err2); err != nil {
+	crs, crsErr := readSibling(files, base, ".prj")
+	encoding, encodingErr := tableEncoding(files, base, declared)
+	if err := errors.Join(crsErr, encodingErr); err != nil {
 		shapes.Close()
 		table.Close()
 		return File{}, err

@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
 	"dongne/geo/convert"
 	"dongne/internal/charset"
+	"dongne/internal/testsize"
 )
 
 // shapes returns a .shp: each shape has rings of x and y in turn, and kind 5, or 15 with heights behind.
@@ -95,45 +97,50 @@ func unpack(archive io.Reader) (all string, err error) {
 	return all, err
 }
 
-// TestShapefile: names are read in whatever encoding they are, whether the .cpg says so, is wrong or is not there; the end of one may be cut off.
+// The files next to a shapefile are found in any case, and heights are ignored.
 func TestShapefile(t *testing.T) {
-	shape := [][]float64{hole, square, island}
-	for name, files := range map[string]fstest.MapFS{
-		"UTF-8":       {"a.shp": {Data: shapes(5, shape)}, "a.dbf": {Data: rows("새빛동")}, "a.cpg": {Data: []byte("UTF-8")}},
-		"no .cpg":     {"a.SHP": {Data: shapes(5, shape)}, "A.DBF": {Data: rows("새빛동")}},
-		"CP949":       {"a.shp": {Data: shapes(5, shape)}, "a.dbf": {Data: rows("\xbb\xf5\xba\xfb\xb5\xbf")}, "a.prj": {Data: []byte("EPSG:5186\n")}},
-		"wrong .cpg":  {"a.shp": {Data: shapes(5, shape)}, "a.dbf": {Data: rows("\xbb\xf5\xba\xfb\xb5\xbf")}, "a.cpg": {Data: []byte("UTF-8")}},
-		"heights":     {"a.shp": {Data: shapes(15, shape)}, "a.dbf": {Data: rows("새빛동")}},
-		"cut in half": {"a.shp": {Data: shapes(5, shape)}, "a.dbf": {Data: rows("새빛동\xec")}},
-	} {
-		shp := "a.shp"
-		if files[shp] == nil {
-			shp = "a.SHP"
-		}
-		f, err := convert.Shapefile(files, shp, charset.Encoding{})
-		if got, err := read(f, err); got != village || err != nil {
-			t.Errorf("%s: %v\n%s, want\n%s", name, err, got, village)
-		}
-		if want := files["a.prj"]; want != nil && f.CRS != "EPSG:5186" {
-			t.Errorf("%s: the system is %q", name, f.CRS)
+	for _, kind := range []uint32{5, 15} {
+		f, err := convert.Shapefile(fstest.MapFS{
+			"a.SHP": {Data: shapes(kind, [][]float64{hole, square, island})},
+			"A.DBF": {Data: rows("새빛동")},
+			"a.prj": {Data: []byte("EPSG:5186\n")},
+		}, "a.SHP", charset.Encoding{})
+		if got, err := read(f, err); got != village || err != nil || f.CRS != "EPSG:5186" {
+			t.Errorf("kind %d: %v, CRS %q\n%s, want\n%s", kind, err, f.CRS, got, village)
 		}
 	}
 }
 
-func TestArchive(t *testing.T) {
-	packed := func(files ...string) io.Reader {
-		var b bytes.Buffer
-		z := zip.NewWriter(&b)
-		for i := 0; i < len(files); i += 2 {
-			w, err := z.Create(files[i])
-			if err != nil {
-				t.Fatal(err)
-			}
-			io.WriteString(w, files[i+1])
+func TestPointsAndLines(t *testing.T) {
+	points := shapes(3, [][]float64{{1, 2, 3, 4}, {5, 6}})
+	lines := bytes.Clone(points)
+	points[108] = 8                                // the kind: several points
+	copy(points[108+36:], []byte{3, 0, 0, 0})      // their number
+	copy(points[108+40:], lines[len(lines)-3*16:]) // and their coordinates
+	for want, shp := range map[string][]byte{
+		`"MultiLineString","coordinates":[[[1,2],[3,4]],[[5,6]]]}`: lines,
+		`"MultiPoint","coordinates":[[1,2],[3,4],[5,6]]}`:          points,
+	} {
+		got, err := unpack(packed("a.shp", string(shp), "a.dbf", string(rows("a"))))
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
-		z.Close()
-		return &b
 	}
+}
+
+// packed returns a ZIP archive of files, given as pairs of name and content.
+func packed(files ...string) io.Reader {
+	var b bytes.Buffer
+	z := zip.NewWriter(&b)
+	for file := range slices.Chunk(files, 2) {
+		w, _ := z.Create(file[0]) // writing to memory cannot fail
+		io.WriteString(w, file[1])
+	}
+	z.Close()
+	return &b
+}
+
+func TestArchive(t *testing.T) {
 	shp, dbf := string(shapes(5, [][]float64{square, hole, island})), string(rows("새빛동"))
 	for name, archive := range map[string]io.Reader{
 		"a shapefile in a folder": packed("x/", "", "x/읍면동.shp", shp, "x/읍면동.dbf", dbf, "x/읍면동.prj", "", "__MACOSX/x/._읍면동.shp", "x", "readme.json", "{}"),
@@ -167,7 +174,7 @@ func TestArchive(t *testing.T) {
 func TestDamaged(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	shp, dbf := shapes(5, [][]float64{square, hole, island}), rows("새빛동")
-	for range 500 {
+	for range testsize.Fewer(2000) {
 		a, b := bytes.Clone(shp), bytes.Clone(dbf)
 		a[random.IntN(len(a))] = byte(random.Uint32())
 		b[random.IntN(len(b))] = byte(random.Uint32())

@@ -1,8 +1,6 @@
 package convert_test
 
 import (
-	"archive/zip"
-	"bytes"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -30,6 +28,10 @@ func TestShapefileEncodings(t *testing.T) {
 		{name: "Caf\xe9", driver: 87, want: `"Café"`},
 		{name: "Köln", driver: 87, want: `"Köln"`},
 		{name: "Köln\x00\xff", want: `"Köln"`},
+		{name: saebit, want: `"새빛동"`},
+		{name: saebit, cpg: "UTF-8", want: `"새빛동"`},
+		{name: "새빛동", cpg: "UTF-8", want: `"새빛동"`},
+		{name: "새빛동\xec", want: `"새빛동"`},
 		{name: saebit, driver: 87, want: `"새빛동"`},
 		{name: saebit + "\xb0", cpg: "System", want: `"새빛동"`},
 		{name: "새빛동", cpg: "EUC-KR", want: `"새빛동"`},
@@ -71,18 +73,9 @@ func TestArchiveNames(t *testing.T) {
 		"\xc0\xbe\xb8\xe9\xb5\xbf": "읍면동.shp",
 		"\x95\x5c\x8e\xa6":         "%95%5C%8E%A6.shp", // 表示 in Shift JIS
 	} {
-		var archive bytes.Buffer
-		z := zip.NewWriter(&archive)
-		for ending, data := range map[string][]byte{".shp": shapes(5, [][]float64{square}), ".dbf": rows("a")} {
-			w, err := z.Create(stored + ending)
-			if err != nil {
-				t.Fatal(err)
-			}
-			w.Write(data)
-		}
-		z.Close()
+		archive := packed(stored+".shp", string(shapes(5, [][]float64{square})), stored+".dbf", string(rows("a")))
 		got := ""
-		err := convert.Archive(&archive, charset.Encoding{}, func(f convert.File) error {
+		err := convert.Archive(archive, charset.Encoding{}, func(f convert.File) error {
 			got = f.Name
 			_, err := read(f, nil)
 			return err

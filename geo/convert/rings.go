@@ -6,14 +6,14 @@ import "math"
 
 // ring is one with what is needed to find its shell.
 type ring struct {
-	points     []byte
+	points     []point
 	area       float64 // of what it surrounds; less than 0: it runs clockwise, as holes do
 	minX, minY float64
 	maxX, maxY float64
 }
 
 // polygonsOf puts each hole behind the smallest shell that surrounds it. One that no shell surrounds is a shell that runs the wrong way.
-func polygonsOf(parts [][]byte) [][][]byte {
+func polygonsOf(parts [][]point) [][][]point {
 	var shells, holes []ring
 	for _, points := range parts {
 		if r := ringOf(points); r.area < 0 {
@@ -22,9 +22,9 @@ func polygonsOf(parts [][]byte) [][][]byte {
 			shells = append(shells, r)
 		}
 	}
-	polygons := make([][][]byte, len(shells))
+	polygons := make([][][]point, len(shells))
 	for i, s := range shells {
-		polygons[i] = [][]byte{s.points}
+		polygons[i] = [][]point{s.points}
 	}
 	for _, h := range holes {
 		best := -1
@@ -34,7 +34,7 @@ func polygonsOf(parts [][]byte) [][][]byte {
 			}
 		}
 		if best < 0 {
-			polygons = append(polygons, [][]byte{h.points})
+			polygons = append(polygons, [][]point{h.points})
 			continue
 		}
 		polygons[best] = append(polygons[best], h.points)
@@ -42,43 +42,40 @@ func polygonsOf(parts [][]byte) [][][]byte {
 	return polygons
 }
 
-func ringOf(points []byte) ring {
+func ringOf(points []point) ring {
 	r := ring{points: points, minX: math.Inf(1), minY: math.Inf(1), maxX: math.Inf(-1), maxY: math.Inf(-1)}
-	if len(points) < pointBytes {
+	if len(points) == 0 {
 		return r
 	}
-	x0, y0 := xy(points) // near the others, so that little is lost
-	x1, y1 := xy(points[len(points)-pointBytes:])
-	for i := 0; i < len(points); i += pointBytes {
-		x, y := xy(points[i:])
-		r.minX, r.minY, r.maxX, r.maxY = min(r.minX, x), min(r.minY, y), max(r.maxX, x), max(r.maxY, y)
-		r.area += ((x1-x0)*(y-y0) - (x-x0)*(y1-y0)) / 2
-		x1, y1 = x, y
+	origin, a := points[0], points[len(points)-1] // a nearby origin preserves precision
+	for _, b := range points {
+		r.minX, r.minY, r.maxX, r.maxY = min(r.minX, b.x), min(r.minY, b.y), max(r.maxX, b.x), max(r.maxY, b.y)
+		r.area += ((a.x-origin.x)*(b.y-origin.y) - (b.x-origin.x)*(a.y-origin.y)) / 2
+		a = b
 	}
 	return r
 }
 
-// surrounds says whether most of some points of a hole are within a shell: they may lie on its line, too.
-func (r ring) surrounds(h ring) bool {
-	n, votes := len(h.points)/pointBytes, 0
+// surrounds reports whether the shell r contains most of five points of a hole. A single point
+// could lie on the shell.
+func (r ring) surrounds(hole ring) bool {
+	votes := 0
 	for i := range 5 {
-		x, y := xy(h.points[i*n/5*pointBytes:])
-		if r.has(x, y) {
+		if r.contains(hole.points[i*len(hole.points)/5]) {
 			votes++
 		}
 	}
 	return votes > 2
 }
 
-// has counts the edges that a line to the east crosses.
-func (r ring) has(x, y float64) (inside bool) {
-	x1, y1 := xy(r.points[len(r.points)-pointBytes:])
-	for i := 0; i < len(r.points); i += pointBytes {
-		x2, y2 := xy(r.points[i:])
-		if (y1 > y) != (y2 > y) && x < x1+(y-y1)/(y2-y1)*(x2-x1) {
+// contains counts the edges that a ray from p to the east crosses.
+func (r ring) contains(p point) (inside bool) {
+	a := r.points[len(r.points)-1]
+	for _, b := range r.points {
+		if (a.y > p.y) != (b.y > p.y) && p.x < a.x+(p.y-a.y)/(b.y-a.y)*(b.x-a.x) {
 			inside = !inside
 		}
-		x1, y1 = x2, y2
+		a = b
 	}
 	return inside
 }

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 
+	"dongne/geo/plane"
 	"dongne/internal/charset"
+	"dongne/internal/wire"
 )
 
 // The kinds of shapes, and where the parts of one are (ESRI Shapefile Technical Description, 1998). Those with heights or measures have them behind
@@ -24,7 +27,7 @@ const (
 	withMeasures    = 20
 	headerBytes     = 100
 	magicNumber     = 9994
-	partsAt         = 44 // behind the kind, the box, and the numbers of parts and points
+	boxBytes        = 32 // the bounding box, which follows the kind of all shapes but points
 	shapeBytesMax   = 512 << 20
 	pointBytes      = 16
 	recordHeadBytes = 8
@@ -91,9 +94,11 @@ var errCut = errors.New("the .shp ends within it")
 
 var errShape = errors.New("it is shorter than its numbers of parts and points say")
 
-// appendShape adds a shape as a geometry of GeoJSON.
+// appendShape appends a shape as a GeoJSON geometry.
 func appendShape(line, shape []byte) ([]byte, error) {
-	kind := binary.LittleEndian.Uint32(shape)
+	r := wire.NewReader(shape)
+	stored := r.Uint32()
+	kind := stored
 	if kind > withHeights {
 		kind %= withHeights
 	}
@@ -101,117 +106,85 @@ func appendShape(line, shape []byte) ([]byte, error) {
 	case shapeNone:
 		return append(line, "null"...), nil
 	case shapePoint:
-		if len(shape) < 4+pointBytes {
-			return nil, errShape
-		}
 		line = append(line, `{"type":"Point","coordinates":`...)
-		return append(appendPoint(line, shape[4:]), '}'), nil
+		line = appendPoint(line, readPoint(r))
 	case shapePoints:
-		if len(shape) < 40 {
-			return nil, errShape
+		r.Next(boxBytes)
+		line = append(line, `{"type":"MultiPoint","coordinates":`...)
+		line = appendPoints(line, readPoints(r, r.Uint32()))
+	case shapeLines:
+		line = append(line, `{"type":"MultiLineString","coordinates":`...)
+		line = appendParts(line, readParts(r))
+	case shapePolygons:
+		rings := readParts(r)
+		for _, ring := range rings {
+			slices.Reverse(ring) // shells run clockwise here, but not in GeoJSON (RFC 7946, 3.1.6)
 		}
-		points, err := pointsOf(shape[40:], binary.LittleEndian.Uint32(shape[36:]))
-		if err != nil {
-			return nil, err
-		}
-		return append(appendPoints(append(line, `{"type":"MultiPoint","coordinates":`...), points), '}'), nil
-	case shapeLines, shapePolygons:
+		line = append(line, `{"type":"MultiPolygon","coordinates":`...)
+		line = plane.AppendArray(line, polygonsOf(rings), appendParts)
 	default:
-		return nil, fmt.Errorf("a shape of kind %d is not known here", binary.LittleEndian.Uint32(shape))
+		return nil, fmt.Errorf("a shape of kind %d is not known here", stored)
 	}
-	parts, err := partsOf(shape)
-	if err != nil {
-		return nil, err
-	}
-	if kind == shapeLines {
-		return append(appendParts(append(line, `{"type":"MultiLineString","coordinates":`...), parts), '}'), nil
-	}
-	for _, ring := range parts { // shells run clockwise here, and counter-clockwise in GeoJSON (RFC 7946, section 3.1.6)
-		reverse(ring)
-	}
-	line = append(line, `{"type":"MultiPolygon","coordinates":[`...)
-	for i, polygon := range polygonsOf(parts) {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = appendParts(line, polygon)
-	}
-	return append(line, "]}"...), nil
-}
-
-// partsOf returns the points of each line or ring.
-func partsOf(shape []byte) (parts [][]byte, err error) {
-	if len(shape) < partsAt {
+	if r.Err() != nil {
 		return nil, errShape
 	}
-	n, all := binary.LittleEndian.Uint32(shape[36:]), binary.LittleEndian.Uint32(shape[40:])
-	if uint64(len(shape)) < partsAt+4*uint64(n) {
-		return nil, errShape
-	}
-	points, err := pointsOf(shape[partsAt+4*n:], all)
-	if err != nil {
-		return nil, err
-	}
-	for i := range n {
-		first, last := binary.LittleEndian.Uint32(shape[partsAt+4*i:]), all
-		if i+1 < n {
-			last = binary.LittleEndian.Uint32(shape[partsAt+4*i+4:])
-		}
-		if first > last || last > all {
-			return nil, errShape
-		}
-		parts = append(parts, points[first*pointBytes:last*pointBytes])
-	}
-	return parts, nil
+	return append(line, '}'), nil
 }
 
-func pointsOf(b []byte, n uint32) ([]byte, error) {
-	if uint64(len(b)) < pointBytes*uint64(n) {
-		return nil, errShape
+// A point is a position in the coordinate system of the shapefile.
+type point struct{ x, y float64 }
+
+// readParts reads the lines or rings of a shape.
+func readParts(r *wire.Reader) (parts [][]point) {
+	r.Next(boxBytes)
+	count, total := r.Uint32(), r.Uint32()
+	starts := wire.NewReader(r.Next(4 * int(count)))
+	points := readPoints(r, total)
+	if r.Err() != nil {
+		return nil
 	}
-	return b[:pointBytes*n], nil
+	start := starts.Uint32()
+	for range count {
+		end := total
+		if starts.Len() > 0 {
+			end = starts.Uint32()
+		}
+		if start > end || end > total {
+			r.Failf("a part is out of range")
+			return nil
+		}
+		parts = append(parts, points[start:end])
+		start = end
+	}
+	return parts
 }
 
-func appendParts(line []byte, parts [][]byte) []byte {
-	line = append(line, '[')
-	for i, points := range parts {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = appendPoints(line, points)
+func readPoints(r *wire.Reader, count uint32) []point {
+	data := wire.NewReader(r.Next(pointBytes * int(count)))
+	points := make([]point, data.Len()/pointBytes)
+	for i := range points {
+		points[i] = readPoint(data)
 	}
+	return points
+}
+
+func readPoint(r *wire.Reader) point {
+	return point{math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())}
+}
+
+func appendParts(line []byte, parts [][]point) []byte {
+	return plane.AppendArray(line, parts, appendPoints)
+}
+
+func appendPoints(line []byte, points []point) []byte {
+	return plane.AppendArray(line, points, appendPoint)
+}
+
+func appendPoint(line []byte, p point) []byte {
+	if math.IsNaN(p.x+p.y) || math.IsInf(p.x+p.y, 0) {
+		return append(line, "[null,null]"...)
+	}
+	line = strconv.AppendFloat(append(line, '['), p.x, 'f', -1, 64)
+	line = strconv.AppendFloat(append(line, ','), p.y, 'f', -1, 64)
 	return append(line, ']')
-}
-
-func appendPoints(line, points []byte) []byte {
-	line = append(line, '[')
-	for i := 0; i < len(points); i += pointBytes {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = appendPoint(line, points[i:])
-	}
-	return append(line, ']')
-}
-
-func reverse(points []byte) {
-	for i, k := 0, len(points)-pointBytes; i < k; i, k = i+pointBytes, k-pointBytes {
-		var kept [pointBytes]byte
-		copy(kept[:], points[i:])
-		copy(points[i:i+pointBytes], points[k:])
-		copy(points[k:], kept[:])
-	}
-}
-
-func appendPoint(line, point []byte) []byte {
-	x, y := xy(point)
-	if math.IsNaN(x+y) || math.IsInf(x+y, 0) {
-		return append(line, "[null,null]"...) // a place that is none
-	}
-	line = strconv.AppendFloat(append(line, '['), x, 'f', -1, 64)
-	return append(strconv.AppendFloat(append(line, ','), y, 'f', -1, 64), ']')
-}
-
-func xy(point []byte) (x, y float64) {
-	return math.Float64frombits(binary.LittleEndian.Uint64(point)), math.Float64frombits(binary.LittleEndian.Uint64(point[8:]))
 }

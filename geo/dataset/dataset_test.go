@@ -154,7 +154,7 @@ func TestForged(t *testing.T) {
 		}
 		var contents [len(names)][]byte
 		for i := range sections {
-			contents[i] = slices.Clone(sections[i].data)
+			contents[i] = sections[i].Next(sections[i].Len())
 		}
 		c := &contents[luck.IntN(len(contents))]
 		switch at := luck.IntN(len(*c)); luck.IntN(3) {

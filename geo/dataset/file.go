@@ -5,10 +5,13 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"strings"
+
+	"dongne/internal/wire"
 )
 
 const (
@@ -19,10 +22,7 @@ const (
 	versionBytes = 6 // of the SHA-256
 )
 
-var (
-	names      = [...]string{"about", "marks", "regions", "arcs", "report", "pictures"}
-	castagnoli = crc32.MakeTable(crc32.Castagnoli)
-)
+var names = [...]string{"about", "marks", "regions", "arcs", "report", "pictures"}
 
 // VersionOf returns the version of a whole file.
 func VersionOf(file []byte) string { return hex.EncodeToString(file[len(Magic):][:versionBytes]) }
@@ -38,7 +38,7 @@ func seal(contents [len(names)][]byte) []byte {
 	for i, content := range contents {
 		file = fmt.Appendf(file, "%-*s", nameBytes, names[i])
 		file = binary.LittleEndian.AppendUint64(file, uint64(len(content)))
-		file = binary.LittleEndian.AppendUint32(file, crc32.Checksum(content, castagnoli))
+		file = binary.LittleEndian.AppendUint32(file, wire.Checksum(content))
 		file = append(file, content...)
 	}
 	sum := sha256.Sum256(file[headBytes:])
@@ -64,7 +64,7 @@ func open(file io.Reader, size, wanted int) (version string, sections [len(names
 			return "", sections, fmt.Errorf("%w: section %q, from byte %d on, should have %d bytes, and the file ends at byte %d",
 				ErrDamaged, name, at, length, size)
 		}
-		content, check := &bytes.Buffer{}, crc32.New(castagnoli)
+		content, check := &bytes.Buffer{}, crc32.New(wire.Castagnoli)
 		to := io.Writer(check)
 		if i < wanted {
 			content.Grow(int(length))
@@ -73,7 +73,7 @@ func open(file io.Reader, size, wanted int) (version string, sections [len(names
 		if _, err := io.CopyN(to, file, int64(length)); err != nil || check.Sum32() != binary.LittleEndian.Uint32(section[nameBytes+8:]) {
 			return "", sections, fmt.Errorf("%w: section %q, bytes %d to %d, has another sum", ErrDamaged, name, at, at+int(length))
 		}
-		sections[i] = reader{name: name, start: at, data: content.Bytes()}
+		sections[i] = reader{wire.NewReader(content.Bytes()), name, at}
 		at += int(length)
 	}
 	if at != size || string(sum.Sum(nil)) != string(head[len(Magic):]) {
@@ -82,72 +82,18 @@ func open(file io.Reader, size, wanted int) (version string, sections [len(names
 	return VersionOf(head), sections, nil
 }
 
-func appendText(b []byte, text string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
-}
-
-// reader reads a section. After the first error everything is 0, and nothing more is read.
+// A reader reads one section.
 type reader struct {
+	*wire.Reader
 	name  string
 	start int // in the file
-	data  []byte
-	at    int
-	err   error
 }
 
-// fail notes what is wrong here.
-func (r *reader) fail(format string, args ...any) {
-	if r.err == nil {
-		r.err = fmt.Errorf("%w: section %q, byte %d: %s", ErrDamaged, r.name, r.start+r.at, fmt.Sprintf(format, args...))
+// end returns the first error as ErrDamaged, with its position in the file. Unread bytes are an error.
+func (r reader) end() error {
+	failure, failed := errors.AsType[*wire.Error](r.Close())
+	if !failed {
+		return nil
 	}
-	r.at = len(r.data)
+	return fmt.Errorf("%w: section %q, byte %d: %w", ErrDamaged, r.name, r.start+failure.Offset, failure.Err)
 }
-
-// end returns the first error; one is that something is left.
-func (r *reader) end() error {
-	if r.at < len(r.data) {
-		r.fail("%d bytes too many", len(r.data)-r.at)
-	}
-	return r.err
-}
-
-// take returns the next bytes.
-func (r *reader) take(n int) []byte {
-	if n > len(r.data)-r.at {
-		r.fail("%d bytes are missing", n-(len(r.data)-r.at))
-		return make([]byte, n)
-	}
-	r.at += n
-	return r.data[r.at-n : r.at]
-}
-
-func (r *reader) uint() uint64 {
-	v, n := binary.Uvarint(r.data[r.at:])
-	if n <= 0 {
-		r.fail("no number")
-		return 0
-	}
-	r.at += n
-	return v
-}
-
-// int reads a signed number.
-func (r *reader) int() int64 {
-	v := r.uint()
-	return int64(v>>1) ^ -int64(v&1)
-}
-
-// below reads a number that has to be less than an end.
-func (r *reader) below(end int) int {
-	v := r.uint()
-	if v >= uint64(end) {
-		r.fail("%d, where less than %d may be", v, end)
-		return 0
-	}
-	return int(v)
-}
-
-// count reads the length of a list whose items have at least so many bytes.
-func (r *reader) count(itemBytes int) int { return r.below((len(r.data)-r.at)/itemBytes + 1) }
-
-func (r *reader) text() string { return string(r.take(r.count(1))) }

@@ -8,6 +8,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
+	"dongne/internal/wire"
 )
 
 // Mark returns that of a region.
@@ -15,10 +16,10 @@ func (d *Dataset) Mark(layer int, number int32) Mark {
 	layers, facts := d.Coverage.Layers(), d.Coverage.Facts(layer, number)
 	r := layers[layer].Regions[number]
 	var buf [256]byte // what is longer takes memory
-	key := appendText(appendText(appendText(buf[:0], layers[layer].Name), r.ID), r.Name)
+	key := wire.AppendString(wire.AppendString(wire.AppendString(buf[:0], layers[layer].Name), r.ID), r.Name)
 	for layer++; r.Parent != region.None; layer++ {
 		r = layers[layer].Regions[r.Parent]
-		key = appendText(key, r.ID)
+		key = wire.AppendString(key, r.ID)
 	}
 	sum := uint64(14695981039346656037) // FNV-1a
 	for _, b := range key {
@@ -41,20 +42,20 @@ func appendMarks(b []byte, marks []Mark) []byte {
 	return b
 }
 
-func readMarks(r *reader, count int) []Mark {
-	if len(r.data) != markBytes*count {
-		r.fail("%d bytes for %d regions", len(r.data), count)
+func readMarks(r reader, count int) []Mark {
+	if r.Len() != markBytes*count {
+		r.Failf("%d bytes for %d regions", r.Len(), count)
 		return nil
 	}
 	point := func() plane.Point {
-		return plane.Point{X: int32(binary.LittleEndian.Uint32(r.take(4))), Y: int32(binary.LittleEndian.Uint32(r.take(4)))}
+		return plane.Point{X: int32(r.Uint32()), Y: int32(r.Uint32())}
 	}
 	marks := make([]Mark, count)
 	for i := range marks {
 		m := &marks[i]
-		m.Key = binary.LittleEndian.Uint64(r.take(8))
+		m.Key = r.Uint64()
 		m.Box.Min, m.Box.Max, m.Centroid = point(), point(), point()
-		m.Area = math.Float64frombits(binary.LittleEndian.Uint64(r.take(8)))
+		m.Area = math.Float64frombits(r.Uint64())
 	}
 	return marks
 }

@@ -27,9 +27,11 @@ type Triangulation struct {
 
 // New joins points on the plane. Of equal points only the first one gets triangles, and there are none if all points lie on one line.
 func New(points []plane.Point) *Triangulation {
-	t := &Triangulation{Points: points, From: make([]int32, 0, 6*len(points)), Twin: make([]int32, 0, 6*len(points)), Out: make([]int32, len(points))}
-	for i := range t.Out {
-		t.Out[i] = None
+	t := &Triangulation{
+		Points: points,
+		From:   make([]int32, 0, 6*len(points)),
+		Twin:   make([]int32, 0, 6*len(points)),
+		Out:    slices.Repeat([]int32{None}, len(points)),
 	}
 	middle, order := fromMiddle(points)
 	line := 2 // so many of the first points lie on one line
@@ -135,8 +137,7 @@ func (t *Triangulation) settle(e int32, todo []int32) []int32 {
 
 // fromMiddle returns a point amid all others, and the numbers of the points by their distance from it, each place once.
 func fromMiddle(points []plane.Point) (plane.Point, []int32) {
-	box := plane.Nowhere.Add(points...)
-	middle := plane.Point{X: int32((int64(box.Min.X) + int64(box.Max.X)) / 2), Y: int32((int64(box.Min.Y) + int64(box.Max.Y)) / 2)}
+	middle := plane.Nowhere.Add(points...).Middle()
 	all := make([]far, len(points))
 	for i, p := range points {
 		all[i] = far{square(middle, p), int32(i)}

@@ -17,15 +17,14 @@ type hull struct {
 }
 
 func newHull(t *Triangulation, middle plane.Point) *hull {
-	h := &hull{Triangulation: t, middle: middle, next: make([]int32, len(t.Points)), prev: make([]int32, len(t.Points))}
-	for i := range h.next {
-		h.next[i] = None
+	n := len(t.Points)
+	return &hull{
+		Triangulation: t,
+		middle:        middle,
+		next:          slices.Repeat([]int32{None}, n),
+		prev:          make([]int32, n),
+		slots:         slices.Repeat([]int32{None}, 1+int(math.Sqrt(float64(n)))),
 	}
-	h.slots = make([]int32, 1+int(math.Sqrt(float64(len(t.Points)))))
-	for i := range h.slots {
-		h.slots[i] = None
-	}
-	return h
 }
 
 // begin joins points of one line with one beside it.

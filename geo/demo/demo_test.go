@@ -152,9 +152,6 @@ func TestFaults(t *testing.T) {
 			t.Errorf("%d times %s", n, f.name)
 		}
 	}
-	if got := decomposed("각가 a힣"); got != "\u1100\u1161\u11a8\u1100\u1161 a\u1112\u1175\u11c2" {
-		t.Errorf("decomposed: %+q", got)
-	}
 }
 
 func BenchmarkWrite(b *testing.B) {

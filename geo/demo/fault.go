@@ -3,9 +3,9 @@ package demo
 import (
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"dongne/geo/plane"
+	"dongne/internal/nfc"
 )
 
 // faults are what real data has, by name. Each is planted in a feature whose first ring has at least four different points.
@@ -53,7 +53,7 @@ var faults = []struct {
 			}
 		}
 	}},
-	{"decomposed-name", func(_ *rand.Rand, f *feature) { f.name = decomposed(f.name) }},
+	{"decomposed-name", func(_ *rand.Rand, f *feature) { f.name = nfc.Divide(f.name) }},
 	{"duplicate-id", func(*rand.Rand, *feature) {}}, // plant writes it twice
 }
 
@@ -73,20 +73,4 @@ func plant(luck *rand.Rand, regions []feature) []feature {
 		}
 	}
 	return regions
-}
-
-// decomposed returns a text with the letters of its syllables apart, as some file systems write it (Unicode, section 3.12).
-func decomposed(text string) string {
-	var out strings.Builder
-	for _, r := range text {
-		if s := r - '가'; s < 0 || r > '힣' {
-			out.WriteRune(r)
-		} else if out.WriteRune(0x1100 + s/(21*28)); true {
-			out.WriteRune(0x1161 + s/28%21)
-			if s%28 > 0 {
-				out.WriteRune(0x11A7 + s%28)
-			}
-		}
-	}
-	return out.String()
 }

@@ -42,56 +42,21 @@ func (f *feature) append(b []byte) []byte {
 	switch {
 	case len(f.polygons) > 1:
 		b = append(b, `MultiPolygon","coordinates":`...)
-		b = list(b, f.polygons, appendPolygon)
+		b = plane.AppendArray(b, f.polygons, appendPolygon)
 	case len(f.polygons) == 1:
 		b = append(b, `Polygon","coordinates":`...)
 		b = appendPolygon(b, f.polygons[0])
 	case len(f.line) > 1:
 		b = append(b, `LineString","coordinates":`...)
-		b = appendLine(b, f.line)
+		b = plane.AppendLine(b, f.line)
 	default:
 		b = append(b, `Point","coordinates":`...)
-		b = appendPoint(b, f.line[0])
+		b = plane.AppendPoint(b, f.line[0])
 	}
 	return append(b, "}}\n"...)
 }
 
-func appendPolygon(b []byte, p polygon) []byte       { return list(b, p, appendLine) }
-func appendLine(b []byte, line []plane.Point) []byte { return list(b, line, appendPoint) }
-
-func appendPoint(b []byte, p plane.Point) []byte {
-	b = append(appendDegrees(append(b, '['), p.X), ',')
-	return append(appendDegrees(b, p.Y), ']')
-}
-
-func list[T any](b []byte, all []T, add func([]byte, T) []byte) []byte {
-	b = append(b, '[')
-	for i, one := range all {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = add(b, one)
-	}
-	return append(b, ']')
-}
-
-// appendDegrees writes a coordinate exactly, without needless digits.
-func appendDegrees(b []byte, units int32) []byte {
-	if units < 0 {
-		b, units = append(b, '-'), -units
-	}
-	b = strconv.AppendInt(b, int64(units/plane.Unit), 10)
-	rest := units % plane.Unit
-	if rest == 0 {
-		return b
-	}
-	b = append(b, '.')
-	for unit := int32(plane.Unit / 10); rest > 0; unit /= 10 {
-		b = append(b, byte('0'+rest/unit))
-		rest %= unit
-	}
-	return b
-}
+func appendPolygon(b []byte, p polygon) []byte { return plane.AppendArray(b, p, plane.AppendLine) }
 
 // quote writes a text that needs no escapes.
 func quote(b []byte, text string) []byte { return append(append(append(b, '"'), text...), '"') }

@@ -23,8 +23,7 @@ type view struct {
 }
 
 func newView(c *region.Coverage, name string) *view {
-	v := &view{Coverage: c, numbers: map[string]int32{}}
-	v.layer = slices.IndexFunc(c.Layers(), func(l region.Layer) bool { return l.Name == name })
+	v := &view{Coverage: c, layer: c.LayerNumber(name), numbers: map[string]int32{}}
 	if v.layer >= 0 {
 		v.regions = c.Layers()[v.layer].Regions
 	}
@@ -51,7 +50,7 @@ func (v *view) place(number int32) Place {
 
 func (v *view) parent(number int32) string {
 	if up := v.regions[number].Parent; up != region.None {
-		return v.Layers()[v.layer+1].Regions[up].ID
+		return v.Region(v.layer+1, up).ID
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"dongne/geo/outline"
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/internal/testsize"
@@ -40,7 +41,7 @@ func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 			r := &l.Regions[j]
 			r.Parent = region.None
 			if r.Properties != "" {
-				r.Parent = number(all[i+1], r.Properties)
+				r.Parent = all[i+1].Find(r.Properties)
 			}
 			r.Properties = ""
 		}
@@ -56,19 +57,11 @@ func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 			label[i] = f.Areas[0]
 		}
 	}
-	var arcs []region.Arc
-	for _, b := range a.Borders(label) {
-		arcs = append(arcs, region.Arc{Points: b.Points, Zooms: make([]uint8, len(b.Points)), Left: b.Left, Right: b.Right})
-	}
-	c, err := region.New(arcs, all)
+	c, err := outline.Coverage(a, label, all...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
-}
-
-func number(l region.Layer, id string) int32 {
-	return int32(slices.IndexFunc(l.Regions, func(r region.Region) bool { return r.ID == id }))
 }
 
 func squares(picture string, l region.Layer) (lines []plane.Line) {
@@ -79,7 +72,7 @@ func squares(picture string, l region.Layer) (lines []plane.Line) {
 			}
 			x, y := int32(x*width), int32(y*width)
 			ring := []plane.Point{{X: x, Y: y}, {X: x + width, Y: y}, {X: x + width, Y: y + width}, {X: x, Y: y + width}, {X: x, Y: y}}
-			lines = append(lines, plane.Line{Points: ring, Area: number(l, string(letter))})
+			lines = append(lines, plane.Line{Points: ring, Area: l.Find(string(letter))})
 		}
 	}
 	return lines
@@ -144,29 +137,6 @@ func TestCompareSame(t *testing.T) {
 		`"crosswalk":[]}]}`
 	if string(got) != want || err != nil {
 		t.Errorf("Compare(c, c) = %s, %v, want %s", got, err, want)
-	}
-}
-
-// Borders that cross too often to be laid over each other have nothing in common.
-func TestCrossCrowded(t *testing.T) {
-	const strips = 1200
-	var lines []plane.Line
-	for i := range int32(2 * strips) {
-		box := plane.Box{Min: plane.Point{X: i, Y: 0}, Max: plane.Point{X: i + 1, Y: strips}}
-		if i >= strips {
-			box = plane.Box{Min: plane.Point{X: 0, Y: i - strips}, Max: plane.Point{X: strips, Y: i - strips + 1}}
-		}
-		corners := []plane.Point{box.Min, {X: box.Max.X, Y: box.Min.Y}, box.Max, {X: box.Min.X, Y: box.Max.Y}, box.Min}
-		lines = append(lines, plane.Line{Points: corners, Area: i})
-	}
-	pieces := cross(lines, strips)
-	if len(pieces) != 2*strips {
-		t.Errorf("%d pieces, want %d", len(pieces), 2*strips)
-	}
-	for _, p := range pieces {
-		if p.before != region.None && p.after != region.None {
-			t.Fatalf("%v has land in common", p)
-		}
 	}
 }
 

@@ -26,19 +26,19 @@ func overlay(a, b *region.Coverage) []piece {
 	var lines []plane.Line
 	stays := make([]bool, len(afters))
 	for i, r := range befores {
-		j, has := slices.BinarySearchFunc(afters, r.ID, func(r region.Region, id string) int { return cmp.Compare(r.ID, id) })
-		if facts := a.Facts(0, int32(i)); has && same(facts, b.Facts(0, int32(j))) {
-			stays[j] = true
-			if facts.Area > 0 { // it has land
-				pieces = append(pieces, piece{int32(i), int32(j), facts.Area})
-			}
-		} else {
-			lines = outline(lines, a, int32(i), int32(i))
+		j, facts := b.Layers()[0].Find(r.ID), a.Facts(0, int32(i))
+		if j == region.None || !same(facts, b.Facts(0, j)) {
+			lines = appendRings(lines, a, int32(i), int32(i))
+			continue
+		}
+		stays[j] = true
+		if facts.Area > 0 { // it has land
+			pieces = append(pieces, piece{int32(i), j, facts.Area})
 		}
 	}
 	for j := range afters {
 		if !stays[j] {
-			lines = outline(lines, b, int32(j), int32(len(befores)+j))
+			lines = appendRings(lines, b, int32(j), int32(len(befores)+j))
 		}
 	}
 	pieces = append(pieces, cross(lines, int32(len(befores)))...)
@@ -53,12 +53,10 @@ func same(a, b *region.Facts) bool {
 		math.Abs(float64(a.Centroid.Y)-float64(b.Centroid.Y)) <= 1
 }
 
-// outline appends a region's rings.
-func outline(lines []plane.Line, c *region.Coverage, number, area int32) []plane.Line {
-	for _, p := range c.Polygons(0, number) {
-		for _, r := range p {
-			lines = append(lines, plane.Line{Points: c.AppendRing(nil, r, region.ZoomMax), Area: area})
-		}
+// appendRings appends a region's rings.
+func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []plane.Line {
+	for _, ring := range c.Rings(0, number, region.ZoomMax) {
+		lines = append(lines, plane.Line{Points: ring, Area: area})
 	}
 	return lines
 }

@@ -1,10 +1,8 @@
 package narrow
 
 import (
-	"cmp"
-	"container/heap"
-
 	"dongne/geo/delaunay"
+	"dongne/geo/plane"
 )
 
 // cluster is buildings that belong together.
@@ -17,30 +15,22 @@ type cluster struct {
 
 // pair is two clusters that may become one.
 type pair struct {
-	cost float64
 	a, b int32
 	ages int // of both, when the cost was computed
-}
-
-type pairs []pair
-
-func (p pairs) Len() int      { return len(p) }
-func (p pairs) Swap(i, j int) { p[i], p[j] = p[j], p[i] }
-func (p *pairs) Push(x any)   { *p = append(*p, x.(pair)) }
-func (p *pairs) Pop() any     { last := (*p)[len(*p)-1]; *p = (*p)[:len(*p)-1]; return last }
-func (p pairs) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(p[i].cost, p[j].cost), cmp.Compare(p[i].a, p[j].a), cmp.Compare(p[i].b, p[j].b)) < 0
 }
 
 // gather returns for each point the number of its cluster. Those next to each other are joined, first the pair that makes the least
 // difference to how far buildings are from the middle of their cluster (Ward 1963), until each has so many people.
 func gather(t *delaunay.Triangulation, weights []float64, people float64) []int32 {
-	all, queue := make([]cluster, len(weights)), &pairs{}
+	all := make([]cluster, len(weights))
+	var queue plane.Queue[pair]
 	push := func(a, b int32) {
 		p, q := &all[a], &all[b]
 		if min(p.weight, q.weight) < people {
 			x, y := p.x-q.x, p.y-q.y
-			heap.Push(queue, pair{p.weight * q.weight / (p.weight + q.weight) * (x*x + y*y), min(a, b), max(a, b), p.age + q.age})
+			cost := p.weight * q.weight / (p.weight + q.weight) * (x*x + y*y)
+			a, b = min(a, b), max(a, b)
+			queue.Push(pair{a, b, p.age + q.age}, cost, int64(a)<<32|int64(b))
 		}
 	}
 	for i, w := range weights {
@@ -48,13 +38,14 @@ func gather(t *delaunay.Triangulation, weights []float64, people float64) []int3
 	}
 	for i := range all {
 		for j := range t.Neighbors(int32(i)) {
-			if all[i].near[j] = true; int32(i) < j {
+			all[i].near[j] = true
+			if int32(i) < j {
 				push(int32(i), j)
 			}
 		}
 	}
-	for queue.Len() > 0 {
-		next := heap.Pop(queue).(pair)
+	for len(queue) > 0 {
+		next := queue.Pop().Value
 		a, b := &all[next.a], &all[next.b]
 		if a.in != none || b.in != none || a.age+b.age != next.ages {
 			continue

@@ -46,7 +46,7 @@ func newCrowd(buildings []source.Building, box plane.Box, people float64) *crowd
 type flat struct{ narrower float64 }
 
 // flatAt returns the one for places so far north. Next to a pole it is no longer true, but still finite.
-func flatAt(y float64) flat { return flat{max(math.Cos(y/plane.Unit*math.Pi/180), 0.01)} }
+func flatAt(y float64) flat { return flat{max(plane.LonScale(y), 0.01)} }
 
 func (f flat) from(p plane.Point) plane.Point {
 	return plane.Point{X: int32(math.Round(float64(p.X) * f.narrower)), Y: p.Y}
@@ -132,19 +132,21 @@ func (t *crowd) meet(e int32) bool {
 	return t.apart(e) && t.apart(delaunay.Next(e)) && t.apart(delaunay.Next(delaunay.Next(e)))
 }
 
+// corner returns the point at which a half-edge starts.
+func (t *crowd) corner(e int32) plane.Point { return t.Points[t.From[e]] }
+
 func (t *crowd) middle(e int32) plane.Point {
-	a, b := t.Points[t.From[e]], t.Points[t.From[delaunay.Next(e)]]
-	return plane.Point{X: int32((int64(a.X) + int64(b.X)) / 2), Y: int32((int64(a.Y) + int64(b.Y)) / 2)}
+	return plane.Midpoint(t.corner(e), t.corner(delaunay.Next(e)))
 }
 
 func (t *crowd) centre(e int32) plane.Point {
-	a, b, c := t.Points[t.From[e]], t.Points[t.From[delaunay.Next(e)]], t.Points[t.From[delaunay.Next(delaunay.Next(e))]]
-	return plane.Point{X: int32((int64(a.X) + int64(b.X) + int64(c.X)) / 3), Y: int32((int64(a.Y) + int64(b.Y) + int64(c.Y)) / 3)}
+	first := e - e%3
+	return plane.Centroid(t.corner(first), t.corner(first+1), t.corner(first+2))
 }
 
 // away returns where the line across an edge of the hull, away from all points, leaves the box.
 func (t *crowd) away(e int32) plane.Point {
-	a, b, m := t.Points[t.From[e]], t.Points[t.From[delaunay.Next(e)]], t.middle(e)
+	a, b, m := t.corner(e), t.corner(delaunay.Next(e)), t.middle(e)
 	dx, dy, steps := float64(b.Y)-float64(a.Y), float64(a.X)-float64(b.X), math.Inf(1)
 	for _, side := range [][2]float64{{float64(t.box.Max.X) - float64(m.X), dx}, {float64(t.box.Min.X) - float64(m.X), dx},
 		{float64(t.box.Max.Y) - float64(m.Y), dy}, {float64(t.box.Min.Y) - float64(m.Y), dy}} {

@@ -21,14 +21,11 @@ type fence struct {
 
 // sides returns on which side of the fences each face lies. They are the first lines of the arrangement, and surround all land.
 func sides(a *plane.Arrangement, fences []fence) []int32 {
-	parts, labels := newSets(len(a.Faces)), make([]int32, len(a.Faces))
+	parts, labels := newSets(len(a.Faces)), slices.Repeat([]int32{none}, len(a.Faces))
 	for _, e := range a.Edges {
 		if int(e.Lines[0]) >= len(fences) {
 			parts.join(e.Left, e.Right)
 		}
-	}
-	for i := range labels {
-		labels[i] = none
 	}
 	for _, crowded := range []bool{true, false} { // where fences came to lie on one another, others know better
 		for _, e := range a.Edges {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"dongne/geo/outline"
 	"dongne/geo/region"
 )
 
@@ -92,7 +93,7 @@ func (l *land) coverage(c *region.Coverage) (*region.Coverage, error) {
 	}
 	layer, roots := region.Layer{Name: Layer}, map[string]int32{}
 	for _, r := range slices.Sorted(maps.Keys(of)) {
-		from := c.Layers()[0].Regions[r]
+		from := c.Region(0, r)
 		for n, root := range of[r] {
 			block := region.Region{ID: from.ID + "-" + strconv.Itoa(n+1), Name: from.Name, Parent: r}
 			if len(of[r]) > 1 {
@@ -113,5 +114,5 @@ func (l *land) coverage(c *region.Coverage) (*region.Coverage, error) {
 			labels[i] = label
 		}
 	}
-	return mosaic(l.Arrangement, labels, append([]region.Layer{layer}, c.Layers()...)...)
+	return outline.Coverage(l.Arrangement, labels, append([]region.Layer{layer}, c.Layers()...)...)
 }

@@ -10,8 +10,6 @@ import (
 	"fmt"
 
 	"dongne/geo/dataset"
-	"dongne/geo/outline"
-	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
 )
@@ -38,30 +36,30 @@ type Options struct {
 func Divide(c *region.Coverage, barriers []source.Barrier, buildings []source.Building, o Options) (*region.Coverage, []dataset.Picture, error) {
 	for _, b := range buildings {
 		if !(b.Weight >= 0 && b.Weight <= weightMax) {
-			return nil, nil, fmt.Errorf("narrow: a building at %v has the weight %v", b.Point, b.Weight)
+			return nil, nil, fmt.Errorf("a building at %v has the weight %v", b.Point, b.Weight)
 		}
 	}
 	people := least(c, buildings, o)
 	p, err := newPlots(c, barriers, buildings)
 	if err != nil {
-		return nil, nil, fmt.Errorf("narrow: %w", err)
+		return nil, nil, err
 	}
 	l, err := p.cut(people)
 	if err != nil {
-		return nil, nil, fmt.Errorf("narrow: %w", err)
+		return nil, nil, err
 	}
 	s := stages{window: window(c, buildings), barriers: barriers, buildings: buildings}
 	s.begin(c)
 	if err := s.clusters(p, people); err != nil {
-		return nil, nil, fmt.Errorf("narrow: %w", err)
+		return nil, nil, err
 	}
 	if err := s.pieces(l); err != nil {
-		return nil, nil, fmt.Errorf("narrow: %w", err)
+		return nil, nil, err
 	}
 	l.settle(people)
 	divided, err := l.coverage(c)
 	if err != nil {
-		return nil, nil, fmt.Errorf("narrow: %w", err)
+		return nil, nil, err
 	}
 	s.end(c, divided)
 	return divided, s.pictures, nil
@@ -86,16 +84,6 @@ func least(c *region.Coverage, buildings []source.Building, o Options) []float64
 		}
 	}
 	return all
-}
-
-// mosaic returns the coverage of an arrangement whose faces have labels, which are numbers of the regions of the first layer.
-func mosaic(a *plane.Arrangement, labels []int32, layers ...region.Layer) (*region.Coverage, error) {
-	borders := a.Borders(labels)
-	arcs := make([]region.Arc, len(borders))
-	for i, zooms := range outline.Zooms(borders) {
-		arcs[i] = region.Arc{Points: borders[i].Points, Zooms: zooms, Left: borders[i].Left, Right: borders[i].Right}
-	}
-	return region.New(arcs, layers)
 }
 
 // numbered returns so many regions.

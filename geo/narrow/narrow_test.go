@@ -1,6 +1,7 @@
 package narrow
 
 import (
+	"bytes"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -11,9 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"dongne/geo/dataset"
+	"dongne/geo/outline"
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
@@ -29,14 +29,9 @@ type town struct {
 
 const side = 100_000
 
-func randomTown(t *testing.T, r *rand.Rand) town {
+// arrange returns the arrangement of lines, and a coverage in which face i+1 is region i.
+func arrange(t *testing.T, lines []plane.Line) (*plane.Arrangement, *region.Coverage) {
 	t.Helper()
-	point := func() plane.Point { return plane.Point{X: r.Int32N(side), Y: r.Int32N(side)} }
-	corners := []plane.Point{{}, {X: side}, {X: side, Y: side}, {Y: side}, {}}
-	lines := []plane.Line{{Points: corners}}
-	for range r.IntN(3) {
-		lines = append(lines, plane.Line{Points: []plane.Point{{Y: r.Int32N(side)}, point(), {X: side, Y: r.Int32N(side)}}, Area: plane.NoArea})
-	}
 	a, err := plane.Arrange(lines)
 	if err != nil {
 		t.Fatal(err)
@@ -45,10 +40,23 @@ func randomTown(t *testing.T, r *rand.Rand) town {
 	for i := range labels {
 		labels[i] = int32(i) - 1
 	}
-	var made town
-	if made.Coverage, err = mosaic(a, labels, region.Layer{Name: "neighbourhood", Regions: numbered(len(labels) - 1)}); err != nil {
+	c, err := outline.Coverage(a, labels, region.Layer{Regions: numbered(len(labels) - 1)})
+	if err != nil {
 		t.Fatal(err)
 	}
+	return a, c
+}
+
+func randomTown(t *testing.T, r *rand.Rand) town {
+	t.Helper()
+	point := func() plane.Point { return plane.Point{X: r.Int32N(side), Y: r.Int32N(side)} }
+	corners := []plane.Point{{}, {X: side}, {X: side, Y: side}, {Y: side}, {}}
+	lines := []plane.Line{{Points: corners}}
+	for range r.IntN(3) {
+		lines = append(lines, plane.Line{Points: []plane.Point{{Y: r.Int32N(side)}, point(), {X: side, Y: r.Int32N(side)}}, Area: plane.NoArea})
+	}
+	var made town
+	_, made.Coverage = arrange(t, lines)
 	for range r.IntN(8) {
 		line := []plane.Point{point(), point(), point(), point()}[:2+r.IntN(3)]
 		if r.IntN(3) == 0 {
@@ -76,24 +84,11 @@ func (o town) separated(t *testing.T, divided *region.Coverage) string {
 		lines = append(lines, plane.Line{Points: b.Points, Area: plane.NoArea})
 	}
 	for i := range divided.Layers()[0].Regions {
-		for _, polygon := range divided.Polygons(0, int32(i)) {
-			for _, ring := range polygon {
-				lines = append(lines, plane.Line{Points: divided.AppendRing(nil, ring, region.ZoomMax), Area: int32(i)})
-			}
+		for _, ring := range divided.Rings(0, int32(i), region.ZoomMax) {
+			lines = append(lines, plane.Line{Points: ring, Area: int32(i)})
 		}
 	}
-	a, err := plane.Arrange(lines)
-	if err != nil {
-		t.Fatal(err)
-	}
-	labels := make([]int32, len(a.Faces))
-	for i := range labels {
-		labels[i] = int32(i) - 1
-	}
-	faces, err := mosaic(a, labels, region.Layer{Regions: numbered(len(labels) - 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	a, faces := arrange(t, lines)
 	steps := o.steps(a)
 	reached := map[int32][]bool{} // from the first building of each neighbourhood
 	for _, b := range o.buildings {
@@ -193,26 +188,18 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 	}
 }
 
-func TestTheSameAgain(t *testing.T) {
-	for seed := range uint64(10) {
+func TestDeterministic(t *testing.T) {
+	for seed := range uint64(testsize.Fewer(64)) {
 		made := randomTown(t, rand.New(rand.NewPCG(seed, 3)))
-		var before []dataset.Picture
-		var lines []region.Arc
-		for again := range 3 {
+		encode := func() []byte {
 			divided, pictures, err := Divide(made.Coverage, made.barriers, made.buildings, Options{People: 100})
 			if err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
-			var arcs []region.Arc
-			for i := range int32(divided.Arcs()) {
-				arcs = append(arcs, divided.Arc(i))
-			}
-			if again > 0 {
-				if diff := cmp.Diff(lines, arcs) + cmp.Diff(before, pictures); diff != "" {
-					t.Fatalf("seed %d: not the same (-before +again):\n%s", seed, diff)
-				}
-			}
-			before, lines = pictures, arcs
+			return dataset.Encode(&dataset.Dataset{Coverage: divided, Pictures: pictures})
+		}
+		if first := encode(); !bytes.Equal(first, encode()) {
+			t.Errorf("seed %d: two runs differ", seed)
 		}
 	}
 }

@@ -22,11 +22,13 @@ type picture struct {
 	strings.Builder
 	window plane.Box
 	pixel  float64 // in units of latitude
+	zoom   int     // at which borders have as many points as can be seen
 	flat   flat
 }
 
 func newPicture(window plane.Box) *picture {
 	p := &picture{window: window, pixel: (float64(window.Max.Y) - float64(window.Min.Y)) / high}
+	p.zoom = outline.ZoomOf(p.pixel * plane.UnitMetres)
 	p.flat = flat{wide * p.pixel / (float64(window.Max.X) - float64(window.Min.X))}
 	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d"><style>%s</style>`, wide, high, style)
 	fmt.Fprintf(p, `<rect width="%d" height="%d" fill="var(--paper)"/>`, wide, high)
@@ -74,21 +76,10 @@ func (p *picture) steps(lines ...[]plane.Point) string {
 
 func tenth(n int) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(n)/10), ".0") }
 
-// shape returns the rings of a region, with as many points as can be seen.
-func (p *picture) shape(c *region.Coverage, r int32) (rings [][]plane.Point) {
-	zoom := outline.ZoomOf(p.pixel * unitMetres)
-	for _, polygon := range c.Polygons(0, r) {
-		for _, ring := range polygon {
-			rings = append(rings, c.AppendRing(nil, ring, zoom))
-		}
-	}
-	return rings
-}
-
 // regions draws those of the finest layer, each in a colour that its neighbours do not have.
 func (p *picture) regions(c *region.Coverage) {
 	paint := map[int32]int{}
-	c.Within(0, p.window, func(r int32) bool {
+	for r := range c.Within(0, p.window) {
 		var used [colours]int
 		for _, n := range c.Neighbors(0, r) {
 			if colour, ok := paint[n.Region]; ok {
@@ -102,20 +93,18 @@ func (p *picture) regions(c *region.Coverage) {
 			}
 		}
 		paint[r] = best
-		p.path(fmt.Sprintf("edge c%d", best), p.shape(c, r)...)
-		return true
-	})
+		p.path(fmt.Sprintf("edge c%d", best), c.Rings(0, r, p.zoom)...)
+	}
 }
 
 // borders draws those of the regions of the finest layer.
 func (p *picture) borders(c *region.Coverage) {
-	zoom := outline.ZoomOf(p.pixel * unitMetres)
 	var lines [][]plane.Point
 	for i := range int32(c.Arcs()) {
 		arc := c.Arc(i)
 		var line []plane.Point
 		for j, q := range arc.Points {
-			if int(arc.Zooms[j]) <= zoom {
+			if int(arc.Zooms[j]) <= p.zoom {
 				line = append(line, q)
 			}
 		}
@@ -126,15 +115,14 @@ func (p *picture) borders(c *region.Coverage) {
 
 // names writes those of the regions that are large enough.
 func (p *picture) names(c *region.Coverage) {
-	c.Within(0, p.window, func(r int32) bool {
-		f, name := c.Facts(0, r), c.Layers()[0].Regions[r].Name
+	for r := range c.Within(0, p.window) {
+		f, name := c.Facts(0, r), c.Region(0, r).Name
 		left, _ := p.at(f.Box.Min)
 		right, _ := p.at(f.Box.Max)
 		if x, y := p.at(f.Label); right-left > namePixels && p.window.Has(f.Label) {
 			fmt.Fprintf(p, `<text x="%.0f" y="%.0f">%s</text>`, x, y, escape(name))
 		}
-		return true
-	})
+	}
 }
 
 const namePixels = 60 // width of a region that has its name written on it

@@ -75,7 +75,7 @@ func (l *land) link(ways []way) {
 		narrower[e.Right] = narrower[e.Left]
 	}
 	for i, f := range l.Faces {
-		l.pieces[l.root(int32(i))].size += f.Size * narrower[i] * unitMetres * unitMetres
+		l.pieces[l.root(int32(i))].size += f.Size * narrower[i] * plane.UnitMetres * plane.UnitMetres
 	}
 }
 
@@ -86,10 +86,8 @@ func (l *land) tie(a, b int32, more link) {
 	l.pieces[a].next[b], l.pieces[b].next[a] = sum, sum
 }
 
-const unitMetres = 6371008.8 * math.Pi / 180 / plane.Unit // of latitude
-
 // metres is how far two places next to each other are apart.
 func metres(a, b plane.Point) float64 {
 	narrower := flatAt((float64(a.Y) + float64(b.Y)) / 2).narrower
-	return math.Hypot((float64(a.X)-float64(b.X))*narrower, float64(a.Y)-float64(b.Y)) * unitMetres
+	return math.Hypot((float64(a.X)-float64(b.X))*narrower, float64(a.Y)-float64(b.Y)) * plane.UnitMetres
 }

@@ -115,10 +115,7 @@ func (p *plots) pieces(a *plane.Arrangement, fences []fence, cuts []int32) *land
 
 // boxesOf returns where each face is.
 func boxesOf(a *plane.Arrangement) []plane.Box {
-	boxes := make([]plane.Box, len(a.Faces))
-	for i := range boxes {
-		boxes[i] = plane.Nowhere
-	}
+	boxes := slices.Repeat([]plane.Box{plane.Nowhere}, len(a.Faces))
 	for _, e := range a.Edges {
 		from, to := a.Points[e.From], a.Points[e.To]
 		boxes[e.Left], boxes[e.Right] = boxes[e.Left].Add(from, to), boxes[e.Right].Add(from, to)

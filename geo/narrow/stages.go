@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"dongne/geo/dataset"
+	"dongne/geo/outline"
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
@@ -48,7 +49,7 @@ func (s *stages) clusters(plots *plots, people []float64) error {
 		if len(plots.buildings[plot]) == 0 {
 			continue
 		}
-		shape := p.shape(c, int32(i))
+		shape := c.Rings(0, int32(i), p.zoom)
 		p.path(fmt.Sprintf("c%d", i%colours), shape...)
 		fmt.Fprintf(p, `<clipPath id="p%d"><path d="%s"/></clipPath><g clip-path="url(#p%[1]d)">`, i, p.steps(shape...))
 		crowd, number := newCrowd(plots.buildings[plot], boxes[plot], people[plots.regions[plot]]), map[int32]int{}
@@ -107,7 +108,7 @@ func (s *stages) shown(a *plane.Arrangement, set func(face int32) int32) (*regio
 		}
 		labels[i] = number[of]
 	}
-	c, err := mosaic(a, labels, region.Layer{Regions: numbered(len(sets))})
+	c, err := outline.Coverage(a, labels, region.Layer{Regions: numbered(len(sets))})
 	return c, sets, err
 }
 
@@ -173,12 +174,7 @@ func window(c *region.Coverage, buildings []source.Building) plane.Box {
 		}
 	}
 	if most.people == 0 {
-		box := plane.Nowhere
-		for i := range all {
-			f := c.Facts(0, int32(i))
-			box = box.Add(f.Box.Min, f.Box.Max)
-		}
-		return box
+		return c.Box()
 	}
 	x, y := most.x/most.people, most.y/most.people
 	f := flatAt(y)

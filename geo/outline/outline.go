@@ -40,6 +40,18 @@ func Zooms(arcs []plane.Arc) [][]uint8 {
 	return zooms
 }
 
+// Coverage returns the coverage of an arrangement, with the zooms of its borders. owners holds the
+// region of the first layer to which each face belongs. It fails like region.New.
+func Coverage(a *plane.Arrangement, owners []int32, layers ...region.Layer) (*region.Coverage, error) {
+	borders := a.Borders(owners)
+	arcs := make([]region.Arc, len(borders))
+	for i, zooms := range Zooms(borders) {
+		b := &borders[i]
+		arcs[i] = region.Arc{Points: b.Points, Zooms: zooms, Left: b.Left, Right: b.Right}
+	}
+	return region.New(arcs, layers)
+}
+
 // outlines are the points of all arcs that are still shown, one arc after the other.
 type outlines struct {
 	points []plane.Point // or gone
@@ -48,9 +60,9 @@ type outlines struct {
 	lines  map[line]bool // arcs of which only the ends are left
 
 	tree         *tree
-	sizes        []float32 // of each point's triangle; 0 for the ends of arcs
-	before, next []int32   // points
-	queue        queue
+	sizes        []float32             // of each point's triangle; 0 for the ends of arcs
+	before, next []int32               // points
+	queue        plane.Queue[struct{}] // of points, whose numbers are the Order, by size
 }
 
 type line [2]plane.Point // the lesser one first
@@ -112,8 +124,9 @@ func (o *outlines) simplifyArc(first, last int32, limit float32) {
 		o.weigh(i, limit)
 	}
 	for left := last - first + 1; left > least && len(o.queue) > 0; {
-		i, size := o.queue.pop()
-		if o.points[i] == gone || o.sizes[i] != size {
+		smallest := o.queue.Pop()
+		i := int32(smallest.Order)
+		if o.points[i] == gone || o.sizes[i] != float32(smallest.Priority) {
 			continue
 		}
 		before, next := o.before[i], o.next[i]
@@ -139,8 +152,9 @@ func (o *outlines) simplifyArc(first, last int32, limit float32) {
 // weigh queues a point if its triangle is below the limit.
 func (o *outlines) weigh(i int32, limit float32) {
 	size := mercator(o.points[o.before[i]], o.points[i], o.points[o.next[i]])
-	if o.sizes[i] = size; size < limit {
-		o.queue.push(i, size)
+	o.sizes[i] = size
+	if size < limit {
+		o.queue.Push(struct{}{}, float64(size), int64(i))
 	}
 }
 

@@ -87,7 +87,7 @@ func TestZoomOf(t *testing.T) {
 
 // At every zoom, nearly all of a border is within half a pixel of what is shown, and none of it two away; that takes few points.
 func TestPrecision(t *testing.T) {
-	arcs, _ := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), 4, 200)
+	arcs, _ := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), max(2, testsize.Fewer(4)), 200)
 	zooms := outline.Zooms(arcs)
 	points, far := 0, 0
 	for zoom := range region.ZoomMax + 1 {

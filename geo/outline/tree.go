@@ -23,15 +23,8 @@ func newTree(points []plane.Point) *tree {
 	}
 	t := &tree{points, [][]plane.Box{boxes}}
 	for len(boxes) > fan {
-		above := make([]plane.Box, 0, len(boxes)/fan+1)
-		for some := range slices.Chunk(boxes, fan) {
-			box := plane.Nowhere
-			for _, b := range some {
-				box = box.Add(b.Min, b.Max)
-			}
-			above = append(above, box)
-		}
-		t.levels, boxes = append(t.levels, above), above
+		boxes = plane.Enclose(boxes, fan)
+		t.levels = append(t.levels, boxes)
 	}
 	return t
 }
@@ -74,30 +67,13 @@ func (t *triangle) has(p plane.Point) bool {
 		plane.Orient(t.a, t.b, p) >= 0 && plane.Orient(t.b, t.c, p) >= 0 && plane.Orient(t.c, t.a, p) >= 0
 }
 
-// nearby orders arcs along a Z-order curve through their first points (Morton 1966), so that those that are near each other mostly follow each other.
-func nearby(arcs []plane.Arc) []int32 {
-	type key struct {
-		code uint64
-		arc  int32
-	}
-	keys := make([]key, len(arcs))
+// nearby returns the numbers of the arcs in Z-order of their middle points, so that consecutive
+// arcs are usually close to each other.
+func nearby(arcs []plane.Arc) []int {
+	order, codes := make([]int, len(arcs)), make([]uint64, len(arcs))
 	for i, a := range arcs {
-		p := a.Points[len(a.Points)/2]
-		keys[i] = key{spread(p.X) | spread(p.Y)<<1, int32(i)}
+		order[i], codes[i] = i, a.Points[len(a.Points)/2].ZOrder()
 	}
-	slices.SortFunc(keys, func(a, b key) int { return cmp.Or(cmp.Compare(a.code, b.code), cmp.Compare(a.arc, b.arc)) })
-	order := make([]int32, len(arcs))
-	for i, k := range keys {
-		order[i] = k.arc
-	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Or(cmp.Compare(codes[a], codes[b]), a-b) })
 	return order
-}
-
-// spread puts a zero before every bit.
-func spread(v int32) uint64 {
-	x := uint64(uint32(v) ^ 1<<31) // so that the order is that of the numbers
-	for shift, mask := range []uint64{0x0000ffff0000ffff, 0x00ff00ff00ff00ff, 0x0f0f0f0f0f0f0f0f, 0x3333333333333333, 0x5555555555555555} {
-		x = (x | x<<(16>>shift)) & mask
-	}
-	return x
 }

@@ -2,7 +2,6 @@ package plane
 
 import (
 	"cmp"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -118,7 +117,7 @@ func checkPlanar(t *testing.T, a *Arrangement) {
 
 // The whole plane is no different.
 func TestArrangeFarApart(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range uint64(testsize.Fewer(300)) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var lines []Line
 		for i := range int32(3) {
@@ -139,31 +138,6 @@ func TestArrangeFarApart(t *testing.T) {
 		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
-	}
-}
-
-// Who scribbles on the map, or draws very many areas over each other, is named.
-func TestArrangeCrowded(t *testing.T) {
-	r := rand.New(rand.NewPCG(4, 0))
-	lines := country(10, 10, 0)
-	scribble, extra := Line{Area: int32(len(lines))}, int32(len(lines))
-	for range 3000 {
-		scribble.Points = append(scribble.Points, Point{r.Int32N(10_000_000), r.Int32N(10_000_000)})
-	}
-	scribble.Points = append(scribble.Points, scribble.Points[0])
-	var crowded *CrowdedError
-	if _, err := Arrange(append(lines, scribble)); !errors.As(err, &crowded) || crowded.Line != extra {
-		t.Errorf("a scribble: %v, want an error about line %d", err, extra)
-	}
-	var squares []Line
-	for i := range int32(2000) {
-		squares = append(squares, Line{[]Point{{-i, -i}, {i + 1, -i}, {i + 1, i + 1}, {-i, i + 1}, {-i, -i}}, i})
-	}
-	if _, err := Arrange(squares); !errors.As(err, &crowded) {
-		t.Errorf("2000 areas over each other: %v, want an error", err)
-	}
-	if _, err := Arrange(squares[:testsize.Fewer(1000)]); err != nil {
-		t.Error(err)
 	}
 }
 

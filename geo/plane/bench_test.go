@@ -2,8 +2,9 @@ package plane
 
 import (
 	"math/rand/v2"
-	"syscall"
 	"testing"
+
+	"dongne/internal/testsize"
 )
 
 // country returns the rings of side·side regions with parts edges on each of four sides: each border twice, once from each neighbour. Of
@@ -71,15 +72,6 @@ func ponds(count, side int) (lines []Line) {
 	return lines
 }
 
-// used returns the CPU time since the start, in nanoseconds: what else runs on the machine says little there.
-func used(b *testing.B) int64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return u.Utime.Nano() + u.Stime.Nano()
-}
-
 func BenchmarkArrange(b *testing.B) {
 	for _, c := range []struct {
 		name           string
@@ -91,11 +83,10 @@ func BenchmarkArrange(b *testing.B) {
 				segments += len(l.Points) - 1
 			}
 			var a *Arrangement
-			began := used(b)
+			defer testsize.ReportCPU(b, testsize.CPUTime(b))
 			for b.Loop() {
 				a = arrange(b, lines)
 			}
-			b.ReportMetric(float64(used(b)-began)/1e9/float64(b.N), "cpu-s/op")
 			b.ReportMetric(float64(segments), "segments")
 			b.ReportMetric(float64(len(a.Edges)), "edges")
 			b.ReportMetric(float64(len(a.Faces)), "faces")
@@ -109,9 +100,8 @@ func BenchmarkBorders(b *testing.B) {
 	for i := range label {
 		label[i] = int32(i) - 1
 	}
-	began := used(b)
+	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for b.Loop() {
 		a.Borders(label)
 	}
-	b.ReportMetric(float64(used(b)-began)/1e9/float64(b.N), "cpu-s/op")
 }

@@ -37,7 +37,7 @@ type turn struct{ line, times int32 }
 func newFaces(a *Arrangement, lines []Line) *faces {
 	f := &faces{Arrangement: a, lines: lines, around: a.stars(func(*Edge) bool { return true }), known: map[string]*rings{}}
 	f.around.turn(a)
-	f.next, f.left = make([]half, 2*len(a.Edges)), make([]int32, 2*len(a.Edges))
+	f.next, f.left = make([]half, 2*len(a.Edges)), slices.Repeat([]int32{-1}, 2*len(a.Edges))
 	for p := range a.Points {
 		star := f.around.at(int32(p))
 		before := star[len(star)-1]
@@ -45,9 +45,6 @@ func newFaces(a *Arrangement, lines []Line) *faces {
 			f.next[h.back()] = before
 			before = h
 		}
-	}
-	for i := range f.left {
-		f.left[i] = -1
 	}
 	return f
 }

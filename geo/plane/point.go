@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"math"
 	"math/bits"
+	"slices"
 )
 
 // The plane's ends. The same meridian is at MinX and MaxX.
@@ -19,6 +20,12 @@ const (
 	MaxY = 90 * Unit
 	MinY = -MaxY
 )
+
+// UnitMetres is the length of a unit of latitude, on a sphere with the Earth's mean radius.
+const UnitMetres = 6371008.8 * math.Pi / 180 / Unit
+
+// LonScale returns the length of a unit of longitude at latitude y, in units of latitude.
+func LonScale(y float64) float64 { return math.Cos(y / Unit * math.Pi / 180) }
 
 // Point is a place on the grid, in units.
 type Point struct{ X, Y int32 }
@@ -44,6 +51,32 @@ func pointOf(key uint64) Point {
 	return Point{int32(uint32(key>>32) ^ 1<<31), int32(uint32(key) ^ 1<<31)}
 }
 
+// Midpoint returns the point halfway between p and q, rounded toward zero.
+func Midpoint(p, q Point) Point {
+	return Point{int32((int64(p.X) + int64(q.X)) / 2), int32((int64(p.Y) + int64(q.Y)) / 2)}
+}
+
+// Centroid returns the center of a triangle, rounded toward zero.
+func Centroid(a, b, c Point) Point {
+	x := int64(a.X) + int64(b.X) + int64(c.X)
+	y := int64(a.Y) + int64(b.Y) + int64(c.Y)
+	return Point{int32(x / 3), int32(y / 3)}
+}
+
+// ZOrder returns the position of p on a Z-order curve (Morton 1966). Points that are close on the
+// curve are usually close on the plane.
+func (p Point) ZOrder() uint64 { return spread(uint32(p.X)^1<<31) | spread(uint32(p.Y)^1<<31)<<1 }
+
+// spread puts a zero before each bit.
+func spread(bits uint32) uint64 {
+	v := uint64(bits)
+	v = (v | v<<16) & 0x0000ffff0000ffff
+	v = (v | v<<8) & 0x00ff00ff00ff00ff
+	v = (v | v<<4) & 0x0f0f0f0f0f0f0f0f
+	v = (v | v<<2) & 0x3333333333333333
+	return (v | v<<1) & 0x5555555555555555
+}
+
 // Orient says where c lies, seen along a line from a to b: 1 to the left, -1 to the right, 0 on it. It is exact.
 func Orient(a, b, c Point) int {
 	abx, aby := int64(b.X)-int64(a.X), int64(b.Y)-int64(a.Y)
@@ -63,13 +96,7 @@ func CompareProducts(a, b, c, d int64) int {
 	}
 	h1, l1 := bits.Mul64(uint64(abs(a)), uint64(abs(b)))
 	h2, l2 := bits.Mul64(uint64(abs(c)), uint64(abs(d)))
-	switch {
-	case h1 > h2 || h1 == h2 && l1 > l2:
-		return s
-	case h1 == h2 && l1 == l2:
-		return 0
-	}
-	return -s
+	return s * cmp.Or(cmp.Compare(h1, h2), cmp.Compare(l1, l2))
 }
 
 func abs(v int64) int64 { return max(v, -v) }
@@ -97,6 +124,22 @@ func (b Box) Add(points ...Point) Box {
 		b.Max = Point{max(b.Max.X, p.X), max(b.Max.Y, p.Y)}
 	}
 	return b
+}
+
+// Middle returns the center of the box.
+func (b Box) Middle() Point { return Midpoint(b.Min, b.Max) }
+
+// Enclose returns the box around each run of n boxes, which is the next level of an R-tree.
+func Enclose(boxes []Box, n int) []Box {
+	level := make([]Box, 0, len(boxes)/n+1)
+	for run := range slices.Chunk(boxes, n) {
+		around := Nowhere
+		for _, b := range run {
+			around = around.Add(b.Min, b.Max)
+		}
+		level = append(level, around)
+	}
+	return level
 }
 
 // Meets says whether two boxes have a point in common.

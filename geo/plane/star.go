@@ -8,11 +8,10 @@ type half int32
 func (h half) back() half { return h ^ 1 }
 
 func (a *Arrangement) start(h half) int32 {
-	if e := &a.Edges[h/2]; h&1 == 0 {
-		return e.From
-	} else {
-		return e.To
+	if h&1 == 0 {
+		return a.Edges[h/2].From
 	}
+	return a.Edges[h/2].To
 }
 
 func (a *Arrangement) end(h half) int32 { return a.start(h.back()) }

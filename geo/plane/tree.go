@@ -24,7 +24,7 @@ func newTree(boxes []Box) *tree {
 	for i, b := range boxes {
 		x := (int64(b.Min.X)+int64(b.Max.X))/2 - int64(all.Min.X)
 		y := (int64(b.Min.Y)+int64(b.Max.Y))/2 - int64(all.Min.Y)
-		keys[i] = (spread(uint64(x>>shift))|spread(uint64(y>>shift))<<1)<<32 | uint64(i)
+		keys[i] = (spread(uint32(x>>shift))|spread(uint32(y>>shift))<<1)<<32 | uint64(i)
 	}
 	slices.Sort(keys)
 	t := &tree{order: make([]int32, len(boxes))}
@@ -33,26 +33,12 @@ func newTree(boxes []Box) *tree {
 		t.order[i] = int32(uint32(k))
 		level[i] = boxes[t.order[i]]
 	}
-	for t.levels = append(t.levels, level); len(level) > fan; t.levels = append(t.levels, level) {
-		above := make([]Box, 0, (len(level)+fan-1)/fan)
-		for some := range slices.Chunk(level, fan) {
-			b := Nowhere
-			for _, below := range some {
-				b = b.Add(below.Min, below.Max)
-			}
-			above = append(above, b)
-		}
-		level = above
+	t.levels = [][]Box{level}
+	for len(level) > fan {
+		level = Enclose(level, fan)
+		t.levels = append(t.levels, level)
 	}
 	return t
-}
-
-// spread puts a zero before each of 16 bits.
-func spread(v uint64) uint64 {
-	v = (v | v<<8) & 0x00ff00ff
-	v = (v | v<<4) & 0x0f0f0f0f
-	v = (v | v<<2) & 0x33333333
-	return (v | v<<1) & 0x55555555
 }
 
 // find appends the numbers of the boxes that meet one.

@@ -3,7 +3,9 @@ package region
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"math"
+	"slices"
 
 	"dongne/geo/plane"
 )
@@ -81,10 +83,10 @@ func (c *Coverage) link() error {
 		}
 	}
 	for i := range c.layers[1:] {
-		above := make([]int32, len(c.layers[0].Regions))
+		above := slices.Repeat([]int32{None}, len(c.layers[0].Regions))
 		for finest := range above {
-			if above[finest] = None; c.Above(i, int32(finest)) != None {
-				above[finest] = c.layers[i].Regions[c.Above(i, int32(finest))].Parent
+			if r := c.Above(i, int32(finest)); r != None {
+				above[finest] = c.Region(i, r).Parent
 			}
 		}
 		c.above = append(c.above, above)
@@ -119,6 +121,17 @@ func (c *Coverage) take(arcs []Arc) error {
 
 // Layers returns all layers, the finest first. They are not to be changed.
 func (c *Coverage) Layers() []Layer { return c.layers }
+
+// LayerNumber returns the number of the layer with that name, or -1.
+func (c *Coverage) LayerNumber(name string) int {
+	return slices.IndexFunc(c.layers, func(l Layer) bool { return l.Name == name })
+}
+
+// Region returns a region of a layer. The caller must not change it.
+func (c *Coverage) Region(layer int, number int32) *Region { return &c.layers[layer].Regions[number] }
+
+// Box returns the box around all regions.
+func (c *Coverage) Box() plane.Box { return c.box }
 
 // Above returns the region of a layer that has a region of the finest one, or None.
 func (c *Coverage) Above(layer int, finest int32) int32 {
@@ -177,26 +190,30 @@ func (c *Coverage) AppendRing(points []plane.Point, r Ring, zoom int) []plane.Po
 	return append(points, points[first])
 }
 
-// Within calls yield for the regions of a layer whose box meets another, by number, until it returns false.
-func (c *Coverage) Within(layer int, box plane.Box, yield func(region int32) bool) {
-	for i := range c.shapes[layer] {
-		if c.shapes[layer][i].facts.Box.Meets(box) && !yield(int32(i)) {
-			return
+// Rings returns the points of all shells and holes of a region at a zoom.
+func (c *Coverage) Rings(layer int, region int32, zoom int) (rings [][]plane.Point) {
+	for _, ring := range slices.Concat(c.Polygons(layer, region)...) {
+		rings = append(rings, c.AppendRing(nil, ring, zoom))
+	}
+	return rings
+}
+
+// Within iterates over the regions of a layer whose boxes meet box, in ascending order.
+func (c *Coverage) Within(layer int, box plane.Box) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for i := range c.shapes[layer] {
+			if c.shapes[layer][i].facts.Box.Meets(box) && !yield(int32(i)) {
+				return
+			}
 		}
 	}
 }
-
-// unitMetres is a unit of latitude, on a sphere of the earth's mean radius.
-const unitMetres = 6371008.8 * math.Pi / 180 / plane.Unit
-
-// narrower is by how much a unit of longitude is shorter than one of latitude.
-func narrower(y float64) float64 { return math.Cos(y / plane.Unit * math.Pi / 180) }
 
 func length(points []plane.Point) (metres float64) {
 	for i, p := range points[1:] {
 		q := points[i]
 		dx, dy := float64(p.X)-float64(q.X), float64(p.Y)-float64(q.Y)
-		metres += math.Hypot(dx*narrower((float64(p.Y)+float64(q.Y))/2), dy) * unitMetres
+		metres += math.Hypot(dx*plane.LonScale((float64(p.Y)+float64(q.Y))/2), dy) * plane.UnitMetres
 	}
 	return metres
 }

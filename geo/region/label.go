@@ -15,38 +15,6 @@ type square struct {
 // most is how far from the border any place in it can be.
 func (s *square) most() float64 { return s.far + s.half*math.Sqrt2 }
 
-// squares is a heap: the one in which the label may lie farthest from the border first. (container/heap allocates for each that it is given.)
-type squares []square
-
-func (s *squares) push(x square) {
-	*s = append(*s, x)
-	all := *s
-	for at := len(all) - 1; at > 0 && all[at].most() > all[(at-1)/2].most(); at = (at - 1) / 2 {
-		all[at], all[(at-1)/2] = all[(at-1)/2], all[at]
-	}
-}
-
-func (s *squares) pop() square {
-	all := *s
-	first, last := all[0], len(all)-1
-	all[0] = all[last]
-	all = all[:last]
-	*s = all
-	for at := 0; ; {
-		best := at
-		for kid := 2*at + 1; kid <= 2*at+2 && kid < last; kid++ {
-			if all[kid].most() > all[best].most() {
-				best = kid
-			}
-		}
-		if best == at {
-			return first
-		}
-		all[at], all[best] = all[best], all[at]
-		at = best
-	}
-}
-
 const (
 	labelPixels = 100 // of a region, as it is looked at for its label
 	labelSteps  = 200
@@ -59,7 +27,7 @@ const (
 func (c *Coverage) label(s *shape, pixels float64) plane.Point {
 	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X), float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)
 	zoom := int(min(max(math.Ceil(math.Log2(360*plane.Unit/width*pixels/512)), 0), ZoomMax))
-	narrow := narrower(float64(s.facts.Centroid.Y))
+	narrow := plane.LonScale(float64(s.facts.Centroid.Y))
 	var rings [][]plane.Point
 	box := plane.Nowhere
 	for _, r := range s.polygons[0] {
@@ -70,9 +38,11 @@ func (c *Coverage) label(s *shape, pixels float64) plane.Point {
 	best := at(float64(s.facts.Centroid.X), float64(s.facts.Centroid.Y), 0)
 	middleX, middleY := (float64(box.Min.X)+float64(box.Max.X))/2, (float64(box.Min.Y)+float64(box.Max.Y))/2
 	half := max((float64(box.Max.X)-float64(box.Min.X))*narrow, float64(box.Max.Y)-float64(box.Min.Y), 1) / 2
-	queue := squares{at(middleX, middleY, half)}
+	var queue plane.Queue[square] // the most promising one first
+	push := func(s square) { queue.Push(s, -s.most(), 0) }
+	push(at(middleX, middleY, half))
 	for range labelSteps {
-		next := queue.pop()
+		next := queue.Pop().Value
 		if next.far > best.far {
 			best = next
 		}
@@ -81,7 +51,7 @@ func (c *Coverage) label(s *shape, pixels float64) plane.Point {
 		}
 		half := next.half / 2
 		for _, d := range [4][2]float64{{-1, -1}, {1, -1}, {-1, 1}, {1, 1}} {
-			queue.push(at(next.x+d[0]*half/narrow, next.y+d[1]*half, half))
+			push(at(next.x+d[0]*half/narrow, next.y+d[1]*half, half))
 		}
 	}
 	return plane.Point{X: int32(math.Round(best.x)), Y: int32(math.Round(best.y))}

@@ -131,10 +131,7 @@ func (m *maker) wall(edge uint32, a *arc) wall {
 
 // ends returns an edge, the lower end first, from the grid's corner.
 func (m *maker) ends(edge uint32) (x, y, dx, dy int64) {
-	a, b := m.points[edge], m.points[edge+1]
-	if a.Y > b.Y {
-		a, b = b, a
-	}
+	a, b := m.upward(edge)
 	return int64(a.X) - int64(m.min.X), int64(a.Y) - int64(m.min.Y), int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
 }
 

@@ -24,7 +24,7 @@ func (c *Coverage) ToBorder(p plane.Point) float64 {
 	if look(); v.around(least) {
 		look()
 	}
-	return math.Sqrt(least) * unitMetres
+	return math.Sqrt(least) * plane.UnitMetres
 }
 
 // toOwn returns the square of the distance to a region's border.
@@ -62,7 +62,7 @@ func (c *Coverage) Near(layer int, p plane.Point, metres float64) []Near {
 	if r := c.Above(layer, c.Locate(p)); r != None {
 		squares[r] = 0
 	}
-	limit := metres / unitMetres
+	limit := metres / plane.UnitMetres
 	limit *= limit
 	v := newViewer(p)
 	note := func(l *leaf, square float64) float64 {
@@ -80,7 +80,7 @@ func (c *Coverage) Near(layer int, p plane.Point, metres float64) []Near {
 	}
 	near := make([]Near, 0, len(squares))
 	for r, square := range squares {
-		near = append(near, Near{r, math.Sqrt(square) * unitMetres})
+		near = append(near, Near{r, math.Sqrt(square) * plane.UnitMetres})
 	}
 	slices.SortFunc(near, func(a, b Near) int { return cmp.Or(cmp.Compare(a.Metres, b.Metres), cmp.Compare(a.Region, b.Region)) })
 	return near

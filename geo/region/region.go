@@ -3,7 +3,9 @@
 package region
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"dongne/geo/plane"
 )
@@ -19,6 +21,15 @@ const ZoomMax = 15
 type Layer struct {
 	Name    string   // such as neighbourhood
 	Regions []Region // by ID; a region's number is its index here
+}
+
+// Find returns the number of the region with that ID, or None.
+func (l *Layer) Find(id string) int32 {
+	i, ok := slices.BinarySearchFunc(l.Regions, id, func(r Region, id string) int { return cmp.Compare(r.ID, id) })
+	if !ok {
+		return None
+	}
+	return int32(i)
 }
 
 // Region is what its source says of a region.

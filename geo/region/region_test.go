@@ -152,13 +152,12 @@ func (q *quilt) locate(t *testing.T, p plane.Point) int32 {
 
 // each runs a test on many quilts of all sizes.
 func each(t *testing.T, test func(t *testing.T, luck *rand.Rand, q *quilt)) {
-	first, seeds := testsize.Number(t, "DONGNE_SEED", 1), min(testsize.Number(t, "DONGNE_SEEDS", 5), 500)
-	for seed := first; seed < first+seeds && !t.Failed(); seed++ {
-		luck := rand.New(rand.NewPCG(uint64(seed), 0))
+	for _, seed := range testsize.Seeds(t, 5, 500) {
+		luck := rand.New(rand.NewPCG(seed, 0))
 		width := []int32{4, 8, 100, 1e4, 1e6, 5e7}[luck.IntN(6)]
 		q := newQuilt(t, luck, 1+luck.IntN(12), 1+luck.IntN(12), 1+luck.IntN(9), width)
 		if test(t, luck, q); t.Failed() {
-			t.Logf("DONGNE_SEED=%d", seed)
+			t.Fatalf("DONGNE_SEED=%d", seed)
 		}
 	}
 }
@@ -170,7 +169,7 @@ func TestLocate(t *testing.T) {
 		for _, a := range q.arcs {
 			for i, b := range a.Points[1:] {
 				a := a.Points[i]
-				points = append(points, a, b, plane.Point{X: int32((int64(a.X) + int64(b.X)) / 2), Y: int32((int64(a.Y) + int64(b.Y)) / 2)})
+				points = append(points, a, b, plane.Midpoint(a, b))
 			}
 		}
 		for _, p := range points {
@@ -216,7 +215,7 @@ func TestShapes(t *testing.T) {
 				if !about(size, want) {
 					t.Errorf("region %d of layer %d has the area %v, want %v", r, layer, size, want)
 				}
-				if f := q.Facts(layer, r); want > 0 && q.columns*q.rows > 0 && f.Area > 0 != (want > 0) {
+				if f := q.Facts(layer, r); want > 0 && f.Area <= 0 {
 					t.Errorf("%v square metres", f.Area)
 				}
 			}

@@ -43,7 +43,7 @@ func newTree(c *Coverage) (t tree) {
 		}
 	}
 	slices.SortFunc(t.leaves, func(a, b leaf) int {
-		return cmp.Or(cmp.Compare(order(&a.box), order(&b.box)), cmp.Compare(a.first, b.first))
+		return cmp.Or(cmp.Compare(a.box.Middle().ZOrder(), b.box.Middle().ZOrder()), cmp.Compare(a.first, b.first))
 	})
 	t.share(c)
 	below := make([]plane.Box, len(t.leaves))
@@ -51,15 +51,8 @@ func newTree(c *Coverage) (t tree) {
 		below[i] = t.leaves[i].box
 	}
 	for len(below) > 1 || len(t.boxes) == 0 && len(below) > 0 {
-		var boxes []plane.Box
-		for some := range slices.Chunk(below, branches) {
-			box := plane.Nowhere
-			for _, b := range some {
-				box = box.Add(b.Min, b.Max)
-			}
-			boxes = append(boxes, box)
-		}
-		t.boxes, below = append(t.boxes, boxes), boxes
+		below = plane.Enclose(below, branches)
+		t.boxes = append(t.boxes, below)
 	}
 	return t
 }
@@ -96,7 +89,7 @@ type viewer struct {
 }
 
 func newViewer(p plane.Point) viewer {
-	return viewer{float64(p.X), float64(p.Y), narrower(float64(p.Y)), p, false}
+	return viewer{float64(p.X), float64(p.Y), plane.LonScale(float64(p.Y)), p, false}
 }
 
 // toBox returns the square of the distance, in square units of latitude.
@@ -196,23 +189,4 @@ func (t *tree) box(level, i int) *plane.Box {
 		return &t.leaves[i].box
 	}
 	return &t.boxes[level][i]
-}
-
-// order returns the bits of a box's middle in turn.
-func order(b *plane.Box) (z uint64) {
-	x := uint32((int64(b.Min.X)+int64(b.Max.X))/2 + 1<<31)
-	y := uint32((int64(b.Min.Y)+int64(b.Max.Y))/2 + 1<<31)
-	return spread(x) | spread(y)<<1
-}
-
-// spread puts a 0 between any two bits.
-func spread(v uint32) uint64 {
-	s := uint64(v)
-	for _, step := range [...]struct {
-		shift uint
-		mask  uint64
-	}{{16, 0x0000ffff0000ffff}, {8, 0x00ff00ff00ff00ff}, {4, 0x0f0f0f0f0f0f0f0f}, {2, 0x3333333333333333}, {1, 0x5555555555555555}} {
-		s = (s | s<<step.shift) & step.mask
-	}
-	return s
 }

@@ -4,11 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"syscall"
 	"testing"
 
-	"dongne/geo/report"
 	"dongne/geo/source"
+	"dongne/internal/testsize"
 )
 
 // country returns a FeatureCollection of regions with so many points each.
@@ -38,20 +37,10 @@ func BenchmarkRead(b *testing.B) {
 	text := country(3500, 200)
 	b.SetBytes(int64(len(text)))
 	b.ReportAllocs()
-	before := processor(b)
+	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for b.Loop() {
-		if _, err := source.Read(bytes.NewReader(text), source.Options{}, new(report.Report), nil); err != nil {
+		if _, _, err := source.Read(bytes.NewReader(text), source.Options{}); err != nil {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric((processor(b)-before)/float64(b.N), "cpu-s/op")
-}
-
-// processor returns the CPU time of this program, in seconds.
-func processor(b *testing.B) float64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
 }

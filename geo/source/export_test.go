@@ -7,13 +7,15 @@ import (
 )
 
 // Read reads one file, of a Topology the object with most features, as package build does when there are no levels.
-func Read(in io.Reader, o Options, found *report.Report, progress func(bytes int64)) (*Data, error) {
-	sets, err := Scan(in, o, nil, progress)
+func Read(in io.Reader, o Options) (*Data, *report.Report, error) {
+	sets, err := Scan(in, o, nil)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	found := new(report.Report)
 	for _, s := range sets[1:] {
 		found.Add(s.LeftOut(sets[0]))
 	}
-	return sets[0].Data(o, found)
+	data, err := sets[0].Data(o, found)
+	return data, found, err
 }

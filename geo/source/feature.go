@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"dongne/geo/plane"
 	"dongne/geo/projection"
@@ -147,7 +146,7 @@ func (r *reader) land(f *feature, outlines []outline, fields []field, kind strin
 			r.data.Barriers = append(r.data.Barriers, Barrier{Kind: kind, Bridge: bridge, Points: o.points})
 		}
 	case !known && house != "" && house != "no":
-		r.data.Buildings = append(r.data.Buildings, Building{outlines[0].middle(), weightOf(fields)})
+		r.data.Buildings = append(r.data.Buildings, Building{outlines[0].box.Middle(), weightOf(fields)})
 	case !known && isThing(fields):
 		r.refuse(f, "thing", "a polygon that is neither a region nor a barrier")
 	default:
@@ -248,7 +247,7 @@ func (r *reader) onEarth(f *feature) {
 func (s spot) onEarth() bool { return s.x >= -farMax && s.x <= farMax && s.y >= -top && s.y <= top }
 
 func (s spot) String() string {
-	return strings.Join([]string{degrees(s.x), degrees(s.y)}, ", ")
+	return degrees(s.x) + ", " + degrees(s.y)
 }
 
 func degrees(units int64) string { return strconv.FormatFloat(float64(units)/plane.Unit, 'f', -1, 64) }

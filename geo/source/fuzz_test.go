@@ -13,7 +13,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/geo/plane"
-	"dongne/geo/report"
 	"dongne/geo/source"
 )
 
@@ -58,15 +57,14 @@ func FuzzRead(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		found := new(report.Report)
-		data, err := source.Read(strings.NewReader(text), source.Options{}, found, nil)
+		data, _, err := source.Read(strings.NewReader(text), source.Options{})
 		if err != nil {
 			return
 		}
 		if err := sound(data); err != nil {
 			t.Fatal(err)
 		}
-		again, err := source.Read(iotest.HalfReader(strings.NewReader(text)), source.Options{}, new(report.Report), nil)
+		again, _, err := source.Read(iotest.HalfReader(strings.NewReader(text)), source.Options{})
 		if diff := cmp.Diff(data, again); err != nil || diff != "" {
 			t.Fatalf("read again: %v %s", err, diff)
 		}

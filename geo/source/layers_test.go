@@ -157,7 +157,7 @@ func TestObjectsMax(t *testing.T) {
 	}
 	text := `{"type":"Topology","arcs":[[[0,0],[1,0],[1,1],[0,0]]],"objects":{` + objects.String() +
 		`"all":{"type":"GeometryCollection","geometries":[{"type":"Polygon","id":"a","arcs":[[0]]},{"type":"Polygon","id":"b","arcs":[[0]]}]}}}`
-	sets, err := source.Scan(strings.NewReader(text), source.Options{}, nil, nil)
+	sets, err := source.Scan(strings.NewReader(text), source.Options{}, nil)
 	if err != nil || len(sets) != 8 || sets[0].Name != "all" {
 		t.Fatalf("%d sets, %v", len(sets), err)
 	}

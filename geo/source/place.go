@@ -2,7 +2,6 @@ package source
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"dongne/geo/plane"
@@ -47,14 +46,10 @@ func (r *reader) dropMisplaced(f *feature, all []outline) {
 	}
 }
 
-// unitMetres is a unit of latitude, as in package region.
-const unitMetres = 6371008.8 * math.Pi / 180 / plane.Unit
-
 // noteHole reports a hole that is left out, with its area: that land changes sides.
 func (r *reader) noteHole(f *feature, kind string, hole *outline, detail string) {
-	_, lat := hole.middle().LonLat()
 	finding := f.finding(kind, &hole.points[0], detail)
-	finding.Area = int64(hole.size * unitMetres * unitMetres * math.Cos(lat*math.Pi/180))
+	finding.Area = int64(hole.size * plane.UnitMetres * plane.UnitMetres * plane.LonScale(float64(hole.box.Middle().Y)))
 	r.found.Add(finding)
 }
 
@@ -75,11 +70,12 @@ func (r *reader) freeIslands(f *feature, all []outline, shells map[int][]int) {
 // nested calls each for every ring within another one that matters to it: a hole in another hole of its polygon, a shell in a ring of another
 // polygon. It sweeps from west to east.
 func (e *edges) nested(all []outline, each func(inner, outer int)) {
-	order := make([]int, len(all))
-	for i := range order {
-		order[i] = i
+	var order []int
+	for i := range all {
+		if !all[i].gone {
+			order = append(order, i)
+		}
 	}
-	order = slices.DeleteFunc(order, func(i int) bool { return all[i].gone })
 	slices.SortFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(all[a].box.Min.X, all[b].box.Min.X), cmp.Compare(all[b].size, all[a].size), a-b)
 	})
@@ -108,8 +104,7 @@ func (e *edges) inside(o, outer *outline) bool {
 		votes += e.vote(o.points[i*n/min(samples, n)], outer)
 	}
 	if votes == 0 { // all on the border: a point that is likely to be inside the ring
-		a, b, c := o.points[0], o.points[n/3], o.points[2*n/3]
-		votes = e.vote(plane.Point{X: int32((int64(a.X) + int64(b.X) + int64(c.X)) / 3), Y: int32((int64(a.Y) + int64(b.Y) + int64(c.Y)) / 3)}, outer)
+		votes = e.vote(plane.Centroid(o.points[0], o.points[n/3], o.points[2*n/3]), outer)
 	}
 	return votes > 0
 }

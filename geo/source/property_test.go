@@ -13,22 +13,12 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/geo/plane"
-	"dongne/geo/report"
 	"dongne/geo/source"
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
-// position returns a point as JSON, exactly.
-func position(p plane.Point) json.RawMessage {
-	degrees := func(v int32) string {
-		sign := ""
-		if v < 0 {
-			sign = "-"
-		}
-		n := max(int64(v), -int64(v))
-		return fmt.Sprintf("%s%d.%07d", sign, n/1e7, n%1e7)
-	}
-	return json.RawMessage("[" + degrees(p.X) + "," + degrees(p.Y) + "]")
-}
+// positions returns points as a JSON array.
+func positions(points []plane.Point) json.RawMessage { return plane.AppendLine(nil, points) }
 
 // write returns data as GeoJSON, a feature a line.
 func write(data *source.Data) string {
@@ -41,12 +31,6 @@ func write(data *source.Data) string {
 		}
 		lines = append(lines, string(text))
 	}
-	line := func(points []plane.Point) (all []json.RawMessage) {
-		for _, p := range points {
-			all = append(all, position(p))
-		}
-		return all
-	}
 	for _, r := range data.Regions {
 		properties := map[string]any{}
 		if err := json.Unmarshal([]byte(r.Properties), &properties); err != nil {
@@ -55,17 +39,17 @@ func write(data *source.Data) string {
 		for i, p := range r.Places {
 			properties[data.Layers[i]], properties[data.Layers[i]+"_name"] = p.ID, p.Name
 		}
-		var rings [][]json.RawMessage
+		var rings []json.RawMessage
 		for _, ring := range slices.Concat(r.Polygons...) {
-			rings = append(rings, line(ring))
+			rings = append(rings, positions(ring))
 		}
 		add("Polygon", rings, properties)
 	}
 	for _, b := range data.Barriers {
-		add("LineString", line(b.Points), map[string]any{"kind": b.Kind, "bridge": b.Bridge})
+		add("LineString", positions(b.Points), map[string]any{"kind": b.Kind, "bridge": b.Bridge})
 	}
 	for _, b := range data.Buildings {
-		add("Point", position(b.Point), map[string]any{"weight": b.Weight})
+		add("Point", json.RawMessage(plane.AppendPoint(nil, b.Point)), map[string]any{"weight": b.Weight})
 	}
 	return strings.Join(lines, "\n")
 }
@@ -101,8 +85,8 @@ func TestWrittenIsRead(t *testing.T) {
 			data.Barriers = append(data.Barriers, source.Barrier{Kind: kind, Bridge: bridge, Points: []plane.Point{{X: x, Y: 5}, {X: x + plane.MaxX, Y: 7}}})
 			data.Buildings = append(data.Buildings, source.Building{Point: plane.Point{X: x, Y: 3}, Weight: float64(x) / -3})
 		}
-		text, found := write(data), new(report.Report)
-		got, err := source.Read(strings.NewReader(text), source.Options{Layers: "block=block:block_name,town=town:town_name"}, found, nil)
+		text := write(data)
+		got, found, err := source.Read(strings.NewReader(text), source.Options{Layers: "block=block:block_name,town=town:town_name"})
 		if text == "" {
 			return
 		}
@@ -172,20 +156,11 @@ func TestRingsClaimTheirLand(t *testing.T) {
 	checked, all := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		polygons := rapid.SliceOfN(rapid.SliceOfN(ring, 1, 4), 1, 3).Draw(t, "polygons")
-		var coordinates [][][]json.RawMessage
-		for _, rings := range polygons {
-			coordinates = append(coordinates, nil)
-			for _, points := range rings {
-				last := &coordinates[len(coordinates)-1]
-				*last = append(*last, nil)
-				for _, p := range points {
-					(*last)[len(*last)-1] = append((*last)[len(*last)-1], position(p))
-				}
-			}
-		}
-		text, _ := json.Marshal(map[string]any{"type": "MultiPolygon", "coordinates": coordinates})
-		found := new(report.Report)
-		data, err := source.Read(strings.NewReader(string(text)), source.Options{}, found, nil)
+		coordinates := plane.AppendArray(nil, polygons, func(buf []byte, rings [][]plane.Point) []byte {
+			return plane.AppendArray(buf, rings, plane.AppendLine)
+		})
+		text := fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates)
+		data, found, err := source.Read(strings.NewReader(text), source.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -229,12 +204,12 @@ func TestRingsClaimTheirLand(t *testing.T) {
 
 // TestTangled: a ring whose edges nearly all meet ends as a finding, not as an hour of work.
 func TestTangled(t *testing.T) {
-	r, ring := rand.New(rand.NewPCG(1, 2)), make([]json.RawMessage, 10_000)
+	r, ring := rand.New(rand.NewPCG(1, 2)), make([]plane.Point, 10_000)
 	for i := range ring {
-		ring[i] = position(plane.Point{X: r.Int32N(plane.MaxX), Y: r.Int32N(plane.MaxY)})
+		ring[i] = plane.Point{X: r.Int32N(plane.MaxX), Y: r.Int32N(plane.MaxY)}
 	}
-	text, _ := json.Marshal(map[string]any{"type": "Polygon", "coordinates": [][]json.RawMessage{append(ring, ring[0])}})
-	if data, found := read(t, string(text), source.Options{}); found.Counts["tangled"] != 1 || len(data.Regions) > 0 {
+	text := fmt.Sprintf(`{"type":"Polygon","coordinates":[%s]}`, positions(append(ring, ring[0])))
+	if data, found := read(t, text, source.Options{}); found.Counts["tangled"] != 1 || len(data.Regions) > 0 {
 		t.Errorf("%d regions, found %v", len(data.Regions), found.Counts)
 	}
 }

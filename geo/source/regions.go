@@ -68,16 +68,12 @@ func (r *reader) places(s *subject, keys []key) []Place {
 	all := make([]Place, len(keys))
 	for level := len(keys) - 1; level >= 0; level-- {
 		p := Place{r.text(s, keys[level].id), r.text(s, keys[level].name)}
-		if p.ID == "" {
-			p.ID = p.Name
-		}
+		p.ID = cmp.Or(p.ID, p.Name)
 		if p.ID == "" && level == 0 {
 			p.ID = Nameless + strconv.Itoa(s.number)
 			r.about(s, "no-id", "a region without an id and a name: called "+p.ID)
 		}
-		if p.Name == "" {
-			p.Name = p.ID
-		}
+		p.Name = cmp.Or(p.Name, p.ID)
 		for _, above := range slices.Backward(all[level+1:]) { // 서울특별시 종로구 사직동
 			if short, ok := strings.CutPrefix(p.Name, above.Name+" "); ok && above.Name != "" {
 				p.Name = short

@@ -29,27 +29,11 @@ type scanner struct {
 	err    error
 }
 
-// newScanner returns a scanner of UTF-8 text. It calls progress, unless that is nil, with the number
-// of bytes read.
-func newScanner(r io.Reader, progress func(int64)) *scanner {
-	s := &scanner{r: &measured{Reader: r, progress: progress}, buf: make([]byte, 0, bufferBytes), from: -1}
+// newScanner returns a scanner of UTF-8 text.
+func newScanner(r io.Reader) *scanner {
+	s := &scanner{r: r, buf: make([]byte, 0, bufferBytes), from: -1}
 	s.fill()
 	return s
-}
-
-type measured struct {
-	io.Reader
-	read     int64
-	progress func(int64)
-}
-
-// Read implements io.Reader.
-func (m *measured) Read(p []byte) (int, error) {
-	n, err := m.Reader.Read(p)
-	if m.read += int64(n); m.progress != nil && n > 0 {
-		m.progress(m.read)
-	}
-	return n, err
 }
 
 // over returns a scanner of a text that is there.

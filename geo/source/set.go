@@ -24,14 +24,13 @@ type spent struct {
 }
 
 // Scan reads UTF-8 text to its end and returns its features: of a Topology those of the object that has most, and then those of each other one. What they
-// mean is up to Data. before are the sets of other files of the same data set: there are limits for all. progress, unless nil, is told how many bytes
-// are read.
-func Scan(in io.Reader, o Options, before []*Set, progress func(bytes int64)) ([]*Set, error) {
+// mean is up to Data. before are the sets of other files of the same data set: there are limits for all.
+func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 	known, err := parseLayers(o)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
-	r := newReader(newScanner(in, progress), &spent{})
+	r := newReader(newScanner(in), &spent{})
 	if len(before) > 0 {
 		r.spent = before[0].spent
 	}

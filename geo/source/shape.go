@@ -66,14 +66,10 @@ func (r *reader) fit(f *feature, all []outline) []outline {
 	return all
 }
 
-// morton orders rings so that those side by side are mostly close (Morton, 1966): the bits of both coordinates in turn.
-func (o outline) morton() (key uint64) {
-	p := o.middle()
-	x, y := uint32(p.X)^1<<31, uint32(p.Y)^1<<31
-	for bit := 31; bit >= 0; bit-- {
-		key = key<<2 | uint64(x>>bit&1)<<1 | uint64(y>>bit&1)
-	}
-	return key
+// morton orders rings so that consecutive ones are usually close. X is the more significant axis.
+func (o outline) morton() uint64 {
+	p := o.box.Middle()
+	return plane.Point{X: p.Y, Y: p.X}.ZOrder()
 }
 
 func (o outline) isGone() bool { return o.gone }
@@ -135,10 +131,4 @@ func fingerprint(ring []plane.Point) (sum uint64) {
 		sum += (h ^ h>>32) * 0xd6e8feb86659fd93
 	}
 	return sum
-}
-
-// middle returns that of an outline's box.
-func (o outline) middle() plane.Point {
-	low, high := o.box.Min, o.box.Max
-	return plane.Point{X: int32((int64(low.X) + int64(high.X)) / 2), Y: int32((int64(low.Y) + int64(high.Y)) / 2)}
 }

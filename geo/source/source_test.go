@@ -17,8 +17,7 @@ import (
 
 func read(t *testing.T, text string, o source.Options) (*source.Data, *report.Report) {
 	t.Helper()
-	found := new(report.Report)
-	data, err := source.Read(strings.NewReader(text), o, found, nil)
+	data, found, err := source.Read(strings.NewReader(text), o)
 	if err != nil {
 		t.Fatalf("Read(%.300s) = %v", text, err)
 	}
@@ -199,10 +198,9 @@ func TestForms(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
-		read := int64(0)
-		got, err := source.Read(iotest.OneByteReader(strings.NewReader(text)), source.Options{}, new(report.Report), func(n int64) { read = n })
-		if err != nil || !cmp.Equal(want, got) || read != int64(len(text)) {
-			t.Errorf("%s, byte by byte: %v, %v, %d bytes", name, got, err, read)
+		got, _, err := source.Read(iotest.OneByteReader(strings.NewReader(text)), source.Options{})
+		if err != nil || !cmp.Equal(want, got) {
+			t.Errorf("%s, byte by byte: %v, %v", name, got, err)
 		}
 	}
 }
@@ -224,26 +222,26 @@ func TestErrors(t *testing.T) {
 		"\n<!DOCTYPE html>": "XML or HTML",
 		"name,code\n가동,1\n": "this is no JSON: want GeoJSON, TopoJSON, a shapefile, or CSV with a column of geometries",
 	} {
-		if _, err := source.Read(strings.NewReader(text), source.Options{}, new(report.Report), nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := source.Read(strings.NewReader(text), source.Options{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read(%.90s) = %v, want %s", text, err, want)
 		}
 	}
-	_, err := source.Read(iotest.ErrReader(iotest.ErrTimeout), source.Options{}, new(report.Report), nil)
+	_, _, err := source.Read(iotest.ErrReader(iotest.ErrTimeout), source.Options{})
 	if !errors.Is(err, iotest.ErrTimeout) {
 		t.Errorf("a reader's error is lost: %v", err)
 	}
 	for i := range village { // every way to end too early
-		if _, err := source.Read(strings.NewReader(village[:i]), source.Options{}, new(report.Report), nil); err == nil {
+		if _, _, err := source.Read(strings.NewReader(village[:i]), source.Options{}); err == nil {
 			t.Errorf("Read(%s) finds nothing wrong", village[:i])
 		}
 	}
 	for _, layers := range []string{"a", "a=", "=b", "a=b:", "a=b,a=c", ","} {
-		if _, err := source.Read(strings.NewReader(village), source.Options{Layers: layers}, new(report.Report), nil); err == nil {
+		if _, _, err := source.Read(strings.NewReader(village), source.Options{Layers: layers}); err == nil {
 			t.Errorf("Layers %q are taken", layers)
 		}
 	}
 	for _, o := range []source.Options{{ID: "nmae"}, {Name: "nmae"}, {Layers: "a=nmae"}, {Layers: "a=id:nmae"}, {Layers: "a=id,b=nmae"}} {
-		_, err := source.Read(strings.NewReader(village), o, new(report.Report), nil)
+		_, _, err := source.Read(strings.NewReader(village), o)
 		if err == nil || !strings.Contains(err.Error(), `no region has the property "nmae"; the first one has name, kind, n, id`) {
 			t.Errorf("Read with %+v = %v", o, err)
 		}

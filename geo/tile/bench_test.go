@@ -2,24 +2,11 @@ package tile_test
 
 import (
 	"fmt"
-	"syscall"
 	"testing"
 
 	"dongne/geo/tile"
+	"dongne/internal/testsize"
 )
-
-// processor returns a function that reports the CPU time since, by operation: what else runs on the machine says little there.
-func processor(b *testing.B) func() {
-	used := func() int64 {
-		var u syscall.Rusage
-		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-			b.Fatal(err)
-		}
-		return u.Utime.Nano() + u.Stime.Nano()
-	}
-	began := used()
-	return func() { b.ReportMetric(float64(used()-began)/1e6/float64(b.N), "cpu-ms/op") }
-}
 
 // A country of 3,481 regions and 580 in holes, with 820,000 points.
 func BenchmarkEncode(b *testing.B) {
@@ -28,11 +15,10 @@ func BenchmarkEncode(b *testing.B) {
 		x, y, _ := at(130, 37.5, z)
 		b.Run(fmt.Sprint("z", z), func(b *testing.B) {
 			size := 0
-			report := processor(b)
+			defer testsize.ReportCPU(b, testsize.CPUTime(b))
 			for b.Loop() {
 				size = len(tile.Encode(c, []int{0}, z, x, y))
 			}
-			report()
 			b.ReportMetric(float64(size), "B/tile")
 		})
 	}
@@ -41,10 +27,9 @@ func BenchmarkEncode(b *testing.B) {
 func BenchmarkGeoJSON(b *testing.B) {
 	c := country(10, 5000)
 	var buf []byte
-	report := processor(b)
+	defer testsize.ReportCPU(b, testsize.CPUTime(b))
 	for b.Loop() {
 		buf = tile.GeoJSON(buf[:0], c, 0, 55, 15)
 	}
-	report()
 	b.ReportMetric(float64(len(buf)), "B")
 }

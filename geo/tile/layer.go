@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"dongne/geo/region"
+	"dongne/internal/wire"
 )
 
 // Fields of the messages in vector_tile.proto: number<<3, and 2 where a length and bytes follow.
@@ -35,7 +36,7 @@ var keys = [...]string{"id", "name", "parent"}
 
 // appendField appends a field that has a length.
 func appendField[T string | []byte](message []byte, field uint64, value T) []byte {
-	return append(binary.AppendUvarint(binary.AppendUvarint(message, field), uint64(len(value))), value...)
+	return wire.AppendString(binary.AppendUvarint(message, field), value)
 }
 
 // appendNumber appends a field that is a number.
@@ -50,7 +51,7 @@ func (e *encoder) appendLayer(tile []byte, number int) []byte {
 	empty := len(message)
 	var feature, tags, geometry []byte
 	values := values{numbers: map[string]uint64{}}
-	e.Within(number, e.box, func(i int32) bool {
+	for i := range e.Within(number, e.box) {
 		if geometry = e.appendGeometry(geometry[:0], number, i); len(geometry) > 0 {
 			feature = appendNumber(feature[:0], featureID, uint64(i)+1)
 			tags = e.appendTags(tags[:0], &values, number, i)
@@ -59,8 +60,7 @@ func (e *encoder) appendLayer(tile []byte, number int) []byte {
 			feature = appendField(feature, featureGeometry, geometry)
 			message = appendField(message, layerFeature, feature)
 		}
-		return true
-	})
+	}
 	if len(message) == empty {
 		return tile
 	}
@@ -73,11 +73,11 @@ func (e *encoder) appendLayer(tile []byte, number int) []byte {
 
 // appendTags appends the attributes of a region: numbers of keys, each with that of its value.
 func (e *encoder) appendTags(tags []byte, v *values, layer int, number int32) []byte {
-	r := &e.Layers()[layer].Regions[number]
+	r := e.Region(layer, number)
 	tags = binary.AppendUvarint(append(tags, 0), v.add(r.ID))
 	tags = binary.AppendUvarint(append(tags, 1), v.number(r.Name))
 	if r.Parent != region.None {
-		tags = binary.AppendUvarint(append(tags, 2), v.number(e.Layers()[layer+1].Regions[r.Parent].ID))
+		tags = binary.AppendUvarint(append(tags, 2), v.number(e.Region(layer+1, r.Parent).ID))
 	}
 	return tags
 }

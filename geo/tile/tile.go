@@ -1,6 +1,8 @@
 package tile
 
 import (
+	"slices"
+
 	"dongne/geo/plane"
 	"dongne/geo/region"
 )
@@ -124,14 +126,14 @@ func (e *encoder) appendPolygon(commands []byte, at point, s *sheet, polygon reg
 // outline makes the ring of a region. On a tile, where y grows to the south, a shell has to run the other way round.
 func (e *encoder) outline(s *sheet, r region.Ring) {
 	e.ring = e.ring[:0]
-	for i := len(r) - 1; i >= 0; i-- {
-		if line := s.line(e.Coverage, max(r[i], ^r[i])); r[i] < 0 {
+	for _, arc := range slices.Backward(r) {
+		if line := s.line(e.Coverage, max(arc, ^arc)); arc < 0 {
 			for _, p := range line {
 				e.ring.add(p)
 			}
 		} else {
-			for j := len(line) - 1; j >= 0; j-- {
-				e.ring.add(line[j])
+			for _, p := range slices.Backward(line) {
+				e.ring.add(p)
 			}
 		}
 	}

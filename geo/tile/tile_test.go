@@ -131,7 +131,7 @@ func TestNeighboursMatch(t *testing.T) {
 	c := land()
 	r := rand.New(rand.NewPCG(3, 4))
 	for z := 3; z < 20; z++ {
-		for range 5 {
+		for range testsize.Fewer(5) {
 			x, y, _ := at(127.5+5*r.Float64(), 35+5*r.Float64(), z)
 			layers := get(t, c, z, x, y)
 			found := edges(t, &layers[0])
@@ -146,12 +146,11 @@ func TestNeighboursMatch(t *testing.T) {
 
 // Where the buffers of two tiles overlap, both have the same edges.
 func TestTilesMatch(t *testing.T) {
-	testsize.Long(t)
 	c := land()
 	r := rand.New(rand.NewPCG(5, 6))
 	compared := 0
 	for z := range 20 {
-		for range 5 {
+		for range testsize.Fewer(5) {
 			x, y, _ := at(127.5+5*r.Float64(), 35+5*r.Float64(), z)
 			here := get(t, c, z, x, y)
 			for _, way := range []point{{1, 0}, {0, 1}, {1, 1}} {

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dongne/geo/archive"
+	"dongne/internal/testwait"
+)
+
+// An upload that breaks off leaves nothing behind, whether its length was announced or not.
+func TestBrokenUpload(t *testing.T) {
+	dir := t.TempDir()
+	g := start(t, dir)
+	uploads := func() int {
+		files, _ := os.ReadDir(filepath.Join(dir, "uploads"))
+		return len(files)
+	}
+	for _, length := range []int64{-1, int64(len(first))} {
+		body, sender := io.Pipe()
+		request := g.Request("POST", "/datasets", body)
+		request.ContentLength = length
+		go g.Send(request)
+		io.WriteString(sender, first[:len(first)/2])
+		testwait.Eventually(t, "the upload starts", func() bool { return uploads() == 1 })
+		sender.CloseWithError(io.ErrUnexpectedEOF)
+		testwait.Eventually(t, "the upload is removed", func() bool { return uploads() == 0 })
+		g.Get("/datasets").WantText(`"runs":[]`)
+	}
+}
+
+// If the active dataset is damaged, the previous one is served until it is uploaded again.
+func TestDamaged(t *testing.T) {
+	const lookup, activate = "/lookup?lon=127.05&lat=37.05", "valid_from=2026-02-01&activate=true"
+	dir := t.TempDir()
+	var old, now string
+	t.Run("before", func(t *testing.T) {
+		g := start(t, dir)
+		old = g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
+		now = g.publish(activate, seconds, archive.Done)
+	})
+	if err := os.Truncate(filepath.Join(dir, "versions", now+".geo"), 100); err != nil {
+		t.Fatal(err)
+	}
+	g := start(t, dir)
+	g.Get(lookup).WantText(old)
+	g.Get("/datasets").WantText(`"damaged":{"` + now + `.geo":`)
+	g.Post("/datasets/"+now+"/activate", nil).WantProblem(500, "damaged")
+	g.publish(activate, seconds, archive.Done)
+	g.Get(lookup).WantText(now)
+}

@@ -1,0 +1,33 @@
+//go:build system
+
+package diff
+
+import (
+	"testing"
+
+	"dongne/geo/plane"
+	"dongne/geo/region"
+)
+
+// Borders that cross too often to be laid over each other have nothing in common.
+func TestCrossCrowded(t *testing.T) {
+	const strips = 1200
+	var lines []plane.Line
+	for i := range int32(2 * strips) {
+		box := plane.Box{Min: plane.Point{X: i, Y: 0}, Max: plane.Point{X: i + 1, Y: strips}}
+		if i >= strips {
+			box = plane.Box{Min: plane.Point{X: 0, Y: i - strips}, Max: plane.Point{X: strips, Y: i - strips + 1}}
+		}
+		corners := []plane.Point{box.Min, {X: box.Max.X, Y: box.Min.Y}, box.Max, {X: box.Min.X, Y: box.Max.Y}, box.Min}
+		lines = append(lines, plane.Line{Points: corners, Area: i})
+	}
+	pieces := cross(lines, strips)
+	if len(pieces) != 2*strips {
+		t.Errorf("%d pieces, want %d", len(pieces), 2*strips)
+	}
+	for _, p := range pieces {
+		if p.before != region.None && p.after != region.None {
+			t.Fatalf("%v has land in common", p)
+		}
+	}
+}

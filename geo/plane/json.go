@@ -1,0 +1,43 @@
+package plane
+
+import "strconv"
+
+// AppendDegrees appends a coordinate in degrees, exactly and without trailing zeros.
+func AppendDegrees(buf []byte, units int32) []byte {
+	if units < 0 {
+		buf, units = append(buf, '-'), -units
+	}
+	buf = strconv.AppendInt(buf, int64(units/Unit), 10)
+	rest := units % Unit
+	if rest == 0 {
+		return buf
+	}
+	buf = append(buf, '.')
+	for digit := int32(Unit / 10); rest > 0; digit /= 10 {
+		buf = append(buf, byte('0'+rest/digit))
+		rest %= digit
+	}
+	return buf
+}
+
+// AppendPoint appends a GeoJSON position.
+func AppendPoint(buf []byte, p Point) []byte {
+	buf = AppendDegrees(append(buf, '['), p.X)
+	buf = AppendDegrees(append(buf, ','), p.Y)
+	return append(buf, ']')
+}
+
+// AppendLine appends an array of GeoJSON positions.
+func AppendLine(buf []byte, line []Point) []byte { return AppendArray(buf, line, AppendPoint) }
+
+// AppendArray appends a JSON array, and calls appendItem for each of its items.
+func AppendArray[T any](buf []byte, items []T, appendItem func([]byte, T) []byte) []byte {
+	buf = append(buf, '[')
+	for i, item := range items {
+		if i > 0 {
+			buf = append(buf, ',')
+		}
+		buf = appendItem(buf, item)
+	}
+	return append(buf, ']')
+}
