@@ -117,7 +117,7 @@ func (r *reader) features(text *bufio.Reader, f convert.File) error {
 		return fmt.Errorf("build: %w", err)
 	}
 	if !f.IsUTF8 {
-		text = bufio.NewReaderSize(charset.NewReader(text, r.Encoding), 1<<16)
+		text = bufio.NewReaderSize(charset.NewDecoder(text, r.Encoding), 1<<16)
 	}
 	sample, err := text.Peek(text.Size())
 	if err != nil && err != io.EOF {

@@ -58,9 +58,9 @@ func toUTF16(text string, order binary.AppendByteOrder) string {
 // readAll decodes a text in one piece and byte by byte, and checks that the results agree.
 func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	t.Helper()
-	got, err := io.ReadAll(NewReader(strings.NewReader(text), declared))
+	got, err := io.ReadAll(NewDecoder(strings.NewReader(text), declared))
 	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
-		slow, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(text)), declared))
+		slow, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
 		if string(slow) != string(got) || err != nil {
 			t.Errorf("%.80q byte by byte = %.80q, %v; want %.80q", text, slow, err, got)
 		}
@@ -87,7 +87,7 @@ func TestRoundTrip(t *testing.T) {
 		for e, encoded := range map[Encoding]string{
 			cp949: string(packed), utf8Encoding: want, utf16BE: toUTF16(want, binary.BigEndian),
 		} {
-			got, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(encoded)), e))
+			got, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(encoded)), e))
 			if string(got) != want || err != nil {
 				t.Fatalf("%q in %v = %q, %v; want %q", encoded, e, got, err, want)
 			}
@@ -166,7 +166,7 @@ func TestReaderRejects(t *testing.T) {
 		}
 	}
 	source := io.MultiReader(strings.NewReader(koreanCP949), iotest.ErrReader(iotest.ErrTimeout))
-	if _, err := io.ReadAll(NewReader(source, Encoding{})); err != iotest.ErrTimeout {
+	if _, err := io.ReadAll(NewDecoder(source, Encoding{})); err != iotest.ErrTimeout {
 		t.Errorf("the error of the source is lost: %v", err)
 	}
 }
@@ -227,7 +227,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestFromUTF16(t *testing.T) {
+func TestConvertUTF16(t *testing.T) {
 	for sent, want := range map[string]string{
 		"": "", "{": "{", "{}": "{}", "한": "한", "ab\x00": "ab\x00",
 		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa", "a\x00": "a", "\x00a": "a",
@@ -236,9 +236,9 @@ func TestFromUTF16(t *testing.T) {
 		"a\x00\x3e\xd8":              "a\xed\xa0\xbe",
 		"a\x00b":                     `a\x62`,
 	} {
-		got, err := io.ReadAll(FromUTF16(bufio.NewReader(strings.NewReader(sent)), Encoding{}))
+		got, err := io.ReadAll(ConvertUTF16(bufio.NewReader(strings.NewReader(sent)), Encoding{}))
 		if string(got) != want || err != nil {
-			t.Errorf("FromUTF16(%q) = %q, %v; want %q", sent, got, err, want)
+			t.Errorf("ConvertUTF16(%q) = %q, %v; want %q", sent, got, err, want)
 		}
 	}
 }

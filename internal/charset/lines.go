@@ -14,7 +14,7 @@ var accentedWord = regexp.MustCompile(`[A-Za-z][^[:ascii:]]|[^[:ascii:]][A-Za-z]
 // encoding or its encoding is uncertain, so the result may contain invalid UTF-8.
 //
 // If no line changes, the result is text itself. firstKorean is the number of the first line that
-// was detected as CP949 without a declaration, or 0. Convert UTF-16 first, with FromUTF16.
+// was detected as CP949 without a declaration, or 0. Convert UTF-16 first, with ConvertUTF16.
 func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, firstKorean int) {
 	if declared.isUTF16() || bytes.HasPrefix(text, []byte(byteOrderMark)) {
 		declared = Encoding{}

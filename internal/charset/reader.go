@@ -19,7 +19,7 @@ type Reader struct {
 	declared Encoding
 	encoding Encoding // the zero value as long as all text is ASCII
 	started  bool     // the first bytes were examined
-	lenient  bool     // see FromUTF16
+	lenient  bool     // see ConvertUTF16
 
 	// If the encoding is tentatively CP949, korean is the evidence so far, and uncertain is the
 	// error to return if it stays too weak.
@@ -31,9 +31,9 @@ type Reader struct {
 	err            error // returned after unread, and then forever
 }
 
-// NewReader returns a Reader of source, which has the declared encoding unless that is the zero
+// NewDecoder returns a Reader of source, which has the declared encoding unless that is the zero
 // value.
-func NewReader(source io.Reader, declared Encoding) *Reader {
+func NewDecoder(source io.Reader, declared Encoding) *Reader {
 	return &Reader{source: bufio.NewReaderSize(source, windowBytes), declared: declared}
 }
 

@@ -91,10 +91,10 @@ func decodeUTF16(text []byte, order binary.ByteOrder) (r rune, n int) {
 	return r, 4
 }
 
-// FromUTF16 converts text to UTF-8 if it is UTF-16, and otherwise returns text itself. It is for
+// ConvertUTF16 converts text to UTF-8 if it is UTF-16, and otherwise returns text itself. It is for
 // logs, so it keeps a byte order mark and never fails on bad input. An unpaired surrogate becomes
 // its three bytes in WTF-8, which are invalid in UTF-8, and a final odd byte becomes \xNN.
-func FromUTF16(text *bufio.Reader, declared Encoding) *bufio.Reader {
+func ConvertUTF16(text *bufio.Reader, declared Encoding) *bufio.Reader {
 	e := detectUnicode(text, declared)
 	if !e.isUTF16() {
 		return text

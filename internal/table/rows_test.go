@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"dongne/internal/testsize"
 )
 
 // all returns all rows of a text, and their lines.
@@ -85,7 +87,7 @@ func TestQuotes(t *testing.T) {
 
 // TestLongLine: a line is not searched again for each of its cells or quotes. That would take a hundred times as long.
 func TestLongLine(t *testing.T) {
-	const times = 200_000
+	times := testsize.Fewer(200_000)
 	for part, cells := range map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1} {
 		if rows, _ := all(t, strings.NewReader(strings.Repeat(part, times)+"\n"), ','); len(rows) != 1 || len(rows[0]) != cells {
 			t.Errorf("%s, %d times: %d rows, want one of %d cells", part, times, len(rows), cells)
