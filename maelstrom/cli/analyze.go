@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"bufio"
 	"context"
 	"flag"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -31,7 +33,8 @@ func analyze(_ context.Context, w world) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if p.rules.Compat = p.rules.Compat || o.compat; o.models != "" {
+	p.rules.Compat = p.rules.Compat || o.compat
+	if o.models != "" {
 		p.rules.Models = strings.FieldsFunc(o.models, func(c rune) bool { return c == ',' || c == ' ' })
 	}
 	if _, err := elle.Forbidden(p.rules.Models...); err != nil {
@@ -42,12 +45,8 @@ func analyze(_ context.Context, w world) (int, error) {
 			return 0, err
 		}
 	}
-	console, err := newConsole(w.stdout, os.DevNull, true)
-	if err != nil {
-		return 0, err
-	}
-	defer console.close()
-	return conclude(console, p.dir, p.run, check.Check(p.run, p.rules), p.again)
+	console := &console{dir: p.dir, out: w.stdout, buffered: bufio.NewWriter(io.Discard)} // the run's own log stays
+	return conclude(console, p.run, check.Check(p.run, p.rules), p.again)
 }
 
 // analysis is what the command's options say.
@@ -123,9 +122,5 @@ func (o analysis) fromFile(args []string) (past, error) {
 		}
 	}
 	slices.Sort(run.Nodes)
-	again := self() + " analyze"
-	for _, arg := range args {
-		again += " " + quoted(arg)
-	}
-	return past{run: run, again: again}, nil
+	return past{run: run, again: self() + " analyze " + quoted(args...)}, nil
 }

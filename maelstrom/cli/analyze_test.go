@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,31 +10,33 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// What a run of any workload leaves in EDN and in JSON can be taken elsewhere, and has the same verdict there.
-func TestAnalyzeHistory(t *testing.T) {
-	t.Parallel()
+// For every workload, analyze prints the same conclusion and writes the same files as the run did,
+// and both forms of the history have the same verdict on their own.
+func TestAnalyze(t *testing.T) {
 	for _, name := range workload.Names() {
 		store := t.TempDir()
-		args := []string{"sim", "-w", name, "--seed", "2", "--nemesis", "partition,kill", "--nemesis-interval", "1", "--time-limit", "5", "--store", store}
-		if name == "lin-kv" {
-			args = append(args, "--concurrency", "2n")
-		}
-		code, said, errs := inProcess(t, args...)
-		if code != exitValid {
-			t.Errorf("%q: exit code %d\n%s%s", args, code, said, errs)
-			continue
-		}
-		for _, file := range []string{"history.edn", "history.jsonl"} {
-			if code, said, errs := inProcess(t, "analyze", "--history", filepath.Join(store, "latest", file), "-w", name, "--store", t.TempDir()); code != exitValid {
-				t.Errorf("%s of %s: exit code %d\n%s%s", file, name, code, said, errs)
+		latest := store + "/latest/"
+		said := run(t, exitValid, "sim --seed 2 --nemesis partition,kill --nemesis-interval 0.5 --time-limit 2 --recovery 5 -w "+name+" --store "+store)
+		before := files(t, latest)
+		for _, file := range []string{"results.edn", "index.html", "messages.svg", "timeline.html"} {
+			if err := os.Remove(latest + file); err != nil {
+				t.Fatal(err)
 			}
 		}
+		if again := run(t, exitValid, "analyze --store "+store); !strings.HasSuffix(said, again) {
+			t.Errorf("%s: analyze prints\n%s\nand the run printed\n%s", name, again, said)
+		}
+		if !maps.Equal(before, files(t, latest)) {
+			t.Errorf("%s: analyze changes the files", name)
+		}
+		runStored(t, exitValid, "analyze -w "+name+" --history "+latest+"history.edn")
+		runStored(t, exitValid, "analyze -w "+name+" --history "+latest+"history.jsonl")
+		run(t, exitArguments, "analyze -t 7 --store "+store, "it has 1")
 	}
 }
 
 // A history of somebody else is judged by the models that are asked for, and one that is none is refused.
 func TestAnalyzeForeignHistory(t *testing.T) {
-	t.Parallel()
 	const skew = `[{:type :invoke, :value [[:r :x nil] [:append :y 1]], :process 0}
  {:type :invoke, :value [[:r :y nil] [:append :x 1]], :process 1}
  {:type :ok, :value [[:r :x []] [:append :y 1]], :process 0}
@@ -56,11 +59,8 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 		store := filepath.Join(t.TempDir(), "store")
-		code, said, errs := inProcess(t, append([]string{"analyze", "--history", file, "--store", store}, strings.Fields(c.options)...)...)
-		if code != c.code || !strings.Contains(said+errs, c.says) {
-			t.Errorf("analyze %s: exit code %d, want %d and %q in\n%s%s", c.options, code, c.code, c.says, said, errs)
-		}
-		if _, err := os.Stat(store); (err == nil) != (code != exitArguments) {
+		run(t, c.code, "analyze --history "+file+" --store "+store+" "+c.options, c.says)
+		if _, err := os.Stat(store); (err == nil) != (c.code != exitArguments) {
 			t.Errorf("analyze %s: the store: %v", c.options, err)
 		}
 	}
@@ -68,16 +68,12 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 
 // A run that the first released version wrote is judged as others are, and its history becomes one that other tools take.
 func TestAnalyzeOldRun(t *testing.T) {
-	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "old-run")
 	if err := os.CopyFS(dir, os.DirFS("testdata/old-run")); err != nil {
 		t.Fatal(err)
 	}
-	if code, said, errs := inProcess(t, "analyze", "-t", dir, "--consistency-models", "read-uncommitted"); code != exitValid {
-		t.Errorf("exit code %d\n%s%s", code, said, errs)
-	}
-	text, err := os.ReadFile(filepath.Join(dir, "history.edn"))
-	if err != nil || !strings.Contains(string(text), ":value [[:r ") || strings.Contains(string(text), `["`) {
-		t.Errorf("history.edn: %v\n%.500s", err, text)
+	run(t, exitValid, "analyze --consistency-models read-uncommitted -t "+dir)
+	if text := files(t, dir)["history.edn"]; !strings.Contains(text, ":value [[:r ") || strings.Contains(text, `["`) {
+		t.Errorf("history.edn:\n%.500s", text)
 	}
 }

@@ -28,15 +28,15 @@ const (
 
 // reduce makes a failed run smaller, and leaves beside its report what is left: a report of its own, with the messages that
 // matter, schedule.json, and found_test.go, which fails as long as the bug is there.
-func (s *simulation) reduce(line func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome) error {
+func (s *simulation) reduce(line func(string), dir string, o options, outcome simulate.Outcome) error {
 	if outcome.Ours != check.False {
 		line("There is nothing to make smaller: our checkers find nothing wrong.")
 		return nil
 	}
-	plan.Script = outcome.Script
+	o.Script = outcome.Script
 	began, trials := time.Now(), 0
-	fails := shrink.Fails(s.spec, shrink.ClassOf(outcome.Reasons[0], plan.Nodes))
-	smallest, least := shrink.Smallest(plan, func(c simulate.Schedule) (simulate.Outcome, bool) {
+	fails := shrink.Fails(s.spec, shrink.ClassOf(outcome.Reasons[0], o.Nodes))
+	smallest, least := shrink.Smallest(o.Schedule, func(c simulate.Schedule) (simulate.Outcome, bool) {
 		if time.Since(began) > reduceMax {
 			return simulate.Outcome{}, false
 		}
@@ -60,20 +60,22 @@ func (s *simulation) reduce(line func(string), dir string, plan simulate.Schedul
 	if took > reduceMax {
 		line(fmt.Sprintf("  After %v there may be less.", reduceMax))
 	}
-	return s.bundle(line, filepath.Join(dir, smallestDir), smallest, least, story)
+	shown := s.options
+	shown.Kinds, shown.Interval = smallest.Kinds, smallest.Interval
+	least.Settings = shown.settings(s.spec.Name, o.Args)
+	return bundle(line, filepath.Join(dir, smallestDir), smallest, least, story)
 }
 
 // replaySchedule is the command that runs the schedule in a file or folder.
 func replaySchedule(path string) string { return self() + " sim --schedule " + quoted(path) }
 
 // bundle writes the files.
-func (s *simulation) bundle(line func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome, story []string) error {
+func bundle(line func(string), dir string, plan simulate.Schedule, outcome simulate.Outcome, story []string) error {
 	schedule, err := shrink.Format(plan)
 	if err != nil {
 		return err
 	}
 	replay := replaySchedule(dir)
-	s.label(outcome.Run, &plan, &s.options)
 	err = errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, scheduleFile), schedule, 0o644),
 		os.WriteFile(filepath.Join(dir, "found_test.go"), shrink.GoTest(schedule, story), 0o644),
 		report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Why: explain.Missing(outcome.Run, outcome.Missing)}))

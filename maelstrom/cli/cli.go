@@ -49,30 +49,29 @@ var errArguments = errors.New("bad arguments")
 
 // Run executes the command that args names and returns the exit code. Cancelling ctx interrupts it.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer, getenv func(string) string) int {
-	w := world{stdin, stdout, stderr, getenv, args}
 	commands := map[string]func(context.Context, world) (int, error){
 		"test": test, "sim": simulateCommand, "services": servicesCommand, "serve": serveStore, "node": runNode,
 		"analyze": analyze, "demo": demo, "doc": document, "mutants": mutantsCommand,
 	}
-	if len(w.args) == 0 || commands[w.args[0]] == nil {
-		if len(w.args) > 0 && (w.args[0] == "-h" || w.args[0] == "--help" || w.args[0] == "help") {
-			fmt.Fprint(w.stdout, usage)
-			return exitValid
-		}
-		if len(w.args) > 0 {
-			fmt.Fprintf(w.stderr, "maelstrom: %s\n\n", noCommand(w.args[0], slices.Sorted(maps.Keys(commands))))
-		}
-		fmt.Fprint(w.stderr, usage)
+	if len(args) == 0 {
+		fmt.Fprint(stderr, usage)
 		return exitArguments
 	}
-	command := commands[w.args[0]]
-	w.args = w.args[1:]
-	code, err := command(ctx, w)
+	if args[0] == "-h" || args[0] == "--help" || args[0] == "help" {
+		fmt.Fprint(stdout, usage)
+		return exitValid
+	}
+	command := commands[args[0]]
+	if command == nil {
+		fmt.Fprintf(stderr, "maelstrom: %s\n\n%s", noCommand(args[0], slices.Sorted(maps.Keys(commands))), usage)
+		return exitArguments
+	}
+	code, err := command(ctx, world{stdin, stdout, stderr, getenv, args[1:]})
 	if errors.Is(err, errHelp) {
 		return exitValid
 	}
 	if err != nil {
-		fmt.Fprintf(w.stderr, "maelstrom: %v\n", err)
+		fmt.Fprintf(stderr, "maelstrom: %v\n", err)
 		if errors.Is(err, errArguments) {
 			return exitArguments
 		}

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"flag"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -23,11 +23,9 @@ func conclusion(run *history.Run, results check.Results, why []explain.Cause) []
 	add := func(name, format string, args ...any) {
 		lines = append(lines, fmt.Sprintf("  %-12s %s", name, fmt.Sprintf(format, args...)))
 	}
-	stats, _ := results.Fields.Get("stats").(edn.Map)
+	stats := results.Fields.In("stats")
 	add("operations", "%v: %v ok, %v failed, %v unknown", stats.Get("count"), stats.Get("ok-count"), stats.Get("fail-count"), stats.Get("info-count"))
-	net, _ := results.Fields.Get("net").(edn.Map)
-	servers, _ := net.Get("servers").(edn.Map)
-	perOp, counted := servers.Get("msgs-per-op").(float64)
+	perOp, counted := results.Fields.In("net", "servers").Get("msgs-per-op").(float64)
 	messages := fmt.Sprintf("%d with clients, %d between nodes", run.Journal.Clients.Sent, run.Journal.Servers.Sent)
 	if counted {
 		messages += fmt.Sprintf(" (%.2f per operation)", perOp)
@@ -36,9 +34,9 @@ func conclusion(run *history.Run, results check.Results, why []explain.Cause) []
 	if faults := run.Faults(); len(faults) > 0 {
 		add("faults", "%s", countFaults(faults))
 	}
-	load, _ := results.Fields.Get("workload").(edn.Map)
-	latencies, measured := load.Get("stable-latencies").(edn.Map)
-	if measured {
+	load := results.Fields.In("workload")
+	latencies := load.In("stable-latencies")
+	if latencies != nil {
 		add("propagation", "stable-latencies %s", quantiles(latencies))
 	}
 	if reads, counted := load.Get("read-count").(int); counted {
@@ -55,8 +53,7 @@ func conclusion(run *history.Run, results check.Results, why []explain.Cause) []
 	for _, reason := range results.Reasons {
 		lines = append(lines, "  - "+reason)
 	}
-	strict, _ := results.Fields.Get("strict").(edn.Map)
-	notes, _ := strict.Get("notes").(edn.Vector)
+	notes, _ := results.Fields.In("strict").Get("notes").(edn.Vector)
 	for _, note := range notes {
 		lines = append(lines, fmt.Sprintf("  Note: %v", note))
 	}
@@ -92,7 +89,8 @@ func evidence(findings []history.Finding) []string {
 		if f.Kind.Legal() || f.Line == "" && len(f.Tail) == 0 {
 			continue
 		}
-		if shown++; shown > findingsShown {
+		shown++
+		if shown > findingsShown {
 			break
 		}
 		lines = append(lines, fmt.Sprintf("  %s at %.1f s:", f.Node, max(0, f.Time.Seconds())))
@@ -103,7 +101,8 @@ func evidence(findings []history.Finding) []string {
 		if len(tail) == 0 {
 			tail = f.Tail
 		}
-		if tail = telling(tail); f.Kind == history.Stuck {
+		tail = telling(tail)
+		if f.Kind == history.Stuck {
 			tail = f.Tail // what it said last, and where it waits
 		}
 		for _, line := range tail {
@@ -184,11 +183,12 @@ func challenge(run *history.Run, perOp float64, latencies edn.Map) []string {
 	if run.Workload != "broadcast" || len(run.Nodes) != 25 || latency != "100ms, constant" || rate < 100 || latencies == nil {
 		return nil
 	}
-	median, worst := milliseconds(latencies, 0.5), milliseconds(latencies, 1)
+	median, worst := latencies.Int("0.5"), latencies.Int("1")
 	var lines []string
 	for _, target := range []struct {
-		name                 string
-		perOp, median, worst float64
+		name          string
+		perOp         float64
+		median, worst int
 	}{{"3d", 30, 400, 600}, {"3e", 20, 1000, 2000}} {
 		verdict := "met"
 		if perOp >= target.perOp || median >= target.median || worst >= target.worst {
@@ -200,19 +200,9 @@ func challenge(run *history.Run, perOp float64, latencies edn.Map) []string {
 	return lines
 }
 
-func milliseconds(latencies edn.Map, quantile float64) float64 {
-	for _, p := range latencies {
-		if key, err := strconv.ParseFloat(fmt.Sprint(p.Key), 64); err == nil && key == quantile {
-			ms, _ := strconv.ParseFloat(fmt.Sprint(p.Value), 64)
-			return ms
-		}
-	}
-	return 0
-}
-
 // lastLines prints what one looks for first: the verdict in upstream's words, the figures that matter, where the report is,
 // and the command that runs the same again. It returns the exit code.
-func lastLines(console *console, dir string, run *history.Run, results check.Results, replay string) int {
+func lastLines(console *console, run *history.Run, results check.Results, replay string) int {
 	words, code := "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻", exitInvalid
 	switch results.Valid {
 	case check.True:
@@ -224,56 +214,27 @@ func lastLines(console *console, dir string, run *history.Run, results check.Res
 	for _, f := range report.Headline(run, results) {
 		figures = append(figures, f.Name+": "+f.Value)
 	}
-	for _, line := range []string{"", words, strings.Join(figures, "; "), "Report: " + filepath.Join(dir, "index.html"), "Again: " + replay} {
+	for _, line := range []string{"", words, strings.Join(figures, "; "), "Report: " + filepath.Join(console.dir, "index.html"), "Again: " + replay} {
 		console.line(line)
 	}
 	return code
 }
 
-// typed are the options that were given, as they can be given again: all but the workload, the seed and what says how often.
-func (f *flags) typed() (all []string) {
-	f.set.Visit(func(given *flag.Flag) {
-		_, boolean := given.Value.(interface{ IsBoolFlag() bool })
-		switch value := given.Value.String(); {
-		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}, given.Name):
-		case !boolean:
-			all = append(all, "--"+given.Name, quoted(value))
-		case value == "true":
-			all = append(all, "--"+given.Name)
-		default:
-			all = append(all, "--"+given.Name+"="+value)
-		}
-	})
-	if len(f.named) > 0 {
-		all = append(all, "--nodes", strings.Join(f.named, ","))
+// conclude writes the report of a run that was judged, and says what came of it.
+func (o *options) conclude(console *console, run *history.Run, results check.Results) (int, error) {
+	if o.Compat && slices.ContainsFunc(run.Findings, isFatal) { // as upstream, which judges no run whose node has ended
+		return 0, report.WriteAborted(console.dir, run, errors.New(results.Reasons[0]))
 	}
-	return all
+	return conclude(console, run, results, o.replay(run.Simulated))
 }
 
-// replay is the command line that does the same again.
-func (o *options) replay(simulated bool) string {
-	command := "test"
-	if simulated {
-		command = "sim"
+func conclude(console *console, run *history.Run, results check.Results, replay string) (int, error) {
+	why := explain.Missing(run, results.Missing)
+	if err := report.Write(console.dir, run, results, report.Options{Replay: replay, Why: why}); err != nil {
+		return 0, err
 	}
-	parts := append([]string{self(), command, "-w", o.workload}, o.typed...)
-	parts = append(parts, "--seed", fmt.Sprint(o.seed))
-	if len(o.typedArgs) > 0 {
-		parts = append(parts, "--")
+	for _, line := range conclusion(run, results, why) {
+		console.line(line)
 	}
-	for _, arg := range o.typedArgs {
-		parts = append(parts, quoted(arg))
-	}
-	return strings.Join(parts, " ")
-}
-
-// quoted returns the argument as a shell takes it.
-func quoted(s string) string {
-	plain := func(c rune) bool {
-		return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.ContainsRune("-_./,:=+@%", c)
-	}
-	if s != "" && strings.IndexFunc(s, func(c rune) bool { return !plain(c) }) < 0 {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return lastLines(console, run, results, replay), nil
 }

@@ -1,26 +1,27 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
-	"dongne/maelstrom/explain"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/maelstrom/explain"
 )
 
-// Each mutant does one thing wrong, and is told so.
-func TestWhy(t *testing.T) {
-	t.Parallel()
-	for mutant, want := range map[string][]string{
-		"broadcast-once":          {"it was told of it once, at ", " were cut off from each other, and never again.", "Send a value again"},
-		"broadcast-island":        {"the nodes never send each other anything", "pass it on"},
-		"broadcast-hasty":         {" was killed at ", "must outlive it"},
-		"broadcast-forgetful":     {" told it at ", " does not show it", `a message of type "gossip"`},
-		"counter-stale":           {`seq-kv answered its last read of "sum" at `, " had been written ", "Write something new to seq-kv"},
-		"counter-read-then-write": {`"sum" of seq-kv was `, " over it, and had last seen there ", "Write with cas"},
-	} {
-		said(t, exitInvalid, append(want, "  Why: ", "       To do: "), "sim", "--mutant", mutant, "--seed", "1", "--store", t.TempDir())
+func TestTelling(t *testing.T) {
+	long := strings.Split(strings.Repeat("stderr: at somewhere\n", 30), "\n")[:30]
+	rust := slices.Insert(slices.Clone(long), 10, "stderr: thread 'main' panicked at node.rs:38")
+	if got := telling(rust); len(got) != tailShown || got[0] != rust[10] {
+		t.Errorf("of a panic: %q", got)
+	}
+	python := append(slices.Clone(long), "stderr: KeyError: 'x'")
+	if got := telling(python); len(got) != tailShown || got[tailShown-1] != python[30] {
+		t.Errorf("of an exception: %q", got)
+	}
+	if got := telling(python[29:]); len(got) != 2 {
+		t.Errorf("of two lines: %q", got)
 	}
 }
 

@@ -2,18 +2,16 @@ package cli
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/http"
 	"os"
-	"strconv"
+	"path/filepath"
 	"sync"
 	"time"
 
 	"dongne/maelstrom/cluster"
+	"dongne/maelstrom/report"
 )
 
 const (
@@ -24,8 +22,7 @@ const (
 // A console prints lines for people, and on a terminal below them one that changes: how far the run is. Everything but
 // that also goes to a file.
 type console struct {
-	terminal bool
-
+	dir      string // of the report
 	mu       sync.Mutex
 	out      io.Writer // guarded by mu
 	log      *os.File
@@ -34,15 +31,17 @@ type console struct {
 	next     time.Duration // of the next plain line of progress; guarded by mu
 }
 
-// newConsole prints to out and to the file. While many lines are wanted there is no live one.
-func newConsole(out io.Writer, file string, many bool) (*console, error) {
-	log, err := os.Create(file)
+// newConsole creates the directory of a run's report, and returns a console that also logs there.
+func newConsole(out io.Writer, store, workload string) (*console, error) {
+	dir, err := report.Create(store, workload, time.Now())
 	if err != nil {
 		return nil, err
 	}
-	c := &console{out: out, log: log, buffered: bufio.NewWriter(log), next: plainEvery}
-	c.terminal = !many && isTerminal(out)
-	return c, nil
+	log, err := os.Create(filepath.Join(dir, "jepsen.log"))
+	if err != nil {
+		return nil, err
+	}
+	return &console{dir: dir, out: out, log: log, buffered: bufio.NewWriter(log), next: plainEvery}, nil
 }
 
 func isTerminal(out io.Writer) bool {
@@ -68,6 +67,9 @@ func (c *console) line(text string) {
 	fmt.Fprintln(c.out, text)
 	fmt.Fprintf(c.buffered, "%s\t%s\n", time.Now().Format("2006-01-02 15:04:05.000"), text)
 }
+
+// linef prints a formatted line.
+func (c *console) linef(format string, args ...any) { c.line(fmt.Sprintf(format, args...)) }
 
 // erase takes the live line away. The caller holds c.mu.
 func (c *console) erase() {
@@ -109,20 +111,4 @@ func (c *console) sometimes(s cluster.Status) {
 func statusLine(s cluster.Status) string {
 	return fmt.Sprintf("%6.1f s %s: %d ops, %d ok, %d failed, %d unknown; %d faults, %d lost; lag %.1f ms",
 		s.Elapsed.Seconds(), s.Phase, s.Invoked, s.OK, s.Failed, s.Unsure, s.Faults, s.Dropped, float64(s.Lag.Microseconds())/1000)
-}
-
-// listen serves pages until ctx ends.
-func listen(ctx context.Context, out io.Writer, host string, port int, pages http.Handler) error {
-	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(out, "reports at http://%s (Ctrl-C ends it)\n", l.Addr())
-	server := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
-	ended := context.AfterFunc(ctx, func() { server.Close() })
-	defer ended()
-	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
 }

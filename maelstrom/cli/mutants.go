@@ -2,13 +2,11 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/mutant"
@@ -87,7 +85,8 @@ func mutantsCommand(ctx context.Context, w world) (int, error) {
 			"--seeds", "1-20"}, options)
 		s, err := readSimulation(w)
 		if err == nil {
-			err = c.run(ctx, s)
+			c.tallies = make([]tally, len(c.mutants))
+			err = s.forEachSeed(ctx, c.try)
 		}
 		if err != nil {
 			return 0, err
@@ -125,30 +124,8 @@ func contests(names []string) (all []*contest, err error) {
 	return all, nil
 }
 
-// run carries out all seeds, several at once.
-func (c *contest) run(ctx context.Context, s *simulation) error {
-	c.tallies = make([]tally, len(c.mutants))
-	var next atomic.Uint64
-	var workers sync.WaitGroup
-	errs := make([]error, s.jobs)
-	for i := range errs {
-		workers.Go(func() {
-			for errs[i] == nil && ctx.Err() == nil {
-				seed := s.first + next.Add(1) - 1
-				if seed > s.last {
-					return
-				}
-				errs[i] = c.try(s, seed)
-			}
-		})
-	}
-	workers.Wait()
-	return errors.Join(append(errs, ctx.Err())...)
-}
-
 // try runs all with a seed.
-func (c *contest) try(s *simulation, seed uint64) error {
-	plan, _ := s.of(seed)
+func (c *contest) try(plan *options) error {
 	right, err := plan.Play(c.twin)
 	if err != nil {
 		return err
@@ -164,10 +141,10 @@ func (c *contest) try(s *simulation, seed uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if right.Ours == check.False || doubtful(right.Results) {
-		c.alarms = append(c.alarms, fmt.Sprintf("seed %d: %s", seed, strings.Join(right.Reasons, "; ")))
+		c.alarms = append(c.alarms, fmt.Sprintf("seed %d: %s", plan.Seed, strings.Join(right.Reasons, "; ")))
 	}
 	for i, m := range c.mutants {
-		c.tallies[i].add(seed, wrong[i], m.Rule)
+		c.tallies[i].add(plan.Seed, wrong[i], m.Rule)
 	}
 	return nil
 }
@@ -175,7 +152,7 @@ func (c *contest) try(s *simulation, seed uint64) error {
 // report prints what came of it; false if something was overlooked, or wrongly found.
 func (c *contest) report(out io.Writer, s *simulation) (well bool) {
 	seeds := int(s.last - s.first + 1)
-	fmt.Fprintf(out, "%s, %s: the right program passes %d of %d seeds\n", c.workload, faultsInWords(s.nemesis), seeds-len(c.alarms), seeds)
+	fmt.Fprintf(out, "%s, %s: the right program passes %d of %d seeds\n", c.workload, faultsInWords(s.Kinds), seeds-len(c.alarms), seeds)
 	for _, alarm := range c.alarms[:min(len(c.alarms), failuresShown)] {
 		fmt.Fprintln(out, "  FALSE ALARM:", alarm)
 	}

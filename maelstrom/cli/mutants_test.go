@@ -1,34 +1,53 @@
+//go:build system
+
 package cli
 
 import (
-	"bytes"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
-// The command finds mutants, says which seeds it takes none in, and says so when the right program is called wrong.
+// The command finds mutants, lists the seeds that miss one, and reports a false alarm about a
+// correct program.
 func TestMutants(t *testing.T) {
-	for _, c := range []struct {
-		args string
-		code int
-		want []string
-	}{
-		{"echo-other ids-nameless --seeds 1-3", exitValid, []string{"the right program passes 3 of 3 seeds", "echo-other", "ids-nameless", "found in   3 of 3"}},
-		{"echo --rate 0.01 --seeds 1-9", exitInvalid, []string{"echo-silent", "found in   0 of 9", "missed by seeds 1, 2, 3, 4, 5, …"}},
-		{"ids-restart --seeds 1-2 --availability total", exitInvalid, []string{"the right program passes 0 of 2 seeds", "FALSE ALARM: seed 1: only "}},
-		{"nobody", exitArguments, []string{`there is no mutant "nobody"`}},
-		{"echo --jobs 0", exitArguments, []string{"--jobs 0"}},
-		{"-h", exitValid, []string{"usage: maelstrom mutants"}},
+	run(t, exitValid, "mutants echo-other ids-nameless --seeds 1-3",
+		"the right program passes 3 of 3 seeds", "echo-other", "ids-nameless", "found in   3 of 3")
+	run(t, exitInvalid, "mutants echo --rate 0.01 --seeds 1-9", "echo-silent", "found in   0 of 9", "missed by seeds 1, 2, 3, 4, 5, …")
+	run(t, exitInvalid, "mutants ids-restart --seeds 1-2 --availability total", "the right program passes 0 of 2 seeds", "FALSE ALARM: seed 1: only ")
+}
+
+// The conclusion says what each mutant does wrong, and often why.
+func TestConclusions(t *testing.T) {
+	for name, want := range map[string][]string{
+		"broadcast-once":          {"  Why: ", "it was told of it once, at ", " were cut off from each other, and never again.", "       To do: Send a value again"},
+		"broadcast-island":        {"final read at", "the nodes never send each other anything", "pass it on"},
+		"broadcast-hasty":         {" was killed at ", "must outlive it"},
+		"broadcast-forgetful":     {"lacks 7 (acknowledged by", " told it at ", " does not show it", `a message of type "gossip"`},
+		"broadcast-twice":         {" copies of ", "Upstream's checkers would say true, ours say false"},
+		"counter-stale":           {`seq-kv answered its last read of "sum" at `, " had been written ", "Write something new to seq-kv"},
+		"counter-read-then-write": {"and the sum of what was acknowledged is", `"sum" of seq-kv was `, " over it, and had last seen there ", "Write with cas"},
+		"counter-back":            {"the counter went back from"},
+		"bank-old-reads":          {"no order of all operations explains what n"},
+		"ids-nameless":            {" was given out "},
+		"echo-chatty":             {`echo_ok has a member "debug" that the protocol does not know`},
 	} {
-		var out bytes.Buffer
-		code := Run(t.Context(), append([]string{"mutants"}, strings.Fields(c.args)...), nil, &out, &out, nil)
-		if code != c.code {
-			t.Errorf("mutants %s exits with %d, want %d", c.args, code, c.code)
-		}
-		for _, want := range c.want {
-			if !strings.Contains(out.String(), want) {
-				t.Errorf("mutants %s: no %q in\n%s", c.args, want, &out)
-			}
-		}
+		runStored(t, exitInvalid, "sim --seed 1 --mutant "+name, want...)
+	}
+	runStored(t, exitValid, "sim --mutant broadcast-twice --compat", "Upstream's checkers would say true, ours say false")
+}
+
+// A mutant's failure is found, reduced and replayed: as a schedule, and by the generated Go test.
+func TestShrink(t *testing.T) {
+	store := runStored(t, exitInvalid, "sim --seeds 1-4 --mutant broadcast-four-tries --shrink",
+		"The least that shows it", " partition: ", "a client asks ", "final read", " --mutant broadcast-four-tries ")
+	smallest := filepath.Join(store, "latest", smallestDir)
+	runStored(t, exitInvalid, "sim --schedule "+smallest+"/schedule.json", "final read", " lacks ")
+
+	result := (&servetest.Process{Binary: "go"}).Run(t, "test", "-vet=off", "-ldflags=-s -w", smallest+"/found_test.go")
+	if !strings.Contains(result.Stdout, "--- FAIL: TestFound") || !strings.Contains(result.Stdout, " lacks ") {
+		t.Errorf("the generated test: %+v", result)
 	}
 }

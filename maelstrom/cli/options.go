@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strconv"
@@ -14,43 +15,24 @@ import (
 	"dongne/maelstrom/elle"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/simulate"
 	"dongne/maelstrom/workload"
 )
 
 var errHelp = errors.New("help was asked for")
 
-// options are those of test; sim takes most of them too.
+// options are the settings of a run of test or sim.
 type options struct {
-	bin         string
-	workload    string
-	nodes       []string
-	concurrency int
-	timeLimit   time.Duration
-	rate        float64
-	latency     time.Duration
-	spread      network.Distribution
-	nemesis     []string
-	interval    time.Duration
+	simulate.Schedule
 	topology    string
-	topologySet bool    // it was given
-	available   float64 // 0: any
-	recovery    time.Duration
-	fresh       bool             // counters' reads must have what was acknowledged
-	staleness   time.Duration    // so long before
-	load        workload.Options // keys and transactions
-	models      []string         // of consistency
-	compat      bool
-	seed        uint64
-	nemesisSeed uint64
+	topologySet bool // it was given
 	store       string
-	record      bool
-	logStderr   bool
-	logSend     bool
-	logRecv     bool
-	args        []string // of the nodes
 	typed       []string // the options as they were given, for replay
-	typedArgs   []string // "
-	mutant      string   // sim: runs instead of the workload's program
+	typedArgs   []string // the same for the nodes' arguments
+
+	// Only test has the following.
+	bin                                 string
+	record, logStderr, logSend, logRecv bool
 }
 
 // badArgument says which option is wrong, and how.
@@ -64,22 +46,29 @@ var inert = map[string]string{
 	"leave-db-running": "bool", "logging-json": "bool",
 }
 
-// flags are an options' raw values.
+// flags are the raw values of the options that need parsing.
 type flags struct {
-	set                                                             *flag.FlagSet
-	nodeCount, testCount                                            int
-	nodeList, nodesFile, concurrency, availability, nemesis, spread string
-	models                                                          string
-	kinds                                                           []string // of faults that there are
-	named                                                           []string
+	set                       *flag.FlagSet
+	kinds                     []string // of faults that there are
+	nodeCount                 int
+	named                     []string // with --node
+	nodeList, nodesFile       string
+	concurrency, availability string
+	nemesis, spread, models   string
+}
+
+// given returns whether any of the named options is on the command line.
+func given(set *flag.FlagSet, names ...string) (found bool) {
+	set.Visit(func(f *flag.Flag) { found = found || slices.Contains(names, f.Name) })
+	return found
 }
 
 // declare adds the options that test and sim share.
 func (o *options) declare(f *flags, set *flag.FlagSet, timeLimit time.Duration, kinds ...string) {
 	f.set, f.kinds = set, kinds
-	o.timeLimit, o.interval, o.recovery = timeLimit, 10*time.Second, 10*time.Second
+	o.TimeLimit, o.Interval, o.Recovery = timeLimit, 10*time.Second, 10*time.Second
 	for _, name := range []string{"w", "workload"} {
-		set.StringVar(&o.workload, name, "lin-kv", "`NAME` of the workload: "+strings.Join(workload.Names(), ", "))
+		set.StringVar(&o.Workload, name, "lin-kv", "`NAME` of the workload: "+strings.Join(workload.Names(), ", "))
 	}
 	set.IntVar(&f.nodeCount, "node-count", 0, "`N` nodes, n0 to n(N-1); instead of --node, --nodes and --nodes-file")
 	named := func(name string) error { f.named = append(f.named, name); return nil }
@@ -88,23 +77,23 @@ func (o *options) declare(f *flags, set *flag.FlagSet, timeLimit time.Duration, 
 	set.StringVar(&f.nodeList, "nodes", "", "names of nodes, separated by commas")
 	set.StringVar(&f.nodesFile, "nodes-file", "", "`FILE` with a name of a node a line")
 	set.StringVar(&f.concurrency, "concurrency", "1n", "client workers; with an n behind it: times the nodes")
-	spanVar(set, &o.timeLimit, time.Second, "time-limit", "`SECONDS` that operations are made")
-	set.Float64Var(&o.rate, "rate", 5, "operations per second over all workers; 0: none")
-	spanVar(set, &o.latency, time.Millisecond, "latency", "mean latency between nodes in `MS`")
+	spanVar(set, &o.TimeLimit, time.Second, "time-limit", "`SECONDS` that operations are made")
+	set.Float64Var(&o.Rate, "rate", 5, "operations per second over all workers; 0: none")
+	spanVar(set, &o.Latency, time.Millisecond, "latency", "mean latency between nodes in `MS`")
 	set.StringVar(&f.spread, "latency-dist", "constant", "constant, uniform or exponential")
 	set.StringVar(&f.nemesis, "nemesis", "", "faults, separated by commas: "+strings.Join(kinds, ", "))
-	spanVar(set, &o.interval, time.Second, "nemesis-interval", "mean `SECONDS` between two operations of the nemesis")
+	spanVar(set, &o.Interval, time.Second, "nemesis-interval", "mean `SECONDS` between two operations of the nemesis")
 	set.StringVar(&o.topology, "topology", "grid", "what broadcast's nodes are told: "+strings.Join(workload.Topologies(), ", "))
 	set.StringVar(&f.availability, "availability", "", "least part of the operations that must succeed: total, or 0 to 1")
-	spanVar(set, &o.recovery, time.Second, "recovery", "`SECONDS` from the healing of all faults to the last reads")
-	spanVar(set, &o.staleness, time.Second, "staleness", "counters' reads must have what was acknowledged `SECONDS` before; otherwise the last ones alone")
+	spanVar(set, &o.Recovery, time.Second, "recovery", "`SECONDS` from the healing of all faults to the last reads")
+	spanVar(set, &o.Rules.Staleness, time.Second, "staleness", "counters' reads must have what was acknowledged `SECONDS` before; otherwise the last ones alone")
 	set.StringVar(&f.models, "consistency-models", elle.DefaultModel,
 		"what transactions must keep, separated by commas: read-committed, snapshot-isolation, serializable, …")
-	set.IntVar(&o.load.Keys, "key-count", 0, "`N` keys in use at once, of transactions (default 10) and kafka")
-	set.IntVar(&o.load.TxnLengthMax, "max-txn-length", 0, "most micro-operations of a transaction (default 4)")
-	set.IntVar(&o.load.WritesMax, "max-writes-per-key", 0, "most writes to a key, of transactions (default 16) and kafka")
-	set.BoolVar(&o.compat, "compat", false, "give the verdict that upstream would give, with what it overlooks")
-	set.Uint64Var(&o.nemesisSeed, "nemesis-seed", 0, "draws the faults; 0: the seed does")
+	set.IntVar(&o.Options.Keys, "key-count", 0, "`N` keys in use at once, of transactions (default 10) and kafka")
+	set.IntVar(&o.Options.TxnLengthMax, "max-txn-length", 0, "most micro-operations of a transaction (default 4)")
+	set.IntVar(&o.Options.WritesMax, "max-writes-per-key", 0, "most writes to a key, of transactions (default 16) and kafka")
+	set.BoolVar(&o.Compat, "compat", false, "give the verdict that upstream would give, with what it overlooks")
+	set.Uint64Var(&o.FaultSeed, "nemesis-seed", 0, "draws the faults; 0: the seed does")
 	set.StringVar(&o.store, "store", "store", "`FOLDER` of the reports")
 	for name, kind := range inert {
 		if kind == "bool" {
@@ -121,20 +110,24 @@ func (o *options) parse(f *flags, w world) error {
 	if err != nil {
 		return err
 	}
-	o.args, o.typed, o.typedArgs = args, f.typed(), args
-	chosen := false
-	f.set.Visit(func(given *flag.Flag) {
-		chosen = chosen || given.Name == "w" || given.Name == "workload" || given.Name == "mutant"
-		o.topologySet = o.topologySet || given.Name == "topology"
-		o.fresh = o.fresh || given.Name == "staleness"
-		if _, without := inert[given.Name]; without {
-			fmt.Fprintf(w.stderr, "maelstrom: --%s has no effect here\n", given.Name)
+	o.Args, o.typed, o.typedArgs = args, f.typed(), args
+	o.topologySet, o.Rules.Fresh = given(f.set, "topology"), given(f.set, "staleness")
+	for _, name := range slices.Sorted(maps.Keys(inert)) {
+		if given(f.set, name) {
+			fmt.Fprintf(w.stderr, "maelstrom: --%s has no effect here\n", name)
 		}
-	})
-	if !chosen && len(args) > 0 && slices.Contains(workload.Names(), args[0]) {
+	}
+	if !given(f.set, "w", "workload", "mutant") && len(args) > 0 && slices.Contains(workload.Names(), args[0]) {
 		return badArgument("%q would go to the nodes, as an argument; a workload is chosen with -w %s", args[0], args[0])
 	}
-	return errors.Join(f.readNodes(o), f.readNumbers(o), f.readNames(o))
+	if err := errors.Join(f.readNodes(o), f.readNumbers(o), f.readNames(o)); err != nil {
+		return err
+	}
+	o.Disk, o.Timeout = diskDefault, workload.Timeout(o.Workload, o.Latency)
+	o.Rules.Compat, o.Rules.NemesisAsked = o.Compat, len(o.Kinds) > 0
+	o.Options.Nodes, o.Options.Concurrency, o.Options.Rate = len(o.Nodes), o.Concurrency, o.Rate
+	o.Options.Topology, err = workload.Topology(o.topology, o.Nodes)
+	return err
 }
 
 // parseAll reads the options and returns the arguments. As upstream has it, options may stand behind arguments, until "--".
@@ -165,36 +158,34 @@ func torn(value, rest string) bool {
 }
 
 func (f *flags) readNodes(o *options) error {
-	o.nodes = f.named
+	o.Nodes = f.named
 	if f.nodeList != "" {
-		o.nodes = strings.Split(f.nodeList, ",")
+		o.Nodes = strings.Split(f.nodeList, ",")
 	}
 	if f.nodesFile != "" {
 		text, err := os.ReadFile(f.nodesFile)
 		if err != nil {
 			return badArgument("--nodes-file: %w", err)
 		}
-		o.nodes = strings.Fields(string(text))
+		o.Nodes = strings.Fields(string(text))
 	}
-	if len(o.nodes) == 0 {
-		o.nodes = []string{"n1", "n2", "n3", "n4", "n5"}
+	if len(o.Nodes) == 0 {
+		o.Nodes = []string{"n1", "n2", "n3", "n4", "n5"}
 	}
-	given := false
-	f.set.Visit(func(g *flag.Flag) { given = given || g.Name == "node-count" })
-	if given {
+	if given(f.set, "node-count") {
 		if f.nodeCount < 1 {
 			return badArgument("--node-count %d: at least 1", f.nodeCount)
 		}
-		o.nodes = nil
+		o.Nodes = nil
 		for i := range f.nodeCount {
-			o.nodes = append(o.nodes, fmt.Sprintf("n%d", i))
+			o.Nodes = append(o.Nodes, fmt.Sprintf("n%d", i))
 		}
 	}
-	for i, name := range o.nodes {
+	for i, name := range o.Nodes {
 		if err := network.ValidName(name); err != nil {
 			return badArgument("--nodes: %w", err)
 		}
-		if slices.Contains(o.nodes[:i], name) {
+		if slices.Contains(o.Nodes[:i], name) {
 			return badArgument("--nodes: %q stands twice", name)
 		}
 		if history.IsClient(name) {
@@ -205,44 +196,45 @@ func (f *flags) readNodes(o *options) error {
 }
 
 func (f *flags) readNumbers(o *options) error {
-	if o.workload == "lin-kv" && f.concurrency == "1n" {
+	if o.Workload == "lin-kv" && f.concurrency == "1n" {
 		f.concurrency = "2n" // the least that it takes
 	}
 	number, each := strings.CutSuffix(f.concurrency, "n")
 	c, err := strconv.Atoi(number)
 	if each {
-		c *= len(o.nodes)
+		c *= len(o.Nodes)
 	}
-	if o.concurrency = c; err != nil || c < 1 {
+	o.Concurrency = c
+	if err != nil || c < 1 {
 		return badArgument("--concurrency %q: a positive number, perhaps with an n behind it", f.concurrency)
 	}
-	if o.timeLimit < time.Second {
-		return badArgument("--time-limit %v: at least 1 second", o.timeLimit)
+	if o.TimeLimit < time.Second {
+		return badArgument("--time-limit %v: at least 1 second", o.TimeLimit)
 	}
-	if o.latency < 0 {
-		return badArgument("--latency %v: not negative", o.latency)
+	if o.Latency < 0 {
+		return badArgument("--latency %v: not negative", o.Latency)
 	}
-	if !(o.rate >= 0) {
-		return badArgument("--rate %v: not negative", o.rate)
+	if !(o.Rate >= 0) {
+		return badArgument("--rate %v: not negative", o.Rate)
 	}
-	if min(o.load.Keys, o.load.TxnLengthMax, o.load.WritesMax) < 0 {
+	if min(o.Options.Keys, o.Options.TxnLengthMax, o.Options.WritesMax) < 0 {
 		return badArgument("--key-count, --max-txn-length, --max-writes-per-key: not negative")
 	}
-	if o.interval <= 0 {
-		return badArgument("--nemesis-interval %v: above 0", o.interval)
+	if o.Interval <= 0 {
+		return badArgument("--nemesis-interval %v: above 0", o.Interval)
 	}
-	if o.recovery < 0 {
-		return badArgument("--recovery %v: not negative", o.recovery)
+	if o.Recovery < 0 {
+		return badArgument("--recovery %v: not negative", o.Recovery)
 	}
-	if o.staleness < 0 {
-		return badArgument("--staleness %v: not negative", o.staleness)
+	if o.Rules.Staleness < 0 {
+		return badArgument("--staleness %v: not negative", o.Rules.Staleness)
 	}
 	switch a := f.availability; a {
 	case "":
 	case "total":
-		o.available = 1
+		o.Rules.Availability = 1
 	default:
-		if o.available, err = strconv.ParseFloat(a, 64); err != nil || !(o.available >= 0 && o.available <= 1) {
+		if o.Rules.Availability, err = strconv.ParseFloat(a, 64); err != nil || !(o.Rules.Availability >= 0 && o.Rules.Availability <= 1) {
 			return badArgument("--availability %q: total, or a number from 0 to 1", a)
 		}
 	}
@@ -250,72 +242,63 @@ func (f *flags) readNumbers(o *options) error {
 }
 
 func (f *flags) readNames(o *options) error {
-	o.spread = network.Distribution(f.spread)
-	if !slices.Contains([]network.Distribution{network.Constant, network.Uniform, network.Exponential}, o.spread) {
+	o.Spread = network.Distribution(f.spread)
+	if !slices.Contains([]network.Distribution{network.Constant, network.Uniform, network.Exponential}, o.Spread) {
 		return unknown("--latency-dist", f.spread, []string{"constant", "uniform", "exponential"})
 	}
-	if !slices.Contains(workload.Names(), o.workload) {
-		return unknown("--workload", o.workload, workload.Names())
+	if !slices.Contains(workload.Names(), o.Workload) {
+		return unknown("--workload", o.Workload, workload.Names())
 	}
-	if _, err := workload.New(o.workload, workload.Options{Nodes: len(o.nodes), Concurrency: o.concurrency}); err != nil {
+	if _, err := workload.New(o.Workload, workload.Options{Nodes: len(o.Nodes), Concurrency: o.Concurrency}); err != nil {
 		return badArgument("--concurrency: %w", err)
 	}
 	for model := range strings.SplitSeq(f.models, ",") {
 		if model = strings.TrimSpace(model); !slices.Contains(elle.Models(), model) {
 			return unknown("--consistency-models", model, elle.Models())
 		}
-		o.models = append(o.models, model)
+		o.Rules.Models = append(o.Rules.Models, model)
 	}
 	if !slices.Contains(workload.Topologies(), o.topology) {
 		return unknown("--topology", o.topology, workload.Topologies())
 	}
 	for kind := range strings.SplitSeq(f.nemesis, ",") {
 		switch kind = strings.TrimSpace(kind); {
-		case kind == "" || slices.Contains(o.nemesis, kind):
+		case kind == "" || slices.Contains(o.Kinds, kind):
 		case !slices.Contains(f.kinds, kind):
 			return unknown("--nemesis", kind, f.kinds)
 		default:
-			o.nemesis = append(o.nemesis, kind)
+			o.Kinds = append(o.Kinds, kind)
 		}
 	}
 	return nil
 }
 
-// timeout of a request: lin-kv's is short, as a client that waits does nothing else.
-func (o *options) timeout() time.Duration {
-	if o.workload == "lin-kv" {
-		return max(10*o.latency, time.Second)
+// settings returns what the report shows of a run with the given program.
+func (o *options) settings(program string, args []string) (all []history.Setting) {
+	add := func(name string, value any) { all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)}) }
+	add("workload", o.Workload)
+	add("nodes", fmt.Sprintf("%d: %s", len(o.Nodes), strings.Join(o.Nodes, " ")))
+	add("concurrency", o.Concurrency)
+	add("rate", fmt.Sprintf("%v operations/s", o.Rate))
+	add("time limit", o.TimeLimit)
+	add("latency", fmt.Sprintf("%v, %s", o.Latency, o.Spread))
+	add("nemesis", cmp.Or(strings.Join(o.Kinds, ", "), "none"))
+	if len(o.Kinds) > 0 {
+		add("nemesis interval", o.Interval.Round(time.Millisecond))
 	}
-	return requestTimeout
-}
-
-func (o *options) isCounter() bool { return o.workload == "g-counter" || o.workload == "pn-counter" }
-
-// settings are what the report shows.
-func (o *options) settings(more ...history.Setting) []history.Setting {
-	all := []history.Setting{
-		{Name: "workload", Value: o.workload},
-		{Name: "nodes", Value: fmt.Sprintf("%d: %s", len(o.nodes), strings.Join(o.nodes, " "))},
-		{Name: "concurrency", Value: strconv.Itoa(o.concurrency)},
-		{Name: "rate", Value: fmt.Sprintf("%v operations/s", o.rate)},
-		{Name: "time limit", Value: o.timeLimit.String()},
-		{Name: "latency", Value: fmt.Sprintf("%v, %s", o.latency, o.spread)},
-		{Name: "nemesis", Value: cmp.Or(strings.Join(o.nemesis, ", "), "none")},
+	switch o.Workload {
+	case "broadcast":
+		add("topology", o.topology)
+		add("recovery", o.Recovery)
+	case "txn-list-append", "txn-rw-register":
+		add("consistency", strings.Join(o.Rules.Models, ", "))
+	case "g-counter", "pn-counter":
+		add("recovery", o.Recovery)
+		if o.Rules.Fresh {
+			add("staleness", "at most "+o.Rules.Staleness.String())
+		}
 	}
-	if len(o.nemesis) > 0 {
-		all = append(all, history.Setting{Name: "nemesis interval", Value: o.interval.Round(time.Millisecond).String()})
-	}
-	if o.workload == "broadcast" {
-		all = append(all, history.Setting{Name: "topology", Value: o.topology})
-	}
-	if strings.HasPrefix(o.workload, "txn-") {
-		all = append(all, history.Setting{Name: "consistency", Value: strings.Join(o.models, ", ")})
-	}
-	if o.workload == "broadcast" || o.isCounter() {
-		all = append(all, history.Setting{Name: "recovery", Value: o.recovery.String()})
-	}
-	if o.isCounter() && o.fresh {
-		all = append(all, history.Setting{Name: "staleness", Value: "at most " + o.staleness.String()})
-	}
-	return append(append(all, history.Setting{Name: "seed", Value: fmt.Sprint(o.seed)}), more...)
+	add("seed", o.Seed)
+	add("program", strings.Join(append([]string{program}, args...), " "))
+	return all
 }

@@ -82,43 +82,38 @@ func servicesCommand(ctx context.Context, w world) (int, error) {
 }
 
 func runServices(ctx context.Context, w world, o services.Options, store string) (int, error) {
-	dir, err := report.Create(store, o.Workload, time.Now())
-	if err != nil {
-		return 0, err
-	}
-	console, err := newConsole(w.stdout, filepath.Join(dir, "jepsen.log"), true)
+	console, err := newConsole(w.stdout, store, o.Workload)
 	if err != nil {
 		return 0, err
 	}
 	defer console.close()
-	console.line(fmt.Sprintf("%s on %s: %d processes, %v operations/s for %v, %s; seed %d", o.Workload, o.Store, o.NodeCount, o.Rate, o.TimeLimit, faultsInWords(o.Nemesis), o.Seed))
-	o.Dir = dir
-	o.Log = func(format string, args ...any) { console.line(fmt.Sprintf(format, args...)) }
+	console.linef("%s on %s: %d processes, %v operations/s for %v, %s; seed %d", o.Workload, o.Store, o.NodeCount, o.Rate, o.TimeLimit, faultsInWords(o.Nemesis), o.Seed)
+	o.Dir, o.Log = console.dir, console.linef
 	run, results, err := services.Run(ctx, o)
 	if err != nil {
 		return 0, err
 	}
-	replay := strings.Join(append([]string{self(), "services"}, replayed(o)...), " ")
-	if err := report.Write(dir, run, results, report.Options{Replay: replay}); err != nil {
+	replay := self() + " services " + quoted(replayed(o)...)
+	if err := report.Write(o.Dir, run, results, report.Options{Replay: replay}); err != nil {
 		return 0, err
 	}
 	if results.Valid == check.True { // of a run that failed somebody may want to look at it
-		if err := os.RemoveAll(filepath.Join(dir, "data")); err != nil {
+		if err := os.RemoveAll(filepath.Join(o.Dir, "data")); err != nil {
 			return 0, err
 		}
 	}
 	console.line("")
-	load, _ := results.Fields.Get("workload").(edn.Map)
+	load := results.Fields.In("workload")
 	for _, p := range load {
-		console.line(fmt.Sprintf("  %-18s %s", strings.TrimPrefix(string(edn.Append(nil, p.Key)), ":"), edn.Append(nil, p.Value)))
+		console.linef("  %-18s %s", strings.TrimPrefix(string(edn.Append(nil, p.Key)), ":"), edn.Append(nil, p.Value))
 	}
-	console.line(fmt.Sprintf("  %-18s %s", "faults", edn.Append(nil, results.Fields.Get("faults"))))
+	console.linef("  %-18s %s", "faults", edn.Append(nil, results.Fields.Get("faults")))
 	console.line("")
 	console.line("  " + verdictInWords(results))
 	for _, reason := range results.Reasons {
 		console.line("  - " + reason)
 	}
-	return lastLines(console, dir, run, results, replay), nil
+	return lastLines(console, run, results, replay), nil
 }
 
 // replayed are the options that draw the same clients and faults again; the timing is another each time.

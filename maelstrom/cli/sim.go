@@ -1,22 +1,22 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
-	"dongne/maelstrom/history"
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/node"
-	"dongne/maelstrom/report"
 	"dongne/maelstrom/shrink"
 	"dongne/maelstrom/simulate"
 )
@@ -26,7 +26,6 @@ const diskDefault = 500 * time.Microsecond // of a write and its sync
 // simulation is what sim runs.
 type simulation struct {
 	options
-	plan        simulate.Schedule // but for the seed
 	spec        node.Spec
 	first, last uint64
 	jobs        int
@@ -61,13 +60,13 @@ func readSimulation(w world) (*simulation, error) {
 		option.Value.Set(value)
 		option.DefValue = value
 	}
-	set.Uint64Var(&s.seed, "seed", 1, "run this seed, and write its report")
+	set.Uint64Var(&s.Seed, "seed", 1, "run this seed, and write its report")
 	set.StringVar(&seeds, "seeds", "", "run the seeds `A-B`, and write reports of those that fail")
 	set.IntVar(&s.jobs, "jobs", runtime.GOMAXPROCS(0), "`N` seeds at once")
 	set.BoolVar(&s.swarm, "swarm", true, "let each seed leave out some kinds of faults, and draw how often the others come")
 	set.BoolVar(&s.shrink, "shrink", false, "reduce what fails to the fewest faults and operations, and write a Go test of it")
 	set.StringVar(&s.file, "schedule", "", "run the schedule in `FILE`, or in a folder that --shrink left; other options but --store do not count")
-	set.Var(mutantFlag{set, &s.mutant}, "mutant",
+	set.Var(mutantFlag{set, &s.Mutant}, "mutant",
 		"run the program `NAME`, which is wrong on purpose, under the faults that show it; maelstrom node lists them")
 	if err := s.parse(&f, w); err != nil {
 		return nil, err
@@ -78,14 +77,11 @@ func readSimulation(w world) (*simulation, error) {
 	if s.file != "" {
 		return &s, s.load()
 	}
-	if s.mutant == "" && s.workload == "broadcast" && s.topologySet {
-		s.args = append([]string{"--profile", "topology"}, s.args...)
+	if s.Mutant == "" && s.Workload == "broadcast" && s.topologySet {
+		s.Args = append([]string{"--profile", "topology"}, s.Args...)
 	}
 	var err error
-	if s.plan, err = s.schedule(); err != nil {
-		return nil, err
-	}
-	if s.spec, err = s.plan.Spec(); err != nil {
+	if s.spec, err = s.Spec(); err != nil {
 		return nil, badArgument("%w; maelstrom node lists them", err)
 	}
 	return &s, s.readSeeds(seeds)
@@ -112,26 +108,27 @@ func (m mutantFlag) Set(name string) error {
 	if !ok {
 		return errors.New(instead(name, mutantNames()))
 	}
-	given := map[string]bool{}
-	m.set.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	if !given["w"] && !given["workload"] {
+	if !given(m.set, "w", "workload") {
 		m.set.Lookup("w").Value.Set(found.Workload)
 	}
-	if !given["nemesis"] {
+	if !given(m.set, "nemesis") {
 		m.set.Lookup("nemesis").Value.Set(found.Nemesis)
 	}
 	return nil
 }
 
 func (s *simulation) readSeeds(seeds string) error {
-	s.first, s.last = s.seed, s.seed
+	s.first, s.last = s.Seed, s.Seed
 	if seeds == "" {
 		return nil
 	}
-	a, b, ok := strings.Cut(plain(seeds), "-")
-	first, err := strconv.ParseUint(a, 10, 64)
-	last, err2 := strconv.ParseUint(b, 10, 64)
-	if s.first, s.last = first, last; !ok || err != nil || err2 != nil || last < first {
+	first, last, _ := strings.Cut(plain(seeds), "-")
+	var err error
+	s.first, err = strconv.ParseUint(first, 10, 64)
+	if err == nil {
+		s.last, err = strconv.ParseUint(last, 10, 64)
+	}
+	if err != nil || s.last < s.first {
 		return badArgument("--seeds %q: the first and the last, as in 1-1000", seeds)
 	}
 	return nil
@@ -150,73 +147,81 @@ func (s *simulation) load() error {
 	if err != nil {
 		return badArgument("--schedule: %w", err)
 	}
-	if s.plan, err = shrink.Parse(text); err != nil {
-		return badArgument("--schedule %s: %w", s.file, err)
+	s.Schedule, err = shrink.Parse(text)
+	if err == nil {
+		s.spec, err = s.Spec()
 	}
-	p := &s.plan
-	s.workload, s.mutant, s.args, s.nodes, s.nemesis, s.seed, s.compat = p.Workload, p.Mutant, p.Args, p.Nodes, p.Kinds, p.Seed, p.Compat
-	s.concurrency, s.rate, s.timeLimit, s.latency, s.spread = p.Concurrency, p.Rate, p.TimeLimit, p.Latency, p.Spread
-	s.recovery, s.interval = p.Recovery, p.Interval
-	s.first, s.last, s.swarm = p.Seed, p.Seed, false
-	if s.spec, err = p.Spec(); err != nil {
+	s.first, s.last, s.swarm = s.Seed, s.Seed, false
+	if err != nil {
 		return badArgument("--schedule %s: %w", s.file, err)
 	}
 	return nil
 }
 
-// of returns the schedule of a seed, and the options that say the same.
-func (s *simulation) of(seed uint64) (simulate.Schedule, options) {
-	plan, o := s.plan, s.options
-	plan.Seed, o.seed = seed, seed
+// withSeed returns the options of one seed's run.
+func (s *simulation) withSeed(seed uint64) *options {
+	o := s.options
+	o.Seed = seed
 	if s.swarm {
-		plan = plan.Swarm()
+		o.Schedule = o.Swarm()
 	}
-	return plan, o
+	return &o
 }
 
-// play carries out a schedule.
-func (s *simulation) play(plan simulate.Schedule, o *options) (simulate.Outcome, error) {
-	outcome, err := plan.Play(s.spec)
-	if outcome.Run != nil {
-		s.label(outcome.Run, &plan, o)
+// play carries out one seed's run.
+func (s *simulation) play(o *options) (simulate.Outcome, error) {
+	outcome, err := o.Play(s.spec)
+	if err == nil {
+		outcome.Settings = o.settings(s.spec.Name, o.Args)
 	}
 	return outcome, err
 }
 
-// label says in the run what it was.
-func (s *simulation) label(run *history.Run, plan *simulate.Schedule, o *options) {
-	shown := *o
-	shown.nemesis, shown.interval = plan.Kinds, plan.Interval
-	run.Settings = shown.settings(history.Setting{Name: "program", Value: strings.Join(append([]string{s.spec.Name}, plan.Args...), " ")})
+// forEachSeed calls try with the options of each seed, several at once. It stops at the first error.
+func (s *simulation) forEachSeed(parent context.Context, try func(*options) error) error {
+	ctx, stop := context.WithCancelCause(parent)
+	defer stop(nil)
+	var started atomic.Uint64
+	var workers sync.WaitGroup
+	for range s.jobs {
+		workers.Go(func() {
+			for ctx.Err() == nil {
+				n := started.Add(1) - 1
+				if n > s.last-s.first {
+					return
+				}
+				if err := try(s.withSeed(s.first + n)); err != nil {
+					stop(err)
+				}
+			}
+		})
+	}
+	workers.Wait()
+	return cmp.Or(parent.Err(), context.Cause(ctx))
 }
 
 // report runs one seed and says all about it.
 func (s *simulation) report(w world) (int, error) {
-	began := time.Now()
-	dir, err := report.Create(s.store, s.workload, began)
-	if err != nil {
-		return 0, err
-	}
-	console, err := newConsole(w.stdout, filepath.Join(dir, "jepsen.log"), true)
+	console, err := newConsole(w.stdout, s.store, s.Workload)
 	if err != nil {
 		return 0, err
 	}
 	defer console.close()
-	plan, o := s.of(s.first)
-	outcome, err := s.play(plan, &o)
+	o := s.withSeed(s.first)
+	outcome, err := s.play(o)
 	if err != nil {
 		return 0, err // it says which node does not start; nothing has happened yet
 	}
-	console.line(fmt.Sprintf("%s: %s, simulated, %s; seed %d, trace %016x", s.workload, nodesInWords(len(s.nodes)), faultsInWords(plan.Kinds),
-		plan.Seed, outcome.Hash))
+	console.linef("%s: %s, simulated, %s; seed %d, trace %016x", s.Workload, nodesInWords(len(s.Nodes)), faultsInWords(o.Kinds),
+		o.Seed, outcome.Hash)
 	var code int
 	if s.file == "" {
-		code, err = o.conclude(console, dir, outcome.Run, outcome.Results)
+		code, err = o.conclude(console, outcome.Run, outcome.Results)
 	} else {
-		code, err = conclude(console, dir, outcome.Run, outcome.Results, replaySchedule(s.file))
+		code, err = conclude(console, outcome.Run, outcome.Results, replaySchedule(s.file))
 	}
 	if err == nil && s.shrink {
-		err = s.reduce(console.line, dir, plan, outcome)
+		err = s.reduce(console.line, console.dir, *o, outcome)
 	}
 	return code, err
 }

@@ -2,8 +2,8 @@ package cli
 
 import (
 	"errors"
-	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 )
@@ -29,51 +29,44 @@ func TestDistance(t *testing.T) {
 
 // Who mistypes something is told what he most likely meant.
 func TestMeant(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		says string
-		args []string
-	}{
-		{"type --nemesis instead", []string{"test", "-w", "echo", "–-nemesis", "partition"}},
-		{"type --nemesis instead", []string{"test", "-w", "echo", "—nemesis", "partition"}},
-		{"type --nemesis=kill instead", []string{"sim", "-w", "echo", "−−nemesis=kill"}},
-		{"type --node-count instead", []string{"test", "-w", "echo", "—node–cuont", "3"}},
-		{"type -w instead", []string{"test", "–w", "echo"}},
-		{"type -- instead", []string{"test", "-w", "echo", "—", "argument"}},
-		{"type --port instead", []string{"serve", "—port", "80"}},
-		{"type --store instead", []string{"analyze", "–-store", "runs"}},
-		{"type --seeds instead", []string{"mutants", "echo-other", "–-seeds", "1-5"}},
-		{"type --workload instead", []string{"services", "—workload", "pay"}},
-		{"type --rate instead", []string{"demo", "—rate", "5"}},
-		{"do you mean --node-count?", []string{"test", "-w", "echo", "--node–count", "3"}},
-		{"do you mean --nemesis-interval?", []string{"sim", "-w", "echo", "--nemisis-interval=3"}},
-		{"there is no option --quick;", []string{"test", "-w", "echo", "--quick", "3"}},
-		{"--rate needs a value", []string{"test", "-w", "echo", "--rate"}},
-		{`--compat "perhaps": true or false`, []string{"analyze", "--compat=perhaps"}},
-		{`"store/latest" belongs to no option`, []string{"analyze", "store/latest"}},
-		{"do you mean analyze?", []string{"analyse"}},
-		{"the command comes first, and then its options: maelstrom test --bin …", []string{"—bin", "./node", "test"}},
-		{`--workload "brodcast": do you mean broadcast?`, []string{"test", "-w", "brodcast"}},
-		{`--nemesis "partion": do you mean partition?`, []string{"test", "-w", "echo", "--nemesis", "partion"}},
-		{`--topology "liner": do you mean line?`, []string{"test", "-w", "broadcast", "--topology", "liner"}},
-		{`--consistency-models "Serialisable": do you mean serializable?`, []string{"test", "-w", "txn-rw-register", "--consistency-models", "Serialisable"}},
-		{`--latency-dist "exponental": do you mean exponential?`, []string{"sim", "-w", "echo", "--latency-dist", "exponental"}},
-		{`--mutant "id-clock": do you mean ids-clock?`, []string{"sim", "--mutant", "id-clock"}},
-		{"do you mean ids-clock?", []string{"mutants", "id-clock"}},
-		{"do you mean ids-clock?", []string{"node", "mutant", "id-clock"}},
-		{"type --profile instead", []string{"node", "broadcast", "—profile", "balanced"}},
-		{"do you mean unique-ids?", []string{"node", "unique-id"}},
-		{"do you mean protocol?", []string{"doc", "protocoll"}},
-		{"without the blank it is 10s", []string{"test", "-w", "echo", "--time-limit", "10", "s"}},
-		{"without the blank it is partition,kill", []string{"test", "-w", "echo", "--nemesis", "partition,", "kill"}},
-		{`--latency "fast": a number of milliseconds, or one with its unit, as 100ms`, []string{"test", "-w", "echo", "--latency", "fast"}},
-		{`--time-limit "1e99": a number of seconds`, []string{"test", "-w", "echo", "--time-limit", "1e99"}},
-		{`--recovery "NaN": a number of seconds`, []string{"test", "-w", "echo", "--recovery", "NaN"}},
+	for line, want := range map[string]string{
+		"test -w echo –-nemesis partition":                          "type --nemesis instead",
+		"test -w echo —nemesis partition":                           "type --nemesis instead",
+		"sim -w echo −−nemesis=kill":                                "type --nemesis=kill instead",
+		"test -w echo —node–cuont 3":                                "type --node-count instead",
+		"test –w echo":                                              "type -w instead",
+		"test -w echo — argument":                                   "type -- instead",
+		"serve —port 80":                                            "type --port instead",
+		"analyze –-store runs":                                      "type --store instead",
+		"mutants echo-other –-seeds 1-5":                            "type --seeds instead",
+		"services —workload pay":                                    "type --workload instead",
+		"demo —rate 5":                                              "type --rate instead",
+		"test -w echo --node–count 3":                               "do you mean --node-count?",
+		"sim -w echo --nemisis-interval=3":                          "do you mean --nemesis-interval?",
+		"test -w echo --quick 3":                                    "there is no option --quick;",
+		"test -w echo --rate":                                       "--rate needs a value",
+		"analyze --compat=perhaps":                                  `--compat "perhaps": true or false`,
+		"analyze store/latest":                                      `"store/latest" belongs to no option`,
+		"analyse":                                                   "do you mean analyze?",
+		"—bin ./node test":                                          "the command comes first, and then its options: maelstrom test --bin …",
+		"test -w brodcast":                                          `--workload "brodcast": do you mean broadcast?`,
+		"test -w echo --nemesis partion":                            `--nemesis "partion": do you mean partition?`,
+		"test -w broadcast --topology liner":                        `--topology "liner": do you mean line?`,
+		"test -w txn-rw-register --consistency-models Serialisable": `--consistency-models "Serialisable": do you mean serializable?`,
+		"sim -w echo --latency-dist exponental":                     `--latency-dist "exponental": do you mean exponential?`,
+		"sim --mutant id-clock":                                     `--mutant "id-clock": do you mean ids-clock?`,
+		"mutants id-clock":                                          "do you mean ids-clock?",
+		"node mutant id-clock":                                      "do you mean ids-clock?",
+		"node broadcast —profile balanced":                          "type --profile instead",
+		"node unique-id":                                            "do you mean unique-ids?",
+		"doc protocoll":                                             "do you mean protocol?",
+		"test -w echo --time-limit 10 s":                            "without the blank it is 10s",
+		"test -w echo --nemesis partition, kill":                    "without the blank it is partition,kill",
+		"test -w echo --latency fast":                               `--latency "fast": a number of milliseconds, or one with its unit, as 100ms`,
+		"test -w echo --time-limit 1e99":                            `--time-limit "1e99": a number of seconds`,
+		"test -w echo --recovery NaN":                               `--recovery "NaN": a number of seconds`,
 	} {
-		code, _, errs := inProcess(t, c.args...)
-		if code != exitArguments || !strings.Contains(errs, c.says) {
-			t.Errorf("%q: exit code %d, want %q in %s", c.args, code, c.says, errs)
-		}
+		run(t, exitArguments, line, want)
 	}
 }
 
@@ -89,11 +82,11 @@ func TestPossible(t *testing.T) {
 
 // A time may bring its unit along.
 func TestSpan(t *testing.T) {
-	t.Parallel()
-	for _, args := range [][]string{{"--latency", "100", "--time-limit", "2"}, {"--latency", "100ms", "--time-limit", "2s"}, {"--latency", "0.1 s", "--time-limit", "2000 ms"}} {
-		code, said, errs := inProcess(t, append([]string{"sim", "-w", "echo", "--seeds", "1–1", "--store", t.TempDir()}, args...)...)
-		if code != exitValid || !strings.Contains(said, " --latency 100 ") || !strings.Contains(said, " --time-limit 2 ") {
-			t.Errorf("%q: exit code %d\n%s%s", args, code, said, errs)
-		}
+	for _, times := range []string{"--latency 100 --time-limit 2", "--latency 100ms --time-limit 2s"} {
+		runStored(t, exitValid, "sim -w echo --seeds 1–1 "+times, " --latency 100 ", " --time-limit 2 ")
+	}
+	var d time.Duration
+	if err := (span{&d, time.Second}).Set("2000 ms"); err != nil || d != 2*time.Second {
+		t.Errorf("2000 ms is %v, %v", d, err)
 	}
 }

@@ -2,13 +2,14 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/explain"
 	"dongne/maelstrom/report"
@@ -28,7 +29,6 @@ type sweep struct {
 	began    time.Time
 
 	mu                   sync.Mutex // guards out and all below
-	next                 uint64     // seed
 	runs                 map[check.Verdict]int
 	vacuous              int // of the unknown ones: nothing was put to the test
 	operations, messages int
@@ -36,94 +36,60 @@ type sweep struct {
 	simulated            time.Duration
 	hash                 uint64 // the sum of all traces': their order does not matter
 	failed               int
-	err                  error
 }
 
 // sweep runs many seeds, several at once.
 func (s *simulation) sweep(ctx context.Context, w world) (int, error) {
-	t := &sweep{simulation: s, out: w.stdout, terminal: isTerminal(w.stdout), began: time.Now(), next: s.first, runs: map[check.Verdict]int{}}
-	stop := make(chan struct{})
-	var live, workers sync.WaitGroup
-	live.Go(func() { t.live(stop) })
-	for range s.jobs {
-		workers.Go(func() {
-			for seed, more := t.take(ctx); more; seed, more = t.take(ctx) {
-				t.try(seed)
-			}
-		})
+	t := &sweep{simulation: s, out: w.stdout, terminal: isTerminal(w.stdout), began: time.Now(), runs: map[check.Verdict]int{}}
+	every := plainEvery
+	if t.terminal {
+		every = liveEvery
 	}
-	workers.Wait()
-	close(stop)
+	running, stop := context.WithCancel(ctx)
+	var live sync.WaitGroup
+	live.Go(func() { wait.Every(running, every, t.showProgress) })
+	err := s.forEachSeed(ctx, t.try)
+	stop()
 	live.Wait()
-	if err := errors.Join(t.err, ctx.Err()); err != nil {
+	if err != nil {
 		return 0, err
 	}
 	return t.conclude(), nil
 }
 
-// take returns the next seed, if there is one.
-func (t *sweep) take(ctx context.Context) (seed uint64, more bool) {
+// showProgress prints how far the sweep is; on a terminal it replaces the previous line.
+func (t *sweep) showProgress(context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.next > t.last || t.next < t.first || t.err != nil || ctx.Err() != nil {
-		return 0, false
-	}
-	t.next++
-	return t.next - 1, true
-}
-
-// live shows how far the sweep is: on a terminal all the time, elsewhere now and then.
-func (t *sweep) live(stop <-chan struct{}) {
-	every := plainEvery
+	wall := time.Since(t.began).Seconds()
+	line := fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s", t.total(), t.last-t.first+1,
+		t.runs[check.False], float64(t.total())/wall, t.simulated.Seconds()/wall)
 	if t.terminal {
-		every = liveEvery
-	}
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
-		select {
-		case <-stop:
-			return
-		case <-tick.C:
-			t.mu.Lock()
-			if t.terminal {
-				fmt.Fprint(t.out, eraseLine, t.progress())
-			} else {
-				fmt.Fprintln(t.out, t.progress())
-			}
-			t.mu.Unlock()
-		}
+		fmt.Fprint(t.out, eraseLine, line)
+	} else {
+		fmt.Fprintln(t.out, line)
 	}
 }
 
 func (t *sweep) total() int { return t.runs[check.True] + t.runs[check.False] + t.runs[check.Unknown] }
 
-func (t *sweep) progress() string {
-	wall := time.Since(t.began).Seconds()
-	return fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s", t.total(), t.last-t.first+1, t.runs[check.False],
-		float64(t.total())/wall, t.simulated.Seconds()/wall)
-}
-
 // try runs a seed; one that fails gets a report, and a line that replays it.
-func (t *sweep) try(seed uint64) {
-	plan, o := t.of(seed)
-	outcome, err := t.play(plan, &o)
+func (t *sweep) try(o *options) error {
+	outcome, err := t.play(o)
 	if err != nil {
-		err = fmt.Errorf("seed %d: %w; replay: %s", seed, err, o.replay(true))
+		return fmt.Errorf("seed %d: %w; replay: %s", o.Seed, err, o.replay(true))
 	}
-	var lines []string
-	if err == nil && t.count(outcome) {
-		lines, err = t.failure(plan, &o, outcome)
+	if !t.count(outcome) {
+		return nil
 	}
+	lines, err := t.failure(o, outcome)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.err = errors.Join(t.err, err)
-	if t.terminal && lines != nil {
+	if t.terminal {
 		io.WriteString(t.out, eraseLine)
 	}
-	for _, line := range lines {
-		fmt.Fprintln(t.out, line)
-	}
+	fmt.Fprintln(t.out, strings.Join(lines, "\n"))
+	return err
 }
 
 // count adds a run to the sums, and says whether it is to be reported.
@@ -148,14 +114,14 @@ func (t *sweep) count(outcome simulate.Outcome) (reported bool) {
 }
 
 // failure writes the report of a seed, and returns what to say of it.
-func (t *sweep) failure(plan simulate.Schedule, o *options, outcome simulate.Outcome) (lines []string, err error) {
+func (t *sweep) failure(o *options, outcome simulate.Outcome) (lines []string, err error) {
 	line := func(text string) { lines = append(lines, text) }
 	replay, why := o.replay(true), explain.Missing(outcome.Run, outcome.Missing)
-	dir, err := report.Create(t.store, t.workload, time.Now())
+	dir, err := report.Create(t.store, t.Workload, time.Now())
 	if err == nil {
 		err = report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Why: why})
 	}
-	line(fmt.Sprintf("seed %d: %s", plan.Seed, verdictInWords(outcome.Results)))
+	line(fmt.Sprintf("seed %d: %s", o.Seed, verdictInWords(outcome.Results)))
 	lines = append(lines, causes(why)...)
 	for _, reason := range outcome.Reasons {
 		line("  - " + reason)
@@ -163,7 +129,7 @@ func (t *sweep) failure(plan simulate.Schedule, o *options, outcome simulate.Out
 	line("  replay: " + replay)
 	line("  report: " + filepath.Join(dir, "index.html"))
 	if err == nil && t.shrink {
-		err = t.reduce(line, dir, plan, outcome)
+		err = t.reduce(line, dir, *o, outcome)
 	} else if err == nil {
 		line("  make it smaller: " + replay + " --shrink")
 	}
@@ -177,7 +143,7 @@ func (t *sweep) conclude() int {
 	}
 	wall := time.Since(t.began)
 	fmt.Fprintf(t.out, "%s, %s: %d seeds: %d valid, %d invalid, %d unknown, %d that tested nothing; %d operations, %d messages between nodes, %d of them lost\n",
-		t.workload, faultsInWords(t.nemesis), t.total(), t.runs[check.True], t.runs[check.False], t.runs[check.Unknown]-t.vacuous, t.vacuous,
+		t.Workload, faultsInWords(t.Kinds), t.total(), t.runs[check.True], t.runs[check.False], t.runs[check.Unknown]-t.vacuous, t.vacuous,
 		t.operations, t.messages, t.dropped)
 	fmt.Fprintf(t.out, "%.1f s of wall time for %.0f s of virtual time: %.0f seeds a minute, %.0f simulated seconds a second; traces %016x\n",
 		wall.Seconds(), t.simulated.Seconds(), float64(t.total())/wall.Minutes(), t.simulated.Seconds()/wall.Seconds(), t.hash)

@@ -1,49 +1,22 @@
 package cluster
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	testnode "dongne/maelstrom/cluster/testdata/node"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/workload"
 )
-
-// nodeVariable is set for whatever a test starts: there the program of the tests is the node of testdata.
-const nodeVariable = "MAELSTROM_TEST_NODE"
-
-func TestMain(m *testing.M) {
-	if os.Getenv(nodeVariable) != "" {
-		testnode.Main()
-		return
-	}
-	os.Setenv(nodeVariable, "yes")
-	os.Exit(m.Run())
-}
-
-// program returns the path of the node of testdata.
-func program(t testing.TB) string {
-	t.Helper()
-	path, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 // config is an echo run of two nodes that does 40 operations, or fewer where the machine is busy.
 func config(t testing.TB, program, mode string) (Config, *lines) {
@@ -61,34 +34,6 @@ func config(t testing.TB, program, mode string) (Config, *lines) {
 			Timeout: time.Minute, Interval: 100 * time.Millisecond, Rand: r(3), Faults: r(4)}}, log
 }
 
-// until lets a run go on until enough answers have come to clients, of which the nodes' to init are two, or findings.
-func until(t *testing.T, c *Config, enough func(answers, findings int) bool) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	var mu sync.Mutex
-	answers, findings := 0, 0
-	count := func(what *int) {
-		mu.Lock()
-		defer mu.Unlock()
-		if *what++; enough(answers, findings) {
-			cancel()
-		}
-	}
-	log := c.Log
-	c.Log = func(line string) {
-		if log(line); strings.HasPrefix(line, "! ") {
-			count(&findings)
-		}
-	}
-	c.Taken = func(m *network.Message) {
-		if history.IsClient(m.Dest) {
-			count(&answers)
-		}
-	}
-	c.Interpreter.TimeLimit = time.Hour
-	return ctx
-}
-
 type lines struct {
 	mu  sync.Mutex
 	all []string
@@ -98,152 +43,6 @@ func (l *lines) add(line string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.all = append(l.all, line)
-}
-
-func count(ops []history.Op, want history.Type) (n int) {
-	for _, op := range ops {
-		if op.Type == want && op.Process != history.Nemesis {
-			n++
-		}
-	}
-	return n
-}
-
-func TestRun(t *testing.T) {
-	c, _ := config(t, program(t), "echo")
-	var sent, taken, stderr lines
-	c.Sent = func(m *network.Message) { sent.add(string(m.Body)) }
-	c.Taken = func(m *network.Message) { taken.add(string(m.Body)) }
-	c.Stderr = stderr.add
-	statuses := 0
-	c.Progress = func(s Status) { statuses++ }
-	r, err := Run(t.Context(), c)
-	if err != nil || len(r.Findings) > 0 {
-		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
-	}
-	asked := count(r.Ops, history.Invoke)
-	if asked == 0 || count(r.Ops, history.OK) != asked {
-		t.Errorf("%d operations, %d ok", asked, count(r.Ops, history.OK))
-	}
-	want := history.Count{Sent: 4 + 2*asked, Received: 4 + 2*asked} // two inits and their replies
-	if r.Journal.All != want || r.Journal.Clients != want || len(sent.all) != want.Sent || len(taken.all) != want.Received {
-		t.Errorf("journal %+v, told of %d sent and %d received; want %+v", r.Journal.All, len(sent.all), len(taken.all), want)
-	}
-	if r.Elapsed < c.Interpreter.TimeLimit || statuses == 0 || len(stderr.all) != 4 || !strings.HasPrefix(stderr.all[0], "n") {
-		t.Errorf("elapsed %v, %d statuses, stderr %q", r.Elapsed, statuses, stderr.all)
-	}
-	for _, name := range c.Nodes {
-		log, err := os.ReadFile(filepath.Join(c.Dir, "node-logs", name+".log"))
-		if want := "started as " + name + "\nended as " + name + "\n"; err != nil || string(log) != want {
-			t.Errorf("log of %s: %q, %v, want %q", name, log, err, want)
-		}
-	}
-}
-
-// What nodes do wrong is found, named, and does not keep the rest of the run from going on.
-func TestFindings(t *testing.T) {
-	program := program(t)
-	for mode, want := range map[string]struct {
-		kind history.Kind
-		text string
-		ok   bool // operations still succeed
-	}{
-		"chatty":   {history.BadLine, `printed a line on stdout that is no message: byte 1: no JSON`, true},
-		"impostor": {history.BadAddress, `n0 sent a message in the name of "n1"`, true}, // n1 itself is right
-		"nobody":   {history.BadAddress, `sent a message to "n77", which does not exist`, true},
-		"quits":    {history.Exited, "ended by itself: exit status 3", true},
-	} {
-		t.Run(mode, func(t *testing.T) {
-			c, log := config(t, program, mode)
-			ctx := until(t, &c, func(answers, findings int) bool { // all but the last answer to each client have been heard
-				return answers > 6 && findings > 0 || mode == "quits" && findings == len(c.Nodes)
-			})
-			r, err := Run(ctx, c)
-			if err != nil && !errors.Is(err, context.Canceled) { // nil: no node was left
-				t.Fatal(err)
-			}
-			if len(r.Findings) == 0 || r.Findings[0].Kind != want.kind || !strings.Contains(r.Findings[0].Text, want.text) {
-				t.Fatalf("findings %+v, want %s: %s", r.Findings, want.kind, want.text)
-			}
-			if len(r.Findings) > 4*findingsMax {
-				t.Errorf("%d findings", len(r.Findings))
-			}
-			if ok := count(r.Ops, history.OK) > 2; ok != want.ok {
-				t.Errorf("operations: %d ok", count(r.Ops, history.OK))
-			}
-			if mode == "quits" && !strings.Contains(strings.Join(r.Findings[0].Tail, "\n"), "stderr: giving up") {
-				t.Errorf("tail %q does not say why", r.Findings[0].Tail)
-			}
-			if len(log.all) == 0 || !strings.Contains(log.all[0], want.text[:20]) {
-				t.Errorf("log %q says nothing of it", log.all)
-			}
-		})
-	}
-}
-
-// With Compat a node that prints a bad line is heard no more, as upstream does not read it any more.
-func TestMuted(t *testing.T) {
-	c, _ := config(t, program(t), "chatty")
-	c.Compat = true
-	c.Interpreter.Timeout = 100 * time.Millisecond
-	r, err := Run(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if ok := count(r.Ops, history.OK); ok > 0 {
-		t.Errorf("%d operations are ok, though both nodes were muted before their first answer", ok)
-	}
-}
-
-// A reply to a client that has given up is noted. Upstream hears nothing of the node after it.
-func TestLateReply(t *testing.T) {
-	program := program(t)
-	for _, compat := range []bool{false, true} {
-		c, _ := config(t, program, "late")
-		c.Compat = compat
-		c.Interpreter.Timeout, c.Interpreter.TimeLimit = 50*time.Millisecond, time.Hour
-		ctx, cancel := context.WithCancel(t.Context())
-		var mu sync.Mutex
-		answers := map[string]int{} // some may still be in time, where the machine holds up the client
-		c.Stderr = func(line string) {
-			mu.Lock()
-			defer mu.Unlock()
-			if answers[line]++; min(answers["n0: answered late"], answers["n1: answered late"]) > 9 {
-				cancel()
-			}
-		}
-		r, err := Run(ctx, c)
-		if !errors.Is(err, context.Canceled) {
-			t.Fatal(err)
-		}
-		late := map[string]int{}
-		for _, f := range r.Findings {
-			if f.Kind != history.LateReply {
-				t.Errorf("finding %+v", f)
-			}
-			late[f.Node]++
-		}
-		if heardOn := late["n0"] > 1 && late["n1"] > 1; len(late) != 2 || heardOn == compat {
-			t.Errorf("compat %v: late replies %v", compat, late)
-		}
-		if count(r.Ops, history.Info) == 0 {
-			t.Error("no operation timed out")
-		}
-	}
-}
-
-// A node may ask services and other nodes before it answers init, also one of those that start last.
-func TestAsksBeforeInitOK(t *testing.T) {
-	c, _ := config(t, program(t), "asks")
-	c.Nodes = nil
-	for i := range startsMax + 2 {
-		c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
-	}
-	c.Interpreter.Nodes = c.Nodes
-	r, err := Run(t.Context(), c)
-	if err != nil || len(r.Findings) > 0 || count(r.Ops, history.OK) == 0 {
-		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, count(r.Ops, history.OK))
-	}
 }
 
 // Nothing follows init until the node has said something, or had the time to: it may wait for what others tell it.
@@ -300,115 +99,6 @@ func script(t *testing.T, text string) (path string) {
 	return path
 }
 
-// A script that names no interpreter is the shell's.
-func TestScript(t *testing.T) {
-	c, _ := config(t, script(t, "exec "+program(t)+" $1"), "echo")
-	r, err := Run(t.Context(), c)
-	if err != nil || len(r.Findings) > 0 || count(r.Ops, history.OK) == 0 {
-		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, count(r.Ops, history.OK))
-	}
-}
-
-func TestDoesNotStart(t *testing.T) {
-	program := program(t)
-	for mode, want := range map[string][]string{
-		"dies":    {"does not start: the process ended (exit status 1) before it answered init", "no configuration"},
-		"refuses": {`answered init with {"code":10`},
-	} {
-		c, _ := config(t, program, mode)
-		r, err := Run(t.Context(), c)
-		for _, w := range want {
-			if err == nil || !strings.Contains(err.Error(), w) {
-				t.Errorf("%s: error %v, want one with %q", mode, err, w)
-			}
-		}
-		if r == nil {
-			t.Errorf("%s: nothing of the run is returned", mode)
-		}
-	}
-	c, _ := config(t, script(t, "print('no interpreter is named')"), "echo")
-	if _, err := Run(t.Context(), c); err == nil || !strings.Contains(err.Error(), "names no interpreter (#!/usr/bin/env python3), and so /bin/sh ran it") {
-		t.Errorf("a script for another interpreter than the shell: %v", err)
-	}
-	c, _ = config(t, script(t, "\x7fELF\x02\x01\x01\x00"), "echo")
-	if _, err := Run(t.Context(), c); !errors.Is(err, syscall.ENOEXEC) {
-		t.Errorf("a program for another machine: %v", err)
-	}
-	c, _ = config(t, filepath.Join(t.TempDir(), "nowhere"), "echo")
-	if _, err := Run(t.Context(), c); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("a program that does not exist: %v", err)
-	}
-}
-
-func TestInterrupted(t *testing.T) {
-	program := program(t)
-	interrupted := func(mode string, when func(*network.Message) bool) (*history.Run, error) {
-		c, _ := config(t, program, mode)
-		c.Interpreter.TimeLimit = time.Hour
-		interrupt := make(chan struct{})
-		once := sync.OnceFunc(func() { close(interrupt) })
-		c.Interrupt = interrupt
-		c.Taken = func(m *network.Message) {
-			if when(m) {
-				once()
-			}
-		}
-		return Run(t.Context(), c)
-	}
-	r, err := interrupted("echo", func(m *network.Message) bool { return m.ID == 20 })
-	if err != nil || !r.Interrupted || count(r.Ops, history.OK) == 0 || count(r.Ops, history.OK) != count(r.Ops, history.Invoke) {
-		t.Errorf("Run = %v, interrupted %v, %d of %d operations ok; want all that were begun", err, r.Interrupted, count(r.Ops, history.OK),
-			count(r.Ops, history.Invoke))
-	}
-	if _, err := interrupted("silent", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
-		t.Errorf("while nodes start: Run = %v", err)
-	}
-
-	c, _ := config(t, program, "deaf") // it keeps its client waiting for a minute
-	ctx, cancel := context.WithCancel(t.Context())
-	c.Taken = func(m *network.Message) {
-		if strings.Contains(string(m.Body), `"echo"`) {
-			cancel()
-		}
-	}
-	if _, err := Run(ctx, c); !errors.Is(err, context.Canceled) {
-		t.Errorf("at once: Run = %v", err)
-	}
-}
-
-// A killed node finds again what it wrote, is told init anew, and serves; a paused one goes on.
-func TestKillAndPause(t *testing.T) {
-	c, _ := config(t, program(t), "remember")
-	askAround(&c)
-	c.Interpreter.Kinds, c.Interpreter.TimeLimit, c.Interpreter.Timeout = []string{"kill", "pause"}, time.Second, time.Second
-	r, err := Run(t.Context(), c)
-	if err != nil || len(r.Findings) > 0 && r.Findings[0].Kind != history.LateReply {
-		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
-	}
-	last, kills, ends := map[string]int{"n0": 1, "n1": 1}, 0, map[string]bool{} // each was asked once before
-	for _, op := range r.Ops {
-		switch {
-		case op.F == "kill" && op.Value != nil:
-			kills++
-		case op.Type == history.OK:
-			ends[op.Node] = ends[op.Node] || op.Final
-			var body struct{ Echo string }
-			if err := json.Unmarshal(op.Value, &body); err != nil {
-				t.Fatal(err)
-			}
-			var n int
-			fmt.Sscan(body.Echo, &n)
-			if n <= last[op.Node] {
-				t.Errorf("%s counts %d after %d: its folder was lost", op.Node, n, last[op.Node])
-			}
-			last[op.Node] = n
-		}
-	}
-	if kills == 0 || !ends["n0"] || !ends["n1"] {
-		t.Errorf("%d kills; who answered after them: %v", kills, ends)
-	}
-}
-
 func TestProgram(t *testing.T) {
 	dir := t.TempDir()
 	script := filepath.Join(dir, "script")
@@ -433,40 +123,6 @@ func TestProgram(t *testing.T) {
 	}
 }
 
-// Why nobody hears a node's answers is named: when it starts, and later, without waiting until it counts as stuck.
-func TestUnheard(t *testing.T) {
-	program := program(t)
-	for mode, want := range map[string]history.Finding{
-		"endless": {Kind: history.BadLine, Text: "printed a line without an end"},
-		"itself":  {Kind: history.BadAddress, Text: "answers itself, and no client"},
-	} {
-		c, _ := config(t, program, mode)
-		c.Interpreter.Timeout, c.StuckAfter = 100*time.Millisecond, time.Hour
-		r, err := Run(t.Context(), c)
-		if err != nil || len(r.Findings) == 0 {
-			t.Fatalf("%s: Run: %v, findings %+v", mode, err, r.Findings)
-		}
-		for _, f := range r.Findings {
-			if f.Kind != want.Kind || !strings.Contains(f.Text, want.Text) || !strings.Contains(f.Line, `"type":"echo_ok"`) {
-				t.Errorf("%s: finding %+v", mode, f)
-			}
-		}
-	}
-
-	replies, ignore := make(chan network.Message, 1), func([]byte) {}
-	p, err := spawn(program, []string{"hoards"}, os.Environ(), io.Discard, func([]byte) { replies <- network.Message{} }, ignore)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := network.Init("c0", "n0", []string{"n0"})
-	if _, err := p.stdin.Write(m.AppendLine(nil)); err != nil {
-		t.Fatal(err)
-	}
-	if why := p.whyMute(replies); !strings.Contains(why, "the answer came only when its stdin was closed") {
-		t.Errorf("a node that flushes nothing: %s", why)
-	}
-}
-
 func TestLines(t *testing.T) {
 	long := strings.Repeat("x", 200<<10)
 	var got []string
@@ -487,34 +143,37 @@ func TestLines(t *testing.T) {
 	}
 }
 
-// BenchmarkMessages is the process network at its limit: nodes that send back what they get, as fast as they can.
-func BenchmarkMessages(b *testing.B) {
-	program := program(b)
-	for _, nodes := range []int{2, 5} {
-		b.Run(fmt.Sprintf("%dnodes", nodes), func(b *testing.B) {
-			var messages int
-			var elapsed time.Duration
-			for b.Loop() {
-				c, _ := config(b, program, "relay")
-				c.Nodes = nil
-				for i := range nodes {
-					c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
-				}
-				c.Interpreter.Nodes, c.Interpreter.Rate, c.Interpreter.TimeLimit = c.Nodes, 0, 2*time.Second
-				r, err := Run(b.Context(), c)
-				if err != nil || len(r.Findings) > 0 {
-					b.Fatal(err, r.Findings)
-				}
-				messages += r.Journal.All.Received
-				elapsed += r.Elapsed
+// Each line that breaks the protocol is a finding, and the node is still heard afterwards. With Compat
+// it is not, because upstream stops reading it.
+func TestFindings(t *testing.T) {
+	for line, want := range map[string]history.Kind{
+		`got an echo`:                         history.BadLine,
+		`{"src":"n7","dest":"c2","body":{}}`:  history.BadAddress,
+		`{"src":"n0","dest":"n77","body":{}}`: history.BadAddress,
+		`{"src":"n0","dest":"c1","body":{}}`:  history.LateReply,
+	} {
+		for _, compat := range []bool{false, true} {
+			config, log := config(t, "", "")
+			config.Compat = compat
+			n := &node{name: "n0"}
+			c := &cluster{Config: config, inbox: make(chan network.Message, 1), findings: map[findingKey]*findings{}}
+			c.Network.Open("n0")
+			for _, a := range []interpreter.Action{{Open: "c1"}, {Close: "c1"}, {Open: "c2"}} {
+				c.act(a, nil)
 			}
-			b.ReportMetric(float64(messages)/elapsed.Seconds(), "messages/s")
-		})
-	}
-}
+			for range findingsMax + 2 {
+				c.line(n, []byte(line))
+			}
+			c.line(n, []byte(`{"src":"n0","dest":"c2","body":{}}`))
 
-// askAround makes a run also ask each node once before all faults, and once after them.
-func askAround(c *Config) {
-	c.Interpreter.Workload.Setup = map[string]string{"type": "echo", "echo": "before"}
-	c.Interpreter.Workload.Final = workload.Invocation{F: "echo", Value: []byte(`"after"`)}
+			kept, more, heard := findingsMax, 2, 1
+			if compat {
+				kept, more, heard = 1, 0, 0
+			}
+			f := c.findings[findingKey{"n0", want}]
+			if f == nil || len(f.first) != kept || f.more != more || len(c.inbox) != heard || len(log.all) != 1 {
+				t.Errorf("%s, compat %v: findings %+v, %d replies, log %q", line, compat, f, len(c.inbox), log.all)
+			}
+		}
+	}
 }

@@ -3,42 +3,11 @@
 package cluster
 
 import (
-	"io"
 	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
-
-// A node that ends leaves no process behind that it had started.
-func TestChildren(t *testing.T) {
-	fifo := filepath.Join(t.TempDir(), "fifo")
-	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	ignore := func([]byte) {}
-	p, err := spawn("/bin/sh", []string{"-c", `exec 3>"$0"; sleep 100000 & exit 3`, fifo}, os.Environ(), io.Discard, ignore, ignore)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() {
-		_, err := os.ReadFile(fifo) // until nobody holds its other end
-		ended <- err
-	}()
-	select {
-	case err := <-ended:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-time.After(time.Minute):
-		t.Error("the child still runs")
-		p.group.Signal(syscall.SIGKILL)
-	}
-	<-p.ended
-}
 
 // What was in the pipe is read though the deadline is over, and a child that holds it open keeps nobody.
 func TestLastWords(t *testing.T) {

@@ -1,11 +1,7 @@
 package cluster
 
 import (
-	"os"
-	"path/filepath"
-	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -88,41 +84,5 @@ Heap
 		if diff := cmp.Diff(want, places(dump)); diff != "" {
 			t.Errorf("places mismatch (-want +got):\n%s", diff)
 		}
-	}
-}
-
-// What a program prints of its threads is kept, whether it ends by the signal or not, and whoever started it.
-func TestDump(t *testing.T) {
-	const wait = "echo ready >&2; while :; do sleep 0.01; "
-	for name, of := range map[string]struct {
-		script, want string
-		most         time.Duration
-	}{
-		"goes on talking":    {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
-		"goes on logging":    {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
-		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + wait + `done"; exit`, "here", time.Minute},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer log.Close()
-			ready := make(chan bool, 1)
-			p, err := spawn("/bin/sh", []string{"-c", of.script}, os.Environ(), log, func([]byte) {}, func(line []byte) {
-				if string(line) == "ready" {
-					ready <- true
-				}
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer p.kill()
-			<-ready
-			if got := p.dump(log, of.most); !strings.Contains(got, of.want) || strings.Contains(got, "{") {
-				t.Errorf("dump = %.300q, want %q and no message", got, of.want)
-			}
-		})
 	}
 }

@@ -12,44 +12,6 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// A node that runs and answers nothing more is found, and says what it was doing.
-func TestStuck(t *testing.T) {
-	program := program(t)
-	for mode, want := range map[string]string{"deaf": "answered init and then nothing more", "hangs": "stopped answering, though its process still runs"} {
-		c, _ := config(t, program, mode)
-		c.Nodes = c.Nodes[:1] // of two, a busy machine may ask but one
-		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond, 300*time.Millisecond
-		if mode == "hangs" {
-			askAround(&c) // it answers once
-		}
-		r, err := Run(t.Context(), c)
-		if err != nil || len(r.Findings) != len(c.Nodes) {
-			t.Fatalf("%s: Run: %v, findings %+v, want one a node", mode, err, r.Findings)
-		}
-		for _, f := range r.Findings {
-			if f.Kind != history.Stuck || !strings.Contains(f.Text, want) || !strings.Contains(f.Line, `"type":"echo"`) {
-				t.Errorf("%s: finding %+v, want stuck: %s", mode, f, want)
-			}
-			log, err := os.ReadFile(filepath.Join(c.Dir, "node-logs", f.Node+".log"))
-			if err != nil || !strings.Contains(string(log), "SIGQUIT: quit") {
-				t.Errorf("%s: the log of %s has no stacks: %v\n%s", mode, f.Node, err, log)
-			}
-		}
-	}
-
-	c, _ := config(t, program, "deaf") // upstream asks nobody again
-	c.Compat, c.Interpreter.Timeout, c.StuckAfter = true, 100*time.Millisecond, time.Hour
-	r, err := Run(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, op := range r.Ops {
-		if op.Type == history.Invoke && op.Time >= c.Interpreter.TimeLimit {
-			t.Fatalf("as upstream: an operation began at %v, after the last", op.Time)
-		}
-	}
-}
-
 // Only a node that is asked for long in vain, after all faults, is stuck.
 func TestDebt(t *testing.T) {
 	const limit = time.Hour

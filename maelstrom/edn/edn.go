@@ -50,6 +50,16 @@ func (m Map) In(path ...string) Map {
 	return m
 }
 
+// Int returns the int under the key with the given text, which may be a number, or 0 if there is none.
+func (m Map) Int(key string) int {
+	for _, p := range m {
+		if n, ok := p.Value.(int); ok && fmt.Sprint(p.Key) == key {
+			return n
+		}
+	}
+	return 0
+}
+
 // With returns the map with one more pair under a keyword.
 func (m Map) With(key string, value any) Map { return append(m, Pair{Keyword(key), value}) }
 

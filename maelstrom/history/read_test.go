@@ -10,6 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
 // A history is the same in all the ways in which others write it.

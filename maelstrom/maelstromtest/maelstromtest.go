@@ -66,13 +66,12 @@ import (
 	"testing"
 	"time"
 
+	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
+
 	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
 	"dongne/maelstrom/explain"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/report"
-
-	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
 // A Workload says what clients ask of the nodes, and what is demanded of the answers.
@@ -187,23 +186,12 @@ func (w *world) complaint(results check.Results, why []explain.Cause, folder str
 }
 
 func figures(results check.Results) Figures {
-	stats, _ := results.Fields.Get("stats").(edn.Map)
-	net, _ := results.Fields.Get("net").(edn.Map)
-	servers, _ := net.Get("servers").(edn.Map)
-	load, _ := results.Fields.Get("workload").(edn.Map)
-	stable, _ := load.Get("stable-latencies").(edn.Map)
-	var f Figures
-	f.Operations, _ = stats.Get("count").(int)
-	f.MessagesPerOperation, _ = servers.Get("msgs-per-op").(float64)
-	f.StableMedian, f.StableMax = quantile(stable, "0.5"), quantile(stable, "1")
-	return f
-}
-
-func quantile(of edn.Map, which string) time.Duration {
-	for _, p := range of {
-		if ms, ok := p.Value.(int); ok && fmt.Sprint(p.Key) == which {
-			return time.Duration(ms) * time.Millisecond
-		}
+	perOp, _ := results.Fields.In("net", "servers").Get("msgs-per-op").(float64)
+	stable := results.Fields.In("workload", "stable-latencies")
+	return Figures{
+		Operations:           results.Fields.In("stats").Int("count"),
+		MessagesPerOperation: perOp,
+		StableMedian:         time.Duration(stable.Int("0.5")) * time.Millisecond,
+		StableMax:            time.Duration(stable.Int("1")) * time.Millisecond,
 	}
-	return 0
 }

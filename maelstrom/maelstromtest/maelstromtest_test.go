@@ -170,14 +170,6 @@ func TestNothingTested(t *testing.T) {
 	}
 }
 
-func TestStuck(t *testing.T) {
-	never := make(chan int) // of no bubble
-	_, err := Check(t, Echo, func(*maelstrom.Node) { <-never }, func(c *config) { c.patience = 200 * time.Millisecond })
-	if err == nil || !strings.Contains(err.Error(), "virtual time stood still for 200ms") {
-		t.Errorf("Check of a node that waits for something outside = %v", err)
-	}
-}
-
 func TestCulprits(t *testing.T) {
 	stack := func(id int, state string) string {
 		return fmt.Sprintf("goroutine %d [%s]:\nmain.f()\n\tf.go:%d", id, state, id)
@@ -236,7 +228,7 @@ func TestToldWhileStarting(t *testing.T) {
 			return nil
 		})
 	}
-	_, err := play(t, Echo, slow, Nodes(2), TimeLimit(time.Second), func(c *config) { c.patience = time.Second })
+	_, err := play(t, Echo, slow, Nodes(2), TimeLimit(time.Second))
 	if err != nil {
 		t.Error(err)
 	}

@@ -16,9 +16,8 @@ import (
 )
 
 const (
-	nodesMax       = 1000
-	requestTimeout = 5 * time.Second  // virtual
-	patience       = 30 * time.Second // of real time, while virtual time does not move
+	nodesMax = 1000
+	patience = 30 * time.Second // of real time, while virtual time does not move
 )
 
 // kinds are the faults that there are.
@@ -144,12 +143,8 @@ func (c *config) interpreter() (interpreter.Config, error) {
 	}
 	load, err := workload.New(c.workload, workload.Options{Topology: topology, Nodes: c.nodes, Concurrency: c.concurrency,
 		Rate: c.rate})
-	timeout := requestTimeout
-	if c.workload == string(LinKV) { // as upstream: a client that waits does nothing else
-		timeout = max(10*c.latency, time.Second)
-	}
 	return interpreter.Config{Workload: load, Nodes: nodes, Concurrency: c.concurrency, Rate: c.rate, TimeLimit: c.timeLimit,
-		Timeout: timeout, Recovery: c.recovery, Kinds: c.faults, Interval: c.interval, FirstClient: c.nodes,
+		Timeout: workload.Timeout(c.workload, c.latency), Recovery: c.recovery, Kinds: c.faults, Interval: c.interval, FirstClient: c.nodes,
 		Rand: sim.Stream(c.seed, "clients"), Faults: sim.Stream(c.seed, "nemesis")}, err
 }
 

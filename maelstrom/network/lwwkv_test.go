@@ -6,6 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
 // A client that writes and then reads misses its write if another replica answers, 1/2, that did not just take it over,

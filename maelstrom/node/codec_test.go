@@ -10,6 +10,8 @@ import (
 
 	"dongne/internal/gossip"
 	"dongne/maelstrom/raw"
+
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
 var (

@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
 // genValue is of the types that Append knows, and of others.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/raw"
 )
 
 // planted is an echo program that answers wrongly once all that it needs has happened to its process.
@@ -40,14 +41,11 @@ func plantedSpec(needs ...string) node.Spec {
 }
 
 func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
-	var m struct {
+	m := raw.Unmarshal[struct {
 		beat
 		Echo  json.RawMessage
 		MsgID int `json:"msg_id"`
-	}
-	if err := json.Unmarshal(body, &m); err != nil {
-		panic(err)
-	}
+	}](body)
 	if m.Type == "beat" {
 		for kind, is := range map[string]bool{"duplicate": m.Number == p.heard[src], "overtaking": m.Number < p.heard[src], "clock": now-m.At > aheadMin} {
 			p.happened[kind] = p.happened[kind] || is

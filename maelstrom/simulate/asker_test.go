@@ -1,3 +1,5 @@
+//go:build system
+
 package simulate
 
 import (
@@ -5,9 +7,8 @@ import (
 	"time"
 
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/raw"
 )
-
-type members = map[string]any
 
 // asker is a program that answers each request when a service has told it enough. next returns what is asked next, or the answer;
 // heard is what the service said last, nil at the beginning.
@@ -18,11 +19,11 @@ func asker(service string, next func(request, heard members) (question, answer m
 }
 
 type asking struct {
+	node.Outbox
 	service string
 	next    func(request, heard members) (question, answer members)
 	waiting map[any]client // by msg_id of the question
 	last    float64        // msg_id, as JSON has it
-	out     node.Output
 }
 
 type client struct {
@@ -31,10 +32,7 @@ type client struct {
 }
 
 func (a *asking) Receive(_ time.Duration, src string, body json.RawMessage) {
-	var heard members
-	if err := json.Unmarshal(body, &heard); err != nil {
-		panic(err)
-	}
+	heard := raw.Unmarshal[members](body)
 	c := client{src, heard}
 	if src == a.service {
 		c = a.waiting[heard["in_reply_to"]]
@@ -44,23 +42,13 @@ func (a *asking) Receive(_ time.Duration, src string, body json.RawMessage) {
 	question, answer := a.next(c.request, heard)
 	if answer != nil {
 		answer["in_reply_to"] = c.request["msg_id"]
-		a.out.Send = append(a.out.Send, node.Message{To: c.name, Body: answer})
+		a.Send(c.name, answer)
 		return
 	}
 	a.last++
 	question["msg_id"], a.waiting[a.last] = a.last, c
-	a.out.Send = append(a.out.Send, node.Message{To: a.service, Body: question})
+	a.Send(a.service, question)
 }
-
-func (a *asking) Persisted(time.Duration, int) {}
-
-func (a *asking) Ready(time.Duration) node.Output {
-	out := a.out
-	a.out = node.Output{}
-	return out
-}
-
-func (a *asking) Wake() time.Duration { return -1 }
 
 // storing writes what it is to echo into a store, reads it until it is there, and answers with that.
 func storing(store string) node.Spec {

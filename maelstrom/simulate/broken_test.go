@@ -1,3 +1,5 @@
+//go:build system
+
 package simulate
 
 import (
@@ -12,6 +14,7 @@ import (
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
+	"dongne/maelstrom/raw"
 )
 
 // The harness has mutants too: where its network or a service breaks its promise, programs that rely on it are wrong, and so it
@@ -41,17 +44,17 @@ func TestBrokenHarness(t *testing.T) {
 		t.Run(c.part+" "+c.broken, func(t *testing.T) {
 			noticed := false
 			for seed := uint64(1); seed <= 3 && !noticed; seed++ {
-				if _, right := judge(t, config(t, c.workload, c.spec, seed), c.workload); right.Ours != check.True {
+				s := schedule(c.workload, seed)
+				if right := playWith(t, s, c.spec); right.Ours != check.True {
 					t.Fatalf("seed %d, with nothing broken: %q", seed, right.Reasons)
 				}
-				run := config(t, c.workload, c.spec, seed)
-				if c.mutate == nil {
-					run.Latency = losing(run.Latency)
-				} else {
-					run.Services[c.part] = c.mutate(run.Services[c.part])
-				}
-				_, results := judge(t, run, c.workload)
-				noticed = noticed || results.Breaks(c.rule)
+				noticed = playChanged(t, s, c.spec, func(w *world) {
+					if c.mutate == nil {
+						w.latency = losing(w.latency)
+					} else {
+						w.services[c.part] = c.mutate(w.services[c.part])
+					}
+				}).Breaks(c.rule)
 			}
 			if !noticed {
 				t.Errorf("nobody notices")
@@ -72,11 +75,7 @@ func losing(latency sim.Latency) sim.Latency {
 
 // ask asks a service as a client would.
 func ask(s network.Service, src string, question members) json.RawMessage {
-	text, err := json.Marshal(question)
-	if err != nil {
-		panic(err)
-	}
-	reply, _ := s.Handle(src, text)
+	reply, _ := s.Handle(src, raw.Marshal(question))
 	return reply
 }
 

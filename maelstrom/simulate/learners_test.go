@@ -1,3 +1,5 @@
+//go:build system
+
 package simulate
 
 import (
@@ -6,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/sim"
 	"dongne/maelstrom/check"
+	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
 )
 
@@ -25,9 +27,9 @@ func TestLearnersCounters(t *testing.T) {
 	} {
 		old := 0
 		for seed := uint64(1); seed <= 3; seed++ {
-			run := config(t, "g-counter", c.spec, seed)
-			run.Latency = sim.Constant(5 * time.Millisecond) // messages stay in order, as between processes on one machine
-			_, results := judge(t, run, "g-counter")
+			s := schedule("g-counter", seed)
+			s.Latency, s.Spread = 5*time.Millisecond, network.Constant // messages stay in order, as between processes on one machine
+			results := playWith(t, s, c.spec)
 			if results.Ours != check.True {
 				old++
 			}

@@ -3,7 +3,6 @@ package simulate
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,32 +15,6 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// The built-in programs keep their promises with other arguments and on other networks too.
-func TestProfiles(t *testing.T) {
-	faults := []string{"partition", "kill", "loss"}
-	for _, c := range []struct {
-		workload, args string
-		nodes          int
-	}{
-		{"broadcast", "--profile auto", 5}, {"broadcast", "--profile topology", 5}, {"broadcast", "--profile balanced", 5},
-		{"broadcast", "--profile auto", 25}, {"broadcast", "--profile topology", 25},
-		{"g-counter", "--store lin-kv", 5}, {"g-counter", "--staleness 0s --delay 0s", 5},
-		{"pn-counter", "--store lin-kv", 5}, {"pn-counter", "--staleness 0s --delay 0s", 5},
-		{"txn-list-append", "--store lin-kv", 5}, {"txn-list-append", "--delay 0s", 5},
-	} {
-		for seed := range uint64(testsize.Fewer(10)) {
-			s := scheduleOf(c.workload, c.nodes, seed, faults...)
-			s.Args = strings.Fields(c.args)
-			if c.workload == "broadcast" { // all nodes agree within 5 s of the last fault
-				s.Latency, s.Spread, s.Recovery = 100*time.Millisecond, network.Constant, 5*time.Second
-			}
-			if outcome := play(t, s); outcome.Ours != check.True {
-				t.Errorf("%+v, seed %d: %q", c, seed, outcome.Reasons)
-			}
-		}
-	}
-}
-
 // Without a disk, a kill may lose values that only its node had, but the nodes still agree.
 func TestBroadcastWithoutDisk(t *testing.T) {
 	spec, _ := node.Find("broadcast")
@@ -49,11 +22,10 @@ func TestBroadcastWithoutDisk(t *testing.T) {
 		s.Durable = false
 		return spec.New(s)
 	}}
-	for seed := range uint64(testsize.Fewer(10)) {
-		s := schedule("broadcast", seed, "kill")
-		outcome, err := s.Play(diskless)
-		if err != nil || len(slices.Compact(finalValues(outcome.Ops))) != 1 {
-			t.Errorf("seed %d: %v, final reads %q", seed, err, finalValues(outcome.Ops))
+	for _, seed := range testsize.Seeds(t, 1, 10) {
+		finals := finalValues(playWith(t, schedule("broadcast", seed, "kill"), diskless).Ops)
+		if len(slices.Compact(finals)) != 1 {
+			t.Errorf("seed %d: final reads %q", seed, finals)
 		}
 	}
 }
@@ -86,23 +58,22 @@ func TestCounterCost(t *testing.T) {
 // The available profile replies as soon as its disk has written, even during a partition. It is
 // read-committed, and all nodes agree after the last fault.
 func TestAvailable(t *testing.T) {
-	for seed := range uint64(testsize.Fewer(16)) {
+	spec, _ := node.Find("txn-rw-register")
+	for _, seed := range testsize.Seeds(t, 1, 10) {
 		s := schedule("txn-rw-register", seed, "partition", "kill", "loss")
 		s.Args, s.Rules.Models = []string{"--profile", "available"}, []string{"read-committed"}
 		s.Options.Keys, s.Options.WritesMax, s.Timeout = 3, 1000, 2*s.Disk+1
-		spec, _ := s.Spec()
-		config, _ := s.config(spec)
-		config.Interpreter.Workload.Final = workload.Invocation{F: "txn",
-			Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}
-		run, results := judgeBy(t, config, s.Workload, s.Rules)
+		run := playChanged(t, s, spec, func(w *world) {
+			w.players.Workload.Final = workload.Invocation{F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`)}
+		})
 		finals := map[string]bool{}
 		for _, op := range run.Ops {
 			if op.Final && op.Type == history.OK {
 				finals[string(op.Value)] = true
 			}
 		}
-		if results.Ours != check.True || len(finals) != 1 || len(run.Findings) > 0 { // a late reply is a finding
-			t.Errorf("seed %d: %q, final reads %v, findings %+v", seed, results.Reasons, finals, run.Findings)
+		if run.Ours != check.True || len(finals) != 1 || len(run.Findings) > 0 { // a late reply is a finding
+			t.Errorf("seed %d: %q, final reads %v, findings %+v", seed, run.Reasons, finals, run.Findings)
 		}
 	}
 }

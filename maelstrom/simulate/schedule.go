@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -9,6 +10,7 @@ import (
 
 	"dongne/internal/sim"
 	"dongne/maelstrom/check"
+	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/mutant"
 	"dongne/maelstrom/network"
@@ -66,45 +68,35 @@ func (s *Schedule) Spec() (node.Spec, error) {
 
 // An Outcome is a run and what the checkers say of it.
 type Outcome struct {
-	Record
+	*history.Run
 	check.Results
+	Script *interpreter.Script // what clients and nemesis did
+	Hash   uint64              // of all that happened
 }
 
 // Play carries out the run with that program on every node, and judges it.
 func (s *Schedule) Play(spec node.Spec) (Outcome, error) {
-	config, err := s.config(spec)
+	w, err := newWorld(s, spec)
 	if err != nil {
 		return Outcome{}, err
 	}
-	record, err := Run(config)
-	if err != nil {
-		return Outcome{Record: record}, err
-	}
-	record.Workload = s.Workload
+	return w.run()
+}
+
+// Judge checks a run of the schedule, also one that another driver carried out.
+func (s *Schedule) Judge(run *history.Run) check.Results {
 	rules := s.Rules
 	rules.NemesisAsked = len(s.Kinds) > 0
 	if s.Script == nil {
 		rules.Wanted = int(s.Rate * s.TimeLimit.Seconds())
 	}
-	return Outcome{record, check.Check(record.Run, rules)}, nil
-}
-
-func (s *Schedule) config(spec node.Spec) (Config, error) {
-	if err := s.check(); err != nil {
-		return Config{}, fmt.Errorf("schedule: %w", err)
-	}
-	players, err := s.Interpreter()
-	return Config{Seed: s.Seed, Spec: spec, Args: s.Args, Nodes: s.Nodes, Disk: s.Disk, Latency: s.latency(),
-		Services: network.Services(sim.Stream(s.Seed, "services"), s.Compat), Interpreter: players}, err
+	return check.Check(run, rules)
 }
 
 // Interpreter returns the part of clients and nemesis, for other drivers too.
 func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	load, err := workload.New(s.Workload, s.Options)
-	faults := s.Seed
-	if s.FaultSeed != 0 {
-		faults = s.FaultSeed
-	}
+	faults := cmp.Or(s.FaultSeed, s.Seed)
 	return interpreter.Config{Workload: load, Nodes: s.Nodes, Concurrency: s.Concurrency, Rate: s.Rate, TimeLimit: s.TimeLimit,
 		Timeout: s.Timeout, Recovery: s.Recovery, Kinds: s.Kinds, Interval: s.Interval, Compat: s.Compat, Script: s.Script,
 		Rand: sim.Stream(s.Seed, "clients"), Faults: sim.Stream(faults, "nemesis")}, err

@@ -9,9 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dongne/internal/testsize"
 	"dongne/maelstrom/check"
-	"dongne/maelstrom/mutant"
+	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/workload"
@@ -47,32 +46,22 @@ func play(t testing.TB, s Schedule) Outcome {
 
 func playWith(t testing.TB, s Schedule, spec node.Spec) Outcome {
 	t.Helper()
-	outcome, err := s.Play(spec)
+	return playChanged(t, s, spec, func(*world) {})
+}
+
+// playChanged changes the world of a schedule before it runs.
+func playChanged(t testing.TB, s Schedule, spec node.Spec, change func(*world)) Outcome {
+	t.Helper()
+	w, err := newWorld(&s, spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	change(w)
+	outcome, err := w.run()
 	if err != nil {
 		t.Fatalf("seed %d: %v", s.Seed, err)
 	}
 	return outcome
-}
-
-// What a run did, given to it as a script, is the same run, event by event.
-func TestScript(t *testing.T) {
-	for _, spec := range node.Programs() {
-		for seed := range uint64(testsize.Fewer(3)) {
-			s := schedule(spec.Name, seed, Kinds()...)
-			drawn, err := s.Play(spec)
-			if err != nil {
-				t.Fatal(err)
-			}
-			s.Script = drawn.Script
-			played, err := s.Play(spec)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if drawn.Hash != played.Hash {
-				t.Errorf("%s, seed %d: as a script the trace is %x, and was %x:\n%s", spec.Name, seed, played.Hash, drawn.Hash, cmp.Diff(drawn.Ops, played.Ops))
-			}
-		}
-	}
 }
 
 func TestScheduleErrors(t *testing.T) {
@@ -83,11 +72,7 @@ func TestScheduleErrors(t *testing.T) {
 		"worker 10, and ther": func(s *Schedule) { s.Script.Ops[0].Worker = 10 },
 	} {
 		s := schedule("broadcast", 1)
-		outcome, err := s.Play(node.Programs()[1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.Script = outcome.Script
+		s.Script = &interpreter.Script{Ops: []interpreter.Deed{{F: "read"}}}
 		change(&s)
 		spec, err := s.Spec()
 		if err == nil {
@@ -139,17 +124,9 @@ func TestClock(t *testing.T) {
 
 // The clock of nodes is heard: ids that are made of the time are not what they are without the fault, and no less unique.
 func TestClockFault(t *testing.T) {
-	spec := node.Spec{}
-	for _, m := range mutant.All() {
-		if m.Name == "ids-clock" {
-			spec = m.Spec
-		}
-	}
 	s := schedule("unique-ids", 1, "clock")
-	outcome, err := s.Play(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.Mutant = "ids-clock"
+	outcome := play(t, s)
 	ahead := 0
 	for _, op := range outcome.Ops {
 		if op.F == "generate" && op.Value != nil && len(op.Value) >= len("1000") && op.Time < 9*time.Second {

@@ -3,6 +3,7 @@
 package simulate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -20,21 +21,14 @@ func Kinds() []string {
 	return []string{"partition", "one-way", "kill", "pause", "loss", "duplicate", "reorder", "slow", "slow-disk", "clock", "stall", "lost-reply"}
 }
 
-// Config is what a run needs.
-type Config struct {
-	Seed        uint64
-	Spec        node.Spec
-	Args        []string // of every node
-	Nodes       []string
-	Services    map[string]network.Service
-	Latency     sim.Latency   // between nodes and services; clients have none
-	Disk        time.Duration // of a write
-	Interpreter interpreter.Config
-}
-
 // A world is one run.
 type world struct {
-	Config
+	*Schedule
+	spec     node.Spec
+	services map[string]network.Service
+	latency  sim.Latency // between nodes and services; clients have none
+	players  interpreter.Config
+
 	sim   *sim.World
 	net   *sim.Network
 	play  *interpreter.Interpreter
@@ -57,42 +51,45 @@ type world struct {
 // slice is how far a run goes before it is asked whether it is over, in virtual time.
 const slice = 50 * time.Millisecond
 
-// A Record is what is known of a run.
-type Record struct {
-	*history.Run
-	Script *interpreter.Script // what clients and nemesis did
-	Hash   uint64              // of all that happened
+// newWorld prepares the run of a schedule with a program on every node. It fails if the schedule is
+// invalid.
+func newWorld(s *Schedule, spec node.Spec) (*world, error) {
+	if err := s.check(); err != nil {
+		return nil, fmt.Errorf("schedule: %w", err)
+	}
+	players, err := s.Interpreter()
+	return &world{Schedule: s, spec: spec, players: players, latency: s.latency(), sim: sim.New(s.Seed, nil),
+		services: network.Services(sim.Stream(s.Seed, "services"), s.Compat), hosts: map[string]*host{},
+		Clients: network.Clients{}, handed: map[int64]string{}, weather: map[string]*sim.Fault{}, wakeAt: -1}, err
 }
 
-// Run carries out a run. The error says why there is nothing to be judged.
-func Run(c Config) (Record, error) {
-	w := &world{Config: c, sim: sim.New(c.Seed, nil), hosts: map[string]*host{}, Clients: network.Clients{}, handed: map[int64]string{},
-		weather: map[string]*sim.Fault{}, wakeAt: -1}
-	w.net, w.luck = sim.NewNetwork(w.sim, c.Latency), w.sim.Rand("replies")
-	for _, name := range c.Nodes {
+// run carries out the run and judges it. It fails if the nodes do not start.
+func (w *world) run() (Outcome, error) {
+	w.net, w.luck = sim.NewNetwork(w.sim, w.latency), w.sim.Rand("replies")
+	for _, name := range w.Nodes {
 		h := &host{world: w, name: name, disk: w.sim.Rand("disk " + name)}
 		w.hosts[name] = h
 		w.net.Listen(name, h.hear)
 	}
-	for name, s := range c.Services {
+	for name, s := range w.services {
 		w.net.Listen(name, func(from string, data []byte) { w.serve(s, w.arrived(from, name, data)) })
 	}
-	for _, name := range c.Nodes { // when all are there: they may talk at once
+	for _, name := range w.Nodes { // when all are there: they may talk at once
 		w.hosts[name].start()
 	}
-	w.play = interpreter.New(c.Interpreter)
+	w.play = interpreter.New(w.players)
 	w.play.Start(0)
 	w.step()
 	for !w.play.Done() && w.err == nil {
 		w.sim.Run(w.sim.Now() + slice)
 	}
-	if w.err == nil {
-		w.err = w.play.Err()
+	if err := cmp.Or(w.err, w.play.Err()); err != nil {
+		return Outcome{}, err
 	}
 	w.journal.Dropped = int(w.net.Dropped)
 	run := w.play.Result(w.ended, w.journal, w.findings)
-	run.Simulated = true
-	return Record{run, w.play.Performed(), w.sim.Hash()}, w.err
+	run.Workload, run.Simulated = w.Workload, true
+	return Outcome{run, w.Judge(run), w.play.Performed(), w.sim.Hash()}, nil
 }
 
 // step does what the interpreter wants now, and plans when it is asked again.
@@ -206,7 +203,7 @@ func (w *world) serve(s network.Service, m network.Message) {
 
 // Presence implements network.Directory.
 func (w *world) Presence(name string) network.Presence {
-	if w.hosts[name] != nil || w.Services[name] != nil {
+	if w.hosts[name] != nil || w.services[name] != nil {
 		return network.Present
 	}
 	return w.Clients.Presence(name)

@@ -153,3 +153,12 @@ func isInteger(value json.RawMessage) bool {
 
 // body is the body of a request.
 type body = map[string]any
+
+// Timeout returns how long a client of the workload waits for a reply. As upstream, lin-kv waits
+// only briefly, because a waiting client does nothing else.
+func Timeout(name string, latency time.Duration) time.Duration {
+	if name == "lin-kv" {
+		return max(10*latency, time.Second)
+	}
+	return 5 * time.Second
+}

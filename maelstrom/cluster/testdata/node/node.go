@@ -6,9 +6,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 )
 
@@ -23,7 +23,6 @@ var (
 	me    string
 	peers []string
 	out   = bufio.NewWriter(os.Stdout)
-	mu    sync.Mutex // for out, to which late answers go, too
 	count int
 	host  string // the client that sent init
 )
@@ -36,7 +35,6 @@ func Main() {
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
 	for {
 		line, err := in.ReadBytes('\n')
-		mu.Lock()
 		if err != nil {
 			if mode == "echo" {
 				fmt.Fprintln(os.Stderr, "ended as", me)
@@ -52,7 +50,6 @@ func Main() {
 		if in.Buffered() == 0 && mode != "hoards" {
 			out.Flush()
 		}
-		mu.Unlock()
 	}
 }
 
@@ -106,33 +103,16 @@ func take(line []byte) {
 			fmt.Fprintln(os.Stderr, "giving up")
 			os.Exit(3)
 		}
-	case "impostor":
-		send("n1", m.Src, body)
-		return
 	case "itself":
 		m.Src = me
-	case "nobody":
-		send(me, "n77", map[string]any{"type": "hello"})
 	case "deaf":
 		return
 	case "hangs":
 		if count > 1 {
 			time.Sleep(time.Hour)
 		}
-	case "late":
-		time.AfterFunc(300*time.Millisecond, func() {
-			mu.Lock()
-			defer mu.Unlock()
-			send(me, m.Src, body)
-			out.Flush()
-			fmt.Fprintln(os.Stderr, "answered late")
-		})
-		return
-	case "chatty":
-		fmt.Fprintln(out, "got an echo")
 	case "remember":
-		remember()
-		body["echo"] = fmt.Sprint(remembered())
+		body["echo"] = fmt.Sprint(countOnDisk())
 	}
 	send(me, m.Src, body)
 }
@@ -167,23 +147,14 @@ func start(m message, body map[string]any) {
 	}
 }
 
-func remember() {
-	f, err := os.OpenFile(file(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+// countOnDisk appends a byte to a file that outlives the process, and returns the file's size.
+func countOnDisk() int64 {
+	f, err := os.OpenFile(filepath.Join(os.Getenv("MAELSTROM_NODE_DIR"), "count"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		panic(err)
 	}
 	defer f.Close()
-	if _, err := f.WriteString("x"); err != nil {
-		panic(err)
-	}
+	f.WriteString("x")
+	size, _ := f.Seek(0, io.SeekEnd) // the test notices if it does not grow
+	return size
 }
-
-func remembered() int {
-	b, err := os.ReadFile(file())
-	if err != nil {
-		panic(err)
-	}
-	return len(b)
-}
-
-func file() string { return filepath.Join(os.Getenv("MAELSTROM_NODE_DIR"), "count") }

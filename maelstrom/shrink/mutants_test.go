@@ -1,8 +1,11 @@
+//go:build system
+
 package shrink
 
 import (
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,15 +39,11 @@ func TestMutants(t *testing.T) {
 	count, all := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsEach), os.Getenv("DONGNE_SEEDS") != ""
 	var own, every []reduced
 	for _, m := range mutant.All() {
-		if !all && !slices.Contains(usual[:testsize.Fewer(len(usual))], m.Name) {
+		if !all && !slices.Contains(usual, m.Name) {
 			continue
 		}
 		t.Run(m.Name, func(t *testing.T) {
-			var kinds []string
-			if m.Nemesis != "" {
-				kinds = []string{m.Nemesis}
-			}
-			own = append(own, reduceSome(t, m, count, kinds)...)
+			own = append(own, reduceSome(t, m, count, strings.Fields(m.Nemesis))...)
 			if all && m.Workload != "echo" { // whose requests no fault may lose
 				every = append(every, reduceSome(t, m, count, simulate.Kinds())...)
 			}

@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// run runs a command in this process. It stops the test unless the command exits with code, and
+// checks that its output contains each of the words. It returns the output.
+func run(t *testing.T, code int, line string, words ...string) string {
+	t.Helper()
+	var out strings.Builder
+	got := Run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &out, func(string) string { return "" })
+	if got != code {
+		t.Fatalf("%s: exit code %d, want %d\n%s", line, got, code, &out)
+	}
+	for _, word := range words {
+		if !strings.Contains(out.String(), word) {
+			t.Errorf("%s: no %q in\n%s", line, word, &out)
+		}
+	}
+	return out.String()
+}
+
+// runStored is run for a command that writes reports. It returns the new store that it used.
+func runStored(t *testing.T, code int, line string, words ...string) string {
+	t.Helper()
+	store := t.TempDir()
+	run(t, code, line+" --store "+store, words...)
+	return store
+}
+
+// files returns the contents of all files in a run's directory, by path.
+func files(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	all, root := map[string]string{}, os.DirFS(dir)
+	err := fs.WalkDir(root, ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(root, path)
+		all[path] = string(text)
+		return err
+	})
+	if err != nil || all["history.edn"] == "" {
+		t.Fatalf("%s has %d files and no history: %v", dir, len(all), err)
+	}
+	return all
+}
+
+func TestArguments(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                                      "usage: maelstrom COMMAND",
+		"tset":                                  `there is no command "tset": do you mean test?`,
+		"test -w chess":                         `--workload "chess": there are bank, broadcast, `,
+		"test --concurrency 3n":                 "--concurrency: lin-kv has two clients for each node and key: 5 nodes want 10 clients",
+		"test -w echo --rate x":                 `--rate "x": a number is wanted`,
+		"test -w echo --rate -1":                "--rate -1: not negative",
+		"test -w echo argument --rate -1":       "--rate -1: not negative",
+		"test -w echo --rate NaN":               "--rate NaN: not negative",
+		"test -w echo --speed 1":                "there is no option --speed",
+		"test -w echo --node-count 0":           "--node-count 0: at least 1",
+		"test -w echo --nodes a,a":              `"a" stands twice`,
+		"test -w echo --nodes a,,b":             "a node's name is empty",
+		"test -w echo --nodes c1":               `"c1" begins with c, as clients do`,
+		"test -w echo --nodes-file nowhere":     "--nodes-file",
+		"test -w echo --concurrency 0n":         `--concurrency "0n"`,
+		"test -w echo --concurrency n":          `--concurrency "n"`,
+		"test -w echo --time-limit 0":           "--time-limit 0s: at least 1 second",
+		"test -w echo --test-count 0":           "--test-count 0: at least 1",
+		"test -w echo --latency -5":             "--latency -5ms: not negative",
+		"test -w echo --latency-dist normal":    `--latency-dist "normal": there are constant, uniform, exponential`,
+		"test -w echo --nemesis partition,loss": `--nemesis "loss": there are partition, kill, pause`,
+		"test -w echo --nemesis-interval 0":     "--nemesis-interval 0s: above 0",
+		"test -w echo --topology ring":          `--topology "ring": there are line, grid, `,
+		"test -w echo --availability all":       `--availability "all": total, or a number from 0 to 1`,
+		"test -w echo --recovery -1":            "--recovery -1",
+		"test -w g-counter --staleness -1":      "--staleness -1s: not negative",
+		"sim -w pn-counter --staleness soon":    `--staleness "soon": a number of seconds, or one with its unit`,
+		"test -w echo --bin nowhere":            "--bin: ",
+		"sim -w broadcast --seeds 5-1":          `--seeds "5-1"`,
+		"sim -w broadcast --nemesis fire":       `--nemesis "fire": there are partition, one-way`,
+		"sim -w broadcast --mutant ids-clock":   `--mutant "ids-clock": none of the workload broadcast`,
+		"mutants nobody":                        `there is no mutant "nobody"`,
+		"mutants echo --jobs 0":                 "--jobs 0",
+		"node chess":                            `no node program "chess"`,
+		"node mutant chess":                     `no node program "chess"`,
+		"serve --port x":                        `--port "x": a whole number is wanted`,
+		"services -w mail":                      `workload "mail": there are chat, market, pay`,
+		"services --nemesis flood":              `nemesis "flood"`,
+		"services --time-limit 0":               "--time-limit 0s: above 0",
+		"services --bin nowhere":                "--bin: ",
+	} {
+		run(t, exitArguments, args, want)
+	}
+	run(t, exitValid, "test -h", "-nemesis-interval SECONDS")
+	run(t, exitValid, "mutants -h", "usage: maelstrom mutants")
+	run(t, exitValid, "help", "usage: maelstrom COMMAND")
+	run(t, exitValid, "node", "broadcast-quitter")
+	runStored(t, exitValid, "sim -w echo --no-ssh --time-limit 1", "--no-ssh has no effect here")
+}
+
+func TestSim(t *testing.T) {
+	runStored(t, exitValid, "sim -w broadcast --seeds 1-4 --nemesis partition,kill,loss", "4 seeds: ", "0 invalid", "seeds a minute")
+	store := runStored(t, exitInvalid, "sim -w g-counter --seeds 3-4 --time-limit 3 --staleness 0",
+		"INVALID", " sim -w g-counter --staleness 0 --store ", "--seed 3")
+	if runs, err := filepath.Glob(store + "/g-counter/2*/index.html"); len(runs) != 2 {
+		t.Errorf("reports of failed seeds: %v, %v", runs, err)
+	}
+}
+
+func TestServe(t *testing.T) {
+	store := runStored(t, exitValid, "sim -w echo --time-limit 1", "VALID", "simulated", "trace ")
+	ctx, stop := context.WithCancel(t.Context())
+	printed, out := io.Pipe()
+	exited := make(chan int)
+	go func() {
+		code := Run(ctx, []string{"serve", "--port", "0", "--store", store}, nil, out, out, nil)
+		exited <- code
+	}()
+	var url string
+	if _, err := fmt.Fscanf(bufio.NewReader(printed), "reports at %s", &url); err != nil {
+		t.Fatal(err)
+	}
+	c := servetest.NewClient(t, url)
+	c.Get("/").Want(200).WantText("echo")
+	c.Get("/latest/").Want(200).WantText("<title>echo: Passed</title>")
+	c.Get("/latest/history.edn").Want(200).WantText(":f :echo")
+	stop()
+	if code := <-exited; code != exitValid {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+// The files that released versions wrote still open: a run, a schedule, a recording and a node's disk.
+func TestReleasedFiles(t *testing.T) {
+	for _, commit := range []string{"aa7bca6", "69627d4"} {
+		dir := servetest.Stored(t, "testdata/"+commit+".tar.gz")
+		const reason = "n1's final read at 14.098 s lacks 84"
+		run(t, exitInvalid, "analyze -t "+dir+"/run", reason)
+		runStored(t, exitInvalid, "sim --schedule "+dir+"/schedule", reason)
+		run(t, exitValid, "node replay "+dir+"/recording.jsonl", "5 calls, the same outputs")
+
+		in, requests := io.Pipe()
+		replies, out := io.Pipe()
+		go func() {
+			Run(t.Context(), []string{"node", "broadcast"}, in, out, out, func(string) string { return dir + "/disk" })
+			out.Close()
+		}()
+		lines := bufio.NewScanner(replies)
+		for _, body := range []string{`"type":"init","node_id":"n0","node_ids":["n0"]`, `"type":"read"`} {
+			fmt.Fprintf(requests, `{"src":"c1","dest":"n0","body":{"msg_id":1,%s}}`+"\n", body)
+			lines.Scan()
+		}
+		if !strings.Contains(lines.Text(), `"messages":[17]`) {
+			t.Errorf("with the disk of %s the node replies %s", commit, lines.Text())
+		}
+		requests.Close()
+		io.Copy(io.Discard, replies) // until the node has closed its disk
+	}
+}

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+)
+
+// self is how the harness was called, as a shell takes it.
+func self() string {
+	parent, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid())) // of Linux alone
+	version := ""
+	if info, ok := debug.ReadBuildInfo(); ok {
+		version = info.Main.Version
+	}
+	return calledAs(os.Args, strings.Split(strings.TrimSuffix(string(parent), "\x00"), "\x00"), version)
+}
+
+// calledAs returns the command that ran a program with such arguments. The go command builds it somewhere, and passes on what stands
+// behind its own arguments. Where the parent's command line is not known, that can be told by the folder: a checkout, whose version is
+// (devel), has it by go run, and another module by go tool.
+func calledAs(args, parent []string, version string) string {
+	own := len(parent) - len(args) + 1 // of the parent's arguments
+	if own > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" && slices.Equal(parent[own:], args[1:]) {
+		return quoted(append([]string{"go"}, parent[1:own]...)...)
+	}
+	switch {
+	case !strings.Contains(args[0], "go-build"):
+		return quoted(args[0])
+	case version == "(devel)":
+		return "go run ./maelstrom"
+	}
+	return "go tool maelstrom"
+}
+
+// typed are the options that were given, as they can be given again: all but the workload, the seed and what says how often.
+func (f *flags) typed() (all []string) {
+	f.set.Visit(func(given *flag.Flag) {
+		_, boolean := given.Value.(interface{ IsBoolFlag() bool })
+		switch value := given.Value.String(); {
+		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}, given.Name):
+		case !boolean:
+			all = append(all, "--"+given.Name, value)
+		case value == "true":
+			all = append(all, "--"+given.Name)
+		default:
+			all = append(all, "--"+given.Name+"="+value)
+		}
+	})
+	if len(f.named) > 0 {
+		all = append(all, "--nodes", strings.Join(f.named, ","))
+	}
+	return all
+}
+
+// replay is the command line that does the same again.
+func (o *options) replay(simulated bool) string {
+	command := "test"
+	if simulated {
+		command = "sim"
+	}
+	parts := append([]string{command, "-w", o.Workload}, o.typed...)
+	parts = append(parts, "--seed", fmt.Sprint(o.Seed))
+	if len(o.typedArgs) > 0 {
+		parts = slices.Concat(parts, []string{"--"}, o.typedArgs)
+	}
+	return self() + " " + quoted(parts...)
+}
+
+// quoted returns the arguments as a shell takes them.
+func quoted(args ...string) string {
+	words := slices.Clone(args)
+	for i, word := range words {
+		if !shellSafe.MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+var shellSafe = regexp.MustCompile(`^[-\w./,:=+@%]+$`)

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+
+	"dongne/maelstrom/report"
+)
+
+// serveStore is the command serve.
+func serveStore(ctx context.Context, w world) (int, error) {
+	set := flag.NewFlagSet("serve", flag.ContinueOnError)
+	host, port, store := "127.0.0.1", 8080, "store"
+	for _, name := range []string{"b", "host"} {
+		set.StringVar(&host, name, host, "address to listen on")
+	}
+	for _, name := range []string{"p", "port"} {
+		set.IntVar(&port, name, port, "port to listen on; 0: any")
+	}
+	set.StringVar(&store, "store", store, "`FOLDER` of the reports")
+	if err := parseFlags(set, w, w.args); err != nil {
+		return 0, err
+	}
+	return exitValid, listen(ctx, w.stdout, host, port, report.Handler(store))
+}
+
+// listen serves pages until ctx ends.
+func listen(ctx context.Context, out io.Writer, host string, port int, pages http.Handler) error {
+	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "reports at http://%s (Ctrl-C ends it)\n", l.Addr())
+	server := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
+	ended := context.AfterFunc(ctx, func() { server.Close() })
+	defer ended()
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}

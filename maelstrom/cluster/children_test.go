@@ -1,0 +1,35 @@
+//go:build system && unix
+
+package cluster
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"dongne/internal/testwait"
+)
+
+// A node that ends leaves no process behind that it had started.
+func TestChildren(t *testing.T) {
+	fifo := filepath.Join(t.TempDir(), "fifo")
+	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ignore := func([]byte) {}
+	p, err := spawn("/bin/sh", []string{"-c", `exec 3>"$0"; sleep 100000 & exit 3`, fifo}, os.Environ(), io.Discard, ignore, ignore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := os.ReadFile(fifo) // until nobody holds its other end
+		ended <- err
+	}()
+	if err := testwait.Receive(t, "the end of the child", ended); err != nil {
+		t.Error(err)
+	}
+	<-p.ended
+}

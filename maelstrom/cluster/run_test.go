@@ -1,0 +1,366 @@
+//go:build system
+
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	testnode "dongne/maelstrom/cluster/testdata/node"
+	"dongne/maelstrom/history"
+	"dongne/maelstrom/network"
+	"dongne/maelstrom/workload"
+)
+
+// nodeVariable is set for whatever a test starts: there the program of the tests is the node of testdata.
+const nodeVariable = "MAELSTROM_TEST_NODE"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(nodeVariable) != "" {
+		testnode.Main()
+		return
+	}
+	os.Setenv(nodeVariable, "yes")
+	os.Exit(m.Run())
+}
+
+// program returns the path of the node of testdata.
+func program(t testing.TB) string {
+	t.Helper()
+	path, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func count(ops []history.Op, want history.Type) (n int) {
+	for _, op := range ops {
+		if op.Type == want && op.Process != history.Nemesis {
+			n++
+		}
+	}
+	return n
+}
+
+func TestRun(t *testing.T) {
+	c, _ := config(t, program(t), "echo")
+	var sent, taken, stderr lines
+	c.Sent = func(m *network.Message) { sent.add(string(m.Body)) }
+	c.Taken = func(m *network.Message) { taken.add(string(m.Body)) }
+	c.Stderr = stderr.add
+	statuses := 0
+	c.Progress = func(s Status) { statuses++ }
+	r, err := Run(t.Context(), c)
+	if err != nil || len(r.Findings) > 0 {
+		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
+	}
+	asked := count(r.Ops, history.Invoke)
+	if asked == 0 || count(r.Ops, history.OK) != asked {
+		t.Errorf("%d operations, %d ok", asked, count(r.Ops, history.OK))
+	}
+	want := history.Count{Sent: 4 + 2*asked, Received: 4 + 2*asked} // two inits and their replies
+	if r.Journal.All != want || r.Journal.Clients != want || len(sent.all) != want.Sent || len(taken.all) != want.Received {
+		t.Errorf("journal %+v, told of %d sent and %d received; want %+v", r.Journal.All, len(sent.all), len(taken.all), want)
+	}
+	if r.Elapsed < c.Interpreter.TimeLimit || statuses == 0 || len(stderr.all) != 4 || !strings.HasPrefix(stderr.all[0], "n") {
+		t.Errorf("elapsed %v, %d statuses, stderr %q", r.Elapsed, statuses, stderr.all)
+	}
+	for _, name := range c.Nodes {
+		log, err := os.ReadFile(filepath.Join(c.Dir, "node-logs", name+".log"))
+		if want := "started as " + name + "\nended as " + name + "\n"; err != nil || string(log) != want {
+			t.Errorf("log of %s: %q, %v, want %q", name, log, err, want)
+		}
+	}
+}
+
+// A node that exits is found, with its last lines, and the run ends when no node is left.
+func TestExits(t *testing.T) {
+	c, log := config(t, program(t), "quits")
+	c.Interpreter.TimeLimit = time.Hour
+	r, err := Run(t.Context(), c)
+	if err != nil || len(r.Findings) != len(c.Nodes) {
+		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
+	}
+	f := r.Findings[0]
+	if f.Kind != history.Exited || !strings.Contains(f.Text, "ended by itself: exit status 3") || !slices.Contains(f.Tail, "stderr: giving up") {
+		t.Errorf("finding %+v", f)
+	}
+	if !slices.Contains(log.all, "! "+f.Text) {
+		t.Errorf("the log is %q", log.all)
+	}
+}
+
+// A node may ask services and other nodes before it answers init, also one of those that start last.
+func TestAsksBeforeInitOK(t *testing.T) {
+	c, _ := config(t, program(t), "asks")
+	c.Nodes = nil
+	for i := range startsMax + 2 {
+		c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
+	}
+	c.Interpreter.Nodes = c.Nodes
+	r, err := Run(t.Context(), c)
+	if err != nil || len(r.Findings) > 0 || count(r.Ops, history.OK) == 0 {
+		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, count(r.Ops, history.OK))
+	}
+}
+
+// A script that names no interpreter is the shell's.
+func TestScript(t *testing.T) {
+	c, _ := config(t, script(t, "exec "+program(t)+" $1"), "echo")
+	r, err := Run(t.Context(), c)
+	if err != nil || len(r.Findings) > 0 || count(r.Ops, history.OK) == 0 {
+		t.Errorf("Run: %v, findings %+v, %d operations ok", err, r.Findings, count(r.Ops, history.OK))
+	}
+}
+
+func TestDoesNotStart(t *testing.T) {
+	program := program(t)
+	for mode, want := range map[string][]string{
+		"dies":    {"does not start: the process ended (exit status 1) before it answered init", "no configuration"},
+		"refuses": {`answered init with {"code":10`},
+	} {
+		c, _ := config(t, program, mode)
+		r, err := Run(t.Context(), c)
+		for _, w := range want {
+			if err == nil || !strings.Contains(err.Error(), w) {
+				t.Errorf("%s: error %v, want one with %q", mode, err, w)
+			}
+		}
+		if r == nil {
+			t.Errorf("%s: nothing of the run is returned", mode)
+		}
+	}
+	c, _ := config(t, script(t, "print('no interpreter is named')"), "echo")
+	if _, err := Run(t.Context(), c); err == nil || !strings.Contains(err.Error(), "names no interpreter (#!/usr/bin/env python3), and so /bin/sh ran it") {
+		t.Errorf("a script for another interpreter than the shell: %v", err)
+	}
+	c, _ = config(t, script(t, "\x7fELF\x02\x01\x01\x00"), "echo")
+	if _, err := Run(t.Context(), c); !errors.Is(err, syscall.ENOEXEC) {
+		t.Errorf("a program for another machine: %v", err)
+	}
+	c, _ = config(t, filepath.Join(t.TempDir(), "nowhere"), "echo")
+	if _, err := Run(t.Context(), c); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("a program that does not exist: %v", err)
+	}
+}
+
+func TestInterrupted(t *testing.T) {
+	program := program(t)
+	interrupted := func(mode string, when func(*network.Message) bool) (*history.Run, error) {
+		c, _ := config(t, program, mode)
+		c.Interpreter.TimeLimit = time.Hour
+		interrupt := make(chan struct{})
+		once := sync.OnceFunc(func() { close(interrupt) })
+		c.Interrupt = interrupt
+		c.Taken = func(m *network.Message) {
+			if when(m) {
+				once()
+			}
+		}
+		return Run(t.Context(), c)
+	}
+	r, err := interrupted("echo", func(m *network.Message) bool { return m.ID == 20 })
+	if err != nil || !r.Interrupted || count(r.Ops, history.OK) == 0 || count(r.Ops, history.OK) != count(r.Ops, history.Invoke) {
+		t.Errorf("Run = %v, interrupted %v, %d of %d operations ok; want all that were begun", err, r.Interrupted, count(r.Ops, history.OK),
+			count(r.Ops, history.Invoke))
+	}
+	if _, err := interrupted("silent", func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
+		t.Errorf("while nodes start: Run = %v", err)
+	}
+
+	c, _ := config(t, program, "deaf") // it keeps its client waiting for a minute
+	ctx, cancel := context.WithCancel(t.Context())
+	c.Taken = func(m *network.Message) {
+		if strings.Contains(string(m.Body), `"echo"`) {
+			cancel()
+		}
+	}
+	if _, err := Run(ctx, c); !errors.Is(err, context.Canceled) {
+		t.Errorf("at once: Run = %v", err)
+	}
+}
+
+// A killed node finds again what it wrote, is told init anew, and serves; a paused one goes on.
+func TestKillAndPause(t *testing.T) {
+	c, _ := config(t, program(t), "remember")
+	askAround(&c)
+	c.Interpreter.Kinds, c.Interpreter.TimeLimit, c.Interpreter.Timeout = []string{"kill", "pause"}, time.Second, time.Second
+	r, err := Run(t.Context(), c)
+	if err != nil || len(r.Findings) > 0 && r.Findings[0].Kind != history.LateReply {
+		t.Fatalf("Run: %v, findings %+v", err, r.Findings)
+	}
+	last, kills, ends := map[string]int{"n0": 1, "n1": 1}, 0, map[string]bool{} // each was asked once before
+	for _, op := range r.Ops {
+		switch {
+		case op.F == "kill" && op.Value != nil:
+			kills++
+		case op.Type == history.OK:
+			ends[op.Node] = ends[op.Node] || op.Final
+			var body struct{ Echo string }
+			if err := json.Unmarshal(op.Value, &body); err != nil {
+				t.Fatal(err)
+			}
+			var n int
+			fmt.Sscan(body.Echo, &n)
+			if n <= last[op.Node] {
+				t.Errorf("%s counts %d after %d: its folder was lost", op.Node, n, last[op.Node])
+			}
+			last[op.Node] = n
+		}
+	}
+	if kills == 0 || !ends["n0"] || !ends["n1"] {
+		t.Errorf("%d kills; who answered after them: %v", kills, ends)
+	}
+}
+
+// askAround makes a run also ask each node once before all faults, and once after them.
+func askAround(c *Config) {
+	c.Interpreter.Workload.Setup = map[string]string{"type": "echo", "echo": "before"}
+	c.Interpreter.Workload.Final = workload.Invocation{F: "echo", Value: []byte(`"after"`)}
+}
+
+// Why nobody hears a node's answers is named: when it starts, and later, without waiting until it counts as stuck.
+func TestUnheard(t *testing.T) {
+	program := program(t)
+	for mode, want := range map[string]history.Finding{
+		"endless": {Kind: history.BadLine, Text: "printed a line without an end"},
+		"itself":  {Kind: history.BadAddress, Text: "answers itself, and no client"},
+	} {
+		c, _ := config(t, program, mode)
+		c.Interpreter.Timeout, c.StuckAfter = 100*time.Millisecond, time.Hour
+		r, err := Run(t.Context(), c)
+		if err != nil || len(r.Findings) == 0 {
+			t.Fatalf("%s: Run: %v, findings %+v", mode, err, r.Findings)
+		}
+		for _, f := range r.Findings {
+			if f.Kind != want.Kind || !strings.Contains(f.Text, want.Text) || !strings.Contains(f.Line, `"type":"echo_ok"`) {
+				t.Errorf("%s: finding %+v", mode, f)
+			}
+		}
+	}
+
+	replies, ignore := make(chan network.Message, 1), func([]byte) {}
+	p, err := spawn(program, []string{"hoards"}, os.Environ(), io.Discard, func([]byte) { replies <- network.Message{} }, ignore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := network.Init("c0", "n0", []string{"n0"})
+	if _, err := p.stdin.Write(m.AppendLine(nil)); err != nil {
+		t.Fatal(err)
+	}
+	if why := p.whyMute(replies); !strings.Contains(why, "the answer came only when its stdin was closed") {
+		t.Errorf("a node that flushes nothing: %s", why)
+	}
+}
+
+// BenchmarkMessages is the process network at its limit: nodes that send back what they get, as fast as they can.
+func BenchmarkMessages(b *testing.B) {
+	program := program(b)
+	for _, nodes := range []int{2, 5} {
+		b.Run(fmt.Sprintf("%dnodes", nodes), func(b *testing.B) {
+			var messages int
+			var elapsed time.Duration
+			for b.Loop() {
+				c, _ := config(b, program, "relay")
+				c.Nodes = nil
+				for i := range nodes {
+					c.Nodes = append(c.Nodes, fmt.Sprintf("n%d", i))
+				}
+				c.Interpreter.Nodes, c.Interpreter.Rate, c.Interpreter.TimeLimit = c.Nodes, 0, 2*time.Second
+				r, err := Run(b.Context(), c)
+				if err != nil || len(r.Findings) > 0 {
+					b.Fatal(err, r.Findings)
+				}
+				messages += r.Journal.All.Received
+				elapsed += r.Elapsed
+			}
+			b.ReportMetric(float64(messages)/elapsed.Seconds(), "messages/s")
+		})
+	}
+}
+
+// A node that runs and answers nothing more is found, and says what it was doing.
+func TestStuck(t *testing.T) {
+	program := program(t)
+	for mode, want := range map[string]string{"deaf": "answered init and then nothing more", "hangs": "stopped answering, though its process still runs"} {
+		c, _ := config(t, program, mode)
+		c.Nodes = c.Nodes[:1] // of two, a busy machine may ask but one
+		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond, 300*time.Millisecond
+		if mode == "hangs" {
+			askAround(&c) // it answers once
+		}
+		r, err := Run(t.Context(), c)
+		if err != nil || len(r.Findings) != len(c.Nodes) {
+			t.Fatalf("%s: Run: %v, findings %+v, want one a node", mode, err, r.Findings)
+		}
+		for _, f := range r.Findings {
+			if f.Kind != history.Stuck || !strings.Contains(f.Text, want) || !strings.Contains(f.Line, `"type":"echo"`) {
+				t.Errorf("%s: finding %+v, want stuck: %s", mode, f, want)
+			}
+			log, err := os.ReadFile(filepath.Join(c.Dir, "node-logs", f.Node+".log"))
+			if err != nil || !strings.Contains(string(log), "SIGQUIT: quit") {
+				t.Errorf("%s: the log of %s has no stacks: %v\n%s", mode, f.Node, err, log)
+			}
+		}
+	}
+
+	c, _ := config(t, program, "deaf") // upstream asks nobody again
+	c.Compat, c.Interpreter.Timeout, c.StuckAfter = true, 100*time.Millisecond, time.Hour
+	r, err := Run(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, op := range r.Ops {
+		if op.Type == history.Invoke && op.Time >= c.Interpreter.TimeLimit {
+			t.Fatalf("as upstream: an operation began at %v, after the last", op.Time)
+		}
+	}
+}
+
+// What a program prints of its threads is kept, whether it ends by the signal or not, and whoever started it.
+func TestDump(t *testing.T) {
+	const wait = "echo ready >&2; while :; do sleep 0.01; "
+	for name, of := range map[string]struct {
+		script, want string
+		most         time.Duration
+	}{
+		"goes on talking":    {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
+		"goes on logging":    {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
+		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + wait + `done"; exit`, "here", time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer log.Close()
+			ready := make(chan bool, 1)
+			p, err := spawn("/bin/sh", []string{"-c", of.script}, os.Environ(), log, func([]byte) {}, func(line []byte) {
+				if string(line) == "ready" {
+					ready <- true
+				}
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.kill()
+			<-ready
+			if got := p.dump(log, of.most); !strings.Contains(got, of.want) || strings.Contains(got, "{") {
+				t.Errorf("dump = %.300q, want %q and no message", got, of.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,19 @@
+//go:build system
+
+package maelstromtest
+
+import (
+	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
+
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestStuck(t *testing.T) {
+	never := make(chan int) // of no bubble
+	_, err := Check(t, Echo, func(*maelstrom.Node) { <-never }, func(c *config) { c.patience = 200 * time.Millisecond })
+	if err == nil || !strings.Contains(err.Error(), "virtual time stood still for 200ms") {
+		t.Errorf("Check of a node that waits for something outside = %v", err)
+	}
+}

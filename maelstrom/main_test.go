@@ -1,0 +1,174 @@
+//go:build system
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// The documented exit codes.
+const valid, invalid, unknown, failed = 0, 1, 2, 255
+
+// harness returns the built program. It runs in a new directory, and must leave no temporary files.
+func harness(t *testing.T) *servetest.Process {
+	t.Helper()
+	temporary := t.TempDir()
+	t.Cleanup(func() {
+		if left, _ := os.ReadDir(temporary); len(left) > 0 {
+			t.Errorf("temporary files are left: %v", left)
+		}
+	})
+	binary := servetest.Program(t, "dongne/maelstrom")
+	return &servetest.Process{Binary: binary, Dir: t.TempDir(), Env: []string{"TMPDIR=" + temporary}}
+}
+
+// run runs a command and checks its exit code and output.
+func run(t *testing.T, p *servetest.Process, code int, line string, words ...string) {
+	t.Helper()
+	check(t, p.Run(t, strings.Fields(line)...), code, words)
+}
+
+func check(t *testing.T, r servetest.Result, code int, words []string) {
+	t.Helper()
+	output := r.Stdout + r.Stderr
+	if r.Code != code {
+		t.Fatalf("exit code %d, want %d\n%s", r.Code, code, output)
+	}
+	for _, word := range words {
+		if !strings.Contains(output, word) {
+			t.Errorf("no %q in\n%s", word, output)
+		}
+	}
+}
+
+// maxRuns is how many runs TestRuns does at once. They wait most of the time.
+const maxRuns = 8
+
+// As real processes, the built-in nodes are correct, and violations of the protocol are found.
+func TestRuns(t *testing.T) {
+	t.Parallel()
+	const (
+		kills  = " --nemesis kill --nemesis-interval 0.7 --nemesis-seed 7 --time-limit 2" // n0, later n2
+		pauses = " --nemesis partition,pause --nemesis-interval 0.5 --time-limit 2"
+		mutant = " --time-limit 4 --rate 150 --bin SELF -- node mutant "
+	)
+	var running sync.WaitGroup
+	defer running.Wait()
+	turns := make(chan bool, maxRuns)
+	for _, c := range []struct {
+		args  string
+		code  int
+		words []string
+		then  func(*testing.T, *servetest.Process)
+	}{
+		{"-w broadcast --nemesis partition --recovery 5", valid, []string{"Waiting for recovery...", "stable-latencies", "start-partition: "}, checkStore},
+		{"-w broadcast --topology line --recovery 5 --record" + kills, valid, []string{"× kill", "kill: n"}, replayRecordings},
+		{"-w g-counter --staleness 1 --record" + pauses, valid, []string{"final reads [", " reads stale"}, replayRecordings},
+		{"-w pn-counter" + kills + " -- --store lin-kv", valid, []string{"kill: n"}, nil},
+		{"-w bank" + pauses, valid, []string{"bank  ", " ends of holds done, ", "× pause"}, nil},
+		{"-w broadcast --bin SELF -- node broadcast --profile balanced", valid, nil, nil},
+		{"--workload unique-ids --availability total --nemesis partition", valid, []string{"Note: the partitions dropped no message"}, nil},
+		{"-w echo --test-count 2", valid, []string{"run 1 of 2", "run 2 of 2", "Everything looks good!"}, nil},
+		{"-w echo --node-count 1 --log-net-send --log-net-recv", valid,
+			[]string{`send {"id":0,"src":"c0","dest":"n0","body":{"msg_id":1,"node_id":"n0"`, `send {"id":1,"src":"n0","dest":"c0"`, `recv {"id":`}, nil},
+		{"-w echo --rate 0", unknown, []string{"VACUOUS: there was no operation at all"}, nil},
+		{"-w unique-ids --node-count 1 --nemesis partition", unknown, []string{"VACUOUS: faults were wanted"}, nil},
+		{"-w echo --bin SELF -- nonsense", failed, []string{"does not start", "the process ended"}, nil},
+		{"-w broadcast" + mutant + "broadcast-babbler", invalid, []string{"printed a line on stdout that is no message: byte ", "\n    | "}, nil},
+		{"-w broadcast" + mutant + "broadcast-quitter", invalid, []string{"ended by itself: exit status"}, nil},
+		{"-w broadcast --compat" + mutant + "broadcast-quitter", failed, []string{"ended by itself: exit status"}, nil},
+		{"-w unique-ids --rate 2 --bin SELF -- node mutant echo-other", invalid, []string{"\n  INVALID"}, nil}, // though it tested nothing
+	} {
+		turns <- true
+		running.Go(func() {
+			defer func() { <-turns }()
+			t.Run(c.args, func(t *testing.T) {
+				p := harness(t)
+				args := strings.ReplaceAll(c.args, "SELF", p.Binary)
+				run(t, p, c.code, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.words...)
+				if c.then != nil {
+					c.then(t, p)
+				}
+			})
+		})
+	}
+}
+
+// checkStore checks the files of a broadcast run.
+func checkStore(t *testing.T, p *servetest.Process) {
+	dir := p.Dir + "/store/broadcast/latest/"
+	for name := range strings.FieldsSeq(`results.edn history.edn history.jsonl history.txt messages.svg latency-raw.svg
+		latency-quantiles.svg rate.svg timeline.html index.html jepsen.log node-logs/n1.log`) {
+		if _, err := os.Stat(dir + name); err != nil {
+			t.Error(err)
+		}
+	}
+	var results struct {
+		Valid    bool `json:"valid?"`
+		Workload struct {
+			Stable int `json:"stable-count"`
+		}
+	}
+	text, _ := os.ReadFile(dir + "results.json")
+	if err := json.Unmarshal(text, &results); err != nil || !results.Valid || results.Workload.Stable == 0 {
+		t.Errorf("results.json: %v, %+v", err, results)
+	}
+}
+
+// replayRecordings checks that each process's program does the same again with the same input.
+func replayRecordings(t *testing.T, p *servetest.Process) {
+	files, _ := filepath.Glob(p.Dir + "/store/latest/recordings/*.jsonl")
+	if len(files) < 3 {
+		t.Fatalf("recordings %q, want one of each process", files)
+	}
+	check(t, p.Run(t, append([]string{"node", "replay"}, files...)...), valid, []string{" calls, the same outputs"})
+}
+
+// The command services runs chat under faults.
+func TestServices(t *testing.T) {
+	t.Parallel()
+	p, chat := harness(t), "services --bin "+servetest.Program(t, "dongne/chat")
+	run(t, p, valid, chat+" --node-count 2 --time-limit 1 --nemesis partition --nemesis-interval 0.2 --seed 4", "start-partition: n", "acknowledged")
+	if text, err := os.ReadFile(p.Dir + "/store/chat/latest/index.html"); !bytes.Contains(text, []byte("<title>chat: Passed</title>")) {
+		t.Errorf("its report: %v, %.200s", err, text)
+	}
+	// There is no kill, or not even a message.
+	run(t, p, unknown, chat+" --node-count 1 --time-limit 0.05 --nemesis kill --nemesis-interval 100", "VACUOUS: ")
+}
+
+// An interrupted run is judged by what it has. After a second interrupt it ends immediately, even if
+// a node does not reply.
+func TestInterrupt(t *testing.T) {
+	t.Parallel()
+	interrupt := func(args string, code int, word string, after ...string) {
+		p := harness(t)
+		p.Args = strings.Fields("test --log-net-recv " + args)
+		p.Launch(t)
+		for _, line := range after {
+			p.AwaitLine(t, line)
+			p.Signal(t, os.Interrupt)
+		}
+		check(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code, []string{word})
+	}
+	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)
+	// The node asks a store, which replies in two minutes.
+	interrupt("-w lin-kv --node-count 1 --latency 60000", failed, "maelstrom: interrupted twice\n", `"key":0,`, "^Interrupted: ")
+}
+
+// Installing the harness does not build the services' framework or the gateway.
+func TestDependencies(t *testing.T) {
+	t.Parallel()
+	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")
+	if found := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`).FindAllString(all, -1); found != nil {
+		t.Errorf("the harness imports %q", found)
+	}
+}

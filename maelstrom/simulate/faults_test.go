@@ -1,0 +1,79 @@
+//go:build system
+
+package simulate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/testsize"
+	"dongne/maelstrom/check"
+	"dongne/maelstrom/network"
+)
+
+// The built-in programs keep their promises with other arguments and on other networks too.
+func TestProfiles(t *testing.T) {
+	t.Parallel()
+	faults := []string{"partition", "kill", "loss"}
+	for _, c := range []struct {
+		workload, args string
+		nodes          int
+	}{
+		{"broadcast", "--profile auto", 5}, {"broadcast", "--profile topology", 5}, {"broadcast", "--profile balanced", 5},
+		{"broadcast", "--profile auto", 25}, {"broadcast", "--profile topology", 25},
+		{"g-counter", "--store lin-kv", 5}, {"g-counter", "--staleness 0s --delay 0s", 5},
+		{"pn-counter", "--store lin-kv", 5}, {"pn-counter", "--staleness 0s --delay 0s", 5},
+		{"txn-list-append", "--store lin-kv", 5}, {"txn-list-append", "--delay 0s", 5},
+	} {
+		for _, seed := range testsize.Seeds(t, 1, 10) {
+			s := scheduleOf(c.workload, c.nodes, seed, faults...)
+			s.Args = strings.Fields(c.args)
+			if c.workload == "broadcast" { // all nodes agree within 5 s of the last fault
+				s.Latency, s.Spread, s.Recovery = 100*time.Millisecond, network.Constant, 5*time.Second
+			}
+			if outcome := play(t, s); outcome.Ours != check.True {
+				t.Errorf("%+v, seed %d: %q", c, seed, outcome.Reasons)
+			}
+		}
+	}
+}
+
+// The built-in programs are correct without faults, and under each kind alone.
+func TestEachFault(t *testing.T) {
+	t.Parallel()
+	checkPrograms(t, testsize.Seeds(t, 1, 100))
+	for _, kind := range Kinds() {
+		checkPrograms(t, testsize.Seeds(t, 1, 10), kind)
+	}
+}
+
+// A counter's reads are never older than its --staleness, also over lin-kv and over upstream's seq-kv,
+// which may go back in time. A stricter limit than that is violated.
+func TestCountersAreFresh(t *testing.T) {
+	t.Parallel()
+	fresh := check.Options{Fresh: true}
+	for _, c := range []struct {
+		workload, args string
+		rules          check.Options
+		right, compat  bool
+	}{
+		{"g-counter", "--staleness 0s", fresh, true, false},
+		{"g-counter", "--staleness 0s", fresh, true, true},
+		{"pn-counter", "--staleness 0s --store lin-kv", fresh, true, false},
+		{"pn-counter", "--store=lin-kv", promised, true, false},
+		{"pn-counter", "", promised, true, true},
+		{"g-counter", "", fresh, false, false},
+		{"g-counter", "--staleness 9s", promised, false, false},
+	} {
+		stale := slices.ContainsFunc([]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(seed uint64) bool {
+			s := schedule(c.workload, seed, "partition", "kill", "pause", "loss", "stall")
+			s.Args, s.Rules, s.Compat = strings.Fields(c.args), c.rules, c.compat
+			return play(t, s).Ours == check.False
+		})
+		if stale == c.right {
+			t.Errorf("%+v: stale reads: %v", c, stale)
+		}
+	}
+}

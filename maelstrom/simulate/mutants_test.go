@@ -1,0 +1,62 @@
+//go:build system
+
+package simulate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/maelstrom/check"
+	"dongne/maelstrom/mutant"
+	"dongne/maelstrom/network"
+	"dongne/maelstrom/workload"
+)
+
+// Each mutant is found by its rule, and its twin is correct in the same runs.
+func TestMutantsAreCaught(t *testing.T) {
+	t.Parallel()
+	rules := map[string]bool{}
+	for _, m := range mutant.All() {
+		rules[m.Rule] = true
+		t.Run(m.Name, func(t *testing.T) {
+			for seed := uint64(1); seed <= 40; seed++ {
+				s := schedule(m.Workload, seed, strings.Fields(m.Nemesis)...)
+				if twin := playWith(t, s, m.Twin); twin.Ours == check.False {
+					t.Fatalf("seed %d: its twin is wrong: %q", seed, twin.Reasons)
+				}
+				if playWith(t, s, m.Spec).Breaks(m.Rule) {
+					return
+				}
+			}
+			t.Errorf("no seed found by rule %q that it %s", m.Rule, m.Wrong)
+		})
+	}
+	for _, rule := range check.Rules() {
+		if !rules[rule] {
+			t.Errorf("no mutant breaks the rule %q", rule)
+		}
+	}
+}
+
+// alsoWithoutFault are mutants whose fault only makes their bug more likely to show.
+var alsoWithoutFault = []string{"broadcast-deaf-at-first", "bank-debit-first", "register-available"}
+
+// Each mutant has a name of its own, and one that names a fault passes without it.
+func TestMutantsAreDescribed(t *testing.T) {
+	names := workload.Names()
+	for _, m := range mutant.All() {
+		if slices.Contains(names, m.Name) || m.Wrong == "" {
+			t.Errorf("mutant %+v", m)
+		}
+		names = append(names, m.Name)
+		if m.Nemesis == "" || slices.Contains(alsoWithoutFault, m.Name) {
+			continue
+		}
+		s := schedule(m.Workload, 1)
+		s.Spread = network.Constant
+		if outcome := playWith(t, s, m.Spec); outcome.Ours != check.True {
+			t.Errorf("%s is wrong without %s: %q", m.Name, m.Nemesis, outcome.Reasons)
+		}
+	}
+}
