@@ -107,10 +107,9 @@ func checkBank(ops *operations, j *judge) part {
 func newBankRun(ops *operations) *bankRun {
 	b := &bankRun{operations: ops, byID: map[string]*deed{}}
 	for _, holds := range []bool{true, false} { // holds first: others refer to them
-		for i := range ops.Ops {
-			op := &ops.Ops[i]
+		for i, op := range ops.Invocations() {
 			var v workload.BankValue
-			if op.Process == history.Nemesis || op.Type != history.Invoke || op.F == "read" || (op.F == "hold") != holds ||
+			if op.F == "read" || (op.F == "hold") != holds ||
 				json.Unmarshal(op.Value, &v) != nil { // the harness makes none such
 				continue
 			}
@@ -186,14 +185,13 @@ func (b *bankRun) attempt(d *deed, i int) {
 
 // readAll parses the reads, and says which show something else than funds of the accounts.
 func (b *bankRun) readAll(wrong *rule) {
-	for i := range b.Ops {
-		op := &b.Ops[i]
-		if op.Process == history.Nemesis || op.Type != history.OK || op.F != "read" || b.other[i] < 0 {
+	for i, op := range b.ClientOps() {
+		if op.Type != history.OK || op.F != "read" || b.other[i] < 0 {
 			continue
 		}
 		read := bankRead{invoked: b.other[i], done: i, final: op.Final}
 		if problem := read.parse(op.Value); problem != "" {
-			wrong.broken(b.node(i), "%s's read at %s %s: %s", b.node(i), b.at(i), problem, cut(op.Value))
+			b.accuse(wrong, i, "read", "%s: %s", problem, cut(op.Value))
 			continue
 		}
 		b.reads = append(b.reads, read)
@@ -226,8 +224,8 @@ func (b *bankRun) torn(wrong *rule) {
 	want := opening().total()
 	for _, r := range b.reads {
 		if sum := r.total(); sum != want {
-			wrong.broken(b.node(r.done), "%s's %s at %s shows %d in all accounts, and there are %d: %s",
-				b.node(r.done), r.name(), b.at(r.done), sum, want, r.balances)
+			b.accuse(wrong, r.done, r.name(), "shows %d in all accounts, and there are %d: %s",
+				sum, want, r.balances)
 		}
 	}
 }
@@ -257,8 +255,8 @@ func (b *bankRun) negative(wrong *rule) {
 		i := slices.IndexFunc(r.balances[:], func(f funds) bool { return f.available() < 0 || f.Held < 0 })
 		if i >= 0 {
 			f := r.balances[i]
-			wrong.broken(b.node(r.done), "%s's %s at %s shows account %d overdrawn: it has %d, of which %d are held",
-				b.node(r.done), r.name(), b.at(r.done), i, f.Posted, f.Held)
+			b.accuse(wrong, r.done, r.name(), "shows account %d overdrawn: it has %d, of which %d are held",
+				i, f.Posted, f.Held)
 		}
 	}
 }
@@ -325,8 +323,8 @@ func (b *bankRun) wrongFinals(wrong *rule) {
 				has, what, want = f.Held, " held", held[i]
 			}
 			if !want.has(has) {
-				wrong.broken(b.node(r.done), "%s's final read at %s shows account %d with %d%s, and what was acknowledged makes %s",
-					b.node(r.done), b.at(r.done), i, has, what, want)
+				b.accuse(wrong, r.done, "final read", "shows account %d with %d%s, and what was acknowledged makes %s",
+					i, has, what, want)
 				break // other accounts will be wrong too
 			}
 		}
@@ -349,26 +347,15 @@ func (b *bankRun) expected(account int) (posted, held intervals) {
 	return posted, held
 }
 
-// shifted returns the integers that are delta more.
-func (v intervals) shifted(delta int64) intervals {
-	all := slices.Clone(v)
-	for i := range all {
-		all[i].low, all[i].high = all[i].low+delta, all[i].high+delta
-	}
-	return all
-}
-
 // bankDone says of all kinds of deeds that they were done if one of them was done or refused: some are so rare, or refused
 // so often, that the bank is not to blame.
 func bankDone(ops *operations, done map[string]bool) {
-	any := false
-	for i := range ops.Ops {
-		op := &ops.Ops[i]
-		deed := op.Process != history.Nemesis && op.F != "read"
-		any = any || deed && (op.Type == history.OK || op.Error.Name == bankRefusal)
+	decided := false
+	for _, op := range ops.ClientOps() {
+		decided = decided || op.F != "read" && (op.Type == history.OK || op.Error.Name == bankRefusal)
 	}
 	for _, f := range []string{"transfer", "hold", "capture", "void", "refund"} {
-		done[f] = any
+		done[f] = decided
 	}
 }
 
@@ -398,7 +385,14 @@ func (b *bankRun) fields(wrong int) edn.Map {
 			held++
 		}
 	}
-	return edn.Map{}.With("reads-ok", len(b.reads)).With("error-count", wrong).With("total-amount", opening().total()).
-		With("done-count", done).With("refused-count", refused).With("unknown-count", unsure).With("hold-count", held).
-		With("repeat-count", b.repeats)
+	return edn.Of(
+		"reads-ok", len(b.reads),
+		"error-count", wrong,
+		"total-amount", opening().total(),
+		"done-count", done,
+		"refused-count", refused,
+		"unknown-count", unsure,
+		"hold-count", held,
+		"repeat-count", b.repeats,
+	)
 }

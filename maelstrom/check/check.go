@@ -72,7 +72,7 @@ type part struct {
 	fields edn.Map // without :valid?
 }
 
-func (p part) edn() edn.Map { return append(edn.Map{}.With("valid?", p.valid.EDN()), p.fields...) }
+func (p part) edn() edn.Map { return append(edn.Of("valid?", p.valid.EDN()), p.fields...) }
 
 // checkers has for each workload what judges the operations: by our rules, into the judge, and by upstream's.
 var checkers = map[string]func(*operations, *judge) part{
@@ -93,7 +93,7 @@ var checkers = map[string]func(*operations, *judge) part{
 func checkUnknown(ops *operations, j *judge) part {
 	problem := fmt.Sprintf("there is no checker for the workload %q", ops.Workload)
 	j.unclear(problem)
-	return part{Unknown, edn.Map{}.With("error", problem)}
+	return part{Unknown, edn.Of("error", problem)}
 }
 
 // Check judges a run of one of the workloads
@@ -128,20 +128,22 @@ func Check(run *history.Run, o Options) Results {
 	if aborted != "" {
 		r.Upstream = Unknown
 	}
-	if r.Valid = r.Ours; o.Compat {
+	r.Valid = r.Ours
+	if o.Compat {
 		r.Valid = r.Upstream
 	}
-	always := edn.Map{}.With("valid?", true)
-	r.Fields = edn.Map{}.
-		With("perf", edn.Map{}.With("latency-graph", always).With("rate-graph", always).With("valid?", true)).
-		With("timeline", always).
-		With("exceptions", exceptions(ops)).
-		With("stats", stats.edn()).
-		With("availability", available.edn()).
-		With("net", counted.network(run.Journal)).
-		With("workload", workload.edn()).
-		With("strict", j.edn(exposed)).
-		With("upstream-valid?", r.Upstream.EDN())
+	always := edn.Of("valid?", true)
+	r.Fields = edn.Of(
+		"perf", edn.Of("latency-graph", always, "rate-graph", always, "valid?", true),
+		"timeline", always,
+		"exceptions", exceptions(ops),
+		"stats", stats.edn(),
+		"availability", available.edn(),
+		"net", counted.network(run.Journal),
+		"workload", workload.edn(),
+		"strict", j.edn(exposed),
+		"upstream-valid?", r.Upstream.EDN(),
+	)
 	if aborted != "" {
 		r.Fields = r.Fields.With("error", aborted)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
+	"dongne/maelstrom/raw"
 )
 
 // counterRun is what a history says of a counter.
@@ -49,7 +50,8 @@ func checkGCounter(ops *operations, j *judge) part  { return checkCounter(ops, j
 func checkCounter(ops *operations, j *judge, grows bool) part {
 	c := newCounterRun(ops, j.rule("reads"))
 	finals := j.rule("final reads")
-	if c.wrongFinals(finals, j); finals.count == 0 {
+	c.wrongFinals(finals, j)
+	if finals.count == 0 {
 		c.disagreement(finals)
 	}
 	c.impossible(j.rule("reads"))
@@ -66,10 +68,9 @@ func checkCounter(ops *operations, j *judge, grows bool) part {
 
 func newCounterRun(ops *operations, strange *rule) *counterRun {
 	c := &counterRun{operations: ops}
-	for i := range ops.Ops {
-		op, done := &ops.Ops[i], ops.other[i]
+	for i, op := range ops.ClientOps() {
+		done := ops.other[i]
 		switch {
-		case op.Process == history.Nemesis:
 		case op.F == "add" && op.Type == history.Invoke:
 			if done < 0 || ops.Ops[done].Type == history.OK || !ops.Ops[done].Error.Definite() {
 				c.invoked = sumUp(c.invoked, i, number(op.Value))
@@ -80,7 +81,7 @@ func newCounterRun(ops *operations, strange *rule) *counterRun {
 		case op.F == "read":
 			value, err := strconv.ParseInt(string(op.Value), 10, 64)
 			if err != nil {
-				strange.broken(ops.node(i), "%s's read at %s shows no sum: %s", ops.node(i), ops.at(i), cut(op.Value))
+				ops.accuse(strange, i, "read", "shows no sum: %s", cut(op.Value))
 				continue
 			}
 			c.reads = append(c.reads, counterRead{done, i, value, op.Final || ops.Ops[done].Final})
@@ -91,7 +92,7 @@ func newCounterRun(ops *operations, strange *rule) *counterRun {
 
 // number reads a delta that the harness made itself.
 func number(value json.RawMessage) int64 {
-	n, _ := strconv.ParseInt(string(value), 10, 64)
+	n, _ := raw.Integer(value)
 	return n
 }
 
@@ -129,8 +130,8 @@ func (c *counterRun) bounds(r counterRead, acked int) (low, high int64) {
 func (c *counterRun) impossible(wrong *rule) {
 	for _, r := range c.reads {
 		if low, high := c.bounds(r, 0); !r.final && (r.value < low || r.value > high) {
-			wrong.broken(c.node(r.done), "%s's read at %s shows %d, and what was added by then makes at least %d and at most %d",
-				c.node(r.done), c.at(r.done), r.value, low, high)
+			c.accuse(wrong, r.done, "read", "shows %d, and what was added by then makes at least %d and at most %d",
+				r.value, low, high)
 		}
 	}
 }
@@ -159,7 +160,8 @@ func (c *counterRun) wrongFinals(wrong *rule, j *judge) {
 		if len(expected) > 1 || expected[0].low != expected[0].high {
 			unsure = fmt.Sprintf(" (with adds of which nobody knows whether they happened: %s)", expected)
 		}
-		wrong.broken(c.node(r.done), "%s's final read at %s shows %d, and the sum of what was acknowledged is %d%s", c.node(r.done), c.at(r.done), r.value,
+		c.accuse(wrong, r.done, "final read", "shows %d, and the sum of what was acknowledged is %d%s",
+			r.value,
 			total.increases+total.decreases, unsure)
 		difference := strconv.AppendInt(nil, expected.nearest(r.value)-r.value, 10)
 		j.lacks(Missing{Node: c.node(r.done), Value: difference, Read: r.done})
@@ -210,20 +212,21 @@ func (c *counterRun) staleness(j *judge) edn.Map {
 		if !stale {
 			continue
 		}
-		if count++; age > worstAge {
+		count++
+		if age > worstAge {
 			worst, worstAge = r, age
 		}
 		if c.fresh && age > c.freshness {
 			a := c.acked[lacks]
-			wrong.broken(c.node(r.done), "%s's read at %s shows %d, as if the add of %d were missing that was acknowledged by %s at %s, %s before",
-				c.node(r.done), c.at(r.done), r.value, a.delta, c.node(a.at), c.at(a.at), seconds(age))
+			c.accuse(wrong, r.done, "read", "shows %d, as if the add of %d were missing that was acknowledged by %s at %s, %s before",
+				r.value, a.delta, c.node(a.at), c.at(a.at), seconds(age))
 		}
 	}
 	if count > 0 && !c.fresh {
 		j.note("%d of %d reads were stale, which is no error here; %s's at %s the most, by %s",
 			count, len(c.reads), c.node(worst.done), c.at(worst.done), seconds(worstAge))
 	}
-	return edn.Map{}.With("read-count", len(c.reads)).With("stale-count", count).With("worst-stale-ms", worstAge.Milliseconds())
+	return edn.Of("read-count", len(c.reads), "stale-count", count, "worst-stale-ms", worstAge.Milliseconds())
 }
 
 // tested says whether there was anything to find.
@@ -242,9 +245,8 @@ func (c *counterRun) tested(j *judge) {
 func (c *counterRun) upstream() part {
 	acceptable := c.acceptable(func(*history.Op) bool { return true })
 	finals, ranges, errors := edn.Vector{}, edn.Vector{}, edn.Vector(nil)
-	for i := range c.Ops {
-		op := &c.Ops[i]
-		if op.Process == history.Nemesis || op.F != "read" || op.Type != history.OK || !op.Final {
+	for _, op := range c.ClientOps() {
+		if op.F != "read" || op.Type != history.OK || !op.Final {
 			continue
 		}
 		finals = append(finals, edn.Raw(op.Value))
@@ -255,9 +257,9 @@ func (c *counterRun) upstream() part {
 	for _, v := range acceptable {
 		ranges = append(ranges, edn.Vector{v.low, v.high})
 	}
-	fields := edn.Map{}.With("errors", nil)
+	fields := edn.Of("errors", nil)
 	if errors != nil {
-		fields = edn.Map{}.With("errors", errors)
+		fields = edn.Of("errors", errors)
 	}
 	return part{verdict(errors == nil), fields.With("final-reads", finals).With("acceptable", ranges)}
 }
@@ -268,9 +270,9 @@ func (c *counterRun) acceptable(counts func(done *history.Op) bool) intervals {
 	total := sum(c.acked, len(c.acked))
 	definite := total.increases + total.decreases
 	all := intervals{{definite, definite}}
-	for i := range c.Ops {
-		op, done := &c.Ops[i], c.other[i]
-		if op.Process == history.Nemesis || op.F != "add" || op.Type != history.Invoke {
+	for i, op := range c.Invocations() {
+		done := c.other[i]
+		if op.F != "add" {
 			continue
 		}
 		if done < 0 || c.Ops[done].Type == history.Info && counts(&c.Ops[done]) {
@@ -278,58 +280,4 @@ func (c *counterRun) acceptable(counts func(done *history.Op) bool) intervals {
 		}
 	}
 	return all
-}
-
-// intervals are integers: those from low to high of each, ascending and apart.
-type intervals []interval
-
-type interval struct{ low, high int64 }
-
-// intervalsMax bounds them; beyond it they are taken together, so that more is accepted. Deltas of one digit come
-// nowhere near.
-const intervalsMax = 10_000
-
-// orShifted returns the integers, and those that are delta more. Intervals that touch are one.
-func (v intervals) orShifted(delta int64) intervals {
-	all := slices.Clone(v)
-	for _, one := range v {
-		all = append(all, interval{one.low + delta, one.high + delta})
-	}
-	slices.SortFunc(all, func(a, b interval) int { return cmp.Compare(a.low, b.low) })
-	merged := all[:1]
-	for _, one := range all[1:] {
-		if last := &merged[len(merged)-1]; one.low <= last.high+1 || len(merged) == intervalsMax {
-			last.high = max(last.high, one.high)
-		} else {
-			merged = append(merged, one)
-		}
-	}
-	return merged
-}
-
-func (v intervals) has(n int64) bool {
-	return slices.ContainsFunc(v, func(one interval) bool { return one.low <= n && n <= one.high })
-}
-
-// nearest returns of the integers the one that is nearest to n.
-func (v intervals) nearest(n int64) int64 {
-	best := v[0].low
-	for _, one := range v {
-		if at := min(max(n, one.low), one.high); max(at-n, n-at) < max(best-n, n-best) {
-			best = at
-		}
-	}
-	return best
-}
-
-func (v intervals) String() string {
-	var all []string
-	for _, one := range v {
-		text := strconv.FormatInt(one.low, 10)
-		if one.high > one.low {
-			text = fmt.Sprintf("%d to %d", one.low, one.high)
-		}
-		all = append(all, text)
-	}
-	return list(all)
 }

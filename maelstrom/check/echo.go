@@ -11,11 +11,8 @@ import (
 // body of the reply.
 func checkEcho(ops *operations, j *judge) part {
 	other, none := j.rule("echoes"), j.rule("echoes")
-	for i := range ops.Ops {
-		sent, done := &ops.Ops[i], ops.other[i]
-		if sent.Process == history.Nemesis || sent.Type != history.Invoke {
-			continue
-		}
+	for i, sent := range ops.Invocations() {
+		done := ops.other[i]
 		silent := done < 0 || ops.Ops[done].Error.Name == timedOut
 		switch node := ops.node(i); {
 		case silent && stopped(ops.faults, node, sent.Time, ops.ended(i)):
@@ -33,16 +30,16 @@ func checkEcho(ops *operations, j *judge) part {
 // which nobody knows what became.
 func (o *operations) upstreamEcho() part {
 	errors := edn.Vector{}
-	for i := range o.Ops {
-		done, sent := &o.Ops[i], o.other[i]
-		if sent < 0 || done.Process == history.Nemesis {
+	for i, done := range o.ClientOps() {
+		sent := o.other[i]
+		if sent < 0 {
 			continue
 		}
 		if done.Type == history.Fail || done.Type == history.OK && !echoed(done.Value, o.Ops[sent].Value) {
 			errors = append(errors, edn.Vector{"Expected a message with :echo", edn.Raw(o.Ops[sent].Value), "But received", edn.Raw(done.Value)})
 		}
 	}
-	return part{verdict(len(errors) == 0), edn.Map{}.With("errors", errors)}
+	return part{verdict(len(errors) == 0), edn.Of("errors", errors)}
 }
 
 func echoed(reply, sent json.RawMessage) bool {

@@ -2,7 +2,6 @@ package check
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,10 +30,8 @@ func (c outcomes) total() int { return c[history.OK] + c[history.Fail] + c[histo
 
 func count(ops *operations) counts {
 	c := counts{byF: map[string]*outcomes{}, done: map[string]bool{}}
-	for i := range ops.Ops {
-		op := &ops.Ops[i]
+	for _, op := range ops.ClientOps() {
 		switch {
-		case op.Process == history.Nemesis:
 		case op.Type == history.Invoke:
 			c.invoked++
 		default:
@@ -137,7 +134,12 @@ func alike(f history.Finding) string {
 func findingsEDN(findings []history.Finding) edn.Vector {
 	all := edn.Vector{}
 	for _, f := range findings {
-		all = append(all, edn.Map{}.With("node", f.Node).With("kind", edn.Keyword(f.Kind)).With("text", f.Text).With("time", int64(f.Time)))
+		all = append(all, edn.Of(
+			"node", f.Node,
+			"kind", edn.Keyword(f.Kind),
+			"text", f.Text,
+			"time", int64(f.Time),
+		))
 	}
 	return all
 }
@@ -145,12 +147,10 @@ func findingsEDN(findings []history.Finding) edn.Vector {
 // exposure says how much of the run met faults.
 func exposure(ops *operations, asked bool, j *judge) edn.Map {
 	during, outside := 0, 0
-	for i, op := range ops.Ops {
-		switch {
-		case op.Process == history.Nemesis || op.Type != history.Invoke:
-		case slices.ContainsFunc(ops.faults, func(f history.Fault) bool { return overlap(f, op.Time, ops.ended(i)) }):
+	for i, op := range ops.Invocations() {
+		if slices.ContainsFunc(ops.faults, func(f history.Fault) bool { return overlap(f, op.Time, ops.ended(i)) }) {
 			during++
-		default:
+		} else {
 			outside++
 		}
 	}
@@ -162,45 +162,25 @@ func exposure(ops *operations, asked bool, j *judge) edn.Map {
 	case dropped == 0 && slices.ContainsFunc(ops.faults, func(f history.Fault) bool { return f.Name == "partition" }):
 		j.note("the partitions dropped no message: perhaps the nodes do not talk to each other")
 	}
-	return edn.Map{}.With("faults", len(ops.faults)).With("dropped-messages", ops.Journal.Dropped).
-		With("ops-during-faults", during).With("ops-outside", outside)
+	return edn.Of(
+		"faults", len(ops.faults),
+		"dropped-messages", ops.Journal.Dropped,
+		"ops-during-faults", during,
+		"ops-outside", outside,
+	)
 }
 
 // stopped says whether a node was killed or paused at any time from one to another.
 func stopped(faults []history.Fault, node string, from, to time.Duration) bool {
 	return slices.ContainsFunc(faults, func(f history.Fault) bool {
-		var did []json.RawMessage // ["killed", [nodes…]]
-		var nodes []string
-		return (f.Name == "kill" || f.Name == "pause") && overlap(f, from, to) &&
-			json.Unmarshal(f.Value, &did) == nil && len(did) == 2 && json.Unmarshal(did[1], &nodes) == nil && slices.Contains(nodes, node)
+		return (f.Name == "kill" || f.Name == "pause") && overlap(f, from, to) && slices.Contains(f.Targets().Nodes, node)
 	})
 }
 
 func overlap(f history.Fault, from, to time.Duration) bool { return from <= f.To && f.From <= to }
 
-// touches says whether what the nemesis did met anybody: ["isolated", {receiver: [senders…]}], ["killed", [nodes…]], and
-// ["started", "loss"], which meets everybody.
-func touches(value json.RawMessage) bool {
-	var did [2]json.RawMessage
-	if json.Unmarshal(value, &did) != nil {
-		return false
-	}
-	var kind string
-	if json.Unmarshal(did[1], &kind) == nil {
-		return true
-	}
-	var nodes []string
-	if json.Unmarshal(did[1], &nodes) == nil {
-		return len(nodes) > 0
-	}
-	var cut map[string][]string
-	if json.Unmarshal(did[1], &cut) != nil {
-		return false
-	}
-	for _, senders := range cut {
-		if len(senders) > 0 {
-			return true
-		}
-	}
-	return false
+// touches returns whether a fault affected anybody.
+func touches(f history.Fault) bool {
+	t := f.Targets()
+	return t.Word != "" || len(t.Nodes) > 0 || len(slices.Concat(slices.Collect(maps.Values(t.Cut))...)) > 0
 }

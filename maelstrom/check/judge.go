@@ -40,7 +40,8 @@ type rule struct {
 
 // broken notes a case. The node is whose it is; "": that of nobody alone.
 func (r *rule) broken(node, format string, args ...any) {
-	if r.count++; r.count == 1 {
+	r.count++
+	if r.count == 1 {
 		r.first = fmt.Sprintf(format, args...)
 	}
 	if node != "" && !slices.Contains(r.nodes, node) {
@@ -137,7 +138,7 @@ func told(rules []*rule) (lines []string) {
 }
 
 func (j *judge) edn(exposed edn.Map) edn.Map {
-	m := edn.Map{}.With("valid?", j.verdict().EDN()).With("reasons", vector(j.reasons()))
+	m := edn.Of("valid?", j.verdict().EDN(), "reasons", vector(j.reasons()))
 	if j.vacuous == "" {
 		m = m.With("vacuous", nil)
 	} else {

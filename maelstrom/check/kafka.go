@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"math"
@@ -85,12 +86,9 @@ func checkKafka(ops *operations, j *judge) part {
 
 func newKafkaRun(ops *operations, strange *rule) *kafkaRun {
 	k := &kafkaRun{operations: ops, logs: map[string]*kafkaLog{}, completed: map[int]*kafkaMessage{}, lastSaid: -1, finalFrom: math.MaxInt, flaws: map[string][]flaw{}}
-	for i := range ops.Ops {
-		op := &ops.Ops[i]
+	for i, op := range ops.ClientOps() {
 		var err error
 		switch {
-		case op.Process == history.Nemesis:
-			continue
 		case op.F == "send" && (op.Type == history.Invoke || op.Type == history.OK):
 			err = k.send(i)
 		case op.F == "poll" && op.Type == history.OK:
@@ -106,7 +104,7 @@ func newKafkaRun(ops *operations, strange *rule) *kafkaRun {
 	for _, log := range k.logs {
 		log.offsets = slices.Sorted(maps.Keys(log.places))
 		for _, m := range log.messages {
-			slices.SortFunc(m.places, func(a, b kafkaPlace) int { return int(min(max(a.offset-b.offset, -1), 1)) })
+			slices.SortFunc(m.places, func(a, b kafkaPlace) int { return cmp.Compare(a.offset, b.offset) })
 			if n := len(m.places); n > 0 {
 				m.index, _ = slices.BinarySearch(log.offsets, m.places[n-1].offset)
 			}
@@ -201,11 +199,7 @@ func (k *kafkaRun) became(m *kafkaMessage) history.Type {
 
 // sorted returns the logs by key.
 func (k *kafkaRun) sorted() []*kafkaLog {
-	all := make([]*kafkaLog, 0, len(k.logs))
-	for _, key := range slices.Sorted(maps.Keys(k.logs)) {
-		all = append(all, k.logs[key])
-	}
-	return all
+	return slices.SortedFunc(maps.Values(k.logs), func(a, b *kafkaLog) int { return cmp.Compare(a.key, b.key) })
 }
 
 // tested says whether there was anything to find.

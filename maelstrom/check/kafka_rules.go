@@ -174,8 +174,7 @@ func (f followed) assign(op *history.Op) {
 // readings finds where a client was shown messages again, or was not shown some, within a poll or from one to the next.
 func (k *kafkaRun) readings(back, skipped *rule) {
 	read, polls := followed{}, k.polls
-	for i := range k.Ops {
-		op := &k.Ops[i]
+	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
 			read.assign(op)
 		}
@@ -223,8 +222,7 @@ func (k *kafkaRun) step(kind string, a, b kafkaPlace, within bool, wrong *rule, 
 // sendings finds messages of one client that do not stand in the order in which it sent them.
 func (k *kafkaRun) sendings(wrong *rule) {
 	sent := followed{}
-	for i := range k.Ops {
-		op := &k.Ops[i]
+	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
 			sent.assign(op) // upstream's rule, though a send has nothing to do with it
 		}

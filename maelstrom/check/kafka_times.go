@@ -47,8 +47,7 @@ func KafkaTimes(run *history.Run) (lags []Lag, waits []Wait) {
 func (k *kafkaRun) lags(tell func(Lag)) {
 	since := map[*kafkaLog][]time.Duration{}
 	next, polls := map[int]map[string]int64{}, k.polls // offsets, by process and key
-	for i := range k.Ops {
-		op := &k.Ops[i]
+	for i, op := range k.ClientOps() {
 		if op.F == "assign" && op.Type == history.OK {
 			next[op.Process] = assigned(next[op.Process], op.Value)
 		}

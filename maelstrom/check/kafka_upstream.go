@@ -25,7 +25,7 @@ func (k *kafkaRun) found(kind string, places []kafkaPlace, ops ...int) {
 // none leads back but by a poll that has ended before what it shows was sent.
 func (k *kafkaRun) upstream() part {
 	if problem := k.confusion(); problem != "" {
-		return part{Unknown, edn.Map{}.With("error", problem)}
+		return part{Unknown, edn.Of("error", problem)}
 	}
 	types, details := edn.Vector{}, edn.Map{}
 	if k.isolated() {
@@ -35,8 +35,12 @@ func (k *kafkaRun) upstream() part {
 		types = append(types, edn.Keyword(kind))
 		details = details.With(kind, k.details(kind))
 	}
-	return part{verdict(len(types) == 0), append(edn.Map{}.With("worst-realtime-lag", k.lag()).With("bad-error-types", types).
-		With("error-types", types).With("info-txn-causes", k.causes()), details...)}
+	return part{verdict(len(types) == 0), append(edn.Of(
+		"worst-realtime-lag", k.lag(),
+		"bad-error-types", types,
+		"error-types", types,
+		"info-txn-causes", k.causes(),
+	), details...)}
 }
 
 // details returns what upstream's results have on a type of errors.
@@ -54,7 +58,7 @@ func (k *kafkaRun) details(kind string) any {
 	for _, f := range k.flaws[kind][:min(len(k.flaws[kind]), shown)] {
 		errs = append(errs, k.example(kind, f))
 	}
-	return edn.Map{}.With("count", len(k.flaws[kind])).With("errs", errs)
+	return edn.Of("count", len(k.flaws[kind]), "errs", errs)
 }
 
 // example has upstream's members.
@@ -70,7 +74,7 @@ func (k *kafkaRun) example(kind string, f flaw) edn.Map {
 		return all
 	}
 	value := func(p kafkaPlace) any { return edn.Raw(p.value) }
-	m := edn.Map{}.With("key", a.log.key)
+	m := edn.Of("key", a.log.key)
 	switch kind {
 	case "inconsistent-offsets":
 		index, _ := slices.BinarySearch(a.log.offsets, a.offset)
@@ -104,11 +108,7 @@ func (k *kafkaRun) confusion() string {
 // isolated says that upstream sees no operation that came after another.
 func (k *kafkaRun) isolated() bool {
 	first, some := math.MaxInt, false // completion that was ok
-	for i := range k.Ops {
-		op := &k.Ops[i]
-		if op.Process == history.Nemesis {
-			continue
-		}
+	for i, op := range k.ClientOps() {
 		some = true
 		if op.F != "send" && op.F != "poll" || op.Type != history.OK && op.Type != history.Info {
 			continue
@@ -155,7 +155,7 @@ func (k *kafkaRun) unseen() edn.Map {
 			messages = append(messages, edn.Pair{Key: log.key, Value: some})
 		}
 	}
-	return edn.Map{}.With("time", int64(k.Ops[k.lastSaid].Time)).With("unseen", counts).With("messages", messages)
+	return edn.Of("time", int64(k.Ops[k.lastSaid].Time), "unseen", counts, "messages", messages)
 }
 
 // lag returns by how much a poll lagged behind at worst.
@@ -166,7 +166,7 @@ func (k *kafkaRun) lag() edn.Map {
 			worst = l
 		}
 	})
-	fields := edn.Map{}.With("time", worst.At.Seconds())
+	fields := edn.Of("time", worst.At.Seconds())
 	if worst.By > 0 {
 		fields = fields.With("process", worst.Process).With("key", worst.Key)
 	}

@@ -13,8 +13,8 @@ func (j *judge) run(ops *operations) {
 		j.unclear(fmt.Sprintf("the run was interrupted after %s, and what would have come is not known", seconds(ops.Elapsed)))
 	}
 	timeouts := 0
-	for i := range ops.Ops {
-		if ops.Ops[i].Error.Name == "net-timeout" {
+	for _, op := range ops.ClientOps() {
+		if op.Error.Name == timedOut {
 			timeouts++
 		}
 	}

@@ -71,18 +71,21 @@ func (l *registers) upstream() part {
 			_, result = inexplicable(r.without(func(a *access) bool { return a.refusal || a.kind == accessRead && a.from == 0 }).accesses)
 			configs := edn.Vector{}
 			for _, n := range r.could {
-				configs = append(configs, edn.Map{}.With("model", edn.Map{}.With("value", edn.Raw(l.values[n]))))
+				configs = append(configs, edn.Of("model", edn.Of("value", edn.Raw(l.values[n]))))
 			}
-			details = edn.Map{}.With("op", l.Ops[r.culprit.end].EDN()).With("configs", configs)
+			details = edn.Of("op", l.Ops[r.culprit.end].EDN(), "configs", configs)
 		}
 		p := part{map[found]Verdict{explained: True, unexplained: False, tooMuch: Unknown}[result], details}
 		if valid = min(valid, p.valid); p.valid != True {
 			failures = append(failures, edn.Raw(r.key))
 		}
-		results = append(results, edn.Pair{Key: edn.Raw(r.key), Value: edn.Map{}.With("linearizable", p.edn()).
-			With("timeline", edn.Map{}.With("valid?", true)).With("valid?", p.valid.EDN())})
+		results = append(results, edn.Pair{Key: edn.Raw(r.key), Value: edn.Of(
+			"linearizable", p.edn(),
+			"timeline", edn.Of("valid?", true),
+			"valid?", p.valid.EDN(),
+		)})
 	}
-	return part{valid, edn.Map{}.With("results", results).With("failures", failures)}
+	return part{valid, edn.Of("results", results, "failures", failures)}
 }
 
 // show draws the last operations on a key, up to the one that no order explains.
@@ -103,11 +106,7 @@ func newRegisters(ops *operations) *registers {
 	l := &registers{operations: ops}
 	l.number([]byte("null"))
 	var keys index
-	for i := range ops.Ops {
-		op := &ops.Ops[i]
-		if op.Process == history.Nemesis || op.Type != history.Invoke {
-			continue
-		}
+	for i := range ops.Invocations() {
 		key, a := l.access(i)
 		if a == nil {
 			continue

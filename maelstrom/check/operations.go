@@ -23,7 +23,7 @@ type operations struct {
 }
 
 func newOperations(run *history.Run, o Options) *operations {
-	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !touches(f.Value) })
+	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !touches(f) })
 	return &operations{Run: run, other: history.Completions(run.Ops), faults: faults, fresh: o.Fresh, freshness: o.Staleness, models: o.Models}
 }
 
@@ -44,6 +44,12 @@ func (o *operations) node(i int) string {
 }
 
 func (o *operations) at(i int) string { return seconds(o.Ops[i].Time) }
+
+// accuse notes that the operation at index i, of the given name, breaks a rule. The reason starts
+// with its node and time: "n1's read at 3 s ".
+func (o *operations) accuse(r *rule, i int, name, format string, args ...any) {
+	r.broken(o.node(i), "%s's %s at %s %s", o.node(i), name, o.at(i), fmt.Sprintf(format, args...))
+}
 
 // ended returns when the operation that begins at i was over, or the run.
 func (o *operations) ended(i int) time.Duration {
@@ -104,13 +110,13 @@ func (o *operations) ends(j *judge, f, name string) {
 // last returns the invocation of a node's last operation that is called f, -1 if there is none, one that was ok if there is.
 func (o *operations) last(node, f string) (invoked int, isOK bool) {
 	invoked = -1
-	for i := range o.Ops {
-		op := &o.Ops[i]
-		if !op.Final || op.F != f || op.Type != history.Invoke || o.node(i) != node {
+	for i, op := range o.Invocations() {
+		if !op.Final || op.F != f || o.node(i) != node {
 			continue
 		}
 		done := o.other[i]
-		if invoked = i; done >= 0 && o.Ops[done].Type == history.OK {
+		invoked = i
+		if done >= 0 && o.Ops[done].Type == history.OK {
 			return i, true
 		}
 	}

@@ -1,11 +1,12 @@
 package check
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
 
-// rules has the rules that mutants of package node break, and words of the reasons that each gives: any of them will do.
+// rules has the rules that mutants break, and words of the reasons that each gives: any of them will do.
 var rules = map[string][]string{
 	"wrong-echo":             {" to echo "},
 	"unanswered":             {"did not answer echo", " never answered "},
@@ -51,15 +52,8 @@ var rules = map[string][]string{
 	"exited":                 {"ended by itself"},
 }
 
-// Rules are the names of all rules that a mutant can break, as package node's Mutant has them.
-func Rules() []string {
-	var names []string
-	for name := range rules {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}
+// Rules returns the names of all rules that a mutant can break.
+func Rules() []string { return slices.Sorted(maps.Keys(rules)) }
 
 // Breaks says whether the run was found wrong by that rule.
 func (r Results) Breaks(rule string) bool {

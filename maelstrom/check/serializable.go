@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
-
-	"dongne/maelstrom/workload"
+	"sort"
 
 	"github.com/anishathalye/porcupine"
+
+	"dongne/maelstrom/workload"
 )
 
 // The search for an order of a bank's operations that explains every answer, and in which none comes before one that ended
@@ -59,7 +60,7 @@ func (b *bankRun) serializable(j *judge) {
 
 // blame says which answer it is that no order explains: the first with which what was answered so far is inexplicable.
 func (b *bankRun) blame(account int) string {
-	last := firstOf(len(b.Ops), func(end int) bool { return b.search(account, end+1) == unexplained })
+	last := sort.Search(len(b.Ops), func(end int) bool { return b.search(account, end+1) == unexplained })
 	where := "no order of all operations"
 	if account != everything {
 		where = fmt.Sprintf("no order of the operations on account %d", account)
@@ -79,19 +80,6 @@ func (b *bankRun) blame(account int) string {
 		said += ", " + cut(op.Value)
 	}
 	return fmt.Sprintf("%s explains what %s answered at %s, and all answers before: %s", where, b.node(last), b.at(last), said)
-}
-
-// firstOf returns the least of 0 to n-1 for which is holds, which then holds for all above; n if there is none.
-func firstOf(n int, is func(int) bool) int {
-	low, high := 0, n
-	for low < high {
-		if middle := low + (high-low)/2; is(middle) {
-			high = middle
-		} else {
-			low = middle + 1
-		}
-	}
-	return low
 }
 
 // search looks for an order of what was answered before the end of the history, an index.

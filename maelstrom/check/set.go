@@ -72,10 +72,8 @@ func checkSet(ops *operations, j *judge, addF string) part {
 }
 
 func (s *setRun) follow() {
-	for i := range s.Ops {
-		op := &s.Ops[i]
+	for i, op := range s.ClientOps() {
 		switch {
-		case op.Process == history.Nemesis:
 		case op.Type == history.Invoke:
 			if op.Final {
 				s.finalFrom = min(s.finalFrom, i)
@@ -119,7 +117,7 @@ func (s *setRun) add(value []byte) {
 func (s *setRun) read(i int, op *history.Op) {
 	values, isArray := split(s.values[:0], op.Value)
 	if s.values = values; !isArray {
-		s.strange.broken(s.node(i), "%s's read at %s is no array: %s", s.node(i), s.at(i), cut(op.Value))
+		s.accuse(s.strange, i, "read", "is no array: %s", cut(op.Value))
 		return
 	}
 	invoked := s.other[i]
@@ -151,10 +149,10 @@ func (s *setRun) read(i int, op *history.Op) {
 	}
 	if phantom >= 0 {
 		did := map[string]string{"add": "added", "broadcast": "broadcast"}[s.addF]
-		s.phantom.broken(s.node(i), "%s's read at %s has %s, which nobody had %s by then", s.node(i), s.at(i), cut(s.elements[phantom].value), did)
+		s.accuse(s.phantom, i, "read", "has %s, which nobody had %s by then", cut(s.elements[phantom].value), did)
 	}
 	if double >= 0 {
-		s.twice.broken(s.node(i), "%s's read at %s has %d copies of %s", s.node(i), s.at(i), s.copies(values, double), cut(s.elements[double].value))
+		s.accuse(s.twice, i, "read", "has %d copies of %s", s.copies(values, double), cut(s.elements[double].value))
 	}
 	if s.Ops[invoked].Final {
 		s.finals = append(s.finals, finalRead{i, slices.Clone(seen)})
@@ -205,7 +203,7 @@ func (s *setRun) missing(wrong *rule, j *judge) {
 			}
 		}
 		if len(lacks) > 0 {
-			wrong.broken(s.node(f.done), "%s's final read at %s lacks %s", s.node(f.done), s.at(f.done), list(lacks))
+			s.accuse(wrong, f.done, "final read", "lacks %s", list(lacks))
 		}
 	}
 }
@@ -244,8 +242,7 @@ func (s *setRun) lost(wrong *rule, j *judge) {
 
 // refused finds values that a node refused, and that are there all the same. Upstream's clients of a g-set know no refusals.
 func (s *setRun) refused(wrong *rule) {
-	for i := range s.Ops {
-		op := &s.Ops[i]
+	for i, op := range s.ClientOps() {
 		if op.F != s.addF || !op.Error.Definite() {
 			continue
 		}

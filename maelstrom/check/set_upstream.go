@@ -49,7 +49,7 @@ func (s *setRun) upstream() part {
 		all[i] = &s.elements[n]
 	}
 	if !sortByValue(all, func(e *element) []byte { return e.value }) {
-		return part{Unknown, edn.Map{}.With("error", "the elements are of several types, and cannot be sorted")}
+		return part{Unknown, edn.Of("error", "the elements are of several types, and cannot be sorted")}
 	}
 	values, latencies := map[fate]edn.Vector{stable: {}, lost: {}, neverRead: {}}, map[fate][]int{}
 	stale, worst := edn.Vector{}, []*element(nil)
@@ -67,10 +67,17 @@ func (s *setRun) upstream() part {
 	if valid == True && len(values[stable]) == 0 {
 		valid = Unknown
 	}
-	m := edn.Map{}.With("attempt-count", len(all)).With("stable-count", len(values[stable])).
-		With("lost-count", len(values[lost])).With("lost", values[lost]).
-		With("never-read-count", len(values[neverRead])).With("never-read", values[neverRead]).
-		With("stale-count", len(stale)).With("stale", stale).With("worst-stale", s.worst(worst))
+	m := edn.Of(
+		"attempt-count", len(all),
+		"stable-count", len(values[stable]),
+		"lost-count", len(values[lost]),
+		"lost", values[lost],
+		"never-read-count", len(values[neverRead]),
+		"never-read", values[neverRead],
+		"stale-count", len(stale),
+		"stale", stale,
+		"worst-stale", s.worst(worst),
+	)
 	for _, of := range []fate{stable, lost} {
 		if len(latencies[of]) > 0 {
 			m = m.With(string(of)+"-latencies", quantiles(latencies[of]))
@@ -85,9 +92,14 @@ func (s *setRun) worst(stale []*element) edn.Vector {
 	slices.SortStableFunc(stale, func(a, b *element) int { return cmp.Compare(s.latency(b), s.latency(a)) })
 	all := edn.Vector{}
 	for _, e := range stale[:min(len(stale), worstStaleMax)] {
-		all = append(all, edn.Map{}.With("element", edn.Raw(e.value)).With("outcome", edn.Keyword(stable)).
-			With("stable-latency", s.latency(e)).With("lost-latency", nil).
-			With("known", s.Ops[e.known].EDN()).With("last-absent", s.Ops[e.lastAbsent].EDN()))
+		all = append(all, edn.Of(
+			"element", edn.Raw(e.value),
+			"outcome", edn.Keyword(stable),
+			"stable-latency", s.latency(e),
+			"lost-latency", nil,
+			"known", s.Ops[e.known].EDN(),
+			"last-absent", s.Ops[e.lastAbsent].EDN(),
+		))
 	}
 	return all
 }

@@ -42,10 +42,8 @@ func checkTxnRegisters(ops *operations, j *judge) part { return newTxnRun(ops, t
 
 func newTxnRun(ops *operations, registers bool) *txnRun {
 	t := &txnRun{operations: ops, registers: registers, names: map[string]*name{}}
-	for i := range ops.Ops {
-		if op := &ops.Ops[i]; op.Process != history.Nemesis && op.Type == history.Invoke {
-			t.add(i)
-		}
+	for i := range ops.Invocations() {
+		t.add(i)
 	}
 	for _, n := range t.names {
 		t.garbled = t.garbled || !n.asked
@@ -163,7 +161,7 @@ func (t *txnRun) check(j *judge) part {
 	r, err := elle.Check(t.txns, elle.Options{Registers: t.registers, Models: t.models})
 	if err != nil {
 		j.unclear(t.named(err.Error()))
-		return part{Unknown, edn.Map{}.With("error", t.named(err.Error()))}
+		return part{Unknown, edn.Of("error", t.named(err.Error()))}
 	}
 	for _, kind := range r.Bad {
 		t.explain(j, r, kind)
@@ -208,11 +206,11 @@ func (t *txnRun) explain(j *judge, r elle.Result, kind string) {
 // upstream returns Elle's verdict on what was answered, with Maelstrom's changes.
 func (t *txnRun) upstream() part {
 	if t.garbled || len(t.foreign) > 0 {
-		return part{Unknown, edn.Map{}.With("error", "an answer is no transaction")}
+		return part{Unknown, edn.Of("error", "an answer is no transaction")}
 	}
 	r, err := elle.Upstream(t.answered, elle.Options{Registers: t.registers, Models: t.models})
 	if err != nil {
-		return part{Unknown, edn.Map{}.With("error", err.Error())}
+		return part{Unknown, edn.Of("error", err.Error())}
 	}
 	valid := verdict(len(r.Bad) == 0)
 	if r.Empty && (valid == False || t.registers) {
@@ -241,8 +239,12 @@ func (t *txnRun) figures(r elle.Result) edn.Map {
 	if r.Empty {
 		types, anomalies = append(types, "empty-transaction-graph"), anomalies.With("empty-transaction-graph", true)
 	}
-	return edn.Map{}.With("anomaly-types", edn.Vector(keywords(types))).With("anomalies", anomalies).
-		With("not", edn.Set(keywords(r.Not))).With("also-not", edn.Set(keywords(r.AlsoNot)))
+	return edn.Of(
+		"anomaly-types", edn.Vector(keywords(types)),
+		"anomalies", anomalies,
+		"not", edn.Set(keywords(r.Not)),
+		"also-not", edn.Set(keywords(r.AlsoNot)),
+	)
 }
 
 func keywords(names []string) []any {

@@ -36,8 +36,8 @@ func (o *operations) unanswered(j *judge) {
 		}
 	}
 	rules := map[string]*rule{} // by the type of the request; "": nothing at all is answered
-	for i := range o.Ops {
-		op, node := &o.Ops[i], o.node(i)
+	for i, op := range o.ClientOps() {
+		node := o.node(i)
 		switch {
 		case o.Workload == "echo" || op.Final || excused[node] || !o.silence(i) || o.Elapsed-op.Time < patience || !o.faultless(o.ended(i)):
 		case late[node] > 0: // the answer came after all
@@ -115,9 +115,8 @@ func unheard(events []history.Event) []request {
 // was answered.
 func (o *operations) few(wanted int, j *judge) {
 	made, slowest, longest := 0, -1, time.Duration(-1)
-	for i := range o.Ops {
-		op := &o.Ops[i]
-		if op.Process == history.Nemesis || op.Type != history.Invoke || op.Final {
+	for i, op := range o.Invocations() {
+		if op.Final {
 			continue
 		}
 		made++

@@ -14,8 +14,8 @@ func checkUniqueIDs(ops *operations, j *judge) part {
 	var ids index
 	var given [][]int // id → indexes of the operations that returned it
 	acknowledged := 0
-	for i := range ops.Ops {
-		if op := &ops.Ops[i]; op.F == "generate" && op.Type == history.OK {
+	for i, op := range ops.ClientOps() {
+		if op.F == "generate" && op.Type == history.OK {
 			acknowledged++
 			n, isNew := ids.number(op.Value)
 			if isNew {
@@ -44,8 +44,8 @@ const duplicatesMax = 48 // upstream's results name no more
 // upstreamIDs says the same with upstream's figures. It cannot judge ids of which one cannot say which is greater.
 func (o *operations) upstreamIDs(duplicated [][]int) part {
 	attempted, all := 0, [][]byte(nil)
-	for i := range o.Ops {
-		switch op := &o.Ops[i]; {
+	for _, op := range o.ClientOps() {
+		switch {
 		case op.F != "generate":
 		case op.Type == history.Invoke:
 			attempted++
@@ -54,7 +54,7 @@ func (o *operations) upstreamIDs(duplicated [][]int) part {
 		}
 	}
 	if !sortByValue(all, func(id []byte) []byte { return id }) {
-		return part{Unknown, edn.Map{}.With("error", "the ids are of several types, and cannot be compared")}
+		return part{Unknown, edn.Of("error", "the ids are of several types, and cannot be compared")}
 	}
 	span := edn.Vector{nil, nil}
 	if len(all) > 0 {
@@ -66,6 +66,11 @@ func (o *operations) upstreamIDs(duplicated [][]int) part {
 	for _, by := range most {
 		counts = append(counts, edn.Pair{Key: edn.Raw(o.Ops[by[0]].Value), Value: len(by)})
 	}
-	return part{verdict(len(duplicated) == 0), edn.Map{}.With("attempted-count", attempted).With("acknowledged-count", len(all)).
-		With("duplicated-count", len(duplicated)).With("duplicated", counts).With("range", span)}
+	return part{verdict(len(duplicated) == 0), edn.Of(
+		"attempted-count", attempted,
+		"acknowledged-count", len(all),
+		"duplicated-count", len(duplicated),
+		"duplicated", counts,
+		"range", span,
+	)}
 }

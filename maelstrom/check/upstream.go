@@ -13,9 +13,13 @@ import (
 
 // What upstream says of every run, whatever its workload. Its results of a workload stand beside each checker.
 
-func (c outcomes) part(valid Verdict) part {
-	return part{valid, edn.Map{}.With("count", c.total()).With("ok-count", c[history.OK]).
-		With("fail-count", c[history.Fail]).With("info-count", c[history.Info])}
+func (c outcomes) fields() edn.Map {
+	return edn.Of(
+		"count", c.total(),
+		"ok-count", c[history.OK],
+		"fail-count", c[history.Fail],
+		"info-count", c[history.Info],
+	)
 }
 
 // stats are upstream's.
@@ -23,11 +27,18 @@ func (c counts) stats() part {
 	valid, byF := True, edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
 		well := verdict(c.done[f])
-		valid, byF = min(valid, well), byF.With(f, c.byF[f].part(well).edn())
+		valid, byF = min(valid, well), byF.With(f, part{well, c.byF[f].fields()}.edn())
 	}
-	p := c.all.part(valid)
-	p.fields = p.fields.With("by-f", byF)
-	return p
+	return part{valid, c.all.fields().With("by-f", byF)}
+}
+
+// Stats counts how the clients' operations ended, in all and by function, without a verdict.
+func Stats(run *history.Run) edn.Map {
+	c, byF := count(&operations{Run: run}), edn.Map{}
+	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
+		byF = byF.With(f, c.byF[f].fields())
+	}
+	return c.all.fields().With("by-f", byF)
 }
 
 // availability is upstream's. It counts crashes as refused, and so never finds kafka totally available; and it divides to 32 bits, so
@@ -37,19 +48,23 @@ func (c counts) availability(least float64) part {
 	if c.invoked > 0 {
 		fraction = float64(c.all[history.OK]) / float64(c.invoked)
 	}
-	return part{verdict(float64(float32(fraction)) >= least), edn.Map{}.With("ok-fraction", fraction)}
+	return part{verdict(float64(float32(fraction)) >= least), edn.Of("ok-fraction", fraction)}
 }
 
 func (c counts) network(journal history.Journal) edn.Map {
 	stats := func(n history.Count, perOp bool) edn.Map {
-		m := edn.Map{}.With("send-count", n.Sent).With("recv-count", n.Received).With("msg-count", n.Sent)
+		m := edn.Of("send-count", n.Sent, "recv-count", n.Received, "msg-count", n.Sent)
 		if perOp && c.invoked > 0 {
 			m = m.With("msgs-per-op", float64(n.Sent)/float64(c.invoked))
 		}
 		return m
 	}
-	return edn.Map{}.With("all", stats(journal.All, true)).With("clients", stats(journal.Clients, false)).
-		With("servers", stats(journal.Servers, true)).With("valid?", true)
+	return edn.Of(
+		"all", stats(journal.All, true),
+		"clients", stats(journal.Clients, false),
+		"servers", stats(journal.Servers, true),
+		"valid?", true,
+	)
 }
 
 // exceptions lists the sorts of exceptions, the most frequent first. A sort is what stands before the first colon.
@@ -59,8 +74,7 @@ func exceptions(ops *operations) edn.Map {
 		count, example int
 	}
 	byClass := map[string]*sort{}
-	for i := range ops.Ops {
-		op := &ops.Ops[i]
+	for i, op := range ops.Ops {
 		if op.Type != history.Info || op.Exception == "" {
 			continue
 		}
@@ -70,7 +84,7 @@ func exceptions(ops *operations) edn.Map {
 		}
 		byClass[class].count++
 	}
-	m := edn.Map{}.With("valid?", true)
+	m := edn.Of("valid?", true)
 	if len(byClass) == 0 {
 		return m
 	}
@@ -79,7 +93,7 @@ func exceptions(ops *operations) edn.Map {
 	})
 	var all edn.Vector
 	for _, s := range sorts {
-		all = append(all, edn.Map{}.With("count", s.count).With("class", s.class).With("example", ops.Ops[s.example].EDN()))
+		all = append(all, edn.Of("count", s.count, "class", s.class, "example", ops.Ops[s.example].EDN()))
 	}
 	return m.With("exceptions", all)
 }

@@ -9,18 +9,10 @@ import (
 	"strings"
 
 	"dongne/maelstrom/edn"
+	"dongne/maelstrom/raw"
 )
 
 // JSON values as Clojure compares them: 1 is not 1.0, and the order of an object's members does not matter.
-
-func isInteger(text []byte) bool { return len(text) > 0 && digits(text) == len(text) }
-
-func decode(raw []byte) (value any, err error) {
-	if isInteger(raw) {
-		return json.Number(raw), nil
-	}
-	return edn.Decode(raw)
-}
 
 func integer(n json.Number) (*big.Int, bool) { return new(big.Int).SetString(string(n), 10) }
 
@@ -96,7 +88,7 @@ func sortByValue[T any](all []T, value func(T) []byte) (ok bool) {
 	}
 	pairs := make([]pair, len(all))
 	for i, one := range all {
-		decoded, err := decode(value(one))
+		decoded, err := edn.Decode(value(one))
 		if err != nil {
 			return false
 		}
@@ -114,66 +106,12 @@ func sortByValue[T any](all []T, value func(T) []byte) (ok bool) {
 	return ok
 }
 
-// split returns the values of a JSON array, appended to all; false if the text is none.
+// split appends the elements of a JSON array to all. It returns false for any other JSON value.
 func split(all [][]byte, array []byte) ([][]byte, bool) {
-	rest, ok := bytes.CutPrefix(trim(array), []byte("["))
-	if !ok {
-		return all, false
+	for element := range raw.Elements(array) {
+		all = append(all, element)
 	}
-	if string(trim(rest)) == "]" {
-		return all, true
-	}
-	for {
-		end := digits(rest)
-		value := rest[:end]
-		if plain := end > 0 && end < len(rest) && (rest[end] == ',' || rest[end] == ']') && (end == 1 || rest[0] != '0'); !plain {
-			end = valueEnd(rest)
-			if value = trim(rest[:end]); !json.Valid(value) {
-				return all, false
-			}
-		}
-		all = append(all, value)
-		switch rest = rest[end:]; {
-		case string(rest) == "]":
-			return all, true
-		case len(rest) == 0 || rest[0] != ',':
-			return all, false
-		}
-		rest = rest[1:]
-	}
-}
-
-func trim(b []byte) []byte { return bytes.Trim(b, " \t\r\n") }
-
-// digits returns how many digits the text begins with.
-func digits(text []byte) int {
-	for i := range len(text) {
-		if c := text[i]; c < '0' || c > '9' {
-			return i
-		}
-	}
-	return len(text)
-}
-
-// valueEnd returns the index of what ends the value at the beginning of b: a comma or a bracket that is not its own.
-func valueEnd(b []byte) int {
-	depth, quoted := 0, false
-	for i := 0; i < len(b); i++ {
-		switch c := b[i]; {
-		case quoted && c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '[' || c == '{':
-			depth++
-		case depth == 0 && (c == ',' || c == ']'):
-			return i
-		case c == ']' || c == '}':
-			depth--
-		}
-	}
-	return len(b)
+	return all, bytes.HasPrefix(array, []byte("["))
 }
 
 // An index numbers different values from 0 on.
@@ -187,9 +125,9 @@ const smallMax = 1 << 20
 
 // number returns the value's number, and whether it is new.
 func (x *index) number(value []byte) (n int, isNew bool) {
-	if i, ok := smallInteger(value); ok {
-		if i >= len(x.small) {
-			x.small = append(x.small, make([]int, i+1-len(x.small))...)
+	if i, ok := raw.Integer(value); ok && 0 <= i && i < smallMax {
+		if missing := int(i) + 1 - len(x.small); missing > 0 {
+			x.small = append(x.small, make([]int, missing)...)
 		}
 		if x.small[i] == 0 {
 			x.count++
@@ -209,17 +147,4 @@ func (x *index) number(value []byte) (n int, isNew bool) {
 	x.others[key] = x.count
 	x.count++
 	return x.count - 1, true
-}
-
-func smallInteger(value []byte) (n int, ok bool) {
-	if string(value) == "-0" {
-		return 0, true
-	}
-	if len(value) > 7 || !isInteger(value) {
-		return 0, false
-	}
-	for _, c := range value {
-		n = 10*n + int(c-'0')
-	}
-	return n, n < smallMax
 }

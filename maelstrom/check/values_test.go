@@ -1,12 +1,8 @@
 package check
 
 import (
-	"encoding/json"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
-	"pgregory.net/rapid"
 
 	"dongne/maelstrom/edn"
 )
@@ -43,57 +39,20 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-func TestSplit(t *testing.T) {
-	for array, want := range map[string][]string{
-		"[]": nil, " [ ] ": nil, "[1]": {"1"}, " [ 1 ,\n2\t] ": {"1", "2"}, `["a,]","\"",[1,[2]],{"a":[3],"b":"}"},null]`: {`"a,]"`, `"\""`, "[1,[2]]",
-			`{"a":[3],"b":"}"}`, "null"},
-	} {
-		var got []string
-		values, ok := split(nil, []byte(array))
-		for _, value := range values {
-			got = append(got, string(value))
-		}
-		if diff := cmp.Diff(want, got); diff != "" || !ok {
-			t.Errorf("split(%q) is %v, mismatch (-want +got):\n%s", array, ok, diff)
-		}
-	}
-}
-
-// No text but a JSON array is split.
-func TestSplitTakesArraysOnly(t *testing.T) {
-	texts := []string{"", " ", "null", "1", `"[]"`, "{}", "[", "]", "[1", "[1,", "[1,]", "[,]", "[,1]", "[1]]", "[1]1", "[1 2]", "[01]", "[a]", "[1}", "[{]", `["]`,
-		"[1],[2]", "[]]", "[[]", "[-]", "[{},]"}
-	check := func(t rapid.TB, text string) {
-		var array []json.RawMessage
-		err := json.Unmarshal([]byte(text), &array)
-		valid := err == nil && array != nil
-		if _, ok := split(nil, []byte(text)); ok != valid {
-			t.Errorf("split(%q) is %v, an array: %v", text, ok, valid)
-		}
-	}
-	for _, text := range texts {
-		check(t, text)
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		check(t, rapid.StringOfN(rapid.RuneFrom([]rune("[]{},:\"\\ 012.-ntrue")), 0, 12, -1).Draw(t, "text"))
-		check(t, "["+rapid.StringOfN(rapid.RuneFrom([]rune("[]{},:\"\\ 01")), 0, 8, -1).Draw(t, "inner")+"]")
-	})
-}
-
 func TestCompare(t *testing.T) {
 	ascending := []string{"null", "-5", "1", "1.5", "2", "9223372036854775808", "9223372036854775809"}
 	for i, a := range ascending {
 		for j, b := range ascending {
-			x, _ := decode([]byte(a))
-			y, _ := decode([]byte(b))
+			x, _ := edn.Decode([]byte(a))
+			y, _ := edn.Decode([]byte(b))
 			if order, ok := compare(x, y); !ok || order != max(-1, min(1, i-j)) {
 				t.Errorf("compare(%s, %s) = %d, %v", a, b, order, ok)
 			}
 		}
 	}
 	for _, c := range [][2]string{{"1", `"1"`}, {"true", "1"}, {"{}", "{}"}, {"[]", "{}"}, {"[1]", `["a"]`}, {`"a"`, "[]"}} {
-		x, _ := decode([]byte(c[0]))
-		y, _ := decode([]byte(c[1]))
+		x, _ := edn.Decode([]byte(c[0]))
+		y, _ := edn.Decode([]byte(c[1]))
 		if order, ok := compare(x, y); ok {
 			t.Errorf("compare(%s, %s) = %d, want none", c[0], c[1], order)
 		}

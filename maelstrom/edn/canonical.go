@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"dongne/maelstrom/raw"
 )
 
 // Canonical returns the same text for all JSON values that Clojure considers equal, and for no
@@ -37,6 +39,9 @@ func rewrite(text []byte) string {
 
 // Decode decodes JSON with numbers as json.Number, so that they lose no digits.
 func Decode(text []byte) (value any, err error) {
+	if _, ok := raw.Integer(text); ok {
+		return json.Number(text), nil // most values, without a decoder
+	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	err = decoder.Decode(&value)

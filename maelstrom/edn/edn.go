@@ -32,6 +32,15 @@ type (
 	Raw []byte
 )
 
+// Of returns a map from alternating keywords and values. It panics if a keyword is not a string.
+func Of(keysAndValues ...any) Map {
+	m := make(Map, 0, len(keysAndValues)/2)
+	for pair := range slices.Chunk(keysAndValues, 2) {
+		m = m.With(pair[0].(string), pair[1])
+	}
+	return m
+}
+
 // Get returns the value under the keyword, nil if there is none.
 func (m Map) Get(key string) any {
 	for _, p := range m {
@@ -50,11 +59,12 @@ func (m Map) In(path ...string) Map {
 	return m
 }
 
-// Int returns the int under the key with the given text, which may be a number, or 0 if there is none.
+// Int returns the whole part of the number under the key with the given text, or 0 if there is none.
 func (m Map) Int(key string) int {
 	for _, p := range m {
-		if n, ok := p.Value.(int); ok && fmt.Sprint(p.Key) == key {
-			return n
+		if fmt.Sprint(p.Key) == key {
+			n, _ := strconv.ParseFloat(fmt.Sprint(p.Value), 64)
+			return int(n)
 		}
 	}
 	return 0

@@ -28,7 +28,8 @@ func WriteEDN(w io.Writer, ops []Op) error {
 
 // EDN returns the operation as Jepsen writes it.
 func (op *Op) EDN() edn.Map {
-	m := edn.Map{}.With("index", op.Index).With("time", int64(op.Time)).With("type", edn.Keyword(op.Type.String()))
+	m := make(edn.Map, 0, 8) // histories are long, so grow it once
+	m = m.With("index", op.Index).With("time", int64(op.Time)).With("type", edn.Keyword(op.Type.String()))
 	if op.Process == Nemesis {
 		m = m.With("process", edn.Keyword("nemesis")).With("f", edn.Keyword(op.F)).With("value", nemesisValue(op.Value))
 	} else {
@@ -115,8 +116,8 @@ func nemesisValue(value json.RawMessage) any {
 	if !ok {
 		return edn.Raw(value)
 	}
-	var isolated map[string][]string
-	if pair[1][0] != '{' || json.Unmarshal(pair[1], &isolated) != nil {
+	isolated := Fault{Value: value}.Targets().Cut
+	if isolated == nil {
 		return edn.Vector{edn.Keyword(word), edn.Raw(pair[1])}
 	}
 	var cut edn.Map

@@ -4,8 +4,12 @@ package history
 
 import (
 	"encoding/json"
+	"iter"
+	"slices"
 	"strings"
 	"time"
+
+	"dongne/maelstrom/raw"
 )
 
 // A Type says what an Op records.
@@ -188,6 +192,29 @@ type Fault struct {
 	Unfinished bool            // To is the end of the run
 }
 
+// Targets are whom a fault hit. At most one field is set, and none if the fault's value has another form.
+type Targets struct {
+	Word  string              // ["started", "loss"]: everybody
+	Nodes []string            // ["killed", [nodes…]]
+	Cut   map[string][]string // ["isolated", {receiver: [senders…]}]
+}
+
+// Targets reads from the fault's value whom it hit.
+func (f Fault) Targets() Targets {
+	parts := slices.Collect(raw.Elements(f.Value))
+	var t Targets
+	switch {
+	case len(parts) != 2:
+	case json.Unmarshal(parts[1], &t.Word) == nil:
+		return Targets{Word: t.Word}
+	case json.Unmarshal(parts[1], &t.Nodes) == nil:
+		return Targets{Nodes: t.Nodes}
+	case json.Unmarshal(parts[1], &t.Cut) == nil:
+		return Targets{Cut: t.Cut}
+	}
+	return Targets{}
+}
+
 // Faults returns the nemesis' faults, in the order in which they began: from the completion of start-x, kill or pause to
 // that of stop-x, start or resume.
 func (r *Run) Faults() []Fault {
@@ -226,4 +253,26 @@ func faultOf(f string) (name string, begins bool) {
 		return name, true
 	}
 	return strings.TrimPrefix(f, "stop-"), false
+}
+
+// ClientOps yields the entries of the clients, without those of the nemesis, with their indexes.
+func (r *Run) ClientOps() iter.Seq2[int, *Op] {
+	return func(yield func(int, *Op) bool) {
+		for i := range r.Ops {
+			if r.Ops[i].Process != Nemesis && !yield(i, &r.Ops[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Invocations yields the entries with which the clients' operations start, with their indexes.
+func (r *Run) Invocations() iter.Seq2[int, *Op] {
+	return func(yield func(int, *Op) bool) {
+		for i, op := range r.ClientOps() {
+			if op.Type == Invoke && !yield(i, op) {
+				return
+			}
+		}
+	}
 }

@@ -48,6 +48,20 @@ func Members(object []byte) iter.Seq[Member] {
 func Elements(array []byte) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
 		for i, more := next(array, 0, '['); more; i, more = next(array, i, ',') {
+			// Reads of a set are long arrays of integers, which need no scanner but this one.
+			for {
+				end := i
+				for end < len(array) && isDigit(array[end]) {
+					end++
+				}
+				if end == i || end+1 >= len(array) || array[end] != ',' || !isDigit(array[end+1]) {
+					break
+				}
+				if !yield(array[i:end:end]) {
+					return
+				}
+				i = end + 1
+			}
 			end := SkipValue(array, i)
 			if !yield(array[i:end:end]) {
 				return
@@ -83,22 +97,20 @@ func Text(value []byte) (text string, ok bool) {
 // the nearest that it does, as strconv.ParseInt.
 func Integer(value []byte) (n int64, ok bool) {
 	const digitsMax = 18 // that fit for sure
-	digits, negative := bytes.CutPrefix(value, []byte("-"))
-	if len(digits) == 0 || len(digits) > digitsMax {
+	if len(value) == 0 || len(value) > digitsMax || value[0] == '-' {
 		n, err := strconv.ParseInt(string(value), 10, 64)
 		return n, err == nil || errors.Is(err, strconv.ErrRange)
 	}
-	for _, c := range digits {
-		if c < '0' || c > '9' {
+	for _, c := range value {
+		if !isDigit(c) {
 			return 0, false
 		}
 		n = 10*n + int64(c-'0')
 	}
-	if negative {
-		n = -n
-	}
 	return n, true
 }
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 func skipSpace(b []byte, i int) int {
 	for i < len(b) && (b[i] == ' ' || b[i] == '\t' || b[i] == '\n' || b[i] == '\r') {

@@ -11,8 +11,12 @@ import (
 
 // The figures of a bank's run have what was done with its money; those of other runs do not.
 func TestBankFigures(t *testing.T) {
-	bank := check.Results{Fields: edn.Map{}.With("workload", edn.Map{}.With("done-count", 1308).With("refused-count", 125).
-		With("unknown-count", 3).With("repeat-count", 52))}
+	bank := check.Results{Fields: edn.Of("workload", edn.Of(
+		"done-count", 1308,
+		"refused-count", 125,
+		"unknown-count", 3,
+		"repeat-count", 52,
+	))}
 	got := figures(&history.Run{}, bank)
 	for _, want := range []history.Setting{{Name: "deeds, done", Value: "1,308"}, {Name: "deeds, refused", Value: "125"},
 		{Name: "deeds, unknown", Value: "3"}, {Name: "deeds, repeat", Value: "52"}} {
@@ -20,7 +24,7 @@ func TestBankFigures(t *testing.T) {
 			t.Errorf("figures %v lack %v", got, want)
 		}
 	}
-	if others := figures(&history.Run{}, check.Results{Fields: edn.Map{}.With("workload", edn.Map{})}); len(others) != 1 {
+	if others := figures(&history.Run{}, check.Results{Fields: edn.Of("workload", edn.Map{})}); len(others) != 1 {
 		t.Errorf("figures without a bank: %v", others)
 	}
 }

@@ -51,7 +51,7 @@ func Handler(store string) http.Handler {
 		root, err := os.OpenRoot(store)
 		if err != nil {
 			if r.PathValue("path") == "" && os.IsNotExist(err) {
-				writeListing(w, r, listing{Title: "Runs"})
+				writePage(w, r, "store.html", listing{Title: "Runs"})
 				return
 			}
 			http.NotFound(w, r)
@@ -68,25 +68,20 @@ func Handler(store string) http.Handler {
 }
 
 func serveStore(w http.ResponseWriter, r *http.Request, store fs.FS) {
-	name := strings.TrimSuffix(r.PathValue("path"), "/")
-	if name == "" {
-		name = "."
-	}
+	name := cmp.Or(strings.TrimSuffix(r.PathValue("path"), "/"), ".")
 	// A pipe or a device would block, or never end: only what is a file or a folder is opened.
 	info, err := fs.Stat(store, name)
 	switch {
 	case err != nil || !info.IsDir() && !info.Mode().IsRegular():
 		http.NotFound(w, r)
-	case !info.IsDir() && path.Base(name) == "index.html":
-		serveReport(w, r, store, name)
 	case !info.IsDir():
 		serveFile(w, r, store, name)
 	case !strings.HasSuffix(r.URL.Path, "/"):
 		http.Redirect(w, r, (&url.URL{Path: r.URL.Path + "/"}).String(), http.StatusFound)
 	case isFile(store, path.Join(name, "index.html")):
-		serveReport(w, r, store, path.Join(name, "index.html"))
+		serveFile(w, r, store, path.Join(name, "index.html"))
 	default:
-		writeListing(w, r, list(store, name))
+		writePage(w, r, "store.html", list(store, name))
 	}
 }
 
@@ -98,19 +93,6 @@ func isFile(store fs.FS, name string) bool {
 // wayBack leads from a report back to the others. It is no part of the file, which may be looked at without a server.
 const wayBack = `<nav><p><a href="/">All runs</a></p></nav>`
 
-// serveReport serves the page of a run, with the way back.
-func serveReport(w http.ResponseWriter, r *http.Request, store fs.FS, name string) {
-	info, err := fs.Stat(store, name)
-	text, err2 := fs.ReadFile(store, name)
-	if err != nil || err2 != nil {
-		http.NotFound(w, r)
-		return
-	}
-	text = bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+wayBack+"\n"), 1)
-	w.Header().Set("Content-Type", contentTypes[".html"])
-	http.ServeContent(w, r, name, info.ModTime(), bytes.NewReader(text))
-}
-
 func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string) {
 	f, err := store.Open(name)
 	if err != nil {
@@ -119,19 +101,23 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 	}
 	defer f.Close()
 	info, err := f.Stat()
-	content, seeks := f.(*os.File)
+	content, seeks := f.(io.ReadSeeker)
 	if err != nil || !seeks {
 		http.NotFound(w, r)
 		return
 	}
-	kind := contentTypes[path.Ext(name)]
-	if kind == "" {
-		kind = "text/plain; charset=utf-8"
+	if path.Base(name) == "index.html" {
+		text, err := io.ReadAll(content)
+		if err != nil {
+			http.NotFound(w, r)
+			return
+		}
+		content = bytes.NewReader(bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+wayBack+"\n"), 1))
 	}
 	if path.Ext(name) == ".html" && !slices.Contains(ownPages, path.Base(name)) {
 		w.Header().Set("Content-Security-Policy", exhibitPolicy)
 	}
-	w.Header().Set("Content-Type", kind)
+	w.Header().Set("Content-Type", cmp.Or(contentTypes[path.Ext(name)], "text/plain; charset=utf-8"))
 	http.ServeContent(w, r, name, info.ModTime(), content)
 }
 
@@ -158,17 +144,10 @@ func list(store fs.FS, name string) listing {
 	if name == "." {
 		l.Title, workloads = "Runs", folders(store, ".")
 	}
-	for _, load := range workloads {
-		for _, folder := range folders(store, load) {
-			if start, err := time.Parse(folderTime, folder); err == nil {
-				l.Runs = append(l.Runs, listed{Folder: path.Join(load, folder), Workload: load, Started: start})
-			}
-		}
-	}
+	l.Runs = listRuns(store, workloads)
 	if len(l.Runs) == 0 && name != "." {
 		l.Files = files(store, name)
 	}
-	slices.SortFunc(l.Runs, func(a, b listed) int { return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(a.Folder, b.Folder)) })
 	shown := l.Runs[:min(len(l.Runs), runsMax)]
 	l.Runs, l.More = shown, len(l.Runs)-len(shown)
 	for i := range shown {
@@ -176,6 +155,19 @@ func list(store fs.FS, name string) listing {
 		shown[i].Whole = isFile(store, path.Join(shown[i].Folder, "index.html"))
 	}
 	return l
+}
+
+// listRuns returns the runs of the workloads, newest first.
+func listRuns(store fs.FS, workloads []string) (runs []listed) {
+	for _, load := range workloads {
+		for _, folder := range folders(store, load) {
+			if start, err := time.Parse(folderTime, folder); err == nil {
+				runs = append(runs, listed{Folder: path.Join(load, folder), Workload: load, Started: start})
+			}
+		}
+	}
+	slices.SortFunc(runs, func(a, b listed) int { return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(a.Folder, b.Folder)) })
+	return runs
 }
 
 // folders lists those in a folder, without links.
@@ -230,10 +222,6 @@ func verdictNamed(name string) verdict {
 		}
 	}
 	return verdict{Class: "soft", Word: "no verdict"}
-}
-
-func writeListing(w http.ResponseWriter, r *http.Request, l listing) {
-	writePage(w, r, "store.html", l)
 }
 
 func writePage(w http.ResponseWriter, r *http.Request, name string, data any) {

@@ -19,26 +19,18 @@ func Describe(name string, value json.RawMessage, nodes []string) string {
 // describe says in words whom a fault hit: "n1, n2 | n3" for a partition or, if it is no such clean cut, who does not hear
 // whom; "n1, n2" for what hits nodes; "all nodes" for what the network does to everybody.
 func describe(f history.Fault, nodes []string) string {
-	var parts []json.RawMessage
-	if json.Unmarshal(f.Value, &parts) != nil || len(parts) != 2 {
-		return cut(f.Value, faultCharactersMax)
+	text := string(f.Value)
+	switch t := f.Targets(); {
+	case t.Word == f.Name:
+		text = "all nodes"
+	case len(t.Nodes) > 0:
+		text = join(t.Nodes)
+	case t.Nodes != nil:
+		text = "nobody" // all were down
+	case t.Cut != nil:
+		text = describeCut(t.Cut, nodes)
 	}
-	var everywhere string
-	if json.Unmarshal(parts[1], &everywhere) == nil && everywhere == f.Name {
-		return "all nodes"
-	}
-	var hit []string
-	if json.Unmarshal(parts[1], &hit) == nil {
-		if len(hit) == 0 {
-			return "nobody" // all were down
-		}
-		return cut(join(hit), faultCharactersMax)
-	}
-	var blocked map[string][]string // receiver → senders that it does not hear
-	if json.Unmarshal(parts[1], &blocked) != nil {
-		return cut(f.Value, faultCharactersMax)
-	}
-	return cut(describeCut(blocked, nodes), faultCharactersMax)
+	return cut(text, faultCharactersMax)
 }
 
 func describeCut(blocked map[string][]string, nodes []string) string {

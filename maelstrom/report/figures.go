@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"dongne/maelstrom/check"
@@ -22,10 +21,8 @@ type function struct {
 // functions counts the clients' operations by f.
 func functions(run *history.Run) []function {
 	invoked := map[string]int{}
-	for _, op := range run.Ops {
-		if op.Process != history.Nemesis && op.Type == history.Invoke {
-			invoked[op.F]++
-		}
+	for _, op := range run.Invocations() {
+		invoked[op.F]++
 	}
 	all := completed(run)
 	var list []function
@@ -62,107 +59,95 @@ func latencies(points []point, ps ...float64) []string {
 
 const headlineFigures = 3
 
-// Headline returns the three figures that matter most for the run's workload.
-func Headline(run *history.Run, results check.Results) []history.Setting {
-	load, _ := results.Fields.Get("workload").(edn.Map)
-	var list []history.Setting
-	add := func(name, format string, args ...any) {
-		if !slices.ContainsFunc(list, func(s history.Setting) bool { return s.Name == name }) {
-			list = append(list, history.Setting{Name: name, Value: fmt.Sprintf(format, args...)})
-		}
+// A figureList is named figures, in order.
+type figureList []history.Setting
+
+// add appends a figure, unless the list has one of that name.
+func (l *figureList) add(name, format string, args ...any) {
+	if !slices.ContainsFunc(*l, func(s history.Setting) bool { return s.Name == name }) {
+		*l = append(*l, history.Setting{Name: name, Value: fmt.Sprintf(format, args...)})
 	}
-	var ok []point
-	invoked := 0
-	for _, f := range functions(run) {
-		invoked += f.Invoked
+}
+
+// totals returns how many operations the clients started, and those that succeeded.
+func totals(run *history.Run) (invoked int, ok []point) {
+	for range run.Invocations() {
+		invoked++
 	}
 	for _, s := range completed(run) {
 		if s.outcome == history.OK {
 			ok = append(ok, s.points...)
 		}
 	}
+	return invoked, ok
+}
+
+// Headline returns the three figures that matter most for the run's workload.
+func Headline(run *history.Run, results check.Results) []history.Setting {
+	load := results.Fields.In("workload")
+	invoked, ok := totals(run)
+	var list figureList
 	perOperation := func() {
 		if invoked > 0 && run.Journal.Servers.Sent > 0 {
-			add("messages per operation", "%.2f", float64(run.Journal.Servers.Sent)/float64(invoked))
+			list.add("messages per operation", "%.2f", float64(run.Journal.Servers.Sent)/float64(invoked))
 		}
 	}
-	if stable, is := load.Get("stable-latencies").(edn.Map); is { // values that spread: broadcast, g-set
+	if stable := load.In("stable-latencies"); len(stable) > 0 { // values that spread: broadcast, g-set
 		perOperation()
-		for _, p := range stable {
-			switch q, _ := strconv.ParseFloat(fmt.Sprint(p.Key), 64); q {
-			case 0.5:
-				add("median until all have a value", "%s", wholeMillis(p.Value))
-			case 1:
-				add("longest until all have a value", "%s", wholeMillis(p.Value))
-			}
-		}
+		list.add("median until all have a value", "%s ms", count(stable.Int("0.5")))
+		list.add("longest until all have a value", "%s ms", count(stable.Int("1")))
 	}
-	if stale, is := load.Get("stale-count").(int); is && load.Get("read-count") != nil { // a counter
-		add("reads that were stale", "%s of %s", count(stale), count(load.Get("read-count").(int)))
-		add("the stalest, by", "%v ms", load.Get("worst-stale-ms"))
+	if reads, is := load.Get("read-count").(int); is && load.Get("stale-count") != nil { // a counter
+		list.add("reads that were stale", "%s of %s", count(load.Int("stale-count")), count(reads))
+		list.add("the stalest, by", "%v ms", load.Get("worst-stale-ms"))
 		perOperation()
 	}
-	if lag, is := load.Get("worst-realtime-lag").(edn.Map); is { // kafka
-		late, _ := lag.Get("lag").(float64)
-		add("polls lag behind by, at worst", "%.2f s", late)
+	if lag, is := load.In("worst-realtime-lag").Get("lag").(float64); is { // kafka
+		list.add("polls lag behind by, at worst", "%.2f s", lag)
 		perOperation()
 	}
 	// What matters for any.
-	add("operations that were ok", "%s of %s", count(len(ok)), count(invoked))
+	list.add("operations that were ok", "%s of %s", count(len(ok)), count(invoked))
 	if len(ok) > 0 {
-		add("median latency", "%s", latencies(ok, 0.5)[0])
+		list.add("median latency", "%s", latencies(ok, 0.5)[0])
 	}
 	perOperation()
 	if len(ok) > 0 {
-		add("slowest", "%s", latencies(ok, 1)[0])
+		list.add("slowest", "%s", latencies(ok, 1)[0])
 	}
 	return list[:min(len(list), headlineFigures)]
 }
 
 // figures are the run's numbers, each with what it counts.
-func figures(run *history.Run, results check.Results) []history.Setting {
-	invoked, ok := 0, 0
-	for _, f := range functions(run) {
-		invoked, ok = invoked+f.Invoked, ok+f.OK
-	}
-	list := []history.Setting{{Name: "operations", Value: count(invoked)}}
-	add := func(name, format string, args ...any) {
-		list = append(list, history.Setting{Name: name, Value: fmt.Sprintf(format, args...)})
-	}
+func figures(run *history.Run, results check.Results) (list figureList) {
+	invoked, ok := totals(run)
+	list.add("operations", "%s", count(invoked))
 	if invoked > 0 {
-		add("availability", "%.2f %%", 100*float64(ok)/float64(invoked))
+		list.add("availability", "%.2f %%", 100*float64(len(ok))/float64(invoked))
 	}
 	if run.Journal.All.Sent > 0 {
-		add("messages", "%s", count(run.Journal.All.Sent))
-		add("dropped by faults", "%s", count(run.Journal.Dropped))
+		list.add("messages", "%s", count(run.Journal.All.Sent))
+		list.add("dropped by faults", "%s", count(run.Journal.Dropped))
 	}
 	if invoked > 0 && run.Journal.All.Sent > 0 {
-		add("messages per operation", "%.2f", float64(run.Journal.All.Sent)/float64(invoked))
-		add("of them between servers", "%.2f", float64(run.Journal.Servers.Sent)/float64(invoked))
+		list.add("messages per operation", "%.2f", float64(run.Journal.All.Sent)/float64(invoked))
+		list.add("of them between servers", "%.2f", float64(run.Journal.Servers.Sent)/float64(invoked))
 	}
-	load, _ := results.Fields.Get("workload").(edn.Map)
-	stable, _ := load.Get("stable-latencies").(edn.Map)
+	load := results.Fields.In("workload")
+	stable := load.In("stable-latencies")
 	for _, p := range stable {
-		add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s", wholeMillis(p.Value))
+		ms := stable.Int(fmt.Sprint(p.Key))
+		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms", count(ms))
 	}
 	if n, is := load.Get("read-count").(int); is { // of a counter
-		add("reads", "%s", count(n))
-		add("of them stale", "%v", load.Get("stale-count"))
-		add("stale by, at worst", "%v ms", load.Get("worst-stale-ms"))
+		list.add("reads", "%s", count(n))
+		list.add("of them stale", "%v", load.Get("stale-count"))
+		list.add("stale by, at worst", "%v ms", load.Get("worst-stale-ms"))
 	}
 	for _, name := range []string{"done", "refused", "unknown", "repeat"} { // of a bank
 		if n, is := load.Get(name + "-count").(int); is {
-			add("deeds, "+name, "%s", count(n))
+			list.add("deeds, "+name, "%s", count(n))
 		}
 	}
 	return list
-}
-
-// wholeMillis is a latency of the results, a number.
-func wholeMillis(value any) string {
-	ms, err := strconv.ParseFloat(fmt.Sprint(value), 64)
-	if err != nil {
-		return "unknown"
-	}
-	return count(int(ms)) + " ms"
 }

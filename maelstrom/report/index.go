@@ -57,17 +57,15 @@ func timed(reason string) template.HTML {
 
 // notes are what the checkers say besides, whatever the verdict.
 func notes(results check.Results) edn.Vector {
-	strict, _ := results.Fields.Get("strict").(edn.Map)
-	notes, _ := strict.Get("notes").(edn.Vector)
+	notes, _ := results.Fields.In("strict").Get("notes").(edn.Vector)
 	return notes
 }
 
 // exposure says how much of the run met faults, as the checkers counted it.
 func exposure(results check.Results) (list []history.Setting) {
-	strict, _ := results.Fields.Get("strict").(edn.Map)
-	counted, _ := strict.Get("exposure").(edn.Map)
+	counted := results.Fields.In("strict", "exposure")
 	if counted == nil { // of a service
-		counted, _ = results.Fields.Get("faults").(edn.Map)
+		counted = results.Fields.In("faults")
 	}
 	for _, p := range counted {
 		name := strings.TrimPrefix(string(edn.Append(nil, p.Key)), ":")

@@ -34,13 +34,13 @@ func kafkaPlots(run *history.Run) []file {
 	}
 	client := func(l check.Lag) string { return fmt.Sprint("client ", l.Process%max(1, workers)) }
 	key := func(l check.Lag) string { return "key " + l.Key }
-	lag := func(of string, group func(check.Lag) string) func(*bufio.Writer) error {
-		return func(w *bufio.Writer) error {
+	lag := func(of string, group func(check.Lag) string) func(*bufio.Writer, *history.Run) error {
+		return func(w *bufio.Writer, run *history.Run) error {
 			return drawLags(w, run, "How far polls lagged behind, by "+of, lags, group)
 		}
 	}
 	return []file{
-		{"unseen.svg", func(w *bufio.Writer) error { return drawUnseen(w, run, waits) }},
+		{"unseen.svg", func(w *bufio.Writer, run *history.Run) error { return drawUnseen(w, run, waits) }},
 		{"realtime-lag-key.svg", lag("key", key)},
 		{"realtime-lag-thread.svg", lag("client", client)},
 		{"realtime-lag-thread-key.svg", lag("client and key", func(l check.Lag) string { return client(l) + ", " + key(l) })},
@@ -101,7 +101,7 @@ func (p *plot) lines(series map[string][]float64, none string) {
 		return cmp.Or(cmp.Compare(highest(b), highest(a)), compareNames(a, b))
 	})
 	if len(names) == 0 {
-		p.text((plotLeft+plotRight)/2, (plotTop+plotBottom)/2, "middle", none)
+		p.notice(none)
 		p.finish()
 		return
 	}
@@ -115,7 +115,7 @@ func (p *plot) lines(series map[string][]float64, none string) {
 		for at, value := range series[name] {
 			if !math.IsNaN(value) {
 				x := plotLeft + (float64(at)+0.5)/momentsMax*(plotRight-plotLeft)
-				points = append(points, fmt.Sprintf("%.1f %.1f", x, y(value)))
+				points = append(points, coordinates(x, y(value)))
 			}
 		}
 		p.curve(points, colour, dash)

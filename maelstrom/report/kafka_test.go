@@ -75,9 +75,9 @@ func TestKeys(t *testing.T) {
 	run := &history.Run{Workload: "lin-kv", Nodes: []string{"n1"}, Elapsed: 9 * time.Second, Ops: slices.Concat(
 		op(0, "write", 0, 1, `[1,4]`, `[1,4]`), nemesis("kill", 1500, `["killed",["n1"]]`), op(1, "read", 2, 3, `[2,null]`, `[2,7]`))}
 	key := func(n int, valid bool) edn.Pair {
-		return edn.Pair{Key: edn.Raw(fmt.Sprint(n)), Value: edn.Map{}.With("valid?", valid)}
+		return edn.Pair{Key: edn.Raw(fmt.Sprint(n)), Value: edn.Of("valid?", valid)}
 	}
-	results := check.Results{Fields: edn.Map{}.With("workload", edn.Map{}.With("results", edn.Map{key(1, true), key(2, false)}))}
+	results := check.Results{Fields: edn.Of("workload", edn.Of("results", edn.Map{key(1, true), key(2, false)}))}
 	dir := t.TempDir()
 	if err := Write(dir, run, results, Options{}); err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"net/url"
@@ -29,8 +28,7 @@ type keyed struct {
 // byKey takes a run of lin-kv apart as upstream does, whose checker looks at each key by itself: those that failed first, then as
 // they came up. Of other workloads there is nothing.
 func byKey(run *history.Run, results check.Results) (keys []*keyed) {
-	load, _ := results.Fields.Get("workload").(edn.Map)
-	judged, _ := load.Get("results").(edn.Map)
+	judged := results.Fields.In("workload", "results")
 	if run.Workload != "lin-kv" {
 		return nil
 	}
@@ -67,9 +65,5 @@ func byKey(run *history.Run, results check.Results) (keys []*keyed) {
 // writeKey writes what upstream has of each key.
 func writeKey(dir string, k *keyed) error {
 	folder := filepath.Join(dir, filepath.FromSlash(k.Folder))
-	return errors.Join(os.MkdirAll(folder, 0o755), writeFiles(folder, []file{
-		{"results.edn", func(w *bufio.Writer) error { return writeEDN(w, k.results) }},
-		{"history.edn", func(w *bufio.Writer) error { return history.WriteEDN(w, k.run.Ops) }},
-		{"timeline.html", func(w *bufio.Writer) error { return writeTimeline(w, &k.run, "../../") }},
-	}))
+	return errors.Join(os.MkdirAll(folder, 0o755), writeFiles(folder, &k.run, resultsEDN(k.results), historyEDN, timelineFile("../../")))
 }

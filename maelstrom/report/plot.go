@@ -93,6 +93,13 @@ func (p *plot) x(at time.Duration) float64 {
 	return plotLeft + min(1, at.Seconds()/p.whole.Seconds())*(plotRight-plotLeft)
 }
 
+func coordinates(x, y float64) string { return fmt.Sprintf("%.1f %.1f", x, y) }
+
+// notice writes a text in the middle of an empty plot.
+func (p *plot) notice(text string) {
+	p.text((plotLeft+plotRight)/2, (plotTop+plotBottom)/2, "middle", text)
+}
+
 // tick draws a line across at y, and what it stands for.
 func (p *plot) tick(y float64, label string) {
 	fmt.Fprintf(p, `<path class="grid" d="M%d %.1fH%d"/>`+"\n", plotLeft, y, plotRight)
@@ -109,7 +116,7 @@ func (p *plot) explain(name string, mark func(x, y float64)) {
 
 func (p *plot) explainLine(name, colour, dash string) {
 	p.explain(name, func(x, y float64) {
-		p.curve([]string{fmt.Sprintf("%.1f %.1f", x, y), fmt.Sprintf("%.1f %.1f", x+16, y)}, colour, dash)
+		p.curve([]string{coordinates(x, y), coordinates(x+16, y)}, colour, dash)
 	})
 }
 

@@ -54,8 +54,8 @@ func completed(run *history.Run) []series {
 	}
 	byKey := map[key][]point{}
 	other := history.Completions(run.Ops)
-	for i, op := range run.Ops {
-		if op.Process == history.Nemesis || op.Type == history.Invoke || other[i] < 0 {
+	for i, op := range run.ClientOps() {
+		if op.Type == history.Invoke || other[i] < 0 {
 			continue
 		}
 		invoked := run.Ops[other[i]].Time
@@ -90,7 +90,7 @@ func latencyPlot(w *bufio.Writer, run *history.Run, title string, all []series) 
 		p.tick(plotBottom-(e-bottom)/(top-bottom)*(plotBottom-plotTop), fmt.Sprintf("%g", math.Pow(10, e)))
 	}
 	if len(all) == 0 {
-		p.text((plotLeft+plotRight)/2, (plotTop+plotBottom)/2, "middle", "No operation was completed.")
+		p.notice("No operation was completed.")
 	}
 	return p, func(latency time.Duration) float64 {
 		decades := math.Log10(max(latency, latencyMin).Seconds()*1000) - bottom
@@ -168,7 +168,7 @@ func drawQuantiles(w *bufio.Writer, run *history.Run) error {
 	for _, q := range quantiles {
 		var points []string
 		for at, i := range numbers {
-			points = append(points, fmt.Sprintf("%.1f %.1f", p.x(middle(i, width, p.whole)), y(quantile(windows[i], q.p))))
+			points = append(points, coordinates(p.x(middle(i, width, p.whole)), y(quantile(windows[i], q.p))))
 			if at == len(numbers)-1 || numbers[at+1] != i+1 { // no line across windows without operations
 				p.curve(points, q.colour, "none")
 				points = nil
@@ -213,14 +213,14 @@ func drawRate(w *bufio.Writer, run *history.Run) error {
 	for i, s := range all {
 		points := make([]string, buckets)
 		for b, n := range counts[i] {
-			points[b] = fmt.Sprintf("%.1f %.1f", p.x(middle(b, width, p.whole)), y(rate(n)))
+			points[b] = coordinates(p.x(middle(b, width, p.whole)), y(rate(n)))
 		}
 		colour, dash := outcomeColours[s.outcome], dashes[s.number%len(dashes)]
 		p.curve(points, colour, dash)
 		p.explainLine(s.name(), colour, dash)
 	}
 	if len(all) == 0 {
-		p.text((plotLeft+plotRight)/2, (plotTop+plotBottom)/2, "middle", "No operation was completed.")
+		p.notice("No operation was completed.")
 	}
 	p.finish()
 	return nil

@@ -35,13 +35,11 @@ type summary struct {
 	Functions []function
 }
 
-func writeRecord(w *bufio.Writer, run *history.Run, results check.Results, o Options) error {
+func newRecord(run *history.Run, results check.Results, o Options) record {
 	r := record{Run: *run, Check: results.Options, Replay: o.Replay}
 	r.Run.Ops, r.Run.Journal.Events = nil, nil
 	r.Summary = summary{results.Valid.String(), results.Reasons, figures(run, results), functions(run)}
-	enc := json.NewEncoder(w)
-	enc.SetIndent("", "  ")
-	return enc.Encode(r)
+	return r
 }
 
 // message is one line of messages.jsonl.
@@ -54,10 +52,10 @@ type message struct {
 	Body json.RawMessage `json:"body"`
 }
 
-func writeEvents(w *bufio.Writer, events []history.Event) error {
+func writeEvents(w *bufio.Writer, run *history.Run) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	for _, e := range events {
+	for _, e := range run.Journal.Events {
 		m := message{e.Time, "send", e.ID, e.Src, e.Dest, e.Body}
 		if e.Received {
 			m.Type = "recv"
@@ -123,27 +121,16 @@ func Find(store, which string) (dir string, err error) {
 		return which, nil
 	}
 	root := os.DirFS(store)
-	type found struct {
-		dir     string
-		started time.Time
-	}
-	var all []found
-	for _, load := range folders(root, ".") {
-		for _, name := range folders(root, load) {
-			if at, err := time.Parse(folderTime, name); err == nil {
-				all = append(all, found{filepath.Join(store, load, name), at})
-			}
-		}
-	}
+	all := listRuns(root, folders(root, "."))
+	slices.Reverse(all)
 	if len(all) == 0 {
 		return "", errors.New("report: there is no run in " + store)
 	}
-	slices.SortFunc(all, func(a, b found) int { return a.started.Compare(b.started) })
 	if n < 0 {
 		n += len(all)
 	}
 	if n < 0 || n >= len(all) {
 		return "", fmt.Errorf("report: no run %s in %s: it has %d", which, store, len(all))
 	}
-	return all[n].dir, nil
+	return filepath.Join(store, all[n].Folder), nil
 }

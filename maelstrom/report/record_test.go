@@ -51,7 +51,7 @@ func TestWriteFile(t *testing.T) {
 		err  error
 		want string
 	}{{"old", nil, "old"}, {"new", full, "old"}, {"new", nil, "new"}} {
-		err := writeFile(name, func(w *bufio.Writer) error { w.WriteString(c.text); return c.err })
+		err := writeFiles(filepath.Dir(name), nil, file{filepath.Base(name), func(w *bufio.Writer, _ *history.Run) error { w.WriteString(c.text); return c.err }})
 		got, _ := os.ReadFile(name)
 		if !errors.Is(err, c.err) || string(got) != c.want {
 			t.Errorf("writeFile(%q) that ends with %v: %v, and there is %q, want %q", c.text, c.err, err, got, c.want)
@@ -134,13 +134,13 @@ func TestHeadline(t *testing.T) {
 		want     string
 	}{
 		{nil, "operations that were ok: 2 of 3; median latency: 30.0 ms; messages per operation: 2.00"},
-		{edn.Map{}.With("stable-latencies", edn.Map{{Key: 0, Value: 0}, {Key: 0.5, Value: 120}, {Key: 1, Value: 470}}),
+		{edn.Of("stable-latencies", edn.Map{{Key: 0, Value: 0}, {Key: 0.5, Value: 120}, {Key: 1, Value: 470}}),
 			"messages per operation: 2.00; median until all have a value: 120 ms; longest until all have a value: 470 ms"},
-		{edn.Map{}.With("read-count", 2000).With("stale-count", 7).With("worst-stale-ms", 12),
+		{edn.Of("read-count", 2000, "stale-count", 7, "worst-stale-ms", 12),
 			"reads that were stale: 7 of 2,000; the stalest, by: 12 ms; messages per operation: 2.00"},
 	} {
 		var got []string
-		for _, f := range Headline(run, check.Results{Fields: edn.Map{}.With("workload", c.workload)}) {
+		for _, f := range Headline(run, check.Results{Fields: edn.Of("workload", c.workload)}) {
 			got = append(got, f.Name+": "+f.Value)
 		}
 		if diff := cmp.Diff(c.want, strings.Join(got, "; ")); diff != "" {

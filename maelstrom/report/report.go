@@ -26,12 +26,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
+	"dongne/internal/disk"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/explain"
@@ -47,28 +49,24 @@ type Options struct {
 // file is one that is written into a run's folder.
 type file struct {
 	name  string
-	write func(*bufio.Writer) error
+	write func(*bufio.Writer, *history.Run) error
 }
 
 // Write writes a run's files into dir, all but node-logs.
 func Write(dir string, run *history.Run, results check.Results, o Options) error {
 	files := []file{
-		{"results.edn", func(w *bufio.Writer) error { return writeEDN(w, results.Fields) }},
-		{"results.json", func(w *bufio.Writer) error { return writeJSON(w, results.Fields) }},
-		{"history.edn", func(w *bufio.Writer) error { return history.WriteEDN(w, run.Ops) }},
-		{"history.jsonl", func(w *bufio.Writer) error { return history.WriteJSON(w, run.Ops) }},
-		{"history.txt", func(w *bufio.Writer) error { return writeText(w, run.Ops) }},
-		{"messages.jsonl", func(w *bufio.Writer) error { return writeEvents(w, run.Journal.Events) }},
-		{"test.json", func(w *bufio.Writer) error { return writeRecord(w, run, results, o) }},
-		{"messages.svg", func(w *bufio.Writer) error { return drawMessages(w, run) }},
-		{"messages.html", func(w *bufio.Writer) error { return writeMessages(w, run) }},
-		{"timeline.html", func(w *bufio.Writer) error { return writeTimeline(w, run, "") }},
+		resultsEDN(results.Fields),
+		{"results.json", func(w *bufio.Writer, _ *history.Run) error { return writeJSON(w, results.Fields) }},
+		historyEDN,
+		historyJSON,
+		{"history.txt", writeText},
+		{"messages.jsonl", writeEvents},
+		{"test.json", func(w *bufio.Writer, _ *history.Run) error { return writeJSON(w, newRecord(run, results, o)) }},
+		{"messages.svg", drawMessages},
+		{"messages.html", writeMessages},
+		timelineFile(""),
 	}
-	plots := []file{
-		{plotFiles[0], func(w *bufio.Writer) error { return drawLatency(w, run) }},
-		{plotFiles[1], func(w *bufio.Writer) error { return drawQuantiles(w, run) }},
-		{plotFiles[2], func(w *bufio.Writer) error { return drawRate(w, run) }},
-	}
+	plots := []file{{plotFiles[0], drawLatency}, {plotFiles[1], drawQuantiles}, {plotFiles[2], drawRate}}
 	if run.Workload == "kafka" {
 		plots = append(plots, kafkaPlots(run)...)
 	}
@@ -78,8 +76,8 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 			return fmt.Errorf("report: write key %s: %w", k.Key, err)
 		}
 	}
-	index := file{"index.html", func(w *bufio.Writer) error { return writeIndex(w, dir, run, results, o, plots, keys) }}
-	if err := writeFiles(dir, slices.Concat(files, plots, whyFiles(run, o.Why), []file{index})); err != nil {
+	index := file{"index.html", func(w *bufio.Writer, _ *history.Run) error { return writeIndex(w, dir, run, results, o, plots, keys) }}
+	if err := writeFiles(dir, run, slices.Concat(files, plots, whyFiles(o.Why), []file{index})...); err != nil {
 		return fmt.Errorf("report: write %w", err)
 	}
 	return writeExhibits(dir, results.Exhibits)
@@ -98,63 +96,58 @@ func writeExhibits(dir string, exhibits []check.Exhibit) error {
 	return nil
 }
 
-func writeFiles(dir string, files []file) error {
+// writeFiles replaces each file atomically. Their functions may ignore the errors of single writes,
+// because a bufio.Writer keeps the first one for Flush.
+func writeFiles(dir string, run *history.Run, files ...file) error {
 	for _, f := range files {
-		if err := writeFile(filepath.Join(dir, f.name), f.write); err != nil {
+		err := disk.Write(filepath.Join(dir, f.name), disk.Options{Suffix: ".new", Perm: 0o666}, func(out *os.File) error {
+			w := bufio.NewWriterSize(out, 64<<10)
+			return errors.Join(f.write(w, run), w.Flush())
+		})
+		if err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
 	}
 	return nil
 }
 
-// writeFile puts a whole file in the place of what is there, which stays if that fails. It need not look at the errors of single writes: a
-// bufio.Writer keeps the first for Flush.
-func writeFile(name string, write func(*bufio.Writer) error) error {
-	f, err := os.Create(name + ".new")
-	if err != nil {
+var (
+	historyEDN  = file{"history.edn", func(w *bufio.Writer, run *history.Run) error { return history.WriteEDN(w, run.Ops) }}
+	historyJSON = file{"history.jsonl", func(w *bufio.Writer, run *history.Run) error { return history.WriteJSON(w, run.Ops) }}
+)
+
+// textFile returns a file with fixed contents.
+func textFile(name string, text []byte) file {
+	return file{name, func(w *bufio.Writer, _ *history.Run) error {
+		_, err := w.Write(text)
 		return err
-	}
-	defer os.Remove(f.Name()) // unless it has its name
-	defer f.Close()
-	w := bufio.NewWriterSize(f, 64<<10)
-	if err := write(w); err != nil {
-		return err
-	}
-	if err := errors.Join(w.Flush(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	}}
 }
 
-func writeEDN(w *bufio.Writer, fields edn.Map) error {
-	_, err := w.Write(append(edn.AppendIndented(nil, fields), '\n'))
-	return err
+func resultsEDN(fields edn.Map) file {
+	return textFile("results.edn", append(edn.AppendIndented(nil, fields), '\n'))
 }
 
-func writeJSON(w *bufio.Writer, fields edn.Map) error {
-	text, err := json.MarshalIndent(fields, "", "  ")
-	if err != nil {
-		return err
-	}
-	_, err = w.Write(append(text, '\n'))
-	return err
+func writeJSON(w io.Writer, value any) error {
+	enc := json.NewEncoder(w)
+	enc.SetIndent("", "  ")
+	return enc.Encode(value)
 }
 
 // writeText writes history.txt: process, type, f, value, error.
-func writeText(w *bufio.Writer, ops []history.Op) error {
+func writeText(w *bufio.Writer, run *history.Run) error {
 	fWidth := 0
-	for i := range ops {
-		fWidth = max(fWidth, len(ops[i].F))
+	for _, op := range run.Ops {
+		fWidth = max(fWidth, len(op.F))
 	}
-	for i := range ops {
-		op := &ops[i]
+	for _, op := range run.Ops {
 		fmt.Fprintf(w, "%-8s\t%-6s\t%-*s\t", processName(op.Process), op.Type, fWidth, op.F)
 		if op.Value == nil {
 			w.WriteString("null")
 		} else {
 			w.Write(op.Value)
 		}
-		if text := errorText(op); text != "" {
+		if text := errorText(&op); text != "" {
 			w.WriteString("\t" + strings.Join(strings.Fields(text), " ")) // one line an operation
 		}
 		w.WriteByte('\n')
@@ -173,4 +166,11 @@ func processName(process int) string {
 func errorText(op *history.Op) string {
 	parts := []string{op.Error.Name, op.Error.Text, op.Exception}
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
+}
+
+const whyFile = "error.txt" // of a run without results
+
+// WriteAborted writes the history of a run that came to no verdict, and why, which it returns with what else goes wrong.
+func WriteAborted(dir string, run *history.Run, why error) error {
+	return errors.Join(why, writeFiles(dir, run, textFile(whyFile, []byte(why.Error())), historyEDN, historyJSON))
 }

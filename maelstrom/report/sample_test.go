@@ -143,7 +143,13 @@ var sampleFindings = []history.Finding{
 
 var sampleResults = check.Results{Valid: check.False, Ours: check.False, Upstream: check.True,
 	Reasons: []string{"n2 printed a line that is no message.", "The value 17, acknowledged by n1 at 3.20 s, is missing in the final read of n3."},
-	Fields: edn.Map{}.With("availability", edn.Map{}.With("valid?", true).With("ok-fraction", 0.975)).
-		With("workload", edn.Map{}.With("valid?", true).With("stable-latencies", edn.Map{{Key: 0, Value: 0}, {Key: 0.5, Value: 120}, {Key: 1, Value: 470}})).
-		With("strict", edn.Map{}.With("notes", edn.Vector{"this machine was too slow"})).
-		With("valid?", false).With("upstream-valid?", true)}
+	Fields: edn.Of(
+		"availability", edn.Of("valid?", true, "ok-fraction", 0.975),
+		"workload", edn.Of(
+			"valid?", true,
+			"stable-latencies", edn.Map{{Key: 0, Value: 0}, {Key: 0.5, Value: 120}, {Key: 1, Value: 470}},
+		),
+		"strict", edn.Of("notes", edn.Vector{"this machine was too slow"}),
+		"valid?", false,
+		"upstream-valid?", true,
+	)}

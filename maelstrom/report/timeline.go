@@ -53,9 +53,13 @@ h1 { font-size: 1.5rem; line-height: 1.2 }
 <span class="key info">info</span> nobody knows: it may happen any time later. <a href="%[2]sindex.html">Back to the run</a></p>
 `
 
-// writeTimeline writes a timeline.html, from which up leads to the run's folder.
+// timelineFile returns the file timeline.html, from which the path up leads to the run's directory.
+func timelineFile(up string) file {
+	return file{"timeline.html", func(w *bufio.Writer, run *history.Run) error { return writeTimeline(w, run, up) }}
+}
+
 func writeTimeline(w *bufio.Writer, run *history.Run, up string) error {
-	rows, processes := shown(run.Ops)
+	rows, processes := shown(run)
 	fmt.Fprintf(w, timelineHead, escape(run.Workload), up)
 	if rows < len(run.Ops) {
 		fmt.Fprintf(w, "<p>These are the first %s operations; there were more.</p>\n", count(pairsMax))
@@ -84,20 +88,17 @@ func writeTimeline(w *bufio.Writer, run *history.Run, up string) error {
 }
 
 // shown returns how many entries fit, and the processes of their operations, sorted.
-func shown(ops []history.Op) (rows int, processes []int) {
+func shown(run *history.Run) (rows int, processes []int) {
 	seen := map[int]bool{}
 	pairs := 0
-	for i, op := range ops {
-		if op.Process == history.Nemesis || op.Type != history.Invoke {
-			continue
-		}
+	for i, op := range run.Invocations() {
 		if pairs == pairsMax {
 			return i, slices.Sorted(maps.Keys(seen))
 		}
 		pairs++
 		seen[op.Process] = true
 	}
-	return len(ops), slices.Sorted(maps.Keys(seen))
+	return len(run.Ops), slices.Sorted(maps.Keys(seen))
 }
 
 func entryTop(row int) int { return timelineTop + entryHeight*row }

@@ -41,10 +41,10 @@ func whys(run *history.Run, causes []explain.Cause) (all []why) {
 func whyName(i int) string { return fmt.Sprintf("why-%d.svg", i+1) }
 
 // whyFiles are pictures of the messages that the causes are about.
-func whyFiles(run *history.Run, causes []explain.Cause) (files []file) {
+func whyFiles(causes []explain.Cause) (files []file) {
 	for i, c := range causes {
 		if len(c.Events) > 0 {
-			files = append(files, file{whyName(i), func(w *bufio.Writer) error { return drawWhy(w, run, c) }})
+			files = append(files, file{whyName(i), func(w *bufio.Writer, run *history.Run) error { return drawWhy(w, run, c) }})
 		}
 	}
 	return files

@@ -53,27 +53,20 @@ func (r *chat) setUp(ctx context.Context) error {
 		reader.started = sync.OnceFunc(func() { started <- struct{}{} })
 		reading.Go(func() { reader.run(following) })
 	}
-	timeout := time.NewTimer(setupMax)
-	defer timeout.Stop()
+	timeout := time.After(setupMax)
 	for range r.readers {
 		select {
 		case <-started:
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-timeout.C:
+		case <-timeout:
 			return fmt.Errorf("not every reader has a stream within %v, before any fault", setupMax)
 		}
 	}
 	return nil
 }
 
-func (r *chat) work(ctx context.Context) {
-	var working sync.WaitGroup
-	for _, w := range r.writers {
-		working.Go(func() { w.run(ctx) })
-	}
-	working.Wait()
-}
+func (r *chat) work(ctx context.Context) { together(r.writers, func(w *writer) { w.run(ctx) }) }
 
 func (r *chat) stop() { r.hangUp() }
 

@@ -1,14 +1,10 @@
 package services
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 )
 
 const (
@@ -50,7 +46,7 @@ func pages[T any](ctx context.Context, c *client, node, path, query string) ([][
 		if at != "" {
 			target += "&" + query + "=" + url.QueryEscape(at)
 		}
-		if err := c.do(ctx, node, http.MethodGet, target, "", nil, &page); err != nil {
+		if err := c.get(ctx, node, target, &page); err != nil {
 			return nil, err
 		}
 		all = append(all, page.Items)
@@ -72,34 +68,4 @@ func (c *client) history(ctx context.Context, node, room string) ([]message, err
 	all, err := pages[message](ctx, c, node, "/rooms/"+room+"/messages", "before")
 	slices.Reverse(all)
 	return slices.Concat(all...), err
-}
-
-// An event of a stream. One without data only says where the stream stands.
-type event struct{ id, name, data string }
-
-// readEvents reads Server-Sent Events (HTML Living Standard, section 9.2) and hands on each that is complete, until
-// there are no more or hear returns false. The last one, if it was cut off, is dropped.
-func readEvents(body io.Reader, hear func(event) bool) {
-	lines := bufio.NewScanner(body)
-	lines.Buffer(nil, eventLineMax)
-	var e event
-	var data []string
-	for lines.Scan() {
-		field, value, _ := strings.Cut(lines.Text(), ":")
-		value = strings.TrimPrefix(value, " ")
-		switch {
-		case lines.Text() == "":
-			e.data = strings.Join(data, "\n")
-			if e != (event{}) && !hear(e) {
-				return
-			}
-			e, data = event{}, nil
-		case field == "id":
-			e.id = value
-		case field == "event":
-			e.name = value
-		case field == "data":
-			data = append(data, value)
-		}
-	}
 }

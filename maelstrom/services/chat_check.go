@@ -1,12 +1,12 @@
 package services
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"dongne/maelstrom/raw"
 	"dongne/maelstrom/services/books"
 )
 
@@ -52,20 +52,25 @@ type seen struct {
 	resets []string
 }
 
+// complaints are what a check found wrong.
+type complaints []string
+
+func (c *complaints) add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
+
 // checkAll returns what is wrong, the most telling first.
 func checkAll(o *observed) []string {
 	var reasons []string
-	for _, c := range []func(*observed) []string{checkFetched, checkLost, checkPhantoms, checkChanged, checkStreams, checkOrder, checkPictures, checkAgreement, checkUnread, checkResets} {
+	for _, c := range []func(*observed) complaints{checkFetched, checkLost, checkPhantoms, checkChanged, checkStreams, checkOrder, checkPictures, checkAgreement, checkUnread, checkResets} {
 		reasons = append(reasons, books.Some(c(o))...)
 	}
 	return reasons
 }
 
 // checkFetched: every node answers at the end.
-func checkFetched(o *observed) (wrong []string) {
+func checkFetched(o *observed) (wrong complaints) {
 	for _, v := range o.views {
 		if v.err != nil {
-			wrong = append(wrong, fmt.Sprintf("%s does not tell %s its rooms and their histories at the end: %v", v.node, v.user, v.err))
+			wrong.add("%s does not tell %s its rooms and their histories at the end: %v", v.node, v.user, v.err)
 		}
 	}
 	return wrong
@@ -75,7 +80,7 @@ func checkFetched(o *observed) (wrong []string) {
 func (o *observed) histories(each func(where string, v *view, room string, history []message)) {
 	for i := range o.views {
 		v := &o.views[i]
-		for _, room := range slices.Sorted(maps.Keys(v.histories)) {
+		for _, room := range sorted(v.histories) {
 			each(fmt.Sprintf("%s, room %s as told to %s", v.node, room, v.user), v, room, v.histories[room])
 		}
 	}
@@ -103,7 +108,7 @@ func (m *sent) shown(times map[string]int) int {
 
 // checkLost: what was acknowledged is in every history once, unless its deletion was asked for; what may have been
 // accepted is there at most once.
-func checkLost(o *observed) (wrong []string) {
+func checkLost(o *observed) (wrong complaints) {
 	o.histories(func(where string, _ *view, room string, history []message) {
 		n := times(history)
 		for _, m := range o.sent {
@@ -112,9 +117,9 @@ func checkLost(o *observed) (wrong []string) {
 			}
 			switch shown := m.shown(n); {
 			case shown > 1:
-				wrong = append(wrong, fmt.Sprintf("%q is shown %d times: %s", m.text, shown, where))
+				wrong.add("%q is shown %d times: %s", m.text, shown, where)
 			case shown == 0 && m.posted == sure && m.deleted == never:
-				wrong = append(wrong, fmt.Sprintf("%q was acknowledged and is lost: %s", m.text, where))
+				wrong.add("%q was acknowledged and is lost: %s", m.text, where)
 			}
 		}
 	})
@@ -126,7 +131,7 @@ type author struct{ room, user string }
 
 // checkPhantoms: everything in a history was sent, to this room and by this user, and as many are deleted as are missing
 // of those whose deletion was asked for.
-func checkPhantoms(o *observed) (wrong []string) {
+func checkPhantoms(o *observed) (wrong complaints) {
 	may := map[message]bool{} // room, author, text
 	for _, m := range o.sent {
 		if m.posted == never {
@@ -147,16 +152,16 @@ func checkPhantoms(o *observed) (wrong []string) {
 		for _, m := range history {
 			switch {
 			case m.Room != room:
-				wrong = append(wrong, fmt.Sprintf("message %s of room %s is in another: %s", m.ID, m.Room, where))
+				wrong.add("message %s of room %s is in another: %s", m.ID, m.Room, where)
 			case m.Deleted:
 				missing[author{room, m.From}]--
 			case !may[message{Room: room, From: m.From, Text: m.Text}]:
-				wrong = append(wrong, fmt.Sprintf("nobody sent %q as %s: %s", m.Text, m.From, where))
+				wrong.add("nobody sent %q as %s: %s", m.Text, m.From, where)
 			}
 		}
 		for _, a := range slices.SortedFunc(maps.Keys(missing), func(a, b author) int { return strings.Compare(a.user, b.user) }) {
 			if n := missing[a]; n != 0 {
-				wrong = append(wrong, fmt.Sprintf("%d more messages of %s were deleted than are told as deleted: %s", n, a.user, where))
+				wrong.add("%d more messages of %s were deleted than are told as deleted: %s", n, a.user, where)
 			}
 		}
 	})
@@ -164,16 +169,16 @@ func checkPhantoms(o *observed) (wrong []string) {
 }
 
 // checkChanged: an acknowledged edit or deletion holds.
-func checkChanged(o *observed) (wrong []string) {
+func checkChanged(o *observed) (wrong complaints) {
 	o.histories(func(where string, _ *view, room string, history []message) {
 		n := times(history)
 		for _, m := range o.sent {
 			switch {
 			case m.room != room:
 			case m.deleted == sure && m.shown(n) > 0:
-				wrong = append(wrong, fmt.Sprintf("%q was deleted and is shown: %s", m.text, where))
+				wrong.add("%q was deleted and is shown: %s", m.text, where)
 			case m.edited == sure && n[m.text] > 0:
-				wrong = append(wrong, fmt.Sprintf("the edit of %q was acknowledged and is lost: %s", m.text, where))
+				wrong.add("the edit of %q was acknowledged and is lost: %s", m.text, where)
 			}
 		}
 	})
@@ -181,7 +186,7 @@ func checkChanged(o *observed) (wrong []string) {
 }
 
 // checkStreams: no stream shows a message twice, or says what makes no sense.
-func checkStreams(o *observed) (wrong []string) {
+func checkStreams(o *observed) (wrong complaints) {
 	for _, r := range o.readers {
 		for _, w := range r.wrong {
 			wrong = append(wrong, "to "+r.user+" "+w)
@@ -192,7 +197,7 @@ func checkStreams(o *observed) (wrong []string) {
 
 // checkOrder: where the rooms are kept in a shared log, every stream shows a room's messages in the order of its history.
 // checkAgreement says that there is one history.
-func checkOrder(o *observed) (wrong []string) {
+func checkOrder(o *observed) (wrong complaints) {
 	if !o.ordered {
 		return nil
 	}
@@ -207,7 +212,7 @@ func checkOrder(o *observed) (wrong []string) {
 }
 
 // disorder says where a reader's streams contradict the histories.
-func (r *seen) disorder(v *view) (wrong []string) {
+func (r *seen) disorder(v *view) (wrong complaints) {
 	at := map[string]int{} // id → place in its history, from 1
 	for _, history := range v.histories {
 		for i, m := range history {
@@ -231,7 +236,7 @@ func (r *seen) disorder(v *view) (wrong []string) {
 }
 
 // checkPictures: what the streams told a reader is what the histories say.
-func checkPictures(o *observed) (wrong []string) {
+func checkPictures(o *observed) (wrong complaints) {
 	for _, r := range o.readers {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
@@ -243,45 +248,43 @@ func checkPictures(o *observed) (wrong []string) {
 	return wrong
 }
 
-func differences(r *seen, v *view) (wrong []string) {
+func differences(r *seen, v *view) (wrong complaints) {
 	left := maps.Clone(r.texts)
-	for _, room := range slices.Sorted(maps.Keys(v.histories)) {
+	for _, room := range sorted(v.histories) {
 		for _, m := range v.histories[room] {
 			text, shown := left[m.ID]
-			if delete(left, m.ID); m.Deleted {
-				if shown {
-					wrong = append(wrong, fmt.Sprintf("%s still shows %s %q, which is deleted", r.user, m.ID, text))
-				}
-				continue
-			}
+			delete(left, m.ID)
 			switch {
+			case m.Deleted && shown:
+				wrong.add("%s still shows %s %q, which is deleted", r.user, m.ID, text)
+			case m.Deleted:
 			case !shown:
-				wrong = append(wrong, fmt.Sprintf("no stream showed %s %q of %s to %s", m.ID, m.Text, v.node, r.user))
+				wrong.add("no stream showed %s %q of %s to %s", m.ID, m.Text, v.node, r.user)
 			case text != m.Text:
-				wrong = append(wrong, fmt.Sprintf("%s shows %q in place of %s %q", r.user, text, m.ID, m.Text))
+				wrong.add("%s shows %q in place of %s %q", r.user, text, m.ID, m.Text)
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(left)) {
-		wrong = append(wrong, fmt.Sprintf("%s shows %s %q, which is in no history", r.user, id, left[id]))
+	for _, id := range sorted(left) {
+		wrong.add("%s shows %s %q, which is in no history", r.user, id, left[id])
 	}
 	return wrong
 }
 
 // checkAgreement: histories are in the order of their ids and the same everywhere, and so are the lists of rooms.
-func checkAgreement(o *observed) (wrong []string) {
+func checkAgreement(o *observed) (wrong complaints) {
 	first := map[string][]message{}
 	firstWhere := map[string]string{}
 	o.histories(func(where string, _ *view, room string, history []message) {
 		for i := 1; i < len(history); i++ {
 			if history[i-1].ID >= history[i].ID {
-				wrong = append(wrong, fmt.Sprintf("%s stands before %s: %s", history[i-1].ID, history[i].ID, where))
+				wrong.add("%s stands before %s: %s", history[i-1].ID, history[i].ID, where)
 			}
 		}
 		if _, known := first[room]; !known {
 			first[room], firstWhere[room] = history, where
 		} else if at := difference(first[room], history); at != "" {
-			wrong = append(wrong, fmt.Sprintf("histories differ, %s: %s; %s", at, firstWhere[room], where))
+			wrong.add("histories differ, %s: %s; %s", at, firstWhere[room], where)
 		}
 	})
 	lists := map[string]string{}
@@ -289,11 +292,11 @@ func checkAgreement(o *observed) (wrong []string) {
 		if v.err != nil {
 			continue
 		}
-		b, _ := json.Marshal(v.rooms)
+		b := raw.Marshal(v.rooms)
 		if before, known := lists[v.user]; !known {
 			lists[v.user] = string(b)
 		} else if before != string(b) {
-			wrong = append(wrong, fmt.Sprintf("%s tells %s of other rooms, or otherwise, than %s: %s; %s", v.node, v.user, o.nodes[0], b, before))
+			wrong.add("%s tells %s of other rooms, or otherwise, than %s: %s; %s", v.node, v.user, o.nodes[0], b, before)
 		}
 	}
 	return wrong
@@ -314,7 +317,7 @@ func difference(a, b []message) string {
 
 // checkUnread: everybody is told of its rooms, a read position is that of some message, and unread are the others'
 // messages after it, and perhaps some before it that came later.
-func checkUnread(o *observed) (wrong []string) {
+func checkUnread(o *observed) (wrong complaints) {
 	histories := map[[2]string][]message{} // by node and room: members see one history
 	o.histories(func(_ string, v *view, room string, history []message) { histories[[2]string{v.node, room}] = history })
 	for _, v := range o.views {
@@ -325,17 +328,17 @@ func checkUnread(o *observed) (wrong []string) {
 		for _, l := range v.rooms {
 			told[l.ID] = true
 			if !slices.Equal(l.Members, o.rooms[l.ID]) {
-				wrong = append(wrong, fmt.Sprintf("%s tells %s that room %s has the members %v, want %v", v.node, v.user, l.ID, l.Members, o.rooms[l.ID]))
+				wrong.add("%s tells %s that room %s has the members %v, want %v", v.node, v.user, l.ID, l.Members, o.rooms[l.ID])
 			}
 			history := histories[[2]string{v.node, l.ID}]
 			least, most := unread(history, v.user, l.Read), unread(history, v.user, "")
 			if l.Unread < least || l.Unread > most {
-				wrong = append(wrong, fmt.Sprintf("%s tells %s of %d unread messages after %q in room %s, want %d to %d", v.node, v.user, l.Unread, l.Read, l.ID, least, most))
+				wrong.add("%s tells %s of %d unread messages after %q in room %s, want %d to %d", v.node, v.user, l.Unread, l.Read, l.ID, least, most)
 			}
 		}
-		for _, id := range slices.Sorted(maps.Keys(o.rooms)) {
+		for _, id := range sorted(o.rooms) {
 			if slices.Contains(o.rooms[id], v.user) && !told[id] {
-				wrong = append(wrong, fmt.Sprintf("%s does not tell %s of room %s", v.node, v.user, id))
+				wrong.add("%s does not tell %s of room %s", v.node, v.user, id)
 			}
 		}
 	}
@@ -356,7 +359,7 @@ func unread(history []message, user, read string) int {
 const behind = "this node has not heard yet of all that the client saw on another one"
 
 // checkResets: a stream begins anew only where chat says that it may.
-func checkResets(o *observed) (wrong []string) {
+func checkResets(o *observed) (wrong complaints) {
 	many, much := o.requests > resetEntries, o.bytes+entryOverhead*o.requests > resetBytes
 	may := map[string]bool{
 		"the position is too old": many,
@@ -366,7 +369,7 @@ func checkResets(o *observed) (wrong []string) {
 	for _, r := range o.readers {
 		for _, reason := range r.resets {
 			if !may[reason] {
-				wrong = append(wrong, fmt.Sprintf("a stream of %s was reset without need: %q", r.user, reason))
+				wrong.add("a stream of %s was reset without need: %q", r.user, reason)
 			}
 		}
 	}

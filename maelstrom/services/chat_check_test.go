@@ -67,7 +67,7 @@ func TestHealthy(t *testing.T) {
 func TestChecks(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		check  func(*observed) []string
+		check  func(*observed) complaints
 		mutate func(*observed)
 		want   string // "": it passes
 	}{

@@ -5,9 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
-	"dongne/internal/sim"
+	"dongne/internal/wait"
 )
 
 // openRooms makes the clients, and rooms that every node knows of: the first writer and the first reader are in all of them,
@@ -45,7 +44,7 @@ func (r *chat) openRooms(ctx context.Context) error {
 			if err == nil && len(known) == roomsCount {
 				break
 			}
-			if !pauseFor(ctx, againMax) {
+			if wait.Sleep(ctx, againMax) != nil {
 				return fmt.Errorf("%s: %w", name, context.Cause(ctx))
 			}
 		}
@@ -56,22 +55,13 @@ func (r *chat) openRooms(ctx context.Context) error {
 // newClients makes writers and readers, and returns their users with a number each among their kind.
 func (r *chat) newClients() map[string]int {
 	users := map[string]int{}
-	nodes, step := len(r.cluster.names), r.Concurrency+r.Readers
 	for i := range r.Concurrency {
-		user := fmt.Sprintf("w%d", i)
-		users[user] = i
-		r.writers = append(r.writers, &writer{
-			process: process{record: r.record, number: i, step: step}, client: newClient(r.cluster, user), rand: sim.Stream(r.Seed, user), at: i % nodes,
-			patience: r.Patience, gap: time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
-		})
+		w := &writer{user: r.newUser("w", 0, i)}
+		r.writers, users[w.client.user] = append(r.writers, w), i
 	}
 	for i := range r.Readers {
-		user := fmt.Sprintf("r%d", i)
-		users[user] = i
-		r.readers = append(r.readers, &reader{
-			process: process{record: r.record, number: r.Concurrency + i, step: step}, client: newClient(r.cluster, user), rand: sim.Stream(r.Seed, user), at: i % nodes,
-			picture: newPicture(), settled: r.settled,
-		})
+		reader := &reader{user: r.newUser("r", r.Concurrency, i), picture: newPicture(), settled: r.settled}
+		r.readers, users[reader.client.user] = append(r.readers, reader), i
 	}
 	return users
 }

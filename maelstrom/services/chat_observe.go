@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 )
 
@@ -20,11 +21,12 @@ func (r *chat) settle(ctx context.Context) (took time.Duration) {
 		r.conclude(ctx)
 	}
 	for agreed := 0; agreed < 2; {
-		if agreed++; !r.agreed(ctx) {
+		agreed++
+		if !r.agreed(ctx) {
 			agreed = 0
 		}
 		took = r.record.now() - began
-		if took >= r.Recovery || !pauseFor(ctx, lookEvery) {
+		if took >= r.Recovery || wait.Sleep(ctx, lookEvery) != nil {
 			break
 		}
 	}
@@ -122,10 +124,11 @@ func (r *chat) observe(ctx context.Context) {
 		for _, name := range r.cluster.names {
 			end, _ := p.begin("read", nil)
 			v := r.view(ctx, name, c, i < len(r.readers))
-			for tries := 1; v.err != nil && tries < attemptsMax && pauseFor(ctx, againMax); tries++ { // a busy machine
+			for tries := 1; v.err != nil && tries < attemptsMax && wait.Sleep(ctx, againMax) == nil; tries++ { // a busy machine
 				v = r.view(ctx, name, c, i < len(r.readers))
 			}
-			if o.views = append(o.views, v); v.err != nil {
+			o.views = append(o.views, v)
+			if v.err != nil {
 				end(history.Fail, name, nil, v.err)
 				continue
 			}

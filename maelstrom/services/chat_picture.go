@@ -6,6 +6,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"dongne/internal/sse"
 )
 
 // A picture is what a user's screen shows, as its streams told it.
@@ -43,7 +45,7 @@ func (p *picture) fetched(histories [][]message) {
 }
 
 // hear takes one event of a stream. It reports a reset, after which everything is to be fetched.
-func (p *picture) hear(e event, at time.Duration) (reset bool) {
+func (p *picture) hear(e sse.Event, at time.Duration) (reset bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var data struct {
@@ -51,14 +53,14 @@ func (p *picture) hear(e event, at time.Duration) (reset bool) {
 		Reason string `json:"reason"`
 		Stays  string `json:"stays"`
 	}
-	if e.data != "" && json.Unmarshal([]byte(e.data), &data) != nil {
+	if e.Data != "" && json.Unmarshal([]byte(e.Data), &data) != nil {
 		p.complain("a stream told %.200q", e)
 		return false
 	}
 	m := data.message
-	switch e.name {
+	switch e.Name {
 	case "", "message":
-		if e.data == "" {
+		if e.Data == "" {
 			return false // only where the stream stands
 		}
 		if p.heard[m.ID] {

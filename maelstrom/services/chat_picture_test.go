@@ -6,16 +6,18 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/sse"
 )
 
 // hear lets a picture hear a stream.
 func hear(p *picture, text string) (resets int) {
-	readEvents(strings.NewReader(text), func(e event) bool {
+	events := sse.NewReader(strings.NewReader(text), eventLineMax)
+	for e, err := events.Next(); err == nil; e, err = events.Next() {
 		if p.hear(e, time.Second) {
 			resets++
 		}
-		return true
-	})
+	}
 	return resets
 }
 
@@ -77,18 +79,5 @@ func TestPictureComplains(t *testing.T) {
 	}
 	if hear(p, "data: {\n\n"); len(p.wrong) != 2 {
 		t.Errorf("after what is no JSON: %q", p.wrong)
-	}
-}
-
-// TestReadEvents: lines and fields as the standard says.
-func TestReadEvents(t *testing.T) {
-	var got []event
-	readEvents(strings.NewReader("id:1\nevent:x\ndata:a\ndata: b\nother: c\n\n\n:\n\ndata\n\nid: 2\n\ndata: last\n\ndata: more\n\n"), func(e event) bool {
-		got = append(got, e)
-		return e.data != "last"
-	})
-	want := []event{{"1", "x", "a\nb"}, {id: "2"}, {data: "last"}}
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(event{})); diff != "" {
-		t.Errorf("events (-want +got):\n%s", diff)
 	}
 }

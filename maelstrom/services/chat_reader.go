@@ -1,13 +1,14 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"net/http"
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/sse"
 	"dongne/maelstrom/history"
 )
 
@@ -22,14 +23,11 @@ const (
 
 // A reader follows its user's stream, on one node after the other.
 type reader struct {
-	process
-	client  *client
-	rand    *rand.Rand
+	user
 	picture *picture
 	settled <-chan struct{} // closed when it is to stay where it is
 	started func()          // to be told once it follows a stream
 
-	at       int    // the node, by number
 	position string // the last event id; "" when everything is to be fetched
 	moves    atomic.Int64
 	fetches  atomic.Int64
@@ -43,7 +41,7 @@ func (r *reader) run(ctx context.Context) {
 		end, _ := r.begin("follow", nil)
 		response, cancel, err := r.connect(ctx)
 		for err != nil {
-			if !pauseFor(ctx, between(r.rand, againMin, againMax)) {
+			if !r.backOff(ctx) {
 				end(history.Fail, r.node(), nil, err)
 				return
 			}
@@ -57,18 +55,11 @@ func (r *reader) run(ctx context.Context) {
 	}
 }
 
-func (r *reader) node() string { return r.client.nodes[r.at] }
-
 // move chooses another node, if there is one.
 func (r *reader) move() {
 	if n := len(r.client.nodes); n > 1 {
 		r.at = (r.at + 1 + r.rand.IntN(n-1)) % n
 	}
-}
-
-// between draws a time.
-func between(r *rand.Rand, least, most time.Duration) time.Duration {
-	return least + time.Duration(r.Int64N(int64(most-least)+1))
 }
 
 // connect opens a stream where the last one ended. cancel ends it.
@@ -109,22 +100,26 @@ func (r *reader) listen(ctx context.Context, response *http.Response, cancel con
 	})
 	defer timer.Stop()
 	fetch := r.position == ""
-	readEvents(response.Body, func(e event) bool {
-		if e.id != "" {
-			r.position = e.id
+	events := sse.NewReader(response.Body, eventLineMax)
+	for {
+		e, err := events.Next()
+		if err != nil {
+			return
 		}
-		fetch = r.picture.hear(e, r.record.now()) || fetch
-		if fetch && r.position != "" {
-			if fetch = false; r.fetch(ctx) != nil {
-				r.position = "" // anew, on another node
-				return false
-			}
+		r.position = cmp.Or(e.ID, r.position)
+		if r.picture.hear(e, r.record.now()) {
+			fetch = true
 		}
-		if r.position != "" {
-			r.started()
+		if r.position == "" {
+			continue
 		}
-		return true
-	})
+		if fetch && r.fetch(ctx) != nil {
+			r.position = "" // anew, on another node
+			return
+		}
+		fetch = false
+		r.started()
+	}
 }
 
 // fetch gets everything from the node of the stream: another one may know less than the stream goes on from.

@@ -75,13 +75,26 @@ func (r *chat) count() counts {
 }
 
 func (c *counts) fields() edn.Map {
-	return edn.Map{}.With("sends", c.sends).With("acknowledged", c.acknowledged).
-		With("indeterminate", c.indeterminate).With("refused", c.sends-c.acknowledged-c.indeterminate).
-		With("edits", c.edits).With("deletions", c.deletions).With("read-marks", c.marks).
-		With("requests", c.requests).With("retries", c.retries).With("replays", c.replays).With("copies", c.copies).
-		With("moves", c.moves).With("fetches", c.fetches).With("resets", c.resets).
-		With("histories", c.histories).With("messages", c.messages).With("ordered", c.ordered).
-		With("recovery-ms", milliseconds(c.recovery)).
-		With("ack-latencies", quantiles(c.acknowledgements)).
-		With("stable-latencies", quantiles(c.propagation))
+	return edn.Of(
+		"sends", c.sends,
+		"acknowledged", c.acknowledged,
+		"indeterminate", c.indeterminate,
+		"refused", c.sends-c.acknowledged-c.indeterminate,
+		"edits", c.edits,
+		"deletions", c.deletions,
+		"read-marks", c.marks,
+		"requests", c.requests,
+		"retries", c.retries,
+		"replays", c.replays,
+		"copies", c.copies,
+		"moves", c.moves,
+		"fetches", c.fetches,
+		"resets", c.resets,
+		"histories", c.histories,
+		"messages", c.messages,
+		"ordered", c.ordered,
+		"recovery-ms", milliseconds(c.recovery),
+		"ack-latencies", quantiles(c.acknowledgements),
+		"stable-latencies", quantiles(c.propagation),
+	)
 }

@@ -3,7 +3,6 @@ package services
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -13,7 +12,6 @@ import (
 
 const (
 	attemptsMax = 64 // of one operation, over all nodes
-	wanderOneIn = 50 // operations after which a writer goes to another node without need
 	sendsPer100 = 88 // of a hundred operations; the others are the following, and read positions
 	editsPer100 = 4
 	recentMax   = 16 // messages of a writer that it may still change
@@ -43,17 +41,10 @@ type sent struct {
 
 // A writer posts messages with a key each, until some node takes them, and sometimes does something to an earlier one.
 type writer struct {
-	process
-	client *client
-	rand   *rand.Rand
-	gap    time.Duration // mean time from one operation to the next
-	// patience is how soon it may give up on a node and ask another one, while the first is still at it; requestMax at the
-	// latest.
-	patience time.Duration
-	rooms    []string
-	at       int     // the node, by number
-	stays    bool    // it does not go to another node when this one takes nothing
-	sent     []*sent // to be read when run has returned
+	user
+	rooms []string
+	stays bool    // it does not go to another node when this one takes nothing
+	sent  []*sent // to be read when run has returned
 
 	requests atomic.Int64 // each may have made an entry of some log
 	bytes    atomic.Int64 // of their texts
@@ -63,15 +54,7 @@ type writer struct {
 
 // run writes until ctx ends. A request that is under way then is waited for.
 func (w *writer) run(ctx context.Context) {
-	due := w.record.now()
-	for {
-		due = max(due+time.Duration(w.rand.Float64()*2*float64(w.gap)), w.record.now()) // what was missed is not made up for
-		if !pauseFor(ctx, due-w.record.now()) {
-			return
-		}
-		if w.rand.IntN(wanderOneIn) == 0 {
-			w.at = w.rand.IntN(len(w.client.nodes))
-		}
+	for w.awaitTurn(ctx) {
 		what := w.rand.IntN(100)
 		switch m := w.known(); {
 		case what < sendsPer100 || m == nil:
@@ -143,7 +126,7 @@ func (w *writer) mark(ctx context.Context, m *sent) {
 
 // do sends a request and waits for its answer even if ctx ends meanwhile, but not for long.
 func (w *writer) do(ctx context.Context, node, method, path, key string, body, v any) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), between(w.rand, w.patience, requestMax))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.timeout())
 	defer cancel()
 	return w.client.do(ctx, node, method, path, key, body, v)
 }
@@ -159,13 +142,13 @@ func (w *writer) attempt(ctx context.Context, f string, value any, do func(node 
 		if i > 0 {
 			w.retries.Add(1)
 			if !w.stays {
-				w.at = (w.at + 1) % len(w.client.nodes)
+				w.nextNode()
 			}
-			if !pauseFor(ctx, between(w.rand, againMin, againMax)) {
+			if !w.backOff(ctx) {
 				break
 			}
 		}
-		node = w.client.nodes[w.at]
+		node = w.node()
 		w.requests.Add(1)
 		w.bytes.Add(int64(len(fmt.Sprint(value))))
 		if err = do(node); err == nil {

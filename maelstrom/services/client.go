@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/maelstrom/raw"
 	"dongne/maelstrom/services/books"
 )
 
@@ -55,7 +56,7 @@ func refused(err error) bool {
 func (c *client) request(ctx context.Context, node, method, path string, body any) (*http.Request, error) {
 	var content io.Reader
 	if body != nil {
-		content = bytes.NewReader(toJSON(body))
+		content = bytes.NewReader(raw.Marshal(body))
 	}
 	r, err := http.NewRequestWithContext(ctx, method, c.url[node]+path, content)
 	if err != nil {
@@ -118,6 +119,11 @@ func (c *client) do(ctx context.Context, node, method, path, key string, body, v
 		return fmt.Errorf("%s %s on %s: %w in %.200q", method, path, node, err, a.body)
 	}
 	return nil
+}
+
+// get is do for a GET request.
+func (c *client) get(ctx context.Context, node, path string, v any) error {
+	return c.do(ctx, node, http.MethodGet, path, "", nil, v)
 }
 
 // short is the error without the URL, whose port is another in every run.

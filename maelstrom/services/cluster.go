@@ -2,13 +2,11 @@ package services
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
+	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +14,7 @@ import (
 	"time"
 
 	"dongne/internal/subprocess"
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/relay"
 )
@@ -42,27 +41,6 @@ type cluster struct {
 	mu                     sync.Mutex
 	starts, killed, paused int // guarded by mu
 	set                    int // clocks; guarded by mu
-}
-
-// A node is one process at a time, over one folder.
-type node struct {
-	name   string
-	binary string
-	env    []string
-	out    *output
-
-	mu      sync.Mutex
-	addr    string              // guarded by mu: where the process listens; "" while it does not
-	process *subprocess.Process // guarded by mu; nil while there is none
-	ended   chan struct{}       // guarded by mu: closed when the process has ended
-	ending  bool                // guarded by mu: we end it
-	revival *revival            // guarded by mu; nil while nobody tries to start it again
-}
-
-// A revival starts a node again and again until it listens.
-type revival struct {
-	cancel context.CancelFunc
-	done   chan struct{} // closed when it has ended
 }
 
 // newCluster makes the relays, the folders and the log files, and starts the storage; no process of the service yet. close
@@ -133,7 +111,8 @@ func (c *cluster) logFile(name string) (*os.File, error) {
 
 // env is what every service is told; nothing of our own environment gets in.
 func (c *cluster) env(name string) []string {
-	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + filepath.Join(c.dir, "data", name), "WRONG_CLOCK=" + c.clockFile(name)}
+	folder := filepath.Join(c.dir, "data", name)
+	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + folder, "WRONG_CLOCK=" + folder + clockSuffix}
 	switch {
 	case c.storage == nil:
 	case c.storage.etcd == nil:
@@ -144,8 +123,8 @@ func (c *cluster) env(name string) []string {
 	return env
 }
 
-// clockFile says by how much a node's clock is ahead.
-func (c *cluster) clockFile(name string) string { return filepath.Join(c.dir, "data", name+".clock") }
+// clockSuffix names the file next to a node's folder that says by how much its clock is ahead.
+const clockSuffix = ".clock"
 
 // peers are the other nodes and where a node finds them, "n2=http://127.0.0.1:1234".
 func (c *cluster) peers(name string) []string {
@@ -218,7 +197,7 @@ func (c *cluster) await(ctx context.Context) {
 	}
 	for _, name := range c.names {
 		n := c.nodes[name]
-		for n.up() && !n.listens() && pauseFor(ctx, againMin) {
+		for n.up() && !n.listens() && wait.Sleep(ctx, againMin) == nil {
 		}
 		if n.up() && !n.listens() {
 			c.finding(history.Finding{Node: name, Kind: history.Exited, Tail: n.out.last(),
@@ -298,11 +277,7 @@ func (c *cluster) delay(d time.Duration, hit func(node string) bool) {
 
 // stop ends the service's processes as an operator does.
 func (c *cluster) stop() {
-	var stopping sync.WaitGroup
-	for _, n := range c.nodes {
-		stopping.Go(func() { n.stop(c.finding) })
-	}
-	stopping.Wait()
+	together(slices.Collect(maps.Values(c.nodes)), func(n *node) { n.stop(c.finding) })
 }
 
 // close ends the processes, and then the relays and logs.
@@ -311,13 +286,8 @@ func (c *cluster) close() {
 	if c.storage != nil {
 		c.storage.close()
 	}
-	for _, r := range c.links {
+	for _, r := range slices.AppendSeq(slices.Collect(maps.Values(c.links)), maps.Values(c.doors)) {
 		if r != nil { // it could not be made
-			r.Close()
-		}
-	}
-	for _, r := range c.doors {
-		if r != nil {
 			r.Close()
 		}
 	}
@@ -325,180 +295,5 @@ func (c *cluster) close() {
 		if n.out != nil {
 			n.out.file.(io.Closer).Close()
 		}
-	}
-}
-
-var errDown = errors.New("the node is down")
-
-// dial connects to the process, wherever it listens now.
-func (n *node) dial(ctx context.Context) (net.Conn, error) {
-	n.mu.Lock()
-	addr := n.addr
-	n.mu.Unlock()
-	if addr == "" {
-		return nil, errDown
-	}
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
-}
-
-func (n *node) up() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.process != nil || n.revival != nil
-}
-
-func (n *node) listens() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.addr != ""
-}
-
-// revive starts a node that is down until it listens, is killed, or ctx ends: while its storage does not answer, a process
-// may well end by itself, and somebody starts it again. attempt is told of each.
-func (n *node) revive(ctx context.Context, finding func(history.Finding), attempt func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	r := &revival{cancel, make(chan struct{})}
-	n.mu.Lock()
-	n.revival = r
-	n.mu.Unlock()
-	go func() {
-		defer close(r.done)
-		defer cancel()
-		for {
-			attempt()
-			if n.start(ctx, finding) == nil || ctx.Err() != nil {
-				break
-			}
-			n.finish()
-			if !pauseFor(ctx, reviveEvery) {
-				break
-			}
-		}
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.revival = nil
-	}()
-}
-
-// leave ends a revival.
-func (n *node) leave() {
-	n.mu.Lock()
-	r := n.revival
-	n.mu.Unlock()
-	if r != nil {
-		r.cancel()
-		<-r.done
-	}
-}
-
-// start runs the process once more, and returns when it listens.
-func (n *node) start(ctx context.Context, finding func(history.Finding)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, startMax, fmt.Errorf("it does not listen within %v", startMax))
-	defer cancel()
-	listening := make(chan string, 1)
-	n.out.expect(func(addr string) { listening <- addr })
-	ended := make(chan struct{})
-	begun := make(chan error, 1)
-	go func() {
-		defer close(ended)
-		runtime.LockOSThread() // the kernel ties the process' life to this thread, see subprocess.Exec
-		defer runtime.UnlockOSThread()
-		process, err := subprocess.Exec(n.binary, n.env, n.out, n.out)
-		if err == nil {
-			n.began(process, ended)
-		}
-		if begun <- err; err == nil {
-			n.end(process.Wait(), finding)
-		}
-	}()
-	if err := <-begun; err != nil {
-		return err
-	}
-	select {
-	case addr := <-listening:
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		if n.process != nil {
-			n.addr = addr
-		}
-		return nil
-	case <-ended:
-		return errors.New("it ended before it listened")
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-func (n *node) began(process *subprocess.Process, ended chan struct{}) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.process, n.ended, n.ending = process, ended, false
-}
-
-// end notes that the process has ended, and complains if nobody told it to.
-func (n *node) end(err error, finding func(history.Finding)) {
-	n.mu.Lock()
-	ending := n.ending || n.revival != nil && n.addr == ""
-	n.process, n.addr = nil, ""
-	n.mu.Unlock()
-	if ending {
-		return
-	}
-	how := "with exit code 0"
-	if err != nil {
-		how = err.Error()
-	}
-	finding(history.Finding{Node: n.name, Kind: history.Exited, Tail: n.out.last(),
-		Text: fmt.Sprintf("%s ended by itself: %s; its last lines say more", n.name, how)})
-}
-
-// kill returns when the process has ended; false if there was none.
-func (n *node) kill() bool {
-	n.leave()
-	return n.finish()
-}
-
-// finish kills what process there is.
-func (n *node) finish() bool {
-	process, ended := n.doom()
-	if process == nil {
-		return false
-	}
-	process.Kill() // it fails only if the process has just ended by itself
-	<-ended
-	return true
-}
-
-// doom marks the process as one that we end.
-func (n *node) doom() (*subprocess.Process, chan struct{}) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.process != nil {
-		n.ending, n.addr = true, ""
-	}
-	return n.process, n.ended
-}
-
-func (n *node) signal(signal syscall.Signal) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.process != nil && n.process.Signal(signal) == nil
-}
-
-// stop asks the process to end, and kills it if it does not.
-func (n *node) stop(finding func(history.Finding)) {
-	n.leave()
-	process, ended := n.doom()
-	if process == nil {
-		return
-	}
-	process.Terminate()
-	select {
-	case <-ended:
-	case <-time.After(stopMax):
-		process.Kill()
-		<-ended
-		finding(history.Finding{Node: n.name, Kind: history.NotAnswering, Tail: n.out.last(),
-			Text: fmt.Sprintf("%s did not end within %v of SIGTERM, and was killed", n.name, stopMax)})
 	}
 }

@@ -13,9 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/serve/servetest"
 	"dongne/internal/sim"
-	"dongne/maelstrom/check"
-	"dongne/maelstrom/edn"
 	"dongne/maelstrom/services/books"
 	"dongne/maelstrom/services/relay"
 )
@@ -30,17 +29,8 @@ func TestOnEtcd(t *testing.T) {
 		workload := of.workload
 		t.Run(fmt.Sprint(workload, of.shards), func(t *testing.T) {
 			t.Parallel()
-			dir := t.TempDir()
-			r, err := perform(t.Context(), Options{Workload: workload, Store: etcdStore, Shards: of.shards, TimeLimit: 6 * time.Second, Recovery: time.Minute,
-				Nemesis: ofAnyBuild, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8, Binary: buildService(t, workload), Dir: dir, Log: t.Logf})
-			if err != nil {
-				t.Fatal(err)
-			}
-			results := r.results()
-			t.Logf("%s", edn.AppendIndented(nil, results.Fields))
-			if results.Valid != check.True {
-				t.Fatalf("verdict %v, vacuous: %q, reasons\n%s", results.Valid, results.Vacuous, strings.Join(results.Reasons, "\n"))
-			}
+			r := mustPass(t, Options{Workload: workload, Store: etcdStore, Shards: of.shards, TimeLimit: 6 * time.Second,
+				Nemesis: ofAnyBuild, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8, Binary: servetest.Program(t, "dongne/"+workload)})
 			if p, ok := r.load.(*payments); ok && of.shards > 1 {
 				if began, _ := books.Crossings(p.history.Views[0].Events); began == 0 {
 					t.Error("no transfer went between shards")
@@ -49,7 +39,7 @@ func TestOnEtcd(t *testing.T) {
 			if c, ok := r.load.(*chat); ok && c.count().ordered == 0 {
 				t.Error("the order of no messages was compared")
 			}
-			if log, err := os.ReadFile(filepath.Join(dir, "node-logs", "n2.log")); err != nil || strings.Contains(string(log), "verify:") != (workload == "pay") {
+			if log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", "n2.log")); err != nil || strings.Contains(string(log), "verify:") != (workload == "pay") {
 				t.Errorf("the log of n2 ends with %.300s, %v", log[max(0, len(log)-300):], err)
 			}
 		})
@@ -59,14 +49,9 @@ func TestOnEtcd(t *testing.T) {
 // TestOrdinaryDay: clocks that are wrong for a while, and folders that come back from a backup, cost nothing that was acknowledged.
 func TestOrdinaryDay(t *testing.T) {
 	t.Parallel()
-	r, err := perform(t.Context(), Options{Workload: "pay", TimeLimit: 6 * time.Second, Recovery: time.Minute, Nemesis: []string{clock, restore},
-		Interval: 1500 * time.Millisecond, Seed: 3, Dir: t.TempDir(), Log: t.Logf})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if results := r.results(); results.Valid != check.True {
-		t.Fatalf("verdict %v, vacuous: %q, reasons\n%s", results.Valid, results.Vacuous, strings.Join(results.Reasons, "\n"))
-	}
+	servetest.DependOn(t, "dongne/pay") // the run builds it with a clock that can be set
+	mustPass(t, Options{Workload: "pay", TimeLimit: 6 * time.Second, Nemesis: []string{clock, restore},
+		Interval: 1500 * time.Millisecond, Seed: 3})
 }
 
 // answers says whether a server serves a node, within a time.
@@ -163,4 +148,22 @@ func TestStorage(t *testing.T) {
 	if len(record.findings) > 0 {
 		t.Errorf("findings: %+v", record.findings)
 	}
+}
+
+// TestOnTable: both services keep their promises on a DynamoDB that is hit by faults, too.
+func TestOnTable(t *testing.T) {
+	for _, workload := range []string{"pay", "chat"} {
+		t.Run(workload, func(t *testing.T) {
+			t.Parallel()
+			mustPass(t, Options{Workload: workload, Store: tableStore, TimeLimit: 8 * time.Second,
+				Nemesis: []string{partition, kill, pause, delay}, Interval: 2 * time.Second, Seed: 3, Binary: servetest.Program(t, "dongne/"+workload)})
+		})
+	}
+}
+
+// TestTrade: the example market and all that it asks keep their promises under faults. It needs five programs, of which a tree of somebody else may lack some.
+func TestTrade(t *testing.T) {
+	t.Parallel()
+	mustPass(t, Options{Workload: "market", Binary: servetest.Programs(t, packagesOf(tradePrograms)...),
+		TimeLimit: 4 * time.Second, Nemesis: []string{kill, partition}, Interval: time.Second, Seed: 4})
 }

@@ -2,12 +2,13 @@ package services
 
 import (
 	"context"
-	"encoding/json"
 	"os"
 	"slices"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
+	"dongne/maelstrom/raw"
 	"dongne/maelstrom/report"
 	"dongne/maelstrom/services/relay"
 )
@@ -27,7 +28,7 @@ type nemesis struct {
 // run carries out the steps, each when its time has come, until ctx ends.
 func (n *nemesis) run(ctx context.Context, steps []step) {
 	for _, s := range steps {
-		if !pauseFor(ctx, s.at-n.record.now()) {
+		if wait.Sleep(ctx, s.at-n.record.now()) != nil {
 			return
 		}
 		n.do(ctx, s)
@@ -46,14 +47,14 @@ func (n *nemesis) heal(ctx context.Context, kinds []string) {
 }
 
 func (n *nemesis) do(ctx context.Context, s step) {
-	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.f, Value: toJSON(s.asked())})
+	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.f, Value: raw.Marshal(s.asked())})
 	done := n.carryOut(ctx, s)
-	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.f, Value: toJSON(done)})
+	n.record.add(history.Op{Process: history.Nemesis, Type: history.Info, F: s.f, Value: raw.Marshal(done)})
 	for kind, f := range operations {
 		switch s.f {
 		case f[0]:
 			n.faults[kind]++
-			n.log("%6.1f s %s: %s", n.record.now().Seconds(), s.f, report.Describe(kind, toJSON(done), n.cluster.all()))
+			n.log("%6.1f s %s: %s", n.record.now().Seconds(), s.f, report.Describe(kind, raw.Marshal(done), n.cluster.all()))
 		case f[1]:
 			n.log("%6.1f s %s", n.record.now().Seconds(), s.f)
 		}
@@ -122,31 +123,8 @@ func (n *nemesis) carryOut(ctx context.Context, s step) any {
 
 // setClocks starts some nodes anew, with clocks that are so far ahead, and returns whom; see serve.Now.
 func (n *nemesis) setClocks(ctx context.Context, nodes []string, ahead time.Duration) []string {
-	c := n.cluster
-	n.wrong = c.hit(nodes, &c.set, func(name string) bool {
-		c.nodes[name].kill() // it may be down
-		return os.WriteFile(c.clockFile(name), []byte(ahead.String()), 0o600) == nil
+	n.wrong = n.atRest(ctx, nodes, &n.cluster.set, func(folder string) error {
+		return os.WriteFile(folder+clockSuffix, []byte(ahead.String()), 0o600)
 	})
-	c.startAll(ctx)
 	return n.wrong
-}
-
-func toJSON(v any) json.RawMessage {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("services: " + err.Error()) // strings, numbers, and lists and maps of them only
-	}
-	return b
-}
-
-// pauseFor waits; false if ctx ends first.
-func pauseFor(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -6,12 +6,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"dongne/internal/sim"
+	"dongne/internal/wait"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/services/books"
 )
@@ -37,7 +38,6 @@ const (
 // payments is the load of pay.
 type payments struct {
 	*run
-	client      func(user string) *client
 	names       []string // of the nodes
 	market      *market
 	expiryOneIn int // see payer
@@ -50,9 +50,7 @@ type payments struct {
 }
 
 func newPay(r *run) load {
-	p := &payments{run: r, names: r.cluster.names, market: newMarket(), expiryOneIn: 5, watching: func() {}}
-	p.client = func(user string) *client { return newClient(r.cluster, user) }
-	return p
+	return &payments{run: r, names: r.cluster.names, market: newMarket(), expiryOneIn: 5, watching: func() {}}
 }
 
 func (p *payments) env(string) []string { return []string{fmt.Sprint("SHARDS=", p.Shards)} }
@@ -73,31 +71,16 @@ func (p *payments) setUp(ctx context.Context) error {
 }
 
 func (p *payments) newClients() {
-	step := p.Concurrency + p.Readers
 	for i := range p.Concurrency {
-		user := fmt.Sprintf("w%d", i)
-		p.payers = append(p.payers, &payer{
-			process: process{record: p.record, number: i, step: step}, client: p.client(user), rand: sim.Stream(p.Seed, user), at: i % len(p.names),
-			patience: p.Patience, gap: time.Duration(float64(p.Concurrency) / p.Rate * float64(time.Second)), market: p.market, expiryOneIn: p.expiryOneIn, sharded: p.Shards > 1, versions: map[string]int{},
-		})
+		p.payers = append(p.payers, &payer{user: p.newUser("w", 0, i), market: p.market,
+			expiryOneIn: p.expiryOneIn, sharded: p.Shards > 1, versions: map[string]int{}})
 	}
 	for i := range p.Readers {
-		user := fmt.Sprintf("r%d", i)
-		p.followers = append(p.followers, &follower{
-			process: process{record: p.record, number: p.Concurrency + i, step: step}, client: p.client(user), rand: sim.Stream(p.Seed, user), at: i % len(p.names), market: p.market,
-		})
+		p.followers = append(p.followers, &follower{user: p.newUser("r", p.Concurrency, i), market: p.market})
 	}
 }
 
-func (p *payments) each(do func(*payer)) {
-	var working sync.WaitGroup
-	for _, w := range p.payers {
-		working.Go(func() { do(w) })
-	}
-	working.Wait()
-}
-
-func (p *payments) work(ctx context.Context) { p.each(func(w *payer) { w.run(ctx) }) }
+func (p *payments) work(ctx context.Context) { together(p.payers, func(w *payer) { w.run(ctx) }) }
 
 // settle has every request answered that is still open, and waits until all nodes tell the same of all accounts.
 func (p *payments) settle(ctx context.Context) time.Duration {
@@ -107,9 +90,10 @@ func (p *payments) settle(ctx context.Context) time.Duration {
 	for _, w := range p.payers {
 		p.unsettled += len(w.later)
 	}
-	p.each(func(w *payer) { w.finish(limited) })
-	for agreed := 0; agreed < 2 && pauseFor(limited, lookEvery); {
-		if agreed++; !p.agreed(limited) || p.Shards > 1 && !p.none(limited, onTheWay...) {
+	together(p.payers, func(w *payer) { w.finish(limited) })
+	for agreed := 0; agreed < 2 && wait.Sleep(limited, lookEvery) == nil; {
+		agreed++
+		if !p.agreed(limited) || p.Shards > 1 && !p.none(limited, onTheWay...) {
 			agreed = 0
 		}
 	}
@@ -120,14 +104,14 @@ func (p *payments) settle(ctx context.Context) time.Duration {
 
 // expire waits until everything has expired whose time was drawn so, which would change what nodes say while they are asked.
 func (p *payments) expire(ctx context.Context) {
-	pauseFor(ctx, time.Until(p.market.lastExpiry()))
+	wait.Sleep(ctx, time.Until(p.market.lastExpiry()))
 	patience := p.Recovery
 	if slices.Contains(p.Nemesis, clock) { // after which pay lets nothing expire for minutes
 		patience = min(patience, leaptMax)
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for !p.none(ctx, "pay_due{") && pauseFor(ctx, lookEvery) {
+	for !p.none(ctx, "pay_due{") && wait.Sleep(ctx, lookEvery) == nil {
 	}
 }
 
@@ -136,13 +120,13 @@ func (p *payments) agreed(ctx context.Context) bool {
 	for i, name := range p.names {
 		all := make([]books.Account, len(p.market.opened()))
 		for k, id := range p.market.opened() {
-			if p.payers[0].client.do(ctx, name, "GET", "/accounts/"+id, "", nil, &all[k]) != nil {
+			if p.payers[0].client.get(ctx, name, "/accounts/"+id, &all[k]) != nil {
 				return false
 			}
 		}
 		if i == 0 {
 			first = all
-		} else if !equalJSON(first, all) {
+		} else if !reflect.DeepEqual(first, all) {
 			return false
 		}
 	}
@@ -172,19 +156,18 @@ func noneLeft(body string, shards int, metrics ...string) bool {
 		if !slices.ContainsFunc(metrics, func(name string) bool { return strings.HasPrefix(line, name) }) {
 			continue
 		}
-		if told++; !strings.HasSuffix(strings.TrimSpace(line), " 0") {
+		told++
+		if !strings.HasSuffix(strings.TrimSpace(line), " 0") {
 			return false
 		}
 	}
 	return told == shards*len(metrics)
 }
 
-func equalJSON(a, b any) bool { return string(toJSON(a)) == string(toJSON(b)) }
-
 // observe asks for many of the requests once more, and then every node for all that it knows.
 func (p *payments) observe(ctx context.Context) {
 	p.stop()
-	p.each(func(w *payer) { w.repeat(ctx) })
+	together(p.payers, func(w *payer) { w.repeat(ctx) })
 	for _, w := range p.payers {
 		p.history.Requests = append(p.history.Requests, w.requests...)
 		p.history.Reads = append(p.history.Reads, w.reads...)
@@ -229,15 +212,26 @@ func (p *payments) judge(recovery time.Duration) judgement {
 		}
 		if len(r.Answers) > 0 {
 			latencies = append(latencies, r.Answers[0].At-r.Asked)
-			if count.replays += len(r.Answers) - 1; r.Unsure > 0 {
+			count.replays += len(r.Answers) - 1
+			if r.Unsure > 0 {
 				count.unsure++
 			}
 		}
 	}
 	slices.Sort(latencies)
-	fields := edn.Map{}.With("requests", len(p.history.Requests)).With("acknowledged", count.acknowledged).With("refused", count.refused).
-		With("declined", count.never).With("unknown-then-resolved", count.unsure).With("resolved-at-the-end", p.unsettled).With("open", count.open).
-		With("replays", count.replays).With("reads", len(p.history.Reads)).With("statements", len(p.history.Pages)).With("polls", len(p.history.Polls))
+	fields := edn.Of(
+		"requests", len(p.history.Requests),
+		"acknowledged", count.acknowledged,
+		"refused", count.refused,
+		"declined", count.never,
+		"unknown-then-resolved", count.unsure,
+		"resolved-at-the-end", p.unsettled,
+		"open", count.open,
+		"replays", count.replays,
+		"reads", len(p.history.Reads),
+		"statements", len(p.history.Pages),
+		"polls", len(p.history.Polls),
+	)
 	for _, kind := range sorted(by) {
 		fields = fields.With("acknowledged-"+kind, by[kind])
 	}
@@ -255,7 +249,8 @@ func (p *payments) judge(recovery time.Duration) judgement {
 // kindOf names what a request asks for.
 func kindOf(r *books.Request) string {
 	var made struct{ Kind, Status string }
-	switch json.Unmarshal(r.Answers[0].Body, &made); {
+	json.Unmarshal(r.Answers[0].Body, &made) // the checks report a malformed body
+	switch {
 	case r.Path == books.AccountsPath:
 		return "account"
 	case r.Path == books.BatchPath:

@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/books"
 )
@@ -22,13 +24,8 @@ const (
 
 // A payer asks pay to move money, with a key each, until there is a final answer.
 type payer struct {
-	process
-	client   *client
-	rand     *rand.Rand
-	gap      time.Duration // mean time from one operation to the next
-	patience time.Duration // least wait for an answer, before it is asked for elsewhere; requestMax at most
-	market   *market
-	at       int // the node, by number
+	user
+	market *market
 	// expiryOneIn so many holds one ends by its time; 0: none does.
 	expiryOneIn int
 	sharded     bool
@@ -42,15 +39,7 @@ type payer struct {
 
 // run works until ctx ends. What is under way then is waited for, for a while.
 func (p *payer) run(ctx context.Context) {
-	due := p.record.now()
-	for {
-		due = max(due+time.Duration(p.rand.Float64()*2*float64(p.gap)), p.record.now()) // what was missed is not made up for
-		if !pauseFor(ctx, due-p.record.now()) {
-			return
-		}
-		if p.rand.IntN(wanderOneIn) == 0 {
-			p.at = p.rand.IntN(len(p.client.nodes))
-		}
+	for p.awaitTurn(ctx) {
 		switch what := p.rand.IntN(100); {
 		case len(p.later) > 0 && p.rand.IntN(resumeOneIn) == 0:
 			p.resume(ctx)
@@ -76,13 +65,13 @@ func (p *payer) pursue(ctx context.Context, q *books.Request) {
 	node, err := "", error(nil)
 	for i := range attemptsMax {
 		if i > 0 {
-			p.at = (p.at + 1) % len(p.client.nodes)
-			if !pauseFor(ctx, between(p.rand, againMin, againMax)) {
+			p.nextNode()
+			if !p.backOff(ctx) {
 				break
 			}
 		}
-		node = p.client.nodes[p.at]
-		if err = p.try(ctx, q, node, between(p.rand, p.patience, requestMax)); err == nil {
+		node = p.node()
+		if err = p.try(ctx, q, node, p.timeout()); err == nil {
 			p.conclude(q, node, end)
 			return
 		}
@@ -106,10 +95,8 @@ func opOf(q *books.Request) string {
 	if q.Path == books.BatchPath {
 		return "batch"
 	}
-	for i := len(q.Path) - 1; i > 0; i-- {
-		if q.Path[i] == '/' {
-			return q.Path[i+1:] // capture, void, refund, claim
-		}
+	if i := strings.LastIndexByte(q.Path, '/'); i > 0 {
+		return q.Path[i+1:] // capture, void, refund, claim
 	}
 	return "transfer"
 }
@@ -137,15 +124,15 @@ func (p *payer) conclude(q *books.Request, node string, end func(history.Type, s
 		p.market.add(made.ID)
 		return
 	}
-	p.market.learn(made.Kind, made.ID, made.Parent)
+	p.market.learn(made.Transfer)
 	for _, item := range made.Items {
-		p.market.learn(item.Transfer.Kind, item.Transfer.ID, item.Transfer.Parent)
+		p.market.learn(item.Transfer)
 	}
 }
 
 // try asks one node once; nil: its answer is final. It waits so long, even if ctx ends.
-func (p *payer) try(ctx context.Context, q *books.Request, node string, wait time.Duration) error {
-	a, err := p.send(ctx, q, node, wait)
+func (p *payer) try(ctx context.Context, q *books.Request, node string, timeout time.Duration) error {
+	a, err := p.send(ctx, q, node, timeout)
 	if err != nil {
 		q.Unsure++
 		return err
@@ -166,8 +153,8 @@ func (p *payer) try(ctx context.Context, q *books.Request, node string, wait tim
 }
 
 // send notes the answer if it is final.
-func (p *payer) send(ctx context.Context, q *books.Request, node string, wait time.Duration) (answer, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)
+func (p *payer) send(ctx context.Context, q *books.Request, node string, timeout time.Duration) (answer, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	header := map[string]string{"Idempotency-Key": q.Key}
 	if q.IfMatch != "" {
@@ -187,17 +174,17 @@ func (p *payer) send(ctx context.Context, q *books.Request, node string, wait ti
 // resume goes on with a request that was left open.
 func (p *payer) resume(ctx context.Context) {
 	i := p.rand.IntN(len(p.later))
-	if q := p.later[i]; p.once(ctx, q, between(p.rand, p.patience, requestMax)) {
-		p.later = append(p.later[:i:i], p.later[i+1:]...)
+	if q := p.later[i]; p.once(ctx, q, p.timeout()) {
+		p.later = slices.Delete(p.later, i, i+1)
 	}
 }
 
 // once asks for an open request one more time; false: it stays open.
-func (p *payer) once(ctx context.Context, q *books.Request, wait time.Duration) bool {
-	p.at = p.rand.IntN(len(p.client.nodes))
-	node := p.client.nodes[p.at]
+func (p *payer) once(ctx context.Context, q *books.Request, timeout time.Duration) bool {
+	p.anyNode()
+	node := p.node()
 	end, _ := p.begin("retry "+opOf(q), named(q))
-	if err := p.try(ctx, q, node, wait); err != nil {
+	if err := p.try(ctx, q, node, timeout); err != nil {
 		end(history.Info, node, named(q), err)
 		return false
 	}
@@ -206,14 +193,14 @@ func (p *payer) once(ctx context.Context, q *books.Request, wait time.Duration) 
 }
 
 // again asks for a request that has its answer: it must be the same. It says whether there was one.
-func (p *payer) again(ctx context.Context, q *books.Request, wait time.Duration) bool {
+func (p *payer) again(ctx context.Context, q *books.Request, timeout time.Duration) bool {
 	if len(q.Answers) == 0 {
 		return true
 	}
 	node := p.client.nodes[p.rand.IntN(len(p.client.nodes))]
 	end, _ := p.begin("repeat "+opOf(q), named(q))
 	before := len(q.Answers)
-	a, err := p.send(ctx, q, node, wait)
+	a, err := p.send(ctx, q, node, timeout)
 	switch {
 	case err != nil:
 		end(history.Fail, node, named(q), err)
@@ -229,7 +216,7 @@ func (p *payer) again(ctx context.Context, q *books.Request, wait time.Duration)
 func (p *payer) finish(ctx context.Context) {
 	for _, q := range p.later {
 		for !p.once(ctx, q, finalMax) {
-			if !pauseFor(ctx, between(p.rand, againMin, againMax)) {
+			if !p.backOff(ctx) {
 				q.Unsure++ // whatever was said: it should have been done by now
 				break
 			}
@@ -241,7 +228,7 @@ func (p *payer) finish(ctx context.Context) {
 func (p *payer) repeat(ctx context.Context) {
 	for _, i := range p.rand.Perm(len(p.requests))[:min(len(p.requests), replaysMax)] {
 		for tries := 0; tries < attemptsMax && !p.again(ctx, p.requests[i], finalMax); tries++ {
-			if !pauseFor(ctx, againMin) {
+			if wait.Sleep(ctx, againMin) != nil {
 				return
 			}
 		}
@@ -250,13 +237,13 @@ func (p *payer) repeat(ctx context.Context) {
 
 // get reads something, and says when it was asked and answered.
 func (p *payer) get(ctx context.Context, f, path string, v any) (node string, asked, answered time.Duration, ok bool) {
-	node = p.client.nodes[p.at]
+	node = p.node()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestMax)
 	defer cancel()
 	end, asked := p.begin(f, path)
-	if err := p.client.do(ctx, node, http.MethodGet, path, "", nil, v); err != nil {
+	if err := p.client.get(ctx, node, path, v); err != nil {
 		end(history.Fail, node, path, err)
-		p.at = (p.at + 1) % len(p.client.nodes)
+		p.nextNode()
 		return node, asked, 0, false
 	}
 	answered = p.record.now()
@@ -282,21 +269,19 @@ func (p *payer) page(ctx context.Context, id string) {
 
 // A follower follows the events, from one node after the other.
 type follower struct {
-	process
-	client *client
-	rand   *rand.Rand
+	user
 	market *market
-	at     int
 	polls  []books.Poll // without the empty ones
 }
 
 func (f *follower) run(ctx context.Context) {
 	cursor := ""
-	for pauseFor(ctx, between(f.rand, pollMin, pollMax)) {
-		node := f.client.nodes[f.at]
-		page, err := eventPage(ctx, f.client, node, cursor)
+	for wait.Sleep(ctx, between(f.rand, pollMin, pollMax)) == nil {
+		node := f.node()
+		var page eventsPage
+		err := f.client.get(ctx, node, eventsPath(cursor), &page)
 		if err != nil || f.rand.IntN(wanderOneIn) == 0 {
-			f.at = f.rand.IntN(len(f.client.nodes))
+			f.anyNode()
 		}
 		if err != nil || len(page.Items) == 0 {
 			continue
@@ -305,8 +290,10 @@ func (f *follower) run(ctx context.Context) {
 		end(history.OK, node, map[string]any{"events": len(page.Items), "next": page.Next}, nil)
 		f.polls = append(f.polls, books.Poll{Node: node, Chain: f.client.user, Events: page.Items})
 		cursor = page.Next
-		for i := range page.Items {
-			f.market.see(&page.Items[i])
+		for _, e := range page.Items {
+			if e.Settling() {
+				f.market.remember(toCancel, e.Subject)
+			}
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"dongne/internal/wait"
+	"dongne/maelstrom/raw"
 	"dongne/maelstrom/services/books"
 )
 
@@ -22,6 +24,9 @@ const (
 	takeBackOneIn = 2  // voids of which one is of a transfer on its way between shards
 )
 
+// An object is a JSON object in a request.
+type object = map[string]any
+
 // A sum is money as requests have it.
 func sum(amount int) map[string]string {
 	return map[string]string{"amount": fmt.Sprint(amount), "currency": currency}
@@ -31,10 +36,10 @@ func wallet(i int) string { return fmt.Sprint("a", i) }
 
 // open opens the accounts, and pays something in.
 func (p *payer) open(ctx context.Context) error {
-	accounts := []map[string]any{{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdrawer, "overdraft": true}}
+	accounts := []object{{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdrawer, "overdraft": true}}
 	deposits := map[string]int{hot: hotBalance}
 	for i := range walletsCount {
-		accounts = append(accounts, map[string]any{"id": wallet(i)})
+		accounts = append(accounts, object{"id": wallet(i)})
 		deposits[wallet(i)] = walletBalance
 	}
 	var all []*books.Request
@@ -43,14 +48,14 @@ func (p *payer) open(ctx context.Context) error {
 		all = append(all, p.request(books.AccountsPath, a))
 	}
 	for _, id := range sorted(deposits) {
-		all = append(all, p.request(books.TransfersPath, map[string]any{"from": bank, "to": id, "amount": sum(deposits[id]), "memo": p.memo(len(all))}))
+		all = append(all, p.request(books.TransfersPath, object{"from": bank, "to": id, "amount": sum(deposits[id]), "memo": p.memo(len(all))}))
 	}
 	for i, q := range all {
 		q.Key = fmt.Sprintf("set-up-%d", i)
 		p.pursue(ctx, q)
 		p.later = nil
 		for q.Decision() == books.Open || q.Decision() == books.Never {
-			if !p.once(ctx, q, requestMax) && !pauseFor(ctx, againMax) {
+			if !p.once(ctx, q, requestMax) && wait.Sleep(ctx, againMax) != nil {
 				return fmt.Errorf("%s: %d attempts without a final answer: %w", q, q.Unsure+q.Declined, context.Cause(ctx))
 			}
 		}
@@ -63,13 +68,18 @@ func (p *payer) open(ctx context.Context) error {
 
 // request makes one with a key of its own.
 func (p *payer) request(path string, body any) *books.Request {
-	return &books.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)), Method: http.MethodPost, Path: path, Body: toJSON(body)}
+	return &books.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)), Method: http.MethodPost, Path: path, Body: raw.Marshal(body)}
 }
 
 // memo is another for each payment of a run.
 func (p *payer) memo(i int) string { return fmt.Sprintf("%s-%d/%d", p.client.user, len(p.requests), i) }
 
 func (p *payer) amount() int { return 1 + p.rand.IntN(paymentMax) }
+
+// transfer draws the i-th payment of a request.
+func (p *payer) transfer(from, to string, i int) object {
+	return object{"from": from, "to": to, "amount": sum(p.amount()), "memo": p.memo(i)}
+}
 
 // account draws one, every second time the hot one.
 func (p *payer) account() string {
@@ -105,30 +115,30 @@ func (p *payer) draw(what int) *books.Request {
 		return p.request(books.TransfersPath, p.split())
 	case what < 54:
 		_, to := p.pair()
-		return p.request(books.TransfersPath, map[string]any{"from": bank, "to": to, "amount": sum(p.amount()), "memo": p.memo(0)})
+		return p.request(books.TransfersPath, p.transfer(bank, to, 0))
 	case what < 67:
 		return p.request(books.TransfersPath, p.hold(0))
 	case what < 76:
-		return do(p.market.hold(p.rand), "capture", p.capture())
+		return do(p.market.pick(p.rand, toCapture), "capture", p.capture())
 	case what < 80:
 		if p.sharded && p.rand.IntN(takeBackOneIn) == 0 {
-			return do(p.market.newest(), "void", map[string]any{})
+			return do(p.market.pick(p.rand, toCancel), "void", object{})
 		}
-		return do(p.market.hold(p.rand), "void", map[string]any{})
+		return do(p.market.pick(p.rand, toCapture), "void", object{})
 	case what < 86:
-		return do(p.market.payment(p.rand), "refund", p.refund())
+		return do(p.market.pick(p.rand, toRefund), "refund", p.refund())
 	case what < 90:
 		from, _ := p.pair()
-		return p.request(books.TransfersPath, map[string]any{"from": from, "amount": sum(p.amount()), "recipient": "somebody", "memo": p.memo(0)})
+		return p.request(books.TransfersPath, object{"from": from, "amount": sum(p.amount()), "recipient": "somebody", "memo": p.memo(0)})
 	case what < 94:
 		if p.rand.IntN(3) == 0 {
-			return do(p.market.claim(p.rand), "void", map[string]any{})
+			return do(p.market.pick(p.rand, toClaim), "void", object{})
 		}
-		return do(p.market.claim(p.rand), "claim", map[string]any{"account": p.account()})
+		return do(p.market.pick(p.rand, toClaim), "claim", object{"account": p.account()})
 	case what < 99:
-		return p.request(books.BatchPath, map[string]any{"items": p.batch()})
+		return p.request(books.BatchPath, object{"items": p.batch()})
 	}
-	return p.request(books.AccountsPath, map[string]any{"id": fmt.Sprint("x", p.rand.IntN(openedMax)), "currency": currency})
+	return p.request(books.AccountsPath, object{"id": fmt.Sprint("x", p.rand.IntN(openedMax)), "currency": currency})
 }
 
 func (p *payer) payment() *books.Request {
@@ -136,7 +146,7 @@ func (p *payer) payment() *books.Request {
 	if p.sharded && p.rand.IntN(nobodyOneIn) == 0 {
 		to = fmt.Sprint(books.NobodyPrefix, p.rand.IntN(openedMax))
 	}
-	q := p.request(books.TransfersPath, map[string]any{"from": from, "to": to, "amount": sum(p.amount()), "memo": p.memo(0)})
+	q := p.request(books.TransfersPath, p.transfer(from, to, 0))
 	if version, known := p.versions[from]; known && p.rand.IntN(matchOneIn) == 0 {
 		q.IfMatch = fmt.Sprintf(`"v%d"`, version)
 	}
@@ -144,9 +154,9 @@ func (p *payer) payment() *books.Request {
 }
 
 // split pays several, and one of them is the hot account or pays.
-func (p *payer) split() map[string]any {
+func (p *payer) split() object {
 	from, _ := p.pair()
-	legs, total := []map[string]any{}, 0
+	legs, total := []object{}, 0
 	for range splitLegsMost {
 		to := p.account()
 		if to == from || len(legs) > 0 && legs[len(legs)-1]["account"] == to || len(legs) > 1 && legs[0]["account"] == to {
@@ -154,18 +164,19 @@ func (p *payer) split() map[string]any {
 		}
 		amount := p.amount()
 		total += amount
-		legs = append(legs, map[string]any{"account": to, "amount": sum(amount)})
+		legs = append(legs, object{"account": to, "amount": sum(amount)})
 	}
 	if len(legs) == 0 {
-		legs, total = append(legs, map[string]any{"account": bank, "amount": sum(1)}), 1
+		legs, total = append(legs, object{"account": bank, "amount": sum(1)}), 1
 	}
-	legs = append(legs, map[string]any{"account": from, "amount": sum(-total)})
-	return map[string]any{"legs": legs, "memo": p.memo(0)}
+	legs = append(legs, object{"account": from, "amount": sum(-total)})
+	return object{"legs": legs, "memo": p.memo(0)}
 }
 
-func (p *payer) hold(i int) map[string]any {
+func (p *payer) hold(i int) object {
 	from, to := p.pair()
-	hold := map[string]any{"from": from, "to": to, "amount": sum(p.amount()), "hold": true, "memo": p.memo(i)}
+	hold := p.transfer(from, to, i)
+	hold["hold"] = true
 	if p.expiryOneIn > 0 && p.rand.IntN(p.expiryOneIn) == 0 {
 		at := time.Now().Add(between(p.rand, expiryLeast, expiryMost))
 		p.market.expires(at)
@@ -175,32 +186,29 @@ func (p *payer) hold(i int) map[string]any {
 }
 
 // capture takes all, or a part; and the rest is voided or stays.
-func (p *payer) capture() map[string]any {
-	if p.rand.IntN(2) == 0 {
-		return map[string]any{}
-	}
-	c := map[string]any{"amount": sum(1 + p.rand.IntN(paymentMax/2))}
-	if p.rand.IntN(2) == 0 {
+func (p *payer) capture() object {
+	c := p.refund() // all, or a part
+	if len(c) > 0 && p.rand.IntN(2) == 0 {
 		c["final"] = true
 	}
 	return c
 }
 
 // refund gives everything back, or a part.
-func (p *payer) refund() map[string]any {
+func (p *payer) refund() object {
 	if p.rand.IntN(2) == 0 {
-		return map[string]any{}
+		return object{}
 	}
-	return map[string]any{"amount": sum(1 + p.rand.IntN(paymentMax/2))}
+	return object{"amount": sum(1 + p.rand.IntN(paymentMax/2))}
 }
 
 // batch is of payments and holds, some of them linked.
-func (p *payer) batch() []map[string]any {
+func (p *payer) batch() []object {
 	n := 2 + p.rand.IntN(batchMax-1)
-	items := make([]map[string]any, n)
+	items := make([]object, n)
 	for i := range items {
 		from, to := p.pair()
-		items[i] = map[string]any{"from": from, "to": to, "amount": sum(p.amount()), "memo": p.memo(i)}
+		items[i] = p.transfer(from, to, i)
 		if p.rand.IntN(4) == 0 {
 			items[i] = p.hold(i)
 		}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"dongne/maelstrom/raw"
 	"dongne/maelstrom/services/books"
 )
 
@@ -102,7 +103,7 @@ func (f *fakePay) node(number int) http.Handler {
 
 func write(w http.ResponseWriter, status int, v any) {
 	w.WriteHeader(status)
-	w.Write(toJSON(v))
+	w.Write(raw.Marshal(v))
 }
 
 func refusal(status int, code, outcome string) (int, any) {
@@ -128,7 +129,7 @@ func (f *fakePay) post(w http.ResponseWriter, r *http.Request) {
 		if f.rare++; f.bug == "" && f.rare > 600 {
 			f.show("")
 		}
-		s = saved{status: status, body: toJSON(v), lost: f.losing && f.rand.IntN(10) == 0}
+		s = saved{status: status, body: raw.Marshal(v), lost: f.losing && f.rand.IntN(10) == 0}
 		f.keys[key] = s
 		if s.lost {
 			outcome := books.Unknown
@@ -180,7 +181,7 @@ func (f *fakePay) open(q *fakeRequest) (int, any) {
 
 func (f *fakePay) event(kind, subject string, v any) {
 	n := int64(len(f.events) + 1)
-	f.events = append(f.events, books.Event{ID: fmt.Sprint("0-", n), Source: "/pay/shards/0", Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: toJSON(v)})
+	f.events = append(f.events, books.Event{ID: fmt.Sprint("0-", n), Source: "/pay/shards/0", Type: "dongne.pay." + kind, Subject: subject, Sequence: n, Data: raw.Marshal(v)})
 }
 
 func (f *fakePay) batch(items []fakeRequest) []any {

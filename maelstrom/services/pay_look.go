@@ -1,15 +1,16 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/books"
 )
@@ -52,40 +53,29 @@ func (l *look) everything(ctx context.Context, accounts []string) books.View {
 	return v
 }
 
-// atOnce does so many jobs at a time, and returns the first error.
+// atOnce runs n jobs at a time, and returns the first error.
 func atOnce(n int, jobs []func() error) error {
-	next := make(chan func() error)
-	errs := make(chan error, len(jobs))
+	turns, errs := make(chan bool, n), make([]error, len(jobs))
 	var working sync.WaitGroup
-	for range n {
+	for i, job := range jobs {
+		turns <- true
 		working.Go(func() {
-			for job := range next {
-				errs <- job()
-			}
+			errs[i] = job()
+			<-turns
 		})
 	}
-	for _, job := range jobs {
-		next <- job
-	}
-	close(next)
 	working.Wait()
-	close(errs)
-	for err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }
 
 // get asks again when there is no answer: nothing is cut off any more, but a node may be busy.
 func (l *look) get(ctx context.Context, path string, v any) (err error) {
 	for range attemptsMax {
-		err = l.client.do(ctx, l.node, http.MethodGet, path, "", nil, v)
+		err = l.client.get(ctx, l.node, path, v)
 		if status, ok := err.(statusError); err == nil || ok && status.status < 500 && status.status != http.StatusTooManyRequests {
 			break
 		}
-		if !pauseFor(ctx, againMax) {
+		if wait.Sleep(ctx, againMax) != nil {
 			break
 		}
 	}
@@ -128,16 +118,15 @@ type eventsPage struct {
 	Next  string
 }
 
-func eventPage(ctx context.Context, c *client, node, cursor string) (page eventsPage, err error) {
-	err = c.do(ctx, node, http.MethodGet, fmt.Sprintf("/events?limit=%d&after=%s", payPageSize, url.QueryEscape(cursor)), "", nil, &page)
-	return page, err
+func eventsPath(cursor string) string {
+	return fmt.Sprintf("/events?limit=%d&after=%s", payPageSize, url.QueryEscape(cursor))
 }
 
 func (l *look) events(ctx context.Context) (all []books.Event, err error) {
 	cursor := ""
 	for range pagesMax {
 		var page eventsPage
-		if err := l.get(ctx, fmt.Sprintf("/events?limit=%d&after=%s", payPageSize, url.QueryEscape(cursor)), &page); err != nil {
+		if err := l.get(ctx, eventsPath(cursor), &page); err != nil {
 			return nil, err
 		}
 		if len(page.Items) == 0 {
@@ -168,8 +157,8 @@ func (l *look) system(events []books.Event) []string {
 // withTotals are the transfers of which more can be told than what their events say.
 func withTotals(events []books.Event) []string {
 	found := map[string]bool{}
-	for _, t := range transfersOf(events) {
-		switch t.Kind {
+	for _, e := range events {
+		switch t, _ := e.Transfer(); t.Kind {
 		case "hold", "claimable":
 			found[t.ID] = true
 		case "refund":
@@ -177,14 +166,4 @@ func withTotals(events []books.Event) []string {
 		}
 	}
 	return sorted(found)
-}
-
-func transfersOf(events []books.Event) []books.Transfer {
-	var all []books.Transfer
-	for i := range events {
-		if t, ok := events[i].Transfer(); ok {
-			all = append(all, t)
-		}
-	}
-	return slices.Clip(all)
 }

@@ -15,57 +15,56 @@ const recentPaymentsMax = 24 // of a kind, that clients may do something with
 // the same now and then, all at once.
 type market struct {
 	mu       sync.Mutex
-	accounts []string  // guarded by mu
-	holds    []string  // guarded by mu: the last ones that were acknowledged
-	claims   []string  // guarded by mu: claimables
-	paid     []string  // guarded by mu: what can be refunded
-	moving   []string  // guarded by mu: transfers between shards that were seen on their way
-	expiry   time.Time // guarded by mu: of the hold that ends last by its time
+	accounts []string            // guarded by mu
+	recent   map[string][]string // guarded by mu: the last transfers that each of the actions below applies to
+	expiry   time.Time           // guarded by mu: of the hold that ends last by its time
 }
 
-func newMarket() *market { return &market{} }
+// What clients can do with an earlier transfer.
+const (
+	toCapture = "capture" // a hold
+	toClaim   = "claim"   // a claimable
+	toRefund  = "refund"  // a payment or a captured hold
+	toCancel  = "cancel"  // a transfer that was seen on its way between shards
+)
 
-func keepRecent(list []string, id string) []string {
-	if list = append(list, id); len(list) > recentPaymentsMax {
-		list = slices.Delete(list, 0, 1)
-	}
-	return list
+func newMarket() *market { return &market{recent: map[string][]string{}} }
+
+// remember notes that an action applies to a transfer.
+func (m *market) remember(action, id string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	ids := append(m.recent[action], id)
+	m.recent[action] = ids[max(0, len(ids)-recentPaymentsMax):]
 }
 
 // learn notes a transfer that was made.
-func (m *market) learn(kind, id, parent string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	switch kind {
+func (m *market) learn(t books.Transfer) {
+	switch t.Kind {
 	case "hold":
-		m.holds = keepRecent(m.holds, id)
+		m.remember(toCapture, t.ID)
 	case "claimable":
-		m.claims = keepRecent(m.claims, id)
+		m.remember(toClaim, t.ID)
 	case "transfer":
-		m.paid = keepRecent(m.paid, id)
+		m.remember(toRefund, t.ID)
 	case "capture":
-		m.paid = keepRecent(m.paid, parent)
+		m.remember(toRefund, t.Parent)
 	}
 }
 
-// see notes a transfer that is on its way between shards.
-func (m *market) see(e *books.Event) {
-	if !e.Settling() {
-		return
-	}
+// pick returns a transfer that the action applies to, or "" if there is none yet. It is the newest
+// one to cancel, and a random one otherwise.
+func (m *market) pick(r *rand.Rand, action string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.moving = keepRecent(m.moving, e.Subject)
-}
-
-// newest is the transfer that was last seen on its way between shards; "" if there is none.
-func (m *market) newest() string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(m.moving) == 0 {
+	ids := m.recent[action]
+	switch {
+	case len(ids) == 0:
 		return ""
+	case action == toCancel:
+		return ids[len(ids)-1]
 	}
-	return m.moving[len(m.moving)-1]
+	return ids[r.IntN(len(ids))]
 }
 
 // add notes an account that was opened.
@@ -94,25 +93,4 @@ func (m *market) lastExpiry() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.expiry
-}
-
-// one draws what can be done with something: "" if there is nothing yet.
-func (m *market) one(r *rand.Rand, of func(*market) []string) string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	list := of(m)
-	if len(list) == 0 {
-		return ""
-	}
-	return list[r.IntN(len(list))]
-}
-
-func (m *market) hold(r *rand.Rand) string {
-	return m.one(r, func(m *market) []string { return m.holds })
-}
-func (m *market) claim(r *rand.Rand) string {
-	return m.one(r, func(m *market) []string { return m.claims })
-}
-func (m *market) payment(r *rand.Rand) string {
-	return m.one(r, func(m *market) []string { return m.paid })
 }

@@ -2,6 +2,7 @@ package services
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -40,7 +41,7 @@ func against(t *testing.T, bug string) *payments {
 	}
 	r := &run{Options: Options{Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7, Patience: 200 * time.Millisecond, Recovery: 2 * time.Second}, record: newRecorder()}
 	p := &payments{run: r, names: names, market: newMarket(), watching: func() {}}
-	p.client = func(user string) *client {
+	r.connect = func(user string) *client {
 		return &client{user: user, nodes: names, url: urls, http: &http.Client{Transport: network}}
 	}
 	defer p.stop()
@@ -54,35 +55,15 @@ func against(t *testing.T, bug string) *payments {
 	fake.losing, fake.enough = true, cancel
 	fake.mu.Unlock()
 	p.work(limited)
-	p.each(func(w *payer) { w.finish(t.Context()); w.later = nil }) // however long it takes; settle waits for a stale node as long as it may
+	together(p.payers, func(w *payer) { w.finish(t.Context()); w.later = nil }) // however long it takes; settle waits for a stale node as long as it may
 	p.settle(t.Context())
 	p.observe(t.Context())
 	return p
 }
 
-// TestPayments: a pay that only loses requests and answers is found right, and each bug is found.
+// A pay that only loses requests and responses is found correct.
 func TestPayments(t *testing.T) {
-	for bug, want := range map[string]string{
-		"":                           "",
-		"done twice":                 "done twice",
-		"says not_applied":           "a node said that it was not",
-		"another replay":             "and then 201",
-		"half a chain":               "one of them alone was done",
-		"held is available":          "less than nothing",
-		"debit without credit":       "the events make it",
-		"refused and done":           "",
-		"acknowledged and lost":      "was acknowledged and is lost",
-		"a gap in the statement":     "of the statement of",
-		"captured twice":             "of which 0 remained",
-		"a hold that stays":          "held",
-		"refunded twice":             "that were paid",
-		"events that one node skips": "stands at the end",
-		"a stale node":               " at version ", // told again, or told at no moment when it was so
-	} {
-		t.Run(bug, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { judgeFake(t, bug, want, against(t, bug)) })
-		})
-	}
+	synctest.Test(t, func(t *testing.T) { judgeFake(t, "", "", against(t, "")) })
 }
 
 func judgeFake(t *testing.T, bug, want string, load *payments) {
@@ -131,16 +112,16 @@ pay_slots_total{shard="0"} 17
 	}
 }
 
-// TestSee: of the events clients note those by which a transfer between shards begins.
-func TestSee(t *testing.T) {
+// Clients cancel the transfer that was last seen on its way between shards.
+func TestPick(t *testing.T) {
 	m := newMarket()
-	if id := m.newest(); id != "" {
-		t.Errorf("before any event: newest() = %q", id)
+	if id := m.pick(nil, toCancel); id != "" {
+		t.Errorf("before any transfer: %q", id)
 	}
-	for _, kind := range []string{"transfer.settling", "portion.prepared", "transfer.posted"} {
-		m.see(&books.Event{Type: "dongne.pay." + kind, Subject: "tr_" + kind})
+	for i := range 2 * recentPaymentsMax {
+		m.remember(toCancel, fmt.Sprint(i))
 	}
-	if id := m.newest(); id != "tr_transfer.settling" {
-		t.Errorf("newest() = %q", id)
+	if id := m.pick(nil, toCancel); id != "47" || len(m.recent[toCancel]) != recentPaymentsMax {
+		t.Errorf("picks %q of %q", id, m.recent[toCancel])
 	}
 }

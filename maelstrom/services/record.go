@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/history"
+	"dongne/maelstrom/raw"
 )
 
 // findingsMax bounds what a run says about its nodes; one is enough to fail it.
@@ -62,9 +63,9 @@ type process struct {
 
 // begin notes that something is asked. The returned function notes how it ended, and returns when.
 func (p *process) begin(f string, value any) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {
-	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: f, Value: toJSON(value), Final: p.final})
+	at = p.record.add(history.Op{Process: p.number, Type: history.Invoke, F: f, Value: raw.Marshal(value), Final: p.final})
 	return func(t history.Type, node string, value any, err error) time.Duration {
-		op := history.Op{Process: p.number, Type: t, F: f, Value: toJSON(value), Node: node, Final: p.final}
+		op := history.Op{Process: p.number, Type: t, F: f, Value: raw.Marshal(value), Node: node, Final: p.final}
 		if err != nil {
 			op.Error.Text = err.Error()
 		}

@@ -34,8 +34,13 @@ func (r *run) results() check.Results {
 		res.Reasons = []string{res.Vacuous}
 	}
 	res.Valid, res.Upstream = res.Ours, res.Ours
-	load := append(edn.Map{}.With("valid?", res.Ours.EDN()), j.fields...)
-	res.Fields = edn.Map{}.With("valid?", res.Valid.EDN()).With("stats", stats(r.record.ops)).With("workload", load).With("faults", r.exposure())
+	load := append(edn.Of("valid?", res.Ours.EDN()), j.fields...)
+	res.Fields = edn.Of(
+		"valid?", res.Valid.EDN(),
+		"stats", check.Stats(&history.Run{Ops: r.record.ops}),
+		"workload", load,
+		"faults", r.exposure(),
+	)
 	return res
 }
 
@@ -71,34 +76,15 @@ func (r *run) exposure() edn.Map {
 		m = m.With(kind, r.nemesis.faults[kind])
 	}
 	s := &r.cluster.stats
-	return m.With("connections-cut", s.Cut.Load()).With("connections-refused", s.Refused.Load()).
-		With("bytes-swallowed", s.Swallowed.Load()).With("bytes-held", s.Held.Load()).
-		With("processes-started", r.cluster.starts).With("processes-killed", r.cluster.killed).With("processes-paused", r.cluster.paused)
-}
-
-// stats counts how clients' operations ended, in all and by what they ask.
-func stats(ops []history.Op) edn.Map {
-	var all [history.Info + 1]int
-	by := map[string]*[history.Info + 1]int{}
-	for _, op := range ops {
-		if op.Process == history.Nemesis {
-			continue
-		}
-		if by[op.F] == nil {
-			by[op.F] = new([history.Info + 1]int)
-		}
-		by[op.F][op.Type]++
-		all[op.Type]++
-	}
-	line := func(n [history.Info + 1]int) edn.Map {
-		return edn.Map{}.With("count", n[history.OK]+n[history.Fail]+n[history.Info]).
-			With("ok-count", n[history.OK]).With("fail-count", n[history.Fail]).With("info-count", n[history.Info])
-	}
-	byF := edn.Map{}
-	for _, f := range sorted(by) {
-		byF = byF.With(f, line(*by[f]))
-	}
-	return line(all).With("by-f", byF)
+	return append(m, edn.Of(
+		"connections-cut", s.Cut.Load(),
+		"connections-refused", s.Refused.Load(),
+		"bytes-swallowed", s.Swallowed.Load(),
+		"bytes-held", s.Held.Load(),
+		"processes-started", r.cluster.starts,
+		"processes-killed", r.cluster.killed,
+		"processes-paused", r.cluster.paused,
+	)...)
 }
 
 // quantiles of sorted times in milliseconds, as Jepsen takes them; none of none.

@@ -27,14 +27,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"dongne/internal/dynamodb"
 	"dongne/internal/etcd"
+	"dongne/internal/wait"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
@@ -106,132 +105,6 @@ type judgement struct {
 	fields       edn.Map  // counts, for the report
 }
 
-// Options of Run. The zero value of each but Dir has a default.
-type Options struct {
-	Workload    string        // chat, pay, market
-	Store       string        // where the service keeps its data: file, etcd or dynamodb; chat: file, pay: etcd
-	Shards      int           // 1; logs that pay spreads its accounts over
-	NodeCount   int           // 3; pay on files takes 1 alone
-	TimeLimit   time.Duration // 60 s; of the load, the recovery comes after it
-	Rate        float64       // 50 operations a second over all writers
-	Concurrency int           // writers; twice the nodes
-	Readers     int           // twice the nodes
-	Nemesis     []string      // partition, kill, pause, delay, clock, store-full, restore
-	Interval    time.Duration // 5 s; mean time between two operations of one kind of fault
-	Seed        uint64
-	Binary      string        // of the service, or a folder with those of several; "": built with the Go toolchain, which must find this module
-	Dir         string        // where nodes keep data and node-logs
-	Patience    time.Duration // 100 ms; a writer waits for an answer so long at least, and 2 s at most
-	Recovery    time.Duration // 30 s; until the nodes must agree once all is healed
-	Log         func(format string, args ...any)
-}
-
-// Check says what is wrong with the options, but for Dir, and puts in what is left out.
-func (o *Options) Check() error {
-	dir := o.Dir
-	o.Dir = "."
-	err := o.fill()
-	o.Dir = dir
-	return err
-}
-
-// fill puts in what is left out, and says what cannot be.
-func (o *Options) fill() error {
-	zero := func(n *int, value int) {
-		if *n == 0 {
-			*n = value
-		}
-	}
-	for d, value := range map[*time.Duration]time.Duration{&o.TimeLimit: time.Minute, &o.Interval: 5 * time.Second, &o.Recovery: 30 * time.Second, &o.Patience: 100 * time.Millisecond} {
-		if *d == 0 {
-			*d = value
-		}
-	}
-	if o.Workload == "" {
-		o.Workload = "chat"
-	}
-	if s, known := subjects()[o.Workload]; known && o.Store == "" {
-		o.Store = s.stores[0]
-	}
-	if programs := subjects()[o.Workload].programs; programs != nil {
-		o.NodeCount = len(programs)
-	}
-	zero(&o.Shards, 1)
-	zero(&o.NodeCount, 3)
-	zero(&o.Concurrency, 2*o.NodeCount)
-	zero(&o.Readers, 2*o.NodeCount)
-	if o.Rate == 0 {
-		o.Rate = 50
-	}
-	if o.Log == nil {
-		o.Log = func(string, ...any) {}
-	}
-	return o.wrong()
-}
-
-func (o *Options) wrong() error {
-	s, known := subjects()[o.Workload]
-	switch {
-	case !known:
-		return fmt.Errorf("services: workload %q: there are %s", o.Workload, strings.Join(sorted(subjects()), ", "))
-	case !slices.Contains(s.stores, o.Store):
-		return fmt.Errorf("services: store %q: there are %s", o.Store, strings.Join(s.stores, ", "))
-	case o.Workload == "pay" && o.Store == fileStore && o.NodeCount > 1:
-		return fmt.Errorf("services: pay on files: %d nodes, but they would not know of each other: name the store etcd, or 1 node", o.NodeCount)
-	case o.Shards < 1 || o.Shards > shardsMax:
-		return fmt.Errorf("services: %d shards: 1 to %d", o.Shards, shardsMax)
-	case o.Shards > 1 && !s.shards:
-		return fmt.Errorf("services: %d shards: %s has one here", o.Shards, o.Workload)
-	case o.Dir == "":
-		return errors.New("services: no folder for data and logs")
-	case o.NodeCount < 1 || o.NodeCount > nodesMax:
-		return fmt.Errorf("services: %d nodes: 1 to %d", o.NodeCount, nodesMax)
-	case o.Concurrency < 1 || o.Readers < 1 || o.Concurrency+o.Readers > clientsMax:
-		return fmt.Errorf("services: %d writers and %d readers: at least one of each, at most %d together", o.Concurrency, o.Readers, clientsMax)
-	case !(o.Rate > 0 && o.Rate <= rateMax):
-		return fmt.Errorf("services: rate %v: above 0, at most %d", o.Rate, rateMax)
-	case o.TimeLimit < 0 || o.Interval < 0 || o.Recovery < 0:
-		return errors.New("services: a time is negative")
-	case o.Patience < 0 || o.Patience > requestMax:
-		return fmt.Errorf("services: patience %v: at most %v", o.Patience, requestMax)
-	}
-	for i, kind := range o.Nemesis {
-		switch {
-		case operations[kind][0] == "":
-			return fmt.Errorf("services: nemesis %q: there are partition, kill, pause, delay, clock, store-full and restore", kind)
-		case kind == clock && o.Binary != "":
-			return errors.New("services: nemesis clock: leave --bin out, as the service has to be built for it")
-		case kind == storeFull && o.Store != etcdStore:
-			return errors.New("services: nemesis store-full: it fills an etcd, and there is none")
-		case kind == restore && o.Store == fileStore:
-			return errors.New("services: nemesis restore: what an older copy of a node's own files lacks may be nowhere else; name a store that nodes share")
-		case slices.Contains(o.Nemesis[:i], kind):
-			return fmt.Errorf("services: nemesis %s is named twice", kind)
-		case kind == partition && o.NodeCount < 2 && o.Store == fileStore:
-			return errors.New("services: nemesis partition: there is but one node")
-		}
-	}
-	return nil
-}
-
-func (o *Options) settings() []history.Setting {
-	return []history.Setting{
-		{Name: "workload", Value: o.Workload},
-		{Name: "store", Value: o.Store},
-		{Name: "shards", Value: strconv.Itoa(o.Shards)},
-		{Name: "node-count", Value: strconv.Itoa(o.NodeCount)},
-		{Name: "time-limit", Value: o.TimeLimit.String()},
-		{Name: "rate", Value: strconv.FormatFloat(o.Rate, 'g', -1, 64)},
-		{Name: "concurrency", Value: strconv.Itoa(o.Concurrency)},
-		{Name: "readers", Value: strconv.Itoa(o.Readers)},
-		{Name: "nemesis", Value: strings.Join(o.Nemesis, ",")},
-		{Name: "nemesis-interval", Value: o.Interval.String()},
-		{Name: "patience", Value: o.Patience.String()},
-		{Name: "recovery", Value: o.Recovery.String()},
-		{Name: "seed", Value: strconv.FormatUint(o.Seed, 10)},
-	}
-}
-
 // Run starts the nodes, lets clients and nemesis loose on them, waits until all has healed, and judges. The error says why
 // there is nothing to judge.
 func Run(ctx context.Context, o Options) (*history.Run, check.Results, error) {
@@ -248,6 +121,7 @@ type run struct {
 	cluster *cluster
 	record  *recorder
 	nemesis *nemesis
+	connect func(user string) *client
 	load    load
 
 	recovery time.Duration // from the end of faults until all agreed; Recovery if they did not
@@ -256,8 +130,11 @@ type run struct {
 
 // perform is Run without the judgement.
 func perform(ctx context.Context, o Options) (*run, error) {
-	if err := o.fill(); err != nil {
+	if err := o.Check(); err != nil {
 		return nil, err
+	}
+	if o.Dir == "" {
+		return nil, errors.New("services: no folder for data and logs")
 	}
 	if find := map[string]func() (string, error){etcdStore: etcd.Find, tableStore: dynamodb.Find}[o.Store]; find != nil {
 		if _, err := find(); err != nil {
@@ -287,6 +164,7 @@ func perform(ctx context.Context, o Options) (*run, error) {
 		return nil, fmt.Errorf("services: %w", err)
 	}
 	r.cluster = c
+	r.connect = func(user string) *client { return newClient(c, user) }
 	r.nemesis = &nemesis{cluster: c, record: r.record, log: o.Log, faults: map[string]int{}}
 	r.load = subjects()[o.Workload].load(r)
 	for _, name := range c.names {
@@ -329,7 +207,7 @@ func (r *run) perform(ctx context.Context) error {
 	var working sync.WaitGroup
 	working.Go(func() { r.load.work(limited) })
 	r.nemesis.run(ctx, steps) // all of them, also where a busy machine takes longer
-	pauseFor(ctx, start+r.TimeLimit-r.record.now())
+	wait.Sleep(ctx, start+r.TimeLimit-r.record.now())
 	cancel()
 	working.Wait()
 	r.nemesis.heal(ctx, r.Nemesis)
@@ -338,7 +216,8 @@ func (r *run) perform(ctx context.Context) error {
 	r.Log("after %v", r.recovery.Round(time.Millisecond))
 	r.load.observe(ctx)
 	r.load.stop()
-	if r.cluster.stop(); subjects()[r.Workload].verify && ctx.Err() == nil {
+	r.cluster.stop()
+	if subjects()[r.Workload].verify && ctx.Err() == nil {
 		r.verify(ctx)
 	}
 	return ctx.Err()
@@ -354,7 +233,8 @@ func (r *run) verify(ctx context.Context) {
 		cmd.Env = n.env
 		out, err := cmd.CombinedOutput()
 		fmt.Fprintf(n.out, "verify:\n%s", out)
-		if n.out.Close(); err != nil {
+		n.out.Close()
+		if err != nil {
 			r.verified = append(r.verified, fmt.Sprintf("%s verify, of what %s left: %v: %s", r.Workload, name, err, tail(out, tailLineMax)))
 		}
 	}

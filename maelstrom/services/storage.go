@@ -19,6 +19,7 @@ import (
 	"dongne/internal/etcd"
 	"dongne/internal/sim"
 	"dongne/internal/subprocess"
+	"dongne/internal/wait"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/relay"
 )
@@ -200,7 +201,7 @@ func (s *storage) free(ctx context.Context, finding func(history.Finding)) []str
 	defer cancel()
 	s.launch()
 	err := s.etcd.Drain(ctx)
-	for err != nil && pauseFor(ctx, againMin) {
+	for err != nil && wait.Sleep(ctx, againMin) == nil {
 		err = s.etcd.Drain(ctx)
 	}
 	if err != nil {

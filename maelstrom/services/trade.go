@@ -5,16 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync"
 	"time"
 
-	"dongne/internal/sim"
+	"dongne/internal/wait"
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/services/books"
@@ -55,11 +53,11 @@ func newTrade(r *run) load {
 	t := &trade{run: r}
 	t.gateway = httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
 		service, path, _ := strings.Cut(strings.TrimPrefix(p.In.URL.Path, "/"), "/")
-		target := &url.URL{Scheme: "http", Host: "127.0.0.1:0"} // where nobody is
+		p.Out.URL.Host = "127.0.0.1:0" // where nobody is
 		if link := r.cluster.links[[2]string{"market", service}]; link != nil {
-			target.Host = link.Addr()
+			p.Out.URL.Host = link.Addr()
 		}
-		p.Out.URL.Scheme, p.Out.URL.Host, p.Out.URL.Path, p.Out.URL.RawPath, p.Out.Host = target.Scheme, target.Host, "/"+path, "", ""
+		p.Out.URL.Scheme, p.Out.URL.Path, p.Out.URL.RawPath, p.Out.Host = "http", "/"+path, "", ""
 	}, ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }})
 	return t
 }
@@ -75,13 +73,13 @@ func (t *trade) setUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, setupMax, errors.New("the services are not ready in time"))
 	defer cancel()
 	for i := range t.Concurrency {
-		user := fmt.Sprintf("t%d", i)
-		t.traders = append(t.traders, &trader{process: process{record: t.record, number: i, step: t.Concurrency}, trade: t, client: newClient(t.cluster, user),
-			rand: sim.Stream(t.Seed, user), gap: time.Duration(float64(t.Concurrency) / t.Rate * float64(time.Second))})
+		w := &trader{user: t.newUser("t", 0, i), trade: t}
+		w.step = t.Concurrency // there are no readers
+		t.traders = append(t.traders, w)
 	}
 	admin := t.traders[0].client
 	ask := func(node, method, path, key string, body, answer any) {
-		for admin.do(ctx, node, method, path, key, body, answer) != nil && pauseFor(ctx, againMin) {
+		for admin.do(ctx, node, method, path, key, body, answer) != nil && wait.Sleep(ctx, againMin) == nil {
 		}
 	}
 	ask("geo", "POST", "/datasets?activate=true", "", json.RawMessage(tradeArea), nil)
@@ -95,25 +93,17 @@ func (t *trade) setUp(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-func (t *trade) each(do func(*trader)) {
-	var working sync.WaitGroup
-	for _, w := range t.traders {
-		working.Go(func() { do(w) })
-	}
-	working.Wait()
-}
-
-func (t *trade) work(ctx context.Context) { t.each(func(w *trader) { w.run(ctx) }) }
+func (t *trade) work(ctx context.Context) { together(t.traders, func(w *trader) { w.run(ctx) }) }
 
 // settle has every request answered that is still open, and waits until search knows what the market does.
 func (t *trade) settle(ctx context.Context) time.Duration {
 	began := t.record.now()
 	ctx, cancel := context.WithTimeout(ctx, t.Recovery)
 	defer cancel()
-	t.each(func(w *trader) { w.finish(ctx) })
+	together(t.traders, func(w *trader) { w.finish(ctx) })
 	for {
 		t.look(ctx)
-		if len(t.failed) == 0 && len(checkTrade(t.observed)) == 0 || !pauseFor(ctx, lookEvery) {
+		if len(t.failed) == 0 && len(checkTrade(t.observed)) == 0 || wait.Sleep(ctx, lookEvery) != nil {
 			return t.record.now() - began
 		}
 	}
@@ -136,10 +126,14 @@ func (t *trade) judge(recovery time.Duration) judgement {
 		}
 	}
 	wrong := append(append(books.Some(t.seen), books.Some(t.failed)...), checkTrade(t.observed)...)
-	return judgement{acknowledged: len(t.listings), wrong: wrong, fields: edn.Map{}.With("offered", len(t.listings)).With("sold", sold).With("recovery-ms", milliseconds(recovery))}
+	return judgement{acknowledged: len(t.listings), wrong: wrong, fields: edn.Of(
+		"offered", len(t.listings),
+		"sold", sold,
+		"recovery-ms", milliseconds(recovery),
+	)}
 }
 
-// An tradeView is all that the services say of one in the end.
+// A tradeView is all that the services say of one in the end.
 type tradeView struct {
 	Title, Status string
 	Purchase      *struct{ Buyer, Transfer string }
@@ -187,7 +181,7 @@ func (t *trade) look(ctx context.Context) {
 	t.observed, t.failed = nil, nil
 	c := t.traders[0].client
 	get := func(node, path string, answer any) bool {
-		err := c.do(ctx, node, http.MethodGet, path, "", nil, answer)
+		err := c.get(ctx, node, path, answer)
 		if status, ok := err.(statusError); ok && status.status == http.StatusNotFound {
 			return false
 		}
@@ -199,7 +193,7 @@ func (t *trade) look(ctx context.Context) {
 	for _, l := range t.listings {
 		o := &tradeView{}
 		seller := newClient(t.cluster, l.seller) // who sees the purchase, and has the market ask pay about it
-		if err := seller.do(ctx, "market", http.MethodGet, "/listings/"+l.id, "", nil, o); err != nil {
+		if err := seller.get(ctx, "market", "/listings/"+l.id, o); err != nil {
 			t.failed = append(t.failed, fmt.Sprintf("%s, which was acknowledged: %v", l.title, err))
 			continue
 		}
@@ -224,17 +218,14 @@ func (t *trade) look(ctx context.Context) {
 
 // A trader offers and buys, one request after the other, each until its answer is final.
 type trader struct {
-	process
+	user
 	trade  *trade
-	client *client
-	rand   *rand.Rand
-	gap    time.Duration
 	offers int
 	open   func(ctx context.Context) bool // a request whose answer is not final yet; it says whether it is now
 }
 
 func (w *trader) run(ctx context.Context) {
-	for pauseFor(ctx, time.Duration(w.rand.Float64()*2*float64(w.gap))) {
+	for wait.Sleep(ctx, time.Duration(w.rand.Float64()*2*float64(w.gap))) == nil {
 		l := w.draw()
 		switch what := w.rand.IntN(10); {
 		case what < offersPer10 || l == nil:
@@ -254,7 +245,7 @@ func (w *trader) finish(ctx context.Context) {
 	for w.open != nil {
 		if w.open(ctx) {
 			w.open = nil
-		} else if !pauseFor(ctx, againMin) {
+		} else if wait.Sleep(ctx, againMin) != nil {
 			return
 		}
 	}
@@ -334,7 +325,7 @@ func (w *trader) search(ctx context.Context) {
 	w.trade.mu.Unlock()
 	var found struct{ Items []struct{ ID, Title string } }
 	end, _ := w.begin("search", nil)
-	if err := w.client.do(ctx, "market", http.MethodGet, "/listings?sort=newest", "", nil, &found); err != nil {
+	if err := w.client.get(ctx, "market", "/listings?sort=newest", &found); err != nil {
 		end(history.Fail, "market", nil, err)
 		return
 	}

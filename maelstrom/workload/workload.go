@@ -2,7 +2,6 @@
 package workload
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"dongne/maelstrom/network"
+	"dongne/maelstrom/raw"
 )
 
 // An Invocation is an operation that is wanted.
@@ -133,7 +133,7 @@ func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, mem
 	if s.Array && value[0] != '[' {
 		return nil, fmt.Errorf("%q of %s must be an array, not %.40s", s.Member, s.Type, value)
 	}
-	if s.Integer && !isInteger(value) {
+	if _, isInteger := raw.Integer(value); s.Integer && !isInteger {
 		return nil, fmt.Errorf("%q of %s must be an integer, not %.40s", s.Member, s.Type, value)
 	}
 	if s.Whole {
@@ -143,12 +143,6 @@ func (s Shape) Read(inv Invocation, head network.Head, body json.RawMessage, mem
 		return fmt.Appendf(nil, "[%s,%s]", s.Key, value), nil
 	}
 	return value, nil
-}
-
-// isInteger says whether a JSON value is a number without fraction and exponent.
-func isInteger(value json.RawMessage) bool {
-	digits := bytes.TrimPrefix(value, []byte("-"))
-	return len(digits) > 0 && len(bytes.Trim(digits, "0123456789")) == 0
 }
 
 // body is the body of a request.

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // A Mode says what becomes of connections.
@@ -66,22 +68,31 @@ func New(dial func(context.Context) (net.Conn, error), stats *Stats) *Relay {
 
 // Listen returns a relay that takes connections on a free port of the loopback interface.
 func Listen(dial func(context.Context) (net.Conn, error), stats *Stats) (*Relay, error) {
+	r := New(dial, stats)
+	var err error
+	if r.listener, err = accept(&r.running, r.Handle); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// accept listens on a free loopback port, and handles each connection in a goroutine of the group
+// until the listener is closed.
+func accept(running *sync.WaitGroup, handle func(net.Conn)) (net.Listener, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	r := New(dial, stats)
-	r.listener = listener
-	r.running.Go(func() {
+	running.Go(func() {
 		for {
-			in, err := listener.Accept()
+			conn, err := listener.Accept()
 			if err != nil {
 				return // closed: nothing else ends a loopback listener for good
 			}
-			r.running.Go(func() { r.Handle(in) })
+			running.Go(func() { handle(conn) })
 		}
 	})
-	return r, nil
+	return listener, nil
 }
 
 // Addr is where a relay of Listen takes connections.
@@ -231,7 +242,7 @@ func (r *Relay) pump(p *pair, to, from net.Conn, back bool) {
 		}
 	})
 	for c := range chunks {
-		if !until(p.ctx, c.due) {
+		if delay := time.Until(c.due); delay > 0 && wait.Sleep(p.ctx, delay) != nil {
 			return
 		}
 		if _, err := to.Write(c.bytes); err != nil {
@@ -259,20 +270,4 @@ func (r *Relay) take(p *pair, n int, back bool) (due time.Time, pass bool) {
 		r.stats.Held.Add(int64(n))
 	}
 	return time.Now().Add(r.delay), true
-}
-
-// until waits for a time; false if ctx ends first.
-func until(ctx context.Context, due time.Time) bool {
-	wait := time.Until(due)
-	if wait <= 0 {
-		return true
-	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -29,21 +29,10 @@ type Sorter struct {
 // through one, up to the empty line; if a whole head does not come in time, what came. Of a connection chosen by nobody
 // (nil) nothing becomes.
 func Sort(choose func(head []byte) *Relay) (*Sorter, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	s := &Sorter{listener: listener, choose: choose, waiting: map[net.Conn]bool{}, relays: map[*Relay]bool{}}
-	s.running.Go(func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return // closed
-			}
-			s.running.Go(func() { s.handle(conn) })
-		}
-	})
-	return s, nil
+	s := &Sorter{choose: choose, waiting: map[net.Conn]bool{}, relays: map[*Relay]bool{}}
+	var err error
+	s.listener, err = accept(&s.running, s.handle)
+	return s, err
 }
 
 // Addr is where it takes connections.

@@ -1,0 +1,114 @@
+package services
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dongne/maelstrom/history"
+)
+
+// Options of Run. The zero value of each but Dir has a default.
+type Options struct {
+	Workload    string        // chat, pay, market
+	Store       string        // where the service keeps its data: file, etcd or dynamodb; chat: file, pay: etcd
+	Shards      int           // 1; logs that pay spreads its accounts over
+	NodeCount   int           // 3; pay on files takes 1 alone
+	TimeLimit   time.Duration // 60 s; of the load, the recovery comes after it
+	Rate        float64       // 50 operations a second over all writers
+	Concurrency int           // writers; twice the nodes
+	Readers     int           // twice the nodes
+	Nemesis     []string      // partition, kill, pause, delay, clock, store-full, restore
+	Interval    time.Duration // 5 s; mean time between two operations of one kind of fault
+	Seed        uint64
+	Binary      string        // of the service, or a folder with those of several; "": built with the Go toolchain, which must find this module
+	Dir         string        // where nodes keep data and node-logs
+	Patience    time.Duration // 100 ms; a writer waits for an answer so long at least, and 2 s at most
+	Recovery    time.Duration // 30 s; until the nodes must agree once all is healed
+	Log         func(format string, args ...any)
+}
+
+// Check fills in the defaults, and fails if an option other than Dir is invalid.
+func (o *Options) Check() error {
+	o.Workload = cmp.Or(o.Workload, "chat")
+	if s, known := subjects()[o.Workload]; known {
+		o.Store = cmp.Or(o.Store, s.stores[0])
+		o.NodeCount = cmp.Or(len(s.programs), o.NodeCount, 3)
+	}
+	o.Shards = cmp.Or(o.Shards, 1)
+	o.Concurrency = cmp.Or(o.Concurrency, 2*o.NodeCount)
+	o.Readers = cmp.Or(o.Readers, 2*o.NodeCount)
+	o.Rate = cmp.Or(o.Rate, 50)
+	o.TimeLimit = cmp.Or(o.TimeLimit, time.Minute)
+	o.Interval = cmp.Or(o.Interval, 5*time.Second)
+	o.Recovery = cmp.Or(o.Recovery, 30*time.Second)
+	o.Patience = cmp.Or(o.Patience, 100*time.Millisecond)
+	if o.Log == nil {
+		o.Log = func(string, ...any) {}
+	}
+	return o.wrong()
+}
+
+func (o *Options) wrong() error {
+	s, known := subjects()[o.Workload]
+	switch {
+	case !known:
+		return fmt.Errorf("services: workload %q: there are %s", o.Workload, strings.Join(sorted(subjects()), ", "))
+	case !slices.Contains(s.stores, o.Store):
+		return fmt.Errorf("services: store %q: there are %s", o.Store, strings.Join(s.stores, ", "))
+	case o.Workload == "pay" && o.Store == fileStore && o.NodeCount > 1:
+		return fmt.Errorf("services: pay on files: %d nodes, but they would not know of each other: name the store etcd, or 1 node", o.NodeCount)
+	case o.Shards < 1 || o.Shards > shardsMax:
+		return fmt.Errorf("services: %d shards: 1 to %d", o.Shards, shardsMax)
+	case o.Shards > 1 && !s.shards:
+		return fmt.Errorf("services: %d shards: %s has one here", o.Shards, o.Workload)
+	case o.NodeCount < 1 || o.NodeCount > nodesMax:
+		return fmt.Errorf("services: %d nodes: 1 to %d", o.NodeCount, nodesMax)
+	case o.Concurrency < 1 || o.Readers < 1 || o.Concurrency+o.Readers > clientsMax:
+		return fmt.Errorf("services: %d writers and %d readers: at least one of each, at most %d together", o.Concurrency, o.Readers, clientsMax)
+	case !(o.Rate > 0 && o.Rate <= rateMax):
+		return fmt.Errorf("services: rate %v: above 0, at most %d", o.Rate, rateMax)
+	case o.TimeLimit < 0 || o.Interval < 0 || o.Recovery < 0:
+		return errors.New("services: a time is negative")
+	case o.Patience < 0 || o.Patience > requestMax:
+		return fmt.Errorf("services: patience %v: at most %v", o.Patience, requestMax)
+	}
+	for i, kind := range o.Nemesis {
+		switch {
+		case operations[kind][0] == "":
+			return fmt.Errorf("services: nemesis %q: there are partition, kill, pause, delay, clock, store-full and restore", kind)
+		case kind == clock && o.Binary != "":
+			return errors.New("services: nemesis clock: leave --bin out, as the service has to be built for it")
+		case kind == storeFull && o.Store != etcdStore:
+			return errors.New("services: nemesis store-full: it fills an etcd, and there is none")
+		case kind == restore && o.Store == fileStore:
+			return errors.New("services: nemesis restore: what an older copy of a node's own files lacks may be nowhere else; name a store that nodes share")
+		case slices.Contains(o.Nemesis[:i], kind):
+			return fmt.Errorf("services: nemesis %s is named twice", kind)
+		case kind == partition && o.NodeCount < 2 && o.Store == fileStore:
+			return errors.New("services: nemesis partition: there is but one node")
+		}
+	}
+	return nil
+}
+
+func (o *Options) settings() (all []history.Setting) {
+	add := func(name string, value any) { all = append(all, history.Setting{Name: name, Value: fmt.Sprint(value)}) }
+	add("workload", o.Workload)
+	add("store", o.Store)
+	add("shards", o.Shards)
+	add("node-count", o.NodeCount)
+	add("time-limit", o.TimeLimit)
+	add("rate", o.Rate)
+	add("concurrency", o.Concurrency)
+	add("readers", o.Readers)
+	add("nemesis", strings.Join(o.Nemesis, ","))
+	add("nemesis-interval", o.Interval)
+	add("patience", o.Patience)
+	add("recovery", o.Recovery)
+	add("seed", o.Seed)
+	return all
+}

@@ -1,0 +1,212 @@
+//go:build system
+
+package services
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/serve/servetest"
+	"dongne/maelstrom/check"
+	"dongne/maelstrom/edn"
+	"dongne/maelstrom/history"
+)
+
+// standInVariable makes the program of the tests a service that only listens, or cannot.
+const standInVariable = "STAND_IN"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(standInVariable) == "" {
+		os.Exit(m.Run())
+	}
+	if port := os.Getenv("PORT"); port != "0" {
+		fmt.Printf("PORT=%s: a number is wanted\n", port)
+		os.Exit(1)
+	}
+	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	fmt.Println(`{"msg":"listening","addr":"127.0.0.1:1"}`)
+	<-ctx.Done()
+}
+
+// standIn returns a cluster of one node, which only listens once it is started.
+func standIn(t *testing.T, finding func(history.Finding)) *cluster {
+	t.Helper()
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, err := newCluster(t.Context(), &Options{NodeCount: 1, Binary: binary, Dir: t.TempDir()}, finding)
+	t.Cleanup(c.close)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.nodes["n1"].env = append(c.env("n1"), standInVariable+"=yes")
+	return c
+}
+
+// TestRevive: a node that cannot start is started again and again, until it is killed; nobody complains of that, only of its
+// being away at the end.
+func TestRevive(t *testing.T) {
+	record := newRecorder()
+	c := standIn(t, record.finding)
+	n := c.nodes["n1"]
+	n.env = append(n.env, "PORT=none")
+	attempts := make(chan bool, 100)
+	n.revive(t.Context(), record.finding, func() { attempts <- true })
+	for range 3 {
+		<-attempts
+	}
+	if !n.up() || n.listens() || len(c.down()) > 0 {
+		t.Error("it is not being started")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if c.await(ctx); len(record.findings) != 1 || record.findings[0].Kind != history.Exited || !strings.Contains(record.findings[0].Text, "n1 does not listen") {
+		t.Errorf("findings: %+v", record.findings)
+	}
+	if n.kill(); n.up() {
+		t.Error("it is still being started")
+	}
+	n.env = append(n.env, "PORT=0")
+	n.revive(t.Context(), record.finding, func() {})
+	if c.await(t.Context()); !n.listens() || len(record.findings) != 1 {
+		t.Errorf("it does not listen, or findings: %+v", record.findings)
+	}
+}
+
+// mustPass carries out a run, and stops the test unless it is valid.
+func mustPass(t *testing.T, o Options) *run {
+	t.Helper()
+	o.Recovery, o.Dir, o.Log = time.Minute, t.TempDir(), t.Logf
+	r, err := perform(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if results := r.results(); results.Valid != check.True {
+		t.Fatalf("reasons:\n%s\n%s", strings.Join(results.Reasons, "\n"), edn.AppendIndented(nil, results.Fields))
+	}
+	return r
+}
+
+// TestChat: real processes under all faults keep their promises; and had one of them lost one message, it would be found.
+func TestChat(t *testing.T) {
+	t.Parallel() // it waits most of the time, and so do the others
+	binary := servetest.Program(t, "dongne/chat")
+	r := mustPass(t, Options{TimeLimit: 4 * time.Second, Nemesis: ofAnyBuild, Interval: time.Second, Seed: 4,
+		Binary: binary})
+	run := r.history()
+	for i, other := range history.Completions(run.Ops) {
+		if op := &run.Ops[i]; other < 0 || op.Index != i || i > 0 && op.Time < run.Ops[i-1].Time {
+			t.Errorf("operation %d has no other half, or is out of order: %+v", i, *op)
+		}
+	}
+	kinds := map[string]bool{}
+	for _, f := range run.Faults() {
+		if kinds[f.Name] = true; f.Unfinished {
+			t.Errorf("%s since %v was never healed", f.Name, f.From)
+		}
+	}
+	if diff := cmp.Diff(map[string]bool{partition: true, kill: true, pause: true, delay: true}, kinds); diff != "" {
+		t.Errorf("kinds of faults (-want +got):\n%s", diff)
+	}
+	for _, node := range run.Nodes {
+		log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", node+".log"))
+		if err != nil || !strings.Contains(string(log), listeningMark) || !strings.Contains(string(log), `"stopped"}`) {
+			t.Errorf("log of %s: %v, %d bytes, or it does not say that it stopped", node, err, len(log))
+		}
+	}
+
+	for _, m := range r.load.(*chat).observed.sent {
+		if m.posted == sure && m.deleted == never && m.edited == never {
+			h := r.load.(*chat).observed.views[0].histories
+			h[m.room] = drop(m.id)(h[m.room])
+			results := r.results()
+			if results.Valid != check.False || !strings.Contains(results.Reasons[0], `"`+m.text+`" was acknowledged and is lost: n1`) {
+				t.Errorf("n1 lost %s: verdict %v, reasons %q", m.text, results.Valid, results.Reasons)
+			}
+			return
+		}
+	}
+	t.Error("no message to lose")
+}
+
+// TestVerify: what a service's own program says against the data makes the run invalid.
+func TestVerify(t *testing.T) {
+	binary := filepath.Join(t.TempDir(), "pay")
+	if err := os.WriteFile(binary, []byte("#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	o := Options{Workload: "pay", NodeCount: 1, Binary: binary, Dir: t.TempDir()}
+	c, err := newCluster(t.Context(), &o, nil)
+	defer c.close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.nodes["n1"].env = []string{"DATA_DIR=x"}
+	r := run{Options: o, record: newRecorder(), cluster: c, nemesis: &nemesis{}}
+	r.load = &chat{run: &r, observed: *healthy()}
+	r.verify(t.Context())
+	if results := r.results(); results.Valid != check.False || !slices.Contains(results.Reasons, "pay verify, of what n1 left: exit status 1: verify of x: slot 7 is bad") {
+		t.Errorf("verdict %v, reasons %q", results.Valid, results.Reasons)
+	}
+}
+
+// TestNodeEnds: a node that somebody else kills is a finding, and so is one that does not start again.
+func TestNodeEnds(t *testing.T) {
+	record := newRecorder()
+	c := standIn(t, record.finding)
+	if err := c.start(t.Context(), "n1"); err != nil {
+		t.Fatal(err)
+	}
+	n := c.nodes["n1"]
+	if hit := c.pause(c.names); len(hit) != 1 || len(c.resume()) != 1 {
+		t.Errorf("paused %v", hit)
+	}
+	n.mu.Lock()
+	process, ended := n.process, n.ended
+	n.mu.Unlock()
+	process.Kill()
+	<-ended
+	if hit := c.kill(c.names); len(hit) > 0 || len(c.pause(c.names)) > 0 {
+		t.Errorf("killed %v, which had ended", hit)
+	}
+	if len(record.findings) != 1 || record.findings[0].Kind != history.Exited || record.findings[0].Node != "n1" ||
+		!strings.Contains(record.findings[0].Text, "n1 ended by itself: signal: killed") || len(record.findings[0].Tail) == 0 {
+		t.Errorf("findings %+v", record.findings)
+	}
+	n.env = append(n.env, "PORT=none")
+	nemesis := nemesis{cluster: c, record: record, log: t.Logf, faults: map[string]int{}}
+	nemesis.heal(t.Context(), []string{kill})
+	if len(record.findings) != 3 || !strings.Contains(record.findings[2].Text, "after it was killed: start n1: it ended before it listened") ||
+		!strings.Contains(strings.Join(record.findings[1].Tail, "\n"), "PORT") {
+		t.Errorf("findings of a node that cannot start %+v", record.findings)
+	}
+	r := run{record: record, cluster: c, nemesis: &nemesis}
+	r.load = &chat{run: &r, observed: *healthy()}
+	if results := r.results(); results.Valid != check.False || !strings.Contains(results.Reasons[0], "ended by itself") {
+		t.Errorf("verdict %v, reasons %q", results.Valid, results.Reasons)
+	}
+}
+
+func TestDoesNotStart(t *testing.T) {
+	o := Options{Dir: t.TempDir(), NodeCount: 1, Binary: filepath.Join(t.TempDir(), "none")}
+	if _, _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "start n1: fork/exec ") {
+		t.Errorf("without a program: %v", err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, _, err := Run(ctx, Options{Dir: t.TempDir()}); !errors.Is(err, context.Canceled) {
+		t.Errorf("a run that is over before it begins: %v", err)
+	}
+}
