@@ -65,7 +65,7 @@ func foreignToken(t *testing.T, issuer string) string {
 func TestOtherProvider(t *testing.T) {
 	issuer := startProvider(t)
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
-	pay := start(t, "pay", append(env)...)
+	pay := start(t, "pay", env...)
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	if err := os.WriteFile(routes, []byte(`{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`), 0o600); err != nil {
 		t.Fatal(err)
