@@ -113,10 +113,10 @@ func (s *sweep) face(p plane.Point) int32 {
 			break
 		}
 		if end <= start {
-			at, _ := slices.BinarySearchFunc(s.crossed, s.ends[0], s.compare)
+			at, _ := slices.BinarySearchFunc(s.crossed, s.ends[0], s.CompareEdges)
 			s.crossed, s.ends = slices.Delete(s.crossed, at, at+1), s.ends[1:]
 		} else {
-			at, _ := slices.BinarySearchFunc(s.crossed, s.starts[0], s.compare)
+			at, _ := slices.BinarySearchFunc(s.crossed, s.starts[0], s.CompareEdges)
 			s.crossed, s.starts = slices.Insert(s.crossed, at, s.starts[0]), s.starts[1:]
 		}
 	}
@@ -129,19 +129,4 @@ func (s *sweep) face(p plane.Point) int32 {
 		return 0
 	}
 	return s.crossed[above-1].Left
-}
-
-// compare returns -1 if an edge is below another one where the line crosses both, 1 if it is above.
-func (s *sweep) compare(e, f *plane.Edge) int {
-	if e == f {
-		return 0
-	}
-	if e.From > f.From {
-		return -s.compare(f, e)
-	}
-	from, to, p := s.Points[e.From], s.Points[e.To], f.From
-	if p == e.From {
-		p = f.To
-	}
-	return -plane.Orient(from, to, s.Points[p])
 }

@@ -61,6 +61,18 @@ func Arrange(lines []Line) (*Arrangement, error) {
 	return a, nil
 }
 
+// CompareEdges returns -1 if e is below f, and 1 if it is above. A vertical line must cross both.
+func (a *Arrangement) CompareEdges(e, f *Edge) int {
+	if e.From > f.From {
+		return -a.CompareEdges(f, e)
+	}
+	p := f.From
+	if p == e.From {
+		p = f.To
+	}
+	return -Orient(a.Points[e.From], a.Points[e.To], a.Points[p])
+}
+
 // connect makes edges of segments that do not cross. Their Lines are those of the segments, each as often as it runs there.
 func connect(segments []segment) *Arrangement {
 	edges := 0

@@ -114,7 +114,7 @@ func (f *faces) west(p int32) int32 {
 	for _, i := range f.near {
 		e := &f.Edges[i]
 		from, to := f.Points[e.From], f.Points[e.To]
-		if from.X < at.X && Orient(from, to, at) > 0 && (best < 0 || f.higher(i, best)) {
+		if from.X < at.X && Orient(from, to, at) > 0 && (best < 0 || f.CompareEdges(e, &f.Edges[best]) > 0) {
 			best = i
 		}
 	}
@@ -122,19 +122,6 @@ func (f *faces) west(p int32) int32 {
 		return 0
 	}
 	return f.left[2*best]
-}
-
-// higher says whether edge i lies above edge j, where both are.
-func (f *faces) higher(i, j int32) bool {
-	e, g := &f.Edges[i], &f.Edges[j]
-	if e.From < g.From {
-		return !f.higher(j, i)
-	}
-	p := e.From
-	if p == g.From {
-		p = e.To
-	}
-	return Orient(f.Points[g.From], f.Points[g.To], f.Points[p]) > 0
 }
 
 // across returns what goes round the face to the right of a half: what goes round that to its left, but that each line which runs along the half goes round
