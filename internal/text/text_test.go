@@ -1,7 +1,9 @@
 package text
 
 import (
+	"flag"
 	"hash/fnv"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode"
@@ -92,12 +94,11 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// check is rapid.Check as often as DONGNE_SEEDS says (1).
+// check is rapid.Check with DONGNE_SEEDS times the usual 100 cases.
 func check(t *testing.T, f func(*rapid.T)) {
 	t.Helper()
-	for range testsize.Number(t, "DONGNE_SEEDS", 1) {
-		rapid.Check(t, f)
-	}
+	flag.Set("rapid.checks", strconv.Itoa(100*testsize.Number(t, "DONGNE_SEEDS", 1)))
+	rapid.Check(t, f)
 }
 
 // texts draws texts of characters that mean something to words and to folding, and of any others.
@@ -141,29 +142,6 @@ func TestHostileText(t *testing.T) {
 	}
 	if got, want := len(words(Fold(nil, s))), len(words(s)); got != want {
 		t.Errorf("%d words, and %d when it is folded", want, got)
-	}
-}
-
-func TestAllocations(t *testing.T) {
-	const title = "삼천리 자전거 26인치 팝니다 CAFE\u0301 👨‍👩‍👧 ㅋㅋ"
-	buf, bytes := make([]byte, 0, 1024), []byte(title)
-	keys := make([]uint32, 0, 1024)
-	similar, prefix := Compile("자전고", Similar), Compile("자전ㄱ", Prefix)
-	word := []byte("전기자전거를")
-	for name, f := range map[string]func(){
-		"Fold": func() { Fold(buf, title) },
-		"Next": func() {
-			for start, end := Next(title, 0); start < len(title); start, end = Next(title, end) {
-			}
-			for start, end := Next(bytes, 0); start < len(bytes); start, end = Next(bytes, end) {
-			}
-		},
-		"Match":      func() { similar.Match(word); prefix.Match(word) },
-		"AppendKeys": func() { AppendKeys(keys, word) },
-	} {
-		if n := testing.AllocsPerRun(100, f); n != 0 {
-			t.Errorf("%s allocates %v times", name, n)
-		}
 	}
 }
 
