@@ -81,7 +81,7 @@ func (l *land) divide(regions []source.Region, found *report.Report) (owners []i
 	for _, pair := range pairs {
 		lon, lat := l.somewhere(first[pair]).LonLat()
 		found.Add(report.Finding{Kind: "overlap", Feature: regions[pair[1]].Places[0].ID, Lon: lon, Lat: lat, Area: int64(overlaps[pair]),
-			Detail: fmt.Sprintf("%s also belong to %q, which is smaller and has them", report.Area(overlaps[pair]), regions[pair[0]].Places[0].ID)})
+			Detail: fmt.Sprintf("%s also belong to %q, which is smaller and has them", report.FormatArea(overlaps[pair]), regions[pair[0]].Places[0].ID)})
 	}
 	l.close(regions, owners, found)
 	for i, f := range l.Faces {
@@ -149,7 +149,7 @@ func (l *land) close(regions []source.Region, owners []int32, found *report.Repo
 			owners[g.face], gaps[i].metres, again = longest, nil, true
 			lon, lat := l.somewhere(g.face).LonLat()
 			found.Add(report.Finding{Kind: "gap", Feature: regions[longest].Places[0].ID, Lon: lon, Lat: lat, Area: int64(size),
-				Detail: fmt.Sprintf("%s between regions belonged to none; this one has the longest border with them", report.Area(size))})
+				Detail: fmt.Sprintf("%s between regions belonged to none; this one has the longest border with them", report.FormatArea(size))})
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (l *level) addRest(coarse *source.Data, found *report.Report) (added bool) 
 		f := report.Finding{Kind: "uncovered", Feature: place.ID, Lon: lon, Lat: lat}
 		switch {
 		case size > 0 && size >= restShare*l.over.sizes[i]:
-			f.Detail = fmt.Sprintf("%s of %s are in no %s: there it is one itself", report.Area(size), place.Name, l.Layers[0])
+			f.Detail = fmt.Sprintf("%s of %s are in no %s: there it is one itself", report.FormatArea(size), place.Name, l.Layers[0])
 			if taken[place.ID] {
 				place.ID = coarse.Layers[0] + " " + place.ID
 			}
@@ -122,7 +122,7 @@ func (l *level) addRest(coarse *source.Data, found *report.Report) (added bool) 
 		case !parts[place.ID]:
 			f.Refused, f.Detail = true, fmt.Sprintf("no %s has most of its land in %s: left out", l.Layers[0], place.Name)
 		case size >= uncoveredLeast:
-			f.Area, f.Detail = int64(size), fmt.Sprintf("%s of %s are in no %s: left out", report.Area(size), place.Name, l.Layers[0])
+			f.Area, f.Detail = int64(size), fmt.Sprintf("%s of %s are in no %s: left out", report.FormatArea(size), place.Name, l.Layers[0])
 		default:
 			continue
 		}

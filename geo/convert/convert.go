@@ -17,7 +17,7 @@ import (
 	"dongne/internal/charset"
 )
 
-// File is data as GeoJSON, and the system of its coordinates as projection.Parse knows it, if the data says so.
+// File is data as GeoJSON, and the system of its coordinates as projection.ParseCRS knows it, if the data says so.
 type File struct {
 	io.ReadCloser
 	Name string // of the file, if it has one

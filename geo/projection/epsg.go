@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// degrees are the codes of systems of longitude and latitude that are WGS 84 within a metre or so: WGS 84 itself, and those of Europe, North America,
+// geographicCodes are the codes of systems of longitude and latitude that are WGS 84 within a metre or so: WGS 84 itself, and those of Europe, North America,
 // Japan, China and Korea.
-var degrees = []int{4326, 4258, 4269, 4612, 6668, 4490, 4737}
+var geographicCodes = []int{4326, 4258, 4269, 4612, 6668, 4490, 4737}
 
 // belts are Korea's systems, by EPSG code; longitudes are in degrees. The modified ones lie 10.405 seconds farther east.
 var belts = map[int]struct {
@@ -26,9 +26,9 @@ var belts = map[int]struct {
 
 const modified = 10.405 / 3600
 
-// Parse returns the system of a name such as EPSG:5186, urn:ogc:def:crs:EPSG::5186 or urn:ogc:def:crs:OGC:1.3:CRS84, or of a description in WKT, as it
+// ParseCRS returns the system of a name such as EPSG:5186, urn:ogc:def:crs:EPSG::5186 or urn:ogc:def:crs:OGC:1.3:CRS84, or of a description in WKT, as it
 // is in the .prj of a shapefile.
-func Parse(text string) (*System, error) {
+func ParseCRS(text string) (*System, error) {
 	text = strings.TrimSpace(text)
 	if strings.Contains(text, "[") {
 		return parseWKT(text)
@@ -47,7 +47,7 @@ func Parse(text string) (*System, error) {
 func byCode(code int) (*System, error) {
 	belt, korean := belts[code]
 	switch zone := code % 100; {
-	case slices.Contains(degrees, code):
+	case slices.Contains(geographicCodes, code):
 		return &System{}, nil
 	case code == 4162:
 		return &System{shift: true}, nil

@@ -1,10 +1,9 @@
-// Package projection turns the metres of maps into degrees of longitude and latitude: the systems in which Korea's offices publish, UTM, and that of web
-// maps. A System is known by its EPSG code, or by the text that is beside a shapefile.
 package projection
 
 import "math"
 
-// System is a way to write places as two numbers.
+// A System is a coordinate reference system: one in which Korea's offices publish, UTM, or Web
+// Mercator. ParseCRS returns one for an EPSG code, or for the .prj file of a shapefile.
 type System struct {
 	mercator func(x, y float64) (lon, lat float64) // in radians, on the ellipsoid; nil: the numbers are degrees
 	shift    bool                                  // the datum is Korean 1985, not one that is WGS 84 within a metre

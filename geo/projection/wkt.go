@@ -16,7 +16,7 @@ type node struct {
 	parts []*node
 }
 
-const depthMax = 16
+const wktDepthMax = 16
 
 // parseWKT reads the first version of WKT for coordinate reference systems (OGC 01-009), in the spelling of ESRI or another one.
 func parseWKT(text string) (*System, error) {
@@ -106,7 +106,7 @@ var errWKT = errors.New("the description of the coordinate system is not whole")
 // parseNode reads NAME["text",1,PART[…],…], and returns what follows.
 func parseNode(text string, depth int) (*node, string, error) {
 	name, rest, ok := strings.Cut(text, "[")
-	if !ok || depth > depthMax {
+	if !ok || depth > wktDepthMax {
 		return nil, "", errWKT
 	}
 	n := &node{name: strings.ToUpper(strings.TrimSpace(name))}

@@ -1,4 +1,3 @@
-// Package report has what was wrong with geographic data, where, and what was done about it.
 package report
 
 import (
@@ -28,7 +27,8 @@ type Finding struct {
 	_       struct{} // fields are named
 }
 
-// Report is all that was found. The zero value is ready.
+// A Report lists what was wrong with the data, where, and what was done about it. The zero value is
+// ready to use.
 type Report struct {
 	Counts   map[string]int `json:"counts"` // by kind
 	Findings []Finding      `json:"findings"`
@@ -53,13 +53,13 @@ func (r *Repaired) add(area int64, findings ...Finding) {
 func (r Repaired) String() string {
 	var most []string
 	for _, f := range r.Largest {
-		most = append(most, fmt.Sprintf("%.100q (%s, %s)", f.Feature, f.Kind, Area(float64(f.Area))))
+		most = append(most, fmt.Sprintf("%.100q (%s, %s)", f.Feature, f.Kind, FormatArea(float64(f.Area))))
 	}
-	return fmt.Sprintf("repairs took or gave %s, %.2f %% of the land, most at %s", Area(float64(r.Area)), 100*r.Share, strings.Join(most, ", "))
+	return fmt.Sprintf("repairs took or gave %s, %.2f %% of the land, most at %s", FormatArea(float64(r.Area)), 100*r.Share, strings.Join(most, ", "))
 }
 
-// Area writes one for people.
-func Area(squareMetres float64) string {
+// FormatArea returns an area in m² or km².
+func FormatArea(squareMetres float64) string {
 	if squareMetres >= 1e5 {
 		return fmt.Sprintf("%.1f km²", squareMetres/1e6)
 	}

@@ -20,7 +20,7 @@ func (r *reader) declare(text []byte) {
 	if r.system != nil || json.Unmarshal(text, &crs) != nil || crs.Properties.Name == "" {
 		return
 	}
-	system, err := projection.Parse(crs.Properties.Name)
+	system, err := projection.ParseCRS(crs.Properties.Name)
 	if err != nil {
 		r.found.Add(report.Finding{Kind: "crs", Detail: err.Error()})
 		return

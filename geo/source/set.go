@@ -38,7 +38,7 @@ func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 		r.id = known[0].id
 	}
 	if o.CRS != "" {
-		if r.system, err = projection.Parse(o.CRS); err != nil {
+		if r.system, err = projection.ParseCRS(o.CRS); err != nil {
 			return nil, fmt.Errorf("source: crs: %w", err)
 		}
 	}
