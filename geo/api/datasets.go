@@ -14,7 +14,7 @@ import (
 	"dongne/geo/archive"
 	"dongne/geo/dataset"
 	"dongne/geo/diff"
-	"dongne/geo/report"
+	"dongne/geo/source"
 	"dongne/internal/charset"
 	"dongne/internal/serve"
 )
@@ -116,10 +116,10 @@ func (h *handlers) report(w http.ResponseWriter, r *http.Request) error {
 	}
 	answer := struct {
 		Counts   map[string]int   `json:"counts"`
-		Findings []report.Finding `json:"findings"`
-		Repaired report.Repaired  `json:"repaired,omitzero"`
+		Findings []source.Finding `json:"findings"`
+		Repaired source.Repaired  `json:"repaired,omitzero"`
 		Pictures []string         `json:"pictures"`
-	}{map[string]int{}, append([]report.Finding{}, d.Report.Findings...), d.Report.Repaired, []string{}}
+	}{map[string]int{}, append([]source.Finding{}, d.Report.Findings...), d.Report.Repaired, []string{}}
 	maps.Copy(answer.Counts, d.Report.Counts)
 	for _, p := range d.Pictures {
 		answer.Pictures = append(answer.Pictures, p.Name)

@@ -7,7 +7,6 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/geo/report"
 	"dongne/geo/source"
 )
 
@@ -61,7 +60,7 @@ func (l *land) squareMetres(face int32) float64 {
 
 // divide gives every face to one region, or none. Where regions overlap the smaller one has the land: so a town that is drawn on top of a county is
 // not lost, and a ring that is drawn wrongly around everything takes nothing away.
-func (l *land) divide(regions []source.Region, found *report.Report) (owners []int32) {
+func (l *land) divide(regions []source.Region, found *source.Report) (owners []int32) {
 	sizes := l.sizes(len(regions))
 	owners = make([]int32, len(l.Faces))
 	overlaps := map[[2]int32]float64{} // square metres
@@ -80,8 +79,8 @@ func (l *land) divide(regions []source.Region, found *report.Report) (owners []i
 	}
 	for _, pair := range pairs {
 		lon, lat := l.somewhere(first[pair]).LonLat()
-		found.Add(report.Finding{Kind: "overlap", Feature: regions[pair[1]].Places[0].ID, Lon: lon, Lat: lat, Area: int64(overlaps[pair]),
-			Detail: fmt.Sprintf("%s also belong to %q, which is smaller and has them", report.FormatArea(overlaps[pair]), regions[pair[0]].Places[0].ID)})
+		found.Add(source.Finding{Kind: "overlap", Feature: regions[pair[1]].Places[0].ID, Lon: lon, Lat: lat, Area: int64(overlaps[pair]),
+			Detail: fmt.Sprintf("%s also belong to %q, which is smaller and has them", source.FormatArea(overlaps[pair]), regions[pair[0]].Places[0].ID)})
 	}
 	l.close(regions, owners, found)
 	for i, f := range l.Faces {
@@ -121,7 +120,7 @@ type gap struct {
 }
 
 // close gives narrow gaps to the region with the longest border.
-func (l *land) close(regions []source.Region, owners []int32, found *report.Report) {
+func (l *land) close(regions []source.Region, owners []int32, found *source.Report) {
 	gaps := l.gaps(owners)
 	for again := true; again; { // a gap may have only other gaps beside it at first
 		again = false
@@ -148,8 +147,8 @@ func (l *land) close(regions []source.Region, owners []int32, found *report.Repo
 			}
 			owners[g.face], gaps[i].metres, again = longest, nil, true
 			lon, lat := l.somewhere(g.face).LonLat()
-			found.Add(report.Finding{Kind: "gap", Feature: regions[longest].Places[0].ID, Lon: lon, Lat: lat, Area: int64(size),
-				Detail: fmt.Sprintf("%s between regions belonged to none; this one has the longest border with them", report.FormatArea(size))})
+			found.Add(source.Finding{Kind: "gap", Feature: regions[longest].Places[0].ID, Lon: lon, Lat: lat, Area: int64(size),
+				Detail: fmt.Sprintf("%s between regions belonged to none; this one has the longest border with them", source.FormatArea(size))})
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"dongne/geo/convert"
 	"dongne/geo/dataset"
-	"dongne/geo/report"
 	"dongne/geo/source"
 	"dongne/internal/charset"
 )
@@ -51,7 +50,7 @@ func Files(ctx context.Context, files []convert.File, bytes int64, o source.Opti
 	if r.finished != nil {
 		return r.finished, nil
 	}
-	var found report.Report
+	var found source.Report
 	data, err := r.join(&found)
 	if err != nil {
 		return nil, err
@@ -157,7 +156,7 @@ func (r *reader) share() float64 {
 }
 
 // join makes one Data of what is read.
-func (r *reader) join(found *report.Report) (*source.Data, error) {
+func (r *reader) join(found *source.Report) (*source.Data, error) {
 	if len(r.files) > 1 || len(r.files[0].sets) > 1 {
 		r.progress("join", reading)
 	}

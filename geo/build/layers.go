@@ -6,12 +6,11 @@ import (
 	"slices"
 
 	"dongne/geo/region"
-	"dongne/geo/report"
 	"dongne/geo/source"
 )
 
 // landed leaves out the regions that have no land, and numbers the others anew.
-func landed(regions []source.Region, owners []int32, found *report.Report) ([]source.Region, []int32) {
+func landed(regions []source.Region, owners []int32, found *source.Report) ([]source.Region, []int32) {
 	has := make([]bool, len(regions))
 	for _, r := range owners {
 		if r != region.None {
@@ -26,7 +25,7 @@ func landed(regions []source.Region, owners []int32, found *report.Report) ([]so
 			continue
 		}
 		lon, lat := r.Polygons[0][0][0].LonLat()
-		found.Add(report.Finding{Kind: "no-land", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Refused: true,
+		found.Add(source.Finding{Kind: "no-land", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Refused: true,
 			Detail: "all that it surrounds belongs to smaller regions, or is nothing; left out"})
 	}
 	for i, r := range owners {
@@ -38,7 +37,7 @@ func landed(regions []source.Region, owners []int32, found *report.Report) ([]so
 }
 
 // layers returns the regions and what they lie in.
-func layers(names []string, regions []source.Region, found *report.Report) []region.Layer {
+func layers(names []string, regions []source.Region, found *source.Report) []region.Layer {
 	all := make([]region.Layer, len(names))
 	for i, name := range names {
 		all[i] = region.Layer{Name: name}
@@ -67,7 +66,7 @@ func layers(names []string, regions []source.Region, found *report.Report) []reg
 }
 
 // nest notes in which region of the next layer one lies.
-func nest(layer, next *region.Layer, r *source.Region, i int, found *report.Report) {
+func nest(layer, next *region.Layer, r *source.Region, i int, found *source.Report) {
 	number, parent := layer.Find(r.Places[i].ID), next.Find(r.Places[i+1].ID)
 	known := &layer.Regions[number].Parent
 	if *known == region.None {
@@ -75,7 +74,7 @@ func nest(layer, next *region.Layer, r *source.Region, i int, found *report.Repo
 	}
 	if *known != parent {
 		lon, lat := r.Polygons[0][0][0].LonLat()
-		found.Add(report.Finding{Kind: "two-parents", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Detail: fmt.Sprintf("%s %q lies in %q and, as is said here, in %q; it stays in the first",
+		found.Add(source.Finding{Kind: "two-parents", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Detail: fmt.Sprintf("%s %q lies in %q and, as is said here, in %q; it stays in the first",
 			layer.Name, layer.Regions[number].ID, next.Regions[*known].ID, next.Regions[parent].ID)})
 	}
 }

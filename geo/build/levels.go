@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"dongne/geo/report"
 	"dongne/geo/source"
 )
 
@@ -23,7 +22,7 @@ const (
 type level struct {
 	*source.Data
 	set   *source.Set
-	found report.Report
+	found source.Report
 	over  *overlay // with the next level
 }
 
@@ -57,7 +56,7 @@ func (l *level) isNameless() bool {
 }
 
 // joinFiles makes one Data of files that are levels of the same land. Those without regions add barriers and buildings.
-func joinFiles(files []*source.Set, o source.Options, layers []source.Level, found *report.Report) (*source.Data, error) {
+func joinFiles(files []*source.Set, o source.Options, layers []source.Level, found *source.Report) (*source.Data, error) {
 	slices.SortStableFunc(files, func(a, b *source.Set) int { // not by their number: the finest may be those of one town
 		return cmp.Or(-cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1)), cmp.Compare(a.Size(), b.Size()))
 	})
@@ -99,7 +98,7 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level, fou
 }
 
 // joinObjects does the same with the objects of a Topology, but leaves out what is no level. If layers name properties the largest object has them all.
-func joinObjects(objects []*source.Set, o source.Options, layers []source.Level, found *report.Report) (*source.Data, error) {
+func joinObjects(objects []*source.Set, o source.Options, layers []source.Level, found *source.Report) (*source.Data, error) {
 	if len(layers) > 0 && byProperties(layers) {
 		for _, s := range objects[1:] {
 			found.Add(s.LeftOut(objects[0]))
@@ -137,7 +136,7 @@ func countError(levels int, layers []source.Level) error {
 }
 
 // join makes one Data of levels, the finest first.
-func join(all []*level, layers []source.Level, found *report.Report) (*source.Data, error) {
+func join(all []*level, layers []source.Level, found *source.Report) (*source.Data, error) {
 	if len(all) == 1 && len(layers) == 0 {
 		found.Join(&all[0].found)
 		return all[0].Data, nil
@@ -152,7 +151,7 @@ func join(all []*level, layers []source.Level, found *report.Report) (*source.Da
 		found.Join(&l.found)
 		guessed = append(guessed, l.set.Keys(names[i])+" of "+cmp.Or(l.set.Name, "the file"))
 	}
-	found.Add(report.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})
+	found.Add(source.Finding{Kind: "guessed", Detail: "the layers are " + strings.Join(guessed, ", ")})
 	coarse, added := &source.Data{}, false
 	for i, l := range slices.Backward(all) {
 		if l.Layers[0] = names[i]; len(layers) > 0 {

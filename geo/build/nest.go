@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"dongne/geo/region"
-	"dongne/geo/report"
 	"dongne/geo/source"
 )
 
@@ -18,7 +17,7 @@ func rank(layer string) int {
 }
 
 // nest puts the regions of a level into those of the next one. Coarser layers that only properties name stay.
-func (l *level) nest(coarse *source.Data, found *report.Report) {
+func (l *level) nest(coarse *source.Data, found *source.Report) {
 	layers := append(l.Layers[:1:1], coarse.Layers...)
 	var more []int
 	for i, name := range l.Layers[1:] {
@@ -44,7 +43,7 @@ func (l *level) nest(coarse *source.Data, found *report.Report) {
 
 // parents returns in which region of the next level each region lies, or None: the one that has most of its land, or if none has any, the one with whose
 // id its own begins.
-func (l *level) parents(coarse *source.Data, found *report.Report) []int32 {
+func (l *level) parents(coarse *source.Data, found *source.Report) []int32 {
 	if len(coarse.Regions) == 0 {
 		return nil
 	}
@@ -54,7 +53,7 @@ func (l *level) parents(coarse *source.Data, found *report.Report) []int32 {
 		up, share := l.over.most(i)
 		note := func(kind, format string, args ...any) {
 			lon, lat := r.Polygons[0][0][0].LonLat()
-			found.Add(report.Finding{Kind: kind, Feature: r.Places[0].ID, Lon: lon, Lat: lat, Detail: fmt.Sprintf(format, args...)})
+			found.Add(source.Finding{Kind: kind, Feature: r.Places[0].ID, Lon: lon, Lat: lat, Detail: fmt.Sprintf(format, args...)})
 		}
 		switch {
 		case up == region.None && codes != nil:
@@ -98,7 +97,7 @@ func (l *level) codes(coarse []source.Region) []int32 {
 }
 
 // addRest adds regions for land that only the next level has, and says whether there are any. Less of it is reported.
-func (l *level) addRest(coarse *source.Data, found *report.Report) (added bool) {
+func (l *level) addRest(coarse *source.Data, found *source.Report) (added bool) {
 	taken, parts := map[string]bool{}, map[string]bool{}
 	for _, r := range l.Regions {
 		if taken[r.Places[0].ID] = true; len(coarse.Regions) > 0 {
@@ -108,10 +107,10 @@ func (l *level) addRest(coarse *source.Data, found *report.Report) (added bool) 
 	for i, up := range coarse.Regions {
 		place, size := up.Places[0], l.over.uncovered[i]
 		lon, lat := up.Polygons[0][0][0].LonLat()
-		f := report.Finding{Kind: "uncovered", Feature: place.ID, Lon: lon, Lat: lat}
+		f := source.Finding{Kind: "uncovered", Feature: place.ID, Lon: lon, Lat: lat}
 		switch {
 		case size > 0 && size >= restShare*l.over.sizes[i]:
-			f.Detail = fmt.Sprintf("%s of %s are in no %s: there it is one itself", report.FormatArea(size), place.Name, l.Layers[0])
+			f.Detail = fmt.Sprintf("%s of %s are in no %s: there it is one itself", source.FormatArea(size), place.Name, l.Layers[0])
 			if taken[place.ID] {
 				place.ID = coarse.Layers[0] + " " + place.ID
 			}
@@ -122,7 +121,7 @@ func (l *level) addRest(coarse *source.Data, found *report.Report) (added bool) 
 		case !parts[place.ID]:
 			f.Refused, f.Detail = true, fmt.Sprintf("no %s has most of its land in %s: left out", l.Layers[0], place.Name)
 		case size >= uncoveredLeast:
-			f.Area, f.Detail = int64(size), fmt.Sprintf("%s of %s are in no %s: left out", report.FormatArea(size), place.Name, l.Layers[0])
+			f.Area, f.Detail = int64(size), fmt.Sprintf("%s of %s are in no %s: left out", source.FormatArea(size), place.Name, l.Layers[0])
 		default:
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 
 	"dongne/geo/dataset"
 	"dongne/geo/region"
-	"dongne/geo/report"
+	"dongne/geo/source"
 	"dongne/geo/tile"
 	"dongne/internal/terminal"
 )
@@ -60,7 +60,7 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 }
 
 // tell says what was found: how often, the first ones, and how much land was repaired. The code is Poor if something was left out.
-func tell(c *terminal.Command, r *report.Report) (code int) {
+func tell(c *terminal.Command, r *source.Report) (code int) {
 	for _, kind := range r.Kinds() {
 		fmt.Fprintf(c.Stderr, "%8s  %s\n", terminal.Grouped(int64(r.Counts[kind])), kind)
 		shown := 0

@@ -29,7 +29,7 @@ import (
 	"errors"
 
 	"dongne/geo/region"
-	"dongne/geo/report"
+	"dongne/geo/source"
 )
 
 // ErrDamaged: the bytes are not those that were written.
@@ -40,7 +40,7 @@ type Dataset struct {
 	Version   string // of its contents, 12 hexadecimal digits; the same input makes the same data set. Encode does not read it
 	ValidFrom string // the first day on which it holds, as 2026-01-31
 	Coverage  *region.Coverage
-	Report    report.Report
+	Report    source.Report
 	Pictures  []Picture // of the stages of package narrow
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
-	"dongne/geo/report"
+	"dongne/geo/source"
 	"dongne/internal/testsize"
 )
 
@@ -44,7 +44,7 @@ func small(t *testing.T) *Dataset {
 		t.Fatal(err)
 	}
 	d := &Dataset{ValidFrom: "2026-01-31", Coverage: c, Pictures: []Picture{{"clusters", "<svg/>"}, {"cells", "<svg></svg>"}}}
-	d.Report.Add(report.Finding{Kind: "gap", Feature: "a", Lon: 127.05, Lat: 37.05, Detail: "closed"})
+	d.Report.Add(source.Finding{Kind: "gap", Feature: "a", Lon: 127.05, Lat: 37.05, Detail: "closed"})
 	d.Version = VersionOf(Encode(d))
 	return d
 }
@@ -54,7 +54,7 @@ type contents struct {
 	Version, ValidFrom string
 	Layers             []region.Layer
 	Arcs               []region.Arc
-	Report             report.Report
+	Report             source.Report
 	Pictures           []Picture
 }
 
@@ -73,7 +73,7 @@ func TestEncode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(contentsOf(d), contentsOf(back), cmp.AllowUnexported(report.Finding{})); diff != "" {
+	if diff := cmp.Diff(contentsOf(d), contentsOf(back), cmp.AllowUnexported(source.Finding{})); diff != "" {
 		t.Errorf("Decode(Encode(d)) mismatch (-want +got)\n%s", diff)
 	}
 	if string(Encode(back)) != string(file) {
@@ -100,7 +100,7 @@ func TestVersion(t *testing.T) {
 		"nothing":  func(*Dataset) {},
 		"day":      func(d *Dataset) { d.ValidFrom = "2026-02-01" },
 		"name":     func(d *Dataset) { d.Coverage.Layers()[0].Regions[0].Name = "동" },
-		"report":   func(d *Dataset) { d.Report = report.Report{} },
+		"report":   func(d *Dataset) { d.Report = source.Report{} },
 		"pictures": func(d *Dataset) { d.Pictures = nil },
 		"zoom":     func(d *Dataset) { d.Coverage.Arc(1).Zooms[1]-- },
 	} {

@@ -5,8 +5,6 @@ import (
 	"math"
 
 	"dongne/geo/plane"
-	"dongne/geo/projection"
-	"dongne/geo/report"
 )
 
 // declare reads a crs, which the first GeoJSON had (2008) and ogr2ogr still writes, unless the system is known already. What is not known is reported;
@@ -20,9 +18,9 @@ func (r *reader) declare(text []byte) {
 	if r.system != nil || json.Unmarshal(text, &crs) != nil || crs.Properties.Name == "" {
 		return
 	}
-	system, err := projection.ParseCRS(crs.Properties.Name)
+	system, err := ParseCRS(crs.Properties.Name)
 	if err != nil {
-		r.found.Add(report.Finding{Kind: "crs", Detail: err.Error()})
+		r.found.Add(Finding{Kind: "crs", Detail: err.Error()})
 		return
 	}
 	r.system = system

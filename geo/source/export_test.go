@@ -2,17 +2,15 @@ package source
 
 import (
 	"io"
-
-	"dongne/geo/report"
 )
 
 // Read reads one file, of a Topology the object with most features, as package build does when there are no levels.
-func Read(in io.Reader, o Options) (*Data, *report.Report, error) {
+func Read(in io.Reader, o Options) (*Data, *Report, error) {
 	sets, err := Scan(in, o, nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	found := new(report.Report)
+	found := new(Report)
 	for _, s := range sets[1:] {
 		found.Add(s.LeftOut(sets[0]))
 	}

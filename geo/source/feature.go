@@ -6,8 +6,6 @@ import (
 	"strconv"
 
 	"dongne/geo/plane"
-	"dongne/geo/projection"
-	"dongne/geo/report"
 )
 
 // reader makes Data of features.
@@ -16,10 +14,10 @@ type reader struct {
 	*spent
 	topology
 	edges    edges
-	found    *report.Report
+	found    *Report
 	data     *Data
-	id       string             // the property that makes a region of a polygon, if it is known
-	system   *projection.System // nil: degrees
+	id       string  // the property that makes a region of a polygon, if it is known
+	system   *System // nil: degrees
 	features int
 	astray   int   // features with places that are none
 	outside  spot  // the last of them
@@ -66,13 +64,13 @@ func (r *reader) keep(f *feature, fields []field, outlines []outline) subject {
 	return subject{number: f.number, id: textOf(f.id), fields: fields, outlines: outlines}
 }
 
-func (f *feature) finding(kind string, where *plane.Point, detail string) report.Finding {
+func (f *feature) finding(kind string, where *plane.Point, detail string) Finding {
 	if where == nil {
 		first, _ := f.first()
 		where = &first
 	}
 	lon, lat := where.LonLat()
-	return report.Finding{Kind: kind, Feature: "#" + strconv.Itoa(f.number), Lon: lon, Lat: lat, Detail: detail}
+	return Finding{Kind: kind, Feature: "#" + strconv.Itoa(f.number), Lon: lon, Lat: lat, Detail: detail}
 }
 
 // take adds a feature to the data.

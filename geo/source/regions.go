@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"dongne/geo/plane"
-	"dongne/geo/report"
 )
 
 // Nameless begins the ids of regions that have neither an id nor a name.
@@ -31,7 +30,7 @@ func (r *reader) finish(keys []key, o Options) error {
 		}
 		if keys == nil {
 			keys = all.guess(o)
-			r.found.Add(report.Finding{Kind: "guessed", Detail: "the layers are " + describe(keys)})
+			r.found.Add(Finding{Kind: "guessed", Detail: "the layers are " + describe(keys)})
 		}
 	}
 	r.keys = keys
@@ -205,7 +204,7 @@ func (r *reader) suspect() {
 	for _, region := range r.data.Regions {
 		lon, lat := region.Polygons[0][0][0].LonLat()
 		if far := math.Hypot(lon-lon0, lat-lat0); far > 10 && math.Hypot(lat-lon0, lon-lat0) < far/4 {
-			r.found.Add(report.Finding{Kind: "swapped-suspected", Feature: region.Places[0].ID, Lon: lon, Lat: lat,
+			r.found.Add(Finding{Kind: "swapped-suspected", Feature: region.Places[0].ID, Lon: lon, Lat: lat,
 				Detail: "far from the others, but near them if longitude and latitude were swapped: kept"})
 		}
 	}

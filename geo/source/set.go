@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-
-	"dongne/geo/projection"
-	"dongne/geo/report"
 )
 
 // Set is the features of a file, or of an object of a Topology.
@@ -38,7 +35,7 @@ func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 		r.id = known[0].id
 	}
 	if o.CRS != "" {
-		if r.system, err = projection.ParseCRS(o.CRS); err != nil {
+		if r.system, err = ParseCRS(o.CRS); err != nil {
 			return nil, fmt.Errorf("source: crs: %w", err)
 		}
 	}
@@ -61,7 +58,7 @@ func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 }
 
 func newReader(s *scanner, sum *spent) *reader {
-	return &reader{scanner: s, spent: sum, found: &report.Report{}, data: &Data{}, ids: map[string]string{}}
+	return &reader{scanner: s, spent: sum, found: &Report{}, data: &Data{}, ids: map[string]string{}}
 }
 
 // Only returns the options that the set can follow: an id or a name that none of its regions has is to be guessed.
@@ -106,16 +103,16 @@ func (s *Set) Size() float64 {
 }
 
 // LeftOut is the finding that an object is not read, but another one of its Topology.
-func (s *Set) LeftOut(read *Set) report.Finding {
+func (s *Set) LeftOut(read *Set) Finding {
 	return leftOut(s.Name, s.features, read.Name, read.features)
 }
 
-func leftOut(name string, features int, read string, most int) report.Finding {
-	return report.Finding{Kind: "layer", Detail: fmt.Sprintf("the object %q with %d features is left out; %q has %d", name, features, read, most)}
+func leftOut(name string, features int, read string, most int) Finding {
+	return Finding{Kind: "layer", Detail: fmt.Sprintf("the object %q with %d features is left out; %q has %d", name, features, read, most)}
 }
 
 // Data returns what the set says, and adds to found what was wrong with it. It is to be called once.
-func (s *Set) Data(o Options, found *report.Report) (*Data, error) {
+func (s *Set) Data(o Options, found *Report) (*Data, error) {
 	known, err := parseLayers(o)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
@@ -128,7 +125,7 @@ func (s *Set) Data(o Options, found *report.Report) (*Data, error) {
 		return nil, fmt.Errorf("source: %w", err)
 	}
 	s.suspect()
-	for _, findings := range [][]report.Finding{s.found.Findings, s.found.Repaired.Largest} {
+	for _, findings := range [][]Finding{s.found.Findings, s.found.Repaired.Largest} {
 		for i, f := range findings {
 			findings[i].Feature = cmp.Or(s.ids[f.Feature], f.Feature)
 		}

@@ -11,11 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/geo/plane"
-	"dongne/geo/report"
 	"dongne/geo/source"
 )
 
-func read(t *testing.T, text string, o source.Options) (*source.Data, *report.Report) {
+func read(t *testing.T, text string, o source.Options) (*source.Data, *source.Report) {
 	t.Helper()
 	data, found, err := source.Read(strings.NewReader(text), o)
 	if err != nil {
@@ -25,7 +24,7 @@ func read(t *testing.T, text string, o source.Options) (*source.Data, *report.Re
 }
 
 // kinds returns what was found, but for the guess that every file without Options has.
-func kinds(found *report.Report) (all []string) {
+func kinds(found *source.Report) (all []string) {
 	for _, k := range found.Kinds() {
 		if k != "guessed" {
 			all = append(all, fmt.Sprintf("%s:%d", k, found.Counts[k]))

@@ -1,4 +1,4 @@
-package projection_test
+package source_test
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/geo/projection"
+	"dongne/geo/source"
 )
 
 // TestPROJ: places are within a centimetre of those of PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).
@@ -43,7 +43,7 @@ func TestPROJ(t *testing.T) {
 		{4162, 126.53, 33.36, 126.532028657199, 33.3567309703507},
 		{4326, 126.53, 33.36, 126.53, 33.36},
 	} {
-		s, err := projection.ParseCRS(fmt.Sprintf("urn:ogc:def:crs:EPSG::%d", test.code))
+		s, err := source.ParseCRS(fmt.Sprintf("urn:ogc:def:crs:EPSG::%d", test.code))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +61,7 @@ const seoul = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_1841"
 // TestParse: what stands beside the shapefiles of Korea's statistics office is EPSG:5174; what is not known is refused by name.
 func TestParse(t *testing.T) {
 	for _, text := range []string{seoul, strings.ReplaceAll(strings.ToLower(seoul), ",", " ,\n "), "epsg:5174", "5174"} {
-		s, err := projection.ParseCRS(text)
+		s, err := source.ParseCRS(text)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func TestParse(t *testing.T) {
 		strings.Replace(seoul, "Transverse_Mercator\"]", "Lambert_Conformal_Conic\"]", 1): "Lambert_Conformal_Conic",
 		strings.Replace(seoul, `"Greenwich",0.0`, `"Paris",2.33722917`, 1):                "not from Greenwich",
 	} {
-		if _, err := projection.ParseCRS(text); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := source.ParseCRS(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Parse(%.40q) = %v, want %s", text, err, want)
 		}
 	}
