@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/internal/sse"
 	"dongne/internal/token"
 )
 
@@ -112,11 +113,14 @@ func (a *Auth) feed(w http.ResponseWriter, r *http.Request) {
 		a.mu.Lock()
 		revoked, more := a.revoked, a.more
 		a.mu.Unlock()
+		var events []byte
 		for ; told < len(revoked); told++ {
-			fmt.Fprintf(w, "event: revocation\ndata: {\"seq\":%d,\"kind\":\"session\",\"id\":%q,\"expires_at\":%q}\n\n",
-				told+1, revoked[told], time.Now().Add(6*time.Minute).UTC().Format(time.RFC3339))
+			expires := time.Now().Add(6 * time.Minute).UTC().Format(time.RFC3339)
+			data := fmt.Appendf(nil, `{"seq":%d,"kind":"session","id":%q,"expires_at":%q}`,
+				told+1, revoked[told], expires)
+			events = sse.Append(events, "", "revocation", data)
 		}
-		fmt.Fprintf(w, "event: alive\ndata: {\"seq\":%d}\n\n", told)
+		w.Write(sse.Append(events, "", "alive", fmt.Appendf(nil, `{"seq":%d}`, told)))
 		if http.NewResponseController(w).Flush() != nil {
 			return
 		}
