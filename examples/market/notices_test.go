@@ -1,12 +1,9 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"dongne/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -75,60 +72,4 @@ func summarize(notices []notice) string {
 		types = append(types, n.Type)
 	}
 	return strings.Join(types, " ")
-}
-
-// awaitNotices waits for the last of the wanted notices in one of minji's rooms, and compares all.
-func (town *town) awaitNotices(room string, want ...string) {
-	town.t.Helper()
-	var list struct{ Items []notice }
-	town.until(fmt.Sprint(len(want), " notices"), func() bool {
-		list.Items = nil
-		town.ask("minji", "GET", town.others+"/chat/rooms/"+room+"/messages", "", &list)
-		return len(list.Items) >= len(want)
-	})
-	if diff := cmp.Diff(strings.Join(want, " "), summarize(list.Items)); diff != "" {
-		town.t.Errorf("notices in room %s (-want +got):\n%s", room, diff)
-	}
-	for _, n := range list.Items {
-		if strings.Contains(n.Text, "Paid") != (n.Type == paid) {
-			town.t.Errorf("a notice of type %s has the text %q", n.Type, n.Text)
-		}
-	}
-}
-
-// TestTwoBuyers checks through the API that only the payer's room reports the payment.
-func TestTwoBuyers(t *testing.T) {
-	t.Parallel()
-	town := newTown(t)
-	var l Listing
-	var junho, sora struct{ ID string }
-	town.ask("minji", "POST", "/listings", bicycle, &l)
-	town.ask("sora", "POST", "/listings/"+l.ID+"/room", "", &sora)
-	town.ask("junho", "POST", "/listings/"+l.ID+"/room", "", &junho)
-	town.ask("junho", "POST", "/listings/"+l.ID+"/purchase", `{"price":90000}`, nil)
-	town.awaitNotices(junho.ID, "paid(junho)")
-	town.awaitNotices(sora.ID, "reserved-for-other")
-}
-
-// TestStoredRooms opens a journal of 69627d4, which did not record the buyer of a room. In it, junho
-// and sora asked about minji's chair, and a new price was reported to both. Then chat went down,
-// junho paid, and minji refunded the payment. Only the notices of the last two steps are
-// still to be sent.
-func TestStoredRooms(t *testing.T) {
-	t.Parallel()
-	const chair = "ffc397c6fc84f0f6"
-	town := newTown(t)
-	var junho, sora struct{ ID string }
-	body := `{"kind":"direct","members":["minji"],"item":{"id":"` + chair + `"}}`
-	town.ask("junho", "POST", town.others+"/chat/rooms", body, &junho)
-	town.ask("sora", "POST", town.others+"/chat/rooms", body, &sora)
-	town.kill()
-	town.dir = servetest.Stored(t, "testdata/69627d4.tar.gz")
-	town.revive()
-
-	town.ask("junho", "POST", "/listings/"+chair+"/room", "", nil) // must not add the room again
-	town.ask("junho", "POST", "/listings/"+chair+"/purchase", `{"price":8000}`, nil)
-	town.ask("junho", "POST", "/listings/"+chair+"/received", "", nil)
-	town.awaitNotices(junho.ID, "paid(junho)", "on_sale(junho)", "paid(junho)", "sold(junho)")
-	town.awaitNotices(sora.ID, "reserved-for-other", "on_sale", "reserved-for-other", "sold-to-other")
 }

@@ -17,7 +17,6 @@ import (
 	"cmp"
 	"context"
 	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -184,27 +183,5 @@ func show(w http.ResponseWriter, r *http.Request, a *album.Album, width int) err
 	}
 	w.Header().Set("ETag", fmt.Sprintf(`"%08x-%x"`, crc32.ChecksumIEEE(jpeg), len(jpeg)))
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(jpeg))
-	return nil
-}
-
-// purger tells a CDN which photos it has to forget.
-type purger struct {
-	url, secret string
-	client      *webhook.Client
-}
-
-func (p purger) send(ctx context.Context, id string) error {
-	if p.url == "" {
-		return nil
-	}
-	now := time.Now()
-	event := webhook.NewCloudEvent("purge-"+id, "/photos", "photo.deleted", id, now, map[string]any{"id": id, "prefix": "/photos/" + id})
-	body, err := json.Marshal(event)
-	if err != nil {
-		return err
-	}
-	if o := p.client.Send(ctx, p.url, []string{p.secret}, webhook.Event{ID: event.ID, Body: body}, now); !o.Delivered() {
-		return serve.Problem(http.StatusBadGateway, "purge-failed", "the photo is deleted here, but the CDN does not know it yet; delete it again").Because(errors.New(o.Explain()))
-	}
 	return nil
 }

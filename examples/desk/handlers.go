@@ -1,0 +1,225 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"dongne/internal/serve"
+)
+
+// route answers with what handle returns.
+func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if err := d.log.Fresh(r.Context()); err != nil { // another process may have written
+			return err
+		}
+		answer, err := handle(r)
+		if err != nil {
+			return err
+		}
+		return serve.JSON(w, http.StatusOK, answer)
+	}
+}
+
+// kinds returns who calls, and all kinds, with whether he handles their cases.
+func (d *desk) kinds(r *http.Request) (user string, kinds map[string]kind, err error) {
+	kinds, _ = d.rules.read()
+	caller, err := serve.Caller(r)
+	for name, k := range kinds {
+		k.Operator = err == nil && caller.May(k.Scope)
+		kinds[name] = k
+	}
+	return caller.User, kinds, err
+}
+
+// listKinds answers what can be reported, what is asked then and, to operators, what is wrong in the rules.
+func (d *desk) listKinds(r *http.Request) (any, error) {
+	_, kinds, _ := d.kinds(r)
+	_, problems := d.rules.read()
+	items, shown := []kind{}, []string{}
+	for _, name := range slices.Sorted(maps.Keys(kinds)) {
+		k := kinds[name]
+		if k.Requests = nil; k.Operator {
+			shown = problems
+		}
+		items = append(items, k)
+	}
+	return map[string]any{"items": items, "problems": shown}, nil
+}
+
+// report opens a case, with a copy of each thing that is named in it, as the reporter sees that now.
+func (d *desk) report(r *http.Request) (any, error) {
+	var body struct {
+		Kind   string            `json:"kind"`
+		Values map[string]string `json:"values"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return nil, err
+	}
+	user, kinds, err := d.kinds(r)
+	k, known := kinds[body.Kind]
+	if !known {
+		return nil, invalid("kind", "there is no kind %q", body.Kind)
+	}
+	if p, is := errors.AsType[*serve.Error](err); is && p.Code() == "unauthenticated" && k.Anonymous {
+		user, err = "@"+serve.Address(r).String(), nil
+	}
+	if err := cmp.Or(err, k.accept(body.Values)); err != nil {
+		return nil, err
+	}
+	ch := change{Step: Step{By: user, Do: "report"}, Report: &Case{Report{Kind: k.Name, Values: body.Values}, map[string]json.RawMessage{}, nil}, PerDay: d.perDay}
+	done := d.cases.known(time.Now(), ch) // before others are asked, and anything is written
+	for _, f := range k.Fields {
+		if id := body.Values[f.Name]; id != "" && things[f.Type] != nil && done == (result{}) {
+			ch.Report.Copies[f.Name], done.err = d.kept(r, f.Type, id)
+		}
+	}
+	if done == (result{}) {
+		done.c, done.err = d.do(r, ch)
+	}
+	if done.err != nil {
+		return nil, done.err
+	}
+	return done.c.Report, nil
+}
+
+// do writes a change down, and returns the case as it is then.
+func (d *desk) do(r *http.Request, ch change) (*Case, error) {
+	done, err := d.log.Propose(r.Context(), ch)
+	return done.c, cmp.Or(err, done.err)
+}
+
+// listCases answers those that the caller handles, the oldest first that is not decided. With decided, about or mine, which are those that he
+// reported, it is the newest first.
+func (d *desk) listCases(r *http.Request) (any, error) {
+	q, err := serve.Parameters(r, []string{"decided", "about", "mine"})
+	user, kinds, err2 := d.kinds(r)
+	all, _ := d.cases.all()
+	if len(q) > 0 {
+		slices.Reverse(all)
+	}
+	items := []Report{}
+	for _, c := range all {
+		row, mine := c.Report, kinds[c.Kind].Operator
+		for _, column := range kinds[c.Kind].Columns {
+			row.Columns = append(row.Columns, c.value(column))
+		}
+		switch {
+		case q.Has("mine"):
+			mine = c.By == user
+		case q.Has("about"):
+			mine = mine && slices.Contains(slices.AppendSeq(slices.Clone(row.Columns), maps.Values(c.Values)), q.Get("about"))
+		default:
+			mine = mine && (c.State == "decided") == q.Has("decided")
+		}
+		if mine && len(items) < 100 {
+			items = append(items, row)
+		}
+	}
+	return map[string]any{"items": items}, cmp.Or(err, err2)
+}
+
+// listSteps answers what was done on a day, and by whom, of the kinds that the caller handles.
+func (d *desk) listSteps(r *http.Request) (any, error) {
+	_, kinds, err := d.kinds(r)
+	day := cmp.Or(r.URL.Query().Get("day"), time.Now().Format(time.DateOnly))
+	if _, bad := time.Parse(time.DateOnly, day); bad != nil && err == nil {
+		return nil, serve.Invalid("day", "%q is no date such as 2026-12-22", day)
+	}
+	items := []Step{}
+	_, trail := d.cases.all()
+	for _, s := range trail {
+		if s.At.Local().Format(time.DateOnly) == day && kinds[s.Kind].Operator {
+			items = append(items, s)
+		}
+	}
+	return map[string]any{"items": items}, err
+}
+
+// operator is route for what is done with one case, by who handles its kind.
+func (d *desk) operator(handle func(r *http.Request, user string, c *Case, k kind) (any, error)) serve.Handler {
+	return d.route(func(r *http.Request) (any, error) {
+		user, kinds, err := d.kinds(r)
+		all, _ := d.cases.all()
+		n, _ := strconv.Atoi(r.PathValue("case"))
+		if n < 1 || n > len(all) || !kinds[all[n-1].Kind].Operator {
+			return nil, cmp.Or(err, error(serve.Problem(http.StatusNotFound, "case-unknown", "there is no case %q that you handle", r.PathValue("case"))))
+		}
+		return handle(r, user, all[n-1], kinds[all[n-1].Kind])
+	})
+}
+
+// show answers a case, with its requests: the operator's page makes those for facts itself.
+func (d *desk) show(_ *http.Request, _ string, c *Case, k kind) (any, error) {
+	return map[string]any{"case": c, "requests": k.fill(c)}, nil
+}
+
+// act has an action done, once, whoever presses: its beginning is written first, and until its end is, it is sent under the same key.
+func (d *desk) act(r *http.Request, user string, c *Case, k kind) (any, error) {
+	requests := k.fill(c)
+	at := slices.IndexFunc(requests, func(q request) bool { return q.Name == r.PathValue("action") && !strings.HasPrefix(q.Request, "GET ") })
+	if at < 0 {
+		return nil, serve.Problem(http.StatusNotFound, "action-unknown", "the case has no action %q", r.PathValue("action"))
+	}
+	method, path, _ := strings.Cut(requests[at].Request, " ")
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), 30*time.Second) // it goes on when the page is closed
+	defer cancel()
+	r = r.WithContext(ctx)
+	step := Step{By: user, Case: c.ID, Do: "begin", Action: requests[at].Name}
+	c, err := d.do(r, change{Step: step, Alone: method == http.MethodPost})
+	if err != nil {
+		return nil, err
+	}
+	begun := c.last(step.Action)
+	if begun.Do == "done" {
+		return map[string]any{"last": begun}, nil
+	}
+	answer, problem := d.ask(r, method, path, string(requests[at].Body), fmt.Sprintf("desk-%d-%x", begun.Number, begun.At.UnixNano()))
+	if p, is := errors.AsType[*serve.Error](problem); is && p.Status() == http.StatusServiceUnavailable {
+		return nil, problem // it may have been done
+	}
+	if step.Do = "done"; problem != nil {
+		step.Do, step.Note = "refused", serve.Detail(problem)
+	}
+	if c, err = d.do(r, change{Step: step, Begun: begun.Number}); err != nil {
+		return nil, err
+	}
+	return map[string]any{"last": c.last(step.Action), "answer": answer}, problem // the answer may be a secret, as a code is: it is not kept
+}
+
+// step adds one to a case's trail: an operator takes it, answers, or decides.
+func (d *desk) step(r *http.Request, user string, c *Case, k kind) (any, error) {
+	var body struct {
+		Do   string `json:"do"`
+		Note string `json:"note"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return nil, err
+	}
+	ch := change{Step: Step{By: user, Case: c.ID, Do: body.Do, Note: body.Note}}
+	switch length := utf8.RuneCountInString(body.Note); {
+	case !slices.Contains([]string{"take", "answer", "decide"}, body.Do):
+		return nil, invalid("do", "want take, answer or decide")
+	case length > valueMax || length == 0 && body.Do == "decide":
+		return nil, invalid("note", "%d characters, want 1 to %d", length, valueMax)
+	case body.Do == "answer":
+		about := map[string]string{"id": fmt.Sprint("desk-", c.ID), "title": fmt.Sprintf("%s · %s #%d", k.Title.Ko, k.Title.En, c.ID)}
+		room, _ := json.Marshal(map[string]any{"kind": "direct", "members": []string{c.By}, "item": about})
+		answer, err := d.ask(r, http.MethodPost, "/chat/rooms", string(room)) // which is there already, the second time
+		if err != nil {
+			return nil, err
+		}
+		ch.Note = (&Case{Copies: map[string]json.RawMessage{"room": answer}}).value("room.id")
+	}
+	return d.do(r, ch)
+}
