@@ -2,73 +2,42 @@ package token
 
 import (
 	"errors"
+	"math/big"
 	"strconv"
 	"strings"
 	"time"
 )
 
 const (
-	secondsMax      = 253402300799 // the last second of the year 9999, the last that RFC 3339 can write
-	numberBytesMax  = 64
-	exponentMax     = 99
-	secondDigitsMax = 12 // of secondsMax
+	secondsMax     = 253402300799 // the last second of the year 9999, the last that RFC 3339 can write
+	numberBytesMax = 64
+	exponentMax    = 99
 )
 
 var errDateRange = errors.New("is not a time between 1970 and 9999")
 
-// parseDate reads the text of a JSON number as a NumericDate. The arithmetic is done on its digits, so there is
-// nothing to overflow and nothing to round but what lies below a nanosecond, which goes up.
+// parseDate reads a JSON number as a NumericDate. It is exact, except that it rounds up to a whole
+// nanosecond.
 func parseDate(number string) (time.Time, error) {
-	digits, point, err := decimal(number)
-	if err != nil {
-		return time.Time{}, err
+	if seconds, err := strconv.ParseUint(number, 10, 64); err == nil && seconds <= secondsMax {
+		return time.Unix(int64(seconds), 0).UTC(), nil // as Sign writes it
 	}
-	if point > secondDigitsMax {
+	// These limits keep the arithmetic small. Atoi saturates, and returns 0 if there is no exponent.
+	_, exponentText, _ := strings.Cut(strings.ToLower(number), "e")
+	exponent, _ := strconv.Atoi(exponentText)
+	if len(number) > numberBytesMax || number[0] == '-' || exponent > exponentMax || exponent < -exponentMax {
 		return time.Time{}, errDateRange
 	}
-	// seconds are the digits before the point, nanos the nine behind it, rest what follows.
-	at := func(i int) byte {
-		if i < 0 || i >= len(digits) {
-			return '0'
-		}
-		return digits[i]
+	exact, _ := new(big.Rat).SetString(number) // every JSON number is valid
+	billion := big.NewInt(1e9)
+	nanos, rest := new(big.Int).Mul(exact.Num(), billion), new(big.Int)
+	nanos.DivMod(nanos, exact.Denom(), rest)
+	if rest.Sign() > 0 {
+		nanos.Add(nanos, big.NewInt(1))
 	}
-	var seconds, nanos int64
-	for i := 0; i < point; i++ {
-		seconds = 10*seconds + int64(at(i)-'0')
-	}
-	for i := point; i < point+9; i++ {
-		nanos = 10*nanos + int64(at(i)-'0')
-	}
-	if rest := max(point+9, 0); rest < len(digits) && strings.Trim(digits[rest:], "0") != "" {
-		nanos++ // up to 1e9, which time.Unix carries
-	}
-	t := time.Unix(seconds, nanos).UTC()
-	if t.Unix() > secondsMax {
+	seconds, nanos := new(big.Int).DivMod(nanos, billion, new(big.Int))
+	if seconds.Cmp(big.NewInt(secondsMax)) > 0 {
 		return time.Time{}, errDateRange
 	}
-	return t, nil
-}
-
-// decimal takes a JSON number apart: its value is 0.digits times ten to the power of point. digits has no leading
-// zero, and is empty for zero.
-func decimal(number string) (digits string, point int, err error) {
-	if len(number) > numberBytesMax || number[0] == '-' {
-		return "", 0, errDateRange
-	}
-	mantissa, exponent := number, 0
-	if e := strings.IndexAny(number, "eE"); e >= 0 {
-		mantissa = number[:e]
-		// Atoi takes what JSON allows: a sign and leading zeros. Its only error is an exponent out of range.
-		if exponent, err = strconv.Atoi(number[e+1:]); err != nil || exponent > exponentMax || exponent < -exponentMax {
-			return "", 0, errDateRange
-		}
-	}
-	whole, fraction, _ := strings.Cut(mantissa, ".")
-	all := whole + fraction
-	digits = strings.TrimLeft(all, "0")
-	if digits == "" {
-		return "", 0, nil
-	}
-	return digits, len(whole) + exponent - (len(all) - len(digits)), nil
+	return time.Unix(seconds.Int64(), nanos.Int64()).UTC(), nil
 }

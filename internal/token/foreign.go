@@ -3,7 +3,6 @@ package token
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -28,11 +27,8 @@ type Foreign struct {
 
 // foreignToken is a token that was taken apart.
 type foreignToken struct {
-	alg       Alg
-	kid       string
-	signed    string
-	signature []byte
-	claims    map[string]any
+	*parsed
+	claims map[string]any
 }
 
 // Peek is the function Peek for such a token.
@@ -52,34 +48,20 @@ func (f *Foreign) Verify(raw string, keys func(kid string) *Key, expect Expect, 
 	if err != nil {
 		return nil, err
 	}
-	key := keys(t.kid)
-	switch {
-	case key == nil:
-		return nil, fmt.Errorf("%w %q", ErrUnknownKey, t.kid)
-	case key.Alg != t.alg:
-		return nil, fmt.Errorf("%w: %q under a key for %s", ErrAlgorithm, t.alg, key.Alg)
-	}
-	if err := key.verifyForeign(t.signed, t.signature); err != nil {
+	if err := t.verifySignature(keys); err != nil {
 		return nil, err
 	}
 	return f.read(t, expect, now)
 }
 
 func parseForeign(raw string) (*foreignToken, error) {
-	parts := strings.Split(raw, ".")
-	if len(raw) > foreignBytesMax || len(parts) != 3 {
-		return nil, malformed("%d bytes in %d parts; want 3 of at most %d together", len(raw), len(parts), foreignBytesMax)
-	}
-	var decoded [3][]byte
-	for i, part := range parts {
-		var err error
-		if decoded[i], err = decode(part); err != nil {
-			return nil, malformed("part %d: %w", i+1, err)
-		}
+	p, err := split(raw, foreignBytesMax)
+	if err != nil {
+		return nil, err
 	}
 	var header map[string]any // by their exact names, other than a struct's
-	t := &foreignToken{signed: raw[:strings.LastIndexByte(raw, '.')], signature: decoded[2]}
-	if err := cmp.Or(json.Unmarshal(decoded[0], &header), json.Unmarshal(decoded[1], &t.claims)); err != nil {
+	t := &foreignToken{parsed: p}
+	if err := cmp.Or(json.Unmarshal(p.header, &header), json.Unmarshal(p.payload, &t.claims)); err != nil {
 		return nil, malformed("%w", err)
 	}
 	t.alg, t.kid = Alg(text(header["alg"])), text(header["kid"])
@@ -176,7 +158,7 @@ func UserOf(sub string) string {
 	}
 	if id.Len() > userBytesMax || strings.HasPrefix(sub, hashed) {
 		sum := sha256.Sum256([]byte(sub))
-		return hashed + base64.RawURLEncoding.EncodeToString(sum[:])
+		return hashed + base64url.EncodeToString(sum[:])
 	}
 	return id.String()
 }

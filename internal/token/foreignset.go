@@ -1,10 +1,7 @@
 package token
 
 import (
-	"cmp"
-	"crypto"
 	"crypto/rsa"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -49,9 +46,12 @@ func ParseForeignSet(data []byte) (Set, error) {
 
 // rsaKey returns the key with this modulus and exponent (RFC 7518, section 6.3.1).
 func rsaKey(n, e string) (*Key, error) {
-	modulus, err1 := decode(n)
-	exponent, err2 := decode(e)
-	if err := cmp.Or(err1, err2); err != nil {
+	modulus, err := decode(n)
+	if err != nil {
+		return nil, err
+	}
+	exponent, err := decode(e)
+	if err != nil {
 		return nil, err
 	}
 	public := &rsa.PublicKey{N: new(big.Int).SetBytes(modulus), E: int(new(big.Int).SetBytes(exponent).Int64())}
@@ -59,16 +59,4 @@ func rsaKey(n, e string) (*Key, error) {
 		return nil, errors.New("an RSA key of an odd size")
 	}
 	return &Key{Alg: RS256, Public: public}, nil
-}
-
-func (k *Key) verifyForeign(signed string, signature []byte) error {
-	public, is := k.Public.(*rsa.PublicKey)
-	if !is {
-		return k.verify(signed, signature)
-	}
-	digest := sha256.Sum256([]byte(signed))
-	if rsa.VerifyPKCS1v15(public, crypto.SHA256, digest[:], signature) != nil {
-		return ErrSignature
-	}
-	return nil
 }

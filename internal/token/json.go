@@ -1,12 +1,12 @@
 package token
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -33,7 +33,8 @@ func scanObject(text string, known []string, member func(s *scanner, name string
 	if err := s.object(known, func(name string) error { return member(&s, name) }); err != nil {
 		return err
 	}
-	if s.peek(); s.pos != len(s.text) {
+	s.peek() // skips white space
+	if s.pos != len(s.text) {
 		return s.errorf("data after the object")
 	}
 	return nil
@@ -69,17 +70,16 @@ func (s *scanner) list(open, end byte, item func() error) error {
 	if err := s.take(open); err != nil {
 		return err
 	}
-	if s.depth++; s.depth > depthMax {
+	s.depth++
+	if s.depth > depthMax {
 		return s.errorf("over %d levels deep", depthMax)
 	}
-	if s.peek() != end {
-		for more := true; more; {
-			if err := item(); err != nil {
-				return err
-			}
-			if more = s.peek() == ','; more {
-				s.pos++
-			}
+	for first := true; s.peek() != end; first = false {
+		if !first && s.take(',') != nil {
+			break // want end, below
+		}
+		if err := item(); err != nil {
+			return err
 		}
 	}
 	s.depth--
@@ -155,14 +155,18 @@ func (s *scanner) str() (string, error) {
 	if err := s.take('"'); err != nil {
 		return "", err
 	}
-	start := s.pos
+	start, escaped := s.pos, false
 	for ; s.pos < len(s.text); s.pos++ {
 		switch c := s.text[s.pos]; {
 		case c == '"':
 			s.pos++
+			if escaped {
+				return s.unescape(s.text[start-1 : s.pos])
+			}
 			return s.text[start : s.pos-1], nil
-		case c == '\\':
-			return s.escaped([]byte(s.text[start:s.pos]))
+		case c == '\\' && s.pos+1 < len(s.text):
+			escaped = true
+			s.pos++
 		case c < ' ':
 			return "", s.errorf("control character in a string")
 		}
@@ -170,73 +174,22 @@ func (s *scanner) str() (string, error) {
 	return "", s.errorf("string without an end")
 }
 
-// escaped reads the rest of a string from its first backslash on; before is what came before that.
-func (s *scanner) escaped(before []byte) (string, error) {
-	out := before
-	for s.pos < len(s.text) {
-		c := s.text[s.pos]
-		s.pos++
-		switch {
-		case c == '"':
-			return string(out), nil
-		case c < ' ':
-			return "", s.errorf("control character in a string before")
-		case c != '\\':
-			out = append(out, c)
-			continue
-		}
-		r, err := s.escape()
-		if err != nil {
-			return "", err
-		}
-		out = utf8.AppendRune(out, r)
-	}
-	return "", s.errorf("string without an end")
-}
+// escapes matches the escapes of a JSON string in turn. Its group is half of a surrogate pair.
+var escapes = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]..|(ud[89a-f])|.)`)
 
-// escape reads what follows a backslash.
-func (s *scanner) escape() (rune, error) {
-	if s.pos == len(s.text) {
-		return 0, s.errorf("string without an end")
+// unescape decodes a quoted string. It rejects half of a surrogate pair, which encoding/json would
+// turn into U+FFFD.
+func (s *scanner) unescape(quoted string) (string, error) {
+	var decoded string
+	if json.Unmarshal([]byte(quoted), &decoded) != nil {
+		return "", s.errorf("unknown escape, or one without four hexadecimal digits, before")
 	}
-	c := s.text[s.pos]
-	if c != 'u' {
-		i := strings.IndexByte(`"\/bfnrt`, c)
-		if i < 0 {
-			return 0, s.errorf("unknown escape")
+	for _, match := range escapes.FindAllStringSubmatch(quoted, -1) {
+		if match[1] != "" {
+			return "", s.errorf("half of a surrogate pair before")
 		}
-		s.pos++
-		return rune("\"\\/\b\f\n\r\t"[i]), nil
 	}
-	r, err := s.hex4()
-	if err != nil || !utf16.IsSurrogate(r) {
-		return r, err
-	}
-	if !strings.HasPrefix(s.text[s.pos:], `\u`) {
-		return 0, s.errorf("half of a surrogate pair before")
-	}
-	s.pos++
-	low, err := s.hex4()
-	if err != nil {
-		return 0, err
-	}
-	if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
-		return 0, s.errorf("half of a surrogate pair before")
-	}
-	return r, nil
-}
-
-// hex4 reads the u at pos and its four digits.
-func (s *scanner) hex4() (rune, error) {
-	if len(s.text)-s.pos < 5 {
-		return 0, s.errorf("string without an end")
-	}
-	n, err := strconv.ParseUint(s.text[s.pos+1:s.pos+5], 16, 16)
-	if err != nil {
-		return 0, s.errorf("want four hexadecimal digits")
-	}
-	s.pos += 5
-	return rune(n), nil
+	return decoded, nil
 }
 
 // number reads a number and returns its text.

@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
+	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
@@ -102,6 +103,11 @@ func (k *Key) verify(text string, signature []byte) error {
 			return fmt.Errorf("%w: %d bytes, not %d", ErrSignature, len(signature), ed25519.SignatureSize)
 		}
 		if k.Alg == EdDSA && len(p) == ed25519.PublicKeySize && ed25519.Verify(p, []byte(text), signature) {
+			return nil
+		}
+	case *rsa.PublicKey:
+		digest := sha256.Sum256([]byte(text))
+		if k.Alg == RS256 && rsa.VerifyPKCS1v15(p, crypto.SHA256, digest[:], signature) == nil {
 			return nil
 		}
 	}

@@ -79,7 +79,8 @@ func ParseSet(text []byte) (Set, error) {
 		}
 		found = true
 		return s.list('[', ']', func() error {
-			if n++; n > setKeysMax {
+			n++
+			if n > setKeysMax {
 				return s.errorf("over %d keys", setKeysMax)
 			}
 			k, err := s.key()
@@ -131,7 +132,7 @@ func (s *scanner) key() (*Key, error) {
 	use, hasUse := texts["use"]
 	said, hasAlg := texts["alg"]
 	alg := algOf(texts["kty"], texts["crv"])
-	if skip = skip || hasUse && use != "sig" || !hasAlg && alg == ""; skip {
+	if skip || hasUse && use != "sig" || !hasAlg && alg == "" {
 		return nil, nil
 	}
 	if hasAlg && Alg(said) != ES256 && Alg(said) != EdDSA {

@@ -16,6 +16,7 @@ import (
 	"io"
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -228,7 +229,7 @@ func TestGenerate(t *testing.T) {
 	if _, err := Generate(ES256, strings.NewReader("short")); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("Generate from 5 bytes: %v", err)
 	}
-	if _, err := Generate(ES256, zeros{}); err == nil {
+	if _, err := Generate(ES256, bytes.NewReader(make([]byte, 32*drawsMax))); err == nil {
 		t.Error("Generate takes a scalar of zero")
 	}
 	beyond := bytes.NewReader(bytes.Repeat([]byte{0xff}, 32))
@@ -249,10 +250,6 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
-type zeros struct{}
-
-func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
-
 // Every point of small order, every spelling of y beyond the field, and random bytes that are on no curve are
 // refused; and crypto/ed25519 takes what they sign, which is why.
 func TestSmallOrder(t *testing.T) {
@@ -260,9 +257,7 @@ func TestSmallOrder(t *testing.T) {
 	little := func(y *big.Int, sign byte) []byte {
 		b := y.FillBytes(make([]byte, 32))
 		b[0] |= sign << 7
-		for i, j := 0, 31; i < j; i, j = i+1, j-1 {
-			b[i], b[j] = b[j], b[i]
-		}
+		slices.Reverse(b)
 		return b
 	}
 	y8a, _ := hex.DecodeString("c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a")
@@ -302,9 +297,7 @@ func TestSmallOrder(t *testing.T) {
 	good := 0
 	for i := range 400 {
 		random := make([]byte, 32)
-		if _, err := rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}).Read(random); err != nil {
-			t.Fatal(err)
-		}
+		rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}).Read(random)
 		if validEd25519(random) {
 			good++
 		}

@@ -9,12 +9,15 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math/big"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -69,13 +72,11 @@ func resign(t testing.TB, p *Private, header, payload string) string {
 // parts returns the JSON of a token.
 func parts(t testing.TB, raw string) (header, payload string) {
 	t.Helper()
-	three := strings.Split(raw, ".")
-	h, err1 := base64.RawURLEncoding.DecodeString(three[0])
-	c, err2 := base64.RawURLEncoding.DecodeString(three[1])
-	if err := errors.Join(err1, err2); err != nil {
+	p, err := split(raw, tokenBytesMax)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return string(h), string(c)
+	return string(p.header), string(p.payload)
 }
 
 func both(t *testing.T, test func(t *testing.T, p *Private)) {
@@ -241,6 +242,8 @@ func TestVerifyTable(t *testing.T) {
 		{"lone high surrogate", false, `"sub"`, `"x":"\ud800","sub"`, ErrMalformed, "surrogate"},
 		{"lone low surrogate", false, `"sub"`, `"x":"\udc00","sub"`, ErrMalformed, "surrogate"},
 		{"two high surrogates", false, `"sub"`, `"x":"\ud800\ud800","sub"`, ErrMalformed, "surrogate"},
+		{"lone surrogate after a backslash", false, `"sub"`, `"x":"\\\uD800","sub"`, ErrMalformed, "surrogate"},
+		{"backslash before ud800", false, `"sub"`, `"x":"\\ud800","sub"`, nil, ""},
 		{"surrogate pair", false, `"sub"`, `"x":"\ud83d\ude00","sub"`, nil, ""},
 		{"unknown escape", false, `"sub"`, `"x":"\x41","sub"`, ErrMalformed, "escape"},
 		{"escaped line feed", false, `"sub"`, "\"x\":\"\\\n\",\"sub\"", ErrMalformed, "escape"},
@@ -318,7 +321,10 @@ func TestVerifyTexts(t *testing.T) {
 	both(t, func(t *testing.T, p *Private) {
 		good := sign(t, p, example())
 		three := strings.Split(good, ".")
-		mac := hmac.New(sha256.New, mustPKIX(t, p))
+		unsigned := three[0] + "." + three[1] + "."
+		signature, _ := decode(three[2])
+		public, _ := x509.MarshalPKIXPublicKey(p.Key().Public)
+		mac := hmac.New(sha256.New, public)
 		hs := b64(`{"alg":"HS256","kid":"`+p.Key().ID+`","typ":"at+jwt"}`) + "." + three[1]
 		mac.Write([]byte(hs))
 		none := b64(`{"alg":"none","kid":"` + p.Key().ID + `","typ":"at+jwt"}`)
@@ -339,20 +345,20 @@ func TestVerifyTexts(t *testing.T) {
 			{"a line feed in the header", good[:3] + "\n" + good[3:], ErrMalformed},
 			{"NUL", good + "\x00", ErrMalformed},
 			{"padding", good + "==", ErrMalformed},
-			{"base64 of the other alphabet", three[0] + "." + three[1] + "." + strings.Repeat("+/", 43), ErrMalformed},
-			{"beyond ASCII", three[0] + "." + three[1] + "." + strings.Repeat("ä", 43), ErrMalformed},
+			{"base64 of the other alphabet", unsigned + strings.Repeat("+/", 43), ErrMalformed},
+			{"beyond ASCII", unsigned + strings.Repeat("ä", 43), ErrMalformed},
 			{"tail bits", good[:len(good)-1] + string(good[len(good)-1]+1), ErrMalformed},
 			{"one character too few", good[:len(good)-1], ErrMalformed},
-			{"no signature", three[0] + "." + three[1] + ".", ErrSignature},
+			{"no signature", unsigned, ErrSignature},
 			{"none without a signature", none + "." + three[1] + ".", ErrAlgorithm},
 			{"none with the signature", none + "." + three[1] + "." + three[2], ErrAlgorithm},
 			{"HMAC with the public key", hs + "." + base64.RawURLEncoding.EncodeToString(mac.Sum(nil)), ErrAlgorithm},
-			{"signature of 63 bytes", three[0] + "." + three[1] + "." + b64(strings.Repeat("x", 63)), ErrSignature},
-			{"signature of 65 bytes", three[0] + "." + three[1] + "." + b64(strings.Repeat("x", 65)), ErrSignature},
-			{"signature with a zero before s", three[0] + "." + three[1] + "." + longer(t, three[2]), ErrSignature},
-			{"signature in DER", three[0] + "." + three[1] + "." + derOf(t, three[2]), ErrSignature},
-			{"signature of zeros", three[0] + "." + three[1] + "." + b64(strings.Repeat("\x00", 64)), ErrSignature},
-			{"signature of ones", three[0] + "." + three[1] + "." + b64(strings.Repeat("\xff", 64)), ErrSignature},
+			{"signature of 63 bytes", unsigned + b64(strings.Repeat("x", 63)), ErrSignature},
+			{"signature of 65 bytes", unsigned + b64(strings.Repeat("x", 65)), ErrSignature},
+			{"signature with a zero before s", unsigned + b64(string(slices.Concat(signature[:32], []byte{0}, signature[32:]))), ErrSignature},
+			{"signature in DER", unsigned + b64(string(encodeDER(signature[:32], signature[32:]))), ErrSignature},
+			{"signature of zeros", unsigned + b64(strings.Repeat("\x00", 64)), ErrSignature},
+			{"signature of ones", unsigned + b64(strings.Repeat("\xff", 64)), ErrSignature},
 			{"claims of another", three[0] + "." + b64(`{}`) + "." + three[2], ErrSignature},
 			{"8193 bytes", three[0] + "." + strings.Repeat("A", tokenBytesMax) + "." + three[2], ErrMalformed},
 		} {
@@ -363,34 +369,6 @@ func TestVerifyTexts(t *testing.T) {
 			}
 		}
 	})
-}
-
-func mustPKIX(t *testing.T, p *Private) []byte {
-	t.Helper()
-	der, err := x509.MarshalPKIXPublicKey(p.Key().Public)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return der
-}
-
-// longer writes a zero between r and s.
-func longer(t *testing.T, signature string) string {
-	t.Helper()
-	s, err := base64.RawURLEncoding.DecodeString(signature)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b64(string(slices.Insert(s, 32, 0)))
-}
-
-func derOf(t *testing.T, signature string) string {
-	t.Helper()
-	s, err := base64.RawURLEncoding.DecodeString(signature)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b64(string(encodeDER(s[:32], s[32:])))
 }
 
 func TestVerifyKeys(t *testing.T) {
@@ -459,7 +437,8 @@ func TestEveryBitCounts(t *testing.T) {
 	both(t, func(t *testing.T, p *Private) {
 		raw := sign(t, p, example())
 		for i := range len(raw) {
-			for bit := range 8 {
+			for n := range testsize.Fewer(8) { // by default, one bit of each byte
+				bit := (i + n) % 8
 				changed := []byte(raw)
 				changed[i] ^= 1 << bit
 				if c, err := Verify(string(changed), Set{p.Key()}.Find, expect, within); err == nil {
@@ -627,7 +606,7 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-// jsonClaims decodes claims with encoding/json, and their times with math/big.
+// jsonClaims decodes claims with encoding/json.
 func jsonClaims(t *testing.T, payload string) Claims {
 	t.Helper()
 	var w struct {
@@ -642,7 +621,7 @@ func jsonClaims(t *testing.T, payload string) Claims {
 	}
 	c := Claims{
 		Issuer: w.Iss, Subject: w.Sub, ID: w.Jti, Session: w.Sid, Client: w.Client,
-		Issued: bigDate(t, string(w.Iat)), Expires: bigDate(t, string(w.Exp)),
+		Issued: mustParseDate(t, w.Iat), Expires: mustParseDate(t, w.Exp),
 	}
 	if len(w.Groups) > 0 {
 		c.Groups = w.Groups
@@ -651,7 +630,7 @@ func jsonClaims(t *testing.T, payload string) Claims {
 		c.Scope = strings.Split(w.Scope, " ")
 	}
 	if w.Nbf != "" {
-		c.NotBefore = bigDate(t, string(w.Nbf))
+		c.NotBefore = mustParseDate(t, w.Nbf)
 	}
 	var one string
 	if err := json.Unmarshal(w.Aud, &one); err == nil {
@@ -662,36 +641,31 @@ func jsonClaims(t *testing.T, payload string) Claims {
 	return c
 }
 
-// bigDate rounds a number of seconds up to a nanosecond.
-func bigDate(t interface {
-	Fatalf(string, ...any)
-	Helper()
-}, number string) time.Time {
-	t.Helper()
-	r, ok := new(big.Rat).SetString(number)
-	if !ok {
-		t.Fatalf("math/big does not read %q", number)
+// mustParseDate is parseDate, which TestDates checks.
+func mustParseDate(t *testing.T, number json.Number) time.Time {
+	date, err := parseDate(string(number))
+	if err != nil {
+		t.Fatalf("%s: %v", number, err)
 	}
-	r.Mul(r, big.NewRat(1e9, 1))
-	nanos, rest := new(big.Int).DivMod(r.Num(), r.Denom(), new(big.Int))
-	if rest.Sign() > 0 {
-		nanos.Add(nanos, big.NewInt(1))
-	}
-	seconds, nanos := new(big.Int).DivMod(nanos, big.NewInt(1e9), new(big.Int))
-	return time.Unix(seconds.Int64(), nanos.Int64()).UTC()
+	return date
 }
 
+// TestDates writes a time with three digits below the nanosecond, and with its point moved.
 func TestDates(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		number := rapid.StringMatching(`(0|[1-9][0-9]{0,14})(\.[0-9]{1,14})?([eE][+-]?[0-9]{1,2})?`).Draw(t, "number")
-		got, err := parseDate(number)
-		want := bigDate(t, number)
-		inRange := want.Unix() <= secondsMax && want.Year() < 10000
-		if r, _ := new(big.Rat).SetString(number); r.Cmp(big.NewRat(secondsMax+1, 1)) >= 0 {
-			inRange = false // and bigDate overflowed
-		}
-		if (err == nil) != inRange || err == nil && !got.Equal(want) {
-			t.Fatalf("parseDate(%s) = %v, %v; want %v", number, got, err, want)
+		seconds := rapid.Int64Range(1, 2*secondsMax).Draw(t, "seconds")
+		picos := rapid.Int64Range(0, 1e12-1).Draw(t, "picoseconds")
+		whole := fmt.Sprint(seconds)
+		digits := fmt.Sprintf("%s%012d", whole, picos)
+		point := rapid.IntRange(1, len(digits)-1).Draw(t, "point")
+		for number, want := range map[string]time.Time{
+			whole: time.Unix(seconds, 0),
+			fmt.Sprintf("%s.%sE%+d", digits[:point], digits[point:], len(whole)-point): time.Unix(seconds, (picos+999)/1000),
+		} {
+			got, err := parseDate(number)
+			if (err == nil) != (want.Unix() <= secondsMax) || err == nil && !got.Equal(want) {
+				t.Fatalf("parseDate(%s) = %v, %v; want %v", number, got, err, want)
+			}
 		}
 	})
 }

@@ -9,20 +9,13 @@ import (
 	"time"
 )
 
-// base64url refuses padding and bits that are set but not used; it skips CR and LF, so decode looks for them first.
+// base64url refuses padding and bits that are set but not used, but skips CR and LF.
 var base64url = base64.RawURLEncoding.Strict()
 
 // decode returns the bytes of canonical base64url without padding.
 func decode(s string) ([]byte, error) {
-	for i := 0; i < len(s); i++ {
-		switch c := s[i]; {
-		case 'A' <= c && c <= 'Z', 'a' <= c && c <= 'z', isDigit(c), c == '-', c == '_':
-		default:
-			return nil, fmt.Errorf("byte %d is not of base64url", i)
-		}
-	}
 	out, err := base64url.DecodeString(s)
-	if err != nil {
+	if err != nil || base64url.EncodedLen(len(out)) != len(s) { // it has skipped CR or LF
 		return nil, fmt.Errorf("not canonical base64url, %d bytes", len(s))
 	}
 	return out, nil
@@ -30,26 +23,26 @@ func decode(s string) ([]byte, error) {
 
 // parsed is a token that was taken apart, and of which nothing but the form is known to be right.
 type parsed struct {
-	alg       Alg
-	kid       string
-	signed    string // the bytes that the signature is for
-	payload   string // JSON
-	signature []byte
+	alg             Alg
+	kid             string
+	signed          string // the bytes that the signature is for
+	header, payload []byte // JSON
+	signature       []byte
 }
 
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrMalformed}, args...)...)
 }
 
-// parse takes a token apart and judges its header.
-func parse(raw string) (*parsed, error) {
-	if len(raw) > tokenBytesMax {
-		return nil, malformed("%d bytes, at most %d are allowed", len(raw), tokenBytesMax)
+// split takes a token of at most maxBytes apart, and decodes its three parts.
+func split(raw string, maxBytes int) (*parsed, error) {
+	if len(raw) > maxBytes {
+		return nil, malformed("%d bytes, at most %d are allowed", len(raw), maxBytes)
 	}
-	first, last := strings.IndexByte(raw, '.'), strings.LastIndexByte(raw, '.')
 	if n := strings.Count(raw, "."); n != 2 {
 		return nil, malformed("%d parts, not 3", n+1)
 	}
+	first, last := strings.IndexByte(raw, '.'), strings.LastIndexByte(raw, '.')
 	header, err := decode(raw[:first])
 	if err != nil {
 		return nil, malformed("header: %w", err)
@@ -62,11 +55,41 @@ func parse(raw string) (*parsed, error) {
 	if err != nil {
 		return nil, malformed("signature: %w", err)
 	}
-	p := &parsed{signed: raw[:last], payload: string(payload), signature: signature}
-	if err := p.readHeader(string(header)); err != nil {
+	return &parsed{signed: raw[:last], header: header, payload: payload, signature: signature}, nil
+}
+
+// parse splits a token of auth and checks its header.
+func parse(raw string) (*parsed, error) {
+	p, err := split(raw, tokenBytesMax)
+	if err != nil {
 		return nil, err
 	}
-	return p, nil
+	return p, p.readHeader()
+}
+
+// verifySignature checks the signature with the key that the header names, which must be for the
+// header's algorithm.
+func (p *parsed) verifySignature(keys func(kid string) *Key) error {
+	key := keys(p.kid)
+	switch {
+	case key == nil:
+		return fmt.Errorf("%w %q", ErrUnknownKey, p.kid)
+	case key.Alg != p.alg:
+		return fmt.Errorf("%w: %q under a key for %s", ErrAlgorithm, p.alg, key.Alg)
+	}
+	return key.verify(p.signed, p.signature)
+}
+
+// claims returns the claims of a token of auth if they are as expected at the time now.
+func (p *parsed) claims(expect Expect, now time.Time) (*Claims, error) {
+	c, err := readClaims(string(p.payload))
+	if err == nil {
+		err = expect.judge(c, now)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // headerRefused would bring their own key or change what the rest means.
@@ -74,9 +97,9 @@ var headerRefused = []string{"jwk", "jku", "x5u", "x5c", "crit", "b64", "zip"}
 
 var headerKnown = append([]string{"alg", "kid", "typ"}, headerRefused...)
 
-func (p *parsed) readHeader(text string) error {
+func (p *parsed) readHeader() error {
 	var alg, typ, refused string
-	err := scanObject(text, headerKnown, func(s *scanner, name string) (err error) {
+	err := scanObject(string(p.header), headerKnown, func(s *scanner, name string) (err error) {
 		switch {
 		case name == "alg":
 			alg, err = s.str()
@@ -101,7 +124,8 @@ func (p *parsed) readHeader(text string) error {
 	if !strings.EqualFold(typ, "at+jwt") && !strings.EqualFold(typ, "application/at+jwt") {
 		return fmt.Errorf("%w: typ is not at+jwt", ErrHeader)
 	}
-	if p.alg = Alg(alg); p.alg != ES256 && p.alg != EdDSA {
+	p.alg = Alg(alg)
+	if p.alg != ES256 && p.alg != EdDSA {
 		return fmt.Errorf("%w: neither %s nor %s", ErrAlgorithm, ES256, EdDSA)
 	}
 	if err := checkKid(p.kid); err != nil {
@@ -216,11 +240,7 @@ func Peek(raw string, expect Expect, now time.Time) (kid string, err error) {
 	if err != nil {
 		return "", err
 	}
-	c, err := readClaims(p.payload)
-	if err != nil {
-		return "", err
-	}
-	if err := expect.judge(c, now); err != nil {
+	if _, err := p.claims(expect, now); err != nil {
 		return "", err
 	}
 	return p.kid, nil
@@ -236,22 +256,8 @@ func Verify(raw string, keys func(kid string) *Key, expect Expect, now time.Time
 	if err != nil {
 		return nil, err
 	}
-	key := keys(p.kid)
-	switch {
-	case key == nil:
-		return nil, fmt.Errorf("%w %q", ErrUnknownKey, p.kid)
-	case key.Alg != p.alg:
-		return nil, fmt.Errorf("%w: %s under a key for %s", ErrAlgorithm, p.alg, key.Alg)
-	}
-	if err := key.verify(p.signed, p.signature); err != nil {
+	if err := p.verifySignature(keys); err != nil {
 		return nil, err
 	}
-	c, err := readClaims(p.payload)
-	if err != nil {
-		return nil, err
-	}
-	if err := expect.judge(c, now); err != nil {
-		return nil, err
-	}
-	return c, nil
+	return p.claims(expect, now)
 }
