@@ -2,6 +2,7 @@ package verify
 
 import (
 	"math/bits"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +24,7 @@ type entry struct {
 
 // newEntry copies raw, which is usually part of a request's whole header.
 func newEntry(raw string, hash uint64, c *token.Claims, key *heldKey) *entry {
-	e := &entry{raw: string([]byte(raw)), hash: hash, claims: c, key: key, id: tokenID(c.ID)}
+	e := &entry{raw: strings.Clone(raw), hash: hash, claims: c, key: key, id: tokenID(c.ID)}
 	if c.Session != "" {
 		e.session = sessionID(c.Session)
 	}

@@ -141,17 +141,20 @@ func newKey(t testing.TB, alg token.Alg, seed uint64) *token.Private {
 }
 
 // claimsOf is the n-th token's: of session n/2, good for 5 minutes from now on.
-func claimsOf(n int, now time.Time) token.Claims {
-	now = now.Truncate(time.Second).UTC()
+func claimsOf(n int) token.Claims {
+	now := time.Now().Truncate(time.Second).UTC()
 	return token.Claims{
 		Issuer: issuer, Audience: []string{"dongne"}, Subject: fmt.Sprintf("u_%d", n), ID: fmt.Sprintf("t_%d", n),
 		Session: fmt.Sprintf("s_%d", n/2), Scope: []string{"chat"}, Issued: now, Expires: now.Add(5 * time.Minute),
 	}
 }
 
-func mint(t testing.TB, p *token.Private, n int, now time.Time) string {
+// mint returns the nth token, issued now.
+func mint(t testing.TB, p *token.Private, n int) string { return sign(t, p, claimsOf(n)) }
+
+func sign(t testing.TB, p *token.Private, c token.Claims) string {
 	t.Helper()
-	raw, err := p.Sign(claimsOf(n, now))
+	raw, err := p.Sign(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,14 +164,20 @@ func mint(t testing.TB, p *token.Private, n int, now time.Time) string {
 // start starts a verifier within a bubble, waits for it, and closes it at the test's end.
 func start(t *testing.T, source Source, options Options) *Verifier {
 	t.Helper()
-	options.Audience = "dongne"
-	if options.Rand == nil {
-		options.Rand = rand.New(rand.NewPCG(1, 2))
-	}
+	options.Audience, options.cacheSize = "dongne", 64
 	v := Start(t.Context(), source, options)
 	t.Cleanup(v.Close)
 	synctest.Wait()
 	return v
+}
+
+// withAuth runs test in a bubble, with a verifier of an auth that has the key p.
+func withAuth(t *testing.T, test func(t *testing.T, p *token.Private, a *auth, v *Verifier)) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newKey(t, token.ES256, 1)
+		a := newAuth(p)
+		test(t, p, a, start(t, a, Options{}))
+	})
 }
 
 // pass lets time go by.

@@ -1,18 +1,22 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"dongne/internal/token"
+	"dongne/internal/wait"
 )
 
 const (
 	silenceMax   = 5 * time.Second // of the feed, which says each second that it is alive
 	feedPauseMax = time.Second     // between connections
 )
+
+var errFeedEnded = errors.New("verify: feed: it ended")
 
 // Source is where a Verifier learns from; HTTP is the one over a network. Its methods end when their ctx is done. A
 // Verifier calls Metadata and Keys from one goroutine and Follow from another.
@@ -55,13 +59,8 @@ func (v *Verifier) follow(ctx context.Context) {
 		if alive {
 			tries = 0
 		}
-		v.feedError.Store(reason{err})
-		timer := time.NewTimer(v.pauses.after(tries, feedPauseMax))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-		}
-		timer.Stop()
+		v.feedError.Store(&err)
+		wait.Sleep(ctx, retryDelay(tries, feedPauseMax))
 	}
 }
 
@@ -79,18 +78,13 @@ func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
 		}
 		watchdog.Reset(silenceMax)
 		var bad error
-		if fresh, bad = v.take(e, fresh); bad != nil {
+		fresh, bad = v.take(e, fresh)
+		if bad != nil {
 			cancel(bad)
 		}
 		alive = alive || e.Kind == Alive
 	})
-	if cause := context.Cause(ctx); cause != nil {
-		return alive, cause
-	}
-	if err == nil {
-		err = errors.New("verify: feed: it ended")
-	}
-	return alive, err
+	return alive, cmp.Or(context.Cause(ctx), err, errFeedEnded)
 }
 
 // take applies one event. fresh is what came since a Reset, nil if there was none or it is complete.

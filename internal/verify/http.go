@@ -1,8 +1,6 @@
 package verify
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/sse"
 	"dongne/internal/token"
 )
 
@@ -41,12 +40,12 @@ const (
 // what it revokes would go on. An answer is at most 64 KiB long, as is an event; redirects are not followed.
 // transport should bound the time to connect; there is no other limit of time here, since the Verifier has its own.
 func HTTP(base *url.URL, transport http.RoundTripper) Source {
-	return &httpSource{base: base, client: newClient(transport)}
+	return newHTTPSource(base, transport)
 }
 
-func newClient(transport http.RoundTripper) *http.Client {
-	refuse := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &http.Client{Transport: transport, CheckRedirect: refuse}
+func newHTTPSource(base *url.URL, transport http.RoundTripper) *httpSource {
+	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &httpSource{base, &http.Client{Transport: transport, CheckRedirect: noRedirect}}
 }
 
 type httpSource struct {
@@ -54,66 +53,93 @@ type httpSource struct {
 	client *http.Client
 }
 
-// get returns the answer to a GET if its status is 200.
-func (s *httpSource) get(ctx context.Context, path, query, accept string) (*http.Response, error) {
-	u := s.base.JoinPath(path)
-	u.RawQuery = cmp.Or(query, u.RawQuery) // of a jwks_uri
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
+// send returns the response to a request, whatever its status. The body is empty for a GET.
+func (s *httpSource) send(ctx context.Context, method string, u *url.URL, header http.Header, body string) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, u.String(), strings.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("verify: %w", err)
 	}
-	req.Header.Set("Accept", accept)
-	req.Header.Set("Accept-Encoding", "identity") // a compressed stream would come late
-	res, err := s.client.Do(req)
+	request.Header = header
+	response, err := s.client.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("verify: %w", err)
 	}
-	if res.StatusCode != http.StatusOK {
-		res.Body.Close()
-		return nil, fmt.Errorf("verify: GET %s: status %d", u.Redacted(), res.StatusCode)
-	}
-	return res, nil
+	return response, nil
 }
 
-// body returns a whole answer.
-func (s *httpSource) body(ctx context.Context, path string) ([]byte, http.Header, error) {
-	res, err := s.get(ctx, path, "", "application/json")
+// errNotFound is wrapped by the error for status 404.
+var errNotFound = errors.New("status 404")
+
+// get returns the response to a GET, and fails unless its status is 200.
+func (s *httpSource) get(ctx context.Context, u *url.URL, accept string) (*http.Response, error) {
+	header := http.Header{"Accept": {accept}, "Accept-Encoding": {"identity"}} // gzip would delay the feed
+	response, err := s.send(ctx, http.MethodGet, u, header, "")
+	if err != nil || response.StatusCode == http.StatusOK {
+		return response, err
+	}
+	response.Body.Close()
+	err = fmt.Errorf("status %d", response.StatusCode)
+	if response.StatusCode == http.StatusNotFound {
+		err = errNotFound
+	}
+	return nil, fmt.Errorf("verify: GET %s: %w", u.Redacted(), err)
+}
+
+// getBody returns the body and the header of the response to a GET.
+func (s *httpSource) getBody(ctx context.Context, u *url.URL) ([]byte, http.Header, error) {
+	response, err := s.get(ctx, u, "application/json")
 	if err != nil {
 		return nil, nil, err
 	}
-	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, answerBytesMax+1))
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
 	if err == nil && len(body) > answerBytesMax {
 		err = fmt.Errorf("over %d bytes", answerBytesMax)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("verify: GET %s: %w", path, err)
+		return nil, nil, fmt.Errorf("verify: GET %s: %w", u.Redacted(), err)
 	}
-	return body, res.Header, nil
+	return body, response.Header, nil
 }
 
-func (s *httpSource) Metadata(ctx context.Context) (issuer string, err error) {
-	const path = "/.well-known/oauth-authorization-server"
-	body, _, err := s.body(ctx, path)
+// getJSON decodes the response to a GET into v. The path is relative to the base URL.
+func (s *httpSource) getJSON(ctx context.Context, path string, v any) error {
+	body, _, err := s.getBody(ctx, s.base.JoinPath(path))
 	if err != nil {
-		return "", fmt.Errorf("%w (if this is another provider than auth, set AUDIENCE)", err)
+		return err
 	}
-	var metadata struct {
-		Issuer string `json:"issuer"`
+	if err := json.Unmarshal(body, v); err != nil {
+		return fmt.Errorf("verify: GET %s: %w", path, err)
 	}
-	if err := json.Unmarshal(body, &metadata); err != nil {
-		return "", fmt.Errorf("verify: GET %s: %w", path, err)
-	}
-	return metadata.Issuer, nil
+	return nil
 }
 
-func (s *httpSource) Keys(ctx context.Context) (token.Set, time.Duration, error) {
-	body, header, err := s.body(ctx, "/.well-known/jwks.json")
+// getKeys fetches and parses a key set, and returns how long it may be cached.
+func (s *httpSource) getKeys(ctx context.Context, u *url.URL, parse func([]byte) (token.Set, error)) (token.Set, time.Duration, error) {
+	body, header, err := s.getBody(ctx, u)
 	if err != nil {
 		return nil, 0, err
 	}
-	set, err := token.ParseSet(body)
+	set, err := parse(body)
 	return set, maxAge(header), err
+}
+
+// metadata is the part of an issuer's metadata that a verifier needs.
+type metadata struct {
+	Issuer string `json:"issuer"`
+	Keys   string `json:"jwks_uri"`
+}
+
+func (s *httpSource) Metadata(ctx context.Context) (issuer string, err error) {
+	var m metadata
+	if err := s.getJSON(ctx, "/.well-known/oauth-authorization-server", &m); err != nil {
+		return "", fmt.Errorf("%w (if this is another provider than auth, set AUDIENCE)", err)
+	}
+	return m.Issuer, nil
+}
+
+func (s *httpSource) Keys(ctx context.Context) (token.Set, time.Duration, error) {
+	return s.getKeys(ctx, s.base.JoinPath("/.well-known/jwks.json"), token.ParseSet)
 }
 
 // maxAge reads Cache-Control; 0 if it does not say. What must not be stored is asked for as often as is allowed.
@@ -136,14 +162,10 @@ func maxAge(h http.Header) (fresh time.Duration) {
 func (s *httpSource) Access(ctx context.Context, apiKey string) (access string, expires time.Duration, err error) {
 	u := s.base.JoinPath("/oauth2/token")
 	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {apiKey}}.Encode()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), strings.NewReader(form))
+	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
+	res, err := s.send(ctx, http.MethodPost, u, header, form)
 	if err != nil {
-		return "", 0, fmt.Errorf("verify: %w", err)
-	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	res, err := s.client.Do(req)
-	if err != nil {
-		return "", 0, fmt.Errorf("verify: %w", err)
+		return "", 0, err
 	}
 	defer res.Body.Close()
 	var answer struct {
@@ -162,7 +184,9 @@ func (s *httpSource) Access(ctx context.Context, apiKey string) (access string, 
 }
 
 func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) error {
-	res, err := s.get(ctx, "/revocations", "after="+strconv.FormatUint(after, 10), "text/event-stream")
+	u := s.base.JoinPath("/revocations")
+	u.RawQuery = fmt.Sprint("after=", after)
+	res, err := s.get(ctx, u, "text/event-stream")
 	if err != nil {
 		return err
 	}
@@ -170,50 +194,23 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) e
 	if kind, _, err := mime.ParseMediaType(res.Header.Get("Content-Type")); err != nil || kind != "text/event-stream" {
 		return fmt.Errorf("verify: feed: Content-Type is %q", res.Header.Get("Content-Type"))
 	}
-	return readEvents(res.Body, func(name, data string) error {
-		e, err := parseEvent(name, data)
+	events := sse.NewReader(res.Body, eventBytesMax)
+	for {
+		next, err := events.Next()
+		if err == io.EOF {
+			return errFeedEnded
+		}
 		if err != nil {
-			return fmt.Errorf("verify: feed: event %q: %w", name, err)
+			return fmt.Errorf("verify: feed: %w", err)
+		}
+		e, err := parseEvent(next.Name, next.Data)
+		if err != nil {
+			return fmt.Errorf("verify: feed: event %q: %w", next.Name, err)
 		}
 		if e.Kind != 0 {
 			on(e)
 		}
-		return nil
-	})
-}
-
-// readEvents reads a stream of Server-Sent Events (HTML, section 9.2) with lines that end in LF or CR LF, until its
-// end, which is an error, or one of on. An event without its empty line at the end is none.
-func readEvents(r io.Reader, on func(name, data string) error) error {
-	lines := bufio.NewScanner(r)
-	lines.Buffer(make([]byte, 0, 4<<10), eventBytesMax)
-	name, data := "", ""
-	for lines.Scan() {
-		line := lines.Text() // without CR LF
-		if line == "" {
-			if data != "" {
-				if err := on(name, strings.TrimSuffix(data, "\n")); err != nil {
-					return err
-				}
-			}
-			name, data = "", ""
-			continue
-		}
-		field, value, _ := strings.Cut(line, ":")
-		value = strings.TrimPrefix(value, " ")
-		switch field {
-		case "event":
-			name = value
-		case "data":
-			if data += value + "\n"; len(data) > eventBytesMax {
-				return fmt.Errorf("verify: feed: an event of over %d bytes", eventBytesMax)
-			}
-		}
 	}
-	if err := lines.Err(); err != nil {
-		return fmt.Errorf("verify: feed: %w", err)
-	}
-	return errors.New("verify: feed: it ended")
 }
 
 // parseEvent reads one event; one of Kind 0 is to be skipped.

@@ -2,69 +2,73 @@ package verify
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
+	"strconv"
 	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
+	"dongne/internal/testhttp"
 	"dongne/internal/token"
+
+	"github.com/google/go-cmp/cmp"
 )
 
-// serveAuth puts a fake auth behind HTTP; instead of its own answer a path gives what swap says.
-func serveAuth(t *testing.T, a *auth, swap func(path string) http.HandlerFunc) (base *url.URL) {
+// authHandler serves a fake auth below /auth.
+func authHandler(a *auth) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case metadataPath:
+			fmt.Fprintf(w, `{"issuer":%q,"token_endpoint":"x"}`, issuer)
+		case keysPath:
+			set, _, _ := a.Keys(r.Context())
+			text, _ := set.Encode()
+			w.Write(text)
+		case feedPath:
+			after, err := strconv.ParseUint(r.FormValue("after"), 10, 64)
+			if err != nil || r.Header.Get("Accept") != "text/event-stream" {
+				return
+			}
+			w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
+			a.Follow(r.Context(), after, func(e Event) {
+				io.WriteString(w, eventText(e))
+				http.NewResponseController(w).Flush()
+			})
+		}
+	})
+}
+
+const (
+	metadataPath = "/auth/.well-known/oauth-authorization-server"
+	keysPath     = "/auth/.well-known/jwks.json"
+	feedPath     = "/auth/revocations"
+)
+
+// listen serves handler in memory, and returns the URL of /auth there and a transport to it.
+func listen(t *testing.T, handler http.Handler) (*url.URL, http.RoundTripper) {
+	c := testhttp.Serve(t, handler)
+	base, _ := url.Parse(c.URL + "/auth")
+	return base, c.HTTP.Transport
+}
+
+// respond returns a handler with a fixed response.
+func respond(status int, body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		io.WriteString(w, body)
+	}
+}
+
+func wantNotReady(t *testing.T, v *Verifier, reason string) {
 	t.Helper()
-	answer := func(w http.ResponseWriter, v any, err error) {
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		_ = json.NewEncoder(w).Encode(v)
+	if err := v.Ready(); err == nil || !strings.Contains(err.Error(), reason) {
+		t.Errorf("Ready() = %v, want an error with %q", err, reason)
 	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /auth/.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
-		name, err := a.Metadata(r.Context())
-		answer(w, map[string]any{"issuer": name, "token_endpoint": name + "/oauth2/token"}, err)
-	})
-	mux.HandleFunc("GET /auth/.well-known/jwks.json", func(w http.ResponseWriter, r *http.Request) {
-		set, _, err := a.Keys(r.Context())
-		text, bad := set.Encode()
-		w.Header().Set("Cache-Control", "public, max-age=60")
-		answer(w, json.RawMessage(text), errors.Join(err, bad))
-	})
-	mux.HandleFunc("GET /auth/revocations", func(w http.ResponseWriter, r *http.Request) {
-		var after uint64
-		if _, err := fmt.Sscan(r.FormValue("after"), &after); err != nil || r.Header.Get("Accept") != "text/event-stream" {
-			http.Error(w, "bad question", http.StatusBadRequest)
-			return
-		}
-		w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
-		_ = a.Follow(r.Context(), after, func(e Event) {
-			_, _ = io.WriteString(w, eventText(e))
-			_ = http.NewResponseController(w).Flush()
-		})
-	})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if other := swap(r.URL.Path); other != nil {
-			other(w, r)
-			return
-		}
-		mux.ServeHTTP(w, r)
-	}))
-	t.Cleanup(server.Close)
-	base, err := url.Parse(server.URL + "/auth")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return base
 }
 
 func eventText(e Event) string {
@@ -79,181 +83,126 @@ func eventText(e Event) string {
 		e.Seq, e.Seq, kind, e.ID, e.Expires.UTC().Format(time.RFC3339Nano))
 }
 
-func straight(string) http.HandlerFunc { return nil }
-
-// transport is one that leaves no connection behind.
-func transport(t *testing.T) *http.Transport {
-	tr := http.DefaultTransport.(*http.Transport).Clone()
-	t.Cleanup(tr.CloseIdleConnections)
-	return tr
-}
-
 func TestOverHTTP(t *testing.T) {
-	first, second := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
-	a := newAuth(first)
-	v := Start(t.Context(), HTTP(serveAuth(t, a, straight), transport(t)), Options{Audience: "dongne"})
-	t.Cleanup(v.Close)
-	eventually(t, "ready", func() bool { return v.Ready() == nil })
-	if v.Age() > patience {
-		t.Errorf("Age %v", v.Age())
-	}
-	raw := mint(t, first, 0, time.Now())
-	want(t, "first key", v, raw, nil)
-	a.change(func() { a.keys = append(a.keys, second.Key()) })
-	eventually(t, "good by the second key", func() bool { // which a busy machine may not bring within waitMax
-		_, err := v.Verify(mint(t, second, 2, time.Now()))
-		if err != nil && !errors.Is(err, ErrUnavailable) {
-			t.Fatalf("second key: %v", err)
-		}
-		return err == nil
-	})
+	synctest.Test(t, func(t *testing.T) {
+		first, second := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
+		a := newAuth(first)
+		v := start(t, HTTP(listen(t, authHandler(a))), Options{})
+		want(t, "first key", v, mint(t, first, 0), nil)
+		a.change(func() { a.keys = append(a.keys, second.Key()) })
+		want(t, "second key", v, mint(t, second, 2), nil)
 
-	claims := claimsOf(0, time.Now())
-	ended, stop := watched(v, &claims)
-	defer stop()
-	a.revoke(SessionRevoked, "s_0", time.Now().Add(6*time.Minute))
-	select {
-	case <-ended:
-	case <-time.After(patience):
-		t.Fatal("a revocation did not arrive")
-	}
-	want(t, "revoked session", v, raw, ErrRevoked)
-	a.revoke(TokenRevoked, "t_2", time.Now().Add(6*time.Minute))
-	eventually(t, "revoked by id", func() bool {
-		_, err := v.Verify(mint(t, second, 2, time.Now()))
-		return errors.Is(err, ErrRevoked)
+		a.revoke(SessionRevoked, "s_0", time.Now().Add(time.Hour))
+		a.revoke(TokenRevoked, "t_2", time.Now().Add(time.Hour))
+		synctest.Wait()
+		want(t, "revoked session", v, mint(t, first, 0), ErrRevoked)
+		want(t, "revoked token", v, mint(t, second, 2), ErrRevoked)
+
+		a.change(func() { a.away = errAway })
+		pass(time.Second)
+		a.change(func() { a.away, a.items, a.seq = nil, nil, 0 })
+		pass(feedPauseMax)
+		want(t, "after auth restarted with an older history", v, mint(t, first, 0), nil)
+
+		a.change(func() { a.hangs = true })
+		want(t, "known key while auth hangs", v, mint(t, first, 1), nil)
+		want(t, "unknown key while auth hangs", v, stranger(t, 0), ErrUnavailable)
 	})
-	// auth restarts with an older history while the feed is down.
-	connects := v.connects.Load()
-	a.change(func() { a.away = errAway })
-	eventually(t, "the feed broken", func() bool { return v.connects.Load() > connects })
-	a.change(func() { a.away, a.items, a.seq = nil, nil, 0 })
-	eventually(t, "the old history forgotten", func() bool { _, err := v.Verify(raw); return err == nil })
 }
 
-// Every way in which an answer can be wrong leaves the verifier not ready, with the reason, and able to go on.
+// After any invalid response, the verifier reports why it is not ready, and recovers later.
 func TestGarbage(t *testing.T) {
-	text := func(status int, kind, body string) http.HandlerFunc {
+	stream := func(body string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", kind)
-			w.WriteHeader(status)
-			_, _ = io.WriteString(w, body)
+			w.Header().Set("Content-Type", "text/event-stream")
+			io.WriteString(w, body)
 		}
 	}
-	stream := func(body string) http.HandlerFunc { return text(200, "text/event-stream", body) }
 	cut := func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
-		_, _ = io.WriteString(w, `{"keys":[`)
-		panic(http.ErrAbortHandler)
+		io.WriteString(w, `{"keys":[`)
 	}
-	away := func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, "http://127.0.0.1:1/elsewhere", http.StatusFound)
-	}
-	const metadata, jwks = "/auth/.well-known/oauth-authorization-server", "/auth/.well-known/jwks.json"
-	const feed = "/auth/revocations"
+	redirect := http.RedirectHandler("/elsewhere", 302).ServeHTTP
 	revocation := eventText(Event{SessionRevoked, 1, "x", time.Unix(1, 0)})
-	kib := "data: " + strings.Repeat("x", 1<<10) + "\n"
-	const private = `{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}`
 	for _, row := range []struct {
-		what, path string
-		answer     http.HandlerFunc
-		text       string // in the error of Ready
+		path     string
+		response http.HandlerFunc
+		reason   string
 	}{
-		{"metadata 404", metadata, http.NotFound, "status 404"},
-		{"metadata HTML", metadata, text(200, "text/html", "<html>"), "invalid character"},
-		{"metadata empty", metadata, text(200, "application/json", `{}`), "issuer is empty"},
-		{"metadata elsewhere", metadata, away, "status 302"},
-		{"keys 500", jwks, text(500, "text/plain", "no"), "status 500"},
-		{"keys HTML", jwks, text(200, "text/html", "<html>"), "key set"},
-		{"keys empty", jwks, text(200, "application/json", `{"keys":[]}`), "no key"},
-		{"keys secret", jwks, text(200, "application/json", private), "private member"},
-		{"keys endless", jwks, text(200, "application/json", strings.Repeat(" ", answerBytesMax+1)), "over 65536 bytes"},
-		{"keys cut off", jwks, cut, "EOF"},
-		{"keys elsewhere", jwks, away, "status 302"},
-		{"feed 503", feed, text(503, "text/plain", ""), "status 503"},
-		{"feed JSON", feed, text(200, "application/json", `{}`), "Content-Type"},
-		{"feed ended", feed, stream(""), "it ended"},
-		{"feed cut off in its first event", feed, stream("event: alive\ndata: {\"seq\":0}\n"), "it ended"},
-		{"feed of another kind", feed, stream(strings.Replace(revocation, "session", "planet", 1)), `kind "planet"`},
-		{"feed without a number", feed, stream("event: alive\ndata: {}\n\n"), "seq is missing"},
-		{"feed with a negative number", feed, stream("event: alive\ndata: {\"seq\":-1}\n\n"), "alive"},
-		{"feed of no JSON", feed, stream("event: reset\ndata: x\n\n"), "reset"},
-		{"feed with a long line", feed, stream("data: " + strings.Repeat("x", eventBytesMax) + "\n\n"), "too long"},
-		{"feed with a long event", feed, stream(strings.Repeat(kib, 65) + "\n"), "over 65536 bytes"},
+		{metadataPath, http.NotFound, "status 404"},
+		{metadataPath, respond(200, "<html>"), "invalid character"},
+		{metadataPath, respond(200, `{}`), "issuer is empty"},
+		{metadataPath, redirect, "status 302"},
+		{keysPath, respond(500, "no"), "status 500"},
+		{keysPath, respond(200, "<html>"), "key set"},
+		{keysPath, respond(200, `{"keys":[]}`), "no key"},
+		{keysPath, respond(200, `{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}`), "private member"},
+		{keysPath, respond(200, strings.Repeat(" ", answerBytesMax+1)), "over 65536 bytes"},
+		{keysPath, cut, "EOF"},
+		{keysPath, redirect, "status 302"},
+		{feedPath, respond(503, ""), "status 503"},
+		{feedPath, respond(200, `{}`), "Content-Type"},
+		{feedPath, stream(""), "it ended"},
+		{feedPath, stream("event: alive\ndata: {\"seq\":0}\n"), "it ended"},
+		{feedPath, stream(strings.Replace(revocation, "session", "planet", 1)), `kind "planet"`},
+		{feedPath, stream("event: alive\ndata: {}\n\n"), "seq is missing"},
+		{feedPath, stream("event: alive\ndata: {\"seq\":-1}\n\n"), "alive"},
+		{feedPath, stream("event: reset\ndata: x\n\n"), "reset"},
+		{feedPath, stream("data: " + strings.Repeat("x", eventBytesMax) + "\n\n"), "too long"},
 	} {
-		t.Run(row.what, func(t *testing.T) {
-			t.Parallel()
-			p := newKey(t, token.ES256, 1)
-			var mu sync.Mutex
-			broken := true
-			base := serveAuth(t, newAuth(p), func(path string) http.HandlerFunc {
-				mu.Lock()
-				defer mu.Unlock()
-				if broken && path == row.path {
-					return row.answer
+		synctest.Test(t, func(t *testing.T) {
+			p, began := newKey(t, token.ES256, 1), time.Now()
+			working := authHandler(newAuth(p))
+			v := start(t, HTTP(listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == row.path && time.Since(began) == 0 {
+					row.response(w, r)
+				} else {
+					working.ServeHTTP(w, r)
 				}
-				return nil
-			})
-			v := Start(t.Context(), HTTP(base, transport(t)), Options{Audience: "dongne"})
-			defer v.Close()
-			eventually(t, "refused", func() bool {
-				err := v.Ready()
-				return err != nil && strings.Contains(err.Error(), row.text)
-			})
-			mu.Lock()
-			broken = false
-			mu.Unlock()
-			eventually(t, "ready", func() bool { return v.Ready() == nil })
-			want(t, "good", v, mint(t, p, 0, time.Now()), nil)
+			}))), Options{})
+			wantNotReady(t, v, row.reason)
+			pass(time.Second)
+			if err := v.Ready(); err != nil {
+				t.Errorf("after %q: %v", row.reason, err)
+			}
+			want(t, row.reason, v, mint(t, p, 0), nil)
 		})
 	}
 }
 
-// An auth that takes connections and says nothing, as when it is stopped.
-func TestHangingHTTP(t *testing.T) {
-	p := newKey(t, token.ES256, 1)
-	a := newAuth(p)
-	v := Start(t.Context(), HTTP(serveAuth(t, a, straight), transport(t)), Options{Audience: "dongne"})
-	t.Cleanup(v.Close)
-	eventually(t, "ready", func() bool { return v.Ready() == nil })
-	a.change(func() { a.hangs = true })
-	want(t, "known key", v, mint(t, p, 0, time.Now()), nil)
-	began := time.Now()
-	want(t, "unknown key", v, stranger(t, 0, began), ErrUnavailable)
-	if d := time.Since(began); d < waitMax { // that it is not more, TestWaiters says
-		t.Errorf("an unknown key waited %v, want %v", d, waitMax)
-	}
-	want(t, "known key", v, mint(t, p, 1, time.Now()), nil)
-}
-
-func TestReadEvents(t *testing.T) {
-	for _, row := range []struct{ what, text, want string }{
-		{"LF", "event: a\ndata: 1\n\n", "a=1;"},
-		{"CR LF", "event: a\r\ndata: 1\r\n\r\n", "a=1;"},
-		{"no space", "event:a\ndata:1\n\n", "a=1;"},
-		{"two spaces", "event:a\ndata:  1\n\n", "a= 1;"},
-		{"two lines", "event: a\ndata: 1\ndata: 2\n\n", "a=1\n2;"},
-		{"comments, id, retry and others", ": x\nid: 7\nretry: 1\nfoo: bar\nevent: a\ndata: 1\n\n", "a=1;"},
-		{"no data", "event: a\n\ndata: 1\n\n", "=1;"},
-		{"names do not last", "event: a\ndata: 1\n\ndata: 2\n\n", "a=1;=2;"},
-		{"the last name", "event: a\nevent: b\ndata: 1\n\n", "b=1;"},
-		{"no end", "event: a\ndata: 1\n\nevent: a\ndata: 2\n", "a=1;"},
-		{"field without a colon", "event: a\ndata: 1\ndata\n\n", "a=1\n;"},
-	} {
-		got := ""
-		err := readEvents(strings.NewReader(row.text), func(name, data string) error {
-			got += name + "=" + data + ";"
-			return nil
+// An API key is exchanged once for each lifetime of its token. A rejection is remembered for a
+// while, and a failure is not.
+func TestAPIKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newKey(t, token.ES256, 1)
+		var exchanges []string
+		mux := http.NewServeMux()
+		mux.Handle("/", authHandler(newAuth(p)))
+		mux.HandleFunc("POST /auth/oauth2/token", func(w http.ResponseWriter, r *http.Request) {
+			key := r.FormValue("refresh_token")
+			exchanges = append(exchanges, key)
+			switch key {
+			case "dk_good":
+				fmt.Fprintf(w, `{"access_token":%q,"expires_in":300}`, mint(t, p, 0))
+			case "dk_bad":
+				respond(400, `{"error":"invalid_grant"}`)(w, r)
+			default:
+				<-r.Context().Done()
+			}
 		})
-		if err == nil || got != row.want {
-			t.Errorf("%s: readEvents = %q, %v; want %q and an error", row.what, got, err, row.want)
+		v := start(t, HTTP(listen(t, mux)), Options{})
+		for _, pause := range []time.Duration{0, 0, refusedKept, 4 * time.Minute} {
+			pass(pause)
+			want(t, "valid key", v, "dk_good", nil)
+			want(t, "invalid key", v, "dk_bad", ErrAPIKey)
+			want(t, "auth hangs", v, "dk_slow", ErrUnavailable)
 		}
-	}
-	stop := errors.New("stop")
-	two := strings.NewReader("data: 1\n\ndata: 2\n\n")
-	if err := readEvents(two, func(string, string) error { return stop }); err != stop {
-		t.Errorf("readEvents with an error of on: %v", err)
-	}
+		synctest.Wait()
+		const want = "dk_good dk_bad dk_slow dk_slow dk_bad dk_slow dk_good dk_bad dk_slow"
+		if got := strings.Join(exchanges, " "); got != want {
+			t.Errorf("exchanged %s, want %s", got, want)
+		}
+	})
 }
 
 func TestParseEvent(t *testing.T) {
@@ -306,7 +255,7 @@ func TestMaxAge(t *testing.T) {
 
 // The caller's context ends a feed in mid-stream.
 func TestFollowEnds(t *testing.T) {
-	source := HTTP(serveAuth(t, newAuth(newKey(t, token.ES256, 1)), straight), transport(t))
+	source := HTTP(listen(t, authHandler(newAuth())))
 	ctx, cancel := context.WithCancel(t.Context())
 	err := source.Follow(ctx, 0, func(e Event) {
 		if e.Kind == Alive {

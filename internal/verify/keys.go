@@ -1,13 +1,17 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/limit"
 	"dongne/internal/token"
 )
 
@@ -49,7 +53,6 @@ func newFlight() *flight { return &flight{done: make(chan struct{})} }
 // keyring keeps the keys: one goroutine fetches, tokens wait for it.
 type keyring struct {
 	source  Source
-	pauses  *pauses
 	current atomic.Pointer[ring]
 	ready   chan struct{} // closed when current is there
 	wake    chan struct{} // one place: next is there
@@ -59,18 +62,19 @@ type keyring struct {
 	flying    *flight              // guarded by mu: the fetch that goes on, or nil
 	next      *flight              // guarded by mu: the one that was asked for and has not begun, or nil
 	strangers map[string]time.Time // guarded by mu: kid → when a fetch came without it
-	paid      time.Time            // guarded by mu: up to here fetches for unknown kids are paid
-	waiters   int                  // guarded by mu
+	demand    limit.Bucket         // guarded by mu: limits the fetches for unknown kids
 	closed    bool                 // guarded by mu: nothing will be fetched any more
 	lastErr   error                // guarded by mu: of the last fetch, nil if it was good
+
+	waiters chan struct{} // a semaphore for the tokens that wait for a key
 
 	successes, failures atomic.Uint64 // of fetches
 }
 
-func newKeyring(source Source, p *pauses) *keyring {
+func newKeyring(source Source) *keyring {
 	k := &keyring{
-		source: source, pauses: p, ready: make(chan struct{}), wake: make(chan struct{}, 1), landed: newFlight(),
-		strangers: map[string]time.Time{}, lastErr: errors.New("no answer yet"),
+		source: source, ready: make(chan struct{}), wake: make(chan struct{}, 1), landed: newFlight(),
+		strangers: map[string]time.Time{}, lastErr: errNoResponse, waiters: make(chan struct{}, waitersMax),
 	}
 	close(k.landed.done)
 	return k
@@ -84,20 +88,18 @@ func (k *keyring) run(ctx context.Context) {
 		if err == nil {
 			k.successes.Add(1)
 			tries = 0
-			pause -= k.pauses.upTo(pause / 10) // never later than said
+			pause -= rand.N(pause / 10) // never later than said
 		} else {
 			k.failures.Add(1)
-			pause = k.pauses.after(tries, keysPauseMax)
+			pause = retryDelay(tries, keysPauseMax)
 			tries++
 		}
 		k.end(f, err)
-		timer := time.NewTimer(pause)
 		select {
-		case <-timer.C:
+		case <-time.After(pause):
 		case <-k.wake:
 		case <-ctx.Done():
 		}
-		timer.Stop()
 	}
 	k.mu.Lock()
 	k.closed = true
@@ -109,7 +111,8 @@ func (k *keyring) run(ctx context.Context) {
 func (k *keyring) begin() *flight {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.flying, k.next = k.next, nil; k.flying == nil {
+	k.flying, k.next = k.next, nil
+	if k.flying == nil {
 		k.flying = newFlight()
 	}
 	select {
@@ -131,11 +134,11 @@ func (k *keyring) end(f *flight, err error) {
 func (k *keyring) fetch(ctx context.Context) (fresh time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchMax)
 	defer cancel()
-	old := k.current.Load()
-	r := &ring{keys: map[string]*heldKey{}}
-	if r.issuer, err = k.source.Metadata(ctx); err != nil { // each time: auth may have moved
+	issuer, err := k.source.Metadata(ctx) // each time, because auth may have moved
+	if err != nil {
 		return 0, err
-	} else if r.issuer == "" {
+	}
+	if issuer == "" {
 		return 0, errors.New("verify: the issuer is empty")
 	}
 	set, fresh, err := k.source.Keys(ctx)
@@ -145,16 +148,15 @@ func (k *keyring) fetch(ctx context.Context) (fresh time.Duration, err error) {
 	if len(set) == 0 {
 		return 0, errors.New("verify: there is no key in the key set")
 	}
-	r.fetched = time.Now()
-	k.install(r, old, set)
-	if fresh == 0 {
-		fresh = keysFreshMax
-	}
+	k.install(issuer, set)
+	fresh = cmp.Or(fresh, keysFreshMax)
 	return min(max(fresh, keysFreshMin), keysFreshMax), nil
 }
 
-// install makes r, of the keys in set, the current ring.
-func (k *keyring) install(r, old *ring, set token.Set) {
+// install replaces the current ring, and marks the keys that are no longer in set as gone.
+func (k *keyring) install(issuer string, set token.Set) {
+	old := k.current.Load()
+	r := &ring{issuer: issuer, keys: map[string]*heldKey{}, fetched: time.Now()}
 	for _, key := range set {
 		h := &heldKey{Key: key}
 		if old != nil && old.keys[key.ID] != nil && old.keys[key.ID].Equal(key) {
@@ -186,35 +188,29 @@ func (k *keyring) first() (*ring, error) {
 	if r := k.current.Load(); r != nil {
 		return r, nil
 	}
-	leave, err := k.enter()
-	if err != nil {
+	if err := k.enter(); err != nil {
 		return nil, err
 	}
-	defer leave()
-	timer := time.NewTimer(waitMax)
-	defer timer.Stop()
+	defer k.leave()
 	select {
 	case <-k.ready:
 		return k.current.Load(), nil
-	case <-timer.C:
+	case <-time.After(waitMax):
 		return nil, fmt.Errorf("%w: no keys yet: %w", ErrUnavailable, k.failure())
 	}
 }
 
-// enter counts a token that waits.
-func (k *keyring) enter() (leave func(), err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.waiters == waitersMax {
-		return nil, fmt.Errorf("%w: %d tokens wait for keys", ErrUnavailable, waitersMax)
+// enter admits a token that waits for a key, or fails if too many do. The caller must call leave.
+func (k *keyring) enter() error {
+	select {
+	case k.waiters <- struct{}{}:
+		return nil
+	default:
+		return fmt.Errorf("%w: %d tokens wait for keys", ErrUnavailable, waitersMax)
 	}
-	k.waiters++
-	return func() {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.waiters--
-	}, nil
 }
+
+func (k *keyring) leave() { <-k.waiters }
 
 // find returns the key with an id, and fetches it if need be. The error wraps token.ErrUnknownKey or ErrUnavailable.
 func (k *keyring) find(kid string) (*heldKey, error) {
@@ -225,13 +221,11 @@ func (k *keyring) find(kid string) (*heldKey, error) {
 	if h := r.keys[kid]; h != nil {
 		return h, nil
 	}
-	leave, err := k.enter()
-	if err != nil {
+	if err := k.enter(); err != nil {
 		return nil, err
 	}
-	defer leave()
-	timer := time.NewTimer(waitMax)
-	defer timer.Stop()
+	defer k.leave()
+	timeout := time.After(waitMax)
 	for {
 		f, joined, err := k.ask(kid)
 		if err != nil {
@@ -239,7 +233,7 @@ func (k *keyring) find(kid string) (*heldKey, error) {
 		}
 		select {
 		case <-f.done:
-		case <-timer.C:
+		case <-timeout:
 			return nil, fmt.Errorf("%w: key %q: no answer in %v", ErrUnavailable, kid, waitMax)
 		}
 		if h := k.current.Load().keys[kid]; h != nil {
@@ -273,15 +267,9 @@ func (k *keyring) ask(kid string) (f *flight, joined bool, err error) {
 	case k.flying != nil:
 		return k.flying, true, nil
 	}
-	// The generic cell rate algorithm (ITU-T I.371): each fetch pays for demandEvery, and up to demandBurst are lent.
-	paid := now
-	if k.paid.After(now) {
-		paid = k.paid
-	}
-	if paid = paid.Add(demandEvery); paid.Sub(now) > demandBurst*demandEvery {
+	if !k.demand.Take(limit.Rate{Interval: demandEvery, Burst: demandBurst}, now) {
 		return nil, false, fmt.Errorf("%w: key %q: keys were fetched too often", ErrUnavailable, kid)
 	}
-	k.paid = paid
 	k.next = newFlight()
 	k.wake <- struct{}{} // there is room: whoever took next also took the last one
 	return k.next, false, nil
@@ -294,11 +282,7 @@ func (k *keyring) remember(kid string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.strangers) >= strangersMax {
-		for old, at := range k.strangers {
-			if now.Sub(at) >= strangerLasts {
-				delete(k.strangers, old)
-			}
-		}
+		maps.DeleteFunc(k.strangers, func(_ string, at time.Time) bool { return now.Sub(at) >= strangerLasts })
 	}
 	if len(k.strangers) < strangersMax {
 		k.strangers[kid] = now

@@ -1,11 +1,12 @@
 package verify
 
 import (
-	"fmt"
 	"io"
 	"math"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/metrics"
 )
 
 // outcome is what became of a call of Verify.
@@ -38,45 +39,29 @@ func (c *counter) load() (sum uint64) {
 	return sum
 }
 
-// Metrics writes the verifier's figures in the Prometheus text format, version 0.0.4.
+// Metrics writes the verifier's metrics in the Prometheus text format.
 func (v *Verifier) Metrics(w io.Writer) {
-	const total = "token_verifications_total"
-	head(w, total, "counter", "Tokens that were to be verified, by outcome.")
-	for i, name := range outcomeNames {
-		fmt.Fprintf(w, "%s{outcome=%q} %d\n", total, name, v.outcomes[i].load())
-	}
-	keys, keysAge := 0, math.Inf(1)
+	keys, keysAge, age := 0, math.Inf(1), math.Inf(1)
 	if r := v.keys.current.Load(); r != nil {
 		keys, keysAge = len(r.keys), time.Since(r.fetched).Seconds()
 	}
-	age := math.Inf(1)
 	if v.complete.Load() != 0 {
 		age = v.Age().Seconds()
 	}
-	const fetches = "token_key_fetches_total"
-	head(w, fetches, "counter", "Fetches of the key set, by outcome.")
-	fmt.Fprintf(w, "%s{outcome=\"ok\"} %d\n", fetches, v.keys.successes.Load())
-	fmt.Fprintf(w, "%s{outcome=\"failed\"} %d\n", fetches, v.keys.failures.Load())
-	for _, m := range []struct {
-		name, kind, help string
-		value            any
-	}{
-		{"token_cache_entries", "gauge", "Verified tokens that are remembered.", v.cache.size()},
-		{"token_keys", "gauge", "Keys in the key set.", keys},
-		{"token_keys_age_seconds", "gauge", "Time since the key set was fetched.", keysAge},
-		{"token_revocations", "gauge", "Revocations that are kept.", v.revoked.Load().count.Load()},
-		{"token_revocations_age_seconds", "gauge", "Time since the revocations were known to be complete.", age},
-		{"token_revocations_asks_total", "counter", "Times that the feed was asked for.", v.connects.Load()},
-		{"token_watches", "gauge", "Streams that wait for a revocation.", v.watches.size()},
-	} {
-		head(w, m.name, m.kind, m.help)
-		if f, ok := m.value.(float64); ok && math.IsInf(f, 1) {
-			m.value = "+Inf"
-		}
-		fmt.Fprintf(w, "%s %v\n", m.name, m.value)
+	total := metrics.Counter(w, "token_verifications_total", "Tokens that were to be verified, by outcome.")
+	for i, name := range outcomeNames {
+		total.Sample(v.outcomes[i].load(), "outcome", name)
 	}
-}
-
-func head(w io.Writer, name, kind, help string) {
-	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
+	fetches := metrics.Counter(w, "token_key_fetches_total", "Fetches of the key set, by outcome.")
+	fetches.Sample(v.keys.successes.Load(), "outcome", "ok")
+	fetches.Sample(v.keys.failures.Load(), "outcome", "failed")
+	metrics.Gauge(w, "token_cache_entries", "Verified tokens that are remembered.").Sample(v.cache.size())
+	metrics.Gauge(w, "token_keys", "Keys in the key set.").Sample(keys)
+	metrics.Gauge(w, "token_keys_age_seconds", "Time since the key set was fetched.").Sample(keysAge)
+	metrics.Gauge(w, "token_revocations", "Revocations that are kept.").Sample(v.revoked.Load().count.Load())
+	metrics.Gauge(w, "token_revocations_age_seconds", "Time since the revocations were known to be complete.").
+		Sample(age)
+	metrics.Counter(w, "token_revocations_asks_total", "Times that the feed was asked for.").
+		Sample(v.connects.Load())
+	metrics.Gauge(w, "token_watches", "Streams that wait for a revocation.").Sample(v.watches.size())
 }

@@ -2,14 +2,13 @@ package verify
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"time"
 
 	"dongne/internal/token"
+	"dongne/internal/wait"
 )
 
 // Provider returns the source that asks another provider than auth, whose tokens Options.Foreign reads. It finds the keys as
@@ -21,26 +20,14 @@ import (
 // issuer need not be spelled as the document has it, and as tokens do: services may reach the provider by an address of their own. No
 // provider tells which tokens it revoked, so none ever is, and each is good until it expires; there are no API keys.
 func Provider(issuer *url.URL, transport http.RoundTripper) Source {
-	return provider{httpSource{base: issuer, client: newClient(transport)}}
+	return provider{newHTTPSource(issuer, transport)}
 }
 
-type provider struct{ http httpSource }
+type provider struct{ http *httpSource }
 
-type discovery struct {
-	Issuer string `json:"issuer"`
-	Keys   string `json:"jwks_uri"`
-}
-
-func (p provider) discover(ctx context.Context) (d discovery, err error) {
-	const path = "/.well-known/openid-configuration"
-	body, _, err := p.http.body(ctx, path)
-	if err != nil {
-		return d, err
-	}
-	if err := json.Unmarshal(body, &d); err != nil {
-		return d, fmt.Errorf("verify: GET %s: %w", path, err)
-	}
-	return d, nil
+func (p provider) discover(ctx context.Context) (m metadata, err error) {
+	err = p.http.getJSON(ctx, "/.well-known/openid-configuration", &m)
+	return m, err
 }
 
 // Metadata implements Source.
@@ -59,24 +46,15 @@ func (p provider) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 	if err != nil || where.Host == "" || where.Scheme != "https" && where.Scheme != p.http.base.Scheme {
 		return nil, 0, errors.New("verify: the provider's jwks_uri is no URL, or less safe than its own")
 	}
-	body, header, err := (&httpSource{base: where, client: p.http.client}).body(ctx, "")
-	if err != nil {
-		return nil, 0, err
-	}
-	set, err := token.ParseForeignSet(body)
-	return set, maxAge(header), err
+	return p.http.getKeys(ctx, where, token.ParseForeignSet)
 }
 
-// Follow implements Source: that there is nothing to tell.
+// Follow implements Source. It reports every second that there are no revocations.
 func (p provider) Follow(ctx context.Context, after uint64, on func(Event)) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		on(Event{Kind: Alive, Seq: after})
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wait.Sleep(ctx, time.Second); err != nil {
+			return err
 		}
 	}
 }

@@ -65,14 +65,13 @@ func (r *revocations) add(key any, expires time.Time) bool {
 
 // sweep forgets what is over at now, in wall time.
 func (r *revocations) sweep(now time.Time) {
-	r.ends.Range(func(key, value any) bool {
+	for key, value := range r.ends.Range {
 		e := value.(*ending)
 		over := !now.Before(e.expires) && time.Since(e.arrived) >= keptMin
 		if over && r.ends.CompareAndDelete(key, e) {
 			r.count.Add(-1)
 		}
-		return true
-	})
+	}
 }
 
 // watches are the streams that want to know. The zero value is ready.

@@ -2,10 +2,7 @@ package verify
 
 import (
 	"errors"
-	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
 	"testing"
 )
 
@@ -25,16 +22,9 @@ func TestSessionActive(t *testing.T) {
 		{503, `{"active":false}`, false, ErrUnavailable},
 		{404, `{"code":"not-found"}`, false, ErrNoSessionStatus},
 	} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if want := "/auth/revocations/sessions/s_a%2Fb"; r.URL.EscapedPath() != want {
-				t.Errorf("path %s, want %s", r.URL.EscapedPath(), want)
-			}
-			w.WriteHeader(test.status)
-			io.WriteString(w, test.body)
-		}))
-		base := &url.URL{Scheme: "http", Host: server.Listener.Addr().String(), Path: "/auth"}
-		active, err := NewSessions(base, server.Client().Transport).SessionActive(t.Context(), "s_a/b")
-		server.Close()
+		mux := http.NewServeMux()
+		mux.Handle("/auth/revocations/sessions/s_a%2Fb", respond(test.status, test.body))
+		active, err := NewSessions(listen(t, mux)).SessionActive(t.Context(), "s_a/b")
 		if active != test.active || !errors.Is(err, test.err) {
 			t.Errorf("%d %s: got %v, %v; want %v, %v", test.status, test.body, active, err, test.active, test.err)
 		}

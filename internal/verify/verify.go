@@ -6,7 +6,7 @@
 //   - A token is accepted only if token.Verify accepts it with a key of the last key set that was fetched, and if
 //     neither its session nor its id is among the revocations that arrived. Both, and the token's times, are looked
 //     at on every call: a verified token is remembered to save the signature's check, and is never good past its exp.
-//   - Only tokens that were good are remembered, at most Options.Tokens of them and none over 2 KiB. What is bad is
+//   - Only tokens that were good are remembered, at most 65,536 of them and none over 2 KiB. What is bad is
 //     checked each time: there is no end of bad tokens, so to remember them would only push out the good ones.
 //   - Keys are fetched at the start and then each 10 minutes, or earlier when their source says so, but not within 30
 //     s. When that fails, the last ones are used for up to 24 hours. A key that is gone from a new set is gone at
@@ -21,12 +21,13 @@
 //     token looks at Age.
 //
 // Clocks: Options.Now decides about the times in tokens, in wall time. If it is ahead of auth's, tokens end early; if
-// it is behind by more than Options.Skew, new tokens are refused (token.ErrNotYet), since with them revocations could
+// it is behind by more than a minute, new tokens are refused (token.ErrNotYet), since with them revocations could
 // be missed. Both heal as soon as the clock is right again. How long something lasted is measured by the monotonic
 // clock.
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,13 +39,15 @@ import (
 	"time"
 
 	"dongne/internal/token"
+	"dongne/internal/tokencache"
+	"dongne/internal/wait"
 )
 
 const (
-	tokensDefault  = 1 << 16
-	cachedBytesMax = 2 << 10 // of a token that is remembered
-	skewDefault    = time.Minute
-	sweepEvery     = 30 * time.Second
+	maxCachedTokens = 1 << 16
+	cachedBytesMax  = 2 << 10     // of a token that is remembered
+	maxSkew         = time.Minute // how far ahead of ours auth's clock may be
+	sweepEvery      = 30 * time.Second
 )
 
 // Errors of Verify beside those of token.Verify; both are wrapped with the reason.
@@ -60,10 +63,9 @@ type Options struct {
 	Audience string           // which must be in a token's aud
 	Limited  bool             // also accept limited API keys; the caller must then check Claims.Limited
 	Foreign  *token.Foreign   // how tokens are read that are not auth's; nil: they are
-	Skew     time.Duration    // how far ahead auth's clock may be; 0 is a minute
-	Tokens   int              // how many verified tokens are remembered, rounded up to a power of two; 0 is 65,536
 	Now      func() time.Time // wall time; nil is time.Now
-	Rand     *rand.Rand       // for pauses; nil draws a seed
+
+	cacheSize int // for tests; 0 is maxCachedTokens
 }
 
 // Verifier verifies tokens. It is safe for concurrent use.
@@ -75,21 +77,22 @@ type Verifier struct {
 	cache   *cache
 	keys    *keyring
 	revoked atomic.Pointer[revocations]
-	apiKeys apiKeys
 	watches watches
 
-	position  uint64        // of the follower: all revocations up to this sequence number are in revoked
-	complete  atomic.Int64  // when that was last all there is, in nanoseconds after started, plus 1; 0 if never
-	feedError atomic.Value  // of type reason: why the feed broke last
-	connects  atomic.Uint64 // of the feed
+	apiKeys    tokencache.Cache[exchange]
+	exchanging chan struct{} // a semaphore
+
+	position  uint64                // of the follower: all revocations up to this sequence number are in revoked
+	complete  atomic.Int64          // when that was last all there is, in nanoseconds after started, plus 1; 0 if never
+	feedError atomic.Pointer[error] // why the feed broke last
+	connects  atomic.Uint64         // of the feed
 
 	outcomes [outcomeCount]counter
-	pauses   *pauses
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 }
 
-type reason struct{ error }
+var errNoResponse = errors.New("no answer yet")
 
 // Start returns a verifier that learns from source until ctx is done or Close is called. It does not wait for the first
 // answer: see Ready.
@@ -97,26 +100,17 @@ func Start(ctx context.Context, source Source, options Options) *Verifier {
 	if options.Now == nil {
 		options.Now = time.Now
 	}
-	if options.Skew == 0 {
-		options.Skew = skewDefault
-	}
-	if options.Tokens == 0 {
-		options.Tokens = tokensDefault
-	}
-	if options.Rand == nil {
-		options.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
-	}
 	ctx, stop := context.WithCancel(ctx)
 	v := &Verifier{
-		options: options, source: source, started: time.Now(), seed: maphash.MakeSeed(), cache: newCache(options.Tokens),
-		apiKeys: apiKeys{known: map[string]*access{}, asking: make(chan struct{}, apiKeysAtOnce)},
-		pauses:  &pauses{rng: options.Rand}, stop: stop,
+		options: options, source: source, started: time.Now(), seed: maphash.MakeSeed(),
+		cache: newCache(cmp.Or(options.cacheSize, maxCachedTokens)),
+		keys:  newKeyring(source), exchanging: make(chan struct{}, maxExchanges), stop: stop,
 	}
-	v.keys = newKeyring(source, v.pauses)
 	v.revoked.Store(&revocations{})
+	v.feedError.Store(&errNoResponse)
 	v.running.Go(func() { v.keys.run(ctx) })
 	v.running.Go(func() { v.follow(ctx) })
-	v.running.Go(func() { v.sweep(ctx) })
+	v.running.Go(func() { wait.Every(ctx, sweepEvery, v.sweep) })
 	return v
 }
 
@@ -135,34 +129,30 @@ func (v *Verifier) Verify(raw string) (*token.Claims, error) {
 		return nil, err
 	}
 	hash := maphash.String(v.seed, raw)
-	e, outcome, err := v.verify(raw, hash)
+	c, outcome, err := v.verify(raw, hash)
 	v.outcomes[outcome].add(hash)
-	if err != nil {
-		return nil, err
-	}
-	return e.claims, nil
+	return c, err
 }
 
-func (v *Verifier) verify(raw string, hash uint64) (*entry, outcome, error) {
-	e, known := v.cache.find(hash, raw), cached
+func (v *Verifier) verify(raw string, hash uint64) (*token.Claims, outcome, error) {
+	var err error
+	e, result := v.cache.find(hash, raw), cached
 	if e != nil && !e.key.gone.Load() {
-		if err := e.claims.At(v.options.Now(), v.options.Skew); err != nil {
-			return nil, refused, err
-		}
+		err = e.claims.At(v.options.Now(), maxSkew)
 	} else {
-		var err error
-		if e, err = v.check(raw, hash); err != nil {
-			if errors.Is(err, ErrUnavailable) {
-				return nil, unavailable, err
-			}
-			return nil, refused, err
-		}
-		known = verified
+		e, err = v.check(raw, hash)
+		result = verified
+	}
+	if errors.Is(err, ErrUnavailable) {
+		return nil, unavailable, err
+	}
+	if err != nil {
+		return nil, refused, err
 	}
 	if what := v.revoked.Load().of(e); what != "" {
 		return nil, revoked, fmt.Errorf("%w: by its %s", ErrRevoked, what)
 	}
-	return e, known, nil
+	return e.claims, result, nil
 }
 
 // check verifies a token that is not remembered, and remembers it.
@@ -171,7 +161,7 @@ func (v *Verifier) check(raw string, hash uint64) (*entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	expect := token.Expect{Issuer: r.issuer, Audience: v.options.Audience, Skew: v.options.Skew, Limited: v.options.Limited}
+	expect := token.Expect{Issuer: r.issuer, Audience: v.options.Audience, Skew: maxSkew, Limited: v.options.Limited}
 	peek, verify := token.Peek, token.Verify
 	if foreign := v.options.Foreign; foreign != nil {
 		peek, verify = foreign.Peek, foreign.Verify
@@ -221,11 +211,7 @@ func (v *Verifier) Ready() error {
 		return fmt.Errorf("verify: no keys yet: %w", v.keys.failure())
 	}
 	if v.complete.Load() == 0 {
-		why, ok := v.feedError.Load().(reason)
-		if !ok {
-			why.error = errors.New("no answer yet")
-		}
-		return fmt.Errorf("verify: no revocations yet: %w", why.error)
+		return fmt.Errorf("verify: no revocations yet: %w", *v.feedError.Load())
 	}
 	return nil
 }
@@ -247,40 +233,14 @@ func (v *Verifier) Revoked(c *token.Claims) bool {
 	return v.revoked.Load().of(newEntry("", 0, c, nil)) != ""
 }
 
-// sweep forgets what is over.
-func (v *Verifier) sweep(ctx context.Context) {
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			now := v.options.Now()
-			v.cache.sweep(now)
-			v.revoked.Load().sweep(now)
-		}
-	}
+// sweep removes expired tokens and revocations.
+func (v *Verifier) sweep(context.Context) {
+	now := v.options.Now()
+	v.cache.sweep(now)
+	v.revoked.Load().sweep(now)
 }
 
-// pauses draws the pauses between tries that failed: the ceiling doubles from pauseMin, at least half of it is waited
-// and the rest drawn ("equal jitter": Marc Brooker, "Exponential Backoff and Jitter", 2015).
-type pauses struct {
-	mu  sync.Mutex
-	rng *rand.Rand // guarded by mu
-}
-
-const pauseMin = 100 * time.Millisecond
-
-// after returns the pause after tries failures in a row, the first being 0; at most longest.
-func (p *pauses) after(tries int, longest time.Duration) time.Duration {
-	ceiling := min(pauseMin<<min(tries, 16), longest)
-	return ceiling/2 + p.upTo(ceiling/2)
-}
-
-// upTo draws a duration from 0 to longest.
-func (p *pauses) upTo(longest time.Duration) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Duration(p.rng.Int64N(int64(longest) + 1))
+// retryDelay returns the delay before a retry, of which the first is number 0.
+func retryDelay(retry int, longest time.Duration) time.Duration {
+	return wait.Backoff{Min: 100 * time.Millisecond, Max: longest}.Jitter(retry, rand.Int64N)
 }
