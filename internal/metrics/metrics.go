@@ -47,8 +47,8 @@ func start(w io.Writer, name, kind, help string) Metric {
 	return Metric{w, name}
 }
 
-// Sample writes one sample. The value is an integer, a float, or a bool, which is written as 1 or
-// 0. The labels are pairs of a name and a value.
+// Sample writes one sample. The value is a number, a formatted number, or a bool, which is written
+// as 1 or 0. The labels are pairs of a name and a value.
 func (m Metric) Sample(value any, labels ...string) {
 	switch value {
 	case true:

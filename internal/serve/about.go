@@ -38,11 +38,13 @@ type Setting struct {
 
 // Describe returns what this process is. Its settings are known if getenv comes from Env.
 func Describe(service string, started time.Time, getenv func(string) string) Process {
-	info, _ := debug.ReadBuildInfo()
-	b := readBuild(info)
-	host, _ := os.Hostname() // "": unknown
-	p := Process{Service: service, Host: host, PID: os.Getpid(), Version: b.version, Commit: b.commit, Go: runtime.Version(), Started: started.UTC()}
-	_ = json.Unmarshal([]byte(getenv(settingsName)), &p.Settings) // fails where another getenv answers nothing
+	b := parseBuild(debug.ReadBuildInfo())
+	host, _ := os.Hostname() // empty if unknown
+	p := Process{
+		Service: service, Host: host, PID: os.Getpid(), Started: started.UTC(),
+		Version: b.Version, Commit: b.Commit, Go: runtime.Version(),
+	}
+	_ = json.Unmarshal([]byte(getenv(changedSettingsKey)), &p.Settings) // only Env supports the key
 	return p
 }
 
@@ -51,13 +53,15 @@ func (s *Server) process(w http.ResponseWriter, _ *http.Request) error {
 	return JSON(w, http.StatusOK, s.about)
 }
 
-// settingsName is no variable's name. For it the getenv of Env answers the settings, as JSON of []Setting: whoever has the
-// environment can tell them, and need not be given the list of variables too.
-const settingsName = "*"
+// changedSettingsKey is the key under which the function from Env returns the settings that differ
+// from their defaults, as a JSON []Setting. Describe, New and Run get only that function, so they
+// have no other way to the service's variables. No variable can have this name, because of the "=".
+const changedSettingsKey = "=changed settings"
 
 const settingBytesMax = 1 << 10 // shown of a value
 
-func encodeSettings(vars []Var, lookup func(string) string) string {
+// encodeChangedSettings returns the value of changedSettingsKey. It hides secrets.
+func encodeChangedSettings(vars []Var, lookup func(string) string) string {
 	settings := []Setting{}
 	for _, v := range vars {
 		value := lookup(v.Name)
@@ -69,10 +73,7 @@ func encodeSettings(vars []Var, lookup func(string) string) string {
 			settings = append(settings, Setting{Name: v.Name, Value: shown(value)})
 		}
 	}
-	text, err := json.Marshal(settings)
-	if err != nil {
-		panic("serve: " + err.Error()) // strings always encode
-	}
+	text, _ := json.Marshal(settings) // strings always encode
 	return string(text)
 }
 

@@ -1,14 +1,13 @@
 package serve
 
 import (
-	"encoding/json"
-	"net/http"
 	"os"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"dongne/internal/testhttp"
 	"dongne/internal/token"
 
 	"github.com/google/go-cmp/cmp"
@@ -17,34 +16,20 @@ import (
 // What a process is set up with is for administrators alone; on loopback without an auth, for everybody there.
 func TestProcess(t *testing.T) {
 	f := newFake(map[string]*token.Claims{"minji": claims("minji", "chat", "administrator"), "root": claims("root", AdminScope)})
-	_, srv, _ := handler(t, defaultLimits, Service{Name: "chat", Verifier: f}, "LOGS_KEY", "hush", "LOG_LEVEL", "warn")
-	for header, want := range map[string]int{"": 401, "Bearer nonsense": 401, "Bearer minji": 403} {
-		r, body := do(t, "GET", srv.URL+ProcessPath, "", "Authorization", header)
-		if header == "" {
-			r, body = do(t, "GET", srv.URL+ProcessPath, "", "X-User", "root")
-		}
-		if r.StatusCode != want || strings.Contains(body, "LOG") {
-			t.Errorf("with Authorization %q: %d %s, want %d", header, r.StatusCode, body, want)
-		}
-	}
-	r, body := do(t, "GET", srv.URL+ProcessPath, "", "Authorization", "Bearer root")
-	var got Process
-	if err := json.Unmarshal([]byte(body), &got); err != nil || r.StatusCode != http.StatusOK {
-		t.Fatalf("for an administrator: %d %s, %v", r.StatusCode, body, err)
-	}
+	c := handler(t, Service{Name: "chat", Verifier: f}, "LOGS_KEY", "hush", "LOG_LEVEL", "warn")
+	c.As("root").Get(ProcessPath).Want(401)
+	c.Bearer("nonsense").Get(ProcessPath).Want(401)
+	c.Bearer("minji").Get(ProcessPath).Want(403)
+	got := testhttp.Decode[Process](c.Bearer("root").Get(ProcessPath).Want(200))
 	host, _ := os.Hostname()
 	want := Process{Service: "chat", Host: host, PID: os.Getpid(), Version: got.Version, Commit: got.Commit, Go: runtime.Version(), Started: got.Started,
 		Settings: []Setting{{Name: "LOG_LEVEL", Value: "warn"}, {Name: "LOGS_KEY", Secret: true}}}
 	if diff := cmp.Diff(want, got); diff != "" || got.Version == "" || got.Commit == "" || got.Started.IsZero() {
 		t.Errorf("the process mismatch (-want +got):\n%s", diff)
 	}
-	_, open, _ := handler(t, defaultLimits, Service{Name: "chat"})
-	if r, body := do(t, "GET", open.URL+ProcessPath, ""); r.StatusCode != http.StatusOK {
-		t.Errorf("in open development mode: %d %s", r.StatusCode, body)
-	}
-	if r, body := do(t, "GET", open.URL+ProcessPath, "", "Host", "evil.example"); r.StatusCode == http.StatusOK {
-		t.Errorf("in open development mode, by a name that is not loopback's: %s", body)
-	}
+	open := handler(t, Service{})
+	open.Get(ProcessPath).Want(200)
+	open.Get(ProcessPath, "Host", "evil.example").Want(421)
 }
 
 // No secret shows, whatever says that it is one.

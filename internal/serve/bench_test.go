@@ -111,7 +111,7 @@ func BenchmarkDecode(b *testing.B) {
 	b.ReportAllocs()
 	for range b.N {
 		var m message
-		if err := decodeJSON(body, &m); err != nil {
+		if err := Unmarshal(body, &m); err != nil {
 			b.Fatal(err)
 		}
 	}

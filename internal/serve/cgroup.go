@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"fmt"
 	"io/fs"
 	"math"
 	"path"
@@ -31,57 +32,30 @@ func readCgroup(root fs.FS) cgroup {
 		if len(parts) != 3 {
 			continue
 		}
-		group := strings.TrimPrefix(parts[2], "/")
-		if parts[1] == "" {
-			c.readV2(root, "sys/fs/cgroup", group)
-			continue
-		}
+		// Version 2 has one hierarchy, and version 1 has a directory for each controller. Inside a
+		// container the path may be the host's, which does not exist here, but its ancestors may.
 		for controller := range strings.SplitSeq(parts[1], ",") {
-			switch controller {
-			case "memory":
-				c.readV1Memory(root, "sys/fs/cgroup/memory", group)
-			case "cpu":
-				c.readV1CPU(root, "sys/fs/cgroup/cpu", group)
+			for group := path.Clean("/" + parts[2]); ; group = path.Dir(group) {
+				c.readGroup(root, path.Join("sys/fs/cgroup", controller, group))
+				if group == "/" {
+					break
+				}
 			}
 		}
 	}
 	return c
 }
 
-func (c *cgroup) readV2(root fs.FS, mount, group string) {
-	eachGroup(root, mount, group, "memory.max", func(text, _ string) { c.limitMemory(text) })
-	eachGroup(root, mount, group, "cpu.max", func(text, _ string) {
-		quota, period, _ := strings.Cut(text, " ")
-		c.limitCPU(quota, period)
-	})
-}
-
-func (c *cgroup) readV1Memory(root fs.FS, mount, group string) {
-	eachGroup(root, mount, group, "memory.limit_in_bytes", func(text, _ string) { c.limitMemory(text) })
-}
-
-func (c *cgroup) readV1CPU(root fs.FS, mount, group string) {
-	eachGroup(root, mount, group, "cpu.cfs_quota_us", func(quota, dir string) {
-		period, err := fs.ReadFile(root, path.Join(dir, "cpu.cfs_period_us"))
-		if err == nil {
-			c.limitCPU(quota, strings.TrimSpace(string(period)))
-		}
-	})
-}
-
-// eachGroup calls f with the text of name in group and every group above it, up to the mount. Inside a container the
-// path may be that of the host, which does not exist here: its ancestors are tried all the same.
-func eachGroup(root fs.FS, mount, group, name string, f func(text, dir string)) {
-	for {
-		dir := path.Join(mount, group)
-		if text, err := fs.ReadFile(root, path.Join(dir, name)); err == nil {
-			f(strings.TrimSpace(string(text)), dir)
-		}
-		if group == "" || group == "." {
-			return
-		}
-		group = path.Dir(group)
+// readGroup applies the limits in the files of one group, of either version.
+func (c *cgroup) readGroup(root fs.FS, dir string) {
+	read := func(name string) string {
+		text, _ := fs.ReadFile(root, path.Join(dir, name)) // a missing file sets no limit
+		return strings.TrimSpace(string(text))
 	}
+	c.limitMemory(read("memory.max"))
+	c.limitMemory(read("memory.limit_in_bytes"))
+	c.limitCPU(read("cpu.max"))
+	c.limitCPU(read("cpu.cfs_quota_us") + " " + read("cpu.cfs_period_us"))
 }
 
 func (c *cgroup) limitMemory(text string) {
@@ -91,10 +65,10 @@ func (c *cgroup) limitMemory(text string) {
 	}
 }
 
-func (c *cgroup) limitCPU(quotaText, periodText string) {
-	quota, err1 := strconv.ParseFloat(quotaText, 64) // "max" in version 2 and -1 in version 1 are no limit
-	period, err2 := strconv.ParseFloat(periodText, 64)
-	if err1 != nil || err2 != nil || quota <= 0 || period <= 0 {
+// limitCPU applies a quota and a period. A quota of "max" (version 2) or -1 (version 1) is no limit.
+func (c *cgroup) limitCPU(text string) {
+	var quota, period float64
+	if _, err := fmt.Sscan(text, &quota, &period); err != nil || quota <= 0 || period <= 0 {
 		return
 	}
 	if cpus := quota / period; c.cpus == 0 || cpus < c.cpus {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -70,33 +71,27 @@ func withCommon(vars []Var) []Var {
 		}
 		all[i].Default = v.Default
 		all[i].Secret = all[i].Secret || v.Secret
-		if v.Help != "" {
-			all[i].Help = v.Help
-		}
+		all[i].Help = cmp.Or(v.Help, all[i].Help)
 	}
 	return all
 }
 
-// Env returns the getenv that a service's run gets: a value comes from lookup (os.Getenv in Main, a map's in a test), or
-// else from the default in vars or in the common variables. Asking for a name that is declared in neither panics, so the
-// list that -h prints is complete by construction.
+// Env returns the getenv that a service's run gets. A value comes from lookup (os.Getenv in Main, a
+// map in a test), or else is the default in vars or in the common variables. The function panics for
+// an undeclared name, so the list that -h prints is always complete.
+//
+// It also serves changedSettingsKey for Describe. A wrapper must pass on names that it does not know.
 func Env(vars []Var, lookup func(string) string) func(string) string {
-	all, defaults := withCommon(vars), map[string]string{}
-	for _, v := range all {
-		defaults[v.Name] = v.Default
-	}
+	all := withCommon(vars)
 	return func(name string) string {
-		if name == settingsName {
-			return encodeSettings(all, lookup)
+		if name == changedSettingsKey {
+			return encodeChangedSettings(all, lookup)
 		}
-		def, declared := defaults[name]
-		if !declared {
-			panic(fmt.Sprintf("serve: environment variable %s is not declared", name))
+		i := slices.IndexFunc(all, func(v Var) bool { return v.Name == name })
+		if i < 0 {
+			panic("serve: environment variable " + name + " is not declared")
 		}
-		if value := lookup(name); value != "" {
-			return value
-		}
-		return def
+		return cmp.Or(lookup(name), all[i].Default)
 	}
 }
 
@@ -121,7 +116,7 @@ func ParseURL(value string) (*url.URL, error) {
 		return nil, fmt.Errorf("%q: want an absolute http:// or https:// URL without query and fragment", u.Redacted())
 	}
 	if port := u.Port(); port != "" {
-		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 			return nil, fmt.Errorf("%q: port %s is not from 1 to 65535", u.Redacted(), port)
 		}
 	}

@@ -2,8 +2,8 @@ package serve
 
 import (
 	"bytes"
-	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -26,7 +26,7 @@ func TestEnv(t *testing.T) {
 func mustPanic(t *testing.T, want string, f func()) {
 	t.Helper()
 	defer func() {
-		if p, _ := recover().(string); !strings.Contains(p, want) {
+		if p := fmt.Sprint(recover()); !strings.Contains(p, want) {
 			t.Errorf("panic = %q, want one with %q", p, want)
 		}
 	}()
@@ -110,12 +110,10 @@ PORT="x": want a whole number from 0 to 65535`
 func TestValues(t *testing.T) {
 	get := func(value string) func(string) string { return func(string) string { return value } }
 	for _, value := range []string{"", "x", "1.5", "0", "11", "99999999999999999999"} {
-		if n, err := Int(get(value), "N", 1, 10); err == nil || !strings.Contains(err.Error(), `N="`+value+`"`) {
-			t.Errorf("Int(%q) = %d, %v; want an error that names N and the value", value, n, err)
-		}
-		if d, err := Duration(get(value), "D", time.Second, time.Minute); err == nil || !strings.Contains(err.Error(), `D="`+value+`"`) {
-			t.Errorf("Duration(%q) = %v, %v; want an error that names D and the value", value, d, err)
-		}
+		_, err := Int(get(value), "N", 1, 10)
+		wantError(t, err, `N="`+value+`"`)
+		_, err = Duration(get(value), "D", time.Second, time.Minute)
+		wantError(t, err, `D="`+value+`"`)
 	}
 	if n, err := Int(get("10"), "N", 1, 10); n != 10 || err != nil {
 		t.Errorf("Int(10) = %d, %v", n, err)
@@ -151,35 +149,21 @@ func TestBadVariableStopsTheStart(t *testing.T) {
 		{"DEBUG_ADDR", "6060", "host:port"},
 		{"OTEL_EXPORTER_OTLP_ENDPOINT", "localhost:4318", "http"},
 	} {
-		err := Run(context.Background(), env(tt.name, tt.value), io.Discard, Service{Name: "test"})
-		if err == nil || !strings.Contains(err.Error(), tt.name+`="`+tt.value+`"`) || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s=%q: Run = %v, want an error that names both and says %q", tt.name, tt.value, err, tt.want)
-		}
+		err := Run(t.Context(), env(tt.name, tt.value), io.Discard, Service{})
+		wantError(t, err, tt.name+`="`+tt.value+`"`, tt.want)
 	}
 }
 
 func TestBadServiceStopsTheStart(t *testing.T) {
-	for name, tt := range map[string]struct {
-		service Service
-		want    string
-	}{
-		"bad pattern":    {Service{Routes: map[string]Handler{"GET rooms": ok}}, "GET rooms"},
-		"conflict":       {Service{Routes: map[string]Handler{"GET /a/{x}/b": ok, "GET /a/b/{y}": ok}}, "conflicts"},
-		"shell's own":    {Service{Routes: map[string]Handler{"GET /health": ok}}, "conflicts"},
-		"no handler":     {Service{Routes: map[string]Handler{"GET /a": nil}}, "no handler"},
-		"unknown stream": {Service{Streams: []string{"GET /s"}}, "GET /s"},
+	for want, service := range map[string]Service{
+		"GET rooms":      {Routes: routes{"GET rooms": ok}},
+		"GET /a/{x}/b":   {Routes: routes{"GET /a/{x}/b": ok, "GET /a/b/{y}": ok}},
+		"conflicts":      {Routes: routes{"GET /health": ok}},
+		"no handler":     {Routes: routes{"GET /a": nil}},
+		"GET /no-stream": {Streams: []string{"GET /no-stream"}},
+		"GET /no-strict": {Strict: []string{"GET /no-strict"}},
 	} {
-		if _, err := New(t.Context(), env(), io.Discard, tt.service); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: New = %v, want an error with %q", name, err, tt.want)
-		}
-	}
-}
-
-func TestPortInUseNamesTheVariable(t *testing.T) {
-	first := start(t, defaultLimits, Service{Name: "first"})
-	_, port, _ := strings.Cut(strings.TrimPrefix(first.url, "http://"), ":")
-	err := Run(t.Context(), env("PORT", port), io.Discard, Service{Name: "second"})
-	if err == nil || !strings.Contains(err.Error(), "PORT") || !strings.Contains(err.Error(), port) {
-		t.Errorf("Run on a port in use = %v, want an error that names PORT and %s", err, port)
+		_, err := New(t.Context(), env(), io.Discard, service)
+		wantError(t, err, want)
 	}
 }

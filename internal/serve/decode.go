@@ -53,11 +53,8 @@ func Decode(r *http.Request, v any) error {
 	if err != nil {
 		return bodyProblem(err)
 	}
-	return decodeJSON(data, v)
+	return Unmarshal(data, v)
 }
-
-// Unmarshal is Decode for a JSON value that is no request's body, such as a file of settings.
-func Unmarshal(data []byte, v any) error { return decodeJSON(data, v) }
 
 func checkJSONType(h http.Header) error {
 	ct := h.Get("Content-Type")
@@ -73,20 +70,20 @@ func checkJSONType(h http.Header) error {
 	return nil
 }
 
-// decodeJSON is Decode for bytes.
-func decodeJSON(data []byte, v any) error {
+// Unmarshal is Decode for JSON that is not a request body, such as a settings file.
+func Unmarshal(data []byte, v any) error {
 	if len(bytes.TrimSpace(data)) == 0 {
-		return Problem(http.StatusBadRequest, "json-empty", "the body is empty; want JSON")
+		return badRequest("json-empty", "the body is empty; want JSON")
 	}
 	if i := invalidUTF8(data); i >= 0 {
-		return Problem(http.StatusBadRequest, "json-encoding", "invalid UTF-8 at byte %d", i)
+		return badRequest("json-encoding", "invalid UTF-8 at byte %d", i)
 	}
 	if !json.Valid(data) {
 		return syntaxProblem(data)
 	}
 	target := reflect.TypeOf(v)
 	if bytes.Equal(bytes.TrimSpace(data), []byte("null")) {
-		return Problem(http.StatusBadRequest, "json-type", "the body is null")
+		return badRequest("json-type", "the body is null")
 	}
 	walk := jsonWalk{data: data}
 	if err := walk.value(target, nil, 0); err != nil {
@@ -112,22 +109,20 @@ func decodeJSON(data []byte, v any) error {
 
 // syntaxProblem says where text ceases to be JSON.
 func syntaxProblem(data []byte) error {
-	var whole json.RawMessage
-	err := json.Unmarshal(data, &whole)
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
-		return Problem(http.StatusBadRequest, "json-syntax", "%v, at byte %d", err, max(syntax.Offset-1, 0))
+	err := json.Unmarshal(data, new(json.RawMessage))
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return badRequest("json-syntax", "%v, at byte %d", err, max(syntax.Offset-1, 0))
 	}
-	return Problem(http.StatusBadRequest, "json-syntax", "%v", err)
+	return badRequest("json-syntax", "%v", err)
 }
 
 // valueProblem is the problem of a value that does not fit its Go type; path says where it is.
 func valueProblem(path string, err error) *Error {
 	var wrong *json.UnmarshalTypeError
 	if errors.As(err, &wrong) {
-		return Problem(http.StatusBadRequest, "json-type", "%s: want %s, got %s", fieldName(path), kindName(wrong.Type), wrong.Value)
+		return badRequest("json-type", "%s: want %s, got %s", fieldName(path), kindName(wrong.Type), wrong.Value)
 	}
-	return Problem(http.StatusBadRequest, "json-value", "%s: %v", fieldName(path), err) // of an UnmarshalJSON or UnmarshalText
+	return badRequest("json-value", "%s: %v", fieldName(path), err) // of an UnmarshalJSON or UnmarshalText
 }
 
 // invalidUTF8 returns the offset of the first byte that is not part of valid UTF-8, or -1.
@@ -181,16 +176,13 @@ type jsonWalk struct {
 
 // next skips white space and the given byte, if it is there, and returns the byte that follows.
 func (j *jsonWalk) next(skip byte) byte {
-	for {
+	for ; ; j.pos++ {
 		switch c := j.data[j.pos]; c {
 		case ' ', '\t', '\r', '\n':
-			j.pos++
-		default:
-			if c != skip {
-				return c
-			}
-			j.pos++
+		case skip:
 			skip = 0
+		default:
+			return c
 		}
 	}
 }
@@ -219,7 +211,7 @@ func (p *place) String() string {
 // value checks the value at pos, of type t; nil when nothing is known about it.
 func (j *jsonWalk) value(t reflect.Type, at *place, depth int) error {
 	if depth > jsonDepthMax {
-		return Problem(http.StatusBadRequest, "json-depth", "nested over %d levels at byte %d", jsonDepthMax, j.pos)
+		return badRequest("json-depth", "nested over %d levels at byte %d", jsonDepthMax, j.pos)
 	}
 	first := j.next(0)
 	start := j.pos
@@ -256,7 +248,7 @@ func (j *jsonWalk) inner(first byte, t *jsonType, at *place, depth int) error {
 
 func (j *jsonWalk) array(t *jsonType, at *place, depth int) error {
 	var elem reflect.Type
-	if t.fields == nil && !t.keyed {
+	if !t.keyed {
 		elem = t.elem
 	}
 	here := place{up: at}
@@ -281,16 +273,17 @@ func (j *jsonWalk) object(t *jsonType, at *place, depth int) error {
 		if err != nil {
 			return err
 		}
-		if f := t.fields[string(raw[1:len(raw)-1])]; f != nil && !escaped {
-			here.key, elem = f.name, f.of
-		} else if here.key = unquote(raw, escaped); t.fields != nil {
-			if f = t.fields[here.key]; f == nil {
-				return Problem(http.StatusBadRequest, "json-unknown-field", "%q is not a known field", here.String())
+		key := unquote(raw, escaped)
+		if f := t.fields[string(key)]; f != nil {
+			here.key, elem = f.name, f.of // f.name saves allocating the key
+		} else {
+			here.key = string(key)
+			if t.fields != nil {
+				return badRequest("json-unknown-field", "%q is not a known field", here.String())
 			}
-			elem = f.of
 		}
 		if !seen.add(here.key) {
-			return Problem(http.StatusBadRequest, "json-duplicate", "%q comes twice", here.String())
+			return badRequest("json-duplicate", "%q comes twice", here.String())
 		}
 		j.next(':')
 		if err := j.value(elem, &here, depth+1); err != nil {
@@ -348,22 +341,21 @@ func (j *jsonWalk) str() (raw []byte, escaped bool, err error) {
 			low = j.hex4()
 		}
 		if utf16.DecodeRune(r, low) == utf8.RuneError {
-			return nil, false, Problem(http.StatusBadRequest, "json-encoding", "half of a surrogate pair at byte %d", at)
+			return nil, false, badRequest("json-encoding", "half of a surrogate pair at byte %d", at)
 		}
 	}
 	j.pos++
 	return j.data[start:j.pos], escaped, nil
 }
 
-func unquote(raw []byte, escaped bool) string {
+// unquote returns the content of a valid JSON string.
+func unquote(raw []byte, escaped bool) []byte {
 	if !escaped {
-		return string(raw[1 : len(raw)-1])
+		return raw[1 : len(raw)-1]
 	}
 	var s string
-	if err := json.Unmarshal(raw, &s); err != nil {
-		panic("serve: string of valid JSON does not decode: " + err.Error())
-	}
-	return s
+	json.Unmarshal(raw, &s) // cannot fail after the syntax check
+	return []byte(s)
 }
 
 // hex4 reads the four digits behind the u at pos and leaves pos at the last of them.

@@ -110,7 +110,7 @@ func TestDecode(t *testing.T) {
 		{strings.Repeat("[", 10_000) + strings.Repeat("]", 10_000), "json-depth", "64"},
 	} {
 		var m message
-		err := decodeJSON([]byte(tt.body), &m)
+		err := Unmarshal([]byte(tt.body), &m)
 		var e *Error
 		switch {
 		case tt.code == "" && err != nil:
@@ -127,50 +127,24 @@ func TestDecode(t *testing.T) {
 			t.Errorf("decode(%.60s) = %v, want 400 %s with %q", tt.body, err, tt.code, tt.detail)
 		}
 	}
-	mustPanicAny(t, func() { decodeJSON([]byte("{}"), message{}) })
-}
-
-func mustPanicAny(t *testing.T, f func()) {
-	t.Helper()
-	defer func() {
-		if recover() == nil {
-			t.Error("no panic")
-		}
-	}()
-	f()
+	mustPanic(t, "non-pointer", func() { Unmarshal([]byte("{}"), message{}) })
 }
 
 func TestDecodeContentType(t *testing.T) {
-	_, srv, _ := handler(t, defaultLimits, Service{Routes: map[string]Handler{
-		"POST /": func(w http.ResponseWriter, r *http.Request) error {
-			var m message
-			if err := Decode(r, &m); err != nil {
-				return err
-			}
-			return JSON(w, 200, m.Text)
-		},
-	}})
-	for _, tt := range []struct {
-		header []string
-		status int
-		code   string
-	}{
-		{[]string{"Content-Type", "application/json"}, 200, ""},
-		{[]string{"Content-Type", "application/json; charset=UTF-8"}, 200, ""},
-		{[]string{"Content-Type", "application/json", "Content-Encoding", "identity"}, 200, ""},
-		{nil, 415, "content-type"},
-		{[]string{"Content-Type", "text/plain"}, 415, "content-type"},
-		{[]string{"Content-Type", "application/json; charset=euc-kr"}, 415, "content-type"},
-		{[]string{"Content-Type", "application/json;;"}, 415, "content-type"},
-		{[]string{"Content-Type", "application/json", "Content-Encoding", "gzip"}, 415, "content-encoding"},
-	} {
-		resp, body := do(t, "POST", srv.URL+"/", `{"text":"<&>"}`, tt.header...)
-		if tt.status != 200 {
-			wantProblem(t, resp, body, tt.status, tt.code)
-		} else if resp.StatusCode != 200 || body != "\"<&>\"\n" || resp.Header.Get("Content-Type") != "application/json" || resp.Header.Get("Cache-Control") != "no-store" {
-			t.Errorf("%v = %d %s %v", tt.header, resp.StatusCode, body, resp.Header)
+	c := handler(t, Service{Routes: routes{"POST /": func(w http.ResponseWriter, r *http.Request) error {
+		var text string
+		if err := Decode(r, &text); err != nil {
+			return err
 		}
+		return JSON(w, 200, text)
+	}}})
+	const body = `"<&>"`
+	c.Post("/", body).WantBody(body).WantHeader("Content-Type", "application/json").WantHeader("Cache-Control", "no-store")
+	c.Post("/", body, "Content-Type", "application/json; charset=UTF-8", "Content-Encoding", "identity").Want(200)
+	for _, kind := range []string{"", "text/plain", "application/json; charset=euc-kr", "application/json;;"} {
+		c.Post("/", body, "Content-Type", kind).WantProblem(415, "content-type")
 	}
+	c.Post("/", body, "Content-Encoding", "gzip").WantProblem(415, "content-encoding")
 }
 
 // node is a random JSON value; objects keep their order, so that a key can be made to come twice.
@@ -236,7 +210,7 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 		if err := json.Unmarshal(text.Bytes(), &want); err != nil {
 			t.Fatalf("the test made bad JSON: %v: %s", err, text.Bytes())
 		}
-		if err := decodeJSON(text.Bytes(), &got); err != nil {
+		if err := Unmarshal(text.Bytes(), &got); err != nil {
 			t.Fatalf("decode(%s) = %v", text.Bytes(), err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -253,13 +227,13 @@ func TestDecodeAgreesWithEncodingJSON(t *testing.T) {
 		text.Reset()
 		root.render(&text)
 		var e *Error
-		if err := decodeJSON(text.Bytes(), &got); !errors.As(err, &e) || e.Code() != "json-duplicate" {
+		if err := Unmarshal(text.Bytes(), &got); !errors.As(err, &e) || e.Code() != "json-duplicate" {
 			t.Fatalf("decode(%s) = %v, want json-duplicate", text.Bytes(), err)
 		}
 	})
 }
 
-// FuzzDecode: whatever comes in, decodeJSON does not panic, and what it lets pass encoding/json lets pass too.
+// FuzzDecode: whatever comes in, Unmarshal does not panic, and what it lets pass encoding/json lets pass too.
 func FuzzDecode(f *testing.F) {
 	for _, s := range []string{`{"text":"\ud800\udc00"}`, `[{"a":[1,2,{"b":null}]}]`, `"\u`, "{\"\xff\":1}", ` 1 `, `{"any":{"":{}}}`} {
 		f.Add([]byte(s))
@@ -267,10 +241,10 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var m message
 		var a any
-		if decodeJSON(data, &m) == nil && json.Unmarshal(data, &m) != nil {
+		if Unmarshal(data, &m) == nil && json.Unmarshal(data, &m) != nil {
 			t.Errorf("message %q passes here alone", data)
 		}
-		if decodeJSON(data, &a) == nil && json.Unmarshal(data, &a) != nil {
+		if Unmarshal(data, &a) == nil && json.Unmarshal(data, &a) != nil {
 			t.Errorf("any %q passes here alone", data)
 		}
 	})

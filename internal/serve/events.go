@@ -1,10 +1,12 @@
 package serve
 
 import (
-	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
+
+	"dongne/internal/sse"
 )
 
 // SetEventStream makes an answer a stream of Server-Sent Events that proxies pass on as it comes. Of those that would hold it back, webpack's
@@ -27,6 +29,5 @@ func isEventSource(r *http.Request) bool {
 // (https://html.spec.whatwg.org/multipage/server-sent-events.html#sse-processing-model).
 func (x *exchange) comeBack(wait time.Duration) {
 	SetEventStream(x.Header())
-	spread := time.Duration(x.server.random() % uint64(wait))
-	fmt.Fprintf(x, "retry: %d\n\n", (wait + spread).Milliseconds())
+	x.Write(sse.AppendRetry(nil, wait+rand.N(wait)))
 }

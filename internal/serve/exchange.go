@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"runtime/debug"
@@ -177,7 +178,7 @@ func Stream(r *http.Request) error {
 func (x *exchange) enterStream() error {
 	s := x.server
 	if !s.streams.enter() {
-		return Problem(http.StatusServiceUnavailable, "too-many-streams", "all %d streams are taken", s.limits.streams).RetryAfter(overloadRetry)
+		return unavailable("too-many-streams", "all %d streams are taken", s.streams.max)
 	}
 	if x.gate != nil {
 		x.gate.leave()
@@ -193,7 +194,7 @@ func (x *exchange) enter() error {
 		return x.enterStream()
 	}
 	if !x.route.gate.enter() {
-		return Problem(http.StatusServiceUnavailable, "overloaded", "%d requests are in work already", x.route.gate.max).RetryAfter(overloadRetry)
+		return unavailable("overloaded", "%d requests are in work already", x.route.gate.max)
 	}
 	x.gate = x.route.gate
 	return nil
@@ -202,11 +203,11 @@ func (x *exchange) enter() error {
 // refusal is what the shell has against a request before any route sees it; nil for nothing.
 func (x *exchange) refusal(r *http.Request) error {
 	s := x.server
-	if len(r.RequestURI) > s.limits.uriBytes {
-		return Problem(http.StatusRequestURITooLong, "uri-too-long", "the URI is over %d bytes", s.limits.uriBytes)
+	if len(r.RequestURI) > maxURIBytes {
+		return Problem(http.StatusRequestURITooLong, "uri-too-long", "the URI is over %d bytes", maxURIBytes)
 	}
-	if headerBytes(r.Header) > s.limits.headerBytes {
-		return Problem(http.StatusRequestHeaderFieldsTooLarge, "header-too-large", "the header is over %d bytes", s.limits.headerBytes)
+	if headerBytes(r.Header) > maxHeaderBytes {
+		return Problem(http.StatusRequestHeaderFieldsTooLarge, "header-too-large", "the header is over %d bytes", maxHeaderBytes)
 	}
 	if s.verifier == nil && !isLoopbackHost(r.Host) && !isLocalName(r.Host) {
 		// A page of another site that rebinds its own name to 127.0.0.1 would be same-origin with us; its Host gives it away.
@@ -240,27 +241,25 @@ func headerBytes(h http.Header) int {
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &exchange{ResponseWriter: w, server: s, request: r, route: s.unmatched, start: s.now()}
-	x.trace = newTrace(r.Header, s.random)
+	x := &exchange{ResponseWriter: w, server: s, request: r, route: s.unmatched, start: time.Now()}
+	x.trace = newTrace(r.Header, rand.Uint64)
 	x.traceID = hex.EncodeToString(x.trace.id[:])
-	x.pace = pace{client: *http.NewResponseController(w), read: s.limits.read, write: s.limits.write, readAt: x.start, wroteAt: x.start}
+	x.pace = pace{client: *http.NewResponseController(w), write: writeTimeout, readAt: x.start, wroteAt: x.start}
 	inner := r.WithContext(context.WithValue(r.Context(), exchangeKey{}, x))
 	if r.Body != nil && r.Body != http.NoBody {
 		x.body.declared, x.body.pace = r.ContentLength, &x.pace
-		x.limitBody(s.limits.bodyBytes)
+		x.limitBody(maxBodyBytes)
 		inner.Body = &x.body
 	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	defer x.end(inner)
-	if err := x.refusal(r); err != nil {
+	err := x.refusal(r)
+	if err == nil && s.service.Guard != nil {
+		err = s.service.Guard(x, inner)
+	}
+	if err != nil {
 		x.fail(inner, untouched(r, err))
 		return
-	}
-	if s.service.Guard != nil {
-		if err := s.service.Guard(x, inner); err != nil {
-			x.fail(inner, untouched(r, err))
-			return
-		}
 	}
 	if route := s.chosen[inner.Pattern]; route != nil {
 		x.run(route, inner)
@@ -279,8 +278,8 @@ func (x *exchange) run(route *route, r *http.Request) {
 	err := x.enter()
 	if v := x.server.verifier; err == nil && route.strict && v != nil {
 		if age := v.Age(); age > revocationsAgeMax {
-			err = Problem(http.StatusServiceUnavailable, "revocations-unknown",
-				"for %v it has not been known which tokens were revoked, and this route is careful", age.Round(time.Second)).RetryAfter(overloadRetry)
+			err = unavailable("revocations-unknown",
+				"for %v it has not been known which tokens were revoked, and this route is careful", age.Round(time.Second))
 		}
 	}
 	if err != nil {
@@ -288,19 +287,18 @@ func (x *exchange) run(route *route, r *http.Request) {
 		return
 	}
 	if err := route.handler(x, r); err != nil {
-		x.fail(r, err)
+		x.fail(r, mapRefusal(err, route.refusals))
 	}
 }
 
 // untouched gives the error of a request that reached no handler the outcome of one that changed nothing, if it asked for a
 // change at all.
 func untouched(r *http.Request, err error) error {
-	var e *Error
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
 		return err
 	}
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Outcome("not_applied")
 	}
 	return err
@@ -358,7 +356,7 @@ func (x *exchange) record(r *http.Request) {
 		x.status = http.StatusOK // what net/http sends for a handler that wrote nothing
 	}
 	s := x.server
-	end := s.now()
+	end := time.Now()
 	x.route.metrics.add(x.status, end.Sub(x.start), x.gate != &s.streams && x.conn == nil)
 	if s.spans != nil && x.trace.sampled {
 		s.spans.add(span{
@@ -377,10 +375,9 @@ func (x *exchange) record(r *http.Request) {
 	case x.route.quiet && x.problem == nil:
 		level = slog.LevelDebug
 	}
-	if !s.log.Enabled(r.Context(), level) {
-		return
+	if s.log.Enabled(r.Context(), level) {
+		s.log.LogAttrs(r.Context(), level, "request", x.attrs(r, end)...)
 	}
-	s.log.LogAttrs(r.Context(), level, "request", x.attrs(r, end)...)
 }
 
 // attrs are the attributes of the access-log line.
@@ -413,13 +410,13 @@ func (x *exchange) attrs(r *http.Request, end time.Time) []slog.Attr {
 	return attrs
 }
 
-// unmatchedProblem replaces the mux's own answer; Allow is in the header already.
+// unmatchedProblem replaces the mux's plain-text error. The mux has already set Allow.
 func unmatchedProblem(status int, r *http.Request) *Error {
 	switch status {
 	case http.StatusNotFound:
-		return Problem(status, codeOf(status), "there is nothing at this path")
+		return Problem(status, "not-found", "there is nothing at this path")
 	case http.StatusMethodNotAllowed:
-		return Problem(status, codeOf(status), "%s is not possible here", r.Method)
+		return Problem(status, "method-not-allowed", "%s is not possible here", r.Method)
 	}
-	return Problem(status, codeOf(status), "")
+	return Problem(status, "bad-request", "") // for the request target *
 }

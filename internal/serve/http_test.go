@@ -1,583 +1,358 @@
 package serve
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"regexp"
 	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"dongne/internal/testhttp"
+	"dongne/internal/wait"
 
 	"github.com/google/go-cmp/cmp"
 )
 
 func TestAccessLog(t *testing.T) {
-	_, srv, log := handler(t, defaultLimits, Service{Routes: map[string]Handler{
-		"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
-			if _, err := User(r); err != nil {
-				return err
-			}
+	synctest.Test(t, func(t *testing.T) {
+		c := handler(t, Service{Routes: routes{"GET /rooms/{room}": func(w http.ResponseWriter, r *http.Request) error {
 			Logger(r.Context()).Info("inside")
-			return JSON(w, http.StatusCreated, r.PathValue("room"))
-		},
-	}})
-	do(t, "GET", srv.URL+"/rooms/secret?token=secret", "", "X-User", "minji")
-	line := log.await(t, "request", 0)
-	trace, _ := line["trace_id"].(string)
-	if len(trace) != 32 || log.await(t, "inside", 0)["trace_id"] != trace {
-		t.Errorf("trace ids: request %q, inside %v", trace, log.await(t, "inside", 0)["trace_id"])
-	}
-	if at, err := time.Parse(time.RFC3339Nano, line["time"].(string)); err != nil || !strings.HasSuffix(line["time"].(string), "Z") {
-		t.Errorf("time = %v (%v), want RFC 3339 in UTC", at, err)
-	}
-	if d, ok := line["duration_ms"].(float64); !ok || d < 0 {
-		t.Errorf("duration_ms = %v", line["duration_ms"])
-	}
-	for _, k := range []string{"trace_id", "time", "duration_ms"} {
-		delete(line, k)
-	}
-	want := map[string]any{"level": "INFO", "msg": "request", "method": "GET", "route": "GET /rooms/{room}",
-		"status": 201.0, "bytes": float64(len("\"secret\"\n")), "user": "minji"}
-	if diff := cmp.Diff(want, line); diff != "" {
-		t.Errorf("log line mismatch (-want +got):\n%s", diff)
-	}
+			time.Sleep(1500 * time.Microsecond)
+			return asUser(w, r)
+		}}})
+		c.As("minji").Get("/rooms/secret?token=secret", "Traceparent", sampleParent)
+		want := map[string]any{
+			"time": "2000-01-01T00:00:00.0015Z", "level": "INFO", "msg": "request", "method": "GET",
+			"route": "GET /rooms/{room}", "status": 200.0, "bytes": 5.0, "duration_ms": 1.5,
+			"trace_id": sampleTrace, "user": "minji",
+		}
+		if diff := cmp.Diff(want, c.logLine("request", 0)); diff != "" {
+			t.Errorf("log line mismatch (-want +got):\n%s", diff)
+		}
+		if line := c.logLine("inside", 0); line["trace_id"] != sampleTrace {
+			t.Errorf("the handler's line lacks the trace: %v", line)
+		}
+	})
 }
 
-// TestQuiet: the successes of a quiet route are not in the log, its failures are.
+// A quiet route logs only its failures.
 func TestQuiet(t *testing.T) {
-	_, srv, log := handler(t, defaultLimits, Service{
-		Quiet: []string{"GET /quiet"},
-		Routes: map[string]Handler{
-			"GET /loud": ok,
-			"GET /quiet": func(w http.ResponseWriter, r *http.Request) error {
-				if r.URL.RawQuery != "" {
-					return Problem(http.StatusConflict, "odd", "odd")
-				}
-				return ok(w, r)
-			},
-		},
-	})
-	do(t, "GET", srv.URL+"/quiet", "")
-	do(t, "GET", srv.URL+"/quiet?fail", "")
-	do(t, "GET", srv.URL+"/loud", "")
-	if got := log.await(t, "request", 0)["code"]; got != "odd" {
-		t.Errorf("the first line is of a request with code %v, want odd", got)
-	}
-	if got := log.await(t, "request", 1)["route"]; got != "GET /loud" {
-		t.Errorf("the second line is of %v, want GET /loud", got)
-	}
+	c := handler(t, Service{Quiet: []string{"GET /quiet"}, Routes: routes{"GET /loud": ok, "GET /quiet": asUser}})
+	c.As("minji").Get("/quiet")
+	c.Get("/quiet")
+	c.Get("/loud")
+	c.wantLogged(0, "code", "unauthenticated")
+	c.wantLogged(1, "route", "GET /loud")
 }
 
 func TestUnmatched(t *testing.T) {
-	_, srv, log := handler(t, defaultLimits, Service{Routes: map[string]Handler{
+	c := handler(t, Service{Routes: routes{
 		"GET /a": ok, "POST /a": ok, "GET /tree/": ok,
 		"GET /own404": func(w http.ResponseWriter, r *http.Request) error { w.WriteHeader(404); return nil },
 	}})
-	resp, body := do(t, "GET", srv.URL+"/nowhere", "")
-	if p := wantProblem(t, resp, body, 404, "not-found"); p.Outcome != "" {
-		t.Errorf("a read has the outcome %q", p.Outcome)
+	if r := c.Get("/nowhere").WantProblem(404, "not-found"); strings.Contains(r.Body, "outcome") {
+		t.Errorf("a read has an outcome: %v", r)
 	}
-	if got := log.await(t, "request", 0)["route"]; got != "unmatched" {
-		t.Errorf("route of a 404 = %q, want unmatched", got)
-	}
-	resp, body = do(t, "DELETE", srv.URL+"/a", "")
-	if p := wantProblem(t, resp, body, 405, "method-not-allowed"); p.Outcome != "not_applied" {
-		t.Errorf("outcome of a DELETE that has no handler = %q, want not_applied", p.Outcome)
-	}
-	if allow := resp.Header.Get("Allow"); allow != "GET, HEAD, POST" {
-		t.Errorf("Allow = %q, want GET, HEAD, POST", allow)
-	}
-	resp, body = do(t, "HEAD", srv.URL+"/a", "")
-	if resp.StatusCode != 200 || body != "" || resp.ContentLength != 3 {
-		t.Errorf("HEAD = %d, %q, length %d; want 200, nothing, 3", resp.StatusCode, body, resp.ContentLength)
-	}
-	if resp, _ = do(t, "GET", srv.URL+"/tree", ""); resp.StatusCode != 200 || resp.Request.URL.Path != "/tree/" {
-		t.Errorf("GET /tree = %d at %s, want the mux's redirect to /tree/", resp.StatusCode, resp.Request.URL)
-	}
-	if resp, body = do(t, "GET", srv.URL+"/own404", ""); resp.StatusCode != 404 || body != "" {
-		t.Errorf("a handler's own 404 = %d %q, want it untouched", resp.StatusCode, body)
-	}
+	c.wantLogged(0, "route", "unmatched")
+	c.Delete("/a").WantProblem(405, "method-not-allowed").WantText(notApplied).WantHeader("Allow", "GET, HEAD, POST")
+	c.Do("HEAD", "/a", nil).Want(200).WantBody("").WantHeader("Content-Length", "3")
+	c.Get("/tree").WantHeader("Location", "/tree/")
+	c.Get("/own404").Want(404).WantBody("")
 }
 
 func TestHandlerErrors(t *testing.T) {
 	cause := errors.New("disk on fire")
-	_, srv, log := handler(t, defaultLimits, Service{Routes: map[string]Handler{
+	c := handler(t, Service{Routes: routes{
 		"GET /known": func(w http.ResponseWriter, r *http.Request) error {
 			w.Header().Set("ETag", `"x"`)
-			return fmt.Errorf("wrapped: %w", Problem(http.StatusConflict, "room-exists", "room %q exists", "a").RetryAfter(1500*time.Millisecond))
+			p := Problem(409, "room-exists", "room %s exists", "a").RetryAfter(1500 * time.Millisecond)
+			return fmt.Errorf("wrapped: %w", p)
 		},
-		"GET /unknown": func(w http.ResponseWriter, r *http.Request) error { return cause },
-		"GET /because": func(w http.ResponseWriter, r *http.Request) error {
-			return Problem(http.StatusInsufficientStorage, "disk-full", "the disk is full").Because(cause)
-		},
-		"GET /silent":  func(w http.ResponseWriter, r *http.Request) error { return nil },
+		"GET /unknown": failing(cause),
+		"GET /because": failing(Problem(507, "disk-full", "the disk is full").Because(cause)),
+		"GET /silent":  failing(nil),
 		"GET /unjson":  func(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, func() {}) },
 		"GET /partial": func(w http.ResponseWriter, r *http.Request) error { io.WriteString(w, "half"); return cause },
 	}})
-	resp, body := do(t, "GET", srv.URL+"/known", "")
-	p := wantProblem(t, resp, body, 409, "room-exists")
-	if p.Detail != `room "a" exists` || !p.Retryable || resp.Header.Get("Retry-After") != "2" || resp.Header.Get("ETag") != "" {
-		t.Errorf("problem = %+v, Retry-After %q, ETag %q", p, resp.Header.Get("Retry-After"), resp.Header.Get("ETag"))
+	c.Get("/known").WantProblem(409, "room-exists").WantText(`"detail":"room a exists"`, retryable).
+		WantHeader("Retry-After", "2").WantHeader("ETag", "")
+	c.Get("/unknown", "Traceparent", sampleParent).WantBody(`{"type":"tag:dongne,2026:internal","title":"Internal Server Error","status":500,` +
+		`"code":"internal","trace_id":"` + sampleTrace + `","retryable":false}`)
+	c.wantLogged(1, "error", "disk on fire", "level", "ERROR", "trace_id", sampleTrace)
+	if r := c.Get("/because").WantProblem(507, "disk-full"); strings.Contains(r.Body, "fire") {
+		t.Errorf("the cause is in the response: %v", r)
 	}
-	resp, body = do(t, "GET", srv.URL+"/unknown", "")
-	if p = wantProblem(t, resp, body, 500, "internal"); p.Detail != "" || p.Retryable {
-		t.Errorf("bare 500 = %+v, want no detail, not retryable", p)
-	}
-	line := log.await(t, "request", 1)
-	if line["error"] != "disk on fire" || line["level"] != "ERROR" || line["trace_id"] != p.TraceID {
-		t.Errorf("log line of the 500 = %v", line)
-	}
-	resp, body = do(t, "GET", srv.URL+"/because", "")
-	if p = wantProblem(t, resp, body, 507, "disk-full"); strings.Contains(body, "fire") {
-		t.Errorf("the cause is in the answer: %s", body)
-	}
-	if line = log.await(t, "request", 2); line["error"] != "disk on fire" || line["code"] != "disk-full" {
-		t.Errorf("log line of the 507 = %v", line)
-	}
-	if resp, body = do(t, "GET", srv.URL+"/silent", ""); resp.StatusCode != 200 || body != "" || log.await(t, "request", 3)["status"] != 200.0 {
-		t.Errorf("silent handler: %d %q, logged %v", resp.StatusCode, body, log.await(t, "request", 3)["status"])
-	}
-	resp, body = do(t, "GET", srv.URL+"/unjson", "")
-	wantProblem(t, resp, body, 500, "internal")
-	wantCut(t, srv.URL+"/partial")
-	if line = log.await(t, "request", 5); line["aborted"] != true || line["status"] != 200.0 || line["error"] != "disk on fire" {
-		t.Errorf("log line of the cut answer = %v", line)
-	}
-}
-
-// wantCut checks that an answer does not come to a whole end.
-func wantCut(t *testing.T, url string) {
-	t.Helper()
-	resp, err := http.Get(url)
-	if err != nil {
-		return
-	}
-	defer resp.Body.Close()
-	if body, err := io.ReadAll(resp.Body); err == nil {
-		t.Errorf("GET %s = %d %q, want a cut connection", url, resp.StatusCode, body)
-	}
+	c.wantLogged(2, "error", "disk on fire", "code", "disk-full")
+	c.Get("/silent").Want(200).WantBody("")
+	c.wantLogged(3, "status", 200.0)
+	c.Get("/unjson").WantProblem(500, "internal")
+	c.wantCut("/partial")
+	c.wantLogged(5, "aborted", true, "status", 200.0, "error", "disk on fire")
 }
 
 func TestPanics(t *testing.T) {
-	_, srv, log := handler(t, defaultLimits, Service{Routes: map[string]Handler{
-		"GET /before": func(w http.ResponseWriter, r *http.Request) error { panic("secret one") },
-		"GET /after": func(w http.ResponseWriter, r *http.Request) error {
+	c := handler(t, Service{Routes: routes{"GET /{when}": func(w http.ResponseWriter, r *http.Request) error {
+		switch r.PathValue("when") {
+		case "status":
+			w.WriteHeader(1000)
+		case "buffered":
 			io.WriteString(w, "half")
-			http.NewResponseController(w).Flush()
-			panic("secret two")
-		},
-		"GET /buffered": func(w http.ResponseWriter, r *http.Request) error { io.WriteString(w, "half"); panic("secret three") },
-		"GET /flushed":  func(w http.ResponseWriter, r *http.Request) error { http.NewResponseController(w).Flush(); panic("x") },
-		"GET /abort":    func(w http.ResponseWriter, r *http.Request) error { panic(http.ErrAbortHandler) },
-		"GET /hijacked": func(w http.ResponseWriter, r *http.Request) error {
-			conn, _, err := http.NewResponseController(w).Hijack()
-			if err != nil {
-				return err
-			}
+		case "flushed":
+			flush(w)
+		case "abort":
+			panic(http.ErrAbortHandler)
+		case "hijacked":
+			conn, _, _ := http.NewResponseController(w).Hijack()
 			io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf")
-			panic("secret four")
-		},
-		"GET /status": func(w http.ResponseWriter, r *http.Request) error { w.WriteHeader(1000); return nil },
-	}})
-	resp, body := do(t, "GET", srv.URL+"/before", "")
-	wantProblem(t, resp, body, 500, "internal")
-	if strings.Contains(body, "secret") {
-		t.Errorf("the panic is in the answer: %s", body)
+		}
+		panic("secret")
+	}}})
+	if r := c.Get("/before").WantProblem(500, "internal"); strings.Contains(r.Body, "secret") {
+		t.Errorf("the panic is in the response: %v", r)
 	}
-	line := log.await(t, "request", 0)
-	if line["error"] != "panic: secret one" || !strings.Contains(fmt.Sprint(line["stack"]), "TestPanics") || line["status"] != 500.0 {
-		t.Errorf("log line of the panic = %v", line)
-	}
-	for i, path := range []string{"/after", "/buffered", "/flushed", "/abort", "/hijacked"} {
-		wantCut(t, srv.URL+path)
-		line := log.await(t, "request", i+1)
-		if line["route"] != "GET "+path || (line["aborted"] != true && line["hijacked"] != true) || (line["stack"] == nil) != (path == "/abort") {
+	c.wantLogged(0, "error", "panic: secret", "status", 500.0)
+	for i, path := range []string{"/buffered", "/flushed", "/abort", "/hijacked"} {
+		c.wantCut(path)
+		line := c.logLine("request", i+1)
+		hasStack := strings.Contains(fmt.Sprint(line["stack"]), "TestPanics")
+		if line["aborted"] != true && line["hijacked"] != true || hasStack == (path == "/abort") {
 			t.Errorf("log line of %s = %v", path, line)
 		}
 	}
-	resp, body = do(t, "GET", srv.URL+"/status", "")
-	wantProblem(t, resp, body, 500, "internal")
+	c.Get("/status").WantProblem(500, "internal")
 }
 
-// TestClientLeaves: an answer that is cut off is a warning, unless its client has left.
+// An aborted response is a warning, unless the client has left.
 func TestClientLeaves(t *testing.T) {
-	_, srv, log := handler(t, defaultLimits, Service{Routes: map[string]Handler{
-		"GET /abort": func(http.ResponseWriter, *http.Request) error { panic(http.ErrAbortHandler) },
+	c := handler(t, Service{Routes: routes{
+		"GET /abort": func(w http.ResponseWriter, r *http.Request) error { panic(http.ErrAbortHandler) },
 		"GET /stream": func(w http.ResponseWriter, r *http.Request) error {
-			http.NewResponseController(w).Flush()
+			flush(w)
 			<-r.Context().Done()
 			panic(http.ErrAbortHandler)
 		},
+		"GET /wait": untilCanceled,
 	}})
-	wantCut(t, srv.URL+"/abort")
-	log.await(t, "request", 0)
-	answer, err := http.Get(srv.URL + "/stream")
-	if err != nil {
-		t.Fatal(err)
+	c.wantCut("/abort")
+	c.wantLogged(0, "level", "WARN", "aborted", true)
+	c.Open("GET", "/stream", nil).Body.Close()
+	c.wantLogged(1, "level", "INFO", "aborted", true)
+	c.dial("GET /wait HTTP/1.1\r\nHost: localhost\r\n\r\n").Close()
+	c.wantLogged(2, "level", "INFO", "status", 499.0)
+}
+
+func untilCanceled(w http.ResponseWriter, r *http.Request) error {
+	<-r.Context().Done()
+	return r.Context().Err()
+}
+
+// bodyRoutes read a body as JSON, as bytes, and with a limit of 20 bytes.
+var bodyRoutes = routes{
+	"POST /json": func(w http.ResponseWriter, r *http.Request) error { return Decode(r, new(any)) },
+	"POST /raw":  discardBody,
+	"POST /20": func(w http.ResponseWriter, r *http.Request) error {
+		LimitBody(r, 20)
+		return discardBody(w, r)
+	},
+}
+
+func discardBody(w http.ResponseWriter, r *http.Request) error {
+	if _, err := io.Copy(io.Discard, r.Body); err != nil {
+		return fmt.Errorf("wrapped: %w", err)
 	}
-	answer.Body.Close()
-	for i, want := range []string{"WARN", "INFO"} {
-		if line := log.await(t, "request", i); line["level"] != want || line["aborted"] != true {
-			t.Errorf("log line %v, want the level %s", line, want)
-		}
-	}
+	return nil
 }
 
 func TestBodyLimit(t *testing.T) {
-	lim := defaultLimits
-	lim.bodyBytes = 10
-	_, srv, _ := handler(t, lim, Service{Routes: map[string]Handler{
-		"POST /json": func(w http.ResponseWriter, r *http.Request) error {
-			var v any
-			if err := Decode(r, &v); err != nil {
-				return err
-			}
-			return JSON(w, 200, v)
-		},
-		"POST /raw": func(w http.ResponseWriter, r *http.Request) error {
-			b, err := io.ReadAll(r.Body)
-			if err != nil {
-				return fmt.Errorf("raw: %w", err)
-			}
-			return JSON(w, 200, len(b))
-		},
-		"POST /more": func(w http.ResponseWriter, r *http.Request) error {
-			LimitBody(r, 20)
-			b, err := io.ReadAll(r.Body)
-			if err != nil {
-				return err
-			}
-			return JSON(w, 200, len(b))
-		},
-	}})
-	for _, tt := range []struct {
-		path   string
-		bytes  int
-		status int
-	}{
-		{"/json", 10, 200}, {"/json", 11, 413}, {"/raw", 10, 200}, {"/raw", 11, 413}, {"/more", 20, 200}, {"/more", 21, 413},
-		{"/json", lingerBytes, 413}, {"/raw", lingerBytes, 413},
-	} {
-		body := strings.Repeat(" ", tt.bytes-1) + "1"
-		for _, reader := range []io.Reader{strings.NewReader(body), io.MultiReader(strings.NewReader(body))} { // with a length; chunked
-			resp, err := http.Post(srv.URL+tt.path, "application/json", reader)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got, err := io.ReadAll(resp.Body)
-			resp.Body.Close()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if resp.StatusCode != tt.status {
-				t.Errorf("POST %s of %d bytes (%T) = %d, want %d", tt.path, tt.bytes, reader, resp.StatusCode, tt.status)
-			}
-			if tt.status == 413 {
-				wantProblem(t, resp, string(got), 413, "body-too-large")
-				if resp.Close && resp.Request.ContentLength > 0 { // a client that still sends would see that, and not its answer
-					t.Errorf("POST %s of %d bytes: the connection is closed", tt.path, tt.bytes)
+	synctest.Test(t, func(t *testing.T) {
+		c := handler(t, Service{Routes: bodyRoutes})
+		for path, limit := range map[string]int{"/json": maxBodyBytes, "/raw": maxBodyBytes, "/20": 20} {
+			for _, size := range []int{limit, limit + 1, lingerBytes} {
+				body := "1" + strings.Repeat(" ", size-1)
+				chunked := io.MultiReader(strings.NewReader(body))
+				for _, reply := range []*testhttp.Reply{c.Post(path, body), c.Post(path, chunked)} {
+					if size == limit {
+						reply.Want(200)
+					} else {
+						reply.WantProblem(413, "body-too-large")
+					}
 				}
 			}
 		}
-	}
+		// A client that is still sending would see a closed connection instead of its response.
+		if c.Open("POST", "/raw", make([]byte, lingerBytes)).Close {
+			t.Error("the connection is closed after a body of known length")
+		}
+	})
 }
 
 func TestHeaderAndURILimits(t *testing.T) {
-	s := start(t, defaultLimits, Service{Routes: map[string]Handler{"GET /": ok}})
-	resp, body := do(t, "GET", s.url+"/"+strings.Repeat("x", defaultLimits.uriBytes), "")
-	wantProblem(t, resp, body, 414, "uri-too-long")
-	resp, body = do(t, "GET", s.url+"/", "", "X-Long", strings.Repeat("x", defaultLimits.headerBytes))
-	wantProblem(t, resp, body, 431, "header-too-large")
-	// Far over the limit net/http answers by itself.
-	if resp, _ = do(t, "GET", s.url+"/", "", "X-Long", strings.Repeat("x", 3*defaultLimits.headerBytes)); resp.StatusCode != 431 {
-		t.Errorf("status = %d, want 431", resp.StatusCode)
-	}
-	if resp, _ = do(t, "GET", s.url+"/", "", "X-Long", strings.Repeat("x", defaultLimits.headerBytes/2)); resp.StatusCode != 200 {
-		t.Errorf("status within the limit = %d, want 200", resp.StatusCode)
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, Service{Routes: routes{"GET /": ok}})
+		c.Get("/"+strings.Repeat("x", maxURIBytes)).WantProblem(414, "uri-too-long")
+		c.Get("/", "X-Long", strings.Repeat("x", maxHeaderBytes/2)).Want(200)
+		c.Get("/", "X-Long", strings.Repeat("x", maxHeaderBytes)).WantProblem(431, "header-too-large")
+		c.Get("/", "X-Long", strings.Repeat("x", 3*maxHeaderBytes)).WantProblem(431, "") // from net/http
+	})
+}
+
+func TestStalledRequest(t *testing.T) {
+	const rest = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{"
+	const timedOut = `(?s)^HTTP/1.1 408 .*Connection: close.*"body-timeout".*"retryable":true}$`
+	for _, tt := range []struct {
+		request, want string
+		after         time.Duration
+	}{
+		{"GET / HTTP/1.1\r\nHost: local", "^$", headerTimeout},
+		{"POST /json" + rest, timedOut, readTimeout},
+		{"POST /raw" + rest, timedOut, readTimeout},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			got, err := io.ReadAll(start(t, Service{Routes: bodyRoutes}).dial(tt.request))
+			if took := time.Since(began); err != nil || took != tt.after || !regexp.MustCompile(tt.want).Match(got) {
+				t.Errorf("%q: after %v: %q, %v; want %q after %v", tt.request, took, got, err, tt.want, tt.after)
+			}
+		})
 	}
 }
 
-// dial opens a connection to a service and sends text.
-func dial(t *testing.T, url, text string) net.Conn {
-	t.Helper()
-	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(patience))
-	if _, err := io.WriteString(conn, text); err != nil {
-		t.Fatal(err)
-	}
-	return conn
+func TestOnlyStreamsOutliveTheTimeouts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := start(t, Service{Streams: []string{"GET /declared"}, Routes: routes{
+			"GET /declared": slow,
+			"GET /found":    streaming(slow),
+			"GET /unread": func(w http.ResponseWriter, r *http.Request) error {
+				_, err := w.Write(make([]byte, 1<<20))
+				return err
+			},
+		}})
+		c.dial("GET /unread HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		c.Get("/declared").WantBody("{}")
+		c.Get("/found").WantBody("{}")
+		c.wantLogged(0, "route", "GET /unread", "aborted", true, "duration_ms", 60_000.0)
+	})
 }
 
-func TestStalledHeader(t *testing.T) {
-	lim := defaultLimits
-	lim.readHeader = 20 * time.Millisecond
-	s := start(t, lim, Service{Routes: map[string]Handler{"GET /": ok}})
-	conn := dial(t, s.url, "GET / HTTP/1.1\r\nHost: local")
-	if got, err := io.ReadAll(conn); err != nil || len(got) > 0 {
-		t.Errorf("stalled header: read %q, %v; want a closed connection", got, err)
+// slow sends the header immediately, and the body after more than the timeouts.
+func slow(w http.ResponseWriter, r *http.Request) error {
+	flush(w)
+	if err := wait.Sleep(r.Context(), readTimeout+writeTimeout+time.Second); err != nil {
+		return err
 	}
+	_, err := io.WriteString(w, "{}")
+	return err
 }
 
-func TestStalledBody(t *testing.T) {
-	lim := defaultLimits
-	lim.read = 20 * time.Millisecond
-	s := start(t, lim, Service{Routes: map[string]Handler{
-		"POST /json": func(w http.ResponseWriter, r *http.Request) error {
-			var v any
-			return Decode(r, &v)
-		},
-		"POST /raw": func(w http.ResponseWriter, r *http.Request) error {
-			_, err := io.ReadAll(r.Body)
-			return fmt.Errorf("raw: %w", err)
-		},
-	}})
-	for _, path := range []string{"/json", "/raw"} {
-		conn := dial(t, s.url, "POST "+path+" HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{")
-		r := bufio.NewReader(conn)
-		resp, err := http.ReadResponse(r, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := wantProblem(t, resp, string(body), 408, "body-timeout")
-		if !p.Retryable || !resp.Close {
-			t.Errorf("%s: retryable %v, close %v; want both", path, p.Retryable, resp.Close)
-		}
-		if rest, err := io.ReadAll(r); err != nil || len(rest) > 0 {
-			t.Errorf("%s: after the 408: %q, %v; want the end", path, rest, err)
-		}
-	}
-}
-
-func TestStreamsOutliveTheTimeouts(t *testing.T) {
-	lim := defaultLimits
-	lim.read, lim.write = 20*time.Millisecond, 20*time.Millisecond
-	// The streams stand still until an answer beside them, in another connection, was cut by the same time-outs.
-	beside := make(chan struct{})
-	stream := func(w http.ResponseWriter, r *http.Request) error {
+// streaming returns a handler that calls Stream before h.
+func streaming(h Handler) Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := Stream(r); err != nil {
 			return err
 		}
-		http.NewResponseController(w).Flush()
-		select {
-		case <-beside:
-		case <-r.Context().Done():
-		}
-		_, err := io.WriteString(w, "alive")
-		return err
-	}
-	s := start(t, lim, Service{
-		Routes: map[string]Handler{"GET /declared": stream, "GET /found": stream, "GET /slow": func(w http.ResponseWriter, r *http.Request) error {
-			for { // until the write time-out
-				if _, err := w.Write(make([]byte, 4096)); err != nil {
-					return err
-				}
-			}
-		}},
-		Streams: []string{"GET /declared"},
-	})
-	var bodies []io.ReadCloser
-	for _, path := range []string{"/declared", "/found"} {
-		resp, err := http.Get(s.url + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		bodies = append(bodies, resp.Body)
-	}
-	wantCut(t, s.url+"/slow")
-	s.log.await(t, "request", 0)
-	close(beside)
-	for i, body := range bodies {
-		if got, err := io.ReadAll(body); string(got) != "alive" || err != nil {
-			t.Errorf("stream %d = %q, %v; want alive", i, got, err)
-		}
+		return h(w, r)
 	}
 }
 
 func TestConcurrencyLimits(t *testing.T) {
-	lim := defaultLimits
-	lim.requests, lim.streams = 1, 1
-	release := make(chan struct{})
-	var once sync.Once
-	defer once.Do(func() { close(release) })
-	hold := func(w http.ResponseWriter, r *http.Request) error {
-		http.NewResponseController(w).Flush()
-		<-release
-		return nil
-	}
-	late := func(w http.ResponseWriter, r *http.Request) error {
-		if err := Stream(r); err != nil {
-			return err
+	synctest.Test(t, func(t *testing.T) {
+		c := handler(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
+			"GET /hold": slow, "GET /stream": slow, "GET /late": streaming(slow), "/a": ok,
+		}})
+		c.server.requests.max, c.server.streams.max = 1, 1
+		c.Open("GET", "/stream", nil)
+		c.Get("/a").Want(200)
+		for _, path := range []string{"/stream", "/late"} {
+			c.Get(path).WantProblem(503, "too-many-streams").WantHeader("Retry-After", "1")
 		}
-		return hold(w, r)
-	}
-	s, srv, log := handler(t, lim, Service{
-		Routes:  map[string]Handler{"GET /hold": hold, "GET /stream": hold, "GET /late": late, "GET /a": ok, "POST /a": ok},
-		Streams: []string{"GET /stream"},
-	}, "LOG_LEVEL", "debug")
-	open := func(path string) io.Closer {
-		resp, err := http.Get(srv.URL + path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return resp.Body
-	}
-	defer open("/stream").Close()
-	if resp, _ := do(t, "GET", srv.URL+"/a", ""); resp.StatusCode != 200 {
-		t.Errorf("beside an open stream: %d, want 200", resp.StatusCode)
-	}
-	for _, path := range []string{"/stream", "/late"} {
-		resp, body := do(t, "GET", srv.URL+path, "")
-		if wantProblem(t, resp, body, 503, "too-many-streams"); resp.Header.Get("Retry-After") == "" {
-			t.Error("no Retry-After")
-		}
-	}
-	defer open("/hold").Close()
-	resp, body := do(t, "GET", srv.URL+"/a", "")
-	if p := wantProblem(t, resp, body, 503, "overloaded"); !p.Retryable || resp.Header.Get("Retry-After") != "1" {
-		t.Errorf("overloaded: %+v, Retry-After %q", p, resp.Header.Get("Retry-After"))
-	}
-	resp, body = do(t, "POST", srv.URL+"/a", "")
-	if p := wantProblem(t, resp, body, 503, "overloaded"); p.Outcome != "not_applied" {
-		t.Errorf("outcome of a POST that was not let in = %q, want not_applied", p.Outcome)
-	}
-	for _, path := range []string{"/health", "/ready", "/metrics"} {
-		if resp, _ := do(t, "GET", srv.URL+path, ""); resp.StatusCode != 200 {
-			t.Errorf("%s under overload = %d, want 200", path, resp.StatusCode)
-		}
-	}
-	once.Do(func() { close(release) })
-	log.await(t, "request", 8) // the last of the nine has left
-	for name, g := range map[string]*gate{"requests": &s.requests, "streams": &s.streams, "shell": &s.shell} {
-		if !g.wait(t.Context()) || g.inside() != 0 {
-			t.Errorf("%s: %d inside at the end, want 0", name, g.inside())
-		}
-	}
+		c.Open("GET", "/hold", nil)
+		c.Post("/a", nil).WantProblem(503, "overloaded").WantText(retryable, notApplied).WantHeader("Retry-After", "1")
+		c.Get("/health").Want(200)
+		c.Get("/ready").Want(200)
+		c.Get("/metrics").WantText(`flight{kind="request"} 1`, `flight{kind="stream"} 1`)
+		time.Sleep(time.Hour)
+		c.Get("/metrics").WantText(`flight{kind="request"} 0`, `flight{kind="stream"} 0`, `flight{kind="shell"} 1`)
+	})
 }
 
 func TestOnlyLoopbackNamesAndOwnPages(t *testing.T) {
-	_, srv, _ := handler(t, defaultLimits, Service{Routes: map[string]Handler{"GET /a": ok, "POST /a": ok}})
-	for host, want := range map[string]int{
-		"localhost": 200, "localhost:1": 200, "LOCALHOST": 200, "127.0.0.1:9": 200, "127.9.9.9": 200, "[::1]:9": 200, "[::1]": 200, "app.localhost:1": 200, "evillocalhost": 421,
-		"evil.example": 421, "localhost.evil.example": 421, "127.0.0.1.evil.example:80": 421, "10.0.0.1": 421, "[::2]:1": 421, "0.0.0.0": 421,
-	} {
-		resp, body := do(t, "GET", srv.URL+"/a", "", "Host", host)
-		if resp.StatusCode != want {
-			t.Errorf("Host %s = %d, want %d", host, resp.StatusCode, want)
-		}
-		if want == 421 {
-			wantProblem(t, resp, body, 421, "host-not-loopback")
-		}
+	c := handler(t, Service{Routes: routes{"/a": ok}})
+	for host := range strings.FieldsSeq("localhost localhost:1 LOCALHOST 127.0.0.1:9 127.9.9.9 [::1]:9 [::1] app.localhost:1") {
+		c.Get("/a", "Host", host).Want(200)
 	}
-	resp, body := do(t, "POST", srv.URL+"/a", "", "Origin", "https://evil.example")
-	if p := wantProblem(t, resp, body, 403, "cross-origin"); p.Outcome != "not_applied" {
-		t.Errorf("outcome of a POST that reached no handler = %q, want not_applied", p.Outcome)
+	for host := range strings.FieldsSeq(`evillocalhost evil.example localhost.evil.example
+		127.0.0.1.evil.example:80 10.0.0.1 [::2]:1 0.0.0.0`) {
+		c.Get("/a", "Host", host).WantProblem(421, "host-not-loopback")
 	}
-	resp, body = do(t, "POST", srv.URL+"/a", "", "Sec-Fetch-Site", "cross-site")
-	wantProblem(t, resp, body, 403, "cross-origin")
-	for _, h := range [][]string{{"Sec-Fetch-Site", "same-origin"}, {"Origin", srv.URL}, {}} {
-		if resp, _ := do(t, "POST", srv.URL+"/a", "", h...); resp.StatusCode != 200 {
-			t.Errorf("POST with %v = %d, want 200", h, resp.StatusCode)
-		}
-	}
-	if resp, _ := do(t, "GET", srv.URL+"/a", "", "Origin", "https://evil.example"); resp.StatusCode != 200 {
-		t.Errorf("a safe method across origins = %d, want 200", resp.StatusCode)
-	}
+	c.Post("/a", nil, "Origin", "https://evil.example").WantProblem(403, "cross-origin").WantText(notApplied)
+	c.Post("/a", nil, "Sec-Fetch-Site", "cross-site").WantProblem(403, "cross-origin")
+	c.Post("/a", nil, "Sec-Fetch-Site", "same-origin").Want(200)
+	c.Post("/a", nil, "Origin", c.URL).Want(200)
+	c.Post("/a", nil).Want(200)
+	c.Get("/a", "Origin", "https://evil.example").Want(200)
 }
 
-// A guard can send a request to a route that the mux does not know, whatever its path, and judge other origins itself.
-func TestChosen(t *testing.T) {
-	_, srv, _ := handler(t, defaultLimits, Service{
+// The guard sees every request before any route. It may change it, reject it, or send it to a route
+// that the mux does not know.
+func TestGuard(t *testing.T) {
+	c := handler(t, Service{
 		AnyOrigin: true,
-		Chosen:    map[string]Handler{"other/": func(w http.ResponseWriter, r *http.Request) error { return JSON(w, http.StatusOK, r.URL.Path) }},
+		Routes:    routes{"POST /a": asUser},
+		Chosen:    routes{"other/": ok},
 		Guard: func(w http.ResponseWriter, r *http.Request) error {
-			if strings.HasPrefix(r.URL.Path, "//") {
+			switch r.URL.Path {
+			case "/closed":
+				return Problem(403, "guarded", "not here")
+			case "//a//b":
 				r.Pattern = "other/"
 			}
+			r.Header.Set("X-User", "guarded")
+			w.Header().Set("X-Seen", "yes")
 			return nil
 		},
 	})
-	if resp, body := do(t, "POST", srv.URL+"//a//b", "", "Origin", "https://evil.example"); resp.StatusCode != 200 || strings.TrimSpace(body) != `"//a//b"` {
-		t.Errorf("a chosen route answers %d %s", resp.StatusCode, body)
-	}
-	if resp, _ := do(t, "GET", srv.URL+"/other/", ""); resp.StatusCode != 404 {
-		t.Errorf("by its path it is %d, want 404", resp.StatusCode)
-	}
+	c.As("ana").Post("/a", nil).WantBody("guarded").WantHeader("X-Seen", "yes")
+	c.Post("/closed", nil).WantProblem(403, "guarded").WantText(notApplied)
+	c.Post("//a//b", nil, "Origin", "https://evil.example").WantBody("{}")
+	c.Get("/other/").Want(404)
 }
 
-func TestUserAndIdempotencyKey(t *testing.T) {
-	_, srv, _ := handler(t, defaultLimits, Service{Routes: map[string]Handler{
-		"GET /": func(w http.ResponseWriter, r *http.Request) error {
-			user, err := User(r)
-			if err != nil {
-				return err
-			}
-			key, err := IdempotencyKey(r)
-			if err != nil {
-				return err
-			}
-			return JSON(w, 200, user+"|"+key)
-		},
-	}})
-	for _, tt := range []struct {
-		header []string
-		want   string // answer, or code
-		status int
-	}{
-		{[]string{"X-User", "a"}, "\"a|\"\n", 200},
-		{[]string{"X-User", "Az0._-"}, "\"Az0._-|\"\n", 200},
-		{[]string{"X-User", strings.Repeat("a", 64)}, "\"" + strings.Repeat("a", 64) + "|\"\n", 200},
-		{nil, "unauthenticated", 401},
-		{[]string{"X-User", ""}, "user-invalid", 400},
-		{[]string{"X-User", strings.Repeat("a", 65)}, "user-invalid", 400},
-		{[]string{"X-User", "a b"}, "user-invalid", 400},
-		{[]string{"X-User", "이웃"}, "user-invalid", 400},
-		{[]string{"X-User", "a", "X-User", "b"}, "user-invalid", 400},
-		{[]string{"X-User", "a", "Idempotency-Key", "k!~"}, "\"a|k!~\"\n", 200},
-		{[]string{"X-User", "a", "Idempotency-Key", strings.Repeat("k", 255)}, "\"a|" + strings.Repeat("k", 255) + "\"\n", 200},
-		{[]string{"X-User", "a", "Idempotency-Key", strings.Repeat("k", 256)}, "idempotency-key-invalid", 400},
-		{[]string{"X-User", "a", "Idempotency-Key", ""}, "idempotency-key-invalid", 400},
-		{[]string{"X-User", "a", "Idempotency-Key", "a b"}, "idempotency-key-invalid", 400},
-		{[]string{"X-User", "a", "Idempotency-Key", "é"}, "idempotency-key-invalid", 400},
-		{[]string{"X-User", "a", "Idempotency-Key", "k", "Idempotency-Key", "k"}, "idempotency-key-invalid", 400},
-	} {
-		resp, body := do(t, "GET", srv.URL+"/", "", tt.header...)
-		if tt.status != 200 {
-			wantProblem(t, resp, body, tt.status, tt.want)
-			if (resp.Header.Get("WWW-Authenticate") != "") != (tt.status == 401) {
-				t.Errorf("WWW-Authenticate of a %d = %q", tt.status, resp.Header.Get("WWW-Authenticate"))
-			}
-		} else if resp.StatusCode != 200 || body != tt.want {
-			t.Errorf("%v = %d %q, want %q", tt.header, resp.StatusCode, body, tt.want)
-		}
+func TestIdempotencyKey(t *testing.T) {
+	c := handler(t, Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
+		key, err := IdempotencyKey(r)
+		w.Header().Set("Key", key)
+		return err
+	}}})
+	const name = "Idempotency-Key"
+	for _, key := range []string{"", "k!~", strings.Repeat("k", 255)} {
+		c.Get("/", name, key).Want(200).WantHeader("Key", key)
 	}
+	for _, key := range []string{"", "a b", "é", strings.Repeat("k", 256)} {
+		c.getWith("/", name, key).WantProblem(400, "idempotency-key-invalid")
+	}
+	c.getWith("/", name, "k", name, "k").WantProblem(400, "idempotency-key-invalid")
 }
 
-func TestClientGone(t *testing.T) {
-	inside := make(chan struct{})
-	s := start(t, defaultLimits, Service{Routes: map[string]Handler{
-		"GET /": func(w http.ResponseWriter, r *http.Request) error {
-			close(inside)
-			<-r.Context().Done()
-			return r.Context().Err()
-		},
+// An EventSource gives up at a status like 503, so it gets a retry field if the error is temporary.
+func TestEventSourceComesBack(t *testing.T) {
+	down := Problem(503, "away", "not now")
+	c := handler(t, Service{Routes: routes{
+		"/temporary":     failing(down.RetryAfter(2 * time.Second)),
+		"GET /permanent": failing(down),
 	}})
-	conn := dial(t, s.url, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-	<-inside
-	conn.Close()
-	if line := s.log.await(t, "request", 0); line["status"] != 499.0 || line["level"] != "INFO" {
-		t.Errorf("log line = %v, want status 499", line)
+	source := c.With("Accept", "text/event-stream", "Cache-Control", "no-cache")
+	reply := source.Get("/temporary").Want(200).WantHeader("Content-Type", "text/event-stream")
+	if !regexp.MustCompile(`^retry: [23]\d{3}\n\n$`).MatchString(reply.Body) {
+		t.Errorf("%v, want a retry after 2 to 4 s", reply)
 	}
+	source.Get("/temporary", "Cache-Control", "").Want(503)
+	source.Get("/temporary", "Accept", "").Want(503)
+	source.Get("/temporary", "Accept", "text/event-stream, */*").Want(503)
+	source.Post("/temporary", nil).Want(503)
+	source.Get("/permanent").Want(503)
+	source.Get("/nothing").Want(404)
 }

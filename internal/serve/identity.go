@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,7 +59,7 @@ func (s *Server) identify(r *http.Request) (Identity, error) {
 	}
 	claims, err := s.verifier.Verify(raw)
 	if errors.Is(err, verify.ErrUnavailable) {
-		return Identity{}, Problem(http.StatusServiceUnavailable, "auth-away", "who calls cannot be known just now").RetryAfter(overloadRetry).Because(err)
+		return Identity{}, unavailable("auth-away", "who calls cannot be known just now").Because(err)
 	}
 	if err == nil && !validUser(claims.Subject) {
 		err = fmt.Errorf("its sub is not 1 to %d of A-Z, a-z, 0-9, '.', '_' and '-'", userBytesMax)
@@ -81,7 +82,7 @@ func bearer(h http.Header) (string, error) {
 		return password, nil
 	}
 	if len(values) > 1 || len(values[0]) <= len(scheme) || !strings.EqualFold(values[0][:len(scheme)], scheme) {
-		return "", Problem(http.StatusBadRequest, "authorization-invalid", "Authorization must come once, as Bearer with an access token").
+		return "", badRequest("authorization-invalid", "Authorization must come once, as Bearer with an access token").
 			withHeader("WWW-Authenticate", `Bearer error="invalid_request"`)
 	}
 	return strings.TrimLeft(values[0][len(scheme):], " "), nil
@@ -95,15 +96,15 @@ func openIdentity(r *http.Request) (string, error) {
 			withHeader("WWW-Authenticate", "Bearer")
 	}
 	if len(values) > 1 || !validUser(values[0]) {
-		return "", Problem(http.StatusBadRequest, "user-invalid",
+		return "", badRequest("user-invalid",
 			"X-User must come once, with 1 to %d of A-Z, a-z, 0-9, '.', '_' and '-'", userBytesMax)
 	}
 	return values[0], nil
 }
 
 func validUser(s string) bool {
-	for i := 0; i < len(s); i++ {
-		switch c := s[i]; {
+	for _, c := range []byte(s) {
+		switch {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '.', c == '_', c == '-':
 		default:
 			return false
@@ -117,13 +118,10 @@ func validUser(s string) bool {
 // Scope or AllowScopes has accepted one of its scopes for this request.
 func Caller(r *http.Request) (Identity, error) {
 	caller, err := Authenticate(r)
-	if err == nil {
-		err = checkLimited(r, caller)
+	if caller.Limited() && !slices.ContainsFunc(exchangeOf(r.Context()).allowedScopes, caller.May) {
+		return Identity{}, KeyLimited(caller)
 	}
-	if err != nil {
-		return Identity{}, err
-	}
-	return caller, nil
+	return caller, err
 }
 
 // Authenticate is Caller, except that it also returns a limited API key. It is for auth and the
@@ -151,7 +149,7 @@ func SetCaller(r *http.Request, caller Identity) error {
 		return errors.New("serve: SetCaller: not a request of this shell")
 	}
 	verifier, claims := x.server.verifier, caller.Claims
-	if (verifier == nil) != (claims == nil) || claims != nil && (!x.server.now().Before(claims.Expires) || verifier.Revoked(claims)) {
+	if (verifier == nil) != (claims == nil) || claims != nil && (!time.Now().Before(claims.Expires) || verifier.Revoked(claims)) {
 		return errUnauthenticated
 	}
 	x.caller = caller
@@ -206,13 +204,11 @@ func IdempotencyKey(r *http.Request) (string, error) {
 	if len(values) == 0 {
 		return "", nil
 	}
-	valid := len(values) == 1 && 1 <= len(values[0]) && len(values[0]) <= idempotencyKeyBytesMax
-	for i := 0; valid && i < len(values[0]); i++ {
-		valid = '!' <= values[0][i] && values[0][i] <= '~'
-	}
-	if !valid {
-		return "", Problem(http.StatusBadRequest, "idempotency-key-invalid",
+	key := values[0]
+	invisible := func(r rune) bool { return r < '!' || r > '~' }
+	if len(values) > 1 || key == "" || len(key) > idempotencyKeyBytesMax || strings.ContainsFunc(key, invisible) {
+		return "", badRequest("idempotency-key-invalid",
 			"Idempotency-Key must come once, with 1 to %d visible ASCII characters", idempotencyKeyBytesMax)
 	}
-	return values[0], nil
+	return key, nil
 }

@@ -1,13 +1,10 @@
 package serve
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -97,254 +94,171 @@ func claims(user string, scopes ...string) *token.Claims {
 	return &token.Claims{Subject: user, Session: "s_" + user, Scope: scopes, Expires: time.Now().Add(5 * time.Minute)}
 }
 
-// TestCaller: with a verifier a request is its bearer's, and X-User counts for nothing.
+// With a verifier, the caller is the token's bearer, and X-User is ignored.
 func TestCaller(t *testing.T) {
 	f := newFake(map[string]*token.Claims{
-		"ana": claims("ana"), "admin": claims("svc", "pay:read", "admin"), "odd": claims("a b"), "long": claims(strings.Repeat("a", 65)),
+		"ana": claims("ana"), "admin": claims("svc", "pay:read", "admin"), "prefix": claims("svc", "adm"),
+		"odd": claims("a b"), "long": claims(strings.Repeat("a", 65)),
 	})
-	_, srv, log := handler(t, defaultLimits, Service{Verifier: f, Routes: map[string]Handler{
-		"GET /me": func(w http.ResponseWriter, r *http.Request) error {
-			first, err := Caller(r)
-			if err != nil {
-				return err
-			}
-			again, err := Caller(r)
-			if diff := cmp.Diff(first, again); diff != "" || err != nil {
-				t.Errorf("a second Caller mismatch (-first +second): %v\n%s", err, diff)
-			}
-			return JSON(w, 200, first.User)
+	c := handler(t, Service{Verifier: f, Routes: routes{"GET /me": asUser, "GET /admin": Scoped("admin", asUser)}})
+	const auth, challenge = "Authorization", "WWW-Authenticate"
+	c.Bearer("ana").As("bo").Get("/me").WantBody("ana")
+	c.wantLogged(0, "user", "ana")
+	c.Get("/me", auth, "bEARER   ana").WantBody("ana")
+	c.As("ana").Get("/me").WantProblem(401, "unauthenticated").WantHeader(challenge, "Bearer")
+	for _, raw := range []string{"nobody", "odd", "long"} {
+		c.Bearer(raw).Get("/me").WantProblem(401, "token-invalid").WantHeader(challenge, `Bearer error="invalid_token"`)
+	}
+	for _, header := range [][]string{
+		{auth, "Bearer ana", auth, "Bearer ana"}, {auth, "Bearer "}, {auth, "Basic ana"}, {auth, "ana"},
+	} {
+		c.getWith("/me", header...).WantProblem(400, "authorization-invalid").
+			WantHeader(challenge, `Bearer error="invalid_request"`)
+	}
+	c.Bearer("admin").Get("/admin").WantBody("svc")
+	c.Bearer("prefix").Get("/admin").WantProblem(403, "scope-missing").
+		WantHeader(challenge, `Bearer error="insufficient_scope", scope="admin"`)
+	f.err = verify.ErrUnavailable // which says nothing against the token
+	c.Bearer("nobody").Get("/me").WantProblem(503, "auth-away").WantText(retryable).WantHeader(challenge, "")
+}
+
+// Without a verifier, the caller is X-User and has every scope, and a token is ignored.
+func TestOpenMode(t *testing.T) {
+	c := handler(t, Service{Strict: []string{"GET /me"}, Routes: routes{
+		"GET /me": asUser, "GET /scoped": Scoped("anything", asUser),
+	}})
+	for _, user := range []string{"a", "Az0._-", strings.Repeat("a", 64)} {
+		c.Bearer("ana").As(user).Get("/scoped").WantBody(user)
+	}
+	for _, user := range []string{"", "a b", "이웃", strings.Repeat("a", 65)} {
+		c.getWith("/me", "X-User", user).WantProblem(400, "user-invalid").WantHeader("WWW-Authenticate", "")
+	}
+	c.getWith("/me", "X-User", "a", "X-User", "b").WantProblem(400, "user-invalid")
+	c.Bearer("ana").Get("/me").WantProblem(401, "unauthenticated").WantHeader("WWW-Authenticate", "Bearer")
+}
+
+// A limited key works where one of its scopes is required or allowed. User alone rejects it.
+func TestLimitedKey(t *testing.T) {
+	limited := func(scopes ...string) *token.Claims {
+		c := claims("ann", scopes...)
+		c.Audience = []string{token.LimitedAudience}
+		return c
+	}
+	f := newFake(map[string]*token.Claims{
+		"login": claims("ann"), "notes": limited("notes:read"), "logs": limited("logs:read"), "none": limited(),
+	})
+	c := handler(t, Service{Verifier: f, Routes: routes{
+		"GET /ordinary": asUser,
+		"GET /scoped":   Scoped("notes:read", asUser),
+		"GET /allowed": func(w http.ResponseWriter, r *http.Request) error {
+			AllowScopes(r, "notes:read")
+			return asUser(w, r)
 		},
-		"POST /admin": func(w http.ResponseWriter, r *http.Request) error {
-			caller, err := Scope(r, "admin")
-			if err != nil {
-				return err
-			}
-			return JSON(w, 200, []bool{caller.May("admin"), caller.May("pay:read"), caller.May("pay")})
+		"GET /fallback": func(w http.ResponseWriter, r *http.Request) error {
+			Scope(r, "notes:read")
+			return asUser(w, r)
 		},
 	}})
-	for _, tt := range []struct {
-		header    []string
-		status    int
-		code      string
-		challenge string
-	}{
-		{[]string{"Authorization", "Bearer ana", "X-User", "bo"}, 200, "", ""},
-		{[]string{"Authorization", "bEARER   ana"}, 200, "", ""},
-		{[]string{"X-User", "ana"}, 401, "unauthenticated", "Bearer"},
-		{nil, 401, "unauthenticated", "Bearer"},
-		{[]string{"Authorization", "Bearer nobody"}, 401, "token-invalid", `Bearer error="invalid_token"`},
-		{[]string{"Authorization", "Bearer odd"}, 401, "token-invalid", `Bearer error="invalid_token"`},
-		{[]string{"Authorization", "Bearer long"}, 401, "token-invalid", `Bearer error="invalid_token"`},
-		{[]string{"Authorization", "Bearer ana", "Authorization", "Bearer ana"}, 400, "authorization-invalid", `Bearer error="invalid_request"`},
-		{[]string{"Authorization", "Bearer "}, 400, "authorization-invalid", `Bearer error="invalid_request"`},
-		{[]string{"Authorization", "Basic ana"}, 400, "authorization-invalid", `Bearer error="invalid_request"`},
-		{[]string{"Authorization", "ana"}, 400, "authorization-invalid", `Bearer error="invalid_request"`},
+	for raw, statuses := range map[string][]int{
+		"login": {200, 403, 200, 200},
+		"notes": {403, 200, 200, 200},
+		"logs":  {403, 403, 403, 403},
+		"none":  {403, 403, 403, 403},
 	} {
-		resp, body := do(t, "GET", srv.URL+"/me", "", tt.header...)
-		if tt.status == 200 {
-			if resp.StatusCode != 200 || body != "\"ana\"\n" {
-				t.Errorf("%q: %d %s", tt.header, resp.StatusCode, body)
-			}
-			continue
+		for i, path := range []string{"/ordinary", "/scoped", "/allowed", "/fallback"} {
+			c.Bearer(raw).Get(path + "?token=" + raw).Want(statuses[i])
 		}
-		wantProblem(t, resp, body, tt.status, tt.code)
-		if got := resp.Header.Get("WWW-Authenticate"); got != tt.challenge {
-			t.Errorf("%q: WWW-Authenticate %q, want %q", tt.header, got, tt.challenge)
-		}
-	}
-	if line := log.await(t, "request", 0); line["user"] != "ana" {
-		t.Errorf("log line %v, want the user ana", line)
-	}
-	resp, body := do(t, "POST", srv.URL+"/admin", "", "Authorization", "Bearer ana")
-	wantProblem(t, resp, body, 403, "scope-missing")
-	if got, want := resp.Header.Get("WWW-Authenticate"), `Bearer error="insufficient_scope", scope="admin"`; got != want {
-		t.Errorf("WWW-Authenticate %q, want %q", got, want)
-	}
-	if _, body = do(t, "POST", srv.URL+"/admin", "", "Authorization", "Bearer admin"); body != "[true,true,false]\n" {
-		t.Errorf("rights of an admin's token: %s", body)
-	}
-	f.err = fmt.Errorf("%w: no keys", verify.ErrUnavailable)
-	resp, body = do(t, "GET", srv.URL+"/me", "", "Authorization", "Bearer nobody")
-	if p := wantProblem(t, resp, body, 503, "auth-away"); !p.Retryable || resp.Header.Get("WWW-Authenticate") != "" {
-		t.Errorf("without keys: %s, WWW-Authenticate %q: nothing is known against the token", body, resp.Header.Get("WWW-Authenticate"))
 	}
 }
 
-// TestOpenMode: without a verifier a request is X-User's, who may do anything, and a token counts for nothing.
-func TestOpenMode(t *testing.T) {
-	_, srv, _ := handler(t, defaultLimits, Service{Strict: []string{"GET /me"}, Routes: map[string]Handler{
-		"GET /me": func(w http.ResponseWriter, r *http.Request) error {
-			caller, err := Scope(r, "anything")
-			if err != nil {
-				return err
-			}
-			return JSON(w, 200, caller.User)
-		},
-	}})
-	if _, body := do(t, "GET", srv.URL+"/me", "", "X-User", "bo", "Authorization", "Bearer ana"); body != "\"bo\"\n" {
-		t.Errorf("in open mode: %s", body)
+// A caller who is identified in another way has the rights of their token while that is valid.
+func TestSetCaller(t *testing.T) {
+	f, expired := newFake(nil), claims("ana")
+	f.revoke("s_bo")
+	expired.Expires = time.Now().Add(-time.Second)
+	tokens := map[string]*token.Claims{"/valid": claims("ana"), "/expired": expired, "/revoked": claims("bo")}
+	service := Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
+		if err := SetCaller(r, Identity{User: "ana", Claims: tokens[r.URL.Path]}); err != nil {
+			return err
+		}
+		return asUser(w, r)
+	}}}
+	open := handler(t, service)
+	open.Get("/none").WantBody("ana")
+	open.Get("/valid").Want(401)
+	service.Verifier = f
+	c := handler(t, service)
+	c.Get("/valid").WantBody("ana")
+	for _, path := range []string{"/expired", "/revoked", "/none"} {
+		c.Get(path).Want(401)
 	}
-	resp, body := do(t, "GET", srv.URL+"/me", "", "Authorization", "Bearer ana")
-	wantProblem(t, resp, body, 401, "unauthenticated")
 }
 
 func TestWhoami(t *testing.T) {
-	ends := time.Date(2100, 1, 2, 3, 4, 5, 0, time.UTC)
-	f := newFake(map[string]*token.Claims{"ana": {Subject: "ana", Scope: []string{"pay:read", "x"}, Expires: ends}})
-	_, closed, _ := handler(t, defaultLimits, Service{Verifier: f})
-	_, open, _ := handler(t, defaultLimits, Service{})
-	for _, tt := range []struct {
-		url    string
-		header []string
-		want   string // the answer, or the code of a problem
-	}{
-		{closed.URL, []string{"Authorization", "Bearer ana"}, `{"user":"ana","scope":["pay:read","x"],"open":false,"expires_at":"2100-01-02T03:04:05Z"}` + "\n"},
-		{closed.URL, nil, "unauthenticated"},
-		{closed.URL, []string{"Authorization", "Bearer bo"}, "token-invalid"},
-		{open.URL, nil, `{"user":"","scope":[],"open":true}` + "\n"},
-		{open.URL, []string{"X-User", "bo"}, `{"user":"bo","scope":[],"open":true}` + "\n"},
-	} {
-		resp, body := do(t, "GET", tt.url+"/whoami", "", tt.header...)
-		if resp.StatusCode != 200 {
-			wantProblem(t, resp, body, 401, tt.want)
-		} else if body != tt.want {
-			t.Errorf("whoami of %v = %s, want %s", tt.header, body, tt.want)
-		}
-	}
-	resp, body := do(t, "GET", open.URL+"/whoami", "", "X-User", "a b")
-	wantProblem(t, resp, body, 400, "user-invalid")
+	ana := claims("ana", "pay:read", "x")
+	ana.Expires = time.Date(2100, 1, 2, 3, 4, 5, 0, time.UTC)
+	c := handler(t, Service{Verifier: newFake(map[string]*token.Claims{"ana": ana})})
+	c.Bearer("ana").Get("/whoami").
+		WantBody(`{"user":"ana","scope":["pay:read","x"],"open":false,"expires_at":"2100-01-02T03:04:05Z"}`)
+	c.Get("/whoami").WantProblem(401, "unauthenticated")
+	c.Bearer("bo").Get("/whoami").WantProblem(401, "token-invalid")
+	open := handler(t, Service{})
+	open.Get("/whoami").WantBody(`{"user":"","scope":[],"open":true}`)
+	open.As("bo").Get("/whoami").WantBody(`{"user":"bo","scope":[],"open":true}`)
+	open.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
 }
 
-// TestStrict: a strict route is closed while it is not known which tokens were revoked, other routes are not.
+// Only strict routes are closed while the list of revoked tokens is out of date.
 func TestStrict(t *testing.T) {
-	f := newFake(map[string]*token.Claims{"ana": claims("ana")})
-	entered := 0
-	_, srv, _ := handler(t, defaultLimits, Service{Verifier: f, Strict: []string{"POST /money"}, Routes: map[string]Handler{
-		"POST /money": func(w http.ResponseWriter, r *http.Request) error { entered++; return ok(w, r) },
-		"GET /money":  ok,
-	}})
-	f.age = revocationsAgeMax
-	if resp, body := do(t, "POST", srv.URL+"/money", "", "Authorization", "Bearer ana"); resp.StatusCode != 200 || entered != 1 {
-		t.Errorf("at an age of %v: %d %s", f.age, resp.StatusCode, body)
-	}
-	f.age++
-	resp, body := do(t, "POST", srv.URL+"/money", "", "Authorization", "Bearer ana")
-	if p := wantProblem(t, resp, body, 503, "revocations-unknown"); !p.Retryable || p.Outcome != "not_applied" || entered != 1 {
-		t.Errorf("%s; the handler ran %d times, want 1", body, entered)
-	}
-	if resp, _ := do(t, "GET", srv.URL+"/money", ""); resp.StatusCode != 200 {
-		t.Errorf("a route that is not strict: %d", resp.StatusCode)
-	}
-	if _, err := New(t.Context(), env(), io.Discard, Service{Name: "x", Strict: []string{"GET /none"}}); err == nil || !strings.Contains(err.Error(), "GET /none") {
-		t.Errorf("New with a strict pattern that is no route: %v", err)
-	}
+	f := newFake(nil)
+	c := handler(t, Service{Verifier: f, Strict: []string{"POST /money"}, Routes: routes{"POST /money": ok, "GET /money": ok}})
+	f.setAge(revocationsAgeMax)
+	c.Post("/money", nil).Want(200)
+	f.setAge(revocationsAgeMax + 1)
+	c.Post("/money", nil).WantProblem(503, "revocations-unknown").WantText(retryable, notApplied)
+	c.Get("/money").Want(200)
 }
 
-// TestReadyWaitsForKeys: a service that cannot verify yet gets no requests; its metrics are the verifier's, too.
+// A service is not ready until it can verify tokens, and its metrics include the verifier's.
 func TestReadyWaitsForKeys(t *testing.T) {
 	f := newFake(nil)
 	f.ready = errors.New("no keys yet")
-	_, srv, _ := handler(t, defaultLimits, Service{Verifier: f})
-	resp, body := do(t, "GET", srv.URL+"/ready", "")
-	if p := wantProblem(t, resp, body, 503, "starting"); p.Detail != "no keys yet" {
-		t.Errorf("ready: %s", body)
-	}
+	c := handler(t, Service{Verifier: f})
+	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"no keys yet"`)
 	f.ready = nil
-	if resp, _ := do(t, "GET", srv.URL+"/ready", ""); resp.StatusCode != 200 {
-		t.Errorf("ready with keys: %d", resp.StatusCode)
-	}
-	if _, body := do(t, "GET", srv.URL+"/metrics", ""); !strings.Contains(body, "\nfake_metric 1\n") {
-		t.Error("the verifier's metrics are not in /metrics")
-	}
-	if resp, body := do(t, "GET", srv.URL+"/health", "", "Host", "pay.example"); resp.StatusCode != 200 {
-		t.Errorf("a Host that is not loopback, with a verifier: %d %s", resp.StatusCode, body)
-	}
+	c.Get("/ready").Want(200)
+	c.Get("/metrics").WantText("\nfake_metric 1\n")
+	c.Get("/health", "Host", "pay.example").Want(200) // with a verifier, any Host is accepted
 }
 
-// TestGuard: the guard sees every request before any route, may change it, and refuses with a problem.
-func TestGuard(t *testing.T) {
-	_, srv, _ := handler(t, defaultLimits, Service{
-		Guard: func(w http.ResponseWriter, r *http.Request) error {
-			if r.URL.Path == "/closed" {
-				return Problem(http.StatusForbidden, "guarded", "not here")
-			}
-			r.Header.Set("X-User", "guarded")
-			w.Header().Set("X-Seen", "yes")
-			return nil
-		},
-		Routes: map[string]Handler{"POST /a": func(w http.ResponseWriter, r *http.Request) error {
-			user, err := User(r)
-			if err != nil {
-				return err
-			}
-			return JSON(w, 200, user)
-		}},
-	})
-	resp, body := do(t, "POST", srv.URL+"/a", "", "X-User", "ana")
-	if body != "\"guarded\"\n" || resp.Header.Get("X-Seen") != "yes" {
-		t.Errorf("behind the guard: %s %v", body, resp.Header)
-	}
-	resp, body = do(t, "POST", srv.URL+"/closed", "")
-	if p := wantProblem(t, resp, body, 403, "guarded"); p.Outcome != "not_applied" {
-		t.Errorf("refused by the guard: %s", body)
-	}
-}
-
-// TestListener: what the service puts between the network and net/http is used, and its scheme is told.
-func TestListener(t *testing.T) {
-	certificate := httptest.NewTLSServer(nil)
-	defer certificate.Close()
-	s := start(t, defaultLimits, Service{
-		Name: "x", Secure: true, Routes: map[string]Handler{"GET /a": ok},
-		Listener: func(l net.Listener) (net.Listener, error) { return tls.NewListener(l, certificate.TLS), nil },
-	})
-	if !strings.HasPrefix(s.url, "https://") {
-		t.Fatalf("url %s", s.url)
-	}
-	resp, err := certificate.Client().Get(s.url + "/a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp.Body.Close()
-	if resp.StatusCode != 200 || resp.TLS == nil {
-		t.Errorf("GET /a = %d, TLS %v", resp.StatusCode, resp.TLS)
-	}
-	broken := errors.New("no certificate")
-	err = run(t.Context(), env(), io.Discard, Service{Name: "x", Listener: func(net.Listener) (net.Listener, error) { return nil, broken }}, defaultLimits)
-	if !errors.Is(err, broken) {
-		t.Errorf("a listener that fails: %v", err)
-	}
-}
-
-// TestAddress: X-Forwarded-For is believed of TRUSTED_PROXIES alone, from the right.
+// X-Forwarded-For is trusted only from TRUSTED_PROXIES, and is read from the right.
 func TestAddress(t *testing.T) {
-	routes := map[string]Handler{"GET /": func(w http.ResponseWriter, r *http.Request) error {
+	service := Service{Routes: routes{"GET /": func(w http.ResponseWriter, r *http.Request) error {
 		_, err := fmt.Fprint(w, Address(r), " ", Proxied(r))
 		return err
-	}}
-	for _, tt := range []struct {
-		trusted   string
-		forwarded []string
-		want      string
-	}{
-		{"", nil, "127.0.0.1 false"},
-		{"", []string{"192.0.2.1"}, "127.0.0.1 false"},
-		{"10.0.0.0/8", []string{"192.0.2.1"}, "127.0.0.1 false"},
-		{"127.0.0.1", []string{"192.0.2.1"}, "192.0.2.1 true"},
-		{"127.0.0.0/8, 10.0.0.0/8", []string{"192.0.2.9, 192.0.2.1, 10.1.1.1"}, "192.0.2.1 true"},
-		{"127.0.0.0/8", []string{"192.0.2.9", "junk"}, "127.0.0.1 true"},
+	}}}
+	const name = "X-Forwarded-For"
+	for _, tt := range []struct{ trusted, forwarded, want string }{
+		{"", "", "127.0.0.1 false"},
+		{"", "192.0.2.1", "127.0.0.1 false"},
+		{"10.0.0.0/8", "192.0.2.1", "127.0.0.1 false"},
+		{"127.0.0.1", "192.0.2.1", "192.0.2.1 true"},
+		{"127.0.0.0/8, 10.0.0.0/8", "192.0.2.9, 192.0.2.1, 10.1.1.1", "192.0.2.1 true"},
 	} {
-		_, srv, _ := handler(t, defaultLimits, Service{Routes: routes}, "TRUSTED_PROXIES", tt.trusted)
-		var header []string
-		for _, line := range tt.forwarded {
-			header = append(header, "X-Forwarded-For", line)
-		}
-		if _, body := do(t, "GET", srv.URL+"/", "", header...); body != tt.want {
-			t.Errorf("TRUSTED_PROXIES=%s, X-Forwarded-For %q: %s, want %s", tt.trusted, tt.forwarded, body, tt.want)
-		}
+		handler(t, service, "TRUSTED_PROXIES", tt.trusted).Get("/", name, tt.forwarded).WantBody(tt.want)
 	}
-	if a := Address(httptest.NewRequest("GET", "/", nil)); a.IsValid() {
-		t.Errorf("Address outside of the shell = %v", a)
+	handler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").getWith("/", name, "192.0.2.9", name, "junk").
+		WantBody("127.0.0.1 true")
+}
+
+// afterUser returns a handler that requires a caller and then calls f.
+func afterUser(f func(w http.ResponseWriter, r *http.Request)) Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		_, err := User(r)
+		if err == nil {
+			f(w, r)
+		}
+		return err
 	}
 }
 
@@ -360,32 +274,20 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		tell := func(r *http.Request, what string) {
 			ended <- fmt.Sprintf("%s of %s after %v", what, r.URL.Query().Get("as"), time.Since(began))
 		}
-		handler := func(w http.ResponseWriter, r *http.Request) error {
-			if _, err := User(r); err != nil {
-				return err
-			}
-			<-Draining(r.Context())
-			<-Draining(r.Context()) // as often as asked
-			tell(r, "draining")
-			return nil
-		}
-		outlived := func(w http.ResponseWriter, r *http.Request) error {
-			if _, err := User(r); err != nil {
-				return err
-			}
-			stops <- AfterToken(r, func() { tell(r, "after") })
-			return nil
-		}
-		s, err := newServer(env(), io.Discard, Service{Verifier: f, Streams: []string{"GET /stream"},
-			Routes: map[string]Handler{"GET /stream": handler, "GET /outlived": outlived}}, defaultLimits)
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := handler(t, Service{Verifier: f, Streams: []string{"GET /stream"}, Routes: routes{
+			"GET /stream": afterUser(func(w http.ResponseWriter, r *http.Request) {
+				flush(w)
+				<-Draining(r.Context())
+				<-Draining(r.Context()) // it may be called again
+				tell(r, "draining")
+			}),
+			"GET /outlived": afterUser(func(w http.ResponseWriter, r *http.Request) {
+				stops <- AfterToken(r, func() { tell(r, "after") })
+			}),
+		}})
 		for _, path := range []string{"/stream?as=ana", "/stream?as=bo", "/outlived?as=ana", "/outlived?as=bo", "/outlived?as=bo"} {
-			r := httptest.NewRequest("GET", path, nil)
-			r.Header.Set("Authorization", "Bearer "+r.URL.Query().Get("as"))
-			go s.ServeHTTP(httptest.NewRecorder(), r)
-			synctest.Wait()
+			_, user, _ := strings.Cut(path, "=")
+			c.Bearer(user).Open("GET", path, nil)
 		}
 		<-stops
 		<-stops
@@ -409,21 +311,12 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 		if n := f.watched(); n != 2 { // those that outlived their handlers and were never stopped
 			t.Errorf("%d watches are left, want 2", n)
 		}
-		s.drain()
 	})
 }
 
 // TestAfterTokenInOpenMode: without a token there is no end.
 func TestAfterTokenInOpenMode(t *testing.T) {
-	AfterToken(httptest.NewRequest("GET", "/", nil), func() { t.Error("the end of nothing was told") })()
-	_, srv, _ := handler(t, defaultLimits, Service{Routes: map[string]Handler{
-		"GET /a": func(w http.ResponseWriter, r *http.Request) error {
-			if _, err := User(r); err != nil {
-				return err
-			}
-			AfterToken(r, func() { t.Error("the end of an open mode's caller was told") })()
-			return ok(w, r)
-		},
-	}})
-	do(t, "GET", srv.URL+"/a", "", "X-User", "ana")
+	handler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
+		AfterToken(r, func() { t.Error("called without a token") })()
+	})}}).As("ana").Get("/").Want(200)
 }

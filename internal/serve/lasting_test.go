@@ -3,7 +3,6 @@ package serve
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,26 +33,18 @@ func TestSessionOver(t *testing.T) {
 				if tt.do != nil {
 					tt.do(f, f.tokens["ana"])
 				}
-				s, err := newServer(env(), io.Discard, Service{Verifier: f, Streams: []string{"GET /stream"}, Routes: map[string]Handler{
-					"GET /stream": func(w http.ResponseWriter, r *http.Request) error {
-						if _, err := User(r); err != nil {
-							return err
-						}
+				c := handler(t, Service{Verifier: f, Streams: []string{"GET /stream"}, Routes: routes{
+					"GET /stream": afterUser(func(w http.ResponseWriter, r *http.Request) {
+						flush(w)
 						<-SessionOver(r.Context())
 						took = time.Since(began)
-						return nil
-					}}}, defaultLimits)
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer s.drain()
-				r := httptest.NewRequest("GET", "/stream", nil)
-				r.Header.Set("Authorization", "Bearer ana")
-				go s.ServeHTTP(httptest.NewRecorder(), r)
+					}),
+				}})
+				c.Bearer("ana").Open("GET", "/stream", nil)
 				time.Sleep(opened)
 				if tt.then != nil {
 					synctest.Wait()
-					tt.then(f, s)
+					tt.then(f, c.server)
 				}
 				time.Sleep(2 * sessionMax)
 				synctest.Wait()
@@ -67,49 +58,25 @@ func TestSessionOver(t *testing.T) {
 
 // An export that is not a stream stops when its caller's session ends, and does not look complete.
 func TestLongResponseIsAborted(t *testing.T) {
-	for _, tt := range []struct {
-		name    string
-		pause   time.Duration // between the two parts of the response
-		revoke  bool
-		want    string
-		aborted bool
-	}{
-		{"revoked", time.Minute, true, "first ", true},
-		{"still valid", time.Minute, false, "first second", false},
-		{"short response that ends its own session", 0, true, "first second", false},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFake(map[string]*token.Claims{"ana": claims("ana")})
-				export := func(w http.ResponseWriter, r *http.Request) error {
-					if _, err := User(r); err != nil {
-						return err
-					}
-					io.WriteString(w, "first ")
-					time.Sleep(tt.pause)
-					if tt.revoke {
-						f.revoke("s_ana")
-					}
-					io.WriteString(w, "second") // like a handler that ignores write errors
-					return nil
-				}
-				service := Service{Verifier: f, Routes: map[string]Handler{"GET /export": export}}
-				s, err := newServer(env(), io.Discard, service, defaultLimits)
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer s.drain()
-				r := httptest.NewRequest("GET", "/export", nil)
-				r.Header.Set("Authorization", "Bearer ana")
-				w := httptest.NewRecorder()
-				defer func() {
-					aborted := recover() == http.ErrAbortHandler
-					if w.Body.String() != tt.want || aborted != tt.aborted {
-						t.Errorf("body %q, aborted %v; want %q, %v", w.Body, aborted, tt.want, tt.aborted)
-					}
-				}()
-				s.ServeHTTP(w, r)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake(map[string]*token.Claims{"ana": claims("ana"), "bo": claims("bo")})
+		export := func(pause time.Duration, revoke string) Handler {
+			return afterUser(func(w http.ResponseWriter, r *http.Request) {
+				io.WriteString(w, "first ")
+				time.Sleep(pause)
+				f.revoke(revoke)
+				io.WriteString(w, "second") // like a handler that ignores write errors
 			})
-		})
-	}
+		}
+		c := handler(t, Service{Verifier: f, Routes: routes{
+			"GET /valid":   export(time.Minute, "s_other"),
+			"GET /logout":  export(0, "s_bo"),
+			"GET /revoked": export(time.Minute, "s_ana"),
+		}})
+		c.Bearer("bo").Get("/logout").WantBody("first second") // a short response always finishes
+		c.Client = c.Bearer("ana")
+		c.Get("/valid").WantBody("first second")
+		c.wantCut("/revoked")
+		c.wantLogged(2, "code", "token-invalid", "bytes", 6.0)
+	})
 }

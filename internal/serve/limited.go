@@ -2,7 +2,6 @@ package serve
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 )
 
@@ -17,14 +16,6 @@ func AllowScopes(r *http.Request, scopes ...string) {
 	if x := exchangeOf(r.Context()); x != nil {
 		x.allowedScopes = append(x.allowedScopes, scopes...)
 	}
-}
-
-// checkLimited rejects a limited API key unless the route has allowed one of its scopes.
-func checkLimited(r *http.Request, caller Identity) error {
-	if !caller.Limited() || slices.ContainsFunc(exchangeOf(r.Context()).allowedScopes, caller.May) {
-		return nil
-	}
-	return KeyLimited(caller)
 }
 
 // KeyLimited returns the 403 problem for a request that a limited API key's scopes do not grant.

@@ -27,14 +27,14 @@ func Limit(r *http.Request, usual, most int) (int, error) {
 	}
 	limit, err := strconv.Atoi(text)
 	if err != nil || limit < 1 || limit > most {
-		return 0, Problem(http.StatusBadRequest, "query-invalid", "limit: %q is not a number from 1 to %d", text, most)
+		return 0, Invalid("limit", "%q is not a number from 1 to %d", text, most)
 	}
 	return limit, nil
 }
 
 // Invalid is the problem of a query parameter.
 func Invalid(name, format string, args ...any) *Error {
-	return Problem(http.StatusBadRequest, "query-invalid", "%s: %s", name, fmt.Sprintf(format, args...))
+	return badRequest("query-invalid", "%s: %s", name, fmt.Sprintf(format, args...))
 }
 
 // Parameters are those of a request's URL. One that is not known, and one that comes twice but is not repeatable, is an error that names it,
@@ -42,7 +42,7 @@ func Invalid(name, format string, args ...any) *Error {
 func Parameters(r *http.Request, known []string, repeatable ...string) (url.Values, error) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, Problem(http.StatusBadRequest, "query-invalid", "the URL's parameters cannot be read: %v", err)
+		return nil, badRequest("query-invalid", "the URL's parameters cannot be read: %v", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		switch {

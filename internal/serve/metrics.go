@@ -3,14 +3,15 @@ package serve
 import (
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"runtime/debug"
 	rtmetrics "runtime/metrics"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/metrics"
 )
 
 // durationBuckets are the upper bounds of the request duration histogram.
@@ -36,15 +37,12 @@ func (m *routeMetrics) add(status int, d time.Duration, timed bool) {
 	if !timed {
 		return
 	}
-	i := 0
-	for i < len(durationBuckets) && d > durationBuckets[i] {
-		i++
-	}
+	i, _ := slices.BinarySearch(durationBuckets[:], d)
 	m.buckets[i].Add(1)
 	m.nanos.Add(uint64(max(d, 0)))
 }
 
-// metrics answers in the Prometheus text format, version 0.0.4.
+// metrics responds in the Prometheus text format.
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) error {
 	var b strings.Builder
 	s.writeRequestMetrics(&b)
@@ -60,111 +58,98 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-func metricHead(w io.Writer, name, kind, help string) {
-	fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
-}
-
-// WriteCounter writes a counter with one label, by the label's values.
+// WriteCounter writes a counter that has one label, with a sample for each key of values.
 func WriteCounter(w io.Writer, name, help, label string, values map[string]uint64) {
-	metricHead(w, name, "counter", help)
-	for _, value := range slices.Sorted(maps.Keys(values)) {
-		fmt.Fprintf(w, "%s{%s=%s} %d\n", name, label, metricLabel(value), values[value])
-	}
-}
-
-// metricLabel quotes a label's value.
-func metricLabel(v string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(v) + `"`
+	metrics.Counter(w, name, help).SampleBy(label, values)
 }
 
 func (s *Server) writeRequestMetrics(w io.Writer) {
-	const total, seconds = "http_requests_total", "http_request_duration_seconds"
-	metricHead(w, total, "counter", "Finished requests by route pattern and status; status 0 was hijacked or aborted.")
+	total := metrics.Counter(w, "http_requests_total",
+		"Finished requests by route pattern and status; status 0 was hijacked or aborted.")
 	for _, r := range s.routes {
 		for status := range r.metrics.byStatus {
 			if n := r.metrics.byStatus[status].Load(); n > 0 {
-				fmt.Fprintf(w, "%s{route=%s,status=\"%d\"} %d\n", total, metricLabel(r.pattern), status, n)
+				total.Sample(n, "route", r.pattern, "status", strconv.Itoa(status))
 			}
 		}
 	}
-	metricHead(w, seconds, "histogram", "Duration of finished requests, streams left out.")
-	for _, r := range s.routes {
-		r.metrics.writeHistogram(w, seconds, metricLabel(r.pattern))
-	}
-	metricHead(w, "http_requests_in_flight", "gauge", "Requests that are being answered, by kind.")
-	for _, g := range []struct {
-		kind string
-		gate *gate
-	}{{"request", &s.requests}, {"stream", &s.streams}, {"shell", &s.shell}} {
-		fmt.Fprintf(w, "http_requests_in_flight{kind=%q} %d\n", g.kind, g.gate.inside())
-	}
-}
 
-func (m *routeMetrics) writeHistogram(w io.Writer, name, route string) {
-	nanos := m.nanos.Load()
-	var buckets [len(durationBuckets) + 1]uint64
-	var count uint64
-	for i := range buckets {
-		count += m.buckets[i].Load()
-		buckets[i] = count
+	bucket, sum, count := metrics.Histogram(w, "http_request_duration_seconds",
+		"Duration of finished requests, streams left out.")
+	for _, r := range s.routes {
+		seconds := time.Duration(r.metrics.nanos.Load()).Seconds()
+		if seconds == 0 && r.metrics.buckets[0].Load() == 0 {
+			continue // no request yet
+		}
+		var n uint64
+		for i := range r.metrics.buckets {
+			bound := "+Inf"
+			if i < len(durationBuckets) {
+				bound = fmt.Sprint(durationBuckets[i].Seconds())
+			}
+			n += r.metrics.buckets[i].Load()
+			bucket.Sample(n, "route", r.pattern, "le", bound)
+		}
+		sum.Sample(seconds, "route", r.pattern)
+		count.Sample(n, "route", r.pattern)
 	}
-	if count == 0 {
-		return
-	}
-	for i, bound := range durationBuckets {
-		fmt.Fprintf(w, "%s_bucket{route=%s,le=\"%v\"} %d\n", name, route, bound.Seconds(), buckets[i])
-	}
-	fmt.Fprintf(w, "%s_bucket{route=%s,le=\"+Inf\"} %d\n", name, route, count)
-	fmt.Fprintf(w, "%s_sum{route=%s} %v\n%s_count{route=%s} %d\n", name, route, time.Duration(nanos).Seconds(), name, route, count)
+
+	inFlight := metrics.Gauge(w, "http_requests_in_flight", "Requests that are being answered, by kind.")
+	inFlight.Sample(s.requests.inside(), "kind", "request")
+	inFlight.Sample(s.streams.inside(), "kind", "stream")
+	inFlight.Sample(s.shell.inside(), "kind", "shell")
 }
 
 // runtimeMetrics are the figures of runtime/metrics that /metrics shows.
-var runtimeMetrics = []struct{ source, name, kind, help string }{
-	{"/sched/goroutines:goroutines", "go_goroutines", "gauge", "Live goroutines."},
-	{"/sched/gomaxprocs:threads", "go_sched_gomaxprocs_threads", "gauge", "GOMAXPROCS."},
-	{"/memory/classes/total:bytes", "go_memory_mapped_bytes", "gauge", "Memory mapped by the Go runtime."},
-	{"/memory/classes/heap/released:bytes", "go_memory_released_bytes", "gauge", "Of that, given back to the system."},
-	{"/memory/classes/heap/objects:bytes", "go_memory_heap_objects_bytes", "gauge", "Live and not yet swept objects."},
-	{"/memory/classes/heap/stacks:bytes", "go_memory_stacks_bytes", "gauge", "Goroutine stacks."},
-	{"/gc/heap/live:bytes", "go_gc_heap_live_bytes", "gauge", "Heap that the last collection found alive."},
-	{"/gc/heap/goal:bytes", "go_gc_heap_goal_bytes", "gauge", "Heap size at which the next collection ends."},
-	{"/gc/gomemlimit:bytes", "go_gc_memory_limit_bytes", "gauge", "Memory limit of the Go runtime."},
-	{"/gc/heap/allocs:bytes", "go_gc_heap_allocs_bytes_total", "counter", "Bytes allocated on the heap."},
-	{"/gc/heap/allocs:objects", "go_gc_heap_allocs_objects_total", "counter", "Objects allocated on the heap."},
-	{"/gc/cycles/total:gc-cycles", "go_gc_cycles_total", "counter", "Finished garbage collections."},
-	{"/cpu/classes/gc/total:cpu-seconds", "go_gc_cpu_seconds_total", "counter", "CPU spent in collection, an estimate."},
-	{"/sync/mutex/wait/total:seconds", "go_sync_mutex_wait_seconds_total", "counter", "Time that goroutines waited for mutexes."},
+// Those whose name ends in _total are counters.
+var runtimeMetrics = []struct{ source, name, help string }{
+	{"/sched/goroutines:goroutines", "go_goroutines", "Live goroutines."},
+	{"/sched/gomaxprocs:threads", "go_sched_gomaxprocs_threads", "GOMAXPROCS."},
+	{"/memory/classes/total:bytes", "go_memory_mapped_bytes", "Memory mapped by the Go runtime."},
+	{"/memory/classes/heap/released:bytes", "go_memory_released_bytes", "Of that, given back to the system."},
+	{"/memory/classes/heap/objects:bytes", "go_memory_heap_objects_bytes", "Live and not yet swept objects."},
+	{"/memory/classes/heap/stacks:bytes", "go_memory_stacks_bytes", "Goroutine stacks."},
+	{"/gc/heap/live:bytes", "go_gc_heap_live_bytes", "Heap that the last collection found alive."},
+	{"/gc/heap/goal:bytes", "go_gc_heap_goal_bytes", "Heap size at which the next collection ends."},
+	{"/gc/gomemlimit:bytes", "go_gc_memory_limit_bytes", "Memory limit of the Go runtime."},
+	{"/gc/heap/allocs:bytes", "go_gc_heap_allocs_bytes_total", "Bytes allocated on the heap."},
+	{"/gc/heap/allocs:objects", "go_gc_heap_allocs_objects_total", "Objects allocated on the heap."},
+	{"/gc/cycles/total:gc-cycles", "go_gc_cycles_total", "Finished garbage collections."},
+	{"/cpu/classes/gc/total:cpu-seconds", "go_gc_cpu_seconds_total", "CPU spent in collection, an estimate."},
+	{"/sync/mutex/wait/total:seconds", "go_sync_mutex_wait_seconds_total", "Time that goroutines waited for mutexes."},
 }
 
 func (s *Server) writeProcessMetrics(w io.Writer) {
-	info, _ := debug.ReadBuildInfo()
-	b := readBuild(info)
-	metricHead(w, "build_info", "gauge", "What runs here; always 1.")
-	fmt.Fprintf(w, "build_info{service=%s,version=%s,commit=%s} 1\n", metricLabel(s.service.Name), metricLabel(b.version), metricLabel(b.commit))
-	metricHead(w, "start_time_seconds", "gauge", "When the service started, in Unix time.")
-	fmt.Fprintf(w, "start_time_seconds %.3f\n", float64(s.started.UnixMilli())/1000)
+	metrics.Gauge(w, "build_info", "What runs here; always 1.").
+		Sample(1, "service", s.service.Name, "version", s.about.Version, "commit", s.about.Commit)
+	metrics.Gauge(w, "start_time_seconds", "When the service started, in Unix time.").
+		Sample(fmt.Sprintf("%.3f", float64(s.about.Started.UnixMilli())/1000))
 	if s.spans != nil {
-		metricHead(w, "trace_spans_total", "counter", "Spans by what became of them.")
-		fmt.Fprintf(w, "trace_spans_total{outcome=\"exported\"} %d\n", s.spans.exported.Load())
-		fmt.Fprintf(w, "trace_spans_total{outcome=\"dropped\"} %d\n", s.spans.dropped.Load())
+		spans := metrics.Counter(w, "trace_spans_total", "Spans by what became of them.")
+		spans.Sample(s.spans.exported.Load(), "outcome", "exported")
+		spans.Sample(s.spans.dropped.Load(), "outcome", "dropped")
 	}
 	if s.shipper != nil {
-		WriteCounter(w, "log_lines_total", "Log lines that were to go to LOGS_URL, by what became of them.", "outcome",
-			map[string]uint64{"shipped": s.shipper.shipped.Load(), "dropped": s.shipper.dropped.Load()})
+		lines := metrics.Counter(w, "log_lines_total", "Log lines that were to go to LOGS_URL, by what became of them.")
+		lines.Sample(s.shipper.dropped.Load(), "outcome", "dropped")
+		lines.Sample(s.shipper.shipped.Load(), "outcome", "shipped")
 	}
-	samples := make([]rtmetrics.Sample, len(runtimeMetrics))
-	for i, m := range runtimeMetrics {
-		samples[i].Name = m.source
-	}
-	rtmetrics.Read(samples)
-	for i, m := range runtimeMetrics {
-		switch v := samples[i].Value; v.Kind() {
+	for _, m := range runtimeMetrics {
+		start := metrics.Gauge
+		if strings.HasSuffix(m.name, "_total") {
+			start = metrics.Counter
+		}
+		switch value := readRuntimeMetric(m.source); value.Kind() {
 		case rtmetrics.KindUint64:
-			metricHead(w, m.name, m.kind, m.help)
-			fmt.Fprintf(w, "%s %d\n", m.name, v.Uint64())
+			start(w, m.name, m.help).Sample(value.Uint64())
 		case rtmetrics.KindFloat64:
-			metricHead(w, m.name, m.kind, m.help)
-			fmt.Fprintf(w, "%s %v\n", m.name, v.Float64())
+			start(w, m.name, m.help).Sample(value.Float64())
 		}
 	}
+}
+
+func readRuntimeMetric(name string) rtmetrics.Value {
+	samples := []rtmetrics.Sample{{Name: name}}
+	rtmetrics.Read(samples)
+	return samples[0].Value
 }

@@ -8,19 +8,20 @@ import (
 // notifySocket is the variable by which systemd, or another service manager, says where it wants to hear how the process fares.
 const notifySocket = "NOTIFY_SOCKET"
 
-// notify sends state to a service manager at socket, as sd_notify(3) has it: one datagram to a Unix socket, which is an abstract one
-// if its name begins with "@". Without a socket there is nobody to tell.
-func notify(socket, state string) error {
-	if socket == "" {
-		return nil
+// notify sends state to the service manager, if there is one. As sd_notify(3) specifies, that is one
+// datagram to a Unix socket, which is abstract if its name starts with "@".
+func (s *Server) notify(state string) {
+	if s.config.notify == "" {
+		return
 	}
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"})
+	conn, err := net.Dial("unixgram", s.config.notify)
+	if err == nil {
+		defer conn.Close()
+		_, err = conn.Write([]byte(state))
+	}
 	if err != nil {
-		return err
+		s.log.Warn("service manager not told", "state", state, "error", err)
 	}
-	defer conn.Close()
-	_, err = conn.Write([]byte(state))
-	return err
 }
 
 // keepSocket returns getenv as it was, and takes NOTIFY_SOCKET out of the process's environment: the programs that this one starts inherit

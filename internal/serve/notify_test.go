@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"dongne/internal/testwait"
 )
 
 // A service manager hears that the service listens, and that it ends; what the service starts knows nothing of it.
@@ -23,7 +25,7 @@ func TestNotify(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer manager.Close()
-		manager.SetReadDeadline(time.Now().Add(patience))
+		manager.SetReadDeadline(time.Now().Add(testwait.Timeout))
 		hear := func(want string) {
 			t.Helper()
 			datagram := make([]byte, 100)
@@ -34,7 +36,7 @@ func TestNotify(t *testing.T) {
 		}
 		t.Setenv(notifySocket, socket)
 		t.Setenv("DATA_DIR", t.TempDir())
-		code := runMain(io.Discard, os.Stderr, "test: a service", nil, func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
+		run := func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 			if value, set := os.LookupEnv(notifySocket); set {
 				t.Errorf("a child would get %s=%s", notifySocket, value)
 			}
@@ -46,8 +48,8 @@ func TestNotify(t *testing.T) {
 			stop()
 			hear("STOPPING=1")
 			return <-ended
-		})
-		if code != 0 {
+		}
+		if code := (Program{Run: run}).execute(nil, io.Discard, os.Stderr); code != 0 {
 			t.Errorf("%s: exit code %d", socket, code)
 		}
 	}
@@ -55,11 +57,9 @@ func TestNotify(t *testing.T) {
 
 // A service goes on without its manager.
 func TestNotifyNobody(t *testing.T) {
-	s := start(t, defaultLimits, Service{Name: "test"}, notifySocket, filepath.Join(t.TempDir(), "none"))
-	if got := s.log.await(t, "service manager not told", 0)["state"]; got != "READY=1" {
-		t.Errorf("it could not tell %v, want READY=1", got)
+	c := listen(t, Service{}, notifySocket, filepath.Join(t.TempDir(), "none"))
+	if got := c.logLine("service manager not told", 0)["state"]; got != "READY=1" {
+		t.Errorf("it failed to send %v, want READY=1", got)
 	}
-	if err := s.end(t); err != nil {
-		t.Error(err)
-	}
+	c.Get("/health").Want(200)
 }

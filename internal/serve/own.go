@@ -8,68 +8,66 @@ import (
 	"time"
 )
 
-// build is what the binary knows about itself.
+// build is the binary's version information, as GET /health shows it.
 type build struct {
-	version, commit, commitTime string
-	dirty                       *bool // nil: unknown
+	Version    string `json:"version"`
+	Commit     string `json:"commit"`
+	CommitTime string `json:"commit_time"`
+	Dirty      *bool  `json:"dirty"` // nil if unknown
 }
 
 const unknown = "unknown"
 
-// readBuild reads the build information; what is not there, as without version control at build time, is "unknown".
-func readBuild(info *debug.BuildInfo) build {
+// parseBuild takes the results of debug.ReadBuildInfo. A missing value is "unknown".
+func parseBuild(info *debug.BuildInfo, ok bool) build {
 	b := build{unknown, unknown, unknown, nil}
-	if info == nil {
+	if !ok {
 		return b
 	}
-	b.version = cmp.Or(info.Main.Version, unknown)
+	b.Version = cmp.Or(info.Main.Version, unknown)
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.revision":
-			b.commit = s.Value
+			b.Commit = s.Value
 		case "vcs.time":
-			b.commitTime = s.Value
+			b.CommitTime = s.Value
 		case "vcs.modified":
-			dirty := s.Value == "true"
-			b.dirty = &dirty
+			b.Dirty = new(s.Value == "true")
 		}
 	}
 	return b
 }
 
-// health answers what runs here. It is about the process alone, never about what the process needs.
+// health describes the process. It does not depend on anything that the process needs.
 func (s *Server) health(w http.ResponseWriter, r *http.Request) error {
-	info, _ := debug.ReadBuildInfo()
-	b := readBuild(info)
+	b := parseBuild(debug.ReadBuildInfo())
+	uptime := time.Since(s.started).Round(time.Millisecond)
 	return JSON(w, http.StatusOK, struct {
-		Service    string  `json:"service"`
-		Version    string  `json:"version"`
-		Uptime     float64 `json:"uptime_seconds"`
-		Commit     string  `json:"commit"`
-		CommitTime string  `json:"commit_time"`
-		Dirty      *bool   `json:"dirty"` // null: unknown
-	}{s.service.Name, b.version, s.now().Sub(s.started).Round(time.Millisecond).Seconds(), b.commit, b.commitTime, b.dirty})
+		Service string  `json:"service"`
+		Version string  `json:"version"` // hides build's, which would come after the uptime
+		Uptime  float64 `json:"uptime_seconds"`
+		build
+	}{s.service.Name, b.Version, uptime.Seconds(), b})
 }
 
 // ready answers whether to send requests here: 503 only if reads cannot be answered. That writes are lost is no reason to send
 // nothing, and is in the body.
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) error {
 	if s.stopping.Load() {
-		return Problem(http.StatusServiceUnavailable, "draining", "the service is shutting down").RetryAfter(overloadRetry)
+		return unavailable("draining", "the service is shutting down")
 	}
+	var err error
 	if s.verifier != nil {
-		if err := s.verifier.Ready(); err != nil {
-			return Problem(http.StatusServiceUnavailable, "starting", "%v", err).RetryAfter(overloadRetry)
-		}
+		err = s.verifier.Ready()
 	}
-	if s.service.Ready != nil {
-		err := s.service.Ready(r.Context())
-		if p, ok := errors.AsType[*Error](err); ok {
-			return p.RetryAfter(overloadRetry)
-		}
-		if err != nil {
-			return Problem(http.StatusServiceUnavailable, "starting", "%v", err).RetryAfter(overloadRetry)
-		}
+	if err == nil && s.service.Ready != nil {
+		err = s.service.Ready(r.Context())
+	}
+	if p, ok := errors.AsType[*Error](err); ok {
+		return p.RetryAfter(overloadRetry)
+	}
+	if err != nil {
+		return unavailable("starting", "%v", err)
 	}
 	answer := struct {
 		Ready bool   `json:"ready"`

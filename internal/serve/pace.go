@@ -9,8 +9,8 @@ import (
 // A pace cuts a client off that has stopped, not one that is slow: its limits are for the time between two reads of the request's
 // body, or two writes of the answer, as nginx's client_body_timeout and send_timeout are, however long the whole takes.
 type pace struct {
-	client      http.ResponseController
-	read, write time.Duration
+	client http.ResponseController
+	write  time.Duration // writeTimeout, unless AnswerWithin has raised it
 
 	mu      sync.Mutex
 	free    bool      // a stream has no limits; guarded by mu
@@ -22,10 +22,10 @@ type pace struct {
 func (p *pace) reading() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); !p.free && due(p.readAt, now, p.read) {
+	if now := time.Now(); !p.free && due(p.readAt, now, readTimeout) {
 		p.readAt, p.wroteAt = now, now
-		p.client.SetReadDeadline(now.Add(p.read)) // an error, here and below, means a connection of a test, without time-outs
-		p.client.SetWriteDeadline(now.Add(p.read + p.write))
+		p.client.SetReadDeadline(now.Add(readTimeout)) // an error, here and below, means a connection of a test, without time-outs
+		p.client.SetWriteDeadline(now.Add(readTimeout + p.write))
 	}
 }
 

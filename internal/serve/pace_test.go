@@ -4,26 +4,12 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
-
-// pipes is a listener whose connections are in memory, so that time may be virtual.
-type pipes chan net.Conn
-
-func (p pipes) Accept() (net.Conn, error) {
-	if c, ok := <-p; ok {
-		return c, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (p pipes) Close() error   { return nil }
-func (p pipes) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
 // A body and an answer last as long as bytes come and go; who stops is cut off in time.
 func TestPace(t *testing.T) {
@@ -32,13 +18,13 @@ func TestPace(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		time.Sleep(defaultLimits.write - time.Second)
+		time.Sleep(writeTimeout - time.Second)
 		fmt.Fprint(w, n)
 		return nil
 	}
 	answer := func(w http.ResponseWriter, r *http.Request) error {
 		for range 10 {
-			time.Sleep(defaultLimits.write - time.Second)
+			time.Sleep(writeTimeout - time.Second)
 			fmt.Fprint(w, "x")
 			if err := http.NewResponseController(w).Flush(); err != nil {
 				return err
@@ -59,28 +45,18 @@ func TestPace(t *testing.T) {
 		pause time.Duration // after each of ten bytes that the client sends
 		want  string
 	}{
-		{"/body", defaultLimits.read - 2*time.Second, "200 10"},
-		{"/body", defaultLimits.read + time.Second, "408"},
+		{"/body", readTimeout - 2*time.Second, "200 10"},
+		{"/body", readTimeout + time.Second, "408"},
 		{"/answer", 0, "200 xxxxxxxxxx"},
-		{"/patient", defaultLimits.read - 2*time.Second, "200 "},
+		{"/patient", readTimeout - 2*time.Second, "200 "},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, err := newServer(Env(nil, func(string) string { return "" }), io.Discard, Service{Name: "test", Routes: map[string]Handler{
-				"POST /body": body, "POST /answer": answer, "POST /patient": patient}}, defaultLimits)
-			if err != nil {
-				t.Fatal(err)
-			}
-			srv, network := s.httpServer(), make(pipes, 1)
-			go srv.Serve(network)
-			defer srv.Close()
-			defer close(network)
-			ours, its := net.Pipe()
-			network <- its
+			service := Service{Routes: routes{"POST /body": body, "POST /answer": answer, "POST /patient": patient}}
+			ours := start(t, service).dial("POST " + c.path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\n")
 			sent := make(chan struct{})
 			defer func() { ours.Close(); <-sent }()
 			go func() {
 				defer close(sent)
-				fmt.Fprintf(ours, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\n", c.path)
 				for range 10 {
 					time.Sleep(c.pause)
 					if _, err := io.WriteString(ours, "x"); err != nil {

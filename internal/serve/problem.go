@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -39,6 +39,15 @@ func Problem(status int, code, format string, args ...any) *Error {
 		e.retryable = true
 	}
 	return e
+}
+
+func badRequest(code, format string, args ...any) *Error {
+	return Problem(http.StatusBadRequest, code, format, args...)
+}
+
+// unavailable returns a 503 problem that asks the client to retry in a second.
+func unavailable(code, format string, args ...any) *Error {
+	return Problem(http.StatusServiceUnavailable, code, format, args...).RetryAfter(overloadRetry)
 }
 
 // Retryable returns e, marked as one that the same request may overcome when sent again.
@@ -96,8 +105,7 @@ func (e *Error) Code() string { return e.code }
 
 // Detail is what an error says to people: of an Error the detail alone.
 func Detail(err error) string {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.detail
 	}
 	return err.Error()
@@ -123,25 +131,12 @@ type problemJSON struct {
 // metrics: nobody is there to read it.
 const statusClientGone = 499
 
-// codeOf names a status that has no kind of its own: 404 is "not-found".
-func codeOf(status int) string {
-	text := http.StatusText(status)
-	if text == "" {
-		return "status-" + strconv.Itoa(status)
-	}
-	return strings.ReplaceAll(strings.ToLower(text), " ", "-")
-}
-
 // write sends e, unless bytes of another answer went out already (the caller checks that).
 func (e *Error) write(w http.ResponseWriter, traceID string) {
-	title := http.StatusText(e.status)
-	if title == "" {
-		title = e.code
-	}
-	body, err := json.Marshal(problemJSON{problemType(e.code), title, e.status, e.detail, e.code, traceID, e.retryable, e.outcome})
-	if err != nil {
-		panic("serve: problem does not encode: " + err.Error())
-	}
+	body, _ := json.Marshal(problemJSON{ // strings and numbers always encode
+		Type: problemType(e.code), Title: cmp.Or(http.StatusText(e.status), e.code), Status: e.status,
+		Detail: e.detail, Code: e.code, TraceID: traceID, Retryable: e.retryable, Outcome: e.outcome,
+	})
 	h := w.Header()
 	for _, ofAnotherBody := range []string{"Content-Encoding", "Etag", "Last-Modified"} {
 		h.Del(ofAnotherBody)
@@ -166,8 +161,7 @@ var errInternal = &Error{status: http.StatusInternalServerError, code: "internal
 // handler made of it: a handler that passes a read error on, wrapped or not, gets 413, 408 or 400 without knowing them.
 func (x *exchange) problemOf(r *http.Request, err error) *Error {
 	x.letFinish()
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
 	if cause := x.body.err; cause != nil && errors.Is(err, cause) {
@@ -193,7 +187,7 @@ func bodyProblem(err error) *Error {
 		return Problem(http.StatusRequestTimeout, "body-timeout", "the body did not arrive in time").
 			withHeader("Connection", "close").Because(err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return Problem(http.StatusBadRequest, "body-incomplete", "the body ends before its declared end").Because(err)
+		return badRequest("body-incomplete", "the body ends before its declared end").Because(err)
 	}
-	return Problem(http.StatusBadRequest, "body-unreadable", "the body cannot be read").Because(err)
+	return badRequest("body-unreadable", "the body cannot be read").Because(err)
 }

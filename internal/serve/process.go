@@ -85,10 +85,11 @@ func (p Program) execute(args []string, stdout, stderr io.Writer) int {
 	if p.Log != nil {
 		stdout = p.Log
 	}
-	return runMain(stdout, stderr, p.About, p.Vars, p.Run)
+	return p.runService(stdout, stderr)
 }
 
-func runMain(stdout, stderr io.Writer, about string, vars []Var, run RunFunc) int {
+// runService calls Run with a context that signals cancel, and returns the exit code.
+func (p Program) runService(stdout, stderr io.Writer) int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	signals := make(chan os.Signal, 2)
@@ -101,9 +102,8 @@ func runMain(stdout, stderr io.Writer, about string, vars []Var, run RunFunc) in
 		heed(signals, cancel)
 		close(second)
 	}()
-	name, _, _ := strings.Cut(about, ":")
 	ended := make(chan error, 1)
-	go func() { ended <- runProcess(ctx, name, Env(vars, os.Getenv), stdout, run) }()
+	go func() { ended <- p.runProcess(ctx, stdout) }()
 	select {
 	case err := <-ended:
 		if err != nil {
@@ -126,10 +126,11 @@ func heed(signals <-chan os.Signal, end func()) {
 	}
 }
 
-// runProcess is run with what a process has only once around it.
-func runProcess(ctx context.Context, name string, getenv func(string) string, stdout io.Writer, run RunFunc) error {
-	getenv = keepSocket(getenv)
-	env := NewSettings(getenv) // run reports invalid values, together with those of its own variables
+// runProcess sets up what exists once per process, and calls Run.
+func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
+	name, _, _ := strings.Cut(p.About, ":")
+	getenv := keepSocket(Env(p.Vars, os.Getenv))
+	env := NewSettings(getenv) // Run reports invalid values, together with those of its own variables
 	if logs := env.URL("LOGS_URL"); logs != nil {
 		shipper := Ship(logs, getenv("LOGS_KEY"), name, stdout)
 		defer shipper.Close()
@@ -142,5 +143,5 @@ func runProcess(ctx context.Context, name string, getenv func(string) string, st
 	}
 	stop := startProfiler(filepath.Join(getenv("DATA_DIR"), "profiles"), limit, log)
 	defer stop()
-	return run(ctx, getenv, stdout)
+	return p.Run(ctx, getenv, stdout)
 }

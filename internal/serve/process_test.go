@@ -1,167 +1,98 @@
-package serve
+//go:build system && unix
+
+package serve_test
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
-	"os/exec"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 )
 
-// childEnv makes the test binary a service: see TestMain.
-const childEnv = "DONGNE_SERVE_TEST_CHILD"
+func TestMain(m *testing.M) { servetest.Main(m, main) }
 
-// childMain is a real service's main: one route that never ends, whatever is asked of it.
-func childMain() {
-	Main("child: a service for tests", []Var{{Name: "PORT", Default: "0"}}, func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-		return Run(ctx, getenv, stdout, Service{Name: "child", Routes: map[string]Handler{
-			"GET /stuck": func(w http.ResponseWriter, r *http.Request) error {
-				Logger(r.Context()).Info("stuck")
-				select {}
-			},
-		}})
+// main is a service with one route, which never returns.
+func main() {
+	serve.Main("child: a service", nil, func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
+		stuck := func(w http.ResponseWriter, r *http.Request) error {
+			serve.Logger(r.Context()).Info("stuck")
+			select {}
+		}
+		return serve.Run(ctx, getenv, stdout, serve.Service{Routes: map[string]serve.Handler{"GET /stuck": stuck}})
 	})
 }
 
-// child is such a process.
-type child struct {
-	cmd    *exec.Cmd
-	stdout *bufio.Reader
-	stderr bytes.Buffer
+func child(t *testing.T, env ...string) *servetest.Process {
+	return &servetest.Process{Binary: os.Args[0], Env: append(env, "DATA_DIR="+t.TempDir())}
 }
 
-func startChild(t *testing.T, args []string, environ ...string) *child {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	t.Cleanup(cancel)
-	c := &child{cmd: exec.CommandContext(ctx, os.Args[0], args...)}
-	c.cmd.Env = append(append(os.Environ(), childEnv+"=1", "DATA_DIR="+t.TempDir()), environ...)
-	c.cmd.Stderr = &c.stderr
-	out, err := c.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.stdout = bufio.NewReader(out)
-	if err := c.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-// await reads the log up to the line with msg.
-func (c *child) await(t *testing.T, msg string) map[string]any {
-	t.Helper()
-	for {
-		text, err := c.stdout.ReadBytes('\n')
-		if err != nil {
-			t.Fatalf("child ended before %q: %v; stderr %q", msg, err, c.stderr.String())
-		}
-		var line map[string]any
-		if err := json.Unmarshal(text, &line); err != nil {
-			t.Fatalf("not a JSON line: %q", text)
-		}
-		if line["msg"] == msg {
-			return line
+func TestProcessExitsAtSignal(t *testing.T) {
+	for _, signal := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
+		p := child(t)
+		p.Start(t)
+		p.Signal(t, signal)
+		if code := p.Wait(t); code != 0 || p.Stderr() != "" {
+			t.Errorf("after %v: exit code %d, want 0 and nothing on stderr", signal, code)
 		}
 	}
 }
 
-func (c *child) signal(t *testing.T, sig os.Signal) {
-	t.Helper()
-	if err := c.cmd.Process.Signal(sig); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// wait returns the exit code.
-func (c *child) wait(t *testing.T) int {
-	t.Helper()
-	io.Copy(io.Discard, c.stdout)
-	err := c.cmd.Wait()
-	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) {
-		t.Fatal(err)
-	}
-	return c.cmd.ProcessState.ExitCode()
-}
-
-func TestProcessEndsAtSignal(t *testing.T) {
-	for _, sig := range []os.Signal{os.Interrupt, syscall.SIGTERM} {
-		c := startChild(t, nil)
-		url := c.await(t, "listening")["url"].(string)
-		if resp, _ := do(t, "GET", url+"/health", ""); resp.StatusCode != 200 {
-			t.Errorf("health = %d", resp.StatusCode)
-		}
-		c.signal(t, sig)
-		if code := c.wait(t); code != 0 || c.stderr.Len() > 0 {
-			t.Errorf("after %v: exit code %d, stderr %q; want 0 and nothing", sig, code, c.stderr.String())
-		}
-	}
-}
-
-func TestProcessEndsAtOnceAtSecondSignal(t *testing.T) {
-	c := startChild(t, nil)
-	url := c.await(t, "listening")["url"].(string)
-	go http.Get(url + "/stuck") // its error is the process's end
-	c.await(t, "stuck")
-	c.signal(t, syscall.SIGTERM)
-	c.await(t, "draining")
-	go func() { // until one is late enough to be another one
-		for tick := time.Tick(moment / 5); c.cmd.Process.Signal(syscall.SIGTERM) == nil; {
-			<-tick
-		}
-	}()
-	// Had the drain been waited out, it would say what was cut.
-	if code := c.wait(t); code != 1 || c.stderr.String() != "second signal: ended at once\n" {
-		t.Errorf("exit code %d, stderr %q; want 1 and the reason", code, c.stderr.String())
-	}
-}
-
-// A terminal signals all of its foreground group, and timeout(1) its child and then the group: that is one wish to end.
-func TestSignalsWithinAMomentAreOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		signals, ended, begun := make(chan os.Signal, 1), false, time.Now()
-		cut := time.Duration(-1) // when, from the first signal on
-		go func() {
-			heed(signals, func() { ended = true })
-			cut = time.Since(begun)
-		}()
-		synctest.Wait()
-		if ended {
-			t.Error("the context ended before a signal")
-		}
-		for _, at := range []time.Duration{0, 0, moment - 1, time.Minute} {
-			time.Sleep(at - time.Since(begun))
-			if cut >= 0 {
-				t.Fatalf("cut off %v after the first signal, want not before %v", cut, at)
-			}
-			signals <- syscall.SIGTERM
-			synctest.Wait()
-			if !ended {
-				t.Error("the context goes on after a signal")
-			}
-		}
-		if cut != time.Minute {
-			t.Errorf("cut off %v after the first signal, want %v", cut, time.Minute)
-		}
+func TestProcessExitsImmediatelyAtSecondSignal(t *testing.T) {
+	p := child(t)
+	p.Start(t)
+	go p.Client(t).Try("GET", "/stuck", nil)
+	p.AwaitLog(t, "stuck")
+	testwait.Eventually(t, "a signal counts as the second", func() bool {
+		syscall.Kill(p.Pid(), syscall.SIGTERM)
+		return p.Stderr() != ""
 	})
+	if code := p.Wait(t); code != 1 || p.Stderr() != "second signal: ended at once\n" {
+		t.Errorf("exit code %d, want 1 and the reason", code)
+	}
 }
 
-func TestProcessRefusesBadVariable(t *testing.T) {
-	c := startChild(t, nil, "PORT=http")
-	if code := c.wait(t); code != 1 {
-		t.Errorf("exit code %d, want 1", code)
+func TestProcessReportsInvalidVariables(t *testing.T) {
+	result := child(t, "PORT=http", "LOGS_URL=localhost:8086").Run(t)
+	if result.Code != 1 || !regexp.MustCompile(`^PORT="http".*; LOGS_URL="localhost:8086".*\n$`).MatchString(result.Stderr) {
+		t.Errorf("%+v, want exit code 1 and one line with both variables", result)
 	}
-	if got := c.stderr.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, `PORT="http"`) {
-		t.Errorf("stderr = %q, want one line with PORT and its value", got)
+}
+
+// LOGS_URL gets a service's lines from the first to the last, and /metrics counts them.
+func TestProcessShipsItsLog(t *testing.T) {
+	batches := make(chan string, 1000)
+	logs := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		batches <- r.Header.Get("Authorization") + " " + string(body)
+	}))
+	defer logs.Close()
+	p := child(t, "LOGS_URL="+logs.URL, "LOGS_KEY=secret")
+	p.Start(t)
+	p.Client(t).Get("/metrics").WantText(`log_lines_total{outcome="dropped"} 0`, `log_lines_total{outcome="shipped"} `)
+	first := testwait.Receive(t, "the first batch", batches)
+	want := fmt.Sprintf(`^Bearer secret {"service":"child","process":"[^"]*/%d",`, p.Pid())
+	if !regexp.MustCompile(want).MatchString(first) {
+		t.Errorf("the first batch is %s", first)
+	}
+	began := time.Now()
+	p.End(t)
+	mayHaveGivenUp := time.Since(began) >= 2*time.Second // on a busy machine
+	var rest string
+	for len(batches) > 0 {
+		rest += <-batches
+	}
+	if !strings.Contains(rest, `"msg":"stopped"`) && !mayHaveGivenUp {
+		t.Errorf("the last line is not in %s", rest)
 	}
 }

@@ -4,17 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
-	rtmetrics "runtime/metrics"
 	"runtime/pprof"
 	"runtime/trace"
+	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"dongne/internal/disk"
+	"dongne/internal/wait"
 )
 
 // The rules follow github.com/daangn/autopprof: a threshold, and checks in a row so that a short peak is none. It
@@ -46,13 +48,14 @@ func (w *watch) check(now time.Time, r reading) (hot bool, reason string) {
 	if now.Before(w.quietUntil) {
 		return false, ""
 	}
-	count := func(n *int, used float64) {
-		if *n++; used < profileThreshold {
-			*n = 0
-		}
+	w.cpuOver++
+	if r.cpu < profileThreshold {
+		w.cpuOver = 0
 	}
-	count(&w.cpuOver, r.cpu)
-	count(&w.memoryOver, r.memory)
+	w.memoryOver++
+	if r.memory < profileThreshold {
+		w.memoryOver = 0
+	}
 	switch {
 	case w.cpuOver >= profileChecksMin:
 		reason = "cpu"
@@ -82,9 +85,9 @@ func (u *usage) read(now time.Time) reading {
 	}
 	u.lastCPU, u.lastAt = cpu, now
 	if u.memory > 0 {
-		samples := []rtmetrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-		rtmetrics.Read(samples)
-		r.memory = float64(samples[0].Value.Uint64()-samples[1].Value.Uint64()) / float64(u.memory)
+		mapped := readRuntimeMetric("/memory/classes/total:bytes").Uint64()
+		released := readRuntimeMetric("/memory/classes/heap/released:bytes").Uint64()
+		r.memory = (float64(mapped) - float64(released)) / float64(u.memory)
 	}
 	return r
 }
@@ -95,48 +98,31 @@ type profiler struct {
 	bytesMax int64
 	log      *slog.Logger
 	read     func(now time.Time) reading
-	pause    func(ctx context.Context, d time.Duration) // returns early when ctx ends
-	recorder *trace.FlightRecorder                      // nil while nothing is hot: an idle service pays nothing for it
+	watch    watch
+	recorder *trace.FlightRecorder // nil while nothing is hot: an idle service pays nothing for it
 }
 
 // startProfiler watches the process in the background; the returned function ends that and waits for it.
 func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
 	u := usage{cpus: cmp.Or(limit.cpus, float64(runtime.GOMAXPROCS(0))), memory: memoryLimit(limit.memory)}
-	p := &profiler{dir: dir, bytesMax: profileBytesMax, log: log, read: u.read, pause: pause}
+	p := &profiler{dir: dir, bytesMax: profileBytesMax, log: log, read: u.read}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		ticker := time.NewTicker(profileInterval)
-		defer ticker.Stop()
-		p.run(ctx, ticker.C)
-	}()
-	return func() { cancel(); <-done }
+	var running sync.WaitGroup
+	running.Go(func() {
+		wait.Every(ctx, profileInterval, func(ctx context.Context) { p.check(ctx, time.Now()) })
+		p.record(false)
+	})
+	return func() { cancel(); running.Wait() }
 }
 
-func pause(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
-}
-
-// run checks at every tick until ctx ends; a tick's value is the time.
-func (p *profiler) run(ctx context.Context, ticks <-chan time.Time) {
-	defer p.record(false)
-	var w watch
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-ticks:
-			r := p.read(now)
-			hot, reason := w.check(now, r)
-			p.record(hot)
-			if reason != "" {
-				p.take(ctx, now, reason, r)
-				p.record(false)
-			}
-		}
+// check reads the load, and writes profiles if it has been high for long enough.
+func (p *profiler) check(ctx context.Context, now time.Time) {
+	r := p.read(now)
+	hot, reason := p.watch.check(now, r)
+	p.record(hot)
+	if reason != "" {
+		p.take(ctx, now, reason, r)
+		p.record(false)
 	}
 }
 
@@ -157,24 +143,25 @@ func (p *profiler) record(on bool) {
 // take writes one set of files: the trace of what led here, the heap, and the CPU from here on.
 func (p *profiler) take(ctx context.Context, now time.Time, reason string, r reading) {
 	prefix := filepath.Join(p.dir, now.UTC().Format("20060102T150405Z")+"-"+reason)
-	var errs []error
-	if p.recorder != nil {
-		errs = append(errs, writeProfile(prefix+"-trace.out", func(w io.Writer) error {
-			_, err := p.recorder.WriteTo(w)
-			return err
-		}))
+	errs := []error{os.MkdirAll(p.dir, 0o700)}
+	write := func(suffix string, fill func(*os.File) error) {
+		errs = append(errs, disk.Write(prefix+suffix, disk.Options{Suffix: partSuffix}, fill))
 	}
-	errs = append(errs, writeProfile(prefix+"-heap.pprof", func(w io.Writer) error {
-		return pprof.Lookup("heap").WriteTo(w, 0)
-	}))
-	errs = append(errs, writeProfile(prefix+"-cpu.pprof", func(w io.Writer) error {
-		if err := pprof.StartCPUProfile(w); err != nil {
+	if p.recorder != nil {
+		write("-trace.out", func(f *os.File) error {
+			_, err := p.recorder.WriteTo(f)
+			return err
+		})
+	}
+	write("-heap.pprof", func(f *os.File) error { return pprof.WriteHeapProfile(f) })
+	write("-cpu.pprof", func(f *os.File) error {
+		if err := pprof.StartCPUProfile(f); err != nil {
 			return err
 		}
-		p.pause(ctx, profileCPUTime)
+		wait.Sleep(ctx, profileCPUTime) // at shutdown, the profile is shorter
 		pprof.StopCPUProfile()
 		return nil
-	}))
+	})
 	errs = append(errs, p.prune())
 	p.log.Warn("profiled", "reason", reason, "cpu", r.cpu, "memory", r.memory, "files", prefix+"-*")
 	if err := errors.Join(errs...); err != nil {
@@ -185,22 +172,6 @@ func (p *profiler) take(ctx context.Context, now time.Time, reason string, r rea
 // partSuffix marks a file that is being written.
 const partSuffix = ".part"
 
-// writeProfile writes a file that appears under its name only when it is whole.
-func writeProfile(name string, write func(io.Writer) error) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-		return err
-	}
-	f, err := os.OpenFile(name+partSuffix, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(write(f), f.Close()); err != nil {
-		os.Remove(f.Name())
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	return os.Rename(f.Name(), name)
-}
-
 // prune removes the oldest files until the rest is within bytesMax, and what a crash left half-written. Names begin with
 // the time, so their order is that of age.
 func (p *profiler) prune() error {
@@ -210,8 +181,8 @@ func (p *profiler) prune() error {
 	}
 	var errs []error
 	var total int64
-	for i := len(entries) - 1; i >= 0; i-- {
-		info, err := entries[i].Info()
+	for _, entry := range slices.Backward(entries) {
+		info, err := entry.Info()
 		if err != nil {
 			errs = append(errs, err)
 			continue

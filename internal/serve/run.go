@@ -19,23 +19,23 @@ import (
 // the address. The shutdown, in this order: /ready turns 503; no new connections; the streams are told (Draining); the
 // requests in flight finish, for at most 15 s. The error says what had to be cut, or why the service could not start.
 func Run(ctx context.Context, getenv func(string) string, stdout io.Writer, service Service) error {
-	return run(ctx, getenv, stdout, service, defaultLimits)
-}
-
-func run(ctx context.Context, getenv func(string) string, stdout io.Writer, service Service, lim limits) error {
-	s, err := newServer(getenv, stdout, service, lim)
+	s, err := newServer(getenv, stdout, service)
 	if err != nil {
 		return err
 	}
-	defer s.spans.close(context.Background())
-	defer s.stop()
+	return s.run(ctx)
+}
+
+func (s *Server) run(ctx context.Context) error {
+	defer s.close()
 	listener, err := net.Listen("tcp", s.config.addr)
 	if err != nil {
 		return fmt.Errorf("HOST and PORT: %w", err)
 	}
 	addr := listener.Addr().String()
-	if service.Listener != nil {
-		if listener, err = service.Listener(listener); err != nil {
+	if s.service.Listener != nil {
+		listener, err = s.service.Listener(listener)
+		if err != nil {
 			return err
 		}
 	}
@@ -50,11 +50,11 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer, serv
 	failed := make(chan error, 1)
 	go func() { failed <- srv.Serve(listener) }()
 	scheme := "http"
-	if service.Secure {
+	if s.service.Secure {
 		scheme = "https"
 	}
-	line := slog.NewRecord(s.now(), slog.LevelInfo, "listening", 0)
-	line.Add("addr", addr, "url", scheme+"://"+addr, "name", service.Name)
+	line := slog.NewRecord(time.Now(), slog.LevelInfo, "listening", 0)
+	line.Add("addr", addr, "url", scheme+"://"+addr, "name", s.service.Name)
 	s.log.Handler().Handle(ctx, line) // whatever LOG_LEVEL says: who started this program may wait for the address
 	s.notify("READY=1")
 	select {
@@ -65,63 +65,36 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer, serv
 	return errors.Join(err, s.shutdown(srv))
 }
 
-// notify tells the service manager, if there is one.
-func (s *Server) notify(state string) {
-	if err := notify(s.config.notify, state); err != nil {
-		s.log.Warn("service manager not told", "state", state, "error", err)
-	}
-}
-
 // httpServer makes the net/http server. What net/http refuses by itself, before there is a request to hand over, it
 // answers in plain text or by closing the connection, and nothing can change that: 400 for a malformed request, 431 for a
 // header far over the limit, silence for a header that does not come to its end in time.
 func (s *Server) httpServer() *http.Server {
 	srv := &http.Server{
 		Handler:           s,
-		ReadHeaderTimeout: s.limits.readHeader,
-		ReadTimeout:       s.limits.read,
-		WriteTimeout:      s.limits.write,
-		IdleTimeout:       s.limits.idle,
-		MaxHeaderBytes:    2 * s.limits.headerBytes, // up to here the 431 is ours, a problem like any other
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    2 * maxHeaderBytes, // up to here the 431 is ours, a problem like any other
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
 		BaseContext:       func(net.Listener) context.Context { return s.cut },
 	}
-	unused := unusedConns{conns: map[net.Conn]struct{}{}}
-	srv.ConnState = unused.note
-	srv.RegisterOnShutdown(func() { // runs when the listener is closed: a stream that ends now comes back to another node
+	// Browsers open connections before they need them. Shutdown would wait 5 s for each of those.
+	var unused sync.Map
+	srv.ConnState = func(c net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			unused.Store(c, nil)
+		} else if state != http.StateIdle {
+			unused.Delete(c)
+		}
+	}
+	srv.RegisterOnShutdown(func() { // the listener is closed, so streams reconnect to another node
 		s.drain()
-		unused.close()
+		for c := range unused.Range {
+			c.(net.Conn).Close()
+		}
 	})
 	return srv
-}
-
-// unusedConns are the connections that have not sent a byte yet, such as those that browsers open ahead of need.
-// http.Server.Shutdown would wait 5 s for each.
-type unusedConns struct {
-	mu    sync.Mutex
-	conns map[net.Conn]struct{} // guarded by mu
-}
-
-// note is the server's ConnState hook.
-func (u *unusedConns) note(c net.Conn, state http.ConnState) {
-	if state == http.StateIdle {
-		return // it was active before
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if state == http.StateNew {
-		u.conns[c] = struct{}{}
-	} else {
-		delete(u.conns, c)
-	}
-}
-
-func (u *unusedConns) close() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	for c := range u.conns {
-		c.Close()
-	}
 }
 
 // shutdown ends everything in order. The error says how many requests were cut.
@@ -129,22 +102,22 @@ func (s *Server) shutdown(srv *http.Server) error {
 	s.stopping.Store(true)
 	s.notify("STOPPING=1")
 	s.log.Info("draining", "requests", s.requests.inside(), "streams", s.streams.inside())
-	if s.ends(srv, s.limits.drain) {
+	if s.ends(srv, drainTimeout) {
 		s.log.Info("stopped")
 		return nil
 	}
 	cut := s.requests.inside() + s.streams.inside() + s.shell.inside()
 	s.cutAll()
-	if !s.ends(srv, s.limits.cutGrace) { // handlers that heed their context answer 503
+	if !s.ends(srv, cutTimeout) { // handlers that heed their context answer 503
 		srv.Close()
-		s.ends(srv, s.limits.cutGrace)
+		s.ends(srv, cutTimeout)
 	}
 	if cut == 0 {
 		s.log.Info("stopped")
 		return nil // connections without a whole request
 	}
 	s.log.Error("stopped", "cut", cut)
-	return fmt.Errorf("serve: %d requests still ran after %v and were cut", cut, s.limits.drain)
+	return fmt.Errorf("serve: %d requests still ran after %v and were cut", cut, drainTimeout)
 }
 
 // ends waits until no connection is active and no handler runs, hijacked ones included; false: not within d.
@@ -163,14 +136,11 @@ func (s *Server) listenDebug() (func(), error) {
 	if err != nil {
 		return nil, fmt.Errorf("DEBUG_ADDR: %w", err)
 	}
-	srv := &http.Server{Handler: debugHandler(), ReadHeaderTimeout: s.limits.readHeader}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		srv.Serve(listener) // returns when closed
-	}()
+	srv := &http.Server{Handler: debugHandler(), ReadHeaderTimeout: headerTimeout}
+	var serving sync.WaitGroup
+	serving.Go(func() { srv.Serve(listener) }) // returns when closed
 	s.log.Info("debug listening", "addr", listener.Addr().String())
-	return func() { srv.Close(); <-done }, nil
+	return func() { srv.Close(); serving.Wait() }, nil
 }
 
 // debugHandler is the surface of DEBUG_ADDR, for loopback names only, as refusal has it.

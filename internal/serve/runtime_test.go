@@ -2,12 +2,12 @@ package serve
 
 import (
 	"context"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -94,13 +94,7 @@ func feed(w *watch, at *time.Time, readings ...reading) (fired []int) {
 	return fired
 }
 
-func times(n int, r reading) []reading {
-	rs := make([]reading, n)
-	for i := range rs {
-		rs[i] = r
-	}
-	return rs
-}
+func times(n int, r reading) []reading { return slices.Repeat([]reading{r}, n) }
 
 func TestWatch(t *testing.T) {
 	high, low := reading{cpu: profileThreshold}, reading{cpu: profileThreshold - 0.01}
@@ -135,24 +129,20 @@ func TestWatch(t *testing.T) {
 
 func TestProfilerWritesFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "profiles")
-	load := reading{cpu: 1}
 	var hot []bool
-	p := &profiler{dir: dir, bytesMax: profileBytesMax, log: slog.New(slog.DiscardHandler), pause: func(context.Context, time.Duration) {}}
-	p.read = func(time.Time) reading { hot = append(hot, p.recorder != nil); return load }
+	p := &profiler{dir: dir, bytesMax: profileBytesMax, log: slog.New(slog.DiscardHandler)}
+	p.read = func(time.Time) reading {
+		hot = append(hot, p.recorder != nil)
+		return reading{cpu: 1}
+	}
 	ctx, cancel := context.WithCancel(t.Context())
-	ticks, done := make(chan time.Time), make(chan struct{})
-	go func() { defer close(done); p.run(ctx, ticks) }()
+	cancel() // which ends the CPU profile early
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for range profileChecksMin + 1 {
-		ticks <- at
+		p.check(ctx, at)
 		at = at.Add(profileInterval)
 	}
-	cancel()
-	<-done
-	names, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	names, _ := filepath.Glob(filepath.Join(dir, "*"))
 	prefix := filepath.Join(dir, "20260102T030500Z-cpu-")
 	if diff := cmp.Diff([]string{prefix + "cpu.pprof", prefix + "heap.pprof", prefix + "trace.out"}, names); diff != "" {
 		t.Fatalf("files mismatch (-want +got):\n%s", diff)
@@ -184,17 +174,6 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 	}
 	if diff := cmp.Diff([]string{"2-b", "3-a"}, left); diff != "" {
 		t.Errorf("left mismatch (-want +got):\n%s", diff)
-	}
-}
-
-func TestWriteProfileLeavesNothingHalf(t *testing.T) {
-	dir := t.TempDir()
-	err := writeProfile(filepath.Join(dir, "x"), func(w io.Writer) error {
-		w.Write([]byte("half"))
-		return os.ErrInvalid
-	})
-	if left, _ := os.ReadDir(dir); err == nil || len(left) > 0 {
-		t.Errorf("writeProfile = %v, left %v; want an error and nothing", err, left)
 	}
 }
 

@@ -1,12 +1,20 @@
-// Package serve is the shell that every service has around its handlers, and no domain: configuration from the
-// environment, JSON logs, traces, metrics, health, problems (RFC 9457), limits, and a shutdown that cuts nothing off.
+// Package serve is the HTTP server that all services share: settings from the environment, JSON
+// logs, traces, metrics, health checks, problem responses (RFC 9457), limits and graceful shutdown.
+// It has no domain knowledge.
 //
-// A service is one call:
+// Start with Program, Settings and Service. A service looks like this:
 //
-//	func main() { serve.Main("chat: rooms and their messages", vars, run) }
+//	func main() {
+//		serve.Program{About: "chat: rooms and their messages", Vars: vars, Run: run}.Main()
+//	}
 //
 //	func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-//		rooms, err := room.Open(getenv("DATA_DIR"))
+//		env := serve.NewSettings(getenv)
+//		dir, shards := env.String("DATA_DIR"), env.Int("SHARDS", 1, 16)
+//		if err := env.Err(); err != nil {
+//			return err
+//		}
+//		rooms, err := room.Open(dir, shards)
 //		if err != nil {
 //			return err
 //		}
@@ -14,13 +22,13 @@
 //		return serve.Run(ctx, getenv, stdout, service(rooms))
 //	}
 //
-// A test calls New in place of Run and hands the Server to httptest.NewServer, with Env over a map as its environment.
+// A test calls New instead of Run, with Env over a map as its environment.
 //
-// The shell answers GET /health, /ready, /metrics, /openapi.yaml and /whoami by itself, and to administrators
-// /health/process. With AUTH_URL it verifies the callers' bearer tokens in the process, with the keys and the
-// revocations that it gets from there. Without AUTH_URL it is in open development mode: it listens on loopback only,
-// believes the X-User header, and refuses requests whose Host is not a loopback name, so that no web page can reach it
-// through a name of its own.
+// The server itself (the "shell") responds to GET /health, /ready, /metrics, /openapi.yaml and
+// /whoami, and for administrators to /health/process. With AUTH_URL it verifies bearer tokens in
+// the process, using the keys and revocations that it fetches from there. Without AUTH_URL it is in
+// open development mode: it listens on loopback only and trusts the X-User header. It then rejects
+// requests whose Host is not a loopback name, which prevents DNS rebinding.
 package serve
 
 import (
@@ -28,7 +36,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"slices"
@@ -77,38 +84,22 @@ var probes = []string{"GET /health", "GET " + ProcessPath, "GET /metrics", "GET 
 // ShellRoutes are the patterns that every service has beside its own; sorted.
 var ShellRoutes = []string{"GET /health", "GET " + ProcessPath, "GET /metrics", "GET /openapi.yaml", "GET /ready", "GET /whoami"}
 
-// limits are the shell's limits. They are values of a Server so that tests can wait less long.
-type limits struct {
-	bodyBytes   int64
-	headerBytes int
-	uriBytes    int
-	requests    int           // concurrent, streams not counted
-	streams     int           // concurrent, hijacked ones while their handler runs
-	readHeader  time.Duration // from the first byte to the end of the header
-	read        time.Duration // from the first byte to the end of the header, and between two reads of the body
-	write       time.Duration // from the end of the header to the answer, and between two writes of it
-	idle        time.Duration // between two requests of a connection
-	drain       time.Duration // from the signal until what still runs is cut
-	cutGrace    time.Duration // that handlers get to return after their connections were cut
-}
-
-var defaultLimits = limits{
-	bodyBytes:   1 << 20,
-	headerBytes: 32 << 10,
-	uriBytes:    8 << 10,
-	requests:    4096,
-	streams:     10_000,
-	readHeader:  5 * time.Second,
-	read:        30 * time.Second,
-	write:       60 * time.Second, // longer than read: the 408 for a body that stalled must still go out
-	idle:        120 * time.Second,
-	drain:       15 * time.Second,
-	cutGrace:    time.Second,
-}
-
 const (
-	shellRequestsMax = 64              // concurrent requests to the shell's own routes, so that they answer under overload
-	overloadRetry    = 1 * time.Second // the Retry-After of an overloaded service
+	maxBodyBytes     = 1 << 20 // unless the handler calls LimitBody
+	maxHeaderBytes   = 32 << 10
+	maxURIBytes      = 8 << 10
+	maxRequests      = 4096   // concurrent, not counting streams
+	maxStreams       = 10_000 // concurrent; a hijacked one counts while its handler runs
+	maxShellRequests = 64     // concurrent, to the shell's own routes, which so respond under overload
+
+	headerTimeout = 5 * time.Second   // from the first byte to the end of the header
+	readTimeout   = 30 * time.Second  // between two reads of the body
+	writeTimeout  = 60 * time.Second  // between two writes; longer, so that a stalled body gets its 408
+	idleTimeout   = 120 * time.Second // between two requests of a connection
+	drainTimeout  = 15 * time.Second  // from the signal until the remaining requests are canceled
+	cutTimeout    = time.Second       // that their handlers then get to return
+
+	overloadRetry = 1 * time.Second // the Retry-After of an overloaded service
 
 	// revocationsAgeMax is how old the knowledge of revoked tokens may be for a strict route.
 	revocationsAgeMax = 10 * time.Second
@@ -117,7 +108,6 @@ const (
 // Server is a service's complete handler, for net/http and for httptest.NewServer.
 type Server struct {
 	service   Service
-	limits    limits
 	config    config
 	log       *slog.Logger
 	mux       http.ServeMux
@@ -130,8 +120,6 @@ type Server struct {
 	shipper   *Shipper  // nil: standard output is none
 	started   time.Time
 	about     Process
-	now       func() time.Time
-	random    func() uint64
 
 	requests, streams, shell gate
 
@@ -144,52 +132,52 @@ type Server struct {
 
 // route is one pattern, its handler and its counters.
 type route struct {
-	pattern string
-	handler Handler
-	stream  bool
-	quiet   bool
-	strict  bool
-	gate    *gate
-	metrics routeMetrics
+	pattern  string
+	handler  Handler
+	refusals []Refusal
+	stream   bool
+	quiet    bool
+	strict   bool
+	gate     *gate
+	metrics  routeMetrics
 }
 
 // New returns the complete handler of a service, which a test can hand to httptest.NewServer. Shutdown starts when ctx
 // ends: /ready answers 503 and Draining's channels close. A bad variable, pattern or stream is an error.
 func New(ctx context.Context, getenv func(string) string, stdout io.Writer, service Service) (*Server, error) {
-	s, err := newServer(getenv, stdout, service, defaultLimits)
+	s, err := newServer(getenv, stdout, service)
 	if err != nil {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() {
 		s.stopping.Store(true)
 		s.drain()
-		s.stop()
-		s.spans.close(context.Background())
+		s.close()
 	})
 	return s, nil
 }
 
-func newServer(getenv func(string) string, stdout io.Writer, service Service, lim limits) (*Server, error) {
+func newServer(getenv func(string) string, stdout io.Writer, service Service) (*Server, error) {
 	env := Settings{getenv: getenv, AnyHost: service.Verifier != nil}
 	c, log := env.readCommon(), env.Logger(stdout)
 	if err := env.readErr(); err != nil {
 		return nil, err
 	}
 	s := &Server{
-		service: service, limits: lim, config: c, log: log, verifier: service.Verifier, stop: func() {},
-		now: time.Now, random: rand.Uint64,
+		service: service, config: c, log: log, verifier: service.Verifier, stop: func() {},
+		started: time.Now(), chosen: map[string]*route{},
 	}
 	s.shipper, _ = stdout.(*Shipper)
-	s.started = s.now()
 	s.about = Describe(service.Name, s.started, getenv)
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.cut, s.cutAll = context.WithCancel(context.Background())
-	s.requests.max, s.streams.max, s.shell.max = lim.requests, lim.streams, shellRequestsMax
+	s.requests.max, s.streams.max, s.shell.max = maxRequests, maxStreams, maxShellRequests
 	if err := s.addRoutes(); err != nil {
 		return nil, err
 	}
 	if c.otlp != nil {
-		s.spans = startExporter(c.otlp, service.Name)
+		s.spans = newExporter(c.otlp, service.Name)
+		go s.spans.run()
 	}
 	switch {
 	case s.verifier != nil:
@@ -200,6 +188,14 @@ func newServer(getenv func(string) string, stdout io.Writer, service Service, li
 		log.Warn("open development mode: every caller is believed to be who the X-User header says; loopback only")
 	}
 	return s, nil
+}
+
+// close stops the verifier that the server started, and sends the remaining spans.
+func (s *Server) close() {
+	s.stop()
+	if s.spans != nil {
+		s.spans.close()
+	}
 }
 
 // addRoutes fills the mux. http.ServeMux panics at a bad or conflicting pattern; that becomes an error here.
@@ -216,15 +212,20 @@ func (s *Server) addRoutes() (err error) {
 	for pattern, handler := range shell {
 		s.add(&route{pattern: pattern, handler: handler, quiet: slices.Contains(probes, pattern), gate: &s.shell})
 	}
-	s.chosen = map[string]*route{}
 	for pattern, handler := range s.service.Chosen {
-		s.chosen[pattern] = &route{pattern: pattern, handler: refusing(handler, s.service.Refusals), gate: &s.requests}
+		s.chosen[pattern] = &route{pattern: pattern, handler: handler, refusals: s.service.Refusals, gate: &s.requests}
 		s.routes = append(s.routes, s.chosen[pattern])
 	}
 	for pattern, handler := range s.service.Routes {
-		stream := slices.Contains(s.service.Streams, pattern)
-		s.add(&route{pattern: pattern, handler: refusing(handler, s.service.Refusals), stream: stream,
-			quiet: slices.Contains(s.service.Quiet, pattern), strict: slices.Contains(s.service.Strict, pattern), gate: &s.requests})
+		s.add(&route{
+			pattern:  pattern,
+			handler:  handler,
+			refusals: s.service.Refusals,
+			stream:   slices.Contains(s.service.Streams, pattern),
+			quiet:    slices.Contains(s.service.Quiet, pattern),
+			strict:   slices.Contains(s.service.Strict, pattern),
+			gate:     &s.requests,
+		})
 	}
 	for _, pattern := range slices.Concat(s.service.Streams, s.service.Quiet, s.service.Strict) {
 		if s.service.Routes[pattern] == nil {
@@ -285,7 +286,7 @@ func AfterToken(r *http.Request, f func()) (stop func()) {
 
 func (x *exchange) afterToken(f func()) (stop func()) {
 	claims := x.caller.Claims
-	end := time.AfterFunc(claims.Expires.Sub(x.server.now()), f)
+	end := time.AfterFunc(claims.Expires.Sub(time.Now()), f)
 	unwatch := x.server.verifier.AfterRevoked(claims, f)
 	return func() { end.Stop(); unwatch() }
 }

@@ -3,7 +3,6 @@ package serve
 import (
 	"bytes"
 	"compress/gzip"
-	"context"
 	cryptorand "crypto/rand"
 	"encoding/json"
 	"fmt"
@@ -17,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 const (
@@ -26,8 +27,6 @@ const (
 	shipPauseMin   = 250 * time.Millisecond // between two tries of a batch, at first
 	shipPauseMax   = 2 * time.Second        // and in the end
 	shipSendMax    = 10 * time.Second       // for one request
-	shipFlushMax   = 2 * time.Second        // for what is left at the end
-	shipAnswerMax  = 64 << 10               // bytes of an answer that are read
 	shipWarnEvery  = time.Minute            // between two lines that say that lines are lost
 	shipPath       = "/ingest"
 )
@@ -49,8 +48,8 @@ var (
 type Shipper struct {
 	out              io.Writer
 	label            []byte // put in front of the fields of a line that is not labelled
-	url, key         string
-	client           *http.Client
+	key              string
+	poster           *poster
 	log              *slog.Logger // to out alone
 	shipped, dropped atomic.Uint64
 
@@ -58,13 +57,6 @@ type Shipper struct {
 	waiting []*batch // the last of them takes lines; guarded by mu
 	spare   *batch   // an empty one, or nil; guarded by mu
 	ended   bool     // guarded by mu
-
-	full    chan struct{}   // a batch is
-	closing context.Context // ends when no batch is to have another try
-	close   context.CancelFunc
-	closed  chan struct{}
-	ctx     context.Context // of the requests
-	cancel  context.CancelFunc
 
 	zip    *gzip.Writer // nil: lines do not leave this machine; of run alone
 	warned time.Time    // of run alone
@@ -79,7 +71,7 @@ type batch struct {
 // in the name of service. key is what logs knows the sender by; "" for none.
 func Ship(base *url.URL, key, service string, out io.Writer) *Shipper {
 	s := newShipper(base, key, service, out)
-	go s.run()
+	go s.poster.loop(shipEvery, s.flush)
 	return s
 }
 
@@ -89,13 +81,10 @@ func newShipper(base *url.URL, key, service string, out io.Writer) *Shipper {
 	process, _ := json.Marshal(fmt.Sprintf("%s/%d", host, os.Getpid()))
 	s := &Shipper{
 		out: out, label: fmt.Appendf(nil, `{"service":%s,"process":%s,`, name, process),
-		url: base.JoinPath(shipPath).String(), key: key,
-		client: &http.Client{Timeout: shipSendMax, Transport: http.DefaultTransport.(*http.Transport).Clone()},
+		key:    key,
+		poster: newPoster(base.JoinPath(shipPath), shipSendMax),
 		log:    slog.New(utcHandler{slog.NewJSONHandler(out, nil)}),
-		full:   make(chan struct{}, 1), closed: make(chan struct{}),
 	}
-	s.closing, s.close = context.WithCancel(context.Background())
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if !IsLoopback(base.Hostname()) {
 		s.zip, _ = gzip.NewWriterLevel(nil, gzip.BestSpeed) // which is a level
 	}
@@ -130,10 +119,7 @@ func (s *Shipper) keep(line []byte) {
 		}
 		s.waiting, s.spare = append(s.waiting, s.spare), nil
 		if n > 0 {
-			select {
-			case s.full <- struct{}{}:
-			default:
-			}
+			wait.Wake(s.poster.full)
 		}
 	}
 	b := s.waiting[len(s.waiting)-1]
@@ -180,95 +166,68 @@ func (s *Shipper) encode(text []byte) []byte {
 	return b.Bytes()
 }
 
-// Close sends what waits, for shipFlushMax at most and without a second try, and ends the shipping. Lines that come later go to
+// Close sends what waits, for flushTimeout at most and without a second try, and ends the shipping. Lines that come later go to
 // the output alone.
 func (s *Shipper) Close() {
 	s.mu.Lock()
 	s.ended = true
 	s.mu.Unlock()
-	s.close()
-	defer s.cancel()
-	defer time.AfterFunc(shipFlushMax, s.cancel).Stop()
-	<-s.closed
+	s.poster.close()
 }
 
-func (s *Shipper) run() {
-	defer close(s.closed)
-	defer s.client.CloseIdleConnections()
-	tick := time.NewTicker(shipEvery)
-	defer tick.Stop()
-	for ending := false; !ending; {
-		select {
-		case <-tick.C:
-			s.flush(false)
-		case <-s.full:
-			s.flush(true)
-		case <-s.closing.Done():
-			s.flush(false)
-			ending = true
-		}
-	}
-}
-
-// send tries until logs has the lines or says that it never will, or until the end. It says on the output alone, and not often,
-// when lines are lost.
+// send retries a batch until logs accepts or rejects it, or the Shipper is closed. If lines are lost,
+// it logs a warning to the output only, at most once per shipWarnEvery.
 func (s *Shipper) send(body []byte, lines uint64) {
 	id, dropped := cryptorand.Text(), s.dropped.Load()
-	for pause := shipPauseMin; ; pause = min(2*pause, shipPauseMax) {
-		rejected, again, err := s.post(id, body)
+	backoff := wait.Backoff{Min: shipPauseMin, Max: shipPauseMax}
+	for retry := 0; ; retry++ {
+		rejected, retryable, err := s.post(id, body)
 		if err == nil {
-			s.dropped.Add(min(rejected, lines))
-			s.shipped.Add(lines - min(rejected, lines))
+			rejected = min(rejected, lines)
+			s.dropped.Add(rejected)
+			s.shipped.Add(lines - rejected)
 			return
 		}
-		ending := s.closing.Err() != nil
-		if !again || ending {
+		if s.poster.closing.Err() != nil {
+			s.dropped.Add(lines)
+			return
+		}
+		if !retryable {
 			s.dropped.Add(lines)
 		}
-		if lost := s.dropped.Load() - dropped; lost > 0 && !ending && time.Since(s.warned) >= shipWarnEvery {
+		if lost := s.dropped.Load() - dropped; lost > 0 && time.Since(s.warned) >= shipWarnEvery {
 			s.log.Warn("log lines do not reach LOGS_URL", "lost", lost, "error", err)
 			s.warned = time.Now()
 		}
-		if !again || ending {
+		if !retryable {
 			return
 		}
-		select {
-		case <-time.After(pause/2 + rand.N(pause/2)):
-		case <-s.closing.Done(): // once more
-		}
+		wait.Sleep(s.poster.closing, backoff.Jitter(retry, rand.Int64N)) // Close causes one last try
 	}
 }
 
-// post sends lines once. rejected are those that logs did not want of a batch that it took; again says of an error that another
-// try may do better.
-func (s *Shipper) post(id string, body []byte) (rejected uint64, again bool, err error) {
-	r, err := http.NewRequestWithContext(s.ctx, http.MethodPost, s.url, bytes.NewReader(body))
-	if err != nil {
-		return 0, false, err
-	}
-	r.Header.Set("Content-Type", "application/x-ndjson")
-	r.Header.Set("Idempotency-Key", id)
+// post sends a batch once. It returns how many lines of an accepted batch logs has rejected, or an
+// error and whether a retry may succeed.
+func (s *Shipper) post(id string, body []byte) (rejected uint64, retryable bool, err error) {
+	header := http.Header{"Content-Type": {"application/x-ndjson"}, "Idempotency-Key": {id}}
 	if s.zip != nil {
-		r.Header.Set("Content-Encoding", "gzip")
+		header.Set("Content-Encoding", "gzip")
 	}
 	if s.key != "" {
-		r.Header.Set("Authorization", "Bearer "+s.key)
+		header.Set("Authorization", "Bearer "+s.key)
 	}
-	answer, err := s.client.Do(r)
-	if err != nil {
+	status, response, err := s.poster.post(header, body)
+	switch {
+	case err != nil:
 		return 0, true, err
-	}
-	defer answer.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, shipAnswerMax)) // the status says what matters
-	switch status := answer.StatusCode; {
 	case status/100 == 2:
-		var said struct {
+		var result struct {
 			Rejected uint64 `json:"rejected_total"`
 		}
-		_ = json.Unmarshal(text, &said)
-		return said.Rejected, false, nil
+		_ = json.Unmarshal(response, &result)
+		return result.Rejected, false, nil
 	case status >= 500, status == http.StatusRequestTimeout, status == http.StatusTooEarly, status == http.StatusTooManyRequests:
-		again = true
+		retryable = true
 	}
-	return 0, again, fmt.Errorf("logs answered %s", answer.Status)
+	return 0, retryable, fmt.Errorf("logs answered %d %s", status, http.StatusText(status))
 }

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"bytes"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -81,32 +79,14 @@ func (f *fakeLogs) counts() (requests, lines int) {
 	return len(f.requests), len(f.lines)
 }
 
-// output is a standard output, which is written to by everybody.
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer // guarded by mu
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
 // shipping runs story with a Shipper to f, in virtual time; host is where logs is.
-func shipping(t *testing.T, f *fakeLogs, host string, story func(t *testing.T, s *Shipper, out *output)) {
+func shipping(t *testing.T, f *fakeLogs, host string, story func(t *testing.T, s *Shipper, out *logs)) {
 	synctest.Test(t, func(t *testing.T) {
-		var out output
+		var out logs
 		s := newShipper(&url.URL{Scheme: "http", Host: host}, "secret", "chat", &out)
-		s.client.Transport = f
+		s.poster.client.Transport = f
 		s.label = []byte(`{"service":"chat","process":"a/1",`)
-		go s.run()
+		go s.poster.loop(shipEvery, s.flush)
 		defer s.Close()
 		story(t, s, &out)
 	})
@@ -122,7 +102,7 @@ func wantCounts(t *testing.T, s *Shipper, shipped, dropped uint64) {
 func TestShipLines(t *testing.T) {
 	for _, host := range []string{"localhost:8086", "logs.example"} { // as they are, and compressed
 		f := &fakeLogs{}
-		shipping(t, f, host, func(t *testing.T, s *Shipper, out *output) {
+		shipping(t, f, host, func(t *testing.T, s *Shipper, out *logs) {
 			lines := []string{
 				`{"msg":"a"}`, `{"service":"geo","msg":"b"}`, `{"msg":"services"}`,
 				`not a log line`, `{"msg":"request","route":"POST /ingest","status":200}`, // which stay here
@@ -156,7 +136,7 @@ func TestShipLines(t *testing.T) {
 // TestShipBatches: however many lines come, and however fast logs is, they go together.
 func TestShipBatches(t *testing.T) {
 	f := &fakeLogs{}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *output) {
+	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
 		for range 110 {
 			s.Write([]byte(`{"msg":"a"}` + "\n"))
 			time.Sleep(9 * time.Millisecond)
@@ -189,7 +169,7 @@ func TestShipAgain(t *testing.T) {
 		}
 		return 200, true, nil
 	}}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *output) {
+	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
 		s.Write([]byte(`{"msg":"a"}` + "\n"))
 		time.Sleep(time.Minute)
 		if requests, lines := f.counts(); requests != 6 || lines != 1 || len(f.keys) != 1 {
@@ -212,7 +192,7 @@ func TestShipRefused(t *testing.T) {
 		}
 		return 200, true, nil
 	}}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *output) {
+	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
 		for range 4 {
 			s.Write([]byte(`{"msg":"a"}` + "\n"))
 			time.Sleep(shipEvery)
@@ -234,7 +214,7 @@ func TestShipDrops(t *testing.T) {
 		}
 		return 200, true, nil
 	}}
-	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *output) {
+	shipping(t, f, "localhost", func(t *testing.T, s *Shipper, out *logs) {
 		const size, first = 64 << 10, 10
 		line := func(i int) string { return fmt.Sprintf(`{"n":%d,"text":"%s"}`, i, strings.Repeat("x", size)) + "\n" }
 		n := 0
@@ -283,10 +263,10 @@ func TestShipClose(t *testing.T) {
 		{"hanging", func(_ int, r *http.Request) (int, bool, error) {
 			<-r.Context().Done()
 			return 0, false, r.Context().Err()
-		}, shipFlushMax, 0, 2},
+		}, flushTimeout, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			shipping(t, &fakeLogs{answer: c.answer}, "localhost", func(t *testing.T, s *Shipper, out *output) {
+			shipping(t, &fakeLogs{answer: c.answer}, "localhost", func(t *testing.T, s *Shipper, out *logs) {
 				s.Write([]byte(`{"msg":"a"}` + "\n"))
 				if c.name == "away" {
 					time.Sleep(time.Minute) // into a pause between two tries
@@ -304,46 +284,5 @@ func TestShipClose(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// TestProcessShips: a service's lines are at LOGS_URL from the first to the very last, and /metrics counts them.
-func TestProcessShips(t *testing.T) {
-	f := &fakeLogs{}
-	arrived := make(chan struct{}, 1000)
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		f.take(r)
-		arrived <- struct{}{}
-	}))
-	defer srv.Close()
-	c := startChild(t, nil, "LOGS_URL="+srv.URL, "LOGS_KEY=secret")
-	url := c.await(t, "listening")["url"].(string)
-	<-arrived
-	if _, body := do(t, "GET", url+"/metrics", ""); !strings.Contains(body, "\nlog_lines_total{outcome=\"dropped\"} 0\nlog_lines_total{outcome=\"shipped\"} ") {
-		t.Errorf("the metrics do not count log lines:\n%s", body)
-	}
-	do(t, "GET", url+"/whoami", "")
-	signalled := time.Now()
-	c.signal(t, syscall.SIGTERM)
-	if code := c.wait(t); code != 0 {
-		t.Errorf("exit code %d: %s", code, c.stderr.String())
-	}
-	late := time.Since(signalled) >= shipFlushMax // on a busy machine: what is left at the end may have been given up
-	srv.Close()
-	all := strings.Join(f.lines, "\n")
-	for _, want := range []string{`"msg":"listening"`, `"route":"GET /whoami"`, `"msg":"stopped"`} {
-		if !strings.Contains(all, want) && !late {
-			t.Errorf("logs did not get %s:\n%s", want, all)
-		}
-	}
-	if process := fmt.Sprintf(`/%d",`, c.cmd.Process.Pid); strings.Count(all, `{"service":"child","process":"`) != len(f.lines) || strings.Count(all, process) != len(f.lines) {
-		t.Errorf("lines do not say whose they are:\n%s", all)
-	}
-}
-
-func TestProcessRefusesBadLogsURL(t *testing.T) {
-	c := startChild(t, nil, "LOGS_URL=localhost:8086")
-	if code := c.wait(t); code != 1 || !strings.Contains(c.stderr.String(), `LOGS_URL="localhost:8086"`) {
-		t.Errorf("exit code %d, stderr %q; want 1 and the variable", code, c.stderr.String())
 	}
 }

@@ -1,186 +1,208 @@
 package serve
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
-	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"dongne/internal/testhttp"
+	"dongne/internal/testnet"
+	"dongne/internal/testwait"
 )
 
-// patience is how long a test waits for something that must come; it is never waited out by a test that passes.
-const patience = time.Minute
-
-// TestMain lets the test binary play a service in a process of its own: see process_test.go.
-func TestMain(m *testing.M) {
-	if os.Getenv(childEnv) != "" {
-		childMain()
-		return
-	}
-	os.Exit(m.Run())
-}
-
-// logs collects JSON log lines, and lets a test wait for one.
+// logs collects what is written to it. It is safe for concurrent use.
 type logs struct {
-	mu    sync.Mutex
-	lines []map[string]any // guarded by mu
-	more  chan struct{}    // guarded by mu; closed by the next line
+	mu   sync.Mutex
+	text strings.Builder
 }
-
-func newLogs() *logs { return &logs{more: make(chan struct{})} }
 
 func (l *logs) Write(p []byte) (int, error) {
-	line := map[string]any{}
-	if err := json.Unmarshal(p, &line); err != nil {
-		return 0, err
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lines = append(l.lines, line)
-	close(l.more)
-	l.more = make(chan struct{})
-	return len(p), nil
+	return l.text.Write(p)
 }
 
-// await returns the nth line (from 0) with the message msg, waiting for it.
-func (l *logs) await(t *testing.T, msg string, nth int) map[string]any {
-	t.Helper()
-	timeout := time.After(patience)
-	for {
-		l.mu.Lock()
-		more, seen := l.more, 0
-		for _, line := range l.lines {
-			if line["msg"] == msg {
-				if seen == nth {
-					l.mu.Unlock()
-					return line
-				}
-				seen++
-			}
-		}
-		l.mu.Unlock()
-		select {
-		case <-more:
-		case <-timeout:
-			t.Fatalf("no log line %q number %d", msg, nth)
-		}
-	}
+func (l *logs) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }
 
-// env is an environment of the given name, value, name, value, …
+// env returns an environment with the given pairs of name and value.
 func env(pairs ...string) func(string) string {
-	m := map[string]string{}
-	for i := 0; i < len(pairs); i += 2 {
-		m[pairs[i]] = pairs[i+1]
+	values := map[string]string{}
+	for pair := range slices.Chunk(pairs, 2) {
+		values[pair[0]] = pair[1]
 	}
-	return Env(nil, func(name string) string { return m[name] })
+	return Env(nil, func(name string) string { return values[name] })
 }
 
-// handler starts a service's handler on a test server without the time-outs of Run.
-func handler(t *testing.T, lim limits, service Service, pairs ...string) (*Server, *httptest.Server, *logs) {
-	t.Helper()
-	l := newLogs()
-	s, err := newServer(env(pairs...), l, service, lim)
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv := httptest.NewServer(s)
-	t.Cleanup(srv.Close)
-	return s, srv, l
-}
+type routes = map[string]Handler
 
-// running is a service under Run.
-type running struct {
-	url  string
-	log  *logs
-	stop context.CancelFunc
+// A fixture is a server on an in-memory network, with a client for it. The client checks the format
+// of every problem response.
+type fixture struct {
+	testhttp.Client
+	server  *Server
+	log     logs
+	network testnet.Network
+
+	stop context.CancelFunc // these two are set by launch
 	done chan error
 }
 
-// start runs a service until the test ends.
-func start(t *testing.T, lim limits, service Service, pairs ...string) *running {
+func newFixture(t *testing.T, service Service, pairs ...string) *fixture {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	r := &running{log: newLogs(), stop: cancel, done: make(chan error, 1)}
-	ended := make(chan struct{})
+	f := &fixture{}
+	var err error
+	f.server, err = newServer(env(pairs...), &f.log, service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+// handler serves a service without the timeouts and the shutdown of Run.
+func handler(t *testing.T, service Service, pairs ...string) *fixture {
+	f := newFixture(t, service, pairs...)
+	f.Client = testhttp.ServeOn(t, &f.network, f.server)
+	f.Check = checkProblem
+	return f
+}
+
+// start runs a service as Run does, until the test ends. Call it in a synctest bubble.
+func start(t *testing.T, service Service, pairs ...string) *fixture {
+	f := newFixture(t, service, pairs...)
+	listener := f.network.Listen()
+	f.server.service.Listener = func(socket net.Listener) (net.Listener, error) { return listener, socket.Close() }
+	f.Client = testhttp.NewClient(t, "http://"+listener.Addr().String())
+	f.HTTP.Transport, f.Check = &http.Transport{DialContext: f.network.Dial}, checkProblem
+	f.launch()
+	return f
+}
+
+// launch runs the server until the test ends.
+func (f *fixture) launch() {
+	ctx, stop := context.WithCancel(f.T.Context())
+	f.stop, f.done = stop, make(chan error, 1)
 	go func() {
-		defer close(ended)
-		err := run(ctx, env(pairs...), r.log, service, lim)
-		r.done <- err
+		f.done <- f.server.run(ctx)
+		close(f.done)
 	}()
-	t.Cleanup(func() { cancel(); <-ended })
-	r.url = r.log.await(t, "listening", 0)["url"].(string)
-	return r
+	f.T.Cleanup(func() { <-f.done })
 }
 
-// end stops the service and returns run's error.
-func (r *running) end(t *testing.T) error {
-	t.Helper()
-	r.stop()
-	select {
-	case err := <-r.done:
-		return err
-	case <-time.After(patience):
-		t.Fatal("run did not return")
-		return nil
-	}
+// end stops a launched server, and returns the error of Run.
+func (f *fixture) end() error {
+	f.stop()
+	return <-f.done
 }
 
-// do sends a request and reads the whole answer.
-func do(t *testing.T, method, url, body string, header ...string) (*http.Response, string) {
-	t.Helper()
-	var reader io.Reader
-	if body != "" {
-		reader = strings.NewReader(body)
-	}
-	req, err := http.NewRequest(method, url, reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := 0; i < len(header); i += 2 {
-		if header[i] == "Host" {
-			req.Host = header[i+1]
+// logLine waits for the nth log line (from 0) with the message msg, and returns it.
+func (f *fixture) logLine(msg string, nth int) map[string]any {
+	f.T.Helper()
+	var found []map[string]any
+	testwait.Eventually(f.T, "the log has the line "+msg, func() bool {
+		found = nil
+		for text := range strings.Lines(f.log.String()) {
+			var line map[string]any
+			if json.Unmarshal([]byte(text), &line) == nil && line["msg"] == msg {
+				found = append(found, line)
+			}
 		}
-		req.Header.Add(header[i], header[i+1])
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	all, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatalf("%s %s: read answer: %v", method, url, err)
-	}
-	return resp, string(all)
+		return len(found) > nth
+	})
+	return found[nth]
 }
 
-// wantProblem checks that an answer is the problem code with status, and returns it.
-func wantProblem(t *testing.T, resp *http.Response, body string, status int, code string) problemJSON {
+// wantLogged checks the given pairs of attribute and value in the access log's nth line.
+func (f *fixture) wantLogged(nth int, pairs ...any) {
+	f.T.Helper()
+	line := f.logLine("request", nth)
+	for pair := range slices.Chunk(pairs, 2) {
+		if line[pair[0].(string)] != pair[1] {
+			f.T.Errorf("log line %v, want %v", line, pair)
+		}
+	}
+}
+
+// getWith is Get for headers that may be repeated or empty.
+func (f *fixture) getWith(path string, headers ...string) *testhttp.Reply {
+	f.T.Helper()
+	request := f.Request("GET", path, nil)
+	for pair := range slices.Chunk(headers, 2) {
+		request.Header.Add(pair[0], pair[1])
+	}
+	reply, _ := f.Send(request) // after an error the status is 0
+	return reply
+}
+
+// dial opens a connection and sends text.
+func (f *fixture) dial(text string) net.Conn {
+	conn, err := f.network.Dial(f.T.Context(), "tcp", strings.TrimPrefix(f.URL, "http://"))
+	if err != nil {
+		f.T.Fatal(err)
+	}
+	f.T.Cleanup(func() { conn.Close() })
+	io.WriteString(conn, text)
+	return conn
+}
+
+// wantCut checks that the response to a GET is incomplete.
+func (f *fixture) wantCut(path string) {
+	f.T.Helper()
+	f.HTTP.CloseIdleConnections() // a GET would be retried if a reused connection is cut
+	if reply, err := f.Try("GET", path, nil); err == nil {
+		f.T.Errorf("%v, want a cut connection", reply)
+	}
+}
+
+func checkProblem(r *testhttp.Reply) {
+	if r.Code() == "" {
+		return
+	}
+	p := testhttp.Decode[problemJSON](r)
+	if p.Status != r.Status || p.Type != problemType(p.Code) || p.Title == "" || len(p.TraceID) != 32 {
+		r.T.Errorf("%v is not a complete problem", r)
+	}
+}
+
+func wantError(t *testing.T, err error, parts ...string) {
 	t.Helper()
-	var p problemJSON
-	dec := json.NewDecoder(bytes.NewReader([]byte(body)))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(&p); err != nil {
-		t.Fatalf("answer %d %q is no problem: %v", resp.StatusCode, body, err)
+	for _, part := range parts {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			t.Errorf("error %v, want one with %q", err, part)
+		}
 	}
-	if resp.StatusCode != status || p.Status != status || p.Code != code || p.Type != problemType(code) || p.Title == "" {
-		t.Errorf("answer = %d %s, want problem %d %s", resp.StatusCode, body, status, code)
-	}
-	if ct := resp.Header.Get("Content-Type"); ct != "application/problem+json" {
-		t.Errorf("Content-Type = %q, want application/problem+json", ct)
-	}
-	if len(p.TraceID) != 32 {
-		t.Errorf("trace_id = %q, want 32 hex digits", p.TraceID)
-	}
-	return p
 }
 
-// ok is a handler that answers {}.
-func ok(w http.ResponseWriter, r *http.Request) error { return JSON(w, http.StatusOK, struct{}{}) }
+// Texts in problem responses.
+const (
+	notApplied = `"outcome":"not_applied"`
+	retryable  = `"retryable":true`
+)
+
+// ok is a handler that responds with {}.
+func ok(w http.ResponseWriter, r *http.Request) error { return JSON(w, 200, struct{}{}) }
+
+// failing returns a handler that returns err.
+func failing(err error) Handler {
+	return func(http.ResponseWriter, *http.Request) error { return err }
+}
+
+// asUser is a handler that requires a caller, and responds with their name.
+func asUser(w http.ResponseWriter, r *http.Request) error {
+	user, err := User(r)
+	if err == nil {
+		io.WriteString(w, user)
+	}
+	return err
+}
+
+func flush(w http.ResponseWriter) { http.NewResponseController(w).Flush() }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"strings"
 	"time"
@@ -66,13 +67,8 @@ func (t *traceContext) parse(s string) bool {
 
 // lowerHex decodes src into dst; an upper-case digit is an error, as the specification wants it.
 func lowerHex(dst []byte, src string) bool {
-	for i := 0; i < len(src); i++ {
-		if 'A' <= src[i] && src[i] <= 'F' {
-			return false
-		}
-	}
 	_, err := hex.Decode(dst, []byte(src))
-	return err == nil
+	return err == nil && !strings.ContainsAny(src, "ABCDEF")
 }
 
 // traceparent is the header for a call whose client span is span.
@@ -130,7 +126,7 @@ func Send(next http.RoundTripper, r *http.Request) (*http.Response, error) {
 		return next.RoundTrip(r)
 	}
 	s := x.server
-	id, start := newSpanID(s.random), s.now()
+	id, start := newSpanID(rand.Uint64), time.Now()
 	r.Header["Traceparent"] = []string{x.trace.traceparent(id)}
 	delete(r.Header, "Tracestate")
 	if x.trace.state != "" {
@@ -140,7 +136,7 @@ func Send(next http.RoundTripper, r *http.Request) (*http.Response, error) {
 	if s.spans != nil && x.trace.sampled {
 		span := span{
 			trace: x.trace.id, id: id, parent: x.trace.span, kind: spanClient,
-			name: r.Method, method: r.Method, peer: r.URL.Host, start: start, end: s.now(), failed: err != nil,
+			name: r.Method, method: r.Method, peer: r.URL.Host, start: start, end: time.Now(), failed: err != nil,
 		}
 		if resp != nil {
 			span.status = resp.StatusCode

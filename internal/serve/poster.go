@@ -1,0 +1,83 @@
+package serve
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const (
+	flushTimeout     = 2 * time.Second // for the batches that are left at shutdown
+	maxResponseBytes = 64 << 10        // that a poster reads
+)
+
+// A poster sends batches to one URL in the background. The log shipper and the span exporter each
+// have one, and decide what a batch is.
+type poster struct {
+	url    string
+	client *http.Client
+	full   chan struct{} // wakes loop when a batch is full
+
+	closing    context.Context // done when close is called
+	beginClose context.CancelFunc
+	requests   context.Context // done flushTimeout later
+	abort      context.CancelFunc
+	closed     chan struct{}
+}
+
+func newPoster(to *url.URL, timeout time.Duration) *poster {
+	p := &poster{
+		url:    to.String(),
+		client: &http.Client{Timeout: timeout, Transport: http.DefaultTransport.(*http.Transport).Clone()},
+		full:   make(chan struct{}, 1),
+		closed: make(chan struct{}),
+	}
+	p.closing, p.beginClose = context.WithCancel(context.Background())
+	p.requests, p.abort = context.WithCancel(context.Background())
+	return p
+}
+
+// loop calls flush at every interval, when a batch is full, and a last time when close is called.
+func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
+	defer close(p.closed)
+	defer p.client.CloseIdleConnections()
+	ticks := time.Tick(interval)
+	for {
+		select {
+		case <-ticks:
+			flush(false)
+		case <-p.full:
+			flush(true)
+		case <-p.closing.Done():
+			flush(false)
+			return
+		}
+	}
+}
+
+// close waits for the last flush, whose requests are canceled after flushTimeout.
+func (p *poster) close() {
+	p.beginClose()
+	timer := time.AfterFunc(flushTimeout, p.abort)
+	<-p.closed
+	timer.Stop()
+}
+
+// post sends one request, and returns the status and the start of the response body.
+func (p *poster) post(header http.Header, body []byte) (status int, response []byte, err error) {
+	request, err := http.NewRequestWithContext(p.requests, http.MethodPost, p.url, bytes.NewReader(body))
+	if err != nil {
+		return 0, nil, err
+	}
+	request.Header = header
+	resp, err := p.client.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	response, _ = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // only the status matters
+	return resp.StatusCode, response, nil
+}
