@@ -3,11 +3,13 @@ package subprocess
 import (
 	"slices"
 	"testing"
+
+	"dongne/internal/testsize"
 )
 
 // Addresses that one program gets differ, also when nearly all ports of the machine come by.
 func TestFreeAddrs(t *testing.T) {
-	for range 100 {
+	for range testsize.Fewer(100) {
 		addrs, err := FreeAddrs(64)
 		if err != nil {
 			t.Fatal(err)

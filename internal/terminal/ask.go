@@ -8,10 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 const (
@@ -38,9 +41,7 @@ func (c *Command) Send(ctx context.Context, method, path string, body io.Reader,
 	if err != nil {
 		return nil, err
 	}
-	for name, values := range header {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, header)
 	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
@@ -82,7 +83,8 @@ func (c *Command) Ask(ctx context.Context, method, path string, body []byte, hea
 
 // Insist repeats try until it succeeds, or cannot.
 func (c *Command) Insist(ctx context.Context, try func() error) error {
-	for n, wait := 1, waitMin; ; n, wait = n+1, min(2*wait, waitMax) {
+	backoff := wait.Backoff{Min: waitMin, Max: waitMax}
+	for retry := 0; ; retry++ {
 		err := try()
 		if err == nil {
 			return nil
@@ -92,17 +94,18 @@ func (c *Command) Insist(ctx context.Context, try func() error) error {
 		}
 		refused, answered := errors.AsType[*Refusal](err)
 		again := !answered || refused.Status == http.StatusTooManyRequests || refused.Status >= 502 && refused.Status <= 504
-		if !again || n == triesMax {
+		if !again || retry+1 == triesMax {
 			return err
 		}
+		delay := backoff.Delay(retry)
 		if answered {
-			wait = max(wait, refused.After)
+			delay = max(delay, refused.After)
 		}
-		if wait >= time.Second {
+		if delay >= time.Second {
 			c.Clear()
-			fmt.Fprintf(c.Stderr, "%s: %v; again in %v\n", c.Service, err, wait.Round(time.Second))
+			fmt.Fprintf(c.Stderr, "%s: %v; again in %v\n", c.Service, err, delay.Round(time.Second))
 		}
-		if c.Sleep(ctx, wait) != nil {
+		if c.Sleep(ctx, delay) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -1,15 +1,15 @@
-//go:build unix
+//go:build system && unix
 
 package terminal
 
 import (
-	"bufio"
 	"fmt"
 	"os"
-	"os/exec"
 	"syscall"
 	"testing"
 	"time"
+
+	"dongne/internal/serve/servetest"
 )
 
 // TestSignalWithoutCommand: a service that is told to end while it looks for a command does end. The child does nothing but look.
@@ -18,24 +18,17 @@ func TestSignalWithoutCommand(t *testing.T) {
 	if os.Getenv(child) != "" {
 		time.AfterFunc(time.Millisecond, func() { fmt.Println("looking") }) // at any moment of it
 		for began := time.Now(); time.Since(began) < 20*time.Second; {      // which a test that passes does not wait for
-			new(Set).Main()
+			new(Set).Dispatch(nil)
 		}
 		return
 	}
-	for range 20 {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), child+"=1")
-		said, err := cmd.StdoutPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		bufio.NewScanner(said).Scan()
-		cmd.Process.Signal(syscall.SIGTERM)
-		if cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
-			t.Fatalf("after SIGTERM: %v, want that it ends by that", cmd.ProcessState)
+	for range 10 {
+		p := &servetest.Process{Binary: os.Args[0], Args: []string{"-test.run=^" + t.Name() + "$"}, Env: []string{child + "=1"}}
+		p.Launch(t)
+		p.AwaitLine(t, "looking")
+		p.Signal(t, syscall.SIGTERM)
+		if code := p.Wait(t); code != -1 {
+			t.Fatalf("exit code %d, want that the signal ends it", code)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"dongne/internal/serve"
+	"dongne/internal/wait"
 )
 
 // Exit codes. As with grep, 1 is a result.
@@ -80,7 +81,7 @@ func (s *Set) Run(ctx context.Context, args []string, getenv func(string) string
 	c := &Command{
 		Service: s.Service, Usage: s.Usage, Token: getenv(variable + "_TOKEN"), Stdin: in, Stdout: stdout, Stderr: stderr,
 		People: IsTerminal(stdout), Colours: IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
-		Progress: IsTerminal(stderr) && getenv("TERM") != "dumb", Now: time.Now, Sleep: sleep,
+		Progress: IsTerminal(stderr) && getenv("TERM") != "dumb", Now: time.Now, Sleep: wait.Sleep,
 	}
 	base, err := serve.ParseURL(cmp.Or(getenv(variable+"_URL"), fmt.Sprintf("http://127.0.0.1:%d", s.Port)))
 	if err != nil {
@@ -113,15 +114,6 @@ func IsTerminal(w io.Writer) bool {
 	return err != nil || !os.SameFile(about, nowhere)
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // Parse reads flags, which may stand before, between and after the other arguments; those it returns.
 func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err error) {
 	flags.SetOutput(c.Stderr)
@@ -141,7 +133,8 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 		if parsed > 0 && args[parsed-1] == "--" {
 			return append(rest, args[parsed:]...), nil
 		}
-		if args = args[parsed:]; len(args) > 0 {
+		args = args[parsed:]
+		if len(args) > 0 {
 			rest, args = append(rest, args[0]), args[1:]
 		}
 	}
