@@ -87,12 +87,9 @@ func checkName(name string) error {
 
 // freePort returns the first port from 8081 on that is no service's default.
 func freePort() (int, error) {
-	files, err1 := filepath.Glob("*/main.go")
-	examples, err2 := filepath.Glob("examples/*/main.go")
-	if err := errors.Join(err1, err2); err != nil {
-		return 0, err
-	}
 	taken := map[string]bool{}
+	files, _ := filepath.Glob("*/main.go") // the patterns are valid
+	examples, _ := filepath.Glob("examples/*/main.go")
 	for _, file := range append(files, examples...) {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -117,14 +114,13 @@ func (s service) write() error {
 	changed := strings.NewReplacer(
 		module+"/", module+"/", // which may have the word too
 		"example", s.name, "Example", strings.ToUpper(s.name[:1])+s.name[1:], examplePort, strconv.Itoa(s.port))
-	return fs.WalkDir(example, ".", func(file string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		text, err := fs.ReadFile(example, file)
+	files, _ := fs.Glob(example, "testdata/example/*") // embedded files are always there
+	for _, file := range files {
+		text, _ := example.ReadFile(file)
+		err := os.WriteFile(filepath.Join(s.name, path.Base(file)), []byte(changed.Replace(string(text))), 0o644)
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(filepath.Join(s.name, path.Base(file)), []byte(changed.Replace(string(text))), 0o644)
-	})
+	}
+	return nil
 }

@@ -20,7 +20,7 @@ import (
 	"strings"
 )
 
-// besides are the files of the root that come along; its tests, which are about all services together, do not.
+// besides are the files of the root that come along; the tests in test/, which need all services, do not.
 var besides = []string{"main.go", "openapi.yaml", "go.sum", "LICENSE", "DESIGN.md", ".gitignore"}
 
 func take(args []string, stdout io.Writer) error {
@@ -141,44 +141,31 @@ func copyModule(dir, to string, services []string) error {
 	return os.WriteFile(filepath.Join(dir, "go.mod"), gomod, 0o644)
 }
 
-// needed returns the folders of all packages of this module that the named ones need, for the tests of each too, and the paths of
-// the modules that they need besides.
+// needed returns the directories of the packages of this module that the named packages import,
+// directly or through tests of either tier, and the paths of the other modules that they need.
 func needed(packages []string) (folders, modules []string, err error) {
-	root, err := os.Getwd()
-	if err != nil {
-		return nil, nil, err
-	}
+	const format = "-f={{if .Module}}{{.Module.Path}} {{.ImportPath}}{{end}}"
 	others, found := map[string]bool{}, map[string]bool{}
-	for before := -1; before < len(found); { // until the tests of what was found need nothing new
-		before = len(found)
-		out, err := run(append([]string{"list", "-deps", "-test", "-json=Dir,Module"}, packages...)...)
+	for len(packages) > 0 { // go list adds the tests' imports only for the packages that it is given
+		out, err := run(append([]string{"list", "-deps", "-test", "-tags=system", format}, packages...)...)
 		if err != nil {
 			return nil, nil, err
 		}
-		for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
-			var p struct {
-				Dir    string
-				Module struct{ Path string }
-			}
-			if err := dec.Decode(&p); err != nil {
-				return nil, nil, err
-			}
-			switch folder, err := filepath.Rel(root, p.Dir); {
-			case p.Module.Path == "":
-			case p.Module.Path != module:
-				others[p.Module.Path] = true
-			case err != nil:
-				return nil, nil, err
-			default:
-				found[folder] = true
-			}
-		}
 		packages = nil
-		for folder := range found {
-			packages = append(packages, "./"+folder)
+		for line := range strings.Lines(string(out)) {
+			fields := strings.Fields(line)
+			owner, folder := fields[0], "."+strings.TrimPrefix(fields[1], module)
+			isTest := strings.HasSuffix(folder, ".test") || strings.HasSuffix(folder, "_test")
+			switch {
+			case owner != module:
+				others[owner] = true
+			case !isTest && !found[folder]:
+				found[folder] = true
+				packages = append(packages, folder)
+			}
 		}
 	}
-	delete(found, ".") // of which not all comes along
+	delete(found, ".") // only the files in besides are copied from the root
 	return slices.Sorted(maps.Keys(found)), slices.Sorted(maps.Keys(others)), nil
 }
 
@@ -247,12 +234,15 @@ func filesOf(folder string) (files []string, err error) {
 	return files, err
 }
 
-// isAssets says whether a folder beside a service's contract has files alone, none of Go, and is not where a program keeps its data.
+// isAssets reports whether folder is next to a service's openapi.yaml, contains only files that are
+// not Go, and is not a data directory.
 func isAssets(folder string) bool {
-	entries, err1 := os.ReadDir(folder)
-	_, err2 := os.Stat(filepath.Join(folder, "..", "openapi.yaml"))
-	return err1 == nil && err2 == nil && filepath.Base(folder) != "data" &&
-		!slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() || filepath.Ext(e.Name()) == ".go" })
+	if _, err := os.Stat(filepath.Join(folder, "..", "openapi.yaml")); err != nil {
+		return false
+	}
+	entries, err := os.ReadDir(folder)
+	isCode := func(e fs.DirEntry) bool { return e.IsDir() || filepath.Ext(e.Name()) == ".go" }
+	return err == nil && filepath.Base(folder) != "data" && !slices.ContainsFunc(entries, isCode)
 }
 
 // copyFile copies a file. In one of Go, imports of this module become imports of the module to.

@@ -1,10 +1,6 @@
 // Example keeps short texts, each with who wrote it and when, and shows the newest.
 //
-//	PORT      port to listen on; 8080 unless it is set
-//	DATA_DIR  folder of what it keeps; data/example unless it is set
-//	STORE     file, or etcd://host:port,… that several processes share
-//
-// and what every service has: go run ./example -h lists it all.
+// Run go run ./example -h to list its settings and commands.
 package main
 
 import (
@@ -13,7 +9,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"sync"
+	"slices"
 	"time"
 
 	"dongne/internal/backup"
@@ -37,20 +33,42 @@ const (
 	maxKeys      = 10_000 // older idempotency keys are forgotten
 )
 
-var vars = append(serve.Common("example", 8080), store.Vars...)
+// vars declares the environment variables. Append a serve.Var for each setting that you add.
+var vars = slices.Concat(serve.Common("example", 8080), store.Vars)
 
 func main() {
-	backup.Main("example", vars)
-	serve.Main("example: short texts, each with who wrote it and when\n\n"+backup.Help, vars, run)
+	serve.Program{
+		About:    "example: short texts, each with who wrote it and when\n\n" + backup.Help,
+		Vars:     vars,
+		Run:      run,
+		Commands: []serve.Command{backup.Command("example", vars, nil)},
+	}.Main()
 }
 
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
+	// Read all settings first, for example with env.Int. Err reports every invalid one.
+	env := serve.NewSettings(getenv)
+	store.Read(env) // validates STORE for journal.Open
+	if err := env.Err(); err != nil {
+		return err
+	}
+
 	var b board
 	log, err := journal.Open(ctx, getenv, "example", b.add)
 	if err != nil {
 		return err
 	}
-	return errors.Join(serve.Run(ctx, getenv, stdout, service(&b, log)), log.Close())
+	err = serve.Run(ctx, getenv, stdout, service(&b, log))
+	return errors.Join(err, log.Close())
+}
+
+// service returns the route table. A test compares it with openapi.yaml.
+func service(b *board, log *journal.Journal[change, result]) serve.Service {
+	return serve.Service{Name: "example", OpenAPI: openapi, Routes: map[string]serve.Handler{
+		"GET /{$}":    serve.Page(page),
+		"GET /items":  listItems(b, log),
+		"POST /items": writeItem(log),
+	}}
 }
 
 type item struct {
@@ -75,9 +93,8 @@ type result struct {
 // A userKey is an idempotency key. Each user has their own keys.
 type userKey struct{ user, key string }
 
-// board is the state of the service. Only add changes it.
+// board is the state of the service. Only add changes it, and handlers read it in log.Read.
 type board struct {
-	mu    sync.Mutex
 	items []item
 	byKey map[userKey]item
 	keys  []userKey // the keys of byKey, oldest first
@@ -87,8 +104,6 @@ type board struct {
 // startup. Checking the key here, and not in the handler, also catches concurrent duplicates and
 // duplicates that arrive after a restart or at another process.
 func (b *board) add(at time.Time, c change) result {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	key := userKey{c.By, c.Key}
 	if first, ok := b.byKey[key]; ok {
 		return result{item: first, replayed: true}
@@ -104,7 +119,7 @@ func (b *board) add(at time.Time, c change) result {
 	return result{item: added}
 }
 
-// remember records the item that a key added. The caller holds b.mu.
+// remember records the item that a key added.
 func (b *board) remember(key userKey, added item) {
 	if b.byKey == nil {
 		b.byKey = map[userKey]item{}
@@ -117,22 +132,13 @@ func (b *board) remember(key userKey, added item) {
 	}
 }
 
-func service(b *board, log *journal.Journal[change, result]) serve.Service {
-	return serve.Service{Name: "example", OpenAPI: openapi, Routes: map[string]serve.Handler{
-		"GET /{$}":    serve.Page(page),
-		"GET /items":  listItems(b, log),
-		"POST /items": writeItem(log),
-	}}
-}
-
 func listItems(b *board, log *journal.Journal[change, result]) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := log.Fresh(r.Context()); err != nil { // another process may have written
 			return err
 		}
-		b.mu.Lock()
-		items := b.items // add never changes an element, so no copy is needed
-		b.mu.Unlock()
+		var items []item
+		log.Read(func() { items = b.items }) // add never changes an element, so no copy is needed
 		return serve.List(w, items, "")
 	}
 }
