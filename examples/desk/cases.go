@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"dongne/internal/serve"
@@ -62,20 +61,17 @@ type result struct {
 	err error
 }
 
-// cases are all there are, and what was done. Apply alone changes them, with one change of the journal after the other.
+// cases is the state of the desk. Only apply changes it.
 type cases struct {
-	mu    sync.Mutex
-	list  []*Case // guarded by mu; that of number n is at n-1
-	trail []Step  // guarded by mu
+	list  []*Case // case n is at index n-1
+	trail []Step
 }
 
 func (cs *cases) apply(at time.Time, ch change) result {
-	if known := cs.known(at, ch); known != (result{}) {
-		return known
-	}
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
 	if ch.Do == "report" {
+		if known := cs.known(at, ch); known != (result{}) {
+			return known
+		}
 		c := *ch.Report
 		c.ID, c.By, c.At, c.State = len(cs.list)+1, ch.By, at, "open"
 		cs.list = append(cs.list, nil)
@@ -91,7 +87,7 @@ func (cs *cases) apply(at time.Time, ch change) result {
 	case ch.Do == "begin" && last.Do == "begin" && last.By != ch.By && (ch.Alone || at.Sub(last.At) < time.Minute):
 		return refuse("action-begun", "%s has begun this, and finds out how it went by pressing again", last.By)
 	case ch.Do == "begin" && (last.Do == "begin" || last.Do == "done"), // the same attempt goes on, or it was done
-		ch.Begun > 0 && (last.Do != "begin" || last.Number != ch.Begun), // the same attempt was made twice at once, and the other one has written this
+		ch.Begun > 0 && (last.Do != "begin" || last.Number != ch.Begun), // a concurrent attempt has written this
 		ch.Do == "answer" && c.Room == ch.Note:
 		return result{c: &c}
 	case ch.Do == "take":
@@ -122,20 +118,24 @@ func refuse(code, format string, args ...any) result {
 	return result{err: serve.Problem(http.StatusConflict, code, format, args...)}
 }
 
-// known is what becomes of a report that is there already, or is one too many within a day.
+// known returns the existing case if a report is a duplicate, and an error if it is over the daily
+// limit. For any other report it returns the zero result.
 func (cs *cases) known(at time.Time, ch change) result {
-	all, _ := cs.all()
-	left := ch.PerDay
-	for _, c := range slices.Backward(all) {
-		switch {
-		case ch.Do != "report" || at.Sub(c.At) >= 24*time.Hour:
-			return result{}
-		case c.By == ch.By && c.Kind == ch.Report.Kind && c.State != "decided" && maps.Equal(c.Values, ch.Report.Values):
+	reports := 0
+	for _, c := range slices.Backward(cs.list) {
+		if at.Sub(c.At) >= 24*time.Hour {
+			break
+		}
+		if c.By != ch.By {
+			continue
+		}
+		if c.Kind == ch.Report.Kind && c.State != "decided" && maps.Equal(c.Values, ch.Report.Values) {
 			return result{c: c}
-		case c.By == ch.By && left == 1:
-			return result{err: serve.Problem(http.StatusTooManyRequests, "too-many-reports", "%d reports within a day", ch.PerDay).RetryAfter(c.At.Add(24 * time.Hour).Sub(at))}
-		case c.By == ch.By:
-			left--
+		}
+		reports++
+		if reports == ch.PerDay {
+			p := serve.Problem(http.StatusTooManyRequests, "too-many-reports", "%d reports within a day", reports)
+			return result{err: p.RetryAfter(24*time.Hour - at.Sub(c.At))}
 		}
 	}
 	return result{}
@@ -149,13 +149,6 @@ func (cs *cases) write(at time.Time, ch change, c *Case) result {
 	c.Trail = append(slices.Clip(c.Trail), step)
 	cs.list[c.ID-1] = c
 	return result{c: c}
-}
-
-// all returns the cases and the trail as they are now.
-func (cs *cases) all() ([]*Case, []Step) {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	return slices.Clone(cs.list), slices.Clip(cs.trail)
 }
 
 // value returns what a case has for {payment}, {listing.seller}, {reporter} or {case}, or "".

@@ -49,7 +49,8 @@ func (d *desk) listKinds(r *http.Request) (any, error) {
 	items, shown := []kind{}, []string{}
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {
 		k := kinds[name]
-		if k.Requests = nil; k.Operator {
+		k.Requests = nil
+		if k.Operator {
 			shown = problems
 		}
 		items = append(items, k)
@@ -67,8 +68,8 @@ func (d *desk) report(r *http.Request) (any, error) {
 		return nil, err
 	}
 	user, kinds, err := d.kinds(r)
-	k, known := kinds[body.Kind]
-	if !known {
+	k, ok := kinds[body.Kind]
+	if !ok {
 		return nil, invalid("kind", "there is no kind %q", body.Kind)
 	}
 	if p, is := errors.AsType[*serve.Error](err); is && p.Code() == "unauthenticated" && k.Anonymous {
@@ -77,20 +78,37 @@ func (d *desk) report(r *http.Request) (any, error) {
 	if err := cmp.Or(err, k.accept(body.Values)); err != nil {
 		return nil, err
 	}
-	ch := change{Step: Step{By: user, Do: "report"}, Report: &Case{Report{Kind: k.Name, Values: body.Values}, map[string]json.RawMessage{}, nil}, PerDay: d.perDay}
-	done := d.cases.known(time.Now(), ch) // before others are asked, and anything is written
+	draft := &Case{Report: Report{Kind: k.Name, Values: body.Values}, Copies: map[string]json.RawMessage{}}
+	ch := change{Step: Step{By: user, Do: "report"}, Report: draft, PerDay: d.perDay}
+
+	// A duplicate, or a report over the limit, needs no call to other services and no write.
+	var known result
+	d.log.Read(func() { known = d.cases.known(time.Now(), ch) })
+	if known.err != nil {
+		return nil, known.err
+	}
+	if known.c != nil {
+		return known.c.Report, nil
+	}
 	for _, f := range k.Fields {
-		if id := body.Values[f.Name]; id != "" && things[f.Type] != nil && done == (result{}) {
-			ch.Report.Copies[f.Name], done.err = d.kept(r, f.Type, id)
+		if id := body.Values[f.Name]; id != "" && things[f.Type] != nil {
+			draft.Copies[f.Name], err = d.kept(r, f.Type, id)
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
-	if done == (result{}) {
-		done.c, done.err = d.do(r, ch)
+	c, err := d.do(r, ch)
+	if err != nil {
+		return nil, err
 	}
-	if done.err != nil {
-		return nil, done.err
-	}
-	return done.c.Report, nil
+	return c.Report, nil
+}
+
+// all returns the current cases and trail.
+func (d *desk) all() (list []*Case, trail []Step) {
+	d.log.Read(func() { list, trail = slices.Clone(d.cases.list), d.cases.trail })
+	return list, trail
 }
 
 // do writes a change down, and returns the case as it is then.
@@ -103,30 +121,34 @@ func (d *desk) do(r *http.Request, ch change) (*Case, error) {
 // reported, it is the newest first.
 func (d *desk) listCases(r *http.Request) (any, error) {
 	q, err := serve.Parameters(r, []string{"decided", "about", "mine"})
-	user, kinds, err2 := d.kinds(r)
-	all, _ := d.cases.all()
+	if err != nil {
+		return nil, err
+	}
+	user, kinds, err := d.kinds(r)
+	all, _ := d.all()
 	if len(q) > 0 {
 		slices.Reverse(all)
 	}
 	items := []Report{}
 	for _, c := range all {
-		row, mine := c.Report, kinds[c.Kind].Operator
+		row, listed := c.Report, kinds[c.Kind].Operator
 		for _, column := range kinds[c.Kind].Columns {
 			row.Columns = append(row.Columns, c.value(column))
 		}
 		switch {
 		case q.Has("mine"):
-			mine = c.By == user
+			listed = c.By == user
 		case q.Has("about"):
-			mine = mine && slices.Contains(slices.AppendSeq(slices.Clone(row.Columns), maps.Values(c.Values)), q.Get("about"))
+			values := append(slices.Collect(maps.Values(c.Values)), row.Columns...)
+			listed = listed && slices.Contains(values, q.Get("about"))
 		default:
-			mine = mine && (c.State == "decided") == q.Has("decided")
+			listed = listed && (c.State == "decided") == q.Has("decided")
 		}
-		if mine && len(items) < 100 {
+		if listed && len(items) < 100 {
 			items = append(items, row)
 		}
 	}
-	return map[string]any{"items": items}, cmp.Or(err, err2)
+	return map[string]any{"items": items}, err
 }
 
 // listSteps answers what was done on a day, and by whom, of the kinds that the caller handles.
@@ -137,7 +159,7 @@ func (d *desk) listSteps(r *http.Request) (any, error) {
 		return nil, serve.Invalid("day", "%q is no date such as 2026-12-22", day)
 	}
 	items := []Step{}
-	_, trail := d.cases.all()
+	_, trail := d.all()
 	for _, s := range trail {
 		if s.At.Local().Format(time.DateOnly) == day && kinds[s.Kind].Operator {
 			items = append(items, s)
@@ -150,10 +172,14 @@ func (d *desk) listSteps(r *http.Request) (any, error) {
 func (d *desk) operator(handle func(r *http.Request, user string, c *Case, k kind) (any, error)) serve.Handler {
 	return d.route(func(r *http.Request) (any, error) {
 		user, kinds, err := d.kinds(r)
-		all, _ := d.cases.all()
+		if err != nil {
+			return nil, err
+		}
+		all, _ := d.all()
 		n, _ := strconv.Atoi(r.PathValue("case"))
 		if n < 1 || n > len(all) || !kinds[all[n-1].Kind].Operator {
-			return nil, cmp.Or(err, error(serve.Problem(http.StatusNotFound, "case-unknown", "there is no case %q that you handle", r.PathValue("case"))))
+			return nil, serve.Problem(http.StatusNotFound, "case-unknown",
+				"there is no case %q that you handle", r.PathValue("case"))
 		}
 		return handle(r, user, all[n-1], kinds[all[n-1].Kind])
 	})
@@ -167,7 +193,9 @@ func (d *desk) show(_ *http.Request, _ string, c *Case, k kind) (any, error) {
 // act has an action done, once, whoever presses: its beginning is written first, and until its end is, it is sent under the same key.
 func (d *desk) act(r *http.Request, user string, c *Case, k kind) (any, error) {
 	requests := k.fill(c)
-	at := slices.IndexFunc(requests, func(q request) bool { return q.Name == r.PathValue("action") && !strings.HasPrefix(q.Request, "GET ") })
+	at := slices.IndexFunc(requests, func(q request) bool {
+		return q.Name == r.PathValue("action") && !strings.HasPrefix(q.Request, "GET ")
+	})
 	if at < 0 {
 		return nil, serve.Problem(http.StatusNotFound, "action-unknown", "the case has no action %q", r.PathValue("action"))
 	}
@@ -184,17 +212,21 @@ func (d *desk) act(r *http.Request, user string, c *Case, k kind) (any, error) {
 	if begun.Do == "done" {
 		return map[string]any{"last": begun}, nil
 	}
-	answer, problem := d.ask(r, method, path, string(requests[at].Body), fmt.Sprintf("desk-%d-%x", begun.Number, begun.At.UnixNano()))
-	if p, is := errors.AsType[*serve.Error](problem); is && p.Status() == http.StatusServiceUnavailable {
+	key := fmt.Sprintf("desk-%d-%x", begun.Number, begun.At.UnixNano())
+	answer, problem := d.ask(r, method, path, string(requests[at].Body), key)
+	if statusOf(problem) == http.StatusServiceUnavailable {
 		return nil, problem // it may have been done
 	}
-	if step.Do = "done"; problem != nil {
+	step.Do = "done"
+	if problem != nil {
 		step.Do, step.Note = "refused", serve.Detail(problem)
 	}
-	if c, err = d.do(r, change{Step: step, Begun: begun.Number}); err != nil {
+	c, err = d.do(r, change{Step: step, Begun: begun.Number})
+	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"last": c.last(step.Action), "answer": answer}, problem // the answer may be a secret, as a code is: it is not kept
+	// The response may be a secret, such as a reset code, so it is not stored.
+	return map[string]any{"last": c.last(step.Action), "answer": answer}, problem
 }
 
 // step adds one to a case's trail: an operator takes it, answers, or decides.
@@ -213,7 +245,10 @@ func (d *desk) step(r *http.Request, user string, c *Case, k kind) (any, error) 
 	case length > valueMax || length == 0 && body.Do == "decide":
 		return nil, invalid("note", "%d characters, want 1 to %d", length, valueMax)
 	case body.Do == "answer":
-		about := map[string]string{"id": fmt.Sprint("desk-", c.ID), "title": fmt.Sprintf("%s · %s #%d", k.Title.Ko, k.Title.En, c.ID)}
+		about := map[string]string{
+			"id":    fmt.Sprint("desk-", c.ID),
+			"title": fmt.Sprintf("%s · %s #%d", k.Title.Ko, k.Title.En, c.ID),
+		}
 		room, _ := json.Marshal(map[string]any{"kind": "direct", "members": []string{c.By}, "item": about})
 		answer, err := d.ask(r, http.MethodPost, "/chat/rooms", string(room)) // which is there already, the second time
 		if err != nil {

@@ -20,6 +20,8 @@ import (
 	"dongne/internal/serve"
 )
 
+const valueMax = 2000 // characters of a value or a note
+
 // A kind of case is a file, KINDS/NAME.json; docs/desk.md has examples.
 type kind struct {
 	Name      string    `json:"name"`     // of the file, which does not say it
@@ -76,7 +78,7 @@ func readKind(file string) (*kind, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err = io.ReadAll(charset.NewReader(bytes.NewReader(data), charset.Encoding{}))
+	data, err = io.ReadAll(charset.NewDecoder(bytes.NewReader(data), charset.Encoding{}))
 	if bad, is := errors.AsType[*charset.Error](err); is {
 		return nil, fmt.Errorf("%s:%d: %v; save the file as UTF-8, or convert it: %s", file, bad.Line, bad.Problem, bad.Iconv())
 	}
@@ -217,7 +219,9 @@ func (k *kind) fill(c *Case) []request {
 				return escape(value)
 			})
 		}
-		q.Request, q.Body, q.Last = put(q.Request, inURL), json.RawMessage(put(string(q.Body), inJSON)), c.last(q.Name)
+		q.Request = put(q.Request, inURL)
+		q.Body = json.RawMessage(put(string(q.Body), inJSON))
+		q.Last = c.last(q.Name)
 		if whole {
 			requests = append(requests, q)
 		}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -17,8 +16,6 @@ import (
 	"testing"
 	"time"
 	"unicode/utf16"
-
-	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
@@ -94,16 +91,13 @@ func (o *others) count(request string) int {
 
 // running is the service on a folder.
 type running struct {
-	t    *testing.T
-	url  string
+	servetest.Client
 	desk *desk
-	stop func()
 }
 
 // start runs the service. Each of its answers must be as openapi.yaml says.
 func start(t *testing.T, settings map[string]string) running {
 	t.Helper()
-	settings = maps.Clone(settings)
 	if settings["KINDS"] == "" {
 		settings["KINDS"] = "kinds"
 	}
@@ -116,103 +110,79 @@ func start(t *testing.T, settings map[string]string) running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := httptest.NewServer(servetest.Contract(t, "desk", openapi, handler))
-	stop := sync.OnceFunc(func() { server.Close(); d.log.Close() })
-	t.Cleanup(stop)
-	return running{t, server.URL, d, stop}
+	t.Cleanup(func() { d.log.Close() })
+	return running{servetest.Serve(t, servetest.Contract(t, "desk", openapi, handler)), d}
 }
 
-// ask sends a request as a user, wants a status, and returns the body.
-func (s running) ask(user, method, path, body string, want int) map[string]any {
-	s.t.Helper()
-	r, err := http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if user != "" {
-		r.Header.Set("X-User", user)
-	}
-	r.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	var got map[string]any
-	text, err := io.ReadAll(answer.Body)
-	if json.Unmarshal(text, &got); err != nil || answer.StatusCode != want {
-		s.t.Errorf("%s %s %s: %d %s, want %d (%v)", method, path, body, answer.StatusCode, text, want, err)
-	}
-	return got
+// reported starts the service with one case, minji's report of a fraud.
+func reported(t *testing.T) (s running, o *others, settings map[string]string) {
+	o = newOthers(t)
+	settings = map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL}
+	s = start(t, settings)
+	s.As("minji").Post("/cases", fraud).Want(200)
+	return s, o, settings
 }
 
 const fraud = `{"kind":"fraud","values":{"reason":"not_sent","listing":"l1","payment":"tr_1"}}`
 
 // TestCase: a report is kept with what it is about, an operator takes, answers and decides it, and all that stands in the trail.
 func TestCase(t *testing.T) {
-	o := newOthers(t)
-	settings := map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL}
-	s := start(t, settings)
-	s.ask("", "GET", "/", "", 200)
-	s.ask("minji", "POST", "/cases", fraud, 200)
+	s, o, settings := reported(t)
+	s.Get("/").Want(200)
 	o.mu.Lock()
 	o.things["/market/listings/l1"] = `{"id":"l1","title":"sold","seller":"junho"}`
 	o.mu.Unlock()
-	if again := s.ask("minji", "POST", "/cases", fraud, 200); again["id"] != 1. {
-		t.Errorf("the same report again is case %v", again["id"])
-	}
+	s.As("minji").Post("/cases", fraud).WantText(`"id":1,`)
 
-	queue := s.ask("admin", "GET", "/cases", "", 200)["items"].([]any)
-	if got := queue[0].(map[string]any)["columns"]; !cmp.Equal(got, []any{"not_sent", "자전거", "junho", ""}) {
-		t.Errorf("the row of the queue is %v", got)
-	}
-	s.ask("admin", "POST", "/cases/1/steps", `{"do":"take"}`, 200)
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"take"}`, 409)
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"take","note":"admin"}`, 200)
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"answer"}`, 200)
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"answer"}`, 200)
+	const steps = "/cases/1/steps"
+	admin, hana := s.As("admin"), s.As("hana")
+	admin.Get("/cases").WantText(`"columns":["not_sent","자전거","junho",""]`)
+	admin.Post(steps, `{"do":"take"}`).Want(200)
+	hana.Post(steps, `{"do":"take"}`).Want(409)
+	hana.Post(steps, `{"do":"take","note":"admin"}`).Want(200)
+	hana.Post(steps, `{"do":"answer"}`).Want(200)
+	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	if n := o.count(`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
-		t.Errorf("the room was asked for %d times", n)
+		t.Errorf("the room was requested %d times", n)
 	}
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"decide"}`, 400)
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"forget"}`, 400)
-	s.ask("hana", "POST", "/cases/1/steps", `{"do":"decide","note":"You have your money again."}`, 200)
-	s.ask("admin", "POST", "/cases/1/steps", `{"do":"decide","note":"No."}`, 409)
+	hana.Post(steps, `{"do":"decide"}`).Want(400)
+	hana.Post(steps, `{"do":"forget"}`).Want(400)
+	hana.Post(steps, `{"do":"decide","note":"Refunded."}`).Want(200)
+	admin.Post(steps, `{"do":"decide","note":"No."}`).Want(409)
 
-	s.stop()
+	s.desk.log.Close()
 	s = start(t, settings)
-	mine := s.ask("minji", "GET", "/cases?mine", "", 200)["items"].([]any)[0].(map[string]any)
-	delete(mine, "at")
-	want := map[string]any{"id": 1., "kind": "fraud", "by": "minji", "state": "decided", "operator": "hana", "room": "r9", "decision": "You have your money again.",
-		"values": map[string]any{"reason": "not_sent", "listing": "l1", "payment": "tr_1"}, "columns": mine["columns"]}
-	if diff := cmp.Diff(want, mine); diff != "" {
-		t.Errorf("what the reporter sees after a restart (-want +got):\n%s", diff)
-	}
-	whole := s.ask("admin", "GET", "/cases/1", "", 200)["case"].(map[string]any)
-	if title := whole["copies"].(map[string]any)["listing"].(map[string]any)["title"]; title != "자전거" {
-		t.Errorf("the listing was kept with the title %v", title)
+	admin = s.As("admin")
+	s.As("minji").Get("/cases?mine").WantText(`{"id":1,"kind":"fraud","by":"minji","at":`,
+		`"values":{"listing":"l1","payment":"tr_1","reason":"not_sent"},"state":"decided","operator":"hana",`+
+			`"room":"r9","decision":"Refunded.","columns":`)
+	c := servetest.Decode[struct{ Case Case }](admin.Get("/cases/1")).Case
+	if title := c.value("listing.title"); title != "자전거" {
+		t.Errorf("the listing was stored with the title %v", title)
 	}
 	var trail []string
-	steps := whole["trail"].([]any)
-	for _, step := range steps {
-		trail = append(trail, fmt.Sprint(step.(map[string]any)["by"], " ", step.(map[string]any)["do"]))
+	for _, step := range c.Trail {
+		trail = append(trail, step.By+" "+step.Do)
 	}
 	if want := []string{"minji report", "admin take", "hana take", "hana answer", "hana decide"}; !slices.Equal(trail, want) {
 		t.Errorf("the trail is %q, want %q", trail, want)
 	}
-	at, err := time.Parse(time.RFC3339, fmt.Sprint(whole["at"]))
-	if day := s.ask("admin", "GET", "/trail?day="+at.Local().Format(time.DateOnly), "", 200)["items"].([]any); err != nil || !cmp.Equal(day[0], steps[0]) {
-		t.Errorf("the day begins with %v (%v), want %v", day[0], err, steps[0])
+	admin.Get("/trail?day=" + c.At.Local().Format(time.DateOnly)).WantText(`{"items":[{"number":1,`)
+	admin.Get("/trail").Want(200)
+	admin.Get("/trail?day=today").Want(400)
+	for _, query := range []string{"decided", "about=junho", "about=l1"} {
+		admin.Get("/cases?" + query).WantText(`{"items":[{"id":1,`)
 	}
-	s.ask("admin", "GET", "/trail", "", 200)
-	s.ask("admin", "GET", "/trail?day=today", "", 400)
-	for path, want := range map[string]int{
-		"/cases": 0, "/cases?decided": 1, "/cases?about=junho": 1, "/cases?about=l1": 1, "/cases?about=nobody": 0, "/trail?day=2000-01-01": 0,
-	} {
-		if got := s.ask("admin", "GET", path, "", 200)["items"].([]any); len(got) != want {
-			t.Errorf("%s has %d items, want %d", path, len(got), want)
-		}
+	for _, path := range []string{"/cases", "/cases?about=nobody", "/trail?day=2000-01-01"} {
+		admin.Get(path).WantBody(`{"items":[]}`)
 	}
+}
+
+// TestStored opens a journal of 69627d4 with two questions, of which hana has decided the first.
+func TestStored(t *testing.T) {
+	admin := start(t, map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}).As("admin")
+	admin.Get("/cases").WantText(`{"id":2,"kind":"question","by":"junho"`, `"values":{"text":"Why?"},"state":"open"`)
+	admin.Get("/cases/1").WantText(`"state":"decided","operator":"hana","decision":"Like this."`, `{"number":4,`)
 }
 
 // TestReport: what can be said is what the rules ask, and what the reporter can see.
@@ -241,78 +211,67 @@ func TestReport(t *testing.T) {
 		{"", `{"kind":"question","values":{"text":"How?"}}`, 401, "no caller; in open development mode the X-User header names it"},
 		{"", `{"kind":"lost_account","values":{"login":"hana","contact":"hana@example.com"}}`, 200, ""},
 	} {
-		if got := s.ask(c.user, "POST", "/cases", c.body, c.want); c.detail != "" && got["detail"] != c.detail {
-			t.Errorf("%s: %v, want %s", c.body, got["detail"], c.detail)
+		reply := s.As(c.user).Post("/cases", c.body).Want(c.want)
+		if servetest.Decode[struct{ Detail string }](reply).Detail != c.detail {
+			t.Errorf("%v, want the detail %s", reply, c.detail)
 		}
 	}
-	message := s.ask("admin", "GET", "/cases/1", "", 200)["case"].(map[string]any)["copies"].(map[string]any)["message"]
-	if want := map[string]any{"id": "m2", "from": "junho", "text": "nobody asked you"}; !cmp.Equal(message, want) {
-		t.Errorf("the message was kept as %v", message)
-	}
-	s.ask("admin", "POST", "/cases/1/actions/silence", "", 200)
-	s.ask("admin", "POST", "/cases/1/actions/lift_silence", "", 200)
+	s.As("admin").Get("/cases/1").WantText(`"message":{"id":"m2","from":"junho","text":"nobody asked you"}`)
+	s.As("admin").Post("/cases/1/actions/silence", nil).Want(200)
+	s.As("admin").Post("/cases/1/actions/lift_silence", nil).Want(200)
 	if o.count(`PUT /chat/users/junho/silence {"days":7}`) != 1 || o.count("DELETE /chat/users/junho/silence ") != 1 {
 		t.Error("who wrote the message was not silenced, or that was not lifted")
 	}
-	if by := s.ask("admin", "GET", "/cases/4", "", 200)["case"].(map[string]any)["by"]; by != "@127.0.0.1" {
-		t.Errorf("a report of nobody is by %v", by)
-	}
-	s.ask("admin", "GET", "/cases/5", "", 404)
+	s.As("admin").Get("/cases/4").WantText(`"by":"@127.0.0.1"`)
+	s.As("admin").Get("/cases/5").Want(404)
 	o.Close()
-	s.ask("hana", "POST", "/cases", fraud, 503)
+	s.As("hana").Post("/cases", fraud).Want(503)
 }
 
-const refund = `POST /pay/transfers/tr_1/refund {"memo":"desk 1"}`
+const refundPath = "/cases/1/actions/refund"
+
+func (o *others) wantOneRefund(t *testing.T) {
+	t.Helper()
+	if n := o.count(`POST /pay/transfers/tr_1/refund {"memo":"desk 1"}`); n != 1 {
+		t.Errorf("refunded %d times", n)
+	}
+}
 
 // TestActionOnce: operators who press at the same time, and again, have an action done once.
 func TestActionOnce(t *testing.T) {
-	o := newOthers(t)
-	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL})
-	s.ask("minji", "POST", "/cases", fraud, 200)
+	s, o, _ := reported(t)
 	o.after = func() { // while the first one is under way
 		o.after = func() {}
-		s.ask("hana", "POST", "/cases/1/actions/refund", "", 409)
+		s.As("hana").Post(refundPath, nil).Want(409)
 	}
-	s.ask("admin", "POST", "/cases/1/actions/refund", "", 200)
-	s.ask("admin", "POST", "/cases/1/actions/refund", "", 200)
-	s.ask("hana", "POST", "/cases/1/actions/refund", "", 200)
-	if n := o.count(refund); n != 1 {
-		t.Errorf("refunded %d times", n)
-	}
-	s.ask("admin", "POST", "/cases/1/actions/listing_now", "", 404) // a fact
-	s.ask("admin", "POST", "/cases/1/actions/disable_person", "", 404)
+	s.As("admin").Post(refundPath, nil).Want(200)
+	s.As("admin").Post(refundPath, nil).Want(200)
+	s.As("hana").Post(refundPath, nil).Want(200)
+	o.wantOneRefund(t)
+	s.As("admin").Post("/cases/1/actions/listing_now", nil).Want(404) // a fact
+	s.As("admin").Post("/cases/1/actions/disable_person", nil).Want(404)
 }
 
 // TestActionRefused: what was refused can be tried again, under another key.
 func TestActionRefused(t *testing.T) {
-	o := newOthers(t)
-	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL})
-	s.ask("minji", "POST", "/cases", fraud, 200)
+	s, o, _ := reported(t)
 	o.status = 409
-	s.ask("admin", "POST", "/cases/1/actions/refund", "", 409)
+	s.As("admin").Post(refundPath, nil).Want(409)
 	o.status = 0
-	s.ask("hana", "POST", "/cases/1/actions/refund", "", 200)
-	if n := o.count(refund); n != 1 {
-		t.Errorf("refunded %d times", n)
-	}
+	s.As("hana").Post(refundPath, nil).Want(200)
+	o.wantOneRefund(t)
 }
 
 // TestKilled: the service ends between an action and its record. Whoever began it presses again, and it was done once.
 func TestKilled(t *testing.T) {
-	o := newOthers(t)
-	settings := map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL}
-	s := start(t, settings)
-	s.ask("minji", "POST", "/cases", fraud, 200)
+	s, o, settings := reported(t)
 	o.after = func() { s.desk.log.Close() } // nothing is written any more
-	s.ask("admin", "POST", "/cases/1/actions/refund", "", 500)
-	s.stop()
+	s.As("admin").Post(refundPath, nil).Want(500)
 	o.after = func() {}
 	s = start(t, settings)
-	s.ask("hana", "POST", "/cases/1/actions/refund", "", 409)
-	s.ask("admin", "POST", "/cases/1/actions/refund", "", 200)
-	if n := o.count(refund); n != 1 {
-		t.Errorf("refunded %d times", n)
-	}
+	s.As("hana").Post(refundPath, nil).Want(409)
+	s.As("admin").Post(refundPath, nil).Want(200)
+	o.wantOneRefund(t)
 }
 
 // TestRules: a file that is wrong is named with its line, a file that changes counts at once, and a bad one counts as it was.
@@ -381,20 +340,10 @@ func TestRules(t *testing.T) {
 	write(good)
 	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "KINDS": dir})
 	write(strings.Replace(good, "Club", "Society", 1))
-	title := func(kinds map[string]any) any {
-		return kinds["items"].([]any)[0].(map[string]any)["title"].(map[string]any)["en"]
-	}
-	if got := title(s.ask("admin", "GET", "/kinds", "", 200)); got != "Society" {
-		t.Errorf("the title is %v after it was changed", got)
-	}
+	s.As("admin").Get("/kinds").WantText("Society")
 	write("{")
-	kinds := s.ask("admin", "GET", "/kinds", "", 200)
-	if want := []any{file + ":1: unexpected end of JSON input"}; title(kinds) != "Society" || !cmp.Equal(kinds["problems"], want) {
-		t.Errorf("of a bad file there is %v", kinds)
-	}
-	if kinds := s.ask("", "GET", "/kinds", "", 200); len(kinds["problems"].([]any)) != 0 {
-		t.Errorf("a neighbour is told %v", kinds["problems"])
-	}
+	s.As("admin").Get("/kinds").WantText("Society", "club.json:1: unexpected end of JSON input")
+	s.Get("/kinds").WantText(`"problems":[]`) // only operators see them
 }
 
 // TestLimit: a report that is one too many can be made a day after the first that counts.

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/serve"
 )
 
-const answerBytesMax, valueMax = 256 << 10, 2000 // of what another service answers, and characters of a text
+const answerBytesMax = 256 << 10 // of another service's response
 
 // things are what can be reported, and where others have it: the first that does counts. A message is named ROOM/ID.
 var things = map[string][]string{
@@ -30,7 +30,7 @@ func (d *desk) kept(r *http.Request, thing, id string) (json.RawMessage, error) 
 	}
 	for _, path := range things[thing] {
 		data, err := d.ask(r, http.MethodGet, fmt.Sprintf(path, named), "")
-		if p, is := errors.AsType[*serve.Error](err); !is || p.Status() != http.StatusNotFound {
+		if statusOf(err) != http.StatusNotFound {
 			return data, err
 		}
 	}
@@ -39,13 +39,18 @@ func (d *desk) kept(r *http.Request, thing, id string) (json.RawMessage, error) 
 
 // ask makes a request to another service for the caller, with his token. An error of status 503 says nothing about whether it was done.
 func (d *desk) ask(r *http.Request, method, path, body string, key ...string) (json.RawMessage, error) {
-	q, err := http.NewRequestWithContext(r.Context(), method, d.gateway+path, strings.NewReader(body))
+	q, err := http.NewRequestWithContext(r.Context(), method, d.gateway.String()+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	q.Header = http.Header{"Authorization": r.Header["Authorization"], "X-User": r.Header["X-User"], "Content-Type": {"application/json"}, "Idempotency-Key": key}
+	q.Header = http.Header{
+		"Authorization":   r.Header["Authorization"],
+		"X-User":          r.Header["X-User"],
+		"Content-Type":    {"application/json"},
+		"Idempotency-Key": key,
+	}
 	name, _, _ := strings.Cut(path[1:], "/")
-	away := serve.Problem(http.StatusServiceUnavailable, "service-away", "%s does not answer now: try again", name).Retryable()
+	away := serve.Problem(http.StatusServiceUnavailable, "service-away", "%s does not answer now: try again", name)
 	answer, err := d.client.Do(q)
 	if err != nil {
 		return nil, away.Because(err)
@@ -63,4 +68,12 @@ func (d *desk) ask(r *http.Request, method, path, body string, key ...string) (j
 		return nil, away.Because(fmt.Errorf("%s %s: %s %.300s", method, path, answer.Status, data))
 	}
 	return nil, serve.Problem(answer.StatusCode, fmt.Sprint(problem["code"]), "%s: %v", name, cmp.Or(problem["detail"], problem["title"]))
+}
+
+// statusOf returns the HTTP status of a problem, and 0 for any other error.
+func statusOf(err error) int {
+	if p, ok := errors.AsType[*serve.Error](err); ok {
+		return p.Status()
+	}
+	return 0
 }

@@ -19,9 +19,12 @@ import (
 )
 
 const (
-	titleMax, textMax, photosMax = 60, 4000, 10 // characters, and pictures
-	priceMax, currency           = 1_000_000_000, "KRW"
-	listMax                      = 100 // of one answer
+	titleMax  = 60   // characters
+	textMax   = 4000 // characters
+	photosMax = 10
+	priceMax  = 1_000_000_000
+	currency  = "KRW"
+	listMax   = 100 // listings in one response
 )
 
 // photo is one of the service photos, or a picture that the page draws. One elsewhere would tell its host who looks at it.
@@ -48,13 +51,19 @@ func (m *market) route(handle handler) serve.Handler {
 	}
 }
 
-// do writes a change down, unless it cannot be done.
+// do appends a change to the journal, and returns the changed listing or why the change was rejected.
 func (m *market) do(ctx context.Context, c change) (*Listing, error) {
 	done, err := m.log.Propose(ctx, c)
-	if err == nil && done.refused != nil {
-		err = done.refused
+	return done.listing, cmp.Or(err, done.refused)
+}
+
+// find returns a listing as user may see it, or errUnknown.
+func (m *market) find(id, user string) (l *Listing, err error) {
+	m.log.Read(func() { l = m.shelf.listings[id].seenBy(user) })
+	if l == nil {
+		return nil, errUnknown
 	}
-	return done.listing, err
+	return l, nil
 }
 
 func (m *market) seller(do string) handler {
@@ -71,13 +80,17 @@ func (m *market) offer(r *http.Request, user string) (any, error) {
 	if err := serve.Decode(r, &o); err != nil {
 		return nil, err
 	}
-	o.Title, o.Text, o.Status, o.Photos = strings.TrimSpace(o.Title), strings.TrimSpace(o.Text), cmp.Or(o.Status, onSale), append([]string{}, o.Photos...)
-	o.Lon, o.Lat = math.Round(o.Lon*1000)/1000, math.Round(o.Lat*1000)/1000 // some 100 m; the exact place is not kept, so asking often tells no more
+	o.Title, o.Text = strings.TrimSpace(o.Title), strings.TrimSpace(o.Text)
+	o.Status = cmp.Or(o.Status, onSale)
+	o.Photos = append([]string{}, o.Photos...) // [] instead of null
+	// Only the place to about 100 m is stored, so repeated searches cannot reveal more.
+	o.Lon, o.Lat = math.Round(o.Lon*1000)/1000, math.Round(o.Lat*1000)/1000
 	if wrong := o.wrong(); wrong != "" {
 		return nil, serve.Problem(http.StatusBadRequest, "offer-invalid", "%s", wrong)
 	}
 	var found struct{ Regions []region }
-	err := m.others.person(r, http.MethodGet, fmt.Sprintf("/geo/lookup?lon=%v&lat=%v&near_m=500&layers=neighbourhood", o.Lon, o.Lat), "", nil, &found)
+	path := fmt.Sprintf("/geo/lookup?lon=%v&lat=%v&near_m=500&layers=neighbourhood", o.Lon, o.Lat)
+	err := m.others.get(r, path, &found)
 	switch {
 	case err == nil && len(found.Regions) == 0:
 		return nil, serve.Problem(http.StatusBadRequest, "place-unknown", "lon and lat: there is no neighbourhood")
@@ -90,8 +103,9 @@ func (m *market) offer(r *http.Request, user string) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		m.wallet(r, user)                                                   // so he can be paid; if pay is away, his next offer opens it
-		id := sha256.Sum256([]byte(user + "\n" + cmp.Or(key, rand.Text()))) // the same key is the same listing
+		m.wallet(r, user) // so that the seller can be paid; if pay is down, their next offer opens it
+		// The same key gives the same listing.
+		id := sha256.Sum256([]byte(user + "\n" + cmp.Or(key, rand.Text())))
 		c.Do, c.ID = "offer", fmt.Sprintf("%x", id[:8])
 	}
 	return m.do(r.Context(), c)
@@ -116,7 +130,7 @@ func (o *Offer) wrong() string {
 }
 
 func (m *market) get(r *http.Request, user string) (any, error) {
-	l, err := m.shelf.get(r.PathValue("id"), user)
+	l, err := m.find(r.PathValue("id"), user)
 	if err != nil || l.Purchase == nil || l.Status == sold {
 		return l, err
 	}
@@ -133,9 +147,12 @@ func (m *market) list(r *http.Request, user string) (any, error) {
 	if !mine && !bought && seller == "" {
 		return m.search(r, user, asked)
 	}
-	found := m.shelf.list(user, func(l *Listing) bool {
-		return mine && l.Seller == user || bought && l.Purchase != nil && l.Purchase.Buyer == user || l.Seller == seller
-	})
+	matches := func(l *Listing) bool {
+		isBuyer := l.Purchase != nil && l.Purchase.Buyer == user
+		return mine && l.Seller == user || bought && isBuyer || l.Seller == seller
+	}
+	var found []*Listing
+	m.log.Read(func() { found = m.shelf.list(user, matches) })
 	return listings{Items: found[:min(len(found), listMax)]}, nil
 }
 
@@ -160,12 +177,12 @@ func (m *market) search(r *http.Request, user string, asked url.Values) (any, er
 		Next      string
 		Corrected bool
 	}
-	if err := m.others.person(r, http.MethodGet, "/search/search?"+asked.Encode(), "", nil, &found); err != nil {
+	if err := m.others.get(r, "/search/search?"+asked.Encode(), &found); err != nil {
 		return nil, err
 	}
 	answer := listings{[]*Listing{}, found.Next, found.Corrected}
 	for _, item := range found.Items {
-		if l, err := m.shelf.get(item.Document.ID, user); err == nil && l.document() != nil {
+		if l, err := m.find(item.Document.ID, user); err == nil && l.document() != nil {
 			answer.Items = append(answer.Items, l)
 		}
 	}
@@ -174,13 +191,14 @@ func (m *market) search(r *http.Request, user string, asked url.Values) (any, er
 
 // talk opens the room in which two people talk about a listing, and remembers it for what they are to be told.
 func (m *market) talk(r *http.Request, user string) (any, error) {
-	l, err := m.shelf.get(r.PathValue("id"), user)
+	l, err := m.find(r.PathValue("id"), user)
 	if err != nil {
 		return nil, err
 	}
 	var room struct{ ID string }
-	if err := m.others.person(r, http.MethodPost, "/chat/rooms", "", map[string]any{
-		"kind": "direct", "members": []string{l.Seller}, "item": map[string]string{"id": l.ID, "title": l.Title}}, &room); err != nil {
+	item := map[string]string{"id": l.ID, "title": l.Title}
+	body := map[string]any{"kind": "direct", "members": []string{l.Seller}, "item": item}
+	if err := m.others.post(r, "/chat/rooms", "", body, &room); err != nil {
 		return nil, err
 	}
 	_, err = m.do(r.Context(), change{Do: "room", ID: l.ID, By: user, Room: room.ID})

@@ -5,14 +5,21 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"sync"
 	"time"
 
 	"dongne/internal/serve"
 )
 
 // The statuses of a listing. Only the seller sees a hidden one. paid is not a status but a stage (see stage).
-const onSale, reserved, sold, hidden, deleted, paid = "on_sale", "reserved", "sold", "hidden", "deleted", "paid"
+const (
+	onSale   = "on_sale"
+	reserved = "reserved"
+	sold     = "sold"
+	hidden   = "hidden"
+	deleted  = "deleted"
+	paid     = "paid"
+)
+
 const liftEvery = 24 * time.Hour
 
 // An Offer is what its seller says of a thing.
@@ -65,31 +72,29 @@ type change struct {
 
 type result struct {
 	listing *Listing
-	refused *serve.Error
+	refused error
 }
 
-// shelf has all listings, and what other services are still to be told of them. All of it comes from the journal alone: what was decided
-// is told, whenever the process is killed.
+// A shelf holds all listings, and the messages that other services have not received yet. Both are
+// derived only from the journal, so no message is lost when the process is killed.
 type shelf struct {
-	mu       sync.Mutex
-	listings map[string]*Listing  // guarded by mu
-	outbox   map[string][]message // guarded by mu; by service, in order
-	seq      uint64               // guarded by mu; of the last message
-	changed  chan struct{}        // guarded by mu; closed at the next change
+	listings map[string]*Listing
+	outbox   map[string][]message // by service, in order
+	seq      uint64               // of the last message
+}
+
+func newShelf() *shelf {
+	return &shelf{listings: map[string]*Listing{}, outbox: map[string][]message{}}
 }
 
 var errUnknown = serve.Problem(http.StatusNotFound, "listing-unknown", "there is no such listing, or not any more")
 
-func refuse(code, format string, args ...any) *serve.Error {
+func refuse(code, format string, args ...any) error {
 	return serve.Problem(http.StatusConflict, code, format, args...)
 }
 
 // apply is called with every change of the journal, in order, and at each start with the same ones again.
 func (s *shelf) apply(at time.Time, c change) result {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	close(s.changed)
-	s.changed = make(chan struct{})
 	s.seq = max(s.seq, uint64(at.UnixNano())) // so no idempotency key is used again after an older backup was restored
 	before := s.listings[c.ID]
 	switch {
@@ -97,13 +102,16 @@ func (s *shelf) apply(at time.Time, c change) result {
 		s.outbox[c.To] = slices.DeleteFunc(s.outbox[c.To], func(m message) bool { return m.seq <= c.Seq })
 		return result{}
 	case c.Do == "offer" && before == nil:
-		s.put(nil, &Listing{ID: c.ID, Seller: c.By, Offer: *c.Offer, Region: c.Region.Name, regionID: c.Region.ID, CreatedAt: at, LiftedAt: at})
+		s.put(nil, &Listing{
+			ID: c.ID, Seller: c.By, Offer: *c.Offer, CreatedAt: at, LiftedAt: at,
+			Region: c.Region.Name, regionID: c.Region.ID,
+		})
 		return result{listing: s.listings[c.ID]}
 	case before == nil || before.Status == deleted:
 		return result{refused: errUnknown}
 	}
 	l := *before
-	var refused *serve.Error
+	var refused error
 	switch c.Do {
 	case "offer": // the same request once more
 	case "edit", "lift", "delete":
@@ -124,7 +132,7 @@ func (s *shelf) apply(at time.Time, c change) result {
 }
 
 // sell does what a listing's seller wants.
-func (l *Listing) sell(at time.Time, c *change) *serve.Error {
+func (l *Listing) sell(at time.Time, c *change) error {
 	switch {
 	case l.Seller != c.By && !c.Operator:
 		return serve.Problem(http.StatusForbidden, "not-yours", "it is somebody else's")
@@ -143,7 +151,7 @@ func (l *Listing) sell(at time.Time, c *change) *serve.Error {
 }
 
 // reserve keeps a thing for who is about to pay. All purchases begin here, one after the other, so nothing is sold twice.
-func (l *Listing) reserve(at time.Time, c *change) *serve.Error {
+func (l *Listing) reserve(at time.Time, c *change) error {
 	switch {
 	case l.Purchase != nil && l.Purchase.Buyer == c.By:
 		return nil // the same request once more
@@ -161,7 +169,7 @@ func (l *Listing) reserve(at time.Time, c *change) *serve.Error {
 }
 
 // follow takes a purchase to where its payment is.
-func (l *Listing) follow(c *change) *serve.Error {
+func (l *Listing) follow(c *change) error {
 	p := l.Purchase
 	switch {
 	case p != nil && p.Transfer == c.Transfer && (c.Do == paid || c.Do == "received" && l.Status == sold):
@@ -200,8 +208,11 @@ func (l *Listing) document() map[string]any {
 	if l == nil || l.Status != onSale && l.Status != reserved {
 		return nil
 	}
-	d := map[string]any{"title": l.Title, "body": l.Text, "category": l.Category, "price": l.Price, "lon": l.Lon, "lat": l.Lat,
-		"created_at": l.LiftedAt.Format(time.RFC3339Nano), "fields": map[string]string{"seller": l.Seller, "from": "market"}}
+	d := map[string]any{
+		"title": l.Title, "body": l.Text, "category": l.Category, "price": l.Price,
+		"lon": l.Lon, "lat": l.Lat, "created_at": l.LiftedAt.Format(time.RFC3339Nano),
+		"fields": map[string]string{"seller": l.Seller, "from": "market"},
+	}
 	if l.regionID != "" { // else search asks geo, once that is back
 		d["region"], d["region_derived"] = l.regionID, true
 	}
@@ -210,25 +221,16 @@ func (l *Listing) document() map[string]any {
 
 // list returns the listings that fit, as a user may see them, the last one that was lifted first.
 func (s *shelf) list(user string, fits func(*Listing) bool) []*Listing {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	found := []*Listing{}
 	for _, l := range s.listings {
 		if seen := l.seenBy(user); seen != nil && fits(seen) {
 			found = append(found, seen)
 		}
 	}
-	slices.SortFunc(found, func(a, b *Listing) int { return cmp.Or(b.LiftedAt.Compare(a.LiftedAt), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(found, func(a, b *Listing) int {
+		return cmp.Or(b.LiftedAt.Compare(a.LiftedAt), cmp.Compare(a.ID, b.ID))
+	})
 	return found
-}
-
-func (s *shelf) get(id, user string) (*Listing, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if seen := s.listings[id].seenBy(user); seen != nil {
-		return seen, nil
-	}
-	return nil, errUnknown
 }
 
 // seenBy returns a listing as a user may see it; nil if he may not.

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/serve/servetest"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -33,11 +35,7 @@ func TestNotices(t *testing.T) {
 			"price-changed reserved sold", "price-changed reserved sold"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := &shelf{
-				listings: map[string]*Listing{},
-				outbox:   map[string][]message{},
-				changed:  make(chan struct{}),
-			}
+			s := newShelf()
 			offer := edit(onSale, 9000)
 			offer.Do = "offer"
 			setup := []change{offer, {Do: "room", By: "sora", Room: "s"}, {Do: "room", By: "junho", Room: "j"}}
@@ -72,4 +70,20 @@ func summarize(notices []notice) string {
 		types = append(types, n.Type)
 	}
 	return strings.Join(types, " ")
+}
+
+// TestStoredRooms opens a journal of 69627d4, which did not record the buyer of a room. In it, junho
+// and sora asked about minji's chair, and a new price was reported to both. Then chat went down,
+// junho paid, and minji refunded the payment. Only the notices of the last two steps are
+// still to be sent.
+func TestStoredRooms(t *testing.T) {
+	const chair = "ffc397c6fc84f0f6"
+	others := newStubs(t)
+	c, _ := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"), others.URL)
+	junho := c.As("junho")
+	junho.Post("/listings/"+chair+"/room", nil).Want(200) // must not add the room again
+	junho.Post("/listings/"+chair+"/purchase", `{"price":8000}`).Want(200)
+	junho.Post("/listings/"+chair+"/received", nil).Want(200)
+	others.awaitNotices(t, "junho", chair, "paid(junho)", "on_sale(junho)", "paid(junho)", "sold(junho)")
+	others.awaitNotices(t, "sora", chair, "reserved-for-other", "on_sale", "reserved-for-other", "sold-to-other")
 }

@@ -2,65 +2,80 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
+
+	"dongne/internal/wait"
 )
 
-// A message is a request that another service is to get. It goes out until it is answered, under the same key each time: so it is done once,
-// whoever was killed meanwhile. The next one waits for that, so none overtakes another.
+// A message is a call that another service must receive. It is retried under the same idempotency
+// key until there is a response, so it takes effect once even if a process is killed. The next
+// message to that service waits, so the order is kept.
 type message struct {
-	seq          uint64
-	method, path string
-	body         any
+	call
+	seq uint64
 }
 
-// send writes a message down; s.mu is held.
+// send adds a message to the outbox.
 func (s *shelf) send(to, method, path string, body any) {
 	s.seq++
-	s.outbox[to] = append(s.outbox[to], message{s.seq, method, "/" + to + path, body})
+	c := call{method, "/" + to + path, fmt.Sprint("market-", s.seq), body}
+	s.outbox[to] = append(s.outbox[to], message{c, s.seq})
 }
 
-// next returns the first message to a service, once there is one; false when ctx ends.
-func (s *shelf) next(ctx context.Context, to string) (message, bool) {
-	for {
-		s.mu.Lock()
-		changed := s.changed
-		if waiting := s.outbox[to]; len(waiting) > 0 {
-			defer s.mu.Unlock()
-			return waiting[0], true
-		}
-		s.mu.Unlock()
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return message{}, false
-		}
-	}
-}
-
-// deliver sends what the outbox has for a service, until ctx ends.
+// deliver sends the outbox's messages to a service until ctx is done.
 func (m *market) deliver(ctx context.Context, to, scope string, log *slog.Logger) {
-	for next, ok := m.shelf.next(ctx, to); ok; next, ok = m.shelf.next(ctx, to) {
-		err := persist(ctx, log, func() error { return m.others.own(ctx, scope, next) })
-		if refusal(err) != "" { // it would be for ever, and those behind it wait
+	for {
+		next, err := m.awaitMessage(ctx, to)
+		if err != nil {
+			return
+		}
+		err = retry(ctx, log, func() error { return m.others.asService(ctx, scope, next.call) })
+		if refusal(err) != "" { // it would always be rejected, and block the messages after it
 			log.Warn("a message was refused", "to", next.path, "error", err)
 		} else if err != nil {
 			return
 		}
-		persist(ctx, log, func() error { _, err := m.do(ctx, change{Do: "sent", To: to, Seq: next.seq}); return err })
+		retry(ctx, log, func() error {
+			_, err := m.do(ctx, change{Do: "sent", To: to, Seq: next.seq})
+			return err
+		})
 	}
 }
 
-// persist does something again and again, until it is done or refused, or ctx ends.
-func persist(ctx context.Context, log *slog.Logger, do func() error) error {
-	for try, wait := 1, againMin; ; try, wait = try+1, min(2*wait, againMax) {
-		err := do()
+// awaitMessage returns the first message to a service when there is one. It fails if ctx is done.
+func (m *market) awaitMessage(ctx context.Context, to string) (message, error) {
+	for {
+		changed := m.log.Changed()
+		var first message
+		m.log.Read(func() {
+			if waiting := m.shelf.outbox[to]; len(waiting) > 0 {
+				first = waiting[0]
+			}
+		})
+		if first.seq > 0 {
+			return first, nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return message{}, ctx.Err()
+		}
+	}
+}
+
+// retry calls try until it succeeds or is rejected, or ctx is done.
+func retry(ctx context.Context, log *slog.Logger, try func() error) error {
+	backoff := wait.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	for n := 0; ; n++ {
+		err := try()
 		if err == nil || refusal(err) != "" || ctx.Err() != nil {
 			return err
 		}
-		if try == 10 { // after some 20 s: it is more than a restart
+		if n == 9 { // after about 20 s, which is longer than a restart
 			log.Warn("a message waits, and all behind it", "error", err)
 		}
-		time.Sleep(wait) // nobody waits for us when the process ends
+		wait.Sleep(ctx, backoff.Delay(n))
 	}
 }

@@ -14,7 +14,8 @@ const payingMax = 10 * time.Minute // that a thing is kept for whom pay knows no
 
 // wallet opens the account of who asks. It is refused if he has opened it elsewhere.
 func (m *market) wallet(r *http.Request, user string) error {
-	return m.others.person(r, http.MethodPost, "/pay/accounts", "market-wallet", map[string]string{"user": user, "currency": currency}, nil)
+	body := map[string]string{"user": user, "currency": currency}
+	return m.others.post(r, "/pay/accounts", "market-wallet", body, nil)
 }
 
 // A transfer is one of pay.
@@ -28,8 +29,9 @@ type transfer struct {
 
 // pays says whether a transfer is all that buy asks for. Its reference proves nothing: the buyer can make one himself, of one won.
 func (t transfer) pays(l *Listing) bool {
-	return t.Escrow && t.ExpiresAt.Equal(l.Purchase.At.Add(heldMax)) && len(t.Legs) == 2 && t.Legs[0].Account == account(l.Purchase.Buyer) &&
-		t.Legs[1].Account == account(l.Seller) && t.Amount.Amount == fmt.Sprint(l.Price)
+	return t.Escrow && t.ExpiresAt.Equal(l.Purchase.At.Add(heldMax)) && len(t.Legs) == 2 &&
+		t.Legs[0].Account == account(l.Purchase.Buyer) && t.Legs[1].Account == account(l.Seller) &&
+		t.Amount.Amount == fmt.Sprint(l.Price)
 }
 
 func account(user string) string { return "acct_" + user + ":" + currency }
@@ -58,9 +60,12 @@ func (m *market) buy(r *http.Request, user string) (any, error) {
 	}
 	var hold transfer
 	step := change{Do: paid, ID: l.ID, Began: l.Purchase.At}
-	err = m.others.person(r, http.MethodPost, "/pay/transfers", fmt.Sprintf("market-%s-%d", l.ID, step.Began.UnixNano()), map[string]any{
-		"from": account(user), "to_user": l.Seller, "amount": map[string]any{"amount": l.Price, "currency": currency},
-		"escrow": true, "expires_at": step.Began.Add(heldMax), "memo": l.Title, "reference": l.ID}, &hold)
+	key := fmt.Sprintf("market-%s-%d", l.ID, step.Began.UnixNano())
+	err = m.others.post(r, "/pay/transfers", key, map[string]any{
+		"from": account(user), "to_user": l.Seller, "memo": l.Title, "reference": l.ID,
+		"amount": map[string]any{"amount": l.Price, "currency": currency},
+		"escrow": true, "expires_at": step.Began.Add(heldMax),
+	}, &hold)
 	if err != nil {
 		if notPaid.MatchString(refusal(err)) {
 			step.Do = "free"
@@ -75,7 +80,7 @@ func (m *market) buy(r *http.Request, user string) (any, error) {
 // end ends a purchase: the buyer has what is held captured for the seller, or the seller has it voided.
 func (m *market) end(verb, do string) handler {
 	return func(r *http.Request, user string) (any, error) {
-		l, err := m.shelf.get(r.PathValue("id"), user)
+		l, err := m.find(r.PathValue("id"), user)
 		if err != nil {
 			return nil, err
 		}
@@ -83,7 +88,8 @@ func (m *market) end(verb, do string) handler {
 			return nil, refuse("not-paid", "there is no payment that you could end so")
 		}
 		c := change{Do: do, ID: l.ID, Began: l.Purchase.At, Transfer: l.Purchase.Transfer}
-		if err := m.others.person(r, http.MethodPost, "/pay/transfers/"+c.Transfer+"/"+verb, "market-"+verb+"-"+c.Transfer, struct{}{}, nil); err != nil {
+		path, key := "/pay/transfers/"+c.Transfer+"/"+verb, "market-"+verb+"-"+c.Transfer
+		if err := m.others.post(r, path, key, struct{}{}, nil); err != nil {
 			return nil, err
 		}
 		return m.do(r.Context(), c)
@@ -103,7 +109,7 @@ func (m *market) settle(r *http.Request, l *Listing) (any, error) {
 	if l.Purchase.Transfer == "" {
 		path = "/pay/transfers?reference=" + l.ID
 	}
-	if m.others.person(r, http.MethodGet, path, "", nil, &found) != nil {
+	if m.others.get(r, path, &found) != nil {
 		return l, nil // pay is away, and this is what we know
 	}
 	for _, t := range append(found.Items, found.transfer) {

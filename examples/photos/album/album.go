@@ -67,11 +67,11 @@ type Album struct {
 	cache   *cache
 	log     *journal.Journal[change, error]
 	sending chan struct{}
-	end     context.CancelFunc
 	running sync.WaitGroup
 
+	photos map[ID]photo // read it in log.Read
+
 	mu     sync.Mutex
-	photos map[ID]photo     // guarded by mu
 	making map[string]*made // by the name in the cache; guarded by mu
 }
 
@@ -85,29 +85,14 @@ func Open(ctx context.Context, getenv func(string) string, b bucket.Bucket, e *e
 	if a.log, err = journal.Open(ctx, getenv, "photos", a.apply); err != nil {
 		return nil, err
 	}
-	ctx, a.end = context.WithCancel(context.Background())
-	a.running.Go(func() { a.poll(ctx) })
+	a.log.PollEvery(pollTime)
 	return a, nil
 }
 
 // Close waits for what is under way.
 func (a *Album) Close() error {
-	a.end()
 	a.running.Wait()
 	return a.log.Close()
-}
-
-// poll learns of what other processes write.
-func (a *Album) poll(ctx context.Context) {
-	for tick := time.NewTicker(pollTime); ; {
-		select {
-		case <-tick.C:
-			a.log.Poll()
-		case <-ctx.Done():
-			tick.Stop()
-			return
-		}
-	}
 }
 
 // apply is called with each entry of the journal. It alone changes photos.
@@ -116,8 +101,6 @@ func (a *Album) apply(_ time.Time, c change) error {
 	if err != nil {
 		return err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	p, known := a.photos[id]
 	at := slices.Index(p.by, c.By)
 	switch {
@@ -139,9 +122,11 @@ func (a *Album) apply(_ time.Time, c change) error {
 	return nil
 }
 
-// ParseID reads what String writes.
+// ParseID reads what String writes. For any other text it returns ErrUnknown.
 func ParseID(text string) (id ID, err error) {
-	if n, err := hex.Decode(id[:], []byte(text[:min(len(text), 2*len(id))])); err != nil || n != len(id) || id.String() != text {
+	decoded, _ := hex.DecodeString(text)
+	copy(id[:], decoded)
+	if id.String() != text {
 		return id, ErrUnknown
 	}
 	return id, nil
@@ -149,22 +134,25 @@ func ParseID(text string) (id ID, err error) {
 
 // find returns what is known of a photo, also if another process has just got it.
 func (a *Album) find(ctx context.Context, id ID) (photo, error) {
-	for fresh := false; ; fresh = true {
-		a.mu.Lock()
-		p, known := a.photos[id]
-		a.mu.Unlock()
-		switch {
-		case p.deleted:
-			return p, ErrDeleted
-		case known:
-			return p, nil
-		case fresh:
-			return p, ErrUnknown
-		}
-		if err := a.log.Fresh(ctx); err != nil {
-			return p, err
-		}
+	p, err := a.lookUp(id)
+	if err != ErrUnknown {
+		return p, err
 	}
+	if err := a.log.Fresh(ctx); err != nil {
+		return p, err
+	}
+	return a.lookUp(id)
+}
+
+func (a *Album) lookUp(id ID) (p photo, err error) {
+	a.log.Read(func() { p = a.photos[id] })
+	switch {
+	case p.deleted:
+		return p, ErrDeleted
+	case p.by == nil:
+		return p, ErrUnknown
+	}
+	return p, nil
 }
 
 // Add takes a photo. When it returns, the photo is on the disk, or in the bucket.
@@ -236,6 +224,10 @@ func (a *Album) Delete(ctx context.Context, id ID, user string, operator bool) (
 
 // Refusals are what the errors are over HTTP.
 var Refusals = []serve.Refusal{
-	serve.Refuse(ErrUnknown, 404, "photo-unknown"), serve.Refuse(ErrDeleted, 410, "photo-deleted"), serve.Refuse(ErrSender, 403, "not-the-sender"),
-	serve.Refuse(ErrBusy, 503, "busy"), serve.Refuse(engine.ErrFormat, 415, "photo-unreadable"), serve.Refuse(engine.ErrPixels, 413, "photo-too-large"),
+	serve.Refuse(ErrUnknown, 404, "photo-unknown"),
+	serve.Refuse(ErrDeleted, 410, "photo-deleted"),
+	serve.Refuse(ErrSender, 403, "not-the-sender"),
+	serve.Refuse(ErrBusy, 503, "busy"),
+	serve.Refuse(engine.ErrFormat, 415, "photo-unreadable"),
+	serve.Refuse(engine.ErrPixels, 413, "photo-too-large"),
 }

@@ -32,12 +32,10 @@ var errLate = errors.New("it takes long")
 
 // wait returns the error of the making once that is done, or errLate after a time.
 func (m *made) wait(ctx context.Context, within time.Duration) error {
-	late := time.NewTimer(within)
-	defer late.Stop()
 	select {
 	case <-m.done:
 		return m.err
-	case <-late.C:
+	case <-time.After(within):
 		return errLate
 	case <-ctx.Done():
 		return ctx.Err()
@@ -102,7 +100,8 @@ func (a *Album) make(id ID, width int) (*made, error) {
 	a.running.Go(func() { // whoever asked first may leave
 		ctx, cancel := context.WithTimeout(context.Background(), makingTime)
 		defer cancel()
-		if m.jpeg, m.err = a.scale(ctx, id, width); ctx.Err() != nil {
+		m.jpeg, m.err = a.scale(ctx, id, width)
+		if ctx.Err() != nil {
 			m.err = ErrBusy
 		}
 		a.mu.Lock()

@@ -35,8 +35,7 @@ func (e *Engine) runVips(ctx context.Context, photo io.Reader, info picture.Info
 	}
 	cmd.Stdin = photo
 	made, err := cmd.Output()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) && exit.Exited() { // it was not killed
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() { // it was not killed
 		first, _, _ := strings.Cut(string(exit.Stderr), "\n")
 		return nil, fmt.Errorf("%w: it %w (%.*s)", ErrFormat, picture.ErrDamaged, vipsErrorBytes, first)
 	}
