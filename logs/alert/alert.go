@@ -19,6 +19,7 @@ package alert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -34,8 +35,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"dongne/internal/metrics"
 	"dongne/internal/webhook"
 	"dongne/logs/store"
 )
@@ -75,12 +78,11 @@ type Alerts struct {
 	cancel  context.CancelFunc
 	working sync.WaitGroup
 
-	mu        sync.Mutex
-	kept      []kept                   // by name; elements are replaced, never changed in place; guarded by mu
-	seen      map[string]seen          // guarded by mu
-	wake      map[string]chan struct{} // of those that are watched; guarded by mu
-	delivered int64                    // attempts that were taken; guarded by mu
-	failed    int64                    // and those that were not; guarded by mu
+	mu                sync.Mutex
+	kept              []kept                   // by name; elements are replaced, never changed in place; guarded by mu
+	seen              map[string]seen          // guarded by mu
+	wake              map[string]chan struct{} // of those that are watched; guarded by mu
+	delivered, failed atomic.Int64             // attempts to send a webhook
 }
 
 // Alert is one as people write it.
@@ -123,9 +125,7 @@ func (o *Options) defaults() {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Secret == nil {
 		o.Secret = rand.Reader
 	}
@@ -226,12 +226,9 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 		all[at].Firing, all[at].Since = false, time.Time{}
 	}
 	all[at].Alert, all[at].Attempts, all[at].Next, all[at].GivenUp = alert, 0, time.Time{}, ""
-	if err := a.save(all); err != nil {
+	if err := a.replace(all, name); err != nil {
 		return v, false, err
 	}
-	a.kept = all
-	delete(a.seen, name) // so that it is asked now
-	a.watch(name)
 	v = a.view(&all[at])
 	v.Secret = all[at].Secret
 	return v, !ok, nil
@@ -245,14 +242,18 @@ func (a *Alerts) Delete(name string) (found bool, err error) {
 	if !ok {
 		return false, nil
 	}
-	all := slices.Delete(slices.Clone(a.kept), at, at+1)
+	return true, a.replace(slices.Delete(slices.Clone(a.kept), at, at+1), name)
+}
+
+// replace stores a list in which one alert has changed, and has that alert checked. It needs mu.
+func (a *Alerts) replace(all []kept, changed string) error {
 	if err := a.save(all); err != nil {
-		return true, err
+		return err
 	}
 	a.kept = all
-	delete(a.seen, name)
-	a.watch(name)
-	return true, nil
+	delete(a.seen, changed)
+	a.watch(changed)
+	return nil
 }
 
 // View is an alert as people see it.
@@ -302,19 +303,17 @@ func (a *Alerts) List() []View {
 // Metrics writes the counts, and what became of the webhooks, as Prometheus text. A count that could not be renewed is not there.
 func (a *Alerts) Metrics(w io.Writer) {
 	all := a.List()
-	a.mu.Lock()
-	delivered, failed := a.delivered, a.failed
-	a.mu.Unlock()
-	fmt.Fprint(w, "# HELP logs_alert_value Lines that the question of an alert found.\n# TYPE logs_alert_value gauge\n")
+	values := metrics.Gauge(w, "logs_alert_value", "Lines that the question of an alert found.")
 	for _, v := range all {
 		if v.Value != nil && v.Problem == "" {
-			fmt.Fprintf(w, "logs_alert_value{alert=%q} %d\n", v.Name, *v.Value)
+			values.Sample(*v.Value, "alert", v.Name)
 		}
 	}
-	fmt.Fprint(w, "# HELP logs_alert_firing Whether an alert fires.\n# TYPE logs_alert_firing gauge\n")
+	firing := metrics.Gauge(w, "logs_alert_firing", "Whether an alert fires.")
 	for _, v := range all {
-		fmt.Fprintf(w, "logs_alert_firing{alert=%q} %d\n", v.Name, map[bool]int{true: 1}[v.State == "firing"])
+		firing.Sample(v.State == "firing", "alert", v.Name)
 	}
-	fmt.Fprintf(w, "# HELP logs_alert_webhooks_total Attempts to deliver an event, by outcome.\n# TYPE logs_alert_webhooks_total counter\n"+
-		"logs_alert_webhooks_total{outcome=\"delivered\"} %d\nlogs_alert_webhooks_total{outcome=\"failed\"} %d\n", delivered, failed)
+	attempts := metrics.Counter(w, "logs_alert_webhooks_total", "Attempts to deliver an event, by outcome.")
+	attempts.Sample(a.delivered.Load(), "outcome", "delivered")
+	attempts.Sample(a.failed.Load(), "outcome", "failed")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/internal/webhook"
 	"dongne/logs/query"
 	"dongne/logs/store"
@@ -24,10 +25,7 @@ func every(within time.Duration) time.Duration { return min(max(within/10, every
 // watch has an alert looked after, from now on. It needs mu.
 func (a *Alerts) watch(name string) {
 	if wake := a.wake[name]; wake != nil {
-		select {
-		case wake <- struct{}{}:
-		default:
-		}
+		wait.Wake(wake)
 		return
 	}
 	wake := make(chan struct{}, 1)
@@ -38,13 +36,11 @@ func (a *Alerts) watch(name string) {
 			if !ok {
 				return
 			}
-			timer := time.NewTimer(next.Sub(a.options.Now()))
 			select {
-			case <-timer.C:
+			case <-time.After(next.Sub(a.options.Now())):
 			case <-wake:
 			case <-a.ctx.Done():
 			}
-			timer.Stop()
 		}
 	})
 }
@@ -183,8 +179,8 @@ func (a *Alerts) deliver(ctx context.Context, k *kept) {
 		}
 		now.Attempts++
 		now.Failure = outcome.Explain()
-		wait, again := webhook.RetryDelay(now.Attempts, a.options.Jitter(), outcome.RetryAfter)
-		now.Next = a.options.Now().Add(wait).UTC()
+		delay, again := webhook.RetryDelay(now.Attempts, a.options.Jitter(), outcome.RetryAfter)
+		now.Next = a.options.Now().Add(delay).UTC()
 		if outcome.Gone() {
 			now.GivenUp = "answered 410 Gone"
 		} else if !again {
@@ -194,12 +190,10 @@ func (a *Alerts) deliver(ctx context.Context, k *kept) {
 			now.Events, now.Next = nil, time.Time{}
 		}
 	})
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	if outcome.Delivered() {
-		a.delivered++
+		a.delivered.Add(1)
 	} else {
-		a.failed++
+		a.failed.Add(1)
 		a.options.Logger.Warn("a webhook was not delivered", "alert", k.Name, "event", e.ID, "status", outcome.Status, "error", outcome.Err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"time"
 
 	"dongne/internal/serve"
 	"dongne/logs/query"
@@ -23,9 +22,9 @@ const (
 
 // aggregationOf reads what /aggregate is asked.
 func (h handlers) aggregationOf(ctx context.Context, values url.Values) (q store.Aggregation, err error) {
-	span, field, err := within(values.Get("from"), values.Get("to"), h.now())
+	span, err := within(values.Get("from"), values.Get("to"), h.now())
 	if err != nil {
-		return q, invalid(field, err)
+		return q, err
 	}
 	if q.Query, err = h.read(ctx, query.Read, values.Get("q"), span); err != nil {
 		return q, err
@@ -34,21 +33,21 @@ func (h handlers) aggregationOf(ctx context.Context, values url.Values) (q store
 	if text := values.Get("interval"); text != "" {
 		interval, err := duration(text)
 		if err != nil {
-			return q, invalid("interval", err)
+			return q, serve.Invalid("interval", "%v", err)
 		}
 		q.Interval = int64(interval)
 	}
 	if q.By = list(values["by"]); len(q.By) > byMax {
-		return q, invalid("by", "want at most "+strconv.Itoa(byMax)+" fields")
+		return q, serve.Invalid("by", "want at most %d fields", byMax)
 	}
 	percentiles := list(values["p"])
 	if len(percentiles) > percentilesMax || len(percentiles) > 0 && q.Of == "" {
-		return q, invalid("p", "want at most "+strconv.Itoa(percentilesMax)+" percentiles, of a field that is named by of")
+		return q, serve.Invalid("p", "want at most %d percentiles, of a field that is named by of", percentilesMax)
 	}
 	for _, text := range percentiles {
 		p, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(p >= 0 && p <= 100) {
-			return q, invalid("p", "want numbers from 0 to 100, such as 50,99.9")
+			return q, serve.Invalid("p", "want numbers from 0 to 100, such as 50,99.9")
 		}
 		q.Percentiles = append(q.Percentiles, p)
 	}
@@ -82,7 +81,7 @@ type group struct {
 func groupOf(q *store.Aggregation, g *store.Group) group {
 	t := group{Count: g.Count}
 	if q.Interval > 0 {
-		t.Time = time.Unix(0, g.Time).UTC().Format(timeForm)
+		t.Time = formatTime(g.Time)
 	}
 	for i, value := range g.By {
 		if value == "" {

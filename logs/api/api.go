@@ -76,10 +76,7 @@ func newHandlers(engine Engine, now func() time.Time) handlers {
 
 // hold counts an answer's lines until release, or refuses them when too many wait for clients that read slowly.
 func (h handlers) hold(hits []store.Hit) (release func(), err error) {
-	bytes := int64(0)
-	for _, hit := range hits {
-		bytes += int64(len(hit.Line))
-	}
+	bytes := store.LineBytes(hits)
 	release = func() { h.answers.Add(-bytes) }
 	if h.answers.Add(bytes) > answersBytesMax {
 		release()
@@ -89,17 +86,20 @@ func (h handlers) hold(hits []store.Hit) (release func(), err error) {
 }
 
 // reads is the handler of a search.
-func reads(handle serve.Handler) serve.Handler {
-	return allowed(Read, func(w http.ResponseWriter, r *http.Request) error {
+func reads(handle serve.Handler) serve.Handler { return allowed(Read, WithTimeout(handle)) }
+
+// WithTimeout limits how long a search may take. After that, the store returns what it has found.
+func WithTimeout(handle serve.Handler) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
 		defer cancel()
 		return handle(w, r.WithContext(ctx))
-	})
+	}
 }
 
 // allowed is a handler for callers with a right.
 func allowed(right string, handle serve.Handler) serve.Handler {
-	return serve.Scoped(right, func(w http.ResponseWriter, r *http.Request) error { return problemOf(handle(w, r)) })
+	return serve.Scoped(right, func(w http.ResponseWriter, r *http.Request) error { return Problem(handle(w, r)) })
 }
 
 // refusals are what the store's errors are over HTTP.
@@ -117,8 +117,8 @@ var refusals = []struct {
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow"}, // where the store has no part of an answer to give
 }
 
-// problemOf makes an error what the client may read of it.
-func problemOf(err error) error {
+// Problem maps an error of the store to a response. It returns other errors unchanged.
+func Problem(err error) error {
 	if fault, ok := errors.AsType[*query.Error](err); ok {
 		return serve.Problem(http.StatusBadRequest, "query-invalid", "q: %v", fault)
 	}
@@ -133,9 +133,6 @@ func problemOf(err error) error {
 	}
 	return err
 }
-
-// Problem makes an error of the store what the client may read of it, whatever protocol that speaks.
-func Problem(err error) error { return problemOf(err) }
 
 func (h handlers) splits(w http.ResponseWriter, r *http.Request) error {
 	splits, err := h.engine.Splits(r.Context())

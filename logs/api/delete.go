@@ -40,13 +40,12 @@ type deleted struct {
 }
 
 func deletedOf(d store.Deletion) deleted {
-	text := func(ns int64) string { return time.Unix(0, ns).UTC().Format(timeForm) }
-	out := deleted{Number: d.Number, Q: d.Query, To: text(d.To), Left: d.Splits}
+	out := deleted{Number: d.Number, Q: d.Query, To: formatTime(d.To), Left: d.Splits}
 	if d.From != math.MinInt64 {
-		out.From = text(d.From)
+		out.From = formatTime(d.From)
 	}
 	if d.At != 0 {
-		out.At = text(d.At)
+		out.At = formatTime(d.At)
 	}
 	return out
 }
@@ -59,7 +58,7 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if asked.Q == "" {
-		return invalid("q", "want a query; * is every line")
+		return serve.Invalid("q", "want a query; * is every line")
 	}
 	q, err := query.Parse(asked.Q)
 	if err != nil {
@@ -69,9 +68,9 @@ func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	if asked.To == "" {
 		asked.To = when(now.Add(time.Duration(line.AheadMax)).Format(time.RFC3339Nano))
 	}
-	span, field, err := within(string(asked.From), string(asked.To), now)
+	span, err := within(string(asked.From), string(asked.To), now)
 	if err != nil {
-		return invalid(field, err)
+		return err
 	}
 	if err := serve.Stream(r); err != nil {
 		return err

@@ -75,5 +75,5 @@ func (h handlers) newest(ctx context.Context, text string, q store.Search) *near
 	if err != nil || len(found.Hits) == 0 {
 		return nil
 	}
-	return &nearest{text, time.Unix(0, found.Hits[0].Time).UTC().Format(timeForm)}
+	return &nearest{text, formatTime(found.Hits[0].Time)}
 }

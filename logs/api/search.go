@@ -3,10 +3,10 @@ package api
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
-	"strconv"
 	"time"
 
 	"dongne/internal/serve"
@@ -22,11 +22,6 @@ const (
 
 // timeForm is how times are written: always with nine digits, so that they sort as text.
 const timeForm = "2006-01-02T15:04:05.000000000Z"
-
-// invalid is the problem of a parameter.
-func invalid(name string, err any) error {
-	return serve.Problem(http.StatusBadRequest, "query-invalid", "%s: %v", name, err)
-}
 
 // search is what /search is asked: parameters of a GET, or the body of a POST.
 type search struct {
@@ -65,23 +60,21 @@ func searchOf(r *http.Request) (s search, err error) {
 
 // question makes what the store is asked of it.
 func (h handlers) question(ctx context.Context, s search) (q store.Search, err error) {
-	span, field, err := within(string(s.From), string(s.To), h.now())
+	span, err := within(string(s.From), string(s.To), h.now())
 	if err != nil {
-		return q, invalid(field, err)
+		return q, err
 	}
 	q.Query, err = h.read(ctx, query.Read, s.Q, span)
 	switch {
 	case err != nil:
 		return q, err
 	case s.Limit < 0 || s.Limit > hitsMax:
-		return q, invalid("limit", "want a number from 1 to "+strconv.Itoa(hitsMax))
+		return q, serve.Invalid("limit", "want a number from 1 to %d", hitsMax)
 	case s.Order != "" && s.Order != "asc" && s.Order != "desc":
-		return q, invalid("order", "want asc or desc")
+		return q, serve.Invalid("order", "want asc or desc")
 	}
 	q.From, q.To, q.Cursor, q.Ascending = span.from, span.to, s.Cursor, s.Order == "asc"
-	if q.Limit = s.Limit; q.Limit == 0 {
-		q.Limit = hits
-	}
+	q.Limit = cmp.Or(s.Limit, hits)
 	return q, nil
 }
 
@@ -107,15 +100,12 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer release()
-	end, err := json.Marshal(struct {
+	end := AppendJSON(nil, struct {
 		Next     string         `json:"next,omitempty"`
 		Coverage store.Coverage `json:"coverage"`
 		Nothing  *nothing       `json:"nothing,omitempty"`
 	}{found.Next, found.Coverage, empty})
-	if err != nil {
-		return err
-	}
-	out := begin(w, "application/json")
+	out := Begin(w, "application/json")
 	out.WriteString(`{"items":[`)
 	var item []byte
 	for i, hit := range found.Hits {
@@ -132,8 +122,8 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 	return out.Flush() // has the first error of all writes
 }
 
-// begin writes the head of an answer whose body may be too large to be held twice.
-func begin(w http.ResponseWriter, kind string) *bufio.Writer {
+// Begin writes the head of an answer whose body may be too large to be held twice.
+func Begin(w http.ResponseWriter, kind string) *bufio.Writer {
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("Cache-Control", "no-store")
 	return bufio.NewWriterSize(w, writeBytes)
@@ -144,7 +134,7 @@ func appendItem(b []byte, hit store.Hit) []byte {
 	b = append(b, `{"time":"`...)
 	b = time.Unix(0, hit.Time).UTC().AppendFormat(b, timeForm)
 	b = append(b, `","id":`...)
-	b = appendString(b, hit.ID)
+	b = AppendJSON(b, hit.ID)
 	if level := line.LevelOf(hit.Line); level != "" {
 		b = append(append(append(b, `,"level":"`...), level...), '"')
 	}
@@ -153,13 +143,13 @@ func appendItem(b []byte, hit store.Hit) []byte {
 	return append(b, '}')
 }
 
-// appendString appends a text as JSON.
-func appendString(b []byte, text string) []byte {
-	quoted, err := json.Marshal(text)
+// AppendJSON appends a value as JSON. It panics if the value has no JSON form, which is a bug.
+func AppendJSON(b []byte, v any) []byte {
+	text, err := json.Marshal(v)
 	if err != nil {
-		panic("api: a string does not encode: " + err.Error())
+		panic("api: a value does not encode: " + err.Error())
 	}
-	return append(b, quoted...)
+	return append(b, text...)
 }
 
 // appendLine appends a line as it is. A line break could only be white space between its tokens, and would end a field of an
@@ -174,3 +164,6 @@ func appendLine(b, line []byte) []byte {
 	}
 	return b
 }
+
+// formatTime formats Unix nanoseconds for a response.
+func formatTime(ns int64) string { return time.Unix(0, ns).UTC().Format(timeForm) }

@@ -5,18 +5,18 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
 	"sync"
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/internal/sse"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
 
 const (
 	retryMin, retrySpread = 500 * time.Millisecond, 1500 * time.Millisecond // until a stream's client comes back
-	commentEvery          = 15 * time.Second
+	keepAliveEvery        = 15 * time.Second
 	writeWithin           = 10 * time.Second // or the client is taken for gone
 )
 
@@ -39,15 +39,18 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	last := cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("last_event_id"))
 	s := stream{w: w, rc: http.NewResponseController(w), at: last}
-	s.write([]byte("retry: " + strconv.FormatInt((retryMin+rand.N(retrySpread)).Milliseconds(), 10) + "\n\n"))
+	s.write(sse.AppendRetry(nil, retryMin+rand.N(retrySpread)))
 	var beside sync.WaitGroup
-	beside.Go(func() { s.accompany(ctx, cancel, serve.Draining(r.Context())) })
+	beside.Go(func() {
+		KeepAlive(ctx, func() error { return s.write([]byte(":\n\n")) })
+		cancel()
+	})
 	err = h.engine.Tail(ctx, q, last, s.emit)
 	ended := ctx.Err() != nil || s.failed != nil // not by the engine
 	cancel()
 	beside.Wait()
 	if ended || err == nil {
-		s.write([]byte("event: bye\ndata: {}\n\n")) // to whoever is still there
+		s.write(sse.Append(nil, "", "bye", []byte("{}"))) // to whoever is still there
 		return nil
 	}
 	return err
@@ -55,29 +58,28 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 
 // stream is an answer under way. Once a write has failed nothing more is written.
 type stream struct {
-	mu     sync.Mutex // of all that follows
-	w      http.ResponseWriter
-	rc     *http.ResponseController
-	at     string // the position that the client knows
-	buf    []byte
-	failed error
+	mu        sync.Mutex // of all that follows
+	w         http.ResponseWriter
+	rc        *http.ResponseController
+	at        string // the position that the client knows
+	buf, item []byte
+	failed    error
 }
 
-// accompany keeps the stream alive while nothing matches, and ends it when the service shuts down or the client has gone.
-func (s *stream) accompany(ctx context.Context, end func(), draining <-chan struct{}) {
-	tick := time.NewTicker(commentEvery)
-	defer tick.Stop()
-	for {
+// KeepAlive calls ping regularly, so that proxies do not close an idle stream. It returns when
+// ping fails, the context of the request is done, or the service shuts down.
+func KeepAlive(ctx context.Context, ping func() error) {
+	for tick := time.Tick(keepAliveEvery); ; {
 		select {
-		case <-tick.C:
-			if s.write([]byte(":\n\n")) == nil {
-				continue
+		case <-tick:
+			if ping() != nil {
+				return
 			}
-		case <-draining:
+		case <-serve.Draining(ctx):
+			return
 		case <-ctx.Done():
+			return
 		}
-		end()
-		return
 	}
 }
 
@@ -105,15 +107,15 @@ func (s *stream) emit(hits []store.Hit, at string, reset bool) error {
 	defer s.mu.Unlock()
 	b := s.buf[:0]
 	if reset {
-		b = append(b, "event: reset\ndata: {\"reason\":\"the position is too old: lines were skipped\"}\n\n"...)
+		b = sse.Append(b, "", "reset", []byte(`{"reason":"the position is too old: lines were skipped"}`))
 	}
 	for i, hit := range hits {
+		id := ""
 		if i == len(hits)-1 {
-			b = append(b, "id: "+at+"\n"...)
+			id = at
 		}
-		b = append(b, "data: "...)
-		b = appendItem(b, hit)
-		b = append(b, "\n\n"...)
+		s.item = appendItem(s.item[:0], hit)
+		b = sse.Append(b, id, "", s.item)
 		if len(b) >= writeBytes {
 			if err := s.send(b); err != nil {
 				return err
@@ -122,7 +124,7 @@ func (s *stream) emit(hits []store.Hit, at string, reset bool) error {
 		}
 	}
 	if len(hits) == 0 && at != s.at {
-		b = append(b, "id: "+at+"\n\n"...)
+		b = sse.AppendID(b, at)
 	}
 	s.at, s.buf = at, b
 	return s.send(b)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/serve"
 	"dongne/logs/line"
 )
 
@@ -75,23 +76,23 @@ func duration(text string) (time.Duration, error) {
 type span struct{ from, to int64 }
 
 // within reads the two ends of a span, each of which may be "": open.
-func within(from, to string, now time.Time) (s span, field string, err error) {
+func within(from, to string, now time.Time) (s span, err error) {
 	if from == "" && to == "" {
-		return s, "", nil
+		return s, nil
 	}
 	s = span{math.MinInt64, math.MaxInt64}
 	if from != "" {
 		if s.from, err = moment(from, now); err != nil {
-			return s, "from", err
+			return s, serve.Invalid("from", "%v", err)
 		}
 	}
 	if to != "" {
 		if s.to, err = moment(to, now); err != nil {
-			return s, "to", err
+			return s, serve.Invalid("to", "%v", err)
 		}
 	}
 	if s.from >= s.to {
-		return s, "from", errOrder
+		return s, serve.Invalid("from", "%v", errOrder)
 	}
-	return s, "", nil
+	return s, nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dongne/internal/bucket"
+	"dongne/internal/wait"
 )
 
 // swap lets change work on a copy of the newest manifest and puts that in its place. Whenever the outcome is in doubt or another
@@ -55,15 +56,8 @@ func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) erro
 
 // pause waits for a random time that grows with the attempts, so that of many who race each gets through.
 func (c *Catalog) pause(ctx context.Context, try int) error {
-	most := min(pauseMin<<min(try, 10), pauseMax)
-	timer := time.NewTimer(time.Duration(c.random() % uint64(most)))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	most := wait.Backoff{Min: pauseMin, Max: pauseMax}.Delay(try)
+	return wait.Sleep(ctx, time.Duration(c.random()%uint64(most)))
 }
 
 // New is a split to be added. Its ID and Bytes are filled in here.

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,9 +9,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
+	"dongne/internal/sse"
 	"dongne/internal/terminal"
 )
 
@@ -23,8 +23,8 @@ const (
 // tail is a stream of new lines.
 type tail struct {
 	io.Closer
-	lines *bufio.Scanner
-	at    string // the position behind the last line
+	events *sse.Reader
+	at     string // the position behind the last line
 }
 
 // open opens the stream behind a position; "" is now.
@@ -37,9 +37,7 @@ func (s *search) open(ctx context.Context, at string) (*tail, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &tail{answer.Body, bufio.NewScanner(answer.Body), at}
-	t.lines.Buffer(nil, eventBytesMax)
-	return t, nil
+	return &tail{answer.Body, sse.NewReader(answer.Body, eventBytesMax), at}, nil
 }
 
 // follow shows lines as they come, until ctx ends; after a cut it goes on where it was. shown are ids of lines that were there before.
@@ -65,27 +63,20 @@ func (s *search) follow(ctx context.Context, t *tail, shown map[string]bool) err
 
 // read shows what comes until the stream is cut.
 func (s *search) read(t *tail, shown map[string]bool) error {
-	event, at := "", t.at
-	for t.lines.Scan() {
-		switch name, value, _ := strings.Cut(t.lines.Text(), ": "); name {
-		case "event":
-			if event = value; event == "reset" {
-				fmt.Fprintln(s.Stderr, "logs: lines are missing here: they came while this did not listen")
-			}
-		case "id":
-			at = value
-		case "data":
-			var i item
-			if event != "" || json.Unmarshal([]byte(value), &i) != nil || shown[i.ID] {
-				continue
-			}
+	for {
+		event, err := t.events.Next()
+		if err != nil {
+			return nil // follow reconnects
+		}
+		var i item
+		if event.Name == "reset" {
+			fmt.Fprintln(s.Stderr, "logs: lines are missing here: they came while this did not listen")
+		} else if event.Name == "" && json.Unmarshal([]byte(event.Data), &i) == nil && !shown[i.ID] {
 			s.show([]item{i})
-		case "":
-			event, t.at = "", at
-			if err := s.out.Flush(); err != nil {
-				return err
-			}
+		}
+		t.at = cmp.Or(event.ID, t.at)
+		if err := s.out.Flush(); err != nil {
+			return err
 		}
 	}
-	return nil
 }

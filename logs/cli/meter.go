@@ -1,11 +1,14 @@
 package cli
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"dongne/internal/terminal"
+	"dongne/internal/wait"
 )
 
 const showEvery = 200 * time.Millisecond
@@ -24,23 +27,19 @@ func (m *meter) show(c *terminal.Command) (stop func()) {
 	if !c.Progress {
 		return func() {}
 	}
-	done, gone := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(gone)
-		tick := time.NewTicker(showEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				c.Clear()
-				fmt.Fprint(c.Stderr, m.bar(time.Since(m.began)))
-			case <-done:
-				c.Clear()
-				return
-			}
-		}
-	}()
-	return func() { close(done); <-gone }
+	ctx, cancel := context.WithCancel(context.Background())
+	var showing sync.WaitGroup
+	showing.Go(func() {
+		wait.Every(ctx, showEvery, func(context.Context) {
+			c.Clear()
+			fmt.Fprint(c.Stderr, m.bar(time.Since(m.began)))
+		})
+		c.Clear()
+	})
+	return func() {
+		cancel()
+		showing.Wait()
+	}
 }
 
 // bar says how far it is after a time.

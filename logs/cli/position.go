@@ -12,7 +12,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
+
+	"dongne/internal/disk"
 )
 
 // beforeBytes is how much of what a file has before a position tells whether it is that file.
@@ -69,15 +72,7 @@ func (p *position) save(path string) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.Create(path + ".new")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return disk.WriteFile(path, text, disk.Options{Suffix: ".new", Perm: 0o666})
 }
 
 // rotatedName is what logrotate, and most programs that do it themselves, add to a file's name.
@@ -89,7 +84,8 @@ func rotated(path string) (names []string) {
 	entries, _ := os.ReadDir(filepath.Dir(path))
 	base := filepath.Base(path)
 	for _, e := range entries {
-		if len(e.Name()) <= len(base) || e.Name()[:len(base)] != base || !rotatedName.MatchString(e.Name()[len(base):]) {
+		suffix, ok := strings.CutPrefix(e.Name(), base)
+		if !ok || !rotatedName.MatchString(suffix) {
 			continue
 		}
 		if about, err := e.Info(); err == nil && about.Mode().IsRegular() {

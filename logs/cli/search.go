@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -108,7 +109,7 @@ func absolute(text string, now time.Time) string {
 func (s *search) past(ctx context.Context, most int) (last map[string]bool, err error) {
 	order, left, cursor := "desc", most, ""
 	if most == 0 {
-		order, left = "asc", int(^uint(0)>>1)
+		order, left = "asc", math.MaxInt
 	}
 	var newest []item
 	for first := true; left > 0 && (first || cursor != ""); first = false {

@@ -235,9 +235,8 @@ func (w *watched) turn() (more bool, err error) {
 		}
 		return true, nil
 	}
-	here, err1 := w.file.Stat()
-	there, err2 := os.Stat(w.path)
-	if err1 != nil || err2 != nil || os.SameFile(here, there) {
+	there, err := os.Stat(w.path)
+	if err != nil || w.isOpen(there) {
 		return false, nil
 	}
 	w.last = there.Size() > 0 || w.successor() != w.path // until then, who writes may still write here
@@ -246,16 +245,21 @@ func (w *watched) turn() (more bool, err error) {
 
 // successor returns the name of the file that came after this one.
 func (w *watched) successor() string {
-	here, err := w.file.Stat()
 	older := rotated(w.path)
 	at := slices.IndexFunc(older, func(name string) bool {
-		there, err2 := os.Stat(name)
-		return err == nil && err2 == nil && os.SameFile(here, there)
+		there, err := os.Stat(name)
+		return err == nil && w.isOpen(there)
 	})
 	if at >= 0 && at+1 < len(older) {
 		return older[at+1]
 	}
 	return w.path
+}
+
+// isOpen reports whether info describes the file that is being read.
+func (w *watched) isOpen(info fs.FileInfo) bool {
+	open, err := w.file.Stat()
+	return err == nil && os.SameFile(open, info)
 }
 
 func (w *watched) close() {
@@ -298,9 +302,6 @@ func (w *watched) open() error {
 
 func (w *watched) use(path string, last bool) (err error) {
 	w.file, err = os.Open(path)
-	if err != nil {
-		w.file = nil
-	}
 	w.last = last
 	return err
 }

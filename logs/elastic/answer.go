@@ -3,11 +3,10 @@ package elastic
 import (
 	"bufio"
 	"context"
-	"encoding/json"
-	"net/http"
 	"strconv"
 	"time"
 
+	"dongne/logs/api"
 	"dongne/logs/store"
 )
 
@@ -90,10 +89,7 @@ func (h *handlers) page(ctx context.Context, s *search, a *answer) error {
 		if err != nil {
 			return err
 		}
-		bytes := int64(0)
-		for _, hit := range found.Hits {
-			bytes += int64(len(hit.Line))
-		}
+		bytes := store.LineBytes(found.Hits)
 		a.held += bytes
 		if h.held.Add(bytes) > answersBytesMax {
 			return store.ErrAsked
@@ -120,19 +116,9 @@ func (h *handlers) total(ctx context.Context, s *search, a *answer) error {
 	return err
 }
 
-// begin writes the head of an answer whose body may be too large to be held twice.
-func begin(w http.ResponseWriter, media string) *bufio.Writer {
-	w.Header().Set("Content-Type", media)
-	w.Header().Set("Cache-Control", "no-store")
-	return bufio.NewWriterSize(w, 64<<10)
-}
-
 // write writes the hits by hand, as their lines are to stay what they are. status is that of one answer among several; 0: it is alone.
 func (a *answer) write(out *bufio.Writer, status int) {
-	head, err := json.Marshal(a)
-	if err != nil {
-		panic("elastic: an answer does not encode: " + err.Error())
-	}
+	head := api.AppendJSON(nil, a)
 	out.Write(head[:len(head)-1])
 	if status != 0 {
 		out.WriteString(`,"status":` + strconv.Itoa(status))
@@ -157,8 +143,8 @@ func (a *answer) write(out *bufio.Writer, status int) {
 
 // hit appends a hit.
 func (s *search) hit(b []byte, hit *store.Hit) []byte {
-	b = append(append(b, `{"_index":`...), quotedJSON(indexOf(hit.Line))...)
-	b = append(append(b, `,"_id":`...), quotedJSON(hit.ID)...)
+	b = api.AppendJSON(append(b, `{"_index":`...), indexOf(hit.Line))
+	b = api.AppendJSON(append(b, `,"_id":`...), hit.ID)
 	b = append(b, `,"_score":null`...)
 	switch f := s.source; {
 	case f == nil:
@@ -167,19 +153,15 @@ func (s *search) hit(b []byte, hit *store.Hit) []byte {
 		b = f.append(append(b, `,"_source":`...), hit.Line, "")
 	}
 	if len(s.fields) > 0 {
-		fields, err := json.Marshal(s.fieldsOf(hit))
-		if err != nil {
-			panic("elastic: a line's values do not encode: " + err.Error())
-		}
-		b = append(append(b, `,"fields":`...), fields...)
+		b = api.AppendJSON(append(b, `,"fields":`...), s.fieldsOf(hit))
 	}
 	for i, o := range s.sort {
 		b = append(b, map[bool]string{true: `,"sort":[`, false: ","}[i == 0]...)
 		switch {
 		case !o.time:
-			b = append(b, quotedJSON(hit.Cursor())...)
+			b = api.AppendJSON(b, hit.Cursor())
 		case o.write != nil:
-			b = append(b, quotedJSON(o.write(hit.Time))...)
+			b = api.AppendJSON(b, o.write(hit.Time))
 		default:
 			b = strconv.AppendInt(b, time.Unix(0, hit.Time).UnixMilli(), 10)
 		}

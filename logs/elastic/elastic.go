@@ -18,24 +18,22 @@ package elastic
 import (
 	"compress/gzip"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"dongne/internal/serve"
 	"dongne/logs/api"
+	"dongne/logs/ship"
 	"dongne/logs/store"
 )
 
 const (
-	answerWithin    = 30 * time.Second // for a request; the store then answers with what it has, and says so
-	answersBytesMax = 128 << 20        // of lines in answers that are not written yet
-	bodyBytesMax    = 1 << 20          // when it is inflated; the shell has the same limit for others
+	answersBytesMax = 128 << 20 // of lines in answers that are not written yet
+	bodyBytesMax    = 1 << 20   // when it is inflated; the shell has the same limit for others
 )
 
 // Engine is what this package needs of a store.
@@ -68,10 +66,8 @@ func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
 // answers is a handler whose errors clients of Elasticsearch understand.
 func answers(handle serve.Handler) serve.Handler {
 	return serve.Scoped(api.Read, func(w http.ResponseWriter, r *http.Request) error {
-		ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
-		defer cancel()
 		w.Header().Set("X-Elastic-Product", "Elasticsearch") // its clients talk to nothing else
-		err := handle(w, r.WithContext(ctx))
+		err := api.WithTimeout(handle)(w, r)
 		f := faultOf(err)
 		if f == nil {
 			return err
@@ -145,27 +141,11 @@ func (f *fault) answer() (r refusal) {
 	return r
 }
 
-// media is the type of an answer: some clients read none but the one that they ask for.
-func media(r *http.Request) string {
-	asked := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
-	for _, version := range []string{"8", "9"} {
-		if own := "application/vnd.elasticsearch+json;compatible-with=" + version; strings.Contains(asked, own) {
-			return own
-		}
-	}
-	return "application/json"
-}
-
 // write answers with JSON.
 func write(w http.ResponseWriter, r *http.Request, v any) error {
-	data, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", media(r))
-	w.Header().Set("Cache-Control", "no-store")
-	_, err = w.Write(append(data, '\n'))
-	return err
+	out := api.Begin(w, ship.ElasticMedia(r))
+	out.Write(append(api.AppendJSON(nil, v), '\n'))
+	return out.Flush()
 }
 
 // bodyOf reads a request's body, which some clients compress.
@@ -208,7 +188,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer h.release(a)
-	out := begin(w, media(r))
+	out := api.Begin(w, ship.ElasticMedia(r))
 	a.write(out, 0)
 	out.WriteByte('\n')
 	return out.Flush() // has the first error of all writes

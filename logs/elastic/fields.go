@@ -1,7 +1,6 @@
 package elastic
 
 import (
-	"encoding/json"
 	"net/http"
 	"regexp"
 	"slices"
@@ -120,5 +119,5 @@ func (h *handlers) capabilities(w http.ResponseWriter, r *http.Request) error {
 			found[f.Path] = map[string]capability{kind: {kind, f.Path == indexField, true, !isTime(f.Path)}}
 		}
 	}
-	return write(w, r, map[string]any{"indices": json.RawMessage(append(append([]byte("["), quotedJSON(nameOf(r))...), ']')), "fields": found})
+	return write(w, r, map[string]any{"indices": []string{nameOf(r)}, "fields": found})
 }

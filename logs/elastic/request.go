@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/logs/api"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
@@ -116,13 +117,7 @@ func (h *handlers) read(names string, parameters url.Values, raw []byte) (*searc
 
 // parameters takes over what the URL says, which counts more than the body.
 func (s *search) parameters(values url.Values, b *body) (err error) {
-	text := func(v any) json.RawMessage {
-		data, err := json.Marshal(v)
-		if err != nil {
-			panic("elastic: a text does not encode: " + err.Error())
-		}
-		return data
-	}
+	text := func(v any) json.RawMessage { return api.AppendJSON(nil, v) }
 	source := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value := values.Get(name)

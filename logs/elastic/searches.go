@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"dongne/internal/serve"
+	"dongne/logs/api"
+	"dongne/logs/ship"
 )
 
 const searchesMax = 100 // of one _msearch
@@ -38,7 +40,7 @@ func (h *handlers) searches(w http.ResponseWriter, r *http.Request) error {
 		return refuse("illegal_argument_exception", "want 1 to %d searches, each behind a line that says where", searchesMax)
 	}
 	began := h.now()
-	out := begin(w, media(r))
+	out := api.Begin(w, ship.ElasticMedia(r))
 	out.WriteString(`{"responses":[`)
 	for i := 0; i < len(lines); i += 2 {
 		if i > 0 {
@@ -51,11 +53,7 @@ func (h *handlers) searches(w http.ResponseWriter, r *http.Request) error {
 				f = &fault{http.StatusInternalServerError, "exception", "the search failed"}
 				serve.Logger(r.Context()).Error("a search failed", "error", err)
 			}
-			data, err := json.Marshal(f.answer())
-			if err != nil {
-				panic("elastic: an error does not encode: " + err.Error())
-			}
-			out.Write(data)
+			out.Write(api.AppendJSON(nil, f.answer()))
 			continue
 		}
 		a.write(out, http.StatusOK)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/logs/api"
 	"dongne/logs/line"
 	"dongne/logs/store"
 )
@@ -98,7 +99,7 @@ func (f *filter) append(out, raw []byte, path string) []byte {
 			if at = name.(string); path != "" {
 				at = path + "." + at
 			}
-			key = append(quotedJSON(name.(string)), ':')
+			key = append(api.AppendJSON(nil, name.(string)), ':')
 		}
 		var value json.RawMessage
 		if err := d.Decode(&value); err != nil {
@@ -123,14 +124,6 @@ func (f *filter) append(out, raw []byte, path string) []byte {
 		out = append(append(out, key...), value...)
 	}
 	return append(out, closing)
-}
-
-func quotedJSON(text string) []byte {
-	data, err := json.Marshal(text)
-	if err != nil {
-		panic("elastic: a text does not encode: " + err.Error())
-	}
-	return data
 }
 
 // field is one of those that an answer has beside the line, as an array of its values.
@@ -189,7 +182,7 @@ func (s *search) fieldsOf(hit *store.Hit) map[string][]json.RawMessage {
 	paths := line.Paths(hit.Line, cells)
 	for _, f := range s.fields {
 		if f.write != nil {
-			found[f.name] = []json.RawMessage{quotedJSON(f.write(hit.Time))}
+			found[f.name] = []json.RawMessage{api.AppendJSON(nil, f.write(hit.Time))}
 			continue
 		}
 		values := map[string][]json.RawMessage{}

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/serve"
+	"dongne/logs/api"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
 
-var errSelector = invalid("query", `want a stream selector such as {service="pay"}`)
+var errSelector = serve.Invalid("query", `want a stream selector such as {service="pay"}`)
 
 // labels answers with the names of the labels that lines have.
 func (h *handlers) labels(w http.ResponseWriter, r *http.Request) error {
@@ -55,7 +57,7 @@ func (h *handlers) selected(r *http.Request, selectors []string) (s span, root *
 }
 
 func list(w http.ResponseWriter, data any) error {
-	return write(w, append(appendJSON([]byte(`{"status":"success","data":`), data), "}\n"...))
+	return write(w, append(api.AppendJSON([]byte(`{"status":"success","data":`), data), "}\n"...))
 }
 
 // values answers with the values of one label.
@@ -116,7 +118,7 @@ func (h *handlers) stats(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return write(w, append(appendJSON(nil, map[string]int64{
+	return write(w, append(api.AppendJSON(nil, map[string]int64{
 		"streams": int64(len(found.Groups)), "chunks": int64(found.Coverage.Searched), "entries": found.Total, "bytes": int64(h.bytesOf(found.Total)),
 	}), '\n'))
 }
@@ -139,7 +141,7 @@ func (h *handlers) volume(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if by := values.Get("aggregateBy"); by != "" && by != "series" {
-		return invalid("aggregateBy", "want series")
+		return serve.Invalid("aggregateBy", "want series")
 	}
 	a, err := h.asked(r, s)
 	if err == nil && a.lines == nil {

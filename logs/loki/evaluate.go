@@ -6,6 +6,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"dongne/logs/api"
 )
 
 // series are numbers with the same labels, one for each time; NaN where there is none.
@@ -61,7 +63,7 @@ func (g *grouping) of(labels map[string]string) map[string]string {
 }
 
 // key is the same for the same labels.
-func key(labels map[string]string) string { return string(appendJSON(nil, labels)) }
+func key(labels map[string]string) string { return string(api.AppendJSON(nil, labels)) }
 
 // cell is what is known of the lines of a bucket of time, or of several.
 type cell struct {

@@ -47,10 +47,7 @@ import (
 	"dongne/logs/store"
 )
 
-const (
-	answerWithin    = 30 * time.Second // the store then answers with what it has, and says so
-	waitingBytesMax = 64 << 20         // of lines in answers that are not written yet; an answer takes some three times as much
-)
+const waitingBytesMax = 64 << 20 // of lines in answers that are not written yet; an answer takes some three times as much
 
 // Engine is what this package needs of a store.
 type Engine interface {
@@ -71,13 +68,13 @@ func Routes(engine Engine) map[string]serve.Handler { return routes(engine, time
 func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
 	h := &handlers{engine: engine, now: now}
 	return map[string]serve.Handler{
-		"GET /loki/api/v1/query_range":         h.answers(h.queryRange),
-		"GET /loki/api/v1/query":               h.answers(h.query),
-		"GET /loki/api/v1/labels":              h.answers(h.labels),
-		"GET /loki/api/v1/label/{name}/values": h.answers(h.values),
-		"GET /loki/api/v1/series":              h.answers(h.series),
-		"GET /loki/api/v1/index/stats":         h.answers(h.stats),
-		"GET /loki/api/v1/index/volume":        h.answers(h.volume),
+		"GET /loki/api/v1/query_range":         answers(h.queryRange),
+		"GET /loki/api/v1/query":               answers(h.query),
+		"GET /loki/api/v1/labels":              answers(h.labels),
+		"GET /loki/api/v1/label/{name}/values": answers(h.values),
+		"GET /loki/api/v1/series":              answers(h.series),
+		"GET /loki/api/v1/index/stats":         answers(h.stats),
+		"GET /loki/api/v1/index/volume":        answers(h.volume),
 		"GET /loki/api/v1/tail":                allowed(h.tail),
 	}
 }
@@ -90,13 +87,7 @@ type handlers struct {
 }
 
 // answers is the handler of a question that is answered at once.
-func (h *handlers) answers(handle serve.Handler) serve.Handler {
-	return allowed(func(w http.ResponseWriter, r *http.Request) error {
-		ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
-		defer cancel()
-		return handle(w, r.WithContext(ctx))
-	})
-}
+func answers(handle serve.Handler) serve.Handler { return allowed(api.WithTimeout(handle)) }
 
 // allowed is a handler for who may search. What is refused after that is told as text, as Loki does: Grafana shows that to people.
 func allowed(handle serve.Handler) serve.Handler {
@@ -118,10 +109,6 @@ func allowed(handle serve.Handler) serve.Handler {
 		_, err = io.WriteString(w, text+"\n")
 		return err
 	})
-}
-
-func invalid(parameter string, err any) error {
-	return serve.Problem(http.StatusBadRequest, "query-invalid", "%s: %v", parameter, err)
 }
 
 // coverage collects on how much an answer rests.
@@ -158,14 +145,14 @@ func (c *coverage) warnings() (all []string) {
 func (h *handlers) success(w http.ResponseWriter, r *http.Request, kind string, c *coverage, began time.Time, result func([]byte) []byte) error {
 	b := []byte(`{"status":"success",`)
 	if warnings := c.warnings(); warnings != nil {
-		b = append(appendJSON(append(b, `"warnings":`...), warnings), ',')
+		b = append(api.AppendJSON(append(b, `"warnings":`...), warnings), ',')
 	}
 	b = append(append(append(b, `"data":{"resultType":"`...), kind...), '"')
 	if categorized(r) && kind == "streams" {
 		b = append(b, `,"encodingFlags":["`+categorize+`"]`...)
 	}
 	b = result(append(b, `,"result":`...))
-	b = appendJSON(append(b, `,"stats":`...), map[string]any{"summary": map[string]any{
+	b = api.AppendJSON(append(b, `,"stats":`...), map[string]any{"summary": map[string]any{
 		"execTime": h.now().Sub(began).Seconds(), "totalBytesProcessed": c.bytes,
 	}})
 	return write(w, append(b, "}}\n"...))

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/serve"
+	"dongne/logs/api"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
@@ -39,7 +41,7 @@ func (h *handlers) queryRange(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if interval := values.Get("interval"); interval != "" && interval != "0" {
-		return invalid("interval", "all lines are sent, however near to each other")
+		return serve.Invalid("interval", "all lines are sent, however near to each other")
 	}
 	a, err := h.asked(r, s)
 	if err != nil {
@@ -51,11 +53,11 @@ func (h *handlers) queryRange(w http.ResponseWriter, r *http.Request) error {
 	step := time.Duration(max(1, (s.to-s.from)/1e9/timesUsual)) * time.Second
 	if text := values.Get("step"); text != "" {
 		if step, err = seconds(text); err != nil {
-			return invalid("step", err)
+			return serve.Invalid("step", "%v", err)
 		}
 	}
 	if step <= 0 || (s.to-s.from)/int64(step) > timesMax {
-		return invalid("step", "want more than 0, and at most 11000 times between start and end")
+		return serve.Invalid("step", "want more than 0, and at most 11000 times between start and end")
 	}
 	e := &evaluation{handlers: h, ctx: r.Context(), start: s.from, step: int64(step), n: int((s.to-s.from)/int64(step)) + 1}
 	all, err := e.value(a.metric, nil, nil)
@@ -72,7 +74,7 @@ func (h *handlers) query(w http.ResponseWriter, r *http.Request) error {
 	if text := r.URL.Query().Get("time"); text != "" {
 		var err error
 		if at, err = moment(text); err != nil {
-			return invalid("time", err)
+			return serve.Invalid("time", "%v", err)
 		}
 	}
 	a, err := h.asked(r, span{at - int64(usually), at})
@@ -80,7 +82,7 @@ func (h *handlers) query(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if a.lines != nil {
-		return invalid("query", errInstant)
+		return serve.Invalid("query", "%v", errInstant)
 	}
 	e := &evaluation{handlers: h, ctx: r.Context(), start: at, step: 1, n: 1}
 	all, err := e.value(a.metric, nil, nil)
@@ -100,7 +102,7 @@ func (e *evaluation) appendSeries(b []byte, all []series, key string) []byte {
 		if b[len(b)-1] != '[' {
 			b = append(b, ',')
 		}
-		b = appendJSON(append(b, `{"metric":`...), s.labels)
+		b = api.AppendJSON(append(b, `{"metric":`...), s.labels)
 		b = append(b, `,"`+key+`":`...)
 		if key == "values" {
 			b = append(b, '[')
@@ -134,7 +136,7 @@ func (h *handlers) find(w http.ResponseWriter, r *http.Request, l *lines, s span
 	}
 	direction := strings.ToLower(values.Get("direction"))
 	if !slices.Contains([]string{"", "forward", "backward"}, direction) {
-		return invalid("direction", "want forward or backward")
+		return serve.Invalid("direction", "want forward or backward")
 	}
 	v := &viewer{asked: l}
 	if v.labels, err = h.labelsOf(r.Context(), l.selector, s); err != nil {
@@ -144,10 +146,7 @@ func (h *handlers) find(w http.ResponseWriter, r *http.Request, l *lines, s span
 	if err != nil {
 		return err
 	}
-	bytes := int64(0)
-	for _, hit := range found.Hits {
-		bytes += int64(len(hit.Line))
-	}
+	bytes := store.LineBytes(found.Hits)
 	defer h.waiting.Add(-bytes)
 	if h.waiting.Add(bytes) > waitingBytesMax {
 		return store.ErrAsked
@@ -163,7 +162,7 @@ func limitOf(text string) (int, error) {
 	}
 	limit, err := strconv.Atoi(text)
 	if err != nil || limit < 1 || limit > entriesMax {
-		return 0, invalid("limit", "want a number from 1 to "+strconv.Itoa(entriesMax))
+		return 0, serve.Invalid("limit", "want a number from 1 to %d", entriesMax)
 	}
 	return limit, nil
 }

@@ -2,12 +2,12 @@ package loki
 
 import (
 	"bytes"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"dongne/logs/api"
 	"dongne/logs/line"
 	"dongne/logs/store"
 )
@@ -120,7 +120,7 @@ func (v *viewer) streamsOf(hits []store.Hit, categories bool) *streams {
 			maps.Copy(e.labels, e.metadata)
 			maps.Copy(e.labels, e.parsed)
 		}
-		key := string(appendJSON(nil, e.labels))
+		key := string(api.AppendJSON(nil, e.labels))
 		b, known := s.values[key]
 		if !known {
 			s.order = append(s.order, key)
@@ -128,11 +128,11 @@ func (v *viewer) streamsOf(hits []store.Hit, categories bool) *streams {
 			b = append(b, ',')
 		}
 		b = strconv.AppendInt(append(b, `["`...), e.ns, 10)
-		b = appendJSON(append(b, `",`...), e.text)
+		b = api.AppendJSON(append(b, `",`...), e.text)
 		if categories {
 			beside := map[string]map[string]string{"structuredMetadata": e.metadata, "parsed": e.parsed}
 			maps.DeleteFunc(beside, func(_ string, labels map[string]string) bool { return len(labels) == 0 })
-			b = appendJSON(append(b, ','), beside)
+			b = api.AppendJSON(append(b, ','), beside)
 		}
 		s.values[key] = append(b, ']')
 	}
@@ -150,13 +150,4 @@ func (s *streams) append(b []byte) []byte {
 		b = append(append(append(b, `,"values":[`...), s.values[labels]...), `]}`...)
 	}
 	return append(b, ']')
-}
-
-// appendJSON appends a value that always encodes.
-func appendJSON(b []byte, v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("loki: " + err.Error())
-	}
-	return append(b, text...)
 }

@@ -10,14 +10,12 @@ import (
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/logs/api"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
 
-const (
-	tailsMax  = 256              // at once
-	pingEvery = 15 * time.Second // keeps proxies from ending it
-)
+const tailsMax = 256 // at once
 
 // tail sends the newest lines of the time from start on, and then those that come.
 func (h *handlers) tail(w http.ResponseWriter, r *http.Request) error {
@@ -36,7 +34,10 @@ func (h *handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	var beside sync.WaitGroup
 	beside.Go(func() { to.listen(); cancel() }) // whatever ended it
-	beside.Go(func() { to.accompany(ctx, cancel, serve.Draining(r.Context())) })
+	beside.Go(func() {
+		api.KeepAlive(ctx, func() error { return to.write(framePing, nil) })
+		cancel()
+	})
 	f := follower{viewer: v, to: to, categories: categorized(r)}
 	h.engine.Tail(ctx, first.Query, "", func(hits []store.Hit, _ string, reset bool) error { // ends as the socket does
 		if f.sent != nil {
@@ -67,11 +68,11 @@ func (h *handlers) tailed(r *http.Request) (v *viewer, first store.Search, err e
 		return nil, first, err
 	}
 	if delay := values.Get("delay_for"); delay != "" && delay != "0" {
-		return nil, first, invalid("delay_for", "lines are sent as they come")
+		return nil, first, serve.Invalid("delay_for", "lines are sent as they come")
 	}
 	a, err := h.asked(r, s)
 	if err == nil && a.lines == nil {
-		err = invalid("query", "want lines, not numbers")
+		err = serve.Invalid("query", "want lines, not numbers")
 	}
 	if err != nil {
 		return nil, first, err
@@ -80,25 +81,6 @@ func (h *handlers) tailed(r *http.Request) (v *viewer, first store.Search, err e
 	v = &viewer{asked: a.lines}
 	v.labels, err = h.labelsOf(r.Context(), a.lines.selector, s)
 	return v, first, err
-}
-
-// accompany keeps the socket alive while nothing comes, and ends it when the service shuts down.
-func (s *socket) accompany(ctx context.Context, end func(), draining <-chan struct{}) {
-	tick := time.NewTicker(pingEvery)
-	defer tick.Stop()
-	defer end()
-	for {
-		select {
-		case <-tick.C:
-			if s.write(framePing, nil) != nil {
-				return
-			}
-		case <-draining:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // follower sends lines as they come.

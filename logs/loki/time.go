@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dongne/internal/serve"
 )
 
 const (
@@ -57,23 +59,23 @@ func within(values url.Values, now time.Time) (s span, err error) {
 	s.to = now.UnixNano()
 	if text := values.Get("end"); text != "" {
 		if s.to, err = moment(text); err != nil {
-			return s, invalid("end", err)
+			return s, serve.Invalid("end", "%v", err)
 		}
 	}
 	since := usually
 	if text := values.Get("since"); text != "" {
 		if since, err = seconds(text); err != nil {
-			return s, invalid("since", err)
+			return s, serve.Invalid("since", "%v", err)
 		}
 	}
 	s.from = min(s.to, now.UnixNano()) - int64(since)
 	if text := values.Get("start"); text != "" {
 		if s.from, err = moment(text); err != nil {
-			return s, invalid("start", err)
+			return s, serve.Invalid("start", "%v", err)
 		}
 	}
 	if s.from > s.to || s.to-s.from < 0 || s.to-s.from > int64(durationMax) {
-		return s, invalid("start", errOrder)
+		return s, serve.Invalid("start", "%v", errOrder)
 	}
 	if s == (span{}) {
 		return span{1, 1}, nil // just as empty, but the store would read 0 to 0 as all time

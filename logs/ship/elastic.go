@@ -219,12 +219,9 @@ func (b *batch) message(doc []byte) (said []format.Field, ns int64) {
 		return nil, 0
 	}
 	b.names(indexField)
-	for _, path := range paths {
-		top, _, _ := strings.Cut(path, ".")
-		b.keys[top] = true
-	}
+	timed := b.takeNames(doc, paths)
 	said, ns = b.reader.Read(line.Plain(doc[b.cells[at].Start:b.cells[at].End], nil), b.now)
-	if _, timed := b.clock().Written(doc, b.cells, line.Stamps(paths)); timed {
+	if timed {
 		ns = 0
 	}
 	return said, ns

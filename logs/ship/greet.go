@@ -1,9 +1,8 @@
 package ship
 
 import (
-	"encoding/json"
+	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"dongne/internal/serve"
@@ -76,42 +75,30 @@ func Elastic(w http.ResponseWriter, r *http.Request) error {
 // IsElastic says whether GET / is from a client of Elasticsearch, or from another program: browsers ask for HTML.
 func IsElastic(r *http.Request) bool { return !strings.Contains(r.Header.Get("Accept"), "text/html") }
 
-// elasticJSON answers in the media type that was asked for, without which some clients read nothing.
-func elasticJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) error {
-	media := "application/json"
+// ElasticMedia returns the media type that a client of Elasticsearch asks for. Some read no other.
+func ElasticMedia(r *http.Request) string {
+	asked := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
 	for _, version := range []string{"8", "9"} {
-		asked := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
-		if own := "application/vnd.elasticsearch+json;compatible-with=" + version; strings.Contains(asked, own) {
-			media = own
+		media := "application/vnd.elasticsearch+json;compatible-with=" + version
+		if strings.Contains(asked, media) {
+			return media
 		}
 	}
-	elasticHead(w, media, len(body))
-	w.WriteHeader(status)
-	_, err := w.Write(body)
-	return err
+	return "application/json"
 }
 
-// elasticHead names the product: Elastic's clients talk to no other.
-func elasticHead(w http.ResponseWriter, media string, length int) {
+func elasticJSON(w http.ResponseWriter, r *http.Request, status int, body []byte) error {
+	return writeElastic(w, status, ElasticMedia(r), body)
+}
+
+// writeElastic names the product in the response, because Elastic's clients accept no other.
+func writeElastic(w http.ResponseWriter, status int, media string, body []byte) error {
 	w.Header().Set("X-Elastic-Product", "Elasticsearch")
-	w.Header().Set("Content-Type", media)
-	w.Header().Set("Content-Length", strconv.Itoa(length))
+	return writeBody(w, status, media, body)
 }
 
 func elasticError(w http.ResponseWriter, status int, kind, reason string) error {
-	type cause struct {
-		Type   string `json:"type"`
-		Reason string `json:"reason"`
-	}
-	body, err := json.Marshal(struct {
-		Error  cause `json:"error"`
-		Status int   `json:"status"`
-	}{cause{kind, reason}, status})
-	if err != nil {
-		return err
-	}
-	elasticHead(w, "application/json", len(body))
-	w.WriteHeader(status)
-	_, err = w.Write(body)
-	return err
+	body := appendString([]byte(`{"error":{"type":`), kind)
+	body = appendString(append(body, `,"reason":`...), reason)
+	return writeElastic(w, status, "application/json", fmt.Appendf(body, `},"status":%d}`, status))
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"regexp"
 	"strings"
-	"time"
 
 	"dongne/logs/format"
 	"dongne/logs/line"
@@ -33,12 +32,8 @@ func (b *batch) lineOf(p pushed) []byte {
 	var said []format.Field
 	if b.object(object) {
 		b.names()
-		paths := line.Paths(object, b.cells)
-		for _, path := range paths {
-			top, _, _ := strings.Cut(path, ".")
-			b.keys[top] = true
-		}
-		if _, timed := b.clock().Written(object, b.cells, line.Stamps(paths)); timed {
+		timed := b.takeNames(object, line.Paths(object, b.cells))
+		if timed {
 			p.ns = 0
 		}
 		b.made = appendOpen(b.made, object)
@@ -67,6 +62,17 @@ func (b *batch) lineOf(p pushed) []byte {
 	b.appendSaid(said)
 	b.made = append(b.made, '}')
 	return oneLine(b.made[begin:])
+}
+
+// takeNames reserves the top-level names of the object that was scanned last, and reports whether
+// the object contains its time.
+func (b *batch) takeNames(object []byte, paths []string) (timed bool) {
+	for _, path := range paths {
+		top, _, _ := strings.Cut(path, ".")
+		b.keys[top] = true
+	}
+	_, timed = b.clock().Written(object, b.cells, line.Stamps(paths))
+	return timed
 }
 
 // appendSaid adds what a text says to the line that is being made.
@@ -149,11 +155,4 @@ func joined(data []byte, n int) int {
 		n = min(n+len(next)+1, len(data))
 	}
 	return n
-}
-
-// asked reads how the sender wants texts to be read: the parameters format and time_zone.
-func (b *batch) asked(name, zone string, now time.Time) (err error) {
-	b.now = now.UnixNano()
-	b.reader, err = format.New(name, zone)
-	return err
 }

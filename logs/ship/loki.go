@@ -145,10 +145,7 @@ func readStream(message []byte, each func(pushed, error)) error {
 }
 
 func (p *pushed) read(message []byte) error {
-	if len(message) > line.BytesMax {
-		return errLong
-	}
-	return fields(message, func(field int, _ uint64, data []byte) error {
+	return lineFields(message, func(field int, _ uint64, data []byte) error {
 		switch field {
 		case 1:
 			return fields(data, func(field int, number uint64, _ []byte) error {

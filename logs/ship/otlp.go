@@ -261,8 +261,8 @@ func otlpAnswer(w http.ResponseWriter, r *http.Request, rejected int, warning er
 		return serve.JSON(w, http.StatusOK, answer)
 	}
 	var body []byte
-	if p := answer.Partial; p != nil {
-		body = appendField(nil, 1, appendField(appendNumber(nil, 1, uint64(p.Rejected)), 2, []byte(p.Message)))
+	if warning != nil {
+		body = appendField(nil, 1, protoStatus(rejected, warning.Error()))
 	}
 	return writeProto(w, http.StatusOK, body)
 }
@@ -272,19 +272,15 @@ func refuseOTLP(w http.ResponseWriter, r *http.Request, f refusal) error {
 	if f.status == http.StatusInsufficientStorage {
 		f.status = http.StatusServiceUnavailable
 	}
-	const unavailable, invalid = 14, 3 // google.rpc.Code
-	code := invalid
+	code := codeInvalid
 	if f.again() {
-		code = unavailable
+		code = codeUnavailable
 		w.Header().Set("Retry-After", strconv.Itoa(int(retryWait.Seconds())))
 	}
 	if isProto(r) {
-		return writeProto(w, f.status, appendField(appendNumber(nil, 1, uint64(code)), 2, []byte(f.err.Error())))
+		return writeProto(w, f.status, protoStatus(code, f.err.Error()))
 	}
-	return serve.JSON(w, f.status, struct {
-		Code    int    `json:"code"`
-		Message string `json:"message"`
-	}{code, f.err.Error()})
+	return serve.JSON(w, f.status, map[string]any{"code": code, "message": f.err.Error()})
 }
 
 // otlpProblems makes a google.rpc.Status of a problem where the request is protobuf: exporters read no other (OTLP specification, OTLP/HTTP Response, Failures).
@@ -295,15 +291,22 @@ func otlpProblems(next serve.Handler) serve.Handler {
 		if !ok || !isProto(r) || problem.Status() == http.StatusUnauthorized { // which has a header of its own
 			return err
 		}
-		const invalid = 3
-		return writeProto(w, problem.Status(), appendField(appendNumber(nil, 1, invalid), 2, []byte(serve.Detail(problem))))
+		return writeProto(w, problem.Status(), protoStatus(codeInvalid, serve.Detail(problem)))
 	}
 }
 
 func writeProto(w http.ResponseWriter, status int, body []byte) error {
-	w.Header().Set("Content-Type", "application/x-protobuf")
-	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
-	w.WriteHeader(status)
-	_, err := w.Write(body)
-	return err
+	return writeBody(w, status, "application/x-protobuf", body)
+}
+
+// Values of google.rpc.Code.
+const (
+	codeInvalid     = 3
+	codeUnavailable = 14
+)
+
+// protoStatus encodes a number and a text as fields 1 and 2. Both google.rpc.Status and
+// ExportLogsPartialSuccess have this form.
+func protoStatus(number int, text string) []byte {
+	return appendField(appendNumber(nil, 1, uint64(number)), 2, []byte(text))
 }

@@ -48,6 +48,14 @@ func exportProto(body []byte, each func(resource, from *scope, r *record, err er
 	return nil, nil
 }
 
+// lineFields is fields for a message that becomes part of a line. It fails if that is too long.
+func lineFields(message []byte, f func(field int, number uint64, data []byte) error) error {
+	if len(message) > line.BytesMax {
+		return errLong
+	}
+	return fields(message, f)
+}
+
 // protoParts calls f for each field of a number, which must be of the kind that has a length.
 func protoParts(message []byte, number int, f func([]byte) error) error {
 	return fields(message, func(field int, _ uint64, data []byte) error {
@@ -59,10 +67,7 @@ func protoParts(message []byte, number int, f func([]byte) error) error {
 }
 
 func (s *scope) read(message []byte) error {
-	if len(message) > line.BytesMax {
-		return errLong
-	}
-	return fields(message, func(field int, _ uint64, data []byte) error {
+	return lineFields(message, func(field int, _ uint64, data []byte) error {
 		switch field {
 		case 1:
 			s.Name = string(data)
@@ -76,10 +81,7 @@ func (s *scope) read(message []byte) error {
 }
 
 func (r *record) read(message []byte) error {
-	if len(message) > line.BytesMax {
-		return errLong
-	}
-	return fields(message, func(field int, number uint64, data []byte) error {
+	return lineFields(message, func(field int, number uint64, data []byte) error {
 		switch field {
 		case 1:
 			r.TimeUnixNano = strconv.AppendUint(nil, number, 10)
@@ -129,11 +131,9 @@ func (v *anyValue) read(message []byte, depth int) error {
 		*v = anyValue{}
 		switch field {
 		case 1:
-			text := string(data)
-			v.StringValue = &text
+			v.StringValue = new(string(data))
 		case 2:
-			is := number != 0
-			v.BoolValue = &is
+			v.BoolValue = new(number != 0)
 		case 3:
 			v.IntValue = strconv.AppendInt(nil, int64(number), 10)
 		case 4:
@@ -150,8 +150,7 @@ func (v *anyValue) read(message []byte, depth int) error {
 			v.KvlistValue = &struct{ Values []attribute }{}
 			return protoParts(data, 1, func(data []byte) error { return readAttribute(&v.KvlistValue.Values, data, depth+1) })
 		case 7:
-			text := base64.StdEncoding.EncodeToString(data)
-			v.BytesValue = &text
+			v.BytesValue = new(base64.StdEncoding.EncodeToString(data))
 		}
 		return nil
 	})

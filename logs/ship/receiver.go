@@ -2,12 +2,15 @@ package ship
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"sync"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // A Receiver receives messages of syslog over UDP (RFC 5426) and TCP (RFC 6587), on one port of both.
@@ -41,8 +44,9 @@ type Receiver struct {
 	tcp     net.Listener
 	udp     net.PacketConn
 	readers sync.WaitGroup
-	ended   chan struct{} // closed when no reader is left
-	kept    chan struct{} // and when all that they read is kept
+	ended   context.Context // done when no reader is left
+	end     context.CancelFunc
+	kept    chan struct{} // closed when all that they read is kept
 
 	mu          sync.Mutex
 	changed     sync.Cond // of what follows, all guarded by mu
@@ -53,8 +57,9 @@ type Receiver struct {
 }
 
 func newReceiver(keep Keep, logger *slog.Logger) *Receiver {
-	r := &Receiver{keep: keep, logger: logger, ended: make(chan struct{}), kept: make(chan struct{}), connections: map[net.Conn]bool{}}
+	r := &Receiver{keep: keep, logger: logger, kept: make(chan struct{}), connections: map[net.Conn]bool{}}
 	r.changed.L = &r.mu
+	r.ended, r.end = context.WithCancel(context.Background())
 	return r
 }
 
@@ -107,7 +112,7 @@ func (r *Receiver) Close() error {
 // drain returns when all that was read is kept, or cannot be. No reader is left.
 func (r *Receiver) drain() {
 	r.mu.Lock()
-	close(r.ended)
+	r.end()
 	r.changed.Broadcast()
 	r.mu.Unlock()
 	<-r.kept
@@ -134,7 +139,7 @@ func (r *Receiver) accept() {
 		}
 		if err != nil { // no file descriptor is left, for one
 			r.logger.Warn("syslog: no connection", "error", err)
-			r.pause()
+			wait.Sleep(r.ended, againAfter)
 			continue
 		}
 		r.mu.Lock()
@@ -194,7 +199,7 @@ func (r *Receiver) write() {
 	defer close(r.kept)
 	for {
 		r.mu.Lock()
-		for len(r.waiting) == 0 && !r.done() {
+		for len(r.waiting) == 0 && r.ended.Err() == nil {
 			r.changed.Wait()
 		}
 		batch := r.waiting
@@ -212,28 +217,11 @@ func (r *Receiver) write() {
 			if !told {
 				r.logger.Warn("syslog: messages wait", "messages", len(batch), "error", err)
 			}
-			if r.done() {
+			if r.ended.Err() != nil {
 				r.logger.Error("syslog: messages lost", "messages", len(batch), "error", err)
 				break
 			}
-			r.pause()
+			wait.Sleep(r.ended, againAfter)
 		}
-	}
-}
-
-// done says whether no reader is left.
-func (r *Receiver) done() bool {
-	select {
-	case <-r.ended:
-		return true
-	default:
-		return false
-	}
-}
-
-func (r *Receiver) pause() {
-	select {
-	case <-time.After(againAfter):
-	case <-r.ended:
 	}
 }

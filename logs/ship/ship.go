@@ -40,14 +40,17 @@
 package ship
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"dongne/internal/serve"
+	"dongne/logs/format"
 	"dongne/logs/line"
 	"dongne/logs/store"
 )
@@ -90,16 +93,7 @@ func (h *handlers) receives(take func(http.ResponseWriter, *http.Request, *batch
 	return func(w http.ResponseWriter, r *http.Request) error {
 		b := h.batches.Get().(*batch)
 		defer h.recycle(b)
-		err := h.authorize(w, r)
-		if err == nil {
-			err = b.read(r)
-		}
-		if err == nil {
-			asked := r.URL.Query()
-			if odd := b.asked(asked.Get("format"), asked.Get("time_zone"), h.now()); odd != nil {
-				err = serve.Problem(http.StatusBadRequest, "format-unknown", "%v", odd)
-			}
-		}
+		err := h.readBatch(w, r, b)
 		if err == nil {
 			err = take(w, r, b)
 		}
@@ -115,19 +109,33 @@ func (h *handlers) receives(take func(http.ResponseWriter, *http.Request, *batch
 	}
 }
 
+// readBatch authorizes a request, and reads its body and the parameters format and time_zone.
+func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (err error) {
+	if err := h.authorize(w, r); err != nil {
+		return err
+	}
+	if err := b.read(r); err != nil {
+		return err
+	}
+	b.now = h.now().UnixNano()
+	query := r.URL.Query()
+	b.reader, err = format.New(query.Get("format"), query.Get("time_zone"))
+	if err != nil {
+		return serve.Problem(http.StatusBadRequest, "format-unknown", "%v", err)
+	}
+	return nil
+}
+
 // keep stores the batch, durably.
 func (h *handlers) keep(r *http.Request, b *batch, key string) (store.Appended, error) {
 	given, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return store.Appended{}, err
 	}
-	if given != "" {
-		key = given
-	}
 	if b.err != nil || len(b.entries) == 0 {
 		return store.Appended{}, b.err
 	}
-	return h.store.Append(r.Context(), key, b.entries)
+	return h.store.Append(r.Context(), cmp.Or(given, key), b.entries)
 }
 
 // refusal is an error of the store, and what it is over HTTP.
@@ -155,4 +163,12 @@ func refuse(_ http.ResponseWriter, _ *http.Request, f refusal) error {
 		p = p.RetryAfter(retryWait)
 	}
 	return p
+}
+
+func writeBody(w http.ResponseWriter, status int, media string, body []byte) error {
+	w.Header().Set("Content-Type", media)
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
+	w.WriteHeader(status)
+	_, err := w.Write(body)
+	return err
 }

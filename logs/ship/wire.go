@@ -3,6 +3,8 @@ package ship
 import (
 	"encoding/binary"
 	"errors"
+
+	"dongne/internal/wire"
 )
 
 var (
@@ -13,43 +15,28 @@ var (
 // fields calls f for each field of a message in the encoding of Protocol Buffers, until it fails: with data for what has a length, with
 // number for everything else.
 func fields(message []byte, f func(field int, number uint64, data []byte) error) error {
-	for len(message) > 0 {
-		tag, n := binary.Uvarint(message)
-		if n <= 0 {
-			return errWire
-		}
-		message = message[n:]
+	for r := wire.NewReader(message); r.Len() > 0; {
 		var number uint64
 		var data []byte
+		tag := r.Uvarint()
 		switch tag & 7 {
 		case 0:
-			if number, n = binary.Uvarint(message); n <= 0 {
-				return errWire
-			}
+			number = r.Uvarint()
 		case 1:
-			if n = 8; len(message) < n {
-				return errWire
-			}
-			number = binary.LittleEndian.Uint64(message)
+			number = r.Uint64()
 		case 2:
-			length, head := binary.Uvarint(message)
-			if head <= 0 || length > uint64(len(message)-head) {
-				return errWire
-			}
-			n = head + int(length)
-			data = message[head:n]
+			data = r.Bytes()
 		case 5:
-			if n = 4; len(message) < n {
-				return errWire
-			}
-			number = uint64(binary.LittleEndian.Uint32(message))
+			number = uint64(r.Uint32())
 		default:
+			return errWire
+		}
+		if r.Err() != nil {
 			return errWire
 		}
 		if err := f(int(tag>>3), number, data); err != nil {
 			return err
 		}
-		message = message[n:]
 	}
 	return nil
 }
@@ -59,8 +46,7 @@ func appendNumber(dst []byte, field int, number uint64) []byte {
 }
 
 func appendField(dst []byte, field int, data []byte) []byte {
-	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(field)<<3|2), uint64(len(data)))
-	return append(dst, data...)
+	return wire.AppendString(binary.AppendUvarint(dst, uint64(field)<<3|2), data)
 }
 
 // unsnap decompresses a block of snappy (github.com/google/snappy, format_description.txt), if take agrees to its length.

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"dongne/internal/wire"
 )
 
 // magic begins and ends a split; its last digit is the version.
@@ -50,7 +52,7 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 	out := Split{Blocks: make([]Block, len(blocks)), shared: map[string]section{}, beginnings: true}
 	for _, path := range slices.Sorted(maps.Keys(blocks[0].templates)) {
 		start, t := len(data), blocks[0].templates[path]
-		data = seal(e.appendText(binary.AppendUvarint(data, uint64(t.texts.len())), &t.texts), start)
+		data = wire.AppendChecksum(e.appendText(binary.AppendUvarint(data, uint64(t.texts.len())), &t.texts), start)
 		out.shared[path] = section{int64(start), len(data) - start}
 	}
 	for i, b := range blocks {
@@ -61,7 +63,7 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 	out.index = int64(len(data))
 	data, out.pages, out.cut = appendIndex(data, tokens)
 	start := len(data)
-	data = seal(out.appendFooter(data), start)
+	data = wire.AppendChecksum(out.appendFooter(data), start)
 	data = binary.LittleEndian.AppendUint32(data, uint32(len(data)-start))
 	data = append(data, magic...)
 	return data, int64(len(data) - start)
@@ -90,13 +92,13 @@ func Read(tail []byte) (*Split, error) {
 	if data, err = inflate(packed, int(size)); err != nil {
 		return nil, fmt.Errorf("footer: %w: %v", ErrDamaged, err)
 	}
-	r := reader{data: data}
+	r := newReader(data)
 	s := r.footer()
 	s.old = version == oldMagic
 	if s.old {
 		s.distrustIndex()
 	}
-	return s, r.err
+	return s, r.damage()
 }
 
 // names numbers texts by their first use.
@@ -156,7 +158,7 @@ func (s *Split) appendFooter(dst []byte) []byte {
 	put(b2u(s.beginnings))
 	head := binary.AppendUvarint(nil, uint64(n.list.len()))
 	for i := range n.list.ends {
-		head = append(binary.AppendUvarint(head, uint64(len(n.list.at(i)))), n.list.at(i)...)
+		head = wire.AppendString(head, n.list.at(i))
 	}
 	head = append(head, body...)
 	var packed bytes.Buffer
@@ -193,38 +195,38 @@ func b2u(b bool) uint64 {
 }
 
 func (r *reader) footer() *Split {
-	list := make([]string, r.count(len(r.data)))
+	list := make([]string, r.Count(1))
 	for i := range list {
-		list[i] = string(r.text())
+		list[i] = r.Text()
 	}
 	name := func(id uint64) string {
 		if id >= uint64(len(list)) {
-			r.fail("name %d of %d", id, len(list))
+			r.Failf("name %d of %d", id, len(list))
 			return ""
 		}
 		return list[id]
 	}
-	s := &Split{Blocks: make([]Block, r.count(len(r.data)))}
+	s := &Split{Blocks: make([]Block, r.Count(1))}
 	last := int64(0)
 	for i := range s.Blocks {
 		b := &s.Blocks[i]
-		b.Runs = make([]Run, r.count(len(r.data)))
+		b.Runs = make([]Run, r.Count(1))
 		for k := range b.Runs {
-			writer := name(r.uvarint())
+			writer := name(r.Uvarint())
 			if len(writer) != 8 {
-				r.fail("a writer of %d bytes", len(writer))
+				r.Failf("a writer of %d bytes", len(writer))
 				return s
 			}
-			b.Runs[k] = Run{binary.LittleEndian.Uint64([]byte(writer)), r.uvarint(), r.count(BlockRows)}
+			b.Runs[k] = Run{binary.LittleEndian.Uint64([]byte(writer)), r.Uvarint(), r.upTo(BlockRows)}
 			b.Lines += b.Runs[k].Lines
 		}
 		if b.Lines > BlockRows {
-			r.fail("a block of %d lines", b.Lines)
+			r.Failf("a block of %d lines", b.Lines)
 		}
-		last += r.varint()
-		b.Min, b.Max = last, last+int64(r.uvarint())
-		b.Bytes, b.times, b.shapes = int64(r.uvarint()), r.count(math.MaxInt32), r.count(math.MaxInt32)
-		b.columns = make([]Column, r.count(columnsMax+1))
+		last += r.Varint()
+		b.Min, b.Max = last, last+int64(r.Uvarint())
+		b.Bytes, b.times, b.shapes = int64(r.Uvarint()), r.upTo(math.MaxInt32), r.upTo(math.MaxInt32)
+		b.columns = make([]Column, r.upTo(columnsMax+1))
 		for k := range b.columns {
 			b.columns[k] = r.columnOf(b.Lines, name)
 		}
@@ -232,8 +234,8 @@ func (r *reader) footer() *Split {
 	}
 	s.shared = map[string]section{}
 	offset := int64(len(magic))
-	for range r.count(len(r.data)) {
-		path, bytes := name(r.uvarint()), r.count(math.MaxInt32)
+	for range r.Count(1) {
+		path, bytes := name(r.Uvarint()), r.upTo(math.MaxInt32)
 		s.shared[path] = section{offset, bytes}
 		offset += int64(bytes)
 	}
@@ -242,27 +244,27 @@ func (r *reader) footer() *Split {
 		offset += s.Blocks[i].size()
 	}
 	s.index = offset
-	s.cut = r.count(32)
-	s.pages = make([]page, r.count(len(r.data)))
+	s.cut = r.upTo(32)
+	s.pages = make([]page, r.Count(1))
 	first := uint32(0)
 	for i := range s.pages {
-		first += uint32(r.uvarint())
-		s.pages[i] = page{first, r.count(math.MaxInt32)}
+		first += uint32(r.Uvarint())
+		s.pages[i] = page{first, r.upTo(math.MaxInt32)}
 	}
-	s.beginnings = len(r.data) > 0 && r.uvarint() == 1 // those who wrote none ended here
+	s.beginnings = r.Len() > 0 && r.Uvarint() == 1 // those who wrote none ended here
 	return s
 }
 
 func (r *reader) columnOf(lines int, name func(uint64) string) Column {
-	id := r.uvarint()
-	c := Column{field: field{name(id >> 4), form(id >> 1 & 3)}, full: id&1 == 1, shared: id>>3&1 == 1, cells: lines, bytes: r.count(math.MaxInt32), has: uint32(r.uvarint())}
+	id := r.Uvarint()
+	c := Column{field: field{name(id >> 4), form(id >> 1 & 3)}, full: id&1 == 1, shared: id>>3&1 == 1, cells: lines, bytes: r.upTo(math.MaxInt32), has: uint32(r.Uvarint())}
 	if !c.full {
-		c.cells = r.count(BlockRows * cellsMax)
+		c.cells = r.upTo(BlockRows * cellsMax)
 	}
 	if c.full {
-		c.counts = make([]valueCount, r.count(countsMax))
+		c.counts = make([]valueCount, r.upTo(countsMax))
 		for i := range c.counts {
-			c.counts[i] = valueCount{name(r.uvarint()), r.count(lines)}
+			c.counts[i] = valueCount{name(r.Uvarint()), r.upTo(lines)}
 		}
 	}
 	return c
@@ -283,6 +285,18 @@ func OpenFile(ctx context.Context, source Source, size, footer int64) (*File, er
 		source.Shared.add(key, s, 16*len(tail)) // about
 	}
 	return &File{s, source}, nil
+}
+
+// lexiconCacheBytes is the size of the cache for what the blocks of a file in memory share.
+const lexiconCacheBytes = 8 << 20
+
+// OpenBytes opens a split that is completely in memory. It fails if the footer is damaged.
+func OpenBytes(data []byte) (*File, error) {
+	s, err := Read(data)
+	get := func(_ context.Context, offset, length int64) ([]byte, error) {
+		return data[offset : offset+length], nil
+	}
+	return &File{s, Source{Get: get, Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)}}, err
 }
 
 // Verify checks every sum of a split, given as its whole file.

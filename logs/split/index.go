@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+
+	"dongne/internal/wire"
 )
 
 // The index of a split says for each word's hash in which granules of which blocks it is. What it says is a hint that can be wrong in
@@ -59,7 +61,7 @@ func appendIndex(dst []byte, blocks [][]uint64) (out []byte, pages []page, cut i
 			n++
 		}
 		start := len(dst)
-		dst = seal(appendPage(dst, entries[:n], len(blocks)), start)
+		dst = wire.AppendChecksum(appendPage(dst, entries[:n], len(blocks)), start)
 		pages = append(pages, page{uint32(entries[0] >> 32), len(dst) - start})
 		entries = entries[n:]
 	}
@@ -163,16 +165,16 @@ func walkPage(data []byte, first uint32, blocks int, do func(hash uint32, in []p
 	if err != nil {
 		return err
 	}
-	r := reader{data: data}
-	hashes, k := r.count(math.MaxUint32), int(r.byte())
-	b := bitReader{data: r.data}
+	r := newReader(data)
+	hashes, k := r.upTo(math.MaxUint32), int(r.Byte())
+	b := bitReader{data: r.Next(r.Len())}
 	hash := uint64(first)
 	var in []posting
-	for i := 0; i < hashes && r.err == nil; i++ {
+	for i := 0; i < hashes && r.Err() == nil; i++ {
 		hash += b.rice(k)
 		n := b.gamma()
 		if n > uint64(blocks) || hash > math.MaxUint32 {
-			r.fail("a word in %d of %d blocks", n, blocks)
+			r.Failf("a word in %d of %d blocks", n, blocks)
 			break
 		}
 		in = in[:0]
@@ -183,16 +185,16 @@ func walkPage(data []byte, first uint32, blocks int, do func(hash uint32, in []p
 				block += b.rice(gap) + 1
 			}
 			if block >= uint64(blocks) {
-				r.fail("a word in block %d of %d", block, blocks)
+				r.Failf("a word in block %d of %d", block, blocks)
 				break
 			}
 			in = append(in, posting{int(block), b.granules()})
 		}
-		if r.err == nil && !do(uint32(hash), in) {
+		if r.Err() == nil && !do(uint32(hash), in) {
 			break
 		}
 	}
-	return r.err
+	return r.damage()
 }
 
 // lookup returns the blocks that may have a word, from its page.

@@ -99,18 +99,18 @@ type intGroup struct {
 
 // ints reads where n integers are.
 func (r *reader) ints(n int) *ints {
-	how := r.byte()
+	how := r.Byte()
 	if how == asVarints {
 		return r.varints(n)
 	}
 	l := &ints{n: n, differ: how == asDifferences, groups: make([]intGroup, 0, (n+groupInts-1)/groupInts)}
 	for at := 0; at < n; at += groupInts {
-		least, width := r.varint(), int(r.byte())
+		least, width := r.Varint(), int(r.Byte())
 		if width > 64 {
-			r.fail("integers of %d bits", width)
+			r.Failf("integers of %d bits", width)
 		}
-		data := r.bytes((width*min(groupInts, n-at) + 7) / 8)
-		if r.err != nil { // nobody will ask for them, but for their number
+		data := r.Next((width*min(groupInts, n-at) + 7) / 8)
+		if r.Err() != nil { // nobody will ask for them, but for their number
 			return &ints{n: n, groups: make([]intGroup, (n+groupInts-1)/groupInts)}
 		}
 		l.groups = append(l.groups, intGroup{least, width, data})
@@ -124,16 +124,16 @@ func (r *reader) varints(n int) *ints {
 	l.summed.Store(&all)
 	data, err := packed.open()
 	if err != nil {
-		r.fail("integers: %v", err)
+		r.Failf("integers: %v", err)
 		return l
 	}
-	in, last := reader{data: data}, int64(0)
+	in, last := newReader(data), int64(0)
 	for i := range all {
-		last += in.varint()
+		last += in.Varint()
 		all[i] = last
 	}
-	if in.err != nil {
-		r.fail("%d integers: %v", n, in.err)
+	if in.Err() != nil {
+		r.Failf("%d integers: %v", n, in.Err())
 	}
 	return l
 }

@@ -24,41 +24,69 @@ func Redate(ctx context.Context, file []byte, now int64) (data []byte, footer in
 func merge(ctx context.Context, files [][]byte, now int64) (data []byte, footer int64, blocks []*Sealed, err error) {
 	var pieces []*Piece
 	for i, data := range files {
-		s, err := Read(data)
+		file, err := OpenBytes(data)
 		if err != nil {
 			return nil, 0, nil, fmt.Errorf("file %d: %w", i, err)
 		}
-		file := &File{s, Source{ID: uint64(i), Gap: int64(len(data)), Shared: NewCache(mergeCacheBytes),
-			Get: func(_ context.Context, offset, length int64) ([]byte, error) {
-				return data[offset : offset+length], nil
-			}}}
 		for i := range file.Len() {
 			pieces = append(pieces, file.Piece(i))
 		}
 	}
 	slices.SortStableFunc(pieces, func(a, b *Piece) int { return cmp.Compare(a.Min, b.Min) })
-	builder, sealer := NewBuilder(), NewSealer()
+	copier := NewCopier()
 	came := min(pieces[0].Min, now)
 	for i, p := range pieces {
 		err := p.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
-			if builder.Full() {
-				blocks = append(blocks, sealer.Seal(builder.Take()))
-			}
 			if line.Ahead(t, now) {
 				t = came
 			}
 			came = max(came, min(t, now))
-			return builder.AddAt(writer, number, raw, t)
+			return copier.add(writer, number, raw, t)
 		})
 		if err != nil {
 			return nil, 0, nil, err
 		}
 		pieces[i] = nil // its columns are not needed any more
 	}
-	blocks = append(blocks, sealer.Seal(builder.Take()))
+	blocks = copier.Blocks()
 	data, footer = Write(blocks)
 	return data, footer, blocks, nil
 }
 
-// mergeCacheBytes is for what the blocks of a file share.
-const mergeCacheBytes = 8 << 20
+// A Copier builds the blocks of a new split from the lines of other blocks.
+type Copier struct {
+	builder *Builder
+	sealer  *Sealer
+	blocks  []*Sealed
+}
+
+// NewCopier returns a Copier without lines.
+func NewCopier() *Copier { return &Copier{builder: NewBuilder(), sealer: NewSealer()} }
+
+// A LineID identifies a line among those of all writers.
+type LineID struct{ Writer, Number uint64 }
+
+// Copy adds the lines of a block for which keep returns true.
+func (c *Copier) Copy(ctx context.Context, p *Piece, keep func(LineID) bool) error {
+	return p.Each(ctx, func(writer, number uint64, raw []byte, t int64) error {
+		if !keep(LineID{writer, number}) {
+			return nil
+		}
+		return c.add(writer, number, raw, t)
+	})
+}
+
+func (c *Copier) add(writer, number uint64, raw []byte, t int64) error {
+	if c.builder.Full() {
+		c.Blocks()
+	}
+	return c.builder.AddAt(writer, number, raw, t)
+}
+
+// Blocks seals the open block, if it has lines, and returns all blocks.
+func (c *Copier) Blocks() []*Sealed {
+	if c.builder.Lines() > 0 {
+		c.blocks = append(c.blocks, c.sealer.Seal(c.builder.Take()))
+	}
+	return c.blocks
+}

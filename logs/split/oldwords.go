@@ -15,18 +15,18 @@ const (
 
 // oldLexicon reads the words of a field, and their code.
 func (r *reader) oldLexicon() *lexicon {
-	n := r.count(oldWordsMax)
-	r.byte() // asText
+	n := r.upTo(oldWordsMax)
+	r.Byte() // asText
 	words := r.texts(n)
-	r.byte()
+	r.Byte()
 	lengths := r.texts(1)
-	if r.err != nil || len(lengths.data) != tokenWords+n {
-		r.fail("%d codes for %d words", len(lengths.data), n)
+	if r.Err() != nil || len(lengths.data) != tokenWords+n {
+		r.Failf("%d codes for %d words", len(lengths.data), n)
 		return nil
 	}
 	code, ok := newCode(lengths.data)
 	if !ok {
-		r.fail("the words have no code")
+		r.Failf("the words have no code")
 		return nil
 	}
 	code.prepare()
@@ -35,12 +35,12 @@ func (r *reader) oldLexicon() *lexicon {
 
 // oldWords reads n texts in tokens, which stand in pieces of 8 with their length.
 func (r *reader) oldWords(l *lexicon, n int) *values {
-	v := &values{data: make([]byte, 0, r.count(len(r.data)<<10)), ends: make([]uint32, 0, n)}
-	for v.len() < n && r.err == nil {
-		b := bitReader{data: r.text()}
+	v := &values{data: make([]byte, 0, r.upTo(r.Len()<<10)), ends: make([]uint32, 0, n)}
+	for v.len() < n && r.Err() == nil {
+		b := bitReader{data: r.Bytes()}
 		for end := min(v.len()+8, n); v.len() < end; {
 			if !l.appendText(v, &b) {
-				r.fail("text %d does not end", v.len())
+				r.Failf("text %d does not end", v.len())
 				return &values{ends: make([]uint32, n)}
 			}
 		}

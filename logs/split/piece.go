@@ -194,7 +194,7 @@ func (p *Piece) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 	if err != nil {
 		return err
 	}
-	r := reader{data: data}
+	r := newReader(data)
 	var value any
 	size := len(data)
 	switch i {
@@ -213,7 +213,7 @@ func (p *Piece) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 			}
 		}
 		r.column(c, about.cells, p.content.times, lexicons[about.path])
-		if r.err == nil {
+		if r.Err() == nil {
 			about.trustIndexUnlessColoured(c.texts)
 		}
 		value, size = c, len(data)+2*len(c.rows)
@@ -221,8 +221,8 @@ func (p *Piece) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 			size += c.bytes()
 		}
 	}
-	if r.err != nil {
-		return r.err
+	if r.Err() != nil {
+		return r.damage()
 	}
 	p.source.Cache.add(cacheKey{p.source.ID, p.key, i}, value, size+128)
 	p.set(i, value)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/wire"
 	"dongne/logs/query"
 )
 
@@ -82,7 +83,7 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 	out := &Sealed{lexicons: map[string]*lexicon{}, templates: s.templates, Block: Block{Runs: o.runs, Lines: len(c.times), Min: slices.Min(c.times), Max: slices.Max(c.times), Bytes: o.raw}}
 	chunk := func(write func([]byte) []byte) int {
 		start := len(out.data)
-		out.data = seal(write(out.data), start)
+		out.data = wire.AppendChecksum(write(out.data), start)
 		return len(out.data) - start
 	}
 	out.times = chunk(func(dst []byte) []byte { return s.e.appendTimes(dst, c.times) })
@@ -115,9 +116,9 @@ func (e *encoder) appendTimes(dst []byte, times []int64) []byte {
 }
 
 func (r *reader) times(n int) []int64 {
-	unit := int(r.byte())
+	unit := int(r.Byte())
 	if unit >= len(units) {
-		r.fail("times in unit %d", unit)
+		r.Failf("times in unit %d", unit)
 		return make([]int64, n)
 	}
 	times := make([]int64, n)
@@ -153,19 +154,19 @@ func (s *Sealer) appendShapes(dst []byte, c *content) []byte {
 }
 
 func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
-	shapes := make([]shape, r.count(lines))
+	shapes := make([]shape, r.upTo(lines))
 	total := 0
 	for i := range shapes {
-		shapes[i].columns = make([]int, r.count(cellsMax))
+		shapes[i].columns = make([]int, r.upTo(cellsMax))
 		for k := range shapes[i].columns {
-			shapes[i].columns[k] = r.count(columns - 1)
+			shapes[i].columns[k] = r.upTo(columns - 1)
 		}
 		total += len(shapes[i].columns) + 1
 	}
 	of := make([]uint16, lines)
 	for i, shape := range r.ints(lines).all() {
 		if shape < 0 || shape >= int64(len(shapes)) {
-			r.fail("line %d has shape %d of %d", i, shape, len(shapes))
+			r.Failf("line %d has shape %d of %d", i, shape, len(shapes))
 			break
 		}
 		of[i] = uint16(shape)
@@ -254,18 +255,18 @@ func (s *Sealer) appendStrings(dst []byte, path string, v *values, cells *column
 
 // column reads the cells of a column.
 func (r *reader) column(c *column, cells int, times []int64, l *lexicon) {
-	switch how := r.byte(); how {
+	switch how := r.Byte(); how {
 	case asValues:
 		c.texts = r.values(cells, l)
 	case asDictionary:
 		c.texts, c.ids = r.dictionary(cells, l)
 	case asTime:
-		c.texts = &timeTexts{c.ofLines(times), r.byte()}
+		c.texts = &timeTexts{c.ofLines(times), r.Byte()}
 	default:
-		r.fail("a column in the form %d", how)
+		r.Failf("a column in the form %d", how)
 	}
-	if r.err == nil && c.cells() != cells {
-		r.fail("%d cells instead of %d", c.cells(), cells)
+	if r.Err() == nil && c.cells() != cells {
+		r.Failf("%d cells instead of %d", c.cells(), cells)
 	}
 }
 

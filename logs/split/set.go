@@ -88,14 +88,14 @@ func (f *File) lexicon(ctx context.Context, path string) (*lexicon, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{data: data}
+	r := newReader(data)
 	if f.old {
 		l = r.oldLexicon()
 	} else {
 		l = r.lexicon()
 	}
-	if r.err != nil {
-		return nil, r.err
+	if r.Err() != nil {
+		return nil, r.damage()
 	}
 	f.Shared.add(key, l, len(l.texts.data)+12*l.texts.len())
 	return l, nil

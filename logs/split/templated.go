@@ -21,8 +21,8 @@ type lexicon struct {
 }
 
 func (r *reader) lexicon() *lexicon {
-	n := r.count(templatesMax)
-	r.byte() // asText
+	n := r.upTo(templatesMax)
+	r.Byte() // asText
 	return &lexicon{texts: *r.texts(n)}
 }
 
@@ -119,9 +119,9 @@ type variables struct {
 
 // templated reads what appendTemplated wrote.
 func (r *reader) templated(l *lexicon, n int) texts {
-	t := &templated{lexicon: l, numbers: make([]int, r.count(math.MaxUint16)+1), of: make([]uint16, n)}
+	t := &templated{lexicon: l, numbers: make([]int, r.upTo(math.MaxUint16)+1), of: make([]uint16, n)}
 	for i := range t.numbers[1:] {
-		t.numbers[i+1] = t.numbers[i] + r.count(l.texts.len()-1-t.numbers[i])
+		t.numbers[i+1] = t.numbers[i] + r.upTo(l.texts.len()-1-t.numbers[i])
 	}
 	places := r.packed()
 	of, err := places.open()
@@ -129,11 +129,11 @@ func (r *reader) templated(l *lexicon, n int) texts {
 	if len(t.numbers) > 1<<8 {
 		width = 2
 	}
-	if r.err == nil && (err != nil || len(of) != n*width) {
-		r.fail("%d bytes for the templates of %d texts: %v", len(of), n, err)
+	if r.Err() == nil && (err != nil || len(of) != n*width) {
+		r.Failf("%d bytes for the templates of %d texts: %v", len(of), n, err)
 	}
 	for i := range t.of {
-		if r.err != nil {
+		if r.Err() != nil {
 			break
 		}
 		place := int(of[i*width])
@@ -141,16 +141,16 @@ func (r *reader) templated(l *lexicon, n int) texts {
 			place |= int(of[i*width+1]) << 8
 		}
 		if place >= len(t.numbers) {
-			r.fail("template %d of %d", place, len(t.numbers))
+			r.Failf("template %d of %d", place, len(t.numbers))
 		}
 		t.of[i] = uint16(place)
 	}
 	t.filter = r.packed()
 	t.parts = []*variables{{end: 1, packed: r.packed()}}
-	for place := 1; place < len(t.numbers) && r.err == nil; {
-		v := &variables{first: place, end: place + r.count(len(t.numbers)-place), packed: r.packed()}
+	for place := 1; place < len(t.numbers) && r.Err() == nil; {
+		v := &variables{first: place, end: place + r.upTo(len(t.numbers)-place), packed: r.packed()}
 		if t.parts = append(t.parts, v); v.end == place {
-			r.fail("variables of no template")
+			r.Failf("variables of no template")
 		}
 		place = v.end
 	}

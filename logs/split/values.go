@@ -67,16 +67,16 @@ func (e *encoder) appendPatterned(dst []byte, v *values) ([]byte, bool) {
 }
 
 func (r *reader) values(n int, l *lexicon) texts {
-	switch form := r.byte(); form {
+	switch form := r.Byte(); form {
 	case asText:
 		return r.texts(n)
 	case asNumbers:
-		return &numbers{r.text(), r.ints(n), r.ints(n)}
+		return &numbers{r.Bytes(), r.ints(n), r.ints(n)}
 	case asHex:
 		return r.hexes(n)
 	case asWords, asTemplates:
 		if l == nil || (l.code != nil) != (form == asWords) {
-			r.fail("texts in the form %d without what they have in common", form)
+			r.Failf("texts in the form %d without what they have in common", form)
 			return &values{ends: make([]uint32, n)}
 		}
 		if form == asWords {
@@ -84,7 +84,7 @@ func (r *reader) values(n int, l *lexicon) texts {
 		}
 		return r.templated(l, n)
 	default:
-		r.fail("texts in the form %d", form)
+		r.Failf("texts in the form %d", form)
 		return &values{ends: make([]uint32, n)}
 	}
 }
@@ -126,11 +126,11 @@ type packed struct {
 }
 
 func (r *reader) packed() packed {
-	p := packed{size: r.count(math.MaxInt32)}
-	if p.deflated = r.byte() == 1; p.deflated {
-		p.data = r.text()
+	p := packed{size: r.upTo(math.MaxInt32)}
+	if p.deflated = r.Byte() == 1; p.deflated {
+		p.data = r.Bytes()
 	} else {
-		p.data = r.bytes(p.size)
+		p.data = r.Next(p.size)
 	}
 	return p
 }
@@ -161,19 +161,19 @@ func (r *reader) texts(n int) *values {
 	end := int64(0)
 	for i, length := range r.ints(n).all() {
 		if end += length; length < 0 || end > math.MaxUint32 {
-			r.fail("a text of %d bytes", length)
+			r.Failf("a text of %d bytes", length)
 			return v
 		}
 		v.ends[i] = uint32(end)
 	}
 	p := r.packed()
 	if int64(p.size) != end {
-		r.fail("texts of %d bytes in %d", end, p.size)
+		r.Failf("texts of %d bytes in %d", end, p.size)
 		return v
 	}
 	var err error
 	if v.data, err = p.open(); err != nil {
-		r.fail("deflated text: %v", err)
+		r.Failf("deflated text: %v", err)
 	}
 	return v
 }
@@ -329,9 +329,9 @@ type hexes struct {
 }
 
 func (r *reader) hexes(n int) *hexes {
-	mask := r.text()
+	mask := r.Bytes()
 	digits := bytes.Count(mask, []byte{0})
-	return &hexes{mask, digits, r.bytes(n * digits / 2), n}
+	return &hexes{mask, digits, r.Next(n * digits / 2), n}
 }
 
 func (h *hexes) len() int   { return h.n }
@@ -360,12 +360,12 @@ func appendIDs(dst []byte, values int, ids []uint16) []byte {
 }
 
 func (r *reader) dictionary(n int, l *lexicon) (texts, *ids) {
-	different := r.count(n)
+	different := r.upTo(n)
 	if different == 0 {
-		r.fail("an empty dictionary")
+		r.Failf("an empty dictionary")
 		return &values{}, nil
 	}
 	width := bits.Len(uint(different - 1))
-	of := &ids{r.bytes((width*n + 7) / 8), width, n, different}
+	of := &ids{r.Next((width*n + 7) / 8), width, n, different}
 	return r.values(different, l), of
 }

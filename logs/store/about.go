@@ -3,11 +3,10 @@ package store
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"slices"
 
-	"dongne/logs/catalog"
+	"dongne/internal/metrics"
 	"dongne/logs/query"
 	"dongne/logs/split"
 )
@@ -29,9 +28,7 @@ func (s *Store) Stats() Stats {
 
 // Splits returns what is published, the newest lines first.
 func (s *Store) Splits(context.Context) ([]SplitInfo, error) {
-	s.mu.RLock()
-	splits := s.manifest.Splits
-	s.mu.RUnlock()
+	splits := s.installed().Splits
 	out := make([]SplitInfo, 0, len(splits))
 	for _, o := range splits {
 		out = append(out, SplitInfo{ID: o.ID, Rows: o.Rows, Bytes: o.Bytes, RawBytes: o.RawBytes, Min: o.Min, Max: o.Max, Blocks: o.Blocks})
@@ -65,7 +62,7 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 		}
 	}
 	sets := []split.Set{l.memory}
-	newest := slices.SortedFunc(slices.Values(l.splits), func(a, b catalog.Split) int { return cmp.Compare(b.Max, a.Max) })
+	newest := newestFirst(l.splits)
 	for i := range newest[:min(len(newest), fieldSplitsMax)] {
 		l.do(ctx, newest[i].ID, func() {
 			if file, err := s.open(ctx, &newest[i]); err == nil { // one that cannot be read says so when it is searched
@@ -89,20 +86,13 @@ func (s *Store) Fields(ctx context.Context) ([]Field, error) {
 
 // Metrics writes the store's figures as Prometheus text.
 func (s *Store) Metrics(w io.Writer) {
-	about := s.Stats()
-	for _, m := range []struct {
-		name, kind, help string
-		value            int64
-	}{
-		{"logs_lines", "gauge", "Lines that can be found.", about.Lines},
-		{"logs_bytes", "gauge", "Bytes of them as they were sent.", about.Bytes},
-		{"logs_stored_bytes", "gauge", "Bytes that the published splits take.", about.StoredBytes},
-		{"logs_splits", "gauge", "Published splits.", int64(about.Splits)},
-		{"logs_memory_lines", "gauge", "Lines that are in the journal and in no split yet.", about.MemoryLines},
-		{"logs_published_total", "counter", "Splits that were published here.", about.Published},
-		{"logs_merged_total", "counter", "Splits that were merged into larger ones here.", about.Merged},
-		{"logs_retained_total", "counter", "Splits that retention removed here.", about.Retained},
-	} {
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n%s %d\n", m.name, m.help, m.name, m.kind, m.name, m.value)
-	}
+	stats := s.Stats()
+	metrics.Gauge(w, "logs_lines", "Lines that can be found.").Sample(stats.Lines)
+	metrics.Gauge(w, "logs_bytes", "Bytes of them as they were sent.").Sample(stats.Bytes)
+	metrics.Gauge(w, "logs_stored_bytes", "Bytes that the published splits take.").Sample(stats.StoredBytes)
+	metrics.Gauge(w, "logs_splits", "Published splits.").Sample(stats.Splits)
+	metrics.Gauge(w, "logs_memory_lines", "Lines that are in the journal and in no split yet.").Sample(stats.MemoryLines)
+	metrics.Counter(w, "logs_published_total", "Splits that were published here.").Sample(stats.Published)
+	metrics.Counter(w, "logs_merged_total", "Splits that were merged into larger ones here.").Sample(stats.Merged)
+	metrics.Counter(w, "logs_retained_total", "Splits that retention removed here.").Sample(stats.Retained)
 }

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"sync"
 
 	"dongne/logs/split"
 )
@@ -48,24 +47,15 @@ func (l *look) count(ctx context.Context, countBlock blockCounter) (*split.Tally
 	if err != nil {
 		return nil, cmp.Or(over(ctx), err)
 	}
-	work := make(chan place)
 	tallies, errs := make([]*split.Tally, l.atATime), make([]error, l.atATime)
-	var group sync.WaitGroup
-	for i := range l.atATime {
+	for i := range tallies {
 		tallies[i] = split.NewTally()
-		group.Go(func() {
-			for p := range work {
-				if errs[i] == nil && ctx.Err() == nil {
-					errs[i] = l.countPlace(ctx, p, countBlock, tallies[i])
-				}
-			}
-		})
 	}
-	for _, p := range places {
-		work <- p
-	}
-	close(work)
-	group.Wait()
+	together(l.atATime, len(places), func(worker, i int) {
+		if errs[worker] == nil && ctx.Err() == nil {
+			errs[worker] = l.countPlace(ctx, places[i], countBlock, tallies[worker])
+		}
+	})
 	for _, t := range tallies[1:] {
 		if err := tallies[0].Merge(t); err != nil {
 			return nil, err

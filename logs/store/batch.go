@@ -2,8 +2,10 @@ package store
 
 import (
 	"encoding/binary"
-	"fmt"
+	"errors"
 	"hash/crc32"
+
+	"dongne/internal/wire"
 )
 
 // A slot of the journal holds the lines of one or more Appends, and the IDs and keys that are to be remembered with them. Integers are
@@ -19,6 +21,7 @@ const slotHeadBytes = 20
 type slot struct {
 	first   uint64
 	arrival int64
+	count   int // of lines
 	lines   []byte
 	ids     []byte
 }
@@ -39,26 +42,20 @@ func readRemembered(data []byte) remembered {
 	return remembered{id(data[:16]), binary.LittleEndian.Uint32(data[16:])}
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // sumOf tells batches apart that come with one key.
 func sumOf(entries []Entry) uint32 {
 	sum := uint32(len(entries))
 	for _, e := range entries {
-		sum = crc32.Update(crc32.Update(sum, castagnoli, e.Line), castagnoli, []byte{'\n'})
+		sum = crc32.Update(crc32.Update(sum, wire.Castagnoli, e.Line), wire.Castagnoli, []byte{'\n'})
 	}
 	return sum
 }
 
-// beginSlot begins a slot, to which appendLine adds lines before endSlot.
+// beginSlot begins a slot, to which wire.AppendString adds lines before endSlot.
 func beginSlot(dst []byte, first uint64, arrival int64) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, first)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(arrival))
 	return append(dst, 0, 0, 0, 0)
-}
-
-func appendLine(dst, line []byte) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(line))), line...)
 }
 
 func endSlot(data []byte, ids []remembered) []byte {
@@ -69,27 +66,17 @@ func endSlot(data []byte, ids []remembered) []byte {
 	return data
 }
 
+// readSlot fails if the slot or one of its lines is cut off.
 func readSlot(data []byte) (*slot, error) {
-	if len(data) < slotHeadBytes {
-		return nil, fmt.Errorf("a slot of %d bytes", len(data))
+	r := wire.NewReader(data)
+	s := &slot{first: r.Uint64(), arrival: int64(r.Uint64()), lines: r.Next(int(r.Uint32()))}
+	if r.Len()%rememberedBytes != 0 {
+		r.Failf("%d bytes of IDs", r.Len())
 	}
-	end := slotHeadBytes + int(binary.LittleEndian.Uint32(data[16:]))
-	if end > len(data) || (len(data)-end)%rememberedBytes != 0 {
-		return nil, fmt.Errorf("a slot of %d bytes with lines of %d", len(data), end-slotHeadBytes)
+	s.ids = r.Next(r.Len())
+	lines := wire.NewReader(s.lines)
+	for ; lines.Len() > 0; s.count++ {
+		lines.Bytes()
 	}
-	return &slot{binary.LittleEndian.Uint64(data), int64(binary.LittleEndian.Uint64(data[8:])), data[slotHeadBytes:end], data[end:]}, nil
-}
-
-// next returns the next line; nil at the end.
-func (s *slot) next() ([]byte, error) {
-	if len(s.lines) == 0 {
-		return nil, nil
-	}
-	length, n := binary.Uvarint(s.lines)
-	if n <= 0 || length > uint64(len(s.lines)-n) {
-		return nil, fmt.Errorf("a line of %d bytes in %d", length, len(s.lines))
-	}
-	line := s.lines[n : n+int(length)]
-	s.lines = s.lines[n+int(length):]
-	return line, nil
+	return s, errors.Join(r.Err(), lines.Err())
 }

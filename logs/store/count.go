@@ -39,17 +39,9 @@ func (c *Counter) Add(item backup.Item) error {
 	if err != nil {
 		return err
 	}
-	lines, err := readSlot(data)
-	if err != nil {
-		return err
-	}
-	for {
-		line, err := lines.next()
-		if line == nil {
-			return err
-		}
-		c.journalLines++
-	}
+	slot, err := readSlot(data)
+	c.journalLines += slot.count
+	return err
 }
 
 // Summary implements backup.Counter.

@@ -12,10 +12,7 @@ import (
 	"dongne/logs/split"
 )
 
-const (
-	deletionBytesMax = 4 << 10 // of a deletion's query
-	cleanCacheBytes  = 8 << 20 // for what the blocks share of a split that is written anew
-)
+const deletionBytesMax = 4 << 10 // of a deletion's query
 
 // Deletion is a query whose lines were deleted, and are deleted when they come again.
 type Deletion struct {
@@ -28,9 +25,7 @@ type Deletion struct {
 
 // Deletions returns those that are in force.
 func (s *Store) Deletions() []Deletion {
-	s.mu.RLock()
-	m := s.manifest
-	s.mu.RUnlock()
+	m := s.installed()
 	all := make([]Deletion, 0, len(m.Deletions))
 	for _, d := range m.Deletions {
 		all = append(all, deletionOf(m, d))
@@ -129,9 +124,7 @@ func (s *Store) clean(ctx context.Context) error {
 	s.cleaning.Lock()
 	defer s.cleaning.Unlock()
 	for again := true; again; {
-		s.mu.RLock()
-		m := s.manifest
-		s.mu.RUnlock()
+		m := s.installed()
 		again = false
 		var clean []string // of deletions
 		expired := map[string]int{}
@@ -205,9 +198,8 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, questions []split
 			return true, nil
 		}
 	}
-	var footerBytes int64
 	again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*split.Sealed, err error) {
-		file, err := openBytes(ctx, files[0], footerBytes)
+		file, err := split.OpenBytes(files[0])
 		if err != nil {
 			return nil, 0, nil, err
 		}
@@ -221,12 +213,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, questions []split
 		data, footer = split.Write(blocks)
 		return data, footer, blocks, nil
 	}, func(sound []catalog.Split) []catalog.Split {
-		i := slices.IndexFunc(sound, func(o catalog.Split) bool { return o.ID == id })
-		if i < 0 {
-			return nil
-		}
-		footerBytes = sound[i].Footer
-		return sound[i : i+1]
+		return slices.DeleteFunc(sound, func(o catalog.Split) bool { return o.ID != id })
 	})
 	if errors.Is(err, errClean) {
 		return false, nil

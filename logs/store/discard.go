@@ -56,14 +56,11 @@ func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 	return values, named, nil
 }
 
-// lineID names a line among all.
-type lineID struct{ writer, number uint64 }
-
 // discardedLines returns the lines of a block that must be discarded. granules has the granules
 // to search for each question.
 func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []split.Question,
-	granules []uint8) (map[lineID]bool, error) {
-	discarded := map[lineID]bool{}
+	granules []uint8) (map[split.LineID]bool, error) {
+	discarded := map[split.LineID]bool{}
 	for i := range questions {
 		q := &questions[i]
 		if granules[i] == 0 || p.Max < q.From || p.Min >= q.To {
@@ -83,7 +80,7 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []
 				return nil, fmt.Errorf("%w: line %d: %w", split.ErrDamaged, row.Number, err)
 			}
 			if discard {
-				discarded[lineID{row.Writer, row.Number}] = true
+				discarded[split.LineID{Writer: row.Writer, Number: row.Number}] = true
 			}
 		}
 	}
@@ -93,7 +90,7 @@ func (s *Store) discardedLines(ctx context.Context, p *split.Piece, questions []
 // eachBlock calls visit with each block of a set and its lines that must be discarded, until visit
 // returns false or an error.
 func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.Question,
-	visit func(*split.Piece, map[lineID]bool) (bool, error)) error {
+	visit func(*split.Piece, map[split.LineID]bool) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // by block, then by question
 	for _, q := range questions {
 		candidates, err := split.Candidates(ctx, set, q.Root)
@@ -120,7 +117,7 @@ func (s *Store) eachBlock(ctx context.Context, set split.Set, questions []split.
 
 // hasDiscarded reports whether a set has a line that must be discarded.
 func (s *Store) hasDiscarded(ctx context.Context, set split.Set, questions []split.Question) (found bool, err error) {
-	err = s.eachBlock(ctx, set, questions, func(_ *split.Piece, discarded map[lineID]bool) (bool, error) {
+	err = s.eachBlock(ctx, set, questions, func(_ *split.Piece, discarded map[split.LineID]bool) (bool, error) {
 		found = len(discarded) > 0
 		return !found, nil
 	})
@@ -133,7 +130,7 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, question
 	if err != nil {
 		return false, err
 	}
-	file, err := openBytes(ctx, data, o.Footer)
+	file, err := split.OpenBytes(data)
 	if err != nil {
 		return false, err
 	}
@@ -153,10 +150,10 @@ func (s *Store) hasOnlyDiscarded(ctx context.Context, o *catalog.Split, question
 
 // discardFrom returns the remaining lines of a set as new blocks, and how many lines it left out.
 func (s *Store) discardFrom(ctx context.Context, set split.Set, questions []split.Question) ([]*split.Sealed, int, error) {
-	rest, gone := newCopier(), 0
-	err := s.eachBlock(ctx, set, questions, func(p *split.Piece, discarded map[lineID]bool) (bool, error) {
+	rest, gone := split.NewCopier(), 0
+	err := s.eachBlock(ctx, set, questions, func(p *split.Piece, discarded map[split.LineID]bool) (bool, error) {
 		gone += len(discarded)
-		return true, rest.add(ctx, p, func(id lineID) bool { return !discarded[id] })
+		return true, rest.Copy(ctx, p, func(id split.LineID) bool { return !discarded[id] })
 	})
-	return rest.end(), gone, err
+	return rest.Blocks(), gone, err
 }

@@ -23,7 +23,7 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 	for n := 1; len(places) > 0 && !found.Load() && ctx.Err() == nil; n = widthMax {
 		now := places[:min(n, len(places))]
 		places = places[len(now):]
-		together(min(len(now), l.atATime), len(now), func(i int) {
+		together(l.atATime, len(now), func(_, i int) {
 			l.do(ctx, now[i].split.ID, func() {
 				if l.hasField(ctx, now[i], path) {
 					found.Store(true)

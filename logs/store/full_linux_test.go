@@ -15,8 +15,8 @@ import (
 	"dongne/internal/bucket"
 )
 
-// disk mounts a small disk for the test, with a file on it that takes a part of its room.
-func disk(t *testing.T, bytes, filler int) (dir string, free func()) {
+// smallDisk mounts a small disk for the test, with a file on it that takes a part of its room.
+func smallDisk(t *testing.T, bytes, filler int) (dir string, free func()) {
 	t.Helper()
 	dir = t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
@@ -92,7 +92,7 @@ func (s *sender) check(when string, from *Store) {
 // TestFullDisk: everything is on one small disk. When that is full, batches are refused, and what was acknowledged is found, after a restart
 // too. With room again, lines are taken again.
 func TestFullDisk(t *testing.T) {
-	dir, free := disk(t, 16<<20, 8<<20)
+	dir, free := smallDisk(t, 16<<20, 8<<20)
 	synctest.Test(t, func(t *testing.T) {
 		s := sender{T: t, luck: rand.New(rand.NewPCG(1, 1))}
 		options := func(o *Options) { o.segmentBytes = 1 << 20 }
@@ -121,7 +121,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestFullJournal: what is published makes room in the journal, so that far more lines than its disk holds go through it.
 func TestFullJournal(t *testing.T) {
-	dir, _ := disk(t, 6<<20, 0)
+	dir, _ := smallDisk(t, 6<<20, 0)
 	shared := splitsIn(t, t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
 		s := sender{T: t, luck: rand.New(rand.NewPCG(2, 1))}
@@ -144,7 +144,7 @@ func TestFullJournal(t *testing.T) {
 
 // TestFullBucket: the disk of the splits is full, and that of the journal is not. Lines are taken for as long as they may wait in memory.
 func TestFullBucket(t *testing.T) {
-	dir, free := disk(t, 2<<20, 2<<20-64<<10)
+	dir, free := smallDisk(t, 2<<20, 2<<20-64<<10)
 	shared := splitsIn(t, dir)
 	synctest.Test(t, func(t *testing.T) {
 		s := sender{T: t, luck: rand.New(rand.NewPCG(3, 1))}

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"dongne/internal/wait"
+	"dongne/internal/wire"
 	"dongne/logs/split"
 )
 
@@ -38,7 +40,7 @@ func (s *Store) unpublished() int {
 }
 
 // takeIn makes a slot's IDs known, and its lines, unless they are in a split already, such that they can be found.
-func (s *Store) takeIn(b *slot, keep bool) error {
+func (s *Store) takeIn(b *slot, keep bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for ids := b.ids; len(ids) > 0; ids = ids[rememberedBytes:] {
@@ -49,14 +51,8 @@ func (s *Store) takeIn(b *slot, keep bool) error {
 		g.began = b.arrival
 	}
 	s.next, s.untimed = b.first, s.untimed[:0]
-	for {
-		raw, err := b.next()
-		if err != nil {
-			return err
-		}
-		if raw == nil {
-			break
-		}
+	for lines := wire.NewReader(b.lines); lines.Len() > 0; {
+		raw := lines.Bytes()
 		if keep && s.next > s.numbers {
 			if s.builder.Full() {
 				s.take(g)
@@ -71,7 +67,6 @@ func (s *Store) takeIn(b *slot, keep bool) error {
 		g.first = s.next
 	}
 	s.announce()
-	return nil
 }
 
 // announce wakes those who wait for lines, or for what is published. It needs mu.
@@ -119,21 +114,13 @@ func (s *Store) seal() {
 		s.mu.Lock()
 		p.open, p.sealed = nil, sealed
 		s.mu.Unlock()
-		s.rouse()
+		wait.Wake(s.wake)
 	}
 }
 
 // isOld says whether a generation has waited for as long as a line may, or the clock was set back, so that nobody knows.
 func (s *Store) isOld(g *generation, now int64) bool {
 	return g.lines > 0 && (now-g.began >= int64(s.options.PublishAfter) || now < g.began)
-}
-
-// rouse makes the publisher look.
-func (s *Store) rouse() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
 }
 
 // publishWhenDue closes the generation that takes lines if it is large enough, or somebody in the group asked for that. If no other waits
@@ -143,7 +130,7 @@ func (s *Store) publishWhenDue(group []*request, now int64, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if full {
-		s.rouse()
+		wait.Wake(s.wake)
 	}
 	g := s.last()
 	due := g.bytes >= s.options.PublishBytes || len(s.generations) == 1 && (full || s.isOld(g, now))
@@ -158,5 +145,5 @@ func (s *Store) publishWhenDue(group []*request, now int64, full bool) {
 	}
 	g.closed = true
 	s.generations = append(s.generations, &generation{after: g.upto, first: s.next, next: s.next})
-	s.rouse()
+	wait.Wake(s.wake)
 }

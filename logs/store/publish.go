@@ -11,6 +11,7 @@ import (
 
 	"dongne/internal/bucket"
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 	"dongne/logs/catalog"
 	"dongne/logs/line"
 	"dongne/logs/split"
@@ -44,22 +45,13 @@ func (s *Store) publish() {
 			}
 			if err != nil && s.ended.Err() == nil {
 				s.options.Logger.Error("lines cannot be published, or not leave the journal; they are safe there", "error", err)
-				s.pause(failurePause)
+				wait.Sleep(s.ended, failurePause)
 				continue
 			}
 			if !again || s.ended.Err() != nil {
 				break
 			}
 		}
-	}
-}
-
-func (s *Store) pause(d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-s.ended.Done():
 	}
 }
 
@@ -106,12 +98,26 @@ func (s *Store) publishFirst(ctx context.Context) (bool, error) {
 }
 
 func newSplit(data []byte, footer int64, blocks []*split.Sealed) catalog.New {
-	n := catalog.New{Data: data, Split: catalog.Split{Footer: footer, Min: blocks[0].Min, Max: blocks[0].Max, Blocks: len(blocks)}}
+	n := catalog.New{Data: data, Split: catalog.Split{Footer: footer, Min: blocks[0].Min, Max: blocks[0].Max}}
 	for _, b := range blocks {
-		n.Rows, n.RawBytes = n.Rows+int64(b.Lines), n.RawBytes+b.Bytes
-		n.Min, n.Max = min(n.Min, b.Min), max(n.Max, b.Max)
+		addBlock(&n.Split, &b.Block)
 	}
 	return n
+}
+
+// addBlock adds a block to the description of its split.
+func addBlock(s *catalog.Split, b *split.Block) {
+	s.Blocks++
+	s.Rows += int64(b.Lines)
+	s.RawBytes += b.Bytes
+	s.Min, s.Max = min(s.Min, b.Min), max(s.Max, b.Max)
+}
+
+// installed returns the manifest that install took over last.
+func (s *Store) installed() *catalog.Manifest {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.manifest
 }
 
 // install takes over the newest manifest, and forgets the generations that are in it, both at one moment.
@@ -152,36 +158,31 @@ func (s *Store) trim() error {
 	return s.journal.Trim(upto + 1)
 }
 
-// maintain does what has to be done now and then, until the store ends.
+// maintain merges splits and removes old data until the store is closed.
 func (s *Store) maintain() {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
-	merge, collect, purge := time.Now().Add(mergeEvery), time.Now().Add(collectEvery), time.Now().Add(purgeEvery)
-	for {
-		select {
-		case now := <-ticker.C:
-			err := s.look(s.ended)
-			if now.After(merge) {
-				_, mergeErr := s.mergeSome(s.ended, mergeMin)
-				err = errors.Join(err, mergeErr, s.Retain(s.ended))
-				merge = now.Add(mergeEvery)
-			}
-			if now.After(collect) {
-				_, collectErr := s.catalog.Collect(s.ended)
-				err = errors.Join(err, collectErr)
-				collect = now.Add(collectEvery)
-			}
-			if now.After(purge) {
-				err = errors.Join(err, s.journal.Purge())
-				purge = now.Add(purgeEvery)
-			}
-			if err != nil && s.ended.Err() == nil {
-				s.options.Logger.Warn("the storage is not kept tidy", "error", err)
-			}
-		case <-s.ended.Done():
-			return
+	started := time.Now()
+	merged, collected, purged := started, started, started
+	wait.Every(s.ended, lookEvery, func(ctx context.Context) {
+		now := time.Now()
+		err := s.look(ctx)
+		if now.Sub(merged) > mergeEvery {
+			_, mergeErr := s.mergeSome(ctx, mergeMin)
+			err = errors.Join(err, mergeErr, s.Retain(ctx))
+			merged = now
 		}
-	}
+		if now.Sub(collected) > collectEvery {
+			_, collectErr := s.catalog.Collect(ctx)
+			err = errors.Join(err, collectErr)
+			collected = now
+		}
+		if now.Sub(purged) > purgeEvery {
+			err = errors.Join(err, s.journal.Purge())
+			purged = now
+		}
+		if err != nil && ctx.Err() == nil {
+			s.options.Logger.Warn("the storage is not kept tidy", "error", err)
+		}
+	})
 }
 
 // look reads what others published and asked, and has old lines published, and those that were deleted.
@@ -256,9 +257,7 @@ func (s *Store) mergeSome(ctx context.Context, least int) (bool, error) {
 // redate rewrites the splits that have lines from ahead of all clocks, as an earlier version published them: they would be the newest for ever.
 func (s *Store) redate(ctx context.Context) error {
 	for {
-		s.mu.RLock()
-		now := max(s.options.Now().UnixNano(), s.manifest.Mark.At) // this clock may be the one that is wrong
-		s.mu.RUnlock()
+		now := max(s.options.Now().UnixNano(), s.installed().Mark.At) // this clock may be the one that is wrong
 		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
 			return split.Redate(ctx, files[0], now)
 		}, func(sound []catalog.Split) []catalog.Split {
@@ -278,9 +277,7 @@ type writer func(context.Context, [][]byte) (data []byte, footer int64, blocks [
 func (s *Store) rewrite(ctx context.Context, write writer, choose func(sound []catalog.Split) []catalog.Split) (bool, error) {
 	s.merging.Lock()
 	defer s.merging.Unlock()
-	s.mu.RLock()
-	splits := s.manifest.Splits
-	s.mu.RUnlock()
+	splits := s.installed().Splits
 	sound := slices.DeleteFunc(slices.Clone(splits), func(o catalog.Split) bool { return s.damaged[o.ID] })
 	old := choose(sound)
 	if len(old) == 0 {
@@ -371,9 +368,7 @@ func (s *Store) Retain(ctx context.Context) error {
 // drop removes whole splits: those beyond RetentionBytes, and those in which all lines have expired.
 // It runs before anything is rewritten, because it frees space without needing any.
 func (s *Store) drop(ctx context.Context) error {
-	s.mu.RLock()
-	splits := s.manifest.Splits
-	s.mu.RUnlock()
+	splits := s.installed().Splits
 	excess := beyondBytes(splits, s.options.RetentionBytes)
 	errs := []error{s.remove(ctx, excess...)}
 	for _, o := range splits {
@@ -418,13 +413,17 @@ func (s *Store) remove(ctx context.Context, ids ...string) error {
 
 // beyondBytes returns the oldest splits that do not fit into a number of bytes; 0 means no limit.
 func beyondBytes(splits []catalog.Split, bytes int64) (ids []string) {
-	newest := slices.SortedFunc(slices.Values(splits), func(a, b catalog.Split) int { return cmp.Compare(b.Max, a.Max) })
 	kept := int64(0)
-	for _, split := range newest {
+	for _, split := range newestFirst(splits) {
 		kept += split.Bytes
 		if bytes > 0 && kept > bytes {
 			ids = append(ids, split.ID)
 		}
 	}
 	return ids
+}
+
+// newestFirst returns a copy of splits, sorted by the time of their newest line.
+func newestFirst(splits []catalog.Split) []catalog.Split {
+	return slices.SortedFunc(slices.Values(splits), func(a, b catalog.Split) int { return cmp.Compare(b.Max, a.Max) })
 }

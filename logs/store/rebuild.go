@@ -89,11 +89,9 @@ func footerOf(ctx context.Context, from bucket.Bucket, about *catalog.Split) (fo
 			return nil, err
 		}
 	}
-	about.Min, about.Max, about.Blocks = math.MaxInt64, math.MinInt64, len(found.Blocks)
+	about.Min, about.Max = math.MaxInt64, math.MinInt64
 	for i := range found.Blocks {
-		b := &found.Blocks[i]
-		about.Rows, about.RawBytes = about.Rows+int64(b.Lines), about.RawBytes+b.Bytes
-		about.Min, about.Max = min(about.Min, b.Min), max(about.Max, b.Max)
+		addBlock(about, &found.Blocks[i])
 	}
 	return found, nil
 }
@@ -104,17 +102,17 @@ func restOf(ctx context.Context, from bucket.Bucket, about *catalog.Split, known
 	if err != nil {
 		return catalog.New{}, err
 	}
-	file, err := openBytes(ctx, data, about.Footer)
+	file, err := split.OpenBytes(data)
 	if err != nil {
 		return catalog.New{}, err
 	}
-	unknown := newCopier()
+	unknown := split.NewCopier()
 	for i := range file.Len() {
-		if err := unknown.add(ctx, file.Piece(i), func(id lineID) bool { return !known.has(id) }); err != nil {
+		if err := unknown.Copy(ctx, file.Piece(i), func(id split.LineID) bool { return !known.has(id) }); err != nil {
 			return catalog.New{}, err
 		}
 	}
-	blocks := unknown.end()
+	blocks := unknown.Blocks()
 	data, footer := split.Write(blocks)
 	return newSplit(data, footer, blocks), nil
 }
@@ -157,9 +155,9 @@ func (l lineSet) count(runs []split.Run) (n int64) {
 	return n
 }
 
-func (l lineSet) has(id lineID) bool {
-	i := l.after(id.writer, id.number)
-	return i < len(l[id.writer]) && l[id.writer][i].first <= id.number
+func (l lineSet) has(id split.LineID) bool {
+	i := l.after(id.Writer, id.Number)
+	return i < len(l[id.Writer]) && l[id.Writer][i].first <= id.Number
 }
 
 // after returns the first span of a writer that ends behind a number.

@@ -12,6 +12,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/wire"
 )
 
 // Beside the folder "journal" there may be others:
@@ -158,24 +159,15 @@ func copySlot(data []byte, first uint64, wanted func(number uint64) bool) (out [
 		return nil, 0, err
 	}
 	out = beginSlot(nil, first, b.arrival)
-	for number := b.first; ; number++ {
-		raw, err := b.next()
-		if err != nil {
-			return nil, 0, err
-		}
-		if raw == nil {
-			break
-		}
+	r := wire.NewReader(b.lines)
+	for number := b.first; r.Len() > 0; number++ {
+		raw := r.Bytes()
 		if wanted(number) {
-			out = appendLine(out, raw)
+			out = wire.AppendString(out, raw)
 			lines++
 		}
 	}
-	var ids []remembered
-	for rest := b.ids; len(rest) > 0; rest = rest[rememberedBytes:] {
-		ids = append(ids, readRemembered(rest))
-	}
-	return endSlot(out, ids), lines, nil
+	return append(endSlot(out, nil), b.ids...), lines, nil
 }
 
 // lostLines returns what damaged journals lost, as long as their folders are there.

@@ -271,7 +271,7 @@ func (f *finder) step(ctx context.Context) bool {
 		}
 		found[i] = rows
 	}
-	together(min(n, f.atATime), n, func(i int) { f.do(ctx, now[i].split.ID, func() { look(i) }) })
+	together(f.atATime, n, func(_, i int) { f.do(ctx, now[i].split.ID, func() { look(i) }) })
 	for i := range now {
 		if len(inside[i]) > 0 {
 			f.places, f.sorted = append(f.places, inside[i]...), false
@@ -291,19 +291,20 @@ func (f *finder) width(p *place) int {
 	return min(widthMax, 2<<min(f.rounds, 8))
 }
 
-// together calls do with 0 to n-1, by so many goroutines.
-func together(goroutines, n int, do func(i int)) {
+// together calls do for each i from 0 to n-1, on at most the given number of goroutines, which
+// are numbered from 0.
+func together(workers, n int, do func(worker, i int)) {
 	var next atomic.Int64
-	work := func() {
+	work := func(worker int) {
 		for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
-			do(i)
+			do(worker, i)
 		}
 	}
 	var group sync.WaitGroup
-	for range goroutines - 1 {
-		group.Go(work)
+	for worker := 1; worker < min(workers, n); worker++ {
+		group.Go(func() { work(worker) })
 	}
-	work()
+	work(0)
 	group.Wait()
 }
 

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"time"
+
+	"dongne/internal/wire"
 )
 
 const (
@@ -71,19 +73,19 @@ func (s *seen) state(next uint64) []byte {
 
 func readState(data []byte) (s *seen, next uint64, err error) {
 	s = newSeen()
-	if len(data) < stateHeadBytes || (len(data)-stateHeadBytes)%rememberedBytes != 0 {
+	r := wire.NewReader(data)
+	next, s.began = r.Uint64(), int64(r.Uint64())
+	old := r.Uint64()
+	if r.Err() != nil || r.Len()%rememberedBytes != 0 {
 		return nil, 0, fmt.Errorf("a snapshot of %d bytes", len(data))
 	}
-	next = binary.LittleEndian.Uint64(data)
-	s.began = int64(binary.LittleEndian.Uint64(data[8:]))
-	old := binary.LittleEndian.Uint64(data[16:])
-	for data = data[stateHeadBytes:]; len(data) > 0; data = data[rememberedBytes:] {
+	for r.Len() > 0 {
 		generation := s.young
 		if uint64(len(s.old)) < old {
 			generation = s.old
 		}
-		r := readRemembered(data)
-		generation[r.id] = r.sum
+		entry := readRemembered(r.Next(rememberedBytes))
+		generation[entry.id] = entry.sum
 	}
 	return s, next, nil
 }

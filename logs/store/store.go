@@ -27,8 +27,10 @@ import (
 	"time"
 
 	"dongne/internal/bucket"
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/wait"
 	"dongne/logs/catalog"
 	"dongne/logs/split"
 )
@@ -176,7 +178,7 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 		s.options.Logger.Warn("the end of the journal was cut off: it was never acknowledged", "report", report.String())
 	}
 	s.writing.Go(s.write)
-	s.rouse()
+	wait.Wake(s.wake)
 	s.working.Go(s.publish)
 	s.working.Go(s.maintain)
 	return nil
@@ -198,24 +200,7 @@ func (s *Store) identity(fresh bool) (uint64, error) {
 
 // WriteFile writes a small file, which this user alone may read, so that it is there whole and for good, or not at all.
 func WriteFile(path string, data []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if _, err = f.Write(data); err == nil {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return disk.WriteFile(path, data, disk.Options{Suffix: ".new"})
 }
 
 // replay takes in the slots that are in no split.
@@ -244,12 +229,10 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 		}
 		s.tail = at
 		b, err := readSlot(data)
-		if err == nil {
-			err = s.takeIn(b, at > published)
-		}
 		if err != nil {
 			return fmt.Errorf("slot %d: %w", at, err)
 		}
+		s.takeIn(b, at > published)
 		s.publishWhenDue(nil, b.arrival, false)
 	}
 	s.tail = tail

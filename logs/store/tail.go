@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/logs/query"
 	"dongne/logs/split"
 )
@@ -45,26 +46,16 @@ func (s *Store) Tail(ctx context.Context, q *query.Query, last string, emit func
 				return err
 			}
 			next, reset = after, false
-			s.wait(ctx, nil, tailPause)
+			wait.Sleep(ctx, tailPause)
 			continue
 		}
-		s.wait(ctx, changed, 0)
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		case <-s.ended.Done():
+		}
 	}
 	return cmp.Or(ctx.Err(), ErrStopped)
-}
-
-// wait waits until a channel closes, d is over, or ctx or the store ends.
-func (s *Store) wait(ctx context.Context, changed <-chan struct{}, d time.Duration) {
-	var over <-chan time.Time
-	if d > 0 {
-		over = time.After(d)
-	}
-	select {
-	case <-changed:
-	case <-over:
-	case <-ctx.Done():
-	case <-s.ended.Done():
-	}
 }
 
 // positionOf names the place before a line.

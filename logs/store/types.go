@@ -59,6 +59,14 @@ type Hit struct {
 	Line []byte // as it was sent
 }
 
+// LineBytes returns the total length of the lines of hits.
+func LineBytes(hits []Hit) (bytes int64) {
+	for _, hit := range hits {
+		bytes += int64(len(hit.Line))
+	}
+	return bytes
+}
+
 // Cursor names a hit: a page may begin behind it.
 func (h *Hit) Cursor() string {
 	var row split.Row

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 const (
@@ -151,7 +152,7 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 				}
 				ids, pending[line.id] = append(ids, line), 0
 			}
-			data = appendLine(data, e.Line)
+			data = wire.AppendString(data, e.Line)
 			lines++
 			r.lines++
 		}
@@ -195,5 +196,6 @@ func (s *Store) commit(data []byte) error {
 	if err != nil {
 		panic("store: a slot that was just written: " + err.Error())
 	}
-	return s.takeIn(b, true)
+	s.takeIn(b, true)
+	return nil
 }

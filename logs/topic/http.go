@@ -10,6 +10,7 @@ import (
 	"dongne/internal/queue"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 )
 
 // Rights that a token may have as scopes.
@@ -36,27 +37,22 @@ func allowed(right string, handle serve.Handler) serve.Handler {
 	return serve.Scoped(right, func(w http.ResponseWriter, r *http.Request) error { return problemOf(handle(w, r)) })
 }
 
-// failures are those of the log before it took a request.
-var failures = []struct {
-	err    error
-	status int
-	code   string
-	detail string
-}{
-	{sharedlog.ErrFull, http.StatusInsufficientStorage, "disk-full", "there is no space left to write this down"},
-	{syscall.ENOSPC, http.StatusInsufficientStorage, "disk-full", "there is no space left for a topic"},
-	{sharedlog.ErrBusy, http.StatusTooManyRequests, "busy", "too much waits to be written down"},
-	{sharedlog.ErrTooLarge, http.StatusRequestEntityTooLarge, "too-large", "this does not fit into one entry of the log"},
-	{sharedlog.ErrStopped, http.StatusServiceUnavailable, "stopped", "the log takes no writes until the service is started again"},
-	{sharedlog.ErrClosed, http.StatusServiceUnavailable, "closing", "the topic is being dropped, or the service shuts down"},
-	{os.ErrClosed, http.StatusServiceUnavailable, "closing", "the topic is being dropped, or the service shuts down"},
+// failures are the queue's additions to the common table of log errors, and its own codes.
+var failures = []live.Failure{
+	{Err: syscall.ENOSPC, Status: http.StatusInsufficientStorage, Code: "disk-full",
+		Detail: "there is no space left to write this down"},
+	{Err: sharedlog.ErrBusy, Status: http.StatusTooManyRequests, Code: "busy",
+		Detail: "too much waits to be written down"},
+	{Err: sharedlog.ErrStopped, Status: http.StatusServiceUnavailable, Code: "stopped",
+		Detail: "the log takes no writes until the service is started again"},
+	{Err: sharedlog.ErrClosed, Status: http.StatusServiceUnavailable, Code: "closing", Detail: closing},
+	{Err: os.ErrClosed, Status: http.StatusServiceUnavailable, Code: "closing", Detail: closing},
 }
+
+const closing = "the topic is being dropped, or the service shuts down"
 
 // problemOf makes an error what the client may read of it.
 func problemOf(err error) error {
-	if err == nil {
-		return nil
-	}
 	if _, ok := errors.AsType[*serve.Error](err); ok {
 		return err
 	}
@@ -66,15 +62,8 @@ func problemOf(err error) error {
 			"it is not known whether this was done; send it again under the same Idempotency-Key").
 			Outcome(outcome.String()).RetryAfter(time.Second).Because(err)
 	}
-	for _, f := range failures {
-		if !errors.Is(err, f.err) {
-			continue
-		}
-		p := serve.Problem(f.status, f.code, "%s", f.detail).Outcome(sharedlog.NotApplied.String()).Because(err)
-		if f.status == http.StatusTooManyRequests || f.status == http.StatusServiceUnavailable {
-			p = p.RetryAfter(time.Second)
-		}
-		return p
+	if p, ok := live.Problem(err, failures...); ok {
+		return p.Outcome(sharedlog.NotApplied.String())
 	}
 	return err
 }

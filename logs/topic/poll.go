@@ -53,7 +53,7 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		news := t.news()
+		news := t.log.Changed()
 		wanted, err := q.wanted(t, query)
 		if err != nil {
 			return err
@@ -71,6 +71,7 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 		}
 		select {
 		case <-news:
+		case <-t.closed.Done():
 		case <-late:
 			wait = 0
 		case <-serve.Draining(r.Context()):
@@ -87,8 +88,7 @@ func waitOf(query url.Values) (time.Duration, error) {
 	}
 	wait, err := time.ParseDuration(query.Get("wait"))
 	if err != nil || wait < 0 || wait > waitMax {
-		return 0, serve.Problem(http.StatusBadRequest, "query-invalid",
-			"wait: %q is not a duration of at most %v, such as 10s", query.Get("wait"), waitMax)
+		return 0, serve.Invalid("wait", "%q is not a duration of at most %v, such as 10s", query.Get("wait"), waitMax)
 	}
 	return wait, nil
 }
@@ -97,17 +97,15 @@ func waitOf(query url.Values) (time.Duration, error) {
 func (q *Queue) wanted(t *shelf, query url.Values) ([]reading, error) {
 	names := slices.Compact(slices.Sorted(slices.Values(query["partition"])))
 	if len(names) == 0 {
-		t.read(func(s *queue.State) {
-			for n := range s.Config().Partitions {
-				names = append(names, strconv.Itoa(n))
-			}
-		})
+		for n := range t.config().Partitions {
+			names = append(names, strconv.Itoa(n))
+		}
 	}
 	from := int64(fromFirst)
 	if query.Has("offset") {
 		var err error
 		if from, err = strconv.ParseInt(query.Get("offset"), 10, 64); err != nil || from < 0 {
-			return nil, serve.Problem(http.StatusBadRequest, "query-invalid", "offset: %q is no offset", query.Get("offset"))
+			return nil, serve.Invalid("offset", "%q is no offset", query.Get("offset"))
 		}
 	}
 	wanted, group := make([]reading, len(names)), t.group(query.Get("group"))

@@ -120,8 +120,7 @@ func (i *intake) Read(p []byte) (int, error) {
 
 // spread puts messages into the partitions of their keys; all without a key into one, each time into the next.
 func (t *shelf) spread(messages []queue.Message, now int64) []queue.Send {
-	var partitions int
-	t.read(func(s *queue.State) { partitions = s.Config().Partitions })
+	partitions := t.config().Partitions
 	byPartition, other := make([][]queue.Message, partitions), -1
 	for _, m := range messages {
 		n := other

@@ -1,14 +1,12 @@
 package topic
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"dongne/internal/queue"
-	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
 )
@@ -24,14 +22,13 @@ type shelf struct {
 	dir    string
 	engine *filelog.Log
 	log    *live.Log[[]byte, queue.Result]
+	state  *queue.State  // use read
 	turn   atomic.Uint32 // which partition gets the next messages without a key
-	closed atomic.Bool
-	saved  int64 // turnover at the last snapshot; owned by tidy
-	most   int64 // turnoverMax, or less in tests
+	saved  int64         // turnover at the last snapshot; owned by tidy
+	most   int64         // turnoverMax, or less in tests
 
-	mu            sync.RWMutex
-	queue.Machine               // its State is written by the log's goroutine, with mu held
-	changed       chan struct{} // closed when there is something new; guarded by mu
+	closed    context.Context // done when close was called
+	setClosed context.CancelFunc
 }
 
 func openShelf(ctx context.Context, dir string, options Options) (*shelf, error) {
@@ -42,52 +39,28 @@ func openShelf(ctx context.Context, dir string, options Options) (*shelf, error)
 	if report.Cut.Bytes > 0 {
 		options.Logger.Warn("queue", "dir", dir, "found", report.String())
 	}
-	t := &shelf{dir: dir, engine: engine, most: turnoverMax, Machine: queue.Machine{State: queue.NewState()}, changed: make(chan struct{})}
-	if options.segmentBytes > 0 {
-		t.most = options.segmentBytes
-	}
-	t.log, err = live.Open(ctx, engine, t, live.Options{Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
+	t := &shelf{dir: dir, engine: engine, state: queue.NewState(), most: cmp.Or(options.segmentBytes, turnoverMax)}
+	t.closed, t.setClosed = context.WithCancel(context.Background())
+	t.log, err = live.Start(ctx, engine, queue.Machine{State: t.state},
+		live.Options{Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), engine.Close())
+		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	return t, nil
 }
 
 func (t *shelf) close() error {
-	t.closed.Store(true)
-	return errors.Join(t.log.Close(), t.engine.Close())
-}
-
-// Apply implements sharedlog.Machine.
-func (t *shelf) Apply(b *sharedlog.Batch) []queue.Result {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	results := t.Machine.Apply(b)
-	close(t.changed)
-	t.changed = make(chan struct{})
-	return results
-}
-
-// tell wakes those who wait for something new.
-func (t *shelf) tell() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	close(t.changed)
-	t.changed = make(chan struct{})
+	t.setClosed()
+	return t.log.Close()
 }
 
 // read looks at the state; f keeps nothing of it but runs.
-func (t *shelf) read(f func(s *queue.State)) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	f(t.State)
-}
+func (t *shelf) read(f func(s *queue.State)) { t.log.Read(func() { f(t.state) }) }
 
-// news returns a channel that closes when there is something new.
-func (t *shelf) news() <-chan struct{} {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.changed
+// config returns the settings of the topic.
+func (t *shelf) config() (c queue.Config) {
+	t.log.Read(func() { c = t.state.Config() })
+	return c
 }
 
 // do does a request, and returns when that is on the disk. The error is a problem or a *sharedlog.Error.

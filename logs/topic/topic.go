@@ -26,9 +26,12 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/disk"
+	"dongne/internal/metrics"
 	"dongne/internal/queue"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 const (
@@ -76,9 +79,7 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	if options.Now == nil {
 		options.Now = time.Now
 	}
-	if options.Logger == nil {
-		options.Logger = slog.New(slog.DiscardHandler)
-	}
+	options.Logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	options.tidyEvery = cmp.Or(options.tidyEvery, tidyEvery)
 	q := &Queue{dir: dir, options: options, topics: map[string]*shelf{}, damaged: map[string]error{}, stop: func() {},
 		sends: budget{max: sendsBytesMax}, answers: budget{max: answersBytesMax}}
@@ -86,7 +87,7 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 		return nil, errors.Join(fmt.Errorf("topic: %w", err), q.Close())
 	}
 	ctx, q.stop = context.WithCancel(context.Background())
-	q.upkeep.Go(func() { q.keepUp(ctx) })
+	q.upkeep.Go(func() { wait.Every(ctx, options.tidyEvery, q.tidy) })
 	return q, nil
 }
 
@@ -116,7 +117,7 @@ func (q *Queue) open(ctx context.Context) (err error) {
 			return err
 		}
 		unwanted := q.topics[name] // one that was being dropped: the newer one comes later
-		if t.State.Config().Partitions == 0 {
+		if t.config().Partitions == 0 {
 			unwanted = t // nobody was told that it had been made
 		} else {
 			q.topics[name] = t
@@ -150,26 +151,13 @@ func (q *Queue) Close() error {
 	return errors.Join(errs...)
 }
 
-func (q *Queue) keepUp(ctx context.Context) {
-	ticker := time.NewTicker(q.options.tidyEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			q.tidy(ctx)
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // tidy lets go what is too old, and gives its space back.
 func (q *Queue) tidy(ctx context.Context) {
 	q.mu.RLock()
 	logs := append(slices.Collect(maps.Values(q.topics)), q.commits)
 	q.mu.RUnlock()
 	for _, log := range logs {
-		if err := log.tidy(ctx, q.options.Now().UnixNano()); err != nil && ctx.Err() == nil && !log.closed.Load() {
+		if err := log.tidy(ctx, q.options.Now().UnixNano()); err != nil && ctx.Err() == nil && log.closed.Err() == nil {
 			q.options.Logger.Error("queue", "dir", filepath.Base(log.dir), "err", err)
 		}
 	}
@@ -202,7 +190,7 @@ func (q *Queue) set(ctx context.Context, name string, change func(*queue.Config)
 	defer q.changing.Unlock()
 	config := defaults
 	if t, err = q.find(name); err == nil {
-		t.read(func(s *queue.State) { config = s.Config() })
+		config = t.config()
 	} else if q.damaged[name] != nil {
 		return nil, false, err
 	}
@@ -258,7 +246,6 @@ func (q *Queue) drop(name string) error {
 	q.mu.Lock()
 	delete(q.topics, name)
 	q.mu.Unlock()
-	t.tell()
 	return q.discard(t)
 }
 
@@ -274,27 +261,22 @@ func (q *Queue) remove(dir string) error {
 	if err := os.Rename(dir, gone); err != nil {
 		return err
 	}
-	topics, err := os.Open(q.path(""))
-	if err != nil {
-		return err
-	}
-	return errors.Join(topics.Sync(), topics.Close(), os.RemoveAll(gone))
+	return errors.Join(disk.SyncDir(q.path("")), os.RemoveAll(gone))
 }
 
 // Metrics writes what the topics hold as Prometheus text.
 func (q *Queue) Metrics(w io.Writer) {
-	about := q.about()
-	for _, row := range []struct {
-		name, kind, help string
-		value            func(*About) int64
-	}{
-		{"queue_messages", "gauge", "messages that a topic has", func(a *About) int64 { return a.Messages }},
-		{"queue_bytes", "gauge", "bytes of the log that hold them", func(a *About) int64 { return a.Bytes }},
-		{"queue_messages_total", "counter", "messages that were ever sent to a topic", func(a *About) int64 { return a.sent }},
-	} {
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", row.name, row.help, row.name, row.kind)
-		for i := range about {
-			fmt.Fprintf(w, "%s{topic=%q} %d\n", row.name, about[i].Topic, row.value(&about[i]))
-		}
+	topics := q.about()
+	messages := metrics.Gauge(w, "queue_messages", "messages that a topic has")
+	for _, t := range topics {
+		messages.Sample(t.Messages, "topic", t.Topic)
+	}
+	sizes := metrics.Gauge(w, "queue_bytes", "bytes of the log that hold them")
+	for _, t := range topics {
+		sizes.Sample(t.Bytes, "topic", t.Topic)
+	}
+	sent := metrics.Counter(w, "queue_messages_total", "messages that were ever sent to a topic")
+	for _, t := range topics {
+		sent.Sample(t.sent, "topic", t.Topic)
 	}
 }
