@@ -36,6 +36,7 @@ import (
 	"time"
 
 	"dongne/internal/backup"
+	"dongne/internal/peer"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
@@ -137,7 +138,7 @@ func listen(ctx context.Context, getenv func(string) string, stdout io.Writer, l
 }
 
 func configure(getenv func(string) string, stdout io.Writer) (node.Config, error) {
-	peers, err1 := node.ParsePeers(getenv("PEERS"), getenv("NODE_ID"))
+	peers, err1 := peer.Parse(getenv("PEERS"), getenv("NODE_ID"))
 	shards, err2 := serve.Int(getenv, "SHARDS", 1, shard.KMax)
 	replicas, err3 := serve.Int(getenv, "REPLICAS", 1, replicasMax)
 	patience, err4 := serve.Int(getenv, "PATIENCE", 1, patienceMax)

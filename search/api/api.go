@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 	"dongne/search/node"
 	"dongne/search/segment"
 	"dongne/search/shard"
@@ -57,19 +57,9 @@ var Refusals = []serve.Refusal{
 	serve.Refuse(errors.ErrUnsupported, http.StatusNotImplemented, "not-supported"),
 }
 
-// failures are why something may not have been written, and what that is over HTTP.
-var failures = []struct {
-	err          error
-	status       int
-	code, detail string
-}{
-	{sharedlog.ErrStopped, http.StatusServiceUnavailable, "log-stopped", "nothing can be written until the service is started again"},
-	{sharedlog.ErrClosed, http.StatusServiceUnavailable, "closing", "the service is shutting down"},
-	{sharedlog.ErrBusy, http.StatusServiceUnavailable, "busy", "too many writes wait for the log"},
-	{sharedlog.ErrFull, http.StatusInsufficientStorage, "disk-full", "there is no space left to write this down"},
-	{sharedlog.ErrTooLarge, http.StatusRequestEntityTooLarge, "too-large", "this does not fit into one entry of the log"},
-	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow", "the log did not answer in time"},
-}
+// tooSlow is search's addition to the common table of log errors.
+var tooSlow = live.Failure{Err: context.DeadlineExceeded, Status: http.StatusServiceUnavailable,
+	Code: "too-slow", Detail: "the log did not answer in time"}
 
 // Routes are the handlers of everything but the page and what nodes ask each other. places has the regions of documents that name none; nil: they are refused.
 func Routes(engine Engine, places node.Places) map[string]serve.Handler {
@@ -109,14 +99,7 @@ type handlers struct {
 func writes(handle serve.Handler) serve.Handler {
 	return serve.Scoped(Write, func(w http.ResponseWriter, r *http.Request) error {
 		err := handle(w, r)
-		for _, f := range failures {
-			if !errors.Is(err, f.err) {
-				continue
-			}
-			p := serve.Problem(f.status, f.code, "%s", f.detail).Outcome(sharedlog.OutcomeOf(err).String()).Because(err)
-			if f.status == http.StatusServiceUnavailable {
-				p = p.RetryAfter(time.Second)
-			}
+		if p, ok := live.Problem(err, tooSlow); ok {
 			return p
 		}
 		return err

@@ -140,7 +140,7 @@ func idOf(line []byte) string {
 func writeOf(line []byte, now time.Time) (node.Write, error) {
 	var asked struct {
 		Delete *string `json:"delete"`
-		document
+		Document
 	}
 	if err := serve.Unmarshal(line, &asked); err != nil {
 		return node.Write{}, err

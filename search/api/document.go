@@ -29,8 +29,8 @@ const (
 	priceMax    = 1<<53 - 1 // the largest that every reader of JSON keeps as it is
 )
 
-// document is a segment.Document in JSON. What is empty is as absent.
-type document struct {
+// Document is a segment.Document in JSON. What is empty is as absent.
+type Document struct {
 	ID       string            `json:"id"`
 	Title    string            `json:"title"`
 	Body     string            `json:"body,omitempty"`
@@ -44,9 +44,9 @@ type document struct {
 	Fields   map[string]string `json:"fields,omitempty"`
 }
 
-// documentOf is how a document is shown.
-func documentOf(d *segment.Document) document {
-	shown := document{ID: d.ID, Title: d.Title, Body: d.Body, Category: d.Category, Region: d.Region, Derived: d.Derived,
+// DocumentOf is how a document is shown.
+func DocumentOf(d *segment.Document) Document {
+	shown := Document{ID: d.ID, Title: d.Title, Body: d.Body, Category: d.Category, Region: d.Region, Derived: d.Derived,
 		Created: time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano)}
 	if d.Price >= 0 {
 		shown.Price = &d.Price
@@ -64,7 +64,7 @@ func documentOf(d *segment.Document) document {
 }
 
 // check says what is wrong with a document, if it is.
-func (d *document) check() error {
+func (d *Document) check() error {
 	texts := []struct {
 		name, text string
 		min, max   int
@@ -136,7 +136,7 @@ func checkPlace(lon, lat float64) error {
 }
 
 // segment makes the document that an engine keeps; one without a time is from now.
-func (d *document) segment(now time.Time) (*segment.Document, error) {
+func (d *Document) segment(now time.Time) (*segment.Document, error) {
 	if err := d.check(); err != nil {
 		return nil, err
 	}
@@ -165,12 +165,12 @@ func (h *handlers) document(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusOK, documentOf(&found))
+	return serve.JSON(w, http.StatusOK, DocumentOf(&found))
 }
 
 // put writes one document. An engine need not know whether it was there before: the answer is the same.
 func (h *handlers) put(w http.ResponseWriter, r *http.Request) error {
-	var body document
+	var body Document
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}

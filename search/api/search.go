@@ -173,7 +173,7 @@ func (s *search) near() (*segment.Near, error) {
 
 // item is a document that was found.
 type item struct {
-	Document    document            `json:"document"`
+	Document    Document            `json:"document"`
 	Score       float64             `json:"score"`
 	Km          *float64            `json:"km,omitempty"`
 	Highlights  map[string][]string `json:"highlights,omitempty"`
@@ -236,7 +236,7 @@ func zoneOf(now time.Time) string {
 }
 
 func itemOf(i *node.Item) item {
-	shown := item{Document: documentOf(&i.Document), Score: i.Score, Explanation: i.Explanation, Lacks: i.Lacks, MoreBySeller: i.MoreBySeller}
+	shown := item{Document: DocumentOf(&i.Document), Score: i.Score, Explanation: i.Explanation, Lacks: i.Lacks, MoreBySeller: i.MoreBySeller}
 	if i.Km >= 0 {
 		shown.Km = &i.Km
 	}

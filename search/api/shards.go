@@ -71,8 +71,8 @@ func (h *handlers) plans(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, h.engine.Plans(), "")
 }
 
-// live is the id under which the table in force is shown like a plan.
-const live = "live"
+// livePlan is the id under which the table in force is shown like a plan.
+const livePlan = "live"
 
 // weightsOf reads the weights by which a plan is to be measured from a URL, which may have other parameters, too.
 func weightsOf(r *http.Request, others ...string) (w shard.Weights, err error) {
@@ -91,9 +91,14 @@ func weightsOf(r *http.Request, others ...string) (w shard.Weights, err error) {
 }
 
 // planOf returns the plan that a path names. That of the table in force is measured with the regions of today.
-func (h *handlers) planOf(r *http.Request, w shard.Weights) (*shard.Plan, error) {
+// others are the parameters that the URL may have besides the weights.
+func (h *handlers) planOf(r *http.Request, others ...string) (*shard.Plan, error) {
+	w, err := weightsOf(r, others...)
+	if err != nil {
+		return nil, err
+	}
 	id := r.PathValue("id")
-	if id == live {
+	if id == livePlan {
 		shards, err := h.engine.Shards(r.Context())
 		if err != nil {
 			return nil, err
@@ -103,7 +108,7 @@ func (h *handlers) planOf(r *http.Request, w shard.Weights) (*shard.Plan, error)
 			return nil, fmt.Errorf("%w: there are no regions yet", node.ErrPlanUnknown)
 		}
 		p := shards.Table.Plan(regions, w)
-		p.ID = live
+		p.ID = livePlan
 		return p, nil
 	}
 	for _, p := range h.engine.Plans() {
@@ -115,11 +120,7 @@ func (h *handlers) planOf(r *http.Request, w shard.Weights) (*shard.Plan, error)
 }
 
 func (h *handlers) showPlan(w http.ResponseWriter, r *http.Request) error {
-	weights, err := weightsOf(r)
-	if err != nil {
-		return err
-	}
-	plan, err := h.planOf(r, weights)
+	plan, err := h.planOf(r)
 	if err != nil {
 		return err
 	}
@@ -128,11 +129,7 @@ func (h *handlers) showPlan(w http.ResponseWriter, r *http.Request) error {
 
 // planMap draws a plan, for people or for programs.
 func (h *handlers) planMap(w http.ResponseWriter, r *http.Request) error {
-	weights, err := weightsOf(r, "version") // by which the page tells pictures apart that a browser keeps
-	if err != nil {
-		return err
-	}
-	plan, err := h.planOf(r, weights)
+	plan, err := h.planOf(r, "version") // by which the page tells pictures apart that a browser keeps
 	if err != nil {
 		return err
 	}

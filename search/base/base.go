@@ -22,8 +22,10 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
+
+	"dongne/internal/disk"
+	"dongne/internal/wire"
 )
 
 const (
@@ -31,7 +33,6 @@ const (
 	headBytes     = 16
 	blockBytes    = 1 << 20  // of a block, unless a single slot has more
 	blockBytesMax = 16 << 20 // even then
-	unfinished    = ".tmp"
 )
 
 // ErrDamaged: the file is not as it was written.
@@ -59,10 +60,8 @@ type block struct {
 	length uint32
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 func sum(head, payload []byte) uint32 {
-	return crc32.Update(crc32.Update(crc32.Checksum(head[:4], castagnoli), castagnoli, head[8:headBytes]), castagnoli, payload)
+	return crc32.Update(crc32.Update(crc32.Checksum(head[:4], wire.Castagnoli), wire.Castagnoli, head[8:headBytes]), wire.Castagnoli, payload)
 }
 
 // Open opens a file, and verifies all of it; if there is none that is the zero File. An error that wraps ErrDamaged names the byte.
@@ -145,39 +144,32 @@ func (f *File) Read(slot uint64) (upto uint64, writes []Write, err error) {
 	if sum(data, payload) != binary.LittleEndian.Uint32(data[4:]) {
 		return 0, nil, fmt.Errorf("base: %w: the block at byte %d", ErrDamaged, b.at-headBytes)
 	}
-	for seq := uint64(0); len(payload) > 0; {
-		more, n := binary.Uvarint(payload)
-		length, m := binary.Uvarint(payload[max(n, 0):])
-		if n <= 0 || m <= 0 || length > uint64(len(payload)-n-m) {
-			return 0, nil, fmt.Errorf("base: %w: a write of the block at byte %d", ErrDamaged, b.at-headBytes)
-		}
-		seq, payload = seq+more, payload[n+m:]
-		writes, payload = append(writes, Write{seq, payload[:length:length]}), payload[length:]
+	r := wire.NewReader(payload)
+	for seq := uint64(0); r.Len() > 0; {
+		seq += r.Uvarint()
+		writes = append(writes, Write{seq, r.Bytes()})
+	}
+	if r.Err() != nil {
+		return 0, nil, fmt.Errorf("base: %w: a write of the block at byte %d", ErrDamaged, b.at-headBytes)
 	}
 	return b.slot, writes, nil
 }
 
 // Create makes the file of what is read from slot 1 up to another. It appears whole and durable, in place of the one before, or not at all.
 func Create(path string, slot uint64, read Reader) (*File, error) {
-	file, err := os.OpenFile(path+unfinished, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	f := &File{}
+	err := disk.Write(path, disk.Options{}, func(temporary *os.File) error {
+		if err := write(temporary, slot, read); err != nil {
+			return err
+		}
+		f.file = temporary
+		return f.load() // verify it, because the log is about to drop these slots
+	})
 	if err != nil {
 		return nil, err
 	}
-	f := &File{file: file}
-	err = write(file, slot, read)
-	if err == nil { // the log is about to forget what this has
-		err = f.load()
-	}
-	if err == nil {
-		err = os.Rename(path+unfinished, path)
-	}
-	if err != nil {
-		return nil, errors.Join(err, file.Close(), os.Remove(path+unfinished))
-	}
-	if err := syncDir(filepath.Dir(path)); err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return f, nil
+	f.file, err = os.Open(path)
+	return f, err
 }
 
 // write writes the file, and syncs each block: all at once would keep the disk from the log for as long as that takes.
@@ -214,8 +206,8 @@ func write(to *os.File, slot uint64, read Reader) error {
 			}
 		}
 		for _, w := range writes {
-			data = binary.AppendUvarint(binary.AppendUvarint(data, w.Seq-seq), uint64(len(w.Data)))
-			data, seq = append(data, w.Data...), w.Seq
+			data = wire.AppendString(binary.AppendUvarint(data, w.Seq-seq), w.Data)
+			seq = w.Seq
 		}
 		upto = last
 	}
@@ -225,12 +217,4 @@ func write(to *os.File, slot uint64, read Reader) error {
 		}
 	}
 	return end(slot)
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -17,9 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/terminal"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/terminal"
+	"dongne/search/api"
 )
 
 // service is a search that notes what it is asked. The client waits for each answer, but a connection that was cut does not tell it who was first.
@@ -105,8 +106,8 @@ func TestGenerate(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	for _, line := range lines {
-		var d document
-		if err := json.Unmarshal([]byte(line), &d); err != nil || d.ID == "" || d.Title == "" || d.Region == "" || d.Created.IsZero() {
+		var d api.Document
+		if err := json.Unmarshal([]byte(line), &d); err != nil || d.ID == "" || d.Title == "" || d.Region == "" || d.Created == "" {
 			t.Fatalf("%v: %s", err, line)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"dongne/internal/terminal"
+	"dongne/search/api"
 	"dongne/search/shard"
 )
 
@@ -34,7 +35,7 @@ type found struct {
 
 // item is one of Items, as far as people see it.
 type item struct {
-	Document   document
+	Document   api.Document
 	Score      float64
 	Km         *float64
 	Lacks      []string

@@ -9,46 +9,14 @@ import (
 	"fmt"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"dongne/internal/terminal"
+	"dongne/search/api"
 	"dongne/search/demo"
-	"dongne/search/segment"
 	"dongne/search/shard"
 )
 
 const regionsMax = 20_000 // as many as search takes at once
-
-// document is a listing in JSON, as search takes and shows it.
-type document struct {
-	ID       string            `json:"id"`
-	Title    string            `json:"title"`
-	Body     string            `json:"body,omitempty"`
-	Category string            `json:"category,omitempty"`
-	Price    *int64            `json:"price,omitempty"`
-	Region   string            `json:"region"`
-	Lon      *float64          `json:"lon,omitempty"`
-	Lat      *float64          `json:"lat,omitempty"`
-	Created  time.Time         `json:"created_at"`
-	Fields   map[string]string `json:"fields,omitempty"`
-}
-
-func documentOf(d *segment.Document) document {
-	j := document{ID: d.ID, Title: d.Title, Body: d.Body, Category: d.Category, Region: d.Region, Created: time.UnixMilli(d.Created).UTC()}
-	if d.Price >= 0 {
-		j.Price = &d.Price
-	}
-	if d.Placed {
-		j.Lon, j.Lat = &d.Lon, &d.Lat
-	}
-	if len(d.Fields) > 0 {
-		j.Fields = map[string]string{}
-	}
-	for _, f := range d.Fields {
-		j.Fields[f.Name] = f.Value
-	}
-	return j
-}
 
 // generate writes what package demo makes up, until all is written or nobody reads on.
 func generate(ctx context.Context, c *terminal.Command, args []string) (int, error) {
@@ -80,7 +48,7 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 		next := demo.Listings(*seed, regions)
 		for i := 0; (i < *n || *n == 0) && err == nil && ctx.Err() == nil; i++ {
 			d := next()
-			err = lines.Encode(documentOf(&d))
+			err = lines.Encode(api.DocumentOf(&d))
 		}
 	}
 	if err = errors.Join(err, out.Flush()); errors.Is(err, syscall.EPIPE) {

@@ -1,7 +1,6 @@
 package elastic
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -241,13 +240,8 @@ func items(hits []hit, s *node.Search, q *query.Query) []node.Item {
 		if h.Source.Written < written[h.Source.ID] {
 			continue
 		}
-		item := node.Item{Document: h.Source.document(), Score: h.Score, Km: -1}
-		if s.Near != nil && item.Document.Placed {
-			item.Km = segment.Distance(s.Near.Lon, s.Near.Lat, item.Document.Lon, item.Document.Lat)
-		}
-		if s.Highlight {
-			item.Highlights = map[string][]query.Span{"title": q.Highlight(item.Document.Title), "body": q.Highlight(item.Document.Body)}
-		}
+		item := node.NewItem(h.Source.document(), s, q)
+		item.Score = h.Score
 		items = append(items, item)
 	}
 	return items
@@ -277,12 +271,6 @@ func (e *Engine) Suggest(ctx context.Context, q string, limit int) ([]segment.Fa
 			}
 		}
 	}
-	var words []segment.Facet
-	for word, count := range counts {
-		words = append(words, segment.Facet{Value: word, Count: count})
-	}
-	slices.SortFunc(words, func(a, b segment.Facet) int {
-		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Value, b.Value))
-	})
+	words := segment.SortedFacets(counts)
 	return words[:min(limit, len(words))], nil
 }

@@ -3,10 +3,8 @@ package geo
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -15,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/search/node"
 	"dongne/search/shard"
 )
@@ -40,7 +39,7 @@ type Engine interface {
 // in a region stays. Documents whose regions were derived from their places get those of today.
 func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 	f := follower{Service: s, engine: engine}
-	for pause, again := every, againFirst; ; pause = every {
+	for failures := 0; ctx.Err() == nil; {
 		version := f.version
 		err := f.look(ctx)
 		if f.version != version {
@@ -53,17 +52,15 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 		if moved > 0 {
 			log.Info("documents have other regions by the borders of today", "documents", moved, "version", f.version)
 		}
-		if err != nil {
-			log.Log(ctx, level(err), "regions not taken from geo", "error", err, "again_in", again.String())
-			pause, again = again, min(2*again, every)
-		} else {
-			again = againFirst
+		if err == nil {
+			failures = 0
+			wait.Sleep(ctx, every)
+			continue
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
+		again := wait.Backoff{Min: againFirst, Max: every}.Delay(failures)
+		failures++
+		log.Log(ctx, level(err), "regions not taken from geo", "error", err, "again_in", again.String())
+		wait.Sleep(ctx, again)
 	}
 }
 
@@ -164,23 +161,7 @@ func (f *follower) page(ctx context.Context, cursor string) (p page, err error) 
 		query.Set("cursor", cursor)
 	}
 	where.RawQuery = query.Encode()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, where.String(), nil)
-	if err != nil {
-		return p, err
-	}
-	answer, err := f.client.Do(r)
-	if err != nil {
-		return p, err
-	}
-	defer answer.Body.Close()
-	switch answer.StatusCode {
-	case http.StatusOK:
-		err = json.NewDecoder(io.LimitReader(answer.Body, pageBytesMax)).Decode(&p)
-	case http.StatusNotFound:
-		err = errNone
-	default:
-		err = errors.New(answer.Status)
-	}
+	err = f.call(ctx, http.MethodGet, where, nil, &p)
 	return p, err
 }
 

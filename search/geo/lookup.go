@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -47,26 +48,11 @@ func (s *Service) lookup(ctx context.Context, places [][2]float64) ([]string, er
 	if err != nil {
 		return nil, err
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url.JoinPath("lookup:batch").String(), bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	r.Header.Set("Content-Type", "application/json")
-	answer, err := s.client.Do(r)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusNotFound {
-		return nil, errNone
-	} else if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("it answers %s", answer.Status)
-	}
 	var found struct {
 		Items  []struct{ IDs []*string }
 		Layers []string
 	}
-	if err := json.NewDecoder(io.LimitReader(answer.Body, pageBytesMax)).Decode(&found); err != nil {
+	if err := s.call(ctx, http.MethodPost, s.url.JoinPath("lookup:batch"), body, &found); err != nil {
 		return nil, err
 	}
 	if len(found.Items) != len(places) {
@@ -79,4 +65,28 @@ func (s *Service) lookup(ctx context.Context, places [][2]float64) ([]string, er
 		}
 	}
 	return regions, nil
+}
+
+// call sends a request with an optional JSON body, and decodes the response into result. It returns
+// errNone if geo has no data set.
+func (s *Service) call(ctx context.Context, method string, where *url.URL, body []byte, result any) error {
+	r, err := http.NewRequestWithContext(ctx, method, where.String(), bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	if body != nil {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	response, err := s.client.Do(r)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	switch response.StatusCode {
+	case http.StatusOK:
+		return json.NewDecoder(io.LimitReader(response.Body, pageBytesMax)).Decode(result)
+	case http.StatusNotFound:
+		return errNone
+	}
+	return errors.New(response.Status)
 }

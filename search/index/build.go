@@ -3,6 +3,7 @@ package index
 import (
 	"slices"
 
+	"dongne/internal/wait"
 	"dongne/search/segment"
 )
 
@@ -28,7 +29,7 @@ func (x *Index) build() {
 		x.changes.Add(1)
 		x.mergeSmall(smallMax)
 		if from, to := choose(*x.parts.Load(), segmentsMax, segmentBytesMax); from < to {
-			x.rouse()
+			wait.Wake(x.wake)
 		}
 	}
 	x.built.Store(position)

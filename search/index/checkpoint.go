@@ -2,11 +2,11 @@ package index
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -14,6 +14,10 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"dongne/internal/disk"
+	"dongne/internal/wait"
+	"dongne/internal/wire"
 )
 
 const (
@@ -36,16 +40,14 @@ type listed struct {
 	Deaths []byte `json:"deaths,omitempty"` // uvarints: the number of a version, and how long before Position it died
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 func (m *manifest) encode() ([]byte, error) {
 	data, err := json.Marshal(m)
-	return slices.Concat(fmt.Appendf(nil, "%08x\n", crc32.Checksum(data, castagnoli)), data), err
+	return slices.Concat(fmt.Appendf(nil, "%08x\n", wire.Checksum(data)), data), err
 }
 
 func decodeManifest(data []byte) (*manifest, error) {
 	const head = 9
-	if len(data) < head || string(data[:head]) != fmt.Sprintf("%08x\n", crc32.Checksum(data[head:], castagnoli)) {
+	if len(data) < head || string(data[:head]) != fmt.Sprintf("%08x\n", wire.Checksum(data[head:])) {
 		return nil, errors.New("its sum, at byte 0, is not that of the rest")
 	}
 	m := &manifest{}
@@ -61,21 +63,19 @@ type saved struct {
 // Open opens an index, or makes one. What is damaged is left out, see Damaged.
 func Open(dir string, o Options) (*Index, error) {
 	x := &Index{
-		dir: dir, logger: o.Logger, turn: o.Turn, smallBytes: cmp.Or(o.smallBytes, smallBytesMax),
-		wake: make(chan struct{}, 1), done: make(chan struct{}),
+		dir:        dir,
+		logger:     cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
+		turn:       cmp.Or(o.Turn, &sync.Mutex{}),
+		smallBytes: cmp.Or(o.smallBytes, smallBytesMax),
+		wake:       make(chan struct{}, 1),
 	}
-	if x.logger == nil {
-		x.logger = slog.New(slog.DiscardHandler)
-	}
-	if x.turn == nil {
-		x.turn = &sync.Mutex{}
-	}
+	x.closed, x.setClosed = context.WithCancel(context.Background())
 	if err := x.load(); err != nil {
 		return nil, fmt.Errorf("index: %w", err)
 	}
 	if !o.manual {
 		x.working.Go(x.run)
-		x.rouse()
+		wait.Wake(x.wake)
 	}
 	return x, nil
 }
@@ -149,14 +149,12 @@ func (x *Index) read(f *os.File, l listed, position uint64) (*part, error) {
 		return nil, err
 	}
 	p.Prepare()
-	for deaths := l.Deaths; len(deaths) > 0; {
-		n, a := binary.Uvarint(deaths)
-		before, b := binary.Uvarint(deaths[max(a, 0):])
-		if a <= 0 || b <= 0 || n >= uint64(p.Len()) {
-			return nil, fmt.Errorf("it has %d versions, but number %d died", p.Len(), n)
+	for deaths := wire.NewReader(l.Deaths); deaths.Len() > 0; {
+		n, before := deaths.Below(p.Len()), deaths.Uvarint()
+		if deaths.Err() != nil {
+			return nil, fmt.Errorf("its deleted versions: %w", deaths.Err())
 		}
 		p.deaths.Kill(uint32(n), position-before)
-		deaths = deaths[a+b:]
 	}
 	return p, nil
 }
@@ -172,7 +170,7 @@ func (x *Index) Checkpoint() (uint64, error) {
 	now := saved{x.built.Load(), x.changes.Load(), x.parts.Load()}
 	x.work.Unlock()
 	if x.quiet.Store(now.changes == x.saved.changes); x.quiet.Load() {
-		x.rouse()
+		wait.Wake(x.wake)
 	}
 	if now == x.saved {
 		return now.position, nil
@@ -215,19 +213,13 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 	if err != nil {
 		return written, err
 	}
-	path := filepath.Join(x.dir, manifestName)
-	if err := writeFile(path+".new", data); err != nil {
-		return written, err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return written, err
-	}
-	return written + int64(len(data)), syncDir(x.dir)
+	err = disk.WriteFile(filepath.Join(x.dir, manifestName), data, disk.Options{Suffix: ".new", Perm: 0o666})
+	return written + int64(len(data)), err
 }
 
 // Close makes a Checkpoint, and ends what happens in the background.
 func (x *Index) Close() error {
-	close(x.done)
+	x.setClosed()
 	x.working.Wait()
 	_, err := x.Checkpoint()
 	return err

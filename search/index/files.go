@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"dongne/internal/disk"
 )
 
 // create makes the next file of a segment, which is durable when that returns. turn is held.
@@ -21,7 +23,7 @@ func (x *Index) create(write func(io.Writer) error) (*os.File, error) {
 		err = f.Sync()
 	}
 	if err == nil {
-		err = syncDir(x.dir)
+		err = disk.SyncDir(x.dir)
 	}
 	if err != nil {
 		f.Close()
@@ -57,21 +59,4 @@ func (x *Index) tidy() {
 	if err := x.clean(); err != nil {
 		x.logger.Warn("old segments stay", "dir", x.dir, "error", err)
 	}
-}
-
-func writeFile(path string, data []byte) error {
-	f, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Sync(), f.Close())
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

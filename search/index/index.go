@@ -25,6 +25,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"dongne/internal/wait"
 	"dongne/search/segment"
 )
 
@@ -79,11 +80,12 @@ type Index struct {
 	lexicon  *segment.Lexicon // guarded by counting
 	counted  uint64           // the changes that lexicon knows; guarded by counting
 
-	merges  atomic.Int64
-	quiet   atomic.Bool // nothing was written between the last two checkpoints
-	wake    chan struct{}
-	done    chan struct{}
-	working sync.WaitGroup
+	merges    atomic.Int64
+	quiet     atomic.Bool // nothing was written between the last two checkpoints
+	wake      chan struct{}
+	closed    context.Context
+	setClosed context.CancelFunc
+	working   sync.WaitGroup
 }
 
 // Position returns up to where everything was applied.
@@ -111,7 +113,7 @@ func (x *Index) Apply(position uint64, writes []Write) {
 			x.tend()
 		}
 	} else if much >= 1 {
-		x.rouse()
+		wait.Wake(x.wake)
 	}
 }
 
@@ -190,7 +192,7 @@ func (x *Index) Forget(before uint64) {
 	before = min(before, x.Position())
 	for known := x.forgotten.Load(); known < before; known = x.forgotten.Load() {
 		if x.forgotten.CompareAndSwap(known, before) {
-			x.rouse()
+			wait.Wake(x.wake)
 			return
 		}
 	}
@@ -263,20 +265,18 @@ func (x *Index) Verify(ctx context.Context) []Damage {
 
 // Stats is how an index is doing.
 type Stats struct {
-	Position    uint64 `json:"position"`
-	Documents   int    `json:"documents"` // but for those that wait to become a segment
-	Versions    int    `json:"versions"`
-	Waiting     int    `json:"waiting"` // writes
-	Segments    int    `json:"segments"`
-	DiskBytes   int64  `json:"disk_bytes"`
-	MemoryBytes int64  `json:"memory_bytes"` // of what is not on disk yet
-	Merges      int64  `json:"merges"`
-	Damaged     int    `json:"damaged"` // files
+	Documents   int // but for those that wait to become a segment
+	Versions    int
+	Waiting     int // writes
+	Segments    int
+	DiskBytes   int64
+	MemoryBytes int64 // of what is not on disk yet
+	Merges      int64
 }
 
 // Stats returns how the index is doing.
 func (x *Index) Stats() Stats {
-	s := Stats{Position: x.Position(), Merges: x.merges.Load()}
+	s := Stats{Merges: x.merges.Load()}
 	for _, p := range *x.parts.Load() {
 		s.Segments++
 		s.Versions += p.Len()
@@ -289,7 +289,7 @@ func (x *Index) Stats() Stats {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	s.Waiting, s.Damaged = len(x.gathered), len(x.damaged)
+	s.Waiting = len(x.gathered)
 	s.MemoryBytes += x.bytes
 	return s
 }

@@ -198,29 +198,12 @@ func (x *Index) tend() {
 	if many {
 		x.settle(x.Position())
 	}
-	for !x.closed() && x.mergeNext() {
+	for x.closed.Err() == nil && x.mergeNext() {
 	}
 	if x.Stats().MemoryBytes > unsavedBytesMax {
 		if _, err := x.Checkpoint(); err != nil {
 			x.logger.Warn("no checkpoint", "dir", x.dir, "error", err)
 		}
-	}
-}
-
-// rouse wakes who tends.
-func (x *Index) rouse() {
-	select {
-	case x.wake <- struct{}{}:
-	default:
-	}
-}
-
-func (x *Index) closed() bool {
-	select {
-	case <-x.done:
-		return true
-	default:
-		return false
 	}
 }
 
@@ -230,7 +213,7 @@ func (x *Index) run() {
 		select {
 		case <-x.wake:
 			x.tend()
-		case <-x.done:
+		case <-x.closed.Done():
 			return
 		}
 	}

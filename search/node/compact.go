@@ -152,9 +152,9 @@ func (n *Node) newBase(ctx context.Context, path string, slot uint64) (f *base.F
 
 // urgent: whoever tends the shards has to make one, which somebody waits for.
 func (n *Node) urgent() bool {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.state.in(preparing) != nil || slices.ContainsFunc(n.shards(), func(h *held) bool { return h.damaged.Load() })
+	var next *table
+	n.log.Read(func() { next = n.state.in(preparing) })
+	return next != nil || slices.ContainsFunc(n.shards(), func(h *held) bool { return h.damaged.Load() })
 }
 
 // idOf returns the document that a command changes; nil: none.

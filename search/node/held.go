@@ -45,30 +45,30 @@ type held struct {
 	lexicon  atomic.Pointer[part]
 }
 
-// feed gives a new slot to all shards that have what was before it.
+// feed gives a new slot to the shards that have all earlier ones. The log calls it after each slot,
+// and with nil after it has restored a snapshot.
 func (n *Node) feed(b *sharedlog.Batch) {
 	n.feeding.Lock()
+	defer n.feeding.Unlock()
 	var live []*held
 	for _, h := range n.shards() {
-		if h.live.Load() {
+		if b == nil { // this node was down until the log no longer had the slots that follow
+			h.live.Store(h.slot == n.state.Slot)
+		} else if h.live.Load() {
 			live = append(live, h)
 		}
 	}
-	err := give(b.Slot, writesOf(b), live)
-	n.fed = b.Slot
-	n.feeding.Unlock()
-	if err != nil {
-		n.fail(err)
+	if len(live) > 0 {
+		if err := give(b.Slot, writesOf(b), live); err != nil {
+			n.fail(err)
+		}
 	}
-	n.position.Store(after(b.Slot))
-	n.tell()
+	n.fed = n.state.Slot
+	n.position.Store(after(n.fed))
 }
 
 // give tells shards what the log says of their documents up to a slot.
 func give(slot uint64, commands []base.Write, shards []*held) error {
-	if len(shards) == 0 {
-		return nil
-	}
 	writes, homes := make([][]index.Write, len(shards)), map[string][]bool{}
 	for _, c := range commands {
 		w, home, err := read(c.Data, shards, homes)
@@ -145,15 +145,15 @@ func (h *held) concerned(sum uint32, here bool) bool {
 // it any more, or that are damaged: these begin anew.
 func (n *Node) hold() error {
 	wanted := map[string]*held{}
-	n.mu.RLock()
-	for _, t := range n.state.Tables {
-		for i, s := range t.Table.Shards {
-			if slices.Contains(s.Nodes, n.config.Name) {
-				wanted[t.keys[i]] = &held{key: t.keys[i], table: t.Table, number: i}
+	n.log.Read(func() {
+		for _, t := range n.state.Tables {
+			for i, s := range t.Table.Shards {
+				if slices.Contains(s.Nodes, n.config.Name) {
+					wanted[t.keys[i]] = &held{key: t.keys[i], table: t.Table, number: i}
+				}
 			}
 		}
-	}
-	n.mu.RUnlock()
+	})
 	for _, h := range n.shards() {
 		if h.damaged.Load() || wanted[h.key] == nil {
 			n.feeding.Lock()
@@ -177,9 +177,8 @@ func (n *Node) hold() error {
 
 // dir is where the index of a shard is. One that was made of another log, before STORE was changed, has another place.
 func (n *Node) dir(key string) string {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return filepath.Join(n.config.Dir, "shards", key+n.state.Log)
+	n.log.Read(func() { key += n.state.Log })
+	return filepath.Join(n.config.Dir, "shards", key)
 }
 
 // clean removes shards that no table has any more: it was dropped while this node was away. Those of another log go, too.
@@ -239,7 +238,6 @@ func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 	for began := n.config.Now(); ctx.Err() == nil; {
 		slot, behind := n.behind()
 		if len(behind) == 0 {
-			n.tell()
 			return false, nil
 		}
 		now := n.config.Now()

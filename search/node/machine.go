@@ -8,9 +8,8 @@ import (
 )
 
 const (
-	slotBits     = 16
-	commandsMax  = 1<<slotBits - 2 // of a slot: each has a Seq of its own
-	slotBytesMax = 5 << 18         // 1.25 MiB: what etcd takes in one request, with room for its own
+	slotBits    = 16
+	commandsMax = 1<<slotBits - 2 // of a slot: each has a Seq of its own
 )
 
 // seqOf is the Seq of a command of a slot.
@@ -38,10 +37,8 @@ type answer struct {
 // machine is what the log drives: it is the node, without showing these methods to its users.
 type machine struct{ *Node }
 
-// Prepare implements sharedlog.Machine.
+// Prepare implements sharedlog.StateMachine.
 func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.Prepared[answer] {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
 	prepared := make([]sharedlog.Prepared[answer], len(requests))
 	used, commands := map[digest]bool{}, 0
 	for i, q := range requests {
@@ -101,15 +98,12 @@ func later(prepared []sharedlog.Prepared[answer], from int) []sharedlog.Prepared
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m machine) Apply(b *sharedlog.Batch) []answer {
-	m.mu.Lock()
 	err := m.state.apply(b)
-	m.mu.Unlock()
 	if err != nil {
 		m.fail(err)
 	}
-	m.feed(b)
 	answers := make([]answer, len(b.Commands))
 	for i := range answers {
 		answers[i] = answer{slot: b.Slot, err: err}
@@ -117,13 +111,8 @@ func (m machine) Apply(b *sharedlog.Batch) []answer {
 	return answers
 }
 
-// Abandon implements sharedlog.Machine.
-func (m machine) Abandon() {}
-
-// Snapshot implements sharedlog.Machine.
+// Snapshot implements sharedlog.StateMachine.
 func (m machine) Snapshot() ([]byte, bool) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
 	data, err := json.Marshal(m.state)
 	if err != nil {
 		panic("search: the state has no JSON: " + err.Error())
@@ -133,21 +122,17 @@ func (m machine) Snapshot() ([]byte, bool) {
 
 // SetClock implements sharedlog.Timed: all times of the state are times of day.
 func (m machine) SetClock(c sharedlog.Clock) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.state.clock = c
 }
 
 // Correct implements sharedlog.Timed: nobody waits for a table until a clock has caught up that was ahead.
 func (m machine) Correct(right, _ int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	for _, t := range m.state.Tables {
 		t.Since = min(t.Since, m.state.clock.TimeOfDay(right))
 	}
 }
 
-// Restore implements sharedlog.Machine.
+// Restore implements sharedlog.StateMachine.
 func (m machine) Restore(data []byte) error {
 	s := newState()
 	if err := json.Unmarshal(data, s); err != nil {
@@ -155,15 +140,6 @@ func (m machine) Restore(data []byte) error {
 	}
 	s.index()
 	s.Base.guess(s.Slot)
-	m.mu.Lock()
 	m.state = s
-	m.mu.Unlock()
-	m.feeding.Lock()
-	m.fed = s.Slot
-	for _, h := range m.shards() { // this node was away until the log no longer had what follows
-		h.live.Store(h.slot == s.Slot)
-	}
-	m.feeding.Unlock()
-	m.position.Store(after(s.Slot))
 	return nil
 }

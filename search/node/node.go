@@ -33,6 +33,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/disk"
 	"dongne/internal/peer"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -62,9 +63,6 @@ type Config struct {
 	spareBytes int64 // spareBytes; tests take less
 }
 
-// ParsePeers reads "n2=http://127.0.0.1:9084,n3=…", the other nodes' names and URLs.
-func ParsePeers(list, self string) (map[string]string, error) { return peer.Parse(list, self) }
-
 // Node is a running node. Its methods may be called by any number of goroutines.
 type Node struct {
 	config  Config
@@ -76,8 +74,7 @@ type Node struct {
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
 
-	mu    sync.RWMutex
-	state *state // guarded by mu
+	state *state // read it within log.Read
 
 	feeding  sync.Mutex              // held while shards are given a slot
 	fed      uint64                  // the last that those that are live have; guarded by feeding
@@ -85,13 +82,11 @@ type Node struct {
 	position atomic.Uint64           // up to which the shards that are live have everything
 
 	turn     sync.Mutex // of the indexes; see index.Options
-	changes  changes
 	asking   *asking
 	views    views
 	words    words
 	peers    peers
 	marks    []mark        // of the upkeep; see remember
-	saved    uint64        // position of the last snapshot; of the upkeep
 	base     *base.File    // what the log no longer has; of the upkeep
 	tried    time.Time     // when the log was to be compacted the last time; of the upkeep
 	kept     *shard.Table  // in table.json; of the upkeep
@@ -108,9 +103,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if config.Now == nil {
 		config.Now = time.Now
 	}
-	if config.Logger == nil {
-		config.Logger = slog.New(slog.DiscardHandler)
-	}
+	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	n := &Node{config: config, began: config.Now(), state: newState(), asking: newAsking(config.Patience), cluster: &peer.Cluster{
 		Purpose: purpose, Self: config.Name, URLs: config.Peers, Secret: config.Secret, Now: config.Now, Client: config.Client}}
 	n.held.Store(new([]*held))
@@ -146,7 +139,7 @@ func secretOf(config Config) ([]byte, error) {
 	secret = make([]byte, secretLen)
 	crand.Read(secret) // never fails
 	if err = os.MkdirAll(config.Dir, 0o755); err == nil {
-		err = replaceFile(path, secret)
+		err = disk.WriteFile(path, secret, disk.Options{Suffix: ".new"})
 	}
 	if err != nil {
 		return nil, fmt.Errorf("DATA_DIR: %w", err)
@@ -179,14 +172,17 @@ func (n *Node) begin(ctx context.Context) error {
 	}
 	n.engine = engine
 	n.config.Logger.Info("reading the log", "found", report)
-	n.log, err = live.Open(ctx, engine, machine{n}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax, Logger: n.config.Logger})
+	n.log, err = live.Start(ctx, engine, machine{n}, live.Options{
+		Now: n.config.Now, BatchBytesMax: live.LargeBatchBytes, Logger: n.config.Logger, OnChange: n.feed,
+	})
 	if err != nil {
 		return fmt.Errorf("search: read log: %w", err)
 	}
-	n.mu.RLock()
-	slot, version := n.state.Slot, n.state.Version
-	n.config.Logger.Info("log opened", "slot", slot, "regions", len(n.state.Regions), "table", version)
-	n.mu.RUnlock()
+	var slot, version uint64
+	n.log.Read(func() {
+		slot, version = n.state.Slot, n.state.Version
+		n.config.Logger.Info("log opened", "slot", slot, "regions", len(n.state.Regions), "table", version)
+	})
 	if err := n.openBase(ctx, slot); err != nil {
 		return err
 	}
@@ -219,16 +215,12 @@ func (n *Node) Close() error {
 	if n.stop != nil {
 		n.stop()
 		n.loops.Wait()
-		n.snapshot(context.Background())
 	}
 	if n.log != nil {
 		errs = append(errs, n.log.Close())
 	}
 	for _, h := range n.shards() {
 		errs = append(errs, h.close())
-	}
-	if n.engine != nil {
-		errs = append(errs, n.engine.Close())
 	}
 	if n.base != nil {
 		errs = append(errs, n.base.Close())
@@ -255,39 +247,18 @@ func (n *Node) failed() error {
 	return nil
 }
 
-// changes wakes those who wait for something to change.
-type changes struct {
-	mu   sync.Mutex
-	next chan struct{} // closed at the next change; guarded by mu
-}
-
-func (c *changes) wait() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.next == nil {
-		c.next = make(chan struct{})
-	}
-	return c.next
-}
-
-func (n *Node) tell() {
-	n.changes.mu.Lock()
-	defer n.changes.mu.Unlock()
-	if n.changes.next != nil {
-		close(n.changes.next)
-		n.changes.next = nil
-	}
-}
-
-// await returns once something is so, or with the error of ctx.
-func (n *Node) await(ctx context.Context, so func() bool) error {
+// await returns when done reports true, or with the error of ctx. It calls done within log.Read,
+// after every slot.
+func (n *Node) await(ctx context.Context, done func() bool) error {
 	for {
-		next := n.changes.wait()
-		if so() {
+		changed := n.log.Changed()
+		var ok bool
+		n.log.Read(func() { ok = done() })
+		if ok {
 			return nil
 		}
 		select {
-		case <-next:
+		case <-changed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

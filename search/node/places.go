@@ -36,11 +36,10 @@ func regionsByName(regions []shard.Region) map[string][]string {
 
 // narrowed returns those regions that lie in all of some places, and are among the ones that were asked for; nil stands for all.
 func (n *Node) narrowed(asked, places []string) []string {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
 	for _, place := range places {
 		before := asked
-		asked = slices.DeleteFunc(append([]string{}, n.state.named[place]...), func(id string) bool { return before != nil && !slices.Contains(before, id) })
+		n.log.Read(func() { asked = append([]string{}, n.state.named[place]...) })
+		asked = slices.DeleteFunc(asked, func(id string) bool { return before != nil && !slices.Contains(before, id) })
 	}
 	return asked
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"dongne/internal/text"
+	"dongne/internal/wait"
 	"dongne/search/query"
 	"dongne/search/rank"
 	"dongne/search/segment"
@@ -91,17 +91,10 @@ func (f *findings) join(q *question, o *findings) {
 		for _, v := range slices.Concat(f.Facets[field], o.Facets[field]) {
 			counts[v.Value] += v.Count
 		}
-		all := make([]segment.Facet, 0, len(counts))
-		for value, count := range counts {
-			all = append(all, segment.Facet{Value: value, Count: count})
-		}
-		slices.SortFunc(all, func(a, b segment.Facet) int {
-			return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Value, b.Value))
-		})
 		if f.Facets == nil {
 			f.Facets = map[string][]segment.Facet{}
 		}
-		f.Facets[field] = all
+		f.Facets[field] = segment.SortedFacets(counts)
 	}
 }
 
@@ -205,7 +198,7 @@ func (n *Node) reach(ctx context.Context, position uint64) error {
 	if n.position.Load() >= position {
 		return nil
 	}
-	if n.store.Shared() {
+	if n.log.Shared() {
 		n.log.Poll()
 	}
 	return n.await(ctx, func() bool { return n.position.Load() >= position })
@@ -268,12 +261,10 @@ func (a *asking) enter(ctx context.Context, lane chan struct{}) error {
 	if a.waiting.Add(1) > waitingMax {
 		return ErrBusy
 	}
-	timer := time.NewTimer(a.turnMax)
-	defer timer.Stop()
 	select {
 	case lane <- struct{}{}:
 		return nil
-	case <-timer.C:
+	case <-time.After(a.turnMax):
 	case <-ctx.Done():
 	}
 	return ErrBusy
@@ -281,11 +272,7 @@ func (a *asking) enter(ctx context.Context, lane chan struct{}) error {
 
 // rest leaves the processor to searches, if there are any.
 func (n *Node) rest(ctx context.Context, d time.Duration) {
-	if d <= 0 || time.Now().UnixNano()-n.asking.last.Load() > int64(lately) {
-		return
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+	if d > 0 && time.Now().UnixNano()-n.asking.last.Load() <= int64(lately) {
+		wait.Sleep(ctx, d)
 	}
 }

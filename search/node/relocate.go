@@ -31,9 +31,7 @@ func (n *Node) Relocate(ctx context.Context, places Places, all bool) (moved int
 
 // mine returns the shards in force that this node holds, or of which it is the first holder.
 func (n *Node) mine(all bool) (keys []string) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	t := n.state.active()
+	t := n.activeTable()
 	for i, s := range t.Table.Shards {
 		if at := slices.Index(s.Nodes, n.config.Name); at == 0 || all && at > 0 {
 			keys = append(keys, t.keys[i])

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/limit"
 	"dongne/internal/text"
 	"dongne/search/query"
 	"dongne/search/rank"
@@ -138,15 +139,10 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 		scorer = rank.New(q.Scoring)
 	}
 	for _, h := range f.Hits {
-		item := Item{Document: h.Document, Km: -1, Lacks: q.lacks(&h.Document), MoreBySeller: f.Others[h.Offer].Count}
+		item := NewItem(h.Document, s, q.query)
+		item.Lacks, item.MoreBySeller = q.lacks(&h.Document), f.Others[h.Offer].Count
 		if q.Sort == segment.Relevance {
 			item.Score = float64(-h.Value) / rank.Unit
-		}
-		if d := &h.Document; q.Near != nil && d.Placed {
-			item.Km = segment.Distance(q.Near.Lon, q.Near.Lat, d.Lon, d.Lat)
-		}
-		if s.Highlight {
-			item.Highlights = map[string][]query.Span{"title": q.query.Highlight(h.Document.Title), "body": q.query.Highlight(h.Document.Body)}
 		}
 		if scorer != nil {
 			d := &h.Document
@@ -166,16 +162,16 @@ const (
 
 // where returns the shards that can have an answer.
 func (n *Node) where(s *Search) ([]spot, Coverage) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	t, regions := n.state.active(), s.Regions
+	t, regions := n.activeTable(), s.Regions
 	if s.Near != nil && s.Near.Km <= boxKmMax && regions == nil {
 		regions = []string{}
-		for _, e := range n.state.Extents {
-			if e.near(s.Near) {
-				regions = append(regions, e.Region)
+		n.log.Read(func() {
+			for _, e := range n.state.Extents {
+				if e.near(s.Near) {
+					regions = append(regions, e.Region)
+				}
 			}
-		}
+		})
 	}
 	needed := make([]bool, len(t.Table.Shards))
 	for _, r := range regions {
@@ -287,23 +283,19 @@ func (n *Node) readCursor(s *Search) (c cursor, err error) {
 // views chooses the positions at which searches look. Each new one makes a small segment of what was written since: so there are
 // some at once, but no more than 20 a second for long.
 type views struct {
-	mu     sync.Mutex
-	at     uint64
-	spare  float64 // how many new ones may be made now
-	filled time.Time
+	mu   sync.Mutex
+	at   uint64
+	made limit.Bucket
 }
 
-const (
-	viewsPerSecond = 20
-	viewsSpareMax  = 20
-)
+var viewRate = limit.Rate{Interval: time.Second / 20, Burst: 20}
 
 // view returns the position of a search that begins now, at least the one that somebody was told of.
 func (n *Node) view(ctx context.Context, least string) (uint64, error) {
 	want := uint64(0)
 	if least != "" {
 		var err error
-		if want, err = strconv.ParseUint(least, 36, 64); err != nil || !n.store.Shared() && want > n.position.Load() {
+		if want, err = strconv.ParseUint(least, 36, 64); err != nil || !n.log.Shared() && want > n.position.Load() {
 			return 0, fmt.Errorf("%w: %.20q", ErrPosition, least)
 		}
 		if err := n.reach(ctx, want); err != nil {
@@ -313,24 +305,28 @@ func (n *Node) view(ctx context.Context, least string) (uint64, error) {
 	v := &n.views
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	position, now := n.position.Load(), n.config.Now()
-	v.spare = min(v.spare+now.Sub(v.filled).Seconds()*viewsPerSecond, viewsSpareMax)
-	v.filled = now
-	if position != v.at && (v.spare >= 1 || v.at < want) {
-		v.at, v.spare = position, max(v.spare-1, 0)
+	position := n.position.Load()
+	if position == v.at {
+		return position, nil
+	}
+	allowed := v.made.Take(viewRate, n.config.Now())
+	if allowed || v.at < want {
+		v.at = position
 	}
 	return v.at, nil
 }
 
 // Shards returns where everything is.
 func (n *Node) Shards(context.Context) (Shards, error) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	t := n.state.active()
-	s := Shards{Table: t.Table, Shards: make([]Shard, len(t.keys))}
-	for _, l := range n.state.Tables {
-		s.Tables = append(s.Tables, TableState{l.Table.Version, l.State, len(l.keys), append([]string{}, l.Ready...)})
-	}
+	var t *table
+	var states []TableState
+	n.log.Read(func() {
+		t = n.state.active()
+		for _, l := range n.state.Tables {
+			states = append(states, TableState{l.Table.Version, l.State, len(l.keys), append([]string{}, l.Ready...)})
+		}
+	})
+	s := Shards{t.Table, make([]Shard, len(t.keys)), states}
 	all := n.words.documents()
 	for i, key := range t.keys {
 		one := &s.Shards[i]

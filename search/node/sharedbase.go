@@ -64,9 +64,8 @@ func (n *Node) sharedPath() string { return filepath.Join(n.config.Dir, "log", "
 // share makes the log that nodes share shorter, if it is time for that.
 func (n *Node) share(ctx context.Context, log store.Based) error {
 	spare := cmp.Or(n.config.spareBytes, spareBytes)
-	n.mu.RLock()
-	s := n.state.Base
-	n.mu.RUnlock()
+	var s sharedBase
+	n.log.Read(func() { s = n.state.Base })
 	if !s.due(n.config.Now(), spare) {
 		return nil
 	}
@@ -86,9 +85,7 @@ func (n *Node) share(ctx context.Context, log store.Based) error {
 		}
 		return []*change{{Base: mine}}, nil
 	}})
-	n.mu.RLock()
-	s = n.state.Base
-	n.mu.RUnlock()
+	n.log.Read(func() { s = n.state.Base })
 	if err != nil || s.Began != mine.Began {
 		return err
 	}
@@ -114,9 +111,7 @@ func (n *Node) shareBase(ctx context.Context, log store.Based, slot uint64) erro
 		return err
 	}
 	n.config.Logger.Info("log compacted", "slots", slot-before, "slot", slot, "bytes", took, "left", f.Bytes())
-	made := &baseChange{Slot: slot, Bytes: f.Bytes(), Took: took}
-	_, err = n.propose(ctx, &request{control: func(*state) ([]*change, error) { return []*change{{Base: made}}, nil }})
-	return err
+	return n.proposeChange(ctx, &change{Base: &baseChange{Slot: slot, Bytes: f.Bytes(), Took: took}})
 }
 
 // fetchBase takes the newest base from the store, in place of the one that this node has.

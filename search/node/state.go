@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 	"dongne/search/segment"
 	"dongne/search/shard"
 )
@@ -189,23 +190,19 @@ type place struct {
 
 // placeOf reads that of a document without the rest.
 func placeOf(data []byte) (p place, err error) {
-	var texts [5][]byte // ID, title, body, category, region
-	for i := range texts {
-		length, n := binary.Uvarint(data)
-		if n <= 0 || length > uint64(len(data)-n) {
-			return p, segment.ErrDocument
-		}
-		texts[i], data = data[n:n+int(length)], data[n+int(length):]
+	r := wire.NewReader(data)
+	p.id = r.Bytes()
+	for range 3 { // title, body, category
+		r.Bytes()
 	}
-	p.id, p.region = texts[0], texts[4]
-	_, n := binary.Uvarint(data) // the price
-	if n <= 0 || len(data) == n || data[n] != 0 && len(data) < n+17 {
-		return p, segment.ErrDocument
-	}
-	if data = data[n:]; data[0] != 0 {
-		p.lon = math.Float64frombits(binary.LittleEndian.Uint64(data[1:]))
-		p.lat = math.Float64frombits(binary.LittleEndian.Uint64(data[9:]))
+	p.region = r.Bytes()
+	r.Uvarint() // price
+	if r.Byte() != 0 {
+		p.lon, p.lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
 		p.placed = math.Abs(p.lon) <= 180 && math.Abs(p.lat) <= 90
+	}
+	if r.Err() != nil {
+		return p, segment.ErrDocument
 	}
 	return p, nil
 }

@@ -77,6 +77,18 @@ type Item struct {
 	MoreBySeller int64 // other documents of the same seller with the same title that answer, too
 }
 
+// NewItem returns the item for a document, with its distance and highlights if s asks for them.
+func NewItem(d segment.Document, s *Search, q *query.Query) Item {
+	item := Item{Document: d, Km: -1}
+	if s.Near != nil && d.Placed {
+		item.Km = segment.Distance(s.Near.Lon, s.Near.Lat, d.Lon, d.Lat)
+	}
+	if s.Highlight {
+		item.Highlights = map[string][]query.Span{"title": q.Highlight(d.Title), "body": q.Highlight(d.Body)}
+	}
+	return item
+}
+
 // Coverage says what an answer rests on.
 type Coverage struct {
 	Regions     int     `json:"regions"` // asked for; 0: all

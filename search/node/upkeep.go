@@ -4,14 +4,17 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
+	"dongne/internal/disk"
+	"dongne/internal/metrics"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/wait"
+	"dongne/search/index"
 	"dongne/search/shard"
 )
 
@@ -32,31 +35,24 @@ const (
 func (n *Node) start(ctx context.Context) {
 	n.loop(ctx, tendEvery, func(ctx context.Context) { n.attempt(ctx, "tend the shards", n.tend) })
 	n.loop(ctx, countEvery, func(ctx context.Context) { n.attempt(ctx, "count words", n.count) })
-	n.loop(ctx, snapshotEvery, n.snapshot)
+	n.loop(ctx, snapshotEvery, func(ctx context.Context) { n.attempt(ctx, "snapshot", n.checkpoint) })
 	n.loop(ctx, markEvery, n.remember)
 	if len(n.config.Peers) > 0 {
 		n.loop(ctx, countEvery, func(ctx context.Context) { n.fetch(ctx) }) // who does not answer is asked again; coverage tells
 	}
-	if n.store.Shared() {
-		n.loop(ctx, pollEvery, func(context.Context) { n.log.Poll() })
+	n.log.KeepSnapshots(live.Snapshots{
+		Every: snapshotEvery,
+		Due:   func(slots uint64, _ bool) bool { return slots > 0 }, // also when the node closes
+	})
+	n.log.PollEvery(pollEvery)
+	if n.log.Shared() {
 		n.loops.Go(func() { n.store.Watch(ctx, n.config.Logger) })
 	}
 }
 
 // loop calls f every so often until ctx ends.
 func (n *Node) loop(ctx context.Context, every time.Duration, f func(context.Context)) {
-	n.loops.Go(func() {
-		ticker := time.NewTicker(every)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				f(ctx)
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
+	n.loops.Go(func() { wait.Every(ctx, every, f) })
 }
 
 // attempt does what will be tried again anyway, perhaps ten times a second: what fails in the same way as before is not told again.
@@ -95,18 +91,18 @@ func (n *Node) tend(ctx context.Context) error {
 		if err := errors.Join(n.hold(), n.keepTable()); err != nil {
 			return err
 		}
-		if more, err := n.catchUp(ctx); err != nil || more {
-			if err != nil {
-				return err
-			}
+		more, err := n.catchUp(ctx)
+		if err != nil {
+			return err
+		}
+		if more {
 			continue
 		}
 		if err := n.warm(); err != nil {
 			return err
 		}
-		n.mu.RLock()
-		steps, _ := n.further(n.state)
-		n.mu.RUnlock()
+		var steps []*change
+		n.log.Read(func() { steps, _ = n.further(n.state) })
 		if len(steps) == 0 { // a request that needs nothing would still cost a shared log a slot
 			return n.compact(ctx)
 		}
@@ -131,15 +127,13 @@ func (n *Node) warm() error {
 
 // keepTable writes the table in force to a file, signed, for whoever routes writes or searches by himself.
 func (n *Node) keepTable() error {
-	n.mu.RLock()
-	t := n.state.active().Table
-	n.mu.RUnlock()
+	t := n.activeTable().Table
 	if t == n.kept {
 		return nil
 	}
 	data, err := json.Marshal(t)
 	if err == nil {
-		err = replaceFile(filepath.Join(n.config.Dir, "table.json"), data)
+		err = disk.WriteFile(filepath.Join(n.config.Dir, "table.json"), data, disk.Options{Suffix: ".new"})
 	}
 	if err != nil {
 		return err
@@ -165,14 +159,6 @@ func (n *Node) strangers(t *shard.Table) []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(gone))
-}
-
-// replaceFile makes a file appear whole.
-func replaceFile(path string, data []byte) error {
-	if err := os.WriteFile(path+".new", data, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
 }
 
 // further returns the steps that tables can take: this node says that it is ready, a table that is ready takes over, an old one
@@ -239,35 +225,29 @@ func (n *Node) remember(context.Context) {
 	}
 	n.earliest.Store(n.marks[0].position)
 	for _, h := range n.shards() {
-		h.using.RLock()
-		if h.index != nil {
-			h.index.Forget(n.marks[0].position)
-		}
-		h.using.RUnlock()
+		h.withIndex(func(x *index.Index) { x.Forget(n.marks[0].position) })
 	}
 }
 
-// snapshot makes the shards durable, and the state with them, so that the next start has little to read.
-func (n *Node) snapshot(ctx context.Context) {
-	n.attempt(ctx, "snapshot", func(ctx context.Context) error {
-		var errs []error
-		for _, h := range n.shards() {
-			h.using.RLock()
-			if h.index != nil {
-				_, err := h.index.Checkpoint()
-				errs = append(errs, err)
-			}
-			h.using.RUnlock()
-		}
-		if position := n.position.Load(); position != n.saved {
-			_, err := n.log.Snapshot(ctx)
-			if err == nil {
-				n.saved = position
-			}
+// checkpoint makes the shards durable, so that the next start has few slots to read.
+func (n *Node) checkpoint(context.Context) error {
+	var errs []error
+	for _, h := range n.shards() {
+		h.withIndex(func(x *index.Index) {
+			_, err := x.Checkpoint()
 			errs = append(errs, err)
-		}
-		return errors.Join(errs...)
-	})
+		})
+	}
+	return errors.Join(errs...)
+}
+
+// withIndex calls f with the index of the shard, unless that is closed.
+func (h *held) withIndex(f func(*index.Index)) {
+	h.using.RLock()
+	defer h.using.RUnlock()
+	if h.index != nil {
+		f(h.index)
+	}
 }
 
 // Metrics writes what the node holds as Prometheus text.
@@ -279,18 +259,12 @@ func (n *Node) Metrics(w io.Writer) {
 			live++
 		}
 	}
-	for _, m := range []struct {
-		name, kind, help string
-		value            any
-	}{
-		{"documents", "gauge", "documents of the whole collection", n.words.documents()},
-		{"slots_total", "counter", "slots of the log", n.position.Load() >> slotBits},
-		{"shards", "gauge", "shards that this node holds", len(held)},
-		{"shards_live", "gauge", "of these, shards that have all that was written", live},
-		{"shard_searches_total", "counter", "searches, once for each shard of this node that they asked", searches},
-	} {
-		fmt.Fprintf(w, "# HELP search_%s %s\n# TYPE search_%s %s\nsearch_%s %v\n", m.name, m.help, m.name, m.kind, m.name, m.value)
-	}
+	metrics.Gauge(w, "search_documents", "documents of the whole collection").Sample(n.words.documents())
+	metrics.Counter(w, "search_slots_total", "slots of the log").Sample(n.position.Load() >> slotBits)
+	metrics.Gauge(w, "search_shards", "shards that this node holds").Sample(len(held))
+	metrics.Gauge(w, "search_shards_live", "of these, shards that have all that was written").Sample(live)
+	metrics.Counter(w, "search_shard_searches_total",
+		"searches, once for each shard of this node that they asked").Sample(searches)
 	n.logs().Metrics(w)
 	n.store.Metrics(w)
 }

@@ -35,6 +35,12 @@ func (n *Node) propose(ctx context.Context, q *request) (answer, error) {
 	return a, a.err
 }
 
+// proposeChange writes a change that does not depend on the current state.
+func (n *Node) proposeChange(ctx context.Context, c *change) error {
+	_, err := n.propose(ctx, &request{control: func(*state) ([]*change, error) { return []*change{c}, nil }})
+	return err
+}
+
 // Write changes documents, in order. When it returns nil that is durable, and searches through this node see it. More than fits
 // in a slot of the log is written in several: after an error some of it may stand. The same key brings the rest, and nothing
 // twice; with another request it is ErrKeyReused.
@@ -102,11 +108,11 @@ func (n *Node) encode(buf []byte, w *Write) []byte {
 	d := *w.Document
 	d.ID = w.ID
 	if !d.Placed {
-		n.mu.RLock()
-		if r := n.state.centres[d.Region]; r != nil {
+		var r *shard.Region
+		n.log.Read(func() { r = n.state.centres[d.Region] })
+		if r != nil {
 			d.Placed, d.Lon, d.Lat = true, r.Lon, r.Lat
 		}
-		n.mu.RUnlock()
 	}
 	return d.Append(append(buf, documentCommand))
 }
@@ -152,10 +158,9 @@ func (n *Node) SetRegions(ctx context.Context, regions []shard.Region) error {
 }
 
 // Regions returns the regions.
-func (n *Node) Regions() []shard.Region {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.state.Regions
+func (n *Node) Regions() (regions []shard.Region) {
+	n.log.Read(func() { regions = n.state.Regions })
+	return regions
 }
 
 // SetSynonyms replaces the groups of words that mean the same, which count beside the common ones: from the next search on, on every node once it has heard
@@ -164,21 +169,18 @@ func (n *Node) SetSynonyms(ctx context.Context, groups [][]string) error {
 	if err := checkSynonyms(groups); err != nil {
 		return fmt.Errorf("%w: %w", ErrSynonyms, err)
 	}
-	_, err := n.propose(ctx, &request{control: func(*state) ([]*change, error) { return []*change{{Synonyms: &groups}}, nil }})
-	return err
+	return n.proposeChange(ctx, &change{Synonyms: &groups})
 }
 
 // Synonyms returns the groups that somebody gave.
-func (n *Node) Synonyms() [][]string {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.state.Synonyms
+func (n *Node) Synonyms() (groups [][]string) {
+	n.log.Read(func() { groups = n.state.Synonyms })
+	return groups
 }
 
-func (n *Node) synonyms() *synonymSet {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return n.state.same
+func (n *Node) synonyms() (set *synonymSet) {
+	n.log.Read(func() { set = n.state.same })
+	return set
 }
 
 // Plan computes a plan, which every node then knows. Where there are documents their true numbers count.
@@ -194,22 +196,24 @@ func (n *Node) Plan(ctx context.Context, k int, w shard.Weights) (*shard.Plan, e
 			regions[i].Documents = float64(of[regions[i].ID])
 		}
 	}
-	n.mu.RLock()
-	before := n.state.active().Table
-	n.mu.RUnlock()
-	p, err := shard.Compute(regions, k, w, before)
+	p, err := shard.Compute(regions, k, w, n.activeTable().Table)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrPlan, err)
 	}
-	_, err = n.propose(ctx, &request{control: func(*state) ([]*change, error) { return []*change{{Plan: p}}, nil }})
-	return p, err
+	return p, n.proposeChange(ctx, &change{Plan: p})
 }
 
 // Plans returns the latest plans, the oldest first.
-func (n *Node) Plans() []*shard.Plan {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	return slices.Clone(n.state.Plans)
+func (n *Node) Plans() (plans []*shard.Plan) {
+	n.log.Read(func() { plans = slices.Clone(n.state.Plans) })
+	return plans
+}
+
+// activeTable returns the table that searches use. Only its fields Table and keys, which never
+// change, may be read.
+func (n *Node) activeTable() (t *table) {
+	n.log.Read(func() { t = n.state.active() })
+	return t
 }
 
 func (n *Node) newTable(s *state, p *shard.Plan) *shard.Table {
@@ -263,8 +267,6 @@ func (n *Node) activate(ctx context.Context, make func(*state) (*shard.Table, er
 	waiting, cancel := n.within(ctx, activateWait)
 	defer cancel()
 	n.await(waiting, func() bool {
-		n.mu.RLock()
-		defer n.mu.RUnlock()
 		now := n.state.table(t.Version)
 		return now == nil || now.State != preparing
 	})

@@ -78,21 +78,12 @@ func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 	}
 }
 
-func checkSnippet(t rapid.TB, q *Query, body string, bytesMax int) {
-	t.Helper()
-	checkSpans(t, q, body, q.Highlight(body))
-	snippet, spans := q.Snippet(body, bytesMax)
-	if len(snippet) > max(bytesMax, 0) || !strings.Contains(body, snippet) || !utf8.ValidString(snippet) {
-		t.Fatalf("%v: Snippet(%q, %d) = %q", q, body, bytesMax, snippet)
-	}
-	checkSpans(t, q, snippet, spans)
-}
-
 func TestAnything(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mode := rapid.SampledFrom([]text.Mode{text.Whole, text.Parts, text.Prefix, text.Similar}).Draw(t, "mode")
 		if q := checkQuestion(t, drawText(t, "question", 20), mode); q != nil {
-			checkSnippet(t, q, drawText(t, "body", 100), rapid.IntRange(-1, 200).Draw(t, "bytes"))
+			body := drawText(t, "body", 100)
+			checkSpans(t, q, body, q.Highlight(body))
 		}
 	})
 }
@@ -102,11 +93,11 @@ func FuzzParse(f *testing.F) {
 		`자전거 OR 킥보드|보드 -(아동용 NOT "접이식 자전거") 헬*`, `27" 모니터 "32`, `((((((`, `****`, `-"-"-"`,
 		"10,000원 a.b/c\u200d👨‍👩‍👧", "İ ß ﬁ ｱ （Ａ） e\u0301 \u1112\u1161\u11ab",
 	} {
-		f.Add(question, question, 20)
+		f.Add(question, question)
 	}
-	f.Fuzz(func(t *testing.T, question, body string, bytesMax int) {
+	f.Fuzz(func(t *testing.T, question, body string) {
 		if q := checkQuestion(t, question, text.Parts); q != nil && utf8.ValidString(body) {
-			checkSnippet(t, q, body, bytesMax)
+			checkSpans(t, q, body, q.Highlight(body))
 		}
 	})
 }

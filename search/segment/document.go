@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+
+	"dongne/internal/wire"
 )
 
 // Document is one listing.
@@ -32,7 +34,7 @@ var ErrDocument = errors.New("not a document")
 // fields and their texts.
 func (d *Document) Append(buf []byte) []byte {
 	for _, s := range [...]string{d.ID, d.Title, d.Body, d.Category, d.Region} {
-		buf = appendText(buf, s)
+		buf = wire.AppendString(buf, s)
 	}
 	buf = binary.AppendUvarint(buf, uint64(d.Price+1))
 	if d.Placed {
@@ -48,7 +50,7 @@ func (d *Document) Append(buf []byte) []byte {
 	buf = binary.AppendVarint(buf, d.Created)
 	buf = binary.AppendUvarint(buf, uint64(len(d.Fields)))
 	for _, f := range d.Fields {
-		buf = appendText(appendText(buf, f.Name), f.Value)
+		buf = wire.AppendString(wire.AppendString(buf, f.Name), f.Value)
 	}
 	return buf
 }
@@ -59,68 +61,26 @@ const (
 	derived = 2
 )
 
-func appendText(buf []byte, s string) []byte {
-	return append(binary.AppendUvarint(buf, uint64(len(s))), s...)
-}
-
 // Decode reads what Append wrote, and nothing else. The texts share one string with the rest of data.
 func Decode(data []byte) (Document, error) {
-	r := reader{text: string(data)}
-	d := Document{ID: r.string(), Title: r.string(), Body: r.string(), Category: r.string(), Region: r.string()}
-	d.Price = int64(r.uvarint()) - 1
-	how := r.take(1)
-	d.Derived = how == string(rune(derived))
-	if d.Placed = d.Derived || how == string(rune(placed)); d.Placed {
-		d.Lon, d.Lat = r.float(), r.float()
+	r, all := wire.NewReader(data), string(data)
+	text := func() string {
+		length := len(r.Bytes())
+		return all[r.Offset()-length : r.Offset()]
 	}
-	z := r.uvarint()
-	d.Created = int64(z>>1) ^ -int64(z&1)
-	for range min(r.uvarint(), uint64(len(data))) {
-		d.Fields = append(d.Fields, Field{r.string(), r.string()})
+	d := Document{ID: text(), Title: text(), Body: text(), Category: text(), Region: text()}
+	d.Price = int64(r.Uvarint()) - 1
+	how := r.Byte()
+	d.Placed, d.Derived = how == placed || how == derived, how == derived
+	if d.Placed {
+		d.Lon, d.Lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
 	}
-	if r.bad || r.text != "" {
+	d.Created = r.Varint()
+	for range r.Count(2) {
+		d.Fields = append(d.Fields, Field{text(), text()})
+	}
+	if r.Close() != nil {
 		return Document{}, ErrDocument
 	}
 	return d, nil
-}
-
-// reader takes values off the front of a text. After the first that is not there it is bad, and everything is empty.
-type reader struct {
-	text string
-	bad  bool
-}
-
-func (r *reader) take(n uint64) string {
-	if r.bad || n > uint64(len(r.text)) {
-		r.bad = true
-		return ""
-	}
-	s := r.text[:n]
-	r.text = r.text[n:]
-	return s
-}
-
-func (r *reader) string() string { return r.take(r.uvarint()) }
-
-func (r *reader) uvarint() (v uint64) {
-	for shift := 0; shift < 64 && !r.bad; shift += 7 {
-		b := r.take(1)
-		if r.bad {
-			return 0
-		}
-		v |= uint64(b[0]&0x7f) << shift
-		if b[0] < 0x80 {
-			return v
-		}
-	}
-	r.bad = true
-	return 0
-}
-
-func (r *reader) float() float64 {
-	s := r.take(8)
-	if r.bad {
-		return 0
-	}
-	return math.Float64frombits(binary.LittleEndian.Uint64([]byte(s)))
 }

@@ -4,9 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"slices"
+
+	"dongne/internal/wire"
 )
 
 // The end of a file: see the package comment.
@@ -19,8 +20,6 @@ const (
 
 // ErrDamaged: what was read is not what was written.
 var ErrDamaged = errors.New("segment damaged")
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // writer writes content, then the sums of its pages and the footer.
 type writer struct {
@@ -52,7 +51,7 @@ func (w *writer) flush() {
 
 func (w *writer) put(n int) {
 	for page := range slices.Chunk(w.buffer[:n], pageBytes) {
-		w.sums = binary.LittleEndian.AppendUint32(w.sums, crc32.Checksum(page, castagnoli))
+		w.sums = binary.LittleEndian.AppendUint32(w.sums, wire.Checksum(page))
 	}
 	if w.failed == nil {
 		_, w.failed = w.to.Write(w.buffer[:n])
@@ -68,7 +67,7 @@ func (w *writer) end(documents int64) error {
 	end = binary.LittleEndian.AppendUint32(end, version)
 	end = binary.LittleEndian.AppendUint64(end, uint64(w.written))
 	end = binary.LittleEndian.AppendUint64(end, uint64(documents))
-	end = binary.LittleEndian.AppendUint32(end, crc32.Checksum(end, castagnoli))
+	end = wire.AppendChecksum(end, 0)
 	if w.failed == nil {
 		_, w.failed = w.to.Write(end)
 	}
@@ -101,7 +100,7 @@ func openPages(from io.ReaderAt, size int64) (*pages, error) {
 	if _, err := from.ReadAt(tail, p.length); err != nil {
 		return nil, fmt.Errorf("segment: read the sums: %w", err)
 	}
-	if crc32.Checksum(tail, castagnoli) != binary.LittleEndian.Uint32(footer[footerBytes-4:]) {
+	if wire.Checksum(tail) != binary.LittleEndian.Uint32(footer[footerBytes-4:]) {
 		return nil, fmt.Errorf("%w: the sums from byte %d on", ErrDamaged, p.length)
 	}
 	p.sums = tail[:4*count]
@@ -121,7 +120,7 @@ func (p *pages) read(buffer []byte, from, to int64) (grown, data []byte, err err
 	}
 	for at := start; at < end; at += pageBytes {
 		page := data[at-start : min(at-start+pageBytes, end-start)]
-		if crc32.Checksum(page, castagnoli) != binary.LittleEndian.Uint32(p.sums[at/pageBytes*4:]) {
+		if wire.Checksum(page) != binary.LittleEndian.Uint32(p.sums[at/pageBytes*4:]) {
 			return buffer, nil, fmt.Errorf("%w: the page at byte %d", ErrDamaged, at)
 		}
 	}

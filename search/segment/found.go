@@ -150,3 +150,15 @@ func (f *Found) Facets() map[string][]Facet {
 	}
 	return facets
 }
+
+// SortedFacets returns values with their counts, the most frequent first and then by value.
+func SortedFacets(counts map[string]int64) []Facet {
+	facets := make([]Facet, 0, len(counts))
+	for value, count := range counts {
+		facets = append(facets, Facet{value, count})
+	}
+	slices.SortFunc(facets, func(a, b Facet) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Value, b.Value))
+	})
+	return facets
+}

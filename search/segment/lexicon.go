@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"sync"
 
 	"dongne/internal/text"
+	"dongne/internal/wire"
 	"dongne/search/query"
 	"dongne/search/rank"
 )
@@ -124,26 +124,27 @@ func (l *Lexicon) Encode() []byte {
 		end = int(l.ends[n])
 	}
 	out = append(out, l.text[:end]...)
-	return binary.LittleEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
+	return wire.AppendChecksum(out, 0)
 }
 
 // DecodeLexicon reads what Encode wrote. Errors wrap ErrDamaged.
 func DecodeLexicon(data []byte) (*Lexicon, error) {
-	body := len(data) - 4
-	if body < 0 || crc32.Checksum(data[:body], castagnoli) != binary.LittleEndian.Uint32(data[body:]) {
+	body, ok := wire.CutChecksum(data)
+	if !ok {
 		return nil, fmt.Errorf("%w: a lexicon's sum", ErrDamaged)
 	}
-	r := &numbers{data: data[:body]}
-	l := &Lexicon{dictionary: &dictionary{}, documents: int64(r.uvarint())}
-	l.words = [...]int64{int64(r.uvarint()), int64(r.uvarint())}
-	n := r.count()
+	r := wire.NewReader(body)
+	l := &Lexicon{dictionary: &dictionary{}, documents: int64(r.Uvarint())}
+	l.words = [...]int64{int64(r.Uvarint()), int64(r.Uvarint())}
+	n := r.Count(1)
 	l.ends, l.counts = make([]uint32, n), make([]int64, n)
 	end := uint32(0)
 	for i := range n {
-		end += uint32(r.uvarint())
-		l.ends[i], l.counts[i] = end, int64(r.uvarint())
+		end += uint32(r.Uvarint())
+		l.ends[i], l.counts[i] = end, int64(r.Uvarint())
 	}
-	if l.text = r.take(int(end)); r.bad || len(r.data) > 0 {
+	l.text = r.Next(int(end))
+	if r.Close() != nil {
 		return nil, fmt.Errorf("%w: a lexicon", ErrDamaged)
 	}
 	l.grow(2 * n)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"dongne/internal/text"
+	"dongne/internal/wire"
 	"dongne/search/query"
 )
 
@@ -97,9 +98,9 @@ func (r *search) keyword(field string, values []string) iterator {
 			return w
 		}
 	}
-	key := appendText(nil, field)
+	key := wire.AppendString(nil, field)
 	for _, v := range values {
-		key = appendText(key, v)
+		key = wire.AppendString(key, v)
 	}
 	g := r.groups.of(r.Segment, groupKey{word: string(key)}, func() *group { return &group{rest: r.gatherKeyword(field, values)} })
 	w.first.openRun(r, &g.rest, -1)

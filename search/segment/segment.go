@@ -120,14 +120,6 @@ func (s *Segment) list(term uint32) list {
 // Len returns how many versions there are.
 func (s *Segment) Len() int { return len(s.lengths) }
 
-// Seqs returns the lowest and the highest write.
-func (s *Segment) Seqs() (first, last uint64) {
-	if s.Len() == 0 {
-		return 0, 0
-	}
-	return s.Seq(uint32(s.Len() - 1)), s.Seq(0)
-}
-
 // Seq returns the write of a version.
 func (s *Segment) Seq(n uint32) uint64 { return s.seqs.at(n) }
 
