@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -12,8 +11,8 @@ import (
 
 // TestDeleteCommand: it counts, and deletes only when it is told to; what is not said rightly deletes nothing.
 func TestDeleteCommand(t *testing.T) {
-	url := start(t)
-	ask(t, "POST", url+"/ingest", `{"user":"kim","n":1}`+"\n"+`{"user":"kim","n":2}`+"\n"+`{"user":"lee","n":3}`).Body.Close()
+	client := start(t)
+	client.Post("/ingest", `{"user":"kim","n":1}`+"\n"+`{"user":"kim","n":2}`+"\n"+`{"user":"lee","n":3}`).Want(200)
 	for _, step := range []struct {
 		args string
 		code int
@@ -30,22 +29,18 @@ func TestDeleteCommand(t *testing.T) {
 	} {
 		var out strings.Builder
 		_, code := cli.Commands.Run(t.Context(), strings.Fields(step.args), func(name string) string {
-			return map[string]string{"LOGS_URL": url}[name]
+			return map[string]string{"LOGS_URL": client.URL}[name]
 		}, strings.NewReader(""), &out, &out)
 		if code != step.code || !strings.Contains(out.String(), step.want) {
 			t.Errorf("logs %s: %d, %q, want %d, %q", step.args, code, out.String(), step.code, step.want)
 		}
 	}
-	answer := ask(t, "GET", url+"/admin/deletions", "")
-	defer answer.Body.Close()
-	if text, _ := io.ReadAll(answer.Body); !strings.Contains(string(text), `"number":1,"q":"user:kim"`) || !strings.Contains(string(text), `"splits_left":0`) {
-		t.Errorf("GET /admin/deletions: %s", text)
-	}
+	client.Get("/admin/deletions").WantText(`"number":1,"q":"user:kim"`, `"splits_left":0`)
 }
 
 // TestTooOld: a line that is older than it may get is refused by name in every protocol, the others are kept.
 func TestTooOld(t *testing.T) {
-	url := start(t, "RETENTION", "48h, audit:yes=10000h")
+	client := start(t, "RETENTION", "48h, audit:yes=10000h")
 	now, old := time.Now().UTC().Format(time.RFC3339), time.Now().Add(-49*time.Hour).UTC().Format(time.RFC3339)
 	lines := fmt.Sprintf("{\"time\":%q}\n{\"time\":%q}\n{\"time\":%q,\"audit\":\"yes\"}\n%s too old, as a text\n", now, old, old, old)
 	for _, c := range []struct {
@@ -59,11 +54,6 @@ func TestTooOld(t *testing.T) {
 		{"/v1/logs", fmt.Sprintf(`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d"}]}]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 200, `"rejectedLogRecords":"1","errorMessage":`},
 		{"/loki/api/v1/push", fmt.Sprintf(`{"streams":[{"stream":{"a":"b"},"values":[["%d","x"]]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 400, `older than RETENTION`},
 	} {
-		answer := ask(t, "POST", url+c.path, c.body, "Content-Type", "application/json")
-		text, _ := io.ReadAll(answer.Body)
-		answer.Body.Close()
-		if answer.StatusCode != c.status || !strings.Contains(string(text), c.want) {
-			t.Errorf("POST %s: %s %s, want %d %s", c.path, answer.Status, text, c.status, c.want)
-		}
+		client.Post(c.path, c.body).Want(c.status).WantText(c.want)
 	}
 }

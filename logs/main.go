@@ -2,36 +2,22 @@
 // any field. It needs no database: lines become immutable, indexed files in a directory or an S3 bucket, which any number of processes
 // share.
 //
-//	PORT             8086       port to listen on
-//	DATA_DIR         data/logs  folder of the journal and the queue, and of the lines unless STORAGE says otherwise
-//	STORAGE          dir        dir, or s3://bucket[/prefix]?endpoint=http://host:port&region=…; keys as AWS_ACCESS_KEY_ID and so on
-//	PUBLISH_AFTER    5m         how long lines stay with this process before the others that share a bucket see them
-//	RETENTION        0s         how old lines get, such as 720h, or "720h, level:debug=24h"; 0s: any age
-//	RETENTION_BYTES  0          of files, beyond which the oldest go; 0: any number
-//	INGEST_KEYS                 keys of 16 bytes or more that may send lines, for shippers that cannot renew tokens; k1,k2,…
-//	SYSLOG_ADDR                 address such as 127.0.0.1:5514 on which to receive syslog, over UDP and TCP, from anybody; empty: none
-//	WEBHOOKS_PRIVATE  false     whether webhooks of alerts may go to private addresses, and without TLS
-//
-// and what every service has. A token needs the scope logs:read to search, logs:write to send lines.
-//
-//	go run ./logs ingest FILE…     sends lines to a running logs
-//	go run ./logs search 'QUERY'   searches it
-//	go run ./logs delete 'QUERY'   deletes lines for good
+// Run it with -h for its settings and commands. A token needs the scope logs:read to search,
+// and logs:write to send lines.
 package main
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"math"
+	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"dongne/internal/aws"
@@ -58,93 +44,108 @@ var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
 
-var vars = append(append(serve.Common("logs", 8086), aws.Vars...),
-	serve.Var{Name: "STORAGE", Default: "dir", Help: "dir, or s3://bucket[/prefix]?endpoint=http://host:port&region=…"},
-	serve.Var{Name: "PUBLISH_AFTER", Default: "5m", Help: "how long lines stay with this process before the others that share a bucket see them"},
-	serve.Var{Name: "RETENTION", Default: "0s", Help: "how old lines get, such as 720h, or 720h, level:debug=24h, service:chat=2160h, where the first query that fits a line decides; 0s: any age"},
-	serve.Var{Name: "RETENTION_BYTES", Default: "0", Help: "of files, beyond which the oldest go; 0: any number"},
-	serve.Var{Name: "INGEST_KEYS", Help: "keys of 16 bytes or more that may send lines; k1,k2,…", Secret: true},
-	serve.Var{Name: "SYSLOG_ADDR", Help: "address such as 127.0.0.1:5514 on which to receive syslog, over UDP and TCP, from anybody; empty: none"},
-	serve.Var{Name: "WEBHOOKS_PRIVATE", Default: "false", Help: "whether webhooks of alerts may go to private addresses, and without TLS"},
-)
+var vars = slices.Concat(serve.Common("logs", 8086), aws.Vars, []serve.Var{
+	{Name: "STORAGE", Default: "dir", Help: "dir, or s3://bucket[/prefix]?endpoint=http://host:port&region=…"},
+	{Name: "PUBLISH_AFTER", Default: "5m", Help: "how long lines stay with this process before the others that share a bucket see them"},
+	{Name: "RETENTION", Default: "0s", Help: "how old lines get, such as 720h, or 720h, level:debug=24h, service:chat=2160h, where the first query that fits a line decides; 0s: any age"},
+	{Name: "RETENTION_BYTES", Default: "0", Help: "of files, beyond which the oldest go; 0: any number"},
+	{Name: "INGEST_KEYS", Help: "keys of 16 bytes or more that may send lines; k1,k2,…", Secret: true},
+	{Name: "SYSLOG_ADDR", Help: "address such as 127.0.0.1:5514 on which to receive syslog, over UDP and TCP, from anybody; empty: none"},
+	{Name: "WEBHOOKS_PRIVATE", Default: "false", Help: "whether webhooks of alerts may go to private addresses, and without TLS"},
+})
 
 func main() {
-	cli.Commands.Main()
-	backup.MainWithCounter("logs", vars, &store.Counter{})
-	serve.Main("logs: keeps log lines, and finds them\n\n"+
-		"With arguments it asks a running logs: ingest FILE… sends lines, search 'QUERY' finds them, delete 'QUERY' deletes them. "+backup.Help, vars, run)
+	serve.Program{
+		About: "logs: keeps log lines, and finds them\n\n" +
+			"With arguments it asks a running logs: ingest FILE… sends lines, search 'QUERY' finds them, " +
+			"delete 'QUERY' deletes them. " + backup.Help,
+		Vars:     vars,
+		Commands: []serve.Command{cli.Commands.Dispatch, backup.Command("logs", vars, &store.Counter{})},
+		Run:      run,
+	}.Main()
+}
+
+type settings struct {
+	store  store.Options // without a Bucket if the lines are in a directory
+	alerts alert.Options
+	keys   ship.Keys
+	syslog string // address; empty means none
+}
+
+// readSettings validates all variables. It opens nothing.
+func readSettings(getenv func(string) string, stdout io.Writer) (settings, error) {
+	env := serve.NewSettings(getenv)
+	logger := env.Logger(stdout)
+	s := settings{
+		store: store.Options{
+			Dir:            env.String("DATA_DIR"),
+			Remote:         env.String("STORAGE") != "dir",
+			PublishAfter:   env.Duration("PUBLISH_AFTER", time.Millisecond, math.MaxInt64),
+			Retention:      serve.Parse(env, "RETENTION", store.ParseRetention),
+			RetentionBytes: int64(env.Int("RETENTION_BYTES", 0, 1<<60)),
+			Logger:         logger,
+		},
+		alerts: alert.Options{AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"), Logger: logger},
+		keys:   serve.Parse(env, "INGEST_KEYS", ship.ParseKeys),
+		syslog: env.String("SYSLOG_ADDR"),
+	}
+	if s.store.Remote {
+		var err error
+		s.store.Bucket, err = bucket.Open(env.String("STORAGE"), "", getenv)
+		env.Check("STORAGE", err)
+	}
+	if _, _, err := net.SplitHostPort(s.syslog); err != nil && s.syslog != "" {
+		env.Reject("SYSLOG_ADDR", "%w", err)
+	}
+	return s, env.Err()
 }
 
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err error) {
-	options, err := configure(getenv, stdout)
+	s, err := readSettings(getenv, stdout)
 	if err != nil {
 		return err
 	}
-	keys, err := ship.ParseKeys(getenv("INGEST_KEYS"))
-	if err != nil {
-		return err
-	}
-	lines, err := store.Open(ctx, options)
+	logger := s.store.Logger
+
+	lines, err := openLines(ctx, s.store)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lines.Close()) }()
-	queue, err := topic.Open(ctx, filepath.Join(options.Dir, "queue"), topic.Options{Now: time.Now, Logger: options.Logger})
+	queue, err := topic.Open(ctx, filepath.Join(s.store.Dir, "queue"), topic.Options{Logger: logger})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, queue.Close()) }()
-	private, err := strconv.ParseBool(getenv("WEBHOOKS_PRIVATE"))
-	if err != nil {
-		return fmt.Errorf("WEBHOOKS_PRIVATE=%q: want true or false", getenv("WEBHOOKS_PRIVATE"))
-	}
-	alerts, err := alert.Open(options.Dir, lines, alert.Options{AllowPrivate: private, Logger: options.Logger})
+	alerts, err := alert.Open(s.store.Dir, lines, s.alerts)
 	if err != nil {
 		return err
 	}
 	defer alerts.Close()
-	if address := getenv("SYSLOG_ADDR"); address != "" {
-		receiver, err := ship.ListenSyslog(address, ship.Syslog(lines, options.Logger), options.Logger)
+	if s.syslog != "" {
+		receiver, err := ship.ListenSyslog(s.syslog, ship.Syslog(lines, logger), logger)
 		if err != nil {
-			return fmt.Errorf("SYSLOG_ADDR=%q: %w", address, err)
+			return fmt.Errorf("SYSLOG_ADDR=%q: %w", s.syslog, err)
 		}
 		defer receiver.Close()
 	}
-	return serve.Run(ctx, getenv, stdout, service(lines, queue, alerts, keys))
+
+	return serve.Run(ctx, getenv, stdout, service(lines, queue, alerts, s.keys))
 }
 
-func configure(getenv func(string) string, stdout io.Writer) (store.Options, error) {
-	logger, err1 := serve.NewLogger(getenv, stdout)
-	publish, err2 := duration(getenv, "PUBLISH_AFTER", time.Millisecond)
-	retention, err3 := store.ParseRetention(getenv("RETENTION"))
-	if err3 != nil {
-		err3 = fmt.Errorf("RETENTION=%q: %w", getenv("RETENTION"), err3)
-	}
-	bytes, err4 := serve.Int(getenv, "RETENTION_BYTES", 0, 1<<60)
-	o := store.Options{Dir: getenv("DATA_DIR"), Remote: strings.HasPrefix(getenv("STORAGE"), "s3:"), PublishAfter: publish,
-		Retention: retention, RetentionBytes: int64(bytes), Logger: logger}
-	if err := cmp.Or(err1, err2, err3, err4); err != nil {
-		return o, err
-	}
-	err := sharedstore.ClaimDirectory(context.Background(), o.Dir, "logs")
+// openLines claims the data directory and opens the store of log lines.
+func openLines(ctx context.Context, o store.Options) (*store.Store, error) {
+	err := sharedstore.ClaimDirectory(ctx, o.Dir, "logs")
 	if err != nil {
-		return o, err
+		return nil, err
 	}
-	if o.Bucket, err = bucket.Open(getenv("STORAGE"), filepath.Join(o.Dir, "lines"), getenv); err == nil {
-		return o, nil
+	if !o.Remote {
+		o.Bucket, err = bucket.Open("dir", filepath.Join(o.Dir, "lines"), nil)
+		if err != nil {
+			return nil, fmt.Errorf("DATA_DIR=%q: %w", o.Dir, err)
+		}
 	}
-	if getenv("STORAGE") == "dir" {
-		return o, fmt.Errorf("DATA_DIR=%q: %w", o.Dir, err)
-	}
-	return o, fmt.Errorf("STORAGE: %w", err)
-}
-
-func duration(getenv func(string) string, name string, least time.Duration) (time.Duration, error) {
-	d, err := time.ParseDuration(getenv(name))
-	if err != nil || d < least {
-		return 0, fmt.Errorf("%s=%q: want a time such as 90s, 5m or 720h, from %v on", name, getenv(name), least)
-	}
-	return d, nil
+	return store.Open(ctx, o)
 }
 
 func service(lines *store.Store, queue *topic.Queue, alerts *alert.Alerts, keys ship.Keys) serve.Service {

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -17,7 +15,8 @@ import (
 	"testing"
 	"unicode"
 
-	"dongne/internal/testsize"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 )
 
 // pastedLines returns files of lines: those of the folder PUBLIC_LINES, such as logpai/loghub's, or else some that look like them.
@@ -30,9 +29,7 @@ func pastedLines(t *testing.T) map[string][]string {
 		}
 		for _, name := range names {
 			data, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			for text := range strings.Lines(string(data)) {
 				if text = strings.TrimRight(text, "\r\n"); text != "" {
 					files[filepath.Base(name)] = append(files[filepath.Base(name)], strings.ToValidUTF8(text, "\uFFFD"))
@@ -56,26 +53,21 @@ func pastedLines(t *testing.T) map[string][]string {
 // TestPastedLikeGrep: a piece of a line, from the beginning of a word to the end of one, is in as many lines as grep -ciFw says.
 func TestPastedLikeGrep(t *testing.T) {
 	files := pastedLines(t)
-	base := start(t)
+	c := start(t)
 	var body bytes.Buffer
 	names := slices.Sorted(maps.Keys(files))
 	for _, name := range names {
 		for _, text := range files[name] {
-			raw, err := json.Marshal(map[string]string{"file": name, "said": text})
-			if err != nil {
-				t.Fatal(err)
-			}
-			body.Write(append(raw, '\n'))
+			testcheck.NoError(t, json.NewEncoder(&body).Encode(map[string]string{"file": name, "said": text}))
 		}
 	}
-	answer, err := http.Post(base+"/ingest", "application/x-ndjson", &body)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		t.Fatalf("ingest: %v %v", answer, err)
-	}
-	answer.Body.Close()
+	c.Post("/ingest", &body).Want(200)
 	words := regexp.MustCompile(`[\pL\pN\pM_]+`)
 	r := rand.New(rand.NewPCG(5, 1))
-	count := map[bool]int{true: 2000, false: testsize.Cases(100)}[os.Getenv("PUBLIC_LINES") != ""]
+	count := 100
+	if os.Getenv("PUBLIC_LINES") != "" {
+		count = 2000
+	}
 	for range count {
 		name := names[r.IntN(len(names))]
 		lines := files[name]
@@ -84,26 +76,17 @@ func TestPastedLikeGrep(t *testing.T) {
 		first := r.IntN(len(places))
 		last := min(len(places)-1, first+r.IntN(6))
 		piece := text[places[first][0]:places[last][1]]
-		if got, want := linesWith(t, base, name, piece), grep(lines, piece); got != want {
+		if got, want := linesWith(c, name, piece), grep(lines, piece); got != want {
 			t.Errorf("%s: %q is in %d lines, want %d", name, piece, got, want)
 		}
 	}
 }
 
 // linesWith asks in how many lines of a file a piece is.
-func linesWith(t *testing.T, base, file, piece string) (total int) {
-	t.Helper()
+func linesWith(c servetest.Client, file, piece string) int {
 	quote := func(text string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"` }
-	answer, err := http.Get(base + "/aggregate?limit=1&q=" + url.QueryEscape("file:="+quote(file)+" said:"+quote(piece)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	var found struct{ Total *int }
-	if err := json.NewDecoder(bufio.NewReader(answer.Body)).Decode(&found); err != nil || found.Total == nil {
-		t.Fatalf("%q: %s %v", piece, answer.Status, err)
-	}
-	return *found.Total
+	reply := c.Get("/aggregate?limit=1&q=" + url.QueryEscape("file:="+quote(file)+" said:"+quote(piece)))
+	return servetest.Decode[struct{ Total int }](reply.Want(200)).Total
 }
 
 // grep counts as grep -ciFw does.

@@ -4,14 +4,13 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,66 +19,24 @@ import (
 	"dongne/internal/bucket/s3test"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
+	"dongne/internal/testwait"
+	"dongne/internal/wait"
 )
 
-// member is one of the processes that share a bucket.
-type member struct {
-	*servetest.Process
-	url atomic.Value // a string; of the last start
-}
-
-func (m *member) start(t *testing.T) {
-	t.Helper()
-	m.Start(t)
-	m.url.Store(m.URL())
-}
-
-// compact makes it publish and merge far more often than it would by itself.
-func (m *member) compact(stop <-chan struct{}) {
-	for {
-		if resp, err := http.Post(m.url.Load().(string)+"/admin/compact", "", nil); err == nil {
-			resp.Body.Close()
-		}
-		select {
-		case <-stop:
-			return
-		case <-time.After(10 * soakPause):
-		}
-	}
-}
+const soakPause = 20 * time.Millisecond // between two requests of a client
 
 // client sends to one member, and knows how much of it was acknowledged.
 type client struct {
-	sender
-	to           *member
+	*sender
+	to           *servetest.Process
 	acknowledged atomic.Int64 // lines
-	again        int          // times that a batch was sent once more
-}
-
-func (c *client) run(luck *rand.Rand, stop <-chan struct{}) {
-	for {
-		if c.send(c.to.url.Load().(string), luck) {
-			c.acknowledged.Store(int64(c.sent))
-		} else {
-			c.again++
-		}
-		select {
-		case <-stop:
-			return
-		case <-time.After(soakPause):
-		}
-	}
 }
 
 // prefixes asks a member how many lines it finds of each client. A client numbers its lines and sends them one batch after the other, and its
-// member publishes them in that order. So whatever is found is the first so many of them, each once, and the answer has enough to tell. An
-// error that is not nil is a fault of the store; ok is false when there was no whole answer, which may be.
-func prefixes(url string) (found map[string]int64, ok bool, err error) {
-	resp, err := http.Get(url + "/aggregate?by=sender&of=n")
-	if err != nil {
-		return nil, false, nil
-	}
-	defer resp.Body.Close()
+// member publishes them in that order. So whatever is found is the first so many of them, each once, and the answer has enough to tell.
+// It fails the test if that is not so. ok is false if there was no complete result, which is allowed.
+func prefixes(c servetest.Client) (found map[string]int64, ok bool) {
+	reply, _ := c.Try("GET", "/aggregate?by=sender&of=n", nil)
 	var answer struct {
 		Items []struct {
 			By            struct{ Sender string }
@@ -88,50 +45,41 @@ func prefixes(url string) (found map[string]int64, ok bool, err error) {
 		}
 		Coverage struct{ Complete bool }
 	}
-	if json.NewDecoder(resp.Body).Decode(&answer) != nil || resp.StatusCode != http.StatusOK || !answer.Coverage.Complete {
-		return nil, false, nil
+	if json.Unmarshal([]byte(reply.Body), &answer) != nil || !answer.Coverage.Complete {
+		return nil, false
 	}
 	found = map[string]int64{}
 	for _, g := range answer.Items {
 		if g.Min != 0 || g.Max != float64(g.Count-1) || g.Sum != float64(g.Count*(g.Count-1)/2) {
-			return nil, false, fmt.Errorf("of %s there are %d lines, numbers %v to %v, sum %v: some are missing or there twice",
+			c.T.Errorf("of %s there are %d lines, numbers %v to %v, sum %v: some are missing or there twice",
 				g.By.Sender, g.Count, g.Min, g.Max, g.Sum)
 		}
 		found[g.By.Sender] = g.Count
 	}
-	return found, true, nil
+	return found, true
 }
 
 // watch asks a member all the time. What it found once it finds again, and what its own clients were told is kept it finds at once.
-func watch(t *testing.T, m *member, clients []*client, stop <-chan struct{}) (answers int) {
+func watch(ctx context.Context, t *testing.T, m *servetest.Process, clients []*client) {
 	last := map[string]int64{}
-	for {
-		want := map[string]int64{}
+	wait.Every(ctx, soakPause, func(context.Context) {
+		want := maps.Clone(last)
 		for _, c := range clients {
-			if want[c.name] = last[c.name]; c.to == m {
+			if c.to == m {
 				want[c.name] = c.acknowledged.Load()
 			}
 		}
-		found, ok, err := prefixes(m.url.Load().(string))
-		if err != nil {
-			t.Error(err)
-			return answers
+		found, ok := prefixes(m.Client(t))
+		if !ok {
+			return
 		}
-		if ok {
-			answers++
-			for name, n := range want {
-				if found[name] < n {
-					t.Errorf("%d lines of %s, and there were %d before", found[name], name, n)
-				}
+		for name, n := range want {
+			if found[name] < n {
+				t.Errorf("%d lines of %s, and there were %d before", found[name], name, n)
 			}
-			last = found
 		}
-		select {
-		case <-stop:
-			return answers
-		case <-time.After(soakPause):
-		}
-	}
+		last = found
+	})
 }
 
 // Two writers and two searchers share a bucket behind a bad network, while the writers are killed, publish, and merge each other's files.
@@ -141,84 +89,59 @@ func TestSoak(t *testing.T) {
 	if err != nil {
 		t.Fatalf("DONGNE_SOAK: %v", err)
 	}
-	seed := uint64(testsize.Number(t, "DONGNE_SEED", 1))
-	t.Logf("DONGNE_SEED=%d", seed)
+	seed := testsize.Seed(t)
 	luck := rand.New(rand.NewPCG(seed, 0))
 	server := s3test.Run(t, seed)
 	server.Fail(0.05)
-	binary, dir := servetest.Build(t), t.TempDir()
-	members := make([]*member, 4) // the first two are written to
+	members := make([]*servetest.Process, 4) // the first two are written to
 	var clients []*client
 	for i := range members {
-		env := append(server.Environ(), "STORAGE="+server.Spec("&timeout=1s"), "PUBLISH_AFTER=500ms",
-			"DATA_DIR="+filepath.Join(dir, strconv.Itoa(i)))
-		members[i] = &member{Process: &servetest.Process{Binary: binary, Env: env}}
-		members[i].start(t)
+		env := append(server.Environ(), "STORAGE="+server.Spec("&timeout=1s"), "PUBLISH_AFTER=500ms", "DATA_DIR="+t.TempDir())
+		members[i] = &servetest.Process{Binary: servetest.Build(t), Env: env}
+		members[i].Start(t)
+		clients = append(clients, &client{sender: newSender(t, i), to: members[i%2]})
 	}
-	for i := range 4 {
-		clients = append(clients, &client{sender: sender{t: t, name: "c" + strconv.Itoa(i), client: &http.Client{Timeout: 10 * time.Second}}, to: members[i%2]})
-	}
-	stop := make(chan struct{})
+	ctx, stop := context.WithCancel(t.Context())
 	var group sync.WaitGroup
-	var answers atomic.Int64
+	defer group.Wait()
+	defer stop()
 	for i, c := range clients {
 		own := rand.New(rand.NewPCG(seed, uint64(i+1)))
-		group.Go(func() { c.run(own, stop) })
+		group.Go(func() {
+			wait.Every(ctx, soakPause, func(context.Context) {
+				c.send(c.to.URL(), own)
+				c.acknowledged.Store(int64(c.sent))
+			})
+		})
+		group.Go(func() { watch(ctx, t, members[i], clients) })
 	}
-	for _, m := range members {
-		group.Go(func() { answers.Add(int64(watch(t, m, clients, stop))) })
+	for _, m := range members[:2] { // far more often than they would by themselves
+		group.Go(func() { wait.Every(ctx, 10*soakPause, func(context.Context) { compact(m.Client(t)) }) })
 	}
-	for _, m := range members[:2] {
-		group.Go(func() { m.compact(stop) })
-	}
-	kills := 0
-	for began := time.Now(); time.Since(began) < length && !t.Failed(); kills++ {
+	for began := time.Now(); time.Since(began) < length && !t.Failed(); {
 		time.Sleep(time.Duration(luck.IntN(1500)) * time.Millisecond) // at no moment in particular
 		m := members[luck.IntN(2)]
 		m.Kill()
-		m.start(t)
+		m.Start(t)
 	}
-	close(stop)
+	stop()
 	group.Wait()
 	server.Fail(0)
-	settle(t, members, clients, luck)
-	sent, again := 0, 0
-	for _, c := range clients {
-		sent, again = sent+c.sent, again+c.again
-	}
-	counts := server.Counts()
-	t.Logf("%v, %d kills: %d lines, %d times a batch was sent again, %d whole answers, requests %v, faults %v", length, kills, sent, again, answers.Load(),
-		counts.Requests, counts.Faults)
-}
+	t.Logf("the bucket: %+v", server.Counts())
 
-// settle lets everything arrive, and counts every single line at both searchers.
-func settle(t *testing.T, members []*member, clients []*client, luck *rand.Rand) {
-	t.Helper()
 	for _, c := range clients {
-		await(t, "the last batch is taken", func() bool { return c.body == nil || c.send(c.to.URL(), luck) })
+		c.finish(c.to.URL())
 	}
 	for _, m := range members[:2] {
-		await(t, "everything is published", func() bool { // the storage may be too slow for that, once or twice
-			resp, err := http.Post(m.URL()+"/admin/compact", "", nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			resp.Body.Close()
-			return resp.StatusCode == http.StatusOK
-		})
+		testwait.Eventually(t, "everything is published", func() bool { return compact(m.Client(t)) })
 	}
 	for _, m := range members[2:] {
-		await(t, "a searcher finds everything", func() bool {
-			found, _, err := prefixes(m.URL())
-			if err != nil {
-				t.Fatal(err)
-			}
+		testwait.Eventually(t, "a searcher finds everything", func() bool {
+			found, _ := prefixes(m.Client(t))
 			return !slices.ContainsFunc(clients, func(c *client) bool { return found[c.name] != int64(c.sent) })
 		})
 		for _, c := range clients {
-			if different, all := countOf(t, m.URL(), c.name); different != c.sent || all != c.sent {
-				t.Errorf("%s: %d lines, %d different ones, want %d", c.name, all, different, c.sent)
-			}
+			c.checkLines(m.Client(t))
 		}
 	}
 }

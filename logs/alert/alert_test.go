@@ -18,14 +18,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/webhook"
 	"dongne/internal/webhook/webhooktest"
 	"dongne/logs/api"
 	"dongne/logs/store"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // engine answers every question with what the test says.
@@ -93,9 +94,7 @@ func open(t *testing.T, dir string, e Engine, options Options) *Alerts {
 	t.Helper()
 	options.AllowPrivate, options.Jitter = true, func() float64 { return 0.5 }
 	a, err := Open(dir, e, options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	t.Cleanup(a.Close)
 	return a
 }
@@ -103,9 +102,7 @@ func open(t *testing.T, dir string, e Engine, options Options) *Alerts {
 func put(t *testing.T, a *Alerts, name, count, within string) View {
 	t.Helper()
 	v, _, err := a.Put(name, Alert{Q: "level:error", Count: count, Within: within, URL: "http://hooks.example/"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return v
 }
 
@@ -246,9 +243,7 @@ func TestSigned(t *testing.T) {
 	e.says(7, true, nil)
 	a := open(t, t.TempDir(), e, Options{})
 	v, _, err := a.Put("bank", Alert{Q: "x", Count: ">=7", Within: "1m", URL: server.URL})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	r := <-got
 	if err := webhooktest.Verify(v.Secret, r.header, r.body); err != nil {
 		t.Error(err)
@@ -262,14 +257,10 @@ func TestSigned(t *testing.T) {
 // TestStored: the file is written as version 1 of it was, and read.
 func TestStored(t *testing.T) {
 	want, err := os.ReadFile("testdata/alerts.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	dir := t.TempDir()
 	path := filepath.Join(dir, fileName)
-	if err := os.WriteFile(path, want, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(path, want, 0o600))
 	e := &engine{}
 	e.says(0, false, errors.New("nobody answers"))
 	a := open(t, dir, e, Options{Now: func() time.Time { return time.Date(2026, 12, 22, 8, 5, 0, 0, time.UTC) }, Transport: &endpoint{}})
@@ -283,9 +274,7 @@ func TestStored(t *testing.T) {
 	}
 	a.Close()
 	for _, text := range []string{"[", `[{"name":"a","count":"?"}]`} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		if _, err := Open(dir, e, Options{}); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -299,9 +288,7 @@ func TestHTTP(t *testing.T) {
 	e.says(0, true, nil)
 	handler, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": auth.URL}[name] }), io.Discard,
 		serve.Service{Name: "logs", Routes: a.Routes(), Strict: Strict})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	server := httptest.NewServer(servetest.Record(t, "logs", handler))
 	defer server.Close()
 	servetest.AwaitReady(t, server.URL)
@@ -327,15 +314,11 @@ func TestHTTP(t *testing.T) {
 		{both, "GET", "/alerts", "", 200, `{"items":[]}`},
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), step.method, server.URL+step.path, strings.NewReader(step.body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		r.Header.Set("Authorization", "Bearer "+step.token)
 		r.Header.Set("Content-Type", "application/json")
 		answer, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		body, err := io.ReadAll(answer.Body)
 		answer.Body.Close()
 		if err != nil || answer.StatusCode != step.status || !strings.Contains(string(body), step.want) || step.method == "GET" && bytes.Contains(body, []byte("whsec_")) {

@@ -15,12 +15,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/logs/query"
 	"dongne/logs/store"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // engine answers what the test says, and keeps what it was asked last.
@@ -75,9 +76,7 @@ func open(t *testing.T, e Engine, env map[string]string) string {
 	t.Helper()
 	server, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return env[name] }), io.Discard,
 		serve.Service{Name: "logs", Routes: Routes(e), Streams: Streams})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	front := httptest.NewServer(servetest.Record(t, "logs", server))
 	t.Cleanup(front.Close)
 	return front.URL
@@ -87,22 +86,16 @@ func open(t *testing.T, e Engine, env map[string]string) string {
 func send(t *testing.T, method, url, body, token string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	r.Header.Set("Content-Type", "application/json")
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer answer.Body.Close()
 	data, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return answer.StatusCode, string(data)
 }
 
@@ -215,9 +208,7 @@ func TestBounds(t *testing.T) {
 	large := []store.Hit{{Line: make([]byte, answersBytesMax)}}
 	for range 2 {
 		release, err := h.hold(large)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if _, err := h.hold([]store.Hit{{Line: []byte("{}")}}); !errors.Is(err, store.ErrAsked) {
 			t.Errorf("one answer more: %v", err)
 		}
@@ -315,9 +306,7 @@ func TestTail(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/tail?last_event_id=0", nil)
-		if err := newHandlers(&quietEngine{}, time.Now).tail(w, r); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, newHandlers(&quietEngine{}, time.Now).tail(w, r))
 		item := `data: {"time":"1970-01-01T00:00:00.000000000Z","id":`
 		want := []string{"id: 1", ":", "event: reset\n" + `data: {"reason":"the position is too old: lines were skipped"}`, item + `"a","line":{  }}`, "id: 3\n" + item + `"b","line":{}}`, ":",
 			"event: bye\ndata: {}", ""}

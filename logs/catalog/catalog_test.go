@@ -11,23 +11,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/bucket"
+	"dongne/internal/testcheck"
 )
 
 func opened(t testing.TB, b bucket.Bucket, o Options) *Catalog {
 	t.Helper()
 	c, err := Open(t.Context(), b, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return c
 }
 
 func directory(t testing.TB) bucket.Bucket {
 	t.Helper()
 	b, err := bucket.Open("dir", t.TempDir(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return b
 }
 
@@ -44,9 +41,7 @@ func rows(t *testing.T, c *Catalog) (all string) {
 	t.Helper()
 	for _, s := range c.Manifest().Splits {
 		data, err := c.Read(t.Context(), s.ID, 0, s.Bytes)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		all += string(data)
 	}
 	return all
@@ -86,13 +81,9 @@ func TestPublish(t *testing.T) {
 func TestReplace(t *testing.T) {
 	b := directory(t)
 	c, other := opened(t, b, Options{}), opened(t, b, Options{})
-	if err := c.Publish(t.Context(), "w", 0, 3, []New{split("1 "), split("2 "), split("3 ")}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 3, []New{split("1 "), split("2 "), split("3 ")}))
 	old := ids(c)
-	if err := other.Replace(t.Context(), old[:2], []New{split("1 2 ")}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, other.Replace(t.Context(), old[:2], []New{split("1 2 ")}))
 	if err := c.Replace(t.Context(), old[1:], []New{split("2 3 ")}); !errors.Is(err, ErrGone) {
 		t.Errorf("Replace of one that another replaced = %v, want ErrGone", err)
 	}
@@ -111,13 +102,9 @@ func TestCollect(t *testing.T) {
 	b := directory(t)
 	now := time.Unix(1e9, 0)
 	c := opened(t, b, Options{Grace: time.Minute, Now: func() time.Time { return now }})
-	if err := c.Publish(t.Context(), "w", 0, 1, []New{split("1 ")}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{split("1 ")}))
 	old := ids(c)[0]
-	if err := c.Replace(t.Context(), []string{old}, []New{split("1 ")}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, c.Replace(t.Context(), []string{old}, []New{split("1 ")}))
 	orphan := newID(c.Manifest().Version, 1)
 	for _, name := range []string{orphan, "foreign"} {
 		if _, err := b.Put(t.Context(), splitsPrefix+name, nil, bucket.When{}); err != nil {
@@ -144,9 +131,7 @@ func TestCollect(t *testing.T) {
 func TestDamage(t *testing.T) {
 	m := &Manifest{Format: format, Version: 7, Splits: []Split{{ID: newID(1, 2), Rows: 3}}, Published: map[string]uint64{"w": 4}}
 	data, err := m.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for at := range data {
 		for _, flip := range []byte{1, 0x80} {
 			bad := []byte(string(data))
@@ -160,9 +145,8 @@ func TestDamage(t *testing.T) {
 		}
 	}
 	m.Format = "dongne-logs-3"
-	if data, err = m.encode(); err != nil {
-		t.Fatal(err)
-	}
+	data, err = m.encode()
+	testcheck.NoError(t, err)
 	if _, err := decode(data); err == nil || !strings.Contains(err.Error(), "dongne-logs-3") {
 		t.Errorf("a manifest of another format: %v", err)
 	}
@@ -172,13 +156,9 @@ func TestDamage(t *testing.T) {
 func TestOpenRefuses(t *testing.T) {
 	b := directory(t)
 	c := opened(t, b, Options{})
-	if err := c.Publish(t.Context(), "w", 0, 1, []New{split("1 ")}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, c.Publish(t.Context(), "w", 0, 1, []New{split("1 ")}))
 	data, _, err := b.Get(t.Context(), manifestName, 0, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for _, bad := range []string{"", "foreign", string(data[:len(data)-1])} {
 		if _, err := b.Put(t.Context(), manifestName, []byte(bad), bucket.When{}); err != nil {
 			t.Fatal(err)
@@ -187,9 +167,7 @@ func TestOpenRefuses(t *testing.T) {
 			t.Errorf("Open with the manifest %q = %v", bad, err)
 		}
 	}
-	if err := b.Delete(t.Context(), manifestName); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, b.Delete(t.Context(), manifestName))
 	if _, err := Open(t.Context(), b, Options{}); err == nil || !strings.Contains(err.Error(), "restore it") {
 		t.Errorf("Open without the manifest = %v", err)
 	}
@@ -229,9 +207,7 @@ func large() *Manifest {
 func TestLarge(t *testing.T) {
 	b, want := directory(t), large()
 	data, err := want.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if _, err := b.Put(t.Context(), manifestName, data, bucket.When{}); err != nil {
 		t.Fatal(err)
 	}
@@ -244,9 +220,7 @@ func TestLarge(t *testing.T) {
 func BenchmarkManifest(b *testing.B) {
 	m := large()
 	data, err := m.encode()
-	if err != nil {
-		b.Fatal(err)
-	}
+	testcheck.NoError(b, err)
 	b.Run("encode", func(b *testing.B) {
 		for b.Loop() {
 			m.next(1).encode()

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
 )
 
 // What is in testdata was written by the versions that brought these formats, and reads as it did.
@@ -20,9 +22,7 @@ func TestStoredManifests(t *testing.T) {
 			Deletions: []Deletion{{8, `user:="kim"`, -6, 7, 8}}, LastDeletion: 8, Numbers: map[string]uint64{"v": 6}},
 	} {
 		data, err := os.ReadFile(filepath.Join("testdata", file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		got, err := decode(data)
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v (-want +got):\n%s", file, err, diff)
@@ -39,9 +39,7 @@ func TestDeletions(t *testing.T) {
 	c := opened(t, directory(t), Options{Now: func() time.Time { return now }})
 	publish := func(slot uint64) {
 		t.Helper()
-		if err := c.Publish(t.Context(), "w", slot-1, slot, []New{split("x ")}); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []New{split("x ")}))
 	}
 	ask := func(query string, from, to int64, want uint64) {
 		t.Helper()
@@ -65,9 +63,7 @@ func TestDeletions(t *testing.T) {
 	}
 	clean := func(ids []string, upto uint64) {
 		t.Helper()
-		if err := c.Clean(t.Context(), ids, upto); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, c.Clean(t.Context(), ids, upto))
 	}
 	publish(1)
 	state("none", `["dongne-logs-1",[],[0]]`)

@@ -12,6 +12,7 @@ import (
 
 	"dongne/internal/bucket"
 	"dongne/internal/bucket/s3test"
+	"dongne/internal/testcheck"
 )
 
 // Two writers, a merger and a collector on a real S3 server while one request in twenty fails.
@@ -20,9 +21,7 @@ func TestS3(t *testing.T) {
 	server := s3test.Run(t, 1)
 	process := func() *Catalog {
 		b, err := bucket.Open(server.Spec("&timeout=1s"), "", server.Getenv)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		return opened(t, b, Options{Grace: 30 * time.Second})
 	}
 	processes := []*Catalog{process(), process(), process()}

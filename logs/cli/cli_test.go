@@ -18,10 +18,11 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/terminal"
-	"dongne/internal/testsize"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 )
 
 // service is a logs that keeps what it is sent, and answers what the test says.
@@ -107,9 +108,7 @@ func TestIngestAgain(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, text []byte) string {
 		file := filepath.Join(dir, name)
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(file, text, 0o600))
 		return file
 	}
 	var packed bytes.Buffer
@@ -165,9 +164,7 @@ func TestIngestSays(t *testing.T) {
 // without it does not count as a duplicate.
 func TestIngestEncoding(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "app.log")
-	if err := os.WriteFile(file, []byte("\xd8\xea\xe0\xf4\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(file, []byte("\xd8\xea\xe0\xf4\n"), 0o600))
 	s := &service{kept: map[string]string{}}
 	run(t, s, "", "ingest", file)
 	run(t, s, "", "ingest", "-encoding", "CP1251", file)

@@ -16,9 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/terminal"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
 )
 
 // program writes numbered lines to a file that is rotated.
@@ -32,9 +33,7 @@ type program struct {
 
 func (p *program) check(err error) {
 	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	testcheck.NoError(p.t, err)
 }
 
 func (p *program) open() {
@@ -192,9 +191,7 @@ func (w *watching) run(url string, more bool) {
 	saved := w.saved
 	w.mu.Unlock()
 	if saved != nil {
-		if err := os.WriteFile(w.saving(), saved, 0o600); err != nil {
-			w.t.Fatal(err)
-		}
+		testcheck.NoError(w.t, os.WriteFile(w.saving(), saved, 0o600))
 	}
 	for more && w.random.IntN(4) > 0 { // while nobody reads
 		w.act()

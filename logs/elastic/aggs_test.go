@@ -11,9 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"dongne/internal/testsize"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 )
 
 // counts is what an aggregation says of lines, in the plainest way.
@@ -218,9 +219,7 @@ func TestCalendar(t *testing.T) {
 				}
 			}
 		}
-		if err := json.Unmarshal([]byte(text), &answer); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, json.Unmarshal([]byte(text), &answer))
 		var got []string
 		for _, b := range answer.Aggregations.H.Buckets {
 			got = append(got, fmt.Sprint(b.Key, " ", b.Count, " ", b.N.Value))

@@ -3,6 +3,8 @@ package elastic
 import (
 	"testing"
 	"time"
+
+	"dongne/internal/testcheck"
 )
 
 // TestDates: where a range begins and ends, as Elasticsearch's documentation of range queries and date maths has it.
@@ -36,9 +38,7 @@ func TestDates(t *testing.T) {
 		{"9999-12-31", "", "", "2262-04-11T23:47:16.854775807Z", "2262-04-11T23:47:16.854775807Z"}, // what Unix ns can say
 	} {
 		zone, err := zoneOf(test.zone)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		c := calendar{now: at, zone: zone, format: test.format}
 		got, err := c.instants(test.text)
 		from, to := time.Unix(0, got.from).UTC().Format(time.RFC3339Nano), time.Unix(0, got.to).UTC().Format(time.RFC3339Nano)

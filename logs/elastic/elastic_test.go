@@ -13,13 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/logs/ship"
 	"dongne/logs/store"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // now is when all tests run.
@@ -35,17 +36,11 @@ func stored(t testing.TB, lines ...string) *store.Store {
 	t.Helper()
 	dir := t.TempDir()
 	in, err := bucket.Open("dir", filepath.Join(dir, "lines"), os.Getenv)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	s, err := store.Open(t.Context(), store.Options{Dir: dir, Bucket: in, Now: func() time.Time { return now }, Random: func() uint64 { return 7 }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
+		testcheck.NoError(t, s.Close())
 	})
 	var entries []store.Entry
 	for _, line := range lines {
@@ -64,9 +59,7 @@ func serving(t testing.TB, engine Engine, auth string) (url string) {
 	maps.Copy(all, ship.Routes(nil, ship.Keys{}, all)) // which has those below the name of an index
 	getenv := func(name string) string { return map[string]string{"AUTH_URL": auth}[name] }
 	handler, err := serve.New(t.Context(), serve.Env(nil, getenv), io.Discard, serve.Service{Name: "logs", Routes: all})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	server := httptest.NewServer(servetest.Record(t, "logs", handler))
 	t.Cleanup(server.Close)
 	return server.URL
@@ -76,13 +69,9 @@ func serving(t testing.TB, engine Engine, auth string) (url string) {
 func send(t testing.TB, method, url, body string) (status int, text string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer answer.Body.Close()
 	data, err := io.ReadAll(answer.Body)
 	if err != nil || answer.Header.Get("X-Elastic-Product") != "Elasticsearch" {
@@ -126,13 +115,9 @@ func TestGrafana(t *testing.T) {
 		`{"time":"2022-11-14T10:40:41.669Z","_index":"logs-b","service":"pay","ms":9,"msg":"too late"}`,
 		`{"time":"2022-11-14T10:40:39Z","_index":"others","service":"pay","ms":9,"msg":"elsewhere"}`)
 	asked, err := os.ReadFile("testdata/grafana.ndjson")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	want, err := os.ReadFile("testdata/grafana.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	status, text := send(t, "POST", url+"/_msearch?max_concurrent_shard_requests=5", string(asked))
 	var got bytes.Buffer
 	if err := json.Indent(&got, []byte(text), "", " "); err != nil || status != http.StatusOK {
@@ -150,16 +135,12 @@ func TestGrafana(t *testing.T) {
 func status(t *testing.T, url, token string) int {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), "GET", url+"/_count", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	answer.Body.Close()
 	return answer.StatusCode
 }

@@ -11,10 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve/servetest"
-	"dongne/logs/api"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/logs/api"
 )
 
 // TestPages: a client that goes on behind the last hit it has gets each line once, though many are of one time.
@@ -204,14 +205,10 @@ func TestCompressed(t *testing.T) {
 		}
 		for encoding, want := range map[string]string{"gzip": want, "br": "no Content-Encoding [br]"} {
 			r, err := http.NewRequestWithContext(t.Context(), "POST", url+"/_count", bytes.NewReader(packed.Bytes()))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			r.Header.Set("Content-Encoding", encoding)
 			answer, err := http.DefaultClient.Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			text, err := io.ReadAll(answer.Body)
 			answer.Body.Close()
 			if err != nil || !strings.Contains(string(text), want) {

@@ -11,10 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/store"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // doc is a line as a query is judged by: the time, and the texts of the values that are not null.
@@ -164,9 +165,7 @@ func TestQueries(t *testing.T) {
 		var got, want []int
 		for _, hit := range a.hits {
 			var line struct{ N int }
-			if err := json.Unmarshal(hit.Line, &line); err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, json.Unmarshal(hit.Line, &line))
 			got = append(got, line.N)
 		}
 		for i := range docs {

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // rows reads a text as a table, and returns what its records say, "" if it is none.
 func rows(t *testing.T, name, text string) (all string) {
 	t.Helper()
 	r, err := New(name, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	table := r.Table([]byte(text), now)
 	if table == nil {
 		return ""

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dongne/internal/testcheck"
 )
 
 var now = time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()
@@ -56,9 +58,7 @@ func TestRead(t *testing.T) {
 
 func TestNew(t *testing.T) {
 	r, err := New("log4j", "Asia/Seoul")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if _, ns := r.Read([]byte("2026-12-21 20:00:09 INFO x"), now); time.Unix(0, ns).UTC().Hour() != 11 {
 		t.Errorf("a time in Seoul: %v", time.Unix(0, ns).UTC())
 	}

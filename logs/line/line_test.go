@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -202,9 +203,7 @@ func TestTime(t *testing.T) {
 		"1678-01-01T00:00:00Z", "2261-12-31T23:59:59Z",
 	} {
 		want, err := time.Parse(time.RFC3339Nano, text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if got, ok := Time(String, []byte(text)); !ok || got != want.UnixNano() {
 			t.Errorf("Time(%s) = %v %v, want %v", text, time.Unix(0, got).UTC(), ok, want)
 		}

@@ -15,6 +15,7 @@ import (
 	"dongne/internal/bucket"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/logs/ship"
 	"dongne/logs/store"
 )
@@ -28,25 +29,17 @@ func start(t *testing.T) string {
 	clock := func() time.Time { return time.Unix(now, 0) }
 	dir := t.TempDir()
 	files, err := bucket.Open("dir", filepath.Join(dir, "lines"), func(string) string { return "" })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	lines, err := store.Open(t.Context(), store.Options{Dir: dir, Bucket: files, Now: clock})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	all := routes(lines, clock)
 	maps.Copy(all, ship.Routes(lines, ship.Keys{}, nil))
 	service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard, serve.Service{Name: "logs", Routes: all, Streams: Streams})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	front := httptest.NewServer(servetest.Record(t, "logs", service))
 	t.Cleanup(func() {
 		front.Close()
-		if err := lines.Close(); err != nil {
-			t.Error(err)
-		}
+		testcheck.NoError(t, lines.Close())
 	})
 	return front.URL
 }
@@ -55,21 +48,15 @@ func start(t *testing.T) string {
 func ask(t *testing.T, method, url, body string, headers ...string) (status int, answer string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
 	got, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer got.Body.Close()
 	text, err := io.ReadAll(got.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return got.StatusCode, strings.TrimSpace(string(text))
 }
 
@@ -102,9 +89,7 @@ func TestClients(t *testing.T) {
 	send(t, url)
 	for _, client := range []string{"grafana", "logcli", "others"} {
 		text, err := os.ReadFile("testdata/" + client + ".txt")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		for exchange := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 			lines := strings.Split(exchange, "\n")
 			what, path, want := lines[0], lines[1], lines[len(lines)-1]
@@ -152,9 +137,7 @@ func TestWarnings(t *testing.T) {
 	} {
 		service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard,
 			serve.Service{Name: "logs", Routes: Routes(partial{coverage: test.coverage})})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		front := httptest.NewServer(service)
 		if _, answer := ask(t, "GET", front.URL+"/loki/api/v1/query_range?query=%7B%7D", ""); !strings.Contains(answer, test.want) {
 			t.Errorf("%+v: %s, want %s", test.coverage, answer, test.want)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/logs/line"
 	"dongne/logs/query"
 )
@@ -79,9 +80,7 @@ func TestRead(t *testing.T) {
 			continue
 		}
 		normal, err := query.Parse(want)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if got := (&query.Query{Root: a.lines.root}).String(); got != normal.String() {
 			t.Errorf("%s: %s, want %s", text, got, normal)
 		}

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // client is the other end of a socket.
@@ -21,9 +23,7 @@ type client struct {
 func dial(t *testing.T, url, path string) *client {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	// The key and its answer are the example of RFC 6455, section 1.3.
 	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+

@@ -3,6 +3,7 @@ package query
 import (
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/logs/line"
 )
 
@@ -33,9 +34,7 @@ func BenchmarkMatch(b *testing.B) {
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			q, err := Parse(c.query)
-			if err != nil {
-				b.Fatal(err)
-			}
+			testcheck.NoError(b, err)
 			b.ReportAllocs()
 			plain := []byte(c.plain)
 			for b.Loop() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/line"
 )
@@ -362,9 +363,7 @@ func TestColours(t *testing.T) {
 		"31mfatal": false, "0m": false, "m": false, "1": false, "32": false, "qcursor": false, `"cursor hitrate"`: false,
 	} {
 		parsed, err := Parse(q)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if got := parsed.MatchRow([]Cell{{"msg", line.String, text}}); got != want {
 			t.Errorf("%s: %t", q, got)
 		}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
 	"dongne/logs/line"
 	"dongne/logs/store"
 )
@@ -37,10 +36,7 @@ func BenchmarkReceive(b *testing.B) {
 		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` + strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+string(appendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
 	} {
 		b.Run(name, func(b *testing.B) {
-			s, err := serve.New(b.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard, serve.Service{Name: "logs", Routes: Routes(nowhere{}, Keys{}, nil)})
-			if err != nil {
-				b.Fatal(err)
-			}
+			s := newHandler(b, nowhere{}, Keys{}, "", io.Discard)
 			b.SetBytes(int64(len(body)))
 			b.ReportAllocs()
 			for b.Loop() {

@@ -1,18 +1,15 @@
 package ship
 
 import (
-	"net/http"
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"dongne/logs/store"
 )
 
 func TestBulk(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	for _, test := range []struct {
 		name, path, body, answer string
 		lines                    []string
@@ -65,24 +62,18 @@ what
 			`{"errors":false,"items":[{"index":{"_index":"e","status":201}},{"index":{"_index":"e","status":201}}]}`,
 			[]string{`{"a":1,"_index":"e"}`, `{"a":2,"_index":"e"}`}},
 	} {
-		status, answer, header := send(t, srv.URL+test.path, test.body, "Content-Type", "application/x-ndjson")
-		answer = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(answer, "{")
+		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
+		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
 		want := strings.ReplaceAll(test.answer, `R"`, `"status":400,"error":{"type":"document_parsing_exception","reason":"`)
-		if diff := cmp.Diff(want, answer); status != 200 || diff != "" || header.Get("X-Elastic-Product") != "Elasticsearch" {
-			t.Errorf("%s: %d %v (-want +got):\n%s", test.name, status, header, diff)
-		}
-		if diff := cmp.Diff(test.lines, m.take()); diff != "" {
-			t.Errorf("%s: lines (-want +got):\n%s", test.name, diff)
-		}
+		reply.WantBody(want).WantHeader("X-Elastic-Product", "Elasticsearch")
+		m.wantLines(t, test.lines...)
 	}
-	if status, answer, _ := send(t, srv.URL+"/_bulk", "\n"); status != 400 || !strings.HasPrefix(answer, `{"error":{"type":"parse_exception",`) {
-		t.Errorf("no action: %d %s", status, answer)
-	}
+	c.Post("/_bulk", "\n").Want(400).WantText(`{"error":{"type":"parse_exception",`)
 }
 
 // TestSingle: a document alone is kept as in a bulk request.
 func TestSingle(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	for _, test := range []struct {
 		path, body string
 		status     int
@@ -96,59 +87,40 @@ func TestSingle(t *testing.T) {
 		{"/app/_doc", "", 400, `"document_parsing_exception"`},
 		{"/app/_update/7", `{"doc":{}}`, 404, `"not-found"`},
 	} {
-		if status, answer, _ := send(t, srv.URL+test.path, test.body); status != test.status || !strings.Contains(answer, test.answer) {
-			t.Errorf("%s %s: %d %s", test.path, test.body, status, answer)
-		}
+		c.Post(test.path, test.body).Want(test.status).WantText(test.answer)
 	}
-	if diff := cmp.Diff([]string{`{   "a": 1,"_index":"app"}`, `{"a":2,"_index":"app"}`}, m.take()); diff != "" {
-		t.Errorf("lines (-want +got):\n%s", diff)
-	}
+	m.wantLines(t, `{   "a": 1,"_index":"app"}`, `{"a":2,"_index":"app"}`)
 }
 
 // TestBulkPressure: each kind of shipper is told to come again so that it does.
 func TestBulkPressure(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	const body = "{\"create\":{}}\n{\"a\":1}\n"
 	for err, status := range map[error]int{store.ErrBusy: 429, store.ErrFull: 507, store.ErrStopped: 503, store.ErrTooLarge: 413} {
 		m.err = err
-		got, answer, header := send(t, srv.URL+"/_bulk", body, "User-Agent", "Vector/0.1")
-		if got != status || !strings.HasPrefix(answer, `{"error":{"type":"`) || (header.Get("Retry-After") == "1") != (status != 413) {
-			t.Errorf("%v: %d %s, Retry-After %q", err, got, answer, header.Get("Retry-After"))
+		reply := c.Post("/_bulk", body, "User-Agent", "Vector/0.1").Want(status).WantText(`{"error":{"type":"`)
+		if retry := reply.Header.Get("Retry-After"); (retry == "1") != (status != 413) {
+			t.Errorf("%v: Retry-After %q", reply, retry)
 		}
 	}
 	m.err = store.ErrFull
-	status, answer, _ := send(t, srv.URL+"/_bulk", body, "X-Elastic-Client-Meta", "es=9.0.0,js=20.0.0")
-	if status != 200 || !strings.Contains(answer, `"errors":true`) || !strings.Contains(answer, `"status":429,"error":{"type":"es_rejected_execution_exception"`) {
-		t.Errorf("Elastic's own client: %d %s", status, answer)
-	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, srv.URL+"/_bulk", strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("User-Agent", "") // as rsyslog's: none
-	if resp, err := http.DefaultClient.Do(req); err == nil {
-		resp.Body.Close()
-		t.Errorf("a client that heeds no status got %d", resp.StatusCode)
+	c.Post("/_bulk", body, "X-Elastic-Client-Meta", "es=9.0.0,js=20.0.0").Want(200).
+		WantText(`"errors":true`, `"status":429,"error":{"type":"es_rejected_execution_exception"`)
+
+	request := c.Request("PUT", "/_bulk", body)
+	request.Header.Set("User-Agent", "") // rsyslog sends none
+	if reply, err := c.Send(request); err == nil {
+		t.Errorf("a client that ignores the status got %v", reply)
 	}
 }
 
 func TestElasticQuestions(t *testing.T) {
-	srv, _ := service(t, nil, Keys{})
+	c, _ := service(t)
 	for _, test := range []struct{ accept, want string }{
 		{"application/vnd.elasticsearch+json; compatible-with=9,text/plain", "application/vnd.elasticsearch+json;compatible-with=9"},
 		{"application/vnd.elasticsearch+json;compatible-with=8", "application/vnd.elasticsearch+json;compatible-with=8"}, {"*/*", "application/json"},
 	} {
-		status, answer, header := send(t, srv.URL+"/_all/_refresh", "", "Accept", test.accept)
-		if status != 200 || answer != elasticShards || header.Get("Content-Type") != test.want {
-			t.Errorf("%s: %d %s %v", test.accept, status, answer, header)
-		}
+		c.Post("/_all/_refresh", "", "Accept", test.accept).WantBody(elasticShards).WantHeader("Content-Type", test.want)
 	}
-	resp, err := http.Head(srv.URL + "/_index_template/filebeat-9.0.0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != 200 || resp.Header.Get("X-Elastic-Product") != "Elasticsearch" {
-		t.Errorf("HEAD: %v", resp)
-	}
+	c.Do("HEAD", "/_index_template/filebeat-9.0.0", nil).Want(200).WantHeader("X-Elastic-Product", "Elasticsearch")
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/serve"
+	"dongne/internal/testcheck"
 )
 
 func messageOf(t *testing.T, lines []string) string {
@@ -24,11 +24,7 @@ func messageOf(t *testing.T, lines []string) string {
 func TestCharsets(t *testing.T) {
 	var logged bytes.Buffer
 	m := &memory{}
-	getenv := serve.Env(nil, func(string) string { return "" })
-	handler, err := serve.New(t.Context(), getenv, &logged, serve.Service{Name: "logs", Routes: Routes(m, Keys{}, nil)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	handler := newHandler(t, m, Keys{}, "", &logged)
 	for _, test := range []struct{ text, charset, want, warning string }{
 		{"K\xf6ln", "", `K\xf6ln`, "could not be decoded"},
 		{"\xb1\xb1\xbe\xa9", "", `\xb1\xb1\xbe\xa9`, "could not be decoded"}, // 北京 in GBK
@@ -72,17 +68,15 @@ func TestCharsets(t *testing.T) {
 		post("/v1/logs", "application/x-protobuf", string(message(1, message(2, message(2, message(5, message(1, test.text)))))), true)
 		logged.Reset()
 		keep := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
-		if err := keep([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, keep([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))
 		check("syslog", logged.String())
 	}
 }
 
 // TestBackslashInCharacter sends 表示 in Shift JIS, whose second byte is a backslash.
 func TestBackslashInCharacter(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
-	send(t, srv.URL+"/app/_bulk", "{\"index\":{}}\n{\"msg\":\"\x95\x5c\x8e\xa6\"}\n")
+	c, m := service(t)
+	c.Post("/app/_bulk", "{\"index\":{}}\n{\"msg\":\"\x95\x5c\x8e\xa6\"}\n")
 	if got, want := messageOf(t, m.take()), `\x95\x5c\x8e\xa6`; got != want {
 		t.Errorf("stored %q, want %q", got, want)
 	}

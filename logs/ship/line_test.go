@@ -1,15 +1,10 @@
 package ship
 
-import (
-	"strings"
-	"testing"
-
-	"github.com/google/go-cmp/cmp"
-)
+import "testing"
 
 // TestTexts: lines of programs, and of the files in which containers keep them, become lines with fields, whichever way they come.
 func TestTexts(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	for _, test := range []struct {
 		name, path, body string
 		want             []string
@@ -46,19 +41,13 @@ func TestTexts(t *testing.T) {
 		{"OpenTelemetry", "/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"1797850809000000000","body":{"stringValue":"ERROR:root:it broke"}}]}]}]}`, []string{
 			`{"time":"2026-12-21T11:00:09Z","level":"error","msg":"ERROR:root:it broke","logger":"root"}`}},
 	} {
-		if status, answer, _ := send(t, srv.URL+test.path, test.body); status >= 300 {
-			t.Errorf("%s: %d %s", test.name, status, answer)
+		if reply := c.Post(test.path, test.body); reply.Status >= 300 {
+			t.Errorf("%s: %v", test.name, reply)
 		}
-		if diff := cmp.Diff(test.want, m.take()); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", test.name, diff)
-		}
+		m.wantLines(t, test.want...)
 	}
 	for _, body := range []string{"a,b", "1,2\n3,4\n"} {
-		if status, answer, _ := send(t, srv.URL+"/ingest?format=csv", body); status != 400 || !strings.Contains(answer, "there is no header") {
-			t.Errorf("%q as csv: %d %s", body, status, answer)
-		}
+		c.Post("/ingest?format=csv", body).Want(400).WantText("there is no header")
 	}
-	if status, answer, _ := send(t, srv.URL+"/ingest?format=odd", "x"); status != 400 || !strings.Contains(answer, "want one of auto, text, csv, access") {
-		t.Errorf("an unknown format: %d %s", status, answer)
-	}
+	c.Post("/ingest?format=odd", "x").Want(400).WantText("want one of auto, text, csv, access")
 }

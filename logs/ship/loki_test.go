@@ -3,11 +3,8 @@ package ship
 import (
 	"bytes"
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"dongne/logs/format"
 )
@@ -20,33 +17,26 @@ var lokiLines = []string{
 }
 
 func TestLokiJSON(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	const body = `{"streams":[{"stream":{"level":"info","app":"a"},"values":[
 ["1734485153123456789","plain \"text\"",{"user":"u1","app":"m"}],
 ["1734485153000000000","{\"time\":1734485153000,\"level\":30,\"msg\":\"kept\"}"],
 ["1734485154000000000","{\"time\":\"soon\" }"],["now","x"],["1"],7,[null,null],null,[]]},
 {"values":[["1734485154000000000","{\"half\":"]]}]}`
 	for range 2 { // the second time it adds nothing
-		status, answer, _ := send(t, srv.URL+"/loki/api/v1/push", body)
-		if status != 400 || !strings.Contains(answer, `"4 lines are kept, and others not; the first of those, line 4: want [\"Unix ns\",\"text\"]"`) {
-			t.Errorf("%d %s", status, answer)
-		}
+		c.Post("/loki/api/v1/push", body).Want(400).WantText(`"4 lines are kept, and others not; the first of those, line 4: want [\"Unix ns\",\"text\"]"`)
 	}
-	if diff := cmp.Diff(lokiLines, m.take()); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	m.wantLines(t, lokiLines...)
 	for body, want := range map[string]string{
 		"{": "unexpected end", `{"streams":[{"values":[["now","x"]]}]}`: `want [\"Unix ns\",\"text\"]`, `{"streams":[{"values":[["1","x",3]]}]}`: "want an object behind the text",
 		`{"streams":[{"values":"x"}]}`: "a string does not belong there", `{"stream":{}}`: "there is no line in it; want",
 	} {
-		if status, answer, _ := send(t, srv.URL+"/loki/api/v1/push", body); status != 400 || !strings.Contains(answer, want) {
-			t.Errorf("%s: %d %s, want 400 with %s", body, status, answer, want)
-		}
+		c.Post("/loki/api/v1/push", body).Want(400).WantText(want)
 	}
 }
 
 func TestLokiProto(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	entry := func(seconds, nanos int, text string, meta ...any) []byte {
 		return append(message(1, message(1, seconds, 2, nanos), 2, text), message(meta...)...)
 	}
@@ -54,21 +44,14 @@ func TestLokiProto(t *testing.T) {
 		2, entry(1734485153, 123456789, `plain "text"`, 3, message(1, "app", 2, "m"), 3, message(1, "user", 2, "u1")),
 		2, entry(1734485153, 0, `{"time":1734485153000,"level":30,"msg":"kept"}`), 2, entry(1734485154, 0, `{"time":"soon" }`)),
 		1, message(1, "{}", 2, entry(1734485154, 0, `{"half":`)))
-	if status, answer, _ := send(t, srv.URL+"/loki/api/v1/push", literal(plain), "Content-Type", "application/x-protobuf"); status != 204 {
-		t.Errorf("%d %s", status, answer)
-	}
-	if diff := cmp.Diff(lokiLines, m.take()); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	c.Post("/loki/api/v1/push", literal(plain), protobuf...).Want(204)
+	m.wantLines(t, lokiLines...)
 	odd := message(1, message(1, "{app=a}", 2, entry(1, 0, "no such labels")), 1, message(1, "{}", 2, entry(1734485154, 0, "\xb0\xe1\xc1\xa6 17")))
-	status, answer, _ := send(t, srv.URL+"/loki/api/v1/push", literal(odd), "Content-Type", "application/x-protobuf")
-	if diff := cmp.Diff([]string{`{"msg":"결제 17","time":"2024-12-18T01:25:54Z"}`}, m.take()); diff != "" || status != 400 || !strings.Contains(answer, "1 lines are kept, and others not; the first of those, line 1: not protobuf") {
-		t.Errorf("an odd stream, and a text in CP949: %d %s (-want +got):\n%s", status, answer, diff)
-	}
+	c.Post("/loki/api/v1/push", literal(odd), protobuf...).Want(400).
+		WantText("1 lines are kept, and others not; the first of those, line 1: not protobuf")
+	m.wantLines(t, `{"msg":"결제 17","time":"2024-12-18T01:25:54Z"}`)
 	for _, body := range []string{"", "x", literal([]byte("x")), literal(message(1, message(1, "{app=a}")))} {
-		if status, answer, _ := send(t, srv.URL+"/loki/api/v1/push", body, "Content-Type", "application/x-protobuf"); status != 400 {
-			t.Errorf("%q: %d %s", body, status, answer)
-		}
+		c.Post("/loki/api/v1/push", body, protobuf...).Want(400)
 	}
 }
 

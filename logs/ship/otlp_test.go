@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"dongne/logs/store"
 )
 
@@ -61,72 +59,52 @@ func exportedProto(more ...any) string {
 }
 
 func TestOTLP(t *testing.T) {
-	for media, body := range map[string]string{"application/json": exported, "application/x-protobuf": exportedProto()} {
-		srv, m := service(t, nil, Keys{})
+	for _, test := range []struct{ media, body, response string }{
+		{"application/json", exported, "{}"},
+		{"application/x-protobuf", exportedProto(), ""},
+	} {
+		c, m := service(t)
 		for range 2 { // the second time it adds nothing
-			status, answer, header := send(t, srv.URL+"/v1/logs", squeezed(t, body, gzipped), "Content-Type", media, "Content-Encoding", "gzip")
-			if status != 200 || answer != strings.TrimPrefix("{}", strings.Repeat("{}", strings.Count(media, "protobuf"))) || header.Get("Content-Type") != media {
-				t.Errorf("%s: %d %q %v", media, status, answer, header)
-			}
+			c.Post("/v1/logs", squeezed(t, test.body, gzipped), "Content-Type", test.media, "Content-Encoding", "gzip").
+				Want(200).WantBody(test.response).WantHeader("Content-Type", test.media)
 		}
-		if diff := cmp.Diff(exportedLines, m.take()); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", media, diff)
-		}
+		m.wantLines(t, exportedLines...)
 	}
 }
 
 // TestOTLPRejects: a bad record costs no other.
 func TestOTLPRejects(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	deep := message(3, 1)
 	for range 1000 {
 		deep = message(5, message(1, deep))
 	}
 	body := exportedProto(2, message(5, deep), 2, "\xff", 2, message(5, message(1, strings.Repeat("x", 1<<20))), 2, message(5, message(1, "\xffgood")))
-	status, answer, _ := send(t, srv.URL+"/v1/logs", body, "Content-Type", "application/x-protobuf")
-	if want := string(message(1, message(1, 3, 2, "record 3: nested too deep"))); status != 200 || answer != strings.TrimSpace(want) {
-		t.Errorf("%d %q, want %q", status, answer, want)
-	}
+	c.Post("/v1/logs", body, protobuf...).Want(200).WantBody(string(message(1, message(1, 3, 2, "record 3: nested too deep"))))
 	if lines := m.take(); len(lines) != 3 || !strings.HasPrefix(lines[2], `{"msg":"\\xffgood"`) {
 		t.Errorf("%d lines: %.1000q", len(lines), lines)
 	}
 	odd := message(1, message(1, message(1, message(1, "k", 2, deep)), 2, message(2, message(5, message(1, "of an odd resource")))))
-	if status, _, _ := send(t, srv.URL+"/v1/logs", string(odd)+exportedProto(), "Content-Type", "application/x-protobuf"); status != 200 || len(m.take()) != len(exportedLines) {
-		t.Errorf("beside an odd resource: %d, and not just the lines of the other", status)
-	}
+	c.Post("/v1/logs", string(odd)+exportedProto(), protobuf...).Want(200)
+	m.wantLines(t, exportedLines...)
 	arrays := strings.Repeat(`{"arrayValue":{"values":[`, 100) + strings.Repeat("]}}", 100)
 	body = strings.Replace(exported, `{"stringValue":"a \"text\"\n"}`, arrays, 1)
-	status, answer, _ = send(t, srv.URL+"/v1/logs", body)
-	if status != 200 || !strings.HasPrefix(answer, `{"partialSuccess":{"rejectedLogRecords":"1","errorMessage":"record 1: byte 146: nested deeper`) {
-		t.Errorf("%d %s", status, answer)
-	}
-	status, answer, _ = send(t, srv.URL+"/v1/logs", strings.Replace(exported, `"severityNumber":9`, `"severityNumber":"SEVERITY_NUMBER_INFO"`, 1))
-	if status != 200 || !strings.HasPrefix(answer, `{"partialSuccess":{"rejectedLogRecords":"0","errorMessage":"ResourceLogs`) {
-		t.Errorf("%d %s", status, answer)
-	}
+	c.Post("/v1/logs", body).Want(200).WantText(`{"partialSuccess":{"rejectedLogRecords":"1","errorMessage":"record 1: byte 146: nested deeper`)
+	c.Post("/v1/logs", strings.Replace(exported, `"severityNumber":9`, `"severityNumber":"SEVERITY_NUMBER_INFO"`, 1)).Want(200).WantText(`{"partialSuccess":{"rejectedLogRecords":"0","errorMessage":"ResourceLogs`)
 	if lines := m.take(); len(lines) != 3 {
 		t.Errorf("%q", lines)
 	}
-	for _, media := range []string{"application/json", "application/x-protobuf"} {
-		status, answer, header := send(t, srv.URL+"/v1/logs", "{]", "Content-Type", media)
-		if status != 400 || (header.Get("Content-Type") == media) != (media == "application/x-protobuf") || media == "application/x-protobuf" && answer != string(message(1, 3, 2, "not protobuf")) {
-			t.Errorf("%s: %d %s", media, status, answer)
-		}
-	}
+	c.Post("/v1/logs", "{]").WantProblem(400, "json-invalid")
+	c.Post("/v1/logs", "{]", protobuf...).Want(400).WantHeader(protobuf[0], protobuf[1]).
+		WantBody(string(message(1, 3, 2, "not protobuf")))
 }
 
 func TestOTLPPressure(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	for err, want := range map[error]int{store.ErrBusy: 429, store.ErrFull: 503, store.ErrStopped: 503} {
 		m.err = err
-		status, answer, header := send(t, srv.URL+"/v1/logs", exported)
-		if status != want || answer != `{"code":14,"message":"`+err.Error()+`"}` || header.Get("Retry-After") != "1" {
-			t.Errorf("%v: %d %s %v", err, status, answer, header)
-		}
-		status, answer, _ = send(t, srv.URL+"/v1/logs", exportedProto(), "Content-Type", "application/x-protobuf")
-		if status != want || answer != string(message(1, 14, 2, err.Error())) {
-			t.Errorf("%v: %d %q", err, status, answer)
-		}
+		c.Post("/v1/logs", exported).Want(want).WantBody(`{"code":14,"message":"`+err.Error()+`"}`).WantHeader("Retry-After", "1")
+		c.Post("/v1/logs", exportedProto(), protobuf...).Want(want).WantBody(string(message(1, 14, 2, err.Error())))
 	}
 }
 

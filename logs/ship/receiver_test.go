@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
+
+	"dongne/internal/testcheck"
 )
 
 func TestFrame(t *testing.T) {
@@ -54,14 +56,10 @@ func TestReceive(t *testing.T) {
 		}
 		return nil
 	}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for _, network := range []string{"tcp", "udp"} {
 		c, err := net.Dial(network, r.Address())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		defer c.Close()
 		for _, text := range []string{"<13>a\n", "<13>b\n"} { // of which each is a datagram
 			if _, err := io.WriteString(c, text); err != nil {
@@ -75,9 +73,7 @@ func TestReceive(t *testing.T) {
 	if _, err := ListenSyslog(r.Address(), nil, nil); err == nil {
 		t.Error("a second one listens at the same address")
 	}
-	if err := r.Close(); err != nil {
-		t.Error(err)
-	}
+	testcheck.NoError(t, r.Close())
 }
 
 // TestWait: what cannot be kept is kept later, and readers wait meanwhile.

@@ -7,10 +7,10 @@ import (
 	"compress/zlib"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +23,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testsize"
+	"dongne/internal/testcheck"
 	"dongne/logs/format"
 	"dongne/logs/line"
 	"dongne/logs/store"
@@ -71,43 +71,32 @@ func (m *memory) take() (lines []string) {
 	return lines
 }
 
-// service is a server with the routes, and its store.
-func service(t testing.TB, env map[string]string, keys Keys) (*httptest.Server, *memory) {
+// wantLines fails the test unless exactly these lines were appended since the last call.
+func (m *memory) wantLines(t testing.TB, want ...string) {
 	t.Helper()
-	m := &memory{}
-	s, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return env[name] }), io.Discard, serve.Service{Name: "logs", Routes: Routes(m, keys, nil)})
-	if err != nil {
-		t.Fatal(err)
+	if diff := cmp.Diff(want, m.take()); diff != "" {
+		t.Errorf("lines (-want +got):\n%.2000s", diff)
 	}
-	srv := httptest.NewServer(s)
-	t.Cleanup(srv.Close)
-	return srv, m
 }
 
-// send posts a body, with headers as name, value, …
-func send(t testing.TB, url, body string, headers ...string) (status int, answer string, header http.Header) {
+// newHandler serves the routes for a store, and writes its log to logged.
+func newHandler(t testing.TB, to Store, keys Keys, authURL string, logged io.Writer) http.Handler {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for pair := range slices.Chunk(headers, 2) {
-		req.Header.Set(pair[0], pair[1])
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return resp.StatusCode, strings.TrimSpace(string(text)), resp.Header
+	getenv := serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] })
+	handler, err := serve.New(t.Context(), getenv, logged, serve.Service{Name: "logs", Routes: Routes(to, keys, nil)})
+	testcheck.NoError(t, err)
+	return handler
 }
+
+func service(t testing.TB) (servetest.Client, *memory) {
+	m := &memory{}
+	return servetest.Serve(t, newHandler(t, m, Keys{}, "", io.Discard)), m
+}
+
+var protobuf = []string{"Content-Type", "application/x-protobuf"}
 
 func TestIngest(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	for _, test := range []struct {
 		name, body string
 		lines      []string
@@ -144,22 +133,15 @@ func TestIngest(t *testing.T) {
 		{"carriage returns alone", "one\rtwo\r{}\r", []string{`{"msg":"one"}`, `{"msg":"two"}`, `{}`}, ""},
 		{"nothing", "\n \n", nil, `{"accepted":0,"duplicates":0,"rejected":[],"rejected_total":0}`},
 	} {
-		status, answer, _ := send(t, srv.URL+"/ingest", test.body, "Content-Type", "application/x-www-form-urlencoded")
-		if status != 200 || test.answer != "" && answer != test.answer {
-			t.Errorf("%s: %d %s", test.name, status, answer)
-		}
-		if diff := cmp.Diff(test.lines, m.take()); diff != "" {
-			t.Errorf("%s: lines (-want +got):\n%s", test.name, diff)
-		}
+		c.Post("/ingest", test.body, "Content-Type", "application/x-www-form-urlencoded").Want(200).WantText(test.answer)
+		m.wantLines(t, test.lines...)
 	}
-	if status, answer, _ := send(t, srv.URL+"/ingest", strings.Repeat("x", line.BytesMax+1)); status != 400 || !strings.Contains(answer, "none of 1 can be kept; the first: byte 1048577: a line has at most") {
-		t.Errorf("no line at all: %d %s", status, answer)
-	}
+	c.Post("/ingest", strings.Repeat("x", line.BytesMax+1)).Want(400).WantText("none of 1 can be kept; the first: byte 1048577: a line has at most")
 }
 
 // TestOddLines: what the package comment says of them.
 func TestOddLines(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	var object strings.Builder
 	for i := range 10_000 {
 		fmt.Fprintf(&object, `"f%d":%d,`, i, i)
@@ -179,17 +161,12 @@ func TestOddLines(t *testing.T) {
 		{"year 9999", `{"time":"9999-12-31T23:59:59Z"}`, `{"time":"9999-12-31T23:59:59Z"}`, ""},
 		{"before 1970, nanoseconds", `{"time":"1931-05-04T01:02:03.123456789Z"}`, `{"time":"1931-05-04T01:02:03.123456789Z"}`, ""},
 	} {
-		status, answer, _ := send(t, srv.URL+"/ingest", "{\"first\":1}\n"+test.raw+"\n{\"a\":[\"another type\"]}\n")
+		c.Post("/ingest", "{\"first\":1}\n"+test.raw+"\n{\"a\":[\"another type\"]}\n").Want(200).WantText(test.reason)
 		want := []string{`{"first":1}`, test.kept, `{"a":["another type"]}`}
 		if test.kept == "" {
 			want = slices.Delete(want, 1, 2)
 		}
-		if status != 200 || !strings.Contains(answer, test.reason) {
-			t.Errorf("%s: %d %s", test.name, status, answer)
-		}
-		if diff := cmp.Diff(want, m.take()); diff != "" {
-			t.Errorf("%s: lines (-want +got):\n%.1000s", test.name, diff)
-		}
+		m.wantLines(t, want...)
 	}
 }
 
@@ -197,24 +174,18 @@ func squeezed(t testing.TB, text string, with func(io.Writer) io.WriteCloser) st
 	t.Helper()
 	var out bytes.Buffer
 	w := with(&out)
-	if _, err := io.WriteString(w, text); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	_, err := io.WriteString(w, text)
+	testcheck.NoError(t, errors.Join(err, w.Close()))
 	return out.String()
 }
 
 func gzipped(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }
 
 func TestEncodings(t *testing.T) {
-	testsize.Long(t)
-	srv, m := service(t, nil, Keys{})
+	c, m := service(t)
 	const text = `{"a":1}`
 	raw := func(w io.Writer) io.WriteCloser { f, _ := flate.NewWriter(w, 6); return f }
 	zipped := squeezed(t, text, gzipped)
-	bomb := strings.Repeat(squeezed(t, strings.Repeat(" ", 1<<20), gzipped), bodyBytesMax>>20+1)
 	for _, test := range []struct {
 		name, encoding, body string
 		status               int
@@ -227,18 +198,11 @@ func TestEncodings(t *testing.T) {
 		{"no gzip", "gzip", text, 400},
 		{"half of it", "gzip", zipped[:len(zipped)/2], 400},
 		{"another checksum", "gzip", zipped[:len(zipped)-6] + "xxxxxx", 400},
-		{"bomb", "gzip", bomb, 413},
 	} {
-		status, answer, _ := send(t, srv.URL+"/ingest", test.body, "Content-Encoding", test.encoding)
-		if lines := m.take(); status != test.status || status == 200 && !slices.Equal(lines, []string{text}) {
-			t.Errorf("%s: %d %s, %d lines", test.name, status, answer, len(lines))
+		reply := c.Post("/ingest", test.body, "Content-Encoding", test.encoding)
+		if lines := m.take(); reply.Status != test.status || reply.Status == 200 && !slices.Equal(lines, []string{text}) {
+			t.Errorf("%s: %v, %d lines", test.name, reply, len(lines))
 		}
-	}
-	if status, answer, _ := send(t, srv.URL+"/ingest", strings.Repeat(" ", bodyBytesMax+1)); status != 413 {
-		t.Errorf("a large body: %d %s", status, answer)
-	}
-	if status, answer, _ := send(t, srv.URL+"/ingest", strings.Repeat("{}\n", linesMax+1)); status != 413 || len(m.take()) > 0 {
-		t.Errorf("many lines: %d %s", status, answer)
 	}
 }
 
@@ -249,9 +213,7 @@ func TestRoom(t *testing.T) {
 	var all []*batch
 	for range allBytesMax / bodyBytesMax {
 		b := h.batches.New().(*batch)
-		if err := b.take(bodyBytesMax, bodyBytesMax); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, b.take(bodyBytesMax, bodyBytesMax))
 		all = append(all, b)
 	}
 	late := h.batches.New().(*batch)
@@ -291,36 +253,12 @@ func TestRoomOfJSON(t *testing.T) {
 	}
 }
 
-// TestAmplified: a few bytes that would become many in memory are refused before they do.
-func TestAmplified(t *testing.T) {
-	testsize.Long(t)
-	srv, m := service(t, nil, Keys{})
-	label := message(1, "k", 2, message(1, strings.Repeat("x", 1<<19)))
-	records := bytes.Repeat(message(2, ""), 1000)
-	for _, test := range []struct{ name, path, media, body, want string }{
-		{"long labels", "/v1/logs", "application/x-protobuf", string(message(1, message(1, message(1, label), 2, records))), "the body is over"},
-		{"many records", "/v1/logs", "", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", partsMax) + "1]}]}]}", "too-many-parts"},
-		{"many values", "/loki/api/v1/push", "", `{"streams":[{"values":[` + strings.Repeat("[],", partsMax) + "1]}]}", "too-many-parts"},
-		{"many lines", "/_bulk", "", strings.Repeat("{\"delete\":{}}\n", linesMax+1), "too-many-lines"},
-	}[:testsize.Cases(4)] {
-		status, answer, _ := send(t, srv.URL+test.path, test.body, "Content-Type", test.media)
-		if status != 413 || !strings.Contains(answer, test.want) || len(m.take()) > 0 {
-			t.Errorf("%s: %d %s", test.name, status, answer)
-		}
-	}
-}
-
 func TestAgain(t *testing.T) {
-	srv, m := service(t, nil, Keys{})
-	for i, want := range []string{`{"accepted":2,"duplicates":0`, `{"accepted":2,"duplicates":2`} {
-		_, answer, header := send(t, srv.URL+"/ingest", "{}\n{}", "Idempotency-Key", "k")
-		if !strings.HasPrefix(answer, want) || header.Get("Idempotency-Replayed") != []string{"", "true"}[i] {
-			t.Errorf("time %d: %s", i+1, answer)
-		}
-	}
-	if lines := m.take(); len(lines) != 2 {
-		t.Errorf("%q", lines)
-	}
+	c, m := service(t)
+	c = c.With("Idempotency-Key", "k")
+	c.Post("/ingest", "{}\n{}").WantText(`{"accepted":2,"duplicates":0`).WantHeader("Idempotency-Replayed", "")
+	c.Post("/ingest", "{}\n{}").WantText(`{"accepted":2,"duplicates":2`).WantHeader("Idempotency-Replayed", "true")
+	m.wantLines(t, "{}", "{}")
 }
 
 func TestKeys(t *testing.T) {
@@ -328,21 +266,18 @@ func TestKeys(t *testing.T) {
 		t.Errorf("a short key: %v", err)
 	}
 	keys, err := ParseKeys("0123456789abcdef, another-secret-key,")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	auth := servetest.NewAuth(t)
-	srv, _ := service(t, map[string]string{"AUTH_URL": auth.URL}, keys)
-	servetest.AwaitReady(t, srv.URL)
+	c := servetest.Serve(t, newHandler(t, &memory{}, keys, auth.URL, io.Discard))
+	c.AwaitReady()
 	for authorization, want := range map[string]int{
 		"Bearer 0123456789abcdef": 200, "ApiKey another-secret-key": 200, "bearer another-secret-key": 200,
 		"Basic aWQ6MDEyMzQ1Njc4OWFiY2RlZg==": 200, "ApiKey aWQ6MDEyMzQ1Njc4OWFiY2RlZg==": 200, // id:0123456789abcdef
 		"Basic MDEyMzQ1Njc4OWFiY2RlZjppZA==": 401, "Basic 0123456789abcdef": 401, "ApiKey 0123456789abcdeF": 401, "Bearer 0123456789abcdeF": 401,
 		"Bearer " + auth.Token("ana", "logs:write"): 200, "Bearer " + auth.Token("ana", "logs:read"): 403,
 	} {
-		status, answer, _ := send(t, srv.URL+"/ingest", "{}", "Authorization", authorization)
-		if status != want {
-			t.Errorf("%q: %d %s", authorization, status, answer)
+		if reply := c.Post("/ingest", "{}", "Authorization", authorization); reply.Status != want {
+			t.Errorf("%q: %v, want %d", authorization, reply, want)
 		}
 	}
 }

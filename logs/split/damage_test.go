@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/query"
 )
@@ -45,16 +46,12 @@ func every(data []byte, footer int64, root *query.Node) ([][]byte, error) {
 func TestOneFlippedByte(t *testing.T) {
 	data, footer := write(build(t, sample(rand.New(rand.NewPCG(3, 1)), 70)))
 	q, err := query.Parse("refused OR NOT refused")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	want, err := every(data, footer, q.Root)
 	if err != nil || len(want) != 70 {
 		t.Fatalf("%d lines, %v", len(want), err)
 	}
-	if err := Verify(data); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, Verify(data))
 	step := len(data) / testsize.Fewer(len(data))
 	for at := 0; at < len(data); at += step {
 		damaged := bytes.Clone(data)
@@ -104,9 +101,7 @@ func TestMerge(t *testing.T) {
 		files = append(files, data)
 	}
 	data, footer, blocks, err := Merge(t.Context(), files)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if want := (len(lines) + BlockRows - 1) / BlockRows; len(blocks) != want {
 		t.Errorf("%d blocks, want %d", len(blocks), want)
 	}

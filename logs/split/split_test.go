@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/line"
 	"dongne/logs/query"
@@ -87,9 +88,7 @@ func source(data []byte, id uint64, cache *Cache) Source {
 func file(t testing.TB, data []byte, footer int64, cache *Cache) *File {
 	t.Helper()
 	s, err := Read(data[int64(len(data))-footer:])
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return &File{s, source(data, 1000, cache)}
 }
 
@@ -104,9 +103,7 @@ func everyLine(t testing.TB, s Set) [][]byte {
 			found = append(found, bytes.Clone(raw))
 			return nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 	}
 	return found
 }
@@ -140,9 +137,7 @@ func parse(t testing.TB, lines [][]byte) (all []parsed) {
 	t.Helper()
 	for _, raw := range lines {
 		cells, err := line.Scan(raw, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		p := parsed{raw: string(raw), at: arrival}
 		paths := line.Paths(raw, cells)
 		for i, c := range cells {
@@ -172,22 +167,16 @@ func naive(lines []parsed, q *query.Query, from, to int64) (found []string) {
 func ask(t testing.TB, s Set, q *query.Query, from, to int64) (found []string) {
 	t.Helper()
 	granules, err := Candidates(t.Context(), s, q.Root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for i, in := range granules {
 		if in == 0 {
 			continue
 		}
 		rows, err := s.Piece(i).Find(t.Context(), &Question{q.Root, from, to}, in, true)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		for _, row := range rows {
 			raw, err := row.Line(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			found = append(found, string(raw))
 		}
 	}
@@ -265,9 +254,7 @@ func TestRedate(t *testing.T) {
 	}
 	data, _ := write(nil, b, s)
 	data, footer, _, err := Redate(t.Context(), data, now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	var got []int64
 	err = file(t, data, footer, nil).Piece(0).Each(t.Context(), func(_, _ uint64, _ []byte, at int64) error {
 		got = append(got, (at-now)/minute)

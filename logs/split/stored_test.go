@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/logs/query"
 )
 
@@ -15,9 +16,7 @@ import (
 func TestStored(t *testing.T) {
 	read := func(name string) []byte {
 		data, err := os.ReadFile("testdata/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		return data
 	}
 	lines := bytes.Split(bytes.TrimSpace(read("lines.json")), []byte("\n"))
@@ -33,9 +32,7 @@ func TestStored(t *testing.T) {
 		all := parse(t, lines)
 		for _, text := range questions {
 			q, err := query.Parse(text)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			if diff := cmp.Diff(naive(all, q, 0, 1<<62), ask(t, f, q, 0, 1<<62)); diff != "" {
 				t.Errorf("%s: %q (-want +got):\n%.1000s", version, text, diff)
 			}
@@ -47,13 +44,9 @@ func TestStored(t *testing.T) {
 // index does not have that word. Every other one of the 200 lines starts with a red FATAL.
 func TestStoredColours(t *testing.T) {
 	data, err := os.ReadFile("testdata/dongneS1-colours")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	q, err := query.Parse("fatal")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	f := file(t, data, int64(len(data)), nil)
 	for range 2 { // the second search knows which columns have colours
 		if got := ask(t, f, q, 0, 1<<62); len(got) != 100 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/query"
 )
@@ -37,9 +38,7 @@ func TestTemplates(t *testing.T) {
 			said[r.IntN(len(said))] = text(1)[0]
 		}
 		raw, err := json.Marshal(map[string]string{"msg": strings.Join(said, "")})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		lines = append(lines, raw)
 	}
 	blocks, b, sealer := build(t, lines)

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 )
 
 // ledger knows which lines were acknowledged.
@@ -56,9 +59,9 @@ func missing(want, got []string) string {
 // Every answer has each line that was acknowledged before the question, and once; whoever follows gets each once, in its order.
 func TestBusy(t *testing.T) {
 	dir, sent := t.TempDir(), &ledger{lines: map[string]bool{}}
-	for round := range 4 {
+	for round := range 1 + testsize.Fewer(3) {
 		s := open(t, dir, func(o *Options) { o.PublishBytes = 20 << 10 })
-		if fault := missing(sent.acknowledged(), pages(t, s, Search{Query: parse(t, ""), Limit: 10_000})); fault != "" {
+		if fault := missing(sent.acknowledged(), allLines(t, s)); fault != "" {
 			t.Fatalf("round %d: %s", round, fault)
 		}
 		var group sync.WaitGroup
@@ -74,9 +77,7 @@ func TestBusy(t *testing.T) {
 			}
 		})
 		<-enough
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
+		testcheck.NoError(t, s.Close())
 		group.Wait()
 	}
 }
@@ -115,11 +116,7 @@ func searchUntil(t *testing.T, s *Store, sent *ledger, enough chan struct{}) {
 			t.Errorf("%v, %+v", err, found.Coverage)
 			return
 		}
-		var got []string
-		for _, hit := range found.Hits {
-			got = append(got, string(hit.Line))
-		}
-		if fault := missing(want, got); fault != "" {
+		if fault := missing(want, linesOf(found.Hits)); fault != "" {
 			t.Error(fault)
 			return
 		}

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/query"
 	"dongne/logs/split"
@@ -122,24 +123,15 @@ func (l luck) cutTerm(rows []row) string {
 
 // forSeeds runs a test for each seed with lines drawn from it, on a clock that stands still.
 func forSeeds(t *testing.T, test func(t *testing.T, l luck, rows []row)) {
-	testsize.Long(t)
-	first := testsize.Number(t, "DONGNE_SEED", 1)
-	for i := range max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/16) {
-		t.Run(fmt.Sprintf("DONGNE_SEED=%d", first+i), func(t *testing.T) {
-			l := luck{rand.New(rand.NewPCG(uint64(first+i), 2))}
+	for _, seed := range testsize.Seeds(t, 1, 4) {
+		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
+			l := luck{rand.New(rand.NewPCG(seed, 2))}
 			rows := make([]row, split.BlockRows+300)
 			for i := range rows {
 				rows[i] = rowOf(t, l.programLine(i), arrivedAt)
 			}
 			synctest.Test(t, func(t *testing.T) { test(t, l, rows) })
 		})
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
@@ -157,14 +149,13 @@ func openWithRows(t *testing.T, rows []row, layout string, change func(*Options)
 		}
 	})
 	for part := range slices.Chunk(rows, len(rows)*2/3) {
-		_, err := s.Append(t.Context(), "", entries(rawLines(part)...))
-		must(t, err)
+		appendLines(t, s, rawLines(part)...)
 		if layout != "memory" {
-			must(t, s.publishAll(t.Context()))
+			publish(t, s)
 		}
 	}
 	if layout == "merged split" {
-		must(t, s.Compact(t.Context()))
+		testcheck.NoError(t, s.Compact(t.Context()))
 	}
 	synctest.Wait() // for full blocks to be compressed
 	return s
@@ -181,24 +172,20 @@ func rawLines(rows []row) (lines []string) {
 func checkRemaining(t *testing.T, s *Store, what string, rows []row, dropped func(*row) bool) {
 	t.Helper()
 	want := rawLines(slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return dropped(&r) }))
-	got := pages(t, s, Search{Query: parse(t, "*"), Limit: len(rows), Ascending: true})
-	if !slices.Equal(got, want) {
-		t.Errorf("%s: %d lines remain, want %d, or they are the wrong ones", what, len(got), len(want))
-	}
+	wantLines(t, s, what, want...)
 }
 
 func TestSearchLikeNaive(t *testing.T) { forSeeds(t, searchLikeNaive) }
 
 func searchLikeNaive(t *testing.T, l luck, rows []row) {
-	questions := make([]asked, 150)
+	questions := make([]asked, testsize.Fewer(640))
 	for i := range questions {
 		questions[i] = l.ask(rows, l.cutTerm)
 	}
 	for _, layout := range layouts {
 		s := openWithRows(t, rows, layout, nil)
 		for i := range questions {
-			questions[i].checkLines(t, s)
-			questions[i].checkNumbers(t, s)
+			questions[i].check(t, s)
 		}
 		if t.Failed() {
 			t.Fatal("the lines were in", layout)
@@ -209,7 +196,7 @@ func searchLikeNaive(t *testing.T, l luck, rows []row) {
 func TestDeletionLikeNaive(t *testing.T) { forSeeds(t, deletionLikeNaive) }
 
 func deletionLikeNaive(t *testing.T, l luck, rows []row) {
-	for _, layout := range slices.Repeat(layouts, 2) {
+	for _, layout := range slices.Repeat(layouts, testsize.Fewer(8)) {
 		s, left := openWithRows(t, rows, layout, nil), rows
 		for range 4 {
 			a := l.ask(left, l.cutTerm)
@@ -226,7 +213,7 @@ func deletionLikeNaive(t *testing.T, l luck, rows []row) {
 				t.Errorf("%s: the preview counts %d lines (%+v, %v), want %d", what, count, coverage, err, len(a.want))
 			}
 			_, err = s.Delete(t.Context(), a.Search.Query, from, to)
-			must(t, err)
+			testcheck.NoError(t, err)
 			dropped := func(r *row) bool {
 				return from <= r.at && r.at < to && a.Search.Query.MatchRow(r.cells, r.named...)
 			}
@@ -241,7 +228,7 @@ func TestRetentionLikeNaive(t *testing.T) { forSeeds(t, retentionLikeNaive) }
 func retentionLikeNaive(t *testing.T, l luck, rows []row) {
 	const elapsed = 10 * time.Hour
 	ages := []time.Duration{time.Hour, time.Hour, 100 * time.Hour, 0}
-	for _, layout := range slices.Repeat(layouts, 4) {
+	for _, layout := range slices.Repeat(layouts, testsize.Fewer(32)) {
 		var rules Retention
 		for range 1 + l.IntN(3) {
 			rules = append(rules, Rule{l.ask(rows, l.cutTerm).Search.Query, ages[l.IntN(len(ages))]})
@@ -252,10 +239,10 @@ func retentionLikeNaive(t *testing.T, l luck, rows []row) {
 			o.Retention = rules
 			o.Now = func() time.Time { return now }
 		})
-		must(t, s.publishAll(t.Context())) // retention applies to splits
+		publish(t, s) // retention applies to splits
 		synctest.Wait()
 		now = now.Add(elapsed)
-		must(t, s.Retain(t.Context()))
+		testcheck.NoError(t, s.Retain(t.Context()))
 		expired := func(r *row) bool {
 			first := slices.IndexFunc(rules, func(rule Rule) bool { return rule.Query.MatchRow(r.cells, r.named...) })
 			return rules[first].Age == time.Hour
@@ -267,23 +254,21 @@ func retentionLikeNaive(t *testing.T, l luck, rows []row) {
 // TestReleasedSplitsLikeNaive searches the splits that released versions wrote of 400 lines of
 // programLine, without rewriting them.
 func TestReleasedSplitsLikeNaive(t *testing.T) {
-	testsize.Long(t)
 	for _, release := range []string{"aa7bca6", "69627d4"} {
 		dir := t.TempDir()
-		must(t, os.CopyFS(filepath.Join(dir, "splits"), os.DirFS(filepath.Join("testdata", release))))
+		testcheck.NoError(t, os.CopyFS(filepath.Join(dir, "splits"), os.DirFS(filepath.Join("testdata", release))))
 		s := open(t, dir, nil)
 		var rows []row
-		for _, raw := range pages(t, s, Search{Query: parse(t, "*"), Limit: 1000, Ascending: true}) {
+		for _, raw := range allLines(t, s) {
 			rows = append(rows, rowOf(t, raw, arrivedAt))
 		}
 		if len(rows) != 400 {
 			t.Fatalf("%s: %d lines, want 400", release, len(rows))
 		}
 		l := luck{rand.New(rand.NewPCG(1, 4))}
-		for range 150 {
+		for range testsize.Fewer(800) {
 			a := l.ask(rows, l.cutTerm)
-			a.checkLines(t, s)
-			a.checkNumbers(t, s)
+			a.check(t, s)
 		}
 		if t.Failed() {
 			t.Fatal("the split was written by", release)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // A byte of one split is wrong: searches and aggregations name it, or need nothing that it spoils; the others answer, and are merged without it.
@@ -20,12 +22,7 @@ func TestDamagedSplit(t *testing.T) {
 		for i := range 300 {
 			lines = append(lines, fmt.Sprintf(`{"batch":%d,"n":%d,"time":%d,"text":"word%d and word%d"}`, batch, i, 1766000000+batch, i%7, i%11))
 		}
-		if _, err := s.Append(t.Context(), "", entries(lines...)); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.publishAll(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		publish(t, s, lines...)
 		all = append(all, lines...)
 	}
 	splits, err := s.Splits(t.Context())
@@ -36,26 +33,17 @@ func TestDamagedSplit(t *testing.T) {
 	others := slices.DeleteFunc(slices.Clone(all), func(line string) bool { return strings.HasPrefix(line, `{"batch":2,`) })
 	path := filepath.Join(dir, "splits", "splits", id)
 	sound, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	shared, named := s.options.Bucket, 0
 	ask := func(at int) {
 		t.Helper()
 		s := open(t, t.TempDir(), func(o *Options) { o.Bucket = shared }) // which has read nothing yet
 		defer s.Close()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, "word3 OR NOT word3"), Limit: 10_000, Ascending: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var lines []string
-		for _, hit := range found.Hits {
-			lines = append(lines, string(hit.Line))
-		}
+		testcheck.NoError(t, err)
+		lines := linesOf(found.Hits)
 		counted, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "and"), By: []string{"batch"}, Of: "n", Limit: 10})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		names := func(c Coverage) bool { return !c.Complete && len(c.Failed) == 1 && c.Failed[0].Split == id }
 		harmless := func(c Coverage) bool { return c.Complete && len(c.Failed) == 0 }
 		switch {
@@ -73,17 +61,13 @@ func TestDamagedSplit(t *testing.T) {
 		at := len(sound) - 1 - i*len(sound)/places
 		damaged := bytes.Clone(sound)
 		damaged[at] ^= 1 << (i % 8)
-		if err := os.WriteFile(path, damaged, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(path, damaged, 0o600))
 		ask(at)
 	}
 	if named < places-2 { // the first bytes are read by nobody
 		t.Errorf("%d of %d damages were noticed", named, places)
 	}
-	if err := s.Compact(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Compact(t.Context()))
 	if splits, _ := s.Splits(t.Context()); len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
 		t.Errorf("after merging: %+v, want %s and another", splits, id)
 	}
@@ -92,7 +76,5 @@ func TestDamagedSplit(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = open(t, t.TempDir(), func(o *Options) { o.Bucket = shared })
-	if got := pages(t, s, Search{Query: parse(t, ""), Limit: 10_000, Ascending: true}); !slices.Equal(got, all) {
-		t.Errorf("repaired: %d lines, want %d", len(got), len(all))
-	}
+	wantLines(t, s, "repaired", all...)
 }

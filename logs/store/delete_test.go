@@ -2,19 +2,20 @@ package store
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/logs/catalog"
 	logline "dongne/logs/line"
 )
@@ -34,36 +35,20 @@ func deleting(t *testing.T) {
 			o.Catalog = catalog.Options{Now: o.Now}
 		}))
 	}
-	do := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	line := func(user string, n int) string {
 		return fmt.Sprintf(`{"time":%q,"user":%q,"n":%d}`, now.Add(-time.Minute).Format(time.RFC3339), user, n)
 	}
-	add := func(s *Store, user string, n int) {
-		t.Helper()
-		_, err := s.Append(t.Context(), "", entries(line(user, n)))
-		do(err)
-	}
+	add := func(s *Store, user string, n int) { appendLines(t, s, line(user, n)) }
 	want := func(when string, counts ...int64) {
 		t.Helper()
 		for i, s := range stores {
 			found, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "user:*"), By: []string{"user"}, Limit: 9})
-			do(err)
-			var got []int64
-			for _, user := range []string{`"kim"`, `"lee"`} {
-				n := int64(0)
-				for _, g := range found.Groups {
-					if g.By[0] == user {
-						n = g.Count
-					}
-				}
-				got = append(got, n)
+			testcheck.NoError(t, err)
+			of := map[string]int64{}
+			for _, g := range found.Groups {
+				of[g.By[0]] = g.Count
 			}
-			if diff := cmp.Diff(counts[2*i:2*i+2], got); diff != "" {
+			if diff := cmp.Diff(counts[2*i:2*i+2], []int64{of[`"kim"`], of[`"lee"`]}); diff != "" {
 				t.Errorf("%s: process %d has of kim and lee (-want +got):\n%s", when, i, diff)
 			}
 		}
@@ -72,35 +57,33 @@ func deleting(t *testing.T) {
 	for n := range 2100 {
 		many = append(many, line([]string{"kim", "lee"}[n%2], n))
 	}
-	_, err := stores[0].Append(t.Context(), "", entries(many...))
-	do(err)
-	do(stores[0].publishAll(t.Context()))
+	publish(t, stores[0], many...)
 	add(stores[0], "kim", -1)
 	add(stores[0], "kim", -2)
-	do(stores[0].publishAll(t.Context())) // a split that has nobody else
+	publish(t, stores[0]) // a split that has nobody else
 	add(stores[0], "kim", -3)
 	add(stores[1], "kim", -4)
 	add(stores[1], "lee", -5)
-	do(stores[1].look(t.Context()))
+	testcheck.NoError(t, stores[1].look(t.Context()))
 	want("before", 1053, 1050, 1053, 1051)
 
-	_, err = stores[0].Delete(t.Context(), parse(t, "user:kim"), math.MinInt64, now.UnixNano())
-	do(err)
+	_, err := stores[0].Delete(t.Context(), parse(t, "user:kim"), math.MinInt64, now.UnixNano())
+	testcheck.NoError(t, err)
 	want("deleted by one", 0, 1050, 1053, 1051)
-	do(stores[1].look(t.Context()))
-	do(stores[1].publishAll(t.Context()))
-	do(stores[1].clean(t.Context()))
-	do(stores[0].look(t.Context()))
+	testcheck.NoError(t, stores[1].look(t.Context()))
+	publish(t, stores[1])
+	testcheck.NoError(t, stores[1].clean(t.Context()))
+	testcheck.NoError(t, stores[0].look(t.Context()))
 	want("the other looked", 0, 1051, 0, 1051)
 
 	add(stores[0], "kim", -1) // again, as of a sender that had no answer
 	now = now.Add(2 * time.Minute)
 	add(stores[0], "kim", 9) // of later
 	for range 2 {
-		do(stores[0].look(t.Context()))
+		testcheck.NoError(t, stores[0].look(t.Context()))
 		synctest.Wait()
-		do(stores[0].Compact(t.Context()))
-		do(stores[1].look(t.Context()))
+		testcheck.NoError(t, stores[0].Compact(t.Context()))
+		testcheck.NoError(t, stores[1].look(t.Context()))
 		want("came again", 1, 1051, 1, 1051)
 	}
 	if d := stores[1].Deletions(); len(d) != 1 || d[0].Query != "user:kim" || d[0].Splits != 0 {
@@ -108,18 +91,18 @@ func deleting(t *testing.T) {
 	}
 
 	add(stores[0], "lee", 9)
-	do(stores[0].publishAll(t.Context()))
+	publish(t, stores[0])
 	_, err = stores[0].Delete(t.Context(), parse(t, "user:kim"), math.MinInt64, math.MaxInt64)
-	do(err)
+	testcheck.NoError(t, err)
 	for range 3 {
 		now = now.Add(16 * time.Minute)
 		_, err := stores[0].catalog.Collect(t.Context())
-		do(err)
+		testcheck.NoError(t, err)
 	}
 	for i, s := range stores {
 		synctest.Wait()
-		do(s.journal.Purge())
-		do(filepath.WalkDir(dirs[i], func(path string, d fs.DirEntry, err error) error {
+		testcheck.NoError(t, s.journal.Purge())
+		testcheck.NoError(t, filepath.WalkDir(dirs[i], func(path string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
 				return err
 			}
@@ -131,7 +114,7 @@ func deleting(t *testing.T) {
 		}))
 	}
 	files, err := stores[0].options.Bucket.List(t.Context(), "splits/")
-	do(err)
+	testcheck.NoError(t, err)
 	if len(files) != len(stores[0].catalog.Manifest().Splits) {
 		t.Errorf("%d files of %d splits", len(files), len(stores[0].catalog.Manifest().Splits))
 	}
@@ -144,12 +127,7 @@ func retentionByQuery(t *testing.T) {
 		o.Now, o.Retention = func() time.Time { return now }, kept(t, `10h, level:debug=2h, service:IN [chat, pay]=100h`)
 	})
 	lines := []string{`{"n":1}`, `{"n":2,"level":"debug","service":"chat"}`, `{"n":3,"level":"info","service":"chat"}`, `{"n":4,"service":"geo","severity":"DEBUG"}`}
-	if _, err := s.Append(t.Context(), "", entries(lines...)); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.publishAll(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	publish(t, s, lines...)
 	for _, step := range []struct {
 		age  time.Duration
 		want []string
@@ -163,12 +141,8 @@ func retentionByQuery(t *testing.T) {
 	} {
 		now = time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC).Add(step.age)
 		for range 2 { // the second time there is nothing to do
-			if err := s.Retain(context.WithoutCancel(t.Context())); err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(step.want, pages(t, s, Search{Query: parse(t, ""), Limit: 10, Ascending: true})); diff != "" {
-				t.Errorf("after %v (-want +got):\n%s", step.age, diff)
-			}
+			testcheck.NoError(t, s.Retain(t.Context()))
+			wantLines(t, s, fmt.Sprint("after ", step.age), step.want...)
 		}
 	}
 	batch := entries(`{"n":1}`, `{"n":2}`)
@@ -186,9 +160,7 @@ func retentionByQuery(t *testing.T) {
 	} {
 		raw := fmt.Appendf(nil, line, now.Add(-11*time.Hour).Format(time.RFC3339))
 		cells, err := logline.Scan(raw, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if err := s.Check(raw, cells); errors.Is(err, ErrOld) != old {
 			t.Errorf("Check(%s) = %v, want that it is too old: %v", raw, err, old)
 		}
@@ -209,10 +181,7 @@ func TestParseRetention(t *testing.T) {
 		for _, rule := range r {
 			got += " " + rule.Query.String() + "=" + rule.Age.String()
 		}
-		if got != "" {
-			got = got[1:]
-		}
-		if got != want || (err == nil) != (want != "") {
+		if strings.TrimSpace(got) != want || (err == nil) != (want != "") {
 			t.Errorf("ParseRetention(%q) = %s, %v, want %s", text, got, err, want)
 		}
 	}

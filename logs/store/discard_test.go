@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/logs/line"
 	"dongne/logs/query"
 	"dongne/logs/split"
@@ -59,10 +60,10 @@ func deletionWithLyingIndex(t *testing.T) {
 		for _, layout := range layouts {
 			s := openWithRows(t, rows, layout, lyingSearch(lie.root))
 			count, _, err := s.PreviewDelete(t.Context(), q, from, to)
-			must(t, err)
+			testcheck.NoError(t, err)
 			_, err = s.Delete(t.Context(), q, from, to)
-			must(t, err)
-			must(t, s.publishAll(t.Context()))
+			testcheck.NoError(t, err)
+			publish(t, s)
 			checkRemaining(t, s, lie.name+" in "+layout, rows, func(r *row) bool {
 				return lie.findsAll && isPay(r) && from <= r.at && r.at < to
 			})
@@ -86,13 +87,13 @@ func retentionWithLyingIndex(t *testing.T) {
 				o.Retention, o.Now = kept(t, rules), func() time.Time { return now }
 			})
 			now = now.Add(10 * time.Hour)
-			must(t, s.Retain(t.Context()))
+			testcheck.NoError(t, s.Retain(t.Context()))
 			checkRemaining(t, s, lie.name+" with "+rules, rows, func(r *row) bool {
 				return lie.findsAll && isPay(r) == payExpires
 			})
 			for _, r := range rows[:20] { // arriving lines are checked without any search
 				cells, err := line.Scan([]byte(r.raw), nil)
-				must(t, err)
+				testcheck.NoError(t, err)
 				if err := s.Check([]byte(r.raw), cells); errors.Is(err, ErrOld) != (isPay(&r) == payExpires) {
 					t.Errorf("%s with %s: Check(%s) = %v", lie.name, rules, r.raw, err)
 				}
@@ -111,7 +112,7 @@ func retentionWithLyingManifest(t *testing.T) {
 	last := rows[100].at
 	s.catalog.Manifest().Splits[0].Max = last
 	s.options.Retention = Retention{{parse(t, "*"), time.Duration(arrivedAt - last - 1)}}
-	must(t, s.Retain(t.Context()))
+	testcheck.NoError(t, s.Retain(t.Context()))
 	checkRemaining(t, s, "after retention", rows, func(r *row) bool { return r.at <= last })
 }
 
@@ -125,11 +126,11 @@ func damagedSplitsExpire(t *testing.T) {
 		t.Fatalf("splits: %q, %v; want two", files, err)
 	}
 	data, err := os.ReadFile(files[0])
-	must(t, err)
+	testcheck.NoError(t, err)
 	slices.Reverse(data[100:200])
-	must(t, errors.Join(os.WriteFile(files[0], data, 0o600), os.Remove(files[1])))
+	testcheck.NoError(t, errors.Join(os.WriteFile(files[0], data, 0o600), os.Remove(files[1])))
 	s.options.Retention = kept(t, "1s")
-	must(t, s.Retain(t.Context()))
+	testcheck.NoError(t, s.Retain(t.Context()))
 	if stats := s.Stats(); stats.Splits != 0 || stats.Retained != 2 {
 		t.Errorf("%+v, want that both splits were dropped", stats)
 	}

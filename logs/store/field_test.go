@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // TestHasField: a field is one that a line of the time in question has, in memory or in a split, and in a line that is kept as a whole.
@@ -37,9 +39,7 @@ func TestHasField(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("in memory")
-	if err := s.Compact(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Compact(t.Context()))
 	check("in a split")
 }
 
@@ -50,8 +50,7 @@ func TestHasLevel(t *testing.T) {
 		line string
 		want bool
 	}{{`{"msg":"paid"}`, false}, {`{"severity":"ERROR"}`, true}} {
-		_, err := s.Append(t.Context(), "", entries(step.line))
-		must(t, err)
+		appendLines(t, s, step.line)
 		if got, err := s.HasField(t.Context(), "level", 0, 0); got != step.want || err != nil {
 			t.Errorf("after %s: HasField(level) = %v, %v, want %v", step.line, got, err, step.want)
 		}

@@ -1,3 +1,5 @@
+//go:build system
+
 package store
 
 import (
@@ -6,13 +8,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"dongne/internal/bucket"
+	"dongne/internal/testcheck"
 )
 
 // smallDisk mounts a small disk for the test, with a file on it that takes a part of its room.
@@ -20,26 +22,20 @@ func smallDisk(t *testing.T, bytes, filler int) (dir string, free func()) {
 	t.Helper()
 	dir = t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes)); err != nil {
-		t.Skipf("cannot mount a small tmpfs (%v); as root one can: go test -run Full -exec sudo ./logs/store", err)
+		t.Skipf("cannot mount a small tmpfs (%v); as root one can: go test -tags system -run Full -exec sudo ./logs/store", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	path := filepath.Join(dir, "filler")
-	if err := os.WriteFile(path, make([]byte, filler), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(path, make([]byte, filler), 0o600))
 	return dir, func() {
-		if err := os.Remove(path); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.Remove(path))
 	}
 }
 
 func splitsIn(t *testing.T, dir string) bucket.Bucket {
 	t.Helper()
-	b, err := bucket.Open("dir", dir, func(string) string { return "" })
-	if err != nil {
-		t.Fatal(err)
-	}
+	b, err := bucket.Open("dir", dir, nil)
+	testcheck.NoError(t, err)
 	return b
 }
 
@@ -81,14 +77,6 @@ func (s *sender) fill(to *Store, want error) {
 	s.Fatal("100 MB on a small disk")
 }
 
-// check wants what was acknowledged, and nothing else, in the order in which it was sent.
-func (s *sender) check(when string, from *Store) {
-	s.Helper()
-	if got := pages(s.T, from, Search{Query: parse(s, ""), Limit: 10_000, Ascending: true}); !slices.Equal(got, s.lines) {
-		s.Fatalf("%s: %d lines, want %d", when, len(got), len(s.lines))
-	}
-}
-
 // TestFullDisk: everything is on one small disk. When that is full, batches are refused, and what was acknowledged is found, after a restart
 // too. With room again, lines are taken again.
 func TestFullDisk(t *testing.T) {
@@ -98,24 +86,18 @@ func TestFullDisk(t *testing.T) {
 		options := func(o *Options) { o.segmentBytes = 1 << 20 }
 		logs := open(t, dir, options)
 		s.fill(logs, ErrFull)
-		s.check("full", logs)
-		if err := logs.Close(); err != nil {
-			t.Fatal(err)
-		}
+		wantLines(t, logs, "full", s.lines...)
+		testcheck.NoError(t, logs.Close())
 		if err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
 			t.Fatal(err)
 		}
 		logs = open(t, dir, options)
-		s.check("restarted", logs)
+		wantLines(t, logs, "restarted", s.lines...)
 		s.fill(logs, ErrFull)
 		free()
-		if err := logs.Compact(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.send(logs); err != nil {
-			t.Fatal(err)
-		}
-		s.check("with room", logs)
+		testcheck.NoError(t, logs.Compact(t.Context()))
+		testcheck.NoError(t, s.send(logs))
+		wantLines(t, logs, "with room", s.lines...)
 	})
 }
 
@@ -138,7 +120,7 @@ func TestFullJournal(t *testing.T) {
 		if refused == 0 {
 			t.Error("the disk was never full")
 		}
-		s.check("in the end", logs)
+		wantLines(t, logs, "in the end", s.lines...)
 	})
 }
 
@@ -153,15 +135,11 @@ func TestFullBucket(t *testing.T) {
 		if n := len(s.lines); n < 100 {
 			t.Errorf("busy after %d lines", n)
 		}
-		s.check("full", logs)
+		wantLines(t, logs, "full", s.lines...)
 		free()
-		if err := logs.publishAll(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if err := s.send(logs); err != nil {
-			t.Fatal(err)
-		}
-		s.check("with room", logs)
+		publish(t, logs)
+		testcheck.NoError(t, s.send(logs))
+		wantLines(t, logs, "with room", s.lines...)
 		if about := logs.Stats(); about.Published < 5 || about.MemoryLines != 10 {
 			t.Errorf("%+v", about)
 		}

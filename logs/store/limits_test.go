@@ -13,9 +13,7 @@ import (
 // TestHalfOpen: "since an hour ago" has as many buckets of time as there are lines for, however long time itself is.
 func TestHalfOpen(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
-	if _, err := s.Append(t.Context(), "", entries(`{"time":1766000000}`, `{"time":1766000030}`, `{"time":1766000070}`)); err != nil {
-		t.Fatal(err)
-	}
+	appendLines(t, s, `{"time":1766000000}`, `{"time":1766000030}`, `{"time":1766000070}`)
 	const middle = 1766000020e9
 	for _, q := range []Aggregation{{From: middle, To: math.MaxInt64}, {From: math.MinInt64, To: middle + 40e9}} {
 		q.Query, q.Interval, q.Limit = parse(t, ""), 1e9, 10

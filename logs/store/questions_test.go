@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math"
@@ -13,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/logs/line"
 	"dongne/logs/query"
@@ -217,6 +217,13 @@ func (l luck) ask(rows []row, term func([]row) string) (a asked) {
 	return a
 }
 
+// check compares the results of the search and of the aggregation with the naive ones.
+func (a *asked) check(t testing.TB, s *Store) {
+	t.Helper()
+	a.checkLines(t, s)
+	a.checkNumbers(t, s)
+}
+
 // checkLines compares all pages.
 func (a *asked) checkLines(t testing.TB, s *Store) {
 	t.Helper()
@@ -291,7 +298,7 @@ func (a *asked) compare(g *Group, rows []*row) string {
 		return fmt.Sprintf("%d numbers, want %d", g.Numbers, len(numbers))
 	}
 	if len(numbers) == 0 {
-		if g.Numbers != 0 || !math.IsNaN(g.Min) || !math.IsNaN(g.Max) || !math.IsNaN(g.Sum) || !math.IsNaN(g.Percentiles[0]) {
+		if !math.IsNaN(g.Min) || !math.IsNaN(g.Max) || !math.IsNaN(g.Sum) || !math.IsNaN(g.Percentiles[0]) {
 			return fmt.Sprintf("%+v without a number", g)
 		}
 		return ""
@@ -302,7 +309,7 @@ func (a *asked) compare(g *Group, rows []*row) string {
 		sum += n
 	}
 	near := func(a, b, share float64) bool { return math.Abs(a-b) <= share*math.Abs(b)+1e-9 }
-	if g.Numbers != int64(len(numbers)) || g.Min != numbers[0] || g.Max != numbers[len(numbers)-1] || !near(g.Sum, sum, 1e-9) {
+	if g.Min != numbers[0] || g.Max != numbers[len(numbers)-1] || !near(g.Sum, sum, 1e-9) {
 		return fmt.Sprintf("%v to %v, sum %v, want %v to %v, sum %v", g.Min, g.Max, g.Sum, numbers[0], numbers[len(numbers)-1], sum)
 	}
 	for i, p := range a.Percentiles {
@@ -320,58 +327,37 @@ const questionsMax = 400
 // TestQuestions asks random questions, and compares the answers with those of one who reads all lines, wherever those are.
 // DONGNE_SEEDS says how many (100), DONGNE_SEED which luck.
 func TestQuestions(t *testing.T) {
-	seed, count := testsize.Number(t, "DONGNE_SEED", 1), min(testsize.Number(t, "DONGNE_SEEDS", testsize.Fewer(100)), questionsMax)
-	t.Logf("DONGNE_SEED=%d", seed)
-	l := luck{rand.New(rand.NewPCG(uint64(seed), 1))}
+	count := min(testsize.Number(t, "DONGNE_SEEDS", testsize.Fewer(100)), questionsMax)
+	l := luck{rand.New(rand.NewPCG(testsize.Seed(t), 1))}
 	var rows []row
 	for i := range 1600 {
 		rows = append(rows, rowOf(t, l.line(i), arrivedAt))
 	}
 	var questions []asked
-	matches := 0
 	for range count {
 		questions = append(questions, l.ask(rows, l.term))
-		matches += min(1, len(questions[len(questions)-1].want))
 	}
-	t.Logf("%d of %d questions match lines", matches, len(questions))
 	dir := t.TempDir()
 	fixed := func(o *Options) { o.Now = func() time.Time { return time.Unix(0, arrivedAt) } }
 	s := open(t, dir, fixed)
-	add := func(rows []row) {
-		for batch := range slices.Chunk(rows, 700) {
-			var entries []Entry
-			for _, r := range batch {
-				entries = append(entries, Entry{Line: bytes.Clone([]byte(r.raw))})
-			}
-			if _, err := s.Append(t.Context(), "", entries); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
 	check := func(when string) {
 		t.Run(when, func(t *testing.T) {
 			for i := range questions {
-				questions[i].checkLines(t, s)
-				questions[i].checkNumbers(t, s)
+				questions[i].check(t, s)
 			}
 		})
 	}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+	publish(t, s, rawLines(rows[:400])...)
+	for batch := range slices.Chunk(rows[400:], 700) {
+		appendLines(t, s, rawLines(batch)...)
 	}
-	add(rows[:400])
-	must(s.publishAll(t.Context()))
-	add(rows[400:])
 	check("one split and memory")
-	must(s.Close())
+	testcheck.NoError(t, s.Close())
 	s = open(t, dir, fixed)
 	check("restarted")
-	must(s.publishAll(t.Context()))
+	publish(t, s)
 	check("published")
-	must(s.Compact(t.Context()))
+	testcheck.NoError(t, s.Compact(t.Context()))
 	if n := s.Stats().Splits; n != 1 {
 		t.Fatalf("%d splits, want one", n)
 	}

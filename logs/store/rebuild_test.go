@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/google/go-cmp/cmp"
+	"dongne/internal/testcheck"
 )
 
 func TestLostManifest(t *testing.T) { synctest.Test(t, lostManifest) }
@@ -21,37 +21,28 @@ func lostManifest(t *testing.T) {
 	start := func(i int) *Store {
 		return open(t, shared, func(o *Options) { o.Dir, o.Remote = dirs[i], true })
 	}
-	do := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	a, b := start(0), start(1)
 	var lines []string
 	add := func(s *Store, n int) {
 		t.Helper()
 		for range n {
 			lines = append(lines, fmt.Sprintf(`{"n":%d,"time":%d}`, len(lines), 1766000000+len(lines)))
-			_, err := s.Append(t.Context(), "", entries(lines[len(lines)-1]))
-			do(err)
+			appendLines(t, s, lines[len(lines)-1])
 		}
 	}
 	want := func(when string, s *Store) {
 		t.Helper()
-		do(s.look(t.Context()))
-		if diff := cmp.Diff(lines, pages(t, s, Search{Query: parse(t, ""), Limit: 1000, Ascending: true})); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", when, diff)
-		}
+		testcheck.NoError(t, s.look(t.Context()))
+		wantLines(t, s, when, lines...)
 	}
 	for range 3 {
 		add(a, 4)
-		do(a.publishAll(t.Context()))
+		publish(t, a)
 		add(b, 3)
-		do(b.publishAll(t.Context()))
+		publish(t, b)
 	}
-	do(b.look(t.Context()))
-	do(b.Compact(t.Context())) // whose parts are still there
+	testcheck.NoError(t, b.look(t.Context()))
+	testcheck.NoError(t, b.Compact(t.Context())) // whose parts are still there
 	manifest := filepath.Join(shared, "splits", "manifest.json.gz")
 	splits := filepath.Join(shared, "splits", "splits")
 	for round, damage := range []func() error{
@@ -59,30 +50,31 @@ func lostManifest(t *testing.T) {
 		func() error { return os.Remove(manifest) },
 	} {
 		add(a, 2)
-		do(a.publishAll(t.Context()))
+		publish(t, a)
 		add(a, 1) // in the journal alone
-		do(errors.Join(a.Close(), damage()))
+		testcheck.NoError(t, errors.Join(a.Close(), damage()))
 		a = start(0)
 		want(fmt.Sprint("started again, round ", round), a)
 		add(b, 2)
-		do(b.publishAll(t.Context())) // which had published before
-		do(errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
+		publish(t, b) // which had published before
+		testcheck.NoError(t, errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
 		want("the others go on", a)
 		want("the others go on, as they see it", b)
-		do(b.Close())
+		testcheck.NoError(t, b.Close())
 		b = start(1)
 		want("all started again", b)
 	}
 
 	files, err := os.ReadDir(splits)
-	do(err)
+	testcheck.NoError(t, err)
 	named := a.catalog.Manifest().Splits[0].ID
 	if len(files) < 2 || !slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == named }) {
 		t.Fatalf("%d files, without %s", len(files), named)
 	}
-	do(errors.Join(a.Close(), b.Close(), os.Remove(manifest), os.Truncate(filepath.Join(splits, named), 100)))
+	testcheck.NoError(t, errors.Join(a.Close(), b.Close(), os.Remove(manifest), os.Truncate(filepath.Join(splits, named), 100)))
 	found, err := start(0).Search(t.Context(), Search{Query: parse(t, ""), Limit: 1000})
-	if do(err); found.Coverage.Complete || len(found.Coverage.Failed) != 1 || found.Coverage.Failed[0].Split != named {
+	testcheck.NoError(t, err)
+	if found.Coverage.Complete || len(found.Coverage.Failed) != 1 || found.Coverage.Failed[0].Split != named {
 		t.Errorf("with a damaged split: %+v", found.Coverage)
 	}
 }

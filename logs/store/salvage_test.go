@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
 )
 
 func TestDamagedJournal(t *testing.T) { synctest.Test(t, damagedJournalTest) }
@@ -24,17 +26,13 @@ func damagedJournalTest(t *testing.T) {
 	add := func(key string) (replayed bool) {
 		t.Helper()
 		a, err := s.Append(t.Context(), key, entries(`{"key":"`+key+`"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		return a.Replayed
 	}
 	want := func(when string, failed int, keys ...string) {
 		t.Helper()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, ""), Limit: 100, Ascending: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		var got []string
 		for _, hit := range found.Hits {
 			got = append(got, strings.Split(string(hit.Line), `"`)[3])
@@ -56,16 +54,12 @@ func damagedJournalTest(t *testing.T) {
 			t.Fatal(at, err)
 		}
 		data[at] ^= 1
-		if err := os.WriteFile(files[0], data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
 		time.Sleep(time.Minute) // of the bubble's clock
 		s = open(t, dir, nil)
 	}
 	add("a")
-	if err := s.publishAll(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	publish(t, s)
 	synctest.Wait() // the journal is trimmed
 	add("b")
 	add("c")
@@ -81,13 +75,9 @@ func damagedJournalTest(t *testing.T) {
 	want("sent again", 1, "a", "b", "c", "d", "e")
 	lost, _ := filepath.Glob(filepath.Join(dir, damagedJournal+"*"))
 	for _, folder := range lost {
-		if err := os.RemoveAll(folder); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.RemoveAll(folder))
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
 	want("seen", 0, "a", "b", "c", "d", "e")
 }

@@ -13,29 +13,24 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/bucket"
+	"dongne/internal/testcheck"
 	"dongne/logs/query"
 )
 
 // open opens a store over a directory; it ends with the test.
 func open(t testing.TB, dir string, change func(*Options)) *Store {
 	t.Helper()
-	b, err := bucket.Open("dir", dir+"/splits", func(string) string { return "" })
-	if err != nil {
-		t.Fatal(err)
-	}
+	b, err := bucket.Open("dir", dir+"/splits", nil)
+	testcheck.NoError(t, err)
 	options := Options{Dir: dir, Bucket: b, PublishAfter: time.Hour}
 	if change != nil {
 		change(&options)
 	}
 	s, err := Open(t.Context(), options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	s.turns.within, s.far.within = time.Minute, time.Minute // of a busy machine
 	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
+		testcheck.NoError(t, s.Close())
 	})
 	return s
 }
@@ -50,10 +45,42 @@ func entries(lines ...string) (all []Entry) {
 func parse(t testing.TB, text string) *query.Query {
 	t.Helper()
 	q, err := query.Parse(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return q
+}
+
+func appendLines(t testing.TB, s *Store, lines ...string) {
+	t.Helper()
+	_, err := s.Append(t.Context(), "", entries(lines...))
+	testcheck.NoError(t, err)
+}
+
+// publish appends lines, if there are any, and moves everything from memory into a split.
+func publish(t testing.TB, s *Store, lines ...string) {
+	t.Helper()
+	appendLines(t, s, lines...)
+	testcheck.NoError(t, s.publishAll(t.Context()))
+}
+
+func linesOf(hits []Hit) (lines []string) {
+	for _, hit := range hits {
+		lines = append(lines, string(hit.Line))
+	}
+	return lines
+}
+
+// allLines returns the lines of a store, the oldest first.
+func allLines(t testing.TB, s *Store) []string {
+	t.Helper()
+	return pages(t, s, Search{Query: parse(t, ""), Limit: 10_000, Ascending: true})
+}
+
+// wantLines fails the test unless the store has exactly these lines, the oldest first.
+func wantLines(t testing.TB, s *Store, when string, lines ...string) {
+	t.Helper()
+	if diff := cmp.Diff(lines, allLines(t, s)); diff != "" {
+		t.Errorf("%s (-want +got):\n%.2000s", when, diff)
+	}
 }
 
 // pages searches page by page, and returns all lines.
@@ -61,15 +88,11 @@ func pages(t testing.TB, s *Store, q Search) (lines []string) {
 	t.Helper()
 	for {
 		found, err := s.Search(t.Context(), q)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if !found.Coverage.Complete {
 			t.Fatalf("incomplete: %+v", found.Coverage)
 		}
-		for _, hit := range found.Hits {
-			lines = append(lines, string(hit.Line))
-		}
+		lines = append(lines, linesOf(found.Hits)...)
 		if found.Next == "" {
 			return lines
 		}
@@ -100,24 +123,18 @@ func TestNothingIsKeptTwice(t *testing.T) {
 		check("k", batch, Appended{Replayed: true}, nil)
 		check("k", batch[:1], Appended{}, ErrKeyReused)
 		check("", batch[:1], Appended{Seen: []bool{true}}, nil)
-		if got := pages(t, s, Search{Query: parse(t, ""), Limit: 10}); len(got) != 2 {
+		if got := allLines(t, s); len(got) != 2 {
 			t.Errorf("%q, want two lines", got)
 		}
 	}
 	check("k", batch, Appended{Seen: []bool{false, false, true}, Untimed: 2}, nil)
 	again()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
 	again()
-	if err := s.Compact(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Compact(t.Context()))
 	again()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
 	again()
 }
@@ -138,12 +155,8 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	add("a", `{"n":1}`, "", Appended{Untimed: 1})
 	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", Appended{})
 	before := t.TempDir()
-	if err := os.CopyFS(before, os.DirFS(journal)); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(s.publishAll(t.Context()), s.Close(), os.RemoveAll(journal), os.CopyFS(journal, os.DirFS(before))); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.CopyFS(before, os.DirFS(journal)))
+	testcheck.NoError(t, errors.Join(s.publishAll(t.Context()), s.Close(), os.RemoveAll(journal), os.CopyFS(journal, os.DirFS(before))))
 	s = open(t, dir, nil)
 	add("a", `{"n":1}`, "", Appended{Replayed: true})
 	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", Appended{Seen: []bool{true}})
@@ -152,9 +165,7 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 		if got := pages(t, s, Search{Query: parse(t, "n:*"), Limit: 10}); len(got) != 3 {
 			t.Errorf("%q, want three lines", got)
 		}
-		if err := s.publishAll(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		publish(t, s)
 	}
 }
 
@@ -169,40 +180,28 @@ func TestTail(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		events := make(chan event)
 		go s.Tail(ctx, parse(t, "level:error"), last, func(hits []Hit, at string, reset bool) error {
-			e := event{at: at, reset: reset}
-			for _, hit := range hits {
-				e.lines = append(e.lines, string(hit.Line))
-			}
 			select {
-			case events <- e:
+			case events <- event{linesOf(hits), at, reset}:
 			case <-ctx.Done():
 			}
 			return nil
 		})
 		return events, stop
 	}
-	add := func(lines ...string) {
-		t.Helper()
-		if _, err := s.Append(t.Context(), "", entries(lines...)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	add(`{"level":"error","n":0}`)
+	appendLines(t, s, `{"level":"error","n":0}`)
 	start := fmt.Sprintf("%s-%d", s.name, 1)
 	events, stop := follow(start)
 	if e := <-events; len(e.lines) != 1 || e.reset {
 		t.Errorf("from the start: %+v", e)
 	}
-	add(`{"level":"info","n":1}`, `{"level":"error","n":2}`)
+	appendLines(t, s, `{"level":"info","n":1}`, `{"level":"error","n":2}`)
 	e := <-events
 	if len(e.lines) != 1 || !strings.Contains(e.lines[0], `"n":2`) {
 		t.Errorf("live: %+v", e)
 	}
 	stop()
-	add(`{"level":"error","n":3}`)
-	if err := s.Compact(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	appendLines(t, s, `{"level":"error","n":3}`)
+	testcheck.NoError(t, s.Compact(t.Context()))
 	events, stop = follow(e.at)
 	if e = <-events; len(e.lines) != 1 || !strings.Contains(e.lines[0], `"n":3`) || e.reset {
 		t.Errorf("resumed behind a publication: %+v", e)

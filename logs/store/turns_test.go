@@ -84,12 +84,7 @@ func TestNobodyStarves(t *testing.T) {
 		s.turns.parts, s.turns.long = make(semaphore, 1), make(semaphore, 2) // whatever the machine has
 		for i := range splits {
 			line := fmt.Sprintf(`{"time":%d,"user":"u%d"}`, 1766000000+i, i)
-			if _, err := s.Append(t.Context(), "", entries(line, `{"time":1766000000,"user":"us"}`)); err != nil {
-				t.Fatal(err)
-			}
-			if err := s.publishAll(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			publish(t, s, line, `{"time":1766000000,"user":"us"}`)
 		}
 		b.read = 10 * time.Millisecond
 		ctx, cancel := context.WithCancel(t.Context())
@@ -131,12 +126,7 @@ func TestSilentBucket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		writer := open(t, t.TempDir(), nil)
 		for i := range remoteAtATime {
-			if _, err := writer.Append(t.Context(), "", entries(fmt.Sprintf(`{"time":%d}`, 1766000000+i))); err != nil {
-				t.Fatal(err)
-			}
-			if err := writer.publishAll(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			publish(t, writer, fmt.Sprintf(`{"time":%d}`, 1766000000+i))
 		}
 		b := &silent{Bucket: writer.options.Bucket}
 		s := open(t, t.TempDir(), func(o *Options) { o.Bucket, o.Remote = b, true })
@@ -159,9 +149,7 @@ func TestSilentBucket(t *testing.T) {
 		})
 		synctest.Wait()
 		const line = `{"time":1767000000}`
-		if _, err := s.Append(t.Context(), "", entries(line)); err != nil {
-			t.Fatal(err)
-		}
+		appendLines(t, s, line)
 		began := time.Now()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, ""), Limit: 100, From: 1767000000 * 1e9, To: 1767000001 * 1e9})
 		if err != nil || len(found.Hits) != 1 || !found.Coverage.Complete {

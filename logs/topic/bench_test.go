@@ -1,10 +1,7 @@
 package topic
 
 import (
-	"bytes"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,9 +17,8 @@ func BenchmarkSend(b *testing.B) {
 	for _, c := range []struct{ clients, messages int }{{1, 1}, {64, 1}, {8, 1000}} {
 		b.Run(fmt.Sprintf("clients=%d/messages=%d", c.clients, c.messages), func(b *testing.B) {
 			g := start(b)
-			g.do("POST", "/queue/t", "x")
+			g.Post("/queue/t", "x")
 			body := strings.TrimSpace(strings.Repeat(benchLine+"\n", c.messages))
-			client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: c.clients}}
 			b.SetBytes(int64(len(body)))
 			b.ResetTimer()
 			var group sync.WaitGroup
@@ -30,13 +26,10 @@ func BenchmarkSend(b *testing.B) {
 			for range c.clients {
 				group.Go(func() {
 					for done.Add(1) <= int64(b.N) {
-						resp, err := client.Post(g.url+"/queue/t", "application/x-ndjson", strings.NewReader(body))
-						if err != nil || resp.StatusCode != 200 {
-							b.Error(resp, err)
+						if reply, err := g.Try("POST", "/queue/t", body); reply.Status != 200 {
+							b.Error(reply, err)
 							return
 						}
-						io.Copy(io.Discard, resp.Body)
-						resp.Body.Close()
 					}
 				})
 			}
@@ -51,19 +44,11 @@ func BenchmarkPoll(b *testing.B) {
 		b.Run(fmt.Sprintf("sent=%d", sent), func(b *testing.B) {
 			g := start(b)
 			for range 1000 / sent {
-				g.do("POST", "/queue/t", strings.Repeat(benchLine+"\n", sent))
+				g.Post("/queue/t", strings.Repeat(benchLine+"\n", sent))
 			}
 			b.SetBytes(int64(len(benchLine) * 1000))
 			for b.Loop() {
-				resp, err := http.Get(g.url + "/queue/t?limit=1000")
-				if err != nil {
-					b.Fatal(err)
-				}
-				var text bytes.Buffer
-				if _, err := text.ReadFrom(resp.Body); err != nil || text.Len() < 1000*len(benchLine) {
-					b.Fatal(text.Len(), err)
-				}
-				resp.Body.Close()
+				g.Get("/queue/t?limit=1000").WantText(`"offsets":{"0":1000}`)
 			}
 			b.ReportMetric(float64(b.N*1000)/b.Elapsed().Seconds(), "messages/s")
 		})

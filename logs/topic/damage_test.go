@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // One topic is damaged: the others are served, and it is named instead of made anew.
@@ -12,9 +14,7 @@ func TestDamagedTopic(t *testing.T) {
 	g := start(t)
 	for _, topic := range []string{"sound", "bad"} {
 		for _, body := range []string{`{"m":"one"}`, `{"m":"two"}`, `{"m":"three"}`} {
-			if a := g.do("POST", "/queue/"+topic, body); a.status != 200 {
-				t.Fatal(a.body)
-			}
+			g.Post("/queue/"+topic, body).Want(200)
 		}
 	}
 	g.stop()
@@ -25,14 +25,10 @@ func TestDamagedTopic(t *testing.T) {
 		t.Fatal(at, err)
 	}
 	data[at] ^= 1
-	if err := os.WriteFile(files[0], data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
 	g.open()
-	if p := g.poll("/queue/sound"); len(p.Items) != 3 {
-		t.Errorf("%+v, want three messages", p)
-	}
-	g.do("GET", "/queue/bad", "").want(503, "topic-damaged")
-	g.do("POST", "/queue/bad", `{}`).want(503, "topic-damaged")
-	g.do("PUT", "/queue/bad", `{"partitions":2}`, "Content-Type", "application/json").want(503, "topic-damaged")
+	g.wantValues("/queue/sound", `{"m":"one"}`, `{"m":"two"}`, `{"m":"three"}`)
+	g.Get("/queue/bad").WantProblem(503, "topic-damaged")
+	g.Post("/queue/bad", `{}`).WantProblem(503, "topic-damaged")
+	g.Put("/queue/bad", `{"partitions":2}`).WantProblem(503, "topic-damaged")
 }

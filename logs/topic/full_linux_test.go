@@ -1,3 +1,5 @@
+//go:build system
+
 package topic
 
 import (
@@ -7,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // TestFullDisk: without space a send is refused with 507, and nothing of it stays; reading goes on; with space again, so does sending.
@@ -24,26 +28,22 @@ func TestFullDisk(t *testing.T) {
 		}
 	})
 	filler := filepath.Join(g.dir, "filler")
-	if err := os.WriteFile(filler, make([]byte, 1<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(filler, make([]byte, 1<<20), 0o600))
 	g.open()
 	kept, text := 0, strings.Repeat("x", 9999)
 	for {
-		a := g.do("POST", "/queue/t", fmt.Sprint(kept, text))
-		if a.status != 200 {
-			a.want(507, "disk-full")
+		a := g.Post("/queue/t", fmt.Sprint(kept, text))
+		if a.Status != 200 {
+			a.WantProblem(507, "disk-full")
 			break
 		}
 		kept++
 	}
-	g.do("POST", "/queue/another", "x").want(507, "disk-full")
+	g.Post("/queue/another", "x").WantProblem(507, "disk-full")
 	if n := len(g.poll("/queue/t?limit=1000").Items); n != kept {
 		t.Errorf("%d messages on the full disk, want %d", n, kept)
 	}
-	if err := os.Remove(filler); err != nil {
-		t.Fatal(err)
-	}
-	g.do("POST", "/queue/t", "1").want(200, fmt.Sprintf(`{"items":[{"partition":0,"offset":%d,"messages":1}]}`, kept))
-	g.do("POST", "/queue/another", "x").want(200, `{"items":[{"partition":0,"offset":0,"messages":1}]}`)
+	testcheck.NoError(t, os.Remove(filler))
+	g.Post("/queue/t", "1").WantBody(fmt.Sprintf(`{"items":[{"partition":0,"offset":%d,"messages":1}]}`, kept))
+	g.Post("/queue/another", "x").WantBody(`{"items":[{"partition":0,"offset":0,"messages":1}]}`)
 }

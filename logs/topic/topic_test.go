@@ -6,25 +6,25 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
-
-	"github.com/google/go-cmp/cmp"
+	"dongne/internal/testcheck"
 )
 
 // rig is a queue behind HTTP.
 type rig struct {
-	t     testing.TB
+	servetest.Client
 	dir   string
 	queue *Queue
-	url   string
 	drain func()
 	stop  func()
 	clock atomic.Int64 // of the queue, Unix ns
@@ -32,7 +32,7 @@ type rig struct {
 }
 
 func start(t testing.TB) *rig {
-	g := &rig{t: t, dir: t.TempDir()}
+	g := &rig{Client: servetest.Client{T: t}, dir: t.TempDir()}
 	g.clock.Store(1e18)
 	g.open()
 	t.Cleanup(func() { g.stop() })
@@ -40,74 +40,26 @@ func start(t testing.TB) *rig {
 }
 
 func (g *rig) open() {
-	g.t.Helper()
-	logger := slog.New(slog.NewTextHandler(g.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	g.T.Helper()
+	logger := slog.New(slog.NewTextHandler(g.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	q, err := Open(context.Background(), g.dir, Options{Now: func() time.Time { return time.Unix(0, g.clock.Load()) }, Logger: logger,
 		segmentBytes: g.small, tidyEvery: time.Hour})
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	testcheck.NoError(g.T, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	env := serve.Env(serve.Common("logs", 8086), func(string) string { return "" })
 	handler, err := serve.New(ctx, env, io.Discard, serve.Service{Name: "logs", Routes: q.Routes(), Metrics: q.Metrics})
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	server := httptest.NewServer(servetest.Record(g.t, "logs", handler))
-	g.queue, g.url, g.drain = q, server.URL, cancel
-	g.stop = func() {
+	testcheck.NoError(g.T, err)
+	g.Client = servetest.Serve(g.T, servetest.Record(g.T, "logs", handler))
+	g.queue, g.drain = q, cancel
+	g.stop = sync.OnceFunc(func() {
 		cancel()
-		server.Close()
-		if err := q.Close(); err != nil {
-			g.t.Errorf("close: %v", err)
-		}
-		g.stop = func() {}
-	}
+		testcheck.NoError(g.T, q.Close())
+	})
 }
 
-type answer struct {
-	t      testing.TB
-	what   string
-	status int
-	header http.Header
-	body   string
-}
-
-// do asks; headers are pairs.
-func (g *rig) do(method, path, body string, headers ...string) answer {
-	g.t.Helper()
-	r, err := http.NewRequest(method, g.url+path, strings.NewReader(body))
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	return answer{g.t, method + " " + path, resp.StatusCode, resp.Header, strings.TrimSpace(string(text))}
-}
-
-// want fails unless the status and the body, or of a problem the code, are these.
-func (a answer) want(status int, body string) answer {
-	a.t.Helper()
-	got := a.body
-	if a.status >= 400 {
-		var problem struct{ Code string }
-		json.Unmarshal([]byte(a.body), &problem)
-		got = problem.Code
-	}
-	if a.status != status || got != body {
-		a.t.Errorf("%s: %d\n%s\nwant %d\n%s", a.what, a.status, a.body, status, body)
-	}
-	return a
+func (g *rig) restart() {
+	g.stop()
+	g.open()
 }
 
 // polled is the answer to a poll.
@@ -123,57 +75,51 @@ type polled struct {
 	Skipped int64
 }
 
-func (g *rig) poll(path string) (p polled) {
-	g.t.Helper()
-	a := g.do("GET", path, "")
-	if err := json.Unmarshal([]byte(a.body), &p); err != nil || a.status != 200 {
-		g.t.Fatalf("%s: %d %s: %v", a.what, a.status, a.body, err)
-	}
-	return p
+func (g *rig) poll(path string) polled {
+	g.T.Helper()
+	return servetest.Decode[polled](g.Get(path).Want(200))
 }
 
-func (p polled) values() (texts []string) {
-	for _, m := range p.Items {
-		texts = append(texts, string(m.Value))
+// wantValues fails the test unless a poll returns messages with these values.
+func (g *rig) wantValues(path string, want ...string) {
+	g.T.Helper()
+	var got []string
+	for _, m := range g.poll(path).Items {
+		got = append(got, string(m.Value))
 	}
-	return texts
+	if diff := cmp.Diff(want, got); diff != "" {
+		g.T.Errorf("GET %s (-want +got):\n%s", path, diff)
+	}
 }
 
 func TestSendAndPoll(t *testing.T) {
 	g := start(t)
-	g.do("GET", "/queue", "").want(200, `{"items":[]}`)
-	g.do("GET", "/queue/orders", "").want(404, "topic-unknown")
-	g.do("POST", "/queue/orders", "{\"n\":1}\n\n hello \r\n[2, \"<b>\"]").want(200, `{"items":[{"partition":0,"offset":0,"messages":3}]}`)
-	g.do("POST", "/queue/orders", "{\n\t\"n\": 2\n}", "Content-Type", "application/json").want(200, `{"items":[{"partition":0,"offset":3,"messages":1}]}`)
-	g.do("POST", "/queue/orders?key=a%22b", "\"x\"").want(200, `{"items":[{"partition":0,"offset":4,"messages":1}]}`)
+	g.Get("/queue").WantBody(`{"items":[]}`)
+	g.Get("/queue/orders").WantProblem(404, "topic-unknown")
+	g.Post("/queue/orders", "{\"n\":1}\n\n hello \r\n[2, \"<b>\"]").WantBody(`{"items":[{"partition":0,"offset":0,"messages":3}]}`)
+	g.Post("/queue/orders", "{\n\t\"n\": 2\n}").WantBody(`{"items":[{"partition":0,"offset":3,"messages":1}]}`)
+	g.Post("/queue/orders?key=a%22b", "\"x\"").WantBody(`{"items":[{"partition":0,"offset":4,"messages":1}]}`)
 	const at = `"time":"2001-09-09T01:46:40Z"`
-	g.do("GET", "/queue/orders?limit=3", "").want(200, `{"items":[{"partition":0,"offset":0,`+at+`,"value":{"n":1}},{"partition":0,"offset":1,`+at+`,"value":"hello"},`+
-		`{"partition":0,"offset":2,`+at+`,"value":[2, "<b>"]}],"offsets":{"0":3},"skipped":0}`)
-	g.do("GET", "/queue/orders?partition=0&offset=3", "").want(200, `{"items":[{"partition":0,"offset":3,`+at+`,"value":{`+"\n\t"+`"n": 2`+"\n"+`}},`+
-		`{"partition":0,"offset":4,`+at+`,"key":"a\"b","value":"x"}],"offsets":{"0":5},"skipped":0}`)
-	g.do("GET", "/queue/orders?offset=5", "").want(200, `{"items":[],"offsets":{"0":5},"skipped":0}`)
-	g.stop()
-	g.open()
-	if diff := cmp.Diff([]string{`"hello"`, `[2, "<b>"]`}, g.poll("/queue/orders?offset=1&limit=2").values()); diff != "" {
-		t.Errorf("after a restart (-want +got):\n%s", diff)
-	}
-	g.do("GET", "/queue", "").want(200,
-		`{"items":[{"topic":"orders","partitions":1,"retention_bytes":1073741824,"retention":"168h0m0s","messages":5,"bytes":`+fmt.Sprint(g.queue.about()[0].Bytes)+`}]}`)
-	if body := g.do("GET", "/metrics", "").body; !strings.Contains(body, `queue_messages_total{topic="orders"} 5`) {
-		t.Error("the metrics do not have the topic")
-	}
+	g.Get("/queue/orders?limit=3").WantBody(`{"items":[{"partition":0,"offset":0,` + at + `,"value":{"n":1}},{"partition":0,"offset":1,` + at + `,"value":"hello"},` +
+		`{"partition":0,"offset":2,` + at + `,"value":[2, "<b>"]}],"offsets":{"0":3},"skipped":0}`)
+	g.Get("/queue/orders?partition=0&offset=3").WantBody(`{"items":[{"partition":0,"offset":3,` + at + `,"value":{` + "\n\t" + `"n": 2` + "\n" + `}},` +
+		`{"partition":0,"offset":4,` + at + `,"key":"a\"b","value":"x"}],"offsets":{"0":5},"skipped":0}`)
+	g.Get("/queue/orders?offset=5").WantBody(`{"items":[],"offsets":{"0":5},"skipped":0}`)
+	g.restart()
+	g.wantValues("/queue/orders?offset=1&limit=2", `"hello"`, `[2, "<b>"]`)
+	g.Get("/queue").WantBody(`{"items":[{"topic":"orders","partitions":1,"retention_bytes":1073741824,"retention":"168h0m0s","messages":5,"bytes":` + fmt.Sprint(g.queue.about()[0].Bytes) + `}]}`)
+	g.Get("/metrics").WantText(`queue_messages_total{topic="orders"} 5`)
 }
 
 // Messages of one key have one partition and their order; those without a key go to each in turn.
 func TestPartitions(t *testing.T) {
 	g := start(t)
-	g.do("PUT", "/queue/t", `{"partitions":3}`, "Content-Type", "application/json").want(201,
-		`{"topic":"t","partitions":3,"retention_bytes":1073741824,"retention":"168h0m0s","messages":0,"bytes":`+fmt.Sprint(g.queue.about()[0].Bytes)+`}`)
+	g.Put("/queue/t", `{"partitions":3}`).Want(201).WantBody(`{"topic":"t","partitions":3,"retention_bytes":1073741824,"retention":"168h0m0s","messages":0,"bytes":` + fmt.Sprint(g.queue.about()[0].Bytes) + `}`)
 	var lines []string
 	for i := range 60 {
 		lines = append(lines, fmt.Sprintf(`{"n":%d,"user":{"id":%d}}`, i, i%7))
 	}
-	g.do("POST", "/queue/t?key_field=user.id", strings.Join(lines, "\n"))
+	g.Post("/queue/t?key_field=user.id", strings.Join(lines, "\n"))
 	at, last, total := map[string]int{}, map[string]int{}, 0
 	for _, m := range g.poll("/queue/t?offset=0").Items {
 		var value struct {
@@ -191,8 +137,7 @@ func TestPartitions(t *testing.T) {
 	}
 	used := map[int]bool{}
 	for range 3 {
-		var sent struct{ Items []place }
-		json.Unmarshal([]byte(g.do("POST", "/queue/t", "a\nb").body), &sent)
+		sent := servetest.Decode[struct{ Items []place }](g.Post("/queue/t", "a\nb"))
 		if len(sent.Items) != 1 || sent.Items[0].Messages != 2 {
 			t.Errorf("without a key: %+v", sent)
 		}
@@ -213,59 +158,45 @@ func TestManyMessages(t *testing.T) {
 	for i := range 300 {
 		lines = append(lines, fmt.Sprintf(`"%03d %s"`, i, strings.Repeat("x", 1000)))
 	}
-	g.do("POST", "/queue/t", strings.Join(lines, "\n")).want(200, `{"items":[{"partition":0,"offset":0,"messages":300}]}`)
-	if diff := cmp.Diff(lines[50:250], g.poll("/queue/t?offset=50&limit=200").values()); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
+	g.Post("/queue/t", strings.Join(lines, "\n")).WantBody(`{"items":[{"partition":0,"offset":0,"messages":300}]}`)
+	g.wantValues("/queue/t?offset=50&limit=200", lines[50:250]...)
 }
 
 func TestGroups(t *testing.T) {
 	g := start(t)
-	g.do("POST", "/queue/t", "0\n1\n2\n3")
-	first := g.poll("/queue/t?group=g&limit=3")
-	if diff := cmp.Diff([]string{"0", "1", "2"}, first.values()); diff != "" {
-		t.Errorf("first (-want +got):\n%s", diff)
-	}
-	commit := func(body string) answer {
-		return g.do("POST", "/queue/t/commit", body, "Content-Type", "application/json")
-	}
-	commit(`{"group":"g","offsets":{"0":3}}`).want(200, `{"group":"g","offsets":{"0":3}}`)
-	commit(`{"group":"g","offsets":{"0":2}}`).want(200, `{"group":"g","offsets":{"0":3}}`)
-	commit(`{"group":"h","offsets":{"0":1}}`).want(200, `{"group":"h","offsets":{"0":1}}`)
-	commit(`{"group":"g","offsets":{"0":5}}`).want(400, "offset-invalid")
-	commit(`{"group":"g","offsets":{"1":0}}`).want(400, "request-invalid")
-	commit(`{"group":"","offsets":{}}`).want(400, "request-invalid")
-	g.stop()
-	g.open()
-	if diff := cmp.Diff([]string{"3"}, g.poll("/queue/t?group=g").values()); diff != "" {
-		t.Errorf("behind the commit (-want +got):\n%s", diff)
-	}
-	g.do("GET", "/queue/t/offsets?group=g", "").want(200, `{"items":[{"partition":0,"first":0,"next":4,"committed":3}]}`)
-	g.do("GET", "/queue/t/offsets", "").want(200, `{"items":[{"partition":0,"first":0,"next":4}]}`)
-	commit(`{"group":"g","offsets":{"0":2},"back":true}`).want(200, `{"group":"g","offsets":{"0":2}}`)
+	g.Post("/queue/t", "0\n1\n2\n3")
+	g.wantValues("/queue/t?group=g&limit=3", "0", "1", "2")
+	commit := func(body string) *servetest.Reply { return g.Post("/queue/t/commit", body) }
+	commit(`{"group":"g","offsets":{"0":3}}`).WantBody(`{"group":"g","offsets":{"0":3}}`)
+	commit(`{"group":"g","offsets":{"0":2}}`).WantBody(`{"group":"g","offsets":{"0":3}}`)
+	commit(`{"group":"h","offsets":{"0":1}}`).WantBody(`{"group":"h","offsets":{"0":1}}`)
+	commit(`{"group":"g","offsets":{"0":5}}`).WantProblem(400, "offset-invalid")
+	commit(`{"group":"g","offsets":{"1":0}}`).WantProblem(400, "request-invalid")
+	commit(`{"group":"","offsets":{}}`).WantProblem(400, "request-invalid")
+	g.restart()
+	g.wantValues("/queue/t?group=g", "3")
+	g.Get("/queue/t/offsets?group=g").WantBody(`{"items":[{"partition":0,"first":0,"next":4,"committed":3}]}`)
+	g.Get("/queue/t/offsets").WantBody(`{"items":[{"partition":0,"first":0,"next":4}]}`)
+	commit(`{"group":"g","offsets":{"0":2},"back":true}`).WantBody(`{"group":"g","offsets":{"0":2}}`)
 	g.clock.Add(int64(time.Second))
-	g.do("DELETE", "/queue/t", "").want(204, "")
-	g.do("POST", "/queue/t", "again")
-	g.do("GET", "/queue/t/offsets?group=g", "").want(200, `{"items":[{"partition":0,"first":0,"next":1}]}`)
+	g.Delete("/queue/t").Want(204)
+	g.Post("/queue/t", "again")
+	g.Get("/queue/t/offsets?group=g").WantBody(`{"items":[{"partition":0,"first":0,"next":1}]}`)
 }
 
 func TestIdempotencyKey(t *testing.T) {
 	g := start(t)
 	const placed = `{"items":[{"partition":0,"offset":0,"messages":2}]}`
-	g.do("POST", "/queue/t", "a\nb", "Idempotency-Key", "k").want(200, placed)
-	g.stop()
-	g.open()
-	if a := g.do("POST", "/queue/t", "a\nb", "Idempotency-Key", "k").want(200, placed); a.header.Get("Idempotency-Replayed") != "true" {
-		t.Error("not said to be replayed")
-	}
-	g.do("POST", "/queue/t", "a\nc", "Idempotency-Key", "k").want(422, "idempotency-key-reused")
-	g.do("POST", "/queue/t", "a\nb", "Idempotency-Key", "k", "X-User", "bo").want(200, `{"items":[{"partition":0,"offset":2,"messages":2}]}`)
+	g.Post("/queue/t", "a\nb", "Idempotency-Key", "k").WantBody(placed)
+	g.restart()
+	g.Post("/queue/t", "a\nb", "Idempotency-Key", "k").WantBody(placed).WantHeader("Idempotency-Replayed", "true")
+	g.Post("/queue/t", "a\nc", "Idempotency-Key", "k").WantProblem(422, "idempotency-key-reused")
+	g.Post("/queue/t", "a\nb", "Idempotency-Key", "k", "X-User", "bo").WantBody(`{"items":[{"partition":0,"offset":2,"messages":2}]}`)
 }
 
 func TestRefusals(t *testing.T) {
 	g := start(t)
-	g.do("POST", "/queue/t", "x")
-	json := []string{"Content-Type", "application/json"}
+	g.Post("/queue/t", "x")
 	deep := strings.Repeat("[", 100) + strings.Repeat("]", 100)
 	for _, c := range []struct {
 		method, path, body string
@@ -299,61 +230,32 @@ func TestRefusals(t *testing.T) {
 		{"PUT", "/queue/t", `{"partitions":1}`, 409, "partitions-fewer"},
 		{"DELETE", "/queue/u", "", 404, "topic-unknown"},
 	} {
-		a := g.do(c.method, c.path, c.body, json...)
-		if c.status < 400 {
-			c.code = a.body
-		}
-		if len(a.what) > 99 {
-			a.what = a.what[:99]
-		}
-		a.want(c.status, c.code)
+		g.Do(c.method, c.path, c.body).WantProblem(c.status, c.code)
 	}
-	if n := len(g.poll("/queue/t").Items); n != 1 {
-		t.Errorf("%d messages, want 1: what was refused is there", n)
-	}
+	g.wantValues("/queue/t", `"x"`) // nothing that was rejected
 }
 
 // A poll that waits ends with a message, with its time, when the topic is dropped, and with the service.
 func TestWait(t *testing.T) {
-	g := start(t)
-	g.do("PUT", "/queue/t", "")
-	if p := g.poll("/queue/t?wait=1ms"); len(p.Items) != 0 {
-		t.Errorf("%+v", p)
-	}
-	answers := make(chan answer, 1)
-	waiting := func(n int) {
-		t.Helper()
-		late := time.After(time.Minute)
-		for !strings.Contains(g.do("GET", "/metrics", "").body, fmt.Sprintf(`in_flight{kind="stream"} %d`, n)) {
-			select {
-			case <-late:
-				t.Fatalf("there are not %d polls under way", n)
-			default:
+	synctest.Test(t, func(t *testing.T) {
+		g := start(t)
+		// during returns the response to a poll that waits when event happens.
+		during := func(event func()) *servetest.Reply {
+			began := time.Now()
+			time.AfterFunc(time.Second, event)
+			reply := g.Get("/queue/t?wait=30s&offset=0")
+			if took := time.Since(began); took != time.Second {
+				t.Errorf("%v after %v, want 1s", reply, took)
 			}
+			synctest.Wait()
+			return reply
 		}
-	}
-	begin := func() {
-		t.Helper()
-		waiting(0) // the one before may not quite have ended
-		go func() {
-			got := answer{t: t}
-			defer func() { answers <- got }() // also if there was none
-			got = g.do("GET", "/queue/t?wait=30s&offset=0", "")
-		}()
-		waiting(1)
-	}
-	begin()
-	g.do("DELETE", "/queue/t", "").want(204, "")
-	(<-answers).want(404, "topic-unknown")
-	g.do("PUT", "/queue/t", "")
-	begin()
-	g.drain()
-	(<-answers).want(200, `{"items":[],"offsets":{"0":0},"skipped":0}`)
-	g.stop()
-	g.open()
-	begin()
-	g.do("POST", "/queue/t", "7")
-	if a := <-answers; !strings.Contains(a.body, `"value":7}`) {
-		t.Errorf("%d %s", a.status, a.body)
-	}
+		g.Put("/queue/t", nil)
+		g.wantValues("/queue/t?wait=1ms")
+		during(func() { g.Try("DELETE", "/queue/t", nil) }).WantProblem(404, "topic-unknown")
+		g.Put("/queue/t", nil)
+		during(g.drain).WantBody(`{"items":[],"offsets":{"0":0},"skipped":0}`)
+		g.restart()
+		during(func() { g.Try("POST", "/queue/t", "7") }).WantText(`"value":7}`)
+	})
 }

@@ -1,0 +1,29 @@
+//go:build system
+
+package ship
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+// TestAmplified: a few bytes that would become many in memory are refused before they do.
+func TestAmplified(t *testing.T) {
+	c, m := service(t)
+	label := message(1, "k", 2, message(1, strings.Repeat("x", 1<<19)))
+	records := bytes.Repeat(message(2, ""), 1000)
+	for _, test := range []struct{ name, path, media, body, want string }{
+		{"long labels", "/v1/logs", "application/x-protobuf", string(message(1, message(1, message(1, label), 2, records))), "the body is over"},
+		{"many records", "/v1/logs", "", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", partsMax) + "1]}]}]}", "too-many-parts"},
+		{"many values", "/loki/api/v1/push", "", `{"streams":[{"values":[` + strings.Repeat("[],", partsMax) + "1]}]}", "too-many-parts"},
+		{"many lines", "/_bulk", "", strings.Repeat("{\"delete\":{}}\n", linesMax+1), "too-many-lines"},
+	} {
+		c.Post(test.path, test.body, "Content-Type", test.media).Want(413).WantText(test.want)
+	}
+	bomb := strings.Repeat(squeezed(t, strings.Repeat(" ", 1<<20), gzipped), bodyBytesMax>>20+1)
+	c.Post("/ingest", bomb, "Content-Encoding", "gzip").Want(413)
+	c.Post("/ingest", strings.Repeat(" ", bodyBytesMax+1)).Want(413)
+	c.Post("/ingest", strings.Repeat("{}\n", linesMax+1)).Want(413)
+	m.wantLines(t)
+}

@@ -1,0 +1,97 @@
+//go:build system
+
+package topic
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testsize"
+)
+
+// TestMain serves a queue in the processes that TestKilled starts.
+func TestMain(m *testing.M) {
+	servetest.Main(m, serve.Program{About: "a queue", Vars: serve.Common("logs", 8086), Run: serveQueue}.Main)
+}
+
+// serveQueue has small files and tidies all the time, so that it is also killed while it trims.
+func serveQueue(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
+	q, err := Open(ctx, getenv("DATA_DIR"), Options{segmentBytes: 1 << 14, tidyEvery: time.Millisecond})
+	if err != nil {
+		return err
+	}
+	return serve.Run(ctx, getenv, stdout, serve.Service{Name: "logs", Routes: q.Routes()})
+}
+
+// sender sends consecutive numbers, each until it is acknowledged.
+type sender struct {
+	name string
+	next int
+}
+
+func (s *sender) send(c servetest.Client) bool {
+	body := fmt.Sprintf("%d\n%d", s.next, s.next+1)
+	reply, _ := c.Try("POST", "/queue/t?key="+s.name, body, "Idempotency-Key", fmt.Sprint(s.name, s.next))
+	if reply.Status != 200 {
+		return false
+	}
+	s.next += 2
+	return true
+}
+
+// TestKilled kills the process at random moments while eight senders send, and retry what was not
+// acknowledged. In the end every message is there once, in the order of its sender.
+func TestKilled(t *testing.T) {
+	luck := rand.New(rand.NewPCG(testsize.Seed(t), 0))
+	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}}
+	senders := make([]sender, 8)
+	for i := range senders {
+		senders[i].name = fmt.Sprint("s", i, "-")
+	}
+	for range min(testsize.Kills(t), 100) {
+		p.Start(t)
+		var group sync.WaitGroup
+		for i := range senders {
+			group.Go(func() {
+				for senders[i].send(p.Client(t)) {
+				}
+			})
+		}
+		time.Sleep(time.Duration(luck.IntN(200)) * time.Millisecond)
+		p.Kill()
+		group.Wait()
+	}
+	p.Start(t)
+	g := rig{Client: p.Client(t)}
+	for i := range senders { // this settles the last send, and creates the topic if nothing has
+		if !senders[i].send(g.Client) {
+			t.Fatalf("sender %d is rejected after a start", i)
+		}
+	}
+	next := map[string]int{}
+	for offset := int64(0); ; {
+		page := g.poll(fmt.Sprint("/queue/t?limit=1000&offset=", offset))
+		if len(page.Items) == 0 {
+			break
+		}
+		for _, m := range page.Items {
+			if m.Offset != offset || string(m.Value) != fmt.Sprint(next[m.Key]) {
+				t.Fatalf("offset %d: %s, want number %d at offset %d", m.Offset, m.Value, next[m.Key], offset)
+			}
+			next[m.Key]++
+			offset++
+		}
+	}
+	for _, s := range senders {
+		if next[s.name] != s.next {
+			t.Errorf("%s: %d messages are there, but %d were acknowledged", s.name, next[s.name], s.next)
+		}
+	}
+}
