@@ -4,34 +4,18 @@
 // other's listings share a shard, so most questions ask one shard of one node. With STORE=etcd://… several processes share the log, and
 // any of them takes any request.
 //
-//	PORT         8084         port to listen on
-//	DATA_DIR     data/search  folder of the log and the indexes
-//	STORE        file         file, or etcd://host:port,host:port[/prefix]; -h says how with users and TLS
-//	NODE_ID      n1           name of this node
-//	PEERS                     the other nodes; n2=http://host:port,…
-//	PEER_SECRET               of 16 bytes or more, which all nodes know
-//	SHARDS       8            of a new collection
-//	REPLICAS     2            nodes that hold each shard, at most as many as there are
-//	PATIENCE     1            by which the time-outs of searches and writes are multiplied; more for a slow machine
-//	GEO_URL                   base URL of a geo whose neighbourhoods are the regions, also of listings that have a place and name none
-//	ENGINE                    elasticsearch://user:password@host:9200/index keeps the listings there instead (also OpenSearch); ?tls=true
-//
-// and what every service has. Who has a token may search; one with the scope search:write also writes documents, regions and plans.
-//
-//	go run ./search generate       makes up listings
-//	go run ./search load FILE…     sends listings to a running search
-//	go run ./search find 'WORDS'   asks it
+// Run it with -h for its settings and commands. Any token may search.
+// Writing documents, regions and plans needs the scope search:write.
 package main
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,49 +47,79 @@ const (
 	peerPattern  = "POST /peer/{what}"
 )
 
-var vars = append(append(serve.Common("search", 8084), store.Vars...),
-	serve.Var{Name: "NODE_ID", Default: "n1", Help: "name of this node"},
-	serve.Var{Name: "PEERS", Help: "the other nodes; n2=http://host:port,…"},
-	serve.Var{Name: "PEER_SECRET", Help: "of 16 bytes or more, which all nodes know", Secret: true},
-	serve.Var{Name: "SHARDS", Default: "8", Help: "of a new collection"},
-	serve.Var{Name: "REPLICAS", Default: "2", Help: "nodes that hold each shard, at most as many as there are"},
-	serve.Var{Name: "PATIENCE", Default: "1", Help: "by which the time-outs of searches and writes are multiplied; more for a slow machine"},
-	serve.Var{Name: "GEO_URL", Help: "base URL of a geo whose neighbourhoods are the regions, also of listings that have a place and name none; empty: somebody sets and names them"},
-	serve.Var{Name: "ENGINE", Help: "elasticsearch://user:password@host:9200/index keeps the listings there instead, also in OpenSearch; ?tls=true", Secret: true},
-)
+var vars = slices.Concat(serve.Common("search", 8084), store.Vars, []serve.Var{
+	{Name: "NODE_ID", Default: "n1", Help: "name of this node"},
+	{Name: "PEERS", Help: "the other nodes; n2=http://host:port,…"},
+	{Name: "PEER_SECRET", Help: "of 16 bytes or more, which all nodes know", Secret: true},
+	{Name: "SHARDS", Default: "8", Help: "of a new collection"},
+	{Name: "REPLICAS", Default: "2", Help: "nodes that hold each shard, at most as many as there are"},
+	{Name: "PATIENCE", Default: "1", Help: "by which the time-outs of searches and writes are multiplied; more for a slow machine"},
+	{Name: "GEO_URL", Help: "base URL of a geo whose neighbourhoods are the regions, also of listings that have a place and name none; empty: somebody sets and names them"},
+	{Name: "ENGINE", Help: "elasticsearch://user:password@host:9200/index keeps the listings there instead, also in OpenSearch; ?tls=true", Secret: true},
+})
 
 func main() {
-	cli.Commands.Main()
-	backup.MainWithCounter("search", vars, node.NewCounter())
-	serve.Main("search: finds listings, by what people type and where they are\n\n"+
-		"With arguments it does something else: generate makes up listings, load FILE… sends them to a running search, find 'WORDS' asks it. "+backup.Help, vars, run)
+	serve.Program{
+		About: "search: finds listings, by what people type and where they are\n\n" +
+			"With arguments it does something else: generate makes up listings, " +
+			"load FILE… sends them to a running search, find 'WORDS' asks it. " + backup.Help,
+		Vars:     vars,
+		Commands: []serve.Command{cli.Commands.Dispatch, backup.Command("search", vars, node.NewCounter())},
+		Run:      run,
+	}.Main()
 }
 
-func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	config, err := configure(getenv, stdout)
-	if err != nil {
-		return err
+// readSettings validates the variables. It opens nothing. borders is nil without GEO_URL.
+func readSettings(getenv func(string) string, stdout io.Writer) (config node.Config, borders *geo.Service, err error) {
+	env := serve.NewSettings(getenv)
+	config = node.Config{
+		Name:     env.String("NODE_ID"),
+		Dir:      env.String("DATA_DIR"),
+		Store:    store.Read(env),
+		Secret:   []byte(env.String("PEER_SECRET")),
+		Shards:   env.Int("SHARDS", 1, shard.KMax),
+		Replicas: env.Int("REPLICAS", 1, replicasMax),
+		Patience: env.Int("PATIENCE", 1, patienceMax),
+		Logger:   env.Logger(stdout),
+		Client:   &http.Client{Transport: serve.Transport(&http.Transport{MaxIdleConnsPerHost: idleConnsMax})},
 	}
-	where, err := serve.URL(getenv, "GEO_URL")
-	if err != nil {
-		return err
-	}
-	var borders *geo.Service
-	if where != nil {
+	config.Peers, err = peer.Parse(env.String("PEERS"), config.Name)
+	env.Check("PEERS", err)
+	if where := env.URL("GEO_URL"); where != nil {
 		borders = geo.New(where, config.Client)
 	}
+	return config, borders, env.Err()
+}
+
+func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err error) {
+	config, borders, err := readSettings(getenv, stdout)
+	if err != nil {
+		return err
+	}
+
+	var e engine
 	if address := clusterAddress(getenv); address != "" {
-		engine, err := elastic.Open(ctx, address, config.Shards, config.Client, time.Now)
+		e, err = elastic.Open(ctx, address, config.Shards, config.Client, time.Now)
 		if err != nil {
 			return fmt.Errorf("ENGINE: %w", err)
 		}
-		return listen(ctx, getenv, stdout, config.Logger, borders, engine, service(engine, borders))
+	} else {
+		n, openErr := node.Open(ctx, config)
+		if openErr != nil {
+			return openErr
+		}
+		defer func() { err = errors.Join(err, n.Close()) }()
+		e = n
 	}
-	n, err := node.Open(ctx, config)
-	if err != nil {
-		return err
+	if borders != nil {
+		var following sync.WaitGroup
+		defer following.Wait()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		following.Go(func() { borders.Follow(ctx, e, config.Logger) })
 	}
-	return errors.Join(listen(ctx, getenv, stdout, config.Logger, borders, n, own(n, borders)), n.Close())
+
+	return serve.Run(ctx, getenv, stdout, service(e, borders))
 }
 
 // clusterAddress returns ENGINE, or "" for the embedded engine. Under the gateway, search shares its
@@ -125,47 +139,18 @@ type engine interface {
 	geo.Engine
 }
 
-// listen serves until ctx ends. Meanwhile the engine gets the regions of geo, if there is one.
-func listen(ctx context.Context, getenv func(string) string, stdout io.Writer, log *slog.Logger, borders *geo.Service, e engine, s serve.Service) error {
-	following, stop := context.WithCancel(ctx)
-	var ended sync.WaitGroup
-	defer ended.Wait()
-	defer stop()
-	if borders != nil {
-		ended.Go(func() { borders.Follow(following, e, log) })
-	}
-	return serve.Run(ctx, getenv, stdout, s)
-}
-
-func configure(getenv func(string) string, stdout io.Writer) (node.Config, error) {
-	peers, err1 := peer.Parse(getenv("PEERS"), getenv("NODE_ID"))
-	shards, err2 := serve.Int(getenv, "SHARDS", 1, shard.KMax)
-	replicas, err3 := serve.Int(getenv, "REPLICAS", 1, replicasMax)
-	patience, err4 := serve.Int(getenv, "PATIENCE", 1, patienceMax)
-	logger, err5 := serve.NewLogger(getenv, stdout)
-	return node.Config{
-		Name: getenv("NODE_ID"), Dir: getenv("DATA_DIR"), Store: store.Where(getenv), Peers: peers, Secret: []byte(getenv("PEER_SECRET")),
-		Shards: shards, Replicas: replicas, Patience: patience, Logger: logger,
-		Client: &http.Client{Transport: serve.Transport(&http.Transport{MaxIdleConnsPerHost: idleConnsMax})},
-	}, cmp.Or(err1, err2, err3, err4, err5)
-}
-
-// service is one with any engine, and perhaps with borders.
-func service(e api.Engine, borders *geo.Service) serve.Service {
+// service returns the routes for an engine. borders may be nil.
+func service(e engine, borders *geo.Service) serve.Service {
 	var places node.Places
 	if borders != nil {
 		places = borders.Regions
 	}
-	routes := api.Routes(e, places)
-	routes["GET /{$}"] = serve.Page(page)
-	return serve.Service{Name: "search", OpenAPI: openapi, Routes: routes, Refusals: api.Refusals}
-}
-
-// own is the service of one of our own nodes, which talk to each other.
-func own(n *node.Node, borders *geo.Service) serve.Service {
-	s := service(n, borders)
-	s.Routes[peerPattern] = n.Receive
-	s.Quiet, s.Metrics = []string{peerPattern}, n.Metrics
-	s.Ready, s.Lost = n.Ready, n.Lost
+	s := serve.Service{Name: "search", OpenAPI: openapi, Routes: api.Routes(e, places), Refusals: api.Refusals}
+	s.Routes["GET /{$}"] = serve.Page(page)
+	if n, ok := e.(*node.Node); ok {
+		s.Routes[peerPattern] = n.Receive
+		s.Quiet, s.Metrics = []string{peerPattern}, n.Metrics
+		s.Ready, s.Lost = n.Ready, n.Lost
+	}
 	return s
 }

@@ -1,87 +1,37 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/search/geo"
 	"dongne/search/node"
+	"dongne/search/shard"
 )
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
-func TestContract(t *testing.T) { servetest.Routes(t, openapi, own(nil, nil).Routes) }
+func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(&node.Node{}, nil).Routes) }
 
-// start brings up a search in this process, and returns it and where it is; it stops when the test ends.
-func start(t *testing.T) (n *node.Node, url string) {
-	t.Helper()
-	return startIn(t, t.TempDir())
-}
-
-func startIn(t *testing.T, dir string) (n *node.Node, url string) {
-	t.Helper()
-	return startWith(t, dir, nil)
-}
-
-func startWith(t *testing.T, dir string, borders *geo.Service) (n *node.Node, url string) {
+// start runs search in this process until the test ends.
+func start(t *testing.T, dir string, borders *geo.Service) (*node.Node, servetest.Client) {
 	t.Helper()
 	set := map[string]string{"DATA_DIR": dir, "PATIENCE": "10"}
 	getenv := serve.Env(vars, func(name string) string { return set[name] })
-	config, err := configure(getenv, io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n, err = node.Open(t.Context(), config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, drain := context.WithCancel(context.Background())
-	handler, err := serve.New(ctx, getenv, io.Discard, own(n, borders))
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewServer(servetest.Record(t, "search", handler))
-	t.Cleanup(func() {
-		drain()
-		server.Close()
-		if err := n.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return n, server.URL
-}
-
-// ask makes a request, its headers as pairs, and returns the answer.
-func ask(t *testing.T, method, url, body string, headers ...string) (status int, answer string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if body != "" {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	got, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer got.Body.Close()
-	text, err := io.ReadAll(got.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return got.StatusCode, string(text)
+	config, _, err := readSettings(getenv, io.Discard)
+	testcheck.NoError(t, err)
+	n, err := node.Open(t.Context(), config)
+	testcheck.NoError(t, err)
+	t.Cleanup(func() { testcheck.NoError(t, n.Close()) })
+	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, borders))
+	testcheck.NoError(t, err)
+	return n, servetest.Serve(t, servetest.Record(t, "search", handler))
 }
 
 const (
@@ -96,7 +46,7 @@ const (
 
 // TestStory goes from an empty index to another plan, by way of everything that can be asked.
 func TestStory(t *testing.T) {
-	n, url := start(t)
+	n, c := start(t, t.TempDir(), nil)
 	ndjson := []string{"Content-Type", "application/x-ndjson", "Idempotency-Key", "k"}
 	for _, step := range []struct {
 		method, path, body string
@@ -158,20 +108,14 @@ func TestStory(t *testing.T) {
 		if err := n.Count(t.Context()); err != nil { // or words of just now may not be suggested yet
 			t.Fatal(err)
 		}
-		path := step.path
-		if at := strings.IndexByte(path, '?'); at >= 0 {
-			path = path[:at] + strings.NewReplacer("자", "%EC%9E%90", "전", "%EC%A0%84", "거", "%EA%B1%B0", "ㄱ", "%E3%84%B1", "ㅈ", "%E3%85%88").Replace(path[at:])
-		}
-		if status, answer := ask(t, step.method, url+path, step.body, step.headers...); status != step.status || !strings.Contains(answer, step.want) {
-			t.Errorf("%s %s: %d %.700s\nwant %d with %s", step.method, step.path, status, answer, step.status, step.want)
-		}
+		c.Do(step.method, step.path, step.body, step.headers...).Want(step.status).WantText(step.want)
 	}
 }
 
 // TestStored: the folder of an earlier version, whose process was killed, answers as it did there: also the cursors that it gave out before listing d0 became
 // a chair, one of them for a word that was respelled and one for similar words.
 func TestStored(t *testing.T) {
-	_, at := startIn(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
+	_, client := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"), nil)
 	const (
 		d0 = `{"document":{"id":"d0","title":"삼천리 자전거 팝니다","category":"자전거","price":0,"region":"a","lon":127,"lat":37.5,"created_at":"2026-03-01T12:00:00Z"},"score":`
 		d1 = `{"document":{"id":"d1","title":"전기자전거 배터리 새것","price":5000,"region":"c","lon":128,"lat":36.5,"created_at":"2026-03-02T12:00:00Z"},"score":`
@@ -188,36 +132,41 @@ func TestStored(t *testing.T) {
 			`{"items":[` + d4 + `3.189779818058014e-7},` + d0 + `3.189779818058014e-7}],"total":5,"corrected":true,"coverage"`},
 	} {
 		path := "/search?" + c.parameters + "&q=" + url.QueryEscape(c.q) + "&cursor=" + c.cursor
-		if status, answer := ask(t, "GET", at+path, ""); status != http.StatusOK || !strings.Contains(answer, c.want) {
-			t.Errorf("%q, %s: %d %s\nwant %s", c.q, c.parameters, status, answer, c.want)
-		}
+		client.Get(path).Want(200).WantText(c.want)
+	}
+}
+
+// TestStored69627d4 opens a directory with a snapshot, segments and one later write in the log.
+func TestStored69627d4(t *testing.T) {
+	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
+	_, c := start(t, dir, nil)
+	c.Post("/search", `{"q":"두바퀴","count":true}`).WantText(`"total":3,`, `"fields":{"brand":"삼천리"}`)
+	c.Get("/documents/3").Want(404)
+	c.Get("/regions").WantText(`"name":"삼성동"`)
+	c.Post("/documents:bulk", `{"delete":"1"}`, "Idempotency-Key", "k").WantProblem(422, "idempotency-key-reused")
+	const cursor = "v8wSmKlOb5OvZhvr7VTq3nsiQXQiOjcyMDg5NSwiQWZ0ZXIiOnsiVmFsdWUiOi0xNzcwMDc2ODAwMDAwLCJTZXEiOjY1NTM2MH0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjozLCJ3b3JkcyI6WzYsMF0sImZyZXF1ZW5jaWVzIjpbXX0sIlNlYXJjaCI6WzgzLDE2Miw4LDE0NCwyMTYsMjQ3LDE0NSwxMTYsMTQ2LDE3NSwxNTAsMjUwLDY1LDEzMCwxMTEsNTVdfQ"
+	c.Get("/search?sort=newest&limit=1&cursor=" + cursor).WantText(`"id":"2"`)
+	// A shard that cannot be read is rebuilt from the log, which would hide a change of its format.
+	segments, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*.segment"))
+	if len(segments) != 2 {
+		t.Errorf("the stored segments were replaced: %q", segments)
 	}
 }
 
 // TestPlans: a plan is computed, put into force and taken back; nothing that was written is ever missing.
 func TestPlans(t *testing.T) {
-	_, url := start(t)
-	want := func(method, path, body string, status int, part string) string {
-		t.Helper()
-		got, answer := ask(t, method, url+path, body)
-		if got != status || !strings.Contains(answer, part) {
-			t.Fatalf("%s %s: %d %.700s\nwant %d with %s", method, path, got, answer, status, part)
-		}
-		return answer
-	}
-	all := func() { t.Helper(); want("GET", "/search?count=true&require_complete=true", "", 200, `"total":3`) }
-	want("PUT", "/regions", regions, 204, "")
-	want("POST", "/documents:bulk", listings, 200, `"accepted":3`)
-	want("POST", "/shards/rollback", "", 404, `"plan-unknown"`)
-	var plan struct{ ID string }
-	if err := json.Unmarshal([]byte(want("POST", "/shards/plan", `{"k":2}`, 200, `"shards":[["a"],["b"]]`)), &plan); err != nil {
-		t.Fatal(err)
-	}
+	_, c := start(t, t.TempDir(), nil)
+	all := func() { c.Get("/search?count=true&require_complete=true").Want(200).WantText(`"total":3`) }
+	c.Put("/regions", regions).Want(204)
+	c.Post("/documents:bulk", listings).WantText(`"accepted":3`)
+	c.Post("/shards/rollback", nil).WantProblem(404, "plan-unknown")
+	plan := servetest.Decode[shard.Plan](c.Post("/shards/plan", `{"k":2}`).WantText(`"shards":[["a"],["b"]]`))
 	all()
-	want("POST", "/shards/plans/"+plan.ID+"/activate", "", 200, `"shards":[{"regions":["a"],"nodes":["n1"]},{"regions":["b"],"nodes":["n1"]}]`)
+	c.Post("/shards/plans/"+plan.ID+"/activate", nil).Want(200).
+		WantText(`"shards":[{"regions":["a"],"nodes":["n1"]},{"regions":["b"],"nodes":["n1"]}]`)
 	all()
-	want("GET", "/search?region=a", "", 200, `"shards_total":1,"answered":1`)
-	want("POST", "/shards/rollback", "", 200, `"version":3`)
+	c.Get("/search?region=a").WantText(`"shards_total":1,"answered":1`)
+	c.Post("/shards/rollback", nil).Want(200).WantText(`"version":3`)
 	all()
 }
 

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +14,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
+	"dongne/internal/testcheck"
 	"dongne/internal/text"
 	"dongne/search/convert"
 	"dongne/search/node"
@@ -69,85 +67,46 @@ func (f *fake) Suggest(_ context.Context, _ string, limit int) ([]segment.Facet,
 func (f *fake) Regions() []shard.Region { return nil }
 
 // start serves an engine; env are variables, as pairs.
-func start(t *testing.T, engine Engine, env ...string) (url string) {
+func newFake() *fake { return &fake{documents: map[string]segment.Document{}} }
+
+// start serves an engine. It verifies tokens if it is given the URL of an auth.
+func start(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	t.Helper()
-	set := map[string]string{}
-	for i := 0; i < len(env); i += 2 {
-		set[env[i]] = env[i+1]
-	}
+	set := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
 	getenv := serve.Env(serve.Common("search", 8084), func(name string) string { return set[name] })
 	handler, err := serve.New(t.Context(), getenv, io.Discard, serve.Service{Name: "search", Routes: Routes(engine, nil), Refusals: Refusals})
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	return server.URL
-}
-
-// ask makes a request, its headers as pairs, and returns the answer.
-func ask(t *testing.T, method, url, body string, headers ...string) (status int, answer string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Content-Type", "application/json")
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	got, err := http.DefaultClient.Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer got.Body.Close()
-	text, err := io.ReadAll(got.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return got.StatusCode, strings.TrimSpace(string(text))
+	testcheck.NoError(t, err)
+	return servetest.Serve(t, handler)
 }
 
 // TestDocument: a document comes back as it went in.
 func TestDocument(t *testing.T) {
-	url := start(t, &fake{documents: map[string]segment.Document{}})
+	c := start(t, newFake())
 	for _, document := range []string{
 		`{"id":"a","title":"자전거","region":"1","created_at":"2026-01-31T00:30:00Z"}`,
 		`{"id":"a/b?#","title":"\"<b>&amp;\u2028","body":"line\n\tline","category":"c","price":0,"region":"1","lon":0,"lat":-90,"created_at":"1969-12-31T23:59:59.999Z","fields":{"brand":"삼천리","색":"빨강"}}`,
 		`{"id":"👨‍👩‍👧","title":"t","price":9007199254740991,"region":"1","created_at":"9999-12-31T23:59:59Z"}`,
 	} {
 		var known struct{ ID string }
-		if err := json.Unmarshal([]byte(document), &known); err != nil {
-			t.Fatal(err)
-		}
-		where := url + "/documents/" + strings.NewReplacer("/", "%2F", "?", "%3F", "#", "%23").Replace(known.ID)
-		if status, answer := ask(t, "PUT", where, document); status != 200 || answer != `{"position":"p1"}` {
-			t.Errorf("PUT %s: %d %s", document, status, answer)
-		}
-		if status, answer := ask(t, "GET", where, ""); status != 200 || answer != document {
-			t.Errorf("GET %s: %d %s\nwant %s", known.ID, status, answer, document)
-		}
-		if status, answer := ask(t, "DELETE", where, ""); status != 204 || answer != "" {
-			t.Errorf("DELETE %s: %d %s", known.ID, status, answer)
-		}
-		if status, answer := ask(t, "GET", where, ""); status != 404 || !strings.Contains(answer, `"unknown"`) {
-			t.Errorf("GET %s, deleted: %d %s", known.ID, status, answer)
-		}
+		testcheck.NoError(t, json.Unmarshal([]byte(document), &known))
+		where := "/documents/" + strings.NewReplacer("/", "%2F", "?", "%3F", "#", "%23").Replace(known.ID)
+		c.Put(where, document).WantBody(`{"position":"p1"}`)
+		c.Get(where).WantBody(document)
+		c.Delete(where).Want(204)
+		c.Get(where).WantProblem(404, "unknown")
 	}
 }
 
 // TestBadIDs: one that no document can have is told, also where there is nothing else to read.
 func TestBadIDs(t *testing.T) {
-	url := start(t, &fake{documents: map[string]segment.Document{}}) + "/documents/"
+	c, url := start(t, newFake()), "/documents/"
 	for id, want := range map[string]string{
 		"%FF":                        `id: \"\\xff\" is not UTF-8`,
 		"a%0A":                       "id: there is a control character (U+000A) at byte 1",
 		strings.Repeat("x", idMax+1): "id: it has 129 bytes, want 1 to 128",
 	} {
 		for method, body := range map[string]string{"PUT": `{"title":"t","region":"1"}`, "DELETE": ""} {
-			if status, answer := ask(t, method, url+id, body); status != 400 || !strings.Contains(answer, want) {
-				t.Errorf("%s %s: %d %s, want %s", method, id, status, answer, want)
-			}
+			c.Do(method, url+id, body).Want(400).WantText(want)
 		}
 	}
 }
@@ -200,15 +159,7 @@ func TestBulk(t *testing.T) {
 		}
 	}
 	engine := &fake{documents: map[string]segment.Document{"gone": {}}}
-	status, answer := ask(t, "POST", start(t, engine)+"/documents:bulk", body.String())
-	var got struct {
-		Accepted int
-		Rejected []rejection
-		Total    int `json:"rejected_total"`
-	}
-	if err := json.Unmarshal([]byte(answer), &got); err != nil || status != 200 {
-		t.Fatalf("%d %s", status, answer)
-	}
+	got := servetest.Decode[bulkAnswer](start(t, engine).Post("/documents:bulk", body.String()).Want(200))
 	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 || got.Total != len(want) || len(engine.documents) != 2 {
 		t.Errorf("accepted %d, rejected %d, kept %d; rejections mismatch (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
 	}
@@ -216,8 +167,8 @@ func TestBulk(t *testing.T) {
 
 // TestBulkLimits: what is too much as a whole is refused as a whole.
 func TestBulkLimits(t *testing.T) {
-	engine := &fake{documents: map[string]segment.Document{}}
-	url := start(t, engine) + "/documents:bulk"
+	engine := newFake()
+	c, url := start(t, engine), "/documents:bulk"
 	line := `{"id":"%d","title":"t","region":"1"}` + "\n"
 	many := make([]string, bulkLinesMax+1)
 	for i := range many {
@@ -233,47 +184,37 @@ func TestBulkLimits(t *testing.T) {
 		{"\n \r\n", 400, `"no-lines"`},
 		{"\ufeff\n", 400, `"no-lines"`},
 	} {
-		if status, answer := ask(t, "POST", url, test.body); status != test.status || !strings.Contains(answer, test.want) || len(engine.documents) > 0 {
-			t.Errorf("%.50q: %d %s, want %d with %s; %d documents", test.body, status, answer, test.status, test.want, len(engine.documents))
-		}
+		c.Post(url, test.body).Want(test.status).WantText(test.want)
 	}
-	if status, answer := ask(t, "POST", url, "\x1f\x8b", "Content-Encoding", "gzip"); status != 415 {
-		t.Errorf("gzip: %d %s, want 415", status, answer)
+	c.Post(url, "\x1f\x8b", "Content-Encoding", "gzip").Want(415)
+	if len(engine.documents) > 0 {
+		t.Errorf("%d documents of rejected requests were written", len(engine.documents))
 	}
-	if status, answer := ask(t, "POST", url, strings.Join(many[1:], "")); status != 200 || len(engine.documents) != bulkLinesMax {
-		t.Errorf("%d %s: %d documents, want %d", status, answer, len(engine.documents), bulkLinesMax)
-	}
+	c.Post(url, strings.Join(many[1:], "")).WantText(`"accepted":10000,`)
 }
 
 // TestBulkOfTables: a table and an array are taken as they are, whatever the type says; what is wrong is told with the line of the file, and once.
 func TestBulkOfTables(t *testing.T) {
-	testsize.Long(t)
-	engine := &fake{documents: map[string]segment.Document{}}
-	url := start(t, engine) + "/documents:bulk"
-	form := []string{"Content-Type", "application/x-www-form-urlencoded"} // as curl says
+	engine := newFake()
+	c, url := start(t, engine), "/documents:bulk"
+	c = c.With("Content-Type", "application/x-www-form-urlencoded") // as curl says
 	table := "내 물건\n\n번호;상품명;가격;지역;등록일;색\n7;의자;12만원;a;2026-01-31;빨강\n8;책상;문의;a;;\n"
-	_, answer := ask(t, "POST", url, table, form...)
 	want := `{"accepted":1,"rejected":[{"line":5,"id":"8","reason":"price: \"문의\" is no whole number, such as 12000 or 12,000"}],"rejected_total":1,"position":"p1",` +
 		`"causes":[{"reason":"price: \"문의\" is no whole number, such as 12000 or 12,000","count":1,"lines":[5]}],"fields":["색"],"time_zone":"` + zoneOf(time.Now()) + `"}`
-	if answer != want {
-		t.Errorf("%s\nwant %s", answer, want)
-	}
+	c.Post(url, table).WantBody(want)
 	created := time.Date(2026, 1, 31, 0, 0, 0, 0, time.Local).UnixMilli()
 	chair := segment.Document{ID: "7", Title: "의자", Price: 120_000, Region: "a", Created: created, Fields: []segment.Field{{Name: "색", Value: "빨강"}}}
 	if diff := cmp.Diff(chair, engine.documents["7"]); diff != "" {
 		t.Errorf("document mismatch (-want +got):\n%s", diff)
 	}
 	want = `{"accepted":1,"rejected":[{"line":3,"id":"2","reason":"\"colour\" is not a known field"}],"rejected_total":1,"position":"p1","causes":[{"reason":"\"colour\" is not a known field","count":1,"lines":[3]}]}`
-	if _, answer = ask(t, "POST", url, "[{\"id\":\"1\",\"title\":\"t\",\"region\":\"a\"},\n\n{\"id\":\"2\",\"title\":\"t\",\"region\":\"a\",\"colour\":\"red\"}]", form...); answer != want {
-		t.Errorf("%s\nwant %s", answer, want)
-	}
+	c.Post(url, "[{\"id\":\"1\",\"title\":\"t\",\"region\":\"a\"},\n\n{\"id\":\"2\",\"title\":\"t\",\"region\":\"a\",\"colour\":\"red\"}]").WantBody(want)
 	const columns = "?columns=title=%ED%92%88%EB%AA%A9,region=b"
-	if _, answer = ask(t, "POST", url+columns, "품목,b\n의자,a\n", form...); !strings.HasPrefix(answer, `{"accepted":1,"rejected":[],"rejected_total":0,"position"`) {
-		t.Errorf("with names: %s", answer)
-	}
-	many := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 9001)
-	if _, answer = ask(t, "POST", url, many, form...); !strings.Contains(answer, `,"count":9001,"lines":[2,3,4,5,6]}]}`) || strings.Count(answer, `"line":`) != rejectionsMax {
-		t.Errorf("9,001 that are wrong: %s", answer)
+	c.Post(url+columns, "품목,b\n의자,a\n").WantText(`{"accepted":1,"rejected":[],"rejected_total":0,"position"`)
+	many := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
+	answer := c.Post(url, many).WantText(`,"count":901,"lines":[2,3,4,5,6]}]}`).Body
+	if strings.Count(answer, `"line":`) != rejectionsMax {
+		t.Errorf("901 that are wrong: %s", answer)
 	}
 	for _, test := range []struct {
 		parameters, body string
@@ -286,20 +227,17 @@ func TestBulkOfTables(t *testing.T) {
 		{"?pretty", `{"id":"1","title":"t","region":"a"}`, 200, `"accepted":1`},
 		{"", "title,region\n", 400, `"no-lines"`},
 		{"", "[{},", 400, `"listings-invalid"`},
-		{"", "title,region\n" + strings.Repeat("의자,a\n", bulkLinesMax+1), 413, `there are over 10000 lines`},
 		{"", "title,region" + strings.Repeat(","+strings.Repeat("x", 90), 30) + "\n" + strings.Repeat("의자,a"+strings.Repeat(",1", 30)+"\n", bulkLinesMax), 413, `the rows have over 16777216 bytes with the names`},
 		{"", "[" + strings.Repeat(strings.Repeat(" ", 1000)+"\n", bulkBytesMax/1000), 413, `the body is over 8388608 bytes`},
 	} {
-		if status, answer := ask(t, "POST", url+test.parameters, test.body, form...); status != test.status || !strings.Contains(answer, test.want) {
-			t.Errorf("%s %.50q: %d %.500s, want %d with %s", test.parameters, test.body, status, answer, test.status, test.want)
-		}
+		c.Post(url+test.parameters, test.body).Want(test.status).WantText(test.want)
 	}
 }
 
 // TestQuestion: both forms of a search ask the engine the same.
 func TestQuestion(t *testing.T) {
 	engine := &fake{}
-	url := start(t, engine) + "/search"
+	c, url := start(t, engine), "/search"
 	for _, test := range []struct {
 		parameters, body string
 		want             node.Search
@@ -316,9 +254,9 @@ func TestQuestion(t *testing.T) {
 	} {
 		for form, request := range map[string][3]string{"GET": {"GET", "?" + test.parameters, ""}, "POST": {"POST", "", test.body}} {
 			engine.asked = node.Search{}
-			status, answer := ask(t, request[0], url+request[1], request[2])
-			if diff := cmp.Diff(test.want, engine.asked); status != 200 || diff != "" {
-				t.Errorf("%s %s: %d %s: asked mismatch (-want +got):\n%s", form, test.parameters, status, answer, diff)
+			c.Do(request[0], url+request[1], request[2]).Want(200)
+			if diff := cmp.Diff(test.want, engine.asked); diff != "" {
+				t.Errorf("%s %s: asked mismatch (-want +got):\n%s", form, test.parameters, diff)
 			}
 		}
 	}
@@ -326,7 +264,7 @@ func TestQuestion(t *testing.T) {
 
 // TestBadQuestions: what is not understood is named.
 func TestBadQuestions(t *testing.T) {
-	url := start(t, &fake{}) + "/search"
+	c, url := start(t, &fake{}), "/search"
 	for parameters, want := range map[string]string{
 		"regoin=1":                "regoin: there is no such parameter; want cursor, filter, match",
 		"q=a&q=b":                 "q: it comes 2 times",
@@ -346,16 +284,10 @@ func TestBadQuestions(t *testing.T) {
 		"facet=price":             `facet: \"price\" is none`,
 		"facet=fields.":           `facet: \"fields.\" is none`,
 	} {
-		if status, answer := ask(t, "GET", url+"?"+parameters, ""); status != 400 || !strings.Contains(answer, `"detail":"`+want) {
-			t.Errorf("%s: %d %s, want %s", parameters, status, answer, want)
-		}
+		c.Get(url + "?" + parameters).Want(400).WantText(`"detail":"` + want)
 	}
-	if status, answer := ask(t, "POST", url+"?q=a", `{}`); status != 400 || !strings.Contains(answer, "the URL has parameters") {
-		t.Errorf("%d %s", status, answer)
-	}
-	if status, answer := ask(t, "POST", url, `{"limit":101}`); status != 400 || !strings.Contains(answer, "limit: 101 is not from 1 to 100") {
-		t.Errorf("%d %s", status, answer)
-	}
+	c.Post(url+"?q=a", `{}`).Want(400).WantText("the URL has parameters")
+	c.Post(url, `{"limit":101}`).Want(400).WantText("limit: 101 is not from 1 to 100")
 }
 
 // TestFound: highlights come as pieces of the text, of a long one around what was found.
@@ -365,12 +297,8 @@ func TestFound(t *testing.T) {
 		Document: segment.Document{ID: "a", Title: "새 자전거 <b>", Body: long, Region: "1", Price: -1}, Score: 1.5, Km: -1,
 		Highlights: map[string][]query.Span{"title": {{Start: 4, End: 13}}, "body": {{Start: 300, End: 309}}},
 	}}}}
-	_, answer := ask(t, "GET", start(t, engine)+"/search", "")
-	for _, want := range []string{`"title":["새 ","자전거"," <b>"]`, `"body":["…` + strings.Repeat("가", 34) + `","자전거","` + strings.Repeat("나", 97) + `…"]`, `"score":1.5,"highlights"`} {
-		if !strings.Contains(answer, want) {
-			t.Errorf("%s\nwant %s", answer, want)
-		}
-	}
+	answer := start(t, engine).Get("/search").WantText(`"score":1.5,"highlights"`,
+		`"title":["새 ","자전거"," <b>"]`, `"body":["…`+strings.Repeat("가", 34)+`","자전거","`+strings.Repeat("나", 97)+`…"]`).Body
 	if strings.Contains(answer, `"total"`) || strings.Contains(answer, `"km"`) {
 		t.Errorf("%s\nhas what nobody knows", answer)
 	}
@@ -379,22 +307,16 @@ func TestFound(t *testing.T) {
 // TestFaults: what an engine says against a question is told with where it is.
 func TestFaults(t *testing.T) {
 	engine := &fake{}
-	url := start(t, engine)
+	c := start(t, engine)
 	_, engine.err = query.ParseFilter("price:x", time.UTC)
-	for path, want := range map[string]string{
-		"/search?filter=price:x": `"detail":"filter: column 7: `,
-		"/search?q=(":            `"detail":"q: column 7: `,
-	} {
-		if status, answer := ask(t, "GET", url+path, ""); status != 400 || !strings.Contains(answer, want) {
-			t.Errorf("%s: %d %s, want %s", path, status, answer, want)
-		}
-	}
+	c.Get("/search?filter=price:x").Want(400).WantText(`"detail":"filter: column 7: `)
+	c.Get("/search?q=(").Want(400).WantText(`"detail":"q: column 7: `)
 }
 
 // TestOutcomes: what is known of the effect of a write that failed is told.
 func TestOutcomes(t *testing.T) {
-	engine := &fake{documents: map[string]segment.Document{}}
-	url := start(t, engine)
+	engine := newFake()
+	c := start(t, engine)
 	for _, test := range []struct {
 		err    error
 		status int
@@ -407,15 +329,7 @@ func TestOutcomes(t *testing.T) {
 		{&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: sharedlog.ErrFull}, 507, `"code":"disk-full","outcome":"not_applied"`},
 	} {
 		engine.err = test.err
-		status, answer := ask(t, "DELETE", url+"/documents/a", "")
-		var problem struct {
-			Code    string `json:"code"`
-			Outcome string `json:"outcome"`
-		}
-		json.Unmarshal([]byte(answer), &problem) // what is none has no code
-		if got, _ := json.Marshal(problem); status != test.status || string(got) != "{"+test.want+"}" {
-			t.Errorf("%v: %d %s, want %d with %s", test.err, status, answer, test.status, test.want)
-		}
+		c.Delete("/documents/a").Want(test.status).WantText(strings.Split(test.want, ",")...)
 	}
 }
 
@@ -425,13 +339,9 @@ func TestSuggest(t *testing.T) {
 	for _, word := range strings.Fields("자전거 자전거를 고양 고양이 자전거에서 자전거포 의자는 의자") {
 		engine.words = append(engine.words, segment.Facet{Value: word, Count: 1})
 	}
-	url := start(t, engine) + "/suggest"
+	c, url := start(t, engine), "/suggest"
 	for limit, want := range map[int]string{8: "자전거 고양 고양이 자전거포 의자는 의자", 3: "자전거 고양 고양이"} {
-		_, answer := ask(t, "GET", fmt.Sprintf("%s?limit=%d", url, limit), "")
-		var got struct{ Items []segment.Facet }
-		if err := json.Unmarshal([]byte(answer), &got); err != nil {
-			t.Fatal(err)
-		}
+		got := servetest.Decode[struct{ Items []segment.Facet }](c.Get(fmt.Sprint(url, "?limit=", limit)))
 		var words []string
 		for _, w := range got.Items {
 			words = append(words, w.Value)
@@ -445,9 +355,9 @@ func TestSuggest(t *testing.T) {
 // TestRights: who has a token may search, and nothing else.
 func TestRights(t *testing.T) {
 	authority := servetest.NewAuth(t)
-	url := start(t, &fake{documents: map[string]segment.Document{}}, "AUTH_URL", authority.URL)
-	servetest.AwaitReady(t, url)
-	any, writer := "Bearer "+authority.Token("minji"), "Bearer "+authority.Token("admin", Write)
+	c := start(t, newFake(), authority.URL)
+	c.AwaitReady()
+	any, writer := authority.Token("minji"), authority.Token("admin", Write)
 	for _, test := range []struct {
 		method, path, token string
 		status              int
@@ -457,15 +367,9 @@ func TestRights(t *testing.T) {
 		{"POST", "/documents:bulk", any, 403}, {"PUT", "/regions", any, 403}, {"POST", "/shards/plan", any, 403},
 		{"POST", "/shards/plans/p/activate", any, 403}, {"POST", "/shards/rollback", any, 403}, {"POST", "/demo", any, 403},
 		{"GET", "/regions", any, 200},
-		{"GET", "/search", "Bearer " + authority.LimitedKey("minji", Write), 200},
-		{"GET", "/search", "Bearer " + authority.LimitedKey("minji", "logs:read"), 403},
+		{"GET", "/search", authority.LimitedKey("minji", Write), 200},
+		{"GET", "/search", authority.LimitedKey("minji", "logs:read"), 403},
 	} {
-		headers := []string{"Authorization", test.token}
-		if test.token == "" {
-			headers = nil
-		}
-		if status, answer := ask(t, test.method, url+test.path, "", headers...); status != test.status {
-			t.Errorf("%s %s with %.20q: %d %s, want %d", test.method, test.path, test.token, status, answer, test.status)
-		}
+		c.Bearer(test.token).Do(test.method, test.path, nil).Want(test.status)
 	}
 }

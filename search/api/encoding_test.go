@@ -3,8 +3,6 @@ package api
 import (
 	"strings"
 	"testing"
-
-	"dongne/search/segment"
 )
 
 func TestBulkEncodings(t *testing.T) {
@@ -22,14 +20,14 @@ func TestBulkEncodings(t *testing.T) {
 			"id;title;region\r\nfirst;Chair;x\r\na;TITLE;x\r\n",
 			`{"id":"first","title":"Chair","region":"x"}` + "\n\n" + `{"id":"a","title":"TITLE","region":"x"}`,
 		} {
-			engine := &fake{documents: map[string]segment.Document{}}
+			engine := newFake()
 			body = strings.Replace(body, "TITLE", test.title, 1)
-			status, answer := ask(t, "POST", start(t, engine)+"/documents:bulk", body, "Content-Type", "text/plain"+test.charset)
-			if got := engine.documents["a"].Title; got != test.want || !strings.Contains(answer, test.problem) {
-				t.Errorf("%q%s: stored %q, %s; want %q, %s", body, test.charset, got, answer, test.want, test.problem)
+			reply := start(t, engine).Post("/documents:bulk", body, "Content-Type", "text/plain"+test.charset).WantText(test.problem)
+			if got := engine.documents["a"].Title; got != test.want {
+				t.Errorf("%q%s: stored %q, want %q", body, test.charset, got, test.want)
 			}
-			if test.problem != "" && (status != 400 || len(engine.documents) > 0) {
-				t.Errorf("%q%s: status %d and %d documents, want 400 and none", body, test.charset, status, len(engine.documents))
+			if test.problem != "" && (reply.Status != 400 || len(engine.documents) > 0) {
+				t.Errorf("%q%s: status %d and %d documents, want 400 and none", body, test.charset, reply.Status, len(engine.documents))
 			}
 		}
 	}

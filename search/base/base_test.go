@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // logOf returns so many slots with some writes each, and what reads them.
@@ -60,17 +62,13 @@ func TestFile(t *testing.T) {
 			}
 			return read(slot)
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		f.Close()
 		f = next
 	}
 	defer f.Close()
 	opened, err := Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer opened.Close()
 	for _, f := range []*File{f, opened} {
 		got := readAll(t, f)
@@ -85,20 +83,14 @@ func TestDamaged(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base")
 	_, read := logOf(rand.New(rand.NewPCG(1, 0)), 10, 10)
 	f, err := Create(path, 10, read)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	f.Close()
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	refuse := func(data []byte, how string, at int) {
 		t.Helper()
 		other := fmt.Sprint(path, how, at)
-		if err := os.WriteFile(other, data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(other, data, 0o600))
 		if _, err := Open(other); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%s at byte %d: %v, want %v", how, at, err, ErrDamaged)
 		}
@@ -116,9 +108,7 @@ func TestCreateFails(t *testing.T) {
 	path, broken := filepath.Join(t.TempDir(), "base"), errors.New("broken")
 	_, read := logOf(rand.New(rand.NewPCG(1, 0)), 20, 20)
 	f, err := Create(path, 20, read)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer f.Close()
 	if _, err := Create(path, 30, func(slot uint64) (uint64, []Write, error) {
 		if slot > 10 {
@@ -135,5 +125,16 @@ func TestCreateFails(t *testing.T) {
 	defer again.Close()
 	if files, err := os.ReadDir(filepath.Dir(path)); len(files) != 1 || err != nil {
 		t.Errorf("%d files, %v", len(files), err)
+	}
+}
+
+// TestStored reads a file that release 69627d4 wrote. Release aa7bca6 has the same format.
+func TestStored(t *testing.T) {
+	f, err := Open("testdata/69627d4")
+	testcheck.NoError(t, err)
+	defer f.Close()
+	got := readAll(t, f)
+	if len(got) != 6 || got[5].Seq != 3<<16|1 || string(got[5].Data) != "second" {
+		t.Errorf("the writes are %v", got)
 	}
 }

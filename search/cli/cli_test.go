@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
 	"dongne/search/api"
 )
 
@@ -115,9 +116,7 @@ func TestGenerate(t *testing.T) {
 		t.Errorf("%d listings; regions: %.200s", len(lines), out)
 	}
 	reader, writer, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	reader.Close()
 	defer writer.Close()
 	var fault bytes.Buffer
@@ -138,9 +137,7 @@ func TestLoad(t *testing.T) {
 	io.WriteString(z, text.String())
 	z.Close()
 	file := filepath.Join(t.TempDir(), "a.ndjson.gz")
-	if err := os.WriteFile(file, packed.Bytes(), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(file, packed.Bytes(), 0o600))
 	s := &service{keys: map[string]int{}, faults: []int{0, 503, 200, 0, 429}}
 	server := httptest.NewServer(s)
 	defer server.Close()

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
 )
 
 func TestLoadEncodings(t *testing.T) {
@@ -13,9 +14,7 @@ func TestLoadEncodings(t *testing.T) {
 	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*pieceLines)
 	late := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
 	for name, text := range map[string]string{"ascii": ascii, "late": late} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	for _, test := range []struct {
 		args, stdin string

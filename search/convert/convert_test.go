@@ -8,6 +8,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/search/convert"
 )
 
@@ -114,9 +115,7 @@ func TestRefused(t *testing.T) {
 		}
 	}
 	r, err := convert.Open(io.MultiReader(strings.NewReader("{}\r\n"), iotest.ErrReader(iotest.ErrTimeout)), convert.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if line, err := r.Next(); string(line.JSON) != "{}" || err != nil {
 		t.Errorf("before a fault: %s, %v", line.JSON, err)
 	}
@@ -127,9 +126,7 @@ func TestRefused(t *testing.T) {
 
 func TestColumns(t *testing.T) {
 	columns, err := convert.ParseColumns("title=품목, region=b,fields.색=colour,ignore=비고,ignore=가격,")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	got, r, err := read("품목,b,id,colour,크기,비고,가격\n의자,r1,2,빨강,대,x,?\n", convert.Options{Columns: columns})
 	if want := `2 {"fields":{"색":"빨강","크기":"대"},"id":"2","region":"r1","title":"의자"}` + "\n"; got != want || err != nil || fmt.Sprint(r.Fields, r.Table) != "[크기] true" {
 		t.Errorf("%s, want %s; %v, fields %q", got, want, err, r.Fields)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/text"
 	"dongne/search/node"
 	"dongne/search/query"
@@ -26,9 +27,7 @@ func (c *cluster) open(t testing.TB) *Engine {
 	t.Helper()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	e, err := Open(t.Context(), c.address("listings"), shards, c.Client(), func() time.Time { now = now.Add(time.Second); return now })
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return e
 }
 
@@ -313,9 +312,7 @@ func TestLayout(t *testing.T) {
 	}
 	c := newCluster(t)
 	first, second := c.open(t), c.open(t)
-	if err := first.SetRegions(t.Context(), regions); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, first.SetRegions(t.Context(), regions))
 	if err := second.SetRegions(t.Context(), regions); err != nil {
 		t.Errorf("the same regions again: %v", err)
 	}
@@ -323,9 +320,7 @@ func TestLayout(t *testing.T) {
 		t.Errorf("other regions: %v", err)
 	}
 	one, err := first.Shards(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	write(t, first, listing("1", "자전거", "a"), listing("2", "자전거", "a"))
 	third := c.open(t)
 	other, err := third.Shards(t.Context())

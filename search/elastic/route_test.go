@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve"
+	"dongne/internal/testcheck"
 	"dongne/search/api"
 )
 
@@ -23,15 +24,11 @@ func TestTable(t *testing.T) {
 	}
 	handler, err := serve.New(t.Context(), serve.Env(serve.Common("search", 8084), func(string) string { return "" }), io.Discard,
 		serve.Service{Name: "search", Routes: api.Routes(e, places), Refusals: api.Refusals})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	server := httptest.NewServer(handler)
 	defer server.Close()
 	answer, err := http.Post(server.URL+"/documents:bulk", "text/csv", strings.NewReader("번호;상품명;경도;위도\n1;의자;127,05;37,5\n2;;1;1\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer answer.Body.Close()
 	said, err := io.ReadAll(answer.Body)
 	d, missing := e.Document(t.Context(), "1")

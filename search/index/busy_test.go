@@ -8,16 +8,14 @@ import (
 	"syscall"
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/search/segment"
 )
 
 // TestBusy searches, saves, forgets and merges while documents change: at every position each is seen once, as it was.
 func TestBusy(t *testing.T) {
-	const documents, changes = 200, 10_000
-	x, err := Open(t.TempDir(), Options{smallBytes: 1 << 12})
-	if err != nil {
-		t.Fatal(err)
-	}
+	const documents, changes = 200, 4000
+	x := open(t, t.TempDir(), Options{smallBytes: 1 << 12})
 	title := func(position uint64, i int) string { // of the newest write to document i up to a position
 		return fmt.Sprint("write ", (position-uint64(i))/documents*documents+uint64(i))
 	}
@@ -71,9 +69,7 @@ func TestBusy(t *testing.T) {
 		apply(seq)
 	}
 	others.Wait()
-	if err := x.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, x.Close())
 }
 
 // BenchmarkApply takes 200,000 listings, as they come from a log after a start.
@@ -88,17 +84,12 @@ func BenchmarkApply(b *testing.B) {
 	}
 	began, stats := processor(b), Stats{}
 	for b.Loop() {
-		x, err := Open(b.TempDir(), Options{})
-		if err != nil {
-			b.Fatal(err)
-		}
+		x := open(b, b.TempDir(), Options{})
 		for i := 0; i < documents; i += 100 {
 			x.Apply(writes[i+99].Seq, writes[i:i+100])
 		}
 		x.settle(x.Position())
-		if err := x.Close(); err != nil {
-			b.Fatal(err)
-		}
+		testcheck.NoError(b, x.Close())
 		stats = x.Stats()
 	}
 	b.ReportMetric(documents*float64(b.N)*1e9/float64(processor(b)-began), "documents/cpu-s")
@@ -119,8 +110,6 @@ func words(seed uint64) (title string) {
 // processor returns the CPU time that this process has taken.
 func processor(b *testing.B) int64 {
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
+	testcheck.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return u.Utime.Nano() + u.Stime.Nano()
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 	"dongne/search/segment"
 )
 
@@ -18,10 +20,7 @@ import (
 func small(t *testing.T) (files map[string][]byte, want map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
-	x, err := Open(dir, Options{manual: true, smallBytes: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	for seq := uint64(1); seq <= 90; seq++ {
 		w := write(seq, fmt.Sprint("d", seq*seq%67), fmt.Sprint("title ", seq))
 		if seq%10 == 0 {
@@ -32,12 +31,9 @@ func small(t *testing.T) (files map[string][]byte, want map[string]string) {
 			x.settle(seq)
 		}
 	}
-	if want, err = seen(t, x, 90); err != nil {
-		t.Fatal(err)
-	}
-	if err := x.Close(); err != nil {
-		t.Fatal(err)
-	}
+	want, err := seen(t, x, 90)
+	testcheck.NoError(t, err)
+	testcheck.NoError(t, x.Close())
 	files = map[string][]byte{}
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
@@ -54,9 +50,7 @@ func TestDamage(t *testing.T) {
 	files, want := small(t)
 	dir := t.TempDir()
 	try := func(name, what string, data []byte) {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.RemoveAll(dir))
 		os.Mkdir(dir, 0o700)
 		for file, whole := range files {
 			if file == name {
@@ -91,7 +85,7 @@ func TestDamage(t *testing.T) {
 			}
 		}
 	}
-	const step = 13
+	step := 13 * 8 / testsize.Fewer(8)
 	for name, whole := range files {
 		try(name, "missing", nil)
 		for at := 0; at < len(whole); at += step {
@@ -111,15 +105,10 @@ func TestDamagedLater(t *testing.T) {
 	for name, data := range files {
 		os.WriteFile(filepath.Join(dir, name), data, 0o600)
 	}
-	x, err := Open(dir, Options{manual: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, dir, Options{manual: true})
 	newest := (*x.parts.Load())[0]
 	f, err := os.OpenFile(filepath.Join(dir, newest.place.Load().file), os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	f.WriteAt([]byte("?"), 3)
 	f.Close()
 	v, err := newest.Version(0)
@@ -131,12 +120,8 @@ func TestDamagedLater(t *testing.T) {
 		t.Errorf("a search: %v; damaged: %v", err, x.Damaged())
 	}
 	x.tend()
-	if err := x.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if x, err = Open(dir, Options{manual: true}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, x.Close())
+	x = open(t, dir, Options{manual: true})
 	titles, err := seen(t, x, 100)
 	if err != nil || titles["d1"] != "new" || len(x.Damaged()) != 1 {
 		t.Errorf("after a restart: %v, %v; damaged: %v", titles, err, x.Damaged())
@@ -145,16 +130,11 @@ func TestDamagedLater(t *testing.T) {
 
 // TestHitsOutlive: what a search found can be read after the segment was merged and its file deleted.
 func TestHitsOutlive(t *testing.T) {
-	x, err := Open(t.TempDir(), Options{manual: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, t.TempDir(), Options{manual: true})
 	x.Apply(1, []Write{write(1, "a", "one")})
 	x.Checkpoint()
 	f := at(t, 1)
-	if err := x.Search(t.Context(), f); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, x.Search(t.Context(), f))
 	x.Apply(2, []Write{write(2, "b", "two")})
 	x.Checkpoint()
 	runtime.GC()
@@ -169,10 +149,7 @@ func TestHitsOutlive(t *testing.T) {
 // TestLargeMerges: large merged segments are in files at once, and in memory while nothing can be written. No file stays that nobody reads.
 func TestLargeMerges(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
-	x, err := Open(dir, Options{manual: true, smallBytes: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	want := map[string]string{}
 	grow := func(by uint64) {
 		for from := x.Position(); x.Position() < from+by; {
@@ -200,52 +177,33 @@ func TestLargeMerges(t *testing.T) {
 	if inFiles := count(); inFiles == 0 || len(files) != inFiles {
 		t.Errorf("%d segments are read from files, there are %v", inFiles, files)
 	}
-	if err := os.Rename(dir, dir+".away"); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.Rename(dir, dir+".away"))
 	grow(40)
-	if err := os.Rename(dir+".away", dir); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.Rename(dir+".away", dir))
 	grow(40)
-	if err := x.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if x, err = Open(dir, Options{manual: true, smallBytes: 1}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, x.Close())
+	x = open(t, dir, Options{manual: true, smallBytes: 1})
 	grow(1)
 }
 
 // TestDamagedMerge: a segment that cannot be read stays as it is, while the others are merged.
 func TestDamagedMerge(t *testing.T) {
-	x, err := Open(t.TempDir(), Options{manual: true, smallBytes: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, t.TempDir(), Options{manual: true, smallBytes: 1})
 	const segments = 4
 	for seq := uint64(1); seq <= segments; seq++ {
 		x.Apply(seq, []Write{write(seq, fmt.Sprint(seq), "title")})
 		x.settle(seq)
 	}
 	for range 2 { // now it is quiet, and all could be merged
-		if _, err := x.Checkpoint(); err != nil {
-			t.Fatal(err)
-		}
+		checkpoint(t, x)
 	}
 	path := filepath.Join(x.dir, (*x.parts.Load())[1].place.Load().file)
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	data[3]++
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(path, data, 0o600))
 	x.tend()
-	if _, err := x.Checkpoint(); err != nil {
-		t.Fatal(err)
-	}
+	checkpoint(t, x)
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
 	if damaged := x.Damaged(); len(damaged) != 1 || damaged[0].File != filepath.Base(path) || len(files) != x.Stats().Segments {
 		t.Errorf("damaged: %v; files: %v, %+v", damaged, files, x.Stats())
@@ -255,14 +213,9 @@ func TestDamagedMerge(t *testing.T) {
 // TestNoDisk: while nothing can be written, documents are taken and found; afterwards they are saved.
 func TestNoDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
-	x, err := Open(dir, Options{manual: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, dir, Options{manual: true})
 	x.Apply(1, []Write{write(1, "a", "one")})
-	if err := os.Rename(dir, dir+".away"); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.Rename(dir, dir+".away"))
 	if position, err := x.Checkpoint(); position != 0 || err == nil || !strings.HasPrefix(err.Error(), "index: checkpoint: ") {
 		t.Errorf("Checkpoint without a directory: %d, %v", position, err)
 	}
@@ -271,15 +224,9 @@ func TestNoDisk(t *testing.T) {
 	if titles, err := seen(t, x, 2); err != nil || !maps.Equal(titles, want) {
 		t.Errorf("%v, %v", titles, err)
 	}
-	if err := os.Rename(dir+".away", dir); err != nil {
-		t.Fatal(err)
-	}
-	if err := x.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if x, err = Open(dir, Options{manual: true}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.Rename(dir+".away", dir))
+	testcheck.NoError(t, x.Close())
+	x = open(t, dir, Options{manual: true})
 	if titles, err := seen(t, x, 2); err != nil || !maps.Equal(titles, want) {
 		t.Errorf("opened again: %v, %v", titles, err)
 	}

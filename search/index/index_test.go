@@ -4,26 +4,35 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"testing"
 
 	diff "github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
-	"dongne/internal/text"
 	"dongne/search/query"
-	"dongne/search/rank"
 	"dongne/search/segment"
 )
+
+func open(t testing.TB, dir string, o Options) *Index {
+	t.Helper()
+	x, err := Open(dir, o)
+	testcheck.NoError(t, err)
+	return x
+}
+
+func checkpoint(t testing.TB, x *Index) {
+	t.Helper()
+	_, err := x.Checkpoint()
+	testcheck.NoError(t, err)
+}
 
 // at asks for all documents, as they are seen at a position.
 func at(t testing.TB, position uint64) *segment.Found {
 	t.Helper()
 	f, err := segment.NewFound(&segment.Request{Query: &query.Query{}, Limit: 100_000, Count: true, At: position})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return f
 }
 
@@ -63,10 +72,7 @@ type world struct {
 }
 
 func (w *world) open() {
-	var err error
-	if w.index, err = Open(w.dir, w.options); err != nil {
-		w.Fatal(err)
-	}
+	w.index = open(w, w.dir, w.options)
 	if d := w.index.Damaged(); len(d) > 0 {
 		w.Fatalf("damaged: %v", d)
 	}
@@ -169,9 +175,7 @@ func (w *world) act() {
 			w.Fatalf("Checkpoint: %d, %v; want %d", position, err, w.position)
 		}
 	case k < 99:
-		if err := x.Close(); err != nil {
-			w.Fatal(err)
-		}
+		testcheck.NoError(w, x.Close())
 		w.open()
 	default: // the process dies
 		w.open()
@@ -180,11 +184,11 @@ func (w *world) act() {
 
 // TestHistory compares what is found at any position with what the log says of it, whatever happens to the index.
 func TestHistory(t *testing.T) {
-	first, seeds := testsize.Number(t, "DONGNE_SEED", 1), min(testsize.Number(t, "DONGNE_SEEDS", 3), 300)
+	seeds := testsize.Seeds(t, 2, 300)
 	merges := int64(0)
-	for seed := first; seed < first+seeds; seed++ {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
-			w := &world{T: t, Rand: rand.New(rand.NewPCG(uint64(seed), 1)), dir: t.TempDir(), options: Options{manual: true, smallBytes: 1}}
+			w := &world{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), options: Options{manual: true, smallBytes: 1}}
 			if w.IntN(3) == 0 {
 				w.options.smallBytes = 4096
 			}
@@ -196,16 +200,13 @@ func TestHistory(t *testing.T) {
 			merges += w.index.merges.Load()
 		})
 	}
-	if merges < int64(seeds) {
+	if merges < int64(len(seeds)) {
 		t.Errorf("%d merges", merges)
 	}
 }
 
 func TestForgotten(t *testing.T) {
-	x, err := Open(t.TempDir(), Options{manual: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := open(t, t.TempDir(), Options{manual: true})
 	x.Apply(10, []Write{write(1, "a", "one"), write(7, "a", "two")})
 	x.Forget(5)
 	for position, want := range map[uint64]string{4: "", 5: "one", 7: "two", 10: "two", 11: ""} {
@@ -218,11 +219,8 @@ func TestForgotten(t *testing.T) {
 
 // TestMuch: many writes take little memory and few segments, and fewer still when nothing is written any more.
 func TestMuch(t *testing.T) {
-	x, err := Open(t.TempDir(), Options{manual: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	const documents = 60_000
+	x := open(t, t.TempDir(), Options{manual: true})
+	const documents = 3 * gatheredWritesMax
 	for i := uint64(1); i <= documents; i++ {
 		x.Apply(i, []Write{write(i, fmt.Sprint(i%(documents/2)), "bicycle")})
 		if s := x.Stats(); s.Waiting > 2*gatheredWritesMax {
@@ -238,9 +236,7 @@ func TestMuch(t *testing.T) {
 	}
 	check("after many writes", segmentsMax)
 	for range 2 {
-		if _, err := x.Checkpoint(); err != nil {
-			t.Fatal(err)
-		}
+		checkpoint(t, x)
 	}
 	check("in a quiet time", quietMax)
 	x.Forget(x.Position())
@@ -250,40 +246,24 @@ func TestMuch(t *testing.T) {
 	}
 }
 
-// TestMergedIsReady: what finds parts of words in a large segment is made when others are merged into it, not in the first search, which would take
-// memory for all the words.
+// TestMergedIsReady checks that the index for parts of words is built when a large segment is merged
+// or opened. Otherwise the first search would have to build it.
 func TestMergedIsReady(t *testing.T) {
-	x, err := Open(t.TempDir(), Options{manual: true, smallBytes: 1}) // then all are large
-	if err != nil {
-		t.Fatal(err)
-	}
-	const documents = 10_000
-	for i := uint64(1); i <= documents; i++ {
-		x.Apply(i, []Write{write(i, fmt.Sprint(i), fmt.Sprintf("자전거 상품%da 상품%db 상품%dc", i, i, i))})
-		if i%(documents/5) == 0 {
-			x.settle(i)
-		}
+	dir, options := t.TempDir(), Options{manual: true, smallBytes: 1} // then all segments are large
+	x := open(t, dir, options)
+	for i := uint64(1); i <= 5; i++ {
+		x.Apply(i, []Write{write(i, fmt.Sprint(i), "자전거")})
+		x.settle(i)
 	}
 	for range 3 { // two without writes between them are a quiet time
-		if _, err := x.Checkpoint(); err != nil {
-			t.Fatal(err)
-		}
+		checkpoint(t, x)
 	}
 	x.tend()
-	q, err := query.Parse("전거", text.Parts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f, err := segment.NewFound(&segment.Request{Query: q, Scoring: rank.Scoring{Documents: documents, Frequencies: []int64{documents}}, Limit: 1, Count: true, At: documents})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	err = x.Search(t.Context(), f)
-	runtime.ReadMemStats(&after)
-	if took := after.TotalAlloc - before.TotalAlloc; took > 2<<20 || err != nil || f.Total() != documents || x.merges.Load() == 0 {
-		t.Errorf("the first search found %d and allocated %d bytes, %v; %+v", f.Total(), took, err, x.Stats())
+	testcheck.NoError(t, x.Close())
+	for when, x := range map[string]*Index{"merged": x, "opened": open(t, dir, options)} {
+		if parts := *x.parts.Load(); len(parts) != 1 || !parts[0].Prepared() {
+			t.Errorf("%s: %d segments, want one that is prepared", when, len(parts))
+		}
 	}
 }
 

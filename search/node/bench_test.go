@@ -3,6 +3,7 @@ package node_test
 import (
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/text"
 	"dongne/search/demo"
 	"dongne/search/node"
@@ -15,9 +16,7 @@ func filled(b *testing.B, documents int) (*node.Node, []segment.Near) {
 	n := open(b, node.Config{Dir: b.TempDir()})
 	b.Cleanup(func() { n.Close() })
 	regions := demo.Regions(1, 1000)
-	if err := n.SetRegions(b.Context(), regions); err != nil {
-		b.Fatal(err)
-	}
+	testcheck.NoError(b, n.SetRegions(b.Context(), regions))
 	listing := demo.Listings(1, regions)
 	for range documents / 1000 {
 		writes := make([]node.Write, 1000)
@@ -29,9 +28,7 @@ func filled(b *testing.B, documents int) (*node.Node, []segment.Near) {
 			b.Fatal(err)
 		}
 	}
-	if err := n.Count(b.Context()); err != nil {
-		b.Fatal(err)
-	}
+	testcheck.NoError(b, n.Count(b.Context()))
 	places := make([]segment.Near, len(regions))
 	for i, r := range regions {
 		places[i] = segment.Near{Lon: r.Lon, Lat: r.Lat, Km: 6}

@@ -1,3 +1,5 @@
+//go:build system
+
 package node_test
 
 import (
@@ -11,10 +13,10 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/testcheck"
 	"dongne/search/base"
 	"dongne/search/node"
 	"dongne/search/segment"
-	"dongne/search/shard"
 )
 
 // TestCompact: the log loses its beginning, and nothing else is lost: at whichever step the process ends, with the indexes or without them, and when
@@ -26,22 +28,15 @@ func TestCompact(t *testing.T) {
 		config := node.Config{Dir: dir, Shards: 3}.Spare(1)
 		n := open(t, config)
 		defer n.Close()
-		if err := n.SetRegions(t.Context(), m.regions); err != nil {
-			t.Fatal(err)
-		}
-		write := func() {
-			for range 100 {
-				m.write(t, n)
-			}
-		}
+		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
 		after := ""
 		for round := range 2 {
-			write()
+			m.writeTimes(t, n, 100)
 			written := len(m.where)
 			time.Sleep(2*time.Minute + 50*time.Millisecond) // between two ticks: then no file changes
 			_, cursor := page(t, n, "", 10)
 			want, _ := page(t, n, cursor, 1000)
-			write()
+			m.writeTimes(t, n, 100)
 			time.Sleep(2 * time.Minute)
 			synctest.Wait()
 			torn, untrimmed := copyOf(t, dir), copyOf(t, dir)
@@ -65,24 +60,14 @@ func TestCompact(t *testing.T) {
 					if got, _ := page(t, again, cursor, 1000); !slices.Equal(got, want) {
 						t.Errorf("round %d: the second page has %d documents, want the %d from before", round, len(got), len(want))
 					}
-					if err := again.Close(); err != nil {
-						t.Error(err)
-					}
+					testcheck.NoError(t, again.Close())
 				}
 			}
 		}
-		p, err := n.Plan(t.Context(), 8, shard.Weights{})
-		if err == nil {
-			err = n.Activate(t.Context(), p.ID)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, reshard(t, n, n, 8))
 		m.check(t, n)
 
-		if err := os.Remove(filepath.Join(after, "log/base")); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.Remove(filepath.Join(after, "log/base")))
 		config.Dir = after
 		if _, err := node.Open(t.Context(), config); err == nil || !strings.Contains(err.Error(), "missing") {
 			t.Errorf("a log without its beginning: %v", err)
@@ -93,10 +78,7 @@ func TestCompact(t *testing.T) {
 // page returns the IDs of a page.
 func page(t *testing.T, n *node.Node, cursor string, limit int) (ids []string, next string) {
 	t.Helper()
-	f, err := n.Search(t.Context(), node.Search{Sort: segment.Newest, Limit: limit, Cursor: cursor})
-	if err != nil {
-		t.Fatal(err)
-	}
+	f := search(t, n, node.Search{Sort: segment.Newest, Limit: limit, Cursor: cursor})
 	for _, item := range f.Items {
 		ids = append(ids, item.Document.ID)
 	}
@@ -107,20 +89,14 @@ func page(t *testing.T, n *node.Node, cursor string, limit int) (ids []string, n
 func cutOff(t *testing.T, dir string) (slots, documents int) {
 	t.Helper()
 	log, report, err := filelog.Open(filepath.Join(copyOf(t, dir), "log"), filelog.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer log.Close()
 	f, err := base.Open(filepath.Join(dir, "log", "base"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer f.Close()
 	for slot := uint64(0); slot < f.Slot(); {
 		upto, writes, err := f.Read(slot + 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		slot, documents = upto, documents+len(writes)
 	}
 	return int(report.First - 1), documents
@@ -132,25 +108,19 @@ func copyFile(t *testing.T, from, to, name, as string) {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(to, as), data, 0o600)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 }
 
 func copyShards(t *testing.T, from, to string) {
 	t.Helper()
 	shards := filepath.Join(to, "shards")
-	if err := errors.Join(os.RemoveAll(shards), os.CopyFS(shards, os.DirFS(filepath.Join(from, "shards")))); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, errors.Join(os.RemoveAll(shards), os.CopyFS(shards, os.DirFS(filepath.Join(from, "shards")))))
 }
 
 // withoutShards copies the files of a node but for its indexes.
 func withoutShards(t *testing.T, dir string) string {
 	t.Helper()
 	to := copyOf(t, dir)
-	if err := os.RemoveAll(filepath.Join(to, "shards")); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.RemoveAll(filepath.Join(to, "shards")))
 	return to
 }

@@ -3,7 +3,6 @@ package node
 // Since returns how many bytes a node counts behind the base of a shared log after it was restored from a snapshot.
 func Since(snapshot []byte) (int64, error) {
 	n := &Node{}
-	n.held.Store(new([]*held))
 	err := machine{n}.Restore(snapshot)
 	return n.state.Base.Since, err
 }
@@ -13,3 +12,6 @@ func (c Config) Spare(bytes int64) Config {
 	c.spareBytes = bytes
 	return c
 }
+
+// WordsPrepared reports whether the collection's lexicon has its index for parts of words.
+func (n *Node) WordsPrepared() bool { return n.words.whole.Load().Prepared() }

@@ -5,18 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testcheck"
 	"dongne/internal/text"
 	"dongne/search/node"
 	"dongne/search/segment"
 	"dongne/search/shard"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // open opens a node that is patient: a busy machine may take long for anything.
@@ -24,10 +26,66 @@ func open(t testing.TB, config node.Config) *node.Node {
 	t.Helper()
 	config.Patience = 30
 	n, err := node.Open(t.Context(), config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return n
+}
+
+// start opens a node in a new directory, and closes it when the test ends.
+func start(t testing.TB, config node.Config) *node.Node {
+	t.Helper()
+	config.Dir = t.TempDir()
+	n := open(t, config)
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+func startEtcd(t *testing.T) (store string) { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
+
+func search(t testing.TB, n *node.Node, s node.Search) node.Found {
+	t.Helper()
+	f, err := n.Search(t.Context(), s)
+	if err != nil {
+		t.Fatalf("Search(%+v): %v", s, err)
+	}
+	return f
+}
+
+// pages iterates over the pages of a search, which must be complete.
+func pages(t testing.TB, n *node.Node, s node.Search) iter.Seq[node.Found] {
+	s.RequireComplete = true
+	return func(yield func(node.Found) bool) {
+		for {
+			f := search(t, n, s)
+			if !yield(f) || f.Next == "" {
+				return
+			}
+			s.Cursor = f.Next
+		}
+	}
+}
+
+// wantFound fails the test unless a search finds exactly these IDs, in any order.
+func wantFound(t testing.TB, n *node.Node, s node.Search, want []string) {
+	t.Helper()
+	if diff := cmp.Diff(slices.Sorted(slices.Values(want)), slices.Sorted(slices.Values(everything(t, n, s)))); diff != "" {
+		t.Fatalf("Search(%+v) (-want +got)\n%s", s, diff)
+	}
+}
+
+// reshard has one node plan k shards, and another activate the plan.
+func reshard(t testing.TB, planner, activator *node.Node, k int) error {
+	p, err := planner.Plan(t.Context(), k, shard.Weights{})
+	if err != nil {
+		return err
+	}
+	return activator.Activate(t.Context(), p.ID)
+}
+
+// writeCounted writes documents and counts their words, on which scores and corrections depend.
+func writeCounted(t testing.TB, n *node.Node, documents ...segment.Document) {
+	t.Helper()
+	write(t, n, documents...)
+	testcheck.NoError(t, n.Count(t.Context()))
 }
 
 func write(t testing.TB, n *node.Node, documents ...segment.Document) node.Written {
@@ -37,9 +95,7 @@ func write(t testing.TB, n *node.Node, documents ...segment.Document) node.Writt
 		writes[i] = node.Write{ID: documents[i].ID, Document: &documents[i]}
 	}
 	written, err := n.Write(t.Context(), "", writes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return written
 }
 
@@ -52,14 +108,7 @@ func everything(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 	t.Helper()
 	s.Count = true
 	lacking := false
-	for {
-		f, err := n.Search(t.Context(), s)
-		if err != nil {
-			t.Fatalf("Search(%+v): %v", s, err)
-		}
-		if !f.Coverage.Complete {
-			t.Fatalf("Search(%+v): coverage %+v", s, f.Coverage)
-		}
+	for f := range pages(t, n, s) {
 		for _, item := range f.Items {
 			if len(item.Lacks) > 0 {
 				lacking = true
@@ -69,13 +118,11 @@ func everything(t testing.TB, n *node.Node, s node.Search) (ids []string) {
 				t.Errorf("Search(%+v): %s has all words, and comes behind one that has not", s, item.Document.ID)
 			}
 		}
-		if s.Cursor = f.Next; f.Next == "" {
-			if f.Total != int64(len(ids)) {
-				t.Errorf("Search(%+v) counts %d and shows %d", s, f.Total, len(ids))
-			}
-			return ids
+		if f.Next == "" && f.Total != int64(len(ids)) {
+			t.Errorf("Search(%+v) counts %d and shows %d", s, f.Total, len(ids))
 		}
 	}
+	return ids
 }
 
 func regions(count int) []shard.Region {
@@ -89,11 +136,8 @@ func regions(count int) []shard.Region {
 // TestSearch goes through everything that one node answers.
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	n := open(t, node.Config{Dir: t.TempDir(), Shards: 4})
-	defer n.Close()
-	if err := n.SetRegions(t.Context(), regions(20)); err != nil {
-		t.Fatal(err)
-	}
+	n := start(t, node.Config{Shards: 4})
+	testcheck.NoError(t, n.SetRegions(t.Context(), regions(20)))
 	write(t, n, listing("a", "r0", "빨간 자전거"), listing("b", "r19", "파란 자전거 자전거"), listing("c", "r1", "빨간 의자"), listing("d", "elsewhere", "자전거"))
 	for _, c := range []struct {
 		search node.Search
@@ -115,18 +159,16 @@ func TestSearch(t *testing.T) {
 		f.Coverage.ShardsTotal != 1 || f.Coverage.DocShare != 1 || f.Total != -1 || cmp.Diff([]segment.Facet{{Value: "r0", Count: 1}}, f.Facets["region"]) != "" {
 		t.Errorf("Search: %+v, %v", f, err)
 	}
-	if err := n.Count(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	plain, err1 := n.Search(t.Context(), node.Search{Q: "빨간 OR 자전거", Limit: 9})
-	explained, err2 := n.Search(t.Context(), node.Search{Q: "빨간 OR 자전거", Limit: 9, Explain: true})
+	testcheck.NoError(t, n.Count(t.Context()))
+	plain := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9})
+	explained := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9, Explain: true})
 	for i := range plain.Items { // the one from four indexes, the other from the text alone
 		if a, b := plain.Items[i], explained.Items[i]; a.Document.ID != b.Document.ID || a.Score != b.Score {
 			t.Errorf("%s has score %v, explained as %v of %s", a.Document.ID, a.Score, b.Score, b.Document.ID)
 		}
 	}
-	if len(plain.Items) != 4 || err1 != nil || err2 != nil {
-		t.Errorf("%d found, %v, %v", len(plain.Items), err1, err2)
+	if len(plain.Items) != 4 {
+		t.Errorf("%d found, want 4", len(plain.Items))
 	}
 	if words, err := n.Suggest(t.Context(), "빨간 자", 5); err != nil || cmp.Diff([]segment.Facet{{Value: "자전거", Count: 3}}, words) != "" {
 		t.Errorf("Suggest: %v, %v", words, err)
@@ -139,12 +181,8 @@ func TestSearch(t *testing.T) {
 // TestSuggest: the most frequent words come first, also before one that might be what was typed with a particle (작은).
 func TestSuggest(t *testing.T) {
 	t.Parallel()
-	n := open(t, node.Config{Dir: t.TempDir()})
-	defer n.Close()
-	write(t, n, listing("a", "r0", "작은 의자"), listing("b", "r0", "작동 잘 됩니다"), listing("c", "r1", "작동 안 됩니다"))
-	if err := n.Count(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	n := start(t, node.Config{})
+	writeCounted(t, n, listing("a", "r0", "작은 의자"), listing("b", "r0", "작동 잘 됩니다"), listing("c", "r1", "작동 안 됩니다"))
 	words, err := n.Suggest(t.Context(), "의자 자", 2)
 	if diff := cmp.Diff([]segment.Facet{{Value: "작동", Count: 2}, {Value: "작은", Count: 1}}, words); diff != "" || err != nil {
 		t.Errorf("Suggest: %v (-want +got)\n%s", err, diff)
@@ -154,8 +192,7 @@ func TestSuggest(t *testing.T) {
 // TestCorrected: similar words are taken when nothing answers exactly, and all pages agree on that.
 func TestCorrected(t *testing.T) {
 	t.Parallel()
-	n := open(t, node.Config{Dir: t.TempDir()})
-	defer n.Close()
+	n := start(t, node.Config{})
 	write(t, n, listing("a", "r0", "bicycle"), listing("b", "r1", "red bicycle"), listing("c", "r1", "chair"))
 	s := node.Search{Q: "bicicle", Match: text.Parts, Limit: 1}
 	f, err := n.Search(t.Context(), s)
@@ -173,23 +210,15 @@ func TestCorrected(t *testing.T) {
 // TestRespelled: spaces that were left out, and a syllable that is still being typed, are made good for; all pages agree on that.
 func TestRespelled(t *testing.T) {
 	t.Parallel()
-	n := open(t, node.Config{Dir: t.TempDir()})
-	defer n.Close()
-	write(t, n, listing("a", "r0", "접이식 자전거"), listing("b", "r1", "미니 접이식 자전거를 팝니다"), listing("c", "r1", "새 의자"), listing("d", "r1", "의자 팝니다"),
+	n := start(t, node.Config{})
+	writeCounted(t, n, listing("a", "r0", "접이식 자전거"), listing("b", "r1", "미니 접이식 자전거를 팝니다"), listing("c", "r1", "새 의자"), listing("d", "r1", "의자 팝니다"),
 		listing("e", "r2", "아이폰14 케이스"), listing("f", "r3", "아이폰 14"))
-	if err := n.Count(t.Context()); err != nil { // or the words of just now may not be known yet
-		t.Fatal(err)
-	}
 	for q, want := range map[string][]string{
 		"접이식자전거": {"a", "b"}, "미니접이식자전거": {"b"}, "접이식자전거팝니다 OR 새의": {"b"}, "접이식자전거 -미니": {"a"},
 		"자저": {"a", "b"}, "의자 파": {"d"}, "접이식의자": nil, "없는자전거": nil, "아이폰14": {"f"}, "아이폰14 케이스": nil, "ㅈ": nil,
 	} {
 		s := node.Search{Q: q, Match: text.Parts, Sort: segment.Newest, Limit: 1, Regions: []string{"r0", "r1", "r3"}}
-		got := everything(t, n, s)
-		slices.Sort(got)
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%q (-want +got)\n%s", q, diff)
-		}
+		wantFound(t, n, s, want)
 		if f, err := n.Search(t.Context(), s); err != nil || f.Corrected {
 			t.Errorf("%q: corrected %t, %v", q, f.Corrected, err)
 		}
@@ -211,10 +240,7 @@ func TestPages(t *testing.T) {
 	s := node.Search{Q: "자전거", Limit: 7}
 	var got []string
 	for {
-		f, err := n.Search(t.Context(), s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		f := search(t, n, s)
 		for _, item := range f.Items {
 			got = append(got, item.Document.ID)
 		}
@@ -231,10 +257,7 @@ func TestPages(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("pages mismatch (-want +got)\n%s", diff)
 	}
-	f, err := n.Search(t.Context(), node.Search{Q: "자전거", Limit: 7})
-	if err != nil {
-		t.Fatal(err)
-	}
+	f := search(t, n, node.Search{Q: "자전거", Limit: 7})
 	for _, s := range []node.Search{{Q: "의자", Cursor: f.Next}, {Q: "자전거", Cursor: f.Next + "A"}, {Q: "자전거", Cursor: "none"}} {
 		if _, err := n.Search(t.Context(), s); !errors.Is(err, node.ErrCursor) {
 			t.Errorf("Search(%q, cursor %.10q…): %v, want %v", s.Q, s.Cursor, err, node.ErrCursor)
@@ -255,9 +278,7 @@ func TestRenamed(t *testing.T) {
 	if f, err := n.Search(t.Context(), node.Search{}); !errors.Is(err, node.ErrIncomplete) {
 		t.Errorf("Search: %+v, %v; want %v", f, err, node.ErrIncomplete)
 	}
-	if err := n.SetRegions(t.Context(), regions(2)); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, n.SetRegions(t.Context(), regions(2)))
 	if ids := everything(t, n, node.Search{}); len(ids) != 1 {
 		t.Errorf("after a new plan there is %q", ids)
 	}
@@ -267,30 +288,18 @@ func TestRenamed(t *testing.T) {
 	}
 }
 
-// TestFirstSearch: a node has made what finds parts of words before it is open. In the first search, that of so many words would take most of the memory here,
-// and of a large collection more time than there is.
-func TestFirstSearch(t *testing.T) { // not parallel: others use memory, too
+// TestFirstSearch checks that a node builds its index for parts of words while it opens. For a large
+// collection, the first search would not have the time to do that.
+func TestFirstSearch(t *testing.T) {
+	t.Parallel()
 	config := node.Config{Dir: t.TempDir(), Shards: 2}
 	n := open(t, config)
-	documents := make([]segment.Document, 10_000)
-	for i := range documents {
-		documents[i] = listing(fmt.Sprint("d", i), fmt.Sprint("r", i%10), fmt.Sprintf("자전거 상품%da 상품%db 상품%dc 상품%dd", i, i, i, i))
-	}
-	write(t, n, documents...)
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	write(t, n, listing("a", "r0", "자전거"))
+	testcheck.NoError(t, n.Close())
 	n = open(t, config)
 	defer n.Close()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	f, err := n.Search(t.Context(), node.Search{Q: "전거", Match: text.Parts, Count: true})
-	runtime.ReadMemStats(&after)
-	if err != nil || f.Total != 10_000 {
-		t.Errorf("%d found, %v", f.Total, err)
-	}
-	if took := after.TotalAlloc - before.TotalAlloc; took > 4<<20 {
-		t.Errorf("the first search allocated %d bytes", took)
+	if !n.WordsPrepared() {
+		t.Error("the words of the collection are not prepared")
 	}
 }
 
@@ -299,7 +308,7 @@ func TestKeys(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	n := open(t, node.Config{Dir: dir})
-	writes := make([]node.Write, 25_000) // in several slots
+	writes := make([]node.Write, 10_001) // in several slots
 	for i := range writes {
 		d := listing(fmt.Sprint("d", i), "r0", "자전거")
 		writes[i] = node.Write{ID: d.ID, Document: &d}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/text"
 	"dongne/search/node"
 	"dongne/search/segment"
@@ -17,8 +18,7 @@ import (
 func TestSellersRepeat(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
-	n := open(t, node.Config{Dir: t.TempDir(), Shards: 4, Now: func() time.Time { return now }})
-	defer n.Close()
+	n := start(t, node.Config{Shards: 4, Now: func() time.Time { return now }})
 	luck := rand.New(rand.NewPCG(1, 2))
 	var documents []segment.Document
 	for i := range 200 {
@@ -30,10 +30,7 @@ func TestSellersRepeat(t *testing.T) {
 		}
 		documents = append(documents, d)
 	}
-	write(t, n, documents...)
-	if err := n.Count(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	writeCounted(t, n, documents...)
 	offer := func(d *segment.Document) string {
 		if len(d.Fields) == 0 {
 			return d.ID
@@ -43,13 +40,9 @@ func TestSellersRepeat(t *testing.T) {
 	for _, s := range []node.Search{{Q: "자전거"}, {Q: "새 자전거"}, {Q: "자전거", Filter: "price:100.."}, {Q: "자전거", Regions: []string{"r1", "r2", "r3", "r4"}}} {
 		var whole []string
 		for _, s.Limit = range []int{100, 30, 7, 1} {
-			s.Match, s.Count, s.Cursor = text.Parts, true, ""
+			s.Match, s.Count = text.Parts, true
 			seen, ids, all, total := map[string]bool{}, []string{}, int64(0), int64(-1)
-			for more := true; more; more = s.Cursor != "" {
-				f, err := n.Search(t.Context(), s)
-				if err != nil || !f.Coverage.Complete {
-					t.Fatalf("Search(%+v): %+v, %v", s, f.Coverage, err)
-				}
+			for f := range pages(t, n, s) {
 				if len(f.Items) < s.Limit && f.Next != "" {
 					t.Errorf("Search(%+v): %d on a page that is not the last", s, len(f.Items))
 				}
@@ -63,7 +56,7 @@ func TestSellersRepeat(t *testing.T) {
 					}
 					ids = append(ids, item.Document.ID)
 				}
-				s.Cursor, total = f.Next, f.Total
+				total = f.Total
 			}
 			if all != total {
 				t.Errorf("Search(%+v): %d are there or named as more, and %d were counted", s, all, total)
@@ -87,9 +80,7 @@ func TestSellersRepeatOnNodes(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3, 6, 1)
 	all := regions(30)
-	if err := c.nodes[0].SetRegions(t.Context(), all); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, c.nodes[0].SetRegions(t.Context(), all))
 	var documents []segment.Document
 	for i := range 90 {
 		d := listing(fmt.Sprint("d", i), all[i%30].ID, "자전거 "+[]string{"팝니다", "팔아요"}[i%2])
@@ -100,16 +91,9 @@ func TestSellersRepeatOnNodes(t *testing.T) {
 	var first []string
 	for i, n := range c.nodes {
 		var found []string
-		for s := (node.Search{Q: "자전거", Match: text.Parts, Limit: 3, MinPosition: written.Position, RequireComplete: true}); ; {
-			f, err := n.Search(t.Context(), s)
-			if err != nil {
-				t.Fatal(err)
-			}
+		for f := range pages(t, n, node.Search{Q: "자전거", Match: text.Parts, Limit: 3, MinPosition: written.Position}) {
 			for _, item := range f.Items {
 				found = append(found, fmt.Sprint(item.Document.ID, "+", item.MoreBySeller))
-			}
-			if s.Cursor = f.Next; f.Next == "" {
-				break
 			}
 		}
 		slices.Sort(found) // nodes may know more or less of the words yet
@@ -126,8 +110,7 @@ func TestSellersRepeatOnNodes(t *testing.T) {
 func TestBesidesWords(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC)
-	n := open(t, node.Config{Dir: t.TempDir(), Now: func() time.Time { return now }})
-	defer n.Close()
+	n := start(t, node.Config{Now: func() time.Time { return now }})
 	var documents []segment.Document
 	for _, d := range []struct {
 		id, title string
@@ -141,19 +124,13 @@ func TestBesidesWords(t *testing.T) {
 	for i := range 20 {
 		documents = append(documents, listing(fmt.Sprint(i), "r1", "의자 팝니다"))
 	}
-	write(t, n, documents...)
-	if err := n.Count(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	writeCounted(t, n, documents...)
 	s := node.Search{Q: "자전거", Match: text.Parts, Limit: 2}
 	if found, want := everything(t, n, s), []string{"new", "free", "old", "bait", "worse"}; !slices.Equal(found, want) {
 		t.Errorf("found %q, want %q", found, want)
 	}
 	s.Limit, s.Explain = 9, true
-	f, err := n.Search(t.Context(), s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	f := search(t, n, s)
 	for i, want := range []string{"+age", "+age", "", "+age-price", "+age"} {
 		got, sum := "", 0.0
 		for _, p := range f.Items[i].Explanation {

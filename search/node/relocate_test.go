@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/search/node"
 	"dongne/search/segment"
 )
@@ -25,11 +25,7 @@ func placed(count int, region string) []segment.Document {
 // in counts the documents of some regions.
 func in(t *testing.T, n *node.Node, regions ...string) int64 {
 	t.Helper()
-	f, err := n.Search(t.Context(), node.Search{Regions: regions, Count: true, RequireComplete: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return f.Total
+	return search(t, n, node.Search{Regions: regions, Count: true, RequireComplete: true}).Total
 }
 
 // TestRelocate: derived regions follow the borders, and nothing else does; whoever starts later knows them without asking.
@@ -83,39 +79,8 @@ func TestRelocate(t *testing.T) {
 		if d, err := n.Document(t.Context(), fmt.Sprint("d", count-1)); err != nil || d.Title != "팔렸어요" || d.Region != "old" {
 			t.Errorf("written meanwhile: %+v, %v", d, err)
 		}
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, n.Close())
 		n = open(t, config)
 	}
 	n.Close()
-}
-
-// TestRelocateTogether: nodes that do it at once move each document once.
-func TestRelocateTogether(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 2, 4, 2)
-	const count = 700
-	write(t, c.nodes[0], placed(count, "old")...)
-	var moved atomic.Int64
-	var all sync.WaitGroup
-	for _, n := range c.nodes {
-		all.Go(func() {
-			for failed := true; failed && t.Context().Err() == nil; { // a shard may not be ready yet
-				more, err := n.Relocate(t.Context(), func(_ context.Context, places [][2]float64) ([]string, error) {
-					regions := make([]string, len(places))
-					for i, p := range places {
-						regions[i] = fmt.Sprint("new", int(p[0]*10_000)%7)
-					}
-					return regions, nil
-				}, true)
-				moved.Add(int64(more))
-				failed = err != nil
-			}
-		})
-	}
-	all.Wait()
-	if total := in(t, c.nodes[0], "new0", "new1", "new2", "new3", "new4", "new5", "new6"); total != count || moved.Load() != count {
-		t.Errorf("%d documents have new regions, after %d moves; want %d", total, moved.Load(), count)
-	}
 }

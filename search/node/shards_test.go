@@ -12,11 +12,12 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/internal/testwait"
 	"dongne/search/node"
+	"dongne/search/segment"
 	"dongne/search/shard"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // model is what a collection has to hold.
@@ -47,76 +48,66 @@ func (m *model) write(t testing.TB, n *node.Node) {
 		writes[i].Document = &d
 	}
 	written, err := n.Write(t.Context(), "", writes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	m.position = written.Position
+}
+
+func (m *model) writeTimes(t testing.TB, n *node.Node, times int) {
+	t.Helper()
+	for range times {
+		m.write(t, n)
+	}
 }
 
 // check compares all documents, and those of one region.
 func (m *model) check(t testing.TB, n *node.Node) {
 	t.Helper()
-	got := everything(t, n, node.Search{Q: "자전거", Limit: 100, MinPosition: m.position})
-	slices.Sort(got)
-	if diff := cmp.Diff(slices.Sorted(maps.Keys(m.where)), got); diff != "" {
-		t.Fatalf("documents mismatch (-want +got)\n%s", diff)
-	}
+	wantFound(t, n, node.Search{Q: "자전거", Limit: 500, MinPosition: m.position}, slices.Collect(maps.Keys(m.where)))
 	region := m.regions[m.luck.IntN(len(m.regions))].ID
-	want := []string(nil)
+	var want []string
 	for id, r := range m.where {
 		if r == region {
 			want = append(want, id)
 		}
 	}
-	got = everything(t, n, node.Search{Regions: []string{region}, Limit: 100, MinPosition: m.position})
-	slices.Sort(want)
-	slices.Sort(got)
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Fatalf("documents of %s mismatch (-want +got)\n%s", region, diff)
+	wantFound(t, n, node.Search{Regions: []string{region}, Limit: 10, MinPosition: m.position}, want)
+}
+
+// during calls work repeatedly until change, which runs concurrently, has succeeded.
+func during(t testing.TB, change func() error, work func()) {
+	t.Helper()
+	done := make(chan error, 1)
+	go func() { done <- change() }()
+	work()
+	for len(done) == 0 {
+		work()
 	}
+	testcheck.NoError(t, <-done)
 }
 
 // TestPlans goes from 4 shards to 8, 16 and back, while documents are written and searched: at no moment is one missing or there twice.
 func TestPlans(t *testing.T) {
 	t.Parallel()
-	for seed := range min(testsize.Number(t, "DONGNE_SEEDS", 1), 20) {
-		m := newModel(uint64(seed), regions(40))
+	for _, seed := range testsize.Seeds(t, 1, 20) {
+		m := newModel(seed, regions(40))
 		n := open(t, node.Config{Dir: t.TempDir(), Shards: 4})
-		if err := n.SetRegions(t.Context(), m.regions); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
 		for _, k := range []int{8, 16, 0} {
-			done := make(chan error, 1)
-			go func() {
+			during(t, func() error {
 				if k == 0 {
-					done <- n.Rollback(t.Context())
-					return
+					return n.Rollback(t.Context())
 				}
-				p, err := n.Plan(t.Context(), k, shard.Weights{})
-				if err == nil {
-					err = n.Activate(t.Context(), p.ID)
-				}
-				done <- err
-			}()
-			for changing := true; changing; {
+				return reshard(t, n, n, k)
+			}, func() {
 				m.write(t, n)
 				m.check(t, n)
-				select {
-				case err := <-done:
-					if changing = false; err != nil {
-						t.Fatalf("seed %d: to %d shards: %v", seed, k, err)
-					}
-				default:
-				}
-			}
+			})
 			m.check(t, n)
 			if s, err := n.Shards(t.Context()); err != nil || k > 0 && len(s.Shards) != k || k == 0 && len(s.Shards) != 8 {
 				t.Errorf("seed %d: %d shards, want %d, %v", seed, len(s.Shards), k, err)
 			}
 		}
-		if err := n.Close(); err != nil {
-			t.Error(err)
-		}
+		testcheck.NoError(t, n.Close())
 	}
 }
 
@@ -138,9 +129,7 @@ func copyOf(t testing.TB, dir string) string {
 		os.MkdirAll(filepath.Dir(there), 0o755)
 		return os.WriteFile(there, data, 0o600)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return to
 }
 
@@ -152,9 +141,7 @@ func TestCrash(t *testing.T) {
 	dir := t.TempDir()
 	n := open(t, node.Config{Dir: dir, Shards: 3})
 	for round := range 6 {
-		for range 10 {
-			m.write(t, n)
-		}
+		m.writeTimes(t, n, 10)
 		after := copyOf(t, dir)
 		if round > 2 {
 			damage(t, after, m.luck)
@@ -162,9 +149,7 @@ func TestCrash(t *testing.T) {
 		again := open(t, node.Config{Dir: after, Shards: 3})
 		whole(t, again)
 		m.check(t, again)
-		if err := again.Close(); err != nil {
-			t.Error(err)
-		}
+		testcheck.NoError(t, again.Close())
 		if round%2 == 0 { // with segments and a snapshot
 			n.Close()
 			n = open(t, node.Config{Dir: dir, Shards: 3})
@@ -176,13 +161,10 @@ func TestCrash(t *testing.T) {
 // whole waits until every shard is there.
 func whole(t testing.TB, n *node.Node) {
 	t.Helper()
-	err := node.ErrIncomplete
-	for errors.Is(err, node.ErrIncomplete) {
-		_, err = n.Search(t.Context(), node.Search{RequireComplete: true})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testwait.Eventually(t, "every shard answers", func() bool {
+		_, err := n.Search(t.Context(), node.Search{RequireComplete: true})
+		return !errors.Is(err, node.ErrIncomplete)
+	})
 }
 
 // damage flips a byte in one file of each shard.
@@ -198,9 +180,7 @@ func damage(t testing.TB, dir string, luck *rand.Rand) {
 			continue
 		}
 		data[luck.IntN(len(data))] ^= 1
-		if err := os.WriteFile(file, data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(file, data, 0o600))
 	}
 }
 
@@ -210,21 +190,18 @@ func TestDamage(t *testing.T) {
 	dir := t.TempDir()
 	config := node.Config{Dir: dir, Shards: 2}
 	n := open(t, config)
-	for i := range 200 {
-		d := listing(fmt.Sprint("d", i), fmt.Sprint("r", i%20), "자전거")
-		d.Body = strings.Repeat(fmt.Sprint(i), 1000)
-		write(t, n, d)
+	documents := make([]segment.Document, 200)
+	for i := range documents {
+		documents[i] = listing(fmt.Sprint("d", i), fmt.Sprint("r", i%20), "자전거")
+		documents[i].Body = strings.Repeat(fmt.Sprint(i), 1000)
 	}
+	write(t, n, documents...)
 	n.Close()
 	files, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*.segment"))
 	data, err := os.ReadFile(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	data[1000] ^= 1 // in the text of a document, which is read when it is shown
-	if err := os.WriteFile(files[0], data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(files[0], data, 0o600))
 	n = open(t, config)
 	defer n.Close()
 	s := node.Search{Q: "자전거", Count: true, Limit: 200}

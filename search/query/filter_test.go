@@ -11,14 +11,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"dongne/internal/testcheck"
 )
 
 func day(t *testing.T, date string) int64 {
 	t.Helper()
 	d, err := time.Parse(time.DateOnly, date)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return d.UnixMilli()
 }
 
@@ -118,9 +118,7 @@ func TestFilterMatch(t *testing.T) {
 		{"created_at:..2026-01-01", -1, false},
 	} {
 		f, err := ParseFilter(c.filter, time.UTC)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if got := f.Match(c.price, created, text); got != c.want {
 			t.Errorf("%s matches a price of %d: %v, want %v", c.filter, c.price, got, c.want)
 		}

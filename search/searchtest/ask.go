@@ -2,8 +2,6 @@ package searchtest
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -31,14 +29,9 @@ type Page struct {
 
 // Search asks for one page; nil: there is no answer. What it says of itself has to be true.
 func (l *Load) Search(ctx context.Context, to *Process, parameters url.Values) *Page {
-	status, answer, err := l.Send(ctx, "GET", to.URL+"/search?"+parameters.Encode(), "", "")
-	if l.unanswered(ctx, status, err) {
-		l.wait(ctx)
-		return nil
-	}
 	p := &Page{}
-	if err := errors.Join(err, json.Unmarshal(answer, p)); err != nil || status != http.StatusOK {
-		l.wrong("%v was answered %d %.500s, %v", parameters, status, answer, err)
+	reply, ok := l.send(ctx, "GET", to.URL+"/search?"+parameters.Encode(), "")
+	if !ok || !l.decode(reply, p) {
 		return nil
 	}
 	c := p.Coverage
@@ -67,7 +60,6 @@ func (l *Load) Walk(ctx context.Context, q *Question, luck *rand.Rand, nodes ...
 		}
 		if until.IsZero() { // all other pages are of the same moment
 			until = time.Now()
-			l.note(q, until.Sub(since))
 		}
 		for _, item := range p.Items {
 			got = append(got, item.Document)
@@ -127,38 +119,14 @@ func (l *Load) lookUp(ctx context.Context, id string, at *Process) {
 	if l.Search(ctx, at, url.Values{"min_position": {position}, "region": {"none"}}) == nil { // asks one shard, so most nodes hear nothing of it
 		return
 	}
-	status, answer, err := l.Send(ctx, "GET", at.URL+"/documents/"+id, "", "")
-	if l.unanswered(ctx, status, err) {
-		return
-	}
+	reply, ok := l.send(ctx, "GET", at.URL+"/documents/"+id, "")
 	got := make([]Listing, 1)
-	if status == http.StatusNotFound {
+	if reply.Status == http.StatusNotFound {
 		got = nil
-	} else if err := errors.Join(err, json.Unmarshal(answer, &got[0])); err != nil || status != http.StatusOK {
-		l.wrong("document %s: %d %.500s, %v", id, status, answer, err)
+	} else if !ok || !l.decode(reply, &got[0]) {
 		return
 	}
 	if err := l.Check(&Question{nil, func(l *Listing) bool { return l.ID == id }}, since, time.Now(), got, true); err != nil {
 		l.wrong("document %s: %v", id, err)
 	}
-}
-
-func (l *Load) note(q *Question, took time.Duration) {
-	if q.Parameters.Has("region") || q.Parameters.Has("km") {
-		l.timing.Lock()
-		defer l.timing.Unlock()
-		l.times = append(l.times, took)
-	}
-}
-
-// Times returns how long searches in some regions took since it was last called: how many there were, and a percentile of their times.
-func (l *Load) Times() (count int, median, p99 time.Duration) {
-	l.timing.Lock()
-	defer l.timing.Unlock()
-	times := l.times
-	if l.times = nil; len(times) == 0 {
-		return 0, 0, 0
-	}
-	slices.Sort(times)
-	return len(times), times[len(times)/2], times[len(times)*99/100]
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -15,15 +14,15 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
+	"dongne/internal/wait"
 	"dongne/search/demo"
 	"dongne/search/segment"
 	"dongne/search/shard"
 )
 
 const (
-	// Patience is how long a test waits for what must come: one that passes never waits that long.
-	Patience = time.Minute
-
 	writers, searchers = 2, 3
 	writesMax          = 20                    // in a batch
 	pause              = 10 * time.Millisecond // before somebody who got no answer asks again, and usually before anybody does
@@ -36,18 +35,16 @@ var words = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
 // Load is clients that write and search all the time, at any of some nodes, and check every answer.
 type Load struct {
 	Model
-	Steady         bool         // nothing is broken: every request has to be answered, and wholly
-	Whole, Partial atomic.Int64 // answers; those in pages count once
+	Client         servetest.Client // takes complete URLs
+	Steady         bool             // nothing is broken: every request has to be answered, and wholly
+	Whole, Partial atomic.Int64     // answers; those in pages count once
 
 	t       testing.TB
 	seed    uint64
 	started uint64
 	regions []shard.Region
 	nodes   []*Process
-	client  *http.Client
 	writers []*writer
-	timing  sync.Mutex
-	times   []time.Duration // of searches in some regions; guarded by timing
 }
 
 // writer has documents that nobody else writes to.
@@ -64,7 +61,7 @@ type writer struct {
 
 // NewLoad returns clients with so many documents, which are written with Fill. What they do depends on the seed and on what they are answered.
 func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, nodes ...*Process) *Load {
-	l := &Load{t: t, seed: seed, regions: regions, nodes: nodes, client: &http.Client{Timeout: Patience}}
+	l := &Load{t: t, seed: seed, regions: regions, nodes: nodes, Client: servetest.NewClient(t, "")}
 	for i := range writers {
 		l.writers = append(l.writers, &writer{name: string(rune('a' + i)), luck: rand.New(rand.NewPCG(seed, uint64(i))),
 			listing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
@@ -85,31 +82,19 @@ func (l *Load) Fill() {
 // SetRegions tells the first node what the regions are.
 func (l *Load) SetRegions(regions []shard.Region) {
 	l.t.Helper()
-	body, err := json.Marshal(map[string]any{"items": regions})
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	if status, answer, err := l.Send(l.t.Context(), "PUT", l.nodes[0].URL+"/regions", string(body), ""); status != http.StatusNoContent {
-		l.t.Fatalf("regions: %d %s %v", status, answer, err)
-	}
+	l.Client.Put(l.nodes[0].URL+"/regions", map[string]any{"items": regions}).Want(http.StatusNoContent)
 }
 
-// Send makes a request, with an idempotency key if that is not empty. An error means that there was no answer.
-func (l *Load) Send(ctx context.Context, method, url, body, key string) (status int, answer []byte, err error) {
-	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
-	if err != nil {
-		return 0, nil, err
+// send makes a request that is canceled with ctx. It reports whether there is a response to check:
+// while nodes are killed, a request may fail or be rejected.
+func (l *Load) send(ctx context.Context, method, url, body string, headers ...string) (*servetest.Reply, bool) {
+	reply, err := l.Client.Send(l.Client.Request(method, url, body, headers...).WithContext(ctx))
+	unavailable := err != nil || reply.Status == http.StatusServiceUnavailable || reply.Status == http.StatusTooManyRequests
+	if ctx.Err() != nil || unavailable && !l.Steady {
+		wait.Sleep(ctx, pause)
+		return reply, false
 	}
-	if r.Header.Set("Content-Type", "application/json"); key != "" {
-		r.Header.Set("Idempotency-Key", key)
-	}
-	response, err := l.client.Do(r)
-	if err != nil {
-		return 0, nil, err
-	}
-	defer response.Body.Close()
-	answer, err = io.ReadAll(response.Body)
-	return response.StatusCode, answer, err
+	return reply, true
 }
 
 // compose makes a batch of so many writes.
@@ -137,32 +122,27 @@ func (w *writer) compose(m *Model, count int) {
 
 // write sends a writer's batch once.
 func (l *Load) write(ctx context.Context, w *writer, to *Process) {
-	status, answer, err := l.Send(ctx, "POST", to.URL+"/documents:bulk", w.body, fmt.Sprint(w.name, "-", w.batch))
+	reply, ok := l.send(ctx, "POST", to.URL+"/documents:bulk", w.body, "Idempotency-Key", fmt.Sprint(w.name, "-", w.batch))
+	if !ok {
+		return
+	}
 	var written struct {
 		Position string
 		Rejected int `json:"rejected_total"`
 	}
-	switch {
-	case l.unanswered(ctx, status, err):
-		l.wait(ctx)
-	case status != http.StatusOK || json.Unmarshal(answer, &written) != nil || written.Rejected > 0 || w.done(written.Position) != nil:
-		l.wrong("a batch was answered %d %.500s, %v", status, answer, err)
-	default:
-		w.body = ""
+	if !l.decode(reply, &written) || written.Rejected > 0 || w.done(written.Position) != nil {
+		l.wrong("%v", reply)
 	}
+	w.body = ""
 }
 
-// unanswered: there is no answer, which can be when nodes are killed.
-func (l *Load) unanswered(ctx context.Context, status int, err error) bool {
-	passing := err != nil || status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
-	return ctx.Err() != nil || passing && !l.Steady
-}
-
-func (l *Load) wait(ctx context.Context) {
-	select {
-	case <-time.After(pause):
-	case <-ctx.Done():
+// decode reads a successful response. It fails the test and returns false for any other.
+func (l *Load) decode(reply *servetest.Reply, result any) bool {
+	ok := reply.Status == http.StatusOK && json.Unmarshal([]byte(reply.Body), result) == nil
+	if !ok {
+		l.wrong("%v", reply)
 	}
+	return ok
 }
 
 func (l *Load) wrong(format string, arguments ...any) {
@@ -180,7 +160,7 @@ func (l *Load) Start() (stop func()) {
 		group.Go(func() {
 			for ctx.Err() == nil && !l.t.Failed() {
 				if do(l.nodes[luck.IntN(len(l.nodes))]); !busy {
-					l.wait(ctx)
+					wait.Sleep(ctx, pause)
 				}
 			}
 		})
@@ -201,37 +181,25 @@ func (l *Load) Start() (stop func()) {
 	return func() {
 		cancel()
 		group.Wait()
-		l.client.CloseIdleConnections()
 	}
 }
 
 // Settle sends what is not acknowledged until it is. The clients do not work.
 func (l *Load) Settle() {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), Patience)
-	defer cancel()
 	for _, w := range l.writers {
-		for try := 0; w.body != "" && !l.t.Failed(); try++ {
-			if l.write(ctx, w, l.nodes[try%len(l.nodes)]); ctx.Err() != nil {
-				l.wrong("a batch was not acknowledged in %v", Patience)
+		testwait.Eventually(l.t, "a batch is acknowledged", func() bool {
+			if w.body != "" {
+				l.write(l.t.Context(), w, l.nodes[w.luck.IntN(len(l.nodes))])
 			}
-		}
+			return w.body == ""
+		})
 	}
 }
 
-// Await waits until something is so.
-func Await(t testing.TB, what string, so func() bool) {
-	t.Helper()
-	late, tick := time.After(Patience), time.NewTicker(pause)
-	defer tick.Stop()
-	for !so() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("not in %v: %s", Patience, what)
-		}
-		if t.Failed() {
-			t.FailNow()
-		}
-	}
+// AwaitAnswers waits until the clients have received n more complete search results.
+func (l *Load) AwaitAnswers(n int) {
+	l.t.Helper()
+	enough := l.Whole.Load() + int64(n)
+	testwait.Eventually(l.t, "searches succeed", func() bool { return l.Whole.Load() >= enough })
 }

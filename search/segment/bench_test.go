@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/text"
 	"dongne/search/demo"
 	"dongne/search/query"
@@ -20,9 +21,7 @@ const benchDocuments = 200_000
 func processor(b *testing.B, unit string, each int) func() {
 	used := func() int64 {
 		var u syscall.Rusage
-		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-			b.Fatal(err)
-		}
+		testcheck.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 		return u.Utime.Nano() + u.Stime.Nano()
 	}
 	began := used()
@@ -109,9 +108,7 @@ func BenchmarkSearch(b *testing.B) {
 				if err == nil {
 					err = m.Search(context.Background(), f, deaths)
 				}
-				if err != nil {
-					b.Fatal(err)
-				}
+				testcheck.NoError(b, err)
 			}
 		})
 	}

@@ -168,3 +168,6 @@ func (d *dictionary) index(words int) {
 		next[l.bucket]++
 	}
 }
+
+// Prepared reports whether the index for parts of words exists. It must not be called during a search.
+func (d *dictionary) Prepared() bool { return d.start != nil }

@@ -5,9 +5,10 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"dongne/search/segment"
-
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
+	"dongne/search/segment"
 )
 
 // TestOffers asks for offers that were found, and compares what is told of them, and what is found without them, with what all matches say.
@@ -24,9 +25,7 @@ func TestOffers(t *testing.T) {
 					err = s.Search(context.Background(), f, segment.NewDeaths(s))
 				}
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			return f
 		}
 		request := randomRequest(r, len(versions))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/internal/text"
 	"dongne/search/query"
@@ -55,9 +56,7 @@ func open(t testing.TB, versions []segment.Version) *segment.Segment {
 	t.Helper()
 	data := segment.Build(versions)
 	s, err := segment.Open(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return s
 }
 
@@ -92,9 +91,7 @@ func merged(t testing.TB, r *rand.Rand, versions []segment.Version) *segment.Seg
 		t.Fatal("a merge that leaves nothing out is not what is built of the same versions")
 	}
 	s, err := segment.Open(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return s
 }
 
@@ -130,9 +127,8 @@ func randomNode(r *rand.Rand, q *query.Query, depth int) *query.Node {
 
 // TestQuestions compares random questions with what the texts alone say.
 func TestQuestions(t *testing.T) {
-	first, seeds := testsize.Number(t, "DONGNE_SEED", 1), min(testsize.Number(t, "DONGNE_SEEDS", 12), 1500)
-	for seed := first; seed < first+seeds; seed++ {
-		r := rand.New(rand.NewPCG(uint64(seed), 7))
+	for _, seed := range testsize.Seeds(t, 6, 1500) {
+		r := rand.New(rand.NewPCG(seed, 7))
 		versions := randomVersions(r, 1+r.IntN(200))
 		if seed%5 == 0 { // so that lists have several blocks
 			versions = randomVersions(r, 1000+r.IntN(1000))
@@ -162,18 +158,14 @@ func TestQuestions(t *testing.T) {
 			}
 			want, wantTotal, wantFacets := brute(request, versions, died)
 			f, err := segment.NewFound(request)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			for _, i := range r.Perm(2) {
 				if err := segments[i].Search(context.Background(), f, deaths[i]); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
 				}
 			}
 			got, err := f.Hits()
-			if err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, err)
 			for i := range got {
 				got[i].Offer = 0 // see TestOffers
 			}

@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/internal/text"
 	"dongne/search/query"
@@ -48,9 +50,7 @@ func TestStoredDocuments(t *testing.T) {
 	for _, how := range []string{"01", "02"} {
 		stored := "0161" + "0162" + "00" + "00" + "0163" + "05" + how + "0000000000c05f40" + "0000000000c04240" + "0a" + "01" + "0164" + "0165"
 		data, err := hex.DecodeString(stored)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		got, err := segment.Decode(data)
 		if diff := cmp.Diff(d, got); diff != "" || err != nil {
 			t.Errorf("%s is %v (-want +got):\n%s", stored, err, diff)
@@ -62,9 +62,8 @@ func TestStoredDocuments(t *testing.T) {
 	}
 }
 
-// TestDamage flips each byte of a file, and cuts it at each: that is noticed at once, or when the document is read.
+// TestDamage flips bytes of a file, and cuts it there: that is noticed at once, or when the document is read.
 func TestDamage(t *testing.T) {
-	testsize.Long(t)
 	versions := randomVersions(rand.New(rand.NewPCG(1, 1)), 60)
 	data := segment.Build(versions)
 	slices.SortFunc(versions, func(a, b segment.Version) int { return int(b.Seq) - int(a.Seq) })
@@ -78,16 +77,15 @@ func TestDamage(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if diff := cmp.Diff(versions[n], v); diff != "" {
-				t.Fatalf("version %d is wrong:\n%s", n, diff)
+			if !reflect.DeepEqual(versions[n], v) {
+				t.Fatalf("version %d is wrong:\n%s", n, cmp.Diff(versions[n], v))
 			}
 		}
 		return nil
 	}
-	if err := whole(data); err != nil {
-		t.Fatal(err)
-	}
-	for at := range data {
+	testcheck.NoError(t, whole(data))
+	step := 1 + 16/testsize.Fewer(32) // 9, or 1 in long runs
+	for at := 0; at < len(data); at += step {
 		data[at] ^= 1 << (at % 8)
 		if err := whole(data); !errors.Is(err, segment.ErrDamaged) {
 			t.Fatalf("byte %d of %d flipped: %v", at, len(data), err)
@@ -139,19 +137,14 @@ func TestLexicon(t *testing.T) {
 			}
 		}
 		l, err := s.Lexicon(d)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if l, err = segment.DecodeLexicon(l.Encode()); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
+		l, err = segment.DecodeLexicon(l.Encode())
+		testcheck.NoError(t, err)
 		parts = append(parts, l)
 	}
 	s := open(t, living)
 	want, err := s.Lexicon(segment.NewDeaths(s))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	got := segment.Unite(parts)
 	q := &query.Query{}
 	for _, word := range vocabulary {
@@ -171,9 +164,7 @@ func TestTooMuch(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	f, err := segment.NewFound(&segment.Request{Query: &query.Query{}, Limit: 1, At: 1 << 60})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if err := s.Search(ctx, f, segment.NewDeaths(s)); !errors.Is(err, context.Canceled) {
 		t.Errorf("a search whose time is up: %v", err)
 	}

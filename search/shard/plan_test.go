@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/search/demo"
 	"dongne/search/shard"
@@ -23,9 +24,7 @@ func compute(t interface {
 }, regions []shard.Region, k int, w shard.Weights, before *shard.Table) *shard.Plan {
 	t.Helper()
 	p, err := shard.Compute(regions, k, w, before)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return p
 }
 

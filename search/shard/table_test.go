@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"dongne/internal/testcheck"
 	"dongne/search/shard"
 )
 
@@ -38,13 +39,9 @@ func TestTable(t *testing.T) {
 		table := genTable.Draw(t, "table")
 		table.Sign(key)
 		data, err := json.Marshal(table)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		var read shard.Table
-		if err := json.Unmarshal(data, &read); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, json.Unmarshal(data, &read))
 		if err := read.Verify(key); err != nil {
 			t.Errorf("after JSON: %v", err)
 		}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/internal/testcheck"
+)
+
+type hostileRequest struct {
+	method, path string
+	body         any
+	want         string
+}
+
+// hostile are questions that cost more than they should, or break what reads them, and what is in the answer: a code of a refusal, or what is true.
+func hostile() []hostileRequest {
+	q := func(text string) any { return map[string]any{"q": text, "count": true, "all": true} }
+	terms := make([]string, 10_000)
+	for i := range terms {
+		terms[i] = fmt.Sprint("zz", i)
+	}
+	return []hostileRequest{
+		{"POST", "/search", q(strings.Join(terms, " ")), "query-invalid"},
+		{"GET", "/search?q=" + strings.Join(terms, "+"), "", "uri-too-long"},
+		{"POST", "/search", q(strings.Join(terms[:32], " OR ")), `"total":32,`},
+		{"POST", "/search", q(strings.Repeat("ㅇ OR ", 31) + "ㅈ"), `"complete":true`},
+		{"POST", "/search", q("****"), "query-invalid"},
+		{"POST", "/search", q("zz*"), `"total":12000,`}, // over the vocabulary
+		{"POST", "/search", q("zz* -zz1* -zz2* -zz3* -zz4*"), `"total":5556,`},
+		{"GET", "/suggest?q=zz&limit=50", "", `"count":1}`},
+		{"POST", "/search", q(strings.Repeat("x", 1<<20)), "body-too-large"},
+		{"POST", "/search", q(strings.Repeat("(", 900) + "zz1" + strings.Repeat(")", 900)), "query-invalid"},
+		{"POST", "/search", `{"filter":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}`, "json-depth"},
+		{"GET", "/search?cursor=" + strings.Repeat("A", 400), "", "cursor-invalid"},
+		{"GET", "/search?facet=fields.serial", "", "too-much"},
+		{"GET", "/search?facet=fields.serial&region=near", "", `{"value":"0","count":1}`},
+		{"POST", "/search", `{"q":"zz1 \udc00\ud800"}`, "json-encoding"},
+		{"GET", "/search?q=%ED%A0%80", "", "query-invalid"},
+		{"POST", "/search", q(strings.Repeat("👨\u200d", 280)), `"total":0,`},
+		{"POST", "/search", q(strings.Repeat("e\u0301\u0302\u0303", 200)), `"total":0,`},
+		{"POST", "/search", q(strings.Repeat("\u1100", 600)), `"total":0,`}, // half a syllable, again and again
+		{"POST", "/search", q("\u202ezz1\u202c"), `"total":1,`},             // from right to left
+		{"GET", "/search?lon=NaN&lat=Inf&km=1e308", "", "query-invalid"},
+		{"GET", "/search?min_position=zzzzzzzzzzzz", "", "position-invalid"},
+	}
+}
+
+// TestHostile sends the hostile requests. Each is rejected or gets a correct result, and none
+// causes a server error. TestAsking in package node shows that other searches continue meanwhile.
+func TestHostile(t *testing.T) {
+	n, c := start(t, t.TempDir(), nil)
+	for region, from := range map[string]int{"near": 0, "far": 6000} {
+		var lines strings.Builder
+		for i := from; i < from+6000; i++ {
+			fmt.Fprintf(&lines, `{"id":"h%d","title":"zz%d","region":%q,"fields":{"serial":"%d"}}`+"\n", i, i, region, i)
+		}
+		c.Post("/documents:bulk", lines.String()).Want(200)
+	}
+	testcheck.NoError(t, n.Count(t.Context()))
+	for _, h := range hostile() {
+		reply := c.Do(h.method, h.path, h.body).WantText(h.want)
+		if !slices.Contains([]int{200, 400, 413, 414}, reply.Status) {
+			t.Errorf("%v", reply)
+		}
+	}
+}
