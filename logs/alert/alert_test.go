@@ -289,9 +289,8 @@ func TestHTTP(t *testing.T) {
 	handler, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return map[string]string{"AUTH_URL": auth.URL}[name] }), io.Discard,
 		serve.Service{Name: "logs", Routes: a.Routes(), Strict: Strict})
 	testcheck.NoError(t, err)
-	server := httptest.NewServer(servetest.Record(t, "logs", handler))
-	defer server.Close()
-	servetest.AwaitReady(t, server.URL)
+	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
+	c.AwaitReady()
 	both := auth.Token("root", api.Read, api.Write)
 	const good = `{"q":"level:error","count":">10","within":"5m","url":"https://hooks.example/"}`
 	for _, step := range []struct {
@@ -313,16 +312,9 @@ func TestHTTP(t *testing.T) {
 		{both, "DELETE", "/alerts/bank", "", 204, ""},
 		{both, "GET", "/alerts", "", 200, `{"items":[]}`},
 	} {
-		r, err := http.NewRequestWithContext(t.Context(), step.method, server.URL+step.path, strings.NewReader(step.body))
-		testcheck.NoError(t, err)
-		r.Header.Set("Authorization", "Bearer "+step.token)
-		r.Header.Set("Content-Type", "application/json")
-		answer, err := http.DefaultClient.Do(r)
-		testcheck.NoError(t, err)
-		body, err := io.ReadAll(answer.Body)
-		answer.Body.Close()
-		if err != nil || answer.StatusCode != step.status || !strings.Contains(string(body), step.want) || step.method == "GET" && bytes.Contains(body, []byte("whsec_")) {
-			t.Errorf("%s %s %s: %d %s (%v), want %d with %s", step.method, step.path, step.body, answer.StatusCode, body, err, step.status, step.want)
+		r := c.Bearer(step.token).Do(step.method, step.path, step.body).Want(step.status).WantText(step.want)
+		if step.method == "GET" && strings.Contains(r.Body, "whsec_") {
+			t.Errorf("%s shows a secret", r)
 		}
 	}
 	for i := range alertsMax {

@@ -26,6 +26,7 @@ import (
 
 // engine answers what the test says, and keeps what it was asked last.
 type engine struct {
+	Engine
 	search      store.Search
 	aggregation store.Aggregation
 	found       store.Found
@@ -60,43 +61,19 @@ func (e *engine) Splits(context.Context) ([]store.SplitInfo, error) { return nil
 func (e *engine) Stats() store.Stats                                { return store.Stats{Lines: 3} }
 func (e *engine) Compact(context.Context) error                     { e.compacted = true; return e.err }
 func (e *engine) Retain(context.Context) error                      { return e.err }
-func (e *engine) Deletions() []store.Deletion                       { return nil }
-func (e *engine) PreviewDelete(context.Context, *query.Query, int64, int64) (int64, store.Coverage, error) {
-	return 0, store.Coverage{}, e.err
-}
-func (e *engine) Delete(context.Context, *query.Query, int64, int64) (store.Deletion, error) {
-	return store.Deletion{}, e.err
-}
+
+func (e *engine) Deletions() []store.Deletion { return nil }
 
 // now is when all tests run.
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// open serves an engine, and returns where.
-func open(t *testing.T, e Engine, env map[string]string) string {
+// open serves an engine and returns a client for it.
+func open(t *testing.T, e Engine, env map[string]string) servetest.Client {
 	t.Helper()
 	server, err := serve.New(t.Context(), serve.Env(nil, func(name string) string { return env[name] }), io.Discard,
 		serve.Service{Name: "logs", Routes: Routes(e), Streams: Streams})
 	testcheck.NoError(t, err)
-	front := httptest.NewServer(servetest.Record(t, "logs", server))
-	t.Cleanup(front.Close)
-	return front.URL
-}
-
-// send makes a request, with a body if it is not "", and returns the answer's status and body.
-func send(t *testing.T, method, url, body, token string) (int, string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	testcheck.NoError(t, err)
-	r.Header.Set("Content-Type", "application/json")
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	answer, err := http.DefaultClient.Do(r)
-	testcheck.NoError(t, err)
-	defer answer.Body.Close()
-	data, err := io.ReadAll(answer.Body)
-	testcheck.NoError(t, err)
-	return answer.StatusCode, string(data)
+	return servetest.Serve(t, servetest.Record(t, "logs", server))
 }
 
 // whole is an answer that rests on everything.
@@ -108,13 +85,13 @@ const wholeJSON = `{"splits":3,"searched":1,"pruned":2,"failed":[],"bytes_read":
 func TestLinesStay(t *testing.T) {
 	odd := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
 	e := &engine{found: store.Found{Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(odd)}, {Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: whole}}
-	base := open(t, e, nil)
+	c := open(t, e, nil)
 	want := `{"items":[` + "\n" + `{"time":"1970-01-01T00:00:00.000000005Z","id":"i\"1","line":` + odd + "},\n" +
 		`{"time":"1969-12-31T23:59:59.999999999Z","id":"i2","line":{}}` + "\n" + `],"next":"n","coverage":` + wholeJSON + "}\n"
-	if status, got := send(t, "GET", base+"/search", "", ""); status != 200 || got != want {
-		t.Errorf("GET /search: %d %s\nwant %s", status, got, want)
+	if got := c.Get("/search").Want(200).Body; got != want {
+		t.Errorf("GET /search: %s\nwant %s", got, want)
 	}
-	if _, got := send(t, "GET", base+"/tail", "", ""); !strings.Contains(got, `"line":`+odd+"}\n\nid: 7\ndata: ") || !strings.HasSuffix(got, "event: bye\ndata: {}\n\n") {
+	if got := c.Get("/tail").Body; !strings.Contains(got, `"line":`+odd+"}\n\nid: 7\ndata: ") || !strings.HasSuffix(got, "event: bye\ndata: {}\n\n") {
 		t.Errorf("GET /tail: %s", got)
 	}
 }
@@ -160,7 +137,7 @@ func TestMoment(t *testing.T) {
 // TestRefused: what is wrong with a question is said.
 func TestRefused(t *testing.T) {
 	e := &engine{}
-	base := open(t, e, nil)
+	c := open(t, e, nil)
 	for path, want := range map[string]string{
 		"/search?q=" + url.QueryEscape(`동네 ""`): "query-invalid q: column 4:",
 		"/search?q=%zz":           "query-invalid the URL's parameters cannot be read",
@@ -182,9 +159,8 @@ func TestRefused(t *testing.T) {
 		"/aggregate?field=x":      "query-invalid field: there is no such parameter",
 		"/tail?from=-1h":          "query-invalid from: there is no such parameter; want q, last_event_id",
 	} {
-		status, body := send(t, "GET", base+path, "", "")
-		if got := problem(t, body); status != 400 || !strings.HasPrefix(got, want) {
-			t.Errorf("GET %s: %d %s; want %s", path, status, got, want)
+		if got := problem(c.Get(path).Want(400)); !strings.HasPrefix(got, want) {
+			t.Errorf("GET %s: %s; want %s", path, got, want)
 		}
 	}
 	for err, want := range map[error]string{
@@ -195,8 +171,8 @@ func TestRefused(t *testing.T) {
 		io.ErrClosedPipe:                        "500 internal ",
 	} {
 		e.err = err
-		status, body := send(t, "POST", base+"/search", `{"q":"x"}`, "")
-		if got := fmt.Sprint(status, " ", problem(t, body)); got != want {
+		r := c.Post("/search", `{"q":"x"}`)
+		if got := fmt.Sprint(r.Status, " ", problem(r)); got != want {
 			t.Errorf("with the error %v: %s; want %s", err, got, want)
 		}
 	}
@@ -222,12 +198,8 @@ func TestBounds(t *testing.T) {
 }
 
 // problem returns the code and the detail of a problem.
-func problem(t *testing.T, body string) string {
-	t.Helper()
-	var p struct{ Code, Detail string }
-	if err := json.Unmarshal([]byte(body), &p); err != nil {
-		t.Fatalf("%v: %s", err, body)
-	}
+func problem(r *servetest.Reply) string {
+	p := servetest.Decode[struct{ Code, Detail string }](r)
 	return p.Code + " " + p.Detail
 }
 
@@ -237,8 +209,8 @@ func TestAggregate(t *testing.T) {
 		{Time: now.UnixNano(), By: []string{`"error"`, "500"}, Count: 9, Min: 1, Max: 3.5, Sum: 12, Percentiles: []float64{2, 3.25}},
 		{Time: now.Add(time.Minute).UnixNano(), By: []string{"", "12345678901234567890"}, Count: 2, Min: nan, Max: nan, Sum: math.Inf(1), Percentiles: []float64{nan, nan}},
 	}}}
-	base := open(t, e, nil)
-	_, got := send(t, "GET", base+"/aggregate?q=x&by=level,status&interval=1m&of=ms&p=50&p=99.9&limit=2&to=2026-03-02T00:00:00Z", "", "")
+	c := open(t, e, nil)
+	got := c.Get("/aggregate?q=x&by=level,status&interval=1m&of=ms&p=50&p=99.9&limit=2&to=2026-03-02T00:00:00Z").Body
 	want := `{"items":[{"time":"2026-03-01T12:00:00.000000000Z","by":{"level":"error","status":500},"count":9,"min":1,"max":3.5,"sum":12,"p":{"50":2,"99.9":3.25}},` +
 		`{"time":"2026-03-01T12:01:00.000000000Z","by":{"status":12345678901234567890},"count":2}],"total":12,"other":1,"coverage":` + wholeJSON + "}\n"
 	if got != want {
@@ -254,8 +226,8 @@ func TestAggregate(t *testing.T) {
 // TestRights: with tokens, who reads needs one right and who tidies up another; without, everybody may do everything.
 func TestRights(t *testing.T) {
 	auth := servetest.NewAuth(t)
-	base := open(t, &engine{found: store.Found{Coverage: whole}}, map[string]string{"AUTH_URL": auth.URL})
-	servetest.AwaitReady(t, base)
+	c := open(t, &engine{found: store.Found{Coverage: whole}}, map[string]string{"AUTH_URL": auth.URL})
+	c.AwaitReady()
 	reader, writer := auth.Token("ana", Read), auth.Token("root", Write)
 	for _, test := range []struct {
 		method, path, token string
@@ -265,19 +237,16 @@ func TestRights(t *testing.T) {
 		{"POST", "/admin/compact", reader, 403}, {"POST", "/admin/compact", writer, 200}, {"POST", "/admin/retention", writer, 200},
 		{"GET", "/admin/deletions", writer, 403}, {"POST", "/admin/deletions", writer, 403}, {"GET", "/admin/deletions", auth.Token("ada", serve.AdminScope), 200},
 	} {
-		if got, body := send(t, test.method, base+test.path, "", test.token); got != test.want {
-			t.Errorf("%s %s: %d, want %d: %s", test.method, test.path, got, test.want, body)
-		}
+		c.Bearer(test.token).Do(test.method, test.path, nil).Want(test.want)
 	}
 	e := &engine{}
 	free := open(t, e, nil)
-	if status, body := send(t, "POST", free+"/admin/compact", "", ""); status != 200 || !e.compacted || !strings.Contains(body, `"lines":3`) {
-		t.Errorf("POST /admin/compact without tokens: %d %s", status, body)
+	free.Post("/admin/compact", nil).Want(200).WantText(`"lines":3`)
+	if !e.compacted {
+		t.Error("POST /admin/compact did not compact")
 	}
 	for _, path := range []string{"/splits", "/fields", "/stats"} {
-		if status, body := send(t, "GET", free+path, "", ""); status != 200 {
-			t.Errorf("GET %s without tokens: %d %s", path, status, body)
-		}
+		free.Get(path).Want(200)
 	}
 }
 
@@ -320,7 +289,7 @@ func TestTail(t *testing.T) {
 // TestNothing: an answer without lines says how the question was read, and the nearest one that finds something.
 func TestNothing(t *testing.T) {
 	e := &choosy{engine: engine{found: store.Found{Coverage: whole}}}
-	base := open(t, e, nil)
+	client := open(t, e, nil)
 	for _, c := range []struct{ finds, path, want string }{
 		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
 		{"*x*", "?q=x", `{"read":"the text \"x\" in any field","nearest":{"q":"*x*","time":"1970-01-01T00:00:00.000000005Z"}}`},
@@ -329,10 +298,9 @@ func TestNothing(t *testing.T) {
 		{"x", "?q=x&cursor=c", ``},
 	} {
 		e.finds = c.finds
-		_, got := send(t, "GET", base+"/search"+c.path, "", "")
-		var answer struct{ Nothing json.RawMessage }
-		if err := json.Unmarshal([]byte(got), &answer); err != nil || string(answer.Nothing) != c.want {
-			t.Errorf("%s: %s %v; want %s", c.path, got, err, c.want)
+		got := servetest.Decode[struct{ Nothing json.RawMessage }](client.Get("/search" + c.path))
+		if string(got.Nothing) != c.want {
+			t.Errorf("%s: %s; want %s", c.path, got.Nothing, c.want)
 		}
 	}
 }

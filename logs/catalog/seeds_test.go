@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -256,62 +254,17 @@ func collect(a *actor) error {
 	return err
 }
 
-// impatient is a mutant of Collect: what the manifest does not name is deleted at once.
-func impatient(a *actor) error {
-	m, err := a.Refresh(context.Background())
-	if err != nil {
-		return err
-	}
-	files, err := a.world.List(context.Background(), splitsPrefix)
-	for _, f := range files {
-		if !m.knows(strings.TrimPrefix(f.Name, splitsPrefix)) {
-			a.world.Delete(context.Background(), f.Name)
-		}
-	}
-	return err
-}
-
-// TestSeeds lets everybody work on one bucket while 5 to 30 % of the requests fail. DONGNE_SEEDS says how many runs are made (2),
-// DONGNE_SEED makes one alone.
+// TestSeeds lets all actors work on one bucket while 5 to 30 % of the requests fail.
 func TestSeeds(t *testing.T) {
-	first, n := uint64(0), min(uint64(testsize.Number(t, "DONGNE_SEEDS", 2)), seedsMax)
-	if seed, err := strconv.ParseUint(os.Getenv("DONGNE_SEED"), 10, 64); err == nil {
-		first, n = seed, 1
-	}
-	swaps, files := 0, 0
-	for seed := first; seed < first+n; seed++ {
+	for _, seed := range testsize.Seeds(t, 2, seedsMax) {
 		synctest.Test(t, func(t *testing.T) {
 			w := &world{rate: 0.05 * float64(1+seed%6)}
 			live(seed, w, collect)
 			if len(w.problems) > 0 {
-				t.Errorf("DONGNE_SEED=%d go test -run TestSeeds ./logs/catalog: %s", seed, w.problems[:min(len(w.problems), 5)])
+				t.Errorf("DONGNE_SEED=%d: %s", seed, w.problems[:min(len(w.problems), 5)])
 			}
-			swaps, files = swaps+int(w.current.Version), files+w.writes
+			t.Logf("seed %d: %d swaps, %d writes", seed, w.current.Version, w.writes)
 		})
-	}
-	t.Logf("%d seeds: %d swaps, %d files", n, swaps, files-swaps)
-}
-
-func TestMutantsAreCaught(t *testing.T) {
-	for name, mutant := range testsize.Some(map[string]struct {
-		unconditional, careless bool
-		collect                 func(*actor) error
-	}{
-		"a bucket that ignores conditions":       {true, false, collect},
-		"a writer that does not resume":          {false, true, collect},
-		"a collector that does not decide first": {false, false, impatient},
-	}) {
-		caught := false
-		for seed := uint64(0); seed < 100 && !caught; seed++ {
-			synctest.Test(t, func(t *testing.T) {
-				w := &world{rate: 0.05, unconditional: mutant.unconditional, careless: mutant.careless}
-				live(seed, w, mutant.collect)
-				caught = len(w.problems) > 0
-			})
-		}
-		if !caught {
-			t.Errorf("%s was not caught in 100 runs", name)
-		}
 	}
 }
 

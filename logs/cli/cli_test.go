@@ -22,7 +22,6 @@ import (
 
 	"dongne/internal/terminal"
 	"dongne/internal/testcheck"
-	"dongne/internal/testsize"
 )
 
 // service is a logs that keeps what it is sent, and answers what the test says.
@@ -181,7 +180,6 @@ func TestIngestEncoding(t *testing.T) {
 
 // TestIngestText: what Windows writes is read, another encoding is named once for a file, and a line that is far too long costs no other.
 func TestIngestText(t *testing.T) {
-	testsize.Long(t)
 	s := &service{kept: map[string]string{}}
 	code, _, _ := run(t, s, "\xff\xfea\x00\n\x00{\x00}\x00", "ingest", "-")
 	if sent := slices.Collect(maps.Values(s.kept)); !slices.Equal(sent, []string{"\uFEFFa\n{}"}) || code != terminal.Good {

@@ -20,6 +20,7 @@ import (
 
 	"dongne/internal/terminal"
 	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 )
 
 // program writes numbered lines to a file that is rotated.
@@ -31,22 +32,17 @@ type program struct {
 	rotated int
 }
 
-func (p *program) check(err error) {
-	p.t.Helper()
-	testcheck.NoError(p.t, err)
-}
-
 func (p *program) open() {
 	var err error
 	p.file, err = os.OpenFile(p.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	p.check(err)
+	testcheck.NoError(p.t, err)
 }
 
 func (p *program) write(lines int) {
 	for range lines {
 		p.lines++
 		_, err := fmt.Fprintf(p.file, "line %d {%s}\n", p.lines, strings.Repeat("x", p.lines%50))
-		p.check(err)
+		testcheck.NoError(p.t, err)
 	}
 }
 
@@ -58,15 +54,15 @@ func (p *program) older() string {
 
 func (p *program) dated(name string) {
 	at := time.Date(2026, 12, 21, 0, p.rotated, 0, 0, time.UTC)
-	p.check(os.Chtimes(name, at, at))
+	testcheck.NoError(p.t, os.Chtimes(name, at, at))
 }
 
 // rename rotates as logrotate does by itself: the program goes on in the old file until it is told.
 func (p *program) rename(more int) {
 	name := p.older()
-	p.check(os.Rename(p.path, name))
+	testcheck.NoError(p.t, os.Rename(p.path, name))
 	p.write(more)
-	p.check(p.file.Close())
+	testcheck.NoError(p.t, p.file.Close())
 	p.dated(name)
 	p.open()
 }
@@ -75,15 +71,15 @@ func (p *program) rename(more int) {
 func (p *program) copy() {
 	name := p.older()
 	text, err := os.ReadFile(p.path)
-	p.check(err)
-	p.check(os.WriteFile(name, text, 0o600))
+	testcheck.NoError(p.t, err)
+	testcheck.NoError(p.t, os.WriteFile(name, text, 0o600))
 	p.dated(name)
-	p.check(os.Truncate(p.path, 0))
+	testcheck.NoError(p.t, os.Truncate(p.path, 0))
 }
 
 // TestWatch: whatever happens to a file and to those who read it, each of its lines is kept, and once.
 func TestWatch(t *testing.T) {
-	for seed := range uint64(6) {
+	for _, seed := range testsize.Seeds(t, 2, 64) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		p := &program{t: t, path: filepath.Join(t.TempDir(), "a.log")}
 		p.open()
@@ -205,7 +201,7 @@ func TestWatchKinds(t *testing.T) {
 	defer server.Close()
 	p := &program{t: t, path: filepath.Join(t.TempDir(), "a.csv")}
 	const head, record = "time,text\n", "2026-12-21T10:00:00Z,{}\n"
-	p.check(os.WriteFile(p.path, []byte(head+record), 0o600))
+	testcheck.NoError(p.t, os.WriteFile(p.path, []byte(head+record), 0o600))
 	p.open()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -213,7 +209,7 @@ func TestWatchKinds(t *testing.T) {
 	c := &terminal.Command{Stderr: new(bytes.Buffer), Base: server.URL, Sleep: func(ctx context.Context, _ time.Duration) error {
 		if looks++; looks == 1 {
 			_, err := p.file.WriteString(record + record + "2026")
-			p.check(err)
+			testcheck.NoError(p.t, err)
 		}
 		if looks == 3 {
 			cancel()
@@ -226,9 +222,9 @@ func TestWatchKinds(t *testing.T) {
 	}
 	saved, _ := filepath.Glob(filepath.Join(positions, "*.json"))
 	at, err := load(saved[0])
-	p.check(err)
+	testcheck.NoError(p.t, err)
 	at.Sent -= int64(2 * len(record)) // as if nobody had heard that the last piece is kept
-	p.check(at.save(saved[0]))
+	testcheck.NoError(p.t, at.save(saved[0]))
 	ctx, again := context.WithCancel(t.Context())
 	defer again()
 	cancel, looks = again, 1
@@ -241,7 +237,7 @@ func TestWatchKinds(t *testing.T) {
 	}
 	for text, want := range map[string]string{"\xff\xfea\x00\n\x00": "it is UTF-16", "\x1f\x8b\x08\n\n": "a gzip file"} {
 		path := filepath.Join(t.TempDir(), "odd")
-		p.check(os.WriteFile(path, []byte(text), 0o600))
+		testcheck.NoError(p.t, os.WriteFile(path, []byte(text), 0o600))
 		c.Sleep = func(context.Context, time.Duration) error { return nil }
 		if _, err := ingestFiles(t.Context(), c, []string{"-f", "-positions", positions, path}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
@@ -249,5 +245,17 @@ func TestWatchKinds(t *testing.T) {
 	}
 	if _, err := ingestFiles(t.Context(), c, []string{"-f", "-"}); err == nil {
 		t.Error("the standard input is followed")
+	}
+}
+
+// TestStoredPosition continues from a position file that 69627d4 wrote after the first two lines.
+func TestStoredPosition(t *testing.T) {
+	at, err := load("testdata/69627d4.json")
+	testcheck.NoError(t, err)
+	if at.ID != "LCNOWOVPBPOXJ5DPFAJ4WPXRLN" || at.Line != 3 || at.Sent != 8 || at.Sending != 8 {
+		t.Errorf("position = %+v", at)
+	}
+	if !at.of(strings.NewReader("one\ntwo\nthree\n")) || at.of(strings.NewReader("one\nsix\n")) {
+		t.Error("the position does not tell its file from another")
 	}
 }

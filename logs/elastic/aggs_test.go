@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
@@ -175,21 +176,18 @@ func (l luck) terms(field, sub string, bucket func(any, []*doc) map[string]any) 
 
 // TestAggregations: random aggregations within each other say what somebody says who looks at each line. DONGNE_SEED says which luck.
 func TestAggregations(t *testing.T) {
-	seed := testsize.Number(t, "DONGNE_SEED", 1)
-	l := luck{rand.New(rand.NewPCG(uint64(seed), 2))}
+	seed := testsize.Seed(t)
+	l := luck{rand.New(rand.NewPCG(seed, 2))}
 	docs, s := l.lines(t, 200)
 	all := make([]*doc, len(docs))
 	for i := range docs {
 		all[i] = &docs[i]
 	}
-	url := serving(t, s, "")
+	c := serving(t, s, "")
 	for range 60 {
 		asked, says := l.aggregation(1+l.IntN(3), []string{"a", "b"}, false)
-		_, text := send(t, "POST", url+"/_search", `{"size":0,"aggs":{"s":`+asked+`}}`)
-		var got struct{ Aggregations map[string]any }
-		if err := json.Unmarshal([]byte(text), &got); err != nil {
-			t.Fatalf("%v: %s", err, text)
-		}
+		r := c.Post("/_search", `{"size":0,"aggs":{"s":`+asked+`}}`)
+		got := servetest.Decode[struct{ Aggregations map[string]any }](r)
 		near := cmp.Comparer(func(a, b float64) bool { return math.Abs(a-b) <= 1e-9*math.Abs(a+b) })
 		if diff := cmp.Diff(map[string]any{"s": says(all)}, got.Aggregations, near); diff != "" {
 			t.Fatalf("seed %d: %s mismatch (-want +got):\n%.3000s", seed, asked, diff)
@@ -199,7 +197,7 @@ func TestAggregations(t *testing.T) {
 
 // TestCalendar: months, and days of a zone in the week in which it puts its clocks back, are as long as they are.
 func TestCalendar(t *testing.T) {
-	url := open(t, `{"time":"2025-10-24T22:30:00Z","s":"a","n":1}`, `{"time":"2025-10-26T22:30:00Z","s":"a","n":2}`, `{"time":"2025-10-26T23:30:00Z","s":"b","n":4}`, `{"time":"2026-01-31T23:30:00Z","s":"a","n":8}`)
+	c := open(t, `{"time":"2025-10-24T22:30:00Z","s":"a","n":1}`, `{"time":"2025-10-26T22:30:00Z","s":"a","n":2}`, `{"time":"2025-10-26T23:30:00Z","s":"b","n":4}`, `{"time":"2026-01-31T23:30:00Z","s":"a","n":8}`)
 	for asked, want := range map[string]string{
 		`{"field":"time","calendar_interval":"month","format":"yyyy-MM"}`:                                                "2025-10 3 7,2025-11 0 0,2025-12 0 0,2026-01 1 8",
 		`{"field":"time","calendar_interval":"1M","format":"yyyy-MM","time_zone":"+01:00","min_doc_count":1}`:            "2025-10 3 7,2026-02 1 8",
@@ -207,7 +205,7 @@ func TestCalendar(t *testing.T) {
 		`{"field":"time","calendar_interval":"1y","format":"yyyy","extended_bounds":{"min":"2024","max":"2026-02"}}`:     "2024 0 0,2025 3 7,2026 1 8",
 		`{"field":"time","calendar_interval":"day","format":"MM-dd HH:mm","time_zone":"Europe/Paris","min_doc_count":1}`: "10-25 00:00 1 1,10-26 00:00 1 2,10-27 00:00 1 4,02-01 00:00 1 8",
 	} {
-		_, text := send(t, "POST", url+"/_search", `{"size":0,"aggs":{"h":{"date_histogram":`+asked+`,"aggs":{"n":{"sum":{"field":"n"}}}}}}`)
+		text := c.Post("/_search", `{"size":0,"aggs":{"h":{"date_histogram":`+asked+`,"aggs":{"n":{"sum":{"field":"n"}}}}}}`).Body
 		var answer struct {
 			Aggregations struct {
 				H struct {

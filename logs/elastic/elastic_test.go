@@ -5,11 +5,8 @@ import (
 	"encoding/json"
 	"io"
 	"maps"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -26,8 +23,8 @@ import (
 // now is when all tests run.
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// open keeps lines in a store, and serves the searches; returned is where.
-func open(t testing.TB, lines ...string) (url string) {
+// open stores lines and returns a client that searches them.
+func open(t testing.TB, lines ...string) servetest.Client {
 	t.Helper()
 	return serving(t, stored(t, lines...), "")
 }
@@ -52,32 +49,17 @@ func stored(t testing.TB, lines ...string) *store.Store {
 	return s
 }
 
-// serving serves an engine; auth is the URL of who signs tokens, "" for none.
-func serving(t testing.TB, engine Engine, auth string) (url string) {
+// serving serves an engine. auth is the URL of the auth service, or "" for none.
+func serving(t testing.TB, engine Engine, auth string) servetest.Client {
 	t.Helper()
 	all := routes(engine, func() time.Time { return now })
 	maps.Copy(all, ship.Routes(nil, ship.Keys{}, all)) // which has those below the name of an index
 	getenv := func(name string) string { return map[string]string{"AUTH_URL": auth}[name] }
 	handler, err := serve.New(t.Context(), serve.Env(nil, getenv), io.Discard, serve.Service{Name: "logs", Routes: all})
 	testcheck.NoError(t, err)
-	server := httptest.NewServer(servetest.Record(t, "logs", handler))
-	t.Cleanup(server.Close)
-	return server.URL
-}
-
-// send makes a request and returns the answer.
-func send(t testing.TB, method, url, body string) (status int, text string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	testcheck.NoError(t, err)
-	answer, err := http.DefaultClient.Do(r)
-	testcheck.NoError(t, err)
-	defer answer.Body.Close()
-	data, err := io.ReadAll(answer.Body)
-	if err != nil || answer.Header.Get("X-Elastic-Product") != "Elasticsearch" {
-		t.Errorf("%s %s: %v, product %q", method, url, err, answer.Header.Get("X-Elastic-Product"))
-	}
-	return answer.StatusCode, string(data)
+	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
+	c.Check = func(r *servetest.Reply) { r.WantHeader("X-Elastic-Product", "Elasticsearch") }
+	return c
 }
 
 // found is an answer as far as most tests look at it.
@@ -85,20 +67,17 @@ type found struct {
 	Hits struct {
 		Total struct{ Value int }
 		Hits  []struct {
-			Index  string `json:"_index"`
-			Source struct{ N int }
+			Index  string          `json:"_index"`
+			Source struct{ N int } `json:"_source"`
 			Sort   json.RawMessage
 		}
 	}
 }
 
-// search returns the numbers n of the lines that a search finds, and its total.
-func lookUp(t testing.TB, url, body string) (numbers []int, all found) {
-	t.Helper()
-	status, text := send(t, "POST", url, body)
-	if err := json.Unmarshal([]byte(strings.ReplaceAll(text, `"_source"`, `"Source"`)), &all); err != nil || status != http.StatusOK {
-		t.Fatalf("%s: %d %v %s", body, status, err, text)
-	}
+// lookUp returns the field n of each line that a search finds, and the whole response.
+func lookUp(c servetest.Client, path, body string) (numbers []int, all found) {
+	c.T.Helper()
+	all = servetest.Decode[found](c.Post(path, body).Want(200))
 	for _, hit := range all.Hits.Hits {
 		numbers = append(numbers, hit.Source.N)
 	}
@@ -108,7 +87,7 @@ func lookUp(t testing.TB, url, body string) (numbers []int, all found) {
 // TestGrafana sends what Grafana's data source for Elasticsearch does (its pkg/tsdb/elasticsearch, client and data_query_processor): lines, two
 // graphs, the volume of logs by level, and filters with the slowest service of each.
 func TestGrafana(t *testing.T) {
-	url := open(t,
+	c := open(t,
 		`{"@timestamp":"2022-11-14T10:40:37.218400Z","_index":"logs-a","service":"pay","level":"ERROR","ms":4,"msg":"a"}`,
 		`{"@timestamp":"2022-11-14T10:40:38.218Z","_index":"logs-a","service":"pay","level":"info","ms":8,"msg":"b"}`,
 		`{"time":"2022-11-14T10:40:41.668999Z","_index":"logs-b","service":"chat","ms":5.5,"msg":"c"}`,
@@ -118,29 +97,13 @@ func TestGrafana(t *testing.T) {
 	testcheck.NoError(t, err)
 	want, err := os.ReadFile("testdata/grafana.json")
 	testcheck.NoError(t, err)
-	status, text := send(t, "POST", url+"/_msearch?max_concurrent_shard_requests=5", string(asked))
+	text := c.Post("/_msearch?max_concurrent_shard_requests=5", asked).Want(200).Body
 	var got bytes.Buffer
-	if err := json.Indent(&got, []byte(text), "", " "); err != nil || status != http.StatusOK {
-		t.Fatalf("%d %v %s", status, err, text)
-	}
+	testcheck.NoError(t, json.Indent(&got, []byte(text), "", " "))
 	if diff := cmp.Diff(string(want), got.String()); diff != "" {
 		t.Errorf("answer mismatch (-want +got):\n%s", diff)
 		if os.Getenv("UPDATE") != "" {
 			os.WriteFile("testdata/grafana.json", got.Bytes(), 0o600)
 		}
 	}
-}
-
-// status is that of a search by who has a token.
-func status(t *testing.T, url, token string) int {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), "GET", url+"/_count", nil)
-	testcheck.NoError(t, err)
-	if token != "" {
-		r.Header.Set("Authorization", "Bearer "+token)
-	}
-	answer, err := http.DefaultClient.Do(r)
-	testcheck.NoError(t, err)
-	answer.Body.Close()
-	return answer.StatusCode
 }

@@ -5,16 +5,11 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"dongne/internal/serve/servetest"
-	"dongne/internal/testcheck"
 	"dongne/logs/api"
 )
 
@@ -24,11 +19,11 @@ func TestPages(t *testing.T) {
 	for n := range 40 {
 		lines = append(lines, fmt.Sprintf(`{"time":"2026-02-0%dT00:00:00.0001Z","n":%d}`, 1+n/20, n))
 	}
-	url := open(t, lines...)
+	c := open(t, lines...)
 	for _, sort := range []string{`[{"@timestamp":"asc"},{"_doc":"asc"}]`, `[{"time":{"order":"desc","format":"strict_date_optional_time_nanos"}},"_shard_doc"]`, `["_doc"]`} {
 		var got []int
 		for after := ""; ; {
-			numbers, page := lookUp(t, url+"/_search", fmt.Sprintf(`{"size":7,"track_total_hits":false,"sort":%s%s}`, sort, after))
+			numbers, page := lookUp(c, "/_search", fmt.Sprintf(`{"size":7,"track_total_hits":false,"sort":%s%s}`, sort, after))
 			if got = append(got, numbers...); len(numbers) == 0 || len(got) > len(lines) {
 				break
 			}
@@ -44,23 +39,23 @@ func TestPages(t *testing.T) {
 		}
 	}
 	// With the time alone, the rest of its millisecond is passed over, as in Elasticsearch.
-	_, page := lookUp(t, url+"/_search", `{"size":1,"sort":"time"}`)
-	if numbers, _ := lookUp(t, url+"/_search", `{"size":3,"sort":"time","search_after":`+string(page.Hits.Hits[0].Sort)+`}`); !slices.Equal(numbers, []int{20, 21, 22}) {
+	_, page := lookUp(c, "/_search", `{"size":1,"sort":"time"}`)
+	if numbers, _ := lookUp(c, "/_search", `{"size":3,"sort":"time","search_after":`+string(page.Hits.Hits[0].Sort)+`}`); !slices.Equal(numbers, []int{20, 21, 22}) {
 		t.Errorf("behind the first time: %v", numbers)
 	}
-	if numbers, _ := lookUp(t, url+"/_search?from=5&size=2&sort=time:asc", ""); !slices.Equal(numbers, []int{5, 6}) {
+	if numbers, _ := lookUp(c, "/_search?from=5&size=2&sort=time:asc", ""); !slices.Equal(numbers, []int{5, 6}) {
 		t.Errorf("from 5: %v", numbers)
 	}
 }
 
 // TestIndices: a line is in the index that it came for, or else in logs.
 func TestIndices(t *testing.T) {
-	url := open(t, `{"n":1,"_index":"logs-a"}`, `{"n":2,"_index":"logs-b"}`, `{"n":3,"_index":"logs"}`, `{"n":4}`, `{"n":5,"_index":"shop.1"}`)
+	c := open(t, `{"n":1,"_index":"logs-a"}`, `{"n":2,"_index":"logs-b"}`, `{"n":3,"_index":"logs"}`, `{"n":4}`, `{"n":5,"_index":"shop.1"}`)
 	for names, want := range map[string][]int{
 		"_all": {1, 2, 3, 4, 5}, "*": {1, 2, 3, 4, 5}, "logs": {3, 4}, "logs*": {1, 2, 3, 4}, "logs-*": {1, 2}, "logs-a,shop.1": {1, 5}, "logs*,-logs-b": {1, 3, 4},
 		"*,-logs*": {5}, "shop?1": nil, "none": nil,
 	} {
-		numbers, found := lookUp(t, url+"/"+strings.ReplaceAll(names, "?", "%3F")+"/_search", `{"sort":"_doc"}`)
+		numbers, found := lookUp(c, "/"+strings.ReplaceAll(names, "?", "%3F")+"/_search", `{"sort":"_doc"}`)
 		slices.Sort(numbers)
 		if !slices.Equal(numbers, want) {
 			t.Errorf("%s: %v, want %v", names, numbers, want)
@@ -76,24 +71,21 @@ func TestIndices(t *testing.T) {
 // TestSource: an answer has of a line what is wanted, as it came.
 func TestSource(t *testing.T) {
 	line := `{ "a":{"b":1.0,"c":{"d":"é\u00e9"}},"ab":[{"x":1,"y":2},{"y":3},7],"z":null,"e":{} }`
-	url := open(t, line)
+	c := open(t, line)
 	for source, want := range map[string]string{
 		`true`: line, `"a.b"`: `{"a":{"b":1.0}}`, `["a.c","z"]`: `{"a":{"c":{"d":"é\u00e9"}},"z":null}`, `"*.x"`: `{"ab":[{"x":1}]}`, `"a*"`: `{"a":{"b":1.0,"c":{"d":"é\u00e9"}},"ab":[{"x":1,"y":2},{"y":3},7]}`,
 		`{"excludes":["a","ab.y"]}`: `{"ab":[{"x":1},{},7],"z":null,"e":{}}`, `{"includes":"a","excludes":"*.d"}`: `{"a":{"b":1.0,"c":{}}}`, `[]`: line, `"none"`: `{}`,
 	} {
-		if _, text := send(t, "POST", url+"/_search", `{"_source":`+source+`}`); !strings.Contains(text, `,"_source":`+want+`}`) {
-			t.Errorf("%s: %s\nwant %s", source, text, want)
-		}
+		c.Post("/_search", `{"_source":`+source+`}`).WantText(`,"_source":` + want + `}`)
 	}
-	_, text := send(t, "GET", url+"/_search?_source=false&_source_excludes=", `{"fields":["a.*","ab.y",{"field":"@timestamp","format":"yyyy-MM-dd HH:mm"}],"sort":{"time":"desc"}}`)
-	if want := `"fields":{"@timestamp":["2026-03-01 12:00"],"a.b":[1.0],"a.c.d":["é\u00e9"],"ab.y":[2,3]},"sort":[1772366400000]}]}}`; !strings.Contains(text, want) {
-		t.Errorf("fields: %s\nwant %s", text, want)
-	}
+	const fields = `{"fields":["a.*","ab.y",{"field":"@timestamp","format":"yyyy-MM-dd HH:mm"}],"sort":{"time":"desc"}}`
+	c.Do("GET", "/_search?_source=false&_source_excludes=", fields).
+		WantText(`"fields":{"@timestamp":["2026-03-01 12:00"],"a.b":[1.0],"a.c.d":["é\u00e9"],"ab.y":[2,3]},"sort":[1772366400000]}]}}`)
 }
 
 // TestRefusals: what there is not is named, in Elasticsearch's shape; and so is what is wrong.
 func TestRefusals(t *testing.T) {
-	url := open(t, `{"n":1}`)
+	c := open(t, `{"n":1}`)
 	deep := strings.Repeat(`{"bool":{"must":`, 51) + `{"match_all":{}}` + strings.Repeat(`}}`, 51)
 	for body, want := range map[string]string{
 		`{`: "parsing_exception the body: unexpected EOF", `{} x`: "parsing_exception the body: something follows", `[]`: "parsing_exception the body: cannot unmarshal array",
@@ -120,21 +112,17 @@ func TestRefusals(t *testing.T) {
 		`{"aggs":{"a":{"terms":{"field":"n"},"aggs":{"a":{"terms":{"field":"b"},"aggs":{"a":{"terms":{"field":"c"}}}}}}}}`:                                "parsing_exception aggs: at most two fields",
 		`{"aggs":{"a":{"date_histogram":{"field":"time","fixed_interval":"1h"},"aggs":{"a":{"date_histogram":{"field":"time","fixed_interval":"1m"}}}}}}`: "parsing_exception aggs: no date_histogram within another",
 	} {
-		status, text := send(t, "POST", url+"/_search", body)
-		var answer struct {
+		r := c.Post("/_search", body).Want(400)
+		answer := servetest.Decode[struct {
 			Status int
 			Error  struct {
 				Type, Reason string
 				RootCause    []cause `json:"root_cause"`
 			}
-		}
-		if err := json.Unmarshal([]byte(text), &answer); err != nil {
-			t.Errorf("%s: %v: %s", body, err, text)
-			continue
-		}
+		}](r)
 		e := answer.Error
-		if status != 400 || answer.Status != 400 || !strings.HasPrefix(e.Type+" "+e.Reason, want) || len(e.RootCause) != 1 || e.RootCause[0].Type != e.Type {
-			t.Errorf("%.300s: %d %s; want %s", body, status, text, want)
+		if answer.Status != 400 || !strings.HasPrefix(e.Type+" "+e.Reason, want) || len(e.RootCause) != 1 || e.RootCause[0].Type != e.Type {
+			t.Errorf("%.300s: %s; want %s", body, r.Body, want)
 		}
 	}
 	for path, want := range map[string]string{
@@ -142,15 +130,13 @@ func TestRefusals(t *testing.T) {
 		"/_count?q=a+OR": "query_shard_exception", "/_msearch": "want 1 to 100 searches", "/%3Clogs-%7Bnow%7D%3E/_search": "no date maths in names",
 		"/%FF*/_search": "is not UTF-8",
 	} {
-		if status, text := send(t, "GET", url+path, ""); status != 400 || !strings.Contains(text, want) {
-			t.Errorf("%s: %d %s, want %s", path, status, text, want)
-		}
+		c.Get(path).Want(400).WantText(want)
 	}
 }
 
 // TestOthers: _count, _mapping, _field_caps, and what an _msearch says of one search that is wrong.
 func TestOthers(t *testing.T) {
-	url := open(t, `{"time":"2026-02-01T00:00:00Z","n":1,"http":{"status":200},"ok":true}`, `{"n":"2","http":"none"}`)
+	c := open(t, `{"time":"2026-02-01T00:00:00Z","n":1,"http":{"status":200},"ok":true}`, `{"n":"2","http":"none"}`)
 	const date, number = `{"type":"date"}`, `{"type":"double"}`
 	for request, want := range map[string]string{
 		"GET /_count?q=n:1":                               `{"count":1,"_shards":{"total":1,"successful":1,"skipped":0,"failed":0}}`,
@@ -161,11 +147,9 @@ func TestOthers(t *testing.T) {
 		"GET /_search?size=0&rest_total_hits_as_int=true": `{"took":0,"timed_out":false,"_shards":{"total":1,"successful":1,"skipped":0,"failed":0},"hits":{"total":2,"max_score":null,"hits":[]}}`,
 	} {
 		method, path, _ := strings.Cut(request, " ")
-		if _, text := send(t, method, url+path, ""); text != want+"\n" {
-			t.Errorf("%s: %s\nwant %s", request, text, want)
-		}
+		c.Do(method, path, nil).WantBody(want)
 	}
-	_, text := send(t, "POST", url+"/_msearch", "\n{\"size\":0}\n{\"routes\":1}\n{}\n{\"index\":\"none\"}\n{\"query\":{\"knn\":{}}}\n")
+	text := c.Post("/_msearch", "\n{\"size\":0}\n{\"routes\":1}\n{}\n{\"index\":\"none\"}\n{\"query\":{\"knn\":{}}}\n").Body
 	var answer struct {
 		Responses []struct {
 			Status int
@@ -185,16 +169,17 @@ func TestOthers(t *testing.T) {
 // TestRights: to search needs the right to read.
 func TestRights(t *testing.T) {
 	auth := servetest.NewAuth(t)
-	url := serving(t, stored(t, `{"n":1}`), auth.URL)
-	servetest.AwaitReady(t, url)
-	if diff := cmp.Diff([]int{401, 403, 200}, []int{status(t, url, ""), status(t, url, auth.Token("ana", api.Write)), status(t, url, auth.Token("ana", api.Read))}); diff != "" {
-		t.Errorf("without a token, to write, to read (-want +got):\n%s", diff)
-	}
+	c := serving(t, stored(t, `{"n":1}`), auth.URL)
+	c.Check = nil // the shell responds without Elasticsearch's header
+	c.AwaitReady()
+	c.Get("/_count").Want(401)
+	c.Bearer(auth.Token("ana", api.Write)).Get("/_count").Want(403)
+	c.Bearer(auth.Token("ana", api.Read)).Get("/_count").Want(200)
 }
 
 // TestCompressed: a body may come as gzip, but not without end.
 func TestCompressed(t *testing.T) {
-	url := open(t, `{"n":1}`, `{"n":2}`)
+	c := open(t, `{"n":1}`, `{"n":2}`)
 	for body, want := range map[string]string{
 		`{"query":{"term":{"n":2}}}`: `{"count":1,`, `{"query":` + strings.Repeat(" ", bodyBytesMax): `content_too_long_exception`,
 	} {
@@ -204,28 +189,15 @@ func TestCompressed(t *testing.T) {
 			t.Fatal(err)
 		}
 		for encoding, want := range map[string]string{"gzip": want, "br": "no Content-Encoding [br]"} {
-			r, err := http.NewRequestWithContext(t.Context(), "POST", url+"/_count", bytes.NewReader(packed.Bytes()))
-			testcheck.NoError(t, err)
-			r.Header.Set("Content-Encoding", encoding)
-			answer, err := http.DefaultClient.Do(r)
-			testcheck.NoError(t, err)
-			text, err := io.ReadAll(answer.Body)
-			answer.Body.Close()
-			if err != nil || !strings.Contains(string(text), want) {
-				t.Errorf("%s: %s %v, want %s", encoding, text, err, want)
-			}
+			c.Post("/_count", packed.Bytes(), "Content-Encoding", encoding).WantText(want)
 		}
 	}
 }
 
 // TestTypedKeys: some clients know an aggregation's answer by its name alone.
 func TestTypedKeys(t *testing.T) {
-	url := open(t, `{"s":"a","n":1}`)
-	_, text := send(t, "POST", url+"/_search?typed_keys=true&size=0", `{"aggs":{"a":{"terms":{"field":"s"},"aggs":{"b":{"avg":{"field":"n"}}}},"c":{"terms":{"field":"n"}},"d":{"percentiles":{"field":"n"}},
+	c := open(t, `{"s":"a","n":1}`)
+	r := c.Post("/_search?typed_keys=true&size=0", `{"aggs":{"a":{"terms":{"field":"s"},"aggs":{"b":{"avg":{"field":"n"}}}},"c":{"terms":{"field":"n"}},"d":{"percentiles":{"field":"n"}},
 		"e":{"date_histogram":{"field":"time","fixed_interval":"1h"}}}}`)
-	for _, want := range []string{`"sterms#a":{`, `"avg#b":{"value":1}`, `"lterms#c":{`, `"tdigest_percentiles#d":{`, `"date_histogram#e":{`} {
-		if !strings.Contains(text, want) {
-			t.Errorf("%s lacks %s", text, want)
-		}
-	}
+	r.WantText(`"sterms#a":{`, `"avg#b":{"value":1}`, `"lterms#c":{`, `"tdigest_percentiles#d":{`, `"date_histogram#e":{`)
 }

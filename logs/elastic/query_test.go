@@ -147,8 +147,8 @@ func (l luck) lines(t *testing.T, count int) ([]doc, *store.Store) {
 
 // TestQueries: random queries find the lines that they mean. DONGNE_SEED says which luck.
 func TestQueries(t *testing.T) {
-	seed := testsize.Number(t, "DONGNE_SEED", 1)
-	l := luck{rand.New(rand.NewPCG(uint64(seed), 1))}
+	seed := testsize.Seed(t)
+	l := luck{rand.New(rand.NewPCG(seed, 1))}
 	docs, s := l.lines(t, 300)
 	h := &handlers{engine: s, now: func() time.Time { return now }, held: new(atomic.Int64)}
 	some := 0

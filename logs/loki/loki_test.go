@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"maps"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -23,8 +22,8 @@ import (
 // now is when all tests run, in Unix seconds, and what it is in nanoseconds begins with it.
 const now = 1766003600
 
-// start serves a store that Loki's clients may send lines to, and returns where.
-func start(t *testing.T) string {
+// start serves an empty store on a TCP port, which the tests of WebSockets need.
+func start(t *testing.T) servetest.Client {
 	t.Helper()
 	clock := func() time.Time { return time.Unix(now, 0) }
 	dir := t.TempDir()
@@ -41,23 +40,7 @@ func start(t *testing.T) string {
 		front.Close()
 		testcheck.NoError(t, lines.Close())
 	})
-	return front.URL
-}
-
-// ask makes a request, its headers as pairs, and returns the answer.
-func ask(t *testing.T, method, url, body string, headers ...string) (status int, answer string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	testcheck.NoError(t, err)
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	got, err := http.DefaultClient.Do(r)
-	testcheck.NoError(t, err)
-	defer got.Body.Close()
-	text, err := io.ReadAll(got.Body)
-	testcheck.NoError(t, err)
-	return got.StatusCode, strings.TrimSpace(string(text))
+	return servetest.NewClient(t, front.URL)
 }
 
 // sent are the lines of the tests: two streams of a client of Loki, and objects of others.
@@ -72,21 +55,16 @@ const (
 `
 )
 
-func send(t *testing.T, url string) {
-	t.Helper()
-	if status, answer := ask(t, "POST", url+"/loki/api/v1/push", streamsSent, "Content-Type", "application/json"); status != 204 {
-		t.Fatal(answer)
-	}
-	if status, answer := ask(t, "POST", url+"/ingest", objectsSent); status != 200 {
-		t.Fatal(answer)
-	}
+func send(c servetest.Client) {
+	c.Post("/loki/api/v1/push", streamsSent).Want(204)
+	c.Post("/ingest", objectsSent, "Content-Type", "").Want(200)
 }
 
 // TestClients: requests that Loki's clients make get the answers that they understand. A file has what each is for, the request, its headers, and
 // the answer.
 func TestClients(t *testing.T) {
-	url := start(t)
-	send(t, url)
+	c := start(t)
+	send(c)
 	for _, client := range []string{"grafana", "logcli", "others"} {
 		text, err := os.ReadFile("testdata/" + client + ".txt")
 		testcheck.NoError(t, err)
@@ -98,7 +76,7 @@ func TestClients(t *testing.T) {
 				name, value, _ := strings.Cut(header, ": ")
 				headers = append(headers, name, value)
 			}
-			if _, got := ask(t, "GET", url+path, "", headers...); got != want {
+			if got := strings.TrimSpace(c.Get(path, headers...).Body); got != want {
 				t.Errorf("%s: %s\n%s\n got %s\nwant %s", client, what, path, got, want)
 			}
 		}
@@ -107,12 +85,9 @@ func TestClients(t *testing.T) {
 
 // TestEmptyRange checks that the range from 0 to 0 has no lines, like every other empty range.
 func TestEmptyRange(t *testing.T) {
-	url := start(t)
-	send(t, url)
-	status, body := ask(t, "GET", url+"/loki/api/v1/query_range?query=%7B%7D&start=0&end=0", "")
-	if status != http.StatusOK || !strings.Contains(body, `"result":[]`) {
-		t.Errorf("%d %s, want an empty result", status, body)
-	}
+	c := start(t)
+	send(c)
+	c.Get("/loki/api/v1/query_range?query=%7B%7D&start=0&end=0").Want(200).WantText(`"result":[]`)
 }
 
 // partial is a store that reads a part of what there is.
@@ -138,10 +113,6 @@ func TestWarnings(t *testing.T) {
 		service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard,
 			serve.Service{Name: "logs", Routes: Routes(partial{coverage: test.coverage})})
 		testcheck.NoError(t, err)
-		front := httptest.NewServer(service)
-		if _, answer := ask(t, "GET", front.URL+"/loki/api/v1/query_range?query=%7B%7D", ""); !strings.Contains(answer, test.want) {
-			t.Errorf("%+v: %s, want %s", test.coverage, answer, test.want)
-		}
-		front.Close()
+		servetest.Serve(t, service).Get("/loki/api/v1/query_range?query=%7B%7D").WantText(test.want)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/serve/servetest"
 )
 
 // point is a number at a time, as Loki's clients read it.
@@ -34,9 +36,7 @@ func TestRanges(t *testing.T) {
 		times[level] = append(times[level], at)
 		fmt.Fprintf(&lines, `{"time":%d,"level":%q}`+"\n", at, level)
 	}
-	if status, answer := ask(t, "POST", server+"/ingest", lines.String()); status != 200 {
-		t.Fatal(answer)
-	}
+	server.Post("/ingest", lines.String(), "Content-Type", "").Want(200)
 	for range 50 {
 		from, step, window, offset := now*1000-700_000+luck.Int64N(500_000)/250*250, 250*(1+luck.Int64N(200)), 250*(1+luck.Int64N(400)), 1000*luck.Int64N(2)
 		to := from + luck.Int64N(300_000)
@@ -59,18 +59,14 @@ func TestRanges(t *testing.T) {
 			}
 		}
 		parameters := url.Values{"query": {q + "))"}, "start": {fmt.Sprintf("%d000000", from)}, "end": {fmt.Sprintf("%d000000", to)}, "step": {fmt.Sprintf("%dms", step)}}
-		_, answer := ask(t, "GET", server+"/loki/api/v1/query_range?"+parameters.Encode(), "")
-		var got struct {
+		got := servetest.Decode[struct {
 			Data struct {
 				Result []struct {
 					Metric map[string]string
 					Values []point
 				}
 			}
-		}
-		if err := json.Unmarshal([]byte(answer), &got); err != nil {
-			t.Fatalf("%s: %s", q, answer)
-		}
+		}](server.Get("/loki/api/v1/query_range?" + parameters.Encode()))
 		found := map[string][]point{}
 		for _, series := range got.Data.Result {
 			found[series.Metric["level"]] = series.Values

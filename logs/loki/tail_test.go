@@ -75,15 +75,13 @@ func (c *client) want(kind byte, text string) {
 
 // TestTail: the newest lines come first, and then those that are sent, once each.
 func TestTail(t *testing.T) {
-	url := start(t)
-	send(t, url)
-	c := dial(t, url, "/loki/api/v1/tail?query=%7Benv%3D%22prod%22%7D+%7C%3D+%60paid%60&limit=1&start=1766000000000000000")
+	server := start(t)
+	send(server)
+	c := dial(t, server.URL, "/loki/api/v1/tail?query=%7Benv%3D%22prod%22%7D+%7C%3D+%60paid%60&limit=1&start=1766000000000000000")
 	c.want(frameText, `{"streams":[{"stream":{"app":"shop","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
 	for _, text := range []string{"order 4 refused", "order 5 paid"} {
 		push := `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","` + text + `"]]}]}`
-		if status, answer := ask(t, "POST", url+"/loki/api/v1/push", push, "Content-Type", "application/json"); status != 204 {
-			t.Fatal(answer)
-		}
+		server.Post("/loki/api/v1/push", push).Want(204)
 	}
 	c.want(frameText, `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
 	c.send(framePing, "are you there?")
@@ -98,7 +96,7 @@ func TestTail(t *testing.T) {
 
 // TestTailRefused: nothing but a WebSocket of this site gets a tail, or of a program, which says no origin.
 func TestTailRefused(t *testing.T) {
-	url := start(t)
+	server := start(t)
 	socket := []string{"Upgrade", "websocket", "Connection", "Upgrade", "Sec-WebSocket-Key", "x", "Sec-WebSocket-Version", "13"}
 	for _, test := range []struct {
 		query   string
@@ -108,8 +106,6 @@ func TestTailRefused(t *testing.T) {
 		{"query=%7B%7D", nil, 400}, {"query=%7B%7D", append([]string{"Origin", "http://a.example"}, socket...), 403}, {"query=rate(%7B%7D[1m])", socket, 400},
 		{"query=%7B%7D&delay_for=3", socket, 400},
 	} {
-		if status, answer := ask(t, "GET", url+"/loki/api/v1/tail?"+test.query, "", test.headers...); status != test.status {
-			t.Errorf("%s %q: %d %s, want %d", test.query, test.headers, status, answer, test.status)
-		}
+		server.Get("/loki/api/v1/tail?"+test.query, test.headers...).Want(test.status)
 	}
 }

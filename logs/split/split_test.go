@@ -190,7 +190,6 @@ var questions = []string{
 }
 
 func TestQuestionsLikeNaive(t *testing.T) {
-	testsize.Long(t)
 	lines := sample(rand.New(rand.NewPCG(2, 1)), 2*BlockRows+300)
 	blocks, b, sealer := build(t, lines)
 	sets := map[string]Set{"memory": &Memory{Blocks: blocks, Open: []*Open{b.Peek()}, Cache: NewCache(1 << 20)}}
@@ -202,7 +201,7 @@ func TestQuestionsLikeNaive(t *testing.T) {
 	rows := parse(t, lines)
 	first := int64(1766021153_000_000_000)
 	asked := slices.Clone(questions)
-	for i := range 20 { // words that are there, and trace ids
+	for i := range testsize.Fewer(20) { // words that are there, and trace ids
 		cells, _ := line.Scan(lines[i*97], nil)
 		for _, c := range cells {
 			if text := lines[i*97][c.Start:c.End]; c.Kind == line.String && len(text) == 32 {
@@ -210,7 +209,7 @@ func TestQuestionsLikeNaive(t *testing.T) {
 			}
 		}
 	}
-	for _, text := range asked[:testsize.Cases(len(asked))] {
+	for _, text := range asked {
 		q, err := query.Parse(text)
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)

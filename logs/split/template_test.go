@@ -18,7 +18,6 @@ var pieces = strings.Split("user|User|u1|17|017|0x1F|3f2A|a_1|_|kelvin|K|1K|k1|K
 
 // TestTemplates: texts come back to the byte, and any part of one finds the texts that it finds in plain view.
 func TestTemplates(t *testing.T) {
-	testsize.Long(t)
 	r := rand.New(rand.NewPCG(11, 1))
 	text := func(n int) (all []string) {
 		for range n {
@@ -51,7 +50,7 @@ func TestTemplates(t *testing.T) {
 		}
 	}
 	rows := parse(t, lines)
-	for range testsize.Cases(150) {
+	for range max(40, testsize.Fewer(150)) {
 		kind := kinds[r.IntN(len(kinds))]
 		from := r.IntN(len(kind))
 		part := strings.Join(kind[from:from+1+r.IntN(min(4, len(kind)-from))], "")

@@ -10,6 +10,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 	"dongne/search/node"
 	"dongne/search/query"
 	"dongne/search/segment"

@@ -3,12 +3,10 @@ package elastic
 import (
 	"context"
 	"io"
-	"net/http"
-	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
 	"dongne/search/api"
 )
@@ -25,14 +23,10 @@ func TestTable(t *testing.T) {
 	handler, err := serve.New(t.Context(), serve.Env(serve.Common("search", 8084), func(string) string { return "" }), io.Discard,
 		serve.Service{Name: "search", Routes: api.Routes(e, places), Refusals: api.Refusals})
 	testcheck.NoError(t, err)
-	server := httptest.NewServer(handler)
-	defer server.Close()
-	answer, err := http.Post(server.URL+"/documents:bulk", "text/csv", strings.NewReader("번호;상품명;경도;위도\n1;의자;127,05;37,5\n2;;1;1\n"))
-	testcheck.NoError(t, err)
-	defer answer.Body.Close()
-	said, err := io.ReadAll(answer.Body)
-	d, missing := e.Document(t.Context(), "1")
-	if err != nil || missing != nil || !strings.HasPrefix(string(said), `{"accepted":1,`) || d.Title != "의자" || d.Region != "r7" || d.Lon != 127.05 {
-		t.Errorf("%s, %v; kept %+v, %v", said, err, d, missing)
+	const table = "번호;상품명;경도;위도\n1;의자;127,05;37,5\n2;;1;1\n"
+	servetest.Serve(t, handler).Post("/documents:bulk", table, "Content-Type", "text/csv").WantText(`{"accepted":1,`)
+	d, err := e.Document(t.Context(), "1")
+	if err != nil || d.Title != "의자" || d.Region != "r7" || d.Lon != 127.05 {
+		t.Errorf("stored %+v, %v", d, err)
 	}
 }

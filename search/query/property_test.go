@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 	"dongne/internal/text"
 )
 

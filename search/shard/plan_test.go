@@ -18,10 +18,7 @@ import (
 	"dongne/search/shard"
 )
 
-func compute(t interface {
-	Helper()
-	Fatal(...any)
-}, regions []shard.Region, k int, w shard.Weights, before *shard.Table) *shard.Plan {
+func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, before *shard.Table) *shard.Plan {
 	t.Helper()
 	p, err := shard.Compute(regions, k, w, before)
 	testcheck.NoError(t, err)
@@ -33,8 +30,8 @@ func TestGoals(t *testing.T) {
 	t.Parallel()
 	const k, maxOverMean, perQuery = 16, 1.15, 1.35
 	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
-	for seed := range min(testsize.Number(t, "DONGNE_SEEDS", 1), 20) {
-		countries[fmt.Sprint("made up ", seed)] = madeUp(uint64(seed), 2000)
+	for _, seed := range testsize.Seeds(t, 1, 20) {
+		countries[fmt.Sprint("made up ", seed)] = madeUp(seed, 2000)
 	}
 	for name, regions := range countries {
 		p := compute(t, regions, k, shard.Weights{}, nil)
