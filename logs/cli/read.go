@@ -58,7 +58,7 @@ func (in *ingest) read(ctx context.Context, file string, pieces chan<- piece) er
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	parameter := in.charsetParameter()
-	if decoded := charset.FromUTF16(text, in.encoding); decoded != text { // it cannot be cut at bytes
+	if decoded := charset.ConvertUTF16(text, in.encoding); decoded != text { // it cannot be cut at bytes
 		text, parameter = decoded, ""
 	}
 	fill := func(buf []byte) (int, error) { return io.ReadFull(text, buf) }

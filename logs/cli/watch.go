@@ -213,7 +213,7 @@ func followable(text []byte, encoding charset.Encoding) error {
 	switch {
 	case bytes.HasPrefix(text, []byte("\x1f\x8b")):
 		return errors.New("a gzip file does not grow; send it without -f")
-	case charset.FromUTF16(plain, encoding) != plain:
+	case charset.ConvertUTF16(plain, encoding) != plain:
 		return errors.New("it is UTF-16, which cannot be followed; send it without -f")
 	}
 	return nil

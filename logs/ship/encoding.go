@@ -29,7 +29,7 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	declared := charset.Label(media["charset"])
 	sent := bufio.NewReader(bytes.NewReader(body))
-	if text := charset.FromUTF16(sent, declared); text != sent {
+	if text := charset.ConvertUTF16(sent, declared); text != sent {
 		if err := b.take(len(body)/2*3, batchBytesMax); err != nil { // no unit takes more than three bytes
 			return nil, err
 		}

@@ -117,7 +117,7 @@ func (l *loading) failure(err error) error {
 func (l *loading) checkEncoding(name string, text *bufio.Reader) error {
 	err := convert.CheckFormat(text)
 	if err == nil {
-		_, err = io.Copy(io.Discard, charset.NewReader(text, l.encoding))
+		_, err = io.Copy(io.Discard, charset.NewDecoder(text, l.encoding))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -147,7 +147,7 @@ func (l *loading) open(file string, read func(name string, text *bufio.Reader) e
 
 // country sends a file as it is.
 func (l *loading) country(ctx context.Context, name string, text *bufio.Reader) error {
-	all, err := io.ReadAll(charset.NewReader(text, l.encoding))
+	all, err := io.ReadAll(charset.NewDecoder(text, l.encoding))
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}

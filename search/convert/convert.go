@@ -85,7 +85,7 @@ func Open(text io.Reader, o Options) (*Reader, error) {
 	if err := CheckFormat(plain); err != nil {
 		return nil, err
 	}
-	decoder := charset.NewReader(plain, o.Encoding)
+	decoder := charset.NewDecoder(plain, o.Encoding)
 	r, err := openDecoded(bufio.NewReaderSize(decoder, windowBytes), o)
 	if err != nil {
 		return nil, cmp.Or(decoder.Check(), err) // a misread header has no known columns
