@@ -24,7 +24,7 @@ const (
 
 // policy lets a page load the pictures beside it and run our scripts, and nothing else, wherever it came from. A report that
 // another version wrote is shown without its scripts, until analyze writes it anew.
-var policy = "default-src 'none'; script-src " + mustSource("page.js") + " " + mustSource("messages.js") + "; style-src 'unsafe-inline'; " +
+var policy = "default-src 'none'; script-src " + source("page.js") + " " + source("messages.js") + "; style-src 'unsafe-inline'; " +
 	"img-src 'self' data:; frame-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
 // exhibitPolicy lets a page that another program drew, as porcupine does, run its scripts where they reach nothing.

@@ -2,7 +2,6 @@ package report
 
 import (
 	"bufio"
-	"embed"
 	"fmt"
 	"html/template"
 	"path"
@@ -36,11 +35,9 @@ var (
 	ownPages  = []string{"index.html", "messages.html", "timeline.html"}
 )
 
-//go:embed index.html store.html style.html messages.html compare.html
-var pageFiles embed.FS
-
 var pages = template.Must(template.New("").Funcs(template.FuncMap{"seconds": seconds, "count": count, "timed": timed, "script": script,
-	"source": source, "extension": path.Ext, "notes": notes}).ParseFS(pageFiles, "*.html"))
+	"style":  style,
+	"source": source, "extension": path.Ext, "notes": notes}).ParseFS(assets, "*.html"))
 
 var moments = regexp.MustCompile(`\b(?:at|from) ((\d+(?:\.\d+)?) s)\b`)
 

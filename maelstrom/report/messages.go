@@ -32,18 +32,6 @@ const (
 	lostFall       = 4
 )
 
-const messagesStyle = `path{fill:none;stroke-width:1.2}.node{stroke:#CCC}` +
-	`text{paint-order:stroke;stroke:#fff;stroke-width:3px;stroke-linejoin:round;pointer-events:none}` +
-	`.name{font-weight:600;text-anchor:middle}.time{fill:#777;font-size:10px}.why{font-weight:600}` +
-	`marker path{stroke:none}#m path{fill:#000}#c path{fill:#81BFFC}#e path{fill:#FF1E90}` +
-	`.m path{stroke:#000;marker-end:url(#m)}` +
-	`.c path{stroke:#81BFFC;marker-end:url(#c)}text.c{fill:#1D5F9E}` +
-	`.e path{stroke:#FF1E90;marker-end:url(#e)}text.e{fill:#B0005C}` +
-	`.lost path{stroke-dasharray:4 3;marker-end:none}.x{font:700 18px sans-serif;fill:#D0021B;text-anchor:middle}`
-
-const messagesDark = `.node{stroke:#4A5058}text{stroke:#1F2226}.time{fill:#9BA3AB}#m path{fill:#D5D8DC}.m path{stroke:#D5D8DC}` +
-	`text.c{fill:#A3CEFB}text.e{fill:#FF8CC4}.x{fill:#FF6B5E}`
-
 // services come last in the diagram.
 var services = []string{"lin-kv", "seq-kv", "lww-kv", "lin-tso"}
 
@@ -178,7 +166,7 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	if notice != "" {
 		foot = noticeHeight
 	}
-	d.begin(int(d.width), int(bottom)+foot, title, messagesStyle, messagesDark)
+	d.begin(int(d.width), int(bottom)+foot, title, "diagram.css")
 	for _, class := range []string{"m", "c", "e"} {
 		fmt.Fprintf(w, `<marker id="%s" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">`+
 			`<path d="M0 0L8 4L0 8z"/></marker>`+"\n", class)

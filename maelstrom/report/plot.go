@@ -25,13 +25,6 @@ const (
 	legendNameMax = 24
 )
 
-const plotStyle = `path{fill:none}.grid{stroke:#E6E6E6}.axis{stroke:#888}.title{font-size:13px;font-weight:600}` +
-	`.points{stroke-width:1.4;stroke-linecap:round}.dots{stroke-width:4;stroke-opacity:.65;stroke-linecap:round}` +
-	`.curve{stroke-width:1.8;stroke-linejoin:round}`
-
-const plotDark = `.grid{stroke:#33383E}.axis{stroke:#7A828A}` +
-	`[stroke="#343A40"]{stroke:#E6E4E0}[stroke="#7048C6"]{stroke:#A98BEA}[stroke="#9C2A7A"]{stroke:#D971B8}`
-
 // length is how long a run was, its last entry included.
 func length(run *history.Run) time.Duration {
 	last := max(run.Elapsed, time.Millisecond)
@@ -66,7 +59,7 @@ type plot struct {
 
 func newPlot(w *bufio.Writer, run *history.Run, title, yLabel string) *plot {
 	p := &plot{canvas: canvas{w}, whole: length(run)}
-	p.begin(plotWidth, plotHeight, title, plotStyle, plotDark)
+	p.begin(plotWidth, plotHeight, title, "plot.css")
 	fmt.Fprintf(p, `<text class="title" x="%d" y="20">%s</text>`+"\n", plotLeft, escape(title))
 	shown := map[string]bool{}
 	for _, f := range run.Faults() {

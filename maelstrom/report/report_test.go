@@ -112,13 +112,13 @@ func TestWrite(t *testing.T) {
 	files := write(t, run, sampleResults, Options{Replay: "maelstrom test --seed 1"})
 	ours := map[string]string{"index.html": "page.js", "messages.html": "messages.js"}
 	for _, name := range slices.Concat(ownPages, plotFiles, []string{"messages.svg"}) {
-		text, _ := script(ours[name]) // "": the page has none
+		own := ours[name] // "" if the page has no script
 		for _, e := range elements(t, name, files[name]) {
-			if e.name == "script" && (text == "" || e.text != string(text)) {
+			if e.name == "script" && (own == "" || e.text != asset(own)) {
 				t.Errorf("%s has a script that is not ours: %.300q", name, e.text)
 			}
 		}
-		if hash, _ := source(ours[name]); ours[name] != "" && !strings.Contains(html.UnescapeString(files[name]), `content="script-src `+hash) {
+		if own != "" && !strings.Contains(html.UnescapeString(files[name]), `content="script-src `+source(own)) {
 			t.Errorf("%s lets other scripts run than its own", name)
 		}
 		if strings.Contains(strings.ReplaceAll(files[name], "http://www.w3.org/2000/svg", ""), "://") {

@@ -28,14 +28,13 @@ func faultColour(name string) string {
 // canvas writes SVG.
 type canvas struct{ *bufio.Writer }
 
-// begin writes the head; style is CSS, and dark what changes for readers who like it dark.
-func (c canvas) begin(width, height int, title, style, dark string) {
+// begin writes the head of the picture, with the style in an embedded file.
+func (c canvas) begin(width, height int, title, styleFile string) {
 	fmt.Fprintf(c, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" role="img">
 <title>%s</title>
-<style>text{font:11px system-ui,sans-serif;fill:#333}%s
-@media (prefers-color-scheme:dark){.paper{fill:#1F2226}text{fill:#D5D8DC}.fault{fill-opacity:.2}%s}</style>
+<style>%s</style>
 <rect class="paper" width="100%%" height="100%%" fill="#fff"/>
-`, width, height, escape(title), style, dark)
+`, width, height, escape(title), style("svg.css", styleFile))
 }
 
 func (c canvas) end() { c.WriteString("</svg>\n") }

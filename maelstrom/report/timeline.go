@@ -29,22 +29,7 @@ const timelineHead = `<!doctype html>
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <title>Timeline: %[1]s</title>
 <link rel="icon" href="data:,">
-<style>
-:root { color-scheme: light dark; --paper: #fff; --ink: #1d2125; --band: .55 }
-@media (prefers-color-scheme: dark) { :root { --paper: #17191c; --ink: #e6e4e0; --band: .3 } }
-body { margin: 1rem; background: var(--paper); color: var(--ink); font: 12px/16px system-ui, sans-serif }
-h1 { font-size: 1.5rem; line-height: 1.2 }
-#ops { position: relative; margin-top: 1rem }
-#ops div { position: absolute; box-sizing: border-box; white-space: nowrap; overflow: hidden }
-#ops .processes { position: sticky; top: 0; left: 0; z-index: 2; height: 20px; background: var(--paper); overflow: visible }
-.processes b { position: absolute; width: 102px; text-align: center }
-#ops .op { width: 102px; padding: 0 3px; border-radius: 2px; color: #101214; border-top: 1px solid #fff8 }
-.ok { background: #6DB6FE } .info { background: #FFAA26 } .fail { background: #FEB5DA }
-#ops .fault { left: 0; right: 0; opacity: var(--band) }
-#ops .why { left: 70px; width: 152px; text-overflow: ellipsis; font-weight: 600 }
-#ops .time { left: 0; width: 58px; text-align: right; opacity: .7 }
-.key { padding: 0 .5em; border-radius: 2px; color: #101214 }
-</style>
+<style>%[3]s</style>
 </head>
 <body>
 <h1>Timeline: %[1]s</h1>
@@ -60,7 +45,7 @@ func timelineFile(up string) file {
 
 func writeTimeline(w *bufio.Writer, run *history.Run, up string) error {
 	rows, processes := shown(run)
-	fmt.Fprintf(w, timelineHead, escape(run.Workload), up)
+	fmt.Fprintf(w, timelineHead, escape(run.Workload), up, style("timeline.css"))
 	if rows < len(run.Ops) {
 		fmt.Fprintf(w, "<p>These are the first %s operations; there were more.</p>\n", count(pairsMax))
 	}

@@ -1,0 +1,40 @@
+package report
+
+import (
+	"crypto/sha256"
+	"embed"
+	"encoding/base64"
+	"html/template"
+)
+
+// assets are the pages' templates, styles and scripts. Styles and scripts are copied into each page,
+// so that a page is one self-contained file.
+//
+//go:embed *.html *.css *.js
+var assets embed.FS
+
+// asset returns the text of an embedded file. It panics if there is no such file.
+func asset(name string) string {
+	text, err := assets.ReadFile(name)
+	if err != nil {
+		panic("report: " + err.Error())
+	}
+	return string(text)
+}
+
+// style returns the contents of style sheets, one after the other.
+func style(names ...string) (css template.CSS) {
+	for _, name := range names {
+		css += template.CSS(asset(name))
+	}
+	return css
+}
+
+func script(name string) template.JS { return template.JS(asset(name)) }
+
+// source names a script by its hash, as the directive script-src does. Each page and the server's
+// policy allow only these scripts.
+func source(name string) string {
+	sum := sha256.Sum256([]byte(asset(name)))
+	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
+}
