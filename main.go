@@ -74,7 +74,8 @@ func main() {
 	}.Main()
 }
 
-func run(ctx context.Context, getenv func(string) string, catalog gateway.Catalog, console *gateway.Console) error {
+func run(ctx context.Context, getenv func(string) string, catalog gateway.Catalog,
+	console *gateway.Console) error {
 	config, err := gateway.ReadConfig(getenv, catalog, os.Args[1:])
 	if err != nil {
 		return err

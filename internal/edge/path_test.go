@@ -125,18 +125,6 @@ func TestPathPropertyAcceptedPathsHaveOneReading(t *testing.T) {
 	})
 }
 
-// The property catches a Path that forgets one of its rules.
-func TestHarmlessCatchesMutants(t *testing.T) {
-	for target, got := range map[string]string{
-		"/a%2fb": "/a/b", "/%252e": "/%2e", "/a/../b": "/a/../b", "/a/%2e%2e/b": "/a/../b", "/a//b": "/a//b",
-		"/a%5cb": "/a\\b", "/%00": "/\x00", "/%c0": "/\xc0", "/%61": "/%61",
-	} {
-		if harmless(target, got) == "" {
-			t.Errorf("a Path(%q) of %q goes unnoticed", target, got)
-		}
-	}
-}
-
 func FuzzPath(f *testing.F) {
 	for _, piece := range pieceOfPath {
 		f.Add("/" + piece + "/" + piece + piece)

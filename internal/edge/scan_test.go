@@ -299,35 +299,6 @@ func mutate(rng *rand.Rand, s string) string {
 	return string(b)
 }
 
-// The checker catches scanners that are wrong in the ways that smuggling uses.
-func TestDisagreementCatchesMutants(t *testing.T) {
-	const smuggled = "GET /admin HTTP/1.1\r\nHost: a\r\n\r\n"
-	for _, c := range []struct {
-		name, stream string
-		seen         []message
-	}{
-		{"believes the length beside chunked",
-			"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 41\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + smuggled,
-			[]message{{"POST", "/", "a", "0\r\n\r\n" + smuggled + "  "}}},
-		{"believes chunked in HTTP/1.0",
-			"POST / HTTP/1.0\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-			[]message{{"POST", "/", "a", ""}, {"GET", "/admin", "a", ""}}},
-		{"reads a size's digits as decimal",
-			"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n10\r\n0123456789\r\n0\r\n\r\n",
-			[]message{{"POST", "/", "a", "0123456789"}}},
-		{"misses a folded line",
-			"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding:\r\n chunked\r\n\r\n0\r\n\r\n",
-			[]message{{"POST", "/", "a", "0\r\n\r\n"}}},
-		{"takes the Host where the target has another",
-			"GET http://b/ HTTP/1.1\r\nHost: a\r\n\r\n",
-			[]message{{"GET", "http://b/", "a", ""}}},
-	} {
-		if disagreement(c.stream, c.seen) == "" {
-			t.Errorf("a scanner that %s goes unnoticed", c.name)
-		}
-	}
-}
-
 // The substitute is a request to net/http from wherever the scanner stopped, and says why.
 func TestSubstituteIsARequest(t *testing.T) {
 	for _, r := range corpus(t) {

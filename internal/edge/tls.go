@@ -165,7 +165,11 @@ func (c *Certificate) Config(report func(error)) *tls.Config {
 		}
 		return c.current.Load(), nil
 	}
-	return &tls.Config{GetCertificate: get, MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"}}
+	return &tls.Config{
+		GetCertificate: get,
+		MinVersion:     tls.VersionTLS12,
+		NextProtos:     []string{"h2", "http/1.1"},
+	}
 }
 
 // reload loads the files if they have changed. It checks at most once per checkEvery, and never

@@ -93,7 +93,8 @@ func TestSlowHandshakesAreCut(t *testing.T) {
 			conn := tls.Client(f.dial(t, ""), config)
 			io.WriteString(conn, after)
 			if codes, _, _ := statuses(t, conn); len(codes) != 1 || time.Since(began) != delay {
-				t.Errorf("behind %d slow handshakes: %v after %v, want a response after %v", slow, codes, time.Since(began), delay)
+				t.Errorf("behind %d slow handshakes: %v after %v, want a response after %v", slow,
+					codes, time.Since(began), delay)
 			}
 			readAll(t, last)
 		})

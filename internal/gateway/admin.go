@@ -99,9 +99,12 @@ func request(r *http.Request, by string) (control.Request, error) {
 	return q, nil
 }
 
+// An applyFunc changes a route and returns the new entry.
+type applyFunc[T any] func(context.Context, string, control.Request, T) (control.Entry, error)
+
 // change returns the handler that decodes a change of a route, applies it, and responds with the
 // new entry.
-func change[T any](apply func(context.Context, string, control.Request, T) (control.Entry, error)) operatorHandler {
+func change[T any](apply applyFunc[T]) operatorHandler {
 	return func(w http.ResponseWriter, r *http.Request, by string) error {
 		q, err := request(r, by)
 		if err != nil {
@@ -120,10 +123,12 @@ func change[T any](apply func(context.Context, string, control.Request, T) (cont
 	}
 }
 
-func (a *Admin) setSwitch(ctx context.Context, route string, q control.Request, s control.Switch) (control.Entry, error) {
+func (a *Admin) setSwitch(ctx context.Context, route string, q control.Request,
+	s control.Switch) (control.Entry, error) {
 	needsFallback := (s.Mode == control.Over || s.Mode == control.Redirect) && s.Upstream == ""
 	if lane := a.front.Lane(route); needsFallback && lane != nil && lane.Fallback == nil {
-		return control.Entry{}, serve.Problem(http.StatusBadRequest, "no-fallback", "%s has no fallback; name an upstream", route)
+		return control.Entry{}, serve.Problem(http.StatusBadRequest, "no-fallback",
+			"%s has no fallback; name an upstream", route)
 	}
 	return a.control.SetSwitch(ctx, route, q, s)
 }

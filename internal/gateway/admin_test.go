@@ -135,7 +135,8 @@ func TestAdminRefuses(t *testing.T) {
 		}
 		audit := items[control.Entry](ana.Get("/admin/audit?limit=2"))
 		for i, want := range []string{"lock", "off"} {
-			if e := audit[i]; len(audit) != 2 || e.By != "ana" || e.Route != "chat" || e.What != want || e.RequestID == "" || !e.At.Equal(time.Now()) || e.Value != nil {
+			if e := audit[i]; len(audit) != 2 || e.By != "ana" || e.Route != "chat" || e.What != want ||
+				e.RequestID == "" || !e.At.Equal(time.Now()) || e.Value != nil {
 				t.Errorf("audit %d: %+v, want %s by ana", i, e, want)
 			}
 		}
@@ -145,7 +146,8 @@ func TestAdminRefuses(t *testing.T) {
 func TestSwitchModes(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{targets: targets{"chat": text(t, "service")},
-			routes: fmt.Sprintf(`{"routes":{"images":{"upstream":%q,"fallback":%q}}}`, text(t, "images"), text(t, "fallback"))})
+			routes: fmt.Sprintf(`{"routes":{"images":{"upstream":%q,"fallback":%q}}}`,
+				text(t, "images"), text(t, "fallback"))})
 		g.operate("PUT", "chat/switch", `{"mode":"off"}`)
 		g.Post("/chat/", "{}").WantProblem(503, "switched-off").WantText(notApplied).WantHeader("Retry-After", "1")
 		g.operate("PUT", "chat/switch", `{"mode":"static","status":451,"content_type":"text/html; charset=utf-8","body":"<p>gone</p>"}`)
@@ -239,7 +241,8 @@ func TestCanaryUnderLoad(t *testing.T) {
 				after := step(s.body)
 				left := slices.ContainsFunc(before, func(i int) bool { return !slices.Contains(after, i) })
 				if left || len(after) < s.least || len(after) > s.most {
-					t.Errorf("after %s the candidate has %v, before %v; want %d to %d", s.body, after, before, s.least, s.most)
+					t.Errorf("after %s the candidate has %v, before %v; want %d to %d", s.body, after,
+						before, s.least, s.most)
 				}
 				before = after
 			}
@@ -253,7 +256,8 @@ func TestCanaryUnderLoad(t *testing.T) {
 // The gateway rolls back a candidate that does worse, and records why. The primary's callers notice
 // nothing, even if the candidate is only another path on the same host.
 func TestCanaryRollsBack(t *testing.T) {
-	for path, why := range map[string]string{"dead": "failed", "500": "failed", "502": "failed", "breaks": "failed", "hangs": "took more"} {
+	for path, why := range map[string]string{"dead": "failed", "500": "failed", "502": "failed",
+		"breaks": "failed", "hangs": "took more"} {
 		simulate(t, func(t *world) {
 			primary := service(t, func(w http.ResponseWriter, r *http.Request) {
 				switch r.URL.Path {
@@ -350,8 +354,10 @@ func TestStrangler(t *testing.T) {
 			shadow      bool
 			least, most int // of the callers get the new response
 			arrivals    int64
-		}{{0, false, 0, 0, 21}, {0, true, 0, 0, 41}, {30, false, 2, 10, 21}, {100, false, 20, 20, 21}, {0, false, 0, 0, 21}} {
-			g.operate("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`, legacy, c.weight, c.shadow))
+		}{{0, false, 0, 0, 21}, {0, true, 0, 0, 41}, {30, false, 2, 10, 21}, {100, false, 20, 20,
+			21}, {0, false, 0, 0, 21}} {
+			g.operate("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`,
+				legacy, c.weight, c.shadow))
 			moved := strings.Count(fmt.Sprint(bodies(callers)), "new")
 			g.Post("/chat/", "{}") // a write is never sent twice
 			synctest.Wait()

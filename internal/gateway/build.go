@@ -62,7 +62,8 @@ func makeFolder(folder string) (release func(), err error) {
 // Programs returns the folder with the programs of services, which are named by their folders in module. In a checkout, with Go, it builds
 // them, into a folder below dir; elsewhere they lie beside this program. The error says what to do, and names the variables that make it
 // unnecessary.
-func Programs(ctx context.Context, dir string, services []string, log *slog.Logger, console *Console) (folder string, err error) {
+func Programs(ctx context.Context, dir string, services []string, log *slog.Logger,
+	console *Console) (folder string, err error) {
 	variables := make([]string, len(services))
 	for i, s := range services {
 		variables[i] = Variable(path.Base(s))

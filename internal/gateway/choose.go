@@ -45,10 +45,12 @@ func chooseRoutes(backends []*Backend, named []string, path string) ([]Route, er
 	}
 	for _, b := range backends {
 		example := b.Folder != b.Name // a route with the same name and an upstream replaces it
-		routed := slices.ContainsFunc(routes, func(r Route) bool { return r.Name == b.Name && (r.Upstream == nil || !example) })
+		at := slices.IndexFunc(routes, func(r Route) bool { return r.Name == b.Name })
+		ownRoute := at >= 0 && routes[at].Upstream == nil
+		routed := ownRoute || at >= 0 && !example
 		b.Off = b.Off || !routed || !slices.Contains(wanted, b.Name)
-		if b.Off {
-			routes = slices.DeleteFunc(routes, func(r Route) bool { return r.Name == b.Name && r.Upstream == nil })
+		if b.Off && ownRoute {
+			routes = slices.Delete(routes, at, at+1)
 		}
 	}
 	rates := 0

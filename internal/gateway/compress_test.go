@@ -32,7 +32,8 @@ func TestCompress(t *testing.T) {
 				io.WriteString(w, long[:1030])
 			}
 		})
-		g := open(t, setup{targets: targets{"chat": target, "plain": target}, routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
+		g := open(t, setup{targets: targets{"chat": target, "plain": target},
+			routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
 		const page, gz = "/chat/page?Content-Type=text/html", "br, GZIP;q=0.5"
 		for _, c := range []struct {
 			path, accept, condition string
@@ -74,7 +75,8 @@ func TestCompress(t *testing.T) {
 					t.Errorf("%s: %d bytes are %d, %v", c.path, len(body), len(plain), err)
 				}
 			}
-			if got := client.Do("HEAD", c.path, nil).Header; got.Get("Etag") != h.Get("Etag") || zipped && (got.Get("Content-Encoding") != "gzip" || got.Get("Content-Length") != "") {
+			if got := client.Do("HEAD", c.path, nil).Header; got.Get("Etag") != h.Get("Etag") ||
+				zipped && (got.Get("Content-Encoding") != "gzip" || got.Get("Content-Length") != "") {
 				t.Errorf("HEAD %s: %v, but GET: %v", c.path, got, h)
 			}
 		}

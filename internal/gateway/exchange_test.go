@@ -40,7 +40,8 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 		access := t.auth.mint("minji", time.Hour, "admin")
 		t.auth.set(func() { t.auth.apiKeys = texts{"dk_1": access} })
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:dk_1"))
-		for _, value := range []string{"Bearer " + access, "bearer  " + access, "Bearer dk_1", basic, "Bearer " + t.auth.upstreamToken(access)} {
+		for _, value := range []string{"Bearer " + access, "bearer  " + access, "Bearer dk_1", basic,
+			"Bearer " + t.auth.upstreamToken(access)} {
 			for _, path := range []string{"/shop/", "/open/"} {
 				g.Get(path, "Authorization", value)
 				g.wantUpstreamToken(seen)

@@ -49,7 +49,8 @@ func newFakeAuth(t *world, seed byte) *fakeAuth {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &fakeAuth{key: key, refreshes: map[string]string{}, asked: map[string]int{}, life: 5 * time.Minute, changed: make(chan struct{}), answers: map[string]int{}}
+	a := &fakeAuth{key: key, refreshes: texts{}, asked: map[string]int{}, life: 5 * time.Minute,
+		changed: make(chan struct{}), answers: map[string]int{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
 		json.NewEncoder(w).Encode(map[string]string{"issuer": fakeIssuer})
@@ -137,8 +138,10 @@ func (a *fakeAuth) mint(user string, life time.Duration, scope ...string) string
 func (a *fakeAuth) sign(user string, life time.Duration, scope ...string) string {
 	a.serial++
 	now := time.Now()
-	return a.signClaims(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience}, Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
-		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(life, 0) - time.Second).Truncate(time.Second), Expires: now.Add(life).Truncate(time.Second)})
+	return a.signClaims(token.Claims{Issuer: fakeIssuer, Audience: []string{serve.Audience},
+		Subject: user, ID: fmt.Sprintf("t_%d", a.serial),
+		Session: "s_" + user, Scope: scope, Groups: scope, Issued: now.Add(min(life,
+			0) - time.Second).Truncate(time.Second), Expires: now.Add(life).Truncate(time.Second)})
 }
 
 func (a *fakeAuth) signClaims(c token.Claims) string {
@@ -216,7 +219,8 @@ func (a *fakeAuth) logIn(w http.ResponseWriter, r *http.Request) {
 	defer a.mu.Unlock()
 	refresh := fmt.Sprintf("dr_%d", a.serial)
 	a.refreshes[refresh] = refresh + "x"
-	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign(q.Login, a.life, "admin"), "refresh_token": refresh})
+	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign(q.Login, a.life, "admin"),
+		"refresh_token": refresh})
 }
 
 func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {

@@ -49,7 +49,9 @@ func (f *Front) openLanes(ctx context.Context, routes []Route, backends []*Backe
 		lane := newLane(ctx, r, f, findBackend(backends, r.Name))
 		for i, rate := range r.Rates {
 			lane.policies = append(lane.policies, len(policies))
-			policies = append(policies, quota.Policy{Name: policyName(r, i), Requests: rate.Requests, Window: rate.Window, Burst: rate.Burst})
+			policies = append(policies, quota.Policy{
+				Name: policyName(r, i), Requests: rate.Requests, Window: rate.Window, Burst: rate.Burst,
+			})
 		}
 		f.lanes = append(f.lanes, lane)
 	}

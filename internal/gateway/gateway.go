@@ -70,7 +70,9 @@ func Open(ctx context.Context, config *Config, out io.Writer) (*Gateway, error) 
 	}
 	logger := config.env.Logger(out)
 	if config.certificate != nil {
-		g.tls = config.certificate.Config(func(err error) { logger.Error("certificate not read anew", "error", err) })
+		g.tls = config.certificate.Config(func(err error) {
+			logger.Error("certificate not read anew", "error", err)
+		})
 	}
 	g.control, err = openControl(ctx, config, logger)
 	if err != nil {
@@ -141,7 +143,8 @@ func (g *Gateway) addRoutes(spec []byte) {
 		backends: g.backends,
 		peers:    g.config.peers,
 	}
-	g.operators = &Admin{front: g.front, control: g.control, inventory: processes, prober: prober{lanes: g.front.lanes}}
+	g.operators = &Admin{front: g.front, control: g.control, inventory: processes}
+	g.operators.prober.lanes = g.front.lanes
 	operated := map[string]serve.Handler{
 		"GET /{$}":     g.front.startPage(Page(g.config.env.String("AUDIENCE") != "")),
 		"GET /status":  g.operators.Status,

@@ -12,7 +12,8 @@ func TestAuthNone(t *testing.T) {
 		g := open(t, setup{routes: fmt.Sprintf(`{"defaults":{"pass_token":false}, "routes":{
 	"git": {"upstream":%q,"auth":"none"}, "open": {"upstream":%[1]q,"auth":"optional"}}}`, echo(t))})
 		cookie := g.logIn()
-		for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7", "ApiKey a", "Bearer of-somebody-else", "Bearer " + t.auth.mint("minji", -time.Minute)} {
+		for _, authorization := range []string{"Basic Ym9iOnNlY3JldA==", "token ghp_16C7e42F292c6912E7",
+			"ApiKey a", "Bearer of-somebody-else", "Bearer " + t.auth.mint("minji", -time.Minute)} {
 			g.Get("/git/", "Authorization", authorization, "X-Api-Key", "k", "Cookie", cookie+"; a=b").
 				WantBody("Authorization: " + authorization + "\r\nCookie: a=b\r\nX-Api-Key: k\r\n" + insider)
 		}

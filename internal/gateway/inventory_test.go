@@ -47,7 +47,8 @@ func TestInventory(t *testing.T) {
 		for _, p := range all {
 			got = append(got, fmt.Sprintf("%s %v %v %v %.28s", p.Service, p.PID == os.Getpid(), p.Commit != "", len(p.Settings), p.Why))
 		}
-		want := []string{"gateway true true 7 ", "auth false false 0 it is none of our services", "chat true true 3 ", "geo false true 0 it answers 401 Unauthorized",
+		want := []string{"gateway true true 7 ", "auth false false 0 it is none of our services",
+			"chat true true 3 ", "geo false true 0 it answers 401 Unauthorized",
 			"logs false false 0 logs is starting", "pay false false 0 it does not answer: dial tcp", "search false false 0 it says that it is chat",
 			"slow false false 0 it does not answer in time", "trick false false 0 it answers 302 Found"}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -88,7 +89,8 @@ func TestInventoryOfPeers(t *testing.T) {
 		t.auth = newFakeAuth(t, 2) // the peer does not accept the operator's token
 		openPeer(t, "g2", "g1", nil)
 		reply := operator.Get("/admin/inventory")
-		if p := items[Listed](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" || p.Why != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
+		if p := items[Listed](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
+			p.Why != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
 			t.Errorf("the inventory is %s", reply.Body)
 		}
 		operator.Post("/peer/process", "?", "X-Peer-From", "g2").WantProblem(401, "signature-wrong")

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	retryAfter = time.Second // what a client is told while a service is away
+	retryAfter = time.Second // for clients of a service that is down
 
 	endpointsPerRoute = 32 // of which is known how they fare
 
@@ -228,7 +228,8 @@ func (l *Lane) compare(p *passage) *shadow.Call {
 		}
 	}
 	copied := p.r.Clone(context.WithoutCancel(p.r.Context()))
-	return l.shadow.Begin(shadow.Request{Method: copied.Method, Route: l.Name, TraceID: serve.TraceID(copied.Context()), At: time.Now(),
+	return l.shadow.Begin(shadow.Request{Method: copied.Method, Route: l.Name,
+		TraceID: serve.TraceID(copied.Context()), At: time.Now(),
 		Send: func(ctx context.Context) (*http.Response, error) {
 			alike := passage{lane: l, r: copied, kept: p.kept, ctx: ctx}
 			return l.pool.RoundTrip(alike.outgoing(&way{url: other}))

@@ -28,7 +28,8 @@ func TestRates(t *testing.T) {
 		one := func(by string) string {
 			return `"` + by + `":{"rates":[{"by":"` + by + `","requests":60,"window":"1h","burst":2}]}`
 		}
-		g := open(t, setup{targets: targets{"address": target, "subject": target, "route": target}, env: texts{"TRUSTED_PROXIES": "127.0.0.1"},
+		g := open(t, setup{targets: targets{"address": target, "subject": target, "route": target},
+			env:    texts{"TRUSTED_PROXIES": "127.0.0.1"},
 			routes: `{"routes":{` + one("address") + "," + one("subject") + "," + one("route") + `}}`})
 		from := func(address string) servetest.Client { return g.With("X-Forwarded-For", address) }
 		// useUp sends two requests that pass, and one of the same key that does not.
@@ -177,9 +178,11 @@ func TestRetryCancelled(t *testing.T) {
 func TestBodyBroken(t *testing.T) {
 	simulate(t, func(t *world) {
 		target := reading(t)
-		g := open(t, setup{targets: targets{"chat": target}, routes: `{"defaults":{"retries":{"attempts":2,"body_bytes_max":0},"body_bytes_max":10,"rates":[]}}`})
+		g := open(t, setup{targets: targets{"chat": target},
+			routes: `{"defaults":{"retries":{"attempts":2,"body_bytes_max":0},"body_bytes_max":10,"rates":[]}}`})
 		for range 8 {
-			g.Post("/chat/", io.MultiReader(strings.NewReader("longer than it may be"))).WantProblem(413, "body-too-large")
+			g.Post("/chat/", io.MultiReader(strings.NewReader("longer than it may be"))).
+				WantProblem(413, "body-too-large")
 			g.dial(head("POST /chat/", "Content-Length: 10") + "half").Close()
 		}
 		g.wantUnderWay(0)
@@ -302,7 +305,8 @@ func TestAuthAway(t *testing.T) {
 func TestLongTimeout(t *testing.T) {
 	simulate(t, func(t *world) {
 		target := service(t, func(w http.ResponseWriter, r *http.Request) { time.Sleep(2 * time.Minute) })
-		open(t, setup{targets: targets{"chat": target}, routes: `{"routes":{"chat":{"timeout":"10m"}}}`}).Get("/chat/").Want(200)
+		open(t, setup{targets: targets{"chat": target},
+			routes: `{"routes":{"chat":{"timeout":"10m"}}}`}).Get("/chat/").Want(200)
 	})
 }
 

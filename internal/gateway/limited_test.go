@@ -29,7 +29,8 @@ func TestLimitedKey(t *testing.T) {
 			g.Bearer(t.auth.limitedKey(c.scope)).Get(c.path).Want(200)
 		}
 		for _, c := range []struct{ path, scope string }{
-			{"/notes/", "logs:read"}, {"/shop/", "staff"}, {"/shop/", "admin"}, {"/private/", "staff"}, {"/wiki/", "logs:read"},
+			{"/notes/", "logs:read"}, {"/shop/", "staff"}, {"/shop/", "admin"}, {"/private/",
+				"staff"}, {"/wiki/", "logs:read"},
 		} {
 			g.Bearer(t.auth.limitedKey(c.scope)).Get(c.path).WantProblem(403, "scope-missing")
 		}

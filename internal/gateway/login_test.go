@@ -56,7 +56,8 @@ func TestLogInPage(t *testing.T) {
 			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com"}}}`, echo(t))})
 		g.Get("/gateway/login").WantText(`href="auth/"`)
 		g.Get("/gateway/login", "Host", "shop.example.com").WantText(`href="` + fakeIssuer + `/"`)
-		for next, want := range map[string]string{"": "'self';", "/shop/": "'self';", "http://127.0.0.1:9000/a;b": "'self' http://127.0.0.1:9000;"} {
+		for next, want := range map[string]string{"": "'self';", "/shop/": "'self';",
+			"http://127.0.0.1:9000/a;b": "'self' http://127.0.0.1:9000;"} {
 			policy := g.Get("/login?next=" + url.QueryEscape(next)).Header.Get("Content-Security-Policy")
 			if !strings.Contains(policy, "form-action "+want) {
 				t.Errorf("next=%s: the policy is %s, want form-action %s", next, policy, want)
@@ -71,13 +72,15 @@ func TestLogInPage(t *testing.T) {
 // With COOKIE_DOMAIN a log-in counts on all hosts of the domain, and elsewhere on the host alone.
 func TestCookieDomain(t *testing.T) {
 	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"COOKIE_DOMAIN": "example.com", "TRUSTED_PROXIES": "127.0.0.1"}})
+		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"COOKIE_DOMAIN": "example.com",
+			"TRUSTED_PROXIES": "127.0.0.1"}})
 		for _, c := range []struct{ host, domain, prefix, next string }{
 			{"login.example.com:8443", "example.com", "__Secure-", "https://app.example.com/"},
 			{"localhost", "", "__Host-", "/"},
 		} {
 			browser := g.form().With("Host", c.host, "X-Forwarded-Proto", "https")
-			reply := browser.Post("/login", rightPassword+"&next=https://app.example.com/").WantHeader("Location", c.next)
+			reply := browser.Post("/login", rightPassword+"&next=https://app.example.com/").
+				WantHeader("Location", c.next)
 			wantSessionCookies(reply, c.prefix, c.domain)
 			wantMinji(browser.Get("/chat/", "Cookie", cookiesOf(reply)))
 		}

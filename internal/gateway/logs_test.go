@@ -44,7 +44,8 @@ func listeningGateway() *Backend {
 func TestEnvironment(t *testing.T) {
 	auth, chat, logs := backend("auth", ""), backend("chat", ""), backend("logs", "")
 	geo, search := backend("geo", ""), backend("search", "")
-	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo, Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
+	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo,
+		Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
 	names := []string{"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET", "GEO_URL", "DEMO", "GATEWAY_URL", "MORE"}
 	for _, c := range []struct {
 		environ string
@@ -78,7 +79,8 @@ func TestEnvironment(t *testing.T) {
 // A service with a scope of its own gets a client, which auth knows beside those of CLIENTS, in both forms of that.
 func TestClients(t *testing.T) {
 	auth, market := backend("auth", ""), backend("market", "info:\n  x-scope: search:write chat:system\n")
-	d := &Development{self: listeningGateway(), Auth: auth, Absent: []*Backend{auth, market}, clients: map[*Backend]string{market: "s3cret"}}
+	d := &Development{self: listeningGateway(), Auth: auth, Absent: []*Backend{auth, market},
+		clients: map[*Backend]string{market: "s3cret"}}
 	for own, want := range map[string]string{
 		"":                        `dongne-market:s3cret:search:write chat:system`,
 		"mailer:x:mail":           `mailer:x:mail,dongne-market:s3cret:search:write chat:system`,

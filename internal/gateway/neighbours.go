@@ -74,7 +74,8 @@ func perform(ctx context.Context, people []*person, backends []*Backend) error {
 			return ids[min(i, len(ids)-1)]
 		})
 		service, path, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-		p, b := slices.IndexFunc(people, func(p *person) bool { return p.Login.Login == who }), findBackend(backends, service)
+		p := slices.IndexFunc(people, func(p *person) bool { return p.Login.Login == who })
+		b := findBackend(backends, service)
 		if p < 0 || b == nil {
 			return fmt.Errorf("line %d: nobody is %q, or there is no %s", len(ids), who, service)
 		}

@@ -112,7 +112,8 @@ func TestOrigins(t *testing.T) {
 				t.Errorf("%s %s of %s may read %q", c.method, c.path, c.origin, exposed)
 			}
 		}
-		g.dial(head("GET /all/", upgrade, "Origin: "+foreign, "Cookie: "+cookie[1])).reply().WantProblem(403, "cross-origin")
+		g.dial(head("GET /all/", upgrade, "Origin: "+foreign, "Cookie: "+cookie[1])).reply().
+			WantProblem(403, "cross-origin")
 	})
 }
 

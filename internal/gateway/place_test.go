@@ -115,7 +115,8 @@ func TestPlaces(t *testing.T) {
 				t.Errorf("%s%s: %q, want %q", c.host, c.path, got, c.want)
 			}
 		}
-		if spec := g.Get("/openapi.yaml").Body; strings.Contains(spec, "\n  /:\n") || !strings.Contains(spec, "\n  /chat/stream:\n") {
+		if spec := g.Get("/openapi.yaml").Body; strings.Contains(spec, "\n  /:\n") ||
+			!strings.Contains(spec, "\n  /chat/stream:\n") {
 			t.Errorf("the contract has the page in the app's place:\n%s", spec)
 		}
 		// Who logs in beside an app comes back to the gateway's page, and not to the app.
@@ -123,7 +124,8 @@ func TestPlaces(t *testing.T) {
 			g.form().Post("/gateway/login", "login=minji&password=wrong&page="+page).
 				WantHeader("Location", want+"next=%2F&refused=credentials-wrong")
 		}
-		g.Get("/a?b", "Host", "closed.example.com", "Sec-Fetch-Mode", "navigate").WantHeader("Location", "/gateway/login?next=%2Fa%3Fb")
+		g.Get("/a?b", "Host", "closed.example.com", "Sec-Fetch-Mode", "navigate").
+			WantHeader("Location", "/gateway/login?next=%2Fa%3Fb")
 	})
 }
 
@@ -131,7 +133,8 @@ func TestPlaces(t *testing.T) {
 func TestOwnPlaces(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{})
-		for path, status := range map[string]int{"/": 200, "/gateway/": 200, "/status": 200, "/gateway/status": 200, "/x": 404, "/gateway": 307, "/gateway/x": 404} {
+		for path, status := range map[string]int{"/": 200, "/gateway/": 200, "/status": 200,
+			"/gateway/status": 200, "/x": 404, "/gateway": 307, "/gateway/x": 404} {
 			g.Get(path).Want(status)
 		}
 	})

@@ -63,7 +63,8 @@ func TestProcess(t *testing.T) {
 		if err := p.Wait(); err != nil {
 			t.Errorf("a clean end is %v", err)
 		}
-		if line := <-lines; !strings.HasSuffix(line, `"level":"ERROR","msg":"bye"}`+"\n") { // to stderr, without a newline
+		if line := <-lines; !strings.HasSuffix(line,
+			`"level":"ERROR","msg":"bye"}`+"\n") { // to stderr, without a newline
 			t.Errorf("its last line is %q", line)
 		}
 	})
@@ -89,7 +90,8 @@ func TestProcess(t *testing.T) {
 
 func TestExecWithoutProgram(t *testing.T) {
 	out := &Lines{out: io.Discard}
-	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, NewRelay(out, "x", "", nil), NewRelay(out, "x", "", nil)); err == nil {
+	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, NewRelay(out, "x", "", nil),
+		NewRelay(out, "x", "", nil)); err == nil {
 		t.Error("a program that is not there starts")
 	}
 }

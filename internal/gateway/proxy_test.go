@@ -103,7 +103,8 @@ func TestProxyServiceAway(t *testing.T) {
 		g := openChat(t, nil)
 		wantDown := func(status int, detail, outcome string) {
 			t.Helper()
-			read := g.Get("/chat/").WantProblem(status, "service-down").WantText(detail, `"retryable":true`).WantHeader("Retry-After", "1")
+			read := g.Get("/chat/").WantProblem(status, "service-down").
+				WantText(detail, `"retryable":true`).WantHeader("Retry-After", "1")
 			if strings.Contains(read.Body, "outcome") {
 				t.Errorf("a read has an outcome: %v", read)
 			}

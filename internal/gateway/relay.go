@@ -44,11 +44,16 @@ type Relay struct {
 	lost int    // guarded by mu: bytes of the line beyond that
 }
 
-// NewRelay passes the lines of service on to out. Lines that are not JSON get
-// the level and the current time. The address of a "listening" line is told to
-// listening, if that is not nil.
+// NewRelay returns a Relay that passes the lines of a service to out. Lines that are not JSON get
+// the level and the current time. If listening is set, it receives the address in a "listening" line.
 func NewRelay(out *Lines, service, level string, listening func(addr string)) *Relay {
-	return &Relay{out: out, service: service, labelled: fmt.Appendf(nil, `{"service":%s`, encode(service)), level: level, listening: listening}
+	return &Relay{
+		out:       out,
+		service:   service,
+		labelled:  fmt.Appendf(nil, `{"service":%s`, encode(service)),
+		level:     level,
+		listening: listening,
+	}
 }
 
 // Write takes the next bytes. The error is that of the output.

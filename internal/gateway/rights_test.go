@@ -104,7 +104,8 @@ func TestUploadEndsWithSession(t *testing.T) {
 	simulate(t, func(t *world) {
 		target, pending := stalling(t)
 		g := open(t, setup{routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q}}}`, target)})
-		c := g.dial(head("POST /shop/long-poll", "Authorization: "+t.auth.bearer("minji"), "Transfer-Encoding: chunked"))
+		c := g.dial(head("POST /shop/long-poll", "Authorization: "+t.auth.bearer("minji"),
+			"Transfer-Encoding: chunked"))
 		c.send("8000\r\n" + strings.Repeat("a", 0x8000) + "\r\n")
 		pass(watchAfter)
 		before := pending.Load()

@@ -266,7 +266,8 @@ func (s *Sessions) send(ctx context.Context, method, path string, header http.He
 	if s.Transport == nil {
 		return 0, nil, errors.New("auth is not up")
 	}
-	response, data, err := send(ctx, s.Transport, method, "http://"+authName+path, header, body, tokenBytesMax)
+	target := "http://" + authName + path
+	response, data, err := send(ctx, s.Transport, method, target, header, body, tokenBytesMax)
 	if response == nil {
 		return 0, nil, err
 	}

@@ -96,11 +96,14 @@ func TestLogInCookies(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
 		for proto, prefix := range map[string]string{"http": "", "https": "__Host-"} {
-			reply := g.form().Post("/login", rightPassword+"&next=%2Fchat%2F%3Fa%3Db", "X-Forwarded-Proto", proto).Want(303)
-			wantSessionCookies(reply.WantHeader("Location", "/chat/?a=b").WantHeader("Cache-Control", "no-store"), prefix, "")
+			reply := g.form().Post("/login", rightPassword+"&next=%2Fchat%2F%3Fa%3Db",
+				"X-Forwarded-Proto", proto).Want(303)
+			wantSessionCookies(reply.WantHeader("Location", "/chat/?a=b").WantHeader("Cache-Control",
+				"no-store"), prefix, "")
 		}
 		synctest.Wait()
-		if a := t.auth; a.body != `{"code":"","login":"minji","password":"right"}` || a.last.Get("X-Forwarded-For") != "127.0.0.1" || a.last.Get("Cookie") != "" {
+		if a := t.auth; a.body != `{"code":"","login":"minji","password":"right"}` ||
+			a.last.Get("X-Forwarded-For") != "127.0.0.1" || a.last.Get("Cookie") != "" {
 			t.Errorf("auth was asked %s %v", a.body, a.last)
 		}
 	})
@@ -132,8 +135,10 @@ func TestSessionCrossOrigin(t *testing.T) {
 		g := open(t, setup{})
 		browser := g.form().With("Cookie", g.logIn())
 		for _, path := range []string{"/login", "/logout"} {
-			for value, name := range map[string]string{foreign: "Origin", "null": "Origin", "cross-site": "Sec-Fetch-Site", "same-site": "Sec-Fetch-Site"} {
-				browser.Post(path, rightPassword, name, value).WantProblem(403, "cross-origin").WantHeader("Set-Cookie", "")
+			for value, name := range map[string]string{foreign: "Origin", "null": "Origin",
+				"cross-site": "Sec-Fetch-Site", "same-site": "Sec-Fetch-Site"} {
+				browser.Post(path, rightPassword, name, value).WantProblem(403, "cross-origin").
+					WantHeader("Set-Cookie", "")
 			}
 		}
 		wantCleared(browser.Post("/logout", nil, "Origin", g.URL).Want(303).WantHeader("Location", "/"))
@@ -151,7 +156,8 @@ func TestCookiesBecomeToken(t *testing.T) {
 		bearer, minji := "Authorization: Bearer "+access+"\r\n", "X-Auth-Request-User: minji\r\n"
 		for _, c := range []struct{ cookies, want, vary string }{
 			{cookie, bearer + minji, "Cookie"},
-			{cookie + `; theme="dark"; odd=a,b c` + "\r\nCookie: x=y", bearer + "Cookie: theme=\"dark\"; odd=a,b c\r\nCookie: x=y\r\n" + minji, "Cookie"},
+			{cookie + `; theme="dark"; odd=a,b c` + "\r\nCookie: x=y",
+				bearer + "Cookie: theme=\"dark\"; odd=a,b c\r\nCookie: x=y\r\n" + minji, "Cookie"},
 			{"x=y\r\nCookie: " + cookie, bearer + "Cookie: x=y\r\n" + minji, "Cookie"},
 			{"__Host-" + accessCookie + "=" + access + "; a=b", "Cookie: a=b\r\n", ""}, // of another scheme
 			{"dongne_theme=dark", "Cookie: dongne_theme=dark\r\n", ""},
@@ -224,7 +230,8 @@ func TestReleasedCookies(t *testing.T) {
 		g := openChat(t, echo(t))
 		t.auth.set(func() { t.auth.refreshes["dr_old"] = "dr_new" })
 		for _, life := range []time.Duration{time.Hour, -time.Minute} {
-			reply := wantMinji(g.Get("/chat/", "Cookie", "dongne_access="+t.auth.mint("minji", life)+"; dongne_refresh=dr_old"))
+			reply := wantMinji(g.Get("/chat/", "Cookie", "dongne_access="+t.auth.mint("minji",
+				life)+"; dongne_refresh=dr_old"))
 			wantCleared(reply)
 			if !strings.Contains(cookiesOf(reply), refreshCookie+"=dr_") {
 				t.Errorf("valid for %v: %v", life, reply.Header)
@@ -232,7 +239,8 @@ func TestReleasedCookies(t *testing.T) {
 			wantMinji(g.Get("/chat/", "Cookie", cookiesOf(reply))).WantHeader("Set-Cookie", "")
 		}
 		other := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"http://127.0.0.1:8090/auth"}`)) + ".c2ln"
-		g.Get("/chat/", "Cookie", "dongne_access="+other+"; dongne_refresh=dr_unknown").WantBody(insider).WantHeader("Set-Cookie", "")
+		g.Get("/chat/", "Cookie", "dongne_access="+other+"; dongne_refresh=dr_unknown").
+			WantBody(insider).WantHeader("Set-Cookie", "")
 	})
 }
 
@@ -285,13 +293,16 @@ func TestUpstreamCookies(t *testing.T) {
 		t.auth.set(func() { t.auth.cookies = []string{own, "a=b; Path=/"} })
 		others := []string{"a=b; path=/rooms; Secure", "c=d", "e=f; Path=/; HttpOnly", "__Host-g=h; Path=/"}
 		target := service(t, func(w http.ResponseWriter, r *http.Request) {
-			w.Header()["Set-Cookie"] = append([]string{"dongne_access=evil; Path=/", "__Host-" + refreshCookie + "=evil"}, others...)
+			w.Header()["Set-Cookie"] = append([]string{"dongne_access=evil; Path=/",
+				"__Host-" + refreshCookie + "=evil"}, others...)
 		})
-		g := open(t, setup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{"routes":{"raw":{"upstream":%q,"keep_prefix":true}}}`, target)})
+		g := open(t, setup{targets: targets{"chat": target},
+			routes: fmt.Sprintf(`{"routes":{"raw":{"upstream":%q,"keep_prefix":true}}}`, target)})
 		for path, want := range map[string][]string{
 			"/auth/callback": {own, "a=b; Path=/auth/"},
-			"/chat/":         {"a=b; path=/chat/rooms; Secure", "c=d", "e=f; Path=/chat/; HttpOnly", "__Host-g=h; Path=/"},
-			"/raw/":          others,
+			"/chat/": {"a=b; path=/chat/rooms; Secure", "c=d", "e=f; Path=/chat/; HttpOnly",
+				"__Host-g=h; Path=/"},
+			"/raw/": others,
 		} {
 			if diff := cmp.Diff(want, g.Get(path).Header["Set-Cookie"]); diff != "" {
 				t.Errorf("%s: Set-Cookie mismatch (-want +got):\n%s", path, diff)
@@ -304,7 +315,8 @@ func TestUpstreamCookies(t *testing.T) {
 func TestVary(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) { w.Header().Set("Vary", "Accept-Language") }))
-		if diff := cmp.Diff([]string{"Cookie", "Accept-Language"}, g.Get("/chat/", "Cookie", g.logIn()).Header["Vary"]); diff != "" {
+		if diff := cmp.Diff([]string{"Cookie", "Accept-Language"}, g.Get("/chat/", "Cookie",
+			g.logIn()).Header["Vary"]); diff != "" {
 			t.Errorf("Vary mismatch (-want +got):\n%s", diff)
 		}
 	})

@@ -83,7 +83,8 @@ func TestWhichAuth(t *testing.T) {
 		config, err := readTestConfig(t, Catalog{Backends: []*Backend{backend(c.service, "")}}, c.environ)
 		check(t, err)
 		d := NewDevelopment(config, nil, nil)
-		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s", d.Auth != nil, len(config.routes), len(d.Absent), d.Issuer)
+		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s", d.Auth != nil, len(config.routes),
+			len(d.Absent), d.Issuer)
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s with %q: %s, want %s", c.service, c.environ, got, c.want)
 		}

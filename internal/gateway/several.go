@@ -12,7 +12,8 @@ import (
 // upstreamsMax is how many servers may share the requests of a route.
 const upstreamsMax = 16
 
-// maySpread says whether a service may run as several processes that share its requests. What auth and logs know one process has.
+// maySpread reports whether several processes may share a service's requests. auth and logs keep
+// their state in one process.
 func maySpread(service string) bool { return service != authName && service != logsName }
 
 // parseURLs returns the comma-separated URLs in a service's variable, or none if it is empty.

@@ -73,7 +73,8 @@ func TestStreamMovesOn(t *testing.T) {
 		}
 		endA, endB := make(chan bool), make(chan bool)
 		defer close(endB)
-		g := open(t, setup{targets: targets{"chat": nil}, env: texts{"CHAT_URL": fmt.Sprint(server("b", endB), ",", server("a", endA))}})
+		g := open(t, setup{targets: targets{"chat": nil},
+			env: texts{"CHAT_URL": fmt.Sprint(server("b", endB), ",", server("a", endA))}})
 		first := g.Open("GET", "/chat/", nil).Body // the first turn is the second server's
 		wantRead(t, first, "data: a\n\n")
 		close(endA)

@@ -54,8 +54,8 @@ func (l *Lane) count(r *http.Request, status int, took time.Duration) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.troubles = append([]Trouble{{serve.TraceID(r.Context()), time.Now().UTC(), status, float64(took.Microseconds()) / 1000}},
-		l.troubles[:min(len(l.troubles), troublesMax-1)]...)
+	trouble := Trouble{serve.TraceID(r.Context()), time.Now().UTC(), status, float64(took.Microseconds()) / 1000}
+	l.troubles = append([]Trouble{trouble}, l.troubles[:min(len(l.troubles), troublesMax-1)]...)
 }
 
 // hashes says whether auth hashes a password for a path of its, which is to take long: a fifth of a second each, one after the other.

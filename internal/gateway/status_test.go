@@ -51,7 +51,8 @@ func TestStatus(t *testing.T) {
 		g.as("minji", "chat").Get("/status").WantBody(public.Body)
 		g.Bearer("nonsense").Get("/status").WantBody(public.Body)
 		all := g.status()
-		if all[2].Stats == nil || all[2].Stats.Requests != 1 || all[2].Mode != "on" || all[2].Canary.Phase != "idle" || !strings.Contains(all[4].Why, "refused") {
+		if all[2].Stats == nil || all[2].Stats.Requests != 1 || all[2].Mode != "on" ||
+			all[2].Canary.Phase != "idle" || !strings.Contains(all[4].Why, "refused") {
 			t.Errorf("operators see %+v", all)
 		}
 	})

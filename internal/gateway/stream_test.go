@@ -68,11 +68,13 @@ func TestRetryOverHangingAnswer(t *testing.T) {
 func TestSlowloris(t *testing.T) {
 	simulate(t, func(t *world) {
 		target := reading(t)
-		g := open(t, setup{targets: targets{"chat": target}, routes: `{"defaults":{"retries":{"attempts":1},"timeout":"4s"}}`})
+		g := open(t, setup{targets: targets{"chat": target},
+			routes: `{"defaults":{"retries":{"attempts":1},"timeout":"4s"}}`})
 		var bodies []rawConn
 		for range failuresMax {
 			bodies = append(bodies, g.dial(head("POST /chat/", "Content-Length: 100000")),
-				g.dial(head("POST /chat/", "Content-Length: 1000")), g.dial(head("POST /chat/", "Transfer-Encoding: chunked")))
+				g.dial(head("POST /chat/", "Content-Length: 1000")), g.dial(head("POST /chat/",
+					"Transfer-Encoding: chunked")))
 		}
 		header := g.dial("GET /chat/ HTTP/1.1\r\nHost: localhost\r\n")
 		for range 10 {
@@ -81,7 +83,8 @@ func TestSlowloris(t *testing.T) {
 			pass(time.Second)
 		}
 		header.SetDeadline(time.Now().Add(time.Second))
-		if rest, err := io.ReadAll(header); err != nil || len(rest) > 0 && !bytes.HasPrefix(rest, []byte("HTTP/1.1 400")) {
+		if rest, err := io.ReadAll(header); err != nil || len(rest) > 0 && !bytes.HasPrefix(rest,
+			[]byte("HTTP/1.1 400")) {
 			t.Errorf("a header without an end gets %q, %v", rest, err)
 		}
 		for _, c := range bodies {
@@ -120,7 +123,8 @@ func TestLargeBodies(t *testing.T) {
 			}
 			io.Copy(w, noise(size))
 		})
-		g := open(t, setup{targets: targets{"chat": target}, routes: fmt.Sprintf(`{"defaults":{"body_bytes_max":%d}}`, size)})
+		g := open(t, setup{targets: targets{"chat": target},
+			routes: fmt.Sprintf(`{"defaults":{"body_bytes_max":%d}}`, size)})
 		want := digest(noise(size))
 		for _, length := range []int64{size, -1} {
 			r := g.Request("POST", "/chat/", noise(size))
@@ -310,9 +314,11 @@ func TestTicketPasses(t *testing.T) {
 		g := open(t, setup{targets: targets{"chat": seen, "pay": seen},
 			routes: `{"defaults":{"auth":"required","origins":["` + partner + `"]}}`})
 		page := g.from(partner)
-		page.Get("/chat/stream?ticket=xyzzy").WantBody("GET /stream?ticket=xyzzy").WantHeader("Access-Control-Allow-Origin", partner)
+		page.Get("/chat/stream?ticket=xyzzy").WantBody("GET /stream?ticket=xyzzy").
+			WantHeader("Access-Control-Allow-Origin", partner)
 		page.Post("/chat/stream?ticket=xyzzy", nil).Want(401)
-		for _, path := range []string{"/chat/stream?last_event_id=xyzzy", "/chat/rooms?ticket=xyzzy", "/pay/stream?ticket=xyzzy"} {
+		for _, path := range []string{"/chat/stream?last_event_id=xyzzy", "/chat/rooms?ticket=xyzzy",
+			"/pay/stream?ticket=xyzzy"} {
 			page.Get(path).Want(401).WantHeader("Access-Control-Allow-Origin", partner)
 		}
 		g.stop()

@@ -48,12 +48,14 @@ func TestTLS(t *testing.T) {
 		cert, key := writePair(t, dir, 1, roots)
 		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"TLS_CERT": cert, "TLS_KEY": key}})
 		for i, proto := range []string{"HTTP/2.0", "HTTP/1.1"} {
-			g.HTTP.Transport = &http.Transport{DialContext: t.dial, TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: i == 0}
+			g.HTTP.Transport = &http.Transport{DialContext: t.dial,
+				TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: i == 0}
 			response := g.Open("GET", "/health", nil)
 			if serial := response.TLS.PeerCertificates[0].SerialNumber.Int64(); response.Proto != proto || serial != int64(1+i) {
 				t.Errorf("%s with certificate %d, want %s with %d", response.Proto, serial, proto, 1+i)
 			}
-			g.Get("/chat/", "X-User", "root", "X-Forwarded-Proto", "http").WantBody("X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: https")
+			g.Get("/chat/", "X-User", "root", "X-Forwarded-Proto", "http").
+				WantBody("X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: https")
 			g.Get("/chat/a%2Fb").WantProblem(400, "path-encoded-slash")
 			reply := g.form().Post("/login", rightPassword, "Origin", g.URL)
 			wantSessionCookies(reply, "__Host-", "")

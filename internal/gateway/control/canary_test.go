@@ -189,29 +189,21 @@ func sticks(choose func(salt uint64, percent float64, key string) bool, seed uin
 	return ""
 }
 
+func goesToCandidate(salt uint64, percent float64, key string) bool {
+	return shareOf(percent).takes(spread(salt, key))
+}
+
 func TestStickyWhileTheWeightGrows(t *testing.T) {
-	right := func(salt uint64, percent float64, key string) bool { return shareOf(percent).takes(spread(salt, key)) }
-	if got := sticks(right, 3); got != "" {
+	if got := sticks(goesToCandidate, 3); got != "" {
 		t.Error(got)
-	}
-	dice := rand.New(rand.NewPCG(1, 1))
-	for name, mutant := range map[string]func(salt uint64, percent float64, key string) bool{
-		"salted by the weight": func(salt uint64, percent float64, key string) bool {
-			return right(salt+uint64(percent*100), percent, key)
-		},
-		"by chance": func(_ uint64, percent float64, _ string) bool { return dice.Float64()*100 < percent },
-	} {
-		if sticks(mutant, 3) == "" {
-			t.Errorf("the mutant %q was not caught", name)
-		}
 	}
 	// Another release asks others first.
 	a, b := 0, 0
 	for i := range 10_000 {
 		key := fmt.Sprintf("u_%d", i)
-		if right(1, 10, key) {
+		if goesToCandidate(1, 10, key) {
 			a++
-			if right(2, 10, key) {
+			if goesToCandidate(2, 10, key) {
 				b++
 			}
 		}

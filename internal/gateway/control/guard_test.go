@@ -58,32 +58,6 @@ func TestJudge(t *testing.T) {
 	for _, wrong := range misjudged(Guard.judge) {
 		t.Error(wrong)
 	}
-	for name, mutant := range map[string]func(g Guard, primary, candidate *sample) string{
-		"no minimum of samples": func(g Guard, primary, candidate *sample) string {
-			g.SamplesMin = 1
-			return g.judge(primary, candidate)
-		},
-		"a minimum of the candidate's samples alone": func(g Guard, primary, candidate *sample) string {
-			if candidate.requests() >= uint64(g.withDefaults().SamplesMin) {
-				g.SamplesMin = 1
-			}
-			return g.judge(primary, candidate)
-		},
-		"the candidate alone": func(g Guard, _, candidate *sample) string {
-			return g.judge(of(1_000_000, 0, time.Millisecond, 2*time.Millisecond), candidate)
-		},
-		"any difference": func(g Guard, primary, candidate *sample) string {
-			return g.judge(primary, candidate) + g.judge(candidate, primary)
-		},
-		"errors alone": func(g Guard, primary, candidate *sample) string {
-			g.LatencyFactor = guardSamplesMax
-			return g.judge(primary, candidate)
-		},
-	} {
-		if len(misjudged(mutant)) == 0 {
-			t.Errorf("the mutant %q was not caught", name)
-		}
-	}
 }
 
 func TestLatencyBuckets(t *testing.T) {

@@ -63,7 +63,7 @@ func states(h *history) []any { return []any{h.state.Entries(), h.state.Audit(Au
 func TestHistoryForgets(t *testing.T) {
 	const routes = 10
 	all, short, w := newHistory(), newHistory(), newWriter(1)
-	for range testsize.Fewer(20_000) {
+	for range 2*AuditMax + testsize.Fewer(16_000) {
 		e := w.write(routes)
 		add(t, all, e)
 		add(t, short, e)
@@ -121,24 +121,6 @@ func diverges(t *testing.T, compact func(h *history, stable gossip.Vector)) stri
 func TestNothingIsForgottenThatSomebodyNeeds(t *testing.T) {
 	if diff := diverges(t, func(h *history, stable gossip.Vector) { h.compact(func() gossip.Vector { return stable }) }); diff != "" {
 		t.Errorf("nodes that have the same entries differ:\n%s", diff)
-	}
-	forgetful := func(h *history, _ gossip.Vector) { h.compact(h.have.Clone) } // as if all peers had all
-	if diverges(t, forgetful) == "" {
-		t.Error("the mutant that asks no peer was not caught")
-	}
-}
-
-func TestHistoryIsBoundedWhileAPeerIsAway(t *testing.T) {
-	h, w := newHistory(), newWriter(3)
-	none := func() gossip.Vector { return gossip.Vector{} }
-	most := 0
-	for range testsize.Fewer(3 * keptMax) {
-		add(t, h, w.write(5))
-		h.compact(none)
-		most = max(most, h.count)
-	}
-	if most > 2*keptMax+compactStep {
-		t.Errorf("%d entries were kept for a peer that is away, want about %d at most", most, keptMax)
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 
 	"dongne/internal/peer"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/testsize"
 )
 
@@ -210,11 +211,11 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 		if diff := cmp.Diff(c.node("n1").Audit(10), c.node("n3").Audit(10)); diff != "" || len(c.node("n1").Audit(10)) != 4 {
 			t.Errorf("audits differ, or are not of 4 changes (-n1 +n3):\n%s", diff)
 		}
-		<-time.After(time.Second)
+		time.Sleep(time.Second)
 		c.mu.Lock()
 		clear(c.sent)
 		c.mu.Unlock()
-		<-time.After(30 * time.Second)
+		time.Sleep(30 * time.Second)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if got := c.sent["n1"] + c.sent["n2"] + c.sent["n3"]; got > 3*30*7 {
@@ -232,7 +233,7 @@ func TestLocksOnTwoSidesOfACut(t *testing.T) {
 		<-a.Synced()
 		c.link("n1", "n2", false)
 		must(t)(a.Step(t.Context(), "chat", ana, step(Lock)))
-		<-time.After(time.Second)
+		time.Sleep(time.Second)
 		bo := Request{By: "bo"}
 		must(t)(b.Step(t.Context(), "chat", bo, step(Lock)))
 		must(t)(b.SetSwitch(t.Context(), "pay", bo, off))
@@ -272,13 +273,13 @@ func TestEmptyDiskIsFilled(t *testing.T) {
 		c := startCluster(t, "n1", "n2")
 		<-c.node("n1").Synced()
 		must(t)(c.node("n2").SetSwitch(t.Context(), "pay", ana, Switch{Mode: Static, Status: 503, ContentType: "text/plain", Body: "later"}))
-		for i := range 2*AuditMax + 301 {
+		for i := range 2*testsize.Fewer(AuditMax) + 301 {
 			must(t)(c.node("n1").SetSwitch(t.Context(), "chat", ana, []Switch{off, {Mode: On}}[i%2]))
 			if i%100 == 0 {
-				<-time.After(time.Second) // in which n2 shows that it has this
+				time.Sleep(time.Second) // in which n2 shows that it has this
 			}
 		}
-		<-time.After(time.Second)
+		time.Sleep(time.Second)
 		c.stop("n2")
 		if err := os.RemoveAll(c.dirs["n2"]); err != nil {
 			t.Fatal(err)
@@ -295,11 +296,18 @@ func TestEmptyDiskIsFilled(t *testing.T) {
 		if diff := cmp.Diff(a.Audit(AuditMax), b.Audit(AuditMax)); diff != "" {
 			t.Errorf("audits differ (-n1 +n2):\n%s", diff)
 		}
-		if snapshots, _ := filepath.Glob(filepath.Join(c.dirs["n1"], "*.snapshot")); len(snapshots) == 0 {
-			t.Error("the log of n1 has no snapshot")
-		}
 		must(t)(b.SetSwitch(t.Context(), "chat", ana, Switch{Mode: On}))
 		within(t, a, time.Second, "on on n1", func() bool { return mode(a, "chat") == On })
+
+		c.stop("n1")
+		file, _, err := filelog.Open(c.dirs["n1"], filelog.Options{SegmentBytes: segmentBytes})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		if file.First() == 1 {
+			t.Error("the log of n1 was never trimmed")
+		}
 	})
 }
 
@@ -320,12 +328,12 @@ func TestAutomaticRollback(t *testing.T) {
 			}
 		}
 		serve(func(Side) bool { return true })
-		<-time.After(3 * time.Second)
+		time.Sleep(3 * time.Second)
 		if got := a.Table().Route("chat").Canary.Phase; got != Releasing {
 			t.Fatalf("what fails on both sides is at %s, want canary", got)
 		}
 		must(t)(a.Step(t.Context(), "chat", ana, Step{Do: Weigh, Weight: 60}))
-		<-time.After(time.Second)
+		time.Sleep(time.Second)
 		for range 3 {
 			serve(func(side Side) bool { return side == SideCandidate })
 		}
@@ -373,7 +381,7 @@ func TestRestart(t *testing.T) {
 		if got := mode(n, "chat"); got != Off {
 			t.Errorf("chat is %s, want off", got)
 		}
-		<-time.After(time.Hour)
+		time.Sleep(time.Hour)
 		if got := mode(n, "chat"); got != On {
 			t.Errorf("chat is %s an hour later, want on", got)
 		}
@@ -563,7 +571,7 @@ func agree(t *testing.T, seed uint64) {
 	c := startCluster(t, names...)
 	newest := map[register]Entry{}
 	for range 150 {
-		<-time.After(time.Duration(random.IntN(100)) * time.Millisecond)
+		time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
 		name := names[random.IntN(3)]
 		n := c.node(name)
 		var e Entry
@@ -575,7 +583,7 @@ func agree(t *testing.T, seed uint64) {
 			c.link(name, names[random.IntN(3)], random.IntN(2) == 0)
 		case 1:
 			c.stop(name)
-			<-time.After(time.Millisecond) // no two processes of one node have the same incarnation
+			time.Sleep(time.Millisecond) // no two processes of one node have the same incarnation
 			c.start(name)
 		case 2, 3, 4:
 			s := step([]Action{Lock, Stage, Weigh, Complete, Unlock, Rollback}[random.IntN(6)])
@@ -592,7 +600,7 @@ func agree(t *testing.T, seed uint64) {
 	for i, a := range names {
 		c.link(a, names[(i+1)%3], true)
 	}
-	<-time.After(time.Second)
+	time.Sleep(time.Second)
 	entries := func(name string) map[register]Entry {
 		n := c.node(name)
 		n.mu.Lock()

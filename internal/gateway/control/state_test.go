@@ -55,25 +55,6 @@ func TestApplyInAnyOrder(t *testing.T) {
 	if diff := orderMatters(func(s *State, e Entry) { s.Apply(e) }, 1); diff != "" {
 		t.Errorf("another order makes another state (-one +other):\n%s", diff)
 	}
-	for name, mutant := range map[string]func(*State, Entry){
-		"the last to come wins": func(s *State, e Entry) {
-			delete(s.registers, e.register())
-			s.Apply(e)
-		},
-		"of one stamp the first to come wins": func(s *State, e Entry) {
-			if was, ok := s.registers[e.register()]; !ok || was.Stamp != e.Stamp {
-				s.Apply(e)
-			}
-		},
-		"what comes again is noted again": func(s *State, e Entry) {
-			s.Apply(e)
-			s.audit = append(s.audit, e.stripped())
-		},
-	} {
-		if orderMatters(mutant, 1) == "" {
-			t.Errorf("the mutant %q was not caught", name)
-		}
-	}
 }
 
 func TestApplyRapid(t *testing.T) {

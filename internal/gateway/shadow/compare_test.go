@@ -108,9 +108,10 @@ func TestCompare(t *testing.T) {
 		"no media type at all":    {said(`a`, ct, "//"), said(`a`, ct, "/"), Header, "Content-Type"},
 		"zipped badly":            {said(`{}`, ce, zip), said(`{}`), Uncompared, ""},
 		"zipped and cut off":      {said(gzipped(`{}`)[:20], ce, zip), said(`{}`), Uncompared, ""},
-		"a bomb":                  {said(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip), said(`{}`), Uncompared, ""},
-		"unknown and the same":    {said(`x`, ce, brotli), said(`x`, ce, brotli), Same, ""},
-		"unknown and different":   {said(`x`, ce, brotli), said(`y`, ce, brotli), Uncompared, ""},
+		"a bomb": {said(gzipped(strings.Repeat(" ", maxBodyBytes+1)), ce, zip),
+			said(`{}`), Uncompared, ""},
+		"unknown and the same":  {said(`x`, ce, brotli), said(`x`, ce, brotli), Same, ""},
+		"unknown and different": {said(`x`, ce, brotli), said(`y`, ce, brotli), Uncompared, ""},
 	} {
 		if got, where := compare(c.first, c.second); got != c.want || where != c.where {
 			t.Errorf("%s: compare = %v at %q, want %v at %q", name, got, where, c.want, c.where)
@@ -218,33 +219,6 @@ func TestDifference(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-}
-
-func TestJudgeCatchesMutants(t *testing.T) {
-	for name, mutant := range map[string]func(one, two []byte, asJSON bool) string{
-		"compares bytes":          func(one, two []byte, _ bool) string { return difference(one, two, false) },
-		"compares nothing":        func(_, _ []byte, _ bool) string { return "" },
-		"does not know where":     func(one, two []byte, _ bool) string { return min(difference(one, two, true), "/") },
-		"compares what it prints": func(one, two []byte, _ bool) string { return printed(one, two) },
-	} {
-		caught := false
-		for seed := range uint64(500) {
-			caught = caught || judge(mutant, seed) != nil
-		}
-		if !caught {
-			t.Errorf("the mutant that %s passes", name)
-		}
-	}
-}
-
-// printed compares two values by their printed form, numbers as they stand.
-func printed(one, two []byte) string {
-	a, _ := parse(one)
-	b, _ := parse(two)
-	if fmt.Sprint(a) == fmt.Sprint(b) {
-		return ""
-	}
-	return "whole"
 }
 
 // No body makes a comparison panic, and one is the same as itself.

@@ -37,7 +37,7 @@ const (
 // ErrNotSent wraps the errors of requests of which no byte was sent.
 var ErrNotSent = errors.New("the service cannot be reached")
 
-// Pool is an http.RoundTripper. Set Dial before you use it. Its methods may be called by any number of goroutines.
+// Pool is an http.RoundTripper. Set Dial before you use it. It is safe for concurrent use.
 type Pool struct {
 	// Dial opens a connection, and is given 2 s.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -245,7 +245,8 @@ func (c *conn) exchange(r *http.Request) (answer *http.Response, untouched bool,
 // closed is a channel for what has ended.
 var closed = func() chan error { c := make(chan error); close(c); return c }()
 
-// send writes a request. The channel that it returns is ready when the body is no longer touched; it is nil when nothing can be answered.
+// send writes a request. The channel that it returns is ready when the body is no longer in use.
+// It is nil if no response can arrive.
 func (c *conn) send(r *http.Request) (<-chan error, error) {
 	write := func() error {
 		if err := r.Write(c.w); err != nil {
