@@ -4,6 +4,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -18,16 +19,15 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/daemon"
 	"dongne/internal/subprocess"
 )
 
 const (
-	heartbeatMillis = 100  // between the leader's heartbeats
-	electionMillis  = 1000 // without a heartbeat, after which an election begins
-	startsMax       = 5    // attempts to find free ports
-	pollInterval    = 20 * time.Millisecond
+	heartbeatMillis = 100                    // between the leader's heartbeats
+	electionMillis  = 1000                   // without a heartbeat, after which an election begins
+	startsMax       = 5                      // attempts to find free ports
 	statusTimeout   = 500 * time.Millisecond // of one question to one server
-	outputWait      = time.Second            // how long the output of an ended server is still read
 )
 
 // Find returns the path of the etcd program, or an error that says how to get it.
@@ -77,9 +77,7 @@ type Cluster struct {
 
 // Start starts the servers and returns when there is a leader and every server answers. ctx bounds the start alone.
 func Start(ctx context.Context, config Config) (*Cluster, error) {
-	if config.Nodes == 0 {
-		config.Nodes = 1
-	}
+	config.Nodes = cmp.Or(config.Nodes, 1)
 	if config.Nodes != 1 && config.Nodes != 3 {
 		return nil, fmt.Errorf("etcd: a cluster of %d servers, want 1 or 3", config.Nodes)
 	}
@@ -90,7 +88,7 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 		}
 		config.Program = path
 	}
-	output := &shared{w: config.Output}
+	output := &shared{w: cmp.Or(config.Output, io.Discard)}
 	var failures []error
 	for attempt := range startsMax {
 		c, err := start(ctx, config, attempt, output)
@@ -98,7 +96,7 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 			return c, nil
 		}
 		failures = append(failures, err)
-		if !errors.Is(err, errPortTaken) || config.Advertise != nil { // relays that were made are not made again
+		if !errors.Is(err, daemon.ErrPortTaken) || config.Advertise != nil { // relays that were made are not made again
 			break
 		}
 	}
@@ -124,8 +122,8 @@ func start(ctx context.Context, config Config, attempt int, output io.Writer) (*
 		members = append(members, n.name+"=http://"+n.advertised[Peer])
 	}
 	for _, n := range c.nodes {
-		n.args = n.arguments(strings.Join(members, ","), config)
-		if err := n.run(); err != nil {
+		n.Args = n.arguments(strings.Join(members, ","), config)
+		if err := n.Launch(); err != nil {
 			c.Close()
 			return nil, err
 		}
@@ -141,8 +139,7 @@ func start(ctx context.Context, config Config, attempt int, output io.Writer) (*
 func newNode(config Config, i int, addrs []string, output io.Writer) (*node, error) {
 	n := &node{
 		name:       "n" + strconv.Itoa(i),
-		program:    config.Program,
-		output:     output,
+		Process:    daemon.Process{Path: config.Program, Output: output},
 		scheme:     "http",
 		listen:     map[Link]string{},
 		advertised: map[Link]string{},
@@ -175,7 +172,7 @@ func (c *Cluster) Endpoints() []string {
 }
 
 // Kill ends a server by SIGKILL, and returns when it is gone. Killing one that does not run is no error.
-func (c *Cluster) Kill(node int) error { return c.nodes[node].kill() }
+func (c *Cluster) Kill(node int) error { return c.nodes[node].Kill() }
 
 // Restart starts a server that was killed, on the same data and ports, and returns when it answers and knows a leader:
 // so not before a majority of the servers run. One that runs is killed first.
@@ -185,19 +182,14 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 			return err
 		}
 		err := c.Await(ctx, node)
-		if !errors.Is(err, errPortTaken) || ctx.Err() != nil { // by somebody's outgoing connection, which passes
+		if !errors.Is(err, daemon.ErrPortTaken) || ctx.Err() != nil { // by somebody's outgoing connection, which passes
 			return err
 		}
 	}
 }
 
 // Launch is Restart without waiting, so that several servers can be started before the first can answer.
-func (c *Cluster) Launch(node int) error {
-	if err := c.nodes[node].kill(); err != nil {
-		return err
-	}
-	return c.nodes[node].run()
-}
+func (c *Cluster) Launch(node int) error { return c.nodes[node].Launch() }
 
 // Await returns when a server answers and knows a leader.
 func (c *Cluster) Await(ctx context.Context, node int) error {
@@ -205,25 +197,19 @@ func (c *Cluster) Await(ctx context.Context, node int) error {
 }
 
 // Pause stops a server by SIGSTOP, and returns when it has stopped: its connections stay open and nothing answers.
-func (c *Cluster) Pause(node int) error {
-	n := c.nodes[node]
-	if err := n.signal(subprocess.Stop); err != nil {
-		return err
-	}
-	return poll(context.Background(), func() (bool, error) { return n.stopped(), nil })
-}
+func (c *Cluster) Pause(node int) error { return c.nodes[node].Pause() }
 
 // Resume lets a paused server go on.
-func (c *Cluster) Resume(node int) error { return c.nodes[node].signal(subprocess.Continue) }
+func (c *Cluster) Resume(node int) error { return c.nodes[node].Resume() }
 
 // Leader returns the node that leads, as soon as there is one: of several that think so, the one of the highest term.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	leader := -1
-	err := poll(ctx, func() (bool, error) {
+	err := daemon.Poll(ctx, func() (bool, error) {
 		var term uint64
 		for i, s := range c.statuses(ctx, c.nodes) {
-			if s.leads() && uint64(s.Term) > term {
-				leader, term = i, uint64(s.Term)
+			if s.leads() && s.Term > term {
+				leader, term = i, s.Term
 			}
 		}
 		return leader >= 0, nil
@@ -238,16 +224,16 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, n := range c.nodes {
-		errs = append(errs, n.kill())
+		errs = append(errs, n.Kill())
 	}
 	return errors.Join(errs...)
 }
 
 // await returns when all of some servers answer and know a leader, or when one of them ends.
 func (c *Cluster) await(ctx context.Context, nodes []*node) error {
-	err := poll(ctx, func() (bool, error) {
+	err := daemon.Poll(ctx, func() (bool, error) {
 		for _, n := range nodes {
-			if err := n.ended(); err != nil {
+			if err := n.Err(); err != nil {
 				return false, err
 			}
 		}
@@ -270,33 +256,14 @@ func (c *Cluster) statuses(ctx context.Context, nodes []*node) []status {
 	return all
 }
 
-// poll calls done until it returns true or an error, or ctx ends.
-func poll(ctx context.Context, done func() (bool, error)) error {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for {
-		if ok, err := done(); ok || err != nil {
-			return err
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // shared lets several servers write to one writer.
 type shared struct {
 	mu sync.Mutex
-	w  io.Writer // nil discards
+	w  io.Writer
 }
 
 func (s *shared) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.w == nil {
-		return len(p), nil
-	}
 	return s.w.Write(p)
 }

@@ -3,11 +3,8 @@ package etcd
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"strings"
 )
 
@@ -21,7 +18,7 @@ func (c *Cluster) Fill(ctx context.Context) error {
 	put := map[string][]byte{"value": bytes.Repeat([]byte{1}, fillBytes)}
 	for i := 0; ; i++ {
 		put["key"] = fmt.Append(nil, fillKey, i)
-		_, err := c.call(ctx, 0, "/v3/kv/put", put)
+		err := c.nodes[0].call(ctx, "/v3/kv/put", put, nil)
 		switch {
 		case err != nil && strings.Contains(err.Error(), "database space exceeded"):
 			return nil
@@ -34,58 +31,27 @@ func (c *Cluster) Fill(ctx context.Context) error {
 // Drain makes room again, as an operator does: it deletes what Fill wrote, compacts, defragments each server, and takes back the alarm.
 // All servers must run.
 func (c *Cluster) Drain(ctx context.Context) error {
-	deleted, err := c.call(ctx, 0, "/v3/kv/deleterange", map[string][]byte{"key": []byte(fillKey), "range_end": []byte("etcd-fill0")})
-	if err != nil {
+	first := c.nodes[0]
+	filled := map[string][]byte{"key": []byte(fillKey), "range_end": []byte("etcd-fill0")}
+	var deleted struct{ Header struct{ Revision string } }
+	if err := first.call(ctx, "/v3/kv/deleterange", filled, &deleted); err != nil {
 		return err
 	}
-	var head struct{ Header struct{ Revision string } }
-	if err := json.Unmarshal(deleted, &head); err != nil {
+	compact := map[string]any{"revision": deleted.Header.Revision, "physical": true}
+	err := first.call(ctx, "/v3/kv/compaction", compact, nil)
+	if err != nil && !strings.Contains(err.Error(), "required revision has been compacted") { // by another client
 		return err
 	}
-	_, err = c.call(ctx, 0, "/v3/kv/compaction", map[string]any{"revision": head.Header.Revision, "physical": true})
-	if err != nil && !strings.Contains(err.Error(), "required revision has been compacted") { // by somebody else, meanwhile
-		return err
-	}
-	for i := range c.nodes {
-		if _, err := c.call(ctx, i, "/v3/maintenance/defragment", struct{}{}); err != nil {
+	for _, n := range c.nodes {
+		if err := n.call(ctx, "/v3/maintenance/defragment", struct{}{}, nil); err != nil {
 			return err
 		}
 	}
-	raised, err := c.call(ctx, 0, "/v3/maintenance/alarm", map[string]string{"action": "GET"})
-	if err != nil {
-		return err
-	}
-	var alarms struct{ Alarms []map[string]any }
-	if err := json.Unmarshal(raised, &alarms); err != nil {
-		return err
-	}
-	for _, alarm := range alarms.Alarms {
+	var raised struct{ Alarms []map[string]any }
+	err = first.call(ctx, "/v3/maintenance/alarm", map[string]string{"action": "GET"}, &raised)
+	for _, alarm := range raised.Alarms {
 		alarm["action"] = "DEACTIVATE"
-		if _, err := c.call(ctx, 0, "/v3/maintenance/alarm", alarm); err != nil {
-			return err
-		}
+		err = errors.Join(err, first.call(ctx, "/v3/maintenance/alarm", alarm, nil))
 	}
-	return nil
-}
-
-// call asks one server's JSON gateway.
-func (c *Cluster) call(ctx context.Context, node int, path string, request any) ([]byte, error) {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return nil, err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.nodes[node].scheme+"://"+c.nodes[node].listen[Client]+path, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	answer, err := c.nodes[node].client.Do(r)
-	if err != nil {
-		return nil, fmt.Errorf("etcd: %w", err)
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err == nil && answer.StatusCode != http.StatusOK {
-		err = fmt.Errorf("etcd: %s: %s %s", path, answer.Status, text)
-	}
-	return text, err
+	return err
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // Fault is a way to misbehave.
@@ -114,7 +116,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	fault, delay := s.draw(r, len(body))
-	s.wait(r.Context(), delay)
+	wait.Sleep(r.Context(), delay) // Close cancels the context
 	switch fault {
 	case Busy:
 		refuse(w, http.StatusServiceUnavailable, "SlowDown")
@@ -136,20 +138,6 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	s.answer(w, s.spoil(fault, r, a), fault == Reset)
-}
-
-// wait returns after d, or when ctx or the server ends.
-func (s *Server) wait(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	case <-s.closing:
-	}
 }
 
 // hang ends the connection when the client has given up, and then perhaps does what was asked.

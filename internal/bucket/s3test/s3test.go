@@ -8,7 +8,6 @@
 package s3test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,20 +17,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"dongne/internal/subprocess"
+	"dongne/internal/daemon"
 )
 
 const (
-	bucket       = "logs"
-	id, secret   = "test", "test-secret"
-	startMax     = 60 * time.Second // on a busy machine
-	pollInterval = 10 * time.Millisecond
+	bucket     = "logs"
+	id, secret = "test", "test-secret"
+	startMax   = 60 * time.Second // on a busy machine
 )
 
 // Find returns the path of the server's program, or an error that says how to get it.
@@ -51,9 +48,7 @@ func Find() (string, error) {
 // Server is a running server with its proxy. Its methods may be called by any number of goroutines.
 type Server struct {
 	dir      string // of the socket
-	program  *exec.Cmd
-	output   bytes.Buffer  // of the program; complete when it has ended
-	ended    chan struct{} // closed when it has
+	program  daemon.Process
 	behind   http.Transport
 	front    *http.Server
 	listener net.Listener
@@ -68,12 +63,9 @@ type Server struct {
 	lists  map[string]reply
 }
 
-// Run starts a server that ends with the test, its data in a directory of the test. With -short it skips the test.
+// Run starts a server that ends with the test, its data in a directory of the test.
 func Run(t testing.TB, seed uint64) *Server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	s, err := Start(t.Context(), t.TempDir(), seed)
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +93,7 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	}
 	socket := filepath.Join(dir, "s3.sock")
 	s := &Server{
-		dir: dir, ended: make(chan struct{}), closing: make(chan struct{}),
+		dir: dir, closing: make(chan struct{}),
 		chance: rand.New(rand.NewPCG(seed, 0)), lists: map[string]reply{},
 		counts: Counts{Requests: map[string]int{}, Faults: map[Fault]int{}},
 	}
@@ -110,8 +102,9 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	s.behind.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", socket)
 	}
-	s.program = exec.Command(program, "--port", socket, "--access", id, "--secret", secret, "--keep-alive", "--quiet", "posix", data)
-	if err := s.run(); err != nil {
+	s.program.Path = program
+	s.program.Args = []string{"--port", socket, "--access", id, "--secret", secret, "--keep-alive", "--quiet", "posix", data}
+	if err := s.program.Launch(); err != nil {
 		os.RemoveAll(dir)
 		return nil, err
 	}
@@ -126,42 +119,17 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	return s, nil
 }
 
-// run starts the program, which ends with this process at the latest.
-func (s *Server) run() error {
-	s.program.Env = []string{"PATH=/usr/bin:/bin"} // no variable of the server's may interfere
-	s.program.Stdout, s.program.Stderr = &s.output, &s.output
-	s.program.SysProcAttr = subprocess.OwnGroup()
-	started := make(chan error, 1)
-	go func() {
-		runtime.LockOSThread() // Linux ends the program with the thread that started it
-		defer runtime.UnlockOSThread()
-		err := s.program.Start()
-		started <- err
-		if err == nil {
-			s.program.Wait()
-			close(s.ended)
-		}
-	}()
-	return <-started
-}
-
 // await returns when the server takes connections.
 func (s *Server) await(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
-	for {
+	return daemon.Poll(ctx, func() (bool, error) {
 		c, err := s.behind.DialContext(ctx, "", "")
-		if err == nil {
-			return c.Close()
+		if err != nil {
+			return false, s.program.Err()
 		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		case <-s.ended:
-			return fmt.Errorf("versitygw ended: %s", s.output.String())
-		case <-time.After(pollInterval):
-		}
-	}
+		return true, c.Close()
+	})
 }
 
 // Close ends the server; its data stay.
@@ -171,10 +139,8 @@ func (s *Server) Close() error {
 	if s.front != nil {
 		err = s.front.Close()
 	}
-	s.program.Process.Kill() // fails when it has ended
-	<-s.ended
 	s.behind.CloseIdleConnections()
-	return errors.Join(err, os.RemoveAll(s.dir))
+	return errors.Join(err, s.program.Kill(), os.RemoveAll(s.dir))
 }
 
 // Spec is what bucket.Open and the environment variable STORAGE take. more are further options, such as "&timeout=300ms".

@@ -2,4 +2,27 @@
 
 package dynamodbtest
 
-const engines = true
+import (
+	"context"
+	"testing"
+
+	"dongne/internal/dynamodb"
+	"dongne/internal/testwait"
+)
+
+// Start starts a dynalite that has Table and ends with the test, and returns its URL.
+func Start(t testing.TB) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
+	defer cancel()
+	s, err := dynamodb.Start(ctx, dynamodb.Config{Dir: t.TempDir(), Tables: []string{Table}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return "http://" + s.Addr()
+}

@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"io"
 	"maps"
-	"math/big"
 	"net/http"
 	"slices"
 	"strconv"
@@ -244,9 +243,8 @@ func (r request) term(i Item, term string) (bool, error) {
 	case "=":
 		return exists && has.equal(want), nil
 	case "<":
-		a, ok1 := new(big.Int).SetString(has.N, 10)
-		b, ok2 := new(big.Int).SetString(want.N, 10)
-		return ok1 && ok2 && a.Cmp(b) < 0, nil
+		// Slot numbers have no sign and no leading zeros.
+		return exists && cmp.Or(len(has.N)-len(want.N), cmp.Compare(has.N, want.N)) < 0, nil
 	}
 	return false, invalid("no such comparison in memory: %q", term)
 }

@@ -19,12 +19,9 @@ func Start(t testing.TB, nodes int) Cluster {
 	return StartWith(t, etcd.Config{Nodes: nodes})
 }
 
-// StartWith starts real servers. Dir is a temporary one of the test when empty. With -short it skips the test.
+// StartWith starts real servers. Dir is a temporary one of the test when empty.
 func StartWith(t testing.TB, config etcd.Config) *etcd.Cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
 	if config.Dir == "" {
 		config.Dir = t.TempDir()
 	}

@@ -1,17 +1,17 @@
 package etcdtest
 
 import (
-	"bytes"
 	"crypto/tls"
-	"encoding/json"
-	"io"
 	"net/http"
 	"testing"
 
+	"dongne/internal/daemon"
 	"dongne/internal/etcd"
 )
 
 const rootPassword = "root's own"
+
+type object = map[string]any
 
 // Root administers the users of a cluster.
 type Root struct {
@@ -32,63 +32,47 @@ func Protect(t testing.TB, cluster *etcd.Cluster, secure *tls.Config, users ...U
 	if secure != nil {
 		r.url = "https://" + cluster.Endpoints()[0]
 	}
-	r.Do("/v3/auth/role/add", map[string]any{"name": "root"})
-	r.Do("/v3/auth/user/add", map[string]any{"name": "root", "password": rootPassword})
-	r.Do("/v3/auth/user/grant", map[string]any{"user": "root", "role": "root"})
+	r.do("/v3/auth/role/add", object{"name": "root"})
+	r.do("/v3/auth/user/add", object{"name": "root", "password": rootPassword})
+	r.do("/v3/auth/user/grant", object{"user": "root", "role": "root"})
 	for _, u := range users {
 		end := []byte(u.Prefix)
 		end[len(end)-1]++
-		r.Do("/v3/auth/role/add", map[string]any{"name": u.Name})
-		r.Do("/v3/auth/role/grant", map[string]any{"name": u.Name,
-			"perm": map[string]any{"permType": "READWRITE", "key": []byte(u.Prefix), "range_end": end}})
-		r.Do("/v3/auth/user/add", map[string]any{"name": u.Name, "password": u.Password})
-		r.Do("/v3/auth/user/grant", map[string]any{"user": u.Name, "role": u.Name})
+		r.do("/v3/auth/role/add", object{"name": u.Name})
+		r.do("/v3/auth/role/grant", object{"name": u.Name,
+			"perm": object{"permType": "READWRITE", "key": []byte(u.Prefix), "range_end": end}})
+		r.do("/v3/auth/user/add", object{"name": u.Name, "password": u.Password})
+		r.do("/v3/auth/user/grant", object{"user": u.Name, "role": u.Name})
 	}
-	r.Do("/v3/auth/enable", map[string]any{})
-	r.LogIn()
+	r.do("/v3/auth/enable", object{})
+	r.logIn()
 	return r
 }
 
-// LogIn gets a new token.
-func (r *Root) LogIn() {
+// logIn gets a new token.
+func (r *Root) logIn() {
 	r.t.Helper()
 	r.token = ""
-	var answer struct{ Token string }
-	if err := json.Unmarshal(r.Do("/v3/auth/authenticate", map[string]any{"name": "root", "password": rootPassword}), &answer); err != nil {
-		r.t.Fatal(err)
-	}
-	r.token = answer.Token
+	r.token = r.do("/v3/auth/authenticate", object{"name": "root", "password": rootPassword})
 }
 
 // SetPassword changes a user's password, also to what it is: his tokens end.
 func (r *Root) SetPassword(user, password string) {
 	r.t.Helper()
-	r.Do("/v3/auth/user/changepw", map[string]any{"name": user, "password": password})
-	r.LogIn() // after a change of users every token is old
+	r.do("/v3/auth/user/changepw", object{"name": user, "password": password})
+	r.logIn() // after a change of users every token is old
 }
 
-// Do makes a request that must succeed, and returns the body of its answer.
-func (r *Root) Do(path string, body any) []byte {
+// do sends a request that must succeed. It returns the token in the response, if there is one.
+func (r *Root) do(path string, request object) string {
 	r.t.Helper()
-	text, err := json.Marshal(body)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, r.url+path, bytes.NewReader(text))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	header := http.Header{}
 	if r.token != "" {
-		request.Header.Set("Authorization", r.token)
+		header.Set("Authorization", r.token)
 	}
-	answer, err := r.client.Do(request)
-	if err != nil {
+	var response struct{ Token string }
+	if err := daemon.Post(r.t.Context(), r.client, r.url+path, header, request, &response); err != nil {
 		r.t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err = io.ReadAll(answer.Body)
-	if err != nil || answer.StatusCode != http.StatusOK {
-		r.t.Fatalf("%s: %s %s, %v", path, answer.Status, text, err)
-	}
-	return text
+	return response.Token
 }
