@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog/store"
 )
 
@@ -52,13 +53,12 @@ func openStage(target string) (*stage, error) {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return nil, err
 	}
-	s.lock, err = os.OpenFile(filepath.Join(s.dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
+	s.lock, err = disk.Lock(filepath.Join(s.dir, lockName), 0o600)
+	if errors.Is(err, disk.ErrLocked) {
+		return nil, fmt.Errorf("DATA_DIR: another restore into %s is running", target)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if syscall.Flock(int(s.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		s.lock.Close()
-		return nil, fmt.Errorf("DATA_DIR: another restore into %s is running", target)
 	}
 	if err := s.reset(); err != nil {
 		s.lock.Close()

@@ -149,23 +149,18 @@ func isOrigin(u *url.URL) bool {
 	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && strings.TrimSuffix(u.String(), "/") == u.Scheme+"://"+u.Host
 }
 
-// valid says whether an object may have this name: one that is the same in a path, in a URL and in XML, and that leads nowhere
-// else. Names that begin with a dot are the directory's own.
+// A name is the same in a path, in a URL and in XML, and leads nowhere else. Elements that begin
+// with a dot are the directory's own.
+const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
+
+// valid reports whether an object may have this name.
 func valid(name string) bool {
-	if len(name) > nameBytesMax {
-		return false
-	}
 	for element := range strings.SplitSeq(name, "/") {
-		if element == "" || element[0] == '.' {
+		if element == "" || element[0] == '.' || strings.Trim(element, nameCharacters) != "" {
 			return false
 		}
-		for _, c := range []byte(element) {
-			if !unreserved(c) {
-				return false
-			}
-		}
 	}
-	return true
+	return len(name) <= nameBytesMax
 }
 
 func check(name string) error {

@@ -11,8 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
+
+	"dongne/internal/disk"
 )
 
 const (
@@ -43,33 +44,10 @@ func openDirectory(path string) (*directory, error) {
 		return nil, err
 	}
 	d := &directory{path: path, files: map[string]openFile{}}
-	if err := makeDirectory(filepath.Join(path, newName)); err != nil {
+	if err := disk.MkdirAll(filepath.Join(path, newName), 0o700); err != nil {
 		return nil, fmt.Errorf("bucket: %w", err)
 	}
 	return d, d.sweep()
-}
-
-// makeDirectory creates a directory and those above it, durably.
-func makeDirectory(path string) error {
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return nil
-	}
-	parent := filepath.Dir(path)
-	if err := makeDirectory(parent); err != nil {
-		return err
-	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return syncDirectory(parent)
-}
-
-func syncDirectory(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // sweep removes what processes were writing when they died. Who lives has a lock on his file.
@@ -80,20 +58,12 @@ func (d *directory) sweep() error {
 		if err != nil {
 			continue // renamed by now
 		}
-		if flock(f, syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+		if disk.TryLockFile(f) == nil {
 			os.Remove(path)
 		}
 		f.Close()
 	}
 	return err
-}
-
-func flock(f *os.File, how int) error {
-	for {
-		if err := syscall.Flock(int(f.Fd()), how); err != syscall.EINTR {
-			return err
-		}
-	}
 }
 
 func tagOf(info fs.FileInfo) string {
@@ -211,7 +181,7 @@ func (d *directory) Put(_ context.Context, name string, data []byte, when When) 
 		}
 	}()
 	path := filepath.Join(d.path, name)
-	if err := makeDirectory(filepath.Dir(path)); err != nil {
+	if err := disk.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return "", err
 	}
 	written, err := d.write(data)
@@ -232,7 +202,7 @@ func (d *directory) write(data []byte) (*os.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err = flock(f, syscall.LOCK_EX); err == nil {
+		if err = disk.LockFile(f); err == nil {
 			if _, gone := os.Stat(f.Name()); gone != nil { // swept by another process in the moment before the lock
 				f.Close()
 				continue
@@ -258,7 +228,7 @@ func (d *directory) place(written, path string, when When) (string, error) {
 		return "", err
 	}
 	defer lock.Close() // which unlocks
-	if err := flock(lock, syscall.LOCK_EX); err != nil {
+	if err := disk.LockFile(lock); err != nil {
 		return "", err
 	}
 	changed := time.Now().Truncate(time.Microsecond) // as finely as every file system keeps it
@@ -285,7 +255,7 @@ func (d *directory) place(written, path string, when When) (string, error) {
 	if err := os.Rename(written, path); err != nil {
 		return "", err
 	}
-	return tagOf(info), syncDirectory(filepath.Dir(path))
+	return tagOf(info), disk.SyncDir(filepath.Dir(path))
 }
 
 // Delete does not wait for the disk: a file that is back after a power failure is deleted again by whoever wants it gone.

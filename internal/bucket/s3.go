@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dongne/internal/aws"
+	"dongne/internal/wait"
 )
 
 const (
@@ -56,16 +57,7 @@ func newS3(p place) *s3 {
 	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // a signature holds for one host
 	}}
-	return &s3{place: p, client: client, now: time.Now, pause: pause, jitter: rand.Float64, unique: rand.Uint64}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
+	return &s3{place: p, client: client, now: time.Now, pause: wait.Sleep, jitter: rand.Float64, unique: rand.Uint64}
 }
 
 func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
@@ -178,12 +170,12 @@ func (s *s3) List(ctx context.Context, prefix string) ([]Object, error) {
 	query := url.Values{"list-type": {"2"}, "prefix": {s.prefix + prefix}}
 	var all []Object
 	for range listPagesMax {
-		a, _, err := s.do(ctx, request{method: http.MethodGet, query: query})
-		if err != nil {
-			return nil, fmt.Errorf("bucket: list %s: %w", prefix, err)
-		}
 		var page listing
-		if err := xml.Unmarshal(a.body, &page); err != nil {
+		a, _, err := s.do(ctx, request{method: http.MethodGet, query: query})
+		if err == nil {
+			err = xml.Unmarshal(a.body, &page)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("bucket: list %s: %w", prefix, err)
 		}
 		for _, o := range page.Contents {

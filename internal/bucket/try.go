@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"dongne/internal/aws"
@@ -156,3 +157,6 @@ func (s *s3) request(ctx context.Context, q request, bodySum string) (*http.Requ
 	aws.Sign(r, keys, s.region, "s3", bodySum, s.now())
 	return r, nil
 }
+
+// escapeQuery is url.Values.Encode for S3, which wants %20 for a space.
+func escapeQuery(query url.Values) string { return strings.ReplaceAll(query.Encode(), "+", "%20") }

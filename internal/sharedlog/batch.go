@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+
+	"dongne/internal/wire"
 )
 
 // Hash is the SHA-256 of a slot's bytes. The zero Hash stands before slot 1.
@@ -79,53 +81,40 @@ func (b *Batch) Encode() []byte {
 		data = binary.LittleEndian.AppendUint64(data, uint64(b.Ahead))
 	}
 	for i, c := range b.Commands {
-		data = binary.AppendUvarint(data, uint64(len(c.Data)))
-		offset := len(data)
-		data = append(data, c.Data...)
+		data = wire.AppendString(data, c.Data)
+		offset := len(data) - len(c.Data)
 		b.Commands[i] = Command{Data: data[offset:len(data):len(data)], Offset: offset}
 	}
 	return data
 }
 
 // DecodeBatch reads the bytes of a slot. The commands alias data. Every batch has exactly one encoding; anything else is
-// an error that wraps ErrDamaged and names the byte.
+// an error that wraps ErrDamaged and names the offset.
 func DecodeBatch(data []byte) (*Batch, error) {
-	at, corrects := batchHeaderBytes, len(data) >= batchHeaderBytesMax && string(data[:4]) == correctionMagic
-	if len(data) < batchHeaderBytes || string(data[:4]) != batchMagic && !corrects {
+	r := wire.NewStrictReader(data)
+	magic := string(r.Next(4))
+	if len(data) < batchHeaderBytes || magic != batchMagic && magic != correctionMagic {
 		return nil, fmt.Errorf("%w: no batch header in %d bytes", ErrDamaged, len(data))
 	}
-	b := &Batch{
-		Slot:   binary.LittleEndian.Uint64(data[8:]),
-		Time:   int64(binary.LittleEndian.Uint64(data[16:])),
-		Writer: Writer(data[24:40]),
-		N:      binary.LittleEndian.Uint64(data[40:]),
-		Prev:   Hash(data[48:80]),
-	}
-	if corrects {
-		at = batchHeaderBytesMax
-		if b.Ahead = int64(binary.LittleEndian.Uint64(data[batchHeaderBytes:])); b.Ahead <= 0 {
-			return nil, fmt.Errorf("%w: a correction by %d", ErrDamaged, b.Ahead)
+	count := int(r.Uint32())
+	b := &Batch{Slot: r.Uint64(), Time: int64(r.Uint64()), Writer: Writer(r.Next(16)), N: r.Uint64(), Prev: Hash(r.Next(32))}
+	if magic == correctionMagic {
+		b.Ahead = int64(r.Uint64())
+		if b.Ahead <= 0 {
+			r.Failf("a correction by %d", b.Ahead)
 		}
 	}
-	count := int(binary.LittleEndian.Uint32(data[4:]))
-	if count > len(data)-at { // a command takes at least its length byte
-		return nil, fmt.Errorf("%w: %d commands in %d bytes", ErrDamaged, count, len(data))
-	}
-	if count > 0 {
+	if count > r.Len() { // a command takes at least its length byte
+		r.Failf("%d commands in %d bytes", count, len(data))
+	} else if count > 0 {
 		b.Commands = make([]Command, count)
 	}
 	for i := range b.Commands {
-		length, n := binary.Uvarint(data[at:])
-		if n <= 0 || n != uvarintBytes(length) || length > uint64(len(data)-at-n) {
-			return nil, fmt.Errorf("%w: length of command %d at byte %d", ErrDamaged, i, at)
-		}
-		at += n
-		end := at + int(length)
-		b.Commands[i] = Command{Data: data[at:end:end], Offset: at}
-		at = end
+		command := r.Bytes()
+		b.Commands[i] = Command{Data: command, Offset: r.Offset() - len(command)}
 	}
-	if at != len(data) {
-		return nil, fmt.Errorf("%w: %d bytes after the last command", ErrDamaged, len(data)-at)
+	if err := r.Close(); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return b, nil
 }

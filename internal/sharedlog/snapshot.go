@@ -1,10 +1,14 @@
 package sharedlog
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
+
+	"dongne/internal/wire"
 )
 
 // Snapshot is a machine's state after a slot. The state and the slots after it equal a replay of all slots.
@@ -82,12 +86,11 @@ func DecodeSnapshot(data []byte) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &h.Snapshot
-	s.State = data[h.Bytes:]
-	if s.StateHash() != h.StateHash {
-		return nil, fmt.Errorf("%w: state of the snapshot at slot %d does not match its hash", ErrDamaged, s.Slot)
+	if err := h.Verify(bytes.NewReader(data), int64(len(data))); err != nil {
+		return nil, err
 	}
-	return s, nil
+	h.State = data[h.Bytes:]
+	return &h.Snapshot, nil
 }
 
 // SnapshotFile is an open snapshot, which does not change.
@@ -95,6 +98,17 @@ type SnapshotFile interface {
 	io.ReaderAt
 	io.Closer
 	Size() (int64, error)
+}
+
+// ReadFile reads all of a file into buffer, or into a larger one.
+func ReadFile(f SnapshotFile, buffer []byte) ([]byte, error) {
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	buffer = slices.Grow(buffer[:0], int(size))[:size]
+	_, err = io.ReadFull(io.NewSectionReader(f, 0, size), buffer)
+	return buffer, err
 }
 
 // Head is what a snapshot has before its state, so that a large one need not be read at once.
@@ -127,9 +141,8 @@ func DecodeHead(data []byte) (*Head, error) {
 	h := &Head{StateHash: Hash(data[56:88]), Bytes: end}
 	h.Position = Position{Slot: binary.LittleEndian.Uint64(data[8:]), Time: int64(binary.LittleEndian.Uint64(data[16:]))}
 	h.Hash = Hash(data[24:56])
-	for at := snapshotHeaderBytes; at < end; at += correctionBytes {
-		h.Clock = append(h.Clock,
-			Correction{int64(binary.LittleEndian.Uint64(data[at:])), int64(binary.LittleEndian.Uint64(data[at+8:]))})
+	for r := wire.NewReader(data[snapshotHeaderBytes:end]); r.Len() > 0; {
+		h.Clock = append(h.Clock, Correction{int64(r.Uint64()), int64(r.Uint64())})
 	}
 	return h, nil
 }

@@ -86,7 +86,7 @@ func (t *Table) Log(name string) (*Log, error) {
 
 // Close closes unused connections.
 func (l *Log) Close() error {
-	l.table.closeIdle()
+	l.table.Client.CloseIdleConnections()
 	return nil
 }
 
@@ -249,11 +249,8 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	}
 	l.keep()
 	for _, names := range [][2]string{{partName(0), partName(floor)}, {slotName(0), slotName(floor - 1)}} {
-		for more := true; more; {
-			var err error
-			if more, err = l.deleteSome(ctx, names[0], names[1]); err != nil {
-				return fmt.Errorf("dynamolog: trim below slot %d: %w", floor, err)
-			}
+		if err := (Objects{l}).Delete(ctx, names[0], names[1]); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -165,9 +166,7 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 		return nil
 	}
 	own := l.key(slotName(tail.slot))
-	for name, v := range tail.content() {
-		own[name] = v
-	}
+	maps.Copy(own, tail.content())
 	_, err := l.table.ask(ctx, "PutItem", request{
 		Item: own, Condition: "attribute_not_exists(#item) OR #hash = :hash", Values: item{":hash": own["hash"]},
 	}, &answer{})

@@ -23,6 +23,7 @@ import (
 
 	"dongne/internal/aws"
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 const (
@@ -48,10 +49,7 @@ type Config struct {
 }
 
 // Table is a table as its clients see it. Any number of goroutines, and of logs, may use it.
-type Table struct {
-	Config
-	own *http.Transport // nil when the client is the caller's
-}
+type Table struct{ Config }
 
 var tableName = regexp.MustCompile(`^[a-zA-Z0-9_.-]{3,255}$`)
 
@@ -67,23 +65,16 @@ func Connect(config Config) (*Table, error) {
 		return nil, errors.New("dynamolog: want a region such as us-east-1, and an endpoint, if any, such as http://localhost:8000")
 	}
 	if t.Client == nil {
-		t.own = &http.Transport{
+		transport := &http.Transport{
 			DialContext:         (&net.Dialer{Timeout: t.Timeout}).DialContext,
 			MaxIdleConnsPerHost: idleConnsMax,
 			IdleConnTimeout:     idleTimeout,
 			DisableCompression:  true, // x-amz-crc32 is of the bytes as they come
 		}
 		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a signature holds for one host
-		t.Client = &http.Client{Transport: t.own, CheckRedirect: stay}
+		t.Client = &http.Client{Transport: transport, CheckRedirect: stay}
 	}
 	return t, nil
-}
-
-// closeIdle closes the connections that nobody uses.
-func (t *Table) closeIdle() {
-	if t.own != nil {
-		t.own.CloseIdleConnections()
-	}
 }
 
 // ask makes a request, again and again while that may help and ctx lasts. With doubt it may have been carried out, or still will be, by a
@@ -110,13 +101,7 @@ func (t *Table) repeat(ctx context.Context, operation string, r any, found *answ
 
 // pause waits before the next try, longer each time.
 func pause(ctx context.Context, try int) error {
-	most := min(pauseMax, pauseMin<<min(try, 10))
-	select {
-	case <-time.After(rand.N(most)):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return wait.Sleep(ctx, rand.N(wait.Backoff{Min: pauseMin, Max: pauseMax}.Delay(try)))
 }
 
 // write puts and deletes items, at most writesMax, and sends again what was left undone.

@@ -29,8 +29,6 @@ type Config struct {
 	// Client makes the requests; nil: one of its own without a proxy, which alone uses TLS. Its transport must report dial
 	// errors as net/http's does (*net.OpError), or nothing is ever proven to be unsent.
 	Client *http.Client
-
-	Prefix string // of the keys of the log that New returns
 }
 
 // Cluster is an etcd as its clients see it. Any number of goroutines, and of logs, may use it: they share its connections, and
@@ -40,8 +38,7 @@ type Cluster struct {
 	scheme    string
 	timeout   time.Duration
 	client    *http.Client
-	own       *http.Transport // nil when the client is the caller's
-	first     atomic.Uint32   // index of the endpoint that answered last
+	first     atomic.Uint32 // index of the endpoint that answered last
 	session   session
 }
 
@@ -67,7 +64,7 @@ func Connect(config Config) (*Cluster, error) {
 	}
 	if c.client == nil {
 		dialer := &net.Dialer{Timeout: c.timeout}
-		c.own = &http.Transport{
+		transport := &http.Transport{
 			DialContext:         dialer.DialContext,
 			DialTLSContext:      dialTLS(&tls.Dialer{NetDialer: dialer, Config: config.TLS}),
 			MaxIdleConnsPerHost: idleConnsMax,
@@ -76,16 +73,9 @@ func Connect(config Config) (*Cluster, error) {
 		}
 		// etcd redirects nobody; what does is not etcd.
 		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-		c.client = &http.Client{Transport: c.own, CheckRedirect: stay}
+		c.client = &http.Client{Transport: transport, CheckRedirect: stay}
 	}
 	return c, nil
-}
-
-// closeIdle closes the connections that nobody uses.
-func (c *Cluster) closeIdle() {
-	if c.own != nil {
-		c.own.CloseIdleConnections()
-	}
 }
 
 // ask makes a request that may be repeated, at one endpoint after the other until one answers, or refuses as all would.
@@ -109,17 +99,10 @@ func (c *Cluster) ask(ctx context.Context, path string, request, answer any) err
 // order returns the endpoints, the one that answered last first.
 func (c *Cluster) order() []string {
 	n := int(c.first.Load())
-	return append(append(make([]string, 0, len(c.endpoints)), c.endpoints[n:]...), c.endpoints[:n]...)
+	return slices.Concat(c.endpoints[n:], c.endpoints[:n])
 }
 
-func (c *Cluster) prefer(endpoint string) {
-	for i, e := range c.endpoints {
-		if e == endpoint {
-			c.first.Store(uint32(i))
-			return
-		}
-	}
-}
+func (c *Cluster) prefer(endpoint string) { c.first.Store(uint32(slices.Index(c.endpoints, endpoint))) }
 
 // post makes one request at one endpoint, as the user of the cluster if it has one, and reads its answer. The error wraps
 // errUnsent only when no byte was sent, errToken when etcd knew the token no more, not even a new one,

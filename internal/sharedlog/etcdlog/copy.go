@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 const (
@@ -21,9 +22,8 @@ const (
 
 // Pair is a key, without the prefix and the slash after it, and its value.
 type Pair struct {
-	Key      string
-	Value    []byte
-	Revision int64 // as of which it was read
+	Key   string
+	Value []byte
 }
 
 // insist asks again for a while: a copy of millions of keys should not fail because etcd was busy for a moment.
@@ -34,9 +34,7 @@ func (c *Cluster) insist(ctx context.Context, path string, request, answer any) 
 		if err == nil || final || tries == copyTries {
 			return err
 		}
-		select {
-		case <-time.After(copyPause):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, copyPause) != nil {
 			return errors.Join(ctx.Err(), err)
 		}
 	}
@@ -65,7 +63,7 @@ func (c *Cluster) Copy(ctx context.Context, prefix string, revision int64, each 
 		bytes := 0
 		for _, kv := range reply.KVs {
 			bytes += len(kv.Key) + len(kv.Value)
-			if err := each(Pair{strings.TrimPrefix(string(kv.Key), string(below)), kv.Value, request.Revision}); err != nil {
+			if err := each(Pair{strings.TrimPrefix(string(kv.Key), string(below)), kv.Value}); err != nil {
 				return err
 			}
 		}
@@ -119,9 +117,8 @@ type Writer struct {
 func (l *Log) WriterUntil(slot uint64) Writer { return Writer{l.etcd, l.key(slotKeys, slot)} }
 
 func (w Writer) transact(ctx context.Context, operations []operation) error {
-	absent := condition{Key: w.fence, Target: "CREATE", Result: "EQUAL", Revision: "0"}
 	var reply txnReply
-	err := w.etcd.insist(ctx, "/v3/kv/txn", txnRequest{Conditions: []condition{absent}, Success: operations}, &reply)
+	err := w.etcd.insist(ctx, "/v3/kv/txn", txnRequest{Conditions: []condition{absent(w.fence, nil)}, Success: operations}, &reply)
 	if err == nil && !reply.Succeeded {
 		return ErrFenced
 	}
@@ -139,30 +136,24 @@ func (w Writer) Delete(ctx context.Context, prefix string) error {
 
 // Paste writes pairs under a prefix. next returns false after the last one.
 func (w Writer) Paste(ctx context.Context, prefix string, next func() (Pair, bool, error)) error {
-	var txn txnRequest
+	var puts []operation
 	bytes := 0
-	flush := func() error {
-		if len(txn.Success) == 0 {
-			return nil
-		}
-		err := w.transact(ctx, txn.Success)
-		txn, bytes = txnRequest{}, 0
-		if err != nil {
-			return fmt.Errorf("etcdlog: write below %s: %w", prefix, err)
-		}
-		return nil
-	}
 	for {
 		pair, more, err := next()
-		if err != nil || !more {
-			return errors.Join(err, flush())
+		if err != nil {
+			return err
 		}
-		if len(txn.Success) == putsMax || bytes+len(pair.Value) > putBytesMax {
-			if err := flush(); err != nil {
-				return err
+		full := len(puts) == putsMax || bytes+len(pair.Value) > putBytesMax
+		if len(puts) > 0 && (full || !more) {
+			if err := w.transact(ctx, puts); err != nil {
+				return fmt.Errorf("etcdlog: write below %s: %w", prefix, err)
 			}
+			puts, bytes = nil, 0
 		}
-		txn.Success = append(txn.Success, operation{Put: &putRequest{Key: []byte(prefix + "/" + pair.Key), Value: pair.Value}})
+		if !more {
+			return nil
+		}
+		puts = append(puts, operation{Put: &putRequest{Key: []byte(prefix + "/" + pair.Key), Value: pair.Value}})
 		bytes += len(pair.Value)
 	}
 }

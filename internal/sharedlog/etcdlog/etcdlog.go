@@ -58,10 +58,6 @@ import (
 )
 
 const (
-	// BatchBytesMax is the largest slot that callers should write: etcd refuses requests above 1.5 MiB unless told
-	// otherwise.
-	BatchBytesMax = 1 << 20
-
 	slotBytesMax   = 4 << 20          // of a slot, whatever etcd is told
 	replyBytesMax  = 16 << 20         // of an answer; slots take 4/3 of their size in it
 	prefetchMax    = 64               // slots read by one request
@@ -86,15 +82,6 @@ type Log struct {
 	tail  tail              // guarded by mu
 }
 
-// New returns the log under config.Prefix, with connections of its own. It sends nothing yet.
-func New(config Config) (*Log, error) {
-	c, err := Connect(config)
-	if err != nil {
-		return nil, err
-	}
-	return c.Log(config.Prefix)
-}
-
 // Log returns the log under a prefix of keys, which has 1 to 512 bytes and no slash at either end. It sends nothing yet.
 func (c *Cluster) Log(prefix string) (*Log, error) {
 	if prefix == "" || len(prefix) > prefixBytesMax || strings.Trim(prefix, "/") != prefix {
@@ -105,7 +92,7 @@ func (c *Cluster) Log(prefix string) (*Log, error) {
 
 // Close closes unused connections.
 func (l *Log) Close() error {
-	l.etcd.closeIdle()
+	l.etcd.client.CloseIdleConnections()
 	return nil
 }
 

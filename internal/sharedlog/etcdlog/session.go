@@ -70,10 +70,7 @@ func (c *Cluster) renew(ctx context.Context, endpoint string, refused *string) (
 	var answer struct {
 		Token string `json:"token"`
 	}
-	request := struct {
-		Name     string `json:"name"`
-		Password string `json:"password"`
-	}{s.user, s.password}
+	request := map[string]string{"name": s.user, "password": s.password}
 	err := c.send(ctx, endpoint, authenticatePath, nil, encode(request), &answer)
 	switch {
 	case errors.Is(err, errNoUsers):

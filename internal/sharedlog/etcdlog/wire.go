@@ -193,22 +193,26 @@ func refusal(status int, body []byte) error {
 	message = cmp.Or(e.Message, message, string(body))
 	message = strings.TrimSpace(message[:min(len(message), errorBytesMax)])
 	err := fmt.Errorf("%d %q", status, message)
-	switch {
-	case strings.Contains(message, "database space exceeded"):
-		return fmt.Errorf("%w (%w): %w", sharedlog.ErrFull, errUnclear, err)
-	case strings.Contains(message, "message larger than max"):
-		return fmt.Errorf("%w (%w): %w", sharedlog.ErrTooLarge, errUnclear, err)
-	case strings.Contains(message, "request is too large"):
-		return fmt.Errorf("%w: %w", sharedlog.ErrTooLarge, err)
-	case strings.Contains(message, "etcdserver: invalid auth token"), strings.Contains(message, "auth: revision in header is old"),
-		strings.Contains(message, "etcdserver: revision of auth store is old"), strings.Contains(message, "etcdserver: user name is empty"):
-		return fmt.Errorf("%w: %w", errToken, err)
-	case strings.Contains(message, "etcdserver: permission denied"), strings.Contains(message, ": authentication failed"):
-		return fmt.Errorf("%w: %w", sharedlog.ErrRefused, err)
-	case strings.Contains(message, "CommonName of client"):
-		return fmt.Errorf("%w: %w (an etcd with users takes no client certificate that has a common name)", sharedlog.ErrRefused, err)
-	case strings.Contains(message, "etcdserver: authentication is not enabled"):
-		return fmt.Errorf("%w: %w", errNoUsers, err)
+	for text, meaning := range meanings {
+		if strings.Contains(message, text) {
+			return fmt.Errorf("%w: %w", meaning, err)
+		}
 	}
 	return err
+}
+
+// meanings are the errors that parts of etcd's messages stand for. No message has two of them.
+var meanings = map[string]error{
+	"database space exceeded":                   fmt.Errorf("%w (%w)", sharedlog.ErrFull, errUnclear),
+	"message larger than max":                   fmt.Errorf("%w (%w)", sharedlog.ErrTooLarge, errUnclear),
+	"request is too large":                      sharedlog.ErrTooLarge,
+	"etcdserver: invalid auth token":            errToken,
+	"auth: revision in header is old":           errToken,
+	"etcdserver: revision of auth store is old": errToken,
+	"etcdserver: user name is empty":            errToken,
+	"etcdserver: authentication is not enabled": errNoUsers,
+	"etcdserver: permission denied":             sharedlog.ErrRefused,
+	": authentication failed":                   sharedlog.ErrRefused,
+	"CommonName of client": fmt.Errorf("%w (an etcd with users takes no client certificate that has a common name)",
+		sharedlog.ErrRefused),
 }

@@ -1,13 +1,15 @@
 package filelog
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"syscall"
+
+	"dongne/internal/disk"
 )
 
 // fileSystem is the directory of a log, so far as the log uses it. Names are relative to it. Only what was synced is
@@ -46,17 +48,7 @@ func openDir(path string) (directory, error) {
 	if err != nil {
 		return directory{}, err
 	}
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return directory{path}, nil
-	}
-	parent, err := openDir(filepath.Dir(path))
-	if err != nil {
-		return directory{}, err
-	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return directory{}, err
-	}
-	return directory{path}, parent.syncDir()
+	return directory{path}, disk.MkdirAll(path, 0o700)
 }
 
 func (d directory) open(name string, create bool) (file, error) {
@@ -78,23 +70,31 @@ func (d directory) rename(from, to string) error {
 func (d directory) remove(name string) error { return os.Remove(filepath.Join(d.path, name)) }
 
 func (d directory) list() ([]string, error) {
-	entries, err := os.ReadDir(d.path)
-	names := make([]string, 0, len(entries))
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	return names, err
-}
-
-func (d directory) syncDir() error {
-	if runtime.GOOS == "windows" {
-		return nil // it lets nobody sync a folder
-	}
 	f, err := os.Open(d.path)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return errors.Join(f.Sync(), f.Close())
+	defer f.Close()
+	return f.Readdirnames(0)
+}
+
+func (d directory) syncDir() error { return disk.SyncDir(d.path) }
+
+// lock locks a file, and writes the process ID into it for the error that other processes get.
+func (d directory) lock(name string) (io.Closer, error) {
+	path := filepath.Join(d.path, name)
+	f, err := disk.Lock(path, 0o600)
+	if errors.Is(err, disk.ErrLocked) {
+		holder, _ := os.ReadFile(path) // fails on Windows
+		return nil, fmt.Errorf("%w (process %s)", err, bytes.TrimSpace(holder))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Truncate(0); err == nil {
+		fmt.Fprintln(f, os.Getpid())
+	}
+	return f, nil
 }
 
 type diskFile struct{ *os.File }

@@ -139,45 +139,35 @@ type Log struct {
 // Open opens the log in dir, which is created if need be, and verifies every record. It refuses a log that another process
 // has open, that is damaged (sharedlog.ErrDamaged), or that is older than its snapshot (sharedlog.ErrAhead).
 func Open(dir string, options Options) (*Log, Report, error) {
-	l, report, err := open(dir, options)
+	l := &Log{
+		dir:          dir,
+		files:        options.files,
+		random:       cmp.Or(options.Rand, rand.Reader),
+		segmentBytes: cmp.Or(options.SegmentBytes, SegmentBytes),
+		grow:         cmp.Or(options.grow, growBytes),
+	}
+	report, err := l.open()
 	if err != nil {
+		l.Close()
 		return nil, Report{}, fmt.Errorf("filelog: open %s: %w", dir, err)
 	}
 	return l, report, nil
 }
 
-func open(dir string, options Options) (*Log, Report, error) {
-	l := &Log{
-		dir:          dir,
-		files:        options.files,
-		random:       options.Rand,
-		segmentBytes: cmp.Or(options.SegmentBytes, SegmentBytes),
-		grow:         cmp.Or(options.grow, growBytes),
-	}
+func (l *Log) open() (report Report, err error) {
 	if l.segmentBytes < 0 || l.segmentBytes > segmentBytesMax {
-		return nil, Report{}, fmt.Errorf("segments of %d bytes, want at most %d", l.segmentBytes, segmentBytesMax)
-	}
-	if l.random == nil {
-		l.random = rand.Reader
+		return report, fmt.Errorf("segments of %d bytes, want at most %d", l.segmentBytes, segmentBytesMax)
 	}
 	if l.files == nil {
-		files, err := openDir(dir)
-		if err != nil {
-			return nil, Report{}, err
-		}
-		l.files = files
+		l.files, err = openDir(l.dir)
 	}
-	lock, err := l.files.lock("LOCK")
+	if err == nil {
+		l.lock, err = l.files.lock("LOCK")
+	}
 	if err != nil {
-		return nil, Report{}, err
+		return report, err
 	}
-	l.lock = lock
-	report, err := l.recover()
-	if err != nil {
-		l.Close()
-		return nil, Report{}, err
-	}
-	return l, report, nil
+	return l.recover()
 }
 
 // Exclusive returns true: the lock keeps other processes out.
@@ -246,14 +236,7 @@ func (l *Log) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Out
 func (l *Log) room(size int64) (*segment, error) {
 	s := l.segments[len(l.segments)-1]
 	if len(s.entries) > 0 && s.end+size > l.segmentBytes {
-		next, err := l.begin(l.tail+1, size)
-		if err != nil {
-			return nil, l.failure("begin a segment", err)
-		}
-		l.read.Lock()
-		l.segments = append(l.segments, next)
-		l.read.Unlock()
-		return next, nil
+		return l.addSegment(size)
 	}
 	if s.end+size <= s.size {
 		return s, nil
@@ -262,6 +245,18 @@ func (l *Log) room(size int64) (*segment, error) {
 		return nil, l.failure("extend "+s.name, err)
 	}
 	return s, nil
+}
+
+// addSegment starts a new last segment with room for size bytes. The caller holds write.
+func (l *Log) addSegment(size int64) (*segment, error) {
+	next, err := l.begin(l.tail+1, size)
+	if err != nil {
+		return nil, l.failure("begin a segment", err)
+	}
+	l.read.Lock()
+	defer l.read.Unlock()
+	l.segments = append(l.segments, next)
+	return next, nil
 }
 
 // append writes a record at the end of s and syncs it.

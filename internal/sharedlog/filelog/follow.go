@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 // Follower finds where the records of a segment end while its log goes on, in this process or another. It writes nothing.
@@ -58,7 +59,7 @@ func (f *Follower) whole(head []byte) (bool, error) {
 	if length == 0 || length > RecordBytesMax || binary.LittleEndian.Uint64(head[8:]) != f.next {
 		return false, nil
 	}
-	sum := crc32.Update(crc32.Update(s.seed, castagnoli, head[:4]), castagnoli, head[8:])
+	sum := s.recordSum(head)
 	for at, end := s.end+recordHeaderBytes, s.end+recordHeaderBytes+length; at < end; {
 		part := f.buffer[:min(int64(len(f.buffer)), end-at)]
 		if n, err := s.file.ReadAt(part, at); n < len(part) {
@@ -67,7 +68,7 @@ func (f *Follower) whole(head []byte) (bool, error) {
 			}
 			return false, err
 		}
-		sum = crc32.Update(sum, castagnoli, part)
+		sum = crc32.Update(sum, wire.Castagnoli, part)
 		at += int64(len(part))
 	}
 	return sum == binary.LittleEndian.Uint32(head[4:]), nil
@@ -79,7 +80,7 @@ func (f *Follower) Check() error {
 	if _, settled, err := f.End(); settled || err != nil {
 		return err
 	}
-	content, err := f.segment.content(nil)
+	content, err := sharedlog.ReadFile(f.segment.file, nil)
 	if err != nil {
 		return err
 	}

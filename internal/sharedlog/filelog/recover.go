@@ -130,7 +130,7 @@ func (l *Log) loadSegment(first uint64, buffer []byte) ([]byte, error) {
 	}
 	s.file = f
 	l.segments = append(l.segments, s)
-	content, err := s.content(buffer)
+	content, err := sharedlog.ReadFile(f, buffer)
 	if err != nil {
 		return nil, err
 	}
@@ -174,18 +174,14 @@ func (l *Log) begin(first uint64, size int64) (*segment, error) {
 		return nil, err
 	}
 	s.setID(id)
-	file, err := l.replace(s.name, func(f file) error {
+	_, err := l.replace(s.name, func(f file) error {
 		if _, err := f.WriteAt(s.encodeHeader(), 0); err != nil {
 			return err
 		}
 		s.file, s.size = f, segmentHeaderBytes
 		return s.extend(roundUp(segmentHeaderBytes+max(size, 1), l.grow))
 	})
-	if err != nil {
-		return nil, err
-	}
-	s.file = file
-	return s, nil
+	return s, err
 }
 
 // replace writes a file under a temporary name, gives it its name when it is durable, and makes that durable. write syncs.
@@ -194,10 +190,11 @@ func (l *Log) replace(name string, write func(file) error) (file, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := write(f); err != nil {
-		return nil, errors.Join(err, f.Close(), l.files.remove(name+temporary))
+	err = write(f)
+	if err == nil {
+		err = l.files.rename(name+temporary, name)
 	}
-	if err := l.files.rename(name+temporary, name); err != nil {
+	if err != nil {
 		return nil, errors.Join(err, f.Close(), l.files.remove(name+temporary))
 	}
 	if err := l.files.syncDir(); err != nil {
@@ -251,7 +248,7 @@ func (l *Log) readFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return (&segment{name: name, file: f}).content(nil)
+	return sharedlog.ReadFile(f, nil)
 }
 
 // Trim moves the floor up to a slot, durably, and deletes the segments wholly below it. No slot below the floor is ever
@@ -298,14 +295,8 @@ func (l *Log) renew() error {
 	if last := l.segments[len(l.segments)-1]; last.first >= l.floor || len(last.entries) == 0 {
 		return nil
 	}
-	next, err := l.begin(l.tail+1, 0)
-	if err != nil {
-		return l.failure("begin a segment", err)
-	}
-	l.read.Lock()
-	defer l.read.Unlock()
-	l.segments = append(l.segments, next)
-	return nil
+	_, err := l.addSegment(0)
+	return err
 }
 
 // drop raises the floor, and deletes the segments below it.
@@ -382,11 +373,7 @@ func (l *Log) LoadSnapshot(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	data, err := (&segment{name: "snapshot", file: f.(file)}).content(nil)
-	if err != nil {
-		return nil, fmt.Errorf("filelog: %w", err)
-	}
-	return data, nil
+	return sharedlog.ReadFile(f, nil)
 }
 
 // OpenSnapshot implements live.FileStore.

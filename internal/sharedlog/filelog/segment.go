@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"io"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 const (
@@ -17,8 +17,6 @@ const (
 	recordHeaderBytes  = 16
 	recordAlign        = 8
 )
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // segment is one file of the log.
 type segment struct {
@@ -57,7 +55,7 @@ func (s *segment) encodeHeader() []byte {
 
 // headerSum returns the checksum of a header: of all but bytes 12 to 15.
 func headerSum(h []byte) uint32 {
-	return crc32.Update(crc32.Checksum(h[:12], castagnoli), castagnoli, h[16:])
+	return crc32.Update(wire.Checksum(h[:12]), wire.Castagnoli, h[16:])
 }
 
 // decodeHeader reads the identity of the segment from its first bytes.
@@ -76,7 +74,7 @@ func (s *segment) decodeHeader(h []byte) error {
 }
 
 func (s *segment) setID(id [16]byte) {
-	s.id, s.seed = id, crc32.Checksum(id[:], castagnoli)
+	s.id, s.seed = id, wire.Checksum(id[:])
 }
 
 // appendRecord appends the record of a slot to b.
@@ -93,8 +91,8 @@ func (s *segment) appendRecord(b []byte, slot uint64, payload []byte) []byte {
 
 // recordSum returns the checksum of a record without its padding.
 func (s *segment) recordSum(record []byte) uint32 {
-	sum := crc32.Update(s.seed, castagnoli, record[:4])
-	return crc32.Update(sum, castagnoli, record[8:])
+	sum := crc32.Update(s.seed, wire.Castagnoli, record[:4])
+	return crc32.Update(sum, wire.Castagnoli, record[8:])
 }
 
 // parseRecord reads the record at the start of b; false when there is no valid one.
@@ -180,19 +178,3 @@ func (s *segment) extend(size int64) error {
 
 // shrink gives back the space of an extension that failed. If that fails too, zeros nobody counts on remain.
 func (s *segment) shrink() { _ = s.file.Truncate(s.size) }
-
-// content reads the whole file into buffer, or a larger one.
-func (s *segment) content(buffer []byte) ([]byte, error) {
-	size, err := s.file.Size()
-	if err != nil {
-		return nil, err
-	}
-	if int64(cap(buffer)) < size {
-		buffer = make([]byte, size)
-	}
-	buffer = buffer[:size]
-	if _, err := io.ReadFull(io.NewSectionReader(s.file, 0, size), buffer); err != nil {
-		return nil, fmt.Errorf("read %s: %w", s.name, err)
-	}
-	return buffer, nil
-}

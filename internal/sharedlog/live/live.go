@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 // Engine stores slots. Its calls end by deadlines of their own: a log that is being closed waits for the one under way.
@@ -77,6 +78,8 @@ type Options struct {
 	OnChange func(slot *sharedlog.Batch)
 }
 
+var backoff = wait.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
+
 func (o Options) withDefaults() Options {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -85,7 +88,7 @@ func (o Options) withDefaults() Options {
 		rand.Read(o.Writer[:]) // never fails
 	}
 	if o.Pause == nil {
-		o.Pause = backOff
+		o.Pause = func(ctx context.Context, attempt int) { wait.Sleep(ctx, backoff.Delay(attempt-1)) }
 	}
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	o.BatchBytesMax = cmp.Or(o.BatchBytesMax, BatchBytesMax)
@@ -284,7 +287,7 @@ func (l *Log[Q, R]) Poll() {
 		return
 	}
 	l.poll = true
-	l.signal()
+	wait.Wake(l.wake)
 }
 
 // Snapshot stores the machine's present state in the engine and returns its slot. Requests wait while the machine writes
@@ -342,7 +345,7 @@ func (l *Log[Q, R]) close() error {
 	l.closing = true
 	l.mu.Unlock()
 	l.cancel()
-	l.signal()
+	wait.Wake(l.wake)
 	<-l.done
 	err := l.replica.Stopped()
 	if errors.Is(err, sharedlog.ErrClosed) {
@@ -367,7 +370,7 @@ func (l *Log[Q, R]) enqueue(q Q, fresh bool) (*ticket[Q, R], error) {
 	t.q, t.fresh = q, fresh
 	t.state.Store(waiting)
 	l.queue = append(l.queue, t)
-	l.signal()
+	wait.Wake(l.wake)
 	return t, nil
 }
 
@@ -396,15 +399,8 @@ func (l *Log[Q, R]) call(f func()) error {
 		return sharedlog.ErrClosed
 	}
 	l.calls = append(l.calls, f)
-	l.signal()
+	wait.Wake(l.wake)
 	return nil
-}
-
-func (l *Log[Q, R]) signal() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
 }
 
 // run performs what the replica wants until the log is closed and everything is answered.
@@ -542,14 +538,4 @@ func (l *Log[Q, R]) get(op sharedlog.Op) bool {
 		l.missed = true
 	}
 	return false
-}
-
-// backOff waits 10 ms, doubling up to 1 s.
-func backOff(ctx context.Context, attempt int) {
-	t := time.NewTimer(min(time.Second, 10*time.Millisecond<<min(attempt-1, 10)))
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

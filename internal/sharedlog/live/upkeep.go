@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 // snapshotRetry is the pause after a failed snapshot when there is no Snapshots.Every.
@@ -29,14 +30,7 @@ func (l *Log[Q, R]) PollEvery(interval time.Duration) {
 		return
 	}
 	l.upkeep.running.Go(func() {
-		for tick := time.Tick(interval); ; {
-			select {
-			case <-tick:
-				l.Poll()
-			case <-l.upkeep.ctx.Done():
-				return
-			}
-		}
+		wait.Every(l.upkeep.ctx, interval, func(context.Context) { l.Poll() })
 	})
 }
 
@@ -70,23 +64,14 @@ func (l *Log[Q, R]) KeepSnapshots(policy Snapshots) {
 	}
 	l.upkeep.running.Go(func() {
 		if policy.Every > 0 {
-			l.snapshotOnTicks(policy)
+			wait.Every(l.upkeep.ctx, policy.Every, func(ctx context.Context) {
+				l.snapshotIfDue(ctx, policy, false)
+			})
 		} else {
 			l.snapshotOnChanges(policy)
 		}
 		l.snapshotIfDue(context.Background(), policy, true)
 	})
-}
-
-func (l *Log[Q, R]) snapshotOnTicks(policy Snapshots) {
-	for tick := time.Tick(policy.Every); ; {
-		select {
-		case <-tick:
-			l.snapshotIfDue(l.upkeep.ctx, policy, false)
-		case <-l.upkeep.ctx.Done():
-			return
-		}
-	}
 }
 
 func (l *Log[Q, R]) snapshotOnChanges(policy Snapshots) {

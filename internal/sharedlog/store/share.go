@@ -75,15 +75,7 @@ func (l *sharedLog) LoadSnapshot(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	size, err := file.Size()
-	if err != nil {
-		return nil, err
-	}
-	data := make([]byte, size)
-	if _, err := file.ReadAt(data, 0); err != nil && err != io.EOF {
-		return nil, err
-	}
-	return data, nil
+	return sharedlog.ReadFile(file, nil)
 }
 
 // OpenSnapshot implements live.FileStore: the snapshot of this process, or that of all if it has none or was away for too long.
