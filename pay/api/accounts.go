@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"net/http"
 
 	"dongne/internal/serve"
@@ -9,12 +8,17 @@ import (
 )
 
 func (h handlers) accounts(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
-	limit, err1 := serve.Limit(r, pageSize, pageSizeMax)
-	owner, err2 := Owner(r, caller)
-	if err := cmp.Or(err1, err2); err != nil {
+	limit, err := serve.Limit(r, pageSize, pageSizeMax)
+	if err != nil {
 		return err
 	}
-	found, next, err := View(h.node, caller).Accounts(r.Context(), r.URL.Query().Get("cursor"), owner, limit)
+	owner := r.URL.Query().Get("owner")
+	if owner != "" && owner != caller.User && !caller.May(Write) {
+		if _, err := serve.Scope(r, Read); err != nil {
+			return err
+		}
+	}
+	found, next, err := viewFor(h.node, caller).Accounts(r.Context(), r.URL.Query().Get("cursor"), owner, limit)
 	if err != nil {
 		return err
 	}
@@ -22,13 +26,13 @@ func (h handlers) accounts(w http.ResponseWriter, r *http.Request, caller serve.
 }
 
 func (h handlers) account(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
-	found, err := View(h.node, caller).Account(r.Context(), r.PathValue("account"))
+	found, err := viewFor(h.node, caller).Account(r.Context(), r.PathValue("account"))
 	if err != nil {
 		return err
 	}
-	tag := Tag(&found)
+	tag := entityTag(&found)
 	w.Header().Set("ETag", tag)
-	if NoneMatch(r.Header, tag) {
+	if noneMatch(r.Header, tag) {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}

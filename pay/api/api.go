@@ -13,6 +13,7 @@ package api
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -64,15 +65,15 @@ func change[B Body](h handlers) serve.Handler {
 		if err != nil {
 			return err
 		}
-		wait, err := Wait(r)
-		if err := cmp.Or(err, Texts(r.Context(), h.node, &q, "")); err != nil {
+		wait, err := parseWait(r)
+		if err := cmp.Or(err, checkTexts(r.Context(), h.node, &q, "")); err != nil {
 			return err
 		}
 		answer, err := h.node.Do(r.Context(), q, wait)
 		if err != nil {
 			return err
 		}
-		Replayed(w, answer.Replayed)
+		markReplayed(w, answer.Replayed)
 		switch _, opens := q.Do.(*ledger.OpenAccount); {
 		case answer.Refused != 0:
 			return Refused(answer.Refused, answer.Detail)
@@ -81,7 +82,7 @@ func change[B Body](h handlers) serve.Handler {
 		case opens:
 			return serve.JSON(w, http.StatusCreated, answer.Account)
 		}
-		w.Header().Set("ETag", Tag(answer.Account))
+		w.Header().Set("ETag", entityTag(answer.Account))
 		return serve.JSON(w, http.StatusOK, answer.Account)
 	})
 }
@@ -123,7 +124,7 @@ func (h handlers) batch(w http.ResponseWriter, r *http.Request, caller serve.Ide
 		return err
 	}
 	for i := range requests {
-		if err := Texts(r.Context(), h.node, &requests[i], fmt.Sprintf("items[%d].", i)); err != nil {
+		if err := checkTexts(r.Context(), h.node, &requests[i], fmt.Sprintf("items[%d].", i)); err != nil {
 			return err
 		}
 	}
@@ -132,16 +133,16 @@ func (h handlers) batch(w http.ResponseWriter, r *http.Request, caller serve.Ide
 	if err != nil {
 		return err
 	}
-	Replayed(w, all)
+	markReplayed(w, all)
 	return serve.List(w, results, "")
 }
 
 func (h handlers) events(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
-	view, query := View(h.node, caller), r.URL.Query()
+	view, query := viewFor(h.node, caller), r.URL.Query()
 	after := query.Get("after")
-	if WantsFeed(r.Header) {
+	if wantsFeed(r.Header) {
 		after = cmp.Or(r.Header.Get("Last-Event-ID"), query.Get("last_event_id"), after)
-		return Feed(w, r, view, after, retryMin+rand.N(retrySpread))
+		return serveFeed(w, r, view, after, retryMin+rand.N(retrySpread))
 	}
 	limit, err := serve.Limit(r, pageSize, pageSizeMax)
 	if err != nil {
@@ -151,7 +152,11 @@ func (h handlers) events(w http.ResponseWriter, r *http.Request, caller serve.Id
 	if err != nil {
 		return err
 	}
-	return serve.List(w, Bodies(events), next)
+	bodies := make([]json.RawMessage, len(events))
+	for i, e := range events {
+		bodies[i] = e.Body
+	}
+	return serve.List(w, bodies, next)
 }
 
 // Rights that a token may have as scopes. Without them a caller sees and moves what is his own; see node.View.
@@ -160,8 +165,8 @@ const (
 	Write = "pay:write" // to move what others own, and to see everything
 )
 
-// View is what a caller may see of the ledger.
-func View(n *node.Node, caller serve.Identity) node.View {
+// viewFor returns what a caller may see of the ledger.
+func viewFor(n *node.Node, caller serve.Identity) node.View {
 	if caller.May(Read) || caller.May(Write) {
 		return n.Everything()
 	}
@@ -212,19 +217,8 @@ func Writes(right string, handle func(w http.ResponseWriter, r *http.Request, ca
 	}
 }
 
-// Owner reads the query parameter owner: whose accounts are listed. Who may see his own alone need not say so, and may say
-// nobody else; the error is a problem.
-func Owner(r *http.Request, caller serve.Identity) (string, error) {
-	owner := r.URL.Query().Get("owner")
-	if owner != "" && owner != caller.User && !caller.May(Write) {
-		_, err := serve.Scope(r, Read)
-		return owner, err
-	}
-	return owner, nil
-}
-
-// Replayed says in the header that an answer was given before, if it was.
-func Replayed(w http.ResponseWriter, was bool) {
+// markReplayed says in the header that an answer was given before, if it was.
+func markReplayed(w http.ResponseWriter, was bool) {
 	if was {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}

@@ -172,7 +172,7 @@ func TestFeedInSilence(t *testing.T) {
 		defer cancel()
 		w := httptest.NewRecorder()
 		r := httptest.NewRequestWithContext(ctx, "GET", "/events", nil)
-		if err := Feed(w, r, silent{}, "", 1200*time.Millisecond); err != nil {
+		if err := serveFeed(w, r, silent{}, "", 1200*time.Millisecond); err != nil {
 			t.Fatal(err)
 		}
 		if want := "retry: 1200\n\nid: 7\n\n:\n\n:\n\n:\n\n"; w.Body.String() != want || !w.Flushed {
@@ -186,8 +186,8 @@ func TestWantsFeed(t *testing.T) {
 		"": false, "*/*": false, "application/json": false, "text/event-stream": true, "Text/Event-Stream;q=0.9": true,
 		"application/json, text/event-stream": true, "text/event-streams": false,
 	} {
-		if got := WantsFeed(http.Header{"Accept": {accept}}); got != want {
-			t.Errorf("WantsFeed(%q) = %v", accept, got)
+		if got := wantsFeed(http.Header{"Accept": {accept}}); got != want {
+			t.Errorf("wantsFeed(%q) = %v", accept, got)
 		}
 	}
 }

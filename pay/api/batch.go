@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"dongne/pay/ledger"
 	"dongne/pay/node"
@@ -28,18 +30,17 @@ type Batch struct {
 func (b *Batch) Fill(key, user string, any bool) ([]ledger.Request, []string, error) {
 	last := len(b.Items) - 1
 	if last < 0 || last >= ledger.CallRequestsMax {
-		return nil, nil, fault("request-invalid", "items", "want 1 to %d", ledger.CallRequestsMax)
+		return nil, nil, invalidField("items", "want 1 to %d", ledger.CallRequestsMax)
 	}
 	if b.Items[last].Linked {
-		return nil, nil, fault("request-invalid", "items["+strconv.Itoa(last)+"].linked", "the last item has none to be linked with")
+		return nil, nil, invalidField("items["+strconv.Itoa(last)+"].linked", "the last item has none to be linked with")
 	}
 	requests, keys := make([]ledger.Request, len(b.Items)), make([]string, len(b.Items))
 	for i := range b.Items {
 		item, q, at := &b.Items[i], &requests[i], "items["+strconv.Itoa(i)+"]."
-		if keys[i] = item.Key; item.Key == "" {
-			keys[i] = key + "/" + strconv.Itoa(i)
-		} else if !validKey(item.Key) {
-			return nil, nil, fault("request-invalid", at+"key", "want 1 to %d visible ASCII characters", keyBytesMax)
+		keys[i] = cmp.Or(item.Key, key+"/"+strconv.Itoa(i))
+		if !validKey(item.Key) {
+			return nil, nil, invalidField(at+"key", "want 1 to %d visible ASCII characters", keyBytesMax)
 		}
 		*q = ledger.Request{Key: ledger.NewKey(user, keys[i]), By: user, Any: any, Linked: item.Linked}
 		var err error
@@ -51,12 +52,7 @@ func (b *Batch) Fill(key, user string, any bool) ([]ledger.Request, []string, er
 }
 
 func validKey(key string) bool {
-	for i := range len(key) {
-		if key[i] < '!' || key[i] > '~' {
-			return false
-		}
-	}
-	return len(key) <= keyBytesMax
+	return len(key) <= keyBytesMax && !strings.ContainsFunc(key, func(r rune) bool { return r < '!' || r > '~' })
 }
 
 // Result is what came of an item.

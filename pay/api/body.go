@@ -34,6 +34,11 @@ func fault(code, path, format string, args ...any) error {
 	return serve.Problem(http.StatusBadRequest, code, "%q: %s", path, fmt.Sprintf(format, args...))
 }
 
+// invalidField is the fault request-invalid.
+func invalidField(path, format string, args ...any) error {
+	return fault("request-invalid", path, format, args...)
+}
+
 // Limits are an account's limits; what is absent stays as it is.
 type Limits struct {
 	PerTransfer limit `json:"per_transfer"`
@@ -96,17 +101,17 @@ func (b Open) Action(_ Named, at string) (ledger.Action, error) {
 		open.Settings.Asset = true
 	case "", "liability":
 	default:
-		return nil, fault("request-invalid", at+"kind", "want liability or asset")
+		return nil, invalidField(at+"kind", "want liability or asset")
 	}
 	if b.Currency == (currency{}) {
-		return nil, fault("request-invalid", at+"currency", "is missing")
+		return nil, invalidField(at+"currency", "is missing")
 	}
 	if b.User != "" {
 		return open, b.forUser(open, at)
 	}
 	if b.ID != "" {
 		if err := ledger.ValidAccount(b.ID); err != nil {
-			return nil, fault("request-invalid", at+"id", "%v", err)
+			return nil, invalidField(at+"id", "%v", err)
 		}
 	}
 	return open, nil
@@ -116,9 +121,9 @@ func (b Open) Action(_ Named, at string) (ledger.Action, error) {
 func (b *Open) forUser(open *ledger.OpenAccount, at string) error {
 	switch {
 	case !user.MatchString(b.User):
-		return fault("request-invalid", at+"user", "is no user's id")
+		return invalidField(at+"user", "is no user's id")
 	case b.ID != "" || open.Settings.Asset:
-		return fault("request-invalid", at+"user", "leaves no place for id, and for kind asset")
+		return invalidField(at+"user", "leaves no place for id, and for kind asset")
 	}
 	open.User, open.Account = b.User, ledger.UserAccount(b.User, open.Currency)
 	return nil
@@ -180,9 +185,9 @@ func (b Move) Action(named Named, at string) (ledger.Action, error) {
 	case err != nil:
 		return nil, err
 	case b.ExpiresAt != nil && !b.Hold && b.Recipient == "":
-		return nil, fault("request-invalid", at+"expires_at", "only a hold or a transfer to a recipient expires")
+		return nil, invalidField(at+"expires_at", "only a hold or a transfer to a recipient expires")
 	case b.ExpiresAt != nil && (b.ExpiresAt.Year() < yearMin || b.ExpiresAt.Year() > yearMax):
-		return nil, fault("request-invalid", at+"expires_at", "want a year from %d to %d", yearMin, yearMax)
+		return nil, invalidField(at+"expires_at", "want a year from %d to %d", yearMin, yearMax)
 	case b.Legs != nil:
 		return &move, b.legs(&move, at)
 	}
@@ -207,7 +212,7 @@ const yearMin, yearMax = 1970, 2200
 
 func (b *Move) legs(move *ledger.Move, at string) (err error) {
 	if b.From != "" || b.To != "" || b.ToUser != "" || b.Amount != nil || b.Recipient != "" || b.Hold {
-		return fault("request-invalid", at+"legs", "leaves no place for from, to, to_user, amount, recipient, hold and escrow")
+		return invalidField(at+"legs", "leaves no place for from, to, to_user, amount, recipient, hold and escrow")
 	}
 	if len(b.Legs) < 2 || len(b.Legs) > ledger.LegsMax {
 		return fault("legs-invalid", at+"legs", "want 2 to %d", ledger.LegsMax)
@@ -217,7 +222,8 @@ func (b *Move) legs(move *ledger.Move, at string) (err error) {
 	}
 	var sum int64
 	for _, leg := range move.Legs {
-		if sum += leg.Amount; sum > ledger.AmountMax || sum < -ledger.AmountMax {
+		sum += leg.Amount
+		if sum > ledger.AmountMax || sum < -ledger.AmountMax {
 			return fault("legs-invalid", at+"legs", "%v", errAmountRange)
 		}
 	}
@@ -240,9 +246,9 @@ func legs(c *ledger.Currency, legs []Leg, at string, shares bool) (all []ledger.
 		}
 		switch {
 		case leg.Amount == nil:
-			return nil, fault("request-invalid", path+".amount", "is missing")
+			return nil, invalidField(path+".amount", "is missing")
 		case leg.Amount.Currency == currency{}:
-			return nil, fault("request-invalid", path+".amount.currency", "is missing")
+			return nil, invalidField(path+".amount.currency", "is missing")
 		case shares && leg.Amount.Amount <= 0:
 			return nil, fault("legs-invalid", path+".amount.amount", "want more than 0")
 		case leg.Amount.Amount == 0:
@@ -271,9 +277,9 @@ func (b *Move) pair(move *ledger.Move, at string) error {
 	case b.Recipient == "":
 		err = account(at+"to", b.To)
 	case b.To != "" || b.Hold:
-		err = fault("request-invalid", at+"recipient", "leaves no place for to, hold and escrow")
+		err = invalidField(at+"recipient", "leaves no place for to, hold and escrow")
 	case !user.MatchString(b.Recipient):
-		err = fault("request-invalid", at+"recipient", "is no user's id")
+		err = invalidField(at+"recipient", "is no user's id")
 	}
 	if err != nil {
 		return err
@@ -293,9 +299,9 @@ func (b *Move) pair(move *ledger.Move, at string) error {
 func (b *Move) toUser(at string) error {
 	switch {
 	case b.To != "" || b.Recipient != "":
-		return fault("request-invalid", at+"to_user", "leaves no place for to and recipient")
+		return invalidField(at+"to_user", "leaves no place for to and recipient")
 	case !user.MatchString(b.ToUser):
-		return fault("request-invalid", at+"to_user", "is no user's id")
+		return invalidField(at+"to_user", "is no user's id")
 	}
 	b.To = ledger.UserAccount(b.ToUser, b.Amount.Currency.Currency)
 	return nil
@@ -307,7 +313,7 @@ var user = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 // account checks what names an account. One that cannot exist is unknown to the ledger; only its length counts here.
 func account(path, id string) error {
 	if id == "" {
-		return fault("request-invalid", path, "is missing")
+		return invalidField(path, "is missing")
 	}
 	return text(path, id, ledger.AccountCharactersMax)
 }
@@ -319,7 +325,7 @@ func note(memo, reference, at string) error {
 
 func text(path, s string, charactersMax int) error {
 	if n := utf8.RuneCountInString(s); n > charactersMax {
-		return fault("request-invalid", path, "has %d characters, at most %d are possible", n, charactersMax)
+		return invalidField(path, "has %d characters, at most %d are possible", n, charactersMax)
 	}
 	return nil
 }
@@ -374,7 +380,8 @@ func part(amount *money, asked []Leg, at string) (c ledger.Currency, much int64,
 	}
 	var sum int64
 	for _, leg := range shares {
-		if sum += leg.Amount; sum > ledger.AmountMax {
+		sum += leg.Amount
+		if sum > ledger.AmountMax {
 			return c, 0, nil, fault("legs-invalid", at+"legs", "%v", errAmountRange)
 		}
 	}
@@ -422,12 +429,7 @@ func (a *amount) UnmarshalJSON(text []byte) error {
 		s = s[1 : len(s)-1]
 	}
 	digits := strings.TrimPrefix(s, "-")
-	for i := range len(digits) {
-		if digits[i] < '0' || digits[i] > '9' {
-			return errAmount
-		}
-	}
-	if digits == "" || digits[0] == '0' && s != "0" {
+	if digits == "" || strings.Trim(digits, "0123456789") != "" || digits[0] == '0' && s != "0" {
 		return errAmount
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
@@ -478,11 +480,11 @@ type money struct {
 func (m *money) moved(at string) error {
 	switch {
 	case m == nil:
-		return fault("request-invalid", at, "is missing")
+		return invalidField(at, "is missing")
 	case m.Currency == currency{}:
-		return fault("request-invalid", at+".currency", "is missing")
+		return invalidField(at+".currency", "is missing")
 	case m.Amount <= 0:
-		return fault("request-invalid", at+".amount", "want more than 0")
+		return invalidField(at+".amount", "want more than 0")
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"dongne/internal/outbox"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 )
@@ -45,10 +46,7 @@ func (p *Problem) serve(writes bool) *serve.Error {
 	if p.Retryable {
 		e = e.RetryAfter(retryAfter)
 	}
-	if p.cause != nil {
-		e = e.Because(p.cause)
-	}
-	return e
+	return e.Because(p.cause)
 }
 
 // answer makes an error what the client may read of it. That of a write gets the outcome that it proves: what the shell and
@@ -139,20 +137,7 @@ var statuses = map[ledger.Code]int{
 
 // Refused is the problem of a refusal by the ledger. detail is what the ledger says of it.
 func Refused(code ledger.Code, detail string) *Problem {
-	status, ok := statuses[code]
-	if !ok {
-		status = http.StatusConflict
-	}
-	return problem(status, code.String(), detail, sharedlog.NotApplied)
-}
-
-// untouched are failures of the log before it took a request.
-var untouched = []known{
-	{sharedlog.ErrFull, http.StatusInsufficientStorage, "disk-full", "there is no space left to write this down"},
-	{sharedlog.ErrTooLarge, http.StatusRequestEntityTooLarge, "too-large", "this does not fit into one entry of the log"},
-	{sharedlog.ErrStopped, http.StatusServiceUnavailable, "log-stopped", "the log takes no writes until the service is started again"},
-	{sharedlog.ErrClosed, http.StatusServiceUnavailable, "closing", "the service is shutting down"},
-	{sharedlog.ErrBusy, http.StatusServiceUnavailable, "busy", "too many requests wait for the log"},
+	return problem(cmp.Or(statuses[code], http.StatusConflict), code.String(), detail, sharedlog.NotApplied)
 }
 
 // Failed is the problem of a request that got no answer from the ledger.
@@ -176,10 +161,8 @@ func failed(err error) *Problem {
 		return problem(http.StatusServiceUnavailable, "answer-lost",
 			"this was done, but its answer is not known; send it again under the same Idempotency-Key", sharedlog.Applied)
 	}
-	for _, u := range untouched {
-		if errors.Is(err, u.err) {
-			return problem(u.status, u.code, u.detail, sharedlog.NotApplied)
-		}
+	if p, ok := live.Problem(err); ok {
+		return problem(p.Status(), p.Code(), serve.Detail(p), sharedlog.NotApplied)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return problem(http.StatusServiceUnavailable, "busy", "this did not get its turn in time", sharedlog.NotApplied)

@@ -13,10 +13,10 @@ import (
 	"dongne/pay/node"
 )
 
-// Texts refuses control characters but line breaks in what people write, as not every receiver of an event can keep them. What
+// checkTexts refuses control characters but line breaks in what people write, as not every receiver of an event can keep them. What
 // a key has decided before there was this rule is answered as it was then. at is where the request's fields are in its body. The
 // error is a problem, or the log's.
-func Texts(ctx context.Context, n *node.Node, q *ledger.Request, at string) error {
+func checkTexts(ctx context.Context, n *node.Node, q *ledger.Request, at string) error {
 	odd := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\r' }
 	field, about := "", q.Subject()
 	switch {
@@ -30,7 +30,7 @@ func Texts(ctx context.Context, n *node.Node, q *ledger.Request, at string) erro
 	if decided, err := n.Decided(ctx, q); decided || err != nil {
 		return err
 	}
-	return fault("request-invalid", at+field, "has a control character that is no line break")
+	return invalidField(at+field, "has a control character that is no line break")
 }
 
 // conditional refuses a version that is of no one account.
@@ -66,8 +66,10 @@ func ifMatch(h http.Header) (version uint32, err error) {
 		`If-Match must come once, and be an account's ETag, such as "v7", or *`)
 }
 
-// Tag is the entity tag of an account.
-func Tag(a *ledger.Account) string { return `"v` + strconv.FormatUint(uint64(a.Version), 10) + `"` }
+// entityTag is the entity tag of an account.
+func entityTag(a *ledger.Account) string {
+	return `"v` + strconv.FormatUint(uint64(a.Version), 10) + `"`
+}
 
 func parseTag(text string) (version uint32, ok bool) {
 	if len(text) < 4 || text[:2] != `"v` || text[2] < '1' || text[2] > '9' || text[len(text)-1] != '"' {
@@ -77,8 +79,8 @@ func parseTag(text string) (version uint32, ok bool) {
 	return uint32(n), err == nil
 }
 
-// NoneMatch says whether the header If-None-Match lists a tag, so that the client has what it stands for.
-func NoneMatch(h http.Header, tag string) bool {
+// noneMatch says whether the header If-None-Match lists a tag, so that the client has what it stands for.
+func noneMatch(h http.Header, tag string) bool {
 	for one := range strings.SplitSeq(strings.Join(h["If-None-Match"], ","), ",") {
 		one = strings.TrimSpace(one)
 		if one == "*" || strings.TrimPrefix(one, "W/") == tag {
@@ -90,9 +92,9 @@ func NoneMatch(h http.Header, tag string) bool {
 
 const waitMax = 30 * time.Second
 
-// Wait reads the query parameter wait: how long a request waits for an earlier one under its key; 0 when it is absent.
+// parseWait reads the query parameter wait: how long a request waits for an earlier one under its key; 0 when it is absent.
 // The error is a problem.
-func Wait(r *http.Request) (time.Duration, error) {
+func parseWait(r *http.Request) (time.Duration, error) {
 	if r.URL.RawQuery == "" {
 		return 0, nil
 	}
@@ -106,19 +108,4 @@ func Wait(r *http.Request) (time.Duration, error) {
 			"wait: %q is not a duration of at most %v, such as 10s", text, waitMax)
 	}
 	return wait, nil
-}
-
-// Time reads a query parameter that is a time of RFC 3339; the zero time when it is absent. The error is a problem. A blank in it
-// was a plus before somebody forgot to escape it: 09:00+09:00.
-func Time(r *http.Request, name string) (time.Time, error) {
-	text := r.URL.Query().Get(name)
-	if text == "" {
-		return time.Time{}, nil
-	}
-	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "+", 1))
-	if err != nil || t.Year() > yearMax || t.Year() < yearMin {
-		return time.Time{}, serve.Problem(http.StatusBadRequest, "query-invalid",
-			"%s: %q is not a time of RFC 3339 with a year from %d to %d", name, text, yearMin, yearMax)
-	}
-	return t, nil
 }

@@ -1,9 +1,7 @@
 package api
 
 import (
-	"cmp"
 	"net/http"
-	"time"
 
 	"dongne/internal/serve"
 	"dongne/pay/ledger"
@@ -23,18 +21,20 @@ type Statement struct {
 }
 
 func (h handlers) statement(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
-	query := r.URL.Query()
-	limit, err1 := serve.Limit(r, pageSize, pageSizeMax)
-	from, err2 := Time(r, "from")
-	to, err3 := Time(r, "to")
-	err4 := one(query.Get("order"), "order", "oldest", "newest")
-	err5 := one(query.Get("format"), "format", "json", "csv")
-	if err := cmp.Or(err1, err2, err3, err4, err5); err != nil {
-		return err
+	query := newQuery(r)
+	asked := node.Entries{
+		Cursor: query.Get("cursor"),
+		Limit:  query.limit(),
+		From:   query.time("from"),
+		To:     query.time("to"),
+		Newest: query.oneOf("order", "oldest", "newest") == "newest",
 	}
-	view, id := View(h.node, caller), r.PathValue("account")
-	asked := node.Entries{Cursor: query.Get("cursor"), From: from, To: to, Newest: query.Get("order") == "newest", Limit: limit}
-	if query.Get("format") == "csv" || query.Get("format") == "" && accepts(r.Header, "text/csv") {
+	format := query.oneOf("format", "json", "csv")
+	if query.err != nil {
+		return query.err
+	}
+	view, id := viewFor(h.node, caller), r.PathValue("account")
+	if format == "csv" || format == "" && accepts(r.Header, "text/csv") {
 		if query.Has("limit") || query.Has("cursor") {
 			return serve.Invalid("format", "a table has no pages: want from and to instead of limit and cursor")
 		}
@@ -49,21 +49,14 @@ func (h handlers) statement(w http.ResponseWriter, r *http.Request, caller serve
 }
 
 func (h handlers) balances(w http.ResponseWriter, r *http.Request, _ serve.Identity) error {
-	at, err := Time(r, "at")
-	if err != nil {
-		return err
+	query := newQuery(r)
+	at := query.time("at")
+	if query.err != nil {
+		return query.err
 	}
 	lines, err := h.node.Trial(r.Context(), at)
 	if err != nil {
 		return err
 	}
 	return serve.List(w, lines, "")
-}
-
-// nanoseconds is a time as the ledger has it; 0 for none.
-func nanoseconds(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return max(1, t.UnixNano())
 }

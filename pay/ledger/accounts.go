@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"cmp"
+	"strings"
 )
 
 // Settings of an account.
@@ -85,7 +86,7 @@ func (o *OpenAccount) do(s *State, q *Request) Result {
 	if id == "" {
 		id = accountPrefix + s.id(rec).String()
 	}
-	id = string(append([]byte(nil), id...)) // not the whole command
+	id = strings.Clone(id) // not the whole command
 	n := s.accounts.add(account{id: id, currency: o.Currency, flags: o.Settings.flags(), perTransfer: o.Settings.PerTransfer,
 		perDay: o.Settings.PerDay, offset: o.Settings.Offset, owner: s.user(cmp.Or(o.User, q.By)), record: rec, changed: rec, version: 1})
 	s.byID[id] = n

@@ -228,7 +228,7 @@ func TestIDs(t *testing.T) {
 		if !ok || got != a || len(a.String()) != 20 {
 			t.Fatalf("ParseTransfer(%q) = %+v, %v, want %+v", a, got, ok, a)
 		}
-		if strings.Compare(a.String(), b.String()) != compareIDs(a, b) {
+		if strings.Compare(a.String(), b.String()) != ID.Compare(a, b) {
 			t.Fatalf("%+v and %+v sort as %q and %q", a, b, a, b)
 		}
 		if n := 1 + int(a.Shard); ShardOf("acct_"+a.String(), n) != int(a.Shard) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"unicode/utf8"
+
+	"dongne/internal/wire"
 )
 
 // Bits of the varint before the fields of a request, or of what a record keeps: which of them are there. They follow each other in the
@@ -67,16 +69,21 @@ const (
 // Of what is written, the fields stand behind room for the varint of the bits and the kind.
 const bitsRoom, actionAt = 4, 5
 
-// there says what is to be done with a field; has says whether it has a value. A field without one is not stored.
-func (c *coder) there(bit uint64, has bool) (write, read bool) {
+// mark records that a field was visited, and whether it has a value. A field without one is not
+// stored. While reading, no field has a value yet.
+func (c *coder) mark(bit uint64, hasValue bool) {
 	c.known |= bit
-	if c.step == reading {
-		return false, c.bits&bit != 0
-	}
-	if has {
+	if hasValue {
 		c.bits |= bit
 	}
-	return has && c.step == writing, false
+}
+
+// stepFor returns what to do with a field that was marked. An absent field is only looked at.
+func (c *coder) stepFor(bit uint64) step {
+	if c.bits&bit == 0 {
+		return looking
+	}
+	return c.step
 }
 
 // put writes bytes.
@@ -126,25 +133,28 @@ func (c *coder) written() []byte {
 }
 
 func (c *coder) flag(bit uint64, is *bool) {
-	if _, read := c.there(bit, *is); read {
+	c.mark(bit, *is)
+	if c.stepFor(bit) == reading {
 		*is = true
 	}
 }
 
 func (c *coder) text(bit uint64, s *string) {
-	switch write, read := c.there(bit, *s != ""); {
-	case write:
+	c.mark(bit, *s != "")
+	switch c.stepFor(bit) {
+	case writing:
 		c.writeText(*s)
-	case read:
+	case reading:
 		*s = c.reader.string()
 	}
 }
 
 func (c *coder) varint(bit uint64, x *int64) {
-	switch write, read := c.there(bit, *x != 0); {
-	case write:
+	c.mark(bit, *x != 0)
+	switch c.stepFor(bit) {
+	case writing:
 		c.writeVarint(*x)
-	case read:
+	case reading:
 		*x = c.reader.varint()
 	}
 }
@@ -180,45 +190,49 @@ func (c *coder) account(s *string) {
 }
 
 func (c *coder) currency(x *Currency) {
-	switch write, read := c.there(hasCurrency, *x != Currency{}); {
-	case write:
+	c.mark(hasCurrency, *x != Currency{})
+	switch c.stepFor(hasCurrency) {
+	case writing:
 		put(c, x[:])
-	case read:
+	case reading:
 		copy(x[:], c.reader.take(len(x)))
 	}
 }
 
 // settings are those of an account but for the offset, which came later.
 func (c *coder) settings(s *Settings, set *Set) {
-	switch write, read := c.there(hasSettings, *s != Settings{} || *set != 0); {
-	case write:
+	c.mark(hasSettings, *s != Settings{} || *set != 0)
+	switch c.stepFor(hasSettings) {
+	case writing:
 		put(c, []byte{byte(*set), s.flags()})
 		c.writeUvarint(uint64(s.PerTransfer))
 		c.writeUvarint(uint64(s.PerDay))
-	case read:
+	case reading:
 		*set, *s = Set(c.reader.byte()), settingsOf(c.reader.byte())
 		s.PerTransfer, s.PerDay = int64(c.reader.uvarint()), int64(c.reader.uvarint())
 	}
 }
 
 func (c *coder) offset(minutes *int16) {
-	switch write, read := c.there(hasOffset, *minutes != 0); {
-	case write:
+	c.mark(hasOffset, *minutes != 0)
+	switch c.stepFor(hasOffset) {
+	case writing:
 		c.writeVarint(int64(*minutes))
-	case read:
+	case reading:
 		*minutes = int16(c.reader.varint())
 	}
 }
 
 func (c *coder) legs(legs *[]Leg) {
-	switch write, read := c.there(hasLegs, len(*legs) > 0); {
-	case write:
+	c.mark(hasLegs, len(*legs) > 0)
+	switch c.stepFor(hasLegs) {
+	case writing:
 		c.writeUvarint(uint64(len(*legs)))
 		for _, leg := range *legs {
 			c.writeText(leg.Account)
 			c.writeVarint(leg.Amount)
 		}
-	case read:
+	case reading:
 		*legs = c.reader.legs()
 	}
 	for i := range *legs {
@@ -229,42 +243,46 @@ func (c *coder) legs(legs *[]Leg) {
 }
 
 func (c *coder) transfer(id *ID) {
-	switch write, read := c.there(hasTransfer, *id != ID{}); {
-	case write:
+	c.mark(hasTransfer, *id != ID{})
+	switch c.stepFor(hasTransfer) {
+	case writing:
 		c.writeUvarint(uint64(id.Time))
 		c.writeUvarint(uint64(id.Shard))
 		c.writeUvarint(uint64(id.Record))
-	case read:
+	case reading:
 		*id = ID{int64(c.reader.uvarint()), uint16(c.reader.uvarint()), uint32(c.reader.uvarint())}
 	}
 	c.subject.Transfer = *id
 }
 
 func (c *coder) ifVersion(version *uint32) {
-	switch write, read := c.there(hasIfVersion, *version != 0); {
-	case write:
+	c.mark(hasIfVersion, *version != 0)
+	switch c.stepFor(hasIfVersion) {
+	case writing:
 		c.writeUvarint(uint64(*version))
-	case read:
+	case reading:
 		*version = uint32(c.reader.uvarint())
 	}
 	c.subject.IfVersion = *version
 }
 
 func (c *coder) print(p *Fingerprint) {
-	switch write, read := c.there(hasPrint, *p != Fingerprint{}); {
-	case write:
+	c.mark(hasPrint, *p != Fingerprint{})
+	switch c.stepFor(hasPrint) {
+	case writing:
 		put(c, p[:])
-	case read:
+	case reading:
 		copy(p[:], c.reader.take(len(p)))
 	}
 }
 
 // refusal is a code, and the leg that is at fault.
 func (c *coder) refusal(code *Code, leg *uint8) {
-	switch write, read := c.there(hasCode, *code != 0); {
-	case write:
+	c.mark(hasCode, *code != 0)
+	switch c.stepFor(hasCode) {
+	case writing:
 		put(c, []byte{byte(*code), *leg})
-	case read:
+	case reading:
 		*code, *leg = Code(c.reader.byte()), c.reader.byte()
 	}
 }
@@ -274,16 +292,16 @@ func (c *coder) refusal(code *Code, leg *uint8) {
 func (q *Request) Append(b []byte) []byte {
 	c := coder{step: writing, n: actionAt}
 	visit(q.Do, &c)
-	c.there(hasKey, q.Key != Key{})
-	c.there(hasBy, q.By != "")
-	c.there(isAny, q.Any)
-	c.there(isLinked, q.Linked)
+	c.mark(hasKey, q.Key != Key{})
+	c.mark(hasBy, q.By != "")
+	c.mark(isAny, q.Any)
+	c.mark(isLinked, q.Linked)
 	b = binary.AppendUvarint(b, c.bits)
 	if q.Key != (Key{}) {
 		b = append(b, q.Key[:]...)
 	}
 	if q.By != "" {
-		b = appendText(b, q.By)
+		b = wire.AppendString(b, q.By)
 	}
 	return append(b, c.action()[bitsRoom:]...)
 }
@@ -348,7 +366,8 @@ func (r *reader) request() Request {
 	}
 	q.Any, q.Linked = bits&isAny != 0, bits&isLinked != 0
 	kind := r.byte()
-	if r.bad = r.bad || kind == 0 || kind >= byte(kinds); r.bad {
+	if r.bad || kind == 0 || kind >= byte(kinds) {
+		r.bad = true
 		return q
 	}
 	q.Do = newAction[kind]()
@@ -358,14 +377,10 @@ func (r *reader) request() Request {
 	return q
 }
 
-func appendText(b []byte, text string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
-}
-
 func appendLegs(b []byte, legs []Leg) []byte {
 	b = binary.AppendUvarint(b, uint64(len(legs)))
 	for _, leg := range legs {
-		b = binary.AppendVarint(appendText(b, leg.Account), leg.Amount)
+		b = binary.AppendVarint(wire.AppendString(b, leg.Account), leg.Amount)
 	}
 	return b
 }

@@ -61,7 +61,7 @@ func (s *State) span(f *Filter, behind ID) (before, oldest uint32) {
 	}
 	before = uint32(s.records.n)
 	if behind != (ID{}) {
-		before = first(func(rec uint32) bool { return compareIDs(s.id(rec), behind) >= 0 })
+		before = first(func(rec uint32) bool { return s.id(rec).Compare(behind) >= 0 })
 	}
 	if f.To != 0 {
 		to := s.clock.LogTime(f.To)

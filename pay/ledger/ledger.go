@@ -64,6 +64,7 @@
 package ledger
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/binary"
@@ -139,7 +140,9 @@ func parseID(text string) (ID, bool) {
 func (id ID) Transfer() string { return transferPrefix + id.String() }
 
 // Compare orders ids by time; it returns -1, 0 or 1.
-func (id ID) Compare(other ID) int { return compareIDs(id, other) }
+func (id ID) Compare(other ID) int {
+	return cmp.Or(cmp.Compare(id.Time, other.Time), cmp.Compare(id.Shard, other.Shard), cmp.Compare(id.Record, other.Record))
+}
 
 // ParseTransfer reads a transfer's id ("tr_…"); false for anything else.
 func ParseTransfer(text string) (ID, bool) {

@@ -17,10 +17,10 @@ type Call struct {
 // NewCall returns the call of these requests.
 func NewCall(requests ...Request) *Call { return &Call{requests, Encode(requests)} }
 
-// Machine makes a State a sharedlog.Machine.
+// Machine makes a State a sharedlog.StateMachine.
 type Machine struct{ State *State }
 
-// Prepare implements sharedlog.Machine: it decides nothing, as only the log's order does, but what a key has decided and what is too late.
+// Prepare implements sharedlog.StateMachine: it decides nothing, as only the log's order does, but what a key has decided and what is too late.
 func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepared[[]Result] {
 	prepared := make([]sharedlog.Prepared[[]Result], len(calls))
 	for i, call := range calls {
@@ -55,7 +55,7 @@ func (s *State) timely(now int64, call *Call) []byte {
 	return Encode(requests)
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m Machine) Apply(b *sharedlog.Batch) [][]Result {
 	results := make([][]Result, len(b.Commands))
 	for i, c := range b.Commands {
@@ -69,10 +69,10 @@ func (m Machine) Apply(b *sharedlog.Batch) [][]Result {
 	return results
 }
 
-// Abandon implements sharedlog.Machine.
+// Abandon implements sharedlog.StateMachine.
 func (m Machine) Abandon() {}
 
-// Snapshot implements sharedlog.Machine.
+// Snapshot implements sharedlog.StateMachine.
 func (m Machine) Snapshot() ([]byte, bool) { return m.State.Snapshot(), true }
 
 // SetClock implements sharedlog.Timed.
@@ -81,7 +81,7 @@ func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 // Correct implements sharedlog.Timed.
 func (m Machine) Correct(right, by int64) { m.State.correct(right, by) }
 
-// Restore implements sharedlog.Machine.
+// Restore implements sharedlog.StateMachine.
 func (m Machine) Restore(state []byte) error { return m.State.Restore(state) }
 
 // RestoreFrom implements sharedlog.Streamed.
@@ -153,7 +153,8 @@ func (s *State) chain(requests []Request, results []Result) {
 	failed := -1
 	for i := range requests {
 		q := &requests[i]
-		if results[i] = s.linked(q); results[i].Refused != 0 || results[i].Replayed {
+		results[i] = s.linked(q)
+		if results[i].Refused != 0 || results[i].Replayed {
 			failed = i
 			break
 		}

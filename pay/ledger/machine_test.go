@@ -606,7 +606,7 @@ func sameDue(a, b *State, now int64) error {
 		for _, q := range requests {
 			ids = append(ids, q.Subject().Transfer)
 		}
-		slices.SortFunc(ids, compareIDs)
+		slices.SortFunc(ids, ID.Compare)
 		return slices.Compact(ids)
 	}
 	if diff := cmp.Diff(sorted(x), sorted(y)); diff != "" || nextX != nextY {

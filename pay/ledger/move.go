@@ -3,6 +3,7 @@ package ledger
 import (
 	"math"
 	"slices"
+	"strings"
 )
 
 // A Leg is what one account receives, or, when it is negative, pays.
@@ -171,7 +172,7 @@ func (s *State) clone(id string) string {
 	if n := s.find(id); n != 0 {
 		return s.accounts.at(n).id
 	}
-	return string(append([]byte(nil), id...))
+	return strings.Clone(id)
 }
 
 // named makes the checks of legs that a client named, one of which may have to be of an account with some version.

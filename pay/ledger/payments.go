@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 )
 
@@ -61,10 +62,7 @@ func (ca *Capture) do(s *State, q *Request) Result {
 	case !s.owns(q, s.captures(rec, p)):
 		return refuse(Forbidden)
 	}
-	amount := ca.Amount
-	if amount == 0 {
-		amount = p.remaining
-	}
+	amount := cmp.Or(ca.Amount, p.remaining)
 	if !q.Any && s.kept(rec).Escrow && ca.takesBack(p, amount) {
 		return refuse(Forbidden)
 	}
@@ -159,11 +157,9 @@ func (p *payment) settle() {
 	case p.remaining > 0 || p.moving > 0:
 	case p.status == statusHeld && p.captured > 0:
 		p.status = statusCaptured
-	case p.status == statusHeld:
-		p.status = p.over
 	case p.status == statusClaimable && p.captured > 0:
 		p.status = statusClaimed
-	case p.status == statusClaimable:
+	case p.status == statusHeld, p.status == statusClaimable:
 		p.status = p.over
 	}
 }
@@ -308,17 +304,15 @@ func (re *Refund) do(s *State, q *Request) Result {
 		return refuse(refused)
 	}
 	if p == nil {
-		if p = s.refundable(rec); p == nil {
-			return refuse(NotPending)
-		}
+		p = s.refundable(rec)
+	}
+	if p == nil {
+		return refuse(NotPending)
 	}
 	if re.Amount < 0 || re.Amount > p.captured-p.refunded {
 		return refuse(AmountExceeds)
 	}
-	amount := re.Amount
-	if amount == 0 {
-		amount = p.captured - p.refunded
-	}
+	amount := cmp.Or(re.Amount, p.captured-p.refunded)
 	if amount == 0 {
 		return refuse(NotPending)
 	}

@@ -287,12 +287,8 @@ func (s *State) Unfinished(before int64) []ID {
 			found = append(found, id)
 		}
 	}
-	slices.SortFunc(found, compareIDs)
+	slices.SortFunc(found, ID.Compare)
 	return found
-}
-
-func compareIDs(a, b ID) int {
-	return cmp.Or(cmp.Compare(a.Time, b.Time), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.Record, b.Record))
 }
 
 // Pending says whether this shard's part in another's transfer may not be finished, as far as this state knows: it may be

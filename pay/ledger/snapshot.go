@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 // The form of a snapshot, integers little endian, text with its length (uvarint) before it:
@@ -31,9 +32,8 @@ func (w *writer) u32(x uint32)    { w.b = binary.LittleEndian.AppendUint32(w.b, 
 func (w *writer) u64(x uint64)    { w.b = binary.LittleEndian.AppendUint64(w.b, x) }
 func (w *writer) i64(x int64)     { w.u64(uint64(x)) }
 func (w *writer) count(n int)     { w.u64(uint64(n)) }
-func (w *writer) text(s string)   { w.b = appendText(w.b, s) }
-func (w *writer) flag(is bool)    { w.u8(map[bool]byte{true: 1}[is]) }
-func (w *writer) id(id ID)        { w.i64(id.Time); w.u32(uint32(id.Shard)); w.u32(id.Record) }
+func (w *writer) text(s string)   { w.b = wire.AppendString(w.b, s) }
+func (w *writer) flag(is bool)    { w.b = wire.AppendBool(w.b, is) }
 func (w *writer) legs(legs []Leg) { w.b = appendLegs(w.b, legs) }
 
 // Snapshot returns the state's bytes.
@@ -61,9 +61,11 @@ func (s *State) Snapshot() []byte {
 		w.flag(c.final)
 	}
 	w.count(len(s.parts))
-	for _, id := range slices.SortedFunc(maps.Keys(s.parts), compareIDs) {
+	for _, id := range slices.SortedFunc(maps.Keys(s.parts), ID.Compare) {
 		p := s.parts[id]
-		w.id(id)
+		w.i64(id.Time)
+		w.u32(uint32(id.Shard))
+		w.u32(id.Record)
 		w.u32(p.record)
 		w.u8(byte(p.code))
 		w.u8(p.leg)
@@ -208,7 +210,7 @@ func i64(b []byte) int64  { return int64(binary.LittleEndian.Uint64(b)) }
 
 func (r *reader) u32() uint32 {
 	if s := r.take(4); s != "" {
-		return binary.LittleEndian.Uint32([]byte(s))
+		return u32([]byte(s))
 	}
 	return 0
 }

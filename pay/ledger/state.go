@@ -219,9 +219,12 @@ func (s *State) Position() sharedlog.Position { return s.position }
 // Shard returns the number of this shard and how many there are.
 func (s *State) Shard() (shard, shards int) { return s.shard, s.shards }
 
-// Counts returns how many accounts, records, postings and keys there are.
-func (s *State) Counts() (accounts, records, postings, keys int) {
-	return s.accounts.n - 1, s.records.n - 1, s.postings.n - 1, s.keys.n
+// Counts are the sizes of a ledger's tables.
+type Counts struct{ Accounts, Records, Postings, Keys int }
+
+// Counts returns the sizes of the tables.
+func (s *State) Counts() Counts {
+	return Counts{s.accounts.n - 1, s.records.n - 1, s.postings.n - 1, s.keys.n}
 }
 
 func (s *State) here(account string) bool {
@@ -359,7 +362,8 @@ func (e *extra) fields(c *coder) {
 // keep stores it as a request is, without a kind, and returns where; 0 if there is nothing.
 func (s *State) keep(e *extra) uint64 {
 	c := coder{step: writing, n: actionAt}
-	if e.fields(&c); c.bits == 0 {
+	e.fields(&c)
+	if c.bits == 0 {
 		return 0
 	}
 	return s.texts.put(c.written())

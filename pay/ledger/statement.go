@@ -61,7 +61,8 @@ func (s *State) Newest(id string, before uint32, from, to int64, limit int) (Sta
 
 // entriesIn finds an account, 0 if there is none, and the numbers [first, end) of its entries in a range of time.
 func (s *State) entriesIn(id string, from, to int64) (n uint32, first, end int) {
-	if n = s.find(id); n == 0 {
+	n = s.find(id)
+	if n == 0 {
 		return 0, 0, 0
 	}
 	count := int(s.accounts.at(n).entries)
@@ -135,7 +136,8 @@ func (s *State) Describe(e *Entry, transfer ID, account string) bool {
 		parent := s.kept(r.parent)
 		e.Memo, e.Reference, e.Recipient = cmp.Or(e.Memo, parent.Memo), cmp.Or(e.Reference, parent.Reference), parent.Recipient
 	}
-	if e.Whole = kindTexts[r.kind]; r.outcome == aborted {
+	e.Whole = kindTexts[r.kind]
+	if r.outcome == aborted {
 		e.Whole = "failed"
 	}
 	pays := slices.ContainsFunc(legs, func(leg Leg) bool { return leg.Account == account && leg.Amount < 0 })

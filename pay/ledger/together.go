@@ -87,7 +87,7 @@ func (t *Together) Check() error {
 	if len(wrong) == 0 {
 		return nil
 	}
-	p := slices.MinFunc(wrong, func(a, b partOf) int { return compareIDs(a.transfer, b.transfer) })
+	p := slices.MinFunc(wrong, func(a, b partOf) int { return a.transfer.Compare(b.transfer) })
 	return fmt.Errorf("ledger: the shards are of different moments, as copies are that were made one after the other: of %d transfers between them they "+
 		"disagree, first of %s%v: shard %d %s, shard %d %s", len(wrong), transferPrefix, p.transfer, p.transfer.Shard, outcomeTexts[t.homes[p]], p.shard, partTexts[t.parts[p]])
 }

@@ -28,7 +28,7 @@ type TrialLine struct {
 
 // Trial adds up all balances. Back then takes back what came at a time, in Unix nanoseconds, and since.
 func (s *State) Trial(at int64) *Trial {
-	t := &Trial{sums: map[side]*big.Int{}, at: s.clock.LogTime(at), next: uint32(s.postings.n - 1)}
+	t := &Trial{at: s.clock.LogTime(at), next: uint32(s.postings.n - 1)}
 	for n := 1; n < s.accounts.n; n++ {
 		a := s.accounts.at(uint32(n))
 		t.add(a, a.posted)
@@ -43,10 +43,17 @@ func (t *Trial) add(a *account, amount int64) {
 	} else if a.asset() {
 		of.kind = "asset"
 	}
+	t.addTo(of, big.NewInt(amount))
+}
+
+func (t *Trial) addTo(of side, amount *big.Int) {
+	if t.sums == nil {
+		t.sums = map[side]*big.Int{}
+	}
 	if t.sums[of] == nil {
 		t.sums[of] = new(big.Int)
 	}
-	t.sums[of].Add(t.sums[of], big.NewInt(amount))
+	t.sums[of].Add(t.sums[of], amount)
 }
 
 // Back takes back up to so many postings, and says whether there are more to take back. The ledger may have grown since Trial.
@@ -65,10 +72,7 @@ func (t *Trial) Back(s *State, postings int) (more bool) {
 // Add adds another shard's.
 func (t *Trial) Add(other *Trial) {
 	for of, sum := range other.sums {
-		if t.sums[of] == nil {
-			t.sums[of] = new(big.Int)
-		}
-		t.sums[of].Add(t.sums[of], sum)
+		t.addTo(of, sum)
 	}
 }
 

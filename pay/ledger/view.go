@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"slices"
-	"sort"
 	"strconv"
 	"time"
 )
@@ -125,14 +124,9 @@ var eventTexts = [recKinds]string{recOpened: "account.opened", recChanged: "acco
 
 // EventTypes lists what Event.Type can be.
 func EventTypes() []string {
-	types := []string{"transfer.settling"}
-	for _, t := range eventTexts {
-		if t != "" && types[len(types)-1] != t {
-			types = append(types, t)
-		}
-	}
-	sort.Strings(types)
-	return types
+	types := append([]string{"transfer.settling"}, eventTexts[:]...)
+	slices.Sort(types)
+	return slices.DeleteFunc(slices.Compact(types), func(t string) bool { return t == "" })
 }
 
 var statusTexts = [statuses]string{"posted", "held", "captured", "voided", "expired", "claimable", "claimed", "returned"}
@@ -145,14 +139,14 @@ func (s *State) Made(rec uint32) Transfer {
 	if len(legs) == 0 && r.postings > 0 {
 		legs = s.legs(rec)
 	}
-	t := Transfer{ID: transferPrefix + s.id(rec).String(), Kind: kindTexts[r.kind], Status: "posted",
+	t := Transfer{ID: s.id(rec).Transfer(), Kind: kindTexts[r.kind], Status: "posted",
 		Amount: money(r.amount, r.currency), Legs: make([]LegView, len(legs)), Escrow: kept.Escrow, Recipient: kept.Recipient, Memo: kept.Memo,
 		Reference: kept.Reference, By: *s.users.at(r.by), CreatedAt: s.timeText(r.time)}
 	for i, leg := range legs {
 		t.Legs[i] = LegView{leg.Account, money(leg.Amount, r.currency)}
 	}
 	if r.parent != 0 {
-		t.Parent = transferPrefix + s.id(r.parent).String()
+		t.Parent = s.id(r.parent).Transfer()
 	}
 	switch r.kind {
 	case recHold:
@@ -287,18 +281,16 @@ func (s *State) ownedBy(user, after uint32, limit int) (found []Account, last ui
 func (s *State) Events(after uint32, limit int) []Event {
 	var events []Event
 	for n := int(after) + 1; n < s.records.n && len(events) < limit; n++ {
-		events = append(events, s.event(uint32(n)))
+		events = append(events, s.Event(uint32(n)))
 	}
 	return events
 }
 
-// Event returns the event with a number that exists.
-func (s *State) Event(number uint32) Event { return s.event(number) }
-
 // LastEvent returns the number of the newest event; 0: there is none.
 func (s *State) LastEvent() uint32 { return uint32(s.records.n - 1) }
 
-func (s *State) event(n uint32) Event {
+// Event returns the event with a number, which must exist.
+func (s *State) Event(n uint32) Event {
 	r := s.records.at(n)
 	e := Event{Number: n, Type: eventTexts[r.kind], Time: s.clock.TimeOfDay(r.time)}
 	switch r.kind {
@@ -309,9 +301,7 @@ func (s *State) event(n uint32) Event {
 	case recCommitted: // the transfer is now what its record began
 		e.Type = eventTexts[s.records.at(r.parent).kind]
 		n = r.parent
-	case recAborted:
-		n = r.parent
-	case recFinished, recDropped:
+	case recAborted, recFinished, recDropped:
 		n = r.parent
 	default:
 		if r.outcome != local {
@@ -323,7 +313,7 @@ func (s *State) event(n uint32) Event {
 	case recAborted:
 		t.Status = "failed"
 	case recPrepared, recFinished, recDropped:
-		t.ID = transferPrefix + s.kept(n).Transfer.String()
+		t.ID = s.kept(n).Transfer.Transfer()
 	}
 	if e.Type == "transfer.settling" {
 		t.Status = "settling"

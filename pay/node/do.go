@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"io"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -29,15 +28,12 @@ func (n *Node) Do(ctx context.Context, q ledger.Request, wait time.Duration) (An
 		here.Settings.Offset = int16(seconds / 60)
 		q.Do = &here
 	}
-	if len(n.shards) > 1 {
-		return n.doAcross(ctx, q, wait)
+	home := n.home(&q)
+	if answer, known := home.replay(&q); known {
+		return answer, n.finishOthers(ctx, answer)
 	}
-	sh := n.shards[0]
-	if answer, known := sh.replay(&q); known {
-		return answer, nil
-	}
-	if refused, err := n.admit(ctx, sh, &q); err != nil || refused.Refused != 0 {
-		return sh.answer(&q, refused), err
+	if refused, err := n.admitAcross(ctx, home, &q); err != nil || refused.Refused != 0 {
+		return home.answer(&q, refused), err
 	}
 	done, err := n.begin(ctx, q.Key, wait)
 	if err != nil {
@@ -46,35 +42,19 @@ func (n *Node) Do(ctx context.Context, q ledger.Request, wait time.Duration) (An
 	defer done()
 	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
 	defer cancel()
-	result, err := sh.one(ctx, q)
+	if void, is := q.Do.(*ledger.Void); is {
+		if answer, done, err := n.cancel(ctx, home, &q, void.Transfer); done || err != nil {
+			return answer, err
+		}
+	}
+	if refused, err := n.useKey(ctx, home, &q); err != nil || refused.Refused != 0 {
+		return home.answer(&q, refused), err
+	}
+	result, err := home.one(ctx, q)
 	if err != nil {
 		return Answer{}, err
 	}
-	return sh.answer(&q, result), nil
-}
-
-// Batch does many requests, those of a shard in one slot, in order, and returns an answer or an error for each.
-func (n *Node) Batch(ctx context.Context, requests []ledger.Request) ([]Answer, []error) {
-	if len(n.shards) > 1 {
-		return n.batchAcross(ctx, requests)
-	}
-	sh, answers, errs := n.shards[0], make([]Answer, len(requests)), make([]error, len(requests))
-	known := true
-	for i := 0; i < len(requests) && known; i++ {
-		answers[i], known = sh.replay(&requests[i])
-	}
-	if known {
-		return answers, errs
-	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
-	defer cancel()
-	results, err := sh.propose(ctx, ledger.NewCall(requests...))
-	for i := range requests {
-		if errs[i] = err; err == nil {
-			answers[i] = sh.answer(&requests[i], results[i])
-		}
-	}
-	return answers, errs
+	return n.conclude(ctx, home, &q, result)
 }
 
 // replay answers a request whose key has decided, from memory.
@@ -84,7 +64,8 @@ func (sh *shard) replay(q *ledger.Request) (answer Answer, known bool) {
 	}
 	sh.read(func(s *ledger.State) {
 		result, decided := s.Replay(q)
-		if known = decided && !result.Settling; known {
+		known = decided && !result.Settling
+		if known {
 			answer = view(s, q, result)
 		}
 	})
@@ -201,12 +182,8 @@ func (n *Node) admit(ctx context.Context, home *shard, q *ledger.Request) (refus
 // untouched says of an error before the log saw the request that nothing was done.
 func untouched(err error) error { return &sharedlog.Error{Outcome: sharedlog.NotApplied, Err: err} }
 
-// read runs f while the shard's state stands still.
-func (sh *shard) read(f func(s *ledger.State)) {
-	sh.mu.RLock()
-	defer sh.mu.RUnlock()
-	f(sh.state)
-}
+// read runs f while the shard's state does not change.
+func (sh *shard) read(f func(s *ledger.State)) { sh.log.Read(func() { f(sh.state) }) }
 
 // fresh makes sure that the shard's memory holds all that was acknowledged anywhere before the call.
 func (sh *shard) fresh(ctx context.Context) error {
@@ -218,87 +195,16 @@ func (sh *shard) fresh(ctx context.Context) error {
 	return sh.log.Fresh(ctx)
 }
 
-// propose puts a call into the shard's log and returns its results.
-func (sh *shard) propose(ctx context.Context, call *ledger.Call) ([]ledger.Result, error) {
-	results, err := sh.log.Propose(ctx, call)
-	if err != nil {
-		return nil, err
-	}
-	return results, nil
+// propose puts requests into one slot of the shard's log and returns their results.
+func (sh *shard) propose(ctx context.Context, requests ...ledger.Request) ([]ledger.Result, error) {
+	return sh.log.Propose(ctx, ledger.NewCall(requests...))
 }
 
 // one proposes a single request.
 func (sh *shard) one(ctx context.Context, q ledger.Request) (ledger.Result, error) {
-	results, err := sh.propose(ctx, ledger.NewCall(q))
+	results, err := sh.propose(ctx, q)
 	if err != nil {
 		return ledger.Result{}, err
 	}
 	return results[0], nil
-}
-
-// machine is the ledger as the log drives it, with the lock of its readers.
-type machine struct{ *shard }
-
-func (m machine) inner() ledger.Machine { return ledger.Machine{State: m.state} }
-
-// Prepare implements sharedlog.Machine.
-func (m machine) Prepare(at sharedlog.Position, calls []*ledger.Call) []sharedlog.Prepared[[]ledger.Result] {
-	return m.inner().Prepare(at, calls)
-}
-
-// Apply implements sharedlog.Machine.
-func (m machine) Apply(b *sharedlog.Batch) [][]ledger.Result {
-	m.mu.Lock()
-	before := m.state.LastEvent()
-	results := m.inner().Apply(b)
-	news := m.state.LastEvent() != before
-	m.mu.Unlock()
-	if news {
-		m.node.tell()
-	}
-	return results
-}
-
-// Abandon implements sharedlog.Machine.
-func (m machine) Abandon() {}
-
-// Snapshot implements sharedlog.Machine.
-func (m machine) Snapshot() ([]byte, bool) { return m.inner().Snapshot() }
-
-// SetClock implements sharedlog.Timed.
-func (m machine) SetClock(c sharedlog.Clock) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.inner().SetClock(c)
-}
-
-// Correct implements sharedlog.Timed.
-func (m machine) Correct(right, by int64) {
-	m.node.config.Logger.Warn("the log was written to by a clock that was ahead: its times are corrected", "shard", m.number, "ahead", time.Duration(by).String())
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.inner().Correct(right, by)
-	m.steady = sharedlog.Steady{}
-}
-
-// Restore implements sharedlog.Machine.
-func (m machine) Restore(state []byte) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.inner().Restore(state)
-}
-
-// RestoreFrom implements sharedlog.Streamed.
-func (m machine) RestoreFrom(state io.Reader, bytes int64) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.inner().RestoreFrom(state, bytes)
-}
-
-// tell wakes those who wait for events.
-func (n *Node) tell() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	close(n.changed)
-	n.changed = make(chan struct{})
 }

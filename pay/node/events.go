@@ -22,8 +22,7 @@ func (n *Node) Find(id string) (event outbox.Event, found bool) {
 	}
 	n.shards[parts[0]].read(func(s *ledger.State) {
 		if parts[1] <= s.LastEvent() {
-			e := s.Event(parts[1])
-			event = encodeEvent(int(parts[0]), &e)
+			event = encodeEvent(int(parts[0]), s.Event(parts[1]))
 		}
 	})
 	return event, event.ID == id && id != ""
@@ -45,7 +44,7 @@ func (n *Node) Events(after string, limit int) (events []outbox.Event, next stri
 		if !ok {
 			break
 		}
-		e := &pages[first][0]
+		e := pages[first][0]
 		pages[first] = pages[first][1:]
 		seen[first] = e.Number
 		events = append(events, encodeEvent(first, e))
@@ -99,7 +98,7 @@ func (n *Node) Wait(ctx context.Context, after string) error {
 
 const typePrefix = "dongne.pay." // of every event's type
 
-func encodeEvent(shard int, e *ledger.Event) outbox.Event {
+func encodeEvent(shard int, e ledger.Event) outbox.Event {
 	at, data := time.Unix(0, e.Time), any(e.Account)
 	if e.Account == nil {
 		e.Transfer.Memo, e.Transfer.Reference = outbox.Storable(e.Transfer.Memo), outbox.Storable(e.Transfer.Reference)

@@ -2,9 +2,10 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"io"
+	"strconv"
 
+	"dongne/internal/metrics"
 	"dongne/internal/sharedlog/store"
 	"dongne/pay/ledger"
 )
@@ -13,7 +14,7 @@ import (
 func (n *Node) ledgers() store.Logs {
 	logs := store.Logs{}
 	for _, sh := range n.shards {
-		logs[fmt.Sprint("shard-", sh.number)] = sh.log.Stats()
+		logs[logName(sh.number)] = sh.log.Stats()
 	}
 	return logs
 }
@@ -38,34 +39,30 @@ func (n *Node) Lost() string { return n.logs().Lost() }
 
 // Metrics writes what the ledger holds as Prometheus text.
 func (n *Node) Metrics(w io.Writer) {
-	type row struct {
-		name, kind, help string
-		value            func(s *ledger.State) uint64
-	}
-	count := func(which int) func(s *ledger.State) uint64 {
-		return func(s *ledger.State) uint64 {
-			accounts, records, postings, keys := s.Counts()
-			return uint64([]int{accounts, records, postings, keys}[which])
-		}
-	}
-	for _, r := range []row{
-		{"pay_accounts", "gauge", "accounts, with the system's", count(0)},
-		{"pay_records_total", "counter", "records, each an event", count(1)},
-		{"pay_postings_total", "counter", "entries of statements", count(2)},
-		{"pay_keys_total", "counter", "idempotency keys, kept for ever", count(3)},
-		{"pay_slots_total", "counter", "slots of the log", func(s *ledger.State) uint64 { return s.Position().Slot }},
-		{"pay_settling", "gauge", "transfers on their way between shards", func(s *ledger.State) uint64 { return uint64(len(s.Settling(forEver))) }},
-		{"pay_unfinished", "gauge", "parts of other shards' transfers that are not finished", func(s *ledger.State) uint64 { return uint64(len(s.Unfinished(forEver))) }},
-		{"pay_due", "gauge", "holds and claimables whose time is over and that still stand, up to 500", func(s *ledger.State) uint64 {
-			due, _ := s.Due(s.LogTime(n.config.Now().UnixNano()), expireAtOnce)
-			return uint64(len(due))
-		}},
-	} {
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", r.name, r.help, r.name, r.kind)
+	each := func(m metrics.Metric, value func(s *ledger.State) any) {
 		for _, sh := range n.shards {
-			sh.read(func(s *ledger.State) { fmt.Fprintf(w, "%s{shard=\"%d\"} %d\n", r.name, sh.number, r.value(s)) })
+			sh.read(func(s *ledger.State) { m.Sample(value(s), "shard", strconv.Itoa(sh.number)) })
 		}
 	}
+	each(metrics.Gauge(w, "pay_accounts", "accounts, with the system's"),
+		func(s *ledger.State) any { return s.Counts().Accounts })
+	each(metrics.Counter(w, "pay_records_total", "records, each an event"),
+		func(s *ledger.State) any { return s.Counts().Records })
+	each(metrics.Counter(w, "pay_postings_total", "entries of statements"),
+		func(s *ledger.State) any { return s.Counts().Postings })
+	each(metrics.Counter(w, "pay_keys_total", "idempotency keys, kept for ever"),
+		func(s *ledger.State) any { return s.Counts().Keys })
+	each(metrics.Counter(w, "pay_slots_total", "slots of the log"),
+		func(s *ledger.State) any { return s.Position().Slot })
+	each(metrics.Gauge(w, "pay_settling", "transfers on their way between shards"),
+		func(s *ledger.State) any { return len(s.Settling(forEver)) })
+	each(metrics.Gauge(w, "pay_unfinished", "parts of other shards' transfers that are not finished"),
+		func(s *ledger.State) any { return len(s.Unfinished(forEver)) })
+	each(metrics.Gauge(w, "pay_due", "holds and claimables whose time is over and that still stand, up to 500"),
+		func(s *ledger.State) any {
+			due, _ := s.Due(s.LogTime(n.config.Now().UnixNano()), expireAtOnce)
+			return len(due)
+		})
 	n.hooks.Metrics(w)
 	n.logs().Metrics(w)
 	n.store.Metrics(w)

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"strconv"
@@ -20,6 +21,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/wait"
 	"dongne/pay/ledger"
 )
 
@@ -35,13 +37,10 @@ type Config struct {
 	Rand            *rand.Rand // guarded by the node once Open has returned
 	Logger          *slog.Logger
 	AnswerMax       time.Duration // for an answer; later it is unknown. 0: 5 s
+	PollEvery       time.Duration // between reads of a shared log; 0: 250 ms
 }
 
-const (
-	shardsMax    = 64
-	slotBytesMax = 5 << 18 // 1.25 MiB: what etcd takes in one request, with room for its own
-	answerMax    = 5 * time.Second
-)
+const answerMax = 5 * time.Second
 
 // Errors of reads. Those of writes are *sharedlog.Error, with their outcome, and ErrInFlight.
 var (
@@ -71,14 +70,11 @@ type Node struct {
 type shard struct {
 	node   *Node
 	number int
-	engine store.Log
 	log    *live.Log[*ledger.Call, []ledger.Result]
+	state  *ledger.State // use read
 
-	mu    sync.RWMutex
-	state *ledger.State // the log's goroutine writes it, with mu held
-
-	snapshot int              // records in the newest snapshot; owned by the upkeep loop
-	steady   sharedlog.Steady // owned by the loop that expires
+	announced uint32           // the last event that waiters were told of; owned by the log's goroutine
+	steady    sharedlog.Steady // owned by the loop that expires
 }
 
 // Open brings the ledger up to the end of its logs, or makes a new one.
@@ -91,6 +87,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		return nil, err
 	}
 	config.AnswerMax = cmp.Or(config.AnswerMax, answerMax)
+	config.PollEvery = cmp.Or(config.PollEvery, pollEvery)
 	n := &Node{config: config, store: s, flights: make(map[ledger.Key]chan struct{}), changed: make(chan struct{}), rand: config.Rand}
 	if err := n.open(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
@@ -116,44 +113,81 @@ func settleShards(ctx context.Context, s *store.Store, config Config) error {
 
 func (n *Node) open(ctx context.Context) error {
 	for i := range n.config.Shards {
-		sh := &shard{node: n, number: i, state: ledger.NewState(i, n.config.Shards)}
-		engine, report, err := n.store.Log(ctx, "shard-"+strconv.Itoa(i))
+		sh, err := n.openShard(ctx, i)
 		if err != nil {
 			return fmt.Errorf("pay: open log of shard %d: %w", i, err)
 		}
-		sh.engine = engine
 		n.shards = append(n.shards, sh)
-		sh.log, err = live.Open(ctx, engine, machine{sh}, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax, Logger: n.config.Logger})
-		if err != nil {
-			return fmt.Errorf("pay: read log of shard %d: %w", i, err)
-		}
-		accounts, records, _, keys := sh.state.Counts()
-		sh.snapshot = records
-		sh.steady.At(sh.state.Position().Time)
-		n.config.Logger.Info("log opened", "shard", i, "found", report, "slot", sh.state.Position().Slot,
-			"accounts", accounts, "records", records, "keys", keys)
 	}
 	if err := n.openHooks(ctx); err != nil {
-		return err
+		return fmt.Errorf("pay: open webhooks: %w", err)
+	}
+	for _, sh := range n.shards {
+		sh.keepSnapshots()
+		sh.log.PollEvery(n.config.PollEvery)
 	}
 	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
-	n.loop(loops, expiryEvery, n.expire)
-	n.loop(loops, snapshotEvery, n.snapshot)
-	if len(n.shards) > 1 {
-		n.loop(loops, recoveryEvery, n.recover)
-	}
-	if n.store.Shared() {
-		n.loop(loops, pollEvery, n.poll)
-		n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
-	}
+	n.loops.Go(func() { wait.Every(loops, expiryEvery, n.expire) })
+	n.loops.Go(func() { wait.Every(loops, recoveryEvery, n.recover) })
+	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
 	return nil
+}
+
+func logName(shard int) string { return "shard-" + strconv.Itoa(shard) }
+
+func (n *Node) openShard(ctx context.Context, number int) (*shard, error) {
+	engine, report, err := n.store.Log(ctx, logName(number))
+	if err != nil {
+		return nil, err
+	}
+	sh := &shard{node: n, number: number, state: ledger.NewState(number, n.config.Shards)}
+	logger := n.config.Logger.With("shard", number)
+	sh.log, err = live.Start(ctx, engine, machine{ledger.Machine{State: sh.state}, &sh.steady}, live.Options{
+		Now:           n.config.Now,
+		BatchBytesMax: live.LargeBatchBytes,
+		Logger:        logger,
+		OnChange:      sh.announceEvents,
+	})
+	if err != nil {
+		return nil, err
+	}
+	counts := sh.state.Counts()
+	sh.steady.At(sh.state.Position().Time)
+	logger.Info("log opened", "found", report, "slot", sh.state.Position().Slot,
+		"accounts", counts.Accounts, "records", counts.Records, "keys", counts.Keys)
+	return sh, nil
+}
+
+// machine is the ledger, and forgets a leap of the clock once the log has been corrected for it.
+type machine struct {
+	ledger.Machine
+	steady *sharedlog.Steady
+}
+
+// Correct implements sharedlog.Timed.
+func (m machine) Correct(right, by int64) {
+	m.Machine.Correct(right, by)
+	*m.steady = sharedlog.Steady{}
+}
+
+// announceEvents wakes the goroutines that wait for events, if the shard has new ones.
+func (sh *shard) announceEvents(*sharedlog.Batch) {
+	if sh.announced == sh.state.LastEvent() {
+		return
+	}
+	sh.announced = sh.state.LastEvent()
+	n := sh.node
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	close(n.changed)
+	n.changed = make(chan struct{})
 }
 
 func (n *Node) openHooks(ctx context.Context) error {
 	engine, _, err := n.store.Log(ctx, "webhooks", store.Trim)
 	if err != nil {
-		return fmt.Errorf("pay: open log of webhooks: %w", err)
+		return err
 	}
 	n.hooked = engine
 	types := ledger.EventTypes()
@@ -162,10 +196,7 @@ func (n *Node) openHooks(ctx context.Context) error {
 	}
 	n.hooks, err = outbox.Open(ctx, outbox.Config{Engine: engine, Source: n, AllowPrivate: n.config.WebhooksPrivate, Types: types,
 		Name: n.config.Name, Now: n.config.Now, Rand: rand.New(rand.NewPCG(n.config.Rand.Uint64(), n.config.Rand.Uint64())), Logger: n.config.Logger})
-	if err != nil {
-		return fmt.Errorf("pay: open webhooks: %w", err)
-	}
-	return nil
+	return err
 }
 
 // Webhooks returns the endpoints that are told of events.
@@ -176,25 +207,17 @@ func (n *Node) Close() error {
 	if n.stop != nil {
 		n.stop()
 		n.loops.Wait()
-		n.snapshotAll(context.Background(), snapshotAtClose)
 	}
-	// At the same time: a log that cannot be reached takes some seconds to end.
-	ends := make([]error, len(n.shards)+1)
-	var ending sync.WaitGroup
-	for i, sh := range n.shards {
-		ending.Go(func() {
-			if sh.log != nil {
-				ends[i] = sh.log.Close()
-			}
-			ends[i] = errors.Join(ends[i], sh.engine.Close())
-		})
+	var logs []io.Closer
+	for _, sh := range n.shards {
+		logs = append(logs, sh.log)
 	}
 	if n.hooks != nil {
-		ends[len(n.shards)] = n.hooks.Close()
+		logs = append(logs, n.hooks)
 	}
-	ending.Wait()
+	err := live.CloseAll(logs...)
 	if n.hooked != nil {
-		ends = append(ends, n.hooked.Close())
+		err = errors.Join(err, n.hooked.Close())
 	}
-	return errors.Join(ends...)
+	return err
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
@@ -14,15 +13,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// replayed is a shard as its log tells it, from the first slot to the last.
-type replayed struct {
-	state *ledger.State
-	hash  sharedlog.Hash // of the state
-}
-
 // replayShards reads the logs of all shards from their beginning and hands each over once it is read. Every slot is
 // checked to follow from the one before; where a snapshot stands, the state is compared with it.
-func replayShards(ctx context.Context, config Config, each func(shard int, r replayed) error) error {
+func replayShards(ctx context.Context, config Config, each func(shard int, s *ledger.State) error) error {
 	s, err := store.Open(config.Store, config.Dir, "pay")
 	if err != nil {
 		return fmt.Errorf("STORE: %w", err)
@@ -46,8 +39,8 @@ func replayShards(ctx context.Context, config Config, each func(shard int, r rep
 	return nil
 }
 
-func replayShard(ctx context.Context, s *store.Store, config Config, i int, each func(int, replayed) error) error {
-	engine, _, err := s.Log(ctx, "shard-"+strconv.Itoa(i))
+func replayShard(ctx context.Context, s *store.Store, config Config, i int, each func(int, *ledger.State) error) error {
+	engine, _, err := s.Log(ctx, logName(i))
 	if err != nil {
 		return err
 	}
@@ -57,12 +50,11 @@ func replayShard(ctx context.Context, s *store.Store, config Config, i int, each
 		return err
 	}
 	state := ledger.NewState(i, config.Shards)
-	replica := sharedlog.NewReplica(ledger.Machine{State: state}, sharedlog.Config{BatchBytesMax: slotBytesMax, BatchRequestsMax: 1})
-	for replica.Reading() {
+	replica := sharedlog.NewReplica(ledger.Machine{State: state}, sharedlog.Config{BatchBytesMax: live.LargeBatchBytes, BatchRequestsMax: 1})
+	for {
 		op := replica.Next(0)
 		data, err := engine.Get(ctx, op.Slot)
 		if errors.Is(err, sharedlog.ErrAbsent) {
-			replica.Absent()
 			break
 		}
 		if err == nil {
@@ -71,24 +63,18 @@ func replayShard(ctx context.Context, s *store.Store, config Config, i int, each
 		if err != nil {
 			return err
 		}
-		if kept != nil && kept.Slot == op.Slot {
-			if sharedlog.Sum(state.Snapshot()) != kept.StateHash() {
-				return fmt.Errorf("the snapshot at slot %d is not the state that the log leads to", kept.Slot)
-			}
+		if kept != nil && kept.Slot == op.Slot && sharedlog.Sum(state.Snapshot()) != kept.StateHash() {
+			return fmt.Errorf("the snapshot at slot %d is not the state that the log leads to", kept.Slot)
 		}
 	}
 	if kept != nil && kept.Slot > replica.Last().Slot {
 		return fmt.Errorf("the log ends at slot %d, before its snapshot at slot %d", replica.Last().Slot, kept.Slot)
 	}
-	return each(i, replayed{state, sharedlog.Sum(state.Snapshot())})
+	return each(i, state)
 }
 
 func keptSnapshot(ctx context.Context, engine live.Engine) (*sharedlog.Snapshot, error) {
-	snapshots, ok := engine.(live.SnapshotStore)
-	if !ok {
-		return nil, nil
-	}
-	data, err := snapshots.LoadSnapshot(ctx)
+	data, err := engine.(live.SnapshotStore).LoadSnapshot(ctx)
 	if errors.Is(err, sharedlog.ErrAbsent) {
 		return nil, nil
 	}
@@ -105,18 +91,18 @@ func Verify(ctx context.Context, config Config, w io.Writer) error {
 	transit := make(map[ledger.Currency]int64)
 	open := 0
 	var together ledger.Together
-	err := replayShards(ctx, config, func(i int, r replayed) error {
-		if err := r.state.Check(); err != nil {
+	err := replayShards(ctx, config, func(i int, state *ledger.State) error {
+		if err := state.Check(); err != nil {
 			return err
 		}
-		for c, sum := range r.state.Transit() {
+		for c, sum := range state.Transit() {
 			transit[c] += sum
 		}
-		together.Add(r.state)
-		open += len(r.state.Settling(forEver)) + len(r.state.Unfinished(forEver))
-		accounts, records, postings, keys := r.state.Counts()
+		together.Add(state)
+		open += len(state.Settling(forEver)) + len(state.Unfinished(forEver))
+		c := state.Counts()
 		_, err := fmt.Fprintf(w, "shard %d: %d slots, %d accounts, %d records, %d postings, %d keys; state %x\n", i,
-			r.state.Position().Slot, accounts, records, postings, keys, r.hash)
+			state.Position().Slot, c.Accounts, c.Records, c.Postings, c.Keys, sharedlog.Sum(state.Snapshot()))
 		return err
 	})
 	if err != nil {
@@ -138,15 +124,11 @@ const forEver = 1<<63 - 1 // nanoseconds
 
 // Export replays the logs and writes the journal: a CloudEvent a line, shard by shard, in the order of the log.
 func Export(ctx context.Context, config Config, w io.Writer) error {
-	const page = 1000
-	return replayShards(ctx, config, func(i int, r replayed) error {
+	return replayShards(ctx, config, func(i int, state *ledger.State) error {
 		out := bufio.NewWriter(w)
-		for after := uint32(0); after < r.state.LastEvent(); {
-			for _, e := range r.state.Events(after, page) {
-				out.Write(encodeEvent(i, &e).Body)
-				out.WriteByte('\n') // the first error comes with Flush
-				after = e.Number
-			}
+		for n := range state.LastEvent() {
+			out.Write(encodeEvent(i, state.Event(n+1)).Body)
+			out.WriteByte('\n') // the first error comes with Flush
 		}
 		return out.Flush()
 	})

@@ -29,7 +29,7 @@ func (n *Node) Transfer(ctx context.Context, id string) (t ledger.Transfer, err 
 
 // Account returns an account as it is now.
 func (n *Node) Account(ctx context.Context, id string) (a ledger.Account, err error) {
-	sh := n.shards[ledger.ShardOf(id, len(n.shards))]
+	sh := n.shardOf(id)
 	if err := sh.fresh(ctx); err != nil {
 		return a, err
 	}
@@ -64,7 +64,8 @@ func (n *Node) Accounts(ctx context.Context, cursor, owner string, limit int) (f
 		if last != 0 && len(found) == limit {
 			return found, fmt.Sprintf("%d.%d", number, last), nil
 		}
-		if after = 0; len(found) == limit && number+1 < len(n.shards) {
+		after = 0
+		if len(found) == limit && number+1 < len(n.shards) {
 			return found, fmt.Sprintf("%d.0", number+1), nil
 		}
 	}
@@ -99,7 +100,8 @@ func numbers(text string, count int) ([]uint32, error) {
 	return list, nil
 }
 
-func nanoseconds(t time.Time) int64 {
+// Nanoseconds returns a time as the ledger has it. The zero time is 0, and no other time is.
+func Nanoseconds(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}

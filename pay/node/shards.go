@@ -2,10 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
-	"iter"
-	"maps"
-	"slices"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -31,37 +27,16 @@ const (
 )
 
 // home returns the shard that decides a request.
-func (n *Node) home(q *ledger.Request) *shard { return n.shards[ledger.Home(q, len(n.shards))] }
+func (n *Node) home(q *ledger.Request) *shard {
+	if len(n.shards) == 1 {
+		return n.shards[0]
+	}
+	return n.shards[ledger.Home(q, len(n.shards))]
+}
 
-// doAcross is Do with several shards.
-func (n *Node) doAcross(ctx context.Context, q ledger.Request, wait time.Duration) (Answer, error) {
-	home := n.home(&q)
-	if answer, known := home.replay(&q); known {
-		return answer, n.finishOthers(ctx, answer)
-	}
-	if refused, err := n.admitAcross(ctx, home, &q); err != nil || refused.Refused != 0 {
-		return home.answer(&q, refused), err
-	}
-	done, err := n.begin(ctx, q.Key, wait)
-	if err != nil {
-		return Answer{}, err
-	}
-	defer done()
-	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
-	defer cancel()
-	if void, is := q.Do.(*ledger.Void); is {
-		if answer, done, err := n.cancel(ctx, home, &q, void.Transfer); done || err != nil {
-			return answer, err
-		}
-	}
-	if refused, err := n.useKey(ctx, home, &q); err != nil || refused.Refused != 0 {
-		return home.answer(&q, refused), err
-	}
-	result, err := home.one(ctx, q)
-	if err != nil {
-		return Answer{}, err
-	}
-	return n.conclude(ctx, home, &q, result)
+// shardOf returns the shard of an account.
+func (n *Node) shardOf(account string) *shard {
+	return n.shards[ledger.ShardOf(account, len(n.shards))]
 }
 
 // admitAcross is admit where other shards may have the accounts of a request.
@@ -70,15 +45,13 @@ func (n *Node) admitAcross(ctx context.Context, home *shard, q *ledger.Request) 
 	if refused, err = owners.receives(ctx, q); err != nil || refused.Refused != 0 || q.Any {
 		return refused, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
-	defer cancel()
 	if refused, err = n.admit(ctx, home, q); err != nil || refused.Refused != 0 {
 		return refused, err
 	}
 	// The hold's shard knows nobody as the owner of another one's account: whether he asks who may decide is judged here.
 	decider := ""
 	home.read(func(s *ledger.State) { decider = s.Decider(q.Do) })
-	if decider == "" || ledger.ShardOf(decider, len(n.shards)) == home.number {
+	if decider == "" || n.shardOf(decider) == home {
 		return ledger.Result{}, nil
 	}
 	if q.Any, err = owners.any(ctx, []string{decider}, q.By); err != nil { // of either kind it lifts this check alone
@@ -96,11 +69,16 @@ func (n *Node) useKey(ctx context.Context, home *shard, q *ledger.Request) (ledg
 	if keeper == home {
 		return ledger.Result{}, nil
 	}
-	result, err := keeper.one(ctx, ledger.Request{Key: q.Key, Do: &ledger.UseKey{Print: q.Fingerprint()}})
+	result, err := keeper.one(ctx, keyUse(q))
 	if result.Refused == 0 {
 		return ledger.Result{}, err
 	}
 	return result, err
+}
+
+// keyUse returns the request that reserves the key of q for q.
+func keyUse(q *ledger.Request) ledger.Request {
+	return ledger.Request{Key: q.Key, Do: &ledger.UseKey{Print: q.Fingerprint()}}
 }
 
 // conclude brings a transfer between shards to its end, and makes the answer.
@@ -160,7 +138,7 @@ func (n *Node) settle(ctx context.Context, home *shard, rec uint32, cancel bool)
 // finishOthers makes sure, before an answer is repeated, that the other shards have finished their parts of its transfer: whoever
 // was to see to that may have died.
 func (n *Node) finishOthers(ctx context.Context, answer Answer) error {
-	if answer.Transfer == nil {
+	if answer.Transfer == nil || len(n.shards) == 1 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax) // their store may be away
@@ -231,7 +209,7 @@ func (n *Node) cancel(ctx context.Context, home *shard, q *ledger.Request, trans
 	}
 	result, err := n.useKey(ctx, home, q)
 	if err == nil && result.Refused == 0 && q.Key != (ledger.Key{}) {
-		result, err = home.one(ctx, ledger.Request{Key: q.Key, Do: &ledger.UseKey{Print: q.Fingerprint()}})
+		result, err = home.one(ctx, keyUse(q))
 	}
 	if err != nil {
 		return Answer{}, false, unknown(err)
@@ -264,12 +242,11 @@ func (o *owners) any(ctx context.Context, accounts []string, user string) (bool,
 
 // of returns who owns an account, "" when nobody does.
 func (o *owners) of(ctx context.Context, id string) (owner string, err error) {
-	number := ledger.ShardOf(id, len(o.node.shards))
-	sh := o.node.shards[number]
+	sh := o.node.shardOf(id)
 	for {
 		known := false
 		sh.read(func(s *ledger.State) { owner, known = s.Owner(id) })
-		if known || o.fresh[number] {
+		if known || o.fresh[sh.number] {
 			return owner, nil
 		}
 		if err := sh.fresh(ctx); err != nil {
@@ -278,7 +255,7 @@ func (o *owners) of(ctx context.Context, id string) (owner string, err error) {
 		if o.fresh == nil {
 			o.fresh = map[int]bool{}
 		}
-		o.fresh[number] = true
+		o.fresh[sh.number] = true
 	}
 }
 
@@ -286,7 +263,7 @@ func (o *owners) of(ctx context.Context, id string) (owner string, err error) {
 // but who may move everything could free what is held for nobody. Accounts stay: what is refused here was never done before.
 func (o *owners) receives(ctx context.Context, q *ledger.Request) (refused ledger.Result, err error) {
 	hold, is := q.Do.(*ledger.Hold)
-	if !is || len(hold.Legs) != 2 || ledger.ShardOf(hold.Legs[1].Account, len(o.node.shards)) == ledger.Home(q, len(o.node.shards)) {
+	if !is || len(hold.Legs) != 2 || o.node.shardOf(hold.Legs[1].Account) == o.node.home(q) {
 		return ledger.Result{}, nil
 	}
 	owner, err := o.of(ctx, hold.Legs[1].Account)
@@ -303,12 +280,13 @@ func (o *owners) receives(ctx context.Context, q *ledger.Request) (refused ledge
 func (n *Node) describe(ctx context.Context, account string, items []ledger.Entry) error {
 	for i := range items {
 		id, ok := ledger.ParseTransfer(items[i].Transfer)
-		if !ok || int(id.Shard) == ledger.ShardOf(account, len(n.shards)) {
+		if !ok || int(id.Shard) == n.shardOf(account).number {
 			continue
 		}
 		home, known := n.shards[id.Shard], false
 		describe := func(s *ledger.State) { known = s.Describe(&items[i], id, account) }
-		if home.read(describe); known {
+		home.read(describe)
+		if known {
 			continue
 		}
 		if err := home.fresh(ctx); err != nil { // another process wrote it
@@ -317,219 +295,4 @@ func (n *Node) describe(ctx context.Context, account string, items []ledger.Entr
 		home.read(describe)
 	}
 	return nil
-}
-
-// batchAcross is Batch with several shards. Each shard decides, in one slot, the requests whose home it is, and before that the keys that it
-// remembers for others. A chain of linked requests has its home where the first one has, and all of its accounts must be there.
-func (n *Node) batchAcross(ctx context.Context, requests []ledger.Request) ([]Answer, []error) {
-	answers, errs := make([]Answer, len(requests)), make([]error, len(requests))
-	groups := n.group(requests)
-	if n.replayAll(requests, groups, answers) {
-		for i, answer := range answers {
-			errs[i] = n.finishOthers(ctx, answer)
-		}
-		return answers, errs
-	}
-	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
-	defer cancel()
-	refused, owners := make(map[int]ledger.Result), owners{node: n} // by place in the batch
-	for i := range requests {
-		var result ledger.Result
-		if result, errs[i] = owners.receives(ctx, &requests[i]); result.Refused != 0 {
-			refused[i] = result
-		}
-	}
-	across := n.chainsAcross(requests, groups, refused)
-	n.refuse(ctx, requests, across, answers, errs)
-	for home := range groups {
-		groups[home] = slices.DeleteFunc(groups[home], func(i int) bool { return across[i].Refused != 0 })
-	}
-	n.useKeys(ctx, requests, groups, refused, errs)
-	for home, group := range groups {
-		n.proposeGroup(ctx, n.shards[home], requests, group, refused, answers, errs)
-	}
-	return answers, errs
-}
-
-// group lists, by shard, the places of the requests whose home it is.
-func (n *Node) group(requests []ledger.Request) [][]int {
-	groups := make([][]int, len(n.shards))
-	home := 0
-	for i := range requests {
-		if i == 0 || !requests[i-1].Linked {
-			home = ledger.Home(&requests[i], len(n.shards))
-		}
-		groups[home] = append(groups[home], i)
-	}
-	return groups
-}
-
-// chains cuts a group behind each request that is not linked with the next one.
-func chains(requests []ledger.Request, group []int) iter.Seq[[]int] {
-	return func(yield func([]int) bool) {
-		for len(group) > 0 {
-			end := 1
-			for requests[group[end-1]].Linked && end < len(group) {
-				end++
-			}
-			if !yield(group[:end]) {
-				return
-			}
-			group = group[end:]
-		}
-	}
-}
-
-// replayAll answers a batch from memory when all of its keys have decided.
-func (n *Node) replayAll(requests []ledger.Request, groups [][]int, answers []Answer) bool {
-	for home, group := range groups {
-		for _, i := range group {
-			answer, known := n.shards[home].replay(&requests[i])
-			if !known {
-				return false
-			}
-			answers[i] = answer
-		}
-	}
-	return true
-}
-
-// chainsAcross returns why the requests of chains are refused that are not of one shard, as every shard would refuse them. Those stay that
-// an older version has refused: it did so where their home is.
-func (n *Node) chainsAcross(requests []ledger.Request, groups [][]int, refused map[int]ledger.Result) map[int]ledger.Result {
-	across := make(map[int]ledger.Result)
-	for home, group := range groups {
-		for chain := range chains(requests, group) {
-			at, leg := n.outside(home, requests, chain)
-			if at < 0 || !slices.ContainsFunc(chain, func(i int) bool { _, decided := n.shards[home].replay(&requests[i]); return !decided }) {
-				continue
-			}
-			for _, i := range chain {
-				across[i] = ledger.Result{Refused: ledger.LinkedFailed}
-			}
-			across[at] = ledger.Result{Refused: ledger.LinkedAcross, Leg: leg}
-			for _, i := range chain {
-				if refused[i].Refused != 0 {
-					across[i] = refused[i]
-				}
-			}
-		}
-	}
-	return across
-}
-
-// outside returns the first request of a chain with an account that is not of the chain's home, and its leg; -1: there is none.
-func (n *Node) outside(home int, requests []ledger.Request, chain []int) (at int, leg uint8) {
-	if len(chain) == 1 {
-		return -1, 0
-	}
-	for _, i := range chain {
-		for k, leg := range requests[i].Subject().Legs {
-			if ledger.ShardOf(leg.Account, len(n.shards)) != home {
-				return i, uint8(k)
-			}
-		}
-	}
-	return -1, 0
-}
-
-// refuse writes refusals down where the keys of their requests are remembered, so that each of these alone is refused, too, for good.
-func (n *Node) refuse(ctx context.Context, requests []ledger.Request, refused map[int]ledger.Result, answers []Answer, errs []error) {
-	at, calls := make([][]int, len(n.shards)), make([][]ledger.Request, len(n.shards))
-	for _, i := range slices.Sorted(maps.Keys(refused)) {
-		q := ledger.Refusal(&requests[i], refused[i])
-		q.Linked = false
-		keeper := ledger.KeyShard(&requests[i], len(n.shards))
-		at[keeper], calls[keeper] = append(at[keeper], i), append(calls[keeper], q)
-	}
-	for keeper, call := range calls {
-		if len(call) == 0 {
-			continue
-		}
-		results, err := n.shards[keeper].propose(ctx, ledger.NewCall(call...))
-		for k, i := range at[keeper] {
-			if errs[i] = err; err != nil {
-				continue
-			}
-			if results[k].Refused == 0 { // it was asked for alone before, under this key
-				if answer, known := n.home(&requests[i]).replay(&requests[i]); known {
-					answers[i] = answer
-					continue
-				}
-				results[k] = refused[i]
-			}
-			answers[i] = n.shards[keeper].answer(&requests[i], results[k])
-		}
-	}
-}
-
-// useKeys does useKey for a batch: of each shard that remembers keys for others, in one slot. It adds the requests whose
-// keys name others, or decided a refusal, to those that are refused.
-func (n *Node) useKeys(ctx context.Context, requests []ledger.Request, groups [][]int, refused map[int]ledger.Result, errs []error) {
-	at, uses := make([][]int, len(n.shards)), make([][]ledger.Request, len(n.shards))
-	for home, group := range groups {
-		for _, i := range group {
-			if keeper := ledger.KeyShard(&requests[i], len(n.shards)); keeper != home && errs[i] == nil && refused[i].Refused == 0 {
-				at[keeper] = append(at[keeper], i)
-				uses[keeper] = append(uses[keeper], ledger.Request{Key: requests[i].Key, Do: &ledger.UseKey{Print: requests[i].Fingerprint()}})
-			}
-		}
-	}
-	for keeper, uses := range uses {
-		if len(uses) == 0 {
-			continue
-		}
-		results, err := n.shards[keeper].propose(ctx, ledger.NewCall(uses...))
-		for k, i := range at[keeper] {
-			if errs[i] = err; err == nil && results[k].Refused != 0 {
-				refused[i] = results[k]
-			}
-		}
-	}
-}
-
-// proposeGroup proposes a shard's requests. What was refused before stands there as a refusal if others are linked with it, so that they
-// fail for good, and is only answered if not.
-func (n *Node) proposeGroup(ctx context.Context, home *shard, requests []ledger.Request, group []int, refused map[int]ledger.Result,
-	answers []Answer, errs []error) {
-	var at []int
-	var call []ledger.Request
-	for chain := range chains(requests, group) {
-		if untaken(chain, errs) {
-			continue
-		}
-		for _, i := range chain {
-			switch {
-			case refused[i].Refused == 0:
-				at, call = append(at, i), append(call, requests[i])
-			case len(chain) == 1:
-				answers[i] = home.answer(&requests[i], refused[i])
-			default:
-				at, call = append(at, i), append(call, ledger.Refusal(&requests[i], refused[i]))
-			}
-		}
-	}
-	if len(call) == 0 {
-		return
-	}
-	results, err := home.propose(ctx, ledger.NewCall(call...))
-	for k, i := range at {
-		if errs[i] = err; err == nil {
-			answers[i], errs[i] = n.conclude(ctx, home, &requests[i], results[k])
-		}
-	}
-}
-
-// untaken says whether a log did not take the key of a chain's request, or could not be asked about it. Nothing is decided then, and the
-// others of the chain may be tried again, too.
-func untaken(chain []int, errs []error) bool {
-	if !slices.ContainsFunc(chain, func(i int) bool { return errs[i] != nil }) {
-		return false
-	}
-	for _, i := range chain {
-		if errs[i] == nil {
-			errs[i] = &sharedlog.Error{Outcome: sharedlog.NotApplied, Err: errors.New("another request of its chain was not taken")}
-		}
-	}
-	return true
 }

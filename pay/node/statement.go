@@ -28,7 +28,7 @@ func (n *Node) Statement(ctx context.Context, account string, asked Entries) (pa
 		}
 		behind = parts[0]
 	}
-	sh := n.shards[ledger.ShardOf(account, len(n.shards))]
+	sh := n.shardOf(account)
 	if err := sh.fresh(ctx); err != nil {
 		return page, "", "", err
 	}
@@ -38,7 +38,7 @@ func (n *Node) Statement(ctx context.Context, account string, asked Entries) (pa
 		if asked.Newest {
 			read = s.Newest
 		}
-		page, ok = read(account, behind, nanoseconds(asked.From), nanoseconds(asked.To), asked.Limit)
+		page, ok = read(account, behind, Nanoseconds(asked.From), Nanoseconds(asked.To), asked.Limit)
 		asOf = time.Unix(0, s.Position().Time).UTC().Format(time.RFC3339Nano)
 	})
 	if !ok {
@@ -57,10 +57,10 @@ const trialPostings = 50_000
 func (n *Node) Trial(ctx context.Context, at time.Time) ([]ledger.TrialLine, error) {
 	before := int64(math.MaxInt64 / 2) // clocks that are corrected add to it
 	if !at.IsZero() {
-		before = nanoseconds(at)
+		before = Nanoseconds(at)
 	}
 	var total ledger.Trial
-	for i, sh := range n.shards {
+	for _, sh := range n.shards {
 		if err := sh.fresh(ctx); err != nil {
 			return nil, err
 		}
@@ -68,10 +68,6 @@ func (n *Node) Trial(ctx context.Context, at time.Time) ([]ledger.TrialLine, err
 		sh.read(func(s *ledger.State) { one = s.Trial(before) })
 		for more := true; more && ctx.Err() == nil; {
 			sh.read(func(s *ledger.State) { more = one.Back(s, trialPostings) })
-		}
-		if i == 0 {
-			total = *one
-			continue
 		}
 		total.Add(one)
 	}

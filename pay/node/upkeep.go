@@ -1,10 +1,10 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"time"
 
+	"dongne/internal/sharedlog/live"
 	"dongne/pay/ledger"
 )
 
@@ -18,24 +18,6 @@ const (
 	snapshotAtClose = 1_000
 )
 
-// loop calls f every so often until ctx ends.
-func (n *Node) loop(ctx context.Context, every time.Duration, f func(context.Context)) {
-	n.loops.Add(1)
-	go func() {
-		defer n.loops.Done()
-		ticker := time.NewTicker(every)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ticker.C:
-				f(ctx)
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-}
-
 // expire ends holds and claimables whose time has come. Of several processes the first one does it, and the others, which
 // wait for different times, usually need not.
 func (n *Node) expire(ctx context.Context) {
@@ -44,12 +26,22 @@ func (n *Node) expire(ctx context.Context) {
 		late = n.jitter(2 * time.Second)
 	}
 	for _, sh := range n.shards {
-		for more := true; more; {
-			due := sh.due(late)
-			more = len(due) > 0 && n.attempt(ctx, "expire", func(ctx context.Context) error {
-				_, err := sh.propose(ctx, ledger.NewCall(due...))
-				return err
-			}) && len(due) == expireAtOnce
+		n.expireShard(ctx, sh, late)
+	}
+}
+
+func (n *Node) expireShard(ctx context.Context, sh *shard, late time.Duration) {
+	for {
+		due := sh.due(late)
+		if len(due) == 0 {
+			return
+		}
+		ok := n.attempt(ctx, "expire", func(ctx context.Context) error {
+			_, err := sh.propose(ctx, due...)
+			return err
+		})
+		if !ok || len(due) < expireAtOnce {
+			return
 		}
 	}
 }
@@ -80,36 +72,33 @@ func (n *Node) attempt(ctx context.Context, what string, f func(context.Context)
 	return err == nil
 }
 
-// poll reads what other processes have written.
-func (n *Node) poll(context.Context) {
-	for _, sh := range n.shards {
-		sh.log.Poll()
-	}
-}
-
-func (n *Node) snapshot(ctx context.Context) { n.snapshotAll(ctx, snapshotGrowth) }
-
-// snapshotAll stores a snapshot of every shard that has grown by so many records, and by a quarter.
-func (n *Node) snapshotAll(ctx context.Context, growth int) {
-	for _, sh := range n.shards {
-		var records int
-		sh.read(func(s *ledger.State) { _, records, _, _ = s.Counts() })
-		if records-sh.snapshot < growth || growth == snapshotGrowth && records-sh.snapshot < records/4 {
-			continue
-		}
-		began := n.config.Now()
-		slot, err := sh.log.Snapshot(ctx)
-		if err != nil {
-			n.config.Logger.Error("snapshot", "shard", sh.number, "err", err)
-			continue
-		}
-		sh.snapshot = records
-		n.config.Logger.Info("snapshot", "shard", sh.number, "slot", slot, "records", records, "took", n.config.Now().Sub(began))
-	}
+// keepSnapshots stores a snapshot whenever the shard has grown enough since the last one.
+func (sh *shard) keepSnapshots() {
+	config := sh.node.config
+	var saved, records int
+	sh.read(func(s *ledger.State) { saved = s.Counts().Records })
+	var began time.Time
+	sh.log.KeepSnapshots(live.Snapshots{
+		Every: snapshotEvery,
+		Due: func(_ uint64, closing bool) bool {
+			sh.read(func(s *ledger.State) { records = s.Counts().Records })
+			began = config.Now()
+			if closing {
+				return records-saved >= snapshotAtClose
+			}
+			return records-saved >= max(snapshotGrowth, records/4)
+		},
+		Saved: func(slot uint64) error {
+			saved = records
+			config.Logger.Info("snapshot", "shard", sh.number, "slot", slot, "records", records,
+				"took", config.Now().Sub(began))
+			return nil
+		},
+	})
 }
 
 func (n *Node) jitter(most time.Duration) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return time.Duration(n.rand.Int64N(int64(cmp.Or(most, 1))))
+	return time.Duration(n.rand.Int64N(int64(most)))
 }

@@ -143,8 +143,7 @@ func (v View) own(after string, limit int) (events []outbox.Event, next string, 
 		seen[first] = e.number
 		if e.yes {
 			v.node.shards[first].read(func(s *ledger.State) {
-				shown := s.Event(e.number)
-				events = append(events, encodeEvent(first, &shown))
+				events = append(events, encodeEvent(first, s.Event(e.number)))
 			})
 		}
 	}
@@ -155,7 +154,8 @@ func (v View) own(after string, limit int) (events []outbox.Event, next string, 
 func scan(s *ledger.State, after uint32, user string, limit int) (page []seenEvent) {
 	for n := uint64(after) + 1; n <= uint64(s.LastEvent()) && len(page) < scanMax && limit > 0; n++ {
 		e := seenEvent{number: uint32(n), time: s.EventTime(uint32(n))}
-		if e.yes, e.elsewhere = s.Concerns(uint32(n), user); e.yes {
+		e.yes, e.elsewhere = s.Concerns(uint32(n), user)
+		if e.yes {
 			limit--
 		}
 		page = append(page, e)
