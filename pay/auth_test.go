@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -25,25 +26,25 @@ func startGuarded(t *testing.T, env ...string) *guarded {
 	t.Helper()
 	auth := servetest.NewAuth(t)
 	p := start(t, append(env, "AUTH_URL", auth.URL)...)
-	servetest.AwaitReady(t, p.url)
+	p.client.AwaitReady()
 	return &guarded{p, auth}
 }
 
 // as is a user with a token.
 func (g *guarded) as(user string, scopes ...string) as {
-	return as{pay: g.pay, user: user, token: g.auth.Token(user, scopes...)}
+	return as{g.client.Bearer(g.auth.Token(user, scopes...)), user}
 }
 
 // fund opens an account of a user with so much in it.
 func (g *guarded) fund(owner as, id string, amount int) {
 	g.t.Helper()
-	owner.do("POST", "/accounts", object{"id": id, "currency": "KRW"}).want(201, "")
+	owner.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
 	bank := g.as("bank", "pay:write")
-	if bank.do("GET", "/accounts/vault", nil).status == 404 {
-		bank.do("POST", "/accounts", object{"id": "vault", "currency": "KRW", "kind": "asset", "overdraft": true}).want(201, "")
+	if bank.Get("/accounts/vault").Status == 404 {
+		bank.Post("/accounts", object{"id": "vault", "currency": "KRW", "kind": "asset", "overdraft": true}).Want(201)
 	}
 	if amount > 0 {
-		bank.transfer(object{"from": "vault", "to": id, "amount": won(amount)})
+		bank.transfer(move("vault", id, amount))
 	}
 }
 
@@ -70,15 +71,15 @@ func TestWhoMayMove(t *testing.T) {
 	p.fund(ana, "ana", 1000)
 	p.fund(bo, "bo", 100)
 	p.fund(eve, "eve", 10)
-	hold := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(100), "hold": true}).ID
-	kept := ana.transfer(object{"from": "ana", "amount": won(50), "recipient": "bo"}).ID
-	paid := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(40)}).ID
+	hold := ana.transfer(move("ana", "bo", 100, "hold", true)).ID
+	kept := ana.transfer(keep("ana", "bo", 50)).ID
+	paid := ana.transfer(move("ana", "bo", 40)).ID
 	for _, version := range []string{`"v1"`, `"v2"`, `"v3"`, `"v4"`, `"v5"`} { // which would tell how often ana's account has changed
-		eve.do("POST", "/transfers", object{"from": "ana", "to": "eve", "amount": won(1)}, "If-Match", version).want(403, "forbidden")
+		eve.Post("/transfers", move("ana", "eve", 1), "If-Match", version).WantProblem(403, "forbidden")
 	}
 	const most = "4611686018427387903"
 	probe := func(amount string) object {
-		return object{"legs": []object{{"account": "ana", "amount": won(amount)}, {"account": "eve", "amount": won("-" + amount)}}}
+		return legs("ana", amount, "eve", "-"+amount)
 	}
 	for _, test := range []struct {
 		as           as
@@ -90,12 +91,12 @@ func TestWhoMayMove(t *testing.T) {
 		{ana, "POST", "/accounts", object{"currency": "KRW", "kind": "asset"}, 403, "forbidden"},
 		{ana, "POST", "/accounts", object{"currency": "KRW", "overdraft": true}, 403, "forbidden"},
 		{auditor, "POST", "/accounts", object{"currency": "KRW", "kind": "asset"}, 403, "forbidden"},
-		{eve, "POST", "/transfers", object{"from": "ana", "to": "eve", "amount": won(1)}, 403, "forbidden"},
-		{eve, "POST", "/transfers", object{"from": "vault", "to": "eve", "amount": won(1)}, 403, "forbidden"},
-		{auditor, "POST", "/transfers", object{"from": "ana", "to": "eve", "amount": won(1)}, 403, "forbidden"},
-		{eve, "POST", "/transfers", object{"from": "ana", "to": "eve", "amount": won(1), "hold": true}, 403, "forbidden"},
-		{eve, "POST", "/transfers", object{"from": "ana", "amount": won(1), "recipient": "eve"}, 403, "forbidden"},
-		{eve, "POST", "/transfers", object{"legs": []object{{"account": "eve", "amount": won(2)}, {"account": "ana", "amount": won(-2)}}}, 403, "forbidden"},
+		{eve, "POST", "/transfers", move("ana", "eve", 1), 403, "forbidden"},
+		{eve, "POST", "/transfers", move("vault", "eve", 1), 403, "forbidden"},
+		{auditor, "POST", "/transfers", move("ana", "eve", 1), 403, "forbidden"},
+		{eve, "POST", "/transfers", move("ana", "eve", 1, "hold", true), 403, "forbidden"},
+		{eve, "POST", "/transfers", keep("ana", "eve", 1), 403, "forbidden"},
+		{eve, "POST", "/transfers", legs("eve", 2, "ana", -2), 403, "forbidden"},
 		{eve, "POST", "/transfers", probe(most), 409, "insufficient-funds"}, // and not what ana has
 		{eve, "PATCH", "/accounts/ana", `{"closed":true}`, 404, "account-unknown"},
 		{eve, "PATCH", "/accounts/nobody", `{"closed":true}`, 404, "account-unknown"},
@@ -121,8 +122,8 @@ func TestWhoMayMove(t *testing.T) {
 		{ana, "POST", "/webhooks/x/resend", object{"event_id": "0-1"}, 403, "scope-missing"},
 		{ana, "POST", "/webhooks/x/test", nil, 403, "scope-missing"},
 		{ana, "DELETE", "/webhooks/x", nil, 403, "scope-missing"},
-		{p.pay.as("ana"), "POST", "/transfers", object{"from": "ana", "to": "bo", "amount": won(1)}, 401, "unauthenticated"},
-		{as{pay: p.pay, token: ana.token + "x"}, "POST", "/accounts", object{"currency": "KRW"}, 401, "token-invalid"},
+		{p.pay.as("ana"), "POST", "/transfers", move("ana", "bo", 1), 401, "unauthenticated"},
+		{as{p.client.Bearer(p.auth.Token("ana") + "x"), "ana"}, "POST", "/accounts", object{"currency": "KRW"}, 401, "token-invalid"},
 
 		{ana, "GET", "/accounts/bo", nil, 404, "account-unknown"},
 		{ana, "GET", "/accounts/nobody", nil, 404, "account-unknown"},
@@ -137,34 +138,32 @@ func TestWhoMayMove(t *testing.T) {
 		{p.pay.as("ana"), "GET", "/accounts/ana", nil, 401, "unauthenticated"},
 		{p.pay.as("ana"), "GET", "/events", nil, 401, "unauthenticated"},
 	} {
-		a := test.as.do(test.method, test.path, test.body)
-		a.what += fmt.Sprintf(" %v as %s", test.body, test.as.user)
-		a.want(test.status, test.code)
-		if test.method != "GET" && a.problem().Outcome != "not_applied" {
-			t.Errorf("%s: %s", a.what, a.body)
+		a := test.as.Do(test.method, test.path, test.body)
+		if a.Status != test.status || a.Code() != test.code || test.method != "GET" && problemOf(a).Outcome != "not_applied" {
+			t.Errorf("%v as %s: %v; want %d %s", test.body, test.as.user, a, test.status, test.code)
 		}
 	}
 	bank.wantBalances("ana", "910 100 810", "bo", "140 0 140", "eve", "10 0 10")
 
 	// What they may.
 	for _, one := range []as{ana, bo, bank, auditor} {
-		one.do("GET", "/transfers/"+hold, nil).want(200, "")
-		one.do("GET", "/transfers/"+kept, nil).want(200, "") // bo, since it is kept for him
+		one.Get("/transfers/" + hold).Want(200)
+		one.Get("/transfers/" + kept).Want(200) // bo, since it is kept for him
 	}
-	auditor.do("GET", "/accounts/ana/entries", nil).want(200, "")
-	bo.do("POST", "/transfers/"+hold+"/capture", object{"amount": won(30)}).want(201, "")
-	void := decode[transferJSON](bo.do("POST", "/transfers/"+hold+"/void", object{}).want(201, "")).ID
-	ana.do("GET", "/transfers/"+void, nil).want(200, "") // as it is about her hold, though no leg is hers
-	eve.do("GET", "/transfers/"+void, nil).want(404, "transfer-unknown")
-	bo.do("POST", "/transfers/"+paid+"/refund", object{"amount": won(5)}).want(201, "")
-	bank.do("POST", "/transfers/"+paid+"/refund", object{}).want(201, "")
-	bo.do("POST", "/transfers/"+kept+"/claim", object{"account": "bo"}).want(201, "")
-	bank.transfer(object{"from": "ana", "to": "eve", "amount": won(1)})
-	bank.do("PATCH", "/accounts/ana", `{"limits":{"per_day":"100000"}}`).want(200, "")
-	bank.do("POST", "/webhooks", object{"url": p.url + "/nowhere", "types": []string{"dongne.pay.portion.dropped"}}).want(201, "")
+	auditor.Get("/accounts/ana/entries").Want(200)
+	bo.Post("/transfers/"+hold+"/capture", object{"amount": won(30)}).Want(201)
+	void := servetest.Decode[transferJSON](bo.Post("/transfers/"+hold+"/void", object{}).Want(201)).ID
+	ana.Get("/transfers/" + void).Want(200) // as it is about her hold, though no leg is hers
+	eve.Get("/transfers/"+void).WantProblem(404, "transfer-unknown")
+	bo.Post("/transfers/"+paid+"/refund", object{"amount": won(5)}).Want(201)
+	bank.Post("/transfers/"+paid+"/refund", object{}).Want(201)
+	bo.Post("/transfers/"+kept+"/claim", object{"account": "bo"}).Want(201)
+	bank.transfer(move("ana", "eve", 1))
+	bank.Patch("/accounts/ana", `{"limits":{"per_day":"100000"}}`).Want(200)
+	bank.Post("/webhooks", object{"url": "http://" + servetest.Nobody(t), "types": []string{"dongne.pay.portion.dropped"}}).Want(201)
 	bank.wantBalances("ana", "919 0 919", "bo", "180 0 180", "eve", "11 0 11")
-	eve.transfer(object{"from": "eve", "to": "ana", "amount": won(11)})
-	eve.do("PATCH", "/accounts/eve", `{"closed":true}`).want(200, "") // its owner may, when it is empty
+	eve.transfer(move("eve", "ana", 11))
+	eve.Patch("/accounts/eve", `{"closed":true}`).Want(200) // its owner may, when it is empty
 }
 
 // TestBatchOfAUser: each item is judged as if it came alone.
@@ -174,14 +173,14 @@ func TestBatchOfAUser(t *testing.T) {
 	p.fund(ana, "ana", 1000)
 	p.fund(bo, "bo", 0)
 	items := []object{
-		{"from": "ana", "to": "bo", "amount": won(10)}, {"from": "bo", "to": "ana", "amount": won(1)},
-		{"from": "ana", "to": "bo", "amount": won(5), "linked": true}, {"from": "vault", "to": "ana", "amount": won(5)},
+		move("ana", "bo", 10), move("bo", "ana", 1),
+		move("ana", "bo", 5, "linked", true), move("vault", "ana", 5),
 	}
-	got := codes(decode[pageOf[batchJSON]](ana.batch(items)).Items)
+	got := codes(ana.batch(items))
 	if want := "201, 403 forbidden, 409 linked-failed, 403 forbidden"; got != want {
 		t.Errorf("a user's batch = %s, want %s", got, want)
 	}
-	if got := codes(decode[pageOf[batchJSON]](p.as("bank", "pay:write").batch(items)).Items); got != "201, 201, 201, 201" {
+	if got := codes(p.as("bank", "pay:write").batch(items)); got != "201, 201, 201, 201" {
 		t.Errorf("the same with pay:write = %s", got)
 	}
 }
@@ -195,14 +194,14 @@ func TestHoldBetweenShards(t *testing.T) {
 	for _, id := range accounts {
 		p.fund(bo, id, 0)
 		for range 2 {
-			hold := ana.transfer(object{"from": "from", "to": id, "amount": won(10), "hold": true}).ID
+			hold := ana.transfer(move("from", id, 10, "hold", true)).ID
 			for _, path := range []string{"/capture", "/void"} {
-				eve.do("POST", "/transfers/"+hold+path, object{}).want(404, "transfer-unknown")
-				ana.do("POST", "/transfers/"+hold+path, object{}).want(403, "forbidden")
+				eve.Post("/transfers/"+hold+path, object{}).WantProblem(404, "transfer-unknown")
+				ana.Post("/transfers/"+hold+path, object{}).WantProblem(403, "forbidden")
 			}
-			bo.do("GET", "/transfers/"+hold, nil).want(200, "")
-			bo.do("POST", "/transfers/"+hold+"/capture", object{"amount": won(4)}).want(201, "")
-			bo.do("POST", "/transfers/"+hold+"/void", object{}).want(201, "")
+			bo.Get("/transfers/" + hold).Want(200)
+			bo.Post("/transfers/"+hold+"/capture", object{"amount": won(4)}).Want(201)
+			bo.Post("/transfers/"+hold+"/void", object{}).Want(201)
 		}
 		bo.wantBalances(id, "8 0 8")
 	}
@@ -215,20 +214,15 @@ func TestOwnAccounts(t *testing.T) {
 	for i := range 40 {
 		user := []string{"ana", "bo"}[i%2]
 		id := fmt.Sprintf("%s-%d", user, i)
-		p.as(user).do("POST", "/accounts", object{"id": id, "currency": "KRW"}).want(201, "")
+		p.as(user).Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
 		want[user] = append(want[user], id)
 	}
-	list := func(who as, query string, limit int) (ids []string) {
-		for cursor := ""; ; {
-			page := decode[pageOf[accountJSON]](who.do("GET", fmt.Sprintf("/accounts?limit=%d&cursor=%s%s", limit, cursor, query), nil).want(200, ""))
-			for _, a := range page.Items {
-				ids = append(ids, a.ID)
-			}
-			if cursor = page.Next; cursor == "" {
-				slices.Sort(ids)
-				return ids
-			}
+	accounts := func(who as, query string, limit int) (ids []string) {
+		for _, a := range list[accountJSON](who, fmt.Sprint("/accounts?limit=", limit, query)) {
+			ids = append(ids, a.ID)
 		}
+		slices.Sort(ids)
+		return ids
 	}
 	all := slices.Sorted(slices.Values(slices.Concat(want["ana"], want["bo"])))
 	slices.Sort(want["ana"])
@@ -241,15 +235,14 @@ func TestOwnAccounts(t *testing.T) {
 			{p.as("ana"), "", want["ana"]}, {p.as("ana"), "&owner=ana", want["ana"]}, {p.as("eve"), "", nil},
 			{p.as("audit", "pay:read"), "", all}, {p.as("bank", "pay:write"), "&owner=ana", want["ana"]},
 		} {
-			if diff := cmp.Diff(test.want, list(test.as, test.query, limit)); diff != "" {
+			if diff := cmp.Diff(test.want, accounts(test.as, test.query, limit)); diff != "" {
 				t.Errorf("accounts of %s%s by %d mismatch (-want +got):\n%s", test.as.user, test.query, limit, diff)
 			}
 		}
 	}
-	p.stop()
-	p.open()
-	servetest.AwaitReady(t, p.url)
-	if diff := cmp.Diff(want["ana"], list(p.as("ana"), "", 7)); diff != "" {
+	p.restart(time.Now)
+	p.client.AwaitReady()
+	if diff := cmp.Diff(want["ana"], accounts(p.as("ana"), "", 7)); diff != "" {
 		t.Errorf("after a restart (-want +got):\n%s", diff)
 	}
 }
@@ -272,12 +265,10 @@ func concern(e map[string]any, user string, owner map[string]string, before map[
 func TestEventsOfAUser(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
 		t.Run(shards, func(t *testing.T) {
-			const seed = 7
-			t.Logf("seed %d", seed)
-			rng := rand.New(rand.NewPCG(seed, 0))
+			rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 			p := startGuarded(t, "SHARDS", shards)
 			users, owner := []string{"ana", "bo", "chae", "dan"}, map[string]string{"vault": "bank"}
-			streams := map[string]*sse{}
+			streams := map[string]feed{}
 			for _, user := range users {
 				streams[user] = p.as(user).stream("")
 				for i := range 2 {
@@ -306,8 +297,8 @@ func TestEventsOfAUser(t *testing.T) {
 						t.Errorf("events of %s by %d end at %s, want %s, mismatch (-want +got):\n%s", user, limit, last, end, diff)
 					}
 				}
-				if streams[user] != nil {
-					streamed(t, p.as(user), streams[user], want)
+				if s, ok := streams[user]; ok {
+					streamed(t, p.as(user), s, want)
 				}
 			}
 		})
@@ -315,7 +306,7 @@ func TestEventsOfAUser(t *testing.T) {
 }
 
 // streamed compares a stream from the beginning with what is wanted, and one that resumes in its middle.
-func streamed(t *testing.T, who as, s *sse, want []string) {
+func streamed(t *testing.T, who as, s feed, want []string) {
 	t.Helper()
 	for i, id := range want {
 		e, position := s.event()
@@ -327,7 +318,7 @@ func streamed(t *testing.T, who as, s *sse, want []string) {
 			if e, _ := again.event(); e.ID != want[i+1] {
 				t.Errorf("%s's stream behind %s goes on with %s, want %s", who.user, position, e.ID, want[i+1])
 			}
-			again.close()
+			again.Close()
 		}
 	}
 }
@@ -336,10 +327,10 @@ func streamed(t *testing.T, who as, s *sse, want []string) {
 func traffic(p *guarded, rng *rand.Rand, accounts, users []string) {
 	bank := p.as("bank", "pay:write")
 	var made []string
-	bank.do("PATCH", "/accounts/"+accounts[0], `{"limits":{"per_day":"1000000"}}`).want(200, "")
+	bank.Patch("/accounts/"+accounts[0], `{"limits":{"per_day":"1000000"}}`).Want(200)
 	for range 150 {
 		from, to := accounts[rng.IntN(len(accounts))], accounts[rng.IntN(len(accounts))]
-		body := object{"from": from, "to": to, "amount": won(1 + rng.IntN(50))}
+		body := move(from, to, 1+rng.IntN(50))
 		path := "/transfers"
 		switch kind := rng.IntN(8); {
 		case kind == 0:
@@ -348,7 +339,7 @@ func traffic(p *guarded, rng *rand.Rand, accounts, users []string) {
 			delete(body, "to")
 			body["recipient"] = users[rng.IntN(len(users))]
 		case kind == 2:
-			body = object{"legs": []object{{"account": from, "amount": won(-5)}, {"account": to, "amount": won(3)}, {"account": "vault", "amount": won(2)}}}
+			body = legs(from, -5, to, 3, "vault", 2)
 		case kind > 4 && len(made) > 0:
 			path += "/" + made[rng.IntN(len(made))] + []string{"/capture", "/void", "/refund", "/claim"}[rng.IntN(4)]
 			if body = (object{}); strings.HasSuffix(path, "claim") {
@@ -359,17 +350,17 @@ func traffic(p *guarded, rng *rand.Rand, accounts, users []string) {
 		if rng.IntN(2) == 0 {
 			who = p.as(users[rng.IntN(len(users))])
 		}
-		if a := who.do("POST", path, body); a.status == 201 && path == "/transfers" { // a refusal makes no event
-			made = append(made, decode[transferJSON](a).ID)
+		if a := who.Post(path, body); a.Status == 201 && path == "/transfers" { // a refusal makes no event
+			made = append(made, servetest.Decode[transferJSON](a).ID)
 		}
 	}
 }
 
 // drainEvents reads page after page until they stand still, and says where.
 func drainEvents(who as, limit int) (events []map[string]any, end string) {
-	who.pay.t.Helper()
+	who.T.Helper()
 	for after := ""; ; {
-		page := decode[pageOf[map[string]any]](who.do("GET", fmt.Sprintf("/events?limit=%d&after=%s", limit, after), nil).want(200, ""))
+		page := get[pageOf[object]](who, fmt.Sprintf("/events?limit=%d&after=%s", limit, after))
 		events = append(events, page.Items...)
 		if page.Next == after {
 			return events, after
@@ -393,14 +384,14 @@ func TestMuchElse(t *testing.T) {
 	for range 3 {
 		var items []object
 		for range 900 {
-			items = append(items, object{"from": "ana", "to": "vault", "amount": won(1)})
+			items = append(items, move("ana", "vault", 1))
 		}
 		ana.batch(items)
 	}
 	p.fund(eve, "eve", 0)
 	after, pages := "", 0
 	for {
-		page := decode[pageOf[eventJSON]](eve.do("GET", "/events?limit=1&after="+after, nil).want(200, ""))
+		page := get[pageOf[eventJSON]](eve, "/events?limit=1&after="+after)
 		pages++
 		if len(page.Items) > 0 {
 			if page.Items[0].Subject != "eve" {
@@ -428,24 +419,11 @@ func TestStreamOfARevokedSession(t *testing.T) {
 	p.fund(ana, "ana", 10)
 	s := ana.stream("?after=0")
 	_, position := s.event()
-	revoked := time.Now()
 	p.auth.Revoke(servetest.SessionOf("ana"))
-	for {
-		e, more := s.next()
-		if !more {
-			t.Fatal("the stream ends without a last event")
-		}
-		if e.name == "bye" {
-			break
-		}
-	}
-	t.Logf("%v from the revocation to the last event", time.Since(revoked))
-	if _, more := s.next(); more {
-		t.Error("something comes behind the last event")
-	}
-	ana.do("GET", "/accounts/ana", nil).want(401, "token-invalid")
+	s.wantBye()
+	ana.Get("/accounts/ana").WantProblem(401, "token-invalid")
 	fresh := p.as("ana2")
-	fresh.do("GET", "/accounts/ana", nil).want(404, "account-unknown")
+	fresh.Get("/accounts/ana").WantProblem(404, "account-unknown")
 	again := p.as("bank", "pay:write").stream("", "Last-Event-ID", position)
 	e, _ := again.event()
 	if text, err := json.Marshal(e.Data); err != nil || !strings.Contains(string(text), "vault") {
@@ -458,11 +436,11 @@ func TestLimitedKey(t *testing.T) {
 	p := startGuarded(t)
 	p.fund(p.as("ana"), "ana", 1000)
 	p.fund(p.as("bo"), "bo", 0)
-	key := func(scope string) as { return as{pay: p.pay, user: "ana", token: p.auth.LimitedKey("ana", scope)} }
-	transfer := object{"from": "ana", "to": "bo", "amount": won(1)}
-	key("logs:read").do("GET", "/accounts/ana", nil).want(403, "scope-missing")
-	key("logs:read").do("POST", "/transfers", transfer).want(403, "scope-missing")
-	key("pay:read").do("GET", "/accounts/bo", nil).want(200, "")
-	key("pay:read").do("POST", "/transfers", transfer).want(403, "scope-missing")
-	key("pay:write").do("POST", "/transfers", transfer).want(201, "")
+	key := func(scope string) as { return as{p.client.Bearer(p.auth.LimitedKey("ana", scope)), "ana"} }
+	transfer := move("ana", "bo", 1)
+	key("logs:read").Get("/accounts/ana").WantProblem(403, "scope-missing")
+	key("logs:read").Post("/transfers", transfer).WantProblem(403, "scope-missing")
+	key("pay:read").Get("/accounts/bo").Want(200)
+	key("pay:read").Post("/transfers", transfer).WantProblem(403, "scope-missing")
+	key("pay:write").Post("/transfers", transfer).Want(201)
 }

@@ -2,6 +2,8 @@ package main
 
 import (
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // TestEscrow: who pays an escrow releases it to its receiver, and has no other say in it; the receiver can give it back, and refund what he
@@ -14,32 +16,32 @@ func TestEscrow(t *testing.T) {
 		p.fund(bo, "bo", 0)
 		p.fund(eve, "eve", 0)
 		buy := func() string {
-			made := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(100), "escrow": true, "memo": "자전거", "reference": "item-7"})
+			made := ana.transfer(move("ana", "bo", 100, "escrow", true, "memo", "자전거", "reference", "item-7"))
 			if made.Kind != "hold" || made.Status != "held" || !made.Escrow {
 				t.Errorf("an escrow is %+v", made)
 			}
 			return "/transfers/" + made.ID
 		}
 		item := buy()
-		bo.do("POST", item+"/capture", object{}).want(403, "forbidden")
-		eve.do("POST", item+"/capture", object{}).want(404, "transfer-unknown")
-		ana.do("POST", item+"/void", object{}).want(403, "forbidden")
-		ana.do("POST", item+"/capture", object{"legs": []object{{"account": "eve", "amount": won(100)}}}).want(403, "forbidden")
-		ana.do("POST", item+"/capture", object{"amount": won(1), "final": true}).want(403, "forbidden")
-		ana.do("POST", item+"/capture", object{"memo": "받았어요"}).want(201, "")
+		bo.Post(item+"/capture", object{}).WantProblem(403, "forbidden")
+		eve.Post(item+"/capture", object{}).WantProblem(404, "transfer-unknown")
+		ana.Post(item+"/void", object{}).WantProblem(403, "forbidden")
+		ana.Post(item+"/capture", legs("eve", 100)).WantProblem(403, "forbidden")
+		ana.Post(item+"/capture", object{"amount": won(1), "final": true}).WantProblem(403, "forbidden")
+		ana.Post(item+"/capture", object{"memo": "받았어요"}).Want(201)
 		bank.wantBalances("ana", "900 0 900", "bo", "100 0 100")
 
-		ana.do("POST", item+"/refund", object{}).want(403, "forbidden")
-		refund := decode[transferJSON](bo.do("POST", item+"/refund", object{"amount": won(40), "memo": "흠집", "reference": "r-1"}).want(201, ""))
+		ana.Post(item+"/refund", object{}).WantProblem(403, "forbidden")
+		refund := servetest.Decode[transferJSON](bo.Post(item+"/refund", object{"amount": won(40), "memo": "흠집", "reference": "r-1"}).Want(201))
 		if refund.Memo != "흠집" || refund.Reference != "r-1" {
 			t.Errorf("the refund is %+v", refund)
 		}
 		bank.wantBalances("ana", "940 0 940", "bo", "60 0 60")
 
-		bo.do("POST", buy()+"/void", object{}).want(201, "")
+		bo.Post(buy()+"/void", object{}).Want(201)
 		bank.wantBalances("ana", "940 0 940")
 		item = buy() // who may move everything decides a quarrel
-		bank.do("POST", item+"/capture", object{"amount": won(30), "final": true}).want(201, "")
+		bank.Post(item+"/capture", object{"amount": won(30), "final": true}).Want(201)
 		bank.wantBalances("ana", "910 0 910", "bo", "90 0 90")
 	}
 }

@@ -7,17 +7,18 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/serve/servetest"
 	"dongne/pay/ledger"
 
 	"github.com/google/go-cmp/cmp"
 )
 
 // untraced is a body without what tells one request from its repetition.
-func untraced(a answer) string {
-	if a.status < 400 {
-		return a.body
+func untraced(a *servetest.Reply) string {
+	if a.Status < 400 {
+		return a.Body
 	}
-	return strings.Replace(a.body, a.problem().TraceID, "", 1)
+	return strings.Replace(a.Body, problemOf(a).TraceID, "", 1)
 }
 
 // TestReplay: every kind of change, sent again, has the same answer, is said to be replayed, and changes nothing more.
@@ -26,10 +27,10 @@ func TestReplay(t *testing.T) {
 	ana := p.as("ana")
 	ana.account("ana", 10_000)
 	ana.account("bo", 0)
-	hold := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(1000), "hold": true}).ID
-	void := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(100), "hold": true}).ID
-	plain := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(500)}).ID
-	kept := ana.transfer(object{"from": "ana", "amount": won(50), "recipient": "chae"}).ID
+	hold := ana.transfer(move("ana", "bo", 1000, "hold", true)).ID
+	void := ana.transfer(move("ana", "bo", 100, "hold", true)).ID
+	plain := ana.transfer(move("ana", "bo", 500)).ID
+	kept := ana.transfer(keep("ana", "chae", 50)).ID
 	for _, test := range []struct {
 		path, body, same string
 		status           int
@@ -55,21 +56,21 @@ func TestReplay(t *testing.T) {
 			}
 			return r
 		}, key) + test.code
-		first := ana.do("POST", test.path, test.body, "Idempotency-Key", key).want(test.status, test.code)
-		before := ana.do("GET", "/events?limit=500", nil).want(200, "").body
-		again := ana.do("POST", test.path, test.same, "Idempotency-Key", key).want(test.status, test.code)
+		first := ana.Post(test.path, test.body, "Idempotency-Key", key).WantProblem(test.status, test.code)
+		before := ana.Get("/events?limit=500").Want(200).Body
+		again := ana.Post(test.path, test.same, "Idempotency-Key", key).WantProblem(test.status, test.code)
 		if diff := cmp.Diff(untraced(first), untraced(again)); diff != "" {
 			t.Errorf("%s %s: replay mismatch (-first +again):\n%s", test.path, test.body, diff)
 		}
-		if first.header.Get("Idempotency-Replayed") != "" || again.header.Get("Idempotency-Replayed") != "true" {
-			t.Errorf("%s %s: Idempotency-Replayed %q, then %q", test.path, test.body, first.header.Get("Idempotency-Replayed"), again.header.Get("Idempotency-Replayed"))
+		if replayed(first) || !replayed(again) {
+			t.Errorf("%s %s: Idempotency-Replayed %q, then %q", test.path, test.body, first.Header.Get("Idempotency-Replayed"), again.Header.Get("Idempotency-Replayed"))
 		}
-		if after := ana.do("GET", "/events?limit=500", nil).want(200, "").body; after != before {
+		if after := ana.Get("/events?limit=500").Want(200).Body; after != before {
 			t.Errorf("%s %s: the replay made events", test.path, test.body)
 		}
-		ana.do("POST", "/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).want(422, "idempotency-key-reused")
-		bo := p.as("bo").do("POST", "/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).want(201, "") // another user's key is another
-		if bo.header.Get("Idempotency-Replayed") != "" {
+		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).WantProblem(422, "idempotency-key-reused")
+		bo := p.as("bo").Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).Want(201) // another user's key is another
+		if replayed(bo) {
 			t.Error("another user's key is replayed")
 		}
 	}
@@ -77,19 +78,15 @@ func TestReplay(t *testing.T) {
 
 // TestReplayAfterRestart: the answers survive the process.
 func TestReplayAfterRestart(t *testing.T) {
-	p := start(t)
-	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
-	paid := ana.do("POST", "/transfers", object{"from": "ana", "to": "bo", "amount": won(400)}, "Idempotency-Key", "paid").want(201, "")
-	refused := ana.do("POST", "/transfers", object{"from": "ana", "to": "bo", "amount": won(4000)}, "Idempotency-Key", "refused").want(409, "insufficient-funds")
-	ana.transfer(object{"from": "bank", "to": "ana", "amount": won(4000)}) // a refusal is final all the same
-	p.stop()
-	p.open()
-	if again := ana.do("POST", "/transfers", object{"from": "ana", "to": "bo", "amount": won(400)}, "Idempotency-Key", "paid").want(201, ""); again.body != paid.body {
-		t.Errorf("after a restart the answer is %s, want %s", again.body, paid.body)
+	p, ana := startFunded(t)
+	paid := ana.Post("/transfers", move("ana", "bo", 400), "Idempotency-Key", "paid").Want(201)
+	refused := ana.Post("/transfers", move("ana", "bo", 4000), "Idempotency-Key", "refused").WantProblem(409, "insufficient-funds")
+	ana.transfer(move("bank", "ana", 4000)) // a refusal is final all the same
+	p.restart(time.Now)
+	if again := ana.Post("/transfers", move("ana", "bo", 400), "Idempotency-Key", "paid").Want(201); again.Body != paid.Body {
+		t.Errorf("after a restart the answer is %s, want %s", again.Body, paid.Body)
 	}
-	again := ana.do("POST", "/transfers", object{"from": "ana", "to": "bo", "amount": won(4000)}, "Idempotency-Key", "refused").want(409, "insufficient-funds")
+	again := ana.Post("/transfers", move("ana", "bo", 4000), "Idempotency-Key", "refused").WantProblem(409, "insufficient-funds")
 	if diff := cmp.Diff(untraced(refused), untraced(again)); diff != "" {
 		t.Errorf("refusal after a restart mismatch (-first +again):\n%s", diff)
 	}
@@ -98,14 +95,10 @@ func TestReplayAfterRestart(t *testing.T) {
 
 // TestInFlight: while a request is under way another with its key gets 409, or waits for its answer.
 func TestInFlight(t *testing.T) {
-	p := start(t)
-	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
-	p.stop()
+	p, ana := startFunded(t)
 	var stalled atomic.Bool
 	release := make(chan struct{})
-	p.now = func() time.Time { // which the log asks before it writes
+	p.restart(func() time.Time { // which the log asks before it writes
 		if stalled.Load() {
 			select {
 			case <-release:
@@ -113,32 +106,38 @@ func TestInFlight(t *testing.T) {
 			}
 		}
 		return time.Now()
-	}
-	p.open()
+	})
 	stalled.Store(true)
-	body := object{"from": "ana", "to": "bo", "amount": won(100)}
-	answers := make(chan answer, 4)
+	body := move("ana", "bo", 100)
+	answers := make(chan *servetest.Reply, 4)
+	send := func(path string) {
+		reply, err := ana.Try("POST", path, body, "Idempotency-Key", "k")
+		if err != nil {
+			t.Error(err)
+		}
+		answers <- reply
+	}
 	for range cap(answers) { // one of them is the first
-		ana.beside(answers, "/transfers", body, "Idempotency-Key", "k")
+		go send("/transfers")
 	}
 	for range cap(answers) - 1 {
-		refused := (<-answers).want(409, "idempotency-key-in-flight")
-		if refused.header.Get("Retry-After") == "" || !refused.problem().Retryable || refused.problem().Outcome != "unknown" {
-			t.Errorf("in flight: %v %s", refused.header, refused.body)
+		refused := (<-answers).WantProblem(409, "idempotency-key-in-flight")
+		if refused.Header.Get("Retry-After") == "" || !problemOf(refused).Retryable || problemOf(refused).Outcome != "unknown" {
+			t.Errorf("in flight: %v %s", refused.Header, refused.Body)
 		}
 	}
-	ana.do("POST", "/transfers?wait=1ms", body, "Idempotency-Key", "k").want(409, "idempotency-key-in-flight")
+	ana.Post("/transfers?wait=1ms", body, "Idempotency-Key", "k").WantProblem(409, "idempotency-key-in-flight")
 	for range 2 {
-		ana.beside(answers, "/transfers?wait=30s", body, "Idempotency-Key", "k")
+		go send("/transfers?wait=30s")
 	}
 	stalled.Store(false)
 	close(release)
 	var bodies []string
 	replays := 0
 	for range 3 {
-		a := (<-answers).want(201, "")
-		bodies = append(bodies, a.body)
-		if a.header.Get("Idempotency-Replayed") == "true" {
+		a := (<-answers).Want(201)
+		bodies = append(bodies, a.Body)
+		if replayed(a) {
 			replays++
 		}
 	}
@@ -157,49 +156,48 @@ func TestMoney(t *testing.T) {
 	ana.account("fee", 0)
 	ana.wantBalances("bank", "10000 0 10000", "ana", "10000 0 10000")
 
-	hold := ana.transfer(object{"from": "ana", "to": "bo", "amount": won("3000"), "hold": true, "memo": "<b>&", "reference": "r-1"})
+	hold := ana.transfer(move("ana", "bo", "3000", "hold", true, "memo", "<b>&", "reference", "r-1"))
 	if hold.Kind != "hold" || hold.Status != "held" || hold.ExpiresAt == "" || hold.Memo != "<b>&" || hold.Reference != "r-1" || hold.By != "ana" {
 		t.Errorf("hold = %+v", hold)
 	}
 	ana.wantBalances("ana", "10000 3000 7000")
 	path := "/transfers/" + hold.ID
-	capture := decode[transferJSON](ana.do("POST", path+"/capture", object{"legs": []object{
-		{"account": "bo", "amount": won(900)}, {"account": "fee", "amount": won(100)}}}).want(201, ""))
+	capture := servetest.Decode[transferJSON](ana.Post(path+"/capture", legs("bo", 900, "fee", 100)).Want(201))
 	if capture.Parent != hold.ID || capture.Amount.Amount != "1000" || len(capture.Legs) != 3 {
 		t.Errorf("capture = %+v", capture)
 	}
 	ana.wantBalances("ana", "9000 2000 7000", "bo", "900 0 900", "fee", "100 0 100")
-	ana.do("POST", path+"/capture", object{"amount": won(2001)}).want(409, "amount-exceeds")
-	ana.do("POST", path+"/capture", object{"amount": won(500), "final": true}).want(201, "")
-	now := decode[transferJSON](ana.do("GET", path, nil).want(200, ""))
+	ana.Post(path+"/capture", object{"amount": won(2001)}).WantProblem(409, "amount-exceeds")
+	ana.Post(path+"/capture", object{"amount": won(500), "final": true}).Want(201)
+	now := get[transferJSON](ana, path)
 	if now.Status != "captured" || now.Captured.Amount != "1500" || now.Voided.Amount != "1500" || now.Remaining.Amount != "0" || now.Refunded.Amount != "0" {
 		t.Errorf("hold is now %+v", now)
 	}
-	ana.do("POST", path+"/void", object{}).want(409, "not-pending")
-	ana.do("POST", path+"/refund", object{"amount": won(10)}).want(409, "refund-legs-needed")
-	ana.do("POST", path+"/refund", object{"legs": []object{{"account": "fee", "amount": won(100)}, {"account": "bo", "amount": won(400)}}}).want(201, "")
-	ana.do("POST", path+"/refund", object{"amount": won(1001)}).want(409, "amount-exceeds")
+	ana.Post(path+"/void", object{}).WantProblem(409, "not-pending")
+	ana.Post(path+"/refund", object{"amount": won(10)}).WantProblem(409, "refund-legs-needed")
+	ana.Post(path+"/refund", legs("fee", 100, "bo", 400)).Want(201)
+	ana.Post(path+"/refund", object{"amount": won(1001)}).WantProblem(409, "amount-exceeds")
 	ana.wantBalances("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
 
-	three := ana.transfer(object{"legs": []object{{"account": "ana", "amount": won("-300")}, {"account": "bo", "amount": won(200)}, {"account": "fee", "amount": won(100)}}})
-	ana.do("POST", "/transfers/"+three.ID+"/refund", object{}).want(201, "")
-	ana.do("POST", "/transfers/"+three.ID+"/refund", object{}).want(409, "not-pending")
+	three := ana.transfer(legs("ana", "-300", "bo", 200, "fee", 100))
+	ana.Post("/transfers/"+three.ID+"/refund", object{}).Want(201)
+	ana.Post("/transfers/"+three.ID+"/refund", object{}).WantProblem(409, "not-pending")
 	ana.wantBalances("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
 
-	kept := ana.transfer(object{"from": "ana", "amount": won(50), "recipient": "chae"})
+	kept := ana.transfer(keep("ana", "chae", 50))
 	if kept.Kind != "claimable" || kept.Status != "claimable" || kept.Recipient != "chae" {
 		t.Errorf("claimable = %+v", kept)
 	}
 	chae := p.as("chae")
 	chae.account("chae", 0)
-	chae.do("POST", "/transfers/"+kept.ID+"/claim", object{"account": "chae"}).want(201, "")
-	chae.do("POST", "/transfers/"+kept.ID+"/claim", object{"account": "chae"}).want(409, "not-pending")
-	returned := ana.transfer(object{"from": "ana", "amount": won(60), "recipient": "dan"})
-	if back := decode[transferJSON](ana.do("POST", "/transfers/"+returned.ID+"/void", object{}).want(201, "")); back.Kind != "return" {
+	chae.Post("/transfers/"+kept.ID+"/claim", object{"account": "chae"}).Want(201)
+	chae.Post("/transfers/"+kept.ID+"/claim", object{"account": "chae"}).WantProblem(409, "not-pending")
+	returned := ana.transfer(keep("ana", "dan", 60))
+	if back := servetest.Decode[transferJSON](ana.Post("/transfers/"+returned.ID+"/void", object{}).Want(201)); back.Kind != "return" {
 		t.Errorf("void of a claimable = %+v, want a return", back)
 	}
-	voided := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(70), "hold": true})
-	ana.do("POST", "/transfers/"+voided.ID+"/void", object{}).want(201, "")
+	voided := ana.transfer(move("ana", "bo", 70, "hold", true))
+	ana.Post("/transfers/"+voided.ID+"/void", object{}).Want(201)
 	ana.wantBalances("ana", "8950 0 8950", "chae", "50 0 50", "bank", "10000 0 10000")
 }
 
@@ -207,24 +205,21 @@ func TestMoney(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	clock, passed := time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC), atomic.Int64{}
 	p := start(t)
-	p.stop()
-	p.now = func() time.Time { return clock.Add(time.Duration(passed.Load())) }
-	p.open()
+	p.restart(func() time.Time { return clock.Add(time.Duration(passed.Load())) })
 	ana := p.as("ana")
 	ana.account("ana", 1000)
 	ana.account("bo", 0)
 	ana.account("full", 0)
-	ana.do("POST", "/accounts", object{"id": "mint", "currency": "KRW", "kind": "asset"}).want(201, "")
-	ana.transfer(object{"from": "mint", "to": "full", "amount": won(ledger.AmountMax)})
+	ana.Post("/accounts", object{"id": "mint", "currency": "KRW", "kind": "asset"}).Want(201)
+	ana.transfer(move("mint", "full", ledger.AmountMax))
 	ana.account("shut", 0)
-	ana.do("POST", "/accounts", object{"id": "dollars", "currency": "USD"}).want(201, "")
-	ana.do("POST", "/accounts", object{"id": "capped", "currency": "KRW", "overdraft": true, "limits": object{"per_transfer": 100, "per_day": "150"}}).want(201, "")
-	ana.do("PATCH", "/accounts/shut", `{"closed":true}`).want(200, "")
-	ana.transfer(object{"from": "capped", "to": "bo", "amount": won(100)})
-	paid := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(10)}).ID
-	hold := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(10), "hold": true}).ID
-	before := ana.do("GET", "/events?limit=500", nil).body
-	move := func(from, to string, amount any) object { return object{"from": from, "to": to, "amount": won(amount)} }
+	ana.Post("/accounts", object{"id": "dollars", "currency": "USD"}).Want(201)
+	ana.Post("/accounts", object{"id": "capped", "currency": "KRW", "overdraft": true, "limits": object{"per_transfer": 100, "per_day": "150"}}).Want(201)
+	ana.Patch("/accounts/shut", `{"closed":true}`).Want(200)
+	ana.transfer(move("capped", "bo", 100))
+	paid := ana.transfer(move("ana", "bo", 10)).ID
+	hold := ana.transfer(move("ana", "bo", 10, "hold", true)).ID
+	before := ana.Get("/events?limit=500").Body
 	for _, test := range []struct {
 		method, path string
 		body         any
@@ -250,39 +245,36 @@ func TestRefusals(t *testing.T) {
 		{"POST", "/transfers/" + hold + "/refund", object{}, 409, "not-pending"},
 		{"POST", "/transfers/" + hold + "/capture", object{"amount": won(11)}, 409, "amount-exceeds"},
 		{"POST", "/transfers/" + hold + "/capture", object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
-		{"POST", "/transfers/" + hold + "/capture", object{"legs": []object{{"account": "shut", "amount": won(1)}}}, 409, "account-closed"},
+		{"POST", "/transfers/" + hold + "/capture", legs("shut", 1), 409, "account-closed"},
 		{"POST", "/transfers/" + paid + "/refund", object{"amount": won(11)}, 409, "amount-exceeds"},
 		{"POST", "/transfers/" + paid + "/refund", object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
-		{"POST", "/transfers/" + paid + "/refund", object{"legs": []object{{"account": "ana", "amount": won(1)}}}, 400, "legs-invalid"},
+		{"POST", "/transfers/" + paid + "/refund", legs("ana", 1), 400, "legs-invalid"},
 		{"POST", "/transfers/tr_00000000000000000000/void", object{}, 404, "transfer-unknown"},
 		{"POST", "/transfers/nonsense/void", object{}, 404, "transfer-unknown"},
 		{"GET", "/transfers/nonsense", nil, 404, "transfer-unknown"},
 		{"GET", "/accounts/nobody", nil, 404, "account-unknown"},
 		{"GET", "/accounts/nobody/entries", nil, 404, "account-unknown"},
 	} {
-		a := ana.do(test.method, test.path, test.body).want(test.status, test.code)
-		if test.method != "GET" && (a.problem().Outcome != "not_applied" || a.problem().Detail == "" || a.problem().Retryable) {
-			t.Errorf("%s %s %v: %s", test.method, test.path, test.body, a.body)
+		a := ana.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
+		if test.method != "GET" && (problemOf(a).Outcome != "not_applied" || problemOf(a).Detail == "" || problemOf(a).Retryable) {
+			t.Errorf("%s %s %v: %s", test.method, test.path, test.body, a.Body)
 		}
 	}
-	if after := ana.do("GET", "/events?limit=500", nil).body; after != before {
+	if after := ana.Get("/events?limit=500").Body; after != before {
 		t.Errorf("refusals made events: %s", after)
 	}
 
-	due := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(10), "hold": true, "expires_at": clock.Add(time.Minute)}).ID
+	due := ana.transfer(move("ana", "bo", 10, "hold", true, "expires_at", clock.Add(time.Minute))).ID
 	passed.Store(int64(time.Hour))
-	late := ana.do("POST", "/transfers/"+due+"/capture", object{})
-	if code := late.problem().Code; late.status != 409 || code != "hold-expired" && code != "not-pending" { // the latter if it was ended before
-		t.Errorf("a capture of a hold that is over: %d %s", late.status, late.body)
+	late := ana.Post("/transfers/"+due+"/capture", object{})
+	if code := problemOf(late).Code; late.Status != 409 || code != "hold-expired" && code != "not-pending" { // the latter if it was ended before
+		t.Errorf("a capture of a hold that is over: %d %s", late.Status, late.Body)
 	}
 }
 
 // TestBadInput: what is malformed is refused with the path of its field, and leaves its key free.
 func TestBadInput(t *testing.T) {
-	p := start(t)
-	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
+	_, ana := startFunded(t)
 	amount := func(text string) string {
 		return `{"from":"ana","to":"bo","amount":{"amount":` + text + `,"currency":"KRW"}}`
 	}
@@ -354,18 +346,12 @@ func TestBadInput(t *testing.T) {
 		tests = append(tests, bad{"/transfers", amount(text), 400, "request-invalid", `"amount.amount"`})
 	}
 	for _, test := range tests {
-		a := ana.do("POST", test.path, test.body, "Idempotency-Key", "free")
-		if len(test.body) > 200 {
-			a.what += " " + test.body[:200]
-		} else {
-			a.what += " " + test.body
-		}
-		a.want(test.status, test.code)
-		if q := a.problem(); !strings.Contains(q.Detail, test.detail) || q.Outcome != "not_applied" {
-			t.Errorf("%s %.200s: %s; want detail %s", test.path, test.body, a.body, test.detail)
+		a := ana.Post(test.path, test.body, "Idempotency-Key", "free", "Content-Type", "application/json")
+		if q := problemOf(a); a.Status != test.status || q.Code != test.code || !strings.Contains(q.Detail, test.detail) || q.Outcome != "not_applied" {
+			t.Errorf("%.200s: %v; want %d %s with detail %s", test.body, a, test.status, test.code, test.detail)
 		}
 	}
-	ana.do("POST", "/transfers", amount("1"), "Idempotency-Key", "free").want(201, "")
+	ana.Post("/transfers", amount("1"), "Idempotency-Key", "free").Want(201)
 	ana.wantBalances("ana", "999 0 999", "bo", "1 0 1")
 }
 
@@ -373,48 +359,40 @@ func TestBadInput(t *testing.T) {
 // others are done; one that was made in time is answered as it was, however late its request comes again.
 func TestHoldOverAlready(t *testing.T) {
 	for _, shards := range []string{"1", "3"} {
-		p := start(t, "SHARDS", shards)
+		p, ana := startFunded(t, "SHARDS", shards)
 		var ahead atomic.Int64
-		p.stop()
-		p.now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-		p.open()
-		ana := p.as("ana")
-		ana.account("ana", 1000)
-		ana.account("bo", 0)
+		p.restart(func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) })
 		past, soon := time.Now().Add(-time.Second), time.Now().Add(time.Hour)
 		hold := func(until time.Time) object {
-			return object{"from": "ana", "to": "bo", "amount": won(100), "hold": true, "expires_at": until}
+			return move("ana", "bo", 100, "hold", true, "expires_at", until)
 		}
 		for range 2 {
-			if a := ana.do("POST", "/transfers", hold(past), "Idempotency-Key", "past").want(409, "hold-expired"); a.problem().Detail != "expires_at is past" {
-				t.Errorf("a hold until before now: %s", a.body)
+			if a := ana.Post("/transfers", hold(past), "Idempotency-Key", "past").WantProblem(409, "hold-expired"); problemOf(a).Detail != "expires_at is past" {
+				t.Errorf("a hold until before now: %s", a.Body)
 			}
 		}
-		ana.do("POST", "/transfers", object{"from": "ana", "recipient": "chae", "amount": won(1), "expires_at": past}).want(409, "hold-expired")
-		made := ana.do("POST", "/transfers", hold(soon), "Idempotency-Key", "soon").want(201, "")
+		ana.Post("/transfers", keep("ana", "chae", 1, "expires_at", past)).WantProblem(409, "hold-expired")
+		made := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201)
 		linked := hold(soon)
 		linked["linked"] = true
 		items := []object{hold(soon), hold(past), linked, hold(past), hold(soon)}
-		if got, want := codes(decode[pageOf[batchJSON]](ana.batch(items)).Items), "201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"; got != want {
+		if got, want := codes(ana.batch(items)), "201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"; got != want {
 			t.Errorf("batch = %s, want %s", got, want)
 		}
 		ana.wantBalances("ana", "1000 300 700")
 		ahead.Store(int64(2 * time.Hour))
-		if again := ana.do("POST", "/transfers", hold(soon), "Idempotency-Key", "soon").want(201, ""); again.body != made.body {
-			t.Errorf("again, when it is over: %s, want %s", again.body, made.body)
+		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201); again.Body != made.Body {
+			t.Errorf("again, when it is over: %s, want %s", again.Body, made.Body)
 		}
-		ana.do("POST", "/transfers", hold(soon)).want(409, "hold-expired")
+		ana.Post("/transfers", hold(soon)).WantProblem(409, "hold-expired")
 		p.stop()
 	}
 }
 
 // TestRequestHeaders: what the headers must and must not be.
 func TestRequestHeaders(t *testing.T) {
-	p := start(t)
-	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
-	body := object{"from": "ana", "to": "bo", "amount": won(1)}
+	p, ana := startFunded(t)
+	body := move("ana", "bo", 1)
 	large := strings.Repeat(" ", 1<<20) + "{}"
 	for _, test := range []struct {
 		as           as
@@ -455,46 +433,41 @@ func TestRequestHeaders(t *testing.T) {
 		{ana, "POST", "/webhooks/x/enable", nil, nil, 404, "webhook-unknown"},
 		{ana, "DELETE", "/webhooks/x", nil, nil, 404, "webhook-unknown"},
 	} {
-		a := test.as.do(test.method, test.path, test.body, test.headers...)
-		a.what += fmt.Sprintf(" %.60v", test.headers)
-		a.want(test.status, test.code)
-		if q := a.problem(); test.method != "GET" && q.Outcome != "not_applied" {
-			t.Errorf("%s: %s", a.what, a.body)
+		a := test.as.Do(test.method, test.path, test.body, test.headers...)
+		if a.Status != test.status || a.Code() != test.code || test.method != "GET" && problemOf(a).Outcome != "not_applied" {
+			t.Errorf("%.60v: %v; want %d %s", test.headers, a, test.status, test.code)
 		}
 	}
 	ana.wantBalances("ana", "1000 0 1000")
 	ana.transfer(body, "If-Match", "*")
-	v := decode[accountJSON](ana.do("GET", "/accounts/ana", nil).want(200, "")).Version
+	v := get[accountJSON](ana, "/accounts/ana").Version
 	ana.transfer(body, "If-Match", fmt.Sprintf(`"v%d"`, v))
-	ana.do("POST", "/transfers", body, "If-Match", fmt.Sprintf(`"v%d"`, v)).want(412, "precondition-failed")
+	ana.Post("/transfers", body, "If-Match", fmt.Sprintf(`"v%d"`, v)).WantProblem(412, "precondition-failed")
 }
 
 // TestEntityTags: an account's tag changes with it, and spares sending it again.
 func TestEntityTags(t *testing.T) {
-	p := start(t)
-	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
-	first := ana.do("GET", "/accounts/ana", nil).want(200, "").header.Get("ETag")
+	_, ana := startFunded(t)
+	first := ana.Get("/accounts/ana").Want(200).Header.Get("ETag")
 	for _, header := range []string{first, "W/" + first, `"x", ` + first, "*"} {
-		if a := ana.do("GET", "/accounts/ana", nil, "If-None-Match", header).want(304, ""); a.header.Get("ETag") != first || a.body != "" {
-			t.Errorf("If-None-Match %s: %v %q", header, a.header, a.body)
+		if a := ana.Get("/accounts/ana", "If-None-Match", header).Want(304); a.Header.Get("ETag") != first || a.Body != "" {
+			t.Errorf("If-None-Match %s: %v %q", header, a.Header, a.Body)
 		}
 	}
-	ana.transfer(object{"from": "ana", "to": "bo", "amount": won(1), "hold": true})
-	second := ana.do("GET", "/accounts/ana", nil, "If-None-Match", first).want(200, "").header.Get("ETag")
-	changed := ana.do("PATCH", "/accounts/ana", `{"limits":{"per_day":5}}`, "If-Match", second, "Idempotency-Key", "p").want(200, "")
-	if third := changed.header.Get("ETag"); third == second || third == first || first == second {
+	ana.transfer(move("ana", "bo", 1, "hold", true))
+	second := ana.Get("/accounts/ana", "If-None-Match", first).Want(200).Header.Get("ETag")
+	changed := ana.Patch("/accounts/ana", `{"limits":{"per_day":5}}`, "If-Match", second, "Idempotency-Key", "p").Want(200)
+	if third := changed.Header.Get("ETag"); third == second || third == first || first == second {
 		t.Errorf("tags %s, %s, %s: want three", first, second, third)
 	}
-	if v := decode[accountJSON](changed); v.Limits["per_day"] != "5" {
+	if v := servetest.Decode[accountJSON](changed); v.Limits["per_day"] != "5" {
 		t.Errorf("changed = %+v", v)
 	}
-	if again := ana.do("PATCH", "/accounts/ana", `{"limits":{"per_day":"5"}}`, "If-Match", second, "Idempotency-Key", "p").want(200, ""); again.header.Get("Idempotency-Replayed") != "true" {
+	if again := ana.Patch("/accounts/ana", `{"limits":{"per_day":"5"}}`, "If-Match", second, "Idempotency-Key", "p").Want(200); !replayed(again) {
 		t.Error("the same change under the same key is not replayed")
 	}
-	ana.do("PATCH", "/accounts/ana", `{"overdraft":true}`, "If-Match", second).want(412, "precondition-failed")
-	free := decode[accountJSON](ana.do("PATCH", "/accounts/ana", `{"limits":{"per_day":null}}`).want(200, ""))
+	ana.Patch("/accounts/ana", `{"overdraft":true}`, "If-Match", second).WantProblem(412, "precondition-failed")
+	free := servetest.Decode[accountJSON](ana.Patch("/accounts/ana", `{"limits":{"per_day":null}}`).Want(200))
 	if len(free.Limits) != 0 {
 		t.Errorf("limits after null: %v", free.Limits)
 	}

@@ -1,14 +1,12 @@
+//go:build system
+
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
-	"os"
-	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,6 +16,7 @@ import (
 
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testsize"
+	"dongne/internal/testwait"
 	"dongne/pay/ledger"
 
 	"github.com/google/go-cmp/cmp"
@@ -33,77 +32,61 @@ type ask struct {
 // victim is a pay process that is killed and started again.
 type victim struct {
 	servetest.Process
-	t      *testing.T
-	client *http.Client
+	t    *testing.T
+	bank as // of the latest start
+}
+
+// startVictim starts a process on an empty ledger and opens the tellers' accounts.
+func startVictim(t *testing.T, shards int) *victim {
+	t.Helper()
+	v := &victim{t: t}
+	v.Binary = servetest.Build(t)
+	v.Env = []string{"DATA_DIR=" + t.TempDir(), fmt.Sprint("SHARDS=", shards)}
+	v.start()
+	for _, id := range tellerAccounts {
+		account := object{"id": id, "currency": "KRW"}
+		if id == "cash" {
+			account["kind"] = "asset"
+		}
+		v.bank.Post("/accounts", account, "Idempotency-Key", id).Want(201)
+	}
+	return v
 }
 
 func (v *victim) start() {
 	v.t.Helper()
 	v.Start(v.t)
+	v.bank = as{v.Client(v.t).As("bank"), "bank"}
 }
 
-func (v *victim) kill() {
-	v.Kill()
-	v.client.CloseIdleConnections()
-}
-
-// send asks once, and notes a definite answer.
+// send sends a request once and reports whether it got a definite answer, which must be the same
+// as any earlier one.
 func (v *victim) send(a *ask) bool {
-	req, err := http.NewRequest(http.MethodPost, v.URL()+a.path, strings.NewReader(a.body))
-	if err != nil {
-		v.t.Error(err)
+	reply, err := v.bank.Try("POST", a.path, a.body, "Idempotency-Key", a.key)
+	if err != nil || reply.Status >= 500 {
 		return false
 	}
-	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("X-User", "bank")
-	req.Header.Set("Idempotency-Key", a.key)
-	resp, err := v.client.Do(req)
-	if err != nil {
-		return false
+	text := withoutTrace(reply.Body)
+	if a.status != 0 && (a.status != reply.Status || a.answer != text) {
+		v.t.Errorf("%s %s was answered\n%d %s\nand again\n%d %s", a.path, a.body, a.status, a.answer, reply.Status, text)
 	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode >= 500 {
-		return false
-	}
-	text := withoutTrace(answer)
-	if a.status != 0 && (a.status != resp.StatusCode || a.answer != text) {
-		v.t.Errorf("%s %s was answered\n%d %s\nand again\n%d %s", a.path, a.body, a.status, a.answer, resp.StatusCode, text)
-	}
-	a.status, a.answer = resp.StatusCode, text
+	a.status, a.answer = reply.Status, text
 	return true
 }
 
 // withoutTrace is a body without what differs from one request to the next.
-func withoutTrace(body []byte) string {
-	body = bytes.ReplaceAll(body, []byte(`"replayed":true`), []byte(`"replayed":false`)) // of a batch's items
+func withoutTrace(body string) string {
+	body = strings.ReplaceAll(body, `"replayed":true`, `"replayed":false`) // of a batch's items
 	var fields map[string]json.RawMessage
-	if json.Unmarshal(body, &fields) != nil {
-		return string(body)
+	if json.Unmarshal([]byte(body), &fields) != nil {
+		return body
 	}
 	delete(fields, "trace_id")
 	text, err := json.Marshal(fields)
 	if err != nil {
-		return string(body)
+		return body
 	}
 	return string(text)
-}
-
-func (v *victim) get(path string, into any) {
-	v.t.Helper()
-	req, err := http.NewRequest(http.MethodGet, v.URL()+path, nil)
-	if err != nil {
-		v.t.Fatal(err)
-	}
-	req.Header.Set("X-User", "bank")
-	resp, err := v.client.Do(req)
-	if err != nil {
-		v.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if err := json.NewDecoder(resp.Body).Decode(into); err != nil || resp.StatusCode != http.StatusOK {
-		v.t.Fatalf("GET %s: %d, %v", path, resp.StatusCode, err)
-	}
 }
 
 // teller makes a client's requests: transfers and holds, then what can be done with its own.
@@ -148,9 +131,9 @@ func (m *teller) note(a *ask) {
 	}
 }
 
-// TestKilled: a process under load is killed at any moment, again and again. After each start every request of before is
-// sent once more: what was answered is answered the same, what was in doubt has one effect or none, and the books are
-// exact. DONGNE_KILLS says how often (1), DONGNE_SEED which luck.
+// TestKilled kills a process under load. After each restart, every request is sent again: a
+// request that was answered gets the same answer, any other has one effect or none, and the
+// balances are exact.
 func TestKilled(t *testing.T) {
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint("shards=", shards), func(t *testing.T) {
@@ -161,36 +144,22 @@ func TestKilled(t *testing.T) {
 }
 
 func testKilled(t *testing.T, shards int) {
-	kills := testsize.Number(t, "DONGNE_KILLS", 1)
-	seed := uint64(testsize.Number(t, "DONGNE_SEED", 1))
-	t.Logf("DONGNE_SEED=%d", seed)
+	seed := testsize.Seed(t)
 	luck := rand.New(rand.NewPCG(seed, 0))
-	dir := t.TempDir()
-	v := &victim{Process: servetest.Process{Binary: servetest.Build(t)}, t: t, client: &http.Client{Timeout: patience}}
-	v.Env = append(v.Env, "DATA_DIR="+dir, "LOG_LEVEL=info", fmt.Sprint("SHARDS=", shards))
-	v.start()
-	for _, id := range tellerAccounts {
-		a := &ask{key: "open " + id, path: "/accounts", body: fmt.Sprintf(`{"id":%q,"currency":"KRW","kind":%q}`, id,
-			map[bool]string{true: "asset", false: "liability"}[id == "cash"])}
-		a.key = strings.ReplaceAll(a.key, " ", "-")
-		if !v.send(a) || a.status != http.StatusCreated {
-			t.Fatalf("open %s: %d %s", id, a.status, a.answer)
-		}
-	}
+	v := startVictim(t, shards)
 	balances := map[string]int64{}
-	acked, doubted := 0, 0
+	for _, id := range tellerAccounts {
+		balances[id] = 0
+	}
 	tellers := make([]*teller, 8)
 	for i := range tellers {
 		tellers[i] = &teller{name: fmt.Sprint("t", i), luck: rand.New(rand.NewPCG(seed, uint64(i+1)))}
 	}
-	for range kills {
+	for range testsize.Kills(t) {
 		asked := v.load(tellers, time.Duration(luck.Int64N(int64(120*time.Millisecond))))
 		v.start()
 		for i, list := range asked {
 			for _, a := range list {
-				if acked++; a.status == 0 {
-					doubted++
-				}
 				if !v.send(a) {
 					t.Fatalf("%s %s is not answered after a start", a.path, a.body)
 				}
@@ -198,18 +167,18 @@ func testKilled(t *testing.T, shards int) {
 				tellers[i].note(a)
 			}
 		}
-		v.settle()
-		v.compare(balances)
-		if t.Failed() {
-			return
+		if diff := cmp.Diff(balances, v.settledBalances()); diff != "" {
+			t.Fatalf("balances after a kill (-answers +accounts)\n%s", diff)
 		}
 	}
-	t.Logf("%d kills, %d requests, %d of them in doubt", kills, acked, doubted)
-	v.kill()
-	verify := exec.Command(v.Binary, "verify")
-	verify.Env = append(os.Environ(), v.Env...)
-	if out, err := verify.CombinedOutput(); err != nil || !bytes.HasSuffix(out, []byte("valid\n")) {
-		t.Errorf("verify: %v\n%s", err, out)
+	v.Kill()
+	v.verify()
+}
+
+func (v *victim) verify() {
+	v.t.Helper()
+	if out := v.MustRun(v.t, "verify"); !strings.HasSuffix(out, "\nvalid\n") {
+		v.t.Errorf("verify wrote\n%s", out)
 	}
 }
 
@@ -228,9 +197,8 @@ func (v *victim) load(tellers []*teller, after time.Duration) [][]*ask {
 			}
 		})
 	}
-	timer := time.NewTimer(after)
-	<-timer.C
-	v.kill()
+	time.Sleep(after)
+	v.Kill()
 	group.Wait()
 	return asked
 }
@@ -244,15 +212,15 @@ func addUp(t *testing.T, balances map[string]int64, answer string) {
 	if json.Unmarshal([]byte(answer), &batch) == nil && len(batch.Items) > 0 {
 		for _, item := range batch.Items {
 			if item.Transfer != nil {
-				move(t, balances, item.Transfer)
+				addLegs(t, balances, item.Transfer)
 			}
 		}
 	} else if json.Unmarshal([]byte(answer), &one) == nil && one.ID != "" {
-		move(t, balances, &one)
+		addLegs(t, balances, &one)
 	}
 }
 
-func move(t *testing.T, balances map[string]int64, transfer *ledger.Transfer) {
+func addLegs(t *testing.T, balances map[string]int64, transfer *ledger.Transfer) {
 	if transfer.Kind == "hold" || transfer.Kind == "void" {
 		return
 	}
@@ -268,56 +236,18 @@ func move(t *testing.T, balances map[string]int64, transfer *ledger.Transfer) {
 	}
 }
 
-// settle waits until no transfer is between shards any more: of one that was refused, the next process takes back what the
-// other shard had done by itself.
-func (v *victim) settle() {
-	v.t.Helper()
-	deadline, tick := time.NewTimer(patience), time.NewTicker(20*time.Millisecond)
-	defer tick.Stop()
-	for {
-		resp, err := v.client.Get(v.URL() + "/metrics")
-		if err != nil {
-			v.t.Fatal(err)
-		}
-		metrics, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if err != nil {
-			v.t.Fatal(err)
-		}
-		if !unsettled.Match(metrics) {
-			return
-		}
-		select {
-		case <-deadline.C:
-			v.t.Fatalf("transfers stay between shards:\n%s", metrics)
-		case <-tick.C:
-		}
-	}
-}
-
 var unsettled = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
 
-func (v *victim) compare(want map[string]int64) {
+// settledBalances waits until no transfer is between shards, and returns the posted balances.
+func (v *victim) settledBalances() map[string]int64 {
 	v.t.Helper()
-	got := v.balances()
-	for id := range got {
-		want[id] += 0 // no answer may have named it
-	}
-	if diff := cmp.Diff(want, got); diff != "" {
-		v.t.Errorf("balances after a kill (-answers +accounts)\n%s", diff)
-	}
-}
-
-func (v *victim) balances() map[string]int64 {
-	v.t.Helper()
+	testwait.Eventually(v.t, "no transfer is between shards", func() bool {
+		return !unsettled.MatchString(v.bank.Get("/metrics").Want(200).Body)
+	})
 	got := map[string]int64{}
 	for _, id := range tellerAccounts {
-		var a ledger.Account
-		v.get("/accounts/"+id, &a)
-		amount, err := strconv.ParseInt(a.Posted.Amount, 10, 64)
-		if err != nil {
-			v.t.Error(err)
-		}
+		amount, err := strconv.ParseInt(get[accountJSON](v.bank, "/accounts/"+id).Posted.Amount, 10, 64)
+		must(v.t, err)
 		got[id] = amount
 	}
 	return got

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,14 +8,15 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testwait"
 	"dongne/pay/node"
 )
 
@@ -27,145 +26,116 @@ func TestContract(t *testing.T) {
 	servetest.Routes(t, openapi, service(nil).Routes)
 }
 
-// patience is how long a test waits for what must come: a test that passes never waits that long.
-const patience = time.Minute
-
-// pay is a service in this process, behind an HTTP server of its own, on a real log.
-type pay struct {
-	t    *testing.T
-	env  map[string]string
-	now  func() time.Time
-	url  string
-	stop func()
-	keys atomic.Int64 // used so far
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
-// start brings up a service, with variables as pairs; it stops when the test ends.
+// pay is the service in this process, on a real log. Its clients stay valid across a restart.
+type pay struct {
+	t      *testing.T
+	env    map[string]string
+	now    func() time.Time
+	client servetest.Client
+	stop   func()
+
+	mu      sync.RWMutex // held for reading during each request
+	handler http.Handler
+}
+
+// start starts a service until the test ends. env has pairs of variable name and value.
 func start(t *testing.T, env ...string) *pay {
 	t.Helper()
 	p := &pay{t: t, env: map[string]string{"DATA_DIR": t.TempDir(), "WEBHOOKS_PRIVATE": "true"}, now: time.Now}
 	for i := 0; i < len(env); i += 2 {
 		p.env[env[i]] = env[i+1]
 	}
+	p.client = servetest.Serve(t, p)
+	p.client.Check = checkProblem
+	var keys atomic.Int64
+	p.client.Prepare = func(r *http.Request) {
+		if r.Method == http.MethodPost {
+			r.Header.Set("Idempotency-Key", fmt.Sprint("key-", keys.Add(1)))
+		}
+	}
 	p.open()
 	t.Cleanup(func() { p.stop() })
 	return p
 }
 
-func (p *pay) lookup(name string) string { return p.env[name] }
+// startFunded is start, followed by opening two accounts: "ana" with 1000 won and "bo" with none.
+func startFunded(t *testing.T, env ...string) (p *pay, ana as) {
+	t.Helper()
+	p = start(t, env...)
+	ana = p.as("ana")
+	ana.account("ana", 1000)
+	ana.account("bo", 0)
+	return p, ana
+}
 
-// open starts it on the folder that it has.
+func (p *pay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	p.handler.ServeHTTP(w, r)
+}
+
+// getenv returns the settings in env, with pay's defaults.
+func getenv(env map[string]string) func(string) string {
+	return serve.Env(vars, func(name string) string { return env[name] })
+}
+
+// open starts the service on its data directory.
 func (p *pay) open() {
 	p.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	getenv := serve.Env(vars, p.lookup)
-	config, err := configure(getenv, io.Discard)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	config.Rand, config.Now, config.AnswerMax = rand.New(rand.NewPCG(1, 2)), p.now, patience
+	config, err := configure(serve.NewSettings(getenv(p.env)), io.Discard)
+	must(p.t, err)
+	config.Rand, config.Now, config.AnswerMax = rand.New(rand.NewPCG(1, 2)), p.now, testwait.Timeout
 	config.Logger = slog.New(slog.NewTextHandler(p.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	n, err := node.Open(ctx, config)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	handler, err := serve.New(ctx, getenv, io.Discard, service(n))
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	server := httptest.NewServer(servetest.Record(p.t, "pay", handler))
-	p.url = server.URL
-	p.stop = func() {
+	must(p.t, err)
+	handler, err := serve.New(ctx, getenv(p.env), io.Discard, service(n))
+	must(p.t, err)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.handler = servetest.Record(p.t, "pay", handler)
+	p.stop = sync.OnceFunc(func() {
 		cancel()
-		server.Close()
+		p.mu.Lock()
+		defer p.mu.Unlock()
 		if err := n.Close(); err != nil {
 			p.t.Errorf("close: %v", err)
 		}
-		p.stop = func() {}
-	}
+	})
 }
 
-// as is a user, who says so himself or by a token.
+// restart stops the service and starts it again with the given clock.
+func (p *pay) restart(now func() time.Time) {
+	p.t.Helper()
+	p.stop()
+	p.now = now
+	p.open()
+}
+
+// output returns what node.Verify or node.Export writes for the logs of a stopped service.
+func output(t *testing.T, command func(context.Context, node.Config, io.Writer) error, env map[string]string) string {
+	t.Helper()
+	config, err := configure(serve.NewSettings(getenv(env)), io.Discard)
+	must(t, err)
+	var out strings.Builder
+	must(t, command(t.Context(), config, &out))
+	return out.String()
+}
+
+// as is a user's client. Each POST gets a new idempotency key unless the test sets one.
 type as struct {
-	pay   *pay
-	user  string
-	token string
+	servetest.Client
+	user string
 }
 
-func (p *pay) as(user string) as { return as{pay: p, user: user} }
-
-func (a as) identify(r *http.Request) {
-	switch {
-	case a.token != "":
-		r.Header.Set("Authorization", "Bearer "+a.token)
-	case a.user != "":
-		r.Header.Set("X-User", a.user)
-	}
-}
-
-type answer struct {
-	t      *testing.T
-	what   string
-	status int
-	header http.Header
-	body   string
-}
-
-// do sends a request; body is marshalled unless it is a string or nil. headers are pairs, and a value of "" means that the
-// header is left out. A POST gets a key of its own unless it has one.
-func (a as) do(method, path string, body any, headers ...string) answer {
-	a.pay.t.Helper()
-	var content io.Reader
-	switch b := body.(type) {
-	case nil:
-	case string:
-		content = strings.NewReader(b)
-	default:
-		text, err := json.Marshal(b)
-		if err != nil {
-			a.pay.t.Fatal(err)
-		}
-		content = bytes.NewReader(text)
-	}
-	r, err := http.NewRequest(method, a.pay.url+path, content)
-	if err != nil {
-		a.pay.t.Fatal(err)
-	}
-	a.identify(r)
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	if method == http.MethodPost {
-		r.Header.Set("Idempotency-Key", fmt.Sprintf("key-%d", a.pay.keys.Add(1)))
-	}
-	for i := 0; i < len(headers); i += 2 {
-		if headers[i+1] == "" {
-			r.Header.Del(headers[i])
-			continue
-		}
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		a.pay.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	if err != nil {
-		a.pay.t.Fatal(err)
-	}
-	return answer{a.pay.t, method + " " + path, response.StatusCode, response.Header, string(text)}
-}
-
-// beside does a request while the test goes on, and tells its answer. One that could not be made has failed the test, and an
-// answer without a status is told.
-func (a as) beside(answers chan<- answer, path string, body any, headers ...string) {
-	go func() {
-		got := answer{t: a.pay.t, what: "POST " + path}
-		defer func() { answers <- got }()
-		got = a.do("POST", path, body, headers...)
-	}()
-}
+func (p *pay) as(user string) as { return as{p.client.As(user), user} }
 
 type problem struct {
 	Code, Detail, Outcome string
@@ -173,33 +143,36 @@ type problem struct {
 	TraceID               string `json:"trace_id"`
 }
 
-// want fails the test unless the status is that; a problem must have that code and, of a write, an outcome.
-func (a answer) want(status int, code string) answer {
-	a.t.Helper()
-	var p problem
-	if a.status >= 400 {
-		if err := json.Unmarshal([]byte(a.body), &p); err != nil || a.header.Get("Content-Type") != "application/problem+json" {
-			a.t.Fatalf("%s: %d is no problem+json: %s", a.what, a.status, a.body)
-		}
-		if writes := !strings.HasPrefix(a.what, "GET"); writes != (p.Outcome != "") {
-			a.t.Errorf("%s: outcome %q of %s", a.what, p.Outcome, a.body)
-		}
+func problemOf(r *servetest.Reply) problem { return servetest.Decode[problem](r) }
+
+// checkProblem checks that every error is a problem, which has an outcome only for a write.
+func checkProblem(r *servetest.Reply) {
+	if r.Status < 400 {
+		return
 	}
-	if a.status != status || p.Code != code {
-		a.t.Fatalf("%s: %d %s, want %d %s", a.what, a.status, a.body, status, code)
+	writes := r.Request.Method != http.MethodGet
+	if r.Code() == "" || writes != (problemOf(r).Outcome != "") {
+		r.T.Errorf("%v: want a problem, with an outcome only for a write", r)
 	}
-	return a
 }
 
-func (a answer) problem() problem { return decode[problem](a) }
+// get returns the body of a successful GET request.
+func get[T any](a as, path string) T {
+	a.T.Helper()
+	return servetest.Decode[T](a.Get(path).Want(200))
+}
 
-func decode[T any](a answer) T {
-	a.t.Helper()
-	var v T
-	if err := json.Unmarshal([]byte(a.body), &v); err != nil {
-		a.t.Fatalf("%s: %v in %s", a.what, err, a.body)
+// list returns the items of all pages. The path must have a query.
+func list[T any](a as, path string) (items []T) {
+	a.T.Helper()
+	for cursor := ""; ; {
+		page := get[pageOf[T]](a, path+"&cursor="+cursor)
+		items = append(items, page.Items...)
+		cursor = page.Next
+		if cursor == "" {
+			return items
+		}
 	}
-	return v
 }
 
 // The API's objects as a client reads them.
@@ -254,128 +227,101 @@ type pageOf[T any] struct {
 	Next  string
 }
 
-// won is an amount as a request has it.
-func won(amount any) map[string]any { return map[string]any{"amount": amount, "currency": "KRW"} }
-
 type object = map[string]any
 
-// account opens an account with so much in it.
+// won is an amount in a request.
+func won(amount any) object { return object{"amount": amount, "currency": "KRW"} }
+
+// move returns the body of a transfer. more has pairs of field name and value.
+func move(from, to string, amount any, more ...any) object {
+	body := object{"from": from, "to": to, "amount": won(amount)}
+	for i := 0; i < len(more); i += 2 {
+		body[more[i].(string)] = more[i+1]
+	}
+	return body
+}
+
+// keep returns the body of a claimable transfer.
+func keep(from, recipient string, amount any, more ...any) object {
+	body := move(from, "", amount, more...)
+	delete(body, "to")
+	body["recipient"] = recipient
+	return body
+}
+
+// legs returns a body with legs, given as pairs of account and amount.
+func legs(pairs ...any) object {
+	var all []object
+	for i := 0; i < len(pairs); i += 2 {
+		all = append(all, object{"account": pairs[i], "amount": won(pairs[i+1])})
+	}
+	return object{"legs": all}
+}
+
+// account opens an account and pays amount into it.
 func (a as) account(id string, amount int) {
-	a.pay.t.Helper()
-	a.do("POST", "/accounts", object{"id": id, "currency": "KRW"}).want(201, "")
+	a.T.Helper()
+	a.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
 	if amount == 0 {
 		return
 	}
-	if a.do("GET", "/accounts/bank", nil).status == 404 {
-		a.do("POST", "/accounts", object{"id": "bank", "currency": "KRW", "kind": "asset", "overdraft": true}).want(201, "")
+	if a.Get("/accounts/bank").Status == 404 {
+		a.Post("/accounts", object{"id": "bank", "currency": "KRW", "kind": "asset", "overdraft": true}).Want(201)
 	}
-	a.transfer(object{"from": "bank", "to": id, "amount": won(amount)})
+	a.transfer(move("bank", id, amount))
 }
 
 func (a as) transfer(body any, headers ...string) transferJSON {
-	a.pay.t.Helper()
-	return decode[transferJSON](a.do("POST", "/transfers", body, headers...).want(201, ""))
+	a.T.Helper()
+	return servetest.Decode[transferJSON](a.Post("/transfers", body, headers...).Want(201))
 }
 
-// balance is what stands in an account: posted, held, available.
-func (a as) balance(id string) string {
-	a.pay.t.Helper()
-	v := decode[accountJSON](a.do("GET", "/accounts/"+id, nil).want(200, ""))
-	return v.Posted.Amount + " " + v.Held.Amount + " " + v.Available.Amount
-}
-
+// wantBalances checks pairs of account and its "posted held available" amounts.
 func (a as) wantBalances(want ...string) {
-	a.pay.t.Helper()
+	a.T.Helper()
 	for i := 0; i < len(want); i += 2 {
-		if got := a.balance(want[i]); got != want[i+1] {
-			a.pay.t.Errorf("%s has %s, want %s", want[i], got, want[i+1])
+		v := get[accountJSON](a, "/accounts/"+want[i])
+		if got := v.Posted.Amount + " " + v.Held.Amount + " " + v.Available.Amount; got != want[i+1] {
+			a.T.Errorf("%s has %s, want %s", want[i], got, want[i+1])
 		}
 	}
 }
 
-// sse is an open stream.
-type sse struct {
-	t      *testing.T
-	lines  chan string
-	header http.Header
-	close  func()
+// feed is an open stream of events.
+type feed struct {
+	*servetest.Stream
+	t testing.TB
 }
 
-// stream opens the stream of events.
-func (a as) stream(query string, headers ...string) *sse {
-	a.pay.t.Helper()
-	ctx, cancel := context.WithCancel(context.Background())
-	r, err := http.NewRequestWithContext(ctx, "GET", a.pay.url+"/events"+query, nil)
-	if err != nil {
-		a.pay.t.Fatal(err)
+func (a as) stream(query string, headers ...string) feed {
+	a.T.Helper()
+	s := a.Stream("/events"+query, headers...)
+	if got := s.Header.Get("Cache-Control"); got != "no-store, no-transform" {
+		a.T.Errorf("GET /events: Cache-Control %q", got)
 	}
-	a.identify(r)
-	r.Header.Set("Accept", "text/event-stream")
-	for i := 0; i < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := http.DefaultClient.Do(r)
-	if err != nil {
-		a.pay.t.Fatal(err)
-	}
-	if response.StatusCode != 200 || response.Header.Get("Content-Type") != "text/event-stream" || response.Header.Get("Cache-Control") != "no-store, no-transform" {
-		a.pay.t.Fatalf("GET /events: %s %v", response.Status, response.Header)
-	}
-	s := &sse{t: a.pay.t, lines: make(chan string, 10_000), header: response.Header}
-	s.close = func() { cancel(); response.Body.Close() }
-	a.pay.t.Cleanup(s.close)
-	go func() {
-		defer close(s.lines)
-		scanner := bufio.NewScanner(response.Body)
-		scanner.Buffer(nil, 1<<20)
-		for scanner.Scan() {
-			s.lines <- scanner.Text()
-		}
-	}()
-	return s
-}
-
-type event struct{ name, id, data string }
-
-// next gives the next event, or one that only sets the position; false at the stream's end.
-func (s *sse) next() (e event, more bool) {
-	s.t.Helper()
-	for {
-		select {
-		case line, open := <-s.lines:
-			field, value, _ := strings.Cut(line, ": ")
-			switch {
-			case !open:
-				return event{}, false
-			case field == "event":
-				e.name = value
-			case field == "id":
-				e.id = value
-			case field == "data":
-				e.data = value
-			case line == "" && e != (event{}):
-				return e, true
-			}
-		case <-time.After(patience):
-			s.t.Fatal("nothing comes on the stream")
-		}
-	}
+	return feed{s, a.T}
 }
 
 // event waits for an event with data and returns it with its position.
-func (s *sse) event() (v eventJSON, id string) {
-	s.t.Helper()
-	for {
-		e, more := s.next()
-		if !more {
-			s.t.Fatal("the stream ended")
-		}
-		if e.data == "" {
-			continue
-		}
-		if err := json.Unmarshal([]byte(e.data), &v); err != nil || e.name != "" {
-			s.t.Fatalf("event %+v: %v", e, err)
-		}
-		return v, e.id
+func (f feed) event() (v eventJSON, id string) {
+	f.t.Helper()
+	e := f.Next()
+	for e.Data == "" {
+		e = f.Next()
+	}
+	if err := json.Unmarshal([]byte(e.Data), &v); err != nil || e.Name != "" {
+		f.t.Fatalf("event %+v: %v", e, err)
+	}
+	return v, e.ID
+}
+
+// wantBye waits for the end of the stream, whose last event must be bye.
+func (f feed) wantBye() {
+	f.t.Helper()
+	if rest := f.Rest(); len(rest) == 0 || rest[len(rest)-1].Name != "bye" {
+		f.t.Errorf("the stream ends with %+v, want bye", rest)
 	}
 }
+
+// replayed reports whether a response repeats that of an earlier request with the same key.
+func replayed(r *servetest.Reply) bool { return r.Header.Get("Idempotency-Replayed") == "true" }

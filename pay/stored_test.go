@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +9,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	"dongne/pay/node"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -26,68 +25,70 @@ valid
 func TestStored(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
-	var out bytes.Buffer
-	if _, err := offline([]string{"verify"}, func(name string) string { return env[name] }, &out); err != nil {
-		t.Error(err)
-	}
-	if diff := cmp.Diff(verified, out.String()); diff != "" {
+	if diff := cmp.Diff(verified, output(t, node.Verify, env)); diff != "" {
 		t.Errorf("verify mismatch (-want +got):\n%s", diff)
 	}
 	p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false") // nothing is sent to the URL that stands there
 	text, err := os.ReadFile(filepath.Join(dir, "answers.jsonl"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for line := range strings.Lines(string(text)) {
 		var q struct {
 			User, Method, Path, Key, Answer string
 			Status                          int
 			Body                            json.RawMessage
 		}
-		if err := json.Unmarshal([]byte(line), &q); err != nil {
-			t.Fatal(err)
-		}
+		must(t, json.Unmarshal([]byte(line), &q))
 		var body any
 		if q.Body != nil {
 			body = string(q.Body)
 		}
-		got := p.as(q.User).do(q.Method, q.Path, body, "Idempotency-Key", q.Key)
-		want := answer{t: t, status: q.Status, body: q.Answer}
+		got := p.as(q.User).Do(q.Method, q.Path, body, "Idempotency-Key", q.Key)
+		want := &servetest.Reply{T: t, Status: q.Status, Body: q.Answer}
 		switch {
 		case strings.HasPrefix(q.Path, "/events"):
-			want.body = strings.ReplaceAll(want.body, `\u0000`, "\uFFFD")                                  // as webhooks get them now
-			got.body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.body, `$1"`) // which says more now
+			want.Body = strings.ReplaceAll(want.Body, `\u0000`, "\uFFFD")                                  // as webhooks get them now
+			got.Body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.Body, `$1"`) // which says more now
 		case strings.Contains(q.Path, "/entries"):
-			got.body = regexp.MustCompile(`,"(counterparties|recipient|range)":("[^"]*"|\[[^\]]*\]|{[^}]*})`).ReplaceAllString(got.body, "") // which are new
-			got.body = regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`).ReplaceAllString(got.body, "$1")       // their parent's
+			got.Body = regexp.MustCompile(`,"(counterparties|recipient|range)":("[^"]*"|\[[^\]]*\]|{[^}]*})`).ReplaceAllString(got.Body, "") // which are new
+			got.Body = regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`).ReplaceAllString(got.Body, "$1")       // their parent's
 		case q.Path == "/transfers:batch":
-			want.body = strings.ReplaceAll(want.body, `"replayed":false`, `"replayed":true`)
+			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)
 		}
-		if diff := cmp.Diff(untraced(want), strings.TrimSpace(untraced(got))); diff != "" || got.status != q.Status {
-			t.Errorf("%s %s under %q: %d, want %d; mismatch (-want +got):\n%s", q.Method, q.Path, q.Key, got.status, q.Status, diff)
+		if diff := cmp.Diff(untraced(want), strings.TrimSpace(untraced(got))); diff != "" || got.Status != q.Status {
+			t.Errorf("%s %s under %q: %d, want %d; mismatch (-want +got):\n%s", q.Method, q.Path, q.Key, got.Status, q.Status, diff)
 		}
-		if replayed := got.header.Get("Idempotency-Replayed"); (replayed == "true") != (q.Key != "") {
-			t.Errorf("%s %s under %q: replayed %q", q.Method, q.Path, q.Key, replayed)
+		if replayed(got) != (q.Key != "") {
+			t.Errorf("%s %s under %q: replayed %v", q.Method, q.Path, q.Key, replayed(got))
 		}
 	}
 	ana := p.as("ana")
 	ana.wantBalances("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop", "4020 0 4020")
-	ana.transfer(object{"from": "ana", "to": "bo", "amount": won(1)})
+	ana.transfer(move("ana", "bo", 1))
 	ana.wantBalances("ana", "92470 3002 89468", "bo", "2611 0 2611")
 }
 
 // TestStoredWithDamagedSnapshot: pay rebuilds the ledger from its log, and replaces the snapshot.
 func TestStoredWithDamagedSnapshot(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
-	if err := os.Truncate(filepath.Join(dir, "shard-1", "00000000000000000029.snapshot"), 5000); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Truncate(filepath.Join(dir, "shard-1", "00000000000000000029.snapshot"), 5000))
 	t.Run("start", func(t *testing.T) {
 		p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false")
 		p.as("ana").wantBalances("bank", "100001 0 100001", "bo", "2610 0 2610", "shop", "4020 0 4020")
 	})
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
-	if _, err := offline([]string{"verify"}, func(name string) string { return env[name] }, io.Discard); err != nil {
-		t.Errorf("verify after the start: %v", err)
+	output(t, node.Verify, env)
+}
+
+// TestStoredCommands checks that verify and export write what version 69627d4 wrote for its own
+// ledger, which has escrows, an account of a user, UTC offsets, long texts and a snapshot.
+func TestStoredCommands(t *testing.T) {
+	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
+	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
+	for file, got := range map[string]string{"verify.txt": output(t, node.Verify, env), "export.txt": output(t, node.Export, env)} {
+		want, err := os.ReadFile(filepath.Join(dir, file))
+		must(t, err)
+		if diff := cmp.Diff(string(want), got); diff != "" {
+			t.Errorf("%s mismatch (-want +got):\n%s", file, diff)
+		}
 	}
 }

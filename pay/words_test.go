@@ -6,24 +6,22 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/serve/servetest"
 	"dongne/pay/ledger"
 )
 
 // TestWords: a refusal names what is wrong, also where the request left out what it could.
 func TestWords(t *testing.T) {
-	p := start(t)
-	ana := p.as("ana")
-	ana.account("ana", 1000)
-	ana.account("bo", 0)
+	_, ana := startFunded(t)
 	ana.account("shut", 0)
 	ana.account("dan", 0)
-	paid := ana.transfer(object{"from": "ana", "to": "bo", "amount": won(100)}).ID
-	ana.transfer(object{"from": "bo", "to": "ana", "amount": won(60)})
-	hold := ana.transfer(object{"from": "ana", "to": "shut", "amount": won(10), "hold": true}).ID
-	ana.do("PATCH", "/accounts/shut", `{"closed":true}`).want(200, "")
-	taken := ana.transfer(object{"from": "ana", "to": "dan", "amount": won(10), "hold": true}).ID
-	capture := decode[transferJSON](ana.do("POST", "/transfers/"+taken+"/capture", object{}).want(201, "")).ID
-	several := ana.transfer(object{"legs": []object{{"account": "ana", "amount": won(-5)}, {"account": "bo", "amount": won(-5)}, {"account": "dan", "amount": won(10)}}}).ID
+	paid := ana.transfer(move("ana", "bo", 100)).ID
+	ana.transfer(move("bo", "ana", 60))
+	hold := ana.transfer(move("ana", "shut", 10, "hold", true)).ID
+	ana.Patch("/accounts/shut", `{"closed":true}`).Want(200)
+	taken := ana.transfer(move("ana", "dan", 10, "hold", true)).ID
+	capture := servetest.Decode[transferJSON](ana.Post("/transfers/"+taken+"/capture", object{}).Want(201)).ID
+	several := ana.transfer(legs("ana", -5, "bo", -5, "dan", 10)).ID
 	for _, test := range []struct {
 		path   string
 		body   any
@@ -39,10 +37,10 @@ func TestWords(t *testing.T) {
 		{"/accounts", object{"id": "민지", "currency": "KRW"}, 400, "request-invalid", `has '민'`},
 		{"/accounts", object{"id": strings.Repeat("가", 30), "currency": "KRW"}, 400, "request-invalid", `has '가'`},
 		{"/accounts", object{"id": strings.Repeat("a", 65), "currency": "KRW"}, 400, "request-invalid", "65 characters"},
-		{"/transfers", object{"legs": []object{{"account": "ana", "amount": won(0)}, {"account": "bo", "amount": won(1)}}}, 400, "legs-invalid", "less than 0"},
+		{"/transfers", legs("ana", 0, "bo", 1), 400, "legs-invalid", "less than 0"},
 	} {
-		if a := ana.do("POST", test.path, test.body).want(test.status, test.code); !strings.Contains(a.problem().Detail, test.words) {
-			t.Errorf("POST %s %v: %q, want something about %q", test.path, test.body, a.problem().Detail, test.words)
+		if a := ana.Post(test.path, test.body).WantProblem(test.status, test.code); !strings.Contains(problemOf(a).Detail, test.words) {
+			t.Errorf("POST %s %v: %q, want something about %q", test.path, test.body, problemOf(a).Detail, test.words)
 		}
 	}
 }
@@ -61,17 +59,17 @@ func TestWordsAcrossShards(t *testing.T) {
 	ana.account(there[0], 0)
 	ana.account(there[1], 0)
 	nowhere := there[2]
-	hold := ana.transfer(object{"from": "ana", "to": there[0], "amount": won(100), "hold": true}).ID
+	hold := ana.transfer(move("ana", there[0], 100, "hold", true)).ID
 	legs := []object{{"account": there[0], "amount": won(1)}, {"account": nowhere, "amount": won(1)}, {"account": there[1], "amount": won(1)}}
-	refused := ana.do("POST", "/transfers/"+hold+"/capture", object{"legs": legs}).want(404, "account-unknown")
-	if !strings.Contains(refused.body, nowhere) {
-		t.Errorf("the refusal is not about %s: %s", nowhere, refused.body)
+	refused := ana.Post("/transfers/"+hold+"/capture", object{"legs": legs}).WantProblem(404, "account-unknown")
+	if !strings.Contains(refused.Body, nowhere) {
+		t.Errorf("the refusal is not about %s: %s", nowhere, refused.Body)
 	}
-	stray := object{"from": "ana", "to": nowhere, "amount": won(5), "hold": true}
-	if a := ana.do("POST", "/transfers", stray).want(404, "account-unknown"); !strings.Contains(a.body, nowhere) {
-		t.Errorf("the refusal is not about %s: %s", nowhere, a.body)
+	stray := move("ana", nowhere, 5, "hold", true)
+	if a := ana.Post("/transfers", stray).WantProblem(404, "account-unknown"); !strings.Contains(a.Body, nowhere) {
+		t.Errorf("the refusal is not about %s: %s", nowhere, a.Body)
 	}
-	results := decode[pageOf[batchJSON]](ana.batch([]object{stray, {"from": "ana", "to": there[0], "amount": won(5), "hold": true}})).Items
+	results := ana.batch([]object{stray, move("ana", there[0], 5, "hold", true)})
 	if got, want := codes(results), "404 account-unknown, 201"; got != want {
 		t.Errorf("batch = %s, want %s", got, want)
 	}
@@ -87,15 +85,15 @@ func TestLongTexts(t *testing.T) {
 	for i := range 4 {
 		to := fmt.Sprint("a", i)
 		ana.account(to, 0)
-		made := ana.transfer(object{"from": "ana", "to": to, "amount": won(1), "memo": memo, "reference": reference})
+		made := ana.transfer(move("ana", to, 1, "memo", memo, "reference", reference))
 		if made.Memo != memo || made.Reference != reference {
 			t.Errorf("%+v", made)
 		}
-		if lines := decode[statementJSON](ana.do("GET", "/accounts/"+to+"/entries", nil).want(200, "")).Items; len(lines) != 1 || lines[0].Memo != memo {
+		if lines := get[statementJSON](ana, "/accounts/"+to+"/entries").Items; len(lines) != 1 || lines[0].Memo != memo {
 			t.Errorf("the statement of %s has %+v", to, lines)
 		}
 	}
-	if got := decode[pageOf[transferJSON]](ana.do("GET", "/transfers?reference="+reference, nil).want(200, "")).Items; len(got) != 4 {
+	if got := get[pageOf[transferJSON]](ana, "/transfers?reference="+reference).Items; len(got) != 4 {
 		t.Errorf("%d transfers are found, want 4", len(got))
 	}
 }
@@ -105,14 +103,14 @@ func TestQuestions(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
 	ana.account("ana", 1000)
-	ana.do("GET", "/events?cursor=3", nil).want(400, "query-invalid") // it is after
-	ana.do("GET", "/accounts?user=ana", nil).want(400, "query-invalid")
-	ana.do("GET", "/accounts/ana/entries?since=2020-01-01T00:00:00Z", nil).want(400, "query-invalid")
-	if page := decode[statementJSON](ana.do("GET", "/accounts/ana/entries?to=1970-01-01T00:00:00Z", nil).want(200, "")); len(page.Items) != 0 {
+	ana.Get("/events?cursor=3").WantProblem(400, "query-invalid") // it is after
+	ana.Get("/accounts?user=ana").WantProblem(400, "query-invalid")
+	ana.Get("/accounts/ana/entries?since=2020-01-01T00:00:00Z").WantProblem(400, "query-invalid")
+	if page := get[statementJSON](ana, "/accounts/ana/entries?to=1970-01-01T00:00:00Z"); len(page.Items) != 0 {
 		t.Errorf("entries before 1970: %v", page.Items)
 	}
 	tomorrow := time.Now().Add(24 * time.Hour).In(time.FixedZone("", 9*3600)).Format(time.RFC3339) // with a + that nobody escapes
-	if page := decode[statementJSON](ana.do("GET", "/accounts/ana/entries?to="+tomorrow, nil).want(200, "")); len(page.Items) != 1 {
+	if page := get[statementJSON](ana, "/accounts/ana/entries?to="+tomorrow); len(page.Items) != 1 {
 		t.Errorf("entries until %s: %v", tomorrow, page.Items)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"dongne/internal/outbox"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 

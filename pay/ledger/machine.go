@@ -69,9 +69,6 @@ func (m Machine) Apply(b *sharedlog.Batch) [][]Result {
 	return results
 }
 
-// Abandon implements sharedlog.StateMachine.
-func (m Machine) Abandon() {}
-
 // Snapshot implements sharedlog.StateMachine.
 func (m Machine) Snapshot() ([]byte, bool) { return m.State.Snapshot(), true }
 

@@ -650,32 +650,6 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// TestModelSeeds is the same by seeds, and longer; it says how often each thing happened, and fails if one never did
-// (testsize.Fewer: usually it ends when all did).
-func TestModelSeeds(t *testing.T) {
-	var wanted []string
-	for _, c := range Codes() {
-		if c != LinkedAcross && c != Cancelled {
-			wanted = append(wanted, c.String())
-		}
-	}
-	for kind := kindOpenAccount; kind <= kindUseKey; kind++ {
-		wanted = append(wanted, fmt.Sprintf("kind %d: ", kind))
-	}
-	wanted = append(wanted, fmt.Sprintf("kind %d: %v", kindRefuse, AccountUnknown))
-	untilSeen(t, 60, wanted, func(seed uint64, seen map[string]int) error {
-		count := func(s *State, at sharedlog.Position, requests []Request) []Result {
-			results := s.Apply(at, requests)
-			for i, result := range results {
-				seen[fmt.Sprintf("kind %d: %v", kindOf(requests[i].Do), result.Refused)]++
-				seen[result.Refused.String()]++
-			}
-			return results
-		}
-		return newHistory(seededDice(seed), count).run(150)
-	})
-}
-
 // untilSeen runs seeds: all in the long runs, and usually as many as it takes until everything that is wanted was seen. It fails if
 // something never is.
 func untilSeen(t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error) {

@@ -1,3 +1,5 @@
+//go:build system
+
 package ledger
 
 import (
@@ -5,7 +7,6 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testsize"
 )
 
 // mutant is a ledger with one mistake: it does something to requests before they are applied, or to the state afterwards.
@@ -215,12 +216,12 @@ func catchers() map[string]uint64 {
 
 // TestMutants runs the model's histories against every mutant, which must be caught by one of the seeds.
 func TestMutants(t *testing.T) {
-	for name, m := range testsize.Some(mutants()) {
+	for name, m := range mutants() {
 		t.Run(name, func(t *testing.T) {
 			caught(t, catchers()[name], func(seed uint64) error { return newHistory(seededDice(seed), m.apply).run(120) })
 		})
 	}
-	for name, damage := range testsize.Some(snapshotMutants()) {
+	for name, damage := range snapshotMutants() {
 		t.Run("snapshot "+name, func(t *testing.T) {
 			caught(t, 0, func(seed uint64) error {
 				h := newHistory(seededDice(seed), rightly)
@@ -255,4 +256,69 @@ func caught(t *testing.T, first uint64, run func(seed uint64) error) {
 		}
 	}
 	t.Errorf("not caught by %d seeds", mutantSeedsMax)
+}
+
+// afterAbort is what goes wrong when a transfer of this kind is aborted; payment is of what it acted on.
+func afterAbort(kind recordKind, do func(s *State, d *Decide, r *record, payment *payment)) mutant {
+	return mutant{after: func(s *State, q *Request, result Result) {
+		if d, r := decidedNow(s, q, result); r != nil && !d.Commit && r.kind == kind {
+			do(s, d, r, s.payments[r.parent])
+		}
+	}}
+}
+
+// shardMutants are mistakes of transfers between shards.
+func shardMutants() map[string]mutant {
+	return map[string]mutant{
+		"commits what was rejected": before(func(_ *Request, d *Decide) { d.Commit = true }),
+		"finishes what was aborted": before(func(_ *Request, f *Finish) { f.Commit = true }),
+		"drops what was committed":  before(func(_ *Request, f *Finish) { f.Commit = false }),
+		"counts what failed":        before(func(_ *Request, d *Decide) { d.Unspend = false }),
+		"prepares for anybody":      before(func(q *Request, _ *Prepare) { q.Any = true }),
+		"prepares again":            after(func(s *State, f *Finish, _ Result) { delete(s.parts, f.Transfer) }),
+		"cancels what was prepared": after(func(s *State, prepare *Prepare, _ Result) {
+			if p := s.parts[prepare.Transfer]; prepare.Cancel && p != nil && p.pending {
+				*p = part{code: Cancelled}
+			}
+		}),
+		"a key that says it succeeded": afterAbort(recTransfer, func(s *State, d *Decide, r *record, _ *payment) {
+			for n := range s.keys.n {
+				if k := s.keys.at(uint32(n)); k.code == d.Code && k.record == 0 {
+					k.code, k.record = 0, d.Transfer.Record
+				}
+			}
+		}),
+		"reopens what was ended": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
+			if payment.over != statusPosted && payment.remaining == 0 {
+				payment.voided, payment.remaining, payment.status = payment.voided-r.amount, r.amount, statusHeld
+				a := s.accounts.at(s.find(payment.payer))
+				a.held += reserved(a, r.amount)
+			}
+		}),
+		"does not reopen": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
+			if payment.remaining > 0 {
+				s.free(payment, statusVoided)
+				payment.settle()
+			}
+		}),
+		"a final capture that failed is final": after(func(s *State, c *Capture, result Result) {
+			if r := s.payments[c.Transfer.Record]; c.Final && result.Settling && !result.Replayed && r != nil {
+				s.free(r, statusVoided)
+			}
+		}),
+		"refunds that failed count": afterAbort(recRefund, func(s *State, d *Decide, r *record, payment *payment) {
+			if len(payment.receivedBy) == 1 {
+				payment.refunded, payment.receivedBy[0].back = payment.refunded+r.amount, payment.receivedBy[0].back+r.amount
+			}
+		}),
+	}
+}
+
+// TestShardMutants runs worlds against every mutant, which must be caught by one of the seeds.
+func TestShardMutants(t *testing.T) {
+	for name, m := range shardMutants() {
+		t.Run(name, func(t *testing.T) {
+			caught(t, catchers()[name], func(seed uint64) error { return newWorld(seededDice(seed), m.apply, 2+int(seed%3)).run(400) })
+		})
+	}
 }

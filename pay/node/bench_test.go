@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"dongne/pay/ledger"
-	"dongne/pay/node"
 )
 
 // BenchmarkTransfer is durable transfers by so many callers at once, without HTTP: between accounts at random, and all from
@@ -21,11 +20,7 @@ func BenchmarkTransfer(b *testing.B) {
 
 func benchTransfer(b *testing.B, hot bool, callers int) {
 	const accounts = 1000
-	n, err := node.Open(b.Context(), config(b.TempDir(), 1))
-	if err != nil {
-		b.Fatal(err)
-	}
-	c := &client{t: b, node: n}
+	c := open(b, config(b.TempDir(), 1))
 	c.open("cash", ledger.Settings{Asset: true})
 	for i := range accounts {
 		c.open(fmt.Sprint("a", i), ledger.Settings{Overdraft: true})
@@ -43,8 +38,8 @@ func benchTransfer(b *testing.B, hot bool, callers int) {
 			if !hot {
 				q = move(fmt.Sprint("a", (i*7)%accounts), fmt.Sprint("a", (i*7+1)%accounts), 1)
 			}
-			q.Key, q.By, q.Any = ledger.NewKey("b", fmt.Sprint(i)), "b", true
-			if answer, err := n.Do(b.Context(), q, 0); err != nil || answer.Refused != 0 {
+			q = keyed(q, i)
+			if answer, err := c.Do(b.Context(), q, 0); err != nil || answer.Refused != 0 {
 				b.Errorf("%+v, %v", answer, err)
 				return
 			}
@@ -52,7 +47,5 @@ func benchTransfer(b *testing.B, hot bool, callers int) {
 	})
 	b.StopTimer()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "transfers/s")
-	if err := n.Close(); err != nil {
-		b.Fatal(err)
-	}
+	c.stop()
 }

@@ -1,9 +1,7 @@
 package node_test
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"strings"
@@ -11,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 
@@ -19,35 +18,67 @@ import (
 
 var krw = ledger.Currency{'K', 'R', 'W'}
 
-// patience is how long a test waits for what must come: a test that passes never waits that long.
-const patience = time.Minute
-
 func config(dir string, shards int) node.Config {
 	return node.Config{Name: "test", Store: "file", Dir: dir, Shards: shards, Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2)),
-		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), AnswerMax: patience}
+		Logger: slog.New(slog.DiscardHandler), AnswerMax: testwait.Timeout}
 }
 
-func open(t *testing.T, c node.Config) *node.Node {
+// client sends requests to one node as the bank.
+type client struct {
+	*node.Node
+	t      testing.TB
+	config node.Config
+	keys   int // how many it has made up
+}
+
+func open(t testing.TB, config node.Config) *client {
 	t.Helper()
-	n, err := node.Open(t.Context(), c)
+	c := &client{t: t, config: config}
+	c.start()
+	return c
+}
+
+// openBank is open, followed by opening an asset account "cash" and an empty account "a".
+func openBank(t testing.TB, config node.Config) *client {
+	t.Helper()
+	c := open(t, config)
+	c.open("cash", ledger.Settings{Asset: true})
+	c.open("a", ledger.Settings{})
+	return c
+}
+
+func (c *client) start() {
+	c.t.Helper()
+	var err error
+	c.Node, err = node.Open(c.t.Context(), c.config)
+	must(c.t, err)
+}
+
+func (c *client) stop() {
+	c.t.Helper()
+	must(c.t, c.Close())
+}
+
+// verify stops the node, verifies its logs and returns the report.
+func (c *client) verify() string {
+	c.t.Helper()
+	c.stop()
+	var report strings.Builder
+	must(c.t, node.Verify(c.t.Context(), c.config, &report))
+	return report.String()
+}
+
+// keyed returns q as a request of the bank with the given key.
+func keyed(q ledger.Request, key ...any) ledger.Request {
+	q.Key, q.By, q.Any = ledger.NewKey("bank", fmt.Sprint(key...)), "bank", true
+	return q
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return n
-}
-
-func shut(t *testing.T, n *node.Node) {
-	t.Helper()
-	if err := n.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
-// client asks one node, under keys that count.
-type client struct {
-	t    testing.TB
-	node *node.Node
-	keys int
 }
 
 func (c *client) do(q ledger.Request) node.Answer {
@@ -57,7 +88,7 @@ func (c *client) do(q ledger.Request) node.Answer {
 		q.Key = ledger.NewKey("bank", fmt.Sprint(c.keys))
 	}
 	q.By, q.Any = "bank", true
-	answer, err := c.node.Do(c.t.Context(), q, 0)
+	answer, err := c.Do(c.t.Context(), q, 0)
 	if err != nil {
 		c.t.Fatalf("%+v: %v", q, err)
 	}
@@ -84,10 +115,8 @@ func (c *client) balances(accounts ...string) map[string]string {
 	c.t.Helper()
 	balances := make(map[string]string)
 	for _, id := range accounts {
-		a, err := c.node.Account(c.t.Context(), id)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		a, err := c.Account(c.t.Context(), id)
+		must(c.t, err)
 		balances[id] = a.Posted.Amount
 	}
 	return balances
@@ -95,9 +124,7 @@ func (c *client) balances(accounts ...string) map[string]string {
 
 // TestBetweenShards moves money among accounts of three shards by all kinds of requests, and looks at every end of it.
 func TestBetweenShards(t *testing.T) {
-	dir := t.TempDir()
-	n := open(t, config(dir, 3))
-	c := &client{t: t, node: n}
+	c := open(t, config(t.TempDir(), 3))
 	accounts := []string{"cash", "a", "b", "c", "d", "e", "f"}
 	homes := map[int]bool{}
 	for _, id := range accounts {
@@ -144,7 +171,7 @@ func TestBetweenShards(t *testing.T) {
 		if answer := c.do(ledger.Request{Do: &ledger.Refund{Transfer: id, Amount: 5}}); answer.Refused != 0 {
 			t.Errorf("refund: %+v", answer)
 		}
-		got, err := n.Transfer(t.Context(), "tr_"+id.String())
+		got, err := c.Transfer(t.Context(), "tr_"+id.String())
 		if err != nil || got.Status != "captured" || got.Captured.Amount != "20" || got.Voided.Amount != "10" || got.Refunded.Amount != "5" || got.Remaining.Amount != "0" {
 			t.Errorf("hold of %s: %+v, %v", payee, got, err)
 		}
@@ -153,30 +180,21 @@ func TestBetweenShards(t *testing.T) {
 	if diff := cmp.Diff(want, c.balances(accounts...)); diff != "" {
 		t.Errorf("balances (-want +got)\n%s", diff)
 	}
-	shut(t, n)
-	var report bytes.Buffer
-	if err := node.Verify(t.Context(), config(dir, 3), &report); err != nil {
-		t.Fatalf("Verify: %v\n%s", err, &report)
-	}
-	if !strings.HasSuffix(report.String(), "valid\n") {
-		t.Errorf("Verify says\n%s", &report)
+	if report := c.verify(); !strings.HasSuffix(report, "\nvalid\n") {
+		t.Errorf("Verify wrote\n%s", report)
 	}
 }
 
 // TestSameKeyAtOnce: of many requests under one key at once, one has the effect, and all that are answered hear the same.
 func TestSameKeyAtOnce(t *testing.T) {
 	for _, shards := range []int{1, 4} {
-		n := open(t, config(t.TempDir(), shards))
-		c := &client{t: t, node: n}
-		c.open("cash", ledger.Settings{Asset: true})
-		c.open("a", ledger.Settings{})
-		q := move("cash", "a", 10)
-		q.Key, q.By, q.Any = ledger.NewKey("bank", "once"), "bank", true
+		c := openBank(t, config(t.TempDir(), shards))
+		q := keyed(move("cash", "a", 10), "once")
 		ids := make([]string, 32)
 		var group sync.WaitGroup
 		for i := range ids {
 			group.Go(func() {
-				answer, err := n.Do(t.Context(), q, patience)
+				answer, err := c.Do(t.Context(), q, testwait.Timeout)
 				if err != nil || answer.Refused != 0 {
 					t.Errorf("%+v, %v", answer, err)
 					return
@@ -203,15 +221,14 @@ func TestSameKeyAtOnce(t *testing.T) {
 		if got := c.balances("a"); got["a"] != "10" {
 			t.Errorf("a has %s, want 10", got["a"])
 		}
-		shut(t, n)
+		c.stop()
 	}
 }
 
 // TestFailedCountsNot: what another shard refuses does not count towards the payer's limit of the day.
 func TestFailedCountsNot(t *testing.T) {
-	n := open(t, config(t.TempDir(), 8))
-	defer shut(t, n)
-	c := &client{t: t, node: n}
+	c := open(t, config(t.TempDir(), 8))
+	defer c.stop()
 	c.open("cash", ledger.Settings{Asset: true, PerDay: 100})
 	for i := range 9 { // at least one is of another shard
 		if answer := c.do(move("cash", fmt.Sprint("ghost", i), 100)); answer.Refused != ledger.AccountUnknown {

@@ -1,7 +1,8 @@
+//go:build system
+
 package node
 
 import (
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"strings"
@@ -20,7 +21,8 @@ func TestAnsweredByAnother(t *testing.T) {
 	cluster := etcdtest.Start(t, 1)
 	start := func(seed uint64) *Node {
 		n, err := Open(t.Context(), Config{Name: "test", Store: "etcd://" + strings.Join(cluster.Endpoints(), ","), Dir: t.TempDir(),
-			Shards: 2, Now: time.Now, Rand: rand.New(rand.NewPCG(seed, 0)), Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), AnswerMax: time.Minute})
+			Shards: 2, Now: time.Now, Rand: rand.New(rand.NewPCG(seed, 0)), Logger: slog.New(slog.DiscardHandler),
+			PollEvery: time.Hour, AnswerMax: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,20 +69,6 @@ func TestAnsweredByAnother(t *testing.T) {
 	if payee, err := b.Account(t.Context(), accounts[1]); err != nil || payee.Posted.Amount != "5" {
 		t.Errorf("after the answer the payee has %s, %v; want 5", payee.Posted.Amount, err)
 	}
-}
-
-// Rest ends the loops of a node: it is then as between two rounds of them.
-func (n *Node) Rest() {
-	n.stop()
-	n.loops.Wait()
-}
-
-// Upkeep does what the loops do, once.
-func (n *Node) Upkeep(t *testing.T) {
-	t.Helper()
-	n.Rest()
-	n.expire(t.Context())
-	n.recover(t.Context())
 }
 
 // allButFinish takes all steps of a transfer between shards but the last.

@@ -2,13 +2,12 @@ package node_test
 
 import (
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
+	"dongne/internal/testwait"
 	"dongne/pay/ledger"
 )
 
@@ -20,10 +19,7 @@ func TestUnstorableText(t *testing.T) {
 		var e struct {
 			Data struct{ Memo, Reference string }
 		}
-		body, err := io.ReadAll(r.Body)
-		if err == nil {
-			err = json.Unmarshal(body, &e)
-		}
+		err := json.NewDecoder(r.Body).Decode(&e)
 		if text := e.Data.Memo + " " + e.Data.Reference; err != nil || strings.Contains(text, "\x00") {
 			w.WriteHeader(http.StatusInternalServerError) // unsupported Unicode escape sequence
 			heard <- "refused"
@@ -34,11 +30,8 @@ func TestUnstorableText(t *testing.T) {
 	defer receiver.Close()
 	conf := config(t.TempDir(), 1)
 	conf.WebhooksPrivate = true
-	n := open(t, conf)
-	c := &client{t: t, node: n}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
-	if _, _, err := n.Webhooks().Create(t.Context(), "bank", "w", receiver.URL, nil); err != nil {
+	c := openBank(t, conf)
+	if _, _, err := c.Webhooks().Create(t.Context(), "bank", "w", receiver.URL, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, memo := range []string{"for\x00you", `\u0000`, "behind"} {
@@ -49,14 +42,9 @@ func TestUnstorableText(t *testing.T) {
 		}
 	}
 	for _, want := range []string{"for\uFFFDyou rfor\uFFFDyou", `\u0000 r\u0000`, "behind rbehind"} {
-		select {
-		case got := <-heard:
-			if got != want {
-				t.Fatalf("the webhook got %q, want %q", got, want)
-			}
-		case <-time.After(patience):
-			t.Fatalf("the webhook did not get %q", want)
+		if got := testwait.Receive(t, "a delivery", heard); got != want {
+			t.Fatalf("the webhook got %q, want %q", got, want)
 		}
 	}
-	shut(t, n)
+	c.stop()
 }

@@ -12,10 +12,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
 )
@@ -24,51 +26,35 @@ import (
 func began(t *testing.T, c node.Config, shard int, requests ...ledger.Request) {
 	t.Helper()
 	s, err := store.Open(c.Store, c.Dir, "pay")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	engine, _, err := s.Log(t.Context(), fmt.Sprint("shard-", shard))
-	if err != nil {
-		t.Fatal(err)
-	}
-	log, err := live.Open(t.Context(), engine, ledger.Machine{State: ledger.NewState(shard, c.Shards)}, live.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	log, err := live.Start(t.Context(), engine, ledger.Machine{State: ledger.NewState(shard, c.Shards)}, live.Options{})
+	must(t, err)
 	for _, q := range requests {
 		if results, err := log.Propose(t.Context(), ledger.NewCall(q)); err != nil || results[0].Refused != 0 {
 			t.Fatalf("%+v: %+v, %v", q, results, err)
 		}
 	}
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := engine.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.Close())
 }
 
-// until waits for an event of a type, and returns its data.
-func until(t *testing.T, n *node.Node, typ string) ledger.Transfer {
+// until waits for an event of a type.
+func (c *client) until(typ string) {
+	t := c.t
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	for cursor := ""; ; {
-		events, next, err := n.Events(cursor, 100)
-		if err != nil {
-			t.Fatal(err)
-		}
+		events, next, err := c.Events(cursor, 100)
+		must(t, err)
 		for _, e := range events {
 			if e.Type == typ {
-				var body struct{ Data ledger.Transfer }
-				if err := json.Unmarshal(e.Body, &body); err != nil {
-					t.Fatal(err)
-				}
-				return body.Data
+				return
 			}
 		}
-		if cursor = next; n.Wait(ctx, cursor) != nil {
-			t.Fatalf("no event %s within %v", typ, patience)
+		if cursor = next; c.Wait(ctx, cursor) != nil {
+			t.Fatalf("no event %s within %v", typ, testwait.Timeout)
 		}
 	}
 }
@@ -77,7 +63,8 @@ func until(t *testing.T, n *node.Node, typ string) ledger.Transfer {
 // nothing had happened.
 func TestRecovery(t *testing.T) {
 	for _, step := range []string{"began", "prepared", "decided"} {
-		t.Run(step, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			t.Log(step)
 			conf := config(t.TempDir(), 2)
 			q, id := left(t, conf)
 			from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
@@ -89,19 +76,16 @@ func TestRecovery(t *testing.T) {
 				began(t, conf, ledger.ShardOf(from, 2), ledger.Request{Do: &ledger.Decide{Transfer: id, Commit: true}})
 			}
 			conf.Now = func() time.Time { return time.Now().Add(time.Minute) }
-			n := open(t, conf)
-			c := &client{t: t, node: n, keys: 100}
-			until(t, n, "dongne.pay.portion.finished")
+			c := open(t, conf)
+			c.keys = 100
+			c.until("dongne.pay.portion.finished")
 			if got := c.balances(from, to); got[from] != "70" || got[to] != "70" {
 				t.Errorf("balances %v, want 70 both", got)
 			}
 			if answer := c.do(q); !answer.Replayed || answer.Transfer.ID != "tr_"+id.String() || answer.Transfer.Status != "posted" {
 				t.Errorf("the key is answered with %+v", answer)
 			}
-			shut(t, n)
-			if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err != nil {
-				t.Error(err)
-			}
+			c.verify()
 		})
 	}
 }
@@ -109,17 +93,16 @@ func TestRecovery(t *testing.T) {
 // left opens two accounts of different shards, and begins a transfer between them that nobody goes on with.
 func left(t *testing.T, conf node.Config) (ledger.Request, ledger.ID) {
 	t.Helper()
-	n := open(t, conf)
-	c := &client{t: t, node: n}
-	from, to := "cash", "a"
-	for i := 0; ledger.ShardOf(from, 2) == ledger.ShardOf(to, 2); i++ {
-		to = fmt.Sprint("a", i)
+	c := open(t, conf)
+	const from = "cash"
+	to := "a"
+	for ledger.ShardOf(from, 2) == ledger.ShardOf(to, 2) {
+		to += "a"
 	}
 	c.open(from, ledger.Settings{Asset: true})
 	c.open(to, ledger.Settings{})
-	shut(t, n)
-	q := move(from, to, 70)
-	q.Key, q.By, q.Any = ledger.NewKey("bank", "left"), "bank", true
+	c.stop()
+	q := keyed(move(from, to, 70), "left")
 	began(t, conf, ledger.ShardOf(from, 2), q)
 	return q, openRecord(t, conf)
 }
@@ -128,14 +111,10 @@ func left(t *testing.T, conf node.Config) (ledger.Request, ledger.ID) {
 func openRecord(t *testing.T, c node.Config) ledger.ID {
 	t.Helper()
 	var journal bytes.Buffer
-	if err := node.Export(t.Context(), c, &journal); err != nil {
-		t.Fatal(err)
-	}
+	must(t, node.Export(t.Context(), c, &journal))
 	for line := range strings.Lines(journal.String()) {
 		var e struct{ Type, Subject string }
-		if err := json.Unmarshal([]byte(line), &e); err != nil {
-			t.Fatal(err)
-		}
+		must(t, json.Unmarshal([]byte(line), &e))
 		if id, ok := ledger.ParseTransfer(e.Subject); ok && e.Type == "dongne.pay.transfer.settling" {
 			return id
 		}
@@ -150,8 +129,8 @@ func TestCancel(t *testing.T) {
 	q, id := left(t, conf)
 	from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
 	conf.Now = func() time.Time { return time.Now().Add(-time.Hour) } // nothing is old enough for recovery
-	n := open(t, conf)
-	c := &client{t: t, node: n, keys: 100}
+	c := open(t, conf)
+	c.keys = 100
 	for i, key := range []string{"void", "void", "another"} {
 		void := ledger.Request{Key: ledger.NewKey("bank", key), Do: &ledger.Void{Transfer: id}}
 		if answer := c.do(void); answer.Refused != 0 || answer.Transfer.Status != "failed" || answer.Replayed != (i == 1) {
@@ -169,70 +148,53 @@ func TestCancel(t *testing.T) {
 	if got := c.balances(from, to); got[from] != "0" || got[to] != "0" {
 		t.Errorf("balances %v, want none", got)
 	}
-	shut(t, n)
+	c.stop()
 }
 
 // TestExpiry: holds and claimables end when their time has come, without anybody asking.
-func TestExpiry(t *testing.T) {
-	var ahead atomic.Int64
-	conf := config(t.TempDir(), 1)
-	conf.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	n := open(t, conf)
-	c := &client{t: t, node: n}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+func TestExpiry(t *testing.T) { synctest.Test(t, testExpiry) }
+
+func testExpiry(t *testing.T) {
+	conf, ahead := configAhead(t)
+	c := openBank(t, conf)
 	c.do(move("cash", "a", 100))
 	c.do(ledger.Request{Do: &ledger.Hold{Move: legs("a", "cash", 60), Expires: conf.Now().Add(10 * time.Minute).UnixNano()}})
 	ahead.Store(int64(30 * time.Minute))
-	until(t, n, "dongne.pay.transfer.expired")
+	c.until("dongne.pay.transfer.expired")
 	kept := c.do(ledger.Request{Do: &ledger.Claimable{
 		Move: ledger.Move{Currency: krw, Legs: []ledger.Leg{{Account: "a", Amount: -90}}}, Expires: conf.Now().Add(10 * time.Minute).UnixNano(), Recipient: "bob"}})
 	ahead.Store(int64(time.Hour))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for {
-		end := n.End()
-		got, err := n.Transfer(ctx, kept.Transfer.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got.Status == "expired" {
-			break
-		}
-		if err := n.Wait(ctx, end); err != nil {
-			t.Fatalf("it is %s for ever: %v", got.Status, err)
-		}
-	}
-	if a, err := n.Account(ctx, "a"); err != nil || a.Posted.Amount != "100" || a.Held.Amount != "0" {
+	testwait.Eventually(t, "the claimable transfer has expired", func() bool {
+		got, err := c.Transfer(t.Context(), kept.Transfer.ID)
+		must(t, err)
+		return got.Status == "expired"
+	})
+	if a, err := c.Account(t.Context(), "a"); err != nil || a.Posted.Amount != "100" || a.Held.Amount != "0" {
 		t.Errorf("a = %+v, %v", a, err)
 	}
-	shut(t, n)
+	c.stop()
 }
 
 // TestClockOnceAhead: a ledger was open once with a clock that was years ahead. That ends no hold, and once the clock is right, so is
 // everything that is written from then on.
 func TestClockOnceAhead(t *testing.T) {
-	var ahead atomic.Int64
-	conf := config(t.TempDir(), 1)
-	conf.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	c := &client{t: t, node: open(t, conf)}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+	conf, ahead := configAhead(t)
+	c := openBank(t, conf)
 	c.do(move("cash", "a", 100))
 	hold := ledger.Request{Do: &ledger.Hold{Move: legs("a", "cash", 10)}}
 	before := c.do(hold).Transfer
-	shut(t, c.node)
+	c.stop()
 
 	ahead.Store(int64(10 * 365 * 24 * time.Hour))
-	c.node = open(t, conf)
+	c.start()
 	meanwhile := c.do(hold).Transfer
-	c.node.Upkeep(t)
-	shut(t, c.node)
+	c.Upkeep(t)
+	c.stop()
 
 	ahead.Store(0)
 	for range 2 { // by the log, and by a snapshot of it
-		c.node = open(t, conf)
-		c.node.Upkeep(t)
+		c.start()
+		c.Upkeep(t)
 		began := time.Now()
 		made, err := time.Parse(time.RFC3339Nano, c.do(move("cash", "a", 1)).Transfer.CreatedAt)
 		if err != nil || made.Before(began) || made.After(time.Now()) {
@@ -244,30 +206,24 @@ func TestClockOnceAhead(t *testing.T) {
 				t.Errorf("a capture of the hold of %s: %v", held.CreatedAt, answer.Refused)
 			}
 		}
-		shut(t, c.node)
+		c.stop()
 	}
-	c.node = open(t, conf)
-	statement, _, _, err := c.node.Statement(t.Context(), "a", node.Entries{To: time.Now(), Limit: 100})
+	c.start()
+	statement, _, _, err := c.Statement(t.Context(), "a", node.Entries{To: time.Now(), Limit: 100})
 	if err != nil || len(statement.Items) != 7 {
 		t.Errorf("the statement up to now has %d entries, %v; want all 7", len(statement.Items), err)
 	}
-	shut(t, c.node)
-	if err := node.Verify(t.Context(), conf, io.Discard); err != nil {
-		t.Error(err)
-	}
+	c.verify()
 }
 
 // TestClockSetBack: where the log is a little ahead of the clock, a hold that is over by the log's time is refused, and one ends when it can
 // no longer be captured.
-func TestClockSetBack(t *testing.T) {
-	var ahead atomic.Int64
-	conf := config(t.TempDir(), 1)
-	conf.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+func TestClockSetBack(t *testing.T) { synctest.Test(t, testClockSetBack) }
+
+func testClockSetBack(t *testing.T) {
+	conf, ahead := configAhead(t)
 	ahead.Store(int64(50 * time.Second))
-	n := open(t, conf)
-	c := &client{t: t, node: n}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+	c := openBank(t, conf)
 	c.do(move("cash", "a", 100))
 	ahead.Store(0)
 	hold := &ledger.Hold{Move: legs("a", "cash", 60), Expires: time.Now().Add(time.Second).UnixNano()}
@@ -275,27 +231,20 @@ func TestClockSetBack(t *testing.T) {
 		t.Errorf("a hold until before the log's time: %+v", answer)
 	}
 	last, err := time.Parse(time.RFC3339Nano, c.do(move("cash", "a", 1)).Transfer.CreatedAt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	hold.Expires = last.UnixNano() + 2 // each slot is a nanosecond later
 	if answer := c.do(ledger.Request{Do: hold}); answer.Transfer == nil {
 		t.Errorf("a hold until after the log's time: %+v", answer)
 	}
 	c.do(move("cash", "a", 1))
-	until(t, n, "dongne.pay.transfer.expired")
-	shut(t, n)
+	c.until("dongne.pay.transfer.expired")
+	c.stop()
 }
 
 // TestRefusedByAWrongClock: a hold that a clock which was ahead took for over stays refused, whoever is asked again, and another one is taken.
 func TestRefusedByAWrongClock(t *testing.T) {
-	var ahead atomic.Int64
-	conf := config(t.TempDir(), 1)
-	conf.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	n := open(t, conf)
-	c := &client{t: t, node: n}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+	conf, ahead := configAhead(t)
+	c := openBank(t, conf)
 	c.do(move("cash", "a", 100))
 	hold := func(key byte) ledger.Request {
 		return ledger.Request{Key: ledger.Key{key}, Do: &ledger.Hold{Move: legs("a", "cash", 60), Expires: time.Now().Add(time.Hour).UnixNano()}}
@@ -312,77 +261,53 @@ func TestRefusedByAWrongClock(t *testing.T) {
 	if answer := c.do(second); answer.Transfer == nil {
 		t.Errorf("another one, with the right time: %+v", answer)
 	}
-	shut(t, n)
+	c.stop()
 }
 
 // TestSnapshot: a ledger that starts from its snapshot is the one that its whole log leads to; Verify compares them, and
 // says so when they differ.
 func TestSnapshot(t *testing.T) {
 	conf := config(t.TempDir(), 1)
-	n := open(t, conf)
-	c := &client{t: t, node: n}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+	c := openBank(t, conf)
 	var batch []ledger.Request
 	for i := range 1000 {
-		q := move("cash", "a", int64(i+1))
-		q.Key, q.By, q.Any = ledger.NewKey("bank", fmt.Sprint("batch", i)), "bank", true
+		q := keyed(move("cash", "a", int64(i+1)), "batch", i)
 		batch = append(batch, q)
 	}
-	answers, errs := n.Batch(t.Context(), batch)
+	answers, errs := c.Batch(t.Context(), batch)
 	for i := range batch {
 		if errs[i] != nil || answers[i].Refused != 0 {
 			t.Fatalf("item %d: %+v, %v", i, answers[i], errs[i])
 		}
 	}
-	shut(t, n)
+	c.stop()
 	snapshots, err := filepath.Glob(filepath.Join(conf.Dir, "shard-0", "*.snapshot"))
 	if err != nil || len(snapshots) != 1 {
 		t.Fatalf("snapshots %v, %v: want one", snapshots, err)
 	}
-	n = open(t, conf)
-	c = &client{t: t, node: n, keys: 100}
+	c.start()
 	if got := c.balances("a"); got["a"] != "500500" {
 		t.Errorf("a has %s", got["a"])
 	}
-	again, _ := n.Batch(t.Context(), batch)
+	again, _ := c.Batch(t.Context(), batch)
 	for i := range again {
 		if !again[i].Replayed || again[i].Transfer.ID != answers[i].Transfer.ID {
 			t.Fatalf("item %d again: %+v", i, again[i])
 		}
 	}
 	c.do(move("cash", "a", 1))
-	shut(t, n)
-	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err != nil {
-		t.Fatal(err)
-	}
+	c.verify()
 	other := config(t.TempDir(), 1) // another ledger, of which this snapshot is not
-	n = open(t, other)
-	c = &client{t: t, node: n}
-	c.open("cash", ledger.Settings{Asset: true})
-	c.open("a", ledger.Settings{})
+	c = openBank(t, other)
 	for range 5 {
 		c.do(move("cash", "a", 1))
 	}
-	shut(t, n)
+	c.stop()
 	data, err := os.ReadFile(snapshots[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(other.Dir, "shard-0", filepath.Base(snapshots[0])), data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(other.Dir, "shard-0", filepath.Base(snapshots[0])), data, 0o600))
 	if err := node.Verify(t.Context(), other, &bytes.Buffer{}); err == nil {
 		t.Error("Verify takes another ledger's snapshot")
-	}
-}
-
-// TestShardsStay: a ledger keeps its number of shards.
-func TestShardsStay(t *testing.T) {
-	dir := t.TempDir()
-	shut(t, open(t, config(dir, 2)))
-	if _, err := node.Open(t.Context(), config(dir, 3)); err == nil || !strings.Contains(err.Error(), "SHARDS") {
-		t.Errorf("three shards after two: %v", err)
 	}
 }
 
@@ -406,52 +331,47 @@ func TestNoLedger(t *testing.T) {
 
 // TestCursorBeyond: a cursor of another history is refused where no other process can have seen more.
 func TestCursorBeyond(t *testing.T) {
-	n := open(t, config(t.TempDir(), 2))
+	c := open(t, config(t.TempDir(), 2))
 	for _, cursor := range []string{"7.0", "0.1", "1", "x.0", "0.0.0"} {
-		if _, _, err := n.Events(cursor, 1); !errors.Is(err, node.ErrCursor) {
+		if _, _, err := c.Events(cursor, 1); !errors.Is(err, node.ErrCursor) {
 			t.Errorf("Events(%q): %v", cursor, err)
 		}
 	}
-	shut(t, n)
+	c.stop()
 }
 
 // TestCopiedApart: a shard that is older than the others does not belong to them, and Verify says so. What was paid to it would be missing.
 func TestCopiedApart(t *testing.T) {
 	conf, old := config(t.TempDir(), 3), t.TempDir()
 	accounts := strings.Fields("a b c d e f g h") // some in each shard
-	n := open(t, conf)
-	c := &client{t: t, node: n}
+	c := open(t, conf)
 	c.open("cash", ledger.Settings{Asset: true})
 	for _, id := range accounts {
 		c.open(id, ledger.Settings{})
 	}
-	shut(t, n)
-	if err := os.CopyFS(old, os.DirFS(conf.Dir)); err != nil {
-		t.Fatal(err)
-	}
-	n = open(t, conf)
-	c = &client{t: t, node: n, keys: 100}
+	c.stop()
+	must(t, os.CopyFS(old, os.DirFS(conf.Dir)))
+	c.start()
 	for _, id := range accounts {
 		c.do(move("cash", id, 1))
 	}
-	shut(t, n)
-	if err := node.Verify(t.Context(), conf, io.Discard); err != nil {
-		t.Fatal(err)
-	}
+	c.verify()
 	for shard := range 3 {
 		name := fmt.Sprint("shard-", shard)
 		mixed := config(t.TempDir(), 3)
-		if err := os.CopyFS(mixed.Dir, os.DirFS(conf.Dir)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.RemoveAll(filepath.Join(mixed.Dir, name)); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.CopyFS(mixed.Dir, os.DirFS(conf.Dir)))
+		must(t, os.RemoveAll(filepath.Join(mixed.Dir, name)))
+		must(t, os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))))
 		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil || !strings.Contains(err.Error(), "different moments") {
 			t.Errorf("with an older %s: %v", name, err)
 		}
 	}
+}
+
+// configAhead returns the configuration of one shard, and how many nanoseconds its clock is ahead.
+func configAhead(t *testing.T) (node.Config, *atomic.Int64) {
+	var ahead atomic.Int64
+	conf := config(t.TempDir(), 1)
+	conf.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	return conf, &ahead
 }

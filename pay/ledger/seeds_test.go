@@ -1,0 +1,71 @@
+//go:build system
+
+package ledger
+
+import (
+	"fmt"
+	"testing"
+
+	"dongne/internal/sharedlog"
+)
+
+// TestModelSeeds is the same by seeds, and longer; it says how often each thing happened, and fails if one never did
+// (testsize.Fewer: usually it ends when all did).
+func TestModelSeeds(t *testing.T) {
+	var wanted []string
+	for _, c := range Codes() {
+		if c != LinkedAcross && c != Cancelled {
+			wanted = append(wanted, c.String())
+		}
+	}
+	for kind := kindOpenAccount; kind <= kindUseKey; kind++ {
+		wanted = append(wanted, fmt.Sprintf("kind %d: ", kind))
+	}
+	wanted = append(wanted, fmt.Sprintf("kind %d: %v", kindRefuse, AccountUnknown))
+	untilSeen(t, 60, wanted, func(seed uint64, seen map[string]int) error {
+		count := func(s *State, at sharedlog.Position, requests []Request) []Result {
+			results := s.Apply(at, requests)
+			for i, result := range results {
+				seen[fmt.Sprintf("kind %d: %v", kindOf(requests[i].Do), result.Refused)]++
+				seen[result.Refused.String()]++
+			}
+			return results
+		}
+		return newHistory(seededDice(seed), count).run(150)
+	})
+}
+
+// TestShardsSeeds is the same by seeds, and longer; everything that can come of a transfer between shards must happen
+// (testsize.Fewer: usually it ends when all did).
+func TestShardsSeeds(t *testing.T) {
+	wanted := []string{"decided transfer true", "decided transfer false", "decided capture true", "decided capture false",
+		"decided claim true", "decided claim false", "decided refund true", "decided refund false",
+		"decided capture of what was ended true", "decided capture of what was ended false",
+		"kind 12: account-unknown", "kind 12: account-closed", "kind 12: currency-mismatch", "kind 12: insufficient-funds",
+		"kind 12: balance-overflow", "kind 12: cancelled", "kind 12: forbidden", "kind 11: idempotency-key-reused"}
+	untilSeen(t, 100, wanted, func(seed uint64, seen map[string]int) error {
+		count := func(s *State, at sharedlog.Position, requests []Request) []Result {
+			results := s.Apply(at, requests)
+			seen[fmt.Sprintf("kind %d: %v", kindOf(requests[0].Do), results[0].Refused)]++
+			if d, r := decidedNow(s, &requests[0], results[0]); r != nil {
+				seen[fmt.Sprintf("decided %v %v", kindTexts[r.kind], d.Commit)]++
+				if r.kind == recCapture && s.payments[r.parent].over != statusPosted {
+					seen[fmt.Sprintf("decided capture of what was ended %v", d.Commit)]++
+				}
+			}
+			return results
+		}
+		return newWorld(seededDice(seed), count, 2+int(seed%3)).run(400)
+	})
+}
+
+// decidedNow returns the record of a transfer between shards that a request has just decided, or nil.
+func decidedNow(s *State, q *Request, result Result) (*Decide, *record) {
+	if d, is := q.Do.(*Decide); is && result.Record != 0 {
+		switch r := s.records.at(result.Record); r.kind {
+		case recCommitted, recAborted:
+			return d, s.records.at(r.parent)
+		}
+	}
+	return nil, nil
+}

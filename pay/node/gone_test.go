@@ -1,0 +1,66 @@
+//go:build system
+
+package node_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/sharedlog"
+	"dongne/internal/testwait"
+)
+
+// TestEtcdGone: without a majority, writes end in bounded time with an unknown outcome, fresh reads with an error, and
+// what was unknown is answered when the majority is back.
+func TestEtcdGone(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 3)
+	conf := config(t.TempDir(), 1)
+	conf.Store = "etcd://" + strings.Join(cluster.Endpoints(), ",")
+	c := openBank(t, conf)
+	c.stop()
+	c.config.AnswerMax = time.Second
+	c.config.PollEvery = time.Hour // behind a read that polls the log, a write would not even begin
+	c.start()
+	c.Rest()
+	for _, i := range []int{1, 2} {
+		must(t, cluster.Pause(i))
+	}
+	q := keyed(move("cash", "a", 5), "in doubt")
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
+	defer cancel()
+	_, err := c.Do(ctx, q, 0)
+	for sharedlog.OutcomeOf(err) == sharedlog.NotApplied && ctx.Err() == nil { // it did not get its turn in time
+		_, err = c.Do(ctx, q, 0)
+	}
+	if ctx.Err() != nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown || err == nil {
+		t.Errorf("Do = %v, want an unknown outcome", err)
+	}
+	if _, err := c.Account(ctx, "a"); err == nil || ctx.Err() != nil {
+		t.Errorf("a fresh read = %v, want an error", err)
+	}
+	if _, _, err := c.Events("", 10); err != nil {
+		t.Errorf("events of what is known: %v", err)
+	}
+	for _, i := range []int{1, 2} {
+		must(t, cluster.Resume(i))
+	}
+	if err := insist(t.Context(), []*client{c}, 0, q); err != nil {
+		t.Error(err)
+	}
+	c.stop()
+	var sharedErr *sharedlog.Error
+	if _, err := c.Do(t.Context(), move("cash", "a", 1), 0); !errors.As(err, &sharedErr) || sharedErr.Outcome != sharedlog.NotApplied {
+		t.Errorf("after Close: %v", err)
+	}
+	c.config.AnswerMax = testwait.Timeout
+	c.start()
+	if got := c.balances("a"); got["a"] != "5" {
+		t.Errorf("a has %s, want 5", got["a"])
+	}
+	c.stop()
+}
