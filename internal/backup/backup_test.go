@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -13,7 +12,6 @@ import (
 	"sync"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/store"
@@ -65,9 +63,7 @@ func tree(t *testing.T, dir string) map[string]string {
 		found[name] = string(text)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return found
 }
 
@@ -76,12 +72,8 @@ func fill(t *testing.T, files map[string]string) (dir string) {
 	dir = t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		must(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	return dir
 }
@@ -100,7 +92,7 @@ func TestCommands(t *testing.T) {
 	for name, text := range files {
 		with[name] = text
 	}
-	dongne, geo := gateway("geo", "pay"), one("geo", serve.Common("geo", 1), nil)
+	dongne, geo := gateway("geo", "pay"), withoutStore("geo")
 	t.Setenv("DATA_DIR", fill(t, with))
 	out := t.TempDir()
 	file, secret := filepath.Join(out, "backup"), filepath.Join(out, "key")
@@ -116,9 +108,7 @@ func TestCommands(t *testing.T) {
 		t.Errorf("a refused restore left %v", entries)
 	}
 	say(t, dongne, nil, "restore", "-expect", hash, file).good(t)
-	if diff := cmp.Diff(files, tree(t, to)); diff != "" {
-		t.Errorf("restored (-want +got):\n%s", diff)
-	}
+	wantTree(t, to, files)
 	if _, err := os.Stat(filepath.Join(to, "programs")); err == nil {
 		t.Error("a folder for built programs was restored")
 	}
@@ -127,16 +117,14 @@ func TestCommands(t *testing.T) {
 	say(t, dongne, nil, "backup-key", secret).bad(t, "exists")
 	stream := say(t, dongne, nil, "backup", "-to", public, "-").good(t)
 	t.Setenv("DATA_DIR", t.TempDir())
-	say(t, geo, strings.NewReader(stream.out), "restore", "-").bad(t, "-key")
+	restoreFrom(t, geo, stream.out).bad(t, "-key")
 	say(t, geo, strings.NewReader(stream.out[:len(stream.out)-9]), "restore", "-key", secret, "-").bad(t, "the rest is missing")
 	say(t, geo, strings.NewReader(stream.out), "restore", "-key", secret, "-").good(t)
 	want := map[string]string{"today": "land", "deep/er/file": files["geo/deep/er/file"]}
-	if diff := cmp.Diff(want, tree(t, os.Getenv("DATA_DIR"))); diff != "" {
-		t.Errorf("geo restored (-want +got):\n%s", diff)
-	}
+	wantTree(t, os.Getenv("DATA_DIR"), want)
 	t.Setenv("DATA_DIR", filepath.Join(out, "nowhere"))
 	say(t, geo, nil, "backup", filepath.Join(out, "other")).bad(t, "no such file")
-	say(t, one("chat", serve.Common("chat", 1), nil), nil, "restore", file).bad(t, "no data of chat")
+	say(t, withoutStore("chat"), nil, "restore", file).bad(t, "no data of chat")
 	if left := tree(t, out); len(left) != 2+len(files) {
 		t.Errorf("there are %d files at the end", len(left))
 	}
@@ -144,39 +132,22 @@ func TestCommands(t *testing.T) {
 
 // TestInPlace: a folder that has to stay itself, as it holds programs that were built, gets the files.
 func TestInPlace(t *testing.T) {
-	geo := one("geo", serve.Common("geo", 1), nil)
+	geo := withoutStore("geo")
 	t.Setenv("DATA_DIR", fill(t, map[string]string{"a/b": "c"}))
-	stream := say(t, geo, nil, "backup", "-").good(t)
+	stream := save(t, geo)
 	t.Setenv("DATA_DIR", fill(t, map[string]string{"programs/CACHEDIR.TAG": ""}))
-	say(t, geo, strings.NewReader(stream.out), "restore", "-").good(t)
-	if diff := cmp.Diff(map[string]string{"a/b": "c", "programs/CACHEDIR.TAG": ""}, tree(t, os.Getenv("DATA_DIR"))); diff != "" {
-		t.Errorf("restored (-want +got):\n%s", diff)
-	}
+	restoreFrom(t, geo, stream.out).good(t)
+	wantTree(t, os.Getenv("DATA_DIR"), map[string]string{"a/b": "c", "programs/CACHEDIR.TAG": ""})
 }
 
 // TestEtcd: of two logs in an etcd that are written one after the other, a backup has one revision. It is restored below another prefix,
 // where nothing is.
 func TestEtcd(t *testing.T) {
-	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
-	vars := append(serve.Common("pay", 1), store.Vars...)
-	pay := one("pay", vars, nil)
+	etcd, pay := newEtcd(t), standalone("pay")
 	t.Setenv("DATA_DIR", filepath.Join(t.TempDir(), "data"))
-	t.Setenv("STORE", "etcd://"+endpoint)
+	t.Setenv("STORE", etcd)
 	say(t, pay, nil, "backup", "-").bad(t, "no data of pay")
-	open := func() (logs [2]store.Log) {
-		t.Helper()
-		s, err := store.Open(os.Getenv("STORE"), t.TempDir(), "pay")
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := range logs {
-			if logs[i], _, err = s.Log(t.Context(), fmt.Sprint("log-", i)); err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { logs[i].Close() })
-		}
-		return logs
-	}
+	open := func() []store.Log { return []store.Log{openLog(t, "pay", "log-0"), openLog(t, "pay", "log-1")} }
 	value := func(slot uint64) []byte { return bytes.Repeat([]byte{byte(slot)}, int(slot%7)*1000+1) }
 	logs, enough, stop := open(), make(chan struct{}), make(chan struct{})
 	var group sync.WaitGroup
@@ -206,9 +177,9 @@ func TestEtcd(t *testing.T) {
 	close(stop)
 	group.Wait()
 	stream.good(t)
-	say(t, pay, strings.NewReader(stream.out), "restore", "-").bad(t, "nothing is overwritten")
-	t.Setenv("STORE", "etcd://"+endpoint+"/again")
-	say(t, pay, strings.NewReader(stream.out), "restore", "-").good(t)
+	restoreFrom(t, pay, stream.out).bad(t, "nothing is overwritten")
+	t.Setenv("STORE", etcd+"/again")
+	restoreFrom(t, pay, stream.out).good(t)
 	var tails []uint64
 	for _, log := range open() {
 		slot := uint64(1)
@@ -227,46 +198,74 @@ func TestEtcd(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
 	say(t, pay, nil, "backup", "-").bad(t, "DynamoDB")
-	t.Setenv("STORE", "file")
-	t.Setenv("DATA_DIR", t.TempDir())
-	say(t, pay, strings.NewReader(stream.out), "restore", "-").bad(t, "is from etcd")
+	useEnvironment(t, "file", t.TempDir())
+	restoreFrom(t, pay, stream.out).bad(t, "is from etcd")
 }
 
 // TestFilesBesideEtcd: a service that has its journal in an etcd and files of its own gets both back. What pay made of its log is left out.
 func TestFilesBesideEtcd(t *testing.T) {
 	services := []string{"pay", "photos"}
-	journal := func(service string) store.Log {
-		t.Helper()
-		s, err := store.Open(os.Getenv("STORE"), t.TempDir(), service)
-		if err != nil {
-			t.Fatal(err)
-		}
-		log, _, err := s.Log(t.Context(), "journal")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { log.Close() })
-		return log
-	}
-	t.Setenv("STORE", "etcd://"+etcdtest.Start(t, 1).Endpoints()[0])
-	t.Setenv("DATA_DIR", fill(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
+	useEnvironment(t, newEtcd(t), fill(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
 	for _, service := range services {
-		if outcome, err := journal(service).Create(t.Context(), 1, []byte(service)); outcome != sharedlog.Created {
+		if outcome, err := openLog(t, service, "journal").Create(t.Context(), 1, []byte(service)); outcome != sharedlog.Created {
 			t.Fatalf("%s: %v, %v", service, outcome, err)
 		}
 	}
-	stream := say(t, gateway(services...), nil, "backup", "-").good(t)
-	t.Setenv("STORE", "etcd://"+etcdtest.Start(t, 1).Endpoints()[0])
-	t.Setenv("DATA_DIR", t.TempDir())
-	say(t, gateway(services...), strings.NewReader(stream.out), "restore", "-").good(t)
+	stream := save(t, gateway(services...))
+	useEnvironment(t, newEtcd(t), t.TempDir())
+	restoreFrom(t, gateway(services...), stream.out).good(t)
 	restored := tree(t, os.Getenv("DATA_DIR"))
 	maps.DeleteFunc(restored, func(name, _ string) bool { return filepath.Base(name) == store.MarkerName })
 	if diff := cmp.Diff(map[string]string{"photos/originals/1": "sent"}, restored); diff != "" {
 		t.Errorf("restored (-want +got):\n%s", diff)
 	}
 	for _, service := range services {
-		if data, err := journal(service).Get(t.Context(), 1); string(data) != service {
+		if data, err := openLog(t, service, "journal").Get(t.Context(), 1); string(data) != service {
 			t.Errorf("the journal of %s has %q, %v", service, data, err)
 		}
 	}
 }
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// save runs the command backup, which must succeed. Its output is the archive.
+func save(t *testing.T, set *terminal.Set) said {
+	t.Helper()
+	return say(t, set, nil, "backup", "-").good(t)
+}
+
+func restoreFrom(t *testing.T, set *terminal.Set, archive string) said {
+	t.Helper()
+	return say(t, set, strings.NewReader(archive), "restore", "-")
+}
+
+func wantTree(t *testing.T, dir string, want map[string]string) {
+	t.Helper()
+	if diff := cmp.Diff(want, tree(t, dir)); diff != "" {
+		t.Errorf("files in %s (-want +got):\n%s", dir, diff)
+	}
+}
+
+func openStore(t *testing.T, where, dir, service string) *store.Store {
+	t.Helper()
+	s, err := store.Open(where, dir, service)
+	must(t, err)
+	return s
+}
+
+// openLog opens a log in the store that STORE names, until the test ends.
+func openLog(t *testing.T, service, name string) store.Log {
+	t.Helper()
+	log, _, err := openStore(t, os.Getenv("STORE"), t.TempDir(), service).Log(t.Context(), name)
+	must(t, err)
+	t.Cleanup(func() { log.Close() })
+	return log
+}
+
+// withoutStore returns the commands of a service that has only files.
+func withoutStore(service string) *terminal.Set { return one(service, serve.Common(service, 1), nil) }

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 
-	"dongne/internal/serve"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/testsize"
 )
@@ -51,12 +51,12 @@ func chain(t *testing.T, dir string, stop <-chan struct{}) {
 }
 
 // TestDamagedLog: a log with a record that is no longer as it was written is not backed up, whether it stands in the last segment or before.
-func TestDamagedLog(t *testing.T) {
+func TestDamagedLog(t *testing.T) { synctest.Test(t, testDamagedLog) }
+
+func testDamagedLog(t *testing.T) {
 	dir := t.TempDir()
 	log, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 2048})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for slot := uint64(1); slot <= 30; slot++ {
 		if _, err := log.Create(t.Context(), slot, make([]byte, 100)); err != nil {
 			t.Fatal(err)
@@ -68,24 +68,20 @@ func TestDamagedLog(t *testing.T) {
 		t.Fatalf("segments %q, %v", segments, err)
 	}
 	t.Setenv("DATA_DIR", dir)
-	geo := one("geo", serve.Common("geo", 1), nil)
-	say(t, geo, nil, "backup", "-").good(t)
+	geo := withoutStore("geo")
+	save(t, geo)
 	for _, segment := range segments {
 		content, err := os.ReadFile(segment)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		for _, change := range []byte{1, 1} { // and back
 			content[500] ^= change
-			if err := os.WriteFile(segment, content, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(segment, content, 0o600))
 			if content[500] != 0 {
 				say(t, geo, nil, "backup", "-").bad(t, filepath.Base(segment)+" at byte ")
 			}
 		}
 	}
-	say(t, geo, nil, "backup", "-").good(t)
+	save(t, geo)
 }
 
 // TestMoment: of logs that are written one after the other, a moment has in each as many slots as in the next, or one more in all before
@@ -96,12 +92,9 @@ func TestMoment(t *testing.T) {
 	group.Go(func() { chain(t, dir, stop) })
 	defer group.Wait()
 	defer close(stop)
-	differ := 0
 	for range testsize.Fewer(200) {
 		f, err := moment(t.Context(), dir, func(string) bool { return false })
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		copied := t.TempDir()
 		for _, h := range f.files {
 			path := filepath.Join(copied, h.name)
@@ -113,17 +106,13 @@ func TestMoment(t *testing.T) {
 					err = os.WriteFile(path, content, 0o600)
 				}
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 		}
 		f.Close()
 		tails := make([]uint64, chainLogs)
 		for i := range tails {
 			log, report, err := filelog.Open(filepath.Join(copied, fmt.Sprint("log-", i)), filelog.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			log.Close()
 			if tails[i] = report.Tail; report.Cut.Bytes > 0 {
 				t.Errorf("log %d: %v", i, report)
@@ -137,9 +126,5 @@ func TestMoment(t *testing.T) {
 		if tails[0] > tails[chainLogs-1]+1 {
 			t.Fatalf("no moment: the logs end at %d", tails)
 		}
-		if tails[0] > tails[chainLogs-1] {
-			differ++
-		}
 	}
-	t.Logf("%d moments were in the midst of a round", differ)
 }

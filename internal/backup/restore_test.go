@@ -43,10 +43,7 @@ func useEnvironment(t *testing.T, where, dir string) {
 // runService starts a service with one log, appends items, takes a snapshot and returns all items.
 func runService(t *testing.T, where, dir, service string, items ...string) (string, error) {
 	t.Helper()
-	s, err := store.Open(where, dir, service)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := openStore(t, where, dir, service)
 	if err := s.Await(t.Context(), slog.New(slog.DiscardHandler)); err != nil {
 		return "", err
 	}
@@ -82,18 +79,13 @@ func mustRun(t *testing.T, where, dir, service string, items ...string) string {
 // keysUnder returns all keys under a prefix of the etcd.
 func keysUnder(t *testing.T, where, prefix string) (keys []string) {
 	t.Helper()
-	s, err := store.Open(where, "", "any")
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := openStore(t, where, "", "any")
 	cluster, _ := s.Etcd()
-	err = cluster.Copy(t.Context(), prefix, 0, func(pair etcdlog.Pair) error {
+	err := cluster.Copy(t.Context(), prefix, 0, func(pair etcdlog.Pair) error {
 		keys = append(keys, pair.Key)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return keys
 }
 
@@ -112,7 +104,7 @@ func TestRestoreUnderAnotherPrefix(t *testing.T) {
 	etcd := newEtcd(t)
 	archive, dir := backUpChatAndPay(t, etcd), t.TempDir()
 	useEnvironment(t, etcd+"/restored", dir)
-	say(t, gateway("chat", "pay"), strings.NewReader(archive), "restore", "-").good(t)
+	restoreFrom(t, gateway("chat", "pay"), archive).good(t)
 	for _, service := range []string{"chat", "pay"} {
 		if _, err := runService(t, "file", filepath.Join(dir, service), service); err == nil {
 			t.Errorf("%s starts without STORE on the restored directory", service)
@@ -130,11 +122,11 @@ func TestRemovedServiceIsRestored(t *testing.T) {
 		mustRun(t, etcd, filepath.Join(dir, service), service, service)
 	}
 	useEnvironment(t, etcd, dir)
-	archive := say(t, gateway("chat"), nil, "backup", "-").good(t).out
+	archive := save(t, gateway("chat")).out
 
 	dir = t.TempDir()
 	useEnvironment(t, etcd+"/new", dir)
-	say(t, gateway("chat"), strings.NewReader(archive), "restore", "-").good(t)
+	restoreFrom(t, gateway("chat"), archive).good(t)
 	if got := mustRun(t, etcd+"/new", filepath.Join(dir, "pay"), "pay"); got != "pay" {
 		t.Errorf("pay has %q", got)
 	}
@@ -145,40 +137,34 @@ func TestRemovedServiceIsRestored(t *testing.T) {
 
 func TestMountPoint(t *testing.T) {
 	useEnvironment(t, "file", fill(t, map[string]string{"geo/a": "b", "lost+found/#12": "old"}))
-	backup := say(t, gateway("geo"), nil, "backup", "-").good(t)
+	backup := save(t, gateway("geo"))
 	if strings.Contains(backup.err, "lost+found") {
 		t.Errorf("the backup reports lost+found:\n%s", backup.err)
 	}
 	var earlier bytes.Buffer // earlier versions saved the directory
 	sealer, err := newSealer(&earlier, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	content := tar.NewWriter(sealer)
 	for _, name := range []string{"files/geo/a", "files/lost+found/#12"} {
 		err = errors.Join(err, content.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: 1}))
 		io.WriteString(content, "b") // Close reports a failure
 	}
-	if err := errors.Join(err, content.Close(), sealer.Close()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, content.Close(), sealer.Close()))
 	for _, archive := range []string{backup.out, earlier.String()} {
 		dir := fill(t, map[string]string{"lost+found/#34": "new"})
 		useEnvironment(t, "file", dir)
-		say(t, gateway("geo"), strings.NewReader(archive), "restore", "-").good(t)
+		restoreFrom(t, gateway("geo"), archive).good(t)
 		want := map[string]string{"geo/a": "b", "lost+found/#34": "new"}
-		if diff := cmp.Diff(want, tree(t, dir)); diff != "" {
-			t.Errorf("restored files (-want +got):\n%s", diff)
-		}
+		wantTree(t, dir, want)
 	}
 }
 
 // A restore that is killed while it cleans up leaves a directory, which later backups include.
 func TestLeftoverOfCompletedRestore(t *testing.T) {
 	useEnvironment(t, "file", fill(t, map[string]string{"geo/a": "b", ".restoring.done/id": "x"}))
-	archive := say(t, gateway("geo"), nil, "backup", "-").good(t).out
+	archive := save(t, gateway("geo")).out
 	useEnvironment(t, "file", t.TempDir())
-	say(t, gateway("geo"), strings.NewReader(archive), "restore", "-").good(t)
+	restoreFrom(t, gateway("geo"), archive).good(t)
 }
 
 func TestBackupWarnsAboutExternalData(t *testing.T) {
@@ -194,7 +180,7 @@ func TestBackupWarnsAboutExternalData(t *testing.T) {
 	}
 	dongne := gateway("chat", "geo", "logs", "pay", "photos", "search")
 	var got []string
-	for line := range strings.Lines(say(t, dongne, nil, "backup", "-").good(t).err) {
+	for line := range strings.Lines(save(t, dongne).err) {
 		if strings.HasPrefix(line, "warning") {
 			got = append(got, line)
 		}
@@ -281,7 +267,7 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 			}
 		}
 		say(t, gateway("chat", "pay"), nil, "backup", "-").bad(t, "is not complete")
-		say(t, gateway("chat", "pay"), strings.NewReader(archive), "restore", "-").good(t)
+		restoreFrom(t, gateway("chat", "pay"), archive).good(t)
 		for _, service := range []string{"chat", "pay"} {
 			if got := mustRun(t, etcd+prefix, filepath.Join(dir, service), service); got != service+" second" {
 				t.Errorf("write %d: after the second attempt %s has %q", write, service, got)
@@ -294,14 +280,9 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 func TestRestoreTakesOver(t *testing.T) {
 	etcd := newEtcd(t)
 	archive := backUpChatAndPay(t, etcd)
-	s, err := store.Open(etcd+"/new", "", "pay")
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := openStore(t, etcd+"/new", "", "pay")
 	first, err := s.PlanRestore(t.Context(), "first", nil, []string{"shard-0"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	paste := func() error {
 		more := false
 		return first.Paste(t.Context(), func() (etcdlog.Pair, bool, error) {
@@ -309,11 +290,9 @@ func TestRestoreTakesOver(t *testing.T) {
 			return etcdlog.Pair{Key: "shard-0/slot/00000000000000000003", Value: []byte("stale")}, more, nil
 		})
 	}
-	if err := errors.Join(first.Begin(t.Context()), paste()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(first.Begin(t.Context()), paste()))
 	useEnvironment(t, etcd+"/new", t.TempDir())
-	say(t, standalone("pay"), strings.NewReader(archive), "restore", "-").good(t)
+	restoreFrom(t, standalone("pay"), archive).good(t)
 	if err := paste(); !errors.Is(err, etcdlog.ErrFenced) || first.Complete(t.Context()) == nil {
 		t.Errorf("the first restore can still write: %v", err)
 	}
@@ -327,11 +306,11 @@ func TestInterruptedRestoreIntoFiles(t *testing.T) {
 	// The process was killed after it had moved chat into place, and before pay.
 	dir := fill(t, map[string]string{".restoring/moved": "chat\x00pay", ".restoring/files/pay/half": "", "chat/old": ""})
 	useEnvironment(t, "file", dir)
-	say(t, gateway("chat", "pay"), strings.NewReader(archive[:len(archive)-1]), "restore", "-").bad(t, "missing")
+	restoreFrom(t, gateway("chat", "pay"), archive[:len(archive)-1]).bad(t, "missing")
 	if _, err := runService(t, "file", filepath.Join(dir, "pay"), "pay"); err == nil {
 		t.Error("pay starts although the restore is incomplete")
 	}
-	say(t, gateway("chat", "pay"), strings.NewReader(archive), "restore", "-").good(t)
+	restoreFrom(t, gateway("chat", "pay"), archive).good(t)
 	for name := range tree(t, dir) {
 		if strings.HasPrefix(name, ".restoring") || name == "chat/old" || name == "pay/half" {
 			t.Errorf("%s is left", name)

@@ -23,9 +23,7 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 		if !marked {
 			err := errors.Join(os.Remove(filepath.Join(pay, store.MarkerName)),
 				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // as the real pay has it
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 		}
 		for _, where := range []string{"", etcd, etcd + "/city", empty + "/town"} {
 			useEnvironment(t, where, pay)
@@ -36,7 +34,7 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 			say(t, gateway("chat"), nil, "backup", "-").bad(t, "STORE")
 		}
 		useEnvironment(t, etcd+"/town", dir)
-		if got := say(t, gateway("chat"), nil, "backup", "-").good(t).err; !strings.HasPrefix(got, "pay: 1 record") {
+		if got := save(t, gateway("chat")).err; !strings.HasPrefix(got, "pay: 1 record") {
 			t.Errorf("the backup reports %q", got)
 		}
 	}
@@ -47,11 +45,9 @@ func TestBackupHasEachKeyOnce(t *testing.T) {
 	mustRun(t, etcd+"/town", t.TempDir(), "pay", "the payment")
 	mustRun(t, store.ForInstallation(etcd+"/town"), t.TempDir(), "chat", "the message")
 	useEnvironment(t, etcd+"/town", t.TempDir())
-	archive := say(t, gateway("auth", "chat", "geo", "pay"), nil, "backup", "-").good(t).out
+	archive := save(t, gateway("auth", "chat", "geo", "pay")).out
 	opened, err := newOpener(strings.NewReader(archive), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	content, err := io.ReadAll(opened)
 	for _, value := range []string{"the payment", "the message"} {
 		if n := strings.Count(string(content), value); n != 1 || err != nil {
@@ -66,22 +62,18 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		useEnvironment(t, "file", dir)
 		mustRun(t, "file", dir, "pay", "a", "b")
 		log, _, err := filelog.Open(filepath.Join(dir, "shard-0"), filelog.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		err = errors.Join(shorten(log), os.Truncate(log.SnapshotFile(), 123), log.Close())
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 	}
 	damage(t, func(log *filelog.Log) error { return log.Trim(2) })
-	backup := say(t, standalone("pay"), nil, "backup", "-").good(t)
+	backup := save(t, standalone("pay"))
 	if !strings.Contains(backup.err, "00000000000000000002.snapshot is damaged") {
 		t.Errorf("the backup reports %q", backup.err)
 	}
 	dir := t.TempDir()
 	useEnvironment(t, "file", dir)
-	say(t, standalone("pay"), strings.NewReader(backup.out), "restore", "-").good(t)
+	restoreFrom(t, standalone("pay"), backup.out).good(t)
 	if _, found := tree(t, dir)["shard-0/00000000000000000002.snapshot"]; found {
 		t.Error("the damaged snapshot was restored")
 	}
@@ -97,22 +89,15 @@ func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
 	etcd, dir := newEtcd(t), t.TempDir()
 	useEnvironment(t, etcd, dir)
 	mustRun(t, etcd, dir, "pay", "a", "b")
-	s, err := store.Open(etcd, dir, "pay")
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := openStore(t, etcd, dir, "pay")
 	cluster, prefix := s.Etcd()
 	shard := cluster.Objects(prefix + "/shard-0")
-	if err := shard.Put(t.Context(), "snapshots/head/00000000000000000002-0", []byte("garbage")); err != nil {
-		t.Fatal(err)
-	}
-	backup := say(t, standalone("pay"), nil, "backup", "-").good(t)
+	must(t, shard.Put(t.Context(), "snapshots/head/00000000000000000002-0", []byte("garbage")))
+	backup := save(t, standalone("pay"))
 	if !strings.Contains(backup.err, "in etcd is damaged") {
 		t.Errorf("the backup reports %q", backup.err)
 	}
-	if err := shard.Put(t.Context(), "floor/00000000000000000002", nil); err != nil {
-		t.Fatal(err)
-	}
+	must(t, shard.Put(t.Context(), "floor/00000000000000000002", nil))
 	say(t, standalone("pay"), nil, "backup", "-").bad(t, "its log was trimmed")
 }
 
@@ -127,7 +112,7 @@ func TestFailingCounterKeepsTheBackup(t *testing.T) {
 	useEnvironment(t, "file", dir)
 	mustRun(t, "file", dir, "pay", "a", "b")
 	pay := one("pay", append(serve.Common("pay", 1), store.Vars...), panickingCounter{})
-	got := say(t, pay, nil, "backup", "-").good(t).err
+	got := save(t, pay).err
 	if !strings.HasPrefix(got, "pay: 2 records (no detailed count: ") {
 		t.Errorf("the backup reports %q", got)
 	}

@@ -15,15 +15,11 @@ func sealed(t *testing.T, public hpke.PublicKey, content []byte) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	s, err := newSealer(&out, public)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if _, err := s.Write(content); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Close())
 	return out.Bytes()
 }
 
@@ -44,9 +40,7 @@ func opened(archive []byte, private hpke.PrivateKey) ([]byte, error) {
 func newKey(t *testing.T) hpke.PrivateKey {
 	t.Helper()
 	key, err := kem().GenerateKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return key
 }
 

@@ -24,9 +24,7 @@ func inDirectory(t *testing.T) Bucket { return opened(t, "dir", t.TempDir(), nil
 func opened(t *testing.T, spec, dir string, getenv func(string) string) Bucket {
 	t.Helper()
 	b, err := Open(spec, dir, getenv)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return b
 }
 
@@ -98,9 +96,7 @@ func TestListAndDelete(t *testing.T) {
 		put(t, b, "splits-not", "xy", When{})
 		names := func(prefix string) (all []string) {
 			list, err := b.List(t.Context(), prefix)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			for _, o := range list {
 				if o.Bytes != int64(len("x")) && o.Name != "splits-not" || o.Modified.IsZero() {
 					t.Errorf("List says %+v", o)
@@ -215,5 +211,12 @@ func TestAddress(t *testing.T) {
 		if got := b.(*s3).root; got != want {
 			t.Errorf("%s is at %s, want %s", spec, got, want)
 		}
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -15,9 +13,7 @@ import (
 func left(t *testing.T, dir string) []os.DirEntry {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Join(dir, newName))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return entries
 }
 
@@ -26,13 +22,9 @@ func TestSweep(t *testing.T) {
 	dir := t.TempDir()
 	d := opened(t, "dir", dir, nil).(*directory)
 	writing, err := d.write([]byte("alive"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer writing.Close()
-	if err := os.WriteFile(filepath.Join(dir, newName, "dead"), []byte("half"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(dir, newName, "dead"), []byte("half"), 0o600))
 	opened(t, "dir", dir, nil)
 	if all := left(t, dir); len(all) != 1 || all[0].Name() != filepath.Base(writing.Name()) {
 		t.Errorf("%v is left, want only %s", all, writing.Name())
@@ -62,61 +54,20 @@ func TestOpenFiles(t *testing.T) {
 	}
 	put(t, writer, "a", "old", When{})
 	get("a")
-	if err := os.Link(filepath.Join(dir, "a"), filepath.Join(dir, "backup")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Link(filepath.Join(dir, "a"), filepath.Join(dir, "backup")))
 	put(t, writer, "a", "new", When{})
 	if got := get("a"); got != "new" {
 		t.Errorf("Get after another process's Put = %q, want new", got)
 	}
-	if err := writer.Delete(t.Context(), "a"); err != nil {
-		t.Fatal(err)
-	}
+	must(t, writer.Delete(t.Context(), "a"))
 	if got := get("a"); got != "" {
 		t.Errorf("Get after another process's Delete = %q", got)
 	}
 }
 
-// TestIncrement is what the processes of TestProcesses run.
-func TestIncrement(t *testing.T) {
-	dir := os.Getenv("BUCKET_INCREMENT")
-	if dir == "" {
-		return
-	}
-	if err := increment(t.Context(), opened(t, "dir", dir, nil), "number", 20); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// A condition is atomic among processes too.
-func TestProcesses(t *testing.T) {
-	dir := t.TempDir()
-	b := opened(t, "dir", dir, nil)
-	put(t, b, "number", "0", When{})
-	var group sync.WaitGroup
-	for range 3 {
-		group.Go(func() {
-			p := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestIncrement$")
-			p.Env = append(os.Environ(), "BUCKET_INCREMENT="+dir)
-			if out, err := p.CombinedOutput(); err != nil {
-				t.Errorf("%v: %s", err, out)
-			}
-		})
-	}
-	group.Wait()
-	if data, _, err := b.Get(t.Context(), "number", 0, -1); string(data) != "60" || err != nil {
-		t.Errorf("3 processes with 20 increments each gave %s, %v", data, err)
-	}
-	if all := left(t, dir); len(all) > 0 {
-		t.Errorf("%v was left", all)
-	}
-}
-
 func BenchmarkDirectoryGet(b *testing.B) {
 	d, err := Open("dir", b.TempDir(), nil)
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	if _, err := d.Put(b.Context(), "splits/a", []byte(strings.Repeat("x", 1<<20)), When{}); err != nil {
 		b.Fatal(err)
 	}

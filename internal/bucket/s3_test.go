@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -170,5 +171,12 @@ func TestListPages(t *testing.T) {
 	b, _ = scripted(t, page("a/1", "x"))
 	if all, err := b.List(t.Context(), "a/"); err == nil {
 		t.Errorf("List that never ends = %v", all)
+	}
+}
+
+func TestEscapeQuery(t *testing.T) {
+	query := url.Values{"prefix": {"a b/é+~"}, "list-type": {"2"}, "acl": {""}}
+	if got, want := escapeQuery(query), "acl=&list-type=2&prefix=a%20b%2F%C3%A9%2B~"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

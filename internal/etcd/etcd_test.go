@@ -28,9 +28,7 @@ func serves(t *testing.T, endpoint string, within time.Duration) bool {
 	defer cancel()
 	url := "http://" + endpoint + "/v3/kv/range"
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(`{"key":"YQ=="}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return false
@@ -54,9 +52,7 @@ func TestOneServer(t *testing.T) {
 	if !serves(t, endpoint, late) {
 		t.Error("it does not serve after Start")
 	}
-	if err := c.Pause(0); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.Pause(0))
 	if serves(t, endpoint, soon) {
 		t.Error("it serves while paused")
 	}
@@ -69,9 +65,7 @@ func TestOneServer(t *testing.T) {
 	if err := c.Resume(0); err == nil {
 		t.Error("a dead server resumes")
 	}
-	if err := c.Restart(within(t), 0); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.Restart(within(t), 0))
 	if !serves(t, endpoint, late) {
 		t.Error("it does not serve after Restart")
 	}
@@ -81,19 +75,13 @@ func TestOneServer(t *testing.T) {
 func TestLeaderKilled(t *testing.T) {
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 3})
 	first, err := c.Leader(within(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Kill(first); err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	must(t, c.Kill(first))
 	second, err := c.Leader(within(t))
 	if err != nil || second == first {
 		t.Errorf("leader %d after %d was killed, %v", second, first, err)
 	}
-	if err := c.Restart(within(t), first); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.Restart(within(t), first))
 	for i, endpoint := range c.Endpoints() {
 		if !serves(t, endpoint, late) {
 			t.Errorf("server %d does not serve", i)
@@ -113,17 +101,13 @@ func (l lines) Write(p []byte) (int, error) {
 func TestPortTaken(t *testing.T) {
 	output := make(lines, 1000)
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, Output: output})
-	if err := c.Kill(0); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.Kill(0))
 	ctx, cancel := context.WithCancel(within(t))
 	thief, err := net.Listen("tcp", c.Endpoints()[0])
 	for err != nil && ctx.Err() == nil { // somebody's outgoing connection may have it for a while
 		thief, err = net.Listen("tcp", c.Endpoints()[0])
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	restarted := make(chan error, 1)
 	restart := func() { restarted <- c.Restart(ctx, 0) }
 	go restart()
@@ -178,9 +162,7 @@ func TestStartFails(t *testing.T) {
 	}
 	// The test's own program is no etcd: it refuses the flags and ends.
 	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if got, want := start(etcd.Config{Program: program}), "flag provided but not defined"; !strings.Contains(got, want) {
 		t.Errorf("error %q, want its last words %q", got, want)
 	}
@@ -193,33 +175,32 @@ func TestStartFails(t *testing.T) {
 // A cluster that is full takes no writes, still answers reads, and goes on once somebody has made room.
 func TestFull(t *testing.T) {
 	c, err := etcd.Start(t.Context(), etcd.Config{Dir: t.TempDir(), Nodes: 1, QuotaBytes: 16 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { c.Close() })
 	ask := func(path, body string) int {
 		t.Helper()
 		answer, err := http.Post("http://"+c.Endpoints()[0]+path, "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		answer.Body.Close()
 		return answer.StatusCode
 	}
 	const put, read = `{"key":"YQ==","value":"YQ=="}`, `{"key":"YQ=="}`
-	if err := c.Fill(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.Fill(t.Context()))
 	if status := ask("/v3/kv/put", put); status == http.StatusOK {
 		t.Error("a full cluster takes a write")
 	}
 	if status := ask("/v3/kv/range", read); status != http.StatusOK {
 		t.Errorf("a read of a full cluster: %d", status)
 	}
-	if err := c.Drain(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, c.Drain(t.Context()))
 	if status := ask("/v3/kv/put", put); status != http.StatusOK {
 		t.Errorf("a write with room again: %d", status)
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -3,9 +3,8 @@ package sharedlog_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 
 	"dongne/internal/sharedlog"
@@ -66,18 +65,10 @@ func run(seed uint64, m mutant) (*world, error) {
 }
 
 // TestSimulation drives one to four replicas over an engine that loses calls and answers, applies creates late, refuses
-// some, and answers gets with old news; replicas restart, slots are trimmed. DONGNE_SEEDS says how often, in fifteens (20). One seed alone:
-//
-//	DONGNE_SEED=n go test -run TestSimulation ./internal/sharedlog
+// some, and answers gets with old news; replicas restart, slots are trimmed. It runs 15 seeds for each of DONGNE_SEEDS.
 func TestSimulation(t *testing.T) {
-	first, n := uint64(0), 15*uint64(testsize.Number(t, "DONGNE_SEEDS", 20))
-	if s := os.Getenv("DONGNE_SEED"); s != "" {
-		seed, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatalf("DONGNE_SEED: %v", err)
-		}
-		first, n = seed, 1
-	}
+	seeds := testsize.Seeds(t, 20, math.MaxInt)
+	first, n := seeds[0], 15*uint64(len(seeds))
 	var met [sharedlog.Applied + 1]int
 	corrected := 0
 	for seed := first; seed < first+n; seed++ {

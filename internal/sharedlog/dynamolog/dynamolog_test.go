@@ -31,13 +31,9 @@ func open(t testing.TB, config dynamolog.Config, name string) *dynamolog.Log {
 	t.Helper()
 	config.Table, config.Region, config.Keys = dynamodbtest.Table, "eu-west-1", aws.Static(keys)
 	table, err := dynamolog.Connect(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	log, err := table.Log(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { log.Close() })
 	return log
 }
@@ -76,9 +72,7 @@ func TestConnectRefuses(t *testing.T) {
 		}
 	}
 	table, err := dynamolog.Connect(dynamolog.Config{Region: "r", Table: "abc"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, name := range []string{"", strings.Repeat("x", 1025)} {
 		if _, err := table.Log(name); err == nil {
 			t.Errorf("a log may have a name of %d bytes", len(name))
@@ -117,9 +111,7 @@ func TestItems(t *testing.T) {
 	if d := cmp.Diff(all, f.Items(), cmp.Comparer(bytes.Equal)); d != "" {
 		t.Errorf("items (-want +got)\n%.3000s", d)
 	}
-	if err := b.Trim(t.Context(), 3); err != nil {
-		t.Fatal(err)
-	}
+	must(t, b.Trim(t.Context(), 3))
 	all["tail"]["floor"] = dynamodbtest.Value{N: "3"}
 	if d := cmp.Diff(map[string]dynamodbtest.Item{"tail": all["tail"]}, f.Items()); d != "" {
 		t.Errorf("items after a trim (-want +got)\n%.3000s", d)
@@ -154,9 +146,7 @@ func TestReplacedTable(t *testing.T) {
 			}
 			switch {
 			case c.trim:
-				if err := other.Trim(t.Context(), slots+1); err != nil {
-					t.Fatal(err)
-				}
+				must(t, other.Trim(t.Context(), slots+1))
 			case name != "same":
 				f.Replace("p", nil)
 				for slot := uint64(1); slot <= c.others; slot++ {
@@ -368,5 +358,12 @@ func TestRefused(t *testing.T) {
 				t.Errorf("%s: %v, %v; want %q", name, o, err, c.words)
 			}
 		}
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

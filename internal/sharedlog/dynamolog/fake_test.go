@@ -141,11 +141,8 @@ func (f *fake) doFirst(operation string, body []byte) (int, string) {
 			left[table] = writes[1:]
 		}
 	}
-	first, err1 := json.Marshal(batch)
-	rest, err2 := json.Marshal(map[string]any{"UnprocessedItems": left})
-	if err := errors.Join(err1, err2); err != nil {
-		panic(err)
-	}
+	first, _ := json.Marshal(batch) // of what was just decoded
+	rest, _ := json.Marshal(map[string]any{"UnprocessedItems": left})
 	if status, answer := f.Do(operation, first); status != http.StatusOK {
 		return status, answer
 	}

@@ -3,9 +3,8 @@ package dynamolog_test
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -16,49 +15,19 @@ import (
 	"dongne/internal/sharedlog/dynamolog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testsize"
 )
 
-// seeds returns the first seed and how many to run. DONGNE_SEED repeats one, DONGNE_SEEDS runs more.
-func seeds(n int) (first uint64, count int) {
-	if seed, err := strconv.ParseUint(os.Getenv("DONGNE_SEED"), 10, 64); err == nil {
-		return seed, 1
-	}
-	if more, err := strconv.Atoi(os.Getenv("DONGNE_SEEDS")); err == nil {
-		n = more
-	}
-	return rand.Uint64() >> 1, n
-}
-
 // Three logs over a DynamoDB that mistreats every third request, in all ways at random, and is away now and then: nothing acknowledged is lost, nothing doubled,
-// nothing refused appears. The time is virtual. DONGNE_SEEDS says how often (2), DONGNE_SEED which luck.
+// nothing refused appears. The time is virtual.
 func TestHostile(t *testing.T) {
-	first, count := seeds(2)
-	for seed := first; seed < first+uint64(count); seed++ {
+	for _, seed := range testsize.Seeds(t, 2, math.MaxInt) {
 		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				if err := hostile(t, seed, func(e live.Engine) live.Engine { return e }); err != nil {
 					t.Error(err)
 				}
 			})
-		})
-	}
-}
-
-// An engine that claims to know is caught.
-func TestHostileCatches(t *testing.T) {
-	for _, belief := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
-		t.Run(belief.String(), func(t *testing.T) {
-			const tries = 20
-			for seed := range uint64(tries) {
-				caught := false
-				synctest.Test(t, func(t *testing.T) {
-					caught = hostile(t, seed, func(e live.Engine) live.Engine { return enginetest.Believer{Engine: e, Belief: belief} }) != nil
-				})
-				if caught {
-					return
-				}
-			}
-			t.Errorf("%d seeds find nothing", tries)
 		})
 	}
 }

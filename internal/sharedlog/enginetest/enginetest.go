@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,18 +18,19 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testsize"
+	"dongne/internal/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )
 
 const (
-	creators    = 8   // that race for a slot
-	raceSlots   = 10  // they race for
-	modelSteps  = 300 // of the comparison with a map
-	callers     = 8   // of the logs
-	callsEach   = 25
-	triesMax    = 20 // of an operation whose outcome is unknown
-	patienceMax = 3 * time.Minute
+	creators   = 8   // that race for a slot
+	raceSlots  = 10  // they race for
+	modelSteps = 300 // of the comparison with a map
+	callers    = 8   // of the logs
+	callsEach  = 25
+	triesMax   = 20 // of an operation whose outcome is unknown
 )
 
 // Trimmer is an engine that can forget slots. floor is the lowest slot that is kept.
@@ -255,17 +255,9 @@ func testBigSlots(t *testing.T, p *place) {
 	}
 }
 
-// Random creates and gets, from several engines, answer as a map would. DONGNE_SEED repeats a run.
+// Random creates and gets, from several engines, answer as a map would.
 func testLikeAMap(t *testing.T, p *place) {
-	seed := rand.Uint64()
-	if s := os.Getenv("DONGNE_SEED"); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("DONGNE_SEED=%d", seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
+	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	engines := []live.Engine{p.engine(t), p.engine(t), p.engine(t)}
 	model := map[uint64][]byte{}
 	for step := range modelSteps {
@@ -306,9 +298,7 @@ func testTrimmed(t *testing.T, p *place) {
 	}
 	wantGet(t, b, 2, []byte("2"))
 	if s, ok := a.(live.SnapshotStore); ok {
-		if err := s.SaveSnapshot(t.Context(), floor-1, snapshot(floor-1, []byte("state"))); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.SaveSnapshot(t.Context(), floor-1, snapshot(floor-1, []byte("state"))))
 	}
 	for _, f := range []uint64{floor, floor, 2, 0} { // it never moves down
 		trim(t, trimmer, f)
@@ -353,23 +343,15 @@ func snapshot(slot uint64, state []byte) []byte {
 // one that is opened anew.
 func testBehind(t *testing.T, p *place) {
 	first := p.engine(t)
-	trimmer, ok1 := first.(Trimmer)
-	if _, ok2 := first.(live.SnapshotStore); !ok1 || !ok2 {
+	trimmer, trims := first.(Trimmer)
+	if _, keepsSnapshots := first.(live.SnapshotStore); !trims || !keepsSnapshots {
 		t.Log("this engine keeps no snapshots, or all slots")
 		return
 	}
-	open := func(e live.Engine) (*live.Log[string, int], *Journal) {
-		j := &Journal{}
-		log, err := live.Open(t.Context(), e, j, live.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return log, j
-	}
-	ahead, _ := open(first)
+	ahead, _ := openJournal(t, first)
 	behind, read := ahead, (*Journal)(nil)
 	if !exclusive(first) {
-		behind, read = open(p.engine(t))
+		behind, read = openJournal(t, p.engine(t))
 	}
 	var want []string
 	write := func() {
@@ -382,32 +364,24 @@ func testBehind(t *testing.T, p *place) {
 	}
 	write()
 	slot, err := ahead.Snapshot(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	write()
 	trim(t, trimmer, slot)
 	err = behind.Fresh(t.Context())
 	for tries := 1; err != nil && tries < triesMax; tries++ { // where it takes a slot, that may have been trimmed
 		err = behind.Fresh(t.Context())
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if read != nil && !slices.Equal(read.Items(), want) {
 		t.Errorf("who was behind has %q, want %q", read.Items(), want)
 	}
-	if err := errors.Join(ahead.Close(), behind.Close()); err != nil {
-		t.Error(err)
-	}
+	must(t, errors.Join(ahead.Close(), behind.Close()))
 	wantNone(t, first, 1, sharedlog.ErrTrimmed)
-	last, read := open(p.reopened(t))
+	last, read := openJournal(t, p.reopened(t))
 	if !slices.Equal(read.Items(), want) {
 		t.Errorf("opened anew it has %q, want %q", read.Items(), want)
 	}
-	if err := last.Close(); err != nil {
-		t.Error(err)
-	}
+	must(t, last.Close())
 }
 
 // The newest snapshot is the one that is loaded, also when opened anew.
@@ -426,9 +400,7 @@ func testSnapshots(t *testing.T, p *place) {
 	}
 	for i, size := range []int{3 << 20, 10} {
 		data := snapshot(uint64(i+1), bytes.Repeat([]byte{byte(i)}, size))
-		if err := store.SaveSnapshot(t.Context(), uint64(i+1), data); err != nil {
-			t.Fatal(err)
-		}
+		must(t, store.SaveSnapshot(t.Context(), uint64(i+1), data))
 		for range 2 {
 			if got, err := store.LoadSnapshot(t.Context()); err != nil || !bytes.Equal(got, data) {
 				t.Errorf("LoadSnapshot is %d bytes, %v; want what was saved, %d bytes", len(got), err, len(data))
@@ -453,11 +425,7 @@ func testReads(t *testing.T, p *place) {
 	var logs []*live.Log[string, int]
 	var journals []*Journal
 	for _, e := range engines {
-		j := &Journal{}
-		log, err := live.Open(t.Context(), e, j, live.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		log, j := openJournal(t, e)
 		logs, journals = append(logs, log), append(journals, j)
 	}
 	const writes, reads = 3, 10
@@ -467,18 +435,14 @@ func testReads(t *testing.T, p *place) {
 		}
 		for k := range reads {
 			at := (i + k) % len(logs)
-			if err := logs[at].Fresh(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			must(t, logs[at].Fresh(t.Context()))
 			if got := len(journals[at].Items()); got != i+1 {
 				t.Errorf("after %d writes log %d has %d items", i+1, at, got)
 			}
 		}
 	}
 	for _, log := range logs {
-		if err := log.Close(); err != nil {
-			t.Error(err)
-		}
+		must(t, log.Close())
 	}
 	if _, tail, err := Replay(t.Context(), first); tail != writes || err != nil {
 		t.Errorf("after %d writes and many reads there are %d slots, %v", writes, tail, err)
@@ -488,7 +452,7 @@ func testReads(t *testing.T, p *place) {
 // Logs over the engine, in the hands of many callers, lose and double nothing and agree on one order, also when opened
 // anew from a snapshot or from all slots.
 func testLogs(t *testing.T, p *place) {
-	ctx, cancel := context.WithTimeout(t.Context(), patienceMax)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	var engines []live.Engine
 	var logs []*live.Log[string, int]
@@ -500,9 +464,7 @@ func testLogs(t *testing.T, p *place) {
 		}
 		j := &Journal{}
 		log, err := live.Open(ctx, e, j, live.Options{BatchRequestsMax: 5})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		engines, logs, journals = append(engines, e), append(logs, log), append(journals, j)
 	}
 	var h History
@@ -518,9 +480,7 @@ func testLogs(t *testing.T, p *place) {
 	}
 	wg.Wait()
 	for i, log := range logs {
-		if err := log.Fresh(ctx); err != nil {
-			t.Fatal(err)
-		}
+		must(t, log.Fresh(ctx))
 		if got, want := len(journals[i].Items()), callers*callsEach; got != want {
 			t.Errorf("log %d has %d items after a fresh read, want %d", i, got, want)
 		}
@@ -529,31 +489,19 @@ func testLogs(t *testing.T, p *place) {
 		if _, err := logs[0].Snapshot(ctx); err != nil {
 			t.Fatal(err)
 		}
-		if err := h.Propose(ctx, logs[0], "after the snapshot"); err != nil {
-			t.Fatal(err)
-		}
+		must(t, h.Propose(ctx, logs[0], "after the snapshot"))
 	}
 	for _, log := range logs {
-		if err := log.Close(); err != nil {
-			t.Error(err)
-		}
+		must(t, log.Close())
 	}
 	e := p.reopened(t)
 	items, _, err := Replay(ctx, e)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if err := Check(h.Calls(), items); err != nil {
 		t.Error(err)
 	}
-	j := &Journal{}
-	log, err := live.Open(ctx, e, j, live.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := log.Close(); err != nil {
-		t.Error(err)
-	}
+	log, j := openJournal(t, e)
+	must(t, log.Close())
 	for i, j := range append(journals, j) {
 		if got := j.Items(); !slices.Equal(got, items[:len(got)]) {
 			t.Errorf("log %d differs from the slots (-slots +log)\n%s", i, cmp.Diff(items, got))
@@ -561,5 +509,20 @@ func testLogs(t *testing.T, p *place) {
 	}
 	if got := len(j.Items()); got != len(items) {
 		t.Errorf("the log opened anew has %d items, want %d", got, len(items))
+	}
+}
+
+func openJournal(t *testing.T, e live.Engine) (*live.Log[string, int], *Journal) {
+	t.Helper()
+	j := &Journal{}
+	log, err := live.Open(t.Context(), e, j, live.Options{})
+	must(t, err)
+	return log, j
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"dongne/internal/etcd"
 	"dongne/internal/etcd/etcdtest"
@@ -24,20 +23,16 @@ import (
 //	go test -tags system -run '^$' -bench Append -benchtime 3s ./internal/sharedlog/etcdlog
 func BenchmarkAppend(b *testing.B) {
 	dir, err := os.MkdirTemp(".", "bench-")
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	b.Cleanup(func() { os.RemoveAll(dir) })
 	c := etcdtest.StartWith(b, etcd.Config{Nodes: 1, Dir: dir})
 	runs := 0
 	for _, callers := range []int{1, 64} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
 			runs++
-			engine := open(b, c.Endpoints(), fmt.Sprint("bench/", runs), 10*time.Second)
+			engine := open(b, c.Endpoints(), fmt.Sprint("bench/", runs))
 			log, err := live.Open(b.Context(), engine, &enginetest.Journal{}, live.Options{})
-			if err != nil {
-				b.Fatal(err)
-			}
+			must(b, err)
 			item := string(bytes.Repeat([]byte("x"), 256))
 			var wg sync.WaitGroup
 			var next atomic.Int64
@@ -56,9 +51,7 @@ func BenchmarkAppend(b *testing.B) {
 			b.StopTimer()
 			log.Close()
 			_, slots, err := enginetest.Replay(b.Context(), engine)
-			if err != nil {
-				b.Fatal(err)
-			}
+			must(b, err)
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "appends/s")
 			b.ReportMetric(float64(b.N)/float64(slots), "appends/slot")
 		})

@@ -3,19 +3,13 @@ package etcdlog_test
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,17 +25,33 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const patience = 3 * time.Minute // of a test, for what must happen on a busy machine
-
-// open returns a log without sending anything. A timeout of 0 is the default.
-func open(t testing.TB, endpoints []string, prefix string, timeout time.Duration) *etcdlog.Log {
+// open returns a log without sending anything.
+func open(t testing.TB, endpoints []string, prefix string) *etcdlog.Log {
 	t.Helper()
-	log, err := etcdlog.New(etcdlog.Config{Endpoints: endpoints, Prefix: prefix, Timeout: timeout})
+	return openWithin(t, endpoints, prefix, time.Minute)
+}
+
+// openWithin is open with a timeout for each request.
+func openWithin(t testing.TB, endpoints []string, prefix string, timeout time.Duration) *etcdlog.Log {
+	t.Helper()
+	return logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, Timeout: timeout}), prefix)
+}
+
+// fill creates slots 1 to n, each with the text and its number.
+func fill(t *testing.T, log *etcdlog.Log, n uint64, text string) {
+	t.Helper()
+	for slot := uint64(1); slot <= n; slot++ {
+		if o, err := log.Create(t.Context(), slot, fmt.Append(nil, text, slot)); o != sharedlog.Created {
+			t.Fatalf("slot %d: %v, %v", slot, o, err)
+		}
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { log.Close() })
-	return log
 }
 
 func suite(t *testing.T, endpoints []string) {
@@ -49,29 +59,27 @@ func suite(t *testing.T, endpoints []string) {
 	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
 		places++
 		prefix := fmt.Sprint("suite/", places)
-		return func(t *testing.T) live.Engine { return open(t, endpoints, prefix, time.Minute) }
+		return func(t *testing.T) live.Engine { return open(t, endpoints, prefix) }
 	})
 }
 
 func TestSuiteOnFake(t *testing.T) { suite(t, []string{newFake().serve(t)}) }
 
-func TestNewRefuses(t *testing.T) {
-	good := []string{"127.0.0.1:2379"}
-	for _, c := range []struct {
-		config etcdlog.Config
-		want   string
-	}{
-		{etcdlog.Config{Prefix: "p"}, "0 endpoints"},
-		{etcdlog.Config{Prefix: "p", Endpoints: make([]string, 17)}, "17 endpoints"},
-		{etcdlog.Config{Prefix: "p", Endpoints: []string{"localhost"}}, `"localhost", want host:port`},
-		{etcdlog.Config{Prefix: "p", Endpoints: []string{"http://localhost:2379"}}, "want host:port"},
-		{etcdlog.Config{Endpoints: good}, `prefix ""`},
-		{etcdlog.Config{Prefix: "/p", Endpoints: good}, `prefix "/p"`},
-		{etcdlog.Config{Prefix: "p/", Endpoints: good}, `prefix "p/"`},
-		{etcdlog.Config{Prefix: strings.Repeat("p", 513), Endpoints: good}, "prefix"},
+func TestBadConfig(t *testing.T) {
+	for want, endpoints := range map[string][]string{
+		"0 endpoints":                 nil,
+		"17 endpoints":                make([]string, 17),
+		`"localhost", want host:port`: {"localhost"},
+		"want host:port":              {"http://localhost:2379"},
 	} {
-		if _, err := etcdlog.New(c.config); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("New(%+v): %v, want %q", c.config, err, c.want)
+		if _, err := etcdlog.Connect(etcdlog.Config{Endpoints: endpoints}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Connect(%q): %v, want %q", endpoints, err, want)
+		}
+	}
+	cluster := connect(t, etcdlog.Config{Endpoints: []string{"a:1"}})
+	for _, prefix := range []string{"", "/p", "p/", strings.Repeat("p", 513)} {
+		if _, err := cluster.Log(prefix); err == nil || !strings.Contains(err.Error(), "prefix") {
+			t.Errorf("Log(%q): %v", prefix, err)
 		}
 	}
 }
@@ -79,20 +87,12 @@ func TestNewRefuses(t *testing.T) {
 // What is stored is what the package comment says.
 func TestKeys(t *testing.T) {
 	f := newFake()
-	log := open(t, []string{f.serve(t)}, "a/b", time.Minute)
-	for slot := uint64(1); slot <= 3; slot++ {
-		if o, err := log.Create(t.Context(), slot, []byte{byte(slot)}); o != sharedlog.Created {
-			t.Fatal(o, err)
-		}
-	}
-	if err := log.Trim(t.Context(), 2); err != nil {
-		t.Fatal(err)
-	}
-	if err := log.Trim(t.Context(), 3); err != nil {
-		t.Fatal(err)
-	}
+	log := open(t, []string{f.serve(t)}, "a/b")
+	fill(t, log, 3, "data ")
+	must(t, log.Trim(t.Context(), 2))
+	must(t, log.Trim(t.Context(), 3))
 	want := map[string]string{
-		"a/b/slot/00000000000000000003":  "\x03",
+		"a/b/slot/00000000000000000003":  "data 3",
 		"a/b/floor/00000000000000000003": "",
 	}
 	got := map[string]string{}
@@ -125,7 +125,7 @@ func TestReplacedLog(t *testing.T) {
 	} {
 		for slots := uint64(5); slots < 9; slots++ {
 			prefix := fmt.Sprint(name, slots)
-			writer, other := open(t, endpoints, prefix, time.Minute), open(t, endpoints, prefix, time.Minute)
+			writer, other := open(t, endpoints, prefix), open(t, endpoints, prefix)
 			for slot := uint64(1); slot <= slots; slot++ {
 				if o := enginetest.Create(t, writer, slot, long(slot, "a")); o != sharedlog.Created {
 					t.Fatal(o)
@@ -133,9 +133,7 @@ func TestReplacedLog(t *testing.T) {
 			}
 			switch {
 			case c.trim:
-				if err := other.Trim(t.Context(), slots+1); err != nil {
-					t.Fatal(err)
-				}
+				must(t, other.Trim(t.Context(), slots+1))
 			case name != "same":
 				lose(t, endpoints[0], prefix)
 				for slot := uint64(1); slot <= slots-5+c.others; slot++ {
@@ -164,28 +162,19 @@ func TestReplacedLog(t *testing.T) {
 // lose deletes all that an etcd has under a prefix, as a backup from before would not have it.
 func lose(t *testing.T, endpoint, prefix string) {
 	t.Helper()
-	body, err := json.Marshal(map[string][]byte{"key": []byte(prefix + "/"), "range_end": []byte(prefix + "0")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := http.Post("http://"+endpoint+"/v3/kv/deleterange", "application/json", bytes.NewReader(body))
-	if err != nil || r.StatusCode != http.StatusOK {
-		t.Fatal(r, err)
-	}
-	r.Body.Close()
+	all := map[string][]byte{"key": []byte(prefix + "/"), "range_end": []byte(prefix + "0")}
+	servetest.NewClient(t, "http://"+endpoint).Post("/v3/kv/deleterange", all).Want(200)
 }
 
 // A trim of many slots takes several requests.
 func TestTrimMany(t *testing.T) {
 	f := newFake()
-	log := open(t, []string{f.serve(t)}, "p", time.Minute)
+	log := open(t, []string{f.serve(t)}, "p")
 	const slots = 2500
 	for slot := uint64(1); slot <= slots; slot++ {
 		f.Keys[fmt.Sprintf("p/slot/%020d", slot)] = etcdtest.Value{Data: []byte("x"), Created: 1}
 	}
-	if err := log.Trim(t.Context(), slots); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.Trim(t.Context(), slots))
 	if len(f.Keys) != 2 {
 		t.Errorf("%d keys are left, want a slot and the floor", len(f.Keys))
 	}
@@ -198,14 +187,10 @@ func TestTrimMany(t *testing.T) {
 func TestReadsAhead(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
-	writer := open(t, endpoints, "p", time.Minute)
+	writer := open(t, endpoints, "p")
 	const slots = 1000
-	for slot := uint64(1); slot <= slots; slot++ {
-		if o, err := writer.Create(t.Context(), slot, fmt.Append(nil, slot)); o != sharedlog.Created {
-			t.Fatal(o, err)
-		}
-	}
-	reader, late := open(t, endpoints, "p", time.Minute), open(t, endpoints, "p", time.Minute)
+	fill(t, writer, slots, "")
+	reader, late := open(t, endpoints, "p"), open(t, endpoints, "p")
 	const most = 7 + slots/64 + 3 // doubling up to 64 slots; the floor at the end
 	before := f.requests
 	for slot := uint64(1); slot <= slots; slot++ {
@@ -287,7 +272,7 @@ func TestOutcomes(t *testing.T) {
 				case <-ctx.Done():
 				}
 			}()
-			log := open(t, []string{f.serve(t)}, "p", time.Minute)
+			log := open(t, []string{f.serve(t)}, "p")
 			f.behave(sequence(c.crimes...))
 			got, err := log.Create(ctx, 1, []byte("data"))
 			if err == nil {
@@ -317,11 +302,11 @@ func TestOutcomes(t *testing.T) {
 // Nothing was sent where nobody listens: that alone is not applied, and the next endpoint is tried.
 func TestRefusedConnections(t *testing.T) {
 	nobody := []string{servetest.Nobody(t), servetest.Nobody(t)}
-	if o, err := open(t, nobody, "p", time.Minute).Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
+	if o, err := open(t, nobody, "p").Create(t.Context(), 1, []byte("x")); o != sharedlog.NotApplied || err == nil {
 		t.Errorf("nobody listens: %v, %v; want not_applied", o, err)
 	}
 	f := newFake()
-	log := open(t, append(nobody, f.serve(t)), "p", time.Minute)
+	log := open(t, append(nobody, f.serve(t)), "p")
 	if o, err := log.Create(t.Context(), 1, []byte("x")); o != sharedlog.Created {
 		t.Errorf("the third listens: %v, %v; want created", o, err)
 	}
@@ -331,7 +316,7 @@ func TestRefusedConnections(t *testing.T) {
 		t.Errorf("one was sent something: %v, %v; want unknown", o, err)
 	}
 	f.behave(one(refuses))
-	log = open(t, []string{f.serve(t), f.serve(t)}, "p", time.Minute)
+	log = open(t, []string{f.serve(t), f.serve(t)}, "p")
 	f.behave(sequence(refuses, claimsFull))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrFull) {
 		t.Errorf("one was sent something, the other is full: %v, %v; want unknown", o, err)
@@ -364,10 +349,7 @@ func TestNobodyAnswers(t *testing.T) {
 	for size, least := range map[int]time.Duration{1: time.Second, 1 << 20: 3 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			var network silent
-			log, err := etcdlog.New(etcdlog.Config{Endpoints: []string{"a:1", "b:1", "c:1"}, Prefix: "p", Client: &http.Client{Transport: &network}})
-			if err != nil {
-				t.Fatal(err)
-			}
+			log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{"a:1", "b:1", "c:1"}, Client: &http.Client{Transport: &network}}), "p")
 			began := time.Now()
 			outcome, err := log.Create(t.Context(), 1, make([]byte, size))
 			if each := time.Since(began) / 3; outcome != sharedlog.Unknown || network.requests != 3 || each < least || each > least+time.Second {
@@ -406,10 +388,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 // What could be written to an etcd that is far away can be read there, too.
 func TestLargeSlotFromAfar(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log, err := etcdlog.New(etcdlog.Config{Endpoints: []string{"a:1"}, Prefix: "p", Client: &http.Client{Transport: slowly{newFake()}}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{"a:1"}, Client: &http.Client{Transport: slowly{newFake()}}}), "p")
 		large := bytes.Repeat([]byte("x"), 5<<18)
 		if o, err := log.Create(t.Context(), 1, large); o != sharedlog.Created {
 			t.Fatal(o, err)
@@ -424,7 +403,7 @@ func TestLargeSlotFromAfar(t *testing.T) {
 func TestTaken(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
-	a, b := open(t, endpoints, "p", time.Minute), open(t, endpoints, "p", time.Minute)
+	a, b := open(t, endpoints, "p"), open(t, endpoints, "p")
 	want := func(log *etcdlog.Log, slot uint64, data string, want sharedlog.Outcome) {
 		t.Helper()
 		if got, err := log.Create(t.Context(), slot, []byte(data)); got != want {
@@ -459,13 +438,13 @@ func TestLongAnswers(t *testing.T) {
 		}
 		f.Keys[fmt.Sprintf("p/slot/%020d", slot)] = etcdtest.Value{Data: data, Created: 1}
 	}
-	log := open(t, endpoints, "p", time.Minute)
+	log := open(t, endpoints, "p")
 	for slot := uint64(1); slot <= slots; slot++ {
 		if data, err := log.Get(t.Context(), slot); err != nil {
 			t.Fatalf("slot %d: %d bytes, %v", slot, len(data), err)
 		}
 	}
-	late := open(t, endpoints, "p", time.Minute)
+	late := open(t, endpoints, "p")
 	unknown := 0
 	for slot := uint64(1); slot <= slots; slot++ {
 		o, err := late.Create(t.Context(), slot, []byte("late"))
@@ -480,117 +459,4 @@ func TestLongAnswers(t *testing.T) {
 	if unknown > 2 {
 		t.Errorf("%d creates needed another try, want few", unknown)
 	}
-}
-
-// seedsMax bounds what DONGNE_SEEDS wants: a seed takes a fifth of a second.
-const seedsMax = 300
-
-// seeds returns the first seed and how many to run. DONGNE_SEED repeats one, DONGNE_SEEDS runs more.
-func seeds(t *testing.T, n int) (first uint64, count int) {
-	number := func(name string) (uint64, bool) {
-		v, err := strconv.ParseUint(os.Getenv(name), 10, 64)
-		return v, err == nil
-	}
-	if seed, ok := number("DONGNE_SEED"); ok {
-		return seed, 1
-	}
-	if more, ok := number("DONGNE_SEEDS"); ok {
-		n = int(min(more, seedsMax))
-	}
-	return rand.Uint64() >> 1, n
-}
-
-// Three logs over two gateways that mistreat every third request, in all ways at random: nothing acknowledged is lost,
-// nothing doubled, nothing refused appears. DONGNE_SEEDS says how often (2), DONGNE_SEED which luck.
-func TestHostileGateway(t *testing.T) {
-	first, count := seeds(t, 2)
-	for seed := first; seed < first+uint64(count); seed++ {
-		t.Run(fmt.Sprint("DONGNE_SEED=", seed), func(t *testing.T) {
-			t.Parallel()
-			if err := hostile(t, seed, func(e live.Engine) live.Engine { return e }); err != nil {
-				t.Fatal(err)
-			}
-		})
-	}
-}
-
-// An engine that claims to know is caught.
-func TestHostileGatewayCatches(t *testing.T) {
-	for _, belief := range []sharedlog.Outcome{sharedlog.NotApplied, sharedlog.Created} {
-		t.Run(belief.String(), func(t *testing.T) {
-			first, _ := seeds(t, 0)
-			for seed := first; seed < first+20; seed++ {
-				if hostile(t, seed, func(e live.Engine) live.Engine { return enginetest.Believer{Engine: e, Belief: belief} }) != nil {
-					return
-				}
-			}
-			t.Errorf("20 seeds from %d on find nothing", first)
-		})
-	}
-}
-
-func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) error {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	f := newFake()
-	endpoints := []string{f.serve(t), f.serve(t)}
-	var logs []*live.Log[string, int]
-	for range 3 {
-		engine := mutant(open(t, endpoints, "p", 100*time.Millisecond))
-		options := live.Options{Pause: func(context.Context, int) {}, BatchRequestsMax: 4}
-		log, err := live.Open(ctx, engine, &enginetest.Journal{}, options)
-		if err != nil {
-			return err
-		}
-		defer log.Close()
-		logs = append(logs, log)
-	}
-	rng := rand.New(rand.NewPCG(seed, 0))
-	f.behave(func(string) crime { // under the fake's lock
-		if n := rng.IntN(5); n == 0 && len(f.later) > 0 {
-			f.later[0]()
-			f.later = f.later[1:]
-		}
-		if rng.IntN(3) > 0 {
-			return honest
-		}
-		if c := crime(rng.IntN(int(crimes))); c != hangs && c != hangsAndLater || rng.IntN(4) == 0 {
-			return c
-		}
-		return honest
-	})
-	var h enginetest.History
-	var wg sync.WaitGroup
-	var done atomic.Int32
-	for caller := range 6 {
-		wg.Go(func() {
-			for i := range 15 {
-				h.Propose(ctx, logs[(caller+i)%len(logs)], fmt.Sprint(caller, " ", i)) // its error is the history's
-				if done.Add(1)%10 == 0 {
-					f.remember()
-				}
-			}
-		})
-	}
-	wg.Wait()
-	f.behave(nil)
-	for i, log := range logs {
-		if err := log.Fresh(ctx); err != nil {
-			return fmt.Errorf("log %d: %w", i, err)
-		}
-		if err := log.Close(); err != nil {
-			return fmt.Errorf("log %d: %w", i, err)
-		}
-	}
-	f.release(1 << 20)
-	items, tail, err := enginetest.Replay(ctx, open(t, endpoints, "p", time.Minute))
-	if err != nil {
-		return err
-	}
-	t.Logf("seed %d: %d requests, %d slots, %d applied, %d not", seed, f.requests, tail,
-		h.Count(sharedlog.Applied), h.Count(sharedlog.NotApplied))
-	if h.Count(sharedlog.Applied) == 0 {
-		return errors.New("nothing was applied")
-	}
-	return enginetest.Check(h.Calls(), items)
 }

@@ -18,6 +18,7 @@ import (
 	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/testsize"
+	"dongne/internal/testwait"
 )
 
 const some = 30 // acknowledgements between two faults
@@ -35,15 +36,13 @@ type load struct {
 
 func startLoad(t *testing.T, c *etcd.Cluster, prefix string) *load {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	t.Cleanup(cancel)
 	l := &load{t: t, ctx: ctx}
 	for range 3 {
-		e := open(t, c.Endpoints(), prefix, 0)
+		e := openWithin(t, c.Endpoints(), prefix, time.Second)
 		log, err := live.Open(ctx, e, &enginetest.Journal{}, live.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		t.Cleanup(func() { log.Close() })
 		l.engines, l.logs = append(l.engines, e), append(l.logs, log)
 	}
@@ -66,15 +65,7 @@ func startLoad(t *testing.T, c *etcd.Cluster, prefix string) *load {
 func (l *load) goesOn(more int) {
 	l.t.Helper()
 	want := l.history.Count(sharedlog.Applied) + more
-	ticker := time.NewTicker(10 * time.Millisecond)
-	defer ticker.Stop()
-	for l.history.Count(sharedlog.Applied) < want {
-		select {
-		case <-ticker.C:
-		case <-l.ctx.Done():
-			l.t.Fatalf("%d requests acknowledged, want %d", l.history.Count(sharedlog.Applied), want)
-		}
-	}
+	testwait.Eventually(l.t, "more requests are acknowledged", func() bool { return l.history.Count(sharedlog.Applied) >= want })
 }
 
 // check ends the load and judges what the callers were told by what the log holds.
@@ -91,21 +82,12 @@ func (l *load) check() {
 		}
 	}
 	items, tail, err := enginetest.Replay(l.ctx, l.engines[0])
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	must(l.t, err)
 	if err := enginetest.Check(l.history.Calls(), items); err != nil {
 		l.t.Error(err)
 	}
 	l.t.Logf("%d slots, %d applied, %d unknown, %d not applied", tail, l.history.Count(sharedlog.Applied),
 		l.history.Count(sharedlog.Unknown), l.history.Count(sharedlog.NotApplied))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // Three real servers that are killed, paused and cut down to a minority while callers go on.
@@ -148,7 +130,7 @@ func quorumLost(t *testing.T, c *etcd.Cluster) {
 	l.goesOn(some)
 	must(t, c.Kill(0))
 	must(t, c.Kill(1))
-	alone := open(t, c.Endpoints(), "quorum alone", 0)
+	alone := openWithin(t, c.Endpoints(), "quorum alone", time.Second)
 	ours := []byte("ours")
 	for range 2 {
 		outcome, err := alone.Create(l.ctx, 1, ours)
@@ -211,14 +193,14 @@ func writerPaused(t *testing.T, c *etcd.Cluster) {
 		for _, trims := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/trims=%v", where, trims), func(t *testing.T) {
 				prefix := fmt.Sprint("writer/", where, trims)
-				pauseWriter(t, open(t, c.Endpoints(), prefix, 0), open(t, c.Endpoints(), prefix, 0), where, trims)
+				pauseWriter(t, openWithin(t, c.Endpoints(), prefix, time.Second), openWithin(t, c.Endpoints(), prefix, time.Second), where, trims)
 			})
 		}
 	}
 }
 
 func pauseWriter(t *testing.T, mine, theirs *etcdlog.Log, where string, trims bool) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	gate := make(chan struct{}, 100)
 	paused := &stall{Engine: withSnapshots{mine, &snapshots{}}, reached: make(chan struct{}, 100)}
@@ -329,7 +311,7 @@ type stalledWithSnapshots struct {
 func TestFull(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1, QuotaBytes: 8 << 20})
-	log := open(t, c.Endpoints(), "full", patience)
+	log := open(t, c.Endpoints(), "full")
 	data := func(slot uint64) []byte { return bytes.Repeat([]byte{byte(slot)}, 500<<10) }
 	slot := uint64(1)
 	for ; ; slot++ {
@@ -343,12 +325,12 @@ func TestFull(t *testing.T) {
 		break
 	}
 	t.Logf("full at slot %d", slot)
-	other := open(t, c.Endpoints(), "full", patience)
+	other := open(t, c.Endpoints(), "full")
 	for s := uint64(1); s < slot; s++ {
 		if got, err := other.Get(t.Context(), s); err != nil || !bytes.Equal(got, data(s)) {
 			t.Errorf("slot %d: %d bytes, %v", s, len(got), err)
 		}
-		stranger := open(t, c.Endpoints(), "full", patience)
+		stranger := open(t, c.Endpoints(), "full")
 		if outcome, err := stranger.Create(t.Context(), s, []byte("x")); outcome != sharedlog.Taken {
 			t.Errorf("slot %d again: %v, %v; want taken", s, outcome, err)
 		}
@@ -362,14 +344,14 @@ func TestFull(t *testing.T) {
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
 	c := etcdtest.StartWith(t, etcd.Config{Nodes: 1})
-	log := open(t, c.Endpoints(), "large", patience)
+	log := open(t, c.Endpoints(), "large")
 	for _, size := range []int{1600 << 10, 3 << 20} { // refused by the server, and by what carries requests to it
 		o, err := log.Create(t.Context(), 1, make([]byte, size))
 		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrTooLarge) {
 			t.Errorf("%d bytes: %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)
 		}
 	}
-	if o, err := log.Create(t.Context(), 1, make([]byte, etcdlog.BatchBytesMax)); o != sharedlog.Created {
-		t.Errorf("%d bytes: %v, %v; want created", etcdlog.BatchBytesMax, o, err)
+	if o, err := log.Create(t.Context(), 1, make([]byte, live.LargeBatchBytes)); o != sharedlog.Created {
+		t.Errorf("%d bytes: %v, %v; want created", live.LargeBatchBytes, o, err)
 	}
 }

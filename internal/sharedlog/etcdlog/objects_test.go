@@ -13,24 +13,16 @@ import (
 
 func cluster(t *testing.T) *etcdlog.Cluster {
 	t.Helper()
-	c, err := etcdlog.Connect(etcdlog.Config{Endpoints: etcdtest.Start(t, 1).Endpoints()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
+	return connect(t, etcdlog.Config{Endpoints: etcdtest.Start(t, 1).Endpoints()})
 }
 
 func TestObjects(t *testing.T) {
 	c := cluster(t)
 	o, beside := c.Objects("a/b"), c.Objects("a/b-c")
 	for _, name := range []string{"x/1", "x/2", "x/3", "y"} {
-		if err := errors.Join(o.Put(t.Context(), name, []byte("old")), o.Put(t.Context(), name, []byte(name)), beside.Put(t.Context(), name, nil)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, errors.Join(o.Put(t.Context(), name, []byte("old")), o.Put(t.Context(), name, []byte(name)), beside.Put(t.Context(), name, nil)))
 	}
-	if err := o.Delete(t.Context(), "x/", "x/3"); err != nil {
-		t.Fatal(err)
-	}
+	must(t, o.Delete(t.Context(), "x/", "x/3"))
 	if names, err := o.Names(t.Context(), "x/", "z"); !slices.Equal(names, []string{"x/3", "y"}) || err != nil {
 		t.Errorf("names %q, %v", names, err)
 	}
@@ -49,9 +41,7 @@ func TestObjects(t *testing.T) {
 func TestCompact(t *testing.T) {
 	c := cluster(t)
 	for range 3 {
-		if err := c.Objects("a").Put(t.Context(), "x", nil); err != nil {
-			t.Fatal(err)
-		}
+		must(t, c.Objects("a").Put(t.Context(), "x", nil))
 	}
 	revision, err := c.Revision(t.Context(), "a")
 	if err != nil || revision < 3 {
@@ -70,22 +60,15 @@ func TestCompact(t *testing.T) {
 // A log that was restored from a backup after somebody looked which slots to trim keeps all that it has.
 func TestTrimRestored(t *testing.T) {
 	f := newFake()
-	log := open(t, []string{f.serve(t)}, "p", 0)
-	write := func(text string) {
-		for slot := uint64(1); slot <= 5; slot++ {
-			if o, err := log.Create(t.Context(), slot, []byte(text)); o != sharedlog.Created {
-				t.Fatal(slot, o, err)
-			}
-		}
-	}
-	write("old")
-	trimming := open(t, []string{f.serve(t)}, "p", 0)
+	log := open(t, []string{f.serve(t)}, "p")
+	fill(t, log, 5, "old")
+	trimming := open(t, []string{f.serve(t)}, "p")
 	if _, err := trimming.Get(t.Context(), 4); err != nil {
 		t.Fatal(err)
 	}
 	clear(f.Keys)
-	log = open(t, []string{f.serve(t)}, "p", 0)
-	write("new")
+	log = open(t, []string{f.serve(t)}, "p")
+	fill(t, log, 5, "new")
 	if err := trimming.Trim(t.Context(), 4); !errors.Is(err, sharedlog.ErrAhead) || len(f.Keys) != 5 {
 		t.Errorf("%d slots are left, %v", len(f.Keys), err)
 	}

@@ -1,6 +1,7 @@
 package etcdlog_test
 
 import (
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -68,22 +69,20 @@ func (f *fake) set(change func(u *fakeUsers)) {
 	change(&f.users)
 }
 
-func connect(t *testing.T, config etcdlog.Config) *etcdlog.Cluster {
+func connect(t testing.TB, config etcdlog.Config) *etcdlog.Cluster {
 	t.Helper()
-	config.Timeout = time.Minute
-	c, err := etcdlog.Connect(config)
-	if err != nil {
-		t.Fatal(err)
+	if config.Client == nil { // on a real network
+		config.Timeout = cmp.Or(config.Timeout, time.Minute)
 	}
+	c, err := etcdlog.Connect(config)
+	must(t, err)
 	return c
 }
 
-func logOf(t *testing.T, c *etcdlog.Cluster, prefix string) *etcdlog.Log {
+func logOf(t testing.TB, c *etcdlog.Cluster, prefix string) *etcdlog.Log {
 	t.Helper()
 	log, err := c.Log(prefix)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { log.Close() })
 	return log
 }

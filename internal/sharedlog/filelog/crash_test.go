@@ -5,9 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 
 	"dongne/internal/sharedlog"
@@ -171,50 +170,19 @@ func newLife(seed uint64) *life {
 }
 
 // TestPowerFailures kills the process in any call, with and without the power, over and over: what was acknowledged is
-// there, what was not is there at most once and whole, and the log goes on. DONGNE_SEEDS says how often (30). One seed alone:
-//
-//	DONGNE_SEED=n go test -run TestPowerFailures ./internal/sharedlog/filelog
+// there, what was not is there at most once and whole, and the log goes on.
 func TestPowerFailures(t *testing.T) {
-	first, n := uint64(0), uint64(testsize.Number(t, "DONGNE_SEEDS", 30))
-	if s := os.Getenv("DONGNE_SEED"); s != "" {
-		seed, err := strconv.ParseUint(s, 10, 64)
-		if err != nil {
-			t.Fatalf("DONGNE_SEED: %v", err)
-		}
-		first, n = seed, 1
-	}
+	seeds := testsize.Seeds(t, 30, math.MaxInt)
 	slots, cuts := 0, 0
-	for seed := first; seed < first+n; seed++ {
+	for _, seed := range seeds {
 		v := newLife(seed)
 		if err := v.generations(20); err != nil {
 			t.Fatalf("%v\nreplay: DONGNE_SEED=%d go test -run TestPowerFailures ./internal/sharedlog/filelog", err, seed)
 		}
 		slots, cuts = slots+len(v.slots), cuts+v.cuts
 	}
-	t.Logf("%d seeds: %d slots, %d unfinished writes cut", n, slots, cuts)
-	if n >= 30 && (slots == 0 || cuts == 0) {
+	if len(seeds) >= 30 && (slots == 0 || cuts == 0) {
 		t.Error("the test does not meet unfinished writes")
-	}
-}
-
-// A disk that lies is a mutant that the test above must catch.
-func TestPowerFailuresCatches(t *testing.T) {
-	for name, lie := range map[string]func(*memory){
-		"sync does nothing":                 func(m *memory) { m.syncLies = true },
-		"directory sync does nothing":       func(m *memory) { m.syncDirLies = true },
-		"what a dead process left unsynced": func(m *memory) { m.openSyncLies = true },
-	} {
-		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(500) {
-				v := newLife(seed)
-				lie(v.files)
-				if err := v.generations(20); err != nil {
-					t.Logf("seed %d: %v", seed, err)
-					return
-				}
-			}
-			t.Error("not caught")
-		})
 	}
 }
 
@@ -226,12 +194,8 @@ func TestFailedSync(t *testing.T) {
 		for seed := range uint64(20) {
 			v := newLife(seed)
 			v.grow = 6000 // room for both slots: it is the sync of a record that fails
-			if err := v.start(); err != nil {
-				t.Fatal(err)
-			}
-			if err := v.create(1); err != nil {
-				t.Fatal(err)
-			}
+			must(t, v.start())
+			must(t, v.create(1))
 			v.files.syncFails = true
 			second := v.payload()
 			outcome, err := v.log.Create(t.Context(), 2, second)
@@ -239,9 +203,7 @@ func TestFailedSync(t *testing.T) {
 				t.Fatalf("Create with a failing sync = %v, %v; want unknown, ErrStopped", outcome, err)
 			}
 			if syncsAgain {
-				if err := v.log.segments[0].file.Sync(); err != nil {
-					t.Fatal(err)
-				}
+				must(t, v.log.segments[0].file.Sync())
 				v.slots = append(v.slots, second)
 			}
 			switch outcome, again := v.log.Create(t.Context(), 2, second); {
@@ -260,5 +222,12 @@ func TestFailedSync(t *testing.T) {
 		if lost != syncsAgain {
 			t.Errorf("syncs again: %v; acknowledged slots lost: %v", syncsAgain, lost)
 		}
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

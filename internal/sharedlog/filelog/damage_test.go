@@ -15,9 +15,7 @@ func written(t *testing.T, payloads ...string) (*memory, *inode) {
 	t.Helper()
 	m := newMemory(1)
 	log, _, err := Open("memory", Options{files: m, grow: 1024})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for i, p := range payloads {
 		if outcome, err := log.Create(t.Context(), uint64(i)+1, []byte(p)); outcome != sharedlog.Created {
 			t.Fatalf("Create(%d) = %v, %v", i+1, outcome, err)
@@ -50,9 +48,7 @@ func reopen(t *testing.T, m *memory) ([]string, Report, error) {
 func goesOn(t *testing.T, m *memory, before []string) {
 	t.Helper()
 	log, _, err := Open("memory", Options{files: m, grow: 1024})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if outcome, err := log.Create(t.Context(), uint64(len(before))+1, []byte("next")); outcome != sharedlog.Created {
 		t.Fatalf("Create after recovery = %v, %v", outcome, err)
 	}
@@ -180,17 +176,13 @@ func TestStaleRecords(t *testing.T) {
 	for _, sameID := range []bool{false, true} {
 		m, f := written(t, "stale one", "stale two", "stale six")
 		s := &segment{name: fileName(1, segmentSuffix)}
-		if err := s.decodeHeader(f.now); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.decodeHeader(f.now))
 		if !sameID {
 			s.setID([16]byte{1, 2, 3})
 		}
 		copy(f.now, s.encodeHeader())
 		got, report, err := reopen(t, m)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if accepted := len(got) > 0; accepted != sameID {
 			t.Errorf("same segment id %v: stale records accepted: %q", sameID, got)
 		}
@@ -208,9 +200,7 @@ func TestPayloadQuotesTheLog(t *testing.T) {
 	m, f := written(t, "one", "two")
 	quote := string(f.now[segmentHeaderBytes:][:2*recordBytes(3)])
 	log, _, err := Open("memory", Options{files: m, grow: 1024})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if outcome, err := log.Create(t.Context(), 3, []byte(quote+"end")); outcome != sharedlog.Created {
 		t.Fatal(outcome, err)
 	}
@@ -226,9 +216,7 @@ func TestPayloadQuotesTheLog(t *testing.T) {
 func many(t *testing.T, m *memory, slots uint64) *Log {
 	t.Helper()
 	log, _, err := Open("memory", Options{files: m, grow: 1024, SegmentBytes: 1024})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for slot := log.Tail() + 1; slot <= slots; slot++ {
 		if outcome, err := log.Create(t.Context(), slot, bytes.Repeat([]byte{byte(slot)}, 200)); outcome != sharedlog.Created {
 			t.Fatal(outcome, err)
@@ -282,9 +270,7 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	if err := log.SaveSnapshot(t.Context(), 13, data); err == nil {
 		t.Error("SaveSnapshot beyond the tail succeeded")
 	}
-	if err := log.SaveSnapshot(t.Context(), 12, data); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.SaveSnapshot(t.Context(), 12, data))
 	log.Close()
 	last := fileName(9, segmentSuffix)
 	delete(m.now, last)
@@ -314,15 +300,11 @@ func TestTrim(t *testing.T) {
 	if err := log.Trim(3); err == nil {
 		t.Fatal("Trim without a snapshot succeeded")
 	}
-	if err := log.SaveSnapshot(t.Context(), 10, (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 10}}).Encode()); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.SaveSnapshot(t.Context(), 10, (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 10}}).Encode()))
 	if err := log.Trim(12); err == nil {
 		t.Fatal("Trim beyond the snapshot succeeded")
 	}
-	if err := log.Trim(10); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.Trim(10))
 	for range 2 {
 		for slot := uint64(1); slot <= 12; slot++ {
 			if outcome, err := log.Create(t.Context(), slot, []byte("again")); outcome != sharedlog.Taken {
@@ -365,9 +347,7 @@ func bytesOf(t *testing.T, log *Log, from, to uint64) (sum int64) {
 	t.Helper()
 	for slot := from; slot <= to; slot++ {
 		data, err := log.Get(t.Context(), slot)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		sum += recordBytes(len(data))
 	}
 	return sum
@@ -377,12 +357,8 @@ func bytesOf(t *testing.T, log *Log, from, to uint64) (sum int64) {
 func TestFloorEveryBit(t *testing.T) {
 	m := newMemory(1)
 	log := many(t, m, 12)
-	if err := log.SaveSnapshot(t.Context(), 10, (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 10}}).Encode()); err != nil {
-		t.Fatal(err)
-	}
-	if err := log.Trim(10); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.SaveSnapshot(t.Context(), 10, (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 10}}).Encode()))
+	must(t, log.Trim(10))
 	log.Close()
 	floor := m.now[floorName].now
 	for bit := range len(floor) * 8 {
@@ -403,9 +379,7 @@ func TestFullWhenSyncing(t *testing.T) {
 	for _, segmentBytes := range []int64{1 << 20, 1024} { // extend; begin a segment
 		m := newMemory(1)
 		log, _, err := Open("memory", Options{files: m, grow: 1024, SegmentBytes: segmentBytes})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		if outcome, err := log.Create(t.Context(), 1, make([]byte, 500)); outcome != sharedlog.Created {
 			t.Fatal(outcome, err)
 		}

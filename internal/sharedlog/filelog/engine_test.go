@@ -19,9 +19,7 @@ func TestEngine(t *testing.T) {
 		dir := t.TempDir()
 		return func(t *testing.T) live.Engine {
 			log, _, err := filelog.Open(dir, filelog.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			return trimmer{log}
 		}
 	})

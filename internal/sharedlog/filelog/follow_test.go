@@ -16,20 +16,14 @@ import (
 func TestFollow(t *testing.T) {
 	dir := t.TempDir()
 	log, _, err := Open(dir, Options{grow: 256})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer log.Close()
 	path := filepath.Join(dir, fileName(1, segmentSuffix))
 	file, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer file.Close()
 	f, err := Follow(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	ends := []int64{segmentHeaderBytes}
 	for slot := uint64(1); slot <= 20; slot++ {
 		if end, settled, err := f.End(); end != ends[slot-1] || !settled || err != nil {
@@ -41,9 +35,7 @@ func TestFollow(t *testing.T) {
 		ends = append(ends, log.segments[0].end)
 	}
 	content, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for cut := ends[19] + 1; cut < ends[19]+recordHeaderBytes+400; cut += 13 {
 		if end, settled, err := followed(t, append(bytes.Clone(content[:cut]), make([]byte, 500)...)).End(); end != ends[19] || settled || err != nil {
 			t.Fatalf("cut at byte %d: %d, %t, %v; want %d", cut, end, settled, err, ends[19])
@@ -65,17 +57,11 @@ func TestFollow(t *testing.T) {
 func followed(t *testing.T, content []byte) *Follower {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "segment")
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, content, 0o600))
 	file, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { file.Close() })
 	f, err := Follow(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return f
 }

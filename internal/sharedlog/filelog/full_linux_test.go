@@ -1,3 +1,5 @@
+//go:build system
+
 package filelog_test
 
 import (
@@ -16,13 +18,11 @@ import (
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=3m"); err != nil {
-		t.Skipf("cannot mount a small tmpfs (%v); run as root to test a full disk for real: go test -run TestFullDisk -exec sudo ./internal/sharedlog/filelog", err)
+		t.Skipf("cannot mount a small tmpfs (%v); run as root to test a full disk for real: go test -tags system -run TestFullDisk -exec sudo ./internal/sharedlog/filelog", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, 0) })
 	ballast := filepath.Join(dir, "ballast")
-	if err := os.WriteFile(ballast, make([]byte, 1<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(ballast, make([]byte, 1<<20), 0o600))
 	log, _ := open(t, dir, filelog.Options{})
 	fill := func() (refused uint64) {
 		for slot := log.Tail() + 1; ; slot++ {
@@ -41,16 +41,12 @@ func TestFullDisk(t *testing.T) {
 	if second := fill(); second != first {
 		t.Fatalf("slot %d created on a full disk", first)
 	}
-	if err := os.Remove(ballast); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Remove(ballast))
 	if second := fill(); second <= first {
 		t.Fatal("no slot created with space again")
 	}
 	tail := log.Tail()
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.Close())
 	again, report := open(t, dir, filelog.Options{})
 	if again.Tail() != tail || report.Cut.Bytes != 0 {
 		t.Fatalf("%v after a full disk, want tail %d and nothing cut", report, tail)

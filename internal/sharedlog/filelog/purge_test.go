@@ -14,9 +14,7 @@ import (
 func TestPurge(t *testing.T) {
 	dir := t.TempDir()
 	log, _, err := filelog.Open(dir, filelog.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	create := func(text string) {
 		t.Helper()
 		if o, err := log.Create(t.Context(), log.Tail()+1, []byte(text)); o != sharedlog.Created {
@@ -25,12 +23,8 @@ func TestPurge(t *testing.T) {
 	}
 	trim := func(slot uint64) {
 		t.Helper()
-		if err := log.SaveSnapshot(t.Context(), slot-1, []byte("a snapshot")); err != nil {
-			t.Fatal(err)
-		}
-		if err := log.Trim(slot); err != nil {
-			t.Fatal(err)
-		}
+		must(t, log.SaveSnapshot(t.Context(), slot-1, []byte("a snapshot")))
+		must(t, log.Trim(slot))
 	}
 	want := func(when string, there bool) {
 		t.Helper()
@@ -46,9 +40,7 @@ func TestPurge(t *testing.T) {
 	}
 	purge := func() {
 		t.Helper()
-		if err := log.Purge(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, log.Purge())
 	}
 	create("kim was here")
 	create("and went")
@@ -63,15 +55,11 @@ func TestPurge(t *testing.T) {
 	trim(5)
 	purge()
 	want("purged as a whole", false)
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.Close())
 	log, report, err := filelog.Open(dir, filelog.Options{})
 	if err != nil || report.Tail != 4 || report.First != 5 {
 		t.Fatalf("%+v, %v, want slots up to 4, none kept", report, err)
 	}
 	create("the fifth")
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
-	}
+	must(t, log.Close())
 }

@@ -27,9 +27,7 @@ func TestSalvage(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		log, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 64 + 2*80})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		for slot := range uint64(6) {
 			if o, err := log.Create(t.Context(), slot+1, []byte(strings.Repeat(fmt.Sprint(slot+1), 64))); o != sharedlog.Created {
 				t.Fatal(o, err)
@@ -40,9 +38,7 @@ func TestSalvage(t *testing.T) {
 		if len(files) != 3 {
 			t.Fatalf("%d segments", len(files))
 		}
-		if err := c.damage(files); err != nil {
-			t.Fatal(err)
-		}
+		must(t, c.damage(files))
 		got := ""
 		damage, err := filelog.Salvage(dir, func(slot uint64, data []byte) error {
 			if string(data) != strings.Repeat(fmt.Sprint(slot), 64) {

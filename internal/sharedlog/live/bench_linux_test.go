@@ -58,14 +58,10 @@ func BenchmarkAppend(b *testing.B) {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
 			dir := benchDir(b)
 			engine, _, err := filelog.Open(dir, filelog.Options{})
-			if err != nil {
-				b.Fatal(err)
-			}
+			must(b, err)
 			defer engine.Close()
 			log, err := live.Open(b.Context(), engine, &counter{command: bytes.Repeat([]byte("x"), commandBytes)}, live.Options{})
-			if err != nil {
-				b.Fatal(err)
-			}
+			must(b, err)
 			b.ReportAllocs()
 			b.ResetTimer()
 			var wg sync.WaitGroup
@@ -99,9 +95,7 @@ func BenchmarkAppend(b *testing.B) {
 // benchDir is a directory on the disk of the working directory: a temporary one may lie in memory.
 func benchDir(b *testing.B) string {
 	dir, err := os.MkdirTemp(".", "bench-")
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	b.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
@@ -109,26 +103,20 @@ func benchDir(b *testing.B) string {
 // rawSyncs returns how many sequential writes of size bytes into a zeroed file, each with an fdatasync, a second takes.
 func rawSyncs(b *testing.B, dir string, size int) float64 {
 	f, err := os.Create(filepath.Join(dir, "raw"))
-	if err != nil {
-		b.Fatal(err)
-	}
+	must(b, err)
 	defer f.Close()
 	const fileBytes = 32 << 20
 	if _, err := f.Write(make([]byte, fileBytes)); err != nil {
 		b.Fatal(err)
 	}
-	if err := f.Sync(); err != nil {
-		b.Fatal(err)
-	}
+	must(b, f.Sync())
 	data := bytes.Repeat([]byte("y"), size)
 	n, start := 0, time.Now()
 	for ; time.Since(start) < time.Second; n++ {
 		if _, err := f.WriteAt(data, int64(n*size)%(fileBytes-int64(size))); err != nil {
 			b.Fatal(err)
 		}
-		if err := syscall.Fdatasync(int(f.Fd())); err != nil {
-			b.Fatal(err)
-		}
+		must(b, syscall.Fdatasync(int(f.Fd())))
 	}
 	return float64(n) / time.Since(start).Seconds()
 }

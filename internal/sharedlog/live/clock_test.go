@@ -48,18 +48,12 @@ func TestClockThatWasAhead(t *testing.T) {
 			for _, after := range c.writes {
 				m = &timed{Journal: &enginetest.Journal{}}
 				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time { return start.Add(after) }})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if _, err := log.Propose(t.Context(), "x"); err != nil {
-					t.Fatal(err)
-				}
+				must(t, err)
+				propose(t, log, "x")
 				if _, err := log.Snapshot(t.Context()); err != nil {
 					t.Log(err)
 				}
-				if err := log.Close(); err != nil {
-					t.Fatal(err)
-				}
+				must(t, log.Close())
 			}
 			want := c.last
 			if want == 0 {

@@ -152,9 +152,7 @@ func (e *shared) trim(floor uint64) {
 func open(t *testing.T, e live.Engine, m sharedlog.Machine[string, int], o live.Options) *live.Log[string, int] {
 	t.Helper()
 	log, err := live.Open(t.Context(), e, m, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { log.Close() })
 	return log
 }
@@ -182,9 +180,7 @@ func TestGroupCommit(t *testing.T) {
 		var waits []func(context.Context) (int, error)
 		for i := range 64 {
 			wait, err := log.Enqueue(fmt.Sprint(i))
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			waits = append(waits, wait)
 			if i == 0 {
 				synctest.Wait() // the first is on its way alone
@@ -436,9 +432,7 @@ func TestOpenWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newShared()
 		log := open(t, e, &list{}, live.Options{})
-		if _, err := log.Propose(t.Context(), "a"); err != nil {
-			t.Fatal(err)
-		}
+		propose(t, log, "a")
 		electing, gets := errors.New("no leader"), 0
 		e.get = func(uint64) error {
 			if gets++; gets < 5 {
@@ -499,9 +493,7 @@ func TestManyLogs(t *testing.T) {
 	}
 	wg.Wait()
 	for i, log := range logs {
-		if err := log.Fresh(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must(t, log.Fresh(t.Context()))
 		for item, outcome := range outcomes {
 			if outcome == sharedlog.Applied && !slices.Contains(machines[i].all(), item) {
 				t.Errorf("log %d does not have %q, which was applied before a fresh read", i, item)
@@ -530,15 +522,11 @@ func TestManyLogs(t *testing.T) {
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	dir := t.TempDir()
 	engine, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 4096})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer engine.Close()
 	log := open(t, engine, &list{}, live.Options{})
 	for i := range 100 {
-		if _, err := log.Propose(t.Context(), fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
-		}
+		propose(t, log, fmt.Sprint(i))
 		if i == 60 {
 			if slot, err := log.Snapshot(t.Context()); slot != 61 || err != nil {
 				t.Fatalf("Snapshot: slot %d, %v", slot, err)
@@ -557,9 +545,7 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	if state(engine) != full {
 		t.Error("snapshot and tail differ from a replay of all slots")
 	}
-	if err := engine.Trim(62); err != nil {
-		t.Fatal(err)
-	}
+	must(t, engine.Trim(62))
 	if state(engine) != full {
 		t.Error("snapshot and trimmed log differ from a replay of all slots")
 	}
@@ -593,14 +579,10 @@ func TestTrimmedUnderneath(t *testing.T) {
 	slow := open(t, e, behind, live.Options{})
 	fast := open(t, e, ahead, live.Options{})
 	for i := range 10 {
-		if _, err := fast.Propose(t.Context(), fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
-		}
+		propose(t, fast, fmt.Sprint(i))
 	}
 	slot, err := fast.Snapshot(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	e.trim(slot + 1)
 	_, err = slow.Propose(t.Context(), "late")
 	wantError(t, "proposed below the floor", err, sharedlog.Unknown, sharedlog.ErrTrimmed)
@@ -615,9 +597,7 @@ func TestSnapshotThatDoesNotFit(t *testing.T) {
 	engine := newShared()
 	log := open(t, engine, &list{}, live.Options{})
 	for i := range 3 {
-		if _, err := log.Propose(t.Context(), fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
-		}
+		propose(t, log, fmt.Sprint(i))
 	}
 	log.Close()
 	foreign := &sharedlog.Snapshot{Position: sharedlog.Position{Slot: 2, Time: 1}, State: []byte("[]")}
@@ -636,9 +616,7 @@ func TestOverFilelog(t *testing.T) {
 	dir := t.TempDir()
 	for round := range 3 {
 		engine, report, err := filelog.Open(dir, filelog.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		m := &list{}
 		log := open(t, engine, m, live.Options{})
 		if len(m.items) != round*50 {
@@ -654,9 +632,7 @@ func TestOverFilelog(t *testing.T) {
 		}
 		wg.Wait()
 		tail := engine.Tail()
-		if err := log.Fresh(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		must(t, log.Fresh(t.Context()))
 		if place, err := log.Propose(t.Context(), m.all()[0]); place != 1 || err != nil {
 			t.Errorf("repeated request: place %d, %v", place, err)
 		}
@@ -670,5 +646,21 @@ func TestOverFilelog(t *testing.T) {
 			}
 		}
 		engine.Close()
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// propose appends items one by one.
+func propose[Q any](t *testing.T, log *live.Log[Q, int], items ...Q) {
+	t.Helper()
+	for _, item := range items {
+		_, err := log.Propose(t.Context(), item)
+		must(t, err)
 	}
 }

@@ -21,11 +21,7 @@ func TestPoll(t *testing.T) {
 		writer := open(t, e, &list{}, live.Options{})
 		m := &list{}
 		reader := open(t, e, m, live.Options{Pause: func(context.Context, int) { t.Error("a poll that found the end waits") }})
-		for _, item := range []string{"a", "b", "c"} {
-			if _, err := writer.Propose(t.Context(), item); err != nil {
-				t.Fatal(err)
-			}
-		}
+		propose(t, writer, "a", "b", "c")
 		synctest.Wait()
 		if got := m.all(); len(got) != 0 {
 			t.Errorf("before it is asked to, the log read %v", got)
@@ -57,9 +53,7 @@ func TestPollFindsOwnBatch(t *testing.T) {
 		m := &list{}
 		log := open(t, e, m, live.Options{Pause: func(context.Context, int) { close(paused); <-resume }})
 		wait, err := log.Enqueue("a")
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		<-paused
 		log.Poll()
 		close(resume)
@@ -106,14 +100,10 @@ func TestOutcomeBehindAStall(t *testing.T) {
 				wantError(t, "the first", propose("a"), first, context.DeadlineExceeded)
 				wantError(t, "the second", propose("b"), sharedlog.NotApplied, context.DeadlineExceeded)
 				up.Store(true)
-				if err := propose("c"); err != nil {
-					t.Fatal(err)
-				}
+				must(t, propose("c"))
 				for slot, data := range e.slots {
 					b, err := sharedlog.DecodeBatch(data)
-					if err != nil {
-						t.Fatal(err)
-					}
+					must(t, err)
 					for _, c := range b.Commands {
 						if string(c.Data) == "b" {
 							t.Errorf("slot %d holds b, which was not applied", slot)
@@ -136,23 +126,11 @@ func TestPollInDoubt(t *testing.T) {
 			return tries < 8, sharedlog.Unknown, errors.New("no majority")
 		}
 		log := open(t, e, &list{}, live.Options{})
+		log.PollEvery(50 * time.Millisecond)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		go func() {
-			ticker := time.NewTicker(50 * time.Millisecond)
-			defer ticker.Stop()
-			for {
-				select {
-				case <-ticker.C:
-					log.Poll()
-				case <-ctx.Done():
-					return
-				}
-			}
-		}()
 		if place, err := log.Propose(ctx, "a"); place != 1 || err != nil {
 			t.Errorf("Propose: place %d, %v after %d tries", place, err, tries)
 		}
-		cancel()
 	})
 }

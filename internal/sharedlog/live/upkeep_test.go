@@ -22,9 +22,7 @@ func startSum(t *testing.T, e live.Engine, o live.Options) (*live.Log[int, int],
 	t.Helper()
 	m := &sum{}
 	log, err := live.Start(t.Context(), e, m, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	t.Cleanup(func() { log.Close() })
 	return log, m
 }
@@ -33,9 +31,7 @@ func startSum(t *testing.T, e live.Engine, o live.Options) (*live.Log[int, int],
 func addOnes(t *testing.T, log *live.Log[int, int], n int) {
 	t.Helper()
 	for range n {
-		if _, err := log.Propose(t.Context(), 1); err != nil {
-			t.Fatal(err)
-		}
+		propose(t, log, 1)
 		synctest.Wait()
 	}
 }
@@ -71,18 +67,14 @@ func TestSnapshotsAfterSlots(t *testing.T) {
 		var saved []uint64
 		for range 2 { // the second Open fails unless Close has closed the engine
 			engine, _, err := filelog.Open(dir, filelog.Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			log, _ := startSum(t, engine, live.Options{})
 			log.KeepSnapshots(live.Snapshots{Slots: 3, Trim: true, Saved: func(slot uint64) error {
 				saved = append(saved, slot, engine.First())
 				return nil
 			}})
 			addOnes(t, log, 5)
-			if err := errors.Join(log.Close(), log.Close(), engine.Close()); err != nil {
-				t.Fatal(err)
-			}
+			must(t, errors.Join(log.Close(), log.Close(), engine.Close()))
 		}
 		if diff := cmp.Diff([]uint64{3, 3, 6, 6, 9, 9}, saved); diff != "" {
 			t.Errorf("snapshots and floors (-want +got):\n%s", diff)

@@ -3,11 +3,9 @@ package store_test
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,30 +16,17 @@ import (
 
 // A log whose snapshots do not have all that its service needs keeps the slots that are in no base.
 func TestBase(t *testing.T) {
-	var stores atomic.Int32
 	shared(t, func(t *testing.T, another func() *store.Store) {
-		stores.Add(1)
-		now := &clock{}
-		now.nanoseconds.Store(time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC).UnixNano())
-		a, err := start(t, another(), "log", now, store.TrimBased)
-		if err != nil {
-			t.Fatal(err)
-		}
+		now := newClock()
+		a := start(t, another(), "log", now, store.TrimBased)
 		log := a.engine.(store.Based)
 		path := filepath.Join(t.TempDir(), "base")
 		if err := log.FetchBase(t.Context(), path); !errors.Is(err, sharedlog.ErrAbsent) {
 			t.Errorf("without a base: %v", err)
 		}
-		for round := range 3 {
-			for i := range 10 {
-				if _, err := a.Propose(t.Context(), fmt.Sprint(round, i)); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if _, err := a.Snapshot(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			a.store.Tend(t.Context(), slog.New(slog.DiscardHandler))
+		for range 3 {
+			a.write(t, 10)
+			a.store.Tend(t.Context(), discard)
 			now.nanoseconds.Add(int64(11 * time.Minute))
 		}
 		if _, err := enginetest.Get(t, a.engine, 1); err != nil {
@@ -49,12 +34,8 @@ func TestBase(t *testing.T) {
 		}
 		for _, slot := range []uint64{4, 15} { // the second is behind the snapshot from which on the log is kept
 			text := strings.Repeat(fmt.Sprintln("all up to", slot), 50_000)
-			if err := log.ShareBase(t.Context(), slog.New(slog.DiscardHandler), slot, strings.NewReader(text), int64(len(text))); err != nil {
-				t.Fatal(err)
-			}
-			if err := log.FetchBase(t.Context(), path); err != nil {
-				t.Fatal(err)
-			}
+			must(t, log.ShareBase(t.Context(), discard, slot, strings.NewReader(text), int64(len(text))))
+			must(t, log.FetchBase(t.Context(), path))
 			if got, err := os.ReadFile(path); err != nil || string(got) != text {
 				t.Errorf("the base has %d bytes, want %d; %v", len(got), len(text), err)
 			}
@@ -67,7 +48,4 @@ func TestBase(t *testing.T) {
 			}
 		}
 	})
-	if stores.Load() == 0 {
-		t.Error("no store was tested")
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -30,8 +29,8 @@ type cluster func(prefix string) string
 func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() cluster)) {
 	t.Run("etcd", func(t *testing.T) {
 		test(t, func() cluster {
-			endpoint := etcdtest.Start(t, 1).Endpoints()[0]
-			return func(prefix string) string { return "etcd://" + endpoint + prefix }
+			where := newEtcd(t)
+			return func(prefix string) string { return where + prefix }
 		})
 	})
 	t.Run("dynamodb", func(t *testing.T) {
@@ -45,10 +44,8 @@ func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() cluster)
 func startService(t *testing.T, where, dir, service string) (*store.Store, error) {
 	t.Helper()
 	s, err := store.Open(where, dir, service)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s, s.Await(t.Context(), slog.New(slog.DiscardHandler))
+	must(t, err)
+	return s, s.Await(t.Context(), discard)
 }
 
 func mustStart(t *testing.T, where, dir, service string) *store.Store {
@@ -79,9 +76,7 @@ func listing(t *testing.T, dir string) (names []string) {
 		names = append(names, name)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return names
 }
 
@@ -91,12 +86,9 @@ func directoryWith(t *testing.T, names ...string) string {
 	dir := t.TempDir()
 	for _, name := range names {
 		subdirectory, file := filepath.Split(name)
-		err := os.MkdirAll(filepath.Join(dir, subdirectory), 0o700)
-		if err == nil && file != "" {
-			err = os.WriteFile(filepath.Join(dir, name), nil, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
+		must(t, os.MkdirAll(filepath.Join(dir, subdirectory), 0o700))
+		if file != "" {
+			must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 		}
 	}
 	return dir
@@ -106,14 +98,10 @@ func directoryWith(t *testing.T, names ...string) string {
 func writeUnmarked(t *testing.T, where, service string, logs map[string]string) {
 	t.Helper()
 	s, err := store.Open(where, "", service)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for name, value := range logs {
 		log, err := s.Unclaimed(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		enginetest.Create(t, log, 1, []byte(value))
 	}
 }
@@ -152,10 +140,9 @@ func TestChangedStoreIsRejected(t *testing.T) {
 		mustStart(t, strings.Replace(at("/town"), "127.0.0.1", "localhost", 1), shared, "pay")
 		joined := t.TempDir()
 		mustStart(t, at("/town"), joined, "pay")
-		first, err1 := os.ReadFile(filepath.Join(shared, store.MarkerName))
-		second, err2 := os.ReadFile(filepath.Join(joined, store.MarkerName))
-		if err := errors.Join(err1, err2); err != nil || string(first) != string(second) {
-			t.Errorf("markers %s and %s differ: %v", first, second, err)
+		first := read(t, filepath.Join(shared, store.MarkerName))
+		if second := read(t, filepath.Join(joined, store.MarkerName)); string(first) != string(second) {
+			t.Errorf("markers %s and %s differ", first, second)
 		}
 		if strings.Contains(string(first), "127.0.0.1") || strings.Contains(string(first), "hush") {
 			t.Errorf("the marker has an address or a secret: %s", first)
@@ -262,7 +249,7 @@ func TestLogHasOneOwner(t *testing.T) {
 
 // The default prefix and the same prefix written out select the same journal.
 func TestJournalName(t *testing.T) {
-	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
+	where := newEtcd(t)
 	writeUnmarked(t, where, "desk", map[string]string{"journal": "desk"})
 	for _, c := range []struct{ prefix, service, want string }{
 		{"", "desk", "journal"}, {"/dongne/desk", "desk", "journal"}, {"/dongne", "desk", "journal"},

@@ -32,9 +32,7 @@ func TestTable(t *testing.T) {
 	said := &bytes.Buffer{}
 	for _, prefix := range []string{"", "/some/prefix/"} {
 		s := open(t, inTable(server.URL, prefix), t.TempDir())
-		if err := s.Await(t.Context(), slog.New(slog.NewTextHandler(said, nil))); err != nil {
-			t.Fatal(err)
-		}
+		must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(said, nil))))
 		log, report := openLog(t, s, "log")
 		memory.Replace("", nil) // the markers
 		if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created {
@@ -55,7 +53,7 @@ func TestTable(t *testing.T) {
 	}
 	other := httptest.NewServer(dynamodbtest.NewMemory("id", "at"))
 	t.Cleanup(other.Close)
-	err := open(t, inTable(other.URL, ""), t.TempDir()).Await(t.Context(), slog.New(slog.DiscardHandler))
+	err := open(t, inTable(other.URL, ""), t.TempDir()).Await(t.Context(), discard)
 	if !errors.Is(err, sharedlog.ErrRefused) || !strings.Contains(err.Error(), `"dongne" has other keys`) {
 		t.Errorf("a table with other keys: %v", err)
 	}

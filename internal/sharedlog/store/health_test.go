@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -96,7 +95,7 @@ func TestWatch(t *testing.T) {
 
 func TestWatchFiles(t *testing.T) {
 	s := open(t, "file", t.TempDir())
-	s.Watch(t.Context(), slog.New(slog.NewTextHandler(io.Discard, nil))) // returns
+	s.Watch(t.Context(), discard) // returns
 	var b bytes.Buffer
 	if s.Metrics(&b); b.Len() > 0 {
 		t.Errorf("metrics %s", b.String())

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
@@ -19,31 +18,22 @@ import (
 func writeWithSnapshot(t *testing.T, engine store.Log) {
 	t.Helper()
 	log, err := live.Open(t.Context(), engine, &enginetest.Journal{}, live.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer log.Close()
 	for _, item := range []string{"a", "b", "c", "d"} {
 		_, err := log.Propose(t.Context(), item)
 		if err == nil && item == "c" {
 			_, err = log.Snapshot(t.Context())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 	}
 }
 
 func flipLastByte(t *testing.T, path string) {
 	t.Helper()
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := read(t, path)
 	data[len(data)-1] ^= 1
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, data, 0o600))
 }
 
 // reopen starts a process on the log, and returns its items and what it logged.
@@ -52,9 +42,7 @@ func reopen(t *testing.T, where, dir string) (items, logged string, err error) {
 	var lines bytes.Buffer
 	logger := slog.New(slog.NewTextHandler(&lines, nil))
 	s := open(t, where, dir)
-	if err := s.Await(t.Context(), logger); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Await(t.Context(), logger))
 	engine, _ := openLog(t, s, "shard-0")
 	defer engine.Close()
 	var journal enginetest.Journal
@@ -89,9 +77,7 @@ func TestDamagedSnapshotInFiles(t *testing.T) {
 		engine, _ := openLog(t, open(t, "file", dir), "shard-0")
 		defer engine.Close()
 		writeWithSnapshot(t, engine)
-		if err := shorten(engine.(*filelog.Log)); err != nil {
-			t.Fatal(err)
-		}
+		must(t, shorten(engine.(*filelog.Log)))
 		flipLastByte(t, engine.(*filelog.Log).SnapshotFile())
 		return dir
 	}
@@ -129,16 +115,14 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 		"both copies, log trimmed": {true, true, wantUnrecoverable},
 	} {
 		t.Run(name, func(t *testing.T) {
-			where, dir := "etcd://"+etcdtest.Start(t, 1).Endpoints()[0], t.TempDir()
+			where, dir := newEtcd(t), t.TempDir()
 			s := open(t, where, dir)
 			engine, _ := openLog(t, s, "shard-0")
 			defer engine.Close()
 			writeWithSnapshot(t, engine)
-			s.Tend(t.Context(), slog.New(slog.DiscardHandler))
+			s.Tend(t.Context(), discard)
 			if c.trim {
-				if err := engine.(sharedLog).Trim(t.Context(), 3); err != nil {
-					t.Fatal(err)
-				}
+				must(t, engine.(sharedLog).Trim(t.Context(), 3))
 			}
 			flipLastByte(t, filepath.Join(dir, "shard-0", "snapshot"))
 			if c.damageShared {
@@ -148,9 +132,7 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 				if err != nil || len(names) != 1 {
 					t.Fatalf("parts of the shared snapshot: %q, %v", names, err)
 				}
-				if err := objects.Put(t.Context(), names[0], []byte("garbage")); err != nil {
-					t.Fatal(err)
-				}
+				must(t, objects.Put(t.Context(), names[0], []byte("garbage")))
 				c.check(t, where, t.TempDir()) // a new process has only the shared copy
 			}
 			c.check(t, where, dir)

@@ -33,30 +33,40 @@ type clock struct{ nanoseconds atomic.Int64 }
 
 func (c *clock) now() time.Time { return time.Unix(0, c.nanoseconds.Load()) }
 
-func start(t *testing.T, s *store.Store, name string, c *clock, options ...store.Option) (*process, error) {
+func newClock() *clock {
+	var c clock
+	c.nanoseconds.Store(time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC).UnixNano())
+	return &c
+}
+
+func start(t *testing.T, s *store.Store, name string, c *clock, options ...store.Option) *process {
 	t.Helper()
 	p := &process{store: s}
 	var err error
-	if p.engine, _, err = s.Log(t.Context(), name, options...); err != nil {
-		t.Fatal(err)
+	p.engine, _, err = s.Log(t.Context(), name, options...)
+	must(t, err)
+	p.Log, err = live.Start(t.Context(), p.engine, &p.journal, live.Options{Now: c.now})
+	must(t, err)
+	t.Cleanup(func() { must(t, p.Close()) })
+	return p
+}
+
+// write appends n items and saves a snapshot.
+func (p *process) write(t *testing.T, n int) {
+	t.Helper()
+	for range n {
+		_, err := p.Propose(t.Context(), fmt.Sprint("item ", len(p.journal.Items())))
+		must(t, err)
 	}
-	if p.Log, err = live.Open(t.Context(), p.engine, &p.journal, live.Options{Now: c.now}); err != nil {
-		return nil, errors.Join(err, p.engine.Close())
-	}
-	t.Cleanup(func() {
-		if err := errors.Join(p.Log.Close(), p.engine.Close()); err != nil {
-			t.Error(err)
-		}
-	})
-	return p, nil
+	_, err := p.Snapshot(t.Context())
+	must(t, err)
 }
 
 // shared runs a test on the stores that processes share.
 func shared(t *testing.T, test func(t *testing.T, another func() *store.Store)) {
-	both(t, func(t *testing.T, another func() *store.Store) {
-		if another().Shared() {
-			test(t, another)
-		}
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("")
+		test(t, func() *store.Store { return open(t, where, t.TempDir()) })
 	})
 }
 
@@ -65,29 +75,13 @@ func shared(t *testing.T, test func(t *testing.T, another func() *store.Store)) 
 func TestShare(t *testing.T) {
 	shared(t, func(t *testing.T, another func() *store.Store) {
 		for name, options := range map[string][]store.Option{"kept": nil, "trimmed": {store.Trim}} {
-			now := &clock{}
-			now.nanoseconds.Store(time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC).UnixNano())
+			now := newClock()
 			said := &bytes.Buffer{}
 			logger := slog.New(slog.NewTextHandler(said, nil))
-			a, err := start(t, another(), name, now, options...)
-			if err != nil {
-				t.Fatal(err)
-			}
-			away, err := start(t, another(), name, now, options...)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var want []string
+			a := start(t, another(), name, now, options...)
+			away := start(t, another(), name, now, options...)
 			for round := range 4 {
-				for range 5 {
-					want = append(want, fmt.Sprint("item ", len(want)))
-					if _, err := a.Propose(t.Context(), want[len(want)-1]); err != nil {
-						t.Fatal(err)
-					}
-				}
-				if _, err := a.Snapshot(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				a.write(t, 5)
 				a.store.Tend(t.Context(), logger)
 				if round != 1 { // the second comes too early
 					now.nanoseconds.Add(int64(10 * time.Minute))
@@ -105,22 +99,15 @@ func TestShare(t *testing.T) {
 					t.Errorf("compacted up to revision %d, %v", revision, err)
 				}
 			}
-			b, err := start(t, another(), name, now)
-			if err != nil {
-				t.Fatal(err)
-			}
+			b := start(t, another(), name, now)
 			processes := map[string]*process{"new": b, "away": away}
 			if cluster, prefix := a.store.Etcd(); cluster != nil {
 				restore(t, cluster, prefix)
-				if processes["restored"], err = start(t, another(), name, now); err != nil {
-					t.Fatal(err)
-				}
+				processes["restored"] = start(t, another(), name, now)
 			}
 			for which, p := range processes {
-				if err := p.Fresh(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				if d := cmp.Diff(want, p.journal.Items()); d != "" {
+				must(t, p.Fresh(t.Context()))
+				if d := cmp.Diff(a.journal.Items(), p.journal.Items()); d != "" {
 					t.Errorf("%s process (-want +got)\n%s", which, d)
 				}
 			}
@@ -137,22 +124,16 @@ func restore(t *testing.T, cluster *etcdlog.Cluster, prefix string) {
 	var all []etcdlog.Pair
 	err := errors.Join(cluster.Copy(t.Context(), prefix, 0, func(p etcdlog.Pair) error { all = append(all, p); return nil }),
 		cluster.Objects(prefix).Delete(t.Context(), "", "~"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	unused, err := cluster.Log("unused")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	err = unused.WriterUntil(1).Paste(t.Context(), prefix, func() (p etcdlog.Pair, more bool, err error) {
 		if more = len(all) > 0; more {
 			p, all = all[0], all[1:]
 		}
 		return p, more, nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 }
 
 // How often a snapshot is shared follows from how much was written since, and from what it costs.

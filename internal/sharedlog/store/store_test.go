@@ -15,16 +15,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dongne/internal/dynamodb/dynamodbtest"
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func TestOpen(t *testing.T) {
@@ -77,18 +73,14 @@ func many(endpoint string) string { return strings.Repeat(endpoint+",", 16) + en
 func open(t *testing.T, text, dir string) *store.Store {
 	t.Helper()
 	s, err := store.Open(text, dir, "pay")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return s
 }
 
 func openLog(t *testing.T, s *store.Store, name string) (store.Log, string) {
 	t.Helper()
 	log, report, err := s.Log(t.Context(), name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return log, report
 }
 
@@ -99,43 +91,7 @@ func both(t *testing.T, test func(t *testing.T, another func() *store.Store)) {
 		dir := t.TempDir()
 		test(t, func() *store.Store { return open(t, "file", dir) })
 	})
-	t.Run("etcd", func(t *testing.T) {
-		text := "etcd://" + strings.Join(etcdtest.Start(t, 1).Endpoints(), ",")
-		test(t, func() *store.Store { return open(t, text, t.TempDir()) })
-	})
-	t.Run("dynamodb", func(t *testing.T) {
-		text := inTable(dynamodbtest.Start(t), "")
-		test(t, func() *store.Store { return open(t, text, t.TempDir()) })
-	})
-}
-
-func TestEngine(t *testing.T) {
-	t.Run("file", func(t *testing.T) {
-		enginetest.Run(t, func(t *testing.T) func(*testing.T) live.Engine {
-			s := open(t, "file", t.TempDir())
-			return func(t *testing.T) live.Engine { log, _ := openLog(t, s, "log"); return log.(*filelog.Log) }
-		})
-	})
-	shared := func(t *testing.T, at func(prefix string) string) {
-		n := 0
-		enginetest.Run(t, func(t *testing.T) func(*testing.T) live.Engine {
-			n++
-			prefix := fmt.Sprint("/place", n)
-			return func(t *testing.T) live.Engine {
-				s := open(t, at(prefix), t.TempDir()) // each process has a disk of its own, which is empty at first
-				log, _ := openLog(t, s, "log")
-				return sharing{log.(sharedLog), s}
-			}
-		})
-	}
-	t.Run("etcd", func(t *testing.T) {
-		endpoint := etcdtest.Start(t, 1).Endpoints()[0]
-		shared(t, func(prefix string) string { return "etcd://" + endpoint + prefix })
-	})
-	t.Run("dynamodb", func(t *testing.T) {
-		endpoint := dynamodbtest.Start(t)
-		shared(t, func(prefix string) string { return inTable(endpoint, prefix) })
-	})
+	shared(t, test)
 }
 
 type sharedLog interface {
@@ -143,18 +99,6 @@ type sharedLog interface {
 	live.SnapshotStore
 	live.Linearizable
 	enginetest.Trimmer
-}
-
-// sharing shares every snapshot at once.
-type sharing struct {
-	sharedLog
-	store *store.Store
-}
-
-func (s sharing) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
-	err := s.sharedLog.SaveSnapshot(ctx, slot, data)
-	s.store.Tend(ctx, slog.New(slog.DiscardHandler))
-	return err
 }
 
 // Logs of one store do not see each other; the report says where a log is.
@@ -224,23 +168,6 @@ func TestSetting(t *testing.T) {
 	})
 }
 
-// Nobody listens: the setting is not taken for set. Somebody listens and is silent: the caller decides how long.
-func TestSettingWithoutEtcd(t *testing.T) {
-	if v, err := open(t, "etcd://"+servetest.Nobody(t), t.TempDir()).Setting(t.Context(), "shards", "1"); err == nil {
-		t.Errorf("it is %q", v)
-	}
-	c := etcdtest.Start(t, 1)
-	if err := c.Pause(0); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	s := open(t, "etcd://"+c.Endpoints()[0], t.TempDir())
-	if v, err := s.Setting(ctx, "shards", "1"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("it is %q, %v", v, err)
-	}
-}
-
 // Who waits for etcd says so at once and every 10 s, with where it looks and why that fails; the wait ends with ctx, or when etcd is there.
 func TestAwait(t *testing.T) {
 	said := &bytes.Buffer{}
@@ -248,7 +175,7 @@ func TestAwait(t *testing.T) {
 	if err := open(t, "file", t.TempDir()).Await(t.Context(), logger); err != nil {
 		t.Errorf("for files: %v", err)
 	}
-	if err := open(t, "etcd://"+etcdtest.Start(t, 1).Endpoints()[0], t.TempDir()).Await(t.Context(), logger); err != nil {
+	if err := open(t, newEtcd(t), t.TempDir()).Await(t.Context(), logger); err != nil {
 		t.Errorf("for an etcd that is there: %v", err)
 	}
 	said.Reset() // that one may have been slow
@@ -266,63 +193,34 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// A log in etcd starts again from its snapshot; a damaged one is named in a warning and replaced; what was left unfinished is removed.
+// A log in etcd starts from the snapshot on its disk. A damaged one is named in a warning and
+// replaced, and an unfinished one is removed.
 func TestSnapshotFile(t *testing.T) {
-	dir := t.TempDir()
-	s := open(t, "etcd://"+etcdtest.Start(t, 1).Endpoints()[0], dir)
-	engine, _ := openLog(t, s, "log")
-	log, err := live.Open(t.Context(), engine, &enginetest.Journal{}, live.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range 5 {
-		if _, err := log.Propose(t.Context(), fmt.Sprint(i)); err != nil {
-			t.Fatal(err)
-		}
-		if i == 2 {
-			if _, err := log.Snapshot(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	log.Close()
-	engine.Close()
-	path := filepath.Join(dir, "log", "snapshot")
-	left := filepath.Join(dir, "log", "snapshot-1.tmp")
-	if err := os.WriteFile(left, []byte("half"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	engine, _ = openLog(t, s, "log")
+	where, dir := newEtcd(t), t.TempDir()
+	engine, _ := openLog(t, open(t, where, dir), "shard-0")
+	writeWithSnapshot(t, engine)
+	must(t, engine.Close())
+	path := filepath.Join(dir, "shard-0", "snapshot")
+	left := filepath.Join(dir, "shard-0", "snapshot-1.tmp")
+	must(t, os.WriteFile(left, []byte("half"), 0o600))
+	engine, _ = openLog(t, open(t, where, dir), "shard-0")
 	if _, err := os.Stat(left); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the unfinished file: %v", err)
 	}
 	restored := &restores{}
-	log, err = live.Open(t.Context(), engine, restored, live.Options{})
-	if err != nil {
-		t.Fatal(err)
+	log, err := live.Start(t.Context(), engine, restored, live.Options{})
+	must(t, err)
+	must(t, log.Close())
+	if got := strings.Join(restored.Items(), ""); got != "abcd" || restored.times != 1 {
+		t.Errorf("items %q after %d restores, want abcd after one", got, restored.times)
 	}
-	log.Close()
-	if d := cmp.Diff([]string{"0", "1", "2", "3", "4"}, restored.Items()); d != "" || restored.times != 1 {
-		t.Errorf("restored %d times (-want +got)\n%s", restored.times, d)
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := read(t, path)
 	for _, at := range []int{0, 50, len(data) - 1} {
 		data[at] ^= 1
-		if err := os.WriteFile(path, data, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, data, 0o600))
 		data[at] ^= 1
-		said, rebuilt := &bytes.Buffer{}, &enginetest.Journal{}
-		log, err := live.Open(t.Context(), engine, rebuilt, live.Options{Logger: slog.New(slog.NewTextHandler(said, nil))})
-		if err != nil {
-			t.Fatalf("byte %d flipped: %v", at, err)
-		}
-		log.Close()
-		if len(rebuilt.Items()) != 5 || !strings.Contains(said.String(), path) {
-			t.Errorf("byte %d flipped: items %v, log %q; want 5 items and the file's name", at, rebuilt.Items(), said)
+		if items, logged, err := reopen(t, where, dir); items != "abcd" || !strings.Contains(logged, path) {
+			t.Errorf("byte %d flipped: items %q, log %q, %v; want abcd and the file's name", at, items, logged, err)
 		}
 	}
 }
@@ -348,3 +246,22 @@ func TestHasPrefix(t *testing.T) {
 		}
 	}
 }
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func read(t *testing.T, path string) []byte {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return text
+}
+
+// newEtcd starts an etcd and returns the value of STORE for it.
+func newEtcd(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
+
+var discard = slog.New(slog.DiscardHandler)

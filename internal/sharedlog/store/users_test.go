@@ -16,15 +16,6 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-func read(t *testing.T, path string) []byte {
-	t.Helper()
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
-}
-
 // Etcd with users and TLS, as its variables say: everything works, certificates may be renewed meanwhile, and who is refused ends at once.
 func TestUsers(t *testing.T) {
 	const password = "hush/1@2:3?4#5%6 7"
@@ -36,9 +27,7 @@ func TestUsers(t *testing.T) {
 	said := &bytes.Buffer{}
 	logger := slog.New(slog.NewTextHandler(said, nil))
 	s := open(t, where(values), t.TempDir())
-	if err := s.Await(t.Context(), logger); err != nil {
-		t.Fatal(err)
-	}
+	must(t, s.Await(t.Context(), logger))
 	if v, err := s.Setting(t.Context(), "shards", "3"); v != "3" || err != nil {
 		t.Errorf("a setting is %q, %v", v, err)
 	}
@@ -56,9 +45,7 @@ func TestUsers(t *testing.T) {
 		{mine, sharedlog.ErrAbsent, ""},
 	} {
 		for i, path := range []string{files.ClientCert, files.ClientKey} {
-			if err := os.WriteFile(path, tt.renewed[i], 0o600); err != nil {
-				t.Fatal(err)
-			}
+			must(t, os.WriteFile(path, tt.renewed[i], 0o600))
 		}
 		log.Close() // its connections
 		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.words) {

@@ -1,10 +1,12 @@
 package journal_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/journal"
 )
 
@@ -26,5 +28,22 @@ func TestOnePrefix(t *testing.T) {
 			t.Error(err)
 		}
 		log.Close()
+	}
+}
+
+// TestStored opens a journal that version 69627d4 wrote.
+func TestStored(t *testing.T) {
+	set := map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}
+	var got []int
+	log, err := journal.Open(t.Context(), func(name string) string { return set[name] }, "stars", func(_ time.Time, stars int) bool {
+		got = append(got, stars)
+		return true
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	if !slices.Equal(got, []int{5, 3}) {
+		t.Errorf("changes %v, want 5 and 3", got)
 	}
 }

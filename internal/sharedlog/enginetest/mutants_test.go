@@ -1,0 +1,124 @@
+//go:build system
+
+package enginetest_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/live"
+)
+
+// A mutant is an engine with a mistake, and the test of the suite that must find it.
+var mutants = map[string]struct {
+	test string
+	make func(*enginetest.Memory) live.Engine
+}{
+	"overwrites":           {"SlotIsCreatedOnce", func(m *enginetest.Memory) live.Engine { return newOverwrites(m) }},
+	"remembers absence":    {"AbsentSlots", func(m *enginetest.Memory) live.Engine { return &remembers{Memory: m} }},
+	"everybody wins":       {"OneCreatorWins", func(m *enginetest.Memory) live.Engine { return everybodyWins{m} }},
+	"cuts":                 {"BigSlots", func(m *enginetest.Memory) live.Engine { return cuts{m} }},
+	"creates below floor":  {"Trimmed", func(m *enginetest.Memory) live.Engine { return noFloor{m} }},
+	"old snapshots":        {"Snapshots", func(m *enginetest.Memory) live.Engine { return oldSnapshots{m} }},
+	"says created for all": {"Logs", func(m *enginetest.Memory) live.Engine { return everybodyWins{m} }},
+}
+
+type overwrites struct {
+	*enginetest.Memory
+	own map[uint64][]byte
+}
+
+func newOverwrites(m *enginetest.Memory) overwrites { return overwrites{m, map[uint64][]byte{}} }
+
+func (o overwrites) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	o.own[slot] = data
+	return o.Memory.Create(ctx, slot, data)
+}
+
+func (o overwrites) Get(ctx context.Context, slot uint64) ([]byte, error) {
+	if data, ok := o.own[slot]; ok {
+		return data, nil
+	}
+	return o.Memory.Get(ctx, slot)
+}
+
+type remembers struct {
+	*enginetest.Memory
+	absent sync.Map
+}
+
+func (r *remembers) Get(ctx context.Context, slot uint64) ([]byte, error) {
+	if err, ok := r.absent.Load(slot); ok {
+		return nil, err.(error)
+	}
+	data, err := r.Memory.Get(ctx, slot)
+	if err != nil {
+		r.absent.Store(slot, err)
+	}
+	return data, err
+}
+
+type everybodyWins struct{ *enginetest.Memory }
+
+func (e everybodyWins) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	e.Memory.Create(ctx, slot, data)
+	return sharedlog.Created, nil
+}
+
+type cuts struct{ *enginetest.Memory }
+
+func (c cuts) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	return c.Memory.Create(ctx, slot, data[:min(len(data), 64<<10)])
+}
+
+type noFloor struct{ *enginetest.Memory }
+
+func (n noFloor) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	outcome, err := n.Memory.Create(ctx, slot, data)
+	if _, get := n.Memory.Get(ctx, slot); errors.Is(get, sharedlog.ErrTrimmed) {
+		return sharedlog.Created, nil
+	}
+	return outcome, err
+}
+
+type oldSnapshots struct{ *enginetest.Memory }
+
+func (o oldSnapshots) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {
+	if slot > 1 {
+		return nil
+	}
+	return o.Memory.SaveSnapshot(ctx, slot, data)
+}
+
+// Each mutant fails the suite, in a process of its own, at the test that is about its mistake.
+func TestMutants(t *testing.T) {
+	const variable = "ENGINETEST_MUTANT"
+	if name := os.Getenv(variable); name != "" {
+		enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
+			m := enginetest.NewMemory()
+			return func(*testing.T) live.Engine { return mutants[name].make(m.Another()) }
+		})
+		return
+	}
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, mutant := range mutants {
+		t.Run(name, func(t *testing.T) {
+			cmd := exec.Command(program, "-test.run", "^TestMutants$/^"+mutant.test+"$", "-test.timeout", "5m")
+			cmd.Env = append(os.Environ(), variable+"="+name)
+			out, err := cmd.CombinedOutput()
+			if want := "--- FAIL: TestMutants/" + mutant.test; err == nil || !strings.Contains(string(out), want) {
+				t.Errorf("the suite does not catch it: %v\n%s", err, out)
+			}
+		})
+	}
+}

@@ -1,0 +1,128 @@
+//go:build system
+
+package filelog_test
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/testsize"
+)
+
+const (
+	writerEnv     = "DONGNE_FILELOG_WRITER"
+	writerKindEnv = "DONGNE_FILELOG_WRITER_KIND"
+)
+
+// TestKilledWriter kills a process that writes, in the middle of it, again and again: what it acknowledged is there, one
+// more slot at most, whole; and while it lived it kept others out. DONGNE_KILLS says how often, in twos (1).
+func TestKilledWriter(t *testing.T) {
+	rounds := 2 * testsize.Kills(t)
+	must(t, killRounds(t, rounds, "honest"))
+}
+
+// The mutant acknowledges slots some time before it writes them.
+func TestKilledWriterCatches(t *testing.T) {
+	if killRounds(t, 10, "hasty") == nil {
+		t.Error("not caught")
+	}
+}
+
+// killRounds kills a writer so many times and returns the first violation.
+func killRounds(t *testing.T, rounds int, kind string) error {
+	var slots uint64
+	dir := t.TempDir()
+	chance := rand.New(rand.NewPCG(1, 9))
+	for round := range rounds {
+		tail := killWriter(t, dir, kind, slots, chance.IntN(200))
+		log, report := open(t, dir, writerOptions)
+		if log.Tail() < tail || log.Tail() > tail+1 {
+			return fmt.Errorf("round %d: the writer acknowledged slot %d, the tail is %d (%v)", round, tail, log.Tail(), report)
+		}
+		for slot := slots + 1; slot <= log.Tail(); slot++ {
+			if data, err := log.Get(t.Context(), slot); err != nil || !bytes.Equal(data, record(slot)) {
+				return fmt.Errorf("round %d: Get(%d): %v", round, slot, err)
+			}
+		}
+		slots = log.Tail()
+		log.Close()
+	}
+	return nil
+}
+
+var writerOptions = filelog.Options{SegmentBytes: 1 << 18}
+
+// TestMain is the other process when it is told to be.
+func TestMain(m *testing.M) {
+	if dir := os.Getenv(writerEnv); dir != "" {
+		writeUntilKilled(dir, os.Getenv(writerKindEnv))
+	}
+	os.Exit(m.Run())
+}
+
+// writeUntilKilled appends slots and prints the number of each once it is acknowledged.
+func writeUntilKilled(dir, kind string) {
+	log, _, err := filelog.Open(dir, writerOptions)
+	if err != nil {
+		fmt.Println(err)
+		os.Exit(1)
+	}
+	for slot := log.Tail() + 1; ; slot++ {
+		if kind == "hasty" {
+			fmt.Println(slot)
+			if slot%50 > 0 {
+				continue
+			}
+		}
+		for next := log.Tail() + 1; next <= slot; next++ {
+			if outcome, err := log.Create(context.Background(), next, record(next)); outcome != sharedlog.Created {
+				fmt.Println(outcome, err)
+				os.Exit(1)
+			}
+		}
+		if kind != "hasty" {
+			fmt.Println(slot)
+		}
+	}
+}
+
+// killWriter runs the other process, kills it after it acknowledged so many slots, and returns the last one.
+func killWriter(t *testing.T, dir, kind string, tail uint64, acks int) uint64 {
+	t.Helper()
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), writerEnv+"="+dir, writerKindEnv+"="+kind)
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	lines := bufio.NewScanner(out)
+	for i := 0; lines.Scan(); i++ {
+		slot, err := strconv.ParseUint(lines.Text(), 10, 64)
+		if err != nil || slot != tail+1 {
+			cmd.Process.Kill()
+			t.Fatalf("writer said %q after slot %d", lines.Text(), tail)
+		}
+		tail = slot
+		if i == 0 {
+			if _, _, err := filelog.Open(dir, writerOptions); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("process %d", cmd.Process.Pid)) {
+				t.Errorf("a second process opened the log, or was not told of process %d: %v", cmd.Process.Pid, err)
+			}
+		}
+		if i == acks {
+			cmd.Process.Kill()
+		}
+	}
+	io.Copy(io.Discard, out)
+	cmd.Wait()
+	return tail
+}
