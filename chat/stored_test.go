@@ -39,26 +39,30 @@ type toldEvent struct {
 
 var summed = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 
-// TestStored: on a folder that an earlier version wrote, with direct room, groups, an edit, a deletion, read positions and a block,
-// this one gives the same answers, also to retries, and the same events to streams that resume. So it does from that log's snapshot,
-// which a later version took, and once deleted messages were taken out of the log.
+// TestStored opens the data directories of the released versions. This version must give the same
+// responses, also to retries, and the same events to resumed streams: from the log, from a snapshot,
+// and after deleted messages were erased. 69627d4's directory also has items, requests, settings,
+// a deletion of all messages, a silence and a disabled webhook.
 func TestStored(t *testing.T) {
-	t.Run("log", func(t *testing.T) { stored(t, "testdata/aa7bca6", func(string) error { return nil }) })
-	t.Run("snapshot", func(t *testing.T) {
-		stored(t, "testdata/aa7bca6", func(dir string) error {
-			data, err := os.ReadFile("testdata/b064934.snapshot")
-			return errors.Join(err, os.WriteFile(filepath.Join(dir, "snapshot"), data, 0o600))
-		})
-	})
-	t.Run("erased", func(t *testing.T) {
-		stored(t, "testdata/aa7bca6", func(dir string) error {
-			done, err := node.Erase(t.Context(), dir, nil, time.Now())
-			if err == nil && done.Messages == 0 {
-				err = errors.New("nothing was erased")
-			}
-			return err
-		})
-	})
+	unchanged := func(string) error { return nil }
+	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
+	addSnapshot := func(dir string) error {
+		data, err := os.ReadFile("testdata/b064934.snapshot")
+		return errors.Join(err, os.WriteFile(filepath.Join(dir, "snapshot"), data, 0o600))
+	}
+	erase := func(dir string) error {
+		done, err := node.Erase(t.Context(), dir, nil, time.Now())
+		if err == nil && done.Messages == 0 {
+			err = errors.New("nothing was erased")
+		}
+		return err
+	}
+	for name, change := range map[string]func(dir string) error{
+		"aa7bca6 log": unchanged, "aa7bca6 snapshot": addSnapshot, "aa7bca6 erased": erase,
+		"69627d4 log": removeSnapshot, "69627d4 snapshot": unchanged,
+	} {
+		t.Run(name, func(t *testing.T) { stored(t, "testdata/"+strings.Fields(name)[0], change) })
+	}
 }
 
 func stored(t *testing.T, version string, change func(dir string) error) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 
@@ -289,5 +290,19 @@ func TestFirstVersion(t *testing.T) {
 	s, err := readSnapshot("../testdata/b064934.snapshot")
 	if err != nil || len(s.state.RoomsOf("ana")) != 4 {
 		t.Errorf("readSnapshot = %+v, %v; want ana in 4 rooms", s, err)
+	}
+}
+
+// TestStoredSnapshot: this version writes the same snapshot of a log as 69627d4, and reads it.
+func TestStoredSnapshot(t *testing.T) {
+	r := &restarts{t: t, dir: servetest.Stored(t, "../testdata/69627d4.tar.gz")}
+	want := r.read()
+	if _, err := parseSnapshot(want); err != nil {
+		t.Error(err)
+	}
+	os.Remove(r.path())
+	r.open().Close()
+	if got := r.read(); !bytes.Equal(got, want) {
+		t.Errorf("got\n%x, want\n%x", got, want)
 	}
 }

@@ -134,10 +134,22 @@ func TestBadMessages(t *testing.T) {
 	}
 }
 
+// storedMessage has every field, as 69627d4 encodes it.
+const storedMessage = "\x019\a\bc\x00\x00\x00\x00\x00\x00\x00\x02\x02n1\x01\xac\x02\x02n2\t\x01" +
+	"\x01\x11\x01\x02n1\x01\x02\x01\x02n2\t\x01hello"
+
+func TestStoredMessage(t *testing.T) {
+	m := Message{Sender: 7, Heard: 8, Ask: true, Hub: true, HasHash: true, Hash: 99,
+		Vector:  Vector{{"n1", 1}: 300, {"n2", 9}: 1},
+		Entries: []Entry{{Origin{"n1", 1}, 2, Vector{{"n2", 9}: 1}, []byte("hello")}}}
+	if got := m.AppendBinary(nil); string(got) != storedMessage {
+		t.Errorf("got %q", got)
+	}
+}
+
 // What parses is canonical: it encodes to the same bytes.
 func FuzzParseMessage(f *testing.F) {
-	f.Add(Message{Sender: 7, Heard: 8, Ask: true, Hub: true, Vector: Vector{{"n1", 1}: 300, {"n2", 9}: 1},
-		Entries: []Entry{{Origin{"n1", 1}, 2, Vector{{"n2", 9}: 1}, []byte("hello")}}}.AppendBinary(nil))
+	f.Add([]byte(storedMessage))
 	f.Add(Message{Sender: 7, HasHash: true, Hash: 99}.AppendBinary(nil))
 	f.Add([]byte{codecVersion, flagVector, 1, 0, 0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Fuzz(func(t *testing.T, data []byte) {

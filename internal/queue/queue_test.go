@@ -338,13 +338,26 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// Whatever bytes there are, a snapshot is read or refused, and a command too.
-func TestDamage(t *testing.T) {
+// TestStoredBytes pins the command and the snapshot that 69627d4 wrote, and damages them.
+func TestStoredBytes(t *testing.T) {
 	w := newWorld()
-	w.do(&Request{ID: "a", Sends: []Send{send("0", "x", "yy")}, Group: "g", Commits: []Commit{{"0", 300}}, Config: &Config{Partitions: 9}})
-	snapshot, command := w.machine.State.Snapshot(), w.machine.Memory[1][0].Data
-	if _, err := decode(command); err != nil {
+	w.do(&Request{ID: "a", Print: 5, Sends: []Send{send("0", "x", "yy")}, Group: "g", Back: true,
+		Commits: []Commit{{"0", 300}}, Config: &Config{9, 1000, 2000}})
+	command := []byte("\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x0f" +
+		"\a\x00\x00\x00\x00\x00\x00\x00\x00\x01x\x00\x02yy\x01\x01g\x01\x010\xac\x02")
+	snapshot := []byte("dQS1\x01\x01\x8c\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x01\x00\x01f\x0f\x01\x01g\x010\xac\x02\x01" +
+		"\x01\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\x01\x010\x00\x02\x01\x01\x01\x01\x8c\x01")
+	if got := w.machine.Memory[1][0].Data; !bytes.Equal(got, command) {
+		t.Errorf("command %q", got)
+	}
+	restored := NewState()
+	if err := restored.Restore(snapshot); err != nil {
 		t.Fatal(err)
+	}
+	for _, s := range []*State{w.machine.State, restored} {
+		if got := s.Snapshot(); !bytes.Equal(got, snapshot) {
+			t.Errorf("snapshot %q", got)
+		}
 	}
 	for name, data := range map[string][]byte{"snapshot": snapshot, "command": command} {
 		for cut := range data {
