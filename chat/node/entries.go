@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dongne/chat/room"
-	"dongne/chat/room/packed"
 	"dongne/internal/gossip"
+	"dongne/internal/wire"
 )
 
 // entries is a journal as it was at one moment: it only grows, so nothing is copied. Its bytes:
@@ -32,7 +32,7 @@ func (e entries) appendBinary(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(e.records)))
 	b = binary.AppendUvarint(b, uint64(len(e.origins)))
 	for _, o := range e.origins {
-		b = binary.AppendUvarint(packed.AppendText(b, o.origin.Node), o.origin.Incarnation)
+		b = binary.AppendUvarint(wire.AppendString(b, o.origin.Node), o.origin.Incarnation)
 		b = binary.AppendUvarint(b, uint64(len(o.records)))
 	}
 	rooms := make(map[room.ID]uint64)
@@ -47,7 +47,8 @@ func (e entries) appendBinary(b []byte) []byte {
 				rooms[r.room] = number
 			}
 		}
-		if b = binary.AppendUvarint(b, number); !known {
+		b = binary.AppendUvarint(b, number)
+		if !known {
 			b = binary.LittleEndian.AppendUint64(b, uint64(r.room))
 		}
 		b = binary.AppendVarint(b, int64(r.offset)-last.end(r.slot))
@@ -70,11 +71,11 @@ const entryBytesMin = 7
 
 // decodeJournal reads entries.
 func decodeJournal(b []byte) (*journal, error) {
-	r := packed.NewReader(b)
+	r := wire.NewReader(b)
 	count := r.Count(entryBytesMin)
 	j := newJournal(nil)
 	for range r.Count(3) {
-		n := j.number(gossip.Origin{Node: string(r.Text()), Incarnation: r.Uvarint()})
+		n := j.number(gossip.Origin{Node: r.Text(), Incarnation: r.Uvarint()})
 		entries := r.Count(entryBytesMin)
 		j.origins[n].records = make([]uint32, 0, entries+entries/8)
 	}
@@ -83,12 +84,11 @@ func decodeJournal(b []byte) (*journal, error) {
 	var last record
 	for i := range count {
 		at := record{slot: last.slot + uint64(r.Varint())}
-		origin, number := r.Uvarint(), r.Uvarint()
-		if number == uint64(len(rooms)) {
+		origin, number := r.Below(len(j.origins)), r.Below(len(rooms)+1)
+		if number == len(rooms) {
 			rooms = append(rooms, room.ID(r.Uint64()))
 		}
-		if origin >= uint64(len(j.origins)) || number >= uint64(len(rooms)) {
-			r.Fail()
+		if r.Err() != nil {
 			break
 		}
 		log := &j.origins[origin]

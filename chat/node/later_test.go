@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dongne/chat/room"
-	"dongne/chat/room/packed"
+	"dongne/internal/wire"
 )
 
 // TestUpdatedAfterDeletion: a node whose program did not know yet that all messages of a user can be deleted, and which has heard of that and taken
@@ -76,10 +76,10 @@ func snapshotOfEarlier(t *testing.T, dir string, version int, unknown room.Kind)
 	snapshot := earlier.Snapshot()
 	for snapshot.Copy(1) {
 	}
-	r := packed.NewReader(data[len(snapshotMagic)+1:])
+	r := wire.NewReader(data[len(snapshotMagic)+1:])
 	old := append([]byte(snapshotMagic), byte('0'+version))
 	for range snapshotParts - 1 {
-		part := r.Bytes(int(r.Uint64()))
+		part := r.Next(int(r.Uint64()))
 		old = appendPart(old, func(b []byte) []byte { return append(b, part...) })
 	}
 	old = appendPart(old, func(b []byte) []byte {

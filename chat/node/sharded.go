@@ -17,6 +17,7 @@ import (
 	"dongne/internal/gossip"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/wire"
 )
 
 const (
@@ -176,16 +177,13 @@ func (s *sharded) receive(_ context.Context, _ string, kind byte, body []byte) e
 	if kind != kindHint {
 		return fmt.Errorf("%w: kind %q, which no node on shared logs sends", ErrMessage, kind)
 	}
+	r := wire.NewReader(body)
 	slots := make([]uint64, len(s.shards))
 	for i := range slots {
-		slot, n := binary.Uvarint(body)
-		if n <= 0 {
-			return fmt.Errorf("%w: a hint about %d shared logs, of %d", ErrMessage, i, len(slots))
-		}
-		slots[i], body = slot, body[n:]
+		slots[i] = r.Uvarint()
 	}
-	if len(body) > 0 {
-		return fmt.Errorf("%w: a hint about more than %d shared logs", ErrMessage, len(slots))
+	if err := r.Close(); err != nil {
+		return fmt.Errorf("%w: want a hint about %d shared logs: %v", ErrMessage, len(slots), err)
 	}
 	for i, sh := range s.shards {
 		if slots[i] > sh.slot.Load() {

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"dongne/chat/room"
-	"dongne/chat/room/packed"
 	"dongne/internal/gossip"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/wire"
 )
 
 // A node that starts need not read its whole log: it goes on from the file "snapshot" in its directory, which has what the node had in
@@ -28,7 +28,7 @@ import (
 //	three parts, each with its length before it (8 bytes, little endian)
 //	SHA-256 of all that
 //
-// The parts are made of what package packed reads:
+// The parts are in the encoding of package wire:
 //
 //	facts that could not be read; list of logs, of each how far it was read: a sharedlog.Snapshot, whose state is the latest id
 //	the journal, see journal.appendBinary
@@ -107,7 +107,7 @@ func (n *Node) takeSnapshot() (first *sharedlog.Snapshot, data []byte) {
 	b = appendPart(append(b, snapshotMagic+string(snapshotVersion)...), func(b []byte) []byte {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(broken)), uint64(len(logs)))
 		for _, l := range logs {
-			b = packed.AppendText(b, string(l.snapshot().Encode()))
+			b = wire.AppendString(b, l.snapshot().Encode())
 		}
 		return b
 	})
@@ -185,9 +185,9 @@ func parseSnapshot(data []byte) (*saved, error) {
 
 func decodeSnapshot(body []byte, version int) (*saved, error) {
 	var parts [snapshotParts][]byte
-	r := packed.NewReader(body)
+	r := wire.NewReader(body)
 	for i := range parts {
-		parts[i] = r.Bytes(int(r.Uint64()))
+		parts[i] = r.Next(int(r.Uint64()))
 	}
 	if err := r.Close(); err != nil {
 		return nil, err
@@ -198,7 +198,7 @@ func decodeSnapshot(body []byte, version int) (*saved, error) {
 	}
 	var both sync.WaitGroup
 	var err1, err2 error
-	records := packed.NewReader(parts[1]).Uvarint()
+	records := wire.NewReader(parts[1]).Uvarint()
 	both.Go(func() { s.journal, err1 = decodeJournal(parts[1]) })
 	both.Go(func() { s.state, err2 = room.Restore(parts[2], version, int(records)) })
 	both.Wait()
@@ -206,10 +206,10 @@ func decodeSnapshot(body []byte, version int) (*saved, error) {
 }
 
 func (s *saved) decodeLogs(part []byte) error {
-	r := packed.NewReader(part)
+	r := wire.NewReader(part)
 	s.broken = int(r.Uvarint())
 	for range r.Count(1) {
-		l, err := sharedlog.DecodeSnapshot(r.Text())
+		l, err := sharedlog.DecodeSnapshot(r.Bytes())
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package room
 
 import (
-	"encoding/binary"
 	"maps"
 	"slices"
 )
@@ -140,16 +139,4 @@ func (s *State) DeletedAllIn(id ID, records []uint32) bool {
 		among := func(d deletedAll) bool { _, found := slices.BinarySearch(records, d.record); return found }
 		return slices.ContainsFunc(u.deleted, among) && slices.ContainsFunc(s.rooms[id].lines, func(l line) bool { return l.author == u.number })
 	})
-}
-
-// appendDeletedAll appends whose messages were all deleted.
-func (s *State) appendDeletedAll(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(s.deleted)))
-	for _, u := range s.deleted {
-		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(u.number)), uint64(len(u.deleted)))
-		for _, d := range u.deleted {
-			b = binary.AppendUvarint(binary.AppendUvarint(appendID(b, d.at), uint64(d.shards)), uint64(d.record))
-		}
-	}
-	return b
 }

@@ -7,9 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"strconv"
 	"time"
+
+	"dongne/internal/wire"
 )
 
 // A Fact is something that was accepted on one node and becomes true on all: what the log stores and gossip carries.
@@ -69,10 +70,6 @@ func (f *Fact) Stamp(now time.Time) {
 // made returns when a fact was.
 func (f *Fact) made() Time { return Time(cmp.Or(f.At, f.ID.UnixMilli())) }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-const crcBytes = 4
-
 // ErrCorrupt: bytes that are no fact: a wrong checksum, or content that another program wrote.
 var ErrCorrupt = errors.New("not a fact")
 
@@ -82,26 +79,26 @@ func (f *Fact) Encode() []byte {
 	if err != nil {
 		panic(fmt.Sprintf("room: a fact that cannot be encoded: %v", err)) // strings and numbers, and JSON that was checked
 	}
-	b := make([]byte, crcBytes, crcBytes+len(body))
-	binary.BigEndian.PutUint32(b, crc32.Checksum(body, castagnoli))
+	b := make([]byte, wire.ChecksumBytes, wire.ChecksumBytes+len(body))
+	binary.BigEndian.PutUint32(b, wire.Checksum(body))
 	return append(b, body...)
 }
 
 // Check returns 16 bits that tell a fact's stored form from others: of its checksum.
 func Check(b []byte) uint16 {
-	if len(b) < crcBytes {
+	if len(b) < wire.ChecksumBytes {
 		return 0
 	}
-	return binary.BigEndian.Uint16(b[crcBytes-2:])
+	return binary.BigEndian.Uint16(b[wire.ChecksumBytes-2:])
 }
 
 // DecodeFact is the inverse of Encode.
 func DecodeFact(b []byte) (Fact, error) {
 	var f Fact
-	if len(b) < crcBytes || binary.BigEndian.Uint32(b) != crc32.Checksum(b[crcBytes:], castagnoli) {
+	if len(b) < wire.ChecksumBytes || binary.BigEndian.Uint32(b) != wire.Checksum(b[wire.ChecksumBytes:]) {
 		return f, fmt.Errorf("%w: checksum", ErrCorrupt)
 	}
-	if err := json.Unmarshal(b[crcBytes:], &f); err != nil {
+	if err := json.Unmarshal(b[wire.ChecksumBytes:], &f); err != nil {
 		return Fact{}, fmt.Errorf("%w: %v", ErrCorrupt, err)
 	}
 	return f, nil
@@ -118,7 +115,7 @@ func keyHash(user, key string) uint64 {
 func bodyHash(f *Fact) uint64 {
 	b := make([]byte, 0, 512)
 	number := func(n uint64) { b = binary.AppendUvarint(b, n) }
-	text := func(s string) { number(uint64(len(s))); b = append(b, s...) }
+	text := func(s string) { b = wire.AppendString(b, s) }
 	number(f.Key)
 	number(uint64(f.Kind))
 	number(uint64(f.Room))

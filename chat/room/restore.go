@@ -3,7 +3,7 @@ package room
 import (
 	"math/bits"
 
-	"dongne/chat/room/packed"
+	"dongne/internal/wire"
 )
 
 // The least bytes that the rows of a snapshot take.
@@ -17,15 +17,15 @@ const (
 // Restore reads the state of a Snapshot of that version. Its messages lie in a log of so many records.
 func Restore(snapshot []byte, version, records int) (*State, error) {
 	s := New()
-	r := restorer{packed.NewReader(snapshot), version, s, uint64(records), nil, make(map[string]string)}
+	r := restorer{wire.NewReader(snapshot), version, s, records, nil, make(map[string]string)}
 	s.newest = r.Varint()
 	names := r.Count(1)
 	s.names, s.users, r.users = make([]string, 0, names), make(map[string]*user, names), make([]*user, 0, names)
 	for range names {
-		r.users = append(r.users, s.user(string(r.Text())))
+		r.users = append(r.users, s.user(r.Text()))
 	}
-	if len(s.names) != names { // one is there twice
-		r.Fail()
+	if len(s.names) != names {
+		r.Failf("duplicate user name")
 	}
 	for range r.Count(2) {
 		u := r.user()
@@ -64,10 +64,10 @@ func Restore(snapshot []byte, version, records int) (*State, error) {
 }
 
 type restorer struct {
-	*packed.Reader
+	*wire.Reader
 	version int
 	state   *State
-	records uint64
+	records int
 	users   []*user           // by number
 	texts   map[string]string // those that many rooms have are kept once
 }
@@ -78,25 +78,16 @@ func (r *restorer) user() *user {
 	if n := r.Uvarint(); n < uint64(len(r.users)) {
 		return r.users[n]
 	}
-	r.Fail()
+	r.Failf("unknown user")
 	return &user{rooms: make(map[*room]struct{}), blocks: make(map[string]setting)}
 }
 
 func (r *restorer) setting() (*user, setting) {
-	u := r.user()
-	on := r.Bytes(1)
-	return u, setting{len(on) > 0 && on[0] == 1, r.id()}
-}
-
-func (r *restorer) record(n uint64) uint32 {
-	if n >= r.records {
-		r.Fail()
-	}
-	return uint32(n)
+	return r.user(), setting{r.Byte() == 1, r.id()}
 }
 
 func (r *restorer) text() string {
-	b := r.Text()
+	b := r.Bytes()
 	text, known := r.texts[string(b)]
 	if !known {
 		text = string(b)
@@ -108,7 +99,7 @@ func (r *restorer) text() string {
 func (r *restorer) room() {
 	room := r.state.room(r.id())
 	room.created, room.createdAt, room.nameAt = r.id(), Time(r.Varint()), r.id()
-	room.kind, room.owner, room.name = RoomKind(r.text()), r.text(), string(r.Text())
+	room.kind, room.owner, room.name = RoomKind(r.text()), r.text(), r.Text()
 	for range r.Count(settingBytesMin) {
 		u, member := r.setting()
 		room.membership[u.number] = member
@@ -124,7 +115,7 @@ func (r *restorer) room() {
 	}
 	for range r.Count(17) {
 		id := r.id()
-		room.edits[id] = edit{r.id(), r.record(r.Uvarint())}
+		room.edits[id] = edit{r.id(), uint32(r.Below(r.records))}
 	}
 	for range r.Count(8) {
 		room.deletions[r.id()] = struct{}{}
@@ -145,9 +136,9 @@ func (r *restorer) part(room *room) bool {
 	case partsEnd:
 		return false
 	case partItem:
-		room.item = &Item{string(r.Text()), string(r.Text()), string(r.Text())}
+		room.item = &Item{r.Text(), r.Text(), r.Text()}
 	case partData:
-		room.dataAt, room.data = r.id(), string(r.Text())
+		room.dataAt, room.data = r.id(), r.Text()
 	case partReads:
 		for range r.Count(9) {
 			number := r.user().number
@@ -173,7 +164,7 @@ func (r *restorer) part(room *room) bool {
 			room.settings[r.user().number] = chosen{settingsOf(r.Uvarint()), r.id()}
 		}
 	default:
-		r.Fail()
+		r.Failf("unknown part %d of a room", number)
 	}
 	return true
 }
@@ -185,14 +176,16 @@ func (r *restorer) lines(room *room) {
 	for i := range room.lines {
 		last.id += ID(r.Uvarint())
 		author := r.Uvarint()
-		if last.body = 0; author&1 != 0 {
+		last.body = 0
+		if author&1 != 0 {
 			last.body = r.Uint64()
 		}
-		if author >>= 1; author >= uint64(len(r.users)) {
-			r.Fail()
+		author >>= 1
+		record := uint64(int64(last.record) + r.Varint())
+		if author >= uint64(len(r.users)) || record >= uint64(r.records) {
+			r.Failf("unknown author or record of a message")
 		}
-		last.author = uint32(author)
-		last.record = r.record(uint64(int64(last.record) + r.Varint()))
+		last.author, last.record = uint32(author), uint32(record)
 		room.lines[i] = last
 	}
 }
@@ -201,7 +194,7 @@ func (r *restorer) deletedAll() {
 	u := r.user()
 	u.deleted = make([]deletedAll, r.Count(10))
 	for i := range u.deleted {
-		u.deleted[i] = deletedAll{r.id(), int(r.Uvarint()), r.record(r.Uvarint())}
+		u.deleted[i] = deletedAll{r.id(), int(r.Uvarint()), uint32(r.Below(r.records))}
 	}
 	r.state.deleted = append(r.state.deleted, u)
 }

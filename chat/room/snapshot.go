@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"dongne/chat/room/packed"
+	"dongne/internal/wire"
 )
 
 // A Snapshot is a state as it was at one moment, copied from the state room by room while facts go on being applied: a room that is about
 // to change is copied before. What only grows is not copied, but shared.
 //
-// Its bytes, made of what package packed reads; an id or a hash has 8 bytes, a number is a varint, a list has its length before it:
+// Its bytes, in the encoding of package wire; an id or a hash has 8 bytes, a number is a varint, a list has its length before it:
 //
 //	newest                            milliseconds
 //	users: name                       by number
@@ -70,32 +70,26 @@ type copied struct {
 // Snapshot begins a snapshot of the present state. Copy then has to be called until there is no more. The one before must have been copied.
 func (s *State) Snapshot() *Snapshot {
 	v := &Snapshot{state: s, newest: s.newest, names: s.names, made: s.keys.made, rooms: make([]copied, len(s.order))}
-	v.blocks = binary.AppendUvarint(nil, uint64(len(s.blocking)))
-	for _, u := range s.blocking {
-		v.blocks = binary.AppendUvarint(v.blocks, uint64(u.number))
-		v.blocks = binary.AppendUvarint(v.blocks, uint64(len(u.blocks)))
-		for _, other := range slices.Sorted(maps.Keys(u.blocks)) {
-			v.blocks = appendSetting(v.blocks, s.users[other].number, u.blocks[other])
-		}
-	}
-	v.asked = s.appendDeletedAll(s.appendAsked(nil))
+	v.blocks = appendList(nil, s.blocking, func(b []byte, u *user) []byte {
+		return appendMap(appendNumber(b, u.number), u.blocks, func(b []byte, other string, block setting) []byte {
+			return appendSetting(b, s.users[other].number, block)
+		})
+	})
+	v.asked = appendList(nil, s.asking, func(b []byte, u *user) []byte {
+		return appendList(appendNumber(b, u.number), u.asked, func(b []byte, a asked) []byte {
+			return appendNumber(appendID(b, a.at), a.count)
+		})
+	})
+	v.asked = appendList(v.asked, s.deleted, func(b []byte, u *user) []byte {
+		return appendList(appendNumber(b, u.number), u.deleted, func(b []byte, d deletedAll) []byte {
+			return appendNumber(appendNumber(appendID(b, d.at), d.shards), d.record)
+		})
+	})
 	v.asked = appendMap(v.asked, s.silences, func(b []byte, user uint32, q silence) []byte {
-		return binary.AppendVarint(appendID(binary.AppendUvarint(b, uint64(user)), q.at), int64(q.until))
+		return binary.AppendVarint(appendID(appendNumber(b, user), q.at), int64(q.until))
 	})
 	s.copying = v
 	return v
-}
-
-// appendAsked appends who asked strangers.
-func (s *State) appendAsked(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(s.asking)))
-	for _, u := range s.asking {
-		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(u.number)), uint64(len(u.asked)))
-		for _, a := range u.asked {
-			b = binary.AppendUvarint(appendID(b, a.at), uint64(a.count))
-		}
-	}
-	return b
 }
 
 // Copy copies up to so many rooms, and says whether there are more. Nothing else may use the state meanwhile.
@@ -136,16 +130,23 @@ func (r *room) insert(i int, l line) {
 func appendID(b []byte, id ID) []byte { return binary.LittleEndian.AppendUint64(b, uint64(id)) }
 
 func appendSetting(b []byte, user uint32, s setting) []byte {
-	on := byte(0)
-	if s.on {
-		on = 1
+	return appendID(wire.AppendBool(appendNumber(b, user), s.on), s.at)
+}
+
+func appendNumber[T int | uint32](b []byte, n T) []byte { return binary.AppendUvarint(b, uint64(n)) }
+
+// appendList appends the length of a list and its items.
+func appendList[T any](b []byte, list []T, appendOne func([]byte, T) []byte) []byte {
+	b = appendNumber(b, len(list))
+	for _, item := range list {
+		b = appendOne(b, item)
 	}
-	return appendID(append(binary.AppendUvarint(b, uint64(user)), on), s.at)
+	return b
 }
 
 // appendMap appends a map by its keys' order.
 func appendMap[K cmp.Ordered, V any](b []byte, m map[K]V, appendOne func(b []byte, k K, v V) []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(m)))
+	b = appendNumber(b, len(m))
 	if len(m) == 0 {
 		return b
 	}
@@ -160,14 +161,14 @@ func (r *room) appendRest(b []byte) []byte {
 	b = appendID(appendID(b, r.id), r.created)
 	b = appendID(binary.AppendVarint(b, int64(r.createdAt)), r.nameAt)
 	for _, text := range []string{string(r.kind), r.owner, r.name} {
-		b = packed.AppendText(b, text)
+		b = wire.AppendString(b, text)
 	}
 	b = appendMap(b, r.membership, appendSetting)
 	b = appendMap(b, r.reads, func(b []byte, user uint32, read read) []byte {
-		return appendID(binary.AppendUvarint(b, uint64(user)), read.to)
+		return appendID(appendNumber(b, user), read.to)
 	})
 	b = appendMap(b, r.edits, func(b []byte, id ID, e edit) []byte {
-		return binary.AppendUvarint(appendID(appendID(b, id), e.at), uint64(e.record))
+		return appendNumber(appendID(appendID(b, id), e.at), e.record)
 	})
 	b = appendMap(b, r.deletions, func(b []byte, id ID, _ struct{}) []byte { return appendID(b, id) })
 	b = appendMap(b, r.copyOf, func(b []byte, id, stays ID) []byte { return appendID(appendID(b, id), stays) })
@@ -178,20 +179,14 @@ func (r *room) appendParts(b []byte) []byte {
 	if r.item != nil {
 		b = append(b, partItem)
 		for _, text := range []string{r.item.ID, r.item.Title, r.item.Image} {
-			b = packed.AppendText(b, text)
+			b = wire.AppendString(b, text)
 		}
 	}
 	if r.dataAt != 0 {
-		b = packed.AppendText(appendID(append(b, partData), r.dataAt), r.data)
+		b = wire.AppendString(appendID(append(b, partData), r.dataAt), r.data)
 	}
 	b = appendPart(b, partReads, partly(r.reads), func(b []byte, read read) []byte { return appendID(b, read.all) })
-	b = appendPart(b, partLate, r.late, func(b []byte, late []ID) []byte {
-		b = binary.AppendUvarint(b, uint64(len(late)))
-		for _, id := range late {
-			b = appendID(b, id)
-		}
-		return b
-	})
+	b = appendPart(b, partLate, r.late, func(b []byte, late []ID) []byte { return appendList(b, late, appendID) })
 	b = appendPart(b, partRequests, r.requests, func(b []byte, q request) []byte { return appendID(appendID(b, q.asked), q.accepted) })
 	return appendPart(b, partSettings, r.settings, func(b []byte, c chosen) []byte {
 		return appendID(binary.AppendUvarint(b, c.bits()), c.at)
@@ -204,7 +199,7 @@ func appendPart[V any](b []byte, number byte, of map[uint32]V, appendOne func([]
 		return b
 	}
 	return appendMap(append(b, number), of, func(b []byte, user uint32, v V) []byte {
-		return appendOne(binary.AppendUvarint(b, uint64(user)), v)
+		return appendOne(appendNumber(b, user), v)
 	})
 }
 
@@ -224,7 +219,7 @@ func partly(reads map[uint32]read) map[uint32]read {
 }
 
 func appendLines(b []byte, lines []line) []byte {
-	b = binary.AppendUvarint(b, uint64(len(lines)))
+	b = appendNumber(b, len(lines))
 	var last line
 	for _, l := range lines {
 		b = binary.AppendUvarint(b, uint64(l.id-last.id))
@@ -251,16 +246,13 @@ func (v *Snapshot) SizeMax() int {
 // AppendBinary appends the snapshot's bytes, once all is copied. It needs no lock.
 func (v *Snapshot) AppendBinary(b []byte) []byte {
 	b = binary.AppendVarint(b, v.newest)
-	b = binary.AppendUvarint(b, uint64(len(v.names)))
-	for _, name := range v.names {
-		b = packed.AppendText(b, name)
-	}
+	b = appendList(b, v.names, wire.AppendString)
 	b = append(b, v.blocks...)
-	b = binary.AppendUvarint(b, uint64(len(v.rooms)))
+	b = appendNumber(b, len(v.rooms))
 	for _, r := range v.rooms {
 		b = appendLines(append(b, r.rest...), r.lines)
 	}
-	b = binary.AppendUvarint(b, uint64(len(v.made)))
+	b = appendNumber(b, len(v.made))
 	last := ID(0)
 	for _, m := range v.made {
 		b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, m.key), m.body)

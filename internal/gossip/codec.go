@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"dongne/internal/wire"
 )
 
 // The encodings, all canonical: one value, one sequence of bytes. "n" is an unsigned varint in its shortest form.
@@ -69,9 +71,7 @@ func (v Vector) AppendBinary(b []byte) []byte {
 }
 
 func (o Origin) appendBinary(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(len(o.Node)))
-	b = append(b, o.Node...)
-	return binary.AppendUvarint(b, o.Incarnation)
+	return binary.AppendUvarint(wire.AppendString(b, o.Node), o.Incarnation)
 }
 
 // AppendBinary appends the entry's encoding to b: one record that ParseEntry reads.
@@ -96,8 +96,7 @@ func (m Message) AppendBinary(b []byte) []byte {
 	var scratch []byte
 	for _, e := range m.Entries {
 		scratch = e.AppendBinary(scratch[:0])
-		b = binary.AppendUvarint(b, uint64(len(scratch)))
-		b = append(b, scratch...)
+		b = wire.AppendString(b, scratch)
 	}
 	return b
 }
@@ -114,20 +113,20 @@ func (m Message) flags() byte {
 
 // ParseBinaryVector reads exactly what Vector.AppendBinary writes. Errors name the offset.
 func ParseBinaryVector(b []byte) (Vector, error) {
-	r := reader{b: b}
-	v := r.vector()
-	if err := r.end("vector"); err != nil {
-		return nil, err
+	r := wire.NewStrictReader(b)
+	v := readVector(r)
+	if err := r.Close(); err != nil {
+		return nil, fmt.Errorf("gossip: bad vector: %w", err)
 	}
 	return v, nil
 }
 
 // ParseEntry reads exactly what Entry.AppendBinary writes; the entry's Data is part of b. Errors name the offset.
 func ParseEntry(b []byte) (Entry, error) {
-	r := reader{b: b}
-	e := r.entry()
-	if err := r.end("entry"); err != nil {
-		return Entry{}, err
+	r := wire.NewStrictReader(b)
+	e := readEntry(r)
+	if err := r.Close(); err != nil {
+		return Entry{}, fmt.Errorf("gossip: bad entry: %w", err)
 	}
 	return e, nil
 }
@@ -135,150 +134,89 @@ func ParseEntry(b []byte) (Entry, error) {
 // ParseMessage reads exactly what Message.AppendBinary writes; the entries' Data are parts of b. It allocates no more
 // than a small multiple of len(b). Errors name the offset.
 func ParseMessage(b []byte) (Message, error) {
-	r := reader{b: b}
-	m := r.message()
-	if err := r.end("message"); err != nil {
-		return Message{}, err
+	r := wire.NewStrictReader(b)
+	m := readMessage(r)
+	if err := r.Close(); err != nil {
+		return Message{}, fmt.Errorf("gossip: bad message: %w", err)
 	}
 	return m, nil
 }
 
-// reader consumes b; after its first error every read returns zero.
-type reader struct {
-	b   []byte
-	at  int
-	err error
-}
-
-func (r *reader) fail(format string, args ...any) {
-	if r.err == nil {
-		r.err = fmt.Errorf("offset %d: %w", r.at, fmt.Errorf(format, args...))
-		r.b = r.b[:r.at]
+func readVersion(r *wire.Reader) {
+	if v := r.Byte(); v != codecVersion {
+		r.FailAt(0, "version %d, want %d", v, codecVersion)
 	}
 }
 
-func (r *reader) end(what string) error {
-	if r.err == nil && r.at < len(r.b) {
-		r.fail("%d bytes too many", len(r.b)-r.at)
+func readOrigin(r *wire.Reader) Origin {
+	start := r.Offset()
+	name := r.Text()
+	if err := ValidName(name); err != nil {
+		r.FailAt(start, "%w", err)
 	}
-	if r.err != nil {
-		return fmt.Errorf("gossip: bad %s: %w", what, r.err)
-	}
-	return nil
+	return Origin{name, r.Uvarint()}
 }
 
-func (r *reader) take(n uint64) []byte {
-	if n > uint64(len(r.b)-r.at) {
-		r.fail("ends %d bytes early", n-uint64(len(r.b)-r.at))
-		return nil
-	}
-	part := r.b[r.at : r.at+int(n) : r.at+int(n)]
-	r.at += int(n)
-	return part
-}
-
-func (r *reader) uvarint() uint64 {
-	n, size := binary.Uvarint(r.b[r.at:])
-	if size <= 0 || size > 1 && r.b[r.at+size-1] == 0 {
-		r.fail("no number in its shortest form")
-		return 0
-	}
-	r.at += size
-	return n
-}
-
-// count reads how many items follow, each of at least bytesMin bytes.
-func (r *reader) count(bytesMin int) int {
-	n := r.uvarint()
-	if n > uint64((len(r.b)-r.at)/bytesMin) {
-		r.fail("%d items cannot fit into %d bytes", n, len(r.b)-r.at)
-		return 0
-	}
-	return int(n)
-}
-
-func (r *reader) version() {
-	if v := r.take(1); v != nil && v[0] != codecVersion {
-		r.at--
-		r.fail("version %d, want %d", v[0], codecVersion)
-	}
-}
-
-func (r *reader) origin() Origin {
-	at := r.at
-	name := string(r.take(min(r.uvarint(), nodeBytesMax+1)))
-	if err := ValidName(name); err != nil && r.err == nil {
-		r.at = at
-		r.fail("%w", err)
-	}
-	return Origin{name, r.uvarint()}
-}
-
-func (r *reader) seq() uint64 {
-	seq := r.uvarint()
-	if (seq == 0 || seq >= seqMax) && r.err == nil {
-		r.fail("sequence number %d out of range", seq)
+func readSeq(r *wire.Reader) uint64 {
+	seq := r.Uvarint()
+	if seq == 0 || seq >= seqMax {
+		r.Failf("sequence number %d out of range", seq)
 	}
 	return seq
 }
 
-func (r *reader) vector() Vector {
-	n := r.count(4)
+func readVector(r *wire.Reader) Vector {
+	n := r.Count(4)
 	if n > originsMax {
-		r.fail("%d origins, at most %d", n, originsMax)
+		r.Failf("%d origins, at most %d", n, originsMax)
 		return nil
 	}
 	v := make(Vector, n)
 	var last Origin
-	for i := 0; i < n && r.err == nil; i++ {
-		o := r.origin()
+	for i := 0; i < n && r.Err() == nil; i++ {
+		o := readOrigin(r)
 		if i > 0 && last.Compare(o) >= 0 {
-			r.fail("%s does not come after %s", o, last)
+			r.Failf("%s does not come after %s", o, last)
 		}
-		v[o], last = r.seq(), o
+		v[o], last = readSeq(r), o
 	}
 	return v
 }
 
-func (r *reader) entry() Entry {
-	if len(r.b) > entryBytesMax {
-		r.fail("an entry has at most %d bytes, not %d", entryBytesMax, len(r.b))
+func readEntry(r *wire.Reader) Entry {
+	if r.Len() > entryBytesMax {
+		r.Failf("an entry has at most %d bytes, not %d", entryBytesMax, r.Len())
 	}
-	r.version()
-	e := Entry{Origin: r.origin(), Seq: r.seq(), Deps: r.vector()}
+	readVersion(r)
+	e := Entry{Origin: readOrigin(r), Seq: readSeq(r), Deps: readVector(r)}
 	if _, ok := e.Deps[e.Origin]; ok {
-		r.fail("%s depends on itself", e.Origin)
+		r.Failf("%s depends on itself", e.Origin)
 	}
-	e.Data = r.take(uint64(len(r.b) - r.at))
+	e.Data = r.Next(r.Len())
 	return e
 }
 
-func (r *reader) message() Message {
-	r.version()
-	var flags byte
-	if f := r.take(1); f != nil {
-		if flags = f[0]; flags > flagsAll {
-			r.fail("unknown flags %#x", flags)
-		}
+func readMessage(r *wire.Reader) Message {
+	readVersion(r)
+	flags := r.Byte()
+	if flags > flagsAll {
+		r.Failf("unknown flags %#x", flags)
 	}
-	m := Message{Sender: r.uvarint(), Heard: r.uvarint(), Ask: flags&flagAsk != 0, Answer: flags&flagAnswer != 0,
+	m := Message{Sender: r.Uvarint(), Heard: r.Uvarint(), Ask: flags&flagAsk != 0, Answer: flags&flagAnswer != 0,
 		Relay: flags&flagRelay != 0, Hub: flags&flagHub != 0, HasHash: flags&flagHash != 0}
 	if m.HasHash {
-		if h := r.take(8); h != nil {
-			m.Hash = binary.LittleEndian.Uint64(h)
-		}
+		m.Hash = r.Uint64()
 	}
 	if flags&flagVector != 0 {
-		m.Vector = r.vector()
+		m.Vector = readVector(r)
 	}
-	n := r.count(7)
-	for i := 0; i < n && r.err == nil; i++ {
-		part := reader{b: r.take(r.uvarint())}
-		at := r.at - len(part.b)
-		m.Entries = append(m.Entries, part.entry())
-		if part.err != nil {
-			r.at = at
-			r.fail("entry %d: %w", i, part.err)
+	n := r.Count(7)
+	for i := 0; i < n && r.Err() == nil; i++ {
+		part := wire.NewStrictReader(r.Bytes())
+		start := r.Offset() - part.Len()
+		m.Entries = append(m.Entries, readEntry(part))
+		if err := part.Err(); err != nil {
+			r.FailAt(start, "entry %d: %w", i, err)
 		}
 	}
 	return m

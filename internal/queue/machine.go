@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 // Machine makes a State a sharedlog.Machine. Its requests are encoded by Encode, so that this is done by those who ask, at the same time.
@@ -16,8 +17,8 @@ type Machine struct {
 func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(requests))
 	for i, q := range requests {
-		d := decoder{data: q}
-		if result, known := m.State.replay(d.string(), d.fixed()); known {
+		r := wire.NewReader(q)
+		if result, known := m.State.replay(r.Text(), r.Uint64()); known {
 			prepared[i] = sharedlog.Prepared[Result]{Done: true, Result: result}
 		} else {
 			prepared[i].Commands = [][]byte{q}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 // Run is messages that were sent to a partition together, and where they stand: Bytes bytes from At on in a slot. These are, integers
@@ -37,7 +38,7 @@ func textBytes(text []byte) int {
 func appendRun(b []byte, send *Send) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(send.Time))
 	for _, m := range send.Messages {
-		b = appendText(appendText(b, m.Key), m.Value)
+		b = wire.AppendString(wire.AppendString(b, m.Key), m.Value)
 	}
 	return b
 }
@@ -62,15 +63,15 @@ func Read(slots Slots, runs []Run, from int64, messages int) ([]Stored, error) {
 		if err != nil {
 			return nil, err
 		}
-		d := decoder{data: data}
-		time := int64(d.fixed())
-		for offset := run.First; d.at < len(data) && !d.bad && len(found) < messages; offset++ {
-			m := Message{d.text(), d.text()}
+		r := wire.NewReader(data)
+		time := int64(r.Uint64())
+		for offset := run.First; r.Len() > 0 && len(found) < messages; offset++ {
+			m := Message{r.Bytes(), r.Bytes()}
 			if offset >= from {
 				found = append(found, Stored{offset, time, m})
 			}
 		}
-		if d.bad {
+		if r.Err() != nil {
 			return nil, fmt.Errorf("queue: %w: no messages at byte %d of slot %d", sharedlog.ErrDamaged, run.At, run.Slot)
 		}
 	}

@@ -3,11 +3,12 @@ package queue
 import (
 	"cmp"
 	"encoding/binary"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wire"
 )
 
 // snapshotMagic begins a snapshot; the digit is the version. What follows has the forms of a command; see Snapshot.
@@ -28,7 +29,7 @@ func (s *State) Snapshot() []byte {
 	b = appendNumbers(appendConfig(b, &s.config), len(s.partitions))
 	for _, name := range sortedKeys(s.partitions) {
 		p := s.partitions[name]
-		b = appendNumbers(appendNumbers(appendText(b, name), p.next), len(p.runs))
+		b = appendNumbers(appendNumbers(wire.AppendString(b, name), p.next), len(p.runs))
 		var before Run
 		for _, r := range p.runs { // one after the other, so differences are small
 			b = appendNumbers(b, uint64(r.First-before.First), r.Slot-before.Slot, uint64(r.At), uint64(r.Bytes))
@@ -39,14 +40,14 @@ func (s *State) Snapshot() []byte {
 	for _, who := range slices.SortedFunc(maps.Keys(s.commits), func(a, b reader) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.partition, b.partition))
 	}) {
-		b = appendNumbers(appendText(appendText(b, who.group), who.partition), s.commits[who].offset, s.commits[who].time)
+		b = appendNumbers(wire.AppendString(wire.AppendString(b, who.group), who.partition), s.commits[who].offset, s.commits[who].time)
 	}
 	b = appendNumbers(b, len(s.order))
 	for _, d := range s.order {
-		b = binary.LittleEndian.AppendUint64(appendText(b, d.id), d.print)
+		b = binary.LittleEndian.AppendUint64(wire.AppendString(b, d.id), d.print)
 		b = appendNumbers(appendNumbers(b, d.time), len(d.placed))
 		for _, p := range d.placed {
-			b = appendNumbers(appendText(b, p.Partition), p.Offset, int64(p.Messages))
+			b = appendNumbers(wire.AppendString(b, p.Partition), p.Offset, int64(p.Messages))
 		}
 	}
 	b = appendNumbers(b, len(s.spans))
@@ -58,46 +59,48 @@ func (s *State) Snapshot() []byte {
 
 // Restore replaces the state by one that Snapshot wrote.
 func (s *State) Restore(snapshot []byte) error {
-	magic := min(len(snapshot), len(snapshotMagic))
-	d := decoder{data: snapshot, at: magic, bad: string(snapshot[:magic]) != snapshotMagic}
+	r := wire.NewReader(snapshot)
+	if string(r.Next(len(snapshotMagic))) != snapshotMagic {
+		r.FailAt(0, "does not start with %q", snapshotMagic)
+	}
 	fresh := NewState()
-	fresh.position = sharedlog.Position{Slot: d.number(), Time: int64(d.number())}
+	fresh.position = sharedlog.Position{Slot: r.Uvarint(), Time: int64(r.Uvarint())}
 	fresh.steady.At(fresh.position.Time)
-	fresh.turnover, fresh.config = int64(d.number()), *d.config()
-	for range d.count() {
-		name := d.string()
-		fresh.partitions[name] = d.partition()
+	fresh.turnover, fresh.config = int64(r.Uvarint()), readConfig(r)
+	for range r.Count(1) {
+		name := r.Text()
+		fresh.partitions[name] = readPartition(r)
 	}
-	for range d.count() {
-		who := reader{d.string(), d.string()}
-		fresh.commits[who] = committed{int64(d.number()), int64(d.number())}
+	for range r.Count(1) {
+		who := reader{r.Text(), r.Text()}
+		fresh.commits[who] = committed{int64(r.Uvarint()), int64(r.Uvarint())}
 	}
-	for range d.count() {
-		before := &done{id: d.string(), print: d.fixed(), time: int64(d.number())}
-		for range d.count() {
-			before.placed = append(before.placed, Placed{d.string(), int64(d.number()), int(d.number())})
+	for range r.Count(1) {
+		before := &done{id: r.Text(), print: r.Uint64(), time: int64(r.Uvarint())}
+		for range r.Count(1) {
+			before.placed = append(before.placed, Placed{r.Text(), int64(r.Uvarint()), int(r.Uvarint())})
 		}
 		fresh.done[before.id], fresh.order = before, append(fresh.order, before)
 	}
-	for range d.count() {
-		span := span{d.number(), int64(d.number()), int64(d.number()), int64(d.number())}
+	for range r.Count(1) {
+		span := span{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
 		fresh.spans, fresh.bytes = append(fresh.spans, span), fresh.bytes+span.bytes
 	}
-	if d.bad || d.at != len(snapshot) {
-		return errors.New("queue: the snapshot cannot be read")
+	if err := r.Close(); err != nil {
+		return fmt.Errorf("queue: the snapshot cannot be read: %w", err)
 	}
 	*s = *fresh
 	return nil
 }
 
-func (d *decoder) partition() *partition {
-	p := &partition{next: int64(d.number())}
-	runs := d.count()
+func readPartition(r *wire.Reader) *partition {
+	p := &partition{next: int64(r.Uvarint())}
+	runs := r.Count(1)
 	p.runs = make([]Run, 0, runs)
-	var r Run
+	var run Run
 	for range runs {
-		r = Run{r.First + int64(d.number()), r.Slot + d.number(), uint32(d.number()), uint32(d.number())}
-		p.runs = append(p.runs, r)
+		run = Run{run.First + int64(r.Uvarint()), run.Slot + r.Uvarint(), uint32(r.Uvarint()), uint32(r.Uvarint())}
+		p.runs = append(p.runs, run)
 	}
 	return p
 }

@@ -8,11 +8,12 @@ package sim
 
 import (
 	"fmt"
-	"hash/crc32"
 	"hash/fnv"
 	"io"
 	"math/rand/v2"
 	"time"
+
+	"dongne/internal/wire"
 )
 
 // A World is virtual time and everything that is going to happen in it.
@@ -74,17 +75,15 @@ const (
 	fnvPrime  = 1099511628211
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // Note adds an event to the trace: what, who, to whom, and its content.
 func (w *World) Note(what, who, whom string, content []byte) {
 	w.mix(uint64(w.now))
 	w.mixString(what)
 	w.mixString(who)
 	w.mixString(whom)
-	w.mix(uint64(crc32.Checksum(content, castagnoli))<<32 | uint64(len(content)))
+	w.mix(uint64(wire.Checksum(content))<<32 | uint64(len(content)))
 	if w.trace != nil {
-		fmt.Fprintf(w.trace, "%12v %-9s %s %s %d %08x\n", w.now, what, who, whom, len(content), crc32.Checksum(content, castagnoli))
+		fmt.Fprintf(w.trace, "%12v %-9s %s %s %d %08x\n", w.now, what, who, whom, len(content), wire.Checksum(content))
 	}
 }
 
