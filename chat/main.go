@@ -36,11 +36,9 @@ import (
 	"time"
 
 	"dongne/chat/api"
-	"dongne/chat/cli"
 	"dongne/chat/node"
 	"dongne/chat/notify"
 	"dongne/chat/room"
-	"dongne/chat/ticket"
 	"dongne/internal/backup"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
@@ -78,9 +76,9 @@ var vars = append(append(serve.Common("chat", 8082), store.Vars...),
 )
 
 func main() {
-	cli.Commands(serve.Env(vars, os.Getenv)).Main()
+	node.Commands(serve.Env(vars, os.Getenv)).Main()
 	backup.MainWithCounter("chat", vars, node.NewCounter())
-	serve.Main("chat: rooms, history, one resumable stream for each user\n\n"+cli.Help+"\n"+backup.Help, vars, run)
+	serve.Main("chat: rooms, history, one resumable stream for each user\n\n"+node.Help+"\n"+backup.Help, vars, run)
 }
 
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
@@ -96,7 +94,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	if err != nil {
 		return errors.Join(err, n.Close())
 	}
-	err = serve.Run(ctx, getenv, stdout, service(n, ticket.New(config.Secret, config.Now), notifier))
+	err = serve.Run(ctx, getenv, stdout, service(n, api.New(config.Secret, config.Now), notifier))
 	if notifier != nil {
 		err = errors.Join(err, notifier.Close())
 	}
@@ -137,7 +135,7 @@ func configure(getenv func(string) string, stdout io.Writer) (node.Config, error
 	}, errors.Join(err1, err2, err3, err4, err5, err6)
 }
 
-func service(n *node.Node, tickets *ticket.Issuer, notifier *notify.Notifier) serve.Service {
+func service(n *node.Node, tickets *api.Issuer, notifier *notify.Notifier) serve.Service {
 	routes := api.Routes(n, tickets, serve.PageWith(page, pageRules), serve.Script(client))
 	maps.Copy(routes, api.Notify(n, notifier, serve.Script(worker)))
 	metrics := func(w io.Writer) {

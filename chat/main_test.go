@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"dongne/chat/api"
 	"dongne/chat/node"
 	"dongne/chat/room"
-	"dongne/chat/ticket"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 )
@@ -135,7 +135,7 @@ func (c *cluster) open(name string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	handler, err := serve.New(ctx, c.env(m), io.Discard, service(n, ticket.New(config.Secret, config.Now), notifier))
+	handler, err := serve.New(ctx, c.env(m), io.Discard, service(n, api.New(config.Secret, config.Now), notifier))
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"dongne/chat/node"
 	"dongne/chat/room"
-	"dongne/chat/ticket"
 	"dongne/internal/serve"
 )
 
@@ -22,11 +21,11 @@ var (
 
 type handlers struct {
 	node    *node.Node
-	tickets *ticket.Issuer
+	tickets *Issuer
 }
 
 // Routes are the handlers of everything; page is a small client, and script the module that it and other pages use.
-func Routes(n *node.Node, tickets *ticket.Issuer, page, script serve.Handler) map[string]serve.Handler {
+func Routes(n *node.Node, tickets *Issuer, page, script serve.Handler) map[string]serve.Handler {
 	h := handlers{n, tickets}
 	routes := map[string]serve.Handler{
 		"GET /{$}":       page,

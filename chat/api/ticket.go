@@ -3,7 +3,7 @@
 //
 // A ticket is, as unpadded base64url, a random nonce of 12 bytes and what is sealed under it with AES-256-GCM: JSON that says whose it is,
 // until when it is good, and with which access token it was asked for. All nodes that share a secret have one key, and take each other's.
-package ticket
+package api
 
 import (
 	"crypto/aes"

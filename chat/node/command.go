@@ -1,5 +1,4 @@
-// Package cli has the commands of chat for operators.
-package cli
+package node
 
 import (
 	"context"
@@ -7,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 
-	"dongne/chat/node"
 	"dongne/chat/room"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
@@ -54,7 +52,7 @@ func erase(ctx context.Context, c *terminal.Command, getenv func(string) string)
 	if err != nil {
 		return terminal.Failed, fmt.Errorf("MESSAGE_RETENTION: %w", err)
 	}
-	done, err := node.Erase(ctx, getenv("DATA_DIR"), kept, c.Now())
+	done, err := Erase(ctx, getenv("DATA_DIR"), kept, c.Now())
 	if err != nil {
 		return terminal.Failed, err
 	}
