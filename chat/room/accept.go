@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 )
 
 // Limits, each refused with ErrInvalid or ErrFull when exceeded.
@@ -81,6 +82,17 @@ func (f *Fact) subject() ID {
 		return f.ID
 	}
 	return cmp.Or(f.Message, f.Room)
+}
+
+// checkText fails if a field is too long or is not UTF-8.
+func checkText(field, text string, bytesMax int) error {
+	if len(text) > bytesMax {
+		return fmt.Errorf("%w: %s: %d bytes, at most %d", ErrInvalid, field, len(text), bytesMax)
+	}
+	if !utf8.ValidString(text) {
+		return fmt.Errorf("%w: %s: not UTF-8", ErrInvalid, field)
+	}
+	return nil
 }
 
 // roomFor is the room of a request by one of its members.

@@ -96,23 +96,24 @@ func (s *State) sees(u *user, r *room, l line) bool {
 
 // Hears says whether a member of the event's room may hear it.
 func (s *State) Hears(name string, e *Event) bool {
-	switch data := e.Data.(type) {
-	case Message:
-		return s.seesMessage(name, e.Room, data.ID)
-	case Stored:
-		return s.seesMessage(name, e.Room, data.ID)
-	case ReadEvent:
-		return !s.BlockBetween(name, data.User)
-	case TypingEvent:
-		return !s.BlockBetween(name, data.User)
+	if id := e.message(); id != 0 {
+		r, u := s.rooms[e.Room], s.users[name]
+		i, here := r.find(id)
+		return !here || u == nil || s.sees(u, r, r.lines[i])
 	}
-	return true
+	source, mutual := s.source(e)
+	return !mutual || !s.BlockBetween(name, source)
 }
 
-func (s *State) seesMessage(name string, room, id ID) bool {
-	r, u := s.rooms[room], s.users[name]
-	i, here := r.find(id)
-	return !here || u == nil || s.sees(u, r, r.lines[i])
+// message returns the ID of the message whose content the event carries, or 0.
+func (e *Event) message() ID {
+	switch data := e.Data.(type) {
+	case Message:
+		return data.ID
+	case Stored:
+		return data.ID
+	}
+	return 0
 }
 
 // heard leaves out the events that a user may not hear.
@@ -123,8 +124,8 @@ func (s *State) heard(name string, events []Event) []Event {
 // Hearers gives the members of the event's room who may hear it, sorted. all says that everybody may: so it mostly is, and
 // costs little to find out.
 func (s *State) Hearers(e *Event) (names []string, all bool) {
-	if s.tellsExpired(e) {
-		return nil, false
+	if id := e.message(); id != 0 && len(s.oldest) > 0 && s.expired(s.rooms[e.Room], id) {
+		return nil, false // it came late, or was edited
 	}
 	name, mutual := s.source(e)
 	u := s.users[name]
@@ -134,20 +135,6 @@ func (s *State) Hearers(e *Event) (names []string, all bool) {
 	r := s.rooms[e.Room]
 	names = slices.DeleteFunc(s.members(r), func(name string) bool { return !s.Hears(name, e) })
 	return names, len(names) == r.members
-}
-
-// tellsExpired says whether an event is about a message that is too old: one that came late, or was edited.
-func (s *State) tellsExpired(e *Event) bool {
-	if len(s.oldest) == 0 {
-		return false
-	}
-	switch data := e.Data.(type) {
-	case Message:
-		return s.expired(s.rooms[e.Room], data.ID)
-	case Stored:
-		return s.expired(s.rooms[e.Room], data.ID)
-	}
-	return false
 }
 
 // source is the user who wrote, read or types; empty for other events. mutual says that those whom it blocks do not hear it either.

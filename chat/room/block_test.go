@@ -5,51 +5,21 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"pgregory.net/rapid"
 )
 
-// blocked is a state in which bo blocks ana. Both are in a group with chae, where each has said something before.
-type blocked struct {
-	t     *testing.T
-	clock *Clock
-	state *State
-	facts []Fact
-	group ID
-	hello ID // ana's message before the block
-}
-
-func newBlocked(t *testing.T) *blocked {
-	b := &blocked{t: t, clock: NewClock("n1"), state: New()}
-	b.group = b.must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: users}).ID
-	b.hello = b.must(Fact{Kind: Posted, By: "ana", Room: b.group, Text: "hello"}).ID
-	b.must(Fact{Kind: Posted, By: "chae", Room: b.group, Text: "hi"})
+// newBlocked returns a fixture in which bo blocks ana. Both are in a group with chae, which has messages.
+func newBlocked(t *testing.T) *fixture {
+	b := newFixture(t)
+	b.group = b.must(create(Group, users...)).ID
+	b.hello = b.must(post("ana", b.group, "hello")).ID
+	b.must(post("chae", b.group, "hi"))
 	b.must(Fact{Kind: Accepted, By: "bo", Room: b.group})
 	b.must(Fact{Kind: Blocked, By: "bo", Target: "ana"})
 	return b
 }
 
-func (b *blocked) do(f Fact) (Answer, []Event, error) {
-	a, done, err := b.state.Accept(&f, "", b.clock.Next(time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)))
-	if done {
-		return a, nil, err
-	}
-	b.facts = append(b.facts, f)
-	return a, b.state.Apply(uint32(len(b.facts)-1), &f), nil
-}
-
-func (b *blocked) must(f Fact) Answer {
-	b.t.Helper()
-	a, _, err := b.do(f)
-	if err != nil {
-		b.t.Fatalf("%+v: %v", f, err)
-	}
-	return a
-}
-
 // texts is the room as a user sees it.
-func (b *blocked) texts(name string) string {
+func (b *fixture) texts(name string) string {
 	b.t.Helper()
 	lines, _, err := b.state.History(b.group, name, 0, 0, 100)
 	if err != nil {
@@ -65,7 +35,7 @@ func (b *blocked) texts(name string) string {
 // Who is blocked brings the one who blocks into no room, and says nothing to it by a room's name.
 func TestBlockedBringsNobodyIn(t *testing.T) {
 	b := newBlocked(t)
-	channel := b.must(Fact{Kind: Created, By: "ana", RoomKind: Channel, Members: []string{"ana"}}).ID
+	channel := b.must(create(Channel, "ana")).ID
 	left := b.must(Fact{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
 	b.must(Fact{Kind: Left, By: "bo", Room: left, Target: "bo"})
 	for name, f := range map[string]Fact{
@@ -77,13 +47,11 @@ func TestBlockedBringsNobodyIn(t *testing.T) {
 		"the name of a group with both": {Kind: Renamed, Room: b.group, Name: "you cannot escape"},
 	} {
 		f.By = "ana"
-		if _, _, err := b.do(f); !errors.Is(err, ErrBlocked) {
-			t.Errorf("%s: %v, want %v", name, err, ErrBlocked)
-		}
+		b.reject(name, f, ErrBlocked)
 	}
 	b.must(Fact{Kind: Joined, By: "chae", Room: left, Target: "bo"})
 	b.must(Fact{Kind: Renamed, By: "chae", Room: b.group, Name: "market"})
-	b.must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: []string{"ana", "chae"}})
+	b.must(create(Group, "ana", "chae"))
 	b.must(Fact{Kind: Created, By: "bo", RoomKind: Direct, Members: []string{"ana", "bo"}})
 }
 
@@ -91,7 +59,7 @@ func TestBlockedBringsNobodyIn(t *testing.T) {
 func TestBlockHidesMessages(t *testing.T) {
 	b := newBlocked(t)
 	other := b.must(Fact{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
-	unheard, events, _ := b.do(Fact{Kind: Posted, By: "ana", Room: b.group, Text: "spam"})
+	unheard, events := b.write(post("ana", b.group, "spam"))
 	if names, all := b.state.Hearers(&events[0]); all || !slices.Equal(names, []string{"ana", "chae"}) {
 		t.Errorf("Hearers = %v, %v, want ana and chae", names, all)
 	}
@@ -128,25 +96,9 @@ func TestBlockOfOneself(t *testing.T) {
 	b := newBlocked(t)
 	b.must(Fact{Kind: Blocked, By: "chae", Target: "chae"})
 	direct := b.must(Fact{Kind: Created, By: "chae", RoomKind: Direct, Members: []string{"ana", "chae"}}).ID
-	b.must(Fact{Kind: Posted, By: "chae", Room: direct, Text: "to ana"})
-	b.must(Fact{Kind: Posted, By: "chae", Room: b.group, Text: "to all"})
+	b.must(post("chae", direct, "to ana"))
+	b.must(post("chae", b.group, "to all"))
 	if got := b.texts("chae"); got != "hello hi to all" {
 		t.Errorf("chae sees %q, want all", got)
 	}
-}
-
-// Whatever order blocks come in, among messages that they hide, everybody sees the same.
-func TestBlocksCommute(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 20).Draw(t, "facts") {
-			w.step()
-			if rapid.Bool().Draw(t, "block") {
-				w.add(Fact{Kind: rapid.SampledFrom([]Kind{Blocked, Blocked, Unblocked}).Draw(t, "which"), By: w.user(), Target: w.user()})
-			}
-		}
-		if d := w.disagreement(w.apply(slices.Collect(indexes(len(w.facts)))), w.apply(w.shuffled())); d != "" {
-			t.Fatal(d)
-		}
-	})
 }

@@ -80,8 +80,8 @@ func (r *room) regroup(ids []ID, f *Fact) []Event {
 	before := make([]shown, len(ids))
 	for i, id := range ids {
 		before[i] = r.shown(id)
-		if before[i].hidden = before[i].hidden || id == f.ID; id == f.ID {
-			before[i].edit = 0
+		if id == f.ID {
+			before[i] = shown{hidden: true} // it has just arrived, so no client has seen it
 		}
 	}
 	for _, id := range ids {

@@ -36,7 +36,8 @@ func (r *room) setData(f *Fact) (changed bool) {
 		return false
 	}
 	before := r.data
-	if r.data, r.dataAt = string(f.Data), f.ID; r.data == noData {
+	r.data, r.dataAt = string(f.Data), f.ID
+	if r.data == noData {
 		r.data = ""
 	}
 	return r.data != before

@@ -29,10 +29,6 @@ func (u *user) deletes(room, message ID) bool {
 // deletionsTold is how many messages streams are told of one by one; of more they are told to fetch everything anew.
 const deletionsTold = 100
 
-func (s *State) checkDeletedAll(*Fact) (unchanged bool, err error) {
-	return false, nil // another node may have messages of which this one has not heard
-}
-
 func (s *State) applyDeletedAll(record uint32, f *Fact) []Event {
 	u, d := s.user(f.Target), deletedBy(f, record)
 	if !s.noteDeletedAll(u, d) {
@@ -94,7 +90,8 @@ func (s *State) deleteAll(r *room, u *user, d deletedAll) []Event {
 		s.room(r.id) // which a snapshot may have to copy first
 		id := r.stays(l.id)
 		again := r.deleted(id)
-		if r.deletions[l.id] = struct{}{}; !again {
+		r.deletions[l.id] = struct{}{}
+		if !again {
 			events = append(events, r.deletedEvent(id))
 		}
 	}
@@ -115,7 +112,8 @@ func (s *State) replayDeletedAll(name string, f *Fact) []Event {
 				break
 			}
 			if l.author == author.number && d.covers(id, l.id) && r.visible(l.id) {
-				if events = append(events, r.deletedEvent(l.id)); len(events) > deletionsTold {
+				events = append(events, r.deletedEvent(l.id))
+				if len(events) > deletionsTold {
 					return []Event{resetEvent(name)}
 				}
 			}

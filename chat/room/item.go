@@ -1,8 +1,8 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
-	"unicode/utf8"
 )
 
 // An Item is what two people talk about in a direct room of its own: a bicycle that one of them sells. Title and Image are what the first to
@@ -14,16 +14,13 @@ type Item struct {
 }
 
 func (i *Item) check() error {
-	for _, field := range []struct {
-		name, text string
-		bytesMax   int
-	}{{"id", i.ID, ItemIDBytesMax}, {"title", i.Title, NameBytesMax}, {"image", i.Image, AttachmentURLMax}} {
-		switch {
-		case len(field.text) > field.bytesMax:
-			return fmt.Errorf("%w: item.%s: %d bytes, at most %d", ErrInvalid, field.name, len(field.text), field.bytesMax)
-		case !utf8.ValidString(field.text):
-			return fmt.Errorf("%w: item.%s: not UTF-8", ErrInvalid, field.name)
-		}
+	err := cmp.Or(
+		checkText("item.id", i.ID, ItemIDBytesMax),
+		checkText("item.title", i.Title, NameBytesMax),
+		checkText("item.image", i.Image, AttachmentURLMax),
+	)
+	if err != nil {
+		return err
 	}
 	if i.ID == "" {
 		return missing("item.id")

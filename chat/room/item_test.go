@@ -44,14 +44,10 @@ func TestMessagesOfTheSystem(t *testing.T) {
 		t.Errorf("bo sees %q", got)
 	}
 	paid.Type = ""
-	if _, _, err := b.do(paid); !errors.Is(err, ErrNotMember) {
-		t.Errorf("without a type: %v", err)
-	}
+	b.reject("without a type", paid, ErrNotMember)
 	paid.Type, paid.Room = "paid", 5
-	if _, _, err := b.do(paid); !errors.Is(err, ErrRoomUnknown) {
-		t.Errorf("into no room: %v", err)
-	}
-	paid.Room = b.must(Fact{Kind: Created, By: "chae", RoomKind: Direct, Members: []string{"chae", "ana"}}).ID
+	b.reject("into no room", paid, ErrRoomUnknown)
+	paid.Room = b.must(create(Direct, "chae", "ana")).ID
 	for _, c := range []struct {
 		kind Kind
 		want error
@@ -105,13 +101,11 @@ func TestDataOfARoom(t *testing.T) {
 	describe := func(by, data string) Fact {
 		return Fact{Kind: Described, By: by, Room: direct, Data: json.RawMessage(data)}
 	}
-	if _, _, err := b.do(describe("ana", `{"price":0}`)); !errors.Is(err, ErrBlocked) {
-		t.Errorf("by one who is blocked: %v", err)
-	}
+	b.reject("by one who is blocked", describe("ana", `{"price":0}`), ErrBlocked)
 	if a := b.must(describe("bo", `{"price":1}`)); !a.NoChange {
 		t.Error("the same again changes something")
 	}
-	_, events, _ := b.do(describe("bo", `{}`))
+	_, events := b.write(describe("bo", `{}`))
 	if got := data(); got != "" || len(events) != 1 || events[0].Name != "room" {
 		t.Errorf("without data it has %q, and is told as %+v", got, events)
 	}

@@ -83,7 +83,8 @@ func (s *State) madeBy(key, body uint64, now int64) (found made, ok bool) {
 		if !m.within(now, KeyRetention) {
 			continue
 		}
-		if found, ok = m, true; m.body == body {
+		found, ok = m, true
+		if m.body == body {
 			break
 		}
 	}

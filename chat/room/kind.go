@@ -49,8 +49,8 @@ var kinds = [...]rules{
 	Accepted:   {(*State).checkAccepted, (*State).applyAccepted, (*State).replaySettings},
 	Configured: {(*State).checkConfigured, (*State).applyConfigured, (*State).replaySettings},
 	Parted:     {(*State).checkLeft, (*State).applyParted, (*State).replayParted},
-	DeletedAll: {(*State).checkDeletedAll, (*State).applyDeletedAll, (*State).replayDeletedAll},
-	Silenced:   {(*State).checkSilenced, (*State).applySilenced, nil},
+	DeletedAll: {(*State).checkNothing, (*State).applyDeletedAll, (*State).replayDeletedAll},
+	Silenced:   {(*State).checkNothing, (*State).applySilenced, nil},
 }
 
 // rules are none for a kind that only a later version knows: its facts change nothing here.
@@ -60,3 +60,7 @@ func (k Kind) rules() rules {
 	}
 	return rules{}
 }
+
+// checkNothing accepts every request, even one that changes nothing here: another node may have
+// messages, or a silence, that this node has not received yet.
+func (s *State) checkNothing(*Fact) (unchanged bool, err error) { return false, nil }

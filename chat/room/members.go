@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // MemberBody adds a user to a room.
@@ -16,16 +17,14 @@ func (b MemberBody) Fill(f *Fact) error {
 	return CheckUser("user", b.User)
 }
 
-const userBytesMax = 64
+const (
+	userBytesMax = 64
+	userAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
+)
 
 // CheckUser says what is wrong with a user's name in that field.
 func CheckUser(field, name string) error {
-	valid := 1 <= len(name) && len(name) <= userBytesMax
-	for i := 0; valid && i < len(name); i++ {
-		c := name[i]
-		valid = 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '.' || c == '_' || c == '-'
-	}
-	if !valid {
+	if name == "" || len(name) > userBytesMax || strings.Trim(name, userAlphabet) != "" {
 		return fmt.Errorf("%w: %s: %q is not a user's name (1 to %d of A-Z, a-z, 0-9, '.', '_', '-')", ErrInvalid, field, name, userBytesMax)
 	}
 	return nil
@@ -116,7 +115,7 @@ func (s *State) replayParted(name string, f *Fact) []Event {
 	if f.Target != name {
 		return nil
 	}
-	return []Event{{Name: "member", Room: f.Room, Data: MemberEvent{f.Room, name, true}}}
+	return []Event{memberEvent(f.Room, name, true)}
 }
 
 // Other is the other one of a direct room.
@@ -153,7 +152,7 @@ func (s *State) replayBack(name string, r *room, f *Fact) []Event {
 	if i, _ := r.find(f.ID); f.ID > since && i > 0 && r.lines[i-1].id > since {
 		return nil
 	}
-	return []Event{{Name: "member", Room: r.id, Data: MemberEvent{r.id, name, true}}}
+	return []Event{memberEvent(r.id, name, true)}
 }
 
 // alone makes events about a member heard by itself only: in a direct room the other one does not hear who left.
@@ -171,7 +170,7 @@ func (s *State) setMember(r *room, name string, in bool, at ID) []Event {
 	if !changed {
 		return nil
 	}
-	e := Event{Name: "member", Room: r.id, Data: MemberEvent{r.id, name, in}}
+	e := memberEvent(r.id, name, in)
 	if in {
 		r.members++
 		u.rooms[r] = struct{}{}
@@ -185,7 +184,7 @@ func (s *State) setMember(r *room, name string, in bool, at ID) []Event {
 }
 
 func (s *State) replayMember(name string, f *Fact) []Event {
-	events := []Event{{Name: "member", Room: f.Room, Data: MemberEvent{f.Room, f.Target, s.InRoom(f.Room, f.Target)}}}
+	events := []Event{memberEvent(f.Room, f.Target, s.InRoom(f.Room, f.Target))}
 	if r := s.rooms[f.Room]; f.Kind == Left && r.kind != "" && s.owner(r) != r.owner {
 		events = append(events, s.roomEvent(r))
 	}
@@ -197,4 +196,8 @@ type MemberEvent struct {
 	Room   ID     `json:"room"`
 	User   string `json:"user"`
 	Joined bool   `json:"joined"`
+}
+
+func memberEvent(room ID, name string, joined bool) Event {
+	return Event{Name: "member", Room: room, Data: MemberEvent{room, name, joined}}
 }

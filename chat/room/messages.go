@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 )
 
 // A Message is what the API says of a message. A deleted one has neither text nor attachments.
@@ -89,13 +88,11 @@ func (b MessageBody) Fill(f *Fact) (err error) {
 
 // checkType checks what a message of the system is. It has a text, for clients that do not know the type.
 func checkType(name, text string) error {
-	word := func(c rune) bool {
-		return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '_' || c == '-' || c == '.'
-	}
+	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789._-"
 	switch {
 	case name == "":
 		return nil
-	case len(name) > typeBytesMax || strings.TrimFunc(name, word) != "":
+	case len(name) > typeBytesMax || strings.Trim(name, alphabet) != "":
 		return fmt.Errorf("%w: type: %q is not 1 to %d of a-z, 0-9, '.', '_', '-'", ErrInvalid, name, typeBytesMax)
 	case strings.TrimFunc(text, blank) == "":
 		return fmt.Errorf("%w: text: a message with a type has one, for those who do not know the type", ErrInvalid)
@@ -170,26 +167,25 @@ func (s *State) ownMessage(f *Fact) (*room, line, error) {
 	if err != nil {
 		return nil, line{}, err
 	}
-	i, here := r.find(r.stays(f.Message))
+	l, here := r.lookup(f.Message)
 	if !here {
 		return nil, line{}, fmt.Errorf("%w: %s", ErrMessageUnknown, f.Message)
 	}
-	return r, r.lines[i], nil
+	return r, l, nil
 }
 
 // has says whether the room shows a message of that id, deleted or not.
 func (r *room) has(id ID) bool {
-	_, here := r.find(r.stays(id))
+	_, here := r.lookup(id)
 	return here
 }
 
 // checkContent checks a message's text and attachments.
 func checkContent(text string, attachments []Attachment) error {
+	if err := checkText("text", text, TextBytesMax); err != nil {
+		return err
+	}
 	switch {
-	case len(text) > TextBytesMax:
-		return fmt.Errorf("%w: text: %d bytes, at most %d", ErrInvalid, len(text), TextBytesMax)
-	case !utf8.ValidString(text):
-		return fmt.Errorf("%w: text: not UTF-8", ErrInvalid)
 	case strings.TrimFunc(text, blank) == "" && len(attachments) == 0:
 		return fmt.Errorf("%w: a message has a text or an attachment", ErrInvalid)
 	case len(attachments) > AttachmentsMax:

@@ -51,13 +51,12 @@ func (s *State) OwnRooms(name string, from Place) (rooms []OwnRoom, next Place, 
 
 func (s *State) ownRoom(r *room, u *user) OwnRoom {
 	own := OwnRoom{ID: r.id, Kind: r.kind, Settings: r.settings[u.number].Settings, Read: r.reads[u.number].to}
-	if own.Left = !r.membership[u.number].on; own.Left {
+	own.Left = !r.membership[u.number].on
+	if own.Left {
 		return own
 	}
 	own.Name, own.Owner, own.CreatedAt, own.Item, own.Data, own.Request = r.name, s.owner(r), r.createdAt, r.item, r.rawData(), r.asks(u)
-	if own.Members = s.members(r); r.kind == Direct {
-		own.Members = s.pair(r)
-	}
+	own.Members = s.listed(r)
 	return own
 }
 
@@ -71,12 +70,9 @@ func (s *State) OwnMessages(name string, from Place) (of ID, lines []Line, next 
 	seen := 0
 	for next = from; next.room < min(len(s.order), from.room+ownLinesRooms); next = (Place{room: next.room + 1}) {
 		r := s.order[next.room]
-		first, exact := r.find(next.after)
-		if exact {
-			first++
-		}
-		for _, l := range r.lines[first:] {
-			if seen++; seen > ownLinesSeen || len(lines) == ownLinesMax {
+		for _, l := range r.linesAfter(next.after) {
+			seen++
+			if seen > ownLinesSeen || len(lines) == ownLinesMax {
 				return r.id, lines, next, true
 			}
 			next.after = l.id

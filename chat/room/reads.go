@@ -98,8 +98,7 @@ func (r *room) read(u *user, to ID, f *Fact) {
 	if f.Had == nil {
 		now.all = max(was.all, to)
 	} else {
-		from, _ := r.find(was.to + 1)
-		for _, l := range r.lines[from:] {
+		for _, l := range r.linesAfter(was.to) {
 			if l.id > to || len(late) == UnreadMax {
 				break
 			}

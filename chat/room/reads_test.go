@@ -1,31 +1,22 @@
 package room
 
 import (
+	"slices"
 	"testing"
-	"time"
 )
 
 // A message that comes after somebody read, but was sent before, is unread until it is read on a node that has it. So it is on all nodes,
 // in whatever order they hear of it.
 func TestLate(t *testing.T) {
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	clock := NewClock("n1")
-	created := Fact{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Members: users}
-	created.Room = created.ID
-	post := func(by, text string) Fact {
+	created := createdGroup(clock, users)
+	posted := func(by, text string) Fact {
 		return Fact{Kind: Posted, ID: clock.Next(now), By: by, Room: created.ID, Text: text}
 	}
-	late, mine, seen := post("ana", "I take it"), post("bo", "from my other side"), post("chae", "hi all")
+	late, mine, seen := posted("ana", "I take it"), posted("bo", "from my other side"), posted("chae", "hi all")
 	read := func(had ...uint32) Fact {
 		f := Fact{Kind: Read, ID: clock.Next(now), Reads: []Position{{User: "bo", Room: created.ID, Message: seen.ID}}}
-		f.Had = func(record uint32) bool {
-			for _, h := range had {
-				if h == record {
-					return true
-				}
-			}
-			return false
-		}
+		f.Had = func(record uint32) bool { return slices.Contains(had, record) }
 		return f
 	}
 	w := &world{facts: []Fact{created, late, mine, seen, read(0, 3), read(0, 1, 2, 3)}}
@@ -54,14 +45,12 @@ func TestLate(t *testing.T) {
 
 // Who has read a message has read the earlier copy of it that comes from the other side of a cut, and stays.
 func TestLateCopy(t *testing.T) {
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	clock := NewClock("n1")
-	created := Fact{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Members: users}
-	created.Room = created.ID
-	post := func() Fact {
+	created := createdGroup(clock, users)
+	posted := func() Fact {
 		return Fact{Kind: Posted, ID: clock.Next(now), By: "ana", Room: created.ID, Text: "once", Key: 1, Body: 1}
 	}
-	first, second := post(), post()
+	first, second := posted(), posted()
 	read := Fact{Kind: Read, ID: clock.Next(now), Reads: []Position{{User: "bo", Room: created.ID, Message: second.ID}}}
 	read.Had = func(record uint32) bool { return record != 1 }
 	w := &world{facts: []Fact{created, first, second, read}}

@@ -32,7 +32,8 @@ func (s *State) Recent(name string, before ID, limit int) (lines []Line, next ID
 			lines = append(lines, s.line(first.room, l))
 		}
 		next = l.id
-		if first.last--; first.last < 0 {
+		first.last--
+		if first.last < 0 {
 			heap.Pop(&rest)
 		} else {
 			heap.Fix(&rest, 0)

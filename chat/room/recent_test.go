@@ -12,14 +12,7 @@ import (
 // TestRecent: in pages of any size, a user finds what the histories of its rooms show and is not deleted, each message once, the newest first.
 func TestRecent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 40).Draw(t, "facts") {
-			if rapid.IntRange(0, 9).Draw(t, "block") == 0 {
-				w.block()
-			} else {
-				w.step()
-			}
-		}
+		w := drawWorldWithBlocks(t)
 		s := w.apply(w.shuffled())
 		for _, user := range users {
 			var want []Line

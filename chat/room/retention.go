@@ -14,10 +14,9 @@ import (
 type Retention map[RoomKind]time.Duration
 
 const (
-	retentionDay  = 24 * time.Hour
-	retentionYear = 365 * retentionDay
+	retentionYear = 365 * day
 	retentionMax  = 200 * retentionYear
-	retentionMin  = retentionDay // 2m is two minutes to Go, and was meant as two months
+	retentionMin  = day // 2m is two minutes to Go, and was meant as two months
 )
 
 // ParseRetention reads a list such as "direct=2y,group=90d,channel=36h"; empty for none.
@@ -43,7 +42,7 @@ func ParseRetention(list string) (Retention, error) {
 
 // parseAge reads a time of whole years (of 365 days) or days, or one of Go.
 func parseAge(text string) (time.Duration, error) {
-	for unit, length := range map[string]time.Duration{"y": retentionYear, "d": retentionDay} {
+	for unit, length := range map[string]time.Duration{"y": retentionYear, "d": day} {
 		if digits, ok := strings.CutSuffix(text, unit); ok {
 			n, err := strconv.ParseUint(digits, 10, 32)
 			if err != nil || n == 0 || n > uint64(retentionMax/length) {

@@ -37,12 +37,9 @@ func TestParseRetention(t *testing.T) {
 // TestRetention: with one retention everybody sees the same in whatever order the facts came, nothing that is too old, and all the rest.
 func TestRetention(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 25).Draw(t, "facts") {
-			w.step()
-		}
+		w := drawWorld(t)
 		kept := time.Duration(rapid.IntRange(1, 60).Draw(t, "hours")) * time.Hour
-		whole, one, other := w.apply(w.shuffled()), w.apply(slices.Collect(indexes(len(w.facts)))), w.apply(w.shuffled())
+		whole, one, other := w.apply(w.shuffled()), w.apply(w.inOrder()), w.apply(w.shuffled())
 		for _, s := range []*State{one, other} {
 			s.Retain(Retention{Group: kept}, w.now)
 		}

@@ -2,7 +2,6 @@ package room
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,7 +27,7 @@ type world struct {
 }
 
 func newWorld(t *rapid.T) *world {
-	w := &world{t: t, now: time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)}
+	w := &world{t: t, now: now}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		w.clocks = append(w.clocks, NewClock(name))
 	}
@@ -37,6 +36,37 @@ func newWorld(t *rapid.T) *world {
 
 // pauses are mostly short; the long ones are of the order of KeyRetention.
 var pauses = []time.Duration{0, 0, time.Millisecond, time.Millisecond, time.Second, 7 * time.Hour, 13 * time.Hour, 25 * time.Hour}
+
+// drawWorld returns a world of 1 to 25 facts.
+func drawWorld(t *rapid.T) *world {
+	w := newWorld(t)
+	for range rapid.IntRange(1, 25).Draw(t, "facts") {
+		w.step()
+	}
+	return w
+}
+
+// drawWorldWithBlocks is drawWorld with up to 40 facts, of which some block a user or take that back.
+func drawWorldWithBlocks(t *rapid.T) *world {
+	w := newWorld(t)
+	for range rapid.IntRange(1, 40).Draw(t, "facts") {
+		if rapid.IntRange(0, 4).Draw(t, "block") > 0 {
+			w.step()
+			continue
+		}
+		kind := rapid.SampledFrom([]Kind{Blocked, Blocked, Unblocked}).Draw(t, "which")
+		w.add(Fact{Kind: kind, By: w.user(), Target: w.user()})
+	}
+	return w
+}
+
+// inOrder returns the numbers of all facts.
+func (w *world) inOrder() (order []int) {
+	for i := range w.facts {
+		order = append(order, i)
+	}
+	return order
+}
 
 func (w *world) id() ID {
 	w.now = w.now.Add(rapid.SampledFrom(pauses).Draw(w.t, "pause"))
@@ -173,7 +203,7 @@ func (w *world) causally(order []int) []int {
 
 // gone are the facts that are not among these any more.
 func (w *world) gone(these []int) []int {
-	return slices.DeleteFunc(slices.Collect(indexes(len(w.facts))), func(i int) bool { return slices.Contains(these, i) })
+	return slices.DeleteFunc(w.inOrder(), func(i int) bool { return slices.Contains(these, i) })
 }
 
 // waits says whether the node of fact i had one of these messages, or must have had one of these rooms.
@@ -241,27 +271,14 @@ func (w *world) disagreement(a, b *State) string {
 }
 
 func (w *world) shuffled() []int {
-	return w.causally(rapid.Permutation(slices.Collect(indexes(len(w.facts)))).Draw(w.t, "order"))
-}
-
-func indexes(n int) func(func(int) bool) {
-	return func(yield func(int) bool) {
-		for i := range n {
-			if !yield(i) {
-				return
-			}
-		}
-	}
+	return w.causally(rapid.Permutation(w.inOrder()).Draw(w.t, "order"))
 }
 
 // TestNothingToReplay: of a room that a user never knew, no fact has anything to say to it.
 func TestNothingToReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 25).Draw(t, "facts") {
-			w.step()
-		}
-		s := w.apply(slices.Collect(indexes(len(w.facts))))
+		w := drawWorld(t)
+		s := w.apply(w.inOrder())
 		for _, user := range append(users, "nobody") {
 			for i := range w.facts {
 				f := &w.facts[i]
@@ -277,11 +294,8 @@ func TestNothingToReplay(t *testing.T) {
 // everybody sees the same.
 func TestFactsCommute(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 25).Draw(t, "facts") {
-			w.step()
-		}
-		one := w.apply(slices.Collect(indexes(len(w.facts))))
+		w := drawWorldWithBlocks(t)
+		one := w.apply(w.inOrder())
 		if d := w.disagreement(one, w.apply(w.shuffled())); d != "" {
 			t.Fatal(d)
 		}
@@ -291,9 +305,7 @@ func TestFactsCommute(t *testing.T) {
 // TestDisagreementIsSeen: the check above finds a node that missed a deletion, a removal or one of two copies.
 func TestDisagreementIsSeen(t *testing.T) {
 	clock := NewClock("n1")
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	created := Fact{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Members: users}
-	created.Room = created.ID
+	created := createdGroup(clock, users)
 	posted := Fact{Kind: Posted, ID: clock.Next(now), By: "ana", Room: created.ID, Text: "hi", Key: 1, Body: 2}
 	for _, missed := range []Fact{
 		{Kind: Deleted, ID: clock.Next(now), By: "ana", Room: created.ID, Message: posted.ID},
@@ -400,10 +412,7 @@ func (c *client) wrong(s *State) string {
 // A second client is cut off in the middle and resumes by Replay.
 func TestStreamsTellHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 25).Draw(t, "facts") {
-			w.step()
-		}
+		w := drawWorld(t)
 		order := w.shuffled()
 		cut := rapid.IntRange(0, len(order)).Draw(t, "cut")
 		back := rapid.IntRange(cut, len(order)).Draw(t, "back")
@@ -477,10 +486,7 @@ func (w *world) causal() []int {
 // rest; it ends with what the history is, whatever it was told on the way by nodes that did not know all.
 func TestMovesTellHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 25).Draw(t, "facts") {
-			w.step()
-		}
+		w := drawWorld(t)
 		there, here := New(), New()
 		for _, user := range users {
 			there.user(user)
@@ -520,9 +526,7 @@ func TestMovesTellHistory(t *testing.T) {
 // TestClientSeesMistakes: the check above finds a lost event.
 func TestClientSeesMistakes(t *testing.T) {
 	clock := NewClock("n1")
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	created := Fact{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Members: users}
-	created.Room = created.ID
+	created := createdGroup(clock, users)
 	posted := Fact{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "hi"}
 	w := &world{facts: []Fact{created, posted}}
 	s, c := New(), newClient(w, "ana")
@@ -534,7 +538,6 @@ func TestClientSeesMistakes(t *testing.T) {
 }
 
 func TestIDs(t *testing.T) {
-	now := time.Date(2026, 11, 22, 1, 2, 3, 456e6, time.UTC)
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := ID(rapid.Uint64Min(1).Draw(t, "a")), ID(rapid.Uint64Min(1).Draw(t, "b"))
 		back, err := ParseID(a.String())
@@ -573,33 +576,14 @@ func TestIDs(t *testing.T) {
 }
 
 func TestAccept(t *testing.T) {
-	s := New()
-	clock := NewClock("n1")
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	records := uint32(0)
-	do := func(f Fact, key string) (Answer, error) {
-		a, done, err := s.Accept(&f, key, clock.Next(now))
-		if !done {
-			s.Apply(records, &f)
-			records++
-		}
-		return a, err
-	}
-	must := func(f Fact, key string) Answer {
-		t.Helper()
-		a, err := do(f, key)
-		if err != nil {
-			t.Fatalf("%+v: %v", f, err)
-		}
-		return a
-	}
-	group := must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: []string{"ana", "bo"}}, "g").ID
-	direct := must(Fact{Kind: Created, By: "ana", RoomKind: Direct, Members: []string{"ana", "bo"}}, "").ID
-	channel := must(Fact{Kind: Created, By: "ana", RoomKind: Channel, Members: []string{"ana"}}, "").ID
-	hello := must(Fact{Kind: Posted, By: "ana", Room: group, Text: "hello"}, "k")
-	greeting := must(Fact{Kind: Posted, By: "ana", Room: direct, Text: "hello"}, "")
-	must(Fact{Kind: Blocked, By: "bo", Target: "ana"}, "")
-	must(Fact{Kind: Joined, By: "chae", Room: channel, Target: "chae"}, "")
+	b := newFixture(t)
+	group := b.keyed("g").must(create(Group, "ana", "bo")).ID
+	direct := b.must(create(Direct, "ana", "bo")).ID
+	channel := b.must(create(Channel, "ana")).ID
+	hello := b.keyed("k").must(post("ana", group, "hello"))
+	greeting := b.must(post("ana", direct, "hello"))
+	b.must(Fact{Kind: Blocked, By: "bo", Target: "ana"})
+	b.must(Fact{Kind: Joined, By: "chae", Room: channel, Target: "chae"})
 
 	for _, test := range []struct {
 		name string
@@ -607,16 +591,16 @@ func TestAccept(t *testing.T) {
 		key  string
 		want error
 	}{
-		{"unknown room", Fact{Kind: Posted, By: "ana", Room: 5, Text: "x"}, "", ErrRoomUnknown},
-		{"not a member", Fact{Kind: Posted, By: "chae", Room: group, Text: "x"}, "", ErrNotMember},
-		{"blank text", Fact{Kind: Posted, By: "ana", Room: group, Text: " \n"}, "", ErrInvalid},
-		{"invisible text", Fact{Kind: Posted, By: "ana", Room: group, Text: "\u3164\u200b\u00a0"}, "", ErrInvalid},
+		{"unknown room", post("ana", 5, "x"), "", ErrRoomUnknown},
+		{"not a member", post("chae", group, "x"), "", ErrNotMember},
+		{"blank text", post("ana", group, " \n"), "", ErrInvalid},
+		{"invisible text", post("ana", group, "\u3164\u200b\u00a0"), "", ErrInvalid},
 		{"long text", Fact{Kind: Posted, By: "ana", Room: group, Text: strings.Repeat("x", TextBytesMax+1)}, "", ErrInvalid},
-		{"bad UTF-8", Fact{Kind: Posted, By: "ana", Room: group, Text: "\xff"}, "", ErrInvalid},
+		{"bad UTF-8", post("ana", group, "\xff"), "", ErrInvalid},
 		{"attachment", Fact{Kind: Posted, By: "ana", Room: group, Attachments: []Attachment{{"javascript:x", "a/b", 1}}}, "", ErrInvalid},
 		{"reply to nothing", Fact{Kind: Posted, By: "ana", Room: group, Text: "x", ReplyTo: 7}, "", ErrMessageUnknown},
-		{"blocked sender", Fact{Kind: Posted, By: "ana", Room: direct, Text: "x"}, "", ErrBlocked},
-		{"reader writes in channel", Fact{Kind: Posted, By: "chae", Room: channel, Text: "x"}, "", ErrForbidden},
+		{"blocked sender", post("ana", direct, "x"), "", ErrBlocked},
+		{"reader writes in channel", post("chae", channel, "x"), "", ErrForbidden},
 		{"another's message edited", Fact{Kind: Edited, By: "bo", Room: group, Message: hello.ID, Text: "x"}, "", ErrForbidden},
 		{"another's message deleted", Fact{Kind: Deleted, By: "bo", Room: group, Message: hello.ID}, "", ErrForbidden},
 		{"blocked sender edits", Fact{Kind: Edited, By: "ana", Room: direct, Message: greeting.ID, Text: "x"}, "", ErrBlocked},
@@ -624,51 +608,38 @@ func TestAccept(t *testing.T) {
 		{"member removes another", Fact{Kind: Left, By: "bo", Room: group, Target: "ana"}, "", ErrForbidden},
 		{"third in a direct room", Fact{Kind: Joined, By: "bo", Room: direct, Target: "chae"}, "", ErrForbidden},
 		{"name of a direct room", Fact{Kind: Renamed, By: "bo", Room: direct, Name: "x"}, "", ErrForbidden},
-		{"key for another message", Fact{Kind: Posted, By: "ana", Room: group, Text: "other"}, "k", ErrKeyReused},
-		{"key for another room", Fact{Kind: Posted, By: "ana", Room: channel, Text: "hello"}, "k", ErrKeyReused},
+		{"key for another message", post("ana", group, "other"), "k", ErrKeyReused},
+		{"key for another room", post("ana", channel, "hello"), "k", ErrKeyReused},
 	} {
-		before := records
-		if _, err := do(test.fact, test.key); !errors.Is(err, test.want) {
-			t.Errorf("%s: got %v, want %v", test.name, err, test.want)
-		}
-		if records != before {
-			t.Errorf("%s: something was written", test.name)
-		}
+		b.keyed(test.key).reject(test.name, test.fact, test.want)
 	}
-	if a := must(Fact{Kind: Posted, By: "ana", Room: group, Text: "hello"}, "k"); !a.Replayed || a.ID != hello.ID {
+	if a := b.keyed("k").must(post("ana", group, "hello")); !a.Replayed || a.ID != hello.ID {
 		t.Errorf("retry = %+v, want %v again", a, hello.ID)
 	}
-	if a := must(Fact{Kind: Posted, By: "bo", Room: group, Text: "hello"}, "k"); a.Replayed {
+	if a := b.keyed("k").must(post("bo", group, "hello")); a.Replayed {
 		t.Error("another user's key was taken for this one's")
 	}
-	if a := must(Fact{Kind: Created, By: "bo", RoomKind: Direct, Members: []string{"bo", "ana"}}, ""); !a.NoChange || a.ID != direct {
+	if a := b.must(create(Direct, "bo", "ana")); !a.NoChange || a.ID != direct {
 		t.Errorf("direct room again = %+v, want %v unchanged", a, direct)
 	}
-	must(Fact{Kind: Unblocked, By: "bo", Target: "ana"}, "")
-	must(Fact{Kind: Posted, By: "ana", Room: direct, Text: "x"}, "")
+	b.must(Fact{Kind: Unblocked, By: "bo", Target: "ana"})
+	b.must(post("ana", direct, "x"))
 
-	now = now.Add(KeyRetention + time.Minute)
-	if a := must(Fact{Kind: Posted, By: "ana", Room: group, Text: "hello"}, "k"); a.Replayed {
+	b.now = b.now.Add(KeyRetention + time.Minute)
+	if a := b.keyed("k").must(post("ana", group, "hello")); a.Replayed {
 		t.Error("the key outlived its retention")
 	}
-	now = now.Add(4 * KeyRetention)
-	must(Fact{Kind: Posted, By: "ana", Room: group, Text: "later"}, "")
-	if len(s.keys.made) != 0 {
-		t.Errorf("%d keys are kept for ever", len(s.keys.made))
+	b.now = b.now.Add(4 * KeyRetention)
+	b.must(post("ana", group, "later"))
+	if len(b.state.keys.made) != 0 {
+		t.Errorf("%d keys are kept for ever", len(b.state.keys.made))
 	}
 }
 
 // TestRetryOfAnyRequest: a retry does nothing again, whatever was done in between.
 func TestRetryOfAnyRequest(t *testing.T) {
-	s, clock, now := New(), NewClock("n1"), time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	do := func(f Fact, key string) (Answer, error) {
-		a, done, err := s.Accept(&f, key, clock.Next(now))
-		if !done {
-			s.Apply(0, &f)
-		}
-		return a, err
-	}
-	group, _ := do(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: []string{"ana"}}, "")
+	b := newFixture(t)
+	group := b.must(create(Group, "ana"))
 	for _, test := range []struct{ first, undo Fact }{
 		{Fact{Kind: Joined, Target: "bo"}, Fact{Kind: Left, Target: "bo"}},
 		{Fact{Kind: Renamed, Name: "one"}, Fact{Kind: Renamed, Name: "two"}},
@@ -678,20 +649,18 @@ func TestRetryOfAnyRequest(t *testing.T) {
 			f.By, f.Room = "ana", group.ID
 		}
 		key := fmt.Sprint(test.first.Kind)
-		do(test.first, key)
-		do(test.undo, "")
-		if a, err := do(test.first, key); !a.Replayed || err != nil {
-			t.Errorf("%+v again: %+v, %v; want its first answer", test.first, a, err)
+		b.keyed(key).must(test.first)
+		b.must(test.undo)
+		if a := b.keyed(key).must(test.first); !a.Replayed {
+			t.Errorf("%+v again: %+v; want its first answer", test.first, a)
 		}
-		if _, err := do(test.undo, key); !errors.Is(err, ErrKeyReused) {
-			t.Errorf("%+v under the key of another request: %v", test.undo, err)
-		}
+		b.keyed(key).reject("the key of another request", test.undo, ErrKeyReused)
 	}
 }
 
 // TestLargeRooms: in a large room nobody is told how far everybody else has read, nor who types and is there.
 func TestLargeRooms(t *testing.T) {
-	s, clock, now := New(), NewClock("n1"), time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
+	s, clock := New(), NewClock("n1")
 	members := []string{"ana", "bo"}
 	for _, want := range []struct {
 		members int
@@ -701,8 +670,7 @@ func TestLargeRooms(t *testing.T) {
 		for len(members) < want.members {
 			members = append(members, fmt.Sprint("u", len(members)))
 		}
-		created := Fact{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Members: members}
-		created.Room = created.ID
+		created := createdGroup(clock, members)
 		s.Apply(0, &created)
 		posted := Fact{Kind: Posted, ID: clock.Next(now), By: "ana", Room: created.ID, Text: "x"}
 		s.Apply(1, &posted)
@@ -719,29 +687,16 @@ func TestLargeRooms(t *testing.T) {
 
 // TestManyRooms: who is in as many rooms as one may be still finds the direct ones, and hears who is there in them.
 func TestManyRooms(t *testing.T) {
-	s, clock, now := New(), NewClock("n1"), time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	open := func(f Fact) (Answer, error) {
-		f.Kind, f.By = Created, "ana"
-		a, done, err := s.Accept(&f, "", clock.Next(now))
-		if !done {
-			s.Apply(0, &f)
-		}
-		return a, err
-	}
-	direct := Fact{RoomKind: Direct, Members: []string{"ana", "bo"}}
-	first, _ := open(direct)
+	b := newFixture(t)
+	first := b.must(create(Direct, "ana", "bo"))
 	for range RoomsPerUserMax - 1 {
-		if _, err := open(Fact{RoomKind: Group, Members: []string{"ana"}}); err != nil {
-			t.Fatal(err)
-		}
+		b.must(create(Group, "ana"))
 	}
-	if _, err := open(Fact{RoomKind: Group, Members: []string{"ana"}}); !errors.Is(err, ErrFull) {
-		t.Errorf("one room too many: %v", err)
+	b.reject("one room too many", create(Group, "ana"), ErrFull)
+	if a := b.must(create(Direct, "ana", "bo")); a.ID != first.ID {
+		t.Errorf("the direct room again: %+v; want %v", a, first.ID)
 	}
-	if a, err := open(direct); a.ID != first.ID || err != nil {
-		t.Errorf("the direct room again: %+v, %v; want %v", a, err, first.ID)
-	}
-	if got := s.Contacts("ana", 10); !slices.Equal(got, []string{"bo"}) {
+	if got := b.state.Contacts("ana", 10); !slices.Equal(got, []string{"bo"}) {
 		t.Errorf("Contacts = %v, want bo", got)
 	}
 }
@@ -749,10 +704,8 @@ func TestManyRooms(t *testing.T) {
 // TestCopies: two copies of one request, accepted on both sides of a cut, collapse into the earlier one, and what was
 // done to either is done to it.
 func TestCopies(t *testing.T) {
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	a, b := NewClock("n1"), NewClock("n2")
-	created := Fact{Kind: Created, ID: a.Next(now), By: "ana", RoomKind: Group, Members: users}
-	created.Room = created.ID
+	created := createdGroup(a, users)
 	first := Fact{Kind: Posted, ID: a.Next(now.Add(time.Second)), By: "ana", Room: created.ID, Text: "x", Key: 1, Body: 1}
 	second := Fact{Kind: Posted, ID: b.Next(now.Add(2 * time.Second)), By: "ana", Room: created.ID, Text: "x", Key: 1, Body: 1}
 	edited := Fact{Kind: Edited, ID: b.Next(now.Add(3 * time.Second)), By: "ana", Room: created.ID, Message: second.ID, Text: "y"}
@@ -778,13 +731,11 @@ func TestCopies(t *testing.T) {
 // TestCopiesFarApart: which copies give way does not depend on the order in which they come, though "within a day" is not
 // transitive.
 func TestCopiesFarApart(t *testing.T) {
-	start := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	clock := NewClock("n1")
-	created := Fact{Kind: Created, ID: clock.Next(start), By: "ana", RoomKind: Group, Members: users}
-	created.Room = created.ID
+	created := createdGroup(clock, users)
 	facts := []Fact{created}
 	for _, hours := range []int{0, 23, 30, 53, 80} {
-		facts = append(facts, Fact{Kind: Posted, ID: clock.Next(start.Add(time.Duration(hours) * time.Hour)), By: "ana", Room: created.ID, Text: "x", Key: 1, Body: 1})
+		facts = append(facts, Fact{Kind: Posted, ID: clock.Next(now.Add(time.Duration(hours) * time.Hour)), By: "ana", Room: created.ID, Text: "x", Key: 1, Body: 1})
 	}
 	w := &world{facts: facts}
 	want := []ID{facts[1].ID, facts[3].ID, facts[5].ID} // 0 h with 23 h, 30 h with 53 h, 80 h
@@ -818,29 +769,15 @@ func permutations(of []int) [][]int {
 }
 
 func TestUnreadAndOrder(t *testing.T) {
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	clock := NewClock("n1")
-	s := New()
-	apply := func(f Fact) ID {
-		f.ID = clock.Next(now)
-		if f.Kind == Created {
-			f.Room = f.ID
-		}
-		s.Apply(0, &f)
-		return f.ID
-	}
-	one := apply(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: users})
-	two := apply(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: users})
-	first := apply(Fact{Kind: Posted, By: "ana", Room: one, Text: "1"})
-	second := apply(Fact{Kind: Posted, By: "ana", Room: one, Text: "2"})
-	apply(Fact{Kind: Posted, By: "bo", Room: one, Text: "mine"})
-	unread := func(id ID) int {
-		r, err := s.Room(id, "bo")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return r.Unread
-	}
+	b := newFixture(t)
+	s := b.state
+	apply := func(f Fact) ID { return b.must(f).ID }
+	one := apply(create(Group, users...))
+	two := apply(create(Group, users...))
+	first := apply(post("ana", one, "1"))
+	second := apply(post("ana", one, "2"))
+	apply(post("bo", one, "mine"))
+	unread := func(id ID) int { return b.as("bo", id).Unread }
 	if n := unread(one); n != 2 {
 		t.Errorf("unread = %d, want 2: one's own are not counted", n)
 	}
@@ -852,7 +789,7 @@ func TestUnreadAndOrder(t *testing.T) {
 	if n := unread(one); n != 0 {
 		t.Errorf("unread after the other was deleted = %d, want 0", n)
 	}
-	apply(Fact{Kind: Read, Reads: []Position{{User: "bo", Room: one, Message: 1}}})
+	s.Apply(0, &Fact{Kind: Read, Reads: []Position{{User: "bo", Room: one, Message: 1}}})
 	if r, _ := s.Room(one, "bo"); r.Read != first {
 		t.Errorf("read position = %v, want %v: it never goes back", r.Read, first)
 	}
@@ -865,7 +802,7 @@ func TestUnreadAndOrder(t *testing.T) {
 		t.Errorf("Rooms after %v = %v, %v; want %v and no more", one, rooms, more, two)
 	}
 	for range UnreadMax + 5 {
-		apply(Fact{Kind: Posted, By: "ana", Room: two, Text: "x"})
+		apply(post("ana", two, "x"))
 	}
 	if n := unread(two); n != UnreadMax {
 		t.Errorf("unread = %d, want to stop at %d", n, UnreadMax)

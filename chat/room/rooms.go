@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"unicode/utf8"
 )
 
 // RoomKind is direct, group or channel.
@@ -82,7 +81,7 @@ func (s *State) checkCreated(f *Fact) (unchanged bool, err error) {
 	if len(f.Members) > MembersMax {
 		return false, fmt.Errorf("%w: members: %d, at most %d", ErrInvalid, len(f.Members), MembersMax)
 	}
-	if err := checkName(f.Name); err != nil {
+	if err := checkText("name", f.Name, NameBytesMax); err != nil {
 		return false, err
 	}
 	f.Room = f.ID
@@ -137,17 +136,7 @@ func (s *State) checkRenamed(f *Fact) (unchanged bool, err error) {
 	}
 	sameName := f.Kind == Described || r.name == f.Name
 	sameData := len(f.Data) == 0 || string(f.Data) == cmp.Or(r.data, noData)
-	return sameName && sameData, checkName(f.Name)
-}
-
-func checkName(name string) error {
-	switch {
-	case len(name) > NameBytesMax:
-		return fmt.Errorf("%w: name: %d bytes, at most %d", ErrInvalid, len(name), NameBytesMax)
-	case !utf8.ValidString(name):
-		return fmt.Errorf("%w: name: not UTF-8", ErrInvalid)
-	}
-	return nil
+	return sameName && sameData, checkText("name", f.Name, NameBytesMax)
 }
 
 func (s *State) applyCreated(_ uint32, f *Fact) []Event {

@@ -4,13 +4,13 @@ import "testing"
 
 // Settings are a member's own. A hidden room is listed again with the next message.
 func TestSettings(t *testing.T) {
-	b := people(t)
-	id := b.must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: []string{"ana", "bo"}}).ID
+	b := newFixture(t)
+	id := b.must(create(Group, "ana", "bo")).ID
 	set := func(s Settings) Answer { return b.must(Fact{Kind: Configured, By: "ana", Room: id, Settings: &s}) }
 	listed := func(f Filter) int { rooms, _ := b.state.Rooms("ana", f, 0, 0, 10); return len(rooms) }
 	yes, no := true, false
 
-	_, events, _ := b.do(Fact{Kind: Configured, By: "ana", Room: id, Settings: &Settings{Archived: true}})
+	_, events := b.write(Fact{Kind: Configured, By: "ana", Room: id, Settings: &Settings{Archived: true}})
 	if len(events) != 1 || events[0].Only != "ana" || events[0].Data != (SettingsEvent{Room: id, Settings: Settings{Archived: true}}) {
 		t.Errorf("archiving is told as %+v", events)
 	}
@@ -26,7 +26,7 @@ func TestSettings(t *testing.T) {
 	if listed(Filter{}) != 0 || listed(Filter{Hidden: &yes}) != 1 {
 		t.Error("a hidden room is listed, or not among the hidden ones")
 	}
-	b.must(Fact{Kind: Posted, By: "bo", Room: id, Text: "hello"})
+	b.must(post("bo", id, "hello"))
 	if listed(Filter{}) != 1 || listed(Filter{Hidden: &yes}) != 0 {
 		t.Error("after a message the room is still hidden")
 	}

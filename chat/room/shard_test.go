@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -150,7 +149,6 @@ func (l *sharedLogs) checkOrder(t *rapid.T, id ID) {
 
 // TestShardClock: ids of different shards differ, and name their shard.
 func TestShardClock(t *testing.T) {
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	seen := map[ID]bool{}
 	for shard := range 16 {
 		c := NewShardClock(shard)

@@ -27,14 +27,10 @@ func (b SilenceBody) Fill(f *Fact) error {
 	return nil
 }
 
-func (s *State) checkSilenced(*Fact) (unchanged bool, err error) {
-	return false, nil // another node may have a silence of which this one has not heard
-}
-
 func (s *State) applySilenced(_ uint32, f *Fact) []Event {
 	next := silence{at: f.ID}
 	if f.Days > 0 {
-		next.until = f.made() + Time(f.Days)*Time(24*time.Hour/time.Millisecond)
+		next.until = f.made() + Time(f.Days)*Time(day/time.Millisecond)
 	}
 	if number := s.user(f.Target).number; next.at > s.silences[number].at {
 		s.silences[number] = next

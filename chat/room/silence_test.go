@@ -8,7 +8,7 @@ import (
 
 // TestSilenceEnds: a silence lasts for its days by the time of day, also where ids run ahead of that.
 func TestSilenceEnds(t *testing.T) {
-	s, now := New(), time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
+	s := New()
 	f := Fact{Kind: Silenced, ID: NewClock("n1").Next(now.Add(9 * time.Hour)), Target: "bo", Days: 7}
 	f.Stamp(now)
 	s.Apply(0, &f)

@@ -23,14 +23,13 @@ func (s *State) Lines(id ID, name string, messages []ID) ([]Line, error) {
 	var lines []Line
 	u := s.users[name]
 	for _, message := range messages {
-		message = r.stays(message)
-		i, here := r.find(message)
-		if !here || !s.sees(u, r, r.lines[i]) || slices.ContainsFunc(lines, func(l Line) bool { return l.ID == message }) {
+		sent, here := r.lookup(message)
+		if !here || !s.sees(u, r, sent) || slices.ContainsFunc(lines, func(l Line) bool { return l.ID == sent.id }) {
 			continue
 		}
-		lines = append(lines, s.line(r, r.lines[i]))
-		for _, copied := range r.copies[message] {
-			lines = append(lines, Line{ID: copied, Author: s.names[r.lines[i].author], Deleted: true})
+		lines = append(lines, s.line(r, sent))
+		for _, copied := range r.copies[sent.id] {
+			lines = append(lines, Line{ID: copied, Author: s.names[sent.author], Deleted: true})
 		}
 	}
 	return lines, nil

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -26,25 +25,11 @@ func (w *world) saved(s *State, meanwhile []int) []byte {
 	return v.AppendBinary(nil)
 }
 
-// block makes one user block another, or take that back.
-func (w *world) block() {
-	i := rapid.IntRange(0, 2).Draw(w.t, "who blocks")
-	kind := rapid.SampledFrom([]Kind{Blocked, Unblocked}).Draw(w.t, "kind")
-	w.add(Fact{Kind: kind, By: users[i], Target: users[(i+1)%3]})
-}
-
 // TestSnapshot: a state that was restored is the one that was saved, whatever changed while that was being copied, and goes on as that one
 // does: to everybody it shows the same, it tells streams the same, and answers retries the same.
 func TestSnapshot(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(t)
-		for range rapid.IntRange(1, 40).Draw(t, "facts") {
-			if rapid.IntRange(0, 9).Draw(t, "block") == 0 {
-				w.block()
-			} else {
-				w.step()
-			}
-		}
+		w := drawWorldWithBlocks(t)
 		order := w.shuffled()
 		cut := rapid.IntRange(0, len(order)).Draw(t, "cut")
 		until := rapid.IntRange(cut, len(order)).Draw(t, "until")
@@ -96,7 +81,7 @@ func TestSnapshot(t *testing.T) {
 
 // TestSnapshotOfAnotherForm: bytes that are no snapshot are refused, whatever they are: cut short, longer, or changed.
 func TestSnapshotOfAnotherForm(t *testing.T) {
-	clock, now := NewClock("n1"), time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
+	clock := NewClock("n1")
 	s := New()
 	created := Fact{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Name: "동네", Members: users}
 	created.Room = created.ID

@@ -136,6 +136,24 @@ func (r *room) find(id ID) (int, bool) {
 	return slices.BinarySearchFunc(r.lines, id, func(l line, id ID) int { return cmp.Compare(l.id, id) })
 }
 
+// linesAfter returns the messages whose IDs are greater than id.
+func (r *room) linesAfter(id ID) []line {
+	i, exact := r.find(id)
+	if exact {
+		i++
+	}
+	return r.lines[i:]
+}
+
+// lookup returns the message with an ID, or the message that stays if that is a copy.
+func (r *room) lookup(id ID) (line, bool) {
+	i, here := r.find(r.stays(id))
+	if !here {
+		return line{}, false
+	}
+	return r.lines[i], true
+}
+
 // deleted says whether the message that stays, or one of its copies, was deleted.
 func (r *room) deleted(id ID) bool {
 	if _, gone := r.deletions[id]; gone {

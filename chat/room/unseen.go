@@ -12,15 +12,15 @@ func (s *State) Unseen(id, message ID) []string {
 	if r == nil {
 		return nil
 	}
-	i, here := r.find(r.stays(message))
-	if !here || r.deleted(r.lines[i].id) {
+	l, here := r.lookup(message)
+	if !here || r.deleted(l.id) {
 		return nil
 	}
 	var names []string
 	for number, member := range r.membership {
 		u := s.users[s.names[number]]
 		silent := r.settings[number].Muted || r.kind != Direct && r.asks(u) // a first message about a bicycle is what its seller waits for
-		if member.on && !silent && r.isUnread(u, r.lines[i]) && s.sees(u, r, r.lines[i]) {
+		if member.on && !silent && r.isUnread(u, l) && s.sees(u, r, l) {
 			names = append(names, s.names[number])
 		}
 	}
@@ -36,17 +36,17 @@ func (s *State) Recipients(id, message ID, names []string) (l Line, recipients [
 	if r == nil {
 		return Line{}, nil, false
 	}
-	i, known := r.find(r.stays(message))
+	sent, known := r.lookup(message)
 	if !known {
 		return Line{}, nil, false
 	}
-	l = s.line(r, r.lines[i])
+	l = s.line(r, sent)
 	if l.Deleted {
 		return l, nil, true
 	}
 	for _, name := range names {
 		// History still shows a message that is older than a block, so sees is not enough.
-		if s.isMember(r, name) && s.sees(s.users[name], r, r.lines[i]) && !s.blocks(name, l.Author) {
+		if s.isMember(r, name) && s.sees(s.users[name], r, sent) && !s.blocks(name, l.Author) {
 			recipients = append(recipients, name)
 		}
 	}

@@ -8,9 +8,9 @@ import (
 
 // A message is news to whoever has not read it, wants to hear of the room, and does not block its author.
 func TestUnseen(t *testing.T) {
-	b := people(t)
+	b := newFixture(t)
 	others := []string{"ana", "blocks", "muted", "read", "stranger", "waits"}
-	id := b.must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: others}).ID
+	id := b.must(create(Group, others...)).ID
 	for _, name := range others[1:] {
 		if name != "stranger" {
 			b.must(Fact{Kind: Accepted, By: name, Room: id})
@@ -18,13 +18,13 @@ func TestUnseen(t *testing.T) {
 	}
 	b.must(Fact{Kind: Configured, By: "muted", Room: id, Settings: &Settings{Muted: true}})
 	b.must(Fact{Kind: Blocked, By: "blocks", Target: "ana"})
-	hello := b.must(Fact{Kind: Posted, By: "ana", Room: id, Text: "hello"}).ID
+	hello := b.must(post("ana", id, "hello")).ID
 	b.must(Fact{Kind: Read, Reads: []Position{{User: "read", Room: id, Message: hello}}})
 	if got := b.state.Unseen(id, hello); !slices.Equal(got, []string{"waits"}) {
 		t.Errorf("it is news to %v", got)
 	}
-	first := b.must(Fact{Kind: Created, By: "ana", RoomKind: Direct, Members: []string{"ana", "seller"}}).ID
-	if got := b.state.Unseen(first, b.must(Fact{Kind: Posted, By: "ana", Room: first, Text: "is it still there?"}).ID); !slices.Equal(got, []string{"seller"}) {
+	first := b.must(create(Direct, "ana", "seller")).ID
+	if got := b.state.Unseen(first, b.must(post("ana", first, "is it still there?")).ID); !slices.Equal(got, []string{"seller"}) {
 		t.Errorf("a stranger's first message is news to %v", got)
 	}
 	b.must(Fact{Kind: Deleted, By: "ana", Room: id, Message: hello})
@@ -35,10 +35,10 @@ func TestUnseen(t *testing.T) {
 
 // A pending notification is dropped for users who can no longer see the message or block its author.
 func TestRecipients(t *testing.T) {
-	b := people(t)
+	b := newFixture(t)
 	names := []string{"blocks", "leaves", "stays"}
 	id := b.must(Fact{Kind: Created, By: "ana", RoomKind: Group, Members: append([]string{"ana"}, names...)}).ID
-	hello := b.must(Fact{Kind: Posted, By: "ana", Room: id, Text: "hello"}).ID
+	hello := b.must(post("ana", id, "hello")).ID
 	check := func(when string, want ...string) {
 		t.Helper()
 		if _, got, known := b.state.Recipients(id, hello, names); !known || !slices.Equal(got, want) {

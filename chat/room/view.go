@@ -115,16 +115,21 @@ func (s *State) Room(id ID, name string) (Room, error) {
 }
 
 func (s *State) describe(r *room, u *user) Room {
-	d := Room{ID: r.id, Kind: r.kind, Name: r.name, Owner: s.owner(r), Members: s.members(r), CreatedAt: r.createdAt,
+	d := Room{ID: r.id, Kind: r.kind, Name: r.name, Owner: s.owner(r), Members: s.listed(r), CreatedAt: r.createdAt,
 		Unread: s.unread(r, u), Read: r.reads[u.number].to, Item: r.item, Data: r.rawData(),
 		Request: r.asks(u), Settings: r.settings[u.number].Settings}
-	if r.kind == Direct {
-		d.Members = s.pair(r)
-	}
 	if l, ok := s.latest(r, u); ok {
 		d.Latest = s.line(r, l)
 	}
 	return d
+}
+
+// listed returns the members that the API shows. In a direct room that includes a user who left.
+func (s *State) listed(r *room) []string {
+	if r.kind == Direct {
+		return s.pair(r)
+	}
+	return s.members(r)
 }
 
 func (s *State) members(r *room) []string {
@@ -155,11 +160,8 @@ func (s *State) unread(r *room, u *user) int {
 			n++
 		}
 	}
-	after, exact := r.find(r.reads[u.number].to)
-	if exact {
-		after++
-	}
-	for _, l := range r.lines[after:min(len(r.lines), after+scanMax)] {
+	lines := r.linesAfter(r.reads[u.number].to)
+	for _, l := range lines[:min(len(lines), scanMax)] {
 		if n == UnreadMax {
 			break
 		}
@@ -197,11 +199,7 @@ func (s *State) History(id ID, name string, before, after ID, limit int) (lines 
 		return true
 	}
 	if after != 0 {
-		from, exact := r.find(after)
-		if exact {
-			from++
-		}
-		for _, l := range r.lines[from:] {
+		for _, l := range r.linesAfter(after) {
 			if before != 0 && l.id >= before || !take(l) {
 				break
 			}
