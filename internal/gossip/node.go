@@ -155,11 +155,7 @@ func (n *Node) addPeers(names []string) {
 		}
 		p := &peer{name: name, have: Vector{}, heardAt: -never, suspectedAt: never, pullAt: never}
 		p.transfer.begin(n.profile)
-		if n.profile.Neighbors != nil {
-			p.neighbor = slices.Contains(n.profile.Neighbors, name)
-		} else {
-			p.neighbor = i > 0 && (i-1)/fanout == self || self > 0 && (self-1)/fanout == i
-		}
+		p.neighbor = i > 0 && (i-1)/fanout == self || self > 0 && (self-1)/fanout == i
 		n.peers = append(n.peers, p)
 		n.byName[name] = p
 	}

@@ -92,12 +92,10 @@ func (c *cluster) converged() error {
 	return nil
 }
 
-// The profiles as a small cluster sees them, and the two ways to lay out a tree.
+// The profiles as a small cluster sees them, and a tree.
 func profiles() map[string]Profile {
 	tree := Profile{Topology: Tree, Fanout: 2, Tick: time.Second, Settle: time.Second, Pull: time.Second}
-	star := tree
-	star.Neighbors = []string{"n3"} // n3 counts itself, which is ignored: it passes nothing on, and the tick must do
-	return map[string]Profile{"fast": Fast, "balanced": Balanced, "frugal": Frugal, "lan": LAN, "tree": tree, "star": star}
+	return map[string]Profile{"fast": Fast, "balanced": Balanced, "frugal": Frugal, "lan": LAN, "tree": tree}
 }
 
 func TestSpreads(t *testing.T) {

@@ -17,9 +17,8 @@ const (
 
 // A Profile trades messages against latency. Zero durations mean at once; Tick must be positive.
 type Profile struct {
-	Topology  Topology
-	Fanout    int      // Tree: children of a node; 0: 4
-	Neighbors []string // Tree: neighbours, instead of those computed from the names
+	Topology Topology
+	Fanout   int // Tree: children of a node; 0: 4
 
 	Delay        time.Duration // a fresh entry waits this long for company before it is pushed (Hub: to the hub)
 	HubInterval  time.Duration // Hub: least time between two batches of the hub

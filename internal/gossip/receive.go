@@ -26,7 +26,8 @@ func (n *Node) Receive(now time.Duration, from string, m Message) []Entry {
 	news := slices.ContainsFunc(m.Entries, func(e Entry) bool { return e.Seq > n.accepted[e.Origin] })
 	accepted := n.take(p, m)
 	n.source.sent(now, p, m, news, n.profile)
-	if p.confirmed = p.confirmed || m.Heard == n.process && (m.Vector != nil || m.HasHash && !p.answer); p.confirmed {
+	p.confirmed = p.confirmed || m.Heard == n.process && (m.Vector != nil || m.HasHash && !p.answer)
+	if p.confirmed {
 		n.confirm()
 	}
 	wanted := len(m.Entries) == 0 || news && !n.source.other(now, p)

@@ -20,10 +20,10 @@ func (n *Node) Ready(now time.Duration) []Envelope {
 	n.advance(now)
 	n.tick(now)
 	n.checkUpload(now)
-	push, targets := n.flush(now)
+	fresh, kind := n.flush(now)
 	var out []Envelope
 	for _, p := range n.peers {
-		if m, ok := n.compose(now, p, push, targets(p)); ok {
+		if m, ok := n.compose(now, p, fresh, n.pushTo(p, kind)); ok {
 			out = append(out, Envelope{p.name, m})
 		}
 	}
@@ -106,40 +106,37 @@ const (
 	pushAsHub
 )
 
-// flush decides whether the fresh entries go now, as what, and to whom.
-func (n *Node) flush(now time.Duration) (Vector, func(*peer) pushKind) {
+// flush decides whether the fresh entries go now, and as what.
+func (n *Node) flush(now time.Duration) (Vector, pushKind) {
 	if now < n.flushDue() {
-		return nil, func(*peer) pushKind { return pushNothing }
+		return nil, pushNothing
 	}
-	fresh, hub, asHub := n.fresh, n.Hub(), n.hubbed()
+	fresh, asHub := n.fresh, n.hubbed()
 	n.fresh = Vector{}
 	n.forgetFresh()
 	switch {
 	case asHub:
 		n.flushedAt = now
 		n.upload = upload{at: never, acked: n.have[n.own]}
-		return fresh, func(*peer) pushKind { return pushAsHub }
+		return fresh, pushAsHub
 	case n.profile.Topology == Hub:
 		if n.have[n.own] > n.upload.acked {
-			n.upload.hub, n.upload.seq = hub, n.have[n.own]
+			n.upload.hub, n.upload.seq = n.Hub(), n.have[n.own]
 			if n.upload.at == never {
 				n.upload.at = now
 			}
 		}
-		return fresh, func(p *peer) pushKind {
-			if p.name == hub {
-				return pushToHub
-			}
-			return pushNothing
-		}
-	default:
-		return fresh, func(p *peer) pushKind {
-			if n.profile.Topology == Tree && !p.neighbor {
-				return pushNothing
-			}
-			return pushDirect
-		}
+		return fresh, pushToHub
 	}
+	return fresh, pushDirect
+}
+
+// pushTo returns kind if p is to get such a push, and pushNothing otherwise.
+func (n *Node) pushTo(p *peer, kind pushKind) pushKind {
+	if kind == pushToHub && p.name != n.Hub() || n.profile.Topology == Tree && !p.neighbor {
+		return pushNothing
+	}
+	return kind
 }
 
 func (n *Node) forgetFresh() {
@@ -256,7 +253,8 @@ func (n *Node) collect(starts Vector, bytesMax int) (out []Entry, more bool) {
 					break
 				}
 				e := buffers[o][0]
-				if room -= len(e.Data) + entryOverhead*(1+len(e.Deps)); room < 0 && len(out) > 0 {
+				room -= len(e.Data) + entryOverhead*(1+len(e.Deps))
+				if room < 0 && len(out) > 0 {
 					return out, true
 				}
 				out, buffers[o], reach[o], progress = append(out, e), buffers[o][1:], e.Seq, true
@@ -292,7 +290,8 @@ func (n *Node) checkUpload(now time.Duration) {
 	if now < n.uploadDue() {
 		return
 	}
-	if n.upload.tries++; n.upload.tries >= 2 {
+	n.upload.tries++
+	if n.upload.tries >= 2 {
 		n.suspect(now, n.byName[n.upload.hub])
 	}
 	n.uploadAgain(now)

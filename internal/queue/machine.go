@@ -7,13 +7,13 @@ import (
 	"dongne/internal/wire"
 )
 
-// Machine makes a State a sharedlog.Machine. Its requests are encoded by Encode, so that this is done by those who ask, at the same time.
+// Machine makes a State a sharedlog.StateMachine. Its requests are encoded by Encode, so that this is done by those who ask, at the same time.
 type Machine struct {
 	State  *State
 	Memory Memory // nil: messages are read from the log
 }
 
-// Prepare implements sharedlog.Machine: what was done before needs no slot.
+// Prepare implements sharedlog.StateMachine: what was done before needs no slot.
 func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(requests))
 	for i, q := range requests {
@@ -27,7 +27,7 @@ func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Pr
 	return prepared
 }
 
-// Apply implements sharedlog.Machine.
+// Apply implements sharedlog.StateMachine.
 func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	at := sharedlog.Position{Slot: b.Slot, Time: m.State.clock.TimeOfDay(b.Time)}
 	results := make([]Result, len(b.Commands))
@@ -38,16 +38,14 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 		}
 		results[i] = m.State.apply(at, c.Offset, command)
 	}
-	if m.State.end(at, b); m.Memory != nil {
+	m.State.end(at, b)
+	if m.Memory != nil {
 		m.Memory[b.Slot] = b.Commands
 	}
 	return results
 }
 
-// Abandon implements sharedlog.Machine.
-func (m Machine) Abandon() {}
-
-// Snapshot implements sharedlog.Machine. It has no messages: with a Memory there is none.
+// Snapshot implements sharedlog.StateMachine. It has no messages: with a Memory there is none.
 func (m Machine) Snapshot() ([]byte, bool) {
 	if m.Memory != nil {
 		return nil, false
@@ -61,5 +59,5 @@ func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 // Correct implements sharedlog.Timed.
 func (m Machine) Correct(right, _ int64) { m.State.correct(m.State.clock.TimeOfDay(right)) }
 
-// Restore implements sharedlog.Machine.
+// Restore implements sharedlog.StateMachine.
 func (m Machine) Restore(state []byte) error { return m.State.Restore(state) }

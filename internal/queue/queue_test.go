@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	_ "dongne/internal/testsize" // fixes rapid's seed
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"

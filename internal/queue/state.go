@@ -160,7 +160,8 @@ func (s *State) end(at sharedlog.Position, b *sharedlog.Batch) {
 	for ; gone < len(s.spans)-1 && (s.bytes > bytesMax || steady && s.spans[gone].last < at.Time-timeMax); gone++ {
 		s.bytes, s.turnover = s.bytes-s.spans[gone].bytes, s.turnover+s.spans[gone].bytes
 	}
-	if s.spans = s.spans[gone:]; gone > 0 {
+	s.spans = s.spans[gone:]
+	if gone > 0 {
 		s.drop(s.spans[0].slot)
 	}
 }

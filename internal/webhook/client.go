@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -52,12 +53,7 @@ func prefixes(texts ...string) (all []netip.Prefix) {
 // public says whether everybody may be let connect to an address by way of us.
 func public(a netip.Addr) bool {
 	within := func(networks []netip.Prefix) bool {
-		for _, n := range networks {
-			if n.Contains(a) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(a) })
 	}
 	a = a.Unmap()
 	if a.Is4() {

@@ -1,3 +1,5 @@
+//go:build system
+
 package gossipsim
 
 import (
@@ -6,7 +8,6 @@ import (
 
 	"dongne/internal/gossip"
 	"dongne/internal/sim"
-	"dongne/internal/testsize"
 )
 
 // load is Gossip Glomers' setting: 25 nodes, 100 ms constant between them, 100 operations a second, half of them reads.
@@ -26,7 +27,7 @@ func TestCost(t *testing.T) {
 		{"Frugal", gossip.Frugal, 0.7, 950 * time.Millisecond, 1500 * time.Millisecond},
 		{"Balanced", gossip.Balanced, 1.5, 360 * time.Millisecond, 520 * time.Millisecond},
 		{"Fast", gossip.Fast, 12.5, 110 * time.Millisecond, 110 * time.Millisecond},
-	}[:testsize.Fewer(3)] {
+	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := Run(load(c.profile))
 			if len(r.Violations) > 0 {
@@ -57,7 +58,7 @@ func TestHubKilled(t *testing.T) {
 		name    string
 		profile gossip.Profile
 		max     time.Duration
-	}{{"Balanced", gossip.Balanced, 5 * time.Second}, {"Frugal", gossip.Frugal, 12 * time.Second}}[:testsize.Fewer(2)] {
+	}{{"Balanced", gossip.Balanced, 5 * time.Second}, {"Frugal", gossip.Frugal, 12 * time.Second}} {
 		t.Run(c.name, func(t *testing.T) {
 			o := load(c.profile)
 			o.Faults = []sim.Fault{
