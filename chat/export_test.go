@@ -11,26 +11,26 @@ import (
 
 // exported are the lines of an export, as a client reads them.
 type exported struct {
-	rooms    map[room.ID]exportedRoom
+	rooms    map[string]exportedRoom
 	blocks   []string
-	messages map[room.ID][]messageJSON
+	messages map[string][]messageJSON
 	count    int
 }
 
 type exportedRoom struct {
-	ID       room.ID
+	ID       string
 	Left     bool
 	Members  []string
-	Read     room.ID
+	Read     string
 	Settings room.Settings
 }
 
 func (a as) export(query string) exported {
-	a.t.Helper()
-	got := a.do("GET", "/export"+query, nil).want(200, "")
-	e := exported{rooms: map[room.ID]exportedRoom{}, messages: map[room.ID][]messageJSON{}}
+	a.T.Helper()
+	got := a.Get("/export" + query).Want(200)
+	e := exported{rooms: map[string]exportedRoom{}, messages: map[string][]messageJSON{}}
 	ended := false
-	for line := range strings.Lines(string(got.body)) {
+	for line := range strings.Lines(got.Body) {
 		var l struct {
 			Export, Block *struct{ User string }
 			Room          *exportedRoom
@@ -38,7 +38,7 @@ func (a as) export(query string) exported {
 			End           *struct{ Rooms, Blocks, Messages int }
 		}
 		if err := json.Unmarshal([]byte(line), &l); err != nil || ended {
-			a.t.Fatalf("%v; a line of the export, or one behind its end: %s", err, line)
+			a.T.Fatalf("%v; a line of the export, or one behind its end: %s", err, line)
 		}
 		switch {
 		case l.Room != nil:
@@ -53,30 +53,30 @@ func (a as) export(query string) exported {
 		}
 	}
 	if !ended {
-		a.t.Fatalf("the export ends with another count:\n%.2000s", got.body)
+		a.T.Fatalf("the export ends with another count:\n%.2000s", got.Body)
 	}
 	return e
 }
 
 // TestExport: people get all that chat has of them, also of rooms that they left, and nothing that others wrote.
-func TestExport(t *testing.T) { export(t, start) }
+func TestExport(t *testing.T) { onEachLog(t, export) }
 
-func export(t *testing.T, start starter) {
-	c := start(t, "n1")
+func export(t *testing.T, c *cluster) {
+	c.start("n1")
 	minji, junho := c.as("minji", "n1"), c.as("junho", "n1")
 	direct, group := minji.create("direct", "junho"), junho.create("group", "minji")
-	const many = 450 // more than are read at a time
+	const many = 210 // more than are read at a time
 	for i := range many {
 		minji.post(direct, fmt.Sprint(i))
 	}
 	junho.post(direct, "of junho")
 	last := minji.post(group, "<동네>")
-	path := "/rooms/" + group.String()
+	path := "/rooms/" + group
 	gone := minji.post(group, "gone")
-	minji.do("DELETE", path+"/messages/"+gone.ID.String(), nil).want(204, "")
-	minji.do("PUT", path+"/settings", `{"muted":true}`).want(204, "")
-	minji.do("DELETE", path+"/members/minji", nil).want(204, "")
-	minji.do("PUT", "/blocks/eve", nil).want(204, "")
+	minji.remove(gone)
+	minji.Put(path+"/settings", `{"muted":true}`).Want(204)
+	minji.Delete(path + "/members/minji").Want(204)
+	minji.Put("/blocks/eve", nil).Want(204)
 
 	e := minji.export("")
 	if len(e.messages[direct]) != many || e.messages[direct][many-1].Text != fmt.Sprint(many-1) || len(e.blocks) != 1 {
@@ -94,16 +94,16 @@ func export(t *testing.T, start starter) {
 	if e := c.as("nobody", "n1").export(""); e.count != 0 {
 		t.Errorf("nobody gets %+v", e)
 	}
-	minji.do("GET", "/export?user=%20", nil).want(400, "request-invalid")
+	minji.Get("/export?user=%20").WantProblem(400, "request-invalid")
 }
 
 // TestExportOfOthers: only an administrator gets what chat has of others.
 func TestExportOfOthers(t *testing.T) {
-	c := startGuarded(t, "n1")
+	c := withAuth(t).start("n1")
 	minji, root := c.as("minji", "n1"), c.as("root", "n1")
 	minji.post(minji.create("group"), "hello")
-	root.do("GET", "/export?user=minji", nil).want(403, "scope-missing")
-	root.token = c.auth.Token("root", "admin")
+	root.Get("/export?user=minji").WantProblem(403, "scope-missing")
+	root.Client = root.Bearer(c.auth.Token("root", "admin"))
 	if e := root.export("?user=minji"); e.count != 1 {
 		t.Errorf("an administrator gets %+v", e)
 	}

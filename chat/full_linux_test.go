@@ -1,67 +1,50 @@
+//go:build system
+
 package main
 
 import (
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
+
+	"dongne/internal/serve/servetest"
 )
 
 // TestFullDisk: on a disk without space a message is refused with 507 and nothing of it stays; with space again, writing
 // goes on where it was.
 func TestFullDisk(t *testing.T) {
-	c := start(t, "n1")
-	c.stop("n1")
-	m := c.nodes["n1"]
-	m.dir = t.TempDir()
-	if err := syscall.Mount("tmpfs", m.dir, "tmpfs", 0, "size=8m"); err != nil {
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Skipf("mounting a small tmpfs: %v (run the test as root)", err)
 	}
-	t.Cleanup(func() {
-		c.stop("n1")
-		if err := syscall.Unmount(m.dir, 0); err != nil {
-			t.Error(err)
-		}
-	})
-	filler := filepath.Join(m.dir, "filler")
-	if err := os.WriteFile(filler, make([]byte, 1<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	m.server = httptest.NewUnstartedServer(nil)
-	c.open("n1")
-	ana := c.as("ana", "n1")
+	t.Cleanup(func() { check(t, syscall.Unmount(dir, 0)) })
+	filler := filepath.Join(dir, "filler")
+	check(t, os.WriteFile(filler, make([]byte, 1<<20), 0o600))
+	c := newCluster(t)
+	c.env["DATA_DIR"] = dir
+	ana := c.start("n1").as("ana", "n1")
 	id := ana.create("group", "bo")
-	path := "/rooms/" + id.String() + "/messages"
-	kept := 0
-	var full answer
-	for ; full.status == 0; kept++ {
-		body := map[string]any{"text": fmt.Sprint(kept, " ", strings.Repeat("x", 8000))}
-		if a := ana.do("POST", path, body, "Idempotency-Key", fmt.Sprint(kept)); a.status != 201 {
-			full = a
-			break
-		}
+	var want []string
+	sendLast := func() *servetest.Reply {
+		return ana.send(id, want[len(want)-1], "Idempotency-Key", fmt.Sprint(len(want)))
 	}
-	full.want(507, "disk-full")
-	if text := string(full.body); strings.Contains(text, ".log") || !strings.Contains(text, `"outcome":"not_applied"`) {
-		t.Errorf("full disk: %s; want what became of the request, and no file's name", text)
+	var full *servetest.Reply
+	for full == nil || full.Status == 201 {
+		want = append(want, fmt.Sprint(len(want), strings.Repeat("x", 8000)))
+		full = sendLast()
 	}
-	ana.do("GET", path, nil).want(200, "")
-	if err := os.Remove(filler); err != nil {
-		t.Fatal(err)
+	full.WantProblem(507, "disk-full").WantText(`"outcome":"not_applied"`)
+	if strings.Contains(full.Body, ".log") {
+		t.Errorf("%v; want no file name", full)
 	}
-	again := ana.do("POST", path, map[string]any{"text": fmt.Sprint(kept, " ", strings.Repeat("x", 8000))}, "Idempotency-Key", fmt.Sprint(kept)).want(201, "")
-	if again.header.Get("Idempotency-Replayed") != "" {
-		t.Error("the refused message was there all the same")
-	}
-	for i, m := range settled(ana, id) {
-		if !strings.HasPrefix(m.Text, fmt.Sprint(i, " ")) {
-			t.Fatalf("history[%d] = %.20q…", i, m.Text)
-		}
-	}
-	if n := len(settled(ana, id)); n != kept+1 {
-		t.Errorf("%d messages in the history, want %d", n, kept+1)
+	ana.history(id)
+	check(t, os.Remove(filler))
+	sendLast().Want(201).WantHeader("Idempotency-Replayed", "")
+	if got := ana.texts(id); !slices.Equal(got, want) {
+		t.Errorf("the history is not what was sent: %d messages, want %d", len(got), len(want))
 	}
 }

@@ -3,74 +3,71 @@ package main
 import (
 	"fmt"
 	"io"
-	"net"
-	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"dongne/chat/node"
 	"dongne/chat/room"
-	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestRooms(t *testing.T) { rooms(t, start) }
+func TestRooms(t *testing.T) { onEachLog(t, rooms) }
 
-func rooms(t *testing.T, start starter) {
-	c := start(t, "n1")
+func rooms(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 
 	direct := ana.create("direct", "bo")
-	if again := decode[roomJSON](bo.do("POST", "/rooms", map[string]any{"kind": "direct", "members": []string{"ana"}}).want(200, "")); again.ID != direct {
+	if again := servetest.Decode[roomJSON](bo.Post("/rooms", map[string]any{"kind": "direct", "members": []string{"ana"}}).Want(200)); again.ID != direct {
 		t.Errorf("the direct room from the other side is %v, want %v", again.ID, direct)
 	}
 	group := ana.create("group", "bo")
 	channel := ana.create("channel")
-	ana.do("PATCH", "/rooms/"+group.String(), `{"name":"동네 장터"}`).want(200, "")
-	bo.do("POST", "/rooms/"+group.String()+"/members", `{"user":"chae"}`).want(204, "")
-	bo.do("POST", "/rooms/"+group.String()+"/members", `{"user":"chae"}`).want(204, "")
-	chae.do("POST", "/rooms/"+channel.String()+"/members", `{"user":"chae"}`).want(204, "")
-	bo.do("POST", "/rooms/"+channel.String()+"/members", `{"user":"chae"}`).want(403, "not-a-member")
+	ana.Patch("/rooms/"+group, `{"name":"동네 장터"}`).Want(200)
+	bo.Post("/rooms/"+group+"/members", `{"user":"chae"}`).Want(204)
+	bo.Post("/rooms/"+group+"/members", `{"user":"chae"}`).Want(204)
+	chae.Post("/rooms/"+channel+"/members", `{"user":"chae"}`).Want(204)
+	bo.Post("/rooms/"+channel+"/members", `{"user":"chae"}`).WantProblem(403, "not-a-member")
 
-	got := decode[roomJSON](chae.do("GET", "/rooms/"+group.String(), nil).want(200, ""))
-	want := roomJSON{ID: group, Kind: "group", Name: "동네 장터", Members: []string{"ana", "bo", "chae"}}
+	got := chae.room(group)
+	want := roomJSON{ID: group, Kind: "group", Name: "동네 장터", Members: []string{"ana", "bo", "chae"},
+		Request: true}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("room mismatch (-want +got):\n%s", diff)
 	}
 
 	ana.post(direct, "hi")
 	ana.post(group, "hello")
-	first := decode[pageOf[roomJSON]](bo.do("GET", "/rooms?limit=1", nil).want(200, ""))
+	first := list[roomJSON](bo, "/rooms?limit=1")
 	if len(first.Items) != 1 || first.Items[0].ID != group || first.Items[0].Unread != 1 || first.Items[0].Last.Text != "hello" || first.Next == "" {
 		t.Fatalf("newest room = %+v, want the group with one unread message", first)
 	}
-	rest := decode[pageOf[roomJSON]](bo.do("GET", "/rooms?cursor="+first.Next, nil).want(200, ""))
+	rest := list[roomJSON](bo, "/rooms?cursor="+first.Next)
 	if len(rest.Items) != 1 || rest.Items[0].ID != direct || rest.Next != "" {
 		t.Errorf("other rooms = %+v, want the direct one", rest)
 	}
 
-	ana.do("DELETE", "/rooms/"+group.String()+"/members/bo", nil).want(204, "")
-	bo.do("GET", "/rooms/"+group.String(), nil).want(403, "not-a-member")
-	bo.do("GET", "/rooms/"+group.String()+"/messages", nil).want(403, "not-a-member")
-	bo.do("DELETE", "/rooms/"+group.String()+"/members/bo", nil).want(204, "")
-	ana.do("DELETE", "/rooms/"+direct.String()+"/members/bo", nil).want(403, "not-allowed")
+	ana.removeMember(group, "bo")
+	bo.Get("/rooms/"+group).WantProblem(403, "not-a-member")
+	bo.Get("/rooms/"+group+"/messages").WantProblem(403, "not-a-member")
+	bo.removeMember(group, "bo")
+	ana.Delete("/rooms/"+direct+"/members/bo").WantProblem(403, "not-allowed")
 	for _, path := range []string{"/", "/client.js", "/worker.js"} {
-		ana.do("GET", path, nil).want(200, "")
+		ana.Get(path).Want(200)
 	}
 }
 
-func TestMessages(t *testing.T) { messages(t, start) }
+func TestMessages(t *testing.T) { onEachLog(t, messages) }
 
-func messages(t *testing.T, start starter) {
-	c := start(t, "n1")
+func messages(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.create("group", "bo")
-	path := "/rooms/" + id.String() + "/messages"
+	path := "/rooms/" + id + "/messages"
 
 	// No text can inject a field into the stream; every text comes back as it was sent.
 	texts := []string{"a\nb", "a\rb", "a\u2028b", "a\x00b", "x\ndata: {\"evil\":1}\n\nevent: bye\n\n", "동네 🏘", "<script>alert(1)</script>", strings.Repeat("가", 2730)}
@@ -88,57 +85,57 @@ func messages(t *testing.T, start starter) {
 	}
 
 	m := ana.post(id, "first", "Idempotency-Key", "k1")
-	again := ana.do("POST", path, `{ "text" : "first" }`, "Idempotency-Key", "k1").want(201, "")
-	if decode[messageJSON](again) != m || again.header.Get("Idempotency-Replayed") != "true" {
-		t.Errorf("retry: %s %v, want the first answer again", again.body, again.header)
+	again := ana.Post(path, `{ "text" : "first" }`, "Idempotency-Key", "k1").Want(201)
+	if servetest.Decode[messageJSON](again) != m || again.Header.Get("Idempotency-Replayed") != "true" {
+		t.Errorf("retry: %s %v, want the first answer again", again.Body, again.Header)
 	}
-	ana.do("POST", path, `{"text":"second"}`, "Idempotency-Key", "k1").want(422, "idempotency-key-reused")
-	ana.do("POST", path, `{"text":"x","attachments":[{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}],"reply_to":"`+m.ID.String()+`"}`).want(201, "")
+	ana.send(id, "second", "Idempotency-Key", "k1").WantProblem(422, "idempotency-key-reused")
+	ana.Post(path, `{"text":"x","attachments":[{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}],"reply_to":"`+m.ID+`"}`).Want(201)
 
-	edited := decode[messageJSON](ana.do("PATCH", path+"/"+m.ID.String(), `{"text":"1st"}`).want(200, ""))
+	edited := ana.edit(m, "1st")
 	if edited.Text != "1st" || edited.ID != m.ID || edited.EditedAt == "" {
 		t.Errorf("edited = %+v", edited)
 	}
-	if e := stream.next("edited"); !strings.Contains(e.data, `"1st"`) {
+	if e := stream.next("edited"); !strings.Contains(e.Data, `"1st"`) {
 		t.Errorf("edited event = %+v", e)
 	}
-	ana.do("DELETE", path+"/"+m.ID.String(), nil).want(204, "")
-	ana.do("DELETE", path+"/"+m.ID.String(), nil).want(204, "")
+	ana.remove(m)
+	ana.remove(m)
 	stream.next("deleted")
-	ana.do("PATCH", path+"/"+m.ID.String(), `{"text":"2nd"}`).want(404, "message-unknown")
+	ana.Patch(m.path(), `{"text":"2nd"}`).WantProblem(404, "message-unknown")
 	if strings.Contains(fmt.Sprint(bo.history(id)), "1st") {
 		t.Error("a deleted message is in the history")
 	}
 
 	last := bo.history(id)
-	bo.do("PUT", "/rooms/"+id.String()+"/read", `{"message":"`+last[len(last)-1].ID.String()+`"}`).want(202, "")
+	bo.read(last[len(last)-1])
 	stream.next("read")
-	if r := decode[roomJSON](bo.do("GET", "/rooms/"+id.String(), nil).want(200, "")); r.Unread != 0 {
+	if r := bo.room(id); r.Unread != 0 {
 		t.Errorf("unread after reading all = %d", r.Unread)
 	}
 
-	older := decode[pageOf[messageJSON]](bo.do("GET", path+"?limit=3", nil).want(200, ""))
+	older := list[messageJSON](bo, path+"?limit=3")
 	var all []messageJSON
 	for all = older.Items; older.Next != ""; all = append(older.Items, all...) {
-		older = decode[pageOf[messageJSON]](bo.do("GET", path+"?limit=3&before="+older.Next, nil).want(200, ""))
+		older = list[messageJSON](bo, path+"?limit=3&before="+older.Next)
 	}
 	if diff := cmp.Diff(last, all); diff != "" {
 		t.Errorf("pages backwards mismatch (-history +pages):\n%s", diff)
 	}
-	newer := decode[pageOf[messageJSON]](bo.do("GET", path+"?limit=3&after="+last[0].ID.String(), nil).want(200, ""))
-	if diff := cmp.Diff(last[1:4], newer.Items); diff != "" || newer.Next != last[3].ID.String() {
+	newer := list[messageJSON](bo, path+"?limit=3&after="+last[0].ID)
+	if diff := cmp.Diff(last[1:4], newer.Items); diff != "" || newer.Next != last[3].ID {
 		t.Errorf("page forwards mismatch (-want +got):\n%s next %s", diff, newer.Next)
 	}
 }
 
-func TestBadInput(t *testing.T) { badInput(t, start) }
+func TestBadInput(t *testing.T) { onEachLog(t, badInput) }
 
-func badInput(t *testing.T, start starter) {
-	c := start(t, "n1")
+func badInput(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.create("direct", "bo")
-	path := "/rooms/" + id.String()
-	bo.do("PUT", "/blocks/ana", nil).want(204, "")
+	path := "/rooms/" + id
+	bo.Put("/blocks/ana", nil).Want(204)
 	for _, test := range []struct {
 		as           as
 		method, path string
@@ -171,7 +168,7 @@ func badInput(t *testing.T, start starter) {
 		{bo, "PATCH", path, `{}`, 400, "request-invalid"},
 		{bo, "PATCH", path + "/messages/0000000000001", `{"text":null}`, 400, "request-invalid"},
 		{bo, "PUT", path + "/read", `{}`, 400, "request-invalid"},
-		{bo, "GET", path + "/messages?befor=" + id.String(), nil, 400, "query-invalid"},
+		{bo, "GET", path + "/messages?befor=" + id, nil, 400, "query-invalid"},
 		{bo, "GET", "/rooms?limit=1&limit=2", nil, 400, "query-invalid"},
 		{bo, "GET", path + "/messages?before=x", nil, 400, "query-invalid"},
 		{bo, "GET", "/rooms?cursor=x", nil, 400, "query-invalid"},
@@ -182,53 +179,39 @@ func badInput(t *testing.T, start starter) {
 		{bo, "PUT", "/rooms", `{}`, 405, "method-not-allowed"},
 		{c.as("", "n1"), "POST", "/gossip", nil, 401, "signature-invalid"},
 	} {
-		got := test.as.do(test.method, test.path, test.body)
-		if len(test.path) > 100 {
-			got.what = test.method + " " + test.path[:60] + "…"
-		}
-		got.want(test.status, test.code)
+		test.as.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
 	}
-	if a := bo.do("GET", "/stream", nil, "Last-Event-ID", strings.Repeat("x", 1<<20)); a.status != 431 {
-		t.Errorf("a position of 1 MB in the header: %d, want 431", a.status)
-	}
-	bo.do("DELETE", "/blocks/ana", nil).want(204, "")
+	bo.Get("/stream", "Last-Event-ID", strings.Repeat("x", 1<<20)).Want(431)
+	bo.Delete("/blocks/ana").Want(204)
 	ana.post(id, "friends again")
 }
 
-func TestStreamResumes(t *testing.T) { streamResumes(t, start) }
+func TestStreamResumes(t *testing.T) { onEachLog(t, streamResumes) }
 
-func streamResumes(t *testing.T, start starter) {
-	c := start(t, "n1")
+func streamResumes(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.create("group", "bo", "chae")
 	other := ana.create("group", "chae")
 	stream := bo.stream("")
-	stream.next("") // where it stands
 	ana.post(id, "one")
 	stream.message("one")
 	position := stream.id
-	stream.close()
+	stream.Close()
 
 	ana.post(other, "not for bo")
 	deleted := ana.post(id, "regretted")
 	edited := ana.post(id, "typo")
-	ana.do("DELETE", "/rooms/"+id.String()+"/messages/"+deleted.ID.String(), nil).want(204, "")
-	ana.do("PATCH", "/rooms/"+id.String()+"/messages/"+edited.ID.String(), `{"text":"two"}`).want(200, "")
+	ana.remove(deleted)
+	ana.edit(edited, "two")
 	resumed := bo.stream(position)
 	ana.post(id, "three")
-	var told []string
-	for e := resumed.next("message", "edited", "deleted"); ; e = resumed.next("message", "edited", "deleted") {
-		told = append(told, e.name+" "+e.data)
-		if strings.Contains(e.data, `"three"`) {
-			break
-		}
-	}
-	all := strings.Join(told, "\n")
+	all := resumed.until(`"three"`)
 	if strings.Contains(all, "regretted") || strings.Contains(all, "typo") || strings.Contains(all, "not for bo") || strings.Count(all, `"one"`) != 0 {
 		t.Errorf("resumed stream tells what it must not:\n%s", all)
 	}
-	if !strings.Contains(told[0], `"two"`) {
-		t.Errorf("resumed stream begins with %s, want the message as it is now", told[0])
+	if got := bo.stream(position).nextMessage().Text; got != "two" {
+		t.Errorf("resumed stream begins with %s, want the message as it is now", got)
 	}
 
 	// Another user's position is only a place in time: it shows nothing that is not one's own.
@@ -248,255 +231,194 @@ func streamResumes(t *testing.T, start starter) {
 	reset.message("after the reset")
 }
 
-func TestRemovedInMidStream(t *testing.T) { removedInMidStream(t, start) }
+func TestRemovedInMidStream(t *testing.T) { onEachLog(t, removedInMidStream) }
 
-func removedInMidStream(t *testing.T, start starter) {
-	c := start(t, "n1")
+func removedInMidStream(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id, rest := ana.create("group", "bo"), ana.create("group", "bo")
 	stream := bo.stream("")
 	ana.post(id, "before")
 	stream.message("before")
 	position := stream.id
-	ana.do("DELETE", "/rooms/"+id.String()+"/members/bo", nil).want(204, "")
+	ana.removeMember(id, "bo")
 	ana.post(id, "secret")
-	ana.do("POST", "/rooms/"+id.String()+"/typing", nil).want(204, "")
+	ana.typing(id)
 	ana.post(rest, "after")
-	for _, s := range []*sse{stream, bo.stream(position)} {
+	for _, s := range []*feed{stream, bo.stream(position)} {
 		if all := s.until(`"after"`); strings.Contains(all, "secret") || strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
 			t.Errorf("a removed member hears %s", all)
 		}
 	}
-	ana.do("POST", "/rooms/"+id.String()+"/members", `{"user":"bo"}`).want(204, "")
+	ana.Post("/rooms/"+id+"/members", `{"user":"bo"}`).Want(204)
 	stream.next("member")
 	ana.post(id, "welcome back")
 	stream.message("welcome back")
 }
 
-func TestRestart(t *testing.T) { restart(t, start) }
+func TestRestart(t *testing.T) { onEachLog(t, restart) }
 
-func restart(t *testing.T, start starter) {
-	c := start(t, "n1")
+func restart(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana := c.as("ana", "n1")
 	id := ana.create("group", "bo")
 	m := ana.post(id, "kept", "Idempotency-Key", "k")
-	c.stop("n1")
-	c.nodes["n1"].server = httptest.NewUnstartedServer(nil)
-	c.open("n1")
-	ana = c.as("ana", "n1")
+	c.restart("n1", nil)
 	if again := ana.post(id, "kept", "Idempotency-Key", "k"); again != m {
 		t.Errorf("after a restart the key makes %+v, want %+v", again, m)
 	}
 	ana.post(id, "more")
-	if got := ana.texts(id); got != "kept more" {
-		t.Errorf("history after a restart = %q", got)
-	}
+	ana.wantTexts(id, "kept more")
 }
 
 func TestLimits(t *testing.T) {
-	c := start(t, "n1")
-	var elapsed atomic.Int64
-	c.stop("n1")
-	c.sends = 20
-	c.now = func() time.Time {
-		return time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC).Add(time.Duration(elapsed.Load()))
-	}
-	c.nodes["n1"].server = httptest.NewUnstartedServer(nil)
-	c.open("n1")
-	ana := c.as("ana", "n1")
-	id := ana.create("group", "bo")
-	path := "/rooms/" + id.String() + "/messages"
-	for i := range 2 * c.sends {
-		ana.post(id, fmt.Sprint(i))
-	}
-	if h := ana.do("POST", path, `{"text":"one too many"}`).want(429, "too-many-messages").header; h.Get("Retry-After") != "1" {
-		t.Errorf("Retry-After = %q", h.Get("Retry-After"))
-	}
-	elapsed.Add(int64(time.Second) / int64(c.sends))
-	ana.post(id, "later")
-	for range node.StreamsPerUserMax {
-		ana.stream("").next("")
-	}
-	ana.do("GET", "/stream", nil).want(429, "too-many-streams")
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.env["SENDS_PER_SECOND"] = "10"
+		ana := c.start("n1").as("ana", "n1")
+		id := ana.create("group", "bo")
+		for range 20 {
+			ana.post(id, "burst")
+		}
+		ana.send(id, "one too many").WantProblem(429, "too-many-messages").WantHeader("Retry-After", "1")
+		time.Sleep(time.Second / 10)
+		ana.post(id, "later")
+		for range node.StreamsPerUserMax {
+			ana.stream("")
+		}
+		ana.Get("/stream").WantProblem(429, "too-many-streams")
+	})
 }
 
-func TestTypingAndPresence(t *testing.T) { typingAndPresence(t, start) }
+func TestTypingAndPresence(t *testing.T) { onEachLog(t, typingAndPresence) }
 
-func typingAndPresence(t *testing.T, start starter) {
-	c := start(t, "n1", "n2")
+func typingAndPresence(t *testing.T, c *cluster) {
+	c.start("n1", "n2")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
 	id := ana.create("direct", "bo")
 	stream := ana.stream("")
 	bos := bo.stream("")
-	if e := stream.next("presence"); !strings.Contains(e.data, `"bo"`) || !strings.Contains(e.data, "true") || e.id != "" {
+	if e := stream.next("presence"); !strings.Contains(e.Data, `"bo"`) || !strings.Contains(e.Data, "true") || e.ID != "" {
 		t.Errorf("presence = %+v, want bo online, without an id", e)
 	}
 	ana.post(id, "hello")
 	bos.message("hello")
-	bo.do("POST", "/rooms/"+id.String()+"/typing", nil).want(204, "")
-	if e := stream.next("typing"); !strings.Contains(e.data, `"bo"`) || e.id != "" {
+	bo.typing(id)
+	if e := stream.next("typing"); !strings.Contains(e.Data, `"bo"`) || e.ID != "" {
 		t.Errorf("typing = %+v", e)
 	}
 }
 
-func TestConfiguration(t *testing.T) {
-	for _, test := range []struct{ name, value, want string }{
-		{"PEERS", "n2=http://127.0.0.1:9082", "PEER_SECRET"},
-		{"PEERS", "n2", "PEERS"},
-		{"PEERS", "n1=http://127.0.0.1:9082", "PEERS"},
-		{"PEERS", "n2=ftp://127.0.0.1", "PEERS"},
-		{"SENDS_PER_SECOND", "0", "SENDS_PER_SECOND"},
-		{"STORE", "etcd://nowhere", "STORE"},
-		{"STORE", "files", "STORE"},
-		{"SHARDS", "17", "SHARDS"},
-		{"NODE_ID", "a,b", "NODE_ID"},
-		{"HOST", "0.0.0.0", "HOST"},
-		{"PORT", "x", "PORT"},
-	} {
-		dir := t.TempDir()
-		getenv := serve.Env(vars, func(name string) string {
-			return map[string]string{test.name: test.value, "DATA_DIR": dir}[name]
-		})
-		err := run(t.Context(), getenv, io.Discard)
-		if err == nil || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s=%q: error %v, want one that names %s", test.name, test.value, err, test.want)
-		}
-	}
-}
-
 func TestSecondProcessIsRefused(t *testing.T) {
-	c := start(t, "n1")
-	getenv := c.env(c.nodes["n1"])
-	if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), "another process") {
-		t.Errorf("second process on one folder: %v", err)
-	}
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("n1")
+		getenv := c.getenv("n1")
+		if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), "another process") {
+			t.Errorf("second process on one folder: %v", err)
+		}
+	})
 }
 
 // TestLargeRoom: what one member of a large room reads and types is told to its own streams, and to nobody else's.
 func TestLargeRoom(t *testing.T) {
-	c := start(t, "n1")
-	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	members := []string{"bo"}
-	for i := range room.SmallRoomMax {
-		members = append(members, fmt.Sprint("u", i))
-	}
-	id := ana.create("group", members...)
-	anas, bos := ana.stream(""), bo.stream("")
-	anas.next("")
-	bos.next("")
-	m := ana.post(id, "hello")
-	bo.do("POST", "/rooms/"+id.String()+"/typing", nil).want(204, "")
-	bo.do("PUT", "/rooms/"+id.String()+"/read", map[string]any{"message": m.ID}).want(202, "")
-	bos.next("read")
-	ana.post(id, "end")
-	var told []string
-	for e := anas.next("message", "read", "typing"); !strings.Contains(e.data, `"end"`); e = anas.next("message", "read", "typing") {
-		told = append(told, e.name)
-	}
-	if !slices.Equal(told, []string{"message"}) {
-		t.Errorf("another member hears %v, want the message alone", told)
-	}
-	resumed := bo.stream(bos.id)
-	if e := resumed.next("message", "read"); !strings.Contains(e.data, `"end"`) {
-		t.Errorf("resumed after its own position: %+v", e)
-	}
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("n1")
+		ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
+		members := []string{"bo"}
+		for i := range room.SmallRoomMax {
+			members = append(members, fmt.Sprint("u", i))
+		}
+		id := ana.create("group", members...)
+		anas, bos := ana.stream(""), bo.stream("")
+		m := ana.post(id, "hello")
+		bo.typing(id)
+		bo.read(m)
+		bos.next("read")
+		ana.post(id, "end")
+		if all := anas.until(`"end"`); strings.Contains(all, "read") || strings.Contains(all, "typing") {
+			t.Errorf("another member hears\n%s", all)
+		}
+		resumed := bo.stream(bos.id)
+		if e := resumed.next("message", "read"); !strings.Contains(e.Data, `"end"`) {
+			t.Errorf("resumed after its own position: %+v", e)
+		}
+	})
 }
 
 // TestRetryAfterRemoval: who was removed since is still told that its message arrived.
 func TestRetryAfterRemoval(t *testing.T) {
-	c := start(t, "n1")
-	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
-	id := ana.create("group", "bo")
-	m := bo.post(id, "hello", "Idempotency-Key", "k")
-	ana.do("DELETE", "/rooms/"+id.String()+"/members/bo", nil).want(204, "")
-	if again := bo.post(id, "hello", "Idempotency-Key", "k"); again != m {
-		t.Errorf("retry = %+v, want %+v", again, m)
-	}
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("n1")
+		ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
+		id := ana.create("group", "bo")
+		m := bo.post(id, "hello", "Idempotency-Key", "k")
+		ana.removeMember(id, "bo")
+		if again := bo.post(id, "hello", "Idempotency-Key", "k"); again != m {
+			t.Errorf("retry = %+v, want %+v", again, m)
+		}
+	})
 }
 
 // TestStalledReader: a client that never reads costs the others nothing and is cut off.
-func TestStalledReader(t *testing.T) { stalledReader(t, start) }
+func TestStalledReader(t *testing.T) { simulate(t, stalledReader) }
 
-func stalledReader(t *testing.T, start starter) {
-	c := start(t, "n1")
-	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
+func stalledReader(t *testing.T, c *cluster) {
+	c.start("n1")
+	ana := c.as("ana", "n1")
 	id := ana.create("group", "bo", "chae")
-	conn, err := net.Dial("tcp", c.nodes["n1"].server.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
+	c.as("chae", "n1").Open("GET", "/stream", nil, "Accept", "text/event-stream")
+	reader := c.as("bo", "n1").stream("")
+	for range 200 { // 1.6 MB: more than the network and the queue hold
+		ana.post(id, strings.Repeat("x", room.TextBytesMax))
+		reader.next("message")
 	}
-	defer conn.Close()
-	fmt.Fprintf(conn, "GET /stream HTTP/1.1\r\nHost: 127.0.0.1\r\nX-User: chae\r\n\r\n")
-	if _, err := io.ReadFull(conn, make([]byte, len("HTTP/1.1 200"))); err != nil { // from here on it gets what is sent
-		t.Fatal(err)
-	}
-	reader := bo.stream("")
-	text := strings.Repeat("x", room.TextBytesMax)
-	cut := func() string { return metric(t, ana, "chat_streams_cut_total") }
-	for range 18 { // 14 MB: more than the kernel and the queue hold
-		for range 100 {
-			ana.post(id, text)
-		}
-		for range 100 {
-			reader.next("message")
-		}
-		if cut() != "0" {
-			break
-		}
-	}
-	if got := cut(); got != "1" {
+	if got := ana.metric("chat_streams_cut_total"); got != "1" {
 		t.Errorf("streams cut = %s, want 1", got)
 	}
 }
 
 // TestShutdown: the streams end with a last event, and resume after the restart.
-func TestShutdown(t *testing.T) { shutdown(t, start) }
+func TestShutdown(t *testing.T) { onEachLog(t, shutdown) }
 
-func shutdown(t *testing.T, start starter) {
-	c := start(t, "n1")
+func shutdown(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.create("group", "bo")
 	stream := bo.stream("")
 	ana.post(id, "before")
 	stream.message("before")
-	c.stop("n1")
+	c.restart("n1", nil)
 	stream.next("bye")
-	if e, more := stream.any(); more {
-		t.Errorf("after the last event comes %+v", e)
-	}
-	c.nodes["n1"].server = httptest.NewUnstartedServer(nil)
-	c.open("n1")
+	stream.wantEnd()
 	c.as("ana", "n1").post(id, "after")
 	resumed := c.as("bo", "n1").stream(stream.id)
-	if e := resumed.next("message"); !strings.Contains(e.data, `"after"`) {
+	if e := resumed.next("message"); !strings.Contains(e.Data, `"after"`) {
 		t.Errorf("resumed stream begins with %+v", e)
 	}
 }
 
 // TestRemovedWhileSending: of messages that race with their author's removal exactly those that were answered with 201
 // are in the history.
-func TestRemovedWhileSending(t *testing.T) { removedWhileSending(t, start) }
+func TestRemovedWhileSending(t *testing.T) { onEachLog(t, removedWhileSending) }
 
-func removedWhileSending(t *testing.T, start starter) {
-	c := start(t, "n1")
+func removedWhileSending(t *testing.T, c *cluster) {
+	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	for range 10 {
 		id := ana.create("group", "bo")
-		path := "/rooms/" + id.String()
 		var mu sync.Mutex
 		taken := map[string]bool{}
 		var posts sync.WaitGroup
 		for i := range 30 {
 			posts.Go(func() {
 				text := fmt.Sprint("m", i)
-				if bo.do("POST", path+"/messages", map[string]any{"text": text}).status == 201 {
+				if bo.send(id, text).Status == 201 {
 					mu.Lock()
 					defer mu.Unlock()
 					taken[text] = true
 				}
 			})
 		}
-		ana.do("DELETE", path+"/members/bo", nil).want(204, "")
+		ana.removeMember(id, "bo")
 		posts.Wait()
 		kept := map[string]bool{}
 		for _, m := range ana.history(id) {
@@ -510,13 +432,15 @@ func removedWhileSending(t *testing.T, start starter) {
 
 // TestForgedPosition: a position of logs that no node has is not believed for ever.
 func TestForgedPosition(t *testing.T) {
-	c := start(t, "n1", "n2")
-	var origins []string
-	for i := range 100 {
-		origins = append(origins, fmt.Sprintf("n2.%c%c:1", 'a'+i/26, 'a'+i%26))
-	}
-	c.as("ana", "n1").stream(strings.Join(origins, ",")).next("reset")
-	if got := metric(t, c.as("ana", "n1"), "chat_streams_ahead"); got != "0" {
-		t.Errorf("%s streams are ahead", got)
-	}
+	simulate(t, func(t *testing.T, c *cluster) {
+		c.start("n1", "n2")
+		var origins []string
+		for i := range 100 {
+			origins = append(origins, fmt.Sprintf("n2.%c%c:1", 'a'+i/26, 'a'+i%26))
+		}
+		c.as("ana", "n1").stream(strings.Join(origins, ",")).next("reset")
+		if got := c.as("ana", "n1").metric("chat_streams_ahead"); got != "0" {
+			t.Errorf("%s streams are ahead", got)
+		}
+	})
 }

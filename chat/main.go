@@ -4,35 +4,20 @@
 // to each other. With STORE=etcd://… rooms are spread over logs that all share: every reader on every process sees one
 // order, and a process that cannot reach etcd takes no writes. A client can go on with any where it left another.
 //
-//	PORT              8082         port to listen on
-//	DATA_DIR          data/chat    folder of the log, or of this process's copy of the shared logs
-//	STORE             file         file, or etcd://host:port,host:port[/prefix]; -h says how with users and TLS
-//	SHARDS            4            how many logs are shared, 1 to 16; fixed by the first process that uses them
-//	NODE_ID           n1           this node's name; never given to another node, nor changed
-//	PEERS                          the other nodes: n2=http://127.0.0.1:9082,n3=…; of shared logs only to be quick
-//	PEER_SECRET                    shared by all nodes, at least 16 bytes; needed with PEERS, and to take each other's tickets
-//	SENDS_PER_SECOND  20           messages one user may send, and as many other changes, for ever; twice that at once
-//	STRANGERS_PER_DAY 2000         strangers to whom one user may write, or whom it may bring into a group; 0: any number
-//	MESSAGE_RETENTION              how long messages are shown, by kind of room: direct=2y,group=90d; for ever if it says nothing; on all nodes alike
-//	NOTIFY_AFTER      15s          how long a message is unseen before people who are away are told of it
-//	PUSH_CONTACT                   your contact for push services, as a mailto: or https: URL; some reject the default
-//	WEBHOOKS_PRIVATE  false        whether webhooks and push services may be at private addresses, and without TLS
-//
-// and what every service has. To read on: api has the routes, node is one running process, room says what everything means, and stream
-// serves thousands of event streams.
+// Run chat -h for the settings. To read the code, start with run below. Package api has the routes, node
+// is one running process, room is the state machine, stream serves the event streams, and notify sends
+// push notifications and webhooks.
 package main
 
 import (
 	"context"
 	"embed"
 	"errors"
-	"fmt"
 	"io"
-	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"strconv"
+	"slices"
 	"time"
 
 	"dongne/chat/api"
@@ -40,9 +25,11 @@ import (
 	"dongne/chat/notify"
 	"dongne/chat/room"
 	"dongne/internal/backup"
+	"dongne/internal/peer"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
+	"dongne/internal/webpush"
 )
 
 //go:embed openapi.yaml
@@ -62,88 +49,143 @@ var client []byte
 //go:embed worker.js
 var worker []byte
 
-var vars = append(append(serve.Common("chat", 8082), store.Vars...),
-	serve.Var{Name: "SHARDS", Default: "4", Help: "how many logs are shared, 1 to 16; fixed by the first process that uses them"},
-	serve.Var{Name: "NODE_ID", Default: "n1", Help: "this node's name; never given to another node, nor changed"},
-	serve.Var{Name: "PEERS", Help: "the other nodes: n2=http://127.0.0.1:9082,n3=…; of shared logs only to be quick"},
-	serve.Var{Name: "PEER_SECRET", Help: "shared by all nodes, at least 16 bytes; needed with PEERS, and to take each other's tickets", Secret: true},
-	serve.Var{Name: "SENDS_PER_SECOND", Default: "20", Help: "messages one user may send, and as many other changes, for ever; twice that at once"},
-	serve.Var{Name: "STRANGERS_PER_DAY", Default: "2000", Help: "strangers to whom one user may write, or whom it may bring into a group; 0: any number"},
-	serve.Var{Name: "MESSAGE_RETENTION", Help: "how long messages are shown, by kind of room: direct=2y,group=90d; for ever if it says nothing; on all nodes alike"},
-	serve.Var{Name: "NOTIFY_AFTER", Default: "15s", Help: "how long a message is unseen before people who are away are told of it"},
-	serve.Var{Name: "PUSH_CONTACT", Default: "mailto:webmaster@localhost", Help: "your contact for push services, as a mailto: or https: URL; some reject the default"},
-	serve.Var{Name: "WEBHOOKS_PRIVATE", Default: "false", Help: "whether webhooks and push services may be at private addresses, and without TLS"},
-)
+var vars = slices.Concat(serve.Common("chat", 8082), store.Vars, []serve.Var{
+	{Name: "SHARDS", Default: "4",
+		Help: "how many logs are shared, 1 to 16; fixed by the first process that uses them"},
+	{Name: "NODE_ID", Default: "n1",
+		Help: "this node's name; never given to another node, nor changed"},
+	{Name: "PEERS",
+		Help: "the other nodes: n2=http://127.0.0.1:9082,n3=…; of shared logs only to be quick"},
+	{Name: "PEER_SECRET",
+		Help: "shared by all nodes, at least 16 bytes; needed with PEERS, and to take each other's tickets", Secret: true},
+	{Name: "SENDS_PER_SECOND", Default: "20",
+		Help: "messages one user may send, and as many other changes, for ever; twice that at once"},
+	{Name: "STRANGERS_PER_DAY", Default: "2000",
+		Help: "strangers to whom one user may write, or whom it may bring into a group; 0: any number"},
+	{Name: "MESSAGE_RETENTION",
+		Help: "how long messages are shown, by kind of room: direct=2y,group=90d; for ever if it says nothing; on all nodes alike"},
+	{Name: "NOTIFY_AFTER", Default: "15s",
+		Help: "how long a message is unseen before people who are away are told of it"},
+	{Name: "PUSH_CONTACT", Default: "mailto:webmaster@localhost",
+		Help: "your contact for push services, as a mailto: or https: URL; some reject the default"},
+	{Name: "WEBHOOKS_PRIVATE", Default: "false",
+		Help: "whether webhooks and push services may be at private addresses, and without TLS"},
+})
 
 func main() {
-	node.Commands(serve.Env(vars, os.Getenv)).Main()
-	backup.MainWithCounter("chat", vars, node.NewCounter())
-	serve.Main("chat: rooms, history, one resumable stream for each user\n\n"+node.Help+"\n"+backup.Help, vars, run)
+	serve.Program{
+		About: "chat: rooms, history, one resumable stream for each user\n\n" +
+			node.CommandHelp + "\n" + backup.Help,
+		Vars: vars,
+		Run:  run,
+		Commands: []serve.Command{
+			node.Command(serve.Env(vars, os.Getenv)),
+			backup.Command("chat", vars, node.NewCounter()),
+		},
+	}.Main()
 }
 
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
-	config, err := configure(getenv, stdout)
+	config, err := readConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
-	n, err := node.Open(ctx, config)
+	c, err := open(ctx, config)
 	if err != nil {
 		return err
 	}
-	notifier, err := openNotifier(ctx, getenv, config, n)
+	err = serve.Run(ctx, getenv, stdout, c.service())
+	return errors.Join(err, c.close())
+}
+
+type config struct {
+	node   node.Config
+	notify notify.Config
+}
+
+func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
+	env := serve.NewSettings(getenv)
+	name := env.String("NODE_ID")
+	peers, err := peer.Parse(env.String("PEERS"), name)
+	env.Check("PEERS", err)
+	env.Check("PUSH_CONTACT", webpush.CheckContact(env.String("PUSH_CONTACT")))
+	c := config{
+		node.Config{
+			Name:            name,
+			Peers:           peers,
+			Secret:          []byte(env.String("PEER_SECRET")),
+			Dir:             env.String("DATA_DIR"),
+			Store:           store.Read(env),
+			Shards:          env.Int("SHARDS", 1, node.ShardsMax),
+			SendsPerSecond:  env.Int("SENDS_PER_SECOND", 1, 1_000_000),
+			StrangersPerDay: env.Int("STRANGERS_PER_DAY", 0, 1_000_000),
+			Retention:       serve.Parse(env, "MESSAGE_RETENTION", room.ParseRetention),
+			Logger:          env.Logger(stdout),
+			Now:             serve.Now,
+			Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+			Client:          &http.Client{},
+		},
+		notify.Config{
+			Contact:      env.String("PUSH_CONTACT"),
+			After:        serve.Parse(env, "NOTIFY_AFTER", time.ParseDuration),
+			AllowPrivate: env.Bool("WEBHOOKS_PRIVATE"),
+			Sessions:     env.Sessions(),
+		},
+	}
+	return c, env.Err()
+}
+
+// chat is what a running process has open.
+type chat struct {
+	node     *node.Node
+	tickets  *api.Tickets
+	notifier *notify.Notifier // nil if another node sends the notifications
+}
+
+func open(ctx context.Context, config config) (*chat, error) {
+	n, err := node.Open(ctx, config.node)
 	if err != nil {
-		return errors.Join(err, n.Close())
-	}
-	err = serve.Run(ctx, getenv, stdout, service(n, api.New(config.Secret, config.Now), notifier))
-	if notifier != nil {
-		err = errors.Join(err, notifier.Close())
-	}
-	return errors.Join(err, n.Close())
-}
-
-// openNotifier begins to tell people of messages that they have not seen; nil where another node does that.
-func openNotifier(ctx context.Context, getenv func(string) string, config node.Config, n *node.Node) (*notify.Notifier, error) {
-	after, err1 := time.ParseDuration(getenv("NOTIFY_AFTER"))
-	private, err2 := strconv.ParseBool(getenv("WEBHOOKS_PRIVATE"))
-	s, err3 := store.Open(store.Where(getenv), config.Dir, "chat")
-	sessions, err4 := serve.Sessions(getenv)
-	if err := errors.Join(err1, err2, err3, err4); err != nil || n.Teller() != "" {
 		return nil, err
 	}
-	if err := s.Await(ctx, config.Logger); err != nil {
-		return nil, err
+	c := &chat{node: n, tickets: api.NewTickets(config.node.Secret, config.node.Now)}
+	if n.Teller() != "" {
+		return c, nil
 	}
-	return notify.OpenIn(ctx, s, notify.Config{Chat: n, Name: config.Name, Contact: getenv("PUSH_CONTACT"), After: after, AllowPrivate: private,
-		Sessions: sessions, Now: config.Now, Logger: config.Logger})
+	c.notifier, err = n.OpenNotifier(ctx, config.notify)
+	if err != nil {
+		return nil, errors.Join(err, n.Close())
+	}
+	return c, nil
 }
 
-func configure(getenv func(string) string, stdout io.Writer) (node.Config, error) {
-	peers, err1 := node.ParsePeers(getenv("PEERS"), getenv("NODE_ID"))
-	shards, err2 := serve.Int(getenv, "SHARDS", 1, node.ShardsMax)
-	sends, err3 := serve.Int(getenv, "SENDS_PER_SECOND", 1, 1_000_000)
-	strangers, err4 := serve.Int(getenv, "STRANGERS_PER_DAY", 0, 1_000_000)
-	logger, err5 := serve.NewLogger(getenv, stdout)
-	retention, err6 := room.ParseRetention(getenv("MESSAGE_RETENTION"))
-	if err6 != nil {
-		err6 = fmt.Errorf("MESSAGE_RETENTION: %w", err6)
+func (c *chat) service() serve.Service {
+	routes := api.Routes(c.node, c.tickets, c.notifier)
+	routes["GET /{$}"] = serve.PageWith(page, pageRules)
+	routes["GET /client.js"] = serve.Script(client)
+	routes["GET /worker.js"] = serve.Script(worker)
+	return serve.Service{
+		Name:     "chat",
+		OpenAPI:  openapi,
+		Routes:   routes,
+		Streams:  api.Streams,
+		Quiet:    api.Quiet,
+		Refusals: api.Refusals,
+		Metrics:  c.writeMetrics,
+		Ready:    c.node.Ready,
+		Lost:     c.node.Lost,
 	}
-	return node.Config{
-		Name: getenv("NODE_ID"), Peers: peers, Secret: []byte(getenv("PEER_SECRET")), SendsPerSecond: sends,
-		StrangersPerDay: strangers, Retention: retention,
-		Dir: getenv("DATA_DIR"), Store: store.Where(getenv), Shards: shards,
-		Now: serve.Now, Rand: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), Client: &http.Client{}, Logger: logger,
-	}, errors.Join(err1, err2, err3, err4, err5, err6)
 }
 
-func service(n *node.Node, tickets *api.Issuer, notifier *notify.Notifier) serve.Service {
-	routes := api.Routes(n, tickets, serve.PageWith(page, pageRules), serve.Script(client))
-	maps.Copy(routes, api.Notify(n, notifier, serve.Script(worker)))
-	metrics := func(w io.Writer) {
-		n.Metrics(w)
-		if notifier != nil {
-			notifier.Metrics(w)
-		}
+func (c *chat) writeMetrics(w io.Writer) {
+	c.node.Metrics(w)
+	if c.notifier != nil {
+		c.notifier.Metrics(w)
 	}
-	return serve.Service{Name: "chat", OpenAPI: openapi, Routes: routes, Streams: api.Streams, Quiet: api.Quiet,
-		Refusals: api.Refusals, Metrics: metrics, Ready: n.Ready, Lost: n.Lost}
+}
+
+func (c *chat) close() error {
+	if c.notifier == nil {
+		return c.node.Close()
+	}
+	return errors.Join(c.notifier.Close(), c.node.Close())
 }

@@ -5,9 +5,12 @@ package api
 import (
 	"io"
 	"net/http"
+	"net/url"
 
 	"dongne/chat/node"
+	"dongne/chat/notify"
 	"dongne/chat/room"
+	"dongne/internal/peer"
 	"dongne/internal/serve"
 )
 
@@ -20,31 +23,29 @@ var (
 )
 
 type handlers struct {
-	node    *node.Node
-	tickets *Issuer
+	node     *node.Node
+	tickets  *Tickets
+	notifier *notify.Notifier
 }
 
-// Routes are the handlers of everything; page is a small client, and script the module that it and other pages use.
-func Routes(n *node.Node, tickets *Issuer, page, script serve.Handler) map[string]serve.Handler {
-	h := handlers{n, tickets}
+// Routes returns the handlers of the API. notifier is nil if another node sends the notifications.
+func Routes(n *node.Node, tickets *Tickets, notifier *notify.Notifier) map[string]serve.Handler {
+	h := handlers{n, tickets, notifier}
 	routes := map[string]serve.Handler{
-		"GET /{$}":       page,
-		"GET /client.js": script,
-
 		"POST /rooms":                         h.createRoom,
 		"GET /rooms":                          h.rooms,
 		"GET /rooms/{room}":                   h.room,
 		"PATCH /rooms/{room}":                 h.renameRoom,
-		"POST /rooms/{room}/accept":           h.accept,
-		"PUT /rooms/{room}/settings":          h.configure,
-		"POST /rooms/{room}/members":          h.addMember,
-		"DELETE /rooms/{room}/members/{user}": h.removeMember,
+		"POST /rooms/{room}/accept":           h.change(room.Accepted, nil),
+		"PUT /rooms/{room}/settings":          h.change(room.Configured, settingsBody),
+		"POST /rooms/{room}/members":          h.change(room.Joined, memberBody),
+		"DELETE /rooms/{room}/members/{user}": h.change(room.Left, nil),
 
 		"POST /rooms/{room}/messages":             h.postMessage,
 		"GET /rooms/{room}/messages":              h.messages,
 		"GET /rooms/{room}/messages/{message}":    h.message,
 		"PATCH /rooms/{room}/messages/{message}":  h.editMessage,
-		"DELETE /rooms/{room}/messages/{message}": h.deleteMessage,
+		"DELETE /rooms/{room}/messages/{message}": h.change(room.Deleted, nil),
 		"PUT /rooms/{room}/read":                  h.read,
 		"POST /rooms/{room}/typing":               h.typing,
 
@@ -52,16 +53,19 @@ func Routes(n *node.Node, tickets *Issuer, page, script serve.Handler) map[strin
 		"GET /export":   h.export,
 
 		"DELETE /users/{user}/messages": h.deleteAll,
-		"PUT /users/{user}/silence":     serve.Scoped(serve.AdminScope, h.silence),
-		"DELETE /users/{user}/silence":  serve.Scoped(serve.AdminScope, h.liftSilence),
+		"PUT /users/{user}/silence":     serve.Scoped(serve.AdminScope, h.change(room.Silenced, silenceBody)),
+		"DELETE /users/{user}/silence":  serve.Scoped(serve.AdminScope, h.change(room.Silenced, nil)),
 
 		"GET /blocks":           h.blocks,
-		"PUT /blocks/{user}":    h.block,
-		"DELETE /blocks/{user}": h.unblock,
+		"PUT /blocks/{user}":    h.change(room.Blocked, nil),
+		"DELETE /blocks/{user}": h.change(room.Unblocked, nil),
 
 		"GET /stream":          h.stream,
 		"POST /stream/tickets": h.issueTicket,
 		"POST /gossip":         h.gossip,
+	}
+	for pattern, handle := range h.notifyRoutes() {
+		routes[pattern] = h.forwarded(handle)
 	}
 	for pattern, handle := range routes {
 		routes[pattern] = explained(handle)
@@ -71,7 +75,7 @@ func Routes(n *node.Node, tickets *Issuer, page, script serve.Handler) map[strin
 
 // gossip takes what another node says.
 func (h handlers) gossip(w http.ResponseWriter, r *http.Request) error {
-	serve.LimitBody(r, node.MessageBytesMax)
+	serve.LimitBody(r, peer.MessageBytesMax)
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return err
@@ -113,6 +117,45 @@ func (h handlers) write(w http.ResponseWriter, r *http.Request, kind room.Kind, 
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
 	return f, answer, err
+}
+
+// change returns the handler of a request whose response has no body. newBody is nil if the request
+// has none either.
+func (h handlers) change(kind room.Kind, newBody func() room.Body) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var body room.Body
+		if newBody != nil {
+			body = newBody()
+		}
+		_, _, err := h.write(w, r, kind, body)
+		return noContent(w, err)
+	}
+}
+
+func settingsBody() room.Body { return new(room.SettingsBody) }
+func memberBody() room.Body   { return new(room.MemberBody) }
+func silenceBody() room.Body  { return new(room.SilenceBody) }
+
+// listRequest is a request for one page of a list.
+type listRequest struct {
+	url.Values
+	user  string
+	room  room.ID // 0 if the path names none
+	limit int
+}
+
+// readList validates a request for a list that has these query parameters.
+func readList(r *http.Request, parameters ...string) (q listRequest, err error) {
+	q.user, q.room, err = caller(r)
+	if err != nil {
+		return q, err
+	}
+	q.Values, err = serve.Parameters(r, parameters)
+	if err != nil {
+		return q, err
+	}
+	q.limit, err = serve.Limit(r, pageSize, pageSizeMax)
+	return q, err
 }
 
 // caller is the user who asks, and the room that the path names, if it names one.

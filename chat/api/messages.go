@@ -49,29 +49,21 @@ func (h handlers) postMessage(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (h handlers) messages(w http.ResponseWriter, r *http.Request) error {
-	user, id, err := caller(r)
+	q, err := readList(r, "limit", "before", "after", "since")
 	if err != nil {
 		return err
 	}
-	query, err := serve.Parameters(r, []string{"limit", "before", "after", "since"})
-	if err != nil {
-		return err
-	}
-	limit, err := serve.Limit(r, pageSize, pageSizeMax)
-	if err != nil {
-		return err
-	}
-	if since := query.Get("since"); since != "" {
-		if query.Has("before") || query.Has("after") {
+	if since := q.Get("since"); since != "" {
+		if q.Has("before") || q.Has("after") {
 			return serve.Invalid("since", "it does not go with before or after")
 		}
-		news, err := h.node.Since(r.Context(), id, user, since, limit)
+		news, err := h.node.Since(r.Context(), q.room, q.user, since, q.limit)
 		if err != nil {
 			return err
 		}
 		return serve.JSON(w, http.StatusOK, news)
 	}
-	messages, next, err := h.node.History(id, user, query.Get("before"), query.Get("after"), limit)
+	messages, next, err := h.node.History(q.room, q.user, q.Get("before"), q.Get("after"), q.limit)
 	if err != nil {
 		return err
 	}
@@ -96,19 +88,11 @@ func (h handlers) message(w http.ResponseWriter, r *http.Request) error {
 
 // search finds messages by their words, in all rooms of the caller.
 func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
-	user, err := serve.User(r)
+	q, err := readList(r, "q", "limit", "cursor")
 	if err != nil {
 		return err
 	}
-	query, err := serve.Parameters(r, []string{"q", "limit", "cursor"})
-	if err != nil {
-		return err
-	}
-	limit, err := serve.Limit(r, pageSize, pageSizeMax)
-	if err != nil {
-		return err
-	}
-	found, next, err := h.node.Search(r.Context(), user, query.Get("q"), query.Get("cursor"), limit)
+	found, next, err := h.node.Search(r.Context(), q.user, q.Get("q"), q.Get("cursor"), q.limit)
 	if err != nil {
 		return err
 	}
@@ -125,11 +109,6 @@ func (h handlers) editMessage(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return serve.JSON(w, http.StatusOK, edited)
-}
-
-func (h handlers) deleteMessage(w http.ResponseWriter, r *http.Request) error {
-	_, _, err := h.write(w, r, room.Deleted, nil)
-	return noContent(w, err)
 }
 
 // deleteAll deletes what the caller wrote in any room, or another user whom an administrator names.

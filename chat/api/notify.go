@@ -6,23 +6,19 @@ import (
 	"net/url"
 	"time"
 
-	"dongne/chat/node"
-	"dongne/chat/notify"
 	"dongne/internal/outbox"
 	"dongne/internal/serve"
 	"dongne/internal/webpush"
 )
 
-// Notify are the routes of who is told of messages that he has not seen. The notifier is nil where another node tells; worker is the script that
-// shows what the page's browser is told.
-func Notify(n *node.Node, notifier *notify.Notifier, worker serve.Handler) map[string]serve.Handler {
-	h := notifying{notifier}
+// notifyRoutes returns the routes of push subscriptions and webhooks.
+func (h handlers) notifyRoutes() map[string]serve.Handler {
 	routes := map[string]serve.Handler{
 		"GET /push/key":                             h.key,
 		"POST /push/subscriptions":                  h.subscribe,
 		"DELETE /push/subscriptions/{subscription}": h.unsubscribe,
 	}
-	for pattern, handle := range outbox.Routes(notifier.Webhooks) {
+	for pattern, handle := range outbox.Routes(h.notifier.Webhooks) {
 		routes[pattern] = func(w http.ResponseWriter, r *http.Request) error {
 			caller, err := serve.Scope(r, serve.AdminScope) // they hear of everybody's messages
 			if err != nil {
@@ -35,21 +31,18 @@ func Notify(n *node.Node, notifier *notify.Notifier, worker serve.Handler) map[s
 			return handle(w, r, caller.User, key)
 		}
 	}
-	for pattern, handle := range routes {
-		routes[pattern] = explained(forwarded(n, handle))
-	}
-	routes["GET /worker.js"] = explained(worker)
 	return routes
 }
 
 // forwarded has another node answer, if that is the one that tells.
-func forwarded(n *node.Node, handle serve.Handler) serve.Handler {
+func (h handlers) forwarded(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) (err error) {
-		to, err := url.Parse(n.Teller())
+		to, err := url.Parse(h.node.Teller())
 		if err != nil || to.Host == "" {
 			return handle(w, r)
 		}
 		proxy := httputil.ReverseProxy{
+			Transport: h.node.Transport(),
 			Rewrite: func(p *httputil.ProxyRequest) {
 				p.SetURL(to)
 				p.Out.Header.Del("Origin") // this node has looked at it, and the other one has another
@@ -65,18 +58,14 @@ func forwarded(n *node.Node, handle serve.Handler) serve.Handler {
 	}
 }
 
-type notifying struct{ *notify.Notifier }
-
-func (h notifying) key(w http.ResponseWriter, r *http.Request) error {
+func (h handlers) key(w http.ResponseWriter, r *http.Request) error {
 	if _, err := serve.User(r); err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusOK, struct {
-		Key string `json:"key"`
-	}{h.Key()})
+	return serve.JSON(w, http.StatusOK, map[string]string{"key": h.notifier.Key()})
 }
 
-func (h notifying) subscribe(w http.ResponseWriter, r *http.Request) error {
+func (h handlers) subscribe(w http.ResponseWriter, r *http.Request) error {
 	caller, err := serve.Caller(r)
 	if err != nil {
 		return err
@@ -92,19 +81,17 @@ func (h notifying) subscribe(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	id, err := h.Subscribe(r.Context(), caller.User, session, body.Subscription)
+	id, err := h.notifier.Subscribe(r.Context(), caller.User, session, body.Subscription)
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusCreated, struct {
-		ID string `json:"id"`
-	}{id})
+	return serve.JSON(w, http.StatusCreated, map[string]string{"id": id})
 }
 
-func (h notifying) unsubscribe(w http.ResponseWriter, r *http.Request) error {
+func (h handlers) unsubscribe(w http.ResponseWriter, r *http.Request) error {
 	user, err := serve.User(r)
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Unsubscribe(r.Context(), user, r.PathValue("subscription")))
+	return noContent(w, h.notifier.Unsubscribe(r.Context(), user, r.PathValue("subscription")))
 }

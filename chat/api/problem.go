@@ -9,8 +9,9 @@ import (
 	"dongne/chat/notify"
 	"dongne/chat/room"
 	"dongne/internal/outbox"
+	"dongne/internal/peer"
 	"dongne/internal/serve"
-	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 )
 
 // Refusals say what each refusal of the engine is over HTTP.
@@ -29,8 +30,8 @@ var Refusals = []serve.Refusal{
 	serve.Refuse(node.ErrPositionGone, http.StatusGone, "position-gone"),
 	serve.Refuse(node.ErrStreams, http.StatusTooManyRequests, "too-many-streams"),
 	serve.Refuse(node.ErrTooFast, http.StatusTooManyRequests, "too-many-messages"),
-	serve.Refuse(node.ErrSignature, http.StatusUnauthorized, "signature-invalid"),
-	serve.Refuse(node.ErrMessage, http.StatusBadRequest, "message-malformed"),
+	serve.Refuse(peer.ErrSignature, http.StatusUnauthorized, "signature-invalid"),
+	serve.Refuse(peer.ErrMessage, http.StatusBadRequest, "message-malformed"),
 	serve.Refuse(notify.ErrInvalid, http.StatusBadRequest, "request-invalid"),
 	serve.Refuse(notify.ErrUnknown, http.StatusNotFound, "subscription-unknown"),
 	serve.Refuse(notify.ErrSession, http.StatusForbidden, "not-allowed"),
@@ -43,14 +44,11 @@ var Refusals = []serve.Refusal{
 	serve.Refuse(outbox.ErrNoEvent, http.StatusNotFound, "event-unknown"),
 }
 
-// failures says what each failure of the log is over HTTP. Its own text names files and servers, and is for the log alone.
-var failures = map[error]*serve.Error{
-	node.ErrStore:         serve.Problem(503, "store-unreachable", "the store that the nodes share does not answer in time").RetryAfter(time.Second),
-	sharedlog.ErrStopped:  serve.Problem(503, "log-stopped", "this node writes no more before it is started anew").RetryAfter(time.Second),
-	sharedlog.ErrClosed:   serve.Problem(503, "closing", "this node is shutting down").RetryAfter(time.Second),
-	sharedlog.ErrBusy:     serve.Problem(503, "busy", "this node has too much to do just now").RetryAfter(time.Second),
-	sharedlog.ErrFull:     serve.Problem(507, "disk-full", "there is no space left to write to"),
-	sharedlog.ErrTooLarge: serve.Problem(413, "too-large", "the request is too large to be written"),
+var storeUnreachable = live.Failure{
+	Err:    node.ErrStore,
+	Status: http.StatusServiceUnavailable,
+	Code:   "store-unreachable",
+	Detail: "the store that the nodes share does not answer in time",
 }
 
 // explained makes a problem of a failure of the log, with what is known of the request's effect.
@@ -60,14 +58,8 @@ func explained(handle serve.Handler) serve.Handler {
 		if errors.Is(err, node.ErrStrangers) {
 			return serve.Problem(http.StatusTooManyRequests, "too-many-strangers", "%v", err).RetryAfter(time.Hour)
 		}
-		failed, ok := errors.AsType[*sharedlog.Error](err)
-		if !ok {
-			return err
-		}
-		for is, problem := range failures {
-			if errors.Is(err, is) {
-				return problem.Outcome(failed.Outcome.String()).Because(err)
-			}
+		if problem, ok := live.Problem(err, storeUnreachable); ok {
+			return problem
 		}
 		return err
 	}

@@ -9,39 +9,40 @@ import (
 )
 
 func (h handlers) createRoom(w http.ResponseWriter, r *http.Request) error {
-	f, answer, err := h.write(w, r, room.Created, &room.CreateBody{})
+	return h.writeRoom(w, r, room.Created, &room.CreateBody{})
+}
+
+func (h handlers) renameRoom(w http.ResponseWriter, r *http.Request) error {
+	return h.writeRoom(w, r, room.Renamed, &room.RenameBody{})
+}
+
+// writeRoom is write, and responds with the room as it is afterwards.
+func (h handlers) writeRoom(w http.ResponseWriter, r *http.Request, kind room.Kind, body room.Body) error {
+	f, answer, err := h.write(w, r, kind, body)
 	if err != nil {
 		return err
 	}
-	made, err := h.node.Room(answer.ID, f.By)
+	found, err := h.node.Room(answer.ID, f.By)
 	if err != nil {
 		return err
 	}
-	status := http.StatusCreated
-	if answer.NoChange { // two users have one direct room
-		status = http.StatusOK
+	status := http.StatusOK
+	if kind == room.Created && !answer.NoChange { // two users have only one direct room
+		status = http.StatusCreated
 	}
-	return serve.JSON(w, status, made)
+	return serve.JSON(w, status, found)
 }
 
 func (h handlers) rooms(w http.ResponseWriter, r *http.Request) error {
-	user, err := serve.User(r)
+	q, err := readList(r, "limit", "cursor", "request", "archived", "hidden")
 	if err != nil {
 		return err
 	}
-	query, err := serve.Parameters(r, []string{"limit", "cursor", "request", "archived", "hidden"})
+	only, err := filter(q.Values)
 	if err != nil {
 		return err
 	}
-	only, err := filter(query)
-	if err != nil {
-		return err
-	}
-	limit, err := serve.Limit(r, pageSize, pageSizeMax)
-	if err != nil {
-		return err
-	}
-	rooms, next, err := h.node.Rooms(user, only, query.Get("cursor"), limit)
+	rooms, next, err := h.node.Rooms(q.user, only, q.Get("cursor"), q.limit)
 	if err != nil {
 		return err
 	}
@@ -79,37 +80,4 @@ func (h handlers) room(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return serve.JSON(w, http.StatusOK, found)
-}
-
-func (h handlers) renameRoom(w http.ResponseWriter, r *http.Request) error {
-	f, answer, err := h.write(w, r, room.Renamed, &room.RenameBody{})
-	if err != nil {
-		return err
-	}
-	renamed, err := h.node.Room(answer.ID, f.By)
-	if err != nil {
-		return err
-	}
-	return serve.JSON(w, http.StatusOK, renamed)
-}
-
-// accept takes a stranger's request.
-func (h handlers) accept(w http.ResponseWriter, r *http.Request) error {
-	_, _, err := h.write(w, r, room.Accepted, nil)
-	return noContent(w, err)
-}
-
-func (h handlers) configure(w http.ResponseWriter, r *http.Request) error {
-	_, _, err := h.write(w, r, room.Configured, &room.SettingsBody{})
-	return noContent(w, err)
-}
-
-func (h handlers) addMember(w http.ResponseWriter, r *http.Request) error {
-	_, _, err := h.write(w, r, room.Joined, &room.MemberBody{})
-	return noContent(w, err)
-}
-
-func (h handlers) removeMember(w http.ResponseWriter, r *http.Request) error {
-	_, _, err := h.write(w, r, room.Left, nil)
-	return noContent(w, err)
 }

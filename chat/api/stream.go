@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"dongne/chat/stream"
 	"dongne/internal/serve"
+	"dongne/internal/sse"
 )
 
 // usedTicketRetry is when a browser comes back with a ticket that is used up, if its page does not open another stream.
@@ -18,7 +18,7 @@ func (h handlers) stream(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	from := cmp.Or(r.Header.Get("Last-Event-ID"), query.Get("last_event_id"))
 	if query.Has("ticket") {
-		caller, err := h.tickets.Redeem(query.Get("ticket"))
+		caller, err := h.tickets.redeem(query.Get("ticket"))
 		if err == nil {
 			err = serve.SetCaller(r, caller)
 		}
@@ -40,7 +40,7 @@ func askForTicket(w http.ResponseWriter, from string) error {
 		from = ""
 	}
 	serve.SetEventStream(w.Header())
-	_, err := w.Write(stream.AppendEvent(stream.AppendRetry(nil, usedTicketRetry), from, "ticket", []byte(`{}`)))
+	_, err := w.Write(sse.Append(sse.AppendRetry(nil, usedTicketRetry), from, "ticket", []byte(`{}`)))
 	return err
 }
 
@@ -50,7 +50,7 @@ func (h handlers) issueTicket(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	text, until := h.tickets.Issue(caller)
+	text, until := h.tickets.issue(caller)
 	w.Header().Set("Cache-Control", "no-store")
 	return serve.JSON(w, http.StatusCreated, struct {
 		Ticket string    `json:"ticket"`

@@ -1,8 +1,3 @@
-// Package ticket makes the one-time tickets by which a browser's EventSource opens a stream: it can send no token, and a token in a URL
-// would get into logs.
-//
-// A ticket is, as unpadded base64url, a random nonce of 12 bytes and what is sealed under it with AES-256-GCM: JSON that says whose it is,
-// until when it is good, and with which access token it was asked for. All nodes that share a secret have one key, and take each other's.
 package api
 
 import (
@@ -23,21 +18,26 @@ import (
 )
 
 const (
-	// Life is how long a ticket is good.
-	Life = 30 * time.Second
+	// ticketLife is how long a ticket is good.
+	ticketLife = 30 * time.Second
 
-	clockOffMax = 30 * time.Second   // of the node that made a ticket, ahead of this one
-	rememberMin = Life + clockOffMax // used tickets, so that none is taken twice
-	usedMax     = 100_000            // in rememberMin
-	secretMin   = 16                 // bytes; a shorter one could be guessed with the help of a ticket
+	clockOffMax = 30 * time.Second         // of the node that made a ticket, ahead of this one
+	rememberMin = ticketLife + clockOffMax // used tickets, so that none is taken twice
+	usedMax     = 100_000                  // in rememberMin
+	secretMin   = 16                       // bytes; a shorter one could be guessed with the help of a ticket
 	keyFor      = "dongne-chat stream ticket 1"
 )
 
-// ErrTicket: it was used, it is too old, or none of these nodes made it.
-var ErrTicket = errors.New("not a ticket, or no longer one")
+// errTicket: it was used, it is too old, or none of these nodes made it.
+var errTicket = errors.New("not a ticket, or no longer one")
 
-// An Issuer gives tickets out and takes them back. It is safe for concurrent use.
-type Issuer struct {
+// Tickets issues and redeems the one-time tickets with which a browser's EventSource opens a stream.
+// An EventSource cannot send a token in a header, and a token in a URL would end up in logs.
+//
+// A ticket is the unpadded base64url of a random 12-byte nonce and the JSON of type ticket, encrypted
+// with AES-256-GCM. Nodes that share a secret accept each other's tickets. The methods are safe for
+// concurrent use.
+type Tickets struct {
 	sealer cipher.AEAD
 	now    func() time.Time
 
@@ -49,8 +49,8 @@ type Issuer struct {
 
 type nonce [12]byte
 
-// content is what a ticket says. All but the first two is of the access token, and empty in open development mode.
-type content struct {
+// ticket is the content of a ticket. All but the first two is of the access token, and empty in open development mode.
+type ticket struct {
 	User    string    `json:"sub"`
 	Until   time.Time `json:"until"`
 	ID      string    `json:"jti,omitempty"`
@@ -58,27 +58,27 @@ type content struct {
 	Expires time.Time `json:"exp,omitzero"`
 }
 
-// New returns an Issuer whose tickets all take that have the same secret. Without one of at least 16 bytes it is alone.
-func New(secret []byte, now func() time.Time) *Issuer {
+// NewTickets derives the key from secret. If that is shorter than 16 bytes, the key is random.
+func NewTickets(secret []byte, now func() time.Time) *Tickets {
 	if len(secret) < secretMin {
 		secret = make([]byte, sha256.Size)
 		rand.Read(secret)
 	}
-	key, err1 := hkdf.Key(sha256.New, secret, nil, keyFor, 32)
-	block, err2 := aes.NewCipher(key)
-	if err := errors.Join(err1, err2); err != nil {
+	key, keyErr := hkdf.Key(sha256.New, secret, nil, keyFor, 32)
+	block, cipherErr := aes.NewCipher(key)
+	if err := errors.Join(keyErr, cipherErr); err != nil {
 		panic(fmt.Sprintf("ticket: a key of 32 bytes is none: %v", err))
 	}
 	sealer, err := cipher.NewGCMWithRandomNonce(block)
 	if err != nil {
 		panic(fmt.Sprintf("ticket: AES has no GCM: %v", err))
 	}
-	return &Issuer{sealer: sealer, now: now, used: map[nonce]struct{}{}, began: now()}
+	return &Tickets{sealer: sealer, now: now, used: map[nonce]struct{}{}, began: now()}
 }
 
-// Issue returns a ticket for the caller, and until when it is good.
-func (i *Issuer) Issue(caller serve.Identity) (text string, until time.Time) {
-	c := content{User: caller.User, Until: i.now().Add(Life).UTC().Truncate(time.Millisecond)}
+// issue returns a ticket for the caller, and until when it is good.
+func (t *Tickets) issue(caller serve.Identity) (text string, until time.Time) {
+	c := ticket{User: caller.User, Until: t.now().Add(ticketLife).UTC().Truncate(time.Millisecond)}
 	if caller.Claims != nil {
 		c.ID, c.Session, c.Expires = caller.Claims.ID, caller.Claims.Session, caller.Claims.Expires
 	}
@@ -86,16 +86,16 @@ func (i *Issuer) Issue(caller serve.Identity) (text string, until time.Time) {
 	if err != nil {
 		panic(fmt.Sprintf("ticket: %v", err)) // a year of five digits
 	}
-	return base64.RawURLEncoding.EncodeToString(i.sealer.Seal(nil, nil, plain, nil)), c.Until
+	return base64.RawURLEncoding.EncodeToString(t.sealer.Seal(nil, nil, plain, nil)), c.Until
 }
 
-// Redeem takes a ticket, once, and returns whose it is. The claims are those that end a stream, and no more. The error is ErrTicket.
-func (i *Issuer) Redeem(text string) (serve.Identity, error) {
-	sealed, err1 := base64.RawURLEncoding.Strict().DecodeString(text)
-	plain, err2 := i.sealer.Open(nil, nil, sealed, nil)
-	var c content
-	if err1 != nil || err2 != nil || json.Unmarshal(plain, &c) != nil || !i.use(nonce(sealed), c.Until) {
-		return serve.Identity{}, ErrTicket
+// redeem takes a ticket, once, and returns whose it is. The claims are those that end a stream, and no more. The error is errTicket.
+func (t *Tickets) redeem(text string) (serve.Identity, error) {
+	sealed, decodeErr := base64.RawURLEncoding.Strict().DecodeString(text)
+	plain, openErr := t.sealer.Open(nil, nil, sealed, nil)
+	var c ticket
+	if decodeErr != nil || openErr != nil || json.Unmarshal(plain, &c) != nil || !t.use(nonce(sealed), c.Until) {
+		return serve.Identity{}, errTicket
 	}
 	caller := serve.Identity{User: c.User}
 	if !c.Expires.IsZero() {
@@ -105,19 +105,19 @@ func (i *Issuer) Redeem(text string) (serve.Identity, error) {
 }
 
 // use says whether a ticket is good, and remembers that it no longer is.
-func (i *Issuer) use(n nonce, until time.Time) bool {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	now := i.now()
-	if now.Sub(i.began) >= rememberMin {
-		i.earlier, i.used, i.began = i.used, map[nonce]struct{}{}, now
+func (t *Tickets) use(n nonce, until time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := t.now()
+	if now.Sub(t.began) >= rememberMin {
+		t.earlier, t.used, t.began = t.used, map[nonce]struct{}{}, now
 	}
-	_, used := i.used[n]
-	_, earlier := i.earlier[n]
+	_, used := t.used[n]
+	_, earlier := t.earlier[n]
 	left := until.Sub(now)
-	if used || earlier || left <= 0 || left > rememberMin || len(i.used) >= usedMax {
+	if used || earlier || left <= 0 || left > rememberMin || len(t.used) >= usedMax {
 		return false
 	}
-	i.used[n] = struct{}{}
+	t.used[n] = struct{}{}
 	return true
 }

@@ -20,37 +20,37 @@ func (c *clock) now() time.Time { return c.Time }
 
 const shared = "one that the nodes share"
 
-func TestRedeem(t *testing.T) {
+func TestTicketRedeem(t *testing.T) {
 	at := &clock{start}
-	a, b := New([]byte(shared), at.now), New([]byte(shared), at.now)
-	others := map[string]*Issuer{"another secret": New([]byte("one that others have"), at.now), "no secret": New(nil, at.now), "a short secret": New([]byte("short"), at.now)}
+	a, b := NewTickets([]byte(shared), at.now), NewTickets([]byte(shared), at.now)
+	others := map[string]*Tickets{"another secret": NewTickets([]byte("one that others have"), at.now), "no secret": NewTickets(nil, at.now), "a short secret": NewTickets([]byte("short"), at.now)}
 	claims := &token.Claims{Subject: "minji", ID: "t1", Session: "s1", Expires: start.Add(time.Minute)}
 	for _, caller := range []serve.Identity{{User: "minji"}, {User: "minji", Claims: claims}} {
-		text, until := a.Issue(caller)
-		if !until.Equal(start.Add(Life)) || strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
-			t.Errorf("Issue = %q, %v", text, until)
+		text, until := a.issue(caller)
+		if !until.Equal(start.Add(ticketLife)) || strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
+			t.Errorf("issue = %q, %v", text, until)
 		}
 		for name, other := range others {
-			if _, err := other.Redeem(text); err != ErrTicket {
-				t.Errorf("with %s: %v, want ErrTicket", name, err)
+			if _, err := other.redeem(text); err != errTicket {
+				t.Errorf("with %s: %v, want errTicket", name, err)
 			}
 		}
-		got, err := b.Redeem(text)
+		got, err := b.redeem(text)
 		if diff := cmp.Diff(caller, got); diff != "" || err != nil {
-			t.Errorf("Redeem: %v, mismatch (-want +got):\n%s", err, diff)
+			t.Errorf("redeem: %v, mismatch (-want +got):\n%s", err, diff)
 		}
-		if _, err := b.Redeem(text); err != ErrTicket {
-			t.Errorf("the second time: %v, want ErrTicket", err)
+		if _, err := b.redeem(text); err != errTicket {
+			t.Errorf("the second time: %v, want errTicket", err)
 		}
 	}
 	for _, text := range []string{"", "x", "é", strings.Repeat("A", 100)} {
-		if _, err := a.Redeem(text); err != ErrTicket {
-			t.Errorf("Redeem(%q) = %v, want ErrTicket", text, err)
+		if _, err := a.redeem(text); err != errTicket {
+			t.Errorf("redeem(%q) = %v, want errTicket", text, err)
 		}
 	}
 	for _, lonely := range others {
-		text, _ := lonely.Issue(serve.Identity{User: "minji"})
-		if _, err := lonely.Redeem(text); err != nil {
+		text, _ := lonely.issue(serve.Identity{User: "minji"})
+		if _, err := lonely.redeem(text); err != nil {
 			t.Errorf("its own ticket: %v", err)
 		}
 	}
@@ -58,16 +58,16 @@ func TestRedeem(t *testing.T) {
 
 // TestOnce: a ticket is taken once however late it is brought again, and by whatever clock it was made.
 func TestOnce(t *testing.T) {
-	for _, ahead := range []time.Duration{0, clockOffMax, -Life / 2} {
+	for _, ahead := range []time.Duration{0, clockOffMax, -ticketLife / 2} {
 		at := &clock{start}
-		there, here := &clock{start.Add(ahead)}, New([]byte(shared), at.now)
-		maker := New([]byte(shared), there.now)
+		there, here := &clock{start.Add(ahead)}, NewTickets([]byte(shared), at.now)
+		maker := NewTickets([]byte(shared), there.now)
 		for wait := time.Duration(0); wait < 3*rememberMin; wait += 7 * time.Second {
 			at.Time, there.Time = at.Add(wait), there.Add(wait)
-			text, _ := maker.Issue(serve.Identity{User: "minji"})
+			text, _ := maker.issue(serve.Identity{User: "minji"})
 			used := 0
 			for again := time.Duration(0); again <= 3*rememberMin; again += time.Second {
-				if _, err := here.Redeem(text); err == nil {
+				if _, err := here.redeem(text); err == nil {
 					used++
 				}
 				at.Time, there.Time = at.Add(time.Second), there.Add(time.Second)
@@ -82,29 +82,29 @@ func TestOnce(t *testing.T) {
 // TestTooOld: nobody takes a ticket at its end, nor one that says it lasts for longer than any does.
 func TestTooOld(t *testing.T) {
 	at, far := &clock{start}, &clock{start.Add(clockOffMax + time.Second)}
-	i := New([]byte(shared), at.now)
-	text, until := i.Issue(serve.Identity{User: "minji"})
+	i := NewTickets([]byte(shared), at.now)
+	text, until := i.issue(serve.Identity{User: "minji"})
 	at.Time = until
-	if _, err := i.Redeem(text); err != ErrTicket {
-		t.Errorf("at its end: %v, want ErrTicket", err)
+	if _, err := i.redeem(text); err != errTicket {
+		t.Errorf("at its end: %v, want errTicket", err)
 	}
 	at.Time = start
-	text, _ = New([]byte(shared), far.now).Issue(serve.Identity{User: "minji"})
-	if _, err := i.Redeem(text); err != ErrTicket {
-		t.Errorf("of a clock that is far ahead: %v, want ErrTicket", err)
+	text, _ = NewTickets([]byte(shared), far.now).issue(serve.Identity{User: "minji"})
+	if _, err := i.redeem(text); err != errTicket {
+		t.Errorf("of a clock that is far ahead: %v, want errTicket", err)
 	}
 }
 
 // TestUsedAreBounded: what is remembered has an end, and is forgotten.
 func TestUsedAreBounded(t *testing.T) {
 	at := &clock{start}
-	i := New(nil, at.now)
+	i := NewTickets(nil, at.now)
 	for n := range usedMax {
 		i.used[nonce{byte(n), byte(n >> 8), byte(n >> 16)}] = struct{}{}
 	}
-	for _, want := range []error{ErrTicket, nil} {
-		text, _ := i.Issue(serve.Identity{User: "minji"})
-		if _, err := i.Redeem(text); err != want {
+	for _, want := range []error{errTicket, nil} {
+		text, _ := i.issue(serve.Identity{User: "minji"})
+		if _, err := i.redeem(text); err != want {
 			t.Errorf("%d used: %v, want %v", len(i.used), err, want)
 		}
 		at.Time = at.Add(rememberMin)

@@ -3,8 +3,6 @@ package node
 import (
 	"errors"
 	"fmt"
-	"log/slog"
-	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -17,8 +15,7 @@ import (
 // TestRetryInFlight: a retry that shares a slot with the first try waits for the next one, where it is told what that made.
 func TestRetryInFlight(t *testing.T) {
 	n := &Node{state: room.New()}
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	q := &request{fact: room.Fact{Kind: room.Created, By: "ana", RoomKind: room.Group, Members: []string{"ana"}}, key: "k"}
+	q := &request{fact: group("ana"), key: "k"}
 	clock := room.NewClock("n1")
 	r := newRound(now, clock)
 	first, _ := n.accept(q, r)
@@ -38,7 +35,6 @@ func TestRetryInFlight(t *testing.T) {
 // there are seats.
 func TestSeatsInOneSlot(t *testing.T) {
 	n := &Node{state: room.New()}
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	clock := room.NewClock("n1")
 	members := []string{"ana"}
 	for len(members) < room.MembersMax-2 {
@@ -70,23 +66,16 @@ func TestSeatsInOneSlot(t *testing.T) {
 
 // TestChangesAreLimited: a user makes so many changes a second, whatever they are, and its messages are counted apart.
 func TestChangesAreLimited(t *testing.T) {
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
-	n, err := Open(t.Context(), Config{Name: "n1", Dir: t.TempDir(), Now: func() time.Time { return now },
-		Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { n.Close() })
-	made, err := n.Do(t.Context(), room.Fact{Kind: room.Created, By: "ana", RoomKind: room.Group, Members: []string{"ana"}}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rename := room.Fact{Kind: room.Renamed, By: "ana", Room: made.ID, Name: "x"}
-	post := room.Fact{Kind: room.Posted, By: "ana", Room: made.ID, Text: "x"}
+	config := testConfig(t.TempDir())
+	config.Now, config.SendsPerSecond = func() time.Time { return now }, 1
+	n := openWith(t, config)
+	defer n.Close()
+	id := write(t, n, group("ana"))
+	rename, message := room.Fact{Kind: room.Renamed, By: "ana", Room: id, Name: "x"}, post("ana", id, "x")
 	for _, test := range []struct {
 		fact room.Fact
 		want error
-	}{{rename, nil}, {rename, ErrTooFast}, {post, nil}, {post, nil}, {post, ErrTooFast}} {
+	}{{rename, nil}, {rename, ErrTooFast}, {message, nil}, {message, nil}, {message, ErrTooFast}} {
 		if _, err := n.Do(t.Context(), test.fact, ""); !errors.Is(err, test.want) {
 			t.Errorf("%+v: %v, want %v", test.fact, err, test.want)
 		}
@@ -103,14 +92,12 @@ func TestRetriesWriteNothing(t *testing.T) {
 	log := enginetest.NewMemory()
 	var creates atomic.Int64
 	log.OnCreate = func(uint64) error { creates.Add(1); return nil }
-	n, err := Open(t.Context(), Config{Name: "n1", Dir: t.TempDir(), Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1000,
-		Logger: slog.New(slog.DiscardHandler), Shared: &Shared{Incarnation: 7, Engines: []live.Engine{linear{log}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	config := testConfig(t.TempDir())
+	config.Shared = &Shared{Incarnation: 7, Engines: []live.Engine{linear{log}}}
+	n := openWith(t, config)
 	defer n.Close()
 	for i := range 5 {
-		a, err := n.Do(t.Context(), room.Fact{Kind: room.Created, By: "ana", RoomKind: room.Group, Members: []string{"ana"}}, "k")
+		a, err := n.Do(t.Context(), group("ana"), "k")
 		if err != nil || a.Replayed != (i > 0) {
 			t.Fatalf("request %d: %+v, %v", i, a, err)
 		}
@@ -123,20 +110,16 @@ func TestRetriesWriteNothing(t *testing.T) {
 // TestStrangersPerDay: a user writes to so many strangers in a day, also in one slot; an answer or a friend counts nothing.
 func TestStrangersPerDay(t *testing.T) {
 	n := &Node{state: room.New(), config: Config{StrangersPerDay: 3}}
-	now := time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
 	clock := room.NewClock("n1")
 	ask := func(r *round, by string, others ...string) error {
-		members := append([]string{by}, others...)
-		f, p := n.accept(&request{fact: room.Fact{Kind: room.Created, By: by, RoomKind: room.Group, Members: members}}, r)
+		f, p := n.accept(&request{fact: group(append([]string{by}, others...)...)}, r)
 		if f != nil {
 			n.state.Apply(0, f)
 		}
 		return p.Result.err
 	}
 	slot := newRound(now, clock)
-	if err := ask(slot, "ana", "bo", "chae"); err != nil {
-		t.Fatal(err)
-	}
+	check(t, ask(slot, "ana", "bo", "chae"))
 	for _, test := range []struct {
 		after  time.Duration
 		others []string

@@ -1,70 +1,31 @@
 package node
 
 import (
-	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
-	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"dongne/chat/room"
 )
 
-func open(tb testing.TB, dir string) *Node {
-	tb.Helper()
-	n, err := Open(tb.Context(), Config{
-		Name: "n1", Dir: dir, Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1_000_000,
-		Logger: slog.New(slog.DiscardHandler),
-	})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return n
-}
-
 // BenchmarkPost sends 100-byte messages, each acknowledged after its fsync, by 1, 16 and 64 callers.
 func BenchmarkPost(b *testing.B) {
 	for _, callers := range []int{1, 16, 64} {
 		b.Run(fmt.Sprint(callers, "callers"), func(b *testing.B) {
-			dir := b.TempDir()
-			n := open(b, dir)
-			a, err := n.Do(b.Context(), room.Fact{Kind: room.Created, By: "u", RoomKind: room.Group, Members: []string{"u"}}, "")
-			if err != nil {
-				b.Fatal(err)
-			}
-			text := strings.Repeat("x", 100)
+			n := open(b, b.TempDir())
+			message := post("u", write(b, n, group("u")), strings.Repeat("x", 100))
 			b.ReportAllocs()
 			b.ResetTimer()
-			var left atomic.Int64
-			left.Store(int64(b.N))
-			var callersDone sync.WaitGroup
-			for i := range callers {
-				callersDone.Go(func() {
-					for k := 0; left.Add(-1) >= 0; k++ {
-						f := room.Fact{Kind: room.Posted, By: "u", Room: a.ID, Text: text}
-						if _, err := n.Do(context.Background(), f, fmt.Sprintf("%d-%d", i, k)); err != nil {
-							b.Error(err)
-							return
-						}
-					}
-				})
-			}
-			callersDone.Wait()
+			writeMany(b, n, callers, b.N, func(int) room.Fact { return message })
 			b.StopTimer()
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "acks/s")
-			if err := n.Close(); err != nil {
-				b.Fatal(err)
-			}
+			check(b, n.Close())
 		})
 	}
 }
@@ -82,17 +43,13 @@ func BenchmarkStart(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
 				if from == "log" {
-					if err := os.Remove(filepath.Join(dir, snapshotName)); err != nil {
-						b.Fatal(err)
-					}
+					check(b, os.Remove(filepath.Join(dir, snapshotName)))
 				}
 				b.StartTimer()
 				n := open(b, dir)
 				b.StopTimer()
 				b.ReportMetric(float64(heap()-before)/messages, "heap-B/msg")
-				if err := n.Close(); err != nil {
-					b.Fatal(err)
-				}
+				check(b, n.Close())
 				b.StartTimer()
 			}
 			b.ReportMetric(float64(b.N)*messages/b.Elapsed().Seconds(), "msgs/s")
@@ -103,26 +60,9 @@ func BenchmarkStart(b *testing.B) {
 
 func fill(b *testing.B, dir string, messages int) {
 	n := open(b, dir)
-	a, err := n.Do(b.Context(), room.Fact{Kind: room.Created, By: "u", RoomKind: room.Group, Members: []string{"u"}}, "")
-	if err != nil {
-		b.Fatal(err)
-	}
-	text := strings.Repeat("x", 100)
-	var callers sync.WaitGroup
-	for i := range 256 {
-		callers.Go(func() {
-			for k := range messages / 256 {
-				f := room.Fact{Kind: room.Posted, By: "u", Room: a.ID, Text: text}
-				if _, err := n.Do(context.Background(), f, fmt.Sprintf("%d-%d", i, k)); err != nil {
-					b.Error(err)
-				}
-			}
-		})
-	}
-	callers.Wait()
-	if err := n.Close(); err != nil {
-		b.Fatal(err)
-	}
+	message := post("u", write(b, n, group("u")), strings.Repeat("x", 100))
+	writeMany(b, n, 256, messages, func(int) room.Fact { return message })
+	check(b, n.Close())
 }
 
 func heap() uint64 {
@@ -145,9 +85,7 @@ func used(b *testing.B, dir string) (bytes int64) {
 		}
 		return err
 	})
-	if err != nil {
-		b.Fatal(err)
-	}
+	check(b, err)
 	return bytes
 }
 
@@ -160,16 +98,10 @@ func BenchmarkReturn(b *testing.B) {
 	for i := range users {
 		users[i] = fmt.Sprint("u", i)
 	}
-	a, err := n.Do(b.Context(), room.Fact{Kind: room.Created, By: users[0], RoomKind: room.Group, Members: users}, "")
-	if err != nil {
-		b.Fatal(err)
-	}
+	id := write(b, n, group(users...))
 	from := cursor{seen: n.journal.have.Clone()}
-	text := strings.Repeat("x", 200)
 	for range messages {
-		if _, err := n.Do(b.Context(), room.Fact{Kind: room.Posted, By: users[0], Room: a.ID, Text: text}, ""); err != nil {
-			b.Fatal(err)
-		}
+		write(b, n, post(users[0], id, strings.Repeat("x", 200)))
 	}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -193,24 +125,11 @@ func BenchmarkSearch(b *testing.B) {
 	defer n.Close()
 	var ids []room.ID
 	for range rooms {
-		a, err := n.Do(b.Context(), room.Fact{Kind: room.Created, By: "u", RoomKind: room.Group, Members: []string{"u"}}, "")
-		if err != nil {
-			b.Fatal(err)
-		}
-		ids = append(ids, a.ID)
+		ids = append(ids, write(b, n, group("u")))
 	}
-	var callers sync.WaitGroup
-	for i := range 250 {
-		callers.Go(func() {
-			for k := range messages / 250 {
-				f := room.Fact{Kind: room.Posted, By: "u", Room: ids[(i+k)%rooms], Text: fmt.Sprintf("내일 %d시에 역 앞에서 자전거를 받을 수 있을까요?", k)}
-				if _, err := n.Do(context.Background(), f, ""); err != nil {
-					b.Error(err)
-				}
-			}
-		})
-	}
-	callers.Wait()
+	writeMany(b, n, 250, messages, func(i int) room.Fact {
+		return post("u", ids[i%rooms], fmt.Sprintf("내일 %d시에 역 앞에서 자전거를 받을 수 있을까요?", i%400))
+	})
 	pages := 0
 	for b.Loop() {
 		for next, more := "", true; more; more = next != "" {
@@ -242,9 +161,7 @@ func BenchmarkExport(b *testing.B) {
 			}
 			return nil
 		})
-		if err != nil {
-			b.Fatal(err)
-		}
+		check(b, err)
 	}
 	b.ReportMetric(float64(lines)/b.Elapsed().Seconds(), "msgs/s")
 	b.ReportMetric(float64(int64(most)-int64(before))/1e6, "MB-more")
@@ -258,13 +175,9 @@ func BenchmarkErase(b *testing.B) {
 		b.StopTimer()
 		n := open(b, dir)
 		id := n.state.RoomsOf("u")[0]
-		a, err := n.Do(b.Context(), room.Fact{Kind: room.Posted, By: "u", Room: id, Text: "gone"}, "")
-		if err == nil {
-			_, err = n.Do(b.Context(), room.Fact{Kind: room.Deleted, By: "u", Room: id, Message: a.ID}, "")
-		}
-		if err := errors.Join(err, n.Close()); err != nil {
-			b.Fatal(err)
-		}
+		gone := write(b, n, post("u", id, "gone"))
+		write(b, n, room.Fact{Kind: room.Deleted, By: "u", Room: id, Message: gone})
+		check(b, n.Close())
 		b.StartTimer()
 		if done, err := Erase(b.Context(), dir, nil, time.Now()); err != nil || done.Messages != 1 {
 			b.Fatal(done, err)

@@ -27,7 +27,8 @@ func (c *cache[K, V]) get(key K, make func() (v V, size int, err error)) (V, err
 	if err == nil {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.bytes += size; c.bytes > c.bytesMax || c.now == nil {
+		c.bytes += size
+		if c.bytes > c.bytesMax || c.now == nil {
 			c.turn()
 			c.bytes = size
 		}

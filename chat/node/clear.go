@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"dongne/chat/room"
 	"dongne/internal/sharedlog"
@@ -20,23 +21,17 @@ func (n *Node) DeleteAll(ctx context.Context, by, user, key string) error {
 		_, err := n.log.write(ctx, &request{fact: f, key: key})
 		return err
 	}
-	failures := make(chan error, f.Shards)
-	for i := range f.Shards {
-		f := f
-		f.ID = room.ID(i) // says which log
-		ofLog := key
+	all := make([]error, f.Shards)
+	var writes sync.WaitGroup
+	for i := range all {
+		q := &request{fact: f}
+		q.fact.ID = room.ID(i) // says which log
 		if key != "" {
-			ofLog = fmt.Sprintf("%s\x00%d", key, i)
+			q.key = fmt.Sprintf("%s\x00%d", key, i)
 		}
-		go func() {
-			_, err := n.log.write(ctx, &request{fact: f, key: ofLog})
-			failures <- err
-		}()
+		writes.Go(func() { _, all[i] = n.log.write(ctx, q) })
 	}
-	var all []error
-	for range f.Shards {
-		all = append(all, <-failures)
-	}
+	writes.Wait()
 	if err := errors.Join(all...); err != nil { // others may have taken it
 		return &sharedlog.Error{Outcome: sharedlog.Unknown, Err: err}
 	}

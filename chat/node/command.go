@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"dongne/chat/room"
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
 )
@@ -19,43 +20,50 @@ const usage = `Usage:
 The environment is that of chat: the log is in DATA_DIR. Logs that processes share, where STORE says, stay as they are.
 `
 
-// Help is for the -h of chat.
-const Help = "erase takes deleted messages off the disk, while chat does not run; it takes -h."
+// CommandHelp is the line about Command in chat's -h.
+const CommandHelp = "erase takes deleted messages off the disk, while chat does not run; it takes -h."
 
-// Commands are those of chat, in the environment that getenv says.
-func Commands(getenv func(string) string) *terminal.Set {
-	erase := func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-		rest, err := c.Parse(flag.NewFlagSet("erase", flag.ContinueOnError), args)
-		if err != nil {
+// Command returns the command "chat erase". It reads chat's variables from getenv.
+func Command(getenv func(string) string) serve.Command {
+	run := func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
+		if err := runErase(ctx, c, args, serve.NewSettings(getenv)); err != nil {
 			return terminal.Failed, err
 		}
-		if len(rest) > 0 {
-			return terminal.Failed, errors.New("erase wants no arguments")
-		}
-		return erase(ctx, c, getenv)
+		return terminal.Good, nil
 	}
-	return &terminal.Set{Service: "chat", Port: 1, Usage: usage, Funcs: map[string]terminal.Func{"erase": erase}}
+	set := &terminal.Set{Service: "chat", Port: 1, Usage: usage, Funcs: map[string]terminal.Func{"erase": run}}
+	return set.Dispatch
 }
 
-func erase(ctx context.Context, c *terminal.Command, getenv func(string) string) (int, error) {
-	s, err := store.Open(store.Where(getenv), getenv("DATA_DIR"), "chat")
+func runErase(ctx context.Context, c *terminal.Command, args []string, env *serve.Settings) error {
+	rest, err := c.Parse(flag.NewFlagSet("erase", flag.ContinueOnError), args)
 	if err != nil {
-		return terminal.Failed, fmt.Errorf("STORE: %w", err)
+		return err
+	}
+	if len(rest) > 0 {
+		return errors.New("erase wants no arguments")
+	}
+	env.AnyHost = true // the command does not listen
+	dir, where := env.String("DATA_DIR"), store.Read(env)
+	kept := serve.Parse(env, "MESSAGE_RETENTION", room.ParseRetention)
+	if err := env.Err(); err != nil {
+		return err
+	}
+	s, err := store.Open(where, dir, "chat")
+	if err != nil {
+		return err
 	}
 	if s.Shared() {
-		return terminal.Failed, errors.New("STORE: the log is shared, and nothing can be taken out of it")
+		return errors.New("STORE: the log is shared, and nothing can be taken out of it")
 	}
 	if _, err := s.Exists(ctx); err != nil {
-		return terminal.Failed, err
+		return err
 	}
-	kept, err := room.ParseRetention(getenv("MESSAGE_RETENTION"))
+	done, err := Erase(ctx, dir, kept, c.Now())
 	if err != nil {
-		return terminal.Failed, fmt.Errorf("MESSAGE_RETENTION: %w", err)
+		return err
 	}
-	done, err := Erase(ctx, getenv("DATA_DIR"), kept, c.Now())
-	if err != nil {
-		return terminal.Failed, err
-	}
-	fmt.Fprintf(c.Stdout, "%s: %s texts erased, in a log of %s entries\n", getenv("DATA_DIR"), terminal.Grouped(int64(done.Messages)), terminal.Grouped(int64(done.Entries)))
-	return terminal.Good, nil
+	fmt.Fprintf(c.Stdout, "%s: %s texts erased, in a log of %s entries\n",
+		dir, terminal.Grouped(int64(done.Messages)), terminal.Grouped(int64(done.Entries)))
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/wait"
 )
 
 const (
@@ -77,7 +78,8 @@ func (c *copied) keep(slot uint64, data []byte) {
 	_, err := c.file.WriteAt(data, at)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.failed = cmp.Or(c.failed, err); err == nil {
+	c.failed = cmp.Or(c.failed, err)
+	if err == nil {
 		c.starts[slot-1] = at
 	}
 }
@@ -112,10 +114,7 @@ func (c *copied) fill(ctx context.Context) {
 			slot++
 			continue
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(fillPause):
-		}
+		wait.Sleep(ctx, fillPause)
 	}
 }
 

@@ -112,14 +112,3 @@ func (j *journal) begins(origins []gossip.Origin) bool {
 	return len(origins) <= len(j.origins) &&
 		slices.EqualFunc(j.origins[:len(origins)], origins, func(log originLog, o gossip.Origin) bool { return log.origin == o })
 }
-
-// position is where the journal ends.
-func (j *journal) position() position {
-	p := newPosition()
-	for _, log := range j.origins {
-		if n := len(log.records); n > 0 {
-			p.advance(log.origin, uint64(n), j.records[log.records[n-1]].check)
-		}
-	}
-	return p
-}

@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/disk"
 	"dongne/internal/gossip"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
@@ -110,9 +110,11 @@ var errNeeded = errors.New("there is something to erase")
 
 func (e *eraser) look(b *sharedlog.Batch) error {
 	for _, c := range b.Commands {
-		if _, f, err := factIn(c.Data); err != nil {
+		_, f, err := factIn(c.Data)
+		if err != nil {
 			return err
-		} else if e.state.Gone(&f) && !f.Erased {
+		}
+		if e.state.Gone(&f) && !f.Erased {
 			return errNeeded
 		}
 	}
@@ -207,9 +209,9 @@ func (e *eraser) replace() error {
 		return err
 	}
 	for _, change := range []func() error{
-		func() error { return syncFolder(e.dir) }, // the new log's name, too
+		func() error { return disk.SyncDir(e.dir) }, // the new log's name, too
 		func() error { return os.Rename(e.path(logName), e.path(formerLogName)) },
-		func() error { return syncFolder(e.dir) },
+		func() error { return disk.SyncDir(e.dir) },
 		func() error { return finishErase(e.dir) },
 	} {
 		if err := change(); err != nil {
@@ -227,24 +229,12 @@ func finishErase(dir string) error {
 	log, fresh, former := filepath.Join(dir, logName), filepath.Join(dir, freshLogName), filepath.Join(dir, formerLogName)
 	there := func(path string) bool { _, err := os.Stat(path); return err == nil }
 	if !there(log) && there(former) && there(fresh) {
-		if err := errors.Join(os.Rename(fresh, log), syncFolder(dir)); err != nil {
+		if err := errors.Join(os.Rename(fresh, log), disk.SyncDir(dir)); err != nil {
 			return fmt.Errorf("chat: put the new log in place: %w", err)
 		}
 	}
 	if !there(log) || !there(fresh) && !there(former) {
 		return nil
 	}
-	return errors.Join(os.RemoveAll(fresh), os.RemoveAll(former), syncFolder(dir))
-}
-
-// syncFolder makes the names in a folder durable.
-func syncFolder(dir string) error {
-	if runtime.GOOS == "windows" { // which has no such thing
-		return nil
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(os.RemoveAll(fresh), os.RemoveAll(former), disk.SyncDir(dir))
 }

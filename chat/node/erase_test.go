@@ -27,9 +27,7 @@ func onDisk(t *testing.T, dir, text string) (found bool) {
 		found = found || bytes.Contains(data, []byte(text))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return found
 }
 
@@ -37,27 +35,15 @@ func onDisk(t *testing.T, dir, text string) (found bool) {
 func written(t *testing.T, dir string) room.ID {
 	t.Helper()
 	n := open(t, dir)
-	do := func(f room.Fact, key string) room.ID {
-		t.Helper()
-		a, err := n.Do(t.Context(), f, key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return a.ID
-	}
-	id := do(room.Fact{Kind: room.Created, By: "minji", RoomKind: room.Group, Members: []string{"minji", "junho"}}, "")
-	do(room.Fact{Kind: room.Posted, By: "junho", Room: id, Text: "secret of junho", Data: []byte(`{"also":"secret data"}`)}, "k")
-	do(room.Fact{Kind: room.Posted, By: "minji", Room: id, Text: "kept " + strings.Repeat("x", 5_000)}, "")
-	one := do(room.Fact{Kind: room.Posted, By: "minji", Room: id, Text: "secret one"}, "")
-	do(room.Fact{Kind: room.Edited, By: "minji", Room: id, Message: one, Text: "secret edit"}, "")
-	do(room.Fact{Kind: room.Deleted, By: "minji", Room: id, Message: one}, "")
-	if err := n.DeleteAll(t.Context(), "junho", "junho", ""); err != nil {
-		t.Fatal(err)
-	}
-	do(room.Fact{Kind: room.Posted, By: "junho", Room: id, Text: "kept, too"}, "")
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	id := write(t, n, group("minji", "junho"))
+	write(t, n, room.Fact{Kind: room.Posted, By: "junho", Room: id, Text: "secret of junho", Data: []byte(`{"also":"secret data"}`)})
+	write(t, n, post("minji", id, "kept "+strings.Repeat("x", 5_000)))
+	one := write(t, n, post("minji", id, "secret one"))
+	write(t, n, room.Fact{Kind: room.Edited, By: "minji", Room: id, Message: one, Text: "secret edit"})
+	write(t, n, room.Fact{Kind: room.Deleted, By: "minji", Room: id, Message: one})
+	check(t, n.DeleteAll(t.Context(), "junho", "junho", ""))
+	write(t, n, post("junho", id, "kept, too"))
+	check(t, n.Close())
 	return id
 }
 
@@ -66,9 +52,7 @@ func historyOf(t *testing.T, dir string, id room.ID) []room.Message {
 	n := open(t, dir)
 	defer n.Close()
 	messages, _, err := n.History(id, "minji", "", "", 100)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	return messages
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"math"
 
 	"dongne/chat/room"
 )
@@ -33,82 +34,48 @@ type (
 	}
 )
 
-const exportBlocks = 1_000 // that are looked up at a time
-
 // Export writes all that this node has of a user, some at a time. What comes meanwhile may be missing.
 func (n *Node) Export(ctx context.Context, user string, write func(Exported) error) error {
-	if err := write(Exported{Export: &ExportBegin{user, room.Time(n.config.Now().UnixMilli())}}); err != nil {
-		return err
-	}
-	var end ExportEnd
-	for _, export := range []func() error{
-		func() error { return n.exportRooms(user, &end.Rooms, write) },
-		func() error { return n.exportBlocks(user, &end.Blocks, write) },
-		func() error { return n.exportMessages(ctx, user, &end.Messages, write) },
-	} {
-		if err := export(); err != nil {
-			return err
+	err := write(Exported{Export: &ExportBegin{user, room.Time(n.config.Now().UnixMilli())}})
+	emit := func(line Exported) { // keeps the first error
+		if err == nil {
+			err = write(line)
 		}
 	}
-	return write(Exported{End: &end})
-}
-
-func (n *Node) exportRooms(user string, count *int, write func(Exported) error) error {
-	var at room.Place
-	for more := true; more; {
+	var end ExportEnd
+	for at, more := (room.Place{}), true; more && err == nil; {
 		var rooms []room.OwnRoom
 		n.mu.RLock()
 		rooms, at, more = n.state.OwnRooms(user, at)
 		n.mu.RUnlock()
 		for i := range rooms {
-			if err := write(Exported{Room: &rooms[i]}); err != nil {
-				return err
-			}
+			emit(Exported{Room: &rooms[i]})
 		}
-		*count += len(rooms)
+		end.Rooms += len(rooms)
 	}
-	return nil
-}
-
-func (n *Node) exportBlocks(user string, count *int, write func(Exported) error) error {
-	after := ""
-	for more := true; more; {
-		var names []string
-		names, more = n.Blocks(user, after, exportBlocks)
-		for _, after = range names {
-			if err := write(Exported{Block: &ExportBlock{after}}); err != nil {
-				return err
-			}
-		}
-		*count += len(names)
+	blocked, _ := n.Blocks(user, "", math.MaxInt) // about room.BlocksPerUserMax at most
+	for _, name := range blocked {
+		emit(Exported{Block: &ExportBlock{name}})
 	}
-	return nil
-}
-
-func (n *Node) exportMessages(ctx context.Context, user string, count *int, write func(Exported) error) error {
-	var at room.Place
-	for more := true; more; {
+	end.Blocks = len(blocked)
+	for at, more := (room.Place{}), true; more && err == nil; {
 		var messages []room.Message
-		var err error
-		if messages, at, more, err = n.ownMessages(ctx, user, at); err != nil {
-			return err
-		}
+		messages, at, more, err = n.ownMessages(ctx, user, at)
 		for i := range messages {
-			if err := write(Exported{Message: &messages[i]}); err != nil {
-				return err
-			}
+			emit(Exported{Message: &messages[i]})
 		}
-		*count += len(messages)
+		end.Messages += len(messages)
 	}
-	return nil
+	emit(Exported{End: &end})
+	return err
 }
 
 // ownMessages reads some of a user's messages. While they are written to a slow client, others may read.
 func (n *Node) ownMessages(ctx context.Context, user string, from room.Place) (messages []room.Message, next room.Place, more bool, err error) {
-	if err := n.readMuch(ctx); err != nil {
+	if err := n.reading.acquire(ctx); err != nil {
 		return nil, from, false, err
 	}
-	defer n.readEnough()
+	defer n.reading.release()
 	n.mu.RLock()
 	of, lines, next, more := n.state.OwnMessages(user, from)
 	records := n.journal.all(lines)

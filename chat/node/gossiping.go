@@ -5,13 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"dongne/chat/room"
 	"dongne/internal/gossip"
+	"dongne/internal/metrics"
+	"dongne/internal/peer"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
@@ -24,14 +25,12 @@ const slotBytesMax = 4 << 20
 // node is written and fsync'd before it is streamed or acknowledged.
 type gossiping struct {
 	progress
-	node  *Node
-	file  *filelog.Log
-	live  *live.Log[*request, answer]
-	facts []*room.Fact  // used by the log's goroutine alone; of the prepared commands, nil for those of other nodes
-	kick  chan struct{} // there may be something to send
+	node *Node
+	file *filelog.Log
+	live *live.Log[*request, answer]
 
-	decided chan struct{} // closed when it is known which log this node writes to
-	decide  func()        // closes it; may be called again
+	decided context.Context // ends when it is known which log this node writes to
+	decide  context.CancelFunc
 
 	// lock is taken before Node.mu where both are.
 	lock    sync.Mutex
@@ -41,7 +40,7 @@ type gossiping struct {
 
 // openFile reads the log in config.Dir.
 func openFile(ctx context.Context, n *Node) (log, error) {
-	if err := checkTags(n.config); err != nil {
+	if err := checkTags(n.cluster); err != nil {
 		return nil, err
 	}
 	if err := finishErase(n.config.Dir); err != nil {
@@ -52,8 +51,7 @@ func openFile(ctx context.Context, n *Node) (log, error) {
 		return nil, fmt.Errorf("chat: open log: %w", err)
 	}
 	n.config.Logger.Info("log opened", "found", report.String())
-	g := &gossiping{node: n, file: file, progress: progress{ids: room.NewClock(n.config.Name)}, kick: make(chan struct{}, 1), decided: make(chan struct{})}
-	g.decide = sync.OnceFunc(func() { close(g.decided) })
+	g := &gossiping{node: n, file: file, progress: progress{ids: room.NewClock(n.config.Name)}}
 	n.progress = append(n.progress, &g.progress)
 	from := n.resume(ctx, g.content, []live.Engine{file})
 	g.live, err = live.Open(ctx, from[0], g, live.Options{Now: n.config.Now, BatchBytesMax: slotBytesMax})
@@ -64,9 +62,9 @@ func openFile(ctx context.Context, n *Node) (log, error) {
 }
 
 // checkTags makes sure that ids of different nodes differ.
-func checkTags(config Config) error {
+func checkTags(c *peer.Cluster) error {
 	tags := map[uint16]string{}
-	for _, name := range append(sortedNames(config.Peers), config.Name) {
+	for _, name := range append(c.Names(), c.Self) {
 		if other, taken := tags[room.Tag(name)]; taken {
 			return fmt.Errorf("NODE_ID or PEERS: nodes %q and %q would give out the same ids: rename one of them", other, name)
 		}
@@ -76,24 +74,15 @@ func checkTags(config Config) error {
 }
 
 func (g *gossiping) start(ctx context.Context) {
-	failed := func(err error) { g.node.config.Logger.Error("read for another node", "err", err) }
+	g.decided, g.decide = context.WithTimeout(ctx, decideMax)
 	g.lock.Lock()
 	g.filling = filling{done: len(g.node.journal.records) > 0, want: map[string]gossip.Vector{}}
-	g.gossip = gossip.New(gossip.Config{
-		Self:        g.node.config.Name,
-		Peers:       sortedNames(g.node.config.Peers),
-		Incarnation: uint64(g.node.config.Now().UnixMilli()),
-		Restored:    g.node.journal.have.Clone(),
-		Storage:     storage{g.node.journal, g.node.mu.RLocker(), g.entry, failed},
-		Profile:     gossip.LAN,
-		Rand:        rand.New(rand.NewPCG(g.node.config.Rand.Uint64(), g.node.config.Rand.Uint64())),
-	})
+	g.gossip = g.node.peers.NewGossip(g.node.journal.have.Clone(), g, g.node.config.Rand)
 	if !g.gossip.Undecided() {
 		g.decide()
 	}
-	time.AfterFunc(decideMax, g.decide)
 	g.lock.Unlock()
-	g.node.loop(ctx, g.sendLoop)
+	g.node.loops.Go(func() { g.node.peers.RunGossip(ctx, &g.lock, g.gossip) })
 }
 
 // decideMax is how long the first write after a start waits for the peers to say that this node may go on in its old log. Without a word
@@ -102,7 +91,7 @@ const decideMax = time.Second
 
 func (g *gossiping) write(ctx context.Context, q *request) (room.Answer, error) {
 	select {
-	case <-g.decided:
+	case <-g.decided.Done():
 	case <-ctx.Done():
 		return room.Answer{}, refusal(ctx.Err())
 	}
@@ -112,8 +101,6 @@ func (g *gossiping) write(ctx context.Context, q *request) (room.Answer, error) 
 	}
 	return a.Answer, a.err
 }
-
-func (g *gossiping) shard(room.ID) int { return 0 }
 
 func (g *gossiping) shardCount() int { return 0 }
 
@@ -136,19 +123,19 @@ func (g *gossiping) content(r record) ([]byte, error) {
 }
 
 func (g *gossiping) mayLead(o gossip.Origin) bool {
-	_, peer := g.node.config.Peers[o.Node]
-	return peer
+	_, known := g.node.config.Peers[o.Node]
+	return known
 }
 
 func (g *gossiping) hint() []byte { return nil }
 
 func (g *gossiping) seen() string { return g.node.journal.have.String() }
 
-func (g *gossiping) metrics(w io.Writer, metric func(kind, name string, value any)) {
-	g.logs().Metrics(w)
+func (g *gossiping) metrics(w io.Writer) {
 	g.lock.Lock()
 	defer g.lock.Unlock()
-	metric("counter", "gossip_rollbacks_total", g.gossip.Stats().Rollbacks)
+	metrics.Counter(w, "chat_gossip_rollbacks_total", "Times that a peer had more of this node's log than its own disk.").
+		Sample(g.gossip.Stats().Rollbacks)
 }
 
 func (g *gossiping) close() error { return errors.Join(g.live.Close(), g.file.Close()) }
@@ -164,7 +151,7 @@ func (g *gossiping) Prepare(_ sharedlog.Position, requests []*request) []sharedl
 	g.facts = g.facts[:0]
 	for i, q := range requests {
 		if q.message != nil {
-			for _, e := range g.gossip.Receive(g.node.elapsed(), q.from, *q.message) {
+			for _, e := range g.gossip.Receive(g.node.peers.Elapsed(), q.from, *q.message) {
 				prepared[i].Commands = append(prepared[i].Commands, e.AppendBinary(nil))
 				g.facts = append(g.facts, nil)
 			}
@@ -177,9 +164,10 @@ func (g *gossiping) Prepare(_ sharedlog.Position, requests []*request) []sharedl
 			prepared[i].Done = len(prepared[i].Commands) == 0
 			continue
 		}
-		var f *room.Fact
-		if f, prepared[i] = g.node.accept(q, r); f != nil {
-			entry := g.gossip.Append(g.node.elapsed(), f.Encode())
+		f, instead := g.node.accept(q, r)
+		prepared[i] = instead
+		if f != nil {
+			entry := g.gossip.Append(g.node.peers.Elapsed(), f.Encode())
 			prepared[i].Commands = [][]byte{entry.AppendBinary(nil)}
 			g.facts = append(g.facts, f)
 		}
@@ -197,27 +185,18 @@ func (g *gossiping) Abandon() {
 
 // Apply takes in a slot that is on disk.
 func (g *gossiping) Apply(b *sharedlog.Batch) []answer {
-	answers := make([]answer, len(b.Commands))
-	g.node.mu.Lock()
-	for i, c := range b.Commands {
-		e, err := gossip.ParseEntry(c.Data)
+	answers := g.node.applyBatch(&g.progress, b, func(command []byte) (entryID, []byte) {
+		e, err := gossip.ParseEntry(command)
 		if err != nil {
 			panic(fmt.Sprintf("node: slot %d was written by something else: %v", b.Slot, err))
 		}
-		f := g.node.factOf(g.facts, i, e.Data)
-		g.observe(f)
-		g.node.apply(entryID{e.Origin, e.Seq}, f, e.Data, b.Slot, c)
-		answers[i].Answer = f.Answer()
-	}
-	g.applied(b)
-	g.node.slotApplied()
-	g.node.mu.Unlock()
-	g.facts = g.facts[:0]
+		return entryID{e.Origin, e.Seq}, e.Data
+	})
 	if g.gossip != nil {
 		g.lock.Lock()
-		g.gossip.Persisted(g.node.elapsed(), len(b.Commands))
+		g.gossip.Persisted(g.node.peers.Elapsed(), len(b.Commands))
 		g.lock.Unlock()
-		g.wakeSender()
+		g.node.peers.Kick()
 	}
 	return answers
 }
@@ -225,98 +204,43 @@ func (g *gossiping) Apply(b *sharedlog.Batch) []answer {
 // receive takes what another node wrote. It returns once that is fsync'd.
 func (g *gossiping) receive(ctx context.Context, from string, kind byte, body []byte) error {
 	if kind != kindGossip {
-		return fmt.Errorf("%w: kind %q, which no node with a log of its own sends", ErrMessage, kind)
+		return fmt.Errorf("%w: kind %q, which no node with a log of its own sends", peer.ErrMessage, kind)
 	}
-	m, err := gossip.ParseMessage(body)
-	if err != nil {
-		return fmt.Errorf("%w: %v", ErrMessage, err)
-	}
-	members, err := g.checkFacts(m.Entries)
+	q := &request{from: from}
+	var err error
+	q.message, err = peer.ParseGossip(body, q.addFact)
 	if err != nil {
 		return err
 	}
-	_, err = g.live.Propose(ctx, &request{from: from, message: &m, members: members})
-	g.wakeSender()
+	_, err = g.live.Propose(ctx, q)
+	g.node.peers.Kick()
 	return err
 }
 
-// checkFacts refuses what is no fact, and gives the memberships that the facts change. Their ids may be ahead of the time: a node whose
-// clock was wrong tells of them once it is right, as its messages are refused until then (package peer), and all go on from these ids.
-func (g *gossiping) checkFacts(entries []gossip.Entry) (members []membership, err error) {
-	for _, e := range entries {
-		f, err := room.DecodeFact(e.Data)
-		if err != nil {
-			return nil, fmt.Errorf("%w: entry %d of %v: %v", ErrMessage, e.Seq, e.Origin, err)
-		}
-		if m, ok := membershipOf(&f); ok {
-			members = append(members, m)
-		}
+// addFact checks a fact from another node, and notes the membership that it changes. Its ID may be
+// in the future: a node whose clock was ahead sends such facts once the clock is right (package peer
+// rejects its messages until then), and all nodes continue from these IDs.
+func (q *request) addFact(data []byte) error {
+	f, err := room.DecodeFact(data)
+	if m, ok := membershipOf(&f); ok {
+		q.members = append(q.members, m)
 	}
-	return members, nil
+	return err
 }
 
-func (g *gossiping) wakeSender() { wake(g.kick) }
-
-// sendLoop sends what gossip has to say, when it has.
-func (g *gossiping) sendLoop(ctx context.Context) {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		case <-g.kick:
-		}
-		g.lock.Lock()
-		envelopes := g.gossip.Ready(g.node.elapsed())
-		due := g.gossip.Wake()
-		g.lock.Unlock()
-		for _, e := range envelopes {
-			g.node.links[e.To].send(e.Message)
-		}
-		timer.Reset(max(0, due-g.node.elapsed()))
-	}
-}
-
-// storage gives the gossip node the entries that are in the log.
-type storage struct {
-	journal *journal
-	lock    sync.Locker // of the journal, for reading
-	entry   func(record) (gossip.Entry, error)
-	failed  func(error)
-}
-
-// Entries reads an origin's entries from after+1 on, at least one and at most bytesMax of them together.
-func (s storage) Entries(o gossip.Origin, after uint64, bytesMax int) []gossip.Entry {
+// Entries implements gossip.Storage by reading from the log.
+func (g *gossiping) Entries(o gossip.Origin, after uint64, bytesMax int) []gossip.Entry {
+	g.node.mu.RLock()
+	records := g.node.journal.suffix(o, after, bytesMax)
+	g.node.mu.RUnlock()
 	var entries []gossip.Entry
-	for _, r := range s.records(o, after, bytesMax) {
-		e, err := s.entry(r)
+	for _, r := range records {
+		e, err := g.entry(r)
 		if err != nil {
-			s.failed(err)
+			g.node.config.Logger.Error("read for another node", "err", err)
 			break
 		}
 		entries = append(entries, e)
 	}
 	return entries
-}
-
-func (s storage) records(o gossip.Origin, after uint64, bytesMax int) []record {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	number, known := s.journal.numbers[o]
-	if !known {
-		return nil
-	}
-	var records []record
-	numbers := s.journal.origins[number].records
-	for _, n := range numbers[min(after, uint64(len(numbers))):] {
-		r := s.journal.records[n]
-		bytesMax -= int(r.length)
-		if bytesMax < 0 && len(records) > 0 {
-			break
-		}
-		records = append(records, r)
-	}
-	return records
 }

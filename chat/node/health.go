@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"dongne/internal/gossip"
+	"dongne/internal/metrics"
 	"dongne/internal/sharedlog/store"
 )
 
@@ -19,7 +21,7 @@ func (s *sharded) ready() error { return nil } // it has read the logs up to the
 func (s *sharded) logs() store.Logs {
 	logs := store.Logs{}
 	for i, sh := range s.shards {
-		logs[fmt.Sprint("shard-", i)] = sh.live.Stats()
+		logs[shardName(i)] = sh.live.Stats()
 	}
 	return logs
 }
@@ -41,8 +43,8 @@ func (g *gossiping) ready() error {
 		return nil
 	}
 	have := g.gossip.Have()
-	for _, name := range sortedNames(g.node.config.Peers) {
-		if g.node.links[name].away.Load() {
+	for _, name := range g.node.cluster.Names() {
+		if g.node.peers.Down(name) {
 			continue
 		}
 		shown, answered := g.gossip.Shown(name)
@@ -59,4 +61,25 @@ func (g *gossiping) ready() error {
 	}
 	f.done = true
 	return nil
+}
+
+// Metrics writes this node's metrics in the Prometheus text format.
+func (n *Node) Metrics(w io.Writer) {
+	streams := n.hub.Stats()
+	n.mu.RLock()
+	entries, ahead, broken := len(n.journal.records), n.ahead, n.broken
+	n.mu.RUnlock()
+	metrics.Gauge(w, "chat_log_entries", "Entries in the log.").Sample(entries)
+	metrics.Gauge(w, "chat_streams", "Open event streams.").Sample(streams.Streams)
+	metrics.Gauge(w, "chat_streams_ahead", "Clients that wait for this node to catch up.").Sample(ahead)
+	metrics.Counter(w, "chat_stream_deliveries_total", "Events delivered to streams.").Sample(streams.Deliveries)
+	metrics.Counter(w, "chat_stream_writes_total", "Write calls on streams.").Sample(streams.Writes)
+	metrics.Counter(w, "chat_stream_bytes_total", "Bytes written to streams.").Sample(streams.Bytes)
+	metrics.Counter(w, "chat_streams_cut_total", "Streams closed because the client was too slow.").Sample(streams.Slow)
+	metrics.Counter(w, "chat_peer_messages_dropped_total", "Messages that found a peer's queue full.").
+		Sample(n.peers.Dropped())
+	metrics.Counter(w, "chat_peer_messages_failed_total", "Messages to peers that failed.").Sample(n.peers.Failed())
+	metrics.Counter(w, "chat_peer_facts_broken_total", "Log entries that could not be decoded.").Sample(broken)
+	n.log.logs().Metrics(w)
+	n.log.metrics(w)
 }

@@ -1,9 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"dongne/chat/room"
@@ -17,7 +17,8 @@ func (n *Node) Rooms(user string, only room.Filter, cursor string, limit int) (r
 	var activity, id room.ID
 	if cursor != "" {
 		at, of, _ := strings.Cut(cursor, ".")
-		if errors.Join(activity.UnmarshalText([]byte(at)), id.UnmarshalText([]byte(of))) != nil {
+		activity, id, err = parseIDs(at, of)
+		if err != nil {
 			return nil, "", fmt.Errorf("%w: cursor %q was not given out as next", ErrQuery, cursor)
 		}
 	}
@@ -105,6 +106,12 @@ func (n *Node) History(id room.ID, user, before, after string, limit int) (messa
 	return messages, next, nil
 }
 
+func parseIDs(first, second string) (a, b room.ID, err error) {
+	a, firstErr := room.ParseID(first)
+	b, secondErr := room.ParseID(second)
+	return a, b, cmp.Or(firstErr, secondErr)
+}
+
 func queryID(name, text string) (room.ID, error) {
 	if text == "" {
 		return 0, nil
@@ -166,31 +173,4 @@ func (j *journal) message(of room.ID, l room.Line, r record) (room.Message, erro
 		return room.Message{}, err
 	}
 	return f.View(l.ID), nil
-}
-
-// Metrics writes what this node counts, as Prometheus text.
-func (n *Node) Metrics(w io.Writer) {
-	streams := n.hub.Stats()
-	n.mu.RLock()
-	entries, ahead, broken := len(n.journal.records), n.ahead, n.broken
-	n.mu.RUnlock()
-	var dropped, failed int64
-	for _, l := range n.links {
-		dropped += l.dropped.Load()
-		failed += l.failed.Load()
-	}
-	metric := func(kind, name string, value any) {
-		fmt.Fprintf(w, "# TYPE chat_%[2]s %[1]s\nchat_%[2]s %[3]v\n", kind, name, value)
-	}
-	metric("gauge", "log_entries", entries)
-	metric("gauge", "streams", streams.Streams)
-	metric("gauge", "streams_ahead", ahead)
-	metric("counter", "stream_deliveries_total", streams.Deliveries)
-	metric("counter", "stream_writes_total", streams.Writes)
-	metric("counter", "stream_bytes_total", streams.Bytes)
-	metric("counter", "streams_cut_total", streams.Slow)
-	metric("counter", "peer_messages_dropped_total", dropped)
-	metric("counter", "peer_messages_failed_total", failed)
-	metric("counter", "peer_facts_broken_total", broken)
-	n.log.metrics(w, metric)
 }

@@ -78,9 +78,38 @@ func (j *journal) sum(position gossip.Vector) (sum uint64) {
 		if seq > j.have[o] {
 			return 0
 		}
-		sum += sumOf(hashOf(o), seq, j.records[j.origins[j.numbers[o]].records[seq-1]].check)
+		sum += sumOf(hashOf(o), seq, j.check(o, seq))
 	}
 	return sum
+}
+
+// check returns the check of an entry that the journal has.
+func (j *journal) check(o gossip.Origin, seq uint64) uint16 {
+	return j.records[j.origins[j.numbers[o]].records[seq-1]].check
+}
+
+// contradicts reports whether a client saw other entries under the numbers of its cursor.
+func (j *journal) contradicts(at cursor) bool {
+	sum := j.sum(at.seen)
+	return at.sum != 0 && sum != 0 && sum != at.sum
+}
+
+// suffix returns the records of an origin from after+1 on: at least one if there is any, and
+// otherwise as many as fit into bytesMax.
+func (j *journal) suffix(o gossip.Origin, after uint64, bytesMax int) []record {
+	if after >= j.have[o] {
+		return nil
+	}
+	var records []record
+	for _, n := range j.origins[j.numbers[o]].records[after:] {
+		r := j.records[n]
+		bytesMax -= int(r.length)
+		if bytesMax < 0 && len(records) > 0 {
+			break
+		}
+		records = append(records, r)
+	}
+	return records
 }
 
 // had says which records a vector covers; nil, which stands for all, if there is none.
@@ -150,7 +179,7 @@ type position struct {
 	text  string
 }
 
-func newPosition() position { return position{text: nowhere} }
+func newPosition() position { return position{text: emptyCursor} }
 
 type positionPart struct {
 	origin gossip.Origin
@@ -179,9 +208,7 @@ func (p *position) appendText(text []byte) []byte {
 	for _, part := range p.parts {
 		sum += part.sum
 	}
-	if sum != 0 { // as sumText
-		text = append(strconv.AppendUint(append(text, nowhere+summed+"."...), sum, 36), ":1,"...)
-	}
+	text = appendSum(text, sum)
 	for i, part := range p.parts {
 		if i > 0 {
 			text = append(text, ',')
@@ -196,7 +223,16 @@ func (p *position) appendText(text []byte) []byte {
 func (j *journal) positionAt(seen gossip.Vector) position {
 	p := newPosition()
 	for o, seq := range seen {
-		p.set(o, seq, j.records[j.origins[j.numbers[o]].records[seq-1]].check)
+		p.set(o, seq, j.check(o, seq))
+	}
+	return p
+}
+
+// end returns the position after the last entry.
+func (j *journal) end() position {
+	p := newPosition()
+	for o, seq := range j.have {
+		p.advance(o, seq, j.check(o, seq))
 	}
 	return p
 }

@@ -39,10 +39,8 @@ func TestUpdatedAfterSilence(t *testing.T) {
 	dir := t.TempDir()
 	id := written(t, dir)
 	n := open(t, dir)
-	_, err := n.Do(t.Context(), room.Fact{Kind: room.Silenced, By: "root", Target: "minji", Days: 1}, "")
-	if err := errors.Join(err, n.Close()); err != nil {
-		t.Fatal(err)
-	}
+	write(t, n, room.Fact{Kind: room.Silenced, By: "root", Target: "minji", Days: 1})
+	check(t, n.Close())
 	snapshotOfEarlier(t, dir, 3, room.Silenced)
 	n = open(t, dir)
 	defer n.Close()
@@ -55,24 +53,18 @@ func TestUpdatedAfterSilence(t *testing.T) {
 func snapshotOfEarlier(t *testing.T, dir string, version int, unknown room.Kind) {
 	path := filepath.Join(dir, snapshotName)
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 
 	earlier := room.New() // what the facts meant to it
 	n := open(t, dir)
 	for i, r := range n.journal.records {
 		f, err := n.journal.fact(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check(t, err)
 		if f.Kind < unknown {
 			earlier.Apply(uint32(i), &f)
 		}
 	}
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	check(t, n.Close())
 	snapshot := earlier.Snapshot()
 	for snapshot.Copy(1) {
 	}
@@ -87,7 +79,5 @@ func snapshotOfEarlier(t *testing.T, dir string, version int, unknown room.Kind)
 		return b[:len(b)-(room.SnapshotVersion-version)] // each version since has added a list, which is empty here
 	})
 	sum := sha256.Sum256(old)
-	if err := os.WriteFile(path, append(old, sum[:]...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	check(t, os.WriteFile(path, append(old, sum[:]...), 0o600))
 }

@@ -1,56 +1,46 @@
 package node
 
 import (
+	"context"
+	"runtime"
 	"sync"
 	"time"
+
+	"dongne/internal/limit"
 )
 
-// Of messages, and of other changes, a user may send sendsBurst seconds' worth at once; of typing one a second counts, three at
-// once, and so of deletions of all one's messages.
-const (
-	sendsBurst  = 2
-	typingBurst = 3
-	clearsBurst = 3
-)
-
-// limiter bounds how often each user does something: the generic cell rate algorithm (ITU-T I.371), which needs one
-// time for each user who did it lately.
+// limiter is a rate limit for each key, such as a user. It is safe for concurrent use.
 type limiter struct {
-	mu       sync.Mutex
-	interval time.Duration
-	burst    time.Duration
-	due      map[string]time.Time // when the user's bucket is empty again
-	sweepAt  int                  // users
+	mu    sync.Mutex
+	keyed limit.Keyed
 }
 
-const limiterSweepMin = 1024
-
-func (l *limiter) init(perSecond, burst int) {
-	l.interval = time.Second / time.Duration(perSecond)
-	l.burst = time.Duration(burst) * time.Second
-	l.due = make(map[string]time.Time)
-	l.sweepAt = limiterSweepMin
+// newLimiter returns a limiter that allows one event per interval, and burst events together.
+func newLimiter(interval time.Duration, burst int) *limiter {
+	return &limiter{keyed: limit.Keyed{Rate: limit.Rate{Interval: interval, Burst: burst}}}
 }
 
-// take reports whether the user may now; if so, it has.
-func (l *limiter) take(user string, now time.Time) bool {
+// take reports whether key may have an event now, and counts the event if it may.
+func (l *limiter) take(key string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	due := l.due[user]
-	if due.Before(now) {
-		due = now
-	}
-	if due.Sub(now) > l.burst-l.interval {
-		return false
-	}
-	l.due[user] = due.Add(l.interval)
-	if len(l.due) >= l.sweepAt {
-		for user, due := range l.due {
-			if due.Before(now) {
-				delete(l.due, user)
-			}
-		}
-		l.sweepAt = max(limiterSweepMin, 2*len(l.due))
-	}
-	return true
+	return l.keyed.Take(key, now)
 }
+
+// turns limits how many requests do something expensive at the same time.
+type turns chan struct{}
+
+// newTurns leaves half of the processors to the requests that write.
+func newTurns() turns { return make(turns, max(1, runtime.GOMAXPROCS(0)/2)) }
+
+// acquire waits for a turn, and fails if ctx ends first. Call release after a success.
+func (t turns) acquire(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t turns) release() { <-t }

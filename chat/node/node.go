@@ -21,8 +21,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"path/filepath"
-	"runtime"
 	"sync"
 	"time"
 
@@ -32,6 +30,7 @@ import (
 	"dongne/internal/peer"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/wait"
 )
 
 // Config is what a node is told at the start.
@@ -63,24 +62,24 @@ var (
 // Node is a running node.
 type Node struct {
 	config  Config
-	start   time.Time
+	store   *store.Store
 	log     log
 	hub     *stream.Hub
-	limits  limiter // of messages
-	changes limiter // of all else that a user writes
-	typings limiter
-	clears  limiter // of deletions of all messages, each of which looks through all that there are
+	limits  *limiter // of messages
+	changes *limiter // of all else that a user writes
+	typings *limiter
+	clears  *limiter // of deletions of all messages, each of which looks through all that there are
 	reads   readQueue
-	reading chan struct{} // has one for each who reads much of the log
+	reading turns // to read much of the log
 	cluster *peer.Cluster
-	links   map[string]*link
+	peers   *peer.Driver
 	stop    context.CancelFunc
 	loops   sync.WaitGroup
-	randMu  sync.Mutex // guards config.Rand
 
 	progress []*progress            // of each log; set before it is read
 	snapshot func() (*saved, error) // reads that on the disk
 	saved    int                    // entries in it; of whoever takes the next one
+	upkeeps  int                    // calls of upkeep
 
 	mu        sync.RWMutex // guards what follows; the goroutines of the log alone write state (but what retain hides), journal and position
 	state     *room.State
@@ -102,8 +101,6 @@ type log interface {
 	start(ctx context.Context)
 	// write returns once the request's fact is durable and applied, or refused.
 	write(ctx context.Context, q *request) (room.Answer, error)
-	// shard is the number of the log in which all about a room is; facts about rooms of different shards are written apart.
-	shard(id room.ID) int
 	// shardCount is how many logs there are that nodes share; 0 if this node has one of its own.
 	shardCount() int
 	// content reads the bytes of a record's fact. It needs no lock.
@@ -118,7 +115,7 @@ type log interface {
 	// hint is the message that tells another node of news in the log; nil if there is nothing to tell.
 	hint() []byte
 	// metrics counts what is the log's own.
-	metrics(w io.Writer, metric func(kind, name string, value any))
+	metrics(w io.Writer)
 	// logs are what the logs underneath say of themselves.
 	logs() store.Logs
 	// ready says why the log has not all yet that it should have.
@@ -142,26 +139,30 @@ type answer struct {
 
 // Open reads the log, and starts to listen to the other nodes. The streams end when ctx does.
 func Open(ctx context.Context, config Config) (*Node, error) {
-	cluster := config.cluster()
+	cluster := &peer.Cluster{
+		Purpose: signatureFor, Self: config.Name, URLs: config.Peers, Secret: config.Secret,
+		Now: config.Now, Client: config.Client,
+	}
 	if err := cluster.Check(); err != nil {
 		return nil, err
 	}
+	sendInterval := time.Second / time.Duration(config.SendsPerSecond)
 	n := &Node{
 		config:   config,
-		start:    config.Now(),
+		limits:   newLimiter(sendInterval, 2*config.SendsPerSecond),
+		changes:  newLimiter(sendInterval, 2*config.SendsPerSecond),
+		typings:  newLimiter(time.Second, 3),
+		clears:   newLimiter(time.Second, 3),
 		state:    room.New(),
 		position: newPosition(),
 		streams:  make(map[string]map[*subscriber]struct{}),
-		reading:  make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)), // the others go on writing
+		reading:  newTurns(),
+		presence: newPresence(),
 		cluster:  cluster,
-		links:    make(map[string]*link),
-		snapshot: aside(func() (*saved, error) { return readSnapshot(filepath.Join(config.Dir, snapshotName)) }),
+		snapshot: sync.OnceValues(func() (*saved, error) { return readSnapshot(config.Dir) }),
 	}
-	n.limits.init(config.SendsPerSecond, sendsBurst)
-	n.changes.init(config.SendsPerSecond, sendsBurst)
-	n.typings.init(1, typingBurst)
-	n.clears.init(1, clearsBurst)
-	n.presence.init()
+	go n.snapshot() // while the log is opened
+	n.peers = n.newDriver()
 	var err error
 	if n.log, err = openLog(ctx, n); err != nil {
 		return nil, err
@@ -173,16 +174,21 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	n.mu.Unlock()
 	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
-	n.startLinks(loops)
+	n.loop(loops, n.peers.Run)
 	n.log.start(loops)
-	n.loop(loops, n.upkeepLoop)
-	n.loop(loops, n.readsLoop)
-	n.loop(loops, n.snapshotLoop)
+	n.every(loops, time.Second, n.upkeep)
+	n.every(loops, readsEvery, n.flushReads)
+	n.every(loops, snapshotEvery, n.snapshotIfGrown)
 	return n, nil
 }
 
 func openLog(ctx context.Context, n *Node) (log, error) {
-	shared, err := openShared(ctx, n.config)
+	var err error
+	n.store, err = store.Open(n.config.Store, n.config.Dir, "chat")
+	if err != nil {
+		return nil, fmt.Errorf("chat: STORE: %w", err)
+	}
+	shared, err := openShared(ctx, n.store, n.config)
 	if err != nil {
 		return nil, fmt.Errorf("chat: %w", err)
 	}
@@ -192,24 +198,14 @@ func openLog(ctx context.Context, n *Node) (log, error) {
 	return openFile(ctx, n)
 }
 
-// aside begins a function at once; what it gives can be had once.
-func aside(f func() (*saved, error)) func() (*saved, error) {
-	var s *saved
-	var err error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		s, err = f()
-	}()
-	return func() (*saved, error) { <-done; return s, err }
+// loop runs f in a goroutine that Close waits for.
+func (n *Node) loop(ctx context.Context, f func(context.Context)) {
+	n.loops.Go(func() { f(ctx) })
 }
 
-func (n *Node) loop(ctx context.Context, f func(context.Context)) {
-	n.loops.Add(1)
-	go func() {
-		defer n.loops.Done()
-		f(ctx)
-	}()
+// every calls f at an interval, in a goroutine that Close waits for.
+func (n *Node) every(ctx context.Context, interval time.Duration, f func(context.Context)) {
+	n.loops.Go(func() { wait.Every(ctx, interval, f) })
 }
 
 // Close writes what is queued, ends the streams, and closes the log.
@@ -228,9 +224,9 @@ func (n *Node) Close() error {
 // Do writes a request: it returns once the fact is durable, or refused. An error that is a *sharedlog.Error says what is
 // known of the effect; one that also wraps ErrStore is passing.
 func (n *Node) Do(ctx context.Context, f room.Fact, key string) (room.Answer, error) {
-	limits, what := &n.changes, "changes"
+	limits, what := n.changes, "changes"
 	if f.Kind == room.Posted || f.Kind == room.Edited {
-		limits, what = &n.limits, "messages"
+		limits, what = n.limits, "messages"
 	}
 	free := f.Kind == room.Read || f.Type != "" // read positions are gathered, and are of many users; so is what a service tells
 	if !free && !limits.take(f.By, n.config.Now()) {
@@ -281,7 +277,9 @@ func (r *round) waits(s *room.State, f *room.Fact) bool {
 	return by || target || f.Kind == room.Joined && joining > 0 && s.Size(f.Room)+joining >= room.MembersMax
 }
 
-// accept turns a request into the fact to write; nil, and what to do instead, if there is none. mu is held for reading.
+// accept validates a request and returns the fact to append. If the request is invalid, is a
+// duplicate, changes nothing or must wait for the next slot, it returns a nil fact and what the log
+// should do instead. mu is held for reading.
 func (n *Node) accept(q *request, r *round) (*room.Fact, sharedlog.Prepared[answer]) {
 	f := q.fact
 	if r.waits(n.state, &f) {
@@ -335,17 +333,32 @@ type entryID struct {
 	seq    uint64
 }
 
-// apply puts a durable fact, whose bytes are data, where it belongs, and tells the streams what it changed. mu is held.
-func (n *Node) apply(at entryID, f *room.Fact, data []byte, slot uint64, c sharedlog.Command) {
-	check := room.Check(data)
-	number := n.journal.add(at, f.Room, slot, c.Offset, len(c.Data), check)
-	n.position.advance(at.origin, at.seq, check)
-	f.Had = n.journal.had(f.Seen)
-	contacts := n.betweenContacts(f)
-	if events := n.state.Apply(number, f); n.serving {
-		n.publish(events)
-		n.tellParted(f, contacts)
+// applyBatch applies a durable slot of the log that p belongs to, and tells the streams what it
+// changed. unwrap returns the place and the encoded fact of each command.
+func (n *Node) applyBatch(p *progress, b *sharedlog.Batch, unwrap func([]byte) (entryID, []byte)) []answer {
+	answers := make([]answer, len(b.Commands))
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for i, c := range b.Commands {
+		at, data := unwrap(c.Data)
+		f := n.factOf(p.facts, i, data)
+		p.ids.Observe(f.ID)
+		p.latest = max(p.latest, f.ID)
+		check := room.Check(data)
+		number := n.journal.add(at, f.Room, b.Slot, c.Offset, len(c.Data), check)
+		n.position.advance(at.origin, at.seq, check)
+		f.Had = n.journal.had(f.Seen)
+		contacts := n.betweenContacts(f)
+		events := n.state.Apply(number, f)
+		if n.serving {
+			n.publish(events)
+			n.tellParted(f, contacts)
+		}
+		answers[i].Answer = f.Answer()
 	}
+	p.batch, p.clock, p.facts = b, p.times, p.facts[:0]
+	n.slotApplied()
+	return answers
 }
 
 // factOf is the fact of command i: as it was accepted, or read from its bytes.
@@ -358,14 +371,4 @@ func (n *Node) factOf(accepted []*room.Fact, i int, data []byte) *room.Fact {
 		n.broken++ // another node's program is at fault; its entry keeps its place
 	}
 	return &f
-}
-
-// elapsed is the time since the start, by a clock that does not jump.
-func (n *Node) elapsed() time.Duration { return n.config.Now().Sub(n.start) }
-
-// random is uniform in [0, 1).
-func (n *Node) random() float64 {
-	n.randMu.Lock()
-	defer n.randMu.Unlock()
-	return n.config.Rand.Float64()
 }

@@ -2,12 +2,13 @@ package node
 
 import (
 	"context"
-	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
 	"dongne/chat/room"
 	"dongne/chat/stream"
+	"dongne/internal/sse"
 )
 
 // Presence and typing are told once and never stored.
@@ -21,7 +22,6 @@ const (
 	presenceUsersMax = 20_000
 	// presenceBatch is how many users are looked at before others have their turn.
 	presenceBatch = 64
-	positionEvery = 15 * time.Second
 )
 
 // presence knows on which nodes a user has streams.
@@ -31,8 +31,8 @@ type presence struct {
 	remote map[string]map[string]time.Time // node → user → believed until
 }
 
-func (p *presence) init() {
-	*p = presence{make(map[string]struct{}), make(map[string]time.Time), make(map[string]map[string]time.Time)}
+func newPresence() presence {
+	return presence{map[string]struct{}{}, map[string]time.Time{}, map[string]map[string]time.Time{}}
 }
 
 func (p *presence) online(user string) bool {
@@ -63,11 +63,10 @@ func (p *presence) of(node string) map[string]time.Time {
 }
 
 func presenceData(user string, online bool) []byte {
-	data, _ := json.Marshal(struct {
+	return encode(struct {
 		User   string `json:"user"`
 		Online bool   `json:"online"`
 	}{user, online})
-	return data
 }
 
 // nowOnline announces a user who has a stream on this node.
@@ -103,12 +102,7 @@ func (n *Node) tellPresent(to, user string, online bool) {
 	if len(n.streams[to]) == 0 {
 		return
 	}
-	frame := stream.AppendEvent(nil, "", "presence", presenceData(user, online))
-	for s := range n.streams[to] {
-		if s.conn != nil {
-			n.hub.Send(s.conn, frame)
-		}
-	}
+	n.send(to, sse.Append(nil, "", "presence", presenceData(user, online)))
 }
 
 // introduce tells a new member of a room who is there, and the others of it. mu is held.
@@ -220,7 +214,7 @@ func (n *Node) Typing(id room.ID, user string) error {
 // showTyping needs mu for reading.
 func (n *Node) showTyping(t room.TypingEvent) {
 	e := room.Event{Name: "typing", Room: t.Room, Data: t}
-	frame := n.appendEvent(nil, &e, "")
+	frame := n.frame(&e, "")
 	if hearers, all := n.state.Hearers(&e); all {
 		n.hub.Publish([]stream.Event{{Topic: topicOf(t.Room), Frame: frame}})
 	} else {
@@ -228,36 +222,26 @@ func (n *Node) showTyping(t room.TypingEvent) {
 	}
 }
 
-// upkeepLoop does what is due now and then.
-func (n *Node) upkeepLoop(ctx context.Context) {
-	every := func(d time.Duration) *time.Ticker { return time.NewTicker(d) }
-	second, whole := every(time.Second), every(presenceEvery)
-	defer second.Stop()
-	defer whole.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-second.C:
-			n.expirePresence()
-			n.retain()
-		case <-whole.C:
-			n.tellPresence()
-			n.tellPosition()
-			n.journal.replays.age()
-		}
+// upkeep is called once per second, and does what is due.
+func (n *Node) upkeep(context.Context) {
+	n.expirePresence()
+	n.retain()
+	n.upkeeps++
+	if n.upkeeps%int(presenceEvery/time.Second) == 0 {
+		n.tellPresence()
+		n.tellPosition()
+		n.journal.replays.age()
 	}
 }
 
 // expirePresence lets go of who has been away for long enough.
 func (n *Node) expirePresence() {
 	now := n.config.Now()
-	away := func(since time.Time, known bool) bool { return known && now.Sub(since) >= offlineAfter }
 	var offline []string
 	expired := make(map[string][]string) // by node
 	n.mu.RLock()
 	for user, since := range n.presence.gone {
-		if away(since, true) {
+		if now.Sub(since) >= offlineAfter {
 			offline = append(offline, user)
 		}
 	}
@@ -272,7 +256,7 @@ func (n *Node) expirePresence() {
 	slices.Sort(offline)
 	var gone []string
 	n.each(offline, func(user string) {
-		if since, known := n.presence.gone[user]; away(since, known) { // it may have come back
+		if since, known := n.presence.gone[user]; known && now.Sub(since) >= offlineAfter { // it may have come back
 			delete(n.presence.gone, user)
 			n.change(user, func() { delete(n.presence.here, user) })
 			gone = append(gone, user)
@@ -291,14 +275,11 @@ func (n *Node) expirePresence() {
 }
 
 func (n *Node) tellPresence() {
-	if len(n.links) == 0 {
+	if len(n.config.Peers) == 0 {
 		return
 	}
 	n.mu.RLock()
-	users := make([]string, 0, len(n.presence.here))
-	for user := range n.presence.here {
-		users = append(users, user)
-	}
+	users := slices.Collect(maps.Keys(n.presence.here))
 	n.mu.RUnlock()
 	slices.Sort(users)
 	n.tellPeers(ephemeral{Online: users, Whole: true})

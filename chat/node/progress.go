@@ -14,10 +14,14 @@ import (
 
 // progress is how far a log has been read: what a machine needs to go on from there. The machines have it embedded.
 type progress struct {
-	ids   *room.Clock     // gives out ids; used by the log's goroutine alone
-	times sharedlog.Clock // the same
+	ids     *room.Clock     // gives out ids; used by the log's goroutine alone
+	times   sharedlog.Clock // the same
+	facts   []*room.Fact    // the same; of the prepared commands, nil for those of other nodes
+	reached                 // guarded by Node.mu
+}
 
-	// What follows is guarded by Node.mu.
+// reached is a place in a log. A snapshot copies it under the lock, and encodes it without.
+type reached struct {
 	latest room.ID             // in the log; ids goes on from it
 	clock  sharedlog.Clock     // after the last slot
 	batch  *sharedlog.Batch    // the last slot; nil if none was applied since the start
@@ -42,25 +46,6 @@ func (p *progress) Restore(state []byte) error {
 	p.ids.Observe(p.latest)
 	return nil
 }
-
-// observe notes a fact of the slot that is being applied.
-func (p *progress) observe(f *room.Fact) {
-	p.ids.Observe(f.ID)
-	p.latest = max(p.latest, f.ID)
-}
-
-// applied notes a slot.
-func (p *progress) applied(b *sharedlog.Batch) { p.batch, p.clock = b, p.times }
-
-// reached is a place in a log, taken from progress under the lock and written without it.
-type reached struct {
-	latest room.ID
-	clock  sharedlog.Clock
-	batch  *sharedlog.Batch
-	start  *sharedlog.Snapshot
-}
-
-func (p *progress) reached() reached { return reached{p.latest, p.clock, p.batch, p.start} }
 
 // snapshot says how far the log was read as live wants to know it.
 func (r reached) snapshot() *sharedlog.Snapshot {

@@ -3,6 +3,7 @@ package node
 import (
 	"dongne/chat/room"
 	"dongne/chat/stream"
+	"dongne/internal/sse"
 )
 
 // publish hands the events of an entry that was just applied to the streams. mu is held.
@@ -31,10 +32,10 @@ func (n *Node) publishEvent(e *room.Event, id string) {
 	switch {
 	case e.Only != "":
 		if len(n.streams[e.Only]) > 0 {
-			n.sendTo([]string{e.Only}, n.appendEvent(nil, e, id))
+			n.sendTo([]string{e.Only}, n.frame(e, id))
 		}
 	case e.Name != "" && n.hub.Heard(topic):
-		frame := n.appendEvent(nil, e, id)
+		frame := n.frame(e, id)
 		if hearers, all := n.state.Hearers(e); all {
 			n.pending = append(n.pending, stream.Event{Topic: topic, Frame: frame})
 		} else {
@@ -55,10 +56,15 @@ func (n *Node) publishEvent(e *room.Event, id string) {
 func (n *Node) sendTo(users []string, frame []byte) {
 	n.flush()
 	for _, user := range users {
-		for s := range n.streams[user] {
-			if s.conn != nil {
-				n.hub.Send(s.conn, frame)
-			}
+		n.send(user, frame)
+	}
+}
+
+// send sends a frame to all streams of a user.
+func (n *Node) send(user string, frame []byte) {
+	for s := range n.streams[user] {
+		if s.conn != nil {
+			n.hub.Send(s.conn, frame)
 		}
 	}
 }
@@ -88,20 +94,21 @@ func (n *Node) tellPosition() {
 		return
 	}
 	n.announced = n.position.text
-	n.hub.Publish([]stream.Event{{Topic: topicAll, Frame: []byte("id: " + n.announced + "\n\n")}})
+	n.hub.Publish([]stream.Event{{Topic: topicAll, Frame: sse.AppendID(nil, n.announced)}})
 }
 
-func (n *Node) appendEvent(b []byte, e *room.Event, id string) []byte {
+// frame encodes an event for the streams. It returns nil if the message cannot be read.
+func (n *Node) frame(e *room.Event, id string) []byte {
 	data := e.Data
 	if stored, ok := data.(room.Stored); ok {
 		f, err := n.journal.fact(n.journal.records[stored.Record])
 		if err != nil {
 			n.config.Logger.Error("read for a stream", "err", err)
-			return b
+			return nil
 		}
 		data = f.View(stored.ID)
 	}
-	return stream.AppendEvent(b, id, eventName(e), encode(data))
+	return sse.Append(nil, id, eventName(e), encode(data))
 }
 
 // eventName is how a stream names an event.

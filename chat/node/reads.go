@@ -59,20 +59,6 @@ func (n *Node) gather(p room.Position) error {
 	return nil
 }
 
-// readsLoop writes what is gathered, now and then.
-func (n *Node) readsLoop(ctx context.Context) {
-	ticker := time.NewTicker(readsEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			n.flushReads(ctx)
-		}
-	}
-}
-
 // flushReads writes what was gathered.
 func (n *Node) flushReads(ctx context.Context) {
 	n.reads.mu.Lock()
@@ -104,7 +90,7 @@ func (n *Node) group(gathered map[room.Position]reading) map[readGroup][]room.Po
 	now := n.log.seen()
 	groups := make(map[readGroup][]room.Position)
 	for p, r := range gathered {
-		by := readGroup{n.log.shard(p.Room), now}
+		by := readGroup{p.Room.Shard(max(1, n.log.shardCount())), now}
 		if now != "" && n.state.Before(p.Room, r.to) != r.before {
 			then, _ := parseCursor(r.position) // this node made it
 			by.seen = then.seen.String()

@@ -2,13 +2,12 @@ package node
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
+	"math/rand/v2"
 	"slices"
-	"time"
 
 	"dongne/chat/room"
-	"dongne/chat/stream"
+	"dongne/internal/sse"
 )
 
 // A resumption is what a stream begins with.
@@ -23,14 +22,13 @@ type resumption struct {
 // missedSince gives the records that the client was not told of, or why they cannot be given. Those of rooms that the user never knew are
 // left out: when a node comes back all its clients do, and each would have all that was written meanwhile read from the log.
 func (n *Node) missedSince(user string, at cursor) (missed []uint32, refusal string) {
-	if sum := n.journal.sum(at.seen); at.sum != 0 && sum != 0 && sum != at.sum {
-		return nil, "this node was restored from a backup, and has other entries than the client saw"
-	}
 	switch {
+	case n.journal.contradicts(at):
+		return nil, "this node was restored from a backup, and has other entries than the client saw"
 	case !n.mayCover(at.seen):
 		return nil, "the position is of a history that this node does not have"
 	case at.doubtful || !n.journal.have.Covers(at.seen):
-		return nil, notHeard
+		return nil, "this node has not heard yet of all that the client saw on another one"
 	}
 	missed, ok := n.journal.after(at.seen, replayRecordsMax)
 	if !ok {
@@ -53,15 +51,13 @@ func (n *Node) missedSince(user string, at cursor) (missed []uint32, refusal str
 	return missed, ""
 }
 
-const notHeard = "this node has not heard yet of all that the client saw on another one"
-
 // opening is what a stream is sent first: when to come back, what it missed, who is there, and where it stands.
 func (n *Node) opening(user string, from resumption) ([][]byte, error) {
-	b := stream.AppendRetry(nil, retryMin+time.Duration(n.random()*float64(retrySpread)))
+	b := sse.AppendRetry(nil, retryMin+rand.N(retrySpread))
 	if !from.fresh && from.refusal == "" {
 		// By the HTML standard's words an EventSource forgets its position at the first event of a new connection that has no id, as those
 		// of presence, until there was one (https://html.spec.whatwg.org/multipage/server-sent-events.html#event-stream-interpretation).
-		b = append(b, "id: "+cmp.Or(from.String(), nowhere)+"\n\n"...)
+		b = sse.AppendID(b, cmp.Or(from.String(), emptyCursor))
 	}
 	missed, err := n.replay(user, from)
 	if err != nil {
@@ -70,18 +66,17 @@ func (n *Node) opening(user string, from resumption) ([][]byte, error) {
 	first := [][]byte{b, missed}
 	b = nil
 	if from.refusal != "" {
-		data, _ := json.Marshal(map[string]string{"reason": from.refusal})
-		b = stream.AppendEvent(b, "", "reset", data)
+		b = sse.Append(b, "", "reset", encode(room.ResetEvent{Reason: from.refusal}))
 	}
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	for _, other := range n.state.Contacts(user, contactsMax) {
 		if n.presence.online(other) {
-			b = stream.AppendEvent(b, "", "presence", presenceData(other, true))
+			b = sse.Append(b, "", "presence", presenceData(other, true))
 		}
 	}
 	if from.fresh || from.refusal != "" {
-		b = append(b, "id: "+from.now+"\n\n"...)
+		b = sse.AppendID(b, from.now)
 	}
 	return append(first, b), nil
 }
@@ -126,7 +121,7 @@ func (n *Node) appendReplay(b []byte, user string, number uint32, f *room.Fact, 
 			n.config.Logger.Error("read for a stream", "err", err)
 			continue
 		}
-		b = stream.AppendEvent(b, idOfLast(events, i, id), eventName(e), data)
+		b = sse.Append(b, idOfLast(events, i, id), eventName(e), data)
 	}
 	return b
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
-	"runtime"
 	"sync"
 
 	"dongne/chat/room"
@@ -22,7 +21,7 @@ const (
 // replays are what clients that come back are sent. When a node was away they all do at once, and mostly missed the same: each fact is then
 // read once, each message encoded once, and equal replays are the same bytes in memory.
 type replays struct {
-	turns   chan struct{} // has one for each client whose replay is made
+	turns   turns // to make a replay
 	facts   cache[uint32, *room.Fact]
 	texts   cache[room.Stored, []byte]
 	whole   cache[uint64, []byte]
@@ -30,10 +29,9 @@ type replays struct {
 	buffers sync.Pool
 }
 
-// newReplays leaves half of the processors to those who write meanwhile.
 func newReplays() *replays {
 	return &replays{
-		turns: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		turns: newTurns(),
 		facts: cache[uint32, *room.Fact]{bytesMax: missedFactsMax}, texts: cache[room.Stored, []byte]{bytesMax: missedTextsMax},
 		whole: cache[uint64, []byte]{bytesMax: missedWholeMax}, seed: maphash.MakeSeed(), buffers: sync.Pool{New: func() any { return new([]byte) }},
 	}

@@ -18,16 +18,11 @@ func TestReturnsShare(t *testing.T) {
 	for i := range 20 {
 		users = append(users, fmt.Sprint("u", i))
 	}
-	group, err := n.Do(t.Context(), room.Fact{Kind: room.Created, By: "owner", RoomKind: room.Group, Members: users}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	id := write(t, n, group(users...))
 	from := cursor{seen: n.journal.have.Clone()}
 	const messages = 30
 	for i := range messages {
-		if _, err := n.Do(t.Context(), room.Fact{Kind: room.Posted, By: "owner", Room: group.ID, Text: fmt.Sprint("message ", i)}, ""); err != nil {
-			t.Fatal(err)
-		}
+		write(t, n, post("owner", id, fmt.Sprint("message ", i)))
 	}
 	reads, content := 0, n.journal.content
 	n.journal.content = func(r record) ([]byte, error) { reads++; return content(r) }
@@ -53,12 +48,8 @@ func TestReturnsShare(t *testing.T) {
 	}
 
 	blocker := users[5]
-	if _, err := n.Do(t.Context(), room.Fact{Kind: room.Blocked, By: blocker, Target: "owner"}, ""); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := n.Do(t.Context(), room.Fact{Kind: room.Posted, By: "owner", Room: group.ID, Text: "not for all"}, ""); err != nil {
-		t.Fatal(err)
-	}
+	write(t, n, room.Fact{Kind: room.Blocked, By: blocker, Target: "owner"})
+	write(t, n, post("owner", id, "not for all"))
 	if his, theirs := replay(blocker), replay("owner"); len(his) >= len(theirs) {
 		t.Errorf("who blocks the author gets\n%s\nothers\n%s", his, theirs)
 	}

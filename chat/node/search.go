@@ -25,11 +25,11 @@ func (n *Node) Search(ctx context.Context, user, words, cursor string, limit int
 	if err != nil {
 		return nil, "", err
 	}
-	if err := n.readMuch(ctx); err != nil {
+	if err := n.reading.acquire(ctx); err != nil {
 		return nil, "", err
 	}
-	defer n.readEnough()
-	began := n.elapsed()
+	defer n.reading.release()
+	began := n.peers.Elapsed()
 	for range searchedMax / searchBatch {
 		n.mu.RLock()
 		lines, rest := n.state.Recent(user, before, searchBatch)
@@ -43,25 +43,14 @@ func (n *Node) Search(ctx context.Context, user, words, cursor string, limit int
 			if sought.in(f.Text) {
 				found = append(found, f.View(l.ID))
 			}
-			if len(found) == limit || n.elapsed()-began > searchTimeMax || ctx.Err() != nil {
+			if len(found) == limit || n.peers.Elapsed()-began > searchTimeMax || ctx.Err() != nil {
 				return found, l.ID.String(), ctx.Err()
 			}
 		}
-		if before = rest; rest == 0 {
+		if rest == 0 {
 			return found, "", nil
 		}
+		before = rest
 	}
 	return found, before.String(), nil
 }
-
-// readMuch waits for one's turn to read much of the log, so that those who write are not kept waiting. readEnough has to follow it.
-func (n *Node) readMuch(ctx context.Context) error {
-	select {
-	case n.reading <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (n *Node) readEnough() { <-n.reading }

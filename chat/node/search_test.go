@@ -1,7 +1,6 @@
 package node
 
 import (
-	"sync"
 	"testing"
 
 	"dongne/chat/room"
@@ -11,25 +10,9 @@ import (
 func TestSearchIsBounded(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()
-	post := func(in room.ID, text string) {
-		if _, err := n.Do(t.Context(), room.Fact{Kind: room.Posted, By: "u", Room: in, Text: text}, ""); err != nil {
-			t.Error(err)
-		}
-	}
-	a, err := n.Do(t.Context(), room.Fact{Kind: room.Created, By: "u", RoomKind: room.Group, Members: []string{"u"}}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	post(a.ID, "bicycle")
-	var callers sync.WaitGroup
-	for range 100 {
-		callers.Go(func() {
-			for range searchedMax / 100 {
-				post(a.ID, "car")
-			}
-		})
-	}
-	callers.Wait()
+	id := write(t, n, group("u"))
+	write(t, n, post("u", id, "bicycle"))
+	writeMany(t, n, 500, searchedMax, func(int) room.Fact { return post("u", id, "car") })
 	found, next, err := n.Search(t.Context(), "u", "bicycle", "", 1)
 	if err != nil || len(found) > 0 || next == "" {
 		t.Fatalf("the first page is %v, next %q, %v", found, next, err)

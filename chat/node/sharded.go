@@ -9,12 +9,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"dongne/chat/room"
 	"dongne/internal/gossip"
+	"dongne/internal/metrics"
+	"dongne/internal/peer"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/wire"
@@ -41,6 +42,7 @@ type sharded struct {
 	shards []*shard
 	spread atomic.Uint64 // a number for what may be in any shard
 	failed atomic.Int64  // writes that the logs did not answer in time
+	warned bool          // follow has logged that a local copy failed
 }
 
 // shard is one log, and the machine that it drives.
@@ -51,8 +53,7 @@ type shard struct {
 	engine *copied
 	live   *live.Log[*request, answer]
 	writer sharedlog.Writer
-	facts  []*room.Fact  // used by the log's goroutine alone; of the prepared commands
-	count  uint64        // likewise; commands applied
+	count  uint64        // commands applied; used by the log's goroutine alone
 	slot   atomic.Uint64 // the last that is applied
 }
 
@@ -74,12 +75,15 @@ func openShards(ctx context.Context, n *Node, shared *Shared) (log, error) {
 		}
 		sh := &shard{node: n, origin: origins[i], engine: engine, progress: progress{ids: room.NewShardClock(i)}}
 		rand.Read(sh.writer[:]) // never fails
-		s.shards, engines, n.progress = append(s.shards, sh), append(engines, engine), append(n.progress, &sh.progress)
+		s.shards = append(s.shards, sh)
+		engines = append(engines, engine)
+		n.progress = append(n.progress, &sh.progress)
 	}
 	n.snapshot = s.orShared(ctx, n.snapshot)
 	engines = n.resume(ctx, s.content, engines, origins...)
 	for i, sh := range s.shards {
-		if sh.count = n.journal.have[sh.origin]; sh.start != nil {
+		sh.count = n.journal.have[sh.origin]
+		if sh.start != nil {
 			sh.slot.Store(sh.start.Slot)
 		}
 		var err error
@@ -93,32 +97,20 @@ func openShards(ctx context.Context, n *Node, shared *Shared) (log, error) {
 }
 
 func (s *sharded) start(ctx context.Context) {
-	s.node.loop(ctx, s.followLoop)
+	s.node.every(ctx, followEvery, s.follow)
 	for _, sh := range s.shards {
 		s.node.loop(ctx, sh.engine.fill)
 	}
-	if s.shared.Store != nil {
-		s.node.loop(ctx, func(ctx context.Context) { s.shared.Store.Watch(ctx, s.node.config.Logger) })
-	}
+	s.node.loops.Go(func() { s.node.store.Watch(ctx, s.node.config.Logger) })
 }
 
-// followLoop looks for what others wrote, now and then.
-func (s *sharded) followLoop(ctx context.Context) {
-	ticker := time.NewTicker(followEvery)
-	defer ticker.Stop()
-	logged := false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		for i, sh := range s.shards {
-			sh.live.Poll()
-			if err := sh.engine.broken(); err != nil && !logged {
-				logged = true
-				s.node.config.Logger.Error("no local copy of what comes: it is read from the shared log", "shard", i, "err", err)
-			}
+// follow looks for what other nodes wrote.
+func (s *sharded) follow(context.Context) {
+	for i, sh := range s.shards {
+		sh.live.Poll()
+		if err := sh.engine.broken(); err != nil && !s.warned {
+			s.warned = true
+			s.node.config.Logger.Error("no local copy of what comes: it is read from the shared log", "shard", i, "err", err)
 		}
 	}
 }
@@ -147,8 +139,6 @@ func lasting(err error) bool {
 
 func (s *sharded) seen() string { return "" }
 
-func (s *sharded) shard(id room.ID) int { return id.Shard(len(s.shards)) }
-
 func (s *sharded) shardCount() int { return len(s.shards) }
 
 func (s *sharded) content(r record) ([]byte, error) {
@@ -175,7 +165,7 @@ func (s *sharded) hint() []byte {
 // receive takes a hint: where another node has more, this one looks.
 func (s *sharded) receive(_ context.Context, _ string, kind byte, body []byte) error {
 	if kind != kindHint {
-		return fmt.Errorf("%w: kind %q, which no node on shared logs sends", ErrMessage, kind)
+		return fmt.Errorf("%w: kind %q, which no node on shared logs sends", peer.ErrMessage, kind)
 	}
 	r := wire.NewReader(body)
 	slots := make([]uint64, len(s.shards))
@@ -183,7 +173,7 @@ func (s *sharded) receive(_ context.Context, _ string, kind byte, body []byte) e
 		slots[i] = r.Uvarint()
 	}
 	if err := r.Close(); err != nil {
-		return fmt.Errorf("%w: want a hint about %d shared logs: %v", ErrMessage, len(slots), err)
+		return fmt.Errorf("%w: want a hint about %d shared logs: %v", peer.ErrMessage, len(slots), err)
 	}
 	for i, sh := range s.shards {
 		if slots[i] > sh.slot.Load() {
@@ -193,35 +183,26 @@ func (s *sharded) receive(_ context.Context, _ string, kind byte, body []byte) e
 	return nil
 }
 
-func (s *sharded) metrics(w io.Writer, metric func(kind, name string, value any)) {
+func (s *sharded) metrics(w io.Writer) {
 	var slots uint64
 	for _, sh := range s.shards {
 		slots += sh.slot.Load()
 	}
-	metric("gauge", "shared_log_slots", slots)
-	metric("counter", "shared_log_failures_total", s.failed.Load())
-	s.logs().Metrics(w)
-	if s.shared.Store != nil {
-		s.shared.Store.Metrics(w)
-	}
+	metrics.Gauge(w, "chat_shared_log_slots", "Slots applied from all shared logs.").Sample(slots)
+	metrics.Counter(w, "chat_shared_log_failures_total", "Writes that the store did not complete in time.").
+		Sample(s.failed.Load())
+	s.node.store.Metrics(w)
 }
 
 func (s *sharded) close() error {
-	ends := make([]error, len(s.shards))
-	var ending sync.WaitGroup
-	for i, sh := range s.shards { // at the same time: a log that cannot be reached takes some seconds to end
-		ending.Go(func() {
-			if sh.live != nil {
-				ends[i] = sh.live.Close()
-			}
-			ends[i] = errors.Join(ends[i], sh.engine.file.Close())
-		})
+	var logs, files []io.Closer
+	for _, sh := range s.shards {
+		if sh.live != nil {
+			logs = append(logs, sh.live)
+		}
+		files = append(files, sh.engine.file)
 	}
-	ending.Wait()
-	if s.shared.Close != nil {
-		ends = append(ends, s.shared.Close())
-	}
-	return errors.Join(ends...)
+	return errors.Join(live.CloseAll(logs...), live.CloseAll(files...), live.CloseAll(s.shared.opened...))
 }
 
 // Prepare accepts requests, each against what stands in the log before the slot.
@@ -232,8 +213,9 @@ func (sh *shard) Prepare(at sharedlog.Position, requests []*request) []sharedlog
 	r := newRound(time.Unix(0, sh.times.TimeOfDay(at.Time)), sh.ids)
 	sh.facts = sh.facts[:0]
 	for i, q := range requests {
-		var f *room.Fact
-		if f, prepared[i] = sh.node.accept(q, r); f != nil {
+		f, instead := sh.node.accept(q, r)
+		prepared[i] = instead
+		if f != nil {
 			prepared[i].Commands = [][]byte{f.Encode()}
 			sh.facts = append(sh.facts, f)
 		}
@@ -246,24 +228,13 @@ func (sh *shard) Abandon() { sh.facts = sh.facts[:0] }
 
 // Apply takes in a slot of this node or another.
 func (sh *shard) Apply(b *sharedlog.Batch) []answer {
-	answers := make([]answer, len(b.Commands))
-	sh.node.mu.Lock()
-	for i, c := range b.Commands {
-		f := sh.node.factOf(sh.facts, i, c.Data)
-		sh.observe(f)
+	answers := sh.node.applyBatch(&sh.progress, b, func(command []byte) (entryID, []byte) {
 		sh.count++
-		sh.node.apply(entryID{sh.origin, sh.count}, f, c.Data, b.Slot, c)
-		answers[i].Answer = f.Answer()
-	}
-	sh.applied(b)
-	sh.node.slotApplied()
-	sh.node.mu.Unlock()
-	sh.facts = sh.facts[:0]
+		return entryID{sh.origin, sh.count}, command
+	})
 	sh.slot.Store(b.Slot)
 	if b.Writer == sh.writer && len(b.Commands) > 0 {
-		for _, l := range sh.node.links {
-			wake(l.hint)
-		}
+		sh.node.peers.SendHint()
 	}
 	return answers
 }

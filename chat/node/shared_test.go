@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"dongne/internal/etcd/etcdtest"
 
@@ -16,14 +15,13 @@ import (
 // TestStartFromShared: a node with an empty disk goes on from the snapshot of another, and is the same as one that reads all.
 func TestStartFromShared(t *testing.T) {
 	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
-	clock := &restarts{now: time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC)}
+	clock := &restarts{now: now}
 	open := func(name string) (*Node, *strings.Builder) {
 		said := &strings.Builder{}
-		n, err := Open(t.Context(), Config{Name: name, Dir: t.TempDir(), Now: clock.tick, Store: etcd, Shards: 3,
-			Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1_000_000, Logger: slog.New(slog.NewTextHandler(said, nil))})
-		if err != nil {
-			t.Fatal(err)
-		}
+		config := testConfig(t.TempDir())
+		config.Name, config.Now, config.Store, config.Shards = name, clock.tick, etcd, 3
+		config.Logger = slog.New(slog.NewTextHandler(said, nil))
+		n := openWith(t, config)
 		return n, said
 	}
 	first, _ := open("n1")

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/disk"
 	"dongne/internal/gossip"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
@@ -58,25 +60,17 @@ type saved struct {
 	state   *room.State
 }
 
-// snapshotLoop takes a snapshot when the log has grown by a quarter.
-func (n *Node) snapshotLoop(ctx context.Context) {
-	ticker := time.NewTicker(snapshotEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			n.mu.RLock()
-			entries := len(n.journal.records)
-			n.mu.RUnlock()
-			if grown := entries - n.saved; grown >= snapshotGrowth && grown >= n.saved/4 {
-				at, data := n.takeSnapshot()
-				if s, ok := n.log.(*sharded); ok && data != nil {
-					s.share(ctx, at, data)
-				}
-			}
-		}
+// snapshotIfGrown takes a snapshot if the log has grown by a quarter.
+func (n *Node) snapshotIfGrown(ctx context.Context) {
+	n.mu.RLock()
+	grown := len(n.journal.records) - n.saved
+	n.mu.RUnlock()
+	if grown < max(snapshotGrowth, n.saved/4) {
+		return
+	}
+	at, data := n.takeSnapshot()
+	if s, ok := n.log.(*sharded); ok && data != nil {
+		s.share(ctx, at, data)
 	}
 }
 
@@ -94,7 +88,7 @@ func (n *Node) takeSnapshot() (first *sharedlog.Snapshot, data []byte) {
 	n.mu.Lock()
 	entries, broken, logs := n.journal.frozen(), n.broken, make([]reached, len(n.progress))
 	for i, p := range n.progress {
-		logs[i] = p.reached()
+		logs[i] = p.reached
 	}
 	state := n.state.Snapshot()
 	n.mu.Unlock()
@@ -114,7 +108,7 @@ func (n *Node) takeSnapshot() (first *sharedlog.Snapshot, data []byte) {
 	b = appendPart(appendPart(b, entries.appendBinary), state.AppendBinary)
 	sum := sha256.Sum256(b)
 	b = append(b, sum[:]...)
-	if err := writeSnapshot(filepath.Join(n.config.Dir, snapshotName), b); err != nil {
+	if err := writeSnapshot(n.config.Dir, b); err != nil {
 		n.config.Logger.Error("no snapshot: the next start reads more of the log", "err", err)
 		return nil, nil
 	}
@@ -130,29 +124,23 @@ func appendPart(b []byte, part func([]byte) []byte) []byte {
 	return b
 }
 
-// writeSnapshot puts a whole file in place of the last one. After a crash either is there, or part of one under another name, which the
-// next one overwrites.
-func writeSnapshot(path string, data []byte) error {
-	f, err := os.Create(path + ".tmp")
-	if err != nil {
-		return err
-	}
-	for part := range slices.Chunk(data, snapshotWrite) {
-		if _, err = f.Write(part); err == nil {
-			err = f.Sync()
+// writeSnapshot atomically replaces the snapshot in dir. It syncs after each chunk, so that a
+// message never waits for the disk to write the whole file.
+func writeSnapshot(dir string, data []byte) error {
+	return disk.Write(filepath.Join(dir, snapshotName), disk.Options{Perm: 0o666}, func(f *os.File) error {
+		for chunk := range slices.Chunk(data, snapshotWrite) {
+			_, err := f.Write(chunk)
+			if err := cmp.Or(err, f.Sync()); err != nil {
+				return err
+			}
 		}
-		if err != nil {
-			break
-		}
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return os.Rename(f.Name(), path)
+		return nil
+	})
 }
 
-// readSnapshot reads the file of a snapshot; nil if there is none.
-func readSnapshot(path string) (*saved, error) {
+// readSnapshot reads the snapshot in dir. It returns nil if there is none.
+func readSnapshot(dir string) (*saved, error) {
+	path := filepath.Join(dir, snapshotName)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -177,7 +165,8 @@ func parseSnapshot(data []byte) (*saved, error) {
 	whole := false
 	checked.Go(func() { whole = sha256.Sum256(body) == [sha256.Size]byte(data[len(body):]) })
 	s, err := decodeSnapshot(body[len(snapshotMagic)+1:], int(rest[0]-'0'))
-	if checked.Wait(); !whole {
+	checked.Wait()
+	if !whole {
 		err = fmt.Errorf("%w: its hash is wrong", sharedlog.ErrDamaged)
 	}
 	return s, err
@@ -197,12 +186,12 @@ func decodeSnapshot(body []byte, version int) (*saved, error) {
 		return nil, err
 	}
 	var both sync.WaitGroup
-	var err1, err2 error
+	var journalErr, stateErr error
 	records := wire.NewReader(parts[1]).Uvarint()
-	both.Go(func() { s.journal, err1 = decodeJournal(parts[1]) })
-	both.Go(func() { s.state, err2 = room.Restore(parts[2], version, int(records)) })
+	both.Go(func() { s.journal, journalErr = decodeJournal(parts[1]) })
+	both.Go(func() { s.state, stateErr = room.Restore(parts[2], version, int(records)) })
 	both.Wait()
-	return s, errors.Join(err1, err2)
+	return s, errors.Join(journalErr, stateErr)
 }
 
 func (s *saved) decodeLogs(part []byte) error {
@@ -280,7 +269,7 @@ func (n *Node) resume(ctx context.Context, content func(record) ([]byte, error),
 		return logs
 	}
 	n.state, n.journal, n.broken, n.saved = s.state, s.journal, s.broken, len(s.journal.records)
-	n.position = n.journal.position()
+	n.position = n.journal.end()
 	from := make([]live.Engine, len(logs))
 	for i, l := range s.logs {
 		from[i], n.progress[i].start = resumed{logs[i], l}, l

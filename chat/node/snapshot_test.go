@@ -38,8 +38,8 @@ type restarts struct {
 func (r *restarts) open() *Node {
 	r.t.Helper()
 	r.said.Reset()
-	config := Config{Name: "n1", Dir: r.dir, Now: r.tick,
-		Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1_000_000, Logger: slog.New(slog.NewTextHandler(&r.said, nil))}
+	config := testConfig(r.dir)
+	config.Now, config.Logger = r.tick, slog.New(slog.NewTextHandler(&r.said, nil))
 	if len(r.logs) > 0 {
 		config.Shared = &Shared{Incarnation: 7}
 		for _, l := range r.logs {
@@ -53,11 +53,7 @@ func (r *restarts) open() *Node {
 			config.Shared.Engines = append(config.Shared.Engines, engine)
 		}
 	}
-	n, err := Open(r.t.Context(), config)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return n
+	return openWith(r.t, config)
 }
 
 // tick is a clock that goes on with every look.
@@ -73,17 +69,13 @@ func (r *restarts) path() string { return filepath.Join(r.dir, snapshotName) }
 func (r *restarts) read() []byte {
 	r.t.Helper()
 	data, err := os.ReadFile(r.path())
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	check(r.t, err)
 	return data
 }
 
 func (r *restarts) write(name string, data []byte) {
 	r.t.Helper()
-	if err := os.WriteFile(filepath.Join(r.dir, name), data, 0o600); err != nil {
-		r.t.Fatal(err)
-	}
+	check(r.t, os.WriteFile(filepath.Join(r.dir, name), data, 0o600))
 }
 
 var people = []string{"ana", "bo", "chae", "dan"}
@@ -123,16 +115,12 @@ func shows(t *testing.T, n *Node) string {
 	fmt.Fprintln(&b, n.position.text, n.journal.have)
 	for _, user := range people {
 		rooms, _, err := n.Rooms(user, room.Filter{}, "", 1000)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check(t, err)
 		fmt.Fprintln(&b, user, n.state.Contacts(user, 10))
 		for _, r := range rooms {
 			messages, _, err := n.History(r.ID, user, "", "", 1000)
-			text, err2 := json.Marshal([]any{r, messages})
-			if err != nil || err2 != nil {
-				t.Fatal(err, err2)
-			}
+			text, jsonErr := json.Marshal([]any{r, messages})
+			check(t, errors.Join(err, jsonErr))
 			fmt.Fprintf(&b, "%s\n", text)
 		}
 	}
@@ -143,7 +131,7 @@ func shows(t *testing.T, n *Node) string {
 func TestStartFromSnapshot(t *testing.T) {
 	for name, shards := range map[string]int{"a log of its own": 0, "one shared log": 1, "three shared logs": 3} {
 		t.Run(name, func(t *testing.T) {
-			r := &restarts{t: t, dir: t.TempDir(), now: time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC)}
+			r := &restarts{t: t, dir: t.TempDir(), now: now}
 			for range shards {
 				r.logs = append(r.logs, enginetest.NewMemory())
 			}
@@ -190,7 +178,7 @@ func TestStartFromSnapshot(t *testing.T) {
 // TestTextWithoutTheLog: a node that started from a snapshot shows the text of all messages while it cannot reach the shared logs, once it
 // has copied what came before.
 func TestTextWithoutTheLog(t *testing.T) {
-	r := &restarts{t: t, dir: t.TempDir(), now: time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC),
+	r := &restarts{t: t, dir: t.TempDir(), now: now,
 		logs: []*enginetest.Memory{enginetest.NewMemory(), enginetest.NewMemory()}}
 	n := r.open()
 	converse(t, n, rand.New(rand.NewPCG(9, 1)), 60)
@@ -212,7 +200,7 @@ func TestTextWithoutTheLog(t *testing.T) {
 
 // TestSnapshotIsNotNeeded: a snapshot that is damaged, of another version or of another log costs time, and the service's log says so.
 func TestSnapshotIsNotNeeded(t *testing.T) {
-	r := &restarts{t: t, dir: t.TempDir(), now: time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC)}
+	r := &restarts{t: t, dir: t.TempDir(), now: now}
 	n := r.open()
 	converse(t, n, rand.New(rand.NewPCG(3, 4)), 40)
 	want := shows(t, n)
@@ -252,7 +240,7 @@ func TestSnapshotIsNotNeeded(t *testing.T) {
 
 // TestCrashWhileSnapshotIsWritten: at every moment the last whole snapshot is there, and what is unfinished is in nobody's way.
 func TestCrashWhileSnapshotIsWritten(t *testing.T) {
-	r := &restarts{t: t, dir: t.TempDir(), now: time.Date(2026, 12, 22, 0, 0, 0, 0, time.UTC)}
+	r := &restarts{t: t, dir: t.TempDir(), now: now}
 	n := r.open()
 	luck := rand.New(rand.NewPCG(7, 8))
 	converse(t, n, luck, 20)
@@ -275,9 +263,7 @@ func TestCrashWhileSnapshotIsWritten(t *testing.T) {
 		}
 	}
 	files, err := os.ReadDir(filepath.Join(r.dir, "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	for _, f := range files {
 		if strings.Contains(f.Name(), "snapshot") {
 			t.Errorf("%s is in the directory of the log: earlier programs refuse that", f.Name())
@@ -287,9 +273,11 @@ func TestCrashWhileSnapshotIsWritten(t *testing.T) {
 
 // TestFirstVersion: a snapshot of version 1 is read, and not only the log beside it.
 func TestFirstVersion(t *testing.T) {
-	s, err := readSnapshot("../testdata/b064934.snapshot")
+	data, err := os.ReadFile("../testdata/b064934.snapshot")
+	check(t, err)
+	s, err := parseSnapshot(data)
 	if err != nil || len(s.state.RoomsOf("ana")) != 4 {
-		t.Errorf("readSnapshot = %+v, %v; want ana in 4 rooms", s, err)
+		t.Errorf("parseSnapshot = %+v, %v; want ana in 4 rooms", s, err)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"dongne/internal/gossip"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sse"
 )
 
 // Limits of streams.
@@ -38,7 +39,7 @@ var (
 
 var streamConfig = stream.Config{
 	StreamsMax: streamsMax,
-	Last:       stream.AppendEvent(nil, "", "bye", []byte(`{}`)),
+	Last:       sse.Append(nil, "", "bye", []byte(`{}`)),
 }
 
 // topicAll reaches every stream; a room's topic is its id.
@@ -67,13 +68,11 @@ func (n *Node) Stream(w http.ResponseWriter, r *http.Request, user, from string)
 	}
 	n.catchUp(r.Context(), at.seen)
 	if from != "" {
-		select {
-		case n.journal.replays.turns <- struct{}{}:
-			defer func() { <-n.journal.replays.turns }()
-		case <-r.Context().Done():
+		if err := n.journal.replays.turns.acquire(r.Context()); err != nil {
 			n.leave(s)
-			return r.Context().Err()
+			return err
 		}
+		defer n.journal.replays.turns.release()
 	}
 	conn, err := n.hub.Accept(w, r, func(*stream.Conn) { n.leave(s) })
 	if err != nil {
@@ -106,14 +105,15 @@ func (n *Node) endWithToken(r *http.Request, s *subscriber, conn *stream.Conn) {
 	}
 }
 
-// refused says why the hub took no stream in the words of this package's users.
+// refused translates an error of Hub.Accept for the users of this package.
 func refused(err error) error {
-	for is, means := range map[error]error{
-		stream.ErrFull: refusal(sharedlog.ErrBusy), stream.ErrClosed: refusal(sharedlog.ErrClosed), stream.ErrMethod: ErrQuery,
-	} {
-		if errors.Is(err, is) {
-			return fmt.Errorf("%w: %v", means, err)
-		}
+	switch err {
+	case stream.ErrFull:
+		return fmt.Errorf("%w: %v", refusal(sharedlog.ErrBusy), err)
+	case stream.ErrClosed:
+		return fmt.Errorf("%w: %v", refusal(sharedlog.ErrClosed), err)
+	case stream.ErrMethod:
+		return fmt.Errorf("%w: %v", ErrQuery, err)
 	}
 	return err
 }

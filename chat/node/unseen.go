@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -14,11 +15,21 @@ import (
 // Teller returns the URL of the node that tells people of messages that they have not seen; "" if this one does. Nodes that share logs all do.
 // With logs of their own it is the first one by name, since none would know what another one told.
 func (n *Node) Teller() string {
-	first := slices.Min(append(sortedNames(n.config.Peers), n.config.Name))
-	if _, gossiping := n.log.(*gossiping); !gossiping || first == n.config.Name {
+	first := slices.Min(append(n.cluster.Names(), n.config.Name))
+	if n.log.shardCount() > 0 || first == n.config.Name {
 		return ""
 	}
 	return n.config.Peers[first]
+}
+
+// Transport returns the transport for requests to other nodes, or nil for the default one.
+func (n *Node) Transport() http.RoundTripper { return n.config.Client.Transport }
+
+// OpenNotifier starts sending notifications for this node's messages. It fills in the fields of config
+// that the node has too. Call it only if Teller returns "", and close the notifier before the node.
+func (n *Node) OpenNotifier(ctx context.Context, config notify.Config) (*notify.Notifier, error) {
+	config.Chat, config.Name, config.Now, config.Logger = n, n.config.Name, n.config.Now, n.config.Logger
+	return notify.OpenIn(ctx, n.store, config)
 }
 
 // Messages implements notify.Chat. A place is a position in the stream.
@@ -28,9 +39,8 @@ func (n *Node) Messages(after string, limit int) (messages []notify.Message, nex
 		return nil, "", fmt.Errorf("%w: %w", notify.ErrPlace, err)
 	}
 	n.mu.RLock()
-	sum := n.journal.sum(at.seen)
 	numbers, ok := n.journal.after(at.seen, replayRecordsMax)
-	known := n.mayCover(at.seen) && (at.sum == 0 || sum == 0 || at.sum == sum)
+	known := n.mayCover(at.seen) && !n.journal.contradicts(at)
 	n.mu.RUnlock()
 	if !ok || !known {
 		return nil, "", fmt.Errorf("%w: %s", notify.ErrPlace, after)
@@ -79,9 +89,8 @@ func (n *Node) Wait(ctx context.Context, after string) error {
 
 // Unseen implements notify.Chat.
 func (n *Node) Unseen(m notify.Message) []string {
-	id, err1 := room.ParseID(m.Room)
-	message, err2 := room.ParseID(m.ID)
-	if errors.Join(err1, err2) != nil {
+	id, message, err := parseIDs(m.Room, m.ID)
+	if err != nil {
 		return nil
 	}
 	n.mu.RLock()
@@ -94,10 +103,9 @@ func (n *Node) Unseen(m notify.Message) []string {
 
 // Current implements notify.Chat.
 func (n *Node) Current(m notify.Message, users []string) (text string, recipients []string, err error) {
-	id, err1 := room.ParseID(m.Room)
-	message, err2 := room.ParseID(m.ID)
-	at, err3 := parseCursor(m.Place)
-	if err := errors.Join(err1, err2, err3); err != nil {
+	id, message, err := parseIDs(m.Room, m.ID)
+	at, placeErr := parseCursor(m.Place)
+	if err := errors.Join(err, placeErr); err != nil {
 		return "", nil, err
 	}
 	n.mu.RLock()

@@ -9,11 +9,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dongne/internal/serve/servetest"
-	"dongne/internal/sharedlog/store"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
@@ -26,16 +24,12 @@ func (c *cluster) wantTexts(when string, want ...string) {
 	var got []string
 	for _, p := range pushes {
 		var content payload
-		if err := json.Unmarshal([]byte(p.Text), &content); err != nil {
-			c.t.Fatal(err)
-		}
+		check(c.t, json.Unmarshal([]byte(p.Text), &content))
 		got = append(got, content.Text)
 	}
 	for _, body := range hooks {
 		var e struct{ Data unseen }
-		if err := json.Unmarshal([]byte(body), &e); err != nil {
-			c.t.Fatal(err)
-		}
+		check(c.t, json.Unmarshal([]byte(body), &e))
 		got = append(got, e.Data.Text)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -47,32 +41,28 @@ func (c *cluster) wantTexts(when string, want ...string) {
 func unavailable(_ string, w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }
 
 func TestEveryPushAttemptReadsTheMessage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		c.internet.answer = unavailable
 		c.subscribe(c.open("n1"), "junho", 1)
 		id := c.talk.say("junho")
-		after(t, After-time.Second)
+		after(After - time.Second)
 		c.talk.edit(id, "first edit")
-		after(t, 2*time.Second)
+		after(2 * time.Second)
 		c.wantTexts("at the first attempt", "first edit")
 		c.talk.edit(id, "second edit")
-		after(t, pushWaits[0])
+		after(pushWaits[0])
 		c.wantTexts("at the second attempt", "second edit")
 		c.talk.edit(id, "")
-		after(t, time.Hour)
+		after(time.Hour)
 		c.wantTexts("after the deletion")
 	})
 }
 
 func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		hook, _, err := n.Webhooks().Create(t.Context(), "admin", "k", "http://ops.example/", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check(t, err)
 		requests := 0
 		c.internet.hookAnswer = func(w http.ResponseWriter) {
 			requests++
@@ -88,10 +78,10 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 		for range 3 {
 			c.talk.say("junho")
 		}
-		after(t, time.Minute)
+		after(time.Minute)
 		c.wantTexts("while the messages cannot be read")
 		c.talk.setBehind(false)
-		after(t, time.Hour)
+		after(time.Hour)
 		c.wantTexts("afterwards", "text 1", "text 2", "edited")
 		if _, err := n.Webhooks().Resend(t.Context(), hook.ID, "m0001"); err == nil {
 			t.Error("the event of a deleted message was resent")
@@ -101,18 +91,15 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 
 // A logout counts even if it happened while chat was down, and only for that session's browser.
 func TestLogout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		id := c.subscribeIn(n, "junho", "laptop", 1)
 		c.subscribeIn(n, "junho", "phone", 2)
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
-		}
+		check(t, n.Close())
 		c.auth.ended.Store("laptop", true)
 		n = c.open("n1")
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		if pushes, _ := c.internet.heard(); len(pushes) != 1 || pushes[0].Path != "/browser/2" {
 			t.Errorf("pushes %+v, want one for the phone", pushes)
 		}
@@ -121,7 +108,7 @@ func TestLogout(t *testing.T) {
 		}
 		c.subscribeIn(n, "junho", "laptop again", 1)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.wantTexts("after a new login", "text 2", "text 2")
 	})
 }
@@ -131,16 +118,15 @@ func TestRetryStopsWithTheSubscription(t *testing.T) {
 		"logout":       func(c *cluster, _ *Notifier) { c.auth.ended.Store("s_junho", true) },
 		"another user": func(c *cluster, n *Notifier) { c.subscribe(n, "sora", 1) },
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t)
+		simulate(t, func(t *testing.T, c *cluster) {
 			c.internet.answer = unavailable
 			n := c.open("n1")
 			c.subscribe(n, "junho", 1)
 			c.talk.say("junho")
-			after(t, After+time.Second)
+			after(After + time.Second)
 			c.wantTexts("before "+name, "text 1")
 			change(c, n)
-			after(t, time.Hour)
+			after(time.Hour)
 			c.wantTexts("after " + name)
 		})
 	}
@@ -148,34 +134,32 @@ func TestRetryStopsWithTheSubscription(t *testing.T) {
 
 // A subscription is not removed for its old session if a new one has just registered it.
 func TestLoginDuringSessionCheck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		c.subscribeIn(n, "junho", "old", 1)
 		c.auth.ended.Store("old", true)
 		c.auth.before = func() { c.subscribeIn(n, "junho", "new", 1) }
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.wantTexts("in the new session", "text 2")
 	})
 }
 
 func TestAuthCannotCheck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		c.subscribe(c.open("n1"), "junho", 1)
 		c.auth.status.Store(http.StatusServiceUnavailable)
 		c.talk.say("junho")
-		after(t, 2*time.Minute)
+		after(2 * time.Minute)
 		c.wantTexts("while auth is down")
 		c.auth.status.Store(http.StatusOK)
-		after(t, time.Hour)
+		after(time.Hour)
 		c.wantTexts("when auth is back", "text 1")
 		c.auth.status.Store(http.StatusNotFound)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.wantTexts("with an auth that lacks the route", "New message")
 	})
 }
@@ -185,30 +169,17 @@ func TestAuthCannotCheck(t *testing.T) {
 func TestStoredSubscription(t *testing.T) {
 	const key = "BIjNhcmfvsEL8epXGe4p1GQ8qrEEYFctzDHMu4XicCCzeMiZiX85j8HB98VAYaodwjok9gPSQLpsEC8NJ30iEz4"
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		s, err := store.Open("file", dir, "chat")
-		if err != nil {
-			t.Fatal(err)
-		}
-		n, err := OpenIn(t.Context(), s, Config{
-			Chat: c.talk, Sessions: c.auth.client(), Name: "n1", Contact: "mailto:ops@dongne.example",
-			AllowPrivate: true, Transport: c.internet,
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer n.Close()
-		browsers := n.state.browsers("junho")
-		events, _, _, _ := n.state.decisions()
+	simulate(t, func(t *testing.T, c *cluster) {
+		n := c.openFiles(dir)
+		browsers, events := n.browsers("junho"), n.progress().Events
 		if n.Key() != key || len(browsers) != 1 || len(events) != 1 {
 			t.Fatalf("key %s, browsers %+v, events %+v", n.Key(), browsers, events)
 		}
-		after(t, time.Minute)
+		after(time.Minute)
 
 		at := time.Now().UTC().Format(time.RFC3339)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		want := `{"room":"","message":"","from":"","text":"New message","at":"` + at + `"}`
 		pushes, _ := c.internet.heard()
 		if len(pushes) != 1 || pushes[0].Text != want || pushes[0].Topic == webpush.Topic("r1") {
@@ -219,7 +190,7 @@ func TestStoredSubscription(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.wantTexts("after subscribing again", "text 2")
 	})
 }
@@ -230,9 +201,7 @@ func TestStoredSnapshot(t *testing.T) {
 	const event = `{"id":"m1","room":"r1","from":"minji",%s"at":1,"users":["junho"]}`
 	const snapshot = `{"told":1,"events":[` + event + `],"recipients":1,` + browsers + `}`
 	var r registry
-	if err := r.Restore(fmt.Appendf(nil, snapshot, `"text":"hello",`)); err != nil {
-		t.Fatal(err)
-	}
+	check(t, r.Restore(fmt.Appendf(nil, snapshot, `"text":"hello",`)))
 	if diff := cmp.Diff(fmt.Sprintf(snapshot, ""), encoded(t, &r)); diff != "" {
 		t.Errorf("the next snapshot (-want +got):\n%s", diff)
 	}
@@ -261,9 +230,8 @@ func TestRejectionIsExplained(t *testing.T) {
 		{"mailto:ops@dongne.example", "PUSH_CONTACT", 0},
 		{defaultContact, "reason=BadJwtToken", 2},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		simulate(t, func(t *testing.T, c *cluster) {
 			log := &lineCounter{text: test.text}
-			c := newCluster(t)
 			c.contact, c.logger = test.contact, slog.New(slog.NewTextHandler(log, nil))
 			c.internet.answer = func(_ string, w http.ResponseWriter) {
 				http.Error(w, "BadJwtToken", http.StatusForbidden)
@@ -271,7 +239,7 @@ func TestRejectionIsExplained(t *testing.T) {
 			c.subscribe(c.open("n1"), "junho", 1)
 			c.talk.say("junho")
 			c.talk.say("junho")
-			after(t, time.Minute)
+			after(time.Minute)
 			if got := log.count.Load(); got != test.lines {
 				t.Errorf("%+v: %d log lines", test, got)
 			}

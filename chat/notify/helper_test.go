@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -20,6 +19,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/store"
 	"dongne/internal/verify"
 	"dongne/internal/webpush/webpushtest"
 )
@@ -212,7 +212,6 @@ type cluster struct {
 	log, webhooks *enginetest.Memory
 	talk          *talk
 	internet      *internet
-	opened        byte
 	auth          fakeAuth
 	contact       string // "" means an ordinary address
 	logger        *slog.Logger
@@ -229,30 +228,10 @@ func newCluster(t *testing.T) *cluster {
 // open starts a process.
 func (c *cluster) open(name string) *Notifier {
 	c.t.Helper()
-	c.opened++
-	n, err := Open(c.t.Context(), Config{
-		Log: c.log.Another(), Webhooks: c.webhooks.Another(), Chat: c.talk, Sessions: c.auth.client(),
-		Name: name, Contact: cmp.Or(c.contact, "mailto:ops@dongne.example"), AllowPrivate: true,
-		Rand: rand.New(rand.NewPCG(1, uint64(c.opened))), Secret: &random{ChaCha8: rand.NewChaCha8([32]byte{c.opened})},
-		Transport: c.internet, Logger: c.logger,
-	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	n, err := Open(c.t.Context(), c.config(name))
+	check(c.t, err)
 	c.t.Cleanup(func() { n.Close() })
 	return n
-}
-
-// random is safe for concurrent use.
-type random struct {
-	mu sync.Mutex
-	*rand.ChaCha8
-}
-
-func (r *random) Read(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.ChaCha8.Read(p)
 }
 
 // subscribe registers a browser of a user, in the session "s_" + user.
@@ -265,14 +244,43 @@ func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) st
 	c.t.Helper()
 	path := fmt.Sprintf("/browser/%d", browser)
 	id, err := n.Subscribe(c.t.Context(), user, session, c.internet.browsers[path].Subscription("http://push.example"+path))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	check(c.t, err)
 	return id
 }
 
 // after lets virtual time pass, and then everything that is ready happen.
-func after(t *testing.T, d time.Duration) {
-	pause(t.Context(), d)
+func after(d time.Duration) {
+	time.Sleep(d)
 	synctest.Wait()
+}
+
+// openFiles starts a process on logs in a directory.
+func (c *cluster) openFiles(dir string) *Notifier {
+	c.t.Helper()
+	s, err := store.Open("file", dir, "chat")
+	check(c.t, err)
+	n, err := OpenIn(c.t.Context(), s, c.config("n1"))
+	check(c.t, err)
+	c.t.Cleanup(func() { n.Close() })
+	return n
+}
+
+func (c *cluster) config(name string) Config {
+	return Config{
+		Log: c.log.Another(), Webhooks: c.webhooks.Another(), Chat: c.talk, Sessions: c.auth.client(),
+		Name: name, Contact: cmp.Or(c.contact, "mailto:ops@dongne.example"), AllowPrivate: true,
+		Transport: c.internet, Logger: c.logger,
+	}
+}
+
+// simulate runs a test on a new cluster, in virtual time.
+func simulate(t *testing.T, test func(*testing.T, *cluster)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newCluster(t)) })
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -23,20 +23,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/metrics"
 	"dongne/internal/outbox"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
 	"dongne/internal/verify"
 	"dongne/internal/webhook"
@@ -83,7 +81,7 @@ var (
 // After is how long a message may stay unseen before somebody is told, unless Config says otherwise.
 const After = 15 * time.Second
 
-// Config is what Open needs. The logs are the caller's to close, after the Notifier.
+// Config is what Open needs. The Notifier closes the logs.
 type Config struct {
 	Log      live.Engine // of browsers and decisions
 	Webhooks live.Engine // of the webhooks' registrations
@@ -98,8 +96,6 @@ type Config struct {
 	After        time.Duration
 	AllowPrivate bool // webhooks and push services may be at addresses that are not public, and without TLS
 	Now          func() time.Time
-	Rand         *mathrand.Rand    // of the retries' jitter; used by one goroutine at a time. nil: a random seed
-	Secret       io.Reader         // of keys and what encrypts; nil: crypto/rand. Safe for concurrent use
 	Logger       *slog.Logger      // nil: nothing is logged
 	Transport    http.RoundTripper // nil: one that AllowPrivate guards
 }
@@ -108,14 +104,6 @@ func (c Config) withDefaults() Config {
 	c.After = cmp.Or(c.After, After)
 	if c.Now == nil {
 		c.Now = time.Now
-	}
-	if c.Secret == nil {
-		c.Secret = rand.Reader
-	}
-	if c.Rand == nil {
-		var seed [16]byte
-		rand.Read(seed[:]) // never fails
-		c.Rand = mathrand.New(mathrand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:])))
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -128,16 +116,15 @@ func (c Config) withDefaults() Config {
 
 // Notifier tells people. Its methods may be called by any number of goroutines.
 type Notifier struct {
-	config Config
-	state  *state
-	log    *live.Log[command, answer]
-	hooks  *outbox.Hooks
-	push   *webpush.Client
-	ctx    context.Context // ends when Close begins
-	cancel context.CancelFunc
-	active sync.WaitGroup // the loops, and pushes
-	slots  chan struct{}  // has room for the pushes that are being sent
-	logs   []store.Log    // to close
+	config   Config
+	registry registry // read it only inside log.Read
+	log      *live.Log[command, error]
+	hooks    *outbox.Hooks
+	push     *webpush.Client
+	ctx      context.Context // ends when Close begins
+	cancel   context.CancelFunc
+	active   sync.WaitGroup // the loops, and pushes
+	slots    chan struct{}  // has room for the pushes that are being sent
 
 	pending                                 atomic.Int64 // pushes that are sent or tried again
 	pushed, gone, failed, dropped, canceled atomic.Uint64
@@ -148,31 +135,34 @@ type Notifier struct {
 // Open reads the logs and begins to look for messages that nobody has seen. ctx bounds the opening alone.
 func Open(ctx context.Context, config Config) (*Notifier, error) {
 	config = config.withDefaults()
-	n := &Notifier{config: config, state: newState(), slots: make(chan struct{}, pushesAtOnce)}
-	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n := &Notifier{config: config, slots: make(chan struct{}, pushesAtOnce)}
 	var err error
-	if n.log, err = live.Open(ctx, config.Log, n.state, live.Options{Now: config.Now, Logger: config.Logger}); err != nil {
-		n.cancel()
+	n.log, err = live.Start(ctx, config.Log, &n.registry, live.Options{Now: config.Now, Logger: config.Logger})
+	if err != nil {
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
 	if err := n.begin(ctx); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	source := webhookSource{state: n.state, chat: config.Chat}
-	n.hooks, err = outbox.Open(ctx, outbox.Config{Engine: config.Webhooks, Source: source, AllowPrivate: config.AllowPrivate, Types: []string{UnseenType},
-		Name: config.Name, Now: config.Now, Rand: config.Rand, Secret: config.Secret, Logger: config.Logger, Transport: config.Transport})
+	n.hooks, err = outbox.Open(ctx, outbox.Config{
+		Engine: config.Webhooks, Source: webhookSource{n}, Types: []string{UnseenType},
+		AllowPrivate: config.AllowPrivate, Transport: config.Transport,
+		Name: config.Name, Now: config.Now, Logger: config.Logger,
+	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("notify: open webhooks: %w", err), n.Close())
 	}
 	n.active.Go(n.watch)
-	n.active.Go(n.upkeep)
+	n.log.PollEvery(pollInterval)
+	n.log.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 	return n, nil
 }
 
 // begin gives a new log its key and the place from which on people are told, and makes the client of that key.
 func (n *Notifier) begin(ctx context.Context) error {
-	if n.state.key() == nil {
-		key, err := token.Generate(token.ES256, n.config.Secret)
+	if n.progress().Key == nil {
+		key, err := token.Generate(token.ES256, rand.Reader)
 		if err != nil {
 			return fmt.Errorf("notify: %w", err)
 		}
@@ -180,15 +170,15 @@ func (n *Notifier) begin(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("notify: %w", err)
 		}
-		if _, err := n.ask(ctx, command{Kind: "begin", Key: der, To: n.config.Chat.End()}); err != nil {
+		if err := n.ask(ctx, command{Kind: "begin", Key: der, To: n.config.Chat.End()}); err != nil {
 			return err
 		}
 	}
-	key, err := token.ParsePrivate(n.state.key())
+	key, err := token.ParsePrivate(n.progress().Key)
 	if err != nil {
 		return fmt.Errorf("notify: %w", err)
 	}
-	n.push, err = webpush.NewClient(n.config.Transport, n.config.AllowPrivate, key, n.config.Contact, n.config.Secret)
+	n.push, err = webpush.NewClient(n.config.Transport, n.config.AllowPrivate, key, n.config.Contact, rand.Reader)
 	return err
 }
 
@@ -208,17 +198,16 @@ func (n *Notifier) Subscribe(ctx context.Context, user, session string, s webpus
 	if err := s.Check(n.config.AllowPrivate); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	_, err = n.ask(ctx, command{Kind: "subscribe", User: user, Session: session, Subscription: &s})
+	err = n.ask(ctx, command{Kind: "subscribe", User: user, Session: session, Subscription: &s})
 	return subscriptionID(s), err
 }
 
 // Unsubscribe forgets a browser of a user.
 func (n *Notifier) Unsubscribe(ctx context.Context, user, id string) error {
-	_, err := n.ask(ctx, command{Kind: "unsubscribe", User: user, ID: id})
-	return err
+	return n.ask(ctx, command{Kind: "unsubscribe", User: user, ID: id})
 }
 
-// Close ends what is under way, and closes the logs' readers.
+// Close ends what is under way, and closes the logs.
 func (n *Notifier) Close() error {
 	n.cancel()
 	n.active.Wait()
@@ -226,43 +215,40 @@ func (n *Notifier) Close() error {
 	if n.hooks != nil {
 		err = n.hooks.Close()
 	}
-	err = errors.Join(err, n.log.Close())
-	for _, log := range n.logs {
-		err = errors.Join(err, log.Close())
-	}
-	return err
+	return errors.Join(err, n.log.Close())
 }
 
 // Metrics writes figures in the Prometheus text format.
 func (n *Notifier) Metrics(w io.Writer) {
 	n.hooks.Metrics(w)
-	fmt.Fprint(w, "# HELP webpush_messages_total Pushes to browsers, by outcome.\n# TYPE webpush_messages_total counter\n")
-	for _, outcome := range []struct {
-		name  string
-		count *atomic.Uint64
-	}{
-		{"canceled", &n.canceled}, {"delivered", &n.pushed}, {"dropped", &n.dropped},
-		{"failed", &n.failed}, {"gone", &n.gone},
-	} {
-		fmt.Fprintf(w, "webpush_messages_total{outcome=%q} %d\n", outcome.name, outcome.count.Load())
-	}
+	pushes := metrics.Counter(w, "webpush_messages_total", "Pushes to browsers, by outcome.")
+	pushes.Sample(n.canceled.Load(), "outcome", "canceled")
+	pushes.Sample(n.pushed.Load(), "outcome", "delivered")
+	pushes.Sample(n.dropped.Load(), "outcome", "dropped")
+	pushes.Sample(n.failed.Load(), "outcome", "failed")
+	pushes.Sample(n.gone.Load(), "outcome", "gone")
 }
 
-// ask proposes a command and returns its answer.
-func (n *Notifier) ask(ctx context.Context, c command) (answer, error) {
-	a, err := n.log.Propose(ctx, c)
+// ask proposes a command. It returns the error of the log, or the reason why the command was rejected.
+func (n *Notifier) ask(ctx context.Context, c command) error {
+	rejected, err := n.log.Propose(ctx, c)
 	if err != nil {
-		return answer{}, fmt.Errorf("notify: %w", err)
+		return fmt.Errorf("notify: %w", err)
 	}
-	return a, a.err
+	return rejected
 }
 
-// pause waits for a duration, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
+func (n *Notifier) progress() (p progress) {
+	n.log.Read(func() { p = n.registry.progress })
+	return p
+}
+
+func (n *Notifier) browsers(user string) (browsers []browser) {
+	n.log.Read(func() { browsers = n.registry.Browsers[user] })
+	return browsers
+}
+
+func (n *Notifier) hasBrowsers() (has bool) {
+	n.log.Read(func() { has = len(n.registry.Browsers) > 0 })
+	return has
 }

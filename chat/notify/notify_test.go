@@ -9,10 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"dongne/internal/sharedlog/store"
+	"dongne/internal/testsize"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
@@ -20,8 +19,7 @@ import (
 
 // Who has not seen a message after some seconds is told of it, once: by all his browsers, and by the webhook. Who saw it in time is not.
 func TestUnseen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		c.talk.say("junho") // before anybody was to be told of anything
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
@@ -32,12 +30,12 @@ func TestUnseen(t *testing.T) {
 		at := time.Now()
 		id := c.talk.say("junho", "sora")
 		seen := c.talk.say("junho")
-		after(t, After-time.Second)
+		after(After - time.Second)
 		c.talk.see(seen)
 		if pushes, hooks := c.internet.heard(); len(pushes)+len(hooks) != 0 {
 			t.Errorf("too early: %+v %q", pushes, hooks)
 		}
-		after(t, 3*time.Second)
+		after(3 * time.Second)
 		pushes, hooks := c.internet.heard()
 		want := fmt.Sprintf(`{"room":"r1","message":%q,"from":"minji","text":"text 2","at":%q}`, id, at.UTC().Format(time.RFC3339Nano))
 		for _, p := range pushes {
@@ -52,14 +50,12 @@ func TestUnseen(t *testing.T) {
 			ID, Type, Source, Subject string
 			Data                      unseen
 		}
-		if err := json.Unmarshal([]byte(hooks[0]), &got); err != nil {
-			t.Fatal(err)
-		}
+		check(t, json.Unmarshal([]byte(hooks[0]), &got))
 		data := unseen{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
 		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" || got.Subject != id || !cmp.Equal(data, got.Data) {
 			t.Errorf("the webhook got %s", hooks[0])
 		}
-		after(t, time.Hour)
+		after(time.Hour)
 		if pushes, hooks := c.internet.heard(); len(pushes)+len(hooks) != 0 {
 			t.Errorf("told again: %+v %q", pushes, hooks)
 		}
@@ -68,22 +64,21 @@ func TestUnseen(t *testing.T) {
 
 // While nobody is to be told of anything no message is read. Who registers is told of all that come from then on.
 func TestNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		for range 100 {
 			c.talk.say("junho")
-			after(t, time.Second)
+			after(time.Second)
 		}
 		if c.talk.read > 0 {
 			t.Errorf("%d messages were read for nobody", c.talk.read)
 		}
-		if place, _ := n.state.place(); place == "1" {
+		if n.progress().Place == "1" {
 			t.Error("after 100 s it would begin anew from the first message")
 		}
 		c.subscribe(n, "junho", 1)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		if pushes, _ := c.internet.heard(); len(pushes) == 0 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
 			t.Errorf("then junho is told %+v", pushes)
 		}
@@ -92,10 +87,9 @@ func TestNobody(t *testing.T) {
 
 // However many processes there are, and though they end in the midst of it, everybody is told once of every message.
 func TestOnce(t *testing.T) {
-	for seed := range uint64(5) {
-		synctest.Test(t, func(t *testing.T) {
+	for _, seed := range testsize.Seeds(t, 1, 16) {
+		simulate(t, func(t *testing.T, c *cluster) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			c := newCluster(t)
 			names := []string{"n1", "n2", "n3"}
 			processes := []*Notifier{c.open(names[0]), c.open(names[1]), c.open(names[2])}
 			c.subscribe(processes[0], "junho", 1)
@@ -111,7 +105,7 @@ func TestOnce(t *testing.T) {
 						want = append(want, fmt.Sprintf("/browser/%d %s", i+1, id))
 					}
 				}
-				after(t, time.Duration(rng.Int64N(int64(5*time.Second))))
+				after(time.Duration(rng.Int64N(int64(5 * time.Second))))
 				if i := rng.IntN(20); i < len(processes) {
 					if err := processes[i].Close(); err != nil {
 						t.Error(err)
@@ -119,14 +113,12 @@ func TestOnce(t *testing.T) {
 					processes[i] = c.open(names[i])
 				}
 			}
-			after(t, time.Minute)
+			after(time.Minute)
 			var got []string
 			pushes, _ := c.internet.heard()
 			for _, p := range pushes {
 				var m struct{ Message string }
-				if err := json.Unmarshal([]byte(p.Text), &m); err != nil {
-					t.Fatal(err)
-				}
+				check(t, json.Unmarshal([]byte(p.Text), &m))
 				got = append(got, p.Path+" "+m.Message)
 			}
 			slices.Sort(got)
@@ -143,8 +135,7 @@ func TestOnce(t *testing.T) {
 
 // A browser is one user's at a time, and of one user there are some.
 func TestBrowsers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		for i := range BrowsersMax + 2 {
 			c.subscribe(n, "junho", i)
@@ -155,7 +146,7 @@ func TestBrowsers(t *testing.T) {
 		}
 		told := func(users ...string) (paths []string) {
 			c.talk.say(users...)
-			after(t, time.Minute)
+			after(time.Minute)
 			pushes, _ := c.internet.heard()
 			for _, p := range pushes {
 				paths = append(paths, strings.TrimPrefix(p.Path, "/browser/"))
@@ -184,8 +175,7 @@ func TestBrowsers(t *testing.T) {
 
 // A push service that is busy is asked again when it says so, and a browser that is gone is forgotten.
 func TestPushServices(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		c.internet.answer = func(path string, w http.ResponseWriter) {
 			w.Header().Set("Retry-After", "90")
@@ -196,17 +186,17 @@ func TestPushServices(t *testing.T) {
 		}
 		begun := time.Now()
 		c.talk.say("busy", "gone", "refusing")
-		after(t, After+89*time.Second)
+		after(After + 89*time.Second)
 		if pushes, _ := c.internet.heard(); len(pushes) != 3 {
 			t.Errorf("%d pushes at first, want 3", len(pushes))
 		}
-		after(t, 10*time.Second)
+		after(10 * time.Second)
 		if pushes, _ := c.internet.heard(); len(pushes) != 1 || pushes[0].Path != "/browser/1" {
 			t.Errorf("after %v: %+v, want the busy one", time.Since(begun), pushes)
 		}
-		after(t, time.Hour)
+		after(time.Hour)
 		c.talk.say("gone", "refusing")
-		after(t, time.Minute)
+		after(time.Minute)
 		if pushes, _ := c.internet.heard(); len(pushes) != 3 || pushes[2].Path != "/browser/3" {
 			t.Errorf("at last %+v, want two more of the busy one, and the refusing one", pushes)
 		}
@@ -222,19 +212,16 @@ func TestPushServices(t *testing.T) {
 
 // After a time without any process, people are told of what is not old; where chat has lost the place, of what comes.
 func TestLate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
-		}
+		check(t, n.Close())
 		c.talk.say("junho")
-		after(t, lateMax)
+		after(lateMax)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.open("n2")
-		after(t, time.Minute)
+		after(time.Minute)
 		if pushes, _ := c.internet.heard(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 2") {
 			t.Errorf("after an hour: %+v, want the second message", pushes)
 		}
@@ -242,44 +229,27 @@ func TestLate(t *testing.T) {
 		c.talk.lost = true
 		c.talk.mu.Unlock()
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		c.talk.say("junho")
-		after(t, time.Minute)
+		after(time.Minute)
 		if pushes, _ := c.internet.heard(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 4") {
 			t.Errorf("after the place was lost: %+v, want the fourth message", pushes)
 		}
 	})
 }
 
-// In files all is as it was after a restart, though the log was cut behind a snapshot.
+// In files all is as it was after a restart from a snapshot and the slots after it.
 func TestStore(t *testing.T) {
 	c, dir := newCluster(t), t.TempDir()
-	open := func() *Notifier {
-		t.Helper()
-		s, err := store.Open("file", dir, "chat")
-		if err != nil {
-			t.Fatal(err)
-		}
-		n, err := OpenIn(t.Context(), s, Config{Chat: c.talk, Name: "n1", Contact: "mailto:ops@dongne.example", AllowPrivate: true, Transport: c.internet})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return n
-	}
-	n := open()
+	n := c.openFiles(dir)
 	key, id := n.Key(), c.subscribe(n, "junho", 1)
-	n.state.mu.Lock()
-	n.state.slots = snapshotSlots
-	n.state.mu.Unlock()
-	n.compact(false)
+	_, err := n.log.Snapshot(t.Context())
+	check(t, err)
 	c.subscribe(n, "sora", 2)
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	n = open()
-	defer n.Close()
-	if n.Key() != key || len(n.state.browsers("sora")) != 1 || n.Unsubscribe(t.Context(), "junho", id) != nil {
-		t.Errorf("after a restart: %+v, key %s, want %s", n.state.r, n.Key(), key)
+	check(t, n.Close())
+	n = c.openFiles(dir)
+	if n.Key() != key || len(n.browsers("sora")) != 1 || n.Unsubscribe(t.Context(), "junho", id) != nil {
+		t.Errorf("after a restart: %+v, want the key %s", n.progress(), key)
 	}
 }
 
@@ -297,7 +267,7 @@ func TestUnstorableText(t *testing.T) {
 	var got struct{ Data unseen }
 	chat := newTalk()
 	chat.edit("m1", "a\x00b")
-	e, _, _ := webhookSource{chat: chat}.render(&event{ID: "m1", Users: []string{"junho"}}, "1")
+	e, _, _ := webhookSource{&Notifier{config: Config{Chat: chat}}}.render(&event{ID: "m1", Users: []string{"junho"}}, "1")
 	body := e.Body
 	if err := json.Unmarshal(body, &got); err != nil || got.Data.Text != "a\uFFFDb" {
 		t.Errorf("the webhook gets %s, %v", body, err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dongne/internal/verify"
+	"dongne/internal/wait"
 	"dongne/internal/webpush"
 )
 
@@ -45,7 +46,7 @@ type payload struct {
 // pushEvent starts a push to each browser of the event's users. place is after the event's message.
 func (n *Notifier) pushEvent(e *event, place string) {
 	for _, user := range e.Users {
-		for _, b := range n.state.browsers(user) {
+		for _, b := range n.browsers(user) {
 			if n.pending.Add(1) > pushesMax {
 				n.pending.Add(-1)
 				n.dropped.Add(1)
@@ -92,14 +93,14 @@ func (n *Notifier) deliver(p push) {
 				"user", p.user, "status", o.Status, "error", err, "reason", o.Reason)
 			return
 		}
-		pause(n.ctx, min(max(pushWaits[try], o.RetryAfter), pushTTL))
+		wait.Sleep(n.ctx, min(max(pushWaits[try], o.RetryAfter), pushTTL))
 	}
 }
 
 // attempt checks the subscription and its session, reads the message, and sends it once. After an
 // error nothing was sent. Every error except errCanceled is worth a retry.
 func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
-	b, ok := n.state.browser(p.user, p.subscription)
+	b, ok := findBrowser(n.browsers(p.user), p.subscription)
 	if !ok {
 		return webpush.Outcome{}, errCanceled // unsubscribed, or now another user's browser
 	}
@@ -128,7 +129,7 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	n.contactWarning.Do(n.checkContact)
 	// A later push with the same topic replaces one that waits for an offline browser.
 	topic := webpush.Topic(content.Room)
-	message := webpush.Message{Body: body, TTL: pushTTL, Urgency: webpush.Normal, Topic: topic}
+	message := webpush.Message{Body: body, TTL: pushTTL, Topic: topic}
 	return n.push.Send(n.ctx, b.Subscription, message, n.config.Now()), nil
 }
 
@@ -163,7 +164,7 @@ func (n *Notifier) checkSession(p push, session string) (trusted bool, err error
 
 // removeSubscription proposes a removal. If that fails, the next push to the browser tries again.
 func (n *Notifier) removeSubscription(user string, c command) {
-	_, err := n.ask(n.ctx, c)
+	err := n.ask(n.ctx, c)
 	if err != nil && !errors.Is(err, ErrUnknown) && n.ctx.Err() == nil {
 		n.config.Logger.Warn("cannot remove a push subscription", "user", user, "error", err)
 	}

@@ -57,26 +57,29 @@ type browser struct {
 	Session string `json:"session,omitempty"`
 }
 
-// answer is what became of a command.
-type answer struct{ err error }
-
 // What a command may be answered beside the errors of the package.
 var (
 	errMoved    = errors.New("notify: another process decided that")
 	errBadEntry = errors.New("notify: an entry of the log that this version does not know")
 )
 
-// registry is the machine behind the log. Its JSON is the snapshot.
+// registry is the machine behind the log. Its JSON is the snapshot. The result of a command is the
+// error that rejects it, or nil.
 type registry struct {
-	Key        []byte               `json:"key,omitempty"`        // PKCS #8
-	Place      string               `json:"place,omitempty"`      // in chat: of what came before it people were told
-	By         string               `json:"by,omitempty"`         // who decided last
-	Told       uint64               `json:"told,omitempty"`       // decisions ever
-	Events     []event              `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
-	Recipients int                  `json:"recipients,omitempty"` // in Events
-	Browsers   map[string][]browser `json:"browsers,omitempty"`   // by user, the oldest first; replaced, never changed in place
+	progress
+	Browsers map[string][]browser `json:"browsers,omitempty"` // by user, the oldest first; replaced, never changed in place
 
 	users map[string]string // who has a browser, by its id
+}
+
+// progress is the registry without the browsers. A copy stays valid when the registry changes.
+type progress struct {
+	Key        []byte  `json:"key,omitempty"`        // PKCS #8
+	Place      string  `json:"place,omitempty"`      // in chat: of what came before it people were told
+	By         string  `json:"by,omitempty"`         // who decided last
+	Told       uint64  `json:"told,omitempty"`       // decisions ever
+	Events     []event `json:"events,omitempty"`     // the latest of them; replaced, never changed in place
+	Recipients int     `json:"recipients,omitempty"` // in Events
 }
 
 // subscriptionID names a browser without telling its address, which is a secret.
@@ -86,12 +89,12 @@ func subscriptionID(s webpush.Subscription) string {
 }
 
 // Prepare answers what changes nothing and writes down the rest; Apply judges it again.
-func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog.Prepared[answer] {
-	prepared := make([]sharedlog.Prepared[answer], len(requests))
+func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog.Prepared[error] {
+	prepared := make([]sharedlog.Prepared[error], len(requests))
 	for i, c := range requests {
-		a, change := r.judge(c)
+		change, err := r.judge(c)
 		if change == nil {
-			prepared[i] = sharedlog.Prepared[answer]{Done: true, Result: a}
+			prepared[i] = sharedlog.Prepared[error]{Done: true, Result: err}
 			continue
 		}
 		data, err := json.Marshal(c)
@@ -104,25 +107,22 @@ func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog
 }
 
 // Apply applies a slot.
-func (r *registry) Apply(b *sharedlog.Batch) []answer {
-	answers := make([]answer, len(b.Commands))
+func (r *registry) Apply(b *sharedlog.Batch) []error {
+	answers := make([]error, len(b.Commands))
 	for i, entry := range b.Commands {
 		var c command
 		if err := json.Unmarshal(entry.Data, &c); err != nil {
-			answers[i].err = errBadEntry
+			answers[i] = errBadEntry
 			continue
 		}
-		a, change := r.judge(c)
+		change, err := r.judge(c)
 		if change != nil {
 			change()
 		}
-		answers[i] = a
+		answers[i] = err
 	}
 	return answers
 }
-
-// Abandon has nothing to undo: Prepare changes nothing.
-func (r *registry) Abandon() {}
 
 // Snapshot returns the registry as JSON.
 func (r *registry) Snapshot() ([]byte, bool) {
@@ -146,51 +146,51 @@ func (r *registry) Restore(state []byte) error {
 	return nil
 }
 
-// judge returns the answer of a command and what it changes; nil when it changes nothing.
-func (r *registry) judge(c command) (answer, func()) {
+// judge returns the change that a command makes. It is nil if the command is rejected or changes nothing.
+func (r *registry) judge(c command) (change func(), err error) {
 	switch c.Kind {
 	case "begin":
 		if r.Key != nil {
-			return answer{}, nil // another process was first
+			return nil, nil // another process was first
 		}
-		return answer{}, func() { r.Key, r.Place = c.Key, c.To }
+		return func() { r.Key, r.Place = c.Key, c.To }, nil
 	case "subscribe":
 		return r.judgeSubscribe(c)
 	case "unsubscribe", "gone":
 		user, ok := r.users[c.ID]
 		if !ok || c.Kind == "unsubscribe" && user != c.User {
-			return answer{ErrUnknown}, nil
+			return nil, ErrUnknown
 		}
-		return answer{}, func() { r.forget(c.ID) }
+		return func() { r.forget(c.ID) }, nil
 	case "logout":
-		b, ok := r.find(r.users[c.ID], c.ID)
+		b, ok := findBrowser(r.Browsers[r.users[c.ID]], c.ID)
 		if !ok || b.Session != c.Session {
-			return answer{}, nil // a new session has subscribed in the meantime
+			return nil, nil // a new session has subscribed in the meantime
 		}
-		return answer{}, func() { r.forget(c.ID) }
+		return func() { r.forget(c.ID) }, nil
 	case "tell":
 		if c.From != r.Place {
-			return answer{errMoved}, nil
+			return nil, errMoved
 		}
-		return answer{}, func() { r.tell(c) }
+		return func() { r.tell(c) }, nil
 	}
-	return answer{errBadEntry}, nil
+	return nil, errBadEntry
 }
 
-func (r *registry) judgeSubscribe(c command) (answer, func()) {
+func (r *registry) judgeSubscribe(c command) (change func(), err error) {
 	if c.Subscription == nil {
-		return answer{errBadEntry}, nil
+		return nil, errBadEntry
 	}
 	id := subscriptionID(*c.Subscription)
 	b := browser{Subscription: *c.Subscription, Session: c.Session}
 	user, known := r.users[id]
 	switch {
 	case known && user == c.User && slices.Contains(r.Browsers[user], b):
-		return answer{}, nil
+		return nil, nil
 	case !known && len(r.users) >= SubscriptionsMax && len(r.Browsers[c.User]) < BrowsersMax:
-		return answer{ErrLimit}, nil
+		return nil, ErrLimit
 	}
-	return answer{}, func() {
+	return func() {
 		r.forget(id)
 		if mine := r.Browsers[c.User]; len(mine) >= BrowsersMax {
 			r.forget(subscriptionID(mine[0].Subscription))
@@ -200,12 +200,12 @@ func (r *registry) judgeSubscribe(c command) (answer, func()) {
 		}
 		r.users[id] = c.User
 		r.Browsers[c.User] = append(slices.Clone(r.Browsers[c.User]), b)
-	}
+	}, nil
 }
 
-// find returns the browser with that id, if it belongs to user.
-func (r *registry) find(user, id string) (browser, bool) {
-	for _, b := range r.Browsers[user] {
+// findBrowser returns the browser whose subscription has that id.
+func findBrowser(browsers []browser, id string) (browser, bool) {
+	for _, b := range browsers {
 		if subscriptionID(b.Subscription) == id {
 			return b, true
 		}
@@ -223,7 +223,8 @@ func (r *registry) forget(id string) {
 	rest := slices.DeleteFunc(slices.Clone(r.Browsers[user]), func(b browser) bool {
 		return subscriptionID(b.Subscription) == id
 	})
-	if r.Browsers[user] = rest; len(rest) == 0 {
+	r.Browsers[user] = rest
+	if len(rest) == 0 {
 		delete(r.Browsers, user)
 	}
 }

@@ -7,28 +7,13 @@ import (
 
 	"dongne/internal/outbox"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/live"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
-
-// write applies commands as a log does, one slot each, and returns the last answer. changed is called with each slot.
-func write(r *registry, changed func(*sharedlog.Batch), commands ...command) (last answer) {
-	for _, c := range commands {
-		p := r.Prepare(sharedlog.Position{}, []command{c})[0]
-		if p.Done {
-			last = p.Result
-			continue
-		}
-		b := &sharedlog.Batch{Commands: []sharedlog.Command{{Data: p.Commands[0]}}}
-		last = r.Apply(b)[0]
-		if changed != nil {
-			changed(b)
-		}
-	}
-	return last
-}
 
 func encoded(t interface{ Fatalf(string, ...any) }, r *registry) string {
 	state, ok := r.Snapshot()
@@ -54,7 +39,11 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Place, To: fmt.Sprint(len(log)),
 				Events: []event{{ID: fmt.Sprint(len(log)), Users: []string{"junho"}}},
 			}
-			write(r, func(b *sharedlog.Batch) { log, states = append(log, b), append(states, encoded(t, r)) }, c)
+			if p := r.Prepare(sharedlog.Position{}, []command{c})[0]; !p.Done {
+				b := &sharedlog.Batch{Commands: []sharedlog.Command{{Data: p.Commands[0]}}}
+				r.Apply(b)
+				log, states = append(log, b), append(states, encoded(t, r))
+			}
 		}
 		for cut, state := range states {
 			restored := &registry{}
@@ -73,14 +62,20 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 
 // A decision counts if none was made from the same place. The latest ones are kept for webhooks; a webhook further behind learns that.
 func TestDecisions(t *testing.T) {
-	s, chat := newState(), newTalk()
-	source := webhookSource{state: s, chat: chat}
+	chat := newTalk()
+	n := &Notifier{config: Config{Chat: chat}}
+	var err error
+	n.log, err = live.Start(t.Context(), enginetest.NewMemory(), &n.registry, live.Options{})
+	check(t, err)
+	defer n.log.Close()
+	source := webhookSource{n}
 	tell := func(from, to string, events ...event) error {
-		return write(&s.r, nil, command{Kind: "tell", By: "n1", From: from, To: to, Events: events}).err
+		return n.ask(t.Context(), command{Kind: "tell", By: "n1", From: from, To: to, Events: events})
 	}
-	write(&s.r, nil, command{Kind: "begin", Key: []byte{1}, To: "0"}, command{Kind: "begin", Key: []byte{2}, To: "9"})
-	if s.r.Key[0] != 1 || s.r.Place != "0" {
-		t.Errorf("the second who began changed %+v", s.r)
+	check(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{1}, To: "0"}))
+	check(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{2}, To: "9"}))
+	if p := n.progress(); p.Key[0] != 1 || p.Place != "0" {
+		t.Errorf("the second who began changed %+v", p)
 	}
 	if err := errors.Join(tell("0", "1", event{ID: "m1"}), tell("1", "2")); err != nil {
 		t.Error(err)
@@ -96,8 +91,8 @@ func TestDecisions(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if len(s.r.Events) != 4 || s.r.Recipients != recipientsMax || source.End() != "7" {
-		t.Errorf("%d events with %d users are kept, the end is %s", len(s.r.Events), s.r.Recipients, source.End())
+	if p := n.progress(); len(p.Events) != 4 || p.Recipients != recipientsMax || source.End() != "7" {
+		t.Errorf("%d events with %d users are kept, the end is %s", len(p.Events), p.Recipients, source.End())
 	}
 	if _, _, err := source.Events("2", 10); !errors.Is(err, outbox.ErrGone) {
 		t.Errorf("Events of what is not kept: %v", err)

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// OpenIn is Open with logs in a store, "notify" and "notify-webhooks", which the Notifier looks after and closes.
+// OpenIn is Open with logs in a store, "notify" and "notify-webhooks". The caller runs the
+// store's Watch, which trims them if they are shared.
 func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, error) {
 	log, _, err := s.Log(ctx, "notify", store.Trim)
 	if err != nil {
@@ -23,7 +24,5 @@ func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, erro
 	if err != nil {
 		return nil, errors.Join(err, log.Close(), webhooks.Close())
 	}
-	n.logs = []store.Log{log, webhooks}
-	n.active.Go(func() { s.Watch(n.ctx, n.config.Logger) })
 	return n, nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dongne/internal/sharedlog/live"
+	"dongne/internal/wait"
 )
 
 const (
@@ -45,14 +45,15 @@ func (n *Notifier) watch() {
 	for n.ctx.Err() == nil {
 		if err := w.step(); err != nil && n.ctx.Err() == nil {
 			n.config.Logger.Warn("nobody was told of unseen messages", "error", err)
-			pause(n.ctx, retryInterval)
+			wait.Sleep(n.ctx, retryInterval)
 		}
 	}
 }
 
 // step waits for the next message that has been there for long enough, and decides about it and those that have, too.
 func (w *watcher) step() error {
-	place, by := w.state.place()
+	p := w.progress()
+	place, by := p.Place, p.By
 	if place != w.base || w.read == "" {
 		w.base, w.read, w.queue, w.decided = place, place, nil, w.config.Now()
 	}
@@ -60,7 +61,7 @@ func (w *watcher) step() error {
 	if by != w.config.Name && by != "" {
 		hold, interval = holdBack, 2*placeInterval
 	}
-	if !w.state.hasBrowsers() && len(w.hooks.List()) == 0 {
+	if !w.hasBrowsers() && len(w.hooks.List()) == 0 {
 		return w.pass(now.Sub(w.decided) >= interval)
 	}
 	w.end = ""
@@ -71,8 +72,8 @@ func (w *watcher) step() error {
 	if len(w.queue) == 0 {
 		return w.config.Chat.Wait(w.ctx, w.read)
 	}
-	if wait := w.queue[0].due.Add(hold).Sub(now); wait > 0 {
-		pause(w.ctx, wait)
+	if left := w.queue[0].due.Add(hold).Sub(now); left > 0 {
+		wait.Sleep(w.ctx, left)
 		return nil // somebody may have decided meanwhile
 	}
 	events, looked := w.decide(now.Add(-hold))
@@ -89,7 +90,7 @@ func (w *watcher) pass(record bool) error {
 	if record && w.read != w.base {
 		return w.tell(nil, w.read)
 	}
-	pause(w.ctx, pollInterval)
+	wait.Sleep(w.ctx, pollInterval)
 	return nil
 }
 
@@ -129,7 +130,7 @@ func (w *watcher) decide(now time.Time) (events []event, looked string) {
 		}
 		users := w.config.Chat.Unseen(m)
 		if !everybody {
-			users = slices.DeleteFunc(users, func(user string) bool { return len(w.state.browsers(user)) == 0 })
+			users = slices.DeleteFunc(users, func(user string) bool { return len(w.browsers(user)) == 0 })
 		}
 		if len(users) == 0 {
 			continue
@@ -146,7 +147,7 @@ func (w *watcher) decide(now time.Time) (events []event, looked string) {
 
 // tell writes a decision down. If it counts, browsers are told at once; webhooks hear of it from the log.
 func (w *watcher) tell(events []event, looked string) error {
-	_, err := w.ask(w.ctx, command{Kind: "tell", By: w.config.Name, From: w.base, To: looked, Events: events})
+	err := w.ask(w.ctx, command{Kind: "tell", By: w.config.Name, From: w.base, To: looked, Events: events})
 	if errors.Is(err, errMoved) {
 		return nil // the next step goes on from there
 	}
@@ -165,36 +166,10 @@ func (w *watcher) tell(events []event, looked string) error {
 func beginning(text string) string {
 	count := 0
 	for i := range text {
-		if count++; count > textRunesMax {
+		count++
+		if count > textRunesMax {
 			return text[:i] + "…"
 		}
 	}
 	return text
-}
-
-// upkeep reads what other processes wrote, and keeps the log short.
-func (n *Notifier) upkeep() {
-	exclusive, ok := n.config.Log.(live.Exclusive)
-	shared := !ok || !exclusive.Exclusive()
-	for n.ctx.Err() == nil {
-		if shared {
-			n.log.Poll()
-		}
-		n.compact(shared)
-		pause(n.ctx, pollInterval)
-	}
-}
-
-// compact snapshots now and then and, if nobody else reads the log, removes what the snapshot covers.
-func (n *Notifier) compact(shared bool) {
-	if _, ok := n.config.Log.(live.SnapshotStore); !ok || !n.state.due(snapshotSlots) {
-		return
-	}
-	slot, err := n.log.Snapshot(n.ctx)
-	if trimmer, ok := n.config.Log.(interface{ Trim(slot uint64) error }); ok && err == nil && !shared {
-		err = trimmer.Trim(slot)
-	}
-	if err != nil && n.ctx.Err() == nil {
-		n.config.Logger.Warn("log of notifications not compacted", "error", err)
-	}
 }

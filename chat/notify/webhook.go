@@ -25,10 +25,7 @@ type unseen struct {
 }
 
 // webhookSource is the outbox of the webhooks. A cursor is the number of decisions before it.
-type webhookSource struct {
-	state *state
-	chat  Chat
-}
+type webhookSource struct{ *Notifier }
 
 // Events implements outbox.Source. It skips decisions that have no recipients left. It returns at
 // most one event, because the text of a second one could change while the first is being sent.
@@ -37,13 +34,14 @@ func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, erro
 	if err != nil {
 		return nil, "", err
 	}
-	events, dropped, place, _ := s.state.decisions()
+	p := s.progress()
+	dropped := p.Told - uint64(len(p.Events))
 	if cursor < dropped {
 		return nil, "", fmt.Errorf("notify: %w: %s", outbox.ErrGone, after)
 	}
 	// The cursor is past the end if another process has read more of the log.
-	for ; cursor-dropped < uint64(len(events)); cursor++ {
-		e, ok, err := s.render(&events[cursor-dropped], place)
+	for ; cursor < p.Told; cursor++ {
+		e, ok, err := s.render(&p.Events[cursor-dropped], p.Place)
 		if err != nil {
 			return nil, "", err
 		}
@@ -56,8 +54,7 @@ func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, erro
 
 // End implements outbox.Source.
 func (s webhookSource) End() string {
-	events, dropped, _, _ := s.state.decisions()
-	return strconv.FormatUint(dropped+uint64(len(events)), 10)
+	return strconv.FormatUint(s.progress().Told, 10)
 }
 
 // Wait implements outbox.Source.
@@ -67,8 +64,8 @@ func (s webhookSource) Wait(ctx context.Context, after string) error {
 		return err
 	}
 	for {
-		events, dropped, _, changed := s.state.decisions()
-		if cursor < dropped+uint64(len(events)) {
+		changed := s.log.Changed()
+		if cursor < s.progress().Told {
 			return nil
 		}
 		select {
@@ -81,12 +78,12 @@ func (s webhookSource) Wait(ctx context.Context, after string) error {
 
 // Find implements outbox.Outbox. It does not find an event that has no recipients left.
 func (s webhookSource) Find(id string) (outbox.Event, bool) {
-	events, _, place, _ := s.state.decisions()
-	i := slices.IndexFunc(events, func(e event) bool { return e.ID == id })
+	p := s.progress()
+	i := slices.IndexFunc(p.Events, func(e event) bool { return e.ID == id })
 	if i < 0 {
 		return outbox.Event{}, false
 	}
-	e, ok, err := s.render(&events[i], place)
+	e, ok, err := s.render(&p.Events[i], p.Place)
 	return e, ok && err == nil
 }
 
@@ -105,7 +102,7 @@ func parseCursor(text string) (uint64, error) {
 // if no recipients are left.
 func (s webhookSource) render(e *event, place string) (outbox.Event, bool, error) {
 	m := e.message(place)
-	text, users, err := s.chat.Current(m, e.Users)
+	text, users, err := s.config.Chat.Current(m, e.Users)
 	if err != nil || len(users) == 0 {
 		return outbox.Event{}, false, err
 	}

@@ -1,3 +1,5 @@
+//go:build system
+
 package stream
 
 import (
@@ -20,6 +22,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"dongne/internal/sse"
+	"dongne/internal/testsize"
 )
 
 // The benchmarks' clients live in a process of their own, so that only the server's side is measured: the test binary
@@ -171,7 +176,7 @@ const (
 )
 
 // benchFrame is an event of 200 bytes and linesPerEvent lines.
-var benchFrame = AppendEvent(nil, "0123456789", "message", bytes.Repeat([]byte{'x'}, 200-15-15-8))
+var benchFrame = sse.Append(nil, "0123456789", "message", bytes.Repeat([]byte{'x'}, 200-15-15-8))
 
 // fanOut publishes for about d from eight goroutines, which together are at most ahead events further than what is read,
 // and returns deliveries per second.
@@ -239,7 +244,7 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 	defer srv.Close()
 	w := startCrowd(b, srv.Listener.Addr().String(), benchStreams)
 	defer w.stop()
-	before, busy := h.Stats(), cpu()
+	before, busy := h.Stats(), testsize.CPUTime(b)
 	rate := fanOut(b, w, d, ahead, func(i int) { h.Publish([]Event{{topic(i), benchFrame}}) })
 	after := h.Stats()
 	if after.Slow > 0 {
@@ -248,7 +253,7 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 	deliveries := after.Deliveries - before.Deliveries
 	writes := after.Writes - before.Writes
 	b.Logf("at most %d ahead: %.0f deliveries/s, %.4f writes per delivery, %d flushes, %v of CPU per write", ahead, rate,
-		float64(writes)/float64(deliveries), after.Flushes-before.Flushes, (cpu()-busy)/time.Duration(writes))
+		float64(writes)/float64(deliveries), after.Flushes-before.Flushes, (testsize.CPUTime(b)-busy)/time.Duration(writes))
 	return rate
 }
 
@@ -285,13 +290,6 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 	}
 	b.Logf("at most %d ahead: %.0f deliveries/s the usual way", ahead, rate)
 	return rate
-}
-
-// cpu is the processor time that this process has used.
-func cpu() time.Duration {
-	var usage syscall.Rusage
-	syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // BenchmarkIdle measures what an idle stream costs the server: heap and stacks as the runtime sees them, and resident

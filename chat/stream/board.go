@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 // Topic names what streams subscribe to. The hub never looks inside.
 type Topic string
 
-// Event is one frame for everybody who subscribes to Topic. Frame is a complete SSE event (see AppendEvent); it is shared
+// Event is one frame for everybody who subscribes to Topic. Frame is a complete SSE event (see sse.Append); it is shared
 // by all its streams, so it must not change after Publish.
 type Event struct {
 	Topic Topic
@@ -338,12 +339,7 @@ func (m *merger) render(d *delivery) ([]byte, int) {
 	for _, p := range d.more {
 		m.entries = append(m.entries, p.batch.entries[p.from:p.to]...)
 	}
-	slices.SortFunc(m.entries, func(a, b entry) int {
-		if a.seq < b.seq {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(m.entries, func(a, b entry) int { return cmp.Compare(a.seq, b.seq) })
 	b := join(m.entries)
 	if m.bytes+len(b) > mergedBytesMax {
 		m.reset()

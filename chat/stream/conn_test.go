@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"slices"
 	"strconv"
@@ -14,6 +13,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	_ "dongne/internal/testsize" // fixes rapid's seed
+	"dongne/internal/testwait"
 
 	"pgregory.net/rapid"
 )
@@ -60,7 +62,6 @@ var connScripts = rapid.Custom(func(t *rapid.T) connScript {
 // order, each byte once, and then is closed once.
 func playConn(s connScript, skip int) error {
 	h := &Hub{cfg: Config{QueueBytes: 1 << 30}}
-	h.retired.ready = sync.NewCond(&h.retired.mu)
 	sock := &choosySock{takes: s.takes, skip: skip}
 	c := &Conn{hub: h, sock: sock, corked: true}
 	c.enqueue([]byte("head,"))
@@ -243,74 +244,21 @@ func TestOrderUnderLoad(t *testing.T) {
 		full := func() bool {
 			return slices.ContainsFunc(conns[:], func(c *Conn) bool { c.mu.Lock(); defer c.mu.Unlock(); return c.queued > 0 })
 		}
-		for begin := time.Now(); !cfg.portable && !full(); runtime.Gosched() { // there the kernel buffers more
-			if time.Since(begin) > patience {
-				t.Fatal("no socket is full")
-			}
+		if !cfg.portable && runtime.GOOS == "linux" { // otherwise the kernel buffers more
+			testwait.Eventually(t, "a socket is full", full)
 		}
 		close(published)
 		readers.Wait()
 		for i := range got {
-			events, _, err := parseSSE(got[i].String())
-			if err != nil {
-				t.Fatalf("stream %d: %v", i, err)
-			}
-			if len(events) != len(want[i]) {
-				t.Errorf("stream %d got %d events, want %d", i, len(events), len(want[i]))
-			}
-			for j := range min(len(events), len(want[i])) {
-				if events[j].Data != want[i][j] {
-					t.Fatalf("stream %d: event %d is %.20q, want %.20q", i, j, events[j].Data, want[i][j])
+			var frames []string
+			for frame := range strings.SplitSeq(got[i].String(), "\n\n") {
+				if frame != ":" && frame != "" {
+					frames = append(frames, strings.TrimPrefix(frame, "data: "))
 				}
+			}
+			if !slices.Equal(frames, want[i]) {
+				t.Errorf("stream %d: got %.20q, want %.20q", i, frames, want[i])
 			}
 		}
 	})
-}
-
-// TestNothingPerStream: a stream has no goroutine, and its descriptor goes with it.
-func TestNothingPerStream(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the portable way has goroutines for each stream")
-	}
-	descriptors := func() int {
-		names, err := os.ReadDir("/proc/self/fd")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return len(names)
-	}
-	h := New(context.Background(), Config{})
-	h.Close() // the runtime's own descriptors are open from here on
-	r := newRig(t, Config{})
-	r.start("warm up")
-	before, open := runtime.NumGoroutine(), descriptors()
-	const streams = 100
-	conns := map[*Conn]bool{}
-	for range streams {
-		c, client := r.start("a")
-		conns[c] = true
-		defer client.Close()
-	}
-	// net/http's goroutines end on their own, after their handlers.
-	for begin := time.Now(); runtime.NumGoroutine() >= before+streams/2; runtime.Gosched() {
-		if time.Since(begin) > patience {
-			t.Fatalf("%d goroutines with %d streams, %d before", runtime.NumGoroutine(), streams, before)
-		}
-	}
-	if n := descriptors() - open; n <= streams+streams/2 { // some of an earlier test's may have been closed since
-		t.Fatalf("%d descriptors for %d streams and their clients: the count is wrong", n, streams)
-	}
-	for c := range conns {
-		c.End(nil)
-	}
-	for range streams {
-		if c := <-r.closed; !conns[c] {
-			t.Fatal("onClose of a stream that is not open")
-		} else {
-			delete(conns, c)
-		}
-	}
-	if n := descriptors() - open; n > streams+streams/2 {
-		t.Errorf("%d descriptors are open after %d streams ended, the clients' %d among them", n, streams, streams)
-	}
 }

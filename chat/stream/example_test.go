@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"dongne/chat/stream"
+	"dongne/internal/sse"
 )
 
 func Example() {
-	hub := stream.New(context.Background(), stream.Config{Last: stream.AppendEvent(nil, "", "bye", []byte("soon"))})
+	hub := stream.New(context.Background(), stream.Config{Last: sse.Append(nil, "", "bye", []byte("soon"))})
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c, err := hub.Accept(w, r, nil)
 		if err != nil {
@@ -20,7 +21,7 @@ func Example() {
 			return
 		}
 		hub.Subscribe(c, "room-1", "room-2")
-		c.Uncork(stream.AppendRetry(nil, 2*time.Second)) // and what the client missed
+		c.Uncork(sse.AppendRetry(nil, 2*time.Second)) // and what the client missed
 	}))
 	defer srv.Close()
 
@@ -30,8 +31,8 @@ func Example() {
 	}
 	defer res.Body.Close()
 	hub.Publish([]stream.Event{
-		{Topic: "room-2", Frame: stream.AppendEvent(nil, "41", "message", []byte("hi\nall"))},
-		{Topic: "room-3", Frame: stream.AppendEvent(nil, "42", "message", []byte("to others"))},
+		{Topic: "room-2", Frame: sse.Append(nil, "41", "message", []byte("hi\nall"))},
+		{Topic: "room-3", Frame: sse.Append(nil, "42", "message", []byte("to others"))},
 	})
 	hub.Close()
 	body, err := io.ReadAll(res.Body)

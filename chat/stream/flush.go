@@ -1,9 +1,12 @@
 package stream
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // run is the flusher: the goroutine that decides when, and that alone uses the window.
@@ -64,7 +67,7 @@ func (h *Hub) heartbeat() {
 	h.mu.Lock()
 	from := len(h.slots) * h.heartPart / heartbeatParts
 	to := len(h.slots) * (h.heartPart + 1) / heartbeatParts
-	conns := append([]*Conn(nil), h.slots[from:to]...)
+	conns := slices.Clone(h.slots[from:to])
 	h.heartPart = (h.heartPart + 1) % heartbeatParts
 	h.mu.Unlock()
 	for _, c := range conns {
@@ -93,7 +96,7 @@ func (h *Hub) drain() {
 	case <-h.empty:
 	case <-late:
 		h.mu.Lock()
-		conns := append([]*Conn(nil), h.slots...)
+		conns := slices.Clone(h.slots)
 		h.mu.Unlock()
 		for _, c := range conns {
 			if c != nil {
@@ -102,7 +105,7 @@ func (h *Hub) drain() {
 		}
 		<-h.empty
 	}
-	h.retired.stop()
+	close(h.retired.ready)
 	h.crew.stop()
 	if h.poll != nil {
 		h.poll.stop()
@@ -187,41 +190,27 @@ func (t *tally) addTo(c *counters) {
 // because a slot is free only afterwards.
 type retired struct {
 	mu      sync.Mutex
-	ready   *sync.Cond // of mu
-	conns   []*Conn    // guarded by mu
-	ended   bool       // guarded by mu
-	stopped chan struct{}
+	conns   []*Conn       // guarded by mu
+	ready   chan struct{} // conns is not empty; closed when the hub has no stream left
+	stopped chan struct{} // closed when the last onClose has returned
 }
 
 func (r *retired) add(c *Conn) {
 	r.mu.Lock()
+	defer r.mu.Unlock() // c keeps its slot until then, so ready is still open
 	r.conns = append(r.conns, c)
-	r.mu.Unlock()
-	r.ready.Signal()
-}
-
-func (r *retired) stop() {
-	r.mu.Lock()
-	r.ended = true
-	r.mu.Unlock()
-	r.ready.Signal()
+	wait.Wake(r.ready)
 }
 
 // bury calls onClose for every closed stream.
 func (h *Hub) bury() {
 	r := &h.retired
 	defer close(r.stopped)
-	for {
+	for range r.ready {
 		r.mu.Lock()
-		for len(r.conns) == 0 && !r.ended {
-			r.ready.Wait()
-		}
 		conns := r.conns
 		r.conns = nil
 		r.mu.Unlock()
-		if len(conns) == 0 {
-			return
-		}
 		for _, c := range conns {
 			h.expel(c)
 			if c.onClose != nil {

@@ -99,7 +99,11 @@ func (h *Hub) lookup(slot, serial uint32) *Conn {
 // attach takes the descriptor out of nc and closes the rest of it. The caller holds c.mu, for which the poller waits.
 func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	tcp, ok := nc.(*net.TCPConn)
-	if !ok || h.poll == nil {
+	pollable := ok && !h.cfg.portable
+	if pollable {
+		h.startPoll.Do(func() { h.poll = newPoller(h) })
+	}
+	if !pollable || h.poll == nil {
 		attachNet(c, nc)
 		return nil
 	}

@@ -6,8 +6,6 @@ import "net"
 
 type poller struct{}
 
-func newPoller(*Hub) *poller { return nil }
-
 func (*poller) stop() {}
 
 func (h *Hub) attach(c *Conn, nc net.Conn) error {

@@ -3,6 +3,8 @@ package stream
 import (
 	"net"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // netSock is the portable way: a goroutine that writes and one that reads for each stream.
@@ -21,7 +23,7 @@ func attachNet(c *Conn, nc net.Conn) {
 }
 
 func (s *netSock) write([]byte) (int, error) {
-	notify(s.kick)
+	wait.Wake(s.kick)
 	return 0, errAgain
 }
 

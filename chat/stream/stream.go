@@ -34,6 +34,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // Config sets the limits of a Hub; a zero field takes the default that its comment names.
@@ -90,7 +92,9 @@ type Hub struct {
 	clock  clock
 	ctx    context.Context
 	cancel context.CancelFunc
-	poll   *poller // nil: none on this system
+
+	startPoll sync.Once // at the first TCP connection
+	poll      *poller   // nil before that, and on a system that has none
 
 	mu        sync.Mutex
 	board     board      // guarded by mu
@@ -128,9 +132,6 @@ func (realClock) At(t time.Time) <-chan time.Time { return time.After(time.Until
 // and is closed once that is written or Config.Drain is over.
 func New(ctx context.Context, cfg Config) *Hub {
 	h := newHub(ctx, cfg)
-	if !cfg.portable {
-		h.poll = newPoller(h)
-	}
 	h.crew.start(h, runtime.GOMAXPROCS(0))
 	go h.bury()
 	go h.run()
@@ -159,7 +160,7 @@ func newHub(ctx context.Context, cfg Config) *Hub {
 	}
 	h.room = sync.NewCond(&h.mu)
 	h.retired.stopped = make(chan struct{})
-	h.retired.ready = sync.NewCond(&h.retired.mu)
+	h.retired.ready = make(chan struct{}, 1)
 	h.ctx, h.cancel = context.WithCancel(ctx)
 	return h
 }
@@ -191,7 +192,7 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, onClose func(*Conn)
 		h.expel(c)
 		return nil, err
 	}
-	if n := buffered.Reader.Buffered(); n > 0 {
+	if buffered.Reader.Buffered() > 0 {
 		h.expel(c)
 		nc.Close()
 		return nil, ErrPipelined
@@ -200,7 +201,6 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, onClose func(*Conn)
 		h.expel(c)
 		return nil, err
 	}
-	h.count.accepted.Add(1)
 	return c, nil
 }
 
@@ -209,11 +209,9 @@ func (h *Hub) admit(c *Conn) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closing || h.ctx.Err() != nil {
-		h.count.refused.Add(1)
 		return ErrClosed
 	}
 	if len(h.slots)-len(h.free) >= h.cfg.StreamsMax {
-		h.count.refused.Add(1)
 		return ErrFull
 	}
 	h.serials++
@@ -323,16 +321,9 @@ func (h *Hub) signal() {
 	if h.board.empty() {
 		return
 	}
-	notify(h.wake)
+	wait.Wake(h.wake)
 	if h.board.bytes >= h.cfg.WindowBytes {
-		notify(h.urgent)
-	}
-}
-
-func notify(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		wait.Wake(h.urgent)
 	}
 }
 
@@ -340,8 +331,6 @@ func notify(c chan struct{}) {
 type Stats struct {
 	Streams    int   // open now
 	Topics     int   // with a subscriber now
-	Accepted   int64 // streams
-	Refused    int64 // streams, for ErrFull or ErrClosed
 	Slow       int64 // streams cut because their reader lagged
 	Deliveries int64 // events times streams
 	Writes     int64 // write calls that took something
@@ -350,7 +339,7 @@ type Stats struct {
 }
 
 type counters struct {
-	accepted, refused, slow, deliveries, writes, bytes, flushes atomic.Int64
+	slow, deliveries, writes, bytes, flushes atomic.Int64
 }
 
 // Stats returns the counters.
@@ -360,8 +349,6 @@ func (h *Hub) Stats() Stats {
 	return Stats{
 		Streams:    len(h.slots) - len(h.free),
 		Topics:     len(h.board.topics),
-		Accepted:   h.count.accepted.Load(),
-		Refused:    h.count.refused.Load(),
 		Slow:       h.count.slow.Load(),
 		Deliveries: h.count.deliveries.Load(),
 		Writes:     h.count.writes.Load(),

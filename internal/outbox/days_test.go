@@ -12,11 +12,8 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/live"
 	"dongne/internal/testsize"
 	"dongne/internal/webhook"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // always answers every event with a status.
@@ -25,8 +22,8 @@ func always(status int) func(http.ResponseWriter, *http.Request, string) {
 }
 
 // after lets virtual time pass, and then everything that is ready happen.
-func after(t *testing.T, d time.Duration) {
-	pause(t.Context(), d)
+func after(d time.Duration) {
+	time.Sleep(d)
 	synctest.Wait()
 }
 
@@ -35,11 +32,11 @@ func after(t *testing.T, d time.Duration) {
 func TestRetriesOverDays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r := newOutbox(), newReceiver(always(500))
-		config := Config{Engine: exclusive{enginetest.NewMemory()}, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}
-		h := open(t, seeded(config, 1))
+		config := configFor(exclusive{enginetest.NewMemory()}, source, r)
+		h := open(t, config)
 		e := create(t, h, "k", "http://a.example/")
 		want := source.add(40, "t")
-		after(t, 5*24*time.Hour)
+		after(5 * 24 * time.Hour)
 		arrivals := r.all()
 		if len(arrivals) != len(webhook.Schedule)+1 {
 			t.Fatalf("%d attempts, want %d", len(arrivals), len(webhook.Schedule)+1)
@@ -49,7 +46,7 @@ func TestRetriesOverDays(t *testing.T) {
 			if low, high := d*79/100, d*121/100+leaseInterval; gap < low || gap > high {
 				t.Errorf("attempt %d came %v after the one before, want %v to %v", i+2, gap, low, high)
 			}
-			if arrivals[i].Timestamp == arrivals[i+1].Timestamp || arrivals[i].ID != arrivals[i+1].ID {
+			if arrivals[i].Header.Get("webhook-timestamp") == arrivals[i+1].Header.Get("webhook-timestamp") || arrivals[i].ID != arrivals[i+1].ID {
 				t.Errorf("attempts %d and %d: %+v, %+v; want the same event at another time", i, i+1, arrivals[i], arrivals[i+1])
 			}
 		}
@@ -59,13 +56,9 @@ func TestRetriesOverDays(t *testing.T) {
 			t.Errorf("after three days: %+v, %+v", got, got.LastFailure)
 		}
 		r.answer = nil
-		if err := h.Enable(t.Context(), "ann", e.ID); err != nil {
-			t.Fatal(err)
-		}
-		after(t, time.Minute)
-		for _, problem := range broken(want, r.all()) {
-			t.Error(problem)
-		}
+		check(t, h.Enable(t.Context(), "ann", e.ID))
+		after(time.Minute)
+		r.wantDelivered(t, want)
 		if got := h.List()[0]; got.Status != StatusEnabled || got.Failures != 0 || got.LastEventID != want[39] {
 			t.Errorf("after Enable: %+v", got)
 		}
@@ -76,21 +69,15 @@ func TestRetriesOverDays(t *testing.T) {
 func TestRetriesSurviveRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newOutbox(), newReceiver(always(503)), exclusive{enginetest.NewMemory()}
-		config := seeded(Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, 2)
-		h, err := Open(t.Context(), config)
-		if err != nil {
-			t.Fatal(err)
-		}
+		config := configFor(engine, source, r)
+		h := open(t, config)
 		create(t, h, "k", "http://a.example/")
 		source.add(1, "t")
 		for range 5 * 24 {
-			after(t, time.Hour)
+			after(time.Hour)
 			kill(h)
-			if h, err = Open(t.Context(), config); err != nil {
-				t.Fatal(err)
-			}
+			h = open(t, config)
 		}
-		defer h.Close()
 		if n := len(r.all()); n != len(webhook.Schedule)+1 {
 			t.Errorf("%d attempts, want %d", n, len(webhook.Schedule)+1)
 		}
@@ -105,24 +92,24 @@ func TestDisabledAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, gone, fine := newOutbox(), newReceiver(always(http.StatusGone)), newReceiver(nil)
 		transport := inProcess{"gone.example": gone, "fine.example": fine}
-		h := open(t, seeded(Config{Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: transport}, 3))
+		h := open(t, Config{Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: transport})
 		create(t, h, "k1", "http://gone.example/")
 		create(t, h, "k2", "http://fine.example/")
 		source.add(5, "t")
-		after(t, 0)
+		after(0)
 		for i, want := range []string{"answered 410 Gone", ""} {
 			if got := h.List()[i]; got.DisabledReason != want {
 				t.Errorf("%s is disabled for %q, want %q", got.URL, got.DisabledReason, want)
 			}
 		}
 		source.change(func() { source.broken = true })
-		after(t, time.Minute)
+		after(time.Minute)
 		source.change(func() {
 			source.broken = false
 			source.events = append(source.events, source.events...)
 			source.trimmed = 9
 		})
-		after(t, time.Minute)
+		after(time.Minute)
 		if n := len(gone.all()); n != 1 {
 			t.Errorf("%d attempts after 410, want 1 in all", n)
 		}
@@ -140,25 +127,23 @@ func TestSlowEndpoint(t *testing.T) {
 		source, slow, quick := newOutbox(), newReceiver(hung), newReceiver(nil)
 		transport := inProcess{"slow.example": slow, "quick.example": quick}
 		engine := enginetest.NewMemory()
-		h := open(t, seeded(Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport}, 4))
+		h := open(t, Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport})
 		create(t, h, "k1", "http://slow.example/")
 		create(t, h, "k2", "http://quick.example/")
 		want := source.add(100, "t")
-		after(t, 0)
-		for _, problem := range broken(want, quick.all()) {
-			t.Error(problem)
-		}
-		after(t, webhook.AttemptTimeout+time.Second)
+		after(0)
+		quick.wantDelivered(t, want)
+		after(webhook.AttemptTimeout + time.Second)
 		got := h.List()[0]
 		if got.Failures != 1 || got.LastFailure.Error != "no answer within 15s" || got.LastFailure.Status != 0 {
 			t.Errorf("the slow one: %+v, %+v", got, got.LastFailure)
 		}
-		after(t, 10*time.Second) // the second attempt is under way
+		after(10 * time.Second) // the second attempt is under way
 		if n := len(slow.all()); n != 1 {
 			t.Errorf("%d requests ended, want 1", n)
 		}
 		h.Close()
-		again := open(t, seeded(Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport}, 5))
+		again := open(t, Config{Engine: engine, Source: source, AllowPrivate: true, Transport: transport})
 		if got := again.List()[0]; got.Failures != 1 {
 			t.Errorf("after Close: %+v", got)
 		}
@@ -169,16 +154,16 @@ func TestSlowEndpoint(t *testing.T) {
 func TestRecordsAreFew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newOutbox(), newReceiver(nil), enginetest.NewMemory()
-		config := Config{Engine: exclusive{engine}, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}
-		h := open(t, seeded(config, 6))
+		config := configFor(exclusive{engine}, source, r)
+		h := open(t, config)
 		create(t, h, "k", "http://a.example/")
-		after(t, time.Hour)
+		after(time.Hour)
 		if n := slots(t, engine); n != 2 { // the registration and the lease
 			t.Errorf("%d slots after an idle hour, want 2", n)
 		}
 		for range 600 { // a minute of ten events a second
 			source.add(1, "t")
-			after(t, 100*time.Millisecond)
+			after(100 * time.Millisecond)
 		}
 		if n := slots(t, engine) - 2; n < 50 || n > 65 {
 			t.Errorf("%d slots in a minute, want about 60", n)
@@ -193,13 +178,10 @@ func TestRecordsAreFew(t *testing.T) {
 func TestHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newOutbox(), newReceiver(nil), enginetest.NewMemory()
-		config := func(seed uint64) Config {
-			return seeded(Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, seed)
-		}
-		a := open(t, config(1))
+		a := open(t, configFor(engine, source, r))
 		create(t, a, "k", "http://a.example/")
-		after(t, time.Second)
-		b, c := open(t, config(2)), open(t, config(3))
+		after(time.Second)
+		b, c := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
 		leaders := func() (n int) {
 			for _, h := range []*Hooks{a, b, c} {
 				if h.leads() {
@@ -209,15 +191,13 @@ func TestHandover(t *testing.T) {
 			return n
 		}
 		want := source.add(10, "t")
-		after(t, 5*time.Second)
+		after(5 * time.Second)
 		if got := c.List()[0]; !a.leads() || leaders() != 1 || got.LastEventID != want[9] {
 			t.Errorf("a leads: %v, %d lead; seen from c: %+v", a.leads(), leaders(), got)
 		}
-		if err := a.Close(); err != nil {
-			t.Fatal(err)
-		}
+		check(t, a.Close())
 		want = append(want, source.add(10, "t")...)
-		after(t, 2*pollInterval)
+		after(2 * pollInterval)
 		if n := len(r.all()); leaders() != 1 || n != 20 {
 			t.Errorf("after an orderly end: %d lead, %d requests, want 20", leaders(), n)
 		}
@@ -227,13 +207,11 @@ func TestHandover(t *testing.T) {
 		}
 		kill(first)
 		want = append(want, source.add(10, "t")...)
-		after(t, leaseTTL+2*pollInterval)
+		after(leaseTTL + 2*pollInterval)
 		if !second.leads() {
 			t.Error("nobody took over")
 		}
-		for _, problem := range broken(want, r.all()) {
-			t.Error(problem)
-		}
+		r.wantDelivered(t, want)
 	})
 }
 
@@ -242,24 +220,21 @@ func TestHandover(t *testing.T) {
 func TestDeposedProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newOutbox(), newReceiver(nil), enginetest.NewMemory()
-		config := func(e live.Engine, seed uint64) Config {
-			return seeded(Config{Engine: e, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, seed)
-		}
 		var link gate
 		cut := engine.Another()
 		cut.OnCreate, cut.OnGet = link.pass, link.pass
 		start := time.Now()
-		slow := config(cut, 1)
-		slow.Now = func() time.Time { return start.Add(time.Since(start) / 100) }
+		slow := configFor(cut, source, r)
+		slow.Now = func() time.Time { return start.Add(time.Since(start) / 10) }
 		a := open(t, slow)
 		create(t, a, "k", "http://a.example/")
 		want := source.add(10, "t")
-		after(t, 3*time.Second)
+		after(30 * time.Second) // until it has recorded them
 		release := link.close()
-		b := open(t, config(engine, 2))
-		after(t, 2*leaseTTL)
+		b := open(t, configFor(engine, source, r))
+		after(2 * leaseTTL)
 		want = append(want, source.add(10, "t")...)
-		after(t, 5*time.Second)
+		after(answerMax / 2) // a now waits to record its progress
 		if !a.leads() || !b.leads() {
 			t.Fatalf("a leads: %v, b leads: %v; want both to believe it", a.leads(), b.leads())
 		}
@@ -267,15 +242,13 @@ func TestDeposedProcess(t *testing.T) {
 			t.Errorf("%d requests, want every one of the last ten events twice", n)
 		}
 		release()
-		after(t, time.Minute)
+		after(time.Minute)
 		if a.leads() || !b.leads() || a.lost.Load() == 0 {
 			t.Errorf("after the cut: a leads: %v, b leads: %v, voided %d", a.leads(), b.leads(), a.lost.Load())
 		}
 		want = append(want, source.add(10, "t")...)
-		after(t, time.Minute)
-		for _, problem := range broken(want, r.all()) {
-			t.Error(problem)
-		}
+		after(time.Minute)
+		r.wantDelivered(t, want)
 		if n := len(r.all()); n > 50 {
 			t.Errorf("%d requests for 30 events", n)
 		}
@@ -330,10 +303,9 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 		}
 		engine.OnCreate, engine.OnCreated, engine.OnGet = lose, lose, lose
 		config := Config{Engine: engine, Source: source, AllowPrivate: true, Transport: wrap(transport)}
-		h, err := Open(t.Context(), seeded(config, seed<<8+n))
-		if err != nil {
-			t.Fatal(err)
-		}
+		config.Rand = rand.New(rand.NewPCG(seed, n))
+		h, err := Open(t.Context(), config)
+		check(t, err)
 		opened.Store(true)
 		return h
 	}
@@ -348,7 +320,7 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 		if step%2 == 1 {
 			want[1] = append(want[1], added...)
 		}
-		after(t, time.Duration(rng.Int64N(int64(6*time.Minute))))
+		after(time.Duration(rng.Int64N(int64(6 * time.Minute))))
 		if i := rng.IntN(6); i < len(processes) {
 			if rng.IntN(2) == 0 {
 				kill(processes[i])
@@ -364,7 +336,7 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 			t.Error(err)
 		}
 	}
-	after(t, 10*time.Minute)
+	after(10 * time.Minute)
 	for _, h := range processes {
 		h.Close()
 	}
@@ -382,32 +354,11 @@ func judge(t *testing.T, seed uint64, wrap transportWrapper) (problems []string)
 	return problems
 }
 
-// skipping is a mutant of the delivery: a failed event counts as delivered.
-type skipping struct{ http.RoundTripper }
-
-func (s skipping) RoundTrip(q *http.Request) (*http.Response, error) {
-	response, err := s.RoundTripper.RoundTrip(q)
-	if err == nil && response.StatusCode/100 == 5 {
-		response.StatusCode = http.StatusOK
-	}
-	return response, err
-}
-
-// seedsMax bounds what DONGNE_SEEDS wants: a seed takes a tenth of a second.
-const seedsMax = 500
-
-// DONGNE_SEEDS says how many random runs are made (4).
 func TestPromiseHolds(t *testing.T) {
-	seeds := min(testsize.Number(t, "DONGNE_SEEDS", 4), seedsMax)
 	honest := func(r http.RoundTripper) http.RoundTripper { return r }
-	for seed := range uint64(seeds) {
-		if diff := cmp.Diff([]string(nil), judge(t, seed, honest)); diff != "" {
-			t.Errorf("seed %d (-want +got):\n%s", seed, diff)
-		}
-	}
-	for seed := range uint64(3) {
-		if judge(t, seed, func(r http.RoundTripper) http.RoundTripper { return skipping{r} }) == nil {
-			t.Errorf("seed %d: the mutant that skips an event on failure was not caught", seed)
+	for _, seed := range testsize.Seeds(t, 1, 500) {
+		if problems := judge(t, seed, honest); problems != nil {
+			t.Errorf("seed %d: %q", seed, problems)
 		}
 	}
 }

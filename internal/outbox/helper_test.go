@@ -16,10 +16,8 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testwait"
 )
-
-// patience is how long a test waits for what must come: a test that passes never waits that long.
-const patience = time.Minute
 
 // outbox is an Outbox in memory. A cursor is how many events lie before it.
 type outbox struct {
@@ -101,12 +99,11 @@ func (o *outbox) Wait(ctx context.Context, after string) error {
 
 // arrival is one request that a receiver saw.
 type arrival struct {
-	ID        string
-	Timestamp string
-	Signature string
-	Body      string
-	Accepted  bool
-	At        time.Time
+	ID       string
+	Header   http.Header
+	Body     string
+	Accepted bool
+	At       time.Time
 }
 
 // receiver is an endpoint. answer decides what it says to the event; nil: 204.
@@ -115,11 +112,10 @@ type receiver struct {
 
 	mu       sync.Mutex
 	arrivals []arrival
-	arrived  chan struct{} // closed and replaced at every arrival
 }
 
 func newReceiver(answer func(w http.ResponseWriter, r *http.Request, id string)) *receiver {
-	return &receiver{answer: answer, arrived: make(chan struct{})}
+	return &receiver{answer: answer}
 }
 
 func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
@@ -128,7 +124,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	a := arrival{
-		ID: q.Header.Get("webhook-id"), Timestamp: q.Header.Get("webhook-timestamp"), Signature: q.Header.Get("webhook-signature"),
+		ID: q.Header.Get("webhook-id"), Header: q.Header,
 		Body: string(body), At: time.Now(),
 	}
 	recorder := httptest.NewRecorder()
@@ -140,53 +136,29 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	a.Accepted = recorder.Code/100 == 2
 	r.mu.Lock()
 	r.arrivals = append(r.arrivals, a)
-	close(r.arrived)
-	r.arrived = make(chan struct{})
 	r.mu.Unlock()
-	for name, values := range recorder.Header() {
-		w.Header()[name] = values
-	}
 	w.WriteHeader(recorder.Code)
-	_, _ = w.Write(recorder.Body.Bytes())
 }
 
 func (r *receiver) all() []arrival {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return append([]arrival(nil), r.arrivals...)
+	return slices.Clone(r.arrivals)
 }
 
-// until waits until what arrived is enough.
-func (r *receiver) until(t *testing.T, enough func([]arrival) bool) []arrival {
-	t.Helper()
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	for {
-		r.mu.Lock()
-		arrivals, arrived := append([]arrival(nil), r.arrivals...), r.arrived
-		r.mu.Unlock()
-		if enough(arrivals) {
-			return arrivals
-		}
-		select {
-		case <-arrived:
-		case <-deadline.C:
-			t.Fatalf("after %v only %v arrived", patience, accepted(arrivals))
-		}
-	}
-}
-
-// untilAccepted waits until an event was accepted.
+// untilAccepted waits until an event was accepted, and returns all arrivals.
 func (r *receiver) untilAccepted(t *testing.T, id string) []arrival {
 	t.Helper()
-	return r.until(t, func(all []arrival) bool {
-		for _, a := range all {
-			if a.ID == id && a.Accepted {
-				return true
-			}
-		}
-		return false
-	})
+	testwait.Eventually(t, id+" is accepted", func() bool { return slices.Contains(accepted(r.all()), id) })
+	return r.all()
+}
+
+// wantDelivered expects exactly these events, as broken describes.
+func (r *receiver) wantDelivered(t *testing.T, want []string) {
+	t.Helper()
+	for _, problem := range broken(want, r.all()) {
+		t.Error(problem)
+	}
 }
 
 // accepted returns the ids that were accepted, in the order of their first acceptance.
@@ -281,9 +253,7 @@ func slots(t *testing.T, e live.Engine) (n int) {
 		if errors.Is(err, sharedlog.ErrAbsent) {
 			return n
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		check(t, err)
 		n++
 	}
 }
@@ -293,33 +263,10 @@ type exclusive struct{ live.Engine }
 
 func (exclusive) Exclusive() bool { return true }
 
-// random is a reader of secrets that repeats; it is safe for concurrent use.
-type random struct {
-	mu sync.Mutex
-	*rand.ChaCha8
-}
-
-func (r *random) Read(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.ChaCha8.Read(p)
-}
-
-// seeded fills in the randomness of a configuration.
-func seeded(c Config, seed uint64) Config {
-	c.Rand = rand.New(rand.NewPCG(seed, 1))
-	var key [32]byte
-	key[0], key[1] = byte(seed), byte(seed>>8)
-	c.Secret = &random{ChaCha8: rand.NewChaCha8(key)}
-	return c
-}
-
 func open(t *testing.T, c Config) *Hooks {
 	t.Helper()
 	h, err := Open(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check(t, err)
 	t.Cleanup(func() {
 		if err := h.Close(); err != nil {
 			t.Error(err)
@@ -343,18 +290,15 @@ func create(t *testing.T, h *Hooks, key, url string, types ...string) Endpoint {
 	return e
 }
 
-// eventually looks every few milliseconds until a condition holds.
-func eventually(t *testing.T, what string, holds func() bool) {
+// configFor returns a configuration whose deliveries to a.example reach r, without a network.
+func configFor(engine live.Engine, source *outbox, r *receiver) Config {
+	return Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r},
+		Rand: rand.New(rand.NewPCG(1, 2))}
+}
+
+func check(t testing.TB, err error) {
 	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.NewTimer(patience)
-	defer deadline.Stop()
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("not within %v: %s", patience, what)
-		}
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"dongne/internal/sharedlog/live"
 )
 
 const (
@@ -18,14 +16,13 @@ const (
 	flushInterval = time.Second     // between two records of progress
 	retryInterval = time.Second     // after the log failed
 	idleInterval  = time.Minute     // with nothing to do
-	answerMax     = 5 * time.Second // see Config
+	answerMax     = 5 * time.Second // for a write that no caller waits for
 	reportsMax    = 16              // endpoints of one record of progress
 	snapshotSlots = 4096            // between two snapshots
 )
 
 // run is the one goroutine that holds the lease, starts and ends the deliveries, and records how far they are.
 func (h *Hooks) run() {
-	defer close(h.done)
 	timer := time.NewTimer(idleInterval)
 	defer timer.Stop()
 	for h.ctx.Err() == nil {
@@ -41,57 +38,38 @@ func (h *Hooks) run() {
 
 // step does what is due and returns when to come again.
 func (h *Hooks) step() time.Time {
-	next := h.config.Now().Add(idleInterval)
-	if h.shared {
-		next = h.poll()
-	}
-	for _, do := range []func() time.Time{h.hold, h.assign, h.record} {
-		if at := do(); at.Before(next) {
-			next = at
-		}
-	}
-	h.compact()
-	return next
-}
-
-// poll reads what other processes wrote.
-func (h *Hooks) poll() time.Time {
-	now := h.config.Now()
-	if now.Sub(h.polled) >= pollInterval {
-		h.polled = now
-		h.log.Poll()
-	}
-	return h.polled.Add(pollInterval)
+	due := []time.Time{h.config.Now().Add(idleInterval), h.hold(), h.assign(), h.record()}
+	return slices.MinFunc(due, time.Time.Compare)
 }
 
 // hold takes the lease when it is free and renews it at half time, as long as there is an endpoint to deliver to.
 func (h *Hooks) hold() time.Time {
 	ttl := leaseTTL
-	if !h.shared {
+	if !h.log.Shared() {
 		ttl = leaseExclusive
 	}
 	due := func() time.Time {
-		l := h.state.lease()
+		l := h.lease()
 		until := instant(l.Until)
 		switch {
 		case l.Holder == h.holder:
 			return until.Add(-ttl / 2)
-		case h.shared && !h.doubtful(until):
+		case h.log.Shared() && !h.doubtful(until):
 			return until
 		}
 		return time.Time{} // who held it is dead: nobody else has this log open
 	}
 	now := h.config.Now()
-	wanted := slices.ContainsFunc(h.state.endpoints(), func(e endpoint) bool { return e.Disabled == "" })
+	wanted := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.Disabled == "" })
 	if !wanted {
 		return now.Add(idleInterval)
 	}
 	if at := due(); now.Before(at) {
 		return at
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, h.config.AnswerMax)
+	ctx, cancel := context.WithTimeout(h.ctx, answerMax)
 	defer cancel()
-	_, err := h.ask(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Take: !h.shared})
+	_, err := h.ask(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Take: !h.log.Shared()})
 	if err != nil && !errors.Is(err, errHeld) && h.ctx.Err() == nil {
 		h.config.Logger.Warn("webhook lease not written", "error", err)
 	}
@@ -114,17 +92,17 @@ func (h *Hooks) doubtful(until time.Time) bool {
 
 // leads says whether this process is to deliver now.
 func (h *Hooks) leads() bool {
-	l := h.state.lease()
+	l := h.lease()
 	return l.Holder == h.holder && h.config.Now().UnixNano() < l.Until
 }
 
 // assign starts the deliveries that are to go on and ends those that are not, and returns when the lease ends.
 func (h *Hooks) assign() time.Time {
-	l, leads := h.state.lease(), h.leads()
+	l, leads := h.lease(), h.leads()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	registered := map[string]endpoint{}
-	for _, e := range h.state.endpoints() {
+	for _, e := range h.endpoints() {
 		registered[e.ID] = e
 	}
 	for id, w := range h.workers {
@@ -164,7 +142,7 @@ func (h *Hooks) record() time.Time {
 	case now.Sub(h.flushed) < flushInterval && !urgent:
 		return h.flushed.Add(flushInterval)
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, h.config.AnswerMax)
+	ctx, cancel := context.WithTimeout(h.ctx, answerMax)
 	defer cancel()
 	err := h.flush(ctx)
 	h.flushed = h.config.Now()
@@ -222,19 +200,4 @@ func (h *Hooks) flush(ctx context.Context) error {
 		reports, written = reports[n:], written[n:]
 	}
 	return nil
-}
-
-// compact keeps the log short where that is ours to do: it snapshots now and then and, if nobody else reads the log,
-// removes what the snapshot covers.
-func (h *Hooks) compact() {
-	if _, ok := h.config.Engine.(live.SnapshotStore); !ok || !h.state.due(snapshotSlots) {
-		return
-	}
-	slot, err := h.log.Snapshot(h.ctx)
-	if trimmer, ok := h.config.Engine.(interface{ Trim(slot uint64) error }); ok && err == nil && !h.shared {
-		err = trimmer.Trim(slot)
-	}
-	if err != nil && h.ctx.Err() == nil {
-		h.config.Logger.Warn("webhook log not compacted", "error", err)
-	}
 }

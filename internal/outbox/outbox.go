@@ -30,8 +30,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -44,8 +42,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/metrics"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/wait"
 	"dongne/internal/webhook"
 )
 
@@ -114,7 +114,7 @@ func (e *InvalidError) Unwrap() error { return ErrInvalid }
 
 // Config is what Open needs.
 type Config struct {
-	Engine live.Engine // of the log; the caller closes it, after the Hooks
+	Engine live.Engine // of the log; the Hooks close it
 	Source Outbox
 	// AllowPrivate lets endpoints be at addresses that are not public, and at http:// URLs.
 	AllowPrivate bool
@@ -122,28 +122,20 @@ type Config struct {
 	Name         string            // of this process, for the lease
 	Now          func() time.Time  // nil: time.Now
 	Rand         *mathrand.Rand    // of the retries' jitter; used by one goroutine at a time. nil: a random seed
-	Secret       io.Reader         // of the endpoints' secrets; nil: crypto/rand. Safe for concurrent use
 	Logger       *slog.Logger      // nil: nothing is logged
 	Transport    http.RoundTripper // of the deliveries; nil: one of its own, which AllowPrivate guards
-	AnswerMax    time.Duration     // for the log to take what the Hooks write of their own accord; 0: 5 s
 }
 
 func (c Config) withDefaults() Config {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Secret == nil {
-		c.Secret = rand.Reader
-	}
 	if c.Rand == nil {
-		var seed [16]byte
-		rand.Read(seed[:]) // never fails
-		c.Rand = mathrand.New(mathrand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:])))
+		c.Rand = mathrand.New(mathrand.NewPCG(mathrand.Uint64(), mathrand.Uint64()))
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	c.AnswerMax = cmp.Or(c.AnswerMax, answerMax)
 	if c.Transport == nil {
 		c.Transport = webhook.NewTransport(c.AllowPrivate)
 	}
@@ -152,20 +144,17 @@ func (c Config) withDefaults() Config {
 
 // Hooks are the registered endpoints and the deliveries to them. Its methods may be called by any number of goroutines.
 type Hooks struct {
-	config Config
-	holder string // this process and start, in the lease
-	shared bool   // other processes may write to the log
-	state  *state
-	log    *live.Log[command, answer]
-	client *webhook.Client
-	ctx    context.Context // ends when Close begins
-	cancel context.CancelFunc
-	wake   chan struct{}  // holds at most one
-	done   chan struct{}  // closed when run has ended
-	active sync.WaitGroup // deliveries
+	config   Config
+	holder   string   // this process and start, in the lease
+	registry registry // read it only inside log.Read
+	log      *live.Log[command, answer]
+	client   *webhook.Client
+	ctx      context.Context // ends when Close begins
+	cancel   context.CancelFunc
+	wake     chan struct{}  // holds at most one
+	active   sync.WaitGroup // run, and the deliveries
 
 	flushed time.Time // when progress was last written, or tried; owned by run
-	polled  time.Time // when the log was last read for what others wrote; owned by run
 	doubted time.Time // when a lease was last asked for that ends too late; owned by run
 
 	mu      sync.Mutex
@@ -179,31 +168,32 @@ type Hooks struct {
 // Open opens the log of the registrations and begins to deliver. ctx bounds the opening alone.
 func Open(ctx context.Context, config Config) (*Hooks, error) {
 	config = config.withDefaults()
-	var start [8]byte
-	if _, err := io.ReadFull(config.Secret, start[:]); err != nil {
-		return nil, fmt.Errorf("outbox: open: %w", err)
-	}
-	exclusive, ok := config.Engine.(live.Exclusive)
 	h := &Hooks{
 		config:  config,
-		holder:  config.Name + "/" + hex.EncodeToString(start[:]),
-		shared:  !ok || !exclusive.Exclusive(),
+		holder:  config.Name + "/" + randomHex(),
 		client:  webhook.NewClient(config.Transport, config.AllowPrivate),
 		wake:    make(chan struct{}, 1),
-		done:    make(chan struct{}),
 		workers: map[string]*worker{},
 		ended:   map[string]chan struct{}{},
 	}
-	h.state = &state{changed: h.signal}
-	log, err := live.Open(ctx, config.Engine, h.state, live.Options{Now: config.Now, Logger: config.Logger})
+	var err error
+	h.log, err = live.Start(ctx, config.Engine, &h.registry, live.Options{
+		Now:      config.Now,
+		Logger:   config.Logger,
+		OnChange: func(*sharedlog.Batch) { wait.Wake(h.wake) },
+	})
 	if err != nil {
 		return nil, fmt.Errorf("outbox: open log: %w", err)
 	}
-	h.log = log
+	h.log.PollEvery(pollInterval)
+	h.log.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	go h.run()
+	h.active.Go(h.run)
 	return h, nil
 }
+
+// randomHex returns 16 random hexadecimal digits.
+func randomHex() string { return fmt.Sprintf("%016x", mathrand.Uint64()) }
 
 // Create registers an endpoint for the events that come after it. types are event types or, with ".*" at the
 // end, beginnings of them; none: all. The answer has the secret. A repeated call with the same key within a day has the
@@ -212,18 +202,25 @@ func (h *Hooks) Create(ctx context.Context, user, key, url string, types []strin
 	if err := cmp.Or(checkRequest(user, key), checkURL(url, h.config.AllowPrivate), checkTypes(types, h.config.Types)); err != nil {
 		return Endpoint{}, false, err
 	}
-	secret, err := webhook.NewSecret(h.config.Secret)
-	if err != nil {
-		return Endpoint{}, false, err
-	}
-	a, err := h.ask(ctx, command{
+	return h.askWithSecret(ctx, command{
 		Kind: "create", User: user, Key: key,
-		URL: url, Types: slices.Clone(types), Secret: secret, Cursor: h.config.Source.End(),
+		URL: url, Types: slices.Clone(types), Cursor: h.config.Source.End(),
 	})
+}
+
+// askWithSecret proposes a command with a new secret, and returns the endpoint with its secret.
+func (h *Hooks) askWithSecret(ctx context.Context, c command) (e Endpoint, replayed bool, err error) {
+	c.Secret, err = webhook.NewSecret(rand.Reader)
 	if err != nil {
-		return Endpoint{}, false, err
+		return e, false, err
 	}
-	return a.endpoint.view().withSecret(a.endpoint), a.replayed, nil
+	a, err := h.ask(ctx, c)
+	if err != nil {
+		return e, false, err
+	}
+	e = a.endpoint.view()
+	e.Secret = a.endpoint.Secrets[0].Text
+	return e, a.replayed, nil
 }
 
 // Rotate gives an endpoint a new secret, which the answer has. The old one signs too for another 24 hours. The answer
@@ -232,15 +229,8 @@ func (h *Hooks) Rotate(ctx context.Context, user, key, id string) (Endpoint, err
 	if err := checkRequest(user, key); err != nil {
 		return Endpoint{}, err
 	}
-	secret, err := webhook.NewSecret(h.config.Secret)
-	if err != nil {
-		return Endpoint{}, err
-	}
-	a, err := h.ask(ctx, command{Kind: "rotate", User: user, Key: key, ID: id, Secret: secret})
-	if err != nil {
-		return Endpoint{}, err
-	}
-	return a.endpoint.view().withSecret(a.endpoint), nil
+	e, _, err := h.askWithSecret(ctx, command{Kind: "rotate", User: user, Key: key, ID: id})
+	return e, err
 }
 
 // Skip has an endpoint go on behind the event that it does not take, at once, also when it was disabled. A repeated call with
@@ -266,30 +256,27 @@ func (h *Hooks) Enable(ctx context.Context, user, id string) error {
 }
 
 // List returns all endpoints, the oldest first, without secrets. It answers from memory: what another process changed may be
-// missing for some seconds, unless Fresh comes first.
+// missing for some seconds.
 func (h *Hooks) List() []Endpoint {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	views := []Endpoint{}
-	for _, e := range h.state.endpoints() {
+	for _, e := range h.endpoints() {
 		views = append(views, h.latest(e).view())
 	}
 	return views
 }
 
-// Fresh returns when memory holds everything that was in the log when it was called.
-func (h *Hooks) Fresh(ctx context.Context) error { return h.log.Fresh(ctx) }
-
 // Close ends the deliveries under way, writes down what was delivered, hands the lease back, and closes the log. An
 // attempt that it ends does not count as failed.
 func (h *Hooks) Close() error {
 	h.halt()
-	ctx, cancel := context.WithTimeout(context.Background(), h.config.AnswerMax)
+	ctx, cancel := context.WithTimeout(context.Background(), answerMax)
 	defer cancel()
 	if err := h.flush(ctx); err != nil {
 		h.config.Logger.Warn("webhook progress not written; deliveries will be repeated", "error", err)
 	}
-	if l := h.state.lease(); h.shared && l.Holder == h.holder {
+	if l := h.lease(); h.log.Shared() && l.Holder == h.holder {
 		if _, err := h.ask(ctx, command{Kind: "release", Holder: h.holder}); err != nil {
 			h.config.Logger.Warn("webhook lease not released", "error", err)
 		}
@@ -300,7 +287,6 @@ func (h *Hooks) Close() error {
 // halt ends all goroutines but the log's.
 func (h *Hooks) halt() {
 	h.cancel()
-	<-h.done
 	h.active.Wait()
 	h.client.CloseIdleConnections()
 }
@@ -311,30 +297,22 @@ func (h *Hooks) Log() live.Stats { return h.log.Stats() }
 // Metrics writes figures in the Prometheus text format.
 func (h *Hooks) Metrics(w io.Writer) {
 	enabled, disabled := 0, 0
-	for _, e := range h.state.endpoints() {
+	for _, e := range h.endpoints() {
 		if e.Disabled == "" {
 			enabled++
 		} else {
 			disabled++
 		}
 	}
-	leads := 0
-	if h.leads() {
-		leads = 1
-	}
-	figure := func(name, kind, help string, samples ...any) {
-		fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, kind)
-		for i := 0; i < len(samples); i += 2 {
-			fmt.Fprintf(w, "%s%s %d\n", name, samples[i], samples[i+1])
-		}
-	}
-	figure("webhook_attempts_total", "counter", "Attempts to deliver an event, by outcome.",
-		`{outcome="delivered"}`, h.delivered.Load(), `{outcome="failed"}`, h.failed.Load())
-	figure("webhook_endpoints", "gauge", "Registered endpoints, by status.",
-		`{status="enabled"}`, enabled, `{status="disabled"}`, disabled)
-	figure("webhook_leader", "gauge", "Whether this process delivers.", "", leads)
-	figure("webhook_progress_voided_total", "counter", "Records of progress that came after another process took over.",
-		"", h.lost.Load())
+	attempts := metrics.Counter(w, "webhook_attempts_total", "Attempts to deliver an event, by outcome.")
+	attempts.Sample(h.delivered.Load(), "outcome", "delivered")
+	attempts.Sample(h.failed.Load(), "outcome", "failed")
+	endpoints := metrics.Gauge(w, "webhook_endpoints", "Registered endpoints, by status.")
+	endpoints.Sample(enabled, "status", "enabled")
+	endpoints.Sample(disabled, "status", "disabled")
+	metrics.Gauge(w, "webhook_leader", "Whether this process delivers.").Sample(h.leads())
+	metrics.Counter(w, "webhook_progress_voided_total", "Records of progress that came after another process took over.").
+		Sample(h.lost.Load())
 }
 
 // ask proposes a command and returns its answer.
@@ -346,90 +324,18 @@ func (h *Hooks) ask(ctx context.Context, c command) (answer, error) {
 	return a, a.err
 }
 
-// signal makes run look at what changed.
-func (h *Hooks) signal() {
-	select {
-	case h.wake <- struct{}{}:
-	default:
-	}
+func (h *Hooks) endpoints() (all []endpoint) {
+	h.log.Read(func() { all = slices.Clone(h.registry.Endpoints) })
+	return all
 }
 
-// state is the registry behind a lock, for readers beside the log.
-type state struct {
-	changed func() // called after every slot
-	mu      sync.RWMutex
-	r       registry // guarded by mu; only the log's goroutine changes it
-	slots   int      // applied since the last snapshot; guarded by mu
+// endpoint returns a registration, or ErrUnknown.
+func (h *Hooks) endpoint(id string) (e endpoint, err error) {
+	h.log.Read(func() { e, err = h.registry.get(id) })
+	return e, err
 }
 
-func (s *state) Prepare(at sharedlog.Position, requests []command) []sharedlog.Prepared[answer] {
-	return s.r.Prepare(at, requests)
-}
-
-func (s *state) Apply(b *sharedlog.Batch) []answer {
-	s.mu.Lock()
-	answers := s.r.Apply(b)
-	s.slots++
-	s.mu.Unlock()
-	s.changed()
-	return answers
-}
-
-func (s *state) Abandon()                 { s.r.Abandon() }
-func (s *state) Snapshot() ([]byte, bool) { return s.r.Snapshot() }
-
-// SetClock implements sharedlog.Timed.
-func (s *state) SetClock(c sharedlog.Clock) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.r.clock = c
-}
-
-// Correct implements sharedlog.Timed.
-func (s *state) Correct(right, _ int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.r.Correct(right)
-}
-
-func (s *state) Restore(data []byte) error {
-	s.mu.Lock()
-	s.slots = 0
-	err := s.r.Restore(data)
-	s.mu.Unlock()
-	s.changed()
-	return err
-}
-
-func (s *state) endpoints() []endpoint {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return slices.Clone(s.r.Endpoints)
-}
-
-func (s *state) endpoint(id string) (endpoint, bool) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	place, ok := s.r.find(id)
-	if !ok {
-		return endpoint{}, false
-	}
-	return s.r.Endpoints[place], true
-}
-
-func (s *state) lease() lease {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.r.Lease
-}
-
-// due says whether there are enough slots for a snapshot, and begins to count anew.
-func (s *state) due(slots int) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.slots < slots {
-		return false
-	}
-	s.slots = 0
-	return true
+func (h *Hooks) lease() (l lease) {
+	h.log.Read(func() { l = h.registry.Lease })
+	return l
 }

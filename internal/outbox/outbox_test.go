@@ -11,10 +11,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/testwait"
 	"dongne/internal/webhook/webhooktest"
 
 	"github.com/google/go-cmp/cmp"
@@ -23,84 +26,77 @@ import (
 func openFile(t *testing.T, dir string) *filelog.Log {
 	t.Helper()
 	engine, _, err := filelog.Open(dir, filelog.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { engine.Close() })
+	check(t, err)
 	return engine
 }
 
-// The whole way over a real network: only what came after the registration, in order, each event once, signed with the
+// The whole way: only what came after the registration, in order, each event once, signed with the
 // secret that Create showed.
 func TestDelivery(t *testing.T) {
-	source := newOutbox()
-	source.add(3, "pay.transfer.created")
-	h := open(t, Config{Engine: openFile(t, t.TempDir()), Source: source, AllowPrivate: true, Name: "p"})
-	r := newReceiver(nil)
-	server := httptest.NewServer(r)
-	defer server.Close()
-	e := create(t, h, "k1", server.URL, "pay.transfer.*")
-	var want []string
-	for range 40 { // more than one page, most of it of no interest
-		want = append(want, source.add(1, "pay.transfer.created")...)
-		source.add(1, "pay.account.created")
-	}
-	arrivals := r.untilAccepted(t, want[len(want)-1])
-	for _, problem := range broken(want, arrivals) {
-		t.Error(problem)
-	}
-	if len(arrivals) != len(want) {
-		t.Errorf("%d requests for %d events", len(arrivals), len(want))
-	}
-	for _, a := range arrivals {
-		header := http.Header{"Webhook-Id": {a.ID}, "Webhook-Timestamp": {a.Timestamp}, "Webhook-Signature": {a.Signature}}
-		if err := webhooktest.Verify(e.Secret, header, []byte(a.Body)); err != nil {
-			t.Error(err)
+	synctest.Test(t, func(t *testing.T) {
+		source := newOutbox()
+		source.add(3, "pay.transfer.created")
+		r := newReceiver(nil)
+		h := open(t, configFor(openFile(t, t.TempDir()), source, r))
+		e := create(t, h, "k1", "http://a.example/", "pay.transfer.*")
+		var want []string
+		for range 40 { // more than one page, most of it of no interest
+			want = append(want, source.add(1, "pay.transfer.created")...)
+			source.add(1, "pay.account.created")
 		}
-		if !strings.Contains(a.Body, a.ID) {
-			t.Errorf("event %s has body %s", a.ID, a.Body)
+		arrivals := r.untilAccepted(t, want[len(want)-1])
+		r.wantDelivered(t, want)
+		if len(arrivals) != len(want) {
+			t.Errorf("%d requests for %d events", len(arrivals), len(want))
 		}
-	}
-	eventually(t, "the list says so", func() bool { return h.List()[0].LastEventID == want[len(want)-1] })
-	got := h.List()[0]
-	if got.LastSuccessAt.IsZero() || got.Status != StatusEnabled || got.LastFailure != nil || got.Secret != "" {
-		t.Errorf("listed as %+v", got)
-	}
-	var metrics bytes.Buffer
-	h.Metrics(&metrics)
-	for _, line := range []string{
-		`webhook_attempts_total{outcome="delivered"} 40`, `webhook_endpoints{status="enabled"} 1`, "webhook_leader 1",
-	} {
-		if !strings.Contains(metrics.String(), "\n"+line+"\n") {
-			t.Errorf("metrics lack %q:\n%s", line, metrics.String())
+		for _, a := range arrivals {
+			if err := webhooktest.Verify(e.Secret, a.Header, []byte(a.Body)); err != nil {
+				t.Error(err)
+			}
+			if !strings.Contains(a.Body, a.ID) {
+				t.Errorf("event %s has body %s", a.ID, a.Body)
+			}
 		}
-	}
+		synctest.Wait()
+		got := h.List()[0]
+		if got.LastEventID != want[39] || got.LastSuccessAt.IsZero() || got.Status != StatusEnabled || got.LastFailure != nil || got.Secret != "" {
+			t.Errorf("listed as %+v", got)
+		}
+		var metrics bytes.Buffer
+		h.Metrics(&metrics)
+		for _, line := range []string{
+			`webhook_attempts_total{outcome="delivered"} 40`, `webhook_endpoints{status="enabled"} 1`, "webhook_leader 1",
+		} {
+			if !strings.Contains(metrics.String(), "\n"+line+"\n") {
+				t.Errorf("metrics lack %q:\n%s", line, metrics.String())
+			}
+		}
+	})
 }
 
 // During a rotation both secrets verify.
 func TestRotate(t *testing.T) {
-	source := newOutbox()
-	h := open(t, Config{Engine: openFile(t, t.TempDir()), Source: source, AllowPrivate: true})
-	r := newReceiver(nil)
-	server := httptest.NewServer(r)
-	defer server.Close()
-	first := create(t, h, "k1", server.URL)
-	second, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
-	if err != nil || second.Secret == first.Secret || second.ID != first.ID || second.OldSecretUntil.IsZero() {
-		t.Fatalf("Rotate: %+v, %v", second, err)
-	}
-	again, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
-	if diff := cmp.Diff(second, again); diff != "" || err != nil {
-		t.Errorf("Rotate again: %v (-first +again):\n%s", err, diff)
-	}
-	id := source.add(1, "t")[0]
-	a := r.untilAccepted(t, id)[0]
-	header := http.Header{"Webhook-Id": {a.ID}, "Webhook-Timestamp": {a.Timestamp}, "Webhook-Signature": {a.Signature}}
-	for _, secret := range []string{first.Secret, second.Secret} {
-		if err := webhooktest.Verify(secret, header, []byte(a.Body)); err != nil {
-			t.Error(err)
+	synctest.Test(t, func(t *testing.T) {
+		source := newOutbox()
+		r := newReceiver(nil)
+		h := open(t, configFor(enginetest.NewMemory(), source, r))
+		first := create(t, h, "k1", "http://a.example/")
+		second, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
+		if err != nil || second.Secret == first.Secret || second.ID != first.ID || second.OldSecretUntil.IsZero() {
+			t.Fatalf("Rotate: %+v, %v", second, err)
 		}
-	}
+		again, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
+		if diff := cmp.Diff(second, again); diff != "" || err != nil {
+			t.Errorf("Rotate again: %v (-first +again):\n%s", err, diff)
+		}
+		id := source.add(1, "t")[0]
+		a := r.untilAccepted(t, id)[0]
+		for _, secret := range []string{first.Secret, second.Secret} {
+			if err := webhooktest.Verify(secret, a.Header, []byte(a.Body)); err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }
 
 func TestRequests(t *testing.T) {
@@ -150,42 +146,27 @@ func TestRequests(t *testing.T) {
 // after an orderly end nothing is sent twice.
 func TestReopen(t *testing.T) {
 	for _, orderly := range []bool{true, false} {
-		t.Run(fmt.Sprintf("orderly=%v", orderly), func(t *testing.T) {
-			dir, source, r := t.TempDir(), newOutbox(), newReceiver(nil)
-			config := Config{Source: source, AllowPrivate: true, Name: "p", AnswerMax: patience}
-			server := httptest.NewServer(r)
-			defer server.Close()
+		synctest.Test(t, func(t *testing.T) {
+			dir, source := t.TempDir(), newOutbox()
+			r := newReceiver(func(http.ResponseWriter, *http.Request, string) { time.Sleep(30 * time.Millisecond) })
+			h := open(t, configFor(openFile(t, dir), source, r))
+			create(t, h, "k", "http://a.example/")
 			var want []string
-			for round := range 6 {
-				engine := openFile(t, dir)
-				config.Engine = engine
-				h, err := Open(t.Context(), config)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if round == 0 {
-					create(t, h, "k", server.URL)
-				}
+			for range 6 {
 				ids := source.add(50, "t")
 				want = append(want, ids...)
 				r.untilAccepted(t, ids[20]) // in the midst of a page
 				if orderly {
-					err = h.Close()
+					check(t, h.Close())
 				} else {
 					kill(h)
 				}
-				if err := errors.Join(err, engine.Close()); err != nil {
-					t.Fatal(err)
-				}
+				h = open(t, configFor(openFile(t, dir), source, r))
 			}
-			config.Engine = openFile(t, dir)
-			open(t, config)
-			arrivals := r.untilAccepted(t, want[len(want)-1])
-			for _, problem := range broken(want, arrivals) {
-				t.Error(problem)
-			}
+			after(time.Minute)
+			r.wantDelivered(t, want)
 			// A request that Close cut off may have arrived; one per round.
-			if twice := len(arrivals) - len(want); orderly && twice > 6 {
+			if twice := len(r.all()) - len(want); orderly && twice > 6 {
 				t.Errorf("%d of %d events were sent twice", twice, len(want))
 			}
 		})
@@ -197,20 +178,14 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 	dir, source, r := t.TempDir(), newOutbox(), newReceiver(nil)
 	server := httptest.NewServer(r)
 	defer server.Close()
-	engine := openFile(t, dir)
-	h, err := Open(t.Context(), Config{Engine: engine, Source: source, AllowPrivate: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	h := open(t, Config{Engine: openFile(t, dir), Source: source, AllowPrivate: true})
 	port := server.URL[strings.LastIndex(server.URL, ":"):]
 	create(t, h, "k1", server.URL)
 	create(t, h, "k2", "https://localhost"+port)
-	if err := errors.Join(h.Close(), engine.Close()); err != nil {
-		t.Fatal(err)
-	}
+	check(t, h.Close())
 	source.add(1, "t")
 	h = open(t, Config{Engine: openFile(t, dir), Source: source})
-	eventually(t, "both failed", func() bool {
+	testwait.Eventually(t, "both failed", func() bool {
 		return !slices.ContainsFunc(h.List(), func(e Endpoint) bool { return e.LastFailure == nil })
 	})
 	for i, want := range []string{"the URL must begin with https://", "the address is not public"} {
@@ -223,29 +198,20 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 	}
 }
 
-// The log stays short: after thousands of records it holds a snapshot and what follows, and reopens to the same.
-func TestCompact(t *testing.T) {
-	dir, source := t.TempDir(), newOutbox()
-	engine, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 1 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
-	h, err := Open(t.Context(), Config{Engine: engine, Source: source})
-	if err != nil {
-		t.Fatal(err)
-	}
-	e := create(t, h, "k", "https://a.example/")
-	h.state.mu.Lock()
-	h.state.slots = snapshotSlots
-	h.state.mu.Unlock()
-	wantErr(t, "Enable", h.Enable(t.Context(), "ann", e.ID), nil)
-	eventually(t, "slots are trimmed", func() bool { return engine.First() > 1 })
-	want := h.List()
-	if err := errors.Join(h.Close(), engine.Close()); err != nil {
-		t.Fatal(err)
-	}
-	h = open(t, Config{Engine: openFile(t, dir), Source: source})
-	if diff := cmp.Diff(want, h.List()); diff != "" {
-		t.Errorf("List after a trim and a reopening (-want +got):\n%s", diff)
-	}
+// After thousands of slots the log has a snapshot, from which it reopens to the same state.
+func TestSnapshotIsTaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		engine := enginetest.NewMemory()
+		h := open(t, configFor(engine, newOutbox(), nil))
+		e := create(t, h, "k", "https://a.example/")
+		for range snapshotSlots {
+			check(t, h.Enable(t.Context(), "ann", e.ID))
+		}
+		synctest.Wait()
+		_, err := engine.LoadSnapshot(t.Context())
+		check(t, err)
+		if diff := cmp.Diff(h.List(), open(t, configFor(engine, newOutbox(), nil)).List()); diff != "" {
+			t.Errorf("List of a process that starts from the snapshot (-want +got):\n%s", diff)
+		}
+	})
 }

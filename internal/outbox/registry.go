@@ -194,8 +194,11 @@ func (r *registry) Apply(b *sharedlog.Batch) []answer {
 	return answers
 }
 
-// Correct takes back what a clock that was ahead has put off.
-func (r *registry) Correct(right int64) {
+// SetClock implements sharedlog.Timed.
+func (r *registry) SetClock(c sharedlog.Clock) { r.clock = c }
+
+// Correct implements sharedlog.Timed. It takes back what a clock that was ahead has put off.
+func (r *registry) Correct(right, _ int64) {
 	right = r.clock.TimeOfDay(right)
 	r.Lease.Until = min(r.Lease.Until, right)
 	for i := range r.Keys {
@@ -210,9 +213,6 @@ func (r *registry) Correct(right int64) {
 		e.Progress.Next = min(e.Progress.Next, right)
 	}
 }
-
-// Abandon has nothing to undo: Prepare changes nothing.
-func (r *registry) Abandon() {}
 
 // Snapshot returns the registry as JSON.
 func (r *registry) Snapshot() ([]byte, bool) {
@@ -338,11 +338,10 @@ func (r *registry) created(c command, at sharedlog.Position, index int) (endpoin
 }
 
 func (r *registry) rotated(c command, at sharedlog.Position) (endpoint, error) {
-	place, ok := r.find(c.ID)
-	if !ok {
-		return endpoint{}, ErrUnknown
+	e, err := r.get(c.ID)
+	if err != nil {
+		return e, err
 	}
-	e := r.Endpoints[place]
 	secrets := []secret{{Text: c.Secret}}
 	for _, s := range e.Secrets {
 		if s.Until == 0 {
@@ -361,11 +360,10 @@ func (r *registry) rotated(c command, at sharedlog.Position) (endpoint, error) {
 
 // skipped counts the event that an endpoint does not take as delivered, and enables the endpoint.
 func (r *registry) skipped(c command, at sharedlog.Position) (endpoint, error) {
-	place, ok := r.find(c.ID)
-	if !ok {
-		return endpoint{}, ErrUnknown
+	e, err := r.get(c.ID)
+	if err != nil {
+		return e, err
 	}
-	e := r.Endpoints[place]
 	if c.Event == "" || e.Progress.Failing != c.Event {
 		return endpoint{}, ErrNotFailing
 	}
@@ -423,6 +421,15 @@ func (r *registry) alive(now int64) []keyed {
 		return nil
 	}
 	return r.Keys[first:]
+}
+
+// get returns an endpoint, or ErrUnknown.
+func (r *registry) get(id string) (endpoint, error) {
+	place, ok := r.find(id)
+	if !ok {
+		return endpoint{}, ErrUnknown
+	}
+	return r.Endpoints[place], nil
 }
 
 // find returns the place of an endpoint, or where it would stand.

@@ -415,7 +415,7 @@ func TestClockThatWasAhead(t *testing.T) {
 	e := b.one(command{Kind: "create", User: "minji", Key: "k", URL: "https://example.test/", Secret: "a"}).endpoint
 	b.one(command{Kind: "rotate", User: "minji", Key: "l", ID: e.ID, Secret: "b"})
 	b.one(command{Kind: "lease", Holder: "p", TTL: int64(time.Minute)})
-	b.r.Correct(right)
+	b.r.Correct(right, 0)
 	b.r.clock = sharedlog.Clock{{From: b.now, Ahead: b.now - right}}
 	if a := b.one(command{Kind: "lease", Holder: "q", TTL: int64(time.Minute)}); a.err != nil {
 		t.Errorf("the lease of a process that is gone is still held: %v", a.err)

@@ -2,10 +2,8 @@ package outbox
 
 import (
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 
 	"dongne/internal/webhook"
@@ -18,9 +16,9 @@ const TestType = "dongne.webhook.test"
 func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	e, ok := h.state.endpoint(id)
-	if !ok {
-		return nil, ErrUnknown
+	e, err := h.endpoint(id)
+	if err != nil {
+		return nil, err
 	}
 	views := []Attempt{}
 	for _, a := range slices.Backward(h.latest(e).Attempts) {
@@ -32,9 +30,9 @@ func (h *Hooks) Attempts(id string) ([]Attempt, error) {
 // Resend sends an event of the outbox to an endpoint, once and at once, whatever types it asked for and though it may be disabled.
 // It returns what came of that. The deliveries go on as if it had not been.
 func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
-	e, ok := h.state.endpoint(id)
-	if !ok {
-		return Attempt{}, ErrUnknown
+	e, err := h.endpoint(id)
+	if err != nil {
+		return Attempt{}, err
 	}
 	found, ok := h.config.Source.Find(event)
 	if !ok {
@@ -45,16 +43,12 @@ func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
 
 // Test sends an event of TestType to an endpoint, as Resend does.
 func (h *Hooks) Test(ctx context.Context, id string) (Attempt, error) {
-	e, ok := h.state.endpoint(id)
-	if !ok {
-		return Attempt{}, ErrUnknown
-	}
-	var unique [8]byte
-	if _, err := io.ReadFull(h.config.Secret, unique[:]); err != nil {
-		return Attempt{}, fmt.Errorf("outbox: test: %w", err)
+	e, err := h.endpoint(id)
+	if err != nil {
+		return Attempt{}, err
 	}
 	now := h.config.Now()
-	c := webhook.NewCloudEvent("test-"+hex.EncodeToString(unique[:]), "/webhooks/"+id, TestType, id, now, struct{}{})
+	c := webhook.NewCloudEvent("test-"+randomHex(), "/webhooks/"+id, TestType, id, now, struct{}{})
 	body, err := json.Marshal(c)
 	if err != nil {
 		panic("outbox: a test event does not encode: " + err.Error())
@@ -68,7 +62,7 @@ func (h *Hooks) sendNow(ctx context.Context, e endpoint, event Event) (Attempt, 
 	if err := ctx.Err(); err != nil {
 		return Attempt{}, fmt.Errorf("outbox: send: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, h.config.AnswerMax)
+	ctx, cancel := context.WithTimeout(ctx, answerMax)
 	defer cancel()
 	if _, err := h.ask(ctx, command{Kind: "attempted", ID: e.ID, Attempts: []attempt{made}}); err != nil {
 		h.config.Logger.Warn("webhook attempt not written", "endpoint", e.ID, "error", err)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/testsize"
 	"dongne/internal/webhook/webhooktest"
 
 	"github.com/google/go-cmp/cmp"
@@ -26,13 +25,13 @@ func except(poison string) func(http.ResponseWriter, *http.Request, string) {
 // An event that an endpoint never takes is skipped, while it is tried again and after it disabled the endpoint: everything else
 // arrives, once and in order, and the skipped event no more.
 func TestSkippedEvent(t *testing.T) {
-	for _, wait := range []time.Duration{time.Minute, 5 * 24 * time.Hour}[:testsize.Cases(2)] {
+	for _, wait := range []time.Duration{time.Minute, 5 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			source, r := newOutbox(), newReceiver(except("e00007"))
-			h := open(t, seeded(Config{Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, 1))
+			h := open(t, configFor(exclusive{enginetest.NewMemory()}, source, r))
 			e := create(t, h, "k", "http://a.example/")
 			want := source.add(50, "t")
-			after(t, wait)
+			after(wait)
 			failed := len(r.all())
 			if got := h.List()[0]; got.FailingEventID != want[7] || got.LastEventID != want[6] {
 				t.Fatalf("after %v: %+v", wait, got)
@@ -40,7 +39,7 @@ func TestSkippedEvent(t *testing.T) {
 			for range 2 {
 				wantErr(t, "Skip", h.Skip(t.Context(), "bob", "s", e.ID, want[7]), nil)
 			}
-			after(t, time.Minute)
+			after(time.Minute)
 			arrivals := r.all()
 			if diff := cmp.Diff(append(want[:7:7], want[8:]...), accepted(arrivals)); diff != "" {
 				t.Errorf("accepted (-want +got):\n%s", diff)
@@ -61,13 +60,10 @@ func TestSendNow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, engine := newOutbox(), enginetest.NewMemory()
 		r := newReceiver(always(http.StatusGone))
-		config := func(seed uint64) Config {
-			return seeded(Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, seed)
-		}
-		leader, other := open(t, config(1)), open(t, config(2))
+		leader, other := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
 		e := create(t, leader, "k", "http://a.example/", "a.*")
 		ids := append(source.add(1, "a.x"), source.add(1, "b.x")...)
-		after(t, 5*time.Second)
+		after(5 * time.Second)
 		before := other.List()
 		if before[0].DisabledReason != "answered 410 Gone" {
 			t.Fatalf("before: %+v", before)
@@ -84,11 +80,10 @@ func TestSendNow(t *testing.T) {
 		}
 		arrivals := r.all()
 		last := arrivals[len(arrivals)-1]
-		header := http.Header{"Webhook-Id": {last.ID}, "Webhook-Timestamp": {last.Timestamp}, "Webhook-Signature": {last.Signature}}
-		if err := webhooktest.Verify(e.Secret, header, []byte(last.Body)); err != nil || !strings.Contains(last.Body, `"type":"dongne.webhook.test"`) {
+		if err := webhooktest.Verify(e.Secret, last.Header, []byte(last.Body)); err != nil || !strings.Contains(last.Body, `"type":"dongne.webhook.test"`) {
 			t.Errorf("the test event %s: %v", last.Body, err)
 		}
-		after(t, 5*time.Second)
+		after(5 * time.Second)
 		if diff := cmp.Diff(before, leader.List()); diff != "" || len(arrivals) != 3 {
 			t.Errorf("%d requests; List (-before +after):\n%s", len(arrivals), diff)
 		}
@@ -119,11 +114,11 @@ func TestSendNowRefused(t *testing.T) {
 func TestAttemptsAreKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r, engine := newOutbox(), newReceiver(except("e00120")), exclusive{enginetest.NewMemory()}
-		config := seeded(Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, 1)
+		config := configFor(engine, source, r)
 		h := open(t, config)
 		e := create(t, h, "k", "http://a.example/")
 		ids := source.add(130, "t")
-		after(t, time.Second)
+		after(time.Second)
 		want, err := h.Attempts(e.ID)
 		if err != nil || len(want) != AttemptsMax || want[0].EventID != ids[120] || want[0].Error != "answered 422" || want[99].EventID != ids[21] {
 			t.Errorf("Attempts: %d, %v, %+v", len(want), err, want)
@@ -140,10 +135,10 @@ func TestAttemptsAreKept(t *testing.T) {
 func TestSkipAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, r := newOutbox(), newReceiver(except("e00002"))
-		h := open(t, seeded(Config{Engine: enginetest.NewMemory(), Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r}}, 1))
+		h := open(t, configFor(enginetest.NewMemory(), source, r))
 		e := create(t, h, "k", "http://a.example/")
 		source.add(1, "t")
-		after(t, 100*time.Millisecond) // places are written down once a second
+		after(100 * time.Millisecond) // places are written down once a second
 		source.add(4, "t")
 		synctest.Wait()
 		wantErr(t, "Skip", h.Skip(t.Context(), "ann", "s", e.ID, h.List()[0].FailingEventID), nil)

@@ -91,11 +91,6 @@ func (e endpoint) view() Endpoint {
 	return v
 }
 
-func (v Endpoint) withSecret(e endpoint) Endpoint {
-	v.Secret = e.Secrets[0].Text
-	return v
-}
-
 // instant returns the time of Unix nanoseconds; the zero time for 0.
 func instant(nanos int64) time.Time {
 	if nanos == 0 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/wait"
 	"dongne/internal/webhook"
 )
 
@@ -61,17 +62,17 @@ func (h *Hooks) deliver(ctx context.Context, w *worker) {
 		if disabled {
 			return
 		}
-		if wait := instant(p.Next).Sub(h.config.Now()); p.Next != 0 && wait > 0 {
-			pause(ctx, wait)
+		if left := instant(p.Next).Sub(h.config.Now()); p.Next != 0 && left > 0 {
+			wait.Sleep(ctx, left)
 			continue
 		}
 		if !h.leads() {
-			pause(ctx, leaseInterval)
+			wait.Sleep(ctx, leaseInterval)
 			continue
 		}
 		if err := h.page(ctx, w, p); err != nil && ctx.Err() == nil {
 			h.config.Logger.Warn("webhook source failed", "endpoint", w.id, "error", err)
-			pause(ctx, sourceRetry)
+			wait.Sleep(ctx, sourceRetry)
 		}
 	}
 }
@@ -105,9 +106,9 @@ func (h *Hooks) page(ctx context.Context, w *worker, p progress) error {
 
 // send sends an event once, if the endpoint wants it, and says whether the next one may follow.
 func (h *Hooks) send(ctx context.Context, w *worker, event Event) bool {
-	e, ok := h.state.endpoint(w.id)
+	e, err := h.endpoint(w.id)
 	switch {
-	case !ok || ctx.Err() != nil || !h.leads():
+	case err != nil || ctx.Err() != nil || !h.leads():
 		return false
 	case !e.wants(event.Type):
 		return true
@@ -187,7 +188,7 @@ func (h *Hooks) update(w *worker, change func(*progress) (disabled string)) {
 	w.disabled = change(&w.progress)
 	w.dirty, w.urgent = true, w.disabled != "" || w.progress.Attempts > 0
 	if first || w.urgent {
-		h.signal()
+		wait.Wake(h.wake)
 	}
 }
 
@@ -199,14 +200,4 @@ func (h *Hooks) latest(e endpoint) endpoint {
 		e.remember(w.attempts)
 	}
 	return e
-}
-
-// pause waits for a duration, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

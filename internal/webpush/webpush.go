@@ -28,23 +28,11 @@ const TTLMax = 28 * 24 * time.Hour
 // tokenLifetime of a signature for a push service, which takes at most a day: RFC 8292, section 2.
 const tokenLifetime = 12 * time.Hour
 
-// Urgency says whether a message may wake a device that saves its battery.
-type Urgency string
-
-// Urgencies of RFC 8030, section 5.3.
-const (
-	VeryLow Urgency = "very-low"
-	Low     Urgency = "low"
-	Normal  Urgency = "normal"
-	High    Urgency = "high"
-)
-
 // Message is what a browser gets.
 type Message struct {
-	Body    []byte        // at most BodyMax bytes
-	TTL     time.Duration // how long the service keeps it for a browser that is away; 0: not at all
-	Urgency Urgency       // "": Normal
-	Topic   string        // a later message of the same topic replaces it while it waits; see Topic. "": none
+	Body  []byte        // at most BodyMax bytes
+	TTL   time.Duration // how long the service keeps it for a browser that is away; 0: not at all
+	Topic string        // a later message of the same topic replaces it while it waits; see Topic. "": none
 }
 
 // Topic makes a topic, which may have 32 characters of base64url, of any text.
@@ -90,8 +78,8 @@ func NewClient(transport http.RoundTripper, allowPrivate bool, key *token.Privat
 	if !ok {
 		return nil, fmt.Errorf("webpush: a key for %s, want %s", key.Key().Alg, token.ES256)
 	}
-	if !strings.HasPrefix(contact, "mailto:") && !strings.HasPrefix(contact, "https://") {
-		return nil, fmt.Errorf("webpush: contact %q, want a mailto: or https: URL", contact)
+	if err := CheckContact(contact); err != nil {
+		return nil, fmt.Errorf("webpush: %w", err)
 	}
 	point, err := public.Bytes()
 	if err != nil {
@@ -101,6 +89,14 @@ func NewClient(transport http.RoundTripper, allowPrivate bool, key *token.Privat
 		transport: transport, allowPrivate: allowPrivate,
 		key: key, public: base64.RawURLEncoding.EncodeToString(point), contact: contact, random: random,
 	}, nil
+}
+
+// CheckContact fails unless contact is a mailto: or https: URL.
+func CheckContact(contact string) error {
+	if !strings.HasPrefix(contact, "mailto:") && !strings.HasPrefix(contact, "https://") {
+		return fmt.Errorf("contact %q, want a mailto: or https: URL", contact)
+	}
+	return nil
 }
 
 // PublicKey is what a page gives to PushManager.subscribe as applicationServerKey.
@@ -138,9 +134,7 @@ func (c *Client) header(s Subscription, m Message, now time.Time) (http.Header, 
 	header.Set("Content-Encoding", "aes128gcm")
 	header.Set("Content-Type", "application/octet-stream")
 	header.Set("TTL", strconv.FormatInt(int64(min(max(m.TTL, 0), TTLMax)/time.Second), 10))
-	if m.Urgency != "" {
-		header.Set("Urgency", string(m.Urgency))
-	}
+	header.Set("Urgency", "normal") // RFC 8030, section 5.3
 	if m.Topic != "" {
 		header.Set("Topic", m.Topic)
 	}

@@ -53,11 +53,11 @@ func TestSend(t *testing.T) {
 	lengths := map[int64]bool{}
 	for _, size := range []int{0, 1, 127, 128, 129, 3900, webpush.BodyMax} {
 		text := strings.Repeat("가", size/3) + strings.Repeat("x", size%3)
-		m := webpush.Message{Body: []byte(text), TTL: time.Hour, Urgency: webpush.High, Topic: webpush.Topic("room 1")}
+		m := webpush.Message{Body: []byte(text), TTL: time.Hour, Topic: webpush.Topic("room 1")}
 		if o := c.Send(t.Context(), browser.Subscription(service.URL+"/push/1"), m, time.Now()); !o.Delivered() {
 			t.Errorf("%d bytes: %+v", size, o)
 		}
-		want := webpushtest.Push{Path: "/push/1", Text: text, TTL: 3600, Urgency: "high", Topic: m.Topic, Contact: "mailto:ops@dongne.example", Key: c.PublicKey()}
+		want := webpushtest.Push{Path: "/push/1", Text: text, TTL: 3600, Urgency: "normal", Topic: m.Topic, Contact: "mailto:ops@dongne.example", Key: c.PublicKey()}
 		if diff := cmp.Diff(want, got); diff != "" || len(got.Topic) != 32 {
 			t.Errorf("push of %d bytes (-want +got):\n%s", size, diff)
 		}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/chat/room"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sse"
+)
+
+// as is a user's client of one node.
+type as struct{ servetest.Client }
+
+// The API's objects as a client reads them.
+type (
+	roomJSON struct {
+		ID, Kind, Name, Read string
+		Members              []string
+		Unread               int
+		Request              bool
+		Last                 *messageJSON
+		Reads                map[string]string
+		Item                 *room.Item
+		Data                 json.RawMessage
+	}
+	messageJSON struct {
+		ID, Room, From, Text string
+		EditedAt             string `json:"edited_at"`
+		Deleted              bool
+		At                   time.Time
+	}
+	pageOf[T any] struct {
+		Items          []T
+		Next, Position string
+	}
+)
+
+func (m messageJSON) path() string { return "/rooms/" + m.Room + "/messages/" + m.ID }
+
+func list[T any](a as, path string) pageOf[T] {
+	a.T.Helper()
+	return servetest.Decode[pageOf[T]](a.Get(path).Want(200))
+}
+
+func (a as) create(kind string, members ...string) (id string) {
+	a.T.Helper()
+	body := map[string]any{"kind": kind, "members": append([]string{}, members...)}
+	return servetest.Decode[roomJSON](a.Post("/rooms", body).Want(201)).ID
+}
+
+func (a as) room(id string) roomJSON {
+	a.T.Helper()
+	return servetest.Decode[roomJSON](a.Get("/rooms/" + id).Want(200))
+}
+
+func (a as) removeMember(id, user string) {
+	a.T.Helper()
+	a.Delete("/rooms/" + id + "/members/" + user).Want(204)
+}
+
+func (a as) typing(id string) {
+	a.T.Helper()
+	a.Post("/rooms/"+id+"/typing", nil).Want(204)
+}
+
+// send posts a message, and returns whatever the response is.
+func (a as) send(id, text string, headers ...string) *servetest.Reply {
+	a.T.Helper()
+	return a.Post("/rooms/"+id+"/messages", map[string]string{"text": text}, headers...)
+}
+
+func (a as) post(id, text string, headers ...string) messageJSON {
+	a.T.Helper()
+	return servetest.Decode[messageJSON](a.send(id, text, headers...).Want(201))
+}
+
+func (a as) edit(m messageJSON, text string) messageJSON {
+	a.T.Helper()
+	return servetest.Decode[messageJSON](a.Patch(m.path(), map[string]string{"text": text}).Want(200))
+}
+
+func (a as) remove(m messageJSON) {
+	a.T.Helper()
+	a.Delete(m.path()).Want(204)
+}
+
+func (a as) read(m messageJSON) {
+	a.T.Helper()
+	a.Put("/rooms/"+m.Room+"/read", map[string]string{"message": m.ID}).Want(202)
+}
+
+// history returns all messages of a room, including the deleted ones.
+func (a as) history(id string) (all []messageJSON) {
+	a.T.Helper()
+	for before := ""; ; {
+		page := list[messageJSON](a, "/rooms/"+id+"/messages?limit=200"+before)
+		all = append(page.Items, all...)
+		if page.Next == "" {
+			return all
+		}
+		before = "&before=" + page.Next
+	}
+}
+
+// texts returns the texts of a room's messages that are not deleted.
+func (a as) texts(id string) (texts []string) {
+	a.T.Helper()
+	for _, m := range a.history(id) {
+		if !m.Deleted {
+			texts = append(texts, m.Text)
+		}
+	}
+	return texts
+}
+
+func (a as) wantTexts(id, want string) {
+	a.T.Helper()
+	if got := strings.Join(a.texts(id), " "); got != want {
+		a.T.Errorf("the history is %q, want %q", got, want)
+	}
+}
+
+// metric returns the value of a sample in /metrics, or "" if there is none.
+func (a as) metric(name string) string {
+	a.T.Helper()
+	_, rest, _ := strings.Cut(a.Get("/metrics").Want(200).Body, "\n"+name+" ")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
+}
+
+// feed is an open stream.
+type feed struct {
+	*servetest.Stream
+	t  testing.TB
+	id string // the latest that was read
+}
+
+// follow opens a stream without any header, as a browser's EventSource does.
+func (a as) follow(query string) *feed {
+	a.T.Helper()
+	return &feed{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
+}
+
+// stream opens a stream at a position, or at the present one if from is empty.
+func (a as) stream(from string) *feed {
+	a.T.Helper()
+	return &feed{a.Stream("/stream", "Last-Event-ID", from), a.T, from}
+}
+
+// any returns the next event. Like an EventSource, it gives data without a name the name "message".
+func (s *feed) any() sse.Event {
+	s.t.Helper()
+	e := s.Next()
+	s.id = cmp.Or(e.ID, s.id)
+	if e.Data != "" {
+		e.Name = cmp.Or(e.Name, "message")
+	}
+	return e
+}
+
+// next skips to the next event that has one of the names. An ID without data has the name "".
+func (s *feed) next(names ...string) sse.Event {
+	s.t.Helper()
+	for {
+		if e := s.any(); slices.Contains(names, e.Name) {
+			return e
+		}
+	}
+}
+
+func (s *feed) nextMessage() (m messageJSON) {
+	s.t.Helper()
+	check(s.t, json.Unmarshal([]byte(s.next("message").Data), &m))
+	return m
+}
+
+// message skips to the message with a text.
+func (s *feed) message(text string) messageJSON {
+	s.t.Helper()
+	for {
+		if m := s.nextMessage(); m.Text == text {
+			return m
+		}
+	}
+}
+
+// until reads up to an event whose data contains text, and returns all events, one per line.
+func (s *feed) until(text string) (events string) {
+	s.t.Helper()
+	for {
+		e := s.any()
+		events += e.Name + " " + e.Data + "\n"
+		if strings.Contains(e.Data, text) {
+			return events
+		}
+	}
+}
+
+// wantEnd expects that the stream ends without another event.
+func (s *feed) wantEnd() {
+	s.t.Helper()
+	if rest := s.Rest(); len(rest) > 0 {
+		s.t.Errorf("after the last event came %+v", rest)
+	}
+}

@@ -1,0 +1,224 @@
+package main
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/chat/node"
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/testhttp"
+	"dongne/internal/testnet"
+)
+
+const secret = "a secret of the test's own"
+
+// cluster is some nodes in this process, on an in-memory network whose links can be cut.
+// Set the fields from env to auth before a node is opened.
+type cluster struct {
+	t       *testing.T
+	network testnet.Network
+	nodes   map[string]*member
+	cut     sync.Map // [2]string{from, to} → bool
+	virtual bool     // time is that of a synctest bubble
+
+	env    map[string]string        // variables of all nodes
+	adjust func(*config)            // changes what was read from the variables
+	off    map[string]time.Duration // how far a node's clock is off
+	logs   []*enginetest.Memory     // shared logs; none if each node has its own
+	auth   *servetest.Auth          // nil in open development mode
+}
+
+// member is a node, which keeps its address and its directory while it is stopped.
+type member struct {
+	client  servetest.Client
+	dir     string
+	way     way // to the shared logs
+	handler atomic.Pointer[http.HandlerFunc]
+	stop    func()
+}
+
+func (m *member) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	handle := m.handler.Load()
+	if handle == nil {
+		panic(http.ErrAbortHandler)
+	}
+	(*handle)(w, r)
+}
+
+func newCluster(t *testing.T) *cluster {
+	return &cluster{t: t, nodes: map[string]*member{}, adjust: func(*config) {}, env: map[string]string{
+		"PEER_SECRET": secret, "SENDS_PER_SECOND": "100000", "NOTIFY_AFTER": "10ms", "WEBHOOKS_PRIVATE": "true",
+	}}
+}
+
+// withAuth returns a cluster that verifies tokens. It runs in real time, like its auth server.
+func withAuth(t *testing.T) *cluster {
+	c := newCluster(t)
+	c.auth = servetest.NewAuth(t)
+	c.env["AUTH_URL"] = c.auth.URL
+	return c
+}
+
+// A scenario starts the nodes of a cluster, and uses them.
+type scenario func(*testing.T, *cluster)
+
+// simulate runs a scenario in virtual time, in which every request takes a millisecond. So IDs are
+// in the order of the requests, and the nodes have exchanged what they can before the next one.
+func simulate(t *testing.T, test scenario) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))) // IDs start in 2020
+		c := newCluster(t)
+		c.virtual = true
+		test(t, c)
+	})
+}
+
+// onEachLog simulates a scenario twice: with a log for each node, and with shared logs.
+func onEachLog(t *testing.T, test scenario) {
+	t.Run("own logs", func(t *testing.T) { simulate(t, test) })
+	t.Run("shared logs", func(t *testing.T) {
+		simulate(t, func(t *testing.T, c *cluster) { test(t, c.share(4)) })
+	})
+}
+
+// share makes the nodes use shared logs. Their clocks then differ, which must not affect any order.
+func (c *cluster) share(shards int) *cluster {
+	for range shards {
+		c.logs = append(c.logs, enginetest.NewMemory())
+	}
+	c.off = clocksOff
+	return c
+}
+
+// start opens nodes, which stop when the test ends.
+func (c *cluster) start(names ...string) *cluster {
+	for _, name := range names {
+		m := &member{dir: c.t.TempDir()}
+		m.client = testhttp.ServeOn(c.t, &c.network, m)
+		if c.virtual {
+			m.client.Check = func(*servetest.Reply) { time.Sleep(time.Millisecond) }
+		}
+		c.nodes[name] = m
+	}
+	for _, name := range names {
+		c.open(name)
+	}
+	if c.auth != nil {
+		for _, m := range c.nodes {
+			m.client.AwaitReady()
+		}
+	}
+	return c
+}
+
+func (c *cluster) getenv(name string) func(string) string {
+	var peers []string
+	for other, m := range c.nodes {
+		if other != name {
+			peers = append(peers, other+"="+m.client.URL)
+		}
+	}
+	values := map[string]string{"NODE_ID": name, "DATA_DIR": c.nodes[name].dir, "PEERS": strings.Join(peers, ",")}
+	maps.Copy(values, c.env)
+	return environment(values)
+}
+
+func (c *cluster) open(name string) {
+	t, m := c.t, c.nodes[name]
+	config, err := readConfig(c.getenv(name), io.Discard)
+	check(t, err)
+	off := c.off[name]
+	config.node.Now = func() time.Time { return time.Now().Add(off) }
+	config.node.Rand = rand.New(rand.NewPCG(1, 2))
+	config.node.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	config.node.Client = &http.Client{Transport: cutter{c, name}}
+	config.notify.Transport = m.client.HTTP.Transport
+	if c.logs != nil {
+		config.node.Shared = &node.Shared{Incarnation: 1}
+		for _, log := range c.logs {
+			config.node.Shared.Engines = append(config.node.Shared.Engines, m.way.to(log))
+		}
+	}
+	c.adjust(&config)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	running, err := open(ctx, config)
+	check(t, err)
+	handler, err := serve.New(ctx, c.getenv(name), io.Discard, running.service())
+	check(t, err)
+	recorded := servetest.Record(t, "chat", handler)
+	m.handler.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c.virtual && r.Header.Get("Accept") == "text/event-stream" {
+			handler.ServeHTTP(w, r) // recording a stream needs a real socket, which stops virtual time
+			return
+		}
+		recorded.ServeHTTP(w, r)
+	})))
+	m.stop = sync.OnceFunc(func() {
+		m.handler.Store(nil)
+		cancel()
+		check(t, running.close())
+	})
+	t.Cleanup(m.stop)
+}
+
+// restart stops a node, calls meanwhile with its directory unless that is nil, and opens it again.
+func (c *cluster) restart(name string, meanwhile func(dir string) error) {
+	m := c.nodes[name]
+	m.stop()
+	if meanwhile != nil {
+		check(c.t, meanwhile(m.dir))
+	}
+	time.Sleep(time.Millisecond) // the time of a start is its incarnation
+	c.open(name)
+}
+
+func removeSnapshot(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// cutter is a node's transport to the other nodes. It fails on links that are cut.
+type cutter struct {
+	*cluster
+	from string
+}
+
+func (c cutter) RoundTrip(r *http.Request) (*http.Response, error) {
+	if cut, _ := c.cut.Load([2]string{c.from, r.Header.Get("X-Peer-To")}); cut == true {
+		return nil, errCut
+	}
+	return c.nodes[c.from].client.HTTP.Transport.RoundTrip(r)
+}
+
+// link cuts or heals both directions between two nodes.
+func (c *cluster) link(a, b string, up bool) {
+	c.cut.Store([2]string{a, b}, !up)
+	c.cut.Store([2]string{b, a}, !up)
+}
+
+// as returns a user's client of a node.
+func (c *cluster) as(user, name string) as {
+	if c.auth != nil {
+		return as{c.nodes[name].client.Bearer(c.auth.Token(user))}
+	}
+	return as{c.nodes[name].client.As(user)}
+}

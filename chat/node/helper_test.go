@@ -1,0 +1,74 @@
+package node
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dongne/chat/room"
+	"dongne/internal/testwait"
+)
+
+var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
+
+// testConfig returns the configuration of a node that is alone and has no rate limit to speak of.
+func testConfig(dir string) Config {
+	return Config{
+		Name: "n1", Dir: dir, Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2)), SendsPerSecond: 1_000_000,
+		StoreTimeout: testwait.Timeout, Logger: slog.New(slog.DiscardHandler),
+	}
+}
+
+func open(t testing.TB, dir string) *Node { return openWith(t, testConfig(dir)) }
+
+func openWith(t testing.TB, config Config) *Node {
+	t.Helper()
+	n, err := Open(t.Context(), config)
+	check(t, err)
+	return n
+}
+
+// group is a request for a group, by its first member.
+func group(members ...string) room.Fact {
+	return room.Fact{Kind: room.Created, By: members[0], RoomKind: room.Group, Members: members}
+}
+
+func post(by string, id room.ID, text string) room.Fact {
+	return room.Fact{Kind: room.Posted, By: by, Room: id, Text: text}
+}
+
+// write writes a request without a key, and returns the ID of its room or message.
+func write(t testing.TB, n *Node, f room.Fact) room.ID {
+	t.Helper()
+	a, err := n.Do(t.Context(), f, "")
+	check(t, err)
+	return a.ID
+}
+
+// writeMany has some callers write count requests between them, each with its own key.
+func writeMany(t testing.TB, n *Node, callers, count int, request func(i int) room.Fact) {
+	var next atomic.Int64
+	var writing sync.WaitGroup
+	for range callers {
+		writing.Go(func() {
+			for i := int(next.Add(1)); i <= count; i = int(next.Add(1)) {
+				if _, err := n.Do(t.Context(), request(i), strconv.Itoa(i)); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	writing.Wait()
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

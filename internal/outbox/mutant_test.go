@@ -1,0 +1,27 @@
+//go:build system
+
+package outbox
+
+import (
+	"net/http"
+	"testing"
+)
+
+// skipping is a mutant of the delivery: a failed event counts as delivered.
+type skipping struct{ http.RoundTripper }
+
+func (s skipping) RoundTrip(q *http.Request) (*http.Response, error) {
+	response, err := s.RoundTripper.RoundTrip(q)
+	if err == nil && response.StatusCode/100 == 5 {
+		response.StatusCode = http.StatusOK
+	}
+	return response, err
+}
+
+func TestSkippingIsCaught(t *testing.T) {
+	for seed := range uint64(3) {
+		if judge(t, seed, func(r http.RoundTripper) http.RoundTripper { return skipping{r} }) == nil {
+			t.Errorf("seed %d: the mutant that skips an event on failure was not caught", seed)
+		}
+	}
+}
