@@ -96,7 +96,7 @@ func (h *handlers) lines(w http.ResponseWriter, r *http.Request, b *batch) error
 }
 
 // appendItem appends where a point lies.
-func (q question) appendItem(buf []byte, p plane.Point, layers []int) []byte {
+func (q *question) appendItem(buf []byte, p plane.Point, layers []int) []byte {
 	buf = append(buf, `{"ids":[`...)
 	if finest := q.locate(p); finest != region.None {
 		for i, layer := range layers {

@@ -35,7 +35,7 @@ func (q *question) fail(err error) {
 const nearMax = 10_000 // metres
 
 // locate returns the finest region that has a point, or else the nearest, if the question wants one.
-func (q question) locate(p plane.Point) int32 {
+func (q *question) locate(p plane.Point) int32 {
 	finest := q.Coverage.Locate(p)
 	if finest == region.None && q.near > 0 {
 		if near := q.Coverage.Near(0, p, q.near); len(near) > 0 {

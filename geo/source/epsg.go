@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// geographicCodes are the codes of systems of longitude and latitude that are WGS 84 within a metre or so: WGS 84 itself, and those of Europe, North America,
-// Japan, China and Korea.
+// geographicCodes are the systems of longitude and latitude that match WGS 84 within about a metre:
+// WGS 84 itself, and the systems of Europe, North America, Japan, China and Korea.
 var geographicCodes = []int{4326, 4258, 4269, 4612, 6668, 4490, 4737}
 
 // belts are Korea's systems, by EPSG code; longitudes are in degrees. The modified ones lie 10.405 seconds farther east.

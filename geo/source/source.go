@@ -50,7 +50,7 @@ type Building struct {
 type Options struct {
 	ID, Name string // of the finest layer; not needed with Layers
 	Layers   string // as neighbourhood=adm_cd:adm_nm,district=sgg:sggnm: the finest first, each with its id and, if there is one, its name
-	CRS      string // in which system the coordinates are, as projection.ParseCRS knows it; empty: that of the file's crs, or degrees
+	CRS      string // the coordinate system, for ParseCRS; by default the file's crs, or degrees
 
 	Encoding charset.Encoding // of the files, for package build, which decodes them before Scan
 }

@@ -18,10 +18,10 @@
 //	 "request":{"header":{"Content-Type":["application/json"]},"body":"{…}"},
 //	 "response":{"status":201,"header":{"Content-Type":["application/json"]},"body":"{…}"}}
 //
-// route is the ServeMux pattern, "" when none matched. The shell's own routes (serve.ShellRoutes) are recorded too; no
-// service's contract has to describe them. A body that is not UTF-8 is in base64, with "base64":true. The request's body
-// is as much of it as the handler read; a body that went on after what is kept has "truncated":true. Headers that net/http
-// adds by itself (Date, Content-Length, a sniffed Content-Type) are in the record of a hijacked answer alone. With
-// "stream":true the answer was flushed in the middle or hijacked, and its body is the first bytes of the stream. Exchanges
-// whose connection was cut on purpose are not recorded: they have no answer.
+// route is the ServeMux pattern, or "" if none matched. The common routes (serve.ShellRoutes) are
+// recorded too, although no spec has to describe them. A body that is not UTF-8 is in base64, with
+// "base64":true. The request body is the part that the handler read, and a body that exceeds the
+// limit has "truncated":true. Headers that net/http adds (Date, Content-Length, a sniffed
+// Content-Type) appear only for hijacked connections. With "stream":true, the response was flushed
+// early or hijacked, and its body is the start of the stream. Aborted requests are not recorded.
 package servetest
