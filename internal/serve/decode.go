@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -72,7 +73,8 @@ func checkJSONType(h http.Header) error {
 
 // Unmarshal is Decode for JSON that is not a request body, such as a settings file.
 func Unmarshal(data []byte, v any) error {
-	if len(bytes.TrimSpace(data)) == 0 {
+	trimmed := bytes.TrimSpace(data)
+	if len(trimmed) == 0 {
 		return badRequest("json-empty", "the body is empty; want JSON")
 	}
 	if i := invalidUTF8(data); i >= 0 {
@@ -82,7 +84,7 @@ func Unmarshal(data []byte, v any) error {
 		return syntaxProblem(data)
 	}
 	target := reflect.TypeOf(v)
-	if bytes.Equal(bytes.TrimSpace(data), []byte("null")) {
+	if string(trimmed) == "null" {
 		return badRequest("json-type", "the body is null")
 	}
 	walk := jsonWalk{data: data}
@@ -118,8 +120,7 @@ func syntaxProblem(data []byte) error {
 
 // valueProblem is the problem of a value that does not fit its Go type; path says where it is.
 func valueProblem(path string, err error) *Error {
-	var wrong *json.UnmarshalTypeError
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return badRequest("json-type", "%s: want %s, got %s", fieldName(path), kindName(wrong.Type), wrong.Value)
 	}
 	return badRequest("json-value", "%s: %v", fieldName(path), err) // of an UnmarshalJSON or UnmarshalText
@@ -159,8 +160,8 @@ func kindName(t reflect.Type) string {
 		return "an object"
 	case reflect.Float32, reflect.Float64:
 		return "a number"
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
-		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
+	}
+	if reflect.Int <= t.Kind() && t.Kind() <= reflect.Uint64 {
 		return "a whole number in range"
 	}
 	return "another type"
@@ -426,9 +427,7 @@ func jsonFields(t reflect.Type) map[string]*jsonField {
 		if promotes || !f.IsExported() || f.Tag.Get("json") == "-" {
 			continue
 		}
-		if name == "" {
-			name = f.Name
-		}
+		name = cmp.Or(name, f.Name)
 		m[name] = &jsonField{name, f.Type}
 	}
 	return m

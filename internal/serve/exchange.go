@@ -22,7 +22,7 @@ type exchange struct {
 	server  *Server
 	request *http.Request
 	route   *route // server.unmatched until the mux chose one
-	gate    *gate  // what the exchange has entered and must leave; nil for none
+	gate    gate   // what the exchange has entered and must leave; nil for none
 	body    body
 	pace    pace
 	trace   traceContext
@@ -139,9 +139,9 @@ const lingerBytes = 4 << 20
 // letFinish lets a client that sends too much come to its end, within reason: one that still sends when the connection is
 // closed sees a broken pipe, and not its answer. A client that asked first (100-continue) has not begun.
 func (x *exchange) letFinish() {
-	var tooLarge *http.MaxBytesError
+	_, tooLarge := errors.AsType[*http.MaxBytesError](x.body.err)
 	asked := x.body.declared > x.body.max && x.request.Header.Get("Expect") != ""
-	if errors.As(x.body.err, &tooLarge) && !asked {
+	if tooLarge && !asked {
 		io.CopyN(io.Discard, x.request.Body, lingerBytes) // an error here is the client's, who is refused anyway
 	}
 }
@@ -169,21 +169,21 @@ func (x *exchange) limitBody(bytesMax int64) {
 // finds out later, such as a proxy. The error is a problem: too many streams.
 func Stream(r *http.Request) error {
 	x := exchangeOf(r.Context())
-	if x == nil || x.gate == &x.server.streams {
+	if x == nil || x.gate == x.server.streams {
 		return nil
 	}
 	return x.enterStream()
 }
 
 func (x *exchange) enterStream() error {
-	s := x.server
-	if !s.streams.enter() {
-		return unavailable("too-many-streams", "all %d streams are taken", s.streams.max)
+	streams := x.server.streams
+	if !streams.enter() {
+		return unavailable("too-many-streams", "all %d streams are taken", cap(streams))
 	}
 	if x.gate != nil {
 		x.gate.leave()
 	}
-	x.gate = &s.streams
+	x.gate = streams
 	x.pace.stream()
 	return nil
 }
@@ -194,7 +194,7 @@ func (x *exchange) enter() error {
 		return x.enterStream()
 	}
 	if !x.route.gate.enter() {
-		return unavailable("overloaded", "%d requests are in work already", x.route.gate.max)
+		return unavailable("overloaded", "%d requests are in work already", cap(x.route.gate))
 	}
 	x.gate = x.route.gate
 	return nil
@@ -357,7 +357,7 @@ func (x *exchange) record(r *http.Request) {
 	}
 	s := x.server
 	end := time.Now()
-	x.route.metrics.add(x.status, end.Sub(x.start), x.gate != &s.streams && x.conn == nil)
+	x.route.metrics.add(x.status, end.Sub(x.start), x.gate != s.streams && x.conn == nil)
 	if s.spans != nil && x.trace.sampled {
 		s.spans.add(span{
 			trace: x.trace.id, id: x.trace.span, parent: x.trace.parent, kind: spanServer,
@@ -367,7 +367,7 @@ func (x *exchange) record(r *http.Request) {
 	}
 	level := slog.LevelInfo
 	switch {
-	case x.status == http.StatusServiceUnavailable && x.route.gate == &s.shell: // /ready is there to say "not yet"
+	case x.status == http.StatusServiceUnavailable && x.route.gate == s.shell: // /ready is there to say "not yet"
 	case x.status >= 500 || x.stack != nil:
 		level = slog.LevelError
 	case x.aborted && r.Context().Err() == nil: // else the client has left, as each does that closes a page with a stream

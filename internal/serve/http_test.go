@@ -263,7 +263,11 @@ func TestConcurrencyLimits(t *testing.T) {
 		c := handler(t, Service{Streams: []string{"GET /stream"}, Routes: routes{
 			"GET /hold": slow, "GET /stream": slow, "GET /late": streaming(slow), "/a": ok,
 		}})
-		c.server.requests.max, c.server.streams.max = 1, 1
+		for _, g := range []gate{c.server.requests, c.server.streams} {
+			for len(g) < cap(g)-1 { // leave room for one
+				g.enter()
+			}
+		}
 		c.Open("GET", "/stream", nil)
 		c.Get("/a").Want(200)
 		for _, path := range []string{"/stream", "/late"} {
@@ -273,9 +277,9 @@ func TestConcurrencyLimits(t *testing.T) {
 		c.Post("/a", nil).WantProblem(503, "overloaded").WantText(retryable, notApplied).WantHeader("Retry-After", "1")
 		c.Get("/health").Want(200)
 		c.Get("/ready").Want(200)
-		c.Get("/metrics").WantText(`flight{kind="request"} 1`, `flight{kind="stream"} 1`)
+		c.Get("/metrics").WantText(`flight{kind="request"} 4096`, `flight{kind="stream"} 10000`)
 		time.Sleep(time.Hour)
-		c.Get("/metrics").WantText(`flight{kind="request"} 0`, `flight{kind="stream"} 0`, `flight{kind="shell"} 1`)
+		c.Get("/metrics").WantText(`flight{kind="request"} 4095`, `flight{kind="stream"} 9999`, `flight{kind="shell"} 1`)
 	})
 }
 

@@ -95,9 +95,9 @@ func (s *Server) writeRequestMetrics(w io.Writer) {
 	}
 
 	inFlight := metrics.Gauge(w, "http_requests_in_flight", "Requests that are being answered, by kind.")
-	inFlight.Sample(s.requests.inside(), "kind", "request")
-	inFlight.Sample(s.streams.inside(), "kind", "stream")
-	inFlight.Sample(s.shell.inside(), "kind", "shell")
+	inFlight.Sample(len(s.requests), "kind", "request")
+	inFlight.Sample(len(s.streams), "kind", "stream")
+	inFlight.Sample(len(s.shell), "kind", "shell")
 }
 
 // runtimeMetrics are the figures of runtime/metrics that /metrics shows.

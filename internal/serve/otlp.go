@@ -64,9 +64,10 @@ func (e *exporter) send(n int) {
 	for i := range spans {
 		spans[i] = (<-e.queue).otlp()
 	}
-	body, _ := json.Marshal(otlpRequest{[]otlpResourceSpans{{ // strings and numbers always encode
-		Resource:   otlpResource{[]otlpAttribute{otlpString("service.name", e.service)}},
-		ScopeSpans: []otlpScopeSpans{{Scope: otlpScope{"dongne/serve"}, Spans: spans}},
+	type object = map[string]any
+	body, _ := json.Marshal(object{"resourceSpans": []object{{ // strings and numbers always encode
+		"resource":   object{"attributes": []otlpAttribute{otlpString("service.name", e.service)}},
+		"scopeSpans": []object{{"scope": object{"name": "dongne/serve"}, "spans": spans}},
 	}}})
 	status, _, _ := e.post(http.Header{"Content-Type": {"application/json"}}, body)
 	if status/100 == 2 {
@@ -76,25 +77,8 @@ func (e *exporter) send(n int) {
 	}
 }
 
-// The shapes below are the JSON encoding of OTLP's ExportTraceServiceRequest: ids are hex, 64-bit integers are strings.
+// These types are OTLP's JSON encoding of a span: ids are hex, 64-bit integers are strings.
 type (
-	otlpRequest struct {
-		ResourceSpans []otlpResourceSpans `json:"resourceSpans"`
-	}
-	otlpResourceSpans struct {
-		Resource   otlpResource     `json:"resource"`
-		ScopeSpans []otlpScopeSpans `json:"scopeSpans"`
-	}
-	otlpResource struct {
-		Attributes []otlpAttribute `json:"attributes"`
-	}
-	otlpScopeSpans struct {
-		Scope otlpScope  `json:"scope"`
-		Spans []otlpSpan `json:"spans"`
-	}
-	otlpScope struct {
-		Name string `json:"name"`
-	}
 	otlpSpan struct {
 		TraceID    string          `json:"traceId"`
 		SpanID     string          `json:"spanId"`

@@ -95,7 +95,6 @@ func (u *usage) read(now time.Time) reading {
 // profiler writes profiles into dir when told to by a watch.
 type profiler struct {
 	dir      string
-	bytesMax int64
 	log      *slog.Logger
 	read     func(now time.Time) reading
 	watch    watch
@@ -105,7 +104,7 @@ type profiler struct {
 // startProfiler watches the process in the background; the returned function ends that and waits for it.
 func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
 	u := usage{cpus: cmp.Or(limit.cpus, float64(runtime.GOMAXPROCS(0))), memory: memoryLimit(limit.memory)}
-	p := &profiler{dir: dir, bytesMax: profileBytesMax, log: log, read: u.read}
+	p := &profiler{dir: dir, log: log, read: u.read}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -162,7 +161,7 @@ func (p *profiler) take(ctx context.Context, now time.Time, reason string, r rea
 		pprof.StopCPUProfile()
 		return nil
 	})
-	errs = append(errs, p.prune())
+	errs = append(errs, prune(p.dir, profileBytesMax))
 	p.log.Warn("profiled", "reason", reason, "cpu", r.cpu, "memory", r.memory, "files", prefix+"-*")
 	if err := errors.Join(errs...); err != nil {
 		p.log.Error("profile failed", "error", err.Error())
@@ -174,8 +173,8 @@ const partSuffix = ".part"
 
 // prune removes the oldest files until the rest is within bytesMax, and what a crash left half-written. Names begin with
 // the time, so their order is that of age.
-func (p *profiler) prune() error {
-	entries, err := os.ReadDir(p.dir) // sorted by name
+func prune(dir string, bytesMax int64) error {
+	entries, err := os.ReadDir(dir) // sorted by name
 	if err != nil {
 		return err
 	}
@@ -188,8 +187,8 @@ func (p *profiler) prune() error {
 			continue
 		}
 		total += info.Size()
-		if total > p.bytesMax || strings.HasSuffix(info.Name(), partSuffix) {
-			errs = append(errs, os.Remove(filepath.Join(p.dir, info.Name())))
+		if total > bytesMax || strings.HasSuffix(info.Name(), partSuffix) {
+			errs = append(errs, os.Remove(filepath.Join(dir, info.Name())))
 		}
 	}
 	return errors.Join(errs...)

@@ -12,6 +12,8 @@ import (
 	"net/http/pprof"
 	"sync"
 	"time"
+
+	"dongne/internal/wait"
 )
 
 // Run serves a service on HOST:PORT until ctx ends, and returns when the listener is closed and every request has ended,
@@ -101,12 +103,12 @@ func (s *Server) httpServer() *http.Server {
 func (s *Server) shutdown(srv *http.Server) error {
 	s.stopping.Store(true)
 	s.notify("STOPPING=1")
-	s.log.Info("draining", "requests", s.requests.inside(), "streams", s.streams.inside())
+	s.log.Info("draining", "requests", len(s.requests), "streams", len(s.streams))
 	if s.ends(srv, drainTimeout) {
 		s.log.Info("stopped")
 		return nil
 	}
-	cut := s.requests.inside() + s.streams.inside() + s.shell.inside()
+	cut := s.running()
 	s.cutAll()
 	if !s.ends(srv, cutTimeout) { // handlers that heed their context answer 503
 		srv.Close()
@@ -124,8 +126,15 @@ func (s *Server) shutdown(srv *http.Server) error {
 func (s *Server) ends(srv *http.Server, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
-	return srv.Shutdown(ctx) == nil && s.requests.wait(ctx) && s.streams.wait(ctx) && s.shell.wait(ctx)
+	err := srv.Shutdown(ctx)
+	for err == nil && s.running() > 0 { // Shutdown ignores hijacked connections, and polls too
+		err = wait.Sleep(ctx, time.Millisecond)
+	}
+	return err == nil
 }
+
+// running returns the number of handlers that are running.
+func (s *Server) running() int { return len(s.requests) + len(s.streams) + len(s.shell) }
 
 // listenDebug serves pprof and expvar on DEBUG_ADDR, if set, on a listener of their own. The returned function ends it.
 func (s *Server) listenDebug() (func(), error) {

@@ -130,7 +130,7 @@ func TestWatch(t *testing.T) {
 func TestProfilerWritesFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "profiles")
 	var hot []bool
-	p := &profiler{dir: dir, bytesMax: profileBytesMax, log: slog.New(slog.DiscardHandler)}
+	p := &profiler{dir: dir, log: slog.New(slog.DiscardHandler)}
 	p.read = func(time.Time) reading {
 		hot = append(hot, p.recorder != nil)
 		return reading{cpu: 1}
@@ -164,8 +164,7 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := &profiler{dir: dir, bytesMax: 30} // 3-b.part goes and counts, 3-a and 2-b fit
-	if err := p.prune(); err != nil {
+	if err := prune(dir, 30); err != nil { // 3-b.part is removed but counts; 3-a and 2-b fit
 		t.Fatal(err)
 	}
 	left, _ := filepath.Glob(filepath.Join(dir, "*"))

@@ -40,7 +40,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -138,7 +137,7 @@ type route struct {
 	stream   bool
 	quiet    bool
 	strict   bool
-	gate     *gate
+	gate     gate
 	metrics  routeMetrics
 }
 
@@ -166,12 +165,12 @@ func newServer(getenv func(string) string, stdout io.Writer, service Service) (*
 	s := &Server{
 		service: service, config: c, log: log, verifier: service.Verifier, stop: func() {},
 		started: time.Now(), chosen: map[string]*route{},
+		requests: make(gate, maxRequests), streams: make(gate, maxStreams), shell: make(gate, maxShellRequests),
 	}
 	s.shipper, _ = stdout.(*Shipper)
 	s.about = Describe(service.Name, s.started, getenv)
 	s.draining, s.drain = context.WithCancel(context.Background())
 	s.cut, s.cutAll = context.WithCancel(context.Background())
-	s.requests.max, s.streams.max, s.shell.max = maxRequests, maxStreams, maxShellRequests
 	if err := s.addRoutes(); err != nil {
 		return nil, err
 	}
@@ -210,10 +209,10 @@ func (s *Server) addRoutes() (err error) {
 		"GET /whoami": s.whoami, "GET " + ProcessPath: Scoped(AdminScope, s.process),
 	}
 	for pattern, handler := range shell {
-		s.add(&route{pattern: pattern, handler: handler, quiet: slices.Contains(probes, pattern), gate: &s.shell})
+		s.add(&route{pattern: pattern, handler: handler, quiet: slices.Contains(probes, pattern), gate: s.shell})
 	}
 	for pattern, handler := range s.service.Chosen {
-		s.chosen[pattern] = &route{pattern: pattern, handler: handler, refusals: s.service.Refusals, gate: &s.requests}
+		s.chosen[pattern] = &route{pattern: pattern, handler: handler, refusals: s.service.Refusals, gate: s.requests}
 		s.routes = append(s.routes, s.chosen[pattern])
 	}
 	for pattern, handler := range s.service.Routes {
@@ -224,7 +223,7 @@ func (s *Server) addRoutes() (err error) {
 			stream:   slices.Contains(s.service.Streams, pattern),
 			quiet:    slices.Contains(s.service.Quiet, pattern),
 			strict:   slices.Contains(s.service.Strict, pattern),
-			gate:     &s.requests,
+			gate:     s.requests,
 		})
 	}
 	for _, pattern := range slices.Concat(s.service.Streams, s.service.Quiet, s.service.Strict) {
@@ -291,56 +290,17 @@ func (x *exchange) afterToken(f func()) (stop func()) {
 	return func() { end.Stop(); unwatch() }
 }
 
-// gate counts what is inside and lets no more than max in.
-type gate struct {
-	max  int
-	mu   sync.Mutex
-	n    int           // guarded by mu
-	idle chan struct{} // guarded by mu; closed when n reaches 0; nil when nobody waits
-}
+// A gate is a semaphore for requests. Its length is the number of requests inside.
+type gate chan struct{}
 
-func (g *gate) enter() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.n >= g.max {
-		return false
-	}
-	g.n++
-	return true
-}
-
-func (g *gate) leave() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.n--
-	if g.n == 0 && g.idle != nil {
-		close(g.idle)
-		g.idle = nil
-	}
-}
-
-func (g *gate) inside() int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.n
-}
-
-// wait waits until the gate was empty once; it returns false when ctx ends before.
-func (g *gate) wait(ctx context.Context) bool {
-	g.mu.Lock()
-	if g.n == 0 {
-		g.mu.Unlock()
-		return true
-	}
-	if g.idle == nil {
-		g.idle = make(chan struct{})
-	}
-	idle := g.idle
-	g.mu.Unlock()
+// enter reports false if the gate is full.
+func (g gate) enter() bool {
 	select {
-	case <-idle:
+	case g <- struct{}{}:
 		return true
-	case <-ctx.Done():
+	default:
 		return false
 	}
 }
+
+func (g gate) leave() { <-g }

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"encoding/hex"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/url"
@@ -82,8 +83,14 @@ func TestTraceOfARequest(t *testing.T) {
 func collector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
 	batches := make(chan []otlpSpan, 100)
 	c := testhttp.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var request otlpRequest
-		if err := Decode(r, &request); err != nil || r.Method+r.URL.Path != "POST/v1/traces" {
+		var request struct {
+			ResourceSpans []struct {
+				Resource   struct{ Attributes []otlpAttribute }
+				ScopeSpans []struct{ Spans []otlpSpan }
+			}
+		}
+		err := json.NewDecoder(r.Body).Decode(&request)
+		if err != nil || r.Method+r.URL.Path != "POST/v1/traces" || checkJSONType(r.Header) != nil {
 			t.Errorf("the collector got %s %s: %v", r.Method, r.URL, err)
 		}
 		resource := request.ResourceSpans[0]
