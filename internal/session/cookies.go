@@ -19,6 +19,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -116,10 +117,11 @@ func take(h http.Header) map[string]string {
 		}
 		var kept []string
 		for part := range strings.SplitSeq(line, ";") {
-			name, value, _ := strings.Cut(strings.Trim(part, " \t"), "=")
+			part = strings.Trim(part, " \t")
+			name, value, _ := strings.Cut(part, "=")
 			name = strings.Trim(name, " \t")
 			if !Owns(name) {
-				kept = append(kept, strings.Trim(part, " \t"))
+				kept = append(kept, part)
 				continue
 			}
 			if found == nil {
@@ -171,16 +173,10 @@ func IssuerOf(access string) string {
 }
 
 // Set gives the browser a session's cookies. No cache may keep the answer.
-func (c *Cookies) Set(w http.ResponseWriter, t Tokens, secure bool) {
-	c.put(w, c.prefix(secure)+accessName+c.suffix, t.Access, life, secure)
-	c.put(w, c.prefix(secure)+refreshName+c.suffix, t.Refresh, life, secure)
-}
+func (c *Cookies) Set(w http.ResponseWriter, t Tokens, secure bool) { c.put(w, t, life, secure) }
 
 // Clear has the browser forget them.
-func (c *Cookies) Clear(w http.ResponseWriter, secure bool) {
-	c.put(w, c.prefix(secure)+accessName+c.suffix, "", -time.Second, secure)
-	c.put(w, c.prefix(secure)+refreshName+c.suffix, "", -time.Second, secure)
-}
+func (c *Cookies) Clear(w http.ResponseWriter, secure bool) { c.put(w, Tokens{}, -time.Second, secure) }
 
 // Drop has the browser forget those that came by the names of earlier releases.
 func Drop(w http.ResponseWriter, secure bool) { (&Cookies{}).Clear(w, secure) }
@@ -195,17 +191,20 @@ func (c *Cookies) prefix(secure bool) string {
 	return hostPrefix
 }
 
-// put sets one cookie, in place of what the answer says of it already.
-func (c *Cookies) put(w http.ResponseWriter, name, value string, age time.Duration, secure bool) {
+// put sets both cookies, and replaces any that the response already has with their names.
+func (c *Cookies) put(w http.ResponseWriter, t Tokens, age time.Duration, secure bool) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
-	var others []string
-	for _, line := range h["Set-Cookie"] {
-		if !strings.HasPrefix(line, name+"=") {
-			others = append(others, line)
-		}
+	set := func(name, value string) {
+		name = c.prefix(secure) + name + c.suffix
+		h["Set-Cookie"] = slices.DeleteFunc(h["Set-Cookie"], func(line string) bool {
+			return strings.HasPrefix(line, name+"=")
+		})
+		http.SetCookie(w, &http.Cookie{
+			Name: name, Value: value, Path: "/", Domain: c.domain, MaxAge: int(age.Seconds()),
+			HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode,
+		})
 	}
-	cookie := &http.Cookie{Name: name, Value: value, Path: "/", Domain: c.domain, MaxAge: int(age / time.Second),
-		HttpOnly: true, Secure: secure, SameSite: http.SameSiteLaxMode}
-	h["Set-Cookie"] = append(others, cookie.String())
+	set(accessName, t.Access)
+	set(refreshName, t.Refresh)
 }

@@ -55,13 +55,13 @@ func (f *Foreign) Verify(raw string, keys func(kid string) *Key, expect Expect, 
 }
 
 func parseForeign(raw string) (*foreignToken, error) {
-	p, err := split(raw, foreignBytesMax)
+	p, headerJSON, err := split(raw, foreignBytesMax)
 	if err != nil {
 		return nil, err
 	}
 	var header map[string]any // by their exact names, other than a struct's
 	t := &foreignToken{parsed: p}
-	if err := cmp.Or(json.Unmarshal(p.header, &header), json.Unmarshal(p.payload, &t.claims)); err != nil {
+	if err := cmp.Or(json.Unmarshal(headerJSON, &header), json.Unmarshal(p.payload, &t.claims)); err != nil {
 		return nil, malformed("%w", err)
 	}
 	t.alg, t.kid = Alg(text(header["alg"])), text(header["kid"])
@@ -147,8 +147,7 @@ func text(value any) string { s, _ := value.(string); return s }
 func UserOf(sub string) string {
 	const hashed = "sha256-"
 	var id strings.Builder
-	for i := range len(sub) {
-		c := sub[i]
+	for i, c := range []byte(sub) {
 		switch {
 		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9', c == '_', c == '-', c == '.' && !isEscape(sub[i:]):
 			id.WriteByte(c)

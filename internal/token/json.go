@@ -123,7 +123,7 @@ func (s *scanner) skip() error {
 	case c == '"':
 		_, err := s.str()
 		return err
-	case c == '-' || isDigit(c):
+	case c == '-' || '0' <= c && c <= '9':
 		_, err := s.number()
 		return err
 	}
@@ -196,38 +196,12 @@ func (s *scanner) unescape(quoted string) (string, error) {
 func (s *scanner) number() (string, error) {
 	s.peek()
 	start := s.pos
-	s.one("-")
-	if zero := s.one("0"); !zero && !s.digits() {
-		return "", s.errorf("want a number")
-	}
-	if s.one(".") && !s.digits() {
-		return "", s.errorf("want a digit")
-	}
-	if s.one("eE") {
-		s.one("+-")
-		if !s.digits() {
-			return "", s.errorf("want a digit")
-		}
-	}
-	return s.text[start:s.pos], nil
-}
-
-// one passes the byte at pos if it is one of set.
-func (s *scanner) one(set string) bool {
-	if s.pos == len(s.text) || strings.IndexByte(set, s.text[s.pos]) < 0 {
-		return false
-	}
-	s.pos++
-	return true
-}
-
-// digits passes digits, and says whether there were any.
-func (s *scanner) digits() bool {
-	start := s.pos
-	for s.pos < len(s.text) && isDigit(s.text[s.pos]) {
+	for s.pos < len(s.text) && strings.IndexByte("0123456789+-.eE", s.text[s.pos]) >= 0 {
 		s.pos++
 	}
-	return s.pos > start
+	number := s.text[start:s.pos]
+	if !json.Valid([]byte(number)) {
+		return "", s.errorf("want a number before")
+	}
+	return number, nil
 }
-
-func isDigit(c byte) bool { return '0' <= c && c <= '9' }

@@ -99,10 +99,7 @@ func (k *Key) verify(text string, signature []byte) error {
 			return nil
 		}
 	case ed25519.PublicKey:
-		if len(signature) != ed25519.SignatureSize {
-			return fmt.Errorf("%w: %d bytes, not %d", ErrSignature, len(signature), ed25519.SignatureSize)
-		}
-		if k.Alg == EdDSA && len(p) == ed25519.PublicKeySize && ed25519.Verify(p, []byte(text), signature) {
+		if k.Alg == EdDSA && len(p) == ed25519.PublicKeySize && ed25519.Verify(p, []byte(text), signature) { // which checks the length
 			return nil
 		}
 	case *rsa.PublicKey:

@@ -130,16 +130,16 @@ func (s *scanner) key() (*Key, error) {
 		return nil, err
 	}
 	use, hasUse := texts["use"]
-	said, hasAlg := texts["alg"]
 	alg := algOf(texts["kty"], texts["crv"])
-	if skip || hasUse && use != "sig" || !hasAlg && alg == "" {
+	declared := alg
+	if text, ok := texts["alg"]; ok {
+		declared = Alg(text)
+	}
+	if skip || hasUse && use != "sig" || declared != ES256 && declared != EdDSA {
 		return nil, nil
 	}
-	if hasAlg && Alg(said) != ES256 && Alg(said) != EdDSA {
-		return nil, nil
-	}
-	if hasAlg && Alg(said) != alg {
-		return nil, s.errorf("alg %q with kty %q and crv %q", said, texts["kty"], texts["crv"])
+	if declared != alg {
+		return nil, s.errorf("alg %q with kty %q and crv %q", declared, texts["kty"], texts["crv"])
 	}
 	k, err := keyOf(alg, texts["x"], texts["y"])
 	if err == nil {

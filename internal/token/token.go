@@ -28,6 +28,7 @@
 package token
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -133,41 +134,34 @@ func (c *Claims) At(now time.Time, skew time.Duration) error {
 
 // check returns what is wrong with claims apart from anybody's expectations.
 func (c *Claims) check() error {
-	texts := []struct {
-		name, value string
-		optional    bool
-	}{
-		{"iss", c.Issuer, false}, {"sub", c.Subject, false}, {"jti", c.ID, false},
-		{"sid", c.Session, true}, {"client_id", c.Client, true}, {"act", c.Actor, true},
-	}
-	for _, t := range texts {
-		if t.value == "" && t.optional {
-			continue
-		}
-		if err := checkText(t.name, t.value); err != nil {
-			return err
-		}
+	err := cmp.Or(checkText("iss", c.Issuer), checkText("sub", c.Subject), checkText("jti", c.ID),
+		checkOptional("sid", c.Session), checkOptional("client_id", c.Client), checkOptional("act", c.Actor))
+	if err != nil {
+		return err
 	}
 	if len(c.Audience) == 0 {
 		return errors.New("aud is missing")
 	}
-	for _, list := range []struct {
-		name   string
-		values []string
-		max    int
-		check  func(name, value string) error
-	}{
-		{"aud", c.Audience, audiencesMax, checkText},
-		{"scope", c.Scope, scopesMax, checkScope},
-		{"groups", c.Groups, groupsMax, checkText},
-	} {
-		if len(list.values) > list.max {
-			return fmt.Errorf("%s has %d entries, at most %d are allowed", list.name, len(list.values), list.max)
-		}
-		for _, v := range list.values {
-			if err := list.check(list.name, v); err != nil {
-				return err
-			}
+	return cmp.Or(
+		checkList("aud", c.Audience, audiencesMax, checkText),
+		checkList("scope", c.Scope, scopesMax, checkScope),
+		checkList("groups", c.Groups, groupsMax, checkText))
+}
+
+func checkOptional(name, s string) error {
+	if s == "" {
+		return nil
+	}
+	return checkText(name, s)
+}
+
+func checkList(name string, values []string, maxValues int, check func(name, value string) error) error {
+	if len(values) > maxValues {
+		return fmt.Errorf("%s has %d entries, at most %d are allowed", name, len(values), maxValues)
+	}
+	for _, value := range values {
+		if err := check(name, value); err != nil {
+			return err
 		}
 	}
 	return nil

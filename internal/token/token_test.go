@@ -72,11 +72,11 @@ func resign(t testing.TB, p *Private, header, payload string) string {
 // parts returns the JSON of a token.
 func parts(t testing.TB, raw string) (header, payload string) {
 	t.Helper()
-	p, err := split(raw, tokenBytesMax)
+	p, headerJSON, err := split(raw, tokenBytesMax)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(p.header), string(p.payload)
+	return string(headerJSON), string(p.payload)
 }
 
 func both(t *testing.T, test func(t *testing.T, p *Private)) {

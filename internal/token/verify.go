@@ -23,11 +23,11 @@ func decode(s string) ([]byte, error) {
 
 // parsed is a token that was taken apart, and of which nothing but the form is known to be right.
 type parsed struct {
-	alg             Alg
-	kid             string
-	signed          string // the bytes that the signature is for
-	header, payload []byte // JSON
-	signature       []byte
+	alg       Alg
+	kid       string
+	signed    string // the bytes that the signature is for
+	payload   []byte // JSON
+	signature []byte
 }
 
 func malformed(format string, args ...any) error {
@@ -35,36 +35,36 @@ func malformed(format string, args ...any) error {
 }
 
 // split takes a token of at most maxBytes apart, and decodes its three parts.
-func split(raw string, maxBytes int) (*parsed, error) {
+func split(raw string, maxBytes int) (p *parsed, header []byte, err error) {
 	if len(raw) > maxBytes {
-		return nil, malformed("%d bytes, at most %d are allowed", len(raw), maxBytes)
+		return nil, nil, malformed("%d bytes, at most %d are allowed", len(raw), maxBytes)
 	}
 	if n := strings.Count(raw, "."); n != 2 {
-		return nil, malformed("%d parts, not 3", n+1)
+		return nil, nil, malformed("%d parts, not 3", n+1)
 	}
 	first, last := strings.IndexByte(raw, '.'), strings.LastIndexByte(raw, '.')
-	header, err := decode(raw[:first])
+	header, err = decode(raw[:first])
 	if err != nil {
-		return nil, malformed("header: %w", err)
+		return nil, nil, malformed("header: %w", err)
 	}
 	payload, err := decode(raw[first+1 : last])
 	if err != nil {
-		return nil, malformed("claims: %w", err)
+		return nil, nil, malformed("claims: %w", err)
 	}
 	signature, err := decode(raw[last+1:])
 	if err != nil {
-		return nil, malformed("signature: %w", err)
+		return nil, nil, malformed("signature: %w", err)
 	}
-	return &parsed{signed: raw[:last], header: header, payload: payload, signature: signature}, nil
+	return &parsed{signed: raw[:last], payload: payload, signature: signature}, header, nil
 }
 
 // parse splits a token of auth and checks its header.
 func parse(raw string) (*parsed, error) {
-	p, err := split(raw, tokenBytesMax)
+	p, header, err := split(raw, tokenBytesMax)
 	if err != nil {
 		return nil, err
 	}
-	return p, p.readHeader()
+	return p, p.readHeader(string(header))
 }
 
 // verifySignature checks the signature with the key that the header names, which must be for the
@@ -97,9 +97,9 @@ var headerRefused = []string{"jwk", "jku", "x5u", "x5c", "crit", "b64", "zip"}
 
 var headerKnown = append([]string{"alg", "kid", "typ"}, headerRefused...)
 
-func (p *parsed) readHeader() error {
+func (p *parsed) readHeader(text string) error {
 	var alg, typ, refused string
-	err := scanObject(string(p.header), headerKnown, func(s *scanner, name string) (err error) {
+	err := scanObject(text, headerKnown, func(s *scanner, name string) (err error) {
 		switch {
 		case name == "alg":
 			alg, err = s.str()
@@ -107,10 +107,10 @@ func (p *parsed) readHeader() error {
 			p.kid, err = s.str()
 		case name == "typ":
 			typ, err = s.str()
-		case slices.Contains(headerRefused, name):
-			refused = name
-			err = s.skip()
 		default:
+			if slices.Contains(headerRefused, name) {
+				refused = name
+			}
 			err = s.skip()
 		}
 		return err

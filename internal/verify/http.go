@@ -215,9 +215,7 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) e
 
 // parseEvent reads one event; one of Kind 0 is to be skipped.
 func parseEvent(name, data string) (e Event, err error) {
-	kinds := map[string]Kind{"reset": Reset, "alive": Alive, "revocation": 0}
-	kind, ok := kinds[name]
-	if !ok {
+	if name != "revocation" && name != "reset" && name != "alive" {
 		return e, nil
 	}
 	var w struct {
@@ -232,8 +230,11 @@ func parseEvent(name, data string) (e Event, err error) {
 	if w.Seq == nil {
 		return e, errors.New("seq is missing")
 	}
-	if kind != 0 {
-		return Event{Kind: kind, Seq: *w.Seq}, nil
+	switch name {
+	case "reset":
+		return Event{Kind: Reset, Seq: *w.Seq}, nil
+	case "alive":
+		return Event{Kind: Alive, Seq: *w.Seq}, nil
 	}
 	revoked := map[string]Kind{"session": SessionRevoked, "token": TokenRevoked}
 	e = Event{Kind: revoked[w.Kind], Seq: *w.Seq, ID: w.ID, Expires: w.Expires}

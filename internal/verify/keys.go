@@ -56,7 +56,6 @@ type keyring struct {
 	current atomic.Pointer[ring]
 	ready   chan struct{} // closed when current is there
 	wake    chan struct{} // one place: next is there
-	landed  *flight       // over
 
 	mu        sync.Mutex
 	flying    *flight              // guarded by mu: the fetch that goes on, or nil
@@ -72,12 +71,10 @@ type keyring struct {
 }
 
 func newKeyring(source Source) *keyring {
-	k := &keyring{
-		source: source, ready: make(chan struct{}), wake: make(chan struct{}, 1), landed: newFlight(),
+	return &keyring{
+		source: source, ready: make(chan struct{}), wake: make(chan struct{}, 1),
 		strangers: map[string]time.Time{}, lastErr: errNoResponse, waiters: make(chan struct{}, waitersMax),
 	}
-	close(k.landed.done)
-	return k
 }
 
 // run fetches until ctx is done.
@@ -259,7 +256,9 @@ func (k *keyring) ask(kid string) (f *flight, joined bool, err error) {
 	}
 	switch {
 	case k.current.Load().keys[kid] != nil: // it came since
-		return k.landed, true, nil
+		f = newFlight()
+		close(f.done)
+		return f, true, nil
 	case k.closed:
 		return nil, false, fmt.Errorf("%w: key %q: closed", ErrUnavailable, kid)
 	case k.next != nil:
