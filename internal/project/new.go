@@ -25,25 +25,16 @@ var example embed.FS
 
 const examplePort = "8080"
 
-// A service is what new writes.
-type service struct {
-	name string
-	port int // unless PORT says another
-}
-
 func create(args []string, stdout io.Writer) error {
 	if len(args) != 1 {
 		return errors.New("want the name of the service, and nothing else: go run . new reviews")
 	}
-	s := service{name: args[0]}
-	if err := checkName(s.name); err != nil {
+	name := args[0]
+	if err := checkName(name); err != nil {
 		return err
 	}
-	var err error
-	if s.port, err = freePort(); err != nil {
-		return err
-	}
-	if err := s.write(); err != nil {
+	port := freePort()
+	if err := writeService(name, port); err != nil {
 		return err
 	}
 	fmt.Fprintf(stdout, `%s/ is a service: main.go, openapi.yaml, a page, and a test.
@@ -53,7 +44,7 @@ func create(args []string, stdout io.Writer) error {
   go run .%s     runs all services, with this one at http://127.0.0.1:8080/%[1]s/
 
 docs/your-service.md goes on from here.
-`, s.name, s.port, strings.Repeat(" ", len("/"+s.name)))
+`, name, port, strings.Repeat(" ", len("/"+name)))
 	return nil
 }
 
@@ -86,16 +77,14 @@ func checkName(name string) error {
 }
 
 // freePort returns the first port from 8081 on that is no service's default.
-func freePort() (int, error) {
-	taken := map[string]bool{}
+func freePort() int {
+	declaration := regexp.MustCompile(`serve\.Common\("\w+", (\d+)\)`)
 	files, _ := filepath.Glob("*/main.go") // the patterns are valid
 	examples, _ := filepath.Glob("examples/*/main.go")
+	taken := map[string]bool{}
 	for _, file := range append(files, examples...) {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return 0, err
-		}
-		for _, m := range regexp.MustCompile(`serve\.Common\("\w+", (\d+)\)`).FindAllSubmatch(text, -1) {
+		text, _ := os.ReadFile(file) // an unreadable service cannot run either
+		for _, m := range declaration.FindAllSubmatch(text, -1) {
 			taken[string(m[1])] = true
 		}
 	}
@@ -103,21 +92,21 @@ func freePort() (int, error) {
 	for taken[strconv.Itoa(port)] {
 		port++
 	}
-	return port, nil
+	return port
 }
 
-// write writes the example under the service's name.
-func (s service) write() error {
-	if err := os.Mkdir(s.name, 0o755); err != nil {
+// writeService copies the example to a new directory, with another name and default port.
+func writeService(name string, port int) error {
+	if err := os.Mkdir(name, 0o755); err != nil {
 		return err
 	}
 	changed := strings.NewReplacer(
 		module+"/", module+"/", // which may have the word too
-		"example", s.name, "Example", strings.ToUpper(s.name[:1])+s.name[1:], examplePort, strconv.Itoa(s.port))
+		"example", name, "Example", strings.ToUpper(name[:1])+name[1:], examplePort, strconv.Itoa(port))
 	files, _ := fs.Glob(example, "testdata/example/*") // embedded files are always there
 	for _, file := range files {
 		text, _ := example.ReadFile(file)
-		err := os.WriteFile(filepath.Join(s.name, path.Base(file)), []byte(changed.Replace(string(text))), 0o644)
+		err := os.WriteFile(filepath.Join(name, path.Base(file)), []byte(changed.Replace(string(text))), 0o644)
 		if err != nil {
 			return err
 		}

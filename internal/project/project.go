@@ -10,23 +10,18 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
+
+	"dongne/internal/gateway"
 )
 
-// Help says what Command understands.
+// Help says what Dispatch understands.
 const Help = `In a checkout of its source it also has two commands:
 
   new NAME                                 writes a service to start from into the folder NAME
   take DIR -module PATH -services A,B      copies services, and what they need, into a module of one's own`
 
 // module is the path of this module, whatever it is called now.
-var module = strings.TrimSuffix(reflect.TypeFor[service]().PkgPath(), "/internal/project")
-
-// Command runs Dispatch and exits if args name a command.
-func Command(args []string) {
-	if code, handled := Dispatch(args); handled {
-		os.Exit(code)
-	}
-}
+var module = strings.TrimSuffix(reflect.TypeFor[gateway.Gateway]().PkgPath(), "/internal/gateway")
 
 // Dispatch is the serve.Command that runs new and take.
 func Dispatch(args []string) (exitCode int, handled bool) {

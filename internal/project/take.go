@@ -16,7 +16,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -88,7 +87,7 @@ func free(dir string) error {
 func serviceFolders() map[string]string {
 	folders := map[string]string{}
 	for _, pattern := range []string{"examples/*/openapi.yaml", "*/openapi.yaml"} {
-		files, _ := fs.Glob(os.DirFS("."), pattern) // which is good
+		files, _ := fs.Glob(os.DirFS("."), pattern) // the patterns are valid
 		for _, file := range files {
 			folders[path.Base(path.Dir(file))] = path.Dir(file)
 		}
@@ -171,14 +170,11 @@ func needed(packages []string) (folders, modules []string, err error) {
 
 // run runs the Go toolchain and returns its output.
 func run(args ...string) ([]byte, error) {
-	cmd := exec.Command("go", args...)
-	var wrong bytes.Buffer
-	cmd.Stderr = &wrong
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(wrong.Bytes()))
+	out, err := exec.Command("go", args...).Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(exit.Stderr))
 	}
-	return out, nil
+	return out, err
 }
 
 // goMod returns go.mod for the module to, which requires the named modules alone.
@@ -263,22 +259,15 @@ func copyFile(from, dest, to string) error {
 
 // renamed changes the imports of this module, and nothing else. What is no Go, as some testdata, stays as it is.
 func renamed(source []byte, to string) []byte {
-	files := token.NewFileSet()
-	file, err := parser.ParseFile(files, "", source, parser.ImportsOnly)
+	file, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ImportsOnly)
 	if err != nil {
 		return source
 	}
-	var changed bytes.Buffer
-	last := 0
-	for _, spec := range file.Imports {
-		imported, err := strconv.Unquote(spec.Path.Value)
-		if rest, ours := strings.CutPrefix(imported, module+"/"); ours && err == nil {
-			at := files.Position(spec.Path.Pos()).Offset
-			changed.Write(source[last:at])
-			changed.WriteString(strconv.Quote(to + "/" + rest))
-			last = at + len(spec.Path.Value)
+	for _, spec := range slices.Backward(file.Imports) { // so that the earlier offsets stay valid
+		if strings.HasPrefix(spec.Path.Value[1:], module+"/") {
+			at := int(spec.Path.Pos()-file.FileStart) + len(`"`)
+			source = slices.Concat(source[:at], []byte(to), source[at+len(module):])
 		}
 	}
-	changed.Write(source[last:])
-	return changed.Bytes()
+	return source
 }
