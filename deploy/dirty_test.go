@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"dongne/internal/testcheck"
 )
 
 // What is not committed has no version that anybody else could make.
@@ -15,9 +17,7 @@ func TestDirty(t *testing.T) {
 	if _, err := output(t.Context(), nil, "git", "init", "-q"); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile("new", nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile("new", nil, 0o600))
 	err := run(t.Context(), nil, io.Discard, io.Discard)
 	if err == nil || !strings.Contains(err.Error(), "say -dirty:\n?? new") {
 		t.Errorf("with a new file the error is %v, want one that names it and -dirty", err)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 )
 
@@ -110,9 +111,7 @@ func variables(t *testing.T, program string) map[string]string {
 // goodSettings: /etc/default/dongne shows defaults of the gateway and the services, and all of the gateway's.
 func goodSettings(t *testing.T, programs string) {
 	text, err := debianFiles.ReadFile("debian/default")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	shown := map[string]string{"DATA_DIR": "", "NOTIFY_SOCKET": ""} // the unit's
 	for _, m := range regexp.MustCompile(`(?m)^#?([A-Z_]+)=(.*)$`).FindAllStringSubmatch(string(text), -1) {
 		shown[m[1]] = m[2]
@@ -141,9 +140,7 @@ func goodManifests(t *testing.T, programs string) {
 	for _, overlay := range []string{"base", "etcd"} {
 		manifests := command(t, "kustomize", "build", "kubernetes/"+overlay)
 		path := filepath.Join(t.TempDir(), overlay+".yaml")
-		if err := os.WriteFile(path, []byte(manifests), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.WriteFile(path, []byte(manifests), 0o600))
 		// Without these variables, it would query a cluster first.
 		command(t, "env", "KUBECONFIG="+os.DevNull, "KUBERNETES_SERVICE_HOST=",
 			"kubectl-validate", "--version", kubernetes, path)
@@ -171,21 +168,13 @@ func goodManifests(t *testing.T, programs string) {
 func lives(t *testing.T, root, path string) {
 	data := filepath.Join(root, "data")
 	for _, folder := range []string{data, filepath.Join(root, "proc"), filepath.Join(root, "dev")} {
-		if err := os.Mkdir(folder, 0o755); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, os.Mkdir(folder, 0o755))
 	}
-	if err := os.Chown(data, nobody, nobody); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Chmod(root, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.Chown(data, nobody, nobody))
+	testcheck.NoError(t, os.Chmod(root, 0o755))
 	// A name without a path: the network is not the root's.
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: "@" + root, Net: "unixgram"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	defer manager.Close()
 	manager.SetReadDeadline(time.Now().Add(testwait.Timeout))
 	// The mounts are in a namespace of their own, and end with it.
@@ -201,9 +190,7 @@ func lives(t *testing.T, root, path string) {
 	p.End(t)
 	hear(t, manager, "STOPPING=1")
 	left, err := filepath.Glob("/proc/[0-9]*/root")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for _, process := range left {
 		if at, err := os.Readlink(process); err == nil && at == root {
 			t.Errorf("%s is still there", filepath.Dir(process))

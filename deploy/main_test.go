@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testcheck"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -44,25 +46,19 @@ func TestDebianVersion(t *testing.T) {
 func contents(t *testing.T, archive []byte) (list []string, bodies map[string]string) {
 	t.Helper()
 	unzipped, err := gzip.NewReader(bytes.NewReader(archive))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	bodies = map[string]string{}
 	for r := tar.NewReader(unzipped); ; {
 		h, err := r.Next()
 		if err == io.EOF {
 			return list, bodies
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if h.Uid != 0 || h.Gid != 0 || h.Uname != "" || h.Gname != "" || !h.ModTime.Equal(noon) {
 			t.Errorf("%s says of whom or when it is: %+v", h.Name, h)
 		}
 		body, err := io.ReadAll(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		list, bodies[h.Name] = append(list, h.FileInfo().Mode().String()+" "+h.Name+h.Linkname), string(body)
 	}
 }
@@ -74,9 +70,7 @@ func TestTarball(t *testing.T) {
 		{name: "a", link: "b/run"},
 	}
 	archive, err := tarball(files, noon)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	list, bodies := contents(t, archive)
 	want := []string{"Lrwxrwxrwx ab/run", "drwxr-xr-x b/", "drwxr-xr-x b/a/", "-rw-r----- b/a/text", "-rwxr-xr-x b/run"}
 	if diff := cmp.Diff(want, list); diff != "" {
@@ -107,9 +101,7 @@ func unpack(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 	t.Helper()
 	for rest := archive[len("!<arch>\n"):]; len(rest) > 0; {
 		size, err := strconv.Atoi(strings.TrimSpace(string(rest[48:58])))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		names, bodies = append(names, strings.TrimSpace(string(rest[:16]))), append(bodies, rest[60:60+size])
 		rest = rest[60+size+size%2:]
 	}
@@ -119,9 +111,7 @@ func unpack(t *testing.T, archive []byte) (names []string, bodies [][]byte) {
 // dpkg finds in a package what it asks for.
 func TestDebian(t *testing.T) {
 	pkg, err := debian("1.2.3", "arm64", []file{{name: "dongne", mode: 0o755, body: []byte("program")}}, []file{{name: "LICENSE", mode: 0o644}}, noon)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	names, members := unpack(t, pkg)
 	if diff := cmp.Diff([]string{"debian-binary", "control.tar.gz", "data.tar.gz"}, names); diff != "" || string(members[0]) != "2.0\n" {
 		t.Fatalf("members mismatch (-want +got):\n%s; the first is %q", diff, members[0])

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dongne/geo/archive"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 )
 
@@ -41,9 +42,7 @@ func TestDamaged(t *testing.T) {
 		old = g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
 		now = g.publish(activate, seconds, archive.Done)
 	})
-	if err := os.Truncate(filepath.Join(dir, "versions", now+".geo"), 100); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "versions", now+".geo"), 100))
 	g := start(t, dir)
 	g.Get(lookup).WantText(old)
 	g.Get("/datasets").WantText(`"damaged":{"` + now + `.geo":`)

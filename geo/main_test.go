@@ -16,6 +16,7 @@ import (
 	"dongne/geo/demo"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 )
 
@@ -31,16 +32,12 @@ func newHandler(t testing.TB, dir string, extra map[string]serve.Handler) http.H
 	config := readConfig(serve.NewSettings(getenv), io.Discard)
 	config.Now = func() time.Time { return time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC) }
 	a, err := archive.Open(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	t.Cleanup(func() { a.Close() })
 	s := service(a)
 	maps.Copy(s.Routes, extra)
 	handler, err := serve.New(t.Context(), getenv, io.Discard, s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return handler
 }
 
@@ -84,9 +81,7 @@ func (g geo) check(version string, steps []step) {
 func demoFile(t testing.TB, o demo.Options) string {
 	t.Helper()
 	var file strings.Builder
-	if err := demo.Write(&file, o); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, demo.Write(&file, o))
 	return file.String()
 }
 

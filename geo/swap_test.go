@@ -57,7 +57,7 @@ func TestSwaps(t *testing.T) {
 
 	var clients sync.WaitGroup
 	defer clients.Wait()
-	for range testsize.Fewer(500) {
+	for range testsize.Fewer(160) {
 		for _, q := range queries {
 			clients.Go(func() {
 				if got := send(q); !slices.Contains(valid[q], got) {

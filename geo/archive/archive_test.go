@@ -19,6 +19,7 @@ import (
 	"dongne/geo/dataset"
 	"dongne/geo/plane"
 	"dongne/geo/region"
+	"dongne/internal/testcheck"
 )
 
 // strips builds a data set of a text: a line has the id, the name and the width of a region, and the regions lie side by side, from west to east
@@ -75,16 +76,9 @@ func open(t *testing.T, dir string, set ...func(*Config)) *Archive {
 		s(&c)
 	}
 	a, err := Open(c)
-	must(t, err)
+	testcheck.NoError(t, err)
 	t.Cleanup(func() { a.Close() }) // a second time, usually
 	return a
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func wantError(t *testing.T, err, want error) {
@@ -107,7 +101,7 @@ func built(t *testing.T, a *Archive, text string, o Options) Run {
 	t.Helper()
 	o.Activate = true
 	r, err := a.Add(strings.NewReader(text), o)
-	must(t, err)
+	testcheck.NoError(t, err)
 	synctest.Wait()
 	if r, err = a.Run(r.ID); err != nil || r.State == Running {
 		t.Fatalf("%+v, %v", r, err)
@@ -165,7 +159,7 @@ func TestTimeline(t *testing.T) {
 		if e.From != "2000-01-01" || e.To != "2000-01-03" {
 			t.Errorf("from %q to %q", e.From, e.To)
 		}
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		a = open(t, dir)
 		check()
 		time.Sleep(2*24*time.Hour - time.Second)
@@ -189,13 +183,13 @@ func TestActivate(t *testing.T) {
 		}
 		wantOn(t, a, "", first.Version)
 		wantError(t, a.Activate(second.Version, false), ErrChanges)
-		must(t, a.Activate(second.Version, true))
+		testcheck.NoError(t, a.Activate(second.Version, true))
 		wantOn(t, a, "", second.Version)
 		wantError(t, a.Rollback(first.Version), ErrRollback)
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		a = open(t, dir)
 		wantOn(t, a, "", second.Version)
-		must(t, a.Rollback(second.Version))
+		testcheck.NoError(t, a.Rollback(second.Version))
 		wantOn(t, a, "", first.Version)
 		for _, version := range []string{"", "../../timeline", "0123456789ab"} {
 			wantError(t, a.Activate(version, true), ErrAbsent)
@@ -228,7 +222,7 @@ func TestRuns(t *testing.T) {
 			}
 		})
 		r, err := a.Add(strings.NewReader("a 가동 100\n"), Options{Source: "a.txt"})
-		must(t, err)
+		testcheck.NoError(t, err)
 		time.Sleep(4 * time.Second)
 		if r, _ = a.Run(r.ID); r.State != Running || r.Stage != "arrange" || r.Share != 0.5 || !slices.Equal(r.Stages, []Stage{{"read", 2000}}) {
 			t.Errorf("under way: %+v", r)
@@ -281,11 +275,11 @@ func TestInterrupted(t *testing.T) {
 		}
 		for range attemptsMax + 1 {
 			synctest.Wait()
-			must(t, a.Close())
+			testcheck.NoError(t, a.Close())
 			a = open(t, dir, stuck)
 		}
 		synctest.Wait()
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		a = open(t, dir)
 		synctest.Wait()
 		for _, r := range a.Runs() {
@@ -306,7 +300,7 @@ func TestEndIsKept(t *testing.T) {
 		for ; err == nil && r.State == Running; r, err = a.Run(r.ID) {
 			runtime.Gosched()
 		}
-		must(t, err)
+		testcheck.NoError(t, err)
 		var kept []Run
 		if err := a.load(runsName, &kept); err != nil || kept[0].State != Done {
 			t.Fatalf("%+v, %v; on the disk %+v", r, err, kept[0])

@@ -14,16 +14,17 @@ import (
 	"time"
 
 	"dongne/geo/dataset"
+	"dongne/internal/testcheck"
 )
 
 // flip changes a bit of a file in its middle, and returns what the file was.
 func flip(t *testing.T, path string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(path)
-	must(t, err)
+	testcheck.NoError(t, err)
 	other := bytes.Clone(data)
 	other[len(other)/2] ^= 4
-	must(t, os.WriteFile(path, other, 0o600))
+	testcheck.NoError(t, os.WriteFile(path, other, 0o600))
 	return data
 }
 
@@ -35,8 +36,8 @@ func TestFlipped(t *testing.T) {
 		past := built(t, a, "a 가동 100\n", Options{ValidFrom: "1999-01-01"}).Version
 		present := built(t, a, "a 가동 101\n", Options{}).Version
 		other := built(t, a, "a 가동 102\n", Options{Activate: true}).Version
-		must(t, a.Rollback(other))
-		must(t, a.Close())
+		testcheck.NoError(t, a.Rollback(other))
+		testcheck.NoError(t, a.Close())
 
 		// It serves.
 		a = open(t, dir)
@@ -56,7 +57,7 @@ func TestFlipped(t *testing.T) {
 		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, whole) || len(a.Damaged()) != 2 {
 			t.Errorf("not written anew the next day: %v; damaged: %v", err, a.Damaged())
 		}
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 
 		// It starts.
 		flip(t, a.path(past))
@@ -65,8 +66,8 @@ func TestFlipped(t *testing.T) {
 		if e := wantOn(t, a, "", past); e.To != "" || a.Damaged()[present+suffix] == "" {
 			t.Errorf("until %s; damaged: %v", e.To, a.Damaged())
 		}
-		must(t, a.Close())
-		must(t, os.Remove(a.path(past)))
+		testcheck.NoError(t, a.Close())
+		testcheck.NoError(t, os.Remove(a.path(past)))
 		a = open(t, dir)
 		wantOn(t, a, "", "")
 		if len(a.Damaged()) != 3 {
@@ -87,12 +88,12 @@ func TestTimelineDamaged(t *testing.T) {
 		a := open(t, dir)
 		before := built(t, a, "a 가동 100\n", Options{}).Version
 		last := built(t, a, "a 가동 101\n", Options{}).Version
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		path := filepath.Join(dir, timelineName)
 		old, err := os.ReadFile(path + ".before")
-		must(t, err)
+		testcheck.NoError(t, err)
 		whole, err := os.ReadFile(path)
-		must(t, err)
+		testcheck.NoError(t, err)
 		try := func(data []byte, want string) {
 			t.Helper()
 			os.WriteFile(path, data, 0o600)
@@ -102,7 +103,7 @@ func TestTimelineDamaged(t *testing.T) {
 			if (len(a.Damaged()) > 0) != (want == before) {
 				t.Errorf("damaged: %v", a.Damaged())
 			}
-			must(t, a.Close())
+			testcheck.NoError(t, a.Close())
 		}
 		try(whole, last)
 		for at := 0; at < len(whole); at += 5 {

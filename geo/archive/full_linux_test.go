@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 
 	"dongne/geo/dataset"
+	"dongne/internal/testcheck"
 )
 
 // fill takes all the room that a disk has left, and returns what gives it back.
@@ -24,7 +25,7 @@ func fill(t *testing.T, dir string) (free func()) {
 		t.Fatalf("the disk is not full: %v", err)
 	}
 	return func() {
-		must(t, os.Remove(path))
+		testcheck.NoError(t, os.Remove(path))
 	}
 }
 
@@ -55,10 +56,10 @@ func TestFullDisk(t *testing.T) {
 			t.Errorf("built on a full disk: %+v", r)
 		}
 		wantOn(t, a, "", old)
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		a = open(t, dir) // the disk is still full, and does not know that the run has ended
 		wantOn(t, a, "", old)
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		free()
 		a = open(t, dir)
 		synctest.Wait()
@@ -67,7 +68,7 @@ func TestFullDisk(t *testing.T) {
 		} else {
 			wantOn(t, a, "", r.Version)
 		}
-		must(t, a.Activate(next.Version, true))
+		testcheck.NoError(t, a.Activate(next.Version, true))
 		wantOn(t, a, "", next.Version)
 		unused := built(t, a, "b 가동 100\n", Options{}).Version // refused
 		fill(t, dir)

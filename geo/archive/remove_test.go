@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+
+	"dongne/internal/testcheck"
 )
 
 // TestRemove: what holds can only be withdrawn, what does not can be deleted, and a restart changes nothing of that.
@@ -22,16 +24,16 @@ func TestRemove(t *testing.T) {
 			wantOn(t, a, "2000-06-01", later)
 		}
 		wantError(t, a.Delete(second), ErrTimeline)
-		must(t, a.Withdraw(second))
+		testcheck.NoError(t, a.Withdraw(second))
 		want(first, future)
 		wantError(t, a.Withdraw(second), ErrTimeline)
 		wantError(t, a.Withdraw(first), ErrTimeline) // nothing would hold
-		must(t, a.Rollback(second))
+		testcheck.NoError(t, a.Rollback(second))
 		want(second, future)
 
-		must(t, a.Withdraw(future))
+		testcheck.NoError(t, a.Withdraw(future))
 		want(second, second)
-		must(t, a.Delete(future))
+		testcheck.NoError(t, a.Delete(future))
 		wantError(t, a.Rollback(future), ErrRollback)
 		wantError(t, a.Delete(future), ErrAbsent)
 		wantError(t, a.Activate(future, true), ErrAbsent)
@@ -40,7 +42,7 @@ func TestRemove(t *testing.T) {
 		if len(a.Damaged()) > 0 {
 			t.Errorf("damaged: %v", a.Damaged())
 		}
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		a = open(t, dir)
 		want(second, second)
 		if _, err := os.Stat(a.path(future)); err == nil || len(a.Versions()) != 2 || len(a.Damaged()) > 0 {
@@ -48,9 +50,9 @@ func TestRemove(t *testing.T) {
 		}
 
 		wrong := built(t, a, "a 라동 100\n", Options{ValidFrom: "1999-01-01"}).Version
-		must(t, a.Rollback(wrong))
-		must(t, a.Delete(wrong))
-		must(t, a.Close())
+		testcheck.NoError(t, a.Rollback(wrong))
+		testcheck.NoError(t, a.Delete(wrong))
+		testcheck.NoError(t, a.Close())
 		flip(t, filepath.Join(dir, timelineName))
 		a = open(t, dir)
 		want(second, second) // the timeline that was before has no deleted version, either

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"dongne/internal/testcheck"
 )
 
 func TestParseSchedule(t *testing.T) {
@@ -25,7 +27,7 @@ func TestParseSchedule(t *testing.T) {
 func TestDue(t *testing.T) {
 	at := func(text string) time.Time {
 		when, err := time.Parse("2 15:04", text)
-		must(t, err)
+		testcheck.NoError(t, err)
 		return when
 	}
 	for _, test := range []struct {
@@ -50,8 +52,8 @@ func TestSchedule(t *testing.T) {
 		put := func(name, text string, age time.Duration) {
 			t.Helper()
 			path, when := filepath.Join(source, name), time.Now().Add(-age)
-			must(t, os.WriteFile(path, []byte(text), 0o600))
-			must(t, os.Chtimes(path, when, when))
+			testcheck.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+			testcheck.NoError(t, os.Chtimes(path, when, when))
 		}
 		daily := func(c *Config) {
 			c.Source = source
@@ -87,13 +89,13 @@ func TestSchedule(t *testing.T) {
 		if e := wantOn(t, a, "", second.Version); e.From != "2000-01-02" {
 			t.Errorf("from %s on", e.From)
 		}
-		must(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		put("old.txt", "a 가동 999\n", 0)
 		time.Sleep(30 * 24 * time.Hour)
 		a = open(t, dir, daily) // once for all that it missed
 		want(4, Refused, false, "old.txt")
 		wantOn(t, a, "", second.Version)
-		must(t, os.RemoveAll(source))
+		testcheck.NoError(t, os.RemoveAll(source))
 		time.Sleep(24 * time.Hour)
 		if r := want(5, Failed, false, ""); !strings.Contains(r.Error, source) {
 			t.Errorf("%+v", r)

@@ -16,6 +16,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -23,9 +24,7 @@ import (
 func built(t testing.TB, file string) *dataset.Dataset {
 	t.Helper()
 	d, err := build.File(t.Context(), strings.NewReader(file), int64(len(file)), source.Options{}, "2026-01-01", func(string, float64) {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return d
 }
 
@@ -33,9 +32,7 @@ func built(t testing.TB, file string) *dataset.Dataset {
 func made(t testing.TB, regions int) *dataset.Dataset {
 	t.Helper()
 	var file bytes.Buffer
-	if err := demo.Write(&file, demo.Options{Seed: 1, Regions: regions, Faults: true}); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, demo.Write(&file, demo.Options{Seed: 1, Regions: regions, Faults: true}))
 	return built(t, file.String())
 }
 

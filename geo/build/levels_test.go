@@ -16,6 +16,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 )
 
 // dongs are four towns in a row; the first two are in gu 11, the others in gu 12.
@@ -181,9 +182,7 @@ func zipped(t *testing.T, namesAndTexts ...string) string {
 	z := zip.NewWriter(&b)
 	for i := 0; i < len(namesAndTexts); i += 2 {
 		w, err := z.Create(namesAndTexts[i])
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		io.WriteString(w, namesAndTexts[i+1])
 	}
 	z.Close()

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
 )
 
 // run runs a command in a folder.
@@ -39,9 +40,7 @@ func want(t *testing.T, stdin, line string, wantCode int, parts ...string) (stdo
 
 func writeFile(t *testing.T, name, text string) {
 	t.Helper()
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 }
 
 // TestFiles generates a country, builds a dataset, compares it with another, and looks up points.

@@ -7,6 +7,7 @@ import (
 
 	"dongne/geo/convert"
 	"dongne/internal/charset"
+	"dongne/internal/testcheck"
 )
 
 func TestShapefileEncodings(t *testing.T) {
@@ -46,9 +47,7 @@ func TestShapefileEncodings(t *testing.T) {
 	} {
 		var option charset.Encoding
 		if test.option != "" {
-			if err := option.Set(test.option); err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, option.Set(test.option))
 		}
 		dbf := rows("Plain", test.name)
 		dbf[29] = test.driver

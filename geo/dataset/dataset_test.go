@@ -14,6 +14,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -40,9 +41,7 @@ func small(t *testing.T) *Dataset {
 		}},
 		{Name: "district", Regions: []region.Region{{ID: "d", Name: "구", Parent: region.None}}},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	d := &Dataset{ValidFrom: "2026-01-31", Coverage: c, Pictures: []Picture{{"clusters", "<svg/>"}, {"cells", "<svg></svg>"}}}
 	d.Report.Add(source.Finding{Kind: "gap", Feature: "a", Lon: 127.05, Lat: 37.05, Detail: "closed"})
 	d.Version = VersionOf(Encode(d))
@@ -70,9 +69,7 @@ func TestEncode(t *testing.T) {
 	d := small(t)
 	file := Encode(d)
 	back, err := Decode(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if diff := cmp.Diff(contentsOf(d), contentsOf(back), cmp.AllowUnexported(source.Finding{})); diff != "" {
 		t.Errorf("Decode(Encode(d)) mismatch (-want +got)\n%s", diff)
 	}
@@ -80,9 +77,7 @@ func TestEncode(t *testing.T) {
 		t.Error("encoded again, it is another file")
 	}
 	s, err := Inspect(bytes.NewReader(file), len(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if s.Version != d.Version || s.ValidFrom != d.ValidFrom || !slices.Equal(s.Layers, []Layer{{"neighbourhood", 3}, {"district", 1}}) {
 		t.Errorf("Inspect = %+v", s)
 	}
@@ -149,9 +144,7 @@ func TestForged(t *testing.T) {
 	tries := testsize.Fewer(5_000)
 	for range tries {
 		_, sections, err := open(bytes.NewReader(file), len(file), len(names))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		var contents [len(names)][]byte
 		for i := range sections {
 			contents[i] = sections[i].Next(sections[i].Len())

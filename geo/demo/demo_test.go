@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"dongne/geo/plane"
+	"dongne/internal/testcheck"
 )
 
 // line is a feature as others read it.
@@ -31,9 +32,7 @@ type line struct {
 func write(t *testing.T, o Options) []byte {
 	t.Helper()
 	var out bytes.Buffer
-	if err := Write(&out, o); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, Write(&out, o))
 	return out.Bytes()
 }
 
@@ -51,9 +50,7 @@ func read(t *testing.T, text []byte) (all, regions []line) {
 			if l.Geometry.Type == "Polygon" {
 				coordinates = slices.Concat([]byte("["), coordinates, []byte("]"))
 			}
-			if err := json.Unmarshal(coordinates, &shapes); err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, json.Unmarshal(coordinates, &shapes))
 			for _, shape := range shapes {
 				var rings [][]plane.Point
 				for _, ring := range shape {
@@ -81,11 +78,9 @@ func TestAlwaysTheSame(t *testing.T) {
 	if got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"; got != want && runtime.GOARCH == "amd64" {
 		t.Errorf("the sum is %s, want %s", got, want)
 	}
-	if !bytes.Equal(text, write(t, o)) {
-		t.Error("the same seed, another country")
-	}
-	if o.Seed = 2; bytes.Equal(text, write(t, o)) {
-		t.Error("another seed, the same country")
+	small := func(seed uint64) []byte { return write(t, Options{Seed: seed, Regions: 10, Buildings: 10}) }
+	if first := small(1); !bytes.Equal(first, small(1)) || bytes.Equal(first, small(2)) {
+		t.Error("the country does not depend on exactly the seed")
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"dongne/geo/outline"
 	"dongne/geo/plane"
 	"dongne/geo/region"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -47,9 +48,7 @@ func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 		}
 	}
 	a, err := plane.Arrange(squares(picture, all[0]))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	label := make([]int32, len(a.Faces))
 	for i, f := range a.Faces {
 		label[i] = region.None
@@ -58,9 +57,7 @@ func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 		}
 	}
 	c, err := outline.Coverage(a, label, all...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return c
 }
 

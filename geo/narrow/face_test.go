@@ -6,6 +6,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -19,9 +20,7 @@ func TestFacesAt(t *testing.T) {
 			lines = append(lines, plane.Line{Points: []plane.Point{point(), point(), point()}, Area: plane.NoArea})
 		}
 		a, err := plane.Arrange(lines)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		buildings := make([]source.Building, 20)
 		for i := range buildings {
 			buildings[i].Point = plane.Point{X: r.Int32N(size+3) - 1, Y: r.Int32N(size+3) - 1}

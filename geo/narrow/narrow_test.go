@@ -17,6 +17,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -33,17 +34,13 @@ const side = 100_000
 func arrange(t *testing.T, lines []plane.Line) (*plane.Arrangement, *region.Coverage) {
 	t.Helper()
 	a, err := plane.Arrange(lines)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	labels := make([]int32, len(a.Faces))
 	for i := range labels {
 		labels[i] = int32(i) - 1
 	}
 	c, err := outline.Coverage(a, labels, region.Layer{Regions: numbered(len(labels) - 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return a, c
 }
 
@@ -208,9 +205,7 @@ func TestPictures(t *testing.T) {
 	made := randomTown(t, rand.New(rand.NewPCG(7, 4)))
 	made.Layers()[0].Regions[0].Name = "<script>&\x01"
 	_, pictures, err := Divide(made.Coverage, made.barriers, made.buildings, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for _, p := range pictures {
 		for d := xml.NewDecoder(strings.NewReader(p.SVG)); ; {
 			token, err := d.Token()

@@ -8,6 +8,7 @@ import (
 
 	gocmp "github.com/google/go-cmp/cmp"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -46,9 +47,7 @@ func triangles(r *rand.Rand, size int32) (lines []Line) {
 func arrange(t testing.TB, lines []Line) *Arrangement {
 	t.Helper()
 	a, err := Arrange(lines)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	return a
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
+	"dongne/internal/testcheck"
 )
 
 // TestCrowded: a file of a megabyte whose regions all meet in one point would need gigabytes.
@@ -54,9 +55,7 @@ func TestLakes(t *testing.T) {
 	layers := []region.Layer{{Name: "land", Regions: []region.Region{{ID: "a", Parent: region.None}}}}
 	allocations := testing.AllocsPerRun(1, func() {
 		c, err := region.New(arcs, layers)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		for _, p := range c.Polygons(0, 0) {
 			if len(p) != 2 || ^p[1][0] != p[0][0]+1 {
 				t.Fatalf("a lake lies in another island: %v", p)

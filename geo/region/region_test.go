@@ -10,6 +10,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -338,9 +339,7 @@ func TestCentroidAcrossAntimeridian(t *testing.T) {
 		return region.Arc{Points: corners, Zooms: make([]uint8, 5), Left: 0, Right: region.None}
 	}
 	c, err := region.New([]region.Arc{square(plane.MaxX-3e7, plane.MaxX), square(plane.MinX, plane.MinX+1e7)}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if lon, lat := c.Facts(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
 		t.Errorf("the middle is %v, %v; want 179, 0.5", lon, lat)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 )
 
 // sound says what of Data breaks its promises.
@@ -61,9 +62,7 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if err := sound(data); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, sound(data))
 		again, _, err := source.Read(iotest.HalfReader(strings.NewReader(text)), source.Options{})
 		if diff := cmp.Diff(data, again); err != nil || diff != "" {
 			t.Fatalf("read again: %v %s", err, diff)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 )
 
 // TestPROJ: places are within a centimetre of those of PROJ 9.1 (gdaltransform -s_srs OGC:CRS84).
@@ -44,9 +45,7 @@ func TestPROJ(t *testing.T) {
 		{4326, 126.53, 33.36, 126.53, 33.36},
 	} {
 		s, err := source.ParseCRS(fmt.Sprintf("urn:ogc:def:crs:EPSG::%d", test.code))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		lon, lat := s.LonLat(test.x, test.y)
 		if off := math.Hypot((lon-test.lon)*math.Cos(test.lat*math.Pi/180), lat-test.lat) * 111_195; off > 0.01 {
 			t.Errorf("EPSG:%d: %v, %v; want %v, %v: off by %.3f m", test.code, lon, lat, test.lon, test.lat, off)
@@ -62,9 +61,7 @@ const seoul = `PROJCS["Bessel_1841_Transverse_Mercator",GEOGCS["GCS_Bessel_1841"
 func TestParse(t *testing.T) {
 	for _, text := range []string{seoul, strings.ReplaceAll(strings.ToLower(seoul), ",", " ,\n "), "epsg:5174", "5174"} {
 		s, err := source.ParseCRS(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if lon, lat := s.LonLat(199930.275575797, 444198.851918242); math.Abs(lon-127) > 1e-7 || math.Abs(lat-37.5) > 1e-7 {
 			t.Errorf("%.20s: %v, %v; want 127, 37.5", text, lon, lat)
 		}

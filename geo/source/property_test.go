@@ -14,6 +14,7 @@ import (
 
 	"dongne/geo/plane"
 	"dongne/geo/source"
+	"dongne/internal/testcheck"
 	_ "dongne/internal/testsize" // fixes the seed of rapid
 )
 
@@ -161,9 +162,7 @@ func TestRingsClaimTheirLand(t *testing.T) {
 		})
 		text := fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates)
 		data, found, err := source.Read(strings.NewReader(text), source.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		var land [][][]plane.Point
 		if len(data.Regions) > 0 {
 			land = data.Regions[0].Polygons

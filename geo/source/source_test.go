@@ -215,7 +215,7 @@ func TestErrors(t *testing.T) {
 		village + village[:90]:                               "the file ends",
 		`{"type":"Polygon","coordinates":[[[953233,1952110],[953240,1952110],[953240,1952119]]]}`:// EPSG:5179
 		"1 of 1 features are not on Earth, such as 953240, 1952119",
-		`{"type":"` + strings.Repeat("x", 20<<20) + `"}`:          "a value of more than 16777216 bytes",
+		`{"type":"` + strings.Repeat("x", 16<<20+1) + `"}`:        "a value of more than 16777216 bytes",
 		strings.ReplaceAll(village, "새빛동", "\ufffdV\ufffd\ufffd"): "an earlier conversion lost their characters",
 		strings.ReplaceAll(village, "새빛동", "꽦궡3룞"):                "UTF-8 that was read as CP949",
 		"\n<!DOCTYPE html>": "XML or HTML",

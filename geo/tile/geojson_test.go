@@ -10,6 +10,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/tile"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -28,9 +29,7 @@ func parse(t *testing.T, text []byte) (polygons [][][]plane.Point) {
 	switch g.Type {
 	case "Polygon":
 		numbers = make([][][][2]float64, 1)
-		if err := json.Unmarshal(g.Coordinates, &numbers[0]); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, json.Unmarshal(g.Coordinates, &numbers[0]))
 	case "MultiPolygon":
 		if err := json.Unmarshal(g.Coordinates, &numbers); err != nil || len(numbers) < 2 {
 			t.Fatalf("%d polygons: %v", len(numbers), err)

@@ -13,6 +13,7 @@ import (
 	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/tile"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
@@ -180,9 +181,7 @@ func TestAntimeridian(t *testing.T) {
 		part(plane.Point{X: west - 4e7, Y: 1e7}, plane.Point{X: west, Y: 2e7}, plane.Point{X: west, Y: 5e7}),
 		part(plane.Point{X: east, Y: 5e7}, plane.Point{X: east, Y: 2e7}, plane.Point{X: east + 3e7, Y: 4e7}),
 	}, []region.Layer{{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	for z := range 23 {
 		_, y, _ := at(180, 5, z)
 		var found [2]map[edge]int
