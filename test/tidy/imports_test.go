@@ -20,7 +20,7 @@ var cores = strings.Fields(`
 	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
 	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
-	geo/diff geo/outline geo/report`)
+	geo/diff geo/outline`)
 
 // pureImports are the packages that a core may import. The result of porcupine's search depends
 // only on the history, unless its caller sets a timeout.
@@ -80,7 +80,7 @@ func TestCoresArePure(t *testing.T) {
 	}
 	pure().check(t, withDependencies(goFiles(false), cores...))
 	// Many goroutines count in this package, but what they count depends only on their calls.
-	pure("sync", "sync/atomic").check(t, withDependencies(goFiles(false), "internal/gateway/limit"))
+	pure("sync", "sync/atomic").check(t, withDependencies(goFiles(false), "internal/gateway/quota"))
 
 	pure("sync").wantProblems(t, file{"core.go", `package core
 		import ("fmt"; "os"; "sync"; clock "time"; "math/rand/v2")
