@@ -52,25 +52,20 @@ type seen struct {
 	resets []string
 }
 
-// complaints are what a check found wrong.
-type complaints []string
-
-func (c *complaints) add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
-
 // checkAll returns what is wrong, the most telling first.
 func checkAll(o *observed) []string {
 	var reasons []string
-	for _, c := range []func(*observed) complaints{checkFetched, checkLost, checkPhantoms, checkChanged, checkStreams, checkOrder, checkPictures, checkAgreement, checkUnread, checkResets} {
+	for _, c := range []func(*observed) books.Complaints{checkFetched, checkLost, checkPhantoms, checkChanged, checkStreams, checkOrder, checkPictures, checkAgreement, checkUnread, checkResets} {
 		reasons = append(reasons, books.Some(c(o))...)
 	}
 	return reasons
 }
 
 // checkFetched: every node answers at the end.
-func checkFetched(o *observed) (wrong complaints) {
+func checkFetched(o *observed) (wrong books.Complaints) {
 	for _, v := range o.views {
 		if v.err != nil {
-			wrong.add("%s does not tell %s its rooms and their histories at the end: %v", v.node, v.user, v.err)
+			wrong.Add("%s does not tell %s its rooms and their histories at the end: %v", v.node, v.user, v.err)
 		}
 	}
 	return wrong
@@ -108,7 +103,7 @@ func (m *sent) shown(times map[string]int) int {
 
 // checkLost: what was acknowledged is in every history once, unless its deletion was asked for; what may have been
 // accepted is there at most once.
-func checkLost(o *observed) (wrong complaints) {
+func checkLost(o *observed) (wrong books.Complaints) {
 	o.histories(func(where string, _ *view, room string, history []message) {
 		n := times(history)
 		for _, m := range o.sent {
@@ -117,9 +112,9 @@ func checkLost(o *observed) (wrong complaints) {
 			}
 			switch shown := m.shown(n); {
 			case shown > 1:
-				wrong.add("%q is shown %d times: %s", m.text, shown, where)
+				wrong.Add("%q is shown %d times: %s", m.text, shown, where)
 			case shown == 0 && m.posted == sure && m.deleted == never:
-				wrong.add("%q was acknowledged and is lost: %s", m.text, where)
+				wrong.Add("%q was acknowledged and is lost: %s", m.text, where)
 			}
 		}
 	})
@@ -131,7 +126,7 @@ type author struct{ room, user string }
 
 // checkPhantoms: everything in a history was sent, to this room and by this user, and as many are deleted as are missing
 // of those whose deletion was asked for.
-func checkPhantoms(o *observed) (wrong complaints) {
+func checkPhantoms(o *observed) (wrong books.Complaints) {
 	may := map[message]bool{} // room, author, text
 	for _, m := range o.sent {
 		if m.posted == never {
@@ -152,16 +147,16 @@ func checkPhantoms(o *observed) (wrong complaints) {
 		for _, m := range history {
 			switch {
 			case m.Room != room:
-				wrong.add("message %s of room %s is in another: %s", m.ID, m.Room, where)
+				wrong.Add("message %s of room %s is in another: %s", m.ID, m.Room, where)
 			case m.Deleted:
 				missing[author{room, m.From}]--
 			case !may[message{Room: room, From: m.From, Text: m.Text}]:
-				wrong.add("nobody sent %q as %s: %s", m.Text, m.From, where)
+				wrong.Add("nobody sent %q as %s: %s", m.Text, m.From, where)
 			}
 		}
 		for _, a := range slices.SortedFunc(maps.Keys(missing), func(a, b author) int { return strings.Compare(a.user, b.user) }) {
 			if n := missing[a]; n != 0 {
-				wrong.add("%d more messages of %s were deleted than are told as deleted: %s", n, a.user, where)
+				wrong.Add("%d more messages of %s were deleted than are told as deleted: %s", n, a.user, where)
 			}
 		}
 	})
@@ -169,16 +164,16 @@ func checkPhantoms(o *observed) (wrong complaints) {
 }
 
 // checkChanged: an acknowledged edit or deletion holds.
-func checkChanged(o *observed) (wrong complaints) {
+func checkChanged(o *observed) (wrong books.Complaints) {
 	o.histories(func(where string, _ *view, room string, history []message) {
 		n := times(history)
 		for _, m := range o.sent {
 			switch {
 			case m.room != room:
 			case m.deleted == sure && m.shown(n) > 0:
-				wrong.add("%q was deleted and is shown: %s", m.text, where)
+				wrong.Add("%q was deleted and is shown: %s", m.text, where)
 			case m.edited == sure && n[m.text] > 0:
-				wrong.add("the edit of %q was acknowledged and is lost: %s", m.text, where)
+				wrong.Add("the edit of %q was acknowledged and is lost: %s", m.text, where)
 			}
 		}
 	})
@@ -186,7 +181,7 @@ func checkChanged(o *observed) (wrong complaints) {
 }
 
 // checkStreams: no stream shows a message twice, or says what makes no sense.
-func checkStreams(o *observed) (wrong complaints) {
+func checkStreams(o *observed) (wrong books.Complaints) {
 	for _, r := range o.readers {
 		for _, w := range r.wrong {
 			wrong = append(wrong, "to "+r.user+" "+w)
@@ -197,7 +192,7 @@ func checkStreams(o *observed) (wrong complaints) {
 
 // checkOrder: where the rooms are kept in a shared log, every stream shows a room's messages in the order of its history.
 // checkAgreement says that there is one history.
-func checkOrder(o *observed) (wrong complaints) {
+func checkOrder(o *observed) (wrong books.Complaints) {
 	if !o.ordered {
 		return nil
 	}
@@ -212,7 +207,7 @@ func checkOrder(o *observed) (wrong complaints) {
 }
 
 // disorder says where a reader's streams contradict the histories.
-func (r *seen) disorder(v *view) (wrong complaints) {
+func (r *seen) disorder(v *view) (wrong books.Complaints) {
 	at := map[string]int{} // id → place in its history, from 1
 	for _, history := range v.histories {
 		for i, m := range history {
@@ -226,8 +221,8 @@ func (r *seen) disorder(v *view) (wrong complaints) {
 				continue // another check's
 			}
 			if before, any := last[m.Room]; any && at[before.ID] >= at[m.ID] {
-				wrong = append(wrong, fmt.Sprintf("a stream told %s %s %q before %s %q, the history of %s has them the other way round",
-					r.user, before.ID, before.Text, m.ID, m.Text, v.node))
+				wrong.Add("a stream told %s %s %q before %s %q, the history of %s has them the other way round",
+					r.user, before.ID, before.Text, m.ID, m.Text, v.node)
 			}
 			last[m.Room] = m
 		}
@@ -236,7 +231,7 @@ func (r *seen) disorder(v *view) (wrong complaints) {
 }
 
 // checkPictures: what the streams told a reader is what the histories say.
-func checkPictures(o *observed) (wrong complaints) {
+func checkPictures(o *observed) (wrong books.Complaints) {
 	for _, r := range o.readers {
 		for i := range o.views {
 			if v := &o.views[i]; v.user == r.user && v.err == nil {
@@ -248,7 +243,7 @@ func checkPictures(o *observed) (wrong complaints) {
 	return wrong
 }
 
-func differences(r *seen, v *view) (wrong complaints) {
+func differences(r *seen, v *view) (wrong books.Complaints) {
 	left := maps.Clone(r.texts)
 	for _, room := range sorted(v.histories) {
 		for _, m := range v.histories[room] {
@@ -256,35 +251,35 @@ func differences(r *seen, v *view) (wrong complaints) {
 			delete(left, m.ID)
 			switch {
 			case m.Deleted && shown:
-				wrong.add("%s still shows %s %q, which is deleted", r.user, m.ID, text)
+				wrong.Add("%s still shows %s %q, which is deleted", r.user, m.ID, text)
 			case m.Deleted:
 			case !shown:
-				wrong.add("no stream showed %s %q of %s to %s", m.ID, m.Text, v.node, r.user)
+				wrong.Add("no stream showed %s %q of %s to %s", m.ID, m.Text, v.node, r.user)
 			case text != m.Text:
-				wrong.add("%s shows %q in place of %s %q", r.user, text, m.ID, m.Text)
+				wrong.Add("%s shows %q in place of %s %q", r.user, text, m.ID, m.Text)
 			}
 		}
 	}
 	for _, id := range sorted(left) {
-		wrong.add("%s shows %s %q, which is in no history", r.user, id, left[id])
+		wrong.Add("%s shows %s %q, which is in no history", r.user, id, left[id])
 	}
 	return wrong
 }
 
 // checkAgreement: histories are in the order of their ids and the same everywhere, and so are the lists of rooms.
-func checkAgreement(o *observed) (wrong complaints) {
+func checkAgreement(o *observed) (wrong books.Complaints) {
 	first := map[string][]message{}
 	firstWhere := map[string]string{}
 	o.histories(func(where string, _ *view, room string, history []message) {
 		for i := 1; i < len(history); i++ {
 			if history[i-1].ID >= history[i].ID {
-				wrong.add("%s stands before %s: %s", history[i-1].ID, history[i].ID, where)
+				wrong.Add("%s stands before %s: %s", history[i-1].ID, history[i].ID, where)
 			}
 		}
 		if _, known := first[room]; !known {
 			first[room], firstWhere[room] = history, where
 		} else if at := difference(first[room], history); at != "" {
-			wrong.add("histories differ, %s: %s; %s", at, firstWhere[room], where)
+			wrong.Add("histories differ, %s: %s; %s", at, firstWhere[room], where)
 		}
 	})
 	lists := map[string]string{}
@@ -296,7 +291,7 @@ func checkAgreement(o *observed) (wrong complaints) {
 		if before, known := lists[v.user]; !known {
 			lists[v.user] = string(b)
 		} else if before != string(b) {
-			wrong.add("%s tells %s of other rooms, or otherwise, than %s: %s; %s", v.node, v.user, o.nodes[0], b, before)
+			wrong.Add("%s tells %s of other rooms, or otherwise, than %s: %s; %s", v.node, v.user, o.nodes[0], b, before)
 		}
 	}
 	return wrong
@@ -317,7 +312,7 @@ func difference(a, b []message) string {
 
 // checkUnread: everybody is told of its rooms, a read position is that of some message, and unread are the others'
 // messages after it, and perhaps some before it that came later.
-func checkUnread(o *observed) (wrong complaints) {
+func checkUnread(o *observed) (wrong books.Complaints) {
 	histories := map[[2]string][]message{} // by node and room: members see one history
 	o.histories(func(_ string, v *view, room string, history []message) { histories[[2]string{v.node, room}] = history })
 	for _, v := range o.views {
@@ -328,17 +323,17 @@ func checkUnread(o *observed) (wrong complaints) {
 		for _, l := range v.rooms {
 			told[l.ID] = true
 			if !slices.Equal(l.Members, o.rooms[l.ID]) {
-				wrong.add("%s tells %s that room %s has the members %v, want %v", v.node, v.user, l.ID, l.Members, o.rooms[l.ID])
+				wrong.Add("%s tells %s that room %s has the members %v, want %v", v.node, v.user, l.ID, l.Members, o.rooms[l.ID])
 			}
 			history := histories[[2]string{v.node, l.ID}]
 			least, most := unread(history, v.user, l.Read), unread(history, v.user, "")
 			if l.Unread < least || l.Unread > most {
-				wrong.add("%s tells %s of %d unread messages after %q in room %s, want %d to %d", v.node, v.user, l.Unread, l.Read, l.ID, least, most)
+				wrong.Add("%s tells %s of %d unread messages after %q in room %s, want %d to %d", v.node, v.user, l.Unread, l.Read, l.ID, least, most)
 			}
 		}
 		for _, id := range sorted(o.rooms) {
 			if slices.Contains(o.rooms[id], v.user) && !told[id] {
-				wrong.add("%s does not tell %s of room %s", v.node, v.user, id)
+				wrong.Add("%s does not tell %s of room %s", v.node, v.user, id)
 			}
 		}
 	}
@@ -359,7 +354,7 @@ func unread(history []message, user, read string) int {
 const behind = "this node has not heard yet of all that the client saw on another one"
 
 // checkResets: a stream begins anew only where chat says that it may.
-func checkResets(o *observed) (wrong complaints) {
+func checkResets(o *observed) (wrong books.Complaints) {
 	many, much := o.requests > resetEntries, o.bytes+entryOverhead*o.requests > resetBytes
 	may := map[string]bool{
 		"the position is too old": many,
@@ -369,7 +364,7 @@ func checkResets(o *observed) (wrong complaints) {
 	for _, r := range o.readers {
 		for _, reason := range r.resets {
 			if !may[reason] {
-				wrong.add("a stream of %s was reset without need: %q", r.user, reason)
+				wrong.Add("a stream of %s was reset without need: %q", r.user, reason)
 			}
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"dongne/maelstrom/services/books"
 )
 
 // healthy is a run of two nodes in which all went well: m0 to m2 were acknowledged, m1 edited, m2 deleted; nobody knows
@@ -67,7 +69,7 @@ func TestHealthy(t *testing.T) {
 func TestChecks(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		check  func(*observed) complaints
+		check  func(*observed) books.Complaints
 		mutate func(*observed)
 		want   string // "": it passes
 	}{

@@ -9,7 +9,6 @@
 package books
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -92,9 +91,11 @@ type Event struct {
 	Data     json.RawMessage `json:"data"`
 }
 
+func (e *Event) aboutAccount() bool { return strings.Contains(e.Type, ".account.") }
+
 // Transfer is what the event is about; false if that is an account.
 func (e *Event) Transfer() (t Transfer, ok bool) {
-	if strings.Contains(e.Type, ".account.") {
+	if e.aboutAccount() {
 		return t, false
 	}
 	ok = json.Unmarshal(e.Data, &t) == nil && t.ID != ""
@@ -231,6 +232,12 @@ type History struct {
 	Views    []View
 }
 
+// Complaints are the problems that a check found, one sentence each.
+type Complaints []string
+
+// Add appends a complaint, formatted as by fmt.Sprintf.
+func (c *Complaints) Add(format string, args ...any) { *c = append(*c, fmt.Sprintf(format, args...)) }
+
 const reasonsMax = 3 // examples of one check
 
 // Some returns the first of what a check complains of, and how many more there are.
@@ -239,21 +246,4 @@ func Some(wrong []string) []string {
 		return append(wrong[:reasonsMax:reasonsMax], fmt.Sprintf("and %d more like the last", n))
 	}
 	return wrong
-}
-
-// equal compares JSON texts but for spaces and the order of members.
-func equal(a, b []byte) bool {
-	var x, y any
-	if decode(a, &x) != nil || decode(b, &y) != nil {
-		return bytes.Equal(a, b)
-	}
-	xs, _ := json.Marshal(x)
-	ys, _ := json.Marshal(y)
-	return bytes.Equal(xs, ys)
-}
-
-func decode(b []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.UseNumber()
-	return d.Decode(v)
 }

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"dongne/maelstrom/edn"
+	"dongne/maelstrom/raw"
 )
 
 // A trial is a history with what was made of it.
@@ -17,8 +20,9 @@ type trial struct {
 	effects   []*effect
 	refusals  []refusal
 	cancelled []cancellation
-	wrong     []string // of the answers themselves
-	events    []Event  // of the first node that told its own
+	wrong     Complaints // of the answers themselves
+	views     []View     // those that are complete
+	events    []Event    // of the first node that told its own
 	replay    *replay
 }
 
@@ -27,9 +31,11 @@ func newTrial(h *History) *trial {
 	t.effects, t.refusals, t.cancelled, t.wrong = outcomes(h)
 	for _, v := range h.Views {
 		if v.Err == nil {
-			t.events = v.Events
-			break
+			t.views = append(t.views, v)
 		}
+	}
+	if len(t.views) > 0 {
+		t.events = t.views[0].Events
 	}
 	t.replay = play(t.events, t.effects, t.refusals)
 	return t
@@ -48,7 +54,7 @@ func Check(h *History) []string {
 // A check has a name for its tests.
 type check struct {
 	name  string
-	check func(*trial) []string
+	check func(*trial) Complaints
 }
 
 func checks() []check {
@@ -62,43 +68,50 @@ func checks() []check {
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
+// allKeys returns the keys that are in either map, sorted.
+func allKeys[V any](a, b map[string]V) []string {
+	all := maps.Clone(a)
+	maps.Copy(all, b)
+	return sortedKeys(all)
+}
+
 // checkFetched: every node tells everything at the end.
-func checkFetched(t *trial) (wrong []string) {
+func checkFetched(t *trial) (wrong Complaints) {
 	for _, v := range t.Views {
 		if v.Err != nil {
-			wrong = append(wrong, fmt.Sprintf("%s does not tell everything at the end: %v", v.Node, v.Err))
+			wrong.Add("%s does not tell everything at the end: %v", v.Node, v.Err)
 		}
 	}
 	if len(t.Views) == 0 {
-		wrong = append(wrong, "nobody was asked at the end")
+		wrong.Add("nobody was asked at the end")
 	}
 	return wrong
 }
 
 // checkDecided: every request that was not given up is answered at last.
-func checkDecided(t *trial) (wrong []string) {
+func checkDecided(t *trial) (wrong Complaints) {
 	for _, r := range t.Requests {
 		if r.Decision() == Open {
-			wrong = append(wrong, fmt.Sprintf("%s has no final answer after %d attempts, the last once all had healed", r, r.Unsure+r.Declined))
+			wrong.Add("%s has no final answer after %d attempts, the last once all had healed", r, r.Unsure+r.Declined)
 		}
 	}
 	return wrong
 }
 
 // checkAnswers: answers make sense, and refusals are those that requests deserve.
-func checkAnswers(t *trial) []string {
+func checkAnswers(t *trial) Complaints {
 	wrong := slices.Clone(t.wrong)
 	for _, r := range t.refusals {
 		if betweenShards[r.problem.Code] && len(t.replay.shards.named) == 1 {
-			wrong = append(wrong, fmt.Sprintf("%s: refused as %q, and there is one shard", r.request, r.problem.Code))
+			wrong.Add("%s: refused as %q, and there is one shard", r.request, r.problem.Code)
 		}
 	}
 	return wrong
 }
 
 // checkLost: what was acknowledged is among the events of every node, as it was answered.
-func checkLost(t *trial) (wrong []string) {
-	for _, v := range t.Views {
+func checkLost(t *trial) (wrong Complaints) {
+	for _, v := range t.views {
 		told := map[string]json.RawMessage{}
 		for _, e := range v.Events {
 			switch kindOf(&e) {
@@ -110,11 +123,10 @@ func checkLost(t *trial) (wrong []string) {
 		for _, e := range t.effects {
 			data, known := told[e.id()]
 			switch {
-			case v.Err != nil:
 			case !known:
-				wrong = append(wrong, fmt.Sprintf("%s: %s was acknowledged and is lost: %s", e.request, e.id(), v.Node))
-			case e.transfer.ID != "" && !equal(data, e.raw):
-				wrong = append(wrong, fmt.Sprintf("%s: acknowledged as %s, %s has %s", e.request, e.raw, v.Node, data))
+				wrong.Add("%s: %s was acknowledged and is lost: %s", e.request, e.id(), v.Node)
+			case e.transfer.ID != "" && edn.Canonical(data) != edn.Canonical(e.raw):
+				wrong.Add("%s: acknowledged as %s, %s has %s", e.request, e.raw, v.Node, data)
 			}
 		}
 	}
@@ -123,7 +135,7 @@ func checkLost(t *trial) (wrong []string) {
 
 // subject is what an event is about, as effect.id says it.
 func subject(e *Event) string {
-	if strings.Contains(e.Type, ".account.") {
+	if e.aboutAccount() {
 		return "account " + e.Subject
 	}
 	return e.Subject
@@ -131,7 +143,7 @@ func subject(e *Event) string {
 
 // checkPhantoms: each event is of one acknowledged request, or of something whose time was over; no two are of one. So
 // what was refused, or declined every time, is not there, and nothing was done twice.
-func checkPhantoms(t *trial) (wrong []string) {
+func checkPhantoms(t *trial) (wrong Complaints) {
 	wrong = append(doubles(t.replay.facts, "the memo", (*fact).memo), doubles(t.replay.facts, "the subject", func(f *fact) string { return subject(f.event) })...)
 	sent := t.undone()
 	var explained, others []string
@@ -150,7 +162,7 @@ func checkPhantoms(t *trial) (wrong []string) {
 	owners := map[string]*Request{}
 	for _, e := range t.effects {
 		if before := owners[e.id()]; before != nil {
-			wrong = append(wrong, fmt.Sprintf("%s and %s were both answered with %s", before, e.request, e.id()))
+			wrong.Add("%s and %s were both answered with %s", before, e.request, e.id())
 		}
 		owners[e.id()] = e.request
 	}
@@ -158,7 +170,7 @@ func checkPhantoms(t *trial) (wrong []string) {
 }
 
 // doubles says which facts are the same in something of which there is only one.
-func doubles(facts []*fact, what string, of func(*fact) string) (wrong []string) {
+func doubles(facts []*fact, what string, of func(*fact) string) (wrong Complaints) {
 	first := map[string]string{}
 	for _, f := range facts {
 		name := of(f)
@@ -166,7 +178,7 @@ func doubles(facts []*fact, what string, of func(*fact) string) (wrong []string)
 			continue
 		}
 		if before := first[name]; before != "" {
-			wrong = append(wrong, fmt.Sprintf("done twice: events %s and %s have %s %q", before, f.event.ID, what, name))
+			wrong.Add("done twice: events %s and %s have %s %q", before, f.event.ID, what, name)
 		}
 		first[name] = f.event.ID
 	}
@@ -198,17 +210,17 @@ func (t *trial) undone() map[string]string {
 }
 
 // checkReplayed: a request has one answer, byte for byte, and if it was done, at most one says that it is not a replay.
-func checkReplayed(t *trial) (wrong []string) {
+func checkReplayed(t *trial) (wrong Complaints) {
 	for _, r := range t.Requests {
-		first := 0
-		for i, a := range r.Answers {
-			if a.Status != r.Answers[first].Status || !bytes.Equal(plain(r, a.Body), plain(r, r.Answers[first].Body)) {
-				wrong = append(wrong, fmt.Sprintf("%s was answered %d %s by %s, and then %d %s by %s", r, r.Answers[first].Status, r.Answers[first].Body,
-					r.Answers[first].Node, a.Status, r.Answers[i].Body, a.Node))
+		for _, a := range r.Answers {
+			first := r.Answers[0]
+			if a.Status != first.Status || !bytes.Equal(plain(r, a.Body), plain(r, first.Body)) {
+				wrong.Add("%s was answered %d %s by %s, and then %d %s by %s", r, first.Status, first.Body,
+					first.Node, a.Status, a.Body, a.Node)
 			}
 		}
 		if most := originals(r); most > 1 {
-			wrong = append(wrong, fmt.Sprintf("%s has %d answers that are no replay", r, most))
+			wrong.Add("%s has %d answers that are no replay", r, most)
 		}
 	}
 	return wrong
@@ -251,12 +263,12 @@ func plain(r *Request, body []byte) []byte {
 
 // checkLedger: the events make a ledger: balanced, nobody pays what he has not, nothing is captured, voided, claimed or
 // refunded beyond what there is.
-func checkLedger(t *trial) []string { return t.replay.wrong }
+func checkLedger(t *trial) Complaints { return t.replay.wrong }
 
 // checkConserved: what all accounts have adds up to nothing, on every node. Money kept for those who have no account yet
 // counts, whether pay shows the account that keeps it or not.
-func checkConserved(t *trial) (wrong []string) {
-	for _, v := range t.Views {
+func checkConserved(t *trial) (wrong Complaints) {
+	for _, v := range t.views {
 		sum, shown := map[string]int64{}, map[string]bool{}
 		for id, a := range v.Accounts {
 			if a.Posted == nil {
@@ -277,8 +289,8 @@ func checkConserved(t *trial) (wrong []string) {
 			}
 		}
 		for _, currency := range sortedKeys(sum) {
-			if v.Err == nil && sum[currency] != 0 {
-				wrong = append(wrong, fmt.Sprintf("all accounts of %s add up to %d %s, not 0: %s", currency, sum[currency], currency, v.Node))
+			if sum[currency] != 0 {
+				wrong.Add("all accounts of %s add up to %d %s, not 0: %s", currency, sum[currency], currency, v.Node)
 			}
 		}
 	}
@@ -286,21 +298,21 @@ func checkConserved(t *trial) (wrong []string) {
 }
 
 // checkBalances: every node tells of each account what the events make of it.
-func checkBalances(t *trial) (wrong []string) {
-	for _, v := range t.Views {
+func checkBalances(t *trial) (wrong Complaints) {
+	for _, v := range t.views {
 		for _, id := range sortedKeys(t.replay.books) {
 			b := t.replay.books[id]
 			a, told := v.Accounts[id]
-			if v.Err != nil || !told && strings.HasPrefix(id, SystemPrefix) {
+			if !told && strings.HasPrefix(id, SystemPrefix) {
 				continue
 			}
 			if !told {
-				wrong = append(wrong, fmt.Sprintf("%s does not tell of the account %s", v.Node, id))
+				wrong.Add("%s does not tell of the account %s", v.Node, id)
 				continue
 			}
 			wrong = append(wrong, broke(v.Node+" at the end", &a)...)
 			if got := stateOf(&a); got != b.now() {
-				wrong = append(wrong, fmt.Sprintf("%s tells of %s: %v; the events make it %v", v.Node, id, got, b.now()))
+				wrong.Add("%s tells of %s: %v; the events make it %v", v.Node, id, got, b.now())
 			}
 		}
 	}
@@ -311,32 +323,23 @@ func (s state) String() string {
 	return fmt.Sprintf("%d posted, %d held, %d entries", s.posted, s.held, s.entries)
 }
 
-func stateOf(a *Account) (s state) {
-	s.entries = a.Entries
-	if a.Posted != nil {
-		s.posted = a.Posted.Amount
-	}
-	if a.Held != nil {
-		s.held = a.Held.Amount
-	}
-	return s
-}
+func stateOf(a *Account) state { return state{amount(a.Posted), amount(a.Held), a.Entries} }
 
 // broke says what is wrong with an account by itself.
-func broke(where string, a *Account) (wrong []string) {
+func broke(where string, a *Account) (wrong Complaints) {
 	switch {
 	case a.Posted == nil || a.Held == nil || a.Available == nil:
-		return []string{fmt.Sprintf("%s: %s is told of without its money", where, a.ID)}
+		return Complaints{fmt.Sprintf("%s: %s is told of without its money", where, a.ID)}
 	case a.Available.Amount != a.Posted.Amount-a.Held.Amount:
-		wrong = append(wrong, fmt.Sprintf("%s: of %s %d are available, with %d posted and %d held", where, a.ID, a.Available.Amount, a.Posted.Amount, a.Held.Amount))
+		wrong.Add("%s: of %s %d are available, with %d posted and %d held", where, a.ID, a.Available.Amount, a.Posted.Amount, a.Held.Amount)
 	case a.Held.Amount < 0 || a.Available.Amount < 0 && !a.Overdraft:
-		wrong = append(wrong, fmt.Sprintf("%s: %s has %d available and %d held", where, a.ID, a.Available.Amount, a.Held.Amount))
+		wrong.Add("%s: %s has %d available and %d held", where, a.ID, a.Available.Amount, a.Held.Amount)
 	}
 	return wrong
 }
 
 // checkStatements: the pages of a statement follow each other, add up, and have the entries that the events make.
-func checkStatements(t *trial) (wrong []string) {
+func checkStatements(t *trial) (wrong Complaints) {
 	for _, v := range t.Views {
 		for _, id := range sortedKeys(v.Statements) {
 			var all []Entry
@@ -350,7 +353,7 @@ func checkStatements(t *trial) (wrong []string) {
 				b = new(book)
 			}
 			if at := difference(all, b.entries); at >= 0 {
-				wrong = append(wrong, fmt.Sprintf("%s: the statement of %s has %s where the events make %s", v.Node, id, entryAt(all, at), entryAt(b.entries, at)))
+				wrong.Add("%s: the statement of %s has %s where the events make %s", v.Node, id, entryAt(all, at), entryAt(b.entries, at))
 			}
 		}
 	}
@@ -358,19 +361,19 @@ func checkStatements(t *trial) (wrong []string) {
 }
 
 // added says where a page does not add up, or not follow what is before it.
-func added(where, id string, page *Statement, entries int, opening int64) (wrong []string) {
+func added(where, id string, page *Statement, entries int, opening int64) (wrong Complaints) {
 	balance := page.Opening
 	if balance != opening {
-		wrong = append(wrong, fmt.Sprintf("%s: a page of the statement of %s opens with %d, after %d", where, id, balance, opening))
+		wrong.Add("%s: a page of the statement of %s opens with %d, after %d", where, id, balance, opening)
 	}
 	for i, e := range page.Items {
 		if balance += e.Amount; e.Balance != balance || e.Entry != entries+i+1 {
-			wrong = append(wrong, fmt.Sprintf("%s: entry %d of the statement of %s, after %d others, is %d and leaves %d, not %d", where, e.Entry, id, entries+i, e.Amount, e.Balance, balance))
+			wrong.Add("%s: entry %d of the statement of %s, after %d others, is %d and leaves %d, not %d", where, e.Entry, id, entries+i, e.Amount, e.Balance, balance)
 			break
 		}
 	}
 	if balance != page.Closing {
-		wrong = append(wrong, fmt.Sprintf("%s: a page of the statement of %s closes with %d, not %d", where, id, page.Closing, balance))
+		wrong.Add("%s: a page of the statement of %s closes with %d, not %d", where, id, page.Closing, balance)
 	}
 	return wrong
 }
@@ -397,22 +400,21 @@ func entryAt(entries []Entry, i int) string {
 
 // checkTotals: what nodes tell of holds, claimables and what was refunded: captured, voided and remaining make the whole, and
 // all is as the events make it.
-func checkTotals(t *trial) (wrong []string) {
-	for _, v := range t.Views {
+func checkTotals(t *trial) (wrong Complaints) {
+	for _, v := range t.views {
 		for _, id := range sortedKeys(t.replay.over) {
 			root, told := t.replay.roots[id], v.Transfers[id]
 			switch {
-			case v.Err != nil:
 			case told.ID == "":
-				wrong = append(wrong, fmt.Sprintf("%s does not tell of %s", v.Node, id))
+				wrong.Add("%s does not tell of %s", v.Node, id)
 			case amount(told.Captured) != root.captured || amount(told.Refunded) != root.refunded:
-				wrong = append(wrong, fmt.Sprintf("%s: of %s %d were captured and %d refunded; the events make it %d and %d", v.Node, id,
-					amount(told.Captured), amount(told.Refunded), root.captured, root.refunded))
+				wrong.Add("%s: of %s %d were captured and %d refunded; the events make it %d and %d", v.Node, id,
+					amount(told.Captured), amount(told.Refunded), root.captured, root.refunded)
 			case root.kind != "transfer" && amount(told.Captured)+amount(told.Voided)+amount(told.Remaining) != root.amount:
-				wrong = append(wrong, fmt.Sprintf("%s: of the %d of %s %d were captured, %d voided, and %d remain", v.Node, root.amount, id,
-					amount(told.Captured), amount(told.Voided), amount(told.Remaining)))
+				wrong.Add("%s: of the %d of %s %d were captured, %d voided, and %d remain", v.Node, root.amount, id,
+					amount(told.Captured), amount(told.Voided), amount(told.Remaining))
 			case root.kind != "transfer" && amount(told.Remaining) != root.remaining()+root.moving:
-				wrong = append(wrong, fmt.Sprintf("%s: of %s %d remain; the events make it %d", v.Node, id, amount(told.Remaining), root.remaining()+root.moving))
+				wrong.Add("%s: of %s %d remain; the events make it %d", v.Node, id, amount(told.Remaining), root.remaining()+root.moving)
 			}
 		}
 	}
@@ -427,29 +429,18 @@ func amount(m *Money) int64 {
 }
 
 // checkAgreement: all nodes say the same.
-func checkAgreement(t *trial) (wrong []string) {
-	first := -1
-	for i := range t.Views {
-		v := &t.Views[i]
-		if v.Err != nil {
-			continue
-		}
-		if first < 0 {
-			first = i
-			continue
-		}
-		of := &t.Views[first]
+func checkAgreement(t *trial) (wrong Complaints) {
+	for i := 1; i < len(t.views); i++ {
+		of, v := t.views[0], t.views[i]
 		wrong = append(wrong, differ(of.Node, v.Node, "the account", of.Accounts, v.Accounts)...)
 		wrong = append(wrong, differ(of.Node, v.Node, "the statement of", of.Statements, v.Statements)...)
 		wrong = append(wrong, differ(of.Node, v.Node, "the transfer", of.Transfers, v.Transfers)...)
 		ours, theirs := streams(of.Events), streams(v.Events)
-		all := maps.Clone(ours)
-		maps.Copy(all, theirs)
-		for _, source := range sortedKeys(all) {
+		for _, source := range allKeys(ours, theirs) {
 			x, y := ours[source], theirs[source]
 			for k := range max(len(x), len(y)) {
 				if k >= len(x) || k >= len(y) || !same(x[k], y[k]) {
-					wrong = append(wrong, fmt.Sprintf("%s and %s tell of other events of %s from number %d of %d and %d on", of.Node, v.Node, source, k+1, len(x), len(y)))
+					wrong.Add("%s and %s tell of other events of %s from number %d of %d and %d on", of.Node, v.Node, source, k+1, len(x), len(y))
 					break
 				}
 			}
@@ -458,29 +449,25 @@ func checkAgreement(t *trial) (wrong []string) {
 	return wrong
 }
 
-func differ[V any](a, b, what string, x, y map[string]V) (wrong []string) {
-	all := maps.Clone(x)
-	maps.Copy(all, y)
-	for _, id := range sortedKeys(all) {
+func differ[V any](a, b, what string, x, y map[string]V) (wrong Complaints) {
+	for _, id := range allKeys(x, y) {
 		if !same(x[id], y[id]) {
-			xs, _ := json.Marshal(x[id])
-			ys, _ := json.Marshal(y[id])
-			wrong = append(wrong, fmt.Sprintf("%s %s is for %s %s and for %s %s", what, id, a, xs, b, ys))
+			wrong.Add("%s %s is for %s %s and for %s %s", what, id, a, raw.Marshal(x[id]), b, raw.Marshal(y[id]))
 		}
 	}
 	return wrong
 }
 
 // checkSequence: the events of a source are numbered from 1 without a gap, and no two have the same id.
-func checkSequence(t *trial) (wrong []string) {
+func checkSequence(t *trial) (wrong Complaints) {
 	for _, v := range t.Views {
 		last, ids := map[string]int64{}, map[string]bool{}
 		for _, e := range v.Events {
 			if e.Sequence != last[e.Source]+1 {
-				wrong = append(wrong, fmt.Sprintf("%s: event %d of %s comes after %d", v.Node, e.Sequence, e.Source, last[e.Source]))
+				wrong.Add("%s: event %d of %s comes after %d", v.Node, e.Sequence, e.Source, last[e.Source])
 			}
 			if ids[e.ID] {
-				wrong = append(wrong, fmt.Sprintf("%s: two events are %s", v.Node, e.ID))
+				wrong.Add("%s: two events are %s", v.Node, e.ID)
 			}
 			last[e.Source], ids[e.ID] = e.Sequence, true
 		}
@@ -499,7 +486,7 @@ func streams(events []Event) map[string][]Event {
 
 // checkPolls: whoever followed the events, from whichever node, was told each once, those of a source in order, and as they
 // are at the end.
-func checkPolls(t *trial) (wrong []string) {
+func checkPolls(t *trial) (wrong Complaints) {
 	all := streams(t.events)
 	at := map[[2]string]int{} // chain and source → events told
 	for _, p := range t.Polls {
@@ -508,7 +495,7 @@ func checkPolls(t *trial) (wrong []string) {
 			k := at[chain]
 			at[chain]++
 			if k >= len(all[e.Source]) || !same(all[e.Source][k], e) {
-				wrong = append(wrong, fmt.Sprintf("%s told %s event %s where %s stands at the end", p.Node, p.Chain, e.ID, eventAt(all[e.Source], k)))
+				wrong.Add("%s told %s event %s where %s stands at the end", p.Node, p.Chain, e.ID, eventAt(all[e.Source], k))
 				break
 			}
 		}
@@ -518,9 +505,9 @@ func checkPolls(t *trial) (wrong []string) {
 
 // same compares what was decoded from JSON.
 func same[V any](a, b V) bool {
-	x, err := json.Marshal(a)
-	y, other := json.Marshal(b)
-	return err == nil && other == nil && bytes.Equal(x, y)
+	x, errA := json.Marshal(a)
+	y, errB := json.Marshal(b)
+	return errA == nil && errB == nil && bytes.Equal(x, y)
 }
 
 func eventAt(events []Event, i int) string {

@@ -1,7 +1,6 @@
 package books
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -90,23 +89,23 @@ func (r *replay) crossing(id string) *crossing {
 }
 
 // cross applies one step.
-func (r *replay) cross(f *fact, changes map[string]state) {
+func (r *replay) cross(f *fact) {
 	f.cross = r.crossing(f.transfer.ID)
 	switch kind := kindOf(f.event); kind {
 	case settling:
-		r.begin(f, changes)
+		r.begin(f)
 	case prepared, finished, dropped:
-		r.portion(f, kind, changes)
+		r.portion(f, kind)
 	default:
-		r.decide(f, kind != failed, changes)
+		r.decide(f, kind != failed)
 	}
 }
 
 // begin takes what is paid at home out of the accounts.
-func (r *replay) begin(f *fact, changes map[string]state) {
+func (r *replay) begin(f *fact) {
 	t, c := f.transfer, f.cross
 	if c.began != nil {
-		r.complain("%s was begun twice: events %s and %s", t.ID, c.began.event.ID, f.event.ID)
+		r.wrong.Add("%s was begun twice: events %s and %s", t.ID, c.began.event.ID, f.event.ID)
 		return
 	}
 	c.home, c.began = f.event.Source, f
@@ -118,37 +117,37 @@ func (r *replay) begin(f *fact, changes map[string]state) {
 		r.refund(t)
 	case "capture", "claim":
 		if root == nil || (t.Kind == "capture") != (root.kind == "hold") || root.remaining() < max(1, t.Amount.Amount) {
-			r.complain("%s began as the %s of %d of %q, of which there is not so much", t.ID, t.Kind, t.Amount.Amount, t.Parent)
+			r.wrong.Add("%s began as the %s of %d of %q, of which there is not so much", t.ID, t.Kind, t.Amount.Amount, t.Parent)
 			return
 		}
 		root.moving += t.Amount.Amount
-		r.held(root, -t.Amount.Amount, changes)
+		r.held(root, -t.Amount.Amount)
 	default:
-		r.complain("event %s is of a transfer of the kind %q between shards", f.event.ID, t.Kind)
+		r.wrong.Add("event %s is of a transfer of the kind %q between shards", f.event.ID, t.Kind)
 	}
-	r.through(f, t.Kind, pays, 1, changes)
+	r.through(f, t.Kind, pays, 1)
 }
 
 // decide ends a transfer at home.
-func (r *replay) decide(f *fact, commit bool, changes map[string]state) {
+func (r *replay) decide(f *fact, commit bool) {
 	t, c := f.transfer, f.cross
 	switch {
 	case c.began == nil || c.home != f.event.Source:
-		r.complain("%s was decided where it never began: event %s", t.ID, f.event.ID)
+		r.wrong.Add("%s was decided where it never began: event %s", t.ID, f.event.ID)
 		return
 	case c.decided != nil:
-		r.complain("%s was decided twice: events %s and %s", t.ID, c.decided.event.ID, f.event.ID)
+		r.wrong.Add("%s was decided twice: events %s and %s", t.ID, c.decided.event.ID, f.event.ID)
 		return
 	case !slices.Equal(t.Legs, c.began.transfer.Legs):
-		r.complain("%s has other legs at the end than at the beginning: event %s", t.ID, f.event.ID)
+		r.wrong.Add("%s has other legs at the end than at the beginning: event %s", t.ID, f.event.ID)
 	}
 	c.decided, c.commit = f, commit
-	r.conclude(f, commit, changes)
-	r.arrive(f, commit, changes)
+	r.conclude(f, commit)
+	r.arrive(f, commit)
 }
 
 // conclude tells what a transfer between shards acted on how it ended.
-func (r *replay) conclude(f *fact, commit bool, changes map[string]state) {
+func (r *replay) conclude(f *fact, commit bool) {
 	t := f.transfer
 	of := r.roots[t.Parent]
 	switch {
@@ -162,78 +161,75 @@ func (r *replay) conclude(f *fact, commit bool, changes map[string]state) {
 	case commit:
 		of.moving -= t.Amount.Amount
 		of.captured += t.Amount.Amount
-		r.rest(f, of, changes)
+		r.rest(f, of)
 	case of.ended: // meanwhile
 		of.moving -= t.Amount.Amount
 		of.voided += t.Amount.Amount
-		r.held(of, 0, changes)
+		r.held(of, 0)
 	default:
 		of.moving -= t.Amount.Amount
-		r.held(of, t.Amount.Amount, changes)
+		r.held(of, t.Amount.Amount)
 	}
 	if of != nil && t.Kind == "claim" { // makes another version of that account
-		touch(changes, of.payer)
+		r.touch(of.payer)
 	}
 }
 
 // portion is a step of a shard that is not the transfer's home.
-func (r *replay) portion(f *fact, kind string, changes map[string]state) {
+func (r *replay) portion(f *fact, kind string) {
 	t := f.transfer
 	p := f.cross.parts[f.event.Source]
 	switch {
 	case kind == prepared && p != nil:
-		r.complain("%s was prepared twice: events %s and %s", t.ID, p.prepared.event.ID, f.event.ID)
+		r.wrong.Add("%s was prepared twice: events %s and %s", t.ID, p.prepared.event.ID, f.event.ID)
 	case kind == prepared:
 		f.cross.parts[f.event.Source] = &part{prepared: f}
-		r.through(f, "portion", pays, 1, changes)
+		r.through(f, "portion", pays, 1)
 	case p == nil:
-		r.complain("a part of %s was ended and never prepared: event %s", t.ID, f.event.ID)
+		r.wrong.Add("a part of %s was ended and never prepared: event %s", t.ID, f.event.ID)
 	case p.ended != nil:
-		r.complain("a part of %s was ended twice: events %s and %s", t.ID, p.ended.event.ID, f.event.ID)
+		r.wrong.Add("a part of %s was ended twice: events %s and %s", t.ID, p.ended.event.ID, f.event.ID)
 	default:
 		p.ended, p.commit = f, kind == finished
-		r.arrive(f, p.commit, changes)
+		r.arrive(f, p.commit)
 	}
 }
 
 // arrive ends what a shard does of a transfer: it is received, or what was paid comes back.
-func (r *replay) arrive(f *fact, commit bool, changes map[string]state) {
+func (r *replay) arrive(f *fact, commit bool) {
 	kind := "portion"
 	if f == f.cross.decided {
 		kind = map[bool]string{true: "commit", false: "abort"}[commit]
 	}
 	if commit {
-		r.through(f, kind, !pays, 1, changes)
+		r.through(f, kind, !pays, 1)
 	} else {
-		r.through(f, kind, pays, -1, changes)
+		r.through(f, kind, pays, -1)
 	}
 }
 
-// touch notes a change of an account, whatever it is.
-func touch(changes map[string]state, account string) {
-	c := changes[account]
-	changes[account] = c
-}
+// touch records that the current fact concerns an account, even if it changes no amount.
+func (r *replay) touch(account string) { r.change(account, state{}) }
 
 const pays = true // of a leg by which its account has less
 
 // through enters those legs of the shard that pay, or the others, or with the sign -1 their opposites; transit has the
 // balance. All accounts of the shard are changed, if only in what they may expect.
-func (r *replay) through(f *fact, kind string, which bool, sign int64, changes map[string]state) {
+func (r *replay) through(f *fact, kind string, which bool, sign int64) {
 	sum := int64(0)
 	for _, leg := range f.transfer.Legs {
 		if r.shards.of(leg.Account) != f.event.Source {
 			continue
 		}
 		b := r.book(leg.Account)
-		touch(changes, leg.Account)
+		r.touch(leg.Account)
 		if (b.natural(leg.Amount.Amount) < 0) == which {
-			r.enter(f.transfer, leg.Account, kind, sign*leg.Amount.Amount, changes)
+			r.enter(f.transfer, leg.Account, kind, sign*leg.Amount.Amount)
 			sum += sign * leg.Amount.Amount
 		}
 	}
 	if sum != 0 {
-		r.enter(f.transfer, r.shards.transit(f), kind, -sum, changes)
+		r.enter(f.transfer, r.shards.transit(f), kind, -sum)
 	}
 }
 
@@ -244,26 +240,26 @@ func (r *replay) crossed() {
 		c := r.crossings[id]
 		switch {
 		case c.began == nil:
-			r.complain("%s has parts in %q, and was never begun", id, sortedKeys(c.parts))
+			r.wrong.Add("%s has parts in %q, and was never begun", id, sortedKeys(c.parts))
 			continue
 		case c.decided == nil:
-			r.complain("%s is on its way for ever: nobody decided what event %s began", id, c.began.event.ID)
+			r.wrong.Add("%s is on its way for ever: nobody decided what event %s began", id, c.began.event.ID)
 		}
 		expected := r.shards.legs(c.began.transfer)
 		for _, source := range sortedKeys(expected) {
 			if p := c.parts[source]; source != c.home && p == nil && c.commit {
-				r.complain("%s is committed, and %s has no part of it", id, source)
+				r.wrong.Add("%s is committed, and %s has no part of it", id, source)
 			}
 		}
 		for _, source := range sortedKeys(c.parts) {
 			p := c.parts[source]
 			switch legs := p.prepared.transfer.Legs; {
 			case source == c.home || !slices.Equal(legs, expected[source]):
-				r.complain("the part of %s in %s is %v, not %v", id, source, legs, expected[source])
+				r.wrong.Add("the part of %s in %s is %v, not %v", id, source, legs, expected[source])
 			case p.ended == nil:
-				r.complain("the part of %s in %s was never ended: event %s", id, source, p.prepared.event.ID)
+				r.wrong.Add("the part of %s in %s was never ended: event %s", id, source, p.prepared.event.ID)
 			case c.decided != nil && p.commit != c.commit:
-				r.complain("%s is %s at home, and its part in %s is %s", id, kindOf(c.decided.event), source, kindOf(p.ended.event))
+				r.wrong.Add("%s is %s at home, and its part in %s is %s", id, kindOf(c.decided.event), source, kindOf(p.ended.event))
 			}
 		}
 	}
@@ -280,7 +276,7 @@ func shardsOf(events []Event) shardMap {
 	for i := range events {
 		e := &events[i]
 		s.named[e.Source[strings.LastIndexByte(e.Source, '/')+1:]] = e.Source
-		if strings.Contains(e.Type, ".account.") {
+		if e.aboutAccount() {
 			s.opened[e.Subject] = e.Source
 		}
 	}
@@ -317,8 +313,8 @@ func (s *shardMap) legs(t *Transfer) map[string][]Leg {
 }
 
 // checkTransit: at the end nothing is on its way: what has left some shards has come to others.
-func checkTransit(t *trial) (wrong []string) {
-	for _, v := range t.Views {
+func checkTransit(t *trial) (wrong Complaints) {
+	for _, v := range t.views {
 		sum := map[string]int64{}
 		for id, a := range v.Accounts {
 			if strings.HasPrefix(id, TransitPrefix) && a.Posted != nil {
@@ -326,8 +322,8 @@ func checkTransit(t *trial) (wrong []string) {
 			}
 		}
 		for _, currency := range sortedKeys(sum) {
-			if v.Err == nil && sum[currency] != 0 {
-				wrong = append(wrong, fmt.Sprintf("%s: %d %s are on their way between shards for ever", v.Node, sum[currency], currency))
+			if sum[currency] != 0 {
+				wrong.Add("%s: %d %s are on their way between shards for ever", v.Node, sum[currency], currency)
 			}
 		}
 	}
@@ -341,10 +337,10 @@ type cancellation struct {
 }
 
 // checkCancelled: what clients were told is taken back is.
-func checkCancelled(t *trial) (wrong []string) {
+func checkCancelled(t *trial) (wrong Complaints) {
 	for _, c := range t.cancelled {
 		if crossing := t.replay.crossings[c.transfer.ID]; crossing == nil || crossing.decided == nil || crossing.commit {
-			wrong = append(wrong, fmt.Sprintf("%s: told that %s is taken back, which it is not", c.request, c.transfer.ID))
+			wrong.Add("%s: told that %s is taken back, which it is not", c.request, c.transfer.ID)
 		}
 	}
 	return wrong

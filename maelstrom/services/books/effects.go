@@ -48,10 +48,10 @@ func (e *effect) id() string {
 func (e *effect) acknowledged() time.Duration { return e.request.Answers[0].At }
 
 // outcomes takes the first answers apart. wrong says what in them makes no sense.
-func outcomes(h *History) (effects []*effect, refusals []refusal, cancelled []cancellation, wrong []string) {
+func outcomes(h *History) (effects []*effect, refusals []refusal, cancelled []cancellation, wrong Complaints) {
 	for _, r := range h.Requests {
 		for _, strange := range r.Strange {
-			wrong = append(wrong, fmt.Sprintf("%s: %s", r, strange))
+			wrong.Add("%s: %s", r, strange)
 		}
 		var a asked
 		json.Unmarshal(r.Body, &a) // ours
@@ -84,7 +84,7 @@ func (r *Request) String() string {
 	return fmt.Sprintf("%s %s %s of %s", r.Method, r.Path, r.Key, r.User)
 }
 
-func applied(r *Request, a asked) (effects []*effect, refusals []refusal, wrong []string) {
+func applied(r *Request, a asked) (effects []*effect, refusals []refusal, wrong Complaints) {
 	body := r.Answers[0].Body
 	if r.Path != BatchPath {
 		e := &effect{request: r, raw: body, asked: a}
@@ -100,7 +100,7 @@ func applied(r *Request, a asked) (effects []*effect, refusals []refusal, wrong 
 	}
 	json.Unmarshal(r.Body, &sent) // ours
 	if err := json.Unmarshal(body, &got); err != nil || len(got.Items) != len(sent.Items) {
-		return nil, nil, []string{fmt.Sprintf("%s: %d items were answered by %.200q", r, len(sent.Items), body)}
+		return nil, nil, Complaints{fmt.Sprintf("%s: %d items were answered by %.200q", r, len(sent.Items), body)}
 	}
 	for i, item := range got.Items {
 		if item.Status/100 == 2 {
@@ -115,17 +115,17 @@ func applied(r *Request, a asked) (effects []*effect, refusals []refusal, wrong 
 }
 
 // unlinked: of linked items all are done or none.
-func unlinked(r *Request, items []asked, done func(i int) bool) (wrong []string) {
+func unlinked(r *Request, items []asked, done func(i int) bool) (wrong Complaints) {
 	for i := range items[:max(0, len(items)-1)] {
 		if items[i].Linked && done(i) != done(i+1) {
-			wrong = append(wrong, fmt.Sprintf("%s: item %d is linked to the next, and one of them alone was done", r, i))
+			wrong.Add("%s: item %d is linked to the next, and one of them alone was done", r, i)
 		}
 	}
 	return wrong
 }
 
 // parse reads what was made, and compares it with what was asked.
-func (e *effect) parse() (wrong []string) {
+func (e *effect) parse() (wrong Complaints) {
 	var err error
 	if e.request.Path == AccountsPath {
 		err = json.Unmarshal(e.raw, &e.account)
@@ -134,13 +134,13 @@ func (e *effect) parse() (wrong []string) {
 	}
 	switch t := &e.transfer; {
 	case err != nil || t.ID == "" && e.account.ID == "":
-		return []string{fmt.Sprintf("%s: answered %.200q", e.request, e.raw)}
+		return Complaints{fmt.Sprintf("%s: answered %.200q", e.request, e.raw)}
 	case t.ID == "":
 		return nil
 	case t.Memo != e.asked.Memo:
-		return []string{fmt.Sprintf("%s: the memo %q became %q", e.request, e.asked.Memo, t.Memo)}
+		return Complaints{fmt.Sprintf("%s: the memo %q became %q", e.request, e.asked.Memo, t.Memo)}
 	case e.asked.From != "" && e.asked.To != "" && (t.Amount != e.asked.Amount || !moves(t.Legs, e.asked.From, e.asked.To, t.Amount.Amount)):
-		return []string{fmt.Sprintf("%s: %s was made of it", e.request, e.raw)}
+		return Complaints{fmt.Sprintf("%s: %s was made of it", e.request, e.raw)}
 	}
 	return nil
 }
@@ -165,12 +165,12 @@ var betweenShards = map[string]bool{"linked-across-shards": true, "cancelled": t
 // NobodyPrefix is what the names of accounts begin with that nobody opens.
 const NobodyPrefix = "nobody"
 
-func unexpected(r *Request, a asked, p Problem) (wrong []string) {
+func unexpected(r *Request, a asked, p Problem) (wrong Complaints) {
 	if !expected[p.Code] && !betweenShards[p.Code] && !(p.Code == "account-unknown" && strings.HasPrefix(a.To, NobodyPrefix)) {
-		wrong = append(wrong, fmt.Sprintf("%s: refused as %q, which nothing in it deserves", r, p.Code))
+		wrong.Add("%s: refused as %q, which nothing in it deserves", r, p.Code)
 	}
 	if p.Outcome != NotApplied {
-		wrong = append(wrong, fmt.Sprintf("%s: refused as %s, for good, with the outcome %q", r, p.Code, p.Outcome))
+		wrong.Add("%s: refused as %s, for good, with the outcome %q", r, p.Code, p.Outcome)
 	}
 	return wrong
 }

@@ -3,7 +3,6 @@ package books
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -25,19 +24,29 @@ type state struct {
 	entries      int
 }
 
+func (s state) plus(c state) state {
+	return state{s.posted + c.posted, s.held + c.held, s.entries + c.entries}
+}
+
+func (s state) available() int64 { return s.posted - s.held }
+
 // An account's book is what became of it.
 type book struct {
 	account Account
-	facts   []int   // of replay.facts, about it, in order
+	facts   []*fact // about it, in order
 	states  []state // after each of them
 	entries []Entry
+	limits  *bounds // made by the first call of bounds
 }
 
-func (b *book) now() state {
-	if len(b.states) == 0 {
+func (b *book) now() state { return b.after(len(b.states)) }
+
+// after returns the account's state after its first n facts.
+func (b *book) after(n int) state {
+	if n == 0 {
 		return state{}
 	}
-	return b.states[len(b.states)-1]
+	return b.states[n-1]
 }
 
 // A root is a transfer with everything that was done with it.
@@ -61,18 +70,15 @@ type replay struct {
 	books map[string]*book
 	roots map[string]*root // by transfer
 	over  map[string]bool  // transfers with a state of their own, that pay shows totals of
-	wrong []string
+	wrong Complaints
 
 	crossings map[string]*crossing // by transfer
 	shards    shardMap
+	changes   map[string]state // by account: what the current fact changes
 }
 
 // SystemPrefix is what the names of pay's own accounts begin with: they may owe, and nobody opens them.
 const SystemPrefix = "@"
-
-func (r *replay) complain(format string, args ...any) {
-	r.wrong = append(r.wrong, fmt.Sprintf(format, args...))
-}
 
 // play keeps the ledger of some events, shard by shard: each has an order of its own, and what goes on between them is
 // compared afterwards.
@@ -88,17 +94,17 @@ func play(events []Event, effects []*effect, refusals []refusal) *replay {
 	}
 	for _, e := range bySource(events) {
 		f := &fact{event: e}
-		if strings.Contains(e.Type, ".account.") {
+		if e.aboutAccount() {
 			f.account = new(Account)
 			if json.Unmarshal(e.Data, f.account) != nil {
-				r.complain("event %s is %.200q", e.ID, e.Data)
+				r.wrong.Add("event %s is %.200q", e.ID, e.Data)
 				continue
 			}
 			f.effect = by["account "+f.account.ID]
 		} else {
 			f.transfer = new(Transfer)
 			if json.Unmarshal(e.Data, f.transfer) != nil || f.transfer.ID == "" {
-				r.complain("event %s is %.200q", e.ID, e.Data)
+				r.wrong.Add("event %s is %.200q", e.ID, e.Data)
 				continue
 			}
 			f.effect = by[f.transfer.ID]
@@ -109,7 +115,7 @@ func play(events []Event, effects []*effect, refusals []refusal) *replay {
 			f.asked = no.Asked
 		}
 		r.facts = append(r.facts, f)
-		r.apply(len(r.facts)-1, f)
+		r.apply(f)
 	}
 	r.crossed()
 	r.describe()
@@ -143,33 +149,33 @@ func bySource(events []Event) []*Event {
 	return all
 }
 
-func (r *replay) apply(at int, f *fact) {
-	changes := map[string]state{}
+func (r *replay) apply(f *fact) {
+	r.changes = map[string]state{}
 	switch {
 	case f.account != nil:
 		b := r.book(f.account.ID)
 		b.account = *f.account
-		b.note(at, b.now())
+		b.note(f, b.now())
 		return
 	case r.crosses(f):
-		r.cross(f, changes)
+		r.cross(f)
 	default:
-		r.local(f, changes)
+		r.local(f)
 	}
-	r.settle(at, f, changes)
+	r.settle(f)
 }
 
 // local is a transfer within one shard.
-func (r *replay) local(f *fact, changes map[string]state) {
+func (r *replay) local(f *fact) {
 	t := f.transfer
 	switch t.Kind {
 	case "hold":
-		r.hold(t, changes)
+		r.hold(t)
 		return
 	case "capture", "void", "expire":
-		r.end(f, changes)
+		r.end(f)
 	case "claim", "return":
-		r.claim(t, changes)
+		r.claim(t)
 	case "refund":
 		r.refund(t)
 	case "claimable":
@@ -177,9 +183,9 @@ func (r *replay) local(f *fact, changes map[string]state) {
 	case "transfer":
 		r.roots[t.ID] = &root{kind: t.Kind, amount: t.Amount.Amount, captured: t.Amount.Amount}
 	default:
-		r.complain("event %s is of a transfer of the kind %q", f.event.ID, t.Kind)
+		r.wrong.Add("event %s is of a transfer of the kind %q", f.event.ID, t.Kind)
 	}
-	r.post(t, changes)
+	r.post(t)
 }
 
 func (r *replay) book(id string) *book {
@@ -191,8 +197,8 @@ func (r *replay) book(id string) *book {
 	return b
 }
 
-func (b *book) note(at int, s state) {
-	b.facts = append(b.facts, at)
+func (b *book) note(f *fact, s state) {
+	b.facts = append(b.facts, f)
 	b.states = append(b.states, s)
 }
 
@@ -204,11 +210,11 @@ func (b *book) natural(credit int64) int64 {
 	return credit
 }
 
-func (r *replay) hold(t *Transfer, changes map[string]state) {
+func (r *replay) hold(t *Transfer) {
 	root := &root{kind: t.Kind, amount: t.Amount.Amount, payer: payer(t)}
 	root.asset = r.book(root.payer).account.Kind == "asset"
 	r.roots[t.ID], r.over[t.ID] = root, true
-	r.held(root, root.amount, changes)
+	r.held(root, root.amount)
 }
 
 // payer is the first who pays.
@@ -222,58 +228,60 @@ func payer(t *Transfer) string {
 }
 
 // held lets a hold hold so much more, or less.
-func (r *replay) held(root *root, amount int64, changes map[string]state) {
+func (r *replay) held(root *root, amount int64) {
 	if root.kind != "hold" || root.payer == "" {
 		return
 	}
-	c := changes[root.payer]
-	if !root.asset {
-		c.held += amount
+	if root.asset {
+		amount = 0
 	}
-	changes[root.payer] = c
+	r.change(root.payer, state{held: amount})
 }
 
+// change adds a difference to what the current fact changes in an account.
+func (r *replay) change(account string, by state) { r.changes[account] = r.changes[account].plus(by) }
+
 // end takes from what remains of a hold; the end of a claimable by its time gives the money back.
-func (r *replay) end(f *fact, changes map[string]state) {
+func (r *replay) end(f *fact) {
 	t := f.transfer
 	root := r.roots[t.Parent]
 	if root == nil || root.kind != "hold" && !(root.kind == "claimable" && t.Kind == "expire") {
-		r.complain("%s is the %s of %q, which is no hold", t.ID, t.Kind, t.Parent)
+		r.wrong.Add("%s is the %s of %q, which is no hold", t.ID, t.Kind, t.Parent)
 		return
 	}
 	if root.remaining() <= 0 || t.Amount.Amount > root.remaining() {
-		r.complain("%s is the %s of %d of %s, of which %d remained", t.ID, t.Kind, t.Amount.Amount, t.Parent, root.remaining())
+		r.wrong.Add("%s is the %s of %d of %s, of which %d remained", t.ID, t.Kind, t.Amount.Amount, t.Parent, root.remaining())
 	}
 	if t.Kind == "capture" {
 		root.captured += t.Amount.Amount
 	} else {
 		root.voided += t.Amount.Amount
 	}
-	r.held(root, -t.Amount.Amount, changes)
+	r.held(root, -t.Amount.Amount)
 	root.ended = root.ended || t.Kind != "capture"
-	r.rest(f, root, changes)
+	r.rest(f, root)
 }
 
 // rest voids what remains behind the last capture.
-func (r *replay) rest(f *fact, root *root, changes map[string]state) {
+func (r *replay) rest(f *fact, root *root) {
 	if rest := root.remaining(); f.transfer.Kind == "capture" && f.effect != nil && f.effect.asked.Final {
 		root.ended = true
 		root.voided += rest
-		r.held(root, -rest, changes)
+		r.held(root, -rest)
 	}
 }
 
 // claim ends a claimable. That is a fact about its payer too, and makes another version of that account.
-func (r *replay) claim(t *Transfer, changes map[string]state) {
+func (r *replay) claim(t *Transfer) {
 	root := r.roots[t.Parent]
 	if root == nil || root.kind != "claimable" {
-		r.complain("%s is the %s of %q, which nobody can claim", t.ID, t.Kind, t.Parent)
+		r.wrong.Add("%s is the %s of %q, which nobody can claim", t.ID, t.Kind, t.Parent)
 		return
 	}
 	if t.Amount.Amount != root.remaining() {
-		r.complain("%s is the %s of %d of %s, of which %d remained", t.ID, t.Kind, t.Amount.Amount, t.Parent, root.remaining())
+		r.wrong.Add("%s is the %s of %d of %s, of which %d remained", t.ID, t.Kind, t.Amount.Amount, t.Parent, root.remaining())
 	}
-	touch(changes, root.payer)
+	r.touch(root.payer)
 	if t.Kind == "claim" {
 		root.captured += t.Amount.Amount
 	} else {
@@ -284,21 +292,21 @@ func (r *replay) claim(t *Transfer, changes map[string]state) {
 func (r *replay) refund(t *Transfer) {
 	root := r.roots[t.Parent]
 	if root == nil {
-		r.complain("%s is a refund of %q, which nothing was paid by", t.ID, t.Parent)
+		r.wrong.Add("%s is a refund of %q, which nothing was paid by", t.ID, t.Parent)
 		return
 	}
 	r.over[t.Parent] = true
 	root.refunded += t.Amount.Amount
 	if root.refunded > root.captured {
-		r.complain("%s refunds %d of %s: %d of %d that were paid", t.ID, t.Amount.Amount, t.Parent, root.refunded, root.captured)
+		r.wrong.Add("%s refunds %d of %s: %d of %d that were paid", t.ID, t.Amount.Amount, t.Parent, root.refunded, root.captured)
 	}
 }
 
 // post enters the legs, which must balance.
-func (r *replay) post(t *Transfer, changes map[string]state) {
+func (r *replay) post(t *Transfer) {
 	r.balanced(t)
 	for _, leg := range t.Legs {
-		r.enter(t, leg.Account, t.Kind, leg.Amount.Amount, changes)
+		r.enter(t, leg.Account, t.Kind, leg.Amount.Amount)
 	}
 }
 
@@ -309,38 +317,34 @@ func (r *replay) balanced(t *Transfer) {
 		paid -= min(0, leg.Amount.Amount)
 	}
 	if sum != 0 {
-		r.complain("%s does not balance: its legs add up to %d", t.ID, sum)
+		r.wrong.Add("%s does not balance: its legs add up to %d", t.ID, sum)
 	}
 	if len(t.Legs) > 0 && paid != t.Amount.Amount {
-		r.complain("%s is of %d, its legs pay %d", t.ID, t.Amount.Amount, paid)
+		r.wrong.Add("%s is of %d, its legs pay %d", t.ID, t.Amount.Amount, paid)
 	}
 }
 
 // enter adds a line to an account's statement.
-func (r *replay) enter(t *Transfer, account, kind string, credit int64, changes map[string]state) {
+func (r *replay) enter(t *Transfer, account, kind string, credit int64) {
 	b := r.book(account)
 	amount := b.natural(credit)
-	c := changes[account]
-	c.posted, c.entries = c.posted+amount, c.entries+1
-	changes[account] = c
-	now := b.now()
-	b.entries = append(b.entries, Entry{Entry: now.entries + c.entries, Transfer: t.ID, Kind: kind, Amount: amount,
-		Balance: now.posted + c.posted, Memo: t.Memo})
+	r.change(account, state{posted: amount, entries: 1})
+	after := b.now().plus(r.changes[account])
+	b.entries = append(b.entries, Entry{Entry: after.entries, Transfer: t.ID, Kind: kind, Amount: amount,
+		Balance: after.posted, Memo: t.Memo})
 }
 
 // settle brings changes to the accounts, which must have had the money.
-func (r *replay) settle(at int, f *fact, changes map[string]state) {
-	for _, id := range sortedKeys(changes) {
-		b, c := r.book(id), changes[id]
-		s := b.now()
-		before := s.posted - s.held
-		s = state{s.posted + c.posted, s.held + c.held, s.entries + c.entries}
-		b.note(at, s)
-		if available := s.posted - s.held; available < 0 && available < before && !b.account.Overdraft {
-			r.complain("%s left %s with %d, of which %d are held: less than nothing", f.transfer.ID, id, s.posted, s.held)
+func (r *replay) settle(f *fact) {
+	for _, id := range sortedKeys(r.changes) {
+		b, c := r.book(id), r.changes[id]
+		s := b.now().plus(c)
+		b.note(f, s)
+		if s.available() < 0 && c.available() < 0 && !b.account.Overdraft {
+			r.wrong.Add("%s left %s with %d, of which %d are held: less than nothing", f.transfer.ID, id, s.posted, s.held)
 		}
 		if s.held < 0 {
-			r.complain("%s left %s with %d held", f.transfer.ID, id, s.held)
+			r.wrong.Add("%s left %s with %d held", f.transfer.ID, id, s.held)
 		}
 	}
 }

@@ -60,25 +60,24 @@ func (b *bounds) most(at time.Duration) int {
 	return sort.Search(len(b.asked), func(i int) bool { return b.asked[i] > at })
 }
 
-func (r *replay) of(b *book) []*fact {
-	facts := make([]*fact, len(b.facts))
-	for i, at := range b.facts {
-		facts[i] = r.facts[at]
+// bounds returns the bounds of a finished book.
+func (b *book) bounds() *bounds {
+	if b.limits == nil {
+		b.limits = newBounds(b.facts)
 	}
-	return facts
+	return b.limits
 }
 
 // checkOrder: of two facts about an account, none was acknowledged before the one that stands before it was asked for.
-func checkOrder(t *trial) (wrong []string) {
+func checkOrder(t *trial) (wrong Complaints) {
 	for _, id := range sortedKeys(t.replay.books) {
-		facts := t.replay.of(t.replay.books[id])
 		asked, of := time.Duration(-1), (*fact)(nil)
-		for _, f := range facts {
+		for _, f := range t.replay.books[id].facts {
 			if f.effect == nil {
 				continue
 			}
 			if f.effect.acknowledged() < asked {
-				wrong = append(wrong, fmt.Sprintf("%s of %s was acknowledged before %s was asked for, which stands before it", f.event.ID, id, of.event.ID))
+				wrong.Add("%s of %s was acknowledged before %s was asked for, which stands before it", f.event.ID, id, of.event.ID)
 			}
 			if f.effect.request.Asked > asked {
 				asked, of = f.effect.request.Asked, f
@@ -90,7 +89,7 @@ func checkOrder(t *trial) (wrong []string) {
 
 // checkReads: every read of an account is of one of its states, none that was over when it was asked or had not begun when
 // it was answered; and versions never go back, nor does one version have two states.
-func checkReads(t *trial) (wrong []string) {
+func checkReads(t *trial) (wrong Complaints) {
 	by := map[string][]Read{}
 	for _, r := range t.Reads {
 		by[r.Account.ID] = append(by[r.Account.ID], r)
@@ -99,18 +98,18 @@ func checkReads(t *trial) (wrong []string) {
 	for _, id := range sortedKeys(by) {
 		b := t.replay.books[id]
 		if b == nil {
-			wrong = append(wrong, fmt.Sprintf("%s told of the account %s, which nobody opened", by[id][0].Node, id))
+			wrong.Add("%s told of the account %s, which nobody opened", by[id][0].Node, id)
 			continue
 		}
 		wrong = append(wrong, versions(by[id])...)
-		wrong = append(wrong, placed(by[id], b, newBounds(t.replay.of(b)))...)
+		wrong = append(wrong, placed(by[id], b, b.bounds())...)
 	}
 	return wrong
 }
 
 // placed puts an account's reads between its facts, each as early as can be, in the order of their versions. Reads of one
 // version are of one state, after the same fact.
-func placed(reads []Read, b *book, limits *bounds) (wrong []string) {
+func placed(reads []Read, b *book, limits *bounds) (wrong Complaints) {
 	slices.SortStableFunc(reads, func(a, b Read) int { return cmp.Compare(a.Account.Version, b.Account.Version) })
 	at := 0
 	for len(reads) > 0 {
@@ -124,8 +123,8 @@ func placed(reads []Read, b *book, limits *bounds) (wrong []string) {
 		for i := range same {
 			r := &same[i]
 			if stateOf(&r.Account) != stateOf(&same[0].Account) {
-				wrong = append(wrong, fmt.Sprintf("%s told of %s at version %d: %v, and %s: %v", same[0].Node, r.Account.ID, r.Account.Version,
-					stateOf(&same[0].Account), r.Node, stateOf(&r.Account)))
+				wrong.Add("%s told of %s at version %d: %v, and %s: %v", same[0].Node, r.Account.ID, r.Account.Version,
+					stateOf(&same[0].Account), r.Node, stateOf(&r.Account))
 			}
 			least, most = max(least, limits.least(r.Asked)), min(most, limits.most(r.Answered))
 		}
@@ -157,7 +156,7 @@ func misplaced(same []Read, b *book, limits *bounds, at int) string {
 }
 
 // versions: who asked after somebody had been answered was not told of an earlier version.
-func versions(reads []Read) (wrong []string) {
+func versions(reads []Read) (wrong Complaints) {
 	type moment struct {
 		at     time.Duration
 		answer bool
@@ -185,8 +184,8 @@ func versions(reads []Read) (wrong []string) {
 			newest = m.read
 		}
 		if before := least[m.read]; m.answer && before != nil && m.read.Account.Version < before.Account.Version {
-			wrong = append(wrong, fmt.Sprintf("%s told of %s at version %d, after %s had told of version %d", m.read.Node, m.read.Account.ID,
-				m.read.Account.Version, before.Node, before.Account.Version))
+			wrong.Add("%s told of %s at version %d, after %s had told of version %d", m.read.Node, m.read.Account.ID,
+				m.read.Account.Version, before.Node, before.Account.Version)
 		}
 	}
 	return wrong
@@ -194,44 +193,33 @@ func versions(reads []Read) (wrong []string) {
 
 // checkPages: whoever read a statement read a beginning of that of the end, up to an entry that was the last at some moment
 // of the reading.
-func checkPages(t *trial) (wrong []string) {
-	limits := map[string]*bounds{}
+func checkPages(t *trial) (wrong Complaints) {
 	for i := range t.Pages {
 		p := &t.Pages[i]
 		id := p.Statement.Account
 		b := t.replay.books[id]
 		if b == nil {
-			wrong = append(wrong, fmt.Sprintf("%s told the statement of %s, which nobody opened", p.Node, id))
+			wrong.Add("%s told the statement of %s, which nobody opened", p.Node, id)
 			continue
 		}
 		wrong = append(wrong, added(p.Node, id, &p.Statement, 0, 0)...)
 		n := len(p.Statement.Items)
 		if at := difference(p.Statement.Items, b.entries[:min(n, len(b.entries))]); at >= 0 {
-			wrong = append(wrong, fmt.Sprintf("%s told of an entry of %s %s where there is at the end %s", p.Node, id, entryAt(p.Statement.Items, at), entryAt(b.entries, at)))
+			wrong.Add("%s told of an entry of %s %s where there is at the end %s", p.Node, id, entryAt(p.Statement.Items, at), entryAt(b.entries, at))
 			continue
 		}
-		if limits[id] == nil {
-			limits[id] = newBounds(t.replay.of(b))
-		}
-		least, most := b.entriesAt(limits[id].least(p.Asked)), b.entriesAt(limits[id].most(p.Answered))
+		least := b.after(b.bounds().least(p.Asked)).entries
+		most := b.after(b.bounds().most(p.Answered)).entries
 		if n > most || n < least && p.Statement.Next == "" {
-			wrong = append(wrong, fmt.Sprintf("%s told %d entries of %s, which had %d to %d between %v and %v", p.Node, n, id, least, most, p.Asked, p.Answered))
+			wrong.Add("%s told %d entries of %s, which had %d to %d between %v and %v", p.Node, n, id, least, most, p.Asked, p.Answered)
 		}
 	}
 	return wrong
 }
 
-func (b *book) entriesAt(n int) int {
-	if n == 0 {
-		return 0
-	}
-	return b.states[n-1].entries
-}
-
 // checkRefusals: a payment that was refused for want of money would have taken the payer below zero at some moment between
 // the asking and the answer. Items of a batch are not looked at: those before them may have taken the money.
-func checkRefusals(t *trial) (wrong []string) {
-	limits := map[string]*bounds{}
+func checkRefusals(t *trial) (wrong Complaints) {
 	for i := range t.refusals {
 		r := &t.refusals[i]
 		b := t.replay.books[r.asked.From]
@@ -239,20 +227,13 @@ func checkRefusals(t *trial) (wrong []string) {
 		if r.batch || r.problem.Code != "insufficient-funds" || b == nil || to != nil && to.account.Kind == "asset" || r.request.Path != TransfersPath {
 			continue // what is paid to an asset may be more than it has
 		}
-		if limits[r.asked.From] == nil {
-			limits[r.asked.From] = newBounds(t.replay.of(b))
-		}
-		l := limits[r.asked.From]
+		l := b.bounds()
 		poor := false
 		for n := l.least(r.request.Asked); n <= l.most(r.request.Answers[0].At); n++ {
-			s := state{}
-			if n > 0 {
-				s = b.states[n-1]
-			}
-			poor = poor || s.posted-s.held < r.asked.Amount.Amount
+			poor = poor || b.after(n).available() < r.asked.Amount.Amount
 		}
 		if !poor {
-			wrong = append(wrong, fmt.Sprintf("%s: refused for want of %d, which %s had all the time", r.request, r.asked.Amount.Amount, r.asked.From))
+			wrong.Add("%s: refused for want of %d, which %s had all the time", r.request, r.asked.Amount.Amount, r.asked.From)
 		}
 	}
 	return wrong
