@@ -166,11 +166,4 @@ func (j *journal) way(sent ...int) (events []int) {
 	return slices.Compact(events)
 }
 
-func typeOf(e *history.Event) string {
-	for m := range raw.Members(e.Body) {
-		if string(m.Name) == "type" {
-			return string(m.Value)
-		}
-	}
-	return "null"
-}
+func typeOf(e *history.Event) string { return cmp.Or(field(e, "type"), "null") }

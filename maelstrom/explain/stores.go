@@ -1,15 +1,15 @@
 package explain
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
+	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
 	"dongne/maelstrom/raw"
 )
 
-// stores are the services that keep values, with what they may show: package service has the rules.
+// stores are the services that keep values, with what they may show: package network has the rules.
 var stores = []string{"seq-kv", "lww-kv", "lin-kv"}
 
 // A register is one key of a store.
@@ -46,12 +46,6 @@ type glance struct {
 	kind   string
 }
 
-// An ask is a request to a store that was not answered yet.
-type ask struct {
-	event                      int
-	kind, key, value, from, to string
-}
-
 // allRegisters returns the same each time.
 func (j *journal) allRegisters() []*register {
 	if j.wrote == nil {
@@ -69,86 +63,50 @@ func (j *journal) allRegisters() []*register {
 func (j *journal) registers() []*register {
 	var all []*register
 	at := map[[2]string]*register{}
-	open := map[[3]string]ask{} // by store, node and number
+	open := map[[3]string]*history.Event{} // requests, by store, node and msg_id
 	for i := range j.events {
 		e := &j.events[i]
 		switch {
 		case e.Received && slices.Contains(stores, e.Dest):
-			a, id := readAsk(e)
-			a.event = j.sentIn(e)
-			open[[3]string{e.Dest, e.Src, id}] = a
+			open[[3]string{e.Dest, e.Src, field(e, "msg_id")}] = e
 		case !e.Received && slices.Contains(stores, e.Src):
-			kind, id, value := readAnswer(e)
-			a, asked := open[[3]string{e.Src, e.Dest, id}]
-			if !asked {
+			id := [3]string{e.Src, e.Dest, field(e, "in_reply_to")}
+			request := open[id]
+			if request == nil {
 				continue
 			}
-			delete(open, [3]string{e.Src, e.Dest, id})
-			r := at[[2]string{e.Src, a.key}]
+			delete(open, id)
+			key := field(request, "key")
+			r := at[[2]string{e.Src, key}]
 			if r == nil {
-				r = &register{store: e.Src, key: a.key, known: map[string][]glance{}}
-				at[[2]string{e.Src, a.key}], all = r, append(all, r)
+				r = &register{store: e.Src, key: key, known: map[string][]glance{}}
+				at[[2]string{e.Src, key}], all = r, append(all, r)
 			}
-			r.answered(i, e, a, kind, value)
+			r.answered(j.sentIn(request), request, i, e)
 		}
 	}
 	return all
 }
 
-func readAsk(e *history.Event) (a ask, id string) {
-	for m := range raw.Members(e.Body) {
-		switch string(m.Name) {
-		case "type":
-			a.kind, _ = raw.Text(m.Value)
-		case "msg_id":
-			id = string(m.Value)
-		case "key":
-			a.key = string(m.Value)
-		case "value":
-			a.value = string(m.Value)
-		case "from":
-			a.from = string(m.Value)
-		case "to":
-			a.to = string(m.Value)
-		}
-	}
-	return a, id
-}
-
-// readAnswer returns an answer's type, the request's number, and the value; an error's code is its type.
-func readAnswer(e *history.Event) (kind, id, value string) {
-	code := ""
-	for m := range raw.Members(e.Body) {
-		switch string(m.Name) {
-		case "type":
-			kind, _ = raw.Text(m.Value)
-		case "in_reply_to":
-			id = string(m.Value)
-		case "value":
-			value = string(m.Value)
-		case "code":
-			code = string(m.Value)
-		}
-	}
-	if kind == "error" {
-		kind = code
-	}
-	return kind, id, value
-}
+// field returns a member of a message's body as JSON, or "" if there is none.
+func field(e *history.Event, name string) string { return string(raw.Get(e.Body, name)) }
 
 const noSuchKey = "20"
 
-func (r *register) answered(i int, e *history.Event, a ask, kind, value string) {
+// answered records a store's reply e to a request. asked and i are the indexes of their events.
+func (r *register) answered(asked int, request *history.Event, i int, e *history.Event) {
 	known := r.known[e.Dest]
-	g := glance{value: value, at: e.Time, event: i, asked: a.event, newest: len(r.writes) - 1, kind: a.kind}
+	g := glance{value: field(e, "value"), at: e.Time, event: i, asked: asked, newest: len(r.writes) - 1}
+	g.kind, _ = raw.Text(raw.Get(request.Body, "type"))
+	kind, _ := raw.Text(raw.Get(e.Body, "type"))
 	switch {
-	case kind == "read_ok", kind == noSuchKey && a.kind == "read":
-	case kind == "cas_ok" && same(a.from, a.to): // it changed nothing, so it is answered like a read
-		g.value = a.to
+	case kind == "read_ok", kind == "error" && field(e, "code") == noSuchKey && g.kind == "read":
+	case kind == "cas_ok" && same(field(request, "from"), field(request, "to")):
+		g.value = field(request, "to") // it changed nothing, so it is answered like a read
 	case kind == "cas_ok", kind == "write_ok":
-		w := write{a.value, e.Dest, e.Time, a.event, i, len(known) - 1, kind == "cas_ok"}
+		w := write{field(request, "value"), e.Dest, e.Time, asked, i, len(known) - 1, kind == "cas_ok"}
 		if w.cas {
-			w.value = a.to
+			w.value = field(request, "to")
 		}
 		r.writes = append(r.writes, w)
 		g.value, g.newest = w.value, len(r.writes)-1
@@ -178,23 +136,7 @@ func (r *register) newest(at time.Duration) int {
 	return -1
 }
 
-// same says whether two JSON texts mean the same.
+// same reports whether two JSON texts mean the same. An empty text, a missing value, equals only itself.
 func same(a, b string) bool {
-	if a == b || a == "" || b == "" || isDigit(a[0]) && isDigit(b[0]) {
-		return a == b
-	}
-	return sorted(a) == sorted(b)
-}
-
-// sorted returns JSON with the members of objects in order; a store may return them in another than it was given.
-func sorted(text string) string {
-	var value any
-	if json.Unmarshal([]byte(text), &value) != nil {
-		return text
-	}
-	again, err := json.Marshal(value)
-	if err != nil {
-		panic("explain: " + err.Error()) // it was JSON
-	}
-	return string(again)
+	return a == b || a != "" && b != "" && edn.Canonical([]byte(a)) == edn.Canonical([]byte(b))
 }

@@ -18,12 +18,7 @@ func Serve(s Service, m Message) (Message, bool) {
 // inReplyTo returns a service's reply with the in_reply_to of its request, if that had a msg_id. That is the node's own, and comes back
 // whatever it is, as from upstream's services (src/maelstrom/service.clj).
 func inReplyTo(request, reply json.RawMessage) json.RawMessage {
-	var id json.RawMessage
-	for m := range raw.Members(request) {
-		if string(m.Name) == "msg_id" {
-			id = m.Value
-		}
-	}
+	id := raw.Get(request, "msg_id")
 	if id == nil || string(id) == "null" {
 		return reply
 	}

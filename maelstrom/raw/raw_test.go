@@ -63,6 +63,11 @@ func TestMembers(t *testing.T) {
 				t.Errorf("%s: member %s is not at %d", text, m.Name, m.At)
 			}
 		}
+		for name, value := range want {
+			if got := Get(text, name); string(got) != string(value) {
+				t.Errorf("Get(%s, %q) = %s, want %s", text, name, got, value)
+			}
+		}
 		if len(want)+len(got) > 0 {
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("Members(%s) mismatch (-want +got):\n%s", text, diff)

@@ -44,6 +44,17 @@ func Members(object []byte) iter.Seq[Member] {
 	}
 }
 
+// Get returns the value of an object's member: the last one if the name is repeated, as in
+// encoding/json, and nil if there is none.
+func Get(object []byte, name string) (value json.RawMessage) {
+	for m := range Members(object) {
+		if string(m.Name) == name {
+			value = m.Value
+		}
+	}
+	return value
+}
+
 // Elements returns the elements of an array, as parts of its text; of other values there are none.
 func Elements(array []byte) iter.Seq[json.RawMessage] {
 	return func(yield func(json.RawMessage) bool) {
