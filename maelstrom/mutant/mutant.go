@@ -51,7 +51,7 @@ type Mutant struct {
 	Twin node.Spec // right where this is wrong, and otherwise the same
 }
 
-// All returns all, those of a workload together.
+// All returns all mutants, grouped by workload.
 func All() []Mutant {
 	all := slices.Concat(echoMutants(), uniqueMutants(), broadcastMutants(), outlaws(), counterMutants(), gSetMutants(), bankMutants(), kafkaMutants(),
 		linKVMutants(), listAppendMutants(), rwRegisterMutants())
