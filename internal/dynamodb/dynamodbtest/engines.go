@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/dynamodb"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 )
 
@@ -16,12 +17,10 @@ func Start(t testing.TB) string {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	s, err := dynamodb.Start(ctx, dynamodb.Config{Dir: t.TempDir(), Tables: []string{Table}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
-			t.Error(err)
+			t.Fatal(err)
 		}
 	})
 	return "http://" + s.Addr()

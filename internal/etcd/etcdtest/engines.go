@@ -5,16 +5,14 @@ package etcdtest
 import (
 	"context"
 	"testing"
-	"time"
 
 	"dongne/internal/etcd"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
 )
 
-// startMax is how long a cluster may take to serve on a busy machine.
-const startMax = 60 * time.Second
-
 // Start starts a cluster of 1 or 3 servers that ends with the test: real ones, as tests are built with -tags system.
-func Start(t testing.TB, nodes int) Cluster {
+func Start(t testing.TB, nodes int) *etcd.Cluster {
 	t.Helper()
 	return StartWith(t, etcd.Config{Nodes: nodes})
 }
@@ -25,15 +23,13 @@ func StartWith(t testing.TB, config etcd.Config) *etcd.Cluster {
 	if config.Dir == "" {
 		config.Dir = t.TempDir()
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), startMax)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	cluster, err := etcd.Start(ctx, config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	t.Cleanup(func() {
 		if err := cluster.Close(); err != nil {
-			t.Error(err)
+			t.Fatal(err)
 		}
 	})
 	return cluster

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dongne/internal/etcd"
+	"dongne/internal/testcheck"
 )
 
 // Certificates are files in PEM: an authority, and what it signed for a server at 127.0.0.1 and for a client.
@@ -32,20 +33,20 @@ func NewCertificates(t testing.TB) Certificates {
 	dir := t.TempDir()
 	file := func(name, kind string, der []byte) string {
 		path := filepath.Join(dir, name)
-		check(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+		testcheck.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 		return path
 	}
 	serial := int64(0)
 	sign := func(template, by *x509.Certificate, with crypto.Signer) (*ecdsa.PrivateKey, []byte) {
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		check(t, err)
+		testcheck.NoError(t, err)
 		if with == nil {
 			with = key
 		}
 		serial++
 		template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(serial), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 		der, err := x509.CreateCertificate(rand.Reader, template, by, key.Public(), with)
-		check(t, err)
+		testcheck.NoError(t, err)
 		return key, der
 	}
 	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
@@ -57,7 +58,7 @@ func NewCertificates(t testing.TB) Certificates {
 			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
 		key, der := sign(template, ca, authority)
 		private, err := x509.MarshalECPrivateKey(key)
-		check(t, err)
+		testcheck.NoError(t, err)
 		return file(name+".pem", "CERTIFICATE", der), file(name+"-key.pem", "EC PRIVATE KEY", private)
 	}
 	c.ServerCert, c.ServerKey = pair("server", pkix.Name{CommonName: "server"})
@@ -69,9 +70,9 @@ func NewCertificates(t testing.TB) Certificates {
 func (c Certificates) Client(t testing.TB) *tls.Config {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(c.ClientCert, c.ClientKey)
-	check(t, err)
+	testcheck.NoError(t, err)
 	ca, err := os.ReadFile(c.CA)
-	check(t, err)
+	testcheck.NoError(t, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
 	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}
@@ -81,11 +82,4 @@ func (c Certificates) Client(t testing.TB) *tls.Config {
 func (c Certificates) Servers(t testing.TB) *etcd.TLS {
 	t.Helper()
 	return &etcd.TLS{Cert: c.ServerCert, Key: c.ServerKey, ClientCA: c.CA, Client: c.Client(t)}
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"dongne/internal/daemon"
 	"dongne/internal/etcd"
+	"dongne/internal/testcheck"
 )
 
 const rootPassword = "root's own"
@@ -71,8 +72,6 @@ func (r *Root) do(path string, request object) string {
 		header.Set("Authorization", r.token)
 	}
 	var response struct{ Token string }
-	if err := daemon.Post(r.t.Context(), r.client, r.url+path, header, request, &response); err != nil {
-		r.t.Fatal(err)
-	}
+	testcheck.NoError(r.t, daemon.Post(r.t.Context(), r.client, r.url+path, header, request, &response))
 	return response.Token
 }
