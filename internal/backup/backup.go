@@ -115,11 +115,6 @@ func Command(service string, vars []serve.Var, counter Counter) serve.Command {
 // Otherwise it returns. It is for services that call serve.Main.
 func Main(service string, vars []serve.Var) { one(service, vars, nil).Main() }
 
-// MainWithCounter is Main for a service that describes its data in its own terms.
-func MainWithCounter(service string, vars []serve.Var, counter Counter) {
-	one(service, vars, counter).Main()
-}
-
 // FindExecutable returns the path of a service's executable, and a function to call after its use.
 type FindExecutable func(ctx context.Context, service string) (path string, release func(), err error)
 
@@ -127,12 +122,6 @@ type FindExecutable func(ctx context.Context, service string) (path string, rele
 // runs the executables of the services to count their data.
 func GatewayCommand(vars []serve.Var, services []string, find FindExecutable) serve.Command {
 	return all(vars, services, find).Dispatch
-}
-
-// MainAll is Main for the gateway, whose DATA_DIR has a subdirectory for each service. It runs the
-// executables of the services to count their data.
-func MainAll(vars []serve.Var, services []string, find FindExecutable) {
-	all(vars, services, find).Main()
 }
 
 func one(service string, vars []serve.Var, counter Counter) *terminal.Set {
@@ -186,17 +175,24 @@ func (p place) withStore(where string) (place, error) {
 // commands are those of a program; open says where its data is.
 func commands(name string, open func() (place, error)) *terminal.Set {
 	with := func(f func(context.Context, place, *terminal.Command, []string) error) terminal.Func {
-		return func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
+		return command(func(ctx context.Context, c *terminal.Command, args []string) error {
 			p, err := open()
-			if err == nil {
-				err = f(ctx, p, c, args)
-			}
 			if err != nil {
-				return terminal.Failed, err
+				return err
 			}
-			return terminal.Good, nil
-		}
+			return f(ctx, p, c, args)
+		})
 	}
 	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name), Funcs: map[string]terminal.Func{
-		"backup": with(backup), "restore": with(restore), "backup-key": makeKey}}
+		"backup": with(backup), "restore": with(restore), "backup-key": command(makeKey)}}
+}
+
+// command turns a function that can only succeed or fail into a terminal.Func.
+func command(run func(context.Context, *terminal.Command, []string) error) terminal.Func {
+	return func(ctx context.Context, c *terminal.Command, args []string) (int, error) {
+		if err := run(ctx, c, args); err != nil {
+			return terminal.Failed, err
+		}
+		return terminal.Good, nil
+	}
 }

@@ -22,32 +22,32 @@ const (
 var keyText = base64.RawURLEncoding
 
 // makeKey makes a private key in a new file, and prints the public one.
-func makeKey(_ context.Context, c *terminal.Command, args []string) (int, error) {
+func makeKey(_ context.Context, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet("backup-key", flag.ContinueOnError), args)
 	if err != nil {
-		return terminal.Failed, err
+		return err
 	}
 	if len(args) != 1 {
-		return terminal.Failed, errors.New("backup-key wants one file")
+		return errors.New("backup-key wants one file")
 	}
 	key, err := kem().GenerateKey()
 	if err != nil {
-		return terminal.Failed, err
+		return err
 	}
 	secret, err := key.Bytes()
 	if err != nil {
-		return terminal.Failed, err
+		return err
 	}
 	file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return terminal.Failed, err
+		return err
 	}
 	_, err = fmt.Fprintln(file, privatePrefix+keyText.EncodeToString(secret))
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return terminal.Failed, err
+		return err
 	}
 	fmt.Fprintln(c.Stdout, publicPrefix+keyText.EncodeToString(key.PublicKey().Bytes()))
-	return terminal.Good, nil
+	return nil
 }
 
 // publicKey reads what makeKey printed.
@@ -75,11 +75,8 @@ func privateKey(file string) (hpke.PrivateKey, error) {
 	}
 	rest, ok := strings.CutPrefix(strings.TrimSpace(string(text)), privatePrefix)
 	raw, err := keyText.DecodeString(rest)
-	if !ok || err != nil {
-		return nil, fmt.Errorf("-key: %s holds no private key of backup-key", file)
-	}
-	key, err := kem().NewPrivateKey(raw)
-	if err != nil {
+	key, keyErr := kem().NewPrivateKey(raw)
+	if !ok || err != nil || keyErr != nil {
 		return nil, fmt.Errorf("-key: %s holds no private key of backup-key", file)
 	}
 	return key, nil

@@ -72,18 +72,18 @@ func (r *remoteCounter) Summary() (string, error) {
 
 // serveCounter returns countCommand.
 func serveCounter(counter Counter) terminal.Func {
-	return func(_ context.Context, c *terminal.Command, _ []string) (int, error) {
+	return command(func(_ context.Context, c *terminal.Command, _ []string) error {
 		guarded := guard(counter)
 		if err := readItems(c.Stdin, guarded); err != nil {
-			return terminal.Failed, err
+			return err
 		}
 		summary, err := guarded.Summary()
 		if err != nil {
-			return terminal.Failed, err
+			return err
 		}
 		_, err = fmt.Fprintln(c.Stdout, summary)
-		return terminal.Good, err
-	}
+		return err
+	})
 }
 
 func readItems(input io.Reader, counter Counter) error {

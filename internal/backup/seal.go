@@ -144,7 +144,7 @@ type opener struct {
 func newOpener(r io.Reader, private func() (hpke.PrivateKey, error)) (*opener, error) {
 	o := &opener{from: bufio.NewReaderSize(r, 2*chunkBytes), sum: sha256.New()}
 	header := make([]byte, fixedBytes, fixedBytes+sealedKeyBytes)
-	if _, err := o.read(header, "in its header"); err != nil {
+	if err := o.read(header, "in its header"); err != nil {
 		return nil, err
 	}
 	switch {
@@ -159,7 +159,7 @@ func newOpener(r io.Reader, private func() (hpke.PrivateKey, error)) (*opener, e
 	if header[9] == sealedKey {
 		key = header[fixedBytes : fixedBytes+sealedKeyBytes]
 	}
-	if _, err := o.read(key, "in its header"); err != nil {
+	if err := o.read(key, "in its header"); err != nil {
 		return nil, err
 	}
 	header = header[:fixedBytes+len(key)]
@@ -178,13 +178,13 @@ func newOpener(r io.Reader, private func() (hpke.PrivateKey, error)) (*opener, e
 }
 
 // read fills p, and says where an archive ends that is too short.
-func (o *opener) read(p []byte, where string) (int, error) {
+func (o *opener) read(p []byte, where string) error {
 	n, err := io.ReadFull(o.from, p)
 	o.sum.Write(p[:n])
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("%w: it ends %s, the rest is missing", errDamaged, where)
 	}
-	return n, err
+	return err
 }
 
 func (o *opener) Read(p []byte) (int, error) {
@@ -204,7 +204,7 @@ func (o *opener) Read(p []byte) (int, error) {
 // open reads the next chunk.
 func (o *opener) open() error {
 	c, head := &o.chunks, make([]byte, chunkHeadBytes)
-	if _, err := o.read(head, fmt.Sprintf("before chunk %d", c.next)); err != nil {
+	if err := o.read(head, fmt.Sprintf("before chunk %d", c.next)); err != nil {
 		return err
 	}
 	number, length := binary.LittleEndian.Uint64(head[8:]), binary.LittleEndian.Uint32(head[16:])
@@ -221,7 +221,7 @@ func (o *opener) open() error {
 		o.buffer = make([]byte, chunkBytes+c.aead.Overhead())
 	}
 	sealed := o.buffer[:size]
-	if _, err := o.read(sealed, fmt.Sprintf("in chunk %d", c.next)); err != nil {
+	if err := o.read(sealed, fmt.Sprintf("in chunk %d", c.next)); err != nil {
 		return err
 	}
 	var err error
