@@ -16,6 +16,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 	"dongne/pay/node"
 )
@@ -26,12 +27,7 @@ func TestContract(t *testing.T) {
 	servetest.Routes(t, openapi, service(nil).Routes)
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError
 
 // pay is the service in this process, on a real log. Its clients stay valid across a restart.
 type pay struct {

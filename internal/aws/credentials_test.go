@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dongne/internal/testcheck"
 )
 
 // issuer gives keys as STS and as an agent of containers do, each time others, to who shows the token of the day.
@@ -52,9 +54,7 @@ func TestRenewal(t *testing.T) {
 	} {
 		*i = issuer{token: "hush1", holds: time.Hour}
 		c, err := Environment(func(name string) string { return env[name] })
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		want := func(when, id string) {
 			t.Helper()
 			k, err := c.Keys(t.Context())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dongne/internal/aws"
+	"dongne/internal/testcheck"
 )
 
 // The examples that AWS publishes with their signatures:
@@ -30,9 +31,7 @@ func TestSignPublishedExamples(t *testing.T) {
 			"host;x-amz-content-sha256;x-amz-date", "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"},
 	} {
 		q, err := http.NewRequest(c.method, "https://examplebucket.s3.amazonaws.com/"+c.target, strings.NewReader(c.body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		for name, value := range c.header {
 			q.Header.Set(name, value)
 		}
@@ -50,9 +49,7 @@ func TestSignPublishedExamples(t *testing.T) {
 // The request post-vanilla of Amazon's own signing test suite: another service than S3 needs no header with the sum of the body.
 func TestSignOtherService(t *testing.T) {
 	q, err := http.NewRequest("POST", "https://example.amazonaws.com/", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	keys := aws.Keys{ID: "AKIDEXAMPLE", Secret: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"}
 	aws.Sign(q, keys, "us-east-1", "service", aws.Sum(nil), time.Date(2015, 8, 30, 12, 36, 0, 0, time.UTC))
 	want := "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/service/aws4_request,SignedHeaders=host;x-amz-date," +

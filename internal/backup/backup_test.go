@@ -14,8 +14,10 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -207,9 +209,7 @@ func TestFilesBesideEtcd(t *testing.T) {
 	services := []string{"pay", "photos"}
 	useEnvironment(t, newEtcd(t), fill(t, map[string]string{"pay/snapshot": "made", "photos/originals/1": "sent"}))
 	for _, service := range services {
-		if outcome, err := openLog(t, service, "journal").Create(t.Context(), 1, []byte(service)); outcome != sharedlog.Created {
-			t.Fatalf("%s: %v, %v", service, outcome, err)
-		}
+		enginetest.MustCreate(t, openLog(t, service, "journal"), 1, []byte(service))
 	}
 	stream := save(t, gateway(services...))
 	useEnvironment(t, newEtcd(t), t.TempDir())
@@ -226,12 +226,7 @@ func TestFilesBesideEtcd(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError
 
 // save runs the command backup, which must succeed. Its output is the archive.
 func save(t *testing.T, set *terminal.Set) said {

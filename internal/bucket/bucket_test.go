@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"dongne/internal/testcheck"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -214,9 +216,4 @@ func TestAddress(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError

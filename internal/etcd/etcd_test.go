@@ -14,6 +14,7 @@ import (
 
 	"dongne/internal/etcd"
 	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/testcheck"
 )
 
 const (
@@ -198,9 +199,4 @@ func TestFull(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -32,9 +33,7 @@ func TestBatchRoundTrip(t *testing.T) {
 		b := drawBatch(t)
 		data := b.Encode()
 		got, err := sharedlog.DecodeBatch(data)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		if diff := cmp.Diff(b, got); diff != "" {
 			t.Fatalf("DecodeBatch(Encode) mismatch (-want +got)\n%s", diff)
 		}
@@ -101,9 +100,7 @@ func everyBit(t *testing.T, want *sharedlog.Snapshot) {
 	t.Helper()
 	data := want.Encode()
 	got, err := sharedlog.DecodeSnapshot(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Fatalf("DecodeSnapshot mismatch (-want +got)\n%s", diff)
 	}

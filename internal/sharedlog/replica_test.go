@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
@@ -153,9 +154,7 @@ func TestStateMachine(t *testing.T) {
 			},
 		})
 		w.settle()
-		if err := w.check(); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, w.check())
 	})
 }
 
@@ -196,9 +195,7 @@ func TestRefusalAfterUnknownIsNotBelieved(t *testing.T) {
 	r.Next(3)
 	r.Created(sharedlog.Taken, nil)
 	r.Next(4)
-	if err := r.Got(first.Data); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, r.Got(first.Data))
 	wantAnswer(t, r.Answers(), sharedlog.Answer[int]{Tag: "a", Result: 1})
 }
 
@@ -276,9 +273,7 @@ func TestReadsWriteNothing(t *testing.T) {
 	}
 	r.AskFresh("late")
 	other := &sharedlog.Batch{Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1, Commands: []sharedlog.Command{{Data: []byte{14}}}}
-	if err := r.Got(other.Encode()); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, r.Got(other.Encode()))
 	r.Ask("known", 7)
 	if op := r.Next(1); op.Kind != sharedlog.OpGet || op.Slot != 2 {
 		t.Fatalf("op %v, want a get of slot 2", op)

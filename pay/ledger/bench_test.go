@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 )
 
 const benchAccounts = 1 << 16
@@ -128,16 +129,12 @@ func BenchmarkSnapshot(b *testing.B) {
 	})
 	b.Run("restore", func(b *testing.B) {
 		for b.Loop() {
-			if err := NewState(0, 1).Restore(snapshot); err != nil {
-				b.Fatal(err)
-			}
+			testcheck.NoError(b, NewState(0, 1).Restore(snapshot))
 		}
 	})
 	b.Run("check", func(b *testing.B) {
 		for b.Loop() {
-			if err := s.Check(); err != nil {
-				b.Fatal(err)
-			}
+			testcheck.NoError(b, s.Check())
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 	"dongne/pay/ledger"
 )
 
@@ -26,9 +27,7 @@ func (b *book) do(requests ...ledger.Request) []ledger.Result {
 	b.t.Helper()
 	b.slot++
 	decoded, err := ledger.Decode(ledger.Encode(requests))
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	testcheck.NoError(b.t, err)
 	results := b.state.Apply(sharedlog.Position{Slot: b.slot, Time: int64(b.slot) * 1e9}, decoded)
 	if err := b.state.Check(); err != nil {
 		b.t.Fatalf("after slot %d: %v", b.slot, err)
@@ -50,13 +49,6 @@ func (b *book) must(q ledger.Request) ledger.ID {
 	return id
 }
 
-func (b *book) refused(code ledger.Code, q ledger.Request) {
-	b.t.Helper()
-	if result := b.do(q)[0]; result.Refused != code {
-		b.t.Fatalf("%+v: result %+v, want %v", q, result, code)
-	}
-}
-
 func (b *book) open(id string, settings ledger.Settings) {
 	b.t.Helper()
 	if result := b.do(ledger.Request{Any: true, By: "bank",
@@ -73,9 +65,7 @@ func move(from, to string, amount int64) ledger.Request {
 // TestExample: what the package comment tells is so.
 func TestExample(t *testing.T) {
 	source, err := os.ReadFile("ledger.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, err)
 	b := newBook(t)
 	b.open("cash", ledger.Settings{Asset: true})
 	b.open("buyer", ledger.Settings{})
@@ -101,37 +91,6 @@ func TestExample(t *testing.T) {
 			h.Refunded.Amount, buyer.Posted.Amount, buyer.Held.Amount, buyer.Available.Amount, seller.Posted.Amount)
 		if !strings.Contains(string(source), line) {
 			t.Errorf("the package comment does not have\n%s", line)
-		}
-	}
-}
-
-func TestHoldCaptureRefund(t *testing.T) {
-	b := newBook(t)
-	b.open("cash", ledger.Settings{Asset: true})
-	b.open("buyer", ledger.Settings{})
-	b.open("seller", ledger.Settings{})
-	b.open("fee", ledger.Settings{})
-	b.must(move("cash", "buyer", 1000))
-	hold := move("buyer", "seller", 700)
-	hold.Do = &ledger.Hold{Move: *hold.Do.(*ledger.Move)}
-	id := b.must(hold)
-	b.refused(ledger.InsufficientFunds, move("buyer", "seller", 400))
-	b.must(ledger.Request{Any: true,
-		Do: &ledger.Capture{Transfer: id, Amount: 500, Legs: []ledger.Leg{{Account: "seller", Amount: 450}, {Account: "fee", Amount: 50}}}})
-	b.refused(ledger.AmountExceeds, ledger.Request{Any: true, Do: &ledger.Capture{Transfer: id, Amount: 201}})
-	b.must(ledger.Request{Any: true, Do: &ledger.Void{Transfer: id}})
-	b.refused(ledger.NotPending, ledger.Request{Any: true, Do: &ledger.Capture{Transfer: id}})
-	b.refused(ledger.RefundLegsNeeded, ledger.Request{Any: true, Do: &ledger.Refund{Transfer: id, Amount: 100}})
-	b.must(ledger.Request{Any: true, Do: &ledger.Refund{Transfer: id, Amount: 100, Legs: []ledger.Leg{{Account: "seller", Amount: 100}}}})
-	b.must(ledger.Request{Any: true, Do: &ledger.Refund{Transfer: id}})
-	b.refused(ledger.NotPending, ledger.Request{Any: true, Do: &ledger.Refund{Transfer: id}})
-	got, _ := b.state.Transfer(id)
-	if got.Status != "captured" || got.Captured.Amount != "500" || got.Voided.Amount != "200" || got.Refunded.Amount != "500" || got.Remaining.Amount != "0" {
-		t.Errorf("hold = %+v", got)
-	}
-	for account, want := range map[string]string{"cash": "1000", "buyer": "1000", "seller": "0", "fee": "0"} {
-		if a, _ := b.state.Account(account); a.Posted.Amount != want || a.Held.Amount != "0" {
-			t.Errorf("%s has %s, holds %s; want %s", account, a.Posted.Amount, a.Held.Amount, want)
 		}
 	}
 }

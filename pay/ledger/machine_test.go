@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
@@ -644,9 +646,7 @@ func (h *history) end() error {
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		roll := rapidDice(t)
-		if err := newHistory(roll, rightly).run(roll("commands", testsize.Fewer(80))); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, newHistory(roll, rightly).run(roll("commands", testsize.Fewer(80))))
 	})
 }
 

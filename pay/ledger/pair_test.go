@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -38,9 +40,7 @@ func (p *pair) do(shard int, q Request) Result {
 	p.at.Slot++
 	p.at.Time += 1e9
 	result := p.shards[shard].Apply(p.at, []Request{q})[0]
-	if err := p.shards[shard].Check(); err != nil {
-		p.t.Fatal(err)
-	}
+	testcheck.NoError(p.t, p.shards[shard].Check())
 	return result
 }
 
@@ -221,12 +221,8 @@ func TestCheckFinds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := NewState(whole.Shard())
-			if err := s.Restore(snapshot); err != nil {
-				t.Fatal(err)
-			}
-			if err := s.Check(); err != nil {
-				t.Fatal(err)
-			}
+			testcheck.NoError(t, s.Restore(snapshot))
+			testcheck.NoError(t, s.Check())
 			damage(s)
 			if err := s.Check(); err == nil {
 				t.Error("Check finds nothing")
@@ -307,9 +303,7 @@ func TestTogether(t *testing.T) {
 		for i := range moments {
 			for k := range moments {
 				home, other := NewState(0, 2), NewState(1, 2)
-				if err := errors.Join(home.Restore(moments[i][0]), other.Restore(moments[k][1])); err != nil {
-					t.Fatal(err)
-				}
+				testcheck.NoError(t, errors.Join(home.Restore(moments[i][0]), other.Restore(moments[k][1])))
 				want := k < 2 // the home, which changes at steps 1 and 3, does not know the transfer; the other shard changes at 2 and 4
 				if i == 1 || i == 2 {
 					want = k < 4

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
@@ -684,8 +686,6 @@ func (w *world) allowed(a *asking, made Transfer) error {
 func TestShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		roll := rapidDice(t)
-		if err := newWorld(roll, rightly, 2+roll("shards", 3)).run(roll("steps", testsize.Fewer(150))); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, newWorld(roll, rightly, 2+roll("shards", 3)).run(roll("steps", testsize.Fewer(150))))
 	})
 }

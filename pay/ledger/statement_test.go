@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -151,13 +153,9 @@ func TestStatementRolledBack(t *testing.T) {
 			}
 		}
 		s.Apply(at, chain[len(chain)-2:len(chain)-1])
-		if err := s.Check(); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, s.Check())
 		restored := NewState(0, 1)
-		if err := restored.Restore(s.Snapshot()); err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, restored.Restore(s.Snapshot()))
 		for after := uint32(0); after <= before; after += 31 {
 			went, _ := s.Statement("debt", after, 0, 0, 40)
 			read, _ := restored.Statement("debt", after, 0, 0, 40)

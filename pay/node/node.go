@@ -56,7 +56,6 @@ type Node struct {
 	store  *store.Store
 	shards []*shard
 	hooks  *outbox.Hooks
-	hooked store.Log
 	stop   context.CancelFunc
 	loops  sync.WaitGroup
 
@@ -189,7 +188,6 @@ func (n *Node) openHooks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.hooked = engine
 	types := ledger.EventTypes()
 	for i, t := range types {
 		types[i] = typePrefix + t
@@ -215,9 +213,5 @@ func (n *Node) Close() error {
 	if n.hooks != nil {
 		logs = append(logs, n.hooks)
 	}
-	err := live.CloseAll(logs...)
-	if n.hooked != nil {
-		err = errors.Join(err, n.hooked.Close())
-	}
-	return err
+	return live.CloseAll(logs...)
 }

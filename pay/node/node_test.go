@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
@@ -74,12 +75,7 @@ func keyed(q ledger.Request, key ...any) ledger.Request {
 	return q
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError
 
 func (c *client) do(q ledger.Request) node.Answer {
 	c.t.Helper()

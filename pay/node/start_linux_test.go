@@ -7,10 +7,9 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
+	"dongne/internal/testsize"
 	"dongne/pay/ledger"
 )
 
@@ -40,11 +39,11 @@ func BenchmarkStart(b *testing.B) {
 		if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil { // VmHWM begins anew, see proc(5)
 			b.Fatal(err)
 		}
-		before := processorTime(b)
+		before := testsize.CPUTime(b)
 		b.StartTimer()
 		c.start()
 		b.StopTimer()
-		b.ReportMetric((processorTime(b) - before).Seconds(), "cpu-s")
+		b.ReportMetric((testsize.CPUTime(b) - before).Seconds(), "cpu-s")
 		b.ReportMetric(peak(b), "peak-MiB")
 		runtime.GC()
 		var m runtime.MemStats
@@ -53,12 +52,6 @@ func BenchmarkStart(b *testing.B) {
 		c.stop()
 		b.StartTimer()
 	}
-}
-
-func processorTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // peak is the most memory that this process has held.

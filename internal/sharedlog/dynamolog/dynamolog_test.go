@@ -21,6 +21,7 @@ import (
 	"dongne/internal/sharedlog/dynamolog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -83,7 +84,7 @@ func TestConnectRefuses(t *testing.T) {
 // What is stored is what the package comment says. Of large slots that lost a race, and of what was trimmed, nothing is left.
 func TestItems(t *testing.T) {
 	f := newFake()
-	a, b := open(t, dynamolog.Config{Client: f.client()}, "p"), open(t, dynamolog.Config{Client: f.client()}, "p")
+	a, b := f.log(t), f.log(t)
 	large := func(writer string) []byte { return bytes.Repeat([]byte(writer), 500<<10) }
 	create(t, a, 1, []byte("one"), sharedlog.Created)
 	if _, err := b.Get(t.Context(), 1); err != nil {
@@ -140,7 +141,7 @@ func TestReplacedTable(t *testing.T) {
 	} {
 		for _, reads := range []bool{false, true} {
 			f := newFake()
-			writer, other := open(t, dynamolog.Config{Client: f.client()}, "p"), open(t, dynamolog.Config{Client: f.client()}, "p")
+			writer, other := f.log(t), f.log(t)
 			for slot := uint64(1); slot <= slots; slot++ {
 				create(t, writer, slot, data(slot, "a"), sharedlog.Created)
 			}
@@ -170,7 +171,7 @@ func TestReplacedTable(t *testing.T) {
 			for slot := c.others + 1; slot <= slots+3; slot++ {
 				create(t, other, slot, data(slot, "b"), sharedlog.Created)
 			}
-			reader := open(t, dynamolog.Config{Client: f.client()}, "p")
+			reader := f.log(t)
 			for slot := uint64(1); slot <= slots+3; slot++ {
 				if got, err := reader.Get(t.Context(), slot); !bytes.Equal(got, data(slot, "b")) {
 					t.Errorf("%s: slot %d is %q, %v", name, slot, got, err)
@@ -183,7 +184,7 @@ func TestReplacedTable(t *testing.T) {
 // A backup is not of one moment. What is newer than its tail is written anew; a slot that it lacks is named.
 func TestUnevenBackup(t *testing.T) {
 	f := newFake()
-	writer := open(t, dynamolog.Config{Client: f.client()}, "p")
+	writer := f.log(t)
 	var old dynamodbtest.Item
 	for slot := uint64(1); slot <= 6; slot++ {
 		create(t, writer, slot, fmt.Append(nil, "a ", slot), sharedlog.Created)
@@ -195,18 +196,18 @@ func TestUnevenBackup(t *testing.T) {
 	older := maps.Clone(newer)
 	older["tail"] = old
 	f.Replace("p", older)
-	log := open(t, dynamolog.Config{Client: f.client()}, "p")
+	log := f.log(t)
 	for slot := uint64(5); slot <= 7; slot++ {
 		create(t, log, slot, fmt.Append(nil, "b ", slot), sharedlog.Created)
 	}
 	for slot, want := range []string{4: "a 4", 5: "b 5", 6: "b 6", 7: "b 7"} {
-		if got, err := open(t, dynamolog.Config{Client: f.client()}, "p").Get(t.Context(), uint64(slot)); want != "" && string(got) != want {
+		if got, err := f.log(t).Get(t.Context(), uint64(slot)); want != "" && string(got) != want {
 			t.Errorf("slot %d is %q, %v; want %q", slot, got, err, want)
 		}
 	}
 	delete(newer, "slot/00000000000000000005")
 	f.Replace("p", newer)
-	_, err := open(t, dynamolog.Config{Client: f.client()}, "p").Get(t.Context(), 5)
+	_, err := f.log(t).Get(t.Context(), 5)
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "slot 5") {
 		t.Errorf("a slot that the backup lacks: %v", err)
 	}
@@ -215,7 +216,7 @@ func TestUnevenBackup(t *testing.T) {
 // Reading many slots in turn takes few requests; so does proposing when far behind; and a read that finds nothing new takes one.
 func TestReadsAhead(t *testing.T) {
 	f := newFake()
-	writer := open(t, dynamolog.Config{Client: f.client()}, "p")
+	writer := f.log(t)
 	const slots = 300
 	data := func(slot uint64) []byte { return bytes.Repeat([]byte{byte(slot)}, 10<<10) }
 	for slot := uint64(1); slot <= slots; slot++ {
@@ -223,7 +224,7 @@ func TestReadsAhead(t *testing.T) {
 	}
 	const most = 2 * (slots*10/1024 + 2) // a look at the tail before each MB
 	before := f.count()
-	reader, late := open(t, dynamolog.Config{Client: f.client()}, "p"), open(t, dynamolog.Config{Client: f.client()}, "p")
+	reader, late := f.log(t), f.log(t)
 	for slot := uint64(1); slot <= slots; slot++ {
 		if got, err := reader.Get(t.Context(), slot); !bytes.Equal(got, data(slot)) {
 			t.Fatalf("slot %d: %d bytes, %v", slot, len(got), err)
@@ -291,7 +292,7 @@ func TestOutcomes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFake()
-				log := open(t, dynamolog.Config{Client: f.client()}, "p")
+				log := f.log(t)
 				create(t, log, 1, []byte("first"), created)
 				f.behave(sequence(c.operation, c.crimes...))
 				data := bytes.Repeat([]byte("data"), 100<<10) // two parts
@@ -305,7 +306,7 @@ func TestOutcomes(t *testing.T) {
 				}
 				f.behave(nil)
 				f.release(1000)
-				found, err := open(t, dynamolog.Config{Client: f.client()}, "p").Get(t.Context(), 2)
+				found, err := f.log(t).Get(t.Context(), 2)
 				if c.holds != bytes.Equal(found, data) || !c.holds && !errors.Is(err, sharedlog.ErrAbsent) {
 					t.Errorf("at last the slot has %d bytes, %v", len(found), err)
 				}
@@ -361,9 +362,4 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError

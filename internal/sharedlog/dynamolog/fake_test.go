@@ -9,8 +9,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"testing"
 
 	"dongne/internal/dynamodb/dynamodbtest"
+	"dongne/internal/sharedlog/dynamolog"
 )
 
 // fake is a network with a DynamoDB in memory. hostile, if set, decides how each request is mistreated.
@@ -147,4 +149,9 @@ func (f *fake) doFirst(operation string, body []byte) (int, string) {
 		return status, answer
 	}
 	return http.StatusOK, string(rest)
+}
+
+// log opens the log "p" in the fake, as another process would.
+func (f *fake) log(t *testing.T) *dynamolog.Log {
+	return open(t, dynamolog.Config{Client: f.client()}, "p")
 }

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/sharedlog/dynamolog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/testsize"
@@ -36,7 +35,7 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 	f := newFake()
 	var logs []*live.Log[string, int]
 	for range 3 {
-		engine := mutant(open(t, dynamolog.Config{Client: f.client()}, "p"))
+		engine := mutant(f.log(t))
 		log, err := live.Open(t.Context(), engine, &enginetest.Journal{}, live.Options{BatchRequestsMax: 4})
 		if err != nil {
 			return err
@@ -85,7 +84,7 @@ func hostile(t *testing.T, seed uint64, mutant func(live.Engine) live.Engine) er
 			return fmt.Errorf("log %d: %w", i, err)
 		}
 	}
-	items, tail, err := enginetest.Replay(t.Context(), open(t, dynamolog.Config{Client: f.client()}, "p"))
+	items, tail, err := enginetest.Replay(t.Context(), f.log(t))
 	if err != nil {
 		return err
 	}

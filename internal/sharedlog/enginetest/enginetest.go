@@ -18,6 +18,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/internal/testwait"
 
@@ -298,7 +299,7 @@ func testTrimmed(t *testing.T, p *place) {
 	}
 	wantGet(t, b, 2, []byte("2"))
 	if s, ok := a.(live.SnapshotStore); ok {
-		must(t, s.SaveSnapshot(t.Context(), floor-1, snapshot(floor-1, []byte("state"))))
+		testcheck.NoError(t, s.SaveSnapshot(t.Context(), floor-1, snapshot(floor-1, []byte("state"))))
 	}
 	for _, f := range []uint64{floor, floor, 2, 0} { // it never moves down
 		trim(t, trimmer, f)
@@ -364,24 +365,24 @@ func testBehind(t *testing.T, p *place) {
 	}
 	write()
 	slot, err := ahead.Snapshot(t.Context())
-	must(t, err)
+	testcheck.NoError(t, err)
 	write()
 	trim(t, trimmer, slot)
 	err = behind.Fresh(t.Context())
 	for tries := 1; err != nil && tries < triesMax; tries++ { // where it takes a slot, that may have been trimmed
 		err = behind.Fresh(t.Context())
 	}
-	must(t, err)
+	testcheck.NoError(t, err)
 	if read != nil && !slices.Equal(read.Items(), want) {
 		t.Errorf("who was behind has %q, want %q", read.Items(), want)
 	}
-	must(t, errors.Join(ahead.Close(), behind.Close()))
+	testcheck.NoError(t, errors.Join(ahead.Close(), behind.Close()))
 	wantNone(t, first, 1, sharedlog.ErrTrimmed)
 	last, read := openJournal(t, p.reopened(t))
 	if !slices.Equal(read.Items(), want) {
 		t.Errorf("opened anew it has %q, want %q", read.Items(), want)
 	}
-	must(t, last.Close())
+	testcheck.NoError(t, last.Close())
 }
 
 // The newest snapshot is the one that is loaded, also when opened anew.
@@ -400,7 +401,7 @@ func testSnapshots(t *testing.T, p *place) {
 	}
 	for i, size := range []int{3 << 20, 10} {
 		data := snapshot(uint64(i+1), bytes.Repeat([]byte{byte(i)}, size))
-		must(t, store.SaveSnapshot(t.Context(), uint64(i+1), data))
+		testcheck.NoError(t, store.SaveSnapshot(t.Context(), uint64(i+1), data))
 		for range 2 {
 			if got, err := store.LoadSnapshot(t.Context()); err != nil || !bytes.Equal(got, data) {
 				t.Errorf("LoadSnapshot is %d bytes, %v; want what was saved, %d bytes", len(got), err, len(data))
@@ -435,14 +436,14 @@ func testReads(t *testing.T, p *place) {
 		}
 		for k := range reads {
 			at := (i + k) % len(logs)
-			must(t, logs[at].Fresh(t.Context()))
+			testcheck.NoError(t, logs[at].Fresh(t.Context()))
 			if got := len(journals[at].Items()); got != i+1 {
 				t.Errorf("after %d writes log %d has %d items", i+1, at, got)
 			}
 		}
 	}
 	for _, log := range logs {
-		must(t, log.Close())
+		testcheck.NoError(t, log.Close())
 	}
 	if _, tail, err := Replay(t.Context(), first); tail != writes || err != nil {
 		t.Errorf("after %d writes and many reads there are %d slots, %v", writes, tail, err)
@@ -464,7 +465,7 @@ func testLogs(t *testing.T, p *place) {
 		}
 		j := &Journal{}
 		log, err := live.Open(ctx, e, j, live.Options{BatchRequestsMax: 5})
-		must(t, err)
+		testcheck.NoError(t, err)
 		engines, logs, journals = append(engines, e), append(logs, log), append(journals, j)
 	}
 	var h History
@@ -480,7 +481,7 @@ func testLogs(t *testing.T, p *place) {
 	}
 	wg.Wait()
 	for i, log := range logs {
-		must(t, log.Fresh(ctx))
+		testcheck.NoError(t, log.Fresh(ctx))
 		if got, want := len(journals[i].Items()), callers*callsEach; got != want {
 			t.Errorf("log %d has %d items after a fresh read, want %d", i, got, want)
 		}
@@ -489,19 +490,19 @@ func testLogs(t *testing.T, p *place) {
 		if _, err := logs[0].Snapshot(ctx); err != nil {
 			t.Fatal(err)
 		}
-		must(t, h.Propose(ctx, logs[0], "after the snapshot"))
+		testcheck.NoError(t, h.Propose(ctx, logs[0], "after the snapshot"))
 	}
 	for _, log := range logs {
-		must(t, log.Close())
+		testcheck.NoError(t, log.Close())
 	}
 	e := p.reopened(t)
 	items, _, err := Replay(ctx, e)
-	must(t, err)
+	testcheck.NoError(t, err)
 	if err := Check(h.Calls(), items); err != nil {
 		t.Error(err)
 	}
 	log, j := openJournal(t, e)
-	must(t, log.Close())
+	testcheck.NoError(t, log.Close())
 	for i, j := range append(journals, j) {
 		if got := j.Items(); !slices.Equal(got, items[:len(got)]) {
 			t.Errorf("log %d differs from the slots (-slots +log)\n%s", i, cmp.Diff(items, got))
@@ -516,13 +517,14 @@ func openJournal(t *testing.T, e live.Engine) (*live.Log[string, int], *Journal)
 	t.Helper()
 	j := &Journal{}
 	log, err := live.Open(t.Context(), e, j, live.Options{})
-	must(t, err)
+	testcheck.NoError(t, err)
 	return log, j
 }
 
-func must(t testing.TB, err error) {
+// MustCreate creates a slot in one attempt, and stops the test unless it is Created.
+func MustCreate(t testing.TB, e live.Engine, slot uint64, data []byte) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+	if outcome, err := e.Create(t.Context(), slot, data); outcome != sharedlog.Created {
+		t.Fatalf("Create(%d) is %v, %v; want created", slot, outcome, err)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
@@ -41,18 +42,11 @@ func openWithin(t testing.TB, endpoints []string, prefix string, timeout time.Du
 func fill(t *testing.T, log *etcdlog.Log, n uint64, text string) {
 	t.Helper()
 	for slot := uint64(1); slot <= n; slot++ {
-		if o, err := log.Create(t.Context(), slot, fmt.Append(nil, text, slot)); o != sharedlog.Created {
-			t.Fatalf("slot %d: %v, %v", slot, o, err)
-		}
+		enginetest.MustCreate(t, log, slot, fmt.Append(nil, text, slot))
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError
 
 func suite(t *testing.T, endpoints []string) {
 	places := 0
@@ -307,9 +301,7 @@ func TestRefusedConnections(t *testing.T) {
 	}
 	f := newFake()
 	log := open(t, append(nobody, f.serve(t)), "p")
-	if o, err := log.Create(t.Context(), 1, []byte("x")); o != sharedlog.Created {
-		t.Errorf("the third listens: %v, %v; want created", o, err)
-	}
+	enginetest.MustCreate(t, log, 1, []byte("x"))
 	// One was sent something and kept silent: what the others refuse proves nothing.
 	f.behave(one(refuses))
 	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown || err == nil {
@@ -322,9 +314,7 @@ func TestRefusedConnections(t *testing.T) {
 		t.Errorf("one was sent something, the other is full: %v, %v; want unknown", o, err)
 	}
 	f.behave(one(refuses))
-	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Created {
-		t.Errorf("the other endpoint answers: %v, %v; want created", o, err)
-	}
+	enginetest.MustCreate(t, log, 2, []byte("x"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if o, err := log.Create(ctx, 3, []byte("x")); o != sharedlog.NotApplied || !errors.Is(err, context.Canceled) {
@@ -390,9 +380,7 @@ func TestLargeSlotFromAfar(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{"a:1"}, Client: &http.Client{Transport: slowly{newFake()}}}), "p")
 		large := bytes.Repeat([]byte("x"), 5<<18)
-		if o, err := log.Create(t.Context(), 1, large); o != sharedlog.Created {
-			t.Fatal(o, err)
-		}
+		enginetest.MustCreate(t, log, 1, large)
 		if got, err := log.Get(t.Context(), 1); !bytes.Equal(got, large) {
 			t.Errorf("%d bytes, %v; want %d", len(got), err, len(large))
 		}

@@ -351,7 +351,5 @@ func TestTooLarge(t *testing.T) {
 			t.Errorf("%d bytes: %v, %v; want not_applied, %v", size, o, err, sharedlog.ErrTooLarge)
 		}
 	}
-	if o, err := log.Create(t.Context(), 1, make([]byte, live.LargeBatchBytes)); o != sharedlog.Created {
-		t.Errorf("%d bytes: %v, %v; want created", live.LargeBatchBytes, o, err)
-	}
+	enginetest.MustCreate(t, log, 1, make([]byte, live.LargeBatchBytes))
 }

@@ -7,7 +7,7 @@ import (
 
 	"dongne/internal/etcd"
 	"dongne/internal/etcd/etcdtest"
-	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
 )
 
@@ -16,14 +16,10 @@ func TestUsersOnEtcd(t *testing.T) {
 	cluster := etcdtest.StartWith(t, etcd.Config{TLS: files.Servers(t)})
 	config := etcdlog.Config{Endpoints: cluster.Endpoints(), TLS: files.Client(t), User: "pay", Password: userPassword}
 	log := logOf(t, connect(t, config), "pay/log")
-	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created {
-		t.Errorf("before there are users: %v %v", o, err)
-	}
+	enginetest.MustCreate(t, log, 1, []byte("1"))
 	root := etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{Name: "pay", Password: userPassword, Prefix: "pay/"})
 	for slot := uint64(2); slot < 5; slot++ {
-		if o, err := log.Create(t.Context(), slot, []byte{byte(slot)}); o != sharedlog.Created {
-			t.Errorf("slot %d: %v %v", slot, o, err)
-		}
+		enginetest.MustCreate(t, log, slot, []byte{byte(slot)})
 		root.SetPassword("pay", userPassword)
 	}
 	if err := log.Trim(t.Context(), 4); err != nil {

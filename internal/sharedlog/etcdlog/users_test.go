@@ -15,6 +15,7 @@ import (
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/etcdlog"
 )
 
@@ -103,9 +104,7 @@ func TestTokens(t *testing.T) {
 	} {
 		f.set(change)
 		for k, log := range logs {
-			if o, err := log.Create(t.Context(), uint64(i+1), []byte{byte(i)}); o != sharedlog.Created {
-				t.Errorf("change %d, log %d: %v %v", i, k, o, err)
-			}
+			enginetest.MustCreate(t, log, uint64(i+1), []byte{byte(i)})
 			if _, err := log.Get(t.Context(), uint64(i+2)); !errors.Is(err, sharedlog.ErrAbsent) {
 				t.Errorf("change %d, log %d: %v", i, k, err)
 			}
@@ -195,9 +194,7 @@ func TestCertificates(t *testing.T) {
 func testCertificates(t *testing.T, files etcdtest.Certificates, endpoints []string, config etcdlog.Config) {
 	config.Endpoints = endpoints
 	config.TLS = files.Client(t)
-	if o, err := logOf(t, connect(t, config), "pay/tls").Create(t.Context(), 1, []byte("1")); o != sharedlog.Created {
-		t.Errorf("with both certificates: %v %v", o, err)
-	}
+	enginetest.MustCreate(t, logOf(t, connect(t, config), "pay/tls"), 1, []byte("1"))
 	config.TLS = files.Client(t)
 	config.TLS.RootCAs = nil
 	wantRefused(t, logOf(t, connect(t, config), "pay/none"), "certificate signed by unknown authority")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -225,9 +226,4 @@ func TestFailedSync(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError

@@ -2,24 +2,23 @@ package filelog
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 )
 
 // written returns a memory with a log of these payloads, closed, and its only segment.
 func written(t *testing.T, payloads ...string) (*memory, *inode) {
 	t.Helper()
 	m := newMemory(1)
-	log, _, err := Open("memory", Options{files: m, grow: 1024})
-	must(t, err)
+	log := openIn(t, m, 0)
 	for i, p := range payloads {
-		if outcome, err := log.Create(t.Context(), uint64(i)+1, []byte(p)); outcome != sharedlog.Created {
-			t.Fatalf("Create(%d) = %v, %v", i+1, outcome, err)
-		}
+		enginetest.MustCreate(t, log, uint64(i)+1, []byte(p))
 	}
 	log.Close()
 	return m, m.now[fileName(1, segmentSuffix)]
@@ -47,11 +46,8 @@ func reopen(t *testing.T, m *memory) ([]string, Report, error) {
 // goesOn appends a slot to the log in m and finds it again.
 func goesOn(t *testing.T, m *memory, before []string) {
 	t.Helper()
-	log, _, err := Open("memory", Options{files: m, grow: 1024})
-	must(t, err)
-	if outcome, err := log.Create(t.Context(), uint64(len(before))+1, []byte("next")); outcome != sharedlog.Created {
-		t.Fatalf("Create after recovery = %v, %v", outcome, err)
-	}
+	log := openIn(t, m, 0)
+	enginetest.MustCreate(t, log, uint64(len(before))+1, []byte("next"))
 	log.Close()
 	after, report, err := reopen(t, m)
 	if err != nil || len(after) != len(before)+1 || after[len(before)] != "next" || report.Cut.Bytes != 0 {
@@ -199,11 +195,8 @@ func TestStaleRecords(t *testing.T) {
 func TestPayloadQuotesTheLog(t *testing.T) {
 	m, f := written(t, "one", "two")
 	quote := string(f.now[segmentHeaderBytes:][:2*recordBytes(3)])
-	log, _, err := Open("memory", Options{files: m, grow: 1024})
-	must(t, err)
-	if outcome, err := log.Create(t.Context(), 3, []byte(quote+"end")); outcome != sharedlog.Created {
-		t.Fatal(outcome, err)
-	}
+	log := openIn(t, m, 0)
+	enginetest.MustCreate(t, log, 3, []byte(quote+"end"))
 	log.Close()
 	f.now[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(quote))] = 0
 	got, report, err := reopen(t, m)
@@ -215,12 +208,9 @@ func TestPayloadQuotesTheLog(t *testing.T) {
 // many writes slots until there are several segments.
 func many(t *testing.T, m *memory, slots uint64) *Log {
 	t.Helper()
-	log, _, err := Open("memory", Options{files: m, grow: 1024, SegmentBytes: 1024})
-	must(t, err)
+	log := openIn(t, m, 1024)
 	for slot := log.Tail() + 1; slot <= slots; slot++ {
-		if outcome, err := log.Create(t.Context(), slot, bytes.Repeat([]byte{byte(slot)}, 200)); outcome != sharedlog.Created {
-			t.Fatal(outcome, err)
-		}
+		enginetest.MustCreate(t, log, slot, bytes.Repeat([]byte{byte(slot)}, 200))
 	}
 	if len(log.segments) < 3 {
 		t.Fatalf("%d segments", len(log.segments))
@@ -245,7 +235,7 @@ func TestSegmentsThatDoNotFit(t *testing.T) {
 		"version": func(m *memory) {
 			h := m.now[second].now
 			h[8] = 2
-			copy(h[12:], []byte{byte(headerSum(h[:64])), byte(headerSum(h[:64]) >> 8), byte(headerSum(h[:64]) >> 16), byte(headerSum(h[:64]) >> 24)})
+			binary.LittleEndian.PutUint32(h[12:], headerSum(h[:64]))
 		},
 	} {
 		m := newMemory(1)
@@ -266,7 +256,7 @@ func TestSegmentsThatDoNotFit(t *testing.T) {
 func TestSnapshotAheadOfLog(t *testing.T) {
 	m := newMemory(1)
 	log := many(t, m, 12)
-	data := (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 12}}).Encode()
+	data := snapshotAt(12)
 	if err := log.SaveSnapshot(t.Context(), 13, data); err == nil {
 		t.Error("SaveSnapshot beyond the tail succeeded")
 	}
@@ -300,7 +290,7 @@ func TestTrim(t *testing.T) {
 	if err := log.Trim(3); err == nil {
 		t.Fatal("Trim without a snapshot succeeded")
 	}
-	must(t, log.SaveSnapshot(t.Context(), 10, (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 10}}).Encode()))
+	must(t, log.SaveSnapshot(t.Context(), 10, snapshotAt(10)))
 	if err := log.Trim(12); err == nil {
 		t.Fatal("Trim beyond the snapshot succeeded")
 	}
@@ -324,10 +314,7 @@ func TestTrim(t *testing.T) {
 		log.Close()
 		m.restart(true)
 		m.now[fileName(1, segmentSuffix)], m.now[fileName(3, snapshotSuffix)] = first, first // removed, but not for certain
-		var err error
-		if log, _, err = Open("memory", Options{files: m, grow: 1024, SegmentBytes: 1024}); err != nil {
-			t.Fatal(err)
-		}
+		log = openIn(t, m, 1024)
 	}
 	if _, ok := m.now[fileName(1, segmentSuffix)]; ok {
 		t.Error("a segment below the floor was left")
@@ -357,7 +344,7 @@ func bytesOf(t *testing.T, log *Log, from, to uint64) (sum int64) {
 func TestFloorEveryBit(t *testing.T) {
 	m := newMemory(1)
 	log := many(t, m, 12)
-	must(t, log.SaveSnapshot(t.Context(), 10, (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: 10}}).Encode()))
+	must(t, log.SaveSnapshot(t.Context(), 10, snapshotAt(10)))
 	must(t, log.Trim(10))
 	log.Close()
 	floor := m.now[floorName].now
@@ -378,19 +365,14 @@ func TestFloorEveryBit(t *testing.T) {
 func TestFullWhenSyncing(t *testing.T) {
 	for _, segmentBytes := range []int64{1 << 20, 1024} { // extend; begin a segment
 		m := newMemory(1)
-		log, _, err := Open("memory", Options{files: m, grow: 1024, SegmentBytes: segmentBytes})
-		must(t, err)
-		if outcome, err := log.Create(t.Context(), 1, make([]byte, 500)); outcome != sharedlog.Created {
-			t.Fatal(outcome, err)
-		}
+		log := openIn(t, m, segmentBytes)
+		enginetest.MustCreate(t, log, 1, make([]byte, 500))
 		m.fullSync = true
 		if outcome, err := log.Create(t.Context(), 2, make([]byte, 600)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
 			t.Fatalf("Create on a full disk = %v, %v", outcome, err)
 		}
 		m.fullSync = false
-		if outcome, err := log.Create(t.Context(), 2, make([]byte, 600)); outcome != sharedlog.Created {
-			t.Fatalf("Create with space again = %v, %v", outcome, err)
-		}
+		enginetest.MustCreate(t, log, 2, make([]byte, 600))
 		m.syncFails = true
 		if outcome, err := log.Create(t.Context(), 3, make([]byte, 3000)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrStopped) {
 			t.Fatalf("Create with an extension that fails = %v, %v", outcome, err)
@@ -403,4 +385,16 @@ func TestFullWhenSyncing(t *testing.T) {
 			t.Fatalf("recovered %d slots, %v; want 2", len(got), err)
 		}
 	}
+}
+
+// openIn opens the log in m. A segment size of 0 is the default.
+func openIn(t *testing.T, m *memory, segmentBytes int64) *Log {
+	t.Helper()
+	log, _, err := Open("memory", Options{files: m, grow: 1024, SegmentBytes: segmentBytes})
+	must(t, err)
+	return log
+}
+
+func snapshotAt(slot uint64) []byte {
+	return (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot}}).Encode()
 }

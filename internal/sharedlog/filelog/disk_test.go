@@ -12,7 +12,9 @@ import (
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -33,9 +35,7 @@ func TestOnDisk(t *testing.T) {
 		}
 		for range slots {
 			slot := log.Tail() + 1
-			if outcome, err := log.Create(t.Context(), slot, record(slot)); outcome != sharedlog.Created {
-				t.Fatal(outcome, err)
-			}
+			enginetest.MustCreate(t, log, slot, record(slot))
 		}
 		if outcome, err := log.Create(t.Context(), log.Tail()+2, []byte("gap")); outcome != sharedlog.NotApplied || err == nil {
 			t.Fatalf("Create beyond the next slot = %v, %v", outcome, err)
@@ -111,9 +111,4 @@ func TestReadAtWhileWriting(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError

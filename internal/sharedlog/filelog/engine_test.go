@@ -18,8 +18,7 @@ func TestEngine(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) func(*testing.T) live.Engine {
 		dir := t.TempDir()
 		return func(t *testing.T) live.Engine {
-			log, _, err := filelog.Open(dir, filelog.Options{})
-			must(t, err)
+			log, _ := open(t, dir, filelog.Options{})
 			return trimmer{log}
 		}
 	})

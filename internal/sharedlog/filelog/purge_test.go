@@ -6,20 +6,17 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
 )
 
 // What was trimmed leaves the disk with Purge, though no new segment was due; what is kept beside it with the next Trim.
 func TestPurge(t *testing.T) {
 	dir := t.TempDir()
-	log, _, err := filelog.Open(dir, filelog.Options{})
-	must(t, err)
+	log, _ := open(t, dir, filelog.Options{})
 	create := func(text string) {
 		t.Helper()
-		if o, err := log.Create(t.Context(), log.Tail()+1, []byte(text)); o != sharedlog.Created {
-			t.Fatal(o, err)
-		}
+		enginetest.MustCreate(t, log, log.Tail()+1, []byte(text))
 	}
 	trim := func(slot uint64) {
 		t.Helper()
@@ -38,22 +35,18 @@ func TestPurge(t *testing.T) {
 			t.Errorf("%s: on the disk: %v, want %v", when, found, there)
 		}
 	}
-	purge := func() {
-		t.Helper()
-		must(t, log.Purge())
-	}
 	create("kim was here")
 	create("and went")
 	trim(2)
 	want("trimmed", true)
-	purge()
+	must(t, log.Purge())
 	want("purged beside a slot that is kept", true)
 	create("a third")
 	trim(3)
 	want("that one trimmed, too", false)
 	create("kim is back")
 	trim(5)
-	purge()
+	must(t, log.Purge())
 	want("purged as a whole", false)
 	must(t, log.Close())
 	log, report, err := filelog.Open(dir, filelog.Options{})

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
 )
 
@@ -26,12 +26,9 @@ func TestSalvage(t *testing.T) {
 		"the end of a file": {func(f []string) error { return os.Truncate(f[1], 200) }, "1 2 3 5 6 [00000000000000000003.log from byte 144 on, slots 4 to 4]"},
 	} {
 		dir := t.TempDir()
-		log, _, err := filelog.Open(dir, filelog.Options{SegmentBytes: 64 + 2*80})
-		must(t, err)
+		log, _ := open(t, dir, filelog.Options{SegmentBytes: 64 + 2*80})
 		for slot := range uint64(6) {
-			if o, err := log.Create(t.Context(), slot+1, []byte(strings.Repeat(fmt.Sprint(slot+1), 64))); o != sharedlog.Created {
-				t.Fatal(o, err)
-			}
+			enginetest.MustCreate(t, log, slot+1, []byte(strings.Repeat(fmt.Sprint(slot+1), 64)))
 		}
 		log.Close()
 		files, _ := filepath.Glob(filepath.Join(dir, "*.log"))

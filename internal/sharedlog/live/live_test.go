@@ -16,6 +16,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -649,12 +650,7 @@ func TestOverFilelog(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError
 
 // propose appends items one by one.
 func propose[Q any](t *testing.T, log *live.Log[Q, int], items ...Q) {

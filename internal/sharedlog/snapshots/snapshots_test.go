@@ -16,6 +16,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/snapshots"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 )
 
@@ -92,9 +93,7 @@ func at(slot uint64, state []byte) []byte {
 
 func save(t *testing.T, s *snapshots.Set, data []byte) {
 	t.Helper()
-	if err := s.Save(t.Context(), bytes.NewReader(data), int64(len(data))); err != nil {
-		t.Fatal(err)
-	}
+	testcheck.NoError(t, s.Save(t.Context(), bytes.NewReader(data), int64(len(data))))
 }
 
 // What the first version has stored later ones read.
@@ -106,9 +105,7 @@ func TestFormat(t *testing.T) {
 			"437ef3fbb2b949c3a948f592ad3572cb2884edb992bda1223f86db894fe783f2ae7709dd1d81c6cc6c05c5fa5537edcb46b47756558b957a011d9e1951e8a2df5cd020743b2ddc76c04e781a113863bc",
 	} {
 		data, err := hex.DecodeString(data)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testcheck.NoError(t, err)
 		o.all[name] = data
 	}
 	want := at(3, bytes.Repeat([]byte("state "), 10))

@@ -11,6 +11,7 @@ import (
 	"dongne/internal/dynamodb/dynamodbtest"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
 )
 
@@ -35,9 +36,7 @@ func TestTable(t *testing.T) {
 		must(t, s.Await(t.Context(), slog.New(slog.NewTextHandler(said, nil))))
 		log, report := openLog(t, s, "log")
 		memory.Replace("", nil) // the markers
-		if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created {
-			t.Errorf("%v %v", o, err)
-		}
+		enginetest.MustCreate(t, log, 1, []byte("1"))
 		want := strings.Trim(prefix, "/")
 		if want == "" {
 			want = "pay"

@@ -21,6 +21,7 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcheck"
 )
 
 func TestOpen(t *testing.T) {
@@ -247,12 +248,7 @@ func TestHasPrefix(t *testing.T) {
 	}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testcheck.NoError
 
 func read(t *testing.T, path string) []byte {
 	t.Helper()

@@ -14,6 +14,7 @@ import (
 	"dongne/internal/etcd"
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
 )
 
 // Etcd with users and TLS, as its variables say: everything works, certificates may be renewed meanwhile, and who is refused ends at once.
@@ -32,9 +33,7 @@ func TestUsers(t *testing.T) {
 		t.Errorf("a setting is %q, %v", v, err)
 	}
 	log, report := openLog(t, s, "log")
-	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created {
-		t.Errorf("%v %v", o, err)
-	}
+	enginetest.MustCreate(t, log, 1, []byte("1"))
 	mine := [][]byte{read(t, files.ClientCert), read(t, files.ClientKey)}
 	for _, tt := range []struct {
 		renewed [][]byte
