@@ -149,7 +149,10 @@ func SetCaller(r *http.Request, caller Identity) error {
 		return errors.New("serve: SetCaller: not a request of this shell")
 	}
 	verifier, claims := x.server.verifier, caller.Claims
-	if (verifier == nil) != (claims == nil) || claims != nil && (!time.Now().Before(claims.Expires) || verifier.Revoked(claims)) {
+	if (verifier == nil) != (claims == nil) {
+		return errUnauthenticated
+	}
+	if claims != nil && (!time.Now().Before(claims.Expires) || verifier.Revoked(claims)) {
 		return errUnauthenticated
 	}
 	x.caller = caller

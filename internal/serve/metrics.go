@@ -58,11 +58,6 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// WriteCounter writes a counter that has one label, with a sample for each key of values.
-func WriteCounter(w io.Writer, name, help, label string, values map[string]uint64) {
-	metrics.Counter(w, name, help).SampleBy(label, values)
-}
-
 func (s *Server) writeRequestMetrics(w io.Writer) {
 	total := metrics.Counter(w, "http_requests_total",
 		"Finished requests by route pattern and status; status 0 was hijacked or aborted.")

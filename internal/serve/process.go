@@ -59,12 +59,6 @@ func Main(about string, vars []Var, run RunFunc) {
 	Program{About: about, Vars: vars, Run: run}.Main()
 }
 
-// MainWith is Main with other arguments than those of the process, and another writer for the log.
-func MainWith(args []string, log io.Writer, about string, vars []Var, run RunFunc) {
-	p := Program{About: about, Vars: vars, Run: run, Log: log}
-	os.Exit(p.execute(args, os.Stdout, os.Stderr))
-}
-
 // execute does the work of Main and returns the exit code.
 func (p Program) execute(args []string, stdout, stderr io.Writer) int {
 	for _, command := range p.Commands {
@@ -130,7 +124,7 @@ func heed(signals <-chan os.Signal, end func()) {
 func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	name, _, _ := strings.Cut(p.About, ":")
 	getenv := keepSocket(Env(p.Vars, os.Getenv))
-	env := NewSettings(getenv) // Run reports invalid values, together with those of its own variables
+	env := NewSettings(getenv) // Run reports invalid values, together with its own
 	if logs := env.URL("LOGS_URL"); logs != nil {
 		shipper := Ship(logs, getenv("LOGS_KEY"), name, stdout)
 		defer shipper.Close()

@@ -31,13 +31,6 @@ func (s *Settings) Sessions() *verify.Sessions {
 	return verify.NewSessions(auth, Transport(&http.Transport{}))
 }
 
-// Sessions is Settings.Sessions for a program that reads no other variable.
-func Sessions(getenv func(string) string) (*verify.Sessions, error) {
-	env := NewSettings(getenv)
-	sessions := env.Sessions()
-	return sessions, env.readErr()
-}
-
 // startVerifier starts the verifier of the tokens of auth, or of another provider, and then says what does not work.
 func (c *config) startVerifier(log *slog.Logger) *verify.Verifier {
 	if c.audience == "" {

@@ -16,7 +16,7 @@ type Refusal struct {
 // Refuse makes a Refusal.
 func Refuse(err error, status int, code string) Refusal { return Refusal{err, status, code} }
 
-// mapRefusal returns the problem of the first refusal that matches err, or else err.
+// mapRefusal returns the problem of the first Refusal that matches err, or else err.
 func mapRefusal(err error, refusals []Refusal) error {
 	for _, refusal := range refusals {
 		if !errors.Is(err, refusal.err) {

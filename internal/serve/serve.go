@@ -285,7 +285,7 @@ func AfterToken(r *http.Request, f func()) (stop func()) {
 
 func (x *exchange) afterToken(f func()) (stop func()) {
 	claims := x.caller.Claims
-	end := time.AfterFunc(claims.Expires.Sub(time.Now()), f)
+	end := time.AfterFunc(time.Until(claims.Expires), f)
 	unwatch := x.server.verifier.AfterRevoked(claims, f)
 	return func() { end.Stop(); unwatch() }
 }

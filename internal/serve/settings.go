@@ -78,7 +78,7 @@ func Parse[T any](s *Settings, name string, parse func(value string) (T, error))
 	return value
 }
 
-// String returns the value of a variable, or its default. It can stand in for getenv.
+// String returns the value of a variable, or its default. It can be passed as a getenv.
 func (s *Settings) String(name string) string { return s.getenv(name) }
 
 // OneOf returns the value of a variable, which must be one of two or more choices.
@@ -149,40 +149,4 @@ func (s *Settings) logLevel() slog.Level {
 		return slog.LevelError
 	}
 	return slog.LevelInfo
-}
-
-// Int is Settings.Int for a single variable.
-func Int(getenv func(string) string, name string, min, max int) (int, error) {
-	s := NewSettings(getenv)
-	n := s.Int(name, min, max)
-	return n, s.readErr()
-}
-
-// Duration is Settings.Duration for a single variable.
-func Duration(getenv func(string) string, name string, min, max time.Duration) (time.Duration, error) {
-	s := NewSettings(getenv)
-	d := s.Duration(name, min, max)
-	return d, s.readErr()
-}
-
-// URL is Settings.URL for a single variable.
-func URL(getenv func(string) string, name string) (*url.URL, error) {
-	s := NewSettings(getenv)
-	u := s.URL(name)
-	return u, s.readErr()
-}
-
-// NewLogger is Settings.Logger for a program that reads no other variable.
-func NewLogger(getenv func(string) string, stdout io.Writer) (*slog.Logger, error) {
-	s := NewSettings(getenv)
-	logger := s.Logger(stdout)
-	return logger, s.readErr()
-}
-
-// Check validates the variables that all services have. If open is set, HOST must be a loopback
-// address unless AUTH_URL is set.
-func Check(getenv func(string) string, open bool) error {
-	s := NewSettings(getenv)
-	s.AnyHost = !open
-	return s.Err()
 }

@@ -166,8 +166,8 @@ func (s *Shipper) encode(text []byte) []byte {
 	return b.Bytes()
 }
 
-// Close sends what waits, for flushTimeout at most and without a second try, and ends the shipping. Lines that come later go to
-// the output alone.
+// Close sends the remaining lines, with one attempt and for at most flushTimeout, and stops. Later
+// lines go only to the output.
 func (s *Shipper) Close() {
 	s.mu.Lock()
 	s.ended = true

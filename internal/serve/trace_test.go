@@ -131,8 +131,9 @@ func TestSpansOfACall(t *testing.T) {
 		c.server.spans = e
 		go e.run()
 		c.getWith("/call/7", "Traceparent", sampleParent, "Tracestate", "a=1", "Tracestate", "b=2")
-		c.Get("/metrics", "Traceparent", "00-"+sampleTrace+"-"+sampleSpan+"-00"). // not sampled
-												WantText(`trace_spans_total{outcome="exported"} 0`, `trace_spans_total{outcome="dropped"} 0`)
+		unsampled := strings.TrimSuffix(sampleParent, "1") + "0"
+		c.Get("/metrics", "Traceparent", unsampled).
+			WantText(`trace_spans_total{outcome="exported"} 0`, `trace_spans_total{outcome="dropped"} 0`)
 		c.end()
 
 		spans := <-batches
