@@ -99,7 +99,7 @@ func (k *Key) verify(text string, signature []byte) error {
 			return nil
 		}
 	case ed25519.PublicKey:
-		if k.Alg == EdDSA && len(p) == ed25519.PublicKeySize && ed25519.Verify(p, []byte(text), signature) { // which checks the length
+		if k.Alg == EdDSA && len(p) == ed25519.PublicKeySize && ed25519.Verify(p, []byte(text), signature) {
 			return nil
 		}
 	case *rsa.PublicKey:

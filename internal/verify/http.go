@@ -54,7 +54,9 @@ type httpSource struct {
 }
 
 // send returns the response to a request, whatever its status. The body is empty for a GET.
-func (s *httpSource) send(ctx context.Context, method string, u *url.URL, header http.Header, body string) (*http.Response, error) {
+func (s *httpSource) send(
+	ctx context.Context, method string, u *url.URL, header http.Header, body string,
+) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, u.String(), strings.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("verify: %w", err)
@@ -115,7 +117,9 @@ func (s *httpSource) getJSON(ctx context.Context, path string, v any) error {
 }
 
 // getKeys fetches and parses a key set, and returns how long it may be cached.
-func (s *httpSource) getKeys(ctx context.Context, u *url.URL, parse func([]byte) (token.Set, error)) (token.Set, time.Duration, error) {
+func (s *httpSource) getKeys(
+	ctx context.Context, u *url.URL, parse func([]byte) (token.Set, error),
+) (token.Set, time.Duration, error) {
 	body, header, err := s.getBody(ctx, u)
 	if err != nil {
 		return nil, 0, err

@@ -122,7 +122,7 @@ func TestGarbage(t *testing.T) {
 		w.Header().Set("Content-Length", "100")
 		io.WriteString(w, `{"keys":[`)
 	}
-	redirect := http.RedirectHandler("/elsewhere", 302).ServeHTTP
+	redirect := http.RedirectHandler("/elsewhere", http.StatusFound).ServeHTTP
 	revocation := eventText(Event{SessionRevoked, 1, "x", time.Unix(1, 0)})
 	for _, row := range []struct {
 		path     string

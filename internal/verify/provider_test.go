@@ -15,12 +15,13 @@ import (
 // token cover the forms of its tokens.
 func TestProvider(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var keys token.Set
+		a := newAuth()
 		base, transport := listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch r.URL.RequestURI() {
 			case "/auth/.well-known/openid-configuration":
 				fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":"http://%s/keys?p=x"}`, issuer, r.Host)
 			case "/keys?p=x":
+				keys, _, _ := a.Keys(r.Context())
 				text, _ := keys.Encode()
 				w.Write(text)
 			default:
@@ -33,7 +34,7 @@ func TestProvider(t *testing.T) {
 		wantNotReady(t, v, "no key in the key set")
 
 		first, second := newKey(t, token.ES256, 1), newKey(t, token.EdDSA, 2)
-		keys = append(keys, first.Key())
+		a.change(func() { a.keys = append(a.keys, first.Key()) })
 		pass(time.Minute)
 		if c, err := v.Verify(mint(t, first, 0)); err != nil || !c.Has("chat") || c.Session != "" {
 			t.Errorf("Verify = %+v, %v; want the scope chat and no session", c, err)
@@ -41,7 +42,7 @@ func TestProvider(t *testing.T) {
 		if v.Ready() != nil || v.Age() > time.Second {
 			t.Errorf("strict routes are closed: Ready() = %v, Age() = %v", v.Ready(), v.Age())
 		}
-		keys = append(keys, second.Key())
+		a.change(func() { a.keys = append(a.keys, second.Key()) })
 		want(t, "second key", v, mint(t, second, 1), nil)
 		want(t, "first key after the second was added", v, mint(t, first, 2), nil)
 		want(t, "an API key", v, "dk_"+strings.Repeat("A", 70), token.ErrMalformed)
