@@ -17,7 +17,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// route answers with what handle returns.
+// route returns a handler that catches up with the journal, and sends the result of handle as JSON.
 func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := d.log.Fresh(r.Context()); err != nil { // another process may have written
@@ -31,7 +31,8 @@ func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
 	}
 }
 
-// kinds returns who calls, and all kinds, with whether he handles their cases.
+// kinds returns the caller and all kinds, with Operator set in those that the caller handles. It
+// also returns the kinds if there is no caller.
 func (d *desk) kinds(r *http.Request) (user string, kinds map[string]kind, err error) {
 	kinds, _ = d.rules.read()
 	caller, err := serve.Caller(r)
@@ -42,7 +43,8 @@ func (d *desk) kinds(r *http.Request) (user string, kinds map[string]kind, err e
 	return caller.User, kinds, err
 }
 
-// listKinds answers what can be reported, what is asked then and, to operators, what is wrong in the rules.
+// listKinds returns what can be reported, with the fields of each form. Operators also get the
+// errors in the files.
 func (d *desk) listKinds(r *http.Request) (any, error) {
 	_, kinds, _ := d.kinds(r)
 	_, problems := d.rules.read()
@@ -58,7 +60,8 @@ func (d *desk) listKinds(r *http.Request) (any, error) {
 	return map[string]any{"items": items, "problems": shown}, nil
 }
 
-// report opens a case, with a copy of each thing that is named in it, as the reporter sees that now.
+// report opens a case. It stores a copy of each thing that the report names, as the reporter sees
+// it now.
 func (d *desk) report(r *http.Request) (any, error) {
 	var body struct {
 		Kind   string            `json:"kind"`
@@ -111,14 +114,14 @@ func (d *desk) all() (list []*Case, trail []Step) {
 	return list, trail
 }
 
-// do writes a change down, and returns the case as it is then.
+// do appends a change to the journal, and returns the changed case or why the change was rejected.
 func (d *desk) do(r *http.Request, ch change) (*Case, error) {
 	done, err := d.log.Propose(r.Context(), ch)
 	return done.c, cmp.Or(err, done.err)
 }
 
-// listCases answers those that the caller handles, the oldest first that is not decided. With decided, about or mine, which are those that he
-// reported, it is the newest first.
+// listCases returns the undecided cases that the caller handles, oldest first. With the parameter
+// decided, about or mine (the caller's own reports), the newest is first.
 func (d *desk) listCases(r *http.Request) (any, error) {
 	q, err := serve.Parameters(r, []string{"decided", "about", "mine"})
 	if err != nil {
@@ -151,7 +154,7 @@ func (d *desk) listCases(r *http.Request) (any, error) {
 	return map[string]any{"items": items}, err
 }
 
-// listSteps answers what was done on a day, and by whom, of the kinds that the caller handles.
+// listSteps returns the audit trail of one day, for the kinds that the caller handles.
 func (d *desk) listSteps(r *http.Request) (any, error) {
 	_, kinds, err := d.kinds(r)
 	day := cmp.Or(r.URL.Query().Get("day"), time.Now().Format(time.DateOnly))
@@ -168,7 +171,7 @@ func (d *desk) listSteps(r *http.Request) (any, error) {
 	return map[string]any{"items": items}, err
 }
 
-// operator is route for what is done with one case, by who handles its kind.
+// operator is route for a request about one case. The caller must handle its kind.
 func (d *desk) operator(handle func(r *http.Request, user string, c *Case, k kind) (any, error)) serve.Handler {
 	return d.route(func(r *http.Request) (any, error) {
 		user, kinds, err := d.kinds(r)
@@ -185,12 +188,13 @@ func (d *desk) operator(handle func(r *http.Request, user string, c *Case, k kin
 	})
 }
 
-// show answers a case, with its requests: the operator's page makes those for facts itself.
+// show returns a case with its requests. The operator's page sends the GET requests itself.
 func (d *desk) show(_ *http.Request, _ string, c *Case, k kind) (any, error) {
 	return map[string]any{"case": c, "requests": k.fill(c)}, nil
 }
 
-// act has an action done, once, whoever presses: its beginning is written first, and until its end is, it is sent under the same key.
+// act runs an action once, however many operators trigger it. It first records that the action has
+// begun. Until it has recorded the outcome, every attempt uses the same idempotency key.
 func (d *desk) act(r *http.Request, user string, c *Case, k kind) (any, error) {
 	requests := k.fill(c)
 	at := slices.IndexFunc(requests, func(q request) bool {
@@ -200,7 +204,8 @@ func (d *desk) act(r *http.Request, user string, c *Case, k kind) (any, error) {
 		return nil, serve.Problem(http.StatusNotFound, "action-unknown", "the case has no action %q", r.PathValue("action"))
 	}
 	method, path, _ := strings.Cut(requests[at].Request, " ")
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), 30*time.Second) // it goes on when the page is closed
+	// The action continues if the operator closes the page.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), 30*time.Second)
 	defer cancel()
 	r = r.WithContext(ctx)
 	step := Step{By: user, Case: c.ID, Do: "begin", Action: requests[at].Name}
@@ -229,7 +234,7 @@ func (d *desk) act(r *http.Request, user string, c *Case, k kind) (any, error) {
 	return map[string]any{"last": c.last(step.Action), "answer": answer}, problem
 }
 
-// step adds one to a case's trail: an operator takes it, answers, or decides.
+// step records that an operator takes a case, replies to the reporter, or decides.
 func (d *desk) step(r *http.Request, user string, c *Case, k kind) (any, error) {
 	var body struct {
 		Do   string `json:"do"`
@@ -250,7 +255,7 @@ func (d *desk) step(r *http.Request, user string, c *Case, k kind) (any, error) 
 			"title": fmt.Sprintf("%s · %s #%d", k.Title.Ko, k.Title.En, c.ID),
 		}
 		room, _ := json.Marshal(map[string]any{"kind": "direct", "members": []string{c.By}, "item": about})
-		answer, err := d.ask(r, http.MethodPost, "/chat/rooms", string(room)) // which is there already, the second time
+		answer, err := d.ask(r, http.MethodPost, "/chat/rooms", string(room)) // returns the same room each time
 		if err != nil {
 			return nil, err
 		}

@@ -14,7 +14,8 @@ import (
 
 const answerBytesMax = 256 << 10 // of another service's response
 
-// things are what can be reported, and where others have it: the first that does counts. A message is named ROOM/ID.
+// things maps each type of thing that can be reported to the paths where other services have it.
+// The first path that exists is used. The ID of a message is ROOM/ID.
 var things = map[string][]string{
 	"listing": {"/market/listings/%s", "/search/documents/%s"},
 	"message": {"/chat/rooms/%s"},
@@ -37,7 +38,8 @@ func (d *desk) kept(r *http.Request, thing, id string) (json.RawMessage, error) 
 	return nil, invalid(thing, "there is no %s %q, or you do not see it", thing, id)
 }
 
-// ask makes a request to another service for the caller, with his token. An error of status 503 says nothing about whether it was done.
+// ask sends a request to another service with the caller's token, and returns the response body.
+// After an error with status 503, it is unknown whether the request was applied.
 func (d *desk) ask(r *http.Request, method, path, body string, key ...string) (json.RawMessage, error) {
 	q, err := http.NewRequestWithContext(r.Context(), method, d.gateway.String()+path, strings.NewReader(body))
 	if err != nil {
@@ -63,11 +65,15 @@ func (d *desk) ask(r *http.Request, method, path, body string, key ...string) (j
 	case done && method != http.MethodGet: // whatever it says
 		return json.RawMessage("null"), nil
 	}
-	var problem map[string]any
-	if json.Unmarshal(data, &problem) != nil || problem["code"] == nil || problem["retryable"] == true || answer.StatusCode >= 500 {
+	var problem struct {
+		Code, Title, Detail string
+		Retryable           bool
+	}
+	err = json.Unmarshal(data, &problem)
+	if err != nil || problem.Code == "" || problem.Retryable || answer.StatusCode >= 500 {
 		return nil, away.Because(fmt.Errorf("%s %s: %s %.300s", method, path, answer.Status, data))
 	}
-	return nil, serve.Problem(answer.StatusCode, fmt.Sprint(problem["code"]), "%s: %v", name, cmp.Or(problem["detail"], problem["title"]))
+	return nil, serve.Problem(answer.StatusCode, problem.Code, "%s: %s", name, cmp.Or(problem.Detail, problem.Title))
 }
 
 // statusOf returns the HTTP status of a problem, and 0 for any other error.

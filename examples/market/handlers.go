@@ -31,7 +31,7 @@ const (
 var photo = regexp.MustCompile(`^(/photos/[A-Za-z0-9_/-]{1,100}|drawn:[a-z]{1,16}/[0-9]{1,3})$`)
 var category = regexp.MustCompile(`^[a-z]{1,16}$`)
 
-// A handler answers a user's request with a value, as JSON.
+// A handler returns the response to a user's request, which route sends as JSON.
 type handler func(r *http.Request, user string) (any, error)
 
 func (m *market) route(handle handler) serve.Handler {
@@ -74,7 +74,7 @@ func (m *market) seller(do string) handler {
 	}
 }
 
-// offer puts a thing on sale, or changes what is said of one.
+// offer creates a listing, or edits the one that the path names.
 func (m *market) offer(r *http.Request, user string) (any, error) {
 	var o Offer
 	if err := serve.Decode(r, &o); err != nil {
@@ -115,7 +115,8 @@ func (o *Offer) wrong() string {
 	switch {
 	case o.Title == "" || utf8.RuneCountInString(o.Title) > titleMax || strings.ContainsFunc(o.Title, unicode.IsControl):
 		return fmt.Sprintf("title: want 1 to %d characters", titleMax)
-	case utf8.RuneCountInString(o.Text) > textMax || strings.ContainsFunc(strings.ReplaceAll(o.Text, "\n", ""), unicode.IsControl):
+	case utf8.RuneCountInString(o.Text) > textMax ||
+		strings.ContainsFunc(strings.ReplaceAll(o.Text, "\n", ""), unicode.IsControl):
 		return fmt.Sprintf("text: want at most %d characters", textMax)
 	case o.Price < 0 || o.Price > priceMax:
 		return fmt.Sprintf("price: want 0 to %d", priceMax)
@@ -137,9 +138,11 @@ func (m *market) get(r *http.Request, user string) (any, error) {
 	return m.settle(r, l)
 }
 
-// list answers one's own listings and purchases, and a seller's, from our own store. What else there is search finds.
+// list returns the user's own listings or purchases, or a seller's listings, from the market's
+// state. It passes any other query to search.
 func (m *market) list(r *http.Request, user string) (any, error) {
-	asked, err := serve.Parameters(r, []string{"mine", "bought", "seller", "q", "category", "lon", "lat", "km", "sort", "cursor"})
+	asked, err := serve.Parameters(r,
+		[]string{"mine", "bought", "seller", "q", "category", "lon", "lat", "km", "sort", "cursor"})
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +165,8 @@ type listings struct {
 	Corrected bool       `json:"corrected,omitempty"` // only similar words were found
 }
 
-// search has search find listings, and tells them as they are now: what was sold a moment ago is left out.
+// search queries the search service, and returns the current state of the results. It leaves out
+// listings that are no longer for sale.
 func (m *market) search(r *http.Request, user string, asked url.Values) (any, error) {
 	filter := "fields.from:market"
 	if word := asked.Get("category"); category.MatchString(word) {
@@ -189,7 +193,7 @@ func (m *market) search(r *http.Request, user string, asked url.Values) (any, er
 	return answer, nil
 }
 
-// talk opens the room in which two people talk about a listing, and remembers it for what they are to be told.
+// talk opens the chat room of a buyer and the seller, and records it so that it gets notices.
 func (m *market) talk(r *http.Request, user string) (any, error) {
 	l, err := m.find(r.PathValue("id"), user)
 	if err != nil {

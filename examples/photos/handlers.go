@@ -17,7 +17,7 @@ const (
 	photoBytesMax = 32 << 20 // of an upload
 	operatorScope = "photos:delete"
 
-	// A size never changes, so it may be cached forever. A smaller size that stands in for one that
+	// A size never changes, so it may be cached forever. A smaller size that replaces one that
 	// is not ready may be cached only briefly.
 	lasting = "public, max-age=31536000, immutable"
 	passing = "public, max-age=5"
