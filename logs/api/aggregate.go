@@ -95,9 +95,9 @@ func groupOf(q *store.Aggregation, g *store.Group) group {
 	if q.Of == "" {
 		return t
 	}
-	t.Min, t.Max, t.Sum = finite(g.Min), finite(g.Max), finite(g.Sum)
+	t.Min, t.Max, t.Sum = Finite(g.Min), Finite(g.Max), Finite(g.Sum)
 	for i, value := range g.Percentiles {
-		if finite(value) == nil {
+		if Finite(value) == nil {
 			continue
 		}
 		if t.P == nil {
@@ -108,8 +108,8 @@ func groupOf(q *store.Aggregation, g *store.Group) group {
 	return t
 }
 
-// finite returns a number that JSON can say, or nil.
-func finite(n float64) *float64 {
+// Finite returns a number that JSON can say, or nil.
+func Finite(n float64) *float64 {
 	if math.IsNaN(n) || math.IsInf(n, 0) {
 		return nil
 	}

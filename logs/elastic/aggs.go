@@ -201,12 +201,8 @@ func (c *calendar) filters(raw json.RawMessage) (read []filtered, err error) {
 		return nil, err
 	}
 	if len(body.Filters) == 0 || body.Filters[0] == '[' {
-		each, err := list(body.Filters, "filters")
-		for _, one := range each {
-			found, err := c.clause(one, 0)
-			if err != nil {
-				return nil, err
-			}
+		each, err := c.clauses(body.Filters, 0)
+		for _, found := range each {
 			read = append(read, filtered{"", found})
 		}
 		return read, err

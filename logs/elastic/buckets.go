@@ -87,6 +87,16 @@ func (c *counter) groups(l level, of string, percents []float64) ([]store.Group,
 	return found.Groups, nil
 }
 
+// counts returns the number of lines in each bucket of a level.
+func (c *counter) counts(l level) (map[key]int64, error) {
+	groups, err := c.groups(l, "", nil)
+	counts := map[key]int64{}
+	for _, g := range groups {
+		counts[keyOf(&g)] = g.Count
+	}
+	return counts, err
+}
+
 // all asks for all aggregations of a level.
 func (c *counter) all(l level, aggregations map[string]*aggregation) (map[string]result, error) {
 	results := map[string]result{}
@@ -155,13 +165,9 @@ func (c *counter) parts(l level, filters []filtered, subs map[string]*aggregatio
 	for _, f := range filters {
 		inner := l
 		inner.clause = all(l.clause, f.clause)
-		groups, err := c.groups(inner, "", nil)
-		if err != nil {
+		var p part
+		if p.counts, err = c.counts(inner); err != nil {
 			return nil, err
-		}
-		p := part{counts: map[key]int64{}}
-		for _, g := range groups {
-			p.counts[keyOf(&g)] = g.Count
 		}
 		if p.subs, err = c.all(inner, subs); err != nil {
 			return nil, err

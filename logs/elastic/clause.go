@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dongne/logs/line"
+	"dongne/logs/query"
 )
 
 const (
@@ -21,11 +22,6 @@ func fieldName(name string) string { return strings.TrimSuffix(name, ".keyword")
 
 // isTime says whether a field means a line's time.
 func isTime(field string) bool { return slices.Contains(line.TimeFields, field) }
-
-// quoted writes a text for our language.
-func quoted(text string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
-}
 
 // clause is a question: lines that a text in our language finds, of a time. The language itself says nothing of a line's time.
 type clause struct {
@@ -90,7 +86,7 @@ func (c clause) not() (clause, error) {
 
 // matching finds whole values by a regular expression.
 func matching(field, pattern string) string {
-	return quoted(field) + `:~"` + strings.ReplaceAll(pattern, `"`, `\"`) + `"`
+	return query.Quote(field) + `:~"` + strings.ReplaceAll(pattern, `"`, `\"`) + `"`
 }
 
 // wildcard makes a regular expression of a text in which * is any characters and ? is one.
@@ -111,7 +107,7 @@ func exists(field string) string {
 	if isTime(field) || field == indexField || field == "_id" {
 		return ""
 	}
-	f := quoted(field)
+	f := query.Quote(field)
 	return "(" + f + `:["" TO *] OR ` + f + ":[-1e999999 TO *] OR " + f + ":=true OR " + f + ":=false)"
 }
 
@@ -120,7 +116,7 @@ func inIndices(names string) (clause, error) {
 	var in, but []clause
 	for name := range strings.SplitSeq(names, ",") {
 		name, without := strings.CutPrefix(name, "-")
-		c := clause{quoted(indexField) + ":=" + quoted(name), always}
+		c := clause{query.Quote(indexField) + ":=" + query.Quote(name), always}
 		switch {
 		case strings.HasPrefix(name, "<"):
 			return c, unsupported("index [%s]: no date maths in names", name)

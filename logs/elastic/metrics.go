@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/logs/api"
 	"dongne/logs/store"
 )
 
@@ -44,22 +45,22 @@ func (c *counter) metric(l level, a *aggregation) (result, error) {
 
 // says is the answer of a metric, null where there is no number.
 func (m *metric) says(kind string, g *store.Group) any {
-	average := finite(g.Sum / float64(g.Numbers))
+	average := api.Finite(g.Sum / float64(g.Numbers))
 	switch kind {
 	case "min":
-		return map[string]any{"value": finite(g.Min)}
+		return map[string]any{"value": api.Finite(g.Min)}
 	case "max":
-		return map[string]any{"value": finite(g.Max)}
+		return map[string]any{"value": api.Finite(g.Max)}
 	case "sum":
-		return map[string]any{"value": finite(g.Sum)}
+		return map[string]any{"value": api.Finite(g.Sum)}
 	case "avg":
 		return map[string]any{"value": average}
 	case "stats":
-		return map[string]any{"count": g.Numbers, "min": finite(g.Min), "max": finite(g.Max), "avg": average, "sum": finite(g.Sum)}
+		return map[string]any{"count": g.Numbers, "min": api.Finite(g.Min), "max": api.Finite(g.Max), "avg": average, "sum": api.Finite(g.Sum)}
 	}
 	named, inOrder := map[string]any{}, []any{}
 	for i, p := range m.percents {
-		value := finite(g.Percentiles[i])
+		value := api.Finite(g.Percentiles[i])
 		named[percentName(p)] = value
 		inOrder = append(inOrder, map[string]any{"key": p, "value": value})
 	}
@@ -76,14 +77,6 @@ func percentName(p float64) string {
 		text += ".0"
 	}
 	return text
-}
-
-// finite returns a number that JSON can say, or nil.
-func finite(n float64) *float64 {
-	if math.IsNaN(n) || math.IsInf(n, 0) {
-		return nil
-	}
-	return &n
 }
 
 // numberIn returns the number of a metric by which buckets are ordered; part is "" or one of several. What has none is the least.
@@ -111,11 +104,7 @@ func numberIn(says any, part string) float64 {
 // valueCount counts the lines that have a value.
 func (c *counter) valueCount(l level, field string) (result, error) {
 	l.clause = all(l.clause, clause{exists(field), always})
-	groups, err := c.groups(l, "", nil)
-	found := map[key]int64{}
-	for _, g := range groups {
-		found[keyOf(&g)] = g.Count
-	}
+	found, err := c.counts(l)
 	return func(in key) any { return map[string]any{"value": found[in]} }, err
 }
 

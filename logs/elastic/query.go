@@ -67,7 +67,7 @@ func (c *calendar) clause(raw json.RawMessage, depth int) (clause, error) {
 func (c *calendar) clauses(raw json.RawMessage, depth int) (read []clause, err error) {
 	each, err := list(raw, "bool")
 	for _, one := range each {
-		next, err := c.clause(one, depth+1)
+		next, err := c.clause(one, depth)
 		if err != nil {
 			return nil, err
 		}
@@ -87,23 +87,14 @@ func (c *calendar) bool(raw json.RawMessage, depth int) (clause, error) {
 	if err := strictly(raw, &body, "bool"); err != nil {
 		return clause{}, err
 	}
-	must, err := c.clauses(body.Must, depth)
-	if err != nil {
-		return clause{}, err
+	var read [4][]clause
+	var err error
+	for i, raw := range []json.RawMessage{body.Must, body.Filter, body.Should, body.MustNot} {
+		if read[i], err = c.clauses(raw, depth+1); err != nil {
+			return clause{}, err
+		}
 	}
-	filter, err := c.clauses(body.Filter, depth)
-	if err != nil {
-		return clause{}, err
-	}
-	should, err := c.clauses(body.Should, depth)
-	if err != nil {
-		return clause{}, err
-	}
-	but, err := c.clauses(body.MustNot, depth)
-	if err != nil {
-		return clause{}, err
-	}
-	must = append(must, filter...)
+	must, should, but := append(read[0], read[1]...), read[2], read[3]
 	minimum := 0 // of should: it then only says what is better
 	if len(must) == 0 && len(should) > 0 {
 		minimum = 1
@@ -201,7 +192,7 @@ func (c *calendar) value(kind, field string, raw json.RawMessage) (clause, error
 	pattern := ""
 	switch kind {
 	case "match", "match_phrase":
-		found, err := words(kind, quoted(field)+":", text, body.Operator, body.Slop)
+		found, err := words(kind, query.Quote(field)+":", text, body.Operator, body.Slop)
 		return clause{found, always}, err
 	case "prefix":
 		pattern = "^" + regexp.QuoteMeta(text)
@@ -209,7 +200,7 @@ func (c *calendar) value(kind, field string, raw json.RawMessage) (clause, error
 		pattern = wildcard(text)
 	default:
 		if !body.CaseInsensitive && text != "null" { // = would also find JSON's null
-			return clause{quoted(field) + ":=" + quoted(text), always}, nil
+			return clause{query.Quote(field) + ":=" + query.Quote(text), always}, nil
 		}
 		pattern = "^" + regexp.QuoteMeta(text) + "$"
 	}
@@ -231,13 +222,13 @@ func (c *calendar) value(kind, field string, raw json.RawMessage) (clause, error
 func words(kind, field, text, operator string, slop int) (string, error) {
 	var each []string
 	for start, end := line.NextWord([]byte(text), 0); start < len(text); start, end = line.NextWord([]byte(text), end) {
-		each = append(each, quoted(text[start:end]))
+		each = append(each, query.Quote(text[start:end]))
 	}
 	switch {
 	case len(each) == 0:
 		return "", unsupported("%s: no word to look for in [%s]", kind, text)
 	case kind == "match_phrase":
-		return fmt.Sprintf("%s%s~%d", field, quoted(text), slop), nil
+		return fmt.Sprintf("%s%s~%d", field, query.Quote(text), slop), nil
 	case strings.EqualFold(operator, "and"):
 		return field + "(" + strings.Join(each, " ") + ")", nil
 	}
@@ -271,7 +262,7 @@ func (c *calendar) multiMatch(raw json.RawMessage) (clause, error) {
 	var each []clause
 	for _, name := range body.Fields {
 		name, _, _ = strings.Cut(name, "^") // what follows is its weight
-		field := quoted(fieldName(name)) + ":"
+		field := query.Quote(fieldName(name)) + ":"
 		switch {
 		case name == "*":
 			field = "*:"
@@ -353,7 +344,7 @@ func (c *calendar) rangeOf(raw json.RawMessage) (clause, error) {
 			if strings.HasPrefix(text, "now") || strings.Contains(text, "||") {
 				return clause{}, unsupported("range: date maths are for a line's time alone, not for [%s]", name)
 			}
-			found = append(found, clause{quoted(field) + ":" + bound.operator + quoted(text), always})
+			found = append(found, clause{query.Quote(field) + ":" + bound.operator + query.Quote(text), always})
 			continue
 		}
 		at, err := own.instants(text)

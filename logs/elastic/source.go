@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"maps"
 	"regexp"
 	"strings"
 	"time"
@@ -196,9 +197,7 @@ func (s *search) fieldsOf(hit *store.Hit) map[string][]json.RawMessage {
 			}
 			values[paths[i]] = append(values[paths[i]], json.RawMessage(value))
 		}
-		for path, all := range values {
-			found[path] = all
-		}
+		maps.Copy(found, values)
 	}
 	return found
 }

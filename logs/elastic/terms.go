@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/logs/query"
 	"dongne/logs/store"
 )
 
@@ -91,7 +92,7 @@ func narrowed(text, field string, at int, found map[key][]store.Group) string {
 					return text
 				}
 			}
-			values = append(values, quoted(field)+":="+quoted(value))
+			values = append(values, query.Quote(field)+":="+query.Quote(value))
 		}
 	}
 	slices.Sort(values)

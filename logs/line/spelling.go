@@ -205,9 +205,11 @@ func (m *moment) zone(text []byte, local *time.Location) int {
 			return 0
 		}
 		m.offset, m.zoned = seconds, true
-		if n := letters(rest[min(end+1, len(rest)):]); n >= 3 && rest[end] == ' ' && zones[string(rest[end+1:end+1+n])]*3600 == seconds {
-			if _, known := zones[string(rest[end+1:end+1+n])]; known {
-				end += 1 + n
+		if name, ok := bytes.CutPrefix(rest[end:], []byte(" ")); ok {
+			name = name[:letters(name)]
+			hours, known := zones[string(name)]
+			if known && len(name) >= 3 && hours*3600 == seconds {
+				end += 1 + len(name)
 			}
 		}
 		return blanks + end

@@ -142,21 +142,14 @@ func calendar(text []byte) (int64, bool) {
 		uint(hour) > 23 || uint(minute) > 59 || uint(second) > 60 {
 		return 0, false
 	}
-	rest, ns := text[19:], int64(0)
+	var m moment
+	rest := text[19:]
 	if len(rest) > 0 && rest[0] == '.' {
-		n := 1
-		for scale := int64(1e8); n < len(rest) && rest[n]-'0' < 10; n++ {
-			ns += int64(rest[n]-'0') * scale
-			scale /= 10
-		}
-		if n == 1 {
-			return 0, false
-		}
-		rest = rest[n:]
+		rest = rest[m.fraction(rest):]
 	}
 	offset, ok := zone(rest)
 	seconds := days(year, month, day)*86400 + int64(hour*3600+minute*60+second-offset)
-	return seconds*1e9 + ns, ok
+	return seconds*1e9 + m.ns, ok
 }
 
 // zone reads Z, nothing, +hh:mm or +hhmm as seconds east of UTC.

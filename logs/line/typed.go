@@ -1,6 +1,9 @@
 package line
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // typed are the ways in which people write a time when they ask, besides spellings: as it is printed, a day alone for its beginning, or a time
 // of day.
@@ -16,11 +19,7 @@ func (clock Clock) Typed(text string) (ns int64, ok bool) {
 			return ns, true
 		}
 	}
-	zone := clock.Zone
-	if zone == nil {
-		zone = time.UTC
-	}
-	now := time.Unix(0, clock.Now).In(zone)
+	now := time.Unix(0, clock.Now).In(cmp.Or(clock.Zone, time.UTC))
 	for day := range 2 {
 		date := []byte(now.AddDate(0, 0, -day).Format("2006-01-02 "))
 		for _, spelling := range []string{"Y-m-d H:M:Sf", "Y-m-d H:M"} {

@@ -11,13 +11,14 @@ import (
 // inWord says of each ASCII byte whether it belongs to words.
 var inWord = func() (table [utf8.RuneSelf]bool) {
 	for c := range table {
-		table[c] = c == '_' || unicode.IsLetter(rune(c)) || unicode.IsDigit(rune(c))
+		table[c] = InWord(rune(c))
 	}
 	return table
 }()
 
-func wordRune(r rune) bool {
-	return unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
+// InWord reports whether a character belongs to words.
+func InWord(r rune) bool {
+	return r == '_' || unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
 }
 
 // escapeCode is the character that begins a colour, or another order to a terminal.
@@ -69,7 +70,7 @@ func NextWord(text []byte, at int) (start, end int) {
 			continue
 		}
 		r, n := utf8.DecodeRune(text[start:])
-		if wordRune(r) {
+		if InWord(r) {
 			break
 		}
 		start += n
@@ -84,7 +85,7 @@ func NextWord(text []byte, at int) (start, end int) {
 			continue
 		}
 		r, n := utf8.DecodeRune(text[end:])
-		if !wordRune(r) {
+		if !InWord(r) {
 			break
 		}
 		end += n
@@ -100,7 +101,7 @@ func SkipTo(text []byte, from, i int) int {
 	}
 	for i > from {
 		r, n := utf8.DecodeLastRune(text[from:i])
-		if r < utf8.RuneSelf && !inWord[r] || r >= utf8.RuneSelf && !wordRune(r) {
+		if r < utf8.RuneSelf && !inWord[r] || r >= utf8.RuneSelf && !InWord(r) {
 			break
 		}
 		i -= n

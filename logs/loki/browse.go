@@ -43,12 +43,10 @@ func (h *handlers) selected(r *http.Request, selectors []string) (s span, root *
 			continue
 		}
 		a, err := read(text, known)
-		switch {
-		case known.err != nil:
-			return s, nil, known.err
-		case err != nil:
+		if err = cmp.Or(known.err, err); err != nil {
 			return s, nil, err
-		case a.lines == nil:
+		}
+		if a.lines == nil {
 			return s, nil, errSelector
 		}
 		any = append(any, a.lines.root)

@@ -91,8 +91,8 @@ func (p *parser) operand() (*metric, error) {
 		n, err := p.number(t)
 		return &metric{number: n}, err
 	case t.kind == sign && t.text == "(":
-		if p.depth++; p.depth > depthMax {
-			return nil, p.fail(t, "more than %d parentheses within each other", depthMax)
+		if err := p.enter(t); err != nil {
+			return nil, err
 		}
 		m, err := p.metric(0)
 		if err == nil {
@@ -131,8 +131,8 @@ func (p *parser) function(t token) (m *metric, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.depth++; p.depth > depthMax {
-		return nil, p.fail(open, "more than %d parentheses within each other", depthMax)
+	if err := p.enter(open); err != nil {
+		return nil, err
 	}
 	defer func() { p.depth-- }()
 	if slices.Contains([]string{"vector", "topk", "bottomk", quantile}, m.op) {

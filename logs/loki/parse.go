@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
+	"dongne/logs/line"
 	"dongne/logs/query"
 )
 
@@ -61,6 +61,16 @@ func (p *parser) next() token {
 		p.tokens = p.tokens[1:]
 	}
 	return t
+}
+
+// enter counts an opening parenthesis, and fails if too many are nested. The caller decrements
+// depth at the closing one.
+func (p *parser) enter(open token) error {
+	p.depth++
+	if p.depth > depthMax {
+		return p.fail(open, "more than %d parentheses within each other", depthMax)
+	}
+	return nil
 }
 
 // sees says whether a sign or a word comes next.
@@ -144,7 +154,7 @@ func isValue(path, value string, expression bool) (*query.Node, error) {
 		return none, nil
 	}
 	if !expression {
-		return term(path, "="+quoted(value))
+		return term(path, "="+query.Quote(value))
 	}
 	pattern, err := regexp.Compile("^(?s:" + value + ")$")
 	if err != nil {
@@ -158,15 +168,11 @@ func isValue(path, value string, expression bool) (*query.Node, error) {
 
 // term returns what our own language asks of a field.
 func term(path, test string) (*query.Node, error) {
-	q, err := query.Parse(quoted(path) + ":" + test)
+	q, err := query.Parse(query.Quote(path) + ":" + test)
 	if err != nil {
 		return nil, err
 	}
 	return q.Root, nil
-}
-
-func quoted(text string) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
 // stages reads line filters, and what stands behind a |.
@@ -236,7 +242,7 @@ func contains(sought string, except []string) *query.Node {
 	}
 	var about strings.Builder
 	for _, r := range rest {
-		if !isWordRune(r) {
+		if !line.InWord(r) {
 			about.WriteByte('\\')
 		}
 		about.WriteRune(r)
@@ -256,10 +262,6 @@ var colourEnd = regexp.MustCompile(`^\[?[ -?]*[@-~]?`)
 // if the text has no word, may be part of a number, or has Hangul letters, which it would compose.
 func canPrefilter(text string) bool {
 	isJamo := func(r rune) bool { return r >= 0x1100 && r <= 0x11ff }
-	return strings.ContainsFunc(text, isWordRune) && strings.Trim(text, "0123456789.eE+-") != "" &&
+	return strings.ContainsFunc(text, line.InWord) && strings.Trim(text, "0123456789.eE+-") != "" &&
 		!strings.ContainsFunc(text, isJamo)
-}
-
-func isWordRune(r rune) bool {
-	return r == '_' || unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
 }

@@ -1,6 +1,7 @@
 package loki
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"net/http"
@@ -27,10 +28,7 @@ var errInstant = errors.New("log queries are not supported as an instant query t
 func (h *handlers) asked(r *http.Request, s span) (asked, error) {
 	known := newNames(r.Context(), h.engine, s)
 	a, err := read(r.URL.Query().Get("query"), known)
-	if known.err != nil {
-		return a, known.err
-	}
-	return a, err
+	return a, cmp.Or(known.err, err)
 }
 
 // queryRange answers a query for lines, or for numbers from start to end.

@@ -166,8 +166,8 @@ const depthMax = 50
 // labelFilter reads a test of a label, or several in parentheses.
 func (p *parser) labelFilter(l *lines) (*query.Node, error) {
 	if open := p.tokens[0]; p.takes("(") {
-		if p.depth++; p.depth > depthMax {
-			return nil, p.fail(open, "more than %d parentheses within each other", depthMax)
+		if err := p.enter(open); err != nil {
+			return nil, err
 		}
 		node, err := p.either(l)
 		if err == nil {

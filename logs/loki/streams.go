@@ -120,7 +120,7 @@ func (v *viewer) streamsOf(hits []store.Hit, categories bool) *streams {
 			maps.Copy(e.labels, e.metadata)
 			maps.Copy(e.labels, e.parsed)
 		}
-		key := string(api.AppendJSON(nil, e.labels))
+		key := key(e.labels)
 		b, known := s.values[key]
 		if !known {
 			s.order = append(s.order, key)

@@ -39,7 +39,7 @@ func (l *Leaf) explain() string {
 	case exists:
 		return "any value in " + where
 	case equals:
-		return fmt.Sprintf("exactly %s in %s", quote(l.low.text), where)
+		return fmt.Sprintf("exactly %s in %s", Quote(l.low.text), where)
 	case within:
 		l.writeRange(&b)
 		return fmt.Sprintf("a value %s in %s", b.String(), where)
@@ -52,11 +52,11 @@ func (l *Leaf) explain() string {
 		switch {
 		case f.twin:
 		case f.near:
-			texts = append(texts, fmt.Sprintf("the words of %s, with at most %d others among them,", quote(f.text), f.slop))
+			texts = append(texts, fmt.Sprintf("the words of %s, with at most %d others among them,", Quote(f.text), f.slop))
 		case wild(f.text):
 			texts = append(texts, "the pattern "+f.String())
 		default:
-			texts = append(texts, "the text "+quote(f.text))
+			texts = append(texts, "the text "+Quote(f.text))
 		}
 	}
 	return strings.Join(texts, " or ") + " in " + where
@@ -73,7 +73,7 @@ func (q *Query) Like(text string) (all []string) {
 			all = append(all, like)
 		}
 	}
-	if text = quote(strings.TrimSpace(text)); q.Root.Op != Term { // an operator may have been a part of it
+	if text = Quote(strings.TrimSpace(text)); q.Root.Op != Term { // an operator may have been a part of it
 		add(text)
 		add(text + "~0")
 	}
@@ -114,7 +114,7 @@ func (l *Leaf) wider() (all []string) {
 		field = bareOrQuoted(l.Path) + ":"
 	}
 	if l.test == equals {
-		return []string{field + quote(l.low.text), quote(l.low.text)}
+		return []string{field + Quote(l.low.text), Quote(l.low.text)}
 	}
 	if l.test != finds || len(l.phrases) == 0 {
 		return nil
@@ -127,7 +127,7 @@ func (l *Leaf) wider() (all []string) {
 		for _, w := range f.words {
 			words = append(words, w.pattern)
 		}
-		all = append(all, field+quote(f.text)+"~0", field+"("+strings.Join(words, " ")+")", field+"("+strings.Join(words, " OR ")+")")
+		all = append(all, field+Quote(f.text)+"~0", field+"("+strings.Join(words, " ")+")", field+"("+strings.Join(words, " OR ")+")")
 	case len(f.words) == 1 && len(f.text) <= PatternBytesMax-2:
 		all = append(all, field+"*"+f.text+"*")
 	}

@@ -234,21 +234,22 @@ func (l *Leaf) writeRange(b *strings.Builder) {
 // bareOrQuoted writes a text as a word if that is plain to see, and in quotes otherwise.
 func bareOrQuoted(text string) string {
 	if text == "" || slices.Contains(keywords, text) {
-		return quote(text)
+		return Quote(text)
 	}
 	for i, r := range text {
 		if !plain(i, r) {
-			return quote(text)
+			return Quote(text)
 		}
 	}
 	return text
 }
 
-func quote(text string) string {
+// Quote returns a text in quotes, which Parse reads as that text.
+func Quote(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(text) + `"`
 }
 
 // plain says whether a character needs no escape at a place of a word.
 func plain(at int, r rune) bool {
-	return r == '.' || r == '/' || r == '@' || r == '-' && at > 0 || inWord([]byte(string(r)))
+	return r == '.' || r == '/' || r == '@' || r == '-' && at > 0 || line.InWord(r)
 }

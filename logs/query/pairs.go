@@ -3,6 +3,8 @@ package query
 import (
 	"unicode"
 	"unicode/utf8"
+
+	"dongne/logs/line"
 )
 
 // pair is a quote or a parenthesis that another closes. One that is alone is a character like others, as in a piece of a line.
@@ -15,7 +17,7 @@ type pair struct {
 // escapes says whether a \ takes the meaning from what follows it. Before a letter or digit, as in C:\Users, and at the end it is a character.
 func escapes(rest string) bool {
 	r, n := utf8.DecodeRuneInString(rest)
-	return n > 0 && !inWord([]byte(string(r)))
+	return n > 0 && !line.InWord(r)
 }
 
 // pairsOf returns the pairs of a text by where they begin.

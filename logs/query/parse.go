@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"dongne/logs/line"
 )
 
 // What a query may have at most. With this nobody's query makes Parse slow, or Match, which needs time for the words of the query
@@ -166,7 +168,7 @@ func (p *parser) negation() bool {
 		return p.takes("NOT")
 	}
 	r, _ := utf8.DecodeRuneInString(strings.TrimLeft(p.text[p.at:], "-"))
-	ok := inWord([]byte(string(r))) || strings.ContainsRune(`"(*?/@.\`, r)
+	ok := line.InWord(r) || strings.ContainsRune(`"(*?/@.\`, r)
 	if ok {
 		p.at++
 	}
@@ -283,7 +285,7 @@ func (p *parser) asks() bool {
 		return rest != "" && rest[0] != '=' && rest[0] != '>'
 	case '<', '>':
 		bound := strings.TrimPrefix(rest, "=")
-		return !strings.ContainsAny(bound, "<>") && (strings.HasPrefix(bound, "*") || strings.ContainsFunc(bound, func(r rune) bool { return inWord([]byte(string(r))) }))
+		return !strings.ContainsAny(bound, "<>") && (strings.HasPrefix(bound, "*") || strings.ContainsFunc(bound, line.InWord))
 	case '[', '{':
 		return p.succeeds(func() error { return p.span(&Leaf{}) })
 	case 'I':

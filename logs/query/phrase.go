@@ -104,8 +104,8 @@ func lower(text string) string {
 func nextPattern(text string, at int) (start, end int) {
 	skip := func(at int, belonging bool) int {
 		for at < len(text) {
-			_, n := utf8.DecodeRuneInString(text[at:])
-			if (text[at] >= anyOne || inWord([]byte(text[at:at+n]))) != belonging {
+			r, n := utf8.DecodeRuneInString(text[at:])
+			if (text[at] >= anyOne || line.InWord(r)) != belonging {
 				break
 			}
 			at += n
@@ -279,7 +279,7 @@ func (f *phrase) hashes(beginnings bool) (all []uint32) {
 func (f *phrase) String() string {
 	switch {
 	case f.near:
-		return fmt.Sprintf("%s~%d", quote(f.text), f.slop)
+		return fmt.Sprintf("%s~%d", Quote(f.text), f.slop)
 	case !wild(f.text):
 		return bareOrQuoted(f.text)
 	}

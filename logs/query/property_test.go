@@ -117,7 +117,7 @@ func drawFind(t *rapid.T) (text string, holds func(Cell) bool) {
 	if rapid.Bool().Draw(t, "quoted") {
 		slop := rapid.IntRange(-1, 3).Draw(t, "slop")
 		words := "a" + draw(t, "phrase", 6, letters, separators, []string{"*", `"`})
-		return quote(words) + map[bool]string{true: fmt.Sprintf("~%d", slop)}[slop >= 0], func(c Cell) bool { return naiveFinds(words, slop, false, c) }
+		return Quote(words) + map[bool]string{true: fmt.Sprintf("~%d", slop)}[slop >= 0], func(c Cell) bool { return naiveFinds(words, slop, false, c) }
 	}
 	word := draw(t, "word", 2, letters) + draw(t, "rest", 4, letters, []string{"-", "/", "."})
 	if rapid.Bool().Draw(t, "wild") {
@@ -143,7 +143,7 @@ func drawTest(t *rapid.T) (text string, holds func(Cell) bool) {
 	switch rapid.IntRange(0, 5).Draw(t, "test") {
 	case 0:
 		word := draw(t, "value", 3, letters, separators)
-		return "=" + quote(word), func(c Cell) bool { return c.Kind != line.Empty && string(c.Plain) == word }
+		return "=" + Quote(word), func(c Cell) bool { return c.Kind != line.Empty && string(c.Plain) == word }
 	case 1:
 		low, high := drawNumber(t), drawNumber(t)
 		return fmt.Sprintf("[%s TO %s}", low, high), func(c Cell) bool {
@@ -151,7 +151,7 @@ func drawTest(t *rapid.T) (text string, holds func(Cell) bool) {
 		}
 	case 2:
 		low := "a" + draw(t, "bound", 3, letters, separators)
-		return ">" + quote(low), func(c Cell) bool { return c.Kind == line.String && string(c.Plain) > low }
+		return ">" + Quote(low), func(c Cell) bool { return c.Kind == line.String && string(c.Plain) > low }
 	case 3:
 		var texts []string
 		var any []func(Cell) bool
@@ -172,7 +172,7 @@ func drawAsked(t *rapid.T, depth int) asked {
 		text, holds := drawTest(t)
 		path := rapid.SampledFrom(append([]string{""}, paths...)).Draw(t, "path")
 		if path != "" {
-			text = quote(path) + ":" + text
+			text = Quote(path) + ":" + text
 		}
 		return asked{text, func(row []Cell) bool {
 			return slices.ContainsFunc(row, func(c Cell) bool { return (path == "" || path == c.Path) && holds(c) })
@@ -289,7 +289,7 @@ func TestLetters(t *testing.T) {
 		if small != r && (r >= 0x80 || small >= 0x80) && !manyForms(small) {
 			t.Errorf("%c is %c in small letters, which is searched for by its bytes", r, small)
 		}
-		if unicode.ToLower(small) != small || inWord([]byte(string(r))) != inWord([]byte(string(small))) {
+		if unicode.ToLower(small) != small || line.InWord(r) != line.InWord(small) {
 			t.Errorf("%c changes when it is made small a second time, or is no letter then", r)
 		}
 	}

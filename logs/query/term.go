@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"dongne/logs/line"
 )
 
 // term reads what is asked of a field.
@@ -102,7 +104,7 @@ func withoutStars(text string) string {
 	if first, _ := nextPattern(text, start); first == start {
 		start = 0
 	}
-	if r, _ := utf8.DecodeLastRuneInString(text[:end]); text[end-1] == anyOne || inWord([]byte(string(r))) {
+	if r, _ := utf8.DecodeLastRuneInString(text[:end]); text[end-1] == anyOne || line.InWord(r) {
 		end = len(text)
 	}
 	return text[start:end]

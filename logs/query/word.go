@@ -112,12 +112,6 @@ func (w *word) candidate(text []byte, at int) int {
 	return len(text)
 }
 
-// inWord says whether a character belongs to words.
-func inWord(character []byte) bool {
-	start, _ := line.NextWord(character, 0)
-	return start < len(character)
-}
-
 // like says whether a text is as the pattern says, whatever the case of its letters. On a mismatch the last * takes one character
 // more.
 func like(pattern string, text []byte) bool {

@@ -1,8 +1,6 @@
 package split
 
 import (
-	"bytes"
-	"compress/flate"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -63,7 +61,7 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 	out.index = int64(len(data))
 	data, out.pages, out.cut = appendIndex(data, tokens)
 	start := len(data)
-	data = wire.AppendChecksum(out.appendFooter(data), start)
+	data = wire.AppendChecksum(out.appendFooter(data, &e), start)
 	data = binary.LittleEndian.AppendUint32(data, uint32(len(data)-start))
 	data = append(data, magic...)
 	return data, int64(len(data) - start)
@@ -104,7 +102,7 @@ func Read(tail []byte) (*Split, error) {
 // names numbers texts by their first use.
 type names struct {
 	ids  map[string]int
-	list values
+	list []string
 }
 
 func (n *names) id(text string) uint64 {
@@ -112,13 +110,13 @@ func (n *names) id(text string) uint64 {
 	if !ok {
 		id = len(n.ids)
 		n.ids[text] = id
-		n.list.add([]byte(text))
+		n.list = append(n.list, text)
 	}
 	return uint64(id)
 }
 
 // appendFooter writes, deflated and with its true length behind it: the blocks, the names that they refer to, the pages of the index.
-func (s *Split) appendFooter(dst []byte) []byte {
+func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 	n := names{ids: map[string]int{}}
 	var body []byte
 	put := func(v uint64) { body = binary.AppendUvarint(body, v) }
@@ -139,7 +137,7 @@ func (s *Split) appendFooter(dst []byte) []byte {
 		put(uint64(b.shapes))
 		put(uint64(len(b.columns)))
 		for i := range b.columns {
-			body = b.columns[i].append(body, &n, b.Lines)
+			body = b.columns[i].append(body, &n)
 		}
 	}
 	put(uint64(len(s.shared)))
@@ -156,33 +154,24 @@ func (s *Split) appendFooter(dst []byte) []byte {
 		first = p.first
 	}
 	put(b2u(s.beginnings))
-	head := binary.AppendUvarint(nil, uint64(n.list.len()))
-	for i := range n.list.ends {
-		head = wire.AppendString(head, n.list.at(i))
+	head := binary.AppendUvarint(nil, uint64(len(n.list)))
+	for _, name := range n.list {
+		head = wire.AppendString(head, name)
 	}
 	head = append(head, body...)
-	var packed bytes.Buffer
-	deflate, err := flate.NewWriter(&packed, deflateLevel)
-	if err != nil {
-		panic("split: " + err.Error())
-	}
-	deflate.Write(head) // into memory: it does not fail
-	deflate.Close()
-	return binary.LittleEndian.AppendUint32(append(dst, packed.Bytes()...), uint32(len(head)))
+	return binary.LittleEndian.AppendUint32(append(dst, e.compress(head)...), uint32(len(head)))
 }
 
 // append writes a column's name and form, its bytes, and, where the lines do not say it, its cells; then how often each of few values is there.
-func (c *Column) append(dst []byte, n *names, lines int) []byte {
+func (c *Column) append(dst []byte, n *names) []byte {
 	dst = binary.AppendUvarint(dst, n.id(c.path)<<4|b2u(c.shared)<<3|uint64(c.form)<<1|b2u(c.full))
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.bytes)), uint64(c.has))
 	if !c.full {
-		dst = binary.AppendUvarint(dst, uint64(c.cells))
+		return binary.AppendUvarint(dst, uint64(c.cells))
 	}
-	if c.full {
-		dst = binary.AppendUvarint(dst, uint64(len(c.counts)))
-		for _, count := range c.counts {
-			dst = binary.AppendUvarint(binary.AppendUvarint(dst, n.id(count.text)), uint64(count.lines))
-		}
+	dst = binary.AppendUvarint(dst, uint64(len(c.counts)))
+	for _, count := range c.counts {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, n.id(count.text)), uint64(count.lines))
 	}
 	return dst
 }
@@ -260,12 +249,11 @@ func (r *reader) columnOf(lines int, name func(uint64) string) Column {
 	c := Column{field: field{name(id >> 4), form(id >> 1 & 3)}, full: id&1 == 1, shared: id>>3&1 == 1, cells: lines, bytes: r.upTo(math.MaxInt32), has: uint32(r.Uvarint())}
 	if !c.full {
 		c.cells = r.upTo(BlockRows * cellsMax)
+		return c
 	}
-	if c.full {
-		c.counts = make([]valueCount, r.upTo(countsMax))
-		for i := range c.counts {
-			c.counts[i] = valueCount{name(r.Uvarint()), r.upTo(lines)}
-		}
+	c.counts = make([]valueCount, r.upTo(countsMax))
+	for i := range c.counts {
+		c.counts[i] = valueCount{name(r.Uvarint()), r.upTo(lines)}
 	}
 	return c
 }
@@ -293,10 +281,7 @@ const lexiconCacheBytes = 8 << 20
 // OpenBytes opens a split that is completely in memory. It fails if the footer is damaged.
 func OpenBytes(data []byte) (*File, error) {
 	s, err := Read(data)
-	get := func(_ context.Context, offset, length int64) ([]byte, error) {
-		return data[offset : offset+length], nil
-	}
-	return &File{s, Source{Get: get, Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)}}, err
+	return &File{s, Source{Get: getFrom(data), Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)}}, err
 }
 
 // Verify checks every sum of a split, given as its whole file.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"slices"
 	"sync/atomic"
 )
 
@@ -57,11 +58,9 @@ func frame(values []int64) (least int64, width int) {
 }
 
 func packedBits(values []int64) (n int) {
-	for len(values) > 0 {
-		group := values[:min(groupInts, len(values))]
+	for group := range slices.Chunk(values, groupInts) {
 		least, width := frame(group)
 		n += width*len(group) + bits.Len64(uint64(least<<1^least>>63))
-		values = values[len(group):]
 	}
 	return n
 }
@@ -69,8 +68,7 @@ func packedBits(values []int64) (n int) {
 // packGroups writes, for each groupInts of them, the least (zigzag varint), the bits that the others need above it (a byte), and those, from the lowest
 // bit up.
 func packGroups(dst []byte, values []int64) []byte {
-	for len(values) > 0 {
-		group := values[:min(groupInts, len(values))]
+	for group := range slices.Chunk(values, groupInts) {
 		least, width := frame(group)
 		dst = append(binary.AppendVarint(dst, least), byte(width))
 		w := bitWriter{dst: dst}
@@ -78,7 +76,6 @@ func packGroups(dst []byte, values []int64) []byte {
 			w.write(uint64(v-least), width)
 		}
 		dst = w.close()
-		values = values[len(group):]
 	}
 	return dst
 }

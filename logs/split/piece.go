@@ -36,8 +36,7 @@ func (o *Open) piece() *Piece {
 
 // Peek returns what the open block has now; it is not disturbed by lines that are added, but Peek and Add need a lock between them.
 func (b *Builder) Peek() *Open {
-	c := b.block.snapshot()
-	return &Open{c, slices.Clone(b.runs), b.raw}
+	return &Open{b.block.snapshot(), slices.Clone(b.runs), b.raw}
 }
 
 // Parts of a block that are no column.

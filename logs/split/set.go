@@ -8,7 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dongne/logs/line"
 	"dongne/logs/query"
 )
 
@@ -23,6 +22,13 @@ type Source struct {
 	ID     uint64
 	Cache  *Cache // of blocks
 	Shared *Cache // of what the whole file shares: its footer, words, and index
+}
+
+// getFrom returns a Get for a file that is in memory.
+func getFrom(data []byte) func(context.Context, int64, int64) ([]byte, error) {
+	return func(_ context.Context, offset, length int64) ([]byte, error) {
+		return data[offset : offset+length], nil
+	}
 }
 
 // Cost counts what a question made the storage do. Any number of goroutines may add to it.
@@ -137,11 +143,8 @@ func (m *Memory) Piece(i int) *Piece {
 		return m.Open[i-len(m.Blocks)].piece()
 	}
 	b := m.Blocks[i]
-	get := func(_ context.Context, offset, length int64) ([]byte, error) {
-		return b.data[offset : offset+length], nil
-	}
 	words := func(_ context.Context, path string) (*lexicon, error) { return b.lexicons[path], nil }
-	return &Piece{Block: &b.Block, source: &Source{Get: get, ID: b.ID, Cache: m.Cache}, words: words}
+	return &Piece{Block: &b.Block, source: &Source{Get: getFrom(b.data), ID: b.ID, Cache: m.Cache}, words: words}
 }
 
 func (m *Memory) hasBeginnings() bool { return true }
@@ -203,16 +206,12 @@ func Candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 
 // wordsOf appends the words that find will be asked for, each once.
 func wordsOf(node *query.Node, beginnings bool, words []uint32) []uint32 {
-	if node.Op == query.Term && !slices.Contains(line.TimeFields, node.Leaf.Path) {
-		for _, all := range node.Leaf.Words(beginnings) {
-			for _, hash := range all {
-				if !slices.Contains(words, hash) {
-					words = append(words, hash)
-				}
-			}
+	for _, hash := range slices.Concat(indexedWords(node, beginnings)...) {
+		if !slices.Contains(words, hash) {
+			words = append(words, hash)
 		}
 	}
-	if node.Op == query.And || node.Op == query.Or {
+	if node.Op != query.Not {
 		for _, kid := range node.Kids {
 			words = wordsOf(kid, beginnings, words)
 		}
@@ -221,45 +220,39 @@ func wordsOf(node *query.Node, beginnings bool, words []uint32) []uint32 {
 }
 
 func candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
-	granules := make([]uint8, s.Len())
-	switch node.Op {
-	case query.And:
-		for i := range granules {
-			granules[i] = everywhere
+	if words := indexedWords(node, s.hasBeginnings()); words != nil {
+		granules := make([]uint8, s.Len())
+		if f, ok := s.(*File); ok {
+			f.addUnindexed(node.Leaf, granules)
 		}
-		for _, kid := range node.Kids {
-			of, err := candidates(ctx, s, kid)
-			if err != nil {
-				return nil, err
-			}
-			for i := range granules {
+		return granules, wordCandidates(ctx, s, words, granules)
+	}
+	granules := slices.Repeat([]uint8{everywhere}, s.Len())
+	if node.Op == query.Not {
+		return granules, nil
+	}
+	for k, kid := range node.Kids {
+		of, err := candidates(ctx, s, kid)
+		if err != nil {
+			return nil, err
+		}
+		for i := range granules {
+			if node.Op == query.Or && k > 0 {
+				granules[i] |= of[i]
+			} else {
 				granules[i] &= of[i]
 			}
 		}
-		return granules, nil
-	case query.Or:
-		for _, kid := range node.Kids {
-			of, err := candidates(ctx, s, kid)
-			if err != nil {
-				return nil, err
-			}
-			for i := range granules {
-				granules[i] |= of[i]
-			}
-		}
-		return granules, nil
-	case query.Term:
-		if words := node.Leaf.Words(s.hasBeginnings()); words != nil && !slices.Contains(line.TimeFields, node.Leaf.Path) {
-			if f, ok := s.(*File); ok {
-				f.addUnindexed(node.Leaf, granules)
-			}
-			return granules, wordCandidates(ctx, s, words, granules)
-		}
-	}
-	for i := range granules {
-		granules[i] = everywhere
 	}
 	return granules, nil
+}
+
+// indexedWords returns the Words of a term, or nil if the index cannot narrow the search for a node.
+func indexedWords(node *query.Node, beginnings bool) [][]uint32 {
+	if node.Op != query.Term || isTime(node.Leaf.Path) {
+		return nil
+	}
+	return node.Leaf.Words(beginnings)
 }
 
 // wordCandidates adds the granules that have all words of one of the alternatives.

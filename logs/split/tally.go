@@ -245,11 +245,10 @@ func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
 		return id
 	}
 	columns := p.byForm(path)
-	err := p.load(ctx, columns)
+	if err := p.load(ctx, columns); err != nil {
+		return l, err
+	}
 	for _, i := range columns {
-		if err != nil {
-			break
-		}
 		c := p.content.columns[i]
 		known := make([]uint16, c.len()) // by value
 		for cell := range c.cells() {
@@ -268,7 +267,7 @@ func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
 			l.of[row] = known[value]
 		}
 	}
-	return l, err
+	return l, nil
 }
 
 // numbers returns a field's number in each line, NaN for none; nil for no field.

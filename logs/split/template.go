@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 
@@ -57,11 +58,7 @@ func (t *templates) get(text []byte) *template {
 	switch {
 	case found == nil:
 		if t.rare == rareMax {
-			for text, known := range t.known {
-				if known.number == 0 {
-					delete(t.known, text)
-				}
-			}
+			maps.DeleteFunc(t.known, func(_ string, known *template) bool { return known.number == 0 })
 			t.rare = 0
 		}
 		found = &template{}

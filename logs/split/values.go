@@ -8,8 +8,11 @@ import (
 	"io"
 	"math"
 	"math/bits"
+	"slices"
 	"strconv"
 	"sync"
+
+	"dongne/internal/wire"
 )
 
 // texts is a list of texts. Any number of goroutines may read it.
@@ -106,16 +109,21 @@ func (e *encoder) appendText(dst []byte, v *values) []byte {
 func (e *encoder) appendPacked(dst, data []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(data)))
 	if len(data) >= packMin {
-		e.deflated.Reset()
-		e.deflate.Reset(&e.deflated)
-		e.deflate.Write(data) // into memory: it does not fail
-		e.deflate.Close()
-		if e.deflated.Len() < len(data) {
-			dst = binary.AppendUvarint(append(dst, 1), uint64(e.deflated.Len()))
-			return append(dst, e.deflated.Bytes()...)
+		deflated := e.compress(data)
+		if len(deflated) < len(data) {
+			return wire.AppendString(append(dst, 1), deflated)
 		}
 	}
 	return append(append(dst, 0), data...)
+}
+
+// compress returns data deflated. The result is valid until the next call.
+func (e *encoder) compress(data []byte) []byte {
+	e.deflated.Reset()
+	e.deflate.Reset(&e.deflated)
+	e.deflate.Write(data) // into memory: it does not fail
+	e.deflate.Close()
+	return e.deflated.Bytes()
 }
 
 // packed is what appendPacked wrote.
@@ -217,24 +225,18 @@ func appendDecimal(dst []byte, n int64, behind int) []byte {
 	start := len(dst)
 	dst = strconv.AppendInt(dst, n, 10)
 	for len(dst)-start <= behind { // 0.05 is 5 with two digits behind the point
-		dst = append(dst, 0)
-		copy(dst[start+1:], dst[start:])
-		dst[start] = '0'
+		dst = slices.Insert(dst, start, '0')
 	}
-	dst = append(dst, 0)
-	copy(dst[len(dst)-behind:], dst[len(dst)-behind-1:])
-	dst[len(dst)-behind-1] = '.'
-	return dst
+	return slices.Insert(dst, len(dst)-behind, '.')
 }
 
 // prefix returns what all texts begin with, up to their first digit or sign.
 func (v *values) prefix() []byte {
 	first := v.at(0)
-	n := 0
-	for n < len(first) && first[n] != '-' && (first[n] < '0' || first[n] > '9') {
-		n++
+	if n := bytes.IndexAny(first, "-0123456789"); n >= 0 {
+		return first[:n]
 	}
-	return first[:n]
+	return first
 }
 
 func (e *encoder) appendNumbers(dst []byte, v *values) ([]byte, bool) {
@@ -252,8 +254,7 @@ func (e *encoder) appendNumbers(dst []byte, v *values) ([]byte, bool) {
 		digits, behind = append(digits, n), append(behind, int64(after))
 	}
 	e.ints, e.behind = digits, behind
-	dst = binary.AppendUvarint(append(dst, asNumbers), uint64(len(prefix)))
-	dst = append(dst, prefix...)
+	dst = wire.AppendString(append(dst, asNumbers), prefix)
 	return e.appendInts(e.appendInts(dst, behind), digits), true
 }
 
@@ -268,17 +269,17 @@ func (n *numbers) len() int   { return n.digits.n }
 func (n *numbers) bytes() int { return 8 * n.digits.n }
 
 func (n *numbers) text(i int, buf []byte) []byte {
-	return appendDecimal(append(buf[:0], n.prefix...), n.digits.at(i), int(min(uint64(n.behind.at(i)), digitsMax)))
+	return appendDecimal(append(buf[:0], n.prefix...), n.digits.at(i), n.scale(i))
 }
 
-// powers of ten that a float64 has exactly.
-var powers = [digitsMax + 1]float64{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18}
+// scale returns how many digits of a number are behind its point.
+func (n *numbers) scale(i int) int { return int(min(uint64(n.behind.at(i)), digitsMax)) }
 
 // float returns a number as strconv.ParseFloat would, if two floats that are exact make it.
 func (n *numbers) float(i int) (v float64, ok bool) {
 	const exact = 1 << 53
 	d := n.digits.at(i)
-	return float64(d) / powers[min(uint64(n.behind.at(i)), digitsMax)], len(n.prefix) == 0 && -exact < d && d < exact
+	return float64(d) / math.Pow10(n.scale(i)), len(n.prefix) == 0 && -exact < d && d < exact
 }
 
 func hexDigit(c byte) bool { return c-'0' < 10 || c-'a' < 6 }
@@ -298,8 +299,7 @@ func appendHex(dst []byte, v *values) ([]byte, bool) {
 	if digits < shortest || digits%2 != 0 {
 		return dst, false
 	}
-	out := binary.AppendUvarint(append(dst, asHex), uint64(len(mask)))
-	out = append(out, mask...)
+	out := wire.AppendString(append(dst, asHex), mask)
 	packed := make([]byte, 0, 2*len(mask))
 	for i := range v.ends {
 		text := v.at(i)

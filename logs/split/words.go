@@ -27,23 +27,18 @@ func (e *encoder) addWords(c *column, v *values, ids []uint16) {
 		if ids != nil {
 			value = int(ids[i])
 		}
-		in[value] |= 1 << (c.row(i) / GranuleRows)
+		in[value] |= c.granule(i)
 	}
-	var buf []byte
 	for i := range v.ends {
-		switch c.form {
-		case quoted:
-			plain := line.Plain(v.at(i), buf)
-			e.words.addText(plain, in[i])
-		case number, literal:
-			e.words.addText(v.at(i), in[i])
-		case whole:
-			eachCell(v.at(i), func(f field, text []byte) {
-				if f.searchable() {
-					e.words.addText(line.Plain(text, buf), in[i])
-				}
-			})
+		if c.form != whole {
+			e.words.addText(line.Plain(v.at(i), nil), in[i])
+			continue
 		}
+		eachCell(v.at(i), func(f field, text []byte) {
+			if f.searchable() {
+				e.words.addText(line.Plain(text, nil), in[i])
+			}
+		})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sort"
 
 	"dongne/internal/bucket"
 	"dongne/logs/catalog"
@@ -71,7 +72,7 @@ func rebuild(ctx context.Context, o *Options) error {
 	}
 	numbers := map[string]uint64{}
 	for writer, runs := range known {
-		numbers[fmt.Sprintf("%016x", writer)] = runs[len(runs)-1].end - 1
+		numbers[writerName(writer)] = runs[len(runs)-1].end - 1
 	}
 	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, useless, numbers)
 }
@@ -148,7 +149,8 @@ func (l lineSet) count(runs []split.Run) (n int64) {
 	for _, r := range runs {
 		end := r.First + uint64(r.Lines)
 		all := l[r.Writer]
-		for i := l.after(r.Writer, r.First); i < len(all) && all[i].first < end; i++ {
+		first := sort.Search(len(all), func(i int) bool { return all[i].end > r.First })
+		for i := first; i < len(all) && all[i].first < end; i++ {
 			n += int64(min(all[i].end, end) - max(all[i].first, r.First))
 		}
 	}
@@ -156,17 +158,5 @@ func (l lineSet) count(runs []split.Run) (n int64) {
 }
 
 func (l lineSet) has(id split.LineID) bool {
-	i := l.after(id.Writer, id.Number)
-	return i < len(l[id.Writer]) && l[id.Writer][i].first <= id.Number
-}
-
-// after returns the first span of a writer that ends behind a number.
-func (l lineSet) after(writer, number uint64) int {
-	i, _ := slices.BinarySearchFunc(l[writer], number, func(s span, number uint64) int {
-		if s.end > number {
-			return 1
-		}
-		return -1
-	})
-	return i
+	return l.count([]split.Run{{Writer: id.Writer, First: id.Number, Lines: 1}}) > 0
 }

@@ -69,11 +69,11 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	if err != nil {
 		return err
 	}
-	name, err := os.ReadFile(filepath.Join(dir, "writer"))
-	if err != nil || len(name) != 8 {
-		return fmt.Errorf("it has lost its name: %w", errors.Join(err, sharedlog.ErrDamaged))
+	id, err := readWriter(filepath.Join(dir, "writer"))
+	if err != nil {
+		return err
 	}
-	writer := fmt.Sprintf("%016x", binary.BigEndian.Uint64(name))
+	writer := writerName(id)
 	published, numbers := c.Manifest().Published[writer], c.Manifest().Numbers[writer]
 	fresh := filepath.Join(o.Dir, newJournal)
 	if err := os.RemoveAll(fresh); err != nil {

@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -120,11 +121,9 @@ func (o *Options) defaults() {
 	if o.findCandidates == nil {
 		o.findCandidates = (*split.Piece).Find
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Random == nil {
-		o.Random = func() uint64 { return maphash.Comparable(maphash.MakeSeed(), 0) }
+		o.Random = rand.Uint64
 	}
 }
 
@@ -160,7 +159,7 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	if s.writer, err = s.identity(report.Tail == 0); err != nil {
 		return err
 	}
-	s.name = fmt.Sprintf("%016x", s.writer)
+	s.name = writerName(s.writer)
 	if s.catalog, err = openCatalog(ctx, &s.options); err != nil {
 		return err
 	}
@@ -187,16 +186,25 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 // identity returns the number that tells this journal from all others. It is drawn before the first line is written.
 func (s *Store) identity(fresh bool) (uint64, error) {
 	path := filepath.Join(s.options.Dir, "journal", "writer")
-	data, err := os.ReadFile(path)
-	if err == nil && len(data) == 8 {
-		return binary.BigEndian.Uint64(data), nil
+	id, err := readWriter(path)
+	if err == nil || !fresh {
+		return id, err
 	}
-	if !fresh {
-		return 0, fmt.Errorf("%s: the journal has lost its name: %w", path, cmp.Or(err, sharedlog.ErrDamaged))
-	}
-	id := s.options.Random()
+	id = s.options.Random()
 	return id, WriteFile(path, binary.BigEndian.AppendUint64(nil, id))
 }
+
+// readWriter returns the number in the file that names a journal.
+func readWriter(path string) (uint64, error) {
+	data, err := os.ReadFile(path)
+	if err != nil || len(data) != 8 {
+		return 0, fmt.Errorf("%s: the journal has lost its name: %w", path, cmp.Or(err, sharedlog.ErrDamaged))
+	}
+	return binary.BigEndian.Uint64(data), nil
+}
+
+// writerName returns the name of a journal in the manifest.
+func writerName(id uint64) string { return fmt.Sprintf("%016x", id) }
 
 // WriteFile writes a small file, which this user alone may read, so that it is there whole and for good, or not at all.
 func WriteFile(path string, data []byte) error {
