@@ -74,19 +74,7 @@ func expected(r *rapid.T, documents []*segment.Document, s *node.Search) []strin
 	km := func(d *segment.Document) float64 { return segment.Distance(127, 37, d.Lon, d.Lat) }
 	var found []*segment.Document
 	for _, d := range slices.Backward(documents) { // the newest write first
-		attribute := func(field string) (string, bool) {
-			i := slices.IndexFunc(d.Fields, func(f segment.Field) bool { return "fields."+f.Name == field })
-			switch {
-			case field == "category":
-				return d.Category, true
-			case field == "region":
-				return d.Region, true
-			case i < 0:
-				return "", false
-			}
-			return d.Fields[i].Value, true
-		}
-		if filter.Match(d.Price, d.Created, attribute) && (s.Near == nil || d.Placed && km(d) <= s.Near.Km) {
+		if passes(d, filter) && (s.Near == nil || d.Placed && km(d) <= s.Near.Km) {
 			found = append(found, d)
 		}
 	}
@@ -130,4 +118,26 @@ func facets(documents []*segment.Document, ids []string) map[string][]segment.Fa
 		})
 	}
 	return all
+}
+
+// passes reports whether a document meets all conditions of a filter.
+func passes(d *segment.Document, filter query.Filter) bool {
+	texts := map[string]string{"category": d.Category, "region": d.Region}
+	for _, f := range d.Fields {
+		texts["fields."+f.Name] = f.Value
+	}
+	for _, c := range filter {
+		value, ok := texts[c.Field]
+		holds := ok && slices.Contains(c.Values, value)
+		switch c.Field {
+		case "price":
+			holds = d.Price >= max(c.Min, 0) && d.Price <= c.Max
+		case "created_at":
+			holds = d.Created >= c.Min && d.Created <= c.Max
+		}
+		if holds == c.Not {
+			return false
+		}
+	}
+	return true
 }

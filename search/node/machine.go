@@ -45,8 +45,7 @@ func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.
 		p := &prepared[i]
 		if q.control != nil {
 			if i > 0 {
-				p.Later = true // it may rest on what is before it
-				return later(prepared, i)
+				return later(prepared, i) // it may rest on what is before it
 			}
 			changes, err := q.control(m.state)
 			for _, c := range changes {
@@ -112,12 +111,15 @@ func (m machine) Apply(b *sharedlog.Batch) []answer {
 }
 
 // Snapshot implements sharedlog.StateMachine.
-func (m machine) Snapshot() ([]byte, bool) {
-	data, err := json.Marshal(m.state)
+func (m machine) Snapshot() ([]byte, bool) { return mustMarshal(m.state), true }
+
+// mustMarshal returns the JSON of a value. It panics if there is none, which is a bug.
+func mustMarshal(v any) []byte {
+	data, err := json.Marshal(v)
 	if err != nil {
-		panic("search: the state has no JSON: " + err.Error())
+		panic("search: " + err.Error())
 	}
-	return data, true
+	return data
 }
 
 // SetClock implements sharedlog.Timed: all times of the state are times of day.

@@ -41,7 +41,7 @@ const (
 type reading struct {
 	*question
 	words    *segment.Lexicon
-	synonyms *synonymSet
+	synonyms synonymSet
 	others   map[int][]string // by the place of a word: what else it may stand for, each as a question
 	parts    []operand        // not nil: one of them may be missing
 }
@@ -123,6 +123,11 @@ func (r *reading) typed() []int {
 	})
 }
 
+// withSynonyms returns a new slice of a word and its synonyms.
+func (r *reading) withSynonyms(word string) []string {
+	return append([]string{word}, r.synonyms[word]...)
+}
+
 func (r *reading) also(i int, others ...string) {
 	for _, other := range others {
 		if !slices.Contains(r.others[i], other) {
@@ -135,14 +140,14 @@ func (r *reading) also(i int, others ...string) {
 func (r *reading) means(bool) bool {
 	for _, i := range r.typed() {
 		word := r.query.Patterns[i].Word
-		if inflected(r.words, word) {
+		if r.inflected(word) {
 			word = text.Bare(word)
 			r.also(i, word)
 		}
 		if !r.query.Plain() {
 			continue
 		}
-		r.also(i, r.synonyms.Of(word)...)
+		r.also(i, r.synonyms[word]...)
 		r.also(i, r.apart(word)...)
 	}
 	return len(r.others) > 0
@@ -151,10 +156,10 @@ func (r *reading) means(bool) bool {
 // apart returns the ways to write a word as several side by side, each of which may be one that means the same: "nintendo switch" for 닌텐도스위치. A single
 // character is one of them only if it often is a word, as in "골프 채".
 func (r *reading) apart(word string) (phrases []string) {
-	has := frequency(r.words, word, text.Parts)
+	has := r.frequency(word, text.Parts)
 	known := func(piece string) (most int64) {
-		for _, same := range append([]string{piece}, r.synonyms.Of(piece)...) {
-			most = max(most, frequency(r.words, same, text.Whole))
+		for _, same := range r.withSynonyms(piece) {
+			most = max(most, r.frequency(same, text.Whole))
 		}
 		if utf8.RuneCountInString(piece) < pieceMin && (most*rarerMax < has || utf8.RuneCountInString(word) <= pieceMin) {
 			return 0
@@ -169,8 +174,8 @@ func (r *reading) apart(word string) (phrases []string) {
 	for piece := range strings.FieldsSeq(pieces) {
 		var longer []string
 		for _, before := range phrases {
-			for _, same := range append([]string{piece}, r.synonyms.Of(piece)...) {
-				if frequency(r.words, same, text.Whole) > 0 {
+			for _, same := range r.withSynonyms(piece) {
+				if r.frequency(same, text.Whole) > 0 {
 					longer = append(longer, strings.TrimSpace(before+" "+same))
 				}
 			}
@@ -187,7 +192,7 @@ func (r *reading) apart(word string) (phrases []string) {
 func (r *reading) keyboard(found bool) (added bool) {
 	for _, i := range r.typed() {
 		word := r.query.Patterns[i].Word
-		if frequency(r.words, word, text.Parts) > 0 {
+		if r.frequency(word, text.Parts) > 0 {
 			continue
 		}
 		// Shift makes another letter, but telephones begin with a capital by themselves.
@@ -217,11 +222,11 @@ func (r *reading) unfolded(word string) string {
 
 // used returns those ways to write a word that documents have. A short or Latin one is within too many others, so it must stand alone.
 func (r *reading) used(word string) []string {
-	return append(slices.DeleteFunc(append([]string{word}, r.synonyms.Of(word)...), func(same string) bool {
+	return append(slices.DeleteFunc(r.withSynonyms(word), func(same string) bool {
 		if same < "가" || utf8.RuneCountInString(same) < pieceMin {
-			return frequency(r.words, same, text.Whole) == 0
+			return r.frequency(same, text.Whole) == 0
 		}
-		return frequency(r.words, same, text.Parts) == 0
+		return r.frequency(same, text.Parts) == 0
 	}), r.apart(word)...)
 }
 
@@ -237,9 +242,9 @@ func (r *reading) correct(corrected bool) {
 func (r *reading) spaces(found bool) (added bool) {
 	for _, i := range r.typed() {
 		word := r.query.Patterns[i].Word
-		has := frequency(r.words, word, text.Parts)
-		known := func(piece string) int64 { return frequency(r.words, piece, text.Whole) }
-		if has == 0 && frequency(r.words, word, text.Prefix) > 0 {
+		has := r.frequency(word, text.Parts)
+		known := func(piece string) int64 { return r.frequency(piece, text.Whole) }
+		if has == 0 && r.frequency(word, text.Prefix) > 0 {
 			r.also(i, word+"*")
 			added = true
 		} else if apart, least := spaced(r.words.Documents(), word, pieceMin, known); apart != "" && (!found || least > has) {
@@ -254,12 +259,11 @@ func (r *reading) spaces(found bool) (added bool) {
 func (r *reading) letters(found bool) (added bool) {
 	for _, i := range r.typed() {
 		word := r.query.Patterns[i].Word
-		if has := frequency(r.words, word, text.Parts); has == 0 || r.query.Plain() && frequency(r.words, word, text.Similar) > 2*has {
+		if has := r.frequency(word, text.Parts); has == 0 || r.query.Plain() && r.frequency(word, text.Similar) > 2*has {
 			r.also(i, word+query.SimilarSign)
 			for _, meant := range r.words.Suggest(text.Compile(word, text.Similar), meantMax) { // also as parts of others
 				if meant.Value != word && meant.Count > has {
-					r.also(i, meant.Value)
-					r.also(i, r.synonyms.Of(meant.Value)...)
+					r.also(i, r.withSynonyms(meant.Value)...)
 				}
 			}
 			added = true
@@ -282,8 +286,8 @@ func (r *reading) fewer(found bool) bool {
 	}
 	for _, kid := range root.Kids {
 		p := operand{Typed: kid.String(), Any: kid.Reworded(r.alternatives())}
-		for i := range kid.Leaf.Patterns {
-			has := frequency(r.words, kid.Leaf.Patterns[i].Word, text.Parts)
+		for _, pattern := range kid.Leaf.Patterns {
+			has := r.frequency(pattern.Word, text.Parts)
 			p.rarity = max(p.rarity, r.words.Documents()-has)
 		}
 		r.parts = append(r.parts, p)
@@ -344,7 +348,7 @@ func (r *reading) prefer(c *question) {
 	other := map[string]int64{}
 	for i, others := range r.others {
 		word := r.query.Patterns[i].Word
-		typed[word] = frequency(r.words, word, text.Parts)
+		typed[word] = r.frequency(word, text.Parts)
 		for _, o := range others {
 			if parsed, err := query.Parse(o, text.Parts); err == nil {
 				for _, p := range parsed.Patterns {
@@ -376,15 +380,15 @@ func (q *question) lacks(d *segment.Document) (words []string) {
 
 // inflected says whether a word is a noun with a particle, by how the documents use both. Most have the noun in another way, and none has the word
 // with a particle behind it: 고양이, a cat, is not 고양, a town.
-func inflected(words *segment.Lexicon, word string) bool {
+func (r *reading) inflected(word string) bool {
 	noun := text.Bare(word)
 	if noun == word {
 		return false
 	}
-	same := frequency(words, word, text.Whole)
+	same := r.frequency(word, text.Whole)
 	used := func(noun string) (sum int64) {
 		for _, particle := range []string{"", "이", "가", "은", "는", "을", "를"} {
-			sum += frequency(words, noun+particle, text.Whole)
+			sum += r.frequency(noun+particle, text.Whole)
 		}
 		return sum
 	}
@@ -421,6 +425,6 @@ func spaced(documents int64, word string, shortest int, known func(piece string)
 }
 
 // frequency returns how many documents have a word.
-func frequency(words *segment.Lexicon, word string, mode text.Mode) int64 {
-	return words.Scoring(&query.Query{Patterns: []*text.Pattern{text.Compile(word, mode)}}).Frequencies[0]
+func (r *reading) frequency(word string, mode text.Mode) int64 {
+	return r.words.Frequency(text.Compile(word, mode))
 }

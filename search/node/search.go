@@ -85,9 +85,10 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 	spots, _ := n.where(&Search{})
 	for position := n.position.Load(); ; {
 		f, err := n.spread(ctx, &question{ID: id, At: position, Limit: 1, query: &query.Query{}}, spots, nil)
+		err = errors.Join(err, n.failed())
 		switch {
-		case errors.Join(err, n.failed()) != nil:
-			return segment.Document{}, errors.Join(err, n.failed())
+		case err != nil:
+			return segment.Document{}, err
 		case len(f.Hits) > 0:
 			return f.Hits[0].Document, nil
 		case len(f.Missing) > 0:
@@ -264,10 +265,7 @@ func (n *Node) signCursor(data []byte) []byte {
 }
 
 func (n *Node) writeCursor(c *cursor) string {
-	data, err := json.Marshal(c)
-	if err != nil {
-		panic("search: a cursor has no JSON: " + err.Error())
-	}
+	data := mustMarshal(c)
 	return base64.RawURLEncoding.EncodeToString(append(n.signCursor(data), data...))
 }
 

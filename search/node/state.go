@@ -105,7 +105,7 @@ type state struct {
 	centres map[string]*shard.Region // by ID
 	named   map[string][]string      // IDs of regions, see regionsByName
 	extents map[string]*extent       // by region
-	same    *synonymSet              // Synonyms, and the common ones
+	same    synonymSet               // Synonyms, and the common ones
 }
 
 // extent is the box around all places that a region's documents ever had, in degrees.
@@ -125,26 +125,33 @@ func (s *state) apply(b *sharedlog.Batch) error {
 		s.Log = fmt.Sprintf("-%x", b.Writer[:8])
 	}
 	for i, c := range b.Commands {
-		s.Base.Since += int64(len(c.Data))
-		switch body := c.Data[1:]; c.Data[0] {
-		case documentCommand:
-			p, err := placeOf(body)
-			if err != nil {
-				return fmt.Errorf("search: command %d of slot %d: %w", i, b.Slot, err)
-			}
-			s.extend(p)
-		case deleteCommand:
-		case keyCommand:
-			s.Keys.add(digest(body[:16]), keyUse{digest(body[16:]), b.Slot})
-		case changeCommand:
-			c, err := decodeChange(body)
-			if err != nil {
-				return fmt.Errorf("search: command %d of slot %d: %w", i, b.Slot, err)
-			}
-			s.change(c, s.clock.TimeOfDay(b.Time))
-		default:
-			return fmt.Errorf("search: command %d of slot %d has the unknown kind %q", i, b.Slot, c.Data[0])
+		if err := s.applyCommand(b, c.Data); err != nil {
+			return fmt.Errorf("search: command %d of slot %d: %w", i, b.Slot, err)
 		}
+	}
+	return nil
+}
+
+func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
+	s.Base.Since += int64(len(command))
+	switch body := command[1:]; command[0] {
+	case documentCommand:
+		p, err := placeOf(body)
+		if err != nil {
+			return err
+		}
+		s.extend(p)
+	case deleteCommand:
+	case keyCommand:
+		s.Keys.add(digest(body[:16]), keyUse{digest(body[16:]), b.Slot})
+	case changeCommand:
+		c, err := decodeChange(body)
+		if err != nil {
+			return err
+		}
+		s.change(c, s.clock.TimeOfDay(b.Time))
+	default:
+		return fmt.Errorf("unknown kind %q", command[0])
 	}
 	return nil
 }

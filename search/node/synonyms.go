@@ -50,12 +50,12 @@ func checkSynonyms(groups [][]string) error {
 	return nil
 }
 
-// synonymSet finds the synonyms of a word. It does not change.
-type synonymSet struct{ others map[string][]string }
+// synonymSet has the other words that mean the same as a folded word. It does not change.
+type synonymSet map[string][]string
 
 // newSynonyms returns the set of some groups. A word may be in several.
-func newSynonyms(groups ...[][]string) *synonymSet {
-	s := &synonymSet{others: map[string][]string{}}
+func newSynonyms(groups ...[][]string) synonymSet {
+	s := synonymSet{}
 	for _, group := range slices.Concat(groups...) {
 		folded := make([]string, len(group))
 		for i, word := range group {
@@ -63,14 +63,11 @@ func newSynonyms(groups ...[][]string) *synonymSet {
 		}
 		for _, word := range folded {
 			for _, other := range folded {
-				if other != word && !slices.Contains(s.others[word], other) {
-					s.others[word] = append(s.others[word], other)
+				if other != word && !slices.Contains(s[word], other) {
+					s[word] = append(s[word], other)
 				}
 			}
 		}
 	}
 	return s
 }
-
-// Of returns the words that mean the same as a folded word, without itself. They are not to be changed.
-func (s *synonymSet) Of(word string) []string { return s.others[word] }

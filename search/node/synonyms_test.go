@@ -9,7 +9,7 @@ import (
 func TestSynonymSet(t *testing.T) {
 	s := newSynonyms(commonSynonyms, [][]string{{"아이폰", "사과폰"}})
 	for word, want := range map[string][]string{"아이폰": {"iphone", "사과폰"}, "iphone": {"아이폰"}, "없는말": nil} {
-		if got := s.Of(word); !slices.Equal(got, want) {
+		if got := s[word]; !slices.Equal(got, want) {
 			t.Errorf("Of(%q) = %q, want %q", word, got, want)
 		}
 	}

@@ -2,10 +2,8 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -131,10 +129,8 @@ func (n *Node) keepTable() error {
 	if t == n.kept {
 		return nil
 	}
-	data, err := json.Marshal(t)
-	if err == nil {
-		err = disk.WriteFile(filepath.Join(n.config.Dir, "table.json"), data, disk.Options{Suffix: ".new"})
-	}
+	path := filepath.Join(n.config.Dir, "table.json")
+	err := disk.WriteFile(path, mustMarshal(t), disk.Options{Suffix: ".new"})
 	if err != nil {
 		return err
 	}
@@ -150,15 +146,14 @@ func (n *Node) keepTable() error {
 
 // strangers returns the nodes of a table that are neither this one nor its peers.
 func (n *Node) strangers(t *shard.Table) []string {
-	known, gone := append(n.cluster.Names(), n.config.Name), map[string]bool{}
+	var all []string
 	for _, s := range t.Shards {
-		for _, node := range s.Nodes {
-			if !slices.Contains(known, node) {
-				gone[node] = true
-			}
-		}
+		all = append(all, s.Nodes...)
 	}
-	return slices.Sorted(maps.Keys(gone))
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(node string) bool {
+		return node == n.config.Name || n.config.Peers[node] != ""
+	})
 }
 
 // further returns the steps that tables can take: this node says that it is ready, a table that is ready takes over, an old one

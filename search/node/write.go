@@ -178,7 +178,7 @@ func (n *Node) Synonyms() (groups [][]string) {
 	return groups
 }
 
-func (n *Node) synonyms() (set *synonymSet) {
+func (n *Node) synonyms() (set synonymSet) {
 	n.log.Read(func() { set = n.state.same })
 	return set
 }

@@ -1,14 +1,12 @@
 package query
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 )
 
 // What a filter may have at most.
@@ -27,27 +25,6 @@ type Condition struct {
 	Not      bool     // it must not hold
 	Values   []string // of category, region and fields.<name>: one of these, exactly
 	Min, Max int64    // of price and created_at (Unix ms): from Min to Max, both included
-}
-
-// Match says whether a document passes: its price (-1: none), when it was created (Unix ms), and its texts, by the Field of a condition;
-// ok is false if it has none. A document without a price has none in any range.
-func (f Filter) Match(price, created int64, text func(field string) (value string, ok bool)) bool {
-	for _, c := range f {
-		var holds bool
-		switch c.Field {
-		case "price":
-			holds = price >= 0 && price >= c.Min && price <= c.Max
-		case "created_at":
-			holds = created >= c.Min && created <= c.Max
-		default:
-			value, ok := text(c.Field)
-			holds = ok && slices.Contains(c.Values, value)
-		}
-		if holds == c.Not {
-			return false
-		}
-	}
-	return true
 }
 
 // ParseFilter reads conditions, with white space between them, that must all hold. The error is an *Error.
@@ -86,7 +63,7 @@ type filterReader struct {
 }
 
 func (r *filterReader) fail(at int, format string, args ...any) error {
-	return &Error{utf8.RuneCountInString(r.text[:at]) + 1, fmt.Sprintf(format, args...)}
+	return errorAt(r.text, at, format, args...)
 }
 
 // space goes past white space, and says whether there was some.
@@ -280,10 +257,10 @@ func writeRange(low, high, lowest int64, write func(int64) string) string {
 
 // quote puts a text in quotes if it needs some.
 func quote(s string) string {
-	plain := func(r rune) bool {
-		return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '-' || r == '_' || r == '.'
+	needsQuotes := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.", r)
 	}
-	if s != "" && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
+	if s != "" && !strings.ContainsFunc(s, needsQuotes) {
 		return s
 	}
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`

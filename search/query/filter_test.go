@@ -92,39 +92,6 @@ func TestFilterErrors(t *testing.T) {
 	}
 }
 
-func TestFilterMatch(t *testing.T) {
-	texts := map[string]string{"category": "자전거", "region": "역삼동", "fields.brand": ""}
-	text := func(field string) (string, bool) { value, ok := texts[field]; return value, ok }
-	created := day(t, "2026-01-02")
-	for _, c := range []struct {
-		filter string
-		price  int64
-		want   bool
-	}{
-		{"", -1, true},
-		{"category:킥보드,자전거 region:역삼동", -1, true},
-		{"category:자전거 region:삼성동", -1, false},
-		{"category:자전", -1, false},
-		{"-category:자전", -1, true},
-		{`fields.brand:""`, -1, true},
-		{`fields.color:""`, -1, false},
-		{`-fields.color:red`, -1, true},
-		{"price:10..20", 20, true},
-		{"price:10..20", 21, false},
-		{"price:..20", -1, false},
-		{"-price:..20", -1, true},
-		{"price:..", 0, true},
-		{"created_at:2026-01-01..2026-01-02", -1, true},
-		{"created_at:..2026-01-01", -1, false},
-	} {
-		f, err := ParseFilter(c.filter, time.UTC)
-		testcheck.NoError(t, err)
-		if got := f.Match(c.price, created, text); got != c.want {
-			t.Errorf("%s matches a price of %d: %v, want %v", c.filter, c.price, got, c.want)
-		}
-	}
-}
-
 // checkFilter fails unless a filter is refused with its place, or is written so that it reads as the same.
 func checkFilter(t rapid.TB, filter string) {
 	t.Helper()

@@ -63,7 +63,7 @@ func checkText(s string, bytesMax int, what string) error {
 	}
 	for i, r := range s {
 		if _, n := utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && n == 1 {
-			return &Error{utf8.RuneCountInString(s[:i]) + 1, fmt.Sprintf("the byte %#02x is not UTF-8", s[i])}
+			return errorAt(s, i, "the byte %#02x is not UTF-8", s[i])
 		}
 	}
 	return nil
@@ -93,7 +93,12 @@ type parser struct {
 }
 
 func (p *parser) fail(at int, format string, args ...any) error {
-	return &Error{utf8.RuneCountInString(p.text[:at]) + 1, fmt.Sprintf(format, args...)}
+	return errorAt(p.text, at, format, args...)
+}
+
+// errorAt returns an *Error for the character at a byte offset of s.
+func errorAt(s string, at int, format string, args ...any) error {
+	return &Error{utf8.RuneCountInString(s[:at]) + 1, fmt.Sprintf(format, args...)}
 }
 
 // group reads up to the parenthesis that closes it, or to the end. It is nil if there is no word in it.

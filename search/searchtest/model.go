@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -132,16 +133,10 @@ func (m *Model) Check(q *Question, since, until time.Time, got []Listing, whole 
 	return nil
 }
 
-func describe(possible []*Listing) (text string) {
-	for i, l := range possible {
-		if i > 0 {
-			text += ", or before that "
-		}
-		if l == nil {
-			text += "not there"
-		} else {
-			text += fmt.Sprintf("%+v", *l)
-		}
+func describe(possible []*Listing) string {
+	var texts []string
+	for _, l := range possible {
+		texts = append(texts, fmt.Sprintf("%+v", l)) // <nil> if it was not there
 	}
-	return text
+	return strings.Join(texts, ", or before that ")
 }

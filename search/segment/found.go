@@ -3,7 +3,6 @@ package segment
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
@@ -59,11 +58,11 @@ func (f *Found) needed(seq uint64) (score int64, unsettled bool) {
 	if len(f.hits) == 0 {
 		return math.MaxInt64, false
 	}
-	if last := f.hits[0]; seq > last.Seq {
+	last := f.hits[0]
+	if seq > last.Seq {
 		return -last.Value, true
-	} else {
-		return -last.Value + 1, false
 	}
+	return -last.Value + 1, false
 }
 
 // offer takes a document if it is among the best so far, and says whether it did.
@@ -141,12 +140,7 @@ func (f *Found) Total() int64 { return f.total }
 func (f *Found) Facets() map[string][]Facet {
 	facets := make(map[string][]Facet, len(f.request.Facets))
 	for _, field := range f.request.Facets {
-		list := make([]Facet, 0, len(f.facets[field]))
-		for _, value := range slices.Sorted(maps.Keys(f.facets[field])) {
-			list = append(list, Facet{value, f.facets[field][value]})
-		}
-		slices.SortStableFunc(list, func(a, b Facet) int { return cmp.Compare(b.Count, a.Count) })
-		facets[field] = list
+		facets[field] = SortedFacets(f.facets[field])
 	}
 	return facets
 }

@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"dongne/internal/text"
-	"dongne/search/rank"
 )
 
 // run is ascending documents with their tallies, put together from several lists.
@@ -93,8 +92,7 @@ func (s *Segment) group(p *text.Pattern) *group {
 		}
 	}
 	for i, doc := range g.rest.docs {
-		l := s.lengths[doc]
-		g.rest.bound.add(g.rest.tallies[i].eighths(), [...]int{int(l[rank.Title]), int(l[rank.Body])})
+		g.rest.bound.add(g.rest.tallies[i].eighths(), widened(s.lengths[doc]))
 	}
 	return g
 }

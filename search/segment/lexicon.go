@@ -71,13 +71,13 @@ func (l *Lexicon) Documents() int64 { return l.documents }
 func (l *Lexicon) Scoring(q *query.Query) rank.Scoring {
 	s := rank.Scoring{Documents: l.documents, Words: l.words, Frequencies: make([]int64, len(q.Patterns))}
 	for i, p := range q.Patterns {
-		s.Frequencies[i] = l.frequency(p)
+		s.Frequencies[i] = l.Frequency(p)
 	}
 	return s
 }
 
-// frequency returns how many documents have a word that answers a pattern; one that has two counts twice.
-func (l *Lexicon) frequency(p *text.Pattern) (sum int64) {
+// Frequency returns how many documents have a word that answers a pattern; one that has two counts twice.
+func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
 	key := groupKey{p.Word, p.Mode}
 	l.mu.Lock()
 	sum, ok := l.known[key]

@@ -89,10 +89,14 @@ func appendList(buf []byte, list []posting, ends []uint32, lengths [][rank.Field
 	return buf
 }
 
+// widened converts a number of each field to int.
+func widened[T uint8 | uint16](n [rank.Fields]T) [rank.Fields]int {
+	return [...]int{int(n[rank.Title]), int(n[rank.Body])}
+}
+
 func boundOf(list []posting, lengths [][rank.Fields]uint16) (b bound) {
 	for _, p := range list {
-		l := lengths[p.doc]
-		b.add([...]int{int(p.counts[0]), int(p.counts[1])}, [...]int{int(l[0]), int(l[1])})
+		b.add(widened(p.counts), widened(lengths[p.doc]))
 	}
 	return b
 }

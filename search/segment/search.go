@@ -75,7 +75,7 @@ func (r *search) add(pattern int, t tally, doc uint32) int64 {
 			return known
 		}
 	}
-	return r.worth(pattern, t.eighths(), [...]int{int(lengths[0]), int(lengths[1])})
+	return r.worth(pattern, t.eighths(), widened(lengths))
 }
 
 // worth is rank.Scorer.Add, and remembers what is asked most.

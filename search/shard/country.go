@@ -127,11 +127,8 @@ func (c *country) bridged() [][]int32 {
 	for i, p := range piece {
 		pieces[p] = append(pieces[p], int32(i))
 	}
-	small := make([]int, len(pieces))
-	for p := range small {
-		small[p] = p
-	}
-	slices.SortStableFunc(small, func(a, b int) int { return len(pieces[a]) - len(pieces[b]) })
+	small := sequence(len(pieces))
+	slices.SortStableFunc(small, func(a, b int32) int { return len(pieces[a]) - len(pieces[b]) })
 	for _, p := range small[:max(len(small)-1, 0)] {
 		from, to := c.out(pieces[p], piece)
 		ways[from], ways[to] = append(ways[from], to), append(ways[to], from)
@@ -165,11 +162,16 @@ type sets struct {
 }
 
 func newSets(n int) *sets {
-	s := &sets{make([]int32, n), n}
-	for i := range s.above {
-		s.above[i] = int32(i)
+	return &sets{sequence(n), n}
+}
+
+// sequence returns the numbers from 0 to n-1.
+func sequence(n int) []int32 {
+	numbers := make([]int32, n)
+	for i := range numbers {
+		numbers[i] = int32(i)
 	}
-	return s
+	return numbers
 }
 
 func (s *sets) find(i int32) int32 {

@@ -40,10 +40,7 @@ func (c *country) cut(k int) []int32 {
 		rounds, wholes = append(rounds, p), append(wholes, whole)
 	}
 	luck := rand.New(rand.NewPCG(1, 1)) // always the same
-	shard := make([]int32, k)
-	for i := range shard {
-		shard[i] = int32(i)
-	}
+	shard := sequence(k)
 	for i, whole := range slices.Backward(wholes) {
 		finer := make([]int32, len(whole))
 		for piece, w := range whole {

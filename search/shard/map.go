@@ -30,16 +30,11 @@ func newAtlas(regions []Region, p *Plan) *atlas {
 		south, north = min(south, r.Lat), max(north, r.Lat)
 	}
 	a.kmPerLon = kmPerLat * math.Cos((south+north)/2*math.Pi/180)
-	of := map[string]int32{}
-	for s, ids := range p.Shards {
-		for _, id := range ids {
-			of[id] = int32(s)
-		}
-	}
+	of := NewTable(0, p, nil, 0, nil).named
 	for i, r := range a.regions {
 		a.spots = append(a.spots, spot{r.Lon * a.kmPerLon, r.Lat * kmPerLat})
 		if s, ok := of[r.ID]; ok {
-			a.shard[i] = s
+			a.shard[i] = int32(s)
 		}
 	}
 	for i := range a.spots {

@@ -1,6 +1,9 @@
 package shard
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // of returns where a table has each region.
 func (c *country) of(t *Table) []int32 {
@@ -66,15 +69,10 @@ func (c *country) renumber(shard []int32, k int, before *Table) []int32 {
 func assign(values [][]float64) []int32 {
 	n := len(values)
 	rowPrice, colPrice := make([]float64, n), make([]float64, n+1)
-	row := make([]int, n+1) // column → its row; the last column is where a new row begins
-	for i := range row {
-		row[i] = -1
-	}
+	row := slices.Repeat([]int{-1}, n+1) // column → its row; the last column is where a new row begins
 	for r := range n {
-		back, gap, done := make([]int, n), make([]float64, n), make([]bool, n+1)
-		for i := range gap {
-			gap[i] = math.Inf(1)
-		}
+		back, done := make([]int, n), make([]bool, n+1)
+		gap := slices.Repeat([]float64{math.Inf(1)}, n)
 		at := n
 		for row[n] = r; row[at] >= 0; {
 			done[at] = true

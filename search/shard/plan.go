@@ -122,13 +122,6 @@ func (t *Table) Plan(regions []Region, w Weights) *Plan {
 	return c.plan(c.of(t), len(t.Shards), nil)
 }
 
-// Compare measures two plans with the same regions, loads and weights. What is moved is moved from a to b.
-func Compare(regions []Region, a, b *Plan, w Weights) (ofA, ofB Measures) {
-	c := survey(regions, w)
-	from, to := NewTable(0, a, nil, 0, nil), NewTable(0, b, nil, 0, nil)
-	return c.plan(c.of(from), a.K, nil).Measures, c.plan(c.of(to), b.K, from).Measures
-}
-
 // plan describes a cut, which gives each region its shard: from what its words mean, not from what the planner believed on its way.
 func (c *country) plan(shard []int32, k int, before *Table) *Plan {
 	p := &Plan{K: k, Weights: c.weights, Shards: make([][]string, k), Loads: make([]float64, k), FanOut: make([]float64, k)}

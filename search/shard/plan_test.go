@@ -40,7 +40,8 @@ func TestGoals(t *testing.T) {
 			method string
 			shards [][]string
 		}{{"K-means", clustered(regions, k)}, {"bisection", bisected(regions, k)}, {"Compute", p.Shards}} {
-			m, _ := shard.Compare(regions, &shard.Plan{K: k, Shards: other.shards}, p, shard.Weights{})
+			table := shard.NewTable(0, &shard.Plan{K: k, Shards: other.shards}, nil, 0, nil)
+			m := table.Plan(regions, shard.Weights{}).Measures
 			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
 		}
 		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > perQuery {
