@@ -192,7 +192,8 @@ func TestAccess(t *testing.T) {
 			a := startWithAllScopes(t)
 			token := credential.create(a)
 			if credential.name == "login" { // or the checks with cookies would prove nothing
-				probe(a.Client, "GET /sessions", "Cookie", a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
+				probe(a.Client, "GET /sessions", "Cookie",
+					a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
 			}
 			for _, pattern := range slices.Sorted(maps.Keys(needs)) {
 				allowed := needs[pattern] == anyone || slices.Contains(credential.privileges, needs[pattern])
@@ -206,7 +207,8 @@ func TestAccess(t *testing.T) {
 				if allowed || needs[pattern] == loginOrNobody { // an invalid cookie is no credential
 					continue
 				}
-				if got := probe(a.Client, pattern, "Cookie", a.cookies(session.Tokens{Access: token}, "", false)); !denied(got) {
+				if got := probe(a.Client, pattern, "Cookie",
+					a.cookies(session.Tokens{Access: token}, "", false)); !denied(got) {
 					t.Errorf("with the token as a cookie: %v", got)
 				}
 			}
@@ -219,7 +221,8 @@ func TestRouteWithoutRow(t *testing.T) {
 	a := start(t)
 	handler := api.Handlers{Node: a.node}.Protect("GET /new", func(http.ResponseWriter, *http.Request) error { return nil })
 	server := must(serve.New(t.Context(), getenv(nil), t.Output(),
-		serve.Service{Name: "auth", Verifier: a.node.Verifier(), Routes: map[string]serve.Handler{"GET /new": handler}}))
+		serve.Service{Name: "auth", Verifier: a.node.Verifier(),
+			Routes: map[string]serve.Handler{"GET /new": handler}}))
 	servetest.Serve(t, server).Bearer(a.logIn("root").Access).Get("/new").Want(403)
 }
 

@@ -37,7 +37,8 @@ type browser struct {
 
 func (a *auth) browser() *browser {
 	b := &browser{a.Client, a}
-	b.HTTP = &http.Client{Transport: a.HTTP.Transport, CheckRedirect: a.HTTP.CheckRedirect, Jar: must(cookiejar.New(nil))}
+	b.HTTP = &http.Client{Transport: a.HTTP.Transport, CheckRedirect: a.HTTP.CheckRedirect,
+		Jar: must(cookiejar.New(nil))}
 	return b
 }
 
@@ -84,7 +85,8 @@ func (b *browser) answer(path, request, answer string) *url.URL {
 // question is what a client sends the browser with; more are pairs, of which an empty value takes one away.
 func question(client string, more ...string) string {
 	sum := sha256.Sum256([]byte(proof))
-	q := form("client_id", client, "response_type", "code", "scope", "openid email", "state", "x y", "nonce", "n", "code_challenge", base64.RawURLEncoding.EncodeToString(sum[:]), "code_challenge_method", "S256")
+	q := form("client_id", client, "response_type", "code", "scope", "openid email", "state", "x y", "nonce",
+		"n", "code_challenge", base64.RawURLEncoding.EncodeToString(sum[:]), "code_challenge_method", "S256")
 	for i := 0; i < len(more); i += 2 {
 		if q.Set(more[i], more[i+1]); more[i+1] == "" {
 			q.Del(more[i])
@@ -138,7 +140,8 @@ func TestAuthorize(t *testing.T) {
 		}
 		delete(id, name)
 	}
-	if diff := cmp.Diff(object{"iss": a.URL, "aud": "shop", "sub": "bo", "email": "bo@example.com", "email_verified": false, "nonce": "n"}, id); diff != "" {
+	if diff := cmp.Diff(object{"iss": a.URL, "aud": "shop", "sub": "bo", "email": "bo@example.com",
+		"email_verified": false, "nonce": "n"}, id); diff != "" {
 		t.Errorf("ID token mismatch (-want +got):\n%s", diff)
 	}
 	shop := a.Bearer(got.Access)
@@ -179,7 +182,8 @@ func TestAuthorizeRefuses(t *testing.T) {
 		{question("shop", "nonce", strings.Repeat("n", 513)), "invalid_request"}, {question("shop") + "&scope=openid", "invalid_request"},
 	} {
 		to := bo.open("/authorize?" + q.query)
-		if to == nil || to.Query().Get("error") != q.code || to.Query().Get("iss") != a.URL || to.Query().Get("state") != "x y" {
+		if to == nil || to.Query().Get("error") != q.code || to.Query().Get("iss") != a.URL ||
+			to.Query().Get("state") != "x y" {
 			t.Errorf("%s: the browser goes to %v, want the error %s", q.query, to, q.code)
 		}
 	}
@@ -190,7 +194,8 @@ func TestAuthorizeRefuses(t *testing.T) {
 	if to := bo.open("/authorize?" + cli + "&prompt=none"); to.Query().Get("error") != "consent_required" {
 		t.Errorf("any program on his machine may say that it is the one which he allowed: he goes to %v", to)
 	}
-	if to := a.browser().authorize("board", "prompt", "none"); to.Query().Get("error") != "login_required" || to.Query().Get("a") != "b" {
+	if to := a.browser().authorize("board", "prompt", "none"); to.Query().Get("error") != "login_required" ||
+		to.Query().Get("a") != "b" {
 		t.Errorf("nobody has logged in, and the browser goes to %v", to)
 	}
 }
@@ -253,7 +258,8 @@ func TestCode(t *testing.T) {
 	wantOAuthError(a.redeem("shop", code("board"), ""), "invalid_grant")
 	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", strings.ToUpper(proof)), "invalid_grant")
 	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", ""), "invalid_grant")
-	wantOAuthError(a.redeem("board", code("board", "code_challenge", "", "code_challenge_method", ""), ""), "invalid_grant")
+	wantOAuthError(a.redeem("board", code("board", "code_challenge", "", "code_challenge_method", ""), ""),
+		"invalid_grant")
 	wantOAuthError(a.redeem("board", code("board"), "", "client_secret", strings.ToUpper(secret)), "invalid_client")
 	wantOAuthError(a.redeem("nobody", code("board"), ""), "invalid_client")
 	wantOAuthError(a.redeem("board", "", ""), "invalid_request")
@@ -264,7 +270,8 @@ func TestCode(t *testing.T) {
 
 	got := tokens(a.redeem("board", code("board", "scope", "openid pay:write nonsense"), ""))
 	board := a.Bearer(got.Access)
-	if claims := claimsOf(got.Access); claims["client_id"] != "board" || claims["aud"] != "dongne" || got.Scope != "openid pay:write" {
+	if claims := claimsOf(got.Access); claims["client_id"] != "board" ||
+		claims["aud"] != "dongne" || got.Scope != "openid pay:write" {
 		t.Errorf("the access token says %v, with the scope %q", claims, got.Scope)
 	}
 	board.Get("/events").WantProblem(403, "scope-missing") // root is an administrator, but the app did not ask for that

@@ -45,7 +45,8 @@ func (a *auth) askCode(c servetest.Client, to string, messages <-chan mail.Messa
 	a.T.Helper()
 	asked := servetest.Decode[challenge](c.Post("/login/code", object{"to": to}).Want(202))
 	m := testwait.Receive(a.T, "a code for "+to, messages)
-	if left := m.Expires.Sub(a.now()); left <= 0 || left > 5*time.Minute || asked.Expires != 300 || !strings.Contains(m.Text, m.Code) {
+	if left := m.Expires.Sub(a.now()); left <= 0 || left > 5*time.Minute || asked.Expires != 300 ||
+		!strings.Contains(m.Text, m.Code) {
 		a.T.Errorf("a code for %s: %+v, %+v", to, asked, m)
 	}
 	return object{"challenge": asked.Challenge, "code": m.Code}, m
@@ -69,7 +70,8 @@ func TestLogInByPhone(t *testing.T) {
 	first := tokens(a.Post("/login/by-code", proof))
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 	minji := a.Bearer(first.Access)
-	if info := decode[person](minji.Get("/userinfo")); info.Phone != "+821012345678" || !info.NoPassword || info.Sub != first.User || strings.Contains(info.Login, "1234") {
+	if info := decode[person](minji.Get("/userinfo")); info.Phone != "+821012345678" ||
+		!info.NoPassword || info.Sub != first.User || strings.Contains(info.Login, "1234") {
 		t.Errorf("who came by phone is %+v", info)
 	}
 	proof, _ = a.askCode(a.Client, "+82 (0)10 1234 5678", messages)
@@ -83,7 +85,8 @@ func TestLogInByPhone(t *testing.T) {
 	// He proves an address, and sets a password by a link that comes there.
 	proof, m = a.askCode(minji, "Minji@Example.com", messages)
 	minji.Post("/identities", proof).Want(204)
-	if info := decode[person](minji.Get("/userinfo")); info.Email != "minji@example.com" || !info.Proven || m.Channel != mail.Email {
+	if info := decode[person](minji.Get("/userinfo")); info.Email != "minji@example.com" ||
+		!info.Proven || m.Channel != mail.Email {
 		t.Errorf("with an address he is %+v", info)
 	}
 	a.Post("/password/forgotten", object{"login": "minji@example.com "}).Want(202)
@@ -93,7 +96,8 @@ func TestLogInByPhone(t *testing.T) {
 		t.Errorf("the mail is %+v", m)
 	}
 	fragment := must(url.ParseQuery(link.Fragment))
-	a.Post("/password/reset", object{"login": fragment.Get("login"), "code": fragment.Get("reset"), "new_password": passes}).Want(204)
+	a.Post("/password/reset", object{"login": fragment.Get("login"), "code": fragment.Get("reset"),
+		"new_password": passes}).Want(204)
 	for _, login := range []string{"minji@example.com", "010 1234 5678"} {
 		if by := tokens(a.tryLogIn(login, passes)); by.User != first.User {
 			t.Errorf("%s and the password log %s in", login, by.User)
@@ -106,7 +110,8 @@ func TestCodeGuesses(t *testing.T) {
 	a, messages := post(t)
 	proof, m := a.askCode(a.Client, "a@example.com", messages)
 	mine, _ := a.askCode(a.Client, "b@example.com", messages)
-	a.Post("/login/by-code", object{"challenge": mine["challenge"], "code": m.Code}).WantProblem(401, "login-code-wrong")
+	a.Post("/login/by-code", object{"challenge": mine["challenge"], "code": m.Code}).WantProblem(401,
+		"login-code-wrong")
 	guess := object{"challenge": proof["challenge"], "code": "x"}
 	for range 5 {
 		a.Post("/login/by-code", guess).WantProblem(401, "login-code-wrong")
@@ -119,7 +124,8 @@ func TestCodeGuesses(t *testing.T) {
 	for range 4 { // two were sent above, and at most one of them is forgotten
 		a.Post("/login/code", object{"to": "a@example.com"})
 	}
-	if r := a.Post("/login/code", object{"to": "A@example.com"}).WantProblem(429, "throttled"); r.Header.Get("Retry-After") == "" {
+	if r := a.Post("/login/code", object{"to": "A@example.com"}).WantProblem(429,
+		"throttled"); r.Header.Get("Retry-After") == "" {
 		t.Error("nobody says when to ask again")
 	}
 	a.Post("/login/code", object{"to": "somebody"}).WantProblem(400, "address-invalid")
@@ -166,7 +172,8 @@ func TestNoSignUp(t *testing.T) {
 	proof, _ := a.askCode(ana, "ana@example.com", messages)
 	ana.Post("/identities", proof).Want(204)
 	stranger := a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
-	if known := a.Post("/login/code", object{"to": "ana@example.com"}).Want(202); len(known.Body) != len(stranger.Body) {
+	if known := a.Post("/login/code",
+		object{"to": "ana@example.com"}).Want(202); len(known.Body) != len(stranger.Body) {
 		t.Errorf("a stranger is answered %s, a user %s", stranger.Body, known.Body)
 	}
 	if m := <-messages; m.To != "ana@example.com" {
@@ -182,7 +189,8 @@ func TestInvitedByCode(t *testing.T) {
 	a, messages := post(t, "SIGNUP", "invited")
 	made := created[struct{ Code string }](a.as("root").Post("/invitations", object{"groups": []string{"pay:read"}}))
 	a.signUp("minji").WantProblem(403, "sign-up-closed")
-	asked := servetest.Decode[challenge](a.Post("/login/code", object{"to": "minji@example.com", "invitation": made.Code}).Want(202))
+	asked := servetest.Decode[challenge](a.Post("/login/code",
+		object{"to": "minji@example.com", "invitation": made.Code}).Want(202))
 	proof := object{"challenge": asked.Challenge, "code": (<-messages).Code}
 	a.Post("/login/by-code", proof).WantProblem(403, "sign-up-closed")
 	proof["invitation"] = made.Code

@@ -46,7 +46,8 @@ func (v *verifier) RoundTrip(r *http.Request) (*http.Response, error) {
 func (a *auth) verifier() *verifier {
 	a.T.Helper()
 	v := &verifier{t: a.T}
-	v.Verifier = verify.Start(a.T.Context(), verify.HTTP(must(url.Parse(a.URL)), v), verify.Options{Audience: "dongne", Now: a.now})
+	v.Verifier = verify.Start(a.T.Context(), verify.HTTP(must(url.Parse(a.URL)), v),
+		verify.Options{Audience: "dongne", Now: a.now})
 	a.T.Cleanup(v.Close)
 	testwait.Eventually(a.T, "a verifier is ready", func() bool { return v.Ready() == nil })
 	return v

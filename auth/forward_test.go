@@ -17,7 +17,8 @@ func TestForwardBrowser(t *testing.T) {
 	a := start(t, "COOKIE_DOMAIN", "example.com", "LOGIN_URL", "https://dongne.example.com/gateway/login")
 	p := a.logIn("bo")
 	ask := func(method, host string, header ...string) reply {
-		return a.Get("/authz/auth-request", append(header, "X-Original-URL", "https://"+host+"/rooms?a=b", "X-Original-Method", method)...)
+		return a.Get("/authz/auth-request",
+			append(header, "X-Original-URL", "https://"+host+"/rooms?a=b", "X-Original-Method", method)...)
 	}
 	held := session.Tokens{Access: p.Access, Refresh: p.Refresh}
 	shared, own := a.cookies(held, "example.com", true), a.cookies(held, "", true)
@@ -39,7 +40,8 @@ func TestForwardBrowser(t *testing.T) {
 	}
 	ask("POST", "shop.example.com", "Cookie", shared, "Origin", "https://shop.example.com").Want(200)
 	ask("POST", "shop.example.com", "Cookie", shared, "Origin", "https://blog.example.com").Want(403)
-	ask("POST", "shop.example.com", "Authorization", "Bearer "+a.logIn("bo").Access, "Origin", "https://blog.example.com").Want(200)
+	ask("POST", "shop.example.com", "Authorization", "Bearer "+a.logIn("bo").Access, "Origin",
+		"https://blog.example.com").Want(200)
 	const page = "https://dongne.example.com/gateway/login?next=https%3A%2F%2Fshop.example.com%2Frooms%3Fa%3Db"
 	ask("GET", "shop.example.com", "Sec-Fetch-Mode", "navigate").Want(401).WantHeader("Location", page)
 	ask("GET", "shop.example.com").Want(401).WantHeader("Location", "") // a program is not redirected
@@ -129,7 +131,8 @@ func TestForwardWithAPIKeys(t *testing.T) {
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+key))
 	for _, authorization := range []string{"Bearer " + key, basic} {
 		for _, h := range forwardAuth(a.Client, "Authorization", authorization) {
-			a.Bearer(strings.TrimPrefix(h.Get("Authorization"), "Bearer ")).Get("/users").WantProblem(403, "scope-missing")
+			a.Bearer(strings.TrimPrefix(h.Get("Authorization"), "Bearer ")).Get("/users").WantProblem(403,
+				"scope-missing")
 		}
 	}
 	a.Get("/authz/ext-authz/rooms", "Cookie", a.cookies(session.Tokens{Access: key}, "", true)).Want(401)

@@ -18,7 +18,8 @@ import (
 // TestPeople is a user's way: sign up, log in, see who one is and where one has logged in, refresh, end sessions, log out.
 func TestPeople(t *testing.T) {
 	a := start(t)
-	first := a.Post("/signup", object{"login": "Minji", "password": passes, "name": "민지", "email": "minji@example.com"}).Want(202)
+	first := a.Post("/signup",
+		object{"login": "Minji", "password": passes, "name": "민지", "email": "minji@example.com"}).Want(202)
 	again := a.Post("/signup", object{"login": "minji", "password": other}).Want(202)
 	if first.Body != again.Body {
 		t.Errorf("a taken login is answered %s, a free one %s", again.Body, first.Body)
@@ -95,7 +96,8 @@ func TestBadRequests(t *testing.T) {
 		{"POST", "/login", `{"login":"ana","password":"x","password":"y"}`, 400, "json-duplicate"},
 		{"POST", "/oauth2/token", `{}`, 400, "invalid_request"},
 		{"POST", "/oauth2/token", form(), 400, "invalid_request"},
-		{"POST", "/oauth2/token", form("grant_type", "password", "username", "ana", "password", passes), 400, "unsupported_grant_type"},
+		{"POST", "/oauth2/token", form("grant_type", "password", "username", "ana", "password", passes),
+			400, "unsupported_grant_type"},
 		{"POST", "/oauth2/token", form("grant_type", "refresh_token"), 400, "invalid_request"},
 		{"POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", "dr_x"), 400, "invalid_grant"},
 		{"POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"}, "refresh_token": {"a", "b"}}, 400, "invalid_request"},
@@ -172,7 +174,8 @@ func TestThrottled(t *testing.T) {
 	a.logIn("ana")
 	var last reply
 	for i := range 30 {
-		last = a.Post("/login", object{"login": "ana", "password": other}, "X-Forwarded-For", fmt.Sprint("198.51.100.", i))
+		last = a.Post("/login", object{"login": "ana", "password": other}, "X-Forwarded-For",
+			fmt.Sprint("198.51.100.", i))
 		if last.Status == 429 {
 			break
 		}
@@ -252,7 +255,8 @@ func TestUsersByLogin(t *testing.T) {
 	root.Put("/users/"+login+"/groups", object{"groups": []string{"a"}}).Want(204)
 	root.Put("/users/"+login+"/disabled", nil).Want(204)
 	root.Delete("/users/" + id + "/disabled").Want(204)
-	if events := decode[pageOf[object]](root.Get("/events?user=" + login)).Items; len(events) != 4 || events[0]["user"] != id {
+	if events := decode[pageOf[object]](root.Get("/events?user=" + login)).Items; len(events) != 4 ||
+		events[0]["user"] != id {
 		t.Errorf("events of %s: %v", login, events)
 	}
 	if events := decode[pageOf[object]](root.Get("/events?until=1970-01-01T00:00:00Z")).Items; len(events) != 0 {
@@ -260,9 +264,11 @@ func TestUsersByLogin(t *testing.T) {
 	}
 	row := `{"token":"%s","user":"%s","expires_at":"2099-01-01T00:00:00Z"}` + "\n"
 	rows := fmt.Sprintf(row+row, "old", login, "odd", strings.Repeat("x", 65)+"@example.com")
-	root.Post("/migrate", rows, "Content-Type", "application/x-ndjson").Want(200).WantText(`"added":1,"kept":0,"refused":1`)
+	root.Post("/migrate", rows, "Content-Type",
+		"application/x-ndjson").Want(200).WantText(`"added":1,"kept":0,"refused":1`)
 	for what, line := range map[string]string{"want one of token": `{"user":"ana"}`, "bytes": strings.Repeat("x", 20_000), "invalid character": "x"} {
-		got := root.Post("/migrate", rows+line, "Content-Type", "application/x-ndjson").WantProblem(400, "line-invalid").Body
+		got := root.Post("/migrate", rows+line, "Content-Type",
+			"application/x-ndjson").WantProblem(400, "line-invalid").Body
 		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, what) || strings.Contains(got, "400 ") {
 			t.Errorf("%.20s is answered %s", line, got)
 		}
@@ -273,7 +279,8 @@ func TestUsersByLogin(t *testing.T) {
 func TestClients(t *testing.T) {
 	a := start(t)
 	grant := form("grant_type", "client_credentials")
-	withForm := form("grant_type", "client_credentials", "client_id", "mailer", "client_secret", secret, "scope", "mail")
+	withForm := form("grant_type", "client_credentials", "client_id", "mailer", "client_secret",
+		secret, "scope", "mail")
 	basic := func(id, secret string) string {
 		return "Basic " + base64.StdEncoding.EncodeToString([]byte(id+":"+url.QueryEscape(secret)))
 	}
@@ -303,7 +310,8 @@ func TestClients(t *testing.T) {
 		}
 		return decode[object](byBasic)
 	}
-	if got := introspect(p.Access); got["active"] != true || got["sub"] != "root" || got["username"] != "root" || got["scope"] != "admin pay:write" || got["iss"] != a.URL ||
+	if got := introspect(p.Access); got["active"] != true || got["sub"] != "root" ||
+		got["username"] != "root" || got["scope"] != "admin pay:write" || got["iss"] != a.URL ||
 		got["exp"].(float64)-got["iat"].(float64) != 300 || got["sid"] != p.Session || got["token_type"] != "Bearer" {
 		t.Errorf("introspection of an access token: %v", got)
 	}
@@ -387,7 +395,8 @@ func TestForward(t *testing.T) {
 			}
 			no := a.Do(method, dialect.path, nil, dialect.headers...).Want(401)
 			bad := a.Bearer(p.Access+"x").Do(method, dialect.path, nil, dialect.headers...).Want(401)
-			if no.Header.Get("X-Auth-Request-User")+bad.Header.Get("X-Auth-Request-User") != "" || !strings.Contains(bad.Header.Get("WWW-Authenticate"), "invalid_token") {
+			if no.Header.Get("X-Auth-Request-User")+bad.Header.Get("X-Auth-Request-User") != "" ||
+				!strings.Contains(bad.Header.Get("WWW-Authenticate"), "invalid_token") {
 				t.Errorf("%s %s: a denial says %v, and %v", method, dialect.path, no.Header, bad.Header)
 			}
 		}

@@ -1,6 +1,6 @@
 // Auth is the authentication service. It manages users and their passwords, sessions with rotating
 // refresh tokens, and access tokens that every service verifies by itself. It streams revocations
-// to those services, and answers the forward authentication requests of proxies.
+// to those services, and serves the forward authentication requests of proxies.
 //
 // Run it with -h for its settings.
 package main
@@ -49,7 +49,8 @@ var vars = slices.Concat(serve.Common("auth", 8081), store.Vars, node.Vars, []se
 	{Name: "CLIENTS", Help: `id:secret:scope scope,… of services that have tokens of their own, or JSON, also of apps that people log in to: [{"client_id","client_secret","redirect_uris",…}]`, Secret: true},
 	{Name: "SEED", Help: `users to make at the start: [{"login","password","name","email","groups"}]; administrators have the group admin`, Secret: true},
 	{Name: "LEGACY_COOKIE", Default: "session", Help: "cookie in which the older system keeps its token"},
-	{Name: "NAME_KEPT", Default: "720h", Help: "for which nobody gets the login of a user who has left, or taken another"},
+	{Name: "NAME_KEPT", Default: "720h",
+		Help: "for which nobody gets the login of a user who has left, or taken another"},
 	{Name: "LOGIN_URL", Help: "page where browsers log in that a proxy asks about; empty: the gateway's, or this service's own if ISSUER does not end in /auth"},
 	{Name: "KEY_CACHE", Default: "1m", Help: "for which verifiers keep the set of keys; a new key signs after it"},
 })

@@ -73,7 +73,8 @@ type auth struct {
 // administrator, root, and the client mailer.
 func start(t *testing.T, env ...string) *auth {
 	t.Helper()
-	a := &auth{began: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(), "TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + secret + ":introspect mail",
+	a := &auth{began: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(),
+		"TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + secret + ":introspect mail",
 		"SEED": fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},{"login":"bo","password":%[1]q,"email":"bo@example.com"},
 			{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, passes)}}
 	for i := 0; i < len(env); i += 2 {
@@ -319,7 +320,8 @@ func TestLogProblems(t *testing.T) {
 		sharedlog.ErrStopped: "503 store-unavailable: nothing can be written",
 		sharedlog.ErrBusy:    "503 store-unavailable: the store did not answer",
 	} {
-		err := api.Problem(errors.Join(node.ErrCredentials, &sharedlog.Error{Outcome: sharedlog.NotApplied, Err: cause}))
+		err := api.Problem(errors.Join(node.ErrCredentials,
+			&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: cause}))
 		if !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%v becomes %v", cause, err)
 		}

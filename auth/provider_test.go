@@ -66,7 +66,8 @@ func TestLinkElsewhere(t *testing.T) {
 	other.Claims = object{"sub": "666"}
 	forged := a.goThere("/")
 	mine := created[struct{ Challenge string }](ana.Post("/login/providers/own", object{}))
-	ana.Post("/identities", object{"challenge": mine.Challenge, "code": forged["code"]}).WantProblem(401, "login-code-wrong")
+	ana.Post("/identities", object{"challenge": mine.Challenge, "code": forged["code"]}).WantProblem(401,
+		"login-code-wrong")
 
 	other.Claims = object{"sub": "1158"}
 	proof := a.goThere("/")
@@ -106,7 +107,8 @@ func TestOtherAuth(t *testing.T) {
 	there.adjust = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
 	there.restart()
 	here := start(t, "PROVIDERS", `[{"id":"there","issuer":"`+there.URL+`","client_id":"here"}]`)
-	there.as("root").Put("/clients/here", object{"redirect_uris": []string{here.URL + "/login/callback"}, "token_endpoint_auth_method": "none", "first_party": true}).Want(200)
+	there.as("root").Put("/clients/here", object{"redirect_uris": []string{here.URL + "/login/callback"},
+		"token_endpoint_auth_method": "none", "first_party": true}).Want(200)
 	left := created[struct{ Challenge, URL string }](here.Post("/login/providers/there", object{}))
 	bo := there.browserOf("bo")
 	_, query, _ := strings.Cut(left.URL, "?")
@@ -117,7 +119,8 @@ func TestOtherAuth(t *testing.T) {
 	back = here.browser().open(back.RequestURI())
 	said := must(url.ParseQuery(back.Fragment))
 	p := tokens(here.Post("/login/by-code", object{"challenge": left.Challenge, "code": said.Get("code")}))
-	if info := decode[person](here.Bearer(p.Access).Get("/userinfo")); info.Email != "bo@example.com" || info.Proven || info.Sub == "bo" {
+	if info := decode[person](here.Bearer(p.Access).Get("/userinfo")); info.Email != "bo@example.com" ||
+		info.Proven || info.Sub == "bo" {
 		t.Errorf("who comes from there is %+v", info)
 	}
 }

@@ -29,7 +29,8 @@ func TestForgottenPassword(t *testing.T) {
 	}
 
 	wrong := a.reset("bo", "x4k7-0m2p-9tqw-3bnd", other).WantProblem(401, "reset-code-wrong")
-	if unknown := a.reset("nobody", made.Code, other).WantProblem(401, "reset-code-wrong"); problemOf(unknown) != problemOf(wrong) {
+	if unknown := a.reset("nobody", made.Code, other).WantProblem(401,
+		"reset-code-wrong"); problemOf(unknown) != problemOf(wrong) {
 		t.Errorf("a wrong code is answered %s, an unknown login %s", wrong.Body, unknown.Body)
 	}
 	a.reset("bo", made.Code, "short").WantProblem(400, "password-short")

@@ -11,7 +11,8 @@ import (
 func TestSessionStatus(t *testing.T) {
 	a := start(t)
 	env := map[string]string{"AUTH_URL": a.URL}
-	sessions := serve.NewSettings(serve.Env(serve.Common("chat", 0), func(name string) string { return env[name] })).Sessions()
+	sessions := serve.NewSettings(serve.Env(serve.Common("chat", 0),
+		func(name string) string { return env[name] })).Sessions()
 	want := func(what, sid string, active bool) {
 		t.Helper()
 		if got, err := sessions.SessionActive(t.Context(), sid); got != active || err != nil {

@@ -48,7 +48,8 @@ func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Node.RemoveUser(r.Context(), &realm.RemoveUser{User: id, By: callerOf(r).user, Address: From(r).IP()}))
+	return noContent(w, h.Node.RemoveUser(r.Context(),
+		&realm.RemoveUser{User: id, By: callerOf(r).user, Address: From(r).IP()}))
 }
 
 // Users is GET /users, newest first.

@@ -114,7 +114,8 @@ func (h Handlers) ask(r *http.Request, query string) (*asking, error) {
 		return nil, err
 	}
 	if !known {
-		return nil, badRequest("client-unknown", "client_id: %q is no app that is registered here", form.Get("client_id"))
+		return nil, badRequest("client-unknown", "client_id: %q is no app that is registered here",
+			form.Get("client_id"))
 	}
 	if q.to == "" && len(q.app.Redirects) == 1 {
 		q.to = q.app.Redirects[0]

@@ -94,7 +94,8 @@ func (h Handlers) Keep(w http.ResponseWriter, r *http.Request) error {
 	}
 	pair, err := h.Node.RefreshLogin(r.Context(), body.Refresh, From(r))
 	if errors.Is(err, node.ErrGrant) {
-		return badRequest("refresh-token-invalid", "refresh_token: it is unknown, expired, used or revoked, or no person's")
+		return badRequest("refresh-token-invalid",
+			"refresh_token: it is unknown, expired, used or revoked, or no person's")
 	}
 	if err != nil {
 		return err

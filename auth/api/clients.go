@@ -17,7 +17,8 @@ type registration struct {
 
 // clientOf returns the view of a client, without its secret.
 func clientOf(c realm.Client) node.Registration {
-	r := node.Registration{ID: c.ID, Name: c.Name, Redirects: c.Redirects, Leaves: c.Leaves, Alg: c.Alg, Own: c.Own, Public: "client_secret_basic"}
+	r := node.Registration{ID: c.ID, Name: c.Name, Redirects: c.Redirects, Leaves: c.Leaves,
+		Alg: c.Alg, Own: c.Own, Public: "client_secret_basic"}
 	if c.Public() {
 		r.Public = "none"
 	}
@@ -88,6 +89,7 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 // LeaveClient is DELETE /consents/{client}: the app is to know no more of the user, and its sessions end.
 func (h Handlers) LeaveClient(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
-	_, err := h.Node.Do(r.Context(), &realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: From(r).IP()})
+	_, err := h.Node.Do(r.Context(),
+		&realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: From(r).IP()})
 	return noContent(w, node.IgnoreRefusal(err, realm.Unknown))
 }

@@ -65,7 +65,8 @@ func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return serve.JSON(w, http.StatusCreated, map[string]string{
-		"code": code, "url": h.Node.Issuer() + "/#" + url.Values{"invitation": {code}}.Encode(), "expires_at": at(until.UnixMilli())})
+		"code": code, "url": h.Node.Issuer() + "/#" + url.Values{"invitation": {code}}.Encode(),
+		"expires_at": at(until.UnixMilli())})
 }
 
 // Invitations is GET /invitations.

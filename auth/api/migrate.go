@@ -19,7 +19,7 @@ import (
 //
 //	{"token_sha256":"<64 hexadecimal digits>","user":"minji","expires_at":"2026-12-01T00:00:00Z","revoked":false}
 //
-// or with "token", the token itself, of which only the hash is kept. The user is named by his id or login.
+// or with "token", the token itself, of which only the hash is kept. The user is named by id or login.
 func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request) error {
 	serve.LimitBody(r, migrateBytesMax)
 	if err := cmp.Or(serve.Stream(r), h.Node.Fresh(r.Context())); err != nil { // a stream, as it may take minutes

@@ -138,7 +138,8 @@ func (h Handlers) redeem(r *http.Request, form url.Values) (any, error) {
 	if form.Get("code") == "" {
 		return nil, invalidRequest("code is missing")
 	}
-	return h.Node.Redeem(r.Context(), app, node.Redemption{Code: form.Get("code"), Redirect: form.Get("redirect_uri"), Verifier: form.Get("code_verifier")}, From(r))
+	return h.Node.Redeem(r.Context(), app, node.Redemption{Code: form.Get("code"),
+		Redirect: form.Get("redirect_uri"), Verifier: form.Get("code_verifier")}, From(r))
 }
 
 // exchange returns a session for an older system's token, or an upstream token for an access token
@@ -186,7 +187,8 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 	case "":
 		return nil, invalidRequest("grant_type is missing")
 	default:
-		return nil, invalid("unsupported_grant_type", "there are authorization_code, refresh_token, client_credentials and "+exchangeGrant)
+		return nil, invalid("unsupported_grant_type",
+			"there are authorization_code, refresh_token, client_credentials and "+exchangeGrant)
 	}
 }
 

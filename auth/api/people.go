@@ -201,7 +201,8 @@ func (h Handlers) Disable(disabled bool) serve.Handler {
 		if err != nil {
 			return err
 		}
-		return h.submit(w, r, &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user, Address: From(r).IP()})
+		return h.submit(w, r, &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user,
+			Address: From(r).IP()})
 	}
 }
 

@@ -82,7 +82,7 @@ type Question struct {
 	Address netip.Addr     // of the client, as the proxy saw it; the zero Addr when it did not say
 	Bearer  string         // token of "Authorization: Bearer", or an API key; "" when there is none, or another kind of credentials
 	Cookies []*http.Cookie // in their order, those that are malformed left out
-	Opens   bool           // somebody opens a page, and can be sent elsewhere
+	Opens   bool           // a browser is navigating, and can be redirected
 	Foreign bool           // a page of another origin asks for what may change something
 }
 

@@ -48,7 +48,8 @@ func request(d Dialect, a asking) *http.Request {
 
 // want is what Ask makes of plain.
 func want(d Dialect) Question {
-	q := Question{Method: "PUT", Scheme: "https", Host: "shop.example:8443", Target: "/rooms/%EB%8F%99?after=%2F", Path: "/rooms/동",
+	q := Question{Method: "PUT", Scheme: "https", Host: "shop.example:8443",
+		Target: "/rooms/%EB%8F%99?after=%2F", Path: "/rooms/동",
 		Address: netip.MustParseAddr("192.0.2.7"), Cookies: []*http.Cookie{}}
 	if d == ExtAuthz {
 		q.Scheme = ""
@@ -183,7 +184,8 @@ func TestFields(t *testing.T) {
 		{&a.host, func(q Question) string { return q.Host },
 			map[string]string{"SHOP.Example": "shop.example", "[2001:db8::1]:80": "[2001:db8::1]:80", "[::1]": "[::1]"},
 			[]string{"[fe80::1%eth0]", "[::1", "::1", "[192.0.2.1]", "", ":80", "shop.example:", "shop.example:8a",
-				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example", strings.Repeat("a", 256)}},
+				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example",
+				strings.Repeat("a", 256)}},
 		{&a.address, func(q Question) string { return q.Address.String() },
 			map[string]string{"2001:db8::7": "2001:db8::7", "::ffff:192.0.2.9": "192.0.2.9",
 				"192.0.2.9:5000": "192.0.2.9", "[::2]:5000": "::2", "10.0.0.1, 192.0.2.9": "192.0.2.9"},

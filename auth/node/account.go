@@ -49,7 +49,8 @@ func (n *Node) ChangeProfile(ctx context.Context, user string, p Profile, text s
 		return err
 	}
 	u := n.User(user)
-	q := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: u.Email, Reserved: n.config.NameKept.Milliseconds(), By: user, Address: from.IP()}
+	q := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: u.Email,
+		Reserved: n.config.NameKept.Milliseconds(), By: user, Address: from.IP()}
 	if p.Login != nil {
 		login, err := normalLogin(*p.Login)
 		if err != nil {
@@ -118,7 +119,8 @@ func (n *Node) Accept(ctx context.Context, code string, q SignUp, from From) (us
 		try.failed()
 		return "", &Refused{realm.InviteUnknown}
 	}
-	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login), Login: login, Name: q.Name, Email: q.Email, Address: from.IP()}}
+	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login),
+		Login: login, Name: q.Name, Email: q.Email, Address: from.IP()}}
 	if accept.Password, err = n.workers.Hash(ctx, q.Password); err != nil {
 		return "", err
 	}

@@ -67,7 +67,8 @@ func readServices(text string) (all []Client, err error) {
 	for i, item := range strings.Split(text, ",") {
 		parts := strings.SplitN(item, ":", 3)
 		if len(parts) != 3 || realm.ValidUser(parts[0]) != nil || len(parts[1]) < secretBytesMin {
-			return nil, fmt.Errorf("item %d is not id:secret:scope scope, with a secret of %d bytes or more", i+1, secretBytesMin)
+			return nil, fmt.Errorf("item %d is not id:secret:scope scope, with a secret of %d bytes or more",
+				i+1, secretBytesMin)
 		}
 		all = append(all, Client{ID: parts[0], Secret: parts[1], Scope: strings.Fields(parts[2])})
 	}

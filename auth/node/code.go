@@ -41,7 +41,8 @@ func Granted(app *realm.Client, u *realm.User, asked []string) []string {
 // Grant makes a code with which a client gets the tokens of a user who has logged in. The error is a *Refused, or that of the log.
 func (n *Node) Grant(ctx context.Context, g realm.Grant, consented bool, from From) (code string, err error) {
 	code = n.newSecret()
-	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g, Consented: consented, Address: from.IP()})
+	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g,
+		Consented: consented, Address: from.IP()})
 	return code, err
 }
 

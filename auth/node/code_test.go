@@ -11,7 +11,8 @@ import (
 // it came more than once, these are good for nothing.
 func TestSharedCode(t *testing.T) {
 	n := three(t, nil)
-	secret := must(n[0].Register(t.Context(), Registration{ID: "shop", Redirects: []string{"https://shop.example/"}}, false, "root", at(1)))
+	secret := must(n[0].Register(t.Context(),
+		Registration{ID: "shop", Redirects: []string{"https://shop.example/"}}, false, "root", at(1)))
 	app := must(n[1].Party(t.Context(), "shop", secret, at(1)))
 	session, _ := realm.ParseSession(n[1].logIn(ana).Session)
 	grant := realm.Grant{User: ana, LogIn: session, Client: "shop", Scope: "openid"}
@@ -20,7 +21,8 @@ func TestSharedCode(t *testing.T) {
 	if hint, ours := n[0].Hint(alone.ID); !ours || hint.User != ana || hint.Client != "shop" {
 		t.Errorf("the ID token is %+v, ours: %v", hint, ours)
 	}
-	next := must(n[0].RefreshFor(t.Context(), RefreshRequest{Token: alone.Refresh, Client: "shop", Secret: secret}, at(1)))
+	next := must(n[0].RefreshFor(t.Context(),
+		RefreshRequest{Token: alone.Refresh, Client: "shop", Secret: secret}, at(1)))
 	if next.ID == "" || next.Scope != "openid" {
 		t.Errorf("refreshed: %+v", next)
 	}
@@ -34,7 +36,8 @@ func TestSharedCode(t *testing.T) {
 		}
 		return err
 	})
-	_, err := n[0].RefreshFor(t.Context(), RefreshRequest{Token: won.Load().Refresh, Client: "shop", Secret: secret}, at(1))
+	_, err := n[0].RefreshFor(t.Context(),
+		RefreshRequest{Token: won.Load().Refresh, Client: "shop", Secret: secret}, at(1))
 	wantError(t, "refresh of a code that came again", err, ErrGrant)
 	n[0].check()
 }

@@ -112,7 +112,7 @@ func (n *Node) seed(ctx context.Context) error {
 	q := &realm.Seed{By: "start"}
 	for _, s := range n.config.Seeds {
 		known := false
-		n.Read(func(st *realm.State) { known = !st.Free(s.Login) || st.Retired(s.Login) }) // or he has left
+		n.Read(func(st *realm.State) { known = !st.Free(s.Login) || st.Retired(s.Login) }) // or the user has left
 		if known {
 			continue
 		}
@@ -120,7 +120,8 @@ func (n *Node) seed(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		q.Users = append(q.Users, realm.SeedUser{User: n.userID(s.Login), Login: s.Login, Name: s.Name, Email: s.Email, Password: hash, Groups: s.Groups})
+		q.Users = append(q.Users, realm.SeedUser{User: n.userID(s.Login), Login: s.Login,
+			Name: s.Name, Email: s.Email, Password: hash, Groups: s.Groups})
 	}
 	if len(q.Users) == 0 {
 		return nil

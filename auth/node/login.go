@@ -90,7 +90,8 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 	}
 	taken := false
 	n.Read(func(s *realm.State) { taken = !s.Free(login) })
-	refused := &realm.Note{Kind: "sign-up-refused", Address: from.IP(), Detail: login + ": " + realm.LoginTaken.String()}
+	refused := &realm.Note{Kind: "sign-up-refused", Address: from.IP(),
+		Detail: login + ": " + realm.LoginTaken.String()}
 	if taken { // one entry of the log, as for a login that is free: so both take the same time
 		_, err = n.propose(ctx, refused)
 		return err
@@ -284,8 +285,9 @@ func (n *Node) SetPassword(ctx context.Context, user, before, after string, keep
 	if err != nil {
 		return err
 	}
-	_, err = n.Do(ctx, &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: n.config.Policy.Check("", u.Login, after, false) != nil,
-		Keep: keep, By: user, Address: from.IP()})
+	_, err = n.Do(ctx, &realm.SetPassword{User: user, Checked: u.Version, Password: hash,
+		Short: n.config.Policy.Check("", u.Login, after, false) != nil,
+		Keep:  keep, By: user, Address: from.IP()})
 	return err
 }
 
@@ -332,7 +334,8 @@ func (n *Node) Enrol(ctx context.Context, user, text string, from From) (Enrolme
 	}
 	secret := make([]byte, password.TOTPSecretBytes)
 	n.random(secret)
-	_, err = n.Do(ctx, &realm.AddTOTP{User: user, Checked: u.Version, Secret: n.sealer.seal("totp "+user, secret), By: user, Address: from.IP()})
+	_, err = n.Do(ctx, &realm.AddTOTP{User: user, Checked: u.Version,
+		Secret: n.sealer.seal("totp "+user, secret), By: user, Address: from.IP()})
 	return Enrolment{password.TOTPSecretText(secret), password.TOTPURI("dongne", u.Login, secret)}, err
 }
 
@@ -393,7 +396,8 @@ func (n *Node) admit(login string, from From) (*attempt, error) {
 	here := false // has he been here before, in the life of another process maybe?
 	n.Read(func(s *realm.State) {
 		u, _ := s.UserByLogin(login)
-		here = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()), func(x realm.Session) bool { return x.Address == from.IP() })
+		here = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()),
+			func(x realm.Session) bool { return x.Address == from.IP() })
 	})
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()

@@ -59,7 +59,7 @@ type Config struct {
 	Logger   *slog.Logger
 
 	RSAKeyBits int           // of keys for ID tokens; 0: 2048. Fewer are only for tests
-	AnswerMax  time.Duration // that an answer of the log is waited for; then the outcome is unknown; 0: 5 s
+	AnswerMax  time.Duration // timeout of a proposal, after which its outcome is unknown; 0: 5 s
 }
 
 // A Seed is a user who is there from the start. ReadSeeds returns valid ones.
@@ -129,7 +129,8 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if config.Sender == nil {
 		config.Sender = mail.New(mail.Config{Logger: config.Logger})
 	}
-	n := &Node{config: config, store: s, sealer: newSealer(config.Secret), workers: password.NewWorkers(hasher, config.Workers, 0),
+	n := &Node{config: config, store: s, sealer: newSealer(config.Secret),
+		workers: password.NewWorkers(hasher, config.Workers, 0),
 		clients: map[string]Client{}, state: realm.New(), signers: map[string]signer{},
 		throttle: throttle.New(), codes: throttle.NewWith(codeLimits),
 		feed: feed{alive: make(chan struct{}), more: make(chan struct{})}}

@@ -56,7 +56,8 @@ func (n *Node) secondAgain(ctx context.Context, u *realm.User, code string, from
 	step, recovery, err = n.second(u, code)
 	if errors.Is(err, ErrFactor) {
 		try.failed()
-		_, failed := n.propose(ctx, &realm.Note{Kind: "second-factor-refused", User: u.ID, By: u.ID, Address: from.IP()})
+		_, failed := n.propose(ctx,
+			&realm.Note{Kind: "second-factor-refused", User: u.ID, By: u.ID, Address: from.IP()})
 		err = errors.Join(err, failed)
 	}
 	return step, recovery, err
@@ -105,7 +106,7 @@ func (n *Node) ResetPassword(ctx context.Context, q ResetPassword, from From) er
 		return ErrReset
 	}
 	n.Read(find)
-	if u.TOTP.Secret == nil { // or he has yet to show that he is who he says
+	if u.TOTP.Secret == nil { // otherwise the second factor is still to be checked
 		try.succeeded()
 	}
 	return nil

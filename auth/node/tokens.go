@@ -85,7 +85,8 @@ func (n *Node) sign(claims token.Claims, at int64, life time.Duration) (Pair, er
 		return Pair{}, err
 	}
 	text, err := key.Sign(claims)
-	return Pair{Access: text, Type: "Bearer", Expires: int(life / time.Second), Scope: strings.Join(claims.Scope, " ")}, err
+	return Pair{Access: text, Type: "Bearer", Expires: int(life / time.Second),
+		Scope: strings.Join(claims.Scope, " ")}, err
 }
 
 // Refresh gives the next pair for a refresh token; ErrGrant if there is none. A client that lost the answer gets the same
@@ -121,11 +122,13 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Fr
 	if session.App() {
 		agent = "" // it stays the client's name
 	}
-	result, err := n.proposeGrant(ctx, &realm.Refresh{Session: session.ID, Generation: old.Generation(), Token: old.Hash(),
-		Next: next.Hash(), Sealed: sealSuccessor(text, next), Agent: agent, Address: from.IP()})
+	result, err := n.proposeGrant(ctx,
+		&realm.Refresh{Session: session.ID, Generation: old.Generation(), Token: old.Hash(),
+			Next: next.Hash(), Sealed: sealSuccessor(text, next), Agent: agent, Address: from.IP()})
 	if err == nil && session.Previous == old.Hash() && result.At >= session.Rotated+realm.Grace.Milliseconds() {
-		_, err = n.propose(ctx, &realm.Note{Kind: "refresh-late", User: session.User, Session: session.ID, Address: from.IP(),
-			Detail: fmt.Sprintf("generation %d", old.Generation())})
+		_, err = n.propose(ctx,
+			&realm.Note{Kind: "refresh-late", User: session.User, Session: session.ID, Address: from.IP(),
+				Detail: fmt.Sprintf("generation %d", old.Generation())})
 	}
 	if err != nil {
 		return Pair{}, err
@@ -179,7 +182,8 @@ func (n *Node) ForClient(ctx context.Context, id, secret, scope string, from Fro
 	}
 	// Each once, however often it is asked for.
 	wanted := narrow(token.Claims{Scope: c.Scope}, asked).Scope
-	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.IP(), Detail: trim(strings.Join(wanted, " "), realm.DetailBytesMax)})
+	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.IP(),
+		Detail: trim(strings.Join(wanted, " "), realm.DetailBytesMax)})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -220,7 +224,8 @@ func (n *Node) Client(ctx context.Context, id, secret string, from From) (Client
 	if !n.refusals.count(n.config.Now()) {
 		return Client{}, ErrClient
 	}
-	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.IP(), Detail: printable(trim(id, realm.ClientBytesMax))})
+	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.IP(),
+		Detail: printable(trim(id, realm.ClientBytesMax))})
 	return Client{}, errors.Join(ErrClient, err)
 }
 
@@ -246,7 +251,8 @@ func (n *Node) Exchange(ctx context.Context, text string, from From) (Pair, erro
 	}
 	refresh := realm.Successor(open.Key, open.Session, 1, text)
 	open.Token = refresh.Hash()
-	result, err := n.proposeGrant(ctx, &realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), Opening: open})
+	result, err := n.proposeGrant(ctx,
+		&realm.ExchangeLegacy{Hash: realm.HashOf(text), Sealed: sealSuccessor(text, refresh), Opening: open})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -291,7 +297,8 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 	if full {
 		return &Refused{realm.Full}
 	}
-	_, err = n.Do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(), User: claims.Subject, By: claims.Subject, Address: from.IP()})
+	_, err = n.Do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(),
+		User: claims.Subject, By: claims.Subject, Address: from.IP()})
 	return err
 }
 
@@ -395,7 +402,8 @@ func (n *Node) Introspect(ctx context.Context, text string) (Introspection, erro
 	if err != nil {
 		return Introspection{}, nil
 	}
-	return Introspection{Active: true, Type: "Bearer", Subject: c.Subject, Username: n.User(c.Subject).Login, Scope: strings.Join(c.Scope, " "), Client: c.Client,
+	return Introspection{Active: true, Type: "Bearer", Subject: c.Subject,
+		Username: n.User(c.Subject).Login, Scope: strings.Join(c.Scope, " "), Client: c.Client,
 		Expires: c.Expires.Unix(), Issued: c.Issued.Unix(), Issuer: c.Issuer, Audience: c.Audience, ID: c.ID, Session: c.Session}, nil
 }
 
@@ -408,6 +416,7 @@ func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspect
 	if err != nil || x.Current != t.Hash() || !t.Genuine(x.Key) || !n.active(&x) {
 		return Introspection{}, err
 	}
-	return Introspection{Active: true, Type: "refresh_token", Subject: x.User, Username: n.User(x.User).Login, Scope: x.Scope, Client: x.Client,
+	return Introspection{Active: true, Type: "refresh_token", Subject: x.User,
+		Username: n.User(x.User).Login, Scope: x.Scope, Client: x.Client,
 		Expires: x.Expires / 1000, Issued: x.Rotated / 1000, Issuer: n.config.Issuer, Session: x.ID.String()}, nil
 }

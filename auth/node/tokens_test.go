@@ -132,7 +132,8 @@ func TestClockSteps(t *testing.T) {
 // importLegacy makes a token of the older system known.
 func (s *setting) importLegacy(text, user string, expires time.Time) {
 	s.t.Helper()
-	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{{Hash: realm.HashOf(text), User: user, Expires: expires.UnixMilli()}}, By: "root"})
+	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{{Hash: realm.HashOf(text), User: user,
+		Expires: expires.UnixMilli()}}, By: "root"})
 }
 
 // TestExchange: a token of the older system is exchanged once, though a retry gets the same; one that was revoked never is.

@@ -20,7 +20,7 @@
 //
 // # Time
 //
-// Every refused log-in costs the same: [Workers.VerifyUnknown] does for a user who does not exist what [Hasher.Verify]
+// Every rejected login costs the same: [Workers.VerifyUnknown] does for a user who does not exist what [Hasher.Verify]
 // does for one who does, and a hash with fewer rounds than today's is topped up to today's when the password is wrong.
 package password
 
@@ -69,7 +69,8 @@ type Config struct {
 	Pepper  string            // id of the one for new hashes; "": none
 }
 
-// Hasher hashes and verifies in the caller's goroutine; see [Workers] for the bounded way. It is safe for concurrent use.
+// Hasher hashes and verifies in the caller's goroutine; see [Workers] for the bounded way. It is
+// safe for concurrent use.
 type Hasher struct {
 	rounds  int
 	peppers map[string][]byte

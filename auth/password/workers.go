@@ -48,7 +48,8 @@ type Workers struct {
 // which queue callers may wait (0: 32 for each worker).
 func NewWorkers(h *Hasher, n, queue int) *Workers {
 	n = cmp.Or(max(n, 0), max(1, runtime.GOMAXPROCS(0)/2))
-	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queue, 0), n*QueuePerWorker)), closing: make(chan struct{})}
+	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queue, 0), n*QueuePerWorker)),
+		closing: make(chan struct{})}
 	w.close = sync.OnceFunc(func() { close(w.closing) })
 	started := make(chan error)
 	for range n {

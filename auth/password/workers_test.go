@@ -20,7 +20,8 @@ type gated struct {
 
 // newGated returns one that lets everything through when the test ends: a test that fails must not wait for its workers.
 func newGated(t *testing.T) *gated {
-	g := &gated{Hasher: must(New(Config{Rounds: 1})), entered: make(chan struct{}, 1000), leave: make(chan struct{}, 1000)}
+	g := &gated{Hasher: must(New(Config{Rounds: 1})), entered: make(chan struct{}, 1000),
+		leave: make(chan struct{}, 1000)}
 	real := g.derive
 	g.derive = func(password string, salt []byte, rounds int) []byte {
 		g.calls.Add(1)

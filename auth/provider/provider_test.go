@@ -83,7 +83,8 @@ func TestIDTokenRefused(t *testing.T) {
 func TestMapping(t *testing.T) {
 	other := providertest.Start(t, clock)
 	other.Claims = map[string]any{"id": 12345678901234567, "email": "minji@example.com", "name": "민지"}
-	p := must(New(Setting{ID: "naver", ClientID: providertest.ClientID, Secret: providertest.Secret, Authorize: other.URL + "/authorize", Token: other.URL + "/token", UserInfo: other.URL + "/me"}, clock))
+	p := must(New(Setting{ID: "naver", ClientID: providertest.ClientID, Secret: providertest.Secret,
+		Authorize: other.URL + "/authorize", Token: other.URL + "/token", UserInfo: other.URL + "/me"}, clock))
 	who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code"))
 	if want := (Person{"12345678901234567", "민지", "minji@example.com", false}); err != nil || who != want {
 		t.Errorf("it is %+v, %v, want %+v", who, err, want)
@@ -115,7 +116,8 @@ func TestSignedSecret(t *testing.T) {
 	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := must(New(Setting{ID: "apple", ClientID: "com.example.dongne", TeamID: "DEF123GHIJ", KeyID: "ABC123DEFG", Key: file}, clock))
+	p := must(New(Setting{ID: "apple", ClientID: "com.example.dongne", TeamID: "DEF123GHIJ",
+		KeyID: "ABC123DEFG", Key: file}, clock))
 	secret := must(p.secret(clock()))
 	var header, claims map[string]any
 	parts := strings.Split(secret, ".")

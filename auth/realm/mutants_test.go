@@ -354,12 +354,21 @@ func resetMutants() map[string]applier {
 		"a reset code outlives other changes": keepsReset(func(q Request) string { return userOf(q) }),
 		"a reset code outlives new groups":    keepsReset(func(q *SetGroups) string { return q.User }),
 		"a reset code outlives a disabling":   keepsReset(func(q *SetDisabled) string { return q.User }),
-		"a reset code without an end":         change(func(s *State, u *user, _ *ResetPassword) { u.reset.expires = s.now + 1 }),
-		"any reset code counts":               change(func(_ *State, u *user, q *ResetPassword) { u.reset.code = q.Code }),
+		"a reset code without an end": change(func(s *State, u *user,
+			_ *ResetPassword) {
+			u.reset.expires = s.now + 1
+		}),
+		"any reset code counts": change(func(_ *State, u *user,
+			q *ResetPassword) {
+			u.reset.code = q.Code
+		}),
 		"a reset always takes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
 			u.reset.removeTOTP = true
 		}),
-		"a reset keeps the second factor": change(func(_ *State, u *user, _ *ResetPassword) { u.reset.removeTOTP = false }),
+		"a reset keeps the second factor": change(func(_ *State, u *user,
+			_ *ResetPassword) {
+			u.reset.removeTOTP = false
+		}),
 		"a reset keeps a second factor that waits": func(s *State, at sharedlog.Position, q Request) Result {
 			reset, is := q.(*ResetPassword)
 			if !is || s.users[reset.User] == nil {
@@ -397,7 +406,8 @@ func resetMutants() map[string]applier {
 
 // TestRacesMutants sees to it that races find mistakes.
 func TestRacesMutants(t *testing.T) {
-	for _, name := range []string{"reuse does not end the family", "grace without limit", "no grace", "another successor",
+	for _, name := range []string{"reuse does not end the family", "grace without limit",
+		"no grace", "another successor",
 		"disabled users log in", "a log-in wins against a password change", "an ended session is refreshed",
 		"password change keeps sessions", "disabled users keep sessions"} {
 		t.Run(name, func(t *testing.T) {

@@ -165,7 +165,7 @@ func (s *State) resetRows(c *coder, users []*user) {
 	}
 	for _, r := range rows {
 		if int(r.user) >= len(users) || users[r.user].reset != nil {
-			c.Failf("a reset code is of user %d of %d, or his second", r.user, len(users))
+			c.Failf("a reset code is of user %d of %d, or is that user's second", r.user, len(users))
 			return
 		}
 		users[r.user].reset = &r.reset

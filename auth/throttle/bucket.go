@@ -11,7 +11,7 @@ import (
 // positive.
 //
 // The count is kept as the time at which it will be zero: a failure moves it by the limit's Cap, so that one is forgotten
-// in each Cap without anybody doing anything (see package limit).
+// in each Cap by itself (see package limit).
 type bucket struct {
 	zero    int64 // when the last failure is forgotten
 	open    int64 // when the next attempt may come

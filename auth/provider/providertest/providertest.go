@@ -87,14 +87,14 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 	delete(p.asks, code)
 	p.mu.Unlock()
 	user, secret, basic := r.BasicAuth()
-	id, err1 := url.QueryUnescape(user)
-	known, err2 := url.QueryUnescape(secret)
+	id, idErr := url.QueryUnescape(user)
+	known, secretErr := url.QueryUnescape(secret)
 	if !basic {
 		id, known = r.PostFormValue("client_id"), r.PostFormValue("client_secret")
 	}
 	challenge := sha256.Sum256([]byte(r.PostFormValue("code_verifier")))
 	switch {
-	case err1 != nil, err2 != nil, id != ClientID, known != Secret:
+	case idErr != nil, secretErr != nil, id != ClientID, known != Secret:
 		answer(w, 401, map[string]string{"error": "invalid_client"})
 	case asked == nil, r.PostFormValue("redirect_uri") != asked.Get("redirect_uri"), encode(challenge[:]) != asked.Get("code_challenge"):
 		answer(w, 400, map[string]string{"error": "invalid_grant"})
