@@ -16,8 +16,6 @@ package main
 import (
 	"context"
 	"flag"
-	"fmt"
-	"os"
 
 	"dongne/bench/proc"
 	"dongne/bench/report"
@@ -40,52 +38,31 @@ func main() {
 	flag.IntVar(&o.ends, "ends", 200, "sessions that are ended one by one")
 	flag.StringVar(&o.profile, "profile", "", "folder for auth's profiles while it refreshes and introspects; empty: none")
 	flag.Parse()
-	report.Main("auth", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
+	report.Main("auth", o.Options, o.run)
 }
 
 // A bench is one run.
 type bench struct {
 	*report.Report
-	options options
-	dir     string
-	auth    string // programs
-	chat    string
+	options
+	auth string // programs
+	chat string
 }
 
-func run(ctx context.Context, o options, r *report.Report) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	b := &bench{Report: r, options: o, dir: dir}
+func (o options) run(ctx context.Context, r *report.Report) (err error) {
+
+	b := &bench{Report: r, options: o}
 	r.Step("building auth and chat")
-	if b.auth, err = proc.Build(ctx, dir, "dongne/auth"); err != nil {
+	if b.auth, err = proc.Build(ctx, r.Dir, "dongne/auth"); err != nil {
 		return err
 	}
-	if b.chat, err = proc.Build(ctx, dir, "dongne/chat"); err != nil {
+	if b.chat, err = proc.Build(ctx, r.Dir, "dongne/chat"); err != nil {
 		return err
 	}
-	r.Parts(ctx, o.Options, report.Part{Name: "verify", Weight: 2, Run: b.verify}, report.Part{Name: "refresh", Weight: 3, Run: b.refresh},
-		report.Part{Name: "introspect", Weight: 3, Run: b.introspect}, report.Part{Name: "logins", Weight: 5, Run: b.logIns},
-		report.Part{Name: "revoke", Weight: 3, Run: b.revoke})
-	b.PrintGoals()
-	return b.Failed
-}
-
-// folder makes a fresh folder.
-func (b *bench) folder() (string, error) { return os.MkdirTemp(b.dir, "data-") }
-
-// title says how a part was measured.
-func (b *bench) title(what string) string {
-	return fmt.Sprintf("%s; %v s each (min..max)", what, b.options.Seconds)
-}
-
-// debugEnv asks a server for pprof if profiles are wanted.
-func (b *bench) debugEnv() (addr string, env []string, err error) {
-	if b.options.profile == "" {
-		return "", nil, nil
-	}
-	addr, err = proc.FreeAddr()
-	return addr, []string{"DEBUG_ADDR=" + addr}, err
+	r.Part("verify", 2, b.verify)
+	r.Part("refresh", 3, b.refresh)
+	r.Part("introspect", 3, b.introspect)
+	r.Part("logins", 5, b.logIns)
+	r.Part("revoke", 3, b.revoke)
+	return r.Run(ctx, o.Options)
 }

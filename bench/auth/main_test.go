@@ -1,51 +1,30 @@
 package main
 
 import (
-	"strings"
 	"testing"
 
 	"dongne/bench/authserver"
 	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/bench/report/reporttest"
 )
 
 func TestRunPrintsEveryGoal(t *testing.T) {
-	var out strings.Builder
-	if err := run(t.Context(), options{Options: report.Options{Seconds: 0.4, Rounds: 1}, clients: 4, logins: 4, ends: 4}, &report.Report{Out: &out}); err != nil {
-		t.Fatalf("%v\n%s", err, &out)
-	}
-	for _, want := range []string{"verify uncached", "verify remembered", "refresh per second and core", "introspect per second and core",
-		"p99 beside log-ins ÷ alone, chat", "p99 beside log-ins ÷ alone, auth itself", "revocation p99"} {
-		if !strings.Contains(out.String(), "\n"+want) {
-			t.Errorf("no line %q", want)
-		}
-	}
-	if strings.Contains(out.String(), "not measured") {
-		t.Errorf("a part was not measured:\n%s", &out)
-	}
+	o := options{Options: report.Options{Seconds: 0.4, Rounds: 1}, clients: 4, logins: 4, ends: 4}
+	reporttest.Run(t, o.run, "verify uncached", "verify remembered", "refresh per second and core",
+		"introspect per second and core",
+		"p99 beside log-ins ÷ alone, chat", "p99 beside log-ins ÷ alone, auth itself", "revocation p99")
 }
 
 // What is checked of every answer fails where the answer is another one.
 func TestChecksCatch(t *testing.T) {
 	dir := t.TempDir()
-	program, err := proc.Build(t.Context(), dir, "dongne/auth")
-	if err != nil {
-		t.Fatal(err)
-	}
-	auth, err := authserver.Start(t.Context(), program, dir+"/data", 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer auth.Process.Stop()
-	sessions, err := auth.Sessions(t.Context(), 2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn, err := load.DialHTTP(t.Context(), auth.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	program := must(proc.Build(t.Context(), dir, "dongne/auth"))
+	auth := must(authserver.Start(t.Context(), program, dir+"/data", 1))
+	defer auth.Stop()
+	sessions := must(auth.Sessions(t.Context(), 2))
+	conn := must(load.DialHTTP(t.Context(), auth.Addr))
 	defer conn.Close()
 	if err := active(conn, sessions[0].Access, true); err != nil {
 		t.Errorf("a good token: %v", err)
@@ -56,4 +35,12 @@ func TestChecksCatch(t *testing.T) {
 	if _, err := probe(t.Context(), auth.Addr, authserver.Pair{Access: "no.good.token"}, 50e6); err == nil {
 		t.Error("probe takes a refusal for an answer")
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

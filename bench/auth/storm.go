@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
+	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/internal/wait"
 )
 
 const (
@@ -21,225 +23,140 @@ const (
 	askEvery  = 2 * time.Millisecond
 )
 
-// A storm is what log-ins did to those who verify.
-type storm struct {
-	quiet, during [2]quantiles // in chat, in auth
-	logins        float64      // a second that were let in
-	busy          float64      // a second that were told to come back
-}
-
-type quantiles struct{ p50, p99 time.Duration }
-
-var verifiers = [2]string{"chat, with AUTH_URL", "auth itself"}
+var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
 
 // logIns measures verification beside log-ins.
 func (b *bench) logIns(ctx context.Context) error {
-	rows := []report.Row{{Name: verifiers[0]}, {Name: verifiers[1]}}
-	results, ran := report.Rounds(ctx, b.Report, b.options.Rounds, rows[:1], func(ctx context.Context, _ int) (storm, error) { return b.storm(ctx) })
-	all := results[verifiers[0]]
-	ran.Remarks[verifiers[1]] = ran.Remarks[verifiers[0]]
-	columns := []string{"p50", "p99", "p50 beside log-ins", "p99 beside log-ins", "p99 ÷ p99", "log-ins/s", "told to wait/s"}
-	title := b.title(fmt.Sprintf("GET with a token, each %v, beside %d parallel log-ins", askEvery, b.options.logins))
-	b.Table(title, columns, rows, ran, func(name string) []string {
-		of := index(name)
-		mid := func(pick func(s storm) time.Duration) string {
-			return report.Millis(report.Median(all, func(s storm) float64 { return float64(pick(s)) }))
+	// One measurement yields both rows. The names of its figures begin with the row's name.
+	results := b.Compare(ctx, b.Rounds, report.Rows(verifiers[0]), b.storm)
+	measured := results.Rows[0]
+	results.Rows = nil
+	for _, name := range verifiers {
+		figures := report.Figures{"log-ins/s": measured.Median("log-ins/s"),
+			"told to wait/s": measured.Median("told to wait/s")}
+		for _, quantile := range []string{"p50", "p99"} {
+			figures[quantile] = measured.Median(name + " alone " + quantile)
+			figures[quantile+" beside log-ins"] = measured.Median(name + " beside " + quantile)
 		}
-		return []string{
-			mid(func(s storm) time.Duration { return s.quiet[of].p50 }),
-			mid(func(s storm) time.Duration { return s.quiet[of].p99 }),
-			mid(func(s storm) time.Duration { return s.during[of].p50 }),
-			mid(func(s storm) time.Duration { return s.during[of].p99 }),
-			fmt.Sprintf("%.2f", ratio(all, of)),
-			fmt.Sprintf("%.1f", report.Median(all, func(s storm) float64 { return s.logins })),
-			report.Count(report.Median(all, func(s storm) float64 { return s.busy })),
-		}
-	})
-	for i, name := range verifiers {
-		b.Goal("p99 beside log-ins ÷ alone, "+name, "≤", ratio(all, i), stormGoal)
+		ratio := figures["p99 beside log-ins"] / figures["p99"]
+		figures["p99 ÷ p99"] = ratio
+		results.Rows = append(results.Rows,
+			report.Row{Name: name, Absent: measured.Absent, Rounds: []report.Figures{figures}})
+		b.Goal("p99 beside log-ins ÷ alone, "+name, "≤", ratio, stormGoal)
 	}
+	results.Table(b.Title("GET with a token, each %v, beside %d parallel log-ins", askEvery, b.logins),
+		report.Millis("p50"), report.Millis("p99"),
+		report.Millis("p50 beside log-ins"), report.Millis("p99 beside log-ins"),
+		report.Number("p99 ÷ p99", "%.2f"), report.Number("log-ins/s", "%.1f"), report.Whole("told to wait/s"))
 	return nil
 }
 
-func index(name string) int {
-	if name == verifiers[0] {
-		return 0
-	}
-	return 1
-}
-
-// ratio is how many times longer one in a hundred requests takes beside log-ins.
-func ratio(all []storm, of int) float64 {
-	return report.Median(all, func(s storm) float64 { return float64(s.during[of].p99) }) /
-		report.Median(all, func(s storm) float64 { return float64(s.quiet[of].p99) })
-}
-
 // storm is one measurement: alone first, and then beside log-ins.
-func (b *bench) storm(ctx context.Context) (s storm, err error) {
-	dir, err := b.folder()
+func (b *bench) storm(ctx context.Context, _ int, dir string) (report.Figures, error) {
+	auth, err := authserver.Start(ctx, b.auth, filepath.Join(dir, "auth"), 4)
 	if err != nil {
-		return s, err
+		return nil, err
 	}
-	auth, err := authserver.Start(ctx, b.auth, dir, 4)
+	defer auth.Stop()
+	chat, err := proc.StartService(ctx, filepath.Join(dir, "chat"), []string{"AUTH_URL=http://" + auth.Addr}, b.chat)
 	if err != nil {
-		return s, err
-	}
-	defer auth.Process.Stop()
-	chatAddr, chat, err := b.startChat(ctx, auth)
-	if err != nil {
-		return s, err
+		return nil, err
 	}
 	defer chat.Stop()
 	pair, err := auth.LogIn(ctx, 0)
 	if err != nil {
-		return s, err
+		return nil, err
 	}
-	ask := func() (both [2]quantiles, err error) { // at the same time, so that what else happens here happens to both
-		var all sync.WaitGroup
-		var errs [2]error
-		for of, addr := range [2]string{chatAddr, auth.Addr} {
-			all.Go(func() { both[of], errs[of] = probe(ctx, addr, pair, b.options.Duration()) })
+	figures := report.Figures{}
+	// Both are probed at the same time, so that any other load on the machine affects both.
+	probeBoth := func(phase string) error {
+		addrs, both := []string{chat.Addr, auth.Addr}, make([]report.Figures, 2)
+		err := load.Together(2, func(i int) (err error) {
+			both[i], err = probe(ctx, addrs[i], pair, b.Duration())
+			return err
+		})
+		for i, name := range verifiers {
+			figures.Add(name+phase, both[i])
 		}
-		all.Wait()
-		return both, errors.Join(errs[0], errs[1])
+		return err
 	}
-	if s.quiet, err = ask(); err != nil {
-		return s, err
+	if err := probeBoth(" alone "); err != nil {
+		return nil, err
 	}
-	inner, cancel := context.WithCancel(ctx)
-	var in, busy atomic.Int64
-	began := time.Now()
-	ended := make(chan error, 1)
-	go func() { ended <- logIns(inner, auth, b.options.logins, &in, &busy) }()
-	for err == nil && in.Load() == 0 && len(ended) == 0 { // until the first is in: the queue stands
-		err = load.Wait(ctx, askEvery)
-	}
-	if err == nil && in.Load() > 0 {
-		s.during, err = ask()
-	}
-	elapsed := time.Since(began).Seconds()
-	s.logins, s.busy = float64(in.Load())/elapsed, float64(busy.Load())/elapsed
-	cancel()
-	err = errors.Join(err, <-ended)
-	if err == nil && in.Load() == 0 {
-		err = errors.New("nobody was logged in meanwhile")
-	}
-	return s, err
-}
 
-func (b *bench) startChat(ctx context.Context, auth *authserver.Server) (addr string, p *proc.Process, err error) {
-	addrs, ports, err := proc.FreeAddrs(1)
-	if err != nil {
-		return "", nil, err
+	var admitted, rejected atomic.Int64
+	storming, end := context.WithCancel(ctx)
+	defer end()
+	began, ended := time.Now(), make(chan error, 1)
+	go func() {
+		ended <- load.Parallel(storming, auth.Addr, b.logins, func(conn *load.HTTP, client int) error {
+			return keepLoggingIn(storming, conn, auth.LogInBody(client), &admitted, &rejected)
+		})
+	}()
+	for err == nil && admitted.Load() == 0 && len(ended) == 0 { // the queue is full once the first is in
+		err = wait.Sleep(ctx, askEvery)
 	}
-	dir, err := b.folder()
-	if err != nil {
-		return "", nil, err
+	if admitted.Load() == 0 {
+		end()
+		return nil, errors.Join(errors.New("nobody was logged in meanwhile"), err, <-ended)
 	}
-	env := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=" + dir, "AUTH_URL=http://" + auth.Addr,
-		"LOGS_URL=", "DEBUG_ADDR=", "LOG_LEVEL=warn"}
-	if p, err = proc.Start(env, b.chat); err != nil {
-		return "", nil, err
-	}
-	err = p.Await(ctx, func() error { _, err := load.Get(ctx, "http://"+addrs[0]+"/ready"); return err })
-	if err != nil {
-		p.Stop()
-	}
-	return addrs[0], p, err
+	err = probeBoth(" beside ")
+	seconds := time.Since(began).Seconds()
+	figures["log-ins/s"] = float64(admitted.Load()) / seconds
+	figures["told to wait/s"] = float64(rejected.Load()) / seconds
+	end()
+	return figures, errors.Join(err, <-ended)
 }
 
 // probe asks a service who calls, at a steady pace and whatever the answers take, over connections in turn. A request that is
 // late because the one before it on its connection took so long counts from when it was due. Those that wait as long again after the end are no
 // longer sent, and count with the time that they have waited.
-func probe(ctx context.Context, addr string, pair authserver.Pair, d time.Duration) (quantiles, error) {
-	began := time.Now()
-	due := make(chan time.Time, int(d/askEvery)+1)
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	var took []time.Duration
-	var failed error
-	for range askers {
-		conn, err := load.DialHTTP(ctx, addr)
-		if err != nil {
-			return quantiles{}, err
-		}
-		all.Go(func() {
-			defer conn.Close()
-			for at := range due {
-				var err error
-				if time.Since(began) < 2*d {
-					err = whoami(conn, pair)
-				}
-				mu.Lock()
-				took, failed = append(took, time.Since(at)), errors.Join(failed, err)
-				mu.Unlock()
-				if err != nil {
-					return
-				}
-			}
-		})
-	}
-	tick := time.NewTicker(askEvery)
-	defer tick.Stop()
-	for time.Since(began) < d {
-		due <- <-tick.C
-	}
-	close(due)
-	all.Wait()
-	var q quantiles
-	q.p50, q.p99 = report.Quantiles(took)
-	return q, failed
-}
-
-func whoami(conn *load.HTTP, pair authserver.Pair) error {
-	status, answer, err := conn.Do("GET", "/whoami", pair.Bearer(), nil)
-	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("whoami: status %d: %s", status, answer)
-	}
-	return err
-}
-
-// logIns keeps n log-ins under way until ctx ends: each client that was told to come back does so after a moment.
-func logIns(ctx context.Context, auth *authserver.Server, n int, in, busy *atomic.Int64) error {
-	var all sync.WaitGroup
-	var mu sync.Mutex
-	var failed error
-	for i := range n {
-		all.Go(func() {
-			err := logInUntil(ctx, auth, i, in, busy)
-			if err != nil && ctx.Err() == nil {
-				mu.Lock()
-				failed = errors.Join(failed, err)
-				mu.Unlock()
-			}
-		})
-	}
-	all.Wait()
-	return failed
-}
-
-func logInUntil(ctx context.Context, auth *authserver.Server, i int, in, busy *atomic.Int64) error {
-	conn, err := load.DialHTTP(ctx, auth.Addr)
+func probe(ctx context.Context, addr string, pair authserver.Pair, d time.Duration) (report.Figures, error) {
+	conns, err := load.DialAll(ctx, addr, askers)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer conn.Close()
-	body := auth.LogInBody(i)
-	for ctx.Err() == nil {
-		status, answer, err := conn.Do("POST", "/login", "Content-Type: application/json\r\n", body)
+	defer conns.Close()
+	began, due := time.Now(), make(chan time.Time, d/askEvery+1)
+	go func() {
+		defer close(due)
+		for tick := time.Tick(askEvery); time.Since(began) < d; {
+			due <- <-tick
+		}
+	}()
+	took := make([][]time.Duration, askers)
+	err = load.Together(askers, func(i int) error {
+		for at := range due {
+			if time.Since(began) < 2*d {
+				if _, err := conns[i].Expect(http.StatusOK, "GET", "/whoami", pair.Bearer(), nil); err != nil {
+					return err
+				}
+			}
+			took[i] = append(took[i], time.Since(at))
+		}
+		return nil
+	})
+	return report.Latency(slices.Concat(took...)), err
+}
+
+// keepLoggingIn logs in again and again until ctx ends. It pauses when it is told to come back.
+func keepLoggingIn(ctx context.Context, conn *load.HTTP, body []byte, admitted, rejected *atomic.Int64) error {
+	for {
+		status, answer, err := conn.Do("POST", "/login", load.JSON, body)
 		switch {
+		case ctx.Err() != nil:
+			return nil
 		case err != nil:
 			return err
 		case status == http.StatusOK:
-			in.Add(1)
+			admitted.Add(1)
 		case status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests:
-			busy.Add(1)
-			if load.Wait(ctx, time.Second) != nil {
+			rejected.Add(1)
+			if wait.Sleep(ctx, time.Second) != nil {
 				return nil
 			}
 		default:
 			return fmt.Errorf("log-in: status %d: %s", status, answer)
 		}
 	}
-	return nil
 }

@@ -28,46 +28,27 @@ const (
 // verify measures the verification of tokens in this process.
 func (b *bench) verify(ctx context.Context) error {
 	const raw, uncached, cached = "the signature alone (crypto/ecdsa)", "a token, uncached", "a token, remembered"
-	rows := []report.Row{{Name: raw}, {Name: uncached}, {Name: cached}}
+
 	calls, closeAll, err := verifications(ctx)
 	if err != nil {
 		return err
 	}
 	defer closeAll()
-	results, ran := report.Rounds(ctx, b.Report, b.options.Rounds, rows, func(ctx context.Context, i int) (float64, error) {
-		return cpuOf(b.options.Duration()/2, calls[i])
-	})
-	same := func(nanos float64) float64 { return nanos }
-	b.Table(b.title("ES256 verification, one thread"), []string{"CPU", ""}, rows, ran, func(name string) []string {
-		picked := report.Pick(results[name], same)
-		return []string{micros(report.Mid(picked)), report.Span(picked, micros)}
-	})
-	b.Goal("verify uncached, µs of CPU", "≤", report.Median(results[uncached], same)/1000, uncachedGoal)
-	b.Goal("verify remembered, µs of CPU", "≤", report.Median(results[cached], same)/1000, cachedGoal)
+	results := b.Compare(ctx, b.Rounds, report.Rows(raw, uncached, cached),
+		func(_ context.Context, row int, _ string) (report.Figures, error) {
+			runtime.GC()
+			seconds, err := proc.Each(proc.Own, b.Duration()/2, func(batch int) (err error) {
+				for i := 0; i < callsPerCheck && err == nil; i++ {
+					err = calls[row](batch*callsPerCheck + i)
+				}
+				return err
+			})
+			return report.Figures{"CPU": seconds * 1e6 / callsPerCheck}, err
+		})
+	results.Table(b.Title("ES256 verification, one thread"), report.Number("CPU", "%.2f µs").WithRange())
+	b.Goal("verify uncached, µs of CPU", "≤", results.Median(uncached, "CPU"), uncachedGoal)
+	b.Goal("verify remembered, µs of CPU", "≤", results.Median(cached, "CPU"), cachedGoal)
 	return nil
-}
-
-// micros writes nanoseconds as microseconds.
-func micros(nanos float64) string { return fmt.Sprintf("%.2f µs", nanos/1000) }
-
-// cpuOf is what a call costs, in nanoseconds of this process's time, the garbage collector's included.
-func cpuOf(d time.Duration, call func(i int) error) (float64, error) {
-	runtime.GC()
-	began, before, n := time.Now(), time.Duration(0), 0
-	before, err := proc.Own()
-	if err != nil {
-		return 0, err
-	}
-	for time.Since(began) < d {
-		for range callsPerCheck {
-			if err := call(n); err != nil {
-				return 0, err
-			}
-			n++
-		}
-	}
-	after, err := proc.Own()
-	return float64(after-before) / float64(n), err
 }
 
 // verifications are a bare signature's, an uncached token's and a remembered one's.

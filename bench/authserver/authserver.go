@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"dongne/bench/load"
@@ -37,48 +36,28 @@ func (p Pair) Bearer() string { return "Authorization: Bearer " + p.Access + "\r
 
 // A Server is a running auth.
 type Server struct {
-	Process *proc.Process
-	Addr    string
+	*proc.Server
 
 	users int
 	admin Pair
 }
 
-// Start runs program with its data in dir, and an administrator and the users "user0", "user1" … in it. env is added to its
-// environment.
-func Start(ctx context.Context, program, dir string, users int, env ...string) (*Server, error) {
-	addrs, ports, err := proc.FreeAddrs(1)
-	if err != nil {
-		return nil, err
-	}
-	type seed struct {
-		Login    string   `json:"login"`
-		Password string   `json:"password"`
-		Groups   []string `json:"groups"`
-	}
-	seeds := []seed{{adminLogin, password, []string{"admin"}}}
+// Start runs program with its data in dir, with an administrator and the users "user0", "user1" and
+// so on.
+func Start(ctx context.Context, program, dir string, users int) (*Server, error) {
+	const seed = `{"login":%q,"password":%q,"groups":[%s]}`
+	seeds := fmt.Sprintf(seed, adminLogin, password, `"admin"`)
 	for i := range users {
-		seeds = append(seeds, seed{userLogin(i), password, []string{}})
+		seeds += "," + fmt.Sprintf(seed, userLogin(i), password, "")
 	}
-	text, err := json.Marshal(seeds)
+	env := []string{"CLIENTS=" + clientID + ":" + ClientSecret + ":introspect", "SEED=[" + seeds + "]"}
+	server, err := proc.StartService(ctx, dir, env, program)
 	if err != nil {
 		return nil, err
 	}
-	env = append([]string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=" + dir, "AUTH_URL=", "LOGS_URL=", "DEBUG_ADDR=", "LOG_LEVEL=warn", "STORE=file",
-		"CLIENTS=" + clientID + ":" + ClientSecret + ":introspect", "SEED=" + string(text)}, env...)
-	s := &Server{Addr: addrs[0], users: users}
-	if s.Process, err = proc.Start(env, program); err != nil {
-		return nil, err
-	}
-	err = s.Process.Await(ctx, func() error { _, err := load.Get(ctx, "http://"+s.Addr+"/ready"); return err })
-	if err == nil {
-		s.admin, err = s.logIn(ctx, adminLogin)
-	}
-	if err != nil {
-		s.Process.Stop()
-		return nil, err
-	}
-	return s, nil
+	s := &Server{Server: server, users: users}
+	s.admin, err = s.logIn(ctx, adminLogin)
+	return s, s.StopOn(err)
 }
 
 func userLogin(i int) string { return fmt.Sprintf("user%d", i) }
@@ -89,17 +68,14 @@ func (s *Server) LogIn(ctx context.Context, i int) (Pair, error) {
 }
 
 // LogInBody is the body of POST /login for user number i.
-func (s *Server) LogInBody(i int) []byte {
-	body, _ := json.Marshal(map[string]string{"login": userLogin(i % s.users), "password": password})
-	return body
+func (s *Server) LogInBody(i int) []byte { return credentials(userLogin(i % s.users)) }
+
+func credentials(login string) []byte {
+	return fmt.Appendf(nil, `{"login":%q,"password":%q}`, login, password)
 }
 
 func (s *Server) logIn(ctx context.Context, login string) (p Pair, err error) {
-	body, err := json.Marshal(map[string]string{"login": login, "password": password})
-	if err != nil {
-		return p, err
-	}
-	err = s.ask(ctx, "POST", "/login", "Content-Type: application/json\r\n", body, &p)
+	err = s.ask(ctx, "POST", "/login", load.JSON, credentials(login), &p)
 	return p, err
 }
 
@@ -143,15 +119,7 @@ const FormType = "Content-Type: application/x-www-form-urlencoded\r\n"
 
 // ask sends a request over a connection of its own and reads the answer into to, unless that is nil.
 func (s *Server) ask(ctx context.Context, method, path, headers string, body []byte, to any) error {
-	conn, err := load.DialHTTP(ctx, s.Addr)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	status, answer, err := conn.Do(method, path, headers, body)
-	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("auth: %s %s: status %d: %s", method, path, status, strings.TrimSpace(string(answer)))
-	}
+	answer, err := load.Send(ctx, s.Addr, http.StatusOK, method, path, headers, body)
 	if err != nil || to == nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/internal/wait"
 )
 
 const (
@@ -26,20 +27,6 @@ const (
 // inFlightChoices are how many texts a publisher may have in flight; each system gets what suits it best.
 var inFlightChoices = []int{8, 64, 256}
 
-// fanOut is what one measurement gave.
-type fanOut struct {
-	inFlight   int     // texts of each publisher
-	publishes  float64 // per second
-	deliveries float64 // per second
-	perCPU     float64 // deliveries per second of the server's CPU
-	cores      float64 // that the server used
-	reader     float64 // cores that the streams' reader used
-	noise      float64 // cores that other programs used
-	writes     float64 // write calls per delivery; 0: the server does not say
-	p50, p99   time.Duration
-	checked    load.Checked
-}
-
 // fanOutRooms is one room with everybody in it.
 func fanOutRooms(o options) []room {
 	r := room{name: "room"}
@@ -52,41 +39,46 @@ func fanOutRooms(o options) []room {
 	return []room{r}
 }
 
-func (f fanOut) rate() float64 { return f.deliveries }
-
 // measureFanOut starts the system, opens the streams, and measures. It fails unless every text came once on every stream. inFlight is how many texts
 // a publisher has in flight; 0: what suits the system best is tried out before.
-func measureFanOut(ctx context.Context, log *report.Report, sys system, o options, inFlight int) (f fanOut, err error) {
-	err = with(ctx, sys, fanOutRooms(o), func(s *server) error {
-		log.Step("  opening %d streams", o.streams)
-		streams := s.streams
-		streams.Count = o.streams
-		crowd, err := load.Open(ctx, streams)
-		if err != nil {
-			return err
+func measureFanOut(ctx context.Context, log *report.Report, sys system, dir string, o options,
+	inFlight int) (report.Figures, error) {
+	s, err := sys.start(ctx, dir, fanOutRooms(o))
+	if err != nil {
+		return nil, err
+	}
+	defer s.Stop()
+	log.Step("  opening %d streams", o.streams)
+	s.streams.Count = o.streams
+	crowd, err := load.Open(ctx, s.streams)
+	if err != nil {
+		return nil, err
+	}
+	defer crowd.Close()
+	r := &fanOutRun{Report: log, name: sys.name, server: s, crowd: crowd}
+	took, err := r.latencies(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if inFlight == 0 {
+		if inFlight, err = r.choose(ctx, o); err != nil {
+			return nil, err
 		}
-		defer crowd.Close()
-		r := &fanOutRun{Report: log, server: s, crowd: crowd}
-		if err := r.latencies(ctx, o, &f); err != nil {
-			return err
-		}
-		if f.inFlight = inFlight; inFlight == 0 {
-			if f.inFlight, err = r.choose(ctx, o); err != nil {
-				return err
-			}
-		}
-		if err := r.throughput(ctx, o, f.inFlight, &f); err != nil {
-			return err
-		}
-		f.checked, err = crowd.Check(r.next)
-		return err
-	})
-	return f, err
+	}
+	figures, err := r.throughput(ctx, o, inFlight)
+	if err != nil {
+		return nil, err
+	}
+	figures.Add("", report.Latency(took))
+	figures["in flight"] = float64(inFlight)
+	_, err = crowd.Check(r.next)
+	return figures, err
 }
 
 // fanOutRun hands out the numbers of the texts.
 type fanOutRun struct {
 	*report.Report
+	name   string // of the system
 	server *server
 	crowd  *load.Crowd
 
@@ -135,18 +127,18 @@ func (r *fanOutRun) stop() {
 
 // latencies measures the time from the moment at which a text is due to its arrival on the last stream, for as long as a
 // measurement takes.
-func (r *fanOutRun) latencies(ctx context.Context, o options, f *fanOut) error {
+func (r *fanOutRun) latencies(ctx context.Context, o options) ([]time.Duration, error) {
 	r.Step("  latency")
 	p, err := r.server.publisher(ctx, 0)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer p.close()
 	if err := r.publishOne(p); err != nil { // warm-up
-		return err
+		return nil, err
 	}
 	if err := r.crowd.Wait(r.next); err != nil {
-		return err
+		return nil, err
 	}
 	arrived := make([]time.Time, 0, 1024) // on every stream, from text r.next on
 	from := r.next
@@ -162,24 +154,23 @@ func (r *fanOutRun) latencies(ctx context.Context, o options, f *fanOut) error {
 			break // it cannot keep up with even this rate
 		}
 		at := begin.Add(time.Duration(len(due)) * time.Second / latencyRate)
-		if err := load.Wait(ctx, time.Until(at)); err != nil {
-			return err
+		if err := wait.Sleep(ctx, time.Until(at)); err != nil {
+			return nil, err
 		}
 		due = append(due, at)
 		if err := r.publishOne(p); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if err := r.crowd.Wait(r.next); err != nil {
-		return err
+		return nil, err
 	}
 	r.crowd.Observe(nil)
 	took := make([]time.Duration, len(due))
 	for i := range due {
 		took[i] = arrived[i].Sub(due[i])
 	}
-	f.p50, f.p99 = report.Quantiles(took)
-	return nil
+	return took, nil
 }
 
 func (r *fanOutRun) publishOne(p publisher) error {
@@ -196,17 +187,18 @@ func (r *fanOutRun) choose(ctx context.Context, o options) (best int, err error)
 	best, fastest := inFlightChoices[0], 0.0
 	for _, n := range inFlightChoices {
 		began := time.Now()
-		var f fanOut
-		if err := r.throughput(ctx, o, n, &f); err != nil {
+		figures, err := r.throughput(ctx, o, n)
+		if err != nil {
 			return 0, fmt.Errorf("%d in flight: %w", n, err)
 		}
 		if err := r.crowd.Wait(r.next); err != nil {
 			return 0, err
 		}
-		if f.deliveries <= fastest {
+		if figures["deliveries/s"] <= fastest {
 			break
 		}
-		if best, fastest = n, f.deliveries; report.Left(ctx) < hurry*time.Since(began) {
+		best, fastest = n, figures["deliveries/s"]
+		if report.Left(ctx) < hurry*time.Since(began) {
 			break
 		}
 	}
@@ -214,82 +206,58 @@ func (r *fanOutRun) choose(ctx context.Context, o options) (best int, err error)
 }
 
 // throughput publishes as fast as the streams come along: a warm-up, then the measured time.
-func (r *fanOutRun) throughput(ctx context.Context, o options, inFlight int, f *fanOut) error {
+func (r *fanOutRun) throughput(ctx context.Context, o options, inFlight int) (report.Figures, error) {
 	r.Step("  throughput with %d texts in flight", inFlight)
 	r.start()
-	done, err := r.publishAll(ctx, o.publishers, inFlight)
-	if err != nil {
-		return err
-	}
-	measureErr := func() error {
-		if err := load.Wait(ctx, o.Duration()/4); err != nil {
-			return err
-		}
-		begin, err := r.snapshot(ctx)
-		if err != nil {
-			return err
-		}
-		if err := o.profiled(ctx, r.server, "fanout"); err != nil {
-			return err
-		}
-		end, err := r.snapshot(ctx)
-		f.fill(begin, end)
-		return err
-	}()
-	r.stop()
-	return errors.Join(measureErr, <-done)
-}
-
-// publishAll starts the publishers. The channel gets their error, or nil, when all have ended.
-func (r *fanOutRun) publishAll(ctx context.Context, publishers, inFlight int) (<-chan error, error) {
-	connections, batch := publishers*inFlight, 1
+	connections, batch := o.publishers*inFlight, 1
 	if r.server.pipelined {
-		connections, batch = publishers, inFlight
+		connections, batch = o.publishers, inFlight
 	}
-	all := make([]publisher, connections)
-	for i := range all {
-		p, err := r.server.publisher(ctx, i%publishers)
-		if err != nil {
-			return nil, err
-		}
-		all[i] = p
-	}
-	errs := make([]error, connections)
-	var group sync.WaitGroup
-	for i, p := range all {
-		group.Go(func() {
-			defer p.close()
-			for {
-				first, ok, err := r.take(batch)
-				if err == nil && ok {
-					err = p.publish(first, batch)
-				}
-				if err != nil {
-					r.stop()
-					r.crowd.Fail(err) // what is not published will not arrive
-				}
-				if errs[i] = err; err != nil || !ok {
-					return
-				}
-			}
-		})
+	publishers, err := r.server.connect(ctx, connections, o.publishers)
+	if err != nil {
+		return nil, err
 	}
 	done := make(chan error, 1)
 	go func() {
-		group.Wait()
-		done <- firstError(errs)
+		done <- load.Together(connections, func(i int) error { return r.publish(publishers[i], batch) })
 	}()
-	return done, nil
+	figures, err := r.measure(ctx, o)
+	r.stop()
+	return figures, errors.Join(err, <-done)
 }
 
-// firstError leaves out the rest: when one publisher fails, the others follow.
-func firstError(errs []error) error {
-	for _, err := range errs {
+// publish publishes batches of texts until the run is stopped, and then closes p.
+func (r *fanOutRun) publish(p publisher, batch int) error {
+	defer p.close()
+	for {
+		first, ok, err := r.take(batch)
+		if err == nil && ok {
+			err = p.publish(first, batch)
+		}
 		if err != nil {
+			r.stop()
+			r.crowd.Fail(err) // what is not published will not arrive
+		}
+		if err != nil || !ok {
 			return err
 		}
 	}
-	return nil
+}
+
+func (r *fanOutRun) measure(ctx context.Context, o options) (report.Figures, error) {
+	if err := wait.Sleep(ctx, o.Duration()/4); err != nil {
+		return nil, err
+	}
+	begin, err := r.snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	window := r.server.Profiled(o.profile, "fanout-"+r.name, o.Duration())
+	if err := window(ctx); err != nil {
+		return nil, err
+	}
+	end, err := r.snapshot(ctx)
+	return end.since(begin), err
 }
 
 // snapshot is the state of all counters at a moment.
@@ -306,32 +274,35 @@ func (r *fanOutRun) snapshot(ctx context.Context) (s snapshot, err error) {
 			return s, err
 		}
 	}
-	s.server, err = r.server.process.CPU()
+	s.server, err = r.server.CPU()
 	if err != nil {
 		return s, err
 	}
-	s.reader = r.crowd.CPU()
+	s.reader, _ = proc.Of(r.crowd.Pid()).CPU() // if it is gone, the next Wait says so
 	s.crowd = r.crowd.Progress()
 	s.others, err = proc.Others(s.server + s.reader)
 	return s, err
 }
 
-// fill sets all but the latencies. The time is the one between the crowd's own two reports.
-func (f *fanOut) fill(begin, end snapshot) {
+// since returns the figures of the time between two reports of the crowd.
+func (end snapshot) since(begin snapshot) report.Figures {
 	seconds := end.crowd.Time.Sub(begin.crowd.Time).Seconds()
 	if seconds <= 0 {
-		return // nothing was delivered, which the check of the total reports
+		return report.Figures{} // nothing was delivered, which the check of the total reports
 	}
-	deliveries := float64(end.crowd.Total - begin.crowd.Total)
-	f.publishes = float64(end.crowd.Slowest-begin.crowd.Slowest) / seconds
-	f.deliveries = deliveries / seconds
-	f.cores = (end.server - begin.server).Seconds() / seconds
-	f.reader = (end.reader - begin.reader).Seconds() / seconds
-	f.noise = (end.others - begin.others).Seconds() / seconds
-	if f.cores > 0 {
-		f.perCPU = f.deliveries / f.cores
+	deliveries, cpu := float64(end.crowd.Total-begin.crowd.Total), (end.server - begin.server).Seconds()
+	figures := report.Figures{
+		"publishes/s":    float64(end.crowd.Slowest-begin.crowd.Slowest) / seconds,
+		"deliveries/s":   deliveries / seconds,
+		"server cores":   cpu / seconds,
+		"reader cores":   (end.reader - begin.reader).Seconds() / seconds,
+		"other programs": (end.others - begin.others).Seconds() / seconds,
+	}
+	if cpu > 0 {
+		figures["per server CPU s"] = deliveries / cpu
 	}
 	if counted := end.deliveries - begin.deliveries; counted > 0 {
-		f.writes = (end.writes - begin.writes) / counted
+		figures["writes/delivery"] = (end.writes - begin.writes) / counted
 	}
+	return figures
 }

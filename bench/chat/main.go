@@ -14,9 +14,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"os"
 
 	"dongne/bench/load"
 	"dongne/bench/report"
@@ -27,7 +25,7 @@ type options struct {
 	report.Options
 	streams    int
 	publishers int
-	idle       int
+	idlers     int
 	ackers     int
 	profile    string
 }
@@ -38,65 +36,24 @@ func main() {
 	o.Register(2, "fanout", "idle", "durable")
 	flag.IntVar(&o.streams, "streams", 1000, "streams of the fan-out, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "publishers of the fan-out")
-	flag.IntVar(&o.idle, "idle", 5000, "idle streams; mind ulimit -n")
+	flag.IntVar(&o.idlers, "idle", 5000, "idle streams; mind ulimit -n")
 	flag.IntVar(&o.ackers, "ackers", 64, "publishers that wait for acknowledgements")
 	flag.StringVar(&o.profile, "profile", "", "folder for profiles of the servers written in Go; empty: none")
 	flag.Parse()
-	report.Main("chat", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
+	report.Main("chat", o.Options, o.run)
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
-func run(ctx context.Context, o options, r *report.Report) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func (o options) run(ctx context.Context, r *report.Report) error {
+
 	r.Step("building chat and nats-server")
-	all, err := findSystems(ctx, dir)
+	all, err := findSystems(ctx, r.Dir)
 	if err != nil {
 		return err
 	}
-	return measure(ctx, o, all, dir, r)
-}
-
-func measure(ctx context.Context, o options, all systems, dir string, r *report.Report) error {
-	b := benchmark{Report: r, options: o, absent: all.absent}
-	r.Parts(ctx, o.Options,
-		report.Part{Name: "idle", Weight: 3, Run: func(ctx context.Context) error {
-			b.idle(ctx, []system{all.chat, all.nchan, all.core[0]})
-			return nil
-		}},
-		report.Part{Name: "durable", Weight: 2, Run: func(ctx context.Context) error {
-			b.durable(ctx, []system{all.chat, all.jetStream}, dir)
-			return nil
-		}},
-		report.Part{Name: "fanout", Weight: 5, Run: func(ctx context.Context) error {
-			b.fanOut(ctx, append([]system{all.chat, all.nchan}, all.core...))
-			return nil
-		}})
-	b.PrintGoals()
-	return b.Failed
-}
-
-// with runs f beside a freshly started system, which gets a folder of its own and is gone afterwards.
-func with(ctx context.Context, sys system, rooms []room, f func(*server) error) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	s, err := sys.start(ctx, dir, rooms)
-	if err != nil {
-		return err
-	}
-	s.name = sys.name
-	defer s.process.Stop()
-	return f(s)
-}
-
-// profiled waits for as long as a measurement takes, and saves the server's CPU profile of that time.
-func (o options) profiled(ctx context.Context, s *server, part string) error {
-	saved := load.Profiling(ctx, o.profile, part+"-"+s.name, s.debug, o.Duration())
-	return errors.Join(load.Wait(ctx, o.Duration()), <-saved)
+	b := benchmark{r, o, all}
+	r.Part("idle", 3, b.idle)
+	r.Part("durable", 2, b.durable)
+	r.Part("fanout", 5, b.fanOut)
+	return r.Run(ctx, o.Options)
 }

@@ -10,6 +10,7 @@ import (
 
 	"dongne/bench/load"
 	"dongne/bench/report"
+	"dongne/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {
@@ -31,21 +32,19 @@ var findAll = sync.OnceValues(func() (systems, error) {
 	return findSystems(context.Background(), programs)
 })
 
-var tiny = options{Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idle: 100, ackers: 8}
+var tiny = options{Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idlers: 100, ackers: 8}
 
-// present are the systems that can be started here: ours at least, and with -short nothing else.
+// present are the systems that can be started here, ours first.
 func present(t *testing.T) []system {
 	all, err := findAll()
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := []system{all.chat}
-	if testing.Short() {
-		return found
-	}
+
 	for _, sys := range append(all.core, all.nchan) {
-		if why := all.absent[sys.name]; why != "" {
-			t.Log(sys.name, why)
+		if sys.absent != "" {
+			t.Log(sys.name, sys.absent)
 		} else {
 			found = append(found, sys)
 		}
@@ -57,15 +56,11 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 	for _, sys := range present(t) {
 		t.Run(sys.name, func(t *testing.T) {
 			for _, inFlight := range []int{1, 8} { // one alone, and pipelined or over many connections
-				f, err := measureFanOut(t.Context(), &report.Report{}, sys, tiny, inFlight)
+				f, err := measureFanOut(t.Context(), &report.Report{}, sys, t.TempDir(), tiny, inFlight)
 				if err != nil {
 					t.Fatalf("%d in flight: %v", inFlight, err)
 				}
-				c := f.checked
-				if c.Slowest == 0 || c.Total != c.Slowest*tiny.streams || c.Fastest != c.Slowest || c.Sampled != 1 {
-					t.Errorf("%d in flight: checked %+v, want the same number on each of %d streams", inFlight, c, tiny.streams)
-				}
-				if f.deliveries <= 0 || f.p50 <= 0 || f.p99 < f.p50 {
+				if f["deliveries/s"] <= 0 || f["p50"] <= 0 || f["p99"] < f["p50"] {
 					t.Errorf("%d in flight: figures %+v are not possible", inFlight, f)
 				}
 			}
@@ -74,25 +69,8 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 }
 
 func TestMeasurePrintsEveryGoal(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures every system")
-	}
-	all, err := findAll()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	if err := measure(t.Context(), tiny, all, t.TempDir(), &report.Report{Out: &out}); err != nil {
-		t.Fatalf("measure: %v\n%s", err, &out)
-	}
-	for _, want := range []string{"\nfan-out ÷ NATS core: ", "\nidle, KiB: ", "\nidle ÷ nchan: ", "\ndurable acks ÷ JetStream: "} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("measure printed no line %q", want)
-		}
-	}
-	if strings.Contains(out.String(), "failed") {
-		t.Errorf("a system failed:\n%s", &out)
-	}
+	reporttest.Run(t, tiny.run, "\nfan-out ÷ NATS core: ", "\nidle, KiB: ", "\nidle ÷ nchan: ",
+		"\ndurable acks ÷ JetStream: ")
 }
 
 // spoiled is sys with publishers that treat one text otherwise.
@@ -128,19 +106,23 @@ func (s spoiler) publish(first, n int) error {
 func TestMeasurementsCatch(t *testing.T) {
 	chat := present(t)[0]
 	another := spoiled(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, another, tiny, 1); err == nil || !strings.Contains(err.Error(), "sampled streams are wrong") {
+	if _, err := measureFanOut(t.Context(), &report.Report{}, another, t.TempDir(), tiny, 1); err == nil ||
+		!strings.Contains(err.Error(), "sampled streams are wrong") {
 		t.Errorf("a text in the place of another: error %v", err)
 	}
 	extra := spoiled(chat, func(p publisher, i int) error { return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1)) })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, tiny, 1); err == nil || !strings.Contains(err.Error(), "the streams got") {
+	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tiny, 1); err == nil ||
+		!strings.Contains(err.Error(), "the streams got") {
 		t.Errorf("a text too many: error %v", err)
 	}
 	forgotten := spoiled(chat, func(publisher, int) error { return nil })
-	if _, err := measureDurable(t.Context(), forgotten, tiny); err == nil || !strings.Contains(err.Error(), "were acknowledged, the server keeps") {
+	if _, err := measureDurable(t.Context(), forgotten, t.TempDir(), tiny); err == nil ||
+		!strings.Contains(err.Error(), "were acknowledged, the server keeps") {
 		t.Errorf("an acknowledged text that is not kept: error %v", err)
 	}
 	refused := spoiled(chat, func(publisher, int) error { return errors.New("refused") })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, refused, tiny, 1); err == nil || !strings.Contains(err.Error(), "refused") {
+	if _, err := measureFanOut(t.Context(), &report.Report{}, refused, t.TempDir(), tiny, 1); err == nil ||
+		!strings.Contains(err.Error(), "refused") {
 		t.Errorf("a refused text: error %v", err)
 	}
 }

@@ -2,9 +2,11 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -31,31 +33,22 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 		if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 			return nil, err
 		}
-		process, err := proc.Start(nil, program, "-c", file)
+		nats, err := proc.Serve(ctx, addrs[0], nil, program, "-c", file)
 		if err != nil {
 			return nil, err
 		}
-		s := &server{process: process, pipelined: true, debug: "127.0.0.1:" + ports[1]}
-		if err := process.AwaitTCP(ctx, addrs[0]); err != nil {
-			process.Stop()
-			return nil, err
-		}
-		s.streams = load.Streams{Addr: addrs[0], Ready: "PONG\r\n",
+		nats.Debug = addrs[1]
+		s := &server{Server: nats, pipelined: true}
+		s.streams = load.Streams{Addr: s.Addr, Rooms: names(rooms), Ready: "PONG\r\n",
 			Request: natsConnect + "SUB {room} 1\r\nPING\r\n"}
-		for _, r := range rooms {
-			s.streams.Rooms = append(s.streams.Rooms, r.name)
-		}
 		s.publisher = func(ctx context.Context, i int) (publisher, error) {
-			conn, err := dialNATS(ctx, addrs[0])
+			conn, err := dialNATS(ctx, s.Addr)
 			return &natsPublisher{conn: conn, subject: rooms[0].name}, err
 		}
 		if jetStream {
-			if err := s.keep(ctx, addrs[0], rooms[0].name); err != nil {
-				process.Stop()
-				return nil, err
-			}
+			err = s.keep(ctx, s.Addr, rooms[0].name)
 		}
-		return s, nil
+		return s, s.StopOn(err)
 	}
 }
 
@@ -63,14 +56,9 @@ const natsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"go
 
 // keep creates the stream that stores the subject, and makes the server one that acknowledges.
 func (s *server) keep(ctx context.Context, addr, subject string) error {
-	conn, err := dialNATS(ctx, addr)
-	if err != nil {
-		return err
-	}
-	defer conn.close()
 	order, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject}, "storage": "file",
 		"retention": "limits", "discard": "old", "num_replicas": 1, "max_consumers": -1, "max_msgs": -1, "max_bytes": -1})
-	if _, err := conn.request("$JS.API.STREAM.CREATE.BENCH", order); err != nil {
+	if _, err := askNATS(ctx, addr, "$JS.API.STREAM.CREATE.BENCH", order); err != nil {
 		return fmt.Errorf("create a JetStream stream: %w", err)
 	}
 	s.pipelined = false
@@ -79,12 +67,7 @@ func (s *server) keep(ctx context.Context, addr, subject string) error {
 		return &jetStreamPublisher{conn: conn, subject: subject}, err
 	}
 	s.stored = func(ctx context.Context) (int, error) {
-		conn, err := dialNATS(ctx, addr)
-		if err != nil {
-			return 0, err
-		}
-		defer conn.close()
-		answer, err := conn.request("$JS.API.STREAM.INFO.BENCH", nil)
+		answer, err := askNATS(ctx, addr, "$JS.API.STREAM.INFO.BENCH", nil)
 		if err != nil {
 			return 0, err
 		}
@@ -93,6 +76,16 @@ func (s *server) keep(ctx context.Context, addr, subject string) error {
 		return info.State.Messages, err
 	}
 	return nil
+}
+
+// askNATS makes a request over a connection of its own.
+func askNATS(ctx context.Context, addr, subject string, body []byte) ([]byte, error) {
+	conn, err := dialNATS(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.close()
+	return conn.request(subject, body)
 }
 
 // natsConn speaks the NATS client protocol.
@@ -115,11 +108,8 @@ func dialNATS(ctx context.Context, addr string) (*natsConn, error) {
 	c := &natsConn{conn: conn, r: bufio.NewReader(conn), stop: context.AfterFunc(ctx, func() { conn.Close() })}
 	_, port, _ := net.SplitHostPort(conn.LocalAddr().String())
 	c.inbox = natsInbox + port
-	if _, err := fmt.Fprintf(conn, "%sSUB %s 1\r\n", natsConnect, c.inbox); err != nil {
-		c.close()
-		return nil, err
-	}
-	if err := c.ping(); err != nil {
+	_, err = fmt.Fprintf(conn, "%sSUB %s 1\r\n", natsConnect, c.inbox)
+	if err := cmp.Or(err, c.ping()); err != nil {
 		c.close()
 		return nil, err
 	}
@@ -181,12 +171,8 @@ func (c *natsConn) message(length string) ([]byte, error) {
 		return nil, fmt.Errorf("nats-server: a message of %q bytes", length)
 	}
 	c.buf = append(c.buf[:0], make([]byte, n+2)...)
-	for read := 0; read < len(c.buf); {
-		k, err := c.r.Read(c.buf[read:])
-		if err != nil {
-			return nil, err
-		}
-		read += k
+	if _, err := io.ReadFull(c.r, c.buf); err != nil {
+		return nil, err
 	}
 	var answer struct{ Error any }
 	if err := json.Unmarshal(c.buf[:n], &answer); err != nil || answer.Error != nil {

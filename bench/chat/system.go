@@ -27,68 +27,83 @@ type publisher interface {
 
 // server is a running system.
 type server struct {
-	name    string
-	process *proc.Process
+	*proc.Server
 	streams load.Streams // without Count
 	// publisher connects publisher number i, which publishes to the first room.
 	publisher func(ctx context.Context, i int) (publisher, error)
 	// pipelined: a publisher has many texts in flight on its one connection. Otherwise it takes a connection for each.
 	pipelined bool
-	debug     string                                 // address of net/http/pprof, empty: none
-	stored    func(ctx context.Context) (int, error) // texts that the server keeps; nil: it cannot say
-	writes    func(ctx context.Context) (writes, deliveries float64, err error)
+
+	stored func(ctx context.Context) (int, error) // texts that the server keeps; nil: it cannot say
+	writes func(ctx context.Context) (writes, deliveries float64, err error)
+}
+
+// connect opens n connections, which take turns at being each of some publishers.
+func (s *server) connect(ctx context.Context, n, publishers int) (all []publisher, err error) {
+	all = make([]publisher, n)
+	for i := 0; i < n && err == nil; i++ {
+		all[i], err = s.publisher(ctx, i%publishers)
+	}
+	return all, err
+}
+
+// names returns the names of rooms.
+func names(rooms []room) (names []string) {
+	for _, r := range rooms {
+		names = append(names, r.name)
+	}
+	return names
 }
 
 // system is something to measure.
 type system struct {
-	name  string
-	start func(ctx context.Context, dir string, rooms []room) (*server, error)
+	name   string
+	absent string // how to get it; empty if it is there
+	start  func(ctx context.Context, dir string, rooms []room) (*server, error)
 }
 
 const natsCore = "NATS core" // how the names of its versions begin
 
-// systems are all that can be measured here; absent says what is missing.
+// systems are all that can be measured here.
 type systems struct {
 	chat, nchan system
 	core        []system // the installed nats-server and the one that go.mod pins
 	jetStream   system
-	absent      map[string]string // name → how to get it
 }
 
 // findSystems builds what go.mod names and looks for what is installed. Only ours must be there.
-func findSystems(ctx context.Context, dir string) (systems, error) {
-	s := systems{absent: map[string]string{}}
+func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	program, err := proc.Build(ctx, dir, "dongne/chat")
 	if err != nil {
 		return s, err
 	}
-	s.chat = system{"ours (chat)", chatServer(program)}
+	s.chat = system{name: "ours (chat)", start: chatServer(program)}
 
 	s.nchan = system{name: "nchan"}
-	if nginx, version, err := proc.Installed("nginx", "-v"); err != nil {
-		s.absent[s.nchan.name] = "absent: apt-get install nginx libnginx-mod-nchan"
+	if _, version, err := proc.Installed("nginx", "-v"); err != nil {
+		s.nchan.absent = "absent: apt-get install nginx libnginx-mod-nchan"
 	} else if _, err := os.Stat(nchanModule); err != nil {
-		s.absent[s.nchan.name] = "absent: apt-get install libnginx-mod-nchan"
+		s.nchan.absent = "absent: apt-get install libnginx-mod-nchan"
 	} else {
-		s.nchan = system{s.nchan.name + " on nginx " + version, nchanServer(nginx)}
+		s.nchan = system{name: s.nchan.name + " on nginx " + version, start: startNchan}
 	}
 
 	core := system{name: natsCore}
 	if nats, version, err := proc.Installed("nats-server", "-v"); err != nil {
-		s.absent[core.name] = "absent: apt-get install nats-server"
+		core.absent = "absent: apt-get install nats-server"
 	} else {
-		core = system{core.name + " " + version, natsServer(nats, false)}
+		core = system{name: core.name + " " + version, start: natsServer(nats, false)}
 	}
 	s.core = []system{core}
 
 	s.jetStream = system{name: "JetStream, sync always"}
 	if nats, err := proc.Build(ctx, dir, "github.com/nats-io/nats-server/v2"); err != nil {
-		s.absent[s.jetStream.name] = fmt.Sprintf("absent: go build github.com/nats-io/nats-server/v2: %v", err)
+		s.jetStream.absent = fmt.Sprintf("absent: go build github.com/nats-io/nats-server/v2: %v", err)
 	} else if _, version, err := proc.Installed(nats, "-v"); err != nil {
-		s.absent[s.jetStream.name] = fmt.Sprintf("absent: %v", err)
+		s.jetStream.absent = fmt.Sprintf("absent: %v", err)
 	} else {
-		s.core = append(s.core, system{natsCore + " " + version, natsServer(nats, false)})
-		s.jetStream = system{s.jetStream.name + " " + version, natsServer(nats, true)}
+		s.core = append(s.core, system{name: natsCore + " " + version, start: natsServer(nats, false)})
+		s.jetStream = system{name: s.jetStream.name + " " + version, start: natsServer(nats, true)}
 	}
 	return s, nil
 }
@@ -96,37 +111,27 @@ func findSystems(ctx context.Context, dir string) (systems, error) {
 // chatServer starts our chat: durable, one line per request not logged, as the peers do not log them either.
 func chatServer(program string) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
-		addrs, ports, err := proc.FreeAddrs(2)
+		chat, err := proc.StartService(ctx, dir, []string{"SENDS_PER_SECOND=1000000"}, program)
 		if err != nil {
 			return nil, err
 		}
-		process, err := proc.Start([]string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=" + dir, "DEBUG_ADDR=" + addrs[1],
-			"SENDS_PER_SECOND=1000000", "LOG_LEVEL=warn", "AUTH_URL=", "PEERS=", "OTEL_EXPORTER_OTLP_ENDPOINT="}, program)
+		s := &server{Server: chat}
+		ids, err := createRooms(ctx, s.Addr, rooms)
 		if err != nil {
-			return nil, err
+			return nil, s.StopOn(err)
 		}
-		s := &server{process: process, debug: addrs[1]}
-		if err := process.AwaitTCP(ctx, addrs[0]); err != nil {
-			process.Stop()
-			return nil, err
-		}
-		ids, err := createRooms(ctx, addrs[0], rooms)
-		if err != nil {
-			process.Stop()
-			return nil, err
-		}
-		s.streams = load.Streams{Addr: addrs[0], Rooms: ids, Ready: "\r\n\r\n",
+		s.streams = load.Streams{Addr: s.Addr, Rooms: ids, Ready: "\r\n\r\n",
 			Request: "GET /stream HTTP/1.1\r\nHost: localhost\r\nX-User: u{stream}\r\n\r\n"}
 		s.publisher = func(ctx context.Context, i int) (publisher, error) {
-			conn, err := load.DialHTTP(ctx, addrs[0])
+			conn, err := load.DialHTTP(ctx, s.Addr)
 			return &chatPublisher{conn: conn, user: "p" + strconv.Itoa(i), room: ids[0]}, err
 		}
 		s.writes = func(ctx context.Context) (writes, deliveries float64, err error) {
-			m, err := load.Metrics(ctx, addrs[0], "chat_stream_writes_total", "chat_stream_deliveries_total")
+			m, err := load.Metrics(ctx, s.Addr, "chat_stream_writes_total", "chat_stream_deliveries_total")
 			return m[0], m[1], err
 		}
 		s.stored = func(ctx context.Context) (int, error) {
-			m, err := load.Metrics(ctx, addrs[0], "chat_log_entries")
+			m, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
 			return int(m[0]) - len(rooms), err
 		}
 		return s, nil
@@ -143,13 +148,13 @@ func createRooms(ctx context.Context, addr string, rooms []room) ([]string, erro
 	ids := make([]string, len(rooms))
 	for i, r := range rooms {
 		body, _ := json.Marshal(map[string]any{"kind": "group", "name": r.name, "members": r.members})
-		status, answer, err := conn.Do("POST", "/rooms", "X-User: "+r.members[0]+"\r\nContent-Type: application/json\r\n", body)
+		answer, err := conn.Expect(http.StatusCreated, "POST", "/rooms", "X-User: "+r.members[0]+"\r\n"+load.JSON, body)
 		if err != nil {
 			return nil, err
 		}
 		var created struct{ ID string }
-		if err := json.Unmarshal(answer, &created); err != nil || status != http.StatusCreated {
-			return nil, fmt.Errorf("create a room: status %d: %s", status, answer)
+		if err := json.Unmarshal(answer, &created); err != nil {
+			return nil, err
 		}
 		ids[i] = created.ID
 	}
@@ -168,12 +173,9 @@ func (p *chatPublisher) publish(first, n int) error {
 	for i := first; i < first+n; i++ {
 		p.body = append(load.AppendText(append(p.body[:0], `{"text":"`...), i), `"}`...)
 		headers := "X-User: " + p.user + "\r\nContent-Type: application/json\r\nIdempotency-Key: k" + strconv.Itoa(i) + "\r\n"
-		status, answer, err := p.conn.Do("POST", "/rooms/"+p.room+"/messages", headers, p.body)
-		if err != nil {
+		if _, err := p.conn.Expect(http.StatusCreated, "POST", "/rooms/"+p.room+"/messages",
+			headers, p.body); err != nil {
 			return err
-		}
-		if status != http.StatusCreated {
-			return fmt.Errorf("publish: status %d: %s", status, answer)
 		}
 	}
 	return nil

@@ -21,12 +21,12 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"dongne/bench/authserver"
+	"dongne/bench/proc"
 	"dongne/bench/report"
 )
 
@@ -48,92 +48,69 @@ type options struct {
 }
 
 func main() {
-	stockMain()
+	proc.Child(stockVariable, serveStock)
 	var o options
 	o.Register(5)
 	flag.IntVar(&o.connections, "connections", 64, "connections of wrk")
 	flag.StringVar(&o.systems, "only", "", "words, separated by commas, with one of which a system's name begins; empty: all")
 	flag.StringVar(&o.profile, "profile", "", "folder for profiles of ours; empty: none")
 	flag.Parse()
-	report.Main("gateway", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
+	report.Main("gateway", o.Options, o.run)
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
-func run(ctx context.Context, o options, r *report.Report) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func (o options) run(ctx context.Context, r *report.Report) error {
+
 	r.Step("building the gateway and auth")
-	found, err := findSystems(ctx, dir)
+	all, authProgram, err := findSystems(ctx, r.Dir)
 	if err != nil {
 		return err
 	}
-	found.all = slices.DeleteFunc(found.all, func(s system) bool {
+	all = slices.DeleteFunc(all, func(s system) bool {
 		return !slices.ContainsFunc(strings.Split(o.systems, ","), func(word string) bool { return strings.HasPrefix(s.name, word) })
 	})
-	if len(found.all) == 0 {
+	if len(all) == 0 {
 		return fmt.Errorf("-only: no system's name begins with one of %q", o.systems)
 	}
-	return compare(ctx, o, found, dir, r)
-}
-
-// compare measures every system in turn, several times, and prints the medians.
-func compare(ctx context.Context, o options, found systems, dir string, r *report.Report) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	service, err := startUpstream(ctx)
 	if err != nil {
 		return err
 	}
-	auth, err := authserver.Start(ctx, found.auth, filepath.Join(dir, "auth"), 1)
+	auth, err := authserver.Start(ctx, authProgram, filepath.Join(r.Dir, "auth"), 1)
 	if err != nil {
 		return err
 	}
-	defer auth.Process.Stop()
-	rows := make([]report.Row, len(found.all))
-	for i, sys := range found.all {
-		rows[i] = report.Row{Name: sys.name, Absent: found.absent[sys.name]}
+	defer auth.Stop()
+	var rows []report.Row
+	for _, sys := range all {
+		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
 	}
-	results, ran := report.Rounds(ctx, r, o.Rounds, rows, func(ctx context.Context, i int) (result, error) {
-		return measure(ctx, found.all[i], auth, service, o)
+	results := r.Compare(ctx, o.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		return measure(ctx, all[i], dir, auth, service, o)
 	})
-	table(r, o, rows, results, ran)
-	goals(r, results)
-	r.PrintGoals()
-	return r.Failed
+	o.print(r, results)
+	return r.Finish()
 }
 
-func table(r *report.Report, o options, rows []report.Row, results map[string][]result, ran *report.Ran) {
-	title := fmt.Sprintf("GET of %d bytes with a token, %d connections; %v s each (min..max)", answerBytes, o.connections, o.Seconds)
-	columns := []string{"CPU/request", "", "of it auth", "÷ ours", "requests/s", "", "p50", "p99", "other programs, cores"}
-	own := report.Median(results[ours], result.cpu)
-	r.Table(title, columns, rows, ran, func(name string) []string {
-		got := results[name]
-		cpu := report.Pick(got, result.cpu)
-		rate := report.Pick(got, func(r result) float64 { return r.perSecond })
-		ratio := "-"
+// print prints the table and notes the goals.
+func (o options) print(r *report.Report, results report.Results) {
+	const cpu = "CPU/request"
+	own := results.Median(ours, cpu)
+	for _, row := range results.Rows {
 		if own > 0 {
-			ratio = fmt.Sprintf("%.2f", report.Mid(cpu)/own)
+			row.Set("÷ ours", row.Median(cpu)/own)
 		}
-		return []string{micros(report.Mid(cpu)), report.Span(cpu, micros), micros(report.Median(got, func(r result) float64 { return r.authCPU })), ratio,
-			report.Count(report.Mid(rate)), report.Span(rate, report.Count),
-			report.Millis(report.Median(got, func(r result) float64 { return float64(r.p50) })),
-			report.Millis(report.Median(got, func(r result) float64 { return float64(r.p99) })),
-			fmt.Sprintf("%.2f", report.Median(got, func(r result) float64 { return r.noise }))}
-	})
+	}
+	results.Table(o.Title("GET of %d bytes with a token, %d connections", answerBytes, o.connections),
+		report.Number(cpu, "%.1f µs").WithRange(), report.Number("of it auth", "%.1f µs"),
+		report.Number("÷ ours", "%.2f"), report.Whole("requests/s").WithRange(),
+		report.Millis("p50"), report.Millis("p99"), report.Number("other programs, cores", "%.2f"))
+	r.Goal("CPU of a request, µs", "≤", own, cpuGoal)
+	r.Goal("÷ nginx + auth_request", "≤", own/results.Median(nginxAuth, cpu), authGoal)
+	r.Goal("÷ Caddy + forward_auth", "≤", own/results.Median(caddyAuth, cpu), caddyGoal)
+	r.Goal("÷ Caddy, bare", "≤", own/results.Median(caddyBare, cpu), caddyGoal)
+	r.Goal("÷ nginx, bare", "≤", own/results.Median(nginxBare, cpu), bareGoal)
+	r.Goal("÷ nginx, bare (stretch)", "≤", own/results.Median(nginxBare, cpu), bareStretch)
 }
-
-func goals(r *report.Report, results map[string][]result) {
-	beside := func(name string) float64 { return report.Ratio(results, ours, name, result.cpu) }
-	r.Goal("CPU of a request, µs", "≤", report.Median(results[ours], result.cpu)/1000, cpuGoal)
-	r.Goal("÷ nginx + auth_request", "≤", beside(nginxAuth), authGoal)
-	r.Goal("÷ Caddy + forward_auth", "≤", beside(caddyAuth), caddyGoal)
-	r.Goal("÷ Caddy, bare", "≤", beside(caddyBare), caddyGoal)
-	r.Goal("÷ nginx, bare", "≤", beside(nginxBare), bareGoal)
-	r.Goal("÷ nginx, bare (stretch)", "≤", beside(nginxBare), bareStretch)
-}
-
-// micros writes nanoseconds as microseconds.
-func micros(nanos float64) string { return fmt.Sprintf("%.1f µs", nanos/1000) }

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"dongne/bench/authserver"
+	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {
-	stockMain()
+	proc.Child(stockVariable, serveStock)
 	os.Exit(m.Run())
 }
 
@@ -35,7 +37,8 @@ Transfer/sec:      2.00MB
 
 func TestParseWrk(t *testing.T) {
 	got, err := parseWrk(wrkText)
-	want := wrk{requests: 30000, took: 1500 * time.Millisecond, perSecond: 20000, p50: 1880 * time.Microsecond, p99: 5430 * time.Microsecond}
+	want := wrk{requests: 30000, took: 1500 * time.Millisecond, p50: 1880 * time.Microsecond,
+		p99: 5430 * time.Microsecond}
 	if err != nil || got != want {
 		t.Errorf("parseWrk = %+v, %v; want %+v", got, err, want)
 	}
@@ -58,25 +61,9 @@ func needWrk(t *testing.T) {
 
 func TestComparePrintsEveryGoal(t *testing.T) {
 	needWrk(t)
-	found, err := findSystems(t.Context(), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if testing.Short() {
-		found.all = found.all[:2] // ours
-	}
-	var out strings.Builder
-	if err := compare(t.Context(), options{Options: report.Options{Seconds: 1, Rounds: 1}, connections: 8}, found, t.TempDir(), &report.Report{Out: &out}); err != nil {
-		t.Fatalf("%v\n%s", err, &out)
-	}
-	for _, want := range []string{"CPU of a request", "÷ nginx + auth_request: ", "÷ Caddy + forward_auth: ", "÷ nginx, bare: "} {
-		if !strings.Contains(out.String(), "\n"+want) {
-			t.Errorf("no line %q", want)
-		}
-	}
-	if strings.Contains(out.String(), "failed") {
-		t.Errorf("a system failed:\n%s", &out)
-	}
+	o := options{Options: report.Options{Seconds: 1, Rounds: 1}, connections: 8}
+	reporttest.Run(t, o.run, "CPU of a request", "÷ nginx + auth_request: ",
+		"÷ Caddy + forward_auth: ", "÷ nginx, bare: ")
 }
 
 // A gateway that lets everybody in, and one that does not say who calls, must not be measured.
@@ -85,28 +72,33 @@ func TestCheckCatches(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	dir := t.TempDir()
-	found, err := findSystems(ctx, dir)
+	all, program, err := findSystems(ctx, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	service, err := startUpstream(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	auth, err := authserver.Start(ctx, found.auth, filepath.Join(dir, "auth"), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer auth.Process.Stop()
-	open := found.all[1] // ours, where a token is not needed
+	service := must(startUpstream(ctx))
+	auth := must(authserver.Start(ctx, program, filepath.Join(dir, "auth"), 1))
+	defer auth.Stop()
+	open := all[1] // ours, where a token is not needed
 	open.authenticates = true
-	if _, err := measure(ctx, open, auth, service, options{Options: report.Options{Seconds: 1}, connections: 1}); err == nil || !strings.Contains(err.Error(), "is answered 200") {
+	if _, err := measure(ctx, open, t.TempDir(), auth, service, options{Options: report.Options{Seconds: 1},
+		connections: 1}); err == nil || !strings.Contains(err.Error(), "is answered 200") {
 		t.Errorf("a gateway that lets everybody in: error %v", err)
 	}
-	silent := system{name: "silent", authenticates: true, start: func(ctx context.Context, dir string, b behind) (*server, error) {
-		return found.all[0].start(ctx, dir, behind{upstream: auth.Addr, auth: b.auth})
-	}}
-	if _, err := measure(ctx, silent, auth, service, options{Options: report.Options{Seconds: 1}, connections: 1}); err == nil || !strings.Contains(err.Error(), "a request with a token") {
+	silent := system{name: "silent", authenticates: true,
+		start: func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
+			return all[0].start(ctx, dir, behind{upstream: auth.Addr, auth: b.auth})
+		}}
+	if _, err := measure(ctx, silent, t.TempDir(), auth, service, options{Options: report.Options{Seconds: 1},
+		connections: 1}); err == nil || !strings.Contains(err.Error(), "a request with a token") {
 		t.Errorf("a gateway in front of another service: error %v", err)
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"dongne/bench/authserver"
 	"dongne/bench/load"
 	"dongne/bench/proc"
+	"dongne/bench/report"
 )
 
 const (
@@ -20,77 +19,66 @@ const (
 	warmTime = time.Second
 )
 
-// A result is what one measurement found.
-type result struct {
-	wrk
-	proxyCPU float64 // nanoseconds of a request, of the proxy's processes
-	authCPU  float64 // of auth
-	noise    float64 // cores that other programs used: wrk, the service, and what else runs
-}
-
-// cpu is what a request costs in all, in nanoseconds.
-func (r result) cpu() float64 { return r.proxyCPU + r.authCPU }
-
 // measure starts a system, checks what it lets pass, and loads it.
-func measure(ctx context.Context, sys system, auth *authserver.Server, service *upstream, o options) (r result, err error) {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
+func measure(ctx context.Context, sys system, dir string, auth *authserver.Server, service string,
+	o options) (report.Figures, error) {
+	s, err := sys.start(ctx, dir, behind{service, auth.Addr})
 	if err != nil {
-		return r, err
+		return nil, err
 	}
-	defer os.RemoveAll(dir)
-	s, err := sys.start(ctx, dir, behind{service.addr(), auth.Addr})
-	if err != nil {
-		logged, _ := os.ReadFile(filepath.Join(dir, "error.log"))
-		return r, errors.Join(err, errors.New(string(logged)))
-	}
-	defer s.process.Stop()
+	defer s.Stop()
 	pair, err := auth.LogIn(ctx, 0)
 	if err != nil {
-		return r, err
+		return nil, err
 	}
 	if err := check(ctx, sys, s, pair); err != nil {
-		return r, err
+		return nil, err
 	}
 	header := ""
 	if sys.name != oursNobody {
 		header = strings.TrimSpace(pair.Bearer())
 	}
-	url := "http://" + s.addr + path
+	url := "http://" + s.Addr + path
 	if _, err := runWrk(ctx, url, header, o.connections, warmTime); err != nil {
-		return r, err
+		return nil, err
 	}
-	saved := load.Profiling(ctx, o.profile, sys.name, s.debug, o.Duration())
-	if r, err = loaded(ctx, s, auth, url, header, o); err != nil {
-		return r, err
+	saved := load.Profiling(ctx, o.profile, sys.name, s.Debug, o.Duration())
+	var w wrk
+	spent, err := spentAll([]proc.Clock{s.CPU, auth.CPU, proc.Busy}, func() (err error) {
+		w, err = runWrk(ctx, url, header, o.connections, o.Duration())
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	return r, errors.Join(<-saved, check(ctx, sys, s, pair))
+	proxyCPU, authCPU, allCPU := spent[0], spent[1], spent[2]
+	return report.Figures{
+		"CPU/request": (proxyCPU + authCPU) * 1e6 / w.requests,
+		"of it auth":  authCPU * 1e6 / w.requests,
+		"requests/s":  w.requests / w.took.Seconds(),
+		"p50":         w.p50.Seconds() * 1e3,
+		"p99":         w.p99.Seconds() * 1e3,
+		// These are wrk, the service, and whatever else is running.
+		"other programs, cores": (allCPU - proxyCPU - authCPU) / w.took.Seconds(),
+	}, errors.Join(<-saved, check(ctx, sys, s, pair))
 }
 
-// loaded is the measurement itself.
-func loaded(ctx context.Context, s *server, auth *authserver.Server, url, header string, o options) (r result, err error) {
-	proxyBefore, err1 := s.process.CPU()
-	authBefore, err2 := auth.Process.CPU()
-	busyBefore, err3 := proc.Busy()
-	if err := errors.Join(err1, err2, err3); err != nil {
-		return r, err
+// spentAll is proc.Spent for several clocks.
+func spentAll(clocks []proc.Clock, f func() error) (seconds []float64, err error) {
+	if len(clocks) == 0 {
+		return nil, f()
 	}
-	if r.wrk, err = runWrk(ctx, url, header, o.connections, o.Duration()); err != nil {
-		return r, err
-	}
-	proxyAfter, err1 := s.process.CPU()
-	authAfter, err2 := auth.Process.CPU()
-	busyAfter, err3 := proc.Busy()
-	requests := float64(r.requests)
-	r.proxyCPU = float64(proxyAfter-proxyBefore) / requests
-	r.authCPU = float64(authAfter-authBefore) / requests
-	r.noise = float64(busyAfter-busyBefore-(proxyAfter-proxyBefore)-(authAfter-authBefore)) / float64(r.took)
-	return r, errors.Join(err1, err2, err3)
+	first, err := proc.Spent(clocks[0], func() (err error) {
+		seconds, err = spentAll(clocks[1:], f)
+		return err
+	})
+	return append([]float64{first}, seconds...), err
 }
 
 // check says whether a system does its work: it passes requests on without the prefix, lets nobody in without a token if
 // it authenticates, and tells the service who it is.
-func check(ctx context.Context, sys system, s *server, pair authserver.Pair) error {
-	conn, err := load.DialHTTP(ctx, s.addr)
+func check(ctx context.Context, sys system, s *proc.Server, pair authserver.Pair) error {
+	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
 		return err
 	}
@@ -99,11 +87,11 @@ func check(ctx context.Context, sys system, s *server, pair authserver.Pair) err
 	if err != nil || status != http.StatusOK || !strings.HasPrefix(string(head), "GET "+echoPath+" ") {
 		return fmt.Errorf("a request with a token: status %d, the service got %q, %w", status, head, err)
 	}
-	if sys.authenticates && !strings.Contains(string(head), "X-Auth-Request-User: user") {
-		return fmt.Errorf("the service is not told who calls: %q", head)
-	}
 	if !sys.authenticates {
 		return nil
+	}
+	if !strings.Contains(string(head), "X-Auth-Request-User: user") {
+		return fmt.Errorf("the service is not told who calls: %q", head)
 	}
 	for _, headers := range []string{"", "X-Auth-Request-User: user1\r\n", "Authorization: Bearer " + pair.Access[:len(pair.Access)-4] + "AAAA\r\n"} {
 		status, head, err = conn.Do("GET", "/chat"+echoPath, headers, nil)

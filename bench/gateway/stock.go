@@ -5,21 +5,18 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"strings"
 
+	"dongne/bench/load"
 	"dongne/bench/proc"
 )
 
 // stockVariable tells this program to be the proxy that Go's library has: "host:port host:port", its own address and the service's.
 const stockVariable = "DONGNE_BENCH_STOCK"
 
-// stockMain serves as that proxy and does not return, if this process was started to be it.
-func stockMain() {
-	own, service, found := strings.Cut(os.Getenv(stockVariable), " ")
-	if !found {
-		return
-	}
+// serveStock serves as that proxy until ctx ends.
+func serveStock(ctx context.Context, addrs string) error {
+	own, service, _ := strings.Cut(addrs, " ")
 	target := &url.URL{Scheme: "http", Host: service}
 	proxy := &httputil.ReverseProxy{
 		Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true},
@@ -29,22 +26,15 @@ func stockMain() {
 			r.SetXForwarded()
 		},
 	}
-	http.ListenAndServe(own, proxy)
-	os.Exit(1)
+	server := &http.Server{Addr: own, Handler: proxy}
+	context.AfterFunc(ctx, func() { server.Close() })
+	return server.ListenAndServe()
 }
 
-func startStock(ctx context.Context, _ string, b behind) (*server, error) {
+func startStock(ctx context.Context, _ string, b behind) (*proc.Server, error) {
 	addr, err := proc.FreeAddr()
 	if err != nil {
 		return nil, err
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	p, err := proc.Start([]string{stockVariable + "=" + addr + " " + b.upstream}, program)
-	if err != nil {
-		return nil, err
-	}
-	return &server{addr: addr, process: p}, stopOn(p.AwaitTCP(ctx, addr), p)
+	return proc.Serve(ctx, addr, []string{stockVariable + "=" + addr + " " + b.upstream}, load.Itself)
 }

@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
-	"dongne/bench/load"
 	"dongne/bench/proc"
 )
 
@@ -23,23 +19,11 @@ type behind struct {
 type system struct {
 	name          string
 	authenticates bool
-	askAuth       bool // it asks auth for every request
-	start         func(ctx context.Context, dir string, b behind) (*server, error)
+	absent        string // how to get it; empty if it is there
+	start         starter
 }
 
-// server is a running proxy.
-type server struct {
-	addr    string
-	process *proc.Process
-	debug   string // address of net/http/pprof; empty: none
-}
-
-// systems are all that can be measured here, ours first.
-type systems struct {
-	all    []system
-	absent map[string]string // name → how to get it
-	auth   string            // its program
-}
+type starter func(ctx context.Context, dir string, b behind) (*proc.Server, error)
 
 const (
 	ours       = "ours"
@@ -51,87 +35,51 @@ const (
 	stock      = "httputil.ReverseProxy, bare"
 )
 
-// findSystems builds ours and looks for what is installed: wrk and ours must be there.
-func findSystems(ctx context.Context, dir string) (systems, error) {
-	s := systems{absent: map[string]string{}}
+// findSystems builds the gateway and auth, and looks for what is installed. It fails without wrk.
+func findSystems(ctx context.Context, dir string) (all []system, auth string, err error) {
 	if _, err := exec.LookPath("wrk"); err != nil {
-		return s, fmt.Errorf("apt-get install wrk: %w", err)
+		return nil, "", fmt.Errorf("apt-get install wrk: %w", err)
 	}
 	gateway, err := proc.Build(ctx, dir, "dongne")
 	if err != nil {
-		return s, err
+		return nil, "", err
 	}
-	if s.auth, err = proc.Build(ctx, dir, "dongne/auth"); err != nil {
-		return s, err
-	}
-	s.all = []system{
+	auth, err = proc.Build(ctx, dir, "dongne/auth")
+	noNginx, noCaddy := proc.Absent("nginx", "nginx"), proc.Absent("caddy", "caddy")
+	return []system{
 		{name: ours, authenticates: true, start: startOurs(gateway, "required")},
 		{name: oursNobody, start: startOurs(gateway, "optional")},
 		{name: stock, start: startStock},
-		{name: nginxBare, start: startNginx(false)},
-		{name: nginxAuth, authenticates: true, askAuth: true, start: startNginx(true)},
-		{name: caddyBare, start: startCaddy(false)},
-		{name: caddyAuth, authenticates: true, askAuth: true, start: startCaddy(true)},
-	}
-	for _, name := range []string{"nginx", "caddy"} {
-		if _, err := exec.LookPath(name); err == nil {
-			continue
-		}
-		for _, sys := range s.all {
-			if strings.HasPrefix(sys.name, name) {
-				s.absent[sys.name] = "absent: apt-get install " + name
-			}
-		}
-	}
-	return s, nil
+		{name: nginxBare, absent: noNginx, start: startNginx("")},
+		{name: nginxAuth, absent: noNginx, authenticates: true, start: startNginx(nginxAsks)},
+		{name: caddyBare, absent: noCaddy, start: startCaddy(false)},
+		{name: caddyAuth, absent: noCaddy, authenticates: true, start: startCaddy(true)},
+	}, auth, err
 }
 
-// logging runs a program whose standard output is a file, as an access log is.
-func logging(env []string, file, program string, args ...string) (*proc.Process, error) {
-	return proc.Start(env, "sh", append([]string{"-c", `log=$1; shift; exec "$@" >>"$log"`, "sh", file, program}, args...)...)
-}
+// routesConfig wants: whether a token is required.
+const routesConfig = `{"defaults": {"auth": %q, "rates": [
+	{"by": "address", "requests": 1000000, "window": "1s"},
+	{"by": "subject", "requests": 1000000, "window": "1s"}]}}`
 
 // startOurs starts the gateway as it comes, but for the rates, which count every request and are never reached; who says
 // whether the route needs a token.
-func startOurs(program, who string) func(context.Context, string, behind) (*server, error) {
-	return func(ctx context.Context, dir string, b behind) (*server, error) {
-		addrs, ports, err := proc.FreeAddrs(2)
-		if err != nil {
-			return nil, err
-		}
-		rates := []map[string]any{
-			{"by": "address", "requests": 1_000_000, "window": "1s"},
-			{"by": "subject", "requests": 1_000_000, "window": "1s"},
-		}
-		config, err := json.Marshal(map[string]any{"defaults": map[string]any{"rates": rates, "auth": who}})
-		if err != nil {
-			return nil, err
-		}
+func startOurs(program, who string) starter {
+	return func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
+		config := fmt.Appendf(nil, routesConfig, who)
 		routes := filepath.Join(dir, "routes.json")
 		if err := os.WriteFile(routes, config, 0o600); err != nil {
 			return nil, err
 		}
-		env := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DEBUG_ADDR=" + addrs[1], "ADMIN_ADDR=off", "LOG_LEVEL=info", "LOGS_URL=", "PEERS=",
-			"OTEL_EXPORTER_OTLP_ENDPOINT=", "TLS_CERT=", "TLS_KEY=", "DATA_DIR=" + dir, "ROUTES=" + routes, "AUTH_URL=http://" + b.auth}
+		env := []string{"ADMIN_ADDR=off", "LOG_LEVEL=info", "TLS_CERT=", "TLS_KEY=",
+			"ROUTES=" + routes, "AUTH_URL=http://" + b.auth}
 		for _, name := range []string{"CHAT", "GEO", "SEARCH", "PAY", "LOGS"} {
 			env = append(env, name+"_URL=http://"+b.upstream)
 		}
-		p, err := logging(env, filepath.Join(dir, "access.log"), program)
-		if err != nil {
-			return nil, err
-		}
-		s := &server{addr: addrs[0], process: p, debug: addrs[1]}
-		err = p.Await(ctx, func() error { _, err := load.Get(ctx, "http://"+s.addr+"/ready"); return err })
-		return s, stopOn(err, p)
+		// Its standard output is the access log.
+		return proc.StartService(ctx, dir, env, "sh", "-c", `exec "$0" >>"$1"`, program,
+			filepath.Join(dir, "access.log"))
 	}
-}
-
-// stopOn stops p if there is an error, and returns it.
-func stopOn(err error, p *proc.Process) error {
-	if err != nil {
-		p.Stop()
-	}
-	return err
 }
 
 // nginxConfig wants: folder, address, upstream, auth, and the line that asks auth. It is what docs/gateway.md says, with
@@ -183,25 +131,9 @@ const nginxAsks = `auth_request /_auth;
 			auth_request_set $auth_user $upstream_http_x_auth_request_user;
 			proxy_set_header X-Auth-Request-User $auth_user;`
 
-func startNginx(asks bool) func(context.Context, string, behind) (*server, error) {
-	return func(ctx context.Context, dir string, b behind) (*server, error) {
-		addr, err := proc.FreeAddr()
-		if err != nil {
-			return nil, err
-		}
-		ask := ""
-		if asks {
-			ask = nginxAsks
-		}
-		file := filepath.Join(dir, "nginx.conf")
-		if err := os.WriteFile(file, fmt.Appendf(nil, nginxConfig, dir, addr, b.upstream, b.auth, ask), 0o600); err != nil {
-			return nil, err
-		}
-		p, err := proc.Start(nil, "nginx", "-p", dir, "-c", file, "-e", filepath.Join(dir, "error.log"))
-		if err != nil {
-			return nil, err
-		}
-		return &server{addr: addr, process: p}, stopOn(p.AwaitTCP(ctx, addr), p)
+func startNginx(ask string) starter {
+	return func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
+		return proc.StartNginx(ctx, dir, nginxConfig, b.upstream, b.auth, ask)
 	}
 }
 
@@ -238,30 +170,23 @@ const caddyAsks = `		request_header -X-Auth-Request-*
 		}
 `
 
-func startCaddy(asks bool) func(context.Context, string, behind) (*server, error) {
-	return func(ctx context.Context, dir string, b behind) (*server, error) {
+func startCaddy(asks bool) starter {
+	return func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
 		addr, err := proc.FreeAddr()
 		if err != nil {
 			return nil, err
 		}
-		_, port, err := net.SplitHostPort(addr)
-		if err != nil {
-			return nil, err
-		}
+
 		ask := ""
 		if asks {
 			ask = fmt.Sprintf(caddyAsks, b.auth)
 		}
 		file := filepath.Join(dir, "Caddyfile")
-		config := fmt.Appendf(nil, caddyConfig, "127.0.0.1:"+port, dir, ask, b.upstream)
+		config := fmt.Appendf(nil, caddyConfig, addr, dir, ask, b.upstream)
 		if err := os.WriteFile(file, config, 0o600); err != nil {
 			return nil, err
 		}
 		home := []string{"HOME=" + dir, "XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}
-		p, err := proc.Start(home, "caddy", "run", "--config", file, "--adapter", "caddyfile")
-		if err != nil {
-			return nil, err
-		}
-		return &server{addr: addr, process: p}, stopOn(p.AwaitTCP(ctx, addr), p)
+		return proc.Serve(ctx, addr, home, "caddy", "run", "--config", file, "--adapter", "caddyfile")
 	}
 }

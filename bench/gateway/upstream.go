@@ -14,19 +14,16 @@ const (
 	echoPath    = "/echo" // is answered with the request's head
 )
 
-// upstream is the service behind every proxy, as lean as it can be: it reads a head and answers 200 bytes. It runs in this
-// process, whose time nobody is charged.
-type upstream struct {
-	listener net.Listener
-	answer   []byte
-}
+var usualAnswer = answerOf(bytes.Repeat([]byte("x"), answerBytes))
 
-func startUpstream(ctx context.Context) (*upstream, error) {
+// startUpstream starts the service behind every proxy, and returns its address. It is as lean as it
+// can be, and runs in this process, whose CPU time is not charged to any proxy.
+func startUpstream(ctx context.Context) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	u := &upstream{listener: l, answer: answerOf(bytes.Repeat([]byte("x"), answerBytes))}
+
 	context.AfterFunc(ctx, func() { l.Close() })
 	go func() {
 		for {
@@ -34,20 +31,18 @@ func startUpstream(ctx context.Context) (*upstream, error) {
 			if err != nil {
 				return
 			}
-			go u.serve(conn)
+			go serve(conn)
 		}
 	}()
-	return u, nil
+	return l.Addr().String(), nil
 }
-
-func (u *upstream) addr() string { return u.listener.Addr().String() }
 
 func answerOf(body []byte) []byte {
 	return fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
 }
 
 // serve answers the requests of a connection; they have no bodies.
-func (u *upstream) serve(conn net.Conn) {
+func serve(conn net.Conn) {
 	defer conn.Close()
 	r := bufio.NewReaderSize(conn, 16<<10)
 	var head []byte
@@ -60,7 +55,7 @@ func (u *upstream) serve(conn net.Conn) {
 			}
 			head = append(head, line...)
 		}
-		answer := u.answer
+		answer := usualAnswer
 		if target, _, _ := strings.Cut(string(head[bytes.IndexByte(head, ' ')+1:]), " "); strings.HasSuffix(target, echoPath) {
 			answer = answerOf(head)
 		}

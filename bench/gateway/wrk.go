@@ -12,10 +12,10 @@ import (
 
 // wrk is what Debian's wrk found.
 type wrk struct {
-	requests  int
-	took      time.Duration
-	perSecond float64
-	p50, p99  time.Duration
+	requests float64
+	took     time.Duration
+
+	p50, p99 time.Duration
 }
 
 // runWrk loads url for d over connections that each wait for their answer. Any answer but 2xx and 3xx is an error.
@@ -49,19 +49,19 @@ func parseWrk(text string) (w wrk, err error) {
 	if total == nil {
 		return w, fmt.Errorf("wrk: no total in %q", text)
 	}
-	if w.requests, err = strconv.Atoi(total[1]); err == nil {
-		w.took, err = wrkDuration(total[2])
+	if w.requests, err = strconv.ParseFloat(total[1], 64); err == nil {
+		w.took, err = time.ParseDuration(total[2])
 	}
 	if err != nil || w.requests == 0 || w.took == 0 {
 		return w, fmt.Errorf("wrk: %q: %w", total[0], err)
 	}
-	w.perSecond = float64(w.requests) / w.took.Seconds()
+
 	for _, m := range wrkQuantile.FindAllStringSubmatch(text, -1) {
 		to := &w.p50
 		if m[1] == "99" {
 			to = &w.p99
 		}
-		if *to, err = wrkDuration(m[2]); err != nil {
+		if *to, err = time.ParseDuration(m[2]); err != nil {
 			return w, err
 		}
 	}
@@ -70,6 +70,3 @@ func parseWrk(text string) (w wrk, err error) {
 	}
 	return w, nil
 }
-
-// wrkDuration reads wrk's durations, which are Go's but for "2.00m".
-func wrkDuration(text string) (time.Duration, error) { return time.ParseDuration(text) }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/paulmach/orb"
 
+	"dongne/bench/proc"
 	"dongne/bench/report"
 	"dongne/geo/build"
 	"dongne/geo/dataset"
@@ -37,7 +38,7 @@ type country struct {
 
 // makeCountry makes up the country, and builds its data set.
 func (b *benchmark) makeCountry(ctx context.Context) error {
-	c := &country{text: filepath.Join(b.dir, "country.json"), set: filepath.Join(b.dir, "country.geo")}
+	c := &country{text: filepath.Join(b.Dir, "country.json"), set: filepath.Join(b.Dir, "country.geo")}
 	file, err := os.Create(c.text)
 	if err != nil {
 		return err
@@ -50,7 +51,7 @@ func (b *benchmark) makeCountry(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	cpu, err := spent(func() error {
+	cpu, err := proc.Spent(proc.Own, func() error {
 		d, err := build.File(ctx, file, 0, source.Options{}, firstDay, func(string, float64) {})
 		if err != nil {
 			return err
@@ -65,8 +66,9 @@ func (b *benchmark) makeCountry(ctx context.Context) error {
 	for i := range c.coverage.Arcs() {
 		corners += len(c.coverage.Arc(int32(i)).Points)
 	}
-	fmt.Fprintf(b.Out, "%s regions, whose common borders have %s corners; built in %.1f s\n\n", report.Count(float64(len(c.regions()))),
-		report.Count(float64(corners)), time.Since(began).Seconds())
+	fmt.Fprintf(b.Out, "%s regions, whose common borders have %s corners; built in %.1f s\n\n",
+		report.Count(len(c.regions())),
+		report.Count(corners), time.Since(began).Seconds())
 	b.Goal("a country, from GeoJSON to a data set, in CPU seconds", "≤", cpu, buildGoal)
 	b.country = c
 	return nil

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/paulmach/orb"
@@ -32,70 +29,40 @@ const (
 )
 
 // service is our geo with the country, in a process of its own.
-type service struct {
-	*proc.Process
-	addr string
-}
+type service struct{ *proc.Server }
 
 func (b *benchmark) startService(ctx context.Context) (*service, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	addrs, ports, err := proc.FreeAddrs(1)
-	if err != nil {
-		return nil, err
-	}
-	dir, err := os.MkdirTemp(b.dir, "geo")
-	if err != nil {
-		return nil, err
-	}
-	env := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=" + dir, "LOG_LEVEL=warn", "AUTH_URL=", "LOGS_URL=",
-		"DEBUG_ADDR=", "OTEL_EXPORTER_OTLP_ENDPOINT="}
-	p, err := proc.Start(env, self, serverName)
-	if err != nil {
-		return nil, err
-	}
-	s := &service{p, addrs[0]}
 	data, err := os.ReadFile(b.country.set)
-	err = errors.Join(err, s.AwaitTCP(ctx, s.addr))
-	if err == nil {
-		err = s.fill(ctx, data)
-	}
 	if err != nil {
-		s.Stop()
 		return nil, err
 	}
-	return s, nil
+	dir, err := os.MkdirTemp(b.Dir, "geo")
+	if err != nil {
+		return nil, err
+	}
+	server, err := proc.Launch(ctx, dir, []string{serverVariable + "=1"}, load.Itself)
+	if err != nil {
+		return nil, err
+	}
+	s := &service{server}
+	return s, s.StopOn(s.fill(ctx, data))
 }
 
 // fill uploads a data set, and waits until it is in force.
 func (s *service) fill(ctx context.Context, set []byte) error {
-	conn, err := load.DialHTTP(ctx, s.addr)
+	_, err := load.Send(ctx, s.Addr, http.StatusAccepted, "POST", "/datasets?activate=true&force=true",
+		"Content-Type: application/octet-stream\r\n", set)
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	status, answer, err := conn.Do("POST", "/datasets?activate=true&force=true", "Content-Type: application/octet-stream\r\n", set)
-	if err != nil || status != http.StatusAccepted {
-		return fmt.Errorf("POST /datasets: %d: %.300s (%v)", status, answer, err)
-	}
+	version := dataset.VersionOf(set)
 	return s.Await(ctx, func() error {
-		status, answer, err := conn.Do("GET", "/lookup?lon=127&lat=37", "", nil)
-		if version := dataset.VersionOf(set); err == nil && !bytes.Contains(answer, []byte(version)) {
-			err = fmt.Errorf("version %s is not in force: %d: %.300s", version, status, answer)
+		answer, err := load.Get(ctx, s.Addr, "/lookup?lon=127&lat=37")
+		if !bytes.Contains(answer, []byte(version)) {
+			return fmt.Errorf("version %s is not in force: %.300s (%v)", version, answer, err)
 		}
-		return err
+		return nil
 	})
-}
-
-// get makes a request that must succeed.
-func get(conn *load.HTTP, path string) error {
-	status, answer, err := conn.Do("GET", path, "", nil)
-	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("GET %s: %d: %.300s", path, status, answer)
-	}
-	return err
 }
 
 // http measures the service.
@@ -114,52 +81,46 @@ func (b *benchmark) http(ctx context.Context) error {
 
 // batch compares many places in one question. Ours says how far the next border is, too.
 func (b *benchmark) batch(ctx context.Context, s *service) {
-	rows := []report.Row{{Name: oursName}, {Name: postgisName, Absent: b.postgis.ready(ctx)}}
+	const rate = "places per CPU s"
 	places := b.country.places(b.seed, batchPlaces)
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (cpu float64, err error) {
-		if i == 0 {
-			return s.batch(ctx, b.country, places, b.Seconds)
-		}
-		return each(b.postgis.process.CPU, b.Seconds, func(int) error {
-			_, _, err := b.postgis.join(ctx, places)
-			return err
+	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
+		func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			if i == 0 {
+				cpu, err := s.batch(ctx, b.country, places, b.Duration())
+				return report.Figures{rate: batchPlaces / cpu}, err
+			}
+			cpu, err := proc.Each(b.postgis.server.CPU, b.Duration(), func(int) error {
+				_, _, err := b.postgis.join(ctx, places)
+				return err
+			})
+			return report.Figures{rate: batchPlaces / cpu}, err
 		})
-	})
-	cpuOf := func(cpu float64) float64 { return cpu }
-	perCPU := func(name string) float64 { return batchPlaces / report.Median(results[name], cpuOf) }
-	b.Table(report.Count(batchPlaces)+" places in one question, ours over HTTP", []string{"places per CPU s"}, rows, ran,
-		func(name string) []string { return []string{report.Count(perCPU(name))} })
-	b.Goal("places in batches over HTTP per CPU second", "≥", perCPU(oursName), batchGoal)
-	b.Goal("places in batches over HTTP, times those of a join in PostGIS", "≥", report.Ratio(results, postgisName, oursName, cpuOf), batchPeerGoal)
+	results.Table(report.Count(batchPlaces)+" places in one question, ours over HTTP", report.Whole(rate))
+	b.Goal("places in batches over HTTP per CPU second", "≥", results.Median(oursName, rate), batchGoal)
+	b.Goal("places in batches over HTTP, times those of a join in PostGIS", "≥",
+		results.Ratio(oursName, postgisName, rate), batchPeerGoal)
 }
 
 // batch returns the service's CPU seconds for a request with all places, whose answer is checked once.
-func (s *service) batch(ctx context.Context, c *country, places []orb.Point, seconds float64) (cpu float64, err error) {
+func (s *service) batch(ctx context.Context, c *country, places []orb.Point, d time.Duration) (cpu float64, err error) {
 	text, err := json.Marshal(map[string]any{"points": places, "layers": []string{c.coverage.Layers()[finest].Name}})
 	if err != nil {
 		return 0, err
 	}
-	conn, err := load.DialHTTP(ctx, s.addr)
+	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	ask := func() ([]byte, error) {
-		status, answer, err := conn.Do("POST", "/lookup:batch", "Content-Type: application/json\r\n", text)
-		if err == nil && status != http.StatusOK {
-			err = fmt.Errorf("POST /lookup:batch: %d: %.300s", status, answer)
-		}
-		return answer, err
-	}
-	answer, err := ask()
+	answer, err := conn.Post("/lookup:batch", load.JSON, text)
 	if err == nil {
 		err = c.check(places, answer)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return each(s.CPU, seconds, func(int) error {
-		_, err := ask()
+	return proc.Each(s.CPU, d, func(int) error {
+		_, err := conn.Post("/lookup:batch", load.JSON, text)
 		return err
 	})
 }
@@ -192,15 +153,14 @@ func (b *benchmark) single(ctx context.Context, s *service) {
 		tiles = append(tiles, fmt.Sprintf("/tiles/all/%d/%d/%d.mvt", k.z, k.x, k.y))
 	}
 	paths := [][]string{{emptyPath}, b.lookups(), tiles}
-	rows := []report.Row{{Name: "a handler that does nothing"}, {Name: "a lookup"}, {Name: "a tile, made before"}}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (asked, error) { return s.ask(ctx, paths[i], b.rest) })
-	cpuOf := func(a asked) float64 { return a.CPU }
-	b.Table("one question a request", []string{"CPU µs", "per CPU s", "p99"}, rows, ran, func(name string) []string {
-		cpu := report.Median(results[name], cpuOf)
-		p99 := report.Median(results[name], func(a asked) float64 { return a.P99 })
-		return []string{fmt.Sprintf("%.1f", cpu*1e6), report.Count(1 / cpu), report.Millis(p99)}
+	rows := report.Rows("a handler that does nothing", "a lookup", "a tile, made before")
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		return s.ask(ctx, paths[i], load.For(b.Duration()))
 	})
-	b.Goal("lookups over HTTP, of what a handler that does nothing answers", "≥", report.Ratio(results, rows[0].Name, rows[1].Name, cpuOf), singleGoal)
+	results.Table("one question a request",
+		report.Number("CPU µs", "%.1f"), report.Whole("per CPU s").Of(proc.PerCPU), report.Millis("p99"))
+	b.Goal("lookups over HTTP, of what a handler that does nothing answers", "≥",
+		results.Ratio(rows[1].Name, rows[0].Name, proc.PerCPU), singleGoal)
 }
 
 // lookups returns questions for places.
@@ -211,56 +171,25 @@ func (b *benchmark) lookups() (paths []string) {
 	return paths
 }
 
-// rest does nothing for as long as a measurement takes.
-func (b *benchmark) rest(ctx context.Context) error { return load.Wait(ctx, b.Duration()) }
-
-// asked is what a request costs the service, in seconds, and how long one in a hundred takes, in nanoseconds.
-type asked struct{ CPU, P99 float64 }
-
-// ask has clients ask one question after the other while something happens. Before that each question is asked once.
-func (s *service) ask(ctx context.Context, paths []string, meanwhile func(context.Context) error) (a asked, err error) {
-	conns := make([]*load.HTTP, clients)
-	for i := range conns {
-		if conns[i], err = load.DialHTTP(ctx, s.addr); err != nil {
-			return a, err
-		}
-		defer conns[i].Close()
-	}
-	for _, path := range paths {
-		if err := get(conns[0], path); err != nil {
-			return a, err
-		}
-	}
-	before, err := s.CPU()
+// ask has clients request paths in turn during a window. Before that, each path is requested once.
+func (s *service) ask(ctx context.Context, paths []string, window load.Window) (report.Figures, error) {
+	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
-		return a, err
+		return nil, err
 	}
-	took, err := together(conns, paths, func() error { return meanwhile(ctx) })
-	after, failed := s.CPU()
-	a.CPU = max(after-before, 10*time.Millisecond).Seconds() / float64(max(len(took), 1)) // the system counts in steps of that
-	_, p99 := report.Quantiles(took)
-	a.P99 = float64(p99)
-	return a, errors.Join(err, failed)
-}
-
-// together asks over all connections at the same time while something happens, and returns how long each answer took.
-func together(conns []*load.HTTP, paths []string, meanwhile func() error) ([]time.Duration, error) {
-	took, errs := make([][]time.Duration, len(conns)), make([]error, len(conns))
-	var (
-		all  sync.WaitGroup
-		over atomic.Bool
-	)
-	for c, conn := range conns {
-		all.Go(func() {
-			for i := c * len(paths) / len(conns); errs[c] == nil && (len(took[c]) == 0 || !over.Load()); i++ {
-				asked := time.Now()
-				errs[c] = get(conn, paths[i%len(paths)])
-				took[c] = append(took[c], time.Since(asked))
-			}
-		})
+	defer conn.Close()
+	for _, path := range paths {
+		if _, err := conn.Get(path); err != nil {
+			return nil, err
+		}
 	}
-	err := meanwhile()
-	over.Store(true)
-	all.Wait()
-	return slices.Concat(took...), errors.Join(append(errs, err)...)
+	figures, err := s.Drive(ctx, clients, window, func(conn *load.HTTP, client, i int) error {
+		_, err := conn.Get(paths[(client*len(paths)/clients+i)%len(paths)])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	figures["CPU µs"] = 1e6 / figures[proc.PerCPU]
+	return figures, nil
 }

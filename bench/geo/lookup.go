@@ -4,69 +4,78 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/paulmach/orb"
 
+	"dongne/bench/proc"
 	"dongne/bench/report"
 	"dongne/geo/plane"
 	"dongne/geo/region"
 )
 
 const (
-	lookupGoal = 8.0 // times the lookups of tidwall's and S2's for a CPU second
-	p99Goal    = 2.0 // µs
-	heapGoal   = 20  // MB for a country
-	swapGoal   = 2.2 // times that while it is replaced
-	rightMin   = 0.9999
+	lookupGoal = 8.0    // times the lookups of tidwall's and S2's for a CPU second
+	p99Goal    = 2.0    // µs
+	heapGoal   = 20     // MB for a country
+	swapGoal   = 2.2    // times that while it is replaced
+	rightMin   = 99.99  // percent
 	checkedMax = 20_000 // answers, and places on borders for PostGIS
 )
 
+// The figures of a lookup.
+const (
+	rate   = "per CPU s"
+	p99    = "p99 µs"
+	single = "borders: exactly one region" // percent of the places on borders
+	heap   = "MB of heap"                  // that is live while the engine waits for questions
+	swap   = "MB of heap while it is replaced"
+)
+
+const percent = "%.2f %%"
+
 // lookup compares systems by how they find the region of a place.
 func (b *benchmark) lookup(ctx context.Context) error {
-	rows := []report.Row{{Name: oursName}, {Name: tidwallName}, {Name: s2Name}, {Name: orbName}, {Name: h3Name},
-		{Name: postgisName, Absent: b.postgis.ready(ctx)}}
+	rows := append(report.Rows(oursName, tidwallName, s2Name, orbName, h3Name), b.withPostGIS(ctx)[1])
 	places := b.country.places(b.seed, b.places)
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (located, error) {
+	truth, err := b.country.truth(places[:min(len(places), checkedMax)])
+	if err != nil {
+		return err
+	}
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
+		var l located
 		if rows[i].Name == postgisName {
-			return b.postgis.measure(ctx, places, b.Seconds)
+			l, err = b.postgis.measure(ctx, places, b.Duration())
+		} else {
+			l, err = proc.Alone[located](ctx,
+				task{rows[i].Name, b.country.text, b.country.set, b.seed, b.places, b.Duration()})
 		}
-		t := task{rows[i].Name, b.country.text, b.country.set, b.seed, b.places, b.Seconds}
-		return t.alone(ctx)
+		if err != nil {
+			return nil, err
+		}
+		l.Figures["right"] = percentRight(l.Answers, truth)
+		return l.Figures, nil
 	})
-	right := b.right(places, results)
-	if share, ok := right[oursName]; ok && share < rightMin {
-		b.Failed = errors.Join(b.Failed, fmt.Errorf("%.3f %% of the answers are right", 100*share))
+	ours := results.Row(oursName)
+	if right := ours.Median("right"); ours.Absent == "" && right < rightMin {
+		b.Failed = errors.Join(b.Failed, fmt.Errorf("%.3f %% of the answers are right", right))
 	}
-	columns := []string{"per CPU s", "p99 µs", "allocations", "right", "borders: exactly one region", "MB of heap"}
-	b.Table("places asked for their region, one by one", columns, rows, ran, func(name string) []string {
-		of := func(figure func(located) float64) float64 { return report.Median(results[name], figure) }
-		cells := []string{report.Count(1 / of(cpuOf)), "", "", percent(right[name]), percent(of(singleOf)), ""}
-		if heap := of(heapOf); heap > 0 {
-			cells[1], cells[2] = fmt.Sprintf("%.2f", of(p99Of)), report.Count(of(func(l located) float64 { return l.Allocs }))
-			cells[5] = fmt.Sprintf("%.1f", heap)
-		}
-		return cells
-	})
-	ours := results[oursName]
+	results.Table("places asked for their region, one by one",
+		report.Whole(rate), report.Number(p99, "%.2f"), report.Whole("allocations"),
+		report.Number("right", percent), report.Number(single, percent), report.Number(heap, "%.1f"))
 	for _, peer := range []string{tidwallName, s2Name} {
-		b.Goal("lookups per CPU second, times those of "+peer, "≥", report.Ratio(results, peer, oursName, cpuOf), lookupGoal)
+		b.Goal("lookups per CPU second, times those of "+peer, "≥", results.Ratio(oursName, peer, rate), lookupGoal)
 	}
-	b.Goal("lookups: p99 in µs", "≤", report.Median(ours, p99Of), p99Goal)
-	b.Goal("places on borders with exactly one region, in percent", "≥", 100*report.Median(ours, singleOf), 100)
-	b.Goal("heap of a country, in MB", "≤", report.Median(ours, heapOf), heapGoal)
-	b.Goal("heap while it is replaced, times that", "≤", report.Median(ours, func(l located) float64 { return l.Swap })/1e6/report.Median(ours, heapOf), swapGoal)
+	b.Goal("lookups: p99 in µs", "≤", ours.Median(p99), p99Goal)
+	b.Goal("places on borders with exactly one region, in percent", "≥", ours.Median(single), 100)
+	b.Goal("heap of a country, in MB", "≤", ours.Median(heap), heapGoal)
+	b.Goal("heap while it is replaced, times that", "≤", ours.Median(swap)/ours.Median(heap), swapGoal)
 	return nil
 }
 
-func cpuOf(l located) float64    { return l.CPU }
-func p99Of(l located) float64    { return l.P99 * 1e6 }
-func singleOf(l located) float64 { return l.Single }
-func heapOf(l located) float64   { return l.Heap / 1e6 }
-
-func percent(share float64) string { return fmt.Sprintf("%.2f %%", 100*share) }
-
 // measure asks PostGIS, whose heap is not ours to look at.
-func (p *postgis) measure(ctx context.Context, places []orb.Point, seconds float64) (l located, err error) {
+func (p *postgis) measure(ctx context.Context, places []orb.Point, d time.Duration) (l located, err error) {
 	checked := places[:min(len(places), checkedMax)]
 	if l.Answers, _, err = p.join(ctx, checked); err != nil {
 		return l, err
@@ -80,28 +89,25 @@ func (p *postgis) measure(ctx context.Context, places []orb.Point, seconds float
 	if err != nil {
 		return l, err
 	}
+	singles := 0.0
 	for _, n := range counts {
 		if n == 1 {
-			l.Single += 1 / float64(len(counts))
+			singles++
 		}
 	}
-	l.CPU, err = each(p.process.CPU, seconds, func(i int) error {
+	cpu, err := proc.Each(p.server.CPU, d, func(i int) error {
 		_, err := p.locate(ctx, places[i%len(places)])
 		return err
 	})
+	l.Figures = report.Figures{rate: 1 / cpu, single: 100 * singles / float64(len(counts))}
 	return l, err
 }
 
-// right returns which share of the first answers of each system is right, by the plain rule: from a region's place one comes out of it across an odd
-// number of edges.
-func (b *benchmark) right(places []orb.Point, results map[string][]located) map[string]float64 {
-	shapes, err := b.country.shapes()
-	b.Failed = errors.Join(b.Failed, err)
-	places = places[:min(len(places), checkedMax)]
-	truth := make([]int32, len(places))
-	for i := range truth {
-		truth[i] = region.None
-	}
+// truth returns the region of each place by the plain rule: a ray from inside a region crosses an
+// odd number of its edges.
+func (c *country) truth(places []orb.Point) ([]int32, error) {
+	shapes, err := c.shapes()
+	truth := slices.Repeat([]int32{region.None}, len(places))
 	for number, s := range shapes {
 		box := s.polygons.Bound()
 		for i, at := range places {
@@ -110,15 +116,18 @@ func (b *benchmark) right(places []orb.Point, results map[string][]located) map[
 			}
 		}
 	}
-	right := map[string]float64{}
-	for name, all := range results {
-		for i, number := range truth {
-			if all[0].Answers[i] == number {
-				right[name] += 1 / float64(len(truth))
-			}
+	return truth, err
+}
+
+// percentRight returns how many of the first answers agree with the truth.
+func percentRight(answers, truth []int32) float64 {
+	right := 0.0
+	for i, number := range truth {
+		if answers[i] == number {
+			right++
 		}
 	}
-	return right
+	return 100 * right / float64(len(truth))
 }
 
 // surrounded counts the edges to the east, exactly.

@@ -18,10 +18,9 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
-	"os/signal"
-	"syscall"
+	"path/filepath"
 
+	"dongne/bench/proc"
 	"dongne/bench/report"
 )
 
@@ -40,11 +39,8 @@ var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, regions: 
 
 const setUpShare = 0.4 // of the time, at most, for starting peers
 
-// What this program is when it is started with such an argument.
-const (
-	workerName = "worker" // measures one engine, so that memory is its own
-	serverName = "server" // is geo
-)
+// serverVariable tells this program to be geo.
+const serverVariable = "DONGNE_BENCH_GEO"
 
 func main() {
 	child()
@@ -63,64 +59,44 @@ func main() {
 		o = quick
 		o.Options = all
 	}
-	report.Main("geo", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
+	report.Main("geo", o.Options, o.run)
 }
 
 // child is the whole program when it is a child of the benchmark.
 func child() {
-	if len(os.Args) != 2 {
-		return
-	}
-	switch os.Args[1] {
-	case workerName:
-		exit(work(os.Stdin, os.Stdout))
-	case serverName:
-		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-		defer stop()
-		exit(serveGeo(ctx))
-	}
-}
-
-func exit(err error) {
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "geo:", err)
-		os.Exit(1)
-	}
-	os.Exit(0)
+	proc.Worker(task.measure)
+	proc.Child(serverVariable, serveGeo)
 }
 
 // benchmark measures and prints.
 type benchmark struct {
 	*report.Report
 	options
-	dir     string
 	country *country
 	postgis *postgis
 	node    *node
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
-func run(ctx context.Context, o options, r *report.Report) error {
+func (o options) run(ctx context.Context, r *report.Report) error {
 	b := &benchmark{Report: r, options: o}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	var err error
-	if b.dir, err = os.MkdirTemp("", "dongne-bench-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(b.dir)
-	r.Step("making up a country of %s regions", report.Count(float64(o.regions)))
+
+	r.Step("making up a country of %s regions", report.Count(o.regions))
 	if err := b.makeCountry(ctx); err != nil {
 		return err
 	}
-	b.postgis, b.node = &postgis{country: b.country, report: r}, &node{dir: b.dir, report: r}
+	b.postgis, b.node = &postgis{country: b.country, report: r}, &node{dir: filepath.Join(r.Dir, "node")}
 	defer b.postgis.stop()
 	b.setUp(ctx)
-	r.Parts(ctx, o.Options, report.Part{Name: "adjacency", Weight: 1, Run: b.adjacency}, report.Part{Name: "tiles", Weight: 2, Run: b.tiles},
-		report.Part{Name: "http", Weight: 4, Run: b.http}, report.Part{Name: "swaps", Weight: 3, Run: b.swapping},
-		report.Part{Name: "triangles", Weight: 2, Run: b.triangles}, report.Part{Name: "simplify", Weight: 3, Run: b.simplify},
-		report.Part{Name: "lookup", Weight: 8, Run: b.lookup})
-	b.PrintGoals()
-	return b.Failed
+	r.Part("adjacency", 1, b.adjacency)
+	r.Part("tiles", 2, b.tiles)
+	r.Part("http", 4, b.http)
+	r.Part("swaps", 3, b.swapping)
+	r.Part("triangles", 2, b.triangles)
+	r.Part("simplify", 3, b.simplify)
+	r.Part("lookup", 8, b.lookup)
+	return r.Run(ctx, o.Options)
 }
 
 // setUp starts the peers that the wanted parts need and that take long to start.
@@ -128,9 +104,20 @@ func (b *benchmark) setUp(ctx context.Context) {
 	ctx, cancel := report.Share(ctx, setUpShare)
 	defer cancel()
 	if b.Wants("simplify") || b.Wants("triangles") {
-		b.node.ready(ctx)
+		b.Step("installing mapshaper and d3-delaunay")
+		if err := proc.NPM(ctx, nodeFiles, b.Dir); err != nil {
+			b.node.absent = absence(ctx, b.Report, "what runs on Node.js", err)
+		}
 	}
 	if b.Wants("lookup") || b.Wants("adjacency") || b.Wants("tiles") || b.Wants("http") {
-		b.postgis.ready(ctx)
+		b.Step("filling PostGIS")
+		if err := b.postgis.open(ctx); err != nil {
+			b.postgis.absent = absence(ctx, b.Report, postgisName, err)
+		}
 	}
+}
+
+// withPostGIS returns the rows of a comparison between ours and PostGIS.
+func (b *benchmark) withPostGIS(ctx context.Context) []report.Row {
+	return []report.Row{{Name: oursName}, {Name: postgisName, Absent: b.postgis.ready(ctx)}}
 }

@@ -2,12 +2,12 @@ package main
 
 import (
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/paulmach/orb"
 
 	"dongne/bench/report"
+	"dongne/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {
@@ -16,31 +16,19 @@ func TestMain(m *testing.M) {
 }
 
 func TestRunPrintsEveryFigure(t *testing.T) {
-	var out strings.Builder
-	if err := run(t.Context(), quick, &report.Report{Out: &out}); err != nil {
-		t.Fatalf("run: %v\n%s", err, &out)
-	}
-	for _, want := range []string{"a country, from GeoJSON to a data set, in CPU seconds: ", "times those of tidwall, with its R-tree: ",
+	reporttest.Run(t, quick.run, "a country, from GeoJSON to a data set, in CPU seconds: ",
+		"times those of tidwall, with its R-tree: ",
 		"times those of S2, a ShapeIndex: ", "lookups: p99 in µs: ", "places on borders with exactly one region, in percent: 100.00 ",
 		"heap of a country, in MB: ", "heap while it is replaced, times that: ", "neighbours kept with fewer points, in percent: 100.00 ",
 		"triangles, times the CPU of d3-delaunay: ", "neighbours, times as fast as ST_Touches: ", "tiles at zoom 8, times as fast as ST_AsMVT: ",
 		"tiles at zoom 10, times as fast as ST_AsMVT: ", "places in batches over HTTP per CPU second: ", "times those of a join in PostGIS: ",
 		"lookups over HTTP, of what a handler that does nothing answers: ",
-		"p99 of lookups while data sets are swapped, times that without: "} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("run printed no %q", want)
-		}
-	}
-	for _, bad := range []string{"failed: ", "not measured", "NaN", "Inf"} {
-		if strings.Contains(out.String(), bad) || os.Getenv("CI") != "" && strings.Contains(out.String(), "absent: ") {
-			t.Errorf("a system was not measured:\n%s", &out)
-		}
-	}
+		"p99 of lookups while data sets are swapped, times that without: ")
 }
 
 // small returns a benchmark with a country of a few regions.
 func small(t *testing.T) *benchmark {
-	b := &benchmark{Report: &report.Report{Out: t.Output()}, options: quick, dir: t.TempDir()}
+	b := &benchmark{Report: &report.Report{Out: t.Output(), Dir: t.TempDir()}, options: quick}
 	if err := b.makeCountry(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -55,9 +43,10 @@ func TestRightCatches(t *testing.T) {
 		answers[i] = ours{b.country.coverage}.locate(at)
 	}
 	spoilt := append([]int32{answers[0] + 1}, answers[1:]...)
-	right := b.right(places, map[string][]located{"good": {{Answers: answers}}, "bad": {{Answers: spoilt}}})
-	if right["good"] < 0.9999 || right["bad"] > 0.9999 {
-		t.Errorf("right = %v, want 1 of the good answers, less of those with one that is wrong", right)
+	truth, err := b.country.truth(places)
+	if good, bad := percentRight(answers, truth), percentRight(spoilt, truth); err != nil ||
+		good != 100 || bad != 99.5 {
+		t.Errorf("%v %% of the good answers are right, and %v %% of those with one mistake (%v)", good, bad, err)
 	}
 }
 
@@ -82,16 +71,16 @@ func TestCompareCatches(t *testing.T) {
 	}
 	before := []orb.MultiPolygon{square(0, 1), square(1, 1), square(2, 1)}
 	for name, test := range map[string]struct {
-		after []orb.MultiPolygon
-		pairs float64
-		lost  int
+		after       []orb.MultiPolygon
+		pairs, lost float64
 	}{
-		"the same": {before, 1, 0},
-		"a gap":    {[]orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)}, 0.5, 0},
-		"a loss":   {[]orb.MultiPolygon{square(0, 1), square(1, 1), nil}, 0.5, 1},
+		"the same": {before, 100, 0},
+		"a gap":    {[]orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)}, 50, 0},
+		"a loss":   {[]orb.MultiPolygon{square(0, 1), square(1, 1), nil}, 50, 1},
 	} {
-		if s := compare(before, test.after, 0); s.Pairs != test.pairs || s.Lost != test.lost {
-			t.Errorf("compare with %s = %+v, want %v of the neighbours and %d regions lost", name, s, test.pairs, test.lost)
+		if s := compare(before, test.after, 0); s["neighbours kept"] != test.pairs || s["regions lost"] != test.lost {
+			t.Errorf("compare with %s = %+v, want %v %% of the neighbours and %v regions lost",
+				name, s, test.pairs, test.lost)
 		}
 	}
 }

@@ -16,16 +16,15 @@ import (
 	"dongne/geo/region"
 )
 
-// postgis is a database with the country, started when it is first needed. One connection asks, and one process answers.
+// postgis is a database with the country. One connection asks, and one process answers.
 type postgis struct {
 	country *country
-	opened  bool
-	absent  string // why it is not there; empty: it is
-	report  *report.Report
-	address string // of the database
-	dir     string
-	process *proc.Process
-	conn    *pgx.Conn
+
+	absent string // why it is not there; empty: it is
+	report *report.Report
+	dir    string
+	server *proc.Server
+	conn   *pgx.Conn
 }
 
 // schema keeps shapes uncompressed, so that nothing has to be unpacked for a question.
@@ -39,15 +38,8 @@ var indexes = []string{
 	"VACUUM FULL ANALYZE",
 }
 
-// ready starts it, and returns why it is not there, if so.
+// ready connects again if necessary, and returns why it is not there, if so.
 func (p *postgis) ready(ctx context.Context) (absent string) {
-	if !p.opened {
-		p.opened = true
-		p.report.Step("filling PostGIS")
-		if err := p.open(ctx); err != nil {
-			p.absent = absence(ctx, p.report, postgisName, err)
-		}
-	}
 	if p.absent == "" && p.conn.IsClosed() { // as it is by a question that took too long
 		if err := p.connect(ctx); err != nil {
 			p.absent = absence(ctx, p.report, postgisName, err)
@@ -61,11 +53,13 @@ func (p *postgis) open(ctx context.Context) error {
 	if absent != "" {
 		return errors.New("apt-get install postgresql-15-postgis-3")
 	}
-	var err error
-	if p.dir, err = os.MkdirTemp("", "dongne-bench-"); err != nil { // not below a folder of ours, where the database's user cannot go
+	// The database's user cannot enter a directory of ours.
+	dir, err := os.MkdirTemp("", "dongne-bench-")
+	if err != nil {
 		return err
 	}
-	if p.process, p.address, err = postgres.Start(ctx, bin, p.dir); err != nil {
+	p.dir = dir
+	if p.server, err = postgres.Start(ctx, bin, dir); err != nil {
 		return err
 	}
 	if err := p.connect(ctx); err != nil {
@@ -79,7 +73,7 @@ func (p *postgis) open(ctx context.Context) error {
 
 // connect connects, with a single process for each question.
 func (p *postgis) connect(ctx context.Context) (err error) {
-	if p.conn, err = pgx.Connect(ctx, p.address); err == nil {
+	if p.conn, err = pgx.Connect(ctx, p.server.Addr); err == nil {
 		_, err = p.conn.Exec(ctx, "SET max_parallel_workers_per_gather = 0")
 	}
 	return err
@@ -111,12 +105,10 @@ func (p *postgis) fill(ctx context.Context) error {
 }
 
 func (p *postgis) stop() {
-	if p.process != nil {
-		p.process.Stop()
+	if p.server != nil {
+		p.server.Stop()
 	}
-	if p.dir != "" {
-		os.RemoveAll(p.dir)
-	}
+	os.RemoveAll(p.dir)
 }
 
 // join asks for the regions of many places at once: for each place the last one that has it, or region.None, and how many have it.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/paulmach/orb"
 	simplifier "github.com/paulmach/orb/simplify"
@@ -24,14 +25,6 @@ const (
 	simplifyZoom  = 9 // at which ours is drawn; the others keep as large a share of the points
 )
 
-// simplified is what is left of the country.
-type simplified struct {
-	CPU    float64 // seconds
-	Points float64 // share that is left
-	Pairs  float64 // share of the neighbours who still are
-	Lost   int     // regions without any land
-}
-
 // simplify compares how regions look with fewer points. Neighbours are regions with an edge in common: the same two corners.
 func (b *benchmark) simplify(ctx context.Context) error {
 	shapes, err := b.country.shapes()
@@ -44,33 +37,28 @@ func (b *benchmark) simplify(ctx context.Context) error {
 	for _, s := range shapes {
 		source = append(source, s.polygons)
 	}
-	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, Absent: b.node.ready(ctx)}, {Name: "orb"}}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (simplified, error) {
+	rows := []report.Row{{Name: oursName}, {Name: mapshaperName, Absent: b.node.absent}, {Name: "orb"}}
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 		switch i {
 		case 0:
-			cpu, err := b.country.outline(b.Seconds)
+			cpu, err := b.country.outline(b.Duration())
 			return compare(drawn[0], drawn[1], cpu), err
 		case 1:
 			after, cpu, err := b.node.simplify(ctx, source, share)
 			return compare(source, after, cpu), err
 		}
 		var after []orb.MultiPolygon
-		cpu, err := spent(func() error {
+		cpu, err := proc.Spent(proc.Own, func() error {
 			after = simplifyEach(source, share)
 			return nil
 		})
 		return compare(source, after, cpu), err
 	})
-	b.Table("regions with fewer points", []string{"CPU s", "points left", "neighbours kept", "regions lost"}, rows, ran, func(name string) []string {
-		of := func(figure func(simplified) float64) float64 { return report.Median(results[name], figure) }
-		return []string{fmt.Sprintf("%.2f", of(func(s simplified) float64 { return s.CPU })), percent(of(func(s simplified) float64 { return s.Points })),
-			percent(of(pairsOf)), report.Count(of(func(s simplified) float64 { return float64(s.Lost) }))}
-	})
-	b.Goal("neighbours kept with fewer points, in percent", "≥", 100*report.Median(results[oursName], pairsOf), 100)
+	results.Table("regions with fewer points", report.Number("CPU s", "%.2f"), report.Number("points left", percent),
+		report.Number("neighbours kept", percent), report.Whole("regions lost"))
+	b.Goal("neighbours kept with fewer points, in percent", "≥", results.Median(oursName, "neighbours kept"), 100)
 	return nil
 }
-
-func pairsOf(s simplified) float64 { return s.Pairs }
 
 // draw returns the regions as they are shown at a zoom.
 func (c *country) draw(zoom int) []orb.MultiPolygon {
@@ -94,13 +82,13 @@ func (c *country) draw(zoom int) []orb.MultiPolygon {
 }
 
 // outline finds out what is needed at every zoom, and returns the CPU seconds that this takes.
-func (c *country) outline(seconds float64) (cpu float64, err error) {
+func (c *country) outline(d time.Duration) (cpu float64, err error) {
 	arcs := make([]plane.Arc, c.coverage.Arcs())
 	for i := range arcs {
 		a := c.coverage.Arc(int32(i))
 		arcs[i] = plane.Arc{Points: a.Points, Left: a.Left, Right: a.Right}
 	}
-	return each(proc.Own, seconds, func(int) error {
+	return proc.Each(proc.Own, d, func(int) error {
 		outline.Zooms(arcs)
 		return nil
 	})
@@ -143,30 +131,31 @@ func (n *node) simplify(ctx context.Context, all []orb.MultiPolygon, share float
 	}
 	err = n.do(ctx, &answer, "simplify", file, strconv.FormatFloat(share, 'f', -1, 64))
 	if err == nil && len(answer.Shapes) != len(all) {
-		err = fmt.Errorf("%d of %d regions came back", len(answer.Shapes), len(all))
+		return nil, 0, fmt.Errorf("%d of %d regions came back", len(answer.Shapes), len(all))
 	}
 	return answer.Shapes, answer.Seconds, err
 }
 
-func compare(before, after []orb.MultiPolygon, cpu float64) simplified {
-	s := simplified{CPU: cpu}
-	if len(after) == 0 {
-		return s
-	}
-	s.Points = float64(corners(after)) / float64(corners(before))
-	old, now, kept := neighbours(before), neighbours(after), 0
+// compare returns what is left of the country. A region is lost if it has no land any more.
+func compare(before, after []orb.MultiPolygon, cpu float64) report.Figures {
+	old, now := neighbours(before), neighbours(after)
+	var kept, lost float64
 	for pair := range old {
 		if now[pair] {
 			kept++
 		}
 	}
-	s.Pairs = float64(kept) / float64(len(old))
 	for i, polygons := range after {
 		if len(before[i]) > 0 && corners(after[i:i+1]) < 3 || len(polygons) == 0 {
-			s.Lost++
+			lost++
 		}
 	}
-	return s
+	return report.Figures{
+		"CPU s":           cpu,
+		"points left":     100 * float64(corners(after)) / float64(corners(before)),
+		"neighbours kept": 100 * kept / float64(len(old)),
+		"regions lost":    lost,
+	}
 }
 
 func corners(all []orb.MultiPolygon) (n int) {

@@ -18,49 +18,42 @@ const (
 	tilesMax      = 60   // of a zoom
 )
 
-// adjacent is how many pairs of neighbours there are, and what they cost.
-type adjacent struct {
-	CPU   float64 // seconds
-	Pairs int
-}
-
 const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < b.number AND ST_Touches(a.geom, b.geom)"
 
 // adjacency compares how all pairs of neighbours are found. PostGIS counts those with one corner in common, too, and misses those where a corner of
 // one lies on an edge of the other.
 func (b *benchmark) adjacency(ctx context.Context) error {
-	rows := []report.Row{{Name: oursName}, {Name: postgisName, Absent: b.postgis.ready(ctx)}}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (a adjacent, err error) {
-		if i == 1 {
-			a.CPU, err = each(b.postgis.process.CPU, b.Seconds, func(int) error {
-				return b.postgis.conn.QueryRow(ctx, touchQuery).Scan(&a.Pairs)
-			})
-			return a, err
-		}
-		a.CPU, err = each(proc.Own, b.Seconds, func(int) error {
-			a.Pairs = 0
-			for number := range b.country.regions() {
-				for _, near := range b.country.coverage.Neighbors(finest, int32(number)) {
-					if near.Region > int32(number) {
-						a.Pairs++
-					}
-				}
+	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
+		func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			var pairs int
+			clock, count := proc.Own, func(int) error {
+				pairs = b.country.pairs()
+				return nil
 			}
-			return nil
+			if i == 1 {
+				clock = b.postgis.server.CPU
+				count = func(int) error { return b.postgis.conn.QueryRow(ctx, touchQuery).Scan(&pairs) }
+			}
+			cpu, err := proc.Each(clock, b.Duration(), count)
+			return report.Figures{"CPU ms": cpu * 1e3, "pairs": float64(pairs)}, err
 		})
-		return a, err
-	})
-	cpuOf := func(a adjacent) float64 { return a.CPU }
-	b.Table("all pairs of neighbours", []string{"CPU ms", "pairs"}, rows, ran, func(name string) []string {
-		return []string{fmt.Sprintf("%.1f", 1e3*report.Median(results[name], cpuOf)),
-			report.Count(report.Median(results[name], func(a adjacent) float64 { return float64(a.Pairs) }))}
-	})
-	b.Goal("neighbours, times as fast as ST_Touches", "≥", report.Ratio(results, postgisName, oursName, cpuOf), adjacencyGoal)
+	results.Table("all pairs of neighbours", report.Number("CPU ms", "%.1f"), report.Whole("pairs"))
+	b.Goal("neighbours, times as fast as ST_Touches", "≥",
+		results.Ratio(postgisName, oursName, "CPU ms"), adjacencyGoal)
 	return nil
 }
 
-// tileSet is what tiles cost.
-type tileSet struct{ CPU, Bytes float64 } // seconds, bytes a tile
+// pairs counts the pairs of neighbours.
+func (c *country) pairs() (pairs int) {
+	for number := range int32(len(c.regions())) {
+		for _, near := range c.coverage.Neighbors(finest, number) {
+			if near.Region > number {
+				pairs++
+			}
+		}
+	}
+	return pairs
+}
 
 type tileKey struct{ z, x, y int }
 
@@ -76,41 +69,42 @@ func (b *benchmark) tiles(ctx context.Context) error {
 
 func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 	tiles := b.country.tiles(zoom)
-	rows := []report.Row{{Name: oursName}, {Name: postgisName, Absent: b.postgis.ready(ctx)}}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (tileSet, error) {
-		if i == 1 {
-			return encode(b.postgis.process.CPU, tiles, b.Seconds, func(k tileKey) ([]byte, error) { return b.postgis.tile(ctx, k) })
-		}
-		return encode(proc.Own, tiles, b.Seconds, func(k tileKey) ([]byte, error) {
-			return tile.Encode(b.country.coverage, []int{finest}, k.z, k.x, k.y), nil
+	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
+		func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			if i == 1 {
+				return encode(b.postgis.server.CPU, tiles, b.Duration(),
+					func(k tileKey) ([]byte, error) { return b.postgis.tile(ctx, k) })
+			}
+			return encode(proc.Own, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
+				return tile.Encode(b.country.coverage, []int{finest}, k.z, k.x, k.y), nil
+			})
 		})
-	})
-	cpuOf := func(t tileSet) float64 { return t.CPU }
-	b.Table(fmt.Sprintf("%d tiles at zoom %d", len(tiles), zoom), []string{"CPU ms each", "bytes each"}, rows, ran, func(name string) []string {
-		return []string{fmt.Sprintf("%.2f", 1e3*report.Median(results[name], cpuOf)),
-			report.Count(report.Median(results[name], func(t tileSet) float64 { return t.Bytes }))}
-	})
-	b.Goal(fmt.Sprintf("tiles at zoom %d, times as fast as ST_AsMVT", zoom), "≥", report.Ratio(results, postgisName, oursName, cpuOf), tileGoal)
+	results.Table(fmt.Sprintf("%d tiles at zoom %d", len(tiles), zoom),
+		report.Number("CPU ms each", "%.2f"), report.Whole("bytes each"))
+	b.Goal(fmt.Sprintf("tiles at zoom %d, times as fast as ST_AsMVT", zoom), "≥",
+		results.Ratio(postgisName, oursName, "CPU ms each"), tileGoal)
 }
 
 // encode makes all tiles, again and again.
-func encode(clock func() (time.Duration, error), tiles []tileKey, seconds float64, make func(tileKey) ([]byte, error)) (t tileSet, err error) {
-	cpu, err := each(clock, seconds, func(int) error {
-		t.Bytes = 0
+func encode(clock proc.Clock, tiles []tileKey, d time.Duration,
+	make func(tileKey) ([]byte, error)) (report.Figures, error) {
+	var bytes int
+	cpu, err := proc.Each(clock, d, func(int) error {
+		bytes = 0
 		for _, k := range tiles {
 			made, err := make(k)
 			if err != nil {
 				return err
 			}
-			t.Bytes += float64(len(made)) / float64(len(tiles))
+			bytes += len(made)
 		}
 		return nil
 	})
-	if err == nil && t.Bytes == 0 {
+	if err == nil && bytes == 0 {
 		err = errors.New("the tiles are empty")
 	}
-	t.CPU = cpu / float64(len(tiles))
-	return t, err
+	n := float64(len(tiles))
+	return report.Figures{"CPU ms each": cpu * 1e3 / n, "bytes each": float64(bytes) / n}, err
 }
 
 const tileQuery = `SELECT ST_AsMVT(t, 'neighbourhood', 4096, 'geom') FROM (

@@ -3,10 +3,10 @@ package main
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/paulmach/orb"
 
@@ -29,29 +29,32 @@ type triangulated struct {
 
 func (b *benchmark) triangles(ctx context.Context) error {
 	places := b.country.places(b.seed, b.seeds)
-	rows := []report.Row{{Name: oursName}, {Name: d3Name, Absent: b.node.ready(ctx)}}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (t triangulated, err error) {
-		if i == 1 {
-			return b.node.triangles(ctx, places)
+	rows := []report.Row{{Name: oursName}, {Name: d3Name, Absent: b.node.absent}}
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
+		var t triangulated
+		if i == 0 {
+			t, err = triangulate(places, b.Duration())
+		} else {
+			t, err = b.node.triangles(ctx, places)
 		}
-		points := make([]plane.Point, len(places))
-		for i, at := range places {
-			points[i] = plane.At(at[0], at[1])
-		}
-		t.Seconds, err = each(proc.Own, b.Seconds, func(int) error {
-			t.Triangles = len(delaunay.New(points).From) / 3
-			return nil
-		})
-		return t, err
+		return report.Figures{"CPU ms": t.Seconds * 1e3, "triangles": float64(t.Triangles)}, err
 	})
-	secondsOf := func(t triangulated) float64 { return t.Seconds }
-	title := fmt.Sprintf("Delaunay triangles between %s points", report.Count(float64(len(places))))
-	b.Table(title, []string{"CPU ms", "triangles"}, rows, ran, func(name string) []string {
-		return []string{fmt.Sprintf("%.1f", 1e3*report.Median(results[name], secondsOf)),
-			report.Count(report.Median(results[name], func(t triangulated) float64 { return float64(t.Triangles) }))}
-	})
-	b.Goal("triangles, times the CPU of "+d3Name, "≤", report.Ratio(results, oursName, d3Name, secondsOf), trianglesGoal)
+	results.Table("Delaunay triangles between "+report.Count(len(places))+" points",
+		report.Number("CPU ms", "%.1f"), report.Whole("triangles"))
+	b.Goal("triangles, times the CPU of "+d3Name, "≤", results.Ratio(oursName, d3Name, "CPU ms"), trianglesGoal)
 	return nil
+}
+
+func triangulate(places []orb.Point, d time.Duration) (t triangulated, err error) {
+	points := make([]plane.Point, len(places))
+	for i, at := range places {
+		points[i] = plane.At(at[0], at[1])
+	}
+	t.Seconds, err = proc.Each(proc.Own, d, func(int) error {
+		t.Triangles = len(delaunay.New(points).From) / 3
+		return nil
+	})
+	return t, err
 }
 
 func (n *node) triangles(ctx context.Context, places []orb.Point) (t triangulated, err error) {

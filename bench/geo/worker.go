@@ -1,9 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"io"
 	"runtime"
 	"time"
 
@@ -19,34 +16,16 @@ type task struct {
 	Text, Set string // files of the country
 	Seed      uint64
 	Places    int
-	Seconds   float64
+	Length    time.Duration
 }
 
 // located is how an engine answers.
 type located struct {
-	CPU     float64 // seconds a question
-	P99     float64 // seconds
-	Allocs  float64 // a question
-	Heap    float64 // bytes that live while it waits for questions
-	Swap    float64 // the most that live while it is replaced; 0: not measured
-	Single  float64 // share of the border's places that exactly one region says it has
+	Figures report.Figures
 	Answers []int32
 }
 
-// work reads a task and writes the result.
-func work(in io.Reader, out io.Writer) error {
-	var t task
-	if err := json.NewDecoder(in).Decode(&t); err != nil {
-		return err
-	}
-	l, err := t.measure()
-	if err != nil {
-		return err
-	}
-	return json.NewEncoder(out).Encode(l)
-}
-
-func (t *task) measure() (l located, err error) {
+func (t task) measure() (l located, err error) {
 	c := &country{text: t.Text, set: t.Set}
 	if err := c.open(); err != nil {
 		return l, err
@@ -59,48 +38,48 @@ func (t *task) measure() (l located, err error) {
 		return l, err
 	}
 	c.coverage = nil // the engine has its own
-	l.Heap = live() - before
+	l.Figures = report.Figures{heap: (live() - before) / 1e6}
 	if t.System == oursName {
-		if l.Swap, err = mostLive(c.open); err != nil {
+		most, err := mostLive(c.open)
+		if err != nil {
 			return l, err
 		}
-		l.Swap -= before
+		l.Figures[swap] = (most - before) / 1e6
 		c.coverage = nil
 	}
-	single := 0
+	singles := 0.0
 	for _, p := range border {
 		if e.count(p) == 1 {
-			single++
+			singles++
 		}
 	}
-	l.Single = float64(single) / float64(len(border))
-	return l, t.time(e, places, &l)
+	l.Figures[single] = 100 * singles / float64(len(border))
+	err = t.time(e, places, &l)
+	return l, err
 }
 
 // time asks for all places, again and again.
-func (t *task) time(e engine, places []orb.Point, l *located) (err error) {
+func (t task) time(e engine, places []orb.Point, l *located) error {
 	for _, p := range places {
 		l.Answers = append(l.Answers, e.locate(p))
 	}
 	n, allocs := 0, mallocs()
-	l.CPU, err = spent(func() error {
-		for began := time.Now(); n == 0 || time.Since(began).Seconds() < t.Seconds; n += len(places) {
-			for _, p := range places {
-				e.locate(p)
-			}
+	cpu, err := proc.Each(proc.Own, t.Length, func(int) error {
+		for _, p := range places {
+			e.locate(p)
 		}
+		n += len(places)
 		return nil
 	})
-	l.CPU /= float64(n)
-	l.Allocs = float64((mallocs() - allocs) / uint64(n))
+	l.Figures["allocations"] = float64((mallocs() - allocs) / uint64(n))
+	l.Figures[rate] = float64(len(places)) / cpu
 	took := make([]time.Duration, len(places))
 	for i, p := range places {
 		asked := time.Now()
 		e.locate(p)
 		took[i] = time.Since(asked)
 	}
-	_, p99 := report.Quantiles(took)
-	l.P99 = p99.Seconds()
+	l.Figures[p99] = report.Latency(took)["p99"] * 1e3
 	return err
 }
 
@@ -130,9 +109,4 @@ func mostLive(f func() error) (most float64, err error) {
 			most = max(most, live())
 		}
 	}
-}
-
-// alone has a process of its own do the task.
-func (t *task) alone(ctx context.Context) (l located, err error) {
-	return l, proc.Alone(ctx, workerName, t, &l)
 }

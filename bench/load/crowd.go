@@ -15,6 +15,9 @@ import (
 	"time"
 )
 
+// Itself is the path with which this program starts itself again.
+const Itself = "/proc/self/exe"
+
 // Progress is how far a crowd has come.
 type Progress struct {
 	Slowest int // texts that every stream has
@@ -38,15 +41,12 @@ type Crowd struct {
 
 // Open starts a crowd and returns when every stream is open. The crowd ends with ctx.
 func Open(ctx context.Context, s Streams) (*Crowd, error) {
-	program, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	c := &Crowd{cmd: exec.Command(program), checked: make(chan Checked)}
+	c := &Crowd{cmd: exec.Command(Itself), checked: make(chan Checked)}
 	c.grown = sync.NewCond(&c.mu)
 	c.cmd.Env = append(os.Environ(), readerEnv+"=1")
 	c.cmd.Stderr = os.Stderr
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+	var err error
 	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -163,18 +163,8 @@ func (c *Crowd) Check(n int) (Checked, error) {
 	return checked, nil
 }
 
-// CPU is the time that the reader has used up.
-func (c *Crowd) CPU() time.Duration {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.cmd.Process.Pid))
-	_, rest, _ := strings.Cut(string(text), ") ")
-	fields := strings.Fields(rest)
-	if len(fields) < 13 {
-		return 0 // it is gone, which the next Wait says
-	}
-	user, _ := strconv.Atoi(fields[11])
-	system, _ := strconv.Atoi(fields[12])
-	return time.Duration(user+system) * 10 * time.Millisecond
-}
+// Pid returns the id of the process that reads the streams.
+func (c *Crowd) Pid() int { return c.cmd.Process.Pid }
 
 // Close ends the streams.
 func (c *Crowd) Close() {

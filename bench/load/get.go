@@ -3,35 +3,30 @@ package load
 import (
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
 )
 
-// Get reads an URL to its end, over a connection of its own: an idle one would be memory of the server's.
-func Get(ctx context.Context, url string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, "GET", url, nil)
+// Send is Expect over a connection of its own: an idle one would count as the server's memory.
+func Send(ctx context.Context, addr string, status int, method, path, headers string, body []byte) ([]byte, error) {
+	conn, err := DialHTTP(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	request.Close = true
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
-	if err == nil && answer.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s: %s", url, answer.Status, body)
-	}
-	return body, err
+	defer conn.Close()
+	return conn.Expect(status, method, path, headers, body)
+}
+
+// Get is Send for a GET request that must have status 200.
+func Get(ctx context.Context, addr, path string) ([]byte, error) {
+	return Send(ctx, addr, http.StatusOK, "GET", path, "", nil)
 }
 
 // Metrics reads metrics from /metrics of addr in the order of their names, each the sum over its labels.
 func Metrics(ctx context.Context, addr string, names ...string) ([]float64, error) {
-	values, found := make([]float64, len(names)), make([]bool, len(names))
-	text, err := Get(ctx, "http://"+addr+"/metrics")
+	values, sums := make([]float64, len(names)), map[string]float64{}
+	text, err := Get(ctx, addr, "/metrics")
 	if err != nil {
 		return values, err
 	}
@@ -41,22 +36,18 @@ func Metrics(ctx context.Context, addr string, names ...string) ([]float64, erro
 			continue
 		}
 		series, _, _ := strings.Cut(line[:at], "{")
-		for i, name := range names {
-			if series != name {
-				continue
-			}
-			value, err := strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
-			if err != nil {
-				return values, fmt.Errorf("metrics: %q: %w", line, err)
-			}
-			values[i] += value
-			found[i] = true
+		value, err := strconv.ParseFloat(strings.TrimSpace(line[at:]), 64)
+		if err != nil {
+			return values, fmt.Errorf("metrics: %q: %w", line, err)
 		}
+		sums[series] += value
 	}
 	for i, name := range names {
-		if !found[i] {
+		sum, ok := sums[name]
+		if !ok {
 			return values, fmt.Errorf("metrics: no %q", name)
 		}
+		values[i] = sum
 	}
 	return values, nil
 }

@@ -7,12 +7,16 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-const bodyBytesMax = 16 << 20 // of an answer
+const bodyBytesMax = 256 << 20 // of a response
+
+// JSON is the header line of a JSON body.
+const JSON = "Content-Type: application/json\r\n"
 
 // HTTP is a keep-alive connection with one request in flight: HTTP/1.1 with as little client as possible, so that what
 // is measured is the server.
@@ -61,7 +65,7 @@ func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error
 	if err != nil {
 		return 0, nil, fmt.Errorf("not a status: %q", line)
 	}
-	length, err := c.head()
+	length, err := c.head(status)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -72,6 +76,25 @@ func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error
 	c.buf = slices.Grow(c.buf[:0], length)[:length]
 	_, err = io.ReadFull(c.r, c.buf)
 	return status, c.buf, err
+}
+
+// Expect is Do for a response that must have a certain status.
+func (c *HTTP) Expect(status int, method, path, headers string, body []byte) ([]byte, error) {
+	got, response, err := c.Do(method, path, headers, body)
+	if err == nil && got != status {
+		err = fmt.Errorf("%s %.200s: status %d: %.500s", method, path, got, response)
+	}
+	return response, err
+}
+
+// Get is Expect for a GET request that must have status 200.
+func (c *HTTP) Get(path string) ([]byte, error) {
+	return c.Expect(http.StatusOK, "GET", path, "", nil)
+}
+
+// Post is Expect for a POST request that must have status 200.
+func (c *HTTP) Post(path, headers string, body []byte) ([]byte, error) {
+	return c.Expect(http.StatusOK, "POST", path, headers, body)
 }
 
 // chunks reads a body in chunks, without trailers, to its end.
@@ -104,8 +127,11 @@ func (c *HTTP) chunks() error {
 const chunked = -2 // in place of a body's length
 
 // head reads to the end of the head and returns the length of the body.
-func (c *HTTP) head() (int, error) {
+func (c *HTTP) head(status int) (int, error) {
 	length := -1
+	if status == http.StatusNoContent {
+		length = 0
+	}
 	c.Watched = ""
 	for {
 		line, err := c.r.ReadSlice('\n')

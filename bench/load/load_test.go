@@ -3,6 +3,7 @@ package load
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -72,10 +73,7 @@ type hall struct {
 }
 
 func newHall(t *testing.T) *hall {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	h := &hall{l.Addr().String(), make(chan net.Conn, 1000)}
 	t.Cleanup(func() { l.Close() })
 	go func() {
@@ -96,10 +94,8 @@ func newHall(t *testing.T) *hall {
 // openCrowd opens a crowd and returns the server's ends of its streams.
 func openCrowd(t *testing.T, count int) (*Crowd, []net.Conn) {
 	h := newHall(t)
-	crowd, err := Open(t.Context(), Streams{Addr: h.addr, Count: count, Rooms: []string{"a", "b"}, Request: "hello {stream}", Ready: "welcome\n"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	crowd := must(Open(t.Context(), Streams{Addr: h.addr, Count: count, Rooms: []string{"a", "b"},
+		Request: "hello {stream}", Ready: "welcome\n"}))
 	t.Cleanup(crowd.Close)
 	conns := make([]net.Conn, count)
 	for i := range conns {
@@ -160,10 +156,8 @@ func TestCrowdCatches(t *testing.T) {
 func TestCrowdEndsWithItsContext(t *testing.T) {
 	h := newHall(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	crowd, err := Open(ctx, Streams{Addr: h.addr, Count: 2, Rooms: []string{"a"}, Request: "hello", Ready: "welcome\n"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	crowd := must(Open(ctx, Streams{Addr: h.addr, Count: 2, Rooms: []string{"a"}, Request: "hello",
+		Ready: "welcome\n"}))
 	defer crowd.Close()
 	cancel()
 	if crowd.Wait(1) == nil {
@@ -191,10 +185,7 @@ func TestHTTPKeepsItsConnection(t *testing.T) {
 		fmt.Fprintf(w, "%s %s %s %s", r.Method, r.URL.Path, r.Header.Get("X-User"), body.Bytes())
 	}))
 	defer srv.Close()
-	conn, err := DialHTTP(t.Context(), srv.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := must(DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
 	for range 3 {
 		status, body, err := conn.Do("POST", "/rooms", "X-User: u1\r\n", []byte("hi"))
@@ -219,10 +210,7 @@ func TestHTTPReadsChunksAndAHeader(t *testing.T) {
 		}
 	}))
 	defer srv.Close()
-	conn, err := DialHTTP(t.Context(), srv.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := must(DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
 	conn.Watch = "x-mark"
 	for range 2 {
@@ -232,6 +220,19 @@ func TestHTTPReadsChunksAndAHeader(t *testing.T) {
 		if status, body, err := conn.Do("GET", "/empty", "", nil); status != 200 || len(body) > 0 || err != nil || conn.Watched != "" {
 			t.Fatalf("Do(/empty) = %d, %q, %v, mark %q; want 200 and nothing", status, body, err, conn.Watched)
 		}
+	}
+}
+
+func TestRepeatStopsAtTheFirstError(t *testing.T) {
+	broken := errors.New("broken")
+	took, err := Repeat(t.Context(), 1, For(time.Hour), func(_, i int) error {
+		if i == 3 {
+			return broken
+		}
+		return nil
+	})
+	if len(took) != 3 || err != broken {
+		t.Errorf("Repeat = %d durations, %v; want 3, %v", len(took), err, broken)
 	}
 }
 
@@ -268,4 +269,12 @@ func TestSaveProfile(t *testing.T) {
 	if text, err := os.ReadFile(files[0]); err != nil || string(text) != "/debug/pprof/profile?seconds=3" {
 		t.Errorf("the file has %q, %v; want what the server gave for 3 seconds", text, err)
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

@@ -15,7 +15,7 @@ func SaveProfile(ctx context.Context, dir, name, debug, kind string, d time.Dura
 	if dir == "" || debug == "" {
 		return nil
 	}
-	profile, err := Get(ctx, fmt.Sprintf("http://%s/debug/pprof/%s?seconds=%d", debug, kind, max(1, int(d.Seconds()))))
+	profile, err := Get(ctx, debug, fmt.Sprintf("/debug/pprof/%s?seconds=%d", kind, max(1, int(d.Seconds()))))
 	if err != nil {
 		return fmt.Errorf("profile: %w", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -13,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -110,17 +108,13 @@ func (r *reader) open(s *Streams) error {
 		return err
 	}
 	r.fds = make([]int, s.Count)
-	errs := make([]error, openers)
-	var group sync.WaitGroup
-	for o := range openers {
-		group.Go(func() {
-			for i := o; i < s.Count && errs[o] == nil; i += openers {
-				r.fds[i], errs[o] = openStream(addr, s.request(i), s.Ready)
-			}
-		})
-	}
-	group.Wait()
-	if err := errors.Join(errs...); err != nil {
+	err = Together(openers, func(opener int) (err error) {
+		for i := opener; i < s.Count && err == nil; i += openers {
+			r.fds[i], err = openStream(addr, s.request(i), s.Ready)
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	r.counts = slices.Repeat([]int{-1}, slices.Max(r.fds)+1)

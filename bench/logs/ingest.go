@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"dongne/bench/load"
+	"dongne/internal/wait"
 )
 
 const (
@@ -18,33 +20,36 @@ const (
 	busyTime   = 100 * time.Millisecond // before a batch that was refused for now is sent again
 )
 
-// load sends all lines, lets the service put them in order, and fails unless it then has each once.
-func (s *service) load(ctx context.Context, d *dataset) (l loaded, err error) {
+// ingest sends all lines, and returns the first batch and the cost so far.
+func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first batch, l loaded, err error) {
 	begin := time.Now()
-	first, err := d.send(ctx, s.addr, batch.post)
-	if err != nil {
-		return l, err
+	if first, err = d.send(ctx, s.Addr, post); err != nil {
+		return first, l, err
 	}
 	l.seconds = time.Since(begin).Seconds()
-	cpu, err := s.process.CPU()
+	cpu, err := s.CPU()
+	l.cpu = cpu.Seconds()
+	return first, l, errors.Join(err, s.connect(ctx))
+}
+
+// load sends all lines, lets the service put them in order, and fails unless it then has each once.
+func (s *service) load(ctx context.Context, d *dataset) (loaded, error) {
+	first, l, err := s.ingest(ctx, d, batch.post)
 	if err != nil {
 		return l, err
 	}
-	l.cpu = cpu.Seconds()
-	if err := s.connect(ctx); err != nil {
+	if _, err := s.conn.Post("/admin/compact", "", nil); err != nil {
 		return l, err
 	}
-	if _, err := s.do("POST", "/admin/compact"); err != nil {
-		return l, err
-	}
-	if cpu, err = s.process.CPU(); err != nil {
+	cpu, err := s.CPU()
+	if err != nil {
 		return l, err
 	}
 	l.settled = cpu.Seconds()
 	if err := first.post(ctx, s.conn); err != nil {
 		return l, fmt.Errorf("sent again: %w", err)
 	}
-	text, err := s.do("GET", "/stats")
+	text, err := s.conn.Get("/stats")
 	if err != nil {
 		return l, err
 	}
@@ -120,7 +125,7 @@ func (b batch) post(ctx context.Context, conn *load.HTTP) error {
 	headers := "Content-Type: application/x-ndjson\r\nIdempotency-Key: batch-" + strconv.Itoa(b.number) + "\r\n"
 	status, body, err := conn.Do("POST", "/ingest", headers, b.body)
 	for err == nil && status == http.StatusTooManyRequests {
-		if err = load.Wait(ctx, busyTime); err == nil {
+		if err = wait.Sleep(ctx, busyTime); err == nil {
 			status, body, err = conn.Do("POST", "/ingest", headers, b.body)
 		}
 	}

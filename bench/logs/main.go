@@ -50,58 +50,44 @@ func main() {
 	flag.StringVar(&o.profile, "profile", "", "folder for a CPU profile of ours while it takes the lines; empty: none")
 	flag.StringVar(&o.public, "public", cmp.Or(os.Getenv("PUBLIC_LINES"), "../../shared/data/loghub"), "folder with lines of programs, such as those of logpai/loghub")
 	flag.Parse()
-	report.Main("logs", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
+	report.Main("logs", o.Options, o.run)
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
-func run(ctx context.Context, o options, r *report.Report) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func (o options) run(ctx context.Context, r *report.Report) error {
+
 	r.Step("building logs")
-	program, err := proc.Build(ctx, dir, "dongne/logs")
+	program, err := proc.Build(ctx, r.Dir, "dongne/logs")
 	if err != nil {
 		return err
 	}
-	return measure(ctx, o, program, dir, r)
+	return o.measure(ctx, r, program)
 }
 
 // measure measures the built service and the peers, which get as many lines or fewer.
-func measure(ctx context.Context, o options, program, dir string, r *report.Report) error {
-	b := benchmark{r, o}
+func (o options) measure(ctx context.Context, r *report.Report, program string) error {
+	b := benchmark{r, o, program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	all := append([]system{ours(program, o.profile)}, peers(dir)...)
-	r.Step("writing %s lines and finding the true answers", report.Count(float64(o.lines)))
+	all := append([]system{ours(program, o.profile)}, peers(r.Dir)...)
+	r.Step("writing %s lines and finding the true answers", report.Count(o.lines))
 	d, err := gather(ctx, o.seed, o.lines)
 	if err != nil {
 		return err
 	}
 	apart := o.peerLines != 0 && o.peerLines != o.lines
-	var parts []report.Part
 	if apart || !o.Wants("peers") {
-		parts = append(parts, report.Part{Name: "ours", Weight: 2, Run: func(ctx context.Context) error {
-			b.compare(ctx, all[:1], d, true)
-			return nil
-		}})
+		r.Part("ours", 2, func(ctx context.Context) error { return b.compare(ctx, all[:1], d, true) })
 	}
-	parts = append(parts, report.Part{Name: "cold", Weight: 1, Run: func(ctx context.Context) error {
-		b.cold(ctx, program, dir, d)
-		return nil
-	}}, report.Part{Name: "victoria", Weight: 4, Run: func(ctx context.Context) error {
-		return b.versus(ctx, program, dir)
-	}}, report.Part{Name: "peers", Weight: 6, Run: func(ctx context.Context) error {
+	r.Part("cold", 1, func(ctx context.Context) error { return b.cold(ctx, d) })
+	r.Part("victoria", 4, b.versus)
+	r.Part("peers", 6, func(ctx context.Context) error {
 		few := d
 		if apart {
 			if few, err = gather(ctx, o.seed, o.peerLines); err != nil {
 				return err
 			}
 		}
-		b.compare(ctx, all, few, !apart)
-		return nil
-	}})
-	r.Parts(ctx, o.Options, parts...)
-	b.PrintGoals()
-	return b.Failed
+		return b.compare(ctx, all, few, !apart)
+	})
+	return r.Run(ctx, o.Options)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {
@@ -41,21 +43,10 @@ func TestTruth(t *testing.T) {
 // expect runs the benchmark and fails unless it prints these, every goal, and figures of every system.
 func expect(t *testing.T, o options, program string, wants ...string) {
 	t.Helper()
-	var out strings.Builder
-	if err := measure(t.Context(), o, program, t.TempDir(), &report.Report{Out: &out}); err != nil {
-		t.Fatalf("measure: %v\n%s", err, &out)
-	}
-	for _, want := range append(wants, "ingest, MB per CPU second: ", "disk, bytes a line: ", "peak memory, MiB: ", "trace id, ms: ",
-		"2 words, level, 1 h, ms: ", "phrase, ms: ", "levels by hour, ms: ", "newest 100, ms: ") {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("measure printed no %q", want)
-		}
-	}
-	for _, bad := range []string{"failed: ", "not measured", "NaN"} {
-		if strings.Contains(out.String(), bad) || os.Getenv("CI") != "" && strings.Contains(out.String(), "absent: ") {
-			t.Errorf("a system was not measured:\n%s", &out)
-		}
-	}
+	run := func(ctx context.Context, r *report.Report) error { return o.measure(ctx, r, program) }
+	reporttest.Run(t, run, append(wants, "ingest, MB per CPU second: ", "disk, bytes a line: ",
+		"peak memory, MiB: ", "trace id, ms: ",
+		"2 words, level, 1 h, ms: ", "phrase, ms: ", "levels by hour, ms: ", "newest 100, ms: ")...)
 }
 
 func TestMeasurementsCatch(t *testing.T) {
@@ -72,7 +63,7 @@ func TestMeasurementsCatch(t *testing.T) {
 	} {
 		t.Run(spoil, func(t *testing.T) {
 			t.Setenv("FAKE_LOGS", spoil)
-			_, err := measureSystem(t.Context(), ours(os.Args[0], ""), d, tiny)
+			_, err := measureSystem(t.Context(), ours(os.Args[0], ""), t.TempDir(), d, tiny)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("measureSystem: error %v, want one with %q", err, want)
 			}
@@ -92,12 +83,12 @@ func TestPublicLines(t *testing.T) {
 	}
 	o := tiny
 	o.lines, o.public = 500, dir
-	b := benchmark{&report.Report{Out: io.Discard}, o}
+	b := benchmark{Report: &report.Report{Out: io.Discard}, options: o}
 	d, err := b.gatherPublic(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := measureSystem(t.Context(), ours(os.Args[0], ""), d, o); err != nil {
+	if _, err := measureSystem(t.Context(), ours(os.Args[0], ""), t.TempDir(), d, o); err != nil {
 		t.Error(err)
 	}
 	digits, seen := regexp.MustCompile(`\d`), map[string]bool{}

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -17,10 +15,8 @@ const profileTime = 20 * time.Second // of taking the lines
 
 // service is a running logs service.
 type service struct {
-	process     *proc.Process
-	addr, debug string
-	dir         string     // its DATA_DIR
-	conn        *load.HTTP // for questions; nil until the first, since the service closes one that says nothing
+	*proc.Server
+	conn *load.HTTP // for questions; nil until the first, since the service closes one that says nothing
 }
 
 // ours is the logs service with its data in a folder; profiles is another, for what it does meanwhile.
@@ -30,7 +26,7 @@ func ours(program, profiles string) system {
 		if err != nil {
 			return nil, loaded{}, err
 		}
-		profiled := load.Profiling(ctx, profiles, "logs-ingest", s.debug, profileTime)
+		profiled := load.Profiling(ctx, profiles, "logs-ingest", s.Debug, profileTime)
 		l, err := s.load(ctx, d)
 		if err == nil {
 			err = <-profiled
@@ -39,59 +35,30 @@ func ours(program, profiles string) system {
 			s.close()
 			return nil, l, err
 		}
-		return &store{ask: s.ask, close: s.close, cpu: s.process.CPU, end: s.end, spent: s.spent}, l, nil
+		return &store{ask: s.ask, close: s.close, cpu: s.CPU, end: s.end, spent: s.spent}, l, nil
 	}}
 }
 
 // start starts the service with dir, which need not be there, for its data.
 func start(ctx context.Context, program, dir string, env ...string) (*service, error) {
-	addrs, ports, err := proc.FreeAddrs(2)
-	if err != nil {
-		return nil, err
-	}
-	s := &service{addr: addrs[0], debug: addrs[1], dir: dir}
-	env = append([]string{"HOST=127.0.0.1", "PORT=" + ports[0], "DEBUG_ADDR=" + s.debug, "DATA_DIR=" + s.dir, "LOG_LEVEL=warn", "AUTH_URL=",
-		"LOGS_URL=", "INGEST_KEYS=", "STORAGE=", "RETENTION=", "RETENTION_BYTES=", "OTEL_EXPORTER_OTLP_ENDPOINT="}, env...)
-	return s, s.run(ctx, env, program)
+	env = append([]string{"INGEST_KEYS=", "STORAGE=", "RETENTION=", "RETENTION_BYTES="}, env...)
+	server, err := proc.Launch(ctx, dir, env, program)
+	return &service{Server: server}, err
 }
-
-// run starts the service's program and waits until it takes connections.
-func (s *service) run(ctx context.Context, env []string, program string, args ...string) (err error) {
-	// The shell becomes the program, and leaves its number for peak.
-	args = append([]string{"-c", `echo $$ >"$1" && shift && exec "$0" "$@"`, program, s.pidFile()}, args...)
-	if s.process, err = proc.Start(env, "sh", args...); err != nil {
-		return err
-	}
-	if err = s.process.AwaitTCP(ctx, s.addr); err != nil {
-		s.process.Stop()
-	}
-	return err
-}
-
-func (s *service) pidFile() string { return s.dir + ".pid" }
 
 func (s *service) close() {
 	if s.conn != nil {
 		s.conn.Close()
 	}
-	s.process.Stop()
+	s.Stop()
 }
 
 // connect makes the connection for questions, unless it is there.
 func (s *service) connect(ctx context.Context) (err error) {
 	if s.conn == nil {
-		s.conn, err = load.DialHTTP(ctx, s.addr)
+		s.conn, err = load.DialHTTP(ctx, s.Addr)
 	}
 	return err
-}
-
-// do sends a request without a body and returns the body of its answer, which must be 200.
-func (s *service) do(method, path string) ([]byte, error) {
-	status, answer, err := s.conn.Do(method, path, "", nil)
-	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("%s %s: status %d: %.500s", method, path, status, answer)
-	}
-	return answer, err
 }
 
 func (s *service) ask(ctx context.Context, q *question) (time.Duration, error) {
@@ -99,7 +66,7 @@ func (s *service) ask(ctx context.Context, q *question) (time.Duration, error) {
 		return 0, err
 	}
 	begin := time.Now()
-	answer, err := s.do("GET", q.path)
+	answer, err := s.conn.Get(q.path)
 	took := time.Since(begin)
 	if err != nil {
 		return 0, err
@@ -110,7 +77,7 @@ func (s *service) ask(ctx context.Context, q *question) (time.Duration, error) {
 // spent is how much time the service has spent on requests like a question's, and how many there were.
 func (s *service) spent(ctx context.Context, q *question) (seconds, count float64, err error) {
 	route, _, _ := strings.Cut(q.path, "?")
-	text, err := load.Get(ctx, "http://"+s.addr+"/metrics")
+	text, err := load.Get(ctx, s.Addr, "/metrics")
 	for line := range strings.Lines(string(text)) {
 		series, number, _ := strings.Cut(line, "} ")
 		if !strings.Contains(series, route+`"`) {
@@ -130,17 +97,8 @@ func (s *service) spent(ctx context.Context, q *question) (seconds, count float6
 
 // end adds the most memory that was held, and the disk: what the service needs no longer was deleted meanwhile.
 func (s *service) end(l *loaded) (err error) {
-	if l.disk, err = proc.DiskBytes(s.dir); err == nil {
-		l.peak, err = s.peak()
+	if l.disk, err = proc.DiskBytes(s.Dir); err == nil {
+		l.peak, err = s.Peak()
 	}
 	return err
-}
-
-// peak is the most memory that the service has held, in bytes.
-func (s *service) peak() (float64, error) {
-	pid, err := os.ReadFile(s.pidFile())
-	if err != nil {
-		return 0, err
-	}
-	return proc.Status(strings.TrimSpace(string(pid)), "VmHWM")
 }

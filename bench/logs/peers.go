@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -22,10 +21,7 @@ import (
 // peers are what anyone can install. The two that read gzip's files share them, in the folder.
 func peers(dir string) []system {
 	files := &archive{dir: filepath.Join(dir, "gzip")}
-	ripgrep := system{name: "ripgrep on gzip", open: files.open("rg -zIN")}
-	if _, _, err := proc.Installed("rg", "--version"); err != nil {
-		ripgrep.absent = "absent: apt-get install ripgrep"
-	}
+	ripgrep := system{name: "ripgrep on gzip", absent: proc.Absent("rg", "ripgrep"), open: files.open("rg -zIN")}
 	lite := system{name: "SQLite FTS5", open: openSQLite}
 	if _, version, err := proc.Installed("sqlite3", "--version"); err != nil {
 		lite.absent = "absent: apt-get install sqlite3"
@@ -42,16 +38,14 @@ func cpu(state *os.ProcessState) float64 { return (state.UserTime() + state.Syst
 type archive struct {
 	dir string
 
-	mu     sync.Mutex
-	packed *dataset // guarded by mu: whose lines the files hold
-	packer string   // guarded by mu: the program that they were made for, and are made anew for in the next round
-	cost   loaded   // guarded by mu: of making them
+	packed *dataset // whose lines the files hold
+	packer string   // the program that they were made for, and are made anew for in the next round
+	cost   loaded   // of making them
 }
 
 func (a *archive) open(grep string) func(context.Context, string, *dataset) (*store, loaded, error) {
 	return func(ctx context.Context, _ string, d *dataset) (*store, loaded, error) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
+
 		if a.packed != d || a.packer == grep {
 			if err := a.pack(ctx, d); err != nil {
 				return nil, loaded{}, err

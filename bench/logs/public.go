@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -9,7 +8,6 @@ import (
 
 	"dongne/bench/logs/day"
 	"dongne/bench/logs/public"
-	"dongne/bench/report"
 )
 
 // gatherPublic is gather for lines that public programs have written; without any it is gather.
@@ -79,46 +77,25 @@ func publicQuestions(needle string) []*question {
 	}
 }
 
-// versus measures ours and VictoriaLogs on the same lines.
-func (b *benchmark) versus(ctx context.Context, program, dir string) error {
+// versus measures ours and VictoriaLogs on the same lines. The goal is that ours needs no more CPU
+// time, disk or memory. Its journal is not counted, as it does not grow with the lines that are kept.
+func (b *benchmark) versus(ctx context.Context) error {
 	b.Step("building VictoriaLogs")
-	all := []system{ours(program, ""), victoria(ctx, dir)}
+	peer := victoria(ctx, b.Dir)
 	d, err := b.gatherPublic(ctx)
 	if err != nil {
 		return err
 	}
-	var rows []report.Row
-	for _, sys := range all {
-		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
+	results := b.measureAll(ctx, []system{ours(b.program, ""), peer}, d)
+	results.Table("CPU time of an answer in ms; every answer is checked", d.columns("cpu", twoDecimals)...)
+	goal := func(name, figure string) {
+		b.Goal("ours to "+victoriaName+", "+name, "≤", results.Ratio(oursName, peer.name, figure), 1)
 	}
-	results, ran := report.Rounds(ctx, b.Report, b.options.Rounds, rows, func(ctx context.Context, i int) (measured, error) {
-		return measureSystem(ctx, all[i], d, b.options)
-	})
-	b.loads(rows, ran, results, d)
-	b.processors(rows, ran, results, d)
+	goal("CPU for the lines", "CPU s, compacted")
+	goal("disk without journal", "bytes that stay")
+	goal("peak memory", "peak MiB")
+	for _, q := range d.questions {
+		goal("CPU for "+q.name, q.name+" cpu")
+	}
 	return nil
-}
-
-// processors prints the CPU time of an answer, and as goals that ours needs no more than the other's, nor for the lines, nor disk nor memory. The journal
-// of ours does not grow with the lines that are kept.
-func (b *benchmark) processors(rows []report.Row, ran *report.Ran, results map[string][]measured, d *dataset) {
-	var columns []string
-	for _, q := range d.questions {
-		columns = append(columns, q.name)
-	}
-	b.Table("CPU time of an answer in ms; every answer is checked", columns, rows, ran, func(name string) (cells []string) {
-		for _, q := range d.questions {
-			cells = append(cells, fmt.Sprintf("%.2f", report.Median(results[name], func(m measured) float64 { return m.asked[q.name].cpu })/1e6))
-		}
-		return cells
-	})
-	goal := func(name string, figure func(measured) float64) {
-		b.Goal("ours to "+victoriaName+", "+name, "≤", report.Ratio(results, oursName, rows[1].Name, figure), 1)
-	}
-	goal("CPU for the lines", func(m measured) float64 { return m.settled })
-	goal("disk without journal", func(m measured) float64 { return cmp.Or(m.files, m.disk) })
-	goal("peak memory", func(m measured) float64 { return m.peak })
-	for _, q := range d.questions {
-		goal("CPU for "+q.name, func(m measured) float64 { return m.asked[q.name].cpu })
-	}
 }

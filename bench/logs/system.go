@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"time"
 
+	"dongne/bench/proc"
 	"dongne/bench/report"
 )
 
@@ -25,7 +25,7 @@ type store struct {
 	// is not for this system.
 	ask   func(ctx context.Context, q *question) (time.Duration, error)
 	close func()
-	cpu   func() (time.Duration, error) // that the system has spent; nil: not known
+	cpu   proc.Clock // that the system has spent; nil: not known
 
 	// What only ours can say, or nil. end is called after the last question, and adds what is known then. spent is the time that went
 	// into requests like a question's.
@@ -43,84 +43,82 @@ type loaded struct {
 	peak    float64 // bytes of memory; 0: not measured
 }
 
-// asked is how long the answers to a question took, in nanoseconds.
-type asked struct {
-	p50, p95 float64
-	inside   float64 // the mean within the server; 0: not measured
-	cpu      float64 // the mean of the server's CPU time; 0: not measured
-}
-
-// measured is what a round gave of a system.
-type measured struct {
-	loaded
-	asked map[string]asked
-}
-
-// measureSystem loads a system and asks it everything.
-func measureSystem(ctx context.Context, sys system, d *dataset, o options) (m measured, err error) {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return m, err
+// figures returns the cost of taking a dataset, under the headings of its table.
+func (l loaded) figures(d *dataset) report.Figures {
+	megabytes, lines := float64(d.bytes)/1e6, float64(d.lines)
+	f := report.Figures{
+		"s": l.seconds, "MB/s": megabytes / l.seconds,
+		"CPU s": l.cpu, "MB per CPU s": megabytes / l.cpu, "CPU s, compacted": l.settled,
+		"MB on disk": l.disk / 1e6, "bytes a line": l.disk / lines, "bytes that stay": cmp.Or(l.files, l.disk),
 	}
-	defer os.RemoveAll(dir)
+	if l.files > 0 {
+		f["without journal"] = l.files / lines
+	}
+	if l.peak > 0 {
+		f["peak MiB"] = l.peak / (1 << 20)
+	}
+	return f
+}
+
+// measureSystem loads a system and asks it everything. The names of a question's figures begin with
+// its name and a space.
+func measureSystem(ctx context.Context, sys system, dir string, d *dataset, o options) (report.Figures, error) {
 	s, cost, err := sys.open(ctx, dir, d)
 	if err != nil {
-		return m, err
+		return nil, err
 	}
 	defer s.close()
-	m = measured{cost, map[string]asked{}}
+	figures := report.Figures{}
 	for _, q := range d.questions {
-		a, err := s.askOften(ctx, q, o)
-		if errors.Is(err, errors.ErrUnsupported) {
-			continue
+		asked, err := s.askOften(ctx, q, o)
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+			return nil, fmt.Errorf("%s: %w", q.name, err)
 		}
-		if err != nil {
-			return m, fmt.Errorf("%s: %w", q.name, err)
-		}
-		m.asked[q.name] = a
+		figures.Add(q.name+" ", asked)
 	}
 	if s.end != nil {
-		err = s.end(&m.loaded)
+		err = s.end(&cost)
 	}
-	return m, err
+	figures.Add("", cost.figures(d))
+	return figures, err
 }
 
-func (s *store) askOften(ctx context.Context, q *question, o options) (a asked, err error) {
+// askOften returns the latency of a question and, if the store can tell, the means of its CPU time
+// ("cpu") and of the time within the server ("inside"), all in milliseconds.
+func (s *store) askOften(ctx context.Context, q *question, o options) (_ report.Figures, err error) {
 	var seconds, count float64
 	if s.spent != nil {
 		if seconds, count, err = s.spent(ctx, q); err != nil {
-			return a, err
-		}
-	}
-	var before time.Duration
-	if s.cpu != nil {
-		if before, err = s.cpu(); err != nil {
-			return a, err
+			return nil, err
 		}
 	}
 	var took []time.Duration
-	for begin := time.Now(); len(took) == 0 || len(took) < o.asks && time.Since(begin) < o.Duration(); {
-		d, err := s.ask(ctx, q)
-		if err != nil {
-			return a, err
+	ask := func() error {
+		for begin := time.Now(); len(took) == 0 || len(took) < o.asks && time.Since(begin) < o.Duration(); {
+			d, err := s.ask(ctx, q)
+			if err != nil {
+				return err
+			}
+			took = append(took, d)
 		}
-		took = append(took, d)
+		return nil
 	}
-	if s.cpu != nil {
-		used, err := s.cpu()
-		if err != nil {
-			return a, err
-		}
-		a.cpu = float64(used-before) / float64(len(took))
+	if s.cpu == nil {
+		err := ask()
+		return report.Latency(took), err
 	}
-	slices.Sort(took)
-	a.p50, a.p95 = float64(report.Mid(took)), float64(report.Quantile(took, 95))
+	cpu, err := proc.Spent(s.cpu, ask)
+	figures := report.Latency(took)
+	if err != nil {
+		return nil, err
+	}
+	figures["cpu"] = cpu * 1e3 / float64(len(took))
 	if s.spent != nil {
 		secondsNow, countNow, err := s.spent(ctx, q)
 		if err != nil {
-			return a, err
+			return nil, err
 		}
-		a.inside = (secondsNow - seconds) / (countNow - count) * float64(time.Second)
+		figures["inside"] = (secondsNow - seconds) * 1e3 / (countNow - count)
 	}
-	return a, nil
+	return figures, nil
 }

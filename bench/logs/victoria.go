@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
-	"path/filepath"
 	"time"
 
 	"dongne/bench/load"
 	"dongne/bench/proc"
+	"dongne/internal/wait"
 )
 
 const (
@@ -29,63 +28,56 @@ func victoria(ctx context.Context, dir string) system {
 		return system{name: victoriaName, absent: "absent: " + err.Error()}
 	}
 	return system{name: victoriaName + " " + victoriaVersion, open: func(ctx context.Context, dir string, d *dataset) (*store, loaded, error) {
-		addrs, _, err := proc.FreeAddrs(1)
+		addr, err := proc.FreeAddr()
 		if err != nil {
 			return nil, loaded{}, err
 		}
-		s := &service{addr: addrs[0], dir: filepath.Join(dir, "victoria")}
-		if err := s.run(ctx, nil, program, "-storageDataPath="+s.dir, "-httpListenAddr="+s.addr, "-retentionPeriod=100y", "-inmemoryDataFlushInterval=1s"); err != nil {
+		server, err := proc.Serve(ctx, addr, nil, program, "-storageDataPath="+dir, "-httpListenAddr="+addr,
+			"-retentionPeriod=100y", "-inmemoryDataFlushInterval=1s")
+		if err != nil {
 			return nil, loaded{}, err
 		}
+		server.Dir = dir
+		s := &service{Server: server}
 		l, err := s.loadVictoria(ctx, d)
 		if err != nil {
 			s.close()
 			return nil, l, err
 		}
-		return &store{ask: s.askVictoria, close: s.close, cpu: s.process.CPU, end: s.end}, l, nil
+		return &store{ask: s.askVictoria, close: s.close, cpu: s.CPU, end: s.end}, l, nil
 	}}
 }
 
 // postVictoria sends a batch to its endpoint for JSON lines. Each service is a stream of its own.
 func postVictoria(b batch, _ context.Context, conn *load.HTTP) error {
-	status, body, err := conn.Do("POST", "/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg", "Content-Type: application/stream+json\r\n", b.body)
-	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("batch %d: status %d: %.500s", b.number, status, body)
-	}
+	_, err := conn.Post("/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg",
+		"Content-Type: application/stream+json\r\n", b.body)
+
 	return err
 }
 
 // loadVictoria sends all lines, and has them merged.
-func (s *service) loadVictoria(ctx context.Context, d *dataset) (l loaded, err error) {
-	begin := time.Now()
-	if _, err := d.send(ctx, s.addr, postVictoria); err != nil {
-		return l, err
-	}
-	l.seconds = time.Since(begin).Seconds()
-	cpu, err := s.process.CPU()
+func (s *service) loadVictoria(ctx context.Context, d *dataset) (loaded, error) {
+	_, l, err := s.ingest(ctx, d, postVictoria)
 	if err != nil {
 		return l, err
 	}
-	l.cpu = cpu.Seconds()
-	if err := s.connect(ctx); err != nil {
-		return l, err
-	}
 	for _, path := range []string{"/internal/force_flush", "/internal/force_merge"} {
-		if _, err := s.do("GET", path); err != nil {
+		if _, err := s.conn.Get(path); err != nil {
 			return l, err
 		}
 	}
 	for merging := true; merging; {
-		if err := load.Wait(ctx, mergeTime); err != nil {
+		if err := wait.Sleep(ctx, mergeTime); err != nil {
 			return l, err
 		}
-		metrics, err := s.do("GET", "/metrics")
+		metrics, err := s.conn.Get("/metrics")
 		if err != nil {
 			return l, err
 		}
 		merging = !bytes.Contains(metrics, []byte("\nvl_active_force_merges 0\n"))
 	}
-	cpu, err = s.process.CPU()
+	cpu, err := s.CPU()
 	l.settled = cpu.Seconds()
 	return l, err
 }
@@ -95,7 +87,7 @@ func (s *service) askVictoria(_ context.Context, q *question) (time.Duration, er
 		return 0, errors.ErrUnsupported
 	}
 	begin := time.Now()
-	answer, err := s.do("GET", "/select/logsql/query?query="+url.QueryEscape(q.logsql))
+	answer, err := s.conn.Get("/select/logsql/query?query=" + url.QueryEscape(q.logsql))
 	took := time.Since(begin)
 	if err != nil {
 		return 0, err

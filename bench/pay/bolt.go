@@ -23,18 +23,18 @@ type boltBooks struct {
 }
 
 // openBoltBatch combines concurrent payments in a commit, by bbolt's own Batch.
-func openBoltBatch(_ context.Context, c peerConfig) (engine, error) {
+func openBoltBatch(_ context.Context, c config) (engine, error) {
 	e, err := openBolt(c)
 	if err != nil {
 		return nil, err
 	}
-	e.db.MaxBatchSize, e.db.MaxBatchDelay = c.Clients, boltDelay
+	e.db.MaxBatchSize, e.db.MaxBatchDelay = clientsMax, boltDelay
 	e.update = e.db.Batch
 	return e, nil
 }
 
 // openBoltUpdate commits every payment by itself.
-func openBoltUpdate(_ context.Context, c peerConfig) (engine, error) {
+func openBoltUpdate(_ context.Context, c config) (engine, error) {
 	e, err := openBolt(c)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func openBoltUpdate(_ context.Context, c peerConfig) (engine, error) {
 
 // openBolt creates the tables and the accounts. Each commit is synced, the free list is not written, as bbolt advises
 // for speed.
-func openBolt(c peerConfig) (*boltBooks, error) {
+func openBolt(c config) (*boltBooks, error) {
 	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600, &bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
 		InitialMmapSize: 1 << 30})
 	if err != nil {
@@ -59,11 +59,8 @@ func openBolt(c peerConfig) (*boltBooks, error) {
 		}
 		accounts := tx.Bucket([]byte("accounts"))
 		for i := range c.Accounts + 1 {
-			balance := c.Opening
-			if i == bank {
-				balance = -int64(c.Accounts) * c.Opening
-			}
-			if err := accounts.Put([]byte(accountName(i)), boltNumber(balance)); err != nil {
+
+			if err := accounts.Put([]byte(accountName(i)), boltNumber(c.balance(i))); err != nil {
 				return err
 			}
 		}

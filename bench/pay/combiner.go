@@ -27,7 +27,7 @@ type call struct {
 	done     chan struct{} // closed with the results or the error
 }
 
-func openCombiner(ctx context.Context, c peerConfig) (engine, error) {
+func openCombiner(ctx context.Context, c config) (engine, error) {
 	// The planner takes an unnested array for 100 rows and would scan all accounts for them.
 	pool, err := openBooks(ctx, c, 2, map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off", "enable_seqscan": "off"})
 	if err != nil {

@@ -19,43 +19,32 @@ const (
 	etcdDialTime = 10 * time.Second
 )
 
-// startEtcd starts a single etcd in dir, with a sync before each acknowledgement as always, and returns its address.
-func startEtcd(ctx context.Context, program, dir string) (*proc.Process, string, error) {
+// startEtcd starts a single etcd in dir, with a sync before each acknowledgement as always.
+func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 	addrs, _, err := proc.FreeAddrs(2)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	client, peer := "http://"+addrs[0], "http://"+addrs[1]
-	process, err := proc.Start(nil, program, "--name", "one", "--data-dir", filepath.Join(dir, "etcd"),
+	return proc.Serve(ctx, addrs[0], nil, "etcd", "--name", "one", "--data-dir", filepath.Join(dir, "etcd"),
 		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
 		"--initial-advertise-peer-urls", peer, "--initial-cluster", "one="+peer, "--quota-backend-bytes", strconv.Itoa(8<<30),
 		"--log-level", "error")
-	if err != nil {
-		return nil, "", err
-	}
-	if err := process.AwaitTCP(ctx, addrs[0]); err != nil {
-		process.Stop()
-		return nil, "", err
-	}
-	return process, addrs[0], nil
 }
 
 // cas is the engine that compares and swaps two accounts in one transaction of etcd, and tries again when another was
 // faster. The keys are a/ACCOUNT with the balance, t/KEY and k/KEY.
 type cas struct{ client *clientv3.Client }
 
-func openCAS(ctx context.Context, c peerConfig) (engine, error) {
+func openCAS(ctx context.Context, c config) (engine, error) {
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.Database}, DialTimeout: etcdDialTime})
 	if err != nil {
 		return nil, err
 	}
 	var puts []clientv3.Op
 	for i := range c.Accounts + 1 {
-		balance := c.Opening
-		if i == bank {
-			balance = -int64(c.Accounts) * c.Opening
-		}
-		puts = append(puts, clientv3.OpPut("a/"+accountName(i), strconv.FormatInt(balance, 10)))
+
+		puts = append(puts, clientv3.OpPut("a/"+accountName(i), strconv.FormatInt(c.balance(i), 10)))
 		if len(puts) == etcdOpsMax || i == c.Accounts {
 			if _, err := client.Txn(ctx).Then(puts...).Commit(); err != nil {
 				return nil, errors.Join(err, client.Close())
@@ -136,9 +125,9 @@ func casMove(p payment, body string, from, to casValue) (status, []clientv3.Op, 
 	if !from.exists || !to.exists {
 		return refusal(unknown)
 	}
-	paying, err := strconv.ParseInt(from.value, 10, 64)
-	paid, err2 := strconv.ParseInt(to.value, 10, 64)
-	if err := errors.Join(err, err2); err != nil {
+	paying, fromErr := strconv.ParseInt(from.value, 10, 64)
+	paid, toErr := strconv.ParseInt(to.value, 10, 64)
+	if err := errors.Join(fromErr, toErr); err != nil {
 		return 0, nil, fmt.Errorf("etcd: a balance: %w", err)
 	}
 	if paying < p.amount && p.from != accountName(bank) {

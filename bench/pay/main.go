@@ -25,11 +25,11 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
 )
@@ -62,7 +62,7 @@ const (
 )
 
 func main() {
-	servePeer()
+	proc.Child(peerEnv, runPeer)
 	o := options{clients: []int{clientsMax, 16, 1}, batchers: clientsMax, calm: calmTime}
 	o.Register(1, "transfers", "batch", "storm")
 	flag.Float64Var(&o.warm, "warm", 1, "length of the load before a system's first measurement")
@@ -77,84 +77,80 @@ func main() {
 	flag.Parse()
 	o.items = []int{*items}
 	if o.accounts == 0 {
-		if o.accounts = usualAccounts; o.memory {
+		o.accounts = usualAccounts
+		if o.memory {
 			o.accounts = memoryAccounts
 		}
 	}
 	if o.seed == 0 {
 		o.seed = rand.Uint64()
 	}
-	report.Main("pay", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
+	report.Main("pay", o.Options, o.run)
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
-func run(ctx context.Context, o options, r *report.Report) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func (o options) run(ctx context.Context, r *report.Report) error {
+
 	if slices.Min(o.items) < 1 || o.accounts < 2 {
 		return errors.New("-items must be at least 1, and -accounts 2")
 	}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 	r.Step("building pay")
-	program, err := proc.Build(ctx, dir, "dongne/pay")
+	program, err := proc.Build(ctx, r.Dir, "dongne/pay")
 	if err != nil {
 		return err
 	}
 	if o.memory {
 		return measureMemory(ctx, program, o, r)
 	}
-	all, err := findSystems(program)
-	if err != nil {
-		return err
-	}
-	all = slices.DeleteFunc(all, func(sys system) bool { return !o.wantsSystem(sys.name) })
+	all := slices.DeleteFunc(findSystems(program), func(sys system) bool { return !o.wantsSystem(sys.name) })
 	if len(all) == 0 {
 		return fmt.Errorf("-systems: no system's name has one of %q", o.systems)
 	}
-	return measure(ctx, o, all, dir, r)
+	return measure(ctx, o, all, r)
 }
 
 // measure measures all systems in turn, as often as there are rounds. What there was no time for in the first round is left out in the others.
-func measure(ctx context.Context, o options, all []system, dir string, r *report.Report) error {
+func measure(ctx context.Context, o options, all []system, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
 	cells, before := make([][]cell, len(all)), make([]bool, len(all))
+	var rows []report.Row
 	for i, sys := range all {
-		b.rows = append(b.rows, report.Row{Name: sys.name, Absent: sys.absent})
+		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
 		cells[i] = cellsOf(sys, o)
 	}
-	b.results, b.ran = report.Rounds(ctx, r, o.Rounds, b.rows, func(ctx context.Context, i int) (measured, error) {
-		rate, err := proc.RawSyncs(ctx, dir, o.Duration()/2)
-		if err != nil {
+	b.results = r.Compare(ctx, o.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		if err := b.disk.Measure(ctx, dir, o.Duration()/2); err != nil {
 			return nil, err
 		}
-		b.raw = append(b.raw, rate)
 		o.seed++
-		m, err := measureSystem(ctx, all[i], cells[i], o)
+		figures, done, err := measureSystem(ctx, all[i], dir, cells[i], o)
 		if err != nil {
 			return nil, err
 		}
-		left := slices.DeleteFunc(slices.Clone(cells[i]), func(c cell) bool { _, measured := m[c]; return measured })
-		if len(m) == 0 || before[i] && len(left) > 0 {
+		left := cells[i][done:]
+		if done == 0 || before[i] && len(left) > 0 {
 			return nil, report.ErrNoTime
 		}
 		for _, c := range left {
 			r.Miss("%s: %s, %d clients", all[i].name, c.part, c.clients)
 		}
-		cells[i] = slices.DeleteFunc(cells[i], func(c cell) bool { return slices.Contains(left, c) })
-		before[i] = true
-		return m, nil
+		cells[i], before[i] = cells[i][:done], true
+		return figures, nil
 	})
-	b.print()
-	return b.Failed
+	b.print(cells)
+	return r.Finish()
 }
 
 // cell is one measurement of a system.
 type cell struct {
 	part    string
 	clients int
+}
+
+// figure returns the name of one of the cell's figures, which is unique within a system.
+func (c cell) figure(name string) string {
+	return fmt.Sprintf("%s, %d clients: %s", c.part, c.clients, name)
 }
 
 // The parts of a cell.
@@ -165,47 +161,54 @@ const (
 	stormPart   = "storm"
 )
 
-// measured is what one round gave of a system.
-type measured map[cell]figures
-
 const (
 	batchEnd = 5               // times the length of a measurement
 	calmTime = 7 * time.Second // longer than between two looks whether a snapshot is due
 )
 
-// measureSystem starts a system, loads it, measures the cells for which there is time, in their order, and fails unless its books hold in the end what
-// was acknowledged.
-func measureSystem(ctx context.Context, sys system, cells []cell, o options) (measured, error) {
-	result := measured{}
-	err := with(ctx, sys, o.accounts, opening, func(s *server) error {
-		t, began := newTally(o.accounts), time.Now()
-		before, err := s.books(ctx)
+// measureSystem starts a system, warms it up, and measures as many cells as there is time for, in
+// order. It fails unless the system's books hold exactly what was acknowledged in the end.
+func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
+	o options) (figures report.Figures, done int, err error) {
+	s, err := sys.start(ctx, config{Dir: dir, Accounts: o.accounts, Opening: opening})
+	if err != nil {
+		return nil, 0, err
+	}
+	defer s.Stop()
+	began := time.Now()
+	before, err := s.books(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	reading := time.Since(began)
+	warm := time.Duration(o.warm * float64(time.Second))
+	d := driver{server: s, tally: newTally(o.accounts), clients: clientsMax, seed: o.seed,
+		length: warm, window: load.For(warm)}
+	if _, err := d.transfers(ctx, false); err != nil {
+		return nil, 0, fmt.Errorf("warm-up: %w", err)
+	}
+	figures = report.Figures{}
+	longest := 2 * o.Duration()
+	for i, c := range cells {
+		began := time.Now()
+		if report.Left(ctx) < 2*(longest+reading+c.more(o)) {
+			break
+		}
+		d.clients, d.seed, d.length = c.clients, o.seed^uint64(i+1)<<32, o.Duration()
+		d.window = s.Profiled(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.length)
+		got, err := d.measure(ctx, c.part, o.calm)
 		if err != nil {
-			return err
+			return nil, 0, fmt.Errorf("%s, %d clients: %w", c.part, c.clients, err)
 		}
-		reading := time.Since(began)
-		warm := time.Duration(o.warm * float64(time.Second))
-		if _, err := measureTransfers(ctx, s, t, clientsMax, false, o.seed, warm); err != nil {
-			return fmt.Errorf("warm-up: %w", err)
-		}
-		longest := 2 * o.Duration()
-		for i, c := range cells {
-			began := time.Now()
-			if report.Left(ctx) < 2*(longest+reading+c.more(o)) {
-				break
-			}
-			if result[c], err = s.measure(ctx, sys, t, c, o.seed^uint64(i+1)<<32, o); err != nil {
-				return fmt.Errorf("%s, %d clients: %w", c.part, c.clients, err)
-			}
-			longest = max(longest, time.Since(began)-c.more(o))
-		}
-		after, err := s.books(ctx)
-		if err != nil {
-			return err
-		}
-		return t.check(before, after)
-	})
-	return result, err
+		figures.Add(c.figure(""), got)
+		done++
+		longest = max(longest, time.Since(began)-c.more(o))
+	}
+	after, err := s.books(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	return figures, done, d.tally.check(before, after)
 }
 
 // more is how much longer than transfers a cell may take: replays wait for calm, and the last batches of all clients must end.
@@ -217,17 +220,6 @@ func (c cell) more(o options) time.Duration {
 		return 0
 	}
 	return batchEnd * o.Duration()
-}
-
-// measure makes the system ready for a cell and measures it.
-func (s *server) measure(ctx context.Context, sys system, t *tally, c cell, seed uint64, o options) (figures, error) {
-	if s.settle != nil {
-		if err := s.settle(ctx, c.clients); err != nil {
-			return figures{}, fmt.Errorf("settle: %w", err)
-		}
-	}
-	s.profile = o.profiler(s, sys, c)
-	return measureCell(ctx, s, t, c, seed, o)
 }
 
 // cellsOf are the measurements of a system, in their order.
@@ -247,34 +239,4 @@ func cellsOf(sys system, o options) []cell {
 		cells = append(cells, cell{stormPart, slices.Max(o.clients)})
 	}
 	return cells
-}
-
-func measureCell(ctx context.Context, s *server, t *tally, c cell, seed uint64, o options) (figures, error) {
-	d := o.Duration()
-	switch c.part {
-	case hotPart, uniformPart:
-		return measureTransfers(ctx, s, t, c.clients, c.part == hotPart, seed, d)
-	case stormPart:
-		return measureStorm(ctx, s, t, c.clients, seed, d, o.calm)
-	}
-	var items int
-	if _, err := fmt.Sscanf(c.part, batchPart+"%d", &items); err != nil {
-		return figures{}, err
-	}
-	return measureBatches(ctx, s, t, c.clients, items, seed, d)
-}
-
-// with runs f beside a freshly started system, which gets a folder of its own and is gone afterwards.
-func with(ctx context.Context, sys system, accounts int, opening int64, f func(*server) error) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	s, err := sys.start(ctx, dir, accounts, opening)
-	if err != nil {
-		return err
-	}
-	defer s.stop()
-	return f(s)
 }

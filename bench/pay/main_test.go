@@ -9,73 +9,36 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {
-	servePeer()
-	code := m.Run()
-	os.RemoveAll(programs)
-	os.Exit(code)
+	proc.Child(peerEnv, runPeer)
+	os.Exit(m.Run())
 }
-
-// programs is the folder of what the tests have built.
-var programs string
-
-// findAll finds the systems once for all tests.
-var findAll = sync.OnceValues(func() ([]system, error) {
-	var err error
-	if programs, err = os.MkdirTemp("", "dongne-bench-test-"); err != nil {
-		return nil, err
-	}
-	program, err := proc.Build(context.Background(), programs, "dongne/pay")
-	if err != nil {
-		return nil, err
-	}
-	return findSystems(program)
-})
 
 var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warm: 0.1, accounts: 20, clients: []int{1, 16, 64}, batchers: 2, items: []int{5, 50}, seed: 1,
 	calm: 200 * time.Millisecond, transfers: 3000, recovered: 3000}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
-	all, err := findAll()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	if err := measure(t.Context(), tiny, all, t.TempDir(), &report.Report{Out: &out}); err != nil {
-		t.Fatalf("measure: %v\n%s", err, &out)
-	}
-	for _, want := range []string{"hot, 64 clients ÷ procedure: ", "hot, 64 clients ÷ sets of 64: ", "uniform, 16 clients ÷ procedure: ",
+	reporttest.Run(t, tiny.run, "hot, 64 clients ÷ procedure: ", "hot, 64 clients ÷ sets of 64: ",
+		"uniform, 16 clients ÷ procedure: ",
 		"uniform, 16 clients ÷ bbolt's Batch: ", "one client ÷ the disk's own rate: ", "hot ÷ uniform, 64 clients: ",
 		"on etcd: hot, 64 clients ÷ naive CAS: ", "batches of 50 items ÷ sets of 64, single transfers: ",
-		"replays per second: ", "write + fdatasync/s"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("measure printed no %q", want)
-		}
-	}
-	for _, sys := range all {
-		if sys.absent != "" && os.Getenv("CI") != "" {
-			t.Errorf("%s is %s", sys.name, sys.absent)
-		}
-	}
-	if strings.Contains(out.String(), "failed") {
-		t.Errorf("a system failed:\n%s", &out)
-	}
+		"replays per second: ", "write + fdatasync/s")
 }
 
 // memorySystem is an engine in memory as a system.
 func memorySystem(t *testing.T, spoil string) system {
 	return system{name: "memory", batches: true, storms: true,
-		start: func(_ context.Context, _ string, accounts int, opening int64) (*server, error) {
-			m := newMemory(accounts, opening)
+		start: func(_ context.Context, c config) (*server, error) {
+			m := newMemory(c.Accounts, c.Opening)
 			m.spoil = spoil
 			return memoryServer(t, m), nil
 		}}
@@ -93,15 +56,18 @@ func TestMeasurementsCatch(t *testing.T) {
 		t.Run(spoil, func(t *testing.T) {
 			o := tiny
 			o.Seconds, o.clients, o.calm = 0.05, []int{1, 8}, 50*time.Millisecond
-			result, err := measureSystem(t.Context(), memorySystem(t, spoil), cellsOf(memorySystem(t, spoil), o), o)
-			if want == "" && (err != nil || len(result) != 7) {
-				t.Errorf("measureSystem: %d figures, error %v; want 7", len(result), err)
+			sys := memorySystem(t, spoil)
+			cells := cellsOf(sys, o)
+			f, done, err := measureSystem(t.Context(), sys, "", cells, o)
+			if want == "" && (err != nil || done != 7) {
+				t.Errorf("measureSystem: %d figures, error %v; want 7", done, err)
 			}
 			if want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 				t.Errorf("measureSystem: error %v, want one with %q", err, want)
 			}
-			for c, f := range result {
-				if want == "" && (f.perSecond <= 0 || f.p50 <= 0 || f.p99 < f.p50) {
+			for _, c := range cells {
+				p50 := f[c.figure("p50")]
+				if want == "" && (f[c.figure(proc.Rate)] <= 0 || p50 <= 0 || f[c.figure("p99")] < p50) {
 					t.Errorf("%+v: figures %+v are not possible", c, f)
 				}
 			}
@@ -119,10 +85,7 @@ func TestInsistAsksAgainWhatBecameOfIt(t *testing.T) {
 		w.WriteHeader(http.StatusCreated)
 	}))
 	defer srv.Close()
-	conn, err := load.DialHTTP(t.Context(), srv.Listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	conn := must(load.DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
 	if err := post(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil || !slices.Equal(keys, []string{"k1", "k1"}) {
 		t.Errorf("post: %v, under the keys %q; want k1 twice", err, keys)
@@ -130,25 +93,27 @@ func TestInsistAsksAgainWhatBecameOfIt(t *testing.T) {
 }
 
 func TestGoalsAreOursOverThePeers(t *testing.T) {
-	rates := func(hot16, hot64, uniform1, uniform16, uniform64, batch float64) []measured {
-		m := measured{}
+	row := func(name string, hot16, hot64, uniform1, uniform16, uniform64, batch float64) report.Row {
+		m := report.Figures{}
 		for c, rate := range map[cell]float64{{hotPart, 16}: hot16, {hotPart, 64}: hot64, {uniformPart, 1}: uniform1,
 			{uniformPart, 16}: uniform16, {uniformPart, 64}: uniform64, {"batches of 1000", 64}: batch, {stormPart, 64}: 60_000} {
-			m[c] = figures{perSecond: rate}
+			m[c.figure(proc.Rate)] = rate
 		}
-		return []measured{m}
+		return report.Row{Name: name, Rounds: []report.Figures{m}}
 	}
 	var out strings.Builder
-	b := benchmark{Report: &report.Report{Out: &out}, options: options{batchers: 64, items: []int{100, 1000}}, raw: []float64{1000}, results: map[string][]measured{
-		oursName:      rates(0, 40, 500, 70, 80, 900),
-		procedureName: rates(0, 2, 0, 7, 10, 0),
-		combinerName:  rates(0, 10, 0, 0, 30, 100),
-		boltBatchName: rates(0, 0, 0, 35, 20, 0),
-		oursEtcdName:  rates(0, 330, 0, 0, 0, 0),
-		casName:       rates(0, 3, 0, 0, 0, 0),
-	}}
+	b := benchmark{Report: &report.Report{Out: &out},
+		options: options{batchers: 64, items: []int{100, 1000}}, disk: proc.Disk{1000}}
+	b.results.Rows = []report.Row{
+		row(oursName, 0, 40, 500, 70, 80, 900),
+		row(procedureName, 0, 2, 0, 7, 10, 0),
+		row(combinerName, 0, 10, 0, 0, 30, 100),
+		row(boltBatchName, 0, 0, 0, 35, 20, 0),
+		row(oursEtcdName, 0, 330, 0, 0, 0, 0),
+		row(casName, 0, 3, 0, 0, 0, 0),
+	}
 	b.noteGoals()
-	b.PrintGoals()
+	b.Finish()
 	for _, want := range []string{"hot, 64 clients ÷ procedure: 20.00 (", "hot, 64 clients ÷ sets of 64: 4.00 (",
 		"uniform, 16 clients ÷ procedure: 10.00 (", "uniform, 64 clients ÷ procedure: 8.00 (",
 		"uniform, 16 clients ÷ bbolt's Batch: 2.00 (", "uniform, 64 clients ÷ bbolt's Batch: 4.00 (",
@@ -163,33 +128,19 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 }
 
 func TestMemoryAndRecovery(t *testing.T) {
-	if _, err := findAll(); err != nil { // makes the folder
-		t.Fatal(err)
-	}
-	program, err := proc.Build(t.Context(), programs, "dongne/pay")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	if err := measureMemory(t.Context(), program, tiny, &report.Report{Out: &out}); err != nil {
-		t.Fatalf("measureMemory: %v\n%s", err, &out)
-	}
-	for _, want := range []string{"21 accounts in ", "3,000 transfers in ", "3,000 transfers, kill -9: ready after ", "in all: PSS ",
-		"stopped, with a snapshot, in ", "from its own snapshot: ready after ", "from the snapshot of another: ", "from the whole log: "} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("measureMemory printed no %q:\n%s", want, &out)
-		}
-	}
+	o := tiny
+	o.memory = true
+	reporttest.Run(t, o.run, "21 accounts in ", "3,000 transfers in ",
+		"3,000 transfers, kill -9: ready after ", "in all: PSS ",
+		"stopped, with a snapshot, in ", "from its own snapshot: ready after ",
+		"from the snapshot of another: ", "from the whole log: ")
 }
 
 func TestFilesOfSeesEveryChange(t *testing.T) {
 	dir := t.TempDir()
 	list := func() string {
 		t.Helper()
-		text, err := filesOf(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := must(filesOf(dir))
 		return text
 	}
 	write := func(name, text string) {

@@ -90,26 +90,35 @@ func (t *tally) add(o order) {
 	t.acked.Add(1)
 }
 
-// check fails unless after is before with exactly the acknowledged transfers, no account but the bank is below zero and the
-// sum of all balances is 0.
-func (t *tally) check(before, after books) error {
+// checkMoves fails unless after is before with exactly the acknowledged transfers.
+func (t *tally) checkMoves(before, after books) error {
 	if got, want := after.Transfers-before.Transfers, int(t.acked.Load()); got != want {
 		return fmt.Errorf("%d transfers were acknowledged, the books have %d", want, got)
 	}
 	if len(after.Balances) != len(t.moved) {
 		return fmt.Errorf("the books have %d accounts, want %d", len(after.Balances), len(t.moved))
 	}
-	var sum int64
 	for i := range t.moved {
 		name := accountName(i)
-		got, want := after.Balances[name], before.Balances[name]+t.moved[i].Load()
-		if got != want {
+		if got, want := after.Balances[name], before.Balances[name]+t.moved[i].Load(); got != want {
 			return fmt.Errorf("the balance of %s is %d, its acknowledged transfers make %d", name, got, want)
 		}
-		if got < 0 && i != bank {
-			return fmt.Errorf("the balance of %s is %d", name, got)
+	}
+	return nil
+}
+
+// check is checkMoves, and also fails if an account other than the bank is below zero, or if the
+// balances do not add up to zero.
+func (t *tally) check(before, after books) error {
+	if err := t.checkMoves(before, after); err != nil {
+		return err
+	}
+	var sum int64
+	for name, balance := range after.Balances {
+		if balance < 0 && name != accountName(bank) {
+			return fmt.Errorf("the balance of %s is %d", name, balance)
 		}
-		sum += got
+		sum += balance
 	}
 	if sum != 0 {
 		return fmt.Errorf("the sum of all balances is %d", sum)

@@ -6,28 +6,32 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
-	"os"
-	"os/signal"
 	"strconv"
-	"syscall"
 )
 
 const (
-	peerEnv      = "DONGNE_BENCH_PEER" // set: this process serves a peer, and the value is its peerConfig
+	peerEnv      = "DONGNE_BENCH_PEER" // set: this process serves a peer, and the value is its config
 	bodyBytesMax = 1 << 20
 )
 
-// peerConfig says what a peer's process serves.
-type peerConfig struct {
+// config says how to start a system. Engine and Addr are for a peer's process.
+type config struct {
 	Engine   string
 	Addr     string // to listen on, host:port
 	Dir      string // of its own
 	Database string // where its database is, if that is a process of its own
 	Accounts int    // besides the bank
 	Opening  int64  // balance of each account, from the bank
-	Clients  int    // that will be there at a time, at most
+
+}
+
+// balance returns the opening balance of account i.
+func (c config) balance(i int) int64 {
+	if i == bank {
+		return -int64(c.Accounts) * c.Opening
+	}
+	return c.Opening
 }
 
 // status is what became of a transfer: the first three are final for its key.
@@ -69,7 +73,7 @@ type batchEngine interface {
 }
 
 // engines are all engines that a peer's process can serve, opened and filled with accounts.
-var engines = map[string]func(context.Context, peerConfig) (engine, error){
+var engines = map[string]func(context.Context, config) (engine, error){
 	"procedure":   openProcedure,
 	"combiner":    openCombiner,
 	"bolt-batch":  openBoltBatch,
@@ -77,37 +81,19 @@ var engines = map[string]func(context.Context, peerConfig) (engine, error){
 	"etcd-cas":    openCAS,
 }
 
-// servePeer is the whole program when this process was started as a peer. It belongs at the start of main, and of TestMain.
-func servePeer() {
-	text := os.Getenv(peerEnv)
-	if text == "" {
-		return
-	}
-	if err := runPeer(text); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(0)
-}
-
-func runPeer(text string) error {
-	var config peerConfig
-	if err := json.Unmarshal([]byte(text), &config); err != nil {
+// runPeer serves an engine until ctx ends. text is a config in JSON.
+func runPeer(ctx context.Context, text string) error {
+	var c config
+	if err := json.Unmarshal([]byte(text), &c); err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
-	e, err := engines[config.Engine](ctx, config)
+	e, err := engines[c.Engine](ctx, c)
 	if err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", config.Addr)
-	if err != nil {
-		return errors.Join(err, e.close())
-	}
-	srv := &http.Server{Handler: peerHandler(e)}
+	srv := &http.Server{Addr: c.Addr, Handler: peerHandler(e)}
 	context.AfterFunc(ctx, func() { srv.Close() })
-	if err := srv.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+	if err := srv.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 		return errors.Join(err, e.close())
 	}
 	return e.close()
@@ -193,7 +179,8 @@ func servePayment(e engine, w http.ResponseWriter, r *http.Request) {
 	if wire.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
-	if wire.Status, wire.Replayed = 0, false; wire.Transfer != nil {
+	wire.Status, wire.Replayed = 0, false
+	if wire.Transfer != nil {
 		answer(w, code, wire.Transfer, err)
 		return
 	}
@@ -225,12 +212,8 @@ func servePayments(e batchEngine, w http.ResponseWriter, r *http.Request) {
 }
 
 func answer(w http.ResponseWriter, code int, body any, err error) {
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	text, err := json.Marshal(body)
-	if err != nil {
+	text, encodeErr := json.Marshal(body)
+	if err := cmp.Or(err, encodeErr); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -19,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dongne/bench/load"
+	"dongne/bench/proc"
 )
 
 const (
@@ -94,11 +96,7 @@ func (m *memory) payMany(ctx context.Context, ps []payment) ([]result, error) {
 func (m *memory) books(context.Context) (books, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	kept := books{map[string]int64{}, m.count}
-	for name, balance := range m.balances {
-		kept.Balances[name] = balance
-	}
-	return kept, nil
+	return books{maps.Clone(m.balances), m.count}, nil
 }
 
 func (m *memory) settle(context.Context, int) error { return nil }
@@ -109,9 +107,11 @@ func memoryServer(t *testing.T, m *memory) *server {
 	srv := httptest.NewServer(peerHandler(m))
 	t.Cleanup(srv.Close)
 	addr := srv.Listener.Addr().String()
+	idle := must(proc.Start(nil, "sleep", "600")) // stands in for its process
+	t.Cleanup(idle.Stop)
 	return &server{
-		addr:  addr,
-		books: func(ctx context.Context) (books, error) { return peerBooks(ctx, addr) },
+		Server: &proc.Server{Process: idle, Addr: addr},
+		books:  func(ctx context.Context) (books, error) { return peerBooks(ctx, addr) },
 		effects: func(ctx context.Context) (effects, error) {
 			kept, err := m.books(ctx)
 			return effects{transfers: kept.Transfers, balances: fmt.Sprint(kept.Balances)}, err
@@ -122,11 +122,7 @@ func memoryServer(t *testing.T, m *memory) *server {
 // everySystem runs f beside each system, freshly started with few accounts. A peer that is not installed is a failure where
 // CI is set.
 func everySystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
-	all, err := findAll()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, sys := range all {
+	for _, sys := range findSystems(must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))) {
 		t.Run(sys.name, func(t *testing.T) {
 			if sys.absent != "" {
 				if os.Getenv("CI") != "" {
@@ -136,13 +132,11 @@ func everySystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			err := with(ctx, sys, fewAccounts, smallOpening, func(s *server) error {
-				f(t, sys, s)
-				return nil
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
+			dir := must(os.MkdirTemp("", "dongne-bench-")) // PostgreSQL's user cannot enter t.TempDir()
+			defer os.RemoveAll(dir)
+			s := must(sys.start(ctx, config{Dir: dir, Accounts: fewAccounts, Opening: smallOpening}))
+			defer s.Stop()
+			f(t, sys, s)
 		})
 	}
 }
@@ -209,14 +203,8 @@ func seeded(t *testing.T) *rand.Rand {
 
 func TestSystemsAsTheModel(t *testing.T) {
 	everySystem(t, func(t *testing.T, sys system, s *server) {
-		before, err := s.books(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		conn, err := load.DialHTTP(t.Context(), s.addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		before := must(s.books(t.Context()))
+		conn := must(load.DialHTTP(t.Context(), s.Addr))
 		defer conn.Close()
 		rng := seeded(t)
 		story := story{rng: rng, model: newMemory(fewAccounts, smallOpening), conn: conn}
@@ -224,10 +212,7 @@ func TestSystemsAsTheModel(t *testing.T) {
 		if sys.batches {
 			t.Run("batches", story.batches)
 		}
-		after, err := s.books(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		after := must(s.books(t.Context()))
 		got, want := fmt.Sprint(after.Transfers-before.Transfers, after.Balances), fmt.Sprint(story.model.count, story.model.balances)
 		if got != want {
 			t.Errorf("the books are %s, the model's %s", got, want)
@@ -339,7 +324,7 @@ func rush(ctx context.Context, s *server, seed uint64) error {
 		made  = map[string]int{}      // guarded by mu: answers that were no replay
 		t     = newTally(fewAccounts)
 	)
-	err = parallel(ctx, s.addr, clients, func(conn *load.HTTP, client int) error {
+	err = load.Parallel(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {
 		source := newOrders(seed, client/2, fewAccounts, false) // two clients have the same orders
 		for range each {
 			o := source.next()
@@ -459,4 +444,12 @@ func TestOrdersAreDrawnAsSaid(t *testing.T) {
 	if len(pairs) != 20 {
 		t.Errorf("%d pairs of accounts were drawn, want all 20", len(pairs))
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"maps"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
@@ -19,8 +20,8 @@ type procedure struct {
 	database string
 }
 
-func openProcedure(ctx context.Context, c peerConfig) (engine, error) {
-	pool, err := openBooks(ctx, c, c.Clients, nil)
+func openProcedure(ctx context.Context, c config) (engine, error) {
+	pool, err := openBooks(ctx, c, clientsMax, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -28,21 +29,19 @@ func openProcedure(ctx context.Context, c peerConfig) (engine, error) {
 }
 
 // openBooks makes the schema and the accounts and returns a pool of that many open connections.
-func openBooks(ctx context.Context, c peerConfig, connections int, params map[string]string) (*pgxpool.Pool, error) {
-	config, err := pgxpool.ParseConfig(c.Database)
+func openBooks(ctx context.Context, c config, connections int, params map[string]string) (*pgxpool.Pool, error) {
+	settings, err := pgxpool.ParseConfig(c.Database)
 	if err != nil {
 		return nil, err
 	}
-	config.MinConns, config.MaxConns = int32(connections), int32(connections)
-	for name, value := range params {
-		config.ConnConfig.RuntimeParams[name] = value
-	}
-	pool, err := pgxpool.NewWithConfig(ctx, config)
+	settings.MinConns, settings.MaxConns = int32(connections), int32(connections)
+	maps.Copy(settings.ConnConfig.RuntimeParams, params)
+	pool, err := pgxpool.NewWithConfig(ctx, settings)
 	if err != nil {
 		return nil, err
 	}
 	for _, statement := range []string{postgresSchema,
-		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`, accountName(bank), -int64(c.Accounts)*c.Opening),
+		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`, accountName(bank), c.balance(bank)),
 		fmt.Sprintf(`INSERT INTO accounts SELECT 'a' || i, %d, false FROM generate_series(1, %d) AS i`, c.Opening, c.Accounts),
 		"VACUUM ANALYZE", "CHECKPOINT"} {
 		if _, err := pool.Exec(ctx, statement); err != nil {

@@ -6,9 +6,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"dongne/bench/report"
-
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"dongne/bench/proc"
+	"dongne/bench/report"
+	"dongne/internal/wait"
 )
 
 const (
@@ -17,39 +19,30 @@ const (
 )
 
 // measureStarts prints how long pay takes until it is ready on an etcd with many transfers, and how much memory.
-func measureStarts(ctx context.Context, program string, o options, r *report.Report) error {
-	etcd, absent := findEtcd()
-	if absent != "" {
-		r.Miss("starts on an etcd: %s", absent)
+func (h holder) measureStarts(ctx context.Context) error {
+	if absent := proc.Absent("etcd", "etcd-server"); absent != "" {
+		h.Miss("starts on an etcd: %s", absent)
 		return nil
 	}
-	h, err := hold(program, min(o.accounts, 10_000), o.calm)
+	etcd, err := startEtcd(ctx, h.Dir)
 	if err != nil {
 		return err
 	}
-	defer h.close()
-	process, addr, err := startEtcd(ctx, etcd, h.dir)
-	if err != nil {
-		return err
-	}
-	defer process.Stop()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{addr}, DialTimeout: etcdDialTime})
+	defer etcd.Stop()
+	h.etcd = etcd.Addr
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{h.etcd}, DialTimeout: etcdDialTime})
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	h.store = "etcd://" + addr
-	if _, err := h.start(ctx); err != nil {
+	if err := h.open(ctx, "start", min(h.accounts, 10_000)); err != nil {
 		return err
 	}
-	if err := h.openOverdrafts(ctx); err != nil {
+	defer h.stop()
+	if err := h.fill(ctx, h.seed+3, " in an etcd"); err != nil {
 		return err
 	}
-	r.Step("making %s transfers in an etcd", report.Count(float64(o.recovered)))
-	if err := h.transfer(ctx, o.recovered, o.seed+3); err != nil {
-		return err
-	}
-	if err := h.processes[0].End(ctx); err != nil { // with a snapshot, which takes it a while
+	if err := h.pay.End(ctx); err != nil { // with a snapshot, which takes it a while
 		return err
 	}
 	if _, err := h.start(ctx); err != nil { // it shares the snapshot that it has made at its end
@@ -58,35 +51,34 @@ func measureStarts(ctx context.Context, program string, o options, r *report.Rep
 	if err := awaitShared(ctx, client); err != nil {
 		return err
 	}
-	dir := h.dir
-	defer func() { h.dir = dir }()
+
 	for i, from := range []string{"its own snapshot", "the snapshot of another", "the whole log"} {
-		h.processes[0].Kill() // it leaves the snapshots as they are
+		h.pay.Kill() // it leaves the snapshots as they are
 		if i > 0 {
-			h.dir = filepath.Join(dir, fmt.Sprint("empty", i))
+			h.dir = filepath.Join(h.Dir, fmt.Sprint("empty", i))
 		}
 		if i == 2 {
 			if _, err := client.Delete(ctx, sharedSnapshots, clientv3.WithPrefix()); err != nil {
 				return err
 			}
 		}
-		if err := h.printStart(ctx, from, o.recovered, r); err != nil {
+		if err := h.printStart(ctx, from); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *holder) printStart(ctx context.Context, from string, transfers int, r *report.Report) error {
+func (h *holder) printStart(ctx context.Context, from string) error {
 	took, err := h.start(ctx)
 	if err != nil {
 		return err
 	}
-	peak, err := h.processes[0].Peak()
+	peak, err := h.pay.Peak()
 	if err != nil {
 		return err
 	}
-	cpu, err := h.processes[0].CPU()
+	cpu, err := h.pay.CPU()
 	if err != nil {
 		return err
 	}
@@ -94,8 +86,9 @@ func (h *holder) printStart(ctx context.Context, from string, transfers int, r *
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(r.Out, "%s transfers in an etcd, a start from %s: ready after %.2f s and %.2f s of CPU, memory at most %s MiB, then %s, of them live %s\n",
-		report.Count(float64(transfers)), from, took.Seconds(), cpu.Seconds(), report.Count(peak/(1<<20)), report.Count(float64(m.RSS>>20)), report.Count(live/(1<<20)))
+	fmt.Fprintf(h.Out, "%s transfers in an etcd, a start from %s: ready after %.2f s and %.2f s of CPU, memory at most %s MiB, then %s, of them live %s\n",
+		report.Count(h.recovered), from, took.Seconds(), cpu.Seconds(), report.Count(peak/(1<<20)),
+		report.Count(int(m.RSS)>>20), report.Count(live/(1<<20)))
 	return h.check(ctx)
 }
 
@@ -106,10 +99,8 @@ func awaitShared(ctx context.Context, client *clientv3.Client) error {
 		if err != nil || heads.Count > 0 {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(sharedPoll):
+		if err := wait.Sleep(ctx, sharedPoll); err != nil {
+			return err
 		}
 	}
 }

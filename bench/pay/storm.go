@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"dongne/bench/load"
+	"dongne/bench/report"
+	"dongne/internal/wait"
 )
 
 const stormOrders = 1000 // that are made before, and then sent again and again
@@ -23,32 +25,30 @@ type replay struct {
 	answer  []byte // the first
 }
 
-// measureStorm sends again what was answered, and fails unless every answer is the first one, marked as a replay, and
+// storm sends again what was answered, and fails unless every answer is the first one, marked as a replay, and
 // nothing else happens: no balance, entry, record or slot of the log changes, and no byte goes to the disk.
-func measureStorm(ctx context.Context, s *server, t *tally, clients int, seed uint64, d, calm time.Duration) (figures, error) {
-	replays, err := makeReplays(ctx, s, t, seed)
+func (d driver) storm(ctx context.Context, calm time.Duration) (report.Figures, error) {
+	replays, err := d.makeReplays(ctx)
 	if err != nil {
-		return figures{}, err
+		return nil, err
 	}
-	before, err := calmEffects(ctx, s, calm)
+	before, err := calmEffects(ctx, d.server, calm)
 	if err != nil {
-		return figures{}, err
+		return nil, err
 	}
-	next := make([]int, clients)
-	f, err := drive(ctx, s, clients, d, func(conn *load.HTTP, client int) (int, error) {
-		r := replays[(next[client]*clients+client)%len(replays)]
-		next[client]++
+	f, err := d.drive(ctx, 1, func(conn *load.HTTP, client, i int) error {
+		r := replays[(i*d.clients+client)%len(replays)]
 		conn.Watch = "Idempotency-Replayed"
 		status, answer, err := conn.Do("POST", "/transfers", r.headers, r.body)
 		if err == nil && (status != http.StatusCreated || conn.Watched != "true" || !bytes.Equal(answer, r.answer)) {
 			err = fmt.Errorf("a replay: status %d, replayed %q: %s, first: %s", status, conn.Watched, answer, r.answer)
 		}
-		return 1, err
+		return err
 	})
 	if err != nil {
 		return f, err
 	}
-	after, err := s.effects(ctx)
+	after, err := d.effects(ctx)
 	if err == nil && after != before {
 		err = fmt.Errorf("replays had effects: before %.1000v, after %.1000v", before, after)
 	}
@@ -56,26 +56,23 @@ func measureStorm(ctx context.Context, s *server, t *tally, clients int, seed ui
 }
 
 // makeReplays makes the transfers that will be sent again.
-func makeReplays(ctx context.Context, s *server, t *tally, seed uint64) ([]replay, error) {
-	conn, err := load.DialHTTP(ctx, s.addr)
+func (d driver) makeReplays(ctx context.Context) ([]replay, error) {
+	conn, err := load.DialHTTP(ctx, d.Addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	source := newOrders(seed, 0, len(t.moved)-1, false)
+	source := d.sources(false)[0]
 	replays := make([]replay, stormOrders)
 	for i := range replays {
 		o := source.next()
 		replays[i] = replay{headers: keyHeader(o.key), body: o.appendBody(nil)}
-		status, answer, err := conn.Do("POST", "/transfers", replays[i].headers, replays[i].body)
-		if err == nil && status != http.StatusCreated {
-			err = fmt.Errorf("a transfer: status %d: %s", status, answer)
-		}
+		answer, err := conn.Expect(http.StatusCreated, "POST", "/transfers", replays[i].headers, replays[i].body)
 		if err != nil {
 			return nil, err
 		}
 		replays[i].answer = bytes.Clone(answer)
-		t.add(o)
+		d.tally.add(o)
 	}
 	return replays, nil
 }
@@ -84,27 +81,28 @@ func makeReplays(ctx context.Context, s *server, t *tally, seed uint64) ([]repla
 type effects struct {
 	transfers int
 	balances  string
-	metrics   string // records, entries, keys and slots of the log
-	written   int    // bytes towards the disk
-	files     string // names, sizes and times of ours
+	metrics   string  // records, entries, keys and slots of the log
+	written   float64 // bytes towards the disk
+	files     string  // names, sizes and times of ours
 }
 
-// payEffects reads them of our pay in dir, with a store of its own.
-func payEffects(ctx context.Context, s *server, dir string) (effects, error) {
+// payEffects reads them of our pay, with a store of its own.
+func (s *server) payEffects(ctx context.Context) (effects, error) {
 	kept, err := s.books(ctx)
 	if err != nil {
 		return effects{}, err
 	}
 	e := effects{transfers: kept.Transfers, balances: fmt.Sprint(kept.Balances)}
-	counts, err := load.Metrics(ctx, s.addr, "pay_records_total", "pay_postings_total", "pay_keys_total", "pay_slots_total")
+	counts, err := load.Metrics(ctx, s.Addr, "pay_records_total", "pay_postings_total",
+		"pay_keys_total", "pay_slots_total")
 	if err != nil {
 		return e, err
 	}
 	e.metrics = fmt.Sprint(counts)
-	if e.written, err = s.processes[len(s.processes)-1].Written(); err != nil {
+	if e.written, err = s.Written(); err != nil {
 		return e, err
 	}
-	e.files, err = filesOf(filepath.Join(dir, "pay"))
+	e.files, err = filesOf(s.Dir)
 	return e, err
 }
 
@@ -120,7 +118,7 @@ func calmEffects(ctx context.Context, s *server, calm time.Duration) (effects, e
 		if looks == calmSteps*calmTries {
 			return last, errors.New("the books do not come to rest")
 		}
-		if err := load.Wait(ctx, calm/calmSteps); err != nil {
+		if err := wait.Sleep(ctx, calm/calmSteps); err != nil {
 			return last, err
 		}
 		var e effects

@@ -5,55 +5,25 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"dongne/bench/load"
 	"dongne/bench/postgres"
 	"dongne/bench/proc"
 )
 
-const (
-	clientsMax = 64 // at a time, of every measurement
-	dialTime   = 10 * time.Second
-	etcdHow    = "absent: apt-get install etcd-server"
-)
+const clientsMax = 64 // at a time, of every measurement
 
 // server is a running system with its accounts.
 type server struct {
-	addr      string
-	debug     string // address of net/http/pprof, empty: none
-	processes []*proc.Process
-	books     func(ctx context.Context) (books, error)
+	*proc.Server
+	books func(ctx context.Context) (books, error)
 	// settle makes a peer ready for a measurement with so many clients; nil: nothing is to be done.
 	settle func(ctx context.Context, clients int) error
 	// effects is all that a transfer changes; nil: it cannot be told.
 	effects func(ctx context.Context) (effects, error)
-	// profile saves a profile of the time in which it runs; nil: none.
-	profile func(ctx context.Context) error
-}
-
-// stop ends the processes, the last started first.
-func (s *server) stop() {
-	for i := len(s.processes) - 1; i >= 0; i-- {
-		s.processes[i].Stop()
-	}
-}
-
-// cpu is the time that all processes have used up.
-func (s *server) cpu() (total time.Duration, err error) {
-	for _, p := range s.processes {
-		used, err := p.CPU()
-		if err != nil {
-			return 0, err
-		}
-		total += used
-	}
-	return total, nil
 }
 
 // system is something to measure.
@@ -62,7 +32,27 @@ type system struct {
 	batches bool   // it has POST /transfers:batch
 	storms  bool   // it is measured with replays
 	absent  string // why it is not here, with the way to get it; empty: it is
-	start   func(ctx context.Context, dir string, accounts int, opening int64) (*server, error)
+	start   starter
+}
+
+// A starter starts a system, with its accounts.
+type starter func(ctx context.Context, c config) (*server, error)
+
+// on returns a starter that starts a database first, and passes its address on.
+func (start starter) on(database func(ctx context.Context, dir string) (*proc.Server, error)) starter {
+	return func(ctx context.Context, c config) (*server, error) {
+		db, err := database(ctx, c.Dir)
+		if err != nil {
+			return nil, err
+		}
+		c.Database = db.Addr
+		s, err := start(ctx, c)
+		if err != nil {
+			return nil, db.StopOn(err)
+		}
+		s.Database = db
+		return s, nil
+	}
 }
 
 // The names of the systems in the report.
@@ -77,153 +67,74 @@ const (
 )
 
 // findSystems looks for what is installed. program is ours. The order is the one in which they are measured.
-func findSystems(program string) ([]system, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	peers := findPeers(self)
-	etcd, etcdAbsent := findEtcd()
-	file := system{name: oursName, batches: true, storms: true, start: payServer(program, "")}
-	shared := system{name: oursEtcdName, batches: true, absent: etcdAbsent, start: payServer(program, etcd)}
-	return []system{peers[0], file, peers[1], peers[2], peers[3], peers[4], shared}, nil
-}
-
-// findPeers returns the peers, which self serves.
-func findPeers(self string) []system {
-	bin, postgresAbsent := postgres.Find()
-	etcd, etcdAbsent := findEtcd()
-	withPostgres := func(ctx context.Context, dir string) (*proc.Process, string, error) {
+func findSystems(program string) []system {
+	bin, noPostgres := postgres.Find()
+	startPostgres := func(ctx context.Context,
+		dir string) (*proc.Server, error) {
 		return postgres.Start(ctx, bin, dir)
 	}
-	withEtcd := func(ctx context.Context, dir string) (*proc.Process, string, error) { return startEtcd(ctx, etcd, dir) }
+	noEtcd := proc.Absent("etcd", "etcd-server")
 	return []system{
-		{name: procedureName, absent: postgresAbsent, start: peerServer(self, "procedure", withPostgres)},
-		{name: combinerName, batches: true, absent: postgresAbsent, start: peerServer(self, "combiner", withPostgres)},
-		{name: boltBatchName, start: peerServer(self, "bolt-batch", nil)},
-		{name: boltUpdateName, start: peerServer(self, "bolt-update", nil)},
-		{name: casName, absent: etcdAbsent, start: peerServer(self, "etcd-cas", withEtcd)},
+		{name: procedureName, absent: noPostgres, start: peerServer("procedure").on(startPostgres)},
+		{name: oursName, batches: true, storms: true, start: payServer(program)},
+		{name: combinerName, batches: true, absent: noPostgres, start: peerServer("combiner").on(startPostgres)},
+		{name: boltBatchName, start: peerServer("bolt-batch")},
+		{name: boltUpdateName, start: peerServer("bolt-update")},
+		{name: casName, absent: noEtcd, start: peerServer("etcd-cas").on(startEtcd)},
+		{name: oursEtcdName, batches: true, absent: noEtcd, start: payServer(program).on(startEtcd)},
 	}
 }
 
-func findEtcd() (program, absent string) {
-	program, err := exec.LookPath("etcd")
-	if err != nil {
-		return "", etcdHow
-	}
-	return program, ""
-}
-
-// peerServer starts what the engine needs and then the engine behind HTTP, in a process of its own: this program again.
-func peerServer(self, engine string, need func(context.Context, string) (*proc.Process, string, error)) func(
-	context.Context, string, int, int64) (*server, error) {
-	return func(ctx context.Context, dir string, accounts int, opening int64) (*server, error) {
-		s := &server{}
-		config := peerConfig{Engine: engine, Dir: dir, Accounts: accounts, Opening: opening, Clients: clientsMax}
-		if need != nil {
-			process, database, err := need(ctx, dir)
-			if err != nil {
-				return nil, err
-			}
-			s.processes, config.Database = append(s.processes, process), database
-		}
-		var err error
-		if config.Addr, err = proc.FreeAddr(); err != nil {
-			s.stop()
-			return nil, err
-		}
-		text, err := json.Marshal(config)
+// peerServer starts an engine behind HTTP, in a process of its own: this program again.
+func peerServer(engine string) starter {
+	return func(ctx context.Context, c config) (*server, error) {
+		addr, err := proc.FreeAddr()
 		if err != nil {
-			s.stop()
 			return nil, err
 		}
-		process, err := proc.Start([]string{peerEnv + "=" + string(text)}, self)
-		if err != nil {
-			s.stop()
-			return nil, err
-		}
-		s.processes, s.addr = append(s.processes, process), config.Addr
-		if err := process.AwaitTCP(ctx, s.addr); err != nil {
-			s.stop()
-			return nil, err
-		}
-		s.books = func(ctx context.Context) (books, error) { return peerBooks(ctx, s.addr) }
+		c.Engine, c.Addr = engine, addr
+		text, _ := json.Marshal(c) // of strings and numbers
+		peer, err := proc.Serve(ctx, addr, []string{peerEnv + "=" + string(text)}, load.Itself)
+		s := &server{Server: peer}
+		s.books = func(ctx context.Context) (books, error) { return peerBooks(ctx, addr) }
 		s.settle = func(ctx context.Context, clients int) error {
-			_, err := request(ctx, s.addr, "POST", fmt.Sprintf("/settle?clients=%d", clients), "", nil)
+			_, err := load.Send(ctx, addr, http.StatusOK, "POST", fmt.Sprintf("/settle?clients=%d", clients), "", nil)
 			return err
 		}
-		return s, nil
+		return s, err
 	}
 }
 
 func peerBooks(ctx context.Context, addr string) (books, error) {
 	var kept books
-	text, err := load.Get(ctx, "http://"+addr+"/books")
+	text, err := load.Get(ctx, addr, "/books")
 	if err != nil {
 		return kept, err
 	}
 	return kept, json.Unmarshal(text, &kept)
 }
 
-// request sends one request over a connection of its own and fails unless the answer is 200 or 201.
-func request(ctx context.Context, addr, method, path, headers string, body []byte) ([]byte, error) {
-	conn, err := load.DialHTTP(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	status, answer, err := conn.Do(method, path, headers, body)
-	if err == nil && status != http.StatusOK && status != http.StatusCreated {
-		err = fmt.Errorf("%s %s: status %d: %s", method, path, status, answer)
-	}
-	return answer, err
-}
-
-// payServer starts our pay, on a file, or on an etcd that it starts from the program etcd. One line per request is not
-// logged, as the peers do not log them either.
-func payServer(program, etcd string) func(context.Context, string, int, int64) (*server, error) {
-	return func(ctx context.Context, dir string, accounts int, opening int64) (*server, error) {
-		s, store := &server{}, "file"
-		if etcd != "" {
-			process, addr, err := startEtcd(ctx, etcd, dir)
-			if err != nil {
-				return nil, err
-			}
-			s.processes, store = append(s.processes, process), "etcd://"+addr
-		}
-		if err := s.startPay(ctx, program, dir, store); err != nil {
-			s.stop()
+// payServer starts our pay with its accounts.
+func payServer(program string) starter {
+	return func(ctx context.Context, c config) (*server, error) {
+		s, err := startPay(ctx, program, c.Dir, c.Database)
+		if err != nil {
 			return nil, err
 		}
-		if err := openAccounts(ctx, s.addr, accounts, opening); err != nil {
-			s.stop()
-			return nil, err
-		}
-		s.books = func(ctx context.Context) (books, error) { return payBooks(ctx, s.addr) }
-		s.effects = func(ctx context.Context) (effects, error) { return payEffects(ctx, s, dir) }
-		return s, nil
+		return s, s.StopOn(openAccounts(ctx, s.Addr, c.Accounts, c.Opening))
 	}
 }
 
-// startPay starts the program on dir and waits until it is ready.
-func (s *server) startPay(ctx context.Context, program, dir, store string) error {
-	addrs, ports, err := proc.FreeAddrs(2)
-	if err != nil {
-		return err
+// startPay starts our pay on the etcd at an address, or on a file if that is empty.
+func startPay(ctx context.Context, program, dir, etcd string) (*server, error) {
+	env := []string{"SHARDS=1"}
+	if etcd != "" {
+		env = append(env, "STORE=etcd://"+etcd)
 	}
-	process, err := proc.Start([]string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=" + filepath.Join(dir, "pay"),
-		"STORE=" + store, "SHARDS=1", "DEBUG_ADDR=" + addrs[1], "LOG_LEVEL=warn", "AUTH_URL=", "LOGS_URL=",
-		"OTEL_EXPORTER_OTLP_ENDPOINT="}, program)
-	if err != nil {
-		return err
-	}
-	s.processes, s.addr, s.debug = append(s.processes, process), addrs[0], addrs[1]
-	return process.Await(ctx, func() error {
-		ctx, cancel := context.WithTimeout(ctx, dialTime)
-		defer cancel()
-		_, err := request(ctx, s.addr, "GET", "/ready", "", nil)
-		return err
-	})
+	pay, err := proc.StartService(ctx, filepath.Join(dir, "pay"), env, program)
+	s := &server{Server: pay}
+	s.books, s.effects = s.payBooks, s.payEffects
+	return s, err
 }
 
 const (
@@ -237,59 +148,56 @@ func keyHeader(key string) string { return userHeader + "Idempotency-Key: " + ke
 
 // openAccounts creates the bank, an asset of ours, and the accounts, and gives each its opening balance from the bank.
 func openAccounts(ctx context.Context, addr string, accounts int, opening int64) error {
-	body := fmt.Appendf(nil, `{"id":%q,"currency":%q,"kind":"asset"}`, accountName(bank), currency)
-	if _, err := request(ctx, addr, "POST", "/accounts", keyHeader("open-bank"), body); err != nil {
+	if err := createAccounts(ctx, addr, accounts, `,"kind":"asset"`, ""); err != nil {
 		return err
 	}
-	err := parallel(ctx, addr, clientsMax, func(conn *load.HTTP, client int) error {
-		for i := 1 + client; i <= accounts; i += clientsMax {
-			body := fmt.Appendf(nil, `{"id":%q,"currency":%q}`, accountName(i), currency)
-			status, answer, err := conn.Do("POST", "/accounts", keyHeader("open-"+strconv.Itoa(i)), body)
-			if err == nil && status != http.StatusCreated {
-				err = fmt.Errorf("open an account: status %d: %s", status, answer)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	conn, err := load.DialHTTP(ctx, addr)
 	if err != nil {
 		return err
 	}
+	defer conn.Close()
+	var funds []order
+	for i := 1; i <= accounts; i++ {
+		funds = append(funds, order{"fund-" + strconv.Itoa(i), bank, i, opening})
+	}
 	var b batcher
-	for first := 1; first <= accounts; first += fundItems {
-		var batch []order
-		for i := first; i < min(first+fundItems, accounts+1); i++ {
-			batch = append(batch, order{"fund-" + strconv.Itoa(i), bank, i, opening})
-		}
-		conn, err := load.DialHTTP(ctx, addr)
-		if err != nil {
-			return err
-		}
-		err = b.post(conn, "fund-"+strconv.Itoa(first), batch)
-		conn.Close()
-		if err != nil {
+	for batch := range slices.Chunk(funds, fundItems) {
+		if err := b.post(conn, batch[0].key, batch); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// createAccounts creates the bank and the other accounts, each with some more JSON fields.
+func createAccounts(ctx context.Context, addr string, accounts int, bankFields, otherFields string) error {
+	return load.Parallel(ctx, addr, clientsMax, func(conn *load.HTTP, client int) error {
+		for i := client; i <= accounts; i += clientsMax {
+			fields := otherFields
+			if i == bank {
+				fields = bankFields
+			}
+			body := fmt.Appendf(nil, `{"id":%q,"currency":%q%s}`, accountName(i), currency, fields)
+			if _, err := conn.Expect(http.StatusCreated, "POST", "/accounts",
+				keyHeader("open-"+strconv.Itoa(i)), body); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // payBooks reads all accounts, page after page. A transfer between two accounts has two entries.
-func payBooks(ctx context.Context, addr string) (books, error) {
+func (s *server) payBooks(ctx context.Context) (books, error) {
 	kept, entries := books{Balances: map[string]int64{}}, 0
-	conn, err := load.DialHTTP(ctx, addr)
+	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
 		return kept, err
 	}
 	defer conn.Close()
 	path := fmt.Sprintf("/accounts?limit=%d", pageItems)
 	for cursor := ""; ; {
-		status, answer, err := conn.Do("GET", path+cursor, userHeader, nil)
-		if err == nil && status != http.StatusOK {
-			err = fmt.Errorf("GET %s: status %d: %s", path+cursor, status, answer)
-		}
+		answer, err := conn.Expect(http.StatusOK, "GET", path+cursor, userHeader, nil)
 		if err != nil {
 			return kept, err
 		}
@@ -297,7 +205,8 @@ func payBooks(ctx context.Context, addr string) (books, error) {
 		if err != nil {
 			return kept, err
 		}
-		if entries += more; next == "" {
+		entries += more
+		if next == "" {
 			kept.Transfers = entries / 2
 			return kept, nil
 		}
@@ -311,7 +220,9 @@ func (b *books) addPage(page []byte) (next string, entries int, err error) {
 		Items []struct {
 			ID, Kind string
 			Entries  json.Number
-			Posted   struct{ Amount string }
+			Posted   struct {
+				Amount int64 `json:",string"`
+			}
 		}
 		Next string
 	}
@@ -319,14 +230,11 @@ func (b *books) addPage(page []byte) (next string, entries int, err error) {
 		return "", 0, err
 	}
 	for _, account := range body.Items {
-		balance, err := strconv.ParseInt(account.Posted.Amount, 10, 64)
-		if err != nil {
-			return "", 0, fmt.Errorf("the balance of %s: %w", account.ID, err)
-		}
+		balance := account.Posted.Amount
 		if account.Kind == "asset" { // whose balance grows by what is paid from it
 			balance = -balance
 		}
-		n, err := strconv.Atoi(strings.Trim(account.Entries.String(), `"`))
+		n, err := strconv.Atoi(account.Entries.String())
 		if err != nil {
 			return "", 0, fmt.Errorf("the entries of %s: %w", account.ID, err)
 		}

@@ -3,8 +3,8 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"image"
@@ -21,14 +21,15 @@ import (
 
 	"golang.org/x/image/draw"
 
+	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
 	"dongne/examples/photos/engine"
 	"dongne/examples/photos/scale"
+	"dongne/internal/wait"
 )
 
 const (
-	workerName   = "worker" // what this program is called with to measure one system, so that memory is its own
 	scalerPrefix = "scale: "
 
 	width       = 320
@@ -40,100 +41,62 @@ const (
 
 type task struct {
 	System, Photo, Dir string
-	Seconds            float64
+	Length             time.Duration
 }
 
-// measured is what a system needed.
-type measured struct{ CPU, P99, Memory float64 } // milliseconds a photo, milliseconds, megabytes
-
-func (m measured) cpu() float64    { return m.CPU }
-func (m measured) p99() float64    { return m.P99 }
-func (m measured) memory() float64 { return m.Memory }
-
-// child is the whole program when it is a child of the benchmark.
-func child() {
-	if len(os.Args) != 2 || os.Args[1] != workerName {
-		return
-	}
-	var t task
-	err := json.NewDecoder(os.Stdin).Decode(&t)
-	if err == nil {
-		var m measured
-		if m, err = t.measure(); err == nil {
-			err = json.NewEncoder(os.Stdout).Encode(m)
-		}
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Exit(0)
-}
+// The figures of a system.
+const (
+	cpu    = "CPU, ms" // for a photo
+	p99    = "p99 of 32 at once, ms"
+	memory = "memory then, MB"
+)
 
 // A system makes the photo small once, and may say how much CPU time it has used until then; 0: that is this process's, and its children's.
 type system func() (used time.Duration, err error)
 
-func (t task) measure() (m measured, err error) {
+func (t task) measure() (report.Figures, error) {
 	convert, err := t.system()
 	if err != nil {
-		return m, err
+		return nil, err
 	}
 	before, err := convert() // the first one warms it up
 	if err != nil {
-		return m, err
+		return nil, err
 	}
-	if before == 0 {
-		before = own()
-	}
+	before = cmp.Or(before, own())
 	var after time.Duration
-	count, end := 0, time.Now().Add(time.Duration(t.Seconds*float64(time.Second)))
-	for ; count < 3 || time.Now().Before(end); count++ {
+	count := 0
+	for began := time.Now(); count < 3 || time.Since(began) < t.Length; count++ {
 		if after, err = convert(); err != nil {
-			return m, err
+			return nil, err
 		}
 	}
-	if after == 0 {
-		after = own()
+	after = cmp.Or(after, own())
+	figures := report.Figures{cpu: (after - before).Seconds() * 1e3 / float64(count)}
+	if !strings.HasPrefix(t.System, scalerPrefix) {
+		figures[p99], figures[memory], err = crowd(convert, t.Length)
 	}
-	m.CPU = float64(after-before) / float64(time.Millisecond) / float64(count)
-	if strings.HasPrefix(t.System, scalerPrefix) {
-		return m, nil
-	}
-	return m, m.crowd(convert, time.Duration(t.Seconds*float64(time.Second)))
+	return figures, err
 }
 
 // crowd has many ask at once, each again once it has its answer.
-func (m *measured) crowd(convert system, length time.Duration) error {
-	var mu sync.Mutex
-	var took []time.Duration
-	var failed error
-	var all sync.WaitGroup
-	end := time.Now().Add(length)
-	for range atOnce {
-		all.Go(func() {
-			for first := true; first || time.Now().Before(end); first = false {
-				began := time.Now()
-				_, err := convert()
-				mu.Lock()
-				took, failed = append(took, time.Since(began)), errors.Join(failed, err)
-				mu.Unlock()
-			}
-		})
-	}
-	done := make(chan struct{})
-	go func() { all.Wait(); close(done) }()
-	for {
-		select {
-		case <-done:
-			_, p99 := report.Quantiles(took)
-			m.P99 = float64(p99) / float64(time.Millisecond)
-			return failed
-		case <-time.After(sampleTime):
-			if now, err := proc.Self().Memory(); err == nil { // one that has just ended cannot be read
-				m.Memory = max(m.Memory, float64(now.PSS)/1e6)
+func crowd(convert system, length time.Duration) (p99, megabytes float64, err error) {
+	ctx, stop := context.WithCancel(context.Background())
+	var sampler sync.WaitGroup
+	sampler.Go(func() {
+		for wait.Sleep(ctx, sampleTime) == nil {
+			if now, err := proc.Of(os.Getpid()).Memory(); err == nil { // one that has just ended cannot be read
+				megabytes = max(megabytes, now.PSS/1e6)
 			}
 		}
-	}
+	})
+	took, err := load.Repeat(ctx, atOnce, load.For(length), func(int, int) error {
+		_, err := convert()
+		return err
+	})
+	stop()
+	sampler.Wait()
+	return report.Latency(took)["p99"], megabytes, err
 }
 
 // own is the CPU time of this process and the children that have ended.
@@ -213,9 +176,9 @@ func (t task) sharp() (system, error) {
 	cmd := exec.Command("node", "peer.mjs")
 	cmd.Dir = filepath.Join(t.Dir, "node")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	in, err1 := cmd.StdinPipe()
-	out, err2 := cmd.StdoutPipe()
-	if err := errors.Join(err1, err2, cmd.Start()); err != nil {
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
 		return nil, err
 	}
 	var mu sync.Mutex

@@ -37,12 +37,13 @@ func Find() (bin, absent string) {
 	return filepath.Dir(program), ""
 }
 
-// Start starts a cluster in dir, reached by a Unix socket in dir alone, and returns how to connect. Everything that is acknowledged is on disk:
-// fsync and synchronous_commit are on. The other settings make room, so that no checkpoint falls into a measurement.
-func Start(ctx context.Context, bin, dir string) (*proc.Process, string, error) {
+// Start starts a cluster in dir that listens only on a Unix socket there. The server's Addr is the
+// connection string. Everything that is acknowledged is on disk: fsync and synchronous_commit are on.
+// The other settings make room, so that no checkpoint falls into a measurement.
+func Start(ctx context.Context, bin, dir string) (*proc.Server, error) {
 	credential, err := credential(dir)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	data := filepath.Join(dir, "data")
 	initdb := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", account, "--auth=trust",
@@ -50,7 +51,7 @@ func Start(ctx context.Context, bin, dir string) (*proc.Process, string, error) 
 	initdb.SysProcAttr = &syscall.SysProcAttr{Credential: credential}
 	initdb.Dir = dir
 	if out, err := initdb.CombinedOutput(); err != nil {
-		return nil, "", fmt.Errorf("initdb: %w: %s", err, out)
+		return nil, fmt.Errorf("initdb: %w: %s", err, out)
 	}
 	args := []string{"-D", data, "-k", dir, "-c", "listen_addresses="}
 	for _, setting := range []string{"fsync=on", "synchronous_commit=on", "full_page_writes=on", "wal_sync_method=fdatasync",
@@ -60,14 +61,11 @@ func Start(ctx context.Context, bin, dir string) (*proc.Process, string, error) 
 	}
 	process, err := proc.StartAs(credential, []string{"LC_ALL=C"}, filepath.Join(bin, "postgres"), args...)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	database := "host=" + dir + " user=" + account + " dbname=postgres"
-	if err := process.Await(ctx, func() error { return ping(ctx, database) }); err != nil {
-		process.Stop()
-		return nil, "", err
-	}
-	return process, database, nil
+	s := &proc.Server{Process: process, Addr: database}
+	return s, s.StopOn(s.Await(ctx, func() error { return ping(ctx, database) }))
 }
 
 // credential gives dir to the user that the database runs as.

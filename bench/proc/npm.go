@@ -6,9 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path/filepath"
 )
 
-// NPM copies files, a package.json and a package-lock.json among them, into the new folder dir and installs what they pin.
+// NPM copies files into dir and installs what node/package-lock.json pins, into dir/node.
 func NPM(ctx context.Context, files fs.FS, dir string) error {
 	for _, program := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -19,7 +20,7 @@ func NPM(ctx context.Context, files fs.FS, dir string) error {
 		return err
 	}
 	cmd := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline")
-	cmd.Dir = dir
+	cmd.Dir = filepath.Join(dir, "node")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("npm ci: %w: %.200s", err, out)
 	}

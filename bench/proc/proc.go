@@ -4,9 +4,7 @@ package proc
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,8 +52,8 @@ func StartAs(user *syscall.Credential, env []string, name string, args ...string
 	return p, nil
 }
 
-// Self is this process, to be measured with its descendants.
-func Self() *Process { return &Process{cmd: &exec.Cmd{Process: &os.Process{Pid: os.Getpid()}}} }
+// Of returns a process that was started in another way, for measuring only.
+func Of(pid int) *Process { return &Process{cmd: &exec.Cmd{Process: &os.Process{Pid: pid}}} }
 
 // Stop ends the process and its descendants: politely, then by force.
 func (p *Process) Stop() {
@@ -109,59 +107,46 @@ func (p *Process) Await(ctx context.Context, ready func() error) error {
 	}
 }
 
-// AwaitTCP waits until the process takes connections at addr.
-func (p *Process) AwaitTCP(ctx context.Context, addr string) error {
-	return p.Await(ctx, func() error {
-		conn, err := net.Dial("tcp", addr)
-		if err == nil {
-			conn.Close()
-		}
-		return err
-	})
-}
-
 // CPU is the user and system time of the process and its living descendants, in steps of 10 ms.
 func (p *Process) CPU() (time.Duration, error) {
 	var ticks int
 	err := p.each(func(_ string, fields []string) error {
-		user, err := strconv.Atoi(fields[11])
-		system, err2 := strconv.Atoi(fields[12])
+		var user, system int
+		_, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
 		ticks += user + system
-		return errors.Join(err, err2)
+		return err
 	})
 	return time.Duration(ticks) * time.Second / clockTicks, err
 }
 
 // Memory is what a process and its descendants hold, in bytes. RSS counts a page shared by two of them twice, PSS once.
-type Memory struct{ RSS, PSS int }
+type Memory struct{ RSS, PSS float64 }
 
 // Memory reads smaps_rollup.
 func (p *Process) Memory() (Memory, error) {
-	var m Memory
+	kib, err := p.sum("smaps_rollup", "Rss", "Pss")
+	return Memory{RSS: kib[0] * 1024, PSS: kib[1] * 1024}, err
+}
+
+// sum adds up named numbers of a file in /proc over the process and its descendants.
+func (p *Process) sum(file string, names ...string) ([]float64, error) {
+	sums := make([]float64, len(names))
 	err := p.each(func(dir string, _ []string) error {
-		text, err := os.ReadFile(filepath.Join(dir, "smaps_rollup"))
-		if err != nil {
-			return err
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		for i, name := range names {
+			n, _ := field(text, name) // a process that is exiting has no memory left
+			sums[i] += n
 		}
-		for line := range strings.Lines(string(text)) {
-			fields := strings.Fields(line)
-			if len(fields) != 3 || fields[2] != "kB" {
-				continue
-			}
-			kib, err := strconv.Atoi(fields[1])
-			if err != nil {
-				return err
-			}
-			switch fields[0] {
-			case "Rss:":
-				m.RSS += kib << 10
-			case "Pss:":
-				m.PSS += kib << 10
-			}
-		}
-		return nil
+		return err
 	})
-	return m, err
+	return sums, err
+}
+
+// field returns the number in the line "name: number" of a file in /proc.
+func field(text []byte, name string) (n float64, err error) {
+	_, after, _ := strings.Cut(string(text), "\n"+name+":")
+	_, err = fmt.Sscan(after, &n)
+	return n, err
 }
 
 // Peak is the most memory that the process itself has held so far.
@@ -210,67 +195,6 @@ func (p *Process) each(f func(dir string, fields []string) error) error {
 		err = fmt.Errorf("%s has ended: %s", p.cmd.Path, p.output.String())
 	}
 	return err
-}
-
-// Busy is the time that all processors together have spent on anything since boot, of whatever process.
-func Busy() (time.Duration, error) {
-	text, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return 0, err
-	}
-	// The first line: cpu, then ticks of user, nice, system, idle, iowait, irq, softirq, steal, and of guests, which user
-	// and nice contain.
-	line, _, _ := strings.Cut(string(text), "\n")
-	ticks := 0
-	for i, field := range strings.Fields(line) {
-		if i == 0 || i == 4 || i == 5 || i > 8 {
-			continue
-		}
-		n, err := strconv.Atoi(field)
-		if err != nil {
-			return 0, fmt.Errorf("/proc/stat: %q: %w", line, err)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * time.Second / clockTicks, nil
-}
-
-// Others is the CPU time of everything on this machine but this process and those whose time is known.
-func Others(known time.Duration) (time.Duration, error) {
-	busy, err := Busy()
-	if err != nil {
-		return 0, err
-	}
-	own, err := Own()
-	return busy - own - known, err
-}
-
-// Own is the CPU time of this process.
-func Own() (time.Duration, error) {
-	var usage syscall.Rusage
-	err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err
-}
-
-// Flushes counts the cache flushes that the disk under path has completed since boot, of all processes.
-func Flushes(path string) (int, error) {
-	var stat syscall.Stat_t
-	if err := syscall.Stat(path, &stat); err != nil {
-		return 0, err
-	}
-	// The kernel's new_encode_dev: 12 bits of major amid 20 bits of minor.
-	major, minor := stat.Dev>>8&0xfff, stat.Dev&0xff|stat.Dev>>12&0xfff00
-	text, err := os.ReadFile("/proc/diskstats")
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) >= 20 && fields[0] == fmt.Sprint(major) && fields[1] == fmt.Sprint(minor) {
-			return strconv.Atoi(fields[18])
-		}
-	}
-	return 0, fmt.Errorf("/proc/diskstats does not count flushes of device %d:%d", major, minor)
 }
 
 // FreeAddr returns a loopback address whose port was free a moment ago.

@@ -15,12 +15,10 @@ import (
 
 func TestProcessGroupIsMeasuredAndEnds(t *testing.T) {
 	// A shell and a child of it that ignores SIGTERM.
-	p, err := Start(nil, "sh", "-c", `trap "" TERM; sleep 600 & i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done; echo done >&2; wait`)
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := must(Start(nil, "sh", "-c",
+		`trap "" TERM; sleep 600 & i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done; echo done >&2; wait`))
 	notYet := errors.New("not yet")
-	err = p.Await(t.Context(), func() error {
+	err := p.Await(t.Context(), func() error {
 		if cpu, err := p.CPU(); err != nil || cpu == 0 || !strings.Contains(p.output.String(), "done") {
 			return errors.Join(notYet, err)
 		}
@@ -94,14 +92,11 @@ func TestWrittenCountsWhatIsWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.Stop()
-	written := func(mark string) int {
+	written := func(mark string) float64 {
 		if err := p.Await(t.Context(), func() error { _, err := os.Stat(dir + "/" + mark); return err }); err != nil {
 			t.Fatal(err)
 		}
-		n, err := p.Written()
-		if err != nil {
-			t.Fatal(err)
-		}
+		n := must(p.Written())
 		return n
 	}
 	before := written("one")
@@ -109,14 +104,23 @@ func TestWrittenCountsWhatIsWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	if after := written("two"); after-before < 65536 && after != 0 { // 0: a file system without a disk of its own
-		t.Errorf("Written() grew by %d bytes, want at least 65,536", after-before)
+		t.Errorf("Written() grew by %v bytes, want at least 65,536", after-before)
 	}
 }
 
-func TestRawSyncs(t *testing.T) {
-	rate, err := RawSyncs(t.Context(), t.TempDir(), 20*time.Millisecond)
-	if err != nil || rate <= 0 {
-		t.Errorf("RawSyncs() = %v, %v; want more than 0 per second", rate, err)
+func TestDiskRate(t *testing.T) {
+	var disk Disk
+	if err := disk.Measure(t.Context(), t.TempDir(), 20*time.Millisecond); err != nil || disk[0] <= 0 {
+		t.Errorf("Measure gave %v, %v; want more than 0 per second", disk, err)
+	}
+}
+
+func TestBuildUsesProgramsFromDirectory(t *testing.T) {
+	t.Setenv(programsVariable, "/released")
+	for path, want := range map[string]string{"dongne": "/released/dongne", "dongne/pay": "/released/pay"} {
+		if got, err := Build(t.Context(), t.TempDir(), path); got != want || err != nil {
+			t.Errorf("Build(%s) = %q, %v; want %q", path, got, err, want)
+		}
 	}
 }
 
@@ -131,12 +135,9 @@ func TestInstalledFindsTheVersion(t *testing.T) {
 }
 
 func TestAwaitSaysWhyAProcessEnded(t *testing.T) {
-	p, err := Start([]string{"WORD=sorry"}, "sh", "-c", "echo $WORD; exit 3")
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := must(Start([]string{"WORD=sorry"}, "sh", "-c", "echo $WORD; exit 3"))
 	defer p.Stop()
-	err = p.Await(t.Context(), func() error { return errors.New("not yet") })
+	err := p.Await(t.Context(), func() error { return errors.New("not yet") })
 	if err == nil || !strings.Contains(err.Error(), "exit status 3: sorry") {
 		t.Errorf("Await: error %v, want one with the exit status and the output", err)
 	}
@@ -151,10 +152,7 @@ func TestFlushesCountsSync(t *testing.T) {
 	if err != nil {
 		t.Skip(err) // a file system without a disk of its own
 	}
-	f, err := os.Create(dir + "/file")
-	if err != nil {
-		t.Fatal(err)
-	}
+	f := must(os.Create(dir + "/file"))
 	defer f.Close()
 	if _, err := f.WriteString("x"); err != nil {
 		t.Fatal(err)
@@ -175,4 +173,12 @@ func TestTailKeepsTheEnd(t *testing.T) {
 	if got := out.String(); len(got) != outputKept || !strings.HasSuffix(got, "aend") {
 		t.Errorf("kept %d bytes ending in %q, want %d ending in \"aend\"", len(got), got[len(got)-4:], outputKept)
 	}
+}
+
+// must is for setup that is not expected to fail.
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }

@@ -13,15 +13,20 @@ import (
 	"dongne/internal/subprocess"
 )
 
-// Build builds a command of this module's graph into dir and returns its file.
+// programsVariable names a directory with built programs (auth, chat, dongne and so on), which are
+// then measured instead of this tree's programs.
+const programsVariable = "DONGNE_BENCH_PROGRAMS"
+
+// Build builds a command of this module's graph into dir and returns its file. If programsVariable
+// is set, it returns our own commands from that directory instead.
 func Build(ctx context.Context, dir, path string) (string, error) {
-	program := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
-	out, err := exec.CommandContext(ctx, "go", "build", "-o", program, path).CombinedOutput()
-	if ctx.Err() != nil {
-		return "", fmt.Errorf("build %s: %w", path, ctx.Err())
+	built := os.Getenv(programsVariable)
+	if module, _, _ := strings.Cut(path, "/"); built != "" && module == "dongne" {
+		return filepath.Abs(filepath.Join(built, filepath.Base(path)))
 	}
-	if err != nil {
-		return "", fmt.Errorf("build %s: %w: %s", path, err, out)
+	program := filepath.Join(dir, strings.ReplaceAll(path, "/", "-"))
+	if out, err := exec.CommandContext(ctx, "go", "build", "-o", program, path).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build %s: %w: %s", path, cmp.Or(ctx.Err(), err), out)
 	}
 	return program, nil
 }
@@ -34,6 +39,14 @@ func Install(ctx context.Context, dir, path, version string) (string, error) {
 		return "", fmt.Errorf("go install %s@%s: %w: %s", path, version, cmp.Or(ctx.Err(), err), bytes.TrimSpace(out))
 	}
 	return filepath.Join(dir, filepath.Base(path)), nil
+}
+
+// Absent says which Debian package to install if a program is missing, and is empty otherwise.
+func Absent(program, debian string) string {
+	if _, err := exec.LookPath(program); err != nil {
+		return "absent: apt-get install " + debian
+	}
+	return ""
 }
 
 // Installed finds a program and asks it for its version, the part with digits and dots of what it says.

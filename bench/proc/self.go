@@ -9,30 +9,73 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
-	"strings"
 	"syscall"
+
+	"dongne/bench/load"
 )
 
 // Alone has this program, started again with one argument, do a task in a process of its own, whose memory is then the task's alone. Both task and
 // result are JSON, on its standard input and output.
-func Alone(ctx context.Context, argument string, task, result any) error {
-	words, err := json.Marshal(task)
-	if err != nil {
-		return err
+const workerVariable = "DONGNE_BENCH_WORKER"
+
+// Child makes this process do nothing but run, if an environment variable is set. Call it at the
+// start of main and of TestMain. run gets the variable's value, and its context ends with SIGTERM.
+func Child(variable string, run func(ctx context.Context, value string) error) {
+	value := os.Getenv(variable)
+	if value == "" {
+		return
 	}
-	program, err := os.Executable()
-	if err != nil {
-		return err
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx, value); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
-	cmd := exec.CommandContext(ctx, program, argument)
-	var out, problem bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(words), &out, &problem
+	os.Exit(0)
+}
+
+// Worker is Child for a process that Alone has started.
+func Worker[Task, Result any](do func(Task) (Result, error)) {
+	Child(workerVariable, func(context.Context, string) error {
+		var task Task
+		if err := json.NewDecoder(os.Stdin).Decode(&task); err != nil {
+			return err
+		}
+		result, err := do(task)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(os.Stdout).Encode(result)
+	})
+}
+
+// Alone starts this program again and has its Worker do a task, so that the memory of the process
+// is the task's alone. The task and the result are passed as JSON.
+func Alone[Result any](ctx context.Context, task any) (result Result, err error) {
+	text, err := json.Marshal(task)
+	if err != nil {
+		return result, err
+	}
+	cmd := exec.CommandContext(ctx, load.Itself)
+	cmd.Env = append(os.Environ(), workerVariable+"=1")
+	cmd.Stdin = bytes.NewReader(text)
+	err = Decode(cmd, &result)
+	return result, err
+}
+
+// Decode runs a command and decodes its output, which is JSON. The error of a command that fails
+// includes the start of its standard error.
+func Decode(cmd *exec.Cmd, result any) error {
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%w: %.200s", err, &problem)
+	out, err := cmd.Output()
+	if err != nil {
+		return fmt.Errorf("%w: %.300s", err, &stderr)
 	}
-	return json.Unmarshal(out.Bytes(), result)
+	return json.Unmarshal(out, result)
 }
 
 // Status reads a number of bytes, such as VmHWM, from the status of a process: its number, or "self".
@@ -41,9 +84,8 @@ func Status(pid, name string) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	_, after, _ := strings.Cut(string(text), name+":")
-	var kib float64
-	if _, err := fmt.Sscan(after, &kib); err != nil {
+	kib, err := field(text, name)
+	if err != nil {
 		return 0, fmt.Errorf("%s of process %s: %w", name, pid, err)
 	}
 	return kib * 1024, nil

@@ -42,6 +42,11 @@ func (o *Options) Register(seconds float64, parts ...string) {
 // Duration is the length of a measurement.
 func (o Options) Duration() time.Duration { return time.Duration(o.Seconds * float64(time.Second)) }
 
+// Title formats the title of a table, and adds how long each measurement took.
+func (o Options) Title(format string, args ...any) string {
+	return fmt.Sprintf(format+"; %v s each (min..max)", append(args, o.Seconds)...)
+}
+
 // Wants reports whether a part is to be measured.
 func (o Options) Wants(part string) bool {
 	return o.Only == "" || slices.Contains(strings.Split(o.Only, ","), part)
@@ -111,7 +116,7 @@ func within(ctx context.Context, budget time.Duration, run func(context.Context,
 			giveUp()
 		}
 	})
-	r := &Report{Out: os.Stdout, Log: os.Stderr}
+	r := &Report{Out: os.Stdout, Log: os.Stderr, Dir: os.TempDir()}
 	r.Step("begins, and ends within %v", budget+endTime)
 	err := run(limited, r)
 	if ctx.Err() != nil {

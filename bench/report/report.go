@@ -5,52 +5,22 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 	"time"
 )
-
-// Row is a system in a table.
-type Row struct {
-	Name   string
-	Absent string // why it cannot be measured, empty: it can
-}
 
 // Report collects what is found about systems and goals.
 type Report struct {
 	Out    io.Writer
 	Log    io.Writer // gets a line for each step; nil: nobody reads them
+	Dir    string    // for temporary files; Main deletes it
 	Failed error     // joined
 
+	parts   []part
 	part    string // that is measured
 	doing   string // the last step
 	began   time.Time
 	goals   []string
 	missing []string // what there was no time for
-}
-
-// Table prints a line of cells for each row, and then the rows with remarks, which have none. The title says of how many rounds the figures are
-// medians; ran is nil where they are none.
-func (r *Report) Table(title string, columns []string, rows []Row, ran *Ran, cells func(name string) []string) {
-	if ran != nil {
-		title += "; " + ran.String()
-	} else {
-		ran = &Ran{}
-	}
-	fmt.Fprintln(r.Out, title)
-	w := tabwriter.NewWriter(r.Out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "  system\t"+strings.Join(columns, "\t"))
-	for _, row := range rows {
-		if ran.Remarks[row.Name] == "" {
-			fmt.Fprintf(w, "  %s\t%s\n", row.Name, strings.Join(cells(row.Name), "\t"))
-		}
-	}
-	w.Flush()
-	for _, row := range rows {
-		if remark := ran.Remarks[row.Name]; remark != "" {
-			fmt.Fprintf(r.Out, "  %s: %s\n", row.Name, remark)
-		}
-	}
-	fmt.Fprintln(r.Out)
 }
 
 // Goal notes a goal; sign is ≥ or ≤. A figure that is no number, for want of a peer, is not measured.
@@ -66,14 +36,16 @@ func (r *Report) Goal(name, sign string, got, want float64) {
 	r.goals = append(r.goals, fmt.Sprintf("%s: %.2f (goal %s %.2f: %s)", name, got, sign, want, verdict))
 }
 
-// PrintGoals prints the goals in the order in which they were noted, and what there was no time for.
-func (r *Report) PrintGoals() {
+// Finish prints the goals in the order in which they were noted, and what there was no time for.
+// It returns r.Failed.
+func (r *Report) Finish() error {
 	for _, line := range r.goals {
 		fmt.Fprintln(r.Out, line)
 	}
 	if len(r.missing) > 0 {
 		fmt.Fprintf(r.Out, "\nno time was left for:\n  %s\n", strings.Join(r.missing, "\n  "))
 	}
+	return r.Failed
 }
 
 // Step says on the log what is done now.

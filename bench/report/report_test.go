@@ -19,55 +19,54 @@ func TestReport(t *testing.T) {
 	r := &Report{Out: &out}
 	rows := []Row{{Name: "ours"}, {Name: "peer", Absent: "absent: apt-get install peer"}, {Name: "other"}}
 	measured := 0
-	results, ran := Rounds(t.Context(), r, 3, rows, func(_ context.Context, i int) (float64, error) {
+	results := r.Compare(t.Context(), 3, rows, func(_ context.Context, i int, _ string) (Figures, error) {
 		if rows[i].Name == "other" {
-			return 0, broken
+			return nil, broken
 		}
 		measured++
-		return 1234, nil
+		return Figures{"n": float64(1000 * measured)}, nil
 	})
-	r.Table("title", []string{"figure"}, rows, ran, func(name string) []string { return []string{Count(results[name][0])} })
-	for _, want := range []string{"title; medians of 3 rounds\n", "ours    1,234\n", "  peer: absent: apt-get install peer\n", "  other: failed: no such luck\n"} {
+	results.Table("title", Whole("figure").Of("n").WithRange(), Millis("unknown"))
+	for _, want := range []string{"title; medians of 3 rounds\n", "ours    2,000   (1,000..3,000)  -\n",
+		"  peer: absent: apt-get install peer\n", "  other: failed: no such luck\n"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the table has no %q:\n%s", want, &out)
 		}
 	}
-	if measured != 3 || len(results["ours"]) != 3 {
-		t.Errorf("ours was measured %d times and has %d results, want 3", measured, len(results["ours"]))
-	}
+
 	if !errors.Is(r.Failed, broken) {
 		t.Errorf("Failed = %v, want %v", r.Failed, broken)
 	}
 }
 
 // rounds measures systems that take so many seconds each, one number for each round, and returns how many results each has.
-func rounds(t *testing.T, seconds time.Duration, n int, takes map[string][]int) (counts map[string]int, ran *Ran, printed string) {
-	var rows []Row
-	for _, name := range slices.Sorted(maps.Keys(takes)) {
-		rows = append(rows, Row{Name: name})
-	}
+func rounds(t *testing.T, seconds time.Duration, n int,
+	takes map[string][]int) (counts map[string]int, results Results, printed string) {
+	rows := Rows(slices.Sorted(maps.Keys(takes))...)
 	ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
 	defer cancel()
 	var out strings.Builder
 	r, asked := &Report{Out: &out}, map[string]int{}
-	results, ran := Rounds(ctx, r, n, rows, func(ctx context.Context, i int) (int, error) {
+	results = r.Compare(ctx, n, rows, func(ctx context.Context, i int, _ string) (Figures, error) {
 		name := rows[i].Name
 		asked[name]++
 		select {
 		case <-time.After(time.Duration(takes[name][asked[name]-1]) * time.Second):
-			return 1, nil
+			return Figures{}, nil
 		case <-ctx.Done():
-			return 0, errors.New("a connection was closed")
+			return nil, errors.New("a connection was closed")
 		}
 	})
 	counts = map[string]int{}
-	for name, all := range results {
-		counts[name] = len(all)
+	for _, row := range results.Rows {
+		if row.Absent == "" {
+			counts[row.Name] = len(row.Rounds)
+		}
 	}
-	if r.PrintGoals(); r.Failed != nil {
+	if r.Finish() != nil {
 		t.Errorf("Failed = %v, though only time was missing", r.Failed)
 	}
-	return counts, ran, out.String()
+	return counts, results, out.String()
 }
 
 func TestRoundsFitTheTime(t *testing.T) {
@@ -85,21 +84,21 @@ func TestRoundsFitTheTime(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began := time.Now()
-				got, ran, printed := rounds(t, 100, 3, test.takes)
+				got, results, printed := rounds(t, 100, 3, test.takes)
 				if diff := cmp.Diff(test.want, got); diff != "" {
 					t.Errorf("results (-want +got):\n%s", diff)
 				}
 				if took := time.Since(began); took > 100*time.Second {
 					t.Errorf("it took %v of 100 s", took)
 				}
-				if ran.Rounds != slices.Max(slices.Collect(maps.Values(test.want))) {
-					t.Errorf("%d rounds are said to have run, want %v", ran.Rounds, test.want)
+				if results.rounds != slices.Max(slices.Collect(maps.Values(test.want))) {
+					t.Errorf("%d rounds are said to have run, want %v", results.rounds, test.want)
 				}
 				if missing := strings.Contains(printed, "no time was left for:"); missing != (test.missing != "") || !strings.Contains(printed, test.missing) {
 					t.Errorf("printed %q, want what is missing: %q", printed, test.missing)
 				}
-				if test.missing != "" && ran.Remarks[test.missing] != noTime {
-					t.Errorf("the remark on %s is %q", test.missing, ran.Remarks[test.missing])
+				if test.missing != "" && results.Row(test.missing).Absent != noTime {
+					t.Errorf("the remark on %s is %q", test.missing, results.Row(test.missing).Absent)
 				}
 			})
 		})
@@ -112,24 +111,28 @@ func TestPartsShareTheTime(t *testing.T) {
 		defer cancel()
 		var out strings.Builder
 		r, shares, broken := &Report{Out: &out}, map[string]time.Duration{}, errors.New("broken")
-		part := func(name string, weight int, run func(ctx context.Context) error) Part {
-			return Part{name, weight, func(ctx context.Context) error {
+		part := func(name string, weight int, run func(ctx context.Context) error) {
+			r.Part(name, weight, func(ctx context.Context) error {
 				shares[name] = Left(ctx)
 				return run(ctx)
-			}}
+			})
 		}
 		quick := func(context.Context) error { return nil }
 		endless := func(ctx context.Context) error { <-ctx.Done(); return errors.New("a connection was closed") }
-		r.Parts(ctx, Options{Only: "quick,endless,failing,last"}, part("quick", 1, quick), part("other", 9, quick), part("endless", 1, endless),
-			part("failing", 1, func(context.Context) error { return broken }), part("last", 1, func(ctx context.Context) error {
-				r.Step("opening accounts")
-				return endless(ctx)
-			}))
+		part("quick", 1, quick)
+		part("other", 9, quick)
+		part("endless", 1, endless)
+		part("failing", 1, func(context.Context) error { return broken })
+		part("last", 1, func(ctx context.Context) error {
+			r.Step("opening accounts")
+			return endless(ctx)
+		})
+		r.Run(ctx, Options{Only: "quick,endless,failing,last"})
 		want := map[string]time.Duration{"quick": 25 * time.Second, "endless": 100 * time.Second / 3, "failing": 100 * time.Second / 3, "last": 200 * time.Second / 3}
 		if diff := cmp.Diff(want, shares, cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() < time.Microsecond })); diff != "" {
 			t.Errorf("shares (-want +got):\n%s", diff)
 		}
-		r.PrintGoals()
+
 		if got := r.Failed.Error(); got != "failing: broken" || !strings.Contains(out.String(), "\n  endless\n  last: opening accounts\n") {
 			t.Errorf("Failed = %v, printed %q; want what failed, and that two had no time", got, &out)
 		}
@@ -197,7 +200,8 @@ func TestGoals(t *testing.T) {
 		var out strings.Builder
 		r := Report{Out: &out}
 		r.Goal("x", test.sign, test.got, test.want)
-		if r.PrintGoals(); out.String() != test.text+"\n" {
+		r.Finish()
+		if out.String() != test.text+"\n" {
 			t.Errorf("Goal(%q, %v, %v) printed %q, want %q", test.sign, test.got, test.want, &out, test.text)
 		}
 	}
@@ -209,13 +213,6 @@ func TestFigures(t *testing.T) {
 			t.Errorf("Count(%v) = %q, want %q", n, got, want)
 		}
 	}
-	figures := Pick([]float64{3, 1, 2}, func(f float64) float64 { return f })
-	if got := Mid(figures); got != 2 {
-		t.Errorf("Mid(%v) = %v, want 2", figures, got)
-	}
-	if got := Span(figures, Count); got != "(1..3)" {
-		t.Errorf("Span(%v) = %q, want (1..3)", figures, got)
-	}
 	if got := Mid([]float64{1, 2, 3, 10}); got != 2.5 {
 		t.Errorf("Mid of four figures = %v, want 2.5", got)
 	}
@@ -224,9 +221,9 @@ func TestFigures(t *testing.T) {
 	}
 	took := make([]time.Duration, 200)
 	for i := range took {
-		took[i] = time.Duration(2 * (199 - i))
+		took[i] = time.Duration(2*(199-i)) * time.Millisecond
 	}
-	if p50, p99 := Quantiles(took); p50 != 199 || p99 != 396 {
-		t.Errorf("Quantiles(0, 2 to 398) = %d, %d; want 199, 396", p50, p99)
+	if got, want := Latency(took), (Figures{"p50": 199, "p95": 380, "p99": 396}); !maps.Equal(got, want) {
+		t.Errorf("Latency(0, 2 to 398 ms) = %v, want %v", got, want)
 	}
 }

@@ -4,91 +4,49 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"os"
+	"slices"
 	"strings"
 	"time"
 )
 
-// Part is a piece of a benchmark that can be measured without the others.
-type Part struct {
-	Name   string
-	Weight int // its share of the time, beside the others'
-	Run    func(ctx context.Context) error
+// Results are the rows of a comparison with their figures.
+type Results struct {
+	Rows []Row
+
+	rounds int
+	report *Report
 }
 
-// Parts runs those that are wanted, one after the other. Each gets its share of the time that is left; what it does not need is for
-// those after it, so the one that can use most time comes last.
-func (r *Report) Parts(ctx context.Context, o Options, parts ...Part) {
-	weights := 0
-	for _, part := range parts {
-		if o.Wants(part.Name) {
-			weights += part.Weight
+// Row returns the row with a name, or one without figures if there is none.
+func (r Results) Row(name string) Row {
+	for _, row := range r.Rows {
+		if row.Name == name {
+			return row
 		}
 	}
-	for _, part := range parts {
-		if !o.Wants(part.Name) {
-			continue
-		}
-		r.part = part.Name
-		r.run(ctx, part, float64(part.Weight)/float64(weights))
-		r.part = ""
-		weights -= part.Weight
-	}
+	return Row{}
 }
 
-func (r *Report) run(ctx context.Context, part Part, share float64) {
-	if ctx.Err() != nil {
-		r.missing = append(r.missing, part.Name)
-		return
-	}
-	ctx, cancel := Share(ctx, share)
-	defer cancel()
-	r.doing = ""
-	if err := part.Run(ctx); over(ctx) && err != nil { // of a connection that was closed, or the like
-		r.missing = append(r.missing, strings.TrimSuffix(r.named(r.doing), ": "))
-	} else if err != nil {
-		r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", part.Name, err))
-	}
+// Median returns the median of a row's figure, or 0 if it was not measured.
+func (r Results) Median(name, figure string) float64 { return r.Row(name).Median(figure) }
+
+// Ratio divides the median of one row's figure by another row's median. Goal recognizes the result
+// if one of them was not measured.
+func (r Results) Ratio(of, to, figure string) float64 {
+	return r.Median(of, figure) / r.Median(to, figure)
 }
 
-// Miss notes something that there was no time for.
-func (r *Report) Miss(format string, args ...any) {
-	r.missing = append(r.missing, r.named(fmt.Sprintf(format, args...)))
-}
-
-// Left is how much time there is until ctx ends by itself.
-func Left(ctx context.Context) time.Duration {
-	if deadline, ok := ctx.Deadline(); ok {
-		return time.Until(deadline)
-	}
-	return math.MaxInt64
-}
-
-// Share gives a share of the time that is left.
-func Share(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
-	if _, ok := ctx.Deadline(); !ok {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, time.Duration(share*float64(Left(ctx))))
-}
-
-// over reports whether ctx has ended or must end now: a connection that knows its deadline may fail a moment before.
-func over(ctx context.Context) bool { return ctx.Err() != nil || Left(ctx) <= 0 }
-
-// Ran says how often systems were measured, and why some were not.
-type Ran struct {
-	Rounds  int
-	Remarks map[string]string // by the rows' names
-}
-
-func (r *Ran) String() string {
-	switch r.Rounds {
+// Table prints the rows under a title that says how many rounds there were.
+func (r Results) Table(title string, columns ...Column) {
+	rounds := fmt.Sprintf("medians of %d rounds", r.rounds)
+	switch r.rounds {
 	case 0:
-		return "not measured"
+		rounds = "not measured"
 	case 1:
-		return "one round"
+		rounds = "one round"
 	}
-	return fmt.Sprintf("medians of %d rounds", r.Rounds)
+	r.report.Table(title+"; "+rounds, r.Rows, columns...)
 }
 
 // ErrNoTime is the error of a measurement that was not begun, as it would not have come to its end.
@@ -100,85 +58,89 @@ const (
 	generosity = 1.5
 )
 
-// Rounds measures every row once, then all again, n times at most, and returns the results by the rows' names. A row that fails or has no time in
-// the first round is left alone, and its remark says why. Another round begins only if there is time for one like the longest before it, and one that is
-// cut short does not count: so all have the same number of results.
-func Rounds[R any](ctx context.Context, r *Report, n int, rows []Row, measure func(ctx context.Context, i int) (R, error)) (map[string][]R, *Ran) {
-	results, ran := map[string][]R{}, &Ran{Remarks: map[string]string{}}
-	for _, row := range rows {
-		if row.Absent != "" {
-			ran.Remarks[row.Name] = row.Absent
-		}
-	}
+// A Measure measures row i once. dir is an empty directory that is deleted afterwards.
+type Measure func(ctx context.Context, i int, dir string) (Figures, error)
+
+// Compare measures every row once, then all again, n times at most. A row that fails, or has no
+// time in the first round, loses its figures, and its Absent says why. Another round begins only if
+// there is time for the longest one so far, and a round that is cut short does not count, so all
+// rows have the same number of rounds.
+func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure) Results {
+	results := Results{Rows: slices.Clone(rows), report: r}
 	var longest time.Duration
 	for round := range n {
 		if round > 0 && Left(ctx) < longest {
 			r.Step("no time for another round")
 			break
 		}
-		got, took := oneRound(ctx, r, fmt.Sprintf("round %d of at most %d", round+1, n), round == 0, rows, ran, measure)
+		got, took := r.round(ctx, round, n, results.Rows, measure)
 		if got == nil {
 			r.Step("round %d was cut short, and does not count", round+1)
 		}
 		if len(got) == 0 {
 			break
 		}
-		for name, result := range got {
-			results[name] = append(results[name], result)
+		for i, figures := range got {
+			results.Rows[i].Rounds = append(results.Rows[i].Rounds, figures)
 		}
 		longest = max(longest, took)
-		ran.Rounds++
+		results.rounds++
 	}
-	for name, remark := range ran.Remarks {
-		if remark != "" {
-			delete(results, name)
-		}
-	}
-	return results, ran
+	return results
 }
 
-// oneRound measures all rows without a remark, and returns how long those took that have a result. When the time is over in the first round, the row
-// gets a remark; later, there is no result at all.
-func oneRound[R any](ctx context.Context, r *Report, title string, first bool, rows []Row, ran *Ran,
-	measure func(ctx context.Context, i int) (R, error)) (got map[string]R, took time.Duration) {
-	got = map[string]R{}
-	left := 0
-	for _, row := range rows {
-		if ran.Remarks[row.Name] == "" {
-			left++
+// round measures all rows that are not absent. It returns their figures by index and the time that
+// the successful measurements took, or nil if the time ran out in a round other than the first.
+func (r *Report) round(ctx context.Context, round, n int, rows []Row,
+	measure Measure) (got map[int]Figures, took time.Duration) {
+	var pending []int
+	for i, row := range rows {
+		if row.Absent == "" {
+			pending = append(pending, i)
 		}
 	}
-	for i, row := range rows {
-		if ran.Remarks[row.Name] != "" {
-			continue
-		}
-		r.Step("%s: %s", title, row.Name)
+	got = map[int]Figures{}
+	for done, i := range pending {
+		name := rows[i].Name
+		r.Step("round %d of at most %d: %s", round+1, n, name)
 		share := 1.0
-		if first {
-			share = min(1, generosity/float64(left))
+		if round == 0 {
+			share = min(1, generosity/float64(len(pending)-done))
 		}
-		left--
-		ctx, cancel := Share(ctx, share)
-		var result R
-		began, err := time.Now(), ErrNoTime
-		if !over(ctx) {
-			result, err = measure(ctx, i)
-		}
-		cut := err != nil && (over(ctx) || errors.Is(err, ErrNoTime))
-		cancel()
+		began := time.Now()
+		figures, err := measure.once(ctx, share, i)
 		switch {
 		case err == nil:
-			got[row.Name] = result
+			got[i] = figures
 			took += time.Since(began)
-		case cut && !first:
-			return nil, took
-		case cut:
-			ran.Remarks[row.Name] = noTime
-			r.Miss("%s", row.Name)
+		case !errors.Is(err, ErrNoTime):
+			rows[i] = Row{Name: name, Absent: "failed: " + strings.ReplaceAll(err.Error(), "\n", " ")}
+			r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", name, err))
+		case round == 0:
+			rows[i].Absent = noTime
+			r.Miss("%s", name)
 		default:
-			ran.Remarks[row.Name] = "failed: " + strings.ReplaceAll(err.Error(), "\n", " ")
-			r.Failed = errors.Join(r.Failed, fmt.Errorf("%s: %w", row.Name, err))
+			return nil, took
 		}
 	}
 	return got, took
+}
+
+// once measures row i within a share of the remaining time. Any failure after that is ErrNoTime.
+func (measure Measure) once(ctx context.Context, share float64, i int) (Figures, error) {
+	ctx, cancel := Share(ctx, share)
+	defer cancel()
+	if over(ctx) {
+		return nil, ErrNoTime
+	}
+	dir, err := os.MkdirTemp("", "dongne-bench-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	figures, err := measure(ctx, i, dir)
+	if err != nil && over(ctx) {
+		return nil, ErrNoTime
+	}
+	return figures, err
 }

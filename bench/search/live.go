@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"slices"
 	"strconv"
 
 	"dongne/bench/proc"
@@ -51,10 +51,7 @@ func openLive(dir string, seed uint64, n int, regions []shard.Region) (*live, er
 	var changes []index.Write
 	for number := 0; number < n; number += changeEvery {
 		seq++
-		changes = append(changes, index.Write{Seq: seq, ID: strconv.Itoa(number)})
-		if d := changed(next, number); d != nil {
-			changes[len(changes)-1].Document = d
-		}
+		changes = append(changes, index.Write{Seq: seq, ID: strconv.Itoa(number), Document: changed(next, number)})
 	}
 	l.Apply(seq, changes)
 	_, failed := l.Checkpoint()
@@ -95,12 +92,8 @@ func (b *benchmark) liveKinds(regions []shard.Region) []kind {
 		if i%2 == 0 {
 			q.Filter = "-fields.condition:새상품"
 			q.keep = func(d *segment.Document) bool {
-				for _, f := range d.Fields {
-					if f.Name == "condition" && f.Value == "새상품" {
-						return false
-					}
-				}
-				return true
+				return !slices.ContainsFunc(d.Fields,
+					func(f segment.Field) bool { return f.Name == "condition" && f.Value == "새상품" })
 			}
 		}
 		filtered.questions = append(filtered.questions, q)
@@ -114,49 +107,43 @@ func (b *benchmark) liveKinds(regions []shard.Region) []kind {
 }
 
 // live measures answers among deletions, with filters and within regions.
-func (b *benchmark) live(ctx context.Context, program string) error {
+func (b *benchmark) live(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
 	kinds := b.liveKinds(regions)
-	rows := []report.Row{{Name: oursName}}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, _ int) (measured, error) { return b.measureLive(kinds, regions) })
-	if ours := results[oursName]; len(ours) > 0 {
+	var answers [][]found
+	results := b.Compare(ctx, b.Rounds, report.Rows(oursName),
+		func(_ context.Context, _ int, dir string) (report.Figures, error) {
+			l, err := openLive(dir, b.seed, b.documents, regions)
+			if err != nil {
+				return nil, err
+			}
+			defer l.Close()
+			m := measured{Figures: report.Figures{"disk": l.disk}}
+			t := task{Questions: questionsOf(kinds), Length: b.Duration(), Profile: b.profile, name: "live"}
+			err = t.answer(l, &m)
+			answers = m.Answers
+			return m.Figures, err
+		})
+	ours := results.Rows[0]
+	if ours.Absent == "" {
 		b.Step("checking the answers")
-		if err := checkAll(ctx, learnLive(b.seed, b.documents, regions), kinds, ours[0].Answers); err != nil {
+		if err := checkAll(ctx, learnLive(b.seed, b.documents, regions), kinds, answers); err != nil {
 			return err
 		}
 	}
-	title := fmt.Sprintf("%s listings with all they have, one in %d deleted or replaced; every answer is checked", report.Count(float64(b.documents)),
+	title := fmt.Sprintf("%s listings with all they have, one in %d deleted or replaced; every answer is checked", report.Count(b.documents),
 		changeEvery)
-	b.Table(title, answerColumns(kinds), rows, ran, func(name string) []string { return answerCells(results[name]) })
+	results.Table(title, answerColumns(kinds)...)
 	for i, k := range kinds {
-		b.Goal(k.name+": p99 in ms", "≤", report.Median(results[oursName], func(m measured) float64 { return m.Speeds[i].P99 * 1e3 }), latencyGoal)
+		b.Goal(k.name+": p99 in ms", "≤", ours.Median(figure(i, "p99"))/1e3, latencyGoal)
 	}
-	lines, err := generated(ctx, program, "listings", b.documents, b.seed)
+	lines, err := b.generated(ctx, "listings", b.documents)
 	if err != nil {
 		return err
 	}
 	b.Goal("disk, times the listings as lines of JSON", "≤",
-		report.Median(results[oursName], func(m measured) float64 { return m.Disk / float64(len(lines)) }), diskGoal)
+		ours.Median("disk")/float64(len(lines)), diskGoal)
 	return nil
-}
-
-func (b *benchmark) measureLive(kinds []kind, regions []shard.Region) (m measured, err error) {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return m, err
-	}
-	defer os.RemoveAll(dir)
-	l, err := openLive(dir, b.seed, b.documents, regions)
-	if err != nil {
-		return m, err
-	}
-	defer l.Close()
-	m.Disk = l.disk
-	t := task{Seconds: b.Seconds, Profile: b.profile, name: "live"}
-	for _, k := range kinds {
-		t.Questions = append(t.Questions, k.questions)
-	}
-	return m, t.answer(l, &m)
 }
 
 // checkAll compares all answers with the truth.

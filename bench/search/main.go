@@ -18,7 +18,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
 
 	"dongne/bench/proc"
 	"dongne/bench/report"
@@ -37,12 +36,8 @@ type options struct {
 // quick is what a test has time for.
 var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, documents: 5000, asks: 50, seed: 1}
 
-const workerName = "worker" // the argument of a process that measures one engine
-
 func main() {
-	if len(os.Args) == 2 && os.Args[1] == workerName {
-		exit(work(os.Stdin, os.Stdout))
-	}
+	proc.Worker(task.measure)
 	var o options
 	o.Register(1, "meaning", "titles", "word", "live", "route", "service")
 	flag.IntVar(&o.documents, "n", 50_000, "documents")
@@ -55,45 +50,34 @@ func main() {
 	if *small {
 		o.Seconds, o.Rounds, o.documents, o.asks = quick.Seconds, quick.Rounds, quick.documents, quick.asks
 	}
-	report.Main("search", o.Options, func(ctx context.Context, r *report.Report) error { return run(ctx, o, r) })
-}
-
-func exit(err error) {
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "search:", err)
-		os.Exit(1)
-	}
-	os.Exit(0)
+	report.Main("search", o.Options, o.run)
 }
 
 // benchmark measures and prints.
 type benchmark struct {
 	*report.Report
 	options
+	program string // ours
 }
 
 func (o options) source() source { return source{o.file, o.seed, o.documents} }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
-func run(ctx context.Context, o options, r *report.Report) error {
-	b := &benchmark{r, o}
+func (o options) run(ctx context.Context, r *report.Report) error {
+
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+
 	r.Step("building search")
-	program, err := proc.Build(ctx, dir, "dongne/search")
+	program, err := proc.Build(ctx, r.Dir, "dongne/search")
 	if err != nil {
 		return err
 	}
-	r.Parts(ctx, o.Options, report.Part{Name: "meaning", Weight: 1, Run: func(ctx context.Context) error { return b.meaning(ctx, program) }},
-		report.Part{Name: "word", Weight: 1, Run: func(ctx context.Context) error { return b.word(ctx, program) }},
-		report.Part{Name: "live", Weight: 2, Run: func(ctx context.Context) error { return b.live(ctx, program) }},
-		report.Part{Name: "route", Weight: 1, Run: b.route},
-		report.Part{Name: "service", Weight: 1, Run: func(ctx context.Context) error { return b.service(ctx, program) }},
-		report.Part{Name: "titles", Weight: 6, Run: b.titles})
-	b.PrintGoals()
-	return b.Failed
+	b := &benchmark{r, o, program}
+	r.Part("meaning", 1, b.meaning)
+	r.Part("word", 1, b.word)
+	r.Part("live", 2, b.live)
+	r.Part("route", 1, b.route)
+	r.Part("service", 1, b.service)
+	r.Part("titles", 6, b.titles)
+	return r.Run(ctx, o.Options)
 }

@@ -6,35 +6,21 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/bench/report"
+	"dongne/bench/proc"
+	"dongne/bench/report/reporttest"
 )
 
 func TestMain(m *testing.M) {
-	if len(os.Args) == 2 && os.Args[1] == workerName {
-		exit(work(os.Stdin, os.Stdout))
-	}
+	proc.Worker(task.measure)
 	os.Exit(m.Run())
 }
 
 func TestRunPrintsEveryFigure(t *testing.T) {
-	var out strings.Builder
-	if err := run(t.Context(), quick, &report.Report{Out: &out}); err != nil {
-		t.Fatalf("run: %v\n%s", err, &out)
-	}
-	for _, want := range []string{"AND per CPU second, times Bleve's: ", "OR per CPU second, times FTS5's: ",
+	reporttest.Run(t, quick.run, "AND per CPU second, times Bleve's: ", "OR per CPU second, times FTS5's: ",
 		"AND in parts, times the CPU of whole words: ", "titles indexed per CPU second, times FTS5's: ", "peak memory, of Bleve's: ",
 		"scores, the most that one differs from FTS5's, in millionths: ", "2-3 words, a filter: p99 in ms: ", "disk, times the listings as lines of JSON: ", "routed, of the CPU of asking all shards: ",
 		"p99 beside 5 writes a second, times that without: ", "a common word by default, times the CPU of the whole word: ",
-		"an acknowledged write is found after, p99 in ms: ", "p99 beside hostile questions, times that without: "} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("run printed no %q", want)
-		}
-	}
-	for _, bad := range []string{"failed: ", "not measured", "NaN", "Inf"} {
-		if strings.Contains(out.String(), bad) || os.Getenv("CI") != "" && strings.Contains(out.String(), "absent: ") {
-			t.Errorf("a system was not measured:\n%s", &out)
-		}
-	}
+		"an acknowledged write is found after, p99 in ms: ", "p99 beside hostile questions, times that without: ")
 }
 
 func TestTitlesOfAFile(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,9 +95,7 @@ func judge(seed uint64) *judged {
 			for number, o := range owner {
 				if o == i && strings.Contains(strings.ReplaceAll(j.titles[number], " ", ""), q.says) {
 					gains[number] = 3
-				} else if o == i {
-					gains[number] = 1
-				} else if goods[o].of == g.spellings[0] {
+				} else if o == i || goods[o].of == g.spellings[0] {
 					gains[number] = 1
 				}
 			}
@@ -121,19 +119,14 @@ func (j *judged) measure(ask func(q string) ([]int, error)) (m quality, err erro
 			return m, fmt.Errorf("%q: %w", q, err)
 		}
 		all, has, gain, ideal := 0, 0, 0.0, 0.0
-		best := slices.Sorted(func(yield func(int) bool) {
-			for _, g := range j.gains[i] {
-				if !yield(-g) {
-					return
-				}
-			}
-		})
+		best := slices.Sorted(maps.Values(j.gains[i]))
+		slices.Reverse(best)
 		for at, g := range best {
-			if g == -3 {
+			if g == 3 {
 				all++
 			}
 			if at < ndcgAt {
-				ideal += (math.Exp2(float64(-g)) - 1) / math.Log2(float64(at+2))
+				ideal += (math.Exp2(float64(g)) - 1) / math.Log2(float64(at+2))
 			}
 		}
 		for at, number := range found {
@@ -155,60 +148,50 @@ func (j *judged) measure(ask func(q string) ([]int, error)) (m quality, err erro
 }
 
 // meaning compares what the systems find.
-func (b *benchmark) meaning(ctx context.Context, program string) error {
+func (b *benchmark) meaning(ctx context.Context) error {
 	j := judge(b.seed)
-	rows := []report.Row{{Name: oursName}, {Name: bleveName + ", cjk"}, {Name: fts5Name + ", prefixes"}}
-	if sqliteVersion() == "" {
-		rows[2].Absent = "absent: apt-get install sqlite3"
-	}
-	results, ran := report.Rounds(ctx, b.Report, 1, rows, func(ctx context.Context, i int) (quality, error) {
-		dir, err := os.MkdirTemp("", "dongne-bench-")
-		if err != nil {
-			return quality{}, err
-		}
-		defer os.RemoveAll(dir)
+	rows := withPeers(bleveName+", cjk", fts5Name+", prefixes")
+	var worst []string // of ours
+	results := b.Compare(ctx, 1, rows, func(ctx context.Context, i int, dir string) (_ report.Figures, err error) {
+		var m quality
 		switch i {
 		case 0:
-			return b.ourMeaning(ctx, program, dir, j)
+			m, err = b.ourMeaning(ctx, dir, j)
+			worst = m.Worst
 		case 1:
-			return bleveMeaning(dir, j)
+			m, err = bleveMeaning(dir, j)
+		default:
+			m, err = sqliteMeaning(dir, j)
 		}
-		return sqliteMeaning(dir, j)
+		return report.Figures{"recall": m.Recall, "NDCG@10": m.NDCG}, err
 	})
-	title := fmt.Sprintf("%d questions as people type them, on %s titles; what answers was judged by a language model", len(j.questions), report.Count(float64(len(j.titles))))
-	b.Table(title, []string{"recall", "NDCG@10"}, rows, ran, func(name string) []string {
-		m := results[name][0]
-		return []string{fmt.Sprintf("%.3f", m.Recall), fmt.Sprintf("%.3f", m.NDCG)}
-	})
-	if len(results[oursName]) == 0 {
+	title := fmt.Sprintf("%d questions as people type them, on %s titles; what answers was judged by a language model", len(j.questions), report.Count(len(j.titles)))
+	results.Table(title, report.Number("recall", "%.3f"), report.Number("NDCG@10", "%.3f"))
+	ours := results.Rows[0]
+	if ours.Absent != "" {
 		return nil
 	}
-	ours, peer := results[oursName][0], 0.0
-	for _, row := range rows[1:] {
-		for _, m := range results[row.Name] {
-			peer = max(peer, m.Recall)
-		}
+	if len(worst) > 0 {
+		fmt.Fprintf(b.Out, "half or more is missing for: %s\n\n", strings.Join(worst, ", "))
 	}
-	if len(ours.Worst) > 0 {
-		fmt.Fprintf(b.Out, "half or more is missing for: %s\n\n", strings.Join(ours.Worst, ", "))
-	}
-	b.Goal("recall", "≥", ours.Recall, recallGoal)
-	b.Goal("NDCG@10", "≥", ours.NDCG, ndcgGoal)
-	b.Goal("misses, of the better peer's", "≤", (1-ours.Recall)/(1-peer), missesGoal)
+	recall, peer := ours.Median("recall"), max(results.Rows[1].Median("recall"), results.Rows[2].Median("recall"))
+	b.Goal("recall", "≥", recall, recallGoal)
+	b.Goal("NDCG@10", "≥", ours.Median("NDCG@10"), ndcgGoal)
+	b.Goal("misses, of the better peer's", "≤", (1-recall)/(1-peer), missesGoal)
 	return nil
 }
 
-func (b *benchmark) ourMeaning(ctx context.Context, program, dir string, j *judged) (quality, error) {
-	s, err := startService(ctx, program, dir)
+func (b *benchmark) ourMeaning(ctx context.Context, dir string, j *judged) (quality, error) {
+	s, err := b.startService(ctx, dir)
 	if err != nil {
 		return quality{}, err
 	}
 	defer s.Stop()
-	if err := s.send(ctx, "POST", "/documents:bulk", ndjson, titleLines(j.titles)); err != nil {
+	if err := s.bulk(ctx, titleLines(j.titles)); err != nil {
 		return quality{}, err
 	}
 	return j.measure(func(q string) (found []int, err error) {
-		text, err := load.Get(ctx, "http://"+s.addr+"/search?all=true&limit="+strconv.Itoa(foundMax)+"&q="+url.QueryEscape(q))
+		text, err := load.Get(ctx, s.Addr, "/search?all=true&limit="+strconv.Itoa(foundMax)+"&q="+url.QueryEscape(q))
 		if err != nil {
 			return nil, err
 		}

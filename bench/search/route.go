@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -92,71 +91,61 @@ func (c *country) needed(q question) []*index.Index {
 
 // route measures what it saves to ask only the shards of the regions that a question is about.
 func (b *benchmark) route(ctx context.Context) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
-	b.Step("indexing %s listings twice", report.Count(float64(b.documents)))
-	c, err := openCountry(dir, b.seed, b.documents, regions)
+	b.Step("indexing %s listings twice", report.Count(b.documents))
+	c, err := openCountry(b.Dir, b.seed, b.documents, regions)
 	if err != nil {
 		return err
 	}
 	defer c.close()
 	questions := b.liveKinds(regions)[1].questions
-	ways := []struct {
-		name string
-		of   func(q question) []*index.Index
-	}{{"routed", c.needed}, {"one index, filtered", func(question) []*index.Index { return []*index.Index{c.whole} }},
-		{"all shards", func(question) []*index.Index { return c.shards }}}
-	rows := make([]report.Row, len(ways))
-	for i, w := range ways {
-		rows[i] = report.Row{Name: w.name}
+	rows := report.Rows("routed", "one index, filtered", "all shards")
+	ways := []func(question) []*index.Index{
+		c.needed,
+		func(question) []*index.Index { return []*index.Index{c.whole} },
+		func(question) []*index.Index { return c.shards },
 	}
 	var truth [][]hit // what the first way found
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (cpu float64, err error) {
-		answers, cpu, err := c.time(questions, ways[i].of, b.Seconds)
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		answers, cpu, err := c.time(questions, ways[i], b.Duration())
+		if err != nil {
+			return nil, err
+		}
 		if truth == nil {
 			truth = answers
 		}
 		for q := range answers {
 			if !slices.Equal(answers[q], truth[q]) {
-				return 0, fmt.Errorf("%q: %v by one way, %v by another", questions[q], truth[q], answers[q])
+				return nil, fmt.Errorf("%q: %v by one way, %v by another", questions[q], truth[q], answers[q])
 			}
 		}
-		return cpu, err
+		return report.Figures{"CPU µs": cpu * 1e6}, nil
 	})
-	same := func(cpu float64) float64 { return cpu }
-	b.Table(fmt.Sprintf("questions as typed about a region and its neighbours, %d shards", routeShards), []string{"CPU µs"}, rows, ran,
-		func(name string) []string { return []string{report.Count(report.Median(results[name], same) * 1e6)} })
-	b.Goal("routed, of the CPU of one index with a filter", "≤", report.Ratio(results, ways[0].name, ways[1].name, same), filteredGoal)
-	b.Goal("routed, of the CPU of asking all shards", "≤", report.Ratio(results, ways[0].name, ways[2].name, same), scatterGoal)
+	results.Table(fmt.Sprintf("questions as typed about a region and its neighbours, %d shards", routeShards),
+		report.Whole("CPU µs"))
+	b.Goal("routed, of the CPU of one index with a filter", "≤",
+		results.Ratio(rows[0].Name, rows[1].Name, "CPU µs"), filteredGoal)
+	b.Goal("routed, of the CPU of asking all shards", "≤",
+		results.Ratio(rows[0].Name, rows[2].Name, "CPU µs"), scatterGoal)
 	return nil
 }
 
 // time answers the questions again and again, and returns the answers and the CPU seconds of one.
-func (c *country) time(questions []question, of func(question) []*index.Index, seconds float64) (answers [][]hit, cpu float64, err error) {
-	before, err := proc.Own()
-	if err != nil {
-		return nil, 0, err
-	}
-	asked := 0
-	for began := time.Now(); asked == 0 || time.Since(began).Seconds() < seconds; {
-		for _, q := range questions {
+func (c *country) time(questions []question, of func(question) []*index.Index,
+	d time.Duration) (answers [][]hit, cpu float64, err error) {
+	answers = make([][]hit, len(questions))
+	cpu, err = proc.Each(proc.Own, d, func(int) error {
+		for i, q := range questions {
 			f, err := search(of(q), c.lexicon, q, top, false)
 			if err != nil {
-				return nil, 0, err
+				return err
 			}
-			hits, err := numbered(f, nil)
-			if err != nil {
-				return nil, 0, err
-			}
-			if asked++; asked <= len(questions) {
-				answers = append(answers, hits)
+			if answers[i], err = numbered(f, nil); err != nil {
+				return err
 			}
 		}
-	}
-	after, err := proc.Own()
-	return answers, (after - before).Seconds() / float64(asked), err
+		return nil
+	})
+	return answers, cpu / float64(len(questions)), err
 }

@@ -3,17 +3,13 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"dongne/bench/load"
@@ -45,8 +41,9 @@ func hostile() []string {
 }
 
 // generated returns listings as lines of JSON, as the program writes them, or regions.
-func generated(ctx context.Context, program, what string, n int, seed uint64) ([]byte, error) {
-	text, err := exec.CommandContext(ctx, program, "generate", "-what", what, "-n", strconv.Itoa(n), "-seed", strconv.FormatUint(seed, 10)).Output()
+func (b *benchmark) generated(ctx context.Context, what string, n int) ([]byte, error) {
+	text, err := exec.CommandContext(ctx, b.program, "generate", "-what", what, "-n",
+		strconv.Itoa(n), "-seed", strconv.FormatUint(b.seed, 10)).Output()
 	if err != nil {
 		err = fmt.Errorf("search generate: %w", err)
 	}
@@ -54,56 +51,26 @@ func generated(ctx context.Context, program, what string, n int, seed uint64) ([
 }
 
 // service is a running search.
-type service struct {
-	*proc.Process
-	addr string
+type service struct{ *proc.Server }
+
+func (b *benchmark) startService(ctx context.Context, dir string) (service, error) {
+	env := []string{"NODE_ID=n1", "ENGINE=", "SHARDS=" + strconv.Itoa(routeShards)}
+	server, err := proc.StartService(ctx, dir, env, b.program)
+	return service{server}, err
 }
 
-func startService(ctx context.Context, program, dir string) (*service, error) {
-	addrs, ports, err := proc.FreeAddrs(1)
-	if err != nil {
-		return nil, err
-	}
-	env := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DATA_DIR=" + filepath.Join(dir, "data"), "LOG_LEVEL=warn", "AUTH_URL=",
-		"LOGS_URL=", "STORE=file", "NODE_ID=n1", "PEERS=", "ENGINE=", "SHARDS=" + strconv.Itoa(routeShards), "DEBUG_ADDR=",
-		"OTEL_EXPORTER_OTLP_ENDPOINT="}
-	p, err := proc.Start(env, program)
-	if err != nil {
-		return nil, err
-	}
-	s := &service{p, addrs[0]}
-	err = p.Await(ctx, func() error {
-		_, err := load.Get(ctx, "http://"+s.addr+"/ready")
-		return err
-	})
-	if err != nil {
-		p.Stop()
-	}
-	return s, err
-}
-
-// send makes a request that must succeed.
-func (s *service) send(ctx context.Context, method, path, kind string, body []byte) error {
-	r, err := http.NewRequestWithContext(ctx, method, "http://"+s.addr+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Content-Type", kind)
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err == nil && (answer.StatusCode/100 != 2 || kind == ndjson && !bytes.Contains(text, []byte(`"rejected_total":0`))) {
-		err = fmt.Errorf("%s %s: %s: %.300s", method, path, answer.Status, text)
+// bulk sends lines of listings, and fails if one is rejected.
+func (s service) bulk(ctx context.Context, lines []byte) error {
+	answer, err := load.Send(ctx, s.Addr, http.StatusOK, "POST", "/documents:bulk", ndjson, lines)
+	if err == nil && !bytes.Contains(answer, []byte(`"rejected_total":0`)) {
+		err = fmt.Errorf("listings were rejected: %.300s", answer)
 	}
 	return err
 }
 
 // fill sends the regions and the listings.
-func (s *service) fill(ctx context.Context, regions, lines []byte) error {
-	err := s.send(ctx, "PUT", "/regions", "application/json", regions)
+func (s service) fill(ctx context.Context, regions, lines []byte) error {
+	_, err := load.Send(ctx, s.Addr, http.StatusNoContent, "PUT", "/regions", load.JSON, regions)
 	for err == nil && len(lines) > 0 {
 		end := 0
 		for range bulkLines {
@@ -113,86 +80,38 @@ func (s *service) fill(ctx context.Context, regions, lines []byte) error {
 			}
 			end += next
 		}
-		err = s.send(ctx, "POST", "/documents:bulk", ndjson, lines[:end])
+		err = s.bulk(ctx, lines[:end])
 		lines = lines[end:]
 	}
 	return err
 }
 
-const ndjson = "application/x-ndjson"
+const ndjson = "Content-Type: application/x-ndjson\r\n"
 
-// crowd is what clients saw in a closed loop.
-type crowd struct {
-	took    []time.Duration // of each search
-	fresh   []time.Duration // from each acknowledgement of a write until the listing was found
-	seconds float64
-	cpu     float64 // seconds of the service
-}
+// An activity is what another client repeats during a measurement.
+type activity func(conn *load.HTTP, i int) error
 
-func (c crowd) p50() float64 {
-	p50, _ := report.Quantiles(c.took)
-	return float64(p50)
-}
-
-// p99 is the time that one search in a hundred exceeds, in ns.
-func (c crowd) p99() float64 {
-	_, p99 := report.Quantiles(c.took)
-	return float64(p99)
-}
-
-// ask has clients search for some time, each with one question after the other, and others do something else beside them again and again.
-func (s *service) ask(ctx context.Context, paths []string, clients int, seconds float64, beside ...func(conn *load.HTTP, i int) error) (c crowd, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var mu sync.Mutex
-	var all sync.WaitGroup
-	begin := time.Now()
-	run := func(each func(conn *load.HTTP, i int) error) {
-		all.Go(func() {
-			conn, err := load.DialHTTP(ctx, s.addr)
-			if err != nil {
-				cancel(err)
-				return
-			}
-			defer conn.Close()
-			for i := 0; err == nil && ctx.Err() == nil && (i == 0 || time.Since(begin).Seconds() < seconds); i++ {
-				err = each(conn, i)
-			}
-			if err != nil {
-				cancel(err)
-			}
-		})
-	}
-	cpu, err := s.CPU()
+// ask measures clients that search in a closed loop for d, while other clients do something else.
+func (s service) ask(ctx context.Context, paths []string, clients int, d time.Duration,
+	others ...activity) (figures report.Figures, err error) {
+	conns, err := load.DialAll(ctx, s.Addr, len(others))
 	if err != nil {
-		return c, err
+		return nil, err
 	}
-	for client := range clients {
-		run(func(conn *load.HTTP, i int) error {
-			asked := time.Now()
-			err := search200(conn, paths[(client*len(paths)/clients+i)%len(paths)], `"complete":true`)
-			mu.Lock()
-			defer mu.Unlock()
-			c.took = append(c.took, time.Since(asked))
+	defer conns.Close()
+	measure := func(ctx context.Context) (err error) {
+		figures, err = s.Drive(ctx, clients, load.For(d), func(conn *load.HTTP, client, i int) error {
+			path := paths[(client*len(paths)/clients+i)%len(paths)]
+			answer, err := conn.Get(path)
+			if err == nil && !bytes.Contains(answer, []byte(`"complete":true`)) {
+				err = fmt.Errorf("%s: the answer is not complete: %.300s", path, answer)
+			}
 			return err
 		})
+		return err
 	}
-	for _, each := range beside {
-		run(each)
-	}
-	all.Wait()
-	c.seconds = time.Since(begin).Seconds()
-	now, err := s.CPU()
-	c.cpu = max(now-cpu, 10*time.Millisecond).Seconds() // the system counts in steps of that
-	return c, errors.Join(err, context.Cause(ctx))
-}
-
-func search200(conn *load.HTTP, path, want string) error {
-	status, answer, err := conn.Do("GET", path, "", nil)
-	if err == nil && (status != http.StatusOK || !bytes.Contains(answer, []byte(want))) {
-		err = fmt.Errorf("%s: %d without %s: %.300s", path, status, want, answer)
-	}
-	return err
+	_, err = load.Repeat(ctx, len(others), measure, func(other, i int) error { return others[other](conns[other], i) })
+	return figures, err
 }
 
 // attack asks one hostile question.
@@ -209,53 +128,38 @@ func attack(conn *load.HTTP, i int) error {
 func put(conn *load.HTTP) (word string, err error) {
 	word = "x" + strconv.FormatInt(time.Now().UnixNano(), 36)
 	body := fmt.Sprintf(`{"id":%q,"title":"%s 자전거","region":"r0001"}`, word, word)
-	status, answer, err := conn.Do("POST", "/documents:bulk", "Content-Type: "+ndjson+"\r\n", []byte(body))
-	if err != nil || status != http.StatusOK {
-		err = fmt.Errorf("a write: %d: %.300s (%v)", status, answer, err)
-	}
+	_, err = conn.Post("/documents:bulk", ndjson, []byte(body))
 	return word, err
 }
 
 // fresh returns how long after its acknowledgement a write was found.
-func fresh(ctx context.Context, conn *load.HTTP) (time.Duration, error) {
+func fresh(conn *load.HTTP) (time.Duration, error) {
 	word, err := put(conn)
-	if err != nil {
-		return 0, err
+	acknowledged := time.Now()
+	var answer []byte
+	for err == nil && !bytes.Contains(answer, []byte(`"id":"`+word)) {
+		answer, err = conn.Get("/search?all=true&q=" + word)
 	}
-	for acknowledged := time.Now(); ; {
-		status, answer, err := conn.Do("GET", "/search?all=true&q="+word, "", nil)
-		switch {
-		case err != nil || status != http.StatusOK:
-			return 0, fmt.Errorf("search: %d: %.300s (%v)", status, answer, err)
-		case bytes.Contains(answer, []byte(`"id":"`+word)):
-			return time.Since(acknowledged), nil
-		case ctx.Err() != nil:
-			return 0, ctx.Err()
-		}
-	}
+	return time.Since(acknowledged), err
 }
 
 // service measures the built program over HTTP.
-func (b *benchmark) service(ctx context.Context, program string) error {
-	dir, err := os.MkdirTemp("", "dongne-bench-")
+func (b *benchmark) service(ctx context.Context) error {
+
+	regions, err := b.generated(ctx, "regions", 0)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	regions, err := generated(ctx, program, "regions", 0, b.seed)
+	lines, err := b.generated(ctx, "listings", b.documents)
 	if err != nil {
 		return err
 	}
-	lines, err := generated(ctx, program, "listings", b.documents, b.seed)
-	if err != nil {
-		return err
-	}
-	s, err := startService(ctx, program, dir)
+	s, err := b.startService(ctx, filepath.Join(b.Dir, "service"))
 	if err != nil {
 		return err
 	}
 	defer s.Stop()
-	b.Step("sending %s listings", report.Count(float64(b.documents)))
+	b.Step("sending %s listings", report.Count(b.documents))
 	begin := time.Now()
 	if err := s.fill(ctx, regions, lines); err != nil {
 		return err
@@ -264,7 +168,8 @@ func (b *benchmark) service(ctx context.Context, program string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(b.Out, "the service took %s listings, %d MB, in %.1f s and %.1f CPU seconds\n\n", report.Count(float64(b.documents)),
+	fmt.Fprintf(b.Out, "the service took %s listings, %d MB, in %.1f s and %.1f CPU seconds\n\n",
+		report.Count(b.documents),
 		len(lines)/1e6, time.Since(begin).Seconds(), cpu.Seconds())
 	b.stutter(ctx, s)
 	b.crowds(ctx, s)
@@ -272,49 +177,54 @@ func (b *benchmark) service(ctx context.Context, program string) error {
 }
 
 // stutter measures what writes cost those who search meanwhile.
-func (b *benchmark) stutter(ctx context.Context, s *service) {
-	rows := []report.Row{{Name: "nobody writes"}, {Name: "5 writes a second"}}
+func (b *benchmark) stutter(ctx context.Context, s service) {
+	rows := report.Rows("nobody writes", "5 writes a second")
 	paths := b.paths()
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (crowd, error) {
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		if i == 0 {
+			return s.ask(ctx, paths, 1, b.Duration())
+		}
 		next := time.Now()
-		return s.ask(ctx, paths, 1, b.Seconds, []func(*load.HTTP, int) error{func(conn *load.HTTP, _ int) error {
+		return s.ask(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
 			next = next.Add(writeEvery)
 			time.Sleep(time.Until(next))
 			_, err := put(conn)
 			return err
-		}}[:i]...)
+		})
 	})
-	b.Table("one client searches over HTTP", []string{"searches/s", "p50", "p99"}, rows, ran, func(name string) []string {
-		return []string{report.Count(report.Median(results[name], func(c crowd) float64 { return float64(len(c.took)) / c.seconds })),
-			report.Millis(report.Median(results[name], crowd.p50)), report.Millis(report.Median(results[name], crowd.p99))}
-	})
-	b.Goal("p99 beside 5 writes a second, times that without", "≤", report.Ratio(results, rows[1].Name, rows[0].Name, crowd.p99), stutterGoal)
+	results.Table("one client searches over HTTP", report.Whole("searches/s").Of(proc.Rate),
+		report.Millis("p50"), report.Millis("p99"))
+	b.Goal("p99 beside 5 writes a second, times that without", "≤",
+		results.Ratio(rows[1].Name, rows[0].Name, "p99"), stutterGoal)
 }
 
-func (b *benchmark) crowds(ctx context.Context, s *service) {
-	rows := []report.Row{{Name: "1 client"}, {Name: "8 clients"}, {Name: "8 and a hostile one"}}
+func (b *benchmark) crowds(ctx context.Context, s service) {
+	const foundAfter = "a write is found after, p99"
+	rows := report.Rows("1 client", "8 clients", "8 and a hostile one")
 	paths := b.paths()
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (crowd, error) {
-		var all []time.Duration
-		beside := []func(*load.HTTP, int) error{func(conn *load.HTTP, _ int) error {
-			took, err := fresh(ctx, conn)
-			all = append(all, took)
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		var delays []time.Duration
+		others := []activity{func(conn *load.HTTP, _ int) error {
+			delay, err := fresh(conn)
+			delays = append(delays, delay)
 			return err
-		}, attack}
-		c, err := s.ask(ctx, paths, []int{1, 8, 8}[i], b.Seconds, beside[:1+i/2]...)
-		c.fresh = all
-		return c, err
+		}}
+		if i == 2 {
+			others = append(others, attack)
+		}
+		figures, err := s.ask(ctx, paths, []int{1, 8, 8}[i], b.Duration(), others...)
+		if err != nil {
+			return nil, err
+		}
+		figures[foundAfter] = report.Latency(delays)["p99"]
+		return figures, nil
 	})
-	fresh := func(c crowd) float64 { _, p99 := report.Quantiles(c.fresh); return float64(p99) }
-	columns := []string{"searches/s", "per CPU s", "p50", "p99", "a write is found after, p99"}
-	b.Table("over HTTP, questions as typed, with one who writes", columns, rows, ran, func(name string) []string {
-		of := func(figure func(crowd) float64) float64 { return report.Median(results[name], figure) }
-		return []string{report.Count(of(func(c crowd) float64 { return float64(len(c.took)) / c.seconds })),
-			report.Count(of(func(c crowd) float64 { return float64(len(c.took)) / c.cpu })),
-			report.Millis(of(crowd.p50)), report.Millis(of(crowd.p99)), report.Millis(of(fresh))}
-	})
-	b.Goal("an acknowledged write is found after, p99 in ms", "≤", report.Median(results[rows[1].Name], fresh)/1e6, freshGoal)
-	b.Goal("p99 beside hostile questions, times that without", "≤", report.Ratio(results, rows[2].Name, rows[1].Name, crowd.p99), hostileGoal)
+	results.Table("over HTTP, questions as typed, with one who writes",
+		report.Whole("searches/s").Of(proc.Rate), report.Whole("per CPU s").Of(proc.PerCPU),
+		report.Millis("p50"), report.Millis("p99"), report.Millis(foundAfter))
+	b.Goal("an acknowledged write is found after, p99 in ms", "≤", results.Median(rows[1].Name, foundAfter), freshGoal)
+	b.Goal("p99 beside hostile questions, times that without", "≤",
+		results.Ratio(rows[2].Name, rows[1].Name, "p99"), hostileGoal)
 }
 
 // paths are questions as people type them, as requests.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 
 	"dongne/bench/proc"
 	"dongne/bench/report"
@@ -72,115 +71,92 @@ func (b *benchmark) titles(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rows := []report.Row{{Name: oursName}, {Name: bleveName}, {Name: fts5Name}}
-	if sqliteVersion() == "" {
-		rows[2].Absent = "absent: apt-get install sqlite3"
-	}
-	results, ran := report.Rounds(ctx, b.Report, b.Rounds, rows, func(ctx context.Context, i int) (measured, error) {
-		asked := kinds
-		if rows[i].Name != oursName {
-			asked = kinds[:peerKinds]
+	rows := withPeers(bleveName, fts5Name)
+	answers := make([][][]found, len(rows))
+	results := b.Compare(ctx, b.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		name, asked := rows[i].Name, kinds
+		job := task{System: name, Dir: dir, Titles: b.source(), Length: b.Duration(), Profile: b.profile}
+		if name != oursName {
+			asked, job.Profile = kinds[:peerKinds], ""
 		}
-		m, err := b.measureAlone(ctx, rows[i].Name, asked)
+		job.Questions = questionsOf(asked)
+		m, err := proc.Alone[measured](ctx, job)
 		if err != nil {
-			return m, err
+			return nil, err
 		}
 		for k := range asked {
 			for q, f := range m.Answers[k] {
 				// Bleve has another BM25.
-				if err := t.check(asked[k].questions[q], asked[k].answers[q], f, rows[i].Name != bleveName); err != nil {
-					return m, fmt.Errorf("%s %q: %w", asked[k].name, asked[k].questions[q], err)
+				if err := t.check(asked[k].questions[q], asked[k].answers[q], f, name != bleveName); err != nil {
+					return nil, fmt.Errorf("%s %q: %w", asked[k].name, asked[k].questions[q], err)
 				}
 			}
 		}
-		return m, nil
+		answers[i] = m.Answers
+		return m.Figures, nil
 	})
-	b.printIndexing(rows, ran, results)
-	b.Table("the best ten; every answer is checked", answerColumns(kinds), rows, ran,
-		func(name string) []string { return answerCells(results[name]) })
+	results.Table(fmt.Sprintf("%s titles, %d at a time", report.Count(b.documents), batchTitles),
+		report.Number("s", "%.2f"), report.Number("CPU s", "%.2f"), report.Whole("titles per CPU s"),
+		report.Number("CPU s, merged", "%.2f"), report.Number("MB on disk", "%.1f"),
+		report.Number("times the text", "%.2f"), report.Number("peak MiB", "%.0f"),
+		report.Number("MiB afterwards", "%.0f"))
+	results.Table("the best ten; every answer is checked", answerColumns(kinds)...)
+	if results.Row(oursName).Absent != "" {
+		return nil
+	}
 	b.noteTitleGoals(results)
+	if results.Row(fts5Name).Absent == "" {
+		b.Goal("scores, the most that one differs from FTS5's, in millionths", "≤",
+			1e6*furthest(answers[0], answers[2]), 1e6*scoreTolerance)
+	}
 	return nil
 }
 
-// measureAlone has a process of its own index the titles and answer the questions.
-func (b *benchmark) measureAlone(ctx context.Context, system string, kinds []kind) (m measured, err error) {
-	t := task{System: system, Titles: b.source(), Seconds: b.Seconds}
-	for _, k := range kinds {
-		t.Questions = append(t.Questions, k.questions)
+// withPeers returns the rows of ours, Bleve and SQLite.
+func withPeers(bleve, sqlite string) []report.Row {
+	rows := report.Rows(oursName, bleve, sqlite)
+	if sqliteVersion() == "" {
+		rows[2].Absent = "absent: apt-get install sqlite3"
 	}
-	if system == oursName {
-		t.Profile = b.profile
-	}
-	if t.Dir, err = os.MkdirTemp("", "dongne-bench-"); err != nil {
-		return m, err
-	}
-	defer os.RemoveAll(t.Dir)
-	return m, proc.Alone(ctx, workerName, t, &m)
+	return rows
 }
 
-func (b *benchmark) printIndexing(rows []report.Row, ran *report.Ran, results map[string][]measured) {
-	title := fmt.Sprintf("%s titles, %d at a time", report.Count(float64(b.documents)), batchTitles)
-	columns := []string{"s", "CPU s", "titles per CPU s", "CPU s, merged", "MB on disk", "times the text", "peak MiB", "MiB afterwards"}
-	b.Table(title, columns, rows, ran, func(name string) []string {
-		of := func(figure func(measured) float64) float64 { return report.Median(results[name], figure) }
-		return []string{fmt.Sprintf("%.2f", of(func(m measured) float64 { return m.Seconds })),
-			fmt.Sprintf("%.2f", of(func(m measured) float64 { return m.CPU })),
-			report.Count(of(func(m measured) float64 { return float64(b.documents) / m.CPU })),
-			fmt.Sprintf("%.2f", of(func(m measured) float64 { return m.Settled })),
-			fmt.Sprintf("%.1f", of(func(m measured) float64 { return m.Disk / 1e6 })),
-			fmt.Sprintf("%.2f", of(func(m measured) float64 { return m.Disk / m.Text })),
-			fmt.Sprintf("%.0f", of(func(m measured) float64 { return m.Peak / (1 << 20) })),
-			fmt.Sprintf("%.0f", of(func(m measured) float64 { return m.Resident / (1 << 20) }))}
-	})
+func questionsOf(kinds []kind) (lists [][]question) {
+	for _, k := range kinds {
+		lists = append(lists, k.questions)
+	}
+	return lists
 }
 
-func answerColumns(kinds []kind) (columns []string) {
-	for _, k := range kinds {
-		columns = append(columns, k.name+": CPU µs", "p50 µs", "p99 µs")
+func answerColumns(kinds []kind) (columns []report.Column) {
+	for i, k := range kinds {
+		columns = append(columns, report.Whole(k.name+": CPU µs").Of(figure(i, "CPU")),
+			report.Whole("p50 µs").Of(figure(i, "p50")), report.Whole("p99 µs").Of(figure(i, "p99")))
 	}
 	return columns
 }
 
-func answerCells(results []measured) (cells []string) {
-	for k := range results[0].Speeds {
-		for _, figure := range []func(s speed) float64{func(s speed) float64 { return s.CPU }, func(s speed) float64 { return s.P50 },
-			func(s speed) float64 { return s.P99 }} {
-			cells = append(cells, report.Count(report.Median(results, func(m measured) float64 { return figure(m.Speeds[k]) * 1e6 })))
-		}
-	}
-	return cells
-}
-
-func (b *benchmark) noteTitleGoals(results map[string][]measured) {
-	if len(results[oursName]) == 0 {
-		return
-	}
-	// ratio is the peer's median over ours.
-	ratio := func(peer string, figure func(measured) float64) float64 {
-		return report.Ratio(results, peer, oursName, figure)
-	}
-	cpu := func(kind int) func(measured) float64 { return func(m measured) float64 { return m.Speeds[kind].CPU } }
-	b.Goal("AND per CPU second, times Bleve's", "≥", ratio(bleveName, cpu(all)), andBleveGoal)
-	b.Goal("AND per CPU second, times FTS5's", "≥", ratio(fts5Name, cpu(all)), andFTS5Goal)
-	b.Goal("OR per CPU second, times Bleve's", "≥", ratio(bleveName, cpu(any)), orBleveGoal)
-	b.Goal("OR per CPU second, times FTS5's", "≥", ratio(fts5Name, cpu(any)), orFTS5Goal)
+func (b *benchmark) noteTitleGoals(results report.Results) {
+	andCPU, orCPU := figure(all, "CPU"), figure(any, "CPU")
+	b.Goal("AND per CPU second, times Bleve's", "≥", results.Ratio(bleveName, oursName, andCPU), andBleveGoal)
+	b.Goal("AND per CPU second, times FTS5's", "≥", results.Ratio(fts5Name, oursName, andCPU), andFTS5Goal)
+	b.Goal("OR per CPU second, times Bleve's", "≥", results.Ratio(bleveName, oursName, orCPU), orBleveGoal)
+	b.Goal("OR per CPU second, times FTS5's", "≥", results.Ratio(fts5Name, oursName, orCPU), orFTS5Goal)
 	b.Goal("AND in parts, times the CPU of whole words", "≤",
-		report.Median(results[oursName], cpu(parts))/report.Median(results[oursName], cpu(all)), partsGoal)
-	b.Goal("titles indexed per CPU second, times Bleve's", "≥", ratio(bleveName, func(m measured) float64 { return m.CPU }), indexBleveGoal)
-	b.Goal("titles indexed per CPU second, times FTS5's", "≥", ratio(fts5Name, func(m measured) float64 { return m.CPU }), indexFTS5Goal)
-	b.Goal("peak memory, of Bleve's", "≤", 1/ratio(bleveName, func(m measured) float64 { return m.Peak }), memoryGoal)
-	if len(results[fts5Name]) > 0 {
-		b.Goal("scores, the most that one differs from FTS5's, in millionths", "≤",
-			1e6*furthest(results[oursName][0], results[fts5Name][0]), 1e6*scoreTolerance)
-	}
+		results.Median(oursName, figure(parts, "CPU"))/results.Median(oursName, andCPU), partsGoal)
+	b.Goal("titles indexed per CPU second, times Bleve's", "≥",
+		results.Ratio(bleveName, oursName, "CPU s"), indexBleveGoal)
+	b.Goal("titles indexed per CPU second, times FTS5's", "≥",
+		results.Ratio(fts5Name, oursName, "CPU s"), indexFTS5Goal)
+	b.Goal("peak memory, of Bleve's", "≤", results.Ratio(oursName, bleveName, "peak MiB"), memoryGoal)
 }
 
 // furthest returns the greatest difference between scores at the same place of the same answer.
-func furthest(a, b measured) (most float64) {
+func furthest(a, b [][]found) (most float64) {
 	for k := range peerKinds {
-		for q := range a.Answers[k] {
-			for i, h := range a.Answers[k][q].Hits {
-				most = max(most, math.Abs(h.Score-b.Answers[k][q].Hits[i].Score))
+		for q := range a[k] {
+			for i, h := range a[k][q].Hits {
+				most = max(most, math.Abs(h.Score-b[k][q].Hits[i].Score))
 			}
 		}
 	}

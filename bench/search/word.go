@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"unicode/utf8"
 
+	"dongne/bench/proc"
 	"dongne/bench/report"
 )
 
@@ -35,17 +36,13 @@ func commonest(titles []string) []string {
 }
 
 // word measures what one common word costs the service as it is read by default, and as a whole word.
-func (b *benchmark) word(ctx context.Context, program string) error {
+func (b *benchmark) word(ctx context.Context) error {
 	titles, err := b.source().titles()
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	s, err := startService(ctx, program, dir)
+
+	s, err := b.startService(ctx, filepath.Join(b.Dir, "word"))
 	if err != nil {
 		return err
 	}
@@ -59,16 +56,16 @@ func (b *benchmark) word(ctx context.Context, program string) error {
 		for _, word := range commonest(titles) {
 			paths = append(paths, "/search?limit=10&match="+mode+"&q="+url.QueryEscape(word))
 		}
-		var c crowd
 		for range 2 { // the first time it is still merging what it was sent
-			if c, err = s.ask(ctx, paths, 1, b.Seconds); err != nil {
+			figures, err := s.ask(ctx, paths, 1, b.Duration())
+			if err != nil {
 				return err
 			}
+			cpu[i] = 1e6 / figures[proc.PerCPU]
 		}
-		cpu[i] = c.cpu * 1e6 / float64(len(c.took))
 	}
 	fmt.Fprintf(b.Out, "one of the %d commonest words of %s titles, over HTTP: %.0f µs of CPU as it is read by default, %.0f as a whole word\n\n",
-		commonWords, report.Count(float64(len(titles))), cpu[0], cpu[1])
+		commonWords, report.Count(len(titles)), cpu[0], cpu[1])
 	b.Goal("a common word by default, times the CPU of the whole word", "≤", cpu[0]/cpu[1], wordGoal)
 	return nil
 }

@@ -2,10 +2,8 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -31,32 +29,21 @@ type task struct {
 	System    string
 	Dir       string
 	Titles    source
-	Questions [][]question // each list is measured for itself
-	Seconds   float64      // that a list takes at least
-	Profile   string       // folder for CPU profiles; empty: none
+	Questions [][]question  // each list is measured for itself
+	Length    time.Duration // that a list takes at least
+	Profile   string        // folder for CPU profiles; empty: none
 
 	name string // of the profile
 }
 
-// cost is what it has taken to index the titles.
-type cost struct {
-	Text         float64 // bytes of the titles
-	Seconds, CPU float64 // until the last title was on disk
-	Settled      float64 // CPU seconds until the index had its final form
-	Disk         float64 // bytes, then
-	Peak         float64 // bytes of memory beyond those before
-	Resident     float64 // the same, after all questions
-}
-
-// speed is how quickly questions were answered, in seconds each.
-type speed struct{ CPU, P50, P99 float64 }
-
 // measured is a worker's result.
 type measured struct {
-	cost
-	Speeds  []speed // of each list of questions
+	Figures report.Figures
 	Answers [][]found
 }
+
+// figure returns the name of a figure of one list of questions.
+func figure(list int, name string) string { return fmt.Sprint(list, ": ", name) }
 
 // found is what an engine answers.
 type found struct {
@@ -64,22 +51,12 @@ type found struct {
 	Total int
 }
 
-const batchTitles = 10_000 // that are made durable together
+const (
+	batchTitles = 10_000 // that are made durable together
+	mebibyte    = 1 << 20
+)
 
-// work reads a task and writes the result.
-func work(in io.Reader, out io.Writer) error {
-	var t task
-	if err := json.NewDecoder(in).Decode(&t); err != nil {
-		return err
-	}
-	m, err := t.measure()
-	if err != nil {
-		return err
-	}
-	return json.NewEncoder(out).Encode(m)
-}
-
-func (t *task) measure() (m measured, err error) {
+func (t task) measure() (m measured, err error) {
 	titles, err := t.Titles.titles()
 	if err != nil {
 		return m, err
@@ -95,7 +72,7 @@ func (t *task) measure() (m measured, err error) {
 	defer func() { err = errors.Join(err, e.close()) }()
 	end, err := profile(t.Profile, "indexing")
 	if err == nil {
-		err = m.index(e, titles, t.Dir)
+		m.Figures, err = indexTitles(e, titles, t.Dir)
 		end()
 	}
 	if err != nil {
@@ -106,53 +83,54 @@ func (t *task) measure() (m measured, err error) {
 	}
 	after, err := resident(false)
 	runtime.KeepAlive(titles) // they were there before, too
-	m.Peak -= before
-	m.Resident = after - before
+	m.Figures["peak MiB"] -= before / mebibyte
+	m.Figures["MiB afterwards"] = (after - before) / mebibyte
 	return m, err
 }
 
-func (c *cost) index(e engine, titles []string, dir string) error {
+// indexTitles returns what it costs until the last title is on disk, and until the index has its final form.
+func indexTitles(e engine, titles []string, dir string) (report.Figures, error) {
 	begin := time.Now()
-	cpu, err := proc.Own()
-	if err != nil {
-		return err
-	}
-	spent := func() float64 {
-		now, _ := proc.Own()
-		return (now - cpu).Seconds()
-	}
-	for _, title := range titles {
-		c.Text += float64(len(title))
-	}
-	for first := 0; first < len(titles); first += batchTitles {
-		if err := e.add(first, titles[first:min(first+batchTitles, len(titles))]); err != nil {
-			return err
+	cpu, err := proc.Spent(proc.Own, func() (err error) {
+		for first := 0; first < len(titles) && err == nil; first += batchTitles {
+			err = e.add(first, titles[first:min(first+batchTitles, len(titles))])
 		}
-	}
-	c.Seconds, c.CPU = time.Since(begin).Seconds(), spent()
-	if err := e.settle(); err != nil {
 		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	c.Settled = spent()
-	if c.Peak, err = proc.Status("self", "VmHWM"); err != nil {
-		return err
+	seconds := time.Since(begin).Seconds()
+	merging, err := proc.Spent(proc.Own, e.settle)
+	if err != nil {
+		return nil, err
 	}
-	c.Disk, err = proc.DiskBytes(dir)
-	return err
+	peak, err := proc.Status("self", "VmHWM")
+	if err != nil {
+		return nil, err
+	}
+	text := 0
+	for _, title := range titles {
+		text += len(title)
+	}
+	disk, err := proc.DiskBytes(dir)
+	return report.Figures{
+		"s": seconds, "CPU s": cpu, "titles per CPU s": float64(len(titles)) / cpu, "CPU s, merged": cpu + merging,
+		"MB on disk": disk / 1e6, "times the text": disk / float64(text), "peak MiB": peak / mebibyte,
+	}, err
 }
 
 // answer has an engine answer all questions.
-func (t *task) answer(e engine, m *measured) error {
+func (t task) answer(e engine, m *measured) error {
 	for i, list := range t.Questions {
 		answers, err := answerAll(e, list)
 		if err != nil {
 			return err
 		}
-		s, err := t.time(e, i)
-		if err != nil {
+		m.Answers = append(m.Answers, answers)
+		if err := t.time(e, i, m.Figures); err != nil {
 			return err
 		}
-		m.Speeds, m.Answers = append(m.Speeds, s), append(m.Answers, answers)
 	}
 	return nil
 }
@@ -172,33 +150,30 @@ func answerAll(e engine, questions []question) (answers []found, err error) {
 	return answers, nil
 }
 
-// time answers the questions of a list again and again.
-func (t *task) time(e engine, list int) (s speed, err error) {
+// time answers the questions of a list again and again, and adds the figures, in microseconds.
+func (t task) time(e engine, list int, figures report.Figures) error {
 	end, err := profile(t.Profile, fmt.Sprintf("%s%d", cmp.Or(t.name, "answers"), list))
 	if err != nil {
-		return s, err
+		return err
 	}
 	defer end()
 	hits := make([]hit, 0, top)
 	var took []time.Duration
-	cpu, err := proc.Own()
-	if err != nil {
-		return s, err
-	}
-	for begin := time.Now(); len(took) == 0 || time.Since(begin).Seconds() < t.Seconds; {
+	cpu, err := proc.Each(proc.Own, t.Length, func(int) error {
 		for _, q := range t.Questions[list] {
 			asked := time.Now()
 			if _, err := e.best(q, hits[:0]); err != nil {
-				return s, err
+				return err
 			}
 			took = append(took, time.Since(asked))
 		}
+		return nil
+	})
+	figures[figure(list, "CPU")] = cpu * 1e6 / float64(len(t.Questions[list]))
+	for name, millis := range report.Latency(took) {
+		figures[figure(list, name)] = millis * 1e3
 	}
-	now, err := proc.Own()
-	s.CPU = (now - cpu).Seconds() / float64(len(took))
-	p50, p99 := report.Quantiles(took)
-	s.P50, s.P99 = p50.Seconds(), p99.Seconds()
-	return s, err
+	return err
 }
 
 // profile writes a CPU profile into a folder, if there is one, until end is called.

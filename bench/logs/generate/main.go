@@ -4,6 +4,7 @@
 package main
 
 import (
+	"bufio"
 	"flag"
 	"fmt"
 	"io"
@@ -26,15 +27,11 @@ func main() {
 
 func write(w io.Writer, seed uint64, lines int) error {
 	source := day.New(seed, lines)
-	buffer := make([]byte, 0, bufferBytes+4<<10)
-	for n := 1; n <= lines; n++ {
-		buffer = source.Append(buffer)
-		if len(buffer) >= bufferBytes || n == lines {
-			if _, err := w.Write(buffer); err != nil {
-				return err
-			}
-			buffer = buffer[:0]
+	buffered := bufio.NewWriterSize(w, bufferBytes)
+	for range lines {
+		if _, err := buffered.Write(source.Append(buffered.AvailableBuffer())); err != nil {
+			return err
 		}
 	}
-	return nil
+	return buffered.Flush()
 }

@@ -1,0 +1,94 @@
+package load
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dongne/internal/wait"
+)
+
+// Together calls f with 0 to n-1 concurrently, and returns the error of the lowest number. The
+// other errors are left out, because one client's failure usually makes the others fail too.
+func Together(n int, f func(i int) error) error {
+	errs := make([]error, n)
+	var group sync.WaitGroup
+	for i := range n {
+		group.Go(func() { errs[i] = f(i) })
+	}
+	group.Wait()
+	return cmp.Or(errs...)
+}
+
+// Parallel is Together for clients that each have a connection to addr.
+func Parallel(ctx context.Context, addr string, n int, f func(conn *HTTP, client int) error) error {
+	return Together(n, func(client int) error {
+		conn, err := DialHTTP(ctx, addr)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		return f(conn, client)
+	})
+}
+
+// Conns are the connections of several clients.
+type Conns []*HTTP
+
+// DialAll opens n connections, or none.
+func DialAll(ctx context.Context, addr string, n int) (Conns, error) {
+	var conns Conns
+	for range n {
+		conn, err := DialHTTP(ctx, addr)
+		if err != nil {
+			conns.Close()
+			return nil, err
+		}
+		conns = append(conns, conn)
+	}
+	return conns, nil
+}
+
+// Close closes all connections.
+func (conns Conns) Close() {
+	for _, conn := range conns {
+		conn.Close()
+	}
+}
+
+// A Window returns when the clients of a measurement should stop, and when ctx ends.
+type Window func(ctx context.Context) error
+
+// For returns a window of a fixed length.
+func For(d time.Duration) Window {
+	return func(ctx context.Context) error { return wait.Sleep(ctx, d) }
+}
+
+// Repeat runs a closed loop: each client calls step with i = 0, 1, 2 and so on, at least once,
+// until the window ends or a step fails. It returns how long each call took.
+func Repeat(ctx context.Context, clients int, window Window, step func(client, i int) error) ([]time.Duration, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	took := make([][]time.Duration, clients)
+	var stopped atomic.Bool
+	var group sync.WaitGroup
+	for client := range clients {
+		group.Go(func() {
+			for i := 0; i == 0 || !stopped.Load(); i++ {
+				began := time.Now()
+				if err := step(client, i); err != nil {
+					fail(err)
+					return
+				}
+				took[client] = append(took[client], time.Since(began))
+			}
+		})
+	}
+	err := window(ctx)
+	stopped.Store(true)
+	group.Wait()
+	return slices.Concat(took...), cmp.Or(context.Cause(ctx), err)
+}

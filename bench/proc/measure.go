@@ -1,0 +1,148 @@
+package proc
+
+import (
+	"context"
+	"errors"
+	"math"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"dongne/bench/load"
+	"dongne/bench/report"
+	"dongne/internal/wait"
+)
+
+// The figures that Drive and Steady return, besides the ones from report.Latency.
+const (
+	Rate        = "operations per second"
+	PerCPU      = "operations per CPU second of the server"
+	Cores       = "cores used by the server"
+	OtherCores  = "cores used by other programs"
+	DiskFlushes = "disk cache flushes per operation" // of all processes; 0 if the kernel does not count them
+)
+
+const (
+	responsesMin = 2   // per client in a measurement, on average: fewer say little about a rate
+	stretchMax   = 10  // times its length that a measurement may take to get them
+	steady       = 200 // memory has settled when it changes by less than one part in this many
+)
+
+// usage is a reading of the counters of a server and of the machine.
+type usage struct {
+	time        time.Time
+	cpu, others time.Duration
+	flushes     int
+}
+
+func (s *Server) usage() (u usage, err error) {
+	for server := s; server != nil; server = server.Database {
+		cpu, err := server.CPU()
+		if err != nil {
+			return u, err
+		}
+		u.cpu += cpu
+	}
+	u.flushes, _ = Flushes(os.TempDir())
+	u.others, err = Others(u.cpu)
+	u.time = time.Now()
+	return u, err
+}
+
+// since returns the figures of the operations that were done since an earlier reading.
+func (u usage) since(begin usage, operations int64, took []time.Duration) report.Figures {
+	n, seconds := float64(operations), u.time.Sub(begin.time).Seconds()
+	cpu := max(u.cpu-begin.cpu, time.Second/clockTicks).Seconds()
+	f := report.Latency(took)
+	f[Rate], f[PerCPU], f[Cores] = n/seconds, n/cpu, cpu/seconds
+	f[OtherCores] = (u.others - begin.others).Seconds() / seconds
+	f[DiskFlushes] = float64(u.flushes-begin.flushes) / max(n, 1)
+	return f
+}
+
+// Drive measures the server under load.Repeat, from the first request to the last. Each client has
+// a connection of its own.
+func (s *Server) Drive(ctx context.Context, clients int, window load.Window,
+	step func(conn *load.HTTP, client, i int) error) (report.Figures, error) {
+	conns, err := load.DialAll(ctx, s.Addr, clients)
+	if err != nil {
+		return nil, err
+	}
+	defer conns.Close()
+	begin, err := s.usage()
+	if err != nil {
+		return nil, err
+	}
+	took, err := load.Repeat(ctx, clients, window, func(client, i int) error { return step(conns[client], client, i) })
+	if err != nil {
+		return nil, err
+	}
+	end, err := s.usage()
+	return end.since(begin, int64(len(took)), took), err
+}
+
+// Steady measures the server under load.Repeat while all clients are busy: after a warm-up of d/4,
+// for a window of length d, and longer if there were too few responses. A step counts as the given
+// number of operations.
+func (s *Server) Steady(ctx context.Context, clients, operations int, d time.Duration,
+	window load.Window, step func(client, i int) error) (report.Figures, error) {
+	var begin, end usage
+	var responses atomic.Int64
+	var counted int64
+	measure := func(ctx context.Context) (err error) {
+		if err := wait.Sleep(ctx, d/4); err != nil {
+			return err
+		}
+		if begin, err = s.usage(); err != nil {
+			return err
+		}
+		responses.Store(0)
+		err = window(ctx)
+		for err == nil && responses.Load() < int64(responsesMin*clients) && time.Since(begin.time) < stretchMax*d {
+			err = wait.Sleep(ctx, d/10)
+		}
+		if err != nil {
+			return err
+		}
+		end, err = s.usage()
+		counted = responses.Load()
+		return err
+	}
+	took, err := load.Repeat(ctx, clients, measure, func(client, i int) error {
+		defer responses.Add(1)
+		return step(client, i)
+	})
+	return end.since(begin, counted*int64(operations), took), err
+}
+
+// Profiled returns a window of length d, during which the server's CPU profile is saved in dir if
+// that is not empty.
+func (s *Server) Profiled(dir, name string, d time.Duration) load.Window {
+	return func(ctx context.Context) error {
+		saved := load.Profiling(ctx, dir, name, s.Debug, d)
+		return errors.Join(wait.Sleep(ctx, d), <-saved)
+	}
+}
+
+// Settle has the server collect its garbage, if it can be asked to, and returns its memory once that
+// stops changing: the Go runtime returns pages slowly. It checks at least once, and gives up after
+// some steps or after a share of the remaining time.
+func (s *Server) Settle(ctx context.Context, interval time.Duration, steps int, share float64) (m Memory, err error) {
+	began, limit := time.Now(), share*report.Left(ctx).Seconds()
+	for range steps {
+		if s.Debug != "" {
+			if _, err := load.Get(ctx, s.Debug, "/debug/pprof/heap?gc=1"); err != nil {
+				return m, err
+			}
+		}
+		if err := wait.Sleep(ctx, interval); err != nil {
+			return m, err
+		}
+		last := m.RSS
+		m, err = s.Memory()
+		if err != nil || math.Abs(m.RSS-last) < m.RSS/steady || time.Since(began).Seconds() > limit {
+			break
+		}
+	}
+	return m, err
+}

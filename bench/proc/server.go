@@ -1,0 +1,102 @@
+package proc
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+
+	"dongne/bench/load"
+)
+
+// Server is a process that accepts connections.
+type Server struct {
+	*Process
+	Addr     string
+	Debug    string  // address of net/http/pprof; empty if it has none
+	Dir      string  // where it keeps its data
+	Database *Server // counted and stopped with it; nil if it has none
+}
+
+// Stop ends the server and its database.
+func (s *Server) Stop() {
+	s.Process.Stop()
+	if s.Database != nil {
+		s.Database.Stop()
+	}
+}
+
+// Serve starts a command and waits until it accepts connections at addr. If it fails, no process is
+// left running.
+func Serve(ctx context.Context, addr string, env []string, command ...string) (*Server, error) {
+	p, err := Start(env, command[0], command[1:]...)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{Process: p, Addr: addr}
+	return s, s.StopOn(p.Await(ctx, func() error {
+		conn, err := net.Dial("tcp", addr)
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	}))
+}
+
+// StopOn returns err, and stops the server if it is not nil.
+func (s *Server) StopOn(err error) error {
+	if err != nil {
+		s.Stop()
+	}
+	return err
+}
+
+// Launch is Serve for one of our services, on free ports and with its data in dir. The service runs
+// alone and does not log requests, as the peers do not either; env can override that.
+func Launch(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
+	addrs, ports, err := FreeAddrs(2)
+	if err != nil {
+		return nil, err
+	}
+	defaults := []string{"HOST=127.0.0.1", "PORT=" + ports[0], "DEBUG_ADDR=" + addrs[1],
+		"DATA_DIR=" + dir, "STORE=file", "LOG_LEVEL=warn",
+		"AUTH_URL=", "LOGS_URL=", "PEERS=", "OTEL_EXPORTER_OTLP_ENDPOINT="}
+	s, err := Serve(ctx, addrs[0], append(defaults, env...), command...)
+	if err != nil {
+		return nil, err
+	}
+	s.Debug, s.Dir = addrs[1], dir
+	return s, nil
+}
+
+// StartService is Launch, and then waits until /ready succeeds.
+func StartService(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
+	s, err := Launch(ctx, dir, env, command...)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.StopOn(s.Await(ctx, func() error {
+		_, err := load.Get(ctx, s.Addr, "/ready")
+		return err
+	}))
+}
+
+// StartNginx is Serve for nginx. config is a format whose arguments are dir, a free address and args.
+func StartNginx(ctx context.Context, dir, config string, args ...any) (*Server, error) {
+	addr, err := FreeAddr()
+	if err != nil {
+		return nil, err
+	}
+	file, log := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "error.log")
+	text := fmt.Appendf(nil, config, append([]any{dir, addr}, args...)...)
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		return nil, err
+	}
+	s, err := Serve(ctx, addr, nil, "nginx", "-p", dir, "-c", file, "-e", log)
+	if err != nil {
+		logged, _ := os.ReadFile(log)
+		return nil, fmt.Errorf("%w: %s", err, logged)
+	}
+	return s, nil
+}

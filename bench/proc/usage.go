@@ -1,0 +1,108 @@
+package proc
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// A Clock returns the CPU time that something has used so far. Own and Process.CPU are clocks.
+type Clock func() (time.Duration, error)
+
+// Spent returns the CPU seconds that a clock counts while f runs.
+func Spent(c Clock, f func() error) (float64, error) {
+	before, err := c()
+	if err != nil {
+		return 0, err
+	}
+	if err := f(); err != nil {
+		return 0, err
+	}
+	after, err := c()
+	return (after - before).Seconds(), err
+}
+
+// Each calls f with 0, 1, 2 and so on until d has passed and the clock has advanced. It returns the
+// CPU seconds of one call.
+func Each(c Clock, d time.Duration, f func(i int) error) (float64, error) {
+	before, err := c()
+	if err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	for i := 0; ; i++ {
+		if err := f(i); err != nil {
+			return 0, err
+		}
+		if time.Since(began) < d {
+			continue
+		}
+		if after, err := c(); err != nil || after > before {
+			return (after - before).Seconds() / float64(i+1), err
+		}
+	}
+}
+
+// Busy is the time that all processors together have spent on anything since boot, of whatever process.
+func Busy() (time.Duration, error) {
+	text, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return 0, err
+	}
+	// The first line is "cpu" and the ticks of user, nice, system, idle, iowait, irq, softirq, steal
+	// and guests. The ticks of guests are included in user and nice.
+	line, _, _ := strings.Cut(string(text), "\n")
+	ticks := 0
+	for i, field := range strings.Fields(line) {
+		if i == 0 || i == 4 || i == 5 || i > 8 {
+			continue
+		}
+		n, err := strconv.Atoi(field)
+		if err != nil {
+			return 0, fmt.Errorf("/proc/stat: %q: %w", line, err)
+		}
+		ticks += n
+	}
+	return time.Duration(ticks) * time.Second / clockTicks, nil
+}
+
+// Others is the CPU time of everything on this machine but this process and those whose time is known.
+func Others(known time.Duration) (time.Duration, error) {
+	busy, err := Busy()
+	if err != nil {
+		return 0, err
+	}
+	own, err := Own()
+	return busy - own - known, err
+}
+
+// Own is the CPU time of this process.
+func Own() (time.Duration, error) {
+	var usage syscall.Rusage
+	err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err
+}
+
+// Flushes counts the cache flushes that the disk under path has completed since boot, of all processes.
+func Flushes(path string) (int, error) {
+	var stat syscall.Stat_t
+	if err := syscall.Stat(path, &stat); err != nil {
+		return 0, err
+	}
+	// The kernel's new_encode_dev: 12 bits of major amid 20 bits of minor.
+	major, minor := stat.Dev>>8&0xfff, stat.Dev&0xff|stat.Dev>>12&0xfff00
+	text, err := os.ReadFile("/proc/diskstats")
+	if err != nil {
+		return 0, err
+	}
+	for line := range strings.Lines(string(text)) {
+		fields := strings.Fields(line)
+		if len(fields) >= 20 && fields[0] == fmt.Sprint(major) && fields[1] == fmt.Sprint(minor) {
+			return strconv.Atoi(fields[18])
+		}
+	}
+	return 0, fmt.Errorf("/proc/diskstats does not count flushes of device %d:%d", major, minor)
+}

@@ -1,0 +1,38 @@
+// Package reporttest checks what a benchmark prints.
+package reporttest
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+
+	"dongne/bench/report"
+)
+
+// Run runs a benchmark, and fails the test unless it measures every system and prints all of wants.
+// A peer may be absent, except where CI is set.
+func Run(t *testing.T, run func(context.Context, *report.Report) error, wants ...string) {
+	t.Helper()
+	var out strings.Builder
+	err := run(t.Context(), &report.Report{Out: &out, Dir: t.TempDir()})
+	text := out.String()
+	t.Log(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range wants {
+		if !strings.Contains(text, want) {
+			t.Errorf("the benchmark did not print %q", want)
+		}
+	}
+	unwanted := []string{"failed: ", "NaN", "Inf"}
+	if os.Getenv("CI") != "" || !strings.Contains(text, "absent: ") {
+		unwanted = append(unwanted, "absent: ", "not measured")
+	}
+	for _, bad := range unwanted {
+		if strings.Contains(text, bad) {
+			t.Errorf("the benchmark printed %q", bad)
+		}
+	}
+}
