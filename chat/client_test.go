@@ -11,6 +11,7 @@ import (
 	"dongne/chat/room"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sse"
+	"dongne/internal/testcheck"
 )
 
 // as is a user's client of one node.
@@ -175,7 +176,7 @@ func (s *feed) next(names ...string) sse.Event {
 
 func (s *feed) nextMessage() (m messageJSON) {
 	s.t.Helper()
-	check(s.t, json.Unmarshal([]byte(s.next("message").Data), &m))
+	testcheck.NoError(s.t, json.Unmarshal([]byte(s.next("message").Data), &m))
 	return m
 }
 

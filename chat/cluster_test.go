@@ -20,6 +20,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/testhttp"
 	"dongne/internal/testnet"
 )
@@ -140,7 +141,7 @@ func (c *cluster) getenv(name string) func(string) string {
 func (c *cluster) open(name string) {
 	t, m := c.t, c.nodes[name]
 	config, err := readConfig(c.getenv(name), io.Discard)
-	check(t, err)
+	testcheck.NoError(t, err)
 	off := c.off[name]
 	config.node.Now = func() time.Time { return time.Now().Add(off) }
 	config.node.Rand = rand.New(rand.NewPCG(1, 2))
@@ -157,9 +158,9 @@ func (c *cluster) open(name string) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	running, err := open(ctx, config)
-	check(t, err)
+	testcheck.NoError(t, err)
 	handler, err := serve.New(ctx, c.getenv(name), io.Discard, running.service())
-	check(t, err)
+	testcheck.NoError(t, err)
 	recorded := servetest.Record(t, "chat", handler)
 	m.handler.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c.virtual && r.Header.Get("Accept") == "text/event-stream" {
@@ -171,7 +172,7 @@ func (c *cluster) open(name string) {
 	m.stop = sync.OnceFunc(func() {
 		m.handler.Store(nil)
 		cancel()
-		check(t, running.close())
+		testcheck.NoError(t, running.close())
 	})
 	t.Cleanup(m.stop)
 }
@@ -181,20 +182,13 @@ func (c *cluster) restart(name string, meanwhile func(dir string) error) {
 	m := c.nodes[name]
 	m.stop()
 	if meanwhile != nil {
-		check(c.t, meanwhile(m.dir))
+		testcheck.NoError(c.t, meanwhile(m.dir))
 	}
 	time.Sleep(time.Millisecond) // the time of a start is its incarnation
 	c.open(name)
 }
 
 func removeSnapshot(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // cutter is a node's transport to the other nodes. It fails on links that are cut.
 type cutter struct {

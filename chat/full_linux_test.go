@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 )
 
 // TestFullDisk: on a disk without space a message is refused with 507 and nothing of it stays; with space again, writing
@@ -21,9 +22,9 @@ func TestFullDisk(t *testing.T) {
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=8m"); err != nil {
 		t.Skipf("mounting a small tmpfs: %v (run the test as root)", err)
 	}
-	t.Cleanup(func() { check(t, syscall.Unmount(dir, 0)) })
+	t.Cleanup(func() { testcheck.NoError(t, syscall.Unmount(dir, 0)) })
 	filler := filepath.Join(dir, "filler")
-	check(t, os.WriteFile(filler, make([]byte, 1<<20), 0o600))
+	testcheck.NoError(t, os.WriteFile(filler, make([]byte, 1<<20), 0o600))
 	c := newCluster(t)
 	c.env["DATA_DIR"] = dir
 	ana := c.start("n1").as("ana", "n1")
@@ -42,7 +43,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("%v; want no file name", full)
 	}
 	ana.history(id)
-	check(t, os.Remove(filler))
+	testcheck.NoError(t, os.Remove(filler))
 	sendLast().Want(201).WantHeader("Idempotency-Replayed", "")
 	if got := ana.texts(id); !slices.Equal(got, want) {
 		t.Errorf("the history is not what was sent: %d messages, want %d", len(got), len(want))

@@ -38,10 +38,8 @@ var openapi []byte
 //go:embed page.html page.css page.js
 var pageFiles embed.FS
 
-var page = web.Page(pageFiles)
-
-// pageRules let the page show the pictures of items, which may come from a CDN.
-const pageRules = "form-action 'none'; img-src 'self' data: https:"
+// page may show pictures from anywhere, because those of items may be on a CDN.
+var page = serve.PageWith(web.Page(pageFiles), "form-action 'none'; img-src 'self' data: https:")
 
 //go:embed client.js
 var client []byte
@@ -160,7 +158,7 @@ func open(ctx context.Context, config config) (*chat, error) {
 
 func (c *chat) service() serve.Service {
 	routes := api.Routes(c.node, c.tickets, c.notifier)
-	routes["GET /{$}"] = serve.PageWith(page, pageRules)
+	routes["GET /{$}"] = page
 	routes["GET /client.js"] = serve.Script(client)
 	routes["GET /worker.js"] = serve.Script(worker)
 	return serve.Service{

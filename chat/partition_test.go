@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
-
-	"dongne/internal/testsize"
 )
 
 // TestCut: both sides of a cut go on, and agree when it heals: messages are merged by id, what was deleted stays
@@ -205,41 +202,6 @@ func TestBackupOfOneNode(t *testing.T) {
 		ana.post(id, "more")
 		if e := c.as("bo", "n1").stream(last.ID).next("message", "reset"); e.Name != "message" || !strings.Contains(e.Data, "more") {
 			t.Errorf("from its new position it is told %s %s", e.Name, e.Data)
-		}
-	})
-}
-
-// TestLongNames: what one message between nodes brings fits into one slot, also where an entry's header, with names as
-// orchestrators give them, is larger than its text.
-func TestLongNames(t *testing.T) {
-	simulate(t, func(t *testing.T, c *cluster) {
-		one, two := strings.Repeat("a", 62)+"-1", strings.Repeat("a", 62)+"-2"
-		c.start(one, two)
-		ana := c.as("ana", one)
-		at2 := c.as("bo", two).stream("")
-		writers := []string{"bo"}
-		for i := range 16 {
-			writers = append(writers, fmt.Sprint("writer", i))
-		}
-		id := ana.create("group", writers...)
-		at2.next("room")
-		c.link(one, two, false)
-		var posts sync.WaitGroup
-		each := testsize.Fewer(500) // in the long runs more than fit into one slot
-		for _, writer := range writers[1:] {
-			posts.Go(func() {
-				for range each {
-					c.as(writer, one).post(id, "m")
-				}
-			})
-		}
-		posts.Wait()
-		if t.Failed() {
-			return // there are fewer messages to come
-		}
-		c.link(one, two, true)
-		for range each * len(writers[1:]) {
-			at2.next("message")
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -58,12 +59,12 @@ func TestStored(t *testing.T) {
 
 func stored(t *testing.T, c *cluster, version string, change func(dir string) error) {
 	text, err := os.ReadFile(version + ".json")
-	check(t, err)
+	testcheck.NoError(t, err)
 	var want answered
-	check(t, json.Unmarshal(text, &want))
+	testcheck.NoError(t, json.Unmarshal(text, &want))
 	dir := servetest.Stored(t, version+".tar.gz")
 	if change != nil {
-		check(t, change(dir))
+		testcheck.NoError(t, change(dir))
 	}
 	time.Sleep(time.Until(time.UnixMilli(want.At))) // keys are kept for a day
 	c.env["DATA_DIR"] = dir
@@ -92,7 +93,7 @@ func stored(t *testing.T, c *cluster, version string, change func(dir string) er
 				continue
 			}
 			told := toldEvent{Name: e.Name, ID: summed.ReplaceAllString(e.ID, "")} // the earlier version's had no sum
-			check(t, json.Unmarshal([]byte(e.Data), &told.Data))
+			testcheck.NoError(t, json.Unmarshal([]byte(e.Data), &told.Data))
 			got = append(got, told)
 		}
 		if diff := cmp.Diff(w.Events, got); diff != "" {

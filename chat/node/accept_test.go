@@ -10,6 +10,7 @@ import (
 	"dongne/chat/room"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 )
 
 // TestRetryInFlight: a retry that shares a slot with the first try waits for the next one, where it is told what that made.
@@ -119,7 +120,7 @@ func TestStrangersPerDay(t *testing.T) {
 		return p.Result.err
 	}
 	slot := newRound(now, clock)
-	check(t, ask(slot, "ana", "bo", "chae"))
+	testcheck.NoError(t, ask(slot, "ana", "bo", "chae"))
 	for _, test := range []struct {
 		after  time.Duration
 		others []string

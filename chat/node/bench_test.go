@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/testcheck"
 )
 
 // BenchmarkPost sends 100-byte messages, each acknowledged after its fsync, by 1, 16 and 64 callers.
@@ -25,7 +26,7 @@ func BenchmarkPost(b *testing.B) {
 			writeMany(b, n, callers, b.N, func(int) room.Fact { return message })
 			b.StopTimer()
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "acks/s")
-			check(b, n.Close())
+			testcheck.NoError(b, n.Close())
 		})
 	}
 }
@@ -43,13 +44,13 @@ func BenchmarkStart(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
 				if from == "log" {
-					check(b, os.Remove(filepath.Join(dir, snapshotName)))
+					testcheck.NoError(b, os.Remove(filepath.Join(dir, snapshotName)))
 				}
 				b.StartTimer()
 				n := open(b, dir)
 				b.StopTimer()
 				b.ReportMetric(float64(heap()-before)/messages, "heap-B/msg")
-				check(b, n.Close())
+				testcheck.NoError(b, n.Close())
 				b.StartTimer()
 			}
 			b.ReportMetric(float64(b.N)*messages/b.Elapsed().Seconds(), "msgs/s")
@@ -62,7 +63,7 @@ func fill(b *testing.B, dir string, messages int) {
 	n := open(b, dir)
 	message := post("u", write(b, n, group("u")), strings.Repeat("x", 100))
 	writeMany(b, n, 256, messages, func(int) room.Fact { return message })
-	check(b, n.Close())
+	testcheck.NoError(b, n.Close())
 }
 
 func heap() uint64 {
@@ -85,7 +86,7 @@ func used(b *testing.B, dir string) (bytes int64) {
 		}
 		return err
 	})
-	check(b, err)
+	testcheck.NoError(b, err)
 	return bytes
 }
 
@@ -161,7 +162,7 @@ func BenchmarkExport(b *testing.B) {
 			}
 			return nil
 		})
-		check(b, err)
+		testcheck.NoError(b, err)
 	}
 	b.ReportMetric(float64(lines)/b.Elapsed().Seconds(), "msgs/s")
 	b.ReportMetric(float64(int64(most)-int64(before))/1e6, "MB-more")
@@ -177,7 +178,7 @@ func BenchmarkErase(b *testing.B) {
 		id := n.state.RoomsOf("u")[0]
 		gone := write(b, n, post("u", id, "gone"))
 		write(b, n, room.Fact{Kind: room.Deleted, By: "u", Room: id, Message: gone})
-		check(b, n.Close())
+		testcheck.NoError(b, n.Close())
 		b.StartTimer()
 		if done, err := Erase(b.Context(), dir, nil, time.Now()); err != nil || done.Messages != 1 {
 			b.Fatal(done, err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -27,7 +28,7 @@ func onDisk(t *testing.T, dir, text string) (found bool) {
 		found = found || bytes.Contains(data, []byte(text))
 		return err
 	})
-	check(t, err)
+	testcheck.NoError(t, err)
 	return found
 }
 
@@ -41,9 +42,9 @@ func written(t *testing.T, dir string) room.ID {
 	one := write(t, n, post("minji", id, "secret one"))
 	write(t, n, room.Fact{Kind: room.Edited, By: "minji", Room: id, Message: one, Text: "secret edit"})
 	write(t, n, room.Fact{Kind: room.Deleted, By: "minji", Room: id, Message: one})
-	check(t, n.DeleteAll(t.Context(), "junho", "junho", ""))
+	testcheck.NoError(t, n.DeleteAll(t.Context(), "junho", "junho", ""))
 	write(t, n, post("junho", id, "kept, too"))
-	check(t, n.Close())
+	testcheck.NoError(t, n.Close())
 	return id
 }
 
@@ -52,21 +53,23 @@ func historyOf(t *testing.T, dir string, id room.ID) []room.Message {
 	n := open(t, dir)
 	defer n.Close()
 	messages, _, err := n.History(id, "minji", "", "", 100)
-	check(t, err)
+	testcheck.NoError(t, err)
 	return messages
 }
 
 // TestErase: wherever it is ended, the node starts with all that it had, and in the end the disk has no text that was deleted.
 func TestErase(t *testing.T) {
 	killed := errors.New("killed")
+	original := t.TempDir()
+	id := written(t, original)
+	if !onDisk(t, original, "secret") {
+		t.Fatal("the log has not what was deleted")
+	}
+	want := historyOf(t, original, id)
 	for kill, ended := 1, false; !ended; kill++ {
 		t.Run(fmt.Sprint("killed after ", kill), func(t *testing.T) {
 			dir := t.TempDir()
-			id := written(t, dir)
-			if !onDisk(t, dir, "secret") {
-				t.Fatal("the log has not what was deleted")
-			}
-			want := historyOf(t, dir, id)
+			testcheck.NoError(t, os.CopyFS(dir, os.DirFS(original)))
 			steps := 0
 			e := eraser{dir: dir, slotBytes: 100, step: func() error {
 				if steps++; steps == kill {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 )
 
@@ -28,7 +29,7 @@ func open(t testing.TB, dir string) *Node { return openWith(t, testConfig(dir)) 
 func openWith(t testing.TB, config Config) *Node {
 	t.Helper()
 	n, err := Open(t.Context(), config)
-	check(t, err)
+	testcheck.NoError(t, err)
 	return n
 }
 
@@ -45,7 +46,7 @@ func post(by string, id room.ID, text string) room.Fact {
 func write(t testing.TB, n *Node, f room.Fact) room.ID {
 	t.Helper()
 	a, err := n.Do(t.Context(), f, "")
-	check(t, err)
+	testcheck.NoError(t, err)
 	return a.ID
 }
 
@@ -64,11 +65,4 @@ func writeMany(t testing.TB, n *Node, callers, count int, request func(i int) ro
 		})
 	}
 	writing.Wait()
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

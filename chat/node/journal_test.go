@@ -6,6 +6,7 @@ import (
 
 	"dongne/chat/room"
 	"dongne/internal/gossip"
+	"dongne/internal/testcheck"
 
 	"pgregory.net/rapid"
 )
@@ -65,7 +66,7 @@ func TestJournal(t *testing.T) {
 func TestBrokenFact(t *testing.T) {
 	f := room.Fact{Kind: room.Renamed, ID: room.NewClock("n2").Next(now)}
 	data := f.Encode()
-	check(t, new(request).addFact(data))
+	testcheck.NoError(t, new(request).addFact(data))
 	data[7] ^= 1
 	if new(request).addFact(data) == nil {
 		t.Error("a fact with a flipped bit is believed")

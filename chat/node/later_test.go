@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dongne/chat/room"
+	"dongne/internal/testcheck"
 	"dongne/internal/wire"
 )
 
@@ -40,7 +41,7 @@ func TestUpdatedAfterSilence(t *testing.T) {
 	id := written(t, dir)
 	n := open(t, dir)
 	write(t, n, room.Fact{Kind: room.Silenced, By: "root", Target: "minji", Days: 1})
-	check(t, n.Close())
+	testcheck.NoError(t, n.Close())
 	snapshotOfEarlier(t, dir, 3, room.Silenced)
 	n = open(t, dir)
 	defer n.Close()
@@ -53,18 +54,18 @@ func TestUpdatedAfterSilence(t *testing.T) {
 func snapshotOfEarlier(t *testing.T, dir string, version int, unknown room.Kind) {
 	path := filepath.Join(dir, snapshotName)
 	data, err := os.ReadFile(path)
-	check(t, err)
+	testcheck.NoError(t, err)
 
 	earlier := room.New() // what the facts meant to it
 	n := open(t, dir)
 	for i, r := range n.journal.records {
 		f, err := n.journal.fact(r)
-		check(t, err)
+		testcheck.NoError(t, err)
 		if f.Kind < unknown {
 			earlier.Apply(uint32(i), &f)
 		}
 	}
-	check(t, n.Close())
+	testcheck.NoError(t, n.Close())
 	snapshot := earlier.Snapshot()
 	for snapshot.Copy(1) {
 	}
@@ -79,5 +80,5 @@ func snapshotOfEarlier(t *testing.T, dir string, version int, unknown room.Kind)
 		return b[:len(b)-(room.SnapshotVersion-version)] // each version since has added a list, which is empty here
 	})
 	sum := sha256.Sum256(old)
-	check(t, os.WriteFile(path, append(old, sum[:]...), 0o600))
+	testcheck.NoError(t, os.WriteFile(path, append(old, sum[:]...), 0o600))
 }

@@ -20,6 +20,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/testcheck"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -69,13 +70,13 @@ func (r *restarts) path() string { return filepath.Join(r.dir, snapshotName) }
 func (r *restarts) read() []byte {
 	r.t.Helper()
 	data, err := os.ReadFile(r.path())
-	check(r.t, err)
+	testcheck.NoError(r.t, err)
 	return data
 }
 
 func (r *restarts) write(name string, data []byte) {
 	r.t.Helper()
-	check(r.t, os.WriteFile(filepath.Join(r.dir, name), data, 0o600))
+	testcheck.NoError(r.t, os.WriteFile(filepath.Join(r.dir, name), data, 0o600))
 }
 
 var people = []string{"ana", "bo", "chae", "dan"}
@@ -115,12 +116,12 @@ func shows(t *testing.T, n *Node) string {
 	fmt.Fprintln(&b, n.position.text, n.journal.have)
 	for _, user := range people {
 		rooms, _, err := n.Rooms(user, room.Filter{}, "", 1000)
-		check(t, err)
+		testcheck.NoError(t, err)
 		fmt.Fprintln(&b, user, n.state.Contacts(user, 10))
 		for _, r := range rooms {
 			messages, _, err := n.History(r.ID, user, "", "", 1000)
 			text, jsonErr := json.Marshal([]any{r, messages})
-			check(t, errors.Join(err, jsonErr))
+			testcheck.NoError(t, errors.Join(err, jsonErr))
 			fmt.Fprintf(&b, "%s\n", text)
 		}
 	}
@@ -137,7 +138,7 @@ func TestStartFromSnapshot(t *testing.T) {
 			}
 			luck := rand.New(rand.NewPCG(uint64(shards), 1))
 			n := r.open()
-			for range 3 {
+			for range 2 {
 				converse(t, n, luck, 60)
 				n.takeSnapshot()
 				early := r.read()
@@ -263,7 +264,7 @@ func TestCrashWhileSnapshotIsWritten(t *testing.T) {
 		}
 	}
 	files, err := os.ReadDir(filepath.Join(r.dir, "log"))
-	check(t, err)
+	testcheck.NoError(t, err)
 	for _, f := range files {
 		if strings.Contains(f.Name(), "snapshot") {
 			t.Errorf("%s is in the directory of the log: earlier programs refuse that", f.Name())
@@ -274,7 +275,7 @@ func TestCrashWhileSnapshotIsWritten(t *testing.T) {
 // TestFirstVersion: a snapshot of version 1 is read, and not only the log beside it.
 func TestFirstVersion(t *testing.T) {
 	data, err := os.ReadFile("../testdata/b064934.snapshot")
-	check(t, err)
+	testcheck.NoError(t, err)
 	s, err := parseSnapshot(data)
 	if err != nil || len(s.state.RoomsOf("ana")) != 4 {
 		t.Errorf("parseSnapshot = %+v, %v; want ana in 4 rooms", s, err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
@@ -24,12 +25,12 @@ func (c *cluster) wantTexts(when string, want ...string) {
 	var got []string
 	for _, p := range pushes {
 		var content payload
-		check(c.t, json.Unmarshal([]byte(p.Text), &content))
+		testcheck.NoError(c.t, json.Unmarshal([]byte(p.Text), &content))
 		got = append(got, content.Text)
 	}
 	for _, body := range hooks {
 		var e struct{ Data unseen }
-		check(c.t, json.Unmarshal([]byte(body), &e))
+		testcheck.NoError(c.t, json.Unmarshal([]byte(body), &e))
 		got = append(got, e.Data.Text)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -62,7 +63,7 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		hook, _, err := n.Webhooks().Create(t.Context(), "admin", "k", "http://ops.example/", nil)
-		check(t, err)
+		testcheck.NoError(t, err)
 		requests := 0
 		c.internet.hookAnswer = func(w http.ResponseWriter) {
 			requests++
@@ -95,7 +96,7 @@ func TestLogout(t *testing.T) {
 		n := c.open("n1")
 		id := c.subscribeIn(n, "junho", "laptop", 1)
 		c.subscribeIn(n, "junho", "phone", 2)
-		check(t, n.Close())
+		testcheck.NoError(t, n.Close())
 		c.auth.ended.Store("laptop", true)
 		n = c.open("n1")
 		c.talk.say("junho")
@@ -201,7 +202,7 @@ func TestStoredSnapshot(t *testing.T) {
 	const event = `{"id":"m1","room":"r1","from":"minji",%s"at":1,"users":["junho"]}`
 	const snapshot = `{"told":1,"events":[` + event + `],"recipients":1,` + browsers + `}`
 	var r registry
-	check(t, r.Restore(fmt.Appendf(nil, snapshot, `"text":"hello",`)))
+	testcheck.NoError(t, r.Restore(fmt.Appendf(nil, snapshot, `"text":"hello",`)))
 	if diff := cmp.Diff(fmt.Sprintf(snapshot, ""), encoded(t, &r)); diff != "" {
 		t.Errorf("the next snapshot (-want +got):\n%s", diff)
 	}

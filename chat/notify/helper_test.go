@@ -20,6 +20,7 @@ import (
 
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcheck"
 	"dongne/internal/verify"
 	"dongne/internal/webpush/webpushtest"
 )
@@ -229,7 +230,7 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) open(name string) *Notifier {
 	c.t.Helper()
 	n, err := Open(c.t.Context(), c.config(name))
-	check(c.t, err)
+	testcheck.NoError(c.t, err)
 	c.t.Cleanup(func() { n.Close() })
 	return n
 }
@@ -244,7 +245,7 @@ func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) st
 	c.t.Helper()
 	path := fmt.Sprintf("/browser/%d", browser)
 	id, err := n.Subscribe(c.t.Context(), user, session, c.internet.browsers[path].Subscription("http://push.example"+path))
-	check(c.t, err)
+	testcheck.NoError(c.t, err)
 	return id
 }
 
@@ -258,9 +259,9 @@ func after(d time.Duration) {
 func (c *cluster) openFiles(dir string) *Notifier {
 	c.t.Helper()
 	s, err := store.Open("file", dir, "chat")
-	check(c.t, err)
+	testcheck.NoError(c.t, err)
 	n, err := OpenIn(c.t.Context(), s, c.config("n1"))
-	check(c.t, err)
+	testcheck.NoError(c.t, err)
 	c.t.Cleanup(func() { n.Close() })
 	return n
 }
@@ -276,11 +277,4 @@ func (c *cluster) config(name string) Config {
 // simulate runs a test on a new cluster, in virtual time.
 func simulate(t *testing.T, test func(*testing.T, *cluster)) {
 	synctest.Test(t, func(t *testing.T) { test(t, newCluster(t)) })
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

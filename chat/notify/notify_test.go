@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/internal/webpush"
 
@@ -50,7 +51,7 @@ func TestUnseen(t *testing.T) {
 			ID, Type, Source, Subject string
 			Data                      unseen
 		}
-		check(t, json.Unmarshal([]byte(hooks[0]), &got))
+		testcheck.NoError(t, json.Unmarshal([]byte(hooks[0]), &got))
 		data := unseen{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
 		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" || got.Subject != id || !cmp.Equal(data, got.Data) {
 			t.Errorf("the webhook got %s", hooks[0])
@@ -118,7 +119,7 @@ func TestOnce(t *testing.T) {
 			pushes, _ := c.internet.heard()
 			for _, p := range pushes {
 				var m struct{ Message string }
-				check(t, json.Unmarshal([]byte(p.Text), &m))
+				testcheck.NoError(t, json.Unmarshal([]byte(p.Text), &m))
 				got = append(got, p.Path+" "+m.Message)
 			}
 			slices.Sort(got)
@@ -215,7 +216,7 @@ func TestLate(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
-		check(t, n.Close())
+		testcheck.NoError(t, n.Close())
 		c.talk.say("junho")
 		after(lateMax)
 		c.talk.say("junho")
@@ -244,9 +245,9 @@ func TestStore(t *testing.T) {
 	n := c.openFiles(dir)
 	key, id := n.Key(), c.subscribe(n, "junho", 1)
 	_, err := n.log.Snapshot(t.Context())
-	check(t, err)
+	testcheck.NoError(t, err)
 	c.subscribe(n, "sora", 2)
-	check(t, n.Close())
+	testcheck.NoError(t, n.Close())
 	n = c.openFiles(dir)
 	if n.Key() != key || len(n.browsers("sora")) != 1 || n.Unsubscribe(t.Context(), "junho", id) != nil {
 		t.Errorf("after a restart: %+v, want the key %s", n.progress(), key)

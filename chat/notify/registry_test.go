@@ -9,6 +9,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 	"dongne/internal/webpush"
 
 	"github.com/google/go-cmp/cmp"
@@ -66,14 +67,14 @@ func TestDecisions(t *testing.T) {
 	n := &Notifier{config: Config{Chat: chat}}
 	var err error
 	n.log, err = live.Start(t.Context(), enginetest.NewMemory(), &n.registry, live.Options{})
-	check(t, err)
+	testcheck.NoError(t, err)
 	defer n.log.Close()
 	source := webhookSource{n}
 	tell := func(from, to string, events ...event) error {
 		return n.ask(t.Context(), command{Kind: "tell", By: "n1", From: from, To: to, Events: events})
 	}
-	check(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{1}, To: "0"}))
-	check(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{2}, To: "9"}))
+	testcheck.NoError(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{1}, To: "0"}))
+	testcheck.NoError(t, n.ask(t.Context(), command{Kind: "begin", Key: []byte{2}, To: "9"}))
 	if p := n.progress(); p.Key[0] != 1 || p.Place != "0" {
 		t.Errorf("the second who began changed %+v", p)
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	_ "dongne/internal/testsize" // fixes rapid's seed
+
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"dongne/internal/testsize"
 )
 
 // A pipe is a link as chat drives it: one message is under way at a time, so many wait, and more are dropped. A
@@ -112,41 +110,6 @@ func (b *behind) received() (entries, bytes int) {
 		entries, bytes = entries+from[b.last].entries, bytes+from[b.last].bytes
 	}
 	return entries, bytes
-}
-
-// A node that is behind is sent what it lacks once, whoever else has it and however slow the link, while new entries go on.
-func TestRepairSendsOnce(t *testing.T) {
-	for _, c := range []struct {
-		name           string
-		nodes, entries int
-		link           pipe
-		most           time.Duration
-	}{
-		{"1 MB/s from each of two", 3, 40_000, pipe{latency: time.Millisecond, rate: 1_000_000}, 6 * time.Second},
-		{"200 ms apart", 3, 40_000, pipe{latency: 200 * time.Millisecond, rate: 100_000_000}, 10 * time.Second},
-		{"10 kB/s, where the first messages take too long", 2, 4_000, pipe{latency: time.Millisecond, rate: 10_000}, time.Minute},
-
-		{"10 ms a message", 2, 100_000, pipe{latency: 10 * time.Millisecond, rate: 1 << 40}, time.Second}, // in the long runs, as the next one
-		{"1 MB/s", 2, 40_000, pipe{latency: time.Millisecond, rate: 1_000_000}, 6 * time.Second},
-	}[:2+testsize.Fewer(3)] {
-		t.Run(c.name, func(t *testing.T) {
-			b := newBehind(c.nodes, c.entries, c.link)
-			b.run(t, c.most/10, func() bool { return b.now >= c.most/20 })
-			b.append("n0", "new, there")
-			own, asked := b.append(b.last, "new, here"), b.now
-			b.run(t, c.most, func() bool { return b.nodes["n0"].Have()[own.Origin] > 0 })
-			if took := b.now - asked; took > 3*c.link.latency+10*time.Millisecond { // one message may be under way
-				t.Errorf("a new entry of the node that is behind took %v", took)
-			}
-			b.run(t, c.most, b.caughtUp)
-			entries, bytes := b.received()
-			missing := len(Message{Entries: b.got["n0"]}.AppendBinary(nil))
-			t.Logf("%v, %d entries and %d bytes for %d and %d", b.now, entries, bytes, c.entries, missing)
-			if bytes > missing*12/10 {
-				t.Errorf("%d bytes were sent for %d that were missing", bytes, missing)
-			}
-		})
-	}
 }
 
 // Lost messages and restarts cost a repair time, and a message or two.

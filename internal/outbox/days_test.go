@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
 	"dongne/internal/webhook"
 )
@@ -56,7 +57,7 @@ func TestRetriesOverDays(t *testing.T) {
 			t.Errorf("after three days: %+v, %+v", got, got.LastFailure)
 		}
 		r.answer = nil
-		check(t, h.Enable(t.Context(), "ann", e.ID))
+		testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
 		after(time.Minute)
 		r.wantDelivered(t, want)
 		if got := h.List()[0]; got.Status != StatusEnabled || got.Failures != 0 || got.LastEventID != want[39] {
@@ -195,7 +196,7 @@ func TestHandover(t *testing.T) {
 		if got := c.List()[0]; !a.leads() || leaders() != 1 || got.LastEventID != want[9] {
 			t.Errorf("a leads: %v, %d lead; seen from c: %+v", a.leads(), leaders(), got)
 		}
-		check(t, a.Close())
+		testcheck.NoError(t, a.Close())
 		want = append(want, source.add(10, "t")...)
 		after(2 * pollInterval)
 		if n := len(r.all()); leaders() != 1 || n != 20 {
@@ -305,7 +306,7 @@ func chaos(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, 
 		config := Config{Engine: engine, Source: source, AllowPrivate: true, Transport: wrap(transport)}
 		config.Rand = rand.New(rand.NewPCG(seed, n))
 		h, err := Open(t.Context(), config)
-		check(t, err)
+		testcheck.NoError(t, err)
 		opened.Store(true)
 		return h
 	}

@@ -16,6 +16,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 )
 
@@ -253,7 +254,7 @@ func slots(t *testing.T, e live.Engine) (n int) {
 		if errors.Is(err, sharedlog.ErrAbsent) {
 			return n
 		}
-		check(t, err)
+		testcheck.NoError(t, err)
 		n++
 	}
 }
@@ -266,7 +267,7 @@ func (exclusive) Exclusive() bool { return true }
 func open(t *testing.T, c Config) *Hooks {
 	t.Helper()
 	h, err := Open(t.Context(), c)
-	check(t, err)
+	testcheck.NoError(t, err)
 	t.Cleanup(func() {
 		if err := h.Close(); err != nil {
 			t.Error(err)
@@ -294,11 +295,4 @@ func create(t *testing.T, h *Hooks, key, url string, types ...string) Endpoint {
 func configFor(engine live.Engine, source *outbox, r *receiver) Config {
 	return Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcess{"a.example": r},
 		Rand: rand.New(rand.NewPCG(1, 2))}
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

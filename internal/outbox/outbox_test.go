@@ -17,6 +17,7 @@ import (
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/testcheck"
 	"dongne/internal/testwait"
 	"dongne/internal/webhook/webhooktest"
 
@@ -26,7 +27,7 @@ import (
 func openFile(t *testing.T, dir string) *filelog.Log {
 	t.Helper()
 	engine, _, err := filelog.Open(dir, filelog.Options{})
-	check(t, err)
+	testcheck.NoError(t, err)
 	return engine
 }
 
@@ -157,7 +158,7 @@ func TestReopen(t *testing.T) {
 				want = append(want, ids...)
 				r.untilAccepted(t, ids[20]) // in the midst of a page
 				if orderly {
-					check(t, h.Close())
+					testcheck.NoError(t, h.Close())
 				} else {
 					kill(h)
 				}
@@ -182,7 +183,7 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 	port := server.URL[strings.LastIndex(server.URL, ":"):]
 	create(t, h, "k1", server.URL)
 	create(t, h, "k2", "https://localhost"+port)
-	check(t, h.Close())
+	testcheck.NoError(t, h.Close())
 	source.add(1, "t")
 	h = open(t, Config{Engine: openFile(t, dir), Source: source})
 	testwait.Eventually(t, "both failed", func() bool {
@@ -205,11 +206,11 @@ func TestSnapshotIsTaken(t *testing.T) {
 		h := open(t, configFor(engine, newOutbox(), nil))
 		e := create(t, h, "k", "https://a.example/")
 		for range snapshotSlots {
-			check(t, h.Enable(t.Context(), "ann", e.ID))
+			testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
 		}
 		synctest.Wait()
 		_, err := engine.LoadSnapshot(t.Context())
-		check(t, err)
+		testcheck.NoError(t, err)
 		if diff := cmp.Diff(h.List(), open(t, configFor(engine, newOutbox(), nil)).List()); diff != "" {
 			t.Errorf("List of a process that starts from the snapshot (-want +got):\n%s", diff)
 		}

@@ -13,7 +13,7 @@ import (
 // TestSeeds runs five scenarios for each seed, and each of them twice: no check fails, and both runs
 // are the same event by event. To print the trace of a failing seed, run it with DONGNE_SEED and -events.
 func TestSeeds(t *testing.T) {
-	for _, seed := range testsize.Seeds(t, 2, math.MaxInt) {
+	for _, seed := range testsize.Seeds(t, 4, math.MaxInt) {
 		for i := range uint64(5) {
 			o := Random(5*seed + i)
 			if *trace {

@@ -1,0 +1,104 @@
+//go:build system
+
+package stream
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dongne/internal/testwait"
+)
+
+// TestOrderUnderLoad: publishers, subscriptions and readers at the same time, on real sockets of which half are full. Each
+// stream must be exactly what was published while it was subscribed, in that order, with nothing but whole heartbeats
+// between.
+func TestOrderUnderLoad(t *testing.T) {
+	bothWays(t, func(t *testing.T, cfg Config) {
+		cfg.QueueBytes = 1 << 30
+		cfg.Heartbeat = heartbeatParts * time.Millisecond
+		cfg.Window = time.Millisecond
+		cfg.WindowBytes = 64 << 10
+		r := newRig(t, cfg)
+		const streams, topics, publishers, rounds = deliveriesPerTurn + 2, 5, 4, 300
+		var conns [streams]*Conn
+		var got [streams]strings.Builder
+		var readers sync.WaitGroup
+		published := make(chan struct{}) // half of the readers wait for it
+		for i := range conns {
+			c, client := r.start()
+			conns[i] = c
+			readers.Go(func() {
+				if i%2 == 0 {
+					<-published
+				}
+				io.Copy(&got[i], client.buf)
+			})
+		}
+
+		var mu sync.Mutex // makes one order, which want follows
+		var subscribed [streams][topics]bool
+		var want [streams][]string
+		var publishing sync.WaitGroup
+		for p := range publishers {
+			publishing.Go(func() {
+				rng := rand.New(rand.NewPCG(uint64(p), 7))
+				for n := range rounds {
+					mu.Lock()
+					s, k := rng.IntN(streams), rng.IntN(topics)
+					topic := Topic(strconv.Itoa(k))
+					text := fmt.Sprintf("%d.%d %s", p, n, strings.Repeat("x", rng.IntN(4000)))
+					switch rng.IntN(10) {
+					case 0, 1, 2:
+						r.hub.Subscribe(conns[s], topic)
+						subscribed[s][k] = true
+					case 3:
+						r.hub.Unsubscribe(conns[s], topic)
+						subscribed[s][k] = false
+					case 4:
+						r.hub.Send(conns[s], data(text))
+						want[s] = append(want[s], text)
+					default:
+						r.hub.Publish([]Event{{topic, data(text)}})
+						for i := range want {
+							if subscribed[i][k] {
+								want[i] = append(want[i], text)
+							}
+						}
+					}
+					mu.Unlock()
+				}
+			})
+		}
+		publishing.Wait()
+		for _, c := range conns {
+			c.End(nil)
+		}
+		full := func() bool {
+			return slices.ContainsFunc(conns[:], func(c *Conn) bool { c.mu.Lock(); defer c.mu.Unlock(); return c.queued > 0 })
+		}
+		if !cfg.portable && runtime.GOOS == "linux" { // otherwise the kernel buffers more
+			testwait.Eventually(t, "a socket is full", full)
+		}
+		close(published)
+		readers.Wait()
+		for i := range got {
+			var frames []string
+			for frame := range strings.SplitSeq(got[i].String(), "\n\n") {
+				if frame != ":" && frame != "" {
+					frames = append(frames, strings.TrimPrefix(frame, "data: "))
+				}
+			}
+			if !slices.Equal(frames, want[i]) {
+				t.Errorf("stream %d: got %.20q, want %.20q", i, frames, want[i])
+			}
+		}
+	})
+}
