@@ -38,7 +38,7 @@ var openapi []byte
 //go:embed page.html page.css page.js
 var pageFiles embed.FS
 
-// page may show pictures from anywhere, because those of items may be on a CDN.
+// page may show pictures from anywhere, because item pictures may be on a CDN.
 var page = serve.PageWith(web.Page(pageFiles), "form-action 'none'; img-src 'self' data: https:")
 
 //go:embed client.js

@@ -2,7 +2,7 @@
 // the varints and little-endian integers of encoding/binary, length-prefixed strings, booleans and
 // CRC-32C checksums. It does no I/O.
 //
-// To encode, use the Append functions here together with those of encoding/binary. To decode, read
+// To encode, use the Append functions here and in encoding/binary. To decode, read
 // every field from a [Reader] and check the error once, with [Reader.Close].
 package wire
 
