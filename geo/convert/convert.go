@@ -17,7 +17,8 @@ import (
 	"dongne/internal/charset"
 )
 
-// File is data as GeoJSON, and the system of its coordinates as projection.ParseCRS knows it, if the data says so.
+// A File is data as GeoJSON. If the data names its coordinate system, CRS holds it in a form that
+// source.ParseCRS accepts.
 type File struct {
 	io.ReadCloser
 	Name string // of the file, if it has one

@@ -3,11 +3,14 @@
 //
 //	DONGNE_SEEDS=64     run this many seeds of each simulation, and other tests at full size
 //	DONGNE_SEED=7       replay this seed; with DONGNE_SEEDS, it is the first seed
-//	DONGNE_SEED=random  start from a fresh seed, which a failing test prints (use -count=1)
+//	DONGNE_SEED=random  start from a fresh seed, which a failing test prints
 //	DONGNE_KILLS=5      kill and restart each service this often
 //
 // Importing the package also fixes the seed of pgregory.net/rapid and turns off its failure files.
 // A test package that uses rapid and nothing from here imports it with a blank name.
+//
+// Use -count=1 with DONGNE_SEED. Rapid's seed is read before the tests start, so the test cache does
+// not see the variable, and would report the result of an earlier seed.
 package testsize
 
 import (
