@@ -21,29 +21,32 @@ type Catalog struct {
 
 // Discover returns the services that have a directory with an openapi.yaml in embedded. If workDir
 // is a checkout of this module, the services in its examples/ follow. They are not embedded,
-// because users may delete them.
+// because users may delete them. An example whose name is invalid or taken is skipped.
 func Discover(embedded, workDir fs.FS) Catalog {
 	var c Catalog
 	c.Spec, _ = fs.ReadFile(embedded, "openapi.yaml") // without it, Open fails
-	c.add(embedded, "*/openapi.yaml")
+	c.Backends = readBackends(embedded, "*/openapi.yaml")
 	goMod, _ := fs.ReadFile(workDir, "go.mod")
-	if slices.Contains(strings.Split(string(goMod), "\n"), "module "+module) {
-		c.add(workDir, "examples/*/openapi.yaml")
+	if !slices.Contains(strings.Split(string(goMod), "\n"), "module "+module) {
+		return c
+	}
+	for _, b := range readBackends(workDir, "examples/*/openapi.yaml") {
+		if ValidName(b.Name) && !slices.Contains(c.Names(), b.Name) {
+			c.Backends = append(c.Backends, b)
+		}
 	}
 	return c
 }
 
-// add adds the services whose specs match a pattern. It skips names that are invalid or taken.
-func (c *Catalog) add(tree fs.FS, pattern string) {
+// readBackends returns the services whose specs match a pattern.
+func readBackends(tree fs.FS, pattern string) (backends []*Backend) {
 	files, _ := fs.Glob(tree, pattern) // fails only for a malformed pattern
 	for _, file := range files {
-		folder := path.Dir(file)
-		name := path.Base(folder)
-		spec, err := fs.ReadFile(tree, file)
-		if err == nil && ValidName(name) && !slices.Contains(c.Names(), name) {
-			c.Backends = append(c.Backends, NewBackend(folder, spec))
+		if spec, err := fs.ReadFile(tree, file); err == nil {
+			backends = append(backends, NewBackend(path.Dir(file), spec))
 		}
 	}
+	return backends
 }
 
 // Names returns the names of the services.
