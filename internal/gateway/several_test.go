@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 )
 
 // Several servers share a route's requests. One that is away, and one that says so at its health path, gets none, and no client notices;
@@ -40,6 +41,7 @@ func TestSeveral(t *testing.T) {
 			}
 		}
 		wantServers("aaabbb")
+		synctest.Wait() // the first request started a health check, whose connection must be idle too
 		t.aliases.Store(a.Host, nobody.Host)
 		g.front.Lane("shop").pool.CloseIdleConnections()
 		g.Post("/shop/", "{}").WantBody("b") // before any check
