@@ -1,9 +1,11 @@
 package notify
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"dongne/internal/outbox"
 	"dongne/internal/sharedlog"
@@ -108,4 +110,31 @@ func TestDecisions(t *testing.T) {
 	if e, ok := source.Find("m7"); !ok || e.Type != UnseenType {
 		t.Errorf("Find(m7) = %+v, %v", e, ok)
 	}
+}
+
+// trimmable is an exclusive engine that can be trimmed like a log in files, but needs no fsync.
+type trimmable struct{ *enginetest.Memory }
+
+func (trimmable) Exclusive() bool          { return true }
+func (e trimmable) Trim(slot uint64) error { return e.Memory.Trim(context.Background(), slot) }
+
+// After thousands of slots the log is trimmed, and reopens to the same state from its snapshot.
+func TestLogIsTrimmed(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		config := c.config("n1")
+		config.Log = trimmable{c.log}
+		n, err := Open(t.Context(), config)
+		testcheck.NoError(t, err)
+		for session := range snapshotSlots {
+			c.subscribeIn(n, "junho", fmt.Sprint("s", session), 0)
+		}
+		synctest.Wait()
+		testcheck.NoError(t, n.Close())
+		if _, err := c.log.Get(t.Context(), 1); !errors.Is(err, sharedlog.ErrTrimmed) {
+			t.Errorf("Get of the first slot: %v, want ErrTrimmed", err)
+		}
+		if diff := cmp.Diff(encoded(t, &n.registry), encoded(t, &c.open("n1").registry)); diff != "" {
+			t.Errorf("the registry after a restart (-want +got):\n%s", diff)
+		}
+	})
 }

@@ -199,18 +199,26 @@ func TestPrivateAddressesAreRefused(t *testing.T) {
 	}
 }
 
-// After thousands of slots the log has a snapshot, from which it reopens to the same state.
-func TestSnapshotIsTaken(t *testing.T) {
+// trimmable is an exclusive engine that can be trimmed like a log in files, but needs no fsync.
+type trimmable struct{ *enginetest.Memory }
+
+func (trimmable) Exclusive() bool          { return true }
+func (e trimmable) Trim(slot uint64) error { return e.Memory.Trim(context.Background(), slot) }
+
+// After thousands of slots the log is trimmed, and reopens to the same state from its snapshot.
+func TestLogIsTrimmed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		engine := enginetest.NewMemory()
+		engine := trimmable{enginetest.NewMemory()}
 		h := open(t, configFor(engine, newOutbox(), nil))
 		e := create(t, h, "k", "https://a.example/")
 		for range snapshotSlots {
 			testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
 		}
 		synctest.Wait()
-		_, err := engine.LoadSnapshot(t.Context())
-		testcheck.NoError(t, err)
+		if _, err := engine.Get(t.Context(), 1); !errors.Is(err, sharedlog.ErrTrimmed) {
+			t.Errorf("Get of the first slot: %v, want ErrTrimmed", err)
+		}
+		kill(h)
 		if diff := cmp.Diff(h.List(), open(t, configFor(engine, newOutbox(), nil)).List()); diff != "" {
 			t.Errorf("List of a process that starts from the snapshot (-want +got):\n%s", diff)
 		}
