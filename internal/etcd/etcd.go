@@ -182,7 +182,7 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 			return err
 		}
 		err := c.Await(ctx, node)
-		if !errors.Is(err, daemon.ErrPortTaken) || ctx.Err() != nil { // by somebody's outgoing connection, which passes
+		if !errors.Is(err, daemon.ErrPortTaken) || ctx.Err() != nil { // an outgoing connection may hold the port for a while
 			return err
 		}
 	}

@@ -217,7 +217,7 @@ func Writes(right string, handle func(w http.ResponseWriter, r *http.Request, ca
 	}
 }
 
-// markReplayed says in the header that an answer was given before, if it was.
+// markReplayed sets the header that marks a replayed response.
 func markReplayed(w http.ResponseWriter, was bool) {
 	if was {
 		w.Header().Set("Idempotency-Replayed", "true")

@@ -33,7 +33,7 @@ func accepts(h http.Header, want string) bool {
 	return false
 }
 
-// serveFeed answers with a stream of Server-Sent Events: what source has behind the cursor after ("": behind its end), and what
+// serveFeed responds with a stream of Server-Sent Events: what source has behind the cursor after ("": behind its end), and what
 // it gets, until the client goes or the service shuts down. A cursor that source does not know is answered with an event
 // "reset", and the stream goes on from the end. retry is when the client is to come back after a cut.
 func serveFeed(w http.ResponseWriter, r *http.Request, source outbox.Source, after string, retry time.Duration) error {

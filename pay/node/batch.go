@@ -11,7 +11,7 @@ import (
 	"dongne/pay/ledger"
 )
 
-// Batch does many requests, those of a shard in one slot, in order, and returns an answer or an error for each.
+// Batch performs requests in order, with one slot per shard, and returns a result or an error for each.
 //
 // Each shard decides the requests whose home it is, and before that the keys that it remembers for others. A chain of linked
 // requests has its home where the first one has, and all of its accounts must be there.
@@ -74,7 +74,7 @@ func (b *batch) chains(group []int) iter.Seq[[]int] {
 	}
 }
 
-// replayAll answers the batch from memory if all of its keys have decided.
+// replayAll replays the batch from memory if all of its keys have results.
 func (b *batch) replayAll() bool {
 	for home, group := range b.groups {
 		for _, i := range group {
@@ -144,7 +144,7 @@ func (b *batch) propose(ctx context.Context, sh *shard, indexes []int, commands 
 	}
 }
 
-// chainsAcross returns the refusals for the chains that are not of one shard, as every shard would refuse them. It leaves out
+// chainsAcross returns the rejections for the chains that span shards, which every shard would reject. It leaves out
 // those that an older version has refused, which did so at their home.
 func (b *batch) chainsAcross() map[int]ledger.Result {
 	across := make(map[int]ledger.Result)
@@ -188,7 +188,8 @@ func (b *batch) outside(home int, chain []int) (at int, leg uint8) {
 	return -1, 0
 }
 
-// refuse writes refusals down where the keys of their requests are remembered, so that each of these alone is refused, too, for good.
+// refuse records rejections under the keys of their requests, so that each request is also
+// rejected when it is sent alone.
 func (b *batch) refuse(ctx context.Context, refused map[int]ledger.Result) {
 	refusal := func(i int) ledger.Request {
 		q := ledger.Refusal(&b.requests[i], refused[i])
@@ -208,8 +209,8 @@ func (b *batch) refuse(ctx context.Context, refused map[int]ledger.Result) {
 	})
 }
 
-// proposeGroup proposes a shard's requests. What was refused before stands there as a refusal if others are linked with it, so that they
-// fail for good, and is only answered if not.
+// proposeGroup proposes a shard's requests. A request that was already rejected is logged as a
+// rejection only if others are linked to it, so that they fail permanently.
 func (b *batch) proposeGroup(ctx context.Context, home *shard) {
 	group := b.groups[home.number]
 	indexes, commands := make([]int, 0, len(group)), make([]ledger.Request, 0, len(group))

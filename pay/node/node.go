@@ -72,7 +72,7 @@ type shard struct {
 	log    *live.Log[*ledger.Call, []ledger.Result]
 	state  *ledger.State // use read
 
-	announced uint32           // the last event that waiters were told of; owned by the log's goroutine
+	announced uint32           // the last event that waiters were notified of; owned by the log's goroutine
 	steady    sharedlog.Steady // owned by the loop that expires
 }
 

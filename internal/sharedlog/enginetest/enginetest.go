@@ -256,7 +256,7 @@ func testBigSlots(t *testing.T, p *place) {
 	}
 }
 
-// Random creates and gets, from several engines, answer as a map would.
+// Random creates and gets, from several engines, behave like a map.
 func testLikeAMap(t *testing.T, p *place) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	engines := []live.Engine{p.engine(t), p.engine(t), p.engine(t)}

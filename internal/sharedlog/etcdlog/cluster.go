@@ -38,7 +38,7 @@ type Cluster struct {
 	scheme    string
 	timeout   time.Duration
 	client    *http.Client
-	first     atomic.Uint32 // index of the endpoint that answered last
+	first     atomic.Uint32 // index of the endpoint that responded last
 	session   session
 }
 

@@ -19,7 +19,7 @@ import (
 
 const (
 	watchEvery = time.Minute     // between two rounds of Watch
-	silentMax  = 5 * time.Second // for which a shared log may not answer, as during an election, before that is said
+	silentMax  = 5 * time.Second // how long a shared log may be silent, as in an election, before it counts as lost
 )
 
 // Logs are what the logs of a service say of themselves, by their names.

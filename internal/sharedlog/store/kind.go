@@ -46,7 +46,7 @@ type backend interface {
 }
 
 // sharedBackend is a store that several processes use. A kind provides these two methods, and gets
-// those of backend by embedding shared.
+// the methods of backend by embedding shared.
 type sharedBackend interface {
 	backend
 	// engineAt returns the log with a full name. It sends no request.
