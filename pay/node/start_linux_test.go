@@ -25,7 +25,7 @@ func BenchmarkStart(b *testing.B) {
 	for done := 0; done < *startTransfers; done += items {
 		batch := make([]ledger.Request, items)
 		for i := range batch {
-			batch[i] = keyed(move(fmt.Sprint("a", i), fmt.Sprint("a", (i+1)%accounts), 1), done+i)
+			batch[i] = keyed(move(fmt.Sprint("a", i), fmt.Sprint("a", (i+1)%accounts), 1), "move", done+i)
 		}
 		if _, errs := c.Batch(b.Context(), batch); errs[0] != nil {
 			b.Fatal(errs[0])
