@@ -66,6 +66,12 @@ type Results struct {
 	Options  Options // of Check
 }
 
+// Notes returns the checkers' remarks, which do not affect the verdict.
+func (r Results) Notes() edn.Vector {
+	notes, _ := r.Fields.In("strict").Get("notes").(edn.Vector)
+	return notes
+}
+
 // A part is one of upstream's checkers' results.
 type part struct {
 	valid  Verdict
@@ -147,6 +153,6 @@ func Check(run *history.Run, o Options) Results {
 	if aborted != "" {
 		r.Fields = r.Fields.With("error", aborted)
 	}
-	r.Fields = r.Fields.With("findings", findingsEDN(run.Findings)).With("valid?", r.Valid.EDN()) // last, where scripts look for it
+	r.Fields = r.Fields.With("findings", vector(run.Findings, findingEDN)).With("valid?", r.Valid.EDN()) // last, where scripts look for it
 	return r
 }

@@ -1,10 +1,10 @@
 package check
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
@@ -97,18 +97,13 @@ func number(value json.RawMessage) int64 {
 }
 
 func sumUp(all []addition, at int, delta int64) []addition {
-	a := addition{at: at, delta: delta, increases: max(delta, 0), decreases: min(delta, 0)}
-	if len(all) > 0 {
-		last := all[len(all)-1]
-		a.increases, a.decreases = last.increases+a.increases, last.decreases+a.decreases
-	}
-	return append(all, a)
+	last := sum(all, len(all))
+	return append(all, addition{at, delta, last.increases + max(delta, 0), last.decreases + min(delta, 0)})
 }
 
-// before returns how many of the additions are before an index of the history, and their sums.
-func before(all []addition, at int) (count int, increases, decreases int64) {
-	count, _ = slices.BinarySearchFunc(all, at, func(a addition, at int) int { return cmp.Compare(a.at, at) })
-	return count, sum(all, count).increases, sum(all, count).decreases
+// before returns how many of the additions are before an index of the history.
+func before(all []addition, at int) int {
+	return sort.Search(len(all), func(i int) bool { return all[i].at >= at })
 }
 
 // sum returns the sums of the first additions.
@@ -119,11 +114,17 @@ func sum(all []addition, count int) addition {
 	return all[count-1]
 }
 
+// total returns the sum of the acknowledged adds.
+func (c *counterRun) total() int64 {
+	all := sum(c.acked, len(c.acked))
+	return all.increases + all.decreases
+}
+
 // bounds are what a read can show at least and at most that has the first acknowledged additions, so many of them.
 func (c *counterRun) bounds(r counterRead, acked int) (low, high int64) {
-	_, increases, decreases := before(c.invoked, r.done)
+	possible := sum(c.invoked, before(c.invoked, r.done))
 	certain := sum(c.acked, acked)
-	return certain.increases + decreases, certain.decreases + increases
+	return certain.increases + possible.decreases, certain.decreases + possible.increases
 }
 
 // impossible finds reads that show what cannot have been added, fresh or stale. Of final ones more is demanded.
@@ -151,7 +152,7 @@ func (c *counterRun) backwards(wrong *rule) {
 
 // wrongFinals finds final reads that do not show everything.
 func (c *counterRun) wrongFinals(wrong *rule, j *judge) {
-	total, expected := sum(c.acked, len(c.acked)), c.acceptable(func(done *history.Op) bool { return !done.Error.Definite() })
+	expected := c.acceptable(func(done *history.Op) bool { return !done.Error.Definite() })
 	for _, r := range c.reads {
 		if !r.final || expected.has(r.value) {
 			continue
@@ -161,13 +162,12 @@ func (c *counterRun) wrongFinals(wrong *rule, j *judge) {
 			unsure = fmt.Sprintf(" (with adds of which nobody knows whether they happened: %s)", expected)
 		}
 		c.accuse(wrong, r.done, "final read", "shows %d, and the sum of what was acknowledged is %d%s",
-			r.value,
-			total.increases+total.decreases, unsure)
+			r.value, c.total(), unsure)
 		difference := strconv.AppendInt(nil, expected.nearest(r.value)-r.value, 10)
 		j.lacks(Missing{Node: c.node(r.done), Value: difference, Read: r.done})
 	}
 	if !slices.ContainsFunc(c.reads, func(r counterRead) bool { return r.value != 0 }) && len(c.reads) > 1 {
-		wrong.because("all %d reads show 0, and the sum of what was acknowledged is %d", len(c.reads), total.increases+total.decreases)
+		wrong.because("all %d reads show 0, and the sum of what was acknowledged is %d", len(c.reads), c.total())
 	}
 }
 
@@ -191,7 +191,7 @@ func (c *counterRun) disagreement(wrong *rule) {
 // age returns how old what a read shows is at least: how long before the read the first addition that it may lack was
 // acknowledged; lacks is its number, and false says that the read may well be fresh.
 func (c *counterRun) age(r counterRead) (age time.Duration, lacks int, stale bool) {
-	acked, _, _ := before(c.acked, r.invoked)
+	acked := before(c.acked, r.invoked)
 	has := func(count int) bool {
 		low, high := c.bounds(r, count)
 		return low <= r.value && r.value <= high
@@ -267,9 +267,7 @@ func (c *counterRun) upstream() part {
 // acceptable are the sums of all acknowledged adds and of some of those of which nobody knows, of the unknown ones that
 // counts says.
 func (c *counterRun) acceptable(counts func(done *history.Op) bool) intervals {
-	total := sum(c.acked, len(c.acked))
-	definite := total.increases + total.decreases
-	all := intervals{{definite, definite}}
+	all := intervals{{c.total(), c.total()}}
 	for i, op := range c.Invocations() {
 		done := c.other[i]
 		if op.F != "add" {

@@ -5,6 +5,7 @@ import (
 
 	"dongne/maelstrom/edn"
 	"dongne/maelstrom/history"
+	"dongne/maelstrom/raw"
 )
 
 // checkEcho wants every echo answered with what was sent, unless its node was stopped meanwhile. The value of an ok operation is the
@@ -13,11 +14,10 @@ func checkEcho(ops *operations, j *judge) part {
 	other, none := j.rule("echoes"), j.rule("echoes")
 	for i, sent := range ops.Invocations() {
 		done := ops.other[i]
-		silent := done < 0 || ops.Ops[done].Error.Name == timedOut
 		switch node := ops.node(i); {
-		case silent && stopped(ops.faults, node, sent.Time, ops.ended(i)):
+		case ops.silence(i) && stopped(ops.faults, node, sent.Time, ops.ended(i)):
 		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0: // one says what is wrong with the answer
-		case silent || ops.Ops[done].Type != history.OK:
+		case ops.silence(i) || !ops.succeeded(i):
 			none.broken(node, "%s did not answer echo %s: it %s", node, cut(sent.Value), ops.failure(done))
 		case !echoed(ops.Ops[done].Value, sent.Value):
 			other.broken(node, "%s answered %s to echo %s at %s", node, cut(echo(ops.Ops[done].Value)), cut(sent.Value), ops.at(done))
@@ -48,9 +48,8 @@ func echoed(reply, sent json.RawMessage) bool {
 
 // echo returns what a reply's body has under "echo", the whole body if there is none.
 func echo(reply json.RawMessage) json.RawMessage {
-	var body map[string]json.RawMessage // unlike a struct's, its keys must be exact
-	if json.Unmarshal(reply, &body) != nil || body["echo"] == nil {
-		return reply
+	if value := raw.Get(reply, "echo"); value != nil {
+		return value
 	}
-	return body["echo"]
+	return reply
 }

@@ -31,17 +31,16 @@ func (c outcomes) total() int { return c[history.OK] + c[history.Fail] + c[histo
 func count(ops *operations) counts {
 	c := counts{byF: map[string]*outcomes{}, done: map[string]bool{}}
 	for _, op := range ops.ClientOps() {
-		switch {
-		case op.Type == history.Invoke:
+		if op.Type == history.Invoke {
 			c.invoked++
-		default:
-			if c.byF[op.F] == nil {
-				c.byF[op.F] = &outcomes{}
-			}
-			c.byF[op.F][op.Type]++
-			c.done[op.F] = c.done[op.F] || op.Type == history.OK || op.F == "crash" // which kafka's clients want
-			c.all[op.Type]++
+			continue
 		}
+		if c.byF[op.F] == nil {
+			c.byF[op.F] = &outcomes{}
+		}
+		c.byF[op.F][op.Type]++
+		c.done[op.F] = c.done[op.F] || op.Type == history.OK || op.F == "crash" // which kafka's clients want
+		c.all[op.Type]++
 	}
 	if ops.Workload == "bank" {
 		bankDone(ops, c.done)
@@ -131,17 +130,8 @@ func alike(f history.Finding) string {
 	}, cause)
 }
 
-func findingsEDN(findings []history.Finding) edn.Vector {
-	all := edn.Vector{}
-	for _, f := range findings {
-		all = append(all, edn.Of(
-			"node", f.Node,
-			"kind", edn.Keyword(f.Kind),
-			"text", f.Text,
-			"time", int64(f.Time),
-		))
-	}
-	return all
+func findingEDN(f history.Finding) any {
+	return edn.Of("node", f.Node, "kind", edn.Keyword(f.Kind), "text", f.Text, "time", int64(f.Time))
 }
 
 // exposure says how much of the run met faults.
@@ -179,7 +169,7 @@ func stopped(faults []history.Fault, node string, from, to time.Duration) bool {
 
 func overlap(f history.Fault, from, to time.Duration) bool { return from <= f.To && f.From <= to }
 
-// touches returns whether a fault affected anybody.
+// touches returns whether a fault affected any node or link.
 func touches(f history.Fault) bool {
 	t := f.Targets()
 	return t.Word != "" || len(t.Nodes) > 0 || len(slices.Concat(slices.Collect(maps.Values(t.Cut))...)) > 0

@@ -138,19 +138,23 @@ func told(rules []*rule) (lines []string) {
 }
 
 func (j *judge) edn(exposed edn.Map) edn.Map {
-	m := edn.Of("valid?", j.verdict().EDN(), "reasons", vector(j.reasons()))
+	m := edn.Of("valid?", j.verdict().EDN(), "reasons", vector(j.reasons(), asString))
 	if j.vacuous == "" {
 		m = m.With("vacuous", nil)
 	} else {
 		m = m.With("vacuous", j.vacuous)
 	}
-	return m.With("exposure", exposed).With("notes", vector(j.notes))
+	return m.With("exposure", exposed).With("notes", vector(j.notes, asString))
 }
 
-func vector[T any](all []T) edn.Vector {
+// vector converts each element of a slice. The result is never nil.
+func vector[T any](all []T, convert func(T) any) edn.Vector {
 	v := edn.Vector{}
 	for _, one := range all {
-		v = append(v, one)
+		v = append(v, convert(one))
 	}
 	return v
 }
+
+func asString(s string) any  { return s }
+func asKeyword(s string) any { return edn.Keyword(s) }

@@ -63,30 +63,25 @@ func (k *kafkaRun) details(kind string) any {
 
 // example has upstream's members.
 func (k *kafkaRun) example(kind string, f flaw) edn.Map {
-	a, b, ops := f.places[0], f.places[len(f.places)-1], edn.Vector{}
-	for _, i := range f.ops {
-		ops = append(ops, k.Ops[i].EDN())
-	}
-	of := func(places []kafkaPlace, what func(kafkaPlace) any) (all edn.Vector) {
-		for _, p := range places {
-			all = append(all, what(p))
-		}
-		return all
-	}
+	a, b := f.places[0], f.places[len(f.places)-1]
+	ops := vector(f.ops, func(i int) any { return k.Ops[i].EDN() })
 	value := func(p kafkaPlace) any { return edn.Raw(p.value) }
-	m := edn.Of("key", a.log.key)
 	switch kind {
 	case "inconsistent-offsets":
 		index, _ := slices.BinarySearch(a.log.offsets, a.offset)
-		return m.With("offset", a.offset).With("index", index).With("values", of(f.places, value))
+		return edn.Of("key", a.log.key, "offset", a.offset, "index", index, "values", vector(f.places, value))
 	case "duplicate":
-		return m.With("value", value(a)).With("count", len(f.places)).With("offsets", of(f.places, func(p kafkaPlace) any { return p.offset }))
+		return edn.Of("key", a.log.key, "value", value(a), "count", len(f.places),
+			"offsets", vector(f.places, func(p kafkaPlace) any { return p.offset }))
 	case "G1a", "G1c-realtime":
-		return m.With("value", value(a)).With("writer", ops[0]).With("reader", ops[1])
+		return edn.Of("key", a.log.key, "value", value(a), "writer", ops[0], "reader", ops[1])
 	case "lost-write":
-		return m.With("value", value(a)).With("index", a.first()).With("max-read-index", b.first()).With("writer", ops[0]).With("max-read", ops[1])
+		return edn.Of("key", a.log.key, "value", value(a), "index", a.first(),
+			"max-read-index", b.first(), "writer", ops[0], "max-read", ops[1])
 	}
-	return m.With("values", of(f.places, value)).With("delta", b.index-a.index).With("skipped", of(a.skipped(b), value)).With("ops", ops)
+	skipped := append(edn.Vector(nil), vector(a.skipped(b), value)...) // null in results.json if empty
+	return edn.Of("key", a.log.key, "values", vector(f.places, value), "delta", b.index-a.index,
+		"skipped", skipped, "ops", ops)
 }
 
 // confusion says at what upstream's analysis ends with an exception; "": at nothing.

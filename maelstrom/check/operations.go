@@ -59,6 +59,11 @@ func (o *operations) ended(i int) time.Duration {
 	return max(o.Elapsed, o.Ops[i].Time)
 }
 
+// succeeded returns whether the operation that begins at i ended as ok.
+func (o *operations) succeeded(i int) bool {
+	return o.other[i] >= 0 && o.Ops[o.other[i]].Type == history.OK
+}
+
 // timedOut is the name of the error of an operation that was not answered in time.
 const timedOut = "net-timeout"
 
@@ -92,7 +97,7 @@ func (o *operations) ends(j *judge, f, name string) {
 			continue
 		}
 		done := o.other[i]
-		if late := done < 0 || o.Ops[done].Error.Name == timedOut; whole && (!late || o.Simulated) {
+		if whole && (!o.silence(i) || o.Simulated) {
 			refused.broken(node, "there was no fault, and %s's %s %s", node, name, o.failure(done))
 		} else {
 			unclear.broken(node, "what %s has at the end is not known: its %s %s", node, name, o.failure(done))
@@ -114,9 +119,8 @@ func (o *operations) last(node, f string) (invoked int, isOK bool) {
 		if !op.Final || op.F != f || o.node(i) != node {
 			continue
 		}
-		done := o.other[i]
 		invoked = i
-		if done >= 0 && o.Ops[done].Type == history.OK {
+		if o.succeeded(i) {
 			return i, true
 		}
 	}

@@ -240,17 +240,9 @@ func (t *txnRun) figures(r elle.Result) edn.Map {
 		types, anomalies = append(types, "empty-transaction-graph"), anomalies.With("empty-transaction-graph", true)
 	}
 	return edn.Of(
-		"anomaly-types", edn.Vector(keywords(types)),
+		"anomaly-types", vector(types, asKeyword),
 		"anomalies", anomalies,
-		"not", edn.Set(keywords(r.Not)),
-		"also-not", edn.Set(keywords(r.AlsoNot)),
+		"not", edn.Set(vector(r.Not, asKeyword)),
+		"also-not", edn.Set(vector(r.AlsoNot, asKeyword)),
 	)
-}
-
-func keywords(names []string) []any {
-	all := make([]any, len(names))
-	for i, name := range names {
-		all[i] = edn.Keyword(name)
-	}
-	return all
 }

@@ -30,9 +30,9 @@ func (o *operations) unanswered(j *judge) {
 		}
 	}
 	patience, served := heldUpMax, false
-	for i, done := range o.other {
-		if o.Ops[i].Type == history.Invoke && done >= 0 && o.Ops[done].Type == history.OK {
-			patience, served = max(patience, slowestMax*(o.ended(i)-o.Ops[i].Time)), true
+	for i, op := range o.Invocations() {
+		if o.succeeded(i) {
+			patience, served = max(patience, slowestMax*(o.ended(i)-op.Time)), true
 		}
 	}
 	rules := map[string]*rule{} // by the type of the request; "": nothing at all is answered
@@ -128,8 +128,8 @@ func (o *operations) few(wanted int, j *judge) {
 		return
 	}
 	ended := "took " + seconds(o.ended(slowest)-o.Ops[slowest].Time)
-	if done := o.other[slowest]; done < 0 || o.Ops[done].Type != history.OK {
-		ended = o.failure(done)
+	if !o.succeeded(slowest) {
+		ended = o.failure(o.other[slowest])
 	}
 	j.note("only %d of %d operations were made, as a client asks again when it has an answer: %s's to %s, asked at %s, %s",
 		made, wanted, o.node(slowest), o.question(slowest), o.at(slowest), ended)

@@ -104,7 +104,7 @@ func abortion(run *history.Run) string {
 		return "interrupted"
 	}
 	for _, f := range run.Findings {
-		if f.Kind == history.Exited || f.Kind == history.NotAnswering {
+		if f.Fatal() {
 			return fmt.Sprintf("%s (%s): %s", f.Node, f.Kind, f.Text)
 		}
 	}

@@ -67,7 +67,7 @@ func readAnalysis(w world) (analysis, error) {
 	}
 	set.StringVar(&o.models, "consistency-models", "", "`MODELS` that transactions must keep, separated by commas; otherwise those of the run, or "+elle.DefaultModel)
 	set.BoolVar(&o.compat, "compat", false, "give the verdict that upstream would give, with what it overlooks")
-	err := parseFlags(set, w, w.args)
+	err := parseFlags(set, w)
 	return o, err
 }
 

@@ -112,7 +112,7 @@ func storyOf(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
 	for _, l := range s.Late {
 		add("          message %d from %s to %s takes %v, others %v", l.Number+1, l.From, l.To, l.Latency, s.Latency)
 	}
-	if lost := lostOf(outcome.Journal.Events); len(lost) > 0 {
+	if lost := lostOf(outcome.Journal.Lost()); len(lost) > 0 {
 		add("lost      %s", strings.Join(lost, ", "))
 	}
 	for _, reason := range outcome.Reasons {
@@ -122,20 +122,17 @@ func storyOf(s simulate.Schedule, outcome simulate.Outcome) (lines []string) {
 	return lines
 }
 
-// lostOf says how many messages never arrived, by where they went.
+// lostOf counts lost messages by sender and receiver.
 func lostOf(events []history.Event) (lost []string) {
 	type way struct{ from, to string }
-	arrived, count := map[int64]bool{}, map[way]int{}
-	for _, e := range events {
-		arrived[e.ID] = arrived[e.ID] || e.Received
-	}
+	count := map[way]int{}
 	var ways []way
 	for _, e := range events {
-		if w := (way{e.Src, e.Dest}); !arrived[e.ID] {
-			if count[w]++; count[w] == 1 {
-				ways = append(ways, w)
-			}
+		w := way{e.Src, e.Dest}
+		if count[w] == 0 {
+			ways = append(ways, w)
 		}
+		count[w]++
 	}
 	for _, w := range ways {
 		lost = append(lost, fmt.Sprintf("%d × %s → %s", count[w], w.from, w.to))

@@ -53,8 +53,7 @@ func conclusion(run *history.Run, results check.Results, why []explain.Cause) []
 	for _, reason := range results.Reasons {
 		lines = append(lines, "  - "+reason)
 	}
-	notes, _ := results.Fields.In("strict").Get("notes").(edn.Vector)
-	for _, note := range notes {
+	for _, note := range results.Notes() {
 		lines = append(lines, fmt.Sprintf("  Note: %v", note))
 	}
 	lines = append(lines, evidence(run.Findings)...)
@@ -222,7 +221,7 @@ func lastLines(console *console, run *history.Run, results check.Results, replay
 
 // conclude writes the report of a run that was judged, and says what came of it.
 func (o *options) conclude(console *console, run *history.Run, results check.Results) (int, error) {
-	if o.Compat && slices.ContainsFunc(run.Findings, isFatal) { // as upstream, which judges no run whose node has ended
+	if o.Compat && slices.ContainsFunc(run.Findings, history.Finding.Fatal) { // as upstream, which judges no run whose node has ended
 		return 0, report.WriteAborted(console.dir, run, errors.New(results.Reasons[0]))
 	}
 	return conclude(console, run, results, o.replay(run.Simulated))

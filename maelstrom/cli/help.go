@@ -34,8 +34,8 @@ maelstrom doc WORKLOAD shows what the node is asked, and must answer. -w is --wo
 var twice = []string{"workload", "node", "host", "port", "test"}
 
 // parseFlags reads the options of a command that takes no arguments.
-func parseFlags(set *flag.FlagSet, w world, words []string) error {
-	if err := parseSome(set, w, words); err != nil {
+func parseFlags(set *flag.FlagSet, w world) error {
+	if err := parseSome(set, w, w.args); err != nil {
 		return err
 	}
 	if set.NArg() > 0 {

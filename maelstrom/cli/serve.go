@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"strconv"
@@ -25,24 +24,19 @@ func serveStore(ctx context.Context, w world) (int, error) {
 		set.IntVar(&port, name, port, "port to listen on; 0: any")
 	}
 	set.StringVar(&store, "store", store, "`FOLDER` of the reports")
-	if err := parseFlags(set, w, w.args); err != nil {
+	if err := parseFlags(set, w); err != nil {
 		return 0, err
 	}
-	return exitValid, listen(ctx, w.stdout, host, port, report.Handler(store))
-}
-
-// listen serves pages until ctx ends.
-func listen(ctx context.Context, out io.Writer, host string, port int, pages http.Handler) error {
 	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	fmt.Fprintf(out, "reports at http://%s (Ctrl-C ends it)\n", l.Addr())
-	server := &http.Server{Handler: pages, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
-	ended := context.AfterFunc(ctx, func() { server.Close() })
-	defer ended()
+	fmt.Fprintf(w.stdout, "reports at http://%s (Ctrl-C ends it)\n", l.Addr())
+	server := &http.Server{Handler: report.Handler(store), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
+	stop := context.AfterFunc(ctx, func() { server.Close() })
+	defer stop()
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		return err
+		return 0, err
 	}
-	return nil
+	return exitValid, nil
 }

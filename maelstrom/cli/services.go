@@ -48,7 +48,7 @@ func servicesCommand(ctx context.Context, w world) (int, error) {
 		}
 		return nil
 	})
-	if err := parseFlags(set, w, w.args); err != nil {
+	if err := parseFlags(set, w); err != nil {
 		return 0, err
 	}
 	for kind := range strings.SplitSeq(nemesis, ",") {

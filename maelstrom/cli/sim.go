@@ -177,7 +177,7 @@ func (s *simulation) play(o *options) (simulate.Outcome, error) {
 	return outcome, err
 }
 
-// forEachSeed calls try with the options of each seed, several at once. It stops at the first error.
+// forEachSeed calls try with the options of each seed, concurrently. It stops at the first error.
 func (s *simulation) forEachSeed(parent context.Context, try func(*options) error) error {
 	ctx, stop := context.WithCancelCause(parent)
 	defer stop(nil)

@@ -16,7 +16,6 @@ import (
 
 	"dongne/internal/sim"
 	"dongne/maelstrom/cluster"
-	"dongne/maelstrom/history"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/report"
@@ -188,8 +187,4 @@ func (o *options) cluster(program string, args []string, console *console) (clus
 	var err error
 	c.Interpreter, err = o.Interpreter()
 	return c, err
-}
-
-func isFatal(f history.Finding) bool {
-	return f.Kind == history.Exited || f.Kind == history.NotAnswering
 }

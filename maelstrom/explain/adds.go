@@ -39,7 +39,7 @@ func (s *shortage) forgot() (finding, bool) {
 		if f.Name != "kill" || f.From > s.asked {
 			continue
 		}
-		for _, node := range f.nodes {
+		for _, node := range f.Nodes {
 			sum := int64(0)
 			for _, a := range adds {
 				if a.node == node && s.Ops[a.op].Time < f.From {

@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strconv"
 	"time"
@@ -37,11 +36,10 @@ func (j *journal) arrival(e *history.Event) (event int, came bool) {
 	return event, event >= 0
 }
 
-// A fault is one that hit nodes or links.
+// A fault is a history.Fault with its targets decoded.
 type fault struct {
 	history.Fault
-	nodes []string            // that were killed or paused
-	cut   map[string][]string // receiver → senders that it did not hear
+	history.Targets
 }
 
 func newJournal(run *history.Run) *journal {
@@ -69,12 +67,7 @@ func newJournal(run *history.Run) *journal {
 		j.end = j.events[len(j.events)-1].Time
 	}
 	for _, f := range run.Faults() {
-		one := fault{Fault: f}
-		var did [2]json.RawMessage // ["killed", [nodes…]], ["isolated", {receiver: [senders…]}]
-		if json.Unmarshal(f.Value, &did) == nil && json.Unmarshal(did[1], &one.nodes) != nil {
-			json.Unmarshal(did[1], &one.cut) // else it hits everybody
-		}
-		j.faults = append(j.faults, one)
+		j.faults = append(j.faults, fault{f, f.Targets()})
 	}
 	return j
 }
@@ -85,15 +78,15 @@ func (j *journal) whyLost(e *history.Event) (kind, words string) {
 		if f.From > e.Time+j.slowest || f.To < e.Time {
 			continue
 		}
-		deaf := slices.Contains(f.cut[e.Dest], e.Src)
+		deaf := slices.Contains(f.Cut[e.Dest], e.Src)
 		switch {
-		case deaf && slices.Contains(f.cut[e.Src], e.Dest):
+		case deaf && slices.Contains(f.Cut[e.Src], e.Dest):
 			return "cut", ", while " + e.Src + " and " + e.Dest + " were cut off from each other"
 		case deaf:
 			return "cut", ", while " + e.Dest + " did not hear " + e.Src
-		case f.Name == "kill" && slices.Contains(f.nodes, e.Dest):
+		case f.Name == "kill" && slices.Contains(f.Nodes, e.Dest):
 			return "kill", ", while " + e.Dest + " was down"
-		case f.Name == "pause" && slices.Contains(f.nodes, e.Dest):
+		case f.Name == "pause" && slices.Contains(f.Nodes, e.Dest):
 			return "pause", ", while " + e.Dest + " was paused"
 		case f.Name == "loss":
 			return "loss", ", while the network lost messages"
@@ -105,7 +98,7 @@ func (j *journal) whyLost(e *history.Event) (kind, words string) {
 // killed returns the first time from which a node was down after one time and before another.
 func (j *journal) killed(node string, after, before time.Duration) (at time.Duration, was bool) {
 	for _, f := range j.faults {
-		if f.Name == "kill" && slices.Contains(f.nodes, node) && f.To > after && f.From < before {
+		if f.Name == "kill" && slices.Contains(f.Nodes, node) && f.To > after && f.From < before {
 			return max(f.From, after), true
 		}
 	}
@@ -118,6 +111,14 @@ func (j *journal) node(i int) string {
 		return name
 	}
 	return j.Ops[j.other[i]].Node
+}
+
+// began returns when the operation began whose completion is at i.
+func (j *journal) began(i int) time.Duration {
+	if invoked := j.other[i]; invoked >= 0 {
+		return j.Ops[invoked].Time
+	}
+	return j.Ops[i].Time
 }
 
 // asks returns the event in which a client sent a node a request of that type, the first at a time or later; -1 if that was not
@@ -167,3 +168,11 @@ func (j *journal) way(sent ...int) (events []int) {
 }
 
 func typeOf(e *history.Event) string { return cmp.Or(field(e, "type"), "null") }
+
+// firstID returns the ID of the message in the first of the events, or -1 if there is none.
+func (j *journal) firstID(events []int) int64 {
+	if len(events) == 0 {
+		return -1
+	}
+	return j.events[events[0]].ID
+}

@@ -82,7 +82,7 @@ func (j *journal) registers() []*register {
 				r = &register{store: e.Src, key: key, known: map[string][]glance{}}
 				at[[2]string{e.Src, key}], all = r, append(all, r)
 			}
-			r.answered(j.sentIn(request), request, i, e)
+			r.record(j.sentIn(request), request, i, e)
 		}
 	}
 	return all
@@ -93,8 +93,8 @@ func field(e *history.Event, name string) string { return string(raw.Get(e.Body,
 
 const noSuchKey = "20"
 
-// answered records a store's reply e to a request. asked and i are the indexes of their events.
-func (r *register) answered(asked int, request *history.Event, i int, e *history.Event) {
+// record notes a store's reply e to a request. asked and i are the indexes of their events.
+func (r *register) record(asked int, request *history.Event, i int, e *history.Event) {
 	known := r.known[e.Dest]
 	g := glance{value: field(e, "value"), at: e.Time, event: i, asked: asked, newest: len(r.writes) - 1}
 	g.kind, _ = raw.Text(raw.Get(request.Body, "type"))
@@ -102,7 +102,7 @@ func (r *register) answered(asked int, request *history.Event, i int, e *history
 	switch {
 	case kind == "read_ok", kind == "error" && field(e, "code") == noSuchKey && g.kind == "read":
 	case kind == "cas_ok" && same(field(request, "from"), field(request, "to")):
-		g.value = field(request, "to") // it changed nothing, so it is answered like a read
+		g.value = field(request, "to") // it changed nothing, so it counts as a read
 	case kind == "cas_ok", kind == "write_ok":
 		w := write{field(request, "value"), e.Dest, e.Time, asked, i, len(known) - 1, kind == "cas_ok"}
 		if w.cas {

@@ -40,10 +40,7 @@ func (j *journal) sums(missing []check.Missing) (all []finding) {
 		if !is || m.Read < 0 || by == 0 {
 			continue
 		}
-		s := &shortage{j, m.Node, by, j.Ops[m.Read].Time, j.Ops[m.Read].Time, alike}
-		if asked := j.other[m.Read]; asked >= 0 {
-			s.asked = j.Ops[asked].Time
-		}
+		s := &shortage{j, m.Node, by, j.began(m.Read), j.Ops[m.Read].Time, alike}
 		if f, known := s.tell(registers); known {
 			all = append(all, f)
 		}
@@ -66,11 +63,7 @@ func (s *shortage) tell(registers []*register) (f finding, known bool) {
 
 // finding tells a cause. events are those of messages that were sent.
 func (s *shortage) finding(kind, text, advice string, events ...int) finding {
-	message := int64(-1)
-	if len(events) > 0 {
-		message = s.events[events[0]].ID
-	}
-	return finding{kind, 0, s.node, text + ".", advice, message, func() []int {
+	return finding{kind, 0, s.node, text + ".", advice, s.firstID(events), func() []int {
 		asked := s.asks(s.node, "read", s.asked, -1)
 		return s.way(append(events[:min(len(events), shownMax):min(len(events), shownMax)], asked, s.answers(asked))...)
 	}}

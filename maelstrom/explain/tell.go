@@ -54,11 +54,7 @@ func (s *story) finding(kind string, rank int, text, advice string, events ...in
 	if s.end < s.asked && kind != "unrecorded" {
 		text += fmt.Sprintf(", as far as messages were recorded, to %s", seconds(s.end))
 	}
-	message := int64(-1)
-	if len(events) > 0 {
-		message = s.events[events[0]].ID
-	}
-	return finding{kind, rank, s.node, text + ".", advice, message, func() []int {
+	return finding{kind, rank, s.node, text + ".", advice, s.firstID(events), func() []int {
 		shown := min(len(events), shownMax)
 		sent := append(events[:shown:shown], s.asks(s.origin, s.Ops[s.added].F, s.sent, s.n))
 		if s.read >= 0 {

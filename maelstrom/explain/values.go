@@ -105,10 +105,7 @@ func (j *journal) story(m check.Missing, v *value) *story {
 		s.node = s.origin
 	}
 	if m.Read >= 0 {
-		s.asked, s.shown = j.Ops[m.Read].Time, j.Ops[m.Read].Time
-		if asked := j.other[m.Read]; asked >= 0 {
-			s.asked = j.Ops[asked].Time
-		}
+		s.asked, s.shown = j.began(m.Read), j.Ops[m.Read].Time
 	}
 	if done := j.other[v.added]; done >= 0 && j.Ops[done].Type == history.OK {
 		s.learnt, s.acked = j.Ops[done].Time, true
@@ -119,11 +116,7 @@ func (j *journal) story(m check.Missing, v *value) *story {
 // reader returns one that knows all values that clients sent.
 func (j *journal) reader() *reader {
 	r := &reader{}
-	for i := range j.Ops {
-		op := &j.Ops[i]
-		if op.Process == history.Nemesis || op.Type != history.Invoke {
-			continue
-		}
+	for i, op := range j.Invocations() {
 		v, text := &value{sent: op.Time, added: i}, op.Value
 		switch op.F {
 		case "broadcast", "add":

@@ -154,6 +154,9 @@ const (
 // Legal says whether nodes may do that: such a finding is for people to know.
 func (k Kind) Legal() bool { return k == LateReply || k == HandedOn }
 
+// Fatal returns whether upstream ends a run without a verdict because of this finding.
+func (f Finding) Fatal() bool { return f.Kind == Exited || f.Kind == NotAnswering }
+
 // A Journal counts the messages on the network, and keeps the first.
 type Journal struct {
 	All, Clients, Servers Count
@@ -161,6 +164,15 @@ type Journal struct {
 	Events                []Event // the first, without init and init_ok
 	Bodies                int     // bytes, of the events'
 	Truncated             bool    // there were more
+}
+
+// Lost returns the events of the recorded messages that were sent and never received.
+func (j *Journal) Lost() []Event {
+	arrived := map[int64]bool{}
+	for _, e := range j.Events {
+		arrived[e.ID] = arrived[e.ID] || e.Received
+	}
+	return slices.DeleteFunc(slices.Clone(j.Events), func(e Event) bool { return arrived[e.ID] })
 }
 
 // A journal keeps that many events, and bytes of bodies: 25 nodes that flood 100 values a second for 30 s come to 130,000.
@@ -194,7 +206,7 @@ type Fault struct {
 
 // Targets are whom a fault hit. At most one field is set, and none if the fault's value has another form.
 type Targets struct {
-	Word  string              // ["started", "loss"]: everybody
+	Word  string              // ["started", "loss"]: all nodes
 	Nodes []string            // ["killed", [nodes…]]
 	Cut   map[string][]string // ["isolated", {receiver: [senders…]}]
 }
@@ -255,7 +267,7 @@ func faultOf(f string) (name string, begins bool) {
 	return strings.TrimPrefix(f, "stop-"), false
 }
 
-// ClientOps yields the entries of the clients, without those of the nemesis, with their indexes.
+// ClientOps yields the clients' entries with their indexes, skipping the nemesis.
 func (r *Run) ClientOps() iter.Seq2[int, *Op] {
 	return func(yield func(int, *Op) bool) {
 		for i := range r.Ops {

@@ -343,7 +343,7 @@ func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocati
 	}
 }
 
-// talk goes on with an operation of a workload with Talk. The error says what is wrong with what the client has heard.
+// talk continues an operation of a workload with Talk. The error says what is wrong with what the client has heard.
 func (p *Interpreter) talk(now time.Duration, w *worker, heard json.RawMessage) error {
 	next, value, err := p.Workload.Talk(w.who(), w.doing, heard)
 	op := w.op(history.OK, value)

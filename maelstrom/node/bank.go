@@ -51,7 +51,7 @@ type BankRequest struct {
 	Accounts map[string]int64 `json:"a,omitempty"` // of open: what each has
 }
 
-// BankResult is a refusal, or, for a read, what every account has and how much of that is held.
+// BankResult is an error, or, for a read, what every account has and how much of that is held.
 type BankResult struct {
 	Refused  string              `json:"x,omitempty"`
 	Balances map[string][2]int64 `json:"b,omitempty"`

@@ -41,7 +41,7 @@ type KafkaRequest struct {
 	Keys    []string         `json:"s,omitempty"` // whose committed offsets are asked
 }
 
-// KafkaResult is a refusal, or what the request's kind has.
+// KafkaResult is an error, or what the request's kind has.
 type KafkaResult struct {
 	Refused  string                    `json:"x,omitempty"`
 	Offset   int64                     `json:"o,omitempty"`

@@ -27,7 +27,7 @@ type Step struct {
 	Exists bool            `json:"e,omitempty"` // the transaction is refused if there is nothing
 }
 
-// Transaction is what a client asks for, as it travels between nodes and stands in the log.
+// Transaction is what a client asks for, as it travels between nodes and is stored in the log.
 type Transaction struct {
 	ID    CallID `json:"i"`
 	Steps []Step `json:"s"`

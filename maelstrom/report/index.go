@@ -37,7 +37,7 @@ var (
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{"seconds": seconds, "count": count, "timed": timed, "script": script,
 	"style":  style,
-	"source": source, "extension": path.Ext, "notes": notes}).ParseFS(assets, "*.html"))
+	"source": source, "extension": path.Ext, "notes": check.Results.Notes}).ParseFS(assets, "*.html"))
 
 var moments = regexp.MustCompile(`\b(?:at|from) ((\d+(?:\.\d+)?) s)\b`)
 
@@ -50,12 +50,6 @@ func timed(reason string) template.HTML {
 		end = at[3]
 	}
 	return template.HTML(b.String() + escape(reason[end:]))
-}
-
-// notes are what the checkers say besides, whatever the verdict.
-func notes(results check.Results) edn.Vector {
-	notes, _ := results.Fields.In("strict").Get("notes").(edn.Vector)
-	return notes
 }
 
 // exposure says how much of the run met faults, as the checkers counted it.

@@ -20,7 +20,7 @@ type market struct {
 	expiry   time.Time           // guarded by mu: of the hold that ends last by its time
 }
 
-// What clients can do with an earlier transfer.
+// Actions that clients can apply to an earlier transfer.
 const (
 	toCapture = "capture" // a hold
 	toClaim   = "claim"   // a claimable

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ type trade struct {
 	listings []*offered // guarded by mu; that were acknowledged
 	seen     []string   // guarded by mu; what was found after it was sold
 	observed []*tradeView
-	failed   []string // what could not be asked in the end
+	failed   books.Complaints // what could not be asked in the end
 }
 
 // tradePrograms are the processes.
@@ -53,7 +54,7 @@ func newTrade(r *run) load {
 	t := &trade{run: r}
 	t.gateway = httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
 		service, path, _ := strings.Cut(strings.TrimPrefix(p.In.URL.Path, "/"), "/")
-		p.Out.URL.Host = "127.0.0.1:0" // where nobody is
+		p.Out.URL.Host = "127.0.0.1:0" // refuses connections
 		if link := r.cluster.links[[2]string{"market", service}]; link != nil {
 			p.Out.URL.Host = link.Addr()
 		}
@@ -125,7 +126,7 @@ func (t *trade) judge(recovery time.Duration) judgement {
 			sold++
 		}
 	}
-	wrong := append(append(books.Some(t.seen), books.Some(t.failed)...), checkTrade(t.observed)...)
+	wrong := slices.Concat(books.Some(t.seen), books.Some(t.failed), checkTrade(t.observed))
 	return judgement{acknowledged: len(t.listings), wrong: wrong, fields: edn.Of(
 		"offered", len(t.listings),
 		"sold", sold,
@@ -186,7 +187,7 @@ func (t *trade) look(ctx context.Context) {
 			return false
 		}
 		if err != nil {
-			t.failed = append(t.failed, fmt.Sprintf("%s%s: %v", node, path, err))
+			t.failed.Add("%s%s: %v", node, path, err)
 		}
 		return err == nil
 	}
@@ -194,7 +195,7 @@ func (t *trade) look(ctx context.Context) {
 		o := &tradeView{}
 		seller := newClient(t.cluster, l.seller) // who sees the purchase, and has the market ask pay about it
 		if err := seller.get(ctx, "market", "/listings/"+l.id, o); err != nil {
-			t.failed = append(t.failed, fmt.Sprintf("%s, which was acknowledged: %v", l.title, err))
+			t.failed.Add("%s, which was acknowledged: %v", l.title, err)
 			continue
 		}
 		seller.http.CloseIdleConnections()

@@ -115,12 +115,9 @@ func (r *reduction) certain(i int) {
 	if f.Kind != "loss" {
 		return
 	}
-	came, cut := map[int64]bool{}, sim.Cut{}
-	for _, e := range r.outcome.Journal.Events {
-		came[e.ID] = came[e.ID] || e.Received
-	}
-	for _, e := range r.outcome.Journal.Events {
-		if !came[e.ID] && e.Time >= f.At && (f.For == 0 || e.Time < f.At+f.For) && !slices.Contains(cut[e.Dest], e.Src) {
+	cut := sim.Cut{}
+	for _, e := range r.outcome.Journal.Lost() {
+		if e.Time >= f.At && (f.For == 0 || e.Time < f.At+f.For) && !slices.Contains(cut[e.Dest], e.Src) {
 			cut[e.Dest] = append(cut[e.Dest], e.Src)
 		}
 	}

@@ -74,7 +74,7 @@ func (w *world) run() (Outcome, error) {
 	for name, s := range w.services {
 		w.net.Listen(name, func(from string, data []byte) { w.serve(s, w.arrived(from, name, data)) })
 	}
-	for _, name := range w.Nodes { // when all are there: they may talk at once
+	for _, name := range w.Nodes { // only now: a node may send as soon as it starts
 		w.hosts[name].start()
 	}
 	w.play = interpreter.New(w.players)
