@@ -680,7 +680,7 @@ function roomItem(r) {
         ),
         make('time', { textContent: time, dateTime: activityOf(r) }),
         make('span', { className: 'preview', textContent: preview }),
-        r.unread &&
+        r.unread > 0 &&
           make('span', {
             className: 'badge',
             textContent: r.unread > 99 ? '99+' : r.unread,

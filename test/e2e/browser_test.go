@@ -288,6 +288,7 @@ func roomJS(title string) string {
 func (p *tab) untilBadge(title, count string) {
 	p.t.Helper()
 	p.until(fmt.Sprintf("%s with badge %q", title, count), fmt.Sprintf("(%s.querySelector('.badge')?.textContent ?? '') === %s", roomJS(title), quoted(count)))
+	p.until("no count outside the badge", roomJS(title)+".lastChild.nodeType === Node.ELEMENT_NODE")
 }
 
 // create makes a room through the dialog.
