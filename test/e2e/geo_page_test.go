@@ -107,6 +107,14 @@ func TestGeo(t *testing.T) {
 	p.save("building")
 	p.until("the land", mapJS+" && document.querySelector('#data .badge')")
 	p.save("data")
+	const nullSignalJS = `(() => {
+		const real = fetch;
+		window.fetch = (path, options) => options.signal === null;
+		try { return sendRequest('POST', 'datasets', { signal: null }); } finally { window.fetch = real; }
+	})()`
+	if !eval[bool](p, nullSignalJS) {
+		t.Error("a request with a null signal, such as an upload, has a timeout")
+	}
 
 	p.press("to-place")
 	eval[bool](p, "zoomBy(2.5), true")

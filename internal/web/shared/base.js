@@ -94,13 +94,14 @@ const commonText = translator({
 });
 
 // sendRequest returns the response to a request, whatever its status. It takes the options of
-// fetch and two more: json is sent as the body, and timeout is in milliseconds.
+// fetch and two more: json is sent as the body, and timeout is in milliseconds. The timeout does
+// not apply if there is a signal, even a null one.
 function sendRequest(method, path, { json, timeout = 30_000, headers = {}, ...options } = {}) {
   if (json !== undefined) {
     headers = { ...headers, 'Content-Type': 'application/json' };
     options.body = JSON.stringify(json);
   }
-  const signal = options.signal ?? AbortSignal.timeout(timeout);
+  const { signal = AbortSignal.timeout(timeout) } = options;
   return fetch(path, { cache: 'no-store', ...options, method, headers, signal });
 }
 
