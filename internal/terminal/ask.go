@@ -13,8 +13,6 @@ import (
 	"net/url"
 	"strconv"
 	"time"
-
-	"dongne/internal/wait"
 )
 
 const (
@@ -83,8 +81,8 @@ func (c *Command) Ask(ctx context.Context, method, path string, body []byte, hea
 
 // Insist repeats try until it succeeds, or cannot.
 func (c *Command) Insist(ctx context.Context, try func() error) error {
-	backoff := wait.Backoff{Min: waitMin, Max: waitMax}
-	for retry := 0; ; retry++ {
+	delay := waitMin
+	for tries := 1; ; tries++ {
 		err := try()
 		if err == nil {
 			return nil
@@ -94,10 +92,9 @@ func (c *Command) Insist(ctx context.Context, try func() error) error {
 		}
 		refused, answered := errors.AsType[*Refusal](err)
 		again := !answered || refused.Status == http.StatusTooManyRequests || refused.Status >= 502 && refused.Status <= 504
-		if !again || retry+1 == triesMax {
+		if !again || tries == triesMax {
 			return err
 		}
-		delay := backoff.Delay(retry)
 		if answered {
 			delay = max(delay, refused.After)
 		}
@@ -108,5 +105,6 @@ func (c *Command) Insist(ctx context.Context, try func() error) error {
 		if c.Sleep(ctx, delay) != nil {
 			return context.Cause(ctx)
 		}
+		delay = min(2*delay, waitMax) // unlike wait.Backoff, this continues from a Retry-After
 	}
 }

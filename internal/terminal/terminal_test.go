@@ -68,6 +68,18 @@ func TestRun(t *testing.T) {
 	}
 }
 
+func TestInsistBacksOffFromRetryAfter(t *testing.T) {
+	var seconds []float64
+	c := &Command{Stderr: &bytes.Buffer{}, Sleep: func(_ context.Context, d time.Duration) error {
+		seconds = append(seconds, d.Seconds())
+		return nil
+	}}
+	c.Insist(t.Context(), func() error { return &Refusal{Status: 503, After: time.Second} })
+	if diff := cmp.Diff([]float64{1, 2, 4, 8, 10, 10, 10, 10, 10}, seconds); diff != "" {
+		t.Errorf("delays (-want +got):\n%s", diff)
+	}
+}
+
 func TestShow(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", -999: "-999", 1000: "1,000", -1234567: "-1,234,567"} {
 		if got := Grouped(n); got != want {
