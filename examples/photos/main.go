@@ -46,7 +46,10 @@ var vars = slices.Concat(serve.Common("photos", 8093), store.Vars, []serve.Var{
 	{Name: "WEBHOOKS_PRIVATE", Default: "false", Help: "whether PURGE_URL may be a private address, and without TLS"},
 })
 
-func main() { serve.Main("photos: pictures in the sizes that pages need", vars, run) }
+func main() {
+	const about = "photos: pictures in the sizes that pages need"
+	serve.Program{About: about, Vars: vars, Run: run}.Main()
+}
 
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	c, err := readConfig(getenv)

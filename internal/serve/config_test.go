@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -80,6 +81,18 @@ func TestProgramArguments(t *testing.T) {
 		code := p.execute(strings.Fields(tt.args), io.Discard, &stderr)
 		if code != tt.code || !strings.Contains(stderr.String(), tt.stderr) {
 			t.Errorf("%+v: exit code %d, stderr %q", tt, code, &stderr)
+		}
+	}
+}
+
+func TestLogCheckPrecedesRun(t *testing.T) {
+	run := withLogCheck(func(context.Context, func(string) string, io.Writer) error {
+		return errors.New("ran")
+	})
+	for invalid, want := range map[string]string{"LOGS_URL": "LOGS_URL=", "LOG_LEVEL": "LOG_LEVEL=", "PORT": "ran"} {
+		getenv := Env(nil, func(name string) string { return map[string]string{invalid: "x"}[name] })
+		if err := run(t.Context(), getenv, io.Discard); !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("%s=x: %v, want %s", invalid, err, want)
 		}
 	}
 }

@@ -60,7 +60,7 @@ func Check(getenv func(string) string, open bool) error {
 //
 // Deprecated: Use Program.
 func MainWith(args []string, log io.Writer, about string, vars []Var, run RunFunc) {
-	p := Program{About: about, Vars: vars, Run: run, Log: log}
+	p := Program{About: about, Vars: vars, Run: withLogCheck(run), Log: log}
 	os.Exit(p.execute(args, os.Stdout, os.Stderr))
 }
 

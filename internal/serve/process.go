@@ -54,9 +54,23 @@ func (p Program) Main() {
 	os.Exit(p.execute(os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// Main is Program.Main for a service without commands.
+// Main is Program.Main for a service without commands whose run does not call Settings.Err. It exits
+// without calling run if LOGS_URL or LOG_LEVEL is invalid.
 func Main(about string, vars []Var, run RunFunc) {
-	Program{About: about, Vars: vars, Run: run}.Main()
+	Program{About: about, Vars: vars, Run: withLogCheck(run)}.Main()
+}
+
+// withLogCheck returns a RunFunc that validates LOGS_URL and LOG_LEVEL before it calls run.
+func withLogCheck(run RunFunc) RunFunc {
+	return func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
+		env := NewSettings(getenv)
+		env.URL("LOGS_URL")
+		env.logLevel()
+		if err := env.readErr(); err != nil {
+			return err
+		}
+		return run(ctx, getenv, stdout)
+	}
 }
 
 // execute does the work of Main and returns the exit code.

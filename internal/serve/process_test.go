@@ -24,13 +24,14 @@ func TestMain(m *testing.M) { servetest.Main(m, main) }
 
 // main is a service with one route, which never returns.
 func main() {
-	serve.Main("child: a service", nil, func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
+	run := func(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 		stuck := func(w http.ResponseWriter, r *http.Request) error {
 			serve.Logger(r.Context()).Info("stuck")
 			select {}
 		}
 		return serve.Run(ctx, getenv, stdout, serve.Service{Routes: map[string]serve.Handler{"GET /stuck": stuck}})
-	})
+	}
+	serve.Program{About: "child: a service", Run: run}.Main()
 }
 
 func child(t *testing.T, env ...string) *servetest.Process {
