@@ -122,7 +122,7 @@ func (h handlers) search(w http.ResponseWriter, r *http.Request) error {
 	return out.Flush() // has the first error of all writes
 }
 
-// Begin writes the head of an answer whose body may be too large to be held twice.
+// Begin sets the headers of a response and returns a buffered writer for its body.
 func Begin(w http.ResponseWriter, kind string) *bufio.Writer {
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("Cache-Control", "no-store")

@@ -32,7 +32,7 @@ import (
 )
 
 const (
-	answersBytesMax = 128 << 20 // of lines in answers that are not written yet
+	answersBytesMax = 128 << 20 // of lines in responses that are not written yet
 	bodyBytesMax    = 1 << 20   // when it is inflated; the shell has the same limit for others
 )
 

@@ -47,7 +47,8 @@ import (
 	"dongne/logs/store"
 )
 
-const waitingBytesMax = 64 << 20 // of lines in answers that are not written yet; an answer takes some three times as much
+// waitingBytesMax limits the lines in unwritten responses. A response takes three times as much.
+const waitingBytesMax = 64 << 20
 
 // Engine is what this package needs of a store.
 type Engine interface {

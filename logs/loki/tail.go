@@ -15,7 +15,7 @@ import (
 	"dongne/logs/store"
 )
 
-const tailsMax = 256 // at once
+const tailsMax = 256 // concurrent streams
 
 // tail sends the newest lines of the time from start on, and then those that come.
 func (h *handlers) tail(w http.ResponseWriter, r *http.Request) error {

@@ -15,9 +15,10 @@ import (
 
 // A Receiver receives messages of syslog over UDP (RFC 5426) and TCP (RFC 6587), on one port of both.
 //
-// The protocol has no acknowledgement. What was received is kept in batches, the next of which is collected while one is written. While the store takes nothing,
-// senders over TCP wait, and datagrams are lost as soon as the system's buffer is full. So is what the system has received and nobody has read when this process
-// ends, and with kill -9 the batch that is being written.
+// The protocol has no acknowledgement. Messages are stored in batches; the next batch is collected
+// while one is written. While the store accepts nothing, TCP senders wait, and datagrams are lost
+// once the socket buffer is full. Unread messages are lost when the process exits, and after
+// kill -9 so is the batch that was being written.
 
 const (
 	messageBytesMax = 256 << 10

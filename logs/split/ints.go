@@ -107,7 +107,7 @@ func (r *reader) ints(n int) *ints {
 			r.Failf("integers of %d bits", width)
 		}
 		data := r.Next((width*min(groupInts, n-at) + 7) / 8)
-		if r.Err() != nil { // nobody will ask for them, but for their number
+		if r.Err() != nil { // the caller needs only their number
 			return &ints{n: n, groups: make([]intGroup, (n+groupInts-1)/groupInts)}
 		}
 		l.groups = append(l.groups, intGroup{least, width, data})

@@ -63,7 +63,7 @@ type Copier struct {
 // NewCopier returns a Copier without lines.
 func NewCopier() *Copier { return &Copier{builder: NewBuilder(), sealer: NewSealer()} }
 
-// A LineID identifies a line among those of all writers.
+// A LineID identifies a line across all writers.
 type LineID struct{ Writer, Number uint64 }
 
 // Copy adds the lines of a block for which keep returns true.

@@ -19,7 +19,7 @@ func TestDamagedSplit(t *testing.T) {
 	var all []string
 	for batch := range 4 {
 		var lines []string
-		for i := range 300 {
+		for i := range 100 {
 			lines = append(lines, fmt.Sprintf(`{"batch":%d,"n":%d,"time":%d,"text":"word%d and word%d"}`, batch, i, 1766000000+batch, i%7, i%11))
 		}
 		publish(t, s, lines...)

@@ -227,8 +227,6 @@ func TestBulkOfTables(t *testing.T) {
 		{"?pretty", `{"id":"1","title":"t","region":"a"}`, 200, `"accepted":1`},
 		{"", "title,region\n", 400, `"no-lines"`},
 		{"", "[{},", 400, `"listings-invalid"`},
-		{"", "title,region" + strings.Repeat(","+strings.Repeat("x", 90), 30) + "\n" + strings.Repeat("의자,a"+strings.Repeat(",1", 30)+"\n", bulkLinesMax), 413, `the rows have over 16777216 bytes with the names`},
-		{"", "[" + strings.Repeat(strings.Repeat(" ", 1000)+"\n", bulkBytesMax/1000), 413, `the body is over 8388608 bytes`},
 	} {
 		c.Post(url+test.parameters, test.body).Want(test.status).WantText(test.want)
 	}

@@ -29,7 +29,7 @@ const (
 	priceMax    = 1<<53 - 1 // the largest that every reader of JSON keeps as it is
 )
 
-// Document is a segment.Document in JSON. What is empty is as absent.
+// Document is a segment.Document in JSON. An empty field is the same as a missing one.
 type Document struct {
 	ID       string            `json:"id"`
 	Title    string            `json:"title"`

@@ -71,7 +71,7 @@ func (h *handlers) plans(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, h.engine.Plans(), "")
 }
 
-// livePlan is the id under which the table in force is shown like a plan.
+// livePlan is the id under which the active table is shown like a plan.
 const livePlan = "live"
 
 // weightsOf reads the weights by which a plan is to be measured from a URL, which may have other parameters, too.

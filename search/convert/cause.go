@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	causesMax     = 100 // that are told apart
+	causesMax     = 100 // different reasons
 	causeLinesMax = 5   // named of each
 )
 

@@ -24,7 +24,7 @@ func groupsOf(list string) (groups [][]string) {
 	return groups
 }
 
-// Bounds of groups that somebody gives.
+// Limits of the groups that a client sets.
 const (
 	synonymGroupsMax = 10_000
 	synonymWordsMax  = 20 // of a group

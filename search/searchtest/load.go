@@ -36,8 +36,8 @@ var words = strings.Fields("uno dos tres cuatro cinco seis siete ocho")
 type Load struct {
 	Model
 	Client         servetest.Client // takes complete URLs
-	Steady         bool             // nothing is broken: every request has to be answered, and wholly
-	Whole, Partial atomic.Int64     // answers; those in pages count once
+	Steady         bool             // no faults: every request must succeed, with complete results
+	Whole, Partial atomic.Int64     // results; a paginated one counts once
 
 	t       testing.TB
 	seed    uint64

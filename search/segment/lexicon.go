@@ -76,7 +76,7 @@ func (l *Lexicon) Scoring(q *query.Query) rank.Scoring {
 	return s
 }
 
-// Frequency returns how many documents have a word that answers a pattern; one that has two counts twice.
+// Frequency returns how many documents match a pattern. One with two matching words counts twice.
 func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
 	key := groupKey{p.Word, p.Mode}
 	l.mu.Lock()

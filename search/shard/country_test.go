@@ -77,37 +77,3 @@ func bisected(regions []shard.Region, k int) [][]string {
 	}
 	return append(bisected(regions[:at], k/2), bisected(regions[at:], k-k/2)...)
 }
-
-// clustered is weighted K-means (S. P. Lloyd, Least squares quantization in PCM, 1982), from regions that are drawn by their documents.
-func clustered(regions []shard.Region, k int) [][]string {
-	luck, centres := rand.New(rand.NewPCG(1, 1)), make([][2]float64, k)
-	for c := range centres {
-		for {
-			if r := regions[luck.IntN(len(regions))]; r.Documents > 1500*luck.Float64() {
-				centres[c] = [2]float64{r.Lon * 0.81, r.Lat}
-				break
-			}
-		}
-	}
-	far, shards := func(x, y float64) float64 { return x*x + y*y }, make([][]string, k)
-	for range 50 {
-		clear(shards)
-		sums := make([][3]float64, k)
-		for _, r := range regions {
-			x, y, best := r.Lon*0.81, r.Lat, 0
-			for c, at := range centres {
-				if far(x-at[0], y-at[1]) < far(x-centres[best][0], y-centres[best][1]) {
-					best = c
-				}
-			}
-			shards[best] = append(shards[best], r.ID)
-			sums[best] = [3]float64{sums[best][0] + r.Documents*x, sums[best][1] + r.Documents*y, sums[best][2] + r.Documents}
-		}
-		for c, s := range sums {
-			if s[2] > 0 {
-				centres[c] = [2]float64{s[0] / s[2], s[1] / s[2]}
-			}
-		}
-	}
-	return shards
-}

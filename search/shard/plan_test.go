@@ -13,8 +13,6 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/internal/testcheck"
-	"dongne/internal/testsize"
-	"dongne/search/demo"
 	"dongne/search/shard"
 )
 
@@ -23,31 +21,6 @@ func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, before 
 	p, err := shard.Compute(regions, k, w, before)
 	testcheck.NoError(t, err)
 	return p
-}
-
-// With -v this prints the measures of three methods.
-func TestGoals(t *testing.T) {
-	t.Parallel()
-	const k, maxOverMean, perQuery = 16, 1.15, 1.35
-	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
-	for _, seed := range testsize.Seeds(t, 1, 20) {
-		countries[fmt.Sprint("made up ", seed)] = madeUp(seed, 2000)
-	}
-	for name, regions := range countries {
-		p := compute(t, regions, k, shard.Weights{}, nil)
-		t.Logf("%-10s            load max/mean  shards per query", name)
-		for _, other := range []struct {
-			method string
-			shards [][]string
-		}{{"K-means", clustered(regions, k)}, {"bisection", bisected(regions, k)}, {"Compute", p.Shards}} {
-			table := shard.NewTable(0, &shard.Plan{K: k, Shards: other.shards}, nil, 0, nil)
-			m := table.Plan(regions, shard.Weights{}).Measures
-			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
-		}
-		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > perQuery {
-			t.Errorf("%s: Compute(%d shards): %+v; want at most %v and %v", name, k, m, maxOverMean, perQuery)
-		}
-	}
 }
 
 // genCountry makes fields of a chess board, some of which are missing, that know their neighbours.

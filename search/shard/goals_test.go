@@ -1,0 +1,72 @@
+//go:build system
+
+package shard_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"dongne/internal/testsize"
+	"dongne/search/demo"
+	"dongne/search/shard"
+)
+
+// TestGoals checks the balance and fan-out of full-size plans. With -v it compares three methods.
+func TestGoals(t *testing.T) {
+	t.Parallel()
+	const k, maxOverMean, perQuery = 16, 1.15, 1.35
+	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
+	for _, seed := range testsize.Seeds(t, 1, 20) {
+		countries[fmt.Sprint("made up ", seed)] = madeUp(seed, 2000)
+	}
+	for name, regions := range countries {
+		p := compute(t, regions, k, shard.Weights{}, nil)
+		t.Logf("%-10s            load max/mean  shards per query", name)
+		for _, other := range []struct {
+			method string
+			shards [][]string
+		}{{"K-means", clustered(regions, k)}, {"bisection", bisected(regions, k)}, {"Compute", p.Shards}} {
+			table := shard.NewTable(0, &shard.Plan{K: k, Shards: other.shards}, nil, 0, nil)
+			m := table.Plan(regions, shard.Weights{}).Measures
+			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
+		}
+		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > perQuery {
+			t.Errorf("%s: Compute(%d shards): %+v; want at most %v and %v", name, k, m, maxOverMean, perQuery)
+		}
+	}
+}
+
+// clustered is weighted K-means (S. P. Lloyd, Least squares quantization in PCM, 1982), from regions that are drawn by their documents.
+func clustered(regions []shard.Region, k int) [][]string {
+	luck, centres := rand.New(rand.NewPCG(1, 1)), make([][2]float64, k)
+	for c := range centres {
+		for {
+			if r := regions[luck.IntN(len(regions))]; r.Documents > 1500*luck.Float64() {
+				centres[c] = [2]float64{r.Lon * 0.81, r.Lat}
+				break
+			}
+		}
+	}
+	far, shards := func(x, y float64) float64 { return x*x + y*y }, make([][]string, k)
+	for range 50 {
+		clear(shards)
+		sums := make([][3]float64, k)
+		for _, r := range regions {
+			x, y, best := r.Lon*0.81, r.Lat, 0
+			for c, at := range centres {
+				if far(x-at[0], y-at[1]) < far(x-centres[best][0], y-centres[best][1]) {
+					best = c
+				}
+			}
+			shards[best] = append(shards[best], r.ID)
+			sums[best] = [3]float64{sums[best][0] + r.Documents*x, sums[best][1] + r.Documents*y, sums[best][2] + r.Documents}
+		}
+		for c, s := range sums {
+			if s[2] > 0 {
+				centres[c] = [2]float64{s[0] / s[2], s[1] / s[2]}
+			}
+		}
+	}
+	return shards
+}
