@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"slices"
 	"sync/atomic"
 )
 
@@ -58,7 +57,9 @@ func frame(values []int64) (least int64, width int) {
 }
 
 func packedBits(values []int64) (n int) {
-	for group := range slices.Chunk(values, groupInts) {
+	for len(values) > 0 {
+		group := values[:min(groupInts, len(values))]
+		values = values[len(group):]
 		least, width := frame(group)
 		n += width*len(group) + bits.Len64(uint64(least<<1^least>>63))
 	}
@@ -68,7 +69,9 @@ func packedBits(values []int64) (n int) {
 // packGroups writes, for each groupInts of them, the least (zigzag varint), the bits that the others need above it (a byte), and those, from the lowest
 // bit up.
 func packGroups(dst []byte, values []int64) []byte {
-	for group := range slices.Chunk(values, groupInts) {
+	for len(values) > 0 {
+		group := values[:min(groupInts, len(values))]
+		values = values[len(group):]
 		least, width := frame(group)
 		dst = append(binary.AppendVarint(dst, least), byte(width))
 		w := bitWriter{dst: dst}
