@@ -5,13 +5,10 @@ import (
 	"image/color"
 	"math"
 	"testing"
-
-	"dongne/internal/testsize"
 )
 
 // A picture of one colour keeps it to the last pixel, whatever its size and kind.
 func TestFlat(t *testing.T) {
-	testsize.Long(t)
 	const y, cb, cr = 200, 90, 160
 	r, g, b := color.YCbCrToRGB(y, cb, cr)
 	for _, size := range []image.Point{{1, 1}, {7, 5}, {101, 67}, {1000, 3}, {3, 1000}, {641, 479}} {

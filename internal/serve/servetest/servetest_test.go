@@ -171,7 +171,6 @@ func recorded(t *testing.T, play func(Client)) map[string]Exchange {
 	}
 }
 
-
 func TestRecord(t *testing.T) {
 	var host string
 	got := recorded(t, func(c Client) {
