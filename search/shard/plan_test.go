@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"dongne/internal/testcheck"
+	_ "dongne/internal/testsize" // fixes the seed of rapid
 	"dongne/search/shard"
 )
 
