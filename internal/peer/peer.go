@@ -156,9 +156,9 @@ func (c *Cluster) VerifyAsk(h http.Header, what string, body []byte) (from strin
 func (c *Cluster) verify(h http.Header, purpose string, body []byte) (from string, err error) {
 	from = h.Get(headerFrom)
 	at, err := strconv.ParseInt(h.Get(headerTime), 10, 64)
-	given, err2 := hex.DecodeString(h.Get(headerSignature))
+	given, hexErr := hex.DecodeString(h.Get(headerSignature))
 	_, known := c.URLs[from]
-	if err != nil || err2 != nil || !known || len(body) == 0 || h.Get(headerTo) != c.Self ||
+	if err != nil || hexErr != nil || !known || len(body) == 0 || h.Get(headerTo) != c.Self ||
 		!hmac.Equal(given, c.sign(purpose, from, c.Self, h.Get(headerTime), body)) {
 		return "", ErrSignature
 	}
