@@ -1,5 +1,3 @@
-//go:build system
-
 package node_test
 
 import (
