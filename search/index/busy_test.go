@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
-	"syscall"
 	"testing"
 
 	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 	"dongne/search/segment"
 )
 
@@ -82,7 +82,7 @@ func BenchmarkApply(b *testing.B) {
 		writes[i] = Write{seq, id, &segment.Document{ID: id, Title: words(seq), Region: fmt.Sprint("r", i%500),
 			Category: fmt.Sprint("c", i%20), Price: int64(i % 1000), Created: int64(i)}}
 	}
-	began, stats := processor(b), Stats{}
+	began, stats := testsize.CPUTime(b), Stats{}
 	for b.Loop() {
 		x := open(b, b.TempDir(), Options{})
 		for i := 0; i < documents; i += 100 {
@@ -92,7 +92,7 @@ func BenchmarkApply(b *testing.B) {
 		testcheck.NoError(b, x.Close())
 		stats = x.Stats()
 	}
-	b.ReportMetric(documents*float64(b.N)*1e9/float64(processor(b)-began), "documents/cpu-s")
+	b.ReportMetric(documents*float64(b.N)/(testsize.CPUTime(b)-began).Seconds(), "documents/cpu-s")
 	b.ReportMetric(float64(stats.Segments), "segments")
 	b.ReportMetric(float64(stats.Merges), "merges")
 	b.ReportMetric(float64(stats.DiskBytes)/documents, "B/document")
@@ -105,11 +105,4 @@ func words(seed uint64) (title string) {
 		title += fmt.Sprintf("말%d ", min(r.IntN(30_000), r.IntN(30_000), r.IntN(30_000)))
 	}
 	return title
-}
-
-// processor returns the CPU time that this process has taken.
-func processor(b *testing.B) int64 {
-	var u syscall.Rusage
-	testcheck.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-	return u.Utime.Nano() + u.Stime.Nano()
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"math/rand/v2"
 	"sync"
-	"syscall"
 	"testing"
 
 	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
 	"dongne/internal/text"
 	"dongne/search/demo"
 	"dongne/search/query"
@@ -19,13 +19,8 @@ const benchDocuments = 200_000
 
 // processor returns a function that reports the CPU time since, by operation: what else runs on the machine says little there.
 func processor(b *testing.B, unit string, each int) func() {
-	used := func() int64 {
-		var u syscall.Rusage
-		testcheck.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
-		return u.Utime.Nano() + u.Stime.Nano()
-	}
-	began := used()
-	return func() { b.ReportMetric(float64(used()-began)/float64(b.N)/float64(each), unit) }
+	began := testsize.CPUTime(b)
+	return func() { b.ReportMetric(float64(testsize.CPUTime(b)-began)/float64(b.N*each), unit) }
 }
 
 // market is listings without bodies, as a segment with its lexicon.
