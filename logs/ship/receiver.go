@@ -13,13 +13,6 @@ import (
 	"dongne/internal/wait"
 )
 
-// A Receiver receives messages of syslog over UDP (RFC 5426) and TCP (RFC 6587), on one port of both.
-//
-// The protocol has no acknowledgement. Messages are stored in batches; the next batch is collected
-// while one is written. While the store accepts nothing, TCP senders wait, and datagrams are lost
-// once the socket buffer is full. Unread messages are lost when the process exits, and after
-// kill -9 so is the batch that was being written.
-
 const (
 	messageBytesMax = 256 << 10
 	waitingBytesMax = 8 << 20 // of messages that are not kept yet, each of which counts for its overhead, too
@@ -38,7 +31,13 @@ type Message struct {
 // Keep stores messages durably, or returns why it cannot now.
 type Keep func([]Message) error
 
-// Receiver receives messages until it is closed.
+// A Receiver receives syslog messages over UDP (RFC 5426) and TCP (RFC 6587) on the same port, until
+// it is closed.
+//
+// The protocol has no acknowledgement. Messages are stored in batches; the next batch is collected
+// while one is written. While the store accepts nothing, TCP senders wait, and datagrams are lost
+// once the socket buffer is full. Unread messages are lost when the process exits, and after
+// kill -9 so is the batch that was being written.
 type Receiver struct {
 	keep    Keep
 	logger  *slog.Logger

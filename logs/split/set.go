@@ -231,13 +231,16 @@ func candidates(ctx context.Context, s Set, node *query.Node) ([]uint8, error) {
 	if node.Op == query.Not {
 		return granules, nil
 	}
-	for k, kid := range node.Kids {
+	if node.Op == query.Or {
+		clear(granules)
+	}
+	for _, kid := range node.Kids {
 		of, err := candidates(ctx, s, kid)
 		if err != nil {
 			return nil, err
 		}
 		for i := range granules {
-			if node.Op == query.Or && k > 0 {
+			if node.Op == query.Or {
 				granules[i] |= of[i]
 			} else {
 				granules[i] &= of[i]
