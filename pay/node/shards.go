@@ -41,10 +41,15 @@ func (n *Node) shardOf(account string) *shard {
 
 // admitAcross is admit where other shards may have the accounts of a request.
 func (n *Node) admitAcross(ctx context.Context, home *shard, q *ledger.Request) (refused ledger.Result, err error) {
+	if len(n.shards) == 1 {
+		return n.admit(ctx, home, q)
+	}
 	owners := owners{node: n}
 	if refused, err = owners.receives(ctx, q); err != nil || refused.Refused != 0 || q.Any {
 		return refused, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax) // for all of the reads below
+	defer cancel()
 	if refused, err = n.admit(ctx, home, q); err != nil || refused.Refused != 0 {
 		return refused, err
 	}

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcheck"
+	"dongne/pay/ledger"
+)
+
+// slowEngine needs more than half of answerMax for a write, and so for a fresh read.
+type slowEngine struct{ live.Engine }
+
+func (e slowEngine) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	time.Sleep(answerMax * 3 / 5)
+	return e.Engine.Create(ctx, slot, data)
+}
+
+// TestAdmissionTimeout voids a hold as a user, which needs a fresh read of the payer's shard and
+// then one of the payee's. The two reads share one timeout.
+func TestAdmissionTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared, err := store.Open("etcd://unused.invalid:2379", "", "pay") // only asked whether it is shared
+		testcheck.NoError(t, err)
+		n := &Node{config: Config{AnswerMax: answerMax}, store: shared}
+		for i := range 2 {
+			sh := &shard{node: n, number: i, state: ledger.NewState(i, 2)}
+			engine := slowEngine{enginetest.NewMemory()}
+			sh.log, err = live.Start(t.Context(), engine, ledger.Machine{State: sh.state}, live.Options{})
+			testcheck.NoError(t, err)
+			defer sh.log.Close()
+			n.shards = append(n.shards, sh)
+		}
+		var accounts [2]string
+		for _, id := range []string{"p", "q", "r", "s", "t", "u"} {
+			accounts[ledger.ShardOf(id, 2)] = id
+		}
+		krw := ledger.Currency{'K', 'R', 'W'}
+		open := &ledger.OpenAccount{Account: accounts[0], Currency: krw, Settings: ledger.Settings{Overdraft: true}}
+		legs := []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}
+		hold := ledger.Request{By: "x", Do: &ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}}}
+		results, err := n.shards[0].propose(t.Context(), ledger.Request{By: "x", Any: true, Do: open}, hold)
+		testcheck.NoError(t, err)
+		id, _ := ledger.ParseTransfer(n.shards[0].answer(&hold, results[1]).Transfer.ID)
+
+		began := time.Now()
+		_, err = n.Do(t.Context(), ledger.Request{By: "x", Do: &ledger.Void{Transfer: id}}, 0)
+		took := time.Since(began)
+		timedOut := errors.Is(err, context.DeadlineExceeded) && sharedlog.OutcomeOf(err) == sharedlog.NotApplied
+		if !timedOut || took != answerMax {
+			t.Errorf("Do = %v after %v, want a timeout after %v with nothing applied", err, took, answerMax)
+		}
+	})
+}
