@@ -59,6 +59,8 @@ type Node struct {
 	stop   context.CancelFunc
 	loops  sync.WaitGroup
 
+	snapshotting sync.Mutex // shards grow at the same rate, and each snapshot is a copy in memory
+
 	mu      sync.Mutex
 	flights map[ledger.Key]chan struct{} // closed when the request has ended; guarded by mu
 	changed chan struct{}                // closed when a shard has new events; guarded by mu

@@ -80,6 +80,7 @@ func (sh *shard) keepSnapshots() {
 	var began time.Time
 	sh.log.KeepSnapshots(live.Snapshots{
 		Every: snapshotEvery,
+		Lock:  &sh.node.snapshotting,
 		Due: func(_ uint64, closing bool) bool {
 			sh.read(func(s *ledger.State) { records = s.Counts().Records })
 			began = config.Now()

@@ -323,9 +323,8 @@ func (l *Log[Q, R]) Snapshot(ctx context.Context) (uint64, error) {
 
 // Close stops polling, stores a last snapshot if one is due, lets waiting requests finish and
 // rejects new ones. A request whose outcome is still unknown after one more try fails with Unknown.
-// Close returns the error that stopped the log earlier, if any, and any error from closing the engine.
-// It
-// may be called more than once.
+// Close returns the error that stopped the log earlier, if any, and any error from closing the
+// engine. It may be called more than once.
 func (l *Log[Q, R]) Close() error { return l.closeOnce() }
 
 // CloseAll closes logs concurrently, because each takes seconds if its store is unreachable.

@@ -49,6 +49,9 @@ type Snapshots struct {
 	Trim bool
 	// Saved is called after a snapshot was stored and the log was trimmed. Its error is logged.
 	Saved func(slot uint64) error
+	// Lock, unless nil, is held from Due to Saved. Logs that share it store their snapshots one after
+	// the other, so that only one is in memory at a time.
+	Lock sync.Locker
 }
 
 // KeepSnapshots stores snapshots in the background until Close, and logs failures. Call it at most
@@ -93,6 +96,10 @@ func (l *Log[Q, R]) snapshotOnChanges(policy Snapshots) {
 
 // snapshotIfDue stores a snapshot if the policy asks for one. It returns false if that failed.
 func (l *Log[Q, R]) snapshotIfDue(ctx context.Context, policy Snapshots, closing bool) bool {
+	if policy.Lock != nil {
+		policy.Lock.Lock()
+		defer policy.Lock.Unlock()
+	}
 	saved := l.upkeep.saved.Load()
 	if !policy.Due(max(l.machine.slot.Load(), saved)-saved, closing) {
 		return true
