@@ -97,7 +97,8 @@ func collect(array []byte) (s []string) {
 
 func TestScalars(t *testing.T) {
 	for _, value := range []string{`"a"`, `""`, `"é\n\u0041"`, "\"\xff\"", "1", "-7", "0", "-0", "9223372036854775807", "9223372036854775808", "-9223372036854775808", "-9223372036854775809",
-		"1.5", "1e3", "100000000000000000000", "null", "true", "{}", `["a"]`, "-1.5"} {
+		"1.5", "1e3", "100000000000000000000", "null", "true", "{}", `["a"]`, "-1.5",
+		"100000000000000000000.5", "-100000000000000000000e3"} {
 		var text string
 		isText := value != "null" && json.Unmarshal([]byte(value), &text) == nil
 		if got, ok := Text([]byte(value)); got != text || ok != isText {

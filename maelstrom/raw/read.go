@@ -110,7 +110,8 @@ func Integer(value []byte) (n int64, ok bool) {
 	const digitsMax = 18 // that fit for sure
 	if len(value) == 0 || len(value) > digitsMax || value[0] == '-' {
 		n, err := strconv.ParseInt(string(value), 10, 64)
-		return n, err == nil || errors.Is(err, strconv.ErrRange)
+		// ParseInt reports an overflow before it reaches a fraction or an exponent.
+		return n, err == nil || errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(value, ".eE")
 	}
 	for _, c := range value {
 		if !isDigit(c) {

@@ -64,6 +64,7 @@ func Unmarshal[T any](text []byte) (value T) {
 	}
 	return value
 }
+
 func appendArray(b []byte, elements []json.RawMessage) []byte {
 	b = append(b, '[')
 	for i, element := range elements {
