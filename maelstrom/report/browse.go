@@ -22,10 +22,16 @@ const (
 	reasonMax = 120 // characters in a list
 )
 
-// policy lets a page load the pictures beside it and run our scripts, and nothing else, wherever it came from. A report that
-// another version wrote is shown without its scripts, until analyze writes it anew.
-var policy = "default-src 'none'; script-src " + source("page.js") + " " + source("messages.js") + "; style-src 'unsafe-inline'; " +
-	"img-src 'self' data:; frame-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
+// releasedScripts are the hashes of the scripts in the reports that released versions wrote.
+const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " + // page.js
+	"'sha256-DerftIZy3d/42N75hIrBbxKDVlzI38rkP3mJcX//Hfs=' " + // messages.js of aa7bca6
+	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
+
+// policy lets a page load the pictures next to it and run our scripts, and nothing else. A report
+// from an unreleased version is shown without its scripts until analyze rewrites it.
+var policy = "default-src 'none'; script-src " + source("page.js") + " " + source("messages.js") +
+	" " + releasedScripts + "; style-src 'unsafe-inline'; img-src 'self' data:; frame-src 'self'; " +
+	"base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
 
 // exhibitPolicy lets a page that another program drew, as porcupine does, run its scripts where they reach nothing.
 const exhibitPolicy = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; sandbox allow-scripts"
