@@ -46,7 +46,8 @@ func TestTake(t *testing.T) {
 	if gomod := read(t, dir+"/go.mod"); !strings.HasPrefix(gomod, "module taken.test/copy\n") || strings.Contains(gomod, "maelstrom") {
 		t.Errorf("go.mod is\n%s", gomod)
 	}
-	for _, file := range []string{"LICENSE", "main.go", "docs/gateway.md", "internal/project/testdata/example/page.html", service + "/main_test.go"} {
+	for _, file := range []string{"LICENSE", "main.go", "docs/gateway.md", "internal/web/shared/base.js",
+		"internal/project/testdata/example/page.html", service + "/main_test.go"} {
 		if read(t, filepath.Join(dir, file)) == "" {
 			t.Errorf("%s is empty", file)
 		}

@@ -230,12 +230,8 @@ func filesOf(folder string) (files []string, err error) {
 	return files, err
 }
 
-// isAssets reports whether folder is next to a service's openapi.yaml, contains only files that are
-// not Go, and is not a data directory.
+// isAssets reports whether folder contains only files that are not Go, and is not a data directory.
 func isAssets(folder string) bool {
-	if _, err := os.Stat(filepath.Join(folder, "..", "openapi.yaml")); err != nil {
-		return false
-	}
 	entries, err := os.ReadDir(folder)
 	isCode := func(e fs.DirEntry) bool { return e.IsDir() || filepath.Ext(e.Name()) == ".go" }
 	return err == nil && filepath.Base(folder) != "data" && !slices.ContainsFunc(entries, isCode)
