@@ -1481,6 +1481,7 @@ components:
         - cursor-forgotten
         - cursor-invalid
         - cut
+        - damaged
         - day-invalid
         - digest-invalid
         - disk-full
