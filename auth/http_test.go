@@ -115,7 +115,7 @@ func TestBadRequests(t *testing.T) {
 		{"GET", "/events?limit=501", nil, 400, "query-invalid"},
 		{"PUT", "/migrate/routes/chat", object{"stage": "later"}, 400, "stage-unknown"},
 		{"PUT", "/migrate/routes/%20", object{"stage": "dual"}, 400, "invalid"},
-		{"PUT", "/migrate/routes/chat%2Frooms", object{"stage": "dual"}, 400, "invalid"},
+		{"PUT", "/migrate/routes/chat:rooms", object{"stage": "dual"}, 400, "invalid"},
 		{"PUT", "/migrate/routes/" + strings.Repeat("x", 65), object{"stage": "dual"}, 400, "invalid"},
 		{"PUT", "/migrate/routes/v1.2_a-b", object{"stage": "dual"}, 204, ""},
 		{"PUT", "/users/" + strings.Repeat("x", 100) + "/disabled", nil, 404, "user-unknown"},

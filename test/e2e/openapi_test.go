@@ -141,7 +141,7 @@ func TestCombinedDocument(t *testing.T) {
 func combinedDocument(t *testing.T) []byte {
 	t.Helper()
 	g := startGateway(t, gatewayData(t))
-	defer g.End(t)
+	defer g.Kill() // its services may still be starting
 	return []byte(g.Client(t).Get("/openapi.yaml").Want(200).Body)
 }
 
