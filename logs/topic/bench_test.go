@@ -48,7 +48,9 @@ func BenchmarkPoll(b *testing.B) {
 			}
 			b.SetBytes(int64(len(benchLine) * 1000))
 			for b.Loop() {
-				g.Get("/queue/t?limit=1000").WantText(`"offsets":{"0":1000}`)
+				if reply := g.Get("/queue/t?limit=1000"); len(reply.Body) < 1000*len(benchLine) {
+					b.Fatal(reply)
+				}
 			}
 			b.ReportMetric(float64(b.N*1000)/b.Elapsed().Seconds(), "messages/s")
 		})
