@@ -221,12 +221,16 @@ const stale = new Set(); // rooms whose fetch failed; the next connection of the
 async function refresh(id) {
   if (refreshing.has(id)) return; // it will see that the room was touched again
   refreshing.add(id);
+  let added = false;
   try {
     for (let since = -1; since < (touched.get(id) ?? 0);) {
       since = events;
       const fetched = await request('GET', pathOf('rooms', id));
       if (since < touched.get(id) && rooms.has(id)) fetched.request &&= rooms.get(id).request; // it may have been accepted meanwhile
+      added ||= !rooms.has(id);
       merge(fetched);
+      // The setting stays after the next message, so only the list knows if the room is still hidden.
+      if (added && fetched.settings?.hidden && id !== current) await loadRooms();
     }
   } catch (error) {
     if (error.status === 403 || error.status === 404) rooms.delete(id);
@@ -513,13 +517,13 @@ const handlers = {
     else refresh(id);
   },
   settings({ room: id, request: asks = false, ...settings }) {
+    const r = touch(id); // a refresh that is under way must see the new settings
     if (settings.hidden) {
       // or it was, and a message came since: the list knows
       return loadRooms().then(() => {
         if (id === current && !rooms.has(id)) go('');
       }, showError);
     }
-    const r = touch(id);
     if (!r) return refresh(id);
     Object.assign(r, { request: asks, settings });
     markRead();

@@ -539,6 +539,11 @@ func TestOwnSettings(t *testing.T) {
 		for _, p := range []*tab{minji, other} {
 			p.until("the room gone after "+press, "rooms.size === 0 && current === '' && !$('room-info').open")
 		}
+		if i == 0 { // a late event about the hidden room must not bring it back
+			if eval[bool](other, "Promise.all([...touched.keys()].map(refresh)).then(() => rooms.size > 0)") {
+				t.Error("a refresh listed the hidden room")
+			}
+		}
 		junho.say(fmt.Sprint("are you there? ", i))
 		other.until("the room back after "+press, "document.querySelector('#rooms a')")
 		minji.open("junho")
