@@ -19,7 +19,8 @@ const usage = `Usage:
                 own log, so run the command on every node.
 
 The command reads the same environment variables as chat, and finds the log in DATA_DIR.
-It cannot erase messages from a shared store (see STORE).
+It cannot erase messages from a shared store (see STORE), so move that data to files first.
+It does not change backups, or a store or directory that the data was moved from or to.
 `
 
 // CommandHelp is the line that describes [Command] in the output of chat -h.

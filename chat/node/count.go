@@ -1,10 +1,9 @@
 package node
 
 import (
-	"strings"
-
 	"dongne/chat/room"
 	"dongne/internal/backup"
+	"dongne/internal/chatlayout"
 	"dongne/internal/gossip"
 )
 
@@ -20,8 +19,8 @@ func NewCounter() *Counter { return &Counter{rooms: map[room.ID]struct{}{}} }
 
 // Add implements [backup.Counter]. It ignores items that are not slots of the event log.
 func (c *Counter) Add(item backup.Item) error {
-	isShard := strings.HasPrefix(item.Name, "shard-")
-	isEventLog := isShard || item.Name == logName
+	isShard := chatlayout.IsShardLog(item.Name)
+	isEventLog := isShard || item.Name == logName || item.Name == chatlayout.ImportedLog
 	if item.Kind != backup.Slot || !isEventLog {
 		return nil
 	}

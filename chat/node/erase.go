@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/chatlayout"
 	"dongne/internal/disk"
 	"dongne/internal/gossip"
 	"dongne/internal/sharedlog"
@@ -25,7 +26,7 @@ import (
 //	log.old and log.new   the new log is complete, so rename it to log
 //	log and log.old       the swap is complete, so remove log.old
 const (
-	logName    = "log"
+	logName    = chatlayout.GossipLog
 	newLogName = "log.new"
 	oldLogName = "log.old"
 

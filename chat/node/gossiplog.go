@@ -249,13 +249,7 @@ func (g *gossipLog) Abandon() {
 
 // Apply applies a slot that is on disk, and makes its entries available to the other nodes.
 func (g *gossipLog) Apply(b *sharedlog.Batch) []result {
-	results := g.node.applyBatch(&g.progress, b, func(command []byte) (entryID, []byte) {
-		entry, err := gossip.ParseEntry(command)
-		if err != nil {
-			panic(fmt.Sprintf("node: slot %d was not written by a chat node: %v", b.Slot, err))
-		}
-		return entryID{entry.Origin, entry.Seq}, entry.Data
-	})
+	results := g.node.applyGossipBatch(&g.progress, b)
 	if g.gossip != nil { // it is nil while the log is read at startup
 		g.mu.Lock()
 		g.gossip.Persisted(g.node.peers.Elapsed(), len(b.Commands))
@@ -263,6 +257,17 @@ func (g *gossipLog) Apply(b *sharedlog.Batch) []result {
 		g.node.peers.Kick()
 	}
 	return results
+}
+
+// applyGossipBatch is applyBatch for a slot whose commands are gossip entries.
+func (n *Node) applyGossipBatch(p *progress, b *sharedlog.Batch) []result {
+	return n.applyBatch(p, b, func(command []byte) (entryID, []byte) {
+		entry, err := gossip.ParseEntry(command)
+		if err != nil {
+			panic(fmt.Sprintf("node: slot %d was not written by a chat node: %v", b.Slot, err))
+		}
+		return entryID{entry.Origin, entry.Seq}, entry.Data
+	})
 }
 
 // receive handles a gossip message. It returns once the message's new entries are synced to disk.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/chatlayout"
 	"dongne/internal/gossip"
 	"dongne/internal/metrics"
 	"dongne/internal/peer"
@@ -41,12 +42,13 @@ var ErrStoreUnavailable = errors.New("the shared store is unavailable")
 // An event's ID is derived from the time of its slot, by a clock that has observed all earlier IDs
 // in the shard. IDs, and therefore each room's history, follow the order of the log.
 type shardedLog struct {
-	node   *Node
-	shared *SharedLogs
-	shards []*shard
-	spread atomic.Uint64 // a counter that distributes the events that can go to any shard
-	failed atomic.Int64  // number of writes that failed with ErrStoreUnavailable
-	warned bool          // poll has logged the failure of a slot cache
+	node     *Node
+	shared   *SharedLogs
+	shards   []*shard
+	imported *importedLog  // nil unless the data was moved from files
+	spread   atomic.Uint64 // a counter that distributes the events that can go to any shard
+	failed   atomic.Int64  // number of writes that failed with ErrStoreUnavailable
+	warned   bool          // poll has logged the failure of a slot cache
 }
 
 // A shard is one shared log, and the state machine that package live runs for it.
@@ -67,6 +69,7 @@ func openShardedLog(ctx context.Context, n *Node, shared *SharedLogs) (eventLog,
 		return nil, fmt.Errorf("chat: got %d shared logs, want 1 to %d", count, MaxShards)
 	}
 	s := &shardedLog{node: n, shared: shared}
+	layout := chatlayout.Shards{Count: len(shared.Engines), Incarnation: shared.Incarnation}
 	var origins []gossip.Origin
 	var engines []live.Engine
 	for i, engine := range shared.Engines {
@@ -78,7 +81,7 @@ func openShardedLog(ctx context.Context, n *Node, shared *SharedLogs) (eventLog,
 		sh := &shard{
 			progress: progress{ids: room.NewShardClock(i)},
 			node:     n,
-			origin:   gossip.Origin{Node: fmt.Sprintf("s%d", i), Incarnation: shared.Incarnation},
+			origin:   layout.Origin(i),
 			engine:   cached,
 		}
 		rand.Read(sh.writer[:]) // never fails
@@ -87,8 +90,25 @@ func openShardedLog(ctx context.Context, n *Node, shared *SharedLogs) (eventLog,
 		engines = append(engines, cached)
 		n.progress = append(n.progress, &sh.progress)
 	}
+	if shared.imported != nil {
+		cached, err := newCachedEngine(shared.imported, n.config.Dir)
+		if err != nil {
+			return nil, errors.Join(fmt.Errorf("chat: create cache for the imported log: %w", err), s.close())
+		}
+		s.imported = &importedLog{progress: progress{ids: new(room.Clock)}, node: n, engine: cached}
+		engines = append(engines, cached)
+		n.progress = append(n.progress, &s.imported.progress)
+	}
 	n.loadSnapshot = s.withSharedFallback(ctx, n.loadSnapshot)
 	engines = n.resume(ctx, s.readData, engines, origins)
+	if s.imported != nil {
+		if err := s.imported.applyAll(ctx, engines[len(s.shards)], shared.importedSlots); err != nil {
+			return nil, errors.Join(fmt.Errorf("chat: read the imported log: %w", err), s.close())
+		}
+		for _, sh := range s.shards {
+			sh.ids.Observe(s.imported.latest) // new events must sort after the imported ones
+		}
+	}
 	for i, sh := range s.shards {
 		sh.count = n.journal.have[sh.origin]
 		if sh.start != nil {
@@ -109,6 +129,9 @@ func (s *shardedLog) start(ctx context.Context) {
 	s.node.runEvery(ctx, pollInterval, s.poll)
 	for _, sh := range s.shards {
 		s.node.runLoop(ctx, sh.engine.backfill)
+	}
+	if s.imported != nil {
+		s.node.runLoop(ctx, s.imported.engine.backfill)
 	}
 	s.node.loops.Go(func() { s.node.store.Watch(ctx, s.node.config.Logger) })
 }
@@ -156,6 +179,9 @@ func (s *shardedLog) seenVector() string { return "" }
 func (s *shardedLog) shardCount() int { return len(s.shards) }
 
 func (s *shardedLog) readData(r record) ([]byte, error) {
+	if int(r.origin) >= len(s.shards) { // the shards are the journal's first origins
+		return s.imported.readData(r)
+	}
 	data, err := s.shards[r.origin].engine.ReadAt(r.slot, int(r.offset), int(r.length))
 	if err != nil {
 		return nil, fmt.Errorf("chat: read slot %d of shared log %d: %w", r.slot, r.origin, err)
@@ -212,7 +238,7 @@ func (s *shardedLog) writeMetrics(w io.Writer) {
 func (s *shardedLog) stats() store.Logs {
 	logs := store.Logs{}
 	for i, sh := range s.shards {
-		logs[shardName(i)] = sh.live.Stats()
+		logs[chatlayout.ShardLog(i)] = sh.live.Stats()
 	}
 	return logs
 }
@@ -227,6 +253,9 @@ func (s *shardedLog) close() error {
 			logs = append(logs, sh.live)
 		}
 		caches = append(caches, sh.engine.file)
+	}
+	if s.imported != nil {
+		caches = append(caches, s.imported.engine.file)
 	}
 	logsErr := live.CloseAll(logs...)
 	cachesErr := live.CloseAll(caches...)

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 
+	"dongne/internal/chatlayout"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -22,15 +21,13 @@ type SharedLogs struct {
 	// never change, because rooms do not move between shards.
 	Engines []live.Engine
 
-	opened []io.Closer // the engines, if this package opened them
+	imported      live.Engine // nil unless the data was moved from files; see importedLog
+	importedSlots uint64
+	opened        []io.Closer // the engines, if this package opened them
 }
 
 // openSharedLogs waits for the store and opens its logs. If the store is not shared, it returns
 // config.Shared, which is nil for a node with a gossip log.
-//
-// The first node that uses a store writes the setting "shards". It consists of the number of shards
-// and the incarnation, which is that node's current time in milliseconds. openSharedLogs fails if
-// config.Shards differs from the stored number.
 func openSharedLogs(ctx context.Context, s *store.Store, config Config) (*SharedLogs, error) {
 	if err := s.Await(ctx, config.Logger); err != nil {
 		return nil, err
@@ -38,34 +35,55 @@ func openSharedLogs(ctx context.Context, s *store.Store, config Config) (*Shared
 	if !s.Shared() {
 		return config.Shared, nil
 	}
-	proposed := fmt.Sprint(config.Shards, config.Now().UnixMilli())
-	stored, err := s.Setting(ctx, "shards", proposed)
+	shards, imported, err := readLayout(ctx, s, config)
 	if err != nil {
 		return nil, fmt.Errorf("STORE: %w", err)
 	}
-	count, created, _ := strings.Cut(stored, " ")
-	incarnation, err := strconv.ParseUint(created, 10, 64)
-	if err != nil {
-		return nil, fmt.Errorf("STORE: the stored shard setting %q was not written by chat", stored)
+	if shards.Count != config.Shards {
+		return nil, fmt.Errorf("SHARDS: %d, but this store was created with %d; "+
+			"the number cannot be changed", config.Shards, shards.Count)
 	}
-	if count != strconv.Itoa(config.Shards) {
-		return nil, fmt.Errorf("SHARDS: %d, but this store was created with %s; "+
-			"the number cannot be changed", config.Shards, count)
+	shared := &SharedLogs{Incarnation: shards.Incarnation, importedSlots: imported.Slots}
+	var names []string
+	for i := range shards.Count {
+		names = append(names, chatlayout.ShardLog(i))
 	}
-	shared := &SharedLogs{Incarnation: incarnation}
-	for i := range config.Shards {
-		log, _, err := s.Log(ctx, shardName(i))
+	if imported.Slots > 0 {
+		names = append(names, chatlayout.ImportedLog)
+	}
+	for _, name := range names {
+		log, _, err := s.Log(ctx, name)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("STORE: %w", err), live.CloseAll(shared.opened...))
 		}
 		shared.opened = append(shared.opened, log)
-		shared.Engines = append(shared.Engines, log)
+		if name == chatlayout.ImportedLog {
+			shared.imported = log
+		} else {
+			shared.Engines = append(shared.Engines, log)
+		}
 	}
 	return shared, nil
 }
 
-// shardName returns the name of shard i's log in the store.
-func shardName(i int) string { return fmt.Sprintf("shard-%d", i) }
+// readLayout returns the store's shards, and its import if it has one. The first node that uses a
+// store chooses the shards: config.Shards of them, with its time in milliseconds as incarnation.
+func readLayout(
+	ctx context.Context, s *store.Store, config Config,
+) (chatlayout.Shards, chatlayout.Import, error) {
+	proposed := chatlayout.Shards{Count: config.Shards, Incarnation: uint64(config.Now().UnixMilli())}
+	stored, err := s.Setting(ctx, chatlayout.ShardsSetting, proposed.String())
+	imported, hasImport := chatlayout.ParseImport(stored)
+	if hasImport {
+		proposed.Incarnation = max(proposed.Incarnation, imported.Incarnation+1)
+		stored, err = s.Setting(ctx, chatlayout.ShardsAfterImportSetting, proposed.String())
+	}
+	if err != nil {
+		return chatlayout.Shards{}, imported, err
+	}
+	shards, err := chatlayout.ParseShards(stored)
+	return shards, imported, err
+}
 
 // shareSnapshot offers an encoded snapshot to the store, for nodes that start without one. The
 // store decides whether to upload it. The snapshot covers all shards, but is stored under the first
@@ -81,7 +99,7 @@ func (s *shardedLog) shareSnapshot(ctx context.Context, firstLog *sharedlog.Snap
 		Clock:    firstLog.Clock,
 		State:    data,
 	}
-	err := n.store.Share(ctx, n.config.Logger, shardName(0), snapshot)
+	err := n.store.Share(ctx, n.config.Logger, chatlayout.ShardLog(0), snapshot)
 	if err != nil && ctx.Err() == nil {
 		n.config.Logger.Warn("cannot upload the snapshot to the store", "err", err)
 	}
@@ -95,7 +113,7 @@ func (s *shardedLog) withSharedFallback(ctx context.Context, loadLocal snapshotL
 		if local != nil || err != nil || !s.node.store.Shared() {
 			return local, err
 		}
-		shared, err := s.node.store.LoadShared(ctx, shardName(0))
+		shared, err := s.node.store.LoadShared(ctx, chatlayout.ShardLog(0))
 		if errors.Is(err, sharedlog.ErrAbsent) {
 			return nil, nil
 		}

@@ -21,7 +21,7 @@ var builtIn = map[string]struct {
 	directories []string
 }{
 	"auth":   {"realm", []string{"realm"}},
-	"chat":   {ShardsLog, []string{"shard-*", "notify", "notify-webhooks", "log", "log.new", "log.old"}},
+	"chat":   {ShardsLog, []string{"shard-*", "imported", "notify", "notify-webhooks", "log", "log.new", "log.old"}},
 	"pay":    {ShardsLog, []string{"shard-*", "webhooks"}},
 	"search": {"log", []string{"log"}},
 }

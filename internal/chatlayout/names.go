@@ -1,0 +1,78 @@
+// Package chatlayout names chat's logs and settings.
+package chatlayout
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"dongne/internal/gossip"
+)
+
+// The names of chat's event logs and settings, besides ShardLog.
+const (
+	// GossipLog is the event log in files.
+	GossipLog = "log"
+	// ImportedLog holds, in a shared store, the entries from before the data was moved there.
+	ImportedLog = "imported"
+	// ShardsSetting holds the Shards of a store, or an Import if the store has an ImportedLog.
+	ShardsSetting = "shards"
+	// ShardsAfterImportSetting holds the Shards of a store that has an ImportedLog.
+	ShardsAfterImportSetting = "shards-after-import"
+
+	shardLogPrefix = "shard-"
+)
+
+// ShardLog returns the name of shard i's log.
+func ShardLog(i int) string { return shardLogPrefix + strconv.Itoa(i) }
+
+// IsShardLog reports whether name is the name of a shard's log.
+func IsShardLog(name string) bool { return strings.HasPrefix(name, shardLogPrefix) }
+
+// Shards describes the shards of a store. The first node that uses the store chooses it.
+type Shards struct {
+	Count int
+	// Incarnation distinguishes the origins of these shards from the origins of any other store.
+	Incarnation uint64
+}
+
+// String returns the stored form of s, such as "4 1798310400000".
+func (s Shards) String() string { return fmt.Sprint(s.Count, s.Incarnation) }
+
+// ParseShards parses the result of Shards.String, and rejects any other text.
+func ParseShards(text string) (Shards, error) {
+	var s Shards
+	_, err := fmt.Sscan(text, &s.Count, &s.Incarnation)
+	if err != nil || s.Count < 1 || s.String() != text {
+		return Shards{}, fmt.Errorf("the stored shard setting %q was not written by this version of chat",
+			text)
+	}
+	return s, nil
+}
+
+// Origin returns the origin of shard i's entries.
+func (s Shards) Origin(i int) gossip.Origin {
+	return gossip.Origin{Node: "s" + strconv.Itoa(i), Incarnation: s.Incarnation}
+}
+
+// An Import describes the ImportedLog of a store.
+type Import struct {
+	Slots uint64
+	// Incarnation is the highest incarnation of any origin in the log. The shards get a higher one.
+	Incarnation uint64
+}
+
+const importFormat = "imported slots=%d,incarnation=%d"
+
+// String returns the stored form of i. Versions that do not read the ImportedLog cannot parse it,
+// so they exit instead of starting without its messages.
+func (i Import) String() string { return fmt.Sprintf(importFormat, i.Slots, i.Incarnation) }
+
+// ParseImport parses the result of Import.String. ok is false for any other text.
+func ParseImport(text string) (i Import, ok bool) {
+	_, err := fmt.Sscanf(text, importFormat, &i.Slots, &i.Incarnation)
+	if err != nil || i.String() != text {
+		return Import{}, false
+	}
+	return i, true
+}
