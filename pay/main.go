@@ -84,7 +84,7 @@ func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 		Name:            fmt.Sprintf("pay/%d", os.Getpid()),
 		Store:           store.Read(env),
 		Dir:             env.String("DATA_DIR"),
-		Shards:          env.Int("SHARDS", 1, 64),
+		Shards:          env.Int("SHARDS", 1, node.MaxShards),
 		WebhooksPrivate: env.Bool("WEBHOOKS_PRIVATE"),
 		Now:             serve.Now,
 		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),

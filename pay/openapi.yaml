@@ -250,6 +250,9 @@ paths:
           arrive.
         - 409 `insufficient-funds`: You cannot turn off overdraft while the available balance is negative.
         - 412 `precondition-failed`
+
+        Closing also fails with 409 `account-not-empty` while a hold or escrow can still pay the account. That
+        rejection is not stored under the idempotency key, so a retry can succeed after the hold has ended.
       parameters:
         - $ref: "#/components/parameters/OptionalIdempotencyKey"
         - $ref: "#/components/parameters/IfMatch"
@@ -1224,7 +1227,9 @@ components:
     Cursor:
       name: cursor
       in: query
-      description: The `next` value from the previous page.
+      description: |
+        The `next` value from the previous page. Keep the other parameters the same. A statement's cursor is rejected
+        with 400 `cursor-invalid` if `order` changes.
       schema:
         type: string
     Wait:

@@ -66,6 +66,7 @@ func TestStored(t *testing.T) {
 				ReplaceAllString(got.Body, "") // which are new
 			got.Body = regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`).
 				ReplaceAllString(got.Body, "$1") // their parent's
+			got.Body = strings.Replace(got.Body, `"next":"0`, `"next":"`, 1) // a cursor now marks its order
 		case q.Path == "/transfers:batch":
 			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)
 		}

@@ -17,7 +17,8 @@ func TestWords(t *testing.T) {
 	ana.account("dan", 0)
 	paid := ana.transfer(move("ana", "bo", 100)).ID
 	ana.transfer(move("bo", "ana", 60))
-	hold := ana.transfer(move("ana", "shut", 10, "hold", true)).ID
+	toShut := ana.transfer(move("ana", "shut", 10)).ID
+	ana.transfer(move("shut", "ana", 10))
 	ana.Patch("/accounts/shut", `{"closed":true}`).Want(200)
 	taken := ana.transfer(move("ana", "dan", 10, "hold", true)).ID
 	capture := servetest.Decode[transferJSON](ana.Post("/transfers/"+taken+"/capture", object{}).Want(201)).ID
@@ -31,7 +32,7 @@ func TestWords(t *testing.T) {
 	}{
 		{"/transfers/" + paid + "/refund", object{}, 409, "insufficient-funds",
 			"an account of " + paid + " has insufficient"},
-		{"/transfers/" + hold + "/capture", object{}, 409, "account-closed", "an account of " + hold + " is closed"},
+		{"/transfers/" + toShut + "/refund", object{}, 409, "account-closed", "an account of " + toShut + " is closed"},
 		{"/transfers/" + capture + "/refund", object{}, 409, "not-pending", "parent"},
 		{"/transfers/" + several + "/refund", object{"amount": won(5)}, 400, "legs-invalid",
 			"only be refunded in full"},

@@ -149,21 +149,35 @@ func (ch *ChangeAccount) visitFields(c *coder) {
 	c.offset(&ch.Settings.Offset)
 }
 
-func (ch *ChangeAccount) apply(s *State, q *Request) Result {
+func (ch *ChangeAccount) closes() bool { return ch.Set&SetClosed != 0 && ch.Settings.Closed }
+
+// authorize checks that the account exists, that the caller may make the change, and that the
+// version matches. It returns a rejection code, or 0.
+func (ch *ChangeAccount) authorize(s *State, q *Request) Code {
 	n := s.findAccount(ch.Account)
 	if n == 0 || s.accounts.at(n).isSystem() {
-		return reject(AccountUnknown)
+		return AccountUnknown
 	}
 	a := s.accounts.at(n)
-	closes := ch.Set&SetClosed != 0 && ch.Settings.Closed
-	onlyCloses := closes && ch.Set == SetClosed
-	disablesOverdraft := ch.Set&SetOverdraft != 0 && !ch.Settings.Overdraft
+	onlyCloses := ch.closes() && ch.Set == SetClosed
 	switch {
 	case !q.Privileged && (s.ownerName(a) != q.By || !onlyCloses):
-		return reject(Forbidden)
+		return Forbidden
 	case ch.IfVersion != 0 && ch.IfVersion != a.version:
-		return reject(PreconditionFailed)
-	case closes && !a.isEmpty():
+		return PreconditionFailed
+	}
+	return 0
+}
+
+func (ch *ChangeAccount) apply(s *State, q *Request) Result {
+	if code := ch.authorize(s, q); code != 0 {
+		return reject(code)
+	}
+	n := s.findAccount(ch.Account)
+	a := s.accounts.at(n)
+	disablesOverdraft := ch.Set&SetOverdraft != 0 && !ch.Settings.Overdraft
+	switch {
+	case ch.closes() && !a.isEmpty():
 		return reject(AccountNotEmpty)
 	case disablesOverdraft && a.available() < 0:
 		return reject(InsufficientFunds)

@@ -22,14 +22,25 @@ func NewCall(requests ...Request) *Call {
 // Machine adapts a [State] to the sharedlog.StateMachine interface.
 type Machine struct{ State *State }
 
-// Prepare implements sharedlog.StateMachine. It only replays known idempotency keys and rejects
-// requests that have already expired. The order of the log decides everything else.
+// Prepare implements sharedlog.StateMachine. It only replays known idempotency keys, rejects
+// requests that have already expired, and keeps the payees of holds open (see closing.go). The order
+// of the log decides everything else.
 func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepared[[]Result] {
 	prepared := make([]sharedlog.Prepared[[]Result], len(calls))
 	for i, call := range calls {
 		if len(call.Requests) == 1 {
 			if result, known := m.State.Replay(&call.Requests[0]); known {
 				prepared[i] = sharedlog.Prepared[[]Result]{Done: true, Result: []Result{result}}
+				continue
+			}
+			closing := m.State.AccountToClose(&call.Requests[0])
+			if closing != "" && requestsHoldFor(calls[:i], closing) {
+				prepared[i].Later = true
+				break
+			}
+			if closing != "" && m.State.HasHoldFor(closing) {
+				prepared[i].Done = true
+				prepared[i].Result = []Result{reject(AccountNotEmpty)}
 				continue
 			}
 		}

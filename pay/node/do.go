@@ -190,6 +190,9 @@ func (n *Node) admit(ctx context.Context, home *shard, req *ledger.Request) (led
 	}
 	owners := ownerLookup{node: n}
 	check, err := owners.checkPayee(ctx, req)
+	if err == nil && check.Rejection == 0 {
+		check, err = n.checkForeignHolds(ctx, home, req)
+	}
 	if err != nil || check.Rejection != 0 || req.Privileged {
 		return check, err
 	}

@@ -17,6 +17,7 @@
 //	view.go         restricts reads to a user's own data
 //	read.go         reads accounts and single transfers
 //	transfers.go    lists transfers
+//	closing.go      keeps an account open while a hold in another shard can pay it
 //	statement.go    reads statements and the trial balance
 //	events.go       reads events and validates their cursors
 //	maintenance.go  expires holds and saves snapshots
@@ -71,6 +72,9 @@ type Config struct {
 	// default is 250 milliseconds.
 	PollInterval time.Duration
 }
+
+// MaxShards is the largest valid Config.Shards.
+const MaxShards = 64
 
 const (
 	defaultTimeout      = 5 * time.Second

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strconv"
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
@@ -77,7 +78,8 @@ func Export(ctx context.Context, config Config, w io.Writer) error {
 // A visitFunc receives the final state of a shard whose log has been replayed.
 type visitFunc func(shard int, state *ledger.State) error
 
-// replayShards calls replayShard for each shard in turn. It fails if the store has no ledger.
+// replayShards calls replayShard for each shard in turn. It uses the stored number of shards,
+// whatever config.Shards is. It fails if the store has no ledger.
 func replayShards(ctx context.Context, config Config, visit visitFunc) error {
 	s, err := store.Open(config.Store, config.Dir, "pay")
 	if err != nil {
@@ -91,11 +93,16 @@ func replayShards(ctx context.Context, config Config, visit visitFunc) error {
 		return fmt.Errorf("there is no ledger for DATA_DIR=%s and this STORE; "+
 			"set both to the values that pay runs with", config.Dir)
 	}
-	if err := pinShardCount(ctx, s, config); err != nil {
-		return err
+	stored, err := s.Setting(ctx, "shards", strconv.Itoa(config.Shards))
+	if err != nil {
+		return fmt.Errorf("pay: %w", err)
 	}
-	for shard := range config.Shards {
-		if err := replayShard(ctx, s, shard, config.Shards, visit); err != nil {
+	shards, err := strconv.Atoi(stored)
+	if err != nil || shards < 1 || shards > MaxShards {
+		return fmt.Errorf("pay: the stored number of shards is %q, want 1 to %d", stored, MaxShards)
+	}
+	for shard := range shards {
+		if err := replayShard(ctx, s, shard, shards, visit); err != nil {
 			return fmt.Errorf("pay: shard %d: %w", shard, err)
 		}
 	}

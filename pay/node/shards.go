@@ -277,12 +277,12 @@ func (o *ownerLookup) owner(ctx context.Context, account string) (string, error)
 	}
 }
 
-// checkPayee rejects a hold whose receiving account belongs to another shard and does not exist.
-// For all other requests it returns the zero Result.
+// checkPayee rejects a hold whose receiving account belongs to another shard, and is closed or does
+// not exist. For all other requests it returns the zero Result.
 //
 // The home shard cannot check this itself, and such a hold would have no receiver to void it. Only
 // a privileged caller could release the money before the hold expires. Accounts are never deleted,
-// so a request that is rejected here cannot have succeeded earlier.
+// so a request for an unknown account cannot have succeeded earlier.
 func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledger.Result, error) {
 	hold, ok := req.Action.(*ledger.Hold)
 	if !ok || len(hold.Legs) != 2 {
@@ -299,5 +299,5 @@ func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledg
 	if owner == "" {
 		return ledger.Result{Rejection: ledger.AccountUnknown, Leg: 1}, nil
 	}
-	return ledger.Result{}, nil
+	return o.node.checkPayeeOpen(ctx, req, payee)
 }

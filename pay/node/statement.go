@@ -18,19 +18,41 @@ type StatementQuery struct {
 	Limit       int
 }
 
+// formatCursor returns the statement cursor for an entry number. It marks the order with leading
+// zeros, which older releases ignore. Processes of both kinds thus accept each other's cursors.
+func formatCursor(entry uint32, newestFirst bool) string {
+	if newestFirst {
+		return fmt.Sprintf("00%d", entry)
+	}
+	return fmt.Sprintf("0%d", entry)
+}
+
+// parseCursor returns the entry number in the query's cursor, or 0 if there is no cursor. A cursor
+// from an older release does not specify an order, and is accepted with both.
+func (q StatementQuery) parseCursor() (uint32, error) {
+	if q.Cursor == "" {
+		return 0, nil
+	}
+	entry, err := strconv.ParseUint(q.Cursor, 10, 32)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %q", ErrInvalidCursor, q.Cursor)
+	}
+	if q.Cursor == formatCursor(uint32(entry), !q.NewestFirst) {
+		return 0, fmt.Errorf("%w: %q belongs to the opposite order; "+
+			"send the same order parameter for every page", ErrInvalidCursor, q.Cursor)
+	}
+	return uint32(entry), nil
+}
+
 // Statement returns a page of an account's entries, the cursor for the next page, and the time of
 // the last slot that the page reflects. It returns ErrAccountUnknown if the account does not exist,
-// and ErrInvalidCursor if the cursor is malformed.
+// and ErrInvalidCursor if the cursor is malformed or belongs to the other order.
 func (n *Node) Statement(
 	ctx context.Context, account string, query StatementQuery,
 ) (page ledger.Statement, next, asOf string, err error) {
-	var position uint32
-	if query.Cursor != "" {
-		parts, err := parseNumbers(query.Cursor, 1)
-		if err != nil {
-			return page, "", "", fmt.Errorf("%w: %q", ErrInvalidCursor, query.Cursor)
-		}
-		position = parts[0]
+	position, err := query.parseCursor()
+	if err != nil {
+		return page, "", "", err
 	}
 	sh := n.accountShard(account)
 	if err := sh.catchUp(ctx); err != nil {
@@ -50,7 +72,7 @@ func (n *Node) Statement(
 		return page, "", "", fmt.Errorf("%w: %q", ErrAccountUnknown, account)
 	}
 	if page.Next != 0 {
-		next = strconv.FormatUint(uint64(page.Next), 10)
+		next = formatCursor(page.Next, query.NewestFirst)
 	}
 	err = n.describeForeignEntries(ctx, account, page.Items)
 	return page, next, asOf, err

@@ -1,0 +1,53 @@
+package ledger
+
+import "slices"
+
+// An account must stay open while a hold can pay it. Older logs close such accounts and must replay
+// unchanged, so Apply cannot enforce this rule. [Machine.Prepare] enforces it for the holds in the
+// account's own shard, and package node for the holds in other shards. Neither writes the rejection
+// to the log, so the processes of older releases are not affected.
+
+// AccountToClose returns the ID of the account that a request asks to close. It returns "" for any
+// other request, if the account is already closed, or if Apply would reject the request for a reason
+// other than the account's funds.
+func (s *State) AccountToClose(q *Request) string {
+	change, ok := q.Action.(*ChangeAccount)
+	if !ok || !change.closes() || change.authorize(s, q) != 0 || s.IsClosed(change.Account) {
+		return ""
+	}
+	return change.Account
+}
+
+// IsClosed reports whether this shard has a closed account with the given ID.
+func (s *State) IsClosed(account string) bool {
+	n := s.findAccount(account)
+	return n != 0 && s.accounts.at(n).isClosed()
+}
+
+// HasHoldFor reports whether a hold in this shard may still pay the account, which can be in any
+// shard. It scans all open holds.
+func (s *State) HasHoldFor(account string) bool {
+	for _, e := range s.expiries {
+		if s.isOpen(e.record) && s.payments[e.record].payee == account {
+			return true
+		}
+	}
+	for _, t := range s.settling { // a capture that is aborted reopens its hold
+		isCapture := t.payment != 0 && s.payments[t.payment].status == statusHeld
+		if isCapture && s.payments[t.payment].payee == account {
+			return true
+		}
+	}
+	return false
+}
+
+// requestsHoldFor reports whether one of the calls asks for a hold that involves the account.
+func requestsHoldFor(calls []*Call, account string) bool {
+	isHold := func(q Request) bool {
+		hold, ok := q.Action.(*Hold)
+		return ok && hasAccountLeg(hold.Legs, account)
+	}
+	return slices.ContainsFunc(calls, func(call *Call) bool {
+		return slices.ContainsFunc(call.Requests, isHold)
+	})
+}

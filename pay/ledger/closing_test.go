@@ -1,0 +1,45 @@
+package ledger
+
+import (
+	"testing"
+
+	"dongne/internal/sharedlog"
+)
+
+func TestClosePayeeOfHold(t *testing.T) {
+	eur := Currency{'E', 'U', 'R'}
+	at := sharedlog.Position{Slot: 1, Time: 1e9}
+	byBank := func(action Action) Request { return Request{By: "bank", Privileged: true, Action: action} }
+	s := NewState(0, 1)
+	apply := func(q Request) Result { return s.Apply(at, []Request{q})[0] }
+	apply(byBank(&OpenAccount{Account: "buyer", Currency: eur, Settings: Settings{Overdraft: true}}))
+	apply(byBank(&OpenAccount{Account: "seller", Currency: eur}))
+	hold := byBank(&Hold{Move: Move{Currency: eur, Legs: []Leg{{"buyer", -5}, {"seller", 5}}}})
+	setClosed := func(closed bool) Request {
+		return byBank(&ChangeAccount{Account: "seller", Set: SetClosed, Settings: Settings{Closed: closed}})
+	}
+
+	if got := (Machine{s}).Prepare(at, []*Call{NewCall(hold), NewCall(setClosed(true))})[1]; !got.Later {
+		t.Errorf("closing in the slot of the hold: %+v, want it deferred", got)
+	}
+	id := s.recordID(apply(hold).Record)
+	got := Machine{s}.Prepare(at, []*Call{NewCall(setClosed(true))})[0]
+	if !got.Done || len(got.Commands) > 0 || got.Result[0].Rejection != AccountNotEmpty {
+		t.Errorf("closing after the hold: %+v, want a rejection without a command", got)
+	}
+
+	// The logs of older releases contain this history. Reopening the account lets the money through.
+	for i, step := range []struct {
+		request Request
+		want    Code
+	}{
+		{setClosed(true), 0},
+		{byBank(&Capture{Transfer: id}), AccountClosed},
+		{setClosed(false), 0},
+		{byBank(&Capture{Transfer: id}), 0},
+	} {
+		if got := apply(step.request).Rejection; got != step.want {
+			t.Errorf("step %d: rejection %q, want %q", i, got, step.want)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+
+	"dongne/pay/ledger"
+)
+
+// checkForeignHolds rejects a request to close an account that a hold in another shard may still
+// pay. For all other requests it returns the zero Result.
+//
+// The check is not atomic with the write. If a hold is created at the same moment, it cannot be
+// captured until the account is reopened, but it can be voided and it expires as usual.
+func (n *Node) checkForeignHolds(
+	ctx context.Context, home *shard, req *ledger.Request,
+) (ledger.Result, error) {
+	if _, ok := req.Action.(*ledger.ChangeAccount); !ok {
+		return ledger.Result{}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
+	defer cancel()
+	isRetry, err := n.KeyUsed(ctx, req) // also catches up with the home shard
+	if err != nil || isRetry {
+		return ledger.Result{}, err
+	}
+	var account string
+	home.read(func(s *ledger.State) { account = s.AccountToClose(req) })
+	if account == "" {
+		return ledger.Result{}, nil
+	}
+	for _, sh := range n.shards {
+		if sh == home {
+			continue
+		}
+		if err := sh.catchUp(ctx); err != nil {
+			return ledger.Result{}, notApplied(err)
+		}
+		var held bool
+		sh.read(func(s *ledger.State) { held = s.HasHoldFor(account) })
+		if held {
+			return ledger.Result{Rejection: ledger.AccountNotEmpty}, nil
+		}
+	}
+	return ledger.Result{}, nil
+}
+
+// checkPayeeOpen rejects a new hold whose payee, an account in another shard, is closed. Otherwise
+// it returns the zero Result.
+func (n *Node) checkPayeeOpen(
+	ctx context.Context, req *ledger.Request, payee string,
+) (ledger.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
+	defer cancel()
+	sh := n.accountShard(payee)
+	if err := sh.catchUp(ctx); err != nil {
+		return ledger.Result{}, notApplied(err)
+	}
+	var closed bool
+	sh.read(func(s *ledger.State) { closed = s.IsClosed(payee) })
+	if !closed {
+		return ledger.Result{}, nil
+	}
+	isRetry, err := n.KeyUsed(ctx, req) // the account may have been open for the first attempt
+	if err != nil || isRetry {
+		return ledger.Result{}, err
+	}
+	return ledger.Result{Rejection: ledger.AccountClosed, Leg: 1}, nil
+}
