@@ -1,84 +1,22 @@
 package etcdtest
 
 import (
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
-	"math/big"
-	"net"
-	"os"
-	"path/filepath"
 	"testing"
-	"time"
 
 	"dongne/internal/etcd"
-	"dongne/internal/testcheck"
+	"dongne/internal/testcert"
 )
 
-// Certificates are files in PEM: an authority, and what it signed for a server at 127.0.0.1 and for a client.
-type Certificates struct {
-	CA                    string
-	ServerCert, ServerKey string
-	ClientCert, ClientKey string
-}
+// Certificates are the TLS files of an etcd cluster and its clients.
+type Certificates struct{ testcert.Certificates }
 
-// NewCertificates makes them.
+// NewCertificates generates certificates in a temporary directory of the test.
 func NewCertificates(t testing.TB) Certificates {
 	t.Helper()
-	dir := t.TempDir()
-	file := func(name, kind string, der []byte) string {
-		path := filepath.Join(dir, name)
-		testcheck.NoError(t, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
-		return path
-	}
-	serial := int64(0)
-	sign := func(template, by *x509.Certificate, with crypto.Signer) (*ecdsa.PrivateKey, []byte) {
-		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		testcheck.NoError(t, err)
-		if with == nil {
-			with = key
-		}
-		serial++
-		template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(serial), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-		der, err := x509.CreateCertificate(rand.Reader, template, by, key.Public(), with)
-		testcheck.NoError(t, err)
-		return key, der
-	}
-	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	authority, der := sign(ca, ca, nil)
-	c := Certificates{CA: file("ca.pem", "CERTIFICATE", der)}
-	pair := func(name string, subject pkix.Name) (string, string) {
-		// etcd's gateway is a client of its own server, with the server's certificate.
-		template := &x509.Certificate{Subject: subject, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
-			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
-		key, der := sign(template, ca, authority)
-		private, err := x509.MarshalECPrivateKey(key)
-		testcheck.NoError(t, err)
-		return file(name+".pem", "CERTIFICATE", der), file(name+"-key.pem", "EC PRIVATE KEY", private)
-	}
-	c.ServerCert, c.ServerKey = pair("server", pkix.Name{CommonName: "server"})
-	c.ClientCert, c.ClientKey = pair("client", pkix.Name{}) // an etcd with users refuses one with a common name
-	return c
+	return Certificates{testcert.New(t)}
 }
 
-// Client is what a client of such a server sets.
-func (c Certificates) Client(t testing.TB) *tls.Config {
-	t.Helper()
-	pair, err := tls.LoadX509KeyPair(c.ClientCert, c.ClientKey)
-	testcheck.NoError(t, err)
-	ca, err := os.ReadFile(c.CA)
-	testcheck.NoError(t, err)
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
-	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}
-}
-
-// Servers is what etcd's servers set, which want certificates of their clients.
+// Servers returns the TLS settings of servers that require client certificates.
 func (c Certificates) Servers(t testing.TB) *etcd.TLS {
 	t.Helper()
 	return &etcd.TLS{Cert: c.ServerCert, Key: c.ServerKey, ClientCA: c.CA, Client: c.Client(t)}
