@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/paulmach/orb"
@@ -22,7 +21,6 @@ type postgis struct {
 
 	absent string // why it is not there; empty: it is
 	report *report.Report
-	dir    string
 	server *proc.Server
 	conn   *pgx.Conn
 }
@@ -53,13 +51,8 @@ func (p *postgis) open(ctx context.Context) error {
 	if absent != "" {
 		return errors.New("run apt-get install postgresql-15-postgis-3")
 	}
-	// The database's user cannot enter a directory of ours.
-	dir, err := os.MkdirTemp("", "dongne-bench-")
-	if err != nil {
-		return err
-	}
-	p.dir = dir
-	if p.server, err = postgres.Start(ctx, bin, dir); err != nil {
+	var err error
+	if p.server, err = postgres.Start(ctx, bin, ""); err != nil {
 		return err
 	}
 	if err := p.connect(ctx); err != nil {
@@ -108,7 +101,6 @@ func (p *postgis) stop() {
 	if p.server != nil {
 		p.server.Stop()
 	}
-	os.RemoveAll(p.dir)
 }
 
 // join asks for the regions of many places at once: for each place the last one that has it, or region.None, and how many have it.

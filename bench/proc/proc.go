@@ -37,16 +37,11 @@ type Process struct {
 
 // Start runs a program with env added to this process's environment. It ends when this process does, whatever ends it.
 func Start(env []string, name string, args ...string) (*Process, error) {
-	return StartAs(nil, env, name, args...)
-}
-
-// StartAs is Start as another user, for which this process must be root; nil: as this one.
-func StartAs(user *syscall.Credential, env []string, name string, args ...string) (*Process, error) {
 	p := &Process{cmd: exec.Command(name, args...), exited: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), env...)
 	p.cmd.Stdout, p.cmd.Stderr = &p.output, &p.output
 	p.cmd.WaitDelay = time.Second // for output that a descendant holds open
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM, Credential: user}
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}

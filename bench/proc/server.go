@@ -17,11 +17,16 @@ type Server struct {
 	Debug    string  // address of net/http/pprof; empty if it has none
 	Dir      string  // where it keeps its data
 	Database *Server // counted and stopped with it; nil if it has none
+	Shutdown func()  // if set, Stop calls it instead of signaling the process
 }
 
 // Stop ends the server and its database.
 func (s *Server) Stop() {
-	s.Process.Stop()
+	if s.Shutdown != nil {
+		s.Shutdown()
+	} else {
+		s.Process.Stop()
+	}
 	if s.Database != nil {
 		s.Database.Stop()
 	}

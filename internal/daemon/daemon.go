@@ -37,7 +37,10 @@ var ErrPortTaken = errors.New("the port is already in use")
 type Process struct {
 	Path   string
 	Args   []string
-	Output io.Writer // receives both outputs; nil discards them
+	Env    []string         // variables in addition to PATH
+	Dir    string           // the working directory; empty means the current one
+	User   *subprocess.User // nil means the current user
+	Output io.Writer        // receives both outputs; nil discards them
 
 	mu  sync.Mutex
 	run *run // nil before Launch; guarded by mu
@@ -61,20 +64,21 @@ func (r *run) Write(p []byte) (int, error) {
 }
 
 // Launch starts the program and does not wait until it serves. If it is running, it is killed
-// first. Its only variable is PATH, so that no setting of the machine interferes.
+// first. It inherits only PATH, so that no setting of the machine interferes.
 func (p *Process) Launch() error {
 	if err := p.Kill(); err != nil {
 		return err
 	}
 	r := &run{cmd: exec.Command(p.Path, p.Args...), output: p.Output, exited: make(chan struct{})}
-	r.cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
+	r.cmd.Env = append([]string{"PATH=" + os.Getenv("PATH")}, p.Env...)
+	r.cmd.Dir = p.Dir
 	r.cmd.Stdout, r.cmd.Stderr, r.cmd.WaitDelay = r, r, outputWait
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // Linux kills the child when the thread that started it exits
 		defer runtime.UnlockOSThread()
 		var err error
-		r.group, err = subprocess.Start(r.cmd)
+		r.group, err = subprocess.StartAs(r.cmd, p.User)
 		started <- err
 		r.cmd.Wait() // Err reports how it exited
 		close(r.exited)
@@ -101,7 +105,7 @@ func (p *Process) running() (*run, error) {
 	default:
 		return p.run, nil
 	}
-	if bytes.Contains(p.run.tail, []byte("address already in use")) {
+	if bytes.Contains(bytes.ToLower(p.run.tail), []byte("address already in use")) {
 		return nil, fmt.Errorf("%s: %w", name, ErrPortTaken)
 	}
 	return nil, fmt.Errorf("%s exited (%v): %s", name, p.run.cmd.ProcessState, bytes.TrimSpace(p.run.tail))
@@ -113,14 +117,26 @@ func (p *Process) Err() error {
 	return err
 }
 
+// Pid returns the process ID, or 0 if the program is not running.
+func (p *Process) Pid() int {
+	r, err := p.running()
+	if err != nil {
+		return 0
+	}
+	return r.cmd.Process.Pid
+}
+
 // Kill sends SIGKILL and waits for the exit. It does nothing if the program is not running.
-func (p *Process) Kill() error {
+func (p *Process) Kill() error { return p.Stop(syscall.SIGKILL) }
+
+// Stop sends a signal and waits for the exit. It does nothing if the program is not running.
+func (p *Process) Stop(signal syscall.Signal) error {
 	r, err := p.running()
 	if err != nil {
 		return nil
 	}
-	if err := r.group.Signal(syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
-		return fmt.Errorf("kill %s: %w", p.Path, err)
+	if err := r.group.Signal(signal); err != nil && !errors.Is(err, syscall.ESRCH) {
+		return fmt.Errorf("stop %s: %w", p.Path, err)
 	}
 	<-r.exited
 	return nil

@@ -16,9 +16,12 @@ const (
 // A Group is a process with all that it starts.
 type Group struct{ id int }
 
-// Start starts a command in a group of its own, see OwnGroup.
-func Start(cmd *exec.Cmd) (Group, error) {
+// StartAs is Start as another user, which only root can do. A nil user is the current one.
+func StartAs(cmd *exec.Cmd, user *User) (Group, error) {
 	cmd.SysProcAttr = OwnGroup()
+	if user != nil {
+		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(user.UID), Gid: uint32(user.GID)}
+	}
 	if err := cmd.Start(); err != nil {
 		return Group{}, err
 	}

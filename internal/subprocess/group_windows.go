@@ -31,8 +31,11 @@ func OwnGroup() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
 
-// Start starts a command in a group of its own.
-func Start(cmd *exec.Cmd) (Group, error) {
+// StartAs is Start. It fails unless user is nil, because Windows has no numeric user IDs.
+func StartAs(cmd *exec.Cmd, user *User) (Group, error) {
+	if user != nil {
+		return Group{}, errors.ErrUnsupported
+	}
 	cmd.SysProcAttr = OwnGroup()
 	if err := cmd.Start(); err != nil {
 		return Group{}, err

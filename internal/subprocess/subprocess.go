@@ -56,3 +56,9 @@ func (p *Process) Terminate() error { return p.cmd.Process.Signal(syscall.SIGTER
 
 // Kill ends the process and all of its group (SIGKILL).
 func (p *Process) Kill() error { return p.Signal(syscall.SIGKILL) }
+
+// User identifies a Unix user and its primary group.
+type User struct{ UID, GID int }
+
+// Start starts a command in its own process group. See [OwnGroup].
+func Start(cmd *exec.Cmd) (Group, error) { return StartAs(cmd, nil) }
