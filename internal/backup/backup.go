@@ -126,9 +126,15 @@ func (p place) dirOf(service string) string {
 	return filepath.Join(p.dir, service)
 }
 
+// A Layout converts the data of a service that has one layout in files and another in a shared store.
+type Layout struct {
+	Service string
+	Convert store.Converter
+}
+
 // Command returns the commands backup, restore and backup-key of a service, for serve.Program. vars
 // are the service's variables. If counter is nil, a backup reports the number of records.
-func Command(service string, vars []serve.Var, counter Counter) serve.Command {
+func Command(service string, vars []serve.Var, counter Counter, layouts ...Layout) serve.Command {
 	return one(service, vars, counter).Dispatch
 }
 
@@ -141,7 +147,7 @@ type FindExecutable func(ctx context.Context, service string) (path string, rele
 
 // GatewayCommand is Command for the gateway, whose DATA_DIR has a subdirectory for each service. It
 // runs the executables of the services to count their data.
-func GatewayCommand(vars []serve.Var, services []string, find FindExecutable) serve.Command {
+func GatewayCommand(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) serve.Command {
 	return all(vars, services, find).Dispatch
 }
 

@@ -90,7 +90,7 @@ type sharedRestore struct {
 
 func (r *sharedRestore) logNames() (names []string) {
 	if r.source != nil {
-		return r.source.Logs()
+		return r.source.LogNames()
 	}
 	for _, log := range r.logs {
 		names = append(names, log.name)

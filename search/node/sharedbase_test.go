@@ -114,7 +114,7 @@ func moveToStore(t *testing.T, dir, where string) {
 	testcheck.NoError(t, err)
 	source, err := s.OpenSource(t.Context(), dir)
 	testcheck.NoError(t, err)
-	r, err := s.PlanRestore(t.Context(), "move", nil, source.Logs())
+	r, err := s.PlanRestore(t.Context(), "move", nil, source.LogNames())
 	testcheck.NoError(t, err)
 	testcheck.NoError(t, r.Begin(t.Context()))
 	testcheck.NoError(t, r.Import(t.Context(), source))

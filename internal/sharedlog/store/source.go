@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -27,11 +28,36 @@ const (
 // Source is a service's settings and logs in a form that does not depend on the kind of store.
 // OpenSource reads it from files, and Restore.Import writes it to a shared store.
 type Source struct {
+	Shared   bool // it comes from a shared store
+	Settings map[string]string
+	Logs     []*SourceLog // without the empty ones
+
 	logs   []*sourceLog
 	closes []func() error
 	files  []string // that hold the data
 	locks  []string // the files that opening the logs has created
 }
+
+// A SourceLog is one log of a Source.
+type SourceLog struct {
+	Name  string
+	First uint64 // 1 unless the log was trimmed
+	// Read calls each for every slot from First on, in order. Every call yields the same slots.
+	Read func(ctx context.Context, each func(slot uint64, data []byte) error) error
+
+	Snapshot *Blob // nil, or an encoded sharedlog.Snapshot of one of the slots
+	Base     *Blob // nil, or covers at least the slots before First; see Based
+}
+
+// A Blob is data that may be too large for memory.
+type Blob struct {
+	Size int64
+	Copy func(ctx context.Context, to io.Writer) error
+}
+
+// A Converter translates the data of a service that has one layout in files and another in a shared
+// store. It returns the data in the layout that from does not have.
+type Converter func(ctx context.Context, from *Source) (*Source, error)
 
 // sourceLog is one log of a Source. A setting is a log with a single slot.
 type sourceLog struct {
@@ -198,8 +224,8 @@ func (l *sourceLog) checkSlotSizes(ctx context.Context) error {
 	return nil
 }
 
-// Logs returns the names of the logs in the target, the settings first.
-func (s *Source) Logs() (names []string) {
+// LogNames returns the names of the logs in the target, the settings first.
+func (s *Source) LogNames() (names []string) {
 	for _, log := range s.logs {
 		names = append(names, log.name)
 	}
