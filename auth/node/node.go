@@ -160,8 +160,13 @@ func (n *Node) open(ctx context.Context) error {
 		return fmt.Errorf("auth: open the log: %w", err)
 	}
 	n.engine = engine
-	n.log, err = live.Start(ctx, engine, realm.Machine{State: n.state}, live.Options{Now: n.config.Now,
-		BatchBytesMax: live.LargeBatchBytes, Logger: n.config.Logger, OnChange: n.announceRevocations})
+	n.log, err = live.Start(ctx, engine, realm.Machine{State: n.state}, live.Options{
+		Name:          "realm",
+		Now:           n.config.Now,
+		BatchBytesMax: live.LargeBatchBytes,
+		Logger:        n.config.Logger,
+		OnChange:      n.announceRevocations,
+	})
 	if err != nil {
 		return fmt.Errorf("auth: read the log: %w", err)
 	}

@@ -1,10 +1,6 @@
 package realm
 
-import (
-	"fmt"
-
-	"dongne/internal/sharedlog"
-)
+import "dongne/internal/sharedlog"
 
 // Call is a request that is to land in the log.
 type Call struct {
@@ -40,7 +36,8 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	for i, c := range b.Commands {
 		q, err := Decode(c.Data)
 		if err != nil {
-			panic(fmt.Sprintf("realm: slot %d was not written by auth: %v", b.Slot, err))
+			b.Unreadable = err
+			return nil
 		}
 		results[i] = m.State.Apply(at, q)
 	}

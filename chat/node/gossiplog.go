@@ -250,6 +250,9 @@ func (g *gossipLog) Abandon() {
 // Apply applies a slot that is on disk, and makes its entries available to the other nodes.
 func (g *gossipLog) Apply(b *sharedlog.Batch) []result {
 	results := g.node.applyGossipBatch(&g.progress, b)
+	if b.Unreadable != nil {
+		return nil
+	}
 	if g.gossip != nil { // it is nil while the log is read at startup
 		g.mu.Lock()
 		g.gossip.Persisted(g.node.peers.Elapsed(), len(b.Commands))
@@ -261,11 +264,16 @@ func (g *gossipLog) Apply(b *sharedlog.Batch) []result {
 
 // applyGossipBatch is applyBatch for a slot whose commands are gossip entries.
 func (n *Node) applyGossipBatch(p *progress, b *sharedlog.Batch) []result {
-	return n.applyBatch(p, b, func(command []byte) (entryID, []byte) {
-		entry, err := gossip.ParseEntry(command)
-		if err != nil {
-			panic(fmt.Sprintf("node: slot %d was not written by a chat node: %v", b.Slot, err))
+	entries := make([]gossip.Entry, len(b.Commands))
+	for i, c := range b.Commands {
+		entries[i], b.Unreadable = gossip.ParseEntry(c.Data)
+		if b.Unreadable != nil {
+			return nil
 		}
+	}
+	return n.applyBatch(p, b, func([]byte) (entryID, []byte) {
+		entry := entries[0]
+		entries = entries[1:]
 		return entryID{entry.Origin, entry.Seq}, entry.Data
 	})
 }

@@ -115,7 +115,8 @@ func openShardedLog(ctx context.Context, n *Node, shared *SharedLogs) (eventLog,
 			sh.slot.Store(sh.start.Slot)
 		}
 		var err error
-		sh.live, err = live.Open(ctx, engines[i], sh, live.Options{Now: n.config.Now, Writer: sh.writer})
+		options := live.Options{Name: chatlayout.ShardLog(i), Now: n.config.Now, Writer: sh.writer}
+		sh.live, err = live.Open(ctx, engines[i], sh, options)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("chat: read shared log %d: %w", i, err), s.close())
 		}
@@ -287,6 +288,10 @@ func (sh *shard) Abandon() { sh.prepared = sh.prepared[:0] }
 
 // Apply applies a slot from any node. If this node wrote the slot, it sends a hint to its peers.
 func (sh *shard) Apply(b *sharedlog.Batch) []result {
+	b.Unreadable = sh.decodeEvents(b)
+	if b.Unreadable != nil {
+		return nil
+	}
 	results := sh.node.applyBatch(&sh.progress, b, func(command []byte) (entryID, []byte) {
 		sh.count++
 		return entryID{sh.origin, sh.count}, command
@@ -296,4 +301,22 @@ func (sh *shard) Apply(b *sharedlog.Batch) []result {
 		sh.node.peers.SendHint()
 	}
 	return results
+}
+
+// decodeEvents puts the events of another node's slot into sh.prepared, where applyBatch finds them.
+// It fails if an event has an unknown kind. A gossip node stores such an event and continues, because
+// gossip nodes may disagree for a while. The nodes of a shared store must not.
+func (sh *shard) decodeEvents(b *sharedlog.Batch) error {
+	for _, c := range b.Commands[min(len(sh.prepared), len(b.Commands)):] {
+		e, err := room.DecodeEvent(c.Data)
+		switch {
+		case err != nil:
+			sh.prepared = append(sh.prepared, nil) // applyBatch counts it as corrupt
+		case !e.Kind.Known():
+			return fmt.Errorf("unknown event kind %d", e.Kind)
+		default:
+			sh.prepared = append(sh.prepared, &e)
+		}
+	}
+	return nil
 }

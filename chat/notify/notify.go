@@ -145,7 +145,8 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 	config = config.withDefaults()
 	n := &Notifier{config: config, slots: make(chan struct{}, pushesAtOnce)}
 	var err error
-	n.log, err = live.Start(ctx, config.Log, &n.registry, live.Options{Now: config.Now, Logger: config.Logger})
+	n.log, err = live.Start(ctx, config.Log, &n.registry,
+		live.Options{Name: "notify", Now: config.Now, Logger: config.Logger})
 	if err != nil {
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
 	"dongne/internal/sharedlog"
@@ -113,10 +114,14 @@ func (r *registry) Apply(b *sharedlog.Batch) []error {
 	for i, entry := range b.Commands {
 		var c command
 		if err := json.Unmarshal(entry.Data, &c); err != nil {
-			answers[i] = errBadEntry
-			continue
+			b.Unreadable = err
+			return nil
 		}
 		change, err := r.judge(c)
+		if err == errBadEntry {
+			b.Unreadable = fmt.Errorf("unknown command %q", c.Kind)
+			return nil
+		}
 		if change != nil {
 			change()
 		}

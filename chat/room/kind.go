@@ -60,6 +60,9 @@ var kindRules = [...]rules{
 	Silenced:        {(*State).checkNothing, (*State).applySilenced, nil},
 }
 
+// Known reports whether this version implements k.
+func (k Kind) Known() bool { return k.rules().apply != nil }
+
 // rules returns the functions that implement k. They are nil for a kind that a later version added,
 // so that this version ignores its events.
 func (k Kind) rules() rules {

@@ -196,6 +196,7 @@ func Open(ctx context.Context, config Config) (*Hooks, error) {
 	}
 	var err error
 	h.log, err = live.Start(ctx, config.Engine, &h.registry, live.Options{
+		Name:     "webhooks",
 		Now:      config.Now,
 		Logger:   config.Logger,
 		OnChange: func(*sharedlog.Batch) { wait.Wake(h.wake) },

@@ -185,10 +185,14 @@ func (r *registry) Apply(b *sharedlog.Batch) []answer {
 	for i, entry := range b.Commands {
 		var c command
 		if err := json.Unmarshal(entry.Data, &c); err != nil {
-			answers[i].err = errBadEntry
-			continue
+			b.Unreadable = err
+			return nil
 		}
 		a, change := r.judge(c, at, i)
+		if a.err == errBadEntry {
+			b.Unreadable = fmt.Errorf("unknown command %q", c.Kind)
+			return nil
+		}
 		if change != nil {
 			change()
 		}

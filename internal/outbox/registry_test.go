@@ -333,12 +333,15 @@ func TestWants(t *testing.T) {
 	}
 }
 
-// An entry of a later version changes nothing and is answered with an error.
+// An entry of a later version changes nothing and stops the log.
 func TestUnknownEntries(t *testing.T) {
 	r := &registry{}
-	b := &sharedlog.Batch{Slot: 1, Time: 1, Commands: []sharedlog.Command{{Data: []byte(`{"kind":"new"}`)}, {Data: []byte("?")}}}
-	for i, a := range r.Apply(b) {
-		wantErr(t, fmt.Sprint("entry ", i), a.err, errBadEntry)
+	for _, entry := range []string{`{"kind":"new"}`, "?"} {
+		b := &sharedlog.Batch{Slot: 1, Time: 1, Commands: []sharedlog.Command{{Data: []byte(entry)}}}
+		r.Apply(b)
+		if b.Unreadable == nil {
+			t.Errorf("the entry %s was accepted", entry)
+		}
 	}
 	if got := encode(t, r); got != "{}" {
 		t.Errorf("state %s, want {}", got)

@@ -1,8 +1,6 @@
 package queue
 
 import (
-	"fmt"
-
 	"dongne/internal/sharedlog"
 	"dongne/internal/wire"
 )
@@ -35,7 +33,8 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	for i, c := range b.Commands {
 		command, err := decode(c.Data)
 		if err != nil {
-			panic(fmt.Sprintf("queue: slot %d is not a queue record: %v", b.Slot, err))
+			b.Unreadable = err
+			return nil
 		}
 		results[i] = m.State.apply(at, c.Offset, command)
 	}

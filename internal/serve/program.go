@@ -48,7 +48,8 @@ type Program struct {
 //
 // The first SIGINT, SIGTERM or SIGHUP cancels the context of Run. A second one, at least half a
 // second later, exits immediately with code 1. Otherwise the exit code is 0 if Run returns nil, 1
-// if it returns an error, which is printed as one line, and 2 for an unknown argument.
+// if it returns an error or calls [Abort], and 2 for an unknown argument. An error is printed as one
+// line.
 //
 // Main also sets up three process-wide features:
 //
@@ -168,5 +169,5 @@ func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	}
 	stop := startProfiler(filepath.Join(getenv("DATA_DIR"), "profiles"), limit, log)
 	defer stop()
-	return p.Run(ctx, getenv, stdout)
+	return Abortable(ctx, func(ctx context.Context) error { return p.Run(ctx, getenv, stdout) })
 }

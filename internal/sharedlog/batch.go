@@ -50,6 +50,9 @@ type Batch struct {
 	// nanoseconds ahead of wall-clock time.
 	Ahead    int64
 	Commands []Command
+
+	// Unreadable is not stored. StateMachine.Apply sets it if it cannot decode a command.
+	Unreadable error
 }
 
 const (
@@ -86,6 +89,15 @@ func (b *Batch) Encode() []byte {
 		b.Commands[i] = Command{Data: data[offset:len(data):len(data)], Offset: offset}
 	}
 	return data
+}
+
+// hasNewerMagic reports whether data starts like a batch of a version that is not defined yet.
+func hasNewerMagic(data []byte) bool {
+	if len(data) < len(batchMagic) {
+		return false
+	}
+	magic := string(data[:len(batchMagic)])
+	return magic > correctionMagic && magic <= "dSL9"
 }
 
 // DecodeBatch decodes the output of Batch.Encode. It rejects any other input with an error that

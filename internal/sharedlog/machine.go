@@ -20,6 +20,9 @@ type StateMachine[Q, R any] interface {
 
 	// Apply applies the batch of the next slot, from any writer, and returns one result for each
 	// command. Its effect must depend only on the batch and the state.
+	//
+	// If it cannot decode a command, Apply must not skip it. It sets b.Unreadable and returns nil.
+	// The replica then stops with an *UnreadableError, and takes no more snapshots.
 	Apply(b *Batch) []R
 
 	// Snapshot encodes the state as of the last Apply. It returns false if the machine does not

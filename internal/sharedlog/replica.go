@@ -159,7 +159,7 @@ func (r *Replica[Q, R]) Created(outcome Outcome, cause error) {
 	p := r.proposal
 	switch outcome {
 	case Created:
-		r.commitProposal()
+		r.commitProposal() // an error stops the replica, which then returns it to every caller
 	case Taken:
 		// The slot may hold our own batch, because the engine may have sent the create twice.
 		p.inDoubt = true
@@ -175,7 +175,8 @@ func (r *Replica[Q, R]) Created(outcome Outcome, cause error) {
 }
 
 // Got reports that the get in progress found a slot, and applies it. If the slot is damaged or
-// belongs to another log, Got stops the replica and returns an error that wraps ErrDamaged.
+// belongs to another log, Got stops the replica and returns an error that wraps ErrDamaged. If this
+// program cannot decode the slot, Got does the same with an *UnreadableError.
 func (r *Replica[Q, R]) Got(data []byte) error {
 	r.finishOp(OpGet)
 	b, err := r.decodeNext(data)
@@ -186,13 +187,12 @@ func (r *Replica[Q, R]) Got(data []byte) error {
 	if p := r.proposal; p != nil {
 		r.mustRead = false
 		if p.batch != nil && b.Writer == p.batch.Writer && b.N == p.batch.N {
-			r.commitProposal() // an earlier create of ours succeeded
-			return nil
+			return r.commitProposal() // an earlier create of ours succeeded
 		}
 		r.requeueProposal() // another writer has the slot, so our create can never succeed
 	}
-	r.apply(b, data)
-	return nil
+	_, err = r.apply(b, data)
+	return err
 }
 
 // Absent reports that the current get found its slot empty. Usually this means that the replica has
@@ -277,6 +277,9 @@ func (r *Replica[Q, R]) Stopped() error { return r.stopped }
 
 // Snapshot returns the state as of the last applied slot, or false if the machine provides none.
 func (r *Replica[Q, R]) Snapshot() (*Snapshot, bool) {
+	if IsUnreadable(r.stopped) {
+		return nil, false // the state may include a part of the unreadable slot
+	}
 	state, ok := r.machine.Snapshot()
 	return &Snapshot{Position: r.last, Hash: r.lastHash, Clock: r.clock, State: state}, ok
 }
@@ -285,7 +288,7 @@ func (r *Replica[Q, R]) Snapshot() (*Snapshot, bool) {
 // proposed batch may be among those slots, so its requests fail with the outcome Unknown.
 //
 // Install fails if the snapshot is not newer than the state. If the machine cannot restore the
-// snapshot, Install also stops the replica.
+// snapshot, Install stops the replica with an *UnreadableError.
 func (r *Replica[Q, R]) Install(s *Snapshot) error {
 	if s.Slot <= r.last.Slot {
 		return fmt.Errorf("sharedlog: the snapshot at slot %d is not newer than the state at slot %d",
@@ -299,7 +302,7 @@ func (r *Replica[Q, R]) Install(s *Snapshot) error {
 		}
 	}
 	if err := r.restore(s); err != nil {
-		err = fmt.Errorf("sharedlog: restore snapshot at slot %d: %w", s.Slot, err)
+		err = &UnreadableError{Slot: s.Slot, Snapshot: true, Err: err}
 		r.Stop(err)
 		return err
 	}
@@ -461,9 +464,13 @@ func (r *Replica[Q, R]) proposeBatch(p *proposal[Q, R], b *Batch) {
 }
 
 // commitProposal applies the proposed batch, which is now in the log, and completes its requests.
-func (r *Replica[Q, R]) commitProposal() {
+func (r *Replica[Q, R]) commitProposal() error {
 	p := r.proposal
-	results := r.apply(p.batch, p.data)
+	p.inDoubt = true // if the batch is unreadable, its requests must not fail as NotApplied
+	results, err := r.apply(p.batch, p.data)
+	if err != nil {
+		return err
+	}
 	r.proposal = nil
 	lastCommand := -1 // the index of the current request's last command
 	for i, req := range p.requests {
@@ -479,6 +486,7 @@ func (r *Replica[Q, R]) commitProposal() {
 		}
 		r.respond(req, results[lastCommand], nil)
 	}
+	return nil
 }
 
 // requeueProposal returns the proposal's requests to the front of the queue, to be prepared again.
@@ -524,6 +532,8 @@ func (r *Replica[Q, R]) decodeNext(data []byte) (*Batch, error) {
 	slot := r.last.Slot + 1
 	b, err := DecodeBatch(data)
 	switch {
+	case hasNewerMagic(data):
+		return nil, &UnreadableError{Slot: slot, Err: fmt.Errorf("unknown batch format %q", data[:4])}
 	case err != nil:
 		return nil, fmt.Errorf("slot %d: %w", slot, err)
 	case b.Slot != slot:
@@ -542,7 +552,8 @@ func (r *Replica[Q, R]) decodeNext(data []byte) (*Batch, error) {
 }
 
 // apply applies the next slot and returns one result for each command. data is the encoding of b.
-func (r *Replica[Q, R]) apply(b *Batch, data []byte) []R {
+// If the machine cannot decode a command, apply stops the replica and fails.
+func (r *Replica[Q, R]) apply(b *Batch, data []byte) ([]R, error) {
 	if b.Ahead != 0 {
 		shift := b.Ahead - r.clock.Ahead()
 		if m, ok := r.machine.(Timed); ok {
@@ -551,6 +562,11 @@ func (r *Replica[Q, R]) apply(b *Batch, data []byte) []R {
 		r.setClock(append(slices.Clip(r.clock), Correction{From: b.Time, Ahead: b.Ahead}))
 	}
 	results := r.machine.Apply(b)
+	if b.Unreadable != nil {
+		err := &UnreadableError{Slot: b.Slot, Err: b.Unreadable}
+		r.Stop(err)
+		return nil, err
+	}
 	if len(results) != len(b.Commands) {
 		panic(fmt.Sprintf("sharedlog: Apply returned %d results for %d commands",
 			len(results), len(b.Commands)))
@@ -558,7 +574,7 @@ func (r *Replica[Q, R]) apply(b *Batch, data []byte) []R {
 	r.last = Position{Slot: b.Slot, Time: b.Time}
 	r.lastHash = Sum(data)
 	r.repairProposed = false
-	return results
+	return results, nil
 }
 
 func (r *Replica[Q, R]) restore(s *Snapshot) error {

@@ -28,7 +28,10 @@
 // registers, as in CORFU (Balakrishnan et al. 2012). The engine provides consensus on each slot.
 package sharedlog
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // An Outcome describes what is known about the effect of a create or a request. A create is
 // Created, Taken, NotApplied or Unknown. A request is Applied, NotApplied or Unknown.
@@ -113,6 +116,34 @@ var (
 	// example because the store was restored from a backup.
 	ErrAhead = errors.New("snapshot is newer than its log")
 )
+
+// An UnreadableError means that a slot or snapshot is intact, but this program cannot decode it.
+// Skipping it would make the state differ from that of other processes, so the log stops. The error
+// matches ErrStopped.
+type UnreadableError struct {
+	Slot     uint64
+	Snapshot bool // the snapshot at Slot is unreadable, not the slot itself
+	Err      error
+}
+
+// Error names the slot, and says what to do.
+func (e *UnreadableError) Error() string {
+	what := "slot"
+	if e.Snapshot {
+		what = "the snapshot at slot"
+	}
+	return fmt.Sprintf("cannot read %s %d: %v; if a newer version wrote it, upgrade this process",
+		what, e.Slot, e.Err)
+}
+
+// Unwrap returns the cause and ErrStopped.
+func (e *UnreadableError) Unwrap() []error { return []error{e.Err, ErrStopped} }
+
+// IsUnreadable reports whether err wraps an *UnreadableError.
+func IsUnreadable(err error) bool {
+	_, ok := errors.AsType[*UnreadableError](err)
+	return ok
+}
 
 // A Pair is a key in a shared store and its value. A backup copies a store as a sequence of pairs.
 type Pair struct {

@@ -3,7 +3,6 @@ package topic
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync/atomic"
 
 	"dongne/internal/queue"
@@ -44,9 +43,9 @@ func openShelf(ctx context.Context, dir string, options Options) (*shelf, error)
 	t := &shelf{dir: dir, engine: engine, state: queue.NewState(), most: cmp.Or(options.segmentBytes, turnoverMax)}
 	t.closed, t.setClosed = context.WithCancel(context.Background())
 	t.log, err = live.Start(ctx, engine, queue.Machine{State: t.state},
-		live.Options{Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
+		live.Options{Name: dir, Now: options.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger})
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+		return nil, err
 	}
 	return t, nil
 }

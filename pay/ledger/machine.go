@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"fmt"
 	"io"
 	"slices"
 
@@ -84,17 +83,18 @@ func requestedExpiry(action Action) int64 {
 	return 0
 }
 
-// Apply implements sharedlog.StateMachine. It panics if it cannot decode a command, because
-// skipping the command would leave this replica with different balances than the other replicas.
+// Apply implements sharedlog.StateMachine. It applies nothing unless it can decode every command.
 func (m Machine) Apply(b *sharedlog.Batch) [][]Result {
+	commands := make([][]Request, len(b.Commands))
+	for i, c := range b.Commands {
+		commands[i], b.Unreadable = Decode(c.Data)
+		if b.Unreadable != nil {
+			return nil
+		}
+	}
 	at := sharedlog.Position{Slot: b.Slot, Time: b.Time}
 	results := make([][]Result, len(b.Commands))
-	for i, c := range b.Commands {
-		requests, err := Decode(c.Data)
-		if err != nil {
-			panic(fmt.Sprintf("ledger: cannot apply slot %d, which may have been written by "+
-				"a newer version or another service: %v", b.Slot, err))
-		}
+	for i, requests := range commands {
 		results[i] = m.State.Apply(at, requests)
 	}
 	m.State.position = at // also for a slot without commands

@@ -205,6 +205,7 @@ func (n *Node) openShard(ctx context.Context, number int) (*shard, error) {
 	logger := n.config.Logger.With("shard", number)
 	stateMachine := machine{Machine: ledger.Machine{State: sh.state}, steady: &sh.steady}
 	sh.log, err = live.Start(ctx, engine, stateMachine, live.Options{
+		Name:          logName(number),
 		Now:           n.config.Now,
 		BatchBytesMax: live.LargeBatchBytes,
 		Logger:        logger,

@@ -60,7 +60,7 @@ func (n *Node) feed(b *sharedlog.Batch) {
 	}
 	if len(live) > 0 {
 		if err := give(b.Slot, writesOf(b), live); err != nil {
-			n.fail(err)
+			n.fail(b.Slot, err)
 		}
 	}
 	n.fed = n.state.Slot

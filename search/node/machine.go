@@ -99,13 +99,13 @@ func later(prepared []sharedlog.Prepared[answer], from int) []sharedlog.Prepared
 
 // Apply implements sharedlog.StateMachine.
 func (m machine) Apply(b *sharedlog.Batch) []answer {
-	err := m.state.apply(b)
-	if err != nil {
-		m.fail(err)
+	b.Unreadable = m.state.apply(b)
+	if b.Unreadable != nil {
+		return nil
 	}
 	answers := make([]answer, len(b.Commands))
 	for i := range answers {
-		answers[i] = answer{slot: b.Slot, err: err}
+		answers[i] = answer{slot: b.Slot}
 	}
 	return answers
 }

@@ -38,6 +38,8 @@ import (
 
 	"dongne/internal/disk"
 	"dongne/internal/peer"
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 	"dongne/search/base"
@@ -96,6 +98,7 @@ type Node struct {
 	earliest atomic.Uint64 // position that searches may still name
 	faults   sync.Map      // what failed the last time, by what was attempted
 	broken   atomic.Pointer[error]
+	abort    func(error) // ends the service
 }
 
 // Open brings the node up to the end of its log, or begins a new collection.
@@ -174,9 +177,14 @@ func (n *Node) begin(ctx context.Context) error {
 		return fmt.Errorf("search: open log: %w", err)
 	}
 	n.engine = engine
+	n.abort = func(err error) { serve.Abort(ctx, err) }
 	n.config.Logger.Info("reading the log", "found", report)
 	n.log, err = live.Start(ctx, engine, machine{n}, live.Options{
-		Now: n.config.Now, BatchBytesMax: live.LargeBatchBytes, Logger: n.config.Logger, OnChange: n.feed,
+		Name:          "log",
+		Now:           n.config.Now,
+		BatchBytesMax: live.LargeBatchBytes,
+		Logger:        n.config.Logger,
+		OnChange:      n.feed,
 	})
 	if err != nil {
 		return fmt.Errorf("search: read log: %w", err)
@@ -236,10 +244,12 @@ func (n *Node) within(ctx context.Context, usual time.Duration) (context.Context
 	return context.WithTimeout(ctx, usual*time.Duration(n.config.Patience))
 }
 
-// fail notes that the log says what this program cannot read: then it answers nothing, as it would not know what is missing.
-func (n *Node) fail(err error) {
+// fail ends the service because a shard cannot decode a listing in a slot. Until the process exits,
+// the node rejects all requests, because their results would be incomplete.
+func (n *Node) fail(slot uint64, cause error) {
+	err := fmt.Errorf("search: %w", &sharedlog.UnreadableError{Slot: slot, Err: cause})
 	if n.broken.CompareAndSwap(nil, &err) {
-		n.config.Logger.Error("cannot read the log; this node has stopped serving searches and writes", "err", err)
+		n.abort(err)
 	}
 }
 

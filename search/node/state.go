@@ -118,15 +118,14 @@ func newState() *state {
 	return &state{extents: map[string]*extent{}, Keys: keys{by: map[digest]keyUse{}}, same: newSynonyms(commonSynonyms)}
 }
 
-// apply changes the state as a slot says. A command that cannot be read is an error: then this program is older than the one that
-// wrote it.
+// apply applies the commands of a slot. It fails at the first one that it cannot decode.
 func (s *state) apply(b *sharedlog.Batch) error {
 	if s.Slot = b.Slot; b.Slot == 1 {
 		s.Log = fmt.Sprintf("-%x", b.Writer[:8])
 	}
 	for i, c := range b.Commands {
 		if err := s.applyCommand(b, c.Data); err != nil {
-			return fmt.Errorf("search: command %d of slot %d: %w", i, b.Slot, err)
+			return fmt.Errorf("command %d: %w", i, err)
 		}
 	}
 	return nil

@@ -96,7 +96,8 @@ func (m machine) Apply(b *sharedlog.Batch) []answer {
 			}
 		}
 		if err != nil {
-			panic(fmt.Sprintf("control: cannot apply slot %d: %v", b.Slot, err))
+			b.Unreadable = err
+			return nil
 		}
 	}
 	if m.gossip != nil {

@@ -88,7 +88,9 @@ func Open(ctx context.Context, cluster *peer.Cluster, options Options) (*Node, e
 		return nil, fmt.Errorf("control: open log: %w", err)
 	}
 	options.Logger.Info("control log opened", "found", report.String())
-	logOptions := live.Options{Now: cluster.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger}
+	logOptions := live.Options{
+		Name: "control", Now: cluster.Now, BatchBytesMax: slotBytesMax, Logger: options.Logger,
+	}
 	n.live, err = live.Start(ctx, file, machine{n}, logOptions)
 	if err != nil {
 		return nil, fmt.Errorf("control: read log: %w", err)

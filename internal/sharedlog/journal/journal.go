@@ -101,7 +101,7 @@ func replay[C, R any](ctx context.Context, st *store.Store, name string,
 	if err != nil {
 		return nil, err
 	}
-	log, err := live.Start(ctx, engine, m, live.Options{Writer: m.writer, Logger: m.logger})
+	log, err := live.Start(ctx, engine, m, live.Options{Name: name, Writer: m.writer, Logger: m.logger})
 	if err != nil && m.stopped != nil {
 		return nil, m.stopped // the same error, without the wrapping of the log
 	}

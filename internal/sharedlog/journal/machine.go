@@ -45,14 +45,15 @@ type machine[C, R any] struct {
 	entries []entry
 	next    int
 
-	replaying bool            // the start has not reached the end of the log
-	toSkip    map[string]bool // the IDs in JOURNAL_SKIP
-	unwritten []string        // IDs that this process must still write a skip record for
-	owedSince time.Time       // when the start found entries for unwritten
-	filler    bool            // the compactor wants a slot without an entry
-	panic     *applyPanic     // of entries[next]
-	stopped   error           // why no entry will be applied again
-	staleBase bool            // the machine stopped because base includes a skipped entry
+	replaying  bool            // the start has not reached the end of the log
+	toSkip     map[string]bool // the IDs in JOURNAL_SKIP
+	unwritten  []string        // IDs that this process must still write a skip record for
+	owedSince  time.Time       // when the start found entries for unwritten
+	filler     bool            // the compactor wants a slot without an entry
+	panic      *applyPanic     // of entries[next]
+	stopped    error           // why no entry will be applied again
+	unreadable error           // the machine stopped because it cannot decode an entry
+	staleBase  bool            // the machine stopped because base includes a skipped entry
 
 	// These are read by the goroutine that compacts.
 	newBytes  atomic.Int64 // of the commands since base
@@ -152,6 +153,7 @@ func (m *machine[C, R]) Apply(b *sharedlog.Batch) []R {
 		m.applyEntries(0, results)
 		m.withdrawAfterPanic()
 	}
+	b.Unreadable = m.unreadable
 	return results
 }
 
@@ -260,7 +262,8 @@ func (m *machine[C, R]) applyEntry(e *entry) (result R, panicked *applyPanic) {
 	}
 	var change C
 	if err := m.codec.decode(e.data, changeKind, &change); err != nil {
-		m.stop(fmt.Errorf("entry %s: %w", e.id(), err))
+		m.unreadable = fmt.Errorf("entry %s: %w", e.id(), err)
+		m.stop(m.unreadable)
 		return result, nil
 	}
 	defer func() {

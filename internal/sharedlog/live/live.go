@@ -12,6 +12,9 @@
 //
 // The machine needs no lock of its own. [Problem] converts the errors of a log to HTTP responses.
 //
+// If the machine cannot decode a slot or a snapshot, Start fails. If that happens later, the log
+// stops and ends the service with serve.Abort, so that the process exits with the reason.
+//
 // Writes use group commit without a timer. Requests that arrive while one slot is being written
 // share the next slot.
 //
@@ -75,6 +78,8 @@ const (
 
 // Options configures a Log. All fields are optional.
 type Options struct {
+	// Name is the log's name in the error for an unreadable slot.
+	Name string
 	// Now returns the time for new slots. The default is time.Now.
 	Now func() time.Time
 	// Writer identifies this process's batches. The default is random.
@@ -172,7 +177,7 @@ const (
 // Start restores the newest snapshot, if there is one, applies the remaining slots to machine, and
 // returns a running Log. If the snapshot is damaged and the log is complete, Start logs a warning,
 // applies all slots and replaces the snapshot. It fails if the state cannot be loaded before ctx is
-// done. ctx has no effect after Start returns.
+// done. After Start returns, ctx is used only for serve.Abort.
 //
 // The Log owns the engine. If the engine is an io.Closer, it is closed by Close or when Start fails.
 func Start[Q, R any](ctx context.Context, engine Engine, machine sharedlog.StateMachine[Q, R],
@@ -199,20 +204,28 @@ func open[Q, R any](ctx context.Context, engine Engine, machine sharedlog.StateM
 	options Options) (*Log[Q, R], error) {
 	l := newLog(engine, machine, options.withDefaults())
 	if err := l.restoreSnapshot(ctx); err != nil {
-		return nil, err
+		return nil, l.withName(err)
 	}
 	if err := l.replay(ctx); err != nil {
-		return nil, fmt.Errorf("sharedlog: replay: %w", err)
+		return nil, l.withName(err)
 	}
 	if l.snapshotDamaged {
 		l.replaceSnapshot(ctx)
 	}
 	l.updateCounters()
-	l.ctx, l.cancel = context.WithCancel(context.Background())
+	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	l.upkeep.ctx, l.upkeep.cancel = context.WithCancel(context.Background())
 	l.closeOnce = sync.OnceValue(l.close)
 	go l.run()
 	return l, nil
+}
+
+// withName adds the log's name to an error, if the log has one.
+func (l *Log[Q, R]) withName(err error) error {
+	if l.options.Name == "" {
+		return err
+	}
+	return fmt.Errorf("log %q: %w", l.options.Name, err)
 }
 
 // newLog returns a Log that has not read anything and is not running yet.

@@ -81,7 +81,9 @@ func (m *lockedMachine[Q, R]) notifyChange(slot uint64, b *sharedlog.Batch) {
 func (m *lockedMachine[Q, R]) Apply(b *sharedlog.Batch) []R {
 	var results []R
 	m.withWriteLock(func() { results = m.StateMachine.Apply(b) })
-	m.notifyChange(b.Slot, b)
+	if b.Unreadable == nil {
+		m.notifyChange(b.Slot, b)
+	}
 	return results
 }
 

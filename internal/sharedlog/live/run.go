@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
 )
 
@@ -25,6 +26,9 @@ func (l *Log[Q, R]) run() {
 		op := l.replica.Next(now)
 		l.deliverResponses()
 		l.updateCounters()
+		if err := l.replica.Stopped(); sharedlog.IsUnreadable(err) {
+			serve.Abort(l.ctx, l.withName(err))
+		}
 
 		conclusive := true
 		switch op.Kind {

@@ -98,6 +98,9 @@ func (l *Log[Q, R]) snapshotOnChanges(policy Snapshots) {
 
 // snapshotIfDue stores a snapshot if the policy requires one. It returns false if that failed.
 func (l *Log[Q, R]) snapshotIfDue(ctx context.Context, policy Snapshots, closing bool) bool {
+	if sharedlog.IsUnreadable(l.Stats().Stopped) {
+		return true // there is no valid state, and the service is about to exit
+	}
 	if policy.Lock != nil {
 		policy.Lock.Lock()
 		defer policy.Lock.Unlock()

@@ -1,0 +1,35 @@
+package serve
+
+import (
+	"context"
+	"errors"
+)
+
+type abortKey struct{}
+
+// abortError marks the cause of a context that Abort canceled.
+type abortError struct{ error }
+
+// Abortable calls run with a context that [Abort] can cancel. It returns the error of the first
+// Abort, or else the error of run. Program.Main calls every service this way. Call it yourself only
+// to handle the error instead of exiting.
+func Abortable(ctx context.Context, run func(ctx context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	err := run(context.WithValue(ctx, abortKey{}, cancel))
+	if aborted, ok := errors.AsType[abortError](context.Cause(ctx)); ok {
+		return aborted.error // the error of run is usually a consequence of this one
+	}
+	return err
+}
+
+// Abort stops a service that cannot continue. The service shuts down as it does after SIGTERM, and
+// the process then prints err and exits with code 1.
+//
+// ctx must be derived from the context of the service's run function, and may be done already.
+// Abort does not wait. It affects only the innermost [Abortable], and does nothing if there is none.
+func Abort(ctx context.Context, err error) {
+	if cancel, ok := ctx.Value(abortKey{}).(context.CancelCauseFunc); ok {
+		cancel(abortError{err})
+	}
+}
