@@ -27,8 +27,8 @@ import (
 //	log and log.old       the swap is complete, so remove log.old
 const (
 	logName    = chatlayout.GossipLog
-	newLogName = "log.new"
-	oldLogName = "log.old"
+	newLogName = chatlayout.NewGossipLog
+	oldLogName = chatlayout.OldGossipLog
 
 	eraseSlotBytes = 1 << 20 // approximate size of a slot in the new log
 )

@@ -25,7 +25,7 @@ import (
 
 const (
 	// MaxShards is the maximum number of shared logs. Every stream position lists all of them.
-	MaxShards = 16
+	MaxShards = chatlayout.MaxShards
 	// writeTimeout is the default for Config.StoreTimeout, and limits the last writes in Close.
 	writeTimeout = 3 * time.Second
 	// pollInterval is how often a node checks for other nodes' writes, in case no hint arrives.

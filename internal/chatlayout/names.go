@@ -1,4 +1,3 @@
-// Package chatlayout names chat's logs and settings.
 package chatlayout
 
 import (
@@ -9,10 +8,13 @@ import (
 	"dongne/internal/gossip"
 )
 
-// The names of chat's event logs and settings, besides ShardLog.
+// The names of chat's logs and settings, besides ShardLog.
 const (
 	// GossipLog is the event log in files.
 	GossipLog = "log"
+	// NewGossipLog and OldGossipLog exist only while `chat erase` is replacing GossipLog.
+	NewGossipLog = "log.new"
+	OldGossipLog = "log.old"
 	// ImportedLog holds, in a shared store, the entries from before the data was moved there.
 	ImportedLog = "imported"
 	// ShardsSetting holds the Shards of a store, or an Import if the store has an ImportedLog.
@@ -21,6 +23,7 @@ const (
 	ShardsAfterImportSetting = "shards-after-import"
 
 	shardLogPrefix = "shard-"
+	notifyLog      = "notify" // see notify.OpenIn
 )
 
 // ShardLog returns the name of shard i's log.
@@ -28,6 +31,9 @@ func ShardLog(i int) string { return shardLogPrefix + strconv.Itoa(i) }
 
 // IsShardLog reports whether name is the name of a shard's log.
 func IsShardLog(name string) bool { return strings.HasPrefix(name, shardLogPrefix) }
+
+// MaxShards is the maximum number of shards. Every stream position lists all of them.
+const MaxShards = 16
 
 // Shards describes the shards of a store. The first node that uses the store chooses it.
 type Shards struct {
@@ -43,7 +49,7 @@ func (s Shards) String() string { return fmt.Sprint(s.Count, s.Incarnation) }
 func ParseShards(text string) (Shards, error) {
 	var s Shards
 	_, err := fmt.Sscan(text, &s.Count, &s.Incarnation)
-	if err != nil || s.Count < 1 || s.String() != text {
+	if err != nil || s.Count < 1 || s.Count > MaxShards || s.String() != text {
 		return Shards{}, fmt.Errorf("the stored shard setting %q was not written by this version of chat",
 			text)
 	}

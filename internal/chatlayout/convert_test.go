@@ -1,0 +1,202 @@
+package chatlayout
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"testing"
+
+	"dongne/internal/gossip"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcheck"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var (
+	n1 = gossip.Origin{Node: "n1", Incarnation: 7}
+	n2 = gossip.Origin{Node: "n2", Incarnation: 9}
+)
+
+// encodeSlots returns a log with one slot for each list of commands. Its clock is far ahead, and
+// its second slot corrects that.
+func encodeSlots(slots ...[][]byte) (encoded [][]byte) {
+	var b sharedlog.Batch
+	for i, commands := range slots {
+		b = sharedlog.Batch{Slot: b.Slot + 1, Time: 1<<62 + int64(i), Prev: b.Prev}
+		if i == 1 {
+			b.Ahead = 1 << 61
+		}
+		for _, c := range commands {
+			b.Commands = append(b.Commands, sharedlog.Command{Data: c})
+		}
+		encoded = append(encoded, b.Encode())
+		b.Prev = sharedlog.Sum(encoded[i])
+	}
+	return encoded
+}
+
+func newLog(name string, slots [][]byte) *store.SourceLog {
+	read := func(_ context.Context, each func(uint64, []byte) error) error {
+		for i, data := range slots {
+			if err := each(uint64(i+1), data); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return &store.SourceLog{Name: name, First: 1, Read: read}
+}
+
+func encodeEntries(entries ...gossip.Entry) (commands [][]byte) {
+	for _, e := range entries {
+		commands = append(commands, e.AppendBinary(nil))
+	}
+	return commands
+}
+
+// convertAll converts a source and returns the slots of its logs by name.
+func convertAll(t *testing.T, from *store.Source) (*store.Source, map[string][][]byte, error) {
+	to, err := Convert(t.Context(), from)
+	if err != nil {
+		return nil, nil, err
+	}
+	logs := map[string][][]byte{}
+	for _, log := range to.Logs {
+		err := log.Read(t.Context(), func(_ uint64, data []byte) error {
+			logs[log.Name] = append(logs[log.Name], data)
+			return nil
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	return to, logs, nil
+}
+
+// wantEntries checks the entries of a converted log, and that every store accepts its slots.
+func wantEntries(t *testing.T, slots [][]byte, want []gossip.Entry) {
+	t.Helper()
+	var got []gossip.Entry
+	for _, data := range slots {
+		b, err := sharedlog.DecodeBatch(data)
+		testcheck.NoError(t, err)
+		if len(data) > live.LargeBatchBytes || b.Ahead != 0 || b.Time != int64(b.Slot) {
+			t.Errorf("slot %d has %d bytes, the time %d and the correction %d",
+				b.Slot, len(data), b.Time, b.Ahead)
+		}
+		for _, c := range b.Commands {
+			entry, err := gossip.ParseEntry(c.Data)
+			testcheck.NoError(t, err)
+			got = append(got, entry)
+		}
+	}
+	equal := func(a, b gossip.Entry) bool { return bytes.Equal(a.AppendBinary(nil), b.AppendBinary(nil)) }
+	if diff := cmp.Diff(want, got, cmp.Comparer(equal)); diff != "" {
+		t.Fatalf("entries (-want +got):\n%.2000s", diff)
+	}
+}
+
+// TestRoundTrip converts a gossip log with an oversized slot, adds shards, and converts the result
+// back and forth. None of the data is a valid event.
+func TestRoundTrip(t *testing.T) {
+	entries := []gossip.Entry{{Origin: n2, Seq: 1, Data: []byte("first")}}
+	for seq := range uint64(20) {
+		data := bytes.Repeat([]byte{byte(seq)}, 100<<10)
+		entries = append(entries, gossip.Entry{Origin: n1, Seq: seq + 1, Deps: gossip.Vector{n2: 1}, Data: data})
+	}
+	entries = append(entries, gossip.Entry{Origin: n2, Seq: 2, Data: make([]byte, live.BatchBytesMax)})
+	notify := newLog(notifyLog, [][]byte{[]byte("any format")})
+	files := &store.Source{Settings: map[string]string{"other": "x"}, Logs: []*store.SourceLog{
+		newLog(GossipLog, encodeSlots(encodeEntries(entries[0]), nil, encodeEntries(entries[1:]...))),
+		notify,
+	}}
+	shared, logs, err := convertAll(t, files)
+	testcheck.NoError(t, err)
+	wantEntries(t, logs[ImportedLog], entries)
+	wantSettings := map[string]string{"other": "x", "shards": "imported slots=11,incarnation=9"}
+	if !shared.Shared || len(logs) != 2 || shared.Logs[0] != notify || !cmp.Equal(shared.Settings, wantSettings) {
+		t.Fatalf("converted to %+v", shared)
+	}
+	_, again, err := convertAll(t, files)
+	if err != nil || !cmp.Equal(logs, again, cmp.Comparer(bytes.Equal)) {
+		t.Errorf("a second conversion has other slots, or fails: %v", err)
+	}
+	_, logs, err = convertAll(t, shared) // no node has started on the store
+	testcheck.NoError(t, err)
+	wantEntries(t, logs[GossipLog], entries)
+
+	shards := Shards{Count: 12, Incarnation: 10}
+	shared.Settings[ShardsAfterImportSetting] = shards.String()
+	shared.Logs = append(shared.Logs,
+		newLog("shard-11", encodeSlots([][]byte{[]byte("c")})),
+		newLog("shard-2", encodeSlots([][]byte{[]byte("a")}, nil, [][]byte{[]byte("b")})))
+	imported := gossip.Vector{n1: 20, n2: 2}
+	entries = append(entries,
+		gossip.Entry{Origin: shards.Origin(2), Seq: 1, Deps: imported, Data: []byte("a")},
+		gossip.Entry{Origin: shards.Origin(2), Seq: 2, Data: []byte("b")},
+		gossip.Entry{Origin: shards.Origin(11), Seq: 1, Deps: imported, Data: []byte("c")})
+	files, logs, err = convertAll(t, shared)
+	testcheck.NoError(t, err)
+	wantEntries(t, logs[GossipLog], entries)
+	if files.Shared || len(logs) != 2 || !cmp.Equal(files.Settings, map[string]string{"other": "x"}) {
+		t.Fatalf("converted back to %+v", files)
+	}
+	shared, logs, err = convertAll(t, files)
+	testcheck.NoError(t, err)
+	wantEntries(t, logs[ImportedLog], entries)
+	if got, _ := ParseImport(shared.Settings[ShardsSetting]); got.Incarnation != shards.Incarnation {
+		t.Errorf("the second import is %+v, want the incarnation of the earlier shards", got)
+	}
+}
+
+func TestEmptySource(t *testing.T) {
+	for _, from := range []*store.Source{{}, {Shared: true, Settings: map[string]string{"shards": "4 1"}}} {
+		to, logs, err := convertAll(t, from)
+		if err != nil || len(logs) > 0 || len(to.Settings) > 0 {
+			t.Errorf("Convert(%+v) = %+v, %v", from, to, err)
+		}
+	}
+}
+
+func TestRejectedSources(t *testing.T) {
+	entry := func(origin gossip.Origin, seq uint64) [][]byte {
+		return encodeEntries(gossip.Entry{Origin: origin, Seq: seq})
+	}
+	files := func(name string, slots [][]byte) *store.Source {
+		return &store.Source{Logs: []*store.SourceLog{newLog(name, slots)}}
+	}
+	shared := func(setting, name string) *store.Source {
+		source := files(name, encodeSlots(entry(n1, 1)))
+		source.Shared = true
+		source.Settings = map[string]string{ShardsSetting: setting}
+		return source
+	}
+	valid := encodeSlots(entry(n1, 1), entry(n1, 2))
+	other := encodeSlots(entry(n2, 1))
+	huge := encodeEntries(gossip.Entry{Origin: n1, Seq: 1, Data: make([]byte, live.LargeBatchBytes)})
+	for want, from := range map[string]*store.Source{
+		"`chat erase` was interrupted": files(OldGossipLog, valid),
+		"no batch header":              files(GossipLog, [][]byte{[]byte("junk")}),
+		"does not follow slot 0":       files(GossipLog, valid[1:]),
+		"does not follow slot 1":       files(GossipLog, [][]byte{other[0], valid[1]}),
+		"invalid entry":                files(GossipLog, encodeSlots([][]byte{[]byte("junk")})),
+		"follows entry 1":              files(GossipLog, encodeSlots(entry(n1, 1), entry(n1, 3))),
+		"but the limit is":             files(GossipLog, encodeSlots(huge)),
+		"NODE_ID sorts first":          files(GossipLog, encodeSlots(entry(n1, 1), entry(n2, 1))),
+		"[shard-0] do not belong":      files("shard-0", valid),
+		"[shard-4] do not belong":      shared("4 1", "shard-4"),
+		"[imported] do not belong":     shared("4 1", ImportedLog),
+		"imported is missing":          shared("imported slots=1,incarnation=7", notifyLog),
+		"has 1 slots, want 2":          shared("imported slots=2,incarnation=7", ImportedLog),
+		`"4" was not written`:          shared("4", "shard-0"),
+		`"99999999999 1" was not`:      shared("99999999999 1", "shard-0"),
+	} {
+		_, _, err := convertAll(t, from)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want %q", err, want)
+		}
+	}
+}
