@@ -49,7 +49,7 @@
 //
 // # Recovery
 //
-// Open reads and verifies every record. The log ends at the first position in the last segment that
+// Open reads and verifies every record, unless Options.Lazy is set. The log ends at the first position in the last segment that
 // has no valid record of the expected slot. Any bytes there are from an interrupted write that was
 // never acknowledged. Open overwrites them with zeros and lists them in its [Report]. If the last
 // record is corrupted after it was acknowledged, it looks the same, and is discarded too.
@@ -96,6 +96,11 @@ type Options struct {
 	SegmentBytes int64     // 32 MiB; at most 1 GiB
 	Rand         io.Reader // of log and segment ids; crypto/rand
 
+	// Lazy is for a log that is never trimmed and is read in order. Only the newest segments are
+	// verified by Open and indexed in memory, so neither cost grows with the log. An older segment is
+	// verified when it is read. Log.Bytes does not count the older segments.
+	Lazy bool
+
 	files fileSystem // of the directory; tests put another in its place
 	grow  int64      // growBytes; tests take less
 }
@@ -138,6 +143,8 @@ type Log struct {
 	segmentBytes int64
 	grow         int64
 	id           [16]byte
+	lazy         bool
+	old          oldSegment
 
 	keep     sync.Mutex // serialises snapshots and trims, and is taken before write: slots are created meanwhile
 	snapshot uint64     // slot of the newest snapshot, 0 without; guarded by keep
@@ -162,6 +169,7 @@ func Open(dir string, options Options) (*Log, Report, error) {
 		random:       cmp.Or(options.Rand, rand.Reader),
 		segmentBytes: cmp.Or(options.SegmentBytes, SegmentBytes),
 		grow:         cmp.Or(options.grow, growBytes),
+		lazy:         options.Lazy,
 	}
 	report, err := l.open()
 	if err != nil {
@@ -298,6 +306,11 @@ func (l *Log) addSegment(size int64) (*segment, error) {
 	l.read.Lock()
 	defer l.read.Unlock()
 	l.segments = append(l.segments, next)
+	for i, s := range l.segments {
+		if l.isOld(i, len(l.segments)) {
+			s.entries = nil
+		}
+	}
 	return next, nil
 }
 
@@ -392,24 +405,43 @@ func (l *Log) ReadAt(slot uint64, offset, length int) ([]byte, error) {
 	return part, nil
 }
 
-// find returns where a slot stands.
+// find returns the segment and the position of a slot.
 func (l *Log) find(slot uint64) (*segment, entry, error) {
 	l.read.RLock()
-	defer l.read.RUnlock()
+	i, err := l.findSegment(slot)
+	if err != nil {
+		l.read.RUnlock()
+		return nil, entry{}, err
+	}
+	s := l.segments[i]
+	if s.entries != nil {
+		e := s.entries[slot-s.first]
+		l.read.RUnlock()
+		return s, e, nil
+	}
+	end := l.segments[i+1].first
+	l.read.RUnlock() // appends must not wait while an old segment is read
+	e, err := l.old.find(s, end, slot)
+	return s, e, err
+}
+
+// findSegment returns the index of the segment that has a slot. The caller holds read.
+func (l *Log) findSegment(slot uint64) (int, error) {
 	if slot < l.floor {
-		return nil, entry{}, fmt.Errorf("filelog: slot %d: %w: the log starts at slot %d",
+		return 0, fmt.Errorf("filelog: slot %d: %w: the log starts at slot %d",
 			slot, sharedlog.ErrTrimmed, l.floor)
 	}
 	if slot > l.tail {
-		return nil, entry{}, fmt.Errorf("filelog: slot %d: %w: the log ends at slot %d",
+		return 0, fmt.Errorf("filelog: slot %d: %w: the log ends at slot %d",
 			slot, sharedlog.ErrAbsent, l.tail)
 	}
-	i, found := slices.BinarySearchFunc(l.segments, slot, func(s *segment, slot uint64) int { return cmp.Compare(s.first, slot) })
+	i, found := slices.BinarySearchFunc(l.segments, slot, func(s *segment, slot uint64) int {
+		return cmp.Compare(s.first, slot)
+	})
 	if !found {
 		i--
 	}
-	s := l.segments[i]
-	return s, s.entries[slot-s.first], nil
+	return i, nil
 }
 
 // Close releases the log. Creates that come later fail with sharedlog.ErrStopped.

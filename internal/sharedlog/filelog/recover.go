@@ -95,7 +95,13 @@ func (l *Log) load(firsts []uint64) (cut Cut, err error) {
 	}
 	var content []byte
 	for i, first := range firsts {
-		if content, err = l.loadSegment(first, content); err != nil {
+		old := l.isOld(i, len(firsts))
+		if old {
+			err = l.loadHeader(first)
+		} else {
+			content, err = l.loadSegment(first, content)
+		}
+		if err != nil {
 			return Cut{}, err
 		}
 		s := l.segments[i]
@@ -103,9 +109,10 @@ func (l *Log) load(firsts []uint64) (cut Cut, err error) {
 			return Cut{}, fmt.Errorf("%w: %s and %s belong to different logs",
 				sharedlog.ErrDamaged, floorName, s.name)
 		}
-		if i+1 < len(firsts) && l.tail+1 != firsts[i+1] {
-			return Cut{}, fmt.Errorf("%w: %s at byte %d holds no valid record of slot %d, but %s follows",
-				sharedlog.ErrDamaged, s.name, s.end, l.tail+1, fileName(firsts[i+1], segmentSuffix))
+		if i+1 < len(firsts) && !old {
+			if err := s.checkEnd(firsts[i+1]); err != nil {
+				return Cut{}, err
+			}
 		}
 	}
 	if l.floor < l.segments[0].first || l.floor > l.tail+1 {
@@ -126,32 +133,50 @@ func (l *Log) load(firsts []uint64) (cut Cut, err error) {
 
 // loadSegment opens and verifies the segment with this first slot, and returns its content, in buffer if it fits.
 func (l *Log) loadSegment(first uint64, buffer []byte) ([]byte, error) {
-	s := &segment{name: fileName(first, segmentSuffix)}
-	f, err := l.files.open(s.name, false)
+	s, err := l.openSegment(first)
 	if err != nil {
 		return nil, err
 	}
-	s.file = f
-	l.segments = append(l.segments, s)
-	content, err := sharedlog.ReadFile(f, buffer)
+	content, err := sharedlog.ReadFile(s.file, buffer)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.decodeHeader(content); err != nil {
+	if err := l.checkHeader(s, first, content); err != nil {
 		return nil, err
-	}
-	if len(l.segments) == 1 {
-		l.id = s.log
-	}
-	if s.first != first || s.log != l.id {
-		return nil, fmt.Errorf("%w: %s belongs to another log, or does not start at the slot in its name",
-			sharedlog.ErrDamaged, s.name)
 	}
 	if err := s.scan(content); err != nil {
 		return nil, err
 	}
 	l.tail = s.first + uint64(len(s.entries)) - 1
 	return content, nil
+}
+
+// openSegment opens the segment with this first slot and adds it to the log.
+func (l *Log) openSegment(first uint64) (*segment, error) {
+	name := fileName(first, segmentSuffix)
+	f, err := l.files.open(name, false)
+	if err != nil {
+		return nil, err
+	}
+	s := &segment{name: name, file: f}
+	l.segments = append(l.segments, s)
+	return s, nil
+}
+
+// checkHeader decodes the header of the segment that was opened last. It fails unless the segment
+// belongs to this log and starts at the given slot.
+func (l *Log) checkHeader(s *segment, first uint64, content []byte) error {
+	if err := s.decodeHeader(content); err != nil {
+		return err
+	}
+	if len(l.segments) == 1 {
+		l.id = s.log
+	}
+	if s.first != first || s.log != l.id {
+		return fmt.Errorf("%w: %s belongs to another log, or does not start at the slot in its name",
+			sharedlog.ErrDamaged, s.name)
+	}
+	return nil
 }
 
 // create begins a log in an empty directory.

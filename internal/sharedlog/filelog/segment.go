@@ -132,6 +132,16 @@ func (s *segment) scan(content []byte) error {
 	return nil
 }
 
+// checkEnd returns an error unless the scanned segment ends where the next one starts.
+func (s *segment) checkEnd(nextFirst uint64) error {
+	end := s.first + uint64(len(s.entries))
+	if end == nextFirst {
+		return nil
+	}
+	return fmt.Errorf("%w: %s at byte %d holds no valid record of slot %d, but %s follows",
+		sharedlog.ErrDamaged, s.name, s.end, end, fileName(nextFirst, segmentSuffix))
+}
+
 // nothingAfter returns an error when a valid record of slot want or a later one follows the end. Earlier slots do not
 // count: a payload may quote them.
 func (s *segment) nothingAfter(content []byte, want uint64) error {

@@ -27,8 +27,8 @@ func (fileBackend) check(_ context.Context, dir *Directory) (location, error) {
 
 func (fileBackend) mark(context.Context, *Directory, location) (string, error) { return "", nil }
 
-func (f fileBackend) openLog(_ context.Context, name string, _ Option) (Log, string, error) {
-	log, report, err := filelog.Open(filepath.Join(f.dir, name), filelog.Options{})
+func (f fileBackend) openLog(_ context.Context, name string, trim Option) (Log, string, error) {
+	log, report, err := filelog.Open(filepath.Join(f.dir, name), filelog.Options{Lazy: trim == 0})
 	if err != nil {
 		return nil, "", err
 	}
