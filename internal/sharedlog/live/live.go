@@ -96,6 +96,10 @@ type Options struct {
 	// Pause waits before an inconclusive operation is retried, and returns early if ctx is done.
 	// attempt is 1 for the first retry. The default is a backoff from 10 ms to 1 s.
 	Pause func(ctx context.Context, attempt int)
+	// Resume is for a machine that has restored its own state; see package checkpoint. The log
+	// continues after this position, and ignores the snapshots of its engine. Unless the position is
+	// slot 0, the machine's Restore is called with its State.
+	Resume *sharedlog.Snapshot
 	// OnChange is called after each slot, or with nil after a snapshot was restored, also during
 	// Start. It runs on the log's goroutine, before the slot's requests return and without the lock,
 	// so it may read the state directly. It must not wait for the log.

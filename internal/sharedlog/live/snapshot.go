@@ -62,6 +62,9 @@ func (l *Log[Q, R]) skipTrimmed(ctx context.Context, trimmedErr error) error {
 // damaged, restoreSnapshot uses another copy, or leaves it to the replica to read the log. It fails
 // if neither is possible.
 func (l *Log[Q, R]) restoreSnapshot(ctx context.Context) error {
+	if from := l.options.Resume; from != nil {
+		return l.installIfNewer(from)
+	}
 	store, ok := l.engine.(SnapshotStore)
 	if !ok {
 		return nil
@@ -148,7 +151,8 @@ func (l *Log[Q, R]) restoreNewest(ctx context.Context, store SnapshotStore) erro
 	if head.Slot <= l.replica.Last().Slot {
 		return nil
 	}
-	if err := l.checkAgainstLog(ctx, head); err != nil {
+	const remedy = `move its file "snapshot" out of the data directory`
+	if err := CheckSnapshot(ctx, l.engine, &head.Snapshot, remedy); err != nil {
 		return err
 	}
 	if err := head.Verify(file, size); err != nil {
@@ -160,6 +164,14 @@ func (l *Log[Q, R]) restoreNewest(ctx context.Context, store SnapshotStore) erro
 	} else {
 		s.Left = size - int64(head.Bytes)
 		s.Stream = io.NewSectionReader(file, int64(head.Bytes), s.Left)
+	}
+	return l.installIfNewer(s)
+}
+
+// installIfNewer replaces the state with a snapshot, unless the state already includes its slot.
+func (l *Log[Q, R]) installIfNewer(s *sharedlog.Snapshot) error {
+	if s.Slot <= l.replica.Last().Slot {
+		return nil
 	}
 	if err := l.replica.Install(s); err != nil {
 		return err
@@ -177,18 +189,23 @@ func wrapLoadError(err error) error {
 	return fmt.Errorf("sharedlog: load snapshot: %w", err)
 }
 
-// checkAgainstLog rejects a snapshot of another log or of a slot that the log lacks. Rebuilding
-// would be wrong in both cases, because it would hide that the log has lost acknowledged writes.
-func (l *Log[Q, R]) checkAgainstLog(ctx context.Context, head *sharedlog.Head) error {
-	data, err := l.engine.Get(ctx, head.Slot)
+// CheckSnapshot rejects a snapshot of another log or of a slot that the log lacks. Rebuilding would
+// be wrong in both cases, because it would hide that the log has lost acknowledged writes. remedy
+// tells the operator how to continue anyway.
+func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot, remedy string) error {
+	if head.Slot == 0 {
+		return nil
+	}
+	data, err := engine.Get(ctx, head.Slot)
 	switch {
 	case err == nil && sharedlog.Sum(data) != head.Hash:
-		return fmt.Errorf("sharedlog: %w: the snapshot at slot %d was not taken from this log",
-			sharedlog.ErrDamaged, head.Slot)
+		return fmt.Errorf("sharedlog: %w: the snapshot at slot %d was not taken from this log; "+
+			"restore a backup, or to continue with the log as it is, %s",
+			sharedlog.ErrDamaged, head.Slot, remedy)
 	case errors.Is(err, sharedlog.ErrAbsent):
 		return fmt.Errorf("sharedlog: %w, which lacks slot %d: the log was emptied or restored "+
-			"from an older backup; restore a newer backup, or to continue with the log as it is, "+
-			"move its file \"snapshot\" out of the data directory", sharedlog.ErrAhead, head.Slot)
+			"from an older backup; restore a newer backup, or to continue with the log as it is, %s",
+			sharedlog.ErrAhead, head.Slot, remedy)
 	case err != nil && !errors.Is(err, sharedlog.ErrTrimmed):
 		return fmt.Errorf("sharedlog: verify snapshot at slot %d: %w", head.Slot, err)
 	}

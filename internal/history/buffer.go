@@ -1,0 +1,70 @@
+package history
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// A buffer holds the entries of an index that are not in a run yet.
+type buffer struct {
+	groups     map[uint64][]entry // by the hash of the group, and sorted by item
+	values     []byte
+	valueBytes int
+	entries    int
+}
+
+// An entry is an item, and the offset of its value in buffer.values.
+type entry struct {
+	item   uint64
+	offset int
+}
+
+// These are estimates of the memory that a buffer uses in addition to its values.
+const (
+	groupOverheadBytes = 64
+	entryOverheadBytes = 24
+)
+
+func newBuffer(valueBytes int) *buffer {
+	return &buffer{groups: map[uint64][]entry{}, valueBytes: valueBytes}
+}
+
+func (b *buffer) put(hash, item uint64, value []byte) {
+	entries := b.groups[hash]
+	i, found := searchEntries(entries, item)
+	e := entry{item: item, offset: len(b.values)}
+	b.values = append(b.values, value...) // a slice of the old value may still be in use
+	if found {
+		entries[i] = e
+		return
+	}
+	b.groups[hash] = slices.Insert(entries, i, e)
+	b.entries++
+}
+
+func (b *buffer) value(e entry) []byte { return b.values[e.offset:][:b.valueBytes:b.valueBytes] }
+
+// searchEntries returns the position at which an item is or would be inserted, and reports whether
+// it is there.
+func searchEntries(entries []entry, item uint64) (int, bool) {
+	if len(entries) == 0 || entries[len(entries)-1].item < item {
+		return len(entries), false // the common case: a new item belongs at the end
+	}
+	return slices.BinarySearchFunc(entries, item, func(e entry, item uint64) int {
+		return cmp.Compare(e.item, item)
+	})
+}
+
+func (b *buffer) memoryBytes() int {
+	return len(b.groups)*groupOverheadBytes + b.entries*entryOverheadBytes + len(b.values)
+}
+
+// writeTo adds all entries to a run.
+func (b *buffer) writeTo(w *runWriter) {
+	for _, hash := range slices.Sorted(maps.Keys(b.groups)) {
+		for _, e := range b.groups[hash] {
+			w.add(hash, e.item, b.value(e))
+		}
+	}
+}

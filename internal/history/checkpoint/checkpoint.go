@@ -1,0 +1,287 @@
+// Package checkpoint keeps the history of a state machine in a directory, so that neither its memory
+// use nor its startup time grows with its log. A checkpoint consists of:
+//
+//   - the files of a [history.Store],
+//   - the live state, such as accounts or rooms, in an encoding that its owner chooses, and
+//   - the last slot of each log that both of them include.
+//
+// All of this is derived from the logs, which must never be trimmed. If the directory is missing or
+// damaged, or has another format, the owner starts empty and replays the logs.
+//
+// An owner uses a [Dir] like this:
+//
+//	dir, err := checkpoint.Open(ctx, config) // calls config.Load
+//	log, err := live.Start(ctx, engine, machine, live.Options{Resume: dir.Position(0)})
+//
+//	// in the machine's Apply, which also runs during live.Start:
+//	mu.Lock()
+//	err := dir.Guard(func() { results = state.Apply(batch) })
+//	dir.Applied(0, batch, clock)
+//	mu.Unlock()
+//	dir.Throttle()
+//
+//	// to read:
+//	mu.RLock()
+//	err := dir.Guard(func() { page = state.Statement(account) })
+//	mu.RUnlock()
+//
+//	log.Close()
+//	dir.Close() // saves a last checkpoint
+//
+// Start reading at [Open], and then read save.go. manifest.go describes the files, and share.go
+// copies a checkpoint through a shared store to processes that have none.
+package checkpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+
+	"dongne/internal/disk"
+	"dongne/internal/history"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
+)
+
+const (
+	// DirName is the subdirectory of a data directory that contains all of its checkpoints.
+	DirName = "history"
+	// SaveBytes is the default for Config.SaveBytes.
+	SaveBytes = 16 << 20
+
+	// verifyOnOpenBytes is the size up to which Open verifies all files. Damage in a larger history
+	// is found when it is read.
+	verifyOnOpenBytes = 128 << 20
+	// maxProcesses limits how many processes can use one data directory at the same time.
+	maxProcesses = 64
+)
+
+// Config configures a Dir. Only SaveBytes and Logger are optional.
+type Config struct {
+	// DataDir and Name select the directory, which is DataDir/history/Name. If another process is
+	// using that, a number is added to the name.
+	DataDir, Name string
+	// Format identifies the encoding of the live state and of the history. Change it whenever one of
+	// them changes. A checkpoint with another format is discarded.
+	Format string
+	// Logs are the engines of the logs that the owner applies. If the first one is a [Remote],
+	// checkpoints are shared through it.
+	Logs []live.Engine
+
+	// Load replaces the owner's state with one that uses the given history. If there is no checkpoint,
+	// the history is empty and state is nil. If Load fails for a checkpoint, Open calls it again.
+	Load func(h *history.Store, state []byte) error
+	// Lock excludes all readers and writers of the owner's state.
+	Lock sync.Locker
+	// Capture is called with Lock held. It returns a function that is called without Lock, and that
+	// returns the encoding of the live state as it was during Capture.
+	Capture func() (encode func() []byte)
+	// OnFailure is called at most once, on any goroutine and possibly with Lock held, when the owner
+	// must stop. If the error wraps history.ErrDamaged, the next Open rebuilds the history.
+	OnFailure func(error)
+
+	// SaveBytes is the amount of unsaved history at which a checkpoint is due. The Dir uses twice the
+	// size of the live state instead if that is larger.
+	SaveBytes int
+	Logger    *slog.Logger
+}
+
+// A Dir is an open checkpoint directory. Its methods are safe for concurrent use.
+type Dir struct {
+	config   Config
+	path     string
+	fileLock io.Closer
+	files    *files
+	history  *history.Store
+	salt     uint32
+	failure  atomic.Pointer[error]
+
+	// Config.Lock guards these fields.
+	logs    []logPosition
+	retired []string // the runs that merges have replaced since the last checkpoint began
+
+	unsavedBytes atomic.Int64 // of history
+	unsavedSlots atomic.Int64
+	stateBytes   atomic.Int64 // of the live state in the last checkpoint
+
+	saving    sync.Mutex // held while a checkpoint is saved, and while its files are opened for sharing
+	saveDue   chan struct{}
+	mergeDue  chan struct{}
+	shareDue  chan struct{}
+	stop      context.CancelFunc
+	running   sync.WaitGroup
+	closeOnce func() error
+}
+
+// Open loads the newest checkpoint from the directory, or else from the shared store, and starts to
+// save new ones in the background. It fails if the directory has a checkpoint whose slots are not in
+// the logs; see live.CheckSnapshot.
+func Open(ctx context.Context, config Config) (*Dir, error) {
+	config.Logger = cmp.Or(config.Logger, slog.Default())
+	config.SaveBytes = cmp.Or(config.SaveBytes, SaveBytes)
+	d := &Dir{
+		config:   config,
+		saveDue:  make(chan struct{}, 1),
+		mergeDue: make(chan struct{}, 1),
+		shareDue: make(chan struct{}, 1),
+	}
+	if err := d.lockDirectory(); err != nil {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	d.files = newFiles(d.path)
+	if err := d.loadOrReset(ctx); err != nil {
+		return nil, errors.Join(err, d.release())
+	}
+	d.closeOnce = sync.OnceValue(d.close)
+	d.startBackgroundWork()
+	return d, nil
+}
+
+// lockDirectory creates and locks the first directory that no other process is using.
+func (d *Dir) lockDirectory() error {
+	root := filepath.Join(d.config.DataDir, DirName)
+	if err := disk.MarkCache(root); err != nil {
+		return err
+	}
+	for number := 1; number <= maxProcesses; number++ {
+		d.path = filepath.Join(root, d.config.Name)
+		if number > 1 {
+			d.path += fmt.Sprintf(".%d", number)
+		}
+		if err := disk.MkdirAll(d.path, 0o700); err != nil {
+			return err
+		}
+		lock, err := disk.Lock(filepath.Join(d.path, lockName), 0o600)
+		if !errors.Is(err, disk.ErrLocked) {
+			d.fileLock = lock
+			return err
+		}
+	}
+	return fmt.Errorf("%d other processes are using %s; give each its own directory", maxProcesses, root)
+}
+
+// errUnusable marks the problems of a checkpoint that a rebuild solves.
+var errUnusable = errors.New("the checkpoint cannot be used")
+
+func unusable(cause error) error { return fmt.Errorf("%w: %w", errUnusable, cause) }
+
+// loadOrReset passes the local checkpoint, the shared one or an empty history to the owner.
+func (d *Dir) loadOrReset(ctx context.Context) error {
+	err := d.load(ctx)
+	if !errors.Is(err, errUnusable) {
+		return err
+	}
+	if _, statErr := os.Stat(d.manifestPath()); !errors.Is(statErr, fs.ErrNotExist) {
+		d.config.Logger.Warn("rebuilding the history from the log", "dir", d.path, "error", err)
+	}
+	loaded := d.loadShared(ctx)
+	if loaded {
+		return nil
+	}
+	if err := d.clear(); err != nil {
+		return fmt.Errorf("DATA_DIR: %w", err)
+	}
+	d.salt = rand.Uint32()
+	d.history = history.Load(d.salt, nil)
+	d.logs = make([]logPosition, len(d.config.Logs))
+	return d.config.Load(d.history, nil)
+}
+
+// load verifies the checkpoint in the directory and passes it to the owner.
+func (d *Dir) load(ctx context.Context) error {
+	m, err := readManifest(d.manifestPath())
+	if err != nil {
+		return unusable(err)
+	}
+	if m.format != d.config.Format || len(m.logs) != len(d.config.Logs) {
+		return unusable(fmt.Errorf("it has the format %q and %d logs, want %q and %d",
+			m.format, len(m.logs), d.config.Format, len(d.config.Logs)))
+	}
+	for i, last := range m.logs {
+		if err := live.CheckSnapshot(ctx, d.config.Logs[i], last, "delete "+d.path); err != nil {
+			return err
+		}
+	}
+	files, err := d.files.open(m)
+	if err == nil && m.fileBytes() <= verifyOnOpenBytes {
+		err = verify(files, m.salt)
+	}
+	if err != nil {
+		return unusable(err)
+	}
+	d.salt = m.salt
+	d.history = history.Load(m.salt, files)
+	var loadErr error
+	damage := catchDamage(func() { loadErr = d.config.Load(d.history, m.state) })
+	if err := cmp.Or(damage, loadErr); err != nil {
+		return unusable(err)
+	}
+	d.logs = nil
+	for _, last := range m.logs {
+		d.logs = append(d.logs, logPosition{loaded: last})
+	}
+	d.stateBytes.Store(int64(len(m.state)))
+	return d.files.removeOthers(m.names()...)
+}
+
+// clear deletes the checkpoint and all of its files.
+func (d *Dir) clear() error {
+	if err := d.removeManifest(); err != nil {
+		return err
+	}
+	return errors.Join(d.files.close(), d.files.removeOthers())
+}
+
+func (d *Dir) manifestPath() string { return filepath.Join(d.path, manifestName) }
+
+func (d *Dir) removeManifest() error {
+	err := os.Remove(d.manifestPath())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// Path returns the directory.
+func (d *Dir) Path() string { return d.path }
+
+// Close saves a checkpoint if there are new slots, and releases the files. Close the logs first. Once
+// Close has returned, Guard fails with sharedlog.ErrClosed.
+func (d *Dir) Close() error { return d.closeOnce() }
+
+func (d *Dir) close() error {
+	d.stop()
+	d.running.Wait()
+	if d.Err() == nil && d.unsavedSlots.Load() > 0 {
+		if err := d.Save(); err != nil {
+			d.config.Logger.Warn("cannot save a checkpoint; the next start will be slower", "error", err)
+		}
+	}
+	var err error
+	if errors.Is(d.Err(), history.ErrDamaged) {
+		err = d.removeManifest() // a save that was in progress may have written it again
+	}
+	d.config.Lock.Lock()
+	defer d.config.Lock.Unlock()
+	closed := sharedlog.ErrClosed
+	d.failure.CompareAndSwap(nil, &closed)
+	return errors.Join(err, d.release())
+}
+
+// Remove closes the directory without saving a checkpoint, and deletes it. It is for commands that
+// replay a log only once.
+func (d *Dir) Remove() error {
+	d.unsavedSlots.Store(0)
+	return errors.Join(d.Close(), os.RemoveAll(d.path))
+}
+
+func (d *Dir) release() error { return errors.Join(d.files.close(), d.fileLock.Close()) }

@@ -1,0 +1,74 @@
+package checkpoint
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+
+	"dongne/internal/history"
+)
+
+// Guard calls f, which may use the history. If f reads damaged data, Guard interrupts it, discards
+// the checkpoint and returns an error that wraps history.ErrDamaged. f must therefore release its
+// locks with defer. After any failure of the Dir, Guard returns that error without calling f, because
+// the owner's state may be incomplete. Call Guard with Config.Lock held, at least for reading.
+func (d *Dir) Guard(f func()) error {
+	if err := d.Err(); err != nil {
+		return err
+	}
+	err := catchDamage(f)
+	if err != nil {
+		d.fail(err)
+	}
+	return err
+}
+
+// Err returns the reason why the Dir can no longer be used, or nil.
+func (d *Dir) Err() error {
+	if err := d.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// fail records the first failure and reports it to the owner.
+func (d *Dir) fail(err error) {
+	err = fmt.Errorf("%s: %w", d.path, err)
+	first := d.failure.CompareAndSwap(nil, &err)
+	if !first {
+		return
+	}
+	if errors.Is(err, history.ErrDamaged) {
+		d.removeManifest() // Close tries again, and reports an error
+	}
+	d.config.OnFailure(err)
+}
+
+// catchDamage calls f, and converts a checksum mismatch to an error. It does the same for a memory
+// fault, which is how the kernel reports that a mapped file is unreadable or has been truncated.
+func catchDamage(f func()) (err error) {
+	previous := debug.SetPanicOnFault(true)
+	defer func() {
+		debug.SetPanicOnFault(previous)
+		switch cause := recover().(type) {
+		case nil:
+		case *history.DamageError:
+			err = cause
+		case interface{ Addr() uintptr }: // see debug.SetPanicOnFault
+			err = fmt.Errorf("%w: a file is truncated or cannot be read", history.ErrDamaged)
+		default:
+			panic(cause)
+		}
+	}()
+	f()
+	return nil
+}
+
+// verify reads all files, and returns an error for the first damage.
+func verify(files []history.File, salt uint32) error {
+	return catchDamage(func() {
+		for _, f := range files {
+			f.Verify(salt)
+		}
+	})
+}

@@ -1,0 +1,208 @@
+package checkpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"dongne/internal/history"
+	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
+)
+
+const (
+	// slotBytes is the amount of history that takes about as long to replay as one slot. Counting
+	// slots limits the startup time even if they add nothing to the history.
+	slotBytes = 64
+
+	// These are multiples of the amount of unsaved data at which a checkpoint is due.
+	throttleFactor = 2 // the log waits for the checkpoint in progress
+	failFactor     = 8 // saving keeps failing, and the process stops before it runs out of memory
+
+	retryPause = 5 * time.Second
+)
+
+// A logPosition records how far a log has been applied.
+type logPosition struct {
+	batch  *sharedlog.Batch // the last slot, or nil if none has been applied since Open
+	clock  sharedlog.Clock
+	loaded *sharedlog.Snapshot // the position in the checkpoint that Open loaded, or nil
+}
+
+func (p logPosition) snapshot() *sharedlog.Snapshot {
+	if p.batch == nil {
+		return cmp.Or(p.loaded, &sharedlog.Snapshot{})
+	}
+	b := *p.batch
+	b.Commands = slices.Clone(b.Commands) // Encode modifies the commands
+	return &sharedlog.Snapshot{
+		Position: sharedlog.Position{Slot: b.Slot, Time: b.Time},
+		Hash:     sharedlog.Sum(b.Encode()),
+		Clock:    p.clock,
+	}
+}
+
+// Position returns the last applied slot of the log with the given index, for live.Options.Resume.
+// Its State is empty. Do not call it with Config.Lock held.
+func (d *Dir) Position(log int) *sharedlog.Snapshot {
+	d.config.Lock.Lock()
+	defer d.config.Lock.Unlock()
+	return d.logs[log].snapshot()
+}
+
+// Applied records that the owner has applied a slot of the log with the given index. clock is the
+// log's clock after that slot. The caller must still hold the Config.Lock under which it applied it.
+func (d *Dir) Applied(log int, b *sharedlog.Batch, clock sharedlog.Clock) {
+	d.logs[log] = logPosition{batch: b, clock: clock}
+	d.unsavedSlots.Add(1)
+	d.unsavedBytes.Store(int64(d.history.UnsavedBytes()))
+	if d.exceeds(1) {
+		wait.Wake(d.saveDue)
+	}
+}
+
+// exceeds reports whether the unsaved data is at least factor times the amount for a checkpoint.
+func (d *Dir) exceeds(factor int64) bool {
+	unsaved := d.unsavedBytes.Load() + slotBytes*d.unsavedSlots.Load()
+	return unsaved >= factor*max(int64(d.config.SaveBytes), 2*d.stateBytes.Load())
+}
+
+// Throttle waits for the checkpoint in progress if slots arrive faster than they can be saved, which
+// limits the memory for unsaved history. Call it after Applied, without Config.Lock.
+func (d *Dir) Throttle() {
+	if !d.exceeds(throttleFactor) {
+		return
+	}
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	if d.exceeds(failFactor) && d.Err() == nil {
+		if err := d.save(); err != nil {
+			d.fail(fmt.Errorf("cannot save the history; free some disk space or repair the disk: %w", err))
+		}
+	}
+}
+
+func (d *Dir) startBackgroundWork() {
+	ctx, stop := context.WithCancel(context.Background())
+	d.stop = stop
+	d.onSignal(ctx, d.saveDue, "cannot save a checkpoint", d.saveIfDue)
+	d.onSignal(ctx, d.mergeDue, "cannot merge history files", d.mergeAll)
+	d.onSignal(ctx, d.shareDue, "cannot upload the checkpoint to the store", d.share)
+	wait.Wake(d.mergeDue)
+}
+
+// onSignal starts a goroutine that runs a task after each signal. It logs a failure and then pauses.
+func (d *Dir) onSignal(ctx context.Context, signal <-chan struct{}, failureMessage string,
+	task func(context.Context) error) {
+	d.running.Go(func() {
+		for {
+			select {
+			case <-signal:
+			case <-ctx.Done():
+				return
+			}
+			err := task(ctx)
+			if d.Err() != nil || ctx.Err() != nil {
+				return
+			}
+			if err != nil {
+				d.config.Logger.Error(failureMessage, "dir", d.path, "error", err)
+				wait.Sleep(ctx, retryPause)
+			}
+		}
+	})
+}
+
+func (d *Dir) saveIfDue(context.Context) error {
+	if !d.exceeds(1) {
+		return nil
+	}
+	err := d.Save()
+	if err == nil {
+		wait.Wake(d.shareDue)
+	}
+	return err
+}
+
+// Save saves a checkpoint now. Do not call it with Config.Lock held. If it fails, the previous
+// checkpoint stays valid and no data is lost.
+func (d *Dir) Save() error {
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	return d.save()
+}
+
+// save requires d.saving. The owner can continue to read and write while the files are written.
+func (d *Dir) save() error {
+	start := time.Now()
+	d.config.Lock.Lock()
+	if err := d.Err(); err != nil {
+		d.config.Lock.Unlock()
+		return err
+	}
+	flush := d.history.Freeze()
+	encodeState := d.config.Capture()
+	logs := slices.Clone(d.logs)
+	slots := d.unsavedSlots.Load()
+	retired := slices.Clone(d.retired)
+	d.config.Lock.Unlock()
+
+	m := &manifest{format: d.config.Format, salt: d.salt, state: encodeState()}
+	for _, log := range logs {
+		m.logs = append(m.logs, log.snapshot())
+	}
+	writer := d.files.newWriter(context.Background())
+	if err := flush.Write(writer); err != nil {
+		writer.discard()
+		if errors.Is(err, history.ErrDamaged) {
+			d.fail(err)
+		}
+		return err
+	}
+	m.setFiles(flush.Files())
+
+	// The files are complete, so the memory can be released even if the manifest cannot be written.
+	d.config.Lock.Lock()
+	flush.Commit()
+	d.unsavedBytes.Store(int64(d.history.UnsavedBytes()))
+	d.config.Lock.Unlock()
+	wait.Wake(d.mergeDue)
+
+	if err := m.write(d.manifestPath()); err != nil {
+		return err
+	}
+	d.config.Lock.Lock()
+	d.retired = d.retired[len(retired):]
+	d.config.Lock.Unlock()
+	d.unsavedSlots.Add(-slots)
+	d.stateBytes.Store(int64(len(m.state)))
+	d.config.Logger.Debug("checkpoint saved", "dir", d.path, "slot", m.logs[0].Slot,
+		"history_bytes", m.fileBytes(), "state_bytes", len(m.state), "took", time.Since(start).String())
+	return d.files.remove(retired)
+}
+
+// mergeAll merges runs until no merge is due. The replaced files stay on disk until the next
+// checkpoint, because the current one still lists them.
+func (d *Dir) mergeAll(ctx context.Context) error {
+	for {
+		d.config.Lock.Lock()
+		merge := d.history.PlanMerge()
+		d.config.Lock.Unlock()
+		if merge == nil {
+			return nil
+		}
+		writer := d.files.newWriter(ctx)
+		var err error
+		damage := d.Guard(func() { err = merge.Write(writer) })
+		if err := cmp.Or(damage, err); err != nil {
+			writer.discard()
+			return err
+		}
+		d.config.Lock.Lock()
+		d.retired = append(d.retired, merge.Commit()...)
+		d.config.Lock.Unlock()
+	}
+}

@@ -1,0 +1,156 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"dongne/internal/history"
+	"dongne/internal/sharedlog"
+)
+
+// A Remote is a log in a shared store, which can keep a checkpoint for processes that have none. The
+// logs of package store implement it.
+//
+// A shared checkpoint is one stream: the size of the manifest (8 bytes, little endian), the manifest,
+// and the files in the order in which it lists them.
+type Remote interface {
+	// WantsCheckpoint reports whether a checkpoint at this position should replace the shared one.
+	WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error)
+	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log.
+	ShareCheckpoint(ctx context.Context, logger *slog.Logger, slot uint64, size int64,
+		content func() io.Reader) error
+	// FetchCheckpoint writes the shared checkpoint to w. The error wraps sharedlog.ErrAbsent if there
+	// is none.
+	FetchCheckpoint(ctx context.Context, w io.Writer) error
+}
+
+// share uploads the last checkpoint if the store wants it.
+func (d *Dir) share(ctx context.Context) error {
+	remote, ok := d.config.Logs[0].(Remote)
+	if !ok {
+		return nil
+	}
+	position := d.Position(0).Position
+	if position.Slot == 0 {
+		return nil
+	}
+	wanted, err := remote.WantsCheckpoint(ctx, position)
+	if err != nil || !wanted {
+		return err
+	}
+
+	// These separate mappings stay valid when a later checkpoint deletes the files.
+	mapped := newFiles(d.path)
+	defer mapped.close()
+	m, files, err := d.openSaved(mapped)
+	if err != nil || m.logs[0].Slot == 0 {
+		return err
+	}
+	encoded := m.encode()
+	header := binary.LittleEndian.AppendUint64(nil, uint64(len(encoded)))
+	content := func() io.Reader {
+		parts := []io.Reader{bytes.NewReader(header), bytes.NewReader(encoded)}
+		for _, f := range files {
+			parts = append(parts, bytes.NewReader(f.Content))
+		}
+		return io.MultiReader(parts...)
+	}
+	size := int64(len(header) + len(encoded) + m.fileBytes())
+	damage := d.Guard(func() {
+		for _, f := range files {
+			f.Verify(m.salt)
+		}
+		err = remote.ShareCheckpoint(ctx, d.config.Logger, m.logs[0].Slot, size, content)
+	})
+	return errors.Join(damage, err)
+}
+
+// openSaved reads the manifest of the last checkpoint and maps its files.
+func (d *Dir) openSaved(mapped *files) (*manifest, []history.File, error) {
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	m, err := readManifest(d.manifestPath())
+	if err != nil {
+		return nil, nil, err
+	}
+	files, err := mapped.open(m)
+	return m, files, err
+}
+
+// loadShared downloads the shared checkpoint and passes it to the owner. It reports whether that
+// worked. A failure is only logged, because replaying the logs gives the same result.
+func (d *Dir) loadShared(ctx context.Context) bool {
+	remote, ok := d.config.Logs[0].(Remote)
+	if !ok {
+		return false
+	}
+	err := d.clear()
+	if err == nil {
+		err = d.download(ctx, remote)
+	}
+	if err == nil {
+		err = d.load(ctx)
+	}
+	if err == nil {
+		d.config.Logger.Info("shared checkpoint loaded", "dir", d.path, "slot", d.logs[0].loaded.Slot)
+	} else if !errors.Is(err, sharedlog.ErrAbsent) {
+		d.config.Logger.Warn("cannot use the shared checkpoint; replaying the log instead", "error", err)
+	}
+	return err == nil
+}
+
+// download writes the shared checkpoint to the empty directory.
+func (d *Dir) download(ctx context.Context, remote Remote) error {
+	r, w := io.Pipe()
+	fetched := make(chan error, 1)
+	go func() {
+		err := remote.FetchCheckpoint(ctx, w)
+		w.CloseWithError(err)
+		fetched <- err
+	}()
+	m, err := d.unpack(ctx, r)
+	r.Close()
+	fetchErr := <-fetched // the hash of the stream is verified at its end
+	if err != nil {
+		return err
+	}
+	if fetchErr != nil {
+		return fetchErr
+	}
+	return m.write(d.manifestPath())
+}
+
+// unpack writes the history files of a shared checkpoint, and returns its manifest.
+func (d *Dir) unpack(ctx context.Context, stream io.Reader) (*manifest, error) {
+	var manifestBytes int64
+	if err := binary.Read(stream, binary.LittleEndian, &manifestBytes); err != nil {
+		return nil, err
+	}
+	encoded, err := io.ReadAll(io.LimitReader(stream, manifestBytes))
+	if err != nil {
+		return nil, err
+	}
+	m, err := decodeManifest(encoded)
+	if err != nil {
+		return nil, err
+	}
+	if m.format != d.config.Format {
+		return nil, fmt.Errorf("it has the format %q, want %q", m.format, d.config.Format)
+	}
+	writer := d.files.newWriter(ctx)
+	for _, f := range m.files {
+		_, err := writer.Write(f.Name(), func(file io.WriterAt) (int, error) {
+			_, err := io.CopyN(io.NewOffsetWriter(file, 0), stream, int64(f.size))
+			return f.size, err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
+}

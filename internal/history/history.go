@@ -1,0 +1,95 @@
+// Package history stores the part of a state machine's data that grows without limit, such as pay's
+// transfers and chat's messages. It is pure. By itself, a [Store] keeps everything in memory, which
+// is how the simulator and the harness use it. A service adds package checkpoint, which regularly
+// moves the data to files. The state machine's code is the same in both cases.
+//
+// A Store has named parts of three types:
+//
+//   - A [Table] is an append-only list of rows that all have the same size.
+//   - [Blobs] is an append-only list of byte strings of any size.
+//   - An [Index] maps keys to small values, and can scan the keys of one group in order.
+//
+// Saved data never changes, so a crash cannot damage it. To change something that is in a table,
+// put the new value into an index, where the newest value of a key wins.
+//
+// Start reading at table.go, and then read index.go. save.go has the methods that package checkpoint
+// calls. The file formats are described in table.go and run.go.
+//
+// # Concurrency
+//
+// Reads may run concurrently with each other, but not with a write. A slice that a read returns
+// may point into a mapped file. Do not modify it, and copy what you need before you release the lock
+// that guards the Store.
+//
+// # Damage
+//
+// Every read from a file verifies a checksum. If that fails, the state machine must not continue
+// with a wrong value, so the read panics with a [*DamageError]. Package checkpoint converts that
+// panic to an error, and the history is then rebuilt from the log.
+package history
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"dongne/internal/wire"
+)
+
+// ErrDamaged means that a history file does not have the content that was written to it.
+var ErrDamaged = errors.New("the history files are damaged")
+
+// A DamageError reports the position of damaged data. It wraps ErrDamaged.
+type DamageError struct {
+	File   string
+	Offset int
+}
+
+func (e *DamageError) Error() string {
+	return fmt.Sprintf("%v: %s at byte %d", ErrDamaged, e.File, e.Offset)
+}
+
+func (e *DamageError) Unwrap() error { return ErrDamaged }
+
+// A Store is a set of tables, blob lists and indexes.
+type Store struct {
+	salt    uint32 // distinguishes the checksums of this store from those of another one
+	streams []*stream
+	indexes []*Index
+	unused  []File // the loaded files of parts that have not been declared yet
+	lastRun uint64 // the highest number of any run
+}
+
+// New returns an empty store.
+func New() *Store { return &Store{} }
+
+// A checker computes the checksums of one file.
+type checker struct {
+	file string
+	seed uint32
+}
+
+func newChecker(file string, salt uint32) checker {
+	return checker{file: file, seed: wire.Checksum([]byte(file)) ^ salt}
+}
+
+// sum returns the checksum of data at an offset in the file. It depends on the store, the file's
+// name and the offset, so that data in the wrong place is detected too.
+func (c checker) sum(data []byte, offset int) uint32 {
+	return crc32.Update(c.seed+uint32(offset), wire.Castagnoli, data)
+}
+
+// read returns size bytes at an offset in the file's content, and verifies the checksum that follows
+// them. It panics with a *DamageError if they are missing or damaged.
+func (c checker) read(content []byte, offset, size int) []byte {
+	if size < 0 || size > len(content)-offset-wire.ChecksumBytes {
+		panic(&DamageError{File: c.file, Offset: offset})
+	}
+	end := offset + size
+	data := content[offset:end:end]
+	if c.sum(data, offset) != binary.LittleEndian.Uint32(content[end:]) {
+		panic(&DamageError{File: c.file, Offset: offset})
+	}
+	return data
+}

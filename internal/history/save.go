@@ -1,0 +1,254 @@
+package history
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"dongne/internal/wire"
+)
+
+// A File describes a saved table, blob list or run.
+type File struct {
+	Part     string // the name of the table, blob list or index
+	Run      uint64 // the number of a run, or 0
+	RowBytes int    // without the checksum; 0 for a blob list
+
+	Rows, Groups, Buckets int // only for a run
+
+	Content []byte
+}
+
+// Name returns the file's name.
+func (f File) Name() string {
+	if f.Run == 0 {
+		return f.Part
+	}
+	return fmt.Sprintf("%s.%d", f.Part, f.Run)
+}
+
+// Verify reads the entire file, which belongs to the store with the given salt. Like any other read,
+// it panics with a *DamageError if the file is damaged.
+func (f File) Verify(salt uint32) {
+	r := newRun(f, salt)
+	for number := range f.Buckets {
+		r.bucket(number)
+	}
+	for offset := f.Buckets * bucketBytes; offset < len(f.Content); {
+		if f.RowBytes == 0 {
+			_, offset = r.readBlob(f.Content, offset)
+			continue
+		}
+		r.read(f.Content, offset, f.RowBytes)
+		offset += f.RowBytes + wire.ChecksumBytes
+	}
+}
+
+// Load returns a store that consists of the files that [Flush.Files] has listed. The salt must be
+// the same whenever a store is loaded, and should be random for a new one.
+func Load(salt uint32, files []File) *Store {
+	s := &Store{salt: salt, unused: slices.Clone(files)}
+	for _, f := range files {
+		s.lastRun = max(s.lastRun, f.Run)
+	}
+	return s
+}
+
+// takeFiles returns the loaded files of a part that is being declared.
+func (s *Store) takeFiles(part string) []File {
+	var taken, others []File
+	for _, f := range s.unused {
+		if f.Part == part {
+			taken = append(taken, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	s.unused = others
+	return taken
+}
+
+// UnsavedBytes estimates the memory that is used by data that is not in a file yet.
+func (s *Store) UnsavedBytes() int {
+	total := 0
+	for _, st := range s.streams {
+		total += len(st.recent)
+	}
+	for _, x := range s.indexes {
+		for _, b := range x.buffers {
+			total += b.memoryBytes()
+		}
+	}
+	return total
+}
+
+// A Disk stores files.
+type Disk interface {
+	// Write creates or opens a file and calls fill, which returns the file's new size. It then makes
+	// the file durable and returns its content.
+	Write(name string, fill func(io.WriterAt) (int, error)) ([]byte, error)
+}
+
+// A Flush saves the data that a store had at one moment. Call [Store.Freeze] and [Flush.Commit] with
+// the store locked for writing, and [Flush.Write] between them without the lock. Only one Flush may
+// be in progress. If Write fails, drop the Flush, and the next one includes its data.
+type Flush struct {
+	streams []streamFlush
+	indexes []indexFlush
+}
+
+type streamFlush struct {
+	stream *stream
+	saved  []byte // replaced by Write
+	recent []byte
+}
+
+type indexFlush struct {
+	index   *Index
+	oldRuns []*run
+	buffers []*buffer
+	newRuns []*run // one for each buffer
+}
+
+// Freeze starts a Flush of everything that the store has now.
+func (s *Store) Freeze() *Flush {
+	f := &Flush{}
+	for _, st := range s.streams {
+		st.frozen = st.size()
+		f.streams = append(f.streams, streamFlush{stream: st, saved: st.saved, recent: st.recent})
+	}
+	for _, x := range s.indexes {
+		if x.buffers[len(x.buffers)-1].entries > 0 {
+			x.buffers = append(x.buffers, newBuffer(x.valueBytes))
+		}
+		part := indexFlush{
+			index:   x,
+			oldRuns: slices.Clone(x.runs),
+			buffers: slices.Clone(x.buffers[:len(x.buffers)-1]),
+		}
+		for _, b := range part.buffers {
+			part.newRuns = append(part.newRuns, s.planRun(x, len(b.groups)))
+		}
+		f.indexes = append(f.indexes, part)
+	}
+	return f
+}
+
+// planRun returns an empty run for at most the given number of groups.
+func (s *Store) planRun(x *Index, groups int) *run {
+	s.lastRun++
+	return newRun(File{
+		Part:     x.name,
+		Run:      s.lastRun,
+		RowBytes: keyBytes + x.valueBytes,
+		Buckets:  1 + groups/groupsPerBucket,
+	}, s.salt)
+}
+
+// write fills a planned run with the entries that add passes to its writer.
+func (r *run) write(disk Disk, add func(*runWriter)) error {
+	var err error
+	r.Content, err = disk.Write(r.Name(), func(file io.WriterAt) (int, error) {
+		w := newRunWriter(r, file)
+		add(w)
+		return w.finish()
+	})
+	return err
+}
+
+// Write appends to the files of the tables and blob lists, and writes new runs for the indexes.
+func (f *Flush) Write(disk Disk) error {
+	for i := range f.streams {
+		part := &f.streams[i]
+		if len(part.recent) == 0 {
+			continue
+		}
+		content, err := disk.Write(part.stream.file, func(file io.WriterAt) (int, error) {
+			_, err := file.WriteAt(part.recent, int64(len(part.saved)))
+			return len(part.saved) + len(part.recent), err
+		})
+		if err != nil {
+			return err
+		}
+		part.saved = content
+	}
+	for _, part := range f.indexes {
+		for i, r := range part.newRuns {
+			if err := r.write(disk, part.buffers[i].writeTo); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Files lists all files of the store as of Freeze. Call it after Write. A Merge may have replaced
+// some runs since then, so use only the length of their Content.
+func (f *Flush) Files() []File {
+	var files []File
+	for _, part := range f.streams {
+		if len(part.saved) > 0 {
+			st := part.stream
+			files = append(files, File{Part: st.file, RowBytes: st.rowBytes, Content: part.saved})
+		}
+	}
+	for _, part := range f.indexes {
+		for _, r := range slices.Concat(part.oldRuns, part.newRuns) {
+			files = append(files, r.File)
+		}
+	}
+	return files
+}
+
+// Commit makes the store read the written data from the files, and releases its memory.
+func (f *Flush) Commit() {
+	for _, part := range f.streams {
+		st := part.stream
+		st.recent = slices.Clone(st.recent[len(part.recent):])
+		st.saved = part.saved
+	}
+	for _, part := range f.indexes {
+		x := part.index
+		x.runs = append(x.runs, part.newRuns...)
+		x.buffers = slices.Delete(x.buffers, 0, len(part.buffers))
+	}
+}
+
+// A Merge replaces two adjacent runs of an index with one. It has the same steps and locking rules as
+// a Flush. One Merge and one Flush may be in progress at the same time.
+type Merge struct {
+	index                *Index
+	older, newer, merged *run
+}
+
+// PlanMerge returns the smallest merge that is due, or nil. A merge is due if a run is less than
+// twice as large as the next newer one.
+func (s *Store) PlanMerge() *Merge {
+	var best *Merge
+	for _, x := range s.indexes {
+		for i := 1; i < len(x.runs); i++ {
+			m := &Merge{index: x, older: x.runs[i-1], newer: x.runs[i]}
+			if m.older.Rows < 2*m.newer.Rows && (best == nil || m.rows() < best.rows()) {
+				best = m
+			}
+		}
+	}
+	if best != nil {
+		best.merged = s.planRun(best.index, best.older.Groups+best.newer.Groups)
+	}
+	return best
+}
+
+func (m *Merge) rows() int { return m.older.Rows + m.newer.Rows }
+
+// Write writes the merged run. It panics with a *DamageError if one of the two runs is damaged.
+func (m *Merge) Write(disk Disk) error {
+	return m.merged.write(disk, func(w *runWriter) { mergeRuns(w, m.older, m.newer) })
+}
+
+// Commit makes the index use the merged run, and returns the names of the two replaced files.
+func (m *Merge) Commit() []string {
+	i := slices.Index(m.index.runs, m.older)
+	m.index.runs = slices.Replace(m.index.runs, i, i+2, m.merged)
+	return []string{m.older.Name(), m.newer.Name()}
+}

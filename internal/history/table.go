@@ -1,0 +1,128 @@
+package history
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"dongne/internal/wire"
+)
+
+// A stream is an append-only file of records, each followed by its checksum (4 bytes, little
+// endian). In a table, a record is a row. In a blob list, it is the blob's length as a uvarint and
+// then the blob.
+type stream struct {
+	checker
+	rowBytes int    // 0 for a blob list
+	saved    []byte // the records that are in the file
+	recent   []byte // the records that follow them
+	frozen   int    // the size up to which records are saved or being saved
+}
+
+func (s *Store) declareStream(name string, rowBytes int) *stream {
+	st := &stream{checker: newChecker(name, s.salt), rowBytes: rowBytes}
+	for _, f := range s.takeFiles(name) {
+		st.saved = f.Content
+		st.frozen = len(f.Content)
+	}
+	s.streams = append(s.streams, st)
+	return st
+}
+
+func (st *stream) size() int { return len(st.saved) + len(st.recent) }
+
+// endRecord appends the checksum of the record that starts at the given offset.
+func (st *stream) endRecord(offset int) {
+	record := st.recent[offset-len(st.saved):]
+	st.recent = binary.LittleEndian.AppendUint32(st.recent, st.sum(record, offset))
+}
+
+func (st *stream) truncate(size int) {
+	if size < st.frozen {
+		panic(fmt.Sprintf("history: cannot truncate the saved part of %s", st.file))
+	}
+	st.recent = st.recent[:size-len(st.saved)]
+}
+
+// A Table is an append-only list of rows of the same size. Rows are numbered from 0.
+type Table struct{ stream *stream }
+
+// Table declares a table. Call it once for each name, which must be valid as a file name.
+func (s *Store) Table(name string, rowBytes int) *Table {
+	return &Table{s.declareStream(name, rowBytes)}
+}
+
+func (t *Table) stride() int { return t.stream.rowBytes + wire.ChecksumBytes }
+
+// Len returns the number of rows.
+func (t *Table) Len() int { return t.stream.size() / t.stride() }
+
+// Append adds a copy of row and returns its number. It panics if the row has the wrong size.
+func (t *Table) Append(row []byte) int {
+	st := t.stream
+	if len(row) != st.rowBytes {
+		panic(fmt.Sprintf("history: a row of %s has %d bytes, want %d", st.file, len(row), st.rowBytes))
+	}
+	offset := st.size()
+	st.recent = append(st.recent, row...)
+	st.endRecord(offset)
+	return offset / t.stride()
+}
+
+// Row returns the row with the given number, which must exist.
+func (t *Table) Row(number int) []byte {
+	st := t.stream
+	offset := number * t.stride()
+	if offset < len(st.saved) {
+		return st.read(st.saved, offset, st.rowBytes)
+	}
+	return st.recent[offset-len(st.saved):][:st.rowBytes:st.rowBytes]
+}
+
+// Truncate removes all rows except the first n. It can undo only the appends that were made since
+// the caller acquired its lock, because earlier rows may have been saved.
+func (t *Table) Truncate(n int) { t.stream.truncate(n * t.stride()) }
+
+// Blobs is an append-only list of byte strings.
+type Blobs struct{ stream *stream }
+
+// Blobs declares a blob list. Call it once for each name, which must be valid as a file name.
+func (s *Store) Blobs(name string) *Blobs { return &Blobs{s.declareStream(name, 0)} }
+
+// Append adds a copy of blob and returns a reference to it, which is never 0.
+func (b *Blobs) Append(blob []byte) uint64 {
+	st := b.stream
+	offset := st.size()
+	st.recent = wire.AppendString(st.recent, blob)
+	st.endRecord(offset)
+	return uint64(offset) + 1
+}
+
+// Get returns the blob for a reference that Append has returned.
+func (b *Blobs) Get(ref uint64) []byte {
+	st := b.stream
+	offset := int(ref - 1)
+	if offset < len(st.saved) {
+		blob, _ := st.readBlob(st.saved, offset)
+		return blob
+	}
+	record := st.recent[offset-len(st.saved):]
+	length, prefixBytes := binary.Uvarint(record)
+	return record[prefixBytes:][:length:length]
+}
+
+// readBlob verifies and returns the blob at an offset in a file, and the offset of the next one.
+func (c checker) readBlob(content []byte, offset int) (blob []byte, next int) {
+	length, prefixBytes := binary.Uvarint(content[offset:])
+	if prefixBytes <= 0 || length > uint64(len(content)) {
+		panic(&DamageError{File: c.file, Offset: offset})
+	}
+	record := c.read(content, offset, prefixBytes+int(length))
+	return record[prefixBytes:], offset + len(record) + wire.ChecksumBytes
+}
+
+// Size returns the number of bytes that the blobs occupy.
+func (b *Blobs) Size() uint64 { return uint64(b.stream.size()) }
+
+// Truncate removes the blobs that were appended after Size returned size. It has the same
+// restriction as [Table.Truncate].
+func (b *Blobs) Truncate(size uint64) { b.stream.truncate(int(size)) }
