@@ -1,0 +1,32 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"dongne/internal/history"
+	"dongne/internal/serve"
+)
+
+// maxRebuilds limits how often one process rebuilds its history, because a failing disk would damage
+// every new one too.
+const maxRebuilds = 3
+
+// RunWithRebuild calls run, which opens a service, serves requests and closes the service again. If
+// the service stops because its history is damaged, RunWithRebuild calls run again, which rebuilds the
+// history. Config.OnFailure must pass its error to serve.Abort, with the context that run received.
+func RunWithRebuild(ctx context.Context, logger *slog.Logger, run func(context.Context) error) error {
+	for rebuilds := 0; ; rebuilds++ {
+		err := serve.Abortable(ctx, run)
+		if !errors.Is(err, history.ErrDamaged) || ctx.Err() != nil {
+			return err
+		}
+		if rebuilds == maxRebuilds {
+			return fmt.Errorf("the history was damaged again after %d rebuilds; "+
+				"check the disk of DATA_DIR: %w", maxRebuilds, err)
+		}
+		logger.Error("restarting to rebuild the history from the log", "error", err)
+	}
+}

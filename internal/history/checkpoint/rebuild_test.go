@@ -1,0 +1,36 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+
+	"dongne/internal/history"
+	"dongne/internal/serve"
+)
+
+func TestRunWithRebuild(t *testing.T) {
+	other := errors.New("another failure")
+	for name, test := range map[string]struct {
+		failure            error
+		failures, wantRuns int
+		want               error
+	}{
+		"damaged once":    {history.ErrDamaged, 1, 2, nil},
+		"always damaged":  {history.ErrDamaged, 100, 1 + maxRebuilds, history.ErrDamaged},
+		"another failure": {other, 1, 1, other},
+	} {
+		runs := 0
+		err := RunWithRebuild(t.Context(), slog.New(slog.DiscardHandler), func(ctx context.Context) error {
+			runs++
+			if runs <= test.failures {
+				serve.Abort(ctx, test.failure)
+			}
+			return nil
+		})
+		if !errors.Is(err, test.want) || runs != test.wantRuns {
+			t.Errorf("%s: %v after %d runs, want %v after %d", name, err, runs, test.want, test.wantRuns)
+		}
+	}
+}
