@@ -52,7 +52,7 @@ func TestTake(t *testing.T) {
 	}
 	small := t.TempDir()
 	shell(t, small, "git init -q")
-	report := dongne.MustRun(t, "take", "-services", "notes", "-without", "gateway,etcd,dynamodb",
+	report := dongne.MustRun(t, "take", "-services", "notes", "-without", "gateway,postgres,etcd,dynamodb",
 		small, "-module", "example.test/notes")
 	t.Run("smallest", func(t *testing.T) { checkSmallestCopy(t, small, report) })
 }
@@ -71,12 +71,12 @@ func checkSmallestCopy(t *testing.T, dir, report string) {
 	shell(t, dir, "ls notes/data/css/a.css internal/nfc/nfc.go")
 	for _, name := range strings.Fields(`main.go deploy notes/.env notes/ignored internal/gateway
 		internal/gossip internal/aws internal/etcd internal/dynamodb internal/sharedlog/etcdlog
-		internal/sharedlog/dynamolog`) {
+		internal/sharedlog/dynamolog internal/sharedlog/pglog internal/pgwire internal/postgres`) {
 		if !isMissing(filepath.Join(dir, name)) {
 			t.Errorf("the copy has %s", name)
 		}
 	}
-	checkDocs(t, dir, `etcds?://|dynamodb://|go run \.[ \n`+"`]")
+	checkDocs(t, dir, `postgres://|etcds?://|dynamodb://|go run \.[ \n`+"`]")
 
 	workflow := read(t, filepath.Join(dir, ".github/workflows/ci.yml"))
 	wantText(t, workflow, "run: go vet ./...", "run: go test ./...", "run: docker build .")

@@ -51,7 +51,7 @@ func TestTakeArguments(t *testing.T) {
 		"../new -module m -services chat -color":         "not defined: -color (see take -h)",
 		"../new -module m -services chat,mail":           `unknown service "mail"; available: chat`,
 		"../new -module m -services minimal":             "new -standalone",
-		"../new -module m -services chat -without files": `unknown part "files"; available: gateway, etcd`,
+		"../new -module m -services chat -without files": `unknown part "files"; available: gateway, postgres`,
 		"../new -module https://m -services chat":        "invalid module path",
 		"../full -module m -services chat":               "not empty",
 	} {
@@ -62,7 +62,7 @@ func TestTakeArguments(t *testing.T) {
 	if err := take([]string{"-h"}, &help); !errors.Is(err, flag.ErrHelp) {
 		t.Errorf("-h: error is %v", err)
 	}
-	wantText(t, help.String(), "go run . take DIR", "gateway, etcd, dynamodb")
+	wantText(t, help.String(), "go run . take DIR", "gateway, postgres, etcd, dynamodb")
 }
 
 func TestTakeAddsNeededServices(t *testing.T) {

@@ -2,8 +2,8 @@
 // that a snapshot covers can then be trimmed. A process restores such a snapshot if its disk is
 // empty, or if it was down for so long that the slots that it needs are gone.
 //
-// A [Set] manages the snapshots of one log on top of [Objects], which packages etcdlog and dynamolog
-// implement. Start reading at [Set.Save] and [Set.List].
+// A [Set] manages the snapshots of one log on top of [Objects], which each shared store
+// implements. Start reading at [Set.Save] and [Set.List].
 //
 // # Objects
 //

@@ -16,13 +16,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// cluster returns the value of STORE for a prefix ("" or "/name") in one etcd or DynamoDB.
+// cluster returns the value of STORE for a prefix ("" or "/name") in one shared store.
 type cluster func(prefix string) string
 
 // An engine is a kind of shared store under test.
 type engine struct {
 	name  string
-	start func(t *testing.T) cluster // starts an empty store
+	start func(t *testing.T) cluster // starts an empty store; nil if this tier has no server
 	// maintain, if set, does to a store what an operator may do without losing data.
 	maintain func(t *testing.T, s *store.Store)
 }
@@ -30,6 +30,9 @@ type engine struct {
 // eachEngine runs a test with each shared engine. newCluster starts an empty one.
 func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() cluster)) {
 	for _, e := range engines {
+		if e.start == nil {
+			continue
+		}
 		t.Run(e.name, func(t *testing.T) {
 			test(t, func() cluster { return e.start(t) })
 		})
@@ -123,9 +126,9 @@ func TestChangedStoreIsRejected(t *testing.T) {
 
 		wantRejected(t, at("/town"), inFiles, "pay", "set STORE=file")
 		wantRejected(t, "file", inFiles, "auth", "holds the data of pay")
-		wantRejected(t, "", shared, "pay", "/town to use that data")
-		wantRejected(t, at(""), shared, "pay", "/town to use that data")
-		wantRejected(t, at("/city"), shared, "pay", "/town to use that data")
+		wantRejected(t, "", shared, "pay", "town to use that data")
+		wantRejected(t, at(""), shared, "pay", "town to use that data")
+		wantRejected(t, at("/city"), shared, "pay", "town to use that data")
 		wantRejected(t, other("/town"), shared, "pay", "holds data with ID")
 		for range 2 { // the first attempt must not have marked the empty cluster
 			wantRejected(t, empty("/town"), shared, "pay", "has no data of pay")
@@ -251,8 +254,8 @@ func TestAdviceFitsInstallation(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		at := newCluster()
 		for prefix, want := range map[string]string{
-			"":      `STORE=(etcd://HOST:PORT|dynamodb://[^/]+) to use that data`,
-			"/acme": `STORE=(etcd://HOST:PORT|dynamodb://[^/]+)/acme to use that data`,
+			"":      `STORE=(postgres://HOST:PORT/DATABASE|etcd://HOST:PORT|dynamodb://[^/]+) to use that data`,
+			"/acme": `STORE=(postgres://HOST:PORT/DATABASE\?prefix=|etcd://HOST:PORT/|dynamodb://[^/]+/)acme to use that data`,
 		} {
 			dir := t.TempDir()
 			mustStart(t, store.ForInstallation(at(prefix)), dir, "auth")

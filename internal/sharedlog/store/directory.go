@@ -53,11 +53,15 @@ func (m *directoryMarker) setting() string {
 	if m.Engine == fileEngine {
 		return "STORE=file"
 	}
-	setting := fmt.Sprintf("STORE=%s://%s", m.Engine, cmp.Or(m.Table, "HOST:PORT"))
-	if m.Prefix == kindNamed(m.Engine).prefix+m.Service {
+	kind := kindNamed(m.Engine)
+	setting, separator := fmt.Sprintf("STORE=%s://%s", m.Engine, cmp.Or(m.Table, "HOST:PORT")), "/"
+	if kind.prefixInQuery {
+		setting, separator = setting+"/DATABASE", "?"+prefixParameter+"="
+	}
+	if m.Prefix == kind.prefix+m.Service {
 		return setting
 	}
-	return setting + "/" + strings.TrimSuffix(m.Prefix, "/"+m.Service)
+	return setting + separator + strings.TrimSuffix(m.Prefix, "/"+m.Service)
 }
 
 // Directory is what a data directory shows about the location of a service's data.
@@ -79,7 +83,7 @@ func (d *Directory) InFiles() bool {
 	return len(d.fileLogs) > 0
 }
 
-// InSharedStore reports whether the service's logs are in etcd or DynamoDB. Both InFiles and
+// InSharedStore reports whether the service's logs are in a shared store. Both InFiles and
 // InSharedStore are true if a version without markers used the directory in both ways.
 func (d *Directory) InSharedStore() bool {
 	if d.marker != nil {

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"dongne/internal/metrics"
-	"dongne/internal/serve"
 	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/snapshots"
 )
@@ -28,9 +27,6 @@ const (
 	compactAfter = time.Hour // deleted keys stay readable for this long, because a backup reads an old revision
 )
 
-// tlsParameters are the parameters of an etcds:// store, and the variables that they come from.
-var tlsParameters = map[string]string{"ca": "STORE_CA", "cert": "STORE_CERT", "key": "STORE_KEY"}
-
 var etcdKind = &kind{
 	engine: "etcd",
 	title:  "etcd",
@@ -38,13 +34,7 @@ var etcdKind = &kind{
 		"(credentials and prefix are optional; etcds:// for TLS)",
 	waiting: "check that a majority of its servers is running, and that STORE lists reachable ones",
 	prefix:  "dongne/",
-	vars: []serve.Var{
-		{Name: "STORE_CA",
-			Help: "PEM file with the CA certificates of an etcds:// store; " +
-				"if unset, the system trust store is used"},
-		{Name: "STORE_CERT", Help: "PEM file with the client certificate for an etcds:// store"},
-		{Name: "STORE_KEY", Help: "PEM file with the private key for STORE_CERT"},
-	},
+	vars:    tlsVars,
 	schemes: map[string]map[string]string{"etcd": nil, "etcds": tlsParameters},
 	open:    openEtcd,
 }

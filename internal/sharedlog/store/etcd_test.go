@@ -63,7 +63,7 @@ func TestOpen(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"files":                 `"files" is not a store that this program supports; use file, or etcd://`,
+		"files":                 `"files" is not a store that this program supports; use file, or `,
 		"http://a:1":            `"http://a:1" is not a store`,
 		"etcd://":               `"" in "etcd://"; use host:port`,
 		"etcd://a":              `"a" in "etcd://a"; use host:port`,

@@ -21,6 +21,9 @@ type kind struct {
 	prefix  string // comes before the service's name in the default prefix
 	vars    []serve.Var
 
+	// prefixInQuery means that the path of STORE is a database, so the prefix is a parameter.
+	prefixInQuery bool
+
 	// schemes are the schemes of STORE that select the kind. For each, it lists the variables that
 	// Where adds to STORE as parameters, by the name of the parameter.
 	schemes map[string]map[string]string

@@ -2,4 +2,4 @@ package store
 
 // kinds are the stores that STORE can select. To add one, write a file that declares a kind and
 // list it here. This file contains nothing else, because take replaces it.
-var kinds = []*kind{fileKind, etcdKind, dynamodbKind}
+var kinds = []*kind{fileKind, postgresKind, etcdKind, dynamodbKind}

@@ -1,4 +1,4 @@
 package store_test
 
 // engines are the shared stores to test. This file contains nothing else, because take replaces it.
-var engines = []engine{etcdEngine, dynamodbEngine}
+var engines = []engine{postgresEngine, etcdEngine, dynamodbEngine}

@@ -1,7 +1,9 @@
 // Package store opens a service's logs in the store that the STORE variable selects. A store is
-// either the service's own files, or an etcd cluster or DynamoDB table that several processes share:
+// either the service's own files, or a database that several processes share:
 //
 //	file                                   files in the service's directory, for one process
+//	postgres://user:password@host:port,host:port/database[?prefix=…&sslmode=…]
+//	                                       PostgreSQL; the default prefix is <service>
 //	etcd://host:port,host:port[/prefix]    etcd; the default prefix is dongne/<service>
 //	etcd://user:password@host:port…        etcd with a percent-encoded user and password
 //	etcds://…                              etcd with TLS
@@ -24,7 +26,7 @@
 //	<log>/                 a log; see package filelog
 //	settings/<setting>     the raw value of a setting
 //
-// A shared store uses these names, with the logs of package etcdlog or dynamolog:
+// A shared store uses these names, with the logs of package pglog, etcdlog or dynamolog:
 //
 //	<prefix>/<log>                 a log
 //	<prefix>/<log>/snapshots       shared snapshots; see package snapshots

@@ -13,10 +13,26 @@ import (
 var Vars = func() []serve.Var {
 	vars := []serve.Var{{Name: "STORE", Default: fileEngine, Help: "where to store the data: " + usage()}}
 	for _, k := range kinds {
-		vars = append(vars, k.vars...)
+		for _, v := range k.vars {
+			if !slices.Contains(vars, v) {
+				vars = append(vars, v)
+			}
+		}
 	}
 	return vars
 }()
+
+// tlsVars are the variables of the kinds that support TLS.
+var tlsVars = []serve.Var{
+	{Name: "STORE_CA",
+		Help: "PEM file with the CA certificates of a postgres:// or etcds:// store; " +
+			"if unset, the system trust store is used"},
+	{Name: "STORE_CERT", Help: "PEM file with the client certificate for a postgres:// or etcds:// store"},
+	{Name: "STORE_KEY", Help: "PEM file with the private key for STORE_CERT"},
+}
+
+// tlsParameters are the parameters that Where makes of tlsVars.
+var tlsParameters = map[string]string{"ca": "STORE_CA", "cert": "STORE_CERT", "key": "STORE_KEY"}
 
 // Where returns what Open reads: STORE, with the files or credentials that it needs. It does not
 // read the variables of other kinds of stores, so those need not be declared.
@@ -41,12 +57,22 @@ func Read(env *serve.Settings) string {
 	return where
 }
 
-// credentials matches the part of a store's URL that errors and logs must not show. It extends to
-// the last @, because a password that was not escaped may contain any character.
-var credentials = regexp.MustCompile(`(?s)//.*@`)
+// credentials matches the parts of a store's URL that errors and logs must not show. They extend as
+// far as possible, because a password that was not escaped may contain any character.
+var (
+	credentials       = regexp.MustCompile(`(?s)//.*@`)
+	passwordParameter = regexp.MustCompile(`(?s)password *=.*`)
+)
 
-// HasPrefix says whether the text of STORE names a prefix.
+// prefixParameter has the prefix, if the kind has prefixInQuery.
+const prefixParameter = "prefix"
+
+// HasPrefix reports whether the text of STORE names a prefix.
 func HasPrefix(store string) bool {
+	if k, err := kindOf(store); err == nil && k.prefixInQuery {
+		_, prefix, _ := cutParameter(store, prefixParameter)
+		return prefix != ""
+	}
 	_, place, _ := strings.Cut(store, "://")
 	place, _, _ = strings.Cut(place, "?")
 	_, prefix, _ := strings.Cut(place, "/")
@@ -54,7 +80,7 @@ func HasPrefix(store string) bool {
 }
 
 // installationParameter is the parameter of STORE that ForInstallation adds.
-const installationParameter = "installation=true"
+const installationParameter = "installation"
 
 // ForInstallation returns the value of STORE for the services of a gateway that was given this one.
 // Its prefix then names the whole installation, and a new service stores its data under
@@ -64,18 +90,28 @@ func ForInstallation(store string) string {
 		return store
 	}
 	store, _ = cutInstallation(store)
-	return addParameters(store, installationParameter)
+	return addParameters(store, installationParameter+"=true")
 }
 
 // cutInstallation removes the parameter that ForInstallation adds, and reports whether it was there.
 func cutInstallation(store string) (string, bool) {
-	place, query, _ := strings.Cut(store, "?")
-	parameters := strings.Split(query, "&")
-	i := slices.Index(parameters, installationParameter)
-	if i < 0 {
+	rest, value, _ := cutParameter(store, installationParameter)
+	if value != "true" {
 		return store, false
 	}
-	return addParameters(place, strings.Join(slices.Delete(parameters, i, i+1), "&")), true
+	return rest, true
+}
+
+// cutParameter removes the first parameter with a name, and returns its value without decoding it.
+func cutParameter(store, name string) (rest, value string, found bool) {
+	place, query, _ := strings.Cut(store, "?")
+	parameters := strings.Split(query, "&")
+	i := slices.IndexFunc(parameters, func(p string) bool { return strings.HasPrefix(p, name+"=") })
+	if i < 0 {
+		return store, "", false
+	}
+	value = parameters[i][len(name)+1:]
+	return addParameters(place, strings.Join(slices.Delete(parameters, i, i+1), "&")), value, true
 }
 
 func addParameters(store, query string) string {
@@ -88,4 +124,6 @@ func addParameters(store, query string) string {
 	return store + "?" + query
 }
 
-func redact(store string) string { return credentials.ReplaceAllString(store, "//…@") }
+func redact(store string) string {
+	return passwordParameter.ReplaceAllString(credentials.ReplaceAllString(store, "//…@"), "password=…")
+}

@@ -1,0 +1,204 @@
+package pgwire
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+)
+
+const (
+	sslRequest      = "\x00\x00\x00\x08\x04\xd2\x16\x2f" // the length 8 and the code 80877103
+	protocolVersion = "\x00\x03\x00\x00"
+)
+
+// A rejection is a reason of the client's own not to use a server. Retrying does not help.
+type rejection struct{ error }
+
+func rejectf(format string, args ...any) error { return rejection{fmt.Errorf(format, args...)} }
+
+// poolerRejection matches PgBouncer's login errors, which have the same code as its temporary ones.
+var poolerRejection = regexp.MustCompile(
+	`authentication failed|no such (database|user)|does not exist|SSL required|login rejected`)
+
+// isRejection reports whether a failed connection attempt would fail again in the same way.
+func isRejection(err error) bool {
+	if e, ok := errors.AsType[*Error](err); ok {
+		// Invalid authorization, a missing database, and a missing CONNECT privilege.
+		return strings.HasPrefix(e.Code, "28") || e.Code == "3D000" || e.Code == "42501" ||
+			e.Code == "08P01" && poolerRejection.MatchString(e.Message)
+	}
+	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "remote error" {
+		return true // a TLS alert, such as for a bad client certificate
+	}
+	return errors.As(err, &rejection{})
+}
+
+// dial opens a connection and logs in. As in libpq, the modes allow and prefer make a second attempt,
+// with or without TLS, if the first one is rejected.
+func dial(ctx context.Context, config *Config, h host) (*conn, error) {
+	if h.isSocket() || config.sslMode == "disable" {
+		return dialOnce(ctx, config, h, false)
+	}
+	useTLS := config.sslMode != "allow"
+	c, err := dialOnce(ctx, config, h, useTLS)
+	if err == nil || config.sslMode != "allow" && config.sslMode != "prefer" {
+		return c, err
+	}
+	if !isRejection(err) && !errors.Is(err, errHandshake) {
+		return nil, err
+	}
+	c, second := dialOnce(ctx, config, h, !useTLS)
+	switch {
+	case second == nil:
+		return c, nil
+	case errors.Is(err, errNoTLS) || second.Error() == err.Error():
+		return nil, second
+	case errors.Is(second, errNoTLS):
+		return nil, err
+	case isRejection(err):
+		return nil, fmt.Errorf("%v; second attempt: %w", err, second)
+	}
+	return nil, fmt.Errorf("%w; second attempt: %v", err, second)
+}
+
+var (
+	errNoTLS     = rejectf("the server does not support TLS; enable it there, or change sslmode")
+	errHandshake = errors.New("TLS handshake failed")
+)
+
+func dialOnce(ctx context.Context, config *Config, h host, useTLS bool) (*conn, error) {
+	network := "tcp"
+	if h.isSocket() {
+		network = "unix"
+	}
+	socket, err := new(net.Dialer).DialContext(ctx, network, h.address())
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { socket.Close() })
+	c := newConn(h.address(), socket)
+	c.timeout = config.connectTimeout
+	a := &authenticator{config: config, trusted: h.isSocket()}
+	if useTLS {
+		err = c.startTLS(config.tlsFor(h.name), a)
+	}
+	if err == nil {
+		err = c.logIn(a)
+	}
+	if !stop() {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		socket.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// startTLS encrypts the connection ("SSL Session Encryption"), and describes the result in a.
+func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
+	if err := c.send([]byte(sslRequest)); err != nil {
+		return err
+	}
+	// This read bypasses the buffer, so that no unencrypted bytes can follow it into the session.
+	var reply [1]byte
+	if _, err := io.ReadFull(c, reply[:]); err != nil {
+		return fmt.Errorf("connection lost: %w", err)
+	}
+	switch reply[0] {
+	case 'S':
+	case 'N':
+		return errNoTLS
+	default:
+		return errProtocol
+	}
+	secure := tls.Client(c.socket, config)
+	if err := secure.Handshake(); err != nil {
+		return fmt.Errorf("%w: %w", errHandshake, err)
+	}
+	c.socket = secure
+	a.certificate = secure.ConnectionState().PeerCertificates[0]
+	a.trusted = config.VerifyConnection != nil
+	return nil
+}
+
+// tlsFor returns the TLS settings for a host, as libpq's section "SSL Support" defines them. With a
+// root certificate, every mode verifies the chain. Only verify-full verifies the name.
+func (c *Config) tlsFor(name string) *tls.Config {
+	config := &tls.Config{ServerName: name, MinVersion: tls.VersionTLS12, InsecureSkipVerify: true}
+	if c.certFile != "" {
+		config.GetClientCertificate = c.loadCertificate
+	}
+	if c.roots == nil && c.sslMode != "verify-full" {
+		return config
+	}
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		leaf := state.PeerCertificates[0]
+		options := x509.VerifyOptions{Roots: c.roots, Intermediates: x509.NewCertPool()}
+		for _, certificate := range state.PeerCertificates[1:] {
+			options.Intermediates.AddCert(certificate)
+		}
+		// Unlike Go, libpq accepts the common name of a certificate without alternative names.
+		matchesCommonName := len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 &&
+			strings.EqualFold(leaf.Subject.CommonName, name)
+		if c.sslMode == "verify-full" && !matchesCommonName {
+			options.DNSName = name
+		}
+		if _, err := leaf.Verify(options); err != nil {
+			return rejectf("%w; check the host name and the CA certificate", err)
+		}
+		return nil
+	}
+	return config
+}
+
+// loadCertificate reads the client certificate for each connection, because it may be renewed.
+func (c *Config) loadCertificate(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+	pair, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
+	if err != nil {
+		return nil, fmt.Errorf("client certificate: %w", err)
+	}
+	return &pair, nil
+}
+
+// logIn starts a session ("Start-up").
+func (c *conn) logIn(a *authenticator) error {
+	startup := protocolVersion + strings.Join([]string{
+		"user", a.config.user,
+		"database", a.config.Database,
+		"application_name", a.config.ApplicationName,
+		"client_encoding", "UTF8",
+	}, "\x00") + "\x00\x00"
+	length := binary.BigEndian.AppendUint32(nil, uint32(4+len(startup)))
+	if err := c.send(append(length, startup...)); err != nil {
+		return err
+	}
+	for {
+		kind, body, err := c.receive()
+		switch {
+		case err != nil:
+			return err
+		case kind == 'E': // ErrorResponse
+			return a.explain(parseError(body))
+		case kind == 'R' && len(body) >= 4 && !a.accepted: // an authentication request
+			reply, err := a.respond(binary.BigEndian.Uint32(body), body[4:])
+			if err == nil && reply != nil {
+				err = c.send(appendMessage(nil, 'p', reply))
+			}
+			if err != nil {
+				return err
+			}
+		case kind == 'Z' && a.accepted: // ReadyForQuery
+			return nil
+		case kind != 'S' && kind != 'K' && kind != 'N': // ParameterStatus, BackendKeyData, a notice
+			return errProtocol
+		}
+	}
+}

@@ -1,0 +1,205 @@
+// Package pgwire is a small PostgreSQL client with one operation: [Pool.Run] runs a few statements as
+// one durable transaction on the primary server, in one round trip.
+//
+// It implements the part of protocol version 3.0 that package pglog needs. Section names in comments
+// refer to the chapter "Frontend/Backend Protocol" of the PostgreSQL manual. Start reading at
+// pool.go. config.go parses the URL, dial.go and auth.go open a connection, and conn.go exchanges
+// the messages.
+//
+// The client uses only unnamed statements and sets nothing for longer than a transaction, so it works
+// through PgBouncer in transaction mode.
+package pgwire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const maxConnections = 4
+
+// Errors of Run wrap these. Use errors.Is to test them.
+var (
+	// ErrInDoubt means that the transaction may have committed, or may still commit. After any other
+	// error it has had no effect.
+	ErrInDoubt = errors.New("the outcome of the transaction is unknown")
+	// ErrRejected means that no connection is possible until the configuration changes, for example
+	// because the password is wrong.
+	ErrRejected = errors.New("cannot log in")
+)
+
+var (
+	errStandby  = errors.New("the server is a read-only standby; list the primary's address, or promote it")
+	errReadOnly = errors.New("the server is read-only (default_transaction_read_only is on)")
+)
+
+// A Statement is SQL with the values of $1, $2 and so on. A value is an int64, a string or a []byte,
+// and has the type bigint, text or bytea.
+type Statement struct {
+	SQL  string
+	Args []any
+}
+
+// SQL returns a Statement.
+func SQL(text string, args ...any) Statement { return Statement{text, args} }
+
+// preamble starts every transaction, so that the server's defaults do not matter.
+var preamble = []Statement{
+	// Unlike SET TRANSACTION, this needs no BEGIN. It also lasts for one transaction.
+	SQL(`SET transaction_isolation = 'read committed'`),
+	// A pooler can switch servers at any time, so each transaction checks for a standby. The lock
+	// timeout frees the server's processes when the client has given up and closed the connection.
+	SQL(`SELECT pg_is_in_recovery(), current_setting('transaction_read_only')::boolean,
+		set_config('synchronous_commit',
+			coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true),
+		set_config('lock_timeout', '2s', true),
+		set_config('client_min_messages', 'warning', true)`),
+}
+
+// A Pool holds the connections to one database. It is safe for concurrent use.
+type Pool struct {
+	config  *Config
+	permits chan struct{} // has one element for each running transaction
+
+	mu        sync.Mutex
+	idle      []*conn
+	preferred int // the index of the host that accepted the last connection
+}
+
+// NewPool returns a pool. It connects when it is first used.
+func NewPool(config *Config) *Pool {
+	return &Pool{config: config, permits: make(chan struct{}, maxConnections)}
+}
+
+// Run runs statements as one transaction, and returns the rows of each. The isolation level is read
+// committed, so each statement sees everything that was committed before it started. The commit is
+// flushed to disk even if the server's synchronous_commit is off. Run never uses a standby.
+//
+// Run fails if ctx ends or if the server is silent for a few seconds. An error from the server wraps
+// an *Error.
+func (p *Pool) Run(ctx context.Context, statements ...Statement) ([]Rows, error) {
+	select {
+	case p.permits <- struct{}{}:
+		defer func() { <-p.permits }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(silenceTimeout):
+		return nil, fmt.Errorf("all %d connections are busy", maxConnections)
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	c, err := p.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	results, err := p.transact(ctx, c, statements)
+	if c.broken {
+		c.close()
+		p.CloseIdle() // they lead to the same server
+	} else {
+		p.release(c)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c.address, err)
+	}
+	return results, nil
+}
+
+// transact runs statements after the preamble. It marks c as broken if the server is not a primary
+// that the configuration allows.
+func (p *Pool) transact(ctx context.Context, c *conn, statements []Statement) ([]Rows, error) {
+	results, err := c.exchange(ctx, slices.Concat(preamble, statements))
+	if len(results) < len(preamble) {
+		return nil, err
+	}
+	server := results[len(preamble)-1].First()
+	switch {
+	case server.Bool(0):
+		c.broken = true
+		return nil, errStandby
+	case server.Bool(1) && p.config.needsWritable:
+		c.broken = true
+		return nil, errReadOnly
+	}
+	return results[len(preamble):], err
+}
+
+// acquire returns an idle connection or a new one.
+func (p *Pool) acquire(ctx context.Context) (*conn, error) {
+	p.mu.Lock()
+	if len(p.idle) == 0 {
+		first := p.preferred
+		p.mu.Unlock()
+		return p.connect(ctx, first)
+	}
+	defer p.mu.Unlock()
+	c := p.idle[len(p.idle)-1]
+	p.idle = p.idle[:len(p.idle)-1]
+	return c, nil
+}
+
+func (p *Pool) release(c *conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle = append(p.idle, c)
+}
+
+// connect tries each host once, starting at the index first, and returns a connection to the primary.
+func (p *Pool) connect(ctx context.Context, first int) (*conn, error) {
+	var failures []string
+	allRejected := true
+	for i := range p.config.hosts {
+		index := (first + i) % len(p.config.hosts)
+		c, err := p.connectTo(ctx, p.config.hosts[index])
+		if err == nil {
+			p.mu.Lock()
+			p.preferred = index
+			p.mu.Unlock()
+			return c, nil
+		}
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		allRejected = allRejected && isRejection(err)
+		failures = append(failures, fmt.Sprintf("%s: %v", p.config.hosts[index].address(), err))
+	}
+	if allRejected {
+		return nil, fmt.Errorf("%w: %s", ErrRejected, strings.Join(failures, "; "))
+	}
+	return nil, fmt.Errorf("cannot connect: %s", strings.Join(failures, "; "))
+}
+
+func (p *Pool) connectTo(ctx context.Context, h host) (*conn, error) {
+	timeout := p.config.connectTimeout
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
+	defer cancel()
+	c, err := dial(ctx, p.config, h)
+	if err != nil {
+		return nil, err
+	}
+	_, err = p.transact(ctx, c, nil)
+	if err == nil && c.broken {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// CloseIdle closes the connections that are not in use. The pool remains usable.
+func (p *Pool) CloseIdle() {
+	p.mu.Lock()
+	idle := p.idle
+	p.idle = nil
+	p.mu.Unlock()
+	for _, c := range idle {
+		c.close()
+	}
+}

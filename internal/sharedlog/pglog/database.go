@@ -1,0 +1,93 @@
+package pglog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"dongne/internal/pgwire"
+	"dongne/internal/sharedlog"
+)
+
+// SQLSTATE codes, from the appendix "PostgreSQL Error Codes".
+const (
+	readOnlyTransaction   = "25006"
+	invalidSchemaName     = "3F000"
+	insufficientPrivilege = "42501"
+	undefinedTable        = "42P01"
+	diskFull              = "53100"
+)
+
+// schema creates the tables. IF NOT EXISTS fails if two transactions run it concurrently, so they
+// first take a lock, whose number is "dongne" in ASCII.
+var schema = []pgwire.Statement{
+	pgwire.SQL(`SELECT pg_advisory_xact_lock(x'646f6e676e65'::bigint)`),
+	pgwire.SQL(`CREATE TABLE IF NOT EXISTS dongne_slots (
+		log text COLLATE "C", slot bigint, hash bytea NOT NULL, data bytea NOT NULL,
+		PRIMARY KEY (log, slot))`),
+	pgwire.SQL(`CREATE TABLE IF NOT EXISTS dongne_floors (
+		log text COLLATE "C" PRIMARY KEY, floor bigint NOT NULL)`),
+	pgwire.SQL(`CREATE TABLE IF NOT EXISTS dongne_objects (
+		prefix text COLLATE "C", name bytea, data bytea NOT NULL,
+		PRIMARY KEY (prefix, name))`),
+}
+
+// A Database holds any number of logs and objects. It is safe for concurrent use.
+type Database struct{ pool *pgwire.Pool }
+
+// Connect returns a Database. It sends nothing until it is used.
+func Connect(config *pgwire.Config) *Database { return &Database{pgwire.NewPool(config)} }
+
+// run runs a transaction that is safe to repeat. It repeats it once if the connection was lost, as
+// an idle connection is after the server has restarted.
+func (d *Database) run(ctx context.Context, statements ...pgwire.Statement) ([]pgwire.Rows, error) {
+	results, err := d.pool.Run(ctx, statements...)
+	if errors.Is(err, pgwire.ErrInDoubt) && !errors.Is(err, os.ErrDeadlineExceeded) {
+		results, err = d.pool.Run(ctx, statements...)
+	}
+	return results, classify(err)
+}
+
+// write is like run, but creates the tables if they are missing.
+func (d *Database) write(ctx context.Context, statements ...pgwire.Statement) ([]pgwire.Rows, error) {
+	results, err := d.run(ctx, statements...)
+	if !lacksTables(err) {
+		return results, err
+	}
+	if err := d.createTables(ctx); err != nil {
+		return nil, err
+	}
+	return d.run(ctx, statements...)
+}
+
+func (d *Database) createTables(ctx context.Context) error {
+	if _, err := d.run(ctx, schema...); err != nil {
+		return fmt.Errorf("create the tables: %w", err)
+	}
+	return nil
+}
+
+func lacksTables(err error) bool { return pgwire.CodeOf(err) == undefinedTable }
+
+// classify wraps an error in the error of package sharedlog that applies to it, and adds advice.
+func classify(err error) error {
+	code := pgwire.CodeOf(err)
+	switch {
+	case code == diskFull:
+		return fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
+	case errors.Is(err, pgwire.ErrRejected):
+		return fmt.Errorf("%w: %w", sharedlog.ErrRefused, err)
+	case code == readOnlyTransaction:
+		return fmt.Errorf("%w: %w; the server is read-only, so turn default_transaction_read_only off",
+			sharedlog.ErrRefused, err)
+	case code == insufficientPrivilege || code == invalidSchemaName:
+		return fmt.Errorf("%w: %w; the role needs CREATE on a schema in its search_path, or SELECT, "+
+			"INSERT, UPDATE and DELETE on existing dongne_ tables", sharedlog.ErrRefused, err)
+	case strings.HasPrefix(code, "42") && code != undefinedTable:
+		return fmt.Errorf("%w: %w; check that the dongne_ tables are unchanged and completely restored",
+			sharedlog.ErrRefused, err)
+	}
+	return err
+}

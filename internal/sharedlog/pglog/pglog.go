@@ -1,0 +1,356 @@
+// Package pglog stores shared logs in PostgreSQL, so that several processes can use them.
+//
+// [Connect] returns a [Database], and [Database.Log] returns a [Log], which is an engine for package
+// live. Start reading at [Log.Create] in pglog.go. Package pgwire is the client.
+//
+// # Tables
+//
+// All logs share three tables, which the first write creates in the role's default schema. The
+// columns before the semicolon are the primary key.
+//
+//	dongne_slots    log text, slot bigint; hash bytea, data bytea
+//	dongne_floors   log text; floor bigint
+//	dongne_objects  prefix text, name bytea; data bytea
+//
+// data is the content of a slot or an object, and hash is its SHA-256. floor is the first slot that
+// has not been trimmed, or 1 if the log has no row there. Slots below the floor are ignored. From
+// the floor on, the slots have no gaps. They are never updated, so writing leaves no dead rows.
+//
+// # Creating a slot
+//
+// A create is one transaction. It inserts the slot if that is at the floor or follows an existing
+// slot, and the primary key decides between concurrent writers. A second statement then reads the
+// floor and the slot's hash. It sees a trim that overtook the insert, so a stalled writer never
+// reports a trimmed slot as Created.
+//
+// If the server confirms the commit, the outcome is Created or Taken. It is NotApplied if nothing was
+// sent or the server confirms a rollback, and Unknown in all other cases.
+//
+// # Lost slots
+//
+// A Log remembers its tail, which is the number and hash of the newest slot that it has read or
+// created. Every create, read and trim requires that the table still has that slot with that hash,
+// unless it was trimmed. Otherwise the server is a promoted replica that lacks acknowledged slots, or
+// was restored from a backup. The operation then fails with sharedlog.ErrStopped and ErrAhead.
+//
+// # Synchronous replication
+//
+// A commit is invisible while it waits for a synchronous standby. If that wait is canceled or the
+// server restarts, the commit becomes visible although the standby may lack it. The writer's outcome
+// is then Unknown. When it repeats the create and finds its own slot, it commits one more write, and
+// reports Created only after that has been replicated. Other processes can read the slot earlier.
+//
+// # Reading
+//
+// Reads are linearizable, because they use only the primary. Sequential reads fetch and cache a
+// growing range of up to about 1 MiB. The absence of a slot is never cached.
+package pglog
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"sync"
+
+	"dongne/internal/pgwire"
+	"dongne/internal/sharedlog"
+)
+
+const (
+	maxDataBytes = 4 << 20 // in a slot or an object
+	maxNameBytes = 1024    // an index entry may have about 2700
+	maxSlot      = math.MaxInt64 / 2
+
+	minReadSlots = 8
+	maxReadSlots = 4096
+	readBytes    = 1 << 20 // a read ends with the slot that reaches this size
+	deleteSlots  = 1000
+	deleteBytes  = 16 << 20
+)
+
+// In all statements, $1 is the log. If they check the tail, $2 is its slot and $3 its hash.
+const (
+	floorOfLog = `coalesce((SELECT floor FROM dongne_floors WHERE log = $1), 1)`
+	logState   = `(SELECT floor, $2 < floor OR EXISTS (
+			SELECT FROM dongne_slots WHERE log = $1 AND slot = $2 AND hash = $3) AS has_tail
+		FROM (SELECT ` + floorOfLog + ` AS floor OFFSET 0) AS once) AS state`
+
+	// selectState also returns the hash of the slot $4.
+	selectState = `SELECT floor, has_tail, (SELECT hash FROM dongne_slots WHERE log = $1 AND slot = $4)
+		FROM ` + logState
+	insertSlot = `INSERT INTO dongne_slots (log, slot, hash, data) SELECT $1, $4, $5, $6 FROM ` + logState + `
+		WHERE has_tail AND ($4 = floor OR $4 > floor AND EXISTS (
+			SELECT FROM dongne_slots WHERE log = $1 AND slot = $4 - 1))
+		ON CONFLICT (log, slot) DO NOTHING`
+	// raiseFloor writes the row even if the floor is already $4 or higher.
+	raiseFloor = `INSERT INTO dongne_floors (log, floor) SELECT $1, $4 FROM ` + logState + ` WHERE has_tail
+		ON CONFLICT (log) DO UPDATE SET floor = greatest(dongne_floors.floor, excluded.floor)`
+
+	// selectSlots returns up to $3 slots from $2 on, and stops at $4 bytes. octet_length does not
+	// fetch large values.
+	selectSlots = `SELECT slot, hash, data FROM (
+			SELECT *, sum(octet_length(data)) OVER (ORDER BY slot) - octet_length(data) AS bytes_before
+			FROM dongne_slots WHERE log = $1 AND slot >= $2 AND slot < $2 + $3) AS slots
+		WHERE bytes_before < $4`
+	// deleteTrimmed deletes the part of such a range that is below the floor.
+	deleteTrimmed = `DELETE FROM dongne_slots WHERE log = $1 AND slot >= $2 AND slot <= (
+		SELECT max(slot) FROM (` + selectSlots + `) AS slots WHERE slot < ` + floorOfLog + `)`
+	selectNextSlot = `SELECT min(slot) FROM dongne_slots WHERE log = $1 AND slot >= $2`
+)
+
+// A Log is a log in a Database. It is safe for concurrent use.
+type Log struct {
+	db   *Database
+	name string
+
+	mu      sync.Mutex
+	tail    entry
+	cache   map[uint64]entry // the slots of the last read that found any
+	inDoubt uint64           // the slot of the last create whose outcome was Unknown
+}
+
+// entry is a row of dongne_slots.
+type entry struct {
+	slot       uint64
+	hash, data []byte
+}
+
+// state is the result of selectState.
+type state struct {
+	floor uint64
+	hash  []byte // nil if the slot does not exist
+}
+
+// Log returns the log with a name, which has 1 to 1024 printable ASCII characters. It sends nothing.
+func (d *Database) Log(name string) (*Log, error) {
+	// ASCII is the same in all encodings that a database can have.
+	invalid := strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' })
+	if name == "" || len(name) > maxNameBytes || invalid {
+		return nil, fmt.Errorf("pglog: invalid log name %q; use 1 to %d ASCII characters without spaces",
+			name, maxNameBytes)
+	}
+	return &Log{db: d, name: name}, nil
+}
+
+// Close closes the database's idle connections.
+func (l *Log) Close() error {
+	l.db.pool.CloseIdle()
+	return nil
+}
+
+// Linearizable reports that Get finds every slot that was created before it was called.
+func (l *Log) Linearizable() bool { return true }
+
+// Create stores data in a slot unless the slot exists or has been trimmed. The previous slot must
+// exist, unless this one is at the floor. The package comment describes the outcomes.
+func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	outcome, err := l.create(ctx, slot, data)
+	if outcome == sharedlog.Unknown {
+		l.mu.Lock()
+		l.inDoubt = slot
+		l.mu.Unlock()
+	}
+	if err != nil {
+		return outcome, fmt.Errorf("pglog: create slot %d: %w", slot, err)
+	}
+	return outcome, nil
+}
+
+func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	if slot == 0 || slot > maxSlot || len(data) == 0 {
+		return sharedlog.NotApplied, errors.New("invalid slot number or empty data")
+	}
+	if len(data) > maxDataBytes {
+		return sharedlog.NotApplied, fmt.Errorf("%w: %d bytes", sharedlog.ErrTooLarge, len(data))
+	}
+	l.mu.Lock()
+	tail, repeated := l.tail, l.inDoubt == slot
+	l.mu.Unlock()
+	hash := sharedlog.Sum(data)
+	statements := []pgwire.Statement{l.statement(insertSlot, tail, int64(slot), hash[:], data)}
+	if repeated {
+		// A commit waits for synchronous standbys only if it has written something.
+		statements = append(statements, l.statement(raiseFloor, tail, int64(1)))
+	}
+	statements = append(statements, l.statement(selectState, tail, int64(slot)))
+	results, err := l.db.pool.Run(ctx, statements...)
+	if lacksTables(err) {
+		if tail.slot > 0 {
+			return sharedlog.NotApplied, errLost(tail)
+		}
+		if err := l.db.createTables(ctx); err != nil {
+			return sharedlog.NotApplied, err
+		}
+		results, err = l.db.pool.Run(ctx, statements...)
+	}
+	if errors.Is(err, pgwire.ErrInDoubt) {
+		return sharedlog.Unknown, classify(err)
+	}
+	if err != nil {
+		return sharedlog.NotApplied, classify(err)
+	}
+	found, err := parseState(results, tail)
+	switch {
+	case errors.Is(err, sharedlog.ErrStopped):
+		return sharedlog.NotApplied, err
+	case err != nil:
+		return sharedlog.Unknown, err
+	case slot < found.floor:
+		return sharedlog.Taken, nil
+	case found.hash == nil:
+		return sharedlog.NotApplied, fmt.Errorf("slot %d does not exist", slot-1)
+	case !bytes.Equal(found.hash, hash[:]):
+		return sharedlog.Taken, nil
+	}
+	l.advanceTail(slot, hash[:])
+	return sharedlog.Created, nil
+}
+
+// Get returns the content of a slot, which the caller must not modify. The error wraps
+// sharedlog.ErrAbsent, ErrTrimmed, ErrDamaged or ErrStopped, unless the request failed.
+func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
+	found, err := l.find(ctx, slot)
+	if err != nil {
+		return nil, fmt.Errorf("pglog: slot %d: %w", slot, err)
+	}
+	hash := sharedlog.Sum(found.data)
+	if !bytes.Equal(found.hash, hash[:]) {
+		return nil, fmt.Errorf("pglog: slot %d: %w: the data does not match its hash", slot, sharedlog.ErrDamaged)
+	}
+	l.advanceTail(slot, hash[:])
+	return found.data, nil
+}
+
+// find returns a slot from the cache, or reads a range that starts with it.
+func (l *Log) find(ctx context.Context, slot uint64) (entry, error) {
+	l.mu.Lock()
+	tail, cache := l.tail, l.cache
+	l.mu.Unlock()
+	if found, ok := cache[slot]; ok {
+		return found, nil
+	}
+	if slot > maxSlot {
+		return entry{}, sharedlog.ErrAbsent
+	}
+	count := minReadSlots
+	if _, sequential := cache[slot-1]; sequential {
+		count = min(max(count, 2*len(cache)), maxReadSlots)
+	}
+	// The floor is read last, so that it covers any slot that a trim has deleted from the range.
+	results, err := l.db.run(ctx,
+		pgwire.SQL(selectSlots, l.name, int64(slot), int64(count), int64(readBytes)),
+		l.statement(selectState, tail, int64(0)))
+	switch {
+	case lacksTables(err) && tail.slot > 0:
+		return entry{}, errLost(tail)
+	case lacksTables(err):
+		return entry{}, sharedlog.ErrAbsent
+	case err != nil:
+		return entry{}, err
+	}
+	current, err := parseState(results, tail)
+	switch {
+	case err != nil:
+		return entry{}, err
+	case slot < current.floor:
+		return entry{}, fmt.Errorf("%w: the log starts at slot %d", sharedlog.ErrTrimmed, current.floor)
+	case len(results[0]) == 0:
+		return entry{}, sharedlog.ErrAbsent
+	}
+	cache = make(map[uint64]entry, len(results[0]))
+	for _, row := range results[0] {
+		e := entry{slot: uint64(row.Int(0)), hash: row.Bytes(1), data: row.Bytes(2)}
+		cache[e.slot] = e
+	}
+	found, ok := cache[slot]
+	if !ok {
+		return entry{}, fmt.Errorf("%w: the slot is missing, but later slots exist", sharedlog.ErrDamaged)
+	}
+	l.setCache(cache)
+	return found, nil
+}
+
+// Trim raises the floor and deletes the slots below it, a limited amount in each transaction. The
+// caller must ensure that a snapshot covers them. A trim that fails may be repeated. On an empty log,
+// Trim sets the number of the first slot.
+func (l *Log) Trim(ctx context.Context, floor uint64) error {
+	if floor <= 1 {
+		return nil
+	}
+	if err := l.trim(ctx, floor); err != nil {
+		return fmt.Errorf("pglog: trim below slot %d: %w", floor, err)
+	}
+	return nil
+}
+
+func (l *Log) trim(ctx context.Context, floor uint64) error {
+	if floor > maxSlot {
+		return errors.New("invalid slot number")
+	}
+	l.setCache(nil)
+	l.mu.Lock()
+	tail := l.tail
+	l.mu.Unlock()
+	results, err := l.db.write(ctx,
+		l.statement(raiseFloor, tail, int64(floor)), l.statement(selectState, tail, int64(0)))
+	if err != nil {
+		return err
+	}
+	if _, err := parseState(results, tail); err != nil {
+		return err
+	}
+	for from := int64(0); ; {
+		results, err := l.db.run(ctx,
+			pgwire.SQL(deleteTrimmed, l.name, from, int64(deleteSlots), int64(deleteBytes)),
+			pgwire.SQL(selectNextSlot, l.name, from))
+		if err != nil {
+			return err
+		}
+		next := results[1].First().Int(0)
+		if next <= from || next >= int64(floor) {
+			return nil
+		}
+		from = next
+	}
+}
+
+// statement returns a statement that checks the tail. args are its parameters from $4 on.
+func (l *Log) statement(sql string, tail entry, args ...any) pgwire.Statement {
+	return pgwire.SQL(sql, append([]any{l.name, int64(tail.slot), tail.hash}, args...)...)
+}
+
+// parseState decodes the last result, which is from selectState. It fails if the tail is lost.
+func parseState(results []pgwire.Rows, tail entry) (state, error) {
+	row := results[len(results)-1].First()
+	if row.Int(0) < 1 {
+		return state{}, errors.New("invalid response: the log has no floor")
+	}
+	if !row.Bool(1) {
+		return state{}, errLost(tail)
+	}
+	return state{floor: uint64(row.Int(0)), hash: row.Bytes(2)}, nil
+}
+
+func errLost(tail entry) error {
+	return fmt.Errorf("%w: %w: slot %d is missing or has changed since this process read or wrote it; "+
+		"PostgreSQL failed over to a replica that lacks it, or was restored from a backup",
+		sharedlog.ErrStopped, sharedlog.ErrAhead, tail.slot)
+}
+
+// advanceTail remembers a slot unless a newer one is known.
+func (l *Log) advanceTail(slot uint64, hash []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if slot > l.tail.slot {
+		l.tail = entry{slot: slot, hash: hash}
+	}
+}
+
+func (l *Log) setCache(cache map[uint64]entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.cache = cache
+}

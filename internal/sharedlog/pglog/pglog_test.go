@@ -1,0 +1,210 @@
+//go:build system
+
+package pglog_test
+
+import (
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/pgwire"
+	"dongne/internal/postgres"
+	"dongne/internal/postgres/postgrestest"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/pglog"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var must = testcheck.NoError
+
+func connect(t *testing.T, url string) *pglog.Database {
+	t.Helper()
+	config, err := pgwire.ParseURL(url)
+	must(t, err)
+	return pglog.Connect(config)
+}
+
+// open opens a log with connections of its own, as another process would.
+func open(t *testing.T, url, name string) *pglog.Log {
+	t.Helper()
+	log, err := connect(t, url).Log(name)
+	must(t, err)
+	t.Cleanup(func() { log.Close() })
+	return log
+}
+
+// fill creates the slots from first to last. Each holds a label and its number.
+func fill(t *testing.T, log *pglog.Log, label string, first, last uint64) {
+	t.Helper()
+	for slot := first; slot <= last; slot++ {
+		if got := enginetest.Create(t, log, slot, fmt.Append(nil, label, slot)); got != sharedlog.Created {
+			t.Fatalf("Create(%d) = %v, want created", slot, got)
+		}
+	}
+}
+
+func wantSlot(t *testing.T, log *pglog.Log, slot uint64, want string) {
+	t.Helper()
+	if got, err := enginetest.Get(t, log, slot); string(got) != want {
+		t.Errorf("Get(%d) = %q, %v; want %q", slot, got, err, want)
+	}
+}
+
+// wantError checks that err contains text and wraps target, unless that is nil.
+func wantError(t *testing.T, err, target error, text string) {
+	t.Helper()
+	if err == nil || target != nil && !errors.Is(err, target) || !strings.Contains(err.Error(), text) {
+		t.Errorf("got the error %v, want %v with %q", err, target, text)
+	}
+}
+
+// wantNotApplied checks the outcome and the error of a create. It repeats an Unknown one.
+func wantNotApplied(t *testing.T, log *pglog.Log, slot uint64, target error, text string) {
+	t.Helper()
+	outcome, err := sharedlog.Unknown, error(nil)
+	testwait.Eventually(t, "a known outcome", func() bool {
+		outcome, err = log.Create(t.Context(), slot, []byte("rejected"))
+		return outcome != sharedlog.Unknown
+	})
+	if outcome != sharedlog.NotApplied {
+		t.Errorf("Create(%d) = %v, want not_applied", slot, outcome)
+	}
+	wantError(t, err, target, text)
+}
+
+// insertSlots writes slots in the documented format, without the engine. data is SQL for slot n.
+func insertSlots(t *testing.T, server *postgres.Server, log string, last int, data string) {
+	t.Helper()
+	postgrestest.SQL(t, server, fmt.Sprintf(`INSERT INTO dongne_slots SELECT '%s', n, sha256(data), data
+		FROM (SELECT n, convert_to(%s, 'UTF8') AS data FROM generate_series(1, %d) AS n) AS slots`,
+		log, data, last))
+}
+
+// unusualDefaults are settings that the engine must not depend on.
+var unusualDefaults = []string{"default_transaction_isolation=serializable", "synchronous_commit=off"}
+
+func TestDebian(t *testing.T) {
+	server := postgrestest.StartWith(t, postgres.Config{Settings: unusualDefaults})
+	t.Run("Direct", func(t *testing.T) { testServer(t, server.URL()) })
+	t.Run("PgBouncer", func(t *testing.T) {
+		pooler := postgrestest.StartPooler(t, server)
+		testServer(t, pooler.URL())
+		wrongPassword := strings.Replace(pooler.URL(), server.Password, "wrong", 1)
+		wantNotApplied(t, open(t, wrongPassword, "log"), 1, sharedlog.ErrRefused, "authentication failed")
+	})
+	t.Run("Ranges", func(t *testing.T) { testRanges(t, server) })
+	t.Run("Damage", func(t *testing.T) { testDamage(t, server) })
+	t.Run("Rejections", func(t *testing.T) { testRejections(t, server) })
+	t.Run("StalledWriter", func(t *testing.T) { testStalledWriter(t, server) })
+	t.Run("Restart", func(t *testing.T) { testRestart(t, server) })
+}
+
+func TestCurrentVersion(t *testing.T) {
+	server := postgrestest.StartWith(t, postgres.Config{Bin: postgrestest.CurrentBin(t)})
+	postgrestest.SQL(t, server, `CREATE DATABASE latin OWNER dongne TEMPLATE template0 ENCODING 'LATIN1'
+		LOCALE_PROVIDER icu ICU_LOCALE 'sv'`)
+	testServer(t, server.URL()+"?dbname=latin")
+}
+
+func testServer(t *testing.T, url string) {
+	t.Run("FirstWrites", func(t *testing.T) { // they all find the tables missing
+		var wg sync.WaitGroup
+		for range 6 {
+			log := open(t, url, rand.Text())
+			wg.Go(func() {
+				if outcome, err := log.Create(t.Context(), 1, []byte("x")); outcome == sharedlog.NotApplied {
+					t.Error(err)
+				}
+			})
+		}
+		wg.Wait()
+	})
+	enginetest.Run(t, func(*testing.T) func(*testing.T) live.Engine {
+		name := rand.Text()
+		return func(t *testing.T) live.Engine { return open(t, url, name) }
+	})
+	t.Run("Objects", func(t *testing.T) { testObjects(t, connect(t, url)) })
+}
+
+func testObjects(t *testing.T, db *pglog.Database) {
+	ctx := t.Context()
+	objects, others := db.Objects(rand.Text()), db.Objects(rand.Text())
+	names := []string{"B", "a-2", "a/1", "a1", "b", "é", "한", "\xff"}
+	for i := range 1100 {
+		names = append(names, fmt.Sprintf("part/%05d", i))
+	}
+	for _, name := range names {
+		must(t, objects.Put(ctx, name, []byte(name)))
+	}
+	must(t, others.Put(ctx, "part/00001", nil))
+	slices.Sort(names)
+	wantNames := func(from, to string, want []string) {
+		t.Helper()
+		got, err := objects.Names(ctx, from, to)
+		must(t, err)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("Names(%q, %q) (-want +got):\n%s", from, to, diff)
+		}
+	}
+	wantNames("", "\xff\xff", names)
+	must(t, objects.Delete(ctx, "b", "é"))
+	wantNames("a", "\xff", []string{"a-2", "a/1", "a1", "é", "한"})
+	_, err := objects.Get(ctx, "b")
+	wantError(t, err, sharedlog.ErrAbsent, "object b")
+	_, err = others.Get(ctx, "part/00001")
+	must(t, err)
+
+	large := bytes.Repeat([]byte{0, 0xff}, 2<<20)
+	must(t, objects.Put(ctx, "B", large))
+	if got, err := objects.Get(ctx, "B"); !bytes.Equal(got, large) {
+		t.Errorf("the replaced object has %d bytes, %v", len(got), err)
+	}
+	wantError(t, objects.Put(ctx, "B", append(large, 0)), sharedlog.ErrTooLarge, "4194305 bytes")
+}
+
+// testRanges reads and trims more slots, and more bytes, than one request may have.
+func testRanges(t *testing.T, server *postgres.Server) {
+	for _, test := range []struct {
+		name         string
+		last, repeat int
+	}{{"many", 20_000, 1}, {"large", 45, 500_000}} {
+		insertSlots(t, server, test.name, test.last, fmt.Sprintf("repeat(n::text, %d)", test.repeat))
+		log := open(t, server.URL(), test.name)
+		for slot := 1; slot <= test.last; slot++ {
+			got, err := enginetest.Get(t, log, uint64(slot))
+			if string(got) != strings.Repeat(fmt.Sprint(slot), test.repeat) {
+				t.Fatalf("%s: slot %d has %d bytes, %v", test.name, slot, len(got), err)
+			}
+		}
+		must(t, log.Trim(t.Context(), uint64(test.last-1)))
+		left := postgrestest.SQL(t, server, "SELECT count(*) FROM dongne_slots WHERE log = '"+test.name+"'")
+		if left != "2" {
+			t.Errorf("%s: %s slots are left, want 2", test.name, left)
+		}
+	}
+	late := open(t, server.URL(), "late")
+	must(t, late.Trim(t.Context(), 50))
+	wantNotApplied(t, late, 51, nil, "slot 50 does not exist")
+	fill(t, late, "", 50, 51)
+}
+
+func testDamage(t *testing.T, server *postgres.Server) {
+	insertSlots(t, server, "damaged", 5, "n::text")
+	postgrestest.SQL(t, server, "UPDATE dongne_slots SET data = 'x' WHERE log = 'damaged' AND slot = 2",
+		"DELETE FROM dongne_slots WHERE log = 'damaged' AND slot = 4")
+	log := open(t, server.URL(), "damaged")
+	_, err := log.Get(t.Context(), 2)
+	wantError(t, err, sharedlog.ErrDamaged, "does not match its hash")
+	_, err = log.Get(t.Context(), 4)
+	wantError(t, err, sharedlog.ErrDamaged, "later slots exist")
+}

@@ -1,0 +1,39 @@
+//go:build system
+
+package store_test
+
+import (
+	"context"
+	"crypto/rand"
+	"strings"
+	"testing"
+
+	"dongne/internal/postgres"
+)
+
+// sharedPostgres is started by the first test that needs it. Each cluster is a database in it.
+var sharedPostgres *postgres.Server
+
+func TestMain(m *testing.M) {
+	m.Run()
+	if sharedPostgres != nil {
+		sharedPostgres.Close()
+	}
+}
+
+var postgresEngine = engine{
+	name: "postgres",
+	start: func(t *testing.T) cluster {
+		_, err := postgres.Find()
+		if err != nil {
+			t.Skip(err)
+		}
+		if sharedPostgres == nil {
+			sharedPostgres, err = postgres.Start(context.Background(), postgres.Config{})
+			must(t, err)
+		}
+		url, err := sharedPostgres.CreateDatabase(t.Context(), "d"+strings.ToLower(rand.Text()))
+		must(t, err)
+		return func(prefix string) string { return url + strings.Replace(prefix, "/", "?prefix=", 1) }
+	},
+}

@@ -1,0 +1,40 @@
+package store_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcert"
+)
+
+func TestPostgresURL(t *testing.T) {
+	ca := filepath.Join(t.TempDir(), "a b+c@d.pem")
+	must(t, os.Rename(testcert.New(t).CA, ca))
+	for _, test := range []struct{ store, ca, want string }{
+		{"postgres://me:hush@db/shop?prefix=acme&sslmode=verify-ca", ca, ""},
+		{"postgresql://me:hush@db/shop", ca + "x", "a b+c@d.pemx: no such file"},
+		{"postgres://me:hush@db/shop?sslrootcert=x", ca, "STORE_CA and the parameter sslrootcert are both set"},
+		{"postgres://me:hush@db/shop?prefix=%zz", "", `invalid prefix "%zz"`},
+		{"postgres://me:hush@db/shop?prefix=caf%C3%A9", "", "ASCII characters"},
+		{"postgres://me:hush@db/shop?prefix=a&prefix=b", "", `unknown parameter "prefix"`},
+		{"postgres://me:a?prefix=hush@db/shop", "", "invalid port"},
+		{"postgre://db/shop?password=hush", "", "is not a store"},
+		{"host=db password=hush", "", "is not a store"},
+	} {
+		values := map[string]string{"STORE": test.store, "STORE_CA": test.ca}
+		text := store.Where(serve.Env(store.Vars, func(name string) string { return values[name] }))
+		_, err := store.Open(store.ForInstallation(text), "dir", "pay")
+		if test.want == "" {
+			must(t, err)
+		} else if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "hush") {
+			t.Errorf("Open(%q): %v, want %q", test.store, err, test.want)
+		}
+	}
+	if store.HasPrefix("postgres://db/shop") || !store.HasPrefix("postgres://db?prefix=acme") {
+		t.Error("the prefix is the parameter, and not the path")
+	}
+}
