@@ -1,0 +1,371 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/disk"
+	"dongne/internal/history"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// A notebook is a small owner of a Dir. Its history has every note, and its live state counts them.
+type notebook struct {
+	dir      *Dir
+	log      *live.Log[string, int]
+	failures chan error
+
+	mu       sync.RWMutex
+	notes    *history.Blobs
+	byNumber *history.Index
+	count    uint64
+	replayed int // the slots that this process has applied
+}
+
+func (n *notebook) load(h *history.Store, state []byte) error {
+	n.notes = h.Blobs("notes")
+	n.byNumber = h.Index("numbers", 8)
+	n.count, _ = binary.Uvarint(state)
+	return nil
+}
+
+func (n *notebook) capture() func() []byte {
+	count := n.count
+	return func() []byte { return binary.AppendUvarint(nil, count) }
+}
+
+func (n *notebook) Prepare(_ sharedlog.Position, notes []string) []sharedlog.Prepared[int] {
+	prepared := make([]sharedlog.Prepared[int], len(notes))
+	for i, note := range notes {
+		prepared[i].Commands = [][]byte{[]byte(note)}
+	}
+	return prepared
+}
+
+func (n *notebook) Apply(b *sharedlog.Batch) []int {
+	n.mu.Lock()
+	for _, c := range b.Commands {
+		ref := n.notes.Append(c.Data)
+		n.byNumber.Put(history.Key{Group: n.count}, binary.LittleEndian.AppendUint64(nil, ref))
+		n.count++
+	}
+	n.replayed++
+	n.dir.Applied(0, b, nil)
+	n.mu.Unlock()
+	n.dir.Throttle()
+	return make([]int, len(b.Commands))
+}
+
+func (n *notebook) Snapshot() ([]byte, bool) { return nil, false }
+func (n *notebook) Restore([]byte) error     { return nil }
+
+// tryOpen opens a notebook. It sets the fields of config that connect the Dir to its owner.
+func tryOpen(t *testing.T, config Config) (*notebook, error) {
+	n := &notebook{failures: make(chan error, 1)}
+	config.Name = "book"
+	config.Load = n.load
+	config.Lock = &n.mu
+	config.Capture = n.capture
+	config.OnFailure = func(err error) { n.failures <- err }
+	config.Logger = slog.New(slog.DiscardHandler)
+	var err error
+	n.dir, err = Open(t.Context(), config)
+	if err != nil {
+		return nil, err
+	}
+	n.log, err = live.Start(t.Context(), config.Logs[0], n, live.Options{Resume: n.dir.Position(0)})
+	testcheck.NoError(t, err)
+	t.Cleanup(func() { n.close(t) })
+	return n, nil
+}
+
+func open(t *testing.T, config Config) *notebook {
+	t.Helper()
+	n, err := tryOpen(t, config)
+	testcheck.NoError(t, err)
+	return n
+}
+
+func newConfig(t *testing.T) Config {
+	return Config{DataDir: t.TempDir(), Format: "test-1", Logs: []live.Engine{enginetest.NewMemory()}}
+}
+
+func (n *notebook) close(t *testing.T) {
+	t.Helper()
+	testcheck.NoError(t, errors.Join(n.log.Close(), n.dir.Close()))
+}
+
+func noteText(number uint64) string { return fmt.Sprintf("note %d", number) }
+
+func (n *notebook) write(t *testing.T, count int) {
+	t.Helper()
+	for range count {
+		_, err := n.log.Propose(t.Context(), noteText(n.count))
+		testcheck.NoError(t, err)
+	}
+}
+
+// readAll returns an error unless every note has the right text.
+func (n *notebook) readAll() error {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	var wrong error
+	err := n.dir.Guard(func() {
+		for number := range n.count {
+			ref, _ := n.byNumber.Get(history.Key{Group: number})
+			text := string(n.notes.Get(binary.LittleEndian.Uint64(ref)))
+			if text != noteText(number) {
+				wrong = fmt.Errorf("note %d is %q", number, text)
+			}
+		}
+	})
+	return errors.Join(err, wrong)
+}
+
+func (n *notebook) want(t *testing.T, count uint64, replayed int) {
+	t.Helper()
+	testcheck.NoError(t, n.readAll())
+	if n.count != count || n.replayed != replayed {
+		t.Errorf("%d notes after %d applied slots, want %d after %d", n.count, n.replayed, count, replayed)
+	}
+}
+
+func TestRestart(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	n.write(t, 5)
+	n.close(t)
+	if !errors.Is(n.readAll(), sharedlog.ErrClosed) {
+		t.Error("a closed directory can still be read")
+	}
+	if !disk.IsCache(filepath.Join(config.DataDir, DirName)) {
+		t.Error("the directory is not marked as a cache")
+	}
+	open(t, config).want(t, 5, 0)
+}
+
+// A crash during a save leaves the old manifest, longer tables and runs that are not listed.
+func TestCrashDuringSave(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	n.write(t, 5)
+	testcheck.NoError(t, n.dir.Save())
+	oldManifest, err := os.ReadFile(n.dir.manifestPath())
+	testcheck.NoError(t, err)
+	n.write(t, 1)
+	n.close(t)
+	testcheck.NoError(t, os.WriteFile(n.dir.manifestPath(), oldManifest, 0o600))
+
+	n = open(t, config)
+	n.want(t, 6, 1)
+	if _, err := os.Stat(filepath.Join(n.dir.Path(), "numbers.2")); err == nil {
+		t.Error("a run that the manifest does not list was not deleted")
+	}
+}
+
+// TestBackgroundWork reads while checkpoints are saved and runs are merged.
+func TestBackgroundWork(t *testing.T) {
+	config := newConfig(t)
+	config.SaveBytes = 2000
+	n := open(t, config)
+	ctx, stop := context.WithCancel(t.Context())
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for ctx.Err() == nil && !t.Failed() {
+			if err := n.readAll(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for range 400 {
+		n.write(t, 1)
+		if unsaved := n.dir.unsavedBytes.Load(); unsaved > failFactor*2000 {
+			t.Errorf("%d bytes of history are in memory", unsaved)
+		}
+	}
+	stop()
+	reading.Wait()
+	testwait.Eventually(t, "the runs are merged and deleted", func() bool {
+		testcheck.NoError(t, n.dir.Save())
+		runs, _ := filepath.Glob(filepath.Join(n.dir.Path(), "numbers.*"))
+		return len(runs) <= 9 // each run is at least twice as large as the next one
+	})
+	n.close(t)
+	open(t, config).want(t, 400, 0)
+}
+
+func flipByte(path string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt([]byte{0xff}, 6)
+	return errors.Join(err, f.Close())
+}
+
+func truncate(path string) error { return os.Truncate(path, 0) }
+
+func TestDamageAtStartup(t *testing.T) {
+	for how, damage := range map[string]func(string) error{
+		"changed": flipByte, "truncated": truncate, "deleted": os.Remove,
+	} {
+		for _, name := range []string{manifestName, "notes", "numbers.1"} {
+			t.Run(name+" "+how, func(t *testing.T) {
+				config := newConfig(t)
+				n := open(t, config)
+				n.write(t, 3)
+				n.close(t)
+				testcheck.NoError(t, damage(filepath.Join(n.dir.Path(), name)))
+				open(t, config).want(t, 3, 3)
+			})
+		}
+	}
+}
+
+func TestDamageWhileRunning(t *testing.T) {
+	for how, damage := range map[string]func(string) error{"changed": flipByte, "truncated": truncate} {
+		t.Run(how, func(t *testing.T) {
+			config := newConfig(t)
+			n := open(t, config)
+			n.write(t, 3)
+			testcheck.NoError(t, n.dir.Save())
+			testcheck.NoError(t, damage(filepath.Join(n.dir.Path(), "notes")))
+			err := n.readAll()
+			reported := testwait.Receive(t, "the failure", n.failures)
+			if !errors.Is(err, history.ErrDamaged) || !errors.Is(reported, history.ErrDamaged) {
+				t.Fatalf("the read returned %v and the owner got %v, want ErrDamaged", err, reported)
+			}
+			n.close(t)
+			if _, err := os.Stat(n.dir.manifestPath()); err == nil {
+				t.Error("the damaged checkpoint was kept")
+			}
+			open(t, config).want(t, 3, 3)
+		})
+	}
+}
+
+func TestOtherFormat(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	n.write(t, 3)
+	n.close(t)
+	config.Format = "test-2"
+	open(t, config).want(t, 3, 3)
+}
+
+func TestLogLostSlots(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	n.write(t, 3)
+	n.close(t)
+	config.Logs = []live.Engine{enginetest.NewMemory()}
+	_, err := tryOpen(t, config)
+	if !errors.Is(err, sharedlog.ErrAhead) || !strings.Contains(err.Error(), "delete "+n.dir.Path()) {
+		t.Fatalf("Open: %v, want ErrAhead and the directory to delete", err)
+	}
+	testcheck.NoError(t, os.RemoveAll(n.dir.Path()))
+	open(t, config).want(t, 0, 0)
+}
+
+func TestTwoProcessesInOneDirectory(t *testing.T) {
+	config := newConfig(t)
+	first := open(t, config)
+	first.write(t, 3)
+	testcheck.NoError(t, first.dir.Save())
+	open(t, config).want(t, 3, 3)
+	first.want(t, 3, 3)
+}
+
+func TestFailedSave(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	obstacle := filepath.Join(n.dir.Path(), manifestName+".tmp")
+	testcheck.NoError(t, os.Mkdir(obstacle, 0o700))
+	n.write(t, 3)
+	if n.dir.Save() == nil {
+		t.Fatal("Save succeeded without a manifest")
+	}
+	n.want(t, 3, 3)
+	testcheck.NoError(t, os.Remove(obstacle))
+	n.close(t)
+	open(t, config).want(t, 3, 0)
+}
+
+func TestSavingKeepsFailing(t *testing.T) {
+	config := newConfig(t)
+	config.SaveBytes = 100
+	n := open(t, config)
+	testcheck.NoError(t, os.RemoveAll(n.dir.Path()))
+	n.write(t, 10)
+	err := testwait.Receive(t, "the failure", n.failures)
+	if !strings.Contains(err.Error(), "cannot save the history") {
+		t.Errorf("the owner got %v", err)
+	}
+}
+
+// remoteLog is a Remote that accepts one checkpoint.
+type remoteLog struct {
+	live.Engine
+	uploads chan []byte
+	stored  []byte
+}
+
+func (r *remoteLog) WantsCheckpoint(context.Context, sharedlog.Position) (bool, error) {
+	return r.uploads != nil, nil
+}
+
+func (r *remoteLog) ShareCheckpoint(_ context.Context, _ *slog.Logger, _ uint64, size int64,
+	content func() io.Reader) error {
+	data, err := io.ReadAll(content())
+	r.uploads <- data[:size]
+	r.uploads = nil
+	return err
+}
+
+func (r *remoteLog) FetchCheckpoint(_ context.Context, w io.Writer) error {
+	if r.stored == nil {
+		return sharedlog.ErrAbsent
+	}
+	_, err := w.Write(r.stored)
+	return err
+}
+
+func TestSharedCheckpoint(t *testing.T) {
+	engine := enginetest.NewMemory()
+	configWith := func(remote *remoteLog) Config {
+		remote.Engine = engine
+		return Config{DataDir: t.TempDir(), Format: "test-1", Logs: []live.Engine{remote}}
+	}
+	uploads := make(chan []byte, 1)
+	config := configWith(&remoteLog{uploads: uploads})
+	config.SaveBytes = 100 // the first slot is enough
+	first := open(t, config)
+	first.write(t, 1)
+	shared := testwait.Receive(t, "the upload", uploads)
+	first.write(t, 2)
+	open(t, configWith(&remoteLog{stored: shared})).want(t, 3, 2)
+
+	for _, damaged := range [][]byte{
+		shared[:len(shared)-1],
+		bytes.ReplaceAll(shared, []byte("note 0"), []byte("note 9")),
+		bytes.Repeat([]byte{0xff}, 20),
+	} {
+		open(t, configWith(&remoteLog{stored: damaged})).want(t, 3, 3)
+	}
+	engine = enginetest.NewMemory() // the checkpoint is now from another log
+	open(t, configWith(&remoteLog{stored: shared})).want(t, 0, 0)
+}

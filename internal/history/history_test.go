@@ -1,0 +1,280 @@
+package history
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"math/bits"
+	"slices"
+	"testing"
+
+	"dongne/internal/testcheck"
+	_ "dongne/internal/testsize" // fixes rapid's seed
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+)
+
+// memoryDisk is a Disk in memory.
+type memoryDisk struct {
+	files map[string]*memoryFile
+	err   error // returned by Write after it has written
+}
+
+type memoryFile struct{ data []byte }
+
+func (f *memoryFile) WriteAt(b []byte, offset int64) (int, error) {
+	missing := int(offset) + len(b) - len(f.data)
+	f.data = append(f.data, make([]byte, max(0, missing))...)
+	return copy(f.data[offset:], b), nil
+}
+
+func newDisk() *memoryDisk { return &memoryDisk{files: map[string]*memoryFile{}} }
+
+func (d *memoryDisk) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte, error) {
+	if d.files[name] == nil {
+		d.files[name] = &memoryFile{}
+	}
+	size, err := fill(d.files[name])
+	return d.files[name].data[:size], errors.Join(err, d.err)
+}
+
+// parts is a store with one part of each type.
+type parts struct {
+	store *Store
+	table *Table
+	blobs *Blobs
+	index *Index
+}
+
+func declare(s *Store) parts {
+	return parts{s, s.Table("rows", 3), s.Blobs("blobs"), s.Index("index", 2)}
+}
+
+func (p parts) flush(t testcheck.T, disk Disk) []File {
+	f := p.store.Freeze()
+	testcheck.NoError(t, f.Write(disk))
+	f.Commit()
+	return f.Files()
+}
+
+func (p parts) mergeAll(t testcheck.T, disk Disk) {
+	for m := p.store.PlanMerge(); m != nil; m = p.store.PlanMerge() {
+		testcheck.NoError(t, m.Write(disk))
+		m.Commit()
+	}
+}
+
+// model is the naive implementation of parts.
+type model struct {
+	rows  []string
+	blobs map[uint64]string
+	index map[Key]string
+}
+
+func (m model) clone() model {
+	return model{slices.Clone(m.rows), maps.Clone(m.blobs), maps.Clone(m.index)}
+}
+
+// scan returns the entries that Ascend and Descend must return.
+func (m model) scan(from Key) (up, down []string) {
+	var items []uint64
+	for key := range m.index {
+		if key.Group == from.Group {
+			items = append(items, key.Item)
+		}
+	}
+	slices.Sort(items)
+	for _, item := range items {
+		line := fmt.Sprint(item, m.index[Key{from.Group, item}])
+		if item >= from.Item {
+			up = append(up, line)
+		}
+		if item <= from.Item {
+			down = slices.Insert(down, 0, line)
+		}
+	}
+	return up, down
+}
+
+func (m model) check(t *rapid.T, p parts, key Key) {
+	got := model{blobs: map[uint64]string{}, index: map[Key]string{}}
+	for i := range p.table.Len() {
+		got.rows = append(got.rows, string(p.table.Row(i)))
+	}
+	for ref := range m.blobs {
+		got.blobs[ref] = string(p.blobs.Get(ref))
+	}
+	for _, k := range append(slices.Collect(maps.Keys(m.index)), key) {
+		value, found := p.index.Get(k)
+		if found {
+			got.index[k] = string(value)
+		}
+	}
+	if diff := cmp.Diff(m, got, cmp.AllowUnexported(model{})); diff != "" {
+		t.Fatalf("content (-want +got):\n%s", diff)
+	}
+
+	var up, down []string
+	for item, value := range p.index.Ascend(key) {
+		up = append(up, fmt.Sprint(item, string(value)))
+	}
+	for item, value := range p.index.Descend(key) {
+		down = append(down, fmt.Sprint(item, string(value)))
+	}
+	wantUp, wantDown := m.scan(key)
+	if !slices.Equal(up, wantUp) || !slices.Equal(down, wantDown) {
+		t.Fatalf("scans from %v: got %q and %q, want %q and %q", key, up, down, wantUp, wantDown)
+	}
+}
+
+// TestModel interleaves writes with the steps of flushes and merges, failed flushes and restarts.
+func TestModel(t *testing.T) {
+	number := rapid.OneOf(rapid.Uint64Range(0, 6), rapid.Just[uint64](math.MaxUint64))
+	keys := rapid.Custom(func(t *rapid.T) Key {
+		return Key{number.Draw(t, "group"), number.Draw(t, "item")}
+	})
+	bytesOf := func(t *rapid.T, least, most int) []byte {
+		return rapid.SliceOfN(rapid.Byte(), least, most).Draw(t, "bytes")
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		disk := newDisk()
+		p := declare(Load(7, nil))
+		want := model{blobs: map[uint64]string{}, index: map[Key]string{}}
+		saved, frozen := want.clone(), want.clone()
+		var savedFiles []File
+		var flush *Flush
+		var merge *Merge
+		t.Repeat(map[string]func(*rapid.T){
+			"write": func(t *rapid.T) {
+				row, blob := bytesOf(t, 3, 3), bytesOf(t, 0, 200)
+				p.table.Append(row)
+				want.rows = append(want.rows, string(row))
+				want.blobs[p.blobs.Append(blob)] = string(blob)
+				for _, key := range rapid.SliceOfN(keys, 1, 8).Draw(t, "keys") {
+					value := bytesOf(t, 2, 2)
+					p.index.Put(key, value)
+					want.index[key] = string(value)
+				}
+			},
+			"undo": func(t *rapid.T) {
+				rows, size := p.table.Len(), p.blobs.Size()
+				p.table.Append([]byte("xyz"))
+				p.blobs.Append([]byte("undone"))
+				p.table.Truncate(rows)
+				p.blobs.Truncate(size)
+			},
+			"flush": func(t *rapid.T) {
+				if flush == nil {
+					flush = p.store.Freeze()
+					frozen = want.clone()
+					return
+				}
+				disk.err = rapid.SampledFrom([]error{nil, nil, io.ErrShortWrite}).Draw(t, "error")
+				err := flush.Write(disk)
+				disk.err = nil
+				if err == nil {
+					flush.Commit()
+					saved, savedFiles = frozen, flush.Files()
+				}
+				flush = nil
+			},
+			"merge": func(t *rapid.T) {
+				if merge == nil {
+					merge = p.store.PlanMerge()
+					return
+				}
+				testcheck.NoError(t, merge.Write(disk))
+				merge.Commit()
+				merge = nil
+			},
+			"restart": func(t *rapid.T) {
+				if rapid.IntRange(0, 3).Draw(t, "chance") != 3 {
+					return
+				}
+				for _, f := range savedFiles {
+					f.Verify(7)
+				}
+				p = declare(Load(7, savedFiles))
+				want = saved.clone()
+				flush, merge = nil, nil
+			},
+			"": func(t *rapid.T) { want.check(t, p, keys.Draw(t, "key")) },
+		})
+	})
+}
+
+func TestManyGroups(t *testing.T) {
+	const flushes, groupsPerFlush = 50, 400
+	disk := newDisk()
+	p := declare(New())
+	for i := range uint64(flushes * groupsPerFlush) {
+		p.index.Put(Key{Group: i}, []byte{byte(i), byte(i >> 8)})
+		if (i+1)%groupsPerFlush == 0 {
+			p.flush(t, disk)
+			p.mergeAll(t, disk)
+		}
+	}
+	if unsaved := p.store.UnsavedBytes(); unsaved != 0 {
+		t.Errorf("%d bytes are still in memory", unsaved)
+	}
+	if runs := len(p.index.runs); runs > bits.Len(flushes) {
+		t.Errorf("%d runs after %d flushes, want a logarithmic number", runs, flushes)
+	}
+	falsePositives := 0
+	for i := range uint64(flushes * groupsPerFlush) {
+		value, _ := p.index.Get(Key{Group: i})
+		if !bytes.Equal(value, []byte{byte(i), byte(i >> 8)}) {
+			t.Fatalf("group %d has the value %v", i, value)
+		}
+		start, end := p.index.runs[0].candidates(hashGroup(1<<32 + i))
+		if start < end {
+			falsePositives++
+		}
+	}
+	if falsePositives > flushes*groupsPerFlush/100 {
+		t.Errorf("the filter accepts %d unknown groups, want at most 1%%", falsePositives)
+	}
+}
+
+func detectsDamage(f func()) (detected bool) {
+	defer func() { _, detected = recover().(*DamageError) }()
+	f()
+	return false
+}
+
+// TestDamage changes every byte of every file. Both Verify and the reads must notice it.
+func TestDamage(t *testing.T) {
+	p := declare(Load(7, nil))
+	var refs []uint64
+	for i := range uint64(4) {
+		p.table.Append([]byte{0, 0, byte(i)})
+		refs = append(refs, p.blobs.Append(make([]byte, 50*i)))
+		p.index.Put(Key{Group: 1, Item: i}, []byte{0, 0})
+	}
+	files := p.flush(t, newDisk())
+	read := func(salt uint32) {
+		p := declare(Load(salt, files))
+		for i, ref := range refs {
+			p.table.Row(i)
+			p.blobs.Get(ref)
+			p.index.Get(Key{Group: 1, Item: uint64(i)})
+		}
+	}
+	read(7)
+	if !detectsDamage(func() { read(8) }) {
+		t.Error("the files of another store are accepted")
+	}
+	for _, f := range files {
+		for offset := range f.Content {
+			f.Content[offset] ^= 0x81
+			if !detectsDamage(func() { f.Verify(7) }) || !detectsDamage(func() { read(7) }) {
+				t.Errorf("damage in %s at byte %d is not detected", f.Name(), offset)
+			}
+			f.Content[offset] ^= 0x81
+		}
+	}
+}

@@ -1,0 +1,50 @@
+package store_test
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"dongne/internal/history/checkpoint"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/store"
+)
+
+func TestShareCheckpoint(t *testing.T) {
+	shared(t, func(t *testing.T, another func() *store.Store) {
+		ctx := t.Context()
+		writer := start(t, another(), "ledger", newClock())
+		writer.write(t, 2)
+		remote := writer.engine.(checkpoint.Remote)
+		if err := remote.FetchCheckpoint(ctx, io.Discard); !errors.Is(err, sharedlog.ErrAbsent) {
+			t.Errorf("FetchCheckpoint before the first upload: %v, want ErrAbsent", err)
+		}
+		for i, content := range []string{"first", "second"} {
+			slot := uint64(i + 1)
+			wanted, err := remote.WantsCheckpoint(ctx, sharedlog.Position{Slot: slot})
+			must(t, err)
+			if wanted != (slot == 1) {
+				t.Errorf("WantsCheckpoint at slot %d = %v", slot, wanted)
+			}
+			read := func() io.Reader { return strings.NewReader(content) }
+			logger := slog.New(slog.DiscardHandler)
+			must(t, remote.ShareCheckpoint(ctx, logger, slot, int64(len(content)), read))
+		}
+
+		log, _, err := another().Log(ctx, "ledger")
+		must(t, err)
+		defer log.Close()
+		var got strings.Builder
+		must(t, log.(checkpoint.Remote).FetchCheckpoint(ctx, &got))
+		if got.String() != "second" {
+			t.Errorf("another process fetched %q, want the newest checkpoint", got.String())
+		}
+		// Released versions would fail to restore a checkpoint as their snapshot.
+		if _, err := log.(live.SnapshotStore).LoadSnapshot(ctx); !errors.Is(err, sharedlog.ErrAbsent) {
+			t.Errorf("LoadSnapshot: %v, want ErrAbsent", err)
+		}
+	})
+}
