@@ -2,7 +2,7 @@ package history
 
 import (
 	"cmp"
-	"maps"
+
 	"slices"
 )
 
@@ -28,6 +28,12 @@ const (
 
 func newBuffer(valueBytes int) *buffer {
 	return &buffer{groups: map[uint64][]entry{}, valueBytes: valueBytes}
+}
+
+func (b *buffer) reset() {
+	clear(b.groups)
+	b.values = b.values[:0]
+	b.entries = 0
 }
 
 func (b *buffer) put(hash, item uint64, value []byte) {
@@ -62,9 +68,24 @@ func (b *buffer) memoryBytes() int {
 
 // writeTo adds all entries to a run.
 func (b *buffer) writeTo(w *runWriter) {
-	for _, hash := range slices.Sorted(maps.Keys(b.groups)) {
-		for _, e := range b.groups[hash] {
-			w.add(hash, e.item, b.value(e))
+	type hashedEntry struct {
+		hash uint64
+		entry
+	}
+	// Sorting copies is faster than looking up each group, which would miss the CPU's cache.
+	sorted := make([]hashedEntry, 0, b.entries)
+	for hash, entries := range b.groups {
+		for _, e := range entries {
+			sorted = append(sorted, hashedEntry{hash, e})
 		}
+	}
+	slices.SortFunc(sorted, func(a, b hashedEntry) int {
+		if a.hash != b.hash {
+			return cmp.Compare(a.hash, b.hash)
+		}
+		return cmp.Compare(a.item, b.item)
+	})
+	for _, e := range sorted {
+		w.add(e.hash, e.item, b.value(e.entry))
 	}
 }

@@ -21,6 +21,7 @@ type Index struct {
 	valueBytes int
 	runs       []*run    // oldest first
 	buffers    []*buffer // oldest first; all but the last are being saved
+	spare      *buffer   // a saved buffer whose memory can be reused, or nil
 }
 
 // Index declares an index. Call it once for each name, which must be valid as a file name.
@@ -41,6 +42,28 @@ func (x *Index) Put(key Key, value []byte) {
 		panic(fmt.Sprintf("history: a value of %s has %d bytes, want %d", x.name, len(value), x.valueBytes))
 	}
 	x.buffers[len(x.buffers)-1].put(hashGroup(key.Group), key.Item, value)
+}
+
+// freezeBuffer starts a new buffer, unless the current one is empty.
+func (x *Index) freezeBuffer() {
+	if len(x.buffers[len(x.buffers)-1].groups) == 0 {
+		return
+	}
+	next := x.spare
+	x.spare = nil
+	if next == nil {
+		next = newBuffer(x.valueBytes)
+	}
+	next.reset()
+	x.buffers = append(x.buffers, next)
+}
+
+// dropBuffers removes the oldest n buffers, which have been saved.
+func (x *Index) dropBuffers(n int) {
+	if n > 0 {
+		x.spare = x.buffers[0]
+	}
+	x.buffers = slices.Delete(x.buffers, 0, n)
 }
 
 // Get returns the value of a key, and reports whether the key exists.

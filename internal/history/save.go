@@ -118,9 +118,7 @@ func (s *Store) Freeze() *Flush {
 		f.streams = append(f.streams, streamFlush{stream: st, saved: st.saved, recent: st.recent})
 	}
 	for _, x := range s.indexes {
-		if x.buffers[len(x.buffers)-1].entries > 0 {
-			x.buffers = append(x.buffers, newBuffer(x.valueBytes))
-		}
+		x.freezeBuffer()
 		part := indexFlush{
 			index:   x,
 			oldRuns: slices.Clone(x.runs),
@@ -200,17 +198,17 @@ func (f *Flush) Files() []File {
 	return files
 }
 
-// Commit makes the store read the written data from the files, and releases its memory.
+// Commit makes the store read the written data from the files, and reuses its memory for new data.
 func (f *Flush) Commit() {
 	for _, part := range f.streams {
 		st := part.stream
-		st.recent = slices.Clone(st.recent[len(part.recent):])
+		st.recent = append(st.recent[:0], st.recent[len(part.recent):]...)
 		st.saved = part.saved
 	}
 	for _, part := range f.indexes {
 		x := part.index
 		x.runs = append(x.runs, part.newRuns...)
-		x.buffers = slices.Delete(x.buffers, 0, len(part.buffers))
+		x.dropBuffers(len(part.buffers))
 	}
 }
 
@@ -246,9 +244,11 @@ func (m *Merge) Write(disk Disk) error {
 	return m.merged.write(disk, func(w *runWriter) { mergeRuns(w, m.older, m.newer) })
 }
 
-// Commit makes the index use the merged run, and returns the names of the two replaced files.
-func (m *Merge) Commit() []string {
+// Inputs returns the names of the two files that the merge reads and replaces.
+func (m *Merge) Inputs() []string { return []string{m.older.Name(), m.newer.Name()} }
+
+// Commit makes the index use the merged run.
+func (m *Merge) Commit() {
 	i := slices.Index(m.index.runs, m.older)
 	m.index.runs = slices.Replace(m.index.runs, i, i+2, m.merged)
-	return []string{m.older.Name(), m.newer.Name()}
 }

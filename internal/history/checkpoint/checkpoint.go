@@ -218,6 +218,7 @@ func (d *Dir) load(ctx context.Context) error {
 	if err != nil {
 		return unusable(err)
 	}
+	d.files.setReadAhead(m.names(), false)
 	d.salt = m.salt
 	d.history = history.Load(m.salt, files)
 	var loadErr error

@@ -75,6 +75,19 @@ func (fs *files) content(name string, f *os.File, size int) ([]byte, error) {
 	return mapping[:size:size], nil
 }
 
+// setReadAhead tells the kernel whether to load the neighboring pages when it has to read a page of
+// these files. That speeds up a scan. But if the history does not fit into memory, it makes a lookup
+// several times slower, and evicts the pages that other lookups need.
+func (fs *files) setReadAhead(names []string, on bool) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, name := range names {
+		for _, mapping := range fs.mappings[name] {
+			adviseReadAhead(mapping, on)
+		}
+	}
+}
+
 // unmap releases the mappings of a file, which nothing may be using.
 func (fs *files) unmap(name string) error {
 	fs.mu.Lock()
@@ -156,7 +169,9 @@ func (w *writer) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte
 	if err := f.Sync(); err != nil {
 		return nil, err
 	}
-	return w.files.content(name, f, size)
+	content, err := w.files.content(name, f, size)
+	w.files.setReadAhead([]string{name}, false)
+	return content, err
 }
 
 // discard deletes the files that the writer has created, to free their space after a failure. The

@@ -194,6 +194,7 @@ func (d *Dir) mergeAll(ctx context.Context) error {
 		if merge == nil {
 			return nil
 		}
+		d.files.setReadAhead(merge.Inputs(), true)
 		writer := d.files.newWriter(ctx)
 		var err error
 		damage := d.Guard(func() { err = merge.Write(writer) })
@@ -202,7 +203,8 @@ func (d *Dir) mergeAll(ctx context.Context) error {
 			return err
 		}
 		d.config.Lock.Lock()
-		d.retired = append(d.retired, merge.Commit()...)
+		merge.Commit()
+		d.retired = append(d.retired, merge.Inputs()...)
 		d.config.Lock.Unlock()
 	}
 }
