@@ -63,6 +63,17 @@ func TestStrictRoutes(t *testing.T) {
 	}
 }
 
+func TestWriteScopeIncludesReading(t *testing.T) {
+	p := startGuarded(t)
+	p.fund(p.as("ana"), "ana", 1000)
+	for _, scope := range []string{"pay:read", "pay:write"} {
+		for _, path := range []string{"/balances", "/accounts?owner=ana", "/accounts/ana",
+			"/accounts/ana/entries", "/transfers?account=ana", "/events"} {
+			p.as("root", scope).Get(path).Want(200)
+		}
+	}
+}
+
 // TestWhoMayMove: a user moves what he owns, and a token with pay:write what anybody owns. What is not a user's business is
 // not there for him, and no refusal tells him what stands in it.
 func TestWhoMayMove(t *testing.T) {
@@ -130,6 +141,7 @@ func TestWhoMayMove(t *testing.T) {
 		{ana, "GET", "/accounts/@claims.KRW.0", nil, 404, "account-unknown"},
 		{ana, "GET", "/accounts/bo/entries", nil, 404, "account-unknown"},
 		{ana, "GET", "/accounts?owner=bo", nil, 403, "scope-missing"},
+		{ana, "GET", "/balances", nil, 403, "scope-missing"},
 		{eve, "GET", "/transfers/" + hold, nil, 404, "transfer-unknown"},
 		{eve, "GET", "/transfers/" + kept, nil, 404, "transfer-unknown"},
 		{ana, "GET", "/webhooks", nil, 403, "scope-missing"},

@@ -305,18 +305,31 @@ paths:
         - The balances at the start and end of the range are rows of the kinds `opening` and `closing`.
         - Times use the account's `utc_offset`.
         - The steps of a transfer between shards have the kind of that transfer, or `failed` if it failed.
+
+        There are two forms with the same columns. Use `format=csv` for programs:
+
+        - Amounts and balances are integers in the currency's minor unit, so 12.50 EUR is `1250`.
         - Text that a spreadsheet would treat as a formula is prefixed with an apostrophe.
+
+        Use `format=spreadsheet` to open the file in a spreadsheet:
+
+        - Amounts and balances are decimal numbers with a point, such as `12.50` for EUR and `1.250` for KWD.
+        - Counterparties, memos and references are formulas that return the exact text, such as `="00123"`. The text
+          itself is never evaluated.
+        - An amount with more than 15 digits is also text, because a spreadsheet would round it.
       parameters:
         - $ref: "#/components/parameters/Limit"
         - $ref: "#/components/parameters/Cursor"
         - name: from
           in: query
-          description: Return entries at or after this RFC 3339 time. You do not have to escape a `+` in the offset.
+          description: |
+            Return entries at or after this RFC 3339 time. You do not have to escape a `+` in the offset. A date such as
+            `2026-12-01` means the start of that day in the account's `utc_offset`.
           schema:
             type: string
         - name: to
           in: query
-          description: Return entries before this RFC 3339 time.
+          description: Return entries before this RFC 3339 time or date. The day of the date is not included.
           schema:
             type: string
         - name: order
@@ -329,11 +342,11 @@ paths:
         - name: format
           in: query
           description: |
-            The response format. You can also request CSV with `Accept: text/csv`. CSV is not paginated, so you cannot
-            combine it with `limit` or `cursor`.
+            The response format. `Accept: text/csv` also selects `csv`. The two CSV forms are not paginated, so you
+            cannot combine them with `limit` or `cursor`.
           schema:
             type: string
-            enum: [json, csv]
+            enum: [json, csv, spreadsheet]
             default: json
       responses:
         "200":
@@ -388,11 +401,13 @@ paths:
       description: |
         Returns the total balance of each kind of account in each currency, as credits minus debits. The totals of a
         currency add up to 0. The kind `transit` is money that is moving between shards, and `claims` is money that
-        recipients have not claimed yet. Requires `pay:read`.
+        recipients have not claimed yet. Requires `pay:read` or `pay:write`.
       parameters:
         - name: at
           in: query
-          description: Return the balances as they were just before this RFC 3339 time. The default is now.
+          description: |
+            Return the balances as they were just before this RFC 3339 time. A date such as `2026-12-01` means the start
+            of that day in UTC. The default is now.
           schema:
             type: string
       responses:
@@ -464,12 +479,14 @@ paths:
             $ref: "#/components/schemas/Status"
         - name: from
           in: query
-          description: Return transfers created at or after this RFC 3339 time.
+          description: |
+            Return transfers created at or after this RFC 3339 time. A date such as `2026-12-01` means the start of that
+            day in UTC.
           schema:
             type: string
         - name: to
           in: query
-          description: Return transfers created before this RFC 3339 time.
+          description: Return transfers created before this RFC 3339 time or date. The day of the date is not included.
           schema:
             type: string
       responses:

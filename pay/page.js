@@ -825,7 +825,7 @@ $('csv').onclick = async () => {
   try {
     const table = await request(
       'GET',
-      `accounts/${encodeURIComponent(account.id)}/entries?format=csv&${monthQuery(account)}`,
+      `accounts/${encodeURIComponent(account.id)}/entries?format=spreadsheet&${monthQuery(account)}`,
     );
     const link = make('a', {
       href: URL.createObjectURL(table),

@@ -16,10 +16,8 @@ func (h handlers) listAccounts(w http.ResponseWriter, r *http.Request, caller se
 	}
 	params := r.URL.Query()
 	owner := params.Get("owner")
-	if owner != "" && owner != caller.User && !caller.May(ScopeWrite) {
-		if _, err := serve.Scope(r, ScopeRead); err != nil {
-			return err
-		}
+	if owner != "" && owner != caller.User && !mayReadAll(caller) {
+		return serve.ScopeMissing(ScopeRead)
 	}
 	accounts, next, err := h.view(caller).Accounts(r.Context(), params.Get("cursor"), owner, limit)
 	if err != nil {

@@ -122,19 +122,23 @@ func submit[B Body](h handlers) serve.Handler {
 	return writeHandler(noScope, handle)
 }
 
+// mayReadAll reports whether the caller may read every user's data.
+func mayReadAll(caller serve.Identity) bool { return caller.May(ScopeRead) || caller.May(ScopeWrite) }
+
 // view returns the part of the ledger that the caller may read.
 func (h handlers) view(caller serve.Identity) node.View {
-	if caller.May(ScopeRead) || caller.May(ScopeWrite) {
+	if mayReadAll(caller) {
 		return h.node.FullView()
 	}
 	return h.node.UserView(caller.User)
 }
 
 // authenticate returns the caller's identity. It fails if the caller is not authenticated or lacks
-// the required scope.
+// the required scope. ScopeWrite includes ScopeRead.
 func authenticate(r *http.Request, scope string) (serve.Identity, error) {
-	if scope == noScope {
-		return serve.Caller(r)
+	caller, err := serve.Caller(r)
+	if scope == noScope || (err == nil && scope == ScopeRead && mayReadAll(caller)) {
+		return caller, err
 	}
 	return serve.Scope(r, scope)
 }

@@ -29,6 +29,7 @@ var csvHeader = []string{
 // range has more than maxCSVEntries entries.
 func writeCSVStatement(
 	w http.ResponseWriter, r *http.Request, view node.View, id string, query node.StatementQuery,
+	forSpreadsheet bool,
 ) error {
 	query.Limit = maxPageSize
 	account, page, next, _, err := view.Statement(r.Context(), id, query)
@@ -41,9 +42,9 @@ func writeCSVStatement(
 		return serve.Invalid("from", "this range has %d entries, but a CSV statement is limited "+
 			"to %d; choose a shorter range", totals.Entries, maxCSVEntries)
 	}
-	zone := accountZone(&account)
-	firstRow := balanceRow("opening", totals.Opening, account.Currency, query.From.In(zone))
-	lastRow := balanceRow("closing", totals.Closing, account.Currency, query.To.In(zone))
+	format := csvFormat{account.Currency, accountZone(&account), forSpreadsheet}
+	firstRow := format.balanceRow("opening", totals.Opening, query.From)
+	lastRow := format.balanceRow("closing", totals.Closing, query.To)
 	if query.NewestFirst {
 		firstRow, lastRow = lastRow, firstRow
 	}
@@ -63,7 +64,7 @@ func writeCSVStatement(
 	for {
 		entries := page.Items[:min(remaining, len(page.Items))]
 		for _, entry := range entries {
-			out.Write(entryRow(&entry, account.Currency, zone))
+			out.Write(format.entryRow(&entry))
 		}
 		remaining -= len(entries)
 		if remaining == 0 {
@@ -89,33 +90,54 @@ func accountZone(account *ledger.Account) *time.Location {
 	return t.Location()
 }
 
+// csvFormat formats the rows of one account's statement.
+type csvFormat struct {
+	currency       string
+	zone           *time.Location
+	forSpreadsheet bool // see spreadsheet.go; otherwise amounts are in minor units
+}
+
+func (f csvFormat) amount(minorUnits string) string {
+	if f.forSpreadsheet {
+		return spreadsheetAmount(minorUnits, f.currency)
+	}
+	return minorUnits
+}
+
+func (f csvFormat) text(text string) string {
+	if f.forSpreadsheet {
+		return spreadsheetText(text)
+	}
+	return escapeFormula(text)
+}
+
 // balanceRow returns the row for an opening or closing balance. A zero time gives an empty cell.
-func balanceRow(kind, balance, currency string, at time.Time) []string {
+func (f csvFormat) balanceRow(kind, balance string, at time.Time) []string {
 	timeCell := ""
 	if !at.IsZero() {
-		timeCell = at.Format(csvTimeLayout)
+		timeCell = at.In(f.zone).Format(csvTimeLayout)
 	}
-	return []string{timeCell, "", "", kind, "", balance, currency, "", "", ""}
+	return []string{timeCell, "", "", kind, "", f.amount(balance), f.currency, "", "", ""}
 }
 
 // entryRow returns the cells for an entry, in the order of csvHeader.
-func entryRow(entry *ledger.Entry, currency string, zone *time.Location) []string {
+func (f csvFormat) entryRow(entry *ledger.Entry) []string {
 	at, _ := time.Parse(time.RFC3339Nano, entry.Time)
 	counterparty := entry.Recipient
 	if len(entry.Counterparties) > 0 {
 		counterparty = strings.Join(entry.Counterparties, " ")
 	}
 	return []string{
-		at.In(zone).Format(csvTimeLayout),
+		at.In(f.zone).Format(csvTimeLayout),
 		strconv.FormatUint(uint64(entry.Entry), 10),
 		entry.Transfer,
 		entry.TransferKind,
-		entry.Amount,
-		entry.Balance,
-		currency,
-		escapeFormula(counterparty),
-		escapeFormula(entry.Memo),
-		escapeFormula(entry.Reference),
+		f.amount(entry.Amount),
+		f.amount(entry.Balance),
+		f.currency,
+		f.text(counterparty),
+		f.text(entry.Memo),
+		f.text(entry.Reference),
 	}
 }
 

@@ -30,16 +30,25 @@ func (q *queryParser) limit() int {
 	return limit
 }
 
-// time parses an RFC 3339 time. It returns the zero time if the parameter is absent.
-func (q *queryParser) time(name string) time.Time {
+// time parses an RFC 3339 time, or a date, which means the start of that day in the given zone. It
+// returns the zero time if the parameter is absent.
+func (q *queryParser) time(name string, zone *time.Location) time.Time {
 	text := q.Get(name)
+	layout := time.RFC3339
+	if q.isDate(name) {
+		layout = time.DateOnly
+	}
 	// Clients often forget to escape the "+" in an offset like +09:00, which then becomes a space.
-	t, err := time.Parse(time.RFC3339, strings.Replace(text, " ", "+", 1))
+	t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "+", 1), zone)
 	if text != "" && (err != nil || !inYearRange(t)) {
-		q.fail(name, "%q is not an RFC 3339 time with a year from %d to %d", text, minYear, maxYear)
+		q.fail(name, "%q is not a date (YYYY-MM-DD) or an RFC 3339 time with a year from %d to %d",
+			text, minYear, maxYear)
 	}
 	return t
 }
+
+// isDate reports whether a time parameter has the length of a date without a time of day.
+func (q *queryParser) isDate(name string) bool { return len(q.Get(name)) == len(time.DateOnly) }
 
 // oneOf returns a parameter that must be absent or have one of the allowed values.
 func (q *queryParser) oneOf(name string, allowed ...string) string {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"time"
 
 	"dongne/internal/serve"
 	"dongne/pay/ledger"
@@ -27,22 +28,33 @@ func (h handlers) getStatement(w http.ResponseWriter, r *http.Request, caller se
 	query := node.StatementQuery{
 		Cursor:      params.Get("cursor"),
 		Limit:       params.limit(),
-		From:        params.time("from"),
-		To:          params.time("to"),
+		From:        params.time("from", time.UTC),
+		To:          params.time("to", time.UTC),
 		NewestFirst: params.oneOf("order", "oldest", "newest") == "newest",
 	}
-	format := params.oneOf("format", "json", "csv")
+	format := params.oneOf("format", "json", "csv", "spreadsheet")
 	if params.err != nil {
 		return params.err
 	}
 	view := h.view(caller)
 	id := r.PathValue("account")
-	if format == "csv" || (format == "" && accepts(r.Header, "text/csv")) {
+	if params.isDate("from") || params.isDate("to") { // days start in the account's time zone
+		account, err := view.Account(r.Context(), id)
+		if err != nil {
+			return err
+		}
+		query.From = params.time("from", accountZone(&account))
+		query.To = params.time("to", accountZone(&account))
+	}
+	if format == "" && accepts(r.Header, "text/csv") {
+		format = "csv"
+	}
+	if format == "csv" || format == "spreadsheet" {
 		if params.Has("limit") || params.Has("cursor") {
 			return serve.Invalid("format",
 				"CSV statements are not paginated; use from and to instead of limit and cursor")
 		}
-		return writeCSVStatement(w, r, view, id, query)
+		return writeCSVStatement(w, r, view, id, query, format == "spreadsheet")
 	}
 	account, page, next, asOf, err := view.Statement(r.Context(), id, query)
 	if err != nil {
@@ -62,7 +74,7 @@ func (h handlers) getStatement(w http.ResponseWriter, r *http.Request, caller se
 
 func (h handlers) getTrialBalance(w http.ResponseWriter, r *http.Request, _ serve.Identity) error {
 	params := newQueryParser(r)
-	at := params.time("at")
+	at := params.time("at", time.UTC)
 	if params.err != nil {
 		return params.err
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"time"
 
 	"dongne/internal/serve"
 	"dongne/pay/ledger"
@@ -20,8 +21,8 @@ func (h handlers) listTransfers(w http.ResponseWriter, r *http.Request, caller s
 	params := newQueryParser(r)
 	limit := params.limit()
 	filter := ledger.Filter{
-		From:         node.Nanoseconds(params.time("from")),
-		To:           node.Nanoseconds(params.time("to")),
+		From:         node.Nanoseconds(params.time("from", time.UTC)),
+		To:           node.Nanoseconds(params.time("to", time.UTC)),
 		Status:       params.oneOf("status", ledger.Statuses()...),
 		Counterparty: params.Get("counterparty"),
 		Reference:    params.Get("reference"),

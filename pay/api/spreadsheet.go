@@ -1,0 +1,91 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+)
+
+// This file formats the cells of a statement with format=spreadsheet. CSV has no types, so a
+// spreadsheet guesses them: it reads 00123 as 123, "May 5" as a date and =1+1 as a formula.
+
+const (
+	// maxExactDigits is the number of significant digits that a spreadsheet's numbers retain.
+	maxExactDigits = 15
+
+	// maxLiteralRunes keeps a string in a formula within Excel's limit of 255 UTF-16 code units.
+	maxLiteralRunes = 127
+)
+
+// The currencies whose minor unit in ISO 4217 is not a hundredth. page.js has the same lists.
+const (
+	zeroDecimalCurrencies  = "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF"
+	threeDecimalCurrencies = "BHD IQD JOD KWD LYD OMR TND"
+)
+
+// currencyDecimals returns the number of digits after the decimal point in a currency's amounts.
+func currencyDecimals(currency string) int {
+	switch {
+	case strings.Contains(zeroDecimalCurrencies, currency):
+		return 0
+	case strings.Contains(threeDecimalCurrencies, currency):
+		return 3
+	}
+	return 2
+}
+
+// spreadsheetAmount converts an integer of minor units to a decimal number, such as 12.50 for 1250
+// EUR. If a spreadsheet would round that number, the cell is text instead.
+func spreadsheetAmount(minorUnits, currency string) string {
+	digits, negative := strings.CutPrefix(minorUnits, "-")
+	number := digits
+	if decimals := currencyDecimals(currency); decimals > 0 {
+		padded := strings.Repeat("0", max(0, decimals+1-len(digits))) + digits
+		point := len(padded) - decimals
+		number = padded[:point] + "." + padded[point:]
+	}
+	if negative {
+		number = "-" + number
+	}
+	if len(digits) > maxExactDigits {
+		return spreadsheetText(number)
+	}
+	return number
+}
+
+// spreadsheetText returns a formula whose value is exactly the text, such as ="00123". It returns
+// an empty cell for empty text.
+func spreadsheetText(text string) string {
+	if text == "" {
+		return ""
+	}
+	var terms []string
+	var literal []rune
+	endLiteral := func() {
+		if len(literal) > 0 {
+			terms = append(terms, `"`+string(literal)+`"`)
+			literal = nil
+		}
+	}
+	for _, r := range text {
+		if isUnsafeInLiteral(r) {
+			endLiteral()
+			terms = append(terms, fmt.Sprintf("CHAR(%d)", r))
+			continue
+		}
+		literal = append(literal, r)
+		if len(literal) == maxLiteralRunes {
+			endLiteral()
+		}
+	}
+	endLiteral()
+	return "=" + strings.Join(terms, "&")
+}
+
+// isUnsafeInLiteral reports whether a character could end a string in a formula, so that the text
+// after it would run. Spreadsheets escape quotes differently, and Gnumeric uses a backslash for it.
+// A semicolon, tab or line break starts a new cell if the file is imported with another separator.
+func isUnsafeInLiteral(r rune) bool {
+	isASCIIControl := r <= unicode.MaxASCII && unicode.IsControl(r)
+	return r == '"' || r == '\\' || r == ';' || isASCIIControl
+}
