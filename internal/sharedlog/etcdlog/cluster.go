@@ -19,20 +19,21 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// Config says where an etcd is, and who this process is to it.
+// Config contains the addresses of an etcd cluster and the credentials for it.
 type Config struct {
-	Endpoints []string      // "host:port" of etcd's client ports, 1 to 16
-	Timeout   time.Duration // of a try at one endpoint, beside the time that a large slot takes; 0: 1 s
-	TLS       *tls.Config   // nil: without TLS. A client certificate is for the connection alone: etcd's gateway takes no user from it
-	User      string        // of etcd's authentication; empty: nobody
+	Endpoints []string      // 1 to 16 client addresses, as "host:port"
+	Timeout   time.Duration // for one attempt, not counting the transfer time; the default is 1 s
+	TLS       *tls.Config   // nil for plain HTTP; a client certificate does not select a user
+	User      string        // empty if etcd has no authentication
 	Password  string
-	// Client makes the requests; nil: one of its own without a proxy, which alone uses TLS. Its transport must report dial
-	// errors as net/http's does (*net.OpError), or nothing is ever proven to be unsent.
+
+	// Client sends the requests. If it is set, it is responsible for TLS, and it must report dial
+	// errors as *net.OpError, which proves that nothing was sent. The default uses no proxy.
 	Client *http.Client
 }
 
-// Cluster is an etcd as its clients see it. Any number of goroutines, and of logs, may use it: they share its connections, and
-// the token by which it knows this process.
+// Cluster is a client for an etcd cluster. It is safe for concurrent use. Its logs share its
+// connections and its auth token.
 type Cluster struct {
 	endpoints []string
 	scheme    string
@@ -42,7 +43,7 @@ type Cluster struct {
 	session   session
 }
 
-// Connect returns the cluster. It sends nothing yet.
+// Connect validates the configuration and returns a client. It sends no request.
 func Connect(config Config) (*Cluster, error) {
 	if n := len(config.Endpoints); n == 0 || n > endpointsMax {
 		return nil, fmt.Errorf("etcdlog: there are %d endpoints, but there must be 1 to %d", n, endpointsMax)
@@ -71,14 +72,15 @@ func Connect(config Config) (*Cluster, error) {
 			IdleConnTimeout:     idleTimeout,
 			DisableCompression:  true,
 		}
-		// etcd redirects nobody; what does is not etcd.
+		// etcd never redirects, so a redirect is from another server.
 		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 		c.client = &http.Client{Transport: transport, CheckRedirect: stay}
 	}
 	return c, nil
 }
 
-// ask makes a request that may be repeated, at one endpoint after the other until one answers, or refuses as all would.
+// ask sends an idempotent request to each endpoint in turn, until one succeeds or returns
+// sharedlog.ErrRefused, which all endpoints would return.
 func (c *Cluster) ask(ctx context.Context, path string, request, answer any) error {
 	body := encode(request)
 	var errs []error
@@ -96,7 +98,7 @@ func (c *Cluster) ask(ctx context.Context, path string, request, answer any) err
 	return together(errs)
 }
 
-// order returns the endpoints, the one that answered last first.
+// order returns the endpoints, starting with the one that responded last.
 func (c *Cluster) order() []string {
 	n := int(c.first.Load())
 	return slices.Concat(c.endpoints[n:], c.endpoints[:n])
@@ -104,17 +106,19 @@ func (c *Cluster) order() []string {
 
 func (c *Cluster) prefer(endpoint string) { c.first.Store(uint32(slices.Index(c.endpoints, endpoint))) }
 
-// post makes one request at one endpoint, as the user of the cluster if it has one, and reads its answer. The error wraps
-// errUnsent only when no byte was sent, errToken when etcd knew the token no more, not even a new one,
-// sharedlog.ErrFull, ErrTooLarge or ErrRefused when etcd says so, and names the endpoint.
+// post sends an authenticated request to one endpoint and decodes the response. If etcd rejects the
+// token, post gets a new one and retries once.
+//
+// The error names the endpoint. It wraps errUnsent if nothing was sent, errToken if the new token
+// was rejected too, and sharedlog.ErrFull, ErrTooLarge or ErrRefused if etcd reports that.
 func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, answer any) error {
 	token, err := c.token(ctx, endpoint)
 	if err != nil {
 		return err
 	}
 	err = c.send(ctx, endpoint, path, token, body, answer)
-	since := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused) // etcd has users since a moment ago
-	if !since && !errors.Is(err, errToken) {
+	needsToken := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused) // authentication was just enabled
+	if !needsToken && !errors.Is(err, errToken) {
 		return err
 	}
 	if token, err = c.renew(ctx, endpoint, token); err != nil {
@@ -123,7 +127,7 @@ func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, 
 	return c.send(ctx, endpoint, path, token, body, answer)
 }
 
-// send is post with a token; nil: without one.
+// send makes one attempt at a request, with the token unless it is nil.
 func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string, body []byte, answer any) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: %w: %w", endpoint, errUnsent, err)
@@ -167,7 +171,8 @@ func (c *Cluster) send(ctx context.Context, endpoint, path string, token *string
 	return nil
 }
 
-// arriving is an answer that is read on for as long as more of it comes in time: what a slow network took it also brings back.
+// arriving reads a response body and restarts the timeout on each read, so that a large response
+// can complete on a slow network.
 type arriving struct {
 	io.Reader
 	late    *time.Timer
@@ -179,7 +184,7 @@ func (a arriving) Read(p []byte) (int, error) {
 	return a.Reader.Read(p)
 }
 
-// unanswered says what the error of a request without an answer proves.
+// unanswered classifies the error of a request that got no response.
 func unanswered(err error, connected bool) error {
 	if stranger(err) {
 		return fmt.Errorf("%w: %w", errStranger, err)
@@ -187,18 +192,18 @@ func unanswered(err error, connected bool) error {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" && !connected {
 		return fmt.Errorf("%w: %w", errUnsent, dial)
 	}
-	if errors.Is(err, io.EOF) { // etcd closes the connection, whichever side it is
+	if errors.Is(err, io.EOF) { // etcd closes the connection if only one side uses TLS
 		return fmt.Errorf("%w (check that both sides use TLS, or neither)", err)
 	}
 	return err
 }
 
-// together joins the errors of several endpoints. A stranger among them, and nobody who was sent anything, is how this process was
-// set up, and stays.
+// together joins the errors of several endpoints. The result wraps sharedlog.ErrRefused if at least
+// one endpoint is misconfigured, and the request did not reach any of the others.
 func together(errs []error) error {
 	all := errors.Join(errs...)
-	perhaps := func(err error) bool { return !errors.Is(err, errUnsent) && !errors.Is(err, errStranger) }
-	if errors.Is(all, errStranger) && !slices.ContainsFunc(errs, perhaps) {
+	reached := func(err error) bool { return !errors.Is(err, errUnsent) && !misconfigured(err) }
+	if misconfigured(all) && !slices.ContainsFunc(errs, reached) {
 		return fmt.Errorf("%w: %w", sharedlog.ErrRefused, all)
 	}
 	return all

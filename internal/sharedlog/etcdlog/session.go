@@ -12,38 +12,39 @@ import (
 
 const (
 	authenticatePath = "/v3/auth/authenticate"
-	// hashTimeout is what etcd may take to compare a password, beside the timeout of any request: bcrypt is slow on purpose.
+	// hashTimeout is the extra time that etcd gets to check a password, because bcrypt is slow.
 	hashTimeout = 2 * time.Second
 )
 
-// errToken: etcd does not know this token, or none was sent. It says so before anything is done.
+// errToken means that the auth token is invalid or missing. etcd has not applied the request.
 var errToken = errors.New("auth token rejected")
 
-// session is who this process is to an etcd that has users.
+// session holds the credentials and the auth token for an etcd with authentication.
 //
-// POST /v3/auth/authenticate gives a token for a name and a password, and each request brings it as its header
-// Authorization (etcd's documentation of its gRPC gateway). A token ends when it was not used for --auth-token-ttl, 5 minutes
-// unless told otherwise; with its user's password; and, as the usual kind is kept in memory, with etcd's processes. etcd then
-// answers 401 with code 16, "invalid auth token". After any change of users or roles it says "revision of auth store is old"
-// (3.4: "auth: revision in header is old"), and without a token "user name is empty". All of that it says before the request is
-// proposed, or in place of applying it (AuthInfoFromCtx and isOpPermitted in its source): it was not applied, and is sent once
-// more with a new token.
+// POST /v3/auth/authenticate exchanges a user and password for a token, which each request sends in
+// the Authorization header (see etcd's documentation of its gRPC gateway). A token becomes invalid
+// if it is unused for --auth-token-ttl (5 minutes by default), if the password changes, or, for the
+// default kind of token, if etcd restarts. etcd then responds with "invalid auth token". After any
+// change to users or roles, it responds with "revision of auth store is old" ("auth: revision in
+// header is old" in 3.4), and without a token, with "user name is empty". In all of these cases,
+// the request was not applied (see AuthInfoFromCtx and isOpPermitted in etcd's source), so it is
+// sent again with a new token.
 //
-// "permission denied" (403) and "authentication failed, invalid user ID or password" (400) stay until somebody changes the
-// settings, here or there. So does "CommonName of client …" (400): a client's certificate is for the connection alone, since the
-// gateway is a client of its own server, and with users it refuses one that has a common name, lest that be taken for the user
-// (accessController in its source).
+// The errors "permission denied", "authentication failed" and "CommonName of client" persist until
+// a setting is changed. The last one occurs because the gateway is itself a client of the server,
+// and cannot pass on the user in a client certificate (see accessController in etcd's source).
 type session struct {
 	user, password string
-	turn           chan struct{}          // holds one while somebody asks for a token
-	token          atomic.Pointer[string] // nil: not asked for yet; "": etcd has no users
+	turn           chan struct{}          // a semaphore, so that one goroutine gets the token
+	token          atomic.Pointer[string] // nil before the first request; "" without authentication
 }
 
 func newSession(user, password string) session {
 	return session{user: user, password: password, turn: make(chan struct{}, 1)}
 }
 
-// token returns the token that requests bring now; nil for nobody.
+// token returns the current token, and gets one if necessary. It returns nil if no user is
+// configured.
 func (c *Cluster) token(ctx context.Context, endpoint string) (*string, error) {
 	if token := c.session.token.Load(); token != nil || c.session.user == "" {
 		return token, nil
@@ -51,8 +52,8 @@ func (c *Cluster) token(ctx context.Context, endpoint string) (*string, error) {
 	return c.renew(ctx, endpoint, nil)
 }
 
-// renew replaces a token that was refused, unless somebody else just did. Its errors say of the request that needs the token
-// that it was not sent.
+// renew replaces a rejected token, unless another goroutine has already done so. If it fails, the
+// request that needs the token was not sent.
 func (c *Cluster) renew(ctx context.Context, endpoint string, refused *string) (*string, error) {
 	s := &c.session
 	if s.user == "" {
@@ -76,7 +77,7 @@ func (c *Cluster) renew(ctx context.Context, endpoint string, refused *string) (
 	switch {
 	case errors.Is(err, errNoUsers):
 		answer.Token = ""
-	case errors.Is(err, sharedlog.ErrRefused), errors.Is(err, errStranger):
+	case errors.Is(err, sharedlog.ErrRefused), misconfigured(err):
 		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("%w: cannot get an auth token: %w", errUnsent, err)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 	"strings"
 
@@ -16,34 +17,45 @@ const (
 	floorKeys     = "floor"
 	numberDigits  = 20
 	afterNumbers  = "/:" // sorts after the slash and any digit
-	errorBytesMax = 512  // of a message that is passed on
+	errorBytesMax = 512  // of the server's message in an error
 )
 
 var (
-	// errUnsent: no byte of the request left.
+	// errUnsent means that no byte of the request was sent.
 	errUnsent = errors.New("request not sent")
-	// errUnclear: etcd has decided the request, which may have been applied or not, and will not be applied later.
+	// errUnclear means that etcd has finished the request. It may have been applied, but will not
+	// be applied later.
 	errUnclear = errors.New("the request may have been applied")
-	// errReplyTooLong: the answer is longer than replyBytesMax, or was not read in time.
+	// errReplyTooLong means that the response exceeds replyBytesMax, or did not arrive in time.
 	errReplyTooLong = errors.New("response too large")
-	// errStranger: by TLS one side refused the other, or one of them speaks none. No request was read.
+	// errStranger means that one side rejected the TLS handshake or does not use TLS. etcd did not
+	// read the request.
 	errStranger = errors.New("TLS handshake failed")
-	// errNoUsers: authentication is off.
+	// errNoGateway means that the server does not serve the JSON API. That is the default if etcd 3.4
+	// is started with --config-file (github.com/etcd-io/etcd/issues/12093).
+	errNoGateway = errors.New("the server has no JSON gateway; " +
+		"use etcd 3.4 or later, and set \"enable-grpc-gateway: true\" in its configuration file")
+	// errNoUsers means that authentication is disabled.
 	errNoUsers = errors.New("authentication is not enabled")
 )
 
-// elsewhere says whether an endpoint did nothing of a request that another one may yet do.
-func elsewhere(err error) bool {
-	return errors.Is(err, errUnsent) || errors.Is(err, errStranger) || errors.Is(err, errToken)
+// misconfigured reports whether an endpoint cannot serve this process until a setting is changed.
+// The endpoint has not applied the request, and other endpoints may work.
+func misconfigured(err error) bool {
+	return errors.Is(err, errStranger) || errors.Is(err, errNoGateway)
 }
 
-// untouched says whether an error proves that etcd did nothing of a request, and never will.
+// elsewhere reports whether an endpoint did not apply a request that another endpoint may accept.
+func elsewhere(err error) bool {
+	return errors.Is(err, errUnsent) || misconfigured(err) || errors.Is(err, errToken)
+}
+
+// untouched reports whether an error proves that etcd has not applied a request and never will.
 func untouched(err error) bool {
 	return elsewhere(err) || errors.Is(err, sharedlog.ErrRefused) || errors.Is(err, sharedlog.ErrTooLarge) && !errors.Is(err, errUnclear)
 }
 
-// The requests, as the gateway wants them: bytes in base64, which encoding/json does for []byte, and 64-bit integers as
-// strings.
+// The requests of the JSON gateway. It expects bytes in base64 and 64-bit integers as strings.
 type (
 	rangeRequest struct {
 		Key      []byte `json:"key"`
@@ -52,14 +64,15 @@ type (
 		Order    string `json:"sort_order,omitempty"`
 		Target   string `json:"sort_target,omitempty"`
 		KeysOnly bool   `json:"keys_only,omitempty"`
-		Revision int64  `json:"revision,string,omitempty"` // 0: the newest
+		Revision int64  `json:"revision,string,omitempty"` // 0 means the newest
 	}
 	putRequest struct {
 		Key   []byte `json:"key"`
 		Value []byte `json:"value,omitempty"`
 	}
-	// condition is that the keys from Key to before End have the create revision 0, that is, that none of them exists; or
-	// that the value of Key compares so with Value. Of a key that does not exist no such comparison holds.
+	// condition is a comparison in a transaction. With the target CREATE, it is true if no key in
+	// [Key, End) exists. With the target VALUE, it compares the value of Key, and is false if the
+	// key does not exist.
 	condition struct {
 		Key      []byte `json:"key"`
 		End      []byte `json:"range_end,omitempty"`
@@ -81,7 +94,7 @@ type (
 	}
 )
 
-// The answers. Whatever is zero, false or empty is left out of them.
+// The responses. etcd omits fields that are zero, false or empty.
 type (
 	header struct {
 		Revision int64 `json:"revision,string"`
@@ -107,12 +120,12 @@ type (
 	}
 )
 
-// key returns the key of a number.
+// key returns the etcd key of a slot or a floor.
 func (l *Log) key(kind string, n uint64) []byte {
 	return fmt.Appendf(nil, "%s/%s/%0*d", l.prefix, kind, numberDigits, n)
 }
 
-// number is the reverse of key.
+// number parses a key that Log.key returned.
 func (l *Log) number(kind string, key []byte) (uint64, bool) {
 	digits, ok := strings.CutPrefix(string(key), l.prefix+"/"+kind+"/")
 	n, err := strconv.ParseUint(digits, 10, 64)
@@ -123,7 +136,8 @@ func absent(key, end []byte) condition {
 	return condition{Key: key, End: end, Target: "CREATE", Result: "EQUAL", Revision: "0"}
 }
 
-// createRequest puts a slot, or reads it and some of those that follow, the floor, and whether the slot before is still the same.
+// createRequest writes a slot if it is free. Otherwise it reads up to batch slots from there, the
+// floor, and whether the previous slot is unchanged.
 func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
 	slots, floor, above := l.slotsRequest(slot, batch), l.floorRequest(slot-1), l.floorRequest(slot)
 	behind := l.behindTail(slot)
@@ -134,15 +148,15 @@ func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
 	}
 }
 
-// readRequest reads a slot and some of those that follow, and the floor if it is the slot or above. Where the slot before is no longer
-// the same, the answer has a third part, so that it says so twice.
+// readRequest reads up to batch slots, and the floor if it is at or above the first of them. If the
+// previous slot has changed, the response has a third part, which confirms its Succeeded field.
 func (l *Log) readRequest(slot uint64, batch int) txnRequest {
 	slots, floor := l.slotsRequest(slot, batch), l.floorRequest(slot-1)
 	both := []operation{{Range: &slots}, {Range: &floor}}
 	return txnRequest{Conditions: l.behindTail(slot), Success: both, Failure: append(both[:2:2], operation{Range: &floor})}
 }
 
-// slotsRequest reads a slot and those that follow, count in all.
+// slotsRequest reads up to count slots, starting at slot.
 func (l *Log) slotsRequest(slot uint64, count int) rangeRequest {
 	r := rangeRequest{Key: l.key(slotKeys, slot), Limit: int64(count)}
 	if end := slot + uint64(count); count > 1 && end > slot {
@@ -157,14 +171,16 @@ func (l *Log) floorRequest(slot uint64) rangeRequest {
 		Limit: 1, Order: "DESCEND", Target: "KEY", KeysOnly: true}
 }
 
-// setFloorRequest sets the floor, if the slot there is still what it was here. A higher one stands beside it, and counts.
+// setFloorRequest sets the floor, unless the slot there has changed since this process read it. If
+// a higher floor exists, it remains and takes precedence.
 func (l *Log) setFloorRequest(floor uint64) txnRequest {
 	lower := rangeRequest{Key: l.key(floorKeys, 0), End: l.key(floorKeys, floor)}
 	return txnRequest{Conditions: l.behindTail(floor + 1),
 		Success: []operation{{Put: &putRequest{Key: l.key(floorKeys, floor)}}, {Delete: &lower}}}
 }
 
-// deleteRequest deletes slots below a floor, if that is set. Its key is empty, and exists.
+// deleteRequest deletes the slots in [from, to) if the floor's key exists. That key has an empty
+// value.
 func (l *Log) deleteRequest(from, to, floor uint64) txnRequest {
 	some := rangeRequest{Key: l.key(slotKeys, from), End: l.key(slotKeys, to)}
 	return txnRequest{Conditions: []condition{{Key: l.key(floorKeys, floor), Target: "VALUE", Result: "EQUAL"}},
@@ -174,13 +190,13 @@ func (l *Log) deleteRequest(from, to, floor uint64) txnRequest {
 func encode(request any) []byte {
 	body, err := json.Marshal(request)
 	if err != nil {
-		panic("etcdlog: " + err.Error()) // these types have an encoding
+		panic("etcdlog: " + err.Error()) // these types can always be encoded
 	}
 	return body
 }
 
-// refusal reads the body of an error. etcd 3.4 and 3.5 write {"error","message","code"}, newer versions
-// {"code","message","details"}.
+// refusal converts an error response. etcd 3.4 and 3.5 send the fields error, message and code, and
+// later versions send code, message and details.
 func refusal(status int, body []byte) error {
 	var e struct {
 		Error   json.RawMessage `json:"error"`
@@ -188,11 +204,14 @@ func refusal(status int, body []byte) error {
 	}
 	message := ""
 	if json.Unmarshal(body, &e) == nil {
-		json.Unmarshal(e.Error, &message) // anything but a string is left
+		json.Unmarshal(e.Error, &message) // ignored unless it is a string
 	}
 	message = cmp.Or(e.Message, message, string(body))
 	message = strings.TrimSpace(message[:min(len(message), errorBytesMax)])
 	err := fmt.Errorf("%d %q", status, message)
+	if status == http.StatusNotFound && message == "404 page not found" { // from etcd's ServeMux
+		return fmt.Errorf("%w (%w)", errNoGateway, err)
+	}
 	for text, meaning := range meanings {
 		if strings.Contains(message, text) {
 			return fmt.Errorf("%w: %w", meaning, err)
@@ -201,7 +220,7 @@ func refusal(status int, body []byte) error {
 	return err
 }
 
-// meanings are the errors that parts of etcd's messages stand for. No message has two of them.
+// meanings maps parts of etcd's messages to errors. No message contains more than one of them.
 var meanings = map[string]error{
 	"database space exceeded":                   fmt.Errorf("%w (%w)", sharedlog.ErrFull, errUnclear),
 	"message larger than max":                   fmt.Errorf("%w (%w)", sharedlog.ErrTooLarge, errUnclear),
