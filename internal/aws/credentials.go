@@ -10,32 +10,42 @@ import (
 )
 
 const (
-	renewBefore = 5 * time.Minute  // the keys end
-	renewPause  = 10 * time.Second // between two attempts while they still hold
-	fetchWithin = 5 * time.Second
+	refreshMargin = 5 * time.Minute  // how long before their expiry keys are refreshed
+	refreshPause  = 10 * time.Second // between attempts, while the old keys are still valid
+	fetchTimeout  = 5 * time.Second
 )
 
-// Credentials give keys that hold now, and renew those that end. Any number of goroutines may use them.
-type Credentials struct {
-	fetch func(context.Context) (Keys, time.Time, error) // nil: the keys do not end
-	turn  chan struct{}                                  // has room for one: that who fetches
+// A fetchFunc requests temporary keys from a provider.
+type fetchFunc func(context.Context) (keys Keys, expires time.Time, err error)
 
-	mu    sync.Mutex
-	keys  Keys      // guarded by mu
-	ends  time.Time // guarded by mu
-	again time.Time // not before that they are renewed while they hold; guarded by mu
+// Credentials provides valid keys, and refreshes temporary keys before they expire. It is safe for
+// concurrent use.
+type Credentials struct {
+	fetch    fetchFunc     // nil for static keys
+	fetching chan struct{} // a semaphore, so that only one goroutine fetches
+
+	mu      sync.Mutex // guards the fields below
+	keys    Keys
+	expires time.Time
+	retryAt time.Time // valid keys are not refreshed before this time
 }
 
-// Static returns keys that do not end.
+// Static returns credentials that always provide the given keys.
 func Static(k Keys) *Credentials { return &Credentials{keys: k} }
 
-func fetched(fetch func(context.Context) (Keys, time.Time, error)) *Credentials {
-	return &Credentials{fetch: fetch, turn: make(chan struct{}, 1)}
+func temporary(fetch fetchFunc) *Credentials {
+	return &Credentials{fetch: fetch, fetching: make(chan struct{}, 1)}
 }
 
-// Environment returns the credentials that variables name: keys; or else a role and the file of a token, for which the Security Token Service gives
-// keys; or else the address of one who gives them to a container. What no variable names is not asked.
+// Environment returns the credentials of the first provider whose variables are set: static keys, a
+// web identity, or a container endpoint. It sends no request, and fails if no provider is
+// configured. EC2 instance metadata is not supported.
 func Environment(getenv func(string) string) (*Credentials, error) {
+	return environment(getenv, ecsEndpoint)
+}
+
+// environment is Environment with the base URL of ECS's endpoint, which tests replace.
+func environment(getenv func(string) string, ecsBase string) (*Credentials, error) {
 	k := Keys{getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN")}
 	switch {
 	case k.ID != "" && k.Secret != "":
@@ -43,68 +53,78 @@ func Environment(getenv func(string) string) (*Credentials, error) {
 	case k.ID != "" || k.Secret != "":
 		return nil, errors.New("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set together")
 	case getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		return webIdentity(getenv)
-	case getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-		return container(getenv)
+		return newWebIdentity(getenv)
+	case getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "",
+		getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "":
+		return newContainer(getenv, ecsBase)
 	}
 	return nil, errors.New("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are not set; set them, " +
-		"or AWS_WEB_IDENTITY_TOKEN_FILE, or AWS_CONTAINER_CREDENTIALS_FULL_URI")
+		"AWS_WEB_IDENTITY_TOKEN_FILE or AWS_CONTAINER_CREDENTIALS_FULL_URI, or give the ECS task a role")
 }
 
-// Keys returns keys that hold. It waits for new ones only if there are no others.
+// Keys returns valid keys, and fetches new ones if they are due. If that fails, it returns the old
+// keys until they expire. The error wraps ErrDenied if retrying will not help.
 func (c *Credentials) Keys(ctx context.Context) (Keys, error) {
-	if k, fresh, _ := c.known(); fresh {
+	if k, fresh, _ := c.cached(); fresh {
 		return k, nil
 	}
-	if k, _, holds := c.known(); holds {
+	if k, _, valid := c.cached(); valid {
 		select {
-		case c.turn <- struct{}{}:
+		case c.fetching <- struct{}{}:
 		default:
-			return k, nil // another renews them
+			return k, nil // another goroutine is refreshing them
 		}
 	} else {
 		select {
-		case c.turn <- struct{}{}:
+		case c.fetching <- struct{}{}:
 		case <-ctx.Done():
 			return Keys{}, context.Cause(ctx)
 		}
 	}
-	defer func() { <-c.turn }()
-	if k, fresh, _ := c.known(); fresh { // another was faster
+	defer func() { <-c.fetching }()
+	if k, fresh, _ := c.cached(); fresh { // another goroutine has just refreshed them
 		return k, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, fetchWithin)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	k, ends, err := c.fetch(ctx)
-	if err == nil && (k.ID == "" || k.Secret == "" || !ends.After(time.Now())) {
+	k, expires, err := c.fetch(ctx)
+	if err == nil && (k.ID == "" || k.Secret == "" || !expires.After(time.Now())) {
 		err = errors.New("the provider returned missing or expired keys")
 	}
 	c.mu.Lock()
-	c.again = time.Now().Add(renewPause)
+	c.retryAt = time.Now().Add(refreshPause)
 	if err == nil {
-		c.keys, c.ends = k, ends
+		c.keys, c.expires = k, expires
 	}
 	c.mu.Unlock()
-	if k, _, holds := c.known(); holds {
+	if k, _, valid := c.cached(); valid {
 		return k, nil
 	}
 	return Keys{}, fmt.Errorf("aws: cannot get credentials: %w", err)
 }
 
-// known returns the last keys. They are fresh if they need not be renewed yet.
-func (c *Credentials) known() (k Keys, fresh, holds bool) {
+// cached returns the most recent keys. They are valid until they expire, and fresh until they are
+// due for a refresh.
+func (c *Credentials) cached() (k Keys, fresh, valid bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.fetch == nil {
+		return c.keys, true, true
+	}
 	now := time.Now()
-	holds = c.fetch == nil || now.Before(c.ends)
-	return c.keys, c.fetch == nil || holds && (now.Before(c.ends.Add(-renewBefore)) || now.Before(c.again)), holds
+	valid = now.Before(c.expires)
+	due := !now.Before(c.expires.Add(-refreshMargin)) && !now.Before(c.retryAt)
+	return c.keys, valid && !due, valid
 }
 
-// Last returns the keys that Keys returned last, which must not be shown.
+// Last returns the most recent keys, so that the caller can remove them from error messages.
 func (c *Credentials) Last() Keys {
-	k, _, _ := c.known()
+	k, _, _ := c.cached()
 	return k
 }
 
-// Region returns where the variables say that everything is, unless nothing else says so.
-func Region(getenv func(string) string) string { return cmp.Or(getenv("AWS_REGION"), "us-east-1") }
+// Region returns the default region. The order of the variables is that of regionEnvKeys in the AWS
+// SDK for Go v2 (config/env_config.go).
+func Region(getenv func(string) string) string {
+	return cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), "us-east-1")
+}

@@ -62,7 +62,7 @@ func TestRenewal(t *testing.T) {
 				t.Errorf("%s, %s: %+v, %v, want %s", name, when, k, err, id)
 			}
 		}
-		pass := func(d time.Duration) { c.ends, c.again = c.ends.Add(-d), c.again.Add(-d) }
+		pass := func(d time.Duration) { c.expires, c.retryAt = c.expires.Add(-d), c.retryAt.Add(-d) }
 		want("no file yet", "")
 		os.WriteFile(file, []byte("hush1\n"), 0o600)
 		want("first", "id1")

@@ -66,9 +66,10 @@ type Bucket interface {
 //
 //	s3://bucket[/prefix][?endpoint=http://host:port][&region=us-east-1][&path_style=true][&timeout=10s]
 //
-// Without an endpoint that is Amazon's. path_style says that the bucket's name stands in the path and not in the host's name;
-// that is so by default with an endpoint. timeout bounds one attempt at a request, beside the time that its bytes take. getenv
-// answers for the variables in aws.Vars.
+// The default endpoint is Amazon's. path_style puts the bucket's name in the path instead of the
+// host name. It is the default with an endpoint, or if the name contains a dot. timeout limits one
+// attempt at a request, not counting the time to transfer its body. getenv returns the variables in
+// aws.Vars.
 func Open(spec, dir string, getenv func(string) string) (Bucket, error) {
 	if spec == "" || spec == "dir" {
 		return openDirectory(dir)
@@ -118,7 +119,9 @@ func parse(spec string, getenv func(string) string) (place, error) {
 // set reads the options of a specification.
 func (p *place) set(bucket string, options url.Values) (err error) {
 	var endpoint *url.URL
-	pathStyle := options.Has("endpoint")
+	// Amazon's wildcard certificate does not match a host name with a dotted bucket name. See
+	// "Virtual hosting of general purpose buckets" in the Amazon S3 User Guide.
+	pathStyle := options.Has("endpoint") || strings.Contains(bucket, ".")
 	for name, values := range options {
 		value := values[0]
 		switch name {

@@ -206,10 +206,13 @@ func TestAddress(t *testing.T) {
 	for spec, want := range map[string]string{
 		"s3://logs": "https://logs.s3.us-east-1.amazonaws.com/",
 		"s3://logs?region=eu-west-1&path_style=true":    "https://s3.eu-west-1.amazonaws.com/logs/",
+		"s3://logs.example.com":                         "https://s3.us-east-1.amazonaws.com/logs.example.com/",
 		"s3://logs/a?endpoint=http://h:1":               "http://h:1/logs/",
 		"s3://logs?endpoint=https://h&path_style=false": "https://logs.h/",
 	} {
-		b := opened(t, spec, "", func(name string) string { return strings.TrimPrefix(name, "AWS_REGION") })
+		b := opened(t, spec, "", func(name string) string {
+			return map[string]string{"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret"}[name]
+		})
 		if got := b.(*s3).root; got != want {
 			t.Errorf("%s is at %s, want %s", spec, got, want)
 		}

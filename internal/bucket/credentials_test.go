@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"dongne/internal/aws"
 )
 
 // A bucket signs with the keys that are given to its container.
@@ -27,5 +29,11 @@ func TestContainerCredentials(t *testing.T) {
 	})
 	if tag, err := b.Put(t.Context(), "a", []byte("x"), When{}); tag != `"new"` || err != nil {
 		t.Errorf("Put = %s, %v", tag, err)
+	}
+}
+
+func TestDeniedRoleIsNotRetried(t *testing.T) {
+	if passing(fmt.Errorf("cannot get credentials: %w", aws.ErrDenied)) {
+		t.Error("a denied role counts as a temporary error")
 	}
 }

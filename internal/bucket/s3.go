@@ -47,7 +47,8 @@ type s3 struct {
 }
 
 func newS3(p place) *s3 {
-	transport := &http.Transport{ // no proxy: the environment's is for other traffic, and getenv does not know of it
+	transport := &http.Transport{
+		Proxy:               aws.Proxy,
 		DialContext:         (&net.Dialer{Timeout: p.timeout}).DialContext,
 		TLSHandshakeTimeout: p.timeout,
 		MaxIdleConnsPerHost: idleConnsMax,

@@ -59,11 +59,11 @@ func (s *s3) do(ctx context.Context, q request) (a answer, doubt bool, err error
 	}
 }
 
-// passing says whether the same request may succeed later.
+// passing reports whether an error is temporary, so that the request should be retried.
 func passing(err error) bool {
 	var refused *refusal
 	if !errors.As(err, &refused) {
-		return !errors.Is(err, ErrShort)
+		return !errors.Is(err, ErrShort) && !errors.Is(err, aws.ErrDenied)
 	}
 	switch refused.status {
 	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests,

@@ -20,7 +20,8 @@ const (
 
 func slotName(slot uint64) string { return fmt.Sprintf("%s/%020d", slotKind, slot) }
 
-// partName is what the names of a slot's parts begin with, and sorts after those of all slots before.
+// partName returns the prefix of the names of a slot's parts. It sorts after the parts of all
+// earlier slots.
 func partName(slot uint64) string { return fmt.Sprintf("%s/%020d", partKind, slot) }
 
 func partNames(e entry) (names []string) {
@@ -39,7 +40,7 @@ func (l *Log) deletions(names []string) (all []write) {
 	return all
 }
 
-// content is what an item says of a slot beside its number.
+// content returns the attributes that store a slot, except for its number.
 func (e entry) content() item {
 	if e.parts > 0 {
 		return item{"hash": {B: e.hash[:]}, "parts": {N: strconv.Itoa(e.parts)}}
@@ -47,7 +48,7 @@ func (e entry) content() item {
 	return item{"hash": {B: e.hash[:]}, "data": {B: e.data}}
 }
 
-// decode reads an item of a slot; the zero entry where there is none.
+// decode parses the item of a slot or of the tail. It returns the zero entry if there is no item.
 func decode(from item) (e entry, err error) {
 	count := func(name string) (n uint64) {
 		if v, ok := from[name]; ok && err == nil {
@@ -69,7 +70,8 @@ func decode(from item) (e entry, err error) {
 	return e, nil
 }
 
-// readTail returns the newest slot, unless the log has lost what this process knew before it asked.
+// readTail returns the newest slot. It fails if the log has lost a slot that this process had seen
+// before the request.
 func (l *Log) readTail(ctx context.Context) (entry, error) {
 	known := l.known()
 	var found answer
@@ -87,7 +89,7 @@ func (l *Log) readTail(ctx context.Context) (entry, error) {
 	return tail, nil
 }
 
-// readSlots returns slots from one to another, as many as one answer has: 1 MB.
+// readSlots returns the first page, at most 1 MB, of the slots in the range [from, to].
 func (l *Log) readSlots(ctx context.Context, from, to uint64) ([]entry, error) {
 	found, err := l.between(ctx, slotName(from), slotName(to), nil)
 	if err != nil {
@@ -104,13 +106,34 @@ func (l *Log) readSlots(ctx context.Context, from, to uint64) ([]entry, error) {
 	return all, nil
 }
 
-// between reads a page of the items whose names are neither before from nor after to, by name; after is where the page before ended.
-func (l *Log) between(ctx context.Context, from, to string, after item) (found answer, err error) {
-	_, err = l.table.ask(ctx, "Query", request{
-		ConsistentRead: true, KeyCondition: "#log = :log AND #item BETWEEN :from AND :to",
-		Values: item{":log": {S: l.name}, ":from": {S: from}, ":to": {S: to}}, After: after,
-	}, &found)
-	return found, err
+// between returns the next page of the items with names from from to to, inclusive, in order. after
+// is the previous page's After, or nil for the first page. Only the last page can be empty, and its
+// After is nil.
+//
+// According to the reference of Query, an empty LastEvaluatedKey is the only sign of the end. A
+// response without items can be followed by more.
+func (l *Log) between(ctx context.Context, from, to string, after item) (answer, error) {
+	for {
+		var page answer
+		_, err := l.table.ask(ctx, "Query", request{
+			ConsistentRead: true,
+			KeyCondition:   "#log = :log AND #item BETWEEN :from AND :to",
+			Values:         item{":log": {S: l.name}, ":from": {S: from}, ":to": {S: to}},
+			After:          after,
+		}, &page)
+		switch {
+		case err != nil:
+			return answer{}, err
+		case len(page.After) == 0:
+			return answer{Items: page.Items}, nil
+		case after != nil && page.After["item"].S == after["item"].S:
+			return answer{}, fmt.Errorf("invalid response: the query does not advance past item %q",
+				after["item"].S)
+		case len(page.Items) > 0:
+			return page, nil
+		}
+		after = page.After
+	}
 }
 
 // read returns the bytes of a slot.
@@ -143,7 +166,8 @@ func (l *Log) read(ctx context.Context, e entry) ([]byte, error) {
 	return nil, fmt.Errorf("%w: the slot's %d bytes do not match its hash", sharedlog.ErrDamaged, len(data))
 }
 
-// write puts the bytes of a slot into its entry, or into parts.
+// write stores the data of a small slot in its entry, and writes a large slot to the table in
+// parts.
 func (l *Log) write(ctx context.Context, e *entry, data []byte) error {
 	if len(data) <= inlineBytesMax {
 		e.data = data
@@ -160,7 +184,7 @@ func (l *Log) write(ctx context.Context, e *entry, data []byte) error {
 	return l.table.write(ctx, puts)
 }
 
-// copyTail gives the newest slot an item of its own, so that the tail can be replaced.
+// copyTail copies the newest slot to its own item, so that the tail can be replaced.
 func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	if tail.slot == 0 || tail.slot < tail.floor {
 		return nil
@@ -174,14 +198,15 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 		return err
 	}
 	now, err := l.readTail(ctx)
-	if err != nil || now.slot != tail.slot || now.hash != tail.hash { // then the tail will not be replaced, either
+	if err != nil || now.slot != tail.slot || now.hash != tail.hash { // replaceTail will fail too
 		return err
 	}
 	_, err = l.table.ask(ctx, "PutItem", request{Item: own}, &answer{})
 	return err
 }
 
-// replaceTail makes a slot the newest one, if tail still is, and leaves the floor as it is. doubt is that of ask.
+// replaceTail makes next the newest slot, on the condition that tail is still the newest. It leaves
+// the floor unchanged. See Table.ask for the meaning of doubt.
 func (l *Log) replaceTail(ctx context.Context, tail, next entry) (doubt bool, err error) {
 	r := request{Key: l.key(tailName), Condition: "attribute_not_exists(#slot)", Values: item{":slot": number(next.slot)}}
 	if tail.slot > 0 {
@@ -212,13 +237,14 @@ func (l *Log) setFloor(ctx context.Context, floor uint64) error {
 		Key: l.key(tailName), Condition: "attribute_not_exists(#floor) OR #floor < :floor",
 		Update: "SET #floor = :floor", Values: item{":floor": number(floor)},
 	}, &answer{})
-	if errors.Is(err, errCondition) { // it is higher, or an earlier try has set it
+	if errors.Is(err, errCondition) { // the floor is already at least this high
 		return nil
 	}
 	return err
 }
 
-// deleteSome deletes a page of the items between two names, and says whether there may be more.
+// deleteSome deletes one page of the items with names in [from, to], and reports whether more may
+// remain.
 func (l *Log) deleteSome(ctx context.Context, from, to string) (more bool, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, trimPatience, errLate)
 	defer cancel()

@@ -27,33 +27,34 @@ import (
 )
 
 const (
-	timeoutDefault = time.Second           // of a try, beside what its bytes take
-	bytesPerSecond = 512 << 10             // the least that a connection brings
-	replyBytesMax  = 16 << 20              // of an answer
-	pauseMin       = 50 * time.Millisecond // at most, before the second try; doubled before each later one
+	timeoutDefault = time.Second           // for one attempt, not counting the transfer time
+	bytesPerSecond = 512 << 10             // the slowest connection that timeouts allow for
+	replyBytesMax  = 16 << 20              // of a response body
+	pauseMin       = 50 * time.Millisecond // the longest first pause; it doubles with each retry
 	pauseMax       = time.Second
 	idleTimeout    = 90 * time.Second // after which an unused connection is closed
 	idleConnsMax   = 100
-	writesMax      = 25  // of one BatchWriteItem
-	errorBytesMax  = 512 // of a message that is passed on
+	writesMax      = 25  // in one BatchWriteItem
+	errorBytesMax  = 512 // of the server's message in an error
 )
 
-// Config says where a table is, and who asks.
+// Config contains the location of a table and the credentials for it.
 type Config struct {
 	Table    string
-	Region   string // "us-east-1"
-	Endpoint string // "http://host:port"; empty: Amazon's, of the region
+	Region   string // such as "us-east-1"
+	Endpoint string // such as "http://host:port"; the default is Amazon's endpoint in the region
 	Keys     *aws.Credentials
-	Timeout  time.Duration // of a try, beside the time that large slots take; 0: 1 s
-	Client   *http.Client  // makes the requests; nil: one of its own, without a proxy
+	Timeout  time.Duration // for one attempt, not counting the transfer time; the default is 1 s
+	Client   *http.Client  // if nil, Connect creates one that uses aws.Proxy
 }
 
-// Table is a table as its clients see it. Any number of goroutines, and of logs, may use it.
+// Table is a client for one table. It is safe for concurrent use, and any number of logs can share
+// it.
 type Table struct{ Config }
 
 var tableName = regexp.MustCompile(`^[a-zA-Z0-9_.-]{3,255}$`)
 
-// Connect returns the table. It sends nothing yet.
+// Connect validates the configuration and returns a client. It sends no request.
 func Connect(config Config) (*Table, error) {
 	if !tableName.MatchString(config.Table) {
 		return nil, fmt.Errorf("dynamolog: invalid table name %q; "+
@@ -68,19 +69,20 @@ func Connect(config Config) (*Table, error) {
 	}
 	if t.Client == nil {
 		transport := &http.Transport{
+			Proxy:               aws.Proxy,
 			DialContext:         (&net.Dialer{Timeout: t.Timeout}).DialContext,
 			MaxIdleConnsPerHost: idleConnsMax,
 			IdleConnTimeout:     idleTimeout,
-			DisableCompression:  true, // x-amz-crc32 is of the bytes as they come
+			DisableCompression:  true, // X-Amz-Crc32 covers the bytes as they are sent
 		}
-		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a signature holds for one host
+		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a signature is valid for one host
 		t.Client = &http.Client{Transport: transport, CheckRedirect: stay}
 	}
 	return t, nil
 }
 
-// ask makes a request, again and again while that may help and ctx lasts. With doubt it may have been carried out, or still will be, by a
-// try that brought no answer.
+// ask sends a request, and retries temporary errors until ctx is done. doubt is true if an attempt
+// got no definite response, so that the request may have been applied or may still be.
 func (t *Table) ask(ctx context.Context, operation string, r request, found *answer) (doubt bool, err error) {
 	r.Table, r.Names = t.Table, names(r)
 	return t.repeat(ctx, operation, r, found)
@@ -89,24 +91,25 @@ func (t *Table) ask(ctx context.Context, operation string, r request, found *ans
 func (t *Table) repeat(ctx context.Context, operation string, r any, found *answer) (doubt bool, err error) {
 	body, err := json.Marshal(r)
 	if err != nil {
-		panic("dynamolog: " + err.Error()) // these types have an encoding
+		panic("dynamolog: " + err.Error()) // these types can always be encoded
 	}
 	for try := 0; ; try++ {
 		err = t.try(ctx, operation, body, found)
 		lost := err != nil && !errors.Is(err, errNothingDone)
 		doubt = doubt || lost
-		if !lost && !errors.Is(err, errThrottled) || pause(ctx, try) != nil {
+		retryable := lost || errors.Is(err, errThrottled) || errors.Is(err, errConflict)
+		if !retryable || pause(ctx, try) != nil {
 			return doubt, err
 		}
 	}
 }
 
-// pause waits before the next try, longer each time.
+// pause waits before a retry, with exponential backoff and jitter.
 func pause(ctx context.Context, try int) error {
 	return wait.Sleep(ctx, rand.N(wait.Backoff{Min: pauseMin, Max: pauseMax}.Delay(try)))
 }
 
-// write puts and deletes items, at most writesMax, and sends again what was left undone.
+// write puts and deletes up to writesMax items, and resends the unprocessed ones.
 func (t *Table) write(ctx context.Context, writes []write) error {
 	for try := 0; ; try++ {
 		var found answer
@@ -123,7 +126,8 @@ func (t *Table) write(ctx context.Context, writes []write) error {
 	}
 }
 
-// words returns a part of an answer that may be shown: what is wrong with a signature comes with all that was signed.
+// words shortens a server's message and removes the credentials from it. The error for a wrong
+// signature repeats all signed headers.
 func (t *Table) words(text string) string {
 	k := t.Keys.Last()
 	for _, secret := range []string{k.Secret, k.Session, k.ID} {
@@ -134,12 +138,15 @@ func (t *Table) words(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), errorBytesMax)], "")
 }
 
-// try makes one request. Its error wraps errNothingDone when that is proven.
+// try makes one attempt. Its error wraps errNothingDone if the attempt certainly had no effect.
 func (t *Table) try(ctx context.Context, operation string, body []byte, found *answer) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", errNothingDone, context.Cause(ctx))
 	}
 	keys, err := t.Keys.Keys(ctx)
+	if errors.Is(err, aws.ErrDenied) {
+		return fmt.Errorf("%w: %w: %w", sharedlog.ErrRefused, errNothingDone, err)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNothingDone, err)
 	}
@@ -181,7 +188,7 @@ func (t *Table) try(ctx context.Context, operation string, body []byte, found *a
 
 func transfer(size int) time.Duration { return time.Duration(size) * time.Second / bytesPerSecond }
 
-// cause prefers why ctx ended to that it did.
+// cause returns the reason why ctx is done, or err if it is not done.
 func cause(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -189,12 +196,14 @@ func cause(ctx context.Context, err error) error {
 	return err
 }
 
-// unanswered says what the error of a request without an answer proves.
+// unanswered classifies the error of a request that got no response. The result wraps
+// errNothingDone if the request was never sent.
 func (t *Table) unanswered(err error, connected bool) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%w: %w: %w", sharedlog.ErrRefused, errNothingDone, err)
 	}
-	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" && !connected {
+	dial, ok := errors.AsType[*net.OpError](err)
+	if ok && !connected && (dial.Op == "dial" || dial.Op == "proxyconnect") {
 		return fmt.Errorf("%w: %w", errNothingDone, dial)
 	}
 	return fmt.Errorf("%s: %w", t.Endpoint, err)

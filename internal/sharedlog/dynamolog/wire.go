@@ -13,16 +13,19 @@ import (
 )
 
 var (
-	// errNothingDone: this try had no effect, and never will.
+	// errNothingDone means that an attempt had no effect, and never will.
 	errNothingDone = errors.New("the request had no effect")
-	// errThrottled: there are too many requests for now.
+	// errThrottled means that DynamoDB asks for fewer requests.
 	errThrottled = errors.New("throttled")
-	// errCondition: the condition did not hold.
+	// errConflict means that a global table rejected a write because of a concurrent one. The AWS
+	// SDKs retry this error.
+	errConflict = errors.New("write conflict")
+	// errCondition means that the request's condition was false.
 	errCondition = errors.New("the condition does not hold")
 	errLate      = errors.New("request timed out")
 )
 
-// value is an attribute: a string, a number or bytes, which JSON has in base64, as encoding/json does.
+// value is an attribute value: a string, a number or binary data.
 type value struct {
 	S string `json:",omitempty"`
 	N string `json:",omitempty"`
@@ -33,7 +36,7 @@ func number(n uint64) value { return value{N: strconv.FormatUint(n, 10)} }
 
 type item map[string]value
 
-// request is that of all operations but BatchWriteItem, each of which has some of the fields.
+// request is the body of any operation except BatchWriteItem. Each uses some of the fields.
 type request struct {
 	Table          string            `json:"TableName"`
 	Key            item              `json:",omitempty"`
@@ -49,7 +52,8 @@ type request struct {
 
 var placeholder = regexp.MustCompile(`#[a-z]+`)
 
-// names says which attributes the expressions of a request mean: #data is data. Without the sign some are reserved words.
+// names returns the ExpressionAttributeNames of a request, which map #data to data and so on.
+// Expressions need these placeholders because some attribute names are reserved words.
 func names(r request) map[string]string {
 	all := map[string]string{}
 	for _, name := range placeholder.FindAllString(r.Condition+r.KeyCondition+r.Update, -1) {
@@ -70,15 +74,16 @@ type (
 	}
 )
 
-// answer is that of any operation.
+// answer is the response to any operation.
 type answer struct {
 	Item   item
 	Items  []item
-	After  item               `json:"LastEvaluatedKey"` // nil: there is no more
+	After  item               `json:"LastEvaluatedKey"` // absent or empty on the last page
 	Undone map[string][]write `json:"UnprocessedItems"`
 }
 
-// refusal reads an error. The names are those of the Developer Guide, "Error messages and codes".
+// refusal converts an error response. It treats an unknown client error as permanent. The names are
+// from "Error messages and codes" in the Developer Guide, and from the API Reference.
 func (t *Table) refusal(status int, body []byte) error {
 	var e struct {
 		Type    string `json:"__type"` // com.amazonaws.dynamodb.v20120810#ResourceNotFoundException
@@ -94,7 +99,9 @@ func (t *Table) refusal(status int, body []byte) error {
 		return fmt.Errorf("%w: %w", errCondition, err)
 	case "ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded":
 		return fmt.Errorf("%w: %w", errThrottled, err)
-	case "ItemCollectionSizeLimitExceededException": // of a table with a local secondary index
+	case "ReplicatedWriteConflictException": // another region is modifying the item
+		return fmt.Errorf("%w: %w", errConflict, err)
+	case "ItemCollectionSizeLimitExceededException": // only tables with a local secondary index
 		return fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
 	case "ResourceNotFoundException":
 		return fmt.Errorf("%w: table %q does not exist or is still being created: %w",

@@ -1,0 +1,40 @@
+package aws
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const maxResponseBytes = 64 << 10
+
+// Proxy is the Proxy function for transports that connect to AWS. Like the AWS CLI ("Using an HTTP
+// proxy for the AWS CLI"), it respects HTTPS_PROXY and NO_PROXY. It never proxies plain HTTP, which
+// is used for local endpoints and would reveal tokens and credentials to the proxy.
+func Proxy(r *http.Request) (*url.URL, error) {
+	if r.URL.Scheme != "https" {
+		return nil, nil
+	}
+	return http.ProxyFromEnvironment(r)
+}
+
+// client requests credentials. It does not follow redirects, because the requests contain tokens.
+var client = &http.Client{
+	Transport:     &http.Transport{Proxy: Proxy, IdleConnTimeout: time.Minute},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+// send sends a request for credentials and reads the response. Its errors omit the URL's path,
+// because the path that ECS provides is enough to get a task's credentials.
+func send(r *http.Request) (status int, body []byte, err error) {
+	response, err := client.Do(r)
+	if err != nil {
+		return 0, nil, fmt.Errorf("%s: %w", r.URL.Host, errors.Unwrap(err)) // err is a *url.Error
+	}
+	defer response.Body.Close()
+	body, err = io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
+	return response.StatusCode, body, err
+}
