@@ -52,6 +52,14 @@ func Grouped(n int64) string {
 	return text
 }
 
+// Count formats a number and a noun: "1 listing", "1,200 listings".
+func Count(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return Grouped(n) + " " + noun
+}
+
 // Clear takes the bar away, if there is one.
 func (c *Command) Clear() {
 	if c.Progress {

@@ -165,7 +165,7 @@ func TestLoad(t *testing.T) {
 func TestLoadSays(t *testing.T) {
 	s := &service{}
 	code, _, said := run(t, s, "{}\n\nbad\n{}\n", "load", "-")
-	if code != terminal.Poor || !strings.HasPrefix(said, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") || !strings.HasSuffix(said, "; 1 lines rejected\n") {
+	if code != terminal.Poor || !strings.HasPrefix(said, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") || !strings.HasSuffix(said, "; 1 line rejected\n") {
 		t.Errorf("code %d: %s", code, said)
 	}
 	if code, _, said = run(t, s, country, "load", "-regions", "-"); code != terminal.Good || said != "" || string(s.bodies[1]) != country {
@@ -203,7 +203,7 @@ func TestLoadSaysOnce(t *testing.T) {
 	const want = `standard input: columns stored in fields: 색
 standard input:4: price: "문의" is not an integer such as 12000 or 12,000 (2 lines like this: 4, 7)
 standard input:6: price: "12.000" could mean 12.000 or 12000; write it without a period
-1 listings stored in `
+1 listing stored in `
 	if !strings.HasPrefix(said, want) {
 		t.Errorf("it says %s\nwant %s", said, want)
 	}

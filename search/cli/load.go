@@ -96,10 +96,10 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 		return terminal.Good, nil
 	}
 	took := max(c.Now().Sub(l.began), time.Millisecond)
-	fmt.Fprintf(c.Stderr, "%s listings stored in %v, %s/s",
-		terminal.Grouped(l.documents), took.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/took.Seconds())))
+	fmt.Fprintf(c.Stderr, "%s stored in %v, %s/s", terminal.Count(l.documents, "listing"),
+		took.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/took.Seconds())))
 	if l.rejected > 0 {
-		fmt.Fprintf(c.Stderr, "; %s lines rejected\n", terminal.Grouped(l.rejected))
+		fmt.Fprintf(c.Stderr, "; %s rejected\n", terminal.Count(l.rejected, "line"))
 		return terminal.Poor, nil
 	}
 	fmt.Fprintln(c.Stderr)
@@ -112,8 +112,8 @@ func (l *loading) failure(err error) error {
 	if _, ok := errors.AsType[*charset.Error](err); ok {
 		separator = "\n" // it ends with a command
 	}
-	return fmt.Errorf("%w%s%s listings stored so far. It is safe to load the same files again",
-		err, separator, terminal.Grouped(l.documents))
+	return fmt.Errorf("%w%s%s stored so far. It is safe to load the same files again",
+		err, separator, terminal.Count(l.documents, "listing"))
 }
 
 // checkEncoding reads a file to its end, and fails if it cannot be decoded.
