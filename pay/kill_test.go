@@ -39,9 +39,14 @@ type victim struct {
 // startVictim starts a process on an empty ledger and opens the tellers' accounts.
 func startVictim(t *testing.T, shards int) *victim {
 	t.Helper()
+	return startVictimWith(t, []string{"DATA_DIR=" + t.TempDir(), fmt.Sprint("SHARDS=", shards)})
+}
+
+func startVictimWith(t *testing.T, env []string) *victim {
+	t.Helper()
 	v := &victim{t: t}
 	v.Binary = servetest.Build(t)
-	v.Env = []string{"DATA_DIR=" + t.TempDir(), fmt.Sprint("SHARDS=", shards)}
+	v.Env = env
 	v.start()
 	for _, id := range tellerAccounts {
 		account := object{"id": id, "currency": "KRW"}

@@ -1,0 +1,94 @@
+//go:build system
+
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"dongne/internal/postgres/postgrestest"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// TestPostgresDump takes a pg_dump of a ledger with several shards under load, and restores it while
+// the process is still running. That process must stop, and a new one must have exact books.
+func TestPostgresDump(t *testing.T) {
+	server := postgrestest.Start(t)
+	env := func() []string {
+		store := server.URL() + "?password=" + server.Password
+		return []string{"DATA_DIR=" + t.TempDir(), "SHARDS=3", "STORE=" + store}
+	}
+	v := startVictimWith(t, env())
+	var answered atomic.Int64
+	var stopped atomic.Bool
+	var group sync.WaitGroup
+	stop := func() {
+		stopped.Store(true)
+		group.Wait()
+	}
+	defer stop()
+	newest := make([]atomic.Pointer[ask], 8) // of each teller
+	for i := range newest {
+		group.Go(func() {
+			teller := &teller{name: fmt.Sprint("t", i), luck: rand.New(rand.NewPCG(1, uint64(i)))}
+			for !stopped.Load() {
+				if a := teller.next(); v.send(a) {
+					teller.note(a)
+					newest[i].Store(a)
+					answered.Add(1)
+				}
+			}
+		})
+	}
+	awaitRequests := func() {
+		goal := answered.Load() + 200
+		testwait.Eventually(t, "more requests succeed", func() bool { return answered.Load() >= goal })
+	}
+	awaitRequests()
+	var acknowledged []*ask
+	for i := range newest {
+		if a := newest[i].Load(); a != nil {
+			acknowledged = append(acknowledged, a)
+		}
+	}
+	dump := filepath.Join(t.TempDir(), "dongne.dump")
+	_, err := server.Run(t.Context(), "pg_dump", "--format=custom", "--table=dongne_*", "--file", dump, server.URL())
+	testcheck.NoError(t, err)
+	awaitRequests()
+	stop()
+	shown := v.Client(t).Get("/health/process").Body
+
+	_, err = server.Run(t.Context(), "pg_restore", "--clean", "--if-exists", "--single-transaction",
+		"--no-owner", "--dbname", server.URL(), dump)
+	testcheck.NoError(t, err)
+	testwait.Eventually(t, "the old process stops writing", func() bool {
+		return strings.Contains(v.Client(t).Get("/ready").Body, "stopped")
+	})
+	v.Kill()
+	if shown += v.Stdout() + v.Stderr(); strings.Contains(shown, server.Password) {
+		t.Errorf("the password is in\n%s", shown)
+	}
+
+	v.Env = env()
+	v.verify()
+	v.start()
+	for _, a := range acknowledged { // send compares the response with the earlier one
+		testwait.Eventually(t, "a request is replayed", func() bool { return v.send(a) })
+	}
+	v.settledBalances()
+	v.Kill()
+	v.verify()
+
+	wrong := servetest.Process{Binary: v.Binary,
+		Env: []string{"DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
+	if result := wrong.Run(t); !strings.Contains(result.Stderr, `password authentication failed for user "dongne"`) {
+		t.Errorf("with a wrong password: %+v", result)
+	}
+}
