@@ -3,7 +3,7 @@
 //
 // Several chat nodes can run together, and a client can resume its stream on any of them. With
 // STORE=file, each node has its own durable log, accepts writes independently, and replicates its
-// entries by gossip. With a shared store, such as STORE=etcd://..., the rooms are distributed over
+// entries by gossip. With a shared store, such as STORE=postgres://..., the rooms are distributed over
 // logs that all nodes share. All nodes then see a room's messages in the same order, and a node
 // that cannot reach the store rejects writes.
 //

@@ -18,7 +18,7 @@ info:
     you retry a message on a node that has not received the first attempt, that node creates a duplicate. The duplicate
     is removed when the nodes have exchanged both messages.
 
-    **Several nodes with a shared store,** such as `STORE=etcd://…`. Each room is stored in one of the shared logs, so
+    **Several nodes with a shared store,** such as `STORE=postgres://…`. Each room is stored in one of the shared logs, so
     its messages have the same order in the history and on the streams of every node. A write is validated against all
     earlier writes to that log, and becomes visible on the other nodes shortly afterwards. A reused idempotency key is
     always detected for room creation and for requests to the same room. Reusing a key for a different room returns 422

@@ -2,8 +2,8 @@
 // refunds, claimable transfers, statements, and events that are delivered by signed webhooks.
 //
 // Each write is appended to a log and acknowledged once it is durable. All balances are derived
-// from that log. With STORE set to etcd or DynamoDB, several processes share the log, and any of
-// them can handle any request.
+// from that log. With a shared STORE such as PostgreSQL, several processes share the log, and any
+// of them can handle any request.
 //
 // By default, callers can read and move only their own money. A token with the scope pay:read can
 // read everything, and a token with pay:write can also move money in any account.

@@ -3,7 +3,7 @@
 //
 // Each write is appended to a log and acknowledged once it is durable. The indexes are built from
 // that log. Nearby regions share a shard, so most searches query one shard on one node. With STORE
-// set to etcd or DynamoDB, several processes share the log, and any of them can handle any request.
+// set to a shared store, several processes share the log, and any of them can handle any request.
 //
 // Any authenticated caller can search. Changing listings, regions, synonyms or shard plans requires
 // a token with the scope search:write.

@@ -85,7 +85,7 @@ func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 		switch {
 		case name == gatewayPart:
 			commands = append(commands, "go run \\.([ `]|$)", `127\.0\.0\.1:8080`, "(\\$ |`)dongne ")
-		case len(p.Engines) == 0:
+		case len(p.Engines) == 0 && name != "postgres": // pages name PostgreSQL in other roles too
 			commands = append(commands, `(?i:\b`+name+`)`)
 		default: // a sentence that only names the engine may be about the others too
 			commands = append(commands, `\b`+name+`(s?://|ctl)`)

@@ -4,7 +4,7 @@
 //
 // Each write request becomes a command in the log of its home shard, which is usually the shard of
 // the paying account. The order of the log determines the result, and the caller receives that
-// result once the slot is durable. Several processes can share the logs in etcd or DynamoDB. There
+// result once the slot is durable. Several processes can share the logs in a shared store. There
 // is no leader, so any process can handle any request.
 //
 // [Node] performs writes. [View] performs reads, and limits them to the data that the caller may

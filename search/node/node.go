@@ -166,7 +166,7 @@ func openStore(ctx context.Context, config Config) (*store.Store, error) {
 		return nil, fmt.Errorf("STORE: %w", err)
 	}
 	if len(config.Peers) > 0 && !s.Shared() {
-		return nil, errors.New("PEERS: multiple nodes require a shared store, such as STORE=etcd://host:port")
+		return nil, errors.New("PEERS: multiple nodes require a shared store, such as STORE=postgres://…")
 	}
 	return s, s.Await(ctx, config.Logger)
 }

@@ -10,7 +10,7 @@
 //	added, err := db.Propose(ctx, change{Text: "hello"})
 //	err = db.Read(ctx, func(s *state) error { count = len(s.Items); return nil })
 //
-// The state is in memory. Propose writes the change to a log (files, etcd or DynamoDB, depending on
+// The state is in memory. Propose writes the change to a log (files or a database, depending on
 // STORE) and then applies it. Periodically the journal saves the state as a snapshot and deletes the
 // entries before it. At startup, it loads the snapshot and applies the entries after it. Handlers can
 // return the errors of Propose and Read unchanged.

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -103,6 +104,7 @@ func TestDebian(t *testing.T) {
 		wantNotApplied(t, open(t, wrongPassword, "log"), 1, sharedlog.ErrRefused, "authentication failed")
 	})
 	t.Run("Ranges", func(t *testing.T) { testRanges(t, server) })
+	t.Run("Stored", func(t *testing.T) { testStored(t, server) })
 	t.Run("Damage", func(t *testing.T) { testDamage(t, server) })
 	t.Run("Rejections", func(t *testing.T) { testRejections(t, server) })
 	t.Run("StalledWriter", func(t *testing.T) { testStalledWriter(t, server) })
@@ -196,6 +198,24 @@ func testRanges(t *testing.T, server *postgres.Server) {
 	must(t, late.Trim(t.Context(), 50))
 	wantNotApplied(t, late, 51, nil, "slot 50 does not exist")
 	fill(t, late, "", 50, 51)
+}
+
+// testStored continues a log in the tables of the first version.
+func testStored(t *testing.T, server *postgres.Server) {
+	url, err := server.CreateDatabase(t.Context(), "stored")
+	must(t, err)
+	dump, err := os.ReadFile("testdata/tables.sql")
+	must(t, err)
+	_, err = server.SQLAt(t.Context(), url, string(dump))
+	must(t, err)
+	log := open(t, url, "pay/log")
+	_, err = enginetest.Get(t, log, 2)
+	wantError(t, err, sharedlog.ErrTrimmed, "starts at slot 3")
+	wantSlot(t, log, 4, "slot4")
+	fill(t, log, "slot", 5, 5)
+	if got, err := connect(t, url).Objects("pay/log/snapshots").Get(t.Context(), "head/3"); string(got) != "state" {
+		t.Errorf("the object is %q, %v", got, err)
+	}
 }
 
 func testDamage(t *testing.T, server *postgres.Server) {

@@ -85,7 +85,7 @@ func (s *Store) checkDirectory(dir *Directory) error {
 	case s.Shared() && dir.InFiles() && !dir.InSharedStore():
 		recorded = &directoryMarker{Engine: fileEngine}
 	case !s.Shared() && dir.InSharedStore() && !dir.InFiles():
-		return fmt.Errorf("STORE: this setting selects files, but the data of %s is in etcd or DynamoDB (%s has "+
+		return fmt.Errorf("STORE: this setting selects files, but the data of %s is in a shared store (%s has "+
 			"no log files); set STORE to the value that %s ran with",
 			s.service, filepath.Join(s.dir, dir.sharedLogs[0]), s.service)
 	default:

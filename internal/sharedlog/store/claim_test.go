@@ -166,7 +166,7 @@ func TestDirectoryWithoutMarker(t *testing.T) {
 			writeUnmarked(t, where, service, map[string]string{c.log: c.value})
 			inFiles, shared := directoryWith(t, c.fileLog+segment), directoryWith(t, c.sharedEntry)
 			wantRejected(t, where, inFiles, service, "set STORE=file")
-			wantRejected(t, "file", shared, service, "is in etcd or DynamoDB")
+			wantRejected(t, "file", shared, service, "is in a shared store")
 			wantRejected(t, at("/elsewhere"), shared, service, "has no data of "+service)
 			mustStart(t, "file", inFiles, service)
 			mustStart(t, where, shared, service)

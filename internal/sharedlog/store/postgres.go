@@ -14,7 +14,7 @@ import (
 var postgresKind = &kind{
 	engine: "postgres",
 	title:  "PostgreSQL",
-	usage:  "postgres://user:password@host:port/database?sslmode=…&prefix=…",
+	usage:  "postgres://user:password@host:port/database?sslmode=…&prefix=… (recommended for several processes)",
 	waiting: "check that it is running, and that STORE lists the address of a primary " +
 		"that accepts writes",
 	prefixInQuery: true,
