@@ -123,8 +123,8 @@ func (c *Credentials) Last() Keys {
 	return k
 }
 
-// Region returns the default region. The order of the variables is that of regionEnvKeys in the AWS
-// SDK for Go v2 (config/env_config.go).
+// Region returns the default region. It reads the variables in the same order as the AWS SDK for
+// Go v2 (config/env_config.go).
 func Region(getenv func(string) string) string {
 	return cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), "us-east-1")
 }
