@@ -146,9 +146,11 @@ func goodSettings(t *testing.T, programs string) {
 	}
 }
 
-// goodManifests: Kubernetes takes them, and each program knows the variables that it is given.
+// goodManifests checks that the manifests are valid, that each program knows the variables that it
+// is given, and that only the services that need the database's password get it.
 func goodManifests(t *testing.T, programs string) {
-	for _, overlay := range []string{"base", "etcd"} {
+	replicated := []string{"auth", "chat", "pay", "search"}
+	for _, overlay := range []string{"base", "postgres", "etcd"} {
 		manifests := command(t, "kustomize", "build", "kubernetes/"+overlay)
 		path := filepath.Join(t.TempDir(), overlay+".yaml")
 		testcheck.NoError(t, os.WriteFile(path, []byte(manifests), 0o600))
@@ -162,6 +164,10 @@ func goodManifests(t *testing.T, programs string) {
 				continue
 			}
 			workloads++
+			wantSecret := overlay == "postgres" && slices.Contains(replicated, program[1])
+			if got := strings.Contains(manifest, "key: STORE\n"); got != wantSecret {
+				t.Errorf("%s: %s gets STORE from the Secret: %t, want %t", overlay, program[1], got, wantSecret)
+			}
 			known := variables(t, filepath.Join(programs, program[1]))
 			for _, name := range regexp.MustCompile(`- name: ([A-Z_]+)\n`).FindAllStringSubmatch(manifest, -1) {
 				if _, ok := known[name[1]]; !ok {
