@@ -14,6 +14,9 @@
 // durable, and gets settings that favor it. After a system is measured, its ledger must contain
 // exactly the acknowledged transfers.
 //
+// The pay service is measured on files, on PostgreSQL and on etcd. Every system that uses PostgreSQL
+// gets a new server with the same version and settings, and connects to it over TCP.
+//
 // Debian's postgresql-15 and etcd-server are skipped if they are not installed. The servers run as
 // child processes on loopback, with empty data directories.
 //

@@ -32,6 +32,7 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 		"random accounts, 16 clients ÷ PostgreSQL's procedure: ",
 		"random accounts, 16 clients ÷ bbolt's Batch: ", "one client ÷ the disk's rate: ",
 		"hot account ÷ random accounts, 64 clients: ",
+		"on PostgreSQL: hot account, 64 clients ÷ its procedure: 12.00 (goal ≥ 10.00: met)",
 		"on etcd: hot account, 64 clients ÷ naive CAS: ",
 		"batches of 50 transfers ÷ single transfers in PostgreSQL with 64 per commit: ",
 		"repeated requests per second: ", "write + fdatasync/s")
@@ -112,6 +113,7 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 		row(procedureName, 0, 2, 0, 7, 10, 0),
 		row(combinerName, 0, 10, 0, 0, 30, 100),
 		row(boltBatchName, 0, 0, 0, 35, 20, 0),
+		row(oursPostgresName, 0, 24, 0, 0, 0, 0),
 		row(oursEtcdName, 0, 330, 0, 0, 0, 0),
 		row(casName, 0, 3, 0, 0, 0, 0),
 	}

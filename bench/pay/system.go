@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"dongne/bench/load"
 	"dongne/bench/postgres"
@@ -57,13 +58,14 @@ func (start starter) on(database func(ctx context.Context, dir string) (*proc.Se
 
 // The names of the systems in the report.
 const (
-	procedureName  = "PostgreSQL, stored procedure"
-	combinerName   = "PostgreSQL, sets of 64 per commit"
-	boltBatchName  = "bbolt, Batch"
-	boltUpdateName = "bbolt, Update"
-	casName        = "etcd, naive CAS"
-	oursName       = "ours (dongne pay), files"
-	oursEtcdName   = "ours (dongne pay), etcd"
+	procedureName    = "PostgreSQL, stored procedure"
+	combinerName     = "PostgreSQL, sets of 64 per commit"
+	boltBatchName    = "bbolt, Batch"
+	boltUpdateName   = "bbolt, Update"
+	casName          = "etcd, naive CAS"
+	oursName         = "ours (dongne pay), files"
+	oursPostgresName = "ours (dongne pay), PostgreSQL"
+	oursEtcdName     = "ours (dongne pay), etcd"
 )
 
 // findSystems looks for what is installed. program is ours. The order is the one in which they are measured.
@@ -76,6 +78,7 @@ func findSystems(program string) []system {
 	return []system{
 		{name: procedureName, absent: noPostgres, start: peerServer("procedure").on(startPostgres)},
 		{name: oursName, batches: true, storms: true, start: payServer(program)},
+		{name: oursPostgresName, batches: true, absent: noPostgres, start: payServer(program).on(startPostgres)},
 		{name: combinerName, batches: true, absent: noPostgres, start: peerServer("combiner").on(startPostgres)},
 		{name: boltBatchName, start: peerServer("bolt-batch")},
 		{name: boltUpdateName, start: peerServer("bolt-update")},
@@ -124,11 +127,14 @@ func payServer(program string) starter {
 	}
 }
 
-// startPay starts our pay on the etcd at an address, or on a file if that is empty.
-func startPay(ctx context.Context, program, dir, etcd string) (*server, error) {
+// startPay starts our pay. database is a PostgreSQL URL, the address of an etcd, or empty for files.
+func startPay(ctx context.Context, program, dir, database string) (*server, error) {
 	env := []string{"SHARDS=1"}
-	if etcd != "" {
-		env = append(env, "STORE=etcd://"+etcd)
+	switch {
+	case strings.HasPrefix(database, "postgres://"):
+		env = append(env, "STORE="+database)
+	case database != "":
+		env = append(env, "STORE=etcd://"+database)
 	}
 	pay, err := proc.StartService(ctx, filepath.Join(dir, "pay"), env, program)
 	s := &server{Server: pay}

@@ -14,9 +14,10 @@ const (
 	hotCombinerGoal      = 0.7
 	uniformProcedureGoal = 2.5
 	uniformBoltGoal      = 1.5
-	oneClientGoal        = 0.7 // over the disk's own rate
-	hotUniformGoal       = 0.9 // ours over ours
-	batchGoal            = 2.0 // items, over the combiner's single transfers
+	oneClientGoal        = 0.7  // over the disk's own rate
+	hotUniformGoal       = 0.9  // ours over ours
+	batchGoal            = 2.0  // items, over the combiner's single transfers
+	postgresGoal         = 10.0 // ours on PostgreSQL, over the procedure
 	etcdGoal             = 100.0
 	stormGoal            = 30_000.0 // per second
 )
@@ -104,6 +105,8 @@ func (b *benchmark) noteGoals() {
 			rate(oursName, uniformPart, 1)/report.Mid(b.disk), oneClientGoal)
 		b.Goal("hot account ÷ random accounts, 64 clients", "≥", ours/rate(oursName, uniformPart, 64),
 			hotUniformGoal)
+		b.Goal("on PostgreSQL: hot account, 64 clients ÷ its procedure", "≥",
+			rate(oursPostgresName, hotPart, 64)/rate(procedureName, hotPart, 64), postgresGoal)
 		b.Goal("on etcd: hot account, 64 clients ÷ naive CAS", "≥",
 			rate(oursEtcdName, hotPart, 64)/rate(casName, hotPart, 64), etcdGoal)
 	}

@@ -13,7 +13,7 @@ import (
 var settings = []string{
 	"fsync=on", "synchronous_commit=on", "full_page_writes=on", "wal_sync_method=fdatasync",
 	"shared_buffers=512MB", "wal_buffers=64MB", "max_wal_size=16GB", "min_wal_size=2GB",
-	"checkpoint_timeout=1h", "max_connections=100", "jit=off",
+	"checkpoint_timeout=1h", "max_connections=100", "jit=off", "dynamic_shared_memory_type=posix",
 }
 
 // Find returns the directory of PostgreSQL's programs. If there is none, absent says how to get it.
