@@ -138,6 +138,7 @@ func (p *Process) Stop(signal syscall.Signal) error {
 	if err := r.group.Signal(signal); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return fmt.Errorf("stop %s: %w", p.Path, err)
 	}
+	r.group.Signal(subprocess.Continue) // a paused program cannot handle the signal
 	<-r.exited
 	return nil
 }

@@ -143,6 +143,9 @@ func (in *instance) Addr() string { return in.addr }
 // Pid returns the ID of the main process, or 0 if it is not running.
 func (in *instance) Pid() int { return in.process.Pid() }
 
+// Err returns nil while the server is running. If it has exited, the error has its last output.
+func (in *instance) Err() error { return in.process.Err() }
+
 // Kill crashes the server and waits until it has exited. PostgreSQL's processes exit without writing
 // anything, and the next start recovers from the write-ahead log. The signal is SIGQUIT, because
 // SIGKILL would not reach the server's child processes, which each have their own process group.

@@ -193,6 +193,13 @@ func (s *Server) CreateDatabase(ctx context.Context, name string) (string, error
 // Like Kill, it does nothing if the server is not running.
 func (s *Server) Stop() error { return s.process.Stop(syscall.SIGINT) }
 
+// Pause stops the server's main process with SIGSTOP, so that new connections hang. Open connections
+// continue to work. Their processes are not paused, because they would then outlive a killed parent.
+func (s *Server) Pause() error { return s.process.Pause() }
+
+// Resume continues a paused server.
+func (s *Server) Resume() error { return s.process.Resume() }
+
 // StartReplica copies the server and starts the copy as an asynchronous streaming replica, which is
 // read-only until it is promoted. It has the same configuration and password.
 func (s *Server) StartReplica(ctx context.Context) (*Server, error) {

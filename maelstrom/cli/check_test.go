@@ -27,7 +27,7 @@ func TestCheckOneSeed(t *testing.T) {
 	store := t.TempDir()
 	output := run(t, exitValid, "check pay --seeds 1 --store "+store,
 		"pay's log (g-counter workload, 3 nodes): VALID", "pay's ledger (bank workload, 3 nodes): VALID",
-		"1 seed passed", "seq-kv", "files, etcd or DynamoDB", "Everything looks good!")
+		"1 seed passed", "seq-kv", "files or a database", "Everything looks good!")
 	if strings.Contains(output, "chat") {
 		t.Errorf("check pay mentions chat:\n%s", output)
 	}

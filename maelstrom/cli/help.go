@@ -25,7 +25,7 @@ maelstrom doc WORKLOAD shows a workload's requests and replies.
 
 `,
 	"services": `  maelstrom services -w chat --nemesis partition,kill,pause --time-limit 20
-  maelstrom services -w pay --store etcd --shards 3 --nemesis partition
+  maelstrom services -w pay --store postgres --shards 3 --nemesis partition
 
 `,
 	"analyze": `  maelstrom analyze              # the newest run

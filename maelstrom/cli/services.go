@@ -98,8 +98,8 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 	spanVar(set, &o.TimeLimit, time.Second, "time-limit", "let the clients write for this many `SECONDS`")
 	set.Float64Var(&o.Rate, "rate", 50, "send `N` operations per second, across all writers")
 	set.StringVar(nemesis, "nemesis", "",
-		"comma-separated `LIST` of faults: partition, kill, pause, delay, clock, store-full, restore;\n"+
-			"the first four also affect the servers of the store")
+		"comma-separated `LIST` of faults: partition, kill, pause, delay, clock, store-full, store-restart,\n"+
+			"restore; the first four also affect the servers of the store")
 	spanVar(set, &o.Interval, time.Second, "nemesis-interval",
 		"mean duration in `SECONDS` of each fault, and of the time until the next one of its kind")
 	spanVar(set, &o.Recovery, time.Second, "recovery",
@@ -111,7 +111,7 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 		"`PATH` of the service's binary, or for market a directory with all five binaries\n"+
 			"(default: build them from the repository in the current directory)")
 	set.Var(&storeFlag{options: o}, "store",
-		"`NAME` of the service's store: file, etcd or dynamodb (default etcd for pay, otherwise file);\n"+
+		"`NAME` of the service's store: file, postgres, etcd or dynamodb (default etcd for pay, otherwise file);\n"+
 			`any other value sets the directory for reports (default "store"); repeat the option to set both`)
 	return set
 }
@@ -182,7 +182,7 @@ func (s *storeFlag) String() string { return strings.Join(s.given, ",") }
 func (s *storeFlag) Set(value string) error {
 	s.given = append(s.given, value)
 	switch value {
-	case "file", "etcd", "dynamodb":
+	case "file", "postgres", "etcd", "dynamodb":
 		s.options.Store = value
 	default:
 		s.options.reports = value

@@ -1,4 +1,4 @@
-// This file stores pay's log in seq-kv or lin-kv. In pay itself, files, etcd or DynamoDB have this
+// This file stores pay's log in seq-kv or lin-kv. In pay itself, files or a database have this
 // role. Slot 17 is the key "log/17", and its value is a batch of commands in base64.
 //
 // The log needs two operations: create a slot unless it exists, and read a slot. A slot never

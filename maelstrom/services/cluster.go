@@ -69,15 +69,17 @@ func newCluster(ctx context.Context, o *Options, finding func(history.Finding)) 
 			return c, err
 		}
 	}
-	if o.Store == etcdStore {
+	switch o.Store {
+	case etcdStore:
 		quota := int64(0)
 		if slices.Contains(o.Nemesis, storeFull) {
 			quota = quotaBytes
 		}
 		err = c.startStorage(ctx, quota)
-	}
-	if err == nil && o.Store == tableStore {
+	case tableStore:
 		err = c.startTable(ctx)
+	case postgresStore:
+		err = c.startPostgres(ctx)
 	}
 	return c, err
 }
@@ -113,12 +115,8 @@ func (c *cluster) logFile(name string) (*os.File, error) {
 func (c *cluster) env(name string) []string {
 	folder := filepath.Join(c.dir, "data", name)
 	env := []string{"HOST=127.0.0.1", "PORT=0", "DATA_DIR=" + folder, "WRONG_CLOCK=" + folder + clockSuffix}
-	switch {
-	case c.storage == nil:
-	case c.storage.etcd == nil:
-		env = append(env, inTable(c.endpoints(name)[0])...)
-	default:
-		env = append(env, "STORE=etcd://"+strings.Join(c.endpoints(name), ","))
+	if c.storage != nil {
+		env = append(env, c.storage.env(strings.Join(c.endpoints(name), ","))...)
 	}
 	return env
 }

@@ -10,11 +10,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dongne/internal/serve/servetest"
 	"dongne/internal/sim"
+	"dongne/internal/testcheck"
 	"dongne/maelstrom/services/books"
 	"dongne/maelstrom/services/relay"
 )
@@ -161,6 +165,45 @@ func TestOnTable(t *testing.T) {
 				Nemesis: []string{partition, kill, pause, delay}, Interval: 2 * time.Second, Seed: 3,
 				Binary: servetest.Program(t, "dongne/"+workload)})
 		})
+	}
+}
+
+// TestPostgresFaults checks that the database server is really crashed, paused and shut down, in
+// any order, and that it keeps its data. CI runs chat and pay under these faults.
+func TestPostgresFaults(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	record := newRecorder()
+	o := Options{NodeCount: 1, Store: postgresStore, Dir: t.TempDir()}
+	c, err := newCluster(ctx, &o, record.finding)
+	closeCluster := sync.OnceFunc(c.close)
+	defer closeCluster()
+	testcheck.NoError(t, err)
+	s, p1 := c.storage, []string{"p1"}
+	query := func(statement string) error {
+		_, err := s.postgres.SQLAt(ctx, s.postgres.URLAt(c.endpoints("n1")[0]), statement)
+		return err
+	}
+	testcheck.NoError(t, query("CREATE TABLE notes AS SELECT 'still here'"))
+	for name, stop := range map[string]func() []string{
+		kill:         func() []string { return c.kill(p1) },
+		storeRestart: s.shutDown,
+	} {
+		hits := [][]string{c.pause(p1), stop(), stop()}
+		if diff := cmp.Diff([][]string{p1, p1, {}}, hits); diff != "" {
+			t.Errorf("servers hit by a pause and then %s twice (-want +got):\n%s", name, diff)
+		}
+		if query("SELECT 1") == nil {
+			t.Errorf("the server responds after %s", name)
+		}
+		s.launch()
+		s.await(ctx, record.finding)
+		testcheck.NoError(t, query("SELECT * FROM notes"))
+	}
+	closeCluster()
+	dump, err := os.ReadFile(filepath.Join(o.Dir, "data", "p1.sql"))
+	if !strings.Contains(string(dump), "still here") || len(record.findings) > 0 {
+		t.Errorf("dump: %q, %v; findings: %+v", dump, err, record.findings)
 	}
 }
 

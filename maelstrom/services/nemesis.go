@@ -39,7 +39,7 @@ func (n *nemesis) run(ctx context.Context, steps []step) {
 // heal ends faults of all these kinds, everywhere, and waits for the nodes. What is started last finds nothing cut off or
 // standing still.
 func (n *nemesis) heal(ctx context.Context, kinds []string) {
-	for _, kind := range []string{clock, restore, partition, delay, pause, kill, storeFull} {
+	for _, kind := range []string{clock, restore, partition, delay, pause, storeRestart, kill, storeFull} {
 		if slices.Contains(kinds, kind) {
 			n.do(ctx, step{f: operations[kind][1]})
 		}
@@ -50,13 +50,14 @@ func (n *nemesis) heal(ctx context.Context, kinds []string) {
 // progressLines are the lines that are printed when a fault of each kind begins and ends. The first
 // is a format for the description of the affected nodes.
 var progressLines = map[string][2]string{
-	partition: {"Partitioned the network: %s.", "Healed the partition."},
-	kill:      {"Killed %s.", "Restarted the killed processes."},
-	pause:     {"Paused %s.", "Resumed the paused processes."},
-	delay:     {"Started to delay the traffic of %s.", "Stopped delaying traffic."},
-	clock:     {"Restarted %s with a wrong clock.", "Corrected the clocks."},
-	storeFull: {"Filled the store on %s.", "Freed the space in the store."},
-	restore:   {"Copied the data of %s.", "Restored the copied data."},
+	partition:    {"Partitioned the network: %s.", "Healed the partition."},
+	kill:         {"Killed %s.", "Restarted the killed processes."},
+	pause:        {"Paused %s.", "Resumed the paused processes."},
+	delay:        {"Started to delay the traffic of %s.", "Stopped delaying traffic."},
+	clock:        {"Restarted %s with a wrong clock.", "Corrected the clocks."},
+	storeFull:    {"Filled the store on %s.", "Freed the space in the store."},
+	storeRestart: {"Shut down the store on %s.", "Started the store."},
+	restore:      {"Copied the data of %s.", "Restored the copied data."},
 }
 
 // do carries out a step, records it in the history, and prints it if it begins or ends a fault.
@@ -126,6 +127,10 @@ func (n *nemesis) carryOut(ctx context.Context, s step) any {
 		return []any{"full", c.storage.fill(ctx)}
 	case "free-store":
 		return []any{"free", c.storage.free(ctx, c.finding)}
+	case "start-store-restart":
+		return []any{"stopped", c.storage.shutDown()}
+	case "stop-store-restart":
+		return []any{"started", c.storage.launch()}
 	case "copy-folders":
 		return []any{"copied", n.copyFolders(ctx, s.nodes)}
 	case "restore-folders":

@@ -15,14 +15,14 @@ import (
 // Options of Run. The zero value of each but Dir has a default.
 type Options struct {
 	Workload    string        // chat, pay, market
-	Store       string        // where the service keeps its data: file, etcd or dynamodb; chat: file, pay: etcd
+	Store       string        // where the service keeps its data: file, postgres, etcd or dynamodb; chat: file, pay: etcd
 	Shards      int           // 1; logs that pay spreads its accounts over
 	NodeCount   int           // 3; pay on files takes 1 alone
 	TimeLimit   time.Duration // 60 s; of the load, the recovery comes after it
 	Rate        float64       // 50 operations a second over all writers
 	Concurrency int           // writers; twice the nodes
 	Readers     int           // twice the nodes
-	Nemesis     []string      // partition, kill, pause, delay, clock, store-full, restore
+	Nemesis     []string      // partition, kill, pause, delay, clock, store-full, store-restart, restore
 	Interval    time.Duration // 5 s; mean time between two operations of one kind of fault
 	Seed        uint64
 	Binary      string        // the service, or a directory of services; if empty, built with Go from this module
@@ -63,7 +63,7 @@ func (o *Options) validate() error {
 		return fmt.Errorf("%s does not support --store %q; available: %s",
 			o.Workload, o.Store, strings.Join(s.stores, ", "))
 	case o.Workload == "pay" && o.Store == fileStore && o.NodeCount > 1:
-		return fmt.Errorf("pay with --store file supports only one node, not %d; use --store etcd or "+
+		return fmt.Errorf("pay with --store file supports only one node, not %d; use a shared --store or "+
 			"--node-count 1", o.NodeCount)
 	case o.Shards < 1 || o.Shards > shardsMax:
 		return fmt.Errorf("--shards must be between 1 and %d, not %d", shardsMax, o.Shards)
@@ -91,13 +91,15 @@ func (o *Options) validate() error {
 			return errors.New("--nemesis clock needs a special build of the service; remove --bin")
 		case kind == storeFull && o.Store != etcdStore:
 			return errors.New("--nemesis store-full needs --store etcd")
+		case kind == storeRestart && o.Store != postgresStore:
+			return errors.New("--nemesis store-restart needs --store postgres")
 		case kind == restore && o.Store == fileStore:
-			return errors.New("--nemesis restore needs --store etcd or dynamodb, because an older " +
+			return errors.New("--nemesis restore needs a shared --store, because an older " +
 				"copy of a file store may lack acknowledged writes")
 		case slices.Contains(o.Nemesis[:i], kind):
 			return fmt.Errorf("--nemesis lists %s twice", kind)
 		case kind == partition && o.NodeCount < 2 && o.Store == fileStore:
-			return errors.New("--nemesis partition needs at least two nodes, or --store etcd or dynamodb")
+			return errors.New("--nemesis partition needs at least two nodes, or a shared --store")
 		}
 	}
 	return nil

@@ -16,23 +16,25 @@ const (
 
 // Kinds of faults. Each has an operation that begins it and one that ends it, everywhere.
 const (
-	partition = "partition"
-	kill      = "kill"
-	pause     = "pause"
-	delay     = "delay"
-	clock     = "clock"
-	storeFull = "store-full"
-	restore   = "restore"
+	partition    = "partition"
+	kill         = "kill"
+	pause        = "pause"
+	delay        = "delay"
+	clock        = "clock"
+	storeFull    = "store-full"
+	storeRestart = "store-restart"
+	restore      = "restore"
 )
 
 var operations = map[string][2]string{
-	partition: {"start-partition", "stop-partition"},
-	kill:      {"kill", "start"},
-	pause:     {"pause", "resume"},
-	delay:     {"start-delay", "stop-delay"},
-	clock:     {"set-clocks", "reset-clocks"},
-	storeFull: {"fill-store", "free-store"},
-	restore:   {"copy-folders", "restore-folders"},
+	partition:    {"start-partition", "stop-partition"},
+	kill:         {"kill", "start"},
+	pause:        {"pause", "resume"},
+	delay:        {"start-delay", "stop-delay"},
+	clock:        {"set-clocks", "reset-clocks"},
+	storeFull:    {"fill-store", "free-store"},
+	storeRestart: {"start-store-restart", "stop-store-restart"},
+	restore:      {"copy-folders", "restore-folders"},
 }
 
 // A step is one operation of the nemesis.
@@ -83,7 +85,7 @@ func drawFault(r *rand.Rand, kind string, groups [][]string, linked func(from, t
 	case delay:
 		s.nodes = drawNodes(r, groups)
 		s.delay = delayMin + time.Duration(r.Int64N(int64(delayMax-delayMin)))
-	case storeFull:
+	case storeFull, storeRestart:
 	case clock:
 		s.nodes, s.clock = []string{groups[0][r.IntN(len(groups[0]))]}, clocks[r.IntN(len(clocks))]
 	case restore:

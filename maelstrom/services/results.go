@@ -67,6 +67,7 @@ func (r *run) vacuous(acknowledged int) string {
 	}
 	if r.cluster.storage != nil {
 		hit[storeFull] = int64(r.cluster.storage.filled)
+		hit[storeRestart] = int64(r.cluster.storage.stopped)
 	}
 	for _, kind := range r.Nemesis {
 		if hit[kind] == 0 {

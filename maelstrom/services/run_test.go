@@ -117,21 +117,22 @@ func TestSummary(t *testing.T) {
 
 func TestOptions(t *testing.T) {
 	for want, o := range map[string]Options{
-		"chat, market, pay":     {Workload: "echo"},
-		"available: file, etcd": {Store: "disk"},
-		"only one node":         {Workload: "pay", Store: fileStore},
-		"no directory":          {},
-		"--node-count must be":  {NodeCount: 17},
-		"--shards must be":      {Workload: "pay", Shards: 17},
-		"not for chat":          {Shards: 2},
-		"--concurrency -1":      {Concurrency: -1},
-		"--readers 300":         {Readers: 300},
-		"--rate must be":        {Rate: -1},
-		"2s, not 3s":            {Patience: 3 * time.Second},
-		"negative":              {Interval: -1},
-		`nemesis "flood"`:       {Nemesis: []string{"flood"}},
-		"lists kill twice":      {Nemesis: []string{kill, kill}},
-		"at least two nodes":    {NodeCount: 1, Nemesis: []string{partition}},
+		"chat, market, pay":      {Workload: "echo"},
+		"available: file, etcd":  {Store: "disk"},
+		"only one node":          {Workload: "pay", Store: fileStore},
+		"no directory":           {},
+		"--node-count must be":   {NodeCount: 17},
+		"--shards must be":       {Workload: "pay", Shards: 17},
+		"not for chat":           {Shards: 2},
+		"--concurrency -1":       {Concurrency: -1},
+		"--readers 300":          {Readers: 300},
+		"--rate must be":         {Rate: -1},
+		"2s, not 3s":             {Patience: 3 * time.Second},
+		"negative":               {Interval: -1},
+		`nemesis "flood"`:        {Nemesis: []string{"flood"}},
+		"needs --store postgres": {Workload: "pay", Nemesis: []string{storeRestart}},
+		"lists kill twice":       {Nemesis: []string{kill, kill}},
+		"at least two nodes":     {NodeCount: 1, Nemesis: []string{partition}},
 	} {
 		if _, err := Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Run(%+v) = %v, want something about %q", o, err, want)

@@ -33,6 +33,7 @@ import (
 
 	"dongne/internal/dynamodb"
 	"dongne/internal/etcd"
+	"dongne/internal/postgres"
 	"dongne/internal/wait"
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/edn"
@@ -56,9 +57,10 @@ const (
 
 // Where a service keeps its data.
 const (
-	fileStore  = "file"     // in files, each node its own
-	etcdStore  = "etcd"     // in one etcd
-	tableStore = "dynamodb" // in one table of a DynamoDB
+	fileStore     = "file"     // in files, each node its own
+	etcdStore     = "etcd"     // in one etcd
+	tableStore    = "dynamodb" // in one table of a DynamoDB
+	postgresStore = "postgres" // in one PostgreSQL database
 )
 
 // A subject is a service that can be put to the test.
@@ -75,8 +77,8 @@ type subject struct {
 // subjects are all that there are, by the name of the workload and of the program.
 func subjects() map[string]subject {
 	return map[string]subject{
-		"chat":   {stores: []string{fileStore, etcdStore, tableStore}, load: newChat, peers: true},
-		"pay":    {stores: []string{etcdStore, fileStore, tableStore}, load: newPay, shards: true, verify: true},
+		"chat":   {stores: []string{fileStore, etcdStore, tableStore, postgresStore}, load: newChat, peers: true},
+		"pay":    {stores: []string{etcdStore, fileStore, tableStore, postgresStore}, load: newPay, shards: true, verify: true},
 		"market": {stores: []string{fileStore}, load: newTrade, peers: true, programs: tradePrograms},
 	}
 }
@@ -146,7 +148,10 @@ func perform(ctx context.Context, o Options) (*run, error) {
 	if o.Dir == "" {
 		return nil, errors.New("no directory is set for data and logs")
 	}
-	if find := map[string]func() (string, error){etcdStore: etcd.Find, tableStore: dynamodb.Find}[o.Store]; find != nil {
+	finders := map[string]func() (string, error){
+		etcdStore: etcd.Find, tableStore: dynamodb.Find, postgresStore: postgres.Find,
+	}
+	if find := finders[o.Store]; find != nil {
 		if _, err := find(); err != nil {
 			return nil, err
 		}

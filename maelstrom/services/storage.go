@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dongne/internal/etcd"
+	"dongne/internal/postgres"
 	"dongne/internal/sim"
 	"dongne/internal/subprocess"
 	"dongne/internal/wait"
@@ -24,15 +25,19 @@ import (
 	"dongne/maelstrom/services/relay"
 )
 
-// A storage is the etcd that the nodes of a run share: the servers e1 to e3; or a DynamoDB, which is one server here, d1. Each node
-// reaches each of them through a relay of its own, and so do they each other.
+// A storage is the store that the nodes of a run share: the etcd servers e1 to e3, the DynamoDB
+// server d1, or the PostgreSQL server p1. Each node reaches each server through its own relay, and
+// so do the servers among themselves.
 type storage struct {
-	names   []string
-	servers servers
-	etcd    *etcd.Cluster // the servers, if they are one
-	down    []bool        // by server; whether it was killed
-	filled  int           // how often it was full
-	log     io.Closer
+	names    []string
+	servers  servers
+	env      func(addrs string) []string // a node's variables, for the servers' comma-separated addresses
+	etcd     *etcd.Cluster               // nil for another store
+	postgres *postgres.Server            // nil for another store
+	down     []bool                      // by server; whether it was killed
+	filled   int                         // how often it was full
+	stopped  int                         // how often it was shut down cleanly
+	log      io.Closer
 
 	mu     sync.Mutex
 	peers  []*peers               // guarded by mu until all are made; by server
@@ -61,6 +66,7 @@ type peers struct {
 func (c *cluster) startStorage(ctx context.Context, quota int64) error {
 	s := &storage{down: make([]bool, storeNodes), listen: make([]map[etcd.Link]string, storeNodes)}
 	c.storage = s // whatever becomes of it, it is closed with the cluster
+	s.env = func(addrs string) []string { return []string{"STORE=etcd://" + addrs} }
 	for i := range storeNodes {
 		s.names = append(s.names, fmt.Sprintf("e%d", i+1))
 		s.listen[i] = map[etcd.Link]string{}
@@ -108,6 +114,21 @@ func (c *cluster) relayServer(number int) (err error) {
 		s.peers = append(s.peers, p)
 	}
 	return err
+}
+
+// relayOnlyServer gives each node a relay to the only server of a storage, which listens on addr.
+func (c *cluster) relayOnlyServer(addr string) error {
+	dial := func(ctx context.Context) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	for _, from := range c.names {
+		r, err := relay.Listen(dial, &c.stats)
+		if err != nil {
+			return err
+		}
+		c.links[[2]string{from, c.storage.names[0]}] = r
+	}
+	return nil
 }
 
 // dial connects to where a server listens.

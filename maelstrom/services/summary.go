@@ -38,6 +38,9 @@ func (r *run) describeFaults() []string {
 				books.Count(c.stats.Swallowed.Load(), "byte"))
 		case kill:
 			text = fmt.Sprintf("The harness killed %s with SIGKILL.", books.Count(c.killed, "process"))
+			if r.Store == postgresStore {
+				text = fmt.Sprintf("The harness killed %s.", books.Count(c.killed, "process"))
+			}
 		case pause:
 			text = fmt.Sprintf("The harness paused %s with SIGSTOP.", books.Count(c.paused, "process"))
 		case delay:
@@ -48,6 +51,9 @@ func (r *run) describeFaults() []string {
 				books.Count(r.nemesis.faults[kind], "time"))
 		case storeFull:
 			text = fmt.Sprintf("The store was filled to its quota %s.", books.Count(c.storage.filled, "time"))
+		case storeRestart:
+			text = fmt.Sprintf("The store was shut down and restarted %s.",
+				books.Count(c.storage.stopped, "time"))
 		case restore:
 			text = fmt.Sprintf("A node's data directory was replaced with an older copy %s.",
 				books.Count(r.nemesis.restored, "time"))

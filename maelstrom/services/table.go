@@ -2,11 +2,9 @@ package services
 
 import (
 	"context"
-	"net"
 	"path/filepath"
 
 	"dongne/internal/dynamodb"
-	"dongne/maelstrom/services/relay"
 )
 
 const tableName = "dongne"
@@ -29,7 +27,7 @@ func (s oneServer) Restart(ctx context.Context, node int) error {
 
 // startTable starts the DynamoDB that the nodes share, d1, and the relays through which each reaches it.
 func (c *cluster) startTable(ctx context.Context) error {
-	c.storage = &storage{names: []string{"d1"}, down: make([]bool, 1)} // whatever becomes of it, it is closed with the cluster
+	c.storage = &storage{names: []string{"d1"}, down: make([]bool, 1), env: inTable}
 	log, err := c.logFile("dynalite")
 	if err != nil {
 		return err
@@ -42,15 +40,7 @@ func (c *cluster) startTable(ctx context.Context) error {
 		return err
 	}
 	c.storage.servers = oneServer{server}
-	dial := func(ctx context.Context) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", server.Addr())
-	}
-	for _, from := range c.names {
-		if c.links[[2]string{from, "d1"}], err = relay.Listen(dial, &c.stats); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.relayOnlyServer(server.Addr())
 }
 
 // inTable are the variables of a node that finds the DynamoDB at an address. Dynalite takes any credentials.

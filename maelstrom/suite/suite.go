@@ -71,7 +71,7 @@ func All() []Check {
 		kinds:    payKinds,
 		strikes:  payStrikes,
 		source:   "internal/sharedlog/replica.go",
-		note:     "Here the log is stored in seq-kv. Pay itself stores it in files, etcd or DynamoDB.",
+		note:     "Here the log is stored in seq-kv. Pay itself stores it in files or a database.",
 		verified: verifiedCounter,
 	}, {
 		Service: "pay", Part: "ledger",
