@@ -49,7 +49,11 @@ func (c *cluster) startPostgres(ctx context.Context) error {
 	s.log = log
 	ctx, cancel := context.WithTimeout(ctx, 3*startMax) // initdb is slow on a busy machine
 	defer cancel()
-	s.postgres, err = postgres.Start(ctx, postgres.Config{Output: newOutput(log)})
+	s.postgres, err = postgres.Start(ctx, postgres.Config{
+		// A shutdown waits this long for a connection that a fault keeps from sending anything.
+		Settings: []string{"authentication_timeout=10s"},
+		Output:   newOutput(log),
+	})
 	if err != nil {
 		return err
 	}
