@@ -65,7 +65,7 @@ const (
 	maxProcesses = 64
 )
 
-// Config configures a Dir. Only SaveBytes and Logger are optional.
+// Config configures a Dir. The fields from RebuildIfAhead on are optional.
 type Config struct {
 	// DataDir and Name select the directory, which is DataDir/history/Name. If another process is
 	// using that, a number is added to the name.
@@ -89,6 +89,9 @@ type Config struct {
 	// must stop. If the error wraps history.ErrDamaged, the next Open rebuilds the history.
 	OnFailure func(error)
 
+	// RebuildIfAhead makes Open discard a checkpoint whose slots are not in the logs, instead of failing.
+	// Set it only if the owner has another way to detect or repair a log that has lost slots.
+	RebuildIfAhead bool
 	// SaveBytes is the amount of unsaved history at which a checkpoint is due. The Dir uses twice the
 	// size of the live state instead if that is larger.
 	SaveBytes int
@@ -207,7 +210,12 @@ func (d *Dir) load(ctx context.Context) error {
 			m.format, len(m.logs), d.config.Format, len(d.config.Logs)))
 	}
 	for i, last := range m.logs {
-		if err := live.CheckSnapshot(ctx, d.config.Logs[i], last, "delete "+d.path); err != nil {
+		err := live.CheckSnapshot(ctx, d.config.Logs[i], last, "delete "+d.path)
+		mismatch := errors.Is(err, sharedlog.ErrAhead) || errors.Is(err, sharedlog.ErrDamaged)
+		if mismatch && d.config.RebuildIfAhead {
+			return unusable(fmt.Errorf("the log does not match it at slot %d", last.Slot))
+		}
+		if err != nil {
 			return err
 		}
 	}

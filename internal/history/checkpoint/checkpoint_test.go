@@ -281,6 +281,16 @@ func TestLogLostSlots(t *testing.T) {
 	open(t, config).want(t, 0, 0)
 }
 
+func TestRebuildIfAhead(t *testing.T) {
+	config := newConfig(t)
+	config.RebuildIfAhead = true
+	n := open(t, config)
+	n.write(t, 3)
+	n.close(t)
+	config.Logs = []live.Engine{enginetest.NewMemory()}
+	open(t, config).want(t, 0, 0)
+}
+
 func TestTwoProcessesInOneDirectory(t *testing.T) {
 	config := newConfig(t)
 	first := open(t, config)
