@@ -91,7 +91,7 @@ func channels(t *testing.T, c *cluster) {
 
 	const want = "general:2* tea:1 동네소식:1 a:1"
 	bo.wantChannels("", want)
-	for _, meanwhile := range []func(string) error{nil, removeSnapshot} {
+	for _, meanwhile := range []func(string) error{nil, removeHistory} {
 		c.restart("n1", meanwhile)
 		c.as("bo", "n1").wantChannels("", want)
 	}
@@ -157,7 +157,7 @@ func TestStoredChannels(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				dir := servetest.Stored(t, "testdata/69627d4-channels.tar.gz")
 				if from == "log" {
-					testcheck.NoError(t, removeSnapshot(dir))
+					testcheck.NoError(t, removeHistory(dir))
 				}
 				c.env["DATA_DIR"] = dir
 				c.start("n1")

@@ -52,7 +52,7 @@ func deleteAll(t *testing.T, c *cluster) {
 	}
 	verify()
 	junho2.Get("/rooms/"+direct+"/messages?since="+url.QueryEscape(position)).WantProblem(410, "position-gone")
-	for _, meanwhile := range []func(string) error{nil, removeSnapshot} {
+	for _, meanwhile := range []func(string) error{nil, removeHistory} {
 		c.restart("n2", meanwhile)
 		verify()
 	}

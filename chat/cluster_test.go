@@ -188,7 +188,7 @@ func (c *cluster) restart(name string, meanwhile func(dir string) error) {
 	c.open(name)
 }
 
-func removeSnapshot(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
+func removeHistory(dir string) error { return os.RemoveAll(filepath.Join(dir, "history")) }
 
 // cutter is a node's transport to the other nodes. It fails on links that are cut.
 type cutter struct {

@@ -28,6 +28,7 @@ import (
 	"dongne/chat/notify"
 	"dongne/chat/room"
 	"dongne/internal/backup"
+	"dongne/internal/history/checkpoint"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
@@ -90,18 +91,21 @@ func main() {
 	}.Main()
 }
 
-// run opens the node and serves requests until ctx is done.
+// run opens the node and serves requests until ctx is done. If the node's history files turn out to
+// be damaged, run opens the node again, which rebuilds them.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	config, err := readConfig(getenv, stdout)
 	if err != nil {
 		return err
 	}
-	c, err := open(ctx, config)
-	if err != nil {
-		return err
-	}
-	err = serve.Run(ctx, getenv, stdout, c.service())
-	return errors.Join(err, c.close())
+	return checkpoint.RunWithRebuild(ctx, config.node.Logger, func(ctx context.Context) error {
+		c, err := open(ctx, config)
+		if err != nil {
+			return err
+		}
+		err = serve.Run(ctx, getenv, stdout, c.service())
+		return errors.Join(err, c.close())
+	})
 }
 
 // A config holds the settings of the node and the notifier.

@@ -32,7 +32,7 @@ func silence(t *testing.T, c *cluster) {
 	junho.wantTexts(id, "once")
 	c.as("minji", "n2").post(id, "others write")
 
-	for _, meanwhile := range []func(string) error{nil, removeSnapshot} {
+	for _, meanwhile := range []func(string) error{nil, removeHistory} {
 		c.restart("n2", meanwhile)
 		junho.Post(group+"/typing", nil).WantProblem(403, "silenced")
 	}

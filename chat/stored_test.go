@@ -43,6 +43,7 @@ var summed = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 // and after deleted messages were erased. 69627d4's directory also has items, requests, settings,
 // a deletion of all messages, a silence and a disabled webhook.
 func TestStored(t *testing.T) {
+	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
 	addSnapshot := func(dir string) error {
 		data, err := os.ReadFile("testdata/b064934.snapshot")
 		return errors.Join(err, os.WriteFile(filepath.Join(dir, "snapshot"), data, 0o600))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/history"
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/testcheck"
@@ -15,7 +16,7 @@ import (
 
 // TestRetryInFlight: a retry that shares a slot with the first try waits for the next one, where it is told what that made.
 func TestRetryInFlight(t *testing.T) {
-	n := &Node{state: room.New()}
+	n := &Node{state: room.New(history.New())}
 	q := &request{event: group("ana"), key: "k"}
 	clock := room.NewClock("n1")
 	r := newBatchState(now, clock)
@@ -35,7 +36,7 @@ func TestRetryInFlight(t *testing.T) {
 // TestSeatsInOneSlot: many may join a room in one slot; who rests on another's join or removal waits, and no more come in than
 // there are seats.
 func TestSeatsInOneSlot(t *testing.T) {
-	n := &Node{state: room.New()}
+	n := &Node{state: room.New(history.New())}
 	clock := room.NewClock("n1")
 	members := []string{"ana"}
 	for len(members) < room.MaxMembers-2 {
@@ -111,7 +112,7 @@ func TestRetriesWriteNothing(t *testing.T) {
 
 // TestStrangersPerDay: a user writes to so many strangers in a day, also in one slot; an answer or a friend counts nothing.
 func TestStrangersPerDay(t *testing.T) {
-	n := &Node{state: room.New(), config: Config{StrangersPerDay: 3}}
+	n := &Node{state: room.New(history.New()), config: Config{StrangersPerDay: 3}}
 	clock := room.NewClock("n1")
 	ask := func(r *batchState, by string, others ...string) error {
 		f, p := n.accept(&request{event: group(append([]string{by}, others...)...)}, r)

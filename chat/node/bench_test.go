@@ -33,18 +33,18 @@ func BenchmarkPost(b *testing.B) {
 
 var startMessages = flag.Int("messages", 200_000, "how many BenchmarkStart writes")
 
-// BenchmarkStart writes messages of 100 bytes once and then opens the log again and again, with its snapshot and without: the time to be
+// BenchmarkStart writes messages of 100 bytes once and then opens the log again and again, with its checkpoint and without: the time to be
 // ready, the bytes of heap and disk that a message costs.
 func BenchmarkStart(b *testing.B) {
 	dir, messages := b.TempDir(), float64(*startMessages)
 	fill(b, dir, *startMessages)
-	for _, from := range []string{"snapshot", "log"} {
+	for _, from := range []string{"checkpoint", "log"} {
 		b.Run(from, func(b *testing.B) {
 			before := heap()
 			for b.Loop() {
 				b.StopTimer()
 				if from == "log" {
-					testcheck.NoError(b, os.Remove(filepath.Join(dir, snapshotName)))
+					testcheck.NoError(b, os.RemoveAll(historyDir(dir)))
 				}
 				b.StartTimer()
 				n := open(b, dir)

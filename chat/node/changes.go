@@ -33,65 +33,77 @@ func (n *Node) ChangesSince(
 		return Changes{}, err
 	}
 	n.catchUp(ctx, at.seen)
-	missed, current, err := n.missedInRoom(id, user, at)
+	var changes Changes
+	var missed []record
+	err = n.view(func() (err error) {
+		changes.Position = n.position.text
+		missed, err = n.missedInRoom(id, user, at)
+		return err
+	})
 	if err != nil {
 		return Changes{}, err
 	}
-	changes := Changes{Position: current}
 	var ids []room.ID
+	var page []record // the covered records, if there is another page
 	for i, r := range missed {
-		e, err := n.journal.readEvent(r)
-		if err != nil && !errors.Is(err, room.ErrCorrupt) { // a corrupt entry changes no message
+		e, err := n.cachedEvent(r.number)
+		if errors.Is(err, room.ErrCorrupt) {
+			continue // a corrupt entry changes no message
+		}
+		if err != nil {
 			return Changes{}, err
 		}
 		if message := e.MessageID(); message != 0 && !slices.Contains(ids, message) {
 			ids = append(ids, message)
 		}
 		if len(ids) == limit && i+1 < len(missed) {
-			changes.Position = n.positionAfter(at, missed[:i+1])
-			changes.Next = changes.Position
+			page = missed[:i+1]
 			break
 		}
 	}
-	n.mu.RLock()
-	refs, err := n.state.Messages(id, user, ids)
-	records := n.journal.locateAll(refs)
-	n.mu.RUnlock()
+	var refs []room.MessageRef
+	var events [][]byte
+	err = n.view(func() (err error) {
+		if page != nil {
+			changes.Position = n.positionAfter(at, page)
+			changes.Next = changes.Position
+		}
+		refs, err = n.state.Messages(id, user, ids)
+		events = n.journal.copyContents(refs)
+		return err
+	})
 	if err != nil {
 		return Changes{}, err
 	}
-	changes.Messages, err = n.journal.readMessages(id, refs, records)
+	changes.Messages, err = decodeMessages(id, refs, events)
 	return changes, err
 }
 
-// missedInRoom returns a room's records that a cursor does not cover, and the current position. It
-// fails if the user is not a member, or with ErrPositionGone.
-func (n *Node) missedInRoom(id room.ID, user string, at cursor) ([]record, string, error) {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
+// missedInRoom returns a room's records that a cursor does not cover. It fails if the user is not a
+// member, or with ErrPositionGone. Call it inside n.view.
+func (n *Node) missedInRoom(id room.ID, user string, at cursor) ([]record, error) {
 	if _, err := n.state.Messages(id, user, nil); err != nil { // checks the membership
-		return nil, "", err
+		return nil, err
 	}
 	numbers, resetReason := n.missedSince(user, at)
 	if resetReason != "" {
-		return nil, "", fmt.Errorf("%w: %s", ErrPositionGone, resetReason)
+		return nil, fmt.Errorf("%w: %s", ErrPositionGone, resetReason)
 	}
 	if n.state.DeletedAllIn(id, numbers) {
-		return nil, "", fmt.Errorf("%w: all messages of a user have been deleted", ErrPositionGone)
+		return nil, fmt.Errorf("%w: all messages of a user have been deleted", ErrPositionGone)
 	}
 	var records []record
 	for _, number := range numbers {
-		if r := n.journal.records[number]; r.room == id {
+		if r := n.journal.record(number); r.room == id {
 			records = append(records, r)
 		}
 	}
-	return records, n.position.text, nil
+	return records, nil
 }
 
-// positionAfter returns the text of a cursor after advancing it past the given records.
+// positionAfter returns the text of a cursor after advancing it past the given records. Call it
+// inside n.view.
 func (n *Node) positionAfter(at cursor, records []record) string {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
 	seen := at.seen.Clone()
 	for _, r := range records {
 		seen[n.journal.origins[r.origin].origin] = uint64(r.seq)

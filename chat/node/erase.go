@@ -5,17 +5,20 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"dongne/chat/room"
 	"dongne/internal/chatlayout"
 	"dongne/internal/disk"
 	"dongne/internal/gossip"
+	"dongne/internal/history"
+	"dongne/internal/history/checkpoint"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/sharedlog/live"
 )
 
 // A slot cannot be modified in place, because the next slot contains its hash. Erase therefore
@@ -31,6 +34,8 @@ const (
 	oldLogName = chatlayout.OldGossipLog
 
 	eraseSlotBytes = 1 << 20 // approximate size of a slot in the new log
+
+	eraseHistoryName = "erase" // the temporary history directory for the state of the old log
 )
 
 // An EraseResult summarizes a call to [Erase].
@@ -41,7 +46,8 @@ type EraseResult struct {
 
 // Erase permanently removes the content of deleted and expired messages from the gossip log in dir.
 // Entries keep their origins and sequence numbers, by which the other nodes identify them. Erase
-// fails if dir contains no log, or if a process has the log open.
+// also deletes the history files, which have a copy of every entry. It fails if dir contains no log,
+// or if a process has the log open.
 func Erase(ctx context.Context, dir string, retention room.Retention, now time.Time) (EraseResult, error) {
 	e := eraser{dir: dir, slotBytes: eraseSlotBytes, afterStep: func() error { return nil }}
 	return e.erase(ctx, retention, now)
@@ -53,7 +59,9 @@ type eraser struct {
 	slotBytes int
 	afterStep func() error // called after each change to the disk, so that tests can simulate a crash
 
+	mu           sync.Mutex  // guards state
 	state        *room.State // the state after all entries of the old log
+	history      *checkpoint.Dir
 	newLog       *filelog.Log
 	pending      sharedlog.Batch // the next slot of the new log
 	pendingBytes int
@@ -71,7 +79,7 @@ func (e *eraser) erase(ctx context.Context, retention room.Retention, now time.T
 	if _, err := os.Stat(e.path(logName)); err != nil {
 		return EraseResult{}, fmt.Errorf("cannot find the chat log; check DATA_DIR: %w", err)
 	}
-	oldLog, _, err := filelog.Open(e.path(logName), filelog.Options{})
+	oldLog, _, err := filelog.Open(e.path(logName), filelog.Options{Lazy: true})
 	if err != nil {
 		return EraseResult{}, err
 	}
@@ -83,26 +91,71 @@ func (e *eraser) erase(ctx context.Context, retention room.Retention, now time.T
 	return e.result, err
 }
 
-// rewriteIfNeeded writes the new log and returns true, unless there is nothing to erase. In that
-// case the old log and its snapshot remain valid.
+// rewriteIfNeeded writes the new log, deletes the history files and returns true, unless there is
+// nothing to erase. In that case the old log and its history remain valid.
+//
+// The history is deleted while the old log is locked, so no node is using it. If that is
+// interrupted, the old log still has the content, so the next Erase repeats the work.
 func (e *eraser) rewriteIfNeeded(
 	ctx context.Context, oldLog *filelog.Log, retention room.Retention, now time.Time,
 ) (bool, error) {
-	if err := e.loadState(ctx, oldLog); err != nil {
+	if err := e.openState(ctx, oldLog); err != nil {
 		return false, err
 	}
 	e.state.ApplyRetention(retention, now)
-	err := forEachBatch(ctx, oldLog, e.findErasable)
-	if !errors.Is(err, errFoundErasable) {
+	err := forEachBatch(ctx, oldLog, e.applyBatch)
+	if err == nil {
+		err = forEachBatch(ctx, oldLog, e.guarded(e.findErasable))
+	}
+	found := errors.Is(err, errFoundErasable)
+	if found {
+		err = e.rewrite(ctx, oldLog)
+	}
+	err = errors.Join(err, e.history.Remove())
+	if err != nil || !found {
 		return false, err
 	}
-	return true, e.rewrite(ctx, oldLog)
+	return true, e.removeHistories()
 }
 
-// loadState applies all entries of a log to a new e.state, and counts them.
-func (e *eraser) loadState(ctx context.Context, log *filelog.Log) error {
-	e.state = room.New()
-	return forEachBatch(ctx, log, func(b *sharedlog.Batch) error {
+// openState creates an empty e.state whose message index is in temporary history files.
+func (e *eraser) openState(ctx context.Context, log *filelog.Log) error {
+	leftover := filepath.Join(e.dir, checkpoint.DirName, eraseHistoryName)
+	if err := os.RemoveAll(leftover); err != nil {
+		return err
+	}
+	var err error
+	e.history, err = checkpoint.Open(ctx, checkpoint.Config{
+		DataDir: e.dir,
+		Name:    eraseHistoryName,
+		Format:  eraseHistoryName,
+		Logs:    []live.Engine{log},
+		Load: func(h *history.Store, _ []byte) error {
+			e.state = room.New(h)
+			return nil
+		},
+		Lock:      &e.mu,
+		Capture:   func() func() []byte { return func() []byte { return nil } }, // it is never loaded
+		OnFailure: func(error) {},                                               // the next call to Guard returns the error
+	})
+	return err
+}
+
+// guarded returns a function that calls f, which may use e.state.
+func (e *eraser) guarded(f func(*sharedlog.Batch) error) func(*sharedlog.Batch) error {
+	return func(b *sharedlog.Batch) error {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		var err error
+		failure := e.history.Guard(func() { err = f(b) })
+		return errors.Join(failure, err)
+	}
+}
+
+// applyBatch applies the entries of a slot to e.state, and counts them.
+func (e *eraser) applyBatch(b *sharedlog.Batch) error {
+	defer e.history.Throttle()
+	return e.guarded(func(b *sharedlog.Batch) error {
 		for _, c := range b.Commands {
 			_, event, err := decodeCommand(c.Data)
 			if err != nil {
@@ -111,8 +164,28 @@ func (e *eraser) loadState(ctx context.Context, log *filelog.Log) error {
 			e.state.Apply(uint32(e.result.Entries), &event)
 			e.result.Entries++
 		}
+		e.history.Applied(0, b, nil)
 		return nil
-	})
+	})(b)
+}
+
+// removeHistories deletes all history directories. It keeps the tag that marks their parent as a
+// cache, so that a backup skips any files that an interruption leaves.
+func (e *eraser) removeHistories() error {
+	root := e.path(checkpoint.DirName)
+	entries, err := os.ReadDir(root)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(root, entry.Name())); err != nil {
+			return err
+		}
+	}
+	return errors.Join(disk.SyncDir(root), e.afterStep())
 }
 
 // errFoundErasable stops the scan for content to erase at the first match.
@@ -134,13 +207,14 @@ func (e *eraser) findErasable(b *sharedlog.Batch) error {
 
 // rewrite copies the old log to the new one, without the content to erase.
 func (e *eraser) rewrite(ctx context.Context, oldLog *filelog.Log) error {
-	newLog, _, err := filelog.Open(e.path(newLogName), filelog.Options{})
+	newLog, _, err := filelog.Open(e.path(newLogName), filelog.Options{Lazy: true})
 	if err != nil {
 		return err
 	}
 	e.newLog = newLog
 	rand.Read(e.pending.Writer[:]) // never fails
-	err = forEachBatch(ctx, oldLog, func(b *sharedlog.Batch) error { return e.copyBatch(ctx, b) })
+	copyBatch := func(b *sharedlog.Batch) error { return e.copyBatch(ctx, b) }
+	err = forEachBatch(ctx, oldLog, e.guarded(copyBatch))
 	if err == nil {
 		err = e.flush(ctx)
 	}
@@ -229,10 +303,10 @@ func (e *eraser) flush(ctx context.Context) error {
 	return errors.Join(err, e.afterStep())
 }
 
-// swapLogs replaces the old log with the new one. It first removes the snapshot, which refers to
-// slots of the old log.
+// swapLogs replaces the old log with the new one. It first removes the snapshot of an earlier
+// version, which refers to slots of the old log.
 func (e *eraser) swapLogs() error {
-	if err := os.Remove(e.path(snapshotName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := removeOldSnapshot(e.dir); err != nil {
 		return err
 	}
 	steps := []func() error{

@@ -64,9 +64,10 @@ func TestErase(t *testing.T) {
 	killed := errors.New("killed")
 	original := t.TempDir()
 	id := written(t, original)
-	if !onDisk(t, original, "secret") {
-		t.Fatal("the log has not what was deleted")
+	if !onDisk(t, filepath.Join(original, logName), "secret") || !onDisk(t, historyDir(original), "secret") {
+		t.Fatal("the deleted text is not in both the log and the history")
 	}
+	testcheck.NoError(t, os.CopyFS(historyDir(original)+".2", os.DirFS(historyDir(original))))
 	want := historyOf(t, original, id)
 	for kill, ended := 1, false; !ended; kill++ {
 		t.Run(fmt.Sprint("killed after ", kill), func(t *testing.T) {
@@ -83,6 +84,9 @@ func TestErase(t *testing.T) {
 			if ended = err == nil; !ended && !errors.Is(err, killed) {
 				t.Fatal(err)
 			}
+			if ended && onDisk(t, dir, "secret") {
+				t.Error("a file still has the deleted text")
+			}
 			for range 2 {
 				if diff := cmp.Diff(want, historyOf(t, dir, id)); diff != "" {
 					t.Fatalf("the history is another then (-want +got):\n%s", diff)
@@ -91,8 +95,8 @@ func TestErase(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if _, err := os.Stat(filepath.Join(dir, snapshotName)); err != nil {
-				t.Errorf("where nothing was left to erase, the snapshot is gone: %v", err)
+			if _, err := os.Stat(filepath.Join(historyDir(dir), "MANIFEST")); err != nil {
+				t.Errorf("the checkpoint is gone although there was nothing to erase: %v", err)
 			}
 			if onDisk(t, dir, "secret") || !onDisk(t, dir, "kept") {
 				t.Error("the disk still has what was deleted, or not the rest")
@@ -129,5 +133,8 @@ func TestEraseNothing(t *testing.T) {
 	defer n.Close()
 	if _, err := Erase(t.Context(), dir, nil, time.Now()); err == nil {
 		t.Error("the log of a running node is written anew")
+	}
+	if _, err := os.Stat(historyDir(dir)); err != nil {
+		t.Errorf("the history of a running node was deleted: %v", err)
 	}
 }

@@ -112,10 +112,17 @@ func (n *Node) readExportPage(
 		return nil, from, false, err
 	}
 	defer n.scans.release()
-	n.mu.RLock()
-	roomID, refs, next, more := n.state.ExportMessages(user, from)
-	records := n.journal.locateAll(refs)
-	n.mu.RUnlock()
-	messages, err = n.journal.readMessages(roomID, refs, records)
+	var roomID room.ID
+	var refs []room.MessageRef
+	var events [][]byte
+	err = n.view(func() error {
+		roomID, refs, next, more = n.state.ExportMessages(user, from)
+		events = n.journal.copyContents(refs)
+		return nil
+	})
+	if err != nil {
+		return nil, from, false, err
+	}
+	messages, err = decodeMessages(roomID, refs, events)
 	return messages, next, more, err
 }

@@ -64,18 +64,23 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 	if err := finishErase(n.config.Dir); err != nil {
 		return nil, err
 	}
-	file, report, err := filelog.Open(filepath.Join(n.config.Dir, logName), filelog.Options{})
+	file, report, err := filelog.Open(filepath.Join(n.config.Dir, logName), filelog.Options{Lazy: true})
 	if err != nil {
 		return nil, fmt.Errorf("chat: open log: %w", err)
 	}
 	n.config.Logger.Info("log opened", "found", report.String())
 	g := &gossipLog{node: n, file: file, progress: progress{ids: room.NewClock(n.config.Name)}}
 	n.progress = append(n.progress, &g.progress)
-	engines := n.resume(ctx, g.readData, []live.Engine{file}, nil)
-	options := live.Options{Now: n.config.Now, BatchBytesMax: maxSlotBytes}
-	g.live, err = live.Open(ctx, engines[0], g, options)
+	if err := n.openCheckpoint(ctx, "gossip", []live.Engine{file}); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	g.live, err = live.Open(ctx, file, g, live.Options{
+		Now:           n.config.Now,
+		BatchBytesMax: maxSlotBytes,
+		Resume:        n.checkpoint.Position(g.number),
+	})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("chat: read log: %w", err), file.Close())
+		return nil, errors.Join(fmt.Errorf("chat: read log: %w", err), n.checkpoint.Close(), file.Close())
 	}
 	return g, nil
 }
@@ -98,7 +103,7 @@ func (g *gossipLog) start(ctx context.Context) {
 	n := g.node
 	g.confirming, g.stopConfirming = context.WithTimeout(ctx, confirmTimeout)
 	g.mu.Lock()
-	g.initial = initialSync{done: len(n.journal.records) > 0, targets: map[string]gossip.Vector{}}
+	g.initial = initialSync{done: len(n.journal.have) > 0, targets: map[string]gossip.Vector{}}
 	g.gossip = n.peers.NewGossip(n.journal.have.Clone(), g, n.config.Rand)
 	if !g.gossip.AwaitingConfirmation() {
 		g.stopConfirming()
@@ -121,24 +126,6 @@ func (g *gossipLog) write(ctx context.Context, req *request) (room.Result, error
 }
 
 func (g *gossipLog) shardCount() int { return 0 }
-
-// readEntry reads the entry of a record from the file.
-func (g *gossipLog) readEntry(r record) (gossip.Entry, error) {
-	data, err := g.file.ReadAt(r.slot, int(r.offset), int(r.length))
-	if err != nil {
-		return gossip.Entry{}, fmt.Errorf("chat: read slot %d: %w", r.slot, err)
-	}
-	entry, err := gossip.ParseEntry(data)
-	if err != nil {
-		return entry, fmt.Errorf("chat: slot %d at byte %d: %w", r.slot, r.offset, err)
-	}
-	return entry, nil
-}
-
-func (g *gossipLog) readData(r record) ([]byte, error) {
-	entry, err := g.readEntry(r)
-	return entry.Data, err
-}
 
 func (g *gossipLog) mayLag(o gossip.Origin) bool {
 	_, isPeer := g.node.config.Peers[o.Node]
@@ -189,7 +176,10 @@ func (g *gossipLog) ready() error {
 	return nil
 }
 
-func (g *gossipLog) close() error { return errors.Join(g.live.Close(), g.file.Close()) }
+// close releases the file's lock last, so that Erase cannot run while the history is open.
+func (g *gossipLog) close() error {
+	return errors.Join(g.live.Close(), g.node.checkpoint.Close(), g.file.Close())
+}
 
 // Prepare converts local writes and messages from other nodes into the commands of the next slot.
 func (g *gossipLog) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.Prepared[result] {
@@ -229,7 +219,7 @@ func (g *gossipLog) prepareMessage(req *request, batch *batchState) sharedlog.Pr
 
 // prepareWrite validates a local write and, if it is accepted, returns the command for its event.
 func (g *gossipLog) prepareWrite(req *request, batch *batchState) sharedlog.Prepared[result] {
-	e, outcome := g.node.accept(req, batch)
+	e, outcome := g.node.acceptGuarded(req, batch)
 	if e == nil {
 		return outcome
 	}
@@ -309,17 +299,21 @@ func (req *request) addEvent(data []byte) error {
 	return err
 }
 
-// Entries implements [gossip.Storage]. If a read fails, it logs the error and returns the entries
-// that it has read so far.
+// Entries implements [gossip.Storage]. It returns no entries once the history is damaged.
 func (g *gossipLog) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.Entry {
-	g.node.mu.RLock()
-	records := g.node.journal.originRecords(o, after, maxBytes)
-	g.node.mu.RUnlock()
+	var commands [][]byte
+	err := g.node.view(func() error {
+		commands = g.node.journal.originCommands(o, after, maxBytes)
+		return nil
+	})
+	if err != nil {
+		return nil // the checkpoint has reported the failure
+	}
 	var entries []gossip.Entry
-	for _, r := range records {
-		entry, err := g.readEntry(r)
+	for _, command := range commands {
+		entry, err := gossip.ParseEntry(command)
 		if err != nil {
-			g.node.config.Logger.Error("cannot read a log entry for a peer", "err", err)
+			g.node.config.Logger.Error("cannot decode a log entry for a peer", "err", err)
 			break
 		}
 		entries = append(entries, entry)

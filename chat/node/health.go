@@ -18,7 +18,7 @@ func (n *Node) WriteFailure() string { return n.log.stats().Lost() }
 func (n *Node) Metrics(w io.Writer) {
 	streams := n.hub.Stats()
 	n.mu.RLock()
-	entries, catchingUp, corrupt := len(n.journal.records), n.catchingUp, n.corrupt
+	entries, catchingUp, corrupt := n.journal.len(), n.catchingUp, n.corrupt
 	n.mu.RUnlock()
 	metrics.Gauge(w, "chat_log_entries", "Entries in the log.").Sample(entries)
 	metrics.Gauge(w, "chat_streams", "Open event streams.").Sample(streams.Streams)

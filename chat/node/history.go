@@ -10,8 +10,8 @@ import (
 	"dongne/chat/room"
 )
 
-// The methods in this file look up records while holding Node.mu, and read the message contents
-// from the log after releasing it.
+// The methods in this file copy encoded events out of the history while holding Node.mu, and decode
+// them after releasing it.
 
 // ErrInvalidQuery means that a query parameter, such as a cursor or a filter, is invalid.
 var ErrInvalidQuery = errors.New("invalid query")
@@ -30,19 +30,24 @@ func (n *Node) Rooms(
 				ErrInvalidQuery, cursor)
 		}
 	}
-	n.mu.RLock()
-	rooms, more := n.state.Rooms(user, filter, afterActivity, afterID, limit)
-	if more {
-		last := rooms[len(rooms)-1].ID
-		next = n.state.Activity(last, user).String() + "." + last.String()
+	var events [][]byte
+	err = n.view(func() error {
+		var more bool
+		rooms, more = n.state.Rooms(user, filter, afterActivity, afterID, limit)
+		if more {
+			last := rooms[len(rooms)-1].ID
+			next = n.state.Activity(last, user).String() + "." + last.String()
+		}
+		for _, r := range rooms {
+			events = append(events, n.journal.copyContent(r.Latest))
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, "", err
 	}
-	records := make([]record, len(rooms))
-	for i, r := range rooms {
-		records[i] = n.journal.locate(r.Latest)
-	}
-	n.mu.RUnlock()
 	for i := range rooms {
-		if err := n.loadLastMessage(&rooms[i], records[i]); err != nil {
+		if err := setLastMessage(&rooms[i], events[i]); err != nil {
 			return nil, "", err
 		}
 	}
@@ -74,14 +79,17 @@ func (n *Node) Channels(
 // Room returns a room as a user sees it. It fails if the room does not exist or the user is not a
 // member.
 func (n *Node) Room(id room.ID, user string) (room.Room, error) {
-	n.mu.RLock()
-	r, err := n.state.Room(id, user)
-	last := n.journal.locate(r.Latest)
-	n.mu.RUnlock()
+	var r room.Room
+	var last []byte
+	err := n.view(func() (err error) {
+		r, err = n.state.Room(id, user)
+		last = n.journal.copyContent(r.Latest)
+		return err
+	})
 	if err != nil {
 		return r, err
 	}
-	err = n.loadLastMessage(&r, last)
+	err = setLastMessage(&r, last)
 	return r, err
 }
 
@@ -101,12 +109,12 @@ func (n *Node) Blocks(user, after string, limit int) (names []string, more bool)
 	return n.state.Blocks(user, after, limit)
 }
 
-// loadLastMessage sets r.Last to the message in the given record, unless the room has no messages.
-func (n *Node) loadLastMessage(r *room.Room, last record) error {
+// setLastMessage sets r.Last to the message in an encoded event, unless the room has no messages.
+func setLastMessage(r *room.Room, event []byte) error {
 	if r.Latest.ID == 0 {
 		return nil
 	}
-	m, err := n.journal.readMessage(r.ID, r.Latest, last)
+	m, err := decodeMessage(r.ID, r.Latest, event)
 	r.Last = &m
 	return err
 }
@@ -126,14 +134,18 @@ func (n *Node) History(
 	if err != nil {
 		return nil, "", err
 	}
-	n.mu.RLock()
-	refs, more, err := n.state.History(id, user, beforeID, afterID, limit)
-	records := n.journal.locateAll(refs)
-	n.mu.RUnlock()
+	var refs []room.MessageRef
+	var events [][]byte
+	var more bool
+	err = n.view(func() (err error) {
+		refs, more, err = n.state.History(id, user, beforeID, afterID, limit)
+		events = n.journal.copyContents(refs)
+		return err
+	})
 	if err != nil {
 		return nil, "", err
 	}
-	messages, err = n.journal.readMessages(id, refs, records)
+	messages, err = decodeMessages(id, refs, events)
 	if err != nil {
 		return nil, "", err
 	}
@@ -168,40 +180,42 @@ func parseQueryID(name, value string) (room.ID, error) {
 // Message returns one message of a room. It fails if the user is not a member or cannot see the
 // message.
 func (n *Node) Message(id room.ID, user string, message room.ID) (room.Message, error) {
-	n.mu.RLock()
-	ref, err := n.state.Message(id, user, message)
-	r := n.journal.locate(ref)
-	n.mu.RUnlock()
+	var ref room.MessageRef
+	var event []byte
+	err := n.view(func() (err error) {
+		ref, err = n.state.Message(id, user, message)
+		event = n.journal.copyContent(ref)
+		return err
+	})
 	if err != nil {
 		return room.Message{}, err
 	}
-	return n.journal.readMessage(id, ref, r)
+	return decodeMessage(id, ref, event)
 }
 
-// locate returns the record with a message's content, or the zero record for the zero reference.
-func (j *journal) locate(ref room.MessageRef) record {
-	if ref.ID == 0 {
-		return record{}
+// copyContent returns a copy of the encoded event that has a message's content. It returns nil for a
+// deleted message and for the zero reference.
+func (j *journal) copyContent(ref room.MessageRef) []byte {
+	if ref.ID == 0 || ref.Deleted {
+		return nil
 	}
-	return j.records[ref.Record]
+	return j.copyEvent(ref.Record)
 }
 
-// locateAll returns the result of locate for each reference.
-func (j *journal) locateAll(refs []room.MessageRef) []record {
-	records := make([]record, len(refs))
+// copyContents returns the result of copyContent for each reference.
+func (j *journal) copyContents(refs []room.MessageRef) [][]byte {
+	events := make([][]byte, len(refs))
 	for i, ref := range refs {
-		records[i] = j.locate(ref)
+		events[i] = j.copyContent(ref)
 	}
-	return records
+	return events
 }
 
-// readMessages reads several messages of one room. records is the result of locateAll(refs).
-func (j *journal) readMessages(
-	id room.ID, refs []room.MessageRef, records []record,
-) ([]room.Message, error) {
+// decodeMessages decodes several messages of one room. events is the result of copyContents(refs).
+func decodeMessages(id room.ID, refs []room.MessageRef, events [][]byte) ([]room.Message, error) {
 	messages := make([]room.Message, len(refs))
 	for i, ref := range refs {
-		m, err := j.readMessage(id, ref, records[i])
+		m, err := decodeMessage(id, ref, events[i])
 		if err != nil {
 			return nil, err
 		}
@@ -210,25 +224,21 @@ func (j *journal) readMessages(
 	return messages, nil
 }
 
-// readMessage reads a message of a room from the log. For a deleted message, it returns a
-// placeholder without content. It does not require Node.mu.
-func (j *journal) readMessage(id room.ID, ref room.MessageRef, r record) (room.Message, error) {
+// decodeMessage decodes the result of copyContent for a message of a room. For a deleted message, it
+// returns a placeholder without content.
+func decodeMessage(id room.ID, ref room.MessageRef, event []byte) (room.Message, error) {
 	if ref.Deleted {
 		at := room.Time(ref.ID.UnixMilli())
 		return room.Message{ID: ref.ID, Room: id, From: ref.Author, At: at, Deleted: true}, nil
 	}
-	e, err := j.readEvent(r)
+	e, err := room.DecodeEvent(event)
 	if err != nil {
-		return room.Message{}, err
+		return room.Message{}, fmt.Errorf("chat: message %s: %w", ref.ID, err)
 	}
 	return e.ToMessage(ref.ID), nil
 }
 
-// readStoredMessage reads the message that an update refers to. The caller must hold Node.mu.
+// readStoredMessage returns the message that an update refers to.
 func (j *journal) readStoredMessage(stored room.StoredMessage) (room.Message, error) {
-	e, err := j.readEvent(j.records[stored.Record])
-	if err != nil {
-		return room.Message{}, err
-	}
-	return e.ToMessage(stored.ID), nil
+	return decodeMessage(0, room.MessageRef{ID: stored.ID}, j.copyEvent(stored.Record))
 }

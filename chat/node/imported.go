@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"dongne/internal/chatlayout"
-	"dongne/internal/gossip"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 )
@@ -15,35 +13,25 @@ import (
 // See package chatlayout.
 type importedLog struct {
 	progress
-	node   *Node
-	engine *cachedEngine
+	node *Node
 }
 
 // applyAll applies the slots that the node has not applied yet. It fails unless the log has exactly
 // the given number of slots.
 func (l *importedLog) applyAll(ctx context.Context, engine live.Engine, slots uint64) error {
-	log, err := live.Open(ctx, engine, l, live.Options{Now: l.node.config.Now})
+	options := live.Options{Now: l.node.config.Now, Resume: l.node.checkpoint.Position(l.number)}
+	log, err := live.Open(ctx, engine, l, options)
 	if err != nil {
 		return err
 	}
 	if err := log.Close(); err != nil {
 		return err
 	}
-	if last := l.checkpoint.snapshot().Slot; last != slots {
+	if last := l.node.checkpoint.Position(l.number).Slot; last != slots {
 		return fmt.Errorf("%w: the log has %d slots, want %d; move or restore the data again",
 			sharedlog.ErrDamaged, last, slots)
 	}
 	return nil
-}
-
-// readData returns the encoded event of a record.
-func (l *importedLog) readData(r record) ([]byte, error) {
-	data, err := l.engine.ReadAt(r.slot, int(r.offset), int(r.length))
-	if err != nil {
-		return nil, fmt.Errorf("chat: read slot %d of the log %s: %w", r.slot, chatlayout.ImportedLog, err)
-	}
-	entry, err := gossip.ParseEntry(data)
-	return entry.Data, err
 }
 
 // Prepare is never called, because nothing is proposed to the log.

@@ -1,60 +1,95 @@
 package node
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
 	"dongne/chat/room"
 	"dongne/internal/gossip"
+	"dongne/internal/history"
+	"dongne/internal/wire"
 )
 
-// A record locates one entry in the log. It uses 32 bytes of memory. Its index in journal.records
-// is called its number.
-type record struct {
-	slot   uint64
-	room   room.ID // 0 if the event concerns several rooms, or none
-	offset uint32  // of the entry within its slot
-	length uint32  // in bytes
-	seq    uint32  // sequence number within the origin
-	origin uint16  // index in journal.origins
-	check  uint16  // short checksum of the encoded event
-}
-
-// An originLog lists the entries of one origin.
-type originLog struct {
-	origin  gossip.Origin
-	records []uint32 // records[seq-1] is the record number of the entry with sequence number seq
-}
-
-// A readDataFunc reads the encoded event of a record from the log.
-type readDataFunc func(record) ([]byte, error)
-
-// A journal is the in-memory index of the log. It lists the entries in the order in which this node
-// applied them. That order is causal, and preserves the order within each origin.
+// A journal lists the entries of the logs in the order in which this node applied them. That order
+// is causal, and preserves the order within each origin. The journal also has a copy of each entry,
+// so the logs are only ever read in order. It keeps these parts in a history:
 //
-// A journal is guarded by Node.mu. Entries never change, so reading the event of a record does not
-// require the lock.
+//	commands   a blob for each entry, as it is in the log
+//	records    a row for each entry; see record
+//	origin-N   a row for each entry of origin number N, with its record number (4 bytes)
+//
+// A journal is guarded by Node.mu. Call the methods that look at records inside Node.guard.
 type journal struct {
-	readData readDataFunc
-	records  []record
+	store    *history.Store
+	commands *history.Blobs
+	records  *history.Table
 	origins  []originLog
 	numbers  map[gossip.Origin]uint16 // index of each origin in origins
 	have     gossip.Vector            // last sequence number of each origin
 	cache    *replayCache
 }
 
-// newJournal returns an empty journal in which the given origins are numbered from 0.
-func newJournal(readData readDataFunc, origins ...gossip.Origin) *journal {
-	j := &journal{
-		readData: readData,
+// A record describes one entry. Its row has the fields after number in this order, little endian.
+type record struct {
+	number     uint32  // of the row
+	command    uint64  // reference into journal.commands
+	room       room.ID // 0 if the event concerns several rooms, or none
+	length     uint32  // of the command, in bytes
+	eventBytes uint32  // the command ends with the encoded event
+	seq        uint32  // sequence number within the origin
+	origin     uint16  // index in journal.origins
+	check      uint16  // short checksum of the encoded event
+}
+
+const (
+	recordBytes       = 32
+	recordNumberBytes = 4
+)
+
+// An originLog lists the entries of one origin.
+type originLog struct {
+	origin  gossip.Origin
+	records *history.Table
+}
+
+func (l originLog) lastSeq() uint64 { return uint64(l.records.Len()) }
+
+// recordNumber returns the number of the record with a sequence number, which must exist.
+func (l originLog) recordNumber(seq uint64) uint32 {
+	return binary.LittleEndian.Uint32(l.records.Row(int(seq - 1)))
+}
+
+// newJournal returns the journal in a history. If that is not empty, call readOrigins next.
+func newJournal(h *history.Store) *journal {
+	return &journal{
+		store:    h,
+		commands: h.Blobs("commands"),
+		records:  h.Table("records", recordBytes),
 		numbers:  make(map[gossip.Origin]uint16),
 		have:     make(gossip.Vector),
 		cache:    newReplayCache(),
 	}
-	for _, o := range origins {
-		j.originNumber(o)
+}
+
+// appendOrigins appends the part of the journal that is not in the history.
+func (j *journal) appendOrigins(b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(len(j.origins)))
+	for _, log := range j.origins {
+		b = wire.AppendString(b, log.origin.Node)
+		b = binary.AppendUvarint(b, log.origin.Incarnation)
 	}
-	return j
+	return b
+}
+
+// readOrigins decodes the output of appendOrigins.
+func (j *journal) readOrigins(r *wire.Reader) {
+	for range r.Count(1) {
+		o := gossip.Origin{Node: r.Text(), Incarnation: r.Uvarint()}
+		number := j.originNumber(o)
+		j.have[o] = j.origins[number].lastSeq()
+	}
 }
 
 // originNumber returns the index of an origin in j.origins, and adds the origin if it is new.
@@ -63,32 +98,70 @@ func (j *journal) originNumber(o gossip.Origin) uint16 {
 	if !known {
 		number = uint16(len(j.origins))
 		j.numbers[o] = number
-		j.origins = append(j.origins, originLog{origin: o})
+		records := j.store.Table(fmt.Sprintf("origin-%d", number), recordNumberBytes)
+		j.origins = append(j.origins, originLog{origin: o, records: records})
 	}
 	return number
 }
 
-// add appends an entry and returns its record number. It panics if the entry is not the next one of
-// its origin.
-func (j *journal) add(id entryID, roomID room.ID, slot uint64, offset, length int, check uint16) uint32 {
+// len returns the number of records.
+func (j *journal) len() int { return j.records.Len() }
+
+// add appends an entry and returns its record. event is the end of the command. add panics if the
+// entry is not the next one of its origin.
+func (j *journal) add(id entryID, roomID room.ID, command, event []byte) record {
 	origin := j.originNumber(id.origin)
-	log := &j.origins[origin]
-	if id.seq != uint64(len(log.records))+1 {
-		panic(fmt.Sprintf("node: entry %d of %v follows entry %d", id.seq, id.origin, len(log.records)))
+	log := j.origins[origin]
+	if id.seq != log.lastSeq()+1 {
+		panic(fmt.Sprintf("node: entry %d of %v follows entry %d", id.seq, id.origin, log.lastSeq()))
 	}
-	number := uint32(len(j.records))
-	j.records = append(j.records, record{
-		slot:   slot,
-		room:   roomID,
-		offset: uint32(offset),
-		length: uint32(length),
-		seq:    uint32(id.seq),
-		origin: origin,
-		check:  check,
-	})
-	log.records = append(log.records, number)
+	r := record{
+		number:     uint32(j.len()),
+		command:    j.commands.Append(command),
+		room:       roomID,
+		length:     uint32(len(command)),
+		eventBytes: uint32(len(event)),
+		seq:        uint32(id.seq),
+		origin:     origin,
+		check:      room.ShortChecksum(event),
+	}
+	var row [recordBytes]byte
+	j.records.Append(r.appendRow(row[:0]))
+	log.records.Append(binary.LittleEndian.AppendUint32(row[:0], r.number))
 	j.have[id.origin] = id.seq
-	return number
+	return r
+}
+
+func (r record) appendRow(b []byte) []byte {
+	b = binary.LittleEndian.AppendUint64(b, r.command)
+	b = binary.LittleEndian.AppendUint64(b, uint64(r.room))
+	b = binary.LittleEndian.AppendUint32(b, r.length)
+	b = binary.LittleEndian.AppendUint32(b, r.eventBytes)
+	b = binary.LittleEndian.AppendUint32(b, r.seq)
+	b = binary.LittleEndian.AppendUint16(b, r.origin)
+	return binary.LittleEndian.AppendUint16(b, r.check)
+}
+
+// record returns the record with the given number, which must exist.
+func (j *journal) record(number uint32) record {
+	row := j.records.Row(int(number))
+	return record{
+		number:     number,
+		command:    binary.LittleEndian.Uint64(row),
+		room:       room.ID(binary.LittleEndian.Uint64(row[8:])),
+		length:     binary.LittleEndian.Uint32(row[16:]),
+		eventBytes: binary.LittleEndian.Uint32(row[20:]),
+		seq:        binary.LittleEndian.Uint32(row[24:]),
+		origin:     binary.LittleEndian.Uint16(row[28:]),
+		check:      binary.LittleEndian.Uint16(row[30:]),
+	}
+}
+
+// copyEvent returns a copy of the encoded event with the given record number. Decoding is slower
+// than copying, so most callers do that after they have released Node.mu.
+func (j *journal) copyEvent(number uint32) []byte {
+	r := j.record(number)
+	return bytes.Clone(j.commands.Get(r.command)[r.length-r.eventBytes:])
 }
 
 // checksum returns a checksum of the last entry that a vector covers in each origin. It
@@ -108,7 +181,7 @@ func (j *journal) checksum(seen gossip.Vector) uint64 {
 // entryCheck returns the short checksum of an entry, which must be in the journal.
 func (j *journal) entryCheck(o gossip.Origin, seq uint64) uint16 {
 	log := j.origins[j.numbers[o]]
-	return j.records[log.records[seq-1]].check
+	return j.record(log.recordNumber(seq)).check
 }
 
 // contradicts reports whether a client saw different entries under its cursor's sequence numbers.
@@ -117,75 +190,66 @@ func (j *journal) contradicts(at cursor) bool {
 	return at.sum != 0 && sum != 0 && sum != at.sum
 }
 
-// originRecords returns an origin's records after the given sequence number. It returns as many as
-// fit into maxBytes, but at least one if there are any.
-func (j *journal) originRecords(o gossip.Origin, after uint64, maxBytes int) []record {
+// originCommands returns copies of an origin's commands after the given sequence number. It returns
+// as many as fit into maxBytes, but at least one if there are any.
+func (j *journal) originCommands(o gossip.Origin, after uint64, maxBytes int) [][]byte {
 	if after >= j.have[o] {
 		return nil
 	}
-	var records []record
+	log := j.origins[j.numbers[o]]
+	var commands [][]byte
 	size := 0
-	for _, number := range j.origins[j.numbers[o]].records[after:] {
-		r := j.records[number]
+	for seq := after + 1; seq <= log.lastSeq(); seq++ {
+		r := j.record(log.recordNumber(seq))
 		size += int(r.length)
-		if size > maxBytes && len(records) > 0 {
+		if size > maxBytes && len(commands) > 0 {
 			break
 		}
-		records = append(records, r)
+		commands = append(commands, bytes.Clone(j.commands.Get(r.command)))
 	}
-	return records
+	return commands
 }
 
 // coveredBy returns a function that reports whether an encoded vector covers the record with a
-// given number. If the vector is empty or invalid, it returns nil, which stands for all records.
-func (j *journal) coveredBy(vector string) func(number uint32) bool {
+// given number, and the number of the first record that it does not cover. If the vector is empty or
+// invalid, the function is nil, which stands for all records.
+func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, firstMissing uint32) {
 	if vector == "" {
-		return nil
+		return nil, 0
 	}
 	seen, err := gossip.ParseVector(vector)
 	if err != nil { // another node wrote an invalid vector
-		return nil
+		return nil, 0
 	}
-	lastSeq := make([]uint64, len(j.origins))
-	for i, log := range j.origins {
-		lastSeq[i] = seen[log.origin]
+	first := uint32(j.len())
+	for _, log := range j.origins {
+		if seq := seen[log.origin]; seq < log.lastSeq() {
+			first = min(first, log.recordNumber(seq+1))
+		}
 	}
 	return func(number uint32) bool {
-		r := j.records[number]
-		return uint64(r.seq) <= lastSeq[r.origin]
-	}
-}
-
-// readEvent reads and decodes the event of a record. The error wraps room.ErrCorrupt if the entry
-// was read but is not a valid event.
-func (j *journal) readEvent(r record) (room.Event, error) {
-	data, err := j.readData(r)
-	if err != nil {
-		return room.Event{}, err
-	}
-	e, err := room.DecodeEvent(data)
-	if err != nil {
-		return e, fmt.Errorf("chat: slot %d at byte %d: %w", r.slot, r.offset, err)
-	}
-	return e, nil
+		if number < first {
+			return true
+		}
+		r := j.record(number)
+		return uint64(r.seq) <= seen[j.origins[r.origin].origin]
+	}, first
 }
 
 // recordsAfter returns the numbers of all records that a vector does not cover, oldest first. ok is
 // false if there are more than limit.
 func (j *journal) recordsAfter(seen gossip.Vector, limit int) (numbers []uint32, ok bool) {
-	unseen := func(log originLog) []uint32 {
-		covered := min(seen[log.origin], uint64(len(log.records)))
-		return log.records[covered:]
-	}
-	count := 0
+	var count uint64
 	for _, log := range j.origins {
-		count += len(unseen(log))
+		count += log.lastSeq() - min(seen[log.origin], log.lastSeq())
 	}
-	if count > limit {
+	if count > uint64(limit) {
 		return nil, false
 	}
 	for _, log := range j.origins {
-		numbers = append(numbers, unseen(log)...)
+		for seq := min(seen[log.origin], log.lastSeq()) + 1; seq <= log.lastSeq(); seq++ {
+			numbers = append(numbers, log.recordNumber(seq))
+		}
 	}
 	slices.Sort(numbers)
 	return numbers, true

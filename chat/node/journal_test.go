@@ -1,11 +1,13 @@
 package node
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
 	"dongne/chat/room"
 	"dongne/internal/gossip"
+	"dongne/internal/history"
 	"dongne/internal/testcheck"
 
 	"pgregory.net/rapid"
@@ -17,14 +19,15 @@ func TestJournal(t *testing.T) {
 	const entryBytes = 20
 	rapid.Check(t, func(t *rapid.T) {
 		origins := []gossip.Origin{{Node: "n1", Incarnation: 7}, {Node: "n1", Incarnation: 1 << 40}, {Node: "n10", Incarnation: 3}, {Node: "n-2", Incarnation: 1}}
-		j := newJournal(nil)
+		j := newJournal(history.New())
 		at := newPosition()
 		var all []gossip.Entry
 		for range rapid.IntRange(0, 40).Draw(t, "entries") {
 			o := rapid.SampledFrom(origins).Draw(t, "origin")
 			e := gossip.Entry{Origin: o, Seq: j.have[o] + 1}
-			j.add(entryID{o, e.Seq}, 0, uint64(len(all)), 0, entryBytes, uint16(e.Seq))
-			at.advance(e.Origin, e.Seq, uint16(e.Seq))
+			command := bytes.Repeat([]byte{byte(len(all))}, entryBytes)
+			r := j.add(entryID{o, e.Seq}, 0, command, command[4:])
+			at.advance(e.Origin, e.Seq, r.check)
 			all = append(all, e)
 		}
 		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 && (at.text != want || j.endPosition().text != want) {
@@ -50,12 +53,12 @@ func TestJournal(t *testing.T) {
 		}
 		o := rapid.SampledFrom(origins).Draw(t, "asked")
 		after, bytes := rapid.Uint64Range(0, 12).Draw(t, "after"), rapid.IntRange(0, 200).Draw(t, "bytes")
-		records := j.originRecords(o, after, bytes)
+		records := j.originCommands(o, after, bytes)
 		if want := min(max(1, bytes/entryBytes), max(0, int(j.have[o])-int(after))); len(records) != want {
 			t.Fatalf("suffix(%v, %d, %d) has %d records, want %d", o, after, bytes, len(records), want)
 		}
 		for i, r := range records {
-			if e := all[r.slot]; e.Origin != o || e.Seq != after+1+uint64(i) {
+			if e := all[r[0]]; e.Origin != o || e.Seq != after+1+uint64(i) {
 				t.Fatalf("suffix(%v, %d, %d)[%d] = %v:%d", o, after, bytes, i, e.Origin, e.Seq)
 			}
 		}

@@ -13,14 +13,18 @@
 //
 // An entry is an event together with its origin and its sequence number in that origin. With
 // gossip, an origin is one incarnation of a node. With shared logs, it is a shard. A stream
-// position is a version vector over the origins, so it has the same meaning on every node. Message
-// texts stay in the log, and an in-memory index, the journal, records where each entry is.
+// position is a version vector over the origins, so it has the same meaning on every node.
+//
+// Only rooms, users and streams are in memory. The journal (journal.go), which has a copy of every
+// entry, and the message index are in history files that can be rebuilt from the logs. Code that uses
+// them runs inside Node.view or Node.guard (checkpoint.go).
 //
 // Start reading at [Open]. Then follow [Node.Write] in write.go and [Node.Stream] in streams.go.
 package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -32,6 +36,7 @@ import (
 	"dongne/chat/room"
 	"dongne/chat/stream"
 	"dongne/internal/gossip"
+	"dongne/internal/history/checkpoint"
 	"dongne/internal/peer"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/wait"
@@ -43,7 +48,7 @@ type Config struct {
 	Peers  map[string]string // URLs of the other nodes, by name
 	Secret []byte            // signs messages between nodes; must be the same on all of them
 
-	Dir    string      // holds the gossip log or the cache of the shared logs, and the snapshot
+	Dir    string      // holds the history files, and the gossip log if there is one
 	Store  string      // location of the shared logs (see package store); "" or "file" for gossip
 	Shards int         // number of shared logs
 	Shared *SharedLogs // if set, these logs are used instead of Store and Shards
@@ -57,6 +62,8 @@ type Config struct {
 	Retention       room.Retention // must be the same on all nodes
 	StrangersPerDay int            // how many strangers a user may contact per day; 0 for no limit
 	StoreTimeout    time.Duration  // how long a write waits for the shared logs; 0 for 3 seconds
+
+	saveBytes int // checkpoint.Config.SaveBytes, for tests
 }
 
 // A Node is a running chat node. Its methods are safe for concurrent use.
@@ -74,20 +81,20 @@ type Node struct {
 	messageLimit   *limiter // for new and edited messages
 	changeLimit    *limiter // for a user's other writes
 	typingLimit    *limiter
-	deleteAllLimit *limiter  // for DeleteAll, which scans all messages
+	deleteAllLimit *limiter  // for DeleteAll, which scans all of a user's rooms
 	scans          semaphore // limits concurrent searches and exports, which read much of the log
 
-	progress        []*progress    // one per log, set before the log is read
-	loadSnapshot    snapshotLoader // nil once resume has called it
-	snapshotEntries int            // entries in the last snapshot; see saveSnapshot
-	upkeeps         int            // number of calls to upkeep
+	progress     []*progress // one per log, set before the log is read
+	checkpoint   *checkpoint.Dir
+	closeStreams context.CancelFunc
+	upkeeps      int // number of calls to upkeep
 
 	// mu guards the fields below. Only the logs' goroutines modify state, journal and position,
 	// except that applyRetention also modifies state.
 	mu         sync.RWMutex
 	state      *room.State
 	journal    *journal
-	position   position
+	position   position                            // valid once serving is set
 	streams    map[string]map[*subscriber]struct{} // by user
 	presence   presence
 	catchingUp int            // number of clients that are waiting in catchUp
@@ -107,8 +114,6 @@ type eventLog interface {
 	write(ctx context.Context, req *request) (room.Result, error)
 	// shardCount returns the number of shared logs, or 0 for a gossip log.
 	shardCount() int
-	// readData returns the encoded event of a record. It does not require Node.mu.
-	readData(r record) ([]byte, error)
 	// seenVector returns the version vector of this node's entries. It is stored in events whose
 	// effect depends on which entries their author could have seen. It is "" for shared logs, whose
 	// order already determines that. The caller must hold Node.mu.
@@ -126,12 +131,16 @@ type eventLog interface {
 	stats() store.Logs
 	// ready returns an error while the log is still fetching its initial entries.
 	ready() error
+	// close stops the logs, saves a checkpoint and closes the engines.
 	close() error
 }
 
 // Open reads the log and starts replication and the background tasks. It fails if the peer
 // configuration is invalid or the log cannot be read. All streams are closed when ctx is done, and
 // the rest of the node runs until Close.
+//
+// If the node later finds that its history is damaged, it closes all streams, fails all requests that
+// need the history, and calls serve.Abort. Opening it again rebuilds the history.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	cluster := &peer.Cluster{
 		Purpose: signaturePurpose,
@@ -153,26 +162,23 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		typingLimit:    newLimiter(time.Second, 3),
 		deleteAllLimit: newLimiter(time.Second, 3),
 		scans:          newSemaphore(),
-		state:          room.New(),
-		position:       newPosition(),
 		streams:        make(map[string]map[*subscriber]struct{}),
 		presence:       newPresence(),
 	}
-	n.loadSnapshot = sync.OnceValues(func() (*loadedSnapshot, error) {
-		return readSnapshot(config.Dir)
-	})
-	go n.loadSnapshot() // decode the snapshot while the log is being opened
+	streamsCtx, closeStreams := context.WithCancel(ctx)
+	n.closeStreams = closeStreams
 	n.peers = n.newDriver()
 	log, err := openLog(ctx, n)
 	if err != nil {
+		closeStreams()
 		return nil, err
 	}
 	n.log = log
-	n.hub = stream.New(ctx, streamConfig)
 	n.applyRetention()
-	n.mu.Lock()
-	n.serving = true
-	n.mu.Unlock()
+	if err := n.startServing(streamsCtx); err != nil {
+		closeStreams()
+		return nil, errors.Join(err, log.close())
+	}
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
@@ -180,8 +186,19 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	n.log.start(background)
 	n.runEvery(background, time.Second, n.upkeep)
 	n.runEvery(background, readFlushInterval, n.flushReads)
-	n.runEvery(background, snapshotCheckInterval, n.snapshotIfGrown)
 	return n, nil
+}
+
+// startServing prepares the node for streams, which stay open until ctx is done.
+func (n *Node) startServing(ctx context.Context) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.guard(func() error {
+		n.position = n.journal.endPosition()
+		n.hub = stream.New(ctx, streamConfig)
+		n.serving = true
+		return nil
+	})
 }
 
 // openLog opens the store and reads the kind of log that the configuration selects.
@@ -211,8 +228,8 @@ func (n *Node) runEvery(ctx context.Context, interval time.Duration, f func(cont
 	n.loops.Go(func() { wait.Every(ctx, interval, f) })
 }
 
-// Close writes the queued read positions, closes the log and the streams, and saves a snapshot if
-// one is due. It returns the error from closing the log.
+// Close writes the queued read positions, saves a checkpoint, and closes the log and the streams.
+// It returns the error from closing the log.
 func (n *Node) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), writeTimeout)
 	defer cancel()
@@ -221,6 +238,6 @@ func (n *Node) Close() error {
 	n.loops.Wait()
 	err := n.log.close()
 	n.hub.Close()
-	n.snapshotOnClose()
+	n.closeStreams()
 	return err
 }

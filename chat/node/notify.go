@@ -43,29 +43,34 @@ func (n *Node) Messages(after string, limit int) (messages []notify.Message, nex
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", notify.ErrPlace, err)
 	}
-	n.mu.RLock()
-	numbers, recent := n.journal.recordsAfter(at.seen, maxReplayRecords)
-	known := n.canCatchUp(at.seen) && !n.journal.contradicts(at)
-	n.mu.RUnlock()
-	if !recent || !known {
-		return nil, "", fmt.Errorf("%w: %s", notify.ErrPlace, after)
+	var numbers []uint32
+	err = n.view(func() error {
+		var recent bool
+		numbers, recent = n.journal.recordsAfter(at.seen, maxReplayRecords)
+		if !recent || !n.canCatchUp(at.seen) || n.journal.contradicts(at) {
+			return fmt.Errorf("%w: %s", notify.ErrPlace, after)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, "", err
 	}
 	next = after
 	for _, number := range numbers[:min(limit, len(numbers))] {
-		n.mu.RLock()
-		r := n.journal.records[number]
-		at.seen[n.journal.origins[r.origin].origin] = uint64(r.seq)
-		at.sum = n.journal.checksum(at.seen)
-		n.mu.RUnlock()
-		next = at.String()
-		e, err := n.journal.readEvent(r)
-		if errors.Is(err, room.ErrCorrupt) {
-			continue
-		}
+		var event []byte
+		err := n.view(func() error {
+			r := n.journal.record(number)
+			at.seen[n.journal.origins[r.origin].origin] = uint64(r.seq)
+			at.sum = n.journal.checksum(at.seen)
+			event = n.journal.copyEvent(number)
+			return nil
+		})
 		if err != nil {
 			return nil, "", err
 		}
-		if e.Kind == room.Posted {
+		next = at.String()
+		e, err := room.DecodeEvent(event)
+		if err == nil && e.Kind == room.Posted { // a corrupt entry is not a message
 			m := e.ToMessage(e.ID)
 			messages = append(messages, notify.Message{
 				ID:    m.ID.String(),
@@ -101,20 +106,22 @@ func (n *Node) Wait(ctx context.Context, after string) error {
 }
 
 // Unseen implements [notify.Chat]. It returns the offline users to notify of a message.
-func (n *Node) Unseen(m notify.Message) []string {
+func (n *Node) Unseen(m notify.Message) (users []string, err error) {
 	roomID, messageID, err := parseIDs(m.Room, m.ID)
 	if err != nil {
+		return nil, err
+	}
+	err = n.view(func() error {
+		ref, err := n.state.Message(roomID, m.From, messageID)
+		if err == nil && ref.ID != messageID {
+			return nil // m is a discarded duplicate, and users are notified of the original
+		}
+		users = slices.DeleteFunc(n.state.MembersToNotify(roomID, messageID), func(user string) bool {
+			return len(n.streams[user]) > 0 || n.presence.isOnline(user)
+		})
 		return nil
-	}
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	ref, err := n.state.Message(roomID, m.From, messageID)
-	if err == nil && ref.ID != messageID {
-		return nil // m is a discarded duplicate, and users are notified of the original
-	}
-	return slices.DeleteFunc(n.state.MembersToNotify(roomID, messageID), func(user string) bool {
-		return len(n.streams[user]) > 0 || n.presence.isOnline(user)
 	})
+	return users, err
 }
 
 // Current implements [notify.Chat]. It returns a message's current text and remaining recipients.
@@ -124,23 +131,23 @@ func (n *Node) Current(m notify.Message, users []string) (text string, recipient
 	if err := errors.Join(idErr, cursorErr); err != nil {
 		return "", nil, err
 	}
-	n.mu.RLock()
-	ref, recipients, known := n.state.Recipients(roomID, messageID, users)
-	r := n.journal.locate(ref)
-	caughtUp := n.journal.have.Covers(at.seen)
-	n.mu.RUnlock()
-	if !known && !caughtUp {
-		return "", nil, fmt.Errorf("message %s has not reached this node yet", m.ID)
-	}
-	if len(recipients) == 0 {
-		return "", nil, nil
-	}
-	current, err := n.journal.readMessage(roomID, ref, r)
-	if errors.Is(err, room.ErrCorrupt) {
-		return "", nil, nil // a retry would fail too, and hold up the webhooks
-	}
-	if err != nil {
+	var ref room.MessageRef
+	var event []byte
+	err = n.view(func() error {
+		var known bool
+		ref, recipients, known = n.state.Recipients(roomID, messageID, users)
+		if !known && !n.journal.have.Covers(at.seen) {
+			return fmt.Errorf("message %s has not reached this node yet", m.ID)
+		}
+		event = n.journal.copyContent(ref)
+		return nil
+	})
+	if err != nil || len(recipients) == 0 {
 		return "", nil, err
+	}
+	current, err := decodeMessage(roomID, ref, event)
+	if err != nil {
+		return "", nil, nil // a retry would fail too, and hold up the webhooks
 	}
 	return current.NotificationText(), recipients, nil
 }

@@ -9,8 +9,8 @@ import (
 	"dongne/internal/sse"
 )
 
-// publish sends the updates of the entry that was just applied to the streams. The caller must hold
-// n.mu.
+// publish sends the updates of the entry that was just applied to the streams. Call it inside
+// n.guard.
 func (n *Node) publish(updates []room.Update) {
 	for i := range updates {
 		n.publishUpdate(&updates[i], idIfLast(updates, i, n.position.text))
@@ -107,7 +107,7 @@ func (n *Node) publishPosition() {
 }
 
 // encodeFrame encodes an update as an SSE event with the given ID. If the update's message cannot
-// be read from the log, it logs the error and returns nil.
+// be decoded, it logs the error and returns nil.
 func (n *Node) encodeFrame(u *room.Update, id string) []byte {
 	data := u.Data
 	if stored, ok := data.(room.StoredMessage); ok {

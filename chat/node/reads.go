@@ -26,22 +26,22 @@ type readQueue struct {
 
 // A queuedRead is a user's furthest read position in a room, and the node's state at that time.
 type queuedRead struct {
-	message  room.ID
-	count    int    // number of the room's messages up to that message
-	position string // the node's stream position
+	message      room.ID
+	lateArrivals int    // see room.State.LateArrivals
+	position     string // the node's stream position
 }
 
 // MarkRead records that a user has read a room up to a message. The position is written in the
 // background, so a nil error means that it is valid, not that it is durable. MarkRead also fails if
 // too many positions are queued.
 func (n *Node) MarkRead(p room.ReadPosition) error {
-	n.mu.RLock()
-	defer n.mu.RUnlock()
-	advances, err := n.state.CheckRead(p)
-	if err != nil || !advances {
-		return err
-	}
-	return n.queueRead(p)
+	return n.view(func() error {
+		advances, err := n.state.CheckRead(p)
+		if err != nil || !advances {
+			return err
+		}
+		return n.queueRead(p)
+	})
 }
 
 // queueRead adds a position to the queue, and fails if the queue is full. The caller must hold n.mu
@@ -57,11 +57,10 @@ func (n *Node) queueRead(p room.ReadPosition) error {
 	if !ok && len(n.reads.furthest) >= maxQueuedReads {
 		return notApplied(sharedlog.ErrBusy)
 	}
-	message := max(queued.message, p.Message)
 	n.reads.furthest[key] = queuedRead{
-		message:  message,
-		count:    n.state.CountMessagesBefore(p.Room, message),
-		position: n.position.text,
+		message:      max(queued.message, p.Message),
+		lateArrivals: n.state.LateArrivals(p.Room),
+		position:     n.position.text,
 	}
 	return nil
 }
@@ -92,8 +91,8 @@ type readGroup struct {
 // groupReads groups queued positions by shard and version vector.
 //
 // Most positions use the node's current vector, so they can share an event. The exception is a room
-// in which a delayed message has since been inserted before the position. The user has not read
-// that message, so the position uses the vector from the time when it was queued.
+// in which a delayed message has arrived since. That message may be before the position although
+// the user has not read it, so the position uses the vector from when it was queued.
 func (n *Node) groupReads(queued map[room.ReadPosition]queuedRead) map[readGroup][]room.ReadPosition {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -102,7 +101,7 @@ func (n *Node) groupReads(queued map[room.ReadPosition]queuedRead) map[readGroup
 	groups := make(map[readGroup][]room.ReadPosition)
 	for p, read := range queued {
 		key := readGroup{shard: p.Room.Shard(shards), seen: current}
-		if current != "" && n.state.CountMessagesBefore(p.Room, read.message) != read.count {
+		if current != "" && n.state.LateArrivals(p.Room) != read.lateArrivals {
 			earlier, _ := parseCursor(read.position) // cannot fail, because this node formatted it
 			key.seen = earlier.seen.String()
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"math/rand/v2"
-	"slices"
 
 	"dongne/chat/room"
 	"dongne/internal/sse"
@@ -28,10 +27,10 @@ type resumePoint struct {
 }
 
 // missedSince returns the numbers of the records that a client has not seen, or the reason why they
-// cannot be replayed. The caller must hold n.mu.
+// cannot be replayed. Call it inside n.guard.
 //
 // It omits the records of rooms in which the user has never been a member. All clients reconnect
-// after a restart, and each of them would otherwise read every recent entry from the log.
+// after a restart, and each of them would otherwise read every recent entry.
 func (n *Node) missedSince(user string, at cursor) (missed []uint32, resetReason string) {
 	switch {
 	case n.journal.contradicts(at):
@@ -41,23 +40,23 @@ func (n *Node) missedSince(user string, at cursor) (missed []uint32, resetReason
 	case at.doubtful || !n.journal.have.Covers(at.seen):
 		return nil, resetNodeBehind
 	}
-	missed, ok := n.journal.recordsAfter(at.seen, maxReplayRecords)
+	unseen, ok := n.journal.recordsAfter(at.seen, maxReplayRecords)
 	if !ok {
 		return nil, resetTooOld
 	}
 	// Consecutive records are usually in the same room, so reuse the result of the last lookup.
 	lastRoom, relevant := room.ID(0), true
-	missed = slices.DeleteFunc(missed, func(number uint32) bool {
-		id := n.journal.records[number].room
-		if id != lastRoom {
-			lastRoom = id
-			relevant = id == 0 || n.state.WasEverMember(id, user)
-		}
-		return !relevant
-	})
 	size := 0
-	for _, number := range missed {
-		size += int(n.journal.records[number].length)
+	for _, number := range unseen {
+		r := n.journal.record(number)
+		if r.room != lastRoom {
+			lastRoom = r.room
+			relevant = r.room == 0 || n.state.WasEverMember(r.room, user)
+		}
+		if relevant {
+			missed = append(missed, number)
+			size += int(r.length)
+		}
 	}
 	if size > maxReplayBytes {
 		return nil, resetTooLarge
@@ -66,8 +65,8 @@ func (n *Node) missedSince(user string, at cursor) (missed []uint32, resetReason
 }
 
 // buildPreamble returns the first data of a stream: the reconnection delay, the missed updates or a
-// reset event, the users who are online, and the stream's position. It fails if the log cannot be
-// read.
+// reset event, the users who are online, and the stream's position. It fails if the history
+// cannot be read.
 func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
 	resuming := !from.fresh && from.resetReason == ""
 	head := sse.AppendRetry(nil, minRetryDelay+rand.N(retryJitter))
@@ -105,9 +104,14 @@ func (n *Node) replay(user string, from resumePoint) ([]byte, error) {
 	if len(from.missed) == 0 {
 		return nil, nil
 	}
-	n.mu.RLock()
-	at := n.journal.positionAt(from.seen)
-	n.mu.RUnlock()
+	var at position
+	err := n.view(func() error {
+		at = n.journal.positionAt(from.seen)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
 	buffer := n.journal.cache.buffers.Get().(*[]byte)
 	defer n.journal.cache.buffers.Put(buffer)
 	b := (*buffer)[:0]
@@ -120,19 +124,23 @@ func (n *Node) replay(user string, from resumePoint) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		n.mu.RLock()
-		r := n.journal.records[number]
-		at.set(n.journal.origins[r.origin].origin, uint64(r.seq), r.check)
-		id = at.appendText(id[:0])
-		b = n.appendReplay(b, user, number, e, string(id))
-		n.mu.RUnlock()
+		err = n.view(func() error {
+			r := n.journal.record(number)
+			at.set(n.journal.origins[r.origin].origin, uint64(r.seq), r.check)
+			id = at.appendText(id[:0])
+			b = n.appendReplay(b, user, number, e, string(id))
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
 	*buffer = b
 	return n.journal.cache.intern(b), nil
 }
 
 // appendReplay appends the updates that a user receives for one missed event. number is the event's
-// record number, and id is the position after it. The caller must hold n.mu for reading.
+// record number, and id is the position after it. Call it inside n.view.
 func (n *Node) appendReplay(b []byte, user string, number uint32, e *room.Event, id string) []byte {
 	updates := n.state.Replay(user, e)
 	for i := range updates {

@@ -59,20 +59,25 @@ func (c *replayCache) rotate() {
 	c.replays.rotate()
 }
 
-// cachedEvent returns the event with a record number, and reads it from the log if it is not
-// cached. The caller must not hold n.mu.
+// cachedEvent returns the event with a record number, and decodes it if it is not cached. The
+// error wraps room.ErrCorrupt if the entry is not a valid event. The caller must not hold n.mu.
 func (n *Node) cachedEvent(number uint32) (*room.Event, error) {
 	return n.journal.cache.events.get(number, func() (*room.Event, int, error) {
-		n.mu.RLock()
-		r := n.journal.records[number]
-		n.mu.RUnlock()
-		e, err := n.journal.readEvent(r)
-		return &e, int(r.length) + eventOverheadBytes, err
+		var event []byte
+		err := n.view(func() error {
+			event = n.journal.copyEvent(number)
+			return nil
+		})
+		if err != nil {
+			return nil, 0, err
+		}
+		e, err := room.DecodeEvent(event)
+		return &e, len(event) + eventOverheadBytes, err
 	})
 }
 
 // encodeReplayData returns the JSON data of an update that replays the record with the given
-// number. Messages are cached. The caller must hold n.mu for reading.
+// number. Messages are cached. Call it inside n.view.
 func (n *Node) encodeReplayData(number uint32, u *room.Update) ([]byte, error) {
 	messages := &n.journal.cache.messages
 	switch data := u.Data.(type) {
@@ -82,7 +87,7 @@ func (n *Node) encodeReplayData(number uint32, u *room.Update) ([]byte, error) {
 			encoded := encodeJSON(data)
 			return encoded, len(encoded), nil
 		})
-	case room.StoredMessage: // the content must be read from the log
+	case room.StoredMessage: // the content must be read from the history
 		return messages.get(data, func() ([]byte, int, error) {
 			m, err := n.journal.readStoredMessage(data)
 			if err != nil {

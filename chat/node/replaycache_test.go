@@ -8,6 +8,7 @@ import (
 
 	"dongne/chat/room"
 	"dongne/internal/gossip"
+	"dongne/internal/history"
 )
 
 // TestReturnsShare: however many clients come back behind the same messages, each message is read once, and all are sent the same bytes.
@@ -24,8 +25,6 @@ func TestReturnsShare(t *testing.T) {
 	for i := range messages {
 		write(t, n, post("owner", id, fmt.Sprint("message ", i)))
 	}
-	reads, content := 0, n.journal.readData
-	n.journal.readData = func(r record) ([]byte, error) { reads++; return content(r) }
 	replay := func(user string) []byte {
 		t.Helper()
 		n.mu.Lock()
@@ -43,8 +42,8 @@ func TestReturnsShare(t *testing.T) {
 			t.Errorf("%s has bytes of his own:\n%s\nwant\n%s", user, b, first)
 		}
 	}
-	if reads != messages {
-		t.Errorf("%d reads of the log for %d messages and %d clients", reads, messages, len(users))
+	if cached := len(n.journal.cache.events.current); cached != messages {
+		t.Errorf("%d events are cached for %d messages and %d clients", cached, messages, len(users))
 	}
 
 	blocker := users[5]
@@ -86,10 +85,11 @@ func TestCache(t *testing.T) {
 // TestPositionAt: the text of a position that a replay goes on from is that of a cursor.
 func TestPositionAt(t *testing.T) {
 	a, b := gossip.Origin{Node: "n1", Incarnation: 7}, gossip.Origin{Node: "n2", Incarnation: 1 << 40}
-	j := newJournal(nil)
+	j := newJournal(history.New())
 	for i := range 5 {
-		j.add(entryID{a, uint64(i + 1)}, 0, 1, 0, 1, uint16(i*7))
-		j.add(entryID{b, uint64(i + 1)}, 0, 1, 0, 1, uint16(i*9))
+		event := []byte{0, 0, 0, byte(i * 7)}
+		j.add(entryID{a, uint64(i + 1)}, 0, event, event)
+		j.add(entryID{b, uint64(i + 1)}, 0, event, event)
 	}
 	for _, seen := range []gossip.Vector{{a: 3}, {a: 1, b: 5}} {
 		at := j.positionAt(seen)

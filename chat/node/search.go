@@ -7,11 +7,11 @@ import (
 	"dongne/chat/room"
 )
 
-// Message texts are not in memory, so a search reads them from the log. These constants limit the
+// Message texts are not in memory, so a search reads them from the history. These constants limit the
 // work for one page of results.
 const (
 	maxSearchMessages     = 10_000
-	maxSearchTime         = time.Second // matters when texts have to be read from a remote store
+	maxSearchTime         = time.Second // matters when texts have to be read from a slow disk
 	searchMessagesPerLock = 500         // messages that are looked up each time Node.mu is held
 )
 
@@ -35,12 +35,19 @@ func (n *Node) Search(
 	defer n.scans.release()
 	deadline := n.peers.Elapsed() + maxSearchTime
 	for range maxSearchMessages / searchMessagesPerLock {
-		n.mu.RLock()
-		refs, lastScanned := n.state.RecentMessages(user, before, searchMessagesPerLock)
-		records := n.journal.locateAll(refs)
-		n.mu.RUnlock()
+		var refs []room.MessageRef
+		var events [][]byte
+		var lastScanned room.ID
+		err := n.view(func() error {
+			refs, lastScanned = n.state.RecentMessages(user, before, searchMessagesPerLock)
+			events = n.journal.copyContents(refs)
+			return nil
+		})
+		if err != nil {
+			return nil, "", err
+		}
 		for i, ref := range refs {
-			e, err := n.journal.readEvent(records[i])
+			e, err := room.DecodeEvent(events[i])
 			if err != nil {
 				return nil, "", err
 			}

@@ -42,13 +42,11 @@ var ErrStoreUnavailable = errors.New("the shared store is unavailable")
 // An event's ID is derived from the time of its slot, by a clock that has observed all earlier IDs
 // in the shard. IDs, and therefore each room's history, follow the order of the log.
 type shardedLog struct {
-	node     *Node
-	shared   *SharedLogs
-	shards   []*shard
-	imported *importedLog  // nil unless the data was moved from files
-	spread   atomic.Uint64 // a counter that distributes the events that can go to any shard
-	failed   atomic.Int64  // number of writes that failed with ErrStoreUnavailable
-	warned   bool          // poll has logged the failure of a slot cache
+	node   *Node
+	shared *SharedLogs
+	shards []*shard
+	spread atomic.Uint64 // a counter that distributes the events that can go to any shard
+	failed atomic.Int64  // number of writes that failed with ErrStoreUnavailable
 }
 
 // A shard is one shared log, and the state machine that package live runs for it.
@@ -56,7 +54,6 @@ type shard struct {
 	progress
 	node   *Node
 	origin gossip.Origin
-	engine *cachedEngine
 	live   *live.Log[*request, result]
 	writer sharedlog.Writer // identifies the slots that this process writes
 	count  uint64           // number of applied commands; used only by the log's goroutine
@@ -69,83 +66,75 @@ func openShardedLog(ctx context.Context, n *Node, shared *SharedLogs) (eventLog,
 		return nil, fmt.Errorf("chat: got %d shared logs, want 1 to %d", count, MaxShards)
 	}
 	s := &shardedLog{node: n, shared: shared}
-	layout := chatlayout.Shards{Count: len(shared.Engines), Incarnation: shared.Incarnation}
-	var origins []gossip.Origin
-	var engines []live.Engine
-	for i, engine := range shared.Engines {
-		cached, err := newCachedEngine(engine, n.config.Dir)
-		if err != nil {
-			err = fmt.Errorf("chat: create cache for shared log %d: %w", i, err)
-			return nil, errors.Join(err, s.close())
-		}
-		sh := &shard{
-			progress: progress{ids: room.NewShardClock(i)},
-			node:     n,
-			origin:   layout.Origin(i),
-			engine:   cached,
-		}
-		rand.Read(sh.writer[:]) // never fails
-		s.shards = append(s.shards, sh)
-		origins = append(origins, sh.origin)
-		engines = append(engines, cached)
-		n.progress = append(n.progress, &sh.progress)
-	}
-	if shared.imported != nil {
-		cached, err := newCachedEngine(shared.imported, n.config.Dir)
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("chat: create cache for the imported log: %w", err), s.close())
-		}
-		s.imported = &importedLog{progress: progress{ids: new(room.Clock)}, node: n, engine: cached}
-		engines = append(engines, cached)
-		n.progress = append(n.progress, &s.imported.progress)
-	}
-	n.loadSnapshot = s.withSharedFallback(ctx, n.loadSnapshot)
-	engines = n.resume(ctx, s.readData, engines, origins)
-	if s.imported != nil {
-		if err := s.imported.applyAll(ctx, engines[len(s.shards)], shared.importedSlots); err != nil {
-			return nil, errors.Join(fmt.Errorf("chat: read the imported log: %w", err), s.close())
-		}
-		for _, sh := range s.shards {
-			sh.ids.Observe(s.imported.latest) // new events must sort after the imported ones
-		}
-	}
-	for i, sh := range s.shards {
-		sh.count = n.journal.have[sh.origin]
-		if sh.start != nil {
-			sh.slot.Store(sh.start.Slot)
-		}
-		var err error
-		options := live.Options{Name: chatlayout.ShardLog(i), Now: n.config.Now, Writer: sh.writer}
-		sh.live, err = live.Open(ctx, engines[i], sh, options)
-		if err != nil {
-			return nil, errors.Join(fmt.Errorf("chat: read shared log %d: %w", i, err), s.close())
-		}
-		n.config.Logger.Info("shared log opened",
-			"shard", i, "slots", sh.slot.Load(), "entries", sh.count)
+	if err := s.open(ctx); err != nil {
+		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
 }
 
+// open loads the checkpoint, and then reads the imported log and the shards to their ends.
+func (s *shardedLog) open(ctx context.Context) error {
+	n, shared := s.node, s.shared
+	layout := chatlayout.Shards{Count: len(shared.Engines), Incarnation: shared.Incarnation}
+	for i := range shared.Engines {
+		sh := &shard{progress: progress{ids: room.NewShardClock(i)}, node: n, origin: layout.Origin(i)}
+		rand.Read(sh.writer[:]) // never fails
+		s.shards = append(s.shards, sh)
+		n.progress = append(n.progress, &sh.progress)
+	}
+	engines := slices.Clone(shared.Engines)
+	imported := &importedLog{progress: progress{ids: new(room.Clock)}, node: n}
+	if shared.imported != nil {
+		engines = append(engines, shared.imported)
+		n.progress = append(n.progress, &imported.progress)
+	}
+	if err := n.openCheckpoint(ctx, "shards "+layout.String(), engines); err != nil {
+		return err
+	}
+	if shared.imported != nil {
+		if err := imported.applyAll(ctx, shared.imported, shared.importedSlots); err != nil {
+			return fmt.Errorf("chat: read the imported log: %w", err)
+		}
+	}
+	for i, sh := range s.shards {
+		sh.ids.Observe(imported.latest) // new events must sort after the imported ones
+		if err := sh.open(ctx, engines[i]); err != nil {
+			return fmt.Errorf("chat: read shared log %d: %w", i, err)
+		}
+	}
+	return nil
+}
+
+// open applies the slots that follow the checkpoint, and starts the shard's goroutine.
+func (sh *shard) open(ctx context.Context, engine live.Engine) error {
+	n := sh.node
+	from := n.checkpoint.Position(sh.number)
+	sh.count = n.journal.have[sh.origin]
+	sh.slot.Store(from.Slot)
+	var err error
+	sh.live, err = live.Open(ctx, engine, sh, live.Options{
+		Name:   chatlayout.ShardLog(sh.number),
+		Now:    n.config.Now,
+		Writer: sh.writer,
+		Resume: from,
+	})
+	if err != nil {
+		return err
+	}
+	n.config.Logger.Info("shared log opened",
+		"shard", sh.number, "slots", sh.slot.Load(), "entries", sh.count)
+	return nil
+}
+
 func (s *shardedLog) start(ctx context.Context) {
 	s.node.runEvery(ctx, pollInterval, s.poll)
-	for _, sh := range s.shards {
-		s.node.runLoop(ctx, sh.engine.backfill)
-	}
-	if s.imported != nil {
-		s.node.runLoop(ctx, s.imported.engine.backfill)
-	}
 	s.node.loops.Go(func() { s.node.store.Watch(ctx, s.node.config.Logger) })
 }
 
-// poll checks each shard for slots from other nodes. It also logs the first failure of a cache.
+// poll checks each shard for slots from other nodes.
 func (s *shardedLog) poll(context.Context) {
-	for i, sh := range s.shards {
+	for _, sh := range s.shards {
 		sh.live.Poll()
-		if err := sh.engine.cacheError(); err != nil && !s.warned {
-			s.warned = true
-			s.node.config.Logger.Error("cannot write the local cache; reading from the store instead",
-				"shard", i, "err", err)
-		}
 	}
 }
 
@@ -178,17 +167,6 @@ func isLogError(err error) bool {
 func (s *shardedLog) seenVector() string { return "" }
 
 func (s *shardedLog) shardCount() int { return len(s.shards) }
-
-func (s *shardedLog) readData(r record) ([]byte, error) {
-	if int(r.origin) >= len(s.shards) { // the shards are the journal's first origins
-		return s.imported.readData(r)
-	}
-	data, err := s.shards[r.origin].engine.ReadAt(r.slot, int(r.offset), int(r.length))
-	if err != nil {
-		return nil, fmt.Errorf("chat: read slot %d of shared log %d: %w", r.slot, r.origin, err)
-	}
-	return data, nil
-}
 
 func (s *shardedLog) mayLag(o gossip.Origin) bool {
 	return slices.ContainsFunc(s.shards, func(sh *shard) bool { return sh.origin == o })
@@ -248,20 +226,17 @@ func (s *shardedLog) stats() store.Logs {
 func (s *shardedLog) ready() error { return nil }
 
 func (s *shardedLog) close() error {
-	var logs, caches []io.Closer
+	var logs []io.Closer
 	for _, sh := range s.shards {
 		if sh.live != nil {
 			logs = append(logs, sh.live)
 		}
-		caches = append(caches, sh.engine.file)
 	}
-	if s.imported != nil {
-		caches = append(caches, s.imported.engine.file)
+	err := live.CloseAll(logs...)
+	if s.node.checkpoint != nil {
+		err = errors.Join(err, s.node.checkpoint.Close())
 	}
-	logsErr := live.CloseAll(logs...)
-	cachesErr := live.CloseAll(caches...)
-	enginesErr := live.CloseAll(s.shared.opened...)
-	return errors.Join(logsErr, cachesErr, enginesErr)
+	return errors.Join(err, live.CloseAll(s.shared.opened...))
 }
 
 // Prepare validates requests against the state before the given slot, and returns the commands for
@@ -273,7 +248,7 @@ func (sh *shard) Prepare(at sharedlog.Position, requests []*request) []sharedlog
 	batch := newBatchState(time.Unix(0, sh.liveClock.TimeOfDay(at.Time)), sh.ids)
 	sh.prepared = sh.prepared[:0]
 	for i, req := range requests {
-		e, outcome := sh.node.accept(req, batch)
+		e, outcome := sh.node.acceptGuarded(req, batch)
 		if e != nil {
 			outcome.Commands = [][]byte{e.Encode()}
 			sh.prepared = append(sh.prepared, e)
@@ -296,6 +271,9 @@ func (sh *shard) Apply(b *sharedlog.Batch) []result {
 		sh.count++
 		return entryID{sh.origin, sh.count}, command
 	})
+	if b.Unreadable != nil {
+		return nil
+	}
 	sh.slot.Store(b.Slot)
 	if b.Writer == sh.writer && len(b.Commands) > 0 {
 		sh.node.peers.SendHint()

@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"dongne/internal/chatlayout"
-	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
 )
@@ -83,43 +82,4 @@ func readLayout(
 	}
 	shards, err := chatlayout.ParseShards(stored)
 	return shards, imported, err
-}
-
-// shareSnapshot offers an encoded snapshot to the store, for nodes that start without one. The
-// store decides whether to upload it. The snapshot covers all shards, but is stored under the first
-// one, and firstLog is its position in that shard. A failure is only logged.
-func (s *shardedLog) shareSnapshot(ctx context.Context, firstLog *sharedlog.Snapshot, data []byte) {
-	n := s.node
-	if !n.store.Shared() || firstLog.Slot == 0 {
-		return
-	}
-	snapshot := &sharedlog.Snapshot{
-		Position: firstLog.Position,
-		Hash:     firstLog.Hash,
-		Clock:    firstLog.Clock,
-		State:    data,
-	}
-	err := n.store.Share(ctx, n.config.Logger, chatlayout.ShardLog(0), snapshot)
-	if err != nil && ctx.Err() == nil {
-		n.config.Logger.Warn("cannot upload the snapshot to the store", "err", err)
-	}
-}
-
-// withSharedFallback returns a loader that calls loadLocal, and downloads the snapshot from the
-// store if there is no local one.
-func (s *shardedLog) withSharedFallback(ctx context.Context, loadLocal snapshotLoader) snapshotLoader {
-	return func() (*loadedSnapshot, error) {
-		local, err := loadLocal()
-		if local != nil || err != nil || !s.node.store.Shared() {
-			return local, err
-		}
-		shared, err := s.node.store.LoadShared(ctx, chatlayout.ShardLog(0))
-		if errors.Is(err, sharedlog.ErrAbsent) {
-			return nil, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		return parseSnapshot(shared.State)
-	}
 }

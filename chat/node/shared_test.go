@@ -1,45 +1,47 @@
 package node
 
 import (
-	"errors"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/history/checkpoint"
+	"dongne/internal/testwait"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestStartFromShared: a node with an empty disk goes on from the snapshot of another, and is the same as one that reads all.
+// A node with an empty disk starts from the checkpoint that another node has uploaded.
 func TestStartFromShared(t *testing.T) {
 	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	clock := &restarts{now: now}
-	open := func(name string) (*Node, *strings.Builder) {
-		said := &strings.Builder{}
+	open := func(name string, saveBytes int) (*Node, *logBuffer) {
+		logged := &logBuffer{}
 		config := testConfig(t.TempDir())
 		config.Name, config.Now, config.Store, config.Shards = name, clock.tick, etcd, 3
-		config.Logger = slog.New(slog.NewTextHandler(said, nil))
-		n := openWith(t, config)
-		return n, said
+		config.Logger = slog.New(slog.NewTextHandler(logged, nil))
+		config.saveBytes = saveBytes
+		return openWith(t, config), logged
 	}
-	first, _ := open("n1")
-	luck := rand.New(rand.NewPCG(1, 1))
-	converse(t, first, luck, 60)
-	at, data := first.saveSnapshot()
-	first.log.(*shardedLog).shareSnapshot(t.Context(), at, data)
-	converse(t, first, luck, 60)
-	want := shows(t, first)
-	second, said := open("n2")
-	entries := second.snapshotEntries
-	if diff := cmp.Diff(want, shows(t, second)); diff != "" {
-		t.Errorf("a new node (-want +got):\n%s", diff)
+	first, _ := open("n1", 4<<10)
+	defer first.Close()
+	random := rand.New(rand.NewPCG(1, 1))
+	remote := first.log.(*shardedLog).shared.Engines[0].(checkpoint.Remote)
+	testwait.Eventually(t, "a shared checkpoint", func() bool {
+		converse(t, first, random, 10)
+		return remote.FetchCheckpoint(t.Context(), io.Discard) == nil
+	})
+	converse(t, first, random, 30)
+
+	second, logged := open("n2", 0)
+	defer second.Close()
+	if diff := cmp.Diff(shows(t, first), shows(t, second)); diff != "" {
+		t.Errorf("the new node differs (-want +got):\n%s", diff)
 	}
-	if err := errors.Join(first.Close(), second.Close()); err != nil {
-		t.Error(err)
-	}
-	if entries == 0 || !strings.Contains(said.String(), "snapshot read") {
-		t.Errorf("it did not start from a snapshot, but says\n%s", said)
+	if !strings.Contains(logged.String(), "shared checkpoint loaded") {
+		t.Errorf("the new node did not load the shared checkpoint:\n%s", logged)
 	}
 }

@@ -88,8 +88,11 @@ func (n *Node) Stream(w http.ResponseWriter, r *http.Request, user, from string)
 		return translateAcceptError(err)
 	}
 	n.watchToken(r, s, conn)
-	start := n.subscribe(s, conn, at, fresh)
-	preamble, err := n.buildPreamble(user, start)
+	var preamble [][]byte
+	start, err := n.subscribe(s, conn, at, fresh)
+	if err == nil {
+		preamble, err = n.buildPreamble(user, start)
+	}
 	if err != nil { // the client reconnects from the same position, so it misses nothing
 		n.logStreamError(err)
 		conn.End(nil)
@@ -164,24 +167,31 @@ func (n *Node) removeSubscriber(s *subscriber) {
 }
 
 // subscribe subscribes a stream to the user's rooms, and returns what it must be sent first. Both
-// happen under one lock, so every entry is either replayed or delivered live.
-func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool) resumePoint {
+// happen under one lock, so every entry is either replayed or delivered live. It fails if the
+// history is damaged.
+func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool) (resumePoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	from := resumePoint{cursor: at, current: n.position.text, fresh: fresh}
 	if _, isOpen := n.streams[s.user][s]; !isOpen {
-		return from
+		return from, nil
+	}
+	err := n.guard(func() error {
+		if !fresh {
+			from.missed, from.resetReason = n.missedSince(s.user, at)
+		}
+		return nil
+	})
+	if err != nil {
+		return from, err
 	}
 	s.conn = conn
-	if !fresh {
-		from.missed, from.resetReason = n.missedSince(s.user, at)
-	}
 	topics := []stream.Topic{topicAll}
 	for _, id := range n.state.RoomIDs(s.user) {
 		topics = append(topics, roomTopic(id))
 	}
 	n.hub.Subscribe(conn, topics...)
-	return from
+	return from, nil
 }
 
 // catchUp waits until this node has all entries that a client saw on another node. They normally

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dongne/internal/gossip"
+	"dongne/internal/history"
 )
 
 // knows is a log of which other nodes may have more of one origin.
@@ -33,11 +34,11 @@ func TestCatchUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := &Node{journal: newJournal(nil), log: knows{origin: here}}
+				n := &Node{journal: newJournal(history.New()), log: knows{origin: here}}
 				apply := func() {
 					n.mu.Lock()
 					defer n.mu.Unlock()
-					n.journal.add(entryID{here, n.journal.have[here] + 1}, 0, 1, 0, 1, 1)
+					n.journal.add(entryID{here, n.journal.have[here] + 1}, 0, nil, nil)
 					n.finishSlot()
 				}
 				apply()

@@ -139,6 +139,21 @@ func (b *batchState) add(e *room.Event) {
 	}
 }
 
+// acceptGuarded calls accept, and fails the request if the history is damaged. The caller must hold
+// n.mu for reading.
+func (n *Node) acceptGuarded(
+	req *request, batch *batchState,
+) (e *room.Event, outcome sharedlog.Prepared[result]) {
+	err := n.guard(func() error {
+		e, outcome = n.accept(req, batch)
+		return nil
+	})
+	if err != nil {
+		return nil, sharedlog.Prepared[result]{Done: true, Err: err}
+	}
+	return e, outcome
+}
+
 // accept validates a request and returns the event to append. If the request is invalid, is a
 // duplicate, changes nothing or must wait for the next slot, it returns a nil event and an outcome
 // that completes or postpones the request. The caller must hold n.mu for reading.
@@ -196,35 +211,45 @@ type entryID struct {
 type unwrapFunc func(command []byte) (entryID, []byte)
 
 // applyBatch applies a durable slot of the log that p belongs to, and publishes the resulting
-// updates to the streams. It returns one result per command.
+// updates to the streams. It returns one result per command. If the history has failed, it sets
+// b.Unreadable instead, which stops the log.
 func (n *Node) applyBatch(p *progress, b *sharedlog.Batch, unwrap unwrapFunc) []result {
-	results := make([]result, len(b.Commands))
+	defer n.checkpoint.Throttle() // after the lock is released
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for i, c := range b.Commands {
-		id, data := unwrap(c.Data)
-		e := n.commandEvent(p.prepared, i, data)
-		p.ids.Observe(e.ID)
-		p.latest = max(p.latest, e.ID)
-
-		check := room.ShortChecksum(data)
-		number := n.journal.add(id, e.Room, b.Slot, c.Offset, len(c.Data), check)
-		n.position.advance(id.origin, id.seq, check)
-
-		e.HadRecord = n.journal.coveredBy(e.Seen)
-		sharedPresence := n.pairSharesPresence(e)
-		updates := n.state.Apply(number, e)
-		if n.serving {
-			n.publish(updates)
-			n.updatePairPresence(e, sharedPresence)
+	results := make([]result, len(b.Commands))
+	b.Unreadable = n.guard(func() error {
+		for i, c := range b.Commands {
+			id, data := unwrap(c.Data)
+			e := n.commandEvent(p.prepared, i, data)
+			p.ids.Observe(e.ID)
+			p.latest = max(p.latest, e.ID)
+			r := n.journal.add(id, e.Room, c.Data, data)
+			n.applyEvent(id, r, e)
+			results[i].Result = e.Result()
 		}
-		results[i].Result = e.Result()
+		return nil
+	})
+	if b.Unreadable != nil {
+		return nil
 	}
-	p.batch = b
-	p.clock = p.liveClock
+	n.checkpoint.Applied(p.number, b, p.liveClock)
 	p.prepared = p.prepared[:0]
 	n.finishSlot()
 	return results
+}
+
+// applyEvent applies the event of a new record, and publishes its updates unless the node is still
+// starting. The caller must hold n.mu.
+func (n *Node) applyEvent(id entryID, r record, e *room.Event) {
+	e.HadRecord, e.HadBefore = n.journal.coveredBy(e.Seen)
+	sharedPresence := n.pairSharesPresence(e)
+	updates := n.state.Apply(r.number, e)
+	if n.serving {
+		n.position.advance(id.origin, id.seq, r.check)
+		n.publish(updates)
+		n.updatePairPresence(e, sharedPresence)
+	}
 }
 
 // commandEvent returns the event of command i. It reuses the event that this node prepared, if

@@ -95,10 +95,10 @@ func (t *talk) Wait(ctx context.Context, after string) error {
 	}
 }
 
-func (t *talk) Unseen(m Message) []string {
+func (t *talk) Unseen(m Message) ([]string, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Clone(t.unseen[m.ID])
+	return slices.Clone(t.unseen[m.ID]), nil
 }
 
 func (t *talk) Current(m Message, users []string) (string, []string, error) {

@@ -61,7 +61,7 @@ type Chat interface {
 	Wait(ctx context.Context, after string) error
 	// Unseen returns who is to be told of a message now, sorted: the members of its room who may see it, but not its author, nor who has
 	// read it, has a stream on any node, has muted the room, or blocks the author. Of a message that was deleted that is nobody.
-	Unseen(m Message) []string
+	Unseen(m Message) ([]string, error)
 	// Current returns the text to show for a message now, and the subset of users who may still be
 	// notified of it. There are none if it was deleted or has expired. It fails if the message is
 	// unknown and this process has not reached m.Place yet.

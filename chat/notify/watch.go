@@ -76,7 +76,11 @@ func (w *watcher) step() error {
 		wait.Sleep(w.ctx, left)
 		return nil // somebody may have decided meanwhile
 	}
-	events, looked := w.decide(now.Add(-hold))
+	events, looked, err := w.decide(now.Add(-hold))
+	if err != nil {
+		w.read = "" // the next step reads the messages again
+		return err
+	}
 	if len(events) == 0 && now.Sub(w.decided) < interval {
 		return nil
 	}
@@ -121,7 +125,7 @@ func (w *watcher) fill() error {
 }
 
 // decide takes the messages that are due out of the queue, and returns whom to tell of them, and the place behind them.
-func (w *watcher) decide(now time.Time) (events []event, looked string) {
+func (w *watcher) decide(now time.Time) (events []event, looked string, err error) {
 	everybody := len(w.hooks.List()) > 0
 	for bytes := 0; len(w.queue) > 0 && !w.queue[0].due.After(now) && bytes < decisionBytes; w.queue = w.queue[1:] {
 		m := w.queue[0].Message
@@ -129,7 +133,10 @@ func (w *watcher) decide(now time.Time) (events []event, looked string) {
 		if now.Sub(m.At) > lateMax {
 			continue
 		}
-		users := w.config.Chat.Unseen(m)
+		users, err := w.config.Chat.Unseen(m)
+		if err != nil {
+			return nil, "", err
+		}
 		if !everybody {
 			users = slices.DeleteFunc(users, func(user string) bool { return len(w.browsers(user)) == 0 })
 		}
@@ -143,7 +150,7 @@ func (w *watcher) decide(now time.Time) (events []event, looked string) {
 			bytes += len(user) + len(`"",`)
 		}
 	}
-	return events, looked
+	return events, looked, nil
 }
 
 // tell writes a decision down. If it counts, browsers are told at once; webhooks hear of it from the log.

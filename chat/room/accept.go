@@ -117,5 +117,5 @@ func (s *State) roomForMember(id ID, name string) (*room, error) {
 
 func (s *State) isMember(r *room, name string) bool {
 	u := s.users[name]
-	return u != nil && r.membership[u.number].on
+	return u != nil && r.membership.get(u.number).on
 }

@@ -73,6 +73,9 @@ func (s *State) setBlock(blocker, target *user, block toggle) {
 	case !block.on && wasBlocked:
 		target.blockerCount--
 	}
+	if blocker.blocks == nil {
+		blocker.blocks = make(map[string]toggle)
+	}
 	blocker.blocks[name] = block
 }
 
@@ -80,11 +83,11 @@ func (s *State) setBlock(blocker, target *user, block toggle) {
 // who has left still counts.
 func (s *State) isBlockedIn(r *room, sender string) bool {
 	senderNumber := s.users[sender].number
-	for number, member := range r.membership {
+	for number, member := range r.membership.all() {
 		if number == senderNumber || (!member.on && r.kind != Direct) {
 			continue
 		}
-		if s.users[s.userNames[number]].blocks[sender].on {
+		if s.usersByNumber[number].blocks[sender].on {
 			return true
 		}
 	}
@@ -101,22 +104,22 @@ func (s *State) pairHasBlock(r *room) bool {
 // canSee reports whether a member can see a message. They cannot if it is a duplicate, has expired,
 // or is hidden by a block. A deleted message is visible, but has no content.
 func (s *State) canSee(u *user, r *room, m messageInfo) bool {
-	if r.isDuplicate(m.id) || s.isExpired(r, m.id) {
+	if m.isDuplicate() || s.isExpired(r, m.id) {
 		return false
 	}
 	if len(u.blocks) == 0 || m.author == u.number {
 		return true
 	}
 	block := u.blocks[s.userNames[m.author]]
-	return !block.on || max(m.id, r.latestEdit(m.id).at) < block.at
+	return !block.on || max(m.id, s.latestEdit(r, m).at) < block.at
 }
 
 // CanReceive reports whether the named member of the update's room may receive the update.
 func (s *State) CanReceive(name string, update *Update) bool {
 	if id := update.messageID(); id != 0 {
 		r, u := s.rooms[update.Room], s.users[name]
-		i, found := r.find(id)
-		return !found || u == nil || s.canSee(u, r, r.messages[i])
+		m := s.loadMessage(r, id)
+		return !m.isPosted() || u == nil || s.canSee(u, r, m)
 	}
 	sender, mutual := s.sender(update)
 	return !mutual || !s.BlockBetween(name, sender)
@@ -169,9 +172,8 @@ func (s *State) sender(update *Update) (name string, mutual bool) {
 	case Message:
 		return data.From, false
 	case StoredMessage:
-		r := s.rooms[update.Room]
-		if i, found := r.find(data.ID); found {
-			return s.userNames[r.messages[i].author], false
+		if m := s.loadMessage(s.rooms[update.Room], data.ID); m.isPosted() {
+			return s.userNames[m.author], false
 		}
 	case ReadUpdate:
 		return data.User, true

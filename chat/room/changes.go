@@ -25,7 +25,7 @@ func (s *State) Messages(roomID ID, name string, ids []ID) ([]MessageRef, error)
 	var refs []MessageRef
 	u := s.users[name]
 	for _, id := range ids {
-		m, found := r.lookup(id)
+		m, found := s.lookup(r, id)
 		if !found || !s.canSee(u, r, m) {
 			continue
 		}
@@ -33,8 +33,8 @@ func (s *State) Messages(roomID ID, name string, ids []ID) ([]MessageRef, error)
 			continue
 		}
 		refs = append(refs, s.messageRef(r, m))
-		for _, duplicate := range r.duplicates[m.id] {
-			refs = append(refs, MessageRef{ID: duplicate, Author: s.userNames[m.author], Deleted: true})
+		for _, duplicate := range s.duplicatesOf(r, m) {
+			refs = append(refs, MessageRef{ID: duplicate.id, Author: s.userNames[m.author], Deleted: true})
 		}
 	}
 	return refs, nil

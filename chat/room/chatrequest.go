@@ -22,7 +22,7 @@ type chatRequest struct{ requestedAt, acceptedAt ID }
 // group, an acceptance lasts until a non-contact adds the user again. In a direct room it is
 // permanent, so two users who send each other a request concurrently need not accept again.
 func (r *room) isRequestFor(u *user) bool {
-	request := r.requests[u.number]
+	request := r.requests.get(u.number)
 	if request.requestedAt == 0 {
 		return false
 	}
@@ -55,7 +55,7 @@ func areContacts(a, b *user) bool {
 		a, b = b, a // scan the smaller set
 	}
 	for r := range a.rooms {
-		shared := (r.kind == Direct || r.kind == Group) && r.membership[b.number].on
+		shared := (r.kind == Direct || r.kind == Group) && r.membership.get(b.number).on
 		if shared && !r.isRequestFor(a) && !r.isRequestFor(b) {
 			return true
 		}
@@ -104,9 +104,9 @@ func (s *State) applyChatRequests(r *room, e *Event) []Update {
 	updates := s.markAccepted(r, e.By, e.ID)
 	for _, name := range e.Requests {
 		u := s.ensureUser(name)
-		request := r.requests[u.number]
+		request := r.requests.get(u.number)
 		request.requestedAt = max(request.requestedAt, e.ID)
-		r.requests[u.number] = request
+		r.requests.set(u.number, request)
 		if r.isRequestFor(u) {
 			updates = append(updates, r.settingsUpdate(name, u))
 		}
@@ -137,14 +137,11 @@ func (s *State) replayAcceptance(name, by string, roomID ID, accepts bool) []Upd
 // markAccepted records that a user accepted a room, where at is the ID of the event. It returns an
 // update if that resolves a pending chat request.
 func (s *State) markAccepted(r *room, name string, at ID) []Update {
-	if r.requests == nil {
-		r.requests = make(map[uint32]chatRequest)
-	}
 	u := s.ensureUser(name)
 	wasPending := r.isRequestFor(u)
-	request := r.requests[u.number]
+	request := r.requests.get(u.number)
 	request.acceptedAt = max(request.acceptedAt, at)
-	r.requests[u.number] = request
+	r.requests.set(u.number, request)
 	if !wasPending || r.isRequestFor(u) {
 		return nil
 	}

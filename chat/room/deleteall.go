@@ -7,7 +7,8 @@ import (
 
 // A DeletedAll event deletes every message by one user that has a smaller ID than the event,
 // including messages that arrive later. IDs from different shards are not reliably ordered, so with
-// a shared store each shard gets its own event, which covers only that shard's rooms.
+// a shared store each shard gets its own event, which covers only that shard's rooms. The event does not
+// change the message index. Instead, State.isDeleted compares a message with its author's events.
 
 // A deleteAll is the part of a DeletedAll event that stays in memory.
 type deleteAll struct {
@@ -25,16 +26,16 @@ func (d deleteAll) coversShardOf(id ID) bool {
 	return d.shards == 0 || id.Shard(d.shards) == d.at.Shard(d.shards)
 }
 
-// covers reports whether d deletes a message, provided that d's user wrote it.
-func (d deleteAll) covers(roomID, messageID ID) bool {
-	return messageID < d.at && d.coversShardOf(roomID)
-}
-
-// deleteAllCovers reports whether any DeletedAll event deletes the given message by the user.
-func (u *user) deleteAllCovers(roomID, messageID ID) bool {
-	return slices.ContainsFunc(u.deleteAlls, func(d deleteAll) bool {
-		return d.covers(roomID, messageID)
-	})
+// deletedBefore returns the ID below which DeletedAll events have deleted the user's messages in a
+// room, or 0 if there are no such events.
+func (u *user) deletedBefore(roomID ID) ID {
+	var end ID
+	for _, d := range u.deleteAlls {
+		if d.coversShardOf(roomID) {
+			end = max(end, d.at)
+		}
+	}
+	return end
 }
 
 // maxDeletedUpdates is the most deletions that are sent to streams individually. If an event
@@ -44,24 +45,22 @@ const maxDeletedUpdates = 100
 func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 	author := s.ensureUser(e.Target)
 	d := newDeleteAll(e, record)
-	stored := s.storeDeleteAll(author, d)
-	if !stored {
-		return nil
-	}
 	var updates []Update
 	affected := make(map[string]struct{})
 	for _, r := range s.roomsByNumber {
-		deleted := s.deleteMessages(r, author, d)
+		// Beyond maxDeletedUpdates, it only matters whether a room is affected at all.
+		deleted := s.previewDeletions(r, author, d, max(1, maxDeletedUpdates+1-len(updates)))
 		if len(deleted) == 0 {
 			continue
 		}
-		updates = append(updates, deleted[:min(len(deleted), maxDeletedUpdates+1)]...)
-		for number, member := range r.membership {
+		updates = append(updates, deleted...)
+		for number, member := range r.membership.all() {
 			if member.on {
 				affected[s.userNames[number]] = struct{}{}
 			}
 		}
 	}
+	s.storeDeleteAll(author, d)
 	if len(updates) <= maxDeletedUpdates {
 		return updates
 	}
@@ -72,44 +71,37 @@ func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 	return resets
 }
 
-// storeDeleteAll stores d as the user's latest deletion in its shard. It returns false if the
-// stored one is at least as recent.
-func (s *State) storeDeleteAll(u *user, d deleteAll) bool {
+// storeDeleteAll stores d as the user's latest deletion in its shard, unless the stored one is
+// at least as recent.
+func (s *State) storeDeleteAll(u *user, d deleteAll) {
 	i := slices.IndexFunc(u.deleteAlls, func(other deleteAll) bool {
 		return other.shards == d.shards && d.coversShardOf(other.at)
 	})
 	if i >= 0 {
-		if u.deleteAlls[i].at >= d.at {
-			return false
+		if d.at > u.deleteAlls[i].at {
+			u.deleteAlls[i] = d
 		}
-		u.deleteAlls[i] = d
-		return true
+		return
 	}
 	if u.deleteAlls == nil {
 		s.usersWithDeleteAll = append(s.usersWithDeleteAll, u)
 	}
 	u.deleteAlls = append(u.deleteAlls, d)
-	return true
 }
 
-// deleteMessages deletes the author's messages that d covers in one room. It returns an update for
-// each message that was not already deleted.
-func (s *State) deleteMessages(r *room, author *user, d deleteAll) []Update {
+// previewDeletions returns updates for up to limit messages in one room that d is about to delete.
+func (s *State) previewDeletions(r *room, author *user, d deleteAll, limit int) []Update {
+	if !d.coversShardOf(r.id) {
+		return nil
+	}
 	var updates []Update
-	for _, m := range r.messages {
-		if m.id >= d.at {
-			break
-		}
-		_, deleted := r.deletions[m.id]
-		if deleted || m.author != author.number || !d.covers(r.id, m.id) {
+	for m := range s.messagesBy(r, author, author.deletedBefore(r.id), d.at) {
+		if m.isDuplicate() || s.isDeleted(r, m) {
 			continue
 		}
-		s.mutableRoom(r.id) // lets a snapshot in progress copy the room before it changes
-		id := r.original(m.id)
-		wasDeleted := r.isDeleted(id)
-		r.deletions[m.id] = struct{}{}
-		if !wasDeleted {
-			updates = append(updates, r.deletedUpdate(id))
+		updates = append(updates, s.deletedUpdate(r, m))
+		if len(updates) == limit {
+			break
 		}
 	}
 	return updates
@@ -125,15 +117,15 @@ func (s *State) replayDeletedAll(name string, e *Event) []Update {
 	d := newDeleteAll(e, 0)
 	var updates []Update
 	for _, roomID := range s.RoomIDs(name) {
+		if !d.coversShardOf(roomID) {
+			continue
+		}
 		r := s.rooms[roomID]
-		for _, m := range r.messages {
-			if m.id >= d.at {
-				break
-			}
-			if m.author != author.number || !d.covers(roomID, m.id) || r.isDuplicate(m.id) {
+		for m := range s.messagesBy(r, author, 0, d.at) {
+			if m.isDuplicate() {
 				continue
 			}
-			updates = append(updates, r.deletedUpdate(m.id))
+			updates = append(updates, s.deletedUpdate(r, m))
 			if len(updates) > maxDeletedUpdates {
 				return []Update{resetUpdate(name)}
 			}
@@ -160,13 +152,8 @@ func (s *State) DeletedAllIn(roomID ID, records []uint32) bool {
 		return found
 	}
 	for _, u := range s.usersWithDeleteAll {
-		if !slices.ContainsFunc(u.deleteAlls, inRecords) {
-			continue
-		}
-		for _, m := range s.rooms[roomID].messages {
-			if m.author == u.number {
-				return true
-			}
+		if slices.ContainsFunc(u.deleteAlls, inRecords) && s.rooms[roomID].posts.has(u.number) {
+			return true
 		}
 	}
 	return false

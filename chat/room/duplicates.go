@@ -1,49 +1,56 @@
 package room
 
-import "slices"
+import (
+	"slices"
+
+	"dongne/internal/history"
+)
 
 // One request can create two messages. A client sends a message to one node, gets no response, and
 // retries with the same idempotency key on a node on the other side of a network partition. Once a
 // node has both messages, the earlier one is the original and the later one is a duplicate. Clients
 // see the duplicate as deleted, and editing or deleting it affects the original.
 
-// original returns the ID of the original if id is a duplicate, and otherwise id.
-func (r *room) original(id ID) ID {
-	if original, ok := r.originalOf[id]; ok {
-		return original
+// originalID returns the ID of a duplicate's original, or 0 if the message is not a duplicate.
+func (s *State) originalID(r *room, m messageInfo) ID {
+	if !m.isDuplicate() {
+		return 0
 	}
-	return id
+	value, _ := s.index.originals.Get(indexKey(r.id, m.id))
+	return decodeID(value)
 }
 
-func (r *room) isDuplicate(id ID) bool {
-	_, ok := r.originalOf[id]
-	return ok
-}
-
-// duplicateUpdates returns a "deleted" update for each duplicate of a message.
-func (r *room) duplicateUpdates(id ID) []Update {
-	var updates []Update
-	for _, duplicate := range r.duplicates[id] {
-		updates = append(updates, r.deletedUpdate(duplicate))
+// duplicatesOf returns the duplicates of a message, oldest first.
+func (s *State) duplicatesOf(r *room, m messageInfo) []messageInfo {
+	if m.flags&flagHadDuplicates == 0 {
+		return nil
 	}
-	return updates
-}
-
-// mayHaveDuplicates reports whether the request of a Posted event may have created another message
-// within KeyRetention of it. If it returns false, the room does not have to be scanned.
-func (s *State) mayHaveDuplicates(e *Event) bool {
-	if e.RequestHash == 0 {
-		return false
-	}
-	if e.ID.UnixMilli() < s.newestMillis-KeyRetention.Milliseconds() {
-		return true // the event is so old that the relevant keys may have expired
-	}
-	for entry := range s.keys.find(e.KeyHash) {
-		if entry.requestHash == e.RequestHash && entry.isWithin(e.ID.UnixMilli(), 2*KeyRetention) {
-			return true
+	var duplicates []messageInfo
+	for id := range s.index.duplicates.Ascend(indexKey(m.id, 0)) {
+		other := s.loadMessage(r, ID(id))
+		if s.originalID(r, other) == m.id {
+			duplicates = append(duplicates, other)
 		}
 	}
-	return false
+	return duplicates
+}
+
+// setOriginal records that a message is a duplicate of another one or, if both IDs are equal, that
+// it is an original.
+func (s *State) setOriginal(r *room, id, originalID ID) {
+	m := s.loadMessage(r, id)
+	if id == originalID {
+		m.flags &^= flagDuplicate
+		s.storeMessage(r, m)
+		return
+	}
+	m.flags |= flagDuplicate
+	s.storeMessage(r, m)
+	original := s.loadMessage(r, originalID)
+	original.flags |= flagHadDuplicates
+	s.storeMessage(r, original)
+	s.index.originals.Put(indexKey(r.id, id), appendID(nil, originalID))
+	s.index.duplicates.Put(indexKey(originalID, id), nil)
 }
 
 // exceedsKeyRetention reports whether more than KeyRetention passed between two IDs.
@@ -51,26 +58,34 @@ func exceedsKeyRetention(earlier, later ID) bool {
 	return later.UnixMilli()-earlier.UnixMilli() > KeyRetention.Milliseconds()
 }
 
-// findSameRequest returns the sorted IDs of r.messages[i] and the other messages with its request
-// hash. It stops at a gap of more than KeyRetention between two of them, because messages beyond
-// such a gap cannot affect which ones are duplicates.
-func (r *room) findSameRequest(i int) []ID {
-	requestHash := r.messages[i].requestHash
-	ids := []ID{r.messages[i].id}
-	for _, m := range slices.Backward(r.messages[:i]) {
-		if exceedsKeyRetention(m.id, ids[0]) {
+// findSameRequest returns the sorted IDs of the message e and the other messages that its request
+// created, or nil if there are no others. It stops at a gap of more than KeyRetention between two
+// of them, because messages beyond such a gap cannot affect which ones are duplicates.
+func (s *State) findSameRequest(r *room, e *Event) []ID {
+	if e.KeyHash == 0 {
+		return nil
+	}
+	if _, found := s.lookupKey(e.KeyHash, e.RequestHash, e.ID.UnixMilli()); !found {
+		return nil // the common case
+	}
+	isSameRequest := func(id uint64, value []byte) bool {
+		return decodeKeyEntry(value).requestHash == e.RequestHash && s.loadMessage(r, ID(id)).isPosted()
+	}
+	ids := []ID{e.ID}
+	for id, value := range s.index.keys.Descend(history.Key{Group: e.KeyHash, Item: uint64(e.ID) - 1}) {
+		if exceedsKeyRetention(ID(id), ids[0]) {
 			break
 		}
-		if m.requestHash == requestHash {
-			ids = slices.Insert(ids, 0, m.id)
+		if isSameRequest(id, value) {
+			ids = slices.Insert(ids, 0, ID(id))
 		}
 	}
-	for _, m := range r.messages[i+1:] {
-		if exceedsKeyRetention(ids[len(ids)-1], m.id) {
+	for id, value := range s.index.keys.Ascend(history.Key{Group: e.KeyHash, Item: uint64(e.ID) + 1}) {
+		if exceedsKeyRetention(ids[len(ids)-1], ID(id)) {
 			break
 		}
-		if m.requestHash == requestHash {
-			ids = append(ids, m.id)
+		if isSameRequest(id, value) {
+			ids = append(ids, ID(id))
 		}
 	}
 	return ids
@@ -82,8 +97,8 @@ type appearance struct {
 	edit   ID   // the latest edit, or 0
 }
 
-func (r *room) appearance(id ID) appearance {
-	return appearance{hidden: r.isDuplicate(id) || r.isDeleted(id), edit: r.latestEdit(id).at}
+func (s *State) appearance(r *room, m messageInfo) appearance {
+	return appearance{hidden: m.isDuplicate() || s.isDeleted(r, m), edit: s.latestEdit(r, m).at}
 }
 
 // regroupDuplicates recomputes which messages of one request are duplicates after the message e has
@@ -91,45 +106,41 @@ func (r *room) appearance(id ID) appearance {
 //
 // The first message is an original, and the messages within KeyRetention of it are its duplicates.
 // The next message is an original again, and so on. The result does not depend on arrival order.
-func (r *room) regroupDuplicates(ids []ID, e *Event) []Update {
+func (s *State) regroupDuplicates(r *room, ids []ID, e *Event) []Update {
 	before := make([]appearance, len(ids))
 	for i, id := range ids {
-		before[i] = r.appearance(id)
+		before[i] = s.appearance(r, s.loadMessage(r, id))
 		if id == e.ID {
 			before[i] = appearance{hidden: true} // it has just arrived, so no client has seen it
 		}
 	}
-	for _, id := range ids {
-		delete(r.originalOf, id)
-		delete(r.duplicates, id)
-	}
 	original := ids[0]
-	for _, id := range ids[1:] {
+	for _, id := range ids {
 		if exceedsKeyRetention(original, id) {
 			original = id
-			continue
 		}
-		r.originalOf[id] = original
-		r.duplicates[original] = append(r.duplicates[original], id)
+		s.setOriginal(r, id, original)
 	}
 
 	// Deletions come first, so that a client never shows a message twice.
 	var updates []Update
 	for i, id := range ids {
-		if !before[i].hidden && r.appearance(id).hidden {
-			updates = append(updates, r.deletedUpdate(id))
+		m := s.loadMessage(r, id)
+		if !before[i].hidden && s.appearance(r, m).hidden {
+			updates = append(updates, s.deletedUpdate(r, m))
 		}
 	}
 	for i, id := range ids {
-		after := r.appearance(id)
+		m := s.loadMessage(r, id)
+		after := s.appearance(r, m)
 		if after.hidden {
 			continue
 		}
 		switch {
 		case before[i].hidden:
-			updates = append(updates, r.messageUpdate("message", id, e))
+			updates = append(updates, s.messageUpdate("message", r, m, e))
 		case before[i].edit != after.edit:
-			updates = append(updates, r.messageUpdate("edited", id, e))
+			updates = append(updates, s.messageUpdate("edited", r, m, e))
 		}
 	}
 	return updates

@@ -7,8 +7,8 @@ func (s *State) CanErase(e *Event) bool {
 	if r == nil || (e.Kind != Posted && e.Kind != Edited) {
 		return false
 	}
-	id := r.original(e.MessageID())
-	return r.isDeleted(id) || s.isExpired(r, id)
+	m := s.loadOriginal(r, e.MessageID())
+	return s.isDeleted(r, m) || s.isExpired(r, m.id)
 }
 
 // Erase removes the message content from the event. It returns false if the event was already

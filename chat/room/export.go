@@ -48,7 +48,7 @@ func (s *State) ExportRooms(
 	next = from
 	for next.room < end && len(rooms) < maxExportRooms {
 		r := s.roomsByNumber[next.room]
-		if _, ok := r.membership[u.number]; ok && r.kind != "" {
+		if r.membership.has(u.number) && r.kind != "" {
 			rooms = append(rooms, s.exportRoom(r, u))
 		}
 		next.room++
@@ -60,9 +60,9 @@ func (s *State) exportRoom(r *room, u *user) ExportedRoom {
 	exported := ExportedRoom{
 		ID:       r.id,
 		Kind:     r.kind,
-		Left:     !r.membership[u.number].on,
-		Settings: r.settings[u.number].Settings,
-		Read:     r.reads[u.number].position,
+		Left:     !r.membership.get(u.number).on,
+		Settings: r.settings.get(u.number).Settings,
+		Read:     r.reads.get(u.number).position,
 	}
 	if exported.Left {
 		return exported
@@ -93,13 +93,21 @@ func (s *State) ExportMessages(
 	next = from
 	for next.room < end {
 		r := s.roomsByNumber[next.room]
-		for _, m := range r.messagesAfter(next.after) {
+		posts := r.posts.get(u.number)
+		if posts.last == 0 {
+			next = ExportCursor{room: next.room + 1}
+			continue
+		}
+		for m := range s.messagesAfter(r, max(next.after, posts.first-1)) {
+			if m.id > posts.last {
+				break
+			}
 			scanned++
 			if scanned > maxExportMessagesScanned || len(refs) == maxExportMessages {
 				return r.id, refs, next, true
 			}
 			next.after = m.id
-			if m.author == u.number && !r.isDuplicate(m.id) && !s.isExpired(r, m.id) {
+			if m.author == u.number && !m.isDuplicate() && !s.isExpired(r, m.id) {
 				refs = append(refs, s.messageRef(r, m))
 			}
 		}

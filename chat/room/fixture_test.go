@@ -5,10 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/history"
 	_ "dongne/internal/testsize" // fixes rapid's seed
 )
 
 var now = time.Date(2026, 11, 22, 0, 0, 0, 0, time.UTC)
+
+func newState() *State { return New(history.New()) }
 
 // create is a request for a room, by its first member.
 func create(kind RoomKind, members ...string) Event {
@@ -40,7 +43,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	return &fixture{t: t, clock: NewClock("n1"), now: now, state: New()}
+	return &fixture{t: t, clock: NewClock("n1"), now: now, state: newState()}
 }
 
 // keyed gives the next request an idempotency key.

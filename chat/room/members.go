@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
+	"math"
 	"strings"
 )
 
@@ -103,11 +103,11 @@ func (s *State) owner(r *room) string {
 	if creator == nil || r.kind == Direct {
 		return r.creator
 	}
-	if r.membership[creator.number] == (toggle{on: true, at: r.created}) {
+	if r.membership.get(creator.number) == (toggle{on: true, at: r.created}) {
 		return r.creator // the creator has never left
 	}
 	owner, joinedAt := r.creator, ID(0)
-	for number, member := range r.membership {
+	for number, member := range r.membership.all() {
 		if !member.on {
 			continue
 		}
@@ -124,14 +124,24 @@ func (s *State) owner(r *room) string {
 func (s *State) applyLeftDirect(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	u := s.ensureUser(e.Target)
-	if e.ID < r.membership[u.number].at {
+	if e.ID < r.membership.get(u.number).at {
 		return nil
 	}
-	missedMessage := e.HadRecord != nil && slices.ContainsFunc(r.messages, func(m messageInfo) bool {
-		return !e.hadMessage(m)
-	})
-	updates := s.setMember(r, e.Target, missedMessage, e.ID)
+	updates := s.setMember(r, e.Target, s.missedMessage(r, e), e.ID)
 	return makePrivate(updates)
+}
+
+// missedMessage reports whether the room has a message that the node of the event did not have.
+func (s *State) missedMessage(r *room, e *Event) bool {
+	if !e.mayHaveMissed(r) {
+		return false
+	}
+	for m := range s.messagesBefore(r, math.MaxUint64) {
+		if !e.hadMessage(m) {
+			return true
+		}
+	}
+	return false
 }
 
 // replayLeftDirect is called only for current members, so a user who left has since rejoined.
@@ -164,7 +174,7 @@ func (s *State) rejoinDirect(r *room) []Update {
 	}
 	var updates []Update
 	for _, name := range s.directPair(r) {
-		at := r.membership[s.users[name].number].at
+		at := r.membership.get(s.users[name].number).at
 		updates = append(updates, s.setMember(r, name, true, at)...)
 	}
 	return makePrivate(updates)
@@ -174,13 +184,15 @@ func (s *State) rejoinDirect(r *room) []Update {
 // direct room. That is true of the first message after they left, and of any earlier message,
 // because it may have arrived late.
 func (s *State) replayRejoin(name string, r *room, e *Event) []Update {
-	leftAt := r.membership[s.users[name].number].at
+	leftAt := r.membership.get(s.users[name].number).at
 	if r.kind != Direct || leftAt == r.created {
 		return nil
 	}
-	i, _ := r.find(e.ID)
-	if e.ID > leftAt && i > 0 && r.messages[i-1].id > leftAt {
-		return nil // the previous message had already brought them back
+	for first := range s.messagesAfter(r, leftAt) {
+		if first.id < e.ID {
+			return nil // an earlier message had already brought them back
+		}
+		break
 	}
 	return []Update{memberUpdate(r.id, name, true)}
 }
@@ -198,8 +210,8 @@ func makePrivate(updates []Update) []Update {
 // membership changed.
 func (s *State) setMember(r *room, name string, joined bool, at ID) []Update {
 	u := s.ensureUser(name)
-	member, changed := r.membership[u.number].set(joined, at)
-	r.membership[u.number] = member
+	member, changed := r.membership.get(u.number).set(joined, at)
+	r.membership.set(u.number, member)
 	if !changed {
 		return nil
 	}

@@ -148,7 +148,7 @@ func (s *State) checkPosted(e *Event) (unchanged bool, err error) {
 		return false, ErrBlocked
 	case r.kind == Direct && isSystem && s.pairHasBlock(r):
 		return false, ErrBlocked
-	case e.ReplyTo != 0 && !r.hasMessage(e.ReplyTo):
+	case e.ReplyTo != 0 && !s.loadMessage(r, e.ReplyTo).isPosted():
 		return false, fmt.Errorf("%w: reply_to %s", ErrMessageUnknown, e.ReplyTo)
 	}
 	e.Accepts = !isSystem && r.isRequestFor(s.users[e.By])
@@ -162,7 +162,7 @@ func (s *State) checkEdited(e *Event) (unchanged bool, err error) {
 		return false, err
 	case s.userNames[m.author] != e.By:
 		return false, fmt.Errorf("%w: only the author can edit a message", ErrForbidden)
-	case r.isDeleted(m.id):
+	case s.isDeleted(r, m):
 		return false, fmt.Errorf("%w: %s was deleted", ErrMessageUnknown, e.Message)
 	case r.kind == Direct && s.isBlockedIn(r, e.By):
 		return false, ErrBlocked
@@ -182,7 +182,7 @@ func (s *State) checkDeleted(e *Event) (unchanged bool, err error) {
 			"%w: only the author, or the owner of a group or channel, can delete a message", ErrForbidden)
 	}
 	e.Message = m.id
-	return r.isDeleted(m.id), nil
+	return s.isDeleted(r, m), nil
 }
 
 // messageForMember returns a room that the user is a member of, and a message in it. For a
@@ -193,17 +193,11 @@ func (s *State) messageForMember(roomID ID, name string, messageID ID) (*room, m
 	if err != nil {
 		return nil, messageInfo{}, err
 	}
-	m, found := r.lookup(messageID)
+	m, found := s.lookup(r, messageID)
 	if !found {
 		return nil, messageInfo{}, fmt.Errorf("%w: %s", ErrMessageUnknown, messageID)
 	}
 	return r, m, nil
-}
-
-// hasMessage reports whether the room has a message with the given ID, even a deleted one.
-func (r *room) hasMessage(id ID) bool {
-	_, found := r.lookup(id)
-	return found
 }
 
 // checkContent validates a message's text and attachments.
@@ -259,113 +253,121 @@ func checkAttachment(a Attachment) error {
 
 func (s *State) applyPosted(record uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
-	i, found := r.find(e.ID)
-	if found {
+	m := s.loadMessage(r, e.ID)
+	if m.isPosted() {
 		return nil
 	}
-	author := s.ensureUser(e.By)
-	m := messageInfo{id: e.ID, requestHash: e.RequestHash, author: author.number, record: record}
-	r.insertMessage(i, m)
+	m.author = s.ensureUser(e.By).number
+	m.record = record
+	m.flags |= flagPosted
+	s.storeMessage(r, m)
+	r.notePost(m)
 	r.markIfLate(m)
-	if author.deleteAllCovers(r.id, e.ID) {
-		r.deletions[e.ID] = struct{}{}
-	}
 	updates := s.rejoinDirect(r)
 	if e.Accepts {
 		updates = append(updates, s.markAccepted(r, e.By, e.ID)...)
 	}
-	if s.mayHaveDuplicates(e) {
-		if ids := r.findSameRequest(i); len(ids) > 1 {
-			return append(updates, r.regroupDuplicates(ids, e)...)
-		}
+	if ids := s.findSameRequest(r, e); len(ids) > 1 {
+		return append(updates, s.regroupDuplicates(r, ids, e)...)
 	}
-	if r.isDeleted(e.ID) {
+	if s.isDeleted(r, m) {
 		return updates
 	}
-	return append(updates, r.messageUpdate("message", e.ID, e))
+	return append(updates, s.messageUpdate("message", r, m, e))
+}
+
+// notePost updates r.posts and r.lastRecord for a message that has just arrived.
+func (r *room) notePost(m messageInfo) {
+	posts := r.posts.get(m.author)
+	posts.first = min(cmp.Or(posts.first, m.id), m.id)
+	posts.last = max(posts.last, m.id)
+	r.posts.set(m.author, posts)
+	r.lastRecord = max(r.lastRecord, m.record)
 }
 
 func (s *State) applyEdited(record uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
-	if e.ID <= r.edits[e.Message].at {
+	named := s.loadMessage(r, e.Message)
+	if e.ID <= s.loadEdit(r, named).at {
 		return nil
 	}
-	r.edits[e.Message] = edit{e.ID, record}
-	id := r.original(e.Message)
-	_, found := r.find(id)
-	if !found || r.isDeleted(id) || r.latestEdit(id).at != e.ID {
+	s.storeEdit(r, named, edit{e.ID, record})
+	m, found := s.lookup(r, e.Message)
+	if !found || s.isDeleted(r, m) || s.latestEdit(r, m).at != e.ID {
 		return nil
 	}
-	return []Update{{Name: "edited", Room: r.id, Data: e.ToMessage(id)}}
+	return []Update{{Name: "edited", Room: r.id, Data: e.ToMessage(m.id)}}
 }
 
 func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
-	id := r.original(e.Message)
-	wasDeleted := r.isDeleted(id)
-	r.deletions[e.Message] = struct{}{}
-	_, found := r.find(id)
+	m, found := s.lookup(r, e.Message)
+	wasDeleted := s.isDeleted(r, m)
+	named := s.loadMessage(r, e.Message)
+	named.flags |= flagDeleted
+	s.storeMessage(r, named)
 	if !found || wasDeleted {
 		return nil
 	}
-	return []Update{r.deletedUpdate(id)}
+	return []Update{s.deletedUpdate(r, m)}
 }
 
 // messageUpdate returns an update with the current content of a message. If posted is the message's
 // own event and there are no edits, the update has the content itself. Otherwise it has a
 // StoredMessage. posted may be nil.
-func (r *room) messageUpdate(updateName string, id ID, posted *Event) Update {
-	if latest := r.latestEdit(id); latest.at != 0 {
-		return Update{Name: updateName, Room: r.id, Data: StoredMessage{latest.record, id}}
+func (s *State) messageUpdate(updateName string, r *room, m messageInfo, posted *Event) Update {
+	if latest := s.latestEdit(r, m); latest.at != 0 {
+		return Update{Name: updateName, Room: r.id, Data: StoredMessage{latest.record, m.id}}
 	}
-	if posted == nil || posted.ID != id {
-		i, _ := r.find(id)
-		return Update{Name: updateName, Room: r.id, Data: StoredMessage{r.messages[i].record, id}}
+	if posted == nil || posted.ID != m.id {
+		return Update{Name: updateName, Room: r.id, Data: StoredMessage{m.record, m.id}}
 	}
-	return Update{Name: updateName, Room: r.id, Data: posted.ToMessage(id)}
+	return Update{Name: updateName, Room: r.id, Data: posted.ToMessage(m.id)}
 }
 
-func (r *room) deletedUpdate(id ID) Update {
-	return Update{Name: "deleted", Room: r.id, Data: DeletedUpdate{r.id, id, r.originalOf[id]}}
+func (s *State) deletedUpdate(r *room, m messageInfo) Update {
+	return Update{Name: "deleted", Room: r.id, Data: DeletedUpdate{r.id, m.id, s.originalID(r, m)}}
 }
 
 func (s *State) replayPosted(name string, e *Event) []Update {
 	r := s.rooms[e.Room]
 	updates := s.replayAcceptance(name, e.By, r.id, e.Accepts)
 	updates = append(updates, s.replayRejoin(name, r, e)...)
-	id := r.original(e.ID)
-	if id != e.ID {
+	m := s.loadOriginal(r, e.ID)
+	if m.id != e.ID {
 		// The message is a duplicate, so its edits and its deletion apply to the original.
-		return append(updates, r.changeUpdates(id)...)
+		return append(updates, s.changeUpdates(r, m)...)
 	}
-	updates = append(updates, r.duplicateUpdates(id)...)
-	if !r.isDeleted(id) {
-		updates = append(updates, r.messageUpdate("message", id, e))
+	for _, duplicate := range s.duplicatesOf(r, m) {
+		updates = append(updates, s.deletedUpdate(r, duplicate))
+	}
+	if !s.isDeleted(r, m) {
+		updates = append(updates, s.messageUpdate("message", r, m, e))
 	}
 	return updates
 }
 
 func (s *State) replayEdited(_ string, e *Event) []Update {
 	r := s.rooms[e.Room]
-	id := r.original(e.Message)
-	if r.hasMessage(id) && !r.isDeleted(id) {
-		return r.changeUpdates(id)
+	m, found := s.lookup(r, e.Message)
+	if found && !s.isDeleted(r, m) {
+		return s.changeUpdates(r, m)
 	}
 	return nil
 }
 
 func (s *State) replayDeleted(_ string, e *Event) []Update {
 	r := s.rooms[e.Room]
-	return []Update{r.deletedUpdate(r.original(e.Message))}
+	return []Update{s.deletedUpdate(r, s.loadOriginal(r, e.Message))}
 }
 
 // changeUpdates returns an update if a message has been deleted or edited since it was sent.
-func (r *room) changeUpdates(id ID) []Update {
+func (s *State) changeUpdates(r *room, m messageInfo) []Update {
 	switch {
-	case r.isDeleted(id):
-		return []Update{r.deletedUpdate(id)}
-	case r.latestEdit(id).at != 0:
-		return []Update{r.messageUpdate("edited", id, nil)}
+	case s.isDeleted(r, m):
+		return []Update{s.deletedUpdate(r, m)}
+	case s.latestEdit(r, m).at != 0:
+		return []Update{s.messageUpdate("edited", r, m, nil)}
 	}
 	return nil
 }

@@ -10,16 +10,16 @@ func (s *State) MembersToNotify(roomID, messageID ID) []string {
 	if r == nil {
 		return nil
 	}
-	m, found := r.lookup(messageID)
-	if !found || r.isDeleted(m.id) {
+	m, found := s.lookup(r, messageID)
+	if !found || s.isDeleted(r, m) {
 		return nil
 	}
 	var names []string
-	for number, member := range r.membership {
-		u := s.users[s.userNames[number]]
+	for number, member := range r.membership.all() {
+		u := s.usersByNumber[number]
 		// A chat request in a direct room does notify: a seller wants to hear from a new buyer.
-		quiet := r.settings[number].Muted || (r.kind != Direct && r.isRequestFor(u))
-		if member.on && !quiet && r.isUnread(u, m) && s.canSee(u, r, m) {
+		quiet := r.settings.get(number).Muted || (r.kind != Direct && r.isRequestFor(u))
+		if member.on && !quiet && s.isUnread(r, u, m) && s.canSee(u, r, m) {
 			names = append(names, s.userNames[number])
 		}
 	}
@@ -37,7 +37,7 @@ func (s *State) Recipients(
 	if r == nil {
 		return MessageRef{}, nil, false
 	}
-	m, found := r.lookup(messageID)
+	m, found := s.lookup(r, messageID)
 	if !found {
 		return MessageRef{}, nil, false
 	}

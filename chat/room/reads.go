@@ -31,6 +31,11 @@ func (e *Event) hadMessage(m messageInfo) bool {
 	return e.HadRecord == nil || e.HadRecord(m.record)
 }
 
+// mayHaveMissed reports whether the room may have messages that the node of the event did not have.
+func (e *Event) mayHaveMissed(r *room) bool {
+	return e.HadRecord != nil && r.lastRecord >= e.HadBefore
+}
+
 // checkReads removes the positions that are no longer valid or have no effect. It never fails.
 func (s *State) checkReads(e *Event) (unchanged bool, err error) {
 	var kept []ReadPosition
@@ -56,24 +61,23 @@ func (s *State) CheckRead(p ReadPosition) (advances bool, err error) {
 	if p.Message == 0 {
 		return false, missingField("message")
 	}
-	if !r.hasMessage(p.Message) {
+	if !s.loadMessage(r, p.Message).isPosted() {
 		return false, fmt.Errorf("%w: %s", ErrMessageUnknown, p.Message)
 	}
 	number := s.users[p.User].number
-	late := r.late[number]
+	late := r.late.get(number)
 	coversLate := len(late) > 0 && late[0] <= p.Message
-	return p.Message > r.reads[number].position || coversLate, nil
+	return p.Message > r.reads.get(number).position || coversLate, nil
 }
 
-// CountMessagesBefore returns the number of messages in a room with an ID below messageID. If the
-// count grows between two calls, a late message has arrived.
-func (s *State) CountMessagesBefore(roomID, messageID ID) int {
+// LateArrivals returns a counter that grows whenever a room receives a message that is older than
+// its newest one. Snapshots do not store the counter.
+func (s *State) LateArrivals(roomID ID) int {
 	r := s.rooms[roomID]
 	if r == nil {
 		return 0
 	}
-	n, _ := r.find(messageID)
-	return n
+	return r.lateArrivals
 }
 
 func (s *State) applyReads(_ uint32, e *Event) []Update {
@@ -84,12 +88,12 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 		if p.Accepts {
 			updates = append(updates, s.markAccepted(r, p.User, e.ID)...)
 		}
-		oldPosition := r.reads[u.number].position
-		oldLateCount := len(r.late[u.number])
-		r.markRead(u, p.Message, e)
-		position := r.reads[u.number].position
+		oldPosition := r.reads.get(u.number).position
+		oldLateCount := len(r.late.get(u.number))
+		s.markRead(r, u, p.Message, e)
+		position := r.reads.get(u.number).position
 		moved := position != oldPosition
-		if !moved && len(r.late[u.number]) == oldLateCount {
+		if !moved && len(r.late.get(u.number)) == oldLateCount {
 			continue
 		}
 		update := readUpdate(r.id, p.User, position)
@@ -104,17 +108,17 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 
 // markRead records that a user has read up to a message. The messages that the node of the event e
 // did not have remain unread, up to MaxUnread of them.
-func (r *room) markRead(u *user, upTo ID, e *Event) {
-	old := r.reads[u.number]
+func (s *State) markRead(r *room, u *user, upTo ID, e *Event) {
+	old := r.reads.get(u.number)
 	next := readState{position: max(old.position, upTo), allThrough: old.allThrough}
-	late := slices.DeleteFunc(r.late[u.number], func(id ID) bool {
-		i, found := r.find(id)
-		return id <= upTo && found && e.hadMessage(r.messages[i])
+	late := slices.DeleteFunc(r.late.get(u.number), func(id ID) bool {
+		return id <= upTo && e.hadMessage(s.loadMessage(r, id))
 	})
 	if e.HadRecord == nil {
 		next.allThrough = max(old.allThrough, upTo)
-	} else {
-		for _, m := range r.messagesAfter(old.position) {
+	}
+	if e.mayHaveMissed(r) {
+		for m := range s.messagesAfter(r, old.position) {
 			if m.id > upTo || len(late) == MaxUnread {
 				break
 			}
@@ -123,17 +127,18 @@ func (r *room) markRead(u *user, upTo ID, e *Event) {
 			}
 		}
 	}
-	r.reads[u.number] = next
+	r.reads.set(u.number, next)
 	r.setLate(u.number, late)
 }
 
 // markIfLate marks a newly inserted message as late for the users who have already read past it.
 func (r *room) markIfLate(m messageInfo) {
-	if r.messages[len(r.messages)-1].id == m.id {
-		return // it is the newest message
+	if r.newest.id == m.id {
+		return
 	}
-	for number, read := range r.reads {
-		late := r.late[number]
+	r.lateArrivals++
+	for number, read := range r.reads.all() {
+		late := r.late.get(number)
 		isLate := read.allThrough < m.id && m.id <= read.position
 		if !isLate || m.author == number || len(late) == MaxUnread {
 			continue
@@ -144,26 +149,23 @@ func (r *room) markIfLate(m messageInfo) {
 	}
 }
 
-// setLate replaces a user's late messages. Few rooms have any, so the map is created on demand.
+// setLate replaces a user's late messages.
 func (r *room) setLate(userNumber uint32, late []ID) {
-	switch {
-	case len(late) == 0:
-		delete(r.late, userNumber)
-	case r.late == nil:
-		r.late = map[uint32][]ID{userNumber: late}
-	default:
-		r.late[userNumber] = late
+	if len(late) == 0 {
+		r.late.delete(userNumber)
+		return
 	}
+	r.late.set(userNumber, late)
 }
 
 // isUnread reports whether another user wrote the message, and u has read neither the message nor
 // any of its duplicates.
-func (r *room) isUnread(u *user, m messageInfo) bool {
-	wasRead := func(id ID) bool {
-		_, late := slices.BinarySearch(r.late[u.number], id)
-		return !late && id <= r.reads[u.number].position
+func (s *State) isUnread(r *room, u *user, m messageInfo) bool {
+	wasRead := func(m messageInfo) bool {
+		_, late := slices.BinarySearch(r.late.get(u.number), m.id)
+		return !late && m.id <= r.reads.get(u.number).position
 	}
-	return m.author != u.number && !wasRead(m.id) && !slices.ContainsFunc(r.duplicates[m.id], wasRead)
+	return m.author != u.number && !wasRead(m) && !slices.ContainsFunc(s.duplicatesOf(r, m), wasRead)
 }
 
 // Reads returns the read positions of the other members of a room, except where one of the two
@@ -178,9 +180,9 @@ func (s *State) Reads(roomID ID, name string) (map[string]ID, error) {
 		return nil, nil
 	}
 	positions := make(map[string]ID)
-	for number, read := range r.reads {
+	for number, read := range r.reads.all() {
 		other := s.userNames[number]
-		if r.membership[number].on && other != name && !s.BlockBetween(name, other) {
+		if r.membership.get(number).on && other != name && !s.BlockBetween(name, other) {
 			positions[other] = read.position
 		}
 	}
@@ -197,7 +199,7 @@ func (s *State) replayReads(name string, e *Event) []Update {
 		if p.User != name && r.memberCount > MaxSmallRoomMembers {
 			continue
 		}
-		position := r.reads[s.users[p.User].number].position
+		position := r.reads.get(s.users[p.User].number).position
 		updates = append(updates, s.replayAcceptance(name, p.User, p.Room, p.Accepts)...)
 		updates = append(updates, readUpdate(p.Room, p.User, position))
 	}

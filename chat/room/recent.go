@@ -18,9 +18,13 @@ func (s *State) RecentMessages(name string, before ID, limit int) (refs []Messag
 	}
 	var cursors cursorHeap
 	for r := range u.rooms {
-		n, _ := r.find(before)
-		if n > 0 && r.kind != "" && !r.isBlockedRequest(u) {
-			cursors = append(cursors, roomCursor{r, n - 1})
+		if r.kind == "" || r.isBlockedRequest(u) {
+			continue
+		}
+		c := roomCursor{room: r}
+		s.fillCursor(&c, before)
+		if len(c.loaded) > 0 {
+			cursors = append(cursors, c)
 		}
 	}
 	heap.Init(&cursors)
@@ -30,12 +34,15 @@ func (s *State) RecentMessages(name string, before ID, limit int) (refs []Messag
 		}
 		newest := &cursors[0]
 		m := newest.message()
-		if s.canSee(u, newest.room, m) && !newest.room.isDeleted(m.id) {
+		if s.canSee(u, newest.room, m) && !s.isDeleted(newest.room, m) {
 			refs = append(refs, s.messageRef(newest.room, m))
 		}
 		next = m.id
-		newest.index--
-		if newest.index < 0 {
+		newest.loaded = newest.loaded[1:]
+		if len(newest.loaded) == 0 {
+			s.fillCursor(newest, m.id)
+		}
+		if len(newest.loaded) == 0 {
 			heap.Pop(&cursors)
 		} else {
 			heap.Fix(&cursors, 0)
@@ -49,11 +56,28 @@ func (s *State) RecentMessages(name string, before ID, limit int) (refs []Messag
 
 // A roomCursor points to the next message in a backward scan of a room.
 type roomCursor struct {
-	room  *room
-	index int // in room.messages
+	room      *room
+	loaded    []messageInfo // the next messages, newest first
+	batchSize int           // how many messages were requested last time
 }
 
-func (c roomCursor) message() messageInfo { return c.room.messages[c.index] }
+func (c roomCursor) message() messageInfo { return c.loaded[0] }
+
+// maxCursorBatch limits the messages that a roomCursor loads at a time.
+const maxCursorBatch = 64
+
+// fillCursor loads the next messages below an ID. It starts with one message, because most rooms
+// contribute few messages to a page, and loads more with each call.
+func (s *State) fillCursor(c *roomCursor, before ID) {
+	c.batchSize = min(max(1, 4*c.batchSize), maxCursorBatch)
+	c.loaded = make([]messageInfo, 0, c.batchSize)
+	for m := range s.messagesBefore(c.room, before) {
+		c.loaded = append(c.loaded, m)
+		if len(c.loaded) == c.batchSize {
+			return
+		}
+	}
+}
 
 // A cursorHeap implements heap.Interface, with the cursor of the newest message on top.
 type cursorHeap []roomCursor

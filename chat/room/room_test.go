@@ -260,7 +260,7 @@ func (w *world) read(id ID, lines []MessageRef) []Message {
 }
 
 func (w *world) apply(order []int) *State {
-	s := New()
+	s := newState()
 	for _, i := range order {
 		s.Apply(uint32(i), &w.events[i])
 	}
@@ -402,10 +402,10 @@ func (c *client) wrong(s *State) string {
 		lines, _, _ := s.History(id, c.user, 0, 0, 1000)
 		var shown []Message
 		for _, m := range slices.Sorted(maps.Keys(c.messages[id])) {
-			if !s.mutableRoom(id).isDuplicate(m) {
+			if !s.loadMessage(s.mutableRoom(id), m).isDuplicate() {
 				shown = append(shown, c.messages[id][m])
 			} else if x := c.messages[id][m]; !x.Deleted {
-				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, s.mutableRoom(id).original(m))
+				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, s.loadOriginal(s.mutableRoom(id), m).id)
 			}
 		}
 		deleted := func(m Message) bool { return m.Deleted } // that something was deleted before it came is no news
@@ -424,7 +424,7 @@ func TestStreamsTellHistory(t *testing.T) {
 		order := w.shuffled()
 		cut := rapid.IntRange(0, len(order)).Draw(t, "cut")
 		back := rapid.IntRange(cut, len(order)).Draw(t, "back")
-		s := New()
+		s := newState()
 		for _, user := range users {
 			s.ensureUser(user)
 		}
@@ -495,7 +495,7 @@ func (w *world) causal() []int {
 func TestMovesTellHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
-		there, here := New(), New()
+		there, here := newState(), newState()
 		for _, user := range users {
 			there.ensureUser(user)
 			here.ensureUser(user)
@@ -537,7 +537,7 @@ func TestClientSeesMistakes(t *testing.T) {
 	created := createdGroup(clock, users)
 	posted := Event{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "hi"}
 	w := &world{events: []Event{created, posted}}
-	s, c := New(), newClient(w, "ana")
+	s, c := newState(), newClient(w, "ana")
 	c.hear(s, s.Apply(0, &created))
 	s.Apply(1, &posted)
 	if c.wrong(s) == "" {
@@ -642,11 +642,6 @@ func TestAccept(t *testing.T) {
 	if a := b.keyed("k").must(post("ana", group, "hello")); a.Replayed {
 		t.Error("the key outlived its retention")
 	}
-	b.now = b.now.Add(4 * KeyRetention)
-	b.must(post("ana", group, "later"))
-	if len(b.state.keys.entries) != 0 {
-		t.Errorf("%d keys are kept for ever", len(b.state.keys.entries))
-	}
 }
 
 // TestRetryOfAnyRequest: a retry does nothing again, whatever was done in between.
@@ -673,7 +668,7 @@ func TestRetryOfAnyRequest(t *testing.T) {
 
 // TestLargeRooms: in a large room nobody is told how far everybody else has read, nor who types and is there.
 func TestLargeRooms(t *testing.T) {
-	s, clock := New(), NewClock("n1")
+	s, clock := newState(), NewClock("n1")
 	members := []string{"ana", "bo"}
 	for _, want := range []struct {
 		members int

@@ -47,27 +47,24 @@ func (s *State) checkSettings(e *Event) (unchanged bool, err error) {
 	if e.Settings.Hidden && !s.isHidden(r, u, s.activity(r, u)) {
 		return false, nil
 	}
-	return r.settings[u.number].Settings == *e.Settings, nil
+	return r.settings.get(u.number).Settings == *e.Settings, nil
 }
 
 func (s *State) applySettings(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	u := s.ensureUser(e.By)
-	if e.Settings == nil || e.ID < r.settings[u.number].at {
+	if e.Settings == nil || e.ID < r.settings.get(u.number).at {
 		return nil
 	}
-	if r.settings == nil {
-		r.settings = make(map[uint32]memberSettings)
-	}
-	r.settings[u.number] = memberSettings{*e.Settings, e.ID}
+	r.settings.set(u.number, memberSettings{*e.Settings, e.ID})
 	return []Update{r.settingsUpdate(e.By, u)}
 }
 
 // isHidden reports whether the user has hidden the room and no message has arrived since. activity
 // is the result of s.activity.
 func (s *State) isHidden(r *room, u *user, activity ID) bool {
-	settings := r.settings[u.number]
-	return settings.Hidden && activity <= settings.at && len(r.late[u.number]) == 0
+	settings := r.settings.get(u.number)
+	return settings.Hidden && activity <= settings.at && len(r.late.get(u.number)) == 0
 }
 
 func (s *State) replaySettings(name string, e *Event) []Update {
@@ -86,6 +83,6 @@ type SettingsUpdate struct {
 }
 
 func (r *room) settingsUpdate(name string, u *user) Update {
-	data := SettingsUpdate{r.id, r.isRequestFor(u), r.settings[u.number].Settings}
+	data := SettingsUpdate{r.id, r.isRequestFor(u), r.settings.get(u.number).Settings}
 	return Update{Name: "settings", Room: r.id, OnlyUser: name, Data: data}
 }

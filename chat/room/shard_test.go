@@ -21,7 +21,7 @@ type sharedLogs struct {
 const shardsOfTest = 3
 
 func newSharedLogs(t *rapid.T) *sharedLogs {
-	l := &sharedLogs{world: *newWorld(t), node: New(), logs: make([][]int, shardsOfTest)}
+	l := &sharedLogs{world: *newWorld(t), node: newState(), logs: make([][]int, shardsOfTest)}
 	for i := range shardsOfTest {
 		l.clocks = append(l.clocks, NewShardClock(i))
 	}
@@ -104,7 +104,7 @@ func TestInterleavings(t *testing.T) {
 		for range rapid.IntRange(0, 50).Draw(t, "requests") {
 			l.write()
 		}
-		other := New()
+		other := newState()
 		at := make([]int, shardsOfTest)
 		for left := len(l.events); left > 0; left-- {
 			shard := rapid.IntRange(0, shardsOfTest-1).Draw(t, "next")
@@ -138,8 +138,8 @@ func (l *sharedLogs) checkOrder(t *rapid.T, id ID) {
 		}
 	}
 	r := l.node.rooms[id]
-	for _, line := range r.messages {
-		if !r.isDuplicate(line.id) {
+	for line := range l.node.messagesAfter(r, 0) {
+		if !line.isDuplicate() {
 			got = append(got, line.id)
 		}
 	}

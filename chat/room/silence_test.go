@@ -8,7 +8,7 @@ import (
 
 // TestSilenceEnds: a silence lasts for its days by the time of day, also where ids run ahead of that.
 func TestSilenceEnds(t *testing.T) {
-	s := New()
+	s := newState()
 	f := Event{Kind: Silenced, ID: NewClock("n1").Next(now.Add(9 * time.Hour)), Target: "bo", Days: 7}
 	f.Stamp(now)
 	s.Apply(0, &f)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"dongne/internal/history"
+
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 )
@@ -38,10 +40,11 @@ func TestSnapshot(t *testing.T) {
 		if still := w.saved(w.apply(order[:cut]), nil); !bytes.Equal(snapshot, still) {
 			t.Fatal("the snapshot has what came later, or equal states have different ones")
 		}
-		restored, err := Restore(snapshot, SnapshotVersion, len(w.events))
+		restored, err := Restore(history.New(), snapshot)
 		if err != nil {
 			t.Fatal(err)
 		}
+		restored.index = w.apply(order[:cut]).index
 		if again := w.saved(restored, nil); !bytes.Equal(snapshot, again) {
 			t.Fatal("a restored state has another snapshot")
 		}
@@ -83,7 +86,7 @@ func TestSnapshot(t *testing.T) {
 // TestSnapshotOfAnotherForm: bytes that are no snapshot are refused, whatever they are: cut short, longer, or changed.
 func TestSnapshotOfAnotherForm(t *testing.T) {
 	clock := NewClock("n1")
-	s := New()
+	s := newState()
 	created := Event{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Name: "동네", Members: users}
 	created.Room = created.ID
 	posted := Event{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "hi",
@@ -97,25 +100,22 @@ func TestSnapshotOfAnotherForm(t *testing.T) {
 	}
 	w := &world{}
 	good := w.saved(s, nil)
-	if _, err := Restore(good, SnapshotVersion, 5); err != nil {
+	if _, err := Restore(history.New(), good); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Restore(good, SnapshotVersion, 2); err == nil {
-		t.Error("a message that lies beyond the log is taken")
-	}
 	for n := range good {
-		if _, err := Restore(good[:n], SnapshotVersion, 5); err == nil {
+		if _, err := Restore(history.New(), good[:n]); err == nil {
 			t.Errorf("its first %d bytes of %d are taken for a snapshot", n, len(good))
 		}
 		for bit := range 8 { // no panic; what it says may be another state's
 			changed := slices.Clone(good)
 			changed[n] ^= 1 << bit
-			if restored, err := Restore(changed, SnapshotVersion, 5); err == nil {
+			if restored, err := Restore(history.New(), changed); err == nil {
 				w.saved(restored, nil)
 			}
 		}
 	}
-	if _, err := Restore(append(good, 0), SnapshotVersion, 5); err == nil {
+	if _, err := Restore(history.New(), append(good, 0)); err == nil {
 		t.Error("a byte too many is taken")
 	}
 }

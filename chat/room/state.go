@@ -11,8 +11,10 @@
 // with the greater [ID] wins. There are two exceptions: a deletion is permanent, and the earliest
 // of several duplicate messages wins.
 //
-// The state does not hold message text. A message takes 24 bytes (its ID, request hash, author and
-// record number), and the caller reads the text from the log when it is needed.
+// Rooms, users and their relations are in memory. Everything that grows with the number of messages
+// is in a [history.Store] (see index.go), so any method that looks at messages or idempotency keys
+// may panic as that package describes. The state does not hold message text. It has the record
+// number of each message, and the caller loads the text when it is needed.
 //
 // The package uses these terms:
 //
@@ -23,18 +25,16 @@
 //   - A late message arrived after a user had already read past it (see reads.go).
 package room
 
-import (
-	"cmp"
-	"slices"
-)
+import "dongne/internal/history"
 
 // State is the result of applying a node's events. It is not safe for concurrent use.
 type State struct {
 	rooms         map[ID]*room
 	roomsByNumber []*room
 	users         map[string]*user
+	usersByNumber []*user
 	userNames     []string // by user number
-	keys          keyTable
+	index         indexes
 	newestMillis  int64           // the latest time in the ID of any applied event
 	oldestVisible map[RoomKind]ID // messages with a smaller ID have expired
 
@@ -53,7 +53,7 @@ type State struct {
 type user struct {
 	number       uint32             // index in State.userNames
 	rooms        map[*room]struct{} // current memberships
-	blocks       map[string]toggle  // by the name of the blocked user
+	blocks       map[string]toggle  // by the name of the blocked user; may be nil
 	blockerCount int                // how many users block this user
 	sentRequests []sentRequests     // of the last day; nil if the user never sent a chat request
 	deleteAlls   []deleteAll        // at most one for each shard
@@ -73,21 +73,19 @@ type room struct {
 	dataAt      ID     // the event that set data
 	memberCount int
 
-	messages       []messageInfo // sorted by ID
-	messagesShared bool          // a snapshot may refer to messages, so only appending is safe
+	// These fields summarize the room's part of the message index, so that most operations need not
+	// read it.
+	newest       messageInfo // the message with the highest ID, or the zero value
+	highestID    ID          // of any entry, even if its message has not arrived
+	lastRecord   uint32      // the highest record number of any message
+	lateArrivals int         // see State.LateArrivals
 
-	// These maps are keyed by message ID.
-	edits      map[ID]edit     // the latest Edited event that names the message
-	deletions  map[ID]struct{} // the deleted messages
-	originalOf map[ID]ID       // the original of a duplicate
-	duplicates map[ID][]ID     // the duplicates of an original, sorted
-
-	// These maps are keyed by user number.
-	membership map[uint32]toggle // includes former members
-	reads      map[uint32]readState
-	late       map[uint32][]ID // the unread late messages, sorted
-	requests   map[uint32]chatRequest
-	settings   map[uint32]memberSettings
+	membership userMap[toggle] // includes former members
+	posts      userMap[idRange]
+	reads      userMap[readState]
+	late       userMap[[]ID] // the unread late messages, sorted
+	requests   userMap[chatRequest]
+	settings   userMap[memberSettings]
 }
 
 // A toggle is a last-writer-wins boolean.
@@ -105,25 +103,12 @@ func (t toggle) set(on bool, at ID) (toggle, bool) {
 	return toggle{on, at}, t.on != on
 }
 
-// A messageInfo is the part of a message that stays in memory.
-type messageInfo struct {
-	id          ID
-	requestHash uint64 // 0 if the request had no idempotency key
-	author      uint32 // user number
-	record      uint32 // the Posted event
-}
-
-// An edit identifies an Edited event by its ID and its record number.
-type edit struct {
-	at     ID
-	record uint32
-}
-
-// New returns an empty state.
-func New() *State {
+// New returns an empty state that keeps its messages in h, which must be empty too.
+func New(h *history.Store) *State {
 	return &State{
 		rooms:    make(map[ID]*room),
 		users:    make(map[string]*user),
+		index:    newIndexes(h),
 		silences: make(map[uint32]silence),
 	}
 }
@@ -132,7 +117,6 @@ func New() *State {
 // open streams. An event that changes nothing, such as an edit of a deleted message, has none.
 func (s *State) Apply(record uint32, e *Event) []Update {
 	s.newestMillis = max(s.newestMillis, e.ID.UnixMilli())
-	s.keys.expire(s.newestMillis - keyTableRetention.Milliseconds())
 	var updates []Update
 	if apply := e.Kind.rules().apply; apply != nil {
 		updates = apply(s, record, e)
@@ -146,12 +130,9 @@ func (s *State) Apply(record uint32, e *Event) []Update {
 func (s *State) ensureUser(name string) *user {
 	u := s.users[name]
 	if u == nil {
-		u = &user{
-			number: uint32(len(s.userNames)),
-			rooms:  make(map[*room]struct{}),
-			blocks: make(map[string]toggle),
-		}
+		u = &user{number: uint32(len(s.userNames)), rooms: make(map[*room]struct{})}
 		s.users[name] = u
+		s.usersByNumber = append(s.usersByNumber, u)
 		s.userNames = append(s.userNames, name)
 	}
 	return u
@@ -162,16 +143,7 @@ func (s *State) ensureUser(name string) *user {
 func (s *State) mutableRoom(id ID) *room {
 	r := s.rooms[id]
 	if r == nil {
-		r = &room{
-			id:         id,
-			number:     len(s.roomsByNumber),
-			membership: make(map[uint32]toggle),
-			edits:      make(map[ID]edit),
-			deletions:  make(map[ID]struct{}),
-			originalOf: make(map[ID]ID),
-			duplicates: make(map[ID][]ID),
-			reads:      make(map[uint32]readState),
-		}
+		r = &room{id: id, number: len(s.roomsByNumber)}
 		s.rooms[id] = r
 		s.roomsByNumber = append(s.roomsByNumber, r)
 	}
@@ -179,57 +151,4 @@ func (s *State) mutableRoom(id ID) *room {
 		s.snapshot.copyRoom(r)
 	}
 	return r
-}
-
-// find returns the index in r.messages where a message is or would be inserted, and reports whether
-// it is there.
-func (r *room) find(id ID) (int, bool) {
-	n := len(r.messages)
-	if n == 0 || r.messages[n-1].id < id {
-		return n, false // the common case: a new message belongs at the end
-	}
-	return slices.BinarySearchFunc(r.messages, id, func(m messageInfo, id ID) int {
-		return cmp.Compare(m.id, id)
-	})
-}
-
-// messagesAfter returns the messages whose IDs are greater than id.
-func (r *room) messagesAfter(id ID) []messageInfo {
-	i, found := r.find(id)
-	if found {
-		i++
-	}
-	return r.messages[i:]
-}
-
-// lookup returns the message with the given ID, or its original if it is a duplicate.
-func (r *room) lookup(id ID) (messageInfo, bool) {
-	i, found := r.find(r.original(id))
-	if !found {
-		return messageInfo{}, false
-	}
-	return r.messages[i], true
-}
-
-// isDeleted reports whether a message or any of its duplicates was deleted.
-func (r *room) isDeleted(id ID) bool {
-	if _, deleted := r.deletions[id]; deleted {
-		return true
-	}
-	return slices.ContainsFunc(r.duplicates[id], func(duplicate ID) bool {
-		_, deleted := r.deletions[duplicate]
-		return deleted
-	})
-}
-
-// latestEdit returns the latest edit of a message or of any of its duplicates. It returns the zero
-// value if there is none.
-func (r *room) latestEdit(id ID) edit {
-	latest := r.edits[id]
-	for _, duplicate := range r.duplicates[id] {
-		if other := r.edits[duplicate]; other.at > latest.at {
-			latest = other
-		}
-	}
-	return latest
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 )
 
@@ -57,7 +58,7 @@ func (s *State) isListed(filter Filter, r *room, u *user, activity ID) bool {
 	if filter.Request != nil && *filter.Request != r.isRequestFor(u) {
 		return false
 	}
-	if filter.Archived != nil && *filter.Archived != r.settings[u.number].Archived {
+	if filter.Archived != nil && *filter.Archived != r.settings.get(u.number).Archived {
 		return false
 	}
 	wantHidden := filter.Hidden != nil && *filter.Hidden
@@ -118,10 +119,14 @@ func (s *State) activity(r *room, u *user) ID {
 // latestMessage returns the latest message that the user can see, if there is one among the last
 // maxMessagesScanned.
 func (s *State) latestMessage(r *room, u *user) (messageInfo, bool) {
-	start := max(0, len(r.messages)-maxMessagesScanned)
-	for _, m := range slices.Backward(r.messages[start:]) {
+	scanned := 0
+	for m := range s.messagesBefore(r, math.MaxUint64) {
 		if s.canSee(u, r, m) {
 			return m, true
+		}
+		scanned++
+		if scanned == maxMessagesScanned || s.isExpired(r, m.id) {
+			break
 		}
 	}
 	return messageInfo{}, false
@@ -145,11 +150,11 @@ func (s *State) describeRoom(r *room, u *user) Room {
 		Members:   s.listedMembers(r),
 		CreatedAt: r.createdAt,
 		Unread:    s.countUnread(r, u),
-		Read:      r.reads[u.number].position,
+		Read:      r.reads.get(u.number).position,
 		Item:      r.item,
 		Data:      r.rawData(),
 		Request:   r.isRequestFor(u),
-		Settings:  r.settings[u.number].Settings,
+		Settings:  r.settings.get(u.number).Settings,
 	}
 	if m, ok := s.latestMessage(r, u); ok {
 		view.Latest = s.messageRef(r, m)
@@ -169,7 +174,7 @@ func (s *State) listedMembers(r *room) []string {
 // members returns the sorted names of the current members.
 func (s *State) members(r *room) []string {
 	names := make([]string, 0, r.memberCount)
-	for number, member := range r.membership {
+	for number, member := range r.membership.all() {
 		if member.on {
 			names = append(names, s.userNames[number])
 		}
@@ -181,7 +186,7 @@ func (s *State) members(r *room) []string {
 // directPair returns the sorted names of a direct room's two users, even if they have left it.
 func (s *State) directPair(r *room) []string {
 	var names []string
-	for number := range r.membership {
+	for number := range r.membership.all() {
 		names = append(names, s.userNames[number])
 	}
 	slices.Sort(names)
@@ -192,22 +197,19 @@ func (s *State) directPair(r *room) []string {
 // up to MaxUnread.
 func (s *State) countUnread(r *room, u *user) int {
 	n := 0
-	for _, id := range r.late[u.number] {
-		i, found := r.find(id)
-		if !found {
-			continue
-		}
-		m := r.messages[i]
-		if r.isUnread(u, m) && s.canSee(u, r, m) && !r.isDeleted(id) {
+	for _, id := range r.late.get(u.number) {
+		m := s.loadMessage(r, id)
+		if s.isUnread(r, u, m) && s.canSee(u, r, m) && !s.isDeleted(r, m) {
 			n++
 		}
 	}
-	newer := r.messagesAfter(r.reads[u.number].position)
-	for _, m := range newer[:min(len(newer), maxMessagesScanned)] {
-		if n == MaxUnread {
+	scanned := 0
+	for m := range s.messagesAfter(r, r.reads.get(u.number).position) {
+		if n == MaxUnread || scanned == maxMessagesScanned {
 			break
 		}
-		if m.author != u.number && s.canSee(u, r, m) && !r.isDeleted(m.id) {
+		scanned++
+		if m.author != u.number && s.canSee(u, r, m) && !s.isDeleted(r, m) {
 			n++
 		}
 	}
@@ -217,11 +219,11 @@ func (s *State) countUnread(r *room, u *user) int {
 // messageRef returns a reference to the latest version of a message.
 func (s *State) messageRef(r *room, m messageInfo) MessageRef {
 	record := m.record
-	if latest := r.latestEdit(m.id); latest.at != 0 {
+	if latest := s.latestEdit(r, m); latest.at != 0 {
 		record = latest.record
 	}
 	author := s.userNames[m.author]
-	return MessageRef{ID: m.id, Record: record, Author: author, Deleted: r.isDeleted(m.id)}
+	return MessageRef{ID: m.id, Record: record, Author: author, Deleted: s.isDeleted(r, m)}
 }
 
 // History returns up to limit messages of a room, oldest first. They lie strictly between the IDs
@@ -237,7 +239,7 @@ func (s *State) History(
 	}
 	u := s.users[name]
 	if after != 0 {
-		for _, m := range r.messagesAfter(after) {
+		for m := range s.messagesAfter(r, after) {
 			if before != 0 && m.id >= before {
 				break
 			}
@@ -251,11 +253,10 @@ func (s *State) History(
 		}
 		return refs, false, nil
 	}
-	end := len(r.messages)
-	if before != 0 {
-		end, _ = r.find(before)
-	}
-	for _, m := range slices.Backward(r.messages[:end]) {
+	for m := range s.messagesBefore(r, cmp.Or(before, math.MaxUint64)) {
+		if s.isExpired(r, m.id) {
+			break // all older messages have expired too
+		}
 		if !s.canSee(u, r, m) {
 			continue
 		}
@@ -301,8 +302,7 @@ func (s *State) WasEverMember(roomID ID, name string) bool {
 	if r == nil || u == nil {
 		return false
 	}
-	_, ok := r.membership[u.number]
-	return ok
+	return r.membership.has(u.number)
 }
 
 // MemberCount returns the number of members of a room, or 0 if the room does not exist.

@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"dongne/chat/room"
+	"dongne/internal/history"
+	"dongne/internal/history/checkpoint"
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/wire"
+)
+
+// A node has one checkpoint for all of its logs (see package checkpoint). Its history consists of
+// the journal and the indexes of package room. Its live state is encoded with package wire:
+//
+//	the number of corrupt entries
+//	for each log: its highest event ID (8 bytes)
+//	the number of origins, and for each: node, incarnation
+//	the rooms and users (see room.Snapshot)
+const (
+	checkpointName = "chat"
+	// checkpointFormat identifies this encoding and the journal's. Increase it when they change.
+	checkpointFormat = 1
+
+	snapshotRoomsPerLock = 500 // rooms that are copied each time Node.mu is held
+
+	// oldSnapshotName is the file in which earlier versions saved their state.
+	oldSnapshotName = "snapshot"
+)
+
+// openCheckpoint loads the node's state from its checkpoint, or starts with an empty state. layout
+// describes the logs, and n.progress must have one element for each of them.
+func (n *Node) openCheckpoint(ctx context.Context, layout string, logs []live.Engine) error {
+	if err := removeOldSnapshot(n.config.Dir); err != nil {
+		n.config.Logger.Warn("cannot delete the snapshot of an earlier version", "err", err)
+	}
+	dir, err := checkpoint.Open(ctx, checkpoint.Config{
+		DataDir: n.config.Dir,
+		Name:    checkpointName,
+		Format:  fmt.Sprintf("chat %d.%d, %s", checkpointFormat, room.Format, layout),
+		Logs:    logs,
+		Load:    n.loadState,
+		Lock:    &n.mu,
+		Capture: n.captureState,
+		OnFailure: func(err error) {
+			serve.Abort(ctx, err)
+			n.closeStreams()
+		},
+		RebuildIfAhead: true, // clients and peers detect a log that has lost entries
+		SaveBytes:      n.config.saveBytes,
+		Logger:         n.config.Logger,
+	})
+	if err != nil {
+		return fmt.Errorf("chat: %w", err)
+	}
+	n.checkpoint = dir
+	for i, p := range n.progress {
+		p.number = i
+		p.ids.Observe(p.latest)
+	}
+	n.config.Logger.Info("history opened", "dir", dir.Path(), "entries", n.journal.len())
+	return nil
+}
+
+// removeOldSnapshot deletes the snapshot of an earlier version, including an unfinished one.
+func removeOldSnapshot(dir string) error {
+	for _, name := range []string{oldSnapshotName, oldSnapshotName + ".tmp"} {
+		err := os.Remove(filepath.Join(dir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadState implements checkpoint.Config.Load.
+func (n *Node) loadState(h *history.Store, state []byte) error {
+	n.journal = newJournal(h)
+	if state == nil {
+		n.state = room.New(h)
+		n.corrupt = 0
+		for _, p := range n.progress {
+			p.latest = 0
+		}
+		return nil
+	}
+	r := wire.NewReader(state)
+	n.corrupt = int(r.Uvarint())
+	for _, p := range n.progress {
+		p.latest = room.ID(r.Uint64())
+	}
+	n.journal.readOrigins(r)
+	snapshot := r.Next(r.Len())
+	if err := r.Close(); err != nil {
+		return err
+	}
+	var err error
+	n.state, err = room.Restore(h, snapshot)
+	return err
+}
+
+// captureState implements checkpoint.Config.Capture.
+func (n *Node) captureState() (encode func() []byte) {
+	b := binary.AppendUvarint(nil, uint64(n.corrupt))
+	for _, p := range n.progress {
+		b = binary.LittleEndian.AppendUint64(b, uint64(p.latest))
+	}
+	b = n.journal.appendOrigins(b)
+	snapshot := n.state.Snapshot()
+	return func() []byte {
+		for more := true; more; { // release the lock regularly, so that writes can continue
+			n.mu.Lock()
+			more = snapshot.Copy(snapshotRoomsPerLock)
+			n.mu.Unlock()
+		}
+		return snapshot.AppendBinary(b)
+	}
+}
+
+// view calls f with n.mu held for reading, and returns the result of guard.
+func (n *Node) view(f func() error) error {
+	n.mu.RLock()
+	defer n.mu.RUnlock()
+	return n.guard(f)
+}
+
+// guard calls f and returns its error. All code that looks at messages, idempotency keys or records
+// must run inside it, and must copy the bytes that it keeps. The caller must hold n.mu.
+//
+// If the history is damaged, guard interrupts f, and this and all later calls fail with an error
+// that wraps history.ErrDamaged and sharedlog.ErrClosed. The node must then be opened again.
+func (n *Node) guard(f func() error) error {
+	var err error
+	failure := n.checkpoint.Guard(func() { err = f() })
+	if failure != nil {
+		return fmt.Errorf("%w: %w", sharedlog.ErrClosed, failure)
+	}
+	return err
+}

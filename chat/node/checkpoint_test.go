@@ -1,0 +1,437 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dongne/chat/notify"
+	"dongne/chat/room"
+	"dongne/internal/history"
+	"dongne/internal/history/checkpoint"
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/testcheck"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// A logBuffer collects log output. It is safe for concurrent use.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *logBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+// restarts opens a node repeatedly on the same logs.
+type restarts struct {
+	t         *testing.T
+	dir       string
+	logs      []*enginetest.Memory // the shared logs, or none for a gossip log
+	saveBytes int
+	storeDown atomic.Bool
+	logged    *logBuffer // by the node that was opened last
+
+	mu  sync.Mutex
+	now time.Time // guarded by mu
+}
+
+func newRestarts(t *testing.T, shards int) *restarts {
+	r := &restarts{t: t, dir: t.TempDir(), now: now}
+	for range shards {
+		r.logs = append(r.logs, enginetest.NewMemory())
+	}
+	return r
+}
+
+// forEachLayout runs a subtest for a gossip log and for shared logs.
+func forEachLayout(t *testing.T, test func(*testing.T, *restarts)) {
+	for name, shards := range map[string]int{"gossip": 0, "shards": 3} {
+		t.Run(name, func(t *testing.T) { test(t, newRestarts(t, shards)) })
+	}
+}
+
+func (r *restarts) config() Config {
+	r.logged = &logBuffer{}
+	config := testConfig(r.dir)
+	config.Now, config.Logger = r.tick, slog.New(slog.NewTextHandler(r.logged, nil))
+	config.saveBytes = r.saveBytes
+	if len(r.logs) > 0 {
+		config.Shared = &SharedLogs{Incarnation: 7}
+		for _, l := range r.logs {
+			engine := l.Another()
+			engine.OnGet = func(uint64) error {
+				if r.storeDown.Load() {
+					return errors.New("unreachable")
+				}
+				return nil
+			}
+			config.Shared.Engines = append(config.Shared.Engines, engine)
+		}
+	}
+	return config
+}
+
+func (r *restarts) open() *Node { return openWith(r.t, r.config()) }
+
+// loadedEntries returns the number of entries in the checkpoint that the last node started from.
+func (r *restarts) loadedEntries() (entries int) {
+	_, line, _ := strings.Cut(r.logged.String(), "history opened")
+	_, number, _ := strings.Cut(line, "entries=")
+	_, err := fmt.Sscan(number, &entries)
+	testcheck.NoError(r.t, err)
+	return entries
+}
+
+// fill writes some events and closes the node. It returns what users can see.
+func (r *restarts) fill(seed uint64) string {
+	n := r.open()
+	converse(r.t, n, rand.New(rand.NewPCG(seed, 1)), 40)
+	visible := shows(r.t, n)
+	testcheck.NoError(r.t, n.Close())
+	return visible
+}
+
+// check opens the node, and compares what users can see.
+func (r *restarts) check(want string) {
+	r.t.Helper()
+	n := r.open()
+	defer n.Close()
+	if diff := cmp.Diff(want, shows(r.t, n)); diff != "" {
+		r.t.Fatalf("after a restart (-want +got):\n%s", diff)
+	}
+}
+
+func historyDir(dataDir string) string {
+	return filepath.Join(dataDir, checkpoint.DirName, checkpointName)
+}
+
+// copyDir returns a temporary copy of a directory.
+func copyDir(t *testing.T, dir string) string {
+	copied := t.TempDir()
+	testcheck.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
+	return copied
+}
+
+func replaceDir(t *testing.T, dir, from string) {
+	testcheck.NoError(t, os.RemoveAll(dir))
+	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(from)))
+}
+
+// overwrite inverts the second half of a file in place, so that a mapping of it changes too.
+func overwrite(t *testing.T, path string) {
+	data, err := os.ReadFile(path)
+	testcheck.NoError(t, err)
+	for i := len(data) / 2; i < len(data); i++ {
+		data[i] ^= 0xff
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	testcheck.NoError(t, err)
+	_, err = f.Write(data)
+	testcheck.NoError(t, errors.Join(err, f.Close()))
+}
+
+// tick is a clock that goes on with every look.
+func (r *restarts) tick() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.now = r.now.Add(time.Millisecond)
+	return r.now
+}
+
+var people = []string{"ana", "bo", "chae", "dan"}
+
+// converse writes what people do in a day, some of it under keys that were used before.
+func converse(t *testing.T, n *Node, luck *rand.Rand, requests int) {
+	t.Helper()
+	for i := range requests {
+		by, other := people[luck.IntN(4)], people[luck.IntN(4)]
+		f := room.Event{By: by, Kind: room.Created, RoomKind: room.Group,
+			Members: []string{by, other}, Name: fmt.Sprint(i)}
+		if rooms, _, err := n.Rooms(by, room.Filter{}, "", 50); err != nil {
+			t.Fatal(err)
+		} else if len(rooms) > 0 && luck.IntN(10) > 0 {
+			r := rooms[luck.IntN(len(rooms))]
+			f = room.Event{By: by, Room: r.ID, Kind: room.Posted, Text: fmt.Sprint("text ", i)}
+			switch kind := room.Kind(luck.IntN(12)); {
+			case kind == room.Joined || kind == room.Left || kind == room.Blocked || kind == room.Unblocked:
+				f = room.Event{By: by, Room: r.ID, Kind: kind, Target: other}
+			case kind == room.DataChanged && luck.IntN(4) == 0:
+				f = room.Event{By: by, Kind: room.DeletedAll, Target: other, ID: r.ID, Shards: n.log.shardCount()}
+			case kind == room.Renamed:
+				f.Kind, f.Name, f.Text = kind, f.Text, ""
+			case r.Last != nil && (kind == room.Edited || kind == room.Deleted):
+				f.Kind, f.Message = kind, r.Last.ID
+			case r.Last != nil && kind == room.Read:
+				f = room.Event{Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}}}
+			}
+		}
+		if _, err := n.Write(t.Context(), f, fmt.Sprint(luck.IntN(4*requests))); sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
+			t.Fatal(err) // others are refused: somebody has left, or is blocked
+		}
+	}
+}
+
+// shows is all that people can see of a node: rooms, histories, who is told of whose presence, where streams stand.
+func shows(t *testing.T, n *Node) string {
+	t.Helper()
+	var b strings.Builder
+	fmt.Fprintln(&b, n.position.text, n.journal.have)
+	for _, user := range people {
+		rooms, _, err := n.Rooms(user, room.Filter{}, "", 1000)
+		testcheck.NoError(t, err)
+		fmt.Fprintln(&b, user, n.state.PresencePeers(user, 10))
+		found, _, err := n.Search(t.Context(), user, "text", "", 1000)
+		testcheck.NoError(t, err)
+		fmt.Fprintln(&b, found)
+		for _, r := range rooms {
+			messages, _, err := n.History(r.ID, user, "", "", 1000)
+			text, jsonErr := json.Marshal([]any{r, messages})
+			testcheck.NoError(t, errors.Join(err, jsonErr))
+			fmt.Fprintf(&b, "%s\n", text)
+		}
+	}
+	return b.String()
+}
+
+// A node that saves checkpoints all the time, and is restarted or killed at random, shows the same as
+// one that reads the logs into memory.
+func TestCheckpointsEqualMemory(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restarts) {
+		random := rand.New(rand.NewPCG(uint64(len(r.logs)), 1))
+		for round := range 4 {
+			r.saveBytes = 1
+			n := r.open()
+			converse(t, n, random, 10+random.IntN(30))
+			testcheck.NoError(t, n.Close())
+			beforeCrash := copyDir(t, historyDir(r.dir))
+			n = r.open()
+			converse(t, n, random, 10+random.IntN(30))
+			want, entries := shows(t, n), n.journal.len()
+			testcheck.NoError(t, n.Close())
+
+			killed := round%2 == 1
+			if killed { // the history files have data that the manifest does not list yet
+				manifest, err := os.ReadFile(filepath.Join(beforeCrash, "MANIFEST"))
+				testcheck.NoError(t, err)
+				commands, err := os.ReadFile(filepath.Join(historyDir(r.dir), "commands"))
+				testcheck.NoError(t, err)
+				replaceDir(t, historyDir(r.dir), beforeCrash)
+				testcheck.NoError(t, os.WriteFile(filepath.Join(historyDir(r.dir), "commands"), commands, 0o600))
+				testcheck.NoError(t, os.WriteFile(filepath.Join(historyDir(r.dir), "MANIFEST.tmp"), manifest[:9], 0o600))
+			}
+			r.check(want)
+			if loaded := r.loadedEntries(); loaded == 0 || (loaded < entries) != killed {
+				t.Fatalf("round %d: the checkpoint had %d of %d entries", round, loaded, entries)
+			}
+
+			saved := copyDir(t, historyDir(r.dir))
+			testcheck.NoError(t, os.RemoveAll(historyDir(r.dir)))
+			r.saveBytes = 0
+			r.check(want)
+			replaceDir(t, historyDir(r.dir), saved)
+		}
+	})
+}
+
+// A retry gets the first result even if its key is only in the history files.
+func TestRetryAfterCheckpoint(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restarts) {
+		n := r.open()
+		message := post("ana", write(t, n, group("ana")), "hello")
+		first, err := n.Write(t.Context(), message, "key")
+		testcheck.NoError(t, errors.Join(err, n.Close()))
+		n = r.open()
+		defer n.Close()
+		again, err := n.Write(t.Context(), message, "key")
+		if err != nil || again != (room.Result{ID: first.ID, Replayed: true}) {
+			t.Errorf("the retry returned %+v, %v; want a replay of %v", again, err, first.ID)
+		}
+	})
+}
+
+func TestReadsWhileStoreIsDown(t *testing.T) {
+	r := newRestarts(t, 2)
+	want := r.fill(1)
+	n := r.open()
+	defer n.Close()
+	r.storeDown.Store(true)
+	if diff := cmp.Diff(want, shows(t, n)); diff != "" || r.loadedEntries() == 0 {
+		t.Errorf("from a checkpoint with %d entries (-want +got):\n%s", r.loadedEntries(), diff)
+	}
+}
+
+// A history that cannot be used is rebuilt from the logs at startup.
+func TestUnusableHistory(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restarts) {
+		want := r.fill(1)
+		dir := historyDir(r.dir)
+		good := copyDir(t, dir)
+		other := newRestarts(t, len(r.logs))
+		other.fill(2)
+		otherLayout := newRestarts(t, 1)
+		otherLayout.fill(3)
+		for name, spoil := range map[string]func(){
+			"damaged file":     func() { overwrite(t, filepath.Join(dir, "commands")) },
+			"damaged manifest": func() { overwrite(t, filepath.Join(dir, "MANIFEST")) },
+			"truncated file":   func() { testcheck.NoError(t, os.Truncate(filepath.Join(dir, "records"), 10)) },
+			"deleted file":     func() { testcheck.NoError(t, os.Remove(filepath.Join(dir, "origin-0"))) },
+			"other logs":       func() { replaceDir(t, dir, historyDir(other.dir)) },
+			"other layout":     func() { replaceDir(t, dir, historyDir(otherLayout.dir)) },
+		} {
+			replaceDir(t, dir, good)
+			spoil()
+			r.check(want)
+			if r.loadedEntries() != 0 || !strings.Contains(r.logged.String(), "rebuilding the history") {
+				t.Errorf("%s: the node logged:\n%s", name, r.logged)
+			}
+		}
+	})
+}
+
+// A node whose log was restored from a backup shows that log, and not its newer checkpoint.
+func TestLogOlderThanCheckpoint(t *testing.T) {
+	r := newRestarts(t, 0)
+	want := r.fill(1)
+	backup := copyDir(t, filepath.Join(r.dir, logName))
+	r.fill(2)
+	replaceDir(t, filepath.Join(r.dir, logName), backup)
+	r.check(want)
+	if !strings.Contains(r.logged.String(), "rebuilding the history") {
+		t.Errorf("the node logged:\n%s", r.logged)
+	}
+}
+
+// Damage that a running node finds fails its requests with 503 and aborts the service. The next
+// start rebuilds the history.
+func TestDamageWhileRunning(t *testing.T) {
+	finders := map[string]struct {
+		file string
+		find func(n *Node, id room.ID) error
+	}{
+		"history": {"commands", func(n *Node, id room.ID) error {
+			_, _, err := n.History(id, "ana", "", "", 10)
+			return err
+		}},
+		"retry": {"keys.*", func(n *Node, id room.ID) error {
+			_, err := n.Write(t.Context(), post("ana", id, "hello"), "key")
+			return err
+		}},
+		"notifier": {"commands", func(n *Node, _ room.ID) error {
+			_, _, err := n.Messages(emptyCursor, 10)
+			return err
+		}},
+	}
+	for name, finder := range finders {
+		t.Run(name, func(t *testing.T) {
+			forEachLayout(t, func(t *testing.T, r *restarts) { testDamage(t, r, finder.file, finder.find) })
+		})
+	}
+}
+
+func testDamage(t *testing.T, r *restarts, pattern string, find func(*Node, room.ID) error) {
+	var want string
+	aborted := serve.Abortable(t.Context(), func(ctx context.Context) error {
+		n, err := Open(ctx, r.config())
+		testcheck.NoError(t, err)
+		id := write(t, n, group("ana", "bo"))
+		posted, err := n.Write(ctx, post("ana", id, "hello"), "key")
+		testcheck.NoError(t, errors.Join(err, n.checkpoint.Save()))
+		want = shows(t, n)
+		paths, _ := filepath.Glob(filepath.Join(historyDir(r.dir), pattern))
+		overwrite(t, paths[0])
+
+		errs := []error{find(n, id)}
+		_, err = n.Write(t.Context(), post("ana", id, "too late"), "")
+		errs = append(errs, err)
+		_, err = n.Unseen(notify.Message{ID: posted.ID.String(), Room: id.String(), From: "ana"})
+		errs = append(errs, err)
+		for _, err := range errs {
+			problem, _ := live.Problem(err)
+			if !errors.Is(err, history.ErrDamaged) || problem == nil || !strings.HasPrefix(problem.Error(), "503") {
+				t.Errorf("got %v, want damage and the status 503", err)
+			}
+		}
+		return n.Close()
+	})
+	if !errors.Is(aborted, history.ErrDamaged) {
+		t.Errorf("the service ended with %v, want damage", aborted)
+	}
+	r.check(want)
+}
+
+// If a slot is durable but cannot be applied, its request must not be reported as having no effect.
+func TestDamageWhileApplying(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restarts) {
+		n := r.open()
+		id := write(t, n, group("ana"))
+		for range 5 {
+			write(t, n, post("ana", id, "hello"))
+		}
+		testcheck.NoError(t, n.checkpoint.Save())
+		paths, _ := filepath.Glob(filepath.Join(historyDir(r.dir), "messages.*"))
+		overwrite(t, paths[0])
+		e := room.Event{Kind: room.DeletedAll, By: "ana", Target: "ana"}
+		if _, err := n.Write(t.Context(), e, ""); err == nil || sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
+			t.Errorf("Write returned %v, want an unknown outcome", err)
+		}
+		n.Close()
+		n = r.open()
+		defer n.Close()
+		if _, _, err := n.History(id, "ana", "", "", 10); err != nil || n.journal.len() != 7 {
+			t.Errorf("after the rebuild: %d entries, %v; want 7", n.journal.len(), err)
+		}
+	})
+}
+
+func TestNoGossipFromDamagedHistory(t *testing.T) {
+	r := newRestarts(t, 0)
+	r.fill(1)
+	n := r.open()
+	defer n.Close()
+	g, origin := n.log.(*gossipLog), n.journal.origins[0].origin
+	if got := g.Entries(origin, 0, 1<<20); len(got) != n.journal.len() {
+		t.Fatalf("got %d entries, want %d", len(got), n.journal.len())
+	}
+	overwrite(t, filepath.Join(historyDir(r.dir), "commands"))
+	if got := g.Entries(origin, 0, 1<<20); len(got) != 0 {
+		t.Errorf("got %d entries from a damaged history", len(got))
+	}
+}
+
+func TestOldSnapshotIsDeleted(t *testing.T) {
+	dir := servetest.Stored(t, "../testdata/69627d4.tar.gz")
+	path := filepath.Join(dir, oldSnapshotName)
+	if !exists(path) {
+		t.Fatal("the fixture has no snapshot")
+	}
+	n := open(t, dir)
+	defer n.Close()
+	if exists(path) || n.journal.len() == 0 {
+		t.Errorf("the snapshot exists: %v, and the node has %d entries", exists(path), n.journal.len())
+	}
+}
