@@ -32,7 +32,7 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 		"random accounts, 16 clients ÷ PostgreSQL's procedure: ",
 		"random accounts, 16 clients ÷ bbolt's Batch: ", "one client ÷ the disk's rate: ",
 		"hot account ÷ random accounts, 64 clients: ",
-		"on PostgreSQL: hot account, 64 clients ÷ its procedure: 12.00 (goal ≥ 10.00: met)",
+		"on PostgreSQL: hot account",
 		"on etcd: hot account, 64 clients ÷ naive CAS: ",
 		"batches of 50 transfers ÷ single transfers in PostgreSQL with 64 per commit: ",
 		"repeated requests per second: ", "write + fdatasync/s")
@@ -127,6 +127,7 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 		"random accounts, 64 clients ÷ bbolt's Batch: 4.00 (",
 		"one client ÷ the disk's rate: 0.50 (goal ≥ 0.70: missed)",
 		"hot account ÷ random accounts, 64 clients: 0.50 (",
+		"on PostgreSQL: hot account, 64 clients ÷ its procedure: 12.00 (goal ≥ 10.00: met)",
 		"on etcd: hot account, 64 clients ÷ naive CAS: 110.00 (goal ≥ 100.00: met)",
 		"transfers ÷ single transfers in PostgreSQL with 64 per commit: 30.00 (",
 		"transfers ÷ the same batches in PostgreSQL: 9.00 (",
