@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"dongne/internal/backup"
+	"dongne/internal/chatlayout"
 	"dongne/internal/gateway"
 	"dongne/internal/project"
 	"dongne/internal/serve"
@@ -78,7 +79,8 @@ func main() {
 		Vars: allVars,
 		Commands: []serve.Command{
 			project.Dispatch,
-			backup.GatewayCommand(allVars, catalog.Names(), gateway.FindExecutable),
+			backup.GatewayCommand(allVars, catalog.Names(), gateway.FindExecutable,
+				backup.Layout{Service: "chat", Convert: chatlayout.Convert}),
 		},
 		AcceptsArgs: true,
 		Log:         console,

@@ -28,6 +28,7 @@ import (
 	"dongne/chat/notify"
 	"dongne/chat/room"
 	"dongne/internal/backup"
+	"dongne/internal/chatlayout"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
@@ -86,7 +87,8 @@ func main() {
 		Run:  run,
 		Commands: []serve.Command{
 			node.Command(serve.Env(vars, os.Getenv)),
-			backup.Command("chat", vars, node.NewCounter()),
+			backup.Command("chat", vars, node.NewCounter(),
+				backup.Layout{Service: "chat", Convert: chatlayout.Convert}),
 		},
 	}.Main()
 }

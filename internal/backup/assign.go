@@ -18,7 +18,7 @@ import (
 func (p place) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog, error) {
 	shared := u.sharedPrefix()
 	assigned := map[string][]*stagedLog{}
-	for service := range u.markers {
+	for service := range u.ids {
 		assigned[service] = nil
 	}
 	for _, log := range u.logs {
@@ -51,7 +51,8 @@ func (u *unpacked) servicesListing(name string) (services []string) {
 
 // ownerOf returns the service that wrote a log, or "" if it is not the one that is being restored.
 func (p place) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage) (string, error) {
-	if !shared && (u.markers[log.service] != nil || !store.IsBuiltIn(log.service)) {
+	_, marked := u.ids[log.service]
+	if !shared && (marked || !store.IsBuiltIn(log.service)) {
 		return log.service, nil
 	}
 	if owner := store.LegacyOwner(log.name, u.shards[log.service]); owner != "" {

@@ -1,14 +1,17 @@
-// Package backup implements the commands backup, restore and backup-key. A backup is a
-// point-in-time copy of the data of running services. A service adds the commands with [Command]
-// or [Main], and the gateway with [GatewayCommand]. An optional [Counter] summarizes a service's
-// data for the report that a backup prints.
+// Package backup implements the commands backup, restore, backup-key and move. A backup is a
+// point-in-time copy of the data of running services, and a move takes stopped services to another
+// store. A service adds the commands with [Command] or [Main], and the gateway with
+// [GatewayCommand]. An optional [Counter] summarizes a service's data for the report of a backup.
 //
 // # Where to start
 //
 // A backup finds where each service has its data (source.go), verifies and counts it (scan.go), and
 // writes it (write.go). A restore unpacks the archive into a staging directory (stage.go, unpack.go),
-// runs all checks, and only then writes to etcd and the data directory (restore.go). If the archive
-// is from files and STORE is etcd, the logs among its files move to etcd (move.go).
+// runs all checks, and only then writes to the store and the data directory (restore.go). A move
+// copies directly from one store to another (move.go).
+//
+// Logs leave and enter a store only as a [store.Source], so all three work with every kind of store.
+// Other files are copied as they are, and so are logs that stay in files.
 //
 // # Consistency
 //
@@ -33,7 +36,8 @@
 // are meaningless in another container, and a container's first process cannot be stopped from
 // inside the container. The writers would also stay paused if the backup crashed.
 //
-// For logs in etcd, all keys are read at one revision.
+// In a shared store, slots never change. The backup therefore needs only the ends of all logs at one
+// instant, which each engine provides. It takes those first, and the files afterwards.
 //
 // # Archive format
 //
@@ -64,8 +68,9 @@
 // The decrypted chunks form a tar file in the PAX format, with two kinds of entries:
 //
 //	files/pay/shard-0/…      a file, relative to the gateway's DATA_DIR
-//	keys/pay/shard-0/slot/…  an etcd key, relative to the service's prefix, and its value
+//	keys/pay/shard-0/slot/…  a value from a shared store, relative to the service's prefix
 //
+// The keys have the layout of packages etcdlog and snapshots, whichever store they come from.
 // The second element of a name is the service, also in a backup of a single service. The keys of
 // a service start with its marker (see package store). Archives of earlier versions have no
 // markers, and may list a key under several services (assign.go).
@@ -94,7 +99,14 @@ const usage = `Usage:
   NAME restore [-expect HASH] [-key FILE] FILE
       Restore the backup in FILE, or from standard input if FILE is -. Existing data is never
       overwritten. If the restore is interrupted, run the same command again.
-      With STORE=etcd://…, a backup of files is moved into etcd. This does not work for chat.
+      The backup can be from any kind of store.
+
+  NAME move [URL]
+      Copy all data from STORE to the store at URL (or "file"), verify the copy, and switch
+      DATA_DIR to it. Stop the services first. The old data is kept, and nothing is overwritten.
+      If the move is interrupted, run the same command again. To keep a password out of the
+      process list, set NEW_STORE instead of passing URL. Variables such as STORE_CA apply to
+      both stores, unless the new one has its own, as in NEW_STORE_CA.
 
   NAME backup-key FILE
       Generate a key pair, write the private key to FILE, and print the public key for backup -to.
@@ -103,8 +115,8 @@ Set DATA_DIR and STORE to the values that NAME runs with.
 `
 
 // Help is for the -h of the programs.
-const Help = "Use backup FILE to back up the data without downtime, and restore FILE to restore it " +
-	"(add -h for details)."
+const Help = "Use backup FILE to back up the data without downtime, restore FILE to restore it, " +
+	"and move URL to move it to another store (add -h for details)."
 
 // place is where a program keeps its data.
 type place struct {
@@ -114,6 +126,7 @@ type place struct {
 	store    string // for store.Open
 	hasStore bool   // the program has the variable STORE
 	isShared bool   // STORE is not files
+	layouts  []Layout
 
 	// newCounter returns nil if the service has no Counter.
 	newCounter func(ctx context.Context, service string) (Counter, error)
@@ -132,13 +145,23 @@ type Layout struct {
 	Convert store.Converter
 }
 
-// Command returns the commands backup, restore and backup-key of a service, for serve.Program. vars
-// are the service's variables. If counter is nil, a backup reports the number of records.
-func Command(service string, vars []serve.Var, counter Counter, layouts ...Layout) serve.Command {
-	return one(service, vars, counter).Dispatch
+// converter returns nil if a service has the same layout in all stores.
+func (p place) converter(service string) store.Converter {
+	for _, layout := range p.layouts {
+		if layout.Service == service {
+			return layout.Convert
+		}
+	}
+	return nil
 }
 
-// Main runs the command on the command line and exits, if that is backup, restore or backup-key.
+// Command returns the commands backup, restore, backup-key and move of a service, for serve.Program.
+// vars are the service's variables. If counter is nil, a backup reports the number of records.
+func Command(service string, vars []serve.Var, counter Counter, layouts ...Layout) serve.Command {
+	return one(service, vars, counter, layouts...).Dispatch
+}
+
+// Main runs the command on the command line and exits, if that is one of Command.
 // Otherwise it returns. It is for services that call serve.Main.
 func Main(service string, vars []serve.Var) { one(service, vars, nil).Main() }
 
@@ -148,13 +171,13 @@ type FindExecutable func(ctx context.Context, service string) (path string, rele
 // GatewayCommand is Command for the gateway, whose DATA_DIR has a subdirectory for each service. It
 // runs the executables of the services to count their data.
 func GatewayCommand(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) serve.Command {
-	return all(vars, services, find).Dispatch
+	return all(vars, services, find, layouts...).Dispatch
 }
 
-func one(service string, vars []serve.Var, counter Counter) *terminal.Set {
+func one(service string, vars []serve.Var, counter Counter, layouts ...Layout) *terminal.Set {
 	set := commands(service, func() (place, error) {
 		getenv := serve.Env(vars, os.Getenv)
-		p := place{service: service, services: []string{service}, dir: getenv("DATA_DIR")}
+		p := place{service: service, services: []string{service}, dir: getenv("DATA_DIR"), layouts: layouts}
 		p.newCounter = func(context.Context, string) (Counter, error) {
 			if counter == nil {
 				return nil, nil
@@ -172,10 +195,10 @@ func one(service string, vars []serve.Var, counter Counter) *terminal.Set {
 	return set
 }
 
-func all(vars []serve.Var, services []string, find FindExecutable) *terminal.Set {
+func all(vars []serve.Var, services []string, find FindExecutable, layouts ...Layout) *terminal.Set {
 	return commands("dongne", func() (place, error) {
 		getenv := serve.Env(append(vars, store.Vars...), os.Getenv)
-		p := place{services: services, dir: getenv("DATA_DIR")}
+		p := place{services: services, dir: getenv("DATA_DIR"), layouts: layouts}
 		p.newCounter = func(ctx context.Context, service string) (Counter, error) {
 			if !slices.Contains(countedServices, service) {
 				return nil, nil
@@ -189,9 +212,6 @@ func all(vars []serve.Var, services []string, find FindExecutable) *terminal.Set
 // withStore validates STORE and adds it to the place.
 func (p place) withStore(where string) (place, error) {
 	s, err := store.Open(where, "", "any")
-	if err == nil {
-		err = s.CheckCopyable()
-	}
 	if err != nil {
 		return p, fmt.Errorf("STORE: %w", err)
 	}
@@ -211,7 +231,7 @@ func commands(name string, open func() (place, error)) *terminal.Set {
 		})
 	}
 	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name), Funcs: map[string]terminal.Func{
-		"backup": with(backup), "restore": with(restore), "backup-key": command(makeKey)}}
+		"backup": with(backup), "restore": with(restore), "move": with(move), "backup-key": command(makeKey)}}
 }
 
 // command turns a function that can only succeed or fail into a terminal.Func.

@@ -25,8 +25,8 @@ const (
 	Slot     Kind = "slot"
 )
 
-// Item is a piece of a service's data in a backup. It is the same for files and etcd: the setting
-// "shards" in etcd is the file settings/shards, and the base of a log is the file <log>/base.
+// Item is a piece of a service's data in a backup. It is the same for all stores: the setting
+// "shards" in a shared store is the file settings/shards, and the base of a log is the file <log>/base.
 type Item struct {
 	Kind Kind
 	Name string // of the file, relative to the data directory, or of the log

@@ -20,7 +20,6 @@ import (
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/enginetest"
-	"dongne/internal/sharedlog/etcdlog"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
 
@@ -30,14 +29,10 @@ import (
 func newEtcd(t *testing.T) string { return "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] }
 
 // keysUnder returns all keys under a prefix of the etcd.
-func keysUnder(t *testing.T, where, prefix string) (keys []string) {
+func keysUnder(t *testing.T, where, prefix string) []string {
 	t.Helper()
-	s := openStore(t, where, "", "any")
-	cluster, _ := s.Etcd()
-	err := cluster.Copy(t.Context(), prefix, 0, func(pair etcdlog.Pair) error {
-		keys = append(keys, pair.Key)
-		return nil
-	})
+	cluster, _ := openStore(t, where, "", "any").Etcd()
+	keys, err := cluster.Objects(prefix).Names(t.Context(), "", "~")
 	must(t, err)
 	return keys
 }
@@ -115,7 +110,7 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 		prefix, want string
 	}{
 		{gateway("chat", "pay"), "taken", "already has data of pay"},
-		{standalone("pay"), "chats", "already has keys under chats/shard-0"},
+		{standalone("pay"), "chats", "already has the log chats/shard-0"},
 	} {
 		before, dir := keysUnder(t, etcd, c.prefix), filepath.Join(t.TempDir(), "data")
 		useEnvironment(t, etcd+"/"+c.prefix, dir)
@@ -188,25 +183,26 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 	}
 }
 
-// A second restore removes the keys of an incomplete one, which can then write nothing more.
+// A second restore removes the logs of an incomplete one, which can then write nothing more.
 func TestRestoreTakesOver(t *testing.T) {
-	etcd := newEtcd(t)
+	etcd, other := newEtcd(t), t.TempDir()
 	archive := backUpChatAndPay(t, etcd)
-	s := openStore(t, etcd+"/new", "", "pay")
-	first, err := s.PlanRestore(t.Context(), "first", nil, []string{"shard-0"})
+	mustRun(t, "file", other, "pay", "stale", "stale", "stale")
+	_, err := openStore(t, "file", other, "pay").Setting(t.Context(), "stale", "stale")
 	must(t, err)
-	paste := func() error {
-		more := false
-		return first.Paste(t.Context(), func() (etcdlog.Pair, bool, error) {
-			more = !more
-			return etcdlog.Pair{Key: "shard-0/slot/00000000000000000003", Value: []byte("stale")}, more, nil
-		})
-	}
-	must(t, errors.Join(first.Begin(t.Context()), paste()))
+	source, err := store.OpenFiles(t.Context(), other, "pay")
+	must(t, err)
+	defer source.Close()
+	first, err := openStore(t, etcd+"/new", "", "pay").PlanRestore(t.Context(), "first", source, nil)
+	must(t, err)
+	must(t, errors.Join(first.Begin(t.Context()), first.Copy(t.Context())))
 	useEnvironment(t, etcd+"/new", t.TempDir())
 	restoreFrom(t, standalone("pay"), archive).good(t)
-	if err := paste(); !errors.Is(err, etcdlog.ErrFenced) || first.Complete(t.Context()) == nil {
-		t.Errorf("the first restore can still write: %v", err)
+	if first.Copy(t.Context()) == nil || first.Complete(t.Context()) == nil {
+		t.Error("the first restore can still write")
+	}
+	if got, err := openStore(t, etcd+"/new", "", "pay").Setting(t.Context(), "stale", "new"); got != "new" {
+		t.Errorf("the setting of the first restore is %q, %v", got, err)
 	}
 	if got := mustRun(t, etcd+"/new", t.TempDir(), "pay"); got != "pay second" {
 		t.Errorf("pay has %q", got)
@@ -226,6 +222,7 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		"one prefix":      {dongne, etcd + "/a", "prefix", []string{"auth: 1 record", "pay: 3 records, 1 file"}},
 		"one prefix, pay": {standalone("pay"), etcd + "/b", "prefix", []string{"pay: 3 records, 1 file"}},
 		"default prefix":  {dongne, etcd + "/c", "etcd", []string{"chat: 2 records, 1 file", "pay: 3 records, 1 file"}},
+		"etcd into files": {standalone("pay"), "file", "prefix", []string{"pay: 3 records, 1 file"}},
 		"files":           {standalone("pay"), "file", "files", []string{"pay: 3 records, 1 file"}},
 		"files into etcd": {standalone("pay"), etcd + "/e", "files", []string{"pay: 3 records, 1 file"}},
 	} {
@@ -300,8 +297,6 @@ func TestEtcd(t *testing.T) {
 	if tails[0] < 200 || tails[0]-tails[1] > 1 {
 		t.Errorf("the logs end at %d", tails)
 	}
-	useEnvironment(t, "file", t.TempDir())
-	restoreFrom(t, pay, stream.out).bad(t, "is from etcd")
 }
 
 // A restore brings back both a service's journal in etcd and its own files. The files that pay
@@ -372,15 +367,25 @@ func TestBackupHasEachKeyOnce(t *testing.T) {
 func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
 	etcd, dir := newEtcd(t), t.TempDir()
 	useEnvironment(t, etcd, dir)
-	mustRun(t, etcd, dir, "pay", "a", "b")
-	s := openStore(t, etcd, dir, "pay")
-	cluster, prefix := s.Etcd()
+	mustRun(t, etcd, dir, "notes", "a", "b")
+	cluster, prefix := openStore(t, etcd, dir, "notes").Etcd()
 	shard := cluster.Objects(prefix + "/shard-0")
 	must(t, shard.Put(t.Context(), "snapshots/head/00000000000000000002-0", []byte("garbage")))
-	backup := save(t, standalone("pay"))
-	if !strings.Contains(backup.err, "in etcd is damaged") {
+	backup := save(t, standalone("notes"))
+	if !strings.Contains(backup.err, "00000000000000000002-0 is damaged") {
 		t.Errorf("the backup reports %q", backup.err)
 	}
 	must(t, shard.Put(t.Context(), "floor/00000000000000000002", nil))
-	say(t, standalone("pay"), nil, "backup", "-").bad(t, "its log was trimmed")
+	say(t, standalone("notes"), nil, "backup", "-").bad(t, "its log was trimmed")
+}
+
+// A log that lacks a slot is not backed up as if it ended there.
+func TestBackupOfLogWithGap(t *testing.T) {
+	etcd, dir := newEtcd(t), t.TempDir()
+	useEnvironment(t, etcd, dir)
+	mustRun(t, etcd, dir, "pay", "a", "b", "c")
+	cluster, prefix := openStore(t, etcd, dir, "pay").Etcd()
+	slot := numberedKey("shard-0", slotPart, 1)
+	must(t, cluster.Objects(prefix).Delete(t.Context(), slot, slot+"~"))
+	say(t, standalone("pay"), nil, "backup", "-").bad(t, "slot 1 of the log shard-0 is missing")
 }

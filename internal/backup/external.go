@@ -20,7 +20,7 @@ func (p place) externalData(service string, shared sources) string {
 	isGateway := p.service == ""
 	prefix := serve.VariablePrefix(service)
 	urlVariable := serve.ServiceVariable(os.Getenv, service, "URL")
-	if isGateway && os.Getenv(urlVariable) != "" && shared.copies[service] == nil {
+	if isGateway && os.Getenv(urlVariable) != "" && shared[service] == nil {
 		return fmt.Sprintf("%s runs elsewhere (%s); back it up there", service, urlVariable)
 	}
 	external, ok := externalStores[service]

@@ -1,76 +1,299 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
+	"dongne/internal/terminal"
 )
 
-// planMoves plans the restore of a backup of files into a shared store. The settings and logs of
-// each service that follows STORE go to the store, and all other files go to DATA_DIR.
-func (p place) planMoves(ctx context.Context, plan *restorePlan, s *stage) error {
-	entries, err := os.ReadDir(s.files())
+const (
+	// newPrefix starts the names of the variables that describe the target of a move.
+	newPrefix = "NEW_"
+	fileStore = "file"
+
+	progressInterval = 5 * time.Second
+	unfenceTimeout   = 10 * time.Second
+)
+
+// serviceMove is the move of one service.
+type serviceMove struct {
+	*store.Move
+	service string
+}
+
+// move is the command.
+func move(ctx context.Context, p place, c *terminal.Command, args []string) error {
+	args, err := c.Parse(flag.NewFlagSet("move", flag.ContinueOnError), args)
 	if err != nil {
 		return err
 	}
-	for _, entry := range entries {
-		if !entry.IsDir() {
+	if !p.hasStore {
+		return fmt.Errorf("%s always stores its data in files, so there is nothing to move", p.service)
+	}
+	target, err := p.readTarget(args)
+	if err != nil {
+		return err
+	}
+	moves, err := p.planMoves(ctx, target, c.Stderr)
+	for _, m := range moves {
+		defer m.Close()
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was moved: %w", err)
+	}
+	if err := copyAll(ctx, moves, c); err != nil {
+		return fmt.Errorf("%w\nThe move is not complete, and the old data is unchanged. Run the same "+
+			"command again to continue", errors.Join(err, unfenceAll(ctx, moves)))
+	}
+	if err := switchAll(ctx, moves); err != nil {
+		return fmt.Errorf("%w\nThe move is not complete, and services will not start until it is. Run "+
+			"the same command again", err)
+	}
+	p.reportMoves(c, moves, target)
+	return nil
+}
+
+// readTarget returns the target of a move in the form that store.Open accepts.
+func (p place) readTarget(args []string) (string, error) {
+	if url := os.Getenv(newPrefix + "STORE"); url != "" {
+		args = append(args, url)
+	}
+	if len(args) != 1 || args[0] == "" {
+		return "", errors.New("move needs the new store, either as its only argument or in NEW_STORE; " +
+			"use a value of STORE, such as postgres://HOST/DATABASE or file")
+	}
+	target := store.Where(serve.Env(store.Vars, func(name string) string {
+		if name == "STORE" {
+			return args[0]
+		}
+		if value, ok := os.LookupEnv(newPrefix + name); ok {
+			return value
+		}
+		return os.Getenv(name)
+	}))
+	if p.service == "" {
+		target = store.ForInstallation(target)
+	}
+	_, err := store.Open(target, "", "any")
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("invalid new store: %w", err)
+	case target == p.store || target == fileStore && !p.isShared:
+		return "", errors.New("STORE already selects the new store; set STORE to the store that has the data")
+	}
+	return target, nil
+}
+
+// planMoves plans the move of each service that has data in STORE. The caller must close the moves,
+// also after an error.
+func (p place) planMoves(ctx context.Context, target string, notes io.Writer) (moves []serviceMove, err error) {
+	services := p.services
+	if p.service == "" {
+		services, err = p.servicesToMove(target, notes)
+		if err != nil {
+			return nil, err
+		}
+	}
+	for _, service := range services {
+		m, err := store.PlanMove(ctx, p.store, target, p.dirOf(service), service, p.converter(service))
+		if errors.Is(err, store.ErrNoData) {
 			continue
 		}
-		service := entry.Name()
-		path := filepath.Join(s.files(), service)
-		moves, err := p.movesToStore(service, path)
 		if err != nil {
+			return moves, err
+		}
+		moves = append(moves, serviceMove{m, service})
+	}
+	if len(moves) == 0 {
+		return nil, fmt.Errorf("found no data to move with DATA_DIR=%s and this STORE; set both to the "+
+			"values that %s runs with", p.dir, cmp.Or(p.service, "the gateway"))
+	}
+	return moves, nil
+}
+
+// servicesToMove returns the services of a gateway that may have data in STORE. Its directory may
+// hold services that this executable does not have.
+func (p place) servicesToMove(target string, notes io.Writer) (services []string, err error) {
+	owner, err := store.OwnerOf(p.dir)
+	if err != nil {
+		return nil, err
+	}
+	if owner != "" {
+		return nil, fmt.Errorf("DATA_DIR: %s is the directory of %s, not of the gateway; run `%s move`",
+			p.dir, owner, owner)
+	}
+	entries, err := os.ReadDir(p.dir)
+	if err != nil {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	names := slices.Clone(p.services)
+	for _, entry := range entries {
+		info, err := os.Stat(filepath.Join(p.dir, entry.Name()))
+		if err == nil && info.IsDir() && entry.Name() != lostFound && serviceName.MatchString(entry.Name()) {
+			names = append(names, entry.Name())
+		}
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		moves, err := p.mayMove(name, target, notes)
+		if err != nil {
+			return nil, err
+		}
+		if moves {
+			services = append(services, name)
+		}
+	}
+	return services, nil
+}
+
+// mayMove reports whether a subdirectory of the gateway's, which need not exist, belongs to a service
+// of that name that follows STORE.
+func (p place) mayMove(name, target string, notes io.Writer) (bool, error) {
+	path := p.dirOf(name)
+	if store.IsMoving(path) {
+		return true, nil
+	}
+	owner, err := store.OwnerOf(path)
+	if err != nil {
+		return false, err
+	}
+	if owner != "" && owner != name && !slices.Contains(p.services, name) {
+		fmt.Fprintf(notes, "warning: %s is another directory of %s, and is not moved; if it is in use, "+
+			"run `%[2]s move` with that DATA_DIR afterwards\n", path, owner)
+		return false, nil
+	}
+	dir, err := store.ReadDirectory(path, name)
+	if err != nil {
+		return false, err
+	}
+	variable := serve.ServiceVariable(os.Getenv, name, "URL")
+	if os.Getenv(variable) != "" && slices.Contains(p.services, name) && name != "geo" && name != "logs" {
+		fmt.Fprintf(notes, "warning: %s runs elsewhere (%s); stop it, and run `%[1]s move` there too\n",
+			name, variable)
+	}
+	switch {
+	case !dir.InFiles() || dir.InSharedStore():
+		return dir.InSharedStore() || p.isShared && slices.Contains(p.services, name), nil
+	case !store.UsesStore(dir, name):
+		return false, nil
+	case p.isShared && target != fileStore:
+		fmt.Fprintf(notes, "warning: %s has its data in files, and is not moved\n", name)
+		return false, nil
+	}
+	return true, nil
+}
+
+// copyAll copies all services, and only then marks their sources as moved.
+func copyAll(ctx context.Context, moves []serviceMove, c *terminal.Command) error {
+	for _, m := range moves {
+		if err := m.Begin(ctx); err != nil {
 			return err
 		}
-		if !moves {
-			continue
-		}
-		target, err := store.Open(p.store, "", service)
-		if err != nil {
-			return fmt.Errorf("STORE: %w", err)
-		}
-		source, err := target.OpenSource(ctx, path)
-		if err != nil {
-			return errCannotMove(service, err)
-		}
-		r := &sharedRestore{service: service, target: target, source: source}
-		plan.shared = append(plan.shared, r)
 	}
-	if len(plan.shared) == 0 {
-		return errors.New("STORE: this backup has only files and no logs that can move to a shared " +
-			"store; unset STORE")
+	for _, m := range moves {
+		if m.Restore != nil {
+			m.Restore.Progress = progressPrinter(c, m.service)
+		}
+		if err := m.Copy(ctx); err != nil {
+			return err
+		}
+	}
+	for _, m := range moves {
+		if err := m.Fence(ctx); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// movesToStore reports whether a staged directory has logs that the service will look for in STORE.
-func (p place) movesToStore(service, path string) (bool, error) {
-	if !slices.Contains(p.services, service) {
-		// It may belong to a service that was removed, or be a copy such as pay.old.
-		owner, err := store.OwnerOf(path)
-		if err != nil || owner != "" && owner != service || !serviceName.MatchString(service) {
-			return false, err
+func progressPrinter(c *terminal.Command, service string) func(slots int) {
+	printed := c.Now()
+	return func(slots int) {
+		if c.Now().Sub(printed) >= progressInterval {
+			printed = c.Now()
+			fmt.Fprintf(c.Stderr, "%s: %s so far\n", service, Count(slots, "slot"))
 		}
 	}
-	dir, err := store.ReadDirectory(path, service)
-	if err != nil {
-		return false, err
-	}
-	if dir.InFiles() && dir.InSharedStore() {
-		return false, errCannotMove(service, errors.New("its directory was used both with files and "+
-			"with a shared store. Restore this backup into files, start the service once, and create "+
-			"a new backup"))
-	}
-	return dir.InFiles() && (p.service != "" || store.UsesStore(dir, service)), nil
 }
 
-func errCannotMove(service string, reason error) error {
-	return fmt.Errorf("STORE: nothing was restored, because %s cannot move from files to a shared "+
-		"store: %w", service, reason)
+// unfenceAll lets the services start on their sources again, even if ctx has ended.
+func unfenceAll(ctx context.Context, moves []serviceMove) (err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unfenceTimeout)
+	defer cancel()
+	for _, m := range moves {
+		err = errors.Join(err, m.Unfence(ctx))
+	}
+	return err
+}
+
+// switchAll takes all services off their sources before it lets any of them start on the target.
+func switchAll(ctx context.Context, moves []serviceMove) error {
+	for _, m := range moves {
+		if err := m.Commit(); err != nil {
+			return err
+		}
+	}
+	for _, m := range moves {
+		if err := m.Finish(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p place) reportMoves(c *terminal.Command, moves []serviceMove, target string) {
+	var retired []string
+	for _, m := range moves {
+		printWarnings(c.Stderr, m.Warnings)
+		if m.Restore == nil {
+			fmt.Fprintf(c.Stdout, "%s: already copied to %s\n", m.service, m.Target())
+		} else {
+			fmt.Fprintf(c.Stdout, "%s: %s verified in %s\n", m.service, describeTotals(m.Restore.Totals), m.Target())
+		}
+		if m.Retired() != "" {
+			retired = append(retired, m.Retired())
+		}
+	}
+	setting := "the URL of the new store"
+	if target == fileStore {
+		setting = fileStore
+	}
+	fmt.Fprintf(c.Stdout, "\nNext, set STORE to %s, keep DATA_DIR=%s and all other settings, and start %s.\n",
+		setting, p.dir, c.Service)
+	if len(retired) == 0 {
+		return
+	}
+	old := "the old data"
+	if p.isShared {
+		old = "the data in the old store, and these local files"
+	}
+	fmt.Fprintf(c.Stdout, "Once it works and you have a new backup, delete %s:\n", old)
+	for _, dir := range retired {
+		fmt.Fprintln(c.Stdout, "  "+dir)
+	}
+}
+
+func describeTotals(t store.Totals) string {
+	details := fmt.Sprintf("%s, %s", Count(t.Slots, "slot"), Count(int(t.Bytes), "byte"))
+	if t.Resumed > 0 {
+		details += fmt.Sprintf("; %s from an earlier attempt", Count(t.Resumed, "slot"))
+	}
+	return fmt.Sprintf("%s (%s)", Count(t.Records, "record"), details)
+}
+
+func printWarnings(w io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(w, "warning:", warning)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -67,62 +68,50 @@ func restore(ctx context.Context, p place, c *terminal.Command, args []string) (
 // restorePlan is a restore that has passed all checks.
 type restorePlan struct {
 	*unpacked
-	root   string // the staged directory whose entries go into DATA_DIR
-	shared []*sharedRestore
+	root      string // the staged directory whose entries go into DATA_DIR
+	copies    []*serviceCopy
+	installed int // files and directories in DATA_DIR, after apply
+}
+
+// serviceCopy is the part of a restore that writes the settings and logs of one service. There is
+// none for a service whose logs are files both in the backup and afterwards.
+type serviceCopy struct {
+	*store.Restore
+	service string
+	dir     string // staged
+	source  *store.Source
 }
 
 func (plan *restorePlan) close() {
-	for _, r := range plan.shared {
-		if r.source != nil {
-			r.source.Close() // it was only read
-		}
+	for _, c := range plan.copies {
+		c.source.Close() // it was only read
 	}
 }
 
-// sharedRestore is the part of a restore that goes into etcd for one service.
-type sharedRestore struct {
-	*store.Restore
-	service string
-	target  *store.Store
-	logs    []*stagedLog  // from a backup of etcd
-	source  *store.Source // from a backup of files; otherwise nil
-}
-
-func (r *sharedRestore) logNames() (names []string) {
-	if r.source != nil {
-		return r.source.LogNames()
-	}
-	for _, log := range r.logs {
-		names = append(names, log.name)
-	}
-	return names
-}
-
-// write copies the logs to the store. Logs from files are then removed from the staging directory.
-func (r *sharedRestore) write(ctx context.Context) error {
-	if r.source != nil {
-		if err := r.Import(ctx, r.source); err != nil {
-			return err
-		}
-		return r.source.Remove()
-	}
-	for _, log := range r.logs {
-		if err := log.paste(ctx, r.Restore); err != nil {
+// write copies the settings and logs, and leaves only what the new store needs in the staged directory.
+func (c *serviceCopy) write(ctx context.Context) error {
+	if c.source.Shared {
+		if err := c.removeStoreFiles(); err != nil {
 			return err
 		}
 	}
-	return nil
+	if err := c.Copy(ctx); err != nil {
+		return err
+	}
+	if !c.source.Shared {
+		if err := c.removeStoreFiles(); err != nil {
+			return err
+		}
+	}
+	return c.MarkDirectory(c.dir)
 }
 
-func (r *sharedRestore) summary() string {
-	if r.source != nil {
-		return Count(r.source.Slots(), "slot") + " moved from files to etcd"
+func (c *serviceCopy) removeStoreFiles() error {
+	names, err := store.StoreEntries(c.dir, c.service, c.source)
+	for _, name := range names {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(c.dir, name)))
 	}
-	keys := 0
-	for _, log := range r.logs {
-		keys += log.keys
-	}
-	return Count(keys, "key") + " in etcd"
+	return err
 }
 
 // planRestore stages the archive, makes all checks and fills in plan. It writes only to the staging
@@ -142,48 +131,90 @@ func (p place) planRestore(
 	if err != nil {
 		return err
 	}
-	if err := p.checkContent(u, logs, s); err != nil {
+	if err := checkLogsIncluded(logs, s); err != nil {
 		return err
+	}
+	if u.files == 0 && len(logs) == 0 {
+		return fmt.Errorf("the backup contains no data for %s", cmp.Or(p.service, "any service"))
 	}
 	plan.unpacked, plan.root = u, filepath.Join(s.files(), p.service)
 	if len(logs) == 0 && p.isShared {
-		if err := p.planMoves(ctx, plan, s); err != nil {
+		if err := p.openFileSources(ctx, plan, s); err != nil {
 			return err
 		}
 	}
 	for _, service := range slices.Sorted(maps.Keys(logs)) {
-		target, err := store.Open(p.store, "", service)
+		source, err := openStaged(ctx, service, u.ids[service], logs[service])
+		if err != nil {
+			return fmt.Errorf("read %s from the backup: %w", service, err)
+		}
+		dir := filepath.Join(s.files(), service)
+		plan.copies = append(plan.copies, &serviceCopy{service: service, dir: dir, source: source})
+	}
+	for _, c := range plan.copies {
+		target, err := store.Open(p.store, c.dir, c.service)
 		if err != nil {
 			return fmt.Errorf("STORE: %w", err)
 		}
-		r := &sharedRestore{service: service, target: target, logs: logs[service]}
-		plan.shared = append(plan.shared, r)
-	}
-	for _, r := range plan.shared {
-		r.Restore, err = r.target.PlanRestore(ctx, s.id+" "+hash, u.markers[r.service], r.logNames())
+		c.Restore, err = target.PlanRestore(ctx, s.id+" "+hash, c.source, p.converter(c.service))
 		if err != nil {
-			return err
-		}
-		if err := r.MarkDirectory(filepath.Join(s.files(), r.service)); err != nil {
-			return err
+			return fmt.Errorf("STORE: %w", err)
 		}
 	}
 	return nil
 }
 
-// checkContent verifies that the archive is complete and fits this STORE.
-func (p place) checkContent(u *unpacked, logs map[string][]*stagedLog, s *stage) error {
-	if err := checkLogsIncluded(logs, s); err != nil {
+// openFileSources prepares the restore of a backup of files into a shared store. The settings and
+// logs of each service that follows STORE go to the store, and all other files go to DATA_DIR.
+func (p place) openFileSources(ctx context.Context, plan *restorePlan, s *stage) error {
+	entries, err := os.ReadDir(s.files())
+	if err != nil {
 		return err
 	}
-	switch {
-	case u.files == 0 && len(logs) == 0:
-		return fmt.Errorf("the backup contains no data for %s", cmp.Or(p.service, "any service"))
-	case len(logs) > 0 && !p.isShared:
-		return errors.New("STORE: this backup is from etcd and cannot be restored into files; " +
-			"set STORE to an etcd:// URL")
+	for _, entry := range entries {
+		if !entry.IsDir() {
+			continue
+		}
+		service := entry.Name()
+		dir := filepath.Join(s.files(), service)
+		follows, err := p.followsStore(service, dir)
+		if err != nil {
+			return err
+		}
+		if !follows {
+			continue
+		}
+		source, err := store.OpenFiles(ctx, dir, service)
+		if err != nil {
+			return fmt.Errorf("read %s from the backup: %w", service, err)
+		}
+		plan.copies = append(plan.copies, &serviceCopy{service: service, dir: dir, source: source})
+	}
+	if len(plan.copies) == 0 {
+		return errors.New("STORE: this backup has only files and no logs that can move to a shared " +
+			"store; unset STORE")
 	}
 	return nil
+}
+
+// followsStore reports whether a directory has logs in files that the service will look for in STORE.
+func (p place) followsStore(service, path string) (bool, error) {
+	if !slices.Contains(p.services, service) {
+		// It may belong to a service that was removed, or be a copy such as pay.old.
+		owner, err := store.OwnerOf(path)
+		if err != nil || owner != "" && owner != service || !serviceName.MatchString(service) {
+			return false, err
+		}
+	}
+	dir, err := store.ReadDirectory(path, service)
+	if err != nil {
+		return false, err
+	}
+	if dir.InFiles() && dir.InSharedStore() {
+		return false, fmt.Errorf("the directory of %s was used both with files and with a shared store; "+
+			"start it once with STORE=file, so that it records which of them it uses", service)
+	}
+	return dir.InFiles() && (p.service != "" || store.UsesStore(dir, service)), nil
 }
 
 // checkLogsIncluded rejects a backup that an earlier version made without the STORE of a service.
@@ -211,24 +242,29 @@ func checkLogsIncluded(logs map[string][]*stagedLog, s *stage) error {
 	return nil
 }
 
-// apply writes the data. It marks all services in etcd as incomplete before it writes the first log,
-// and as complete after everything is in place.
+// apply writes the data. It marks all services in a shared store as incomplete before it writes the
+// first log, and as complete after everything is in place.
 func (plan *restorePlan) apply(ctx context.Context, s *stage) error {
-	for _, r := range plan.shared {
-		if err := r.Begin(ctx); err != nil {
+	for _, c := range plan.copies {
+		if err := c.Begin(ctx); err != nil {
 			return err
 		}
 	}
-	for _, r := range plan.shared {
-		if err := r.write(ctx); err != nil {
+	for _, c := range plan.copies {
+		if err := c.write(ctx); err != nil {
 			return err
 		}
 	}
+	installed, err := countEntries(plan.root)
+	if err != nil {
+		return err
+	}
+	plan.installed = installed
 	if err := s.moveIn(plan.root); err != nil {
 		return err
 	}
-	for _, r := range plan.shared {
-		if err := r.Complete(ctx); err != nil {
+	for _, c := range plan.copies {
+		if err := c.Complete(ctx); err != nil {
 			return err
 		}
 	}
@@ -236,15 +272,23 @@ func (plan *restorePlan) apply(ctx context.Context, s *stage) error {
 }
 
 func (plan *restorePlan) report(w io.Writer, dir string) {
-	files := plan.files
-	for _, r := range plan.shared {
-		fmt.Fprintf(w, "%s: %s under %s\n", r.service, r.summary(), r.Prefix())
-		if r.source != nil {
-			files -= r.source.Files()
-		}
+	for _, c := range plan.copies {
+		printWarnings(w, c.Warnings)
+		fmt.Fprintf(w, "%s: %s in %s\n", c.service, describeTotals(c.Totals), c.Place())
 	}
 	if plan.foreign > 0 {
 		fmt.Fprintf(w, "warning: skipped %s that no service owns\n", Count(plan.foreign, "key"))
 	}
-	fmt.Fprintf(w, "%s: %s\n", dir, Count(files, "file"))
+	fmt.Fprintf(w, "%s: %s\n", dir, Count(plan.installed, "file"))
+}
+
+// countEntries returns the number of files and directories under root.
+func countEntries(root string) (count int, err error) {
+	err = filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+		if path != root && filepath.Base(path) != lockName {
+			count++
+		}
+		return err
+	})
+	return count, err
 }

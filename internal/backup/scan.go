@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"archive/tar"
 	"bytes"
 	"context"
 	"crypto/sha256"
@@ -14,20 +15,17 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/filelog"
-	"dongne/internal/sharedlog/snapshots"
 	"dongne/internal/sharedlog/store"
 )
 
-// scan reads the data of one service before it is written to the archive. It verifies the logs and
-// snapshots, decides which damaged snapshots to leave out, and counts.
+// scan reads the data of one service before its files are written to the archive. It verifies the logs
+// and snapshots, decides which damaged snapshots to leave out, and counts.
 type scan struct {
 	tally
 	service  string
 	root     string  // starts the names of the service's files
 	held     []*held // the service's files
 	warnings io.Writer
-
-	damagedShared []string // names of shared snapshots
 }
 
 var snapshotName = regexp.MustCompile(`^\d{20}\.snapshot$`)
@@ -39,7 +37,8 @@ type fileLog struct {
 	floor               *held   // nil unless the log was trimmed
 }
 
-func (s *scan) run(ctx context.Context, shared *store.Copy) error {
+// run scans the files. It then writes the data from a shared store, if any, so that it is read once.
+func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Writer) error {
 	logs := s.fileLogs()
 	for _, h := range s.held {
 		if err := s.scanFile(h, logs, shared); err != nil {
@@ -54,12 +53,7 @@ func (s *scan) run(ctx context.Context, shared *store.Copy) error {
 	if shared == nil {
 		return nil
 	}
-	for _, log := range shared.Logs {
-		if err := s.scanSharedLog(ctx, shared, log); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.writeShared(ctx, shared, archive)
 }
 
 // fileLogs returns the directories that have segments.
@@ -90,14 +84,14 @@ func (l *fileLog) has(h *held) bool {
 }
 
 // scanFile handles a file that is not part of a log.
-func (s *scan) scanFile(h *held, logs []*fileLog, shared *store.Copy) error {
+func (s *scan) scanFile(h *held, logs []*fileLog, shared *store.Source) error {
 	name := strings.TrimPrefix(h.name, s.root)
 	switch {
 	case h.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool { return log.has(h) }):
 	case name == store.MarkerName:
 		h.omit = shared != nil // a restore writes it, with the new prefix
-	case shared != nil && path.Base(name) == "snapshot" && slices.Contains(shared.Logs, path.Dir(name)):
-		h.omit = true // it may be newer than the revision of the backup
+	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(h):
+		h.omit = true // it may be newer than the log in the backup
 	case s.service == "chat" && name == "snapshot":
 		intact, err := endsWithOwnHash(h)
 		if err != nil {
@@ -111,6 +105,12 @@ func (s *scan) scanFile(h *held, logs []*fileLog, shared *store.Copy) error {
 		s.add(Item{Kind: File, Name: name, Size: h.bytes, Body: h.content()})
 	}
 	return nil
+}
+
+// isSnapshotFile reports whether a file starts like a snapshot of a shared log.
+func isSnapshotFile(h *held) bool {
+	_, err := sharedlog.ReadHead(h.content())
+	return err == nil
 }
 
 // endsWithOwnHash verifies chat's snapshot, which ends with the SHA-256 of all bytes before that.
@@ -177,63 +177,4 @@ func errTrimmed(service, snapshot string, damage error) error {
 	return fmt.Errorf("the snapshot %s is damaged and its log was trimmed, so %s could not start from "+
 		"this backup. Keep your last backup; if %s is running, it may still write a new snapshot: %w",
 		snapshot, service, service, damage)
-}
-
-func (s *scan) scanSharedLog(ctx context.Context, shared *store.Copy, log string) error {
-	if strings.HasPrefix(log, "settings/") {
-		return shared.Slots(ctx, log, func(_ uint64, value []byte) error {
-			s.add(itemOf(File, log, 0, value))
-			return nil
-		})
-	}
-	trimmed, err := shared.Trimmed(ctx, log)
-	if err != nil {
-		return err
-	}
-	for _, kind := range []string{"base", "snapshots"} {
-		if err := s.scanSharedSnapshots(ctx, shared.Snapshots(log, kind), log, kind, trimmed); err != nil {
-			return err
-		}
-	}
-	return shared.Slots(ctx, log, func(slot uint64, data []byte) error { return s.addSlot(log, slot, data) })
-}
-
-// scanSharedSnapshots verifies the snapshots or the bases of a log. A trimmed log needs an intact one.
-func (s *scan) scanSharedSnapshots(ctx context.Context, set *snapshots.Set, log, kind string, trimmed bool) error {
-	damage := map[string]error{}
-	set.Damaged = func(name string, err error) { damage[name] = err }
-	intact, err := set.Verify(ctx)
-	if err != nil {
-		return err
-	}
-	for name, err := range damage {
-		description := fmt.Sprintf("%s/%s/%s in etcd", log, kind, name)
-		if trimmed && len(intact) == 0 {
-			return errTrimmed(s.service, description, err)
-		}
-		s.warnDamaged(description, err)
-		s.damagedShared = append(s.damagedShared, name)
-	}
-	if !trimmed || len(intact) == 0 {
-		return nil
-	}
-	newest := intact[0]
-	state, writer := io.Pipe()
-	defer state.Close()
-	go func() { writer.CloseWithError(set.Read(ctx, newest, writer)) }()
-	if kind == "base" {
-		s.add(Item{Kind: File, Name: log + "/base", Size: newest.StateBytes, Body: state})
-		return nil
-	}
-	head := newest.Encode()
-	body := io.MultiReader(bytes.NewReader(head), state)
-	s.add(Item{Kind: Snapshot, Name: log, Size: int64(len(head)) + newest.StateBytes, Body: body})
-	return nil
-}
-
-// omitsKey reports whether a key in etcd is part of a damaged snapshot.
-func (s *scan) omitsKey(key string) bool {
-	return slices.ContainsFunc(s.damagedShared, func(name string) bool {
-		return strings.HasSuffix(key, "/head/"+name) || strings.Contains(key, "/state/"+name+"/")
-	})
 }

@@ -12,44 +12,38 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// sources are the services that have data in etcd, and the revision at which it is read.
-type sources struct {
-	copies   map[string]*store.Copy
-	revision int64
-}
+// sources are the data in a shared store, by service.
+type sources map[string]*store.Source
 
 // findSources finds where every service has its data. It fails unless all of it can be read with
 // this STORE.
 func (p place) findSources(ctx context.Context) (sources, error) {
-	found := sources{copies: map[string]*store.Copy{}}
 	services, err := p.servicesWithData(ctx)
 	if err != nil {
-		return found, err
+		return nil, err
 	}
-	stores := map[string]*store.Store{}
+	var names []string
+	var stores []*store.Store
 	for _, service := range services {
 		s, err := p.sharedSource(ctx, service)
 		if err != nil {
-			return found, err
+			return nil, err
 		}
-		if s == nil {
-			continue
-		}
-		stores[service] = s
-		found.revision, err = s.Revision(ctx)
-		if err != nil {
-			return found, err
+		if s != nil {
+			names, stores = append(names, service), append(stores, s)
 		}
 	}
 	if p.isShared && len(stores) == 0 {
-		return found, errors.New("STORE: etcd has no data for any service under this prefix; " +
+		return nil, errors.New("STORE: the store has no data for any service under this prefix; " +
 			"set STORE to the value that the services run with")
 	}
-	for service, s := range stores {
-		found.copies[service], err = s.CopyAt(ctx, found.revision)
-		if err != nil {
-			return found, err
-		}
+	opened, err := store.OpenShared(ctx, stores)
+	if err != nil {
+		return nil, err
+	}
+	found := sources{}
+	for i, service := range names {
+		found[service] = opened[i]
 	}
 	return found, nil
 }
@@ -123,7 +117,7 @@ func (p place) checkGatewayDirectory() error {
 	return err
 }
 
-// sharedSource returns the store of a service that has data in etcd, and nil for any other service.
+// sharedSource returns the store of a service that has data in a shared store, and nil for any other service.
 func (p place) sharedSource(ctx context.Context, service string) (*store.Store, error) {
 	path := p.dirOf(service)
 	dir, err := store.ReadDirectory(path, service)
@@ -148,8 +142,8 @@ func (p place) sharedSource(ctx context.Context, service string) (*store.Store, 
 	case err != nil:
 		return nil, err
 	case ignoresStore && exists:
-		return nil, fmt.Errorf("STORE: %s has data both in etcd and in files in %s; move the directory "+
-			"away if the data in etcd is in use, or else unset STORE", service, p.dirOf(service))
+		return nil, fmt.Errorf("STORE: %s has data both in the store and in files in %s; move the directory "+
+			"away if the data in the store is in use, or else unset STORE", service, p.dirOf(service))
 	case !exists && p.service != "" && p.hasStore:
 		return nil, fmt.Errorf("found no data for %s with DATA_DIR=%s and this STORE; set both to the "+
 			"values that it runs with", service, p.dir)

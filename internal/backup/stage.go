@@ -21,7 +21,7 @@ import (
 //	id       random; stays the same when an interrupted restore is run again
 //	moved    the names that were, or were about to be, moved into the target; separated by zero bytes
 //	files/   the archive's files
-//	keys/    the archive's keys, a tar for each log
+//	keys/    the archive's keys, a directory for each log (keys.go)
 const (
 	idName    = "id"
 	movedName = "moved"

@@ -76,29 +76,23 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 		return "", err
 	}
 	defer files.Close()
-	scans := p.newScans(files, shared, report)
+	archive, err := newSealer(to, public)
+	if err != nil {
+		return "", err
+	}
+	content := tar.NewWriter(archive)
 	var summaries []string
-	for _, s := range scans {
+	for _, s := range p.newScans(files, shared, report) {
 		s.counter, s.failure = p.newCounter(ctx, s.service)
-		err := s.run(ctx, shared.copies[s.service])
+		err := s.run(ctx, shared[s.service], content)
 		summary := s.summary()
 		if err != nil {
 			return "", err
 		}
 		summaries = append(summaries, s.service+": "+summary)
 	}
-	archive, err := newSealer(to, public)
-	if err != nil {
-		return "", err
-	}
-	content := tar.NewWriter(archive)
 	if err := files.write(ctx, content, path.Join(filesFolder, p.service)+"/"); err != nil {
 		return "", err
-	}
-	for _, s := range scans {
-		if err := s.writeKeys(ctx, content, shared.copies[s.service]); err != nil {
-			return "", err
-		}
 	}
 	if err := errors.Join(content.Close(), archive.Close()); err != nil {
 		return "", err
@@ -109,24 +103,30 @@ func (p place) write(ctx context.Context, to io.Writer, public hpke.PublicKey, r
 		}
 	}
 	total := fmt.Sprintf("%s: %s", p.dir, Count(len(files.files), "file"))
-	if len(shared.copies) > 0 {
-		services := strings.Join(slices.Sorted(maps.Keys(shared.copies)), ", ")
-		total += fmt.Sprintf("; in etcd at revision %d: %s", shared.revision, services)
+	if len(shared) > 0 {
+		services := strings.Join(slices.Sorted(maps.Keys(shared)), ", ")
+		total += "; from the shared store: " + services
 	}
 	summaries = append(summaries, fmt.Sprintf("%s; %d bytes", total, archive.bytes))
 	fmt.Fprintln(report, strings.Join(summaries, "\n"))
 	return archive.Hash(), nil
 }
 
-// openFiles opens the files to save. It leaves out the directory of a built-in service in etcd,
-// which holds only derived data that may be newer than the revision of the backup.
+// openFiles opens the files to save. It leaves out the directory of a built-in service in a shared
+// store, which holds only derived data that may be newer than the logs in the backup.
 func (p place) openFiles(ctx context.Context, shared sources) (*folder, error) {
-	derived := func(service string) bool { return shared.copies[service] != nil && store.IsBuiltIn(service) }
+	derived := func(service string) bool { return shared[service] != nil && store.IsBuiltIn(service) }
 	if derived(p.service) {
 		return &folder{}, nil
 	}
-	files, err := moment(ctx, p.dir, func(name string) bool { return p.service == "" && derived(name) })
-	if err == nil && len(files.files) == 0 && len(shared.copies) == 0 {
+	files, err := moment(ctx, p.dir, func(name string) bool {
+		if p.service != "" {
+			return store.IsMoveDirectory(name)
+		}
+		_, inService, _ := strings.Cut(name, "/")
+		return derived(name) || store.IsMoveDirectory(inService)
+	})
+	if err == nil && len(files.files) == 0 && len(shared) == 0 {
 		return nil, fmt.Errorf("DATA_DIR: %s has no data to back up", p.dir)
 	}
 	return files, err
@@ -138,7 +138,7 @@ func (p place) newScans(files *folder, shared sources, warnings io.Writer) []*sc
 		return []*scan{{service: p.service, held: files.files, warnings: warnings}}
 	}
 	byService := map[string][]*held{}
-	for service := range shared.copies {
+	for service := range shared {
 		byService[service] = nil
 	}
 	for _, h := range files.files {
@@ -151,23 +151,4 @@ func (p place) newScans(files *folder, shared sources, warnings io.Writer) []*sc
 		scans = append(scans, &scan{service: service, root: service + "/", held: byService[service], warnings: warnings})
 	}
 	return scans
-}
-
-// writeKeys writes what a service has in etcd, if anything.
-func (s *scan) writeKeys(ctx context.Context, to *tar.Writer, shared *store.Copy) error {
-	if shared == nil {
-		return nil
-	}
-	return shared.Keys(ctx, func(key string, value []byte) error {
-		if s.omitsKey(key) {
-			return nil
-		}
-		name := path.Join(keysFolder, s.service, key)
-		header := &tar.Header{Format: tar.FormatPAX, Name: name, Mode: 0o600, Size: int64(len(value))}
-		if err := to.WriteHeader(header); err != nil {
-			return err
-		}
-		_, err := to.Write(value)
-		return err
-	})
 }

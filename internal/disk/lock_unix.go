@@ -25,6 +25,9 @@ func Lock(path string, perm fs.FileMode) (*os.File, error) {
 // TryLockFile locks an open file until it is closed, or returns ErrLocked. Windows lacks it.
 func TryLockFile(f *os.File) error { return flock(f, syscall.LOCK_EX|syscall.LOCK_NB) }
 
+// TryLockShared is like TryLockFile, but any number of shared locks can be held at the same time.
+func TryLockShared(f *os.File) error { return flock(f, syscall.LOCK_SH|syscall.LOCK_NB) }
+
 // LockFile is like TryLockFile, but waits for the lock. Windows lacks it.
 func LockFile(f *os.File) error { return flock(f, syscall.LOCK_EX) }
 

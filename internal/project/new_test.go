@@ -69,7 +69,7 @@ func TestNewRejectsNames(t *testing.T) {
 		"lowercase letters":  {"", "Reviews", "a_test", "../x", "a/b", "리뷰", strings.Repeat("a", 33)},
 		"start with a":       {"2fa", "a-"},
 		"already exists":     {"notes", "desk"},
-		"command":            {"new", "take", "backup", "restore", "backup-key"},
+		"command":            {"new", "take", "backup", "restore", "move", "backup-key"},
 		"own paths":          {"docs", "gateway", "status", "peer"},
 		"built-in service":   {"logs", "pay"},
 		"DATA_DIR":           {"programs", "profiles"},

@@ -145,8 +145,8 @@ func IsUnreadable(err error) bool {
 	return ok
 }
 
-// A Pair is a key in a shared store and its value. A backup copies a store as a sequence of pairs.
-type Pair struct {
-	Key   string
-	Value []byte
-}
+// Bounds are the first and the last slot of a log. Last is First-1 if the log has no slots.
+type Bounds struct{ First, Last uint64 }
+
+// Empty reports whether the log has no slots.
+func (b Bounds) Empty() bool { return b.Last < b.First }

@@ -107,20 +107,16 @@ func TestBaseMovedFromFiles(t *testing.T) {
 	checkEmptyDisk()
 }
 
-// moveToStore does what the command restore does with the unpacked files of search.
+// moveToStore does what the command move does with the files of search.
 func moveToStore(t *testing.T, dir, where string) {
 	t.Helper()
-	s, err := store.Open(where, "", "search")
+	m, err := store.PlanMove(t.Context(), "file", where, dir, "search", nil)
 	testcheck.NoError(t, err)
-	source, err := s.OpenSource(t.Context(), dir)
-	testcheck.NoError(t, err)
-	r, err := s.PlanRestore(t.Context(), "move", nil, source.LogNames())
-	testcheck.NoError(t, err)
-	testcheck.NoError(t, r.Begin(t.Context()))
-	testcheck.NoError(t, r.Import(t.Context(), source))
-	testcheck.NoError(t, source.Remove())
-	testcheck.NoError(t, r.MarkDirectory(dir))
-	testcheck.NoError(t, r.Complete(t.Context()))
+	defer m.Close()
+	testcheck.NoError(t, m.Begin(t.Context()))
+	testcheck.NoError(t, m.Copy(t.Context()))
+	testcheck.NoError(t, m.Commit())
+	testcheck.NoError(t, m.Finish(t.Context()))
 }
 
 // firstSlot returns where a shared log begins.

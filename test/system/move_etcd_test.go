@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,7 +23,7 @@ import (
 // with their services on the moved data.
 func TestMoveToEtcd(t *testing.T) {
 	const payment = `{"from":"bank","to":"shop","amount":{"amount":"5000","currency":"KRW"}}`
-	binary, files, moved := install(t), t.TempDir(), t.TempDir()
+	binary, files := install(t), t.TempDir()
 	events := make(chan string, 16)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the test notices an incomplete event
@@ -66,17 +64,9 @@ func TestMoveToEtcd(t *testing.T) {
 	g.stop()
 
 	store := "STORE=etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
-	source, target := newProcess(t, binary, "DATA_DIR="+files), newProcess(t, binary, "DATA_DIR="+moved, store)
-	withChat, backup := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "backup")
-	source.MustRun(t, "backup", withChat)
-	if result := target.Run(t, "restore", withChat); !strings.Contains(result.Stderr, "chat cannot move") {
-		t.Fatalf("a restore with chat: %+v", result)
-	}
-	testcheck.NoError(t, os.RemoveAll(filepath.Join(files, "chat")))
-	source.MustRun(t, "backup", backup)
-	target.MustRun(t, "restore", backup)
+	newProcess(t, binary, "DATA_DIR="+files, "NEW_"+store).MustRun(t, "move")
 
-	first, c := start("DATA_DIR="+moved, store)
+	first, c := start("DATA_DIR="+files, store)
 	admin = c.Bearer(tokens["access_token"].(string))
 	second, c := start(store)
 	refresh := "grant_type=refresh_token&refresh_token=" + tokens["refresh_token"].(string)

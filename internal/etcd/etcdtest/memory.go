@@ -167,7 +167,7 @@ func (m *Memory) header() string { return fmt.Sprintf(`{"header":{"revision":"%d
 // keys returns the keys of a range, sorted.
 func (m *Memory) keys(r rangeRequest) (keys []string) {
 	if len(r.End) == 0 {
-		if _, exists := m.Keys[string(r.Key)]; exists {
+		if value, exists := m.Keys[string(r.Key)]; exists && (r.AsOf == 0 || value.Created <= r.AsOf) {
 			keys = append(keys, string(r.Key))
 		}
 		return keys

@@ -1,10 +1,10 @@
 package etcdlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"dongne/internal/sharedlog"
@@ -12,16 +12,11 @@ import (
 )
 
 const (
-	copyTries    = 20          // of a request
-	copyPause    = time.Second // between two
-	copyKeysMax  = 4096        // of an answer
-	copyBytesMax = 4 << 20     // of an answer, above which the next request asks for fewer
-	putsMax      = 128         // of one transaction, as --max-txn-ops has it
-	putBytesMax  = 1 << 20     // of one transaction, unless a single value has more
+	copyTries   = 20          // of a request
+	copyPause   = time.Second // between two tries
+	maxPuts     = 127         // of a transaction; --max-txn-ops allows 128, and one may set the floor
+	maxPutBytes = 1 << 20     // of a transaction, unless a single slot is larger
 )
-
-// Pair is a key, without the prefix and the slash after it, and its value.
-type Pair = sharedlog.Pair
 
 // insist asks again for a while: a copy of millions of keys should not fail because etcd was busy for a moment.
 func (c *Cluster) insist(ctx context.Context, path string, request, answer any) error {
@@ -37,121 +32,143 @@ func (c *Cluster) insist(ctx context.Context, path string, request, answer any) 
 	}
 }
 
-// Copy calls each with everything below a prefix as it was at one revision, in the order of the keys. 0 is the newest.
-func (c *Cluster) Copy(ctx context.Context, prefix string, revision int64, each func(Pair) error) error {
-	below := []byte(prefix + "/")
-	request := rangeRequest{Key: below, End: afterPrefix(below), Limit: 1, Revision: revision}
-	for {
-		var reply struct {
-			rangeReply
-			Count int `json:"count,string"` // of all from the key on
+// Bounds returns the bounds of the logs under several prefixes, all at one revision.
+func (c *Cluster) Bounds(ctx context.Context, prefixes []string) ([]sharedlog.Bounds, error) {
+	at := &revisionReader{etcd: c}
+	all := make([]sharedlog.Bounds, len(prefixes))
+	for i, prefix := range prefixes {
+		log, err := c.Log(prefix)
+		if err != nil {
+			return nil, err
 		}
-		err := c.insist(ctx, "/v3/kv/range", request, &reply)
-		if errors.Is(err, errReplyTooLong) && request.Limit > 1 {
-			request.Limit = 1
-			continue
+		all[i], err = at.bounds(ctx, log)
+		if err != nil {
+			return nil, fmt.Errorf("etcdlog: find the end of %s: %w", prefix, err)
+		}
+	}
+	return all, nil
+}
+
+// A revisionReader reads keys at the revision of its first response.
+type revisionReader struct {
+	etcd     *Cluster
+	revision int64
+}
+
+func (r *revisionReader) keys(ctx context.Context, request rangeRequest) ([]keyValue, error) {
+	request.KeysOnly, request.Revision = true, r.revision
+	var reply rangeReply
+	err := r.etcd.insist(ctx, "/v3/kv/range", request, &reply)
+	r.revision = cmp.Or(r.revision, reply.Header.Revision)
+	return reply.KVs, err
+}
+
+func (r *revisionReader) bounds(ctx context.Context, log *Log) (sharedlog.Bounds, error) {
+	floors, err := r.keys(ctx, log.keysFrom(floorKeys, 0))
+	if err != nil {
+		return sharedlog.Bounds{}, err
+	}
+	first := max(1, log.floor(floors))
+	bounds := sharedlog.Bounds{First: first, Last: first - 1}
+	for { // a damaged log may continue after a missing slot
+		bounds.Last, err = r.lastConsecutive(ctx, log, bounds.Last)
+		if err != nil {
+			return bounds, err
+		}
+		request := log.keysFrom(slotKeys, bounds.Last+1)
+		request.Limit = 1
+		later, err := r.keys(ctx, request)
+		if err != nil || len(later) == 0 {
+			return bounds, err
+		}
+		slot, ok := log.number(slotKeys, later[0].Key)
+		if !ok {
+			return bounds, fmt.Errorf("%w: %q is not the key of a slot", sharedlog.ErrDamaged, later[0].Key)
+		}
+		bounds.Last = slot
+	}
+}
+
+// lastConsecutive searches for the last slot from a known one on. It reads single keys, because etcd
+// loads all keys of a range to return them in descending order.
+func (r *revisionReader) lastConsecutive(ctx context.Context, log *Log, last uint64) (uint64, error) {
+	growing := true
+	for step := uint64(1); step > 0; {
+		found, err := r.keys(ctx, rangeRequest{Key: log.key(slotKeys, last+step)})
+		if err != nil {
+			return 0, err
+		}
+		if len(found) > 0 {
+			last += step
+		} else {
+			growing = false
+		}
+		if growing {
+			step *= 2
+		} else {
+			step /= 2
+		}
+	}
+	return last, nil
+}
+
+// keysFrom selects the slot keys or the floor keys from a number on.
+func (l *Log) keysFrom(kind string, number uint64) rangeRequest {
+	return rangeRequest{Key: l.key(kind, number), End: []byte(l.prefix + "/" + kind + afterNumbers)}
+}
+
+// Append adds slots to a log that has the given bounds and that no process uses. An empty log starts
+// at bounds.First. After an error, the log may have any number of the first slots.
+func (c *Cluster) Append(ctx context.Context, prefix string, bounds sharedlog.Bounds, slots [][]byte) error {
+	log, err := c.Log(prefix)
+	if err != nil {
+		return err
+	}
+	for len(slots) > 0 {
+		count, bytes := 1, len(slots[0])
+		for count < min(len(slots), maxPuts) && bytes+len(slots[count]) <= maxPutBytes {
+			bytes += len(slots[count])
+			count++
+		}
+		var reply txnReply
+		err := c.ask(ctx, "/v3/kv/txn", log.appendRequest(bounds, slots[:count]), &reply)
+		if err == nil && !reply.Succeeded {
+			err = errors.New("the log already has that slot")
 		}
 		if err != nil {
-			return fmt.Errorf("etcdlog: copy %s: %w", prefix, err)
+			return fmt.Errorf("etcdlog: append slot %d to %s: %w", bounds.Last+1, prefix, err)
 		}
-		if request.Revision == 0 {
-			request.Revision = reply.Header.Revision
-		}
-		bytes := 0
-		for _, kv := range reply.KVs {
-			bytes += len(kv.Key) + len(kv.Value)
-			if err := each(Pair{Key: strings.TrimPrefix(string(kv.Key), string(below)), Value: kv.Value}); err != nil {
-				return err
-			}
-		}
-		if reply.Count <= len(reply.KVs) {
-			return nil
-		}
-		request.Key = append(reply.KVs[len(reply.KVs)-1].Key, 0)
-		if bytes > copyBytesMax {
-			request.Limit = max(1, request.Limit/2)
-		} else if bytes < copyBytesMax/4 {
-			request.Limit = min(copyKeysMax, 2*request.Limit)
-		}
-	}
-}
-
-// Children returns the distinct path elements that follow a prefix in the keys at a revision, with
-// one request for each. 0 is the newest revision.
-func (c *Cluster) Children(ctx context.Context, prefix string, revision int64) ([]string, error) {
-	under := []byte(prefix + "/")
-	request := rangeRequest{Key: under, End: afterPrefix(under), Limit: 1, KeysOnly: true, Revision: revision}
-	var children []string
-	for {
-		var reply rangeReply
-		if err := c.insist(ctx, "/v3/kv/range", request, &reply); err != nil {
-			return nil, fmt.Errorf("etcdlog: list %s: %w", prefix, err)
-		}
-		if len(reply.KVs) == 0 {
-			return children, nil
-		}
-		key := reply.KVs[0].Key
-		child, _, hasChildren := strings.Cut(string(key[len(under):]), "/")
-		if !hasChildren {
-			request.Key = append(key, 0)
-			continue
-		}
-		children = append(children, child)
-		request.Key = afterPrefix([]byte(prefix + "/" + child + "/"))
-	}
-}
-
-// ErrFenced is the error of a Writer whose fence exists.
-var ErrFenced = errors.New("another writer has taken over")
-
-// Writer changes keys for as long as one key, its fence, does not exist.
-type Writer struct {
-	etcd  *Cluster
-	fence []byte
-}
-
-// WriterUntil returns a Writer that is fenced once a slot of this log is created.
-func (l *Log) WriterUntil(slot uint64) Writer { return Writer{l.etcd, l.key(slotKeys, slot)} }
-
-func (w Writer) transact(ctx context.Context, operations []operation) error {
-	var reply txnReply
-	request := txnRequest{Conditions: []condition{absent(w.fence, nil)}, Success: operations}
-	err := w.etcd.insist(ctx, "/v3/kv/txn", request, &reply)
-	if err == nil && !reply.Succeeded {
-		return ErrFenced
-	}
-	return err
-}
-
-// Delete deletes all keys under a prefix.
-func (w Writer) Delete(ctx context.Context, prefix string) error {
-	under := []byte(prefix + "/")
-	if err := w.transact(ctx, []operation{{Delete: &rangeRequest{Key: under, End: afterPrefix(under)}}}); err != nil {
-		return fmt.Errorf("etcdlog: delete %s: %w", prefix, err)
+		bounds.Last += uint64(count)
+		slots = slots[count:]
 	}
 	return nil
 }
 
-// Paste writes pairs under a prefix. next returns false after the last one.
-func (w Writer) Paste(ctx context.Context, prefix string, next func() (Pair, bool, error)) error {
-	var puts []operation
-	bytes := 0
-	for {
-		pair, more, err := next()
-		if err != nil {
-			return err
-		}
-		full := len(puts) == putsMax || bytes+len(pair.Value) > putBytesMax
-		if len(puts) > 0 && (full || !more) {
-			if err := w.transact(ctx, puts); err != nil {
-				return fmt.Errorf("etcdlog: write keys under %s: %w", prefix, err)
-			}
-			puts, bytes = nil, 0
-		}
-		if !more {
-			return nil
-		}
-		puts = append(puts, operation{Put: &putRequest{Key: []byte(prefix + "/" + pair.Key), Value: pair.Value}})
-		bytes += len(pair.Value)
+func (l *Log) appendRequest(bounds sharedlog.Bounds, slots [][]byte) txnRequest {
+	later := l.keysFrom(slotKeys, bounds.Last+1)
+	request := txnRequest{Conditions: []condition{absent(later.Key, later.End)}}
+	put := func(key, value []byte) {
+		request.Success = append(request.Success, operation{Put: &putRequest{Key: key, Value: value}})
 	}
+	if bounds.Empty() && bounds.First > 1 {
+		put(l.key(floorKeys, bounds.First), nil)
+	}
+	for i, data := range slots {
+		put(l.key(slotKeys, bounds.Last+1+uint64(i)), data)
+	}
+	return request
+}
+
+// Clear deletes the slots and the floor of a log that no process uses.
+func (c *Cluster) Clear(ctx context.Context, prefix string) error {
+	log, err := c.Log(prefix)
+	if err != nil {
+		return err
+	}
+	slots, floors := log.keysFrom(slotKeys, 0), log.keysFrom(floorKeys, 0)
+	request := txnRequest{Success: []operation{{Delete: &slots}, {Delete: &floors}}}
+	if err := c.insist(ctx, "/v3/kv/txn", request, &txnReply{}); err != nil {
+		return fmt.Errorf("etcdlog: clear %s: %w", prefix, err)
+	}
+	return nil
 }

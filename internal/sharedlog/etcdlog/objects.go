@@ -10,19 +10,12 @@ import (
 
 // Objects are named values below a prefix of keys, beside the logs. They are what snapshots.Objects wants.
 type Objects struct {
-	etcd     *Cluster
-	prefix   string
-	revision int64 // of reads; 0: the newest
+	etcd   *Cluster
+	prefix string
 }
 
 // Objects returns those below a prefix. It sends nothing.
 func (c *Cluster) Objects(prefix string) Objects { return Objects{etcd: c, prefix: prefix + "/"} }
-
-// At returns the objects as they were at a revision, for Get and Names.
-func (o Objects) At(revision int64) Objects {
-	o.revision = revision
-	return o
-}
 
 func (o Objects) between(from, to string) rangeRequest {
 	return rangeRequest{Key: []byte(o.prefix + from), End: []byte(o.prefix + to)}
@@ -37,7 +30,7 @@ func (o Objects) Put(ctx context.Context, name string, data []byte) error {
 // Get returns an object, or an error that wraps sharedlog.ErrAbsent.
 func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
 	var found rangeReply
-	err := o.etcd.insist(ctx, "/v3/kv/range", rangeRequest{Key: []byte(o.prefix + name), Revision: o.revision}, &found)
+	err := o.etcd.insist(ctx, "/v3/kv/range", rangeRequest{Key: []byte(o.prefix + name)}, &found)
 	if err == nil && len(found.KVs) == 0 {
 		err = sharedlog.ErrAbsent
 	}
@@ -51,7 +44,7 @@ func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
 func (o Objects) Names(ctx context.Context, from, to string) (names []string, err error) {
 	var found rangeReply
 	r := o.between(from, to)
-	r.KeysOnly, r.Revision = true, o.revision
+	r.KeysOnly = true
 	err = o.etcd.insist(ctx, "/v3/kv/range", r, &found)
 	for _, kv := range found.KVs {
 		names = append(names, strings.TrimPrefix(string(kv.Key), o.prefix))

@@ -92,20 +92,17 @@ func (s *Store) checkDirectory(dir *Directory) error {
 		return nil
 	}
 	return fmt.Errorf("STORE: this setting selects %s, but the data of %s for DATA_DIR=%s is in %s; set %s to "+
-		"use that data. Changing STORE does not move data. %s",
-		selected.place(), s.service, s.dir, recorded.place(), recorded.setting(), s.moveAdvice(recorded))
+		"use that data. Changing STORE does not move data. To move it, run the command `move` with the "+
+		"old STORE (see move -h). To use the other store without this data, first move the files out of "+
+		"that directory", selected.place(), s.service, s.dir, recorded.place(), recorded.setting())
 }
 
-// moveAdvice describes how to switch to this store from the one that a directory is marked with.
-func (s *Store) moveAdvice(from *directoryMarker) string {
-	const startEmpty = "To use the other store without this data, first move the files out of that directory"
-	_, canRestore := s.backend.(copyable)
-	canMove := from.Engine == s.kind.engine || from.Engine == fileEngine && s.service != gossipService
-	if !canRestore || !canMove {
-		return startEmpty
+// Place describes where the service's data is, without credentials.
+func (s *Store) Place() string {
+	if !s.Shared() {
+		return s.kind.title
 	}
-	return "To move it, run `backup FILE` with the old STORE, and then `restore FILE` with the new " +
-		"STORE and an empty DATA_DIR. " + startEmpty
+	return fmt.Sprintf("%s under the prefix %q", s.where, s.prefix)
 }
 
 // checkLocation rejects data that is incomplete or is not the data that the directory belongs to.
@@ -115,8 +112,10 @@ func (s *Store) checkLocation(dir *Directory, at location) error {
 		"To use this store as it is, first move the files out of that directory"
 	switch {
 	case at.marker.Restoring != "":
-		return fmt.Errorf("STORE: the restore of %s into %s is not complete; if it is no longer "+
-			"running, run the same restore command again", s.service, place)
+		return fmt.Errorf("STORE: the restore or move of %s into %s is not complete; if it is no "+
+			"longer running, run the same command again", s.service, place)
+	case at.marker.Moved != "" && !s.readsMoved:
+		return s.errMoved(at.marker)
 	case at.markerSlot > 0 && dir.marker != nil && dir.marker.ID != at.marker.ID:
 		return fmt.Errorf("STORE: %s holds data with ID %s, but %s with DATA_DIR=%s last used ID %s; %s",
 			place, at.marker.ID, s.service, s.dir, dir.marker.ID, advice)

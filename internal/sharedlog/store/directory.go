@@ -102,6 +102,10 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	if err := CheckRestored(dir); err != nil {
 		return nil, err
 	}
+	if IsMoving(dir) {
+		return nil, fmt.Errorf("DATA_DIR: the move of %s is not complete; if it is no longer running, "+
+			"run the same move command again", dir)
+	}
 	names, err := subdirectories(dir)
 	if err != nil {
 		return nil, err

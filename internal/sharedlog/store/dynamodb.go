@@ -41,6 +41,8 @@ func (d dynamoBackend) engineAt(path string) (sharedEngine, error) { return d.cl
 
 func (d dynamoBackend) objectsAt(path string) snapshots.Objects { return d.client.Objects(path) }
 
+func (d dynamoBackend) bulk() bulkStore { return d.client }
+
 func openDynamo(s *Store, store string) (backend, error) {
 	place, query, _ := strings.Cut(strings.TrimPrefix(store, "dynamodb://"), "?")
 	if strings.Contains(place, "@") {

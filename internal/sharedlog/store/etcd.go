@@ -24,7 +24,7 @@ import (
 const (
 	almostFull   = 0.8       // of the quota
 	fullRepeat   = time.Hour // between two warnings about that
-	compactAfter = time.Hour // deleted keys stay readable for this long, because a backup reads an old revision
+	compactAfter = time.Hour // a backup by version 69627d4 reads an old revision for this long
 )
 
 var etcdKind = &kind{
@@ -51,10 +51,7 @@ type etcdBackend struct {
 	compactAt       time.Time
 }
 
-var (
-	_ limited  = (*etcdBackend)(nil)
-	_ copyable = (*etcdBackend)(nil)
-)
+var _ limited = (*etcdBackend)(nil)
 
 func openEtcd(s *Store, store string) (backend, error) {
 	config, prefix, err := parseEtcd(store)
@@ -78,17 +75,7 @@ func (e *etcdBackend) engineAt(path string) (sharedEngine, error) { return e.Log
 
 func (e *etcdBackend) objectsAt(path string) snapshots.Objects { return e.Objects(path) }
 
-func (e *etcdBackend) objectsAsOf(path string, revision int64) snapshots.Objects {
-	return e.Objects(path).At(revision)
-}
-
-func (e *etcdBackend) writerUntil(path string, slot uint64) (keyWriter, error) {
-	log, err := e.Log(path)
-	if err != nil {
-		return nil, err
-	}
-	return log.WriterUntil(slot), nil
-}
+func (e *etcdBackend) bulk() bulkStore { return e.Cluster }
 
 func (e *etcdBackend) maintain(ctx context.Context, logger *slog.Logger) {
 	if size, err := e.Size(ctx); err == nil {

@@ -35,8 +35,6 @@ var etcdEngine = engine{
 		if revision, err := s.Compact(t.Context()); revision == 0 || err != nil {
 			t.Errorf("compacted up to revision %d, %v", revision, err)
 		}
-		cluster, prefix := s.Etcd()
-		restore(t, cluster, prefix)
 	},
 }
 
@@ -204,27 +202,6 @@ func TestFullStoreWithoutMarker(t *testing.T) {
 	if got := firstSlot(t, s, "realm"); got != "users" {
 		t.Errorf("slot 1 is %q", got)
 	}
-}
-
-// restore puts all keys back from a copy, as package backup does.
-func restore(t *testing.T, cluster *etcdlog.Cluster, prefix string) {
-	t.Helper()
-	var all []etcdlog.Pair
-	err := cluster.Copy(t.Context(), prefix, 0, func(p etcdlog.Pair) error {
-		all = append(all, p)
-		return nil
-	})
-	must(t, err)
-	must(t, cluster.Objects(prefix).Delete(t.Context(), "", "~"))
-	unused, err := cluster.Log("unused")
-	must(t, err)
-	err = unused.WriterUntil(1).Paste(t.Context(), prefix, func() (p etcdlog.Pair, more bool, err error) {
-		if more = len(all) > 0; more {
-			p, all = all[0], all[1:]
-		}
-		return p, more, nil
-	})
-	must(t, err)
 }
 
 // Snapshots fill no etcd.

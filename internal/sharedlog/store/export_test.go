@@ -21,3 +21,6 @@ func (s *Store) Tend(ctx context.Context, logger *slog.Logger) {
 
 // Unclaimed opens a shared log without reading or writing markers, as earlier versions did.
 func (s *Store) Unclaimed(name string) (Log, error) { return s.inStore(name) }
+
+// NoticeMove does once what Watch does every minute to find out whether the data was moved.
+func (s *Store) NoticeMove(ctx context.Context) { s.noticeMove(ctx) }

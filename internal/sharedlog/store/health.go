@@ -100,6 +100,7 @@ func (s *Store) Watch(ctx context.Context, logger *slog.Logger) {
 		return
 	}
 	round := func(ctx context.Context) {
+		s.noticeMove(ctx)
 		if quota, ok := s.backend.(limited); ok {
 			quota.maintain(ctx, logger)
 		}

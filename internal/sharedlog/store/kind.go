@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dongne/internal/serve"
+	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/snapshots"
 )
@@ -44,7 +45,7 @@ type backend interface {
 	setting(ctx context.Context, name, value string) (string, error)
 }
 
-// sharedBackend is a store that several processes use. A kind provides these two methods, and gets
+// sharedBackend is a store that several processes use. A kind provides these three methods, and gets
 // the methods of backend by embedding shared.
 type sharedBackend interface {
 	backend
@@ -52,6 +53,18 @@ type sharedBackend interface {
 	engineAt(path string) (sharedEngine, error)
 	// objectsAt returns the objects under a full name. It sends no request.
 	objectsAt(path string) snapshots.Objects
+	bulk() bulkStore
+}
+
+// bulkStore is the part of a shared store that copies entire logs. Their names are full names.
+type bulkStore interface {
+	// Bounds returns the bounds that several logs had at one instant during the call.
+	Bounds(ctx context.Context, paths []string) ([]sharedlog.Bounds, error)
+	// Append adds slots to a log that has the given bounds and that no process uses. An empty log
+	// starts at bounds.First. After an error, the log may have any number of the first slots.
+	Append(ctx context.Context, path string, bounds sharedlog.Bounds, slots [][]byte) error
+	// Clear deletes the slots and the floor of a log that no process uses.
+	Clear(ctx context.Context, path string) error
 }
 
 // sharedEngine is a log in a shared store.

@@ -1,12 +1,14 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/snapshots"
 	"dongne/internal/wait"
 )
 
@@ -16,6 +18,8 @@ type sharedMarker struct {
 	ID        string `json:"id,omitempty"`        // random; identifies the data, also after a restore
 	Restoring string `json:"restoring,omitempty"` // random; set while a restore is incomplete
 	Restored  string `json:"restored,omitempty"`  // the label of the restore that completed
+	Moved     string `json:"moved,omitempty"`     // the label of the move that took the data elsewhere
+	MovedTo   string `json:"moved_to,omitempty"`  // the target of that move, for messages
 }
 
 func (m sharedMarker) encode() []byte {
@@ -28,6 +32,16 @@ func (m sharedMarker) encode() []byte {
 
 // MarkerLog returns the name of the log that holds a service's marker in a shared store.
 func MarkerLog(service string) string { return settings + "/service-" + service }
+
+// EncodeMarker returns the marker of complete data with an ID, as a backup stores it.
+func EncodeMarker(service, id string) []byte { return sharedMarker{Service: service, ID: id}.encode() }
+
+// MarkerID returns the ID in the result of EncodeMarker.
+func MarkerID(data []byte) (string, error) {
+	var marker sharedMarker
+	err := json.Unmarshal(data, &marker)
+	return marker.ID, err
+}
 
 // ownerLog returns the name of the log whose slot 1 is the name of the service that owns another.
 func ownerLog(log string) string { return log + "/owner" }
@@ -123,7 +137,42 @@ func (s *Store) claimLog(ctx context.Context, log string) error {
 	if err != nil {
 		return err
 	}
-	return s.checkOwner(log, string(owner))
+	if err := s.checkOwner(log, string(owner)); err != nil {
+		return err
+	}
+	return s.addToIndex(ctx, log)
+}
+
+// logIndex returns the objects that are named after the service's logs and settings. A copy needs
+// them, because a store cannot list its logs.
+func (s *Store) logIndex() snapshots.Objects {
+	return s.remote.objectsAt(s.prefix + "/" + MarkerLog(s.service) + "/logs")
+}
+
+func (s *Store) addToIndex(ctx context.Context, log string) error {
+	_, err := s.logIndex().Get(ctx, log)
+	if errors.Is(err, sharedlog.ErrAbsent) {
+		err = s.logIndex().Put(ctx, log, []byte(s.service))
+	}
+	if err != nil && !errors.Is(err, sharedlog.ErrFull) {
+		return s.requestError(err)
+	}
+	return nil
+}
+
+// appendMarker writes the slot that follows a marker. It fails if another process was faster.
+func (s *Store) appendMarker(ctx context.Context, after uint64, marker sharedMarker) error {
+	marker.Service = s.service
+	value := marker.encode()
+	stands, err := s.createSlot(ctx, MarkerLog(s.service), after+1, value)
+	if err == nil && !bytes.Equal(stands, value) {
+		return s.errTakenOver()
+	}
+	return err
+}
+
+func (s *Store) errTakenOver() error {
+	return fmt.Errorf("%s, or another restore or move, has started to use %s", s.service, s.Place())
 }
 
 func (s *Store) checkOwner(log, owner string) error {

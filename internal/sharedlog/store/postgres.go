@@ -36,6 +36,8 @@ func (p postgresBackend) engineAt(path string) (sharedEngine, error) { return p.
 
 func (p postgresBackend) objectsAt(path string) snapshots.Objects { return p.db.Objects(path) }
 
+func (p postgresBackend) bulk() bulkStore { return p.db }
+
 func openPostgres(s *Store, store string) (backend, error) {
 	store, prefix, _ := cutParameter(store, prefixParameter)
 	for ours, theirs := range libpqParameters {

@@ -1,75 +1,151 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
+	"errors"
 	"fmt"
-	"path"
 	"slices"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
 )
 
-// Restore writes a service's data into a shared store. From Begin until Complete, the service's marker keeps
-// every process from starting on that data. A later Restore may take over in between; the earlier
-// one can then write nothing more.
+// maxSlotBytes is the largest slot that every shared store accepts. A slot that corrects the clock
+// exceeds the batch limit by 8 bytes.
+const maxSlotBytes = live.LargeBatchBytes + 8
+
+// A Restore writes a Source to a store. Call Begin, Copy and Complete, in that order.
+//
+// In a shared store, the service's marker keeps every process from starting between Begin and
+// Complete. A later Restore may take over in between. It keeps the slots that match its source, and
+// the earlier one fails. In files, a Restore writes to the store's directory, so that must be a
+// staging directory that no service uses.
 type Restore struct {
-	store *Store
-	label string
-	id    string
-	logs  []string
-	stale []string // the logs that an interrupted restore has left
-	slot  uint64   // the last one of the marker
-	done  bool
+	// Progress, if not nil, is called for each slot with the number of slots so far.
+	Progress func(slots int)
+	Totals   Totals   // set by Copy
+	Warnings []string // of the source and its conversion
+
+	store    *Store
+	label    string
+	id       string
+	settings map[string]string
+	logs     []*SourceLog // with their names in the target
+	stale    []string     // the logs that an interrupted restore has left
+	attempt  string       // sharedMarker.Restoring
+	slot     uint64       // the last one of the marker
+	done     bool
 }
 
-// PlanRestore verifies that logs can be restored without overwriting anything except an incomplete
-// restore. It writes nothing. marker is the value of the marker key that Copy.Keys returned, or nil.
-// label identifies the restore across attempts: the plan does nothing if that restore is complete.
-func (s *Store) PlanRestore(ctx context.Context, label string, marker []byte, logs []string) (*Restore, error) {
-	var saved sharedMarker
-	if marker != nil {
-		if err := json.Unmarshal(marker, &saved); err != nil {
-			return nil, fmt.Errorf("the marker of %s in the backup is invalid: %w", s.service, err)
+// PlanRestore verifies that a source can be written without overwriting anything except an incomplete
+// restore. It writes nothing. label identifies the restore across attempts, and the plan does nothing
+// if that restore is complete. convert may be nil.
+func (s *Store) PlanRestore(ctx context.Context, label string, source *Source, convert Converter) (*Restore, error) {
+	r := &Restore{store: s, label: label, id: cmp.Or(source.ID, rand.Text()), Warnings: source.Warnings}
+	fromFiles := !source.Shared
+	if source.Shared != s.Shared() && convert != nil {
+		converted, err := convert(ctx, source)
+		if err != nil {
+			return nil, fmt.Errorf("convert the data of %s: %w", s.service, err)
 		}
+		r.Warnings = slices.Compact(slices.Concat(source.Warnings, converted.Warnings))
+		source = converted
 	}
-	at, err := s.locate(ctx, &Directory{})
-	if err != nil {
+	if err := r.addLogs(source); err != nil {
 		return nil, err
 	}
-	s.prefix = at.prefix
-	r := &Restore{store: s, label: label, id: cmp.Or(saved.ID, rand.Text()), logs: logs, slot: at.markerSlot}
-	if at.marker.Restored == label {
-		r.id, r.done = at.marker.ID, true
+	if !s.Shared() {
+		r.id, r.settings = "", source.Settings
 		return r, nil
 	}
-	if at.found && at.marker.Restoring == "" {
-		advice := "use another prefix"
-		if path.Base(s.prefix) == s.service { // any other prefix may have the keys of other services
-			advice += fmt.Sprintf(", or stop %s and delete its keys (etcdctl del --prefix %s/)", s.service, s.prefix)
-		}
-		return nil, fmt.Errorf("STORE: %s already has data of %s under the prefix %q, and nothing is "+
-			"overwritten; %s", s.where, s.service, s.prefix, advice)
-	}
-	existing, err := s.listLogs(ctx, 0)
-	if err == nil && at.found {
-		r.stale, err = s.claimedLogs(ctx, existing)
-	}
-	if err != nil {
+	r.logs = append(source.SettingLogs(), r.logs...)
+	if err := r.checkUnused(ctx); err != nil {
 		return nil, err
 	}
-	for _, log := range logs {
-		if slices.Contains(existing, log) && !slices.Contains(r.stale, log) {
-			return nil, fmt.Errorf("STORE: %s already has keys under %s/%s, and nothing is overwritten; "+
-				"use another prefix, such as %q", s.where, s.prefix, log, s.prefix+"/"+s.service)
-		}
+	if fromFiles {
+		return r, r.checkSlotSizes(ctx)
 	}
 	return r, nil
 }
 
+// addLogs adds the logs of a source under the names that the service will look for.
+func (r *Restore) addLogs(source *Source) error {
+	s := r.store
+	for name := range source.Settings {
+		if err := checkName(name); err != nil {
+			return err
+		}
+	}
+	for _, log := range source.Logs {
+		renamed := *log
+		if !IsBuiltIn(s.service) && slices.Contains(s.journalNames(), log.Name) {
+			renamed.Name = s.journalNames()[0]
+		}
+		if err := checkName(renamed.Name); err != nil {
+			return fmt.Errorf("cannot copy a log of %s: %w", s.service, err)
+		}
+		if slices.Contains(r.logNames(), renamed.Name) {
+			return fmt.Errorf("cannot copy %s, because it has two journals: %q", s.service, s.journalNames())
+		}
+		r.logs = append(r.logs, &renamed)
+	}
+	return nil
+}
+
+func (r *Restore) logNames() (names []string) {
+	for _, log := range r.logs {
+		names = append(names, log.Name)
+	}
+	return names
+}
+
+// checkUnused finds the prefix in a shared store, and fails if the restore would overwrite data there.
+func (r *Restore) checkUnused(ctx context.Context) error {
+	s := r.store
+	at, err := s.locate(ctx, &Directory{})
+	if err != nil {
+		return err
+	}
+	s.prefix, r.slot = at.prefix, at.markerSlot
+	switch {
+	case at.marker.Restored == r.label:
+		r.id, r.done = at.marker.ID, true
+		return nil
+	case at.marker.Restoring != "":
+		r.stale, err = s.claimedLogs(ctx)
+	case at.found:
+		return fmt.Errorf("%s already has data of %s under the prefix %q, and nothing is overwritten; "+
+			"use another prefix", s.where, s.service, s.prefix)
+	}
+	if err != nil {
+		return err
+	}
+	bounds, err := s.remote.bulk().Bounds(ctx, s.paths(r.logNames()))
+	if err != nil {
+		return err
+	}
+	for i, log := range r.logNames() {
+		owner, err := s.readSlot(ctx, s.prefix, ownerLog(log), 1)
+		if err != nil {
+			return err
+		}
+		foreign := owner != nil && string(owner) != s.service
+		if foreign || !bounds[i].Empty() && !slices.Contains(r.stale, log) {
+			return fmt.Errorf("%s already has the log %s/%s, and nothing is overwritten; "+
+				"use another prefix, such as %q", s.where, s.prefix, log, s.prefix+"/"+s.service)
+		}
+	}
+	return nil
+}
+
 // claimedLogs returns the logs whose recorded owner is this service.
-func (s *Store) claimedLogs(ctx context.Context, logs []string) (claimed []string, err error) {
+func (s *Store) claimedLogs(ctx context.Context) (claimed []string, err error) {
+	logs, err := s.listLogs(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, log := range logs {
 		owner, err := s.readSlot(ctx, s.prefix, ownerLog(log), 1)
 		if err != nil {
@@ -82,45 +158,136 @@ func (s *Store) claimedLogs(ctx context.Context, logs []string) (claimed []strin
 	return claimed, nil
 }
 
-// Begin marks the data as incomplete, and deletes what an interrupted restore has left.
+func (r *Restore) checkSlotSizes(ctx context.Context) error {
+	for _, log := range r.logs {
+		err := log.Read(ctx, func(slot uint64, data []byte) error {
+			if len(data) <= maxSlotBytes {
+				return nil
+			}
+			return fmt.Errorf("slot %d has %d bytes, and a shared store accepts at most %d. Keep the "+
+				"service in files, or start it empty in the store and load its data through its API",
+				slot, len(data), maxSlotBytes)
+		})
+		if err != nil {
+			return fmt.Errorf("cannot copy the log %s of %s: %w", log.Name, r.store.service, err)
+		}
+	}
+	return nil
+}
+
+// Begin marks the data as incomplete, and deletes what an interrupted restore has left that this one
+// cannot use.
 func (r *Restore) Begin(ctx context.Context) error {
-	if r.done {
+	s := r.store
+	if r.done || !s.Shared() {
 		return nil
 	}
-	s := r.store
-	if err := r.appendMarker(ctx, sharedMarker{Restoring: rand.Text()}); err != nil {
+	r.attempt = rand.Text()
+	if err := s.appendMarker(ctx, r.slot, sharedMarker{ID: r.id, Restoring: r.attempt}); err != nil {
 		return err
 	}
-	writer, err := r.writer()
-	if err != nil {
-		return err
-	}
+	r.slot++
 	for _, log := range r.stale {
-		// The owner goes last, so that the next attempt still recognizes the log.
-		for _, part := range []string{"base", "floor", "slot", "snapshots", "owner"} {
-			if err := writer.Delete(ctx, s.prefix+"/"+log+"/"+part); err != nil {
-				return err
-			}
+		if err := r.clearStale(ctx, log); err != nil {
+			return err
 		}
 	}
 	for _, log := range r.logs {
-		if err := s.claimLog(ctx, log); err != nil {
+		if err := s.claimLog(ctx, log.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Paste writes keys, which have no prefix. next returns false after the last one.
-func (r *Restore) Paste(ctx context.Context, next func() (Pair, bool, error)) error {
+// Copy writes the settings and logs, and reads everything back to verify it.
+func (r *Restore) Copy(ctx context.Context) error {
 	if r.done {
 		return nil
 	}
-	writer, err := r.writer()
+	s := r.store
+	for name, value := range r.settings {
+		stored, err := fileBackend{s.dir}.setting(ctx, name, value)
+		if err == nil && stored != value {
+			err = errMismatch
+		}
+		if err != nil {
+			return fmt.Errorf("copy the setting %s of %s: %w", name, s.service, err)
+		}
+	}
+	for _, log := range r.logs {
+		if err := r.copyLog(ctx, log); err != nil {
+			return fmt.Errorf("copy the log %s of %s: %w", log.Name, s.service, err)
+		}
+	}
+	return nil
+}
+
+var errMismatch = errors.New("the copy does not match the source")
+
+func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
+	// Each pass over the source starts a new digest, so the last one describes what was written.
+	var written *digest
+	observed := *log
+	observed.Read = func(ctx context.Context, each func(uint64, []byte) error) error {
+		written = newDigest()
+		return log.Read(ctx, func(slot uint64, data []byte) error {
+			written.addSlot(slot, data)
+			if batch, err := sharedlog.DecodeBatch(data); err == nil {
+				written.Records += len(batch.Commands)
+			}
+			if r.Progress != nil {
+				r.Progress(r.Totals.Slots + written.Slots)
+			}
+			return each(slot, data)
+		})
+	}
+	write := r.writeFileLog
+	if r.store.Shared() {
+		write = r.writeSharedLog
+	}
+	copied, err := write(ctx, &observed)
 	if err != nil {
 		return err
 	}
-	return writer.Paste(ctx, r.store.prefix, next)
+	defer copied.Close() // it is only read
+	want, err := written.addBlobs(ctx, log)
+	if err != nil {
+		return err
+	}
+	got, err := hashCopy(ctx, copied)
+	if err != nil {
+		return fmt.Errorf("read the copy back: %w", err)
+	}
+	if got != want {
+		return errors.Join(errMismatch, r.clearSlots(ctx, log.Name)) // so that the next attempt starts over
+	}
+	if len(copied.Logs) > 0 {
+		r.Totals.Logs++
+		r.Totals.Slots += written.Slots
+		r.Totals.Records += written.Records
+		r.Totals.Bytes += written.Bytes
+	}
+	return nil
+}
+
+// hashCopy returns the digest of a source with at most one log or setting.
+func hashCopy(ctx context.Context, source *Source) (sharedlog.Hash, error) {
+	d, log := newDigest(), &SourceLog{}
+	for _, log = range append(source.SettingLogs(), source.Logs...) {
+		if err := log.Read(ctx, d.addSlot); err != nil {
+			return sharedlog.Hash{}, err
+		}
+	}
+	return d.addBlobs(ctx, log)
+}
+
+// Complete marks the data as complete.
+func (r *Restore) Complete(ctx context.Context) error {
+	if r.done || !r.store.Shared() {
+		return nil
+	}
+	return r.store.appendMarker(ctx, r.slot, sharedMarker{ID: r.id, Restored: r.label})
 }
 
 // MarkDirectory records in a data directory that it belongs to the restored data.
@@ -128,33 +295,5 @@ func (r *Restore) MarkDirectory(dir string) error {
 	return writeMarker(dir, MarkerName, r.store.directoryMarker(r.id))
 }
 
-// Complete marks the data as complete.
-func (r *Restore) Complete(ctx context.Context) error {
-	if r.done {
-		return nil
-	}
-	return r.appendMarker(ctx, sharedMarker{Restored: r.label})
-}
-
-// Prefix returns the prefix under which the data is restored.
-func (r *Restore) Prefix() string { return r.store.prefix }
-
-func (r *Restore) writer() (keyWriter, error) {
-	return r.store.keys().writerUntil(r.Prefix()+"/"+MarkerLog(r.store.service), r.slot+1)
-}
-
-func (r *Restore) appendMarker(ctx context.Context, marker sharedMarker) error {
-	s := r.store
-	marker.Service, marker.ID = s.service, r.id
-	value := marker.encode()
-	stands, err := s.createSlot(ctx, MarkerLog(s.service), r.slot+1, value)
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(stands, value) {
-		return fmt.Errorf("STORE: %s or another restore has started to use the prefix %q during this restore",
-			s.service, s.prefix)
-	}
-	r.slot++
-	return nil
-}
+// Place describes where the data is restored.
+func (r *Restore) Place() string { return r.store.Place() }

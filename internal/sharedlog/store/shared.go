@@ -54,7 +54,7 @@ func (s shared) openLog(ctx context.Context, name string, trim Option) (Log, str
 	if err != nil {
 		return nil, "", fmt.Errorf("store: snapshots of log %s: %w", name, err)
 	}
-	log, err := s.inStore(name)
+	log, err := s.openGuarded(name)
 	if err != nil {
 		return nil, "", err
 	}

@@ -46,9 +46,16 @@
 //	<prefix>/settings/service-<service>   a log; its last slot has the data ID and any running restore
 //	<prefix>/<log>/owner                  a log; slot 1 is the name of the service that owns <log>
 //
-// The first two are JSON; see directoryMarker and sharedMarker. Earlier versions ignore all three.
+// The objects under <prefix>/settings/service-<service>/logs list the service's logs and settings.
+// The first two records are JSON; see directoryMarker and sharedMarker. Earlier versions ignore all three.
 // Data without a marker is recognized by the names of its logs (names.go) and is marked at the first
 // start. Under the gateway, a prefix names the installation; Store.locate has the rule.
+//
+// # Copying
+//
+// The commands backup, restore and move share one mechanism. A [Source] is a service's data, read
+// from files (sourcefiles.go), from a shared store (sourceshared.go) or from a backup. A [Restore]
+// writes it to any store and reads it back. A [Move] joins the two and switches the data directory.
 package store
 
 import (
@@ -99,6 +106,7 @@ type Store struct {
 	configured   string // the prefix in STORE, or the default
 	hasPrefix    bool   // STORE has a prefix
 	installation bool   // see ForInstallation
+	readsMoved   bool   // it is the source of a Move, which may already be marked as moved
 
 	claiming sync.Mutex
 	claimed  bool   // guarded by claiming
@@ -106,7 +114,8 @@ type Store struct {
 
 	due func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
 
-	deleted atomic.Bool // something was deleted since the last compaction was planned
+	moved   atomic.Pointer[error] // not nil once Watch has found that the data was moved
+	deleted atomic.Bool           // something was deleted since the last compaction was planned
 
 	mu       sync.Mutex
 	logs     []*sharedLog        // that are open; guarded by mu

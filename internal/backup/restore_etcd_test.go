@@ -16,7 +16,6 @@ import (
 	"dongne/internal/sharedlog/enginetest"
 	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/sharedlog/live"
-	"dongne/internal/sharedlog/store"
 	"dongne/internal/terminal"
 
 	"github.com/google/go-cmp/cmp"
@@ -57,7 +56,7 @@ func writeSlot(t *testing.T, dir, service, name string, data []byte) {
 	enginetest.MustCreate(t, log, 1, data)
 }
 
-func TestMoveToEtcd(t *testing.T) {
+func TestRestoreFilesIntoEtcd(t *testing.T) {
 	etcd, dir := newEtcd(t)+"/town", fill(t, map[string]string{"photos/originals/1": "sent"})
 	writeTrimmed(t, filepath.Join(dir, "pay"), 3)
 	_, err := openStore(t, "file", filepath.Join(dir, "pay"), "pay").Setting(t.Context(), "shards", "1")
@@ -71,7 +70,7 @@ func TestMoveToEtcd(t *testing.T) {
 	dir = t.TempDir()
 	useEnvironment(t, etcd, dir)
 	report := restoreFrom(t, gateway("logs", "pay", "photos"), archive).good(t).err
-	if !strings.Contains(report, "pay: 3 slots moved from files to etcd under town/pay\n") {
+	if !strings.Contains(report, "pay: 2 records (2 slots, ") || !strings.Contains(report, `"town/pay"`) {
 		t.Errorf("the restore reports\n%s", report)
 	}
 	maps.DeleteFunc(before, func(name, _ string) bool {
@@ -101,11 +100,10 @@ func TestMoveToEtcd(t *testing.T) {
 	}
 }
 
-func TestRejectedMoveWritesNothing(t *testing.T) {
+func TestRejectedRestoreOfFilesWritesNothing(t *testing.T) {
 	etcd := newEtcd(t)
 	for want, prepare := range map[string]func(dir string){
-		"chat cannot move": func(dir string) { writeSlot(t, dir, "chat", "log", []byte("message")) },
-		"reviews cannot move from files to a shared store: log journal: slot 1 has 2097152 bytes": func(dir string) {
+		"journal of reviews: slot 1 has 2097152 bytes": func(dir string) {
 			writeSlot(t, dir, "reviews", "journal", make([]byte, 2<<20))
 		},
 		"no logs that can move": func(dir string) {
@@ -128,8 +126,8 @@ func TestRejectedMoveWritesNothing(t *testing.T) {
 	}
 }
 
-// The move is interrupted at each of its writes in turn.
-func TestInterruptedMove(t *testing.T) {
+// The restore is interrupted at each of its writes in turn.
+func TestInterruptedRestoreOfFiles(t *testing.T) {
 	etcd, dir := newEtcd(t), t.TempDir()
 	writeTrimmed(t, filepath.Join(dir, "pay"), 3)
 	archive := backUpFiles(t, dir)
@@ -156,19 +154,6 @@ func TestInterruptedMove(t *testing.T) {
 		restoreFrom(t, standalone("pay"), archive).good(t)
 		if got := mustRun(t, etcd+prefix, dir, "pay"); got != "a b c d" {
 			t.Errorf("write %d: after the second attempt pay has %q", write, got)
-		}
-	}
-}
-
-// A service names the way to move its data only if there is one.
-func TestChangedStoreNamesTheMove(t *testing.T) {
-	etcd := newEtcd(t)
-	for service, canMove := range map[string]bool{"pay": true, "chat": false} {
-		dir := t.TempDir()
-		must(t, store.ClaimDirectory(t.Context(), dir, service))
-		_, err := runService(t, etcd, dir, service)
-		if err == nil || strings.Contains(err.Error(), "`restore FILE`") != canMove {
-			t.Errorf("%s starts with %v", service, err)
 		}
 	}
 }

@@ -1,0 +1,241 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/snapshots"
+	"dongne/internal/sharedlog/store"
+)
+
+// maxKeyBytes bounds the value of a key in an archive. No store accepts a larger one.
+const maxKeyBytes = 4 << 20
+
+// splitKey splits a key into its log, the part of that log and the rest. log is "" if the key belongs
+// to none. A setting is a log with the name settings/<setting>.
+func splitKey(key string) (log, part, rest string) {
+	elements := strings.Split(key, "/")
+	length := 1
+	if elements[0] == "settings" {
+		length = 2
+	}
+	parts := []string{basePart, floorPart, ownerPart, slotPart, snapshotsPart}
+	if len(elements) < length+2 || !slices.Contains(parts, elements[length]) {
+		return "", "", ""
+	}
+	return strings.Join(elements[:length], "/"), elements[length], strings.Join(elements[length+1:], "/")
+}
+
+// stagedLog is one log that the archive lists under one service. Its directory has a file for each
+// object of its snapshots and bases, and the file slotPart with each slot's length (4 bytes) and data.
+type stagedLog struct {
+	service, name string
+	dir           string
+	bounds        sharedlog.Bounds
+	objects       []string       // the keys of the objects, without the log's name
+	damage        error          // matters only if the log is restored
+	firstValue    sharedlog.Hash // of its first key
+}
+
+// keyStager stages keys. In an archive, the keys of a log follow each other in sorted order.
+type keyStager struct {
+	dir      string
+	unpacked *unpacked
+	log      *stagedLog // the open one
+	file     *os.File   // with its slots
+	buffer   *bufio.Writer
+}
+
+func (w *keyStager) add(service, key string, body io.Reader) error {
+	log, part, rest := splitKey(key)
+	if log == "" {
+		w.unpacked.foreign++
+		return nil
+	}
+	value, err := io.ReadAll(io.LimitReader(body, maxKeyBytes+1))
+	switch {
+	case err != nil:
+		return err
+	case len(value) > maxKeyBytes || !fs.ValidPath(key):
+		return fmt.Errorf("the backup has an invalid key %q", key)
+	case log == store.MarkerLog(service):
+		w.unpacked.ids[service], err = store.MarkerID(value)
+		return err
+	case strings.HasPrefix(log, store.MarkerLog("")), part == ownerPart:
+		return nil // an earlier version copied these along with the data
+	case log == store.ShardsLog:
+		w.unpacked.shards[service] = string(value)
+	}
+	if w.log == nil || w.log.service != service || w.log.name != log {
+		if err := w.open(service, log); err != nil {
+			return err
+		}
+		w.log.firstValue = sharedlog.Sum(value)
+	}
+	if part == basePart || part == snapshotsPart {
+		return w.log.addObject(part+"/"+rest, value)
+	}
+	return w.addNumbered(part, rest, value)
+}
+
+// addNumbered stages a floor or a slot.
+func (w *keyStager) addNumbered(part, digits string, value []byte) error {
+	log := w.log
+	number, err := strconv.ParseUint(digits, 10, 64)
+	switch {
+	case err != nil:
+		w.unpacked.foreign++
+	case number < log.bounds.First: // a trim had not deleted it yet
+	case part == floorPart && log.bounds.Empty():
+		log.bounds = sharedlog.Bounds{First: number, Last: number - 1}
+	case part == slotPart && number == log.bounds.Last+1:
+		log.bounds.Last = number
+		w.buffer.Write(binary.LittleEndian.AppendUint32(nil, uint32(len(value)))) // the next Write repeats an error
+		_, err := w.buffer.Write(value)
+		return err
+	default:
+		log.damage = fmt.Errorf("%w: slot %d of the log %s is missing",
+			sharedlog.ErrDamaged, log.bounds.Last+1, log.name)
+	}
+	return nil
+}
+
+func (w *keyStager) open(service, name string) (err error) {
+	if err := w.close(); err != nil {
+		return err
+	}
+	dir := filepath.Join(w.dir, strconv.Itoa(len(w.unpacked.logs)))
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	w.file, err = os.Create(filepath.Join(dir, slotPart))
+	if err != nil {
+		return err
+	}
+	w.buffer = bufio.NewWriter(w.file)
+	w.log = &stagedLog{service: service, name: name, dir: dir, bounds: sharedlog.Bounds{First: 1}}
+	w.unpacked.logs = append(w.unpacked.logs, w.log)
+	return nil
+}
+
+func (w *keyStager) close() error {
+	if w.log == nil {
+		return nil
+	}
+	w.log = nil
+	return errors.Join(w.buffer.Flush(), w.file.Close())
+}
+
+func (l *stagedLog) addObject(key string, value []byte) error {
+	l.objects = append(l.objects, key)
+	path := filepath.Join(l.dir, filepath.FromSlash(key))
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(path, value, 0o600)
+}
+
+// openStaged returns the staged logs of a service as a source.
+func openStaged(ctx context.Context, service, id string, logs []*stagedLog) (*store.Source, error) {
+	source := &store.Source{Shared: true, ID: id, Settings: map[string]string{}}
+	for _, log := range logs {
+		if log.damage != nil {
+			return nil, log.damage
+		}
+		if log.bounds.Last == 0 {
+			continue
+		}
+		stored := store.StoredLog{
+			Name: log.name, Bounds: log.bounds, Read: log.read,
+			Snapshots: log.set(snapshotsPart), Bases: log.set(basePart),
+		}
+		if err := source.AddStored(ctx, service, stored); err != nil {
+			return nil, err
+		}
+	}
+	return source, nil
+}
+
+func (l *stagedLog) read(ctx context.Context, each func(slot uint64, data []byte) error) error {
+	file, err := os.Open(filepath.Join(l.dir, slotPart))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	slots := bufio.NewReader(file)
+	for slot := l.bounds.First; slot <= l.bounds.Last; slot++ {
+		var length uint32
+		if err := errors.Join(ctx.Err(), binary.Read(slots, binary.LittleEndian, &length)); err != nil {
+			return err
+		}
+		data := make([]byte, length)
+		if _, err := io.ReadFull(slots, data); err != nil {
+			return err
+		}
+		if err := each(slot, data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Get implements snapshots.Log. It reads the whole log, because it is called once for each snapshot.
+func (l *stagedLog) Get(ctx context.Context, wanted uint64) (found []byte, err error) {
+	err = l.read(ctx, func(slot uint64, data []byte) error {
+		if slot == wanted {
+			found = data
+		}
+		return nil
+	})
+	if err == nil && found == nil {
+		err = sharedlog.ErrAbsent
+	}
+	return found, err
+}
+
+// Trim implements snapshots.Log.
+func (l *stagedLog) Trim(context.Context, uint64) error { return errors.ErrUnsupported }
+
+func (l *stagedLog) set(part string) snapshots.Set {
+	return snapshots.Set{Objects: stagedObjects{log: l, under: part + "/"}, Log: func() snapshots.Log { return l }}
+}
+
+// stagedObjects is a snapshots.Objects that can only be read.
+type stagedObjects struct {
+	log   *stagedLog
+	under string
+}
+
+func (o stagedObjects) Get(_ context.Context, name string) ([]byte, error) {
+	data, err := os.ReadFile(filepath.Join(o.log.dir, filepath.FromSlash(o.under+name)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, sharedlog.ErrAbsent
+	}
+	return data, err
+}
+
+func (o stagedObjects) Names(_ context.Context, from, to string) (names []string, err error) {
+	for _, key := range o.log.objects {
+		name, ok := strings.CutPrefix(key, o.under)
+		if ok && from <= name && name < to {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+func (stagedObjects) Put(context.Context, string, []byte) error { return errors.ErrUnsupported }
+
+func (stagedObjects) Delete(context.Context, string, string) error { return errors.ErrUnsupported }

@@ -1,0 +1,142 @@
+package dynamolog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dongne/internal/sharedlog"
+)
+
+const (
+	boundsTimeout  = 2 * time.Minute
+	appendTimeout  = 5 * time.Minute // allows for a table that throttles
+	parallelWrites = 8
+)
+
+// Bounds returns the bounds that several logs had at one instant during the call.
+//
+// It reads all tails repeatedly. A log that has the same tail in the rounds before and after a
+// round did not change during that round. If that is true of all logs but one, the round shows the
+// instant at which it read that one. Bounds fails if two logs keep changing for two minutes.
+func (t *Table) Bounds(ctx context.Context, names []string) ([]sharedlog.Bounds, error) {
+	var before, middle []sharedlog.Bounds
+	for deadline := time.Now().Add(boundsTimeout); time.Now().Before(deadline); {
+		after, err := t.readTails(ctx, names)
+		if err != nil {
+			return nil, err
+		}
+		changed := 0
+		for i := range before {
+			if before[i] != after[i] {
+				changed++
+			}
+		}
+		if before != nil && changed <= 1 || slices.Equal(middle, after) {
+			return middle, nil
+		}
+		before, middle = middle, after
+	}
+	return nil, fmt.Errorf("dynamolog: several logs were written without a pause for %v, so there is no "+
+		"consistent copy; try again when the load is lower", boundsTimeout)
+}
+
+func (t *Table) readTails(ctx context.Context, names []string) ([]sharedlog.Bounds, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, trimPatience, errLate)
+	defer cancel()
+	bounds, errs := make([]sharedlog.Bounds, len(names)), make([]error, len(names))
+	var reads sync.WaitGroup
+	for i, name := range names {
+		reads.Go(func() {
+			tail, err := (&Log{table: t, name: name}).readTail(ctx)
+			bounds[i] = sharedlog.Bounds{First: max(1, tail.floor), Last: tail.slot}
+			if err != nil {
+				errs[i] = fmt.Errorf("dynamolog: find the end of %s: %w", name, err)
+			}
+		})
+	}
+	reads.Wait()
+	return bounds, errors.Join(errs...)
+}
+
+// Append adds slots to a log that has the given bounds and that no process uses. An empty log starts
+// at bounds.First. The slots become visible together, when the tail is replaced at the end.
+func (t *Table) Append(ctx context.Context, name string, bounds sharedlog.Bounds, slots [][]byte) error {
+	log, err := t.Log(name)
+	if err != nil || len(slots) == 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, appendTimeout, errLate)
+	defer cancel()
+	if err := log.append(ctx, bounds, slots); err != nil {
+		return fmt.Errorf("dynamolog: append slot %d to %s: %w", bounds.Last+1, name, err)
+	}
+	return nil
+}
+
+func (l *Log) append(ctx context.Context, bounds sharedlog.Bounds, slots [][]byte) error {
+	tail, err := l.readTail(ctx)
+	if err != nil {
+		return err
+	}
+	if bounds.Empty() && tail.slot > 0 || !bounds.Empty() && tail.slot != bounds.Last {
+		return fmt.Errorf("the log ends at slot %d", tail.slot)
+	}
+	if err := l.copyTail(ctx, tail); err != nil {
+		return err
+	}
+	var puts []write
+	var last entry
+	for i, data := range slots {
+		last = entry{slot: bounds.Last + 1 + uint64(i), hash: sharedlog.Sum(data)}
+		if err := l.write(ctx, &last, data); err != nil {
+			return err
+		}
+		own := l.key(slotName(last.slot))
+		maps.Copy(own, last.content())
+		puts = append(puts, write{Put: &put{own}})
+	}
+	if err := l.table.writeAll(ctx, puts[:len(puts)-1]); err != nil {
+		return err
+	}
+	if tail.slot > 0 {
+		_, err := l.replaceTail(ctx, tail, last)
+		return err
+	}
+	first := l.key(tailName)
+	maps.Copy(first, last.content())
+	first["slot"], first["floor"] = number(last.slot), number(bounds.First)
+	create := request{Item: first, Condition: "attribute_not_exists(#slot)"}
+	_, err = l.table.ask(ctx, "PutItem", create, &answer{})
+	return err
+}
+
+// writeAll is write for any number of items, with several requests at a time.
+func (t *Table) writeAll(ctx context.Context, writes []write) error {
+	for round := range slices.Chunk(writes, parallelWrites*writesMax) {
+		errs := make([]error, parallelWrites)
+		var requests sync.WaitGroup
+		for i, some := range slices.Collect(slices.Chunk(round, writesMax)) {
+			requests.Go(func() { errs[i] = t.write(ctx, some) })
+		}
+		requests.Wait()
+		if err := errors.Join(errs...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Clear deletes the slots and the floor of a log that no process uses. The tail is deleted first,
+// so that an interruption leaves an empty log.
+func (t *Table) Clear(ctx context.Context, name string) error {
+	items := t.Objects(name)
+	if err := items.Delete(ctx, slotKind+"~", tailName+"~"); err != nil {
+		return err
+	}
+	return items.Delete(ctx, partKind, slotKind+"~")
+}

@@ -1,0 +1,74 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"dongne/internal/disk"
+	"dongne/internal/sharedlog"
+)
+
+// A guardedEngine is a running service's log in a shared store. It keeps a Move from starting in the
+// same data directory, and stops once Watch has found that a Move elsewhere has taken the data.
+type guardedEngine struct {
+	sharedEngine
+	store *Store
+	lock  *os.File // the data directory, with a shared lock
+}
+
+// openGuarded opens a log. The data directory must exist.
+func (s *Store) openGuarded(name string) (sharedEngine, error) {
+	engine, err := s.inStore(name)
+	if err != nil || s.dir == "" {
+		return engine, err
+	}
+	lock, err := os.Open(s.dir)
+	if err != nil {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	// Other errors are ignored, because some network file systems cannot lock a directory.
+	if err := disk.TryLockShared(lock); errors.Is(err, disk.ErrLocked) {
+		lock.Close()
+		return nil, fmt.Errorf("DATA_DIR: the command move is running in %s; wait until it has finished", s.dir)
+	}
+	return guardedEngine{engine, s, lock}, nil
+}
+
+// Create implements live.Engine.
+func (g guardedEngine) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
+	if moved := g.store.moved.Load(); moved != nil {
+		return sharedlog.NotApplied, *moved
+	}
+	return g.sharedEngine.Create(ctx, slot, data)
+}
+
+// Get implements live.Engine.
+func (g guardedEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
+	if moved := g.store.moved.Load(); moved != nil {
+		return nil, *moved
+	}
+	return g.sharedEngine.Get(ctx, slot)
+}
+
+// Close closes the log and releases the lock.
+func (g guardedEngine) Close() error {
+	g.lock.Close() // it was not written, and Close may be called again
+	return g.sharedEngine.Close()
+}
+
+// noticeMove stops the open logs if the store is marked as moved. The next round of Watch repeats a
+// request that failed.
+func (s *Store) noticeMove(ctx context.Context) {
+	marker, _, err := s.readSharedMarker(ctx, s.prefix)
+	if err == nil && marker.Moved != "" {
+		err = fmt.Errorf("%w: %w", sharedlog.ErrStopped, s.errMoved(marker))
+		s.moved.Store(&err)
+	}
+}
+
+func (s *Store) errMoved(marker sharedMarker) error {
+	return fmt.Errorf("STORE: the data of %s was moved from %s to %s; set STORE to the new store. "+
+		"If the move was interrupted, run the same move command again", s.service, s.Place(), marker.MovedTo)
+}

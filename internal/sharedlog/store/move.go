@@ -1,0 +1,314 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+
+	"dongne/internal/disk"
+	"dongne/internal/sharedlog"
+)
+
+// A Move takes a stopped service from one store to another. Call Begin, Copy, Fence, Commit and Finish,
+// in that order, and then Close. An interrupted move is planned and run again from the start.
+//
+//	step     afterwards, the service can start on
+//	Copy     the source; the target is marked as incomplete
+//	Fence    neither, if the source is shared, because it is marked as moved
+//	Commit   neither; the data directory has a record of the remaining steps (movedir.go)
+//	Finish   the target
+type Move struct {
+	// Restore writes the target. It is nil if the data is already there.
+	Restore  *Restore
+	Warnings []string
+
+	from, to *Store
+	dir      string
+	lock     *os.File // dir
+	label    string
+	source   *Source
+	fenced   bool        // the source is marked as moved by this move
+	reopened bool        // the source is marked as moved by an earlier, completed move
+	record   *moveRecord // nil if nothing remains to be done
+}
+
+// ErrNoData is returned by PlanMove if the service has no data in the source.
+var ErrNoData = errors.New("found no data")
+
+// PlanMove locks a service's data directory and verifies that its data can move between two stores,
+// which are in the form that Open accepts. It changes neither store. convert may be nil.
+func PlanMove(ctx context.Context, from, to, dir, service string, convert Converter) (*Move, error) {
+	m := &Move{dir: dir}
+	var err error
+	m.from, err = Open(from, dir, service)
+	if err != nil {
+		return nil, fmt.Errorf("STORE: %w", err)
+	}
+	m.from.readsMoved = true
+	m.to, err = Open(to, dir, service)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.plan(ctx, convert); err != nil {
+		m.Close()
+		return nil, err
+	}
+	return m, nil
+}
+
+func (m *Move) plan(ctx context.Context, convert Converter) error {
+	if err := m.lockDirectory(); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	if IsMoving(m.dir) {
+		return m.planRemainingSteps(ctx)
+	}
+	dir, at, err := m.from.verify(ctx)
+	if err != nil {
+		if marked, _ := ReadDirectory(m.dir, m.to.service); marked != nil && marked.marker != nil {
+			if arrived, _ := m.to.Exists(ctx); arrived {
+				return nil // the directory belongs to the target
+			}
+		}
+		return err
+	}
+	if !at.found {
+		return ErrNoData
+	}
+	if dir.InFiles() && dir.InSharedStore() {
+		return fmt.Errorf("DATA_DIR: %s was used both with files and with a shared store; start %s once "+
+			"with this version, so that it records which of them it uses", m.dir, m.from.service)
+	}
+	saved, _ := os.ReadFile(m.stage(labelName)) // the first attempt has none
+	m.label = cmp.Or(string(saved), rand.Text())
+	m.fenced = at.marker.Moved == m.label
+	m.record = &moveRecord{MarkerName: dir.markerName, Label: m.label}
+	if at.marker.Moved != "" && !m.fenced {
+		switched, err := m.planSwitch(ctx, dir, at.marker)
+		if switched || err != nil {
+			return err
+		}
+	}
+	if err := m.openSource(ctx); err != nil {
+		return err
+	}
+	m.to.dir = m.stage(stagedName)
+	m.Restore, err = m.to.PlanRestore(ctx, m.label, m.source, convert)
+	if err != nil {
+		return err
+	}
+	m.Warnings = append(m.Warnings, m.Restore.Warnings...)
+	return nil
+}
+
+func (m *Move) lockDirectory() error {
+	lock, err := os.Open(m.dir)
+	if err != nil {
+		return err
+	}
+	m.lock = lock
+	// Other errors are ignored, because some network file systems cannot lock a directory.
+	if err := disk.TryLockFile(lock); errors.Is(err, disk.ErrLocked) {
+		return m.errRunning(err)
+	}
+	return nil
+}
+
+func (m *Move) errRunning(cause error) error {
+	return fmt.Errorf("%s or another move is running in %s; stop it first: %w", m.from.service, m.dir, cause)
+}
+
+// planSwitch handles a source that another move has left. If that move had the same target, this is
+// the directory of another process, and it reports true. Otherwise, the old data can be copied once
+// more, but only with a directory that was not used with it.
+func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMarker) (bool, error) {
+	if m.to.Shared() {
+		at, err := m.to.locate(ctx, &Directory{})
+		if err != nil {
+			return false, err
+		}
+		m.to.prefix = at.prefix
+		if at.marker.Restored == source.Moved {
+			m.record.Marker = m.to.directoryMarker(at.marker.ID)
+			if dir.marker != nil && *dir.marker == *m.record.Marker {
+				m.record = nil
+			}
+			return true, nil
+		}
+	}
+	if dir.marker != nil {
+		return false, fmt.Errorf("the data of %s was already moved from %s to %s. To copy the old data once "+
+			"more, without the writes since then, delete %s first", m.from.service, m.from.Place(),
+			source.MovedTo, filepath.Join(m.dir, dir.markerName))
+	}
+	m.reopened = true
+	m.Warnings = append(m.Warnings, fmt.Sprintf("%s was moved to %s before; this copy lacks the writes "+
+		"since then", m.from.service, source.MovedTo))
+	return false, nil
+}
+
+// planRemainingSteps resumes a move that was interrupted after Commit.
+func (m *Move) planRemainingSteps(ctx context.Context) (err error) {
+	m.record, err = readMoveRecord(m.stage(recordName))
+	if err != nil {
+		return err
+	}
+	want := m.record.Marker
+	matches := m.to.checkDirectory(&Directory{marker: want}) == nil
+	if matches && m.to.Shared() {
+		m.to.prefix = want.Prefix
+		marker, _, err := m.to.readSharedMarker(ctx, want.Prefix)
+		if err != nil {
+			return err
+		}
+		incomplete := marker.Restoring != ""
+		matches = marker.ID == want.ID && (!incomplete || marker.Restoring == m.record.Attempt)
+	}
+	if !matches {
+		return fmt.Errorf("an interrupted move has already copied %s to %s; run it again with that target",
+			m.to.service, want.place())
+	}
+	return nil
+}
+
+func (m *Move) openSource(ctx context.Context) (err error) {
+	if m.from.Shared() {
+		sources, err := OpenShared(ctx, []*Store{m.from})
+		if err == nil {
+			m.source = sources[0]
+		}
+		return err
+	}
+	m.source, err = OpenFiles(ctx, m.dir, m.from.service)
+	if errors.Is(err, disk.ErrLocked) {
+		return m.errRunning(err)
+	}
+	return err
+}
+
+// Target describes where the data is after the move.
+func (m *Move) Target() string { return m.to.Place() }
+
+// Retired returns the directory that has the old files after Finish, or "" if there are none.
+func (m *Move) Retired() string {
+	if m.record == nil || len(m.record.Retire) == 0 {
+		return ""
+	}
+	return filepath.Join(m.dir, m.record.RetiredName)
+}
+
+// Begin marks the target as incomplete.
+func (m *Move) Begin(ctx context.Context) error {
+	if m.Restore == nil {
+		return nil
+	}
+	if err := m.createStage(); err != nil {
+		return err
+	}
+	return m.Restore.Begin(ctx)
+}
+
+// Copy writes and verifies the target. It fails if the source has changed in the meantime.
+func (m *Move) Copy(ctx context.Context) error {
+	if m.Restore == nil {
+		return nil
+	}
+	if err := m.Restore.Copy(ctx); err != nil {
+		return err
+	}
+	return m.checkUnchanged(ctx)
+}
+
+// checkUnchanged fails if a process has written to a shared source. Files are locked instead.
+func (m *Move) checkUnchanged(ctx context.Context) error {
+	if !m.from.Shared() {
+		return nil
+	}
+	cuts, err := cutLogs(ctx, []*Store{m.from})
+	if err == nil && !maps.Equal(cuts[0].ends(), m.source.ends) {
+		return fmt.Errorf("%s is running, because its logs in %s grew during the copy; stop all of its "+
+			"processes", m.from.service, m.from.Place())
+	}
+	return err
+}
+
+// Fence marks a shared source as moved, so that no process starts on it, and verifies that it has
+// not changed. If it fails, call Unfence.
+func (m *Move) Fence(ctx context.Context) error {
+	if m.Restore == nil || !m.from.Shared() {
+		return nil
+	}
+	if !m.reopened {
+		err := m.markSource(ctx, m.label, m.Target())
+		if errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrRefused) {
+			m.Warnings = append(m.Warnings, fmt.Sprintf("cannot mark %s as moved, so make sure that no "+
+				"process of %s starts on it: %v", m.from.Place(), m.from.service, err))
+		} else if err != nil {
+			return err
+		}
+	}
+	return m.checkUnchanged(ctx)
+}
+
+// Unfence lets processes start on the source again. It must not be called after Commit.
+func (m *Move) Unfence(ctx context.Context) error {
+	if m.Restore == nil || !m.fenced {
+		return nil
+	}
+	return m.markSource(ctx, "", "")
+}
+
+func (m *Move) markSource(ctx context.Context, label, target string) error {
+	marker, slot, err := m.from.readSharedMarker(ctx, m.from.prefix)
+	if err != nil {
+		return err
+	}
+	marker.ID, marker.Moved, marker.MovedTo = cmp.Or(marker.ID, m.source.ID, rand.Text()), label, target
+	err = m.from.appendMarker(ctx, slot, marker)
+	if err == nil {
+		m.fenced = label != ""
+	}
+	return err
+}
+
+// Commit records in the data directory that the service continues on the target.
+func (m *Move) Commit() error {
+	if m.record == nil || IsMoving(m.dir) {
+		return nil
+	}
+	if r := m.Restore; r != nil {
+		m.record.Marker, m.record.Attempt, m.record.Slot = m.to.directoryMarker(r.id), r.attempt, r.slot
+	} else if err := m.createStage(); err != nil {
+		return err
+	}
+	return m.writeRecord()
+}
+
+// Finish marks the target as complete, and switches the data directory to it.
+func (m *Move) Finish(ctx context.Context) error {
+	if m.record == nil {
+		return nil
+	}
+	if m.record.Attempt != "" {
+		complete := sharedMarker{ID: m.record.Marker.ID, Restored: m.record.Label}
+		if err := m.to.appendMarker(ctx, m.record.Slot, complete); err != nil {
+			return err
+		}
+	}
+	return m.switchDirectory()
+}
+
+// Close releases the locks.
+func (m *Move) Close() {
+	if m.source != nil {
+		m.source.Close() // it was only read
+	}
+	if m.lock != nil {
+		m.lock.Close()
+	}
+}

@@ -1,0 +1,410 @@
+package store_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/enginetest"
+	"dongne/internal/sharedlog/filelog"
+	"dongne/internal/sharedlog/live"
+	"dongne/internal/sharedlog/store"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+const (
+	notesBase  = "the base"
+	notesItems = 12
+)
+
+// writeNotes gives the service "notes" a setting, a file of its own, a trimmed log with a snapshot
+// and a base, and a journal.
+func writeNotes(t *testing.T, where string) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	s, now := mustStart(t, where, dir, "notes"), newClock()
+	_, err := s.Setting(t.Context(), "color", "blue")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, "photo"), []byte("pixels"), 0o600))
+	p := start(t, s, "events", now, store.TrimBased)
+	for range 3 {
+		p.write(t, notesItems/3)
+		s.Tend(t.Context(), discard)
+		now.nanoseconds.Add(int64(11 * time.Minute))
+	}
+	if files, ok := p.engine.(*filelog.Log); ok {
+		must(t, os.WriteFile(filepath.Join(dir, "events", "base"), []byte(notesBase), 0o600))
+		must(t, files.Trim(5))
+	} else {
+		base := strings.NewReader(notesBase)
+		must(t, p.engine.(store.Based).ShareBase(t.Context(), discard, 5, base, base.Size()))
+	}
+	must(t, p.Close())
+	appendToJournal(t, where, dir, 1, []byte("entry"))
+	return dir
+}
+
+func openJournal(t *testing.T, where, dir string) store.Log {
+	t.Helper()
+	s := mustStart(t, where, dir, "notes")
+	name, err := s.JournalName(t.Context())
+	must(t, err)
+	log, _ := openLog(t, s, name)
+	return log
+}
+
+func appendToJournal(t *testing.T, where, dir string, slot uint64, data []byte) {
+	t.Helper()
+	log := openJournal(t, where, dir)
+	defer log.Close()
+	enginetest.MustCreate(t, log, slot, data)
+}
+
+// wantNotes checks that the service finds what writeNotes wrote, and that it can go on writing.
+func wantNotes(t *testing.T, where, dir string) {
+	t.Helper()
+	s := mustStart(t, where, dir, "notes")
+	if color, err := s.Setting(t.Context(), "color", "red"); color != "blue" {
+		t.Errorf("the setting is %q, %v", color, err)
+	}
+	p := start(t, s, "events", newClock(), store.TrimBased)
+	defer p.Close()
+	if items := p.journal.Items(); len(items) != notesItems || items[0] != "item 0" {
+		t.Errorf("the state is %q", items)
+	}
+	if _, err := p.engine.Get(t.Context(), 4); !errors.Is(err, sharedlog.ErrTrimmed) {
+		t.Errorf("a trimmed slot: %v", err)
+	}
+	p.write(t, 1)
+	base := filepath.Join(dir, "events", "base")
+	if log, ok := p.engine.(store.Based); ok {
+		must(t, log.FetchBase(t.Context(), base))
+	}
+	if got := string(read(t, base)) + ", " + string(read(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
+		t.Errorf("the base and the photo are %q", got)
+	}
+	journal := openJournal(t, where, dir)
+	defer journal.Close()
+	if data, err := journal.Get(t.Context(), 1); string(data) != "entry" {
+		t.Errorf("the journal has %q, %v", data, err)
+	}
+}
+
+func planMove(t *testing.T, from, to, dir string) (*store.Move, error) {
+	return store.PlanMove(t.Context(), from, to, dir, "notes", nil)
+}
+
+func moveSteps(m *store.Move) []func(context.Context) error {
+	commit := func(context.Context) error { return m.Commit() }
+	return []func(context.Context) error{m.Begin, m.Copy, m.Fence, commit, m.Finish}
+}
+
+const allSteps = 5
+
+// runMove runs the first steps of a move.
+func runMove(t *testing.T, from, to, dir string, steps int) *store.Move {
+	t.Helper()
+	m, err := planMove(t, from, to, dir)
+	must(t, err)
+	defer m.Close()
+	for _, step := range moveSteps(m)[:steps] {
+		must(t, step(t.Context()))
+	}
+	return m
+}
+
+func wantMoveRejected(t *testing.T, from, to, dir, message string) {
+	t.Helper()
+	before := listing(t, dir)
+	m, err := planMove(t, from, to, dir)
+	if err == nil {
+		m.Close()
+	}
+	if err == nil || !strings.Contains(err.Error(), message) {
+		t.Errorf("the move returns %v, want %q", err, message)
+	}
+	if diff := cmp.Diff(before, listing(t, dir)); diff != "" {
+		t.Errorf("the rejected move changed the directory (-before +after):\n%s", diff)
+	}
+}
+
+func TestMoveBetweenAllStores(t *testing.T) {
+	clusters := map[string]cluster{"file": func(string) string { return "file" }}
+	for _, e := range engines {
+		if e.start != nil {
+			clusters[e.name] = e.start(t)
+		}
+	}
+	for fromName, source := range clusters {
+		for toName, target := range clusters {
+			if fromName == "file" && toName == "file" {
+				continue
+			}
+			t.Run(fromName+" to "+toName, func(t *testing.T) {
+				from, to := source("/to-"+toName), target("/from-"+fromName)
+				dir := writeNotes(t, from)
+				m := runMove(t, from, to, dir, allSteps)
+				if totals := m.Restore.Totals; totals.Logs != 2 || totals.Slots != notesItems-4+1 {
+					t.Errorf("the totals are %+v", totals)
+				}
+				wantRejected(t, from, dir, "notes", "STORE")
+				if from != "file" {
+					wantRejected(t, from, t.TempDir(), "notes", "was moved")
+				}
+				if again := runMove(t, from, to, dir, allSteps); again.Restore != nil || again.Retired() != "" {
+					t.Error("a complete move was repeated")
+				}
+				wantNotes(t, to, dir)
+				if from == "file" { // the old files are complete
+					must(t, os.Link(filepath.Join(dir, "photo"), filepath.Join(m.Retired(), "photo")))
+					wantNotes(t, from, m.Retired())
+				}
+			})
+		}
+	}
+}
+
+// After each step, the service starts on at most one store, and the same move can be run again.
+func TestInterruptedMove(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		for steps := 1; steps < allSteps; steps++ {
+			first, second := at(fmt.Sprint("/first", steps)), at(fmt.Sprint("/second", steps))
+			dir := writeNotes(t, "file")
+			for _, pair := range [][2]string{{"file", first}, {first, second}, {second, "file"}} {
+				from, to := pair[0], pair[1]
+				runMove(t, from, to, dir, steps)
+				if to != "file" {
+					wantRejected(t, to, t.TempDir(), "notes", "is not complete")
+				}
+				wantRejected(t, to, dir, "notes", "")
+				_, err := startService(t, from, dir, "notes")
+				if usable := steps <= 2 || steps == 3 && from == "file"; usable != (err == nil) {
+					t.Errorf("after %d steps, the service starts on the source with %v", steps, err)
+				}
+				if steps == 4 {
+					wantMoveRejected(t, from, newCluster()("/other"), dir, "run it again with that target")
+				}
+				runMove(t, from, to, dir, allSteps)
+			}
+			wantNotes(t, "file", dir)
+		}
+	})
+}
+
+// The process is killed while it replaces the files in the data directory.
+func TestMoveInterruptedInDirectory(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		from := newCluster()("")
+		dir := writeNotes(t, from)
+		retired := runMove(t, from, "file", dir, 4).Retired()
+		must(t, os.Mkdir(retired, 0o700))
+		for _, name := range []string{"events", "journal", store.MarkerName} {
+			must(t, os.Rename(filepath.Join(dir, name), filepath.Join(retired, name)))
+		}
+		must(t, os.Rename(filepath.Join(dir, ".move", "files", "events"), filepath.Join(dir, "events")))
+		wantRejected(t, "file", dir, "notes", "is not complete")
+		runMove(t, from, "file", dir, allSteps)
+		wantNotes(t, "file", dir)
+	})
+}
+
+// A second attempt keeps the slots of the first if the source has only grown, and replaces them otherwise.
+func TestMoveContinues(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		to, dir := newCluster()(""), writeNotes(t, "file")
+		other := t.TempDir()
+		appendToJournal(t, "file", other, 1, []byte("another journal"))
+		runMove(t, "file", to, other, 2)
+		if totals := runMove(t, "file", to, dir, 2).Restore.Totals; totals.Resumed != 0 {
+			t.Errorf("after the move of other data, the totals are %+v", totals)
+		}
+		appendToJournal(t, "file", dir, 2, []byte("later"))
+		if totals := runMove(t, "file", to, dir, allSteps).Restore.Totals; totals.Resumed != totals.Slots-1 {
+			t.Errorf("the totals are %+v", totals)
+		}
+		wantNotes(t, to, dir)
+		if data, err := openJournal(t, to, dir).Get(t.Context(), 2); string(data) != "later" {
+			t.Errorf("the last slot is %q, %v", data, err)
+		}
+	})
+}
+
+func TestRejectedMove(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		for _, from := range []string{"file", at("/source")} {
+			dir := writeNotes(t, from)
+			running := openJournal(t, from, dir)
+			wantMoveRejected(t, from, at("/free"), dir, "is running")
+			must(t, running.Close())
+			mustStart(t, at("/used"), t.TempDir(), "notes")
+			wantMoveRejected(t, from, at("/used"), dir, "nothing is overwritten")
+			wantMoveRejected(t, at("/wrong"), at("/free"), dir, "STORE")
+			wantNotes(t, from, dir)
+		}
+	})
+}
+
+// A process with another data directory writes during the move, or is still running after it.
+func TestMoveWithRunningProcess(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		from, to, otherDir := at("/old"), at("/new"), t.TempDir()
+		dir := writeNotes(t, from)
+		for steps := 1; steps <= 2; steps++ {
+			m, err := planMove(t, from, to, dir)
+			must(t, err)
+			for _, step := range moveSteps(m)[:steps] {
+				must(t, step(t.Context()))
+			}
+			appendToJournal(t, from, otherDir, uint64(steps+1), []byte("late"))
+			if err := moveSteps(m)[steps](t.Context()); err == nil || !strings.Contains(err.Error(), "grew") {
+				t.Errorf("step %d: %v", steps+1, err)
+			}
+			must(t, m.Unfence(t.Context()))
+			m.Close()
+		}
+		idle := mustStart(t, from, otherDir, "notes")
+		log, _ := openLog(t, idle, "idle")
+		runMove(t, from, to, dir, allSteps)
+		idle.NoticeMove(t.Context())
+		if outcome, err := log.Create(t.Context(), 1, []byte("lost")); !errors.Is(err, sharedlog.ErrStopped) {
+			t.Errorf("a write after the move: %v, %v", outcome, err)
+		}
+		must(t, log.Close())
+
+		wantMoveRejected(t, from, at("/third"), otherDir, "was already moved")
+		if runMove(t, from, to, otherDir, allSteps).Restore != nil {
+			t.Error("the data was copied again for the other directory")
+		}
+		mustStart(t, to, otherDir, "notes")
+
+		// The way back without the new store.
+		must(t, os.Remove(filepath.Join(dir, store.MarkerName)))
+		runMove(t, from, "file", dir, allSteps)
+		wantNotes(t, "file", dir)
+	})
+}
+
+// Versions without markers left no list of their logs.
+func TestSourceWithoutMarkers(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("/town")
+		writeUnmarked(t, where, "pay", map[string]string{
+			"settings/shards": "3", "shard-0": "a", "shard-2": "b", "webhooks": "c", "realm": "auth's",
+		})
+		sources, err := store.OpenShared(t.Context(), []*store.Store{open(t, where, t.TempDir())})
+		must(t, err)
+		got := []string{sources[0].Settings["shards"]}
+		for _, log := range sources[0].Logs {
+			got = append(got, log.Name)
+		}
+		if diff := cmp.Diff([]string{"3", "shard-0", "shard-2", "webhooks"}, got); diff != "" {
+			t.Errorf("the source (-want +got):\n%s", diff)
+		}
+	})
+}
+
+func countSlots(t *testing.T, log *store.SourceLog) (count int) {
+	t.Helper()
+	must(t, log.Read(t.Context(), func(uint64, []byte) error {
+		count++
+		return nil
+	}))
+	return count
+}
+
+// Two logs are written in turn, so at every instant the first has as many slots as the second, or one more.
+func TestSourceIsOfOneInstant(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("")
+		s := open(t, where, t.TempDir())
+		first, _ := openLog(t, s, "first")
+		second, _ := openLog(t, s, "second")
+		enginetest.MustCreate(t, first, 1, []byte("x"))
+		enginetest.MustCreate(t, second, 1, []byte("x"))
+		done := make(chan struct{})
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		writer.Go(func() {
+			defer close(done)
+			for slot := uint64(2); slot <= 100; slot++ {
+				for _, log := range []store.Log{first, second} {
+					enginetest.Create(t, log, slot, []byte("x"))
+				}
+			}
+		})
+		for writing := true; writing; {
+			select {
+			case <-done:
+				writing = false
+			default:
+			}
+			sources, err := store.OpenShared(t.Context(), []*store.Store{open(t, where, "")})
+			must(t, err)
+			logs := sources[0].Logs
+			if lead := countSlots(t, logs[0]) - countSlots(t, logs[1]); lead != 0 && lead != 1 {
+				t.Fatalf("the first log leads by %d slots", lead)
+			}
+		}
+	})
+}
+
+// The source has more slots than one request takes, and more bytes than one segment.
+func TestRestoreLongLog(t *testing.T) {
+	restore := func(t *testing.T, where string, slots uint64, slotBytes int) {
+		read := func(_ context.Context, each func(uint64, []byte) error) (err error) {
+			for slot := uint64(1); slot <= slots && err == nil; slot++ {
+				err = each(slot, fmt.Append(make([]byte, slotBytes), slot))
+			}
+			return err
+		}
+		source := &store.Source{Logs: []*store.SourceLog{{Name: "long", First: 1, Read: read}}}
+		dir := t.TempDir()
+		r, err := open(t, where, dir).PlanRestore(t.Context(), "label", source, nil)
+		must(t, err)
+		must(t, errors.Join(r.Begin(t.Context()), r.Copy(t.Context()), r.Complete(t.Context())))
+		log, _ := openLog(t, open(t, where, dir), "long")
+		enginetest.MustCreate(t, log, slots+1, []byte("next"))
+		if data, err := log.Get(t.Context(), slots); !bytes.HasSuffix(data, fmt.Append(nil, slots)) {
+			t.Errorf("the last slot has %d bytes, %v", len(data), err)
+		}
+	}
+	restore(t, "file", filelog.SegmentBytes>>20+1, 1<<20)
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		restore(t, at("/many"), 2100, 1)
+		restore(t, at("/large"), 2, live.LargeBatchBytes)
+	})
+}
+
+// A slot before the last one differs, which only reading the copy back can show.
+func TestRestoreVerifiesTheCopy(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		to := newCluster()("")
+		dirs := []string{t.TempDir(), t.TempDir()}
+		for _, dir := range dirs {
+			appendToJournal(t, "file", dir, 1, []byte(dir))
+			appendToJournal(t, "file", dir, 2, []byte("same"))
+		}
+		runMove(t, "file", to, dirs[0], 2)
+		m, err := planMove(t, "file", to, dirs[1])
+		must(t, err)
+		err = errors.Join(m.Begin(t.Context()), m.Copy(t.Context()))
+		m.Close()
+		if err == nil || !strings.Contains(err.Error(), "does not match") {
+			t.Errorf("the copy returns %v", err)
+		}
+		runMove(t, "file", to, dirs[1], allSteps)
+	})
+}

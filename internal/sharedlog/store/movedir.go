@@ -1,0 +1,204 @@
+package store
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"dongne/internal/disk"
+)
+
+// A Move keeps its state in a subdirectory of the service's data directory:
+//
+//	.move/label    random; stays the same when an interrupted move is run again
+//	.move/files/   the new logs and settings, if the target is files
+//	.move/record   a moveRecord; no service starts while it exists
+const (
+	moveStageName = ".move"
+	labelName     = "label"
+	stagedName    = "files"
+	recordName    = "record"
+
+	// retiredPrefix starts the name of the subdirectory that has the files from before a move.
+	retiredPrefix = "before-move-"
+)
+
+// A moveRecord lists the steps of a Move that remain after Commit. Each of them can be repeated.
+type moveRecord struct {
+	Label   string `json:"label"`
+	Attempt string `json:"attempt,omitempty"` // in the target's marker, until that is complete
+	Slot    uint64 `json:"slot,omitempty"`    // of that marker
+
+	Retire      []string         `json:"retire"` // entries of the data directory
+	RetiredName string           `json:"retired_name"`
+	Marker      *directoryMarker `json:"marker"`
+	MarkerName  string           `json:"marker_name"`
+}
+
+// IsMoving reports whether a move in a data directory has left its source and is not complete.
+func IsMoving(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, moveStageName, recordName))
+	return err == nil
+}
+
+// IsMoveDirectory reports whether a subdirectory of a service's data directory holds the state of a
+// move or the files from before a move. A service does not use these.
+func IsMoveDirectory(name string) bool {
+	return name == moveStageName || strings.HasPrefix(name, retiredPrefix)
+}
+
+func (m *Move) stage(name string) string { return filepath.Join(m.dir, moveStageName, name) }
+
+// createStage creates the stage, or empties the one of an interrupted move.
+func (m *Move) createStage() error {
+	if err := os.RemoveAll(m.stage(stagedName)); err != nil {
+		return err
+	}
+	// The service must be able to see the record, even if root runs the move.
+	if err := disk.MkdirAll(m.stage(stagedName), 0o755); err != nil {
+		return err
+	}
+	if m.lock == nil {
+		if err := m.lockDirectory(); err != nil {
+			return err
+		}
+	}
+	return disk.WriteFile(m.stage(labelName), []byte(m.label), unique)
+}
+
+func readMoveRecord(path string) (*moveRecord, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	var record moveRecord
+	if err := json.Unmarshal(data, &record); err != nil || record.Marker == nil {
+		return nil, fmt.Errorf("DATA_DIR: %s is damaged", path)
+	}
+	return &record, nil
+}
+
+func (m *Move) writeRecord() (err error) {
+	record := m.record
+	record.Retire, err = StoreEntries(m.dir, m.from.service, m.source)
+	if err != nil {
+		return err
+	}
+	if exists(filepath.Join(m.dir, record.MarkerName)) {
+		record.Retire = append(record.Retire, record.MarkerName)
+	}
+	name := retiredPrefix + time.Now().UTC().Format("20060102-150405")
+	record.RetiredName = name
+	for n := 2; exists(filepath.Join(m.dir, record.RetiredName)); n++ {
+		record.RetiredName = fmt.Sprintf("%s-%d", name, n)
+	}
+	if err := giveToOwnerOf(m.dir, m.stage(stagedName)); err != nil {
+		return err
+	}
+	data, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return disk.WriteFile(m.stage(recordName), data, unique)
+}
+
+// StoreEntries returns the entries of a service's data directory that hold its settings and logs, or
+// data that is derived from them and depends on the store. source may be nil.
+func StoreEntries(dir, service string, source *Source) (names []string, err error) {
+	logs, err := fileLogNames(dir, service)
+	if err != nil {
+		return nil, err
+	}
+	if source != nil {
+		for _, log := range source.Logs {
+			logs = append(logs, log.Name)
+		}
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, entry := range entries {
+		name := entry.Name()
+		isLog := slices.Contains(logs, name) || usesDirectory(service, name)
+		isSettings := name == settings && source != nil && len(source.Settings) > 0
+		isHistory := keepsHistory(service) && (name == "history" || name == snapshotName)
+		if isLog || isSettings || isHistory {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+// giveToOwnerOf gives the files under root to the owner of dir, if this process runs as root.
+func giveToOwnerOf(dir, root string) error {
+	info, err := os.Stat(dir)
+	if err != nil || os.Geteuid() != 0 {
+		return err
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	return filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return os.Lchown(path, int(owner.Uid), int(owner.Gid))
+	})
+}
+
+// switchDirectory puts the old files aside, and the new files and the new marker in their place.
+func (m *Move) switchDirectory() error {
+	retired := m.Retired()
+	if retired != "" {
+		if err := disk.MkdirAll(retired, 0o755); err != nil {
+			return err
+		}
+		if err := renameEntries(m.record.Retire, m.dir, retired); err != nil {
+			return err
+		}
+	}
+	staged, err := subdirectories(m.stage(stagedName))
+	if err != nil {
+		return err
+	}
+	for _, name := range staged {
+		if err := os.Rename(filepath.Join(m.stage(stagedName), name), filepath.Join(m.dir, name)); err != nil {
+			return err
+		}
+	}
+	if err := writeMarker(m.dir, m.record.MarkerName, m.record.Marker); err != nil {
+		return err
+	}
+	// The label goes first, so that a later move never continues with it.
+	if err := os.RemoveAll(m.stage(labelName)); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(m.stage("")); err != nil {
+		return err
+	}
+	return disk.SyncDir(m.dir)
+}
+
+// renameEntries moves entries between two directories, except the ones that are already there.
+func renameEntries(names []string, from, to string) error {
+	for _, name := range names {
+		if exists(filepath.Join(to, name)) {
+			continue
+		}
+		if err := os.Rename(filepath.Join(from, name), filepath.Join(to, name)); err != nil {
+			return err
+		}
+	}
+	return errors.Join(disk.SyncDir(to), disk.SyncDir(from))
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

@@ -1,0 +1,292 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/snapshots"
+	"dongne/internal/wait"
+)
+
+const (
+	shardPrefix = "shard-"
+	// snapshotsName is the name of a log's shared snapshots.
+	snapshotsName = "snapshots"
+	// maxListedShards bounds the number that is read from the setting "shards".
+	maxListedShards = 1024
+
+	copyAttempts   = 20
+	copyRetryPause = time.Second
+)
+
+// OpenShared returns the data that several services had at one instant. All of them must use the same
+// shared store. It writes nothing, and the services may be running.
+func OpenShared(ctx context.Context, stores []*Store) ([]*Source, error) {
+	cuts, err := cutLogs(ctx, stores)
+	if err != nil {
+		return nil, err
+	}
+	var sources []*Source
+	for i, s := range stores {
+		source := &Source{Shared: true, ID: cuts[i].id, Settings: map[string]string{}, ends: cuts[i].ends()}
+		for _, log := range cuts[i].logs {
+			if err := source.AddStored(ctx, s.service, log); err != nil {
+				return nil, fmt.Errorf("read %s from %s: %w", s.service, s.Place(), err)
+			}
+		}
+		sources = append(sources, source)
+	}
+	return sources, nil
+}
+
+// A cut is the logs of a service in a shared store at one instant, without the empty ones.
+type cut struct {
+	id   string
+	logs []StoredLog
+}
+
+func (c cut) ends() map[string]uint64 {
+	ends := map[string]uint64{}
+	for _, log := range c.logs {
+		ends[log.Name] = log.Bounds.Last
+	}
+	return ends
+}
+
+func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
+	if len(stores) == 0 {
+		return nil, nil
+	}
+	cuts, names := make([]cut, len(stores)), make([][]string, len(stores))
+	var paths []string
+	for i, s := range stores {
+		_, at, err := s.verify(ctx)
+		if err != nil {
+			return nil, err
+		}
+		cuts[i].id = at.marker.ID
+		names[i], err = s.listLogs(ctx)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, s.paths(names[i])...)
+	}
+	bounds, err := stores[0].remote.bulk().Bounds(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	for i, s := range stores {
+		for _, name := range names[i] {
+			if !bounds[0].Empty() {
+				cuts[i].logs = append(cuts[i].logs, s.storedLog(name, bounds[0]))
+			}
+			bounds = bounds[1:]
+		}
+	}
+	return cuts, nil
+}
+
+func (s *Store) paths(logs []string) (paths []string) {
+	for _, log := range logs {
+		paths = append(paths, s.prefix+"/"+log)
+	}
+	return paths
+}
+
+// listLogs returns the names of the service's logs and settings, some of which may be empty.
+func (s *Store) listLogs(ctx context.Context) ([]string, error) {
+	logs, err := s.logIndex().Names(ctx, "!", "~") // all characters of a name are between these
+	if err != nil {
+		return nil, err
+	}
+	unlisted, err := s.findUnlistedLogs(ctx, logs)
+	logs = append(logs, unlisted...)
+	slices.Sort(logs)
+	return logs, err
+}
+
+// findUnlistedLogs returns the logs that versions without an index may have written for the service.
+func (s *Store) findUnlistedLogs(ctx context.Context, listed []string) (logs []string, err error) {
+	shards, err := s.readSlot(ctx, s.prefix, ShardsLog, 1)
+	if err != nil {
+		return nil, err
+	}
+	var local []string // each open log has a subdirectory for its snapshot
+	if s.dir != "" {
+		local, err = subdirectories(s.dir)
+		if err != nil {
+			return nil, err
+		}
+	}
+	names := slices.Clone(builtIn[s.service].directories)
+	if !IsBuiltIn(s.service) {
+		names = slices.Concat(s.journalNames(), local)
+	}
+	number, _, _ := strings.Cut(string(shards), " ")
+	count, _ := strconv.Atoi(number) // 0 if the service has no shards
+	for i := range min(count, maxListedShards) {
+		names = append(names, shardPrefix+strconv.Itoa(i))
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return checkName(name) != nil })
+	for _, name := range append(names, ShardsLog) {
+		if slices.Contains(listed, name) || slices.Contains(logs, name) {
+			continue
+		}
+		owner, err := s.readSlot(ctx, s.prefix, ownerLog(name), 1)
+		if err != nil {
+			return nil, err
+		}
+		if string(owner) == s.service || owner == nil && s.wroteUnmarked(name, string(shards), local) {
+			logs = append(logs, name)
+		}
+	}
+	return logs, nil
+}
+
+// wroteUnmarked reports whether a log without a recorded owner belongs to this service. local lists
+// the subdirectories of its data directory.
+func (s *Store) wroteUnmarked(log, shards string, local []string) bool {
+	owner := LegacyOwner(log, shards)
+	switch {
+	case owner == s.service || !s.hasPrefix:
+		return true
+	case log == journalName:
+		return path.Base(s.prefix) == s.service
+	case IsBuiltIn(s.service):
+		return false
+	}
+	return owner == "" || slices.Contains(local, log)
+}
+
+// A StoredLog is a log in the form that a shared store has, with its snapshots and bases as objects.
+type StoredLog struct {
+	Name             string
+	Bounds           sharedlog.Bounds
+	Read             func(ctx context.Context, each func(slot uint64, data []byte) error) error
+	Snapshots, Bases snapshots.Set
+}
+
+func (s *Store) storedLog(name string, bounds sharedlog.Bounds) StoredLog {
+	read := func(ctx context.Context, each func(uint64, []byte) error) error {
+		engine, err := s.inStore(name)
+		if err != nil {
+			return err
+		}
+		get := func(ctx context.Context, slot uint64) (data []byte, err error) {
+			err = retry(ctx, func() error {
+				data, err = engine.Get(ctx, slot)
+				return err
+			})
+			return data, describeReadError(name, slot, err)
+		}
+		return readRange(bounds, get)(ctx, each)
+	}
+	return StoredLog{
+		Name: name, Bounds: bounds, Read: read,
+		Snapshots: s.set(name, snapshotsName), Bases: s.set(name, baseName),
+	}
+}
+
+func describeReadError(log string, slot uint64, err error) error {
+	switch {
+	case errors.Is(err, sharedlog.ErrAbsent):
+		return fmt.Errorf("%w: slot %d of the log %s is missing", sharedlog.ErrDamaged, slot, log)
+	case errors.Is(err, sharedlog.ErrTrimmed):
+		return fmt.Errorf("a running service trimmed the log %s during the copy; try again", log)
+	}
+	return err
+}
+
+// retry calls request until it succeeds or fails for good, so that a long copy survives a short outage.
+func retry(ctx context.Context, request func() error) error {
+	final := []error{
+		sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrDamaged, sharedlog.ErrStopped,
+		sharedlog.ErrRefused, sharedlog.ErrFull, sharedlog.ErrTooLarge,
+	}
+	for attempt := 1; ; attempt++ {
+		err := request()
+		isFinal := slices.ContainsFunc(final, func(target error) bool { return errors.Is(err, target) })
+		if err == nil || isFinal || attempt == copyAttempts {
+			return err
+		}
+		if wait.Sleep(ctx, copyRetryPause) != nil {
+			return err
+		}
+	}
+}
+
+// AddStored adds a log or a setting of a service. Of the log's snapshots and bases, it selects the
+// newest intact ones within its bounds, and fails if the log is trimmed and lacks them.
+func (s *Source) AddStored(ctx context.Context, service string, stored StoredLog) error {
+	if name, ok := strings.CutPrefix(stored.Name, settings+"/"); ok {
+		if stored.Bounds != (sharedlog.Bounds{First: 1, Last: 1}) {
+			return fmt.Errorf("%w: the setting %s has several values", sharedlog.ErrDamaged, name)
+		}
+		return stored.Read(ctx, func(_ uint64, value []byte) error {
+			s.Settings[name] = string(value)
+			return nil
+		})
+	}
+	log := &SourceLog{Name: stored.Name, First: stored.Bounds.First, Read: stored.Read}
+	s.Logs = append(s.Logs, log)
+	if needsNoSnapshot(service, log) {
+		return nil
+	}
+	var err error
+	log.Snapshot, err = s.selectBlob(ctx, stored, snapshotsName)
+	if err != nil {
+		return err
+	}
+	log.Base, err = s.selectBlob(ctx, stored, baseName)
+	if err == nil && log.First > 1 && (log.Snapshot == nil || log.Base == nil && service == "search") {
+		return fmt.Errorf("the snapshot or base of %s is missing or damaged, and its log was trimmed, so "+
+			"%s could not start from a copy. Keep your last backup; if %[2]s is running, try again later",
+			log.Name, service)
+	}
+	return err
+}
+
+// selectBlob returns the newest intact snapshot or base within the bounds of a log, or nil.
+func (s *Source) selectBlob(ctx context.Context, log StoredLog, kind string) (*Blob, error) {
+	set := log.Snapshots
+	if kind == baseName {
+		set = log.Bases
+	}
+	set.Damaged = func(name string, err error) { s.warnDamaged(path.Join(log.Name, kind, name), err) }
+	intact, err := set.Verify(ctx)
+	i := slices.IndexFunc(intact, func(stored *snapshots.Stored) bool { return stored.Slot <= log.Bounds.Last })
+	if err != nil || i < 0 {
+		return nil, err
+	}
+	stored := intact[i]
+	var head []byte
+	if kind == snapshotsName {
+		head = stored.Encode()
+	}
+	describe := func(err error) error {
+		if errors.Is(err, sharedlog.ErrAbsent) {
+			return fmt.Errorf("a running service replaced %s/%s during the copy; try again", log.Name, kind)
+		}
+		return err
+	}
+	return &Blob{
+		Size: int64(len(head)) + stored.StateBytes,
+		Copy: func(ctx context.Context, to io.Writer) error {
+			if _, err := to.Write(head); err != nil {
+				return err
+			}
+			return describe(set.Read(ctx, stored, to))
+		},
+		Export: func(ctx context.Context, each func(string, []byte) error) error {
+			return describe(set.Export(ctx, stored, each))
+		},
+	}, nil
+}
