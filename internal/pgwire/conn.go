@@ -220,8 +220,10 @@ func (r *response) read(c *conn, statements int) error {
 	switch {
 	case kind == 'D' && !committing: // DataRow
 		row, err := parseRow(body)
+		if err != nil {
+			return err
+		}
 		r.rows = append(r.rows, row)
-		return err
 	case kind == 'C' && !committing: // CommandComplete
 		r.results = append(r.results, r.rows)
 		r.rows = nil

@@ -55,7 +55,7 @@ func dial(ctx context.Context, config *Config, h host) (*conn, error) {
 		return nil, err
 	}
 	c, second := dialOnce(ctx, config, h, !useTLS)
-	switch {
+	switch { // the combined error is a rejection only if both attempts were rejected
 	case second == nil:
 		return c, nil
 	case errors.Is(err, errNoTLS) || second.Error() == err.Error():

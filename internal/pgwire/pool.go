@@ -183,7 +183,7 @@ func (p *Pool) connectTo(ctx context.Context, h host) (*conn, error) {
 		return nil, err
 	}
 	_, err = p.transact(ctx, c, nil)
-	if err == nil && c.broken {
+	if err == nil && c.broken { // ctx ended just after the response
 		err = context.Cause(ctx)
 	}
 	if err != nil {

@@ -74,7 +74,8 @@ const (
 // In all statements, $1 is the log. If they check the tail, $2 is its slot and $3 its hash.
 const (
 	floorOfLog = `coalesce((SELECT floor FROM dongne_floors WHERE log = $1), 1)`
-	logState   = `(SELECT floor, $2 < floor OR EXISTS (
+	// logState is a table with one row. OFFSET 0 keeps the planner from repeating the subquery.
+	logState = `(SELECT floor, $2 < floor OR EXISTS (
 			SELECT FROM dongne_slots WHERE log = $1 AND slot = $2 AND hash = $3) AS has_tail
 		FROM (SELECT ` + floorOfLog + ` AS floor OFFSET 0) AS once) AS state`
 

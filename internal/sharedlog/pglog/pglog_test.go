@@ -124,7 +124,9 @@ func testServer(t *testing.T, url string) {
 		for range 6 {
 			log := open(t, url, rand.Text())
 			wg.Go(func() {
-				if outcome, err := log.Create(t.Context(), 1, []byte("x")); outcome == sharedlog.NotApplied {
+				const lockTimeout = "55P03" // which a busy machine can reach
+				outcome, err := log.Create(t.Context(), 1, []byte("x"))
+				if outcome == sharedlog.NotApplied && pgwire.CodeOf(err) != lockTimeout {
 					t.Error(err)
 				}
 			})

@@ -14,7 +14,8 @@ import (
 var postgresKind = &kind{
 	engine: "postgres",
 	title:  "PostgreSQL",
-	usage:  "postgres://user:password@host:port/database?sslmode=…&prefix=… (recommended for several processes)",
+	usage: "postgres://user:password@host:port/database?sslmode=…&prefix=… " +
+		"(recommended for several processes)",
 	waiting: "check that it is running, and that STORE lists the address of a primary " +
 		"that accepts writes",
 	prefixInQuery: true,
