@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-
 	"slices"
 )
 
@@ -47,6 +46,16 @@ func (b *buffer) put(hash, item uint64, value []byte) {
 	}
 	b.groups[hash] = slices.Insert(entries, i, e)
 	b.entries++
+}
+
+// moveTo moves all entries to an older buffer.
+func (b *buffer) moveTo(older *buffer) {
+	for hash, entries := range b.groups {
+		for _, e := range entries {
+			older.put(hash, e.item, b.value(e))
+		}
+	}
+	b.reset()
 }
 
 func (b *buffer) value(e entry) []byte { return b.values[e.offset:][:b.valueBytes:b.valueBytes] }

@@ -278,3 +278,26 @@ func TestDamage(t *testing.T) {
 		}
 	}
 }
+
+// A full disk can make saves fail for days. Lookups must not slow down with each attempt, and the
+// save that finally succeeds must not write a file for each of them.
+func TestManyFailedFlushes(t *testing.T) {
+	disk := newDisk()
+	disk.err = errors.New("the disk is full")
+	p := declare(New())
+	for i := range uint64(100) {
+		p.index.Put(Key{Group: i}, []byte{0, 0})
+		p.index.Put(Key{Group: 0}, []byte{0, byte(i)})
+		if p.store.Freeze().Write(disk) == nil {
+			t.Fatal("Write succeeded")
+		}
+	}
+	disk.err = nil
+	files := p.flush(t, disk)
+	if len(files) != 1 || files[0].Rows != 100 {
+		t.Fatalf("%d files, and %d rows in the first, want 1 and 100", len(files), files[0].Rows)
+	}
+	if value, _ := p.index.Get(Key{Group: 0}); !bytes.Equal(value, []byte{0, 99}) {
+		t.Errorf("the value is %v, want the newest one", value)
+	}
+}

@@ -44,9 +44,15 @@ func (x *Index) Put(key Key, value []byte) {
 	x.buffers[len(x.buffers)-1].put(hashGroup(key.Group), key.Item, value)
 }
 
-// freezeBuffer starts a new buffer, unless the current one is empty.
+// freezeBuffer starts a new buffer, unless the current one is empty. If a failed Flush has left a
+// frozen buffer, it moves the entries there instead, so that an index never has more than two.
 func (x *Index) freezeBuffer() {
-	if len(x.buffers[len(x.buffers)-1].groups) == 0 {
+	current := x.buffers[len(x.buffers)-1]
+	if len(current.groups) == 0 {
+		return
+	}
+	if len(x.buffers) > 1 {
+		current.moveTo(x.buffers[0])
 		return
 	}
 	next := x.spare
