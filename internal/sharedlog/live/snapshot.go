@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/wait"
 )
 
 // A SnapshotStore is an engine that also stores snapshots, in the encoding of sharedlog.Snapshot.
@@ -191,12 +192,12 @@ func wrapLoadError(err error) error {
 
 // CheckSnapshot rejects a snapshot of another log or of a slot that the log lacks. Rebuilding would
 // be wrong in both cases, because it would hide that the log has lost acknowledged writes. remedy
-// tells the operator how to continue anyway.
+// tells the operator how to continue anyway. It retries after temporary errors until ctx is done.
 func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot, remedy string) error {
 	if head.Slot == 0 {
 		return nil
 	}
-	data, err := engine.Get(ctx, head.Slot)
+	data, err := getWithRetry(ctx, engine, head.Slot)
 	switch {
 	case err == nil && sharedlog.Sum(data) != head.Hash:
 		return fmt.Errorf("sharedlog: %w: the snapshot at slot %d was not taken from this log; "+
@@ -210,6 +211,20 @@ func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot,
 		return fmt.Errorf("sharedlog: verify snapshot at slot %d: %w", head.Slot, err)
 	}
 	return nil
+}
+
+// getWithRetry reads a slot. Like replay, it retries only if the engine is shared.
+func getWithRetry(ctx context.Context, engine Engine, slot uint64) ([]byte, error) {
+	e, ok := engine.(Exclusive)
+	exclusive := ok && e.Exclusive()
+	for attempt := 0; ; attempt++ {
+		data, err := engine.Get(ctx, slot)
+		conclusive := err == nil || errors.Is(err, sharedlog.ErrAbsent) || isPermanent(err)
+		if conclusive || exclusive || ctx.Err() != nil {
+			return data, err
+		}
+		wait.Sleep(ctx, backoff.Delay(attempt))
+	}
 }
 
 // openSnapshot opens the newest snapshot. It is read into memory unless the machine can stream it.
