@@ -14,10 +14,16 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 )
 
 // ErrLocked means that a file is locked by another process, or by another open file of this one.
 var ErrLocked = errors.New("another process has it open")
+
+// IsFull reports whether an error means that the disk or the user's quota has no space left.
+func IsFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
 
 // Options adjust an atomic write. With the zero value, the temporary file is the target's path
 // plus ".tmp", and only its owner can read it.

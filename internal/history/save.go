@@ -247,6 +247,9 @@ func (m *Merge) Write(disk Disk) error {
 // Inputs returns the names of the two files that the merge reads and replaces.
 func (m *Merge) Inputs() []string { return []string{m.older.Name(), m.newer.Name()} }
 
+// InputBytes returns the total size of those files.
+func (m *Merge) InputBytes() int { return len(m.older.Content) + len(m.newer.Content) }
+
 // Commit makes the index use the merged run.
 func (m *Merge) Commit() {
 	i := slices.Index(m.index.runs, m.older)

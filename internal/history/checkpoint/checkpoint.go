@@ -37,7 +37,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
@@ -61,8 +60,6 @@ const (
 	// verifyOnOpenBytes is the size up to which Open verifies all files. Damage in a larger history
 	// is found when it is read.
 	verifyOnOpenBytes = 128 << 20
-	// maxProcesses limits how many processes can use one data directory at the same time.
-	maxProcesses = 64
 )
 
 // Config configures a Dir. The fields from RebuildIfAhead on are optional.
@@ -102,7 +99,7 @@ type Config struct {
 type Dir struct {
 	config   Config
 	path     string
-	fileLock io.Closer
+	fileLock *os.File // nil while the disk has no space for the directory; guarded by saving
 	files    *files
 	history  *history.Store
 	salt     uint32
@@ -127,7 +124,7 @@ type Dir struct {
 
 // Open loads the newest checkpoint from the directory, or else from the shared store, and starts to
 // save new ones in the background. It fails if the directory has a checkpoint whose slots are not in
-// the logs; see live.CheckSnapshot.
+// the logs; see live.CheckSnapshot. On a full disk, the history stays in memory until it can be saved.
 func Open(ctx context.Context, config Config) (*Dir, error) {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	config.SaveBytes = cmp.Or(config.SaveBytes, SaveBytes)
@@ -137,39 +134,24 @@ func Open(ctx context.Context, config Config) (*Dir, error) {
 		mergeDue: make(chan struct{}, 1),
 		shareDue: make(chan struct{}, 1),
 	}
-	if err := d.lockDirectory(); err != nil {
-		return nil, fmt.Errorf("DATA_DIR: %w", err)
-	}
+	err := d.chooseDirectory()
 	d.files = newFiles(d.path)
-	if err := d.loadOrReset(ctx); err != nil {
+	switch {
+	case err == nil:
+		d.clearAbandoned()
+		err = d.loadOrReset(ctx)
+	case disk.IsFull(err):
+		config.Logger.Warn("keeping the history in memory until the disk has space", "error", err)
+		err = d.loadEmpty()
+	default:
+		err = fmt.Errorf("DATA_DIR: %w", err)
+	}
+	if err != nil {
 		return nil, errors.Join(err, d.release())
 	}
 	d.closeOnce = sync.OnceValue(d.close)
 	d.startBackgroundWork()
 	return d, nil
-}
-
-// lockDirectory creates and locks the first directory that no other process is using.
-func (d *Dir) lockDirectory() error {
-	root := filepath.Join(d.config.DataDir, DirName)
-	if err := disk.MarkCache(root); err != nil {
-		return err
-	}
-	for number := 1; number <= maxProcesses; number++ {
-		d.path = filepath.Join(root, d.config.Name)
-		if number > 1 {
-			d.path += fmt.Sprintf(".%d", number)
-		}
-		if err := disk.MkdirAll(d.path, 0o700); err != nil {
-			return err
-		}
-		lock, err := disk.Lock(filepath.Join(d.path, lockName), 0o600)
-		if !errors.Is(err, disk.ErrLocked) {
-			d.fileLock = lock
-			return err
-		}
-	}
-	return fmt.Errorf("%d other processes are using %s; give each its own directory", maxProcesses, root)
 }
 
 // errUnusable marks the problems of a checkpoint that a rebuild solves.
@@ -193,6 +175,11 @@ func (d *Dir) loadOrReset(ctx context.Context) error {
 	if err := d.clear(); err != nil {
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
+	return d.loadEmpty()
+}
+
+// loadEmpty passes an empty history to the owner.
+func (d *Dir) loadEmpty() error {
 	d.salt = rand.Uint32()
 	d.history = history.Load(d.salt, nil)
 	d.logs = make([]logPosition, len(d.config.Logs))
@@ -293,4 +280,9 @@ func (d *Dir) Remove() error {
 	return errors.Join(d.Close(), os.RemoveAll(d.path))
 }
 
-func (d *Dir) release() error { return errors.Join(d.files.close(), d.fileLock.Close()) }
+func (d *Dir) release() error {
+	if d.fileLock == nil {
+		return nil
+	}
+	return errors.Join(d.files.close(), d.fileLock.Close())
+}

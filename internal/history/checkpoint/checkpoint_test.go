@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"dongne/internal/disk"
 	"dongne/internal/history"
@@ -291,6 +292,65 @@ func TestRebuildIfAhead(t *testing.T) {
 	open(t, config).want(t, 0, 0)
 }
 
+func TestStoreBrieflyUnreachable(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	n.write(t, 3)
+	n.close(t)
+	engine := config.Logs[0].(*enginetest.Memory).Another()
+	gets := 0
+	engine.OnGet = func(uint64) error {
+		gets++
+		if gets == 1 {
+			return errors.New("connection refused")
+		}
+		return nil
+	}
+	config.Logs = []live.Engine{engine}
+	open(t, config).want(t, 3, 0)
+}
+
+func TestAbandonedDirectory(t *testing.T) {
+	config := newConfig(t)
+	first, abandoned, running, recent := open(t, config), open(t, config), open(t, config), open(t, config)
+	for _, n := range []*notebook{first, abandoned, running, recent} {
+		testcheck.NoError(t, n.dir.Save())
+	}
+	for _, n := range []*notebook{first, abandoned, recent} {
+		n.close(t)
+	}
+	longAgo := time.Now().Add(-48 * time.Hour)
+	for _, n := range []*notebook{first, abandoned, running} {
+		testcheck.NoError(t, os.Chtimes(n.dir.Path(), longAgo, longAgo))
+	}
+	open(t, config)
+	for n, want := range map[*notebook]bool{first: true, abandoned: false, running: true, recent: true} {
+		_, err := os.Stat(n.dir.manifestPath())
+		if exists := err == nil; exists != want {
+			t.Errorf("%s exists: %t, want %t", n.dir.manifestPath(), exists, want)
+		}
+	}
+}
+
+// If the replaced runs fill the disk, no further write can trigger the checkpoint that deletes them.
+func TestLargeMergeFreesSpace(t *testing.T) {
+	config := newConfig(t)
+	n := open(t, config)
+	n.write(t, 10)
+	testcheck.NoError(t, n.dir.Save())
+	n.write(t, 10)
+	n.dir.stop() // so that the two runs are merged only after the restart
+	n.close(t)
+	config.SaveBytes = 100
+	n = open(t, config)
+	testwait.Eventually(t, "the replaced runs are deleted", func() bool {
+		runs, _ := filepath.Glob(filepath.Join(n.dir.Path(), "numbers.*"))
+		return len(runs) == 1
+	})
+	n.close(t)
+	open(t, config).want(t, 20, 0)
+}
+
 func TestTwoProcessesInOneDirectory(t *testing.T) {
 	config := newConfig(t)
 	first := open(t, config)
@@ -378,4 +438,34 @@ func TestSharedCheckpoint(t *testing.T) {
 	}
 	engine = enginetest.NewMemory() // the checkpoint is now from another log
 	open(t, configWith(&remoteLog{stored: shared})).want(t, 0, 0)
+}
+
+// fullRemote is a Remote that has no space for a checkpoint.
+type fullRemote struct{ remoteLog }
+
+func (*fullRemote) WantsCheckpoint(context.Context, sharedlog.Position) (bool, error) {
+	return true, nil
+}
+
+func (*fullRemote) ShareCheckpoint(context.Context, *slog.Logger, uint64, int64, func() io.Reader) error {
+	return sharedlog.ErrFull
+}
+
+// A store that is too small rejects every checkpoint, which must not cost a scan of the history.
+// The damage shows whether the files are read.
+func TestShareReadsFilesOnlyToUpload(t *testing.T) {
+	config := newConfig(t)
+	engine := config.Logs[0]
+	config.Logs[0] = &fullRemote{remoteLog{Engine: engine}}
+	n := open(t, config)
+	n.write(t, 3)
+	testcheck.NoError(t, n.dir.Save())
+	testcheck.NoError(t, flipByte(filepath.Join(n.dir.Path(), "notes")))
+	if err := n.dir.share(t.Context()); !errors.Is(err, sharedlog.ErrFull) {
+		t.Fatalf("share: %v, want ErrFull", err)
+	}
+	config.Logs[0] = &remoteLog{Engine: engine, uploads: make(chan []byte, 1)}
+	if err := n.dir.share(t.Context()); !errors.Is(err, history.ErrDamaged) {
+		t.Errorf("share: %v, want ErrDamaged", err)
+	}
 }

@@ -67,8 +67,11 @@ func (d *Dir) Applied(log int, b *sharedlog.Batch, clock sharedlog.Clock) {
 // exceeds reports whether the unsaved data is at least factor times the amount for a checkpoint.
 func (d *Dir) exceeds(factor int64) bool {
 	unsaved := d.unsavedBytes.Load() + slotBytes*d.unsavedSlots.Load()
-	return unsaved >= factor*max(int64(d.config.SaveBytes), 2*d.stateBytes.Load())
+	return unsaved >= factor*d.dueBytes()
 }
+
+// dueBytes returns the amount of unsaved data at which a checkpoint is due.
+func (d *Dir) dueBytes() int64 { return max(int64(d.config.SaveBytes), 2*d.stateBytes.Load()) }
 
 // Throttle waits for the checkpoint in progress if slots arrive faster than they can be saved, which
 // limits the memory for unsaved history. Call it after Applied, without Config.Lock.
@@ -138,6 +141,9 @@ func (d *Dir) Save() error {
 // save requires d.saving. The owner can continue to read and write while the files are written.
 func (d *Dir) save() error {
 	start := time.Now()
+	if err := d.lockDirectory(); err != nil {
+		return err
+	}
 	d.config.Lock.Lock()
 	if err := d.Err(); err != nil {
 		d.config.Lock.Unlock()
@@ -185,7 +191,7 @@ func (d *Dir) save() error {
 }
 
 // mergeAll merges runs until no merge is due. The replaced files stay on disk until the next
-// checkpoint, because the current one still lists them.
+// checkpoint, because the current one still lists them. If they are large, mergeAll saves one.
 func (d *Dir) mergeAll(ctx context.Context) error {
 	for {
 		d.config.Lock.Lock()
@@ -200,11 +206,17 @@ func (d *Dir) mergeAll(ctx context.Context) error {
 		damage := d.Guard(func() { err = merge.Write(writer) })
 		if err := cmp.Or(damage, err); err != nil {
 			writer.discard()
+			d.files.setReadAhead(merge.Inputs(), false)
 			return err
 		}
 		d.config.Lock.Lock()
 		merge.Commit()
 		d.retired = append(d.retired, merge.Inputs()...)
 		d.config.Lock.Unlock()
+		if int64(merge.InputBytes()) >= d.dueBytes() {
+			if err := d.Save(); err != nil {
+				return err
+			}
+		}
 	}
 }

@@ -21,7 +21,8 @@ import (
 type Remote interface {
 	// WantsCheckpoint reports whether a checkpoint at this position should replace the shared one.
 	WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error)
-	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log.
+	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log. It must call
+	// content and read from it on the calling goroutine, because damaged files cause a panic.
 	ShareCheckpoint(ctx context.Context, logger *slog.Logger, slot uint64, size int64,
 		content func() io.Reader) error
 	// FetchCheckpoint writes the shared checkpoint to w. The error wraps sharedlog.ErrAbsent if there
@@ -53,7 +54,14 @@ func (d *Dir) share(ctx context.Context) error {
 	}
 	encoded := m.encode()
 	header := binary.LittleEndian.AppendUint64(nil, uint64(len(encoded)))
+	verified := false
 	content := func() io.Reader {
+		if !verified { // not earlier, because the store may have no space for the checkpoint
+			for _, f := range files {
+				f.Verify(m.salt)
+			}
+			verified = true
+		}
 		parts := []io.Reader{bytes.NewReader(header), bytes.NewReader(encoded)}
 		for _, f := range files {
 			parts = append(parts, bytes.NewReader(f.Content))
@@ -62,9 +70,6 @@ func (d *Dir) share(ctx context.Context) error {
 	}
 	size := int64(len(header) + len(encoded) + m.fileBytes())
 	damage := d.Guard(func() {
-		for _, f := range files {
-			f.Verify(m.salt)
-		}
 		err = remote.ShareCheckpoint(ctx, d.config.Logger, m.logs[0].Slot, size, content)
 	})
 	return errors.Join(damage, err)

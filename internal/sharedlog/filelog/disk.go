@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"dongne/internal/disk"
 )
@@ -35,9 +34,6 @@ type file interface {
 	// Sync makes bytes and size durable.
 	Sync() error
 }
-
-// isFull says whether an error means that there is no space.
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 
 // directory is the real fileSystem.
 type directory struct{ path string }

@@ -49,10 +49,11 @@
 //
 // # Recovery
 //
-// Open reads and verifies every record, unless Options.Lazy is set. The log ends at the first position in the last segment that
-// has no valid record of the expected slot. Any bytes there are from an interrupted write that was
-// never acknowledged. Open overwrites them with zeros and lists them in its [Report]. If the last
-// record is corrupted after it was acknowledged, it looks the same, and is discarded too.
+// Open reads and verifies every record, unless Options.Lazy is set. The log ends at the first
+// position in the last segment that has no valid record of the expected slot. Any bytes there are
+// from an interrupted write that was never acknowledged. Open overwrites them with zeros and lists
+// them in its [Report]. If the last record is corrupted after it was acknowledged, it looks the same,
+// and is discarded too.
 //
 // If a valid record of the expected slot or a later one follows that position, or if an earlier
 // segment is incomplete, the log is damaged. Open then fails, and reports the file and the offset.
@@ -77,6 +78,7 @@ import (
 	"slices"
 	"sync"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 )
 
@@ -349,7 +351,7 @@ func (l *Log) undo(s *segment, n int, cause error) (sharedlog.Outcome, error) {
 
 // failure returns the error of an operation that found no space; any other ends all writing.
 func (l *Log) failure(operation string, err error) error {
-	if isFull(err) {
+	if disk.IsFull(err) {
 		return fmt.Errorf("filelog: %s: %w: %w", operation, sharedlog.ErrFull, err)
 	}
 	return l.stop(operation, err)

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 )
 
@@ -370,7 +371,7 @@ func (l *Log) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byte)
 		return err
 	}
 	if err := l.replaceContent(fileName(slot, snapshotSuffix), parts...); err != nil {
-		if isFull(err) {
+		if disk.IsFull(err) {
 			err = fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
 		}
 		return fmt.Errorf("filelog: save a snapshot of slot %d: %w", slot, err)
