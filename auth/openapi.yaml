@@ -777,7 +777,8 @@ paths:
         /oauth2/token` accepts it as a refresh token. A key cannot change its owner's account. It is listed among the
         owner's sessions, where they can revoke it. Changing the password also revokes it.
 
-        Errors: 403 `scope-missing` if a scope is not one of your groups; 507 `full` if you already have 25 keys.
+        Errors: 403 `scope-missing` if a scope is not one of your groups; 507 `full` if you already have 25 keys; 409
+        `upgrade-unconfirmed` for a limited key while a rolling upgrade is in progress.
       requestBody:
         required: true
         content:
@@ -2035,7 +2036,7 @@ paths:
         The address becomes the user's `trusted_email` until they change it. An address that they verified takes
         precedence. This does not set `email_verified`, and does not make the address a login method.
 
-        Errors: 400 `email-invalid`.
+        Errors: 400 `email-invalid`; 409 `upgrade-unconfirmed` while a rolling upgrade is in progress.
       requestBody:
         required: true
         content:
@@ -2803,6 +2804,7 @@ components:
         - too-many-streams
         - unauthenticated
         - unknown
+        - upgrade-unconfirmed
         - uri-too-long
         - user-disabled
         - user-invalid

@@ -98,6 +98,7 @@ var nodeProblems = []struct {
 	{node.ErrSignUp, http.StatusForbidden, "sign-up-closed"},
 	{node.ErrRecent, http.StatusForbidden, "log-in-again"},
 	{node.ErrReset, http.StatusUnauthorized, "reset-code-wrong"},
+	{node.ErrUnconfirmed, http.StatusConflict, "upgrade-unconfirmed"},
 }
 
 var logFailures = []live.Failure{

@@ -60,8 +60,8 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 // RemoveClient is DELETE /clients/{client}.
 func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
 	remove := realm.RemoveClient{ID: r.PathValue("client"), By: callerOf(r).user, Address: From(r).IP()}
-	result, err := h.Node.Do(r.Context(), &realm.RevokeClient{RemoveClient: remove})
-	if result.Code == realm.Unknown {
+	err := h.Node.RemoveClient(r.Context(), remove)
+	if refusal, ok := errors.AsType[*node.Refused](err); ok && refusal.Code == realm.Unknown {
 		err = serve.Problem(http.StatusNotFound, "client-unknown", "the client is not registered")
 	}
 	return noContent(w, err)

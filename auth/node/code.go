@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -77,6 +78,9 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, q Redemption, from 
 		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{Opening: open}}
 	}
 	result, err := n.proposeGrant(ctx, use)
+	if errors.Is(err, ErrUnconfirmed) { // format 1 cannot bind the session to the login
+		result, err = n.proposeGrant(ctx, &realm.UseGrant{Opening: open})
+	}
 	if err != nil {
 		return Pair{}, err
 	}

@@ -160,7 +160,7 @@ func (n *Node) open(ctx context.Context) error {
 		return fmt.Errorf("auth: open the log: %w", err)
 	}
 	n.engine = engine
-	n.log, err = live.Start(ctx, engine, realm.Machine{State: n.state}, live.Options{
+	n.log, err = live.Start(ctx, engine, machine{realm.Machine{State: n.state}, n.store}, live.Options{
 		Name:          "realm",
 		Now:           n.config.Now,
 		BatchBytesMax: live.LargeBatchBytes,
@@ -268,6 +268,9 @@ func (n *Node) propose(ctx context.Context, q realm.Request) (realm.Result, erro
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, n.config.AnswerMax)
 		defer cancel()
+	}
+	if err := n.checkFormat(ctx, q); err != nil {
+		return realm.Result{}, err
 	}
 	return n.log.Propose(ctx, call)
 }

@@ -43,7 +43,7 @@ type PutClient struct {
 	Address string
 }
 
-// RemoveClient forgets a client, but leaves its sessions. Older logs contain it; see RevokeClient. Refused: Unknown.
+// RemoveClient forgets a client, but leaves its sessions. Format 2 has RevokeClient instead. Refused: Unknown.
 type RemoveClient struct {
 	ID      string
 	By      string
@@ -177,6 +177,22 @@ func (s *State) Clients() []Client {
 type Consent struct {
 	Client string
 	Scope  string
+}
+
+// ClientUsers returns the sorted IDs of the users who have a consent for a client or a session with it.
+func (s *State) ClientUsers(client string) []string {
+	users := map[string]bool{}
+	for user, all := range s.consents {
+		if _, allowed := all[client]; allowed {
+			users[user] = true
+		}
+	}
+	for _, x := range s.sessions {
+		if x.Client == client && x.Ended == 0 {
+			users[x.User] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(users))
 }
 
 // Consents returns what a user has allowed clients, by their ids.

@@ -276,6 +276,8 @@ type State struct {
 	eventSeq    uint64
 	limits      limits
 
+	format int // the newest format that the state has data of, or 0; see SnapshotIn
+
 	operatorEmails map[string]bool         // ids of the users whose Email an operator entered
 	boundTo        map[SessionID]SessionID // the login session with which an app session ends
 }
@@ -323,6 +325,7 @@ func New() *State {
 func (s *State) Apply(at sharedlog.Position, q Request) Result {
 	s.advance(at)
 	s.requests++
+	s.format = max(s.format, FormatOf(q))
 	result := q.apply(s)
 	result.At, result.Seq = s.now, s.seq
 	return result

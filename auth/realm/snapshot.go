@@ -64,6 +64,9 @@ func (s *State) Restore(snapshot []byte) error {
 	if err := c.end(); err != nil {
 		return err
 	}
+	if len(fresh.operatorEmails) > 0 || len(fresh.boundTo) > 0 {
+		fresh.format = 2
+	}
 	if len(fresh.operatorEmails) == 0 { // an older version may have written the snapshot
 		fresh.recoverOperatorEmails()
 	}

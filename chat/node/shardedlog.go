@@ -282,19 +282,18 @@ func (sh *shard) Apply(b *sharedlog.Batch) []result {
 }
 
 // decodeEvents puts the events of another node's slot into sh.prepared, where applyBatch finds them.
-// It fails if an event has an unknown kind. A gossip node stores such an event and continues, because
+// It fails if an event is invalid or of an unknown kind. A gossip node stores such an event, because
 // gossip nodes may disagree for a while. The nodes of a shared store must not.
 func (sh *shard) decodeEvents(b *sharedlog.Batch) error {
 	for _, c := range b.Commands[min(len(sh.prepared), len(b.Commands)):] {
 		e, err := room.DecodeEvent(c.Data)
-		switch {
-		case err != nil:
-			sh.prepared = append(sh.prepared, nil) // applyBatch counts it as corrupt
-		case !e.Kind.Known():
-			return fmt.Errorf("unknown event kind %d", e.Kind)
-		default:
-			sh.prepared = append(sh.prepared, &e)
+		if err != nil {
+			return err
 		}
+		if !e.Kind.Known() {
+			return fmt.Errorf("unknown event kind %d", e.Kind)
+		}
+		sh.prepared = append(sh.prepared, &e)
 	}
 	return nil
 }

@@ -16,8 +16,9 @@
 // once, and has the same ID as its message. No decision is recorded for a message that is already
 // an hour old.
 //
-// A decision contains no text. Every attempt to send a push or a webhook reads the message's current
-// state, and every push attempt first checks that the session that subscribed is still active.
+// A decision contains no text, except during a rolling upgrade (see Config.StoreText). Every attempt
+// to send a push or a webhook reads the message's current state, and every push attempt first checks
+// that the session that subscribed is still active.
 //
 // # The log
 //
@@ -106,10 +107,16 @@ type Config struct {
 	Now          func() time.Time
 	Logger       *slog.Logger      // nil: nothing is logged
 	Transport    http.RoundTripper // nil: one that AllowPrivate guards
+	// StoreText reports whether decisions must include the beginning of the message, because a
+	// process that reads only format 1 may send their webhooks. nil means false.
+	StoreText func() bool
 }
 
 func (c Config) withDefaults() Config {
 	c.After = cmp.Or(c.After, After)
+	if c.StoreText == nil {
+		c.StoreText = func() bool { return false }
+	}
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -144,6 +151,7 @@ type Notifier struct {
 func Open(ctx context.Context, config Config) (*Notifier, error) {
 	config = config.withDefaults()
 	n := &Notifier{config: config, slots: make(chan struct{}, pushesAtOnce)}
+	n.registry.storeText = config.StoreText
 	var err error
 	n.log, err = live.Start(ctx, config.Log, &n.registry,
 		live.Options{Name: "notify", Now: config.Now, Logger: config.Logger})

@@ -26,8 +26,9 @@ const (
 //	subscribe    user, session, subscription
 //	unsubscribe  user, id
 //	gone         id
-//	logout       id, session
 //	tell         by, from, to, events
+//
+// The request logout (id, session) is written as gone, which older versions also read.
 type command struct {
 	Kind         string                `json:"kind"`
 	User         string                `json:"user,omitempty"`
@@ -48,6 +49,8 @@ type event struct {
 	From  string   `json:"from"`
 	At    int64    `json:"at"` // Unix milliseconds
 	Users []string `json:"users"`
+	// Text is the beginning of the message. It is only for older processes; see Config.StoreText.
+	Text string `json:"text,omitempty"`
 }
 
 // browser is a push subscription and the session that registered it.
@@ -71,7 +74,8 @@ type registry struct {
 	// Browsers lists each user's browsers, oldest first. A list is replaced, never changed in place.
 	Browsers map[string][]browser `json:"browsers,omitempty"`
 
-	users map[string]string // who has a browser, by its id
+	users     map[string]string // who has a browser, by its id
+	storeText func() bool       // see Config.StoreText; nil means false
 }
 
 // progress is the registry without the browsers. A copy stays valid when the registry changes.
@@ -94,10 +98,17 @@ func subscriptionID(s webpush.Subscription) string {
 func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog.Prepared[error] {
 	prepared := make([]sharedlog.Prepared[error], len(requests))
 	for i, c := range requests {
+		if c.Kind == "logout" && i > 0 { // an earlier request may replace the session
+			prepared[i].Later = true
+			break
+		}
 		change, err := r.judge(c)
 		if change == nil {
 			prepared[i] = sharedlog.Prepared[error]{Done: true, Result: err}
 			continue
+		}
+		if c.Kind == "logout" {
+			c = command{Kind: "gone", ID: c.ID}
 		}
 		data, err := json.Marshal(c)
 		if err != nil {
@@ -132,13 +143,22 @@ func (r *registry) Apply(b *sharedlog.Batch) []error {
 
 // Snapshot returns the registry as JSON.
 func (r *registry) Snapshot() ([]byte, bool) {
-	state, err := json.Marshal(r)
+	stored := *r
+	if !r.storesText() {
+		stored.Events = slices.Clone(r.Events)
+		for i := range stored.Events {
+			stored.Events[i].Text = ""
+		}
+	}
+	state, err := json.Marshal(&stored)
 	return state, err == nil
 }
 
+func (r *registry) storesText() bool { return r.storeText != nil && r.storeText() }
+
 // Restore reads what Snapshot returned.
 func (r *registry) Restore(state []byte) error {
-	var restored registry
+	restored := registry{storeText: r.storeText}
 	if err := json.Unmarshal(state, &restored); err != nil {
 		return err
 	}

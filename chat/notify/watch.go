@@ -144,8 +144,12 @@ func (w *watcher) decide(now time.Time) (events []event, looked string, err erro
 			continue
 		}
 		e := event{ID: m.ID, Room: m.Room, From: m.From, At: m.At.UnixMilli(), Users: users}
+		if w.config.StoreText() {
+			text, _, _ := w.config.Chat.Current(m, users) // it cannot fail for a message that was read here
+			e.Text = beginning(text)
+		}
 		events = append(events, e)
-		bytes += eventBytes + len(e.From)
+		bytes += eventBytes + len(e.From) + len(e.Text)
 		for _, user := range users {
 			bytes += len(user) + len(`"",`)
 		}

@@ -108,6 +108,10 @@ const usage = `Usage:
       process list, set NEW_STORE instead of passing URL. Variables such as STORE_CA apply to
       both stores, unless the new one has its own, as in NEW_STORE_CA.
 
+  NAME confirm-upgrade
+      Confirm that no process of an older version uses the shared store any more. This turns on
+      the features that need a newer storage format, and cannot be undone.
+
   NAME backup-key FILE
       Generate a key pair, write the private key to FILE, and print the public key for backup -to.
 
@@ -231,7 +235,12 @@ func commands(name string, open func() (place, error)) *terminal.Set {
 		})
 	}
 	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name), Funcs: map[string]terminal.Func{
-		"backup": with(backup), "restore": with(restore), "move": with(move), "backup-key": command(makeKey)}}
+		"backup":             with(backup),
+		"restore":            with(restore),
+		"move":               with(move),
+		store.ConfirmCommand: with(confirmUpgrade),
+		"backup-key":         command(makeKey),
+	}}
 }
 
 // command turns a function that can only succeed or fail into a terminal.Func.

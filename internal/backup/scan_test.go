@@ -54,7 +54,7 @@ func TestFailingCounterKeepsTheBackup(t *testing.T) {
 	mustRun(t, "file", dir, "pay", "a", "b")
 	pay := one("pay", append(serve.Common("pay", 1), store.Vars...), panickingCounter{})
 	got := save(t, pay).err
-	if !strings.HasPrefix(got, "pay: 2 records (no detailed count: ") {
+	if !strings.HasPrefix(got, "pay: 2 records, 1 file (no detailed count: ") {
 		t.Errorf("the backup reports %q", got)
 	}
 	limited := &guardedCounter{counter: panickingCounter{}, maxMemoryBytes: 1}

@@ -18,7 +18,8 @@ import (
 // name. They are reserved even in a tree from which the other user of the name was removed.
 var reservedNames = []struct{ pattern, reason string }{
 	{`[^a-z].*|.*-`, "it must start with a letter, and end with a letter or digit"},
-	{`new|take|backup|restore|move|backup-key|backup-count`, "it is a command of the gateway"},
+	{`new|take|backup|restore|move|backup-key|confirm-upgrade|backup-count`,
+		"it is a command of the gateway"},
 	{`docs|peer`, "it is one of the gateway's own paths"},
 	{`auth|chat|geo|logs|pay|photos|search`, "the gateway reserves it for a built-in service"},
 	{`programs|profiles`, "the gateway has a directory with this name in DATA_DIR"},

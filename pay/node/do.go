@@ -27,7 +27,9 @@ type Response struct {
 // for it and then returns ErrInFlight. Any other error is a *sharedlog.Error, whose outcome reports
 // whether the request took effect.
 func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration) (Response, error) {
-	n.defaultUTCOffset(&req)
+	if err := n.defaultUTCOffset(ctx, &req); err != nil {
+		return Response{}, err
+	}
 	home := n.homeShard(&req)
 	if response, ok := home.replay(&req); ok {
 		return response, n.finishParts(ctx, response)
@@ -69,19 +71,6 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 		return Response{}, err
 	}
 	return n.complete(ctx, home, &req, result)
-}
-
-// defaultUTCOffset gives a new account the UTC offset of this process, unless the request sets one.
-// It leaves other kinds of requests unchanged.
-func (n *Node) defaultUTCOffset(req *ledger.Request) {
-	open, ok := req.Action.(*ledger.OpenAccount)
-	if !ok || open.Set&ledger.SetOffset != 0 {
-		return
-	}
-	_, seconds := n.config.Now().Zone()
-	withOffset := *open // the caller owns the original
-	withOffset.Settings.Offset = int16(seconds / 60)
-	req.Action = &withOffset
 }
 
 // replay returns the stored response for the request's idempotency key, without reading the log.

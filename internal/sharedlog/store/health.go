@@ -92,15 +92,16 @@ func (l Logs) Metrics(w io.Writer) {
 		func(log string) any { return l.lost(log) != "" })
 }
 
-// Watch maintains a shared store every minute. It measures and compacts a store that has a quota,
-// shares snapshots, and trims the logs that were opened with Trim. It returns when ctx ends, or
-// immediately if the store is not shared.
+// Watch maintains a shared store every minute. It reads the format, measures and compacts a store
+// that has a quota, shares snapshots, and trims the logs that were opened with Trim. It returns when
+// ctx ends, or immediately if the store is not shared.
 func (s *Store) Watch(ctx context.Context, logger *slog.Logger) {
 	if !s.Shared() {
 		return
 	}
 	round := func(ctx context.Context) {
 		s.noticeMove(ctx)
+		s.watchFormat(ctx)
 		if quota, ok := s.backend.(limited); ok {
 			quota.maintain(ctx, logger)
 		}
@@ -110,8 +111,11 @@ func (s *Store) Watch(ctx context.Context, logger *slog.Logger) {
 	wait.Every(ctx, watchEvery, round)
 }
 
-// Metrics writes how full the store is as Prometheus text, if it has a quota.
+// Metrics writes Prometheus text about a shared store: its format, and its size if it has a quota.
 func (s *Store) Metrics(w io.Writer) {
+	if s.Shared() {
+		s.formatMetrics(w)
+	}
 	if quota, ok := s.backend.(limited); ok {
 		quota.metrics(w)
 	}

@@ -37,7 +37,7 @@ type Move struct {
 	record   *moveRecord // nil if nothing remains to be done
 }
 
-// ErrNoData is returned by PlanMove if the service has no data in the source.
+// ErrNoData is returned by PlanMove and ConfirmFormat if the service has no data in the store.
 var ErrNoData = errors.New("found no data")
 
 // PlanMove locks a service's data directory and verifies that its data can move between two stores,

@@ -37,6 +37,8 @@
 // (see sharedlog.Snapshot). Periodically one process uploads its snapshot, so that a process without
 // that file can start from it.
 //
+// The settings format-<service>-<number> record which format the service may write; see format.go.
+//
 // # Markers
 //
 // Before a service reads or writes anything, this package verifies that its data directory and its
@@ -70,6 +72,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/snapshots"
@@ -114,6 +117,9 @@ type Store struct {
 
 	due func(own *sharedlog.Head, newest *snapshots.Stored) bool // tests have another
 
+	format atomic.Int32 // see Format
+	abort  func(error)  // ends the service that called Await
+
 	moved   atomic.Pointer[error] // not nil once Watch has found that the data was moved
 	deleted atomic.Bool           // something was deleted since the last compaction was planned
 
@@ -141,6 +147,8 @@ func Open(store, dir, service string) (*Store, error) {
 	}
 	s := &Store{service: service, dir: dir, kind: kind, due: due, logger: slog.Default()}
 	s.rejected = map[string][]uint64{}
+	s.format.Store(1)
+	s.abort = func(error) {}
 	store, s.installation = cutInstallation(store)
 	s.backend, err = kind.open(s, store)
 	if err != nil {
@@ -166,12 +174,18 @@ func (s *Store) Shared() bool { return s.remote != nil }
 // marks both. It logs a warning after the first failed attempt and then every 10 s. It fails if ctx
 // ends, if the store and the directory do not match, or if the store rejects this process
 // (sharedlog.ErrRefused). Log and Setting make the same checks, but do not wait.
+//
+// Await also reads the format of the data (see format.go), and fails if that is too new.
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {
 	s.logger = cmp.Or(logger, s.logger)
+	s.abort = func(err error) { serve.Abort(ctx, err) }
 	waiting := "waiting for " + s.kind.title + ": " + s.kind.waiting
 	began, reported := time.Now(), time.Time{}
 	for {
 		err := s.claim(ctx)
+		if err == nil {
+			err = s.openFormat(ctx)
+		}
 		if !errors.Is(err, errRequest) {
 			return err
 		}

@@ -1,0 +1,90 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dongne/auth/realm"
+	"dongne/internal/sharedlog/store"
+)
+
+// This file has what auth does differently until an upgrade is confirmed; see docs/upgrade.md.
+
+// ErrUnconfirmed rejects a request whose log entry would stop the processes of an older version.
+var ErrUnconfirmed = errors.New("this feature is off until the operator has upgraded all auth " +
+	"processes and has run the command " + store.ConfirmCommand)
+
+// maxQueuedLeaves limits how many requests leaveClient adds to the log's queue at a time.
+const maxQueuedLeaves = 500
+
+// machine is a realm.Machine whose snapshots have the store's format.
+type machine struct {
+	realm.Machine
+	store *store.Store
+}
+
+// Snapshot implements sharedlog.StateMachine.
+func (m machine) Snapshot() ([]byte, bool) { return m.State.SnapshotIn(m.store.Format()), true }
+
+// checkFormat fails with ErrUnconfirmed if the store does not allow this kind of request yet.
+func (n *Node) checkFormat(ctx context.Context, q realm.Request) error {
+	allowed, err := n.store.AllowsFormat(ctx, realm.FormatOf(q))
+	if err == nil && !allowed {
+		return ErrUnconfirmed
+	}
+	return err
+}
+
+// RemoveClient removes a registered client, and revokes its sessions and the users' consents. It
+// returns a *Refused if the client is not registered.
+func (n *Node) RemoveClient(ctx context.Context, remove realm.RemoveClient) error {
+	_, err := n.Do(ctx, &realm.RevokeClient{RemoveClient: remove})
+	if !errors.Is(err, ErrUnconfirmed) {
+		return err
+	}
+	// Format 1 needs one request for each user. They come first, so that a retry can finish the job.
+	registered := false
+	err = n.ReadFresh(ctx, func(s *realm.State) { _, registered = s.Client(remove.ID) })
+	if err != nil {
+		return err
+	}
+	if !registered {
+		return &Refused{realm.Unknown}
+	}
+	if err := n.leaveClient(ctx, remove); err != nil {
+		return err
+	}
+	if _, err := n.Do(ctx, &remove); err != nil {
+		return err
+	}
+	return n.leaveClient(ctx, remove) // for users who logged in meanwhile
+}
+
+// leaveClient revokes every user's consent to a client, and their sessions with it.
+func (n *Node) leaveClient(ctx context.Context, remove realm.RemoveClient) error {
+	var users []string
+	n.Read(func(s *realm.State) { users = s.ClientUsers(remove.ID) })
+	for chunk := range slices.Chunk(users, maxQueuedLeaves) {
+		var waits []func(context.Context) (realm.Result, error)
+		for _, user := range chunk {
+			leave := &realm.LeaveClient{User: user, Client: remove.ID, Address: remove.Address}
+			call, err := realm.NewCall(leave)
+			if err != nil {
+				return fmt.Errorf("auth: revoke the sessions of user %q: %w", user, err)
+			}
+			wait, err := n.log.Enqueue(call)
+			if err != nil {
+				return err
+			}
+			waits = append(waits, wait)
+		}
+		for _, wait := range waits {
+			if _, err := wait(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+package realm
+
+import "reflect"
+
+// lastKinds has the last kind of request in each format of the store (see store.NewestFormat).
+var lastKinds = [...]kind{1: 37, 2: 41}
+
+// FormatOf returns the oldest format that has this kind of request.
+func FormatOf(q Request) int {
+	k := kindOf[reflect.TypeOf(q)]
+	format := 1
+	for format < len(lastKinds) && k > lastKinds[format] {
+		format++
+	}
+	return format
+}
+
+// SnapshotIn returns a snapshot that programs of the given format can read. If the state already has
+// data of a newer format, it is the same as Snapshot.
+//
+// Format 1 does not list the addresses that Seed has made trusted. Restore recovers those from the
+// audit trail, and treats an address as untrusted if the trail no longer reaches back that far.
+func (s *State) SnapshotIn(format int) []byte {
+	if max(format, s.format) > 1 {
+		return s.Snapshot()
+	}
+	old := *s
+	old.operatorEmails = nil
+	return old.Snapshot()
+}

@@ -1,0 +1,47 @@
+package realm
+
+import (
+	"bytes"
+	"testing"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/store"
+)
+
+func TestEveryRequestHasAFormat(t *testing.T) {
+	newest := store.NewestFormat("auth")
+	if len(lastKinds)-1 != newest || int(lastKinds[newest]) != len(requestTypes)-1 {
+		t.Errorf("lastKinds is %v, but there are %d formats and %d kinds of request; "+
+			"a new kind needs a new format", lastKinds, newest, len(requestTypes)-1)
+	}
+	if old, added := FormatOf(&AcceptInvite{}), FormatOf(&SetEmail{}); old != 1 || added != 2 {
+		t.Errorf("AcceptInvite and SetEmail have formats %d and %d, want 1 and 2", old, added)
+	}
+}
+
+// A process may not have noticed the confirmation yet when it applies another process's SetEmail.
+func TestOldSnapshotOmitsOnlyWhatCanBeRecovered(t *testing.T) {
+	s := New()
+	at := sharedlog.Position{Slot: 1, Time: 1e9}
+	s.Apply(at, &Seed{Users: []SeedUser{{User: "anna", Login: "anna", Email: "anna@example.com"}}})
+	restore := func() *State {
+		restored := New()
+		if err := restored.Restore(s.SnapshotIn(1)); err != nil {
+			t.Fatal(err)
+		}
+		return restored
+	}
+	if bytes.Equal(s.SnapshotIn(1), s.SnapshotIn(2)) {
+		t.Error("the snapshot in format 1 lists the trusted address")
+	}
+	if got := restore().TrustedEmail("anna"); got != "anna@example.com" {
+		t.Errorf("the seeded address is %q after a restore", got)
+	}
+
+	s.Apply(at, &SetEmail{User: "anna", Email: "other@example.com"})
+	for _, state := range []*State{s, restore()} {
+		if !bytes.Equal(state.SnapshotIn(1), s.Snapshot()) {
+			t.Error("the snapshot omits an address that an administrator has set")
+		}
+	}
+}

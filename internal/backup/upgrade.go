@@ -1,0 +1,60 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/terminal"
+)
+
+// confirmUpgrade allows the newest format for each of the program's services that has data. It is in
+// this package because it finds the data in the same way as a backup.
+func confirmUpgrade(ctx context.Context, p place, c *terminal.Command, args []string) error {
+	args, err := c.Parse(flag.NewFlagSet(store.ConfirmCommand, flag.ContinueOnError), args)
+	if err != nil {
+		return err
+	}
+	if len(args) > 0 {
+		return fmt.Errorf("unexpected argument %q; this command uses only STORE and DATA_DIR", args[0])
+	}
+	var errs []error
+	candidates, found := 0, 0
+	for _, service := range p.services {
+		format := store.NewestFormat(service)
+		if format == 1 {
+			continue
+		}
+		candidates++
+		changed, err := p.confirmFormat(ctx, service)
+		if errors.Is(err, store.ErrNoData) {
+			continue
+		}
+		found++
+		switch {
+		case err != nil:
+			errs = append(errs, fmt.Errorf("%s: %w", service, err))
+		case changed:
+			fmt.Fprintf(c.Stdout, "%s: confirmed format %d; older versions can no longer use this store\n",
+				service, format)
+		default:
+			fmt.Fprintf(c.Stdout, "%s: nothing to confirm\n", service)
+		}
+	}
+	if candidates == 0 {
+		fmt.Fprintln(c.Stdout, "nothing to confirm")
+	} else if found == 0 {
+		return errors.New("found no data; set STORE and DATA_DIR to the values that the services run with")
+	}
+	return errors.Join(errs...)
+}
+
+func (p place) confirmFormat(ctx context.Context, service string) (changed bool, err error) {
+	s, err := store.Open(p.store, p.dirOf(service), service)
+	if err != nil {
+		return false, err
+	}
+	return s.ConfirmFormat(ctx)
+}

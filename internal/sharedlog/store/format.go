@@ -1,0 +1,163 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"dongne/internal/metrics"
+	"dongne/internal/sharedlog"
+)
+
+// A format is a number that stands for everything that a service may write to its store. Format 1 is
+// what release 69627d4 reads. During a rolling upgrade, processes of two releases share a store, so a
+// service keeps writing the store's format until the operator confirms that no older process is left.
+//
+// Each format after the first has a setting, which exists once that format is allowed. Settings are
+// written once, so a format cannot be lowered, and backups and moves copy it like any other setting.
+
+// ConfirmCommand is the command that calls [Store.ConfirmFormat].
+const ConfirmCommand = "confirm-upgrade"
+
+// NewestFormat returns the newest format of a service that this program can read and write.
+// docs/upgrade.md lists what each format adds, and CONTRIBUTING.md explains how to add one.
+func NewestFormat(service string) int {
+	switch service {
+	case "auth", "chat", "pay":
+		return 2
+	}
+	return 1
+}
+
+// formatSetting names the service, because several services may share a prefix.
+func (s *Store) formatSetting(format int) string {
+	return fmt.Sprintf("format-%s-%d", s.service, format)
+}
+
+// Format returns the format that the service may write, as of the last time that it was read from
+// the store. Await reads it, and Watch does so every minute.
+func (s *Store) Format() int { return int(s.format.Load()) }
+
+// AllowsFormat reports whether the service may write a format. It reads the store unless the answer
+// is already known to be yes, so it notices a confirmation immediately. Its error is a
+// *sharedlog.Error with the outcome NotApplied.
+func (s *Store) AllowsFormat(ctx context.Context, format int) (bool, error) {
+	if s.Format() >= format {
+		return true, nil
+	}
+	if err := s.readFormat(ctx); err != nil {
+		return false, &sharedlog.Error{Outcome: sharedlog.NotApplied, Err: err}
+	}
+	return s.Format() >= format, nil
+}
+
+// ConfirmFormat allows the newest format in a shared store, and reports whether that is a change.
+// It writes nothing to the data directory, and fails with ErrNoData if the service has no data.
+func (s *Store) ConfirmFormat(ctx context.Context) (changed bool, err error) {
+	exists, err := s.Exists(ctx)
+	if err != nil {
+		return false, err
+	}
+	if !exists {
+		return false, ErrNoData
+	}
+	if err := s.readFormat(ctx); err != nil {
+		return false, err
+	}
+	if !s.Shared() || !s.unconfirmed() {
+		return false, nil
+	}
+	return true, s.writeFormat(ctx)
+}
+
+func (s *Store) unconfirmed() bool { return s.Format() < NewestFormat(s.service) }
+
+// openFormat reads the format when the service starts. Files and stores without data get the newest
+// one, because no older process can be using them.
+func (s *Store) openFormat(ctx context.Context) error {
+	// The order matters. A process that starts on a new store writes the format before its first
+	// log, so whoever finds that log also finds the format.
+	inUse := false
+	if s.Shared() && NewestFormat(s.service) > 1 {
+		first, err := s.readSlot(ctx, s.prefix, builtIn[s.service].firstLog, 1)
+		if err != nil {
+			return err
+		}
+		inUse = first != nil
+	}
+	if err := s.readFormat(ctx); err != nil || !s.unconfirmed() {
+		return err
+	}
+	if inUse {
+		s.logger.Warn("the upgrade is not confirmed, so new features and some security fixes are off; "+
+			"once all processes of this service are upgraded, run "+ConfirmCommand,
+			"format", s.Format(), "newest_format", NewestFormat(s.service))
+		return nil
+	}
+	err := s.writeFormat(ctx)
+	if isDiskFull(err) { // the service still serves reads, and a later start writes the setting
+		s.format.Store(int32(NewestFormat(s.service)))
+		return nil
+	}
+	return err
+}
+
+// errNewerFormat means that the store has a format that this program does not know.
+var errNewerFormat = errors.New("a newer version has upgraded the data")
+
+// readFormat updates Format from the store. It fails with errNewerFormat if that is too new.
+func (s *Store) readFormat(ctx context.Context) error {
+	for format := s.Format() + 1; ; format++ {
+		allowed, err := s.hasSetting(ctx, s.formatSetting(format))
+		if err != nil || !allowed {
+			return err
+		}
+		if newest := NewestFormat(s.service); format > newest {
+			return fmt.Errorf("STORE: %w of %s to format %d, but this program supports only formats up "+
+				"to %d; upgrade this process, or restore a backup from before that upgrade",
+				errNewerFormat, s.service, format, newest)
+		}
+		s.format.CompareAndSwap(int32(format-1), int32(format))
+	}
+}
+
+// writeFormat allows each format up to the newest, in order.
+func (s *Store) writeFormat(ctx context.Context) error {
+	for format := s.Format() + 1; format <= NewestFormat(s.service); format++ {
+		if _, err := s.backend.setting(ctx, s.formatSetting(format), "allowed"); err != nil {
+			return fmt.Errorf("store: record format %d: %w", format, err)
+		}
+		s.format.Store(int32(format))
+	}
+	return nil
+}
+
+func (s *Store) hasSetting(ctx context.Context, name string) (bool, error) {
+	if s.Shared() {
+		value, err := s.readSlot(ctx, s.prefix, settings+"/"+name, 1)
+		return value != nil, err
+	}
+	_, err := os.Stat(filepath.Join(s.dir, settings, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// watchFormat notices a confirmation, and ends the service if the store's format has become too
+// new. It ignores other errors, because the logs already report an unreachable store.
+func (s *Store) watchFormat(ctx context.Context) {
+	if err := s.readFormat(ctx); errors.Is(err, errNewerFormat) {
+		s.abort(err)
+	}
+}
+
+func (s *Store) formatMetrics(w io.Writer) {
+	metrics.Gauge(w, "store_upgrade_unconfirmed",
+		"1 while the service writes an older format because "+ConfirmCommand+" has not run, otherwise 0.",
+	).Sample(s.unconfirmed())
+}

@@ -1,0 +1,90 @@
+package store_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcheck"
+)
+
+func wantFormat(t *testing.T, s *store.Store, want int) {
+	t.Helper()
+	allowed, err := s.AllowsFormat(t.Context(), 2)
+	if err != nil || allowed != (want == 2) || s.Format() != want {
+		t.Errorf("the format is %d, and AllowsFormat(2) = %v, %v; want format %d",
+			s.Format(), allowed, err, want)
+	}
+}
+
+func TestNewDataHasTheNewestFormat(t *testing.T) {
+	wantFormat(t, mustStart(t, "file", t.TempDir(), "auth"), 2)
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("/town")
+		first := mustStart(t, where, t.TempDir(), "pay")
+		_, err := first.Setting(t.Context(), "shards", "1")
+		testcheck.NoError(t, err)
+		wantFormat(t, first, 2)
+		wantFormat(t, mustStart(t, where, t.TempDir(), "pay"), 2)
+	})
+}
+
+func TestOlderDataKeepsItsFormatUntilConfirmed(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("/town")
+		confirm := func(service string) (bool, error) {
+			s, err := store.Open(where, "", service)
+			testcheck.NoError(t, err)
+			return s.ConfirmFormat(t.Context())
+		}
+		if _, err := confirm("auth"); !errors.Is(err, store.ErrNoData) {
+			t.Errorf("confirming an empty store: got %v, want ErrNoData", err)
+		}
+		writeUnmarked(t, where, "auth", map[string]string{"realm": "x"})
+		writeUnmarked(t, where, "pay", map[string]string{store.ShardsLog: "1"})
+		mustStart(t, where, t.TempDir(), "auth") // its marker must not make the data look new
+		auth := mustStart(t, where, t.TempDir(), "auth")
+		wantFormat(t, auth, 1)
+
+		for _, want := range []bool{true, false} {
+			if changed, err := confirm("auth"); changed != want || err != nil {
+				t.Errorf("ConfirmFormat = %v, %v; want %v", changed, err, want)
+			}
+		}
+		wantFormat(t, auth, 2)
+		wantFormat(t, mustStart(t, where, t.TempDir(), "pay"), 1) // under the same prefix
+	})
+}
+
+func TestNewerFormatEndsTheService(t *testing.T) {
+	const want = "to format 3, but this program supports only formats up to 2"
+	dir := t.TempDir()
+	_, err := mustStart(t, "file", dir, "auth").Setting(t.Context(), "format-auth-3", "allowed")
+	testcheck.NoError(t, err)
+	wantRejected(t, "file", dir, "auth", want)
+
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		where := newCluster()("/town")
+		logger := slog.New(slog.DiscardHandler)
+		err := serve.Abortable(t.Context(), func(ctx context.Context) error {
+			s, err := store.Open(where, t.TempDir(), "auth")
+			testcheck.NoError(t, err)
+			testcheck.NoError(t, s.Await(ctx, logger))
+			_, err = s.Setting(ctx, "format-auth-3", "allowed")
+			testcheck.NoError(t, err)
+			s.Watch(ctx, logger)
+			return nil
+		})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("while running: got %v, want %s", err, want)
+		}
+		_, err = startService(t, where, t.TempDir(), "auth")
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("at startup: got %v, want %s", err, want)
+		}
+	})
+}

@@ -1,0 +1,346 @@
+//go:build system
+
+package system
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/chat/room"
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/store"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// previousRelease is the commit whose processes must keep running next to the current ones.
+const previousRelease = "69627d4"
+
+// reviewsSource is a service with a journal, as the previous release generated it.
+const reviewsSource = "./test/system/testdata/" + previousRelease + "/reviews"
+
+// TestRollingUpgrade runs the previous release and the current version of each service on one etcd.
+// Each subtest sends both the requests that the previous release understood, rolls the new process
+// back, confirms the upgrade, and finally writes an entry that the current version cannot read.
+func TestRollingUpgrade(t *testing.T) {
+	previous := buildPreviousRelease(t)
+	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
+	for service, test := range map[string]func(*rollout){
+		"auth": upgradeAuth, "chat": upgradeChat, "pay": upgradePay, "search": upgradeSearch,
+		"reviews": upgradeReviews,
+	} {
+		t.Run(service, func(t *testing.T) {
+			source := "dongne/" + service
+			if service == "reviews" {
+				source = reviewsSource
+			}
+			test(&rollout{t: t, service: service, store: where,
+				oldBinary: filepath.Join(previous, service), newBinary: servetest.Program(t, source)})
+		})
+	}
+}
+
+// buildPreviousRelease builds services from the repository's history, and returns their directory.
+// With -trimpath, Go's build cache recognizes the source in a new directory.
+func buildPreviousRelease(t *testing.T) string {
+	source, binaries := t.TempDir(), t.TempDir()
+	archive := filepath.Join(t.TempDir(), "source.tar")
+	(&servetest.Process{Binary: "git"}).MustRun(t, "archive", "--output", archive, previousRelease,
+		"go.mod", "go.sum", "internal", "auth", "chat", "pay", "search")
+	(&servetest.Process{Binary: "tar"}).MustRun(t, "-xf", archive, "-C", source)
+	testcheck.NoError(t, os.CopyFS(filepath.Join(source, "reviews"), os.DirFS(reviewsSource)))
+	(&servetest.Process{Binary: "go", Dir: source}).MustRun(t, "build", "-trimpath", "-buildvcs=false",
+		"-ldflags=-s -w", "-o", binaries+"/", "./auth", "./chat", "./pay", "./search", "./reviews")
+	return binaries
+}
+
+// A rollout is the upgrade of one service.
+type rollout struct {
+	t                    *testing.T
+	service, store       string
+	oldBinary, newBinary string
+	old, new             *servetest.Process
+}
+
+func (r *rollout) start(binary string, env ...string) *servetest.Process {
+	env = append(env, "STORE="+r.store, "DATA_DIR="+r.t.TempDir())
+	p := &servetest.Process{Binary: binary, Env: env}
+	r.run(p)
+	return p
+}
+
+func (r *rollout) run(p *servetest.Process) {
+	p.Start(r.t)
+	p.Client(r.t).AwaitReady()
+}
+
+// onBoth calls f with a client for the old process and then with one for the new process.
+func (r *rollout) onBoth(f func(c servetest.Client, name string)) {
+	f(r.old.Client(r.t), "old")
+	f(r.new.Client(r.t), "new")
+}
+
+// rollBack restarts the old process, and runs the old version on the new process's data directory,
+// which has the new version's snapshot. It calls check for both, and starts the new version again.
+func (r *rollout) rollBack(check func(c servetest.Client)) {
+	r.old.End(r.t)
+	r.run(r.old)
+	check(r.old.Client(r.t))
+
+	r.new.End(r.t)
+	r.new.Binary = r.oldBinary
+	r.run(r.new)
+	check(r.new.Client(r.t))
+	r.new.End(r.t)
+	r.new.Binary = r.newBinary
+	r.run(r.new)
+	check(r.new.Client(r.t))
+}
+
+// confirm stops the old process and confirms the upgrade while the new process is running.
+func (r *rollout) confirm() {
+	r.new.AwaitLine(r.t, "the upgrade is not confirmed.*confirm-upgrade")
+	r.old.End(r.t)
+	for _, want := range []string{": confirmed format 2", ": nothing to confirm"} {
+		if got := r.new.MustRun(r.t, "confirm-upgrade"); !strings.HasPrefix(got, r.service+want) {
+			r.t.Errorf("confirm-upgrade printed %q, want %q", got, r.service+want)
+		}
+	}
+}
+
+// wantExitAt appends a command to a log. The new process must exit, and must not start again.
+func (r *rollout) wantExitAt(log string, command []byte) {
+	t := r.t
+	s, err := store.Open(r.store, "", r.service)
+	testcheck.NoError(t, err)
+	engine, _, err := s.Log(t.Context(), log)
+	testcheck.NoError(t, err)
+	defer engine.Close()
+	next := sharedlog.Batch{Slot: 1, Time: 1, Commands: []sharedlog.Command{{Data: command}}}
+	for {
+		data, err := engine.Get(t.Context(), next.Slot)
+		if errors.Is(err, sharedlog.ErrAbsent) {
+			outcome, _ := engine.Create(t.Context(), next.Slot, next.Encode())
+			if outcome == sharedlog.Created {
+				break
+			}
+			continue
+		}
+		testcheck.NoError(t, err)
+		last, err := sharedlog.DecodeBatch(data)
+		testcheck.NoError(t, err)
+		next.Slot, next.Time, next.Prev = last.Slot+1, last.Time+1, sharedlog.Sum(data)
+	}
+
+	r.new.Client(t).Try("GET", "/items", nil) // reviews reads its log only for a request
+	want := fmt.Sprintf("log %q: cannot read slot %d: ", log, next.Slot)
+	if code := r.new.Wait(t); code != 1 || !strings.Contains(r.new.Stderr(), want) {
+		t.Errorf("the process exited with %d and %q, want 1 and %q", code, r.new.Stderr(), want)
+	}
+	if r.service == "reviews" {
+		want = fmt.Sprintf("journal: entry %d.0-", next.Slot)
+	}
+	r.new.Launch(t)
+	if code := r.new.Wait(t); code != 1 || !strings.Contains(r.new.Stderr(), want) {
+		t.Errorf("the next start exited with %d and %q, want 1 and %q", code, r.new.Stderr(), want)
+	}
+}
+
+func upgradeAuth(r *rollout) {
+	t := r.t
+	const seed = `SEED=[{"login":"admin","password":"` + upgradePassword +
+		`","email":"admin@example.com","groups":["admin"]}]`
+	env := []string{seed, "ISSUER=http://auth.test"}
+	r.old = r.start(r.oldBinary, env...)
+	r.new = r.start(r.newBinary, env...)
+	login := logInAsAdmin(r.old.Client(t))
+	limitedKey := map[string]any{"name": "limited", "limited": true}
+	email := map[string]string{"email": "root@example.com"}
+
+	r.onBoth(func(c servetest.Client, name string) {
+		admin := c.Bearer(login)
+		admin.Post("/api-keys", map[string]string{"name": name}).Want(201)
+		logInToNewApp(admin, "app-"+name)
+	})
+	admin := r.new.Client(t).Bearer(login)
+	admin.Post("/api-keys", limitedKey).WantProblem(409, "upgrade-unconfirmed").WantText("confirm-upgrade")
+	admin.Put("/users/admin/email", email).WantProblem(409, "upgrade-unconfirmed")
+	logInToNewApp(admin, "removed")
+	admin.Delete("/clients/removed").Want(204)
+	admin.Delete("/clients/removed").WantProblem(404, "client-unknown")
+	admin.Get("/metrics").WantText("store_upgrade_unconfirmed 1")
+
+	r.rollBack(func(c servetest.Client) {
+		sessions := c.Bearer(login).Get("/sessions").Want(200).WantText("app-old", "app-new").Body
+		if strings.Contains(sessions, "removed") {
+			t.Errorf("the removed client still has a session: %s", sessions)
+		}
+	})
+	admin = r.new.Client(t).Bearer(login)
+	admin.Get("/users/admin").WantText(`"trusted_email":"admin@example.com"`)
+
+	r.confirm()
+	admin.Post("/api-keys", limitedKey).Want(201)
+	admin.Put("/users/admin/email", email).Want(204)
+	admin.Get("/metrics").WantText("store_upgrade_unconfirmed 0")
+	second := r.new.Client(t).Bearer(logInAsAdmin(r.new.Client(t)))
+	logInToNewApp(second, "bound")
+	admin.Get("/sessions").WantText("bound")
+	second.Post("/logout", nil).Want(204)
+	if sessions := admin.Get("/sessions").Want(200).Body; strings.Contains(sessions, "bound") {
+		t.Errorf("the app's session has outlived its login: %s", sessions)
+	}
+	r.wantExitAt("realm", []byte{1, 200})
+}
+
+const upgradePassword = "plum orchard by the river 42"
+
+func logInAsAdmin(c servetest.Client) (accessToken string) {
+	reply := c.Post("/login", map[string]string{"login": "admin", "password": upgradePassword}).Want(200)
+	return servetest.Decode[map[string]any](reply)["access_token"].(string)
+}
+
+// logInToNewApp registers a client, and opens a session with it through the authorization code flow.
+func logInToNewApp(admin servetest.Client, app string) {
+	const redirect = "https://app.test/callback"
+	verifier := strings.Repeat("v", 43)
+	challenge := sha256.Sum256([]byte(verifier))
+	admin.Put("/clients/"+app, map[string]any{
+		"client_name": app, "redirect_uris": []string{redirect}, "first_party": true,
+		"token_endpoint_auth_method": "none", "id_token_signed_response_alg": "ES256",
+	}).Want(200)
+	query := url.Values{
+		"client_id": {app}, "redirect_uri": {redirect}, "response_type": {"code"}, "scope": {"openid"},
+		"code_challenge":        {base64.RawURLEncoding.EncodeToString(challenge[:])},
+		"code_challenge_method": {"S256"},
+	}
+	reply := admin.Get("/authorize?" + query.Encode())
+	location, err := url.Parse(reply.Header.Get("Location"))
+	testcheck.NoError(reply.T, err)
+	form := url.Values{
+		"grant_type": {"authorization_code"}, "client_id": {app}, "redirect_uri": {redirect},
+		"code": {location.Query().Get("code")}, "code_verifier": {verifier},
+	}
+	admin.Post("/oauth2/token", form.Encode(), "Authorization", "",
+		"Content-Type", "application/x-www-form-urlencoded").Want(200)
+}
+
+func upgradePay(r *rollout) {
+	t := r.t
+	r.old = r.start(r.oldBinary, "TZ=UTC", "SHARDS=2")
+	r.old.Client(t).As("admin").Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
+	r.new = r.start(r.newBinary, "TZ=Asia/Seoul", "SHARDS=2")
+
+	// A ledger without offsets may still be read by aa7bca6, so only a daily limit adds the first.
+	for _, account := range []struct{ id, fields, offset string }{
+		{"plain", "", ""},
+		{"limited", `,"limits":{"per_day":"100"}`, "+09:00"},
+		{"later", "", "+09:00"},
+	} {
+		body := `{"id":"` + account.id + `","currency":"KRW"` + account.fields + `}`
+		reply := r.new.Client(t).As("admin").Post("/accounts", body, "Idempotency-Key", account.id)
+		got, _ := servetest.Decode[map[string]any](reply.Want(201))["utc_offset"].(string)
+		if got != account.offset {
+			t.Errorf("the account %s has the offset %q, want %q", account.id, got, account.offset)
+		}
+	}
+
+	transfer := func(c servetest.Client, to string) *servetest.Reply {
+		body := `{"from":"bank","to":"` + to + `","amount":{"amount":"5000","currency":"KRW"}}`
+		return c.As("admin").Post("/transfers", body, "Idempotency-Key", "to-"+to).Want(201)
+	}
+	transfers := map[string]string{}
+	r.onBoth(func(c servetest.Client, name string) {
+		account := `{"id":"` + name + `","currency":"KRW"}`
+		c.As("admin").Post("/accounts", account, "Idempotency-Key", name).Want(201)
+		transfers[name] = idOf(transfer(c, name))
+	})
+	r.rollBack(func(c servetest.Client) {
+		for name, id := range transfers {
+			transfer(c, name).WantText(id) // a retry
+		}
+		c.As("admin").Get("/accounts/bank").Want(200).WantText("10000")
+	})
+	r.confirm()
+	r.wantExitAt("shard-1", []byte{1, 0, 200})
+}
+
+func upgradeChat(r *rollout) {
+	t := r.t
+	events := make(chan string, 16)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // the test notices an incomplete event
+		events <- string(body)
+	}))
+	defer receiver.Close()
+	env := []string{"WEBHOOKS_PRIVATE=true", "SHARDS=1"}
+
+	// The old process holds the lease for webhooks, and the new one decides whom to notify.
+	r.old = r.start(r.oldBinary, slices.Concat(env, []string{"NODE_ID=n1", "NOTIFY_AFTER=1h"})...)
+	old := r.old.Client(t)
+	hook := map[string]any{"url": receiver.URL}
+	old.As("admin").Post("/webhooks", hook, "Idempotency-Key", "hook").Want(201)
+	group := map[string]any{"kind": "group", "name": "trip", "members": []string{"junho"}}
+	trip := "/rooms/" + idOf(old.As("minji").Post("/rooms", group).Want(201))
+	old.As("junho").Post(trip+"/accept", nil).Want(204)
+	messages := trip + "/messages"
+	r.new = r.start(r.newBinary, slices.Concat(env, []string{"NODE_ID=n2", "NOTIFY_AFTER=1ms"})...)
+
+	r.onBoth(func(c servetest.Client, name string) {
+		c.As("minji").Post(messages, map[string]string{"text": "from " + name}).Want(201)
+	})
+	var received string
+	testwait.Eventually(t, "the webhook receives the text of both messages", func() bool {
+		for len(events) > 0 {
+			received += <-events
+		}
+		return strings.Contains(received, "from old") && strings.Contains(received, "from new")
+	})
+	r.rollBack(func(c servetest.Client) {
+		c.As("junho").Get(messages).Want(200).WantText("from old", "from new")
+	})
+	r.confirm()
+	r.wantExitAt("shard-0", (&room.Event{Kind: 200, ID: 1}).Encode())
+}
+
+func upgradeSearch(r *rollout) {
+	const secret = "PEER_SECRET=0123456789abcdef"
+	r.old = r.start(r.oldBinary, secret)
+	r.new = r.start(r.newBinary, secret)
+	r.onBoth(func(c servetest.Client, name string) {
+		c.Put("/documents/"+name, `{"title":"bicycle `+name+`","region":"seocho"}`).Want(200)
+		c.Put("/synonyms", `{"groups":[["bicycle","bike"]]}`).Want(204)
+	})
+	r.rollBack(func(c servetest.Client) {
+		testwait.Eventually(r.t, "a search finds both listings", func() bool {
+			found := c.Get("/search?q=bike").Body
+			return strings.Contains(found, "bicycle old") && strings.Contains(found, "bicycle new")
+		})
+	})
+	r.old.End(r.t)
+	r.wantExitAt("log", []byte("?"))
+}
+
+func upgradeReviews(r *rollout) {
+	r.old = r.start(r.oldBinary)
+	r.new = r.start(r.newBinary)
+	r.onBoth(func(c servetest.Client, name string) {
+		c.As("minji").Post("/items", map[string]string{"text": "from " + name}).Want(201)
+	})
+	r.rollBack(func(c servetest.Client) { c.Get("/items").Want(200).WantText("from old", "from new") })
+	r.old.End(r.t)
+	r.wantExitAt("journal", []byte(`v2 {"text":"later"}`))
+}

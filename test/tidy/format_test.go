@@ -1,0 +1,108 @@
+package tidy
+
+import (
+	"fmt"
+	"go/ast"
+	"reflect"
+	"strings"
+	"testing"
+
+	"dongne/internal/sharedlog/store"
+)
+
+// storedFormats pins the declarations that define what a service writes to a shared store, together
+// with the service's newest format. Each value is the result of describeDeclaration.
+var storedFormats = []struct {
+	service   string
+	format    int
+	dir, name string
+	want      string
+}{
+	{"auth", 2, "auth/realm", "requestTypes", "41 elements"},
+	{"auth", 2, "auth/realm", "sections", "10 elements"},
+	{"pay", 2, "pay/ledger", "kindOpenAccount", "17 constants"},
+	{"pay", 2, "pay/ledger", "hasBy", "25 constants"},
+	{"pay", 2, "internal/outbox", "command",
+		"kind user key id url types secret cursor event epoch reports holder ttl take attempts"},
+	{"pay", 2, "internal/outbox", "endpoint",
+		"id user url types created turn secrets disabled progress attempts"},
+	{"chat", 2, "chat/room", "kindRules", "16 elements"},
+	{"chat", 2, "chat/room", "Event",
+		"k i u r rk n mm t m x re a rd ky kb at sa ty d it rq ac st sh dy er se"},
+	{"chat", 2, "chat/notify", "command",
+		"kind user id session subscription key by from to events"},
+	{"chat", 2, "chat/notify", "event", "id room from at users text"},
+	{"search", 1, "search/node", "documentCommand", "4 constants"},
+	{"search", 1, "search/node", "change",
+		"regions synonyms plan table holds activate drop version base"},
+}
+
+// A new kind of entry or a new field would stop or mislead the previous release, unless the service
+// waits for a new format before it writes that.
+func TestStoredFormats(t *testing.T) {
+	for _, pinned := range storedFormats {
+		got := ""
+		for _, f := range goFiles(false) {
+			if f.dir() == pinned.dir && strings.Contains(f.text, pinned.name) {
+				got += describeDeclaration(f.parse(0), pinned.name)
+			}
+		}
+		if got != pinned.want || store.NewestFormat(pinned.service) != pinned.format {
+			t.Errorf("%s in %s is %q at format %d, but was %q at format %d. A change to stored data needs "+
+				"a new format; follow \"Stored formats\" in CONTRIBUTING.md, and then update this table",
+				pinned.name, pinned.dir, got, store.NewestFormat(pinned.service), pinned.want, pinned.format)
+		}
+	}
+}
+
+// describeDeclaration returns the JSON names of a struct, the size of the block that has a constant,
+// or the length of the first list in a variable or function. It returns "" if the file lacks name.
+func describeDeclaration(file *ast.File, name string) string {
+	for _, decl := range file.Decls {
+		if f, ok := decl.(*ast.FuncDecl); ok && f.Name.Name == name {
+			return describeFirstList(f)
+		}
+		group, ok := decl.(*ast.GenDecl)
+		if !ok {
+			continue
+		}
+		for _, spec := range group.Specs {
+			if t, ok := spec.(*ast.TypeSpec); ok && t.Name.Name == name {
+				return describeFields(t.Type.(*ast.StructType))
+			}
+			value, ok := spec.(*ast.ValueSpec)
+			if !ok || value.Names[0].Name != name {
+				continue
+			}
+			if group.Tok.String() == "const" {
+				return fmt.Sprint(len(group.Specs), " constants")
+			}
+			return describeFirstList(value)
+		}
+	}
+	return ""
+}
+
+func describeFirstList(root ast.Node) string {
+	for node := range ast.Preorder(root) {
+		if list, ok := node.(*ast.CompositeLit); ok {
+			return fmt.Sprint(len(list.Elts), " elements")
+		}
+	}
+	return ""
+}
+
+func describeFields(s *ast.StructType) string {
+	var names []string
+	for _, field := range s.Fields.List {
+		name := "?" // the field is embedded or has no tag
+		if field.Tag != nil {
+			tag := reflect.StructTag(strings.Trim(field.Tag.Value, "`"))
+			name, _, _ = strings.Cut(tag.Get("json"), ",")
+		}
+		if name != "-" {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " ")
+}
