@@ -1,0 +1,94 @@
+package history
+
+import (
+	"encoding/binary"
+	"iter"
+	"maps"
+	"slices"
+)
+
+// All returns every key with its value. The order depends only on the keys, and not on when the
+// index was saved or merged. All reads the entire index, so it is for offline checks.
+func (x *Index) All() iter.Seq2[Key, []byte] {
+	return func(yield func(Key, []byte) bool) {
+		lists := x.rowLists()
+		for {
+			first := firstRow(lists)
+			if first == nil {
+				return
+			}
+			if !yield(Key{Group: unhashGroup(first.hash()), Item: first.item()}, first.value()) {
+				return
+			}
+			for _, list := range lists {
+				if list.head != nil && list.head.compare(first.hash(), first.item()) == 0 {
+					list.advance()
+				}
+			}
+		}
+	}
+}
+
+// A rowList reads the rows of a buffer or a run in order.
+type rowList struct {
+	row         func(number int) row
+	next, count int
+	head        row // nil at the end
+}
+
+func (l *rowList) advance() {
+	l.head = nil
+	if l.next < l.count {
+		l.head = l.row(l.next)
+		l.next++
+	}
+}
+
+// rowLists returns a list for each buffer and run, newest first.
+func (x *Index) rowLists() []*rowList {
+	var lists []*rowList
+	for _, b := range slices.Backward(x.buffers) {
+		rows := b.sortedRows()
+		lists = append(lists, &rowList{row: func(i int) row { return rows[i] }, count: len(rows)})
+	}
+	for _, r := range slices.Backward(x.runs) {
+		lists = append(lists, &rowList{row: r.row, count: r.Rows})
+	}
+	for _, list := range lists {
+		list.advance()
+	}
+	return lists
+}
+
+// firstRow returns the head with the smallest key, from the first list that has it. It returns nil
+// if all lists have ended.
+func firstRow(lists []*rowList) row {
+	var first row
+	for _, list := range lists {
+		if list.head != nil && (first == nil || list.head.compare(first.hash(), first.item()) < 0) {
+			first = list.head
+		}
+	}
+	return first
+}
+
+// sortedRows returns the entries as the rows of a run.
+func (b *buffer) sortedRows() []row {
+	var rows []row
+	for _, hash := range slices.Sorted(maps.Keys(b.groups)) {
+		for _, e := range b.groups[hash] {
+			r := make(row, keyBytes, keyBytes+b.valueBytes)
+			binary.LittleEndian.PutUint64(r, hash)
+			binary.LittleEndian.PutUint64(r[8:], e.item)
+			rows = append(rows, append(r, b.value(e)...))
+		}
+	}
+	return rows
+}
+
+// unhashGroup is the inverse of hashGroup.
+func unhashGroup(x uint64) uint64 {
+	x = (x ^ x>>31 ^ x>>62) * 0x319642b2d24d8ec3
+	x = (x ^ x>>27 ^ x>>54) * 0x96de1b173f119089
+	return x ^ x>>30 ^ x>>60
+}
