@@ -23,9 +23,12 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 
 	"dongne/internal/backup"
+	"dongne/internal/history/checkpoint"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
@@ -64,18 +67,21 @@ func main() {
 	}.Main()
 }
 
-// run opens the ledger and serves the API until ctx is done.
+// run opens the ledger and serves the API until ctx is done. It starts over if the history files are
+// damaged.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	config, err := configure(serve.NewSettings(getenv), stdout)
 	if err != nil {
 		return err
 	}
-	n, err := node.Open(ctx, config)
-	if err != nil {
-		return err
-	}
-	err = serve.Run(ctx, getenv, stdout, service(n))
-	return errors.Join(err, n.Close())
+	return checkpoint.RunWithRebuild(ctx, config.Logger, func(ctx context.Context) error {
+		n, err := node.Open(ctx, config)
+		if err != nil {
+			return err
+		}
+		err = serve.Run(ctx, getenv, stdout, service(n))
+		return errors.Join(err, n.Close())
+	})
 }
 
 // configure builds the node's configuration from the settings. It fails if a setting is invalid.
@@ -121,8 +127,12 @@ func runOfflineCommand(args []string) (exitCode int, handled bool) {
 	env.AnyHost = true // these commands do not listen, so HOST does not matter
 	config, err := configure(env, os.Stderr)
 	if err == nil {
-		// No signal handling is needed, because stopping at any point leaves the logs intact.
-		err = commands[args[0]](context.Background(), config, os.Stdout)
+		// These signals would otherwise end the process before it has deleted its temporary files.
+		signal.Ignore(syscall.SIGPIPE)
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		context.AfterFunc(ctx, stop) // a second signal ends it immediately
+		err = commands[args[0]](ctx, config, os.Stdout)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

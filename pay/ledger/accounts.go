@@ -110,26 +110,24 @@ func (o *OpenAccount) apply(s *State, q *Request) Result {
 		return reject(Forbidden)
 	}
 
-	rec := s.appendRecord(q, recOpened, o.Currency, 0)
+	rec := s.nextRecord()
 	if id == "" {
-		id = accountPrefix + s.recordID(rec).String()
+		id = accountPrefix + s.idOf(&record{number: rec, time: s.position.Time}).String()
 	}
 	owner := s.internUser(cmp.Or(o.User, q.By))
-	n := s.addAccount(account{
-		id:             strings.Clone(id), // do not retain the entire command
-		currency:       o.Currency,
-		flags:          o.Settings.flags(),
-		perTransfer:    o.Settings.PerTransfer,
-		perDay:         o.Settings.PerDay,
-		utcOffset:      o.Settings.Offset,
-		owner:          owner,
-		openRecord:     rec,
-		settingsRecord: rec,
-		version:        1,
+	n := s.addAccount(&account{
+		id:          strings.Clone(id), // do not retain the entire command
+		currency:    o.Currency,
+		flags:       o.Settings.flags(),
+		perTransfer: o.Settings.PerTransfer,
+		perDay:      o.Settings.PerDay,
+		utcOffset:   o.Settings.Offset,
+		owner:       owner,
+		openRecord:  rec,
+		version:     1,
 	})
-	r := s.records.at(rec)
-	r.account = n
-	r.detailsRef = s.storeDetails(&details{Settings: o.Settings})
+	r := record{kind: recOpened, currency: o.Currency, account: n}
+	s.appendRecord(q, r, &details{Settings: o.Settings}, nil)
 	return Result{Record: rec}
 }
 
@@ -155,10 +153,10 @@ func (ch *ChangeAccount) closes() bool { return ch.Set&SetClosed != 0 && ch.Sett
 // version matches. It returns a rejection code, or 0.
 func (ch *ChangeAccount) authorize(s *State, q *Request) Code {
 	n := s.findAccount(ch.Account)
-	if n == 0 || s.accounts.at(n).isSystem() {
+	if n == 0 || s.accounts[n].isSystem() {
 		return AccountUnknown
 	}
-	a := s.accounts.at(n)
+	a := s.accounts[n]
 	onlyCloses := ch.closes() && ch.Set == SetClosed
 	switch {
 	case !q.Privileged && (s.ownerName(a) != q.By || !onlyCloses):
@@ -174,7 +172,7 @@ func (ch *ChangeAccount) apply(s *State, q *Request) Result {
 		return reject(code)
 	}
 	n := s.findAccount(ch.Account)
-	a := s.accounts.at(n)
+	a := s.accounts[n]
 	disablesOverdraft := ch.Set&SetOverdraft != 0 && !ch.Settings.Overdraft
 	switch {
 	case ch.closes() && !a.isEmpty():
@@ -184,16 +182,13 @@ func (ch *ChangeAccount) apply(s *State, q *Request) Result {
 	}
 
 	settings := ch.mergeInto(a.settings())
-	rec := s.appendRecord(q, recChanged, a.currency, 0)
 	a = s.touchAccount(n)
 	s.setUTCOffset(a, settings.Offset)
 	a.flags = settings.flags()
 	a.perTransfer = settings.PerTransfer
 	a.perDay = settings.PerDay
-	a.settingsRecord = rec
-	r := s.records.at(rec)
-	r.account = n
-	r.detailsRef = s.storeDetails(&details{Settings: settings})
+	r := record{kind: recChanged, currency: a.currency, account: n}
+	rec := s.appendRecord(q, r, &details{Settings: settings}, nil)
 	return Result{Record: rec}
 }
 

@@ -3,12 +3,10 @@ package ledger
 import (
 	"flag"
 	"fmt"
-	"runtime"
 	"strconv"
 	"testing"
 
 	"dongne/internal/sharedlog"
-	"dongne/internal/testcheck"
 )
 
 const benchAccounts = 1 << 16
@@ -98,66 +96,17 @@ func BenchmarkBatch(b *testing.B) {
 	}
 }
 
-// liveBytes is the heap in use after a collection.
-func liveBytes() float64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc)
-}
-
-const benchTransfers = 1_000_000
-
-// BenchmarkSnapshot is of a million transfers between a million accounts; it says what an account, and a transfer with its
-// key, take in memory.
-func BenchmarkSnapshot(b *testing.B) {
-	start := liveBytes()
-	s, ids := benchState(1_000_000)
-	opened := liveBytes()
-	for i := range benchTransfers {
-		s.Apply(sharedlog.Position{Slot: uint64(i), Time: startTime}, []Request{benchRequest(ids, i, false)})
-	}
-	moved := liveBytes()
-	runtime.KeepAlive(ids)
-	var snapshot []byte
-	b.Run("write", func(b *testing.B) {
-		for b.Loop() {
-			snapshot = s.Snapshot()
-		}
-		b.ReportMetric((opened-start)/float64(len(ids)), "B/account")
-		b.ReportMetric((moved-opened)/benchTransfers, "B/transfer")
-		b.ReportMetric(float64(len(snapshot)), "B/snapshot")
-	})
-	b.Run("restore", func(b *testing.B) {
-		for b.Loop() {
-			testcheck.NoError(b, NewState(0, 1).Restore(snapshot))
-		}
-	})
-	b.Run("check", func(b *testing.B) {
-		for b.Loop() {
-			testcheck.NoError(b, s.Check())
-		}
-	})
-}
-
-// BenchmarkKey says what a key takes that decided nothing else, as a UseKey does.
-func BenchmarkKey(b *testing.B) {
+// BenchmarkCapture copies and encodes the live state of many accounts, as each checkpoint does.
+func BenchmarkCapture(b *testing.B) {
+	s, _ := benchState(benchAccounts)
 	for b.Loop() {
-		s := NewState(0, 1)
-		start := liveBytes()
-		for i := range benchTransfers {
-			q := benchRequest([]string{"a", "b"}, i, false)
-			s.Apply(sharedlog.Position{Slot: 1, Time: startTime},
-				[]Request{{Key: q.Key, Action: &UseKey{Fingerprint: Fingerprint{1}}}})
-		}
-		b.ReportMetric((liveBytes()-start)/benchTransfers, "B/key")
-		runtime.KeepAlive(s)
+		s.Capture()()
 	}
 }
 
 var findTransfers = flag.Int("transfers", 100_000, "among how many BenchmarkFind looks")
 
-// BenchmarkFind looks for a page of 50 among many transfers, each with a reference of its own, and says what a transfer takes in memory.
+// BenchmarkFind looks for a page of 50 among many transfers, each with a reference of its own.
 func BenchmarkFind(b *testing.B) {
 	s, ids := benchState(benchAccounts)
 	for i := range *findTransfers {
@@ -168,7 +117,7 @@ func BenchmarkFind(b *testing.B) {
 		}
 		s.Apply(sharedlog.Position{Slot: uint64(i), Time: startTime + int64(i)*1e6}, []Request{q})
 	}
-	half := s.recordID(uint32(s.records.n / 2))
+	half := s.recordID(uint32(s.records.Len() / 2))
 	for name, f := range map[string]Filter{
 		"account":             {Accounts: ids[7:8]},
 		"account held":        {Accounts: ids[7:8], Status: "held"},
@@ -185,5 +134,4 @@ func BenchmarkFind(b *testing.B) {
 			})
 		}
 	}
-	b.Logf("%d links of 16 bytes for %d transfers", s.index.nodes.n, *findTransfers)
 }

@@ -1,5 +1,11 @@
 package ledger
 
+import (
+	"slices"
+
+	"dongne/internal/history"
+)
+
 // applyChain executes linked requests atomically and fills in their results. If one request is
 // rejected, the chain is rolled back and the other requests fail with [LinkedFailed].
 //
@@ -79,11 +85,34 @@ func (s *State) rejectChain(requests []Request, results []Result, failed int) {
 
 // undoLog contains the information needed to roll back a chain.
 type undoLog struct {
-	accounts                map[uint32]account // the accounts that changed, as they were before
-	records, postings, keys int                // the table lengths before the chain
+	accounts map[uint32]account // the accounts that changed, as they were before
 
-	// expiries enter the heap only on commit, because removing one would require a full scan.
+	// These are the sizes before the chain.
+	records, postings, keyCount int
+	detailsBytes                uint64
+
+	// These take effect only on commit, because nothing can be removed from an index, and removing an
+	// expiry from the heap would require a full scan.
+	keys     map[Key]keyEntry
+	puts     []indexPut
 	expiries []expiry
+}
+
+// indexPut is a deferred write to an index.
+type indexPut struct {
+	index *history.Index
+	key   history.Key
+	value []byte
+}
+
+// putIndexed writes to an index that Apply never reads. During a chain, it defers that until the
+// commit.
+func (s *State) putIndexed(index *history.Index, key history.Key, value []byte) {
+	if s.undo != nil {
+		s.undo.puts = append(s.undo.puts, indexPut{index, key, slices.Clone(value)})
+		return
+	}
+	index.Put(key, value)
 }
 
 // saveAccount saves a copy of account n, unless the chain has already saved one.
@@ -96,38 +125,43 @@ func (u *undoLog) saveAccount(n uint32, a *account) {
 // beginChain starts recording changes so that rollBackChain can undo them.
 func (s *State) beginChain() {
 	s.undo = &undoLog{
-		accounts: map[uint32]account{},
-		records:  s.records.n,
-		postings: s.postings.n,
-		keys:     s.keys.n,
+		accounts:     map[uint32]account{},
+		records:      s.records.Len(),
+		postings:     s.postings.Len(),
+		keyCount:     s.keyCount,
+		detailsBytes: s.details.Size(),
+		keys:         map[Key]keyEntry{},
 	}
 }
 
 // commitChain makes the changes since beginChain permanent.
 func (s *State) commitChain() {
-	expiries := s.undo.expiries
+	u := s.undo
 	s.undo = nil
-	for _, e := range expiries {
+	for key, entry := range u.keys { // an index does not depend on the order of its writes
+		s.putKey(key, entry)
+	}
+	for _, put := range u.puts {
+		put.index.Put(put.key, put.value)
+	}
+	for _, e := range u.expiries {
 		s.scheduleExpiry(e.record, e.time)
 	}
 }
 
-// rollBackChain undoes the changes since beginChain. New blobs, users and system accounts remain,
-// which is harmless because no record refers to them.
+// rollBackChain undoes the changes since beginChain. New users and system accounts remain, which
+// is harmless because no record refers to them.
 func (s *State) rollBackChain() {
 	u := s.undo
 	s.undo = nil
-	for n := u.records; n < s.records.n; n++ {
+	for n := u.records; n < s.records.Len(); n++ {
 		delete(s.payments, uint32(n))
 	}
 	for n, saved := range u.accounts {
-		*s.accounts.at(n) = saved
-		checkpoints := int(saved.entries / checkpointInterval)
-		if checkpoints < len(s.checkpoints[n]) {
-			s.checkpoints[n] = s.checkpoints[n][:checkpoints]
-		}
+		*s.accounts[n] = saved
 	}
-	s.records.truncate(u.records)
-	s.postings.truncate(u.postings)
-	s.keys.truncate(u.keys)
+	s.records.Truncate(u.records)
+	s.postings.Truncate(u.postings)
+	s.details.Truncate(u.detailsBytes)
+	s.keyCount = u.keyCount
 }

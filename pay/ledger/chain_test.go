@@ -11,8 +11,8 @@ import (
 
 // accountsOf returns the views of all accounts but the system's, and what they spent today.
 func accountsOf(s *State) (views []Account, spent []int64) {
-	for n := 1; n < s.accounts.n; n++ {
-		if a := s.accounts.at(uint32(n)); a.openRecord != 0 {
+	for n := 1; n < len(s.accounts); n++ {
+		if a := s.accounts[n]; a.openRecord != 0 {
 			view, _ := s.Account(a.id)
 			views, spent = append(views, view), append(spent, a.spent)
 		}
@@ -50,7 +50,7 @@ func TestChainLeavesNothing(t *testing.T) {
 			chain = append(chain, q)
 		}
 		views, spent := accountsOf(s)
-		records, postings, due := s.records.n, s.postings.n, len(s.expiries)
+		records, postings, due := s.records.Len(), s.postings.Len(), len(s.expiries)
 		for i, result := range s.Apply(at, chain) {
 			if want := map[bool]Code{true: LimitExceeded, false: LinkedFailed}[i == failing]; result != (Result{Rejection: want}) {
 				t.Errorf("failing at %d: result %d = %+v, want %v", failing, i, result, want)
@@ -60,9 +60,9 @@ func TestChainLeavesNothing(t *testing.T) {
 		if diff := cmp.Diff(views, viewsAfter) + cmp.Diff(spent, spentAfter); diff != "" {
 			t.Errorf("failing at %d: accounts changed (-before +after):\n%s", failing, diff)
 		}
-		if s.records.n != records || s.postings.n != postings || len(s.expiries) != due || len(s.payments) != 0 {
-			t.Errorf("failing at %d: %d records, %d postings, %d due, %d open are left", failing, s.records.n-records,
-				s.postings.n-postings, len(s.expiries), len(s.payments))
+		if s.records.Len() != records || s.postings.Len() != postings || len(s.expiries) != due || len(s.payments) != 0 {
+			t.Errorf("failing at %d: %d records, %d postings, %d due, %d open are left", failing, s.records.Len()-records,
+				s.postings.Len()-postings, len(s.expiries), len(s.payments))
 		}
 		for i, result := range s.Apply(at, chain) {
 			if !result.Replayed || result.Rejection == 0 {

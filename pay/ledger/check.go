@@ -2,13 +2,12 @@ package ledger
 
 import (
 	"fmt"
-	"maps"
 	"math/big"
-	"slices"
 )
 
 // Check verifies the invariants that must hold after every slot, and returns an error for the first
-// violation. It reads the entire state. The invariants are:
+// violation. It reads the entire history, but its memory use depends only on the live state. The
+// invariants are:
 //
 //   - The balances in each currency sum to zero, and so do the postings of each record.
 //   - An account's postings are numbered without gaps, and their running total matches each stored
@@ -18,7 +17,7 @@ import (
 //   - A closed account is empty.
 //   - A payment's captured, voided, remaining and in-transit amounts sum to its original amount.
 //   - Refunds exceed neither the captured amount nor any account's share of it.
-//   - Every idempotency key can be found, and refers to no record that does not exist.
+//   - No idempotency key is missing, or refers to a record that does not exist.
 //   - Every account that has an owner is in that owner's sorted list of accounts.
 //   - An account with a [UserAccount] ID has the owner and the currency in that ID.
 //   - Every transfer can be found by its accounts, its reference and its recipient.
@@ -46,28 +45,32 @@ func (s *State) Check() error {
 
 // checkPostings recomputes each account's statement and each record's sum from the postings.
 func (s *State) checkPostings() error {
-	balance := make([]int64, s.accounts.n)
-	entries := make([]uint32, s.accounts.n)
-	last := make([]uint32, s.accounts.n)
+	balance := make([]int64, len(s.accounts))
+	entries := make([]uint32, len(s.accounts))
+	last := make([]uint32, len(s.accounts))
 	recordSum := int64(0)
 	recordPostings := uint8(0)
-	for n := 1; n < s.postings.n; n++ {
-		p := s.postings.at(uint32(n))
+	for n := 1; n < s.postings.Len(); n++ {
+		p := s.posting(uint32(n))
 		balance[p.account] += p.amount
 		entries[p.account]++
 		if p.balance != balance[p.account] || p.number != entries[p.account] {
 			return fmt.Errorf("ledger: entry %d of account %q has number %d and balance %d, want balance %d",
-				entries[p.account], s.accounts.at(p.account).id, p.number, p.balance, balance[p.account])
+				entries[p.account], s.accounts[p.account].id, p.number, p.balance, balance[p.account])
 		}
 		if p.prev != last[p.account] {
 			return fmt.Errorf("ledger: entry %d of account %q does not link to the previous entry",
-				p.number, s.accounts.at(p.account).id)
+				p.number, s.accounts[p.account].id)
 		}
 		last[p.account] = uint32(n)
+		if p.number%markInterval == 0 && s.markedPosting(p.account, p.number) != uint32(n) {
+			return fmt.Errorf("ledger: entry %d of account %q is not indexed",
+				p.number, s.accounts[p.account].id)
+		}
 
 		recordSum += p.amount
 		recordPostings++
-		r := s.records.at(p.record)
+		r := s.record(p.record)
 		if recordPostings != r.postingCount {
 			continue
 		}
@@ -83,7 +86,7 @@ func (s *State) checkPostings() error {
 		return fmt.Errorf("ledger: the last %d postings do not belong to a record", recordPostings)
 	}
 	for n := range balance {
-		a := s.accounts.at(uint32(n))
+		a := s.accounts[n]
 		if a.posted != balance[n] || a.entries != entries[n] || a.lastPosting != last[n] {
 			return fmt.Errorf("ledger: account %q (balance %d, %d entries) does not match "+
 				"its postings (balance %d, %d entries)", a.id, a.posted, a.entries, balance[n], entries[n])
@@ -92,33 +95,50 @@ func (s *State) checkPostings() error {
 	return nil
 }
 
-// checkPayments verifies that the totals, shares and status of each payment are consistent.
+// checkPayments verifies the payments in memory and in the history.
 func (s *State) checkPayments() error {
-	for _, rec := range slices.Sorted(maps.Keys(s.payments)) {
-		p := s.payments[rec]
-		var received, refunded int64
-		for _, sh := range p.shares {
-			if sh.refunded < 0 || sh.refunded > sh.received {
-				return fmt.Errorf("ledger: record %d: account %q received %d but refunded %d",
-					rec, sh.account, sh.received, sh.refunded)
-			}
-			received += sh.received
-			refunded += sh.refunded
+	for rec := uint32(1); rec < s.nextRecord(); rec++ {
+		p := s.findPayment(rec)
+		kind := s.record(rec).kind
+		if p == nil && (kind == recHold || kind == recClaimable) {
+			return fmt.Errorf("ledger: record %d has no totals", rec)
 		}
-		open := p.remaining + p.inTransit
-		hasNegativeTotal := min(p.remaining, p.inTransit, p.captured, p.voided, p.refunded) < 0
-		hasOpenStatus := p.status == statusHeld || p.status == statusClaimable
-		switch {
-		case hasNegativeTotal, p.captured+p.voided+open != p.amount:
-			return fmt.Errorf("ledger: record %d has invalid totals: amount %d, captured %d, voided %d, "+
-				"remaining %d, refunded %d", rec, p.amount, p.captured, p.voided, open, p.refunded)
-		case p.refunded > p.captured, p.refunded != refunded, p.captured != received:
-			return fmt.Errorf("ledger: record %d has refunded %d of %d, but its shares show %d of %d",
-				rec, p.refunded, p.captured, refunded, received)
-		case (open > 0) != hasOpenStatus:
-			return fmt.Errorf("ledger: record %d has status %s but a remaining amount of %d",
-				rec, statusNames[p.status], open)
+		if p == nil {
+			continue
 		}
+		if p.hasOpenStatus() && s.payments[rec] == nil {
+			return fmt.Errorf("ledger: record %d is open, but not in the live state", rec)
+		}
+		if err := p.check(rec); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// check verifies that the totals, shares and status of the payment of record rec are consistent.
+func (p *payment) check(rec uint32) error {
+	var received, refunded int64
+	for _, sh := range p.shares {
+		if sh.refunded < 0 || sh.refunded > sh.received {
+			return fmt.Errorf("ledger: record %d: account %q received %d but refunded %d",
+				rec, sh.account, sh.received, sh.refunded)
+		}
+		received += sh.received
+		refunded += sh.refunded
+	}
+	open := p.remaining + p.inTransit
+	hasNegativeTotal := min(p.remaining, p.inTransit, p.captured, p.voided, p.refunded) < 0
+	switch {
+	case hasNegativeTotal, p.captured+p.voided+open != p.amount:
+		return fmt.Errorf("ledger: record %d has invalid totals: amount %d, captured %d, voided %d, "+
+			"remaining %d, refunded %d", rec, p.amount, p.captured, p.voided, open, p.refunded)
+	case p.refunded > p.captured, p.refunded != refunded, p.captured != received:
+		return fmt.Errorf("ledger: record %d has refunded %d of %d, but its shares show %d of %d",
+			rec, p.refunded, p.captured, refunded, received)
+	case (open > 0) != p.hasOpenStatus():
+		return fmt.Errorf("ledger: record %d has status %s but a remaining amount of %d",
+			rec, statusNames[p.status], open)
 	}
 	return nil
 }
@@ -128,8 +148,8 @@ func (s *State) checkPayments() error {
 func (s *State) checkBalances() error {
 	held, incoming := s.expectedReserves()
 	sums := map[Currency]*big.Int{}
-	for n := 1; n < s.accounts.n; n++ {
-		a := s.accounts.at(uint32(n))
+	for n := 1; n < len(s.accounts); n++ {
+		a := s.accounts[n]
 		if sums[a.currency] == nil {
 			sums[a.currency] = new(big.Int)
 		}
@@ -162,8 +182,8 @@ func (s *State) expectedReserves() (held, incoming map[string]int64) {
 	held = map[string]int64{}
 	incoming = map[string]int64{}
 	for rec, p := range s.payments {
-		payer := s.accounts.at(s.findAccount(p.payer))
-		switch s.records.at(rec).kind {
+		payer := s.accounts[s.findAccount(p.payer)]
+		switch s.record(rec).kind {
 		case recHold:
 			held[p.payer] += heldForHold(payer, p.remaining)
 		case recClaimable:
@@ -182,10 +202,8 @@ func (s *State) expectedReserves() (held, incoming map[string]int64) {
 	for _, t := range s.settling {
 		addIncoming(t.legs)
 	}
-	for _, p := range s.parts {
-		if p.pending {
-			addIncoming(s.loadDetails(p.record).Legs)
-		}
+	for _, rec := range s.pendingParts {
+		addIncoming(s.loadDetails(rec).Legs)
 	}
 	return held, incoming
 }
@@ -197,15 +215,15 @@ func (s *State) checkOwners() error {
 		listed += len(accounts)
 		for i, n := range accounts {
 			outOfOrder := i > 0 && accounts[i-1] >= n
-			if s.accounts.at(n).owner != user || outOfOrder {
+			if s.accounts[n].owner != user || outOfOrder {
 				return fmt.Errorf("ledger: account %q is listed under the wrong owner %q or out of order",
-					s.accounts.at(n).id, *s.users.at(user))
+					s.accounts[n].id, s.users[user])
 			}
 		}
 	}
 	owned := 0
-	for n := 1; n < s.accounts.n; n++ {
-		a := s.accounts.at(uint32(n))
+	for n := 1; n < len(s.accounts); n++ {
+		a := s.accounts[n]
 		if a.owner != 0 {
 			owned++
 		}
@@ -221,58 +239,65 @@ func (s *State) checkOwners() error {
 	return nil
 }
 
-// checkIndex looks up every indexed transfer, hold and claimable by each of its search terms.
+// checkIndex looks up every record by each of its search terms.
 func (s *State) checkIndex() error {
-	for rec := uint32(1); int(rec) < s.records.n; rec++ {
-		r := s.records.at(rec)
-		searchable := r.kind == recTransfer || r.kind == recHold || r.kind == recClaimable
-		if !searchable || !s.hasDetails(r, indexedDetails) {
-			continue
-		}
-		finds := func(seek cursor) bool { return seek(rec+1) == rec }
-		for _, leg := range s.recordLegs(rec) {
-			if !finds(s.accountCursor(leg.Account)) {
-				return fmt.Errorf("ledger: record %d is not indexed by account %q", rec, leg.Account)
+	for rec := uint32(1); rec < s.nextRecord(); rec++ {
+		r := s.record(rec)
+		d := s.decodeDetails(r.detailsRef)
+		for field, value := range searchTerms(&r, &d) {
+			if _, found := s.terms.Get(termKey(field, value, rec)); !found {
+				return fmt.Errorf("ledger: record %d is not indexed by %q", rec, value)
 			}
 		}
-		d := s.loadDetails(rec)
-		if d.Reference != "" && !finds(s.index.lookup(byReference, d.Reference)) {
-			return fmt.Errorf("ledger: record %d is not indexed by reference %q", rec, d.Reference)
-		}
-		if d.Recipient != "" && !finds(s.index.lookup(byRecipient, d.Recipient)) {
-			return fmt.Errorf("ledger: record %d is not indexed by recipient %q", rec, d.Recipient)
-		}
 	}
 	return nil
 }
 
-// checkKeys verifies that each idempotency key can be found and has a valid result.
+// checkKeys verifies the number of idempotency keys, and that each has a valid result.
 func (s *State) checkKeys() error {
-	for n := range s.keys.n {
-		entry := s.keys.at(uint32(n))
-		if found, known := s.keys.find(&entry.key); !known || int(found) != n {
-			return fmt.Errorf("ledger: idempotency key %x is stored but not indexed", entry.key)
-		}
+	count := 0
+	for _, value := range s.keys.All() {
+		count++
+		entry := decodeKeyEntry(value)
 		acceptedAndRejected := entry.record != 0 && entry.code != 0
-		if int(entry.record) >= s.records.n || acceptedAndRejected {
-			return fmt.Errorf("ledger: idempotency key %x has an invalid result: record %d, rejection %q",
-				entry.key, entry.record, entry.code)
+		if entry.record >= s.nextRecord() || acceptedAndRejected {
+			return fmt.Errorf("ledger: an idempotency key has an invalid result: record %d, rejection %q",
+				entry.record, entry.code)
 		}
+	}
+	if count != s.keyCount {
+		return fmt.Errorf("ledger: %d idempotency keys are stored, want %d", count, s.keyCount)
 	}
 	return nil
 }
 
-// checkSettlements verifies this shard's bookkeeping for unfinished cross-shard transfers.
+// checkSettlements verifies that the states of cross-shard transfers and parts match the records.
 func (s *State) checkSettlements() error {
 	for rec, t := range s.settling {
-		wrongKey := t.keyRef != 0 && s.keys.at(t.keyRef-1).record != rec
-		if s.records.at(rec).outcome != outcomeSettling || wrongKey {
-			return fmt.Errorf("ledger: settling record %d has the wrong outcome or idempotency key", rec)
+		entry, _ := s.findKey(t.key)
+		if !s.record(rec).crossShard || t.key != (Key{}) && entry.record != rec {
+			return fmt.Errorf("ledger: settling record %d is local or has the wrong idempotency key", rec)
 		}
 	}
-	for id, p := range s.parts {
-		if p.pending != (s.pendingParts[id] != nil) {
-			return fmt.Errorf("ledger: the list of pending parts is wrong for transfer %s", id.Transfer())
+	for rec := uint32(1); rec < s.nextRecord(); rec++ {
+		r := s.record(rec)
+		start := s.startRecord(r)
+		partState := func() partState { return s.findPart(s.loadDetails(start.number).Transfer).state }
+		matches := true
+		switch r.kind {
+		case recCommitted:
+			matches = s.outcome(&start) == outcomeCommitted
+		case recAborted:
+			matches = s.outcome(&start) == outcomeAborted
+		case recPrepared:
+			matches = partState() >= partPending
+		case recFinished:
+			matches = partState() == partFinished
+		case recDropped:
+			matches = partState() == partDropped
+		}
+		if !matches {
+			return fmt.Errorf("ledger: the state of a cross-shard transfer contradicts record %d", rec)
 		}
 	}
 	return nil
@@ -282,8 +307,8 @@ func (s *State) checkSettlements() error {
 // cross-shard transfer has finished, the balances of all shards sum to zero in each currency.
 func (s *State) TransitBalances() map[Currency]int64 {
 	balances := map[Currency]int64{}
-	for n := 1; n < s.accounts.n; n++ {
-		a := s.accounts.at(uint32(n))
+	for n := 1; n < len(s.accounts); n++ {
+		a := s.accounts[n]
 		role, _, ok := parseSystemAccount(a.id)
 		if ok && role == roleTransit && a.posted != 0 {
 			balances[a.currency] = a.posted

@@ -21,20 +21,15 @@ func (s *State) AccountToClose(q *Request) string {
 // IsClosed reports whether this shard has a closed account with the given ID.
 func (s *State) IsClosed(account string) bool {
 	n := s.findAccount(account)
-	return n != 0 && s.accounts.at(n).isClosed()
+	return n != 0 && s.accounts[n].isClosed()
 }
 
 // HasHoldFor reports whether a hold in this shard may still pay the account, which can be in any
 // shard. It scans all open holds.
 func (s *State) HasHoldFor(account string) bool {
-	for _, e := range s.expiries {
-		if s.isOpen(e.record) && s.payments[e.record].payee == account {
-			return true
-		}
-	}
-	for _, t := range s.settling { // a capture that is aborted reopens its hold
-		isCapture := t.payment != 0 && s.payments[t.payment].status == statusHeld
-		if isCapture && s.payments[t.payment].payee == account {
+	for _, p := range s.payments {
+		// The status is also held while the last capture is settling, which reopens the hold if it fails.
+		if p.status == statusHeld && p.payee == account {
 			return true
 		}
 	}

@@ -2,19 +2,13 @@ package ledger
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
-
-	"dongne/internal/testsize"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -262,102 +256,4 @@ func TestShardOf(t *testing.T) {
 			t.Errorf("ShardOf the transit account of shard %d = %d", shard, got)
 		}
 	}
-}
-
-// busy returns a shard that has something of everything that a snapshot can have.
-func busy(t testing.TB, seed uint64) *State {
-	w := newWorld(seededDice(seed), rightly, 3)
-	w.setUp()
-	for range 5000 {
-		w.step()
-		for _, s := range w.shards {
-			if len(s.settling) > 0 && len(s.parts) > 0 && len(s.payments) > 1 && s.keys.n > 9 && len(s.expiries) > 0 {
-				return s
-			}
-		}
-	}
-	t.Fatalf("seed %d makes too little", seed)
-	return nil
-}
-
-// TestRestoreTruncated cuts a snapshot at every byte: none is taken for a whole one, and the state stays as it was.
-func TestRestoreTruncated(t *testing.T) {
-	s := busy(t, 3)
-	whole := s.Snapshot()
-	fresh := NewState(s.Shard())
-	empty := fresh.Snapshot()
-	for n := 0; n < len(whole); n += len(whole) / testsize.Fewer(len(whole)) {
-		if err := fresh.Restore(whole[:n]); err == nil {
-			t.Fatalf("Restore took %d of %d bytes", n, len(whole))
-		}
-	}
-	if err := fresh.Restore(append(slices.Clone(whole), 0)); err == nil {
-		t.Fatal("Restore took a byte too many")
-	}
-	damaged := errors.New("damaged") // which a reader may know only at the end
-	if err := fresh.RestoreFrom(io.MultiReader(bytes.NewReader(whole), iotest.ErrReader(damaged)), int64(len(whole))); !errors.Is(err, damaged) {
-		t.Fatalf("Restore from a reader that fails at its end: %v", err)
-	}
-	if !bytes.Equal(fresh.Snapshot(), empty) {
-		t.Fatal("a snapshot that was refused changed the state")
-	}
-	if err := NewState(s.shard, s.shards+1).Restore(whole); err == nil {
-		t.Error("Restore took a snapshot of another number of shards")
-	}
-	if err := fresh.Restore(whole); err != nil || !bytes.Equal(fresh.Snapshot(), whole) {
-		t.Errorf("Restore of the whole: %v", err)
-	}
-}
-
-// restoreMemoryMax is how many times its size a snapshot may allocate, damaged or not.
-const restoreMemoryMax = 60
-
-// restoreDamaged restores what may be damaged: no panic, and no more memory than the snapshot is worth.
-func restoreDamaged(t testing.TB, shard, shards int, snapshot []byte) {
-	t.Helper()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	s := NewState(shard, shards)
-	err := s.Restore(snapshot)
-	runtime.ReadMemStats(&after)
-	if used, most := after.TotalAlloc-before.TotalAlloc, uint64(4<<20+restoreMemoryMax*len(snapshot)); used > most {
-		t.Fatalf("Restore of %d bytes allocated %d, at most %d will do (%v)", len(snapshot), used, most, err)
-	}
-	if err == nil {
-		s.Snapshot()
-	}
-}
-
-// TestRestoreDamaged changes bytes, in counts and lengths too.
-func TestRestoreDamaged(t *testing.T) {
-	s := busy(t, 3)
-	whole := s.Snapshot()
-	for at := 0; at < len(whole); at += (1 + at%5) * (len(whole) / testsize.Fewer(len(whole))) {
-		damaged := slices.Clone(whole)
-		switch at % 3 {
-		case 0:
-			damaged[at] ^= 0x80
-		case 1:
-			damaged[at] = 0xff
-		default: // a count of 8 million
-			copy(damaged[at:], []byte{0xff, 0xff, 0x7f, 0, 0, 0, 0, 0})
-		}
-		restoreDamaged(t, s.shard, s.shards, damaged)
-	}
-}
-
-// FuzzRestore restores anything.
-func FuzzRestore(f *testing.F) {
-	for seed := range uint64(3) {
-		f.Add(busy(f, seed).Snapshot())
-	}
-	f.Fuzz(func(t *testing.T, snapshot []byte) {
-		shard := 0
-		if len(snapshot) > len(snapshotMagic) {
-			shard = int(snapshot[len(snapshotMagic)]) % 3
-		}
-		if s := NewState(shard, 3); s.Restore(snapshot) == nil {
-			s.Snapshot()
-		}
-	})
 }

@@ -5,41 +5,15 @@ import (
 	"slices"
 )
 
-// CrossShardChecker verifies that the states of all shards agree about every cross-shard transfer.
-// They can disagree if they were copied at different times, and then money may have left one shard
-// without ever reaching another. The zero value is ready to use.
-type CrossShardChecker struct {
-	homes map[partKey]outcome   // the state of each part's transfer in its home shard
-	parts map[partKey]partState // the state of each part in its own shard
-}
-
-// partKey identifies one shard's part in another shard's transfer.
-type partKey struct {
-	transfer ID
-	shard    int
-}
-
-// partState is the progress of a part in its own shard.
-type partState uint8
-
-const (
-	partUnknown partState = iota
-	partRejected
-	partPending
-	partFinished
-	partDropped
-)
-
 // allowedPartStates lists the valid states of a part for each outcome in the home shard. The home
 // shard commits only after all parts are prepared, and a part finishes only after the decision.
 var allowedPartStates = [...][]partState{
-	outcomeLocal:     {},
 	outcomeSettling:  {partUnknown, partRejected, partPending},
 	outcomeCommitted: {partPending, partFinished},
 	outcomeAborted:   {partUnknown, partRejected, partPending, partDropped},
 }
 
-// Phrases for the error that Check returns.
+// Phrases for the error that CheckShards returns.
 var (
 	outcomePhrases = [...]string{
 		outcomeLocal:     "has no record of it",
@@ -56,61 +30,67 @@ var (
 	}
 )
 
-// Add collects the cross-shard transfers of one shard. Call it for every shard before Check.
-func (c *CrossShardChecker) Add(s *State) {
-	if c.homes == nil {
-		c.homes = map[partKey]outcome{}
-		c.parts = map[partKey]partState{}
-	}
-	finalStates := map[uint32]partState{} // by the number of the recPrepared record
-	for rec := uint32(1); int(rec) < s.records.n; rec++ {
-		r := s.records.at(rec)
-		switch {
-		case r.kind == recFinished:
-			finalStates[r.parent] = partFinished
-		case r.kind == recDropped:
-			finalStates[r.parent] = partDropped
-		case r.outcome != outcomeLocal:
-			id := s.recordID(rec)
-			for _, shard := range s.Participants(id) {
-				c.homes[partKey{id, shard}] = r.outcome
-			}
+// CheckShards verifies that the states of all shards, in order, agree about every cross-shard
+// transfer. They can disagree if they were copied at different times, and then money may have left
+// one shard without ever reaching another. The error describes the oldest such transfer.
+func CheckShards(states []*State) error {
+	var c conflicts
+	for _, s := range states {
+		c.checkOwnTransfers(s, states)
+		for id := range s.pendingParts {
+			c.checkPartIsKnown(s, id, states)
+		}
+		for key := range s.endedParts.All() {
+			c.checkPartIsKnown(s, transferOfKey(key), states)
 		}
 	}
-	for id, p := range s.parts {
-		key := partKey{id, s.shard}
-		switch {
-		case p.record == 0:
-			c.parts[key] = partRejected
-		case p.pending:
-			c.parts[key] = partPending
-		default:
-			c.parts[key] = finalStates[p.record]
+	if c.count == 0 {
+		return nil
+	}
+	return fmt.Errorf("ledger: the shards disagree about %d cross-shard transfers, probably because "+
+		"they were copied at different times; the oldest is %s: %s",
+		c.count, c.oldest.Transfer(), c.description)
+}
+
+// conflicts counts the disagreements between shards, and remembers the oldest one.
+type conflicts struct {
+	count       int
+	oldest      ID
+	description string
+}
+
+func (c *conflicts) add(transfer ID, home outcome, shard int, part partState) {
+	c.count++
+	if c.count > 1 && c.oldest.Compare(transfer) <= 0 {
+		return
+	}
+	c.oldest = transfer
+	c.description = fmt.Sprintf("shard %d %s, but shard %d %s",
+		transfer.Shard, outcomePhrases[home], shard, partPhrases[part])
+}
+
+// checkOwnTransfers compares each cross-shard transfer of a shard with its parts in the others.
+func (c *conflicts) checkOwnTransfers(home *State, states []*State) {
+	for rec := uint32(1); rec < home.nextRecord(); rec++ {
+		r := home.record(rec)
+		if !r.crossShard {
+			continue
+		}
+		id := home.idOf(&r)
+		o := home.outcome(&r)
+		for _, shard := range home.Participants(id) {
+			state := states[shard].findPart(id).state
+			if !slices.Contains(allowedPartStates[o], state) {
+				c.add(id, o, shard, state)
+			}
 		}
 	}
 }
 
-// Check returns an error if the shards disagree about a transfer. The error describes the oldest such
-// transfer.
-func (c *CrossShardChecker) Check() error {
-	var conflicts []partKey
-	for key, o := range c.homes {
-		if !slices.Contains(allowedPartStates[o], c.parts[key]) {
-			conflicts = append(conflicts, key)
-		}
+// checkPartIsKnown verifies that a transfer in which s has a part exists in its home shard.
+func (c *conflicts) checkPartIsKnown(s *State, transfer ID, states []*State) {
+	home := states[int(transfer.Shard)%len(states)]
+	if !slices.Contains(home.Participants(transfer), s.shard) {
+		c.add(transfer, outcomeLocal, s.shard, s.findPart(transfer).state)
 	}
-	for key := range c.parts {
-		if c.homes[key] == outcomeLocal {
-			conflicts = append(conflicts, key)
-		}
-	}
-	if len(conflicts) == 0 {
-		return nil
-	}
-	oldest := slices.MinFunc(conflicts, func(a, b partKey) int { return a.transfer.Compare(b.transfer) })
-	return fmt.Errorf("ledger: the shards disagree about %d cross-shard transfers, probably because "+
-		"they were copied at different times; the oldest is %s: shard %d %s, but shard %d %s",
-		len(conflicts), oldest.transfer.Transfer(),
-		oldest.transfer.Shard, outcomePhrases[c.homes[oldest]],
-		oldest.shard, partPhrases[c.parts[oldest]])
 }

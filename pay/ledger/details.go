@@ -1,7 +1,5 @@
 package ledger
 
-import "encoding/binary"
-
 // details contains the optional fields of a record. They are encoded in a blob, where an empty
 // field uses no space.
 type details struct {
@@ -35,41 +33,22 @@ func (s *State) storeDetails(d *details) uint64 {
 	if c.bits == 0 {
 		return 0
 	}
-	return s.blobs.put(c.encoded())
+	return s.details.Append(c.encoded())
 }
 
 // loadDetails decodes the details of a record.
-func (s *State) loadDetails(rec uint32) details {
+func (s *State) loadDetails(rec uint32) details { return s.decodeDetails(s.record(rec).detailsRef) }
+
+// decodeDetails returns the details for a reference from storeDetails.
+func (s *State) decodeDetails(ref uint64) details {
 	var d details
-	b := s.rawDetails(s.records.at(rec))
-	if b == nil {
+	if ref == 0 {
 		return d
 	}
-	r := reader{text: string(b)}
+	r := reader{text: string(s.details.Get(ref))}
 	bits := r.uvarint()
 	r.byte() // skip the kind
 	c := coder{mode: reading, bits: bits, reader: &r}
 	d.visitFields(&c)
 	return d
-}
-
-// rawDetails returns the encoded details of a record. It returns nil if the record has none, or if
-// the reference is invalid because it was restored from a corrupt snapshot.
-func (s *State) rawDetails(r *record) []byte {
-	if r.detailsRef == 0 || r.detailsRef > s.blobs.size {
-		return nil
-	}
-	b := s.blobs.tail(r.detailsRef)
-	length, n := binary.Uvarint(b)
-	if n <= 0 || length > uint64(len(b)-n) {
-		return nil
-	}
-	return b[n : n+int(length)]
-}
-
-// hasDetails reports whether a record's details have any of the given field bits set. It does not
-// decode the fields.
-func (s *State) hasDetails(r *record, fields uint64) bool {
-	bits, _ := binary.Uvarint(s.rawDetails(r))
-	return bits&fields != 0
 }

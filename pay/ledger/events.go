@@ -47,37 +47,37 @@ func EventTypes() []string {
 // Events returns up to limit events with numbers greater than after, oldest first.
 func (s *State) Events(after uint32, limit int) []Event {
 	var events []Event
-	for n := int(after) + 1; n < s.records.n && len(events) < limit; n++ {
+	for n := int(after) + 1; n < s.records.Len() && len(events) < limit; n++ {
 		events = append(events, s.Event(uint32(n)))
 	}
 	return events
 }
 
 // LastEvent returns the number of the newest event, or 0 if there are no events.
-func (s *State) LastEvent() uint32 { return uint32(s.records.n - 1) }
+func (s *State) LastEvent() uint32 { return uint32(s.records.Len() - 1) }
 
 // Event returns event n, which must exist.
 func (s *State) Event(n uint32) Event {
-	r := s.records.at(n)
+	r := s.record(n)
 	e := Event{Number: n, Type: eventTypes[r.kind], Time: s.clock.TimeOfDay(r.time)}
 	if r.kind == recOpened || r.kind == recChanged {
-		info := s.accountInfoAt(n)
+		info := s.accountInfoAt(&r)
 		e.Account = &info
 		e.Subject = info.ID
 		return e
 	}
 
-	rec := s.startRecord(n)
-	t := s.TransferAsCreated(rec)
+	start := s.startRecord(r)
+	t := s.transferView(&start)
 	switch r.kind {
 	case recCommitted:
-		e.Type = eventTypes[s.records.at(rec).kind]
+		e.Type = eventTypes[start.kind]
 	case recAborted:
 		t.Status = statusNameFailed
 	case recPrepared, recFinished, recDropped:
-		t.ID = s.loadDetails(rec).Transfer.Transfer()
+		t.ID = s.decodeDetails(start.detailsRef).Transfer.Transfer()
 	default:
-		if r.outcome != outcomeLocal {
+		if r.crossShard {
 			e.Type = eventSettling
 			t.Status = statusNameSettling
 		}
@@ -87,26 +87,28 @@ func (s *State) Event(n uint32) Event {
 	return e
 }
 
-// startRecord returns the record that started a cross-shard transfer in this shard, if rec is the
-// record that commits or aborts it. Otherwise it returns rec.
-func (s *State) startRecord(rec uint32) uint32 {
-	r := s.records.at(rec)
+// startRecord returns the record that started a cross-shard transfer in this shard, if r is the
+// record that commits or aborts it. Otherwise it returns r.
+func (s *State) startRecord(r record) record {
 	switch r.kind {
 	case recCommitted, recAborted, recFinished, recDropped:
-		return r.parent
+		return s.record(r.parent)
 	}
-	return rec
+	return r
 }
 
 // EventNumber returns the number of the event that created a transfer, or 0 if this shard has no
 // record with that ID.
-func (s *State) EventNumber(transfer ID) uint32 { return s.findRecord(transfer) }
+func (s *State) EventNumber(transfer ID) uint32 {
+	r, _ := s.findRecord(transfer)
+	return r.number
+}
 
 // EventChecksum returns a hash of an event's log time. Event numbers are reused after a backup is
 // restored, and the checksum distinguishes the new event from the lost one.
 func (s *State) EventChecksum(n uint32) uint32 {
-	return uint32(uint64(s.records.at(n).time) * 0x9e3779b97f4a7c15 >> 32) // Fibonacci hashing
+	return uint32(uint64(s.record(n).time) * 0x9e3779b97f4a7c15 >> 32) // Fibonacci hashing
 }
 
 // EventTime returns the wall-clock time of an event in Unix nanoseconds.
-func (s *State) EventTime(n uint32) int64 { return s.clock.TimeOfDay(s.records.at(n).time) }
+func (s *State) EventTime(n uint32) int64 { return s.clock.TimeOfDay(s.record(n).time) }

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"container/heap"
+	"slices"
 )
 
 // DefaultExpiry is the lifetime, in nanoseconds, of a hold or claimable that sets no expiry time.
@@ -23,14 +24,16 @@ type expiry struct {
 	record uint32
 }
 
+func (e expiry) compare(other expiry) int {
+	return cmp.Or(cmp.Compare(e.time, other.time), cmp.Compare(e.record, other.record))
+}
+
 // expiryHeap is a min-heap ordered by time and then by record number. It implements heap.Interface.
 type expiryHeap []expiry
 
 func (h expiryHeap) Len() int { return len(h) }
 
-func (h expiryHeap) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(h[i].time, h[j].time), cmp.Compare(h[i].record, h[j].record)) < 0
-}
+func (h expiryHeap) Less(i, j int) bool { return h[i].compare(h[j]) < 0 }
 
 func (h expiryHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 
@@ -55,8 +58,12 @@ func (s *State) scheduleExpiry(rec uint32, expires int64) {
 }
 
 // pruneExpiries removes closed payments from the top of the heap. Closed payments deeper in the heap
-// stay until they reach the top.
+// stay until they reach the top or outnumber the open ones.
 func (s *State) pruneExpiries() {
+	const slack = 64 // avoids frequent rebuilds of a small heap
+	if len(s.expiries) > 2*len(s.payments)+slack {
+		s.rebuildExpiries()
+	}
 	for len(s.expiries) > 0 && !s.isOpen(s.expiries[0].record) {
 		heap.Pop(&s.expiries)
 	}
@@ -70,7 +77,7 @@ func (s *State) rebuildExpiries() {
 			s.expiries = append(s.expiries, expiry{p.expires, rec})
 		}
 	}
-	heap.Init(&s.expiries)
+	slices.SortFunc(s.expiries, expiry.compare) // a sorted slice is a heap, whatever the map's order
 }
 
 // postponeExpiries adds delay to the expiry time of every open payment that was created at or before
@@ -78,7 +85,7 @@ func (s *State) rebuildExpiries() {
 // to be ahead.
 func (s *State) postponeExpiries(cutoff, delay int64) {
 	for rec, p := range s.payments {
-		if s.isOpen(rec) && s.records.at(rec).time <= cutoff {
+		if s.isOpen(rec) && s.record(rec).time <= cutoff {
 			p.expires += delay
 		}
 	}
@@ -93,19 +100,24 @@ func (s *State) LogTime(t int64) int64 { return t + s.clock.Ahead() }
 // time now. It is safe to submit them more than once. next is the earliest scheduled expiry time,
 // which may be in the past, or 0 if none is scheduled.
 func (s *State) Due(now int64, limit int) (requests []Request, next int64) {
+	var due []expiry
 	var walk func(i int)
 	walk = func(i int) {
 		// If an element of the heap is not due, neither are its children.
-		if i >= len(s.expiries) || s.expiries[i].time > now || len(requests) == limit {
+		if i >= len(s.expiries) || s.expiries[i].time > now || len(due) == limit {
 			return
 		}
-		if rec := s.expiries[i].record; s.isOpen(rec) {
-			requests = append(requests, Request{Action: &Expire{s.recordID(rec)}})
+		if s.isOpen(s.expiries[i].record) {
+			due = append(due, s.expiries[i])
 		}
 		walk(2*i + 1)
 		walk(2*i + 2)
 	}
 	walk(0)
+	slices.SortFunc(due, expiry.compare) // the heap's layout changes with each restart
+	for _, e := range due {
+		requests = append(requests, Request{Action: &Expire{s.recordID(e.record)}})
+	}
 	if len(s.expiries) > 0 {
 		next = s.expiries[0].time
 	}

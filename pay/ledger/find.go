@@ -49,10 +49,10 @@ func (s *State) Find(f *Filter, olderThan ID, limit int) TransferPage {
 			return page
 		}
 		before = rec
-		page.LastScanned = s.recordID(rec)
-		if s.matches(f, rec) {
-			t, _ := s.Transfer(page.LastScanned)
-			page.Transfers = append(page.Transfers, t)
+		r := s.record(rec)
+		page.LastScanned = s.idOf(&r)
+		if s.matches(f, &r) {
+			page.Transfers = append(page.Transfers, s.currentTransfer(&r))
 			page.IDs = append(page.IDs, page.LastScanned)
 		}
 		if len(page.IDs) == limit {
@@ -67,19 +67,19 @@ func (s *State) Find(f *Filter, olderThan ID, limit int) TransferPage {
 // and older than olderThan.
 func (s *State) recordRange(f *Filter, olderThan ID) (start, end uint32) {
 	firstWhere := func(match func(rec uint32) bool) uint32 {
-		return uint32(sort.Search(s.records.n-1, func(i int) bool { return match(uint32(i + 1)) }) + 1)
+		return uint32(sort.Search(s.records.Len()-1, func(i int) bool { return match(uint32(i + 1)) }) + 1)
 	}
-	end = uint32(s.records.n)
+	end = uint32(s.records.Len())
 	if olderThan != (ID{}) {
 		end = firstWhere(func(rec uint32) bool { return s.recordID(rec).Compare(olderThan) >= 0 })
 	}
 	if f.To != 0 {
 		to := s.clock.LogTime(f.To)
-		end = min(end, firstWhere(func(rec uint32) bool { return s.records.at(rec).time >= to }))
+		end = min(end, firstWhere(func(rec uint32) bool { return s.record(rec).time >= to }))
 	}
 	if f.From != 0 {
 		from := s.clock.LogTime(f.From)
-		start = firstWhere(func(rec uint32) bool { return s.records.at(rec).time >= from })
+		start = firstWhere(func(rec uint32) bool { return s.record(rec).time >= from })
 	}
 	return start, end
 }
@@ -99,7 +99,7 @@ func (s *State) filterCursors(f *Filter) []cursor {
 			parties = append(parties, s.accountCursor(id))
 		}
 		if f.Recipient != "" {
-			parties = append(parties, s.index.lookup(byRecipient, f.Recipient))
+			parties = append(parties, s.termCursor(byRecipient, f.Recipient))
 		}
 		cursors = append(cursors, union(parties...))
 	}
@@ -107,7 +107,7 @@ func (s *State) filterCursors(f *Filter) []cursor {
 		cursors = append(cursors, s.accountCursor(f.Counterparty))
 	}
 	if f.Reference != "" {
-		cursors = append(cursors, s.index.lookup(byReference, f.Reference))
+		cursors = append(cursors, s.termCursor(byReference, f.Reference))
 	}
 	return cursors
 }
@@ -126,7 +126,7 @@ func union(cursors ...cursor) cursor {
 // accountCursor returns a cursor over the records that involve an account, which may be in another
 // shard.
 func (s *State) accountCursor(id string) cursor {
-	indexed := s.index.lookup(byAccount, id)
+	indexed := s.termCursor(byAccount, id)
 	n := s.findAccount(id)
 	if n == 0 {
 		return indexed
@@ -136,53 +136,53 @@ func (s *State) accountCursor(id string) cursor {
 
 // postingCursor returns a cursor over the records that have a posting in an account.
 func (s *State) postingCursor(account uint32) cursor {
-	current := s.accounts.at(account).lastPosting
-	checkpoints := s.checkpoints[account]
+	current := s.posting(s.accounts[account].lastPosting)
 	return func(before uint32) uint32 {
-		// Skip to the oldest checkpoint that is still too new, and walk back from there.
-		i := sort.Search(len(checkpoints), func(i int) bool {
-			return s.postings.at(checkpoints[i]).record >= before
-		})
-		if i < len(checkpoints) {
-			current = min(current, checkpoints[i])
+		for range markInterval { // the posting is usually near the previous one
+			if current.record < before {
+				return current.record
+			}
+			current = s.posting(current.prev)
 		}
-		for current != 0 && s.postings.at(current).record >= before {
-			current = s.postings.at(current).prev
-		}
-		return s.postings.at(current).record
+		current = s.searchPostings(account, func(p posting) bool { return p.record >= before })
+		return current.record
 	}
 }
 
 // matches reports whether Find should return a record. It does not check the time range.
-func (s *State) matches(f *Filter, rec uint32) bool {
-	r := s.records.at(rec)
+func (s *State) matches(f *Filter, r *record) bool {
 	switch r.kind {
 	case recTransfer, recHold, recClaimable:
 	case recCapture, recClaim:
-		if len(f.Accounts) == 0 || f.Reference != "" || s.matchesParty(f, r.parent) {
+		if len(f.Accounts) == 0 || f.Reference != "" {
+			return false
+		}
+		if f.matchesParty(s.recordLegs(r.parent), s.loadDetails(r.parent).Recipient) {
 			return false
 		}
 	default:
 		return false
 	}
-	if f.Status != "" && s.currentStatus(rec) != f.Status {
+	if f.Status != "" && s.currentStatus(r, s.findPayment(r.number)) != f.Status {
 		return false
 	}
-	if f.Reference != "" && s.loadDetails(rec).Reference != f.Reference {
+	d := s.decodeDetails(r.detailsRef)
+	if f.Reference != "" && d.Reference != f.Reference {
 		return false
 	}
-	if (len(f.Accounts) > 0 || f.Recipient != "") && !s.matchesParty(f, rec) {
+	legs := s.legsOf(r, &d)
+	if (len(f.Accounts) > 0 || f.Recipient != "") && !f.matchesParty(legs, d.Recipient) {
 		return false
 	}
-	return f.Counterparty == "" || hasAccountLeg(s.recordLegs(rec), f.Counterparty)
+	return f.Counterparty == "" || hasAccountLeg(legs, f.Counterparty)
 }
 
-// matchesParty reports whether a record matches f.Accounts or f.Recipient.
-func (s *State) matchesParty(f *Filter, rec uint32) bool {
-	for _, leg := range s.recordLegs(rec) {
+// matchesParty reports whether a transfer's legs match f.Accounts, or its recipient f.Recipient.
+func (f *Filter) matchesParty(legs []Leg, recipient string) bool {
+	for _, leg := range legs {
 		if slices.Contains(f.Accounts, leg.Account) {
 			return true
 		}
 	}
-	return f.Recipient != "" && s.loadDetails(rec).Recipient == f.Recipient
+	return f.Recipient != "" && recipient == f.Recipient
 }

@@ -20,7 +20,7 @@ func (f *Filter) wanted(t *Transfer, created int64) bool {
 }
 
 // compareFound looks for transfers page by page, and compares with a look at all of them.
-func (h *history) compareFound() error {
+func (h *scenario) compareFound() error {
 	var f Filter
 	for range h.roll("accounts looked for", 3) {
 		f.Accounts = append(f.Accounts, h.account())
@@ -34,7 +34,7 @@ func (h *history) compareFound() error {
 	}
 	var want, got []string
 	for n := h.state.LastEvent(); n > 0; n-- {
-		if t, ok := h.state.Transfer(h.state.recordID(n)); ok && f.wanted(&t, h.state.records.at(n).time) {
+		if t, ok := h.state.Transfer(h.state.recordID(n)); ok && f.wanted(&t, h.state.record(n).time) {
 			want = append(want, t.ID)
 		}
 	}
@@ -64,7 +64,7 @@ func (w *world) judgeFound() error {
 		for shard, s := range w.shards {
 			var want, got []string
 			for n := s.LastEvent(); n > 0; n-- {
-				if t, ok := s.Transfer(s.recordID(n)); ok && f.wanted(&t, s.records.at(n).time) {
+				if t, ok := s.Transfer(s.recordID(n)); ok && f.wanted(&t, s.record(n).time) {
 					want = append(want, t.ID)
 				}
 			}
@@ -81,29 +81,24 @@ func (w *world) judgeFound() error {
 	return nil
 }
 
-// TestLinks finds any place in a long chain in few steps.
-func TestLinks(t *testing.T) {
-	l := newTransferIndex()
-	const long = 100_000
-	for n := uint32(1); n <= long; n++ {
-		l.add(byReference, "bicycle", 2*n)
-		l.add(byReference, fmt.Sprint(n), 2*n)
-	}
-	for before := uint32(1); before < 2*long+3; before += 997 {
-		want := min((before-1)/2*2, 2*long)
-		if got := l.lookup(byReference, "bicycle")(before); got != want {
-			t.Fatalf("the newest before %d is %d, want %d", before, got, want)
+// TestTermCursor steps and jumps through more records than a cursor reads at a time.
+func TestTermCursor(t *testing.T) {
+	s := NewState(0, 1)
+	const count = 10 * termReadAhead
+	for n := uint32(1); n <= count; n++ {
+		s.terms.Put(termKey(byReference, "bicycle", 2*n), nil)
+		s.terms.Put(termKey(byReference, fmt.Sprint(n), 2*n+1), nil)
+		if n%100 == 0 {
+			save(s)
 		}
 	}
-	steps := 0
-	for at := l.heads[hashTerm(byReference, "bicycle")]; l.nodes.at(at).record >= 2; steps++ {
-		if n := l.nodes.at(at); l.nodes.at(n.jump).record >= 2 {
-			at = n.jump
-		} else {
-			at = n.prev
+	for _, step := range []int{1, 3, 5 * termReadAhead} {
+		seek := s.termCursor(byReference, "bicycle")
+		for before := 2*count + 3; before > 0; before -= step {
+			want := uint32(min((before-1)/2*2, 2*count))
+			if got := seek(uint32(before)); got != want {
+				t.Fatalf("step %d: the newest record before %d is %d, want %d", step, before, got, want)
+			}
 		}
-	}
-	if steps > 50 {
-		t.Errorf("%d steps to the oldest of %d", steps, long)
 	}
 }

@@ -78,14 +78,14 @@ func checkDue(s *State) error {
 	for _, q := range expire {
 		due[q.Subject().Transfer.Record] = true
 	}
-	for rec, r := range ordered(s.payments) {
+	for rec, r := range allPayments(s) {
 		if s.isOpen(rec) != due[rec] {
 			return fmt.Errorf("record %d, %s with %d remaining: due is %v", rec,
 				statusNames[r.status], r.remaining, due[rec])
 		}
 	}
 	for _, d := range s.expiries {
-		if r := s.payments[d.record]; r == nil || r.expires != d.time {
+		if r := s.findPayment(d.record); r == nil || r.expires != d.time {
 			return fmt.Errorf("record %d is due at %d, which it should not be", d.record, d.time)
 		}
 	}

@@ -1,111 +1,80 @@
 package ledger
 
-import "hash/fnv"
+import (
+	"hash/fnv"
+	"iter"
 
-// transferIndex finds the transfers that an account's postings do not lead to. It indexes records by
-// reference and by recipient. It also indexes holds and cross-shard transfers by account, because
-// their postings are created later, in another shard or not at all. The index is derived from the
-// records, so it is not in snapshots.
-//
-// Each search term has a linked list of records, newest first. Every node also has a jump pointer
-// that skips many nodes, so a seek takes logarithmic time (Myers, An applicative random-access stack,
-// 1983).
-type transferIndex struct {
-	// heads maps the hash of a term to its newest node. Terms with the same hash share a list, so
-	// callers must verify each record that they find.
-	heads      map[uint32]uint32
-	nodes      column[indexNode] // node 0 terminates every list
-	nextRecord uint32            // the first record that is not indexed yet
-}
+	"dongne/internal/history"
+)
 
-// indexNode is an element of a list in a transferIndex.
-type indexNode struct {
-	record uint32
-	prev   uint32 // the next older node
-	jump   uint32 // prev or a node that is even older
-	depth  uint32 // the length of the list from this node to its end
-}
-
-func newTransferIndex() transferIndex {
-	x := transferIndex{heads: map[uint32]uint32{}, nextRecord: 1}
-	x.nodes.add(indexNode{})
-	return x
-}
-
-// The fields that a transferIndex can search by.
+// The fields that tables.terms can search by.
 const (
 	byReference = 'r'
 	byRecipient = 'u'
 	byAccount   = 'a'
 )
 
-// indexedDetails are the field bits of the details that contain search terms.
-const indexedDetails = hasReference | hasRecipient | hasLegs
+// searchTerms returns the fields and values under which a record with the details d is indexed. The
+// index finds the transfers that an account's postings do not lead to. Besides references and
+// recipients, it therefore has the accounts of holds and cross-shard transfers, whose postings are
+// created later, in another shard or not at all.
+func searchTerms(r *record, d *details) iter.Seq2[byte, string] {
+	return func(yield func(byte, string) bool) {
+		switch r.kind {
+		case recTransfer, recHold, recClaimable, recCapture, recClaim:
+		default:
+			return
+		}
+		if d.Reference != "" && r.parent == 0 && !yield(byReference, d.Reference) {
+			return
+		}
+		if d.Recipient != "" && !yield(byRecipient, d.Recipient) {
+			return
+		}
+		for _, leg := range d.Legs {
+			if !yield(byAccount, leg.Account) {
+				return
+			}
+		}
+	}
+}
 
-func hashTerm(field byte, value string) uint32 {
+// termKey returns the key of a record under a search term. Terms with the same hash share a group, so
+// callers must verify each record that they find.
+func termKey(field byte, value string, rec uint32) history.Key {
 	h := fnv.New64a()
 	h.Write([]byte{field}) // never fails
 	h.Write([]byte(value))
-	x := h.Sum64()
-	return uint32(x ^ x>>32)
+	return history.Key{Group: h.Sum64(), Item: uint64(rec)}
 }
 
-// add adds a record to the list for a term. Records must be added in ascending order.
-func (x *transferIndex) add(field byte, value string, rec uint32) {
-	hash := hashTerm(field, value)
-	prev := x.heads[hash]
-	head := x.nodes.at(prev)
-	if head.record == rec {
-		return
-	}
-	node := indexNode{record: rec, prev: prev, jump: prev, depth: head.depth + 1}
-	// If the next two jumps have the same length, the new node jumps over both.
-	first := x.nodes.at(head.jump)
-	second := x.nodes.at(first.jump)
-	if head.depth-first.depth == first.depth-second.depth {
-		node.jump = first.jump
-	}
-	x.heads[hash] = x.nodes.add(node)
-}
+// termReadAhead is how many records a termCursor reads with one search of the index.
+const termReadAhead = 32
 
-// lookup returns a cursor over the records that have a term. If hashes collide, the cursor also
+// termCursor returns a cursor over the records that have a term. If hashes collide, the cursor also
 // returns other records.
-func (x *transferIndex) lookup(field byte, value string) cursor {
-	node := x.nodes.at(x.heads[hashTerm(field, value)])
+func (s *State) termCursor(field byte, value string) cursor {
+	var next []uint32 // in descending order; it ends with 0 if there are no older records
 	return func(before uint32) uint32 {
-		for node.record >= before {
-			if target := x.nodes.at(node.jump); target.record >= before {
-				node = target
-			} else {
-				node = x.nodes.at(node.prev)
-			}
+		for len(next) > 0 && next[0] >= before {
+			next = next[1:]
 		}
-		return node.record
+		if len(next) == 0 {
+			next = s.readTerm(termKey(field, value, before-1))
+		}
+		return next[0]
 	}
 }
 
-// indexNewRecords indexes the records that were appended since the last call.
-func (s *State) indexNewRecords() {
-	for ; int(s.index.nextRecord) < s.records.n; s.index.nextRecord++ {
-		r := s.records.at(s.index.nextRecord)
-		switch r.kind {
-		case recTransfer, recHold, recClaimable, recCapture, recClaim:
-			if s.hasDetails(r, indexedDetails) {
-				s.indexRecord(s.index.nextRecord)
-			}
+// readTerm returns termReadAhead records of a term in descending order, starting at a key. If there
+// are fewer, it appends a 0.
+func (s *State) readTerm(from history.Key) []uint32 {
+	var records []uint32
+	for rec := range s.terms.Descend(from) {
+		records = append(records, uint32(rec))
+		if len(records) == termReadAhead {
+			return records
 		}
 	}
-}
-
-func (s *State) indexRecord(rec uint32) {
-	d := s.loadDetails(rec)
-	if d.Reference != "" && s.records.at(rec).parent == 0 {
-		s.index.add(byReference, d.Reference, rec)
-	}
-	if d.Recipient != "" {
-		s.index.add(byRecipient, d.Recipient, rec)
-	}
-	for _, leg := range d.Legs {
-		s.index.add(byAccount, leg.Account, rec)
-	}
+	return append(records, 0)
 }

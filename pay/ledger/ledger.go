@@ -5,8 +5,15 @@
 //
 // A [State] is the ledger of one shard. [State.Apply] executes a list of [Request] values and
 // returns a [Result] for each. [Machine] connects a State to the shared log. Start reading at
-// machine.go, then follow a transfer through move.go. The tables are in state.go, and [Action]
+// machine.go, then follow a transfer through move.go. The types are in state.go, and [Action]
 // lists the file that implements each kind of request.
+//
+// # Live state and history
+//
+// Accounts, users, open holds and claimables, and unsettled cross-shard transfers are the live state,
+// which is always in memory (live.go). Everything that grows with the number of requests is in a
+// [history.Store] (tables.go), which the service saves to files. Any method of a State may read the
+// history, and then panics if it is damaged; see package history. Results never point into it.
 //
 // # Money
 //
@@ -22,8 +29,7 @@
 // # Records
 //
 // Every request that changes the books appends one record. Records are numbered from 1 without gaps
-// and never change, except that a cross-shard transfer is later marked as committed or aborted.
-// Transfer IDs and events are derived from record numbers.
+// and never change. Transfer IDs and events are derived from record numbers.
 //
 // A capture, refund, claim, void, return or expiry is a separate record, whose parent is the hold,
 // claimable or transfer that it acts on. The parent's running totals are stored outside the record,
@@ -77,7 +83,7 @@
 // and the shard's transit account keeps that entry balanced:
 //
 //  1. The home shard applies the [Move], [Capture], [Refund] or [Claim]. It moves the funds that
-//     its own accounts pay into transit, and marks the record as settling.
+//     its own accounts pay into transit, and the transfer is now settling.
 //  2. Each other shard applies a [Prepare]. It moves the funds that its accounts pay into transit,
 //     or it rejects the transfer permanently.
 //  3. The home shard applies a [Decide]. If every shard has prepared, it commits and pays its

@@ -41,7 +41,7 @@ func (s *State) exceedsLimit(a *account, amount int64) bool {
 
 // addSpent adds amount to the daily total of account n. The total saturates at math.MaxInt64.
 func (s *State) addSpent(n uint32, amount int64) {
-	a := s.accounts.at(n)
+	a := s.accounts[n]
 	if s.undo != nil {
 		s.undo.saveAccount(n, a)
 	}
@@ -67,7 +67,7 @@ func (s *State) addSpentLegs(legs []localLeg) {
 // whose total is for a different day or has saturated.
 func (s *State) subtractSpentLegs(legs []localLeg, spentAt int64) {
 	for _, leg := range legs {
-		a := s.accounts.at(leg.account)
+		a := s.accounts[leg.account]
 		if leg.amount < 0 && a.spentDay == s.dayAt(a, spentAt) && a.spent < math.MaxInt64 {
 			a.spent += leg.amount
 		}

@@ -1,7 +1,8 @@
 package ledger
 
 import (
-	"io"
+	"errors"
+	"fmt"
 	"slices"
 
 	"dongne/internal/sharedlog"
@@ -42,6 +43,12 @@ func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepa
 				prepared[i].Result = []Result{reject(AccountNotEmpty)}
 				continue
 			}
+		}
+		if m.State.isFull() {
+			prepared[i].Done = true
+			prepared[i].Err = fmt.Errorf("%w: the shard has reached its limit of %d records or postings",
+				sharedlog.ErrFull, m.State.maxRows)
+			continue
 		}
 		prepared[i].Commands = [][]byte{m.State.buildCommand(at.Time, call)}
 	}
@@ -101,8 +108,8 @@ func (m Machine) Apply(b *sharedlog.Batch) [][]Result {
 	return results
 }
 
-// Snapshot implements sharedlog.StateMachine.
-func (m Machine) Snapshot() ([]byte, bool) { return m.State.Snapshot(), true }
+// Snapshot implements sharedlog.StateMachine. A ledger has no snapshots; see [State.Capture].
+func (m Machine) Snapshot() ([]byte, bool) { return nil, false }
 
 // SetClock implements sharedlog.Timed.
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
@@ -110,13 +117,8 @@ func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 // Correct implements sharedlog.Timed.
 func (m Machine) Correct(cutoff, delay int64) { m.State.postponeExpiries(cutoff, delay) }
 
-// Restore implements sharedlog.StateMachine.
-func (m Machine) Restore(state []byte) error { return m.State.Restore(state) }
-
-// RestoreFrom implements sharedlog.Streamed.
-func (m Machine) RestoreFrom(state io.Reader, size int64) error {
-	return m.State.RestoreFrom(state, size)
-}
+// Restore implements sharedlog.StateMachine. It always fails; see [Load].
+func (m Machine) Restore([]byte) error { return errors.New("ledger: snapshots are not supported") }
 
 // Apply executes the requests of one command in order, at the given log position. It returns one
 // result per request.
@@ -136,7 +138,6 @@ func (s *State) Apply(at sharedlog.Position, requests []Request) []Result {
 		start = end
 	}
 	s.pruneExpiries()
-	s.indexNewRecords()
 	return results
 }
 
@@ -165,11 +166,10 @@ func (s *State) applyAction(q *Request) Result {
 // Replay returns the result that is stored under the request's idempotency key, or a [KeyReused]
 // rejection if the key belongs to a different request. It returns false if the key is unused.
 func (s *State) Replay(q *Request) (Result, bool) {
-	n, known := s.keys.find(&q.Key)
+	entry, known := s.findKey(q.Key)
 	if !known {
 		return Result{}, false
 	}
-	entry := s.keys.at(n)
 	if entry.fingerprint != q.Fingerprint() {
 		return reject(KeyReused), true
 	}
@@ -178,20 +178,20 @@ func (s *State) Replay(q *Request) (Result, bool) {
 		Rejection: entry.code,
 		Leg:       entry.leg,
 		Replayed:  true,
-		Settling:  entry.record != 0 && s.records.at(entry.record).outcome == outcomeSettling,
+		Settling:  s.settling[entry.record] != nil,
 	}, true
 }
 
 // recordKey stores result under the request's idempotency key, which must be unused.
 func (s *State) recordKey(q *Request, result Result) {
-	n := s.keys.add(keyEntry{
-		key:         q.Key,
+	s.keyCount++
+	s.putKey(q.Key, keyEntry{
 		fingerprint: q.Fingerprint(),
 		record:      result.Record,
 		code:        result.Rejection,
 		leg:         result.Leg,
 	})
 	if result.Settling {
-		s.settling[result.Record].keyRef = n + 1
+		s.settling[result.Record].key = q.Key
 	}
 }

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -45,13 +44,13 @@ func rightly(s *State, at sharedlog.Position, requests []Request) []Result {
 	return s.Apply(at, requests)
 }
 
-// history is a state, its model, and everything that was done.
-type history struct {
+// scenario is a state, its model, and everything that was done.
+type scenario struct {
 	roll    dice
 	apply   applier
-	restore func(s *State, snapshot []byte) error
+	restore func(c saved) *State
 	state   *State
-	twin    *State // goes on from a snapshot
+	twin    *State // continues from a checkpoint
 	model   *model
 	at      sharedlog.Position
 	log     []slotOf
@@ -65,13 +64,13 @@ type slotOf struct {
 	command []byte
 }
 
-func newHistory(roll dice, apply applier) *history {
-	return &history{roll: roll, apply: apply, restore: (*State).Restore, state: NewState(0, 1), model: newModel(),
+func newScenario(roll dice, apply applier) *scenario {
+	return &scenario{roll: roll, apply: apply, restore: saved.load, state: NewState(0, 1), model: newModel(),
 		at: sharedlog.Position{Time: startTime}}
 }
 
 // run does so many commands of any kind, and returns the first thing that is wrong.
-func (h *history) run(commands int) error {
+func (h *scenario) run(commands int) error {
 	for _, requests := range opening() {
 		if err := h.do(requests); err != nil {
 			return err
@@ -83,8 +82,8 @@ func (h *history) run(commands int) error {
 		if err := h.do(h.command()); err != nil {
 			return err
 		}
-		if h.roll("snapshot", 8) == 0 {
-			if err := h.snapshot(); err != nil {
+		if h.roll("checkpoint", 8) == 0 {
+			if err := h.checkpoint(); err != nil {
 				return err
 			}
 		}
@@ -110,7 +109,7 @@ func opening() [][]Request {
 	}, {fund("cash", "a", 1000, testKRW), fund("cash", "b", 2000, testKRW), fund("vault", "d", 1000, testUSD)}}
 }
 
-func (h *history) account() string {
+func (h *scenario) account() string {
 	if h.roll("odd account", 40) == 0 {
 		return pick(h.roll, "which", "ghost", "@claims.KRW.0", "@transit.KRW.0", "", "acct_zzz")
 	}
@@ -118,7 +117,7 @@ func (h *history) account() string {
 }
 
 // like returns an account that can mostly be moved to from another.
-func (h *history) like(from string) string {
+func (h *scenario) like(from string) string {
 	a := h.model.accounts[from]
 	if a == nil || h.roll("unlike", 12) == 0 {
 		return h.account()
@@ -133,9 +132,9 @@ func (h *history) like(from string) string {
 	return pick(h.roll, "account like it", ids...)
 }
 
-func (h *history) user() string { return pick(h.roll, "user", "ana", "bo", "cy", "bank") }
+func (h *scenario) user() string { return pick(h.roll, "user", "ana", "bo", "cy", "bank") }
 
-func (h *history) amount() int64 {
+func (h *scenario) amount() int64 {
 	switch h.roll("size", 20) {
 	case 0:
 		return pick(h.roll, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
@@ -146,7 +145,7 @@ func (h *history) amount() int64 {
 }
 
 // amountFrom is mostly at random, and sometimes just what an account may pay, or one more.
-func (h *history) amountFrom(account string) int64 {
+func (h *scenario) amountFrom(account string) int64 {
 	a := h.model.accounts[account]
 	if a == nil || h.roll("edge", 3) > 0 {
 		return h.amount()
@@ -162,7 +161,7 @@ func (h *history) amountFrom(account string) int64 {
 }
 
 // command makes one request, or a batch with chains.
-func (h *history) command() []Request {
+func (h *scenario) command() []Request {
 	n := 1
 	if h.roll("batch", 4) == 0 {
 		n = 2 + h.roll("items", 4)
@@ -187,7 +186,7 @@ func (h *history) command() []Request {
 	return requests
 }
 
-func (h *history) request(first bool) Request {
+func (h *scenario) request(first bool) Request {
 	if len(h.past) > 0 && h.roll("again", 8) == 0 {
 		q := pick(h.roll, "which request", h.past...)
 		if h.roll("changed", 3) == 0 {
@@ -208,7 +207,7 @@ func (h *history) request(first bool) Request {
 
 const noVersion = 1 << 30
 
-func (h *history) fresh(first bool) Request {
+func (h *scenario) fresh(first bool) Request {
 	q := Request{Privileged: h.roll("any", 3) > 0, By: h.user()}
 	currency := pick(h.roll, "currency", testKRW, testKRW, testKRW, testUSD)
 	switch kind := h.roll("kind", 20); {
@@ -244,7 +243,7 @@ func (h *history) fresh(first bool) Request {
 }
 
 // legs makes a Move, Hold or Claimable.
-func (h *history) legs(q *Request, currency Currency, first bool) {
+func (h *scenario) legs(q *Request, currency Currency, first bool) {
 	m := Move{Currency: currency, Memo: pick(h.roll, "memo", "", "rent"), Reference: pick(h.roll, "reference", "", "r-1")}
 	from := h.account()
 	amount := h.amountFrom(from)
@@ -282,7 +281,7 @@ func (h *history) legs(q *Request, currency Currency, first bool) {
 	}
 }
 
-func (h *history) version(account string, first bool) uint32 {
+func (h *scenario) version(account string, first bool) uint32 {
 	switch v := h.roll("version", 30); {
 	case v == 0:
 		return noVersion
@@ -294,7 +293,7 @@ func (h *history) version(account string, first bool) uint32 {
 }
 
 // target returns a transfer of these kinds, or rarely something else.
-func (h *history) target(kinds ...string) ID {
+func (h *scenario) target(kinds ...string) ID {
 	var found, open []uint32
 	for rec, t := range h.model.transfers {
 		if slices.Contains(kinds, t.kind) {
@@ -319,7 +318,7 @@ func (h *history) target(kinds ...string) ID {
 }
 
 // act makes what is done with a transfer.
-func (h *history) act(q *Request) {
+func (h *scenario) act(q *Request) {
 	amount, memo := pick(h.roll, "part", 0, h.amount(), h.amount()), pick(h.roll, "memo", "", "", "thanks")
 	switch h.roll("act", 9) {
 	case 0, 1, 2:
@@ -367,7 +366,7 @@ func (h *history) act(q *Request) {
 }
 
 // do applies a command to the state and its twin, and compares everything with the model.
-func (h *history) do(requests []Request) error {
+func (h *scenario) do(requests []Request) error {
 	h.at.Slot++
 	command := Encode(requests)
 	h.log = append(h.log, slotOf{h.at, command})
@@ -405,7 +404,7 @@ func (h *history) do(requests []Request) error {
 }
 
 // compare compares all views with the model.
-func (h *history) compare(before map[string]Account) error {
+func (h *scenario) compare(before map[string]Account) error {
 	if last := h.state.LastEvent(); last != h.model.records {
 		return fmt.Errorf("%d records, want %d", last, h.model.records)
 	}
@@ -439,7 +438,7 @@ func (h *history) compare(before map[string]Account) error {
 	return h.compareStatement(pick(h.roll, "statement", h.accounts()...))
 }
 
-func (h *history) accounts() (ids []string) {
+func (h *scenario) accounts() (ids []string) {
 	for id := range ordered(h.model.accounts) {
 		ids = append(ids, id)
 	}
@@ -468,7 +467,7 @@ func (m *model) view(a *modelAccount) Account {
 	return v
 }
 
-func (h *history) compareTransfer(rec uint32, t *modelTransfer) error {
+func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 	got, ok := h.state.Transfer(h.state.recordID(rec))
 	type totals struct{ Status, Amount, Captured, Voided, Remaining, Refunded string }
 	text := func(m *Money) string {
@@ -494,7 +493,7 @@ func (h *history) compareTransfer(rec uint32, t *modelTransfer) error {
 }
 
 // compareStatement reads a statement page by page.
-func (h *history) compareStatement(id string) error {
+func (h *scenario) compareStatement(id string) error {
 	a, balance, after := h.model.accounts[id], int64(0), uint32(0)
 	if err := h.compareNewest(id); err != nil {
 		return err
@@ -530,7 +529,7 @@ func (h *history) compareStatement(id string) error {
 }
 
 // compareNewest reads a statement from its end, page by page, which must be the same.
-func (h *history) compareNewest(id string) error {
+func (h *scenario) compareNewest(id string) error {
 	from, to := int64(0), int64(0)
 	if h.roll("range", 2) == 0 {
 		from, to = h.at.Time-int64(h.roll("days", 9))*dayNanoseconds, h.at.Time+int64(h.roll("now", 2))
@@ -555,13 +554,13 @@ func (h *history) compareNewest(id string) error {
 }
 
 // compareTrial adds up what accounts had at some time.
-func (h *history) compareTrial() error {
+func (h *scenario) compareTrial() error {
 	at := h.at.Time + 1 - int64(h.roll("hours ago", 48))*3600*1e9
 	sums := map[[2]string]int64{}
 	for _, a := range h.model.accounts {
 		of := [2]string{a.currency.String(), map[bool]string{true: "asset", false: "liability"}[a.Asset]}
 		for _, line := range a.lines {
-			if h.state.records.at(line.record).time < at {
+			if h.state.record(line.record).time < at {
 				sums[of] += a.naturally(line.amount)
 			}
 		}
@@ -585,18 +584,15 @@ func (h *history) compareTrial() error {
 	return nil
 }
 
-// snapshot compares a restored state, and lets the twin go on from it.
-func (h *history) snapshot() error {
-	taken := h.state.Snapshot()
-	if h.twin != nil && !bytes.Equal(taken, h.twin.Snapshot()) {
-		return fmt.Errorf("slot %d: a snapshot and the commands behind it are not the state", h.at.Slot)
+// checkpoint saves the state, compares a restored copy, and makes that copy the twin.
+func (h *scenario) checkpoint() error {
+	hash := h.state.Hash()
+	if h.twin != nil && hash != h.twin.Hash() {
+		return fmt.Errorf("slot %d: a checkpoint and the later commands give another state", h.at.Slot)
 	}
-	h.twin = NewState(0, 1)
-	if err := h.restore(h.twin, taken); err != nil {
-		return err
-	}
-	if !bytes.Equal(taken, h.twin.Snapshot()) {
-		return fmt.Errorf("slot %d: a restored state has another snapshot", h.at.Slot)
+	h.twin = h.restore(save(h.state))
+	if hash != h.twin.Hash() {
+		return fmt.Errorf("slot %d: a restored state has another hash", h.at.Slot)
 	}
 	if err := h.twin.Check(); err != nil {
 		return fmt.Errorf("slot %d: restored: %w", h.at.Slot, err)
@@ -622,8 +618,8 @@ func sameDue(a, b *State, now int64) error {
 }
 
 // end compares with a full replay, and what records show now with what they showed when they were made.
-func (h *history) end() error {
-	if err := h.snapshot(); err != nil {
+func (h *scenario) end() error {
+	if err := h.checkpoint(); err != nil {
 		return err
 	}
 	full := NewState(0, 1)
@@ -631,7 +627,7 @@ func (h *history) end() error {
 		requests, _ := Decode(slot.command)
 		h.apply(full, slot.at, requests)
 	}
-	if !bytes.Equal(full.Snapshot(), h.state.Snapshot()) {
+	if full.Hash() != h.state.Hash() {
 		return fmt.Errorf("a full replay is another state")
 	}
 	now := h.state.Events(0, 1<<30)
@@ -650,7 +646,7 @@ func (h *history) end() error {
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		roll := rapidDice(t)
-		testcheck.NoError(t, newHistory(roll, rightly).run(roll("commands", testsize.Fewer(80))))
+		testcheck.NoError(t, newScenario(roll, rightly).run(roll("commands", testsize.Fewer(80))))
 	})
 }
 

@@ -115,14 +115,13 @@ func (h *Hold) apply(s *State, q *Request) Result {
 
 	amount := credit.Amount
 	expires := s.expiryTime(h.Expires)
-	rec := s.appendRecord(q, recHold, h.Currency, amount)
-	s.records.at(rec).detailsRef = s.storeDetails(&details{
+	rec := s.appendRecord(q, record{kind: recHold, currency: h.Currency, amount: amount}, &details{
 		Legs:      h.Legs,
 		Memo:      h.Memo,
 		Reference: h.Reference,
 		Expires:   s.clock.TimeOfDay(expires),
 		Escrow:    h.Escrow,
-	})
+	}, nil)
 	payer := s.touchAccount(local[0].account)
 	payer.held += heldForHold(payer, amount)
 	s.addSpent(local[0].account, amount)
@@ -183,7 +182,7 @@ func (cl *Claimable) apply(s *State, q *Request) Result {
 	result := s.moveMoney(q, &movement{
 		kind:        recClaimable,
 		currency:    cl.Currency,
-		legs:        []Leg{debit, {s.accounts.at(claims).id, amount}},
+		legs:        []Leg{debit, {s.accounts[claims].id, amount}},
 		applyLimits: true,
 		details: details{
 			Memo:      cl.Memo,
@@ -243,24 +242,23 @@ func (s *State) moveMoney(q *Request, m *movement) Result {
 		return check
 	}
 
-	crossShard := len(local) < len(m.legs)
-	rec := s.appendRecord(q, m.kind, m.currency, totalCredits(m.legs))
-	r := s.records.at(rec)
-	r.parent = m.parent
-	if crossShard {
-		m.details.Legs = m.legs
-	}
-	r.detailsRef = s.storeDetails(&m.details)
 	if m.applyLimits {
 		s.addSpentLegs(local)
 	}
-	if !crossShard {
-		s.appendPostings(rec, local)
-		return Result{Record: rec}
+	r := record{
+		kind:       m.kind,
+		currency:   m.currency,
+		amount:     totalCredits(m.legs),
+		parent:     m.parent,
+		crossShard: len(local) < len(m.legs),
+	}
+	if !r.crossShard {
+		return Result{Record: s.appendRecord(q, r, &m.details, local)}
 	}
 
-	r.outcome = outcomeSettling
-	s.startTransit(rec, m.currency, local)
+	m.details.Legs = m.legs
+	postings := s.startTransit(m.currency, local)
+	rec := s.appendRecord(q, r, &m.details, postings)
 	legs := make([]Leg, len(m.legs))
 	for i, leg := range m.legs {
 		legs[i] = Leg{s.internAccountID(leg.Account), leg.Amount}
@@ -279,7 +277,7 @@ func (s *State) checkClientLegs(legs []Leg, ifVersion uint32) Result {
 		if ifVersion == 0 || leg.Amount >= 0 || !s.isLocal(leg.Account) {
 			continue
 		}
-		if n := s.findAccount(leg.Account); n != 0 && s.accounts.at(n).version != ifVersion {
+		if n := s.findAccount(leg.Account); n != 0 && s.accounts[n].version != ifVersion {
 			return rejectLeg(PreconditionFailed, i)
 		}
 	}
@@ -298,9 +296,9 @@ func (s *State) resolveLegs(c Currency, legs []Leg) ([]localLeg, Result) {
 		switch {
 		case n == 0:
 			return nil, rejectLeg(AccountUnknown, i)
-		case s.accounts.at(n).isClosed():
+		case s.accounts[n].isClosed():
 			return nil, rejectLeg(AccountClosed, i)
-		case s.accounts.at(n).currency != c:
+		case s.accounts[n].currency != c:
 			return nil, rejectLeg(CurrencyMismatch, i)
 		}
 		local = append(local, localLeg{n, leg.Amount})
@@ -320,7 +318,7 @@ func (s *State) checkLegs(q *Request, legs []Leg, local []localLeg, applyLimits 
 			if isDebit != checkDebits {
 				continue
 			}
-			a := s.accounts.at(leg.account)
+			a := s.accounts[leg.account]
 			if code := s.checkLeg(q, a, leg.amount, applyLimits); code != 0 {
 				return rejectLeg(code, legIndex(legs, a.id))
 			}

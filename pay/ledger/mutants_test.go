@@ -62,10 +62,11 @@ func afterSuccess[A Action](wrong func(s *State, do A, rec uint32)) mutant {
 	})
 }
 
-// forgetKeys drops the newest key if it is of a request and decided so.
+// forgetKeys drops the key of a request.
 func forgetKeys(s *State, q *Request) {
-	if n, known := s.keys.find(&q.Key); known && int(n) == s.keys.n-1 {
-		s.keys.truncate(s.keys.n - 1)
+	if _, known := s.findKey(q.Key); known {
+		s.keys = without(s.keys, keyEntryBytes, q.Key.indexKey())
+		s.keyCount--
 	}
 }
 
@@ -73,32 +74,36 @@ func forgetKeys(s *State, q *Request) {
 func mutants() map[string]mutant {
 	return map[string]mutant{
 		"debit without credit": afterSuccess(func(s *State, do *Move, rec uint32) {
-			p := s.postings.at(s.records.at(rec).firstPosting + uint32(s.records.at(rec).postingCount) - 1)
-			s.accounts.at(p.account).posted -= p.amount
-			p.balance, p.amount = p.balance-p.amount, 0
+			editPosting(s, s.record(rec).firstPosting+uint32(s.record(rec).postingCount)-1, func(p *posting) {
+				s.accounts[p.account].posted -= p.amount
+				p.balance, p.amount = p.balance-p.amount, 0
+			})
 		}),
 		"hold counted as available": afterSuccess(func(s *State, do *Hold, rec uint32) {
-			a := s.accounts.at(s.findAccount(do.Legs[0].Account))
+			a := s.accounts[s.findAccount(do.Legs[0].Account)]
 			a.held -= heldForHold(a, do.Legs[1].Amount)
 		}),
 		"capture and void both win": afterSuccess(func(s *State, do *Capture, rec uint32) {
-			payment, amount := s.payments[do.Transfer.Record], s.records.at(rec).amount
+			payment, amount := s.findPayment(do.Transfer.Record), s.record(rec).amount
+			s.payments[do.Transfer.Record] = payment
 			payment.remaining, payment.status = payment.remaining+amount, statusHeld
-			a := s.accounts.at(s.findAccount(payment.payer))
+			a := s.accounts[s.findAccount(payment.payer)]
 			a.held += heldForHold(a, amount)
 		}),
 		"refund twice": afterSuccess(func(s *State, do *Refund, rec uint32) {
-			payment := s.payments[do.Transfer.Record]
-			payment.refunded = 0
-			for i := range payment.shares {
-				payment.shares[i].refunded = 0
-			}
+			editPayment(s, do.Transfer.Record, func(payment *payment) {
+				payment.refunded = 0
+				for i := range payment.shares {
+					payment.shares[i].refunded = 0
+				}
+			})
 		}),
 		"claimed and returned": afterSuccess(func(s *State, do *Claim, rec uint32) {
-			payment := s.payments[do.Transfer.Record]
+			payment := s.findPayment(do.Transfer.Record)
+			s.payments[do.Transfer.Record] = payment
 			payment.remaining, payment.captured, payment.status, payment.shares = payment.amount, 0,
 				statusClaimable, nil
-			a := s.accounts.at(s.findAccount(payment.payer))
+			a := s.accounts[s.findAccount(payment.payer)]
 			a.incoming += payment.amount
 			a.held += heldForClaimable(a, payment.amount)
 		}),
@@ -135,8 +140,8 @@ func mutants() map[string]mutant {
 		"escrows that their receivers capture": before(func(_ *Request, h *Hold) { h.Escrow = false }),
 		"the rest of a final capture stays":    before(func(_ *Request, c *Capture) { c.Final = false }),
 		"limits forgotten": {after: func(s *State, q *Request, _ Result) {
-			for n := range s.accounts.n {
-				s.accounts.at(uint32(n)).spent = 0
+			for n := range len(s.accounts) {
+				s.accounts[n].spent = 0
 			}
 		}},
 		"days of UTC for everybody": {before: func(q *Request) {
@@ -148,8 +153,8 @@ func mutants() map[string]mutant {
 			}
 		}},
 		"days that begin at noon": {whole: func(s *State, at sharedlog.Position, requests []Request) []Result {
-			for n := range s.accounts.n { // the state's day, moved there and back
-				if a := s.accounts.at(uint32(n)); a.spent > 0 && int64(a.spentDay)*dayNanoseconds+dayNanoseconds/2 < at.Time {
+			for n := range len(s.accounts) { // the state's day, moved there and back
+				if a := s.accounts[n]; a.spent > 0 && int64(a.spentDay)*dayNanoseconds+dayNanoseconds/2 < at.Time {
 					a.spent = 0
 				}
 			}
@@ -157,52 +162,50 @@ func mutants() map[string]mutant {
 		}},
 		"limits spent by what failed": {after: func(s *State, q *Request, result Result) {
 			if legs := q.Subject().Legs; result.Rejection == LinkedFailed && len(legs) > 0 {
-				if a := s.accounts.at(s.findAccount(legs[0].Account)); a.openRecord != 0 && a.spentDay == s.today(a) {
+				if a := s.accounts[s.findAccount(legs[0].Account)]; a.openRecord != 0 && a.spentDay == s.today(a) {
 					a.spent += max(0, -legs[0].Amount)
 				}
 			}
 		}},
 		"versions that chains leave behind": {after: func(s *State, q *Request, result Result) {
 			if legs := q.Subject().Legs; result.Rejection == LinkedFailed && len(legs) > 0 {
-				s.accounts.at(s.findAccount(legs[0].Account)).version++
+				s.accounts[s.findAccount(legs[0].Account)].version++
 			}
 		}},
 		"a version that stands still": afterSuccess(func(s *State, do *Hold, rec uint32) {
-			s.accounts.at(s.findAccount(do.Legs[0].Account)).version--
+			s.accounts[s.findAccount(do.Legs[0].Account)].version--
 		}),
-		"a record nobody sees": afterSuccess(func(s *State, do *Void, rec uint32) { s.records.truncate(s.records.n - 1) }),
+		"a record nobody sees": afterSuccess(func(s *State, do *Void, rec uint32) { s.records.Truncate(s.records.Len() - 1) }),
 		"events that change": afterSuccess(func(s *State, do *Capture, rec uint32) {
-			s.records.at(do.Transfer.Record).amount -= s.records.at(rec).amount
+			editRecord(s, do.Transfer.Record, func(r *record) { r.amount -= s.record(rec).amount })
 		}),
 		"a line counted twice": afterSuccess(func(s *State, do *Move, rec uint32) {
-			s.accounts.at(s.findAccount(do.Legs[0].Account)).entries++
+			s.accounts[s.findAccount(do.Legs[0].Account)].entries++
 		}),
 		"a closed account that is not empty": afterSuccess(func(s *State, do *Move, rec uint32) {
-			s.accounts.at(s.findAccount(do.Legs[1].Account)).flags |= Settings{Closed: true}.flags()
+			s.accounts[s.findAccount(do.Legs[1].Account)].flags |= Settings{Closed: true}.flags()
 		}),
 		"asset accounts that count like others": afterSuccess(func(s *State, do *OpenAccount, rec uint32) {
-			s.accounts.at(s.records.at(rec).account).flags &^= Settings{Asset: true}.flags()
+			s.accounts[s.record(rec).account].flags &^= Settings{Asset: true}.flags()
 		}),
 	}
 }
 
-// snapshotMutants are mistakes of Restore.
-func snapshotMutants() map[string]func(s *State) {
+// checkpointMutants are mistakes of Load.
+func checkpointMutants() map[string]func(s *State) {
 	return map[string]func(s *State){
-		"forgets the keys": func(s *State) { s.keys = newKeyTable() },
+		"forgets the keys": func(s *State) { s.keys = emptyIndex(keyEntryBytes) },
 		"forgets what a key decided": func(s *State) {
-			if s.keys.n > 0 {
-				s.keys.at(0).record++
-			}
+			editKeys(s, func(e *keyEntry) { e.record++ })
 		},
 		"forgets what is due": func(s *State) { s.expiries = nil },
-		"forgets marks":       func(s *State) { s.accounts.at(1).lastPosting = 0 },
+		"forgets marks":       func(s *State) { s.accounts[1].lastPosting = 0 },
 		"forgets where accounts are": func(s *State) {
-			for n := range s.accounts.n {
-				s.accounts.at(uint32(n)).utcOffset = 0
+			for n := range len(s.accounts) {
+				s.accounts[n].utcOffset = 0
 			}
 		},
-		"forgets limits spent": func(s *State) { s.accounts.at(uint32(s.accounts.n-1)).spent++ },
+		"forgets limits spent": func(s *State) { s.accounts[uint32(len(s.accounts)-1)].spent++ },
 		"forgets users":        func(s *State) { clear(s.userByName) },
 	}
 }
@@ -219,17 +222,17 @@ func catchers() map[string]uint64 {
 func TestMutants(t *testing.T) {
 	for name, m := range mutants() {
 		t.Run(name, func(t *testing.T) {
-			caught(t, catchers()[name], func(seed uint64) error { return newHistory(seededDice(seed), m.apply).run(120) })
+			caught(t, catchers()[name], func(seed uint64) error { return newScenario(seededDice(seed), m.apply).run(120) })
 		})
 	}
-	for name, damage := range snapshotMutants() {
-		t.Run("snapshot "+name, func(t *testing.T) {
+	for name, damage := range checkpointMutants() {
+		t.Run("checkpoint "+name, func(t *testing.T) {
 			caught(t, 0, func(seed uint64) error {
-				h := newHistory(seededDice(seed), rightly)
-				h.restore = func(s *State, snapshot []byte) error {
-					err := s.Restore(snapshot)
+				h := newScenario(seededDice(seed), rightly)
+				h.restore = func(c saved) *State {
+					s := c.load()
 					damage(s)
-					return err
+					return s
 				}
 				return h.run(120)
 			})
@@ -263,7 +266,11 @@ func caught(t *testing.T, first uint64, run func(seed uint64) error) {
 func afterAbort(kind recordKind, do func(s *State, d *Decide, r *record, payment *payment)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if d, r := decidedNow(s, q, result); r != nil && !d.Commit && r.kind == kind {
-			do(s, d, r, s.payments[r.parent])
+			if r.parent == 0 {
+				do(s, d, r, nil)
+				return
+			}
+			editPayment(s, r.parent, func(p *payment) { do(s, d, r, p) })
 		}
 	}}
 }
@@ -276,23 +283,23 @@ func shardMutants() map[string]mutant {
 		"drops what was committed":  before(func(_ *Request, f *Finish) { f.Commit = false }),
 		"counts what failed":        before(func(_ *Request, d *Decide) { d.Unspend = false }),
 		"prepares for anybody":      before(func(q *Request, _ *Prepare) { q.Privileged = true }),
-		"prepares again":            after(func(s *State, f *Finish, _ Result) { delete(s.parts, f.Transfer) }),
+		"prepares again":            after(func(s *State, f *Finish, _ Result) { s.putPart(f.Transfer, part{}) }),
 		"cancels what was prepared": after(func(s *State, prepare *Prepare, _ Result) {
-			if p := s.parts[prepare.Transfer]; prepare.Cancel && p != nil && p.pending {
-				*p = part{code: Cancelled}
+			if prepare.Cancel && s.findPart(prepare.Transfer).state == partPending {
+				s.putPart(prepare.Transfer, part{state: partRejected, code: Cancelled})
 			}
 		}),
 		"a key that says it succeeded": afterAbort(recTransfer, func(s *State, d *Decide, r *record, _ *payment) {
-			for n := range s.keys.n {
-				if k := s.keys.at(uint32(n)); k.code == d.Code && k.record == 0 {
+			editKeys(s, func(k *keyEntry) {
+				if k.code == d.Code && k.record == 0 {
 					k.code, k.record = 0, d.Transfer.Record
 				}
-			}
+			})
 		}),
 		"reopens what was ended": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
 			if payment.endStatus != statusPosted && payment.remaining == 0 {
 				payment.voided, payment.remaining, payment.status = payment.voided-r.amount, r.amount, statusHeld
-				a := s.accounts.at(s.findAccount(payment.payer))
+				a := s.accounts[s.findAccount(payment.payer)]
 				a.held += heldForHold(a, r.amount)
 			}
 		}),

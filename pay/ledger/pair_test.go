@@ -1,7 +1,7 @@
 package ledger
 
 import (
-	"errors"
+	"math"
 	"testing"
 
 	"dongne/internal/sharedlog"
@@ -150,12 +150,13 @@ func TestRejectionIsFinal(t *testing.T) {
 func TestDecideOnce(t *testing.T) {
 	p := newPair(t)
 	settlement := p.begin(Leg{p.a, -5}, Leg{p.b, 5})
+	key := p.shards[0].settling[settlement.Transfer.Record].key
 	p.do(0, Request{Action: &Decide{Transfer: settlement.Transfer}})
 	p.do(0, Request{Action: &Decide{Transfer: settlement.Transfer, Commit: true}})
 	if commit, decided := p.shards[0].Decided(settlement.Transfer); commit || !decided {
 		t.Errorf("decided %v, %v", commit, decided)
 	}
-	if k := p.shards[0].keys.at(0); k.code != Cancelled || k.record != 0 {
+	if k, _ := p.shards[0].findKey(key); k.code != Cancelled || k.record != 0 {
 		t.Errorf("the key decided record %d, %v", k.record, k.code)
 	}
 	if a, _ := p.shards[0].Account(p.a); a.Posted.Amount != "0" {
@@ -166,8 +167,9 @@ func TestDecideOnce(t *testing.T) {
 // TestCheckFinds damages one thing at a time in a shard that has something of everything.
 func TestCheckFinds(t *testing.T) {
 	first := func(s *State, of func(rec uint32, r *payment) bool) *payment {
-		for rec, r := range ordered(s.payments) {
+		for rec, r := range allPayments(s) {
 			if of(rec, r) {
+				s.payments[rec] = r // a closed payment is a copy
 				return r
 			}
 		}
@@ -176,20 +178,24 @@ func TestCheckFinds(t *testing.T) {
 	}
 	held := func(rec uint32, r *payment) bool { return r.status == statusHeld && r.remaining > 0 }
 	received := func(rec uint32, r *payment) bool { return len(r.shares) > 0 && r.captured > r.refunded }
-	last := func(s *State) *posting { return s.postings.at(uint32(s.postings.n - 1)) }
-	whole := rich(t)
-	snapshot := whole.Snapshot()
+	last := func(edit func(p *posting)) func(s *State) {
+		return func(s *State) { editPosting(s, uint32(s.postings.Len()-1), edit) }
+	}
+	whole := save(rich(t))
 	for name, damage := range map[string]func(s *State){
-		"a balance":           func(s *State) { s.accounts.at(1).posted++ },
-		"a number of entries": func(s *State) { s.accounts.at(1).entries++ },
-		"an amount":           func(s *State) { last(s).amount++ },
-		"a balance in a line": func(s *State) { last(s).balance++ },
-		"a number in a line":  func(s *State) { last(s).number++ },
-		"a line's record":     func(s *State) { last(s).record-- },
-		"a lost line":         func(s *State) { s.postings.truncate(s.postings.n - 1) },
-		"held":                func(s *State) { s.accounts.at(1).held++ },
-		"incoming":            func(s *State) { s.accounts.at(1).incoming++ },
-		"closed with money":   func(s *State) { s.accounts.at(1).flags |= Settings{Closed: true}.flags() },
+		"a balance":           func(s *State) { s.accounts[1].posted++ },
+		"a number of entries": func(s *State) { s.accounts[1].entries++ },
+		"an amount":           last(func(p *posting) { p.amount++ }),
+		"a balance in a line": last(func(p *posting) { p.balance++ }),
+		"a number in a line":  last(func(p *posting) { p.number++ }),
+		"a line's record":     last(func(p *posting) { p.record-- }),
+		"a lost line": func(s *State) {
+			s.postings = copyTable(s.postings)
+			s.postings.Truncate(s.postings.Len() - 1)
+		},
+		"held":                func(s *State) { s.accounts[1].held++ },
+		"incoming":            func(s *State) { s.accounts[1].incoming++ },
+		"closed with money":   func(s *State) { s.accounts[1].flags |= Settings{Closed: true}.flags() },
 		"a lost hold":         func(s *State) { first(s, held).remaining-- },
 		"a hold that is over": func(s *State) { first(s, held).status = statusVoided },
 		"an end that is open": func(s *State) { first(s, received).status = statusHeld },
@@ -203,34 +209,35 @@ func TestCheckFinds(t *testing.T) {
 			r := first(s, received)
 			r.shares[0].refunded, r.refunded = r.shares[0].received+1, r.captured+1
 		},
-		"received":                func(s *State) { first(s, received).shares[0].received++ },
-		"a lost settlement":       func(s *State) { clear(s.settling) },
-		"a settlement that ended": func(s *State) { clearOutcomes(s) },
-		"a lost part": func(s *State) {
-			for _, p := range s.parts {
-				p.pending = false
-			}
+		"received":          func(s *State) { first(s, received).shares[0].received++ },
+		"a lost settlement": func(s *State) { clear(s.settling) },
+		"a settlement that is local": func(s *State) {
+			editRecord(s, s.Settling(math.MaxInt64)[0], func(r *record) { r.crossShard = false })
 		},
-		"a part that nobody ends":  func(s *State) { clear(s.pendingParts) },
-		"a lost key":               func(s *State) { s.keys.unindex(0) },
-		"a key of no record":       func(s *State) { s.keys.at(0).record = uint32(s.records.n) },
-		"a key with two decisions": func(s *State) { s.keys.at(0).record, s.keys.at(0).code = 1, Forbidden },
+		"lost aborts":              func(s *State) { s.aborted = emptyIndex(0) },
+		"lost pending parts":       func(s *State) { clear(s.pendingParts) },
+		"lost ended parts":         func(s *State) { s.endedParts = emptyIndex(partBytes) },
+		"lost closed payments":     func(s *State) { s.closedPayments = emptyIndex(8) },
+		"lost marks":               func(s *State) { s.marks = emptyIndex(4) },
+		"lost search terms":        func(s *State) { s.terms = emptyIndex(0) },
+		"lost keys":                func(s *State) { s.keys = emptyIndex(keyEntryBytes) },
+		"a key of no record":       func(s *State) { s.putKey(Key{1}, keyEntry{record: s.nextRecord()}); s.keyCount++ },
+		"a key with two decisions": func(s *State) { editKeys(s, func(e *keyEntry) { e.code = Forbidden }) },
 		"a lost owner": func(s *State) {
 			for user := range s.accountsByOwner {
 				s.accountsByOwner[user] = s.accountsByOwner[user][1:]
 			}
 		},
-		"another owner": func(s *State) { s.accounts.at(1).owner++ },
+		"another owner": func(s *State) { s.accounts[1].owner++ },
 		"owned twice": func(s *State) {
-			u := s.accounts.at(1).owner
+			u := s.accounts[1].owner
 			s.accountsByOwner[u] = append(s.accountsByOwner[u], s.accountsByOwner[u][0])
 		},
 		"less than nothing":         func(s *State) { overdrawn(t, s).flags &^= Settings{Overdraft: true}.flags() },
-		"a line of another account": func(s *State) { last(s).account = 1 + last(s).account%2 },
+		"a line of another account": last(func(p *posting) { p.account = 1 + p.account%2 }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := NewState(whole.Shard())
-			testcheck.NoError(t, s.Restore(snapshot))
+			s := whole.load()
 			testcheck.NoError(t, s.Check())
 			damage(s)
 			if err := s.Check(); err == nil {
@@ -242,15 +249,9 @@ func TestCheckFinds(t *testing.T) {
 	}
 }
 
-func clearOutcomes(s *State) {
-	for rec := range s.settling {
-		s.records.at(rec).outcome = outcomeCommitted
-	}
-}
-
 func overdrawn(t *testing.T, s *State) *account {
-	for n := 1; n < s.accounts.n; n++ {
-		if a := s.accounts.at(uint32(n)); a.allowsOverdraft() && a.available() < 0 {
+	for n := 1; n < len(s.accounts); n++ {
+		if a := s.accounts[n]; a.allowsOverdraft() && a.available() < 0 {
 			return a
 		}
 	}
@@ -265,19 +266,18 @@ func rich(t *testing.T) *State {
 	for range 20000 {
 		w.step()
 		for _, s := range w.shards {
-			held, received, pending, over := false, false, false, false
-			for _, r := range s.payments {
+			held, received, over, marked := false, false, false, false
+			for _, r := range allPayments(s) {
 				held = held || r.status == statusHeld && r.remaining > 0
 				received = received || len(r.shares) > 0 && r.captured > r.refunded
 			}
-			for _, p := range s.parts {
-				pending = pending || p.pending
-			}
-			for n := 1; n < s.accounts.n; n++ {
-				a := s.accounts.at(uint32(n))
+			for n := 1; n < len(s.accounts); n++ {
+				a := s.accounts[n]
 				over = over || a.allowsOverdraft() && a.available() < 0
+				marked = marked || a.entries > markInterval
 			}
-			if held && received && pending && over && len(s.settling) > 0 && s.accounts.at(1).posted != 0 {
+			unsettled := len(s.settling) > 0 && len(s.pendingParts) > 0
+			if held && received && over && marked && unsettled && s.accounts[1].posted != 0 {
 				return s
 			}
 		}
@@ -291,13 +291,13 @@ func rich(t *testing.T) *State {
 func TestTogether(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		p := newPair(t)
-		var moments [][2][]byte
+		var moments [][2]saved
 		note := func() {
 			t.Helper()
-			if err := checkTogether(p.shards[:]...); err != nil {
+			if err := CheckShards(p.shards[:]); err != nil {
 				t.Error(err)
 			}
-			moments = append(moments, [2][]byte{p.shards[0].Snapshot(), p.shards[1].Snapshot()})
+			moments = append(moments, [2]saved{save(p.shards[0]), save(p.shards[1])})
 		}
 		note()
 		settlement := p.begin(Leg{p.a, -5}, Leg{p.b, 5})
@@ -311,15 +311,14 @@ func TestTogether(t *testing.T) {
 		note()
 		for i := range moments {
 			for k := range moments {
-				home, other := NewState(0, 2), NewState(1, 2)
-				testcheck.NoError(t, errors.Join(home.Restore(moments[i][0]), other.Restore(moments[k][1])))
+				home, other := moments[i][0].load(), moments[k][1].load()
 				want := k < 2 // the home, which changes at steps 1 and 3, does not know the transfer; the other shard changes at 2 and 4
 				if i == 1 || i == 2 {
 					want = k < 4
 				} else if i >= 3 {
 					want = k >= 2 || !commit
 				}
-				if err := checkTogether(home, other); (err == nil) != want {
+				if err := CheckShards([]*State{home, other}); (err == nil) != want {
 					t.Errorf("commit %t, home after step %d, other after step %d: %v", commit, i, k, err)
 				}
 			}

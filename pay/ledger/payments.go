@@ -2,28 +2,27 @@ package ledger
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
+
+	"dongne/internal/wire"
 )
 
-// findTransfer returns the record number of a transfer. It returns TransferUnknown if the ID does
-// not identify a transfer in this shard, and CurrencyMismatch if currency is set and differs from
+// findTransfer returns the record of a transfer. It returns TransferUnknown if the ID does not
+// identify a transfer in this shard, and CurrencyMismatch if currency is set and differs from
 // the transfer's. Account records and the steps of two-phase commit are not transfers.
-func (s *State) findTransfer(id ID, currency Currency) (uint32, Code) {
-	rec := s.findRecord(id)
-	if rec == 0 {
-		return 0, TransferUnknown
-	}
-	r := s.records.at(rec)
+func (s *State) findTransfer(id ID, currency Currency) (record, Code) {
+	r, _ := s.findRecord(id) // the zero record has no kind
 	switch r.kind {
 	case recTransfer, recHold, recClaimable, recCapture, recVoid, recRefund, recClaim, recReturn,
 		recHoldExpired, recClaimableExpired:
 	default:
-		return 0, TransferUnknown
+		return record{}, TransferUnknown
 	}
 	if currency != (Currency{}) && currency != r.currency {
-		return 0, CurrencyMismatch
+		return record{}, CurrencyMismatch
 	}
-	return rec, 0
+	return r, 0
 }
 
 // mayActFor reports whether the caller is privileged or owns the account. This shard cannot see who
@@ -34,13 +33,43 @@ func (s *State) mayActFor(q *Request, account string) bool {
 		return true
 	}
 	n := s.findAccount(account)
-	return n != 0 && s.ownerName(s.accounts.at(n)) == q.By
+	return n != 0 && s.ownerName(s.accounts[n]) == q.By
 }
 
 // isOpen reports whether a record is a hold or claimable with an amount left to capture or claim.
 func (s *State) isOpen(rec uint32) bool {
 	p := s.payments[rec]
-	return p != nil && (p.status == statusHeld || p.status == statusClaimable) && p.remaining > 0
+	return p != nil && p.hasOpenStatus() && p.remaining > 0
+}
+
+func (p *payment) hasOpenStatus() bool { return p.status == statusHeld || p.status == statusClaimable }
+
+// findPayment returns the payment of a record, or nil if it has none. Call savePayment after changing
+// it. Code that accepts only an open payment can use State.payments instead.
+func (s *State) findPayment(rec uint32) *payment {
+	if p := s.payments[rec]; p != nil {
+		return p
+	}
+	ref, found := s.closedPayments.Get(recordKey(rec))
+	if !found {
+		return nil
+	}
+	return readPayment(wire.NewReader(s.paymentBlobs.Get(u64(ref))))
+}
+
+// maxSavedShares is the largest number of shares with which a payment moves to the history. Every
+// refund saves the payment again, so a hold that was captured to thousands of accounts would
+// otherwise let small requests fill the disk.
+const maxSavedShares = 4 * MaxLegs
+
+// savePayment moves a payment to the history if it has closed, or replaces the version that is there.
+func (s *State) savePayment(rec uint32, p *payment) {
+	if p.hasOpenStatus() || len(p.shares) > maxSavedShares {
+		return // it is in s.payments, because only an open payment can get that many shares
+	}
+	delete(s.payments, rec)
+	ref := s.paymentBlobs.Append(appendPayment(nil, p))
+	s.closedPayments.Put(recordKey(rec), binary.LittleEndian.AppendUint64(nil, ref))
 }
 
 // updateStatus gives a hold or claimable its final status once nothing remains or is in transit.
@@ -102,10 +131,11 @@ func (ca *Capture) visitFields(c *coder) {
 }
 
 func (ca *Capture) apply(s *State, q *Request) Result {
-	rec, code := s.findTransfer(ca.Transfer, ca.Currency)
+	r, code := s.findTransfer(ca.Transfer, ca.Currency)
 	if code != 0 {
 		return reject(code)
 	}
+	rec := r.number
 	p := s.payments[rec]
 	switch {
 	case p == nil || p.status != statusHeld || p.remaining == 0:
@@ -136,7 +166,7 @@ func (ca *Capture) apply(s *State, q *Request) Result {
 
 	// Release the held funds first, so that moveMoney sees them as available. The hold has already
 	// authorized the debit, so the caller need not own the payer's account.
-	payer := s.accounts.at(s.findAccount(p.payer))
+	payer := s.accounts[s.findAccount(p.payer)]
 	held := heldForHold(payer, amount)
 	payer.held -= held
 	authorized := *q
@@ -144,7 +174,7 @@ func (ca *Capture) apply(s *State, q *Request) Result {
 	result := s.moveMoney(&authorized, &movement{
 		kind:     recCapture,
 		parent:   rec,
-		currency: s.records.at(rec).currency,
+		currency: r.currency,
 		legs:     legs,
 		details:  details{Memo: ca.Memo, Reference: ca.Reference},
 	})
@@ -162,6 +192,7 @@ func (ca *Capture) apply(s *State, q *Request) Result {
 		t.final = ca.Final
 	} else {
 		s.completeCapture(p, amount, legs, ca.Final)
+		s.savePayment(rec, p)
 	}
 	return result
 }
@@ -209,24 +240,24 @@ type Void struct{ Transfer ID }
 func (v *Void) visitFields(c *coder) { c.transfer(&v.Transfer) }
 
 func (v *Void) apply(s *State, q *Request) Result {
-	rec, code := s.findTransfer(v.Transfer, Currency{})
+	r, code := s.findTransfer(v.Transfer, Currency{})
 	if code != 0 {
 		return reject(code)
 	}
-	if !s.isOpen(rec) {
+	if !s.isOpen(r.number) {
 		return reject(NotPending)
 	}
-	p := s.payments[rec]
+	p := s.payments[r.number]
 	if p.status == statusHeld {
 		if !s.mayActFor(q, p.payee) {
 			return reject(Forbidden)
 		}
-		return s.releaseHold(q, rec, recVoid, statusVoided)
+		return s.releaseHold(q, &r, recVoid, statusVoided)
 	}
 	if !s.mayActFor(q, p.payer) {
 		return reject(Forbidden)
 	}
-	return s.returnClaimable(q, rec, recReturn, statusReturned)
+	return s.returnClaimable(q, &r, recReturn, statusReturned)
 }
 
 // Expire is like [Void] for a hold or claimable whose expiry time has passed. It has no effect on any
@@ -236,45 +267,45 @@ type Expire struct{ Transfer ID }
 func (e *Expire) visitFields(c *coder) { c.transfer(&e.Transfer) }
 
 func (e *Expire) apply(s *State, q *Request) Result {
-	rec, code := s.findTransfer(e.Transfer, Currency{})
-	if code != 0 || !s.isOpen(rec) {
+	r, code := s.findTransfer(e.Transfer, Currency{})
+	if code != 0 || !s.isOpen(r.number) {
 		return Result{}
 	}
-	p := s.payments[rec]
+	p := s.payments[r.number]
 	if s.position.Time < p.expires {
 		return Result{}
 	}
 	if p.status == statusHeld {
-		return s.releaseHold(q, rec, recHoldExpired, statusExpired)
+		return s.releaseHold(q, &r, recHoldExpired, statusExpired)
 	}
-	return s.returnClaimable(q, rec, recClaimableExpired, statusExpired)
+	return s.returnClaimable(q, &r, recClaimableExpired, statusExpired)
 }
 
 // releaseHold releases the rest of an open hold and appends a record of the given kind.
-func (s *State) releaseHold(q *Request, hold uint32, kind recordKind, endStatus status) Result {
-	p := s.payments[hold]
-	rec := s.appendRecord(q, kind, s.records.at(hold).currency, p.remaining)
-	s.records.at(rec).parent = hold
+func (s *State) releaseHold(q *Request, hold *record, kind recordKind, endStatus status) Result {
+	p := s.payments[hold.number]
+	r := record{kind: kind, currency: hold.currency, amount: p.remaining, parent: hold.number}
+	rec := s.appendRecord(q, r, nil, nil)
 	s.releaseRemaining(p, endStatus)
 	p.updateStatus()
+	s.savePayment(hold.number, p)
 	return Result{Record: rec}
 }
 
 // returnClaimable pays an open claimable back to its payer and appends a record of the given kind.
-func (s *State) returnClaimable(q *Request, claimable uint32, kind recordKind, endStatus status) Result {
-	p := s.payments[claimable]
+func (s *State) returnClaimable(q *Request, claimable *record, kind recordKind, endStatus status) Result {
+	p := s.payments[claimable.number]
 	amount := p.remaining
-	currency := s.records.at(claimable).currency
-	rec := s.appendRecord(q, kind, currency, amount)
-	s.records.at(rec).parent = claimable
 	payer := s.findAccount(p.payer)
 	s.releaseReturnReserve(payer, amount)
-	claims := s.ensureSystemAccount(roleClaims, currency)
-	s.appendPostings(rec, []localLeg{{claims, -amount}, {payer, amount}})
+	claims := s.ensureSystemAccount(roleClaims, claimable.currency)
+	r := record{kind: kind, currency: claimable.currency, amount: amount, parent: claimable.number}
+	rec := s.appendRecord(q, r, nil, []localLeg{{claims, -amount}, {payer, amount}})
 	p.remaining = 0
 	p.voided += amount
 	p.endStatus = endStatus
 	p.updateStatus()
+	s.savePayment(claimable.number, p)
 	return Result{Record: rec}
 }
 
@@ -298,10 +329,11 @@ func (cl *Claim) visitFields(c *coder) {
 }
 
 func (cl *Claim) apply(s *State, q *Request) Result {
-	rec, code := s.findTransfer(cl.Transfer, Currency{})
+	r, code := s.findTransfer(cl.Transfer, Currency{})
 	if code != 0 {
 		return reject(code)
 	}
+	rec := r.number
 	p := s.payments[rec]
 	switch {
 	case p == nil || p.status != statusClaimable || p.remaining == 0:
@@ -315,10 +347,9 @@ func (cl *Claim) apply(s *State, q *Request) Result {
 	}
 
 	amount := p.remaining
-	currency := s.records.at(rec).currency
-	claims := s.ensureSystemAccount(roleClaims, currency)
-	legs := []Leg{{s.accounts.at(claims).id, -amount}, {cl.Account, amount}}
-	result := s.moveMoney(q, &movement{kind: recClaim, parent: rec, currency: currency, legs: legs})
+	claims := s.ensureSystemAccount(roleClaims, r.currency)
+	legs := []Leg{{s.accounts[claims].id, -amount}, {cl.Account, amount}}
+	result := s.moveMoney(q, &movement{kind: recClaim, parent: rec, currency: r.currency, legs: legs})
 	if result.Rejection != 0 {
 		result.Leg = 0 // the request has no legs
 		return result
@@ -330,6 +361,7 @@ func (cl *Claim) apply(s *State, q *Request) Result {
 		s.settling[result.Record].payment = rec
 	} else {
 		s.completeClaim(p, amount, legs)
+		s.savePayment(rec, p)
 	}
 	return result
 }
@@ -386,13 +418,14 @@ func (re *Refund) visitFields(c *coder) {
 }
 
 func (re *Refund) apply(s *State, q *Request) Result {
-	rec, code := s.findTransfer(re.Transfer, re.Currency)
+	r, code := s.findTransfer(re.Transfer, re.Currency)
 	if code != 0 {
 		return reject(code)
 	}
-	p := s.payments[rec]
+	rec := r.number
+	p := s.findPayment(rec)
 	if p == nil {
-		p = s.newTransferPayment(rec)
+		p = s.newTransferPayment(&r)
 	}
 	if p == nil {
 		return reject(NotPending)
@@ -412,7 +445,7 @@ func (re *Refund) apply(s *State, q *Request) Result {
 	result := s.moveMoney(q, &movement{
 		kind:     recRefund,
 		parent:   rec,
-		currency: s.records.at(rec).currency,
+		currency: r.currency,
 		legs:     legs,
 		details:  details{Memo: re.Memo, Reference: re.Reference},
 	})
@@ -424,22 +457,22 @@ func (re *Refund) apply(s *State, q *Request) Result {
 	if result.Settling {
 		s.settling[result.Record].payment = rec
 	}
-	s.payments[rec] = p
 	p.refunded += amount
 	p.addShareRefunds(legs, 1)
+	s.savePayment(rec, p)
 	return result
 }
 
 // newTransferPayment builds the payment for a plain transfer's first refund, without storing it. It
 // returns nil if the record is not a plain transfer, or if the transfer is settling or was aborted.
-func (s *State) newTransferPayment(rec uint32) *payment {
-	r := s.records.at(rec)
-	posted := r.outcome == outcomeLocal || r.outcome == outcomeCommitted
+func (s *State) newTransferPayment(r *record) *payment {
+	o := s.outcome(r)
+	posted := o == outcomeLocal || o == outcomeCommitted
 	if r.kind != recTransfer || !posted {
 		return nil
 	}
 	p := &payment{amount: r.amount, captured: r.amount}
-	legs := s.recordLegs(rec)
+	legs := s.recordLegs(r.number)
 	payers := 0
 	for _, leg := range legs {
 		if leg.Amount < 0 {

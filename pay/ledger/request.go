@@ -154,8 +154,8 @@ func (s *Subject) Payer() string {
 	return ""
 }
 
-// withinLimits reports whether the request's strings and legs are within the package's limits,
-// which guarantees that its details fit in a blob. The HTTP API rejects larger requests earlier.
+// withinLimits reports whether the request's strings and legs are within the package's limits.
+// The HTTP API rejects larger requests earlier.
 func (q *Request) withinLimits() bool {
 	var c coder
 	visit(q.Action, &c)

@@ -31,7 +31,7 @@ func TestModelSeeds(t *testing.T) {
 			}
 			return results
 		}
-		return newHistory(seededDice(seed), count).run(150)
+		return newScenario(seededDice(seed), count).run(150)
 	})
 }
 
@@ -49,7 +49,7 @@ func TestShardsSeeds(t *testing.T) {
 			seen[fmt.Sprintf("kind %d: %v", kindOf(requests[0].Action), results[0].Rejection)]++
 			if d, r := decidedNow(s, &requests[0], results[0]); r != nil {
 				seen[fmt.Sprintf("decided %v %v", kindNames[r.kind], d.Commit)]++
-				if r.kind == recCapture && s.payments[r.parent].endStatus != statusPosted {
+				if r.kind == recCapture && s.findPayment(r.parent).endStatus != statusPosted {
 					seen[fmt.Sprintf("decided capture of what was ended %v", d.Commit)]++
 				}
 			}
@@ -62,9 +62,10 @@ func TestShardsSeeds(t *testing.T) {
 // decidedNow returns the record of a transfer between shards that a request has just decided, or nil.
 func decidedNow(s *State, q *Request, result Result) (*Decide, *record) {
 	if d, is := q.Action.(*Decide); is && result.Record != 0 {
-		switch r := s.records.at(result.Record); r.kind {
+		switch r := s.record(result.Record); r.kind {
 		case recCommitted, recAborted:
-			return d, s.records.at(r.parent)
+			transfer := s.record(r.parent)
+			return d, &transfer
 		}
 	}
 	return nil, nil

@@ -23,32 +23,31 @@ func HomeShard(q *Request, shards int) int {
 // KeyShard returns the shard that stores a request's idempotency key.
 func KeyShard(q *Request, shards int) int { return q.Key.shardOf(shards) }
 
-// startTransit performs the first phase of a cross-shard transfer for this shard's legs. It posts
-// the legs that decrease a balance, against the transit account. It also counts every leg as
-// incoming, so that none of the accounts can be closed before finishTransit.
-func (s *State) startTransit(rec uint32, c Currency, legs []localLeg) {
+// startTransit performs the first phase of a cross-shard transfer for this shard's legs. It counts
+// every leg as incoming, so that none of the accounts can be closed before finishTransit. It returns
+// the postings for the record, which move the legs that decrease a balance to the transit account.
+func (s *State) startTransit(c Currency, legs []localLeg) []localLeg {
 	for _, leg := range legs {
 		a := s.touchAccount(leg.account)
 		a.incoming += abs(leg.amount)
 	}
-	s.postAgainstTransit(rec, c, legs, phaseStart)
+	return s.transitPostings(c, legs, phaseStart)
 }
 
-// finishTransit performs the second phase. On commit, it posts the legs that increase a balance. On
-// abort, it reverses the legs that startTransit posted.
-func (s *State) finishTransit(rec uint32, c Currency, legs []localLeg, commit bool) {
+// finishTransit performs the second phase, and returns the postings for the record. On commit, these
+// are the legs that increase a balance. On abort, they reverse the postings of startTransit.
+func (s *State) finishTransit(c Currency, legs []localLeg, commit bool) []localLeg {
 	for _, leg := range legs {
 		a := s.touchAccount(leg.account)
 		a.incoming -= abs(leg.amount)
 	}
 	if commit {
-		s.postAgainstTransit(rec, c, legs, phaseCommit)
-	} else {
-		s.postAgainstTransit(rec, c, legs, phaseAbort)
+		return s.transitPostings(c, legs, phaseCommit)
 	}
+	return s.transitPostings(c, legs, phaseAbort)
 }
 
-// transitPhase selects the legs that postAgainstTransit posts.
+// transitPhase selects the legs that transitPostings returns.
 type transitPhase uint8
 
 const (
@@ -57,13 +56,12 @@ const (
 	phaseAbort                      // the legs of phaseStart, negated
 )
 
-// postAgainstTransit posts the legs of one phase, and balances them with a posting to the transit
-// account.
-func (s *State) postAgainstTransit(rec uint32, c Currency, legs []localLeg, phase transitPhase) {
+// transitPostings returns the legs of one phase, and a leg of the transit account that balances them.
+func (s *State) transitPostings(c Currency, legs []localLeg, phase transitPhase) []localLeg {
 	var postings []localLeg
 	sum := int64(0)
 	for _, leg := range legs {
-		increasesBalance := s.accounts.at(leg.account).natural(leg.amount) > 0
+		increasesBalance := s.accounts[leg.account].natural(leg.amount) > 0
 		if increasesBalance != (phase == phaseCommit) {
 			continue
 		}
@@ -74,11 +72,10 @@ func (s *State) postAgainstTransit(rec uint32, c Currency, legs []localLeg, phas
 		sum += leg.amount
 	}
 	if len(postings) == 0 {
-		return
+		return nil
 	}
 	transit := s.ensureSystemAccount(roleTransit, c)
-	postings = append(postings, localLeg{transit, -sum})
-	s.appendPostings(rec, postings)
+	return append(postings, localLeg{transit, -sum})
 }
 
 func abs(x int64) int64 { return max(x, -x) }
@@ -118,47 +115,72 @@ func (pr *Prepare) visitFields(c *coder) {
 }
 
 func (pr *Prepare) apply(s *State, q *Request) Result {
-	p := s.parts[pr.Transfer]
-	if p == nil {
+	p := s.findPart(pr.Transfer)
+	if p.state == partUnknown {
 		p = pr.preparePart(s, q)
-		s.addPart(pr.Transfer, p)
+		s.putPart(pr.Transfer, p)
 	}
 	return Result{Record: p.record, Rejection: p.code, Leg: p.leg}
 }
 
 // preparePart validates the legs and starts their transit. It returns a part that is either pending
 // or rejected.
-func (pr *Prepare) preparePart(s *State, q *Request) *part {
+func (pr *Prepare) preparePart(s *State, q *Request) part {
 	if pr.Cancel {
-		return &part{code: Cancelled}
+		return part{state: partRejected, code: Cancelled}
 	}
 	local, check := s.resolveLegs(pr.Currency, pr.Legs)
 	if check.Rejection == 0 {
 		check = s.checkLegs(q, pr.Legs, local, !pr.SkipLimits)
 	}
 	if check.Rejection != 0 {
-		return &part{code: check.Rejection, leg: check.Leg}
+		return part{state: partRejected, code: check.Rejection, leg: check.Leg}
 	}
-	rec := s.appendRecord(q, recPrepared, pr.Currency, totalCredits(pr.Legs))
-	s.records.at(rec).detailsRef = s.storeDetails(&details{
-		Legs:      pr.Legs,
-		Transfer:  pr.Transfer,
-		Memo:      pr.Memo,
-		Reference: pr.Reference,
-	})
 	if !pr.SkipLimits {
 		s.addSpentLegs(local)
 	}
-	s.startTransit(rec, pr.Currency, local)
-	return &part{record: rec, pending: true}
+	postings := s.startTransit(pr.Currency, local)
+	r := record{kind: recPrepared, currency: pr.Currency, amount: totalCredits(pr.Legs)}
+	d := details{Legs: pr.Legs, Transfer: pr.Transfer, Memo: pr.Memo, Reference: pr.Reference}
+	return part{state: partPending, record: s.appendRecord(q, r, &d, postings)}
 }
 
-// addPart stores this shard's part in another shard's transfer.
-func (s *State) addPart(transfer ID, p *part) {
-	s.parts[transfer] = p
-	if p.pending {
-		s.pendingParts[transfer] = p
+// findPart returns this shard's part in another shard's transfer. Its state is partUnknown if there
+// is none.
+func (s *State) findPart(transfer ID) part {
+	if rec, pending := s.pendingParts[transfer]; pending {
+		return part{state: partPending, record: rec}
 	}
+	value, found := s.endedParts.Get(transferKey(transfer))
+	if !found {
+		return part{}
+	}
+	return decodePart(value)
+}
+
+// putPart stores this shard's part in another shard's transfer. It stays in memory while it is pending.
+func (s *State) putPart(transfer ID, p part) {
+	if p.state == partPending {
+		s.pendingParts[transfer] = p.record
+		return
+	}
+	delete(s.pendingParts, transfer)
+	value := p.encode()
+	s.endedParts.Put(transferKey(transfer), value[:])
+}
+
+// outcome returns the state of the cross-shard transfer that a record starts.
+func (s *State) outcome(r *record) outcome {
+	if !r.crossShard {
+		return outcomeLocal
+	}
+	if s.settling[r.number] != nil {
+		return outcomeSettling
+	}
+	if _, aborted := s.aborted.Get(recordKey(r.number)); aborted {
+		return outcomeAborted
+	}
+	return outcomeCommitted
 }
 
 // Decide commits or aborts a cross-shard transfer in its home shard. It has no effect if the
@@ -183,44 +205,41 @@ func (d *Decide) visitFields(c *coder) {
 }
 
 func (d *Decide) apply(s *State, q *Request) Result {
-	transfer := s.findRecord(d.Transfer)
-	t := s.settling[transfer]
+	r, _ := s.findRecord(d.Transfer)
+	t := s.settling[r.number]
 	if t == nil {
-		return Result{Record: transfer}
+		return Result{Record: r.number}
 	}
-	r := s.records.at(transfer)
-	kind := recAborted
+	decision := record{kind: recAborted, currency: r.currency, amount: r.amount, parent: r.number}
 	if d.Commit {
-		kind = recCommitted
+		decision.kind = recCommitted
 	}
-	rec := s.appendRecord(q, kind, r.currency, r.amount)
-	s.records.at(rec).parent = transfer
 	local := s.localLegs(t.legs)
-	s.finishTransit(rec, r.currency, local, d.Commit)
+	postings := s.finishTransit(r.currency, local, d.Commit)
+	rec := s.appendRecord(q, decision, nil, postings)
 	if d.Unspend {
 		s.subtractSpentLegs(local, r.time)
 	}
-	delete(s.settling, transfer)
-	if d.Commit {
-		r.outcome = outcomeCommitted
-	} else {
-		r.outcome = outcomeAborted
-		if t.keyRef != 0 { // from now on, a retry of the request gets the rejection
-			entry := s.keys.at(t.keyRef - 1)
+	delete(s.settling, r.number)
+	if !d.Commit {
+		s.aborted.Put(recordKey(r.number), nil)
+		if t.key != (Key{}) { // from now on, a retry of the request gets the rejection
+			entry, _ := s.findKey(t.key)
 			entry.record = 0
 			entry.code = cmp.Or(d.Code, Cancelled)
 			entry.leg = d.Leg
+			s.putKey(t.key, entry)
 		}
 	}
 	if t.payment != 0 {
-		s.settlePayment(t, r, d.Commit)
+		s.settlePayment(t, &r, d.Commit)
 	}
 	return Result{Record: rec}
 }
 
 // settlePayment updates the parent's payment after the capture, claim or refund r is decided.
 func (s *State) settlePayment(t *settlement, r *record, commit bool) {
-	p := s.payments[t.payment]
+	p := s.findPayment(t.payment)
 	switch {
 	case r.kind == recRefund:
 		if !commit { // the refund was counted when it started
@@ -236,6 +255,7 @@ func (s *State) settlePayment(t *settlement, r *record, commit bool) {
 		p.inTransit -= r.amount
 		s.completeCapture(p, r.amount, t.legs, t.final)
 	}
+	s.savePayment(t.payment, p)
 }
 
 // Finish commits or aborts this shard's part in another shard's transfer. Aborting a transfer that
@@ -253,30 +273,30 @@ func (f *Finish) visitFields(c *coder) {
 }
 
 func (f *Finish) apply(s *State, q *Request) Result {
-	p := s.parts[f.Transfer]
+	p := s.findPart(f.Transfer)
 	switch {
-	case p == nil && f.Commit:
+	case p.state == partUnknown && f.Commit:
 		return reject(NotPending) // the home shard commits only after every shard has prepared
-	case p == nil:
-		s.addPart(f.Transfer, &part{code: Cancelled})
+	case p.state == partUnknown:
+		s.putPart(f.Transfer, part{state: partRejected, code: Cancelled})
 		return Result{}
-	case !p.pending:
+	case p.state != partPending:
 		return Result{}
 	}
-	r := s.records.at(p.record)
-	kind := recDropped
+	r := s.record(p.record)
+	ending := record{kind: recDropped, currency: r.currency, amount: r.amount, parent: p.record}
+	p.state = partDropped
 	if f.Commit {
-		kind = recFinished
+		ending.kind = recFinished
+		p.state = partFinished
 	}
-	rec := s.appendRecord(q, kind, r.currency, r.amount)
-	s.records.at(rec).parent = p.record
-	local := s.localLegs(s.loadDetails(p.record).Legs)
-	s.finishTransit(rec, r.currency, local, f.Commit)
+	local := s.localLegs(s.decodeDetails(r.detailsRef).Legs)
+	postings := s.finishTransit(r.currency, local, f.Commit)
+	rec := s.appendRecord(q, ending, nil, postings)
 	if f.Unspend {
 		s.subtractSpentLegs(local, r.time)
 	}
-	p.pending = false
-	delete(s.pendingParts, f.Transfer)
+	s.putPart(f.Transfer, p)
 	return Result{Record: rec}
 }
 
@@ -305,9 +325,9 @@ func (s *State) Settlement(rec uint32) (Settlement, bool) {
 	if t == nil {
 		return Settlement{}, false
 	}
-	r := s.records.at(rec)
-	d := s.loadDetails(rec)
-	out := Settlement{Transfer: s.recordID(rec), By: *s.users.at(r.by), Privileged: t.privileged}
+	r := s.record(rec)
+	d := s.decodeDetails(r.detailsRef)
+	out := Settlement{Transfer: s.idOf(&r), By: s.users[r.by], Privileged: t.privileged}
 	firstRequested := 0
 	if r.kind == recCapture {
 		firstRequested = 1 // the payer's leg precedes the legs from the request
@@ -346,7 +366,7 @@ func (s *State) Settlement(rec uint32) (Settlement, bool) {
 func (s *State) Settling(before int64) []uint32 {
 	var found []uint32
 	for rec := range s.settling {
-		if s.records.at(rec).time < before {
+		if s.record(rec).time < before {
 			found = append(found, rec)
 		}
 	}
@@ -358,8 +378,8 @@ func (s *State) Settling(before int64) []uint32 {
 // given log time and has not finished.
 func (s *State) Unfinished(before int64) []ID {
 	var found []ID
-	for id, p := range s.pendingParts {
-		if s.records.at(p.record).time < before {
+	for id, rec := range s.pendingParts {
+		if s.record(rec).time < before {
 			found = append(found, id)
 		}
 	}
@@ -370,18 +390,15 @@ func (s *State) Unfinished(before int64) []ID {
 // Pending reports whether this shard may still need a [Finish] for another shard's transfer. It
 // returns true for an unknown transfer, because this replica may be lagging behind its log.
 func (s *State) Pending(id ID) bool {
-	p := s.parts[id]
-	return p == nil || p.pending
+	state := s.findPart(id).state
+	return state == partUnknown || state == partPending
 }
 
 // Decided returns the outcome of a cross-shard transfer whose home is this shard. decided is false
 // if the transfer is still settling or if there is no such transfer.
 func (s *State) Decided(id ID) (commit, decided bool) {
-	rec := s.findRecord(id)
-	if rec == 0 {
-		return false, false
-	}
-	o := s.records.at(rec).outcome
+	r, _ := s.findRecord(id)
+	o := s.outcome(&r)
 	return o == outcomeCommitted, o == outcomeCommitted || o == outcomeAborted
 }
 
@@ -390,19 +407,19 @@ func (s *State) Decided(id ID) (commit, decided bool) {
 func (s *State) FinishRequest(id ID) (finish Request, decided bool) {
 	commit, decided := s.Decided(id)
 	// Captures, claims and refunds never counted toward daily limits.
-	unspend := decided && !commit && s.records.at(id.Record).kind == recTransfer
+	unspend := decided && !commit && s.record(id.Record).kind == recTransfer
 	return Request{Action: &Finish{Transfer: id, Commit: commit, Unspend: unspend}}, decided
 }
 
 // Participants returns the other shards that have a leg in a transfer, in ascending order. It
 // returns nil if this shard is not the transfer's home.
 func (s *State) Participants(id ID) []int {
-	rec := s.findRecord(id)
-	if rec == 0 {
+	r, found := s.findRecord(id)
+	if !found {
 		return nil
 	}
 	var shards []int
-	for _, leg := range s.recordLegs(rec) {
+	for _, leg := range s.decodeDetails(r.detailsRef).Legs { // without these, all legs are local
 		shard := ShardOf(leg.Account, s.shards)
 		if shard != s.shard && !slices.Contains(shards, shard) {
 			shards = append(shards, shard)

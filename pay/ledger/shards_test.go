@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -201,8 +200,8 @@ func (w *world) moves() bool {
 func (w *world) target(kinds ...recordKind) ID {
 	var ids, moving []ID
 	for _, s := range w.shards {
-		for n := uint32(1); int(n) < s.records.n; n++ {
-			if slices.Contains(kinds, s.records.at(n).kind) {
+		for n := uint32(1); int(n) < s.records.Len(); n++ {
+			if slices.Contains(kinds, s.record(n).kind) {
 				ids = append(ids, s.recordID(n))
 				if r := s.payments[n]; r != nil && r.inTransit > 0 {
 					moving = append(moving, s.recordID(n))
@@ -363,15 +362,12 @@ func (w *world) step() {
 	}
 }
 
-// restart replaces a shard by what its snapshot says.
+// restart replaces a shard with one that is loaded from its checkpoint.
 func (w *world) restart(shard int) {
-	taken := w.shards[shard].Snapshot()
-	s := NewState(shard, len(w.shards))
-	if err := s.Restore(taken); err != nil {
-		panic(wrongf("%w", err))
-	}
-	if !bytes.Equal(s.Snapshot(), taken) {
-		panic(wrongf("a restored shard has another snapshot"))
+	hash := w.shards[shard].Hash()
+	s := save(w.shards[shard]).load()
+	if s.Hash() != hash {
+		panic(wrongf("a restored shard has another hash"))
 	}
 	for _, rec := range w.shards[shard].Settling(math.MaxInt64) {
 		went, _ := w.shards[shard].Settlement(rec)
@@ -397,7 +393,7 @@ func (w *world) run(steps int) (err error) {
 	w.setUp()
 	for range steps {
 		w.step()
-		if err := checkTogether(w.shards...); err != nil {
+		if err := CheckShards(w.shards); err != nil {
 			return err
 		}
 	}
@@ -419,14 +415,6 @@ func (w *world) run(steps int) (err error) {
 	return w.judge()
 }
 
-func checkTogether(shards ...*State) error {
-	var t CrossShardChecker
-	for _, s := range shards {
-		t.Add(s)
-	}
-	return t.Check()
-}
-
 func (w *world) judge() error {
 	transit := map[Currency]int64{}
 	for shard, s := range w.shards {
@@ -442,7 +430,7 @@ func (w *world) judge() error {
 			requests, _ := Decode(slot.command)
 			w.apply(full, slot.at, requests)
 		}
-		if !bytes.Equal(full.Snapshot(), s.Snapshot()) {
+		if full.Hash() != s.Hash() {
 			return fmt.Errorf("a full replay of shard %d is another state", shard)
 		}
 	}
@@ -462,8 +450,8 @@ func (w *world) judge() error {
 // judgeParts says whether every transfer between shards ended the same everywhere, once.
 func (w *world) judgeParts() error {
 	for _, s := range w.shards {
-		for n := uint32(1); int(n) < s.records.n; n++ {
-			f := s.records.at(n).outcome
+		for n := uint32(1); int(n) < s.records.Len(); n++ {
+			f := outcomeOf(s, n)
 			if f == outcomeLocal {
 				continue
 			}
@@ -485,15 +473,15 @@ func (w *world) judgeParts() error {
 
 // partOf counts the records of this shard's part in a transfer.
 func (s *State) partOf(id ID) (prepared, finished, dropped int) {
-	for n := uint32(1); int(n) < s.records.n; n++ {
+	for n := uint32(1); int(n) < s.records.Len(); n++ {
 		of := n
-		if k := s.records.at(n).kind; k == recFinished || k == recDropped {
-			of = s.records.at(n).parent
+		if k := s.record(n).kind; k == recFinished || k == recDropped {
+			of = s.record(n).parent
 		}
-		if s.records.at(of).kind != recPrepared || s.loadDetails(of).Transfer != id {
+		if s.record(of).kind != recPrepared || s.loadDetails(of).Transfer != id {
 			continue
 		}
-		switch s.records.at(n).kind {
+		switch s.record(n).kind {
 		case recPrepared:
 			prepared++
 		case recFinished:
@@ -524,9 +512,9 @@ func (w *world) judgePayments() error {
 			ended              bool
 		}
 		done := map[uint32]*sums{}
-		for n := uint32(1); int(n) < s.records.n; n++ {
-			r := s.records.at(n)
-			if r.parent == 0 || r.outcome == outcomeAborted {
+		for n := uint32(1); int(n) < s.records.Len(); n++ {
+			r := s.record(n)
+			if r.parent == 0 || s.outcome(&r) == outcomeAborted {
 				continue
 			}
 			if done[r.parent] == nil {
@@ -543,12 +531,12 @@ func (w *world) judgePayments() error {
 				d.ended = true
 			}
 		}
-		for rec, payment := range ordered(s.payments) {
+		for rec, payment := range allPayments(s) {
 			d := done[rec]
 			if d == nil {
 				d = &sums{}
 			}
-			if s.records.at(rec).kind == recTransfer {
+			if s.record(rec).kind == recTransfer {
 				d.captured = payment.amount
 			}
 			remaining := payment.amount - d.captured
@@ -602,13 +590,13 @@ func (w *world) judgeBooks() error {
 		}
 	}
 	for _, s := range w.shards {
-		for n := uint32(1); int(n) < s.records.n; n++ {
-			if k := s.records.at(n).kind; k == recReturn || k == recClaimableExpired {
+		for n := uint32(1); int(n) < s.records.Len(); n++ {
+			if k := s.record(n).kind; k == recReturn || k == recClaimableExpired {
 				add(s.TransferAsCreated(n).Legs)
 			}
 		}
-		for n := 1; n < s.accounts.n; n++ {
-			a := s.accounts.at(uint32(n))
+		for n := 1; n < len(s.accounts); n++ {
+			a := s.accounts[n]
 			if what, _, _ := parseSystemAccount(a.id); what != roleTransit && (a.posted != books[a.id] || a.incoming != 0 && what == roleClaims) {
 				return fmt.Errorf("account %q has %d, what succeeded adds up to %d", a.id, a.posted, books[a.id])
 			}
@@ -620,8 +608,8 @@ func (w *world) judgeBooks() error {
 // judgeStatements says whether every entry is of a transfer that the account has a leg in, wherever its home is.
 func (w *world) judgeStatements() error {
 	for _, s := range w.shards {
-		for n := 1; n < s.accounts.n; n++ {
-			id := s.accounts.at(uint32(n)).id
+		for n := 1; n < len(s.accounts); n++ {
+			id := s.accounts[n].id
 			if what, _, _ := parseSystemAccount(id); what == roleTransit {
 				continue
 			}
@@ -642,23 +630,24 @@ func (w *world) judgeStatements() error {
 func (w *world) judgeLimits() error {
 	for _, s := range w.shards {
 		spent := map[string]int64{}
-		for n := uint32(1); int(n) < s.records.n; n++ {
-			r, counts := s.records.at(n), false
+		for n := uint32(1); int(n) < s.records.Len(); n++ {
+			r, counts := s.record(n), false
 			switch r.kind {
 			case recTransfer, recHold, recClaimable:
-				counts = r.outcome != outcomeAborted
+				counts = s.outcome(&r) != outcomeAborted
 			case recPrepared:
-				home := w.shards[s.loadDetails(n).Transfer.Shard].records.at(s.loadDetails(n).Transfer.Record)
-				counts = home.kind == recTransfer && home.outcome == outcomeCommitted
+				id := s.loadDetails(n).Transfer
+				home := w.shards[id.Shard]
+				counts = home.record(id.Record).kind == recTransfer && outcomeOf(home, id.Record) == outcomeCommitted
 			}
 			for _, leg := range s.recordLegs(n) {
-				if account := s.findAccount(leg.Account); counts && leg.Amount < 0 && s.accounts.at(account).spentDay == s.dayAt(s.accounts.at(account), r.time) {
+				if account := s.findAccount(leg.Account); counts && leg.Amount < 0 && s.accounts[account].spentDay == s.dayAt(s.accounts[account], r.time) {
 					spent[leg.Account] -= leg.Amount
 				}
 			}
 		}
-		for n := 1; n < s.accounts.n; n++ {
-			if a := s.accounts.at(uint32(n)); a.spent != spent[a.id] && a.spent < math.MaxInt64 {
+		for n := 1; n < len(s.accounts); n++ {
+			if a := s.accounts[n]; a.spent != spent[a.id] && a.spent < math.MaxInt64 {
 				return fmt.Errorf("account %q has spent %d on its last day, its records say %d", a.id, a.spent, spent[a.id])
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"dongne/internal/history"
 	"dongne/internal/sharedlog"
 )
 
@@ -17,49 +18,44 @@ type State struct {
 	position      sharedlog.Position // of the last applied slot
 	clock         sharedlog.Clock
 
-	// The tables grow without limit. Row 0 of the first four is unused.
-	accounts column[account]
-	users    column[string]
-	records  column[record]
-	postings column[posting]
-	blobs    blobStore // the encoded details of records
-	keys     keyTable
+	// This is the live state, which stays in memory. Element 0 of the slices is unused.
+	accounts     []*account
+	users        []string
+	payments     map[uint32]*payment    // by the number of the parent record; see savePayment
+	settling     map[uint32]*settlement // this shard's undecided cross-shard transfers, by record
+	pendingParts map[ID]uint32          // the recPrepared record of each unfinished part
+	keyCount     int
 
-	payments map[uint32]*payment    // by the number of the parent record
-	settling map[uint32]*settlement // this shard's undecided cross-shard transfers, by record number
-	parts    map[ID]*part           // this shard's parts in other shards' transfers
-
-	// These indexes are not in snapshots. Restore rebuilds them.
+	// These are derived from the live state.
 	accountByID     map[string]uint32
 	userByName      map[string]uint32
 	accountsByOwner map[uint32][]uint32 // in ascending order
-	checkpoints     map[uint32][]uint32 // by account; see checkpointInterval
-	index           transferIndex
-	pendingParts    map[ID]*part // the parts that are prepared but not finished
-	expiries        expiryHeap   // all open payments, and some that have closed since
+	expiries        expiryHeap          // all open payments, and some that have closed since
 
-	undo *undoLog // non-nil only while a chain is being applied
+	tables // the history, which grows without limit
+
+	maxRows int      // see isFull
+	undo    *undoLog // non-nil only while a chain is being applied
 }
 
-// account is a row of the accounts table.
+// account is the current state of an account.
 type account struct {
-	id             string
-	posted         int64  // credits minus debits
-	held           int64  // funds reserved for holds; never negative
-	incoming       int64  // the total of unsettled cross-shard legs and of claimables that may return
-	perTransfer    int64  // see Settings
-	perDay         int64  // see Settings
-	spent          int64  // the amount paid on spentDay
-	spentDay       int32  // days since 1970; see dayAt
-	owner          uint32 // an index into users
-	openRecord     uint32 // the record that opened the account, or 0 for a system account
-	settingsRecord uint32 // the last record that set the account's settings
-	lastPosting    uint32
-	entries        uint32 // the number of postings
-	version        uint32 // incremented by every change
-	currency       Currency
-	flags          byte  // see Settings.flags
-	utcOffset      int16 // see Settings.Offset; snapshots store it only in settingsRecord's details
+	id          string
+	posted      int64  // credits minus debits
+	held        int64  // funds reserved for holds; never negative
+	incoming    int64  // the total of unsettled cross-shard legs and of claimables that may return
+	perTransfer int64  // see Settings
+	perDay      int64  // see Settings
+	spent       int64  // the amount paid on spentDay
+	spentDay    int32  // days since 1970; see dayAt
+	owner       uint32 // an index into users
+	openRecord  uint32 // the record that opened the account, or 0 for a system account
+	lastPosting uint32
+	entries     uint32 // the number of postings
+	version     uint32 // incremented by every change
+	currency    Currency
+	flags       byte  // see Settings.flags
+	utcOffset   int16 // see Settings.Offset
 }
 
 func (a *account) settings() Settings {
@@ -90,9 +86,10 @@ func (a *account) available() int64 { return a.natural(a.posted) - a.held }
 
 // record is a row of the records table. It describes one accepted request.
 type record struct {
-	time         int64 // log time
+	number       uint32 // not stored
+	time         int64  // log time
 	amount       int64
-	detailsRef   uint64 // a reference into blobs, or 0 if the record has no details
+	detailsRef   uint64 // a reference into tables.details, or 0 if the record has no details
 	parent       uint32
 	firstPosting uint32 // a record's postings are consecutive
 	by           uint32 // the caller, as an index into users
@@ -100,10 +97,10 @@ type record struct {
 	currency     Currency
 	postingCount uint8
 	kind         recordKind
-	outcome      outcome // the only field that a later request can change
+	crossShard   bool // the record starts a cross-shard transfer; see State.outcome
 }
 
-// outcome is the state of a cross-shard transfer in its home shard. The values are stored.
+// outcome is the state of a cross-shard transfer in its home shard.
 type outcome uint8
 
 const (
@@ -191,7 +188,7 @@ type share struct {
 // settlement is the home shard's data about a cross-shard transfer that is not decided yet.
 type settlement struct {
 	legs       []Leg
-	keyRef     uint32 // the index of the idempotency key plus one, or 0 if there is no key
+	key        Key    // zero if the request has no idempotency key
 	payment    uint32 // the parent record of a capture, claim or refund, or 0
 	privileged bool   // see Request.Privileged
 	final      bool   // see Capture.Final; it takes effect only on commit
@@ -199,36 +196,46 @@ type settlement struct {
 
 // part is this shard's part in a transfer whose home is another shard.
 type part struct {
-	record  uint32 // the recPrepared record, or 0 if this shard rejected the transfer
-	code    Code   // the reason for the rejection
-	leg     uint8  // the leg that caused the rejection, as an index into Prepare.Legs
-	pending bool   // prepared but not finished
+	record uint32 // the recPrepared record, or 0 if this shard rejected the transfer
+	code   Code   // the reason for the rejection
+	leg    uint8  // the leg that caused the rejection, as an index into Prepare.Legs
+	state  partState
 }
 
-// NewState returns an empty ledger for one shard. It panics unless 0 <= shard < shards <= 4096.
-func NewState(shard, shards int) *State {
+// partState is the progress of a part in its own shard. The values are stored.
+type partState uint8
+
+const (
+	partUnknown partState = iota
+	partRejected
+	partPending // prepared but not finished
+	partFinished
+	partDropped
+)
+
+// NewState returns an empty ledger for one shard, which keeps its history in memory. It panics unless
+// 0 <= shard < shards <= 4096.
+func NewState(shard, shards int) *State { return newState(shard, shards, history.New()) }
+
+// newState returns a ledger with the given history and an empty live state.
+func newState(shard, shards int, h *history.Store) *State {
 	if shards < 1 || shards > 1<<12 || shard < 0 || shard >= shards {
 		panic(fmt.Sprintf("ledger: invalid shard %d of %d", shard, shards))
 	}
-	s := &State{
+	return &State{
 		shard:           shard,
 		shards:          shards,
-		keys:            newKeyTable(),
+		accounts:        []*account{{}},
+		users:           []string{""},
 		payments:        map[uint32]*payment{},
 		settling:        map[uint32]*settlement{},
-		parts:           map[ID]*part{},
+		pendingParts:    map[ID]uint32{},
 		accountByID:     map[string]uint32{},
 		userByName:      map[string]uint32{},
 		accountsByOwner: map[uint32][]uint32{},
-		checkpoints:     map[uint32][]uint32{},
-		index:           newTransferIndex(),
-		pendingParts:    map[ID]*part{},
+		tables:          declareTables(h),
+		maxRows:         defaultMaxRows,
 	}
-	s.accounts.add(account{})
-	s.users.add("")
-	s.records.add(record{})
-	s.postings.add(posting{})
-	return s
 }
 
 // Position returns the log position of the last applied slot.
@@ -243,10 +250,10 @@ type Counts struct{ Accounts, Records, Postings, Keys int }
 // Counts returns the sizes of the tables.
 func (s *State) Counts() Counts {
 	return Counts{
-		Accounts: s.accounts.n - 1,
-		Records:  s.records.n - 1,
-		Postings: s.postings.n - 1,
-		Keys:     s.keys.n,
+		Accounts: len(s.accounts) - 1,
+		Records:  s.records.Len() - 1,
+		Postings: s.postings.Len() - 1,
+		Keys:     s.keyCount,
 	}
 }
 
@@ -259,7 +266,7 @@ func (s *State) isLocal(account string) bool {
 func (s *State) findAccount(id string) uint32 { return s.accountByID[id] }
 
 // ownerName returns the username of an account's owner, or "" if the account has no owner.
-func (s *State) ownerName(a *account) string { return *s.users.at(a.owner) }
+func (s *State) ownerName(a *account) string { return s.users[a.owner] }
 
 // internUser returns the index of a user, and adds the user if necessary. It returns 0 for "".
 func (s *State) internUser(name string) uint32 {
@@ -269,7 +276,8 @@ func (s *State) internUser(name string) uint32 {
 	n, known := s.userByName[name]
 	if !known {
 		name = strings.Clone(name)
-		n = s.users.add(name)
+		n = uint32(len(s.users))
+		s.users = append(s.users, name)
 		s.userByName[name] = n
 	}
 	return n
@@ -279,14 +287,15 @@ func (s *State) internUser(name string) uint32 {
 // its command, so retaining that string would retain the entire command.
 func (s *State) internAccountID(id string) string {
 	if n := s.findAccount(id); n != 0 {
-		return s.accounts.at(n).id
+		return s.accounts[n].id
 	}
 	return strings.Clone(id)
 }
 
 // addAccount appends an account, indexes it by ID and by owner, and returns its index.
-func (s *State) addAccount(a account) uint32 {
-	n := s.accounts.add(a)
+func (s *State) addAccount(a *account) uint32 {
+	n := uint32(len(s.accounts))
+	s.accounts = append(s.accounts, a)
 	s.accountByID[a.id] = n
 	if a.owner != 0 {
 		s.accountsByOwner[a.owner] = append(s.accountsByOwner[a.owner], n)
@@ -300,104 +309,16 @@ func (s *State) ensureSystemAccount(role string, c Currency) uint32 {
 	if n := s.findAccount(id); n != 0 {
 		return n
 	}
-	return s.addAccount(account{id: id, currency: c, flags: flagOverdraft})
+	return s.addAccount(&account{id: id, currency: c, flags: flagOverdraft})
 }
 
 // touchAccount returns an account for modification. It increments the account's version, and during
 // a chain it first saves the account for rollback.
 func (s *State) touchAccount(n uint32) *account {
-	a := s.accounts.at(n)
+	a := s.accounts[n]
 	if s.undo != nil {
 		s.undo.saveAccount(n, a)
 	}
 	a.version++
 	return a
-}
-
-// recordID returns the public ID of a record.
-func (s *State) recordID(rec uint32) ID {
-	return ID{Time: s.records.at(rec).time / 1e6, Shard: uint16(s.shard), Record: rec}
-}
-
-// findRecord returns the number of the record with the given ID, or 0 if this shard has none.
-func (s *State) findRecord(id ID) uint32 {
-	if int(id.Shard) != s.shard || id.Record == 0 || int(id.Record) >= s.records.n {
-		return 0
-	}
-	if s.recordID(id.Record) != id {
-		return 0
-	}
-	return id.Record
-}
-
-// appendRecord appends a record for q at the current log time, and returns its number.
-func (s *State) appendRecord(q *Request, kind recordKind, c Currency, amount int64) uint32 {
-	by := s.internUser(q.By)
-	return s.records.add(record{time: s.position.Time, kind: kind, amount: amount, currency: c, by: by})
-}
-
-// localLeg is a leg whose account is in this shard and has been looked up.
-type localLeg struct {
-	account uint32
-	amount  int64
-}
-
-// appendPostings posts each leg to its account as part of record rec. A record's postings must be
-// consecutive, so no later record may have postings yet.
-func (s *State) appendPostings(rec uint32, legs []localLeg) {
-	r := s.records.at(rec)
-	if r.postingCount == 0 {
-		r.firstPosting = uint32(s.postings.n)
-	}
-	for _, leg := range legs {
-		a := s.touchAccount(leg.account)
-		a.posted += leg.amount
-		a.entries++
-		n := s.postings.add(posting{
-			amount:  leg.amount,
-			balance: a.posted,
-			account: leg.account,
-			prev:    a.lastPosting,
-			number:  a.entries,
-			record:  rec,
-		})
-		a.lastPosting = n
-		if a.entries%checkpointInterval == 0 {
-			s.checkpoints[leg.account] = append(s.checkpoints[leg.account], n)
-		}
-		r.postingCount++
-	}
-}
-
-// checkpointInterval is the distance between an account's checkpoints. State.checkpoints lists the
-// postings of entries 64, 128 and so on, which limits how far findPosting has to walk.
-const checkpointInterval = 64
-
-// findPosting returns the posting for an account's entry number, which must exist. It walks back
-// from the next checkpoint, or from the account's last posting if there is no next checkpoint.
-func (s *State) findPosting(account, number uint32) *posting {
-	n := s.accounts.at(account).lastPosting
-	next := int((number + checkpointInterval - 1) / checkpointInterval)
-	if next > 0 && next <= len(s.checkpoints[account]) {
-		n = s.checkpoints[account][next-1]
-	}
-	p := s.postings.at(n)
-	for p.number != number {
-		p = s.postings.at(p.prev)
-	}
-	return p
-}
-
-// recordLegs returns a record's legs, from its details if they have any, or else from its postings.
-func (s *State) recordLegs(rec uint32) []Leg {
-	if d := s.loadDetails(rec); len(d.Legs) > 0 {
-		return d.Legs
-	}
-	r := s.records.at(rec)
-	legs := make([]Leg, 0, r.postingCount)
-	for i := range uint32(r.postingCount) {
-		p := s.postings.at(r.firstPosting + i)
-		legs = append(legs, Leg{s.accounts.at(p.account).id, p.amount})
-	}
-	return legs
 }

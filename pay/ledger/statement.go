@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"strconv"
 )
 
@@ -89,17 +88,19 @@ func (s *State) StatementNewestFirst(id string, before uint32, from, to int64, l
 
 // entryRange returns the entry numbers [start, end) of an account in the time range [from, to).
 func (s *State) entryRange(account uint32, from, to int64) (start, end int) {
-	count := int(s.accounts.at(account).entries)
 	firstAtOrAfter := func(wallTime int64) int {
 		logTime := s.clock.LogTime(wallTime)
-		return 1 + sort.Search(count, func(i int) bool {
-			p := s.findPosting(account, uint32(i+1))
-			return s.records.at(p.record).time >= logTime
+		before := s.searchPostings(account, func(p posting) bool {
+			return s.record(p.record).time >= logTime
 		})
+		return int(before.number) + 1
 	}
-	start = firstAtOrAfter(from)
+	start = 1
+	if from != 0 {
+		start = firstAtOrAfter(from)
+	}
 	if to == 0 {
-		return start, count + 1
+		return start, int(s.accounts[account].entries) + 1
 	}
 	return start, max(start, firstAtOrAfter(to))
 }
@@ -116,7 +117,7 @@ func (s *State) summarizeEntries(account uint32, start, end int) Range {
 // balanceAfter formats an account's balance after the entry with the given number. It returns "0"
 // before the first entry, and the current balance after the last one.
 func (s *State) balanceAfter(account uint32, number int) string {
-	a := s.accounts.at(account)
+	a := s.accounts[account]
 	if number < 1 || a.entries == 0 {
 		return "0"
 	}
@@ -126,24 +127,26 @@ func (s *State) balanceAfter(account uint32, number int) string {
 
 // fillStatement sets the page's balances and items to an account's entries [start, end).
 func (s *State) fillStatement(page *Statement, account uint32, start, end int) {
-	page.Opening = s.balanceAfter(account, start-1)
-	page.Closing = s.balanceAfter(account, end-1)
 	if start >= end {
+		page.Opening = s.balanceAfter(account, start-1)
+		page.Closing = page.Opening
 		return
 	}
 	page.Items = make([]Entry, end-start)
 	p := s.findPosting(account, uint32(end-1))
 	for i := len(page.Items) - 1; i >= 0; i-- {
-		page.Items[i] = s.newEntry(p)
-		p = s.postings.at(p.prev)
+		page.Items[i] = s.newEntry(&p)
+		p = s.posting(p.prev)
 	}
+	page.Opening = strconv.FormatInt(s.accounts[account].natural(p.balance), 10)
+	page.Closing = page.Items[len(page.Items)-1].Balance
 }
 
 // newEntry returns the statement entry for a posting. If the transfer's home is another shard, the
 // caller must complete the entry with that shard's [State.DescribeEntry].
 func (s *State) newEntry(p *posting) Entry {
-	a := s.accounts.at(p.account)
-	r := s.records.at(p.record)
+	a := s.accounts[p.account]
+	r := s.record(p.record)
 	e := Entry{
 		Entry:        p.number,
 		Kind:         kindNames[r.kind],
@@ -152,17 +155,16 @@ func (s *State) newEntry(p *posting) Entry {
 		Balance:      strconv.FormatInt(a.natural(p.balance), 10),
 		Time:         s.formatLogTime(r.time),
 	}
-	rec := s.startRecord(p.record)
-	if s.records.at(rec).kind == recPrepared {
-		d := s.loadDetails(rec)
+	start := s.startRecord(r)
+	if start.kind == recPrepared {
+		d := s.decodeDetails(start.detailsRef)
 		e.Transfer = d.Transfer.Transfer()
 		e.Memo = d.Memo
 		e.Reference = d.Reference
 		return e
 	}
-	id := s.recordID(rec)
-	e.Transfer = id.Transfer()
-	s.DescribeEntry(&e, id, a.id)
+	e.Transfer = s.idOf(&start).Transfer()
+	s.describeEntry(&e, &start, a.id)
 	return e
 }
 
@@ -170,12 +172,16 @@ func (s *State) newEntry(p *posting) Entry {
 // Memo, Reference, Recipient, Counterparties and TransferKind. A transfer without its own memo or
 // reference inherits its parent's. It returns false if this shard has no record with that ID.
 func (s *State) DescribeEntry(e *Entry, transfer ID, account string) bool {
-	rec := s.findRecord(transfer)
-	if rec == 0 {
-		return false
+	r, found := s.findRecord(transfer)
+	if found {
+		s.describeEntry(e, &r, account)
 	}
-	r := s.records.at(rec)
-	d := s.loadDetails(rec)
+	return found
+}
+
+// describeEntry implements [State.DescribeEntry].
+func (s *State) describeEntry(e *Entry, r *record, account string) {
+	d := s.decodeDetails(r.detailsRef)
 	e.Memo = d.Memo
 	e.Reference = d.Reference
 	e.Recipient = d.Recipient
@@ -186,11 +192,11 @@ func (s *State) DescribeEntry(e *Entry, transfer ID, account string) bool {
 		e.Recipient = parent.Recipient
 	}
 	e.TransferKind = kindNames[r.kind]
-	if r.outcome == outcomeAborted {
+	if s.outcome(r) == outcomeAborted {
 		e.TransferKind = statusNameFailed
 	}
 
-	legs := s.recordLegs(rec)
+	legs := s.legsOf(r, &d)
 	i := legIndex(legs, account)
 	accountPays := i >= 0 && legs[i].Amount < 0
 	if r.kind == recClaim { // show the claimable's payer instead of the claims account
@@ -204,5 +210,4 @@ func (s *State) DescribeEntry(e *Entry, transfer ID, account string) bool {
 			e.Counterparties = append(e.Counterparties, leg.Account)
 		}
 	}
-	return true
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const linesOfTest = 5*checkpointInterval + 3
+const linesOfTest = 5*markInterval + 3
 
 // long returns a ledger in which cash paid a, and a gave back, one entry of each a minute; amounts are numbers of entries.
 func long(t testing.TB) *State {
@@ -140,10 +140,10 @@ func TestStatementTimes(t *testing.T) {
 func TestStatementRolledBack(t *testing.T) {
 	s := long(t)
 	at := s.Position()
-	before := s.accounts.at(s.findAccount("debt")).entries
+	before := s.accounts[s.findAccount("debt")].entries
 	for round := range 3 {
 		var chain []Request
-		for range checkpointInterval + 5 {
+		for range markInterval + 5 {
 			chain = append(chain,
 				Request{Privileged: true, Linked: true,
 					Action: &Move{Currency: testKRW, Legs: []Leg{{"float",
@@ -159,8 +159,7 @@ func TestStatementRolledBack(t *testing.T) {
 		}
 		s.Apply(at, chain[len(chain)-2:len(chain)-1])
 		testcheck.NoError(t, s.Check())
-		restored := NewState(0, 1)
-		testcheck.NoError(t, restored.Restore(s.Snapshot()))
+		restored := save(s).load()
 		for after := uint32(0); after <= before; after += 31 {
 			went, _ := s.Statement("debt", after, 0, 0, 40)
 			read, _ := restored.Statement("debt", after, 0, 0, 40)

@@ -31,9 +31,9 @@ type TrialLine struct {
 // TrialBalance sums the current balances of all accounts. To get the totals just before the
 // wall-clock time at, in Unix nanoseconds, call [TrialBalance.Rewind] until it returns false.
 func (s *State) TrialBalance(at int64) *TrialBalance {
-	t := &TrialBalance{cutoff: s.clock.LogTime(at), nextPosting: uint32(s.postings.n - 1)}
-	for n := 1; n < s.accounts.n; n++ {
-		a := s.accounts.at(uint32(n))
+	t := &TrialBalance{cutoff: s.clock.LogTime(at), nextPosting: uint32(s.postings.Len() - 1)}
+	for n := 1; n < len(s.accounts); n++ {
+		a := s.accounts[n]
 		t.addAmount(a, a.posted)
 	}
 	return t
@@ -65,11 +65,11 @@ func (t *TrialBalance) addToGroup(group trialGroup, amount *big.Int) {
 // need not block writes for the entire rewind.
 func (t *TrialBalance) Rewind(s *State, maxPostings int) (more bool) {
 	for range maxPostings {
-		p := s.postings.at(t.nextPosting)
-		if t.nextPosting == 0 || s.records.at(p.record).time < t.cutoff {
+		p := s.posting(t.nextPosting)
+		if t.nextPosting == 0 || s.record(p.record).time < t.cutoff {
 			return false
 		}
-		t.addAmount(s.accounts.at(p.account), -p.amount)
+		t.addAmount(s.accounts[p.account], -p.amount)
 		t.nextPosting--
 	}
 	return true

@@ -130,12 +130,13 @@ const (
 // Statuses returns all possible values of [Transfer.Status].
 func Statuses() []string { return append(statusNames[:], statusNameSettling, statusNameFailed) }
 
-// currentStatus returns the current value of Transfer.Status for a record.
-func (s *State) currentStatus(rec uint32) string {
-	if p := s.payments[rec]; p != nil {
+// currentStatus returns the current value of Transfer.Status for a record with the payment p, which
+// may be nil.
+func (s *State) currentStatus(r *record, p *payment) string {
+	if p != nil {
 		return statusNames[p.status]
 	}
-	switch s.records.at(rec).outcome {
+	switch s.outcome(r) {
 	case outcomeSettling:
 		return statusNameSettling
 	case outcomeAborted:
@@ -147,14 +148,16 @@ func (s *State) currentStatus(rec uint32) string {
 // TransferAsCreated returns the transfer in record rec as it was when it was created. The result
 // never changes, so a request and its retries get identical responses.
 func (s *State) TransferAsCreated(rec uint32) Transfer {
-	r := s.records.at(rec)
-	d := s.loadDetails(rec)
-	legs := d.Legs
-	if len(legs) == 0 && r.postingCount > 0 {
-		legs = s.recordLegs(rec)
-	}
+	r := s.record(rec)
+	return s.transferView(&r)
+}
+
+// transferView implements [State.TransferAsCreated].
+func (s *State) transferView(r *record) Transfer {
+	d := s.decodeDetails(r.detailsRef)
+	legs := s.legsOf(r, &d)
 	t := Transfer{
-		ID:        s.recordID(rec).Transfer(),
+		ID:        s.idOf(r).Transfer(),
 		Kind:      kindNames[r.kind],
 		Status:    statusNames[statusPosted],
 		Amount:    money(r.amount, r.currency),
@@ -163,7 +166,7 @@ func (s *State) TransferAsCreated(rec uint32) Transfer {
 		Recipient: d.Recipient,
 		Memo:      d.Memo,
 		Reference: d.Reference,
-		By:        *s.users.at(r.by),
+		By:        s.users[r.by],
 		CreatedAt: s.formatLogTime(r.time),
 	}
 	for i, leg := range legs {
@@ -187,18 +190,23 @@ func (s *State) TransferAsCreated(rec uint32) Transfer {
 // Transfer returns a transfer with its current status and totals. It returns false if this shard has
 // no transfer with that ID.
 func (s *State) Transfer(id ID) (Transfer, bool) {
-	rec, code := s.findTransfer(id, Currency{})
+	r, code := s.findTransfer(id, Currency{})
 	if code != 0 {
 		return Transfer{}, false
 	}
-	t := s.TransferAsCreated(rec)
-	t.Status = s.currentStatus(rec)
-	p := s.payments[rec]
+	return s.currentTransfer(&r), true
+}
+
+// currentTransfer implements [State.Transfer].
+func (s *State) currentTransfer(r *record) Transfer {
+	t := s.transferView(r)
+	p := s.findPayment(r.number)
+	t.Status = s.currentStatus(r, p)
 	if p == nil {
-		return t, true
+		return t
 	}
 	total := func(amount int64) *Money {
-		m := money(amount, s.records.at(rec).currency)
+		m := money(amount, r.currency)
 		return &m
 	}
 	t.Captured = total(p.captured)
@@ -207,7 +215,7 @@ func (s *State) Transfer(id ID) (Transfer, bool) {
 		t.Voided = total(p.voided)
 		t.Remaining = total(p.remaining + p.inTransit)
 	}
-	return t, true
+	return t
 }
 
 // Account returns an account with its current balances. It returns false if this shard has no account
@@ -221,7 +229,7 @@ func (s *State) Account(id string) (Account, bool) {
 }
 
 func (s *State) accountView(n uint32) Account {
-	a := s.accounts.at(n)
+	a := s.accounts[n]
 	return Account{
 		AccountInfo: s.accountInfo(a, a.settings()),
 		Posted:      money(a.natural(a.posted), a.currency),
@@ -256,21 +264,21 @@ func (s *State) accountInfo(a *account, settings Settings) AccountInfo {
 		info.UTCOffset = time.Unix(0, 0).In(zone).Format("-07:00")
 	}
 	if !a.isSystem() {
-		info.CreatedAt = s.formatLogTime(s.records.at(a.openRecord).time)
+		info.CreatedAt = s.formatLogTime(s.record(a.openRecord).time)
 	}
 	return info
 }
 
-// accountInfoAt describes an account as it was after rec, a recOpened or recChanged record.
-func (s *State) accountInfoAt(rec uint32) AccountInfo {
-	a := s.accounts.at(s.records.at(rec).account)
-	return s.accountInfo(a, s.loadDetails(rec).Settings)
+// accountInfoAt describes an account as it was after r, a recOpened or recChanged record.
+func (s *State) accountInfoAt(r *record) AccountInfo {
+	return s.accountInfo(s.accounts[r.account], s.decodeDetails(r.detailsRef).Settings)
 }
 
 // AccountAsOpened returns the account that record rec opened, with its original settings, zero
 // balances and version 1. A request and its retries thus get identical responses.
 func (s *State) AccountAsOpened(rec uint32) Account {
-	info := s.accountInfoAt(rec)
+	r := s.record(rec)
+	info := s.accountInfoAt(&r)
 	zero := Money{Amount: "0", Currency: info.Currency}
 	return Account{AccountInfo: info, Posted: zero, Held: zero, Available: zero, Version: 1}
 }
@@ -282,7 +290,7 @@ func (s *State) Owner(id string) (string, bool) {
 	if n == 0 {
 		return "", false
 	}
-	return s.ownerName(s.accounts.at(n)), true
+	return s.ownerName(s.accounts[n]), true
 }
 
 // UserAccounts returns the open accounts in this shard that payers can find by the user's name. See
@@ -291,8 +299,8 @@ func (s *State) UserAccounts(user string) []UserAccountView {
 	var found []UserAccountView
 	for _, c := range Currencies() {
 		n := s.findAccount(UserAccount(user, c))
-		if n != 0 && !s.accounts.at(n).isClosed() {
-			found = append(found, UserAccountView{ID: s.accounts.at(n).id, Currency: c.String()})
+		if n != 0 && !s.accounts[n].isClosed() {
+			found = append(found, UserAccountView{ID: s.accounts[n].id, Currency: c.String()})
 		}
 	}
 	return found
@@ -306,11 +314,11 @@ func (s *State) Accounts(after uint32, owner string, limit int) (page []Account,
 		return s.ownedAccounts(s.userByName[owner], after, limit)
 	}
 	last := after
-	for int(last)+1 < s.accounts.n && len(page) < limit {
+	for int(last)+1 < len(s.accounts) && len(page) < limit {
 		last++
 		page = append(page, s.accountView(last))
 	}
-	if int(last)+1 >= s.accounts.n {
+	if int(last)+1 >= len(s.accounts) {
 		return page, 0
 	}
 	return page, last

@@ -10,10 +10,11 @@ package ledger
 func (s *State) EventVisibleTo(event uint32, user string) (visible bool, remoteAccounts []string) {
 	userIndex := s.userByName[user]
 	isUser := func(n uint32) bool { return userIndex != 0 && n == userIndex }
-	ownsAccount := func(n uint32) bool { return isUser(s.accounts.at(n).owner) }
+	ownsAccount := func(n uint32) bool { return isUser(s.accounts[n].owner) }
 
-	for rec := event; rec != 0; rec = s.records.at(rec).parent {
-		r := s.records.at(rec)
+	for rec := event; rec != 0; {
+		r := s.record(rec)
+		rec = r.parent
 		if r.account != 0 {
 			return ownsAccount(r.account), nil
 		}
@@ -21,11 +22,11 @@ func (s *State) EventVisibleTo(event uint32, user string) (visible bool, remoteA
 			return true, nil
 		}
 		for i := range uint32(r.postingCount) {
-			if ownsAccount(s.postings.at(r.firstPosting + i).account) {
+			if ownsAccount(s.posting(r.firstPosting + i).account) {
 				return true, nil
 			}
 		}
-		d := s.loadDetails(rec)
+		d := s.decodeDetails(r.detailsRef)
 		if user != "" && d.Recipient == user {
 			return true, nil
 		}
@@ -49,13 +50,13 @@ func (s *State) EventVisibleTo(event uint32, user string) (visible bool, remoteA
 func (s *State) AuthorizingAccount(action Action) string {
 	switch action := action.(type) {
 	case *Capture:
-		rec := s.findRecord(action.Transfer)
-		if p := s.payments[rec]; p != nil {
-			return s.capturingAccount(rec, p)
+		r, _ := s.findRecord(action.Transfer)
+		if p := s.findPayment(r.number); p != nil {
+			return s.capturingAccount(r.number, p)
 		}
 	case *Void:
-		rec := s.findRecord(action.Transfer)
-		if p := s.payments[rec]; p != nil {
+		r, _ := s.findRecord(action.Transfer)
+		if p := s.findPayment(r.number); p != nil {
 			return p.payee
 		}
 	}

@@ -82,8 +82,8 @@ func (b *batch) chains(group []int) iter.Seq[[]int] {
 func (b *batch) replayAll() bool {
 	for home, group := range b.groups {
 		for _, i := range group {
-			response, ok := b.shards[home].replay(&b.requests[i])
-			if !ok {
+			response, ok, err := b.shards[home].replay(&b.requests[i])
+			if err != nil || !ok { // after an error, the shard also rejects the write that follows
 				return false
 			}
 			b.responses[i] = response
@@ -165,8 +165,8 @@ func (b *batch) crossShardRejections() map[int]ledger.Result {
 	rejections := make(map[int]ledger.Result)
 	for home, group := range b.groups {
 		isNew := func(i int) bool {
-			_, ok := b.shards[home].replay(&b.requests[i])
-			return !ok
+			_, ok, err := b.shards[home].replay(&b.requests[i])
+			return err == nil && !ok // after an error, the home shard fails the chain
 		}
 		for chain := range b.chains(group) {
 			culprit, leg := b.findForeignLeg(home, chain)
@@ -217,13 +217,14 @@ func (b *batch) recordRejections(ctx context.Context, rejections map[int]ledger.
 	b.proposeToKeyShards(ctx, indexes, command, func(i int, result ledger.Result) {
 		req := &b.requests[i]
 		if result.Rejection == 0 { // the request was sent on its own earlier, with the same key
-			if response, ok := b.homeShard(req).replay(req); ok {
-				b.responses[i] = response
+			response, ok, err := b.homeShard(req).replay(req)
+			if ok || err != nil {
+				b.responses[i], b.errs[i] = response, err
 				return
 			}
 			result = rejections[i]
 		}
-		b.responses[i] = b.keyShard(req).response(req, result)
+		b.responses[i], b.errs[i] = b.keyShard(req).response(req, result)
 	})
 }
 
@@ -245,7 +246,7 @@ func (b *batch) proposeGroup(ctx context.Context, home *shard) {
 			command := b.requests[i]
 			if rejection := b.rejections[i]; rejection.Rejection != 0 {
 				if len(chain) == 1 {
-					b.responses[i] = home.response(&command, rejection)
+					b.responses[i], b.errs[i] = home.response(&command, rejection)
 					continue
 				}
 				command = ledger.RejectedRequest(&command, rejection)

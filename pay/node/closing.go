@@ -24,19 +24,19 @@ func (n *Node) checkForeignHolds(
 		return ledger.Result{}, err
 	}
 	var account string
-	home.read(func(s *ledger.State) { account = s.AccountToClose(req) })
-	if account == "" {
-		return ledger.Result{}, nil
+	err = home.read(func(s *ledger.State) { account = s.AccountToClose(req) })
+	if err != nil || account == "" {
+		return ledger.Result{}, err
 	}
 	for _, sh := range n.shards {
 		if sh == home {
 			continue
 		}
-		if err := sh.catchUp(ctx); err != nil {
-			return ledger.Result{}, notApplied(err)
-		}
 		var held bool
-		sh.read(func(s *ledger.State) { held = s.HasHoldFor(account) })
+		err := sh.readFresh(ctx, func(s *ledger.State) { held = s.HasHoldFor(account) })
+		if err != nil {
+			return ledger.Result{}, err
+		}
 		if held {
 			return ledger.Result{Rejection: ledger.AccountNotEmpty}, nil
 		}
@@ -51,14 +51,10 @@ func (n *Node) checkPayeeOpen(
 ) (ledger.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
 	defer cancel()
-	sh := n.accountShard(payee)
-	if err := sh.catchUp(ctx); err != nil {
-		return ledger.Result{}, notApplied(err)
-	}
 	var closed bool
-	sh.read(func(s *ledger.State) { closed = s.IsClosed(payee) })
-	if !closed {
-		return ledger.Result{}, nil
+	err := n.accountShard(payee).readFresh(ctx, func(s *ledger.State) { closed = s.IsClosed(payee) })
+	if err != nil || !closed {
+		return ledger.Result{}, err
 	}
 	isRetry, err := n.KeyUsed(ctx, req) // the account may have been open for the first attempt
 	if err != nil || isRetry {

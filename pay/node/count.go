@@ -1,7 +1,9 @@
 package node
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 
@@ -11,12 +13,13 @@ import (
 
 // Counter implements backup.Counter. It counts the accounts and transfers in a backup by replaying
 // one shard at a time. Counting log entries would be wrong, because they include rejected requests.
+// Always call Summary, which deletes the temporary files.
 type Counter struct {
 	accounts, transfers int // totals of the shards that have been replayed
 
 	shards int
-	log    string // the name of the log that is being replayed
-	state  *ledger.State
+	log    string         // the name of the log that is being replayed
+	ledger *scratchLedger // its state, or nil
 	replay func(backup.Item) error
 }
 
@@ -36,30 +39,42 @@ func (c *Counter) Add(item backup.Item) error {
 	}
 	if item.Name != c.log {
 		shard, err := strconv.Atoi(number)
-		if err != nil || shard >= c.shards {
+		if err != nil || shard < 0 || shard >= c.shards {
 			return fmt.Errorf("%s is not one of the ledger's %d shards", item.Name, c.shards)
 		}
-		c.finishShard()
+		if err := c.finishShard(); err != nil {
+			return err
+		}
+		c.ledger, err = openScratch(shard, c.shards, 0, slog.New(slog.DiscardHandler))
+		if err != nil {
+			return err
+		}
 		c.log = item.Name
-		c.state = ledger.NewState(shard, c.shards)
-		c.replay = backup.Replay(ledger.Machine{State: c.state})
+		c.replay = backup.Replay(c.ledger)
 	}
-	return c.replay(item)
+	return c.ledger.explain(c.replay(item))
 }
 
 // finishShard adds the current shard to the totals, if there is one.
-func (c *Counter) finishShard() {
-	if c.state == nil {
-		return
+func (c *Counter) finishShard() error {
+	l := c.ledger
+	if l == nil {
+		return nil
 	}
-	accounts, transfers := c.state.Totals()
-	c.accounts += accounts
-	c.transfers += transfers
-	c.state = nil
+	c.ledger = nil
+	c.log = ""
+	err := l.read(func(s *ledger.State) {
+		accounts, transfers := s.Totals()
+		c.accounts += accounts
+		c.transfers += transfers
+	})
+	return errors.Join(err, l.remove())
 }
 
 // Summary implements backup.Counter.
 func (c *Counter) Summary() (string, error) {
-	c.finishShard()
+	if err := c.finishShard(); err != nil {
+		return "", err
+	}
 	return backup.Count(c.accounts, "account") + ", " + backup.Count(c.transfers, "transfer"), nil
 }

@@ -31,7 +31,11 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 		return Response{}, err
 	}
 	home := n.homeShard(&req)
-	if response, ok := home.replay(&req); ok {
+	response, ok, err := home.replay(&req)
+	if err != nil {
+		return Response{}, err
+	}
+	if ok {
 		return response, n.finishParts(ctx, response)
 	}
 
@@ -40,7 +44,7 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 		return Response{}, err
 	}
 	if check.Rejection != 0 {
-		return home.response(&req, check), nil
+		return home.response(&req, check)
 	}
 
 	unlock, err := n.lockKey(ctx, req.Key, maxWait)
@@ -63,7 +67,7 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 		return Response{}, err
 	}
 	if reservation.Rejection != 0 {
-		return home.response(&req, reservation), nil
+		return home.response(&req, reservation)
 	}
 
 	result, err := home.proposeOne(ctx, req)
@@ -75,30 +79,29 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 
 // replay returns the stored response for the request's idempotency key, without reading the log.
 // It returns false if the key is new to this shard or its transfer is still settling.
-func (sh *shard) replay(req *ledger.Request) (response Response, ok bool) {
+func (sh *shard) replay(req *ledger.Request) (response Response, ok bool, err error) {
 	if req.Key == (ledger.Key{}) {
-		return Response{}, false
+		return Response{}, false, nil
 	}
-	sh.read(func(s *ledger.State) {
+	err = sh.read(func(s *ledger.State) {
 		result, found := s.Replay(req)
 		ok = found && !result.Settling
 		if ok {
 			response = newResponse(s, req, result)
 		}
 	})
-	return response, ok
+	if err != nil {
+		return Response{}, false, err
+	}
+	return response, ok, nil
 }
 
 // KeyUsed reports whether the request's home shard already has a result for its idempotency key.
 // If so, Do does not evaluate the request again. KeyUsed fails if the log cannot be read.
 func (n *Node) KeyUsed(ctx context.Context, req *ledger.Request) (bool, error) {
-	home := n.homeShard(req)
-	if err := home.catchUp(ctx); err != nil {
-		return false, notApplied(err)
-	}
 	var used bool
-	home.read(func(s *ledger.State) { _, used = s.Replay(req) })
-	return used, nil
+	err := n.homeShard(req).readFresh(ctx, func(s *ledger.State) { _, used = s.Replay(req) })
+	return used, err
 }
 
 // lockKey marks an idempotency key as in flight until the caller calls unlock. If the key is
@@ -134,14 +137,21 @@ func (n *Node) lockKey(
 	}
 }
 
-// response calls newResponse with the shard's current state.
-func (sh *shard) response(req *ledger.Request, result ledger.Result) Response {
+// response calls newResponse with the shard's current state. It cannot fail for a rejection. If it
+// fails otherwise, the request is already in the log, so the error has the outcome Unknown.
+func (sh *shard) response(req *ledger.Request, result ledger.Result) (Response, error) {
+	if result.Rejection != 0 {
+		return newResponse(nil, req, result), nil
+	}
 	var response Response
-	sh.read(func(s *ledger.State) { response = newResponse(s, req, result) })
-	return response
+	if err := sh.read(func(s *ledger.State) { response = newResponse(s, req, result) }); err != nil {
+		return Response{}, outcomeUnknown(err)
+	}
+	return response, nil
 }
 
-// newResponse builds the response to a request from the ledger's result.
+// newResponse builds the response to a request from the ledger's result. It does not use s for a
+// rejection.
 func newResponse(s *ledger.State, req *ledger.Request, result ledger.Result) Response {
 	response := Response{Rejection: result.Rejection, Replayed: result.Replayed}
 	if result.Rejection != 0 {
@@ -192,7 +202,10 @@ func (n *Node) admit(ctx context.Context, home *shard, req *ledger.Request) (led
 		return check, err
 	}
 	var account string // its owner may capture or void the hold
-	home.read(func(s *ledger.State) { account = s.AuthorizingAccount(req.Action) })
+	err = home.read(func(s *ledger.State) { account = s.AuthorizingAccount(req.Action) })
+	if err != nil {
+		return ledger.Result{}, err
+	}
 	if account == "" || n.accountShard(account) == home {
 		return ledger.Result{}, nil
 	}
@@ -237,7 +250,10 @@ func (n *Node) checkVisible(
 	account := cmp.Or(subject.Account, subject.Payer())
 	var owner string
 	var exists bool
-	home.read(func(s *ledger.State) { owner, exists = s.Owner(account) })
+	err := home.read(func(s *ledger.State) { owner, exists = s.Owner(account) })
+	if err != nil {
+		return ledger.Result{}, err
+	}
 	switch {
 	case owner == req.By:
 		return ledger.Result{}, nil
@@ -254,8 +270,8 @@ func notApplied(err error) error {
 	return &sharedlog.Error{Outcome: sharedlog.NotApplied, Err: err}
 }
 
-// outcomeUnknown wraps an error that interrupted a transfer between shards, which may still commit
-// or abort.
+// outcomeUnknown wraps an error that interrupted a request after it reached a log, such as a transfer
+// between shards that may still commit or abort.
 func outcomeUnknown(err error) error {
 	return &sharedlog.Error{Outcome: sharedlog.Unknown, Err: err}
 }

@@ -20,7 +20,8 @@ import (
 
 const eventTypePrefix = "dongne.pay."
 
-// Find implements outbox.Outbox. It returns the event with the given ID, or false if there is none.
+// Find implements outbox.Outbox. It returns the event with the given ID, or false if there is none
+// or the history has failed.
 func (n *Node) Find(id string) (outbox.Event, bool) {
 	parts, err := parseNumbers(strings.Replace(id, "-", ".", 1), 2)
 	if err != nil {
@@ -31,12 +32,12 @@ func (n *Node) Find(id string) (outbox.Event, bool) {
 		return outbox.Event{}, false
 	}
 	var event outbox.Event
-	n.shards[shardNumber].read(func(s *ledger.State) {
+	err = n.shards[shardNumber].read(func(s *ledger.State) {
 		if eventNumber <= s.LastEvent() {
 			event = encodeEvent(int(shardNumber), s.Event(eventNumber))
 		}
 	})
-	return event, event.ID == id // also rejects other spellings, such as "0.17" and "0-017"
+	return event, err == nil && event.ID == id // also rejects other spellings, such as "0.17" and "0-017"
 }
 
 // Events implements outbox.Source. It returns up to limit events after a cursor, oldest first, and
@@ -49,7 +50,10 @@ func (n *Node) Events(after string, limit int) (events []outbox.Event, next stri
 	}
 	pages := make([][]ledger.Event, len(n.shards))
 	for i, sh := range n.shards {
-		sh.read(func(s *ledger.State) { pages[i] = s.Events(positions[i], limit) })
+		err := sh.read(func(s *ledger.State) { pages[i] = s.Events(positions[i], limit) })
+		if err != nil {
+			return nil, "", err
+		}
 	}
 	for len(events) < limit {
 		i, ok := oldestPage(pages, func(e *ledger.Event) int64 { return e.Time })
@@ -86,7 +90,7 @@ func (n *Node) End() string { return formatEventCursor(n.lastEvents()) }
 func (n *Node) lastEvents() []uint32 {
 	last := make([]uint32, len(n.shards))
 	for i, sh := range n.shards {
-		sh.read(func(s *ledger.State) { last[i] = s.LastEvent() })
+		last[i] = sh.lastEvent.Load()
 	}
 	return last
 }
@@ -177,10 +181,11 @@ func (n *Node) verifyChecksum(clientCursor string) (string, error) {
 
 // checksum combines the checksums of the events at the given positions. It returns false if this
 // process has not yet read one of those events, which happens if another process issued the cursor.
+// It does the same if the history has failed, and the read of the events then reports that.
 func (n *Node) checksum(positions []uint32) (checksum uint32, ok bool) {
 	ok = true
 	for i, number := range positions {
-		n.shards[i].read(func(s *ledger.State) {
+		err := n.shards[i].read(func(s *ledger.State) {
 			switch {
 			case number > s.LastEvent():
 				ok = false
@@ -188,6 +193,9 @@ func (n *Node) checksum(positions []uint32) (checksum uint32, ok bool) {
 				checksum ^= bits.RotateLeft32(s.EventChecksum(number), i)
 			}
 		})
+		if err != nil {
+			return 0, false
+		}
 	}
 	return checksum, ok
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strconv"
 
@@ -26,9 +27,16 @@ func (n *Node) allLogStats() store.Logs {
 	return logs
 }
 
+var errHistoryFailed = errors.New("the history files cannot be used; see the service's log")
+
 // Ready returns an error if the node cannot serve reads. With a shared store, every read needs to
-// reach the log. With a file store, reads come from memory, so the node is always ready.
+// reach the log. With a file store, reads fail only if the history does.
 func (n *Node) Ready(context.Context) error {
+	for _, sh := range n.shards {
+		if sh.dir.Err() != nil {
+			return errHistoryFailed
+		}
+	}
 	if !n.store.Shared() {
 		return nil
 	}
@@ -42,7 +50,10 @@ func (n *Node) WriteFailure() string { return n.allLogStats().Lost() }
 func (n *Node) Metrics(w io.Writer) {
 	perShard := func(m metrics.Metric, value func(s *ledger.State) any) {
 		for _, sh := range n.shards {
-			sh.read(func(s *ledger.State) { m.Sample(value(s), "shard", strconv.Itoa(sh.number)) })
+			var sample any
+			if err := sh.read(func(s *ledger.State) { sample = value(s) }); err == nil {
+				m.Sample(sample, "shard", strconv.Itoa(sh.number))
+			}
 		}
 	}
 	perShard(metrics.Gauge(w, "pay_accounts", "Number of accounts, including system accounts."),

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"dongne/internal/sharedlog/live"
 	"dongne/pay/ledger"
 )
 
@@ -12,12 +11,6 @@ const (
 	expiryInterval     = 250 * time.Millisecond
 	maxExpiryJitter    = 2 * time.Second
 	maxExpiriesPerSlot = 500
-
-	snapshotCheckInterval = 5 * time.Second
-
-	// A snapshot is due only after this many records have been added since the last one.
-	minSnapshotRecords        = 200_000
-	minSnapshotRecordsAtClose = 1_000
 )
 
 // expire expires the holds and claimable transfers that are past their deadline. With a shared
@@ -56,7 +49,7 @@ func (sh *shard) dueExpiries(delay time.Duration) []ledger.Request {
 	config := &sh.node.config
 	now := config.Now().UnixNano()
 	var due []ledger.Request
-	sh.read(func(s *ledger.State) {
+	err := sh.read(func(s *ledger.State) {
 		logTime := max(s.LogTime(now), s.Position().Time)
 		steady := sh.steady.At(logTime)
 		if steady {
@@ -69,6 +62,9 @@ func (sh *shard) dueExpiries(delay time.Duration) []ledger.Request {
 				"expiry is paused temporarily", "shard", sh.number)
 		}
 	})
+	if err != nil {
+		return nil // the node is stopping
+	}
 	return due
 }
 
@@ -85,33 +81,6 @@ func (n *Node) attempt(
 		n.config.Logger.Warn(failureMessage, "err", err)
 	}
 	return err == nil
-}
-
-// startSnapshots makes the log save a snapshot whenever a quarter of the shard's records, and at
-// least minSnapshotRecords, are newer than the last snapshot. A lower threshold applies on Close.
-func (sh *shard) startSnapshots() {
-	config := sh.node.config
-	var savedRecords, records int
-	sh.read(func(s *ledger.State) { savedRecords = s.Counts().Records })
-	var start time.Time
-	sh.log.KeepSnapshots(live.Snapshots{
-		Every: snapshotCheckInterval,
-		Lock:  &sh.node.snapshotMu,
-		Due: func(_ uint64, closing bool) bool {
-			sh.read(func(s *ledger.State) { records = s.Counts().Records })
-			start = config.Now()
-			if closing {
-				return records-savedRecords >= minSnapshotRecordsAtClose
-			}
-			return records-savedRecords >= max(minSnapshotRecords, records/4)
-		},
-		Saved: func(slot uint64) error {
-			savedRecords = records
-			config.Logger.Info("snapshot saved", "shard", sh.number, "slot", slot,
-				"records", records, "took", config.Now().Sub(start))
-			return nil
-		},
-	})
 }
 
 // jitter returns a random duration in [0, limit).

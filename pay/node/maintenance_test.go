@@ -195,7 +195,7 @@ func TestClockOnceAhead(t *testing.T) {
 	c.stop()
 
 	ahead.Store(0)
-	for range 2 { // by the log, and by a snapshot of it
+	for range 2 { // the second start has the correction in its checkpoint
 		c.start()
 		c.Upkeep(t)
 		began := time.Now()
@@ -269,53 +269,6 @@ func TestRefusedByAWrongClock(t *testing.T) {
 	c.stop()
 }
 
-// TestSnapshot: a ledger that starts from its snapshot is the one that its whole log leads to; Verify compares them, and
-// says so when they differ.
-func TestSnapshot(t *testing.T) {
-	conf := config(t.TempDir(), 1)
-	c := openBank(t, conf)
-	var batch []ledger.Request
-	for i := range 1000 {
-		q := keyed(move("cash", "a", int64(i+1)), "batch", i)
-		batch = append(batch, q)
-	}
-	answers, errs := c.Batch(t.Context(), batch)
-	for i := range batch {
-		if errs[i] != nil || answers[i].Rejection != 0 {
-			t.Fatalf("item %d: %+v, %v", i, answers[i], errs[i])
-		}
-	}
-	c.stop()
-	snapshots, err := filepath.Glob(filepath.Join(conf.Dir, "shard-0", "*.snapshot"))
-	if err != nil || len(snapshots) != 1 {
-		t.Fatalf("snapshots %v, %v: want one", snapshots, err)
-	}
-	c.start()
-	if got := c.balances("a"); got["a"] != "500500" {
-		t.Errorf("a has %s", got["a"])
-	}
-	again, _ := c.Batch(t.Context(), batch)
-	for i := range again {
-		if !again[i].Replayed || again[i].Transfer.ID != answers[i].Transfer.ID {
-			t.Fatalf("item %d again: %+v", i, again[i])
-		}
-	}
-	c.do(move("cash", "a", 1))
-	c.verify()
-	other := config(t.TempDir(), 1) // another ledger, of which this snapshot is not
-	c = openBank(t, other)
-	for range 5 {
-		c.do(move("cash", "a", 1))
-	}
-	c.stop()
-	data, err := os.ReadFile(snapshots[0])
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(other.Dir, "shard-0", filepath.Base(snapshots[0])), data, 0o600))
-	if err := node.Verify(t.Context(), other, &bytes.Buffer{}); err == nil {
-		t.Error("Verify takes another ledger's snapshot")
-	}
-}
-
 // TestNoLedger: there is nothing to verify where nothing is, and nothing is made there.
 func TestNoLedger(t *testing.T) {
 	conf := config(filepath.Join(t.TempDir(), "elsewhere"), 1)
@@ -366,6 +319,7 @@ func TestCopiedApart(t *testing.T) {
 		mixed := config(t.TempDir(), 3)
 		must(t, os.CopyFS(mixed.Dir, os.DirFS(conf.Dir)))
 		must(t, os.RemoveAll(filepath.Join(mixed.Dir, name)))
+		must(t, os.RemoveAll(historyDir(mixed))) // its checkpoint would reveal the older log first
 		must(t, os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))))
 		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil || !strings.Contains(err.Error(), "copied at different times") {
 			t.Errorf("with an older %s: %v", name, err)

@@ -1,5 +1,5 @@
 // Package node runs one pay process, without the HTTP routes. It connects each shard of the ledger
-// to its log, coordinates transfers between shards, expires holds, saves snapshots, and supplies
+// to its log, coordinates transfers between shards, expires holds, saves checkpoints, and supplies
 // the events that are delivered to webhooks.
 //
 // Each write request becomes a command in the log of its home shard, which is usually the shard of
@@ -11,6 +11,8 @@
 // see. Start reading at [Node.Do]. The files are:
 //
 //	node.go         opens and closes the logs
+//	storage.go      locks a shard's state and keeps its history in files
+//	legacy.go       replaces the snapshots of earlier versions
 //	do.go           performs one request
 //	batch.go        performs a batch of requests
 //	shards.go       settles transfers between shards
@@ -20,10 +22,11 @@
 //	closing.go      keeps an account open while a hold in another shard can pay it
 //	statement.go    reads statements and the trial balance
 //	events.go       reads events and validates their cursors
-//	maintenance.go  expires holds and saves snapshots
+//	maintenance.go  expires holds
 //	health.go       reports readiness and metrics
 //	offline.go      implements the verify and export commands
 //	count.go        counts the accounts and transfers in a backup
+//	scratch.go      gives these commands a temporary history
 package node
 
 import (
@@ -36,9 +39,12 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"dongne/internal/history/checkpoint"
 	"dongne/internal/outbox"
+	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -71,6 +77,15 @@ type Config struct {
 	// PollInterval is how often the node checks a shared log for writes by other processes. The
 	// default is 250 milliseconds.
 	PollInterval time.Duration
+
+	// SaveBytes is the amount of unsaved history at which a shard saves a checkpoint. By default, the
+	// shards share checkpoint.SaveBytes, but each gets at least 1 MiB.
+	SaveBytes int
+}
+
+// saveBytes returns SaveBytes, or its default for the given number of shards.
+func (c *Config) saveBytes(shards int) int {
+	return cmp.Or(c.SaveBytes, max(checkpoint.SaveBytes/shards, minSaveBytes))
 }
 
 // MaxShards is the largest valid Config.Shards.
@@ -79,6 +94,7 @@ const MaxShards = 64
 const (
 	defaultTimeout      = 5 * time.Second
 	defaultPollInterval = 250 * time.Millisecond
+	minSaveBytes        = 1 << 20
 )
 
 // ErrInFlight is returned by Do while this process is handling an earlier request with the same
@@ -101,10 +117,6 @@ type Node struct {
 	stop   context.CancelFunc // stops the background loops
 	loops  sync.WaitGroup
 
-	// snapshotMu lets only one shard save a snapshot at a time. Shards grow at the same rate, so
-	// their snapshots fall due together, and each one is a full copy of its shard in memory.
-	snapshotMu sync.Mutex
-
 	mu        sync.Mutex                   // guards the fields below
 	inFlight  map[ledger.Key]chan struct{} // each channel is closed when its request finishes
 	newEvents chan struct{}                // closed and replaced when a shard has new events
@@ -116,18 +128,21 @@ type shard struct {
 	node   *Node
 	number int
 	log    *live.Log[*ledger.Call, []ledger.Result]
-	state  *ledger.State // access it through read
+	storedLedger
 
-	// lastAnnounced is the last event that waiters were woken for. Only the log's goroutine uses it.
-	lastAnnounced uint32
+	lastEvent atomic.Uint32 // the number of the newest event, which is known even if the history fails
 
-	// steady detects clock jumps, so that a wrong clock does not expire holds early.
+	// steady detects clock jumps, so that a wrong clock does not expire holds early. It is used
+	// under the ledger's lock, and only one reader changes it.
 	steady sharedlog.Steady
 }
 
 // Open loads the ledger from its logs, or creates a new one, and starts the background work. It
 // waits until the store is reachable. It fails if a log cannot be read, or if the ledger was
 // created with a different number of shards.
+//
+// If the history fails later, requests fail, and the node calls serve.Abort with ctx. Close it and
+// open it again to rebuild the history; see checkpoint.RunWithRebuild.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	s, err := store.Open(config.Store, config.Dir, "pay")
 	if err != nil {
@@ -182,7 +197,6 @@ func (n *Node) start(ctx context.Context) error {
 		return fmt.Errorf("pay: open webhooks: %w", err)
 	}
 	for _, sh := range n.shards {
-		sh.startSnapshots()
 		sh.log.PollEvery(n.config.PollInterval)
 	}
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -195,51 +209,71 @@ func (n *Node) start(ctx context.Context) error {
 
 func logName(shard int) string { return "shard-" + strconv.Itoa(shard) }
 
-// openShard opens a shard's log and replays it into memory.
+// openShard opens a shard's log, loads its checkpoint and applies the slots that follow.
 func (n *Node) openShard(ctx context.Context, number int) (*shard, error) {
 	engine, report, err := n.store.Log(ctx, logName(number))
 	if err != nil {
 		return nil, err
 	}
-	sh := &shard{node: n, number: number, state: ledger.NewState(number, n.config.Shards)}
 	logger := n.config.Logger.With("shard", number)
-	stateMachine := machine{Machine: ledger.Machine{State: sh.state}, steady: &sh.steady}
-	sh.log, err = live.Start(ctx, engine, stateMachine, live.Options{
+	oldSnapshots, err := checkOldSnapshots(ctx, n.config.Dir, number, engine)
+	if err != nil {
+		return nil, errors.Join(err, engine.Close())
+	}
+
+	sh := &shard{node: n, number: number}
+	sh.onApply = sh.noteSlot
+	config := checkpointConfig(n.config.Dir, number, engine)
+	config.SaveBytes = n.config.saveBytes(n.config.Shards)
+	config.Logger = logger
+	config.OnFailure = func(err error) { serve.Abort(ctx, err) }
+	if err := sh.open(ctx, number, n.config.Shards, config); err != nil {
+		return nil, errors.Join(err, engine.Close())
+	}
+	resume := sh.dir.Position(0)
+	sh.log, err = live.Start(ctx, engine, &sh.storedLedger, live.Options{
 		Name:          logName(number),
 		Now:           n.config.Now,
 		BatchBytesMax: live.LargeBatchBytes,
 		Logger:        logger,
-		OnChange:      sh.announceEvents,
+		Resume:        resume,
 	})
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(sh.explain(err), sh.dir.Close())
 	}
-	counts := sh.state.Counts()
-	sh.steady.At(sh.state.Position().Time) // jumps are measured from the time of the last slot
-	logger.Info("log opened", "found", report, "slot", sh.state.Position().Slot,
-		"accounts", counts.Accounts, "records", counts.Records, "keys", counts.Keys)
+	if err := sh.replaceOldSnapshots(oldSnapshots); err != nil {
+		logger.Warn("cannot replace the old snapshot with a checkpoint", "error", err)
+	}
+
+	err = sh.read(func(s *ledger.State) {
+		sh.lastEvent.Store(s.LastEvent())
+		sh.steady.At(s.Position().Time) // jumps are measured from the time of the last slot
+		counts := s.Counts()
+		logger.Info("log opened", "found", report, "slot", s.Position().Slot, "checkpoint", resume.Slot,
+			"accounts", counts.Accounts, "records", counts.Records, "keys", counts.Keys)
+	})
+	if err != nil {
+		return nil, errors.Join(err, sh.Close())
+	}
 	return sh, nil
 }
 
-// machine wraps the ledger's state machine. It resets the clock jump detector when the log has been
-// corrected for a jump.
-type machine struct {
-	ledger.Machine
-	steady *sharedlog.Steady
+// Close closes the shard's log, and then saves a last checkpoint.
+func (sh *shard) Close() error {
+	err := sh.explain(sh.log.Close())
+	return errors.Join(err, sh.dir.Close())
 }
 
-// Correct implements sharedlog.Timed.
-func (m machine) Correct(now, shift int64) {
-	m.Machine.Correct(now, shift)
-	*m.steady = sharedlog.Steady{}
-}
-
-// announceEvents wakes the goroutines that wait for events, if the shard has new ones.
-func (sh *shard) announceEvents(*sharedlog.Batch) {
-	if sh.lastAnnounced == sh.state.LastEvent() {
+// noteSlot resets the clock jump detector if the slot corrects the log for a jump. It also wakes the
+// goroutines that wait for events, if the shard has new ones.
+func (sh *shard) noteSlot(s *ledger.State, b *sharedlog.Batch) {
+	if b.Ahead != 0 {
+		sh.steady = sharedlog.Steady{}
+	}
+	previous := sh.lastEvent.Swap(s.LastEvent())
+	if previous == s.LastEvent() {
 		return
 	}
-	sh.lastAnnounced = sh.state.LastEvent()
 	n := sh.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -273,8 +307,8 @@ func (n *Node) openWebhooks(ctx context.Context) error {
 // Webhooks returns the registry of webhook endpoints.
 func (n *Node) Webhooks() *outbox.Hooks { return n.hooks }
 
-// Close stops the background loops, lets pending writes finish, saves the snapshots that are due,
-// and closes the logs.
+// Close stops the background loops, lets pending writes finish, closes the logs and saves
+// checkpoints. Reads fail afterwards.
 func (n *Node) Close() error {
 	if n.stop != nil {
 		n.stop()
@@ -282,17 +316,12 @@ func (n *Node) Close() error {
 	}
 	var logs []io.Closer
 	for _, sh := range n.shards {
-		logs = append(logs, sh.log)
+		logs = append(logs, sh)
 	}
 	if n.hooks != nil {
 		logs = append(logs, n.hooks)
 	}
 	return live.CloseAll(logs...)
-}
-
-// read calls f with the shard's state, which does not change until f returns.
-func (sh *shard) read(f func(s *ledger.State)) {
-	sh.log.Read(func() { f(sh.state) })
 }
 
 // catchUp waits until the shard's state includes every write that any process acknowledged before
@@ -304,6 +333,14 @@ func (sh *shard) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sh.node.config.Timeout)
 	defer cancel()
 	return sh.log.Fresh(ctx)
+}
+
+// readFresh is catchUp followed by read.
+func (sh *shard) readFresh(ctx context.Context, f func(s *ledger.State)) error {
+	if err := sh.catchUp(ctx); err != nil {
+		return notApplied(err)
+	}
+	return sh.read(f)
 }
 
 // propose writes requests to one slot of the shard's log and returns their results.

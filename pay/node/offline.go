@@ -2,13 +2,17 @@ package node
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"path/filepath"
 	"strconv"
 
+	"dongne/internal/history"
+	"dongne/internal/history/checkpoint"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/sharedlog/store"
@@ -19,37 +23,117 @@ import (
 const endOfTime = math.MaxInt64
 
 // Verify replays the logs and returns an error for the first inconsistency that it finds. It checks
-// the hash chain of the slots, the snapshots, the invariants of each shard and the sums of each
+// the hash chain of the slots, the checkpoints, the invariants of each shard and the sums of each
 // statement. It also checks that the shards agree about the transfers between them, and that their
 // transit accounts balance.
 //
 // Verify writes one line per shard to w, with the hash of the shard's state, and then "valid". No
 // process may write to the logs while it runs.
-func Verify(ctx context.Context, config Config, w io.Writer) error {
-	transit := make(map[ledger.Currency]int64)
-	unsettled := 0
-	var crossShard ledger.CrossShardChecker
-	err := replayShards(ctx, config, func(shard int, state *ledger.State) error {
-		if err := state.Check(); err != nil {
+func Verify(ctx context.Context, config Config, w io.Writer) (err error) {
+	s, shards, err := openOffline(ctx, config)
+	if err != nil {
+		return err
+	}
+	var ledgers []*scratchLedger
+	defer func() {
+		for _, l := range ledgers {
+			err = errors.Join(err, l.remove())
+		}
+	}()
+	for shard := range shards {
+		l, err := openScratch(shard, shards, config.saveBytes(shards), config.Logger)
+		if err != nil {
 			return err
 		}
-		for currency, balance := range state.TransitBalances() {
-			transit[currency] += balance
+		ledgers = append(ledgers, l)
+		if err := verifyShard(ctx, s, config.Dir, l, w); err != nil {
+			return fmt.Errorf("pay: shard %d: %w", shard, err)
 		}
-		crossShard.Add(state)
-		unsettled += len(state.Settling(endOfTime)) + len(state.Unfinished(endOfTime))
-		counts := state.Counts()
-		_, err := fmt.Fprintf(w,
-			"shard %d: %d slots, %d accounts, %d records, %d postings, %d keys; state %x\n",
-			shard, state.Position().Slot, counts.Accounts, counts.Records, counts.Postings,
-			counts.Keys, sharedlog.Sum(state.Snapshot()))
+	}
+	if err := readAll(ledgers, nil, verifyAcrossShards); err != nil {
 		return err
+	}
+	_, err = fmt.Fprintln(w, "valid")
+	return err
+}
+
+// verifyShard replays a shard's log into l, compares it with the stored checkpoint on the way, checks
+// the final state and writes the shard's line.
+func verifyShard(
+	ctx context.Context, s *store.Store, dataDir string, l *scratchLedger, w io.Writer,
+) error {
+	engine, _, err := s.Log(ctx, logName(l.shard))
+	if err != nil {
+		return err
+	}
+	defer engine.Close()
+	if _, err := checkOldSnapshots(ctx, dataDir, l.shard, engine); err != nil {
+		return err
+	}
+	var storedSlot uint64
+	var storedHash sharedlog.Hash
+	stored := checkpointConfig(dataDir, l.shard, engine)
+	stored.Load = func(h *history.Store, live []byte) error {
+		state, err := ledger.Load(l.shard, l.shards, h, live)
+		if err == nil {
+			storedSlot, storedHash = state.Position().Slot, state.Hash()
+		}
+		return err
+	}
+	if err := checkpoint.Inspect(ctx, stored); err != nil {
+		return err
+	}
+
+	err = replayLog(ctx, engine, l, func(slot uint64) error {
+		if slot != storedSlot {
+			return nil
+		}
+		return l.inspect(func(state *ledger.State) error {
+			if state.Hash() == storedHash {
+				return nil
+			}
+			return fmt.Errorf("the checkpoint at slot %d does not match the state replayed from the log; "+
+				"delete %s to rebuild it", slot, filepath.Join(dataDir, checkpoint.DirName))
+		})
 	})
 	if err != nil {
 		return err
 	}
-	if err := crossShard.Check(); err != nil {
+	return l.inspect(func(state *ledger.State) error {
+		if err := state.Check(); err != nil {
+			return err
+		}
+		counts := state.Counts()
+		_, err := fmt.Fprintf(w,
+			"shard %d: %d slots, %d accounts, %d records, %d postings, %d keys; state %x\n",
+			l.shard, state.Position().Slot, counts.Accounts, counts.Records, counts.Postings,
+			counts.Keys, state.Hash())
 		return err
+	})
+}
+
+// readAll locks each of the ledgers, appends its state to states, and then calls f.
+func readAll(ledgers []*scratchLedger, states []*ledger.State, f func([]*ledger.State) error) error {
+	if len(ledgers) == 0 {
+		return f(states)
+	}
+	return ledgers[0].inspect(func(s *ledger.State) error {
+		return readAll(ledgers[1:], append(states, s), f)
+	})
+}
+
+// verifyAcrossShards checks the transfers between shards, and the sums of the transit accounts.
+func verifyAcrossShards(states []*ledger.State) error {
+	if err := ledger.CheckShards(states); err != nil {
+		return err
+	}
+	transit := make(map[ledger.Currency]int64)
+	unsettled := 0
+	for _, state := range states {
+		for currency, balance := range state.TransitBalances() {
+			transit[currency] += balance
+		}
+		unsettled += len(state.Settling(endOfTime)) + len(state.Unfinished(endOfTime))
 	}
 	for currency, balance := range transit {
 		if balance != 0 && unsettled == 0 {
@@ -57,106 +141,99 @@ func Verify(ctx context.Context, config Config, w io.Writer) error {
 				"but no transfer between shards is in progress", balance, currency)
 		}
 	}
-	_, err = fmt.Fprintln(w, "valid")
-	return err
+	return nil
 }
 
 // Export replays the logs and writes every event to w as one line of CloudEvents JSON. Events are
 // ordered by shard and then by their position in the log.
 func Export(ctx context.Context, config Config, w io.Writer) error {
-	return replayShards(ctx, config, func(shard int, state *ledger.State) error {
-		out := bufio.NewWriter(w)
-		for i := range state.LastEvent() {
-			// Flush reports the first write error.
-			out.Write(encodeEvent(shard, state.Event(i+1)).Body)
-			out.WriteByte('\n')
-		}
-		return out.Flush()
-	})
-}
-
-// A visitFunc receives the final state of a shard whose log has been replayed.
-type visitFunc func(shard int, state *ledger.State) error
-
-// replayShards calls replayShard for each shard in turn. It uses the stored number of shards,
-// whatever config.Shards is. It fails if the store has no ledger.
-func replayShards(ctx context.Context, config Config, visit visitFunc) error {
-	s, err := store.Open(config.Store, config.Dir, "pay")
-	if err != nil {
-		return fmt.Errorf("STORE: %w", err)
-	}
-	exists, err := s.Exists(ctx)
+	s, shards, err := openOffline(ctx, config)
 	if err != nil {
 		return err
 	}
-	if !exists {
-		return fmt.Errorf("there is no ledger for DATA_DIR=%s and this STORE; "+
-			"set both to the values that pay runs with", config.Dir)
-	}
-	stored, err := s.Setting(ctx, "shards", strconv.Itoa(config.Shards))
-	if err != nil {
-		return fmt.Errorf("pay: %w", err)
-	}
-	shards, err := strconv.Atoi(stored)
-	if err != nil || shards < 1 || shards > MaxShards {
-		return fmt.Errorf("pay: the stored number of shards is %q, want 1 to %d", stored, MaxShards)
-	}
 	for shard := range shards {
-		if err := replayShard(ctx, s, shard, shards, visit); err != nil {
+		l, err := openScratch(shard, shards, config.SaveBytes, config.Logger)
+		if err != nil {
+			return err
+		}
+		err = exportShard(ctx, s, l, w)
+		if err := errors.Join(err, l.remove()); err != nil {
 			return fmt.Errorf("pay: shard %d: %w", shard, err)
 		}
 	}
 	return nil
 }
 
-// replayShard applies a shard's log from the first slot and calls visit with the final state. It
-// fails if the hash chain is broken, or if the stored snapshot differs from the replayed state.
-func replayShard(ctx context.Context, s *store.Store, shard, shards int, visit visitFunc) error {
-	engine, _, err := s.Log(ctx, logName(shard))
+// exportShard replays a shard's log into l, and then writes its events.
+func exportShard(ctx context.Context, s *store.Store, l *scratchLedger, w io.Writer) error {
+	engine, _, err := s.Log(ctx, logName(l.shard))
 	if err != nil {
 		return err
 	}
 	defer engine.Close()
-	snapshot, err := loadSnapshot(ctx, engine)
-	if err != nil {
+	if err := replayLog(ctx, engine, l, func(uint64) error { return nil }); err != nil {
 		return err
 	}
-	state := ledger.NewState(shard, shards)
-	replica := sharedlog.NewReplica(ledger.Machine{State: state},
+	return l.inspect(func(state *ledger.State) error {
+		out := bufio.NewWriter(w)
+		for i := range state.LastEvent() {
+			_, err := out.Write(append(encodeEvent(l.shard, state.Event(i+1)).Body, '\n'))
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return err
+			}
+		}
+		return out.Flush()
+	})
+}
+
+// openOffline opens the store, and returns the stored number of shards, whatever config.Shards is. It
+// fails if the store has no ledger.
+func openOffline(ctx context.Context, config Config) (*store.Store, int, error) {
+	s, err := store.Open(config.Store, config.Dir, "pay")
+	if err != nil {
+		return nil, 0, fmt.Errorf("STORE: %w", err)
+	}
+	exists, err := s.Exists(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	if !exists {
+		return nil, 0, fmt.Errorf("there is no ledger for DATA_DIR=%s and this STORE; "+
+			"set both to the values that pay runs with", config.Dir)
+	}
+	stored, err := s.Setting(ctx, "shards", strconv.Itoa(config.Shards))
+	if err != nil {
+		return nil, 0, fmt.Errorf("pay: %w", err)
+	}
+	shards, err := strconv.Atoi(stored)
+	if err != nil || shards < 1 || shards > MaxShards {
+		return nil, 0, fmt.Errorf("pay: the stored number of shards is %q, want 1 to %d", stored, MaxShards)
+	}
+	return s, shards, nil
+}
+
+// replayLog applies a log to l from the first slot, and calls afterSlot for each. It fails if the
+// hash chain is broken.
+func replayLog(
+	ctx context.Context, engine live.Engine, l *scratchLedger, afterSlot func(slot uint64) error,
+) error {
+	replica := sharedlog.NewReplica(l,
 		sharedlog.Config{BatchBytesMax: live.LargeBatchBytes, BatchRequestsMax: 1})
-	for {
+	for ctx.Err() == nil {
 		op := replica.Next(0)
 		data, err := engine.Get(ctx, op.Slot)
 		if errors.Is(err, sharedlog.ErrAbsent) {
-			break
+			return nil
 		}
 		if err != nil {
 			return err
 		}
 		if err := replica.Got(data); err != nil {
+			return l.explain(err)
+		}
+		if err := afterSlot(op.Slot); err != nil {
 			return err
 		}
-		atSnapshot := snapshot != nil && snapshot.Slot == op.Slot
-		if atSnapshot && sharedlog.Sum(state.Snapshot()) != snapshot.StateHash() {
-			return fmt.Errorf("the snapshot at slot %d does not match the state "+
-				"replayed from the log", snapshot.Slot)
-		}
 	}
-	if snapshot != nil && snapshot.Slot > replica.Last().Slot {
-		return fmt.Errorf("the log ends at slot %d, before its snapshot at slot %d",
-			replica.Last().Slot, snapshot.Slot)
-	}
-	return visit(shard, state)
-}
-
-// loadSnapshot returns the log's stored snapshot, or nil if it has none.
-func loadSnapshot(ctx context.Context, engine live.Engine) (*sharedlog.Snapshot, error) {
-	data, err := engine.(live.SnapshotStore).LoadSnapshot(ctx)
-	if errors.Is(err, sharedlog.ErrAbsent) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return sharedlog.DecodeSnapshot(data)
+	return ctx.Err()
 }

@@ -18,12 +18,12 @@ func (n *Node) Transfer(ctx context.Context, id string) (ledger.Transfer, error)
 		return ledger.Transfer{}, fmt.Errorf("%w: %q", ErrTransferUnknown, id)
 	}
 	sh := n.shards[parsed.Shard]
-	if err := sh.catchUp(ctx); err != nil {
-		return ledger.Transfer{}, err
-	}
 	var transfer ledger.Transfer
 	var exists bool
-	sh.read(func(s *ledger.State) { transfer, exists = s.Transfer(parsed) })
+	err := sh.readFresh(ctx, func(s *ledger.State) { transfer, exists = s.Transfer(parsed) })
+	if err != nil {
+		return ledger.Transfer{}, err
+	}
 	if !exists {
 		return ledger.Transfer{}, fmt.Errorf("%w: %q", ErrTransferUnknown, id)
 	}
@@ -34,12 +34,12 @@ func (n *Node) Transfer(ctx context.Context, id string) (ledger.Transfer, error)
 // account with that ID.
 func (n *Node) Account(ctx context.Context, id string) (ledger.Account, error) {
 	sh := n.accountShard(id)
-	if err := sh.catchUp(ctx); err != nil {
-		return ledger.Account{}, err
-	}
 	var account ledger.Account
 	var exists bool
-	sh.read(func(s *ledger.State) { account, exists = s.Account(id) })
+	err := sh.readFresh(ctx, func(s *ledger.State) { account, exists = s.Account(id) })
+	if err != nil {
+		return ledger.Account{}, err
+	}
 	if !exists {
 		return ledger.Account{}, fmt.Errorf("%w: %q", ErrAccountUnknown, id)
 	}
@@ -64,12 +64,14 @@ func (n *Node) Accounts(
 		firstShard, after = int(parts[0]), parts[1]
 	}
 	for _, sh := range n.shards[firstShard:] {
-		if err := sh.catchUp(ctx); err != nil {
-			return nil, "", err
-		}
 		var page []ledger.Account
 		var last uint32 // zero if the shard has no more accounts
-		sh.read(func(s *ledger.State) { page, last = s.Accounts(after, owner, limit-len(accounts)) })
+		err := sh.readFresh(ctx, func(s *ledger.State) {
+			page, last = s.Accounts(after, owner, limit-len(accounts))
+		})
+		if err != nil {
+			return nil, "", err
+		}
 		accounts = append(accounts, page...)
 		full := len(accounts) == limit
 		if full && last != 0 {
@@ -88,10 +90,12 @@ func (n *Node) Accounts(
 func (n *Node) UserAccounts(ctx context.Context, user string) ([]ledger.UserAccountView, error) {
 	var accounts []ledger.UserAccountView
 	for _, sh := range n.shards {
-		if err := sh.catchUp(ctx); err != nil {
+		err := sh.readFresh(ctx, func(s *ledger.State) {
+			accounts = append(accounts, s.UserAccounts(user)...)
+		})
+		if err != nil {
 			return nil, err
 		}
-		sh.read(func(s *ledger.State) { accounts = append(accounts, s.UserAccounts(user)...) })
 	}
 	return accounts, nil
 }

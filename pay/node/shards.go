@@ -78,20 +78,23 @@ func (n *Node) complete(
 	ctx context.Context, home *shard, req *ledger.Request, result ledger.Result,
 ) (Response, error) {
 	if !result.Settling {
-		response := home.response(req, result)
-		if result.Replayed {
-			return response, n.finishParts(ctx, response)
+		response, err := home.response(req, result)
+		if err == nil && result.Replayed {
+			err = n.finishParts(ctx, response)
 		}
-		return response, nil
+		return response, err
 	}
 	if err := n.settle(ctx, home, result.Record, false); err != nil {
 		return Response{}, outcomeUnknown(err)
 	}
 	if req.Key == (ledger.Key{}) {
-		return home.response(req, result), nil
+		return home.response(req, result)
 	}
 	// The key now has the final result, which is a rejection if the transfer was aborted.
-	response, _ := home.replay(req)
+	response, _, err := home.replay(req)
+	if err != nil {
+		return Response{}, outcomeUnknown(err)
+	}
 	response.Replayed = result.Replayed
 	return response, nil
 }
@@ -102,9 +105,9 @@ func (n *Node) complete(
 func (n *Node) settle(ctx context.Context, home *shard, record uint32, cancel bool) error {
 	var settlement ledger.Settlement
 	var undecided bool
-	home.read(func(s *ledger.State) { settlement, undecided = s.Settlement(record) })
-	if !undecided {
-		return nil
+	err := home.read(func(s *ledger.State) { settlement, undecided = s.Settlement(record) })
+	if err != nil || !undecided {
+		return err
 	}
 
 	decision := ledger.Decide{Transfer: settlement.Transfer, Commit: true}
@@ -128,7 +131,10 @@ func (n *Node) settle(ctx context.Context, home *shard, record uint32, cancel bo
 
 	// Read the decision back, because another process may have decided first.
 	var finish ledger.Request
-	home.read(func(s *ledger.State) { finish, _ = s.FinishRequest(settlement.Transfer) })
+	err = home.read(func(s *ledger.State) { finish, _ = s.FinishRequest(settlement.Transfer) })
+	if err != nil {
+		return err
+	}
 	for _, number := range settlement.Shards {
 		if _, err := n.shards[number].proposeOne(ctx, finish); err != nil {
 			return err
@@ -148,11 +154,17 @@ func (n *Node) finishParts(ctx context.Context, response Response) error {
 	defer cancel()
 	id, _ := ledger.ParseTransfer(response.Transfer.ID)
 	var participants []int
-	n.shards[id.Shard].read(func(s *ledger.State) { participants = s.Participants(id) })
+	err := n.shards[id.Shard].read(func(s *ledger.State) { participants = s.Participants(id) })
+	if err != nil {
+		return outcomeUnknown(err)
+	}
 	for _, number := range participants {
 		sh := n.shards[number]
 		var pending bool
-		sh.read(func(s *ledger.State) { pending = s.Pending(id) })
+		err := sh.read(func(s *ledger.State) { pending = s.Pending(id) })
+		if err != nil {
+			return outcomeUnknown(err)
+		}
 		if !pending {
 			continue
 		}
@@ -168,11 +180,11 @@ func (n *Node) finishParts(ctx context.Context, response Response) error {
 func (n *Node) finishPart(ctx context.Context, sh *shard, id ledger.ID) error {
 	var finish ledger.Request
 	var decided bool
-	n.shards[id.Shard].read(func(s *ledger.State) { finish, decided = s.FinishRequest(id) })
-	if !decided {
-		return nil
+	err := n.shards[id.Shard].read(func(s *ledger.State) { finish, decided = s.FinishRequest(id) })
+	if err != nil || !decided {
+		return err
 	}
-	_, err := sh.proposeOne(ctx, finish)
+	_, err = sh.proposeOne(ctx, finish)
 	return err
 }
 
@@ -184,11 +196,14 @@ func (n *Node) recoverTransfers(ctx context.Context) {
 	for _, sh := range n.shards {
 		var undecided []uint32
 		var unfinished []ledger.ID
-		sh.read(func(s *ledger.State) {
+		err := sh.read(func(s *ledger.State) {
 			logCutoff := s.LogTime(cutoff)
 			undecided = s.Settling(logCutoff)
 			unfinished = s.Unfinished(logCutoff)
 		})
+		if err != nil {
+			return // the node is stopping
+		}
 		for _, record := range undecided {
 			n.attempt(ctx, failure, func(ctx context.Context) error {
 				return n.settle(ctx, sh, record, false)
@@ -211,7 +226,10 @@ func (n *Node) cancelSettling(
 ) (response Response, handled bool, err error) {
 	var transfer ledger.Transfer
 	var exists bool
-	home.read(func(s *ledger.State) { transfer, exists = s.Transfer(id) })
+	err = home.read(func(s *ledger.State) { transfer, exists = s.Transfer(id) })
+	if err != nil {
+		return Response{}, false, err
+	}
 	permitted := req.Privileged || transfer.By == req.By
 	if !exists || !permitted {
 		return Response{}, false, nil
@@ -220,7 +238,10 @@ func (n *Node) cancelSettling(
 		if err := n.settle(ctx, home, id.Record, true); err != nil {
 			return Response{}, false, outcomeUnknown(err)
 		}
-		home.read(func(s *ledger.State) { transfer, _ = s.Transfer(id) })
+		err = home.read(func(s *ledger.State) { transfer, _ = s.Transfer(id) })
+		if err != nil {
+			return Response{}, false, outcomeUnknown(err)
+		}
 	}
 	if transfer.Status != "failed" {
 		return Response{}, false, nil
@@ -232,7 +253,8 @@ func (n *Node) cancelSettling(
 	if err != nil {
 		return Response{}, false, outcomeUnknown(err)
 	}
-	return home.response(req, result), true, nil
+	response, err = home.response(req, result)
+	return response, true, err
 }
 
 // ownerLookup finds the owners of accounts in any shard. If an account is not found, the lookup
@@ -263,7 +285,10 @@ func (o *ownerLookup) owner(ctx context.Context, account string) (string, error)
 	for {
 		var owner string
 		var exists bool
-		sh.read(func(s *ledger.State) { owner, exists = s.Owner(account) })
+		err := sh.read(func(s *ledger.State) { owner, exists = s.Owner(account) })
+		if err != nil {
+			return "", err
+		}
 		if exists || o.caughtUp[sh.number] {
 			return owner, nil
 		}

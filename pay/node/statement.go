@@ -54,13 +54,9 @@ func (n *Node) Statement(
 	if err != nil {
 		return page, "", "", err
 	}
-	sh := n.accountShard(account)
-	if err := sh.catchUp(ctx); err != nil {
-		return page, "", "", err
-	}
 	from, to := Nanoseconds(query.From), Nanoseconds(query.To)
 	var exists bool
-	sh.read(func(s *ledger.State) {
+	err = n.accountShard(account).readFresh(ctx, func(s *ledger.State) {
 		readPage := s.Statement
 		if query.NewestFirst {
 			readPage = s.StatementNewestFirst
@@ -68,6 +64,9 @@ func (n *Node) Statement(
 		page, exists = readPage(account, position, from, to, query.Limit)
 		asOf = time.Unix(0, s.Position().Time).UTC().Format(time.RFC3339Nano)
 	})
+	if err != nil {
+		return page, "", "", err
+	}
 	if !exists {
 		return page, "", "", fmt.Errorf("%w: %q", ErrAccountUnknown, account)
 	}
@@ -83,6 +82,9 @@ func (n *Node) Statement(
 func (n *Node) describeForeignEntries(
 	ctx context.Context, account string, entries []ledger.Entry,
 ) error {
+	if len(n.shards) == 1 {
+		return nil
+	}
 	for i := range entries {
 		id, ok := ledger.ParseTransfer(entries[i].Transfer)
 		if !ok || int(id.Shard) == n.accountShard(account).number {
@@ -91,15 +93,16 @@ func (n *Node) describeForeignEntries(
 		home := n.shards[id.Shard]
 		var found bool
 		describe := func(s *ledger.State) { found = s.DescribeEntry(&entries[i], id, account) }
-		home.read(describe)
+		if err := home.read(describe); err != nil {
+			return err
+		}
 		if found {
 			continue
 		}
 		// Another process wrote the transfer, and this process has not read it yet.
-		if err := home.catchUp(ctx); err != nil {
+		if err := home.readFresh(ctx, describe); err != nil {
 			return err
 		}
-		home.read(describe)
 	}
 	return nil
 }
@@ -118,14 +121,14 @@ func (n *Node) TrialBalance(ctx context.Context, at time.Time) ([]ledger.TrialLi
 	}
 	var total ledger.TrialBalance
 	for _, sh := range n.shards {
-		if err := sh.catchUp(ctx); err != nil {
-			return nil, err
-		}
 		var trial *ledger.TrialBalance
-		sh.read(func(s *ledger.State) { trial = s.TrialBalance(before) })
+		err := sh.readFresh(ctx, func(s *ledger.State) { trial = s.TrialBalance(before) })
 		more := true
-		for more && ctx.Err() == nil {
-			sh.read(func(s *ledger.State) { more = trial.Rewind(s, trialPostingsPerRead) })
+		for more && err == nil && ctx.Err() == nil {
+			err = sh.read(func(s *ledger.State) { more = trial.Rewind(s, trialPostingsPerRead) })
+		}
+		if err != nil {
+			return nil, err
 		}
 		total.Add(trial)
 	}

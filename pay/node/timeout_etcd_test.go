@@ -31,9 +31,10 @@ func TestAdmissionTimeout(t *testing.T) {
 		testcheck.NoError(t, err)
 		n := &Node{config: Config{Timeout: defaultTimeout}, store: shared}
 		for i := range 2 {
-			sh := &shard{node: n, number: i, state: ledger.NewState(i, 2)}
+			sh := &shard{node: n, number: i}
+			sh.state = ledger.NewState(i, 2)
 			engine := slowEngine{enginetest.NewMemory()}
-			sh.log, err = live.Start(t.Context(), engine, ledger.Machine{State: sh.state}, live.Options{})
+			sh.log, err = live.Start(t.Context(), engine, &sh.storedLedger, live.Options{})
 			testcheck.NoError(t, err)
 			defer sh.log.Close()
 			n.shards = append(n.shards, sh)
@@ -48,7 +49,9 @@ func TestAdmissionTimeout(t *testing.T) {
 		hold := ledger.Request{By: "x", Action: &ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}}}
 		results, err := n.shards[0].propose(t.Context(), ledger.Request{By: "x", Privileged: true, Action: open}, hold)
 		testcheck.NoError(t, err)
-		id, _ := ledger.ParseTransfer(n.shards[0].response(&hold, results[1]).Transfer.ID)
+		response, err := n.shards[0].response(&hold, results[1])
+		testcheck.NoError(t, err)
+		id, _ := ledger.ParseTransfer(response.Transfer.ID)
 
 		began := time.Now()
 		_, err = n.Do(t.Context(), ledger.Request{By: "x", Action: &ledger.Void{Transfer: id}}, 0)

@@ -46,10 +46,10 @@ func (v View) Transfers(
 	}
 	pages := make([]ledger.TransferPage, len(v.node.shards))
 	for i, sh := range v.node.shards {
-		if err := sh.catchUp(ctx); err != nil {
+		err := sh.readFresh(ctx, func(s *ledger.State) { pages[i] = s.Find(&filter, olderThan, limit) })
+		if err != nil {
 			return nil, "", err
 		}
-		sh.read(func(s *ledger.State) { pages[i] = s.Find(&filter, olderThan, limit) })
 	}
 	transfers, last := mergePages(pages, limit)
 	if last != (ledger.ID{}) {

@@ -89,13 +89,13 @@ func (n *Node) transferVisible(ctx context.Context, id ledger.ID, user string) (
 	}
 	var visible bool
 	var foreignAccounts []string
-	n.shards[id.Shard].read(func(s *ledger.State) {
+	err := n.shards[id.Shard].read(func(s *ledger.State) {
 		if event := s.EventNumber(id); event != 0 {
 			visible, foreignAccounts = s.EventVisibleTo(event, user)
 		}
 	})
-	if visible {
-		return true, nil
+	if err != nil || visible {
+		return visible, err
 	}
 	owners := ownerLookup{node: n}
 	return owners.ownsAny(ctx, user, foreignAccounts)
@@ -142,7 +142,10 @@ func (v View) userEvents(after string, limit int) (events []outbox.Event, next s
 	}
 	pages := make([][]scannedEvent, len(positions))
 	for i, sh := range v.node.shards {
-		sh.read(func(s *ledger.State) { pages[i] = scanEvents(s, positions[i], v.user, limit) })
+		err := sh.read(func(s *ledger.State) { pages[i] = scanEvents(s, positions[i], v.user, limit) })
+		if err != nil {
+			return nil, "", err
+		}
 	}
 	owners := ownerLookup{node: v.node}
 	for scanned := 0; scanned < maxScannedEvents && len(events) < limit; scanned++ {
@@ -161,9 +164,12 @@ func (v View) userEvents(after string, limit int) (events []outbox.Event, next s
 		pages[i] = pages[i][1:]
 		positions[i] = event.number
 		if event.visible {
-			v.node.shards[i].read(func(s *ledger.State) {
+			err := v.node.shards[i].read(func(s *ledger.State) {
 				events = append(events, encodeEvent(i, s.Event(event.number)))
 			})
+			if err != nil {
+				return nil, "", err
+			}
 		}
 	}
 	return events, formatEventCursor(positions), nil

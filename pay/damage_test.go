@@ -1,0 +1,33 @@
+//go:build system
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// TestRebuildWhileRunning truncates a history file under a running process. The request that finds
+// the damage fails with 503, and the same process then serves the complete ledger again.
+func TestRebuildWhileRunning(t *testing.T) {
+	dir := t.TempDir()
+	v := startVictimWith(t, []string{"DATA_DIR=" + dir})
+	created := v.bank.Post("/transfers", move("cash", "a", 5), "Idempotency-Key", "k").Want(201)
+	path := "/transfers/" + servetest.Decode[transferJSON](created).ID
+	v.End(t)
+	v.start()
+
+	must(t, os.Truncate(filepath.Join(dir, "history", "shard-0", "records"), 0))
+	v.bank.Get(path).Want(503)
+	v.AwaitLog(t, "restarting to rebuild the history from the log")
+	v.AwaitLog(t, "listening")
+	bank := servetest.NewClient(t, "http://"+v.AwaitLog(t, "listening").Addr).As("bank")
+	if got := bank.Get(path).Want(200).Body; got != created.Body {
+		t.Errorf("after the rebuild, the transfer is\n%s\nwant\n%s", got, created.Body)
+	}
+	v.End(t)
+	v.verify()
+}

@@ -1,0 +1,150 @@
+package ledger
+
+import (
+	"math"
+	"sort"
+)
+
+// defaultMaxRows is the number of records or postings at which a shard stops accepting writes. Their
+// numbers have 32 bits, and the rest of that range is enough for one more slot.
+const defaultMaxRows = min(math.MaxUint32, math.MaxInt) - 1<<24
+
+// isFull reports whether another slot could exhaust the numbers for records or postings.
+func (s *State) isFull() bool { return max(s.records.Len(), s.postings.Len()) >= s.maxRows }
+
+// nextRecord returns the number that the next record will get.
+func (s *State) nextRecord() uint32 { return uint32(s.records.Len()) }
+
+// idOf returns the public ID of a record.
+func (s *State) idOf(r *record) ID {
+	return ID{Time: r.time / 1e6, Shard: uint16(s.shard), Record: r.number}
+}
+
+// recordID is like idOf for a record that has not been read yet.
+func (s *State) recordID(rec uint32) ID {
+	r := s.record(rec)
+	return s.idOf(&r)
+}
+
+// findRecord returns the record with the given ID. It returns the zero record and false if this shard
+// has none.
+func (s *State) findRecord(id ID) (record, bool) {
+	if int(id.Shard) != s.shard || id.Record == 0 || id.Record >= s.nextRecord() {
+		return record{}, false
+	}
+	r := s.record(id.Record)
+	if s.idOf(&r) != id {
+		return record{}, false
+	}
+	return r, true
+}
+
+// localLeg is a leg whose account is in this shard and has been looked up.
+type localLeg struct {
+	account uint32
+	amount  int64
+}
+
+// appendRecord appends r as the record for q at the current log time, posts the legs to their
+// accounts, and returns the record's number. d may be nil. The record cannot be changed afterwards.
+func (s *State) appendRecord(q *Request, r record, d *details, legs []localLeg) uint32 {
+	r.number = s.nextRecord()
+	r.time = s.position.Time
+	r.by = s.internUser(q.By)
+	r.firstPosting = uint32(s.postings.Len())
+	r.postingCount = uint8(len(legs))
+	for _, leg := range legs {
+		s.appendPosting(r.number, leg)
+	}
+	if d != nil {
+		r.detailsRef = s.storeDetails(d)
+		for field, value := range searchTerms(&r, d) {
+			s.putIndexed(s.terms, termKey(field, value, r.number), nil)
+		}
+	}
+	row := r.encode()
+	s.records.Append(row[:])
+	return r.number
+}
+
+// appendPosting posts a leg to its account as part of record rec.
+func (s *State) appendPosting(rec uint32, leg localLeg) {
+	a := s.touchAccount(leg.account)
+	a.posted += leg.amount
+	a.entries++
+	p := posting{
+		amount:  leg.amount,
+		balance: a.posted,
+		account: leg.account,
+		prev:    a.lastPosting,
+		number:  a.entries,
+		record:  rec,
+	}
+	row := p.encode()
+	a.lastPosting = uint32(s.postings.Append(row[:]))
+	if a.entries%markInterval == 0 {
+		var value [4]byte
+		putU32(value[:], a.lastPosting)
+		s.putIndexed(s.marks, markKey(leg.account, a.entries), value[:])
+	}
+}
+
+// markInterval is the distance between an account's marks. Its postings are linked backward, and
+// tables.marks points to those of entries 32, 64 and so on, which limits how far a search has to walk.
+const markInterval = 32
+
+// markedPosting returns the posting for an account's entry number, which must be a positive multiple
+// of markInterval. If the account has no later entry, it returns the account's last posting.
+func (s *State) markedPosting(account, number uint32) uint32 {
+	a := s.accounts[account]
+	if number >= a.entries {
+		return a.lastPosting
+	}
+	value, found := s.marks.Get(markKey(account, number))
+	if !found {
+		return 0 // Check reports this
+	}
+	return u32(value)
+}
+
+// findPosting returns the posting for an account's entry number, which must exist.
+func (s *State) findPosting(account, number uint32) posting {
+	nextMark := (number + markInterval - 1) / markInterval * markInterval
+	p := s.posting(s.markedPosting(account, nextMark))
+	for p.number > number {
+		p = s.posting(p.prev)
+	}
+	return p
+}
+
+// searchPostings returns an account's newest posting for which tooNew is false, or the zero posting
+// if there is none. If tooNew is true for a posting, it must be true for all later ones.
+func (s *State) searchPostings(account uint32, tooNew func(posting) bool) posting {
+	atMark := func(i int) posting { return s.posting(s.markedPosting(account, uint32(i+1)*markInterval)) }
+	marks := int(s.accounts[account].entries / markInterval)
+	p := atMark(sort.Search(marks, func(i int) bool { return tooNew(atMark(i)) }))
+	for p.number > 0 && tooNew(p) {
+		p = s.posting(p.prev)
+	}
+	return p
+}
+
+// legsOf returns a record's legs, from its details d if they have any, or else from its postings.
+func (s *State) legsOf(r *record, d *details) []Leg {
+	if len(d.Legs) > 0 {
+		return d.Legs
+	}
+	legs := make([]Leg, 0, r.postingCount)
+	for i := range uint32(r.postingCount) {
+		p := s.posting(r.firstPosting + i)
+		legs = append(legs, Leg{s.accounts[p.account].id, p.amount})
+	}
+	return legs
+}
+
+// recordLegs is like legsOf for a record that has not been read yet.
+func (s *State) recordLegs(rec uint32) []Leg {
+	r := s.record(rec)
+	d := s.decodeDetails(r.detailsRef)
+	return s.legsOf(&r, &d)
+}

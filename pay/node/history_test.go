@@ -1,0 +1,357 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/history"
+	"dongne/internal/history/checkpoint"
+	"dongne/internal/serve"
+	"dongne/internal/sharedlog"
+	"dongne/internal/testwait"
+	"dongne/pay/ledger"
+	"dongne/pay/node"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func historyDir(c node.Config) string { return filepath.Join(c.Dir, checkpoint.DirName) }
+
+// historyFile returns the path of a file in the first shard's checkpoint.
+func historyFile(c node.Config, name string) string {
+	return filepath.Join(historyDir(c), "shard-0", name)
+}
+
+// replaceDir replaces a directory with a copy of another one.
+func replaceDir(t *testing.T, dir, source string) {
+	t.Helper()
+	must(t, os.RemoveAll(dir))
+	must(t, os.CopyFS(dir, os.DirFS(source)))
+}
+
+// flipBytes changes every byte of a file in place.
+func flipBytes(t *testing.T, path string) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	must(t, err)
+	for i := range data {
+		data[i] ^= 1
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	must(t, err)
+	_, err = f.Write(data)
+	must(t, errors.Join(err, f.Close()))
+}
+
+// pay moves 1 from cash to a 100 times. The keys depend only on round. It returns the transfer IDs.
+func (c *client) pay(round int) []string {
+	c.t.Helper()
+	var batch []ledger.Request
+	for i := range 100 {
+		m := legs("cash", "a", 1)
+		m.Memo = fmt.Sprint("memo ", i)
+		batch = append(batch, keyed(ledger.Request{Action: &m}, "round ", round, " item ", i))
+	}
+	responses, errs := c.Batch(c.t.Context(), batch)
+	must(c.t, errors.Join(errs...))
+	var ids []string
+	for _, response := range responses {
+		ids = append(ids, response.Transfer.ID)
+	}
+	return ids
+}
+
+// wantPaid repeats the first round, and expects its IDs and the given balance.
+func (c *client) wantPaid(ids []string, balance string) {
+	c.t.Helper()
+	if diff := cmp.Diff(ids, c.pay(0)); diff != "" {
+		c.t.Errorf("retries (-first +now):\n%s", diff)
+	}
+	if got := c.balances("a")["a"]; got != balance {
+		c.t.Errorf("a has %s, want %s", got, balance)
+	}
+}
+
+// logRecorder is a slog.Handler that passes the attributes of one message to a function.
+type logRecorder struct {
+	message string
+	receive func(attributes map[string]any)
+}
+
+func (r logRecorder) Enabled(context.Context, slog.Level) bool { return true }
+func (r logRecorder) WithAttrs([]slog.Attr) slog.Handler       { return r }
+func (r logRecorder) WithGroup(string) slog.Handler            { return r }
+
+func (r logRecorder) Handle(_ context.Context, record slog.Record) error {
+	if record.Message != r.message {
+		return nil
+	}
+	attributes := map[string]any{}
+	record.Attrs(func(a slog.Attr) bool {
+		attributes[a.Key] = a.Value.Any()
+		return true
+	})
+	r.receive(attributes)
+	return nil
+}
+
+// startAt starts a node with one shard, and returns the slot of the checkpoint that it loaded.
+func (c *client) startAt() (slot uint64) {
+	c.t.Helper()
+	c.config.Logger = slog.New(logRecorder{"log opened", func(attributes map[string]any) {
+		slot = attributes["checkpoint"].(uint64)
+	}})
+	c.start()
+	return slot
+}
+
+// TestStartWithBadHistory checks that a node rebuilds a history that it cannot use, and that Verify
+// reports the damage before then.
+func TestStartWithBadHistory(t *testing.T) {
+	other := openBank(t, config(t.TempDir(), 1))
+	other.pay(0)
+	other.stop()
+	for name, test := range map[string]struct {
+		damage   func(t *testing.T, c node.Config)
+		wantSlot uint64
+		verifies bool
+	}{
+		"intact": {func(*testing.T, node.Config) {}, 3, true},
+		"deleted": {func(t *testing.T, c node.Config) {
+			must(t, os.RemoveAll(historyDir(c)))
+		}, 0, true},
+		"damaged manifest": {func(t *testing.T, c node.Config) {
+			flipBytes(t, historyFile(c, "MANIFEST"))
+		}, 0, false},
+		"damaged table": {func(t *testing.T, c node.Config) {
+			flipBytes(t, historyFile(c, "details"))
+		}, 0, false},
+		"truncated table": {func(t *testing.T, c node.Config) {
+			must(t, os.Truncate(historyFile(c, "postings"), 100))
+		}, 0, false},
+		"missing table": {func(t *testing.T, c node.Config) {
+			must(t, os.Remove(historyFile(c, "records")))
+		}, 0, false},
+		"table of another ledger": {func(t *testing.T, c node.Config) {
+			data, err := os.ReadFile(historyFile(other.config, "records"))
+			must(t, err)
+			must(t, os.WriteFile(historyFile(c, "records"), data, 0o600))
+		}, 0, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := openBank(t, config(t.TempDir(), 1))
+			ids := c.pay(0)
+			want := c.verify()
+			test.damage(t, c.config)
+			if err := node.Verify(t.Context(), c.config, io.Discard); (err == nil) != test.verifies {
+				t.Errorf("Verify = %v, want success: %t", err, test.verifies)
+			}
+			if slot := c.startAt(); slot != test.wantSlot {
+				t.Errorf("started from a checkpoint at slot %d, want %d", slot, test.wantSlot)
+			}
+			c.wantPaid(ids, "100")
+			if got := c.verify(); got != want {
+				t.Errorf("Verify wrote\n%s\nwant\n%s", got, want)
+			}
+		})
+	}
+}
+
+// wantRejected expects Open and Verify to fail with an error that names the remedy.
+func wantRejected(t *testing.T, c node.Config, want error, remedy string) {
+	t.Helper()
+	_, openErr := node.Open(t.Context(), c)
+	for _, err := range []error{openErr, node.Verify(t.Context(), c, io.Discard)} {
+		if !errors.Is(err, want) || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("got %v, want %q and %q", err, want, remedy)
+		}
+	}
+}
+
+// TestCheckpointOfAnotherLog checks that a node does not start if its log lacks the slots of its
+// checkpoint. A rebuild would hide that acknowledged writes are lost.
+func TestCheckpointOfAnotherLog(t *testing.T) {
+	c := openBank(t, config(t.TempDir(), 1))
+	ids := c.pay(0)
+	c.stop()
+	log, older := filepath.Join(c.config.Dir, "shard-0"), t.TempDir()
+	replaceDir(t, older, log)
+	c.start()
+	c.pay(1)
+	c.stop()
+	remedy := "delete " + historyFile(c.config, "")
+
+	other := openBank(t, config(t.TempDir(), 1))
+	other.pay(0)
+	other.pay(1)
+	other.stop()
+	replaceDir(t, log, filepath.Join(other.config.Dir, "shard-0"))
+	wantRejected(t, c.config, sharedlog.ErrDamaged, remedy)
+
+	replaceDir(t, log, older)
+	wantRejected(t, c.config, sharedlog.ErrAhead, remedy)
+	must(t, os.RemoveAll(historyFile(c.config, "")))
+	c.start()
+	c.wantPaid(ids, "100")
+	c.verify()
+}
+
+// TestOldSnapshotOfAnotherLog is like TestCheckpointOfAnotherLog for the snapshot of an earlier
+// version, under the name that it has with a shared store.
+func TestOldSnapshotOfAnotherLog(t *testing.T) {
+	c := openBank(t, config(t.TempDir(), 1))
+	c.stop()
+	path := filepath.Join(c.config.Dir, "shard-0", "snapshot")
+	for slot, want := range map[uint64]error{1: sharedlog.ErrDamaged, 9: sharedlog.ErrAhead} {
+		snapshot := sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot}}
+		must(t, os.WriteFile(path, snapshot.Encode(), 0o600))
+		wantRejected(t, c.config, want, "delete "+path)
+	}
+}
+
+// TestCrashBetweenCheckpoints starts from the files as a crash during a save leaves them: the tables
+// are longer than the manifest says, and there are runs that it does not list.
+func TestCrashBetweenCheckpoints(t *testing.T) {
+	c := openBank(t, config(t.TempDir(), 1))
+	ids := c.pay(0)
+	c.stop()
+	manifest, err := os.ReadFile(historyFile(c.config, "MANIFEST"))
+	must(t, err)
+	c.start()
+	c.pay(1)
+	want := c.verify()
+	must(t, os.WriteFile(historyFile(c.config, "MANIFEST"), manifest, 0o600))
+
+	must(t, node.Verify(t.Context(), c.config, io.Discard))
+	if slot := c.startAt(); slot != 3 {
+		t.Errorf("started from a checkpoint at slot %d, want 3", slot)
+	}
+	c.wantPaid(ids, "200")
+	if got := c.verify(); got != want {
+		t.Errorf("Verify wrote\n%s\nwant\n%s", got, want)
+	}
+}
+
+// TestDamageWhileRunning damages the history of a running node. Requests fail with the right outcome,
+// and the node is then reopened with everything that reached the log.
+func TestDamageWhileRunning(t *testing.T) {
+	refund := func(id string) ledger.Request {
+		transfer, _ := ledger.ParseTransfer(id)
+		return keyed(ledger.Request{Action: &ledger.Refund{Transfer: transfer}}, "refund")
+	}
+	read := func(c *client, id string) error {
+		_, err := c.Transfer(c.t.Context(), id)
+		return err
+	}
+	write := func(c *client, id string) error {
+		_, err := c.Do(c.t.Context(), refund(id), 0)
+		return err
+	}
+	truncate := func(t *testing.T, path string) { must(t, os.Truncate(path, 0)) }
+	for name, test := range map[string]struct {
+		file        string
+		damage      func(t *testing.T, path string)
+		request     func(c *client, id string) error
+		wantOutcome sharedlog.Outcome
+		wantBalance string
+	}{
+		"read":                     {"records", flipBytes, read, sharedlog.NotApplied, "100"},
+		"read of a truncated file": {"details", truncate, read, sharedlog.NotApplied, "100"},
+		"write before the log":     {"keys.1", flipBytes, write, sharedlog.NotApplied, "100"},
+		"write after the log":      {"postings", flipBytes, write, sharedlog.Unknown, "99"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := openBank(t, config(t.TempDir(), 1))
+			ids := c.pay(0)
+			c.stop()
+			aborted := serve.Abortable(t.Context(), func(ctx context.Context) (err error) {
+				c.Node, err = node.Open(ctx, c.config)
+				must(t, err)
+				end := c.End()
+				test.damage(t, historyFile(c.config, test.file))
+				err = test.request(c, ids[0])
+				if !errors.Is(err, history.ErrDamaged) || sharedlog.OutcomeOf(err) != test.wantOutcome {
+					t.Errorf("got %v, want damage with the outcome %v", err, test.wantOutcome)
+				}
+				_, readErr := c.Account(t.Context(), "a")
+				_, errs := c.Batch(t.Context(), []ledger.Request{keyed(move("cash", "a", 5), "late")})
+				if readErr == nil || errs[0] == nil || c.Ready(t.Context()) == nil || c.End() != end {
+					t.Errorf("afterwards, a read returns %v and a write %v; ready: %v; the events end at %s",
+						readErr, errs[0], c.Ready(t.Context()), c.End())
+				}
+				return c.Close()
+			})
+			if !errors.Is(aborted, history.ErrDamaged) {
+				t.Errorf("the service was stopped with %v, want ErrDamaged", aborted)
+			}
+			c.start()
+			c.wantPaid(ids, test.wantBalance)
+			c.verify()
+		})
+	}
+}
+
+// TestSharedCheckpoint starts a new process from the checkpoint that another one has uploaded.
+func TestSharedCheckpoint(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1)
+	shared := make(chan uint64, 100)
+	conf := config(t.TempDir(), 1)
+	conf.Store = "etcd://" + cluster.Endpoints()[0]
+	conf.SaveBytes = 4096
+	conf.Logger = slog.New(logRecorder{"checkpoint shared", func(attributes map[string]any) {
+		shared <- attributes["slot"].(uint64)
+	}})
+	first := openBank(t, conf)
+	ids := first.pay(0)
+	want := testwait.Receive(t, "a checkpoint is shared", shared)
+	first.pay(1)
+	first.stop()
+
+	second := &client{t: t, config: conf}
+	second.config.Dir = t.TempDir()
+	if slot := second.startAt(); slot != want {
+		t.Errorf("started from a checkpoint at slot %d, want %d", slot, want)
+	}
+	second.wantPaid(ids, "200")
+	second.verify()
+}
+
+// TestOfflineCommandsLeaveNoFiles runs Verify and Export with and without a temporary directory.
+func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
+	c := openBank(t, config(t.TempDir(), 2))
+	c.pay(0)
+	c.stop()
+	must(t, os.RemoveAll(historyDir(c.config)))
+	c.config.SaveBytes = 1
+	temp := t.TempDir()
+	var outputs [2]strings.Builder
+	for i, dir := range []string{temp, filepath.Join(temp, "missing")} {
+		t.Setenv("TMPDIR", dir)
+		must(t, node.Verify(t.Context(), c.config, &outputs[i]))
+		must(t, node.Export(t.Context(), c.config, &outputs[i]))
+	}
+	if diff := cmp.Diff(outputs[0].String(), outputs[1].String()); diff != "" {
+		t.Errorf("output (-in files +in memory):\n%s", diff)
+	}
+
+	t.Setenv("TMPDIR", temp)
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if node.Verify(canceled, c.config, io.Discard) == nil || node.Export(canceled, c.config, io.Discard) == nil {
+		t.Error("a canceled command succeeded")
+	}
+	left, err := os.ReadDir(temp)
+	must(t, err)
+	if _, err := os.Stat(historyDir(c.config)); err == nil || len(left) > 0 {
+		t.Errorf("the commands created a history in DATA_DIR, or left %v", left)
+	}
+}

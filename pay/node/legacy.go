@@ -1,0 +1,69 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
+)
+
+// Earlier versions saved the entire state of a shard in a snapshot file. The log is complete, so the
+// state in that file is not needed. Its head still proves how far the log once went.
+
+// checkOldSnapshots returns the paths of a shard's snapshot files. It fails if one of them includes a
+// slot that the log lacks. It ignores the content of a damaged one.
+func checkOldSnapshots(
+	ctx context.Context, dataDir string, shard int, engine live.Engine,
+) ([]string, error) {
+	dir := filepath.Join(dataDir, logName(shard))
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var paths []string
+	for _, entry := range entries {
+		if entry.Name() != "snapshot" && !strings.HasSuffix(entry.Name(), ".snapshot") {
+			continue
+		}
+		path := filepath.Join(dir, entry.Name())
+		paths = append(paths, path)
+		head, err := readSnapshotHead(path)
+		if err != nil {
+			continue
+		}
+		if err := live.CheckSnapshot(ctx, engine, &head.Snapshot, "delete "+path); err != nil {
+			return nil, err
+		}
+	}
+	return paths, nil
+}
+
+func readSnapshotHead(path string) (*sharedlog.Head, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return sharedlog.ReadHead(f)
+}
+
+// replaceOldSnapshots saves a checkpoint and then deletes the snapshot files, if there are any.
+func (sh *shard) replaceOldSnapshots(paths []string) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	if err := sh.dir.Save(); err != nil {
+		return err
+	}
+	for _, path := range paths {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,151 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"dongne/internal/history"
+	"dongne/internal/history/checkpoint"
+	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/live"
+	"dongne/pay/ledger"
+)
+
+// storedLedger is the state machine of one shard. It adds a lock and a checkpoint directory to
+// ledger.Machine. All access to the state goes through its methods, because the history may be in
+// files that are unmapped after the lock is released, or that turn out to be damaged.
+type storedLedger struct {
+	mu    sync.RWMutex
+	state *ledger.State
+	dir   *checkpoint.Dir // nil if the history stays in memory
+
+	// onApply, unless nil, is called after each slot, while mu is held.
+	onApply func(s *ledger.State, b *sharedlog.Batch)
+
+	// The log reports a clock correction before it applies the slot that contains it. The correction
+	// waits here until Apply, because a checkpoint in between would have half of that slot.
+	clock         sharedlog.Clock
+	cutoff, delay int64
+}
+
+// checkpointConfig returns the settings that identify a shard's checkpoint.
+func checkpointConfig(dataDir string, shard int, engine live.Engine) checkpoint.Config {
+	return checkpoint.Config{
+		DataDir: dataDir,
+		Name:    logName(shard),
+		Format:  ledger.Format,
+		Logs:    []live.Engine{engine},
+	}
+}
+
+// open loads the checkpoint that config describes, or else starts with an empty state.
+func (l *storedLedger) open(ctx context.Context, shard, shards int, config checkpoint.Config) error {
+	config.Lock = &l.mu
+	config.Capture = func() func() []byte { return l.state.Capture() }
+	config.Load = func(h *history.Store, live []byte) (err error) {
+		l.state, err = ledger.Load(shard, shards, h, live)
+		return err
+	}
+	var err error
+	l.dir, err = checkpoint.Open(ctx, config)
+	if err != nil {
+		return err
+	}
+	l.clock = l.dir.Position(0).Clock
+	l.machine().SetClock(l.clock)
+	return nil
+}
+
+func (l *storedLedger) machine() ledger.Machine { return ledger.Machine{State: l.state} }
+
+// guard calls f, and returns an error if the history is or has become unusable. It requires mu.
+func (l *storedLedger) guard(f func()) error {
+	if l.dir == nil {
+		f()
+		return nil
+	}
+	return l.dir.Guard(f)
+}
+
+// read calls f with the state, which does not change until f returns. It fails if the history is
+// damaged or closed, and f may then have been skipped or interrupted. The error is a
+// *sharedlog.Error with the outcome NotApplied.
+func (l *storedLedger) read(f func(s *ledger.State)) error {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if err := l.guard(func() { f(l.state) }); err != nil {
+		return notApplied(err)
+	}
+	return nil
+}
+
+// Prepare implements sharedlog.StateMachine.
+func (l *storedLedger) Prepare(
+	at sharedlog.Position, calls []*ledger.Call,
+) []sharedlog.Prepared[[]ledger.Result] {
+	var prepared []sharedlog.Prepared[[]ledger.Result]
+	err := l.read(func(*ledger.State) { prepared = l.machine().Prepare(at, calls) })
+	if err != nil {
+		failed := sharedlog.Prepared[[]ledger.Result]{Done: true, Err: errors.Unwrap(err)}
+		return slices.Repeat([]sharedlog.Prepared[[]ledger.Result]{failed}, len(calls))
+	}
+	return prepared
+}
+
+// Apply implements sharedlog.StateMachine. If the history fails, the log stops, and the requests in
+// the slot have an unknown outcome.
+func (l *storedLedger) Apply(b *sharedlog.Batch) [][]ledger.Result {
+	results := l.applyLocked(b)
+	if l.dir != nil {
+		l.dir.Throttle()
+	}
+	return results
+}
+
+func (l *storedLedger) applyLocked(b *sharedlog.Batch) [][]ledger.Result {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var results [][]ledger.Result
+	err := l.guard(func() {
+		if b.Ahead != 0 {
+			l.machine().Correct(l.cutoff, l.delay)
+			l.machine().SetClock(l.clock)
+		}
+		results = l.machine().Apply(b)
+	})
+	b.Unreadable = cmp.Or(err, b.Unreadable)
+	if b.Unreadable != nil {
+		return nil
+	}
+	if l.dir != nil {
+		l.dir.Applied(0, b, l.clock)
+	}
+	if l.onApply != nil {
+		l.onApply(l.state, b)
+	}
+	return results
+}
+
+// Correct implements sharedlog.Timed.
+func (l *storedLedger) Correct(cutoff, delay int64) { l.cutoff, l.delay = cutoff, delay }
+
+// SetClock implements sharedlog.Timed.
+func (l *storedLedger) SetClock(c sharedlog.Clock) { l.clock = c }
+
+// Snapshot implements sharedlog.StateMachine. Checkpoints replace snapshots.
+func (l *storedLedger) Snapshot() ([]byte, bool) { return nil, false }
+
+// Restore implements sharedlog.StateMachine. It has nothing to do, because open has loaded the state.
+func (l *storedLedger) Restore([]byte) error { return nil }
+
+// explain returns the failure of the history if there is one, and otherwise err. The log reports such
+// a failure as an unreadable slot, which would suggest the wrong remedy.
+func (l *storedLedger) explain(err error) error {
+	if err == nil || l.dir == nil {
+		return err
+	}
+	return cmp.Or(l.dir.Err(), err)
+}

@@ -1,0 +1,71 @@
+package node
+
+import (
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
+	"dongne/pay/ledger"
+)
+
+// openWithHold returns a node with one shard, in which account "a" has an open hold.
+func openWithHold(t *testing.T) *Node {
+	t.Helper()
+	n, err := Open(t.Context(), Config{Store: "file", Dir: t.TempDir(), Shards: 1, Now: time.Now,
+		Rand: rand.New(rand.NewPCG(1, 2)), Logger: slog.New(slog.DiscardHandler)})
+	testcheck.NoError(t, err)
+	n.Rest()
+	krw := ledger.Currency{'K', 'R', 'W'}
+	legs := []ledger.Leg{{Account: "a", Amount: -5}, {Account: "b", Amount: 5}}
+	overdraft := ledger.Settings{Overdraft: true}
+	_, err = n.shards[0].propose(t.Context(),
+		ledger.Request{Privileged: true, Action: &ledger.OpenAccount{Account: "a", Currency: krw, Settings: overdraft}},
+		ledger.Request{Privileged: true, Action: &ledger.OpenAccount{Account: "b", Currency: krw}},
+		ledger.Request{Privileged: true, Action: &ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}}})
+	testcheck.NoError(t, err)
+	return n
+}
+
+// TestCorrectionWaitsForItsSlot checks that a checkpoint cannot have a clock correction without the
+// slot that contains it. A restart would then apply the correction again.
+func TestCorrectionWaitsForItsSlot(t *testing.T) {
+	n := openWithHold(t)
+	defer n.Close()
+	sh := n.shards[0]
+	testcheck.NoError(t, sh.log.Close())
+	expiry := func() (next int64) {
+		testcheck.NoError(t, sh.read(func(s *ledger.State) { _, next = s.Due(0, 1) }))
+		return next
+	}
+	before := expiry()
+	last := sh.dir.Position(0)
+	sh.Correct(last.Time, 100)
+	sh.SetClock(sharedlog.Clock{{From: last.Time + 1, Ahead: 100}})
+	if delay := expiry() - before; delay != 0 {
+		t.Errorf("before the slot, the hold is postponed by %d", delay)
+	}
+	sh.Apply(&sharedlog.Batch{Slot: last.Slot + 1, Time: last.Time + 1, Ahead: 100})
+	if delay := expiry() - before; delay != 100 {
+		t.Errorf("after the slot, the hold is postponed by %d, want 100", delay)
+	}
+}
+
+// TestVerifyComparesCheckpoint saves a checkpoint whose checksums are valid, but whose state has a
+// request that is not in the log.
+func TestVerifyComparesCheckpoint(t *testing.T) {
+	n := openWithHold(t)
+	sh := n.shards[0]
+	sh.mu.Lock()
+	sh.state.Apply(sh.state.Position(), []ledger.Request{{Key: ledger.Key{1}, Action: &ledger.UseKey{}}})
+	sh.mu.Unlock()
+	testcheck.NoError(t, n.Close())
+	err := Verify(t.Context(), n.config, io.Discard)
+	if err == nil || !strings.Contains(err.Error(), "does not match the state replayed") {
+		t.Errorf("Verify = %v, want a mismatch", err)
+	}
+}
