@@ -50,9 +50,6 @@ type Snapshots struct {
 	Trim bool
 	// Saved is called after a snapshot was stored and the log was trimmed. Its error is logged.
 	Saved func(slot uint64) error
-	// Lock, unless nil, is held from Due to Saved. Logs that share it store their snapshots one after
-	// the other, so that only one is in memory at a time.
-	Lock sync.Locker
 }
 
 // KeepSnapshots stores snapshots in the background until Close, and logs failures. Call it at most
@@ -100,10 +97,6 @@ func (l *Log[Q, R]) snapshotOnChanges(policy Snapshots) {
 func (l *Log[Q, R]) snapshotIfDue(ctx context.Context, policy Snapshots, closing bool) bool {
 	if sharedlog.IsUnreadable(l.Stats().Stopped) {
 		return true // there is no valid state, and the service is about to exit
-	}
-	if policy.Lock != nil {
-		policy.Lock.Lock()
-		defer policy.Lock.Unlock()
 	}
 	snapshotSlot := l.upkeep.snapshotSlot.Load()
 	newSlots := max(l.machine.slot.Load(), snapshotSlot) - snapshotSlot

@@ -114,35 +114,6 @@ func TestSnapshotsOnTicksAndAtClose(t *testing.T) {
 	})
 }
 
-// lockChan is a mutex that a goroutine can wait for while the time of a synctest bubble passes.
-type lockChan chan struct{}
-
-func (c lockChan) Lock()   { c <- struct{}{} }
-func (c lockChan) Unlock() { <-c }
-
-func TestSnapshotsShareALock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		policy := live.Snapshots{
-			Every: time.Hour,
-			Lock:  make(lockChan, 1),
-			Due:   func(uint64, bool) bool { return true },
-			Saved: func(uint64) error {
-				time.Sleep(time.Second)
-				return nil
-			},
-		}
-		a, _ := startSum(t, enginetest.NewMemory(), live.Options{})
-		b, _ := startSum(t, enginetest.NewMemory(), live.Options{})
-		a.KeepSnapshots(policy)
-		b.KeepSnapshots(policy)
-		began := time.Now()
-		must(t, live.CloseAll(a, b))
-		if took := time.Since(began); took != 2*time.Second {
-			t.Errorf("two snapshots of a second each took %v, want 2s", took)
-		}
-	})
-}
-
 type closeRecorder struct {
 	live.Engine
 	closed bool
