@@ -20,9 +20,11 @@
 // Debian's postgresql-15 and etcd-server are skipped if they are not installed. The servers run as
 // child processes on loopback, with empty data directories.
 //
-// With -memory, the benchmark measures only dongne: the memory per account and per transfer, the
-// time until it is ready after kill -9, and startup with etcd from its own snapshot, from another
-// process's snapshot and from the full log.
+// With -memory, the benchmark measures only dongne. It reports the memory, the time until it is ready
+// after kill -9, and the speed of transfers and statements, at a tenth of -transfers and at all of
+// them. -baseline adds another pay executable for comparison, and -limit runs pay in a memory cgroup.
+// It also measures startup with etcd from a process's own checkpoint, from another process's
+// checkpoint and from the full log.
 //
 // To run it, use "go run ./pay" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -56,6 +58,8 @@ type options struct {
 	memory    bool
 	transfers int
 	recovered int
+	baseline  string
+	limitMiB  int64
 	profile   string
 	calm      time.Duration // without any change, after which nothing more follows from what was done
 }
@@ -67,7 +71,7 @@ func (o options) wantsSystem(name string) bool {
 
 const (
 	usualAccounts  = 1000
-	memoryAccounts = 50_000
+	memoryAccounts = 100_000
 )
 
 func main() {
@@ -85,10 +89,14 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 0, "random seed for the transfers; if 0, one is chosen")
 	flag.BoolVar(&o.memory, "memory", false,
 		"measure dongne's memory use and recovery time instead of throughput")
-	flag.IntVar(&o.transfers, "transfers", 300_000,
-		"with -memory, the number of transfers whose memory use is measured")
+	flag.IntVar(&o.transfers, "transfers", 1_000_000,
+		"with -memory, the number of transfers in the larger ledger; the smaller one has a tenth")
 	flag.IntVar(&o.recovered, "recovered", 100_000,
-		"with -memory, the number of transfers to recover after kill -9 and from etcd")
+		"with -memory, the number of transfers to recover from etcd; if 0, etcd is not measured")
+	flag.StringVar(&o.baseline, "baseline", "",
+		"with -memory, another pay executable to compare with, at a tenth of -transfers")
+	flag.Int64Var(&o.limitMiB, "limit", 0,
+		"with -memory, run pay in a cgroup with this memory limit in MiB; if 0, there is no limit")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for CPU profiles of the pay service; if unset, none are saved")
 	flag.Parse()

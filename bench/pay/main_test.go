@@ -141,10 +141,11 @@ func TestGoalsAreOursOverThePeers(t *testing.T) {
 func TestMemoryAndRecovery(t *testing.T) {
 	o := tiny
 	o.memory = true
-	reporttest.Run(t, o.run, "21 accounts in ", "3,000 transfers in ",
-		"3,000 transfers, kill -9: ready after ", "total memory: PSS ",
-		"took a snapshot and stopped in ", "from its own snapshot: ready after ",
-		"from another process's snapshot: ", "from the full log: ")
+	o.baseline = must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))
+	reporttest.Run(t, o.run, "peak RssAnon, MiB; current, 3,000 transfers ÷ current, 300 transfers: ",
+		"ready after kill -9, s; current, 3,000 transfers ÷ baseline, 300 transfers: ",
+		"pages of any account: operations per second; current, 3,000 transfers ÷ baseline: ",
+		"from its own checkpoint: ready after ", "from another process's checkpoint: ", "from the full log: ")
 }
 
 func TestFilesOfSeesEveryChange(t *testing.T) {

@@ -2,14 +2,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"io"
+	"math/rand/v2"
+	"net/http"
 	"path/filepath"
 	"time"
 
 	"dongne/bench/load"
 	"dongne/bench/proc"
 	"dongne/bench/report"
+	"dongne/internal/wait"
 )
 
 const (
@@ -17,71 +20,83 @@ const (
 	memoryItems   = 1000 // of a batch
 	settleSteps   = 30   // at most
 	settleShare   = 0.1  // of the remaining time, at most
+	sampleEvery   = 50 * time.Millisecond
+	kills         = 3   // after each of which the time until ready is measured
+	busyAccounts  = 100 // whose statements are read again and again
+	mebibyte      = 1 << 20
 )
 
-// measureMemory prints what an account and a transfer cost ours in memory and on disk, each with its idempotency key, and how
-// long it takes to start again.
+// measureMemory measures how pay's memory, startup time and speed change with the size of its history.
 func measureMemory(ctx context.Context, program string, o options, r *report.Report) error {
+	if o.transfers < 10 {
+		return errors.New("-transfers must be at least 10")
+	}
 	h := holder{Report: r, options: o, program: program}
-	r.Part("memory", 3, h.measureBytes)
-	r.Part("recovery", 1, h.measureRecovery)
-	r.Part("start", 1, h.measureStarts)
+	if o.recovered > 0 {
+		r.Part("start", 1, h.measureStarts)
+	}
+	r.Part("memory", 3, h.measureGrowth)
 	return r.Run(ctx, report.Options{})
 }
 
-// holder runs our pay on a directory that outlives its process. Each part works on a copy of it.
+// holder runs a pay executable on a directory that outlives its process. Each part works on a copy
+// of it.
 type holder struct {
 	*report.Report
 	options
 	program string
+	cgroup  *proc.Cgroup // nil if there is no memory limit
 
 	pay       *server
 	dir, etcd string
 	t         *tally
 }
 
-// open starts pay in a new directory, for some accounts.
+// open starts pay in a new directory, and opens accounts that need no opening balance.
 func (h *holder) open(ctx context.Context, name string, accounts int) error {
 	h.dir, h.t = filepath.Join(h.Dir, name), newTally(accounts)
-	_, err := h.start(ctx)
-	return err
+	if _, err := h.start(ctx); err != nil {
+		return err
+	}
+	h.Step("%s: creating %s accounts", name, report.Count(accounts+1))
+	const fields = `,"overdraft":true`
+	return h.pay.StopOn(createAccounts(ctx, h.pay.Addr, accounts, fields, fields))
 }
 
 // stop ends the pay that was started last.
 func (h *holder) stop() { h.pay.Stop() }
 
-// fill opens the accounts and makes the transfers that a start must recover.
-func (h *holder) fill(ctx context.Context, seed uint64, where string) error {
-	if err := h.openOverdrafts(ctx); err != nil {
-		return err
-	}
-	h.Step("creating %s transfers%s", report.Count(h.recovered), where)
-	return h.transfer(ctx, h.recovered, seed)
-}
-
 // start starts pay and returns how long it took until it was ready.
 func (h *holder) start(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
-	pay, err := startPay(ctx, h.program, h.dir, h.etcd)
+	pay, err := startPay(ctx, h.cgroup.Command(h.program), h.dir, h.etcd)
 	if err == nil {
 		h.pay = pay
 	}
 	return time.Since(began), err
 }
 
-// openOverdrafts creates accounts that need no opening balance.
-func (h *holder) openOverdrafts(ctx context.Context) error {
-	const fields = `,"overdraft":true`
-	return createAccounts(ctx, h.pay.Addr, len(h.t.moved)-1, fields, fields)
+// newSources returns orders with a memo, a reference and a key that has not been used before.
+func (h *holder) newSources(clients int) []*orders {
+	h.seed++
+	var sources []*orders
+	for client := range clients {
+		source := newOrders(h.seed, client, len(h.t.moved)-1, false)
+		source.described = true
+		sources = append(sources, source)
+	}
+	return sources
 }
 
 // transfer makes that many transfers in batches.
-func (h *holder) transfer(ctx context.Context, transfers int, seed uint64) error {
+func (h *holder) transfer(ctx context.Context, transfers int) error {
 	batches := (transfers + memoryItems - 1) / memoryItems
+	sources := h.newSources(memoryClients)
 	return load.Parallel(ctx, h.pay.Addr, memoryClients, func(conn *load.HTTP, client int) error {
-		source, poster := newOrders(seed, client, len(h.t.moved)-1, false), batcher{}
+		var poster batcher
 		for b := client; b < batches; b += memoryClients {
-			if err := poster.postNext(conn, source, min(memoryItems, transfers-b*memoryItems), h.t); err != nil {
+			items := min(memoryItems, transfers-b*memoryItems)
+			if err := poster.postNext(conn, sources[client], items, h.t); err != nil {
 				return err
 			}
 		}
@@ -98,104 +113,246 @@ func (h *holder) check(ctx context.Context) error {
 	return h.t.checkMoves(books{}, kept)
 }
 
-// settled returns the memory once it has stopped changing, and the live heap of the last collection.
-func (h *holder) settled(ctx context.Context) (m proc.Memory, live float64, err error) {
-	if m, err = h.pay.Settle(ctx, h.calm/7, settleSteps, settleShare); err != nil {
-		return m, 0, err
+// settle waits until the memory of the idle process has stopped changing, and returns its RssAnon.
+func (h *holder) settle(ctx context.Context) (float64, error) {
+	if _, err := h.pay.Settle(ctx, h.calm/7, settleSteps, settleShare); err != nil {
+		return 0, err
 	}
-	values, err := load.Metrics(ctx, h.pay.Addr, "go_gc_heap_live_bytes")
-	return m, values[0], err
+	return h.pay.Anonymous()
 }
 
-// stage is what the memory was when something was done.
-type stage struct {
-	took   time.Duration
-	memory proc.Memory
-	live   float64
-	disk   float64 // bytes of files
-}
+// The figures of a ledger of one size.
+const (
+	loadRate     = "loaded per second"
+	peakMemory   = "peak RssAnon, MiB"
+	idleMemory   = "idle RssAnon, MiB"
+	diskUse      = "files, MiB"
+	readySeconds = "ready after kill -9, s"
+)
 
-func (h *holder) stage(ctx context.Context, do func() error) (s stage, err error) {
-	began := time.Now()
-	if err := do(); err != nil {
-		return s, err
+// measureGrowth measures this version at a tenth of the transfers and at all of them. It measures the
+// baseline at a tenth and without a memory limit, because it may need memory for every transfer.
+func (h holder) measureGrowth(ctx context.Context) error {
+	small := h.transfers / 10
+	var baseline *holder
+	var sizes, speeds []report.Row
+	if h.baseline != "" {
+		baseline = &holder{Report: h.Report, options: h.options, program: h.baseline}
+		if err := baseline.open(ctx, "baseline", h.accounts); err != nil {
+			return err
+		}
+		defer baseline.stop()
+		row, err := baseline.grow(ctx, "baseline", small)
+		if err != nil {
+			return err
+		}
+		sizes = append(sizes, row)
 	}
-	s.took = time.Since(began)
-	if s.memory, s.live, err = h.settled(ctx); err != nil {
-		return s, err
-	}
-	s.disk, err = proc.DiskBytes(h.dir)
-	return s, err
-}
 
-func (h holder) measureBytes(ctx context.Context) error {
-	if err := h.open(ctx, "memory", h.accounts); err != nil {
+	if h.limitMiB > 0 {
+		var err error
+		h.cgroup, err = proc.NewCgroup(h.limitMiB * mebibyte)
+		if err != nil {
+			fmt.Fprintf(h.Out, "running WITHOUT a memory limit: %v\n\n", err)
+		}
+		defer h.cgroup.Remove()
+	}
+	if err := h.open(ctx, "current", h.accounts); err != nil {
 		return err
 	}
 	defer h.stop()
-	empty, err := h.stage(ctx, func() error { return nil })
-	if err != nil {
+	for _, transfers := range []int{small, h.transfers} {
+		row, err := h.grow(ctx, "current", transfers)
+		if err != nil {
+			return errors.Join(err, h.checkLimit())
+		}
+		sizes = append(sizes, row)
+		rows, err := h.compareSpeed(ctx, row.Name, baseline)
+		if err != nil {
+			return errors.Join(err, h.checkLimit())
+		}
+		speeds = append(speeds, rows...)
+	}
+	if err := errors.Join(h.checkLimit(), h.check(ctx)); err != nil {
 		return err
 	}
-	h.Step("creating %s accounts", report.Count(h.accounts+1))
-	opened, err := h.stage(ctx, func() error { return h.openOverdrafts(ctx) })
-	if err != nil {
-		return err
-	}
-	printStage(h.Out, "account", h.accounts+1, empty, opened)
-	h.Step("creating %s transfers", report.Count(h.transfers))
-	paid, err := h.stage(ctx, func() error { return h.transfer(ctx, h.transfers, h.seed) })
-	if err != nil {
-		return err
-	}
-	printStage(h.Out, "transfer", h.transfers, opened, paid)
-	fmt.Fprintf(h.Out, "total memory: PSS %s MiB, RSS %s MiB\n",
-		report.Count(int(paid.memory.PSS)>>20), report.Count(int(paid.memory.RSS)>>20))
-	return h.check(ctx)
+	h.printGrowth(sizes, speeds)
+	return nil
 }
 
-// printStage prints what each of n things cost. Each has its idempotency key.
-func printStage(out io.Writer, what string, n int, before, after stage) {
-	per := func(bytes float64) string { return report.Count(bytes / float64(n)) }
-	fmt.Fprintf(out, "%s %ss in %.1f s; bytes each, including the idempotency key: "+
-		"PSS %s, RSS %s, live heap %s, files %s\n",
-		report.Count(n), what, after.took.Seconds(),
-		per(after.memory.PSS-before.memory.PSS), per(after.memory.RSS-before.memory.RSS),
-		per(after.live-before.live), per(after.disk-before.disk))
+// checkLimit fails if pay was killed for exceeding its memory limit.
+func (h *holder) checkLimit() error {
+	killed, err := h.cgroup.Kills()
+	if killed > 0 {
+		return fmt.Errorf("pay exceeded its memory limit of %d MiB and was killed", h.limitMiB)
+	}
+	return err
 }
 
-// measureRecovery prints how long it takes until pay is ready after kill -9, from its last snapshot and the log behind it.
-func (h holder) measureRecovery(ctx context.Context) error {
-	if err := h.open(ctx, "recovery", min(h.accounts, 10_000)); err != nil {
-		return err
-	}
-	defer h.stop()
-	if err := h.fill(ctx, h.seed+1, ""); err != nil {
-		return err
-	}
-	if _, err := calmEffects(ctx, h.pay, h.calm); err != nil {
-		return err
-	}
-	h.Step("restarting after kill -9")
-	h.pay.Kill()
-	took, err := h.start(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(h.Out, "%s transfers, kill -9: ready after %.2f s\n", report.Count(h.recovered), took.Seconds())
-	if err := h.check(ctx); err != nil {
-		return err
-	}
-	if err := h.transfer(ctx, 2*memoryItems, h.seed+2); err != nil { // so that there is something to snapshot
-		return err
-	}
+// grow adds transfers until the ledger has at least the given number, and measures the process's
+// memory and its restarts.
+func (h *holder) grow(ctx context.Context, name string, transfers int) (report.Row, error) {
+	row := report.Row{Name: fmt.Sprintf("%s, %s transfers", name, report.Count(transfers))}
+	h.Step("%s: loading", row.Name)
+	missing := max(memoryItems, transfers-int(h.t.acked.Load()))
 	began := time.Now()
-	h.stop()
-	stopped := time.Since(began)
-	if took, err = h.start(ctx); err != nil {
-		return err
+	peak, err := h.peakDuring(ctx, func() error { return h.transfer(ctx, missing) })
+	if err != nil {
+		return row, err
 	}
-	fmt.Fprintf(h.Out, "took a snapshot and stopped in %.2f s; ready after %.2f s\n", stopped.Seconds(),
-		took.Seconds())
-	return h.check(ctx)
+	rate := float64(missing) / time.Since(began).Seconds()
+	if err := wait.Sleep(ctx, h.calm); err != nil { // the baseline may save a snapshot
+		return row, err
+	}
+	idle, err := h.settle(ctx)
+	if err != nil {
+		return row, err
+	}
+	disk, err := proc.DiskBytes(h.dir)
+	if err != nil {
+		return row, err
+	}
+	h.Step("%s: restarting after kill -9", row.Name)
+	for range kills {
+		h.pay.Kill()
+		took, err := h.start(ctx)
+		if err != nil {
+			return row, err
+		}
+		row.Rounds = append(row.Rounds, report.Figures{loadRate: rate, peakMemory: peak / mebibyte,
+			idleMemory: idle / mebibyte, diskUse: disk / mebibyte, readySeconds: took.Seconds()})
+	}
+	return row, h.check(ctx)
+}
+
+// peakDuring returns the largest RssAnon that it sees while f runs.
+func (h *holder) peakDuring(ctx context.Context, f func() error) (float64, error) {
+	var peak float64
+	sample := func(context.Context) {
+		bytes, _ := h.pay.Anonymous() // if the process has died, f fails
+		peak = max(peak, bytes)
+	}
+	sampling, stop := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		wait.Every(sampling, sampleEvery, sample)
+	}()
+	err := f()
+	stop()
+	<-done
+	sample(ctx)
+	return peak, err
+}
+
+// A workload is one kind of request whose speed is compared.
+type workload struct {
+	name    string
+	measure func(h *holder, ctx context.Context) (report.Figures, error)
+}
+
+var workloads = []workload{
+	{"transfers", (*holder).measureTransfers},
+	{"pages of any account", func(h *holder, ctx context.Context) (report.Figures, error) {
+		return h.measurePages(ctx, h.accounts)
+	}},
+	{"pages of busy accounts", func(h *holder, ctx context.Context) (report.Figures, error) {
+		return h.measurePages(ctx, min(h.accounts, busyAccounts))
+	}},
+}
+
+// compareSpeed measures the workloads, in turns with the baseline if there is one. It returns the row
+// of this version, followed by the baseline's.
+func (h *holder) compareSpeed(ctx context.Context, name string, baseline *holder) ([]report.Row, error) {
+	h.Step("%s: measuring the speed", name)
+	holders, rows := []*holder{h}, report.Rows(name)
+	if baseline != nil {
+		holders, rows = append(holders, baseline), report.Rows(name, "  baseline, in turns with it")
+	}
+	for range h.Rounds {
+		for i, one := range holders {
+			round := report.Figures{}
+			for _, w := range workloads {
+				figures, err := w.measure(one, ctx)
+				if err != nil {
+					return nil, fmt.Errorf("%s: %s: %w", rows[i].Name, w.name, err)
+				}
+				round.Add(w.name+": ", figures)
+			}
+			rows[i].Rounds = append(rows[i].Rounds, round)
+		}
+	}
+	return rows, nil
+}
+
+// driver returns a driver whose CPU profile, if one is wanted, has the given name.
+func (h *holder) driver(clients int, name string) driver {
+	window := h.pay.Profiled(h.profile, filepath.Base(h.dir)+"-"+name, h.Duration())
+	return driver{server: h.pay, clients: clients, length: h.Duration(), window: window}
+}
+
+// measureTransfers measures single transfers between random accounts.
+func (h *holder) measureTransfers(ctx context.Context) (report.Figures, error) {
+	sources, bodies := h.newSources(clientsMax), make([][256]byte, clientsMax)
+	return h.driver(clientsMax, "transfers").drive(ctx, 1, func(conn *load.HTTP, client, _ int) error {
+		o := sources[client].next()
+		h.t.add(o) // a transfer that is not acknowledged fails the measurement
+		return post(conn, o, bodies[client][:])
+	})
+}
+
+// pageEntries is the size of a statement page. It is what an average account has in the smaller
+// ledger, so that the pages of both ledgers are about equally long.
+func (h *holder) pageEntries() int { return min(max(1, 2*(h.transfers/10)/h.accounts), 100) }
+
+// measurePages measures the newest statement page of a random account out of the given number.
+func (h *holder) measurePages(ctx context.Context, accounts int) (report.Figures, error) {
+	query := fmt.Sprintf("/entries?order=newest&limit=%d", h.pageEntries())
+	d := h.driver(memoryClients, fmt.Sprint("pages-", accounts))
+	return d.drive(ctx, 1, func(conn *load.HTTP, _, _ int) error {
+		path := "/accounts/" + accountName(1+rand.IntN(accounts)) + query
+		_, err := conn.Expect(http.StatusOK, "GET", path, userHeader, nil)
+		return err
+	})
+}
+
+// printGrowth prints the tables and notes the goals. sizes starts with the baseline, if there is one.
+func (h *holder) printGrowth(sizes, speeds []report.Row) {
+	limit := "no memory limit"
+	if h.cgroup != nil {
+		limit = fmt.Sprintf("the current version ran under a memory limit of %d MiB", h.limitMiB)
+	}
+	h.Table(fmt.Sprintf("%s accounts; every transfer has a memo, a reference and a key; %s",
+		report.Count(h.accounts), limit), sizes,
+		report.Whole(loadRate), report.Whole(peakMemory), report.Whole(idleMemory), report.Whole(diskUse),
+		report.Number(readySeconds, "%.2f").WithRange())
+	for _, w := range workloads {
+		title := fmt.Sprintf("%s; a page has up to %d entries", w.name, h.pageEntries())
+		if w.name == workloads[0].name {
+			title = fmt.Sprintf("%s, %d clients", w.name, clientsMax)
+		}
+		h.Table(h.Title("%s", title), speeds,
+			report.Whole("per second").Of(w.name+": "+proc.Rate).WithRange(),
+			report.Whole("per CPU second").Of(w.name+": "+proc.PerCPU).WithRange())
+	}
+
+	goal := func(figure string, of, to report.Row, toName, sign string, want float64) {
+		name := fmt.Sprintf("%s; %s ÷ %s", figure, of.Name, toName)
+		h.Goal(name, sign, of.Median(figure)/to.Median(figure), want)
+	}
+	small, large := sizes[len(sizes)-2], sizes[len(sizes)-1]
+	goal(peakMemory, large, small, small.Name, "≤", 1.5)
+	goal(idleMemory, large, small, small.Name, "≤", 1.5)
+	if h.baseline == "" {
+		return
+	}
+	goal(readySeconds, large, sizes[0], sizes[0].Name, "≤", 1)
+	for _, row := range []report.Row{small, large} {
+		goal(loadRate, row, sizes[0], sizes[0].Name, "≥", 0.85)
+	}
+	for _, w := range workloads {
+		for i := 0; i < len(speeds); i += 2 {
+			goal(w.name+": "+proc.Rate, speeds[i], speeds[i+1], "baseline", "≥", 0.85)
+		}
+	}
 }

@@ -28,30 +28,32 @@ type order struct {
 	key      string
 	from, to int
 	amount   int64
+	details  string // more JSON fields, each preceded by a comma
 }
 
 // appendBody appends the order as pay's POST /transfers takes it, without its key.
 func (o order) appendBody(dst []byte) []byte {
-	return fmt.Appendf(dst, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`,
-		accountName(o.from), accountName(o.to), o.amount, currency)
+	return fmt.Appendf(dst, `{"from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}%s}`,
+		accountName(o.from), accountName(o.to), o.amount, currency, o.details)
 }
 
 // appendItem appends the order as an item of POST /transfers:batch.
 func (o order) appendItem(dst []byte) []byte {
-	return fmt.Appendf(dst, `{"key":"%s","from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}}`,
-		o.key, accountName(o.from), accountName(o.to), o.amount, currency)
+	return fmt.Appendf(dst, `{"key":"%s","from":%q,"to":%q,"amount":{"amount":"%d","currency":"%s"}%s}`,
+		o.key, accountName(o.from), accountName(o.to), o.amount, currency, o.details)
 }
 
 // orders makes the orders of one client.
 type orders struct {
-	rng      *rand.Rand
-	accounts int // numbers 1 to this
-	hot      bool
+	rng       *rand.Rand
+	accounts  int // numbers 1 to this
+	hot       bool
+	described bool // each order has a memo and a reference of its own
 }
 
 // newOrders gives a client of a run orders whose keys no other client of any run with another seed has.
 func newOrders(seed uint64, client, accounts int, hot bool) *orders {
-	return &orders{rand.New(rand.NewPCG(seed, uint64(client))), accounts, hot}
+	return &orders{rng: rand.New(rand.NewPCG(seed, uint64(client))), accounts: accounts, hot: hot}
 }
 
 // next draws two accounts evenly, or the hot one and another in either direction. The key is 128 random bits, as UUIDs are.
@@ -67,7 +69,11 @@ func (o *orders) next() order {
 		to++
 	}
 	key := fmt.Sprintf("%016x%016x", o.rng.Uint64(), o.rng.Uint64())
-	return order{key, from, to, 1 + o.rng.Int64N(amounts)}
+	next := order{key: key, from: from, to: to, amount: 1 + o.rng.Int64N(amounts)}
+	if o.described {
+		next.details = `,"memo":"Payment for a used bicycle","reference":"order-` + key[:16] + `"`
+	}
+	return next
 }
 
 // books are a system's balances and how many transfers made them.

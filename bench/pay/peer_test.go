@@ -392,7 +392,7 @@ func TestRushCatches(t *testing.T) {
 func TestTallyCatches(t *testing.T) {
 	before := books{map[string]int64{"bank": -200, "a1": 100, "a2": 100}, 2}
 	tallied := newTally(2)
-	tallied.add(order{"k", 1, 2, 30})
+	tallied.add(order{key: "k", from: 1, to: 2, amount: 30})
 	for want, after := range map[string]books{
 		"":                 {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 3},
 		"the ledger has 2": {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 4},

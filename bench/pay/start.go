@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	sharedSnapshots = "dongne/pay/shard-0/snapshots/" // see package snapshots
-	sharedPoll      = 100 * time.Millisecond
+	sharedCheckpoints = "dongne/pay/shard-0/checkpoints/" // see package snapshots
+	sharedPoll        = 50 * time.Millisecond
 )
 
 // measureStarts prints how long pay takes until it is ready on an etcd with many transfers, and how much memory.
@@ -39,26 +39,21 @@ func (h holder) measureStarts(ctx context.Context) error {
 		return err
 	}
 	defer h.stop()
-	if err := h.fill(ctx, h.seed+3, " in etcd"); err != nil {
+	h.Step("creating %s transfers in etcd", report.Count(h.recovered))
+	if err := h.transfer(ctx, h.recovered); err != nil {
 		return err
 	}
-	if err := h.pay.End(ctx); err != nil { // with a snapshot, which takes it a while
-		return err
-	}
-	if _, err := h.start(ctx); err != nil { // it shares the snapshot that it has made at its end
-		return err
-	}
-	if err := awaitShared(ctx, client); err != nil {
+	if err := h.shareLatest(ctx, client); err != nil {
 		return err
 	}
 
-	for i, from := range []string{"its own snapshot", "another process's snapshot", "the full log"} {
-		h.pay.Kill() // it leaves the snapshots as they are
+	for i, from := range []string{"its own checkpoint", "another process's checkpoint", "the full log"} {
+		h.pay.Kill() // it leaves the checkpoints as they are
 		if i > 0 {
 			h.dir = filepath.Join(h.Dir, fmt.Sprint("empty", i))
 		}
 		if i == 2 {
-			if _, err := client.Delete(ctx, sharedSnapshots, clientv3.WithPrefix()); err != nil {
+			if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
 				return err
 			}
 		}
@@ -74,31 +69,38 @@ func (h *holder) printStart(ctx context.Context, from string) error {
 	if err != nil {
 		return err
 	}
-	peak, err := h.pay.Peak()
-	if err != nil {
-		return err
-	}
 	cpu, err := h.pay.CPU()
 	if err != nil {
 		return err
 	}
-	m, live, err := h.settled(ctx)
+	memory, err := h.pay.Anonymous()
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(h.Out, "%s transfers in etcd, starting from %s: "+
-		"ready after %.2f s (%.2f s of CPU); "+
-		"peak memory %s MiB, %s MiB when ready, live heap %s MiB\n",
-		report.Count(h.recovered), from, took.Seconds(), cpu.Seconds(), report.Count(peak/(1<<20)),
-		report.Count(int(m.RSS)>>20), report.Count(live/(1<<20)))
+		"ready after %.2f s (%.2f s of CPU), with an RssAnon of %s MiB\n",
+		report.Count(int(h.t.acked.Load())), from, took.Seconds(), cpu.Seconds(), report.Count(memory/mebibyte))
 	return h.check(ctx)
 }
 
-// awaitShared returns once a snapshot is in the etcd for all.
-func awaitShared(ctx context.Context, client *clientv3.Client) error {
+// shareLatest replaces the shared checkpoint with a recent one, which pay by itself does only every 10
+// minutes. It deletes the checkpoint, and adds transfers until pay has saved and uploaded the next.
+func (h *holder) shareLatest(ctx context.Context, client *clientv3.Client) error {
+	if err := h.pay.End(ctx); err != nil { // so that no upload is in progress
+		return err
+	}
+	if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
+		return err
+	}
+	if _, err := h.start(ctx); err != nil {
+		return err
+	}
 	for {
-		heads, err := client.Get(ctx, sharedSnapshots+"head/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		heads, err := client.Get(ctx, sharedCheckpoints+"head/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 		if err != nil || heads.Count > 0 {
+			return err
+		}
+		if err := h.transfer(ctx, memoryItems); err != nil {
 			return err
 		}
 		if err := wait.Sleep(ctx, sharedPoll); err != nil {

@@ -119,7 +119,7 @@ func peerBooks(ctx context.Context, addr string) (books, error) {
 // payServer starts our pay with its accounts.
 func payServer(program string) starter {
 	return func(ctx context.Context, c config) (*server, error) {
-		s, err := startPay(ctx, program, c.Dir, c.Database)
+		s, err := startPay(ctx, []string{program}, c.Dir, c.Database)
 		if err != nil {
 			return nil, err
 		}
@@ -128,7 +128,7 @@ func payServer(program string) starter {
 }
 
 // startPay starts our pay. database is a PostgreSQL URL, the address of an etcd, or empty for files.
-func startPay(ctx context.Context, program, dir, database string) (*server, error) {
+func startPay(ctx context.Context, command []string, dir, database string) (*server, error) {
 	env := []string{"SHARDS=1"}
 	switch {
 	case strings.HasPrefix(database, "postgres://"):
@@ -136,7 +136,7 @@ func startPay(ctx context.Context, program, dir, database string) (*server, erro
 	case database != "":
 		env = append(env, "STORE=etcd://"+database)
 	}
-	pay, err := proc.StartService(ctx, filepath.Join(dir, "pay"), env, program)
+	pay, err := proc.StartService(ctx, filepath.Join(dir, "pay"), env, command...)
 	s := &server{Server: pay}
 	s.books, s.effects = s.payBooks, s.payEffects
 	return s, err
@@ -163,7 +163,7 @@ func openAccounts(ctx context.Context, addr string, accounts int, opening int64)
 	defer conn.Close()
 	var funds []order
 	for i := 1; i <= accounts; i++ {
-		funds = append(funds, order{"fund-" + strconv.Itoa(i), bank, i, opening})
+		funds = append(funds, order{key: "fund-" + strconv.Itoa(i), from: bank, to: i, amount: opening})
 	}
 	var b batcher
 	for batch := range slices.Chunk(funds, fundItems) {
