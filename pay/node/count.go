@@ -25,6 +25,22 @@ type Counter struct {
 
 // Add implements backup.Counter.
 func (c *Counter) Add(item backup.Item) error {
+	err := c.add(item)
+	if err != nil && c.ledger != nil {
+		err = errors.Join(err, c.takeLedger().remove()) // the disk may be full
+	}
+	return err
+}
+
+// takeLedger returns the current shard, and leaves the Counter without one.
+func (c *Counter) takeLedger() *scratchLedger {
+	l := c.ledger
+	c.ledger = nil
+	c.log = ""
+	return l
+}
+
+func (c *Counter) add(item backup.Item) error {
 	if item.Kind == backup.File && item.Name == "settings/shards" {
 		text, err := item.Bytes()
 		if err != nil {
@@ -57,12 +73,10 @@ func (c *Counter) Add(item backup.Item) error {
 
 // finishShard adds the current shard to the totals, if there is one.
 func (c *Counter) finishShard() error {
-	l := c.ledger
+	l := c.takeLedger()
 	if l == nil {
 		return nil
 	}
-	c.ledger = nil
-	c.log = ""
 	err := l.read(func(s *ledger.State) {
 		accounts, transfers := s.Totals()
 		c.accounts += accounts

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +12,13 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/internal/backup"
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/history"
 	"dongne/internal/history/checkpoint"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog"
+	"dongne/internal/sharedlog/filelog"
 	"dongne/internal/testwait"
 	"dongne/pay/ledger"
 	"dongne/pay/node"
@@ -327,8 +330,9 @@ func TestSharedCheckpoint(t *testing.T) {
 
 // TestOfflineCommandsLeaveNoFiles runs Verify and Export with and without a temporary directory.
 func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
-	c := openBank(t, config(t.TempDir(), 2))
+	c := openBank(t, config(t.TempDir(), 1))
 	c.pay(0)
+	c.pay(1)
 	c.stop()
 	must(t, os.RemoveAll(historyDir(c.config)))
 	c.config.SaveBytes = 1
@@ -353,5 +357,41 @@ func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
 	must(t, err)
 	if _, err := os.Stat(historyDir(c.config)); err == nil || len(left) > 0 {
 		t.Errorf("the commands created a history in DATA_DIR, or left %v", left)
+	}
+}
+
+// TestCounter counts an intact and a damaged log, and expects no temporary files afterwards.
+func TestCounter(t *testing.T) {
+	c := openBank(t, config(t.TempDir(), 1))
+	c.pay(0)
+	c.stop()
+	log, _, err := filelog.Open(filepath.Join(c.config.Dir, "shard-0"), filelog.Options{})
+	must(t, err)
+	defer log.Close()
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	count := func(slots ...uint64) (string, error) {
+		var counter node.Counter
+		shards := backup.Item{Kind: backup.File, Name: "settings/shards", Size: 1, Body: strings.NewReader("1")}
+		must(t, counter.Add(shards))
+		for _, slot := range slots {
+			data, err := log.Get(t.Context(), slot)
+			must(t, err)
+			item := backup.Item{Kind: backup.Slot, Name: "shard-0", Slot: slot,
+				Size: int64(len(data)), Body: bytes.NewReader(data)}
+			if err := counter.Add(item); err != nil {
+				return "", err
+			}
+		}
+		return counter.Summary()
+	}
+	if got, err := count(1, 2, 3); err != nil || got != "2 accounts, 100 transfers" {
+		t.Errorf("the summary is %q, %v", got, err)
+	}
+	if _, err := count(1, 3); !errors.Is(err, sharedlog.ErrDamaged) {
+		t.Errorf("without slot 2: %v, want ErrDamaged", err)
+	}
+	if left, _ := os.ReadDir(temp); len(left) > 0 {
+		t.Errorf("the counter left %v", left)
 	}
 }

@@ -20,9 +20,9 @@ func (n *Node) defaultUTCOffset(ctx context.Context, req *ledger.Request) error 
 	if seconds == 0 {
 		return nil
 	}
-	if open.Settings.PerDay == 0 && n.store.Format() == 1 && n.allAccountsUseUTC() {
-		confirmed, err := n.store.AllowsFormat(ctx, 2)
-		if !confirmed {
+	if open.Settings.PerDay == 0 {
+		keepUTC, err := n.mustKeepUTC(ctx)
+		if err != nil || keepUTC {
 			return err
 		}
 	}
@@ -32,15 +32,31 @@ func (n *Node) defaultUTCOffset(ctx context.Context, req *ledger.Request) error 
 	return nil
 }
 
+// mustKeepUTC reports whether release aa7bca6 may still be reading the ledger.
+func (n *Node) mustKeepUTC(ctx context.Context) (bool, error) {
+	if n.store.Format() != 1 {
+		return false, nil
+	}
+	allUTC, err := n.allAccountsUseUTC()
+	if err != nil || !allUTC {
+		return false, err
+	}
+	confirmed, err := n.store.AllowsFormat(ctx, 2)
+	return !confirmed, err
+}
+
 // allAccountsUseUTC reports whether the ledger has accounts, and none of them has an offset. Outside
 // UTC, that is so only if aa7bca6 opened them, because later releases record their time zone.
-func (n *Node) allAccountsUseUTC() bool {
+func (n *Node) allAccountsUseUTC() (bool, error) {
 	accounts, hasOffset := 0, false
 	for _, sh := range n.shards {
-		sh.read(func(s *ledger.State) {
+		err := sh.read(func(s *ledger.State) {
 			accounts += s.Counts().Accounts
 			hasOffset = hasOffset || s.HasUTCOffsets()
 		})
+		if err != nil {
+			return false, err
+		}
 	}
-	return accounts > 0 && !hasOffset
+	return accounts > 0 && !hasOffset, nil
 }
