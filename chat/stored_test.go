@@ -53,24 +53,34 @@ func TestStored(t *testing.T) {
 		"69627d4 log": removeSnapshot, "69627d4 snapshot": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, func(t *testing.T, c *cluster) { stored(t, c, "testdata/"+strings.Fields(name)[0], change) })
+			simulate(t, func(t *testing.T, c *cluster) {
+				want := c.startStored(strings.Fields(name)[0], change)
+				want.check(t, c)
+			})
 		})
 	}
 }
 
-func stored(t *testing.T, c *cluster, version string, change func(dir string) error) {
-	text, err := os.ReadFile(version + ".json")
+// startStored starts n1 on the data directory of a released version, after calling change with it
+// unless that is nil. It returns the responses of that version.
+func (c *cluster) startStored(version string, change func(dir string) error) answered {
+	t := c.t
+	text, err := os.ReadFile("testdata/" + version + ".json")
 	testcheck.NoError(t, err)
 	var want answered
 	testcheck.NoError(t, json.Unmarshal(text, &want))
-	dir := servetest.Stored(t, version+".tar.gz")
+	dir := servetest.Stored(t, "testdata/"+version+".tar.gz")
 	if change != nil {
 		testcheck.NoError(t, change(dir))
 	}
-	time.Sleep(time.Until(time.UnixMilli(want.At))) // keys are kept for a day
+	c.off = map[string]time.Duration{"n1": time.Until(time.UnixMilli(want.At))} // keys are kept for a day
 	c.env["DATA_DIR"] = dir
 	c.start("n1")
+	return want
+}
 
+// check compares the responses and streams of n1 with the recorded ones.
+func (want answered) check(t *testing.T, c *cluster) {
 	for _, w := range want.Answers {
 		got := c.as(w.User, "n1").Do(w.Method, w.Path, w.Body, "Idempotency-Key", w.Key).Want(w.Status)
 		answer := servetest.Decode[any](got)

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 
 	"dongne/chat/room"
 	"dongne/internal/serve"
@@ -64,7 +67,8 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 		return err
 	}
 	if s.Shared() {
-		return errors.New("STORE: cannot erase messages from a shared store; erase requires STORE=file")
+		return errors.New("STORE: cannot erase messages from a shared store; erase requires STORE=file, " +
+			"so first run `chat move file`")
 	}
 	if _, err := s.Exists(ctx); err != nil {
 		return err
@@ -75,5 +79,17 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 	}
 	fmt.Fprintf(c.Stdout, "%s: message texts erased: %s, log entries: %s\n",
 		dir, terminal.Grouped(int64(erased.Messages)), terminal.Grouped(int64(erased.Entries)))
-	return nil
+	return warnOfOldCopies(c.Stderr, dir)
+}
+
+// warnOfOldCopies prints a warning for each directory that a move has left in dir.
+func warnOfOldCopies(w io.Writer, dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if store.IsMoveDirectory(entry.Name()) {
+			fmt.Fprintf(w, "warning: %s is from a move and may still contain erased messages; delete it, "+
+				"and the data in any store that chat no longer uses\n", filepath.Join(dir, entry.Name()))
+		}
+	}
+	return err
 }
