@@ -1,3 +1,5 @@
+//go:build !system
+
 package main
 
 import (
@@ -26,7 +28,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// These tests run in real time, because a shared store is reached through a socket.
+// These tests use an etcd in memory, and TestMoveCommand uses a real store. They run in real time,
+// because the store is reached through a socket.
 
 // A destination is a value of STORE and of SHARDS.
 type destination struct {
