@@ -91,7 +91,7 @@ type Options struct {
 	// QueueMax limits the number of requests that wait for a slot. Further requests fail with
 	// sharedlog.ErrBusy. The default is 8192.
 	QueueMax int
-	// Logger receives warnings about snapshots and clocks. The default is slog.Default().
+	// Logger receives warnings about snapshots, clocks and outages. The default is slog.Default().
 	Logger *slog.Logger
 	// Pause waits before an inconclusive operation is retried, and returns early if ctx is done.
 	// attempt is 1 for the first retry. The default is a backoff from 10 ms to 1 s.
@@ -453,7 +453,7 @@ func (l *Log[Q, R]) awaitResult(ctx context.Context, t *ticket[Q, R]) (R, error)
 		if canceled || t.fresh {
 			outcome = sharedlog.NotApplied
 		}
-		return zero.result, &sharedlog.Error{Outcome: outcome, Err: ctx.Err()}
+		return zero.result, &sharedlog.Error{Outcome: outcome, Err: l.withOutage(ctx.Err())}
 	}
 	result, err := t.result, t.err
 	t.request, t.result, t.err = zero.request, zero.result, nil

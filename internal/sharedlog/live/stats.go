@@ -3,6 +3,7 @@ package live
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -40,7 +41,12 @@ type counters struct {
 	failedAt  time.Time
 	failure   error
 	stopped   error
+	outage    error     // of the last operation, if the engine could not perform it
+	warnedAt  time.Time // when an outage was last logged
 }
+
+// outageWarningInterval is the minimum time between two warnings about an outage.
+const outageWarningInterval = time.Minute
 
 // Stats returns the current statistics.
 func (l *Log[Q, R]) Stats() Stats {
@@ -79,6 +85,10 @@ func (l *Log[Q, R]) updateCounters() {
 		c.currentAt = slotTime
 	}
 	if err := l.replica.Stopped(); !errors.Is(err, sharedlog.ErrClosed) {
+		// Without this, an idle process would only fail its readiness check.
+		if err != nil && c.stopped == nil && !sharedlog.IsUnreadable(err) {
+			l.options.Logger.Error("the log has stopped", "error", l.withName(err))
+		}
 		c.stopped = err
 	}
 	if c.writtenAt.IsZero() {
@@ -91,6 +101,7 @@ func (l *Log[Q, R]) createSlot(ctx context.Context, slot uint64,
 	data []byte) (sharedlog.Outcome, error) {
 	start := time.Now()
 	outcome, err := l.engine.Create(ctx, slot, data)
+	l.recordOutage(err)
 	c := &l.counters
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,6 +124,7 @@ func (l *Log[Q, R]) createSlot(ctx context.Context, slot uint64,
 func (l *Log[Q, R]) getSlot(ctx context.Context, slot uint64) ([]byte, error) {
 	start := time.Now()
 	data, err := l.engine.Get(ctx, slot)
+	l.recordOutage(err)
 	c := &l.counters
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -126,4 +138,35 @@ func (l *Log[Q, R]) getSlot(ctx context.Context, slot uint64) ([]byte, error) {
 		c.currentAt = start
 	}
 	return data, err
+}
+
+// recordOutage remembers the error of an operation if it means that a shared store is unavailable,
+// and logs it at a limited rate. The log retries such operations, so their errors reach no caller.
+func (l *Log[Q, R]) recordOutage(err error) {
+	for _, definite := range []error{sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrTooLarge,
+		sharedlog.ErrFull, sharedlog.ErrDamaged, sharedlog.ErrStopped, context.Canceled} {
+		if l.exclusive || errors.Is(err, definite) {
+			err = nil
+		}
+	}
+	c := &l.counters
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outage = err
+	if err != nil && time.Since(c.warnedAt) >= outageWarningInterval {
+		c.warnedAt = time.Now()
+		l.options.Logger.Warn("a request to the store failed", "error", l.withName(err))
+	}
+}
+
+// withOutage adds the reason for a current outage to the error of a request that gave up waiting. It
+// does not wrap the reason, which must not affect the response.
+func (l *Log[Q, R]) withOutage(err error) error {
+	c := &l.counters
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.outage == nil {
+		return err
+	}
+	return fmt.Errorf("%w; the last request to the store failed: %v", err, c.outage)
 }
