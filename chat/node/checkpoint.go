@@ -29,6 +29,7 @@ const (
 	checkpointName = "chat"
 	// checkpointFormat identifies this encoding and the journal's. Increase it when they change.
 	checkpointFormat = 1
+	gossipLayout     = "gossip" // the layout of a node without a shared store
 
 	snapshotRoomsPerLock = 500 // rooms that are copied each time Node.mu is held
 
@@ -54,7 +55,8 @@ func (n *Node) openCheckpoint(ctx context.Context, layout string, logs []live.En
 			serve.Abort(ctx, err)
 			n.closeStreams()
 		},
-		RebuildIfAhead: true, // clients and peers detect a log that has lost entries
+		// Peers repair a gossip log that has lost entries. Nothing repairs a shared store.
+		RebuildIfAhead: layout == gossipLayout,
 		SaveBytes:      n.config.saveBytes,
 		Logger:         n.config.Logger,
 	})

@@ -71,7 +71,7 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 	n.config.Logger.Info("log opened", "found", report.String())
 	g := &gossipLog{node: n, file: file, progress: progress{ids: room.NewClock(n.config.Name)}}
 	n.progress = append(n.progress, &g.progress)
-	if err := n.openCheckpoint(ctx, "gossip", []live.Engine{file}); err != nil {
+	if err := n.openCheckpoint(ctx, gossipLayout, []live.Engine{file}); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	g.live, err = live.Open(ctx, file, g, live.Options{

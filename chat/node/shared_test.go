@@ -1,14 +1,19 @@
 package node
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"testing"
 
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/history/checkpoint"
+	"dongne/internal/sharedlog"
 	"dongne/internal/testwait"
 
 	"github.com/google/go-cmp/cmp"
@@ -43,5 +48,33 @@ func TestStartFromShared(t *testing.T) {
 	}
 	if !strings.Contains(logged.String(), "shared checkpoint loaded") {
 		t.Errorf("the new node did not load the shared checkpoint:\n%s", logged)
+	}
+}
+
+// Unlike a gossip log, a shared store that has lost messages is not repaired, so the node must not start.
+func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
+	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
+	config := testConfig(t.TempDir())
+	config.Now, config.Store, config.Shards = (&restarts{now: now}).tick, "etcd://"+endpoint+"/chat", 1
+	n := openWith(t, config)
+	converse(t, n, rand.New(rand.NewPCG(1, 1)), 10)
+	if err := n.Close(); err != nil {
+		t.Fatal(err)
+	}
+	slots, err := json.Marshal(map[string][]byte{"key": []byte("chat/shard-0/"), "range_end": []byte("chat/shard-00")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := http.Post("http://"+endpoint+"/v3/kv/deleterange", "application/json", bytes.NewReader(slots))
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	n, err = Open(t.Context(), config)
+	if err == nil {
+		n.Close()
+	}
+	if !errors.Is(err, sharedlog.ErrAhead) {
+		t.Errorf("Open: %v, want %v", err, sharedlog.ErrAhead)
 	}
 }
