@@ -18,7 +18,8 @@ import (
 )
 
 // TestPostgresDump takes a pg_dump of a ledger with several shards under load, and restores it while
-// the process is still running. That process must stop, and a new one must have exact books.
+// the process is still running. That process must stop and must not start again, and a new one must
+// have exact books.
 func TestPostgresDump(t *testing.T) {
 	server := postgrestest.Start(t)
 	env := func() []string {
@@ -74,6 +75,11 @@ func TestPostgresDump(t *testing.T) {
 	v.Kill()
 	if shown += v.Stdout() + v.Stderr(); strings.Contains(shown, server.Password) {
 		t.Errorf("the password is in\n%s", shown)
+	}
+
+	restarted := servetest.Process{Binary: v.Binary, Env: v.Env}
+	if result := restarted.Run(t); !strings.Contains(result.Stderr, "the store has lost writes") {
+		t.Errorf("a restart after the loss: %+v", result)
 	}
 
 	v.Env = env()

@@ -104,7 +104,7 @@ var nodeProblems = []struct {
 var logFailures = []live.Failure{
 	{Err: sharedlog.ErrFull, Status: http.StatusInsufficientStorage, Code: "store-full",
 		Detail: "the store is full, so the change was not saved"},
-	storeUnavailable(sharedlog.ErrStopped, "the store accepts no more writes until auth is restarted"),
+	storeUnavailable(sharedlog.ErrStopped, "the store accepts no more writes; auth has logged the cause"),
 	storeUnavailable(context.Canceled, "the request was canceled"),
 	storeUnavailable(nil, "the store did not respond in time"),
 }

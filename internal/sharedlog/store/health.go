@@ -45,7 +45,7 @@ func (l Logs) lost(name string) string {
 	}
 	switch {
 	case s.Stopped != nil:
-		return "a log has stopped and accepts no writes until this process is restarted"
+		return "a log has stopped and accepts no writes; this process has logged the cause"
 	case errors.Is(s.Failure, sharedlog.ErrFull):
 		return "the last write failed because the store is full"
 	case errors.Is(s.Failure, sharedlog.ErrRefused):

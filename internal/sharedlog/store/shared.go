@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"path/filepath"
 )
@@ -58,7 +59,11 @@ func (s shared) openLog(ctx context.Context, name string, trim Option) (Log, str
 	if err != nil {
 		return nil, "", err
 	}
-	return s.share(name, log, own, trim), fmt.Sprintf("%s/%s in %s", s.prefix, name, s.where), nil
+	recorder := &lossRecorder{sharedEngine: log, path: filepath.Join(s.dir, lostName, name)}
+	if err := recorder.checkLoss(ctx); err != nil {
+		return nil, "", errors.Join(err, log.Close())
+	}
+	return s.share(name, recorder, own, trim), fmt.Sprintf("%s/%s in %s", s.prefix, name, s.where), nil
 }
 
 func (s shared) setting(ctx context.Context, name, value string) (string, error) {

@@ -35,7 +35,7 @@
 //
 // With a shared store, each process also saves its own snapshot in the local file <log>/snapshot
 // (see sharedlog.Snapshot). Periodically one process uploads its snapshot, so that a process without
-// that file can start from it.
+// that file can start from it. The local file lost-writes/<log> records a loss of slots (lost.go).
 //
 // The settings format-<service>-<number> record which format the service may write; see format.go.
 //
