@@ -201,7 +201,7 @@ func (c *Config) readTLS(values map[string]string) error {
 	rootFile := values["sslrootcert"]
 	c.sslMode = cmp.Or(values["sslmode"], "prefer")
 	if rootFile != "" {
-		// With libpq's default, a certificate that fails verification would lead to plain text.
+		// With libpq's default, a server could avoid verification by declining TLS.
 		c.sslMode = cmp.Or(values["sslmode"], "verify-full")
 	}
 	switch {

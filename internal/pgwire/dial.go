@@ -40,40 +40,8 @@ func isRejection(err error) bool {
 	return errors.As(err, &rejection{})
 }
 
-// dial opens a connection and logs in. As in libpq, the modes allow and prefer make a second attempt,
-// with or without TLS, if the first one is rejected.
+// dial opens a connection and logs in.
 func dial(ctx context.Context, config *Config, h host) (*conn, error) {
-	if h.isSocket() || config.sslMode == "disable" {
-		return dialOnce(ctx, config, h, false)
-	}
-	useTLS := config.sslMode != "allow"
-	c, err := dialOnce(ctx, config, h, useTLS)
-	if err == nil || config.sslMode != "allow" && config.sslMode != "prefer" {
-		return c, err
-	}
-	if !isRejection(err) && !errors.Is(err, errHandshake) {
-		return nil, err
-	}
-	c, second := dialOnce(ctx, config, h, !useTLS)
-	switch { // the combined error is a rejection only if both attempts were rejected
-	case second == nil:
-		return c, nil
-	case errors.Is(err, errNoTLS) || second.Error() == err.Error():
-		return nil, second
-	case errors.Is(second, errNoTLS):
-		return nil, err
-	case isRejection(err):
-		return nil, fmt.Errorf("%v; second attempt: %w", err, second)
-	}
-	return nil, fmt.Errorf("%w; second attempt: %v", err, second)
-}
-
-var (
-	errNoTLS     = rejectf("the server does not support TLS; enable it there, or change sslmode")
-	errHandshake = errors.New("TLS handshake failed")
-)
-
-func dialOnce(ctx context.Context, config *Config, h host, useTLS bool) (*conn, error) {
 	network := "tcp"
 	if h.isSocket() {
 		network = "unix"
@@ -86,7 +54,7 @@ func dialOnce(ctx context.Context, config *Config, h host, useTLS bool) (*conn, 
 	c := newConn(h.address(), socket)
 	c.timeout = config.connectTimeout
 	a := &authenticator{config: config, trusted: h.isSocket()}
-	if useTLS {
+	if !h.isSocket() && config.sslMode != "disable" {
 		err = c.startTLS(config.tlsFor(h.name), a)
 	}
 	if err == nil {
@@ -102,7 +70,9 @@ func dialOnce(ctx context.Context, config *Config, h host, useTLS bool) (*conn, 
 	return c, nil
 }
 
-// startTLS encrypts the connection ("SSL Session Encryption"), and describes the result in a.
+// startTLS encrypts the connection ("SSL Session Encryption"), and describes the result in a. The modes
+// allow and prefer continue in plain text if the server has no TLS. Unlike libpq, they do not make a
+// second attempt after a failure.
 func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	if err := c.send([]byte(sslRequest)); err != nil {
 		return err
@@ -115,13 +85,16 @@ func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	switch reply[0] {
 	case 'S':
 	case 'N':
-		return errNoTLS
+		if a.config.sslMode == "allow" || a.config.sslMode == "prefer" {
+			return nil
+		}
+		return rejectf("the server does not support TLS; enable it there, or change sslmode")
 	default:
 		return errProtocol
 	}
 	secure := tls.Client(c.socket, config)
 	if err := secure.Handshake(); err != nil {
-		return fmt.Errorf("%w: %w", errHandshake, err)
+		return fmt.Errorf("TLS handshake failed: %w", err)
 	}
 	c.socket = secure
 	a.certificate = secure.ConnectionState().PeerCertificates[0]
