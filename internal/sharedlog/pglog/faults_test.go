@@ -99,9 +99,13 @@ func testStalledWriter(t *testing.T, server *postgres.Server) {
 // testRestart crashes a server whose default is synchronous_commit=off, which would lose the last slots.
 func testRestart(t *testing.T, server *postgres.Server) {
 	writer, reader := open(t, server.URL(), "restart"), open(t, server.URL(), "restart")
-	wantNotApplied(t, reader, 2, nil, "slot 1 does not exist") // leaves an idle connection
+	wantNotApplied(t, reader, 2, nil, "previous slot does not exist") // leaves an idle connection
 	fill(t, writer, "", 1, 20)
+	wantSlot(t, writer, 1, "1") // also caches slot 2
 	must(t, server.Kill())
+	if outcome, err := writer.Create(t.Context(), 2, []byte("late")); outcome != sharedlog.Taken {
+		t.Errorf("creating a cached slot: %v, %v; want taken without a request", outcome, err)
+	}
 	wantNotApplied(t, writer, 21, nil, "cannot connect")
 	must(t, server.Restart(t.Context()))
 	wantSlot(t, reader, 20, "20")

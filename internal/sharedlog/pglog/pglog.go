@@ -19,8 +19,8 @@
 // # Creating a slot
 //
 // A create is one transaction. It inserts the slot if that is at the floor or follows an existing
-// slot, and the primary key decides between concurrent writers. A second statement then reads the
-// floor and the slot's hash. It sees a trim that overtook the insert, so a stalled writer never
+// slot, and the primary key decides between concurrent writers. Later statements read the slot's
+// hash and then the floor. They see a trim that overtook the insert, so a stalled writer never
 // reports a trimmed slot as Created.
 //
 // If the server confirms the commit, the outcome is Created or Taken. It is NotApplied if nothing was
@@ -71,17 +71,21 @@ const (
 	deleteBytes  = 16 << 20
 )
 
-// In all statements, $1 is the log. If they check the tail, $2 is its slot and $3 its hash.
+// In all statements, $1 is the log. If they check the tail, $2 is its slot and $3 its hash. The server
+// plans them each time, which costs more than running them, so the frequent ones have no subqueries.
 const (
-	floorOfLog = `coalesce((SELECT floor FROM dongne_floors WHERE log = $1), 1)`
+	selectHash  = `SELECT hash FROM dongne_slots WHERE log = $1 AND slot = $2`
+	selectFloor = `SELECT floor FROM dongne_floors WHERE log = $1`
+	floorOfLog  = `coalesce((` + selectFloor + `), 1)`
 	// logState is a table with one row. OFFSET 0 keeps the planner from repeating the subquery.
 	logState = `(SELECT floor, $2 < floor OR EXISTS (
 			SELECT FROM dongne_slots WHERE log = $1 AND slot = $2 AND hash = $3) AS has_tail
 		FROM (SELECT ` + floorOfLog + ` AS floor OFFSET 0) AS once) AS state`
 
-	// selectState also returns the hash of the slot $4.
-	selectState = `SELECT floor, has_tail, (SELECT hash FROM dongne_slots WHERE log = $1 AND slot = $4)
-		FROM ` + logState
+	// insertNext is insertSlot for the usual case, in which the slot $4 follows an untrimmed tail.
+	insertNext = `INSERT INTO dongne_slots (log, slot, hash, data) SELECT $1, $4, $5, $6
+		FROM dongne_slots WHERE log = $1 AND slot = $2 AND hash = $3
+		ON CONFLICT (log, slot) DO NOTHING`
 	insertSlot = `INSERT INTO dongne_slots (log, slot, hash, data) SELECT $1, $4, $5, $6 FROM ` + logState + `
 		WHERE has_tail AND ($4 = floor OR $4 > floor AND EXISTS (
 			SELECT FROM dongne_slots WHERE log = $1 AND slot = $4 - 1))
@@ -117,12 +121,6 @@ type Log struct {
 type entry struct {
 	slot       uint64
 	hash, data []byte
-}
-
-// state is the result of selectState.
-type state struct {
-	floor uint64
-	hash  []byte // nil if the slot does not exist
 }
 
 // Log returns the log with a name, which has 1 to 1024 printable ASCII characters. It sends nothing.
@@ -168,15 +166,35 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 		return sharedlog.NotApplied, fmt.Errorf("%w: %d bytes", sharedlog.ErrTooLarge, len(data))
 	}
 	l.mu.Lock()
-	tail, repeated := l.tail, l.inDoubt == slot
+	tail, repeated, cached := l.tail, l.inDoubt == slot, l.cache[slot]
 	l.mu.Unlock()
 	hash := sharedlog.Sum(data)
-	statements := []pgwire.Statement{l.statement(insertSlot, tail, int64(slot), hash[:], data)}
+	if cached.hash != nil && !bytes.Equal(cached.hash, hash[:]) {
+		return sharedlog.Taken, nil // saves a round trip for a writer that has fallen behind
+	}
+	row := entry{slot: slot, hash: hash[:], data: data}
+	if tail.slot > 0 && slot == tail.slot+1 {
+		outcome, err := l.insert(ctx, insertNext, row, tail, repeated)
+		if !errors.Is(err, errGap) {
+			return outcome, err
+		}
+	}
+	return l.insert(ctx, insertSlot, row, tail, repeated)
+}
+
+var errGap = errors.New("the previous slot does not exist")
+
+// insert runs the transaction of a create. sql is insertNext or insertSlot.
+func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
+	repeated bool) (sharedlog.Outcome, error) {
+	statements := []pgwire.Statement{l.statement(sql, tail, int64(row.slot), row.hash, row.data)}
 	if repeated {
 		// A commit waits for synchronous standbys only if it has written something.
 		statements = append(statements, l.statement(raiseFloor, tail, int64(1)))
 	}
-	statements = append(statements, l.statement(selectState, tail, int64(slot)))
+	hashResult := len(statements)
+	statements = append(statements, pgwire.SQL(selectHash, l.name, int64(row.slot)))
+	statements = l.withCheck(tail, statements...)
 	results, err := l.db.pool.Run(ctx, statements...)
 	if lacksTables(err) {
 		if tail.slot > 0 {
@@ -193,20 +211,19 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 	if err != nil {
 		return sharedlog.NotApplied, classify(err)
 	}
-	found, err := parseState(results, tail)
+	hash := results[hashResult].First().Bytes(0)
+	floor, err := checkTail(results, tail)
 	switch {
-	case errors.Is(err, sharedlog.ErrStopped):
-		return sharedlog.NotApplied, err
 	case err != nil:
-		return sharedlog.Unknown, err
-	case slot < found.floor:
+		return sharedlog.NotApplied, err
+	case row.slot < floor:
 		return sharedlog.Taken, nil
-	case found.hash == nil:
-		return sharedlog.NotApplied, fmt.Errorf("slot %d does not exist", slot-1)
-	case !bytes.Equal(found.hash, hash[:]):
+	case hash == nil:
+		return sharedlog.NotApplied, errGap
+	case !bytes.Equal(hash, row.hash):
 		return sharedlog.Taken, nil
 	}
-	l.advanceTail(slot, hash[:])
+	l.advanceTail(row.slot, row.hash)
 	return sharedlog.Created, nil
 }
 
@@ -240,10 +257,8 @@ func (l *Log) find(ctx context.Context, slot uint64) (entry, error) {
 	if _, sequential := cache[slot-1]; sequential {
 		count = min(max(count, 2*len(cache)), maxReadSlots)
 	}
-	// The floor is read last, so that it covers any slot that a trim has deleted from the range.
-	results, err := l.db.run(ctx,
-		pgwire.SQL(selectSlots, l.name, int64(slot), int64(count), int64(readBytes)),
-		l.statement(selectState, tail, int64(0)))
+	read := pgwire.SQL(selectSlots, l.name, int64(slot), int64(count), int64(readBytes))
+	results, err := l.db.run(ctx, l.withCheck(tail, read)...)
 	switch {
 	case lacksTables(err) && tail.slot > 0:
 		return entry{}, errLost(tail)
@@ -252,12 +267,12 @@ func (l *Log) find(ctx context.Context, slot uint64) (entry, error) {
 	case err != nil:
 		return entry{}, err
 	}
-	current, err := parseState(results, tail)
+	floor, err := checkTail(results, tail)
 	switch {
 	case err != nil:
 		return entry{}, err
-	case slot < current.floor:
-		return entry{}, fmt.Errorf("%w: the log starts at slot %d", sharedlog.ErrTrimmed, current.floor)
+	case slot < floor:
+		return entry{}, fmt.Errorf("%w: the log starts at slot %d", sharedlog.ErrTrimmed, floor)
 	case len(results[0]) == 0:
 		return entry{}, sharedlog.ErrAbsent
 	}
@@ -295,12 +310,11 @@ func (l *Log) trim(ctx context.Context, floor uint64) error {
 	l.mu.Lock()
 	tail := l.tail
 	l.mu.Unlock()
-	results, err := l.db.write(ctx,
-		l.statement(raiseFloor, tail, int64(floor)), l.statement(selectState, tail, int64(0)))
+	results, err := l.db.write(ctx, l.withCheck(tail, l.statement(raiseFloor, tail, int64(floor)))...)
 	if err != nil {
 		return err
 	}
-	if _, err := parseState(results, tail); err != nil {
+	if _, err := checkTail(results, tail); err != nil {
 		return err
 	}
 	for from := int64(0); ; {
@@ -323,16 +337,21 @@ func (l *Log) statement(sql string, tail entry, args ...any) pgwire.Statement {
 	return pgwire.SQL(sql, append([]any{l.name, int64(tail.slot), tail.hash}, args...)...)
 }
 
-// parseState decodes the last result, which is from selectState. It fails if the tail is lost.
-func parseState(results []pgwire.Rows, tail entry) (state, error) {
-	row := results[len(results)-1].First()
-	if row.Int(0) < 1 {
-		return state{}, errors.New("invalid response: the log has no floor")
+// withCheck appends two statements that read the tail's hash and the floor. The floor is read last,
+// so that it covers any slot that a trim has deleted before the other statements ran.
+func (l *Log) withCheck(tail entry, statements ...pgwire.Statement) []pgwire.Statement {
+	return append(statements,
+		pgwire.SQL(selectHash, l.name, int64(tail.slot)), pgwire.SQL(selectFloor, l.name))
+}
+
+// checkTail returns the floor from the results of withCheck. It fails if the tail is lost.
+func checkTail(results []pgwire.Rows, tail entry) (floor uint64, err error) {
+	hash := results[len(results)-2].First().Bytes(0)
+	floor = uint64(max(1, results[len(results)-1].First().Int(0)))
+	if tail.slot >= floor && !bytes.Equal(hash, tail.hash) {
+		return 0, errLost(tail)
 	}
-	if !row.Bool(1) {
-		return state{}, errLost(tail)
-	}
-	return state{floor: uint64(row.Int(0)), hash: row.Bytes(2)}, nil
+	return floor, nil
 }
 
 func errLost(tail entry) error {

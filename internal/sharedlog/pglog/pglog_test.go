@@ -198,8 +198,10 @@ func testRanges(t *testing.T, server *postgres.Server) {
 	}
 	late := open(t, server.URL(), "late")
 	must(t, late.Trim(t.Context(), 50))
-	wantNotApplied(t, late, 51, nil, "slot 50 does not exist")
+	wantNotApplied(t, late, 51, nil, "previous slot does not exist")
 	fill(t, late, "", 50, 51)
+	must(t, late.Trim(t.Context(), 52)) // also deletes the tail
+	fill(t, late, "", 52, 52)
 }
 
 // testStored continues a log in the tables of the first version.
