@@ -134,9 +134,11 @@ func (e *eraser) openState(ctx context.Context, log *filelog.Log) error {
 			e.state = room.New(h)
 			return nil
 		},
-		Lock:      &e.mu,
-		Capture:   func() func() []byte { return func() []byte { return nil } }, // it is never loaded
-		OnFailure: func(error) {},                                               // the next call to Guard returns the error
+		Lock: &e.mu,
+		// The checkpoint is never loaded, so it needs no live state.
+		Capture: func() func() []byte { return func() []byte { return nil } },
+		// The next call to Guard returns the error.
+		OnFailure: func(error) {},
 	})
 	return err
 }

@@ -54,7 +54,7 @@ func areContacts(a, b *user) bool {
 	if len(a.rooms) > len(b.rooms) {
 		a, b = b, a // scan the smaller set
 	}
-	for r := range a.rooms {
+	for _, r := range a.rooms {
 		shared := (r.kind == Direct || r.kind == Group) && r.membership.get(b.number).on
 		if shared && !r.isRequestFor(a) && !r.isRequestFor(b) {
 			return true
@@ -75,7 +75,7 @@ func (s *State) checkRoomLimits(name, sender string, isRequest bool) error {
 		return nil
 	}
 	pending, fromSender := 0, 0
-	for r := range u.rooms {
+	for _, r := range u.rooms {
 		if r.isRequestFor(u) {
 			pending++
 			if r.creator == sender || s.isMember(r, sender) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -218,11 +219,11 @@ func (s *State) setMember(r *room, name string, joined bool, at ID) []Update {
 	update := memberUpdate(r.id, name, joined)
 	if joined {
 		r.memberCount++
-		u.rooms[r] = struct{}{}
+		u.rooms = append(u.rooms, r)
 		update.Subscribe = name
 	} else {
 		r.memberCount--
-		delete(u.rooms, r)
+		u.rooms = slices.DeleteFunc(u.rooms, func(other *room) bool { return other == r })
 		update.Unsubscribe = name
 	}
 	return []Update{update}

@@ -17,7 +17,7 @@ func (s *State) RecentMessages(name string, before ID, limit int) (refs []Messag
 		before = math.MaxUint64
 	}
 	var cursors cursorHeap
-	for r := range u.rooms {
+	for _, r := range u.rooms {
 		if r.kind == "" || r.isBlockedRequest(u) {
 			continue
 		}

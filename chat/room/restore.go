@@ -45,7 +45,7 @@ func (d *decoder) readUser() *user {
 		return d.state.usersByNumber[number]
 	}
 	d.Failf("unknown user number %d", number)
-	return &user{rooms: make(map[*room]struct{})}
+	return &user{}
 }
 
 func (d *decoder) readToggle() toggle { return toggle{on: d.Byte() == 1, at: d.readID()} }
@@ -124,7 +124,8 @@ func (d *decoder) readRoom() {
 	for number, member := range r.membership.all() {
 		if member.on {
 			r.memberCount++
-			d.state.usersByNumber[number].rooms[r] = struct{}{}
+			u := d.state.usersByNumber[number]
+			u.rooms = append(u.rooms, r)
 		}
 	}
 }

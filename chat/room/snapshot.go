@@ -114,7 +114,7 @@ func (snap *Snapshot) AppendBinary(b []byte) []byte {
 	for _, r := range snap.rooms {
 		size += len(r)
 	}
-	b = slices.Grow(b, size)
+	b = append(make([]byte, 0, len(b)+size), b...) // growing it would allocate a quarter more
 	for _, r := range snap.rooms {
 		b = append(b, r...)
 	}

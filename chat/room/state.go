@@ -51,12 +51,12 @@ type State struct {
 }
 
 type user struct {
-	number       uint32             // index in State.userNames
-	rooms        map[*room]struct{} // current memberships
-	blocks       map[string]toggle  // by the name of the blocked user; may be nil
-	blockerCount int                // how many users block this user
-	sentRequests []sentRequests     // of the last day; nil if the user never sent a chat request
-	deleteAlls   []deleteAll        // at most one for each shard
+	number       uint32            // index in State.userNames
+	rooms        []*room           // current memberships, in no particular order
+	blocks       map[string]toggle // by the name of the blocked user; may be nil
+	blockerCount int               // how many users block this user
+	sentRequests []sentRequests    // of the last day; nil if the user never sent a chat request
+	deleteAlls   []deleteAll       // at most one for each shard
 }
 
 type room struct {
@@ -130,7 +130,7 @@ func (s *State) Apply(record uint32, e *Event) []Update {
 func (s *State) ensureUser(name string) *user {
 	u := s.users[name]
 	if u == nil {
-		u = &user{number: uint32(len(s.userNames)), rooms: make(map[*room]struct{})}
+		u = &user{number: uint32(len(s.userNames))}
 		s.users[name] = u
 		s.usersByNumber = append(s.usersByNumber, u)
 		s.userNames = append(s.userNames, name)

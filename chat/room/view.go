@@ -80,7 +80,7 @@ func (s *State) Rooms(
 		activity ID
 	}
 	matches := make([]match, 0, len(u.rooms))
-	for r := range u.rooms {
+	for _, r := range u.rooms {
 		activity := s.activity(r, u)
 		if r.kind == "" || !s.isListed(filter, r, u, activity) {
 			continue
@@ -287,7 +287,7 @@ func (s *State) Message(roomID ID, name string, messageID ID) (MessageRef, error
 func (s *State) RoomIDs(name string) []ID {
 	var ids []ID
 	if u := s.users[name]; u != nil {
-		for r := range u.rooms {
+		for _, r := range u.rooms {
 			ids = append(ids, r.id)
 		}
 	}
