@@ -5,6 +5,9 @@
 //   - idle: the server's memory per stream, with 5,000 streams that receive nothing.
 //   - durable: 64 publishers that each wait until their message is on disk, compared with the
 //     disk's fdatasync rate.
+//   - history: memory, startup time and speed with 1 and 10 million messages in 100,000 rooms,
+//     compared with the executable in -baseline. It needs about 8 GB of disk, and runs only if -only
+//     names it.
 //
 // The peers are Debian's nats-server, and nginx with libnginx-mod-nchan. A peer that is not
 // installed is skipped, and the report shows how to install it. JetStream needs "sync_interval:
@@ -23,6 +26,7 @@ import (
 	"flag"
 
 	"dongne/bench/load"
+	"dongne/bench/proc"
 	"dongne/bench/report"
 )
 
@@ -34,32 +38,51 @@ type options struct {
 	idlers     int
 	ackers     int
 	profile    string
+	messages   int
+	rooms      int
+	limitMiB   int
+	baseline   string
 }
 
 func main() {
 	load.Main()
 	var o options
-	o.Register(2, "fanout", "idle", "durable")
+	o.Register(2, "fanout", "idle", "durable", "history")
 	flag.IntVar(&o.streams, "streams", 1000, "number of streams in the fanout part, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "number of publishers in the fanout part")
 	flag.IntVar(&o.idlers, "idle", 5000, "number of streams in the idle part; ulimit -n must allow this many")
-	flag.IntVar(&o.ackers, "ackers", 64, "number of publishers in the durable part")
+	flag.IntVar(&o.ackers, "ackers", 64, "number of publishers in the durable and history parts")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for profiles of the servers written in Go; if unset, none are saved")
+	flag.IntVar(&o.messages, "messages", 10_000_000, "number of messages in the history part's large log")
+	flag.IntVar(&o.rooms, "rooms", 100_000, "number of rooms in the history part")
+	flag.IntVar(&o.limitMiB, "limit", 0,
+		"memory limit for chat in the history part, in MiB; it needs permission to create a cgroup")
+	flag.StringVar(&o.baseline, "baseline", "",
+		"earlier executable of chat that the history part compares with, on the small log")
 	flag.Parse()
 	report.Main("chat", o.Options, o.run)
 }
 
 // run measures and prints. What goes wrong with a system stands in its row, and in the error.
 func (o options) run(ctx context.Context, r *report.Report) error {
-	r.Step("building chat and nats-server")
-	all, err := findSystems(ctx, r.Dir)
+	b := benchmark{Report: r, options: o}
+	var err error
+	if o.Only == "history" { // it has no peers
+		r.Step("building chat")
+		b.program, err = proc.Build(ctx, r.Dir, "dongne/chat")
+	} else {
+		r.Step("building chat and nats-server")
+		b.systems, err = findSystems(ctx, r.Dir)
+	}
 	if err != nil {
 		return err
 	}
-	b := benchmark{r, o, all}
 	r.Part("idle", 3, b.idle)
 	r.Part("durable", 2, b.durable)
 	r.Part("fanout", 5, b.fanOut)
+	if o.Only != "" {
+		r.Part("history", 20, b.history)
+	}
 	return r.Run(ctx, o.Options)
 }

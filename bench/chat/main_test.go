@@ -127,3 +127,16 @@ func TestMeasurementsCatch(t *testing.T) {
 		t.Errorf("a refused text: error %v", err)
 	}
 }
+
+func TestHistoryPrintsEveryGoal(t *testing.T) {
+	o := tiny
+	o.Only, o.messages, o.rooms = "history", 5000, 40
+	all, err := findAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.baseline = all.program
+	reporttest.Run(t, o.run, "\nRssAnon ÷ that with a tenth of the messages: ",
+		"\ntime until ready after kill -9 ÷ baseline: ", "\nwrites per second ÷ baseline: ",
+		"\nnewest pages per second ÷ baseline: ")
+}

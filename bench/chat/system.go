@@ -66,6 +66,7 @@ const natsCore = "NATS core" // how the names of its versions begin
 
 // systems are all that can be measured here.
 type systems struct {
+	program     string // chat's executable
 	chat, nchan system
 	core        []system // the installed nats-server and the one that go.mod pins
 	jetStream   system
@@ -73,11 +74,11 @@ type systems struct {
 
 // findSystems builds what go.mod names and looks for what is installed. Only ours must be there.
 func findSystems(ctx context.Context, dir string) (s systems, err error) {
-	program, err := proc.Build(ctx, dir, "dongne/chat")
+	s.program, err = proc.Build(ctx, dir, "dongne/chat")
 	if err != nil {
 		return s, err
 	}
-	s.chat = system{name: "dongne", start: chatServer(program)}
+	s.chat = system{name: "dongne", start: chatServer(s.program)}
 
 	s.nchan = system{name: "nchan"}
 	if _, version, err := proc.Installed("nginx", "-v"); err != nil {

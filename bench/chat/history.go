@@ -1,0 +1,239 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"dongne/bench/load"
+	"dongne/bench/proc"
+	"dongne/bench/report"
+	chatroom "dongne/chat/room"
+)
+
+const (
+	smallShare   = 10 // the small log has this fraction of the messages
+	pageMessages = 50
+	pageReaders  = 4
+
+	memoryGrowthGoal = 1.5  // at most, from the small log to the large one
+	speedGoal        = 0.85 // at least, relative to the baseline
+
+	readyFigure  = "ready after kill -9"
+	replayFigure = "first start"
+	anonFigure   = "RssAnon"
+	mebibyte     = 1 << 20
+)
+
+// An installation is an executable with a data directory, which it keeps between rounds.
+type installation struct {
+	name     string
+	program  string
+	messages int
+	limitMiB int // 0 for no memory limit
+
+	dir    string
+	log    *bigLog
+	cgroup *proc.Cgroup  // nil if there is no memory limit
+	replay time.Duration // of the first start, which reads the entire log
+}
+
+// history measures how chat's memory, startup time and speed depend on the number of messages.
+func (b *benchmark) history(ctx context.Context) error {
+	if b.messages < smallShare || b.rooms < 1 {
+		return fmt.Errorf("-messages must be at least %d, and -rooms at least 1", smallShare)
+	}
+	small := b.messages / smallShare
+	current := &installation{program: b.program, messages: small, limitMiB: b.limitMiB}
+	large := &installation{program: b.program, messages: b.messages, limitMiB: b.limitMiB}
+	baseline := &installation{program: b.baseline, messages: small}
+	current.name = "dongne, " + report.Count(small)
+	large.name = "dongne, " + report.Count(b.messages)
+	baseline.name = "baseline, " + report.Count(small)
+	all := []*installation{baseline, current, large}
+	rows := report.Rows(baseline.name, current.name, large.name)
+	for i, in := range all {
+		if in.program == "" {
+			rows[i].Absent = "skipped: set -baseline to an earlier executable of chat"
+			continue
+		}
+		in.dir = filepath.Join(b.Dir, fmt.Sprint("history", i))
+		if in.limitMiB > 0 {
+			var err error
+			in.cgroup, err = proc.NewCgroup(int64(in.limitMiB) * mebibyte)
+			if err != nil {
+				return fmt.Errorf("-limit: %w", err)
+			}
+			defer in.cgroup.Remove()
+		}
+		if err := b.prepare(ctx, in); err != nil {
+			return fmt.Errorf("%s: %w", in.name, err)
+		}
+	}
+	results := b.Compare(ctx, b.Rounds, rows,
+		func(ctx context.Context, i int, _ string) (report.Figures, error) {
+			return b.measureInstallation(ctx, all[i])
+		})
+	results.Table(b.Title("history: messages in %s rooms, %d writers, %d readers of %d messages",
+		report.Count(b.rooms), b.ackers, pageReaders, pageMessages),
+		report.Number(replayFigure, "%.1f s"), report.Number(readyFigure, "%.2f s").WithRange(),
+		report.Number(anonFigure, "%.0f MiB"),
+		report.Whole("writes/s").Of("write "+proc.Rate), report.Whole("per CPU s").Of("write "+proc.PerCPU),
+		report.Millis("p99").Of("write p99"),
+		report.Whole("newest pages/s").Of("page "+proc.Rate), report.Whole("per CPU s").Of("page "+proc.PerCPU),
+		report.Whole("old pages/s").Of("old page "+proc.Rate))
+	if b.limitMiB > 0 && len(results.Row(large.name).Rounds) > 0 {
+		fmt.Fprintf(b.Out, "  dongne ran under a memory limit of %d MiB, and the baseline without one\n\n", b.limitMiB)
+	}
+	b.Goal("RssAnon ÷ that with a tenth of the messages", "≤",
+		results.Ratio(large.name, current.name, anonFigure), memoryGrowthGoal)
+	relative := func(figure string) float64 { return results.Ratio(large.name, baseline.name, figure) }
+	b.Goal("time until ready after kill -9 ÷ baseline", "≤", relative(readyFigure), 1)
+	b.Goal("writes per second ÷ baseline", "≥", relative("write "+proc.Rate), speedGoal)
+	b.Goal("newest pages per second ÷ baseline", "≥", relative("page "+proc.Rate), speedGoal)
+	return nil
+}
+
+// prepare generates an installation's log, lets the executable read it, and stops it cleanly.
+func (b *benchmark) prepare(ctx context.Context, in *installation) error {
+	b.Step("%s: writing the log", in.name)
+	var err error
+	in.log, err = writeBigLog(ctx, in.dir, b.rooms, in.messages)
+	if err != nil {
+		return err
+	}
+	b.Step("%s: first start", in.name)
+	s, took, err := b.startInstallation(ctx, in)
+	if err != nil {
+		return err
+	}
+	defer s.Kill()
+	in.replay = took
+	return s.End(ctx)
+}
+
+// startInstallation returns a server that is ready, and how long that took.
+func (b *benchmark) startInstallation(ctx context.Context, in *installation) (*proc.Server, time.Duration, error) {
+	start := time.Now()
+	env := []string{"SENDS_PER_SECOND=1000000"}
+	s, err := proc.StartService(ctx, in.dir, env, in.cgroup.Command(in.program)...)
+	return s, time.Since(start), err
+}
+
+// measureInstallation reads and writes, kills the server, and measures how long it takes to come
+// back. It fails unless the server then has every message that it acknowledged.
+func (b *benchmark) measureInstallation(ctx context.Context, in *installation) (report.Figures, error) {
+	s, _, err := b.startInstallation(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	figures, err := b.measureRequests(ctx, s, in)
+	if err != nil {
+		return nil, s.StopOn(err)
+	}
+	before, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
+	s.Kill()
+	if err != nil {
+		return nil, err
+	}
+	s, took, err := b.startInstallation(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Kill()
+	figures[readyFigure] = took.Seconds()
+	figures[replayFigure] = in.replay.Seconds()
+	after, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
+	if err == nil && after[0] != before[0] {
+		err = fmt.Errorf("the log had %.0f entries before the kill, and %.0f after it", before[0], after[0])
+	}
+	return figures, err
+}
+
+// measureRequests measures each kind of request in turn, and the highest memory use after any of them.
+func (b *benchmark) measureRequests(ctx context.Context, s *proc.Server, in *installation) (report.Figures, error) {
+	if err := in.log.warmUp(ctx, s.Addr); err != nil {
+		return nil, err
+	}
+	figures := report.Figures{}
+	for _, kind := range []struct {
+		name    string
+		clients int
+		send    func(*load.HTTP, *rand.Rand) error
+	}{
+		{"page", pageReaders, in.log.readNewestPage},
+		{"old page", pageReaders, in.log.readOldPage},
+		{"write", b.ackers, in.log.post},
+	} {
+		conns, err := load.DialAll(ctx, s.Addr, kind.clients)
+		if err != nil {
+			return nil, err
+		}
+		randoms := make([]*rand.Rand, kind.clients)
+		for i := range randoms {
+			randoms[i] = rand.New(rand.NewPCG(rand.Uint64(), 0))
+		}
+		window := s.Profiled(b.profile, filepath.Base(in.dir)+" "+kind.name, b.Duration())
+		measured, err := s.Steady(ctx, kind.clients, 1, b.Duration(), window, func(client, _ int) error {
+			return kind.send(conns[client], randoms[client])
+		})
+		conns.Close()
+		if err != nil {
+			return nil, err
+		}
+		figures.Add(kind.name+" ", measured)
+		anonymous, err := s.Anonymous()
+		if err != nil {
+			return nil, err
+		}
+		figures[anonFigure] = max(figures[anonFigure], anonymous/mebibyte)
+	}
+	return figures, nil
+}
+
+// warmUp reads the newest page of each busy room once, so that the newest pages are measured from the
+// kernel's cache, as on a server that has been running. The old pages show the speed without it.
+func (l *bigLog) warmUp(ctx context.Context, addr string) error {
+	conn, err := load.DialHTTP(ctx, addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for room := range l.busyRooms() {
+		if err := l.readPage(conn, room, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// post sends a message with a new idempotency key.
+func (l *bigLog) post(conn *load.HTTP, random *rand.Rand) error {
+	i := l.nextRoom(random)
+	key := strconv.FormatUint(random.Uint64(), 36)
+	headers := "X-User: " + userName(i) + "\r\nIdempotency-Key: " + key + "\r\n" + load.JSON
+	body := []byte(`{"text":"` + messageText + `"}`)
+	_, err := conn.Expect(http.StatusCreated, "POST", "/rooms/"+l.rooms[i].String()+"/messages", headers, body)
+	return err
+}
+
+// readNewestPage reads the latest messages of a busy room.
+func (l *bigLog) readNewestPage(conn *load.HTTP, random *rand.Rand) error {
+	return l.readPage(conn, l.busyRoom(random), "")
+}
+
+// readOldPage reads the messages of a busy room before a random time in the second half of the log.
+func (l *bigLog) readOldPage(conn *load.HTTP, random *rand.Rand) error {
+	before := l.last - chatroom.ID(random.Uint64N(uint64(l.last-l.first)/2))
+	return l.readPage(conn, l.busyRoom(random), "&before="+before.String())
+}
+
+func (l *bigLog) readPage(conn *load.HTTP, room int, query string) error {
+	path := fmt.Sprintf("/rooms/%s/messages?limit=%d%s", l.rooms[room], pageMessages, query)
+	_, err := conn.Expect(http.StatusOK, "GET", path, "X-User: "+userName(room)+"\r\n", nil)
+	return err
+}
