@@ -30,7 +30,8 @@ type lossRecorder struct {
 	data []byte
 }
 
-// checkLoss fails if a loss was recorded, and the log still lacks that slot.
+// checkLoss fails if a loss was recorded, and the log still lacks that slot. Otherwise it deletes the
+// record, which would not match the log after a move that renumbers its slots.
 func (r *lossRecorder) checkLoss(ctx context.Context) error {
 	data, err := os.ReadFile(r.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -46,7 +47,7 @@ func (r *lossRecorder) checkLoss(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("STORE: %s records that the store has lost writes: %w", r.path, err)
 	}
-	return nil
+	return os.RemoveAll(r.path) // another process may have deleted it
 }
 
 // Create implements live.Engine.

@@ -53,11 +53,12 @@ func TestLossIsRecorded(t *testing.T) {
 		log.OnGet = func(uint64) error { return sharedlog.ErrAhead }
 		log.OnCreate = log.OnGet
 		use(running, 3)
-		for slots, want := range map[string]error{
-			"a": sharedlog.ErrAhead, "a x y": sharedlog.ErrDamaged, "a b": nil, "a b c": nil,
-		} {
-			if err := start(logOf(slots)).checkLoss(ctx); !errors.Is(err, want) {
-				t.Errorf("%s: a start on the slots %q: %v, want %v", name, slots, err, want)
+		for _, test := range []struct {
+			slots string
+			want  error
+		}{{"a", sharedlog.ErrAhead}, {"a x y", sharedlog.ErrDamaged}, {"a b c", nil}, {"z", nil}} {
+			if err := start(logOf(test.slots)).checkLoss(ctx); !errors.Is(err, test.want) {
+				t.Errorf("%s: a start on the slots %q: %v, want %v", name, test.slots, err, test.want)
 			}
 		}
 		if !disk.IsCache(filepath.Dir(path)) {
