@@ -125,6 +125,7 @@ func (s *state) apply(b *sharedlog.Batch) error {
 	}
 	for i, c := range b.Commands {
 		if err := s.applyCommand(b, c.Data); err != nil {
+			s.Slot = b.Slot - 1 // so that no shard or base is built from this slot
 			return fmt.Errorf("command %d: %w", i, err)
 		}
 	}
@@ -132,6 +133,9 @@ func (s *state) apply(b *sharedlog.Batch) error {
 }
 
 func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
+	if len(command) == 0 {
+		return errors.New("the command is empty")
+	}
 	s.Base.Since += int64(len(command))
 	switch body := command[1:]; command[0] {
 	case documentCommand:
@@ -142,6 +146,9 @@ func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
 		s.extend(p)
 	case deleteCommand:
 	case keyCommand:
+		if len(body) != 2*len(digest{}) {
+			return fmt.Errorf("an idempotency record has %d bytes", len(body))
+		}
 		s.Keys.add(digest(body[:16]), keyUse{digest(body[16:]), b.Slot})
 	case changeCommand:
 		c, err := decodeChange(body)

@@ -42,9 +42,9 @@ func (s *Store) formatSetting(format int) string {
 // the store. Await reads it, and Watch does so every minute.
 func (s *Store) Format() int { return int(s.format.Load()) }
 
-// AllowsFormat reports whether the service may write a format. It reads the store unless the answer
-// is already known to be yes, so it notices a confirmation immediately. Its error is a
-// *sharedlog.Error with the outcome NotApplied.
+// AllowsFormat reports whether the service may write a format. It reads the store until that format
+// is allowed, so it notices a confirmation immediately. Its error is a *sharedlog.Error with the
+// outcome NotApplied.
 func (s *Store) AllowsFormat(ctx context.Context, format int) (bool, error) {
 	if s.Format() >= format {
 		return true, nil
@@ -80,7 +80,7 @@ func (s *Store) unconfirmed() bool { return s.Format() < NewestFormat(s.service)
 // one, because no older process can be using them.
 func (s *Store) openFormat(ctx context.Context) error {
 	// The order matters. A process that starts on a new store writes the format before its first
-	// log, so whoever finds that log also finds the format.
+	// log, so a process that finds that log also finds the format.
 	inUse := false
 	if s.Shared() && NewestFormat(s.service) > 1 {
 		first, err := s.readSlot(ctx, s.prefix, builtIn[s.service].firstLog, 1)
