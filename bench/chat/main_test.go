@@ -131,6 +131,7 @@ func TestMeasurementsCatch(t *testing.T) {
 func TestHistoryPrintsEveryGoal(t *testing.T) {
 	o := tiny
 	o.Only, o.messages, o.rooms = "history", 5000, 40
+	o.Seconds = 0.1
 	all, err := findAll()
 	if err != nil {
 		t.Fatal(err)

@@ -291,8 +291,6 @@ func TestUnusableHistory(t *testing.T) {
 		want := r.fill(1)
 		dir := historyDir(r.dir)
 		good := copyDir(t, dir)
-		other := newRestarts(t, len(r.logs))
-		other.fill(2)
 		otherLayout := newRestarts(t, 1)
 		otherLayout.fill(3)
 		for name, spoil := range map[string]func(){
@@ -300,7 +298,6 @@ func TestUnusableHistory(t *testing.T) {
 			"damaged manifest": func() { overwrite(t, filepath.Join(dir, "MANIFEST")) },
 			"truncated file":   func() { testcheck.NoError(t, os.Truncate(filepath.Join(dir, "records"), 10)) },
 			"deleted file":     func() { testcheck.NoError(t, os.Remove(filepath.Join(dir, "origin-0"))) },
-			"other logs":       func() { replaceDir(t, dir, historyDir(other.dir)) },
 			"other layout":     func() { replaceDir(t, dir, historyDir(otherLayout.dir)) },
 		} {
 			replaceDir(t, dir, good)
@@ -323,6 +320,34 @@ func TestLogOlderThanCheckpoint(t *testing.T) {
 	r.check(want)
 	if !strings.Contains(r.logged.String(), "rebuilding the history") {
 		t.Errorf("the node logged:\n%s", r.logged)
+	}
+}
+
+// A history that belongs to other logs is rebuilt from a gossip log. With shared logs, the node does
+// not start, because the store may have lost messages.
+func TestForeignHistory(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restarts) {
+		want := r.fill(1)
+		other := newRestarts(t, len(r.logs))
+		other.fill(2)
+		replaceDir(t, historyDir(r.dir), historyDir(other.dir))
+		if len(r.logs) > 0 {
+			_, err := Open(t.Context(), r.config())
+			if err == nil || !strings.Contains(err.Error(), "delete "+historyDir(r.dir)) {
+				t.Fatalf("Open returned %v, want an error with the directory to delete", err)
+			}
+			testcheck.NoError(t, os.RemoveAll(historyDir(r.dir)))
+		}
+		r.check(want)
+	})
+}
+
+func TestStoreOlderThanCheckpoint(t *testing.T) {
+	r := newRestarts(t, 1)
+	r.fill(1)
+	r.logs[0] = enginetest.NewMemory()
+	if _, err := Open(t.Context(), r.config()); !errors.Is(err, sharedlog.ErrAhead) {
+		t.Errorf("Open returned %v, want %v", err, sharedlog.ErrAhead)
 	}
 }
 

@@ -82,7 +82,7 @@ type Node struct {
 	changeLimit    *limiter // for a user's other writes
 	typingLimit    *limiter
 	deleteAllLimit *limiter  // for DeleteAll, which scans all of a user's rooms
-	scans          semaphore // limits concurrent searches and exports, which read much of the log
+	scans          semaphore // limits concurrent searches and exports, which read many messages
 
 	progress     []*progress // one per log, set before the log is read
 	checkpoint   *checkpoint.Dir

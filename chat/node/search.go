@@ -7,8 +7,8 @@ import (
 	"dongne/chat/room"
 )
 
-// Message texts are not in memory, so a search reads them from the history. These constants limit the
-// work for one page of results.
+// Message texts are not in memory, so a search reads them from the history. These constants limit
+// the work for one page of results.
 const (
 	maxSearchMessages     = 10_000
 	maxSearchTime         = time.Second // matters when texts have to be read from a slow disk

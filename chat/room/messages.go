@@ -372,8 +372,8 @@ func (s *State) changeUpdates(r *room, m messageInfo) []Update {
 	return nil
 }
 
-// A StoredMessage takes the place of a Message in Update.Data if the content has to be loaded from
-// the log. Read the event at Record and call its ToMessage method with ID.
+// A StoredMessage takes the place of a Message in Update.Data if the content has to be loaded
+// first. Read the event at Record and call its ToMessage method with ID.
 type StoredMessage struct {
 	Record uint32
 	ID     ID

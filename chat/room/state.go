@@ -1,5 +1,5 @@
 // Package room is chat's pure state machine. It tracks rooms, their members, read positions, and
-// the location of each message in the log. It does no I/O and never reads the clock.
+// the record number of each message. It does no I/O and never reads the clock.
 //
 // A write has two steps. [State.Accept] validates a request and completes the [Event] that the
 // caller appends to the log. [State.Apply] then applies that event on every node, and returns the
