@@ -124,6 +124,7 @@ func (h *holder) settle(ctx context.Context) (float64, error) {
 // The figures of a ledger of one size.
 const (
 	loadRate     = "loaded per second"
+	loadPerCPU   = "per CPU second"
 	peakMemory   = "peak RssAnon, MiB"
 	idleMemory   = "idle RssAnon, MiB"
 	diskUse      = "files, MiB"
@@ -196,7 +197,11 @@ func (h *holder) grow(ctx context.Context, name string, transfers int) (report.R
 	h.Step("%s: loading", row.Name)
 	missing := max(memoryItems, transfers-int(h.t.acked.Load()))
 	began := time.Now()
-	peak, err := h.peakDuring(ctx, func() error { return h.transfer(ctx, missing) })
+	var peak float64
+	cpuSeconds, err := proc.Spent(h.pay.CPU, func() (err error) {
+		peak, err = h.peakDuring(ctx, func() error { return h.transfer(ctx, missing) })
+		return err
+	})
 	if err != nil {
 		return row, err
 	}
@@ -219,8 +224,14 @@ func (h *holder) grow(ctx context.Context, name string, transfers int) (report.R
 		if err != nil {
 			return row, err
 		}
-		row.Rounds = append(row.Rounds, report.Figures{loadRate: rate, peakMemory: peak / mebibyte,
-			idleMemory: idle / mebibyte, diskUse: disk / mebibyte, readySeconds: took.Seconds()})
+		row.Rounds = append(row.Rounds, report.Figures{
+			loadRate:     rate,
+			loadPerCPU:   float64(missing) / max(cpuSeconds, 0.01), // the kernel counts in steps of 10 ms
+			peakMemory:   peak / mebibyte,
+			idleMemory:   idle / mebibyte,
+			diskUse:      disk / mebibyte,
+			readySeconds: took.Seconds(),
+		})
 	}
 	return row, h.check(ctx)
 }
@@ -324,8 +335,8 @@ func (h *holder) printGrowth(sizes, speeds []report.Row) {
 	}
 	h.Table(fmt.Sprintf("%s accounts; every transfer has a memo, a reference and a key; %s",
 		report.Count(h.accounts), limit), sizes,
-		report.Whole(loadRate), report.Whole(peakMemory), report.Whole(idleMemory), report.Whole(diskUse),
-		report.Number(readySeconds, "%.2f").WithRange())
+		report.Whole(loadRate), report.Whole(loadPerCPU), report.Whole(peakMemory),
+		report.Whole(idleMemory), report.Whole(diskUse), report.Number(readySeconds, "%.2f").WithRange())
 	for _, w := range workloads {
 		title := fmt.Sprintf("%s; a page has up to %d entries", w.name, h.pageEntries())
 		if w.name == workloads[0].name {

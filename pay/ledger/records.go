@@ -90,7 +90,7 @@ func (s *State) appendPosting(rec uint32, leg localLeg) {
 }
 
 // markInterval is the distance between an account's marks. Its postings are linked backward, and
-// tables.marks points to those of entries 32, 64 and so on, which limits how far a search has to walk.
+// tables.marks points to entries 32, 64 and so on, which limits how far a search has to walk.
 const markInterval = 32
 
 // markedPosting returns the posting for an account's entry number, which must be a positive multiple
