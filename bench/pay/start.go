@@ -18,7 +18,7 @@ const (
 	sharedPoll        = 50 * time.Millisecond
 )
 
-// measureStarts prints how long pay takes until it is ready on an etcd with many transfers, and how much memory.
+// measureStarts prints pay's startup time and memory on an etcd with many transfers.
 func (h holder) measureStarts(ctx context.Context) error {
 	if absent := proc.Absent("etcd", "etcd-server"); absent != "" {
 		h.Miss("startup with etcd: %s", absent)
@@ -79,7 +79,8 @@ func (h *holder) printStart(ctx context.Context, from string) error {
 	}
 	fmt.Fprintf(h.Out, "%s transfers in etcd, starting from %s: "+
 		"ready after %.2f s (%.2f s of CPU), with an RssAnon of %s MiB\n",
-		report.Count(int(h.t.acked.Load())), from, took.Seconds(), cpu.Seconds(), report.Count(memory/mebibyte))
+		report.Count(int(h.t.acked.Load())), from, took.Seconds(), cpu.Seconds(),
+		report.Count(memory/mebibyte))
 	return h.check(ctx)
 }
 

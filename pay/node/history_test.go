@@ -350,7 +350,8 @@ func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
 	t.Setenv("TMPDIR", temp)
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if node.Verify(canceled, c.config, io.Discard) == nil || node.Export(canceled, c.config, io.Discard) == nil {
+	verifyErr := node.Verify(canceled, c.config, io.Discard)
+	if verifyErr == nil || node.Export(canceled, c.config, io.Discard) == nil {
 		t.Error("a canceled command succeeded")
 	}
 	left, err := os.ReadDir(temp)

@@ -22,12 +22,14 @@ func openWithHold(t *testing.T) *Node {
 	n.Rest()
 	krw := ledger.Currency{'K', 'R', 'W'}
 	legs := []ledger.Leg{{Account: "a", Amount: -5}, {Account: "b", Amount: 5}}
-	overdraft := ledger.Settings{Overdraft: true}
-	_, err = n.shards[0].propose(t.Context(),
-		ledger.Request{Privileged: true, Action: &ledger.OpenAccount{Account: "a", Currency: krw, Settings: overdraft}},
-		ledger.Request{Privileged: true, Action: &ledger.OpenAccount{Account: "b", Currency: krw}},
-		ledger.Request{Privileged: true, Action: &ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}}})
-	testcheck.NoError(t, err)
+	for _, action := range []ledger.Action{
+		&ledger.OpenAccount{Account: "a", Currency: krw, Settings: ledger.Settings{Overdraft: true}},
+		&ledger.OpenAccount{Account: "b", Currency: krw},
+		&ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}},
+	} {
+		_, err = n.shards[0].propose(t.Context(), ledger.Request{Privileged: true, Action: action})
+		testcheck.NoError(t, err)
+	}
 	return n
 }
 
