@@ -181,8 +181,9 @@ func TestSettings(t *testing.T) {
 	}
 	alone := map[string]string{"DATA_DIR": t.TempDir(), "PEERS": "n2=http://127.0.0.1:1", "PEER_SECRET": "0123456789abcdef"}
 	getenv := serve.Env(vars, func(n string) string { return alone[n] })
-	if err := run(t.Context(), getenv, io.Discard); err == nil || !strings.Contains(err.Error(), "STORE=etcd://") {
-		t.Errorf("several nodes, each with a log of its own: %v", err)
+	err := run(t.Context(), getenv, io.Discard)
+	if err == nil || !strings.Contains(err.Error(), "multiple nodes require a shared store") {
+		t.Errorf("several nodes without a shared store: %v", err)
 	}
 }
 
