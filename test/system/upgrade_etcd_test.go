@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,6 +57,9 @@ func TestRollingUpgrade(t *testing.T) {
 // buildPreviousRelease builds services from the repository's history, and returns their directory.
 // With -trimpath, Go's build cache recognizes the source in a new directory.
 func buildPreviousRelease(t *testing.T) string {
+	if err := exec.Command("git", "cat-file", "-e", previousRelease).Run(); err != nil {
+		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", previousRelease)
+	}
 	source, binaries := t.TempDir(), t.TempDir()
 	archive := filepath.Join(t.TempDir(), "source.tar")
 	(&servetest.Process{Binary: "git"}).MustRun(t, "archive", "--output", archive, previousRelease,
