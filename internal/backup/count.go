@@ -55,12 +55,7 @@ type Counter interface {
 }
 
 // Count formats a number and a noun: "1 account", "1,200 accounts".
-func Count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return terminal.Grouped(int64(n)) + " " + noun
-}
+func Count(n int, noun string) string { return terminal.Count(int64(n), noun) }
 
 // Replay returns a function that applies the snapshot and the slots of one log to a machine.
 func Replay[Q, R any](machine sharedlog.StateMachine[Q, R]) func(Item) error {

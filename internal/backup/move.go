@@ -285,7 +285,7 @@ func (p place) reportMoves(c *terminal.Command, moves []serviceMove, target stri
 }
 
 func describeTotals(t store.Totals) string {
-	details := fmt.Sprintf("%s, %s", Count(t.Slots, "slot"), Count(int(t.Bytes), "byte"))
+	details := fmt.Sprintf("%s, %s", Count(t.Slots, "slot"), terminal.Count(t.Bytes, "byte"))
 	if t.Resumed > 0 {
 		details += fmt.Sprintf("; %s from an earlier attempt", Count(t.Resumed, "slot"))
 	}

@@ -1,0 +1,223 @@
+//go:build system
+
+package system
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/png"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"dongne/internal/dynamodb/dynamodbtest"
+	"dongne/internal/etcd/etcdtest"
+	"dongne/internal/postgres/postgrestest"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+const movedPayment = `{"from":"bank","to":"shop","amount":{"amount":"5000","currency":"KRW"}}`
+
+// TestMoveThroughAllStores follows docs/operate-move.md. It takes one installation through every kind
+// of store, with move and with backup and restore. At each stop, its clients continue where they were.
+func TestMoveThroughAllStores(t *testing.T) {
+	database := postgrestest.Start(t).URL()
+	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
+	table := "dynamodb://" + dynamodbtest.Table + "?endpoint=" + dynamodbtest.Start(t)
+	m := &movingTown{t: t, binary: install(t), dir: t.TempDir(), store: "file", want: map[string]string{}}
+	m.open()
+
+	if result := m.command("NEW_STORE="+database).Run(t, "move"); !strings.Contains(result.Stderr, "is running") {
+		t.Fatalf("the move of a running gateway: %+v", result)
+	}
+	m.move(database)
+	second, c := m.launch(t.TempDir()) // another machine
+	m.checkKeys(c.Bearer(m.tokens.Access))
+	second.stop()
+
+	m.backUpAndRestore(table)
+	m.move(etcd)
+	m.backUpAndRestore(database + "?prefix=second")
+	m.move("file")
+	m.gateway.stop()
+}
+
+// A movingTown is an installation and the state of its clients.
+type movingTown struct {
+	t                  *testing.T
+	binary, dir, store string
+	gateway            *gateway
+	admin              servetest.Client
+	round              int // the number of calls of write
+
+	tokens struct {
+		Access  string `json:"access_token"`
+		Refresh string `json:"refresh_token"`
+	}
+	want      map[string]string // responses that must not change, by path
+	webhook   chan string
+	transfers []string // their IDs
+	room      string   // its path
+	messages  []string // their IDs
+	eventsAt  string   // the cursor of pay's events, before the last transfer
+	streamAt  string   // the position of chat's stream, before the last message
+}
+
+func (m *movingTown) settings(dir string) []string {
+	return []string{"DATA_DIR=" + dir, "STORE=" + m.store, "AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=key"}
+}
+
+func (m *movingTown) command(env ...string) *servetest.Process {
+	return newProcess(m.t, m.binary, append(m.settings(m.dir), env...)...)
+}
+
+func (m *movingTown) launch(dir string) (*gateway, servetest.Client) {
+	words := append(m.settings(dir), "ISSUER=http://dongne.test/auth", "WEBHOOKS_PRIVATE=true", "DEMO=false")
+	g := launch(m.t, m.binary, words...)
+	c := g.awaitUp()
+	c.AwaitReady()
+	return g, c
+}
+
+// open starts the installation for the first time.
+func (m *movingTown) open() {
+	m.webhook = make(chan string, 16)
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // the test notices an incomplete event
+		m.webhook <- string(body)
+	}))
+	m.t.Cleanup(receiver.Close)
+	g, c := m.launch(m.dir)
+	password := g.AwaitLine(m.t, `^  log in as admin +with (\S+)$`)[1]
+	m.gateway = g
+	m.useTokens(c, c.Post("/auth/login", map[string]string{"login": "admin", "password": password}))
+	m.admin.Post("/pay/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
+	m.admin.Post("/pay/accounts", `{"id":"shop","currency":"KRW"}`, "Idempotency-Key", "shop").Want(201)
+	hook := map[string]any{"url": receiver.URL, "types": []string{"dongne.pay.transfer.posted"}}
+	m.admin.Post("/pay/webhooks", hook, "Idempotency-Key", "hook").Want(201)
+	room := m.admin.Post("/chat/rooms", `{"kind":"group","name":"movers"}`, "Idempotency-Key", "room")
+	m.room = "/chat/rooms/" + idOf(room.Want(201))
+	m.write()
+}
+
+func (m *movingTown) useTokens(c servetest.Client, reply *servetest.Reply) {
+	testcheck.NoError(m.t, json.Unmarshal([]byte(reply.Want(200).Body), &m.tokens))
+	m.admin = c.Bearer(m.tokens.Access)
+}
+
+func (m *movingTown) pay(c servetest.Client, round int) string {
+	return idOf(c.Post("/pay/transfers", movedPayment, "Idempotency-Key", strconv.Itoa(round)))
+}
+
+func (m *movingTown) send(c servetest.Client, round int) string {
+	return idOf(c.Post(m.room+"/messages", `{"text":"hello"}`, "Idempotency-Key", strconv.Itoa(round)))
+}
+
+// write adds something to every service, and leaves the cursors before that.
+func (m *movingTown) write() {
+	m.round++
+	m.eventsAt = servetest.Decode[struct{ Next string }](m.admin.Get("/pay/events").Want(200)).Next
+	stream := m.admin.Stream("/chat/stream")
+	for m.streamAt = ""; m.streamAt == ""; {
+		m.streamAt = stream.Next().ID
+	}
+	transfer := m.pay(m.admin, m.round)
+	m.transfers = append(m.transfers, transfer)
+	m.messages = append(m.messages, m.send(m.admin, m.round))
+	// Delivery is at least once, so the previous event may be repeated, but no earlier one.
+	for delivered := false; !delivered; {
+		testwait.Eventually(m.t, "the webhook receives an event", func() bool { return len(m.webhook) > 0 })
+		event := <-m.webhook
+		delivered = strings.Contains(event, transfer)
+		if !delivered && (m.round == 1 || !strings.Contains(event, m.transfers[m.round-2])) {
+			m.t.Fatalf("the webhook received %s, want the transfer %s", event, transfer)
+		}
+	}
+	for _, path := range append(writeEverywhere(m.t, m.admin, m.round), "/pay/transfers/"+transfer) {
+		m.want[path] = m.admin.Get(path).Want(200).Body
+	}
+}
+
+// checkKeys repeats all requests with an idempotency key.
+func (m *movingTown) checkKeys(c servetest.Client) {
+	for i := range m.round {
+		if transfer, message := m.pay(c, i+1), m.send(c, i+1); transfer != m.transfers[i] || message != m.messages[i] {
+			m.t.Errorf("round %d again returns %q and %q", i+1, transfer, message)
+		}
+	}
+	c.Get("/pay/accounts/shop").WantText(fmt.Sprintf(`"%d"`, 5000*m.round))
+}
+
+// resume starts the installation on the new store, checks it, and writes some more.
+func (m *movingTown) resume() {
+	g, c := m.launch(m.dir)
+	m.gateway = g
+	c.Bearer(m.tokens.Access).Get("/chat/rooms").Want(200)
+	refresh := "grant_type=refresh_token&refresh_token=" + m.tokens.Refresh
+	m.useTokens(c, c.Post("/auth/oauth2/token", refresh, "Content-Type", "application/x-www-form-urlencoded"))
+	for path, body := range m.want {
+		m.admin.Get(path).Want(200).WantBody(body)
+	}
+	m.checkKeys(m.admin)
+	missed := func(path string, all []string) {
+		body := m.admin.Get(path).Want(200).Body
+		for i, id := range all {
+			if isLast := i == len(all)-1; strings.Contains(body, id) != isLast {
+				m.t.Errorf("%s returns %s, want only %s", path, body, all[len(all)-1])
+			}
+		}
+	}
+	missed("/pay/events?after="+url.QueryEscape(m.eventsAt), m.transfers)
+	missed(m.room+"/messages?since="+url.QueryEscape(m.streamAt), m.messages)
+	m.write()
+}
+
+func (m *movingTown) move(target string) {
+	m.gateway.stop()
+	report := m.command("NEW_STORE="+target).MustRun(m.t, "move")
+	for _, service := range []string{"auth", "chat", "desk", "market", "pay", "photos", "search"} {
+		if !regexp.MustCompile(`(?m)^` + service + `: .* verified in `).MatchString(report) {
+			m.t.Errorf("the move does not report %s:\n%s", service, report)
+		}
+	}
+	m.store = target
+	m.resume()
+}
+
+// backUpAndRestore backs up the running installation, and restores it into another store.
+func (m *movingTown) backUpAndRestore(target string) {
+	file := filepath.Join(m.t.TempDir(), "backup")
+	m.command().MustRun(m.t, "backup", file)
+	m.gateway.stop()
+	m.dir, m.store = m.t.TempDir(), target
+	m.command().MustRun(m.t, "restore", file)
+	m.resume()
+}
+
+func idOf(reply *servetest.Reply) string { return servetest.Decode[struct{ ID string }](reply).ID }
+
+// writeEverywhere creates the nth item in search, market, desk and photos, and returns their paths.
+func writeEverywhere(t *testing.T, c servetest.Client, n int) []string {
+	number := strconv.Itoa(n)
+	c.Post("/search/documents:bulk", `{"id":"d`+number+`","title":"bicycle","region":"a"}`).WantText(`"accepted":1`)
+	c.Post("/desk/cases", `{"kind":"question","values":{"text":"Why `+number+`?"}}`).Want(200)
+	offer := `{"title":"umbrella","price":7000,"category":"other","lon":127.5552,"lat":36.6868}`
+	listing := c.Post("/market/listings", offer, "Idempotency-Key", number).Want(200)
+	var picture bytes.Buffer
+	testcheck.NoError(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8*n, 8))))
+	photo := c.Post("/photos/photos", picture.String(), "Content-Type", "image/png").Want(201)
+	return []string{
+		"/search/documents/d" + number, "/desk/cases/" + number, "/market/listings/" + idOf(listing),
+		"/photos/photos/" + idOf(photo) + "/160",
+	}
+}
