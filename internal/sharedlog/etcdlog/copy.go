@@ -18,7 +18,7 @@ const (
 	maxPutBytes = 1 << 20     // of a transaction, unless a single slot is larger
 )
 
-// insist asks again for a while: a copy of millions of keys should not fail because etcd was busy for a moment.
+// insist retries a request for a while, so that a long copy does not fail because etcd was briefly busy.
 func (c *Cluster) insist(ctx context.Context, path string, request, answer any) error {
 	for tries := 1; ; tries++ {
 		err := c.ask(ctx, path, request, answer)

@@ -112,9 +112,12 @@ func (m *Move) writeRecord() (err error) {
 // StoreEntries returns the entries of a service's data directory that hold its settings and logs, or
 // data that is derived from them and depends on the store. source may be nil.
 func StoreEntries(dir, service string, source *Source) (names []string, err error) {
-	logs, err := fileLogNames(dir, service)
-	if err != nil {
-		return nil, err
+	var logs []string
+	if source != nil && !source.Shared {
+		logs, err = fileLogNames(dir, service) // includes the empty ones
+		if err != nil {
+			return nil, err
+		}
 	}
 	if source != nil {
 		for _, log := range source.Logs {

@@ -1,0 +1,119 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dongne/internal/terminal"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestMoveArguments(t *testing.T) {
+	dir := t.TempDir()
+	useEnvironment(t, "file", dir)
+	pay, etcd := standalone("pay"), newEtcd(t)
+	say(t, pay, nil, "move").bad(t, "needs the new store")
+	say(t, pay, nil, "move", "").bad(t, "needs the new store")
+	say(t, pay, nil, "move", "file").bad(t, "already selects the new store")
+	say(t, pay, nil, "move", etcd).bad(t, "found no data to move")
+	say(t, withoutStore("geo"), nil, "move", etcd).bad(t, "always stores its data in files")
+	rejected := say(t, pay, nil, "move", "mysql://me:hush@db")
+	rejected.bad(t, "invalid new store")
+	if strings.Contains(rejected.err, "hush") {
+		t.Errorf("the error shows the password: %s", rejected.err)
+	}
+	t.Setenv("NEW_STORE_CA", "missing.pem")
+	say(t, pay, nil, "move", "etcds://127.0.0.1:1").bad(t, "missing.pem")
+	wantTree(t, dir, map[string]string{})
+
+	mustRun(t, "file", dir, "pay", "a")
+	say(t, gateway("pay"), nil, "move", etcd).bad(t, "run `pay move`")
+	t.Setenv("NEW_STORE", etcd)
+	say(t, pay, nil, "move", etcd).bad(t, "needs the new store")
+	if report := say(t, pay, nil, "move").good(t).out; !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
+		t.Errorf("the move reports\n%s", report)
+	}
+}
+
+// The gateway moves every service that follows STORE, even one that it does not have, and nothing else.
+func TestMoveInstallation(t *testing.T) {
+	etcd := newEtcd(t) + "/town"
+	dir := fill(t, map[string]string{"geo/versions/1": "land", "photos/originals/1": "sent", "logins.json": "{}"})
+	mustRun(t, "file", filepath.Join(dir, "pay"), "pay", "money")
+	must(t, os.CopyFS(filepath.Join(dir, "pay.old"), os.DirFS(filepath.Join(dir, "pay"))))
+	writeSlot(t, dir, "photos", "journal", []byte("photo"))
+	writeSlot(t, dir, "logs", "journal", []byte("line"))
+	otherFiles := func() map[string]string {
+		files := tree(t, dir)
+		maps.DeleteFunc(files, func(name, _ string) bool {
+			return strings.HasPrefix(name, "pay/") || strings.HasPrefix(name, "photos/") && name != "photos/originals/1"
+		})
+		return files
+	}
+	before, dongne := otherFiles(), gateway("auth", "geo", "logs", "pay")
+	for _, pair := range [][2]string{{"file", etcd}, {etcd, "file"}} {
+		useEnvironment(t, pair[0], dir)
+		for _, want := range []string{" verified in ", " already copied to "} {
+			moved := say(t, dongne, nil, "move", pair[1]).good(t)
+			if strings.Count(moved.out, want) != 2 || !strings.Contains(moved.err, "pay.old is another directory") {
+				t.Errorf("the move to %s reports\n%s%s", pair[1], moved.err, moved.out)
+			}
+		}
+		if got := mustRun(t, pair[1], filepath.Join(dir, "pay"), "pay"); got != "money" {
+			t.Errorf("pay has %q", got)
+		}
+	}
+	if diff := cmp.Diff(before, otherFiles()); diff != "" {
+		t.Errorf("the other files (-before +after):\n%s", diff)
+	}
+	archive := backUpFiles(t, dir)
+	useEnvironment(t, "file", t.TempDir())
+	restoreFrom(t, dongne, archive).good(t)
+	for name := range tree(t, os.Getenv("DATA_DIR")) {
+		if strings.Contains(name, "before-move") {
+			t.Errorf("the backup has %s", name)
+		}
+	}
+}
+
+// A move between two prefixes is interrupted at each of its writes in turn.
+func TestInterruptedMoveCommand(t *testing.T) {
+	etcd, services := newEtcd(t), []string{"auth", "pay"}
+	for write := int64(1); ; write++ {
+		from, dir := "/from"+strings.Repeat("x", int(write)), t.TempDir()
+		to := strings.Replace(from, "from", "to", 1)
+		for _, service := range services {
+			mustRun(t, etcd+from+"/"+service, filepath.Join(dir, service), service, service)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		proxy := interruptingProxy(t, etcd, write, cancel)
+		useEnvironment(t, proxy+from, dir)
+		_, code := gateway(services...).Run(ctx, []string{"move", proxy + to}, os.Getenv, nil, io.Discard, io.Discard)
+		cancel()
+		if code == terminal.Good {
+			if write < 10 {
+				t.Errorf("the move ended after %d writes", write-1)
+			}
+			return
+		}
+		for _, service := range services {
+			_, oldErr := runService(t, etcd+from, filepath.Join(dir, service), service)
+			got, newErr := runService(t, etcd+to, filepath.Join(dir, service), service)
+			if newErr == nil && (oldErr == nil || got != service) {
+				t.Errorf("write %d: %s has %q in the new store, and %v in the old", write, service, got, oldErr)
+			}
+		}
+		say(t, gateway(services...), nil, "move", proxy+to).good(t)
+		for _, service := range services {
+			if got := mustRun(t, etcd+to, filepath.Join(dir, service), service); got != service {
+				t.Errorf("write %d: after the second attempt %s has %q", write, service, got)
+			}
+		}
+	}
+}
