@@ -179,9 +179,15 @@ func (g *guardedCounter) Add(item Item) (err error) {
 	return g.counter.Add(item)
 }
 
-func (g *guardedCounter) Summary() (string, error) {
-	if g.failure != nil {
-		return "", g.failure
-	}
+// Summary calls the Counter's even after a failure, because that may delete temporary files.
+func (g *guardedCounter) Summary() (summary string, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("cannot count: %v", cause)
+		}
+		if g.failure != nil {
+			summary, err = "", g.failure
+		}
+	}()
 	return g.counter.Summary()
 }

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,11 +75,9 @@ func (r *remoteCounter) Summary() (string, error) {
 func serveCounter(counter Counter) terminal.Func {
 	return command(func(_ context.Context, c *terminal.Command, _ []string) error {
 		guarded := guard(counter)
-		if err := readItems(c.Stdin, guarded); err != nil {
-			return err
-		}
+		readErr := readItems(c.Stdin, guarded)
 		summary, err := guarded.Summary()
-		if err != nil {
+		if err := cmp.Or(readErr, err); err != nil {
 			return err
 		}
 		_, err = fmt.Fprintln(c.Stdout, summary)

@@ -143,8 +143,8 @@ func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMark
 	}
 	if dir.marker != nil {
 		return false, fmt.Errorf("the data of %s was already moved from %s to %s. To copy the old data once "+
-			"more, without the writes since then, delete %s first", m.from.service, m.from.Place(),
-			source.MovedTo, filepath.Join(m.dir, dir.markerName))
+			"more, without the writes since then, give it an empty data directory",
+			m.from.service, m.from.Place(), source.MovedTo)
 	}
 	m.reopened = true
 	m.Warnings = append(m.Warnings, fmt.Sprintf("%s was moved to %s before; this copy lacks the writes "+
