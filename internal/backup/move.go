@@ -217,12 +217,12 @@ func copyAll(ctx context.Context, moves []serviceMove, c *terminal.Command) erro
 	return nil
 }
 
-func progressPrinter(c *terminal.Command, service string) func(slots int) {
+func progressPrinter(c *terminal.Command, service string) func(step, log string, slot uint64) {
 	printed := c.Now()
-	return func(slots int) {
+	return func(step, log string, slot uint64) {
 		if c.Now().Sub(printed) >= progressInterval {
 			printed = c.Now()
-			fmt.Fprintf(c.Stderr, "%s: %s so far\n", service, Count(slots, "slot"))
+			fmt.Fprintf(c.Stderr, "%s: %s %s up to slot %s\n", service, step, log, terminal.Grouped(int64(slot)))
 		}
 	}
 }

@@ -18,7 +18,8 @@ import (
 // in that order, and then Close. An interrupted move is planned and run again from the start.
 //
 //	step     afterwards, the service can start on
-//	Copy     the source; the target is marked as incomplete
+//	Begin    the source; the target is marked as incomplete
+//	Copy     the source
 //	Fence    neither, if the source is shared, because it is marked as moved
 //	Commit   neither; the data directory has a record of the remaining steps (movedir.go)
 //	Finish   the target

@@ -23,8 +23,8 @@ const maxSlotBytes = live.LargeBatchBytes + 8
 // the earlier one fails. In files, a Restore writes to the store's directory, so that must be a
 // staging directory that no service uses.
 type Restore struct {
-	// Progress, if not nil, is called for each slot with the number of slots so far.
-	Progress func(slots int)
+	// Progress, if not nil, is called for each slot that is "copied" or "verified".
+	Progress func(step, log string, slot uint64)
 	Totals   Totals   // set by Copy
 	Warnings []string // of the source and its conversion
 
@@ -236,9 +236,7 @@ func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
 			if batch, err := sharedlog.DecodeBatch(data); err == nil {
 				written.Records += len(batch.Commands)
 			}
-			if r.Progress != nil {
-				r.Progress(r.Totals.Slots + written.Slots)
-			}
+			r.reportProgress("copied", log.Name, slot)
 			return each(slot, data)
 		})
 	}
@@ -255,7 +253,7 @@ func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
 	if err != nil {
 		return err
 	}
-	got, err := hashCopy(ctx, copied)
+	got, err := r.hashCopy(ctx, copied)
 	if err != nil {
 		return fmt.Errorf("read the copy back: %w", err)
 	}
@@ -271,11 +269,22 @@ func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
 	return nil
 }
 
+func (r *Restore) reportProgress(step, log string, slot uint64) {
+	if r.Progress != nil {
+		r.Progress(step, log, slot)
+	}
+}
+
 // hashCopy returns the digest of a source with at most one log or setting.
-func hashCopy(ctx context.Context, source *Source) (sharedlog.Hash, error) {
+func (r *Restore) hashCopy(ctx context.Context, source *Source) (sharedlog.Hash, error) {
 	d, log := newDigest(), &SourceLog{}
 	for _, log = range append(source.SettingLogs(), source.Logs...) {
-		if err := log.Read(ctx, d.addSlot); err != nil {
+		err := log.Read(ctx, func(slot uint64, data []byte) error {
+			d.addSlot(slot, data)
+			r.reportProgress("verified", log.Name, slot)
+			return nil
+		})
+		if err != nil {
 			return sharedlog.Hash{}, err
 		}
 	}

@@ -104,12 +104,11 @@ type digest struct {
 
 func newDigest() *digest { return &digest{sum: sha256.New()} }
 
-func (d *digest) addSlot(slot uint64, data []byte) error {
+func (d *digest) addSlot(slot uint64, data []byte) {
 	d.sum.Write(binary.AppendUvarint(binary.AppendUvarint(nil, slot), uint64(len(data))))
 	d.sum.Write(data)
 	d.Slots++
 	d.Bytes += int64(len(data))
-	return nil
 }
 
 // addBlobs adds the snapshot and the base of a log, and returns the hash of everything.

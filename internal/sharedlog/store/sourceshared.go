@@ -223,8 +223,8 @@ func retry(ctx context.Context, request func() error) error {
 	}
 }
 
-// AddStored adds a log or a setting of a service. Of the log's snapshots and bases, it selects the
-// newest intact ones within its bounds, and fails if the log is trimmed and lacks them.
+// AddStored adds a log or a setting of a service. It selects the newest intact snapshot and base
+// within the log's bounds, and fails if the log is trimmed and lacks them.
 func (s *Source) AddStored(ctx context.Context, service string, stored StoredLog) error {
 	if name, ok := strings.CutPrefix(stored.Name, settings+"/"); ok {
 		if stored.Bounds != (sharedlog.Bounds{First: 1, Last: 1}) {
