@@ -29,6 +29,7 @@ spec:
             limits: {memory: 1Gi} # the services derive Go's memory limit from this
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
           startupProbe: # a service replays its logs before it listens, which can take a long time
             httpGet: {path: /health, port: http}
             periodSeconds: 2
@@ -41,6 +42,8 @@ spec:
             httpGet: {path: /ready, port: http}
             timeoutSeconds: 5
             periodSeconds: 5
+      volumes:
+        - {name: tmp, emptyDir: {}} # pay verify and pay backup replay the ledger into /tmp
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
