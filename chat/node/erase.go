@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -47,7 +48,7 @@ type EraseResult struct {
 // Erase permanently removes the content of deleted and expired messages from the gossip log in dir.
 // Entries keep their origins and sequence numbers, by which the other nodes identify them. Erase
 // also deletes the history files, which have a copy of every entry. It fails if dir contains no log,
-// or if a process has the log open.
+// or if a process has the log open. No node can start until it returns.
 func Erase(ctx context.Context, dir string, retention room.Retention, now time.Time) (EraseResult, error) {
 	e := eraser{dir: dir, slotBytes: eraseSlotBytes, afterStep: func() error { return nil }}
 	return e.erase(ctx, retention, now)
@@ -73,6 +74,11 @@ func (e *eraser) path(name string) string { return filepath.Join(e.dir, name) }
 
 // erase implements Erase.
 func (e *eraser) erase(ctx context.Context, retention room.Retention, now time.Time) (EraseResult, error) {
+	unlock, err := lockDataDir(e.dir, disk.TryLockFile)
+	if err != nil {
+		return EraseResult{}, err
+	}
+	defer unlock()
 	if err := finishErase(e.dir); err != nil {
 		return EraseResult{}, err
 	}
@@ -328,7 +334,27 @@ func (e *eraser) swapLogs() error {
 	return nil
 }
 
+// lockDataDir locks a data directory with the given function, if the directory exists. Erase holds
+// this lock throughout, because the log's own lock does not cover the new log or the swap.
+func lockDataDir(dir string, tryLock func(*os.File) error) (unlock func(), err error) {
+	f, err := os.Open(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return func() {}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("DATA_DIR: %w", err)
+	}
+	// Other errors are ignored, because some network file systems cannot lock a directory.
+	if err := tryLock(f); errors.Is(err, disk.ErrLocked) {
+		f.Close()
+		return nil, fmt.Errorf("DATA_DIR: another process, such as chat erase, is using %s; "+
+			"wait until it has finished", dir)
+	}
+	return func() { f.Close() }, nil
+}
+
 // finishErase completes or rolls back an unfinished Erase in dir. It does nothing if there is none.
+// The caller must hold the lock from lockDataDir.
 func finishErase(dir string) error {
 	log := filepath.Join(dir, logName)
 	newLog := filepath.Join(dir, newLogName)

@@ -138,3 +138,26 @@ func TestEraseNothing(t *testing.T) {
 		t.Errorf("the history of a running node was deleted: %v", err)
 	}
 }
+
+// A node or a second Erase must not mistake a running Erase for an interrupted one and delete its new
+// log, which is about to replace the old one.
+func TestStartDuringErase(t *testing.T) {
+	dir := t.TempDir()
+	id := written(t, dir)
+	want := historyOf(t, dir, id)
+	e := eraser{dir: dir, slotBytes: 100, afterStep: func() error {
+		if n, err := Open(t.Context(), testConfig(dir)); err == nil {
+			t.Error("a node started during Erase")
+			n.Close()
+		}
+		if _, err := Erase(t.Context(), dir, nil, time.Now()); err == nil {
+			t.Error("a second Erase succeeded")
+		}
+		return nil
+	}}
+	_, err := e.erase(t.Context(), nil, time.Now())
+	testcheck.NoError(t, err)
+	if diff := cmp.Diff(want, historyOf(t, dir, id)); diff != "" || onDisk(t, dir, "secret") {
+		t.Errorf("the text was not erased, or the history has changed (-want +got):\n%s", diff)
+	}
+}

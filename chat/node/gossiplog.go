@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dongne/chat/room"
+	"dongne/internal/disk"
 	"dongne/internal/gossip"
 	"dongne/internal/metrics"
 	"dongne/internal/peer"
@@ -61,6 +62,11 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 	if err := checkTags(n.cluster); err != nil {
 		return nil, err
 	}
+	unlock, err := lockDataDir(n.config.Dir, disk.TryLockShared)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock() // the lock of the open log keeps Erase out after that
 	if err := finishErase(n.config.Dir); err != nil {
 		return nil, err
 	}
