@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"dongne/chat/room"
@@ -211,9 +212,9 @@ func (j *journal) originCommands(o gossip.Origin, after uint64, maxBytes int) []
 }
 
 // coveredBy returns a function that reports whether an encoded vector covers the record with a
-// given number, and the number of the first record that it does not cover. If the vector is empty or
-// invalid, the function is nil, which stands for all records.
-func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, firstMissing uint32) {
+// given number, and an ID below which it covers all events. If the vector is empty or invalid, the
+// function is nil, which stands for all records.
+func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, below room.ID) {
 	if vector == "" {
 		return nil, 0
 	}
@@ -221,19 +222,18 @@ func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, fir
 	if err != nil { // another node wrote an invalid vector
 		return nil, 0
 	}
-	first := uint32(j.len())
+	below = math.MaxUint64
 	for _, log := range j.origins {
 		if seq := seen[log.origin]; seq < log.lastSeq() {
-			first = min(first, log.recordNumber(seq+1))
+			// The IDs of an origin increase. A corrupt event has the ID 0, which is a valid bound too.
+			e, _ := room.DecodeEvent(j.copyEvent(log.recordNumber(seq + 1)))
+			below = min(below, e.ID)
 		}
 	}
 	return func(number uint32) bool {
-		if number < first {
-			return true
-		}
 		r := j.record(number)
 		return uint64(r.seq) <= seen[j.origins[r.origin].origin]
-	}, first
+	}, below
 }
 
 // recordsAfter returns the numbers of all records that a vector does not cover, oldest first. ok is

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"math"
 	"slices"
 	"testing"
 
@@ -73,5 +74,35 @@ func TestBrokenFact(t *testing.T) {
 	data[7] ^= 1
 	if new(request).addEvent(data) == nil {
 		t.Error("a fact with a flipped bit is believed")
+	}
+}
+
+func TestCoveredBy(t *testing.T) {
+	a, b := gossip.Origin{Node: "a", Incarnation: 1}, gossip.Origin{Node: "b", Incarnation: 1}
+	j := newJournal(history.New())
+	add := func(o gossip.Origin, id room.ID) {
+		data := (&room.Event{Kind: room.Posted, ID: id}).Encode()
+		j.add(entryID{o, j.have[o] + 1}, 0, data, data)
+	}
+	add(a, 10)
+	add(a, 40)
+	add(b, 20) // arrives after an event with a higher ID
+	add(b, 30)
+	for _, test := range []struct {
+		seen    gossip.Vector
+		covered []bool
+		below   room.ID
+	}{
+		{gossip.Vector{a: 2, b: 2}, []bool{true, true, true, true}, math.MaxUint64},
+		{gossip.Vector{a: 1, b: 2}, []bool{true, false, true, true}, 40},
+		{gossip.Vector{a: 1, b: 1}, []bool{true, false, true, false}, 30},
+		{gossip.Vector{a: 9}, []bool{true, true, false, false}, 20},
+	} {
+		covers, below := j.coveredBy(test.seen.String())
+		covered := []bool{covers(0), covers(1), covers(2), covers(3)}
+		if !slices.Equal(covered, test.covered) || below != test.below {
+			t.Errorf("%v covers %v and all below %d, want %v and %d",
+				test.seen, covered, below, test.covered, test.below)
+		}
 	}
 }

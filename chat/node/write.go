@@ -242,7 +242,7 @@ func (n *Node) applyBatch(p *progress, b *sharedlog.Batch, unwrap unwrapFunc) []
 // applyEvent applies the event of a new record, and publishes its updates unless the node is still
 // starting. The caller must hold n.mu.
 func (n *Node) applyEvent(id entryID, r record, e *room.Event) {
-	e.HadRecord, e.HadBefore = n.journal.coveredBy(e.Seen)
+	e.HadRecord, e.HadBelow = n.journal.coveredBy(e.Seen)
 	sharedPresence := n.pairSharesPresence(e)
 	updates := n.state.Apply(r.number, e)
 	if n.serving {

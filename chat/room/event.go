@@ -66,9 +66,9 @@ type Event struct {
 	// HadRecord reports whether Seen covers a record of the local log. The caller sets it before
 	// Apply. If it is nil, all records count as covered.
 	HadRecord func(record uint32) bool `json:"-"`
-	// HadBefore is a record number below which HadRecord is always true. It is optional, and spares
-	// Apply a scan of the room's messages.
-	HadBefore uint32 `json:"-"`
+	// HadBelow is an ID below which Seen covers every message in the local log. It is optional, and
+	// spares Apply a scan of the older messages.
+	HadBelow ID `json:"-"`
 }
 
 // maxIDLead is how far the time in an ID may be ahead of the clock before an event stores its own

@@ -120,6 +120,9 @@ func (s *State) lookup(r *room, id ID) (messageInfo, bool) {
 	return m, m.isPosted()
 }
 
+// idBefore returns the argument for messagesAfter that makes it start at the given ID.
+func idBefore(id ID) ID { return max(id, 1) - 1 }
+
 // messagesAfter returns the messages whose IDs are greater than id, oldest first.
 func (s *State) messagesAfter(r *room, id ID) iter.Seq[messageInfo] {
 	return func(yield func(messageInfo) bool) {

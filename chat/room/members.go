@@ -134,13 +134,8 @@ func (s *State) applyLeftDirect(_ uint32, e *Event) []Update {
 
 // missedMessage reports whether the room has a message that the node of the event did not have.
 func (s *State) missedMessage(r *room, e *Event) bool {
-	if !e.mayHaveMissed(r) {
-		return false
-	}
-	for m := range s.messagesBefore(r, math.MaxUint64) {
-		if !e.hadMessage(m) {
-			return true
-		}
+	for range s.missedMessages(r, e, 0, math.MaxUint64) {
+		return true
 	}
 	return false
 }

@@ -276,13 +276,12 @@ func (s *State) applyPosted(record uint32, e *Event) []Update {
 	return append(updates, s.messageUpdate("message", r, m, e))
 }
 
-// notePost updates r.posts and r.lastRecord for a message that has just arrived.
+// notePost updates r.posts for a message that has just arrived.
 func (r *room) notePost(m messageInfo) {
 	posts := r.posts.get(m.author)
 	posts.first = min(cmp.Or(posts.first, m.id), m.id)
 	posts.last = max(posts.last, m.id)
 	r.posts.set(m.author, posts)
-	r.lastRecord = max(r.lastRecord, m.record)
 }
 
 func (s *State) applyEdited(record uint32, e *Event) []Update {

@@ -2,6 +2,7 @@ package room
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 )
 
@@ -31,9 +32,19 @@ func (e *Event) hadMessage(m messageInfo) bool {
 	return e.HadRecord == nil || e.HadRecord(m.record)
 }
 
-// mayHaveMissed reports whether the room may have messages that the node of the event did not have.
-func (e *Event) mayHaveMissed(r *room) bool {
-	return e.HadRecord != nil && r.lastRecord >= e.HadBefore
+// missedMessages returns the messages after an ID, up to and including upTo, that the node of the
+// event did not have, oldest first.
+func (s *State) missedMessages(r *room, e *Event, after, upTo ID) iter.Seq[messageInfo] {
+	return func(yield func(messageInfo) bool) {
+		if e.HadRecord == nil {
+			return
+		}
+		for m := range s.messagesAfter(r, max(after, idBefore(e.HadBelow))) {
+			if m.id > upTo || !e.hadMessage(m) && !yield(m) {
+				return
+			}
+		}
+	}
 }
 
 // checkReads removes the positions that are no longer valid or have no effect. It never fails.
@@ -117,14 +128,12 @@ func (s *State) markRead(r *room, u *user, upTo ID, e *Event) {
 	if e.HadRecord == nil {
 		next.allThrough = max(old.allThrough, upTo)
 	}
-	if e.mayHaveMissed(r) {
-		for m := range s.messagesAfter(r, old.position) {
-			if m.id > upTo || len(late) == MaxUnread {
-				break
-			}
-			if m.author != u.number && !e.hadMessage(m) {
-				late = append(late, m.id) // stays sorted, as no earlier ID exceeds old.position
-			}
+	for m := range s.missedMessages(r, e, old.position, upTo) {
+		if len(late) == MaxUnread {
+			break
+		}
+		if m.author != u.number {
+			late = append(late, m.id) // stays sorted, as no earlier ID exceeds old.position
 		}
 	}
 	r.reads.set(u.number, next)

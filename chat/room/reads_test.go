@@ -82,3 +82,27 @@ func TestReadsOfOthers(t *testing.T) {
 		}
 	}
 }
+
+// A first read position in a long room looks only at the messages that its node may have missed.
+func TestReadSkipsCoveredMessages(t *testing.T) {
+	b := newFixture(t)
+	id := b.must(create(Group, users...)).ID
+	var ids []ID
+	for range 100 {
+		ids = append(ids, b.must(post("ana", id, "hi")).ID)
+	}
+	const missedRecord = 99 // ids[98]
+	checked := 0
+	b.must(Event{
+		Kind:     Read,
+		Reads:    []ReadPosition{{User: "bo", Room: id, Message: ids[99]}},
+		HadBelow: ids[98],
+		HadRecord: func(record uint32) bool {
+			checked++
+			return record != missedRecord
+		},
+	})
+	if unread := b.as("bo", id).Unread; unread != 1 || checked != 2 {
+		t.Errorf("%d unread after checking %d messages, want 1 and 2", unread, checked)
+	}
+}

@@ -113,7 +113,6 @@ func (d *decoder) readRoom() {
 	}
 	r.newest = messageInfo{id: d.readID(), author: d.Uint32(), record: d.Uint32(), flags: d.Byte()}
 	r.highestID = r.newest.id + ID(d.Uvarint())
-	r.lastRecord = uint32(d.Uvarint())
 	d.readUserMaps(r)
 	if d.Err() != nil {
 		return

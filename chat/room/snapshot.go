@@ -31,7 +31,7 @@ import (
 //	whether it has an item, and if so: item ID, title, image
 //	whether it ever had data, and if so: at, JSON object
 //	the newest message's ID and its value in the message index
-//	highest ID minus that ID, last record
+//	highest ID minus that ID
 //	members:         [user, on, at]
 //	posts:           [user, first ID, last ID minus the first]
 //	read positions:  [user, position, allThrough]
@@ -53,7 +53,7 @@ type Snapshot struct {
 
 // Format identifies the encoding of a snapshot and of the indexes. Increase it when either of them
 // changes, and when a kind of event is added, so that nodes rebuild their state from the log.
-const Format = 1
+const Format = 2
 
 // chunkBytes is the size of the buffers for copied rooms. A single growing buffer would have to be
 // moved in full while writes wait.
@@ -174,7 +174,6 @@ func (r *room) appendBinary(b []byte) []byte {
 	b = appendID(b, r.newest.id)
 	b = r.newest.appendValue(b)
 	b = binary.AppendUvarint(b, uint64(r.highestID-r.newest.id))
-	b = appendNumber(b, r.lastRecord)
 	return r.appendUserMaps(b)
 }
 

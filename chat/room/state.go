@@ -77,7 +77,6 @@ type room struct {
 	// read it.
 	newest       messageInfo // the message with the highest ID, or the zero value
 	highestID    ID          // of any entry, even if its message has not arrived
-	lastRecord   uint32      // the highest record number of any message
 	lateArrivals int         // see State.LateArrivals
 
 	membership userMap[toggle] // includes former members
