@@ -741,7 +741,8 @@ paths:
         each message. Messages that the user sends afterwards are not affected. The deletion cannot be undone. Deleting
         another user's messages requires the scope `admin`.
 
-        Streams receive a `deleted` event for each message, or a single `reset` if there are more than 100.
+        Streams receive a `deleted` event for each message, or a single `reset` if there are more than 100
+        or they are spread over a long history.
         `GET /rooms/{room}/messages` returns 410 `position-gone` if `since` is a position from before the deletion.
 
         The API no longer returns the messages, but **their content stays in the logs** until an operator erases it.

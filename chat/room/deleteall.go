@@ -38,31 +38,32 @@ func (u *user) deletedBefore(roomID ID) ID {
 	return end
 }
 
-// maxDeletedUpdates is the most deletions that are sent to streams individually. If an event
-// deletes more messages, the streams get a reset instead.
-const maxDeletedUpdates = 100
+// Streams get a reset instead of an update for each deleted message if there are more than
+// maxDeletedUpdates, or if it takes a scan of more than maxDeletionsScanned messages to find them.
+const (
+	maxDeletedUpdates   = 100
+	maxDeletionsScanned = 50_000
+)
 
 func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 	author := s.ensureUser(e.Target)
 	d := newDeleteAll(e, record)
-	var updates []Update
-	affected := make(map[string]struct{})
+	var ranges []roomRange
 	for _, r := range s.roomsByNumber {
-		// Beyond maxDeletedUpdates, it only matters whether a room is affected at all.
-		deleted := s.previewDeletions(r, author, d, max(1, maxDeletedUpdates+1-len(updates)))
-		if len(deleted) == 0 {
-			continue
-		}
-		updates = append(updates, deleted...)
-		for number, member := range r.membership.all() {
+		ranges = d.appendRange(ranges, r, author, author.deletedBefore(r.id))
+	}
+	updates, ok := s.deletedUpdates(ranges, author, s.isDeleted)
+	s.storeDeleteAll(author, d)
+	if ok {
+		return updates
+	}
+	affected := make(map[string]struct{})
+	for _, part := range ranges {
+		for number, member := range part.room.membership.all() {
 			if member.on {
 				affected[s.userNames[number]] = struct{}{}
 			}
 		}
-	}
-	s.storeDeleteAll(author, d)
-	if len(updates) <= maxDeletedUpdates {
-		return updates
 	}
 	var resets []Update
 	for _, name := range slices.Sorted(maps.Keys(affected)) {
@@ -89,22 +90,44 @@ func (s *State) storeDeleteAll(u *user, d deleteAll) {
 	u.deleteAlls = append(u.deleteAlls, d)
 }
 
-// previewDeletions returns updates for up to limit messages in one room that d is about to delete.
-func (s *State) previewDeletions(r *room, author *user, d deleteAll, limit int) []Update {
-	if !d.coversShardOf(r.id) {
-		return nil
+// A roomRange is a part of a room's messages.
+type roomRange struct {
+	room *room
+	idRange
+}
+
+// appendRange appends the part of a room, starting at the ID from, in which d may delete messages of
+// the author. It appends nothing if there is no such part.
+func (d deleteAll) appendRange(ranges []roomRange, r *room, author *user, from ID) []roomRange {
+	posts := r.posts.get(author.number)
+	ids := idRange{first: max(posts.first, from), last: min(posts.last, idBefore(d.at))}
+	if posts.last == 0 || ids.first > ids.last || !d.coversShardOf(r.id) {
+		return ranges
 	}
-	var updates []Update
-	for m := range s.messagesBy(r, author, author.deletedBefore(r.id), d.at) {
-		if m.isDuplicate() || s.isDeleted(r, m) {
-			continue
-		}
-		updates = append(updates, s.deletedUpdate(r, m))
-		if len(updates) == limit {
-			break
+	return append(ranges, roomRange{r, ids})
+}
+
+// deletedUpdates returns an update for each of the author's messages in the ranges, except for
+// duplicates and those for which skip returns true. ok is false if the streams need a reset instead.
+func (s *State) deletedUpdates(
+	ranges []roomRange, author *user, skip func(*room, messageInfo) bool,
+) (updates []Update, ok bool) {
+	scanned := 0
+	for _, part := range ranges {
+		for m := range s.messagesAfter(part.room, idBefore(part.first)) {
+			if m.id > part.last {
+				break
+			}
+			if m.author == author.number && !m.isDuplicate() && !skip(part.room, m) {
+				updates = append(updates, s.deletedUpdate(part.room, m))
+			}
+			scanned++
+			if len(updates) > maxDeletedUpdates || scanned > maxDeletionsScanned {
+				return nil, false
+			}
 		}
 	}
-	return updates
+	return updates, true
 }
 
 // replayDeletedAll returns an update for each message that the event deleted in the user's rooms,
@@ -115,21 +138,13 @@ func (s *State) replayDeletedAll(name string, e *Event) []Update {
 		return nil
 	}
 	d := newDeleteAll(e, 0)
-	var updates []Update
+	var ranges []roomRange
 	for _, roomID := range s.RoomIDs(name) {
-		if !d.coversShardOf(roomID) {
-			continue
-		}
-		r := s.rooms[roomID]
-		for m := range s.messagesBy(r, author, 0, d.at) {
-			if m.isDuplicate() {
-				continue
-			}
-			updates = append(updates, s.deletedUpdate(r, m))
-			if len(updates) > maxDeletedUpdates {
-				return []Update{resetUpdate(name)}
-			}
-		}
+		ranges = d.appendRange(ranges, s.rooms[roomID], author, 0)
+	}
+	updates, ok := s.deletedUpdates(ranges, author, func(*room, messageInfo) bool { return false })
+	if !ok {
+		return []Update{resetUpdate(name)}
 	}
 	return updates
 }

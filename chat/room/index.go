@@ -161,23 +161,6 @@ func (s *State) messagesBefore(r *room, id ID) iter.Seq[messageInfo] {
 // An idRange is the first and the last ID of a user's messages in a room.
 type idRange struct{ first, last ID }
 
-// messagesBy returns a user's messages whose IDs are at least from and less than end, oldest first.
-// It scans only the part of the room in which the user has posted.
-func (s *State) messagesBy(r *room, author *user, from, end ID) iter.Seq[messageInfo] {
-	return func(yield func(messageInfo) bool) {
-		posts := r.posts.get(author.number)
-		from, end := max(from, posts.first), min(end, posts.last+1)
-		if posts.last == 0 || from >= end {
-			return
-		}
-		for m := range s.messagesAfter(r, from-1) {
-			if m.id >= end || m.author == author.number && !yield(m) {
-				return
-			}
-		}
-	}
-}
-
 // isDeleted reports whether a message or any of its duplicates was deleted.
 func (s *State) isDeleted(r *room, m messageInfo) bool {
 	isFlagged := func(m messageInfo) bool { return m.flags&flagDeleted != 0 }

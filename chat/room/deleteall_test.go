@@ -1,0 +1,45 @@
+package room
+
+import (
+	"slices"
+	"testing"
+)
+
+// Streams get a reset if a user has many messages, or a few that are far apart in a long room.
+func TestDeletedAllUpdates(t *testing.T) {
+	for name, test := range map[string]struct {
+		own, between int
+		want         []string
+	}{
+		"few":       {2, 10, []string{"deleted", "deleted"}},
+		"many":      {maxDeletedUpdates + 1, 0, []string{"reset", "reset"}},
+		"far apart": {2, maxDeletionsScanned, []string{"reset", "reset"}},
+	} {
+		b := newFixture(t)
+		b.must(create(Group, "chae")) // not affected
+		id := b.must(create(Group, "ana", "bo")).ID
+		for range test.own - 1 {
+			b.must(post("ana", id, "hi"))
+		}
+		for range test.between {
+			e := Event{Kind: Posted, ID: b.clock.Next(now), By: "bo", Room: id}
+			b.state.Apply(0, &e)
+		}
+		b.must(post("ana", id, "bye"))
+		_, updates := b.write(Event{Kind: DeletedAll, By: "ana", Target: "ana"})
+		var got []string
+		for _, u := range updates {
+			got = append(got, u.Name)
+		}
+		if !slices.Equal(got, test.want) {
+			t.Errorf("%s: got the updates %v, want %v", name, got, test.want)
+		}
+		replayed := b.state.Replay("bo", &b.events[len(b.events)-1])
+		if len(replayed) == 0 || replayed[0].Name != test.want[0] {
+			t.Errorf("%s: the replay is %v, want %s", name, replayed, test.want[0])
+		}
+		if !b.as("bo", id).Latest.Deleted {
+			t.Errorf("%s: the last message is not deleted", name)
+		}
+	}
+}
