@@ -3,6 +3,7 @@ package room
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"strconv"
 	"strings"
@@ -84,3 +85,8 @@ func firstID(at time.Time) ID {
 
 // isExpired reports whether a message is older than the retention for its room.
 func (s *State) isExpired(r *room, messageID ID) bool { return messageID < s.oldestVisible[r.kind] }
+
+// unexpiredAfter is like messagesAfter, but skips the expired messages without reading them.
+func (s *State) unexpiredAfter(r *room, id ID) iter.Seq[messageInfo] {
+	return s.messagesAfter(r, max(id, idBefore(s.oldestVisible[r.kind])))
+}

@@ -66,3 +66,23 @@ func TestRetention(t *testing.T) {
 		}
 	})
 }
+
+// Expired messages do not count toward the limit of a scan.
+func TestMessageAfterManyExpiredOnes(t *testing.T) {
+	b := newFixture(t)
+	id := b.must(create(Group, "ana", "bo")).ID
+	for range maxMessagesScanned {
+		e := Event{Kind: Posted, ID: b.clock.Next(now), By: "ana", Room: id}
+		b.state.Apply(0, &e)
+	}
+	b.now = now.Add(2 * day)
+	recent := b.must(post("ana", id, "hi")).ID
+	b.state.ApplyRetention(Retention{Group: day}, b.now)
+	if unread := b.as("bo", id).Unread; unread != 1 {
+		t.Errorf("got %d unread messages, want 1", unread)
+	}
+	page, _, err := b.state.History(id, "bo", 0, id, 10)
+	if err != nil || len(page) != 1 || page[0].ID != recent {
+		t.Errorf("got the page %v, %v; want only %v", page, err, recent)
+	}
+}

@@ -204,7 +204,7 @@ func (s *State) countUnread(r *room, u *user) int {
 		}
 	}
 	scanned := 0
-	for m := range s.messagesAfter(r, r.reads.get(u.number).position) {
+	for m := range s.unexpiredAfter(r, r.reads.get(u.number).position) {
 		if n == MaxUnread || scanned == maxMessagesScanned {
 			break
 		}
@@ -239,7 +239,7 @@ func (s *State) History(
 	}
 	u := s.users[name]
 	if after != 0 {
-		for m := range s.messagesAfter(r, after) {
+		for m := range s.unexpiredAfter(r, after) {
 			if before != 0 && m.id >= before {
 				break
 			}
