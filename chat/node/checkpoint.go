@@ -31,7 +31,7 @@ const (
 	checkpointFormat = 1
 	gossipLayout     = "gossip" // the layout of a node without a shared store
 
-	snapshotRoomsPerLock = 500 // rooms that are copied each time Node.mu is held
+	snapshotBytesPerLock = 64 << 10 // how much of the rooms is copied each time Node.mu is held
 
 	// oldSnapshotName is the file in which earlier versions saved their state.
 	oldSnapshotName = "snapshot"
@@ -120,7 +120,7 @@ func (n *Node) captureState() (encode func() []byte) {
 	return func() []byte {
 		for more := true; more; { // release the lock regularly, so that writes can continue
 			n.mu.Lock()
-			more = snapshot.Copy(snapshotRoomsPerLock)
+			more = snapshot.Copy(snapshotBytesPerLock)
 			n.mu.Unlock()
 		}
 		return snapshot.AppendBinary(b)

@@ -48,16 +48,12 @@ type Snapshot struct {
 	trailer      []byte   // the encoded sections that follow the rooms
 	rooms        [][]byte // encoded; nil until the room is copied
 	nextRoom     int      // the number of the room at which Copy continues
-	chunk        []byte   // the buffer that holds the most recently copied rooms
+	buffer       []byte   // reused to encode each room
 }
 
 // Format identifies the encoding of a snapshot and of the indexes. Increase it when either of them
 // changes, and when a kind of event is added, so that nodes rebuild their state from the log.
 const Format = 2
-
-// chunkBytes is the size of the buffers for copied rooms. A single growing buffer would have to be
-// moved in full while writes wait.
-const chunkBytes = 256 << 10
 
 // Snapshot starts a snapshot of the current state. Call its Copy method until that returns false,
 // and only then start another snapshot.
@@ -76,11 +72,12 @@ func (s *State) Snapshot() *Snapshot {
 	return snap
 }
 
-// Copy copies up to limit rooms and reports whether any remain. The caller must have exclusive
-// access to the state during the call.
-func (snap *Snapshot) Copy(limit int) (more bool) {
-	for ; snap.nextRoom < len(snap.rooms) && limit > 0; limit-- {
+// Copy copies the next rooms, about maxBytes of them, and reports whether any remain. The caller
+// must have exclusive access to the state during the call.
+func (snap *Snapshot) Copy(maxBytes int) (more bool) {
+	for size := 0; snap.nextRoom < len(snap.rooms) && size < maxBytes; {
 		snap.copyRoom(snap.state.roomsByNumber[snap.nextRoom])
+		size += len(snap.rooms[snap.nextRoom])
 		snap.nextRoom++
 	}
 	if snap.nextRoom < len(snap.rooms) {
@@ -96,12 +93,8 @@ func (snap *Snapshot) copyRoom(r *room) {
 	if r.number >= len(snap.rooms) || snap.rooms[r.number] != nil {
 		return
 	}
-	if cap(snap.chunk)-len(snap.chunk) < chunkBytes/16 {
-		snap.chunk = make([]byte, 0, chunkBytes)
-	}
-	start := len(snap.chunk)
-	snap.chunk = r.appendBinary(snap.chunk)
-	snap.rooms[r.number] = snap.chunk[start:]
+	snap.buffer = r.appendBinary(snap.buffer[:0])
+	snap.rooms[r.number] = slices.Clone(snap.buffer)
 }
 
 // AppendBinary appends the encoded snapshot to b. Call it after Copy has returned false. It does
