@@ -247,3 +247,23 @@ func TestRejectionIsExplained(t *testing.T) {
 		})
 	}
 }
+
+// An older process sends the stored text, so a decision waits until the message can be read.
+func TestStoredTextAfterFailedRead(t *testing.T) {
+	simulate(t, func(t *testing.T, c *cluster) {
+		config := c.config("n1")
+		config.StoreText = func() bool { return true }
+		n, err := Open(t.Context(), config)
+		testcheck.NoError(t, err)
+		defer n.Close()
+		c.subscribe(n, "junho", 1)
+		c.talk.setBehind(true)
+		c.talk.say("junho")
+		after(time.Minute)
+		c.talk.setBehind(false)
+		after(time.Minute)
+		if events := n.progress().Events; len(events) != 1 || events[0].Text != "text 1" {
+			t.Errorf("got the decisions %+v, want one with the text", events)
+		}
+	})
+}

@@ -145,7 +145,10 @@ func (w *watcher) decide(now time.Time) (events []event, looked string, err erro
 		}
 		e := event{ID: m.ID, Room: m.Room, From: m.From, At: m.At.UnixMilli(), Users: users}
 		if w.config.StoreText() {
-			text, _, _ := w.config.Chat.Current(m, users) // it cannot fail for a message that was read here
+			text, _, err := w.config.Chat.Current(m, users)
+			if err != nil {
+				return nil, "", err
+			}
 			e.Text = beginning(text)
 		}
 		events = append(events, e)
