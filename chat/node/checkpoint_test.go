@@ -126,6 +126,26 @@ func (r *restarts) check(want string) {
 	}
 }
 
+func TestRecordLimit(t *testing.T) {
+	forEachLayout(t, func(t *testing.T, r *restarts) {
+		config := r.config()
+		config.maxRecords = 2
+		n := openWith(t, config)
+		defer n.Close()
+		id := write(t, n, room.Event{By: "minji", Kind: room.Created, RoomKind: room.Group,
+			Members: []string{"minji"}, Name: "notes"})
+		for _, attempt := range []string{"the last request that fits", "its retry"} {
+			if _, err := n.Write(t.Context(), post("minji", id, "last"), "key"); err != nil {
+				t.Errorf("%s: %v", attempt, err)
+			}
+		}
+		_, err := n.Write(t.Context(), post("minji", id, "one too many"), "")
+		if !errors.Is(err, sharedlog.ErrFull) {
+			t.Errorf("a write beyond the limit: %v, want ErrFull", err)
+		}
+	})
+}
+
 func historyDir(dataDir string) string {
 	return filepath.Join(dataDir, checkpoint.DirName, checkpointName)
 }

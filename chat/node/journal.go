@@ -32,6 +32,10 @@ type journal struct {
 	cache    *replayCache
 }
 
+// defaultMaxRecords is the number of records at which a node stops accepting writes. Record numbers
+// have 32 bits, and the rest of that range is for entries that other nodes have already accepted.
+const defaultMaxRecords = min(math.MaxUint32, math.MaxInt) - 1<<24
+
 // A record describes one entry. Its row has the fields after number in this order, little endian.
 type record struct {
 	number     uint32  // of the row

@@ -63,7 +63,8 @@ type Config struct {
 	StrangersPerDay int            // how many strangers a user may contact per day; 0 for no limit
 	StoreTimeout    time.Duration  // how long a write waits for the shared logs; 0 for 3 seconds
 
-	saveBytes int // checkpoint.Config.SaveBytes, for tests
+	saveBytes  int // checkpoint.Config.SaveBytes, for tests
+	maxRecords int // replaces defaultMaxRecords in tests
 }
 
 // A Node is a running chat node. Its methods are safe for concurrent use.

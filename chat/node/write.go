@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -170,6 +171,10 @@ func (n *Node) accept(req *request, batch *batchState) (*room.Event, sharedlog.P
 	if _, ok := batch.keys[e.KeyHash]; ok {
 		// This is a retry of a request in the same batch. It gets that request's result later.
 		return nil, sharedlog.Prepared[result]{Later: true}
+	}
+	if limit := cmp.Or(n.config.maxRecords, defaultMaxRecords); n.journal.len() >= limit {
+		err := fmt.Errorf("%w: chat has reached its limit of %d events", sharedlog.ErrFull, limit)
+		return nil, sharedlog.Prepared[result]{Done: true, Err: err}
 	}
 	if e.ForbiddenWhenSilenced() {
 		err = n.state.CheckSilence(e.By, batch.now)
