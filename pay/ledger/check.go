@@ -253,11 +253,14 @@ func (s *State) checkIndex() error {
 	return nil
 }
 
-// checkKeys verifies the number of idempotency keys, and that each has a valid result.
+// checkKeys verifies the number of idempotency keys, and that each can be found and has a valid result.
 func (s *State) checkKeys() error {
 	count := 0
-	for _, value := range s.keys.All() {
+	for key, value := range s.keys.All() {
 		count++
+		if _, found := s.keys.Get(key); !found {
+			return fmt.Errorf("ledger: idempotency key %x is stored but cannot be found", key)
+		}
 		entry := decodeKeyEntry(value)
 		acceptedAndRejected := entry.record != 0 && entry.code != 0
 		if entry.record >= s.nextRecord() || acceptedAndRejected {
