@@ -155,7 +155,10 @@ func (s *State) rollBackChain() {
 	u := s.undo
 	s.undo = nil
 	for n := u.records; n < s.records.Len(); n++ {
-		delete(s.payments, uint32(n))
+		if p := s.payments[uint32(n)]; p != nil {
+			s.countHold(p, -1)
+			delete(s.payments, uint32(n))
+		}
 	}
 	for n, saved := range u.accounts {
 		*s.accounts[n] = saved

@@ -25,15 +25,18 @@ func (s *State) IsClosed(account string) bool {
 }
 
 // HasHoldFor reports whether a hold in this shard may still pay the account, which can be in any
-// shard. It scans all open holds.
-func (s *State) HasHoldFor(account string) bool {
-	for _, p := range s.payments {
-		// The status is also held while the last capture is settling, which reopens the hold if it fails.
-		if p.status == statusHeld && p.payee == account {
-			return true
-		}
+// shard. That includes a hold whose last capture is settling, because it reopens if the capture fails.
+func (s *State) HasHoldFor(account string) bool { return s.holdsByPayee[account] > 0 }
+
+// countHold adds delta to the number of holds for p's payee, if p has statusHeld.
+func (s *State) countHold(p *payment, delta int) {
+	if p.status != statusHeld {
+		return
 	}
-	return false
+	s.holdsByPayee[p.payee] += delta
+	if s.holdsByPayee[p.payee] == 0 {
+		delete(s.holdsByPayee, p.payee)
+	}
 }
 
 // requestsHoldFor reports whether one of the calls asks for a hold that involves the account.

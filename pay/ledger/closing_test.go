@@ -1,9 +1,11 @@
 package ledger
 
 import (
+	"maps"
 	"testing"
 
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 )
 
 func TestClosePayeeOfHold(t *testing.T) {
@@ -41,5 +43,27 @@ func TestClosePayeeOfHold(t *testing.T) {
 		if got := apply(step.request).Rejection; got != step.want {
 			t.Errorf("step %d: rejection %q, want %q", i, got, step.want)
 		}
+	}
+}
+
+// TestHoldsByPayee recounts the holds after each random command. The commands include chains that roll
+// back and captures between shards, and the states are regularly loaded from checkpoints.
+func TestHoldsByPayee(t *testing.T) {
+	recount := func(s *State, at sharedlog.Position, requests []Request) []Result {
+		results := s.Apply(at, requests)
+		want := map[string]int{}
+		for _, p := range s.payments {
+			if p.status == statusHeld {
+				want[p.payee]++
+			}
+		}
+		if !maps.Equal(s.holdsByPayee, want) {
+			t.Fatalf("slot %d: the holds by payee are %v, want %v", at.Slot, s.holdsByPayee, want)
+		}
+		return results
+	}
+	for seed := range uint64(3) {
+		testcheck.NoError(t, newScenario(seededDice(seed), recount).run(80))
+		testcheck.NoError(t, newWorld(seededDice(seed), recount, 2).run(400))
 	}
 }

@@ -93,6 +93,7 @@ func Load(shard, shards int, h *history.Store, live []byte) (*State, error) {
 	for range r.Count(minPaymentBytes) {
 		rec := uint32(r.Varint())
 		s.payments[rec] = readPayment(r)
+		s.countHold(s.payments[rec], 1)
 	}
 	s.readUnsettled(r)
 	if err := r.Close(); err != nil {

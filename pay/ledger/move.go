@@ -133,6 +133,7 @@ func (h *Hold) apply(s *State, q *Request) Result {
 		payer:     payer.id,
 		payee:     s.internAccountID(credit.Account),
 	}
+	s.countHold(s.payments[rec], 1)
 	s.scheduleExpiry(rec, expires)
 	return Result{Record: rec}
 }

@@ -306,7 +306,7 @@ func shardMutants() map[string]mutant {
 		"does not reopen": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
 			if payment.remaining > 0 {
 				s.releaseRemaining(payment, statusVoided)
-				payment.updateStatus()
+				s.updateStatus(payment)
 			}
 		}),
 		"a final capture that failed is final": after(func(s *State, c *Capture, result Result) {

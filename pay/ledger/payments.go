@@ -74,10 +74,11 @@ func (s *State) savePayment(rec uint32, p *payment) {
 
 // updateStatus gives a hold or claimable its final status once nothing remains or is in transit.
 // The status is captured or claimed if any money was paid out, and endStatus otherwise.
-func (p *payment) updateStatus() {
+func (s *State) updateStatus(p *payment) {
 	if p.remaining > 0 || p.inTransit > 0 {
 		return
 	}
+	s.countHold(p, -1)
 	switch {
 	case p.status == statusHeld && p.captured > 0:
 		p.status = statusCaptured
@@ -221,7 +222,7 @@ func (s *State) completeCapture(p *payment, amount int64, legs []Leg, final bool
 	if final {
 		s.releaseRemaining(p, statusVoided)
 	}
-	p.updateStatus()
+	s.updateStatus(p)
 }
 
 // releaseRemaining voids the rest of a hold, which makes those funds available to the payer again.
@@ -287,7 +288,7 @@ func (s *State) releaseHold(q *Request, hold *record, kind recordKind, endStatus
 	r := record{kind: kind, currency: hold.currency, amount: p.remaining, parent: hold.number}
 	rec := s.appendRecord(q, r, nil, nil)
 	s.releaseRemaining(p, endStatus)
-	p.updateStatus()
+	s.updateStatus(p)
 	s.savePayment(hold.number, p)
 	return Result{Record: rec}
 }
@@ -304,7 +305,7 @@ func (s *State) returnClaimable(q *Request, claimable *record, kind recordKind, 
 	p.remaining = 0
 	p.voided += amount
 	p.endStatus = endStatus
-	p.updateStatus()
+	s.updateStatus(p)
 	s.savePayment(claimable.number, p)
 	return Result{Record: rec}
 }
@@ -371,7 +372,7 @@ func (s *State) completeClaim(p *payment, amount int64, legs []Leg) {
 	s.releaseReturnReserve(s.findAccount(p.payer), amount)
 	p.captured += amount
 	s.addShares(p, legs)
-	p.updateStatus()
+	s.updateStatus(p)
 }
 
 // reopenPayment undoes a cross-shard capture or claim that was aborted, so that its amount is open
@@ -390,7 +391,7 @@ func (s *State) reopenPayment(rec uint32, p *payment, amount int64) {
 		p.remaining += amount
 		s.scheduleExpiry(rec, p.expires)
 	}
-	p.updateStatus()
+	s.updateStatus(p)
 }
 
 // Refund pays back all or part of a transfer, or of the captured or claimed amount of a hold or

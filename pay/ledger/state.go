@@ -30,6 +30,7 @@ type State struct {
 	accountByID     map[string]uint32
 	userByName      map[string]uint32
 	accountsByOwner map[uint32][]uint32 // in ascending order
+	holdsByPayee    map[string]int      // the number of payments with statusHeld, unless it is 0
 	expiries        expiryHeap          // all open payments, and some that have closed since
 
 	tables // the history, which grows without limit
@@ -233,6 +234,7 @@ func newState(shard, shards int, h *history.Store) *State {
 		accountByID:     map[string]uint32{},
 		userByName:      map[string]uint32{},
 		accountsByOwner: map[uint32][]uint32{},
+		holdsByPayee:    map[string]int{},
 		tables:          declareTables(h),
 		maxRows:         defaultMaxRows,
 	}
