@@ -46,17 +46,18 @@ func (n *Node) checkForeignHolds(
 
 // checkPayeeOpen rejects a new hold whose payee, an account in another shard, is closed. Otherwise
 // it returns the zero Result.
-func (n *Node) checkPayeeOpen(
+func (o *ownerLookup) checkPayeeOpen(
 	ctx context.Context, req *ledger.Request, payee string,
 ) (ledger.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, o.node.config.Timeout)
 	defer cancel()
 	var closed bool
-	err := n.accountShard(payee).readFresh(ctx, func(s *ledger.State) { closed = s.IsClosed(payee) })
+	err := o.readFresh(ctx, o.node.accountShard(payee), func(s *ledger.State) { closed = s.IsClosed(payee) })
 	if err != nil || !closed {
 		return ledger.Result{}, err
 	}
-	isRetry, err := n.KeyUsed(ctx, req) // the account may have been open for the first attempt
+	var isRetry bool // the account may have been open for the first attempt
+	err = o.readFresh(ctx, o.node.homeShard(req), func(s *ledger.State) { _, isRetry = s.Replay(req) })
 	if err != nil || isRetry {
 		return ledger.Result{}, err
 	}

@@ -292,14 +292,33 @@ func (o *ownerLookup) owner(ctx context.Context, account string) (string, error)
 		if exists || o.caughtUp[sh.number] {
 			return owner, nil
 		}
-		if err := sh.catchUp(ctx); err != nil {
+		if err := o.catchUp(ctx, sh); err != nil {
 			return "", err
 		}
-		if o.caughtUp == nil {
-			o.caughtUp = map[int]bool{}
-		}
-		o.caughtUp[sh.number] = true
 	}
+}
+
+// catchUp catches up with a shard's log, unless the lookup has already done so.
+func (o *ownerLookup) catchUp(ctx context.Context, sh *shard) error {
+	if o.caughtUp[sh.number] {
+		return nil
+	}
+	if err := sh.catchUp(ctx); err != nil {
+		return err
+	}
+	if o.caughtUp == nil {
+		o.caughtUp = map[int]bool{}
+	}
+	o.caughtUp[sh.number] = true
+	return nil
+}
+
+// readFresh is like shard.readFresh, but a batch waits for each log once and not for each request.
+func (o *ownerLookup) readFresh(ctx context.Context, sh *shard, f func(s *ledger.State)) error {
+	if err := o.catchUp(ctx, sh); err != nil {
+		return notApplied(err)
+	}
+	return sh.read(f)
 }
 
 // checkPayee rejects a hold whose receiving account belongs to another shard, and is closed or does
@@ -324,5 +343,5 @@ func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledg
 	if owner == "" {
 		return ledger.Result{Rejection: ledger.AccountUnknown, Leg: 1}, nil
 	}
-	return o.node.checkPayeeOpen(ctx, req, payee)
+	return o.checkPayeeOpen(ctx, req, payee)
 }

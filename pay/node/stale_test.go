@@ -11,6 +11,7 @@ import (
 
 	"dongne/internal/etcd/etcdtest"
 	"dongne/internal/sharedlog"
+	"dongne/internal/testcheck"
 	"dongne/pay/ledger"
 )
 
@@ -91,4 +92,37 @@ func (n *Node) allButFinish(t *testing.T, q *ledger.Request) {
 	if _, err := home.proposeOne(t.Context(), ledger.Request{Action: &ledger.Decide{Transfer: settlement.Transfer, Commit: true}}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// TestPayeesNeedOneRead checks that the holds of a batch share one read of the payees' log. A read for
+// each hold could use up the batch's timeout.
+func TestPayeesNeedOneRead(t *testing.T) {
+	t.Parallel()
+	cluster := etcdtest.Start(t, 1)
+	n, err := Open(t.Context(), Config{Name: "test", Store: "etcd://" + cluster.Endpoints()[0],
+		Dir: t.TempDir(), Shards: 2, Now: time.Now, Rand: rand.New(rand.NewPCG(1, 0)),
+		Logger: slog.New(slog.DiscardHandler), Timeout: time.Minute})
+	testcheck.NoError(t, err)
+	defer n.Close()
+	n.Rest()
+	krw := ledger.Currency{'K', 'R', 'W'}
+	var accounts [2]string
+	for _, id := range []string{"p", "q", "r", "s", "t", "u"} {
+		accounts[ledger.ShardOf(id, 2)] = id
+	}
+	open := &ledger.OpenAccount{Account: accounts[1], Currency: krw}
+	_, err = n.Do(t.Context(), ledger.Request{By: "x", Privileged: true, Action: open}, 0)
+	testcheck.NoError(t, err)
+	legs := []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}
+	hold := ledger.Request{Action: &ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}}}
+
+	owners := ownerLookup{node: n}
+	_, err = owners.checkPayee(t.Context(), &hold)
+	testcheck.NoError(t, err)
+	testcheck.NoError(t, cluster.Pause(0))
+	n.config.Timeout = 100 * time.Millisecond
+	if result, err := owners.checkPayee(t.Context(), &hold); err != nil || result.Rejection != 0 {
+		t.Errorf("the second hold: %+v, %v; want it admitted without the store", result, err)
+	}
+	testcheck.NoError(t, cluster.Resume(0))
 }
