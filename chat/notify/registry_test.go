@@ -104,11 +104,11 @@ func TestDecisions(t *testing.T) {
 	if err != nil || len(events) != 1 || events[0].ID != "m4" || next != "4" {
 		t.Errorf("Events(3) = %d events, %s, %v", len(events), next, err)
 	}
-	if _, ok := source.Find("m1"); ok {
+	if _, err := source.Find("m1"); !errors.Is(err, outbox.ErrNoEvent) {
 		t.Error("an event that is not kept was found")
 	}
-	if e, ok := source.Find("m7"); !ok || e.Type != UnseenType {
-		t.Errorf("Find(m7) = %+v, %v", e, ok)
+	if e, err := source.Find("m7"); err != nil || e.Type != UnseenType {
+		t.Errorf("Find(m7) = %+v, %v", e, err)
 	}
 }
 

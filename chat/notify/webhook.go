@@ -77,14 +77,17 @@ func (s webhookSource) Wait(ctx context.Context, after string) error {
 }
 
 // Find implements outbox.Outbox. It does not find an event that has no recipients left.
-func (s webhookSource) Find(id string) (outbox.Event, bool) {
+func (s webhookSource) Find(id string) (outbox.Event, error) {
 	p := s.progress()
 	i := slices.IndexFunc(p.Events, func(e event) bool { return e.ID == id })
 	if i < 0 {
-		return outbox.Event{}, false
+		return outbox.Event{}, outbox.ErrNoEvent
 	}
 	e, ok, err := s.render(&p.Events[i], p.Place)
-	return e, ok && err == nil
+	if err == nil && !ok {
+		return outbox.Event{}, outbox.ErrNoEvent
+	}
+	return e, err
 }
 
 func parseCursor(text string) (uint64, error) {

@@ -66,14 +66,14 @@ func (o *outbox) Events(after string, limit int) ([]Event, string, error) {
 	return o.events[at:end], strconv.Itoa(end), nil
 }
 
-func (o *outbox) Find(id string) (Event, bool) {
+func (o *outbox) Find(id string) (Event, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	i := slices.IndexFunc(o.events, func(e Event) bool { return e.ID == id })
 	if i < o.trimmed {
-		return Event{}, false
+		return Event{}, ErrNoEvent
 	}
-	return o.events[i], true
+	return o.events[i], nil
 }
 
 func (o *outbox) End() string {

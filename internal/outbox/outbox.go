@@ -96,8 +96,8 @@ type Source interface {
 // Outbox is a Source that finds its events by their ids, too.
 type Outbox interface {
 	Source
-	// Find returns the event with an id; false: there is none, or it is no longer kept.
-	Find(id string) (Event, bool)
+	// Find returns the event with an ID. It returns ErrNoEvent if there is none or it is no longer kept.
+	Find(id string) (Event, error)
 }
 
 // What the methods of Hooks answer, besides the errors of the log: those wrap a *sharedlog.Error with its outcome.

@@ -34,9 +34,9 @@ func (h *Hooks) Resend(ctx context.Context, id, event string) (Attempt, error) {
 	if err != nil {
 		return Attempt{}, err
 	}
-	found, ok := h.config.Source.Find(event)
-	if !ok {
-		return Attempt{}, ErrNoEvent
+	found, err := h.config.Source.Find(event)
+	if err != nil {
+		return Attempt{}, err
 	}
 	return h.sendNow(ctx, e, found)
 }

@@ -20,16 +20,15 @@ import (
 
 const eventTypePrefix = "dongne.pay."
 
-// Find implements outbox.Outbox. It returns the event with the given ID, or false if there is none
-// or the history has failed.
-func (n *Node) Find(id string) (outbox.Event, bool) {
+// Find implements outbox.Outbox.
+func (n *Node) Find(id string) (outbox.Event, error) {
 	parts, err := parseNumbers(strings.Replace(id, "-", ".", 1), 2)
 	if err != nil {
-		return outbox.Event{}, false
+		return outbox.Event{}, outbox.ErrNoEvent
 	}
 	shardNumber, eventNumber := parts[0], parts[1]
 	if shardNumber >= uint32(len(n.shards)) || eventNumber == 0 {
-		return outbox.Event{}, false
+		return outbox.Event{}, outbox.ErrNoEvent
 	}
 	var event outbox.Event
 	err = n.shards[shardNumber].read(func(s *ledger.State) {
@@ -37,7 +36,13 @@ func (n *Node) Find(id string) (outbox.Event, bool) {
 			event = encodeEvent(int(shardNumber), s.Event(eventNumber))
 		}
 	})
-	return event, err == nil && event.ID == id // also rejects other spellings, such as "0.17" and "0-017"
+	if err != nil {
+		return outbox.Event{}, err
+	}
+	if event.ID != id { // also rejects other spellings, such as "0.17" and "0-017"
+		return outbox.Event{}, outbox.ErrNoEvent
+	}
+	return event, nil
 }
 
 // Events implements outbox.Source. It returns up to limit events after a cursor, oldest first, and

@@ -290,6 +290,9 @@ func TestDamageWhileRunning(t *testing.T) {
 					t.Errorf("afterwards, a read returns %v and a write %v; ready: %v; the events end at %s",
 						readErr, errs[0], c.Ready(t.Context()), c.End())
 				}
+				if _, err := c.Find("0-1"); !errors.Is(err, history.ErrDamaged) {
+					t.Errorf("afterwards, finding an event to resend returns %v, want ErrDamaged", err)
+				}
 				return c.Close()
 			})
 			if !errors.Is(aborted, history.ErrDamaged) {
