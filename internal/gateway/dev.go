@@ -152,12 +152,8 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 		return nil
 	}
 	d.log = d.env.Logger(d.own)
-	if slices.Contains(d.Absent, d.Auth) {
-		_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
-		d.first = errors.Is(err, os.ErrNotExist) && value(d.Environ, "SEED") == "" && value(d.Environ, "ISSUER") == ""
-		if d.logins, err = DevLogins(d.Dir); err != nil {
-			return err
-		}
+	if err := d.prepareLogins(); err != nil {
+		return err
 	}
 	var folders []string
 	d.clients = map[*Backend]string{}
@@ -172,6 +168,18 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 	if ctx.Err() != nil {
 		return nil
 	}
+	return err
+}
+
+// prepareLogins loads or creates the logins of the sample users. There are none if auth runs
+// elsewhere, or if SEED replaces them.
+func (d *Development) prepareLogins() error {
+	if !slices.Contains(d.Absent, d.Auth) || value(d.Environ, "SEED") != "" {
+		return nil
+	}
+	_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
+	d.first = errors.Is(err, os.ErrNotExist) && value(d.Environ, "ISSUER") == ""
+	d.logins, err = DevLogins(d.Dir)
 	return err
 }
 
@@ -255,7 +263,9 @@ func (d *Development) environment(b *Backend, port, auth, geo string) []string {
 	if b == d.Auth {
 		env = append(env, "ISSUER="+cmp.Or(value(d.Environ, "ISSUER"), d.Issuer), "SEED="+cmp.Or(value(d.Environ, "SEED"), string(encode(d.logins))), "CLIENTS="+d.withClients(value(d.Environ, "CLIENTS")))
 	}
-	if secret := d.clients[b]; secret != "" && d.Auth != nil {
+	// An auth that runs elsewhere does not know the generated client, so the service inherits the
+	// operator's CLIENT_ID and CLIENT_SECRET.
+	if secret := d.clients[b]; secret != "" && slices.Contains(d.Absent, d.Auth) {
 		env = append(env, "CLIENT_ID="+clientID(b), "CLIENT_SECRET="+secret)
 	}
 	if b == d.Geo {

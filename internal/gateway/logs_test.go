@@ -98,6 +98,33 @@ func TestClients(t *testing.T) {
 	}
 }
 
+// A service inherits the operator's client if the gateway does not start auth.
+func TestClientOfExternalAuth(t *testing.T) {
+	market := backend("market", "info:\n  x-scope: search:write\n")
+	d := &Development{self: listeningGateway(), Auth: backend("auth", ""), Absent: []*Backend{market},
+		clients: map[*Backend]string{market: "generated"},
+		Environ: []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
+	env := d.environment(market, "1", "http://a", "")
+	id, secret := value(env, "CLIENT_ID"), value(env, "CLIENT_SECRET")
+	if id != "market" || secret != "configured" {
+		t.Errorf("market gets the client %q with the secret %q, want the operator's", id, secret)
+	}
+}
+
+// With SEED, the sample users do not exist, so the gateway must not log in as them or print them.
+func TestSeedReplacesSampleLogins(t *testing.T) {
+	auth := backend("auth", "")
+	for seed, want := range map[string]bool{"": true, "[]": false, `[{"login":"admin"}]`: false} {
+		d := &Development{Dir: t.TempDir(), Auth: auth, Absent: []*Backend{auth},
+			Environ: []string{"SEED=" + seed}}
+		check(t, d.prepareLogins())
+		_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
+		if (len(d.logins) > 0) != want || (err == nil) != want {
+			t.Errorf("SEED=%s: %d logins, stat: %v; want sample logins: %t", seed, len(d.logins), err, want)
+		}
+	}
+}
+
 // slowly is a process that takes a while to end when it is asked to.
 type slowly struct {
 	*fakeProcess
