@@ -84,6 +84,7 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 		Now:           n.config.Now,
 		BatchBytesMax: maxSlotBytes,
 		Resume:        n.checkpoint.Position(g.number),
+		Logger:        n.config.Logger,
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("chat: read log: %w", err), n.checkpoint.Close(), file.Close())

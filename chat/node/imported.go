@@ -19,7 +19,11 @@ type importedLog struct {
 // applyAll applies the slots that the node has not applied yet. It fails unless the log has exactly
 // the given number of slots.
 func (l *importedLog) applyAll(ctx context.Context, engine live.Engine, slots uint64) error {
-	options := live.Options{Now: l.node.config.Now, Resume: l.node.checkpoint.Position(l.number)}
+	options := live.Options{
+		Now:    l.node.config.Now,
+		Resume: l.node.checkpoint.Position(l.number),
+		Logger: l.node.config.Logger,
+	}
 	log, err := live.Open(ctx, engine, l, options)
 	if err != nil {
 		return err

@@ -117,6 +117,7 @@ func (sh *shard) open(ctx context.Context, engine live.Engine) error {
 		Now:    n.config.Now,
 		Writer: sh.writer,
 		Resume: from,
+		Logger: n.config.Logger,
 	})
 	if err != nil {
 		return err

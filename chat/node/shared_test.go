@@ -51,6 +51,23 @@ func TestStartFromShared(t *testing.T) {
 	}
 }
 
+// An outage of the store is reported in the node's own log, and not through slog.Default.
+func TestStoreOutageIsLogged(t *testing.T) {
+	cluster := etcdtest.Start(t, 1)
+	logged := &logBuffer{}
+	config := testConfig(t.TempDir())
+	config.Store, config.Shards = "etcd://"+cluster.Endpoints()[0], 1
+	config.Logger = slog.New(slog.NewTextHandler(logged, nil))
+	n := openWith(t, config)
+	defer n.Close()
+	if err := cluster.Kill(0); err != nil {
+		t.Fatal(err)
+	}
+	testwait.Eventually(t, "a warning about the outage", func() bool {
+		return strings.Contains(logged.String(), "a request to the store failed")
+	})
+}
+
 // Unlike a gossip log, a shared store that has lost messages is not repaired, so the node must not start.
 func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
