@@ -1261,6 +1261,8 @@ $('ask').onsubmit = (event) => {
 };
 $('suggestions').onmousedown = (event) => event.preventDefault(); // the field keeps the focus
 $('suggestions').onclick = () => {
+  clearTimeout(typed); // a pending search would open the list again
+  suggesting.abort();
   $('suggestions').hidden = true;
 };
 $('ask').addEventListener('focusout', (event) => {

@@ -129,7 +129,8 @@ func TestGeo(t *testing.T) {
 	eval[bool](p, "history.back(), true")
 	p.until("the first one again", headingJS+" === "+quoted(name))
 
-	p.do(chromedp.SendKeys(chromedp.CSS("#query"), name))
+	// If the name were typed slowly, the suggestions for its first letter could appear first.
+	eval[bool](p, "$('query').focus(), document.execCommand('insertText', false, "+quoted(name)+")")
 	p.until("its name", "[...$('suggestions').querySelectorAll('button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
 	p.save("suggestions")
 	p.key("ArrowDown")
