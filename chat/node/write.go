@@ -140,13 +140,17 @@ func (b *batchState) add(e *room.Event) {
 	}
 }
 
-// acceptGuarded calls accept, and fails the request if the history is damaged. The caller must hold
-// n.mu for reading.
+// acceptGuarded calls accept, and fails the request if the history is damaged or full. The caller
+// must hold n.mu for reading.
 func (n *Node) acceptGuarded(
 	req *request, batch *batchState,
 ) (e *room.Event, outcome sharedlog.Prepared[result]) {
 	err := n.guard(func() error {
 		e, outcome = n.accept(req, batch)
+		limit := cmp.Or(n.config.maxRecords, defaultMaxRecords)
+		if e != nil && n.journal.len() >= limit {
+			return fmt.Errorf("%w: chat has reached its limit of %d events", sharedlog.ErrFull, limit)
+		}
 		return nil
 	})
 	if err != nil {
@@ -172,10 +176,7 @@ func (n *Node) accept(req *request, batch *batchState) (*room.Event, sharedlog.P
 		// This is a retry of a request in the same batch. It gets that request's result later.
 		return nil, sharedlog.Prepared[result]{Later: true}
 	}
-	if limit := cmp.Or(n.config.maxRecords, defaultMaxRecords); n.journal.len() >= limit {
-		err := fmt.Errorf("%w: chat has reached its limit of %d events", sharedlog.ErrFull, limit)
-		return nil, sharedlog.Prepared[result]{Done: true, Err: err}
-	}
+
 	if e.ForbiddenWhenSilenced() {
 		err = n.state.CheckSilence(e.By, batch.now)
 	}
