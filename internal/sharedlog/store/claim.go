@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"dongne/internal/disk"
 	"dongne/internal/sharedlog"
 )
 
@@ -39,7 +40,7 @@ func (s *Store) claim(ctx context.Context) error {
 		}
 	}
 	// A service on a full disk or store still serves reads. A later start writes the markers.
-	if err != nil && !isDiskFull(err) && !errors.Is(err, sharedlog.ErrFull) {
+	if err != nil && !disk.IsFull(err) && !errors.Is(err, sharedlog.ErrFull) {
 		return err
 	}
 	s.claimed = true

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"dongne/internal/disk"
 )
@@ -237,10 +236,6 @@ func writeMarker(dir, name string, marker *directoryMarker) error {
 		_, err := file.Write(append(data, '\n'))
 		return err
 	})
-}
-
-func isDiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // CheckRestored returns an error if a restore into dir is running or was interrupted. It also

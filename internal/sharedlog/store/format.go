@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"dongne/internal/disk"
 	"dongne/internal/metrics"
 	"dongne/internal/sharedlog"
 )
@@ -99,7 +100,7 @@ func (s *Store) openFormat(ctx context.Context) error {
 		return nil
 	}
 	err := s.writeFormat(ctx)
-	if isDiskFull(err) { // the service still serves reads, and a later start writes the setting
+	if disk.IsFull(err) { // the service still serves reads, and a later start writes the setting
 		s.format.Store(int32(NewestFormat(s.service)))
 		return nil
 	}

@@ -50,7 +50,7 @@ func (s *files) SaveSnapshotParts(_ context.Context, slot uint64, parts ...[]byt
 		}
 		return nil
 	})
-	if isDiskFull(err) {
+	if disk.IsFull(err) {
 		err = fmt.Errorf("%w: %w", sharedlog.ErrFull, err)
 	}
 	if err != nil {
