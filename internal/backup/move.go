@@ -240,6 +240,11 @@ func unfenceAll(ctx context.Context, moves []serviceMove) (err error) {
 // switchAll takes all services off their sources before it lets any of them start on the target.
 func switchAll(ctx context.Context, moves []serviceMove) error {
 	for _, m := range moves {
+		if err := m.Seal(ctx); err != nil {
+			return err
+		}
+	}
+	for _, m := range moves {
 		if err := m.Commit(); err != nil {
 			return err
 		}

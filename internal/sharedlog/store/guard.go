@@ -11,7 +11,7 @@ import (
 )
 
 // A guardedEngine is a running service's log in a shared store. It keeps a Move from starting in the
-// same data directory, and stops once Watch has found that a Move elsewhere has taken the data.
+// same data directory, and stops at a sealSlot, or once Watch has found that the data was moved.
 type guardedEngine struct {
 	sharedEngine
 	store *Store
@@ -49,7 +49,15 @@ func (g guardedEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	if moved := g.store.moved.Load(); moved != nil {
 		return nil, *moved
 	}
-	return g.sharedEngine.Get(ctx, slot)
+	data, err := g.sharedEngine.Get(ctx, slot)
+	if string(data) != sealSlot {
+		return data, err
+	}
+	g.store.noticeMove(ctx)
+	if moved := g.store.moved.Load(); moved != nil {
+		return nil, *moved
+	}
+	return nil, fmt.Errorf("store: slot %d shows that the data was moved, but not where to", slot)
 }
 
 // Close closes the log and releases the lock.
@@ -58,8 +66,8 @@ func (g guardedEngine) Close() error {
 	return g.sharedEngine.Close()
 }
 
-// noticeMove stops the open logs if the store is marked as moved. The next round of Watch repeats a
-// request that failed.
+// noticeMove stops the open logs if the store is marked as moved, including any that have no
+// sealSlot. The next round of Watch repeats a request that failed.
 func (s *Store) noticeMove(ctx context.Context) {
 	marker, _, err := s.readSharedMarker(ctx, s.prefix)
 	if err == nil && marker.Moved != "" {

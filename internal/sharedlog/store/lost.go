@@ -50,6 +50,32 @@ func (r *lossRecorder) checkLoss(ctx context.Context) error {
 	return os.RemoveAll(r.path) // another process may have deleted it
 }
 
+// checkLosses calls checkLoss for each log that has a record, so that a move does not hide a loss.
+func (s *Store) checkLosses(ctx context.Context) error {
+	if !s.Shared() {
+		return nil
+	}
+	dir := filepath.Join(s.dir, lostName)
+	records, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("DATA_DIR: %w", err)
+	}
+	for _, record := range records {
+		if checkName(record.Name()) != nil {
+			continue
+		}
+		log, err := s.inStore(record.Name())
+		if err != nil {
+			return err
+		}
+		recorder := &lossRecorder{sharedEngine: log, path: filepath.Join(dir, record.Name())}
+		if err := errors.Join(recorder.checkLoss(ctx), log.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Create implements live.Engine.
 func (r *lossRecorder) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	outcome, err := r.sharedEngine.Create(ctx, slot, data)

@@ -9,18 +9,19 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"dongne/internal/disk"
-	"dongne/internal/sharedlog"
 )
 
-// A Move takes a stopped service from one store to another. Call Begin, Copy, Fence, Commit and Finish,
-// in that order, and then Close. An interrupted move is planned and run again from the start.
+// A Move takes a stopped service from one store to another. Call Begin, Copy, Fence, Seal, Commit and
+// Finish, in that order, and then Close. An interrupted move is planned and run again from the start.
 //
 //	step     afterwards, the service can start on
 //	Begin    the source; the target is marked as incomplete
 //	Copy     the source
 //	Fence    neither, if the source is shared, because it is marked as moved
+//	Seal     the same; processes that still run on a shared source cannot write (seal.go)
 //	Commit   neither; the data directory has a record of the remaining steps (movedir.go)
 //	Finish   the target
 type Move struct {
@@ -28,15 +29,19 @@ type Move struct {
 	Restore  *Restore
 	Warnings []string
 
-	from, to *Store
-	dir      string
-	lock     *os.File // dir
-	label    string
-	source   *Source
-	fenced   bool        // the source is marked as moved by this move
-	reopened bool        // the source is marked as moved by an earlier, completed move
-	record   *moveRecord // nil if nothing remains to be done
+	from, to  *Store
+	dir       string
+	lock      *os.File // dir
+	label     string
+	source    *Source
+	fenced    bool        // this attempt has marked the source as moved
+	wasFenced bool        // the source was already marked as moved, so it may be sealed
+	reopened  bool        // the source is marked as moved by an earlier, completed move
+	record    *moveRecord // nil if nothing remains to be done
 }
+
+// moveLabelPrefix distinguishes the label of a move from the label of a restore.
+const moveLabelPrefix = "move-"
 
 // ErrNoData is returned by PlanMove and ConfirmFormat if the service has no data in the store.
 var ErrNoData = errors.New("found no data")
@@ -71,10 +76,8 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	}
 	dir, at, err := m.from.verify(ctx)
 	if err != nil {
-		if marked, _ := ReadDirectory(m.dir, m.to.service); marked != nil && marked.marker != nil {
-			if arrived, _ := m.to.Exists(ctx); arrived {
-				return nil // the directory belongs to the target
-			}
+		if m.hasArrived(ctx) {
+			return nil
 		}
 		return err
 	}
@@ -85,11 +88,14 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 		return fmt.Errorf("DATA_DIR: %s was used both with files and with a shared store; start %s once "+
 			"with this version, so that it records which of them it uses", m.dir, m.from.service)
 	}
+	if err := m.from.checkLosses(ctx); err != nil {
+		return err
+	}
 	saved, _ := os.ReadFile(m.stage(labelName)) // the first attempt has none
-	m.label = cmp.Or(string(saved), rand.Text())
-	m.fenced = at.marker.Moved == m.label
+	m.label = cmp.Or(string(saved), moveLabelPrefix+rand.Text())
+	m.wasFenced = at.marker.Moved != ""
 	m.record = &moveRecord{MarkerName: dir.markerName, Label: m.label}
-	if at.marker.Moved != "" && !m.fenced {
+	if m.wasFenced && at.marker.Moved != m.label {
 		switched, err := m.planSwitch(ctx, dir, at.marker)
 		if switched || err != nil {
 			return err
@@ -105,6 +111,16 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	}
 	m.Warnings = append(m.Warnings, m.Restore.Warnings...)
 	return nil
+}
+
+// hasArrived reports whether a move has already switched the data directory to the target. A marker
+// names no server, so a directory also matches an old backup that was restored into another one.
+func (m *Move) hasArrived(ctx context.Context) bool {
+	dir, at, err := m.to.verify(ctx)
+	if err != nil || !at.found || dir.marker == nil || m.from.checkDirectory(dir) == nil {
+		return false
+	}
+	return !m.to.Shared() || strings.HasPrefix(at.marker.Restored, moveLabelPrefix)
 }
 
 func (m *Move) lockDirectory() error {
@@ -232,10 +248,19 @@ func (m *Move) checkUnchanged(ctx context.Context) error {
 	}
 	cuts, err := cutLogs(ctx, []*Store{m.from})
 	if err == nil && !maps.Equal(cuts[0].ends(), m.source.ends) {
-		return fmt.Errorf("%s is running, because its logs in %s grew during the copy; stop all of its "+
-			"processes", m.from.service, m.from.Place())
+		return m.errSourceGrew()
 	}
 	return err
+}
+
+func (m *Move) errSourceGrew() error {
+	return fmt.Errorf("%s is running, because its logs in %s grew during the copy; stop all of its "+
+		"processes", m.from.service, m.from.Place())
+}
+
+func (m *Move) warnUnfenced(cause error) {
+	m.Warnings = append(m.Warnings, fmt.Sprintf("cannot mark %s as moved, so make sure that no "+
+		"process of %s runs on it: %v", m.from.Place(), m.from.service, cause))
 }
 
 // Fence marks a shared source as moved, so that no process starts on it, and verifies that it has
@@ -246,9 +271,8 @@ func (m *Move) Fence(ctx context.Context) error {
 	}
 	if !m.reopened {
 		err := m.markSource(ctx, m.label, m.Target())
-		if errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrRefused) {
-			m.Warnings = append(m.Warnings, fmt.Sprintf("cannot mark %s as moved, so make sure that no "+
-				"process of %s starts on it: %v", m.from.Place(), m.from.service, err))
+		if rejectsWrites(err) {
+			m.warnUnfenced(err)
 		} else if err != nil {
 			return err
 		}
@@ -256,9 +280,10 @@ func (m *Move) Fence(ctx context.Context) error {
 	return m.checkUnchanged(ctx)
 }
 
-// Unfence lets processes start on the source again. It must not be called after Commit.
+// Unfence lets processes start on the source again, unless an earlier attempt may have sealed it.
+// It must not be called after Seal.
 func (m *Move) Unfence(ctx context.Context) error {
-	if m.Restore == nil || !m.fenced {
+	if !m.fenced || m.wasFenced {
 		return nil
 	}
 	return m.markSource(ctx, "", "")

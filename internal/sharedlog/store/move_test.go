@@ -105,10 +105,10 @@ func planMove(t *testing.T, from, to, dir string) (*store.Move, error) {
 
 func moveSteps(m *store.Move) []func(context.Context) error {
 	commit := func(context.Context) error { return m.Commit() }
-	return []func(context.Context) error{m.Begin, m.Copy, m.Fence, commit, m.Finish}
+	return []func(context.Context) error{m.Begin, m.Copy, m.Fence, m.Seal, commit, m.Finish}
 }
 
-const allSteps = 5
+const allSteps = 6
 
 // runMove runs the first steps of a move.
 func runMove(t *testing.T, from, to, dir string, steps int) *store.Move {
@@ -188,10 +188,10 @@ func TestInterruptedMove(t *testing.T) {
 				}
 				wantRejected(t, to, dir, "notes", "")
 				_, err := startService(t, from, dir, "notes")
-				if usable := steps <= 2 || steps == 3 && from == "file"; usable != (err == nil) {
+				if usable := steps <= 2 || steps <= 4 && from == "file"; usable != (err == nil) {
 					t.Errorf("after %d steps, the service starts on the source with %v", steps, err)
 				}
-				if steps == 4 {
+				if steps == 5 {
 					wantMoveRejected(t, from, newCluster()("/other"), dir, "run it again with that target")
 				}
 				runMove(t, from, to, dir, allSteps)
@@ -206,7 +206,7 @@ func TestMoveInterruptedInDirectory(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
-		retired := runMove(t, from, "file", dir, 4).Retired()
+		retired := runMove(t, from, "file", dir, 5).Retired()
 		must(t, os.Mkdir(retired, 0o700))
 		for _, name := range []string{"events", "journal", store.MarkerName} {
 			must(t, os.Rename(filepath.Join(dir, name), filepath.Join(retired, name)))
@@ -277,6 +277,9 @@ func TestMoveWithRunningProcess(t *testing.T) {
 		idle := mustStart(t, from, otherDir, "notes")
 		log, _ := openLog(t, idle, "idle")
 		runMove(t, from, to, dir, allSteps)
+		if _, err := log.Get(t.Context(), 1); !errors.Is(err, sharedlog.ErrStopped) {
+			t.Errorf("a read after the move: %v", err)
+		}
 		idle.NoticeMove(t.Context())
 		if outcome, err := log.Create(t.Context(), 1, []byte("lost")); !errors.Is(err, sharedlog.ErrStopped) {
 			t.Errorf("a write after the move: %v, %v", outcome, err)
@@ -293,6 +296,73 @@ func TestMoveWithRunningProcess(t *testing.T) {
 		must(t, os.Remove(filepath.Join(dir, store.MarkerName)))
 		runMove(t, from, "file", dir, allSteps)
 		wantNotes(t, "file", dir)
+	})
+}
+
+// A version that ignores markers writes after the last check, and again after the move.
+func TestMoveSealsTheSource(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		at := newCluster()
+		from, to := at("/old"), at("/new")
+		dir := writeNotes(t, from)
+		old, err := mustStart(t, from, t.TempDir(), "notes").Unclaimed("journal-notes")
+		must(t, err)
+		defer old.Close()
+
+		m, err := planMove(t, from, to, dir)
+		must(t, err)
+		must(t, errors.Join(m.Begin(t.Context()), m.Copy(t.Context()), m.Fence(t.Context())))
+		enginetest.MustCreate(t, old, 2, []byte("late"))
+		if err := m.Seal(t.Context()); err == nil || !strings.Contains(err.Error(), "grew") {
+			t.Errorf("Seal returns %v", err)
+		}
+		m.Close()
+
+		// The log "events" is sealed now, so a failed attempt must leave the source marked as moved.
+		must(t, runMove(t, from, to, dir, 3).Unfence(t.Context()))
+		wantRejected(t, from, dir, "notes", "was moved")
+
+		runMove(t, from, to, dir, allSteps)
+		if outcome, err := old.Create(t.Context(), 3, []byte("lost")); outcome != sharedlog.Taken {
+			t.Errorf("a write after the move: %v, %v", outcome, err)
+		}
+		wantNotes(t, to, dir)
+		moved := openJournal(t, to, dir)
+		defer moved.Close()
+		if data, err := moved.Get(t.Context(), 2); string(data) != "late" {
+			t.Errorf("the last slot is %q, %v", data, err)
+		}
+		enginetest.MustCreate(t, moved, 3, []byte("next"))
+	})
+}
+
+// The target has a backup of the same data under the same prefix, and STORE is not set.
+func TestMoveDoesNotMistakeRestoreForCopy(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		from, to := newCluster()(""), newCluster()("")
+		dir := writeNotes(t, from)
+		sources, err := store.OpenShared(t.Context(), []*store.Store{mustStart(t, from, dir, "notes")})
+		must(t, err)
+		target, err := store.Open(to, t.TempDir(), "notes")
+		must(t, err)
+		r, err := target.PlanRestore(t.Context(), "label", sources[0], nil)
+		must(t, err)
+		must(t, errors.Join(r.Begin(t.Context()), r.Copy(t.Context()), r.Complete(t.Context())))
+		wantMoveRejected(t, "file", to, dir, "this setting selects files")
+	})
+}
+
+func TestMoveRejectsStoreThatLostWrites(t *testing.T) {
+	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+		from := newCluster()("")
+		dir := writeNotes(t, from)
+		records := filepath.Join(dir, "lost-writes")
+		lost := sharedlog.Snapshot{Position: sharedlog.Position{Slot: notesItems + 1}}
+		must(t, os.Mkdir(records, 0o700))
+		must(t, os.WriteFile(filepath.Join(records, "events"), lost.Encode(), 0o600))
+		wantMoveRejected(t, from, "file", dir, "has lost writes")
+		must(t, os.RemoveAll(records))
+		runMove(t, from, "file", dir, allSteps)
 	})
 }
 

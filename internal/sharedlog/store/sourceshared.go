@@ -49,8 +49,9 @@ func OpenShared(ctx context.Context, stores []*Store) ([]*Source, error) {
 
 // A cut is the logs of a service in a shared store at one instant, without the empty ones.
 type cut struct {
-	id   string
-	logs []StoredLog
+	id    string
+	moved bool // its logs may be sealed
+	logs  []StoredLog
 }
 
 func (c cut) ends() map[string]uint64 {
@@ -73,6 +74,7 @@ func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 			return nil, err
 		}
 		cuts[i].id = at.marker.ID
+		cuts[i].moved = at.marker.Moved != ""
 		names[i], err = s.listLogs(ctx)
 		if err != nil {
 			return nil, err
@@ -85,6 +87,12 @@ func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 	}
 	for i, s := range stores {
 		for _, name := range names[i] {
+			if cuts[i].moved {
+				bounds[0], err = s.trimSeal(ctx, name, bounds[0])
+				if err != nil {
+					return nil, err
+				}
+			}
 			if !bounds[0].Empty() {
 				cuts[i].logs = append(cuts[i].logs, s.storedLog(name, bounds[0]))
 			}

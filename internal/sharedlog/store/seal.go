@@ -1,0 +1,74 @@
+package store
+
+import (
+	"context"
+	"errors"
+
+	"dongne/internal/sharedlog"
+)
+
+// sealSlot is the last slot of each log that a Move has left in a shared store. A process must read a
+// slot before it can write the next one, and no version can decode this one. It therefore stops every
+// process that is still running, including versions that ignore markers.
+const sealSlot = "dongne: this log was moved to another store"
+
+// Seal ends each log of a shared source with sealSlot, directly after the slots that were copied. It
+// fails if a process has written there first, and the next attempt then copies that write too.
+// A seal cannot be removed, so do not call Unfence afterwards.
+func (m *Move) Seal(ctx context.Context) error {
+	if m.Restore == nil || !m.fenced && !m.wasFenced {
+		return nil
+	}
+	logs, err := m.from.listLogs(ctx)
+	if err != nil {
+		return err
+	}
+	for _, log := range logs {
+		isSetting := checkName(log) != nil
+		if isSetting || m.from.mayShareLog(log) {
+			continue
+		}
+		stored, err := m.from.createSlot(ctx, log, m.source.ends[log]+1, []byte(sealSlot))
+		if rejectsWrites(err) {
+			m.warnUnfenced(err)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if string(stored) != sealSlot {
+			return m.errSourceGrew()
+		}
+	}
+	return nil
+}
+
+func rejectsWrites(err error) bool {
+	return errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrRefused)
+}
+
+// mayShareLog reports whether a log may belong to a built-in service under the same prefix. Without
+// markers, a subdirectory with the log's name is the only evidence that it belongs to this service.
+func (s *Store) mayShareLog(log string) bool {
+	if !s.hasPrefix || IsBuiltIn(s.service) {
+		return false
+	}
+	for service := range builtIn {
+		if usesDirectory(service, log) {
+			return true
+		}
+	}
+	return false
+}
+
+// trimSeal returns the bounds of a log without its sealSlot, if it has one.
+func (s *Store) trimSeal(ctx context.Context, log string, bounds sharedlog.Bounds) (sharedlog.Bounds, error) {
+	if bounds.Empty() {
+		return bounds, nil
+	}
+	last, err := s.readSlot(ctx, s.prefix, log, bounds.Last)
+	if string(last) == sealSlot {
+		bounds.Last--
+	}
+	return bounds, err
+}
