@@ -33,8 +33,8 @@ func BenchmarkPost(b *testing.B) {
 
 var startMessages = flag.Int("messages", 200_000, "how many BenchmarkStart writes")
 
-// BenchmarkStart writes messages of 100 bytes once and then opens the log again and again, with its checkpoint and without: the time to be
-// ready, the bytes of heap and disk that a message costs.
+// BenchmarkStart writes messages of 100 bytes, and then opens the node repeatedly, with and without
+// its checkpoint. It reports the time until ready, and the heap and disk space for each message.
 func BenchmarkStart(b *testing.B) {
 	dir, messages := b.TempDir(), float64(*startMessages)
 	fill(b, dir, *startMessages)

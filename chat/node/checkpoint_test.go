@@ -210,8 +210,9 @@ func converse(t *testing.T, n *Node, luck *rand.Rand, requests int) {
 				f = room.Event{Kind: kind, Reads: []room.ReadPosition{{User: by, Room: r.ID, Message: r.Last.ID}}}
 			}
 		}
-		if _, err := n.Write(t.Context(), f, fmt.Sprint(luck.IntN(4*requests))); sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
-			t.Fatal(err) // others are refused: somebody has left, or is blocked
+		_, err := n.Write(t.Context(), f, fmt.Sprint(luck.IntN(4*requests)))
+		if sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
+			t.Fatal(err) // other errors are expected, because users leave rooms and block each other
 		}
 	}
 }
@@ -262,7 +263,8 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 				testcheck.NoError(t, err)
 				replaceDir(t, historyDir(r.dir), beforeCrash)
 				testcheck.NoError(t, os.WriteFile(filepath.Join(historyDir(r.dir), "commands"), commands, 0o600))
-				testcheck.NoError(t, os.WriteFile(filepath.Join(historyDir(r.dir), "MANIFEST.tmp"), manifest[:9], 0o600))
+				unfinished := filepath.Join(historyDir(r.dir), "MANIFEST.tmp")
+				testcheck.NoError(t, os.WriteFile(unfinished, manifest[:9], 0o600))
 			}
 			r.check(want)
 			if loaded := r.loadedEntries(); loaded == 0 || (loaded < entries) != killed {

@@ -405,7 +405,8 @@ func (c *client) wrong(s *State) string {
 			if !s.loadMessage(s.mutableRoom(id), m).isDuplicate() {
 				shown = append(shown, c.messages[id][m])
 			} else if x := c.messages[id][m]; !x.Deleted {
-				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, s.loadOriginal(s.mutableRoom(id), m).id)
+				original := s.loadOriginal(s.mutableRoom(id), m)
+				return fmt.Sprintf("%s still shows %v, a copy of %v", c.user, m, original.id)
 			}
 		}
 		deleted := func(m Message) bool { return m.Deleted } // that something was deleted before it came is no news

@@ -54,7 +54,7 @@ func (e *DamageError) Unwrap() error { return ErrDamaged }
 
 // A Store is a set of tables, blob lists and indexes.
 type Store struct {
-	salt    uint32 // distinguishes the checksums of this store from those of another one
+	salt    uint32 // makes the checksums of different stores differ
 	streams []*stream
 	indexes []*Index
 	unused  []File // the loaded files of parts that have not been declared yet

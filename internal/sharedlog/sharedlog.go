@@ -118,7 +118,7 @@ var (
 )
 
 // An UnreadableError means that a slot or snapshot is intact, but this program cannot decode it.
-// Skipping it would make the state differ from that of other processes, so the log stops. The error
+// Skipping it would make this process disagree with the others, so the log stops. The error
 // matches ErrStopped.
 type UnreadableError struct {
 	Slot     uint64

@@ -45,25 +45,36 @@ func New(t testing.TB) Certificates {
 			with = key
 		}
 		serial++
-		template.SerialNumber, template.NotBefore, template.NotAfter = big.NewInt(serial), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+		template.SerialNumber = big.NewInt(serial)
+		template.NotBefore = time.Now().Add(-time.Hour)
+		template.NotAfter = time.Now().Add(time.Hour)
 		der, err := x509.CreateCertificate(rand.Reader, template, by, key.Public(), with)
 		testcheck.NoError(t, err)
 		return key, der
 	}
-	ca := &x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
+	ca := &x509.Certificate{
+		Subject:               pkix.Name{CommonName: "test authority"},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageCertSign,
+	}
 	authority, der := sign(ca, ca, nil)
 	c := Certificates{CA: file("ca.pem", "CERTIFICATE", der)}
 	pair := func(name string, subject pkix.Name) (string, string) {
 		// etcd's gateway is a client of its own server, with the server's certificate.
-		template := &x509.Certificate{Subject: subject, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageDigitalSignature,
-			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
+		template := &x509.Certificate{
+			Subject:     subject,
+			IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+			KeyUsage:    x509.KeyUsageDigitalSignature,
+			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		}
 		key, der := sign(template, ca, authority)
 		private, err := x509.MarshalECPrivateKey(key)
 		testcheck.NoError(t, err)
 		return file(name+".pem", "CERTIFICATE", der), file(name+"-key.pem", "EC PRIVATE KEY", private)
 	}
 	c.ServerCert, c.ServerKey = pair("server", pkix.Name{CommonName: "server"})
-	c.ClientCert, c.ClientKey = pair("client", pkix.Name{}) // an etcd with users refuses one with a common name
+	c.ClientCert, c.ClientKey = pair("client", pkix.Name{}) // etcd with users rejects a common name
 	return c
 }
 

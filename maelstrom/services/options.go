@@ -15,7 +15,7 @@ import (
 // Options of Run. The zero value of each but Dir has a default.
 type Options struct {
 	Workload    string        // chat, pay, market
-	Store       string        // where the service keeps its data: file, postgres, etcd or dynamodb; chat: file, pay: etcd
+	Store       string        // file, postgres, etcd or dynamodb; by default file for chat and etcd for pay
 	Shards      int           // 1; logs that pay spreads its accounts over
 	NodeCount   int           // 3; pay on files takes 1 alone
 	TimeLimit   time.Duration // 60 s; of the load, the recovery comes after it

@@ -77,8 +77,11 @@ type subject struct {
 // subjects are all that there are, by the name of the workload and of the program.
 func subjects() map[string]subject {
 	return map[string]subject{
-		"chat":   {stores: []string{fileStore, etcdStore, tableStore, postgresStore}, load: newChat, peers: true},
-		"pay":    {stores: []string{etcdStore, fileStore, tableStore, postgresStore}, load: newPay, shards: true, verify: true},
+		"chat": {stores: []string{fileStore, etcdStore, tableStore, postgresStore}, load: newChat, peers: true},
+		"pay": {
+			stores: []string{etcdStore, fileStore, tableStore, postgresStore},
+			load:   newPay, shards: true, verify: true,
+		},
 		"market": {stores: []string{fileStore}, load: newTrade, peers: true, programs: tradePrograms},
 	}
 }

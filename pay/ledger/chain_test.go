@@ -60,9 +60,10 @@ func TestChainLeavesNothing(t *testing.T) {
 		if diff := cmp.Diff(views, viewsAfter) + cmp.Diff(spent, spentAfter); diff != "" {
 			t.Errorf("failing at %d: accounts changed (-before +after):\n%s", failing, diff)
 		}
-		if s.records.Len() != records || s.postings.Len() != postings || len(s.expiries) != due || len(s.payments) != 0 {
-			t.Errorf("failing at %d: %d records, %d postings, %d due, %d open are left", failing, s.records.Len()-records,
-				s.postings.Len()-postings, len(s.expiries), len(s.payments))
+		newRecords, newPostings := s.records.Len()-records, s.postings.Len()-postings
+		if newRecords != 0 || newPostings != 0 || len(s.expiries) != due || len(s.payments) != 0 {
+			t.Errorf("failing at %d: %d records, %d postings, %d due, %d open are left",
+				failing, newRecords, newPostings, len(s.expiries), len(s.payments))
 		}
 		for i, result := range s.Apply(at, chain) {
 			if !result.Replayed || result.Rejection == 0 {

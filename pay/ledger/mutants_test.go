@@ -175,7 +175,9 @@ func mutants() map[string]mutant {
 		"a version that stands still": afterSuccess(func(s *State, do *Hold, rec uint32) {
 			s.accounts[s.findAccount(do.Legs[0].Account)].version--
 		}),
-		"a record nobody sees": afterSuccess(func(s *State, do *Void, rec uint32) { s.records.Truncate(s.records.Len() - 1) }),
+		"a record nobody sees": afterSuccess(func(s *State, do *Void, rec uint32) {
+			s.records.Truncate(s.records.Len() - 1)
+		}),
 		"events that change": afterSuccess(func(s *State, do *Capture, rec uint32) {
 			editRecord(s, do.Transfer.Record, func(r *record) { r.amount -= s.record(rec).amount })
 		}),
@@ -222,7 +224,9 @@ func catchers() map[string]uint64 {
 func TestMutants(t *testing.T) {
 	for name, m := range mutants() {
 		t.Run(name, func(t *testing.T) {
-			caught(t, catchers()[name], func(seed uint64) error { return newScenario(seededDice(seed), m.apply).run(120) })
+			caught(t, catchers()[name], func(seed uint64) error {
+				return newScenario(seededDice(seed), m.apply).run(120)
+			})
 		})
 	}
 	for name, damage := range checkpointMutants() {

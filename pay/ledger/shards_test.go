@@ -641,7 +641,8 @@ func (w *world) judgeLimits() error {
 				counts = home.record(id.Record).kind == recTransfer && outcomeOf(home, id.Record) == outcomeCommitted
 			}
 			for _, leg := range s.recordLegs(n) {
-				if account := s.findAccount(leg.Account); counts && leg.Amount < 0 && s.accounts[account].spentDay == s.dayAt(s.accounts[account], r.time) {
+				account := s.accounts[s.findAccount(leg.Account)]
+				if counts && leg.Amount < 0 && account.spentDay == s.dayAt(account, r.time) {
 					spent[leg.Account] -= leg.Amount
 				}
 			}

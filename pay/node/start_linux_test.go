@@ -15,7 +15,7 @@ import (
 
 var startTransfers = flag.Int("transfers", 100_000, "how many BenchmarkStart writes")
 
-// BenchmarkStart opens a ledger of many transfers from its checkpoint, and says what processor time and memory that takes.
+// BenchmarkStart opens a large ledger from its checkpoint, and reports the CPU time and memory.
 func BenchmarkStart(b *testing.B) {
 	const accounts, items = 1000, 1000
 	c := open(b, config(b.TempDir(), 1))

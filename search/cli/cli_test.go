@@ -165,7 +165,9 @@ func TestLoad(t *testing.T) {
 func TestLoadSays(t *testing.T) {
 	s := &service{}
 	code, _, said := run(t, s, "{}\n\nbad\n{}\n", "load", "-")
-	if code != terminal.Poor || !strings.HasPrefix(said, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") || !strings.HasSuffix(said, "; 1 line rejected\n") {
+	if code != terminal.Poor ||
+		!strings.HasPrefix(said, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
+		!strings.HasSuffix(said, "; 1 line rejected\n") {
 		t.Errorf("code %d: %s", code, said)
 	}
 	if code, _, said = run(t, s, country, "load", "-regions", "-"); code != terminal.Good || said != "" || string(s.bodies[1]) != country {

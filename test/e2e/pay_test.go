@@ -160,7 +160,8 @@ func TestPayPast(t *testing.T) {
 	hana.until("both ends", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
 	eval[bool](hana, `{ const url = URL.createObjectURL; URL.createObjectURL = (blob) => { blob.text().then((text) => { globalThis.table = text; }); return url(blob); }; } true`)
 	hana.pressIn("#past-part", "Save as CSV")
-	hana.until("the table", `table.includes(',claim,3000,3000,KRW,') && table.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
+	hana.until("the table", `table.includes(',claim,3000,3000,KRW,') &&
+		table.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
 	hana.save("statement")
 
 	// An escrow has its buttons also after the page is opened anew.

@@ -75,7 +75,8 @@ func Connect(config Config) (*Table, error) {
 			IdleConnTimeout:     idleTimeout,
 			DisableCompression:  true, // X-Amz-Crc32 covers the bytes as they are sent
 		}
-		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a signature is valid for one host
+		// Do not follow redirects, because a signature is valid for only one host.
+		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 		t.Client = &http.Client{Transport: transport, CheckRedirect: stay}
 	}
 	return t, nil

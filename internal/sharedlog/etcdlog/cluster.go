@@ -117,7 +117,8 @@ func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, 
 		return err
 	}
 	err = c.send(ctx, endpoint, path, token, body, answer)
-	needsToken := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused) // authentication was just enabled
+	// A request without a token is rejected if authentication has just been enabled.
+	needsToken := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused)
 	if !needsToken && !errors.Is(err, errToken) {
 		return err
 	}

@@ -254,8 +254,9 @@ func TestAdviceFitsInstallation(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
 		at := newCluster()
 		for prefix, want := range map[string]string{
-			"":      `STORE=(postgres://HOST:PORT/DATABASE|etcd://HOST:PORT|dynamodb://[^/]+) to use that data`,
-			"/acme": `STORE=(postgres://HOST:PORT/DATABASE\?prefix=|etcd://HOST:PORT/|dynamodb://[^/]+/)acme to use that data`,
+			"": `STORE=(postgres://HOST:PORT/DATABASE|etcd://HOST:PORT|dynamodb://[^/]+) to use that data`,
+			"/acme": `STORE=(postgres://HOST:PORT/DATABASE\?prefix=|etcd://HOST:PORT/|` +
+				`dynamodb://[^/]+/)acme to use that data`,
 		} {
 			dir := t.TempDir()
 			mustStart(t, store.ForInstallation(at(prefix)), dir, "auth")
