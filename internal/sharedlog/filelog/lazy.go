@@ -9,7 +9,7 @@ import (
 )
 
 // indexedSegments is how many of the newest segments a lazy log verifies in Open and keeps indexed.
-const indexedSegments = 4
+const indexedSegments = 2
 
 // An oldSegment caches the index of the one older segment that a lazy log has read last.
 type oldSegment struct {
