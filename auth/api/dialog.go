@@ -12,10 +12,10 @@ import (
 	"dongne/internal/web"
 )
 
-//go:embed consent.html consent.css
+//go:embed dialog.html dialog.css
 var questionFiles embed.FS
 
-var questionHTML = string(web.Assemble(questionFiles, "consent.html"))
+var questionHTML = string(web.Assemble(questionFiles, "dialog.html"))
 
 var questionPage = template.Must(template.New("question").Parse(questionHTML))
 
