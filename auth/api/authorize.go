@@ -45,22 +45,22 @@ func (h Handlers) Authorize(w http.ResponseWriter, r *http.Request) error {
 func (h Handlers) AuthorizeForm(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
-		return plain(err)
+		return formProblem(err)
 	}
-	return lead(w, r, h.Node.Issuer()+"/authorize?"+form.Encode(), false)
+	return redirect(w, r, h.Node.Issuer()+"/authorize?"+form.Encode())
 }
 
 // Consent is POST /consent: what the user has answered.
 func (h Handlers) Consent(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
-		return plain(err)
+		return formProblem(err)
 	}
 	return h.authorize(w, r, form.Get("request"), form.Get("answer"))
 }
 
-// plain is an error of readForm for people.
-func plain(err error) error {
+// formProblem is an error of readForm for people.
+func formProblem(err error) error {
 	var e *oauthError
 	if errors.As(err, &e) {
 		return serve.Problem(e.status, "request-invalid", "%s", e.Description)
@@ -99,7 +99,10 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 	if err != nil {
 		return err
 	}
-	return lead(w, r, back, answer != "")
+	if answer != "" {
+		return redirectAfterForm(w, r, back)
+	}
+	return redirect(w, r, back)
 }
 
 // ask reads a question as far as it must be known whom to answer: what is wrong there is told to the user alone.
@@ -200,7 +203,7 @@ func (h Handlers) sendToLogIn(w http.ResponseWriter, r *http.Request, q *asking)
 	if hint := q.Get("login_hint"); hint != "" {
 		page.Set("login", hint)
 	}
-	return lead(w, r, issuer.String()+"/?"+page.Encode(), false)
+	return redirect(w, r, issuer.String()+"/?"+page.Encode())
 }
 
 func (q *asking) name() string { return cmp.Or(q.app.Name, q.app.ID) }
@@ -230,7 +233,7 @@ var scopeTexts = map[string]string{
 
 func askConsent(w http.ResponseWriter, r *http.Request, q *asking, scope []string, query string) error {
 	say := languageOf(r).Say
-	page := question{Title: say("%s wants to access your account", q.name()),
+	page := dialog{Title: say("%s wants to access your account", q.name()),
 		Text: say("You are logged in as %s. This app will be able to:", q.user.Login),
 		Yes:  say("Allow"), No: say("Deny"), Action: "consent", Request: query}
 	if u, err := url.Parse(q.to); err == nil && u.Host != "" {
@@ -275,12 +278,4 @@ func (q *asking) answer(issuer, code string, err error) (string, error) {
 		out.Set("state", q.Get("state"))
 	}
 	return withQuery(q.to, out), nil
-}
-
-// withQuery adds parameters to an address, which may have some.
-func withQuery(to string, more url.Values) string {
-	if strings.Contains(to, "?") {
-		return to + "&" + more.Encode()
-	}
-	return to + "?" + more.Encode()
 }

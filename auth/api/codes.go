@@ -159,5 +159,5 @@ func (h Handlers) SocialLoginCallback(w http.ResponseWriter, r *http.Request) er
 	if err != nil {
 		return err
 	}
-	return lead(w, r, to, false)
+	return redirect(w, r, to)
 }

@@ -16,14 +16,14 @@ func (h Handlers) LogOutFromApp(w http.ResponseWriter, r *http.Request) error {
 	return h.leave(w, r, r.URL.RawQuery, "")
 }
 
-// leaveForm is the same as a form, or the answer to the question whether to log out.
-func (h Handlers) leaveForm(w http.ResponseWriter, r *http.Request) error {
+// logOutByForm is the same as a form, or the answer to the question whether to log out.
+func (h Handlers) logOutByForm(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
-		return plain(err)
+		return formProblem(err)
 	}
 	if form.Get("answer") == "" { // from another site's form a browser brings no cookie
-		return lead(w, r, h.Node.Issuer()+"/logout?"+form.Encode(), false)
+		return redirect(w, r, h.Node.Issuer()+"/logout?"+form.Encode())
 	}
 	if err := serve.CrossOrigin(r); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (h Handlers) leave(w http.ResponseWriter, r *http.Request, query, answer st
 	h.whoAsks(r, q)
 	say := languageOf(r).Say
 	if q.session.User != "" && answer == "" && (!ours || hint.User != q.user.ID) {
-		return question{Title: say("Log out?"), Text: say("You are logged in as %s.", q.user.Login),
+		return dialog{Title: say("Log out?"), Text: say("You are logged in as %s.", q.user.Login),
 			Yes: say("Log out"), No: say("Cancel"), Action: "logout", Request: query}.write(w, r)
 	}
 	if answer == "" || answer == "yes" {
@@ -56,12 +56,14 @@ func (h Handlers) leave(w http.ResponseWriter, r *http.Request, query, answer st
 		h.Cookies.Clear(w, h.secure(r))
 	}
 	switch {
+	case to != "" && answer != "":
+		return redirectAfterForm(w, r, to)
 	case to != "":
-		return lead(w, r, to, answer != "")
+		return redirect(w, r, to)
 	case answer == "no":
-		return question{Title: say("You are still logged in")}.write(w, r)
+		return dialog{Title: say("You are still logged in")}.write(w, r)
 	}
-	return question{Title: say("You are logged out")}.write(w, r)
+	return dialog{Title: say("You are logged out")}.write(w, r)
 }
 
 // endBoth ends the browser's own session, and that of the client which sent it, if it said so.

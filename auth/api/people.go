@@ -47,7 +47,7 @@ func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 // LogOut is POST /logout: of who calls, or as a form what Leave is.
 func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if isForm(r) {
-		return h.leaveForm(w, r)
+		return h.logOutByForm(w, r)
 	}
 	c := callerOf(r)
 	err := h.end(r, c.session, c.user)
