@@ -224,7 +224,7 @@ func (x *exchange) fail(r *http.Request, err error) {
 	case x.problem.retryAfter > 0 && isEventSource(r):
 		x.writeRetryEvent(x.problem.retryAfter)
 	default:
-		x.problem.write(x, x.traceID)
+		x.problem.write(x, r, x.traceID)
 	}
 }
 

@@ -25,11 +25,9 @@ func Page(html []byte) Handler { return PageWith(html, "form-action 'none'") }
 // example, "form-action 'self'" lets forms post to the service, and
 // "form-action 'none'; img-src 'self' data: https:" allows images from a CDN.
 func PageWith(html []byte, rules string) Handler {
-	sources := map[string][]string{"script": nil, "style": nil}
-	for _, part := range inlineParts.FindAllSubmatch(html, -1) {
-		sum := sha256.Sum256(part[2])
-		kind := string(part[1])
-		sources[kind] = append(sources[kind], "'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'")
+	sources := map[string][]string{
+		"script": inlineHashes(html, "script"),
+		"style":  inlineHashes(html, "style"),
 	}
 	if bytes.Contains(html, preload) {
 		sources["script"] = append(sources["script"], "'self'")
@@ -50,6 +48,19 @@ func PageWith(html []byte, rules string) Handler {
 		_, err := w.Write(html)
 		return err
 	}
+}
+
+// inlineHashes returns the Content-Security-Policy sources that allow a page's inline elements of
+// one kind, which is "script" or "style".
+func inlineHashes(html []byte, kind string) []string {
+	var sources []string
+	for _, part := range inlineParts.FindAllSubmatch(html, -1) {
+		if string(part[1]) == kind {
+			sum := sha256.Sum256(part[2])
+			sources = append(sources, "'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'")
+		}
+	}
+	return sources
 }
 
 // Script returns a handler that serves an embedded JavaScript module.

@@ -15,7 +15,8 @@ import (
 )
 
 // An Error is an error that is sent to the client, in the problem format of RFC 9457. This package
-// calls it a problem. Create one with Problem.
+// calls it a problem. Create one with Problem. A browser that navigates gets it as an HTML page
+// instead (see Navigates).
 //
 // An Error is immutable. Methods such as RetryAfter return a modified copy, so an Error in a package
 // variable can be shared between requests.
@@ -137,9 +138,10 @@ type problemJSON struct {
 // only in logs and metrics.
 const statusClientGone = 499
 
-// write sends e as the response. The caller must check that no other response has started.
-func (e *Error) write(w http.ResponseWriter, traceID string) {
-	body, _ := json.Marshal(problemJSON{ // strings and numbers always encode
+// write sends e as the response to r: as a page if a browser navigates, and otherwise as JSON. The
+// caller must check that no other response has started.
+func (e *Error) write(w http.ResponseWriter, r *http.Request, traceID string) {
+	problem := problemJSON{
 		Type:      problemType(e.code),
 		Title:     cmp.Or(http.StatusText(e.status), e.code),
 		Status:    e.status,
@@ -148,13 +150,23 @@ func (e *Error) write(w http.ResponseWriter, traceID string) {
 		TraceID:   traceID,
 		Retryable: e.retryable,
 		Outcome:   e.outcome,
-	})
+	}
 	h := w.Header()
 	// The handler may have set these for the body that it was about to send.
-	for _, name := range []string{"Content-Encoding", "Etag", "Last-Modified"} {
+	for _, name := range []string{"Content-Disposition", "Content-Encoding", "Etag", "Last-Modified"} {
 		h.Del(name)
 	}
-	h.Set("Content-Type", "application/problem+json")
+	var body []byte
+	if Navigates(r.Header) {
+		var policy string
+		body, policy = problem.renderPage()
+		h.Set("Content-Type", "text/html; charset=utf-8")
+		h.Set("Content-Security-Policy", policy)
+	} else {
+		body, _ = json.Marshal(problem) // strings and numbers always encode
+		h.Set("Content-Type", "application/problem+json")
+	}
+	h.Add("Vary", "Accept, Sec-Fetch-Mode")
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	h.Set("Cache-Control", "no-store")
 	if e.retryAfter > 0 {

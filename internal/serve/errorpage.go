@@ -1,0 +1,56 @@
+package serve
+
+import (
+	"cmp"
+	"embed"
+	"html"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+
+	"dongne/internal/web"
+)
+
+// javaAccept starts the Accept header that Java's HttpURLConnection sends by default.
+const javaAccept = "text/html, image/gif, image/jpeg,"
+
+// Navigates reports whether a request with the header h comes from a browser that will display the
+// response as a page. It returns false for scripts and API clients.
+//
+// Browsers state this in Sec-Fetch-Mode, but only over HTTPS and to localhost (Fetch Metadata,
+// section 3). Without that header, Accept must list text/html first and no JSON type.
+func Navigates(h http.Header) bool {
+	if mode := h.Get("Sec-Fetch-Mode"); mode != "" {
+		return mode == "navigate"
+	}
+	accept := h.Get("Accept")
+	return strings.HasPrefix(accept, "text/html") &&
+		!strings.HasPrefix(accept, javaAccept) &&
+		!strings.Contains(accept, "json")
+}
+
+//go:embed errorpage.html errorpage.css
+var errorPageFiles embed.FS
+
+// errorPage returns the template of the error page and its Content-Security-Policy. The page has no
+// controls, so it may be shown in a frame.
+var errorPage = sync.OnceValues(func() (template, policy string) {
+	page := web.Assemble(errorPageFiles, "errorpage.html")
+	policy = "default-src 'none'; base-uri 'none'; form-action 'none'; style-src " +
+		strings.Join(inlineHashes(page, "style"), " ")
+	return string(page), policy
+})
+
+// renderPage returns the problem as an HTML page, and the Content-Security-Policy for that page.
+func (p problemJSON) renderPage() (page []byte, policy string) {
+	template, policy := errorPage()
+	filled := strings.NewReplacer(
+		"{{status}}", strconv.Itoa(p.Status),
+		"{{title}}", html.EscapeString(p.Title),
+		"{{detail}}", html.EscapeString(cmp.Or(p.Detail, "The request could not be completed.")),
+		"{{code}}", html.EscapeString(p.Code),
+		"{{trace}}", html.EscapeString(p.TraceID),
+	).Replace(template)
+	return []byte(filled), policy
+}
