@@ -271,6 +271,9 @@ const (
 
 // check holds one exchange against the contract and names the operation.
 func (c *contract) check(e servetest.Exchange) (operation string, err error) {
+	if e.IsErrorPage() {
+		return ofShell, nil
+	}
 	if e.Route == "" {
 		return ofNoRoute, c.checkRefusal(e)
 	}

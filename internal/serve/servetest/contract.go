@@ -66,8 +66,11 @@ func ReadDocument(text []byte) (*Document, error) {
 
 // Check returns an error unless a response matches the spec. The spec does not have to list
 // serve.BuiltinRoutes. A request that reached no route must get a problem response, which must match
-// the schema Problem if the spec has one.
+// the schema Problem if the spec has one. Error pages for browsers are not checked.
 func (d *Document) Check(e Exchange) error {
+	if e.IsErrorPage() {
+		return nil
+	}
 	if e.Route == "" {
 		return d.checkUnrouted(e)
 	}
@@ -90,6 +93,13 @@ func (d *Document) Check(e Exchange) error {
 		return fmt.Errorf("the operation on line %d does not list this status", operation.Line)
 	}
 	return d.checkResponse(response, e)
+}
+
+// IsErrorPage reports whether the response is an error that a browser received as a page. Specs do
+// not list these, because they describe what API clients receive.
+func (e Exchange) IsErrorPage() bool {
+	return e.Response.Status >= 400 && serve.Navigates(e.Request.Header) &&
+		strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html")
 }
 
 func (d *Document) checkUnrouted(e Exchange) error {

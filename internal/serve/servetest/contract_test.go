@@ -153,3 +153,24 @@ func TestContract(t *testing.T) {
 		}
 	}
 }
+
+func TestIsErrorPage(t *testing.T) {
+	for _, c := range []struct {
+		accept, contentType string
+		status              int
+		want                bool
+	}{
+		{"text/html", "text/html; charset=utf-8", 404, true},
+		{"*/*", "text/html; charset=utf-8", 404, false},
+		{"text/html", "application/problem+json", 404, false},
+		{"text/html", "text/html; charset=utf-8", 200, false},
+	} {
+		var e Exchange
+		e.Request.Header = http.Header{"Accept": {c.accept}}
+		e.Response.Header = http.Header{"Content-Type": {c.contentType}}
+		e.Response.Status = c.status
+		if got := e.IsErrorPage(); got != c.want {
+			t.Errorf("%+v: IsErrorPage = %v", c, got)
+		}
+	}
+}
