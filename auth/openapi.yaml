@@ -544,7 +544,11 @@ paths:
               properties:
                 return:
                   type: string
-                  description: The path of a page on auth's host, such as `/`. The default is auth's own page.
+                  maxLength: 400
+                  description: |
+                    The page to return to, without a query or fragment. The default is auth's own page. It is either a
+                    path on the issuer's host, or a URL on the issuer's host or on a host in `LOGIN_HOSTS`. If the issuer
+                    is on loopback, any loopback host is allowed. If the issuer uses https, the URL must use https too.
       responses:
         "201":
           description: The provider's login URL and the challenge.
@@ -589,6 +593,12 @@ paths:
           schema:
             type: string
       responses:
+        "200":
+          description: The login started on another host than the issuer's. The page asks the user to continue there.
+          content:
+            text/html:
+              schema:
+                type: string
         "303":
           description: A redirect to the page that started the login.
         default:

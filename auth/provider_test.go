@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -12,12 +13,12 @@ import (
 )
 
 // elsewhere brings up a service where people can log in with an account at another provider.
-func elsewhere(t *testing.T) (*auth, *providertest.Provider) {
+func elsewhere(t *testing.T, env ...string) (*auth, *providertest.Provider) {
 	t.Helper()
 	other := providertest.Start(t, time.Now)
 	setting := must(json.Marshal([]object{{"id": "own", "name": "Work", "issuer": other.URL, "email_proven": true,
 		"client_id": providertest.ClientID, "client_secret": providertest.Secret}}))
-	return start(t, "PROVIDERS", string(setting)), other
+	return start(t, append(env, "PROVIDERS", string(setting))...), other
 }
 
 // goThere logs in at the other provider, and returns the body with which to log in here.
@@ -123,4 +124,66 @@ func TestOtherAuth(t *testing.T) {
 		info.Proven || info.Sub == "bo" {
 		t.Errorf("who comes from there is %+v", info)
 	}
+}
+
+func TestSocialLoginReturnHosts(t *testing.T) {
+	tests := []struct {
+		issuer            string
+		allowed, rejected []string
+	}{{
+		issuer: "https://id.example/auth",
+		allowed: []string{"", "/login", "https://id.example:8443/login", "https://shop.example",
+			"https://SHOP.example:8443/gateway/login", "https://wiki.example/"},
+		rejected: []string{"http://id.example/", "http://shop.example/", "https://other.example/",
+			"https://a.shop.example/", "https://shop.example.other.example/", "https://localhost/",
+			"https://shop.example@other.example/", `https://other.example\@shop.example/`,
+			"https://shop.example/?a=b", "https://shop.example/#a", "//shop.example/", `/\other.example`,
+			"shop.example", "javascript:alert(1)", "/login\n", "/" + strings.Repeat("a", 400)},
+	}, {
+		issuer: "http://127.0.0.1:8080/auth",
+		allowed: []string{"http://localhost:3000/", "http://shop.localhost/login", "http://[::1]:1/",
+			"http://shop.example/"},
+		rejected: []string{"http://other.example/", "http://localhost.other.example/", "http://[:]/",
+			`http://other.example\.localhost/`},
+	}}
+	for _, test := range tests {
+		a, _ := elsewhere(t, "LOGIN_HOSTS", "shop.example, Wiki.example")
+		a.env["ISSUER"] = test.issuer
+		a.restart()
+		for _, page := range test.allowed {
+			a.Post("/login/providers/own", object{"return": page}).Want(201)
+		}
+		for _, page := range test.rejected {
+			a.Post("/login/providers/own", object{"return": page}).WantProblem(400, "return-invalid")
+		}
+	}
+}
+
+// The code goes to another host only after a click on a page that cannot be framed.
+func TestSocialLoginOnAnotherHost(t *testing.T) {
+	a, upstream := elsewhere(t, "LOGIN_HOSTS", "shop.example")
+	upstream.Claims = object{"sub": "1158"}
+	start := object{"return": "https://shop.example/login"}
+	login := created[node.SocialLogin](a.Post("/login/providers/own", start))
+	page := a.Get(destination(a.Get(login.URL)).String()).Want(200)
+	page.WantText("Continue to shop.example?").WantHeader("Cache-Control", "no-store")
+	if to := destination(page); to != nil {
+		t.Errorf("the browser goes to %s without a click", to)
+	}
+	policy := page.Header.Get("Content-Security-Policy")
+	if !strings.Contains(policy, "frame-ancestors 'none'") {
+		t.Errorf("the page can be framed: %s", policy)
+	}
+	link := regexp.MustCompile(`href="https://shop.example/login#code=(.+?)"`)
+	match := link.FindStringSubmatch(page.Body)
+	if match == nil {
+		t.Fatalf("the page has no link with the code: %s", page.Body)
+	}
+	a.Post("/login/by-code", object{"challenge": login.Secret, "code": match[1]}).Want(200)
+
+	// A failed login has no code to protect.
+	login = created[node.SocialLogin](a.Post("/login/providers/own", start))
+	state := must(url.Parse(login.URL)).Query().Get("state")
+	a.Get("/login/callback?error=access_denied&state="+state).
+		WantHeader("Location", "https://shop.example/login#refused=provider-refused")
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"net/http"
-	"strings"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
@@ -20,10 +19,6 @@ type (
 	Proof struct {
 		Challenge string `json:"challenge"`
 		Code      string `json:"code"`
-	}
-	// Departure is the body of POST /login/providers/{provider}.
-	Departure struct {
-		Return string `json:"return"`
 	}
 	// Forgotten is the body of POST /password/forgotten.
 	Forgotten struct {
@@ -128,36 +123,4 @@ func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 // RemoveIdentity is DELETE /identities/{identity}.
 func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, h.Node.RemoveIdentity(r.Context(), callerOf(r).user, r.PathValue("identity"), From(r)))
-}
-
-// StartSocialLogin is POST /login/providers/{provider}.
-func (h Handlers) StartSocialLogin(w http.ResponseWriter, r *http.Request) error {
-	var body Departure
-	if err := serve.Decode(r, &body); err != nil {
-		return err
-	}
-	if to := body.Return; to != "" && (!strings.HasPrefix(to, "/") || strings.HasPrefix(to, "//") || len(to) > returnBytesMax || strings.Trim(to, pathLetters) != "") {
-		return badRequest("return-invalid", "return: must be the path of a page on this host, such as /")
-	}
-	departure, err := h.Node.Depart(r.Context(), r.PathValue("provider"), body.Return, From(r))
-	if err != nil {
-		return err
-	}
-	return serve.JSON(w, http.StatusCreated, departure)
-}
-
-// What a path to come back to may have.
-const (
-	returnBytesMax = 100
-	pathLetters    = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/-_.~"
-)
-
-// SocialLoginCallback is GET /login/callback, where other providers send people back to.
-func (h Handlers) SocialLoginCallback(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
-	to, err := h.Node.Arrive(r.Context(), q.Get("state"), q.Get("code"), q.Get("iss"))
-	if err != nil {
-		return err
-	}
-	return redirect(w, r, to)
 }

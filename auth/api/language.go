@@ -45,7 +45,9 @@ var korean = map[string]string{
 	"You are still logged in":         "아직 로그인되어 있어요",
 	"You are logged out":              "로그아웃했어요",
 	"Redirecting…":                    "이동 중이에요…",
-	"Continue":                        "계속하기",
+	"Continue to %s?":                 "%s(으)로 이동할까요?",
+	"Continue only if you started this login there.": "이 사이트에서 직접 로그인을 시작한 경우에만 계속하세요.",
+	"Continue": "계속하기",
 
 	"You are logged in as %s. This app will be able to:":      "%s(으)로 로그인했어요. 이 앱에 다음 권한을 허용할까요?",
 	"You are logged in as %s. This app (%s) will be able to:": "%s(으)로 로그인했어요. 이 앱(%s)에 다음 권한을 허용할까요?",

@@ -188,7 +188,7 @@ func (n *Node) claimed(p realm.Proof) (x claim) {
 		x.profile = openSealed[profile](n, profileLabel, sealed)
 		address := x.identity
 		if !address.Address() {
-			address = x.profile.proven()
+			address = x.profile.verifiedEmail()
 		}
 		_, login := s.UserByLogin(address.Value())
 		_, proven := s.UserByIdentity(address)
@@ -210,7 +210,7 @@ func (n *Node) prepare(ctx context.Context, open *realm.LogInByCode, x *claim, q
 	if err := n.maySignUp(q.Invitation); err != nil {
 		return err
 	}
-	open.User, open.Name, open.Email, open.Also = n.userID("@"), x.profile.Name, x.profile.Email, x.profile.proven()
+	open.User, open.Name, open.Email, open.Also = n.userID("@"), x.profile.Name, x.profile.Email, x.profile.verifiedEmail()
 	if q.Invitation != "" {
 		open.Invite = password.HashCode(q.Invitation)
 		if open.Invite == (realm.Hash{}) {

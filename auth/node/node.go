@@ -54,13 +54,15 @@ type Config struct {
 	KeyCache time.Duration // for which verifiers keep a key set
 	Policy   password.Policy
 	SignUps  SignUps
-	Country  string       // whose code phone numbers have that are typed without one: "82"
-	Sender   *mail.Sender // nil: nothing is sent
-	Others   []*provider.Provider
+	Country  string        // whose code phone numbers have that are typed without one: "82"
+	Sender   *mail.Sender  // nil: nothing is sent
 	NameKept time.Duration // for which nobody gets the login of who has left
 	Now      func() time.Time
 	Rand     io.Reader
 	Logger   *slog.Logger
+
+	Providers  []*provider.Provider // for social login
+	LoginHosts []string             // host names, besides ISSUER's, to which a social login may return
 
 	RSAKeyBits int           // of keys for ID tokens; 0: 2048. Fewer are only for tests
 	AnswerMax  time.Duration // timeout of a proposal, after which its outcome is unknown; 0: 5 s

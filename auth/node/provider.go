@@ -12,74 +12,84 @@ import (
 	"dongne/auth/realm"
 )
 
-// Errors of log-ins with another provider.
+// Errors of social login.
 var (
-	// ErrNoProvider: there is none by that name.
+	// ErrNoProvider means that PROVIDERS has no provider with the requested ID.
 	ErrNoProvider = errors.New("the login provider is not configured")
-	// ErrProvider: it did not say who somebody is.
+	// ErrProvider means that the provider's endpoints could not be discovered.
 	ErrProvider = errors.New("the login provider is unavailable or sent an invalid response")
 )
 
-// A Departure is where to send somebody who wants to log in with another provider. He comes back with a code, which counts with the
-// challenge alone: so who is made to follow somebody else's link is logged in to nothing, and gives nothing away.
-type Departure struct {
+// The labels of the values that a social login encrypts. They are part of the stored format.
+const (
+	pendingLoginLabel = "away"
+	profileLabel      = "profile"
+)
+
+// A SocialLogin is a login that was started at a provider. The user opens URL, and returns with a
+// code that is valid only together with the challenge. A link from another user's login therefore
+// cannot log anyone in.
+type SocialLogin struct {
 	Challenge
 	URL string `json:"url"`
 }
 
-// away is what is remembered of somebody who is at another provider.
-type away struct {
+// pendingLogin is stored while the user is at the provider.
+type pendingLogin struct {
 	Provider string
-	Return   string // the path of the page that he comes back to
-	Flow     provider.Flow
+	ReturnPage
+	Flow provider.Flow
 }
 
-// profile is what another provider says of somebody.
+// profile is the provider's description of a user. It is stored until the code is redeemed.
 type profile struct {
-	Name   string
-	Email  string
-	Proven bool // the address is known to be his, by a provider that is believed
+	Name          string
+	Email         string
+	EmailVerified bool `json:"Proven"`
 }
 
-// The labels under which they are sealed.
-const (
-	awayLabel    = "away"
-	profileLabel = "profile"
-)
-
-// proven is the address as an identity; "" without one that is proven.
-func (p profile) proven() realm.Identity {
-	i, err := realm.ReadAddress(p.Email, "")
-	if err != nil || !p.Proven || i.Kind() != realm.Mail {
+// verifiedEmail returns the e-mail address as an identity, or "" if it is not verified.
+func (p profile) verifiedEmail() realm.Identity {
+	address, err := realm.ReadAddress(p.Email, "")
+	if err != nil || !p.EmailVerified || address.Kind() != realm.Mail {
 		return ""
 	}
-	return i
+	return address
 }
 
-// Depart begins a log-in with another provider. The error is ErrNoProvider, ErrProvider, a *Throttled, or that of the log.
-func (n *Node) Depart(ctx context.Context, id, back string, from From) (Departure, error) {
-	p := n.provider(id)
+// StartSocialLogin starts a login at the provider with this ID. The page must be a result of
+// ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *Throttled or an error of the log.
+func (n *Node) StartSocialLogin(
+	ctx context.Context, id string, page ReturnPage, from From,
+) (SocialLogin, error) {
+	p := n.findProvider(id)
 	if p == nil {
-		return Departure{}, ErrNoProvider
+		return SocialLogin{}, ErrNoProvider
 	}
 	secret := n.newSecret()
 	hash := realm.HashOf(secret)
 	if err := n.admitCode(askedFor("", hash), from); err != nil {
-		return Departure{}, err
+		return SocialLogin{}, err
 	}
-	flow := provider.Flow{State: encodeBase64(hash[:]), Nonce: n.newSecret(), Verifier: n.newSecret(),
-		Redirect: n.config.Issuer + "/login/callback"}
-	to, err := p.Begin(ctx, flow)
+	flow := provider.Flow{
+		State:    encodeBase64(hash[:]),
+		Nonce:    n.newSecret(),
+		Verifier: n.newSecret(),
+		Redirect: n.config.Issuer + "/login/callback",
+	}
+	loginURL, err := p.Begin(ctx, flow)
 	if err != nil {
 		n.config.Logger.Warn("social login failed", "provider", id, "error", err.Error())
-		return Departure{}, ErrProvider
+		return SocialLogin{}, ErrProvider
 	}
-	_, err = n.Do(ctx, &realm.AddCode{ID: hash, Sealed: n.sealJSON(awayLabel, away{id, back, flow})})
-	return Departure{Challenge{secret, int(realm.ProviderLife / time.Second)}, to}, err
+	sealed := n.sealJSON(pendingLoginLabel, pendingLogin{id, page, flow})
+	_, err = n.Do(ctx, &realm.AddCode{ID: hash, Sealed: sealed})
+	return SocialLogin{Challenge{secret, int(realm.ProviderLife / time.Second)}, loginURL}, err
 }
 
-func (n *Node) provider(id string) *provider.Provider {
-	for _, p := range n.config.Others {
+// findProvider returns the provider with this ID, or nil.
+func (n *Node) findProvider(id string) *provider.Provider {
+	for _, p := range n.config.Providers {
 		if p.ID == id {
 			return p
 		}
@@ -87,75 +97,102 @@ func (n *Node) provider(id string) *provider.Provider {
 	return nil
 }
 
-// Arrive returns where to send somebody who comes back from another provider, which says that it is issuer (RFC 9207) or nothing of
-// that: to the page where he began, with a code for LogInByCode or AddIdentity in the fragment, or with why there is none.
-func (n *Node) Arrive(ctx context.Context, state, code, issuer string) (string, error) {
-	refused := func(back, why string) string { return n.page(back, url.Values{"refused": {why}}) }
-	if err := n.Fresh(ctx); err != nil {
-		return "", err
-	}
-	id, err := base64.RawURLEncoding.DecodeString(state)
-	if err != nil || len(id) != len(realm.Hash{}) {
-		return refused("", "login-code-wrong"), nil
-	}
-	var sealed []byte
-	n.Read(func(s *realm.State) { sealed, _ = s.Waiting(realm.Hash(id)) })
-	x := openSealed[away](n, awayLabel, sealed)
-	p := n.provider(x.Provider)
-	if p == nil {
-		return refused("", "login-code-wrong"), nil
-	}
-	if code == "" || issuer != "" && !p.Is(issuer) { // he changed his mind there, or was sent somewhere else
-		return refused(x.Return, "provider-refused"), nil
-	}
-	who, err := p.Finish(ctx, x.Flow, code)
-	if err != nil {
-		n.config.Logger.Warn("social login failed", "provider", p.ID, "error", err.Error())
-		return refused(x.Return, "provider-refused"), nil
-	}
-	own := n.newSecret()
-	add := &realm.AddCode{ID: realm.Hash(id), Identity: realm.Identity(p.ID + ":" + who.Subject), Second: true,
-		Code: providerProof(realm.Hash(id), own).Code, Sealed: n.sealJSON(profileLabel, profileOf(who))}
-	if _, err := n.Do(ctx, add); err != nil {
-		return refused(x.Return, "login-code-wrong"), err
-	}
-	return n.page(x.Return, url.Values{"code": {own}}), nil
+// A SocialLoginResult says where the browser goes after the provider's callback.
+type SocialLoginResult struct {
+	// URL is the page that started the login. Its fragment has either a code for LogInByCode or
+	// AddIdentity, or the reason why the login failed.
+	URL string
+
+	// ConfirmHost is set if URL has a code and is on another host than ISSUER. The user must then
+	// confirm that they want to continue to this host: its scripts can read the code, and anyone can
+	// start a login and send the provider's link to a victim.
+	ConfirmHost string
 }
 
-// profileOf leaves out what cannot be a user's.
-func profileOf(who provider.Person) profile {
-	p := profile{who.Name, who.Email, who.EmailProven}
-	if checkName(p.Name) != nil {
-		p.Name = ""
+// FinishSocialLogin handles the parameters of a provider's callback. A login that the user or the
+// provider rejects is a result, and only errors of the log are returned as errors.
+func (n *Node) FinishSocialLogin(ctx context.Context, params url.Values) (SocialLoginResult, error) {
+	if err := n.Fresh(ctx); err != nil {
+		return SocialLoginResult{}, err
 	}
-	if checkEmail(p.Email) != nil {
-		p.Email, p.Proven = "", false
+	id, login := n.findPendingLogin(params.Get("state"))
+	page := n.returnURL(login.ReturnPage)
+	p := n.findProvider(login.Provider)
+	if p == nil {
+		return SocialLoginResult{URL: page.String() + "#refused=login-code-wrong"}, nil
+	}
+	refused := SocialLoginResult{URL: page.String() + "#refused=provider-refused"}
+	issuer := params.Get("iss") // RFC 9207
+	if params.Get("code") == "" || issuer != "" && !p.Is(issuer) {
+		return refused, nil
+	}
+	person, err := p.Finish(ctx, login.Flow, params.Get("code"))
+	if err != nil {
+		n.config.Logger.Warn("social login failed", "provider", p.ID, "error", err.Error())
+		return refused, nil
+	}
+
+	code := n.newSecret()
+	_, err = n.Do(ctx, &realm.AddCode{
+		ID:       id,
+		Identity: realm.Identity(p.ID + ":" + person.Subject),
+		Code:     providerProof(id, code).Code,
+		Sealed:   n.sealJSON(profileLabel, profileOf(person)),
+		Second:   true,
+	})
+	if err != nil {
+		return SocialLoginResult{}, err
+	}
+	result := SocialLoginResult{URL: page.String() + "#code=" + url.QueryEscape(code)}
+	if !n.isIssuerHost(page.Hostname()) {
+		result.ConfirmHost = page.Host
+	}
+	return result, nil
+}
+
+// findPendingLogin returns the login that a state parameter identifies, and the ID of its code.
+// It returns a zero login if the state is unknown, has expired or was already used.
+func (n *Node) findPendingLogin(state string) (realm.Hash, pendingLogin) {
+	decoded, err := base64.RawURLEncoding.DecodeString(state)
+	if err != nil || len(decoded) != len(realm.Hash{}) {
+		return realm.Hash{}, pendingLogin{}
+	}
+	id := realm.Hash(decoded)
+	var sealed []byte
+	n.Read(func(s *realm.State) { sealed, _ = s.Waiting(id) })
+	return id, openSealed[pendingLogin](n, pendingLoginLabel, sealed)
+}
+
+// profileOf returns the person's profile without the values that an account cannot have.
+func profileOf(person provider.Person) profile {
+	var p profile
+	if checkName(person.Name) == nil {
+		p.Name = person.Name
+	}
+	if checkEmail(person.Email) == nil {
+		p.Email = person.Email
+		p.EmailVerified = person.EmailProven
 	}
 	return p
 }
 
-// page is the URL of a page of ours: of auth, or beside it at the gateway.
-func (n *Node) page(path string, fragment url.Values) string {
-	to := must(url.Parse(n.config.Issuer)) // checked at the start
-	if path == "" {
-		path = to.Path + "/"
-	}
-	return to.Scheme + "://" + to.Host + path + "#" + fragment.Encode()
-}
-
-// providerProof is a proof by a code that another provider's answer was given for. It has 128 random bits, so that its hash needs no secret.
+// providerProof returns the proof for a code from FinishSocialLogin. Such a code has 128 random
+// bits, so its hash does not need the challenge, which the callback does not know.
 func providerProof(id realm.Hash, code string) realm.Proof {
 	return realm.Proof{ID: id, Code: realm.CodeHash(encodeBase64(id[:]), code)}
 }
 
+// sealJSON encodes v as JSON and encrypts it.
 func (n *Node) sealJSON(label string, v any) []byte {
 	return n.sealer.seal(label, must(json.Marshal(v)))
 }
 
-// openSealed reads what sealJSON wrote; the zero value where nothing was.
-func openSealed[T any](n *Node, label string, sealed []byte) (v T) {
+// openSealed decrypts and decodes a result of sealJSON. It returns the zero value if sealed is
+// empty or was encrypted with another label.
+func openSealed[T any](n *Node, label string, sealed []byte) T {
+	var v T
 	if text, err := n.sealer.open(label, sealed); err == nil {
-		_ = json.Unmarshal(text, &v) // what was sealed is whole
+		_ = json.Unmarshal(text, &v) // sealJSON wrote valid JSON
 	}
 	return v
 }

@@ -30,6 +30,9 @@ var Vars = []serve.Var{
 	{Name: "PROVIDERS", Secret: true,
 		Help: "social login providers, as JSON or the path of a JSON file: " +
 			`[{"id":"google","client_id":"…","client_secret":"…"}]`},
+	{Name: "LOGIN_HOSTS",
+		Help: "comma-separated host names, besides ISSUER's, to which a social login may return; " +
+			"the gateway sets it to the hosts of its routes"},
 	{Name: "PHONE_COUNTRY", Default: "82",
 		Help: "country calling code for phone numbers that start with 0 instead of a country code"},
 }
@@ -43,8 +46,9 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 		env.Reject("PHONE_COUNTRY", "must be a country calling code, such as 82")
 	}
 	var err error
-	c.Others, err = provider.Read(env.String("PROVIDERS"), c.Now)
+	c.Providers, err = provider.Read(env.String("PROVIDERS"), c.Now)
 	env.Check("PROVIDERS", err)
+	c.LoginHosts = serve.Parse(env, "LOGIN_HOSTS", parseLoginHosts)
 
 	m := mail.Config{Webhook: env.String("MESSAGES_URL"), Secret: env.String("MESSAGES_SECRET"),
 		Logger: c.Logger, Now: c.Now}

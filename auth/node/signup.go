@@ -51,7 +51,7 @@ type ProviderWay struct {
 // Ways returns those that are switched on.
 func (n *Node) Ways() Ways {
 	s, others := n.config.Sender, []ProviderWay{}
-	for _, p := range n.config.Others {
+	for _, p := range n.config.Providers {
 		others = append(others, ProviderWay{p.ID, p.Name})
 	}
 	return Ways{Email: s.Reaches(mail.Email), Phone: s.Reaches(mail.SMS), CodesLogged: s.Logs(), SignUp: cmp.Or(n.config.SignUps, SignUpsOpen),
