@@ -1,40 +1,152 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"runtime/debug"
 	"strings"
 
 	"dongne/bench/load"
 	"dongne/bench/proc"
 )
 
-// stockVariable tells this program to be the proxy that Go's library has: "host:port host:port", its own address and the service's.
-const stockVariable = "DONGNE_BENCH_STOCK"
+// childVariable makes this program serve one of the handlers in this file. Its value is the kind of
+// handler, the address to listen on and the upstream's address, separated by spaces.
+const childVariable = "DONGNE_BENCH_HANDLER"
 
-// serveStock serves as that proxy until ctx ends.
-func serveStock(ctx context.Context, addrs string) error {
-	own, service, _ := strings.Cut(addrs, " ")
-	target := &url.URL{Scheme: "http", Host: service}
-	proxy := &httputil.ReverseProxy{
-		Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true},
-		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Path = strings.TrimPrefix(r.In.URL.Path, "/chat")
-			r.SetURL(target)
-			r.SetXForwarded()
-		},
+// The kinds of handlers.
+const (
+	kindBare    = "bare"
+	kindMinimal = "minimal"
+	kindReverse = "reverse"
+)
+
+// floorGCPercent lets a tiny heap grow to 32 MB between collections, about as much as the gateway's
+// heap does. With the default of 4 MB, garbage collection would make the floors look too high.
+const floorGCPercent = 800
+
+// startHandler returns a starter that runs a kind of handler in a child process.
+func startHandler(kind string) starter {
+	return func(ctx context.Context, _ string, to backends) (*proc.Server, error) {
+		addr, err := proc.FreeAddr()
+		if err != nil {
+			return nil, err
+		}
+		setting := fmt.Sprintf("%s=%s %s %s", childVariable, kind, addr, to.upstream)
+		return proc.Serve(ctx, addr, []string{setting}, load.Itself)
 	}
-	server := &http.Server{Addr: own, Handler: proxy}
+}
+
+// serveHandler serves the handler that a value of childVariable describes, until ctx is canceled.
+func serveHandler(ctx context.Context, value string) error {
+	var kind, addr, upstream string
+	if _, err := fmt.Sscan(value, &kind, &addr, &upstream); err != nil {
+		return fmt.Errorf("%s: %q is not a kind and two addresses: %w", childVariable, value, err)
+	}
+	server := &http.Server{Addr: addr}
+	switch kind {
+	case kindBare:
+		debug.SetGCPercent(floorGCPercent)
+		server.Handler = http.HandlerFunc(handleBare)
+	case kindMinimal:
+		debug.SetGCPercent(floorGCPercent)
+		server.Handler = &minimalProxy{upstream, make(chan *upstreamConn, maxIdleConns)}
+	case kindReverse:
+		server.Handler = newReverseProxy(upstream)
+	default:
+		return fmt.Errorf("%s: unknown kind %q", childVariable, kind)
+	}
 	context.AfterFunc(ctx, func() { server.Close() })
 	return server.ListenAndServe()
 }
 
-func startStock(ctx context.Context, _ string, b behind) (*proc.Server, error) {
-	addr, err := proc.FreeAddr()
+// handleBare sends the upstream's response without calling the upstream.
+func handleBare(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Write(responseBody)
+}
+
+// A minimalProxy does the least that a proxy on net/http can do. It writes the request to an idle
+// connection, and reads the response with net/http's parser. It has no authentication, timeouts,
+// retries or log, and it does not remove any headers.
+type minimalProxy struct {
+	upstream string
+	idle     chan *upstreamConn
+}
+
+type upstreamConn struct {
+	net.Conn
+	r *bufio.Reader
+	w *bufio.Writer
+}
+
+// ServeHTTP implements http.Handler. It aborts the client's connection if the upstream fails.
+func (p *minimalProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	conn, err := p.getConn()
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	r.URL.Path = strings.TrimPrefix(r.URL.Path, routePrefix)
+	if err := conn.forward(w, r); err != nil {
+		conn.Close()
+		panic(http.ErrAbortHandler)
+	}
+	select {
+	case p.idle <- conn:
+	default:
+		conn.Close()
+	}
+}
+
+// getConn returns an idle connection, or else dials a new one.
+func (p *minimalProxy) getConn() (*upstreamConn, error) {
+	select {
+	case conn := <-p.idle:
+		return conn, nil
+	default:
+	}
+	conn, err := net.Dial("tcp", p.upstream)
 	if err != nil {
 		return nil, err
 	}
-	return proc.Serve(ctx, addr, []string{stockVariable + "=" + addr + " " + b.upstream}, load.Itself)
+	return &upstreamConn{conn, bufio.NewReader(conn), bufio.NewWriter(conn)}, nil
+}
+
+// forward sends r to the upstream, and copies the response to w.
+func (c *upstreamConn) forward(w http.ResponseWriter, r *http.Request) error {
+	if err := r.Write(c.w); err != nil {
+		return err
+	}
+	if err := c.w.Flush(); err != nil {
+		return err
+	}
+	response, err := http.ReadResponse(c.r, r)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	maps.Copy(w.Header(), response.Header)
+	w.WriteHeader(response.StatusCode)
+	_, err = io.Copy(w, response.Body)
+	return err
+}
+
+// newReverseProxy returns the standard library's proxy, on http.Transport.
+func newReverseProxy(upstream string) http.Handler {
+	target := &url.URL{Scheme: "http", Host: upstream}
+	return &httputil.ReverseProxy{
+		Transport: &http.Transport{MaxIdleConnsPerHost: maxIdleConns, DisableCompression: true},
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Path = strings.TrimPrefix(r.In.URL.Path, routePrefix)
+			r.SetURL(target)
+			r.SetXForwarded()
+		},
+	}
 }

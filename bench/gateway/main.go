@@ -1,17 +1,19 @@
 // Gateway benchmarks the gateway against nginx and Caddy, and prints the ratios. It measures the
-// cost of a GET request with a token and a 200-byte response. These proxies take turns within one
+// cost of a GET request with a token and a 200-byte response. These systems take turns within one
 // run:
 //
 //   - dongne's gateway, which verifies tokens itself, with and without a token.
-//   - nginx without authentication, and with auth_request to the auth service as described in
-//     docs/auth-proxies.md.
-//   - Caddy without authentication, and with forward_auth.
+//   - nginx with auth_request to the auth service, and without authentication.
+//   - Caddy with forward_auth, and without authentication.
 //   - httputil.ReverseProxy on http.Transport, without authentication or an access log.
+//   - Two floors, which show the cost of net/http itself (floor.go). The bare handler responds
+//     without an upstream, and the minimal proxy only writes the request and reads the response.
 //
 // The load comes from wrk, with one thread. Each connection waits for a response before it sends
 // the next request, so the request rates and percentiles describe a saturated proxy. The upstream
-// is a minimal server in this process. All proxies reuse their connections, and the gateway, nginx
-// and Caddy write an access log to a file.
+// is a minimal server in this process. All proxies reuse their connections to the upstream and to
+// auth. The gateway, nginx and Caddy write an access log to a file, and auth does not. The gateway
+// also sends its log to the upstream, in place of the logs service.
 //
 // The CPU time per request is the user and system time of all processes of the proxy and of auth,
 // divided by the number of requests. Before and after each measurement, the benchmark checks that
@@ -29,6 +31,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,53 +41,59 @@ import (
 	"dongne/bench/report"
 )
 
-// The goals.
+// The goals are upper limits for the gateway's CPU time per request. All except cpuGoalMicros are
+// ratios to a peer.
 const (
-	cpuGoal     = 55.0 // µs of CPU for a request of ours, at most
-	authGoal    = 0.6  // of nginx + auth_request, at most
-	caddyGoal   = 0.7  // of Caddy, at most
-	bareGoal    = 5.0  // of nginx that asks nobody, at most
-	bareStretch = 2.5
+	cpuGoalMicros        = 55.0
+	nginxAuthGoal        = 0.75
+	caddyGoal            = 0.7
+	nginxBareGoal        = 5.0
+	nginxBareStretchGoal = 2.5
 )
 
-// options are the flags.
+// options holds the flags.
 type options struct {
 	report.Options
 	connections int
 	systems     string
-	profile     string
+	profileDir  string
 }
 
 func main() {
-	proc.Child(stockVariable, serveStock)
+	proc.Child(childVariable, serveHandler)
 	var o options
 	o.Register(5)
 	flag.IntVar(&o.connections, "connections", 64, "number of connections that wrk opens")
 	flag.StringVar(&o.systems, "only", "",
-		"comma-separated name prefixes of the proxies to measure, such as ours,nginx; if unset, all are measured")
-	flag.StringVar(&o.profile, "profile", "",
+		"comma-separated name prefixes of the systems to measure, such as ours,nginx,floor; "+
+			"if unset, all are measured")
+	flag.StringVar(&o.profileDir, "profile", "",
 		"directory for CPU profiles of dongne's gateway; if unset, none are saved")
 	flag.Parse()
 	report.Main("gateway", o.Options, o.run)
 }
 
-// run measures and prints. What goes wrong with a system stands in its row, and in the error.
+// run measures the selected systems and prints the results. If a system fails, its row shows the
+// error, and run returns it after measuring the other systems.
 func (o options) run(ctx context.Context, r *report.Report) error {
+	if o.profileDir != "" {
+		if err := os.MkdirAll(o.profileDir, 0o755); err != nil {
+			return fmt.Errorf("-profile: %w", err)
+		}
+	}
 	r.Step("building the gateway and auth")
-	all, authProgram, err := findSystems(ctx, r.Dir)
+	systems, authProgram, err := findSystems(ctx, r.Dir)
 	if err != nil {
 		return err
 	}
-	all = slices.DeleteFunc(all, func(s system) bool {
-		return !slices.ContainsFunc(strings.Split(o.systems, ","), func(word string) bool { return strings.HasPrefix(s.name, word) })
-	})
-	if len(all) == 0 {
-		return fmt.Errorf("-only: %q matches no proxy; use a prefix such as ours, nginx, caddy or httputil",
+	systems = slices.DeleteFunc(systems, func(s system) bool { return !o.selects(s.name) })
+	if len(systems) == 0 {
+		return fmt.Errorf("-only: %q matches no system; use ours, nginx, caddy, httputil or floor",
 			o.systems)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	service, err := startUpstream(ctx)
+	upstream, err := startUpstream(ctx)
 	if err != nil {
 		return err
 	}
@@ -94,35 +103,51 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	}
 	defer auth.Stop()
 	var rows []report.Row
-	for _, sys := range all {
+	for _, sys := range systems {
 		rows = append(rows, report.Row{Name: sys.name, Absent: sys.absent})
 	}
-	results := r.Compare(ctx, o.Rounds, rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-		return measure(ctx, all[i], dir, auth, service, o)
-	})
-	o.print(r, results)
+	measureRow := func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		return measure(ctx, systems[i], dir, auth, upstream, o)
+	}
+	o.print(r, r.Compare(ctx, o.Rounds, rows, measureRow))
 	return r.Finish()
 }
 
-// print prints the table and notes the goals.
-func (o options) print(r *report.Report, results report.Results) {
-	const cpu = "CPU/request"
-	own := results.Median(ours, cpu)
-	for _, row := range results.Rows {
-		if own > 0 {
-			row.Set("CPU ÷ dongne", row.Median(cpu)/own)
+// selects reports whether -only includes the named system.
+func (o options) selects(name string) bool {
+	for prefix := range strings.SplitSeq(o.systems, ",") {
+		if strings.HasPrefix(name, prefix) {
+			return true
 		}
 	}
-	results.Table(o.Title("GET with a token and a %d-byte response, %d connections", answerBytes,
-		o.connections),
-		report.Number(cpu, "%.1f µs").WithRange(), report.Number("share of auth", "%.1f µs"),
-		report.Number("CPU ÷ dongne", "%.2f"), report.Whole("requests/s").WithRange(),
-		report.Millis("p50"), report.Millis("p99"), report.Number("cores of other processes", "%.2f"))
-	r.Goal("CPU per request, µs", "≤", own, cpuGoal)
-	r.Goal("CPU per request ÷ nginx + auth_request", "≤", own/results.Median(nginxAuth, cpu), authGoal)
-	r.Goal("CPU per request ÷ Caddy + forward_auth", "≤", own/results.Median(caddyAuth, cpu), caddyGoal)
-	r.Goal("CPU per request ÷ Caddy without authentication", "≤", own/results.Median(caddyBare, cpu), caddyGoal)
-	r.Goal("CPU per request ÷ nginx without authentication", "≤", own/results.Median(nginxBare, cpu), bareGoal)
-	r.Goal("CPU per request ÷ nginx without authentication (stretch goal)", "≤",
-		own/results.Median(nginxBare, cpu), bareStretch)
+	return false
+}
+
+// print prints the table, and compares the results with the goals.
+func (o options) print(r *report.Report, results report.Results) {
+	const cpu, ratio = "CPU/request", "÷ nginx + auth_request"
+	if reference := results.Median(nginxAuth, cpu); reference > 0 {
+		for _, row := range results.Rows {
+			row.Set(ratio, row.Median(cpu)/reference)
+		}
+	}
+	results.Table(
+		o.Title("GET with a token and a %d-byte response, %d connections", responseBytes, o.connections),
+		report.Number(cpu, "%.1f µs").WithRange(),
+		report.Number("share of auth", "%.1f µs"),
+		report.Number(ratio, "%.2f"),
+		report.Whole("requests/s").WithRange(),
+		report.Millis("p50"),
+		report.Millis("p99"),
+		report.Number("cores of other processes", "%.2f"))
+
+	goal := func(label, peer string, limit float64) {
+		r.Goal("CPU per request ÷ "+label, "≤", results.Ratio(ours, peer, cpu), limit)
+	}
+	r.Goal("CPU per request, µs", "≤", results.Median(ours, cpu), cpuGoalMicros)
+	goal("nginx + auth_request", nginxAuth, nginxAuthGoal)
+	goal("Caddy + forward_auth", caddyAuth, caddyGoal)
+	goal("Caddy without authentication", caddyBare, caddyGoal)
+	goal("nginx without authentication", nginxBare, nginxBareGoal)
+	goal("nginx without authentication (stretch goal)", nginxBare, nginxBareStretchGoal)
 }

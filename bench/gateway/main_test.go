@@ -16,7 +16,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	proc.Child(stockVariable, serveStock)
+	proc.Child(childVariable, serveHandler)
 	os.Exit(m.Run())
 }
 
@@ -37,14 +37,17 @@ Transfer/sec:      2.00MB
 
 func TestParseWrk(t *testing.T) {
 	got, err := parseWrk(wrkText)
-	want := wrk{requests: 30000, took: 1500 * time.Millisecond, p50: 1880 * time.Microsecond,
+	want := wrkResult{requests: 30000, took: 1500 * time.Millisecond, p50: 1880 * time.Microsecond,
 		p99: 5430 * time.Microsecond}
 	if err != nil || got != want {
 		t.Errorf("parseWrk = %+v, %v; want %+v", got, err, want)
 	}
 	for _, text := range []string{
-		"", strings.Replace(wrkText, "99%", "98%", 1), strings.Replace(wrkText, "30000 requests", "0 requests", 1),
-		wrkText + "  Non-2xx or 3xx responses: 7\n", wrkText + "  Socket errors: connect 0, read 1, write 0, timeout 0\n",
+		"",
+		strings.Replace(wrkText, "99%", "98%", 1),
+		strings.Replace(wrkText, "30000 requests", "0 requests", 1),
+		wrkText + "  Non-2xx or 3xx responses: 7\n",
+		wrkText + "  Socket errors: connect 0, read 1, write 0, timeout 0\n",
 	} {
 		if got, err := parseWrk(text); err == nil {
 			t.Errorf("parseWrk(%q) = %+v, want an error", text, got)
@@ -66,32 +69,41 @@ func TestComparePrintsEveryGoal(t *testing.T) {
 		"CPU per request ÷ Caddy + forward_auth: ", "CPU per request ÷ nginx without authentication: ")
 }
 
-// A gateway that lets everybody in, and one that does not say who calls, must not be measured.
-func TestCheckCatches(t *testing.T) {
+func TestMeasureRejectsBrokenProxies(t *testing.T) {
 	needWrk(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
+	ctx := t.Context()
 	dir := t.TempDir()
-	all, program, err := findSystems(ctx, dir)
+	systems, authProgram, err := findSystems(ctx, dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	service := must(startUpstream(ctx))
-	auth := must(authserver.Start(ctx, program, filepath.Join(dir, "auth"), 1))
+	upstream := must(startUpstream(ctx))
+	auth := must(authserver.Start(ctx, authProgram, filepath.Join(dir, "auth"), 1))
 	defer auth.Stop()
-	open := all[1] // ours, where a token is not needed
-	open.authenticates = true
-	if _, err := measure(ctx, open, t.TempDir(), auth, service, options{Options: report.Options{Seconds: 1},
-		connections: 1}); err == nil || !strings.Contains(err.Error(), "got status 200") {
-		t.Errorf("a gateway that lets everybody in: error %v", err)
+	starters := map[string]starter{}
+	for _, sys := range systems {
+		starters[sys.name] = sys.start
 	}
-	silent := system{name: "silent", authenticates: true,
-		start: func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
-			return all[0].start(ctx, dir, behind{upstream: auth.Addr, auth: b.auth})
-		}}
-	if _, err := measure(ctx, silent, t.TempDir(), auth, service, options{Options: report.Options{Seconds: 1},
-		connections: 1}); err == nil || !strings.Contains(err.Error(), "a request with a token") {
-		t.Errorf("a gateway in front of another service: error %v", err)
+	wrongUpstream := func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
+		return starters[ours](ctx, dir, backends{upstream: to.auth, auth: to.auth})
+	}
+
+	o := options{Options: report.Options{Seconds: 1}, connections: 1}
+	for _, test := range []struct {
+		name  string
+		start starter
+		want  string
+	}{
+		{"admits anonymous callers", starters[oursAnonymous], "got status 200"},
+		{"has the wrong upstream", wrongUpstream, "a request with a token got status 404"},
+		{"calls no upstream", starters[floorBare], "not forwarded"},
+		{"sends no identity", starters[floorMinimal], "did not receive the caller's identity"},
+	} {
+		sys := system{name: test.name, authenticates: true, start: test.start}
+		_, err := measure(ctx, sys, t.TempDir(), auth, upstream, o)
+		if err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("a proxy that %s: error %v, want %q", test.name, err, test.want)
+		}
 	}
 }
 

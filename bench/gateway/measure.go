@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -15,55 +16,58 @@ import (
 )
 
 const (
-	path     = "/chat/rooms" // that is asked for; the service sees it without its first segment
-	warmTime = time.Second
+	routePrefix = "/chat" // every proxy removes it from the path
+	requestPath = routePrefix + "/rooms"
+	warmupTime  = time.Second
 )
 
-// measure starts a system, checks what it lets pass, and loads it.
-func measure(ctx context.Context, sys system, dir string, auth *authserver.Server, service string,
+// measure starts a system and measures it under load. It fails if the system does not pass
+// checkSystem before and after that, or if a request fails.
+func measure(ctx context.Context, sys system, dir string, auth *authserver.Server, upstream string,
 	o options) (report.Figures, error) {
-	s, err := sys.start(ctx, dir, behind{service, auth.Addr})
+	server, err := sys.start(ctx, dir, backends{upstream: upstream, auth: auth.Addr})
 	if err != nil {
 		return nil, err
 	}
-	defer s.Stop()
-	pair, err := auth.LogIn(ctx, 0)
+	defer server.Stop()
+	tokens, err := auth.LogIn(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := check(ctx, sys, s, pair); err != nil {
+	if err := checkSystem(ctx, sys, server, tokens); err != nil {
 		return nil, err
 	}
 	header := ""
-	if sys.name != oursNobody {
-		header = strings.TrimSpace(pair.Bearer())
+	if sys.name != oursAnonymous {
+		header = strings.TrimSpace(tokens.Bearer())
 	}
-	url := "http://" + s.Addr + path
-	if _, err := runWrk(ctx, url, header, o.connections, warmTime); err != nil {
+	url := "http://" + server.Addr + requestPath
+	if _, err := runWrk(ctx, url, header, o.connections, warmupTime); err != nil {
 		return nil, err
 	}
-	saved := load.Profiling(ctx, o.profile, sys.name, s.Debug, o.Duration())
-	var w wrk
-	spent, err := spentAll([]proc.Clock{s.CPU, auth.CPU, proc.Busy}, func() (err error) {
-		w, err = runWrk(ctx, url, header, o.connections, o.Duration())
+	profileErr := load.Profiling(ctx, o.profileDir, sys.name, server.Debug, o.Duration())
+	var result wrkResult
+	spent, err := spentAll([]proc.Clock{server.CPU, auth.CPU, proc.Busy}, func() (err error) {
+		result, err = runWrk(ctx, url, header, o.connections, o.Duration())
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	proxyCPU, authCPU, allCPU := spent[0], spent[1], spent[2]
-	return report.Figures{
-		"CPU/request":   (proxyCPU + authCPU) * 1e6 / w.requests,
-		"share of auth": authCPU * 1e6 / w.requests,
-		"requests/s":    w.requests / w.took.Seconds(),
-		"p50":           w.p50.Seconds() * 1e3,
-		"p99":           w.p99.Seconds() * 1e3,
-		// These are wrk, the service, and whatever else is running.
-		"cores of other processes": (allCPU - proxyCPU - authCPU) / w.took.Seconds(),
-	}, errors.Join(<-saved, check(ctx, sys, s, pair))
+	proxyCPU, authCPU, machineCPU := spent[0], spent[1], spent[2]
+	figures := report.Figures{
+		"CPU/request":   (proxyCPU + authCPU) * 1e6 / result.requests,
+		"share of auth": authCPU * 1e6 / result.requests,
+		"requests/s":    result.requests / result.took.Seconds(),
+		"p50":           result.p50.Seconds() * 1e3,
+		"p99":           result.p99.Seconds() * 1e3,
+		// The other processes are wrk, the upstream, and anything else that is running.
+		"cores of other processes": (machineCPU - proxyCPU - authCPU) / result.took.Seconds(),
+	}
+	return figures, errors.Join(<-profileErr, checkSystem(ctx, sys, server, tokens))
 }
 
-// spentAll is proc.Spent for several clocks.
+// spentAll calls f, and returns the seconds by which each clock advanced meanwhile.
 func spentAll(clocks []proc.Clock, f func() error) (seconds []float64, err error) {
 	if len(clocks) == 0 {
 		return nil, f()
@@ -75,18 +79,32 @@ func spentAll(clocks []proc.Clock, f func() error) (seconds []float64, err error
 	return append([]float64{first}, seconds...), err
 }
 
-// check says whether a system does its work: it passes requests on without the prefix, lets nobody in without a token if
-// it authenticates, and tells the service who it is.
-func check(ctx context.Context, sys system, s *proc.Server, pair authserver.Pair) error {
-	conn, err := load.DialHTTP(ctx, s.Addr)
+// checkSystem returns an error if a system does not do the work that it is measured for. Every
+// system must send the complete response, and a proxy must forward requests without routePrefix.
+func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens authserver.Pair) error {
+	conn, err := load.DialHTTP(ctx, server.Addr)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	status, head, err := conn.Do("GET", "/chat"+echoPath, pair.Bearer(), nil)
-	if err != nil || status != http.StatusOK || !strings.HasPrefix(string(head), "GET "+echoPath+" ") {
-		return fmt.Errorf("a request with a token was not forwarded correctly: status %d, the upstream received %q: %w",
-			status, head, err)
+	status, body, err := conn.Do("GET", requestPath, tokens.Bearer(), nil)
+	if err != nil {
+		return err
+	}
+	if status != http.StatusOK || !bytes.Equal(body, responseBody) {
+		return fmt.Errorf("a request with a token got status %d and the body %q", status, body)
+	}
+	if sys.name == floorBare {
+		return nil
+	}
+
+	status, head, err := conn.Do("GET", routePrefix+echoPath, tokens.Bearer(), nil)
+	if err != nil {
+		return err
+	}
+	if status != http.StatusOK || !strings.HasPrefix(string(head), "GET "+echoPath+" ") {
+		return fmt.Errorf("a request was not forwarded correctly: status %d, the upstream received %q",
+			status, head)
 	}
 	if !sys.authenticates {
 		return nil
@@ -94,14 +112,16 @@ func check(ctx context.Context, sys system, s *proc.Server, pair authserver.Pair
 	if !strings.Contains(string(head), "X-Auth-Request-User: user") {
 		return fmt.Errorf("the upstream did not receive the caller's identity: %q", head)
 	}
-	for _, headers := range []string{"", "X-Auth-Request-User: user1\r\n", "Authorization: Bearer " + pair.Access[:len(pair.Access)-4] + "AAAA\r\n"} {
-		status, head, err = conn.Do("GET", "/chat"+echoPath, headers, nil)
+
+	forged := authserver.Pair{Access: tokens.Access[:len(tokens.Access)-4] + "AAAA"}
+	for _, headers := range []string{"", "X-Auth-Request-User: user1\r\n", forged.Bearer()} {
+		status, body, err := conn.Do("GET", routePrefix+echoPath, headers, nil)
 		if err != nil {
 			return err
 		}
 		if status != http.StatusUnauthorized {
-			return fmt.Errorf("an unauthenticated request with headers %q got status %d: %q", headers,
-				status, head)
+			return fmt.Errorf("an unauthenticated request with headers %q got status %d: %q",
+				headers, status, body)
 		}
 	}
 	return nil

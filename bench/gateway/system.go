@@ -10,33 +10,42 @@ import (
 	"dongne/bench/proc"
 )
 
-// behind is what stands behind every proxy.
-type behind struct {
-	upstream, auth string // host:port
+// maxIdleConns is the number of idle connections that a proxy may keep to a backend. The
+// configurations of nginx and Caddy have the same number.
+const maxIdleConns = 256
+
+// backends holds the addresses, as host:port, of the servers that a proxy calls.
+type backends struct {
+	upstream, auth string
 }
 
-// system is a proxy to measure. start runs it in dir, where it writes its access log.
+// A system is a server to measure.
 type system struct {
 	name          string
 	authenticates bool
-	absent        string // how to get it; empty if it is there
+	absent        string // how to install it; empty if it is installed
 	start         starter
 }
 
-type starter func(ctx context.Context, dir string, b behind) (*proc.Server, error)
+// A starter starts a system, which writes its configuration and its access log to dir.
+type starter func(ctx context.Context, dir string, to backends) (*proc.Server, error)
 
+// The names of the systems.
 const (
-	ours       = "ours (dongne)"
-	nginxBare  = "nginx, no authentication"
-	nginxAuth  = "nginx + auth_request"
-	caddyBare  = "caddy, no authentication"
-	caddyAuth  = "caddy + forward_auth"
-	oursNobody = "ours (dongne), without a token"
-	stock      = "httputil.ReverseProxy, no authentication"
+	ours          = "ours (dongne)"
+	oursAnonymous = "ours (dongne), without a token"
+	nginxAuth     = "nginx + auth_request"
+	nginxBare     = "nginx, no authentication"
+	caddyAuth     = "caddy + forward_auth"
+	caddyBare     = "caddy, no authentication"
+	reverseProxy  = "httputil.ReverseProxy, no authentication"
+	floorMinimal  = "floor: minimal net/http proxy"
+	floorBare     = "floor: bare net/http handler"
 )
 
-// findSystems builds the gateway and auth, and looks for what is installed. It fails without wrk.
-func findSystems(ctx context.Context, dir string) (all []system, auth string, err error) {
+// findSystems builds the gateway and auth, and returns the systems and auth's executable. It fails
+// if wrk is not installed.
+func findSystems(ctx context.Context, dir string) (systems []system, auth string, err error) {
 	if _, err := exec.LookPath("wrk"); err != nil {
 		return nil, "", fmt.Errorf("wrk is required (run apt-get install wrk): %w", err)
 	}
@@ -45,45 +54,53 @@ func findSystems(ctx context.Context, dir string) (all []system, auth string, er
 		return nil, "", err
 	}
 	auth, err = proc.Build(ctx, dir, "dongne/auth")
+	if err != nil {
+		return nil, "", err
+	}
 	noNginx, noCaddy := proc.Absent("nginx", "nginx"), proc.Absent("caddy", "caddy")
+	// The gateway and its main peer are adjacent, so that a change in the machine's speed is likely
+	// to affect both.
 	return []system{
-		{name: ours, authenticates: true, start: startOurs(gateway, "required")},
-		{name: oursNobody, start: startOurs(gateway, "optional")},
-		{name: stock, start: startStock},
+		{name: ours, authenticates: true, start: startGateway(gateway, "required")},
+		{name: nginxAuth, absent: noNginx, authenticates: true, start: startNginx(nginxAuthRequest)},
+		{name: floorMinimal, start: startHandler(kindMinimal)},
+		{name: floorBare, start: startHandler(kindBare)},
+		{name: oursAnonymous, start: startGateway(gateway, "optional")},
+		{name: reverseProxy, start: startHandler(kindReverse)},
 		{name: nginxBare, absent: noNginx, start: startNginx("")},
-		{name: nginxAuth, absent: noNginx, authenticates: true, start: startNginx(nginxAsks)},
 		{name: caddyBare, absent: noCaddy, start: startCaddy(false)},
 		{name: caddyAuth, absent: noCaddy, authenticates: true, start: startCaddy(true)},
-	}, auth, err
+	}, auth, nil
 }
 
-// routesConfig wants: whether a token is required.
+// routesConfig is a format whose argument is the routes' "auth" setting. The rate limits count
+// every request, but are never reached.
 const routesConfig = `{"defaults": {"auth": %q, "rates": [
 	{"by": "address", "requests": 1000000, "window": "1s"},
 	{"by": "subject", "requests": 1000000, "window": "1s"}]}}`
 
-// startOurs starts the gateway as it comes, but for the rates, which count every request and are never reached; who says
-// whether the route needs a token.
-func startOurs(program, who string) starter {
-	return func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
-		config := fmt.Appendf(nil, routesConfig, who)
+// startGateway returns a starter for the gateway, with routesConfig and otherwise the defaults.
+func startGateway(program, auth string) starter {
+	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
+		config := fmt.Appendf(nil, routesConfig, auth)
 		routes := filepath.Join(dir, "routes.json")
 		if err := os.WriteFile(routes, config, 0o600); err != nil {
 			return nil, err
 		}
 		env := []string{"ADMIN_ADDR=off", "LOG_LEVEL=info", "TLS_CERT=", "TLS_KEY=",
-			"ROUTES=" + routes, "AUTH_URL=http://" + b.auth}
+			"ROUTES=" + routes, "AUTH_URL=http://" + to.auth}
 		for _, name := range []string{"CHAT", "GEO", "SEARCH", "PAY", "LOGS"} {
-			env = append(env, name+"_URL=http://"+b.upstream)
+			env = append(env, name+"_URL=http://"+to.upstream)
 		}
-		// Its standard output is the access log.
+		// The gateway's standard output is its access log.
 		return proc.StartService(ctx, dir, env, "sh", "-c", `exec "$0" >>"$1"`, program,
 			filepath.Join(dir, "access.log"))
 	}
 }
 
-// nginxConfig wants: folder, address, upstream, auth, and the line that asks auth. It is what docs/auth-proxies.md says, with
-// connections that are kept, and what a gateway says to its services.
+// nginxConfig is a format whose arguments are a directory, the addresses of nginx, the upstream and
+// auth, and the directives that call auth. It follows docs/auth-proxies.md, with two differences
+// that favor nginx. It reuses its connections, and it copies only one header from auth's response.
 const nginxConfig = `daemon off;
 user root;
 worker_processes auto;
@@ -127,17 +144,18 @@ http {
 }
 `
 
-const nginxAsks = `auth_request /_auth;
+const nginxAuthRequest = `auth_request /_auth;
 			auth_request_set $auth_user $upstream_http_x_auth_request_user;
 			proxy_set_header X-Auth-Request-User $auth_user;`
 
-func startNginx(ask string) starter {
-	return func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
-		return proc.StartNginx(ctx, dir, nginxConfig, b.upstream, b.auth, ask)
+func startNginx(directives string) starter {
+	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
+		return proc.StartNginx(ctx, dir, nginxConfig, to.upstream, to.auth, directives)
 	}
 }
 
-// caddyConfig wants: address, folder, the lines that ask auth, upstream.
+// caddyConfig is a format whose arguments are Caddy's address, a directory, the directives that call
+// auth, and the upstream's address.
 const caddyConfig = `{
 	admin off
 	auto_https off
@@ -159,8 +177,8 @@ http://%[1]s {
 }
 `
 
-// caddyAsks wants: auth.
-const caddyAsks = `		request_header -X-Auth-Request-*
+// caddyForwardAuth is a format whose argument is auth's address.
+const caddyForwardAuth = `		request_header -X-Auth-Request-*
 		forward_auth %s {
 			uri /authz/caddy
 			copy_headers X-Auth-Request-User X-Auth-Request-Email X-Auth-Request-Groups
@@ -170,19 +188,19 @@ const caddyAsks = `		request_header -X-Auth-Request-*
 		}
 `
 
-func startCaddy(asks bool) starter {
-	return func(ctx context.Context, dir string, b behind) (*proc.Server, error) {
+func startCaddy(authenticates bool) starter {
+	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
 		addr, err := proc.FreeAddr()
 		if err != nil {
 			return nil, err
 		}
 
-		ask := ""
-		if asks {
-			ask = fmt.Sprintf(caddyAsks, b.auth)
+		directives := ""
+		if authenticates {
+			directives = fmt.Sprintf(caddyForwardAuth, to.auth)
 		}
 		file := filepath.Join(dir, "Caddyfile")
-		config := fmt.Appendf(nil, caddyConfig, addr, dir, ask, b.upstream)
+		config := fmt.Appendf(nil, caddyConfig, addr, dir, directives, to.upstream)
 		if err := os.WriteFile(file, config, 0o600); err != nil {
 			return nil, err
 		}

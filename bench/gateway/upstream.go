@@ -6,18 +6,21 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"strings"
+	"strconv"
 )
 
 const (
-	answerBytes = 200
-	echoPath    = "/echo" // is answered with the request's head
+	responseBytes = 200
+	echoPath      = "/echo" // the response to this path contains the request line and headers
 )
 
-var usualAnswer = answerOf(bytes.Repeat([]byte("x"), answerBytes))
+var (
+	responseBody  = bytes.Repeat([]byte("x"), responseBytes)
+	usualResponse = formatResponse(responseBody)
+)
 
-// startUpstream starts the service behind every proxy, and returns its address. It is as lean as it
-// can be, and runs in this process, whose CPU time is not charged to any proxy.
+// startUpstream starts the server that every proxy forwards to, and returns its address. It runs in
+// this process, whose CPU time is not charged to any proxy.
 func startUpstream(ctx context.Context) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -31,18 +34,20 @@ func startUpstream(ctx context.Context) (string, error) {
 			if err != nil {
 				return
 			}
-			go serve(conn)
+			go serveConn(conn)
 		}
 	}()
 	return l.Addr().String(), nil
 }
 
-func answerOf(body []byte) []byte {
-	return fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
+// formatResponse returns a complete HTTP response with a body.
+func formatResponse(body []byte) []byte {
+	const format = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s"
+	return fmt.Appendf(nil, format, len(body), body)
 }
 
-// serve answers the requests of a connection; they have no bodies.
-func serve(conn net.Conn) {
+// serveConn responds to the requests on a connection until it is closed.
+func serveConn(conn net.Conn) {
 	defer conn.Close()
 	r := bufio.NewReaderSize(conn, 16<<10)
 	var head []byte
@@ -55,12 +60,27 @@ func serve(conn net.Conn) {
 			}
 			head = append(head, line...)
 		}
-		answer := usualAnswer
-		if target, _, _ := strings.Cut(string(head[bytes.IndexByte(head, ' ')+1:]), " "); strings.HasSuffix(target, echoPath) {
-			answer = answerOf(head)
+		if _, err := r.Discard(contentLength(head)); err != nil {
+			return
 		}
-		if _, err := conn.Write(answer); err != nil {
+		response := usualResponse
+		requestLine, _, _ := bytes.Cut(head, []byte("\r\n"))
+		if bytes.Contains(requestLine, []byte(echoPath+" ")) {
+			response = formatResponse(head)
+		}
+		if _, err := conn.Write(response); err != nil {
 			return
 		}
 	}
+}
+
+// contentLength returns the size of a request's body. Only the gateway's log batches have one.
+func contentLength(head []byte) int {
+	_, rest, found := bytes.Cut(head, []byte("\r\nContent-Length: "))
+	if !found {
+		return 0
+	}
+	digits, _, _ := bytes.Cut(rest, []byte("\r\n"))
+	length, _ := strconv.Atoi(string(digits))
+	return length
 }

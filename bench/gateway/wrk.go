@@ -2,70 +2,69 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 )
 
-// wrk is what Debian's wrk found.
-type wrk struct {
+// A wrkResult holds the figures of one run of wrk.
+type wrkResult struct {
 	requests float64
 	took     time.Duration
 	p50, p99 time.Duration
 }
 
-// runWrk loads url for d over connections that each wait for their answer. Any answer but 2xx and 3xx is an error.
-func runWrk(ctx context.Context, url, header string, connections int, d time.Duration) (wrk, error) {
-	args := []string{"-t1", "-c" + strconv.Itoa(connections), "-d" + strconv.Itoa(max(1, int(d.Round(time.Second).Seconds()))) + "s", "--latency",
-		"--timeout", "20s"} // a slow answer is an answer; wrk keeps 8 bytes for each µs of it
+// runWrk sends requests to url for the duration d, rounded to seconds. It fails if a connection
+// breaks or a response has a status of 400 or above.
+func runWrk(ctx context.Context, url, header string, connections int,
+	d time.Duration) (wrkResult, error) {
+	seconds := max(1, int(d.Round(time.Second).Seconds()))
+	args := []string{
+		"--threads", "1",
+		"--connections", strconv.Itoa(connections),
+		"--duration", strconv.Itoa(seconds) + "s",
+		"--timeout", "20s", // slow responses count too; wrk allocates 8 bytes per µs of the timeout
+		"--latency",
+	}
 	if header != "" {
-		args = append(args, "-H", header)
+		args = append(args, "--header", header)
 	}
 	out, err := exec.CommandContext(ctx, "wrk", append(args, url)...).CombinedOutput()
 	if err != nil {
-		return wrk{}, fmt.Errorf("wrk: %w: %s", err, out)
+		return wrkResult{}, fmt.Errorf("wrk: %w: %s", err, out)
 	}
 	return parseWrk(string(out))
 }
 
 var (
-	wrkTotal    = regexp.MustCompile(`(\d+) requests in ([\d.]+\w+),`)
-	wrkQuantile = regexp.MustCompile(`(?m)^\s+(50|99)%\s+([\d.]+\w+)$`)
+	wrkFailure = regexp.MustCompile(`(Non-2xx or 3xx responses|Socket errors).*`)
+	wrkTotal   = regexp.MustCompile(`([1-9]\d*) requests in ([\d.]+\w+),`)
+	wrkP50     = regexp.MustCompile(`(?m)^\s+50%\s+([\d.]+\w+)`)
+	wrkP99     = regexp.MustCompile(`(?m)^\s+99%\s+([\d.]+\w+)`)
 )
 
-// parseWrk reads the text that wrk prints.
-func parseWrk(text string) (w wrk, err error) {
-	for _, bad := range []string{"Non-2xx or 3xx responses", "Socket errors"} {
-		if at := strings.Index(text, bad); at >= 0 {
-			line, _, _ := strings.Cut(text[at:], "\n")
-			return w, fmt.Errorf("wrk: %s", line)
-		}
+// parseWrk parses the output of wrk. It fails if wrk reports errors or a figure is missing.
+func parseWrk(text string) (wrkResult, error) {
+	if failure := wrkFailure.FindString(text); failure != "" {
+		return wrkResult{}, fmt.Errorf("wrk: %s", failure)
 	}
 	total := wrkTotal.FindStringSubmatch(text)
-	if total == nil {
-		return w, fmt.Errorf("wrk: the output has no request count: %q", text)
+	p50 := wrkP50.FindStringSubmatch(text)
+	p99 := wrkP99.FindStringSubmatch(text)
+	if total == nil || p50 == nil || p99 == nil {
+		return wrkResult{}, fmt.Errorf("wrk: the output has no request count or percentiles: %q", text)
 	}
-	if w.requests, err = strconv.ParseFloat(total[1], 64); err == nil {
-		w.took, err = time.ParseDuration(total[2])
+	var result wrkResult
+	var errs [4]error
+	result.requests, errs[0] = strconv.ParseFloat(total[1], 64)
+	result.took, errs[1] = time.ParseDuration(total[2])
+	result.p50, errs[2] = time.ParseDuration(p50[1])
+	result.p99, errs[3] = time.ParseDuration(p99[1])
+	if err := errors.Join(errs[:]...); err != nil {
+		return wrkResult{}, fmt.Errorf("wrk: %w", err)
 	}
-	if err != nil || w.requests == 0 || w.took == 0 {
-		return w, fmt.Errorf("wrk: %q: %w", total[0], err)
-	}
-
-	for _, m := range wrkQuantile.FindAllStringSubmatch(text, -1) {
-		to := &w.p50
-		if m[1] == "99" {
-			to = &w.p99
-		}
-		if *to, err = time.ParseDuration(m[2]); err != nil {
-			return w, err
-		}
-	}
-	if w.p50 == 0 || w.p99 == 0 {
-		return w, fmt.Errorf("wrk: the output has no latency percentiles: %q", text)
-	}
-	return w, nil
+	return result, nil
 }
