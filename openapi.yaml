@@ -33,8 +33,9 @@ paths:
       tags: [Status]
       summary: Get the status page
       description: |
-        The page lists the services and their state, and has a login form. If a service provides a home page, logged-in
-        users other than administrators are redirected to it. They can open the status page at `/?services`.
+        The page lists the services and their state, and links to the login page. If a service provides a home page,
+        logged-in users other than administrators are redirected to it. They can open the status page at `/?services`.
+        A request with the query parameter `next` is redirected to the login page.
       responses:
         "200":
           description: The status page.
@@ -103,14 +104,12 @@ paths:
           schema: { type: string }
       responses:
         "200":
-          description: The login page.
+          description: |
+            The login page, with every login method that auth has enabled. Without auth, or with another identity
+            provider, it is a page that explains how to authenticate.
           content:
             text/html:
               schema: { type: string }
-        "303":
-          description: A redirect to the login page without `next`, because `next` pointed to another site.
-          headers:
-            Location: { schema: { type: string } }
     post:
       operationId: logIn
       tags: [Browser login]

@@ -33,7 +33,7 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html page.css page.js
+//go:embed page.html page.css *.js
 var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
@@ -156,6 +156,7 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 	routes := map[string]serve.Handler{
 		"GET /{$}":                         serve.Page(page),
 		"POST /signup":                     h.SignUp,
+		"GET /login":                       h.LoginPage,
 		"POST /login":                      h.LogIn,
 		"POST /logout":                     h.LogOut,
 		"POST /password":                   h.ChangePassword,

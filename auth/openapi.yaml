@@ -122,12 +122,13 @@ paths:
     get:
       operationId: page
       tags: [Web page]
-      summary: Get the login and account page
+      summary: Get the account page
       security: []
       responses:
         "200":
           description: |
-            The HTML page, where users sign up, log in and manage their accounts, and administrators manage users.
+            The HTML page, where users manage their accounts and administrators manage users. It opens the login page
+            if there is no session.
           content:
             text/html:
               schema:
@@ -190,6 +191,33 @@ paths:
         default:
           $ref: "#/components/responses/ProblemAnswer"
   /login:
+    get:
+      operationId: loginPage
+      tags: [Web page]
+      summary: Get the login page
+      security: []
+      parameters:
+        - name: next
+          in: query
+          description: |
+            The page to open after the login, instead of the account page. This is a path or a URL on this host. With
+            `COOKIE_DOMAIN`, it may also be a URL on another host in that domain.
+          schema: { type: string }
+        - name: app
+          in: query
+          description: The name of the app that requests the login. If it is set, a user who has a session must log in again.
+          schema: { type: string }
+        - name: login
+          in: query
+          description: The username to fill in.
+          schema: { type: string }
+      responses:
+        "200":
+          description: The HTML page, where users log in with any enabled method, sign up, or reset their password.
+          content:
+            text/html:
+              schema:
+                type: string
     post:
       operationId: logIn
       tags: [Login]

@@ -1106,9 +1106,9 @@ function showRights() {
   }
 }
 
-// logIn goes to the gateway's page for that, and comes back.
+// logIn opens the gateway's login page, which returns to this page.
 function logIn() {
-  location.assign('../?next=' + encodeURIComponent(location.pathname));
+  location.assign('../login?next=' + encodeURIComponent(location.pathname) + location.hash);
 }
 
 // Behind a gateway its session says who it is, and without one it asks to log in; in development mode anybody says a name.

@@ -71,6 +71,7 @@ var access = map[string]rule{
 	"GET /.well-known/oauth-authorization-server/{path...}": public,
 	"GET /revocations":                                      public,
 	"GET /revocations/sessions/{session}":                   public,
+	"GET /login":                                            public,
 	"GET /login/ways":                                       public,
 
 	// These routes check a password, code or token in the request itself.

@@ -235,7 +235,7 @@ async function form() {
         {},
         make(
           'a',
-          { href: '../?next=' + encodeURIComponent(location.pathname + location.search) },
+          { href: '../login?next=' + encodeURIComponent(location.pathname + location.search) },
           t('login'),
         ),
       ),

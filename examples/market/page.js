@@ -247,7 +247,7 @@ function picture(photo, width, alt = '') {
 
 const logIn = () =>
   location.assign(
-    '../?next=' + encodeURIComponent(location.pathname + location.search + location.hash),
+    '../login?next=' + encodeURIComponent(location.pathname + location.search + location.hash),
   );
 
 // ask answers the JSON of a request; what went wrong is an Error for people, with the problem's code.

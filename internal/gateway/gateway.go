@@ -225,11 +225,11 @@ func (g *Gateway) addRoutes(spec []byte) {
 
 // pageRoutes returns the routes of the start page and of browser login, which both ports serve.
 func (g *Gateway) pageRoutes() map[string]serve.Handler {
-	otherProvider := g.config.env.String("AUDIENCE") != ""
+	pages := newPages(g.router, g.config.env.String("AUDIENCE") != "")
 	return map[string]serve.Handler{
-		"GET /{$}":     g.router.startPage(Page(otherProvider)),
+		"GET /{$}":     pages.serveStart,
 		"GET /status":  g.adminAPI.Status,
-		"GET /login":   g.router.LogInPage,
+		"GET /login":   pages.serveLogin,
 		"POST /login":  g.router.Sessions.LogIn,
 		"POST /logout": g.router.Sessions.LogOut,
 	}

@@ -2,10 +2,7 @@ package gateway
 
 import (
 	"fmt"
-	"net/url"
-	"strings"
 	"testing"
-	"time"
 
 	"dongne/internal/serve/servetest"
 )
@@ -32,42 +29,6 @@ func TestAskToLogIn(t *testing.T) {
 		browser.Get("/open/").Want(200)
 		g.form().Post("/login", "login=minji&password=wrong&page=login&next=%2Fshop%2F").
 			WantHeader("Location", "/login?next=%2Fshop%2F&refused=credentials-wrong")
-	})
-}
-
-// A user who has logged in is sent to a service's home page, unless they are an operator or request
-// the list of services.
-func TestHomePage(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{targets: targets{"market": text(t, "what neighbours sell")},
-			specs: texts{"market": strings.Replace(chatSpec, "info:\n", "info:\n  x-home: true\n", 1)}})
-		g.as("junho").Get("/").WantHeader("Location", "/market/")
-		g.Get("/", "Cookie", accessCookie+"="+t.auth.mint("junho", time.Hour)).WantHeader("Location", "/market/")
-		for _, reply := range []*servetest.Reply{
-			g.Get("/"), g.operator().Get("/"), g.Get("/", "Cookie", g.logIn()), g.as("junho").Get("/?services"),
-		} {
-			reply.Want(200).WantText(`id="log-in"`)
-		}
-	})
-}
-
-// The login form may lead to wherever the session is valid, and to no other site.
-func TestLogInPage(t *testing.T) {
-	simulate(t, func(t *world) {
-		g := open(t, setup{env: texts{"COOKIE_DOMAIN": "example.com"},
-			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com"}}}`, echo(t))})
-		g.Get("/gateway/login").WantText(`href="auth/"`)
-		g.Get("/gateway/login", "Host", "shop.example.com").WantText(`href="` + fakeIssuer + `/"`)
-		for next, want := range map[string]string{"": "'self';", "/shop/": "'self';",
-			"http://127.0.0.1:9000/a;b": "'self' http://127.0.0.1:9000;"} {
-			policy := g.Get("/login?next=" + url.QueryEscape(next)).Header.Get("Content-Security-Policy")
-			if !strings.Contains(policy, "form-action "+want) {
-				t.Errorf("next=%s: the policy is %s, want form-action %s", next, policy, want)
-			}
-		}
-		for _, next := range []string{foreign, "https://app.example.com/"} { // this page is not on a host of the domain
-			g.Get("/login?next="+url.QueryEscape(next)).Want(303).WantHeader("Location", "/login")
-		}
 	})
 }
 

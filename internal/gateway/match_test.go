@@ -84,7 +84,6 @@ func TestMatch(t *testing.T) {
 			{"shop.example.com", "/api/x", "api /x"},
 			{"shop.example.com", "/api?a=b", "307 /api/?a=b"},
 			{"shop.example.com", "/gateway/login", "<!doctype html>"},
-			{"shop.example.com", "/gateway/login?next=https://evil.example", "303 /gateway/login"},
 			{"shop.example.com", "/gateway/", "303 /gateway/login"},
 			{"shop.example.com", "/gateway/status", "404"},
 			{"shop.example.com", "/gateway/whoami", "401"},

@@ -3,11 +3,9 @@ package gateway
 import (
 	"bytes"
 	"embed"
-	"html"
 	"net/http"
-	"net/url"
-	"slices"
 
+	"dongne/internal/login"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 	"dongne/internal/web"
@@ -18,65 +16,67 @@ var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
 
-// Page returns the handler of the start page, which has the login form, links to every service, and
-// the routes' settings for operators. If users log in with another identity provider, the page has
-// no login form.
-func Page(otherProvider bool) serve.Handler {
+// pages serves the start page and the login page.
+type pages struct {
+	router *Router
+	start  serve.Handler // links to every service, and shows the routes' settings to operators
+	home   string        // the path of the service that provides a home page, or ""
+
+	// hasLogin is false without auth, and if users log in with another identity provider.
+	hasLogin bool
+}
+
+func newPages(rt *Router, otherProvider bool) *pages {
 	text := page
 	if otherProvider {
-		const form = `<form id="log-in"`
-		text = bytes.Replace(page, []byte(form), []byte(form+" data-elsewhere"), 1)
+		text = bytes.Replace(page, []byte("<body>"), []byte("<body data-other-provider>"), 1)
 	}
-	return serve.PageWith(text, "form-action 'self'")
+	p := &pages{
+		router:   rt,
+		start:    serve.PageWith(text, "form-action 'self'"),
+		hasLogin: rt.Sessions.Verify != nil && !otherProvider,
+	}
+	for _, proxy := range rt.proxies {
+		if proxy.Backend != nil && proxy.Backend.about.home && proxy.Host == "" {
+			p.home = proxy.Path
+			break
+		}
+	}
+	return p
 }
 
-// startPage returns the handler for /. If a service provides a home page, it redirects logged-in
-// users there. Operators, anonymous callers and URLs with a query, such as /?services, get the
-// start page from servePage.
-func (rt *Router) startPage(servePage serve.Handler) serve.Handler {
-	home := slices.IndexFunc(rt.proxies, func(proxy *Proxy) bool {
-		return proxy.Backend != nil && proxy.Backend.about.home && proxy.Host == ""
-	})
-	if home < 0 {
-		return servePage
-	}
-	return func(w http.ResponseWriter, r *http.Request) error {
-		_, err := rt.applySession(w, r)
-		if err != nil || r.URL.RawQuery != "" {
-			return servePage(w, r)
-		}
-		caller, err := serve.Caller(r)
-		if err != nil || caller.May(AdminScope) {
-			return servePage(w, r)
-		}
-		w.Header().Set("Cache-Control", "no-store")
-		http.Redirect(w, r, rt.proxies[home].Path, http.StatusFound)
+// serveStart handles GET /. If a service provides a home page, it redirects logged-in users there.
+// Operators, anonymous callers and URLs with a query, such as /?services, get the start page.
+func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
+	// Pages that were written for earlier releases link to /?next=URL for a login.
+	if p.hasLogin && r.URL.Query().Has("next") {
+		http.Redirect(w, r, homePath(r)+loginPageName+"?"+r.URL.RawQuery, http.StatusFound)
 		return nil
 	}
+	if p.home == "" {
+		return p.start(w, r)
+	}
+	_, err := p.router.applySession(w, r)
+	if err != nil || r.URL.RawQuery != "" {
+		return p.start(w, r)
+	}
+	caller, err := serve.Caller(r)
+	if err != nil || caller.May(AdminScope) {
+		return p.start(w, r)
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	http.Redirect(w, r, p.home, http.StatusFound)
+	return nil
 }
 
-// LogInPage serves the start page with only its login form. The query parameter next is the URL to
-// open after the login. If that URL is not allowed, it redirects to the page without the parameter,
-// so that the page never links to another site.
-func (rt *Router) LogInPage(w http.ResponseWriter, r *http.Request) error {
-	requested := r.URL.Query().Get("next")
-	next := session.Back(requested, r.Host, rt.Sessions.Domain, isHTTPS(r))
-	if next == "/" && requested != "" && requested != "/" {
-		http.Redirect(w, r, homePath(r)+loginPageName, http.StatusSeeOther)
-		return nil
+// serveLogin handles GET /login. If the gateway has no login to offer, it serves the start page,
+// which explains how to authenticate.
+func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
+	if !p.hasLogin {
+		return p.start(w, r)
 	}
-	policy := "form-action 'self'"
-	if u, err := url.Parse(next); err == nil && u.Host != "" {
-		// Chromium also applies form-action to the redirect that follows the form.
-		policy += " " + u.Scheme + "://" + u.Host
-	}
-	text := page
-	if _, isDefault := rt.hostFor(r.Host); !isDefault && rt.Sessions.Verify != nil {
-		// An app's host has no route to auth, so the link must be absolute.
-		link := `href="` + html.EscapeString(rt.Sessions.Issuer()) + `/"`
-		text = bytes.Replace(page, []byte(`href="auth/"`), []byte(link), 1)
-	}
-	return serve.PageWith(text, policy)(w, r)
+	next := session.Back(r.URL.Query().Get("next"), r.Host, p.router.Sessions.Domain, isHTTPS(r))
+	return login.Serve(w, r, "/auth/", next)
 }
 
 // docsPath returns the path of the API reference: /docs, unless a route gets those requests.

@@ -1,47 +1,17 @@
 'use strict';
 let operator = false;
-const rows = new Map(); // name → its elements
+const rows = new Map(); // the elements of each route, by name
 
-const reasons = {
-  'credentials-wrong': 'Incorrect username or password.',
-  'second-factor-needed': 'Enter your password again, with your two-factor code.',
-  'second-factor-wrong': 'The code is incorrect or has already been used.',
-  throttled: 'Too many attempts. Try again later.',
-  busy: 'Too many people are logging in right now. Try again in a moment.',
-  'auth-away': 'Login is temporarily unavailable. Try again in a moment.',
-};
-
-// What the gateway and the services say of themselves, a summary or why one is down, stays as they say it.
+// Texts from the servers, such as a service's summary or why it is down, are not translated.
 const korean = {
   'These services are the back end of a neighborhood marketplace.':
     '동네 장터의 백엔드를 구성하는 서비스예요.',
-  Username: '아이디',
-  Password: '비밀번호',
-  'Verification code': '인증 코드',
   'Log in': '로그인',
   'Log out': '로그아웃',
-  'Sign up or reset your password': '회원가입 · 비밀번호 재설정',
-  'the start page': '첫 화면',
-  'Continue to {0}': '{0}(으)로 이동',
-  'Log in to continue to {0}': '{0}(으)로 이동하려면 로그인해 주세요',
-  'Continue with {0}': '{0}(으)로 계속하기',
-  phone: '휴대폰',
-  'e-mail': '이메일',
-  ' or ': ' 또는 ',
-  'Log in with a code by {0}': '{0} 인증 코드로 로그인',
-  'Log in or sign up with a code by {0}': '{0} 인증 코드로 로그인하거나 가입하기',
-  'Could not log you in. Try again.': '로그인하지 못했어요. 다시 시도해 주세요.',
-  [reasons['credentials-wrong']]: '아이디나 비밀번호가 맞지 않아요.',
-  [reasons['second-factor-needed']]: '비밀번호를 다시 입력하고 2단계 인증 코드도 입력해 주세요.',
-  [reasons['second-factor-wrong']]: '코드가 올바르지 않거나 이미 사용되었어요.',
-  [reasons.throttled]: '시도 횟수가 너무 많아요. 잠시 후 다시 시도해 주세요.',
-  [reasons.busy]: '지금 로그인하는 사람이 너무 많아요. 잠시 후 다시 시도해 주세요.',
-  [reasons['auth-away']]: '지금은 로그인할 수 없어요. 잠시 후 다시 시도해 주세요.',
   'Log in with your identity provider, and send its access token with your API requests.':
     '외부 인증 서비스에서 로그인한 뒤, 발급받은 액세스 토큰을 API 요청에 담아 보내 주세요.',
   "Authentication is off. Open a service's page and enter any username.":
     '인증이 꺼져 있어요. 서비스 화면에서 원하는 아이디를 입력해 주세요.',
-  'Other login methods': '다른 로그인 방법',
   Gateway: '게이트웨이',
   'API reference': 'API 문서',
   Readiness: '준비 상태',
@@ -89,7 +59,6 @@ const korean = {
   'Candidate URL for {0}': '{0}의 새 버전 주소',
   'Canary percentage for {0}': '{0}의 카나리 비율',
   'The gateway is not responding.': '게이트웨이가 응답하지 않아요.',
-  'The request failed with status {0}.': '요청에 실패했어요. (상태 코드 {0})',
   'To change this, open this page at the admin address (ADMIN_ADDR).':
     '변경하려면 관리자 주소(ADMIN_ADDR)에서 이 페이지를 열어 주세요.',
   Processes: '프로세스',
@@ -107,90 +76,33 @@ const korean = {
 const t = translator(korean);
 translateMarkup(t);
 
-// ---- Who --------------------------------------------------------------------
+// ---- User ----
 
-// At login the page is for people on their way to somewhere, and shows nothing but the log-in.
-const passing = location.pathname.endsWith('/login');
-if (passing) for (const part of ['about', 'routes', 'more']) $(part).hidden = true;
+// Without auth, or with another identity provider, this page is also served at /login. It then shows
+// only how to authenticate, because an app's host has no status endpoint.
+const atLoginPath = location.pathname.endsWith('/login');
+for (const id of ['about', 'routes', 'more']) $(id).hidden = atLoginPath;
 
-async function who() {
-  const answer = await fetch('whoami', { cache: 'no-store' }).catch(() => null);
-  const me = answer?.ok ? await answer.json() : null;
-  const wanted = new URLSearchParams(location.search);
+async function loadUser() {
+  const response = await sendRequest('GET', 'whoami').catch(() => null);
+  const me = response?.ok ? await response.json() : null;
+  const otherProvider = 'otherProvider' in document.body.dataset;
   operator = me?.scope?.includes('admin') ?? false;
-  $('open').hidden = !me?.open;
-  $('who').hidden = $('leave').hidden = !me || me.open;
-  const elsewhere = 'elsewhere' in $('log-in').dataset;
-  $('log-in').hidden = !!me || elsewhere;
-  $('elsewhere').hidden = !!me || !elsewhere;
   $('user').textContent = me?.user ?? '';
-  if (passing) {
-    const next = new URL(wanted.get('next') ?? '/', location.origin);
-    const where =
-      next.hostname !== location.hostname
-        ? next.host
-        : next.pathname === '/'
-          ? t('the start page')
-          : next.pathname;
-    Object.assign($('go-on'), {
-      hidden: !me,
-      href: next,
-      textContent: t('Continue to {0}', where),
-    });
-    Object.assign($('about'), { hidden: !!me, textContent: t('Log in to continue to {0}', where) });
-  }
-  if (me) return;
-  $('log-in').next.value = wanted.get('next') ?? '/';
-  $('log-in').page.value = passing ? 'login' : '';
-  const refused = wanted.get('refused');
-  if (refused !== null)
-    $('refused').textContent = t(
-      Object.hasOwn(reasons, refused) ? reasons[refused] : 'Could not log you in. Try again.',
-    );
-  $('code').hidden = !(refused ?? '').startsWith('second-factor');
-  if (passing) $('log-in').login.focus();
-  if (!elsewhere) offerWays($('log-in').next.value);
+  $('open').hidden = !me?.open;
+  $('who').hidden = !me || me.open;
+  $('leave').hidden = !me || me.open;
+  $('log-in-link').hidden = Boolean(me) || otherProvider;
+  $('other-provider').hidden = Boolean(me) || !otherProvider;
 }
 
-// offerWays links to what auth's page offers beside a password. That goes on to paths of this host; others are left to this page.
-async function offerWays(next) {
-  const page =
-    up +
-    'auth/?' +
-    new URLSearchParams({
-      next: next.startsWith('/') ? next : '/login?' + new URLSearchParams({ next }),
-    });
-  if (ownHost) signUp.href = page; // who signs up comes back to where he wanted to go
-  const answer = await fetch(up + 'auth/login/ways').catch(() => null);
-  const ways = answer?.ok ? await answer.json().catch(() => null) : null;
-  const by = [ways?.phone && t('phone'), ways?.email && t('e-mail')]
-    .filter(Boolean)
-    .join(t(' or '));
-  const links = (ways?.providers ?? []).map((p) =>
-    make('a', { href: page + '#with=' + p.id, textContent: t('Continue with {0}', p.name) }),
-  );
-  if (by)
-    links.unshift(
-      make('a', {
-        href: page,
-        textContent: t(
-          `Log in${ways.sign_up === 'open' ? ' or sign up' : ''} with a code by {0}`,
-          by,
-        ),
-      }),
-    );
-  $('ways').replaceChildren(...links);
-  $('ways').hidden = !links.length;
-}
+// ---- Routes ----
 
-// ---- Routes -----------------------------------------------------------------
-
-// Where an app has the gateway's place, this page is one folder below the services.
+// If an app has the path /, this page is at /gateway/, one level below the services.
 const up = /\/gateway\/\w*$/.test(location.pathname) ? '../' : '';
-const signUp = $('log-in').querySelector('a'),
-  ownHost = signUp.getAttribute('href') === 'auth/'; // else the link names the gateway's host
+if (up) $('log-in-link').search = '?next=/gateway/';
 
-function rowOf(route) {
+function getOrCreateRow(route) {
   let row = rows.get(route.name);
   if (row) return row;
   const at = route.host
@@ -222,27 +134,27 @@ function rowOf(route) {
     row.troubles,
     row.operate,
   );
-  controls(route.name, row);
+  addControls(route.name, row);
   $('routes').append(row.item);
   rows.set(route.name, row);
   return row;
 }
 
-function show(routes) {
+function showRoutes(routes) {
   for (const route of routes) {
-    const row = rowOf(route),
+    const row = getOrCreateRow(route),
       mode = route.mode ?? 'on';
     row.item.className = mode !== 'on' ? 'off' : route.up ? 'up' : '';
     row.state.textContent = mode !== 'on' ? t(`switched ${mode}`) : route.up ? t('up') : route.why;
     row.summary.textContent = route.summary ?? t('App at {0}', (route.host ?? '') + route.path);
     row.operate.hidden = !route.stats;
-    row.figures.textContent = route.stats ? figures(route) : '';
+    row.figures.textContent = route.stats ? describeStats(route) : '';
     showTroubles(row.troubles, route.troubles ?? []);
     if (route.stats) row.update(route);
   }
 }
 
-// The latest requests that failed or were slow, each with a link to its lines in all services' logs.
+// showTroubles lists the latest failed or slow requests, each with a link to its log lines.
 function showTroubles(at, troubles) {
   const latest = troubles[0]?.trace_id ?? '';
   if (at.dataset.latest === latest) return; // a link that is replaced each second cannot be clicked
@@ -260,7 +172,7 @@ function showTroubles(at, troubles) {
   );
 }
 
-function figures(route) {
+function describeStats(route) {
   const s = route.stats,
     parts = [t('{0} requests', s.requests), t('{0} errors', s.errors)];
   if (s.requests)
@@ -290,41 +202,38 @@ function figures(route) {
   return parts.join(' · ');
 }
 
-// ---- What operators do ------------------------------------------------------
+// ---- Kill switches and releases ----
 
-async function change(method, path, body) {
+async function changeRoute(method, path, body) {
   $('error').textContent = '';
-  const answer = await fetch('admin/routes/' + path, {
-    method,
-    headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify(body),
-  }).catch(() => null);
-  if (!answer) {
+  const response = await sendRequest(method, 'admin/routes/' + path, { json: body }).catch(
+    () => null,
+  );
+  if (!response) {
     $('error').textContent = t('The gateway is not responding.');
     return;
   }
-  if (answer.ok) return;
-  const problem = await answer.json().catch(() => ({}));
+  if (response.ok) return;
+  const problem = await problemOf(response);
   $('error').textContent =
     problem.code === 'not-found'
       ? t('To change this, open this page at the admin address (ADMIN_ADDR).')
-      : (problem.detail ?? t('The request failed with status {0}.', answer.status));
+      : problem.message;
 }
 
-// sure asks before a service is switched off.
-function sure(name) {
+function confirmSwitchOff(name) {
   $('sure-title').textContent = t('Switch {0} off?', name);
   return confirmWith($('sure'), $('sure-off'), $('sure-not'));
 }
 
-function controls(name, row) {
+function addControls(name, row) {
   const button = (text, act) =>
     make('button', { type: 'button', textContent: t(text), onclick: act });
-  const set = (body) => change('PUT', name + '/switch', body);
-  const step = (body) => change('POST', name + '/canary', body);
+  const set = (body) => changeRoute('PUT', name + '/switch', body);
+  const step = (body) => changeRoute('POST', name + '/canary', body);
   const toggle = button('Switch off', async () => {
     if (row.mode !== 'on') set({ mode: 'on' });
-    else if (await sure(name)) set({ mode: 'off' });
+    else if (await confirmSwitchOff(name)) set({ mode: 'off' });
   });
   const candidate = make('input', {
     placeholder: 'http://candidate:port',
@@ -375,29 +284,29 @@ function controls(name, row) {
   };
 }
 
-// ---- What runs where --------------------------------------------------------
+// ---- Processes ----
 
-let inventory = ''; // as it is shown
+let inventory = ''; // the JSON that the table shows
 
-async function lookAround() {
+async function pollInventory() {
   if (operator && !document.hidden) {
-    const answer = await fetch('admin/inventory', { cache: 'no-store' }).catch(() => null);
-    if (answer?.status === 404) return; // it is at ADMIN_ADDR alone
-    const text = answer?.ok ? await answer.text().catch(() => '') : '';
+    const response = await sendRequest('GET', 'admin/inventory').catch(() => null);
+    if (response?.status === 404) return; // only ADMIN_ADDR serves it
+    const text = response?.ok ? await response.text().catch(() => '') : '';
     if (text && text !== inventory) {
-      // a table that is replaced closes what its reader has opened
+      // Replacing the table collapses the settings that the user has expanded.
       inventory = text;
       $('inventory').replaceChildren(
         $('inventory').tHead,
-        ...JSON.parse(text).items.map(processOf),
+        ...JSON.parse(text).items.map(renderProcess),
       );
     }
   }
   $('processes').hidden = !operator || !inventory;
-  setTimeout(lookAround, 10000);
+  setTimeout(pollInventory, 10000);
 }
 
-function processOf(p) {
+function renderProcess(p) {
   const cell = (tag, ...inside) =>
     make(tag, { role: tag === 'th' ? 'rowheader' : 'cell' }, ...inside);
   const small = (text) => make('small', { textContent: text });
@@ -460,26 +369,26 @@ function processOf(p) {
   );
 }
 
-// ---- Live -------------------------------------------------------------------
+// ---- Live status ----
 
-function follow() {
+function followStatus() {
   const events = new EventSource('status');
   events.addEventListener('status', (e) => {
     $('live').textContent = '';
-    show(JSON.parse(e.data));
+    showRoutes(JSON.parse(e.data));
   });
   events.onerror = () => {
     $('live').textContent = t('Connection lost. Reconnecting…');
     if (events.readyState === EventSource.CLOSED)
       setTimeout(() => {
-        who().then(follow);
+        loadUser().then(followStatus);
       }, 2000);
   };
 }
 
-who().then(() => {
-  if (!passing) {
-    follow();
-    lookAround();
+loadUser().then(() => {
+  if (!atLoginPath) {
+    followStatus();
+    pollInventory();
   }
 });

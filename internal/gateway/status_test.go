@@ -21,7 +21,7 @@ import (
 // The page asks for nothing from elsewhere, and may post to the gateway alone.
 func TestPage(t *testing.T) {
 	simulate(t, func(t *world) {
-		reply := open(t, setup{}).Get("/").Want(200).WantText(`action="login"`)
+		reply := open(t, setup{}).Get("/").Want(200).WantText(`href="login"`)
 		policy := reply.Header.Get("Content-Security-Policy")
 		for _, want := range []string{
 			"default-src 'none'", "connect-src 'self'", "form-action 'self'",

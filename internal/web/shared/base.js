@@ -124,7 +124,7 @@ async function requireOK(response, needLogin) {
   if (response.status === 401) {
     error.message = needLogin;
     const here = location.pathname + location.search + location.hash;
-    if (location.pathname !== '/') location.assign('../?next=' + encodeURIComponent(here));
+    if (location.pathname !== '/') location.assign('../login?next=' + encodeURIComponent(here));
   }
   throw error;
 }

@@ -1,0 +1,46 @@
+package gateway
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/serve/servetest"
+)
+
+// A user who has logged in is sent to a service's home page, unless they are an operator or request
+// the list of services.
+func TestHomePage(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{targets: targets{"market": text(t, "what neighbours sell")},
+			specs: texts{"market": strings.Replace(chatSpec, "info:\n", "info:\n  x-home: true\n", 1)}})
+		g.as("junho").Get("/").WantHeader("Location", "/market/")
+		g.Get("/", "Cookie", accessCookie+"="+t.auth.mint("junho", time.Hour)).WantHeader("Location", "/market/")
+		for _, reply := range []*servetest.Reply{
+			g.Get("/"), g.operator().Get("/"), g.Get("/", "Cookie", g.logIn()), g.as("junho").Get("/?services"),
+		} {
+			reply.Want(200).WantText(`id="log-in-link"`)
+		}
+	})
+}
+
+// The login page receives next only if the session is valid there.
+func TestLoginPage(t *testing.T) {
+	simulate(t, func(t *world) {
+		const routes = `{"routes":{"shop":{"upstream":%q,"host":"shop.localhost"}}}`
+		g := open(t, setup{routes: fmt.Sprintf(routes, echo(t))})
+		for next, want := range map[string]string{
+			"/shop/":                    "/shop/",
+			"http://127.0.0.1:9000/a;b": "http://127.0.0.1:9000/a;b",
+			foreign:                     "/",
+			"javascript:alert(1)":       "/",
+		} {
+			g.Get("/login?next=" + url.QueryEscape(next)).WantText(`data-next="` + want + `"`)
+		}
+		g.Get("/gateway/login?next=/a", "Host", "shop.localhost").WantText(`data-next="/a"`)
+		g.Get("/?next=/shop/").WantHeader("Location", "/login?next=/shop/")
+		g.Get("/gateway/?next=/shop/").WantHeader("Location", "/gateway/login?next=/shop/")
+	})
+}

@@ -1,0 +1,59 @@
+// The login page's texts in Korean. The longest ones have a short key, and their English text too.
+'use strict';
+
+const korean = {
+  'Log in': '로그인',
+  'One login for the whole neighborhood.': '로그인 한 번으로 동네의 모든 서비스를 이용하세요.',
+  Continue: '계속하기',
+  'Log out': '로그아웃',
+  'Send me a code': '코드 받기',
+  'New here? This also creates your account.': '처음이신가요? 인증하면 바로 가입돼요.',
+  'No sender is configured, so codes appear in auth’s log.':
+    '발송 설정이 없어 코드가 auth 로그에 기록돼요.',
+  'or with a password': '또는 비밀번호로',
+  'The code expires in five minutes. Do not share it with anyone.':
+    '코드는 5분 동안 유효해요. 다른 사람에게 알려 주지 마세요.',
+  'Authenticator code or recovery code': '인증 앱 코드 또는 복구 코드',
+  'Start over': '처음부터 다시 하기',
+  'Create a new account': '새 계정 만들기',
+  Username: '아이디',
+  'Use only Latin letters, digits and . _ + @ -': '영문, 숫자, . _ + @ - 만 사용할 수 있어요',
+  'Reset code': '재설정 코드',
+  Name: '이름',
+  'E-mail (optional)': '이메일(선택)',
+  'Sign up instead': '가입하기',
+  'Forgot your password?': '비밀번호를 잊으셨나요?',
+  'An administrator can give you a reset code, which works once and expires in an hour. Resetting your password logs you out everywhere.':
+    '관리자에게 재설정 코드를 받을 수 있어요. 코드는 1시간 동안 한 번만 사용할 수 있어요. 비밀번호를 재설정하면 모든 기기에서 로그아웃돼요.',
+  'Send a code to my e-mail address or phone': '이메일 또는 문자로 코드 받기',
+  'Log in instead': '로그인하기',
+  'New password': '새 비밀번호',
+  Password: '비밀번호',
+  'Sign up': '가입하기',
+  'Reset password': '비밀번호 재설정',
+  'You are logged in as {0}.': '{0} 계정으로 로그인되어 있어요.',
+  cookiesLost: [
+    'Your login was correct, but the browser did not keep the session. Allow cookies for this site. If they are allowed, ask the operator to check ISSUER, COOKIE_DOMAIN and TRUSTED_PROXIES.',
+    '로그인 정보는 맞지만 브라우저가 세션을 저장하지 않았어요. 이 사이트의 쿠키를 허용해 주세요. 이미 허용했다면 운영자에게 ISSUER, COOKIE_DOMAIN, TRUSTED_PROXIES 설정 확인을 요청해 주세요.',
+  ],
+  'If this username was available, your account has been created. You can now log in.':
+    '사용 가능한 아이디였다면 가입이 완료됐어요. 로그인해 주세요.',
+  'Your password has been reset. You can now log in with it.':
+    '비밀번호를 재설정했어요. 새 비밀번호로 로그인해 주세요.',
+  'If your account has a verified address, we have sent a code to it.':
+    '인증된 연락처가 있다면 코드를 보내 드렸어요.',
+  'Code sent to {0}': '{0}(으)로 보낸 코드',
+  'Use at least {0} characters. A few unrelated words work well.':
+    '{0}자 이상 입력해 주세요. 서로 관련 없는 단어를 조합하면 좋아요.',
+  'You have been invited. Create your account.': '초대를 받으셨어요. 계정을 만들어 주세요.',
+  'Log in to continue to {0}.': '로그인하면 {0}(으)로 이동해요.',
+  loop: [
+    'The login worked, but the app did not receive the session. Ask the operator to check ISSUER, COOKIE_DOMAIN and TRUSTED_PROXIES.',
+    '로그인은 되었지만 앱에 세션이 전달되지 않았어요. 운영자에게 ISSUER, COOKIE_DOMAIN, TRUSTED_PROXIES 설정 확인을 요청해 주세요.',
+  ],
+  nextRejected: [
+    'A login here is not valid for the page that sent you, so you will not return to it. If you expected to, ask the operator to check COOKIE_DOMAIN.',
+    '여기서 로그인해도 요청한 페이지에는 적용되지 않아 그 페이지로 돌아가지 않아요. 돌아가야 한다면 운영자에게 COOKIE_DOMAIN 설정 확인을 요청해 주세요.',
+  ],
+  'Could not log you in. Try again.': '로그인하지 못했어요. 다시 시도해 주세요.',
+};

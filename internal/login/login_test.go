@@ -1,0 +1,27 @@
+package login
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestServeEscapesNext(t *testing.T) {
+	record := func(next string) *httptest.ResponseRecorder {
+		w := httptest.NewRecorder()
+		if err := Serve(w, httptest.NewRequest("GET", "/login", nil), "/api/", next); err != nil {
+			t.Fatal(err)
+		}
+		return w
+	}
+	w := record(`/a?b&c="><script>alert(1)</script>`)
+	const want = `<body data-api-prefix="/api/" ` +
+		`data-next="/a?b&amp;c=&#34;&gt;&lt;script&gt;alert(1)&lt;/script&gt;">`
+	if !strings.Contains(w.Body.String(), want) {
+		t.Errorf("the page does not contain %s", want)
+	}
+	const policy = "Content-Security-Policy"
+	if got, want := w.Header().Get(policy), record("").Header().Get(policy); got != want {
+		t.Errorf("next changed the policy to %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,265 @@
+'use strict';
+
+const t = translator(korean);
+translateMarkup(t);
+document.title = t('Log in');
+
+// A browser that is back at this page so soon after a login is in a redirect loop.
+const loopWindowMs = 10_000;
+const retryDelayMs = 3000;
+
+const providerResult = takeProviderResult(); // restores the URL, so it must come first
+const query = new URLSearchParams(location.search);
+
+// The server has validated next. The query parameter of that name may point to any site.
+const next = providerResult?.state?.next ?? document.body.dataset.next;
+let invitation = providerResult?.state?.invitation ?? '';
+// proof has the challenge and the code for POST login/by-code. A result without a state was meant
+// for the account page.
+let proof = providerResult?.state && providerResult.proof;
+let mode;
+
+const post = (path, json) => request('POST', apiPrefix + path, json);
+
+// ---- Modes ----
+
+// setMode switches to login, signup, reset, verify (a sent code or a provider's result) or session
+// (the user is logged in). An element lists the modes that show it in data-modes.
+function setMode(newMode) {
+  mode = newMode;
+  for (const element of document.querySelectorAll('[data-modes]')) {
+    element.hidden = !element.dataset.modes.split(' ').includes(mode);
+  }
+  for (const message of document.querySelectorAll('.error, .status')) message.replaceChildren();
+  showField('name', mode === 'signup');
+  showField('email', mode === 'signup');
+  showField('reset-code', mode === 'reset');
+  showField('code', false);
+  $('password').autocomplete = mode === 'login' ? 'current-password' : 'new-password';
+  $('password-label').textContent = t(mode === 'reset' ? 'New password' : 'Password');
+  const labels = { signup: 'Sign up', reset: 'Reset password' };
+  $('log-in-button').textContent = t(labels[mode] ?? 'Log in');
+}
+
+$('to-login').onclick = () => setMode('login');
+$('to-signup').onclick = () => setMode('signup');
+$('to-reset').onclick = () => setMode('reset');
+$('start-over').onclick = () => setMode(invitation ? 'signup' : 'login');
+
+// ---- Session ----
+
+// fetchUser returns the ID of the user who is logged in, or "".
+async function fetchUser() {
+  try {
+    return (await request('GET', 'whoami')).user;
+  } catch (error) {
+    if (error.status === 401) return '';
+    throw error;
+  }
+}
+
+function showSession(user) {
+  setMode('session');
+  $('session-user').textContent = t('You are logged in as {0}.', user);
+}
+
+// startSession exchanges the tokens of a login for cookies, and opens the next page.
+async function startSession(tokens) {
+  await post('session', { refresh_token: tokens.refresh_token });
+  const user = await fetchUser();
+  if (!user) throw new Error(t('cookiesLost'));
+  showSession(user); // the page stays visible if next is a download
+  openNext();
+}
+
+function openNext() {
+  const url = new URL(next || (apiPrefix ? '/' : './'), location.href);
+  // Servers never see a fragment, but the browser keeps it across the redirect to this page.
+  url.hash ||= location.hash;
+  saveInTab('login', { next, time: Date.now() });
+  location.replace(url);
+}
+
+onClick('continue', 'page', openNext);
+onClick('log-out', 'page', async () => {
+  // The gateway responds with a redirect to a page, which is not needed here.
+  const response = await sendRequest('POST', 'logout', { redirect: 'manual' });
+  if (response.status > 401) throw await problemOf(response);
+  location.reload();
+});
+
+// ---- Passwords ----
+
+async function logInWithPassword(login, password) {
+  try {
+    const code = $('code').disabled ? '' : $('code').value.trim();
+    await startSession(await post('login', { login, password, code }));
+  } catch (error) {
+    if (error.code !== 'second-factor-needed') throw error;
+    showField('code', true);
+    $('code').focus();
+  }
+}
+
+async function signUp(login, password) {
+  const account = { login, password, name: $('name').value, email: $('email').value };
+  if (invitation) {
+    await post('invitations/accept', { ...account, code: invitation });
+    invitation = '';
+    setMode('login');
+    return logInWithPassword(login, password);
+  }
+  await post('signup', account);
+  setMode('login');
+  return t('If this username was available, your account has been created. You can now log in.');
+}
+
+async function resetPassword(login, password) {
+  await post('password/reset', { login, code: $('reset-code').value, new_password: password });
+  $('reset-code').value = '';
+  setMode('login');
+  return t('Your password has been reset. You can now log in with it.');
+}
+
+onSubmit('log-in', 'sign-in', () => {
+  const actions = { login: logInWithPassword, signup: signUp, reset: resetPassword };
+  return actions[mode]($('login').value, $('password').value);
+});
+
+onClick('send-reset-code', 'sign-in', async () => {
+  if (!$('login').reportValidity()) return;
+  await post('password/forgotten', { login: $('login').value });
+  return t('If your account has a verified address, we have sent a code to it.');
+});
+
+// ---- Codes and providers ----
+
+// showVerify shows the form that completes a login by code or provider. It has only the inputs
+// that are still needed, which depends on the problem code of the last attempt.
+function showVerify(problemCode = '') {
+  setMode('verify');
+  const needsFactor = problemCode.startsWith('second-factor');
+  showField('sent-code', !proof.code);
+  showField('second-factor', needsFactor);
+  $('new-account').hidden = problemCode !== 'address-elsewhere';
+  $(needsFactor ? 'second-factor' : 'sent-code').focus();
+}
+
+// logInWithProof completes a login by code or provider. With isNew, it creates an account even if
+// another account has the same address.
+async function logInWithProof(isNew = false) {
+  const body = {
+    challenge: proof.challenge,
+    code: proof.code ?? $('sent-code').value,
+    second_factor: $('second-factor').value.trim(),
+    invitation,
+    new: isNew,
+  };
+  try {
+    await startSession(await post('login/by-code', body));
+  } catch (error) {
+    if (/^(second-factor|address-elsewhere)/.test(error.code)) showVerify(error.code);
+    if (error.code !== 'second-factor-needed') throw error;
+  }
+}
+
+onSubmit('send-code', 'page', async () => {
+  const to = $('address').value.trim();
+  const { challenge } = await post('login/code', { to, invitation });
+  proof = { challenge };
+  $('verify').reset();
+  $('sent-code-label').textContent = t('Code sent to {0}', to);
+  showVerify();
+});
+onSubmit('verify', 'page', logInWithProof);
+onClick('new-account', 'page', () => logInWithProof(true));
+
+const logInWithProvider = (id) => goToProvider(id, { next, invitation });
+
+// ---- Start ----
+
+// loadMethods shows the login methods that auth has enabled, and returns its providers.
+async function loadMethods() {
+  const methods = await request('GET', apiPrefix + 'login/ways');
+  const canSend = methods.phone || methods.email;
+  const canSignUp = methods.sign_up === 'open' || invitation !== '';
+  showMethods(methods, 'page', logInWithProvider);
+  $('passwordless').hidden = !canSend && methods.providers.length === 0;
+  $('send-reset-code').hidden = !canSend;
+  $('to-signup').hidden = !canSignUp;
+  $('new-user-hint').hidden = !canSignUp;
+  $('codes-logged-hint').hidden = !methods.codes_logged;
+  $('password-hint').textContent = t(
+    'Use at least {0} characters. A few unrelated words work well.',
+    methods.password_min,
+  );
+  return methods.providers;
+}
+
+// waitForAuth returns the user and the providers. While auth is down, it shows that and retries.
+async function waitForAuth() {
+  for (;;) {
+    try {
+      return { user: await fetchUser(), providers: await loadMethods() };
+    } catch (error) {
+      $('sign-in').hidden = false;
+      $('page-error').textContent = error.message;
+      await sleep(retryDelayMs);
+    }
+  }
+}
+
+// takeLink returns the fragment of a link that is meant for this page, and removes it from the
+// URL. Any other fragment belongs to the next page.
+function takeLink() {
+  const link = new URLSearchParams(location.hash.slice(1));
+  if (['reset', 'invitation', 'with'].some((name) => link.has(name))) {
+    history.replaceState(null, '', location.pathname + location.search);
+  }
+  return link;
+}
+
+function showGreeting() {
+  const url = new URL(next || '/', location.href);
+  const target = query.get('app') || (url.host === location.host ? url.pathname : url.host);
+  if (invitation) $('greeting').textContent = t('You have been invited. Create your account.');
+  else if (target !== '/') $('greeting').textContent = t('Log in to continue to {0}.', target);
+}
+
+// explainArrival returns a message if the browser is here because something failed, or else "".
+function explainArrival(user) {
+  const last = takeFromTab('login');
+  const justLeft = last?.next === next && performance.timeOrigin - last.time < loopWindowMs;
+  const refused = query.get('refused');
+  if (providerResult) return providerResult.error ?? '';
+  if (user && next && justLeft) return t('loop');
+  if (query.get('next') && !next) return t('nextRejected');
+  if (refused === null) return '';
+  if (Object.hasOwn(problemTexts, refused)) return authText(refused);
+  return t('Could not log you in. Try again.');
+}
+
+async function start() {
+  const link = takeLink();
+  invitation = link.get('invitation') ?? invitation;
+  $('login').value = link.get('login') ?? query.get('login') ?? '';
+  $('reset-code').value = link.get('reset') ?? '';
+  showGreeting();
+  setMode('waiting');
+  const { user, providers } = await waitForAuth();
+
+  if (link.has('reset')) setMode('reset');
+  else if (invitation) setMode('signup');
+  else if (user && !query.has('app')) showSession(user);
+  else setMode('login'); // an app may require a new login, with prompt=login or max_age
+  showField('code', /^second-factor/.test(query.get('refused')));
+  $('page-error').textContent = explainArrival(user);
+
+  const provider = providers.find(({ id }) => id === link.get('with'));
+  if (proof) await runAction('page', null, logInWithProof);
+  else if (provider) await runAction('page', null, () => logInWithProvider(provider.id));
+  $('sign-in').hidden = false;
+  [...document.querySelectorAll('input, button')].find((e) => e.offsetParent)?.focus();
+}
+
+start();
