@@ -10,8 +10,8 @@ import (
 // its code was issued.
 type UseBoundGrant struct{ UseGrant }
 
-// RevokeClient removes a client together with its sessions, its unused codes and the users'
-// consents. Refused: Unknown. Result: Ended.
+// RevokeClient removes a client together with its sessions, its unused codes, its logout endpoint
+// and the users' consents. Errors: Unknown. Result: Ended.
 type RevokeClient struct{ RemoveClient }
 
 func (q *UseBoundGrant) apply(s *State) Result {
@@ -38,6 +38,7 @@ func (q *RevokeClient) apply(s *State) Result {
 	for _, x := range sessions {
 		s.end(x, endedByClientRemoval, q.By, q.Address)
 	}
+	delete(s.logoutEndpoints, q.ID)
 	maps.DeleteFunc(s.grants, func(_ SessionID, g *Grant) bool { return g.Client == q.ID })
 	for user := range s.consents {
 		s.forgetConsent(user, q.ID)

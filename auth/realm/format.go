@@ -3,7 +3,7 @@ package realm
 import "reflect"
 
 // lastKinds has the last kind of request in each format of the store (see store.NewestFormat).
-var lastKinds = [...]kind{1: 37, 2: 41}
+var lastKinds = [...]kind{1: 37, 2: 43}
 
 // FormatOf returns the oldest format that has this kind of request.
 func FormatOf(q Request) int {

@@ -280,6 +280,9 @@ type State struct {
 
 	operatorEmails map[string]bool         // ids of the users whose Email an operator entered
 	boundTo        map[SessionID]SessionID // the login session with which an app session ends
+
+	logoutEndpoints map[string]LogoutEndpoint // by client ID
+	logoutQueues    map[string]*logoutQueue   // by client ID
 }
 
 // user is a User with what is not shown: in all 256 bytes, for which the allocator has a size.
@@ -318,6 +321,7 @@ func New() *State {
 		identities: map[string][]Proven{}, byIdentity: map[Identity]*user{}, codes: map[Hash]*code{},
 		names: names{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}}, invitations: map[Hash]*Invitation{},
 		operatorEmails: map[string]bool{}, boundTo: map[SessionID]SessionID{},
+		logoutEndpoints: map[string]LogoutEndpoint{}, logoutQueues: map[string]*logoutQueue{},
 		limits: limits{UsersMax, SessionsMax, SessionsPerUserMax, KeysMax, RevocationsMax, LegacyMax, RoutesMax, EventsMax}}
 }
 

@@ -279,6 +279,8 @@ var requestTypes = [...]func() Request{
 	39: newRequest[AddLimitedKey],
 	40: newRequest[UseBoundGrant],
 	41: newRequest[RevokeClient],
+	42: newRequest[SetLogoutEndpoint],
+	43: newRequest[FinishLogouts],
 }
 
 func newRequest[T any]() Request { return any(new(T)).(Request) }

@@ -245,6 +245,7 @@ func (s *State) end(x *session, why, by, address string) {
 	x.Ended, x.Sealed = max(1, s.now), nil
 	s.revoke(RevokedSession, x.ID, 0)
 	s.event(Event{Kind: EventSessionEnded, User: x.User, By: by, Session: x.ID, Address: address, Detail: why})
+	s.queueLogout(x)
 	delete(s.boundTo, x.ID)
 	s.endBound(x, by, address)
 }
@@ -271,6 +272,7 @@ func (s *State) drop(x *session) {
 	s.users[x.User].removeSession(x)
 	delete(s.sessions, x.ID)
 	delete(s.boundTo, x.ID)
+	s.queueLogout(x)
 }
 
 func (q *EndSession) apply(s *State) Result {

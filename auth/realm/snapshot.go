@@ -64,7 +64,7 @@ func (s *State) Restore(snapshot []byte) error {
 	if err := c.end(); err != nil {
 		return err
 	}
-	if len(fresh.operatorEmails) > 0 || len(fresh.boundTo) > 0 {
+	if slices.ContainsFunc(fresh.sections()[format1Sections:], section.hasRows) {
 		fresh.format = 2
 	}
 	if len(fresh.operatorEmails) == 0 { // an older version may have written the snapshot
@@ -109,6 +109,11 @@ type section struct {
 	code func(c *coder)
 }
 
+func (x section) hasRows() bool { return x.rows > 0 }
+
+// format1Sections is the number of sections that format 1 has.
+const format1Sections = 8
+
 // sections are by their number, from 1; none is ever used for something else.
 func (s *State) sections() []section {
 	return []section{
@@ -122,13 +127,15 @@ func (s *State) sections() []section {
 		{len(s.invitations), s.invitationRows},
 		{len(s.operatorEmails), s.operatorEmailRows},
 		{len(s.boundTo), s.boundRows},
+		{len(s.logoutEndpoints), s.logoutEndpointRows},
+		{len(s.logoutQueues), s.logoutQueueRows},
 	}
 }
 
 func (s *State) sectionRows(c *coder) {
 	for i, section := range s.sections() {
 		n := uint8(i + 1)
-		present := section.rows > 0
+		present := section.hasRows()
 		if c.reading {
 			ahead := c.Reader // a copy, so that the number is not consumed
 			present = ahead.Len() > 0 && ahead.Byte() == n
@@ -153,7 +160,7 @@ func (s *State) resetRows(c *coder, users []*user) {
 			rows = append(rows, resetRow{uint32(i), *u.reset})
 		}
 	}
-	follows := slices.ContainsFunc(s.sections(), func(x section) bool { return x.rows > 0 })
+	follows := slices.ContainsFunc(s.sections(), section.hasRows)
 	if len(rows) == 0 && c.Len() == 0 && !follows {
 		return // also in snapshots of before there were any
 	}

@@ -18,8 +18,8 @@ var storedFormats = []struct {
 	dir, name string
 	want      string
 }{
-	{"auth", 2, "auth/realm", "requestTypes", "41 elements"},
-	{"auth", 2, "auth/realm", "sections", "10 elements"},
+	{"auth", 2, "auth/realm", "requestTypes", "43 elements"},
+	{"auth", 2, "auth/realm", "sections", "12 elements"},
 	{"pay", 2, "pay/ledger", "kindOpenAccount", "17 constants"},
 	{"pay", 2, "pay/ledger", "hasBy", "25 constants"},
 	{"pay", 2, "internal/outbox", "command",

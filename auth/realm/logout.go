@@ -1,0 +1,191 @@
+package realm
+
+import (
+	"maps"
+	"math"
+	"slices"
+)
+
+// This file has the state of OpenID Connect Back-Channel Logout 1.0: the apps' endpoints, and the
+// logouts that are waiting for delivery. Package node delivers them.
+
+// LogoutsPerClientMax limits the logouts that wait for one app. Further logouts are not queued, and
+// the audit log records each of them as EventLogoutDropped.
+const LogoutsPerClientMax = 100_000
+
+// EventLogoutDropped reports that an app's queue had no space for a logout. Detail is the client ID.
+const EventLogoutDropped = "logout-dropped"
+
+// A LogoutEndpoint is where an app receives logout tokens. The zero value means that it has none.
+type LogoutEndpoint struct {
+	URI             string
+	Alg             string // signs the app's ID tokens, and therefore its logout tokens
+	SessionRequired bool   // as registered; every logout token identifies its session anyway
+}
+
+// A Logout is a session that is over, and whose app has not been notified yet.
+type Logout struct {
+	Session SessionID
+	User    string
+	At      int64 // when it was queued, in Unix milliseconds
+}
+
+// logoutQueue holds an app's pending logouts, oldest first, and is never empty. It has its own copy
+// of the endpoint, so that an app that was removed still receives them.
+type logoutQueue struct {
+	endpoint LogoutEndpoint
+	logouts  []Logout
+}
+
+// SetLogoutEndpoint sets or removes an app's endpoint. The app need not be registered with
+// PutClient. A new endpoint also receives the logouts that are pending. Errors: Invalid, Full.
+type SetLogoutEndpoint struct {
+	Client string
+	LogoutEndpoint
+}
+
+// FinishLogouts removes logouts from an app's queue, and ignores those that are not in it.
+type FinishLogouts struct {
+	Client   string
+	Sessions []SessionID // at most RowsMax
+}
+
+func (e *LogoutEndpoint) fields(c *coder) {
+	c.text(&e.URI, "address", URLBytesMax)
+	c.text(&e.Alg, "alg", AlgBytesMax)
+	c.flag(&e.SessionRequired)
+}
+
+func (q *SetLogoutEndpoint) fields(c *coder) {
+	c.text(&q.Client, "client", ClientBytesMax)
+	q.LogoutEndpoint.fields(c)
+}
+
+func (q *FinishLogouts) fields(c *coder) {
+	c.text(&q.Client, "client", ClientBytesMax)
+	list(c, &q.Sessions, "sessions", RowsMax, len(SessionID{}), func(c *coder, id *SessionID) {
+		c.fixed(id[:])
+	})
+}
+
+func (q *SetLogoutEndpoint) apply(s *State) Result {
+	_, known := s.logoutEndpoints[q.Client]
+	switch {
+	case ValidClient(q.Client) != nil:
+		return refuse(Invalid)
+	case q.URI == "":
+		delete(s.logoutEndpoints, q.Client)
+		return Result{}
+	case !known && len(s.logoutEndpoints) >= ClientsMax:
+		return refuse(Full)
+	}
+	s.logoutEndpoints[q.Client] = q.LogoutEndpoint
+	if queue := s.logoutQueues[q.Client]; queue != nil {
+		queue.endpoint = q.LogoutEndpoint
+	}
+	return Result{}
+}
+
+func (q *FinishLogouts) apply(s *State) Result {
+	queue := s.logoutQueues[q.Client]
+	if queue == nil {
+		return Result{}
+	}
+	finished := map[SessionID]bool{}
+	for _, id := range q.Sessions {
+		finished[id] = true
+	}
+	queue.logouts = slices.DeleteFunc(queue.logouts, func(l Logout) bool { return finished[l.Session] })
+	if len(queue.logouts) == 0 {
+		delete(s.logoutQueues, q.Client)
+	}
+	return Result{}
+}
+
+// queueLogout queues a logout for the session's app, if that app has an endpoint.
+func (s *State) queueLogout(x *session) {
+	endpoint, known := s.logoutEndpoints[x.Client]
+	if !known {
+		return
+	}
+	queue := s.logoutQueues[x.Client]
+	if queue == nil {
+		queue = &logoutQueue{endpoint: endpoint}
+		s.logoutQueues[x.Client] = queue
+	}
+	if len(queue.logouts) >= LogoutsPerClientMax {
+		s.event(Event{Kind: EventLogoutDropped, User: x.User, Session: x.ID, Detail: x.Client})
+		return
+	}
+	queue.logouts = append(queue.logouts, Logout{Session: x.ID, User: x.User, At: s.now})
+}
+
+// LogoutEndpoint returns an app's endpoint, or the zero value if it has none.
+func (s *State) LogoutEndpoint(client string) LogoutEndpoint { return s.logoutEndpoints[client] }
+
+// LogoutClients returns the sorted IDs of the apps that have an endpoint.
+func (s *State) LogoutClients() []string { return slices.Sorted(maps.Keys(s.logoutEndpoints)) }
+
+// LogoutBacklog returns the number of pending logouts for each app that has any.
+func (s *State) LogoutBacklog() map[string]uint64 {
+	backlog := map[string]uint64{}
+	for client, queue := range s.logoutQueues {
+		backlog[client] = uint64(len(queue.logouts))
+	}
+	return backlog
+}
+
+// PendingLogouts returns up to limit of an app's oldest pending logouts, and where to send them.
+func (s *State) PendingLogouts(client string, limit int) ([]Logout, LogoutEndpoint) {
+	queue := s.logoutQueues[client]
+	if queue == nil {
+		return nil, LogoutEndpoint{}
+	}
+	return slices.Clone(queue.logouts[:min(limit, len(queue.logouts))]), queue.endpoint
+}
+
+// The minimum sizes of rows in a snapshot.
+const (
+	minEndpointRowBytes = 4
+	minLogoutRowBytes   = len(SessionID{}) + 2
+)
+
+func (s *State) logoutEndpointRows(c *coder) {
+	clients := s.LogoutClients()
+	list(c, &clients, "logout endpoints", ClientsMax, minEndpointRowBytes, func(c *coder, id *string) {
+		c.text(id, "client", ClientBytesMax)
+		endpoint := s.logoutEndpoints[*id]
+		endpoint.fields(c)
+		if c.decoded() {
+			s.logoutEndpoints[*id] = endpoint
+		}
+	})
+	if len(s.logoutEndpoints) != len(clients) {
+		c.Failf("duplicate logout endpoint")
+	}
+}
+
+func (s *State) logoutQueueRows(c *coder) {
+	clients := slices.Sorted(maps.Keys(s.logoutQueues))
+	list(c, &clients, "logout queues", math.MaxInt32, minEndpointRowBytes, func(c *coder, id *string) {
+		c.text(id, "client", ClientBytesMax)
+		if c.reading {
+			s.logoutQueues[*id] = &logoutQueue{}
+		}
+		queue := s.logoutQueues[*id]
+		queue.endpoint.fields(c)
+		list(c, &queue.logouts, "logouts", LogoutsPerClientMax, minLogoutRowBytes, logoutRow)
+		if len(queue.logouts) == 0 {
+			c.Failf("the logout queue of client %q is empty", *id)
+		}
+	})
+	if len(s.logoutQueues) != len(clients) {
+		c.Failf("duplicate logout queue")
+	}
+}
+
+func logoutRow(c *coder, l *Logout) {
+	c.fixed(l.Session[:])
+	c.user(&l.User)
+	number(c, &l.At)
+}
