@@ -1351,7 +1351,8 @@ paths:
         A confidential client gets a secret when it is registered, and a new one if you set `new_secret`. The secret is
         returned only once.
 
-        Errors: 400 `client-invalid`, also if the client is defined in `CLIENTS`.
+        Errors: 400 `client-invalid`, also if the client is defined in `CLIENTS`. 409 `upgrade-unconfirmed` if you set
+        `backchannel_logout_uri` during a rolling upgrade.
       requestBody:
         required: true
         content:
@@ -1378,6 +1379,17 @@ paths:
                   maxItems: 32
                   items:
                     type: string
+                backchannel_logout_uri:
+                  type: string
+                  maxLength: 1024
+                  description: |
+                    The URL to which auth posts a logout token when one of the app's sessions ends (OpenID Connect
+                    Back-Channel Logout 1.0). It must use https, and have no credentials or fragment. A confidential
+                    client may also use http.
+                backchannel_logout_session_required:
+                  type: boolean
+                  description: |
+                    Whether the app needs the `sid` claim in logout tokens. Auth always includes it.
                 token_endpoint_auth_method:
                   type: string
                   enum: [client_secret_basic, client_secret_post, none]
@@ -2611,6 +2623,10 @@ components:
           type: array
           items:
             type: string
+        backchannel_logout_uri:
+          type: string
+        backchannel_logout_session_required:
+          type: boolean
         id_token_signed_response_alg:
           type: string
         first_party:

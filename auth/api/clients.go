@@ -16,9 +16,19 @@ type registration struct {
 }
 
 // clientOf returns the view of a client, without its secret.
-func clientOf(c realm.Client) node.Registration {
-	r := node.Registration{ID: c.ID, Name: c.Name, Redirects: c.Redirects, Leaves: c.Leaves,
-		Alg: c.Alg, Own: c.Own, Public: "client_secret_basic"}
+func (h Handlers) clientOf(c realm.Client) node.Registration {
+	logout := h.Node.LogoutEndpoint(c.ID)
+	r := node.Registration{
+		ID:             c.ID,
+		Name:           c.Name,
+		Public:         "client_secret_basic",
+		Redirects:      c.Redirects,
+		Leaves:         c.Leaves,
+		Alg:            c.Alg,
+		Own:            c.Own,
+		LogoutURI:      logout.URI,
+		LogoutNeedsSID: logout.SessionRequired,
+	}
 	if c.Public() {
 		r.Public = "none"
 	}
@@ -31,7 +41,7 @@ func (h Handlers) Clients(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return serve.List(w, viewsOf(apps, clientOf), "")
+	return serve.List(w, viewsOf(apps, h.clientOf), "")
 }
 
 // SetClient is PUT /clients/{client}.
@@ -52,7 +62,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	view := clientOf(app)
+	view := h.clientOf(app)
 	view.Secret = secret
 	return serve.JSON(w, http.StatusOK, view)
 }

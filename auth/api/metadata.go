@@ -43,6 +43,8 @@ func Metadata(issuer string, alg token.Alg) serve.Handler {
 			"revocation_endpoint_auth_methods_supported":     append(secrets, "none"),
 			"introspection_endpoint_auth_methods_supported":  secrets,
 			"authorization_response_iss_parameter_supported": true,
+			"backchannel_logout_supported":                   true,
+			"backchannel_logout_session_supported":           true,
 			"request_uri_parameter_supported":                false, // which is true where it is not said
 		})
 	}

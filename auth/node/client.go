@@ -20,6 +20,8 @@ type Client struct {
 	Secret string
 	Scope  []string     // of a service's own tokens
 	App    realm.Client // without Redirects nobody logs in to it
+
+	Logout realm.LogoutEndpoint // only for a client in CLIENTS
 }
 
 // secretBytesMin is the least that a client's secret has: nobody is slowed who guesses.
@@ -37,6 +39,9 @@ type Registration struct {
 	Alg       string   `json:"id_token_signed_response_alg,omitempty"`
 	Scope     string   `json:"scope,omitempty"` // of tokens of its own; in CLIENTS alone
 	Own       bool     `json:"first_party"`
+
+	LogoutURI      string `json:"backchannel_logout_uri,omitempty"`
+	LogoutNeedsSID bool   `json:"backchannel_logout_session_required,omitempty"`
 }
 
 // ReadClients reads CLIENTS: id:secret:scope scope,… of services, or a JSON array of registrations. The errors do not repeat secrets.
@@ -88,6 +93,9 @@ func readRegistrations(text string) (all []Client, err error) {
 			err = realm.ValidClient(row.ID)
 		} else {
 			c.App, err = row.app()
+		}
+		if err == nil {
+			c.Logout, err = row.logoutEndpoint()
 		}
 		if err == nil && row.Public != publicMethod && len(row.Secret) < secretBytesMin {
 			err = fmt.Errorf("client_secret: must have at least %d bytes", secretBytesMin)
@@ -236,6 +244,15 @@ func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by stri
 	if err != nil {
 		return "", ErrRegistration{err}
 	}
+	endpoint, err := r.logoutEndpoint()
+	if err != nil {
+		return "", ErrRegistration{err}
+	}
+	if endpoint.URI != "" { // checked first, so that a rejected request changes nothing
+		if err := n.checkFormat(ctx, &realm.SetLogoutEndpoint{}); err != nil {
+			return "", err
+		}
+	}
 	if err := n.Fresh(ctx); err != nil {
 		return "", err
 	}
@@ -253,7 +270,10 @@ func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by stri
 		return "", err
 	}
 	_, err = n.Do(ctx, &realm.PutClient{Client: app, By: by, Address: from.IP()})
-	return secret, err
+	if err != nil {
+		return "", err
+	}
+	return secret, n.setLogoutEndpoint(ctx, r.ID, endpoint)
 }
 
 func (n *Node) newSecret() string {

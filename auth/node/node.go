@@ -20,6 +20,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -66,6 +67,8 @@ type Config struct {
 
 	RSAKeyBits int           // of keys for ID tokens; 0: 2048. Fewer are only for tests
 	AnswerMax  time.Duration // timeout of a proposal, after which its outcome is unknown; 0: 5 s
+
+	LogoutTransport http.RoundTripper // sends logout tokens; if nil, the network is used
 }
 
 // A Seed is a user who is there from the start. ReadSeeds returns valid ones.
@@ -115,6 +118,7 @@ type Node struct {
 	keysMu  sync.Mutex
 	signers map[string]signer // by kid; guarded by keysMu
 
+	logouts  *logoutSender
 	feed     feed
 	refusals refusals
 	shadow   shadowCounts
@@ -140,6 +144,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		clients: map[string]Client{}, state: realm.New(), signers: map[string]signer{},
 		throttle: throttle.New(), codes: throttle.NewWith(codeLimits),
 		feed: feed{alive: make(chan struct{}), more: make(chan struct{})}}
+	n.logouts = newLogoutSender(n)
 	for _, c := range config.Clients {
 		c.App.ID = c.ID
 		if c.Secret != "" {
@@ -190,6 +195,9 @@ func (n *Node) open(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := n.storeLogoutEndpoints(ctx); err != nil {
+		return err
+	}
 	if err := n.seed(ctx); err != nil {
 		return fmt.Errorf("SEED: %w", err)
 	}
@@ -201,6 +209,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.log.PollEvery(pollEvery)
 	n.loops.Go(func() { wait.Every(loops, aliveEvery, n.prove) })
 	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
+	n.loops.Go(func() { n.logouts.run(loops) })
 	return nil
 }
 

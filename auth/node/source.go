@@ -78,6 +78,7 @@ func (n *Node) Metrics(w io.Writer) {
 		"Token comparisons in the shadow stage of a migration, by outcome.")
 	shadow.SampleBy("outcome", map[string]uint64{
 		"same": s.Same, "only_legacy": s.OnlyLegacy, "only_new": s.OnlyNew, "other_user": s.OtherUser})
+	n.logouts.writeMetrics(w)
 	n.config.Sender.Metrics(w)
 	n.logs().Metrics(w)
 	n.store.Metrics(w)

@@ -173,6 +173,10 @@ func upgradeAuth(r *rollout) {
 	login := logInAsAdmin(r.old.Client(t))
 	limitedKey := map[string]any{"name": "limited", "limited": true}
 	email := map[string]string{"email": "root@example.com"}
+	withLogoutURI := map[string]any{
+		"redirect_uris":          []string{"https://app.test/callback"},
+		"backchannel_logout_uri": "https://app.test/logout",
+	}
 
 	r.onBoth(func(c servetest.Client, name string) {
 		admin := c.Bearer(login)
@@ -182,6 +186,9 @@ func upgradeAuth(r *rollout) {
 	admin := r.new.Client(t).Bearer(login)
 	admin.Post("/api-keys", limitedKey).WantProblem(409, "upgrade-unconfirmed").WantText("confirm-upgrade")
 	admin.Put("/users/admin/email", email).WantProblem(409, "upgrade-unconfirmed")
+	admin.Put("/clients/wiki", withLogoutURI).WantProblem(409, "upgrade-unconfirmed")
+	admin.Delete("/clients/wiki").WantProblem(404, "client-unknown")
+	wantNoStartWithLogoutURI(r)
 	logInToNewApp(admin, "removed")
 	admin.Delete("/clients/removed").Want(204)
 	admin.Delete("/clients/removed").WantProblem(404, "client-unknown")
@@ -199,6 +206,7 @@ func upgradeAuth(r *rollout) {
 	r.confirm()
 	admin.Post("/api-keys", limitedKey).Want(201)
 	admin.Put("/users/admin/email", email).Want(204)
+	admin.Put("/clients/wiki", withLogoutURI).Want(200).WantText("https://app.test/logout")
 	admin.Get("/metrics").WantText("store_upgrade_unconfirmed 0")
 	second := r.new.Client(t).Bearer(logInAsAdmin(r.new.Client(t)))
 	logInToNewApp(second, "bound")
@@ -208,6 +216,16 @@ func upgradeAuth(r *rollout) {
 		t.Errorf("the app's session has outlived its login: %s", sessions)
 	}
 	r.wantExitAt("realm", []byte{1, 200})
+}
+
+func wantNoStartWithLogoutURI(r *rollout) {
+	const clients = `CLIENTS=[{"client_id":"wiki","token_endpoint_auth_method":"none",
+		"redirect_uris":["https://app.test/callback"],"backchannel_logout_uri":"https://app.test/logout"}]`
+	env := []string{clients, "STORE=" + r.store, "DATA_DIR=" + r.t.TempDir()}
+	result := (&servetest.Process{Binary: r.newBinary, Env: env}).Run(r.t)
+	if result.Code != 1 || !strings.Contains(result.Stderr, "backchannel_logout_uri") {
+		r.t.Errorf("with a logout URI in CLIENTS, auth exited with %d and %q", result.Code, result.Stderr)
+	}
 }
 
 const upgradePassword = "plum orchard by the river 42"

@@ -1,0 +1,264 @@
+package node
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"dongne/auth/realm"
+	"dongne/internal/testwait"
+	"dongne/internal/webhook"
+)
+
+// noResponse is the status of an app that accepts a request and never responds.
+const noResponse = 0
+
+// fakeApps is a transport that plays the apps shop and wiki, whose host names are their client IDs.
+type fakeApps struct {
+	mu       sync.Mutex
+	status   map[string]int // by session ID, or else by host; the default is 204
+	requests []logoutRequest
+	logs     bytes.Buffer // the node's log lines
+}
+
+type logoutRequest struct {
+	Session string `json:"sid"`
+	ID      string `json:"jti"`
+	Expires int64  `json:"exp"`
+	host    string
+	at      time.Time
+}
+
+func (f *fakeApps) RoundTrip(r *http.Request) (*http.Response, error) {
+	request := logoutRequest{host: r.URL.Host, at: time.Now()}
+	payload := strings.Split(r.PostFormValue("logout_token"), ".")[1]
+	if err := json.Unmarshal(must(base64.RawURLEncoding.DecodeString(payload)), &request); err != nil {
+		return nil, err
+	}
+	status := f.record(request)
+	if status == noResponse {
+		<-r.Context().Done()
+		return nil, r.Context().Err()
+	}
+	header := http.Header{"Location": {"https://elsewhere/"}}
+	return &http.Response{StatusCode: status, Header: header, Body: http.NoBody}, nil
+}
+
+func (f *fakeApps) record(r logoutRequest) (status int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.requests = append(f.requests, r)
+	for _, key := range []string{r.Session, r.host} {
+		if status, set := f.status[key]; set {
+			return status
+		}
+	}
+	return http.StatusNoContent
+}
+
+func (f *fakeApps) respond(key string, status int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.status[key] = status
+}
+
+func (f *fakeApps) received(host string) []logoutRequest {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(f.requests), func(r logoutRequest) bool { return r.host != host })
+}
+
+func (f *fakeApps) Write(line []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.logs.Write(line)
+}
+
+func (f *fakeApps) wantLog(t *testing.T, text string) {
+	t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !strings.Contains(f.logs.String(), text) {
+		t.Errorf("the log lacks %q:\n%.2000s", text, &f.logs)
+	}
+}
+
+func (f *fakeApps) configure(c *Config) {
+	c.LogoutTransport = f
+	c.Logger = slog.New(slog.NewTextHandler(f, nil))
+	for _, id := range []string{"shop", "wiki"} {
+		c.Clients = append(c.Clients, Client{
+			ID:     id,
+			App:    realm.Client{Redirects: []string{"https://" + id + "/"}, Own: true},
+			Logout: realm.LogoutEndpoint{URI: "https://" + id + "/logout"},
+		})
+	}
+}
+
+// testDelivery runs a test in virtual time, with a node that sends its logouts to fake apps.
+func testDelivery(t *testing.T, test func(t *testing.T, s *setting, apps *fakeApps)) {
+	synctest.Test(t, func(t *testing.T) {
+		apps := &fakeApps{status: map[string]int{}}
+		test(t, open(t, apps.configure), apps)
+	})
+}
+
+// logInToApp opens a session of ana with an app, and returns its ID.
+func (s *setting) logInToApp(client string) string {
+	grant := realm.Grant{User: ana, LogIn: in(s.logIn(ana)).Session, Client: client}
+	code := must(s.Grant(s.t.Context(), grant, false, at(1)))
+	must(s.Redeem(s.t.Context(), s.clients[client].App, Redemption{Code: code}, at(1)))
+	return realm.GrantSession(code).String()
+}
+
+func (s *setting) endSessions() { s.apply(&realm.EndSessions{User: ana}) }
+
+// wantLogoutMetric checks a line of the metrics, without its prefix.
+func (s *setting) wantLogoutMetric(line string) {
+	s.t.Helper()
+	var text strings.Builder
+	s.logouts.writeMetrics(&text)
+	if !strings.Contains(text.String(), "auth_backchannel_logouts_"+line+"\n") {
+		s.t.Errorf("the metrics lack %s:\n%s", line, &text)
+	}
+}
+
+func TestLogoutIsRetriedWithBackoff(t *testing.T) {
+	for _, status := range []int{307, 404, 429, 503} {
+		testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+			apps.respond("shop", status)
+			s.logInToApp("shop")
+			s.endSessions()
+			time.Sleep(5 * time.Minute)
+			attempts := apps.received("shop")
+			if len(attempts) < 9 || len(apps.received("elsewhere")) > 0 {
+				t.Fatalf("status %d: %d attempts, or a redirect was followed", status, len(attempts))
+			}
+			for i, next := range attempts[1:] {
+				delay, longest := next.at.Sub(attempts[i].at), min(time.Second<<i, time.Minute)
+				if delay < longest/2 || delay > longest || next.ID == attempts[i].ID {
+					t.Errorf("retry %d came after %v, want up to %v and a new jti", i, delay, longest)
+				}
+			}
+			apps.wantLog(t, `msg="back-channel logout failed" client=shop error="responded with status`)
+			s.wantLogoutMetric(`pending{client="shop"} 1`)
+
+			apps.respond("shop", 200)
+			s.clock.advance(time.Hour)
+			time.Sleep(2 * time.Minute)
+			s.wantLogoutMetric(`total{outcome="delivered"} 1`)
+			last := apps.received("shop")[len(apps.received("shop"))-1]
+			if last.Expires != s.Now().Add(2*time.Minute).Unix() {
+				t.Errorf("the last token expires at %d, but it is %d", last.Expires, s.Now().Unix())
+			}
+		})
+	}
+}
+
+func TestHangingAppDelaysNoOther(t *testing.T) {
+	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+		apps.respond("shop", noResponse)
+		for range 3 {
+			s.logInToApp("shop")
+		}
+		s.endSessions()
+		time.Sleep(time.Second)
+		s.logInToApp("wiki")
+		s.endSessions()
+		time.Sleep(time.Second)
+		if shop, wiki := len(apps.received("shop")), len(apps.received("wiki")); shop != 1 || wiki != 1 {
+			t.Errorf("the shop has %d requests and the wiki %d, want 1 each", shop, wiki)
+		}
+		time.Sleep(webhook.AttemptTimeout)
+		apps.wantLog(t, `client=shop error="no response within 15s"`)
+		s.wantLogoutMetric(`total{outcome="failed"} 1`)
+	})
+}
+
+func TestFailingLogoutBlocksNoOther(t *testing.T) {
+	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+		failing := s.logInToApp("shop")
+		apps.respond(failing, 500)
+		s.endSessions()
+		rejected := s.logInToApp("shop")
+		apps.respond(rejected, 400)
+		s.logInToApp("shop")
+		s.endSessions()
+		time.Sleep(time.Minute)
+		s.wantLogoutMetric(`total{outcome="delivered"} 1`)
+		s.wantLogoutMetric(`total{outcome="rejected"} 1`)
+		s.wantLogoutMetric(`pending{client="shop"} 1`)
+		apps.wantLog(t, `see the app's log" client=shop user=ana session=`+rejected)
+
+		s.clock.advance(logoutRetryPeriod - time.Second)
+		time.Sleep(time.Minute)
+		s.wantLogoutMetric(`total{outcome="abandoned"} 0`)
+		s.clock.advance(time.Second)
+		time.Sleep(2 * time.Minute)
+		s.wantLogoutMetric(`total{outcome="abandoned"} 1`)
+		apps.wantLog(t, `may still have the session" client=shop user=ana session=`+failing)
+	})
+}
+
+// Even an overdue logout gets an attempt after a restart, and a finished one is not sent again.
+func TestLogoutSurvivesRestart(t *testing.T) {
+	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+		apps.respond("shop", noResponse)
+		session := s.logInToApp("shop")
+		s.endSessions()
+		time.Sleep(time.Second)
+		apps.respond("shop", 200)
+		s.close()
+		s.clock.advance(2 * logoutRetryPeriod)
+		s.reopen()
+		time.Sleep(time.Second)
+		s.restart()
+		time.Sleep(time.Second)
+		if got := apps.received("shop"); len(got) != 2 || got[1].Session != session {
+			t.Errorf("the shop received %+v, want the interrupted request and one more", got)
+		}
+	})
+}
+
+func TestLogoutEndpointsFollowClients(t *testing.T) {
+	testDelivery(t, func(t *testing.T, s *setting, apps *fakeApps) {
+		blog := Registration{ID: "blog", Redirects: []string{"https://blog/"}, LogoutURI: "https://blog/out"}
+		must(s.Register(t.Context(), blog, false, "root", at(1)))
+		slots := s.slots()
+		s.restart()
+		if s.slots() != slots {
+			t.Error("a restart with the same CLIENTS wrote to the log")
+		}
+		s.config.Clients = s.config.Clients[:1]
+		s.config.Clients[0].Logout.URI = "https://shop/new"
+		s.restart()
+		for id, want := range map[string]string{"shop": "https://shop/new", "wiki": "", "blog": blog.LogoutURI} {
+			if got := s.LogoutEndpoint(id).URI; got != want {
+				t.Errorf("the endpoint of %s is %q, want %q", id, got, want)
+			}
+		}
+	})
+}
+
+// TestSharedLogout stops the process that ended the session before the app is up.
+func TestSharedLogout(t *testing.T) {
+	apps := &fakeApps{status: map[string]int{"shop": 503}}
+	n := three(t, apps.configure)
+	n[0].logInToApp("shop")
+	n[0].endSessions()
+	n[0].close()
+	wantError(t, "fresh", n[1].Fresh(t.Context()), nil)
+	apps.respond("shop", 200)
+	testwait.Eventually(t, "another process delivers the logout", func() bool {
+		delivered := n[1].logouts.delivered.Load() + n[2].logouts.delivered.Load()
+		return delivered > 0 && len(n[1].logouts.backlog()) == 0
+	})
+}

@@ -1,0 +1,81 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"dongne/auth/realm"
+	"dongne/internal/webhook"
+)
+
+// logoutEndpoint validates and returns a registration's endpoint for back-channel logout (OpenID
+// Connect Back-Channel Logout 1.0, section 2.2). It returns the zero value if there is none.
+func (r *Registration) logoutEndpoint() (realm.LogoutEndpoint, error) {
+	if r.LogoutURI == "" {
+		return realm.LogoutEndpoint{}, nil
+	}
+	if err := r.checkLogoutURI(); err != nil {
+		return realm.LogoutEndpoint{}, fmt.Errorf("backchannel_logout_uri: %w", err)
+	}
+	return realm.LogoutEndpoint{URI: r.LogoutURI, Alg: r.Alg, SessionRequired: r.LogoutNeedsSID}, nil
+}
+
+// checkLogoutURI returns errors that do not quote the URI, because it may contain a secret.
+func (r *Registration) checkLogoutURI() error {
+	isHTTPS := strings.HasPrefix(r.LogoutURI, "https://")
+	switch {
+	case len(r.Redirects) == 0:
+		return errors.New("only an app with redirect_uris can have one")
+	case len(r.LogoutURI) > realm.URLBytesMax:
+		return fmt.Errorf("has %d bytes; must have at most %d", len(r.LogoutURI), realm.URLBytesMax)
+	case !isHTTPS && r.Public == publicMethod:
+		return errors.New("must start with https:// for a public client")
+	case !isHTTPS && !strings.HasPrefix(r.LogoutURI, "http://"):
+		return errors.New("must start with https:// or http://")
+	}
+	return webhook.CheckURL(r.LogoutURI, true)
+}
+
+// LogoutEndpoint returns the endpoint that receives an app's logouts, or the zero value.
+func (n *Node) LogoutEndpoint(client string) (endpoint realm.LogoutEndpoint) {
+	n.Read(func(s *realm.State) { endpoint = s.LogoutEndpoint(client) })
+	return endpoint
+}
+
+// setLogoutEndpoint writes an app's endpoint to the log, unless it is unchanged. An app without an
+// endpoint therefore needs no entry of format 2.
+func (n *Node) setLogoutEndpoint(ctx context.Context, client string, to realm.LogoutEndpoint) error {
+	if n.LogoutEndpoint(client) == to {
+		return nil
+	}
+	_, err := n.Do(ctx, &realm.SetLogoutEndpoint{Client: client, LogoutEndpoint: to})
+	if err != nil {
+		return err
+	}
+	n.config.Logger.Info("back-channel logout configured", "client", client, "enabled", to.URI != "")
+	return nil
+}
+
+// storeLogoutEndpoints writes the endpoints in CLIENTS to the log, because the realm must know for
+// which apps to queue logouts. It removes the endpoints of apps that no longer exist.
+func (n *Node) storeLogoutEndpoints(ctx context.Context) error {
+	var clients []string
+	n.Read(func(s *realm.State) {
+		for _, id := range s.LogoutClients() {
+			if _, registered := s.Client(id); !registered {
+				clients = append(clients, id)
+			}
+		}
+	})
+	for _, c := range n.config.Clients {
+		clients = append(clients, c.ID)
+	}
+	for _, id := range clients {
+		if err := n.setLogoutEndpoint(ctx, id, n.clients[id].Logout); err != nil {
+			return fmt.Errorf("CLIENTS: backchannel_logout_uri of %q: %w", id, err)
+		}
+	}
+	return nil
+}
