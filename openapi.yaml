@@ -113,7 +113,7 @@ paths:
     post:
       operationId: logIn
       tags: [Browser login]
-      summary: Submit the login form
+      summary: Log in with a form
       description: |
         Logs the user in, and stores the access token and the refresh token in two `HttpOnly` cookies. If a later
         request has these cookies and no `Authorization` header, the gateway uses the access token as its bearer token.
@@ -136,15 +136,11 @@ paths:
                 next:
                   type: string
                   description: The page to open after the login. A URL on another site is replaced with `/`.
-                page:
-                  type: string
-                  description: |
-                    Set this to `login` to return to the login page after a failure. Otherwise, a failure redirects to
-                    the status page.
+                page: { type: string, deprecated: true, description: Ignored. }
       responses:
         "303":
           description: |
-            On success, a redirect to `next` that sets the cookies. On failure, a redirect back to the form, with the
+            On success, a redirect to `next` that sets the cookies. On failure, a redirect to the login page, with the
             problem code in the query parameter `refused`.
           headers:
             Location: { schema: { type: string } }
@@ -166,6 +162,39 @@ paths:
         "403": { $ref: "#/components/responses/Problem" }
         "429": { $ref: "#/components/responses/Problem" }
         "503": { $ref: "#/components/responses/Problem" }
+  /gateway/auth/{endpoint}:
+    description: |
+      The endpoints of auth that the login page needs, on every host. They receive no credentials. The endpoint may
+      have several segments.
+    parameters:
+      - name: endpoint
+        in: path
+        required: true
+        schema: { type: string }
+    get:
+      operationId: getLoginEndpoint
+      tags: [Browser login]
+      x-internal: true
+      summary: List the login methods for the login page
+      description: The only endpoint is `login/ways`.
+      responses:
+        default: { $ref: "#/components/responses/FromAuth" }
+    post:
+      operationId: postLoginEndpoint
+      tags: [Browser login]
+      x-internal: true
+      summary: Send a request of the login page to auth
+      description: |
+        The endpoints are `login`, `login/code`, `login/by-code`, `login/providers/{provider}`, `session`, `signup`,
+        `invitations/accept`, `password/forgotten` and `password/reset`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object }
+      responses:
+        "204": { description: The request has succeeded. }
+        default: { $ref: "#/components/responses/FromAuth" }
   /whoami:
     get:
       operationId: whoAmI
@@ -507,6 +536,13 @@ components:
       content:
         application/json:
           schema: { $ref: "#/components/schemas/Entry" }
+    FromAuth:
+      description: The response that auth's spec describes for the endpoint.
+      content:
+        application/json:
+          schema: { type: object }
+        application/problem+json:
+          schema: { type: object }
     Problem:
       description: |
         An error response in the format of RFC 9457. The gateway can also return these codes for a request to a service:

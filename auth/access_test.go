@@ -42,6 +42,7 @@ var routePrivileges = map[privilege][]string{
 		"GET /.well-known/oauth-authorization-server", "GET /.well-known/oauth-authorization-server/{path...}",
 		"GET /revocations", "GET /revocations/sessions/{session}",
 		"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy",
+		"/authz/groups/{groups}/{endpoint...}",
 		// TestOnlyLoginAuthorizesApps checks whom these pages treat as logged in.
 		"GET /authorize", "POST /authorize", "POST /consent", "GET /logout"},
 	loginOrNobody: {"POST /login/code"},
@@ -161,7 +162,8 @@ func probe(c servetest.Client, pattern string, headers ...string) reply {
 // cookies returns the Cookie header of a browser that holds tokens, for a domain or for one host.
 func (a *auth) cookies(held session.Tokens, domain string, secure bool) string {
 	w := httptest.NewRecorder()
-	session.New(a.URL, domain).Set(w, held, secure)
+	browser := session.Manager{Issuer: func() string { return a.URL }, Domain: domain}
+	browser.CookiesAt(session.Site{Host: domain, Secure: secure}).Set(w, held)
 	var pairs []string
 	for _, c := range w.Result().Cookies() {
 		pairs = append(pairs, c.Name+"="+c.Value)
@@ -197,6 +199,9 @@ func TestAccess(t *testing.T) {
 					a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
 			}
 			for _, pattern := range slices.Sorted(maps.Keys(needs)) {
+				if strings.HasPrefix(pattern, "/authz/") {
+					continue // their response is about the proxy's client; see forward_test.go
+				}
 				allowed := needs[pattern] == anyone || slices.Contains(credential.privileges, needs[pattern])
 				got := probe(a.Bearer(token), pattern)
 				if denied(got) == allowed || got.Status >= 500 {

@@ -80,7 +80,7 @@ func TestLimitedKey(t *testing.T) {
 		if _, err := older.Verify(credential); !errors.Is(err, token.ErrAudience) {
 			t.Errorf("an older verifier returns %v, want ErrAudience", err)
 		}
-		a.Bearer(credential).Get("/authz/ext-authz/wiki").Want(401)
+		a.Bearer(credential).Get("/authz/ext-authz/wiki").WantProblem(403, "scope-missing")
 	}
 }
 

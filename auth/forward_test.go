@@ -12,7 +12,8 @@ import (
 	"dongne/internal/session"
 )
 
-// TestForwardBrowser: a proxy hears whose a browser's session is, for as long as that lives, and where a browser without one is to go.
+// TestForwardBrowser: cookies identify a browser on the hosts that share its session, and a browser
+// without them is sent to the login page.
 func TestForwardBrowser(t *testing.T) {
 	a := start(t, "COOKIE_DOMAIN", "example.com", "LOGIN_URL", "https://dongne.example.com/gateway/login")
 	p := a.logIn("bo")
@@ -49,18 +50,41 @@ func TestForwardBrowser(t *testing.T) {
 	ask("GET", "shop.example.com", "Cookie", shared).Want(401)
 }
 
-// TestLogInPageOf: behind a gateway the log-in page is the gateway's, unless something else is said; auth has one of its own.
-func TestLogInPageOf(t *testing.T) {
-	for _, c := range []struct{ issuer, set, want string }{
-		{"https://dongne.example/auth", "", "https://dongne.example/gateway/login"},
-		{"https://dongne.example/auth", "https://a.example/in?x=y", "https://a.example/in?x=y"},
-		{"http://127.0.0.1:8081", "", "http://127.0.0.1:8081/"},
+// TestForwardLoginPage: a browser is redirected only if the login will count on the app's host.
+func TestForwardLoginPage(t *testing.T) {
+	const back = "?next=https%3A%2F%2Fshop.example.com%2F"
+	for _, c := range []struct{ issuer, domain, loginURL, scheme, location, problem string }{
+		{issuer: "https://id.example.com/auth", domain: "example.com", scheme: "https",
+			location: "https://id.example.com/gateway/login" + back},
+		// A load balancer in front of the proxy has terminated TLS.
+		{issuer: "https://id.example.com", domain: "example.com", scheme: "http",
+			location: "https://id.example.com/login" + back},
+		{issuer: "https://id.example.com", loginURL: "https://old.example/in?x=y", scheme: "https",
+			location: "https://old.example/in" + back + "&x=y"},
+		{issuer: "https://id.example.com/auth", scheme: "https", problem: "COOKIE_DOMAIN"},
+		{issuer: "http://shop.example.com:8080/auth", scheme: "https", problem: "ISSUER and the app"},
 	} {
-		_, p, err := configure(map[string]string{"ISSUER": c.issuer, "LOGIN_URL": c.set})
-		if err != nil || p.LogIn.String() != c.want {
-			t.Errorf("%+v: %v, %v", c, p.LogIn, err)
+		a := start(t, "ISSUER", c.issuer, "COOKIE_DOMAIN", c.domain, "LOGIN_URL", c.loginURL)
+		reply := a.Get("/authz/traefik", "X-Forwarded-Method", "GET", "X-Forwarded-Proto", c.scheme,
+			"X-Forwarded-Host", "shop.example.com", "X-Forwarded-Uri", "/", "Sec-Fetch-Mode", "navigate")
+		reply.WantHeader("Location", c.location)
+		if c.problem != "" {
+			reply.Want(403).WantText("login-misconfigured").WantText(c.problem)
 		}
 	}
+}
+
+func TestForwardGroups(t *testing.T) {
+	a := start(t)
+	root, bo := a.as("root"), a.as("bo")
+	key := a.Bearer(createKey(root, object{"scope": []string{"admin"}, "limited": true}).Key)
+	root.Get("/authz/groups/staff,admin/ext-authz//a%2Fb").Want(200)
+	root.Get("/authz/groups/staff/ext-authz/").WantProblem(403, "group-missing")
+	bo.Get("/authz/groups/admin/ext-authz/?groups=").WantProblem(403, "group-missing")
+	bo.Get("/authz/groups/admin/envoy").WantProblem(404, "dialect-unknown")
+	a.Get("/authz/groups/admin/ext-authz/").WantProblem(401, "unauthenticated")
+	key.Get("/authz/groups/admin/ext-authz/").Want(200).WantHeader("X-Auth-Request-Preferred-Username", "")
+	key.Get("/authz/ext-authz/").WantProblem(403, "scope-missing")
 }
 
 // forwardAuth sends a request for /rooms in each dialect, and returns the headers of the successes.
@@ -112,6 +136,8 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 		{[]string{"Authorization", upstream}, []string{upstream}},
 		{[]string{"Cookie", cookie}, nil},
 		{[]string{"Cookie", cookie, "Authorization", "Basic YTpi"}, []string{"Basic YTpi"}},
+		{[]string{"Cookie", cookie, "Authorization", "Bearer of-the-app"}, []string{"Bearer of-the-app"}},
+		{[]string{"Cookie", cookie, "Authorization", "token " + p.Access}, []string{upstream}},
 	} {
 		for _, h := range forwardAuth(a.Client, c.header...) {
 			if got := h["Authorization"]; !slices.Equal(got, c.want) {
@@ -124,10 +150,7 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 
 func TestForwardWithAPIKeys(t *testing.T) {
 	a := start(t, "LOGIN_URL", "https://shop.example/login")
-	create := func(limited bool) string {
-		return createKey(a.as("root"), object{"scope": []string{"admin"}, "limited": limited}).Key
-	}
-	key := create(false)
+	key := createKey(a.as("root"), object{"scope": []string{"admin"}, "limited": false}).Key
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+key))
 	for _, authorization := range []string{"Bearer " + key, basic} {
 		for _, h := range forwardAuth(a.Client, "Authorization", authorization) {
@@ -136,5 +159,4 @@ func TestForwardWithAPIKeys(t *testing.T) {
 		}
 	}
 	a.Get("/authz/ext-authz/rooms", "Cookie", a.cookies(session.Tokens{Access: key}, "", true)).Want(401)
-	a.Bearer(create(true)).Get("/authz/ext-authz/rooms").Want(401)
 }

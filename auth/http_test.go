@@ -405,7 +405,7 @@ func TestForward(t *testing.T) {
 	}
 	bo := a.Bearer(p.Access)
 	bo.Get("/authz/auth-request", "X-Forwarded-Uri", "/chat/rooms").Want(403) // of another dialect
-	for _, path := range []string{"//rooms", "/chat/../rooms", "/%2e/rooms"} {
+	for _, path := range []string{"//../rooms", "/chat/../rooms", "/%2e/rooms"} {
 		bo.Get("/authz/ext-authz" + path).Want(400) // and no redirect, which a proxy would pass on
 	}
 	bo.Post("/logout", nil).Want(204)
@@ -436,6 +436,7 @@ func TestMigration(t *testing.T) {
 		want := map[bool]string{true: "bo"}[s != "new"]
 		a.Get("/authz/ext-authz/rooms", "Cookie", "SESSID=old-1").WantHeader("X-Auth-Request-User", want)
 	}
+	a.Bearer("old-1").Get("/authz/ext-authz/rooms").WantHeader("Authorization", "Bearer old-1")
 	got := decode[struct {
 		Stages map[string]string
 		Tokens int

@@ -25,6 +25,7 @@ import (
 	"dongne/auth/realm"
 	"dongne/internal/backup"
 	"dongne/internal/serve"
+	"dongne/internal/session"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/token"
 	"dongne/internal/web"
@@ -64,7 +65,7 @@ var vars = slices.Concat(serve.Common("auth", 8081), store.Vars, node.Vars, []se
 		Help: "how long a username stays reserved after its account is deleted or renamed"},
 	{Name: "LOGIN_URL",
 		Help: "login page to which forward auth redirects browsers; " +
-			"if unset, auth's own page is used, or the gateway's page when ISSUER ends in /auth"},
+			"if unset, dongne's login page on the host of ISSUER is used"},
 	{Name: "KEY_CACHE", Default: "1m",
 		Help: "how long verifiers cache the JWKS; a new signing key is used only after this time"},
 })
@@ -86,7 +87,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	}
 	env := serve.NewSettings(getenv)
 	config := readConfig(env, stdout)
-	proxies := api.ReadProxies(env, config.Issuer)
+	proxies := api.ReadProxies(env)
 	if err := env.Err(); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
 		Store:    store.Read(env),
 		Dir:      env.String("DATA_DIR"),
 		Issuer:   fmt.Sprint("http://127.0.0.1:", env.Int("PORT", 0, 65535)),
-		Domain:   env.String("COOKIE_DOMAIN"),
+		Domain:   session.ReadDomain(env),
 		Alg:      token.Alg(env.OneOf("TOKEN_ALG", "ES256", "EdDSA")),
 		Hasher:   serve.Parse(env, "PEPPERS", password.ParsePeppers),
 		Clients:  serve.Parse(env, "CLIENTS", node.ReadClients),
@@ -149,10 +150,10 @@ func isValidIssuer(issuer string) bool {
 // service returns auth's routes and its options for the server framework. Every handler is wrapped
 // in the credential check of api/access.go.
 func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Service {
-	h := api.Handlers{Node: n, Cookies: api.CookiesOf(config.Issuer, config.Domain)}
+	h := api.NewHandlers(n, config)
 	metadata := api.Metadata(config.Issuer, config.Alg)
 	metadataWithPath := api.MetadataWithPath(config.Issuer, config.Alg)
-	forward := api.Forward(n, proxies)
+	forward := h.Forward(proxies)
 	routes := map[string]serve.Handler{
 		"GET /{$}":                         serve.Page(page),
 		"POST /signup":                     h.SignUp,
@@ -177,7 +178,7 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		"POST /api-keys":             h.AddAPIKey,
 		"GET /api-keys":              h.APIKeys,
 		"DELETE /api-keys/{key}":     h.RevokeAPIKey,
-		"POST /session":              h.SetSessionCookies,
+		"POST /session":              h.Browser.HandleStart,
 		"PATCH /account":             h.ChangeProfile,
 		"DELETE /account":            h.DeleteAccount,
 		"GET /departures":            h.Departures,
@@ -214,12 +215,13 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		"GET /.well-known/oauth-authorization-server":           metadata,
 		"GET /.well-known/oauth-authorization-server/{path...}": metadataWithPath,
 
-		"GET /revocations":                    h.Revocations,
-		"GET /revocations/sessions/{session}": h.SessionStatus,
-		"/authz/ext-authz/{path...}":          forward,
-		"/authz/auth-request":                 forward,
-		"/authz/traefik":                      forward,
-		"/authz/caddy":                        forward,
+		"GET /revocations":                     h.Revocations,
+		"GET /revocations/sessions/{session}":  h.SessionStatus,
+		"/authz/ext-authz/{path...}":           forward,
+		"/authz/auth-request":                  forward,
+		"/authz/traefik":                       forward,
+		"/authz/caddy":                         forward,
+		"/authz/groups/{groups}/{endpoint...}": forward,
 
 		"GET /users/{user}":             h.User,
 		"PUT /users/{user}/disabled":    h.Disable(true),
@@ -249,6 +251,7 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		RevocationCheckedRoutes: []string{"POST /users/{user}/reset-code"},
 		DebugLogRoutes: []string{ // proxies and services call these constantly
 			"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy",
+			"/authz/groups/{groups}/{endpoint...}",
 			"GET /.well-known/jwks.json", "GET /.well-known/oauth-authorization-server",
 			"GET /revocations", "GET /revocations/sessions/{session}",
 		},

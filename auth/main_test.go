@@ -35,6 +35,7 @@ func TestContract(t *testing.T) {
 	for pattern, methods := range map[string][]string{
 		"/authz/ext-authz/{path...}": {"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"},
 		"/authz/auth-request":        {"GET"}, "/authz/traefik": {"GET"}, "/authz/caddy": {"GET"},
+		"/authz/groups/{groups}/{endpoint...}": {"GET"},
 	} {
 		if routes[pattern] == nil {
 			t.Errorf("%s is not served", pattern)
@@ -90,7 +91,9 @@ func start(t *testing.T, env ...string) *auth {
 	}))
 	a.Client = servetest.NewClient(t, a.front.URL).With("X-Forwarded-For", "192.0.2.1")
 	a.HTTP.Transport, a.Check = a.front.Client().Transport, checkError
-	a.env["ISSUER"] = a.URL
+	if a.env["ISSUER"] == "" {
+		a.env["ISSUER"] = a.URL
+	}
 	t.Cleanup(a.front.Close)
 	a.open()
 	t.Cleanup(func() { a.stop() })
@@ -142,7 +145,7 @@ func getenv(values map[string]string) func(string) string {
 func configure(values map[string]string) (node.Config, api.Proxies, error) {
 	env := serve.NewSettings(getenv(values))
 	config := readConfig(env, io.Discard)
-	return config, api.ReadProxies(env, config.Issuer), env.Err()
+	return config, api.ReadProxies(env), env.Err()
 }
 
 // serve changes the handler, when no request is with the one before any more.
@@ -180,7 +183,8 @@ func checkError(r reply) {
 	if r.Status == 401 && r.Header.Get("WWW-Authenticate") == "" {
 		r.T.Errorf("%v: no WWW-Authenticate", r)
 	}
-	if r.Status >= 400 && r.Body != "" && errorCode(r) == "" {
+	isPage := strings.HasPrefix(r.Header.Get("Content-Type"), "text/html")
+	if r.Status >= 400 && r.Body != "" && !isPage && errorCode(r) == "" {
 		r.T.Errorf("%v: neither a problem nor an OAuth error", r)
 	}
 }

@@ -1911,8 +1911,8 @@ paths:
       x-internal: true
       summary: Authorize a request for nginx
       description: |
-        The endpoint for nginx's `auth_request`. The proxy must set `X-Original-URL` and `X-Original-Method`. The status
-        is always 200, 401 or 403. Any other status is sent as a 403, with the real status in `X-Auth-Request-Status`.
+        The endpoint for nginx's `auth_request`. The proxy must set `X-Original-URL` and `X-Original-Method`. A 4xx
+        status other than 401 is sent as a 403, with the real status in `X-Auth-Request-Status`.
         Every method is accepted.
       responses:
         "200":
@@ -1942,6 +1942,31 @@ paths:
       description: |
         The endpoint for Caddy's `forward_auth`, which sets `X-Forwarded-Method`, `X-Forwarded-Proto`,
         `X-Forwarded-Host` and `X-Forwarded-Uri`. Every method is accepted.
+      responses:
+        "200":
+          $ref: "#/components/responses/Allowed"
+        default:
+          $ref: "#/components/responses/Denied"
+  /authz/groups/{groups}/{endpoint}:
+    get:
+      operationId: authorizeGroups
+      tags: [Proxy hooks]
+      x-internal: true
+      summary: Authorize a request that requires a group
+      description: Like `/authz/{endpoint}`, but the caller must be in one of the groups. Every method is accepted.
+      parameters:
+        - name: groups
+          in: path
+          required: true
+          description: A comma-separated list of groups.
+          schema:
+            type: string
+        - name: endpoint
+          in: path
+          required: true
+          description: One of `auth-request`, `traefik` and `caddy`, or `ext-authz` followed by the client's path.
+          schema:
+            type: string
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
@@ -2467,14 +2492,14 @@ components:
             type: string
     Denied:
       description: |
-        The request is denied, and the response has no body:
+        The request is denied. Except for the redirect, the body is a problem.
 
         - 401, with `WWW-Authenticate` (RFC 6750), if there is no valid token or session.
         - 303 to the login page instead, if a browser is navigating to a page. For nginx, this is a 401 with `Location`.
-        - 400 or 403 if the request is malformed, if it has an identity header other than the four that the proxy
-          overwrites, or if the user's groups do not fit in a header.
-
-        A response with a problem body means that auth could not make a decision.
+        - 403 if the caller lacks the group, uses a cookie from another origin, or has groups that do not fit in a
+          header. The code `login-misconfigured` means that a login would not be valid on the app's host.
+        - 400 if the request is malformed, or has an identity header other than the four that the proxy overwrites.
+        - 5xx if auth cannot make a decision.
       headers:
         Location:
           schema:
@@ -2485,6 +2510,10 @@ components:
         X-Auth-Request-Status:
           schema:
             type: string
+      content:
+        application/problem+json:
+          schema:
+            $ref: "#/components/schemas/Problem"
     UserInfo:
       description: The user.
       content:
@@ -2797,6 +2826,7 @@ components:
         - draining
         - email-invalid
         - full
+        - group-missing
         - groups-invalid
         - header-too-large
         - host-not-loopback
@@ -2822,6 +2852,7 @@ components:
         - login-code-unknown
         - login-code-wrong
         - login-invalid
+        - login-misconfigured
         - login-taken
         - method-not-allowed
         - name-invalid

@@ -91,6 +91,8 @@ var access = map[string]rule{
 	"/authz/traefik":                   public,
 	"/authz/caddy":                     public,
 
+	"/authz/groups/{groups}/{endpoint...}": public,
+
 	"GET /authorize":   browser,
 	"POST /authorize":  browser,
 	"POST /consent":    browser,

@@ -4,172 +4,204 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"dongne/auth/forward"
 	"dongne/auth/node"
-	"dongne/internal/edge"
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 	"dongne/internal/tokencache"
 )
 
-const exchangeTimeout = 5 * time.Second
+const (
+	exchangeTimeout = 5 * time.Second
 
-// Proxies is what Forward has to know to answer them.
+	// maxIdentityBytes limits each identity header, because proxies accept only a few KiB of headers.
+	maxIdentityBytes = 2 << 10
+)
+
+// Proxies holds the settings of forward auth.
 type Proxies struct {
-	LegacyCookie string   // in which the older system keeps its token
-	LogIn        *url.URL // the page where browsers log in
-	Cookies      *session.Hosts
+	LegacyCookie string   // holds the legacy system's token
+	LoginURL     *url.URL // nil for dongne's own login page
 }
 
-// ReadProxies returns the settings of Forward for an issuer.
-func ReadProxies(env *serve.Settings, issuer string) Proxies {
-	domain, page := env.String("COOKIE_DOMAIN"), env.String("LOGIN_URL")
-	if err := session.CheckDomain(domain); err != nil {
-		env.Check("COOKIE_DOMAIN", fmt.Errorf("COOKIE_DOMAIN=%w", err))
-	}
-	if page == "" {
-		page = issuer + "/" // this service's own
-		if gateway, behind := strings.CutSuffix(issuer, "/auth"); behind {
-			page = gateway + "/gateway/login"
+// ReadProxies returns the settings of forward auth. It records invalid settings in env.
+func ReadProxies(env *serve.Settings) Proxies {
+	p := Proxies{LegacyCookie: env.String("LEGACY_COOKIE")}
+	if text := env.String("LOGIN_URL"); text != "" {
+		u, err := url.Parse(text)
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+			env.Reject("LOGIN_URL", "must be an http or https URL")
 		}
+		p.LoginURL = u
 	}
-	u, err := url.Parse(page)
-	valid := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
-	if !valid && env.String("LOGIN_URL") != "" { // otherwise ISSUER is at fault
-		env.Reject("LOGIN_URL", "must be an http or https URL")
-	}
-	return Proxies{LegacyCookie: env.String("LEGACY_COOKIE"), LogIn: u, Cookies: session.NewHosts(issuer, domain)}
+	return p
 }
 
-// A forwarder is the state of Forward.
-type forwarder struct {
+// A forwardAuth authorizes requests for proxies, by the steps of package identity.
+type forwardAuth struct {
+	Handlers
 	Proxies
-	node           *node.Node
 	upstreamTokens tokencache.Cache[string]
 }
 
-// Forward answers proxies that ask whether a request may pass, in the dialect of its path.
-func Forward(n *node.Node, p Proxies) serve.Handler {
-	f := &forwarder{Proxies: p, node: n}
+// Forward returns the handler of the endpoints that package forward describes. It admits a request
+// with a 200, whose identity headers, Cookie and Authorization must replace the client's. The proxy
+// sends any other response to the client.
+func (h Handlers) Forward(p Proxies) serve.Handler {
+	f := &forwardAuth{Handlers: h, Proxies: p}
 	return func(w http.ResponseWriter, r *http.Request) error {
-		dialect, ok := forward.Of(r.URL.Path)
+		endpoint, ok := forward.FindEndpoint(r)
 		if !ok {
 			return serve.Problem(http.StatusNotFound, "dialect-unknown",
 				"there is no forward auth endpoint for this proxy")
 		}
-		question, err := forward.Ask(dialect, r)
-		var denial *forward.Denial
-		if err == nil {
-			denial, err = f.decide(w, r, question)
+		w.Header().Set("Cache-Control", "no-store")
+		err := f.authorize(w, r, endpoint)
+		if endpoint.Dialect == forward.AuthRequest {
+			return problemForNginx(w, err)
 		}
-		if err != nil && !errors.As(err, &denial) {
-			return err
-		}
-		if denial == nil {
-			w.WriteHeader(http.StatusOK)
-			return nil
-		}
-		w.WriteHeader(forward.Deny(dialect, w.Header(), denial))
-		return nil
+		return err
 	}
 }
 
-// keepPath says whether a request is a question of a proxy, and keeps http.ServeMux from redirecting whoever asks about a path that is not clean:
-// Forward reads it from the request's line, and refuses it.
-func keepPath(r *http.Request) (asks bool) {
-	dialect, asks := forward.Of(r.URL.Path)
-	if asks && dialect == forward.ExtAuthz {
-		r.URL.Path, r.URL.RawPath = dialect.Path()+"/", ""
+// problemForNginx changes a 4xx problem other than 401 to a 403, because auth_request treats any
+// other status as a failure of auth. It reports the real status in a header.
+func problemForNginx(w http.ResponseWriter, err error) error {
+	problem, ok := errors.AsType[*serve.Error](err)
+	if !ok || problem.Status() >= 500 {
+		return err
 	}
-	return asks
+	if problem.Status() == http.StatusUnauthorized || problem.Status() == http.StatusForbidden {
+		return err
+	}
+	w.Header().Set("X-Auth-Request-Status", strconv.Itoa(problem.Status()))
+	return serve.Problem(http.StatusForbidden, problem.Code(), "%s", problem.Detail()).Because(err)
 }
 
-// decide answers a question with a yes in the header, or a denial.
-func (f *forwarder) decide(w http.ResponseWriter, r *http.Request, q forward.Question) (*forward.Denial, error) {
-	c := node.Credentials{Bearer: q.Bearer}
-	for _, cookie := range q.Cookies {
-		if cookie.Name == f.LegacyCookie {
-			c.Legacy = cookie.Value
+// keepPath reports whether a request is for forward auth. It hides the client's path that Envoy
+// appends from http.ServeMux, which would respond to "//" or ".." with a redirect.
+func keepPath(r *http.Request) bool {
+	endpoint, ok := forward.FindEndpoint(r)
+	if ok && endpoint.Dialect == forward.ExtAuthz {
+		r.URL.Path = endpoint.Path + "/"
+		r.URL.RawPath = ""
+	}
+	return ok
+}
+
+func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forward.Endpoint) error {
+	q, err := e.Parse(r)
+	if err != nil {
+		return err
+	}
+	site := f.Browser.SiteAt(q.Host, q.Scheme == "https")
+	if q.Scheme == "" { // Envoy does not report it, so assume that it is the login page's
+		site.Secure = f.loginURL().Scheme == "https"
+	}
+	credentials := node.Credentials{Bearer: identity.Credential(r.Header)}
+	credentials.Legacy = identity.Bearer(r.Header)
+	if cookie, err := r.Cookie(f.LegacyCookie); err == nil {
+		credentials.Legacy = cmp.Or(cookie.Value, credentials.Legacy)
+	}
+	credentials.Cookie = f.Browser.CookiesAt(site).Take(r.Header)
+
+	caller, err := f.Node.Identify(r.Context(), node.RouteOf(q.Path), credentials)
+	if errors.Is(err, node.ErrUnidentified) {
+		if identity.NeedsLogin(r.Header) {
+			return f.redirectToLogin(w, r, e.Dialect, site, q.Target)
+		}
+		return identity.Unauthenticated(w, r.Header)
+	}
+	if err != nil {
+		return err
+	}
+	byCookie := credentials.Bearer == "" && !caller.Legacy
+	if byCookie && identity.IsCrossOriginWrite(q.Method, q.Host, r.Header) {
+		return serve.Problem(http.StatusForbidden, "cross-origin",
+			"this origin may not send this request with a cookie; use a bearer token")
+	}
+	if err := caller.Admit(q.Groups); err != nil {
+		return err
+	}
+	return f.allow(w, r, caller, credentials.Bearer)
+}
+
+// allow writes the headers for the app. It includes empty identity headers, so that the proxy
+// overwrites the client's.
+func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.Caller,
+	credential string) error {
+	for _, attribute := range identity.Attributes {
+		if len(caller.Value(attribute)) > maxIdentityBytes {
+			return serve.Problem(http.StatusForbidden, "header-too-large",
+				"%s exceeds the limit of %d bytes", attribute.Header(), maxIdentityBytes)
 		}
 	}
-	left := http.Header{"Cookie": slices.Clone(r.Header["Cookie"])}
-	c.Cookie = f.Cookies.At(q.Host).Take(left, f.scheme(q) == "https").Tokens
-	if q.Bearer == "" && c.Cookie != (session.Tokens{}) && q.Foreign {
-		return &forward.Denial{Status: http.StatusForbidden,
-			Detail: "this cross-origin request cannot be authenticated with a cookie"}, nil
-	}
-	verdict, err := f.node.Judge(r.Context(), node.RouteOf(q.Path), c)
-	if err == nil {
-		err = f.allow(w.Header(), r, q, verdict)
-	}
-	switch {
-	case err == nil:
-		w.Header().Set(forward.HeaderCookie, strings.Join(left["Cookie"], "; "))
-		return nil, nil
-	case errors.Is(err, forward.ErrIdentity):
-		return &forward.Denial{Status: http.StatusForbidden, Detail: "the user's groups do not fit in a header"}, nil
-	case !errors.Is(err, node.ErrNobody):
-		return nil, err
-	case q.Bearer != "":
-		return &forward.Denial{Status: http.StatusUnauthorized, Code: forward.InvalidToken,
-			Detail: "the token is not valid for this request"}, nil
-	}
-	denial := forward.NoCredentials()
-	denial.LogIn = f.logIn(q)
-	return denial, nil
-}
-
-// allow writes the identity headers, and the Authorization that replaces the client's.
-func (f *forwarder) allow(h http.Header, r *http.Request, q forward.Question, v node.Verdict) error {
-	authorization := r.Header.Get("Authorization")
-	if q.Bearer != "" && v.Actor == "" {
-		upstreamToken, err := f.upstreamToken(r.Context(), q.Bearer)
+	authorization := r.Header["Authorization"]
+	if credential != "" && !caller.Upstream {
+		upstreamToken, err := f.upstreamToken(r.Context(), credential)
 		switch {
 		case err == nil:
-			authorization = "Bearer " + upstreamToken
+			authorization = []string{"Bearer " + upstreamToken}
 		case !errors.Is(err, node.ErrGrant):
 			return err
-		case !v.Legacy: // otherwise the token is the older system's, whose apps need it
-			return node.ErrNobody
+		case !caller.Legacy: // otherwise the credential did not decide, and the app cannot misuse it
+			return identity.Unauthenticated(w, r.Header)
 		}
 	}
-	username := edge.Username(v.Login, v.Email)
-	err := forward.Allow(h, forward.Identity{User: v.User, Username: username, Email: v.Email, Groups: v.Groups})
-	if err == nil && len(r.Header["Authorization"]) > 0 {
-		h.Set("Authorization", authorization)
+	h := w.Header()
+	for _, attribute := range identity.Attributes {
+		h.Set(attribute.Header(), caller.Value(attribute))
 	}
-	return err
+	h.Set("Cookie", strings.Join(r.Header["Cookie"], "; "))
+	h["Authorization"] = authorization
+	w.WriteHeader(http.StatusOK)
+	return nil
 }
 
 // upstreamToken is node.Node.UpstreamToken with a cache. It saves a signature for each request, and
 // lets the service behind the proxy cache its verification.
-func (f *forwarder) upstreamToken(ctx context.Context, bearer string) (string, error) {
-	return f.upstreamTokens.Get(bearer, f.node.Now(), func() (string, time.Duration, error) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), exchangeTimeout) // others wait for it, too
+func (f *forwardAuth) upstreamToken(ctx context.Context, credential string) (string, error) {
+	return f.upstreamTokens.Get(credential, f.Node.Now(), func() (string, time.Duration, error) {
+		// Other requests may share this call, so it continues if this client disconnects.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), exchangeTimeout)
 		defer cancel()
-		pair, err := f.node.UpstreamToken(ctx, bearer, nil)
+		pair, err := f.Node.UpstreamToken(ctx, credential, nil)
 		return pair.Access, tokencache.ReuseFor(pair.Expires), err
 	})
 }
 
-// scheme is that of the question or, if its proxy does not say it, of the log-in page.
-func (p *Proxies) scheme(q forward.Question) string { return cmp.Or(q.Scheme, p.LogIn.Scheme) }
-
-// logIn is where a browser logs in that opens a page, and from where it comes back; "" for everybody else.
-func (p *Proxies) logIn(q forward.Question) string {
-	if !q.Opens {
-		return ""
+func (f *forwardAuth) loginURL() url.URL {
+	if f.LoginURL != nil {
+		return *f.LoginURL
 	}
-	to := *p.LogIn
-	query := to.Query()
-	query.Set("next", p.scheme(q)+"://"+q.Host+q.Target)
-	to.RawQuery = query.Encode()
-	return to.String()
+	u, _ := url.Parse(f.Browser.LoginURL()) // the issuer was validated at startup
+	return *u
+}
+
+// redirectToLogin sends a browser to the login page, which later returns it to target on site. nginx
+// cannot pass on a redirect, so it gets a 401 with Location.
+func (f *forwardAuth) redirectToLogin(w http.ResponseWriter, r *http.Request, d forward.Dialect,
+	site session.Site, target string) error {
+	if f.LoginURL == nil { // the operator's own page may log users in by other means
+		if err := f.Browser.CheckLoginURL(r.Context(), site); err != nil {
+			return err
+		}
+	}
+	location := f.loginURL()
+	query := location.Query()
+	query.Set("next", site.Origin()+target)
+	location.RawQuery = query.Encode()
+	w.Header().Set("Location", location.String())
+	if d == forward.AuthRequest {
+		return identity.Unauthenticated(w, r.Header)
+	}
+	w.WriteHeader(http.StatusSeeOther)
+	return nil
 }

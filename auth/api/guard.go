@@ -17,7 +17,7 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	if err := h.cookied(w, r); err != nil {
+	if err := h.applySession(w, r); err != nil {
 		return err
 	}
 	if r.URL.Path == serve.ProcessPath {

@@ -53,7 +53,7 @@ func (h Handlers) leave(w http.ResponseWriter, r *http.Request, query, answer st
 		if err := h.endBoth(r, q, hint); err != nil {
 			return err
 		}
-		h.Cookies.Clear(w, h.secure(r))
+		h.Browser.Clear(w, r)
 	}
 	switch {
 	case to != "" && answer != "":

@@ -16,7 +16,7 @@ const adminScope = "admin"
 // Handlers are what people, and administrators, ask of a node.
 type Handlers struct {
 	Node    *node.Node
-	Cookies *session.Cookies // of browsers that reach it without a gateway
+	Browser *session.Manager
 }
 
 // SignUp is POST /signup.
@@ -52,7 +52,7 @@ func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
 	err := h.end(r, c.session, c.user)
 	if err == nil {
-		h.Cookies.Clear(w, h.secure(r))
+		h.Browser.Clear(w, r)
 	}
 	return noContent(w, err)
 }

@@ -42,7 +42,7 @@ func TestShared(t *testing.T) {
 		a, b, c := n[i%3], n[(i+1)%3], n[(i+2)%3]
 		p := a.logIn(ana)
 		b.wantGood("from elsewhere", p.Access, true)
-		if v, err := c.Judge(t.Context(), "chat", Credentials{Bearer: p.Access}); err != nil || v.User != ana {
+		if v, err := c.Identify(t.Context(), "chat", Credentials{Bearer: p.Access}); err != nil || v.User != ana {
 			t.Errorf("judged elsewhere: %+v, %v", v, err)
 		}
 		next := b.rotate(p.Refresh)

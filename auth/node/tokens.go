@@ -311,19 +311,9 @@ func IgnoreRefusal(err error, codes ...realm.Code) error {
 	return err
 }
 
-// Verify returns the claims of a valid access token or API key for forward auth. It rejects
-// a limited API key, which must not identify its owner. The error is the verifier's or the log's.
-func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
-	claims, err := n.verifyCredential(ctx, text)
-	if err == nil && claims.Limited() {
-		return nil, fmt.Errorf("%w: the API key is limited to its scope", token.ErrAudience)
-	}
-	return claims, err
-}
-
-// verifyCredential returns the claims of a valid access token or API key. It also rejects one that
+// Verify returns the claims of a valid access token or API key. It also rejects one that
 // was revoked a moment ago.
-func (n *Node) verifyCredential(ctx context.Context, text string) (*token.Claims, error) {
+func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.verifier.Verify(text)
 	if err == nil {
 		err = n.Good(ctx, claims)
@@ -334,9 +324,9 @@ func (n *Node) verifyCredential(ctx context.Context, text string) (*token.Claims
 	return claims, nil
 }
 
-// verifyAny is verifyCredential, but also accepts a token whose audience is /userinfo.
+// verifyAny is Verify, but also accepts a token whose audience is /userinfo.
 func (n *Node) verifyAny(ctx context.Context, text string) (*token.Claims, error) {
-	claims, err := n.verifyCredential(ctx, text)
+	claims, err := n.Verify(ctx, text)
 	if errors.Is(err, token.ErrAudience) {
 		return n.ForUserInfo(ctx, text)
 	}

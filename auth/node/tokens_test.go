@@ -197,14 +197,13 @@ func TestMigration(t *testing.T) {
 		s.apply(&realm.SetStage{Route: "chat", Stage: stage, By: "root"})
 
 		for i := 0; i < count; i += step {
-			v, err := s.Judge(t.Context(), "chat", ask(i))
+			v, err := s.Identify(t.Context(), "chat", ask(i))
 			if err != nil || v.User != user(i) {
 				t.Fatalf("stage %v, session %d: %+v, %v", stage, i, v, err)
 			}
 		}
 	}
 	legacy := func(i int) Credentials { return Credentials{Legacy: old(i)} }
-	bearer := func(i int) Credentials { return Credentials{Bearer: old(i)} }
 	both := func(i int) Credentials { return Credentials{Legacy: old(i), Bearer: pairs[i].Access} }
 	half := func(i int) Credentials { // those who came back have a new token
 		if i%2 == 0 {
@@ -213,7 +212,6 @@ func TestMigration(t *testing.T) {
 		return legacy(i)
 	}
 	replay(realm.StageLegacy, 1, legacy)
-	replay(realm.StageLegacy, 1, bearer)
 	replay(realm.StageShadow, 1, legacy)
 	if c := s.Shadow(); c != (ShadowCounts{OnlyLegacy: uint64(count)}) {
 		t.Errorf("shadow counts %+v before anybody has a new token", c)
@@ -243,7 +241,7 @@ func TestMigration(t *testing.T) {
 	replay(realm.StageLegacy, 1, legacy)
 	s.restart()
 	replay(realm.StageNew, 10, both)
-	_, err := s.Judge(t.Context(), "chat", legacy(0))
-	wantError(t, "an old token alone, at the last stage", err, ErrNobody)
+	_, err := s.Identify(t.Context(), "chat", legacy(0))
+	wantError(t, "an old token alone, at the last stage", err, ErrUnidentified)
 	s.check()
 }

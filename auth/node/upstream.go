@@ -19,7 +19,7 @@ const upstreamActor = "dongne/upstream"
 // The error wraps ErrGrant if the subject token is invalid or is itself an upstream token, and
 // ErrScope if scope is wider than its scope. Any other error means that it could not be checked.
 func (n *Node) UpstreamToken(ctx context.Context, subjectToken string, scope []string) (Pair, error) {
-	subject, err := n.verifyCredential(ctx, subjectToken)
+	subject, err := n.Verify(ctx, subjectToken)
 	if undecided(err) {
 		return Pair{}, err
 	}

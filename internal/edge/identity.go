@@ -51,13 +51,3 @@ func inIdentityFamily(name string) bool {
 	}
 	return false
 }
-
-// Username returns the name to pass to an app for a login. Anyone can choose a login that looks like
-// someone else's e-mail address, so Username returns "" for a login with an '@' unless it is the
-// user's trusted address.
-func Username(login, trustedEmail string) string {
-	if strings.Contains(login, "@") && !strings.EqualFold(login, trustedEmail) {
-		return ""
-	}
-	return login
-}

@@ -27,7 +27,8 @@ import (
 func bench(t *testing.T, r Route, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Proxy {
 	t.Helper()
 	r.Upstream = &url.URL{Scheme: "http", Host: "a"}
-	return newProxy(t.Context(), r, &Router{dial: dial, retryBudget: quota.Budget{Start: time.Now()}}, nil)
+	router := &Router{Sessions: &Sessions{}, dial: dial, retryBudget: quota.Budget{Start: time.Now()}}
+	return newProxy(t.Context(), r, router, nil)
 }
 
 // headed notes when an answer begins.

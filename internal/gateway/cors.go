@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 )
 
@@ -56,14 +57,13 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, ambient bool) 
 		return nil
 	}
 	listed := slices.Contains(p.Origins, origin)
-	isUpgrade := len(r.Header["Upgrade"]) > 0 // a WebSocket starts with a GET, but can write
 	switch {
 	case origin != "" && (listed || !ambient && p.router.allowsOrigin(p, origin)):
 		setCORSHeaders(w.Header(), r, listed)
 		markSameOrigin(r)
 	case !ambient && p.Backend != nil && len(r.Header["Authorization"]) > 0:
 		markSameOrigin(r) // a service would reject a cross-origin write even with a token
-	case ambient && (isUpgrade || serve.CrossOrigin(r) != nil):
+	case ambient && identity.IsCrossOriginWrite(r.Method, r.Host, r.Header):
 		return serve.Problem(http.StatusForbidden, "cross-origin",
 			`this origin may not send this request with a cookie; use a bearer token, `+
 				`or add the origin to the route's "origins"`)

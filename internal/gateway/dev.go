@@ -97,6 +97,7 @@ type Development struct {
 	self        *Backend // the gateway
 	folder      string   // of the services' programs
 	logins      []Login
+	loginHosts  []string            // auth's LOGIN_HOSTS: the operator's, and the hosts of the routes
 	first       bool                // nobody was here before, and nobody but the people of development is meant to come
 	clients     map[*Backend]string // secrets of the services that have tokens of their own
 	supervisors []*Supervisor
@@ -125,6 +126,14 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 	for _, b := range config.backends {
 		if b.supervised && !b.Off {
 			d.Absent = append(d.Absent, b)
+		}
+	}
+	if hosts := value(environ, "LOGIN_HOSTS"); hosts != "" {
+		d.loginHosts = []string{hosts}
+	}
+	for _, route := range config.routes {
+		if route.Host != "" && !slices.Contains(d.loginHosts, route.Host) {
+			d.loginHosts = append(d.loginHosts, route.Host)
 		}
 	}
 	return d
@@ -261,6 +270,7 @@ func (d *Development) environment(b *Backend, port, auth, geo string) []string {
 		env = append(env, "STORE="+store.ForInstallation(where))
 	}
 	if b == d.Auth {
+		env = append(env, "LOGIN_HOSTS="+strings.Join(d.loginHosts, ","))
 		env = append(env, "ISSUER="+cmp.Or(value(d.Environ, "ISSUER"), d.Issuer), "SEED="+cmp.Or(value(d.Environ, "SEED"), string(encode(d.logins))), "CLIENTS="+d.withClients(value(d.Environ, "CLIENTS")))
 	}
 	// An auth that runs elsewhere does not know the generated client, so the service inherits the

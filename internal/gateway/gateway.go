@@ -13,9 +13,9 @@
 //
 //  1. [Router.Guard] (router.go) rejects ambiguous requests, finds the route (match.go), and
 //     removes headers that clients may not set. It turns session cookies into a bearer token
-//     (session.go) and applies the route's CORS policy (cors.go).
-//  2. [Proxy.Serve] (proxy.go) authenticates the caller (authenticate.go), sets the identity
-//     headers (identity.go), checks the rate limits (ratelimit.go), and applies the kill switch.
+//     (package session) and applies the route's CORS policy (cors.go).
+//  2. [Proxy.Serve] (proxy.go) authenticates the caller and sets the identity headers
+//     (identity.go), checks the rate limits (ratelimit.go), and applies the kill switch.
 //  3. Proxy.forward selects the targets, replaces the caller's token if the upstream is an app
 //     (tokenexchange.go), and buffers or streams the body (body.go). From here on, the request is
 //     aborted if the caller loses access (revocation.go).
@@ -52,6 +52,7 @@ import (
 	"dongne/internal/gateway/control"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
+	"dongne/internal/session"
 	"dongne/internal/verify"
 )
 
@@ -109,35 +110,46 @@ func Open(ctx context.Context, config *Config, out io.Writer) (*Gateway, error) 
 	// Background work outlives ctx, because requests still need it during the shutdown.
 	ctx, g.stop = context.WithCancel(context.WithoutCancel(ctx))
 	go g.awaitPeers(ctx, logger)
-	sessions := g.startVerifier(ctx, logger)
+	g.startVerifier(ctx, logger)
 	g.router = &Router{
 		Control:  g.control.Table,
 		Synced:   g.synced,
-		Sessions: sessions,
 		Verifier: g.verifier,
 		Public:   !config.loopback,
 		dial:     config.transport.DialContext,
 	}
+	g.router.Sessions = g.newSessions()
 	g.router.openProxies(ctx, config.routes, g.backends)
 	g.addRoutes(spec)
 	return g, nil
 }
 
 // startVerifier starts the token verifier for auth or another identity provider, if either is
-// configured. It returns the Sessions that use the verifier.
-func (g *Gateway) startVerifier(ctx context.Context, logger *slog.Logger) *Sessions {
-	s := &Sessions{Domain: g.config.cookieDomain}
-	if auth := g.config.auth; auth != nil {
-		source := verify.HTTP(&url.URL{Scheme: "http", Host: authName}, auth)
-		options := verify.Options{Audience: serve.Audience, Limited: true}
-		g.verifier = verify.Start(ctx, source, options)
-		s.Transport = auth
-	} else {
+// configured.
+func (g *Gateway) startVerifier(ctx context.Context, logger *slog.Logger) {
+	if g.config.auth == nil {
 		g.verifier = serve.StartProvider(g.config.env.String, logger)
+		return
 	}
+	source := verify.HTTP(&url.URL{Scheme: "http", Host: authName}, g.config.auth)
+	g.verifier = verify.Start(ctx, source, verify.Options{Audience: serve.Audience, Limited: true})
+}
+
+// newSessions returns the Sessions for g.router.
+func (g *Gateway) newSessions() *Sessions {
+	s := &Sessions{Manager: session.Manager{
+		Issuer: func() string { return "" },
+		Domain: g.config.cookieDomain,
+		Host:   func(r *http.Request) string { return r.Host },
+		Now:    time.Now,
+	}}
 	if g.verifier != nil {
 		s.Verify = g.verifier.Verify
 		s.Issuer = g.verifier.Issuer
+	}
+	if g.config.auth != nil {
+		s.Transport = g.config.auth
+		s.Refresh = g.router.refreshSession
 	}
 	return s
 }
@@ -232,6 +244,9 @@ func (g *Gateway) pageRoutes() map[string]serve.Handler {
 		"GET /login":   pages.serveLogin,
 		"POST /login":  g.router.Sessions.LogIn,
 		"POST /logout": g.router.Sessions.LogOut,
+
+		"GET " + loginAPIPrefix + "{endpoint...}":  g.router.Sessions.serveLoginAPI,
+		"POST " + loginAPIPrefix + "{endpoint...}": g.router.Sessions.serveLoginAPI,
 	}
 }
 

@@ -1,34 +1,21 @@
 package gateway
 
+// This file applies the rules of package identity to the requests of a route.
+
 import (
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
-	"dongne/internal/edge"
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 )
 
-// An Attribute is a part of the caller's identity that an upstream can receive in a header.
-type Attribute string
-
-// The attributes that a route can list in "identity".
-const (
-	AttributeUser   Attribute = "user"   // the user ID, which never changes
-	AttributeName   Attribute = "name"   // the login name; see edge.Username
-	AttributeEmail  Attribute = "email"  // only if it is verified or an operator entered it
-	AttributeGroups Attribute = "groups" // comma-separated
-)
-
-// attributeHeaders maps attributes to the headers that oauth2-proxy uses (--set-xauthrequest), which
-// many apps support. edge.Strip removes these headers from the client's request.
-var attributeHeaders = map[Attribute]string{
-	AttributeUser:   "X-Auth-Request-User",
-	AttributeName:   "X-Auth-Request-Preferred-Username",
-	AttributeEmail:  "X-Auth-Request-Email",
-	AttributeGroups: "X-Auth-Request-Groups",
-}
+// appAuthorizationHeader holds an app's own Authorization header while the session's token has its
+// place. It never leaves the gateway, and edge.Strip removes it from a client's request.
+const appAuthorizationHeader = "X-Forwarded-Authorization"
 
 // validateIdentity returns an error if the route's "groups" or "identity" field is invalid.
 func (r *Route) validateIdentity() error {
@@ -36,45 +23,112 @@ func (r *Route) validateIdentity() error {
 		return errors.New(`groups: want [], because "auth": "none" does not identify callers`)
 	}
 	for i, attribute := range r.Identity {
-		if attributeHeaders[attribute] == "" {
+		if attribute.Header() == "" {
 			return fmt.Errorf("identity[%d]: %q, want %s, %s, %s or %s", i, attribute,
-				AttributeUser, AttributeName, AttributeEmail, AttributeGroups)
+				identity.User, identity.Name, identity.Email, identity.Groups)
 		}
 	}
 	return nil
 }
 
-// setIdentityHeaders adds the attributes in the route's Identity to a request, except for empty
-// ones. It returns a problem if it needs the user's profile and cannot get it from auth.
-func (p *Proxy) setIdentityHeaders(r *http.Request, caller serve.Identity) error {
-	hasProfile := caller.Claims != nil && caller.Claims.Session != "" && !caller.Limited()
-	needsProfile := slices.Contains(p.Identity, AttributeName) ||
-		slices.Contains(p.Identity, AttributeEmail)
-	var user profile
-	if hasProfile && needsProfile {
-		var err error
-		user, err = p.router.Sessions.profile(r.Context(), r.Header.Get("Authorization"))
-		if err != nil {
+// isThirdParty reports whether the route leads to an app, and auth identifies its callers.
+func (p *Proxy) isThirdParty() bool {
+	return p.Upstream != nil && p.Name != authName && p.router.Sessions.Transport != nil
+}
+
+// applySession is like Router.applySession, but also uses the session if the request has an app's
+// own credentials in Authorization.
+func (p *Proxy) applySession(w http.ResponseWriter, r *http.Request) (byCookie bool, err error) {
+	own := r.Header["Authorization"]
+	hasBoth := len(own) > 0 && len(r.Header["Cookie"]) > 0
+	if !hasBoth || !p.isThirdParty() || identity.Credential(r.Header) != "" {
+		return p.router.applySession(w, r)
+	}
+	r.Header.Del("Authorization")
+	byCookie, err = p.router.applySession(w, r)
+	if byCookie {
+		r.Header[appAuthorizationHeader] = own
+	} else {
+		r.Header["Authorization"] = own
+	}
+	return byCookie, err
+}
+
+// identify returns the caller, or the zero Identity for an anonymous request, and sets the identity
+// headers for the upstream. It returns a problem if the caller may not use the route.
+//
+// An invalid token is accepted only on a route that checks no tokens, and on auth's route, where
+// OAuth clients and legacy systems send other kinds of credentials.
+func (p *Proxy) identify(w http.ResponseWriter, r *http.Request) (serve.Identity, error) {
+	anonymous := len(r.Header["Authorization"]) == 0 && p.Auth != AuthRequired
+	if p.Auth == AuthNone || anonymous || p.hasStreamTicket(r) {
+		return serve.Identity{}, nil
+	}
+	verified, err := serve.Authenticate(r)
+	if err == nil {
+		err = p.admit(r, verified)
+	}
+	upstreamDecides := p.Name == authName || p.router.Sessions.Verify == nil
+	switch {
+	case verified.User != "":
+		return verified, err
+	case p.Auth == AuthOptional && upstreamDecides:
+		return verified, nil
+	case p.Auth == AuthRequired && p.isThirdParty() && identity.Credential(r.Header) == "":
+		return verified, identity.Unauthenticated(w, r.Header)
+	}
+	return verified, err
+}
+
+// hasStreamTicket reports whether a request opens chat's stream with a ticket instead of a token.
+// Only chat can verify the ticket. The caller was authorized when they obtained it.
+func (p *Proxy) hasStreamTicket(r *http.Request) bool {
+	if p.Backend == nil || p.Name != "chat" || len(r.Header["Authorization"]) > 0 {
+		return false
+	}
+	return r.Method == http.MethodGet && stripPrefix(r.URL.Path) == "/stream" &&
+		r.URL.Query().Has("ticket")
+}
+
+// admit checks a verified caller against the route's groups, and adds the route's identity headers
+// to the request, except for empty ones. In development mode, it admits every caller.
+func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
+	caller := identity.Caller{User: verified.User}
+	if verified.Claims != nil {
+		caller = identity.FromClaims(verified.Claims)
+		if verified.Limited() && p.serviceAcceptsKey(verified.Claims.Scope) {
+			caller.LimitedKey = nil
+		}
+		if err := caller.Admit(p.Groups); err != nil {
 			return err
 		}
 	}
-	for _, attribute := range p.Identity {
-		var value string
-		switch attribute {
-		case AttributeUser:
-			value = caller.User
-		case AttributeName:
-			value = edge.Visible(edge.Username(user.Login, user.TrustedEmail))
-		case AttributeEmail:
-			value = edge.Visible(user.TrustedEmail)
-		case AttributeGroups:
-			if caller.Claims != nil {
-				value = edge.VisibleList(caller.Claims.Groups)
-			}
+	hasProfile := verified.Claims != nil && verified.Claims.Session != "" && !verified.Limited()
+	needsProfile := slices.Contains(p.Identity, identity.Name) ||
+		slices.Contains(p.Identity, identity.Email)
+	if hasProfile && needsProfile {
+		user, err := p.router.Sessions.profile(r.Context(), r.Header.Get("Authorization"))
+		if err != nil {
+			return err
 		}
-		if value != "" {
-			r.Header[attributeHeaders[attribute]] = []string{value}
+		caller.Login = user.Login
+		caller.TrustedEmail = user.TrustedEmail
+	}
+	for _, attribute := range p.Identity {
+		if value := caller.Value(attribute); value != "" {
+			r.Header[attribute.Header()] = []string{value}
 		}
 	}
 	return nil
+}
+
+// serviceAcceptsKey reports whether a limited API key with these scopes is passed on to the route's
+// service, which checks the scopes itself. A route that requires a login passes it on only if one
+// of the scopes is meant for that service.
+func (p *Proxy) serviceAcceptsKey(scopes []string) bool {
+	forService := func(scope string) bool {
+		return scope == AdminScope || strings.HasPrefix(scope, p.Name+":")
+	}
+	mayDecide := p.Backend != nil || p.Name == authName
+	return mayDecide && (p.Auth == AuthOptional || slices.ContainsFunc(scopes, forService))
 }

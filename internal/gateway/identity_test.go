@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Where a route looks at no token, credentials of every kind reach its upstream; but a session's cookies never do.
+// A route that checks no tokens forwards every kind of credential, except for the session cookies.
 func TestAuthNone(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{routes: fmt.Sprintf(`{"defaults":{"pass_token":false}, "routes":{
@@ -21,7 +21,7 @@ func TestAuthNone(t *testing.T) {
 	})
 }
 
-// Of several groups one is enough.
+// One of a route's groups is enough.
 func TestGroups(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{
@@ -34,7 +34,7 @@ func TestGroups(t *testing.T) {
 	})
 }
 
-// An upstream is told what its route says, and nothing that a client makes up.
+// An upstream receives the identity headers that its route lists, and none from the client.
 func TestIdentity(t *testing.T) {
 	simulate(t, func(t *world) {
 		to := `"upstream":"` + echo(t).String() + `"`
@@ -81,5 +81,59 @@ func TestIdentity(t *testing.T) {
 		g.as("u_3").Get("/all/").WantProblem(503, codeAuthUnavailable)
 		t.auth.set(func() { t.auth.profile = `{}` })
 		g.as("u_3").Get("/all/").Want(200)
+	})
+}
+
+// TestLimitedKey: a limited key passes to a service, which checks its scope. Where the gateway
+// decides, one of the key's scopes must apply to the route.
+func TestLimitedKey(t *testing.T) {
+	simulate(t, func(t *world) {
+		app, seen := recording(t)
+		g := open(t, setup{targets: targets{"chat": app, "notes": app}, routes: fmt.Sprintf(`{"routes":{
+	"notes": {"auth":"required"},
+	"shop": {"upstream":%[1]q},
+	"private": {"upstream":%[1]q,"auth":"required"},
+	"open": {"upstream":%[1]q,"auth":"none"},
+	"staff": {"upstream":%[1]q,"groups":["staff"]},
+	"wiki": {"upstream":%[1]q,"groups":["staff"],"identity":["user","name"],"pass_token":false}}}`, app)})
+		staff := t.auth.limitedKey("staff")
+		for _, path := range []string{"/staff/", "/open/"} {
+			g.Bearer(staff).Get(path)
+			g.wantUpstreamToken(seen)
+		}
+		g.Get("/staff/", "Cookie", accessCookie+"="+staff).Want(401)
+		for _, c := range []struct{ path, scope string }{
+			{"/chat/", "logs:read"}, {"/notes/", "notes:read"}, {"/notes/", "admin"}, {"/wiki/", "staff"},
+		} {
+			g.Bearer(t.auth.limitedKey(c.scope)).Get(c.path).Want(200)
+		}
+		for _, c := range []struct{ path, scope string }{
+			{"/notes/", "logs:read"}, {"/shop/", "staff"}, {"/shop/", "admin"}, {"/private/",
+				"staff"}, {"/wiki/", "logs:read"},
+		} {
+			g.Bearer(t.auth.limitedKey(c.scope)).Get(c.path).WantProblem(403, "scope-missing")
+		}
+	})
+}
+
+// TestAppAuthorization: an app's own credentials reach it unchanged, while the session identifies the
+// caller. They are not a substitute for the session, or for the check of the origin.
+func TestAppAuthorization(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{targets: targets{"chat": echo(t)}, routes: fmt.Sprintf(`{"routes":{
+	"shop": {"upstream":%q,"auth":"required"}, "quiet": {"upstream":%[1]q,"pass_token":false}}}`, echo(t))})
+		browser := g.With("Cookie", g.logIn())
+		for _, own := range []string{"Bearer of-the-app", "Basic YTpi"} {
+			for _, path := range []string{"/shop/", "/quiet/"} {
+				browser.Get(path, "Authorization", own).
+					WantBody("Authorization: " + own + "\r\nX-Auth-Request-User: minji\r\n" + insider)
+			}
+			browser.Post("/shop/", nil, "Authorization", own, "Origin", foreign).WantProblem(403, "cross-origin")
+			g.Get("/shop/", "Authorization", own).Want(401)
+		}
+		g.Get("/shop/", "Authorization", "Basic YTpi", "Sec-Fetch-Mode", "navigate").Want(303)
+		browser.Bearer(t.auth.mint("junho", -time.Hour)).Get("/shop/").WantProblem(401, "token-invalid")
+		browser.Bearer("of-the-app").Get("/chat/").WantProblem(401, "token-invalid")
+		browser.Get("/quiet/", appAuthorizationHeader, "forged").WantBody("X-Auth-Request-User: minji\r\n" + insider)
 	})
 }

@@ -7,7 +7,10 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 )
@@ -16,63 +19,101 @@ const (
 	// loginPageName is the path of the login page, relative to the start page.
 	loginPageName = "login"
 
-	// codeAuthUnavailable is the problem code, and the login page's error code, while auth is down.
-	codeAuthUnavailable = "auth-away"
-
-	formType = "application/x-www-form-urlencoded"
+	// loginAPIPrefix is where the login page finds auth's endpoints. It exists on every host, because
+	// an app's host has no route to auth.
+	loginAPIPrefix = ownPrefix + "/auth/"
 )
+
+// loginEndpoints lists the endpoints of auth that exist under loginAPIPrefix. They are all public.
+// The rest of auth is left out, so that an app's scripts cannot use the visitor's session there.
+var loginEndpoints = []string{
+	"GET login/ways", "POST login", "POST login/code", "POST login/by-code", "POST login/providers/*",
+	"POST signup", "POST invitations/accept", "POST password/forgotten", "POST password/reset",
+}
 
 // redirectToLogin handles a request that was rejected with authErr. It redirects a browser that
 // opens a page without a session to the login page, which later sends it back. For all other
 // requests, it returns authErr.
 func (s *Sessions) redirectToLogin(w http.ResponseWriter, r *http.Request, authErr error) error {
-	if s.Transport == nil || len(r.Header["Authorization"]) > 0 || !session.Navigates(r.Header) {
+	if s.Transport == nil || !identity.NeedsLogin(r.Header) {
 		return authErr
 	}
 	query := url.Values{"next": {r.URL.RequestURI()}}
+	w.Header().Del("WWW-Authenticate")
 	w.Header().Set("Cache-Control", "no-store")
 	http.Redirect(w, r, ownPrefix+"/"+loginPageName+"?"+query.Encode(), http.StatusSeeOther)
 	return nil
 }
 
-// LogIn handles the login form, which has these fields:
+// serveLoginAPI handles the requests of the login page. It starts a session itself, because the
+// cookies depend on the host. It forwards loginEndpoints to auth without any credentials, and
+// regardless of auth's route, so that operators can log in while that is switched off.
+func (s *Sessions) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
+	endpoint := r.PathValue("endpoint")
+	pattern := r.Method + " " + endpoint
+	if id, found := strings.CutPrefix(endpoint, "login/providers/"); found && !strings.Contains(id, "/") {
+		pattern = r.Method + " login/providers/*"
+	}
+	switch {
+	case s.Transport == nil:
+		return errNoPath
+	case pattern == "POST session":
+		return s.HandleStart(w, r)
+	case !slices.Contains(loginEndpoints, pattern):
+		return errNoPath
+	}
+	serve.LimitBody(r, maxAuthBodyBytes)
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return err
+	}
+	header := browserHeader(r)
+	header["Content-Type"] = r.Header["Content-Type"]
+	header["Accept-Language"] = r.Header["Accept-Language"]
+	ctx, cancel := context.WithTimeout(r.Context(), responseTimeout)
+	defer cancel()
+	path := url.URL{Path: "/" + endpoint}
+	response, body, err := send(ctx, s.Transport, r.Method, authURL+path.EscapedPath(), header, body,
+		maxAuthBodyBytes)
+	if err != nil {
+		return authUnavailable("log in", err)
+	}
+	for _, name := range []string{"Content-Type", "Retry-After", "WWW-Authenticate"} {
+		w.Header()[http.CanonicalHeaderKey(name)] = response.Header.Values(name)
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(response.StatusCode)
+	_, err = w.Write(body)
+	return err
+}
+
+// LogIn handles a login form on an app's own page, which has these fields:
 //
 //	login, password  the credentials
 //	code             the second factor, if the user has one
 //	next             the URL to open after the login
-//	page             loginPageName if the form was not on the start page
 //
-// On success, it sets the session cookies and redirects to next. Otherwise it redirects back to
-// the form's page with an error code. It returns a problem if the body is not a valid form.
+// On success, it sets the session cookies and redirects to next. Otherwise it redirects to the login
+// page with an error code. It returns a problem if the body is not a valid form.
 func (s *Sessions) LogIn(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
 		return err
 	}
-	next := session.Back(form.Get("next"), r.Host, s.Domain, isHTTPS(r))
-	credentials := map[string]string{}
-	for _, field := range []string{"login", "password", "code"} {
-		credentials[field] = form.Get(field)
+	next := s.CheckNext(r, form.Get("next"))
+	if next == "" {
+		next = "/"
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), responseTimeout)
-	defer cancel()
-	header := http.Header{"X-Forwarded-For": {clientAddress(r)}, "User-Agent": {r.UserAgent()}}
-	status, body, err := s.post(ctx, "/login", header, "application/json", string(encode(credentials)))
-	pair, errorCode := parseLoginResponse(status, body, err)
-	cookies := s.cookiesFor(r)
-	if errorCode == "" && cookies == nil {
-		errorCode = codeAuthUnavailable
+	tokens, errorCode := s.checkPassword(r, form)
+	if errorCode == "" {
+		if err := s.Start(w, r, tokens); err != nil {
+			errorCode = codeAuthUnavailable
+		}
 	}
 	if errorCode != "" {
-		page := homePath(r)
-		if form.Get("page") == loginPageName {
-			page += loginPageName
-		}
 		query := url.Values{"refused": {errorCode}, "next": {next}}
-		http.Redirect(w, r, page+"?"+query.Encode(), http.StatusSeeOther)
-		return nil
+		next = homePath(r) + loginPageName + "?" + query.Encode()
 	}
-	cookies.Set(w, session.Tokens{Access: pair.Access, Refresh: pair.Refresh}, isHTTPS(r))
 	http.Redirect(w, r, next, http.StatusSeeOther)
 	return nil
 }
@@ -83,8 +124,7 @@ func readForm(r *http.Request) (url.Values, error) {
 	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if mediaType != formType {
 		return nil, serve.Problem(http.StatusUnsupportedMediaType, "content-type",
-			"this endpoint accepts only the login page's form (%s); send JSON to /auth/login instead",
-			formType)
+			"this endpoint accepts only a form (%s); send JSON to /auth/login instead", formType)
 	}
 	serve.LimitBody(r, maxAuthBodyBytes)
 	body, err := io.ReadAll(r.Body)
@@ -99,25 +139,29 @@ func readForm(r *http.Request) (url.Values, error) {
 	return form, nil
 }
 
-// parseLoginResponse returns the tokens in auth's response to a login. If the login failed, it
-// returns a problem code instead, which the login page turns into a message.
-func parseLoginResponse(status int, body []byte, sendErr error) (pair tokenPair, errorCode string) {
-	if sendErr != nil {
-		return tokenPair{}, codeAuthUnavailable
+// checkPassword sends a form's credentials to auth, and returns the tokens of the new session. If
+// the login fails, it returns a problem code instead, which the login page turns into a message.
+func (s *Sessions) checkPassword(r *http.Request, form url.Values) (_ session.Tokens, errorCode string) {
+	credentials := map[string]string{}
+	for _, field := range []string{"login", "password", "code"} {
+		credentials[field] = form.Get(field)
 	}
-	if status == http.StatusOK {
-		if err := json.Unmarshal(body, &pair); err == nil && pair.isComplete() {
-			return pair, ""
-		}
+	ctx, cancel := context.WithTimeout(r.Context(), responseTimeout)
+	defer cancel()
+	status, body, err := s.post(ctx, "/login", browserHeader(r), "application/json",
+		string(encode(credentials)))
+	var response tokenResponse
+	if err == nil {
+		err = json.Unmarshal(body, &response)
 	}
-	var problem struct {
-		Code string `json:"code"`
+	tokens, complete := response.tokens()
+	switch {
+	case err == nil && status == http.StatusOK && complete:
+		return tokens, ""
+	case err != nil || response.Code == "" || status >= 500 && response.Code != "busy":
+		return session.Tokens{}, codeAuthUnavailable
 	}
-	err := json.Unmarshal(body, &problem)
-	if err != nil || problem.Code == "" || status >= 500 && problem.Code != "busy" {
-		return tokenPair{}, codeAuthUnavailable
-	}
-	return tokenPair{}, problem.Code
+	return session.Tokens{}, response.Code
 }
 
 // LogOut revokes the request's session at auth, clears the cookies, and redirects to the start page.
@@ -126,21 +170,18 @@ func (s *Sessions) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if authorization := r.Header["Authorization"]; len(authorization) > 0 {
 		ctx, cancel := context.WithTimeout(r.Context(), authTimeout)
 		defer cancel()
-		header := http.Header{"Authorization": authorization}
+		header := browserHeader(r)
+		header["Authorization"] = authorization
 		status, _, err := s.post(ctx, "/logout", header, "application/json", "")
 		if status == http.StatusForbidden {
 			return serve.Problem(status, "not-a-session",
 				"only a login session can log out; send its cookies or its token")
 		}
 		if err != nil || status >= 500 {
-			problem := serve.Problem(http.StatusServiceUnavailable, codeAuthUnavailable,
-				"cannot log out because auth is unavailable; try again")
-			return problem.Because(err).RetryAfter(retryAfter)
+			return authUnavailable("log out", err)
 		}
 	}
-	if cookies := s.cookiesFor(r); cookies != nil {
-		cookies.Clear(w, isHTTPS(r))
-	}
+	s.Clear(w, r)
 	http.Redirect(w, r, homePath(r), http.StatusSeeOther)
 	return nil
 }

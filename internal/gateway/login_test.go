@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"dongne/internal/serve/servetest"
 )
 
-// Who opens a page that needs a log-in gets there by way of the log-in page; a program is told what it lacks.
+// A browser without a session is redirected to the login page, and a program gets a 401.
 func TestAskToLogIn(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{
@@ -17,8 +19,8 @@ func TestAskToLogIn(t *testing.T) {
 		browser := g.With("Sec-Fetch-Mode", "navigate")
 		for _, reply := range []*servetest.Reply{
 			browser.Get(page),
-			browser.Post(page, nil),                      // a form whose session is over
-			g.Get(page, "Accept", "text/html,*/*;q=0.8"), // an old browser
+			browser.Post(page, nil), // a form whose session has expired
+			g.Get(page, "Accept", "text/html,application/xhtml+xml,*/*;q=0.8"), // a browser without HTTPS
 		} {
 			reply.Want(303).WantHeader("Cache-Control", "no-store").
 				WantHeader("Location", "/gateway/login?next=%2Fshop%2Fa%2520b%3Fc%3Dd%26e")
@@ -32,7 +34,7 @@ func TestAskToLogIn(t *testing.T) {
 	})
 }
 
-// With COOKIE_DOMAIN a log-in counts on all hosts of the domain, and elsewhere on the host alone.
+// With COOKIE_DOMAIN a session is valid on all hosts of the domain. Other hosts have their own.
 func TestCookieDomain(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"COOKIE_DOMAIN": "example.com",
@@ -46,6 +48,59 @@ func TestCookieDomain(t *testing.T) {
 				WantHeader("Location", c.next)
 			wantSessionCookies(reply, c.prefix, c.domain)
 			wantMinji(browser.Get("/chat/", "Cookie", cookiesOf(reply)))
+		}
+	})
+}
+
+// An app's host has auth's login endpoints, but no other endpoint, and auth gets no credentials there.
+func TestLoginAPI(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{routes: fmt.Sprintf(
+			`{"routes":{"shop":{"upstream":%q,"host":"shop.example.com","auth":"required"}}}`, echo(t))})
+		shop := g.With("Host", "shop.example.com")
+		browser := shop.With("Cookie", g.logIn(), "Authorization", t.auth.bearer("minji"))
+		browser.Get("/gateway/auth/login/ways").WantBody("auth /login/ways ")
+		browser.Get("/auth/login/ways").WantBody("auth /login/ways ")
+		browser.Post("/gateway/auth/login/providers/kakao", "{}").WantBody("auth /login/providers/kakao ")
+		for _, endpoint := range []string{"api-keys", "login/providers/a/b", "oauth2/token", ""} {
+			browser.Post("/gateway/auth/"+endpoint, "{}").WantProblem(404, "not-found")
+		}
+		browser.Get("/gateway/auth/login").WantProblem(404, "not-found")
+		browser.Post("/gateway/auth/login", "{}", "Origin", foreign).WantProblem(403, "cross-origin")
+
+		g.operate("PUT", "auth/switch", `{"mode":"off"}`)
+		shop.Post("/gateway/auth/login", `{"login":"minji"}`).Want(401).WantText("credentials-wrong")
+		t.auth.set(func() {
+			t.auth.refreshes["dr_1"] = "dr_2"
+			t.auth.apiKeys = texts{"dk_1": t.auth.sign("minji", time.Hour)}
+		})
+		reply := shop.Post("/gateway/auth/session", `{"refresh_token":"dr_1"}`).Want(204)
+		wantSessionCookies(reply, "", "")
+		wantMinji(shop.Get("/", "Cookie", cookiesOf(reply)))
+		for _, token := range []string{"dr_unknown", "dk_1", ""} {
+			shop.Post("/gateway/auth/session", map[string]string{"refresh_token": token}).
+				WantProblem(400, "refresh-token-invalid")
+		}
+	})
+}
+
+// A host that shares the issuer's session uses the login page there. Its cookies are Secure even if
+// the proxy in front is not trusted, and the log says what to set.
+func TestLoginBehindUntrustedProxy(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{env: texts{"COOKIE_DOMAIN": "auth.example"},
+			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.auth.example"}}}`, echo(t))})
+		shop := g.With("Host", "shop.auth.example", "X-Forwarded-Proto", "https")
+		shop.Get("/gateway/login?next=%2Fcart").Want(303).
+			WantHeader("Location", fakeIssuer+"/login?next=https%3A%2F%2Fshop.auth.example%2Fcart")
+		reply := g.form().Post("/login", rightPassword, "Host", "auth.example", "X-Forwarded-Proto", "https")
+		if cookies := setCookies(reply); len(cookies) != 2 || !cookies[0].Secure || !cookies[1].Secure {
+			t.Errorf("the cookies are not Secure: %v", reply.Header)
+		}
+		wantMinji(shop.Get("/", "Cookie", cookiesOf(reply)))
+		g.stop()
+		if n := strings.Count(g.log.String(), "add it to TRUSTED_PROXIES"); n != 1 {
+			t.Errorf("the log has %d warnings, want 1:\n%s", n, &g.log)
 		}
 	})
 }

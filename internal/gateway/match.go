@@ -15,9 +15,13 @@ import (
 // even if an app has the path "/".
 const ownPrefix = "/gateway"
 
-// appHostPaths lists the gateway's endpoints that exist on an app's host. They are only the ones
-// for login and logout, so that the app's pages cannot use an operator's session for the admin API.
+// appHostPaths lists the gateway's endpoints that exist on an app's host, besides loginAPIPrefix.
+// The others are left out, so that the app's pages cannot use an operator's session for the admin API.
 var appHostPaths = []string{"/" + loginPageName, "/logout", "/whoami"}
+
+// loginMethodsPath is auth's public list of login methods. It has this path on an app's host too, so
+// that the app's pages can offer the methods, and is the only path there outside ownPrefix.
+const loginMethodsPath = "/auth/login/ways"
 
 // appHostHomePattern is the pattern of /gateway/ on an app's host, which redirects to the login.
 const appHostHomePattern = ownPrefix + "/"
@@ -73,6 +77,8 @@ func (rt *Router) match(r *http.Request) (*Proxy, error) {
 	}
 	if rest, ok := strings.CutPrefix(path, ownPrefix+"/"); ok {
 		switch {
+		case strings.HasPrefix(path, loginAPIPrefix):
+			return nil, nil
 		case !isDefault && rest == "":
 			r.Pattern = appHostHomePattern
 		case !isDefault && !slices.Contains(appHostPaths, "/"+rest):
@@ -84,6 +90,10 @@ func (rt *Router) match(r *http.Request) (*Proxy, error) {
 	}
 	proxy, exact := host.find(path)
 	switch {
+	case !isDefault && path == loginMethodsPath:
+		r.URL.Path = ownPrefix + path
+		r.URL.RawPath = ""
+		return nil, nil
 	case path == ownPrefix:
 		r.Pattern = ownPrefix
 		return nil, nil

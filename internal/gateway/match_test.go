@@ -120,7 +120,7 @@ func TestMatch(t *testing.T) {
 			t.Errorf("the contract has the page in the app's place:\n%s", spec)
 		}
 		// Who logs in beside an app comes back to the gateway's page, and not to the app.
-		for page, want := range map[string]string{"": "/gateway/?", "login": "/gateway/login?", "/evil": "/gateway/?"} {
+		for page, want := range map[string]string{"": "/gateway/login?", "/evil": "/gateway/login?"} {
 			g.form().Post("/gateway/login", "login=minji&password=wrong&page="+page).
 				WantHeader("Location", want+"next=%2F&refused=credentials-wrong")
 		}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"embed"
 	"net/http"
+	"strings"
 
 	"dongne/internal/login"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 	"dongne/internal/web"
 )
 
@@ -70,13 +70,26 @@ func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
 }
 
 // serveLogin handles GET /login. If the gateway has no login to offer, it serves the start page,
-// which explains how to authenticate.
+// which explains how to authenticate. On an app's host that shares its session with the issuer's
+// host, it redirects to the login page there.
 func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	if !p.hasLogin {
 		return p.start(w, r)
 	}
-	next := session.Back(r.URL.Query().Get("next"), r.Host, p.router.Sessions.Domain, isHTTPS(r))
-	return login.Serve(w, r, "/auth/", next)
+	sessions := p.router.Sessions
+	site := sessions.Site(r)
+	next := sessions.Next(r)
+	if _, isDefault := p.router.hostFor(r.Host); isDefault || !sessions.UsesLoginURL(site) {
+		return login.Serve(w, r, loginAPIPrefix, next)
+	}
+	if next == "" || strings.HasPrefix(next, "/") {
+		next = site.Origin() + next
+	}
+	query := r.URL.Query()
+	query.Set("next", next)
+	w.Header().Set("Cache-Control", "no-store")
+	http.Redirect(w, r, sessions.LoginURL()+"?"+query.Encode(), http.StatusSeeOther)
+	return nil
 }
 
 // docsPath returns the path of the API reference: /docs, unless a route gets those requests.

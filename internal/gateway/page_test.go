@@ -34,8 +34,8 @@ func TestLoginPage(t *testing.T) {
 		for next, want := range map[string]string{
 			"/shop/":                    "/shop/",
 			"http://127.0.0.1:9000/a;b": "http://127.0.0.1:9000/a;b",
-			foreign:                     "/",
-			"javascript:alert(1)":       "/",
+			foreign:                     "",
+			"javascript:alert(1)":       "",
 		} {
 			g.Get("/login?next=" + url.QueryEscape(next)).WantText(`data-next="` + want + `"`)
 		}

@@ -104,7 +104,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 		return r.Context().Err()
 	}
 	now := time.Now()
-	caller, authErr := p.identify(r)
+	caller, authErr := p.identify(w, r)
 	// Rate limits are checked before authErr, so that requests with invalid tokens count too.
 	if err := p.checkRates(w, r, caller.User, now); err != nil {
 		return err

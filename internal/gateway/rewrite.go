@@ -54,7 +54,7 @@ func withoutCredentials(r *http.Request) *http.Request {
 	clone := r.WithContext(r.Context())
 	clone.Header = make(http.Header, len(r.Header))
 	for name, values := range r.Header {
-		if name != "Authorization" && name != "Cookie" {
+		if name != "Authorization" && name != appAuthorizationHeader && name != "Cookie" {
 			clone.Header[name] = values
 		}
 	}
@@ -83,7 +83,7 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 		h.Set("X-Forwarded-Prefix", "/"+p.Name)
 	}
 	for _, attribute := range p.Identity {
-		name := attributeHeaders[attribute]
+		name := attribute.Header()
 		delete(h, name)
 		if subject != "" && in.Header[name] != nil {
 			h[name] = in.Header[name]
@@ -91,6 +91,10 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 	}
 	if !p.PassToken && p.Auth != AuthNone {
 		h.Del("Authorization")
+	}
+	if own := in.Header[appAuthorizationHeader]; own != nil {
+		h["Authorization"] = own
+		delete(h, appAuthorizationHeader)
 	}
 	if p.KeepHost {
 		out.Host = in.Host

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dongne/internal/identity"
 )
 
 // The limits of the configuration.
@@ -58,7 +60,7 @@ type Route struct {
 	// Groups, if set, restricts the route to callers who are in at least one of the groups.
 	Groups []string
 	// Identity lists the attributes of the caller that the upstream receives as headers.
-	Identity []Attribute
+	Identity []identity.Attribute
 	// PassToken forwards the Authorization header. See Proxy.exchangeCredential.
 	PassToken bool
 	// Origins lists the origins that may send cross-origin requests. "*" allows every origin, but
@@ -111,7 +113,7 @@ type Retries struct {
 func defaultRoute() Route {
 	return Route{
 		Auth:         AuthOptional,
-		Identity:     []Attribute{AttributeUser},
+		Identity:     []identity.Attribute{identity.User},
 		PassToken:    true,
 		Compress:     true,
 		Timeout:      responseTimeout,

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/identity"
+
 	"github.com/google/go-cmp/cmp"
 )
 
@@ -37,14 +39,14 @@ func TestReadRoutes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	base := Route{Auth: AuthRequired, Identity: []Attribute{AttributeUser}, PassToken: true,
+	base := Route{Auth: AuthRequired, Identity: []identity.Attribute{identity.User}, PassToken: true,
 		Compress: true, Timeout: 2 * time.Second, MaxBodyBytes: 10, Retries: Retries{3, 20},
 		Rates: []Rate{{ByRoute, 10, time.Second, 10}}}
 	chat, logs, pay := base, base, base
 	chat.Name, logs.Name, pay.Name = "chat", "logs", "pay"
 	chat.Path, logs.Path, pay.Path = "/chat/", "/logs/", "/pay/"
 	want := []Route{chat, {
-		Name: "images", Path: "/images/", Identity: []Attribute{AttributeUser}, PassToken: true,
+		Name: "images", Path: "/images/", Identity: []identity.Attribute{identity.User}, PassToken: true,
 		Compress: true, Upstream: &url.URL{Scheme: "http", Host: "images.example", Path: "/base"},
 		Fallback:         &url.URL{Scheme: "https", Host: "cdn.example"},
 		FallbackIdentity: true, KeepPrefix: true, Auth: AuthOptional, Timeout: 90 * time.Second,

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 )
 
@@ -23,26 +24,26 @@ type (
 		Routes   map[string]json.RawMessage `json:"routes"` // each is a routeJSON, or false
 	}
 	routeJSON struct {
-		Upstream         string       `json:"upstream"`
-		Upstreams        []string     `json:"upstreams"`
-		Health           *string      `json:"health"`
-		Compress         *bool        `json:"compress"`
-		Fallback         string       `json:"fallback"`
-		FallbackIdentity *bool        `json:"fallback_identity"`
-		Host             string       `json:"host"`
-		Path             string       `json:"path"`
-		KeepPrefix       *bool        `json:"keep_prefix"`
-		KeepHost         *bool        `json:"keep_host"`
-		RawPaths         *bool        `json:"raw_paths"`
-		Auth             Auth         `json:"auth"`
-		Groups           *[]string    `json:"groups"`
-		Identity         *[]Attribute `json:"identity"`
-		PassToken        *bool        `json:"pass_token"`
-		Origins          *[]string    `json:"origins"`
-		Timeout          duration     `json:"timeout"`
-		MaxBodyBytes     *int64       `json:"body_bytes_max"`
-		Rates            *[]rateJSON  `json:"rates"`
-		Retries          *retriesJSON `json:"retries"`
+		Upstream         string                `json:"upstream"`
+		Upstreams        []string              `json:"upstreams"`
+		Health           *string               `json:"health"`
+		Compress         *bool                 `json:"compress"`
+		Fallback         string                `json:"fallback"`
+		FallbackIdentity *bool                 `json:"fallback_identity"`
+		Host             string                `json:"host"`
+		Path             string                `json:"path"`
+		KeepPrefix       *bool                 `json:"keep_prefix"`
+		KeepHost         *bool                 `json:"keep_host"`
+		RawPaths         *bool                 `json:"raw_paths"`
+		Auth             Auth                  `json:"auth"`
+		Groups           *[]string             `json:"groups"`
+		Identity         *[]identity.Attribute `json:"identity"`
+		PassToken        *bool                 `json:"pass_token"`
+		Origins          *[]string             `json:"origins"`
+		Timeout          duration              `json:"timeout"`
+		MaxBodyBytes     *int64                `json:"body_bytes_max"`
+		Rates            *[]rateJSON           `json:"rates"`
+		Retries          *retriesJSON          `json:"retries"`
 	}
 	rateJSON struct {
 		By       RateKey  `json:"by"`

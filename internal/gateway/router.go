@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"dongne/internal/edge"
@@ -173,7 +174,8 @@ func toProblem(w http.ResponseWriter, err error) error {
 func (rt *Router) sanitizeHeaders(r *http.Request) {
 	user := r.Header["X-User"]
 	address := serve.Address(r)
-	scheme := clientScheme(r)
+	scheme := rt.Sessions.Site(r).Scheme()
+	rt.Sessions.WarnIfUntrusted(r)
 	edge.Strip(r.Header)
 	r.Header.Set("X-Forwarded-For", address.String())
 	r.Header.Set("X-Forwarded-Proto", scheme)
@@ -189,7 +191,7 @@ func (rt *Router) guardRoute(w http.ResponseWriter, r *http.Request, proxy *Prox
 		session.Strip(r.Header)
 		return proxy.applyCORS(w, r, false)
 	}
-	byCookie, sessionErr := rt.applySession(w, r)
+	byCookie, sessionErr := proxy.applySession(w, r)
 	_, _, byPassword := r.BasicAuth()
 	// The CORS headers are set even after a session error, so that the page can read that error.
 	if err := proxy.applyCORS(w, r, byCookie || byPassword); err != nil {
@@ -209,6 +211,9 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 		"/docs", "/docs/":
 		return nil // these need no caller, and must work while auth is down
 	}
+	if strings.HasPrefix(r.URL.Path, loginAPIPrefix) {
+		return nil
+	}
 	_, err := rt.applySession(w, r)
 	if r.URL.Path == "/status" {
 		return nil // a caller who cannot be identified gets the public status
@@ -217,33 +222,14 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 }
 
 // applySession replaces a request's session cookies with a bearer token, and reports whether it
-// added a token. It fails in the same cases as Sessions.SetBearer.
+// added a token. It fails in the same cases as session.Manager.SetBearer.
 func (rt *Router) applySession(w http.ResponseWriter, r *http.Request) (byCookie bool, err error) {
 	if rt.Sessions.Verify == nil {
 		session.Strip(r.Header)
 		return false, nil
 	}
-	before := len(r.Header["Authorization"])
-	err = rt.Sessions.SetBearer(w, r, func() error { return rt.limitRefresh(r) })
-	return len(r.Header["Authorization"]) > before, err
-}
-
-// clientScheme returns the scheme that the client used. That is the value of X-Forwarded-Proto if
-// the request came from one of TRUSTED_PROXIES, and otherwise the scheme of the connection.
-func clientScheme(r *http.Request) string {
-	forwarded := r.Header["X-Forwarded-Proto"]
-	valid := len(forwarded) == 1 && (forwarded[0] == "http" || forwarded[0] == "https")
-	if valid && serve.Proxied(r) {
-		return forwarded[0]
-	}
-	if r.TLS != nil {
-		return "https"
-	}
-	return "http"
+	return rt.Sessions.SetBearer(w, r)
 }
 
 // clientAddress returns the client's IP address. Call it only after sanitizeHeaders.
 func clientAddress(r *http.Request) string { return r.Header.Get("X-Forwarded-For") }
-
-// isHTTPS reports whether the client used HTTPS. Call it only after sanitizeHeaders.
-func isHTTPS(r *http.Request) bool { return r.Header.Get("X-Forwarded-Proto") == "https" }

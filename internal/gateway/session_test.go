@@ -52,7 +52,7 @@ func cookiesOf(r *servetest.Reply) string {
 	return strings.Join(pairs, "; ")
 }
 
-// wantCleared checks that a reply makes the browser forget a session.
+// wantCleared checks that a reply clears the session cookies.
 func wantCleared(r *servetest.Reply) {
 	r.T.Helper()
 	gone := 0
@@ -91,7 +91,7 @@ func wantMinji(r *servetest.Reply) *servetest.Reply {
 	return r.WantText("X-Auth-Request-User: minji")
 }
 
-// No script can read the cookies, no other site send them unsafely, and under TLS, its own or a proxy's, nothing without it.
+// The cookies are HttpOnly and SameSite, and also Secure if the browser has used HTTPS.
 func TestLogInCookies(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
@@ -104,7 +104,7 @@ func TestLogInCookies(t *testing.T) {
 		synctest.Wait()
 		if a := t.auth; a.body != `{"code":"","login":"minji","password":"right"}` ||
 			a.last.Get("X-Forwarded-For") != "127.0.0.1" || a.last.Get("Cookie") != "" {
-			t.Errorf("auth was asked %s %v", a.body, a.last)
+			t.Errorf("auth received %s %v", a.body, a.last)
 		}
 	})
 }
@@ -114,11 +114,11 @@ func TestLogInRefused(t *testing.T) {
 		g := open(t, setup{})
 		for _, c := range []struct {
 			body, want string
-			status     int // auth's; 0: what is right
+			status     int // of auth's response; 0 for the normal one
 		}{
-			{"login=minji&password=wrong&next=/chat/", "/?next=%2Fchat%2F&refused=credentials-wrong", 0},
-			{"login=minji&password=right", "/?next=%2F&refused=auth-away", 502},
-			{"login=minji&password=right", "/?next=%2F&refused=status-429", 429},
+			{"login=minji&password=wrong&next=/chat/", "/login?next=%2Fchat%2F&refused=credentials-wrong", 0},
+			{"login=minji&password=right", "/login?next=%2F&refused=auth-away", 502},
+			{"login=minji&password=right", "/login?next=%2F&refused=status-429", 429},
 		} {
 			t.auth.set(func() { t.auth.answers["/login"] = c.status })
 			g.form().Post("/login", c.body).Want(303).WantHeader("Location", c.want).WantHeader("Set-Cookie", "")
@@ -129,7 +129,7 @@ func TestLogInRefused(t *testing.T) {
 	})
 }
 
-// A page of another origin can neither log anybody in nor out.
+// A page on another origin can neither log a user in nor out.
 func TestSessionCrossOrigin(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{})
@@ -147,7 +147,7 @@ func TestSessionCrossOrigin(t *testing.T) {
 	})
 }
 
-// The session's cookies become a token, and no service sees them; those of others stay as they are.
+// The session's cookies become a token, and no service receives them. Other cookies are unchanged.
 func TestCookiesBecomeToken(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, echo(t))
@@ -171,18 +171,18 @@ func TestCookiesBecomeToken(t *testing.T) {
 	})
 }
 
-// A pair that ends soon is replaced once, however many requests come with it.
+// Tokens that expire soon are refreshed once, however many requests have them.
 func TestRefreshOnce(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, echo(t))
 		cookie := g.logIn()
 		t.auth.set(func() { t.auth.gate = make(chan struct{}) })
-		pass(t.auth.life - refreshMargin)
+		pass(t.auth.life - session.RefreshMargin)
 		var all [20]string
 		var wg sync.WaitGroup
 		for i := range all {
 			wg.Go(func() {
-				reply, _ := g.Try("GET", "/chat/", nil, "Cookie", cookie)
+				reply, _ := g.Try("GET", "/chat/", nil, "Cookie", cookie, "User-Agent", "Firefox")
 				all[i] = cookiesOf(wantMinji(reply).WantHeader("Cache-Control", "no-store"))
 			})
 		}
@@ -194,10 +194,13 @@ func TestRefreshOnce(t *testing.T) {
 		}
 		g.Get("/chat/", "Cookie", all[0]).WantHeader("Set-Cookie", "")
 		t.wantCount("/oauth2/token", 1)
+		if h := t.auth.last; h.Get("User-Agent") != "Firefox" || h.Get("X-Forwarded-For") != "127.0.0.1" {
+			t.Errorf("auth did not learn which browser it is: %v", h)
+		}
 	})
 }
 
-// What auth knows no more is forgotten; what it cannot say just now is not.
+// The cookies are cleared if auth rejects the session, but not if auth is unavailable.
 func TestRefreshRefused(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, echo(t))
@@ -207,13 +210,13 @@ func TestRefreshRefused(t *testing.T) {
 		for range 2 {
 			wantCleared(withToken(-time.Minute).Get("/chat/").WantBody(insider))
 		}
-		t.wantCount("/oauth2/token", 2) // a refusal is not remembered
+		t.wantCount("/oauth2/token", 2) // a rejection is not cached
 		wantCleared(g.Get("/chat/", "Cookie", accessCookie+"=nonsense"))
 		// While auth is down, a token that expires soon still works, and no cookie is cleared.
 		expired := g.With("Cookie", refreshCookie+"=dr_unknown")
 		for _, status := range []int{500, 503, 404, 429} {
 			t.auth.set(func() { t.auth.answers["/oauth2/token"] = status })
-			wantMinji(withToken(refreshMargin/2).Get("/chat/")).WantHeader("Set-Cookie", "")
+			wantMinji(withToken(session.RefreshMargin/2).Get("/chat/")).WantHeader("Set-Cookie", "")
 			expired.Post("/chat/", "{}").WantProblem(503,
 				codeAuthUnavailable).WantText(notApplied).WantHeader("Set-Cookie", "")
 			for _, path := range []string{"/", "/status", "/health", "/openapi.yaml"} {
@@ -224,8 +227,8 @@ func TestRefreshRefused(t *testing.T) {
 	})
 }
 
-// Browsers that logged in at an earlier release stay logged in, by cookies that another dongne on the host does not take for its
-// own; and what may be that one's is let be.
+// The cookies of an earlier release are renamed, unless they may belong to another installation on
+// the same host.
 func TestReleasedCookies(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, echo(t))
@@ -245,7 +248,7 @@ func TestReleasedCookies(t *testing.T) {
 	})
 }
 
-// Who makes tokens up is stopped before auth is, and keeps nobody else out.
+// A client that guesses refresh tokens is limited at the gateway, without affecting other clients.
 func TestRefreshFlood(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{targets: targets{"chat": echo(t)}, env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
@@ -255,39 +258,12 @@ func TestRefreshFlood(t *testing.T) {
 		}
 		flooder.Get("/chat/", "Cookie", refreshCookie+"=dr_more").WantProblem(429, "rate-limited")
 		t.wantCount("/oauth2/token", refreshPolicy.Burst)
-		t.auth.set(func() { t.auth.life = refreshMargin / 2 })
+		t.auth.set(func() { t.auth.life = session.RefreshMargin / 2 })
 		wantSessionCookies(g.Get("/chat/", "Cookie", g.logIn(), "X-Forwarded-For", "2001:db8:0:1::1"), "", "")
-		synctest.Wait()
-		if s := g.router.Sessions; len(s.refreshes) != 1 || len(s.cached) != 1 {
-			t.Errorf("%d refreshes are remembered, %d settled, want one", len(s.refreshes), len(s.cached))
-		}
 	})
 }
 
-// The memory of refreshes is bounded by time and number.
-func TestRefreshForgets(t *testing.T) {
-	now := time.Unix(1000, 0)
-	s := &Sessions{refreshes: map[refreshKey]*refreshCall{}}
-	for i := range maxCachedRefreshes + 5 {
-		key := refreshKey{byte(i), byte(i >> 8)}
-		s.refreshes[key] = &refreshCall{}
-		s.cached = append(s.cached, cachedRefresh{key, now.Add(time.Duration(i) * time.Millisecond)})
-	}
-	s.evictRefreshes(now)
-	if len(s.cached) != maxCachedRefreshes-1 || len(s.refreshes) != maxCachedRefreshes-1 {
-		t.Errorf("%d and %d are kept, want under %d", len(s.cached), len(s.refreshes), maxCachedRefreshes)
-	}
-	s.evictRefreshes(now.Add(refreshCacheTTL + time.Second))
-	if first := s.cached[0].at; first != now.Add(time.Second) || len(s.refreshes) != len(s.cached) {
-		t.Errorf("the oldest is of %v", first)
-	}
-	s.evictRefreshes(now.Add(time.Hour))
-	if len(s.refreshes)+len(s.cached) != 0 {
-		t.Errorf("%d are left", len(s.refreshes))
-	}
-}
-
-// A service can neither set the gateway's cookies nor those of its neighbours. Auth can log people in.
+// Only auth can set the session's cookies, and a service's cookies are limited to its own path.
 func TestUpstreamCookies(t *testing.T) {
 	simulate(t, func(t *world) {
 		const own = accessCookie + "=a; Path=/; HttpOnly"
@@ -312,7 +288,7 @@ func TestUpstreamCookies(t *testing.T) {
 	})
 }
 
-// A cache in front may give an answer that was made for a session's cookies to nobody else, whatever else it varies by.
+// A response to a request with a session varies by Cookie, in addition to the upstream's Vary.
 func TestVary(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
@@ -325,7 +301,7 @@ func TestVary(t *testing.T) {
 	})
 }
 
-// Whose session ends elsewhere is out, at the gateway too.
+// A session that is revoked at auth is rejected at the gateway.
 func TestRevoked(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{targets: targets{"chat": echo(t)}, routes: `{"defaults":{"auth":"required"}}`})

@@ -48,13 +48,10 @@ func ReadConfig(getenv func(string) string, catalog Catalog, named []string) (*C
 		backends:     catalog.Backends,
 		dir:          env.String("DATA_DIR"),
 		loopback:     serve.IsLoopback(env.String("HOST")),
-		cookieDomain: env.String("COOKIE_DOMAIN"),
+		cookieDomain: session.ReadDomain(env),
 		logsURL:      env.URL("LOGS_URL"),
 		transport:    newTransport(),
 		random:       rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-	}
-	if err := session.CheckDomain(c.cookieDomain); err != nil {
-		env.Check("COOKIE_DOMAIN", fmt.Errorf("COOKIE_DOMAIN=%w", err))
 	}
 	env.Check("TLS_CERT and TLS_KEY", c.readCertificate())
 	c.readPeers()

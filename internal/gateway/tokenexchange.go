@@ -8,11 +8,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
+	"dongne/internal/identity"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 	"dongne/internal/token"
 	"dongne/internal/tokencache"
 	"dongne/internal/verify"
@@ -32,14 +31,15 @@ var (
 //
 // It checks only the first Authorization header, because package edge rejects a second one.
 func (p *Proxy) exchangeCredential(r *http.Request, targets []target) *serve.Error {
-	if !p.needsUpstreamTokens() || !slices.ContainsFunc(targets, target.getsIdentity) {
+	forwardsToken := (p.PassToken || p.Auth == AuthNone) && r.Header[appAuthorizationHeader] == nil
+	if !forwardsToken || !p.isThirdParty() || !slices.ContainsFunc(targets, target.getsIdentity) {
+		return nil
+	}
+	credential := identity.Credential(r.Header)
+	if credential == "" {
 		return nil
 	}
 	sessions := p.router.Sessions
-	credential := extractCredential(r)
-	if credential == "" || p.Auth == AuthNone && !sessions.mayHaveIssued(credential) {
-		return nil
-	}
 	claims, err := sessions.Verify(credential)
 	switch {
 	case errors.Is(err, verify.ErrUnavailable):
@@ -62,43 +62,12 @@ func (p *Proxy) exchangeCredential(r *http.Request, targets []target) *serve.Err
 	return nil
 }
 
-// needsUpstreamTokens reports whether the route passes auth's tokens to a third party.
-func (p *Proxy) needsUpstreamTokens() bool {
-	thirdParty := p.Upstream != nil && p.Name != authName
-	forwardsToken := p.PassToken || p.Auth == AuthNone
-	return thirdParty && forwardsToken && p.router.Sessions.Transport != nil
-}
-
 func (t target) getsIdentity() bool { return !t.anonymous }
-
-// extractCredential returns the password or token in Authorization, whatever its scheme.
-func extractCredential(r *http.Request) string {
-	if _, password, ok := r.BasicAuth(); ok {
-		return password
-	}
-	authorization := r.Header.Get("Authorization")
-	return authorization[strings.LastIndexAny(authorization, " \t")+1:]
-}
-
-// mayHaveIssued reports whether a credential has the form of an API key or of an unexpired access
-// token for dongne. It needs no keys, so an app's own credentials keep working while auth is down.
-func (s *Sessions) mayHaveIssued(credential string) bool {
-	if verify.IsAPIKey(credential) {
-		return true
-	}
-	expect := token.Expect{
-		Issuer:   session.IssuerOf(credential),
-		Audience: serve.Audience,
-		Limited:  true,
-	}
-	_, err := token.Peek(credential, expect, time.Now())
-	return err == nil || errors.Is(err, token.ErrNotYet)
-}
 
 // isNeverValid reports whether an error from Verify means that auth will never accept the credential.
 func isNeverValid(err error) bool {
 	return errors.Is(err, verify.ErrAPIKey) || errors.Is(err, verify.ErrRevoked) ||
-		errors.Is(err, token.ErrIssuer)
+		errors.Is(err, token.ErrIssuer) || errors.Is(err, token.ErrExpired)
 }
 
 // upstreamToken returns a cached or new upstream token for a verified token or API key.

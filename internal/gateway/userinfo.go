@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"time"
-
-	"dongne/internal/serve"
 )
 
 // profileTTL is how long a profile is cached. It is short because users can change their e-mail.
@@ -46,9 +44,7 @@ func (s *Sessions) fetchProfile(ctx context.Context, authorization string) (prof
 		err = json.Unmarshal(body, &info)
 	}
 	if err != nil {
-		problem := serve.Problem(http.StatusServiceUnavailable, codeAuthUnavailable,
-			"auth could not look up the user; try again")
-		return profile{}, problem.Because(err).RetryAfter(retryAfter)
+		return profile{}, authUnavailable("look up the user", err)
 	}
 	if info.Verified && info.TrustedEmail == "" { // an older auth has no trusted_email
 		info.TrustedEmail = info.Email

@@ -110,6 +110,9 @@ func (e *Error) Status() int { return e.status }
 // Code returns the stable identifier of the problem.
 func (e *Error) Code() string { return e.code }
 
+// Detail returns the explanation for people.
+func (e *Error) Detail() string { return e.detail }
+
 // Detail returns the human-readable detail if err is or wraps an *Error, and err.Error() otherwise.
 func Detail(err error) string {
 	if e, ok := errors.AsType[*Error](err); ok {

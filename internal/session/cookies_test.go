@@ -1,23 +1,20 @@
 package session
 
 import (
-	"encoding/base64"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
-// browser is what a browser makes of the answers of one host: a cookie is known by its name, and here by nothing else.
+// A browser holds the cookies of one host, by name.
 type browser map[string]*http.Cookie
 
-func (b browser) see(answer func(w http.ResponseWriter)) {
+func (b browser) receive(respond func(w http.ResponseWriter)) {
 	w := httptest.NewRecorder()
-	answer(w)
+	respond(w)
 	for _, c := range w.Result().Cookies() {
-		if b[c.Name] = c; c.MaxAge < 0 {
+		b[c.Name] = c
+		if c.MaxAge < 0 {
 			delete(b, c.Name)
 		}
 	}
@@ -31,87 +28,75 @@ func (b browser) header() http.Header {
 	return r.Header
 }
 
-// accessOf is an access token as far as its issuer goes.
-func accessOf(issuer string) string {
-	return "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"`+issuer+`"}`)) + ".c2ln"
+func cookiesOf(issuer, domain string, secure bool) *Cookies {
+	return newManager(issuer, domain).CookiesAt(Site{Host: "shop.example.com", Secure: secure})
 }
 
-// Ports mean nothing to cookies: what one dongne sets or clears must leave the session of another on the same host alone.
+// Cookies are not isolated by port, so installations on one host must not use the same names.
 func TestTwoOnOneHost(t *testing.T) {
+	const first, second = "http://127.0.0.1:8080/auth", "http://127.0.0.1:8090/auth"
 	for _, secure := range []bool{false, true} {
-		a, b, everywhere := New("http://127.0.0.1:8080/auth", ""), New("http://127.0.0.1:8090/auth", ""), New("http://127.0.0.1:8080/auth", "example.com")
+		a, b := cookiesOf(first, "", secure), cookiesOf(second, "", secure)
+		shared := cookiesOf(first, "example.com", secure)
 		chrome := browser{}
-		for i, c := range []*Cookies{a, b, everywhere} {
-			chrome.see(func(w http.ResponseWriter) { c.Set(w, Tokens{"access", string(rune('a' + i))}, secure) })
+		for c, token := range map[*Cookies]string{a: "a", b: "b", shared: "c"} {
+			chrome.receive(func(w http.ResponseWriter) { c.Set(w, Tokens{"access", token}) })
 		}
-		chrome.see(func(w http.ResponseWriter) { b.Clear(w, secure) })
-		again := New("http://127.0.0.1:8080/auth", "") // after a restart
-		for c, want := range map[*Cookies]string{again: "a", b: "", everywhere: "c"} {
+		chrome.receive(b.Clear)
+		restarted, otherScheme := cookiesOf(first, "", secure), cookiesOf(first, "", !secure)
+		for c, want := range map[*Cookies]string{restarted: "a", b: "", shared: "c", otherScheme: ""} {
 			h := chrome.header()
-			if got := c.Take(h, secure); got.Refresh != want || got.Released || len(h) > 0 {
-				t.Errorf("secure %v: %s has %+v, want %q; left: %v", secure, c.issuer, got, want, h)
+			if got := c.Take(h); got.Refresh != want || len(h) > 0 {
+				t.Errorf("%+v has %+v, want %q; remaining: %v", c, got, want, h)
 			}
-		}
-		if got := a.Take(chrome.header(), !secure); got != (Held{}) {
-			t.Errorf("secure %v: by the other scheme there is %+v", secure, got)
 		}
 	}
 }
 
-// Earlier releases gave all dongne on a host the same names.
-func TestReleased(t *testing.T) {
-	const ours = "http://127.0.0.1:8080/auth"
-	c := New(ours, "")
-	for _, secure := range []bool{false, true} {
-		prefix := map[bool]string{true: "__Host-"}[secure]
-		for _, issuer := range []string{ours, "http://127.0.0.1:8090/auth", ""} {
-			old := Tokens{accessOf(issuer), "dr_1"}
-			chrome := browser{prefix + "dongne_access": {Name: prefix + "dongne_access", Value: old.Access},
-				prefix + "dongne_refresh": {Name: prefix + "dongne_refresh", Value: old.Refresh}}
-			want := Held{Tokens: old, Released: true, Foreign: issuer != ours}
-			if diff := cmp.Diff(want, c.Take(chrome.header(), secure)); diff != "" {
-				t.Errorf("of %q: mismatch (-want +got):\n%s", issuer, diff)
-			}
-			next := Tokens{"a", "r"}
-			chrome.see(func(w http.ResponseWriter) { c.Set(w, next, secure); Drop(w, secure) })
-			if diff := cmp.Diff(Held{Tokens: next}, c.Take(chrome.header(), secure)); diff != "" || len(chrome) != 2 {
-				t.Errorf("moved: %v, mismatch (-want +got):\n%s", chrome, diff)
-			}
+// Earlier releases used the same names for all installations.
+func TestReleasedNames(t *testing.T) {
+	for prefix, secure := range map[string]bool{"": false, "__Host-": true} {
+		h := http.Header{"Cookie": {prefix + "dongne_access=a; " + prefix + "dongne_refresh=r"}}
+		if got := cookiesOf("http://127.0.0.1:8080/auth", "example.com", secure).Take(h); got != (Tokens{"a", "r"}) {
+			t.Errorf("prefix %q: got %+v", prefix, got)
 		}
 	}
 }
 
 func TestAttributes(t *testing.T) {
+	const lifetime = "Max-Age=2592000; HttpOnly; "
 	for _, c := range []struct {
-		domain, want string
-		secure       bool
+		domain string
+		secure bool
+		want   string
 	}{
-		{"", "dongne_access_3a7528de=a; Path=/; Max-Age=2592000; HttpOnly; SameSite=Lax", false},
-		{"", "__Host-dongne_access_3a7528de=a; Path=/; Max-Age=2592000; HttpOnly; Secure; SameSite=Lax", true},
-		{"example.com", "__Secure-dongne_access_SUFFIX=a; Path=/; Domain=example.com; Max-Age=2592000; HttpOnly; Secure; SameSite=Lax", true},
+		{"", false, "dongne_access_3a7528de=a; Path=/; " + lifetime + "SameSite=Lax"},
+		{"", true, "__Host-dongne_access_3a7528de=a; Path=/; " + lifetime + "Secure; SameSite=Lax"},
+		{"example.com", true,
+			"__Secure-dongne_access_1c4ce0a8=a; Path=/; Domain=example.com; " + lifetime + "Secure; SameSite=Lax"},
 	} {
 		w := httptest.NewRecorder()
-		cookies := New("https://dongne.example/auth", c.domain)
-		cookies.Clear(w, c.secure) // of two lines about one cookie the last one alone is sent
-		cookies.Set(w, Tokens{"a", "r"}, c.secure)
+		cookies := cookiesOf("https://dongne.example/auth", c.domain, c.secure)
+		cookies.Clear(w) // Set must replace these lines
+		cookies.Set(w, Tokens{"a", "r"})
 		got := w.Header()["Set-Cookie"]
-		want := strings.Replace(c.want, "_SUFFIX", cookies.suffix, 1)
-		if len(got) != 2 || got[0] != want || w.Header().Get("Cache-Control") != "no-store" {
-			t.Errorf("got %q, want %q and the refresh token's", got, want)
+		if len(got) != 2 || got[0] != c.want || w.Header().Get("Cache-Control") != "no-store" {
+			t.Errorf("got %q, want %q and the refresh token's", got, c.want)
 		}
 	}
 }
 
-// What is not a session's stays as it came.
+// Strip does not change the other cookies.
 func TestStrip(t *testing.T) {
-	for line, want := range map[string]string{
-		`theme="dark"; odd=a,b c`: `theme="dark"; odd=a,b c`,
-		"a=b;dongne_access=x;  __Secure-dongne_refresh_12345678=y ; c=d":      "a=b; c=d",
-		"dongne_theme=dark; dongne_accessory=hat; dongne_refresh_12345678=zz": "dongne_theme=dark; dongne_accessory=hat",
+	for _, c := range []struct{ line, want string }{
+		{`theme="dark"; odd=a,b c`, `theme="dark"; odd=a,b c`},
+		{"a=b;dongne_access=x;  __Secure-dongne_refresh_12345678=y ; c=d", "a=b; c=d"},
+		{"dongne_theme=dark; dongne_accessory=hat; dongne_refresh_1=z", "dongne_theme=dark; dongne_accessory=hat"},
 	} {
-		h := http.Header{"Cookie": {line}}
-		if found := Strip(h); h.Get("Cookie") != want || found != (line != want) {
-			t.Errorf("of %q there is left %q (found: %v), want %q", line, h.Get("Cookie"), found, want)
+		h := http.Header{"Cookie": {c.line}}
+		Strip(h)
+		if got := h.Get("Cookie"); got != c.want {
+			t.Errorf("%q becomes %q, want %q", c.line, got, c.want)
 		}
 	}
 }

@@ -321,7 +321,8 @@ func (a *attempt) checkAuthorization(got []string) string {
 // cookies is what the browser sends that has logged in. Its access token is over, as it mostly is where nobody renews it.
 func (t tokens) cookies() string {
 	w := httptest.NewRecorder()
-	session.New(t.issuer, "").Set(w, session.Tokens{Access: "over", Refresh: t.Refresh}, false)
+	browser := session.Manager{Issuer: func() string { return t.issuer }}
+	browser.CookiesAt(session.Site{}).Set(w, session.Tokens{Access: "over", Refresh: t.Refresh})
 	var pairs []string
 	for _, c := range w.Result().Cookies() {
 		pairs = append(pairs, c.Name+"="+c.Value)

@@ -8,18 +8,18 @@ import (
 	"dongne/internal/session"
 )
 
-// TestJudgeBrowser: a proxy that gives the browser no new tokens learns for as long as the session lives whose it is, and changes nothing
-// about it by asking.
-func TestJudgeBrowser(t *testing.T) {
+// TestIdentifyBrowser: a proxy cannot refresh a browser's tokens, so its cookies identify the user
+// for as long as the session is active, and checking them does not change the session.
+func TestIdentifyBrowser(t *testing.T) {
 	s := open(t, nil)
 	want := func(what string, held session.Tokens, user string) {
 		t.Helper()
-		v, err := s.Judge(t.Context(), "shop", Credentials{Cookie: held})
+		v, err := s.Identify(t.Context(), "shop", Credentials{Cookie: held})
 		if v.User != user || (err == nil) != (user != "") {
 			t.Errorf("%s: %+v, %v; want %q", what, v, err, user)
 		}
 		if err != nil {
-			wantError(t, what, err, ErrNobody)
+			wantError(t, what, err, ErrUnidentified)
 		}
 	}
 
@@ -29,7 +29,7 @@ func TestJudgeBrowser(t *testing.T) {
 	s.clock.advance(29 * 24 * time.Hour)
 	want("weeks later", session.Tokens{Access: first.Access, Refresh: first.Refresh}, ana)
 	want("weeks later, without the refresh token", session.Tokens{Access: first.Access}, "")
-	second := s.rotate(first.Refresh) // asking has left it as it was
+	second := s.rotate(first.Refresh) // the checks have not rotated it
 	want("the token before", session.Tokens{Refresh: first.Refresh}, ana)
 	third := s.rotate(second.Refresh)
 	want("one that is older", session.Tokens{Refresh: first.Refresh}, "")
@@ -39,11 +39,12 @@ func TestJudgeBrowser(t *testing.T) {
 	want("a forged one", session.Tokens{Refresh: forged.String()}, "")
 	want("nonsense", session.Tokens{Access: "x", Refresh: "x"}, "")
 	want("nothing", session.Tokens{}, "")
-	if v, err := s.Judge(t.Context(), "shop", Credentials{Bearer: "x", Cookie: session.Tokens{Refresh: third.Refresh}}); err == nil {
+	both := Credentials{Bearer: "x", Cookie: session.Tokens{Refresh: third.Refresh}}
+	if v, err := s.Identify(t.Context(), "shop", both); err == nil {
 		t.Errorf("a bad token beside a good session: %+v", v)
 	}
 	s.revoke(third.Refresh)
-	want("after the log-out", session.Tokens{Access: third.Access, Refresh: third.Refresh}, "")
+	want("after the logout", session.Tokens{Access: third.Access, Refresh: third.Refresh}, "")
 	idle := s.logIn(ana)
 	s.clock.advance(realm.IdleLife)
 	want("a session that was idle too long", session.Tokens{Refresh: idle.Refresh}, "")

@@ -1,0 +1,210 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"dongne/auth/realm"
+	"dongne/internal/identity"
+	"dongne/internal/session"
+)
+
+// Credentials are the credentials in a request that a proxy wants to have authorized.
+type Credentials struct {
+	Bearer string         // an access token or API key
+	Cookie session.Tokens // used only if Bearer is empty
+	Legacy string         // a token that may be the legacy system's
+}
+
+// A Caller is the result of Identify.
+type Caller struct {
+	identity.Caller
+	Legacy   bool // the legacy system's token identified the caller
+	Upstream bool // the credential is an upstream token
+
+	session string // empty for a service and for the legacy system
+}
+
+// ErrUnidentified means that a request has no valid credential.
+var ErrUnidentified = errors.New("the request has no valid token")
+
+// Identify returns the caller of a request to a route. The route's migration stage determines which
+// credential counts: the legacy system's at the stages legacy and shadow, either one at dual, and
+// otherwise only auth's. At shadow, both results are compared and counted.
+//
+// Any error other than ErrUnidentified means that the credentials cannot be checked at the moment.
+func (n *Node) Identify(ctx context.Context, route string, c Credentials) (Caller, error) {
+	var stage realm.Stage
+	n.Read(func(s *realm.State) { stage = s.Stage(route) })
+	if stage == realm.StageLegacy {
+		return n.identifyLegacy(c.Legacy)
+	}
+	caller, err := n.identifyOwn(ctx, c)
+	switch {
+	case stage == realm.StageShadow:
+		legacy, legacyErr := n.identifyLegacy(c.Legacy)
+		if err == nil || errors.Is(err, ErrUnidentified) {
+			n.shadow.compare(legacy.User, caller.User)
+		}
+		return legacy, legacyErr
+	case stage == realm.StageDual && err != nil:
+		if legacy, legacyErr := n.identifyLegacy(c.Legacy); legacyErr == nil {
+			return legacy, nil
+		}
+	}
+	return caller, err
+}
+
+// identifyOwn returns the caller of auth's own credentials. A proxy cannot give a browser new
+// tokens, so the access token in a cookie has often expired. The refresh token is then checked
+// without being rotated.
+func (n *Node) identifyOwn(ctx context.Context, c Credentials) (Caller, error) {
+	if c.Bearer != "" {
+		return n.identifyToken(ctx, c.Bearer)
+	}
+	caller, err := n.identifyToken(ctx, c.Cookie.Access)
+	if err == nil && n.isLogin(caller) {
+		return caller, nil
+	}
+	if err != nil && !errors.Is(err, ErrUnidentified) {
+		return Caller{}, err
+	}
+	return n.identifyRefreshToken(ctx, c.Cookie.Refresh)
+}
+
+func (n *Node) identifyToken(ctx context.Context, credential string) (Caller, error) {
+	claims, err := n.Verify(ctx, credential)
+	if undecided(err) {
+		return Caller{}, err
+	}
+	if err != nil {
+		return Caller{}, fmt.Errorf("%w: %w", ErrUnidentified, err)
+	}
+	caller := Caller{
+		Caller:   identity.FromClaims(claims),
+		Upstream: claims.Actor != "",
+		session:  claims.Session,
+	}
+	if claims.Session != "" && !claims.Limited() {
+		n.Read(func(s *realm.State) {
+			user, _ := s.User(claims.Subject)
+			caller.Login = user.Login
+			caller.TrustedEmail = s.TrustedEmail(user.ID)
+		})
+	}
+	return caller, nil
+}
+
+// isLogin reports whether a caller has a login session's token. A cookie may hold no other kind.
+func (n *Node) isLogin(caller Caller) bool {
+	id, _ := realm.ParseSession(caller.session)
+	x, known := n.Session(id)
+	return known && !caller.Upstream && !x.App() && !x.APIKey()
+}
+
+// identifyRefreshToken accepts the current refresh token of a login session. It also accepts the
+// previous one, because the response with its successor may still be on its way to the browser.
+func (n *Node) identifyRefreshToken(ctx context.Context, text string) (Caller, error) {
+	t, ok := realm.ParseToken(text)
+	if !ok {
+		return Caller{}, ErrUnidentified
+	}
+	var x realm.Session
+	valid := false
+	err := n.find(ctx, func(s *realm.State) bool {
+		x, _ = s.Session(t.Session())
+		recent := t.Hash() == x.Current || t.Hash() == x.Previous
+		valid = recent && t.Genuine(x.Key) && x.Alive(n.Now().UnixMilli()) && x.Client == ""
+		return valid
+	})
+	if err != nil {
+		return Caller{}, err
+	}
+	if !valid {
+		return Caller{}, ErrUnidentified
+	}
+	return n.identifyUser(x.User)
+}
+
+func (n *Node) identifyLegacy(text string) (Caller, error) {
+	var legacy realm.Legacy // the zero value has expired
+	n.Read(func(s *realm.State) { legacy, _ = s.Legacy(realm.HashOf(text)) })
+	if text == "" || legacy.Revoked || legacy.Expires <= n.Now().UnixMilli() {
+		return Caller{}, ErrUnidentified
+	}
+	caller, err := n.identifyUser(legacy.User)
+	caller.Legacy = true
+	return caller, err
+}
+
+// identifyUser returns a user's current identity, or ErrUnidentified if the user does not exist or
+// is disabled.
+func (n *Node) identifyUser(id string) (Caller, error) {
+	var user realm.User
+	var email string
+	n.Read(func(s *realm.State) {
+		user, _ = s.User(id)
+		email = s.TrustedEmail(id)
+	})
+	if user.ID == "" || user.Disabled {
+		return Caller{}, ErrUnidentified
+	}
+	caller := identity.Caller{User: id, Groups: user.Groups, Login: user.Login, TrustedEmail: email}
+	return Caller{Caller: caller}, nil
+}
+
+// ShadowCounts counts the results of the comparisons at the stage shadow since auth started.
+type ShadowCounts struct {
+	Same       uint64 `json:"same"`
+	OnlyLegacy uint64 `json:"only_legacy"` // only the legacy system's token was valid
+	OnlyNew    uint64 `json:"only_new"`
+	OtherUser  uint64 `json:"other_user"` // both tokens were valid, but for different users
+}
+
+type shadowCounts struct{ same, onlyLegacy, onlyNew, otherUser atomic.Uint64 }
+
+// compare counts one comparison. A user is empty if that system's token was invalid.
+func (s *shadowCounts) compare(legacyUser, newUser string) {
+	switch {
+	case legacyUser == newUser:
+		s.same.Add(1)
+	case newUser == "":
+		s.onlyLegacy.Add(1)
+	case legacyUser == "":
+		s.onlyNew.Add(1)
+	default:
+		s.otherUser.Add(1)
+	}
+}
+
+// Shadow returns the current counts.
+func (n *Node) Shadow() ShadowCounts {
+	s := &n.shadow
+	return ShadowCounts{s.same.Load(), s.onlyLegacy.Load(), s.onlyNew.Load(), s.otherUser.Load()}
+}
+
+// RouteOf returns the name under which the migration stage of a path is set. That is the path's
+// first segment in lowercase, or "root" for "/".
+func RouteOf(path string) string {
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	if first == "" {
+		return "root"
+	}
+	return strings.ToLower(trim(first, realm.RouteBytesMax))
+}
+
+// UserID returns the ID of the user with the given ID or, failing that, with the given login. It
+// returns "" if there is no such user.
+func (n *Node) UserID(name string) (id string) {
+	n.Read(func(s *realm.State) {
+		user, known := s.User(name)
+		if login, err := normalLogin(name); !known && err == nil {
+			user, _ = s.UserByLogin(login)
+		}
+		id = user.ID
+	})
+	return id
+}

@@ -1,0 +1,116 @@
+// Package identity decides who sent a request to an app, whether the caller is admitted, and what
+// the app is told. The gateway and auth's endpoints for nginx, Caddy, Traefik and Envoy all follow
+// these steps, and differ only in how they verify a token:
+//
+//  1. [Credential] finds a token or API key of dongne in the Authorization header. If there is one,
+//     it identifies the caller, and the app receives an upstream token in its place. Otherwise the
+//     session cookies identify the caller, and the app receives the header unchanged.
+//  2. A request that identifies nobody gets the login page if [NeedsLogin] is true, and otherwise
+//     the problem from [Unauthenticated].
+//  3. Cookies do not count for a request for which [IsCrossOriginWrite] is true.
+//  4. [Caller.Admit] applies the required groups, and the scopes of a limited API key.
+//  5. [Caller.Value] returns the values of the identity headers.
+package identity
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"dongne/internal/serve"
+	"dongne/internal/token"
+	"dongne/internal/verify"
+)
+
+// Credential returns the access token or API key of dongne that is in the Authorization header,
+// whatever the header's scheme. It returns "" if there is no such header, or if it holds something
+// else, which then belongs to the app. The credential is not verified, and may be invalid.
+func Credential(h http.Header) string {
+	authorization := h.Get("Authorization")
+	credential := authorization[strings.LastIndexAny(authorization, " \t")+1:]
+	request := http.Request{Header: h}
+	if _, password, ok := request.BasicAuth(); ok {
+		credential = password
+	}
+	if verify.IsAPIKey(credential) {
+		return credential
+	}
+	claims := token.Unverified(credential)
+	if claims.Limited() || slices.Contains(claims.Audience, serve.Audience) {
+		return credential
+	}
+	return ""
+}
+
+// Bearer returns the bearer token in the Authorization header, whoever issued it, or "".
+func Bearer(h http.Header) string {
+	scheme, text, _ := strings.Cut(h.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return ""
+	}
+	return strings.TrimLeft(text, " ")
+}
+
+// hasToken reports whether a program has tried to authenticate. Other Basic credentials do not
+// count, because a browser adds a saved password to all requests for an app.
+func hasToken(h http.Header) bool { return Bearer(h) != "" || Credential(h) != "" }
+
+// NeedsLogin reports whether a request that identifies nobody is from a person who opens a page,
+// and should be redirected to the login page.
+func NeedsLogin(h http.Header) bool { return serve.Navigates(h) && !hasToken(h) }
+
+// Unauthenticated returns the 401 problem for a request that identifies nobody, and sets its
+// challenge in the response (RFC 6750, section 3).
+func Unauthenticated(w http.ResponseWriter, h http.Header) error {
+	if hasToken(h) {
+		w.Header().Set("WWW-Authenticate", `Bearer realm="dongne", error="invalid_token"`)
+		return serve.Problem(http.StatusUnauthorized, "token-invalid",
+			"the token is invalid, has expired or was revoked")
+	}
+	w.Header().Set("WWW-Authenticate", `Bearer realm="dongne"`)
+	return serve.Problem(http.StatusUnauthorized, "unauthenticated",
+		"authentication is required; log in, or send an access token or an API key")
+}
+
+// IsCrossOriginWrite reports whether a page on another origin has sent a request that can modify
+// data. That includes a WebSocket, although it starts with a GET.
+func IsCrossOriginWrite(method, host string, h http.Header) bool {
+	// Proxies leave Upgrade out of their requests to auth, because it is a hop-by-hop header.
+	if len(h["Upgrade"]) > 0 || len(h["Sec-Websocket-Key"]) > 0 {
+		method = http.MethodPost
+	}
+	return serve.CrossOrigin(&http.Request{Method: method, Host: host, Header: h}) != nil
+}
+
+// A Caller is an authenticated user or service.
+type Caller struct {
+	User   string // the user's ID, or the client's ID for a service
+	Groups []string
+	// Login and TrustedEmail are empty for a service and for a limited API key.
+	Login, TrustedEmail string
+	// LimitedKey has the claims of a limited API key, and is nil for any other credential.
+	LimitedKey *token.Claims
+}
+
+// FromClaims returns the caller of a verified token, without Login and TrustedEmail.
+func FromClaims(claims *token.Claims) Caller {
+	caller := Caller{User: claims.Subject, Groups: claims.Groups}
+	if claims.Limited() {
+		caller.LimitedKey = claims
+	}
+	return caller
+}
+
+// Admit returns a 403 problem unless the caller is in at least one of the groups. An empty list
+// admits every caller, except that a limited API key always needs one of the groups as a scope.
+func (c Caller) Admit(groups []string) error {
+	if c.LimitedKey != nil && !slices.ContainsFunc(groups, c.LimitedKey.Has) {
+		return serve.KeyLimited(serve.Identity{User: c.User, Claims: c.LimitedKey})
+	}
+	isMember := func(group string) bool { return slices.Contains(c.Groups, group) }
+	if len(groups) > 0 && !slices.ContainsFunc(groups, isMember) {
+		return serve.Problem(http.StatusForbidden, "group-missing",
+			"access requires membership in the group %s", strings.Join(groups, " or "))
+	}
+	return nil
+}

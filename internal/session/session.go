@@ -1,0 +1,167 @@
+// Package session keeps a browser logged in. It stores the access token and the refresh token of a
+// login session in two HttpOnly cookies, and turns them back into the bearer token of a request.
+// The gateway and auth both use it, so they agree on the cookies' names and attributes.
+//
+// Start reading at [Manager]. A [Site] is the host that a browser has requested, and whether it
+// used HTTPS. It determines the [Cookies], and the URLs that a login may return to.
+package session
+
+import (
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"dongne/internal/serve"
+	"dongne/internal/token"
+	"dongne/internal/verify"
+)
+
+// RefreshMargin is how long before its expiry an access token is refreshed, so that it stays valid
+// during the request.
+const RefreshMargin = 20 * time.Second
+
+// ErrInvalid means that tokens do not belong to an active login session.
+var ErrInvalid = errors.New("the session is invalid or has expired")
+
+var errIssuerUnknown = serve.Problem(http.StatusServiceUnavailable, "auth-away",
+	"sessions are unavailable because auth has not started; try again").RetryAfter(time.Second)
+
+// A Manager starts, continues and ends the sessions of browsers. It is safe for concurrent use.
+type Manager struct {
+	// Issuer returns auth's public URL, or "" while it is not known.
+	Issuer func() string
+	// Domain is the domain whose hosts share a session. If it is empty, each host has its own.
+	Domain string
+	// Host returns the host that the browser has requested, with its port if it named one.
+	Host func(r *http.Request) string
+	// Verify verifies an access token.
+	Verify func(raw string) (*token.Claims, error)
+	// Refresh exchanges a refresh token for new tokens on behalf of the browser that sent r. It
+	// returns ErrInvalid if auth rejects the token. It is nil for another provider's tokens.
+	Refresh func(r *http.Request, refreshToken string) (Tokens, error)
+	// Now returns the current time.
+	Now func() time.Time
+
+	cached      atomic.Pointer[installation] // for the most recent issuer
+	nextWarning atomic.Int64                 // in Unix seconds; see warn
+}
+
+// Start stores the tokens of a login session in the browser. It fails if the issuer is not known.
+func (m *Manager) Start(w http.ResponseWriter, r *http.Request, tokens Tokens) error {
+	cookies := m.CookiesAt(m.Site(r))
+	if cookies == nil {
+		return errIssuerUnknown
+	}
+	cookies.Set(w, tokens)
+	return nil
+}
+
+// HandleStart is the handler with which the login page starts a session. It uses up the refresh
+// token in the request's body, so that the page's script has no valid copy of it.
+func (m *Manager) HandleStart(w http.ResponseWriter, r *http.Request) error {
+	var body struct {
+		Refresh string `json:"refresh_token"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return err
+	}
+	tokens, err := m.refresh(r, body.Refresh)
+	if errors.Is(err, ErrInvalid) {
+		return serve.Problem(http.StatusBadRequest, "refresh-token-invalid",
+			"refresh_token: the token is unknown, expired, used or revoked, or is not from a login session")
+	}
+	if err != nil {
+		return err
+	}
+	if err := m.Start(w, r, tokens); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// Clear removes the session's cookies from the browser. It does not revoke the session.
+func (m *Manager) Clear(w http.ResponseWriter, r *http.Request) {
+	if cookies := m.CookiesAt(m.Site(r)); cookies != nil {
+		cookies.Clear(w)
+	}
+}
+
+// SetBearer removes the session cookies from a request. Unless the request already has an
+// Authorization header, it sets that header to the session's access token and returns true. It
+// updates the browser's cookies after a refresh, and clears them if the session is no longer valid.
+// It returns an error if the session cannot be checked at the moment.
+func (m *Manager) SetBearer(w http.ResponseWriter, r *http.Request) (bool, error) {
+	found := take(r.Header)
+	if found == nil || len(r.Header["Authorization"]) > 0 {
+		return false, nil
+	}
+	cookies := m.CookiesAt(m.Site(r))
+	if cookies == nil {
+		return false, errIssuerUnknown
+	}
+	received, released := cookies.pick(found)
+	if received == (Tokens{}) {
+		return false, nil
+	}
+	w.Header().Add("Vary", "Cookie") // a cache must not serve the response to other users
+	tokens, err := m.validTokens(r, received)
+	switch {
+	case err == nil:
+		r.Header.Set("Authorization", "Bearer "+tokens.Access)
+		if tokens != received || released {
+			cookies.Set(w, tokens)
+		}
+	case released && token.Unverified(received.Access).Issuer != m.Issuer():
+		return false, nil // the cookies may belong to another installation on this host
+	case errors.Is(err, ErrInvalid):
+		cookies.Clear(w)
+	default:
+		return false, err
+	}
+	if released {
+		cookies.released().Clear(w)
+	}
+	return err == nil, nil
+}
+
+// validTokens returns the browser's current tokens, or refreshed ones if the access token is invalid
+// or about to expire. It returns ErrInvalid if the tokens are not from an active login session.
+func (m *Manager) validTokens(r *http.Request, current Tokens) (Tokens, error) {
+	if verify.IsAPIKey(current.Access) {
+		return Tokens{}, ErrInvalid
+	}
+	claims, verifyErr := m.Verify(current.Access)
+	valid := verifyErr == nil
+	switch {
+	case valid && m.Refresh != nil && !isLoginToken(claims):
+		return Tokens{}, ErrInvalid
+	case valid && claims.Expires.Sub(m.Now()) > RefreshMargin:
+		return current, nil
+	case current.Access != "" && errors.Is(verifyErr, verify.ErrUnavailable):
+		return current, nil // a handler that needs the caller will report the outage
+	}
+	refreshed, err := m.refresh(r, current.Refresh)
+	if err != nil && valid {
+		return current, nil // the access token has not expired yet
+	}
+	return refreshed, err
+}
+
+// refresh calls m.Refresh, unless the token cannot be a login session's. Auth's token endpoint also
+// accepts an API key in the place of a refresh token.
+func (m *Manager) refresh(r *http.Request, refreshToken string) (Tokens, error) {
+	if m.Refresh == nil || refreshToken == "" || verify.IsAPIKey(refreshToken) {
+		return Tokens{}, ErrInvalid
+	}
+	return m.Refresh(r, refreshToken)
+}
+
+// isLoginToken reports whether a token from auth may belong to a login session. The access token of
+// an unlimited API key also passes, because its claims look the same. It gains nothing as a cookie:
+// it cannot be refreshed, and auth determines the kind of a credential from its session.
+func isLoginToken(claims *token.Claims) bool {
+	ownClient := claims.Client == "" || claims.Client == serve.Audience
+	return ownClient && claims.Actor == "" && !claims.Limited()
+}

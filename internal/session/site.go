@@ -1,0 +1,221 @@
+package session
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"dongne/internal/serve"
+)
+
+// warningInterval limits the warnings about misconfigured proxies, which any client can cause.
+const warningInterval = time.Minute
+
+// A Site is where a browser has sent a request.
+type Site struct {
+	Host   string // with the port, if the browser named one
+	Secure bool   // the browser used HTTPS, so its cookies must be Secure
+}
+
+// Scheme returns "https" or "http".
+func (s Site) Scheme() string {
+	if s.Secure {
+		return "https"
+	}
+	return "http"
+}
+
+// Origin returns the site's scheme and host, such as "https://shop.example.com".
+func (s Site) Origin() string { return s.Scheme() + "://" + s.Host }
+
+// An installation holds the values that are derived from the issuer.
+type installation struct {
+	issuer       string
+	site         Site   // of the issuer
+	hostSuffix   string // ends the names of one host's cookies
+	domainSuffix string // ends the names of the cookies that the domain's hosts share
+}
+
+func (m *Manager) installation() *installation {
+	issuer := m.Issuer()
+	if cached := m.cached.Load(); cached != nil && cached.issuer == issuer {
+		return cached
+	}
+	suffix := func(domain string) string {
+		sum := sha256.Sum256([]byte(issuer + "\n" + domain))
+		return "_" + hex.EncodeToString(sum[:4])
+	}
+	in := &installation{issuer: issuer, hostSuffix: suffix(""), domainSuffix: suffix(m.Domain)}
+	if u, err := url.Parse(issuer); err == nil {
+		in.site = Site{Host: u.Host, Secure: u.Scheme == "https"}
+	}
+	m.cached.Store(in)
+	return in
+}
+
+// Site returns the site of a request. The request is known to have used HTTPS if a proxy in
+// TRUSTED_PROXIES says so in X-Forwarded-Proto or, without that header, if the connection has TLS.
+func (m *Manager) Site(r *http.Request) Site {
+	https := r.TLS != nil
+	forwarded := r.Header["X-Forwarded-Proto"]
+	valid := len(forwarded) == 1 && (forwarded[0] == "http" || forwarded[0] == "https")
+	if valid && serve.Proxied(r) {
+		https = forwarded[0] == "https"
+	}
+	return m.SiteAt(m.Host(r), https)
+}
+
+// SiteAt returns the site of a request to host. This is the only place that decides whether cookies
+// are Secure. They are if the request is known to have used HTTPS. They also are if the issuer is
+// an https URL, and host shares its session and port, whatever the proxies in between report.
+func (m *Manager) SiteAt(host string, https bool) Site {
+	issuer := m.installation().site
+	besideIssuer := issuer.Secure && m.sameCookieHost(host, issuer.Host) &&
+		httpsPort(host) == httpsPort(issuer.Host)
+	return Site{Host: host, Secure: https || besideIssuer}
+}
+
+// CookiesAt returns the session cookies of a site, or nil if the issuer is not known.
+func (m *Manager) CookiesAt(site Site) *Cookies {
+	in := m.installation()
+	switch {
+	case in.issuer == "":
+		return nil
+	case m.inDomain(site.Host):
+		return &Cookies{suffix: in.domainSuffix, domain: m.Domain, secure: site.Secure}
+	}
+	return &Cookies{suffix: in.hostSuffix, secure: site.Secure}
+}
+
+// LoginURL returns the login page on the issuer's host. If auth is behind a gateway, that is the
+// gateway's, which also works while auth's route is switched off.
+func (m *Manager) LoginURL() string {
+	issuer := m.Issuer()
+	if gateway, found := strings.CutSuffix(issuer, "/auth"); found {
+		return gateway + "/gateway/login"
+	}
+	return issuer + "/login"
+}
+
+// UsesLoginURL reports whether the users of a site should log in at LoginURL instead of on the site
+// itself. That is true for another host that shares the session, and keeps passwords off its pages.
+func (m *Manager) UsesLoginURL(site Site) bool {
+	issuer := m.installation().site
+	return Hostname(site.Host) != Hostname(issuer.Host) && m.sharesSession(site, issuer)
+}
+
+// CheckLoginURL returns a problem if a login at LoginURL would not be valid on a site, so that a
+// browser would be sent back and forth forever. It also logs the problem as a warning.
+func (m *Manager) CheckLoginURL(ctx context.Context, site Site) error {
+	issuer := m.installation().site
+	if m.sharesSession(site, issuer) {
+		return nil
+	}
+	fix := "set ISSUER to auth's public URL, and COOKIE_DOMAIN to a domain that contains both hosts"
+	if m.sameCookieHost(site.Host, issuer.Host) {
+		fix = "ISSUER and the app must both use https, or both use http"
+	}
+	detail := fmt.Sprintf("a login at %s is not valid at %s; %s", issuer.Origin(), site.Origin(), fix)
+	m.warn(ctx, "users cannot log in to an app behind a proxy", "error", detail)
+	return serve.Problem(http.StatusForbidden, "login-misconfigured", "%s", detail)
+}
+
+// WarnIfUntrusted logs a warning if a request has come through a proxy that is not trusted.
+func (m *Manager) WarnIfUntrusted(r *http.Request) {
+	if len(r.Header["X-Forwarded-Proto"]) > 0 && !serve.Proxied(r) {
+		m.warn(r.Context(), "ignoring X-Forwarded-Proto; if the peer is your proxy, add it to TRUSTED_PROXIES",
+			"peer", Hostname(r.RemoteAddr))
+	}
+}
+
+// warn logs a warning, unless it has logged one in the last warningInterval.
+func (m *Manager) warn(ctx context.Context, message string, attributes ...any) {
+	now := m.Now()
+	due := m.nextWarning.Load()
+	if now.Unix() < due {
+		return
+	}
+	first := m.nextWarning.CompareAndSwap(due, now.Add(warningInterval).Unix())
+	if first {
+		serve.Logger(ctx).Warn(message, attributes...)
+	}
+}
+
+// Next returns the query parameter next, which is the URL to open after a login. It returns "" if
+// the parameter is missing or CheckNext rejects it.
+func (m *Manager) Next(r *http.Request) string { return m.CheckNext(r, r.URL.Query().Get("next")) }
+
+// plainHost matches a host without characters that a browser could parse differently.
+var plainHost = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]+$`)
+
+// CheckNext returns next if a login on the request's site may lead there, and otherwise "". It
+// allows a path, and a URL whose host receives the session's cookies.
+func (m *Manager) CheckNext(r *http.Request, next string) string {
+	// Browsers read a backslash as a slash, and skip the others (URL Standard, section 4.4).
+	if strings.ContainsAny(next, "\\\r\n\t") {
+		return ""
+	}
+	if strings.HasPrefix(next, "/") && !strings.HasPrefix(next, "//") {
+		return next
+	}
+	u, err := url.Parse(next)
+	if err != nil || !plainHost.MatchString(u.Host) || u.User != nil {
+		return ""
+	}
+	site := m.Site(r)
+	schemeAllowed := u.Scheme == "https" || u.Scheme == "http" && !site.Secure
+	hostAllowed := m.sameCookieHost(u.Host, site.Host) || Hostname(u.Host) == Hostname(r.Host)
+	if !schemeAllowed || !hostAllowed {
+		return ""
+	}
+	return u.String()
+}
+
+// sharesSession reports whether two sites use the same cookies.
+func (m *Manager) sharesSession(a, b Site) bool {
+	return a.Secure == b.Secure && m.sameCookieHost(a.Host, b.Host)
+}
+
+// sameCookieHost reports whether two hosts have the same name, or are both in the cookie domain.
+func (m *Manager) sameCookieHost(a, b string) bool {
+	return Hostname(a) == Hostname(b) || m.inDomain(a) && m.inDomain(b)
+}
+
+func (m *Manager) inDomain(host string) bool {
+	return m.Domain != "" && strings.HasSuffix("."+Hostname(host), "."+m.Domain)
+}
+
+// Hostname returns a host in lowercase, without its port.
+func Hostname(host string) string {
+	u := url.URL{Host: host}
+	return strings.ToLower(u.Hostname())
+}
+
+// httpsPort returns the port of a host in an https URL.
+func httpsPort(host string) string {
+	u := url.URL{Host: host}
+	if u.Port() == "" {
+		return "443"
+	}
+	return u.Port()
+}
+
+// domainName matches a name with at least two labels.
+var domainName = regexp.MustCompile(
+	`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
+
+// ReadDomain returns the setting COOKIE_DOMAIN. It records an invalid value in env.
+func ReadDomain(env *serve.Settings) string {
+	domain := env.String("COOKIE_DOMAIN")
+	if domain != "" && (!domainName.MatchString(domain) || net.ParseIP(domain) != nil) {
+		env.Reject("COOKIE_DOMAIN", "want a lowercase domain name, such as example.com")
+	}
+	return domain
+}
