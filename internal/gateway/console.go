@@ -12,22 +12,24 @@ import (
 	"dongne/internal/terminal"
 )
 
-// A Console is who has started the gateway. Programs and files get every line of the log as it is. Somebody at a terminal is told in plain
-// words how far the start is, and afterwards what is wrong; the lines are in logs. The zero value has nobody.
+// A Console is the gateway's standard output and standard error. A file or pipe receives the JSON
+// log. A terminal shows the progress of the start, and then a summary of each warning and error.
+// The zero value discards everything.
 type Console struct {
-	log    io.Writer // gets the lines; nil: nobody reads them here
-	people io.Writer // a terminal; nil: there is none
-	errors io.Writer // gets what is told to people, if there is no terminal
+	log    io.Writer // receives the JSON log; nil if standard output is a terminal
+	people io.Writer // the terminal, or nil if there is none
+	errors io.Writer // receives Tell's messages if there is no terminal
 
-	mu    sync.Mutex
-	state string // the line that is renewed; guarded by mu
+	mu     sync.Mutex
+	status string // the status line that Renew has set; guarded by mu
 }
 
-// NewConsole looks who is there.
+// NewConsole returns a Console for two outputs, either of which may be a terminal.
 func NewConsole(stdout, stderr io.Writer) *Console {
-	c := &Console{log: stdout, errors: stderr}
+	c := &Console{log: &logBatcher{out: stdout}, errors: stderr}
 	if terminal.IsTerminal(stdout) {
-		c.log, c.people = nil, stdout
+		c.log = nil
+		c.people = stdout
 	}
 	if terminal.IsTerminal(stderr) {
 		c.people = stderr
@@ -35,10 +37,10 @@ func NewConsole(stdout, stderr io.Writer) *Console {
 	return c
 }
 
-// Write takes a line of the log.
+// Write writes one log line, and shows its summary on the terminal if it is a warning or an error.
 func (c *Console) Write(line []byte) (int, error) {
 	if c.people != nil {
-		if text := plainly(line); text != "" {
+		if text := summarizeLine(line); text != "" {
 			c.Say(time.Now().Format(time.TimeOnly) + " " + text)
 		}
 	}
@@ -48,28 +50,30 @@ func (c *Console) Write(line []byte) (int, error) {
 	return c.log.Write(line)
 }
 
-// Say tells somebody at a terminal something in a line.
+// Say prints a line on the terminal, if there is one.
 func (c *Console) Say(text string) { c.show(text+"\n", false) }
 
-// Renew replaces the last line that it was given, which stands below all others, at a terminal; "" takes it away.
+// Renew replaces the status line, which is always the terminal's last line. "" removes it.
 func (c *Console) Renew(text string) { c.show(text, true) }
 
-func (c *Console) show(text string, state bool) {
+// show prints text above the status line, or makes it the status line if isStatus is set.
+func (c *Console) show(text string, isStatus bool) {
 	if c.people == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.state != "" {
-		io.WriteString(c.people, "\r\x1b[K")
+	if c.status != "" {
+		io.WriteString(c.people, "\r\x1b[K") // erases the status line
 	}
-	if state {
-		c.state, text = text, ""
+	if isStatus {
+		c.status = text
+		text = ""
 	}
-	io.WriteString(c.people, text+c.state)
+	io.WriteString(c.people, text+c.status)
 }
 
-// Tell tells people something, at a terminal or not.
+// Tell prints text on the terminal, or on standard error if there is no terminal.
 func (c *Console) Tell(text string) {
 	if c.people != nil {
 		c.show(text, false)
@@ -78,8 +82,8 @@ func (c *Console) Tell(text string) {
 	}
 }
 
-// plainly says in plain words what a line of the log warns of; "": of nothing.
-func plainly(line []byte) string {
+// summarizeLine returns a readable summary of a warning or an error, or "" for any other log line.
+func summarizeLine(line []byte) string {
 	if !bytes.Contains(line, []byte(`"WARN"`)) && !bytes.Contains(line, []byte(`"ERROR"`)) {
 		return ""
 	}
@@ -88,10 +92,12 @@ func plainly(line []byte) string {
 		Status                                                  int
 		Restart                                                 string `json:"restart_in"`
 	}
-	if json.Unmarshal(line, &l) != nil || l.Level != "WARN" && l.Level != "ERROR" {
+	err := json.Unmarshal(line, &l)
+	if err != nil || l.Level != "WARN" && l.Level != "ERROR" {
 		return ""
 	}
 	text := l.Service + ": " + l.Msg
+	path := strings.TrimPrefix(l.Route, l.Method+" ")
 	switch {
 	case l.Restart != "":
 		pause, _ := time.ParseDuration(l.Restart)
@@ -99,10 +105,9 @@ func plainly(line []byte) string {
 		text = fmt.Sprintf("%s exited (%s); restarting in %v", l.Child, l.Error, pause)
 		return terminal.Harmless(text, "")
 	case l.Route != "" && l.Status >= 500:
-		text = fmt.Sprintf("%s: %s %s returned %d",
-			l.Service, l.Method, strings.TrimPrefix(l.Route, l.Method+" "), l.Status)
+		text = fmt.Sprintf("%s: %s %s returned %d", l.Service, l.Method, path, l.Status)
 	case l.Route != "":
-		text = fmt.Sprintf("%s: %s %s was aborted", l.Service, l.Method, strings.TrimPrefix(l.Route, l.Method+" "))
+		text = fmt.Sprintf("%s: %s %s was aborted", l.Service, l.Method, path)
 	}
 	if l.Error != "" {
 		text += ": " + l.Error
