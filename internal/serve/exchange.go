@@ -278,7 +278,8 @@ func (x *exchange) record(r *http.Request) {
 	}
 	level := x.logLevel(r)
 	if s.log.Enabled(r.Context(), level) {
-		s.log.LogAttrs(r.Context(), level, "request", x.logAttrs(r, end)...)
+		// Unlike the Logger's methods, this does not walk the stack for the source line.
+		s.log.Handler().Handle(r.Context(), x.logRecord(r, level, end))
 	}
 }
 
@@ -299,8 +300,8 @@ func (x *exchange) logLevel(r *http.Request) slog.Level {
 	return slog.LevelInfo
 }
 
-// logAttrs returns the attributes of the request's line in the access log.
-func (x *exchange) logAttrs(r *http.Request, end time.Time) []slog.Attr {
+// logRecord returns the request's line in the access log.
+func (x *exchange) logRecord(r *http.Request, level slog.Level, end time.Time) slog.Record {
 	attrs := make([]slog.Attr, 0, 12)
 	attrs = append(attrs, slog.String("method", r.Method), slog.String("route", x.route.pattern))
 	if x.conn != nil {
@@ -326,7 +327,9 @@ func (x *exchange) logAttrs(r *http.Request, end time.Time) []slog.Attr {
 	if x.stack != nil {
 		attrs = append(attrs, slog.String("stack", string(x.stack)))
 	}
-	return attrs
+	record := slog.NewRecord(end, level, "request", 0)
+	record.AddAttrs(attrs...)
+	return record
 }
 
 // Unwrap lets http.ResponseController reach the connection.

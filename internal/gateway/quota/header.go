@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 )
@@ -12,29 +13,29 @@ const (
 	limitField  = "Ratelimit"
 )
 
-// policyItem is a policy as an item of RateLimit-Policy: its quota q in requests
-// and its window w in seconds. A burst other than the quota is a parameter of our
-// own, under a prefix as the draft asks.
+// policyItem formats a policy as an item of RateLimit-Policy, with its quota q in requests and its
+// window w in seconds. If the burst differs from the quota, it is added as a parameter with a vendor
+// prefix, as the draft requires.
 func policyItem(p Policy) string {
-	item := `"` + p.Name + `";q=` + strconv.Itoa(p.Requests) + ";w=" + strconv.Itoa(int(p.Window/time.Second))
+	item := fmt.Sprintf(`"%s";q=%d;w=%d`, p.Name, p.Requests, p.Window/time.Second)
 	if p.Burst != p.Requests {
 		item += ";dongne-burst=" + strconv.Itoa(p.Burst)
 	}
 	return item
 }
 
-// SetHeader writes into an http.Header what Take found: RateLimit-Policy and
-// RateLimit with one item for each ask, in their order. It returns the longest wait
-// of the policies that rejected the request, for Retry-After.
+// SetHeader sets the RateLimit-Policy and RateLimit headers from the results of Take, with one item
+// for each ask, in order. It returns the longest wait among the policies that rejected the request,
+// for Retry-After.
 //
-// In RateLimit, r is the number of requests that could follow at once, and t is
-// the time in seconds, rounded up, for which they last at the policy's rate (so
-// that no client reads more than that rate out of r and t, as the draft warns),
-// or with r=0 the time until the next one could pass. So Retry-After never ends
-// before a refusing policy's t.
-func (l *Limiter) SetHeader(header map[string][]string, asks []Ask, results []Result) (wait time.Duration) {
-	policies := make([]byte, 0, 64*len(asks))
-	limits := make([]byte, 0, 64*len(asks))
+// In RateLimit, r is the number of requests that may follow immediately, and t is how many seconds
+// they last at the policy's rate, rounded up. A client therefore cannot infer a higher rate from r
+// and t, which the draft warns about. If r is 0, t is the time until the next request is allowed,
+// so Retry-After is never shorter than the t of a policy that rejected the request.
+func (l *Limiter) SetHeader(header map[string][]string, asks []Ask,
+	results []Result) (wait time.Duration) {
+	policies := make([]byte, 0, 256) // a constant size keeps the buffers on the stack
+	limits := make([]byte, 0, 256)
 	for i, a := range asks {
 		rule, result := &l.rules[a.Policy], results[i]
 		if i > 0 {
@@ -58,8 +59,11 @@ func (r *rule) appendLimit(b []byte, result Result) []byte {
 	if result.Remaining == 0 {
 		lasts = result.RetryAfter
 	}
-	b = append(append(append(b, '"'), r.name...), '"')
-	b = strconv.AppendInt(append(b, ";r="...), int64(result.Remaining), 10)
 	seconds := max(1, (lasts+time.Second-1)/time.Second)
-	return strconv.AppendInt(append(b, ";t="...), int64(seconds), 10)
+	b = append(b, '"')
+	b = append(b, r.name...)
+	b = append(b, `";r=`...)
+	b = strconv.AppendInt(b, int64(result.Remaining), 10)
+	b = append(b, ";t="...)
+	return strconv.AppendInt(b, int64(seconds), 10)
 }
