@@ -28,13 +28,13 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 		return
 	}
 	people := d.logIn(ctx) // while the others start
-	for _, b := range d.Absent {
+	for _, b := range d.Supervised {
 		AwaitReady(ctx, func(ctx context.Context) error { return b.Ready(ctx, nil) }) // g keeps its answers for a while
 	}
 	if AwaitReady(ctx, g.Ready) != nil {
 		return
 	}
-	if len(people) > 2 && slices.Contains(d.Absent, d.Chat) {
+	if len(people) > 2 && slices.Contains(d.Supervised, d.Chat) {
 		if err := d.introduce(ctx, people[1], people[2]); err != nil {
 			d.log.Warn("cannot create the demo chat room", "error", err)
 		}

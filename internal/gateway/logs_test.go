@@ -79,7 +79,7 @@ func TestEnvironment(t *testing.T) {
 // A service with a scope of its own gets a client, which auth knows beside those of CLIENTS, in both forms of that.
 func TestClients(t *testing.T) {
 	auth, market := backend("auth", ""), backend("market", "info:\n  x-scope: search:write chat:system\n")
-	d := &Development{self: listeningGateway(), Auth: auth, Absent: []*Backend{auth, market},
+	d := &Development{self: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
 		clients: map[*Backend]string{market: "s3cret"}}
 	for own, want := range map[string]string{
 		"":                        `dongne-market:s3cret:search:write chat:system`,
@@ -101,7 +101,7 @@ func TestClients(t *testing.T) {
 // A service inherits the operator's client if the gateway does not start auth.
 func TestClientOfExternalAuth(t *testing.T) {
 	market := backend("market", "info:\n  x-scope: search:write\n")
-	d := &Development{self: listeningGateway(), Auth: backend("auth", ""), Absent: []*Backend{market},
+	d := &Development{self: listeningGateway(), Auth: backend("auth", ""), Supervised: []*Backend{market},
 		clients: map[*Backend]string{market: "generated"},
 		Environ: []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
 	env := d.environment(market, "1", "http://a", "")
@@ -115,7 +115,7 @@ func TestClientOfExternalAuth(t *testing.T) {
 func TestSeedReplacesSampleLogins(t *testing.T) {
 	auth := backend("auth", "")
 	for seed, want := range map[string]bool{"": true, "[]": false, `[{"login":"admin"}]`: false} {
-		d := &Development{Dir: t.TempDir(), Auth: auth, Absent: []*Backend{auth},
+		d := &Development{Dir: t.TempDir(), Auth: auth, Supervised: []*Backend{auth},
 			Environ: []string{"SEED=" + seed}}
 		check(t, d.prepareLogins())
 		_, err := os.Stat(filepath.Join(d.Dir, loginsFile))

@@ -24,3 +24,13 @@ func TestOverridesReachOneService(t *testing.T) {
 		}
 	}
 }
+
+// Auth may return a social login to the hosts of the routes.
+func TestLoginHosts(t *testing.T) {
+	auth := backend("auth", "")
+	d := Development{self: backend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
+		Environ: []string{"LOGIN_HOSTS=c.example"}}
+	if got := value(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
+		t.Errorf("LOGIN_HOSTS=%s", got)
+	}
+}

@@ -95,7 +95,7 @@ func TestWhichAuth(t *testing.T) {
 		check(t, err)
 		d := NewDevelopment(config, nil, nil)
 		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s", d.Auth != nil, len(config.routes),
-			len(d.Absent), d.Issuer)
+			len(d.Supervised), d.Issuer)
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s with %q: %s, want %s", c.service, c.environ, got, c.want)
 		}

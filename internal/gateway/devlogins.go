@@ -1,0 +1,75 @@
+package gateway
+
+import (
+	"crypto/rand"
+	"encoding/base32"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"dongne/internal/disk"
+)
+
+// A Login is a sample user that the gateway creates for development, in the format of auth's SEED.
+type Login struct {
+	Login    string   `json:"login"`
+	Password string   `json:"password"`
+	Name     string   `json:"name"`
+	Groups   []string `json:"groups"`
+}
+
+// loginsFile is the file in which DevLogins stores the sample users.
+const loginsFile = "development-logins.json"
+
+// DevLogins returns the sample users: an administrator and two neighbors. It generates their
+// passwords at the first call, and stores them in dir.
+func DevLogins(dir string) ([]Login, error) {
+	path := filepath.Join(dir, loginsFile)
+	data, err := os.ReadFile(path)
+	if err == nil {
+		var logins []Login
+		if err := json.Unmarshal(data, &logins); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		return logins, nil
+	}
+	if !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
+	adminGroups := []string{
+		"admin", "logs:read", "logs:write", "pay:write", "search:write", "geo:write",
+	}
+	logins := []Login{
+		{"admin", newPassword(), "", adminGroups},
+		{"minji", newPassword(), "민지", []string{}},
+		{"junho", newPassword(), "준호", []string{}},
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	return logins, disk.WriteFile(path, encode(logins), disk.Options{Suffix: ".new"})
+}
+
+// newPassword returns 80 random bits, in groups of four characters that are easy to type.
+func newPassword() string {
+	var b [10]byte
+	rand.Read(b[:]) // never fails
+	text := strings.ToLower(base32.HexEncoding.EncodeToString(b[:]))
+	return text[:4] + "-" + text[4:8] + "-" + text[8:12] + "-" + text[12:]
+}
+
+// prepareLogins loads or creates the logins of the sample users. There are none if auth runs
+// elsewhere, or if SEED replaces them.
+func (d *Development) prepareLogins() error {
+	if !slices.Contains(d.Supervised, d.Auth) || value(d.Environ, "SEED") != "" {
+		return nil
+	}
+	_, err := os.Stat(filepath.Join(d.Dir, loginsFile))
+	d.first = errors.Is(err, os.ErrNotExist) && value(d.Environ, "ISSUER") == ""
+	d.logins, err = DevLogins(d.Dir)
+	return err
+}
