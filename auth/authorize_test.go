@@ -113,7 +113,7 @@ func TestAuthorize(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
 	bo, ask := a.browser(), "/authorize?"+question("shop", "redirect_uri", shopBack)
 	to := bo.open(ask)
-	if to.Path != "/" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") || to.Query().Get("app") != "Shop" {
+	if to.Path != "/login" || !strings.HasPrefix(to.Query().Get("next"), "/authorize?") || to.Query().Get("app") != "Shop" {
 		t.Fatalf("nobody has logged in, and the browser goes to %v", to)
 	}
 	bo.logIn("bo")
@@ -175,7 +175,7 @@ func TestAuthorizeRefuses(t *testing.T) {
 		{question("cli", "redirect_uri", "http://127.0.0.1:5000/back", "code_challenge", ""), "invalid_request"},
 		{question("shop", "code_challenge", ""), "invalid_request"}, {question("shop", "code_challenge_method", "plain"), "invalid_request"},
 		{question("shop", "code_challenge_method", ""), "invalid_request"}, {question("shop", "code_challenge", "c2hvcnQ"), "invalid_request"},
-		{question("shop", "response_type", "token"), "unsupported_response_type"}, {question("shop", "response_type", ""), "unsupported_response_type"},
+		{question("shop", "response_type", "token"), "unsupported_response_type"}, {question("shop", "response_type", ""), "invalid_request"},
 		{question("shop", "response_mode", "fragment"), "invalid_request"}, {question("shop", "request", "e30"), "request_not_supported"},
 		{question("shop", "request_uri", "https://a.example"), "request_uri_not_supported"}, {question("shop", "max_age", "-1"), "invalid_request"},
 		{question("shop", "prompt", "none login"), "invalid_request"}, {question("shop", "prompt", "none"), "consent_required"},
@@ -226,7 +226,7 @@ func TestLogInAnew(t *testing.T) {
 		ask := "/authorize?" + question("board", more...)
 		to := ana.open(ask)
 		next := to.Query().Get("next")
-		if again := ana.open(next); again.Path != "/" {
+		if again := ana.open(next); again.Path != "/login" {
 			t.Errorf("%s: without a log-in the browser goes to %v", more, again)
 		}
 		ana.logIn("ana")
@@ -237,7 +237,7 @@ func TestLogInAnew(t *testing.T) {
 		}
 		a.advance(2 * time.Minute)
 		if more[0] == "prompt" {
-			if to := ana.open(ask); to.Path != "/" {
+			if to := ana.open(ask); to.Path != "/login" {
 				t.Errorf("%s: asked again, the browser goes to %v", more, to)
 			}
 		}
@@ -308,7 +308,7 @@ func TestLeave(t *testing.T) {
 		t.Errorf("his own app logs him out, and he goes to %v", to)
 	}
 	shop.Get("/userinfo").WantProblem(401, "token-invalid")
-	if to := bo.authorize("shop"); to == nil || to.Path != "/" {
+	if to := bo.authorize("shop"); to == nil || to.Path != "/login" {
 		t.Errorf("he has logged out, and goes to %v", to)
 	}
 }

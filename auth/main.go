@@ -245,6 +245,7 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		Verifier:                n.Verifier(),
 		Metrics:                 n.Metrics,
 		Guard:                   h.Guard,
+		DynamicRoutes:           map[string]serve.Handler{api.PreflightPattern: api.Preflight},
 		AnyOrigin:               true,
 		Ready:                   n.Ready,
 		WriteFailure:            n.WriteFailure,

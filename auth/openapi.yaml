@@ -30,6 +30,9 @@ info:
     reconnects. Other services accept a revoked token until the revocation reaches them. That usually takes
     milliseconds, and never longer than the token's lifetime.
 
+    **CORS.** Any origin can read the documents under `/.well-known/`. A page can call `/oauth2/token`, `/oauth2/revoke`
+    and `/userinfo` if an app has a redirect URI on its origin. These requests never use cookies.
+
     **Limitations.** When you remove a user from a group, their access tokens still have the group until the next
     refresh. To revoke those tokens immediately, disable the user. A session that was created in exchange for a legacy
     token can outlive that token.
@@ -270,9 +273,10 @@ paths:
       description: |
         Implements OpenID Connect RP-Initiated Logout 1.0. The app redirects the browser to this route. If
         `id_token_hint` belongs to the logged-in user, both their login session and the app's session are revoked
-        immediately. Otherwise the user is asked to confirm.
+        immediately. Otherwise the user is asked to confirm. The hint may have expired. If its signing key has been
+        rotated out, it still identifies the app, but the user must confirm.
 
-        Errors: 400 `redirect-unknown`.
+        Errors: 400 `redirect-unknown`, or `request-invalid` if `id_token_hint` was not issued to `client_id`.
       security: []
       parameters:
         - { name: id_token_hint, in: query, schema: { type: string } }
@@ -1218,13 +1222,16 @@ paths:
       description: |
         The authorization endpoint (RFC 6749, section 4.1, and OpenID Connect Core, section 3.1). The app redirects the
         browser to this route. The user logs in and gives consent, if they have not already. Auth then redirects the
-        browser to `redirect_uri` with `state`, `iss` (RFC 9207), and either `code` or `error`.
+        browser to `redirect_uri` with `state`, `iss` (RFC 9207), and either `code` or `error`. With
+        `response_mode=form_post`, the browser posts these parameters to `redirect_uri` instead.
 
         Redeem the code at `POST /oauth2/token` within a minute. It is valid once. Using it again revokes the session
         that it created.
 
         Public clients must use PKCE (RFC 7636) with S256. `redirect_uri` must exactly match a registered URI, except
         that a public client's loopback URI (`http://127.0.0.1/…`) may have any port.
+
+        `resource` (RFC 8707) may be repeated, here and at the token endpoint. It is ignored.
 
         Errors: 400 `client-unknown` or `redirect-unknown`. In these cases the browser is not redirected.
       security: []
@@ -1233,6 +1240,7 @@ paths:
         - { name: response_type, in: query, required: true, schema: { type: string, enum: [code] } }
         - { name: redirect_uri, in: query, description: Required if the client has registered more than one., schema: { type: string } }
         - { name: scope, in: query, description: "Any of openid, profile, email, phone, groups and offline_access. A first-party app can also request the user's groups by name.", schema: { type: string } }
+        - { name: response_mode, in: query, description: "The mode form_post needs an http or https `redirect_uri`.", schema: { type: string, enum: [query, form_post], default: query } }
         - { name: state, in: query, schema: { type: string } }
         - { name: nonce, in: query, schema: { type: string, maxLength: 512 } }
         - { name: code_challenge, in: query, schema: { type: string } }
@@ -1240,7 +1248,7 @@ paths:
         - { name: prompt, in: query, description: "Either none, or any of login, consent and select_account.", schema: { type: string } }
         - { name: max_age, in: query, description: The user must log in again if their login is older than this many seconds., schema: { type: integer, minimum: 0 } }
         - { name: login_hint, in: query, description: The login to fill in on the login page., schema: { type: string } }
-        - { name: id_token_hint, in: query, description: An ID token of the user who is expected to log in., schema: { type: string } }
+        - { name: id_token_hint, in: query, description: "An ID token of the user who is expected to log in. If another user logs in, the error is `login_required`.", schema: { type: string } }
       responses:
         "200":
           $ref: "#/components/responses/Question"
@@ -1588,8 +1596,13 @@ paths:
         The revocation endpoint (RFC 7009). Anyone who has a token can revoke it. Revoking a refresh token, even a used
         one, revokes its session. Revoking an access token affects only that token. An unknown token also gets a 200.
 
+        Client authentication is optional. If the request names a client, auth checks its credentials as the token
+        endpoint does, and checks that the token was not issued to another client.
+
         Errors:
 
+        - 400 `invalid_grant`: the token was issued to another client.
+        - 401 `invalid_client`: the client's secret is wrong or missing.
         - 400 `unsupported_token_type`: the token is an upstream token. Revoke its subject token instead.
         - 507 `full`: too many access tokens were revoked in the last few minutes. You can still revoke the session.
       security: []
@@ -1599,6 +1612,8 @@ paths:
         "200":
           description: The token is not valid anymore.
         "400":
+          $ref: "#/components/responses/OAuthError"
+        "401":
           $ref: "#/components/responses/OAuthError"
         default:
           $ref: "#/components/responses/ProblemAnswer"
@@ -2524,7 +2539,7 @@ components:
               - type: object
                 required: [sub]
     Question:
-      description: An HTML page that asks the user to confirm, shows the result, or redirects the browser.
+      description: An HTML page that asks the user to confirm, shows the result, or sends the browser to the app.
       content:
         text/html:
           schema:

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"embed"
+	"errors"
 	"html/template"
 	"net/http"
 	"net/url"
@@ -46,14 +47,16 @@ func (d dialog) write(w http.ResponseWriter, r *http.Request) error {
 	if err := dialogTemplate.Execute(&page, d); err != nil {
 		return err
 	}
-	formAction := "form-action 'self'"
+	policy := "form-action 'self'"
 	if d.PostTo != "" {
-		// The directive also applies to the redirects that follow the POST, and the app may
-		// redirect to any site.
-		formAction = "form-action *"
+		// form-action would also apply to the app's redirects after the POST, which can go anywhere.
+		policy = "img-src data:"
 	}
 	setPrivateHeaders(w)
-	return serve.PageWith(page.Bytes(), formAction)(w, r)
+	// With no-referrer, the page's own form would send "Origin: null". Over plain HTTP browsers send
+	// no Sec-Fetch-Site either, so the form would be rejected as cross-origin.
+	w.Header().Set("Referrer-Policy", "same-origin")
+	return serve.PageWith(page.Bytes(), policy)(w, r)
 }
 
 // setPrivateHeaders keeps a response out of caches, and keeps its URL from the site that the browser
@@ -71,9 +74,12 @@ func redirect(w http.ResponseWriter, _ *http.Request, target string) error {
 	return nil
 }
 
-// redirectAfterForm is like redirect, for the response to a dialog's form. It redirects with a page,
-// because browsers apply the dialog's form-action policy to every HTTP redirect after the POST.
-func redirectAfterForm(w http.ResponseWriter, r *http.Request, target string) error {
+// redirectFromDialog is like redirect, for a request that may come from a dialog's form. It responds
+// to a POST with a page, because browsers apply the dialog's form-action policy to HTTP redirects.
+func redirectFromDialog(w http.ResponseWriter, r *http.Request, target string) error {
+	if r.Method != http.MethodPost {
+		return redirect(w, r, target)
+	}
 	title := languageOf(r).Say("Redirecting…")
 	return dialog{Title: title, Link: template.URL(target), Refresh: true}.write(w, r)
 }
@@ -84,4 +90,17 @@ func withQuery(target string, params url.Values) string {
 		return target + "&" + params.Encode()
 	}
 	return target + "?" + params.Encode()
+}
+
+// errMalformedLink is the problem for a query that an app did not encode correctly.
+var errMalformedLink = badRequest("query-invalid",
+	"the link that brought you here is malformed; go back to the app and try again")
+
+// formProblem converts an error of readForm to a problem for a user in a browser.
+func formProblem(err error) error {
+	if e, ok := errors.AsType[*oauthError](err); ok {
+		return badRequest("request-invalid",
+			"the form that brought you here is invalid (%s); go back to the app and try again", e.Description)
+	}
+	return err
 }

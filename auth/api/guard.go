@@ -6,13 +6,18 @@ import (
 	"dongne/internal/serve"
 )
 
-// Guard is asked before all routes: what pages of other origins may not do is refused, and cookies become a token. Proxies' questions are left alone, as
-// the cookies there are of who asked them.
+// Guard runs before every route. It applies the CORS policy, rejects other cross-origin writes, and
+// turns the session cookies into a bearer token. It skips forward auth subrequests, because their
+// headers and cookies belong to the proxy's client.
 func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 	if keepPath(r) {
 		return nil
 	}
-	if !isAppsForm(r) {
+	allowed, err := h.applyCORS(w, r)
+	if err != nil || allowed {
+		return err // the cookies of a CORS request are ignored
+	}
+	if !isCrossSiteForm(r) {
 		if err := serve.CrossOrigin(r); err != nil {
 			return err
 		}
@@ -27,7 +32,12 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// isAppsForm says whether a request is the form by which an app may send a browser here, in place of a link.
-func isAppsForm(r *http.Request) bool {
-	return r.Method == http.MethodPost && (r.URL.Path == "/authorize" || r.URL.Path == "/logout") && isForm(r)
+// isCrossSiteForm reports whether r is a form that an app or a provider may post from its own site.
+// The handlers of these routes do not act on the cookies of such a request.
+func isCrossSiteForm(r *http.Request) bool {
+	switch r.URL.Path {
+	case "/authorize", "/logout", "/login/callback":
+		return r.Method == http.MethodPost && isForm(r)
+	}
+	return false
 }

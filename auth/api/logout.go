@@ -1,6 +1,9 @@
 package api
 
+// This file implements OpenID Connect RP-Initiated Logout 1.0.
+
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -10,98 +13,124 @@ import (
 	"dongne/internal/serve"
 )
 
-// LogOutFromApp is GET /logout, to which an app redirects the browser to log the user out (OpenID
-// Connect RP-Initiated Logout 1.0).
+// LogOutFromApp is GET /logout, to which an app redirects the browser to log the user out.
 func (h Handlers) LogOutFromApp(w http.ResponseWriter, r *http.Request) error {
-	return h.leave(w, r, r.URL.RawQuery, "")
+	return h.logOutBrowser(w, r, r.URL.RawQuery, "")
 }
 
-// logOutByForm is the same as a form, or the answer to the question whether to log out.
+// logOutByForm handles POST /logout with a form, which is either an app's request or the user's
+// answer on the confirmation page.
 func (h Handlers) logOutByForm(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {
 		return formProblem(err)
 	}
-	if form.Get("answer") == "" { // from another site's form a browser brings no cookie
+	if form.Get("answer") == "" {
+		// Browsers do not send the session cookies with a form from another site.
 		return redirect(w, r, h.Node.Issuer()+"/logout?"+form.Encode())
 	}
 	if err := serve.CrossOrigin(r); err != nil {
 		return err
 	}
-	return h.leave(w, r, form.Get("request"), form.Get("answer"))
+	return h.logOutBrowser(w, r, form.Get("request"), form.Get("answer"))
 }
 
-// leave logs out at once who comes with an ID token of his own; all others are asked, or any page could log people out (section 6).
-func (h Handlers) leave(w http.ResponseWriter, r *http.Request, query, answer string) error {
-	form, err := url.ParseQuery(query)
+// logOutBrowser handles the logout request in query. The argument answer is the user's answer on the
+// confirmation page, or "" if they have not seen that page. They must confirm unless the request has
+// a verified ID token of theirs, because otherwise any site could log them out (section 6).
+func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, answer string) error {
+	params, err := url.ParseQuery(query)
 	if err != nil {
-		return badRequest("query-invalid", "the app sent a malformed query string")
+		return errMalformedLink
 	}
-	to, err := h.afterLeaving(r, form)
+	hint, _ := h.Node.ParseHint(params.Get("id_token_hint")) // an invalid hint is ignored
+	target, err := h.postLogoutURL(r, params, hint)
 	if err != nil {
 		return err
 	}
-	hint, ours := h.Node.Hint(form.Get("id_token_hint"))
-	q := &asking{}
-	h.whoAsks(r, q)
+	user, session := h.loggedInUser(r)
 	say := languageOf(r).Say
-	if q.session.User != "" && answer == "" && (!ours || hint.User != q.user.ID) {
-		return dialog{Title: say("Log out?"), Text: say("You are logged in as %s.", q.user.Login),
-			Yes: say("Log out"), No: say("Cancel"), Action: "logout", Request: query}.write(w, r)
+	isOwnHint := hint.Verified && hint.User == user.ID
+	if user.ID != "" && answer == "" && !isOwnHint {
+		return dialog{
+			Title:   say("Log out?"),
+			Text:    say("You are logged in as %s.", user.Login),
+			Yes:     say("Log out"),
+			No:      say("Cancel"),
+			Action:  "logout",
+			Request: query,
+		}.write(w, r)
 	}
+
+	result := say("You are still logged in")
 	if answer == "" || answer == "yes" {
-		if err := h.endBoth(r, q, hint); err != nil {
+		if err := h.revokeSessions(r, session, hint); err != nil {
 			return err
 		}
 		h.Browser.Clear(w, r)
+		result = say("You are logged out")
 	}
-	switch {
-	case to != "" && answer != "":
-		return redirectAfterForm(w, r, to)
-	case to != "":
-		return redirect(w, r, to)
-	case answer == "no":
-		return dialog{Title: say("You are still logged in")}.write(w, r)
+	if target != "" {
+		return redirectFromDialog(w, r, target)
 	}
-	return dialog{Title: say("You are logged out")}.write(w, r)
+	return dialog{Title: result}.write(w, r)
 }
 
-// endBoth ends the browser's own session, and that of the client which sent it, if it said so.
-func (h Handlers) endBoth(r *http.Request, q *asking, hint node.Hint) error {
-	ends := []realm.Session{q.session}
+// revokeSessions revokes the browser's login session, and the app's session that the hint names. An
+// unverified hint can name only a session of the user who has just confirmed the logout.
+func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node.Hint) error {
+	sessions := []realm.Session{login}
 	if id, ok := realm.ParseSession(hint.Session); ok {
-		ends = append(ends, realm.Session{ID: id, User: hint.User})
+		app, _ := h.Node.Session(id)
+		if app.App() && (hint.Verified || app.User == login.User) {
+			sessions = append(sessions, app)
+		}
 	}
-	for _, x := range ends {
-		if x.User == "" {
+	for _, session := range sessions {
+		if session.User == "" {
 			continue
 		}
-		if err := node.IgnoreRefusal(h.end(r, x.ID, x.User), realm.Unknown); err != nil {
+		err := h.end(r, session.ID, session.User)
+		if err := node.IgnoreRefusal(err, realm.Unknown); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// afterLeaving is where the browser goes then, which the client must have registered; "" if it stays.
-func (h Handlers) afterLeaving(r *http.Request, form url.Values) (string, error) {
-	to := form.Get("post_logout_redirect_uri")
-	if to == "" {
+// postLogoutURL returns the URL to redirect to after the logout, or "" if the request has none. It
+// returns a problem if client_id contradicts the hint (section 2), or if the app has not registered
+// the URL (section 3). An unverified hint may name the app, because client_id is not verified either.
+func (h Handlers) postLogoutURL(r *http.Request, params url.Values, hint node.Hint) (string, error) {
+	clientID := cmp.Or(params.Get("client_id"), hint.Client)
+	if hint.Client != "" && hint.Client != clientID {
+		return "", logoutProblem("request-invalid",
+			"id_token_hint was not issued to the client_id %q", clientID)
+	}
+	target := params.Get("post_logout_redirect_uri")
+	if target == "" {
 		return "", nil
 	}
-	client := form.Get("client_id")
-	if hint, ours := h.Node.Hint(form.Get("id_token_hint")); ours && client == "" {
-		client = hint.Client
+	if clientID == "" {
+		return "", logoutProblem("redirect-unknown",
+			"post_logout_redirect_uri needs a client_id or a valid id_token_hint")
 	}
-	app, _, err := h.Node.App(r.Context(), client)
+	app, _, err := h.Node.App(r.Context(), clientID)
 	if err != nil {
 		return "", err
 	}
-	if !slices.Contains(app.Leaves, to) {
-		return "", badRequest("redirect-unknown", "post_logout_redirect_uri: %q is not registered for %q", to, client)
+	if !slices.Contains(app.Leaves, target) {
+		return "", logoutProblem("redirect-unknown",
+			"the post_logout_redirect_uri %q is not registered for %q", target, clientID)
 	}
-	if form.Has("state") {
-		to = withQuery(to, url.Values{"state": {form.Get("state")}})
+	if state := params.Get("state"); state != "" {
+		target = withQuery(target, url.Values{"state": {state}})
 	}
-	return to, nil
+	return target, nil
+}
+
+// logoutProblem returns a problem that tells the user what to do, followed by the technical reason.
+func logoutProblem(code, reason string, args ...any) error {
+	return badRequest(code, "you were not logged out because the app's request is invalid; "+
+		"log out on your account page, and tell the app's administrator that "+reason, args...)
 }

@@ -2,9 +2,11 @@ package api
 
 import (
 	"errors"
+	"maps"
 	"mime"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"dongne/auth/node"
@@ -12,9 +14,14 @@ import (
 	"dongne/internal/serve"
 )
 
-const formBytesMax = 64 << 10
+const maxFormBytes = 64 << 10
 
-// LegacyTokenType is the subject_token_type of a token of the older system, for which a pair is given in exchange (RFC 8693).
+const (
+	tokenPath      = "/oauth2/token"
+	revocationPath = "/oauth2/revoke"
+)
+
+// LegacyTokenType is the subject_token_type for exchanging a legacy system's token (RFC 8693).
 const LegacyTokenType = "urn:dongne:params:oauth:token-type:legacy-session"
 
 // accessTokenType is the token type of an access token (RFC 8693, section 3).
@@ -23,21 +30,33 @@ const accessTokenType = "urn:ietf:params:oauth:token-type:access_token"
 // exchangeGrant is the grant_type of RFC 8693.
 const exchangeGrant = "urn:ietf:params:oauth:grant-type:token-exchange"
 
-// oauthError is an error of RFC 6749, section 5.2 or 4.1.2.1, or OpenID Connect Core, section 3.1.2.6.
+// An oauthError is an error response of RFC 6749 (sections 4.1.2.1 and 5.2) or OpenID Connect Core
+// (section 3.1.2.6).
 type oauthError struct {
 	status      int
 	Code        string `json:"error"`
 	Description string `json:"error_description,omitempty"`
 }
 
-// Error is the code and the description.
+// Error returns the code and the description.
 func (e *oauthError) Error() string { return e.Code + ": " + e.Description }
 
-func invalid(code, description string) error {
+// newOAuthError returns an error with the status 400. It replaces the characters that RFC 6749,
+// section 5.2, does not allow in a description.
+func newOAuthError(code, description string) error {
+	description = strings.Map(func(r rune) rune {
+		if r == '"' {
+			return '\''
+		}
+		if r < ' ' || r > '~' || r == '\\' {
+			return '?'
+		}
+		return r
+	}, description)
 	return &oauthError{http.StatusBadRequest, code, description}
 }
 
-func invalidRequest(description string) error { return invalid("invalid_request", description) }
+func invalidRequest(description string) error { return newOAuthError("invalid_request", description) }
 
 func writeOAuthError(w http.ResponseWriter, e *oauthError) error {
 	if e.status == http.StatusUnauthorized {
@@ -46,73 +65,88 @@ func writeOAuthError(w http.ResponseWriter, e *oauthError) error {
 	return serve.JSON(w, e.status, e)
 }
 
-// OAuth is a handler of RFC 6749's kind: it reads a form and answers JSON, its errors too.
+// OAuth returns a handler that reads a form, calls handle, and sends its result or error as JSON in
+// the format of RFC 6749. For a nil result, the response has no body.
 func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		form, err := readForm(r)
-		var answer any
-		if err == nil {
-			answer, err = handle(r, form)
-		}
-		switch {
-		case errors.Is(err, node.ErrClient):
-			err = &oauthError{http.StatusUnauthorized, "invalid_client", node.ErrClient.Error()}
-		case errors.Is(err, node.ErrNotService):
-			err = invalid("unauthorized_client", node.ErrNotService.Error())
-		case errors.Is(err, node.ErrScope):
-			err = invalid("invalid_scope", err.Error())
-		case errors.Is(err, node.ErrGrant):
-			err = invalid("invalid_grant", node.ErrGrant.Error())
-		case errors.Is(err, node.ErrUpstreamToken):
-			err = invalid("unsupported_token_type", err.Error()) // RFC 7009, section 2.2.1
-		}
 		w.Header().Set("Pragma", "no-cache") // RFC 6749, section 5.1
-		var e *oauthError
-		switch {
-		case errors.As(err, &e):
+		form, err := readForm(r)
+		var result any
+		if err == nil {
+			result, err = handle(r, form)
+		}
+		if e, ok := errors.AsType[*oauthError](toOAuthError(err)); ok {
 			return writeOAuthError(w, e)
-		case err != nil:
+		}
+		if err != nil {
 			return err
-		case answer == nil:
+		}
+		if result == nil {
 			w.Header().Set("Cache-Control", "no-store")
 			w.WriteHeader(http.StatusOK)
 			return nil
 		}
-		return serve.JSON(w, http.StatusOK, answer)
+		return serve.JSON(w, http.StatusOK, result)
 	}
 }
 
-func isForm(r *http.Request) bool {
-	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	return err == nil && kind == "application/x-www-form-urlencoded"
+// toOAuthError converts an error of the node that has an OAuth error code. It returns any other error
+// unchanged.
+func toOAuthError(err error) error {
+	switch {
+	case errors.Is(err, node.ErrClient):
+		return &oauthError{http.StatusUnauthorized, "invalid_client", node.ErrClient.Error()}
+	case errors.Is(err, node.ErrNotService):
+		return newOAuthError("unauthorized_client", node.ErrNotService.Error())
+	case errors.Is(err, node.ErrScope):
+		return newOAuthError("invalid_scope", err.Error())
+	case errors.Is(err, node.ErrGrant):
+		return newOAuthError("invalid_grant", node.ErrGrant.Error())
+	case errors.Is(err, node.ErrOtherClient):
+		return newOAuthError("invalid_grant", err.Error())
+	case errors.Is(err, node.ErrUpstreamToken):
+		return newOAuthError("unsupported_token_type", err.Error()) // RFC 7009, section 2.2.1
+	}
+	return err
 }
 
-// readForm reads a body of form fields, each of which may come once.
+func isForm(r *http.Request) bool {
+	mediaType, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return err == nil && mediaType == "application/x-www-form-urlencoded"
+}
+
+// readForm returns the form in the request body. It returns an *oauthError if the form is invalid.
 func readForm(r *http.Request) (url.Values, error) {
 	if !isForm(r) {
 		return nil, invalidRequest("Content-Type must be application/x-www-form-urlencoded")
 	}
-	serve.LimitBody(r, formBytesMax)
+	serve.LimitBody(r, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
-		var tooLarge *http.MaxBytesError
-		if errors.As(err, &tooLarge) {
+		if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 			return nil, err
 		}
 		return nil, invalidRequest("the body is not a valid form")
 	}
-	for name, values := range r.PostForm {
-		if len(values) > 1 {
-			return nil, invalidRequest("duplicate form field: " + name)
-		}
-	}
-	return r.PostForm, nil
+	return r.PostForm, checkRepeated(r.PostForm)
 }
 
-// client returns the id and secret that a client sends: by Basic, or in the form (RFC 6749, section 2.3.1).
-func client(r *http.Request, form url.Values) (id, secret string, err error) {
+// checkRepeated returns an *oauthError if a parameter is repeated (RFC 6749, section 3.1). It allows
+// several values for resource (RFC 8707) and audience (RFC 8693), which auth ignores.
+func checkRepeated(params url.Values) error {
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if len(params[name]) > 1 && name != "resource" && name != "audience" {
+			return invalidRequest(name + " must not be repeated")
+		}
+	}
+	return nil
+}
+
+// clientCredentials returns the client ID and secret from Basic authentication or from the form
+// (RFC 6749, section 2.3.1).
+func clientCredentials(r *http.Request, form url.Values) (id, secret string, err error) {
 	user, password, basic := r.BasicAuth()
 	switch {
-	case basic && form.Has("client_secret"):
+	case basic && form.Get("client_secret") != "":
 		return "", "", invalidRequest(
 			"send the client secret in the Authorization header or in the form, not in both")
 	case basic:
@@ -126,9 +160,9 @@ func client(r *http.Request, form url.Values) (id, secret string, err error) {
 	return form.Get("client_id"), form.Get("client_secret"), nil
 }
 
-// redeem gives a client tokens for a code (RFC 6749, section 4.1.3).
-func (h Handlers) redeem(r *http.Request, form url.Values) (any, error) {
-	id, secret, err := client(r, form)
+// redeemCode returns the tokens for an authorization code (RFC 6749, section 4.1.3).
+func (h Handlers) redeemCode(r *http.Request, form url.Values) (any, error) {
+	id, secret, err := clientCredentials(r, form)
 	if err != nil {
 		return nil, err
 	}
@@ -139,13 +173,17 @@ func (h Handlers) redeem(r *http.Request, form url.Values) (any, error) {
 	if form.Get("code") == "" {
 		return nil, invalidRequest("code is missing")
 	}
-	return h.Node.Redeem(r.Context(), app, node.Redemption{Code: form.Get("code"),
-		Redirect: form.Get("redirect_uri"), Verifier: form.Get("code_verifier")}, From(r))
+	redemption := node.Redemption{
+		Code:     form.Get("code"),
+		Redirect: form.Get("redirect_uri"),
+		Verifier: form.Get("code_verifier"),
+	}
+	return h.Node.Redeem(r.Context(), app, redemption, From(r))
 }
 
-// exchange returns a session for an older system's token, or an upstream token for an access token
-// or API key (RFC 8693, section 2).
-func (h Handlers) exchange(r *http.Request, form url.Values) (any, error) {
+// exchangeToken returns a session for a legacy token, or an upstream token for an access token or
+// API key (RFC 8693, section 2).
+func (h Handlers) exchangeToken(r *http.Request, form url.Values) (any, error) {
 	subject, subjectType := form.Get("subject_token"), form.Get("subject_token_type")
 	if subject == "" || subjectType != accessTokenType && subjectType != LegacyTokenType {
 		return nil, invalidRequest("send a subject_token with the subject_token_type " +
@@ -161,15 +199,15 @@ func (h Handlers) exchange(r *http.Request, form url.Values) (any, error) {
 	}{pair, accessTokenType}, err
 }
 
-// Token is POST /oauth2/token: authorization_code, refresh_token, client_credentials and token
-// exchange. There is no grant for passwords, on purpose.
+// Token is POST /oauth2/token. It does not support the password grant, which RFC 9700, section 2.4,
+// forbids.
 func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
-	switch grant := form.Get("grant_type"); grant {
+	switch form.Get("grant_type") {
 	case "refresh_token":
 		if form.Get("refresh_token") == "" {
 			return nil, invalidRequest("refresh_token is missing")
 		}
-		id, secret, err := client(r, form)
+		id, secret, err := clientCredentials(r, form)
 		if err != nil {
 			return nil, err
 		}
@@ -177,39 +215,44 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 			Scope: strings.Fields(form.Get("scope"))}
 		return h.Node.RefreshFor(r.Context(), request, From(r))
 	case "authorization_code":
-		return h.redeem(r, form)
+		return h.redeemCode(r, form)
 	case "client_credentials":
-		id, secret, err := client(r, form)
+		id, secret, err := clientCredentials(r, form)
 		if err != nil {
 			return nil, err
 		}
 		return h.Node.ForClient(r.Context(), id, secret, form.Get("scope"), From(r))
 	case exchangeGrant:
-		return h.exchange(r, form)
+		return h.exchangeToken(r, form)
 	case "":
 		return nil, invalidRequest("grant_type is missing")
 	default:
-		return nil, invalid("unsupported_grant_type",
+		return nil, newOAuthError("unsupported_grant_type",
 			"grant_type must be authorization_code, refresh_token, client_credentials or "+exchangeGrant)
 	}
 }
 
-// Revoke is POST /oauth2/revoke (RFC 7009). Who has a token may revoke it.
+// Revoke is POST /oauth2/revoke (RFC 7009).
 func (h Handlers) Revoke(r *http.Request, form url.Values) (any, error) {
 	if form.Get("token") == "" {
 		return nil, invalidRequest("token is missing")
 	}
-	return nil, h.Node.Revoke(r.Context(), form.Get("token"), From(r))
+	id, secret, err := clientCredentials(r, form)
+	if err != nil {
+		return nil, err
+	}
+	return nil, h.Node.RevokeFor(r.Context(), form.Get("token"), id, secret, From(r))
 }
 
-// IntrospectScope is what a token needs to introspect others, if the caller is no client.
+// IntrospectScope is the scope that a caller without a client secret needs to introspect tokens.
 const IntrospectScope = "introspect"
 
-// Introspect is POST /oauth2/introspect (RFC 7662), for clients and for tokens of the scope introspect.
+// Introspect is POST /oauth2/introspect (RFC 7662). A third-party app can introspect only its own
+// tokens (section 4).
 func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 	app := realm.Client{Own: true}
 	if callerOf(r).kind == noCredential {
-		id, secret, err := client(r, form)
+		id, secret, err := clientCredentials(r, form)
 		if err != nil {
 			return nil, err
 		}
@@ -224,9 +267,9 @@ func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 	if form.Get("token") == "" {
 		return nil, invalidRequest("token is missing")
 	}
-	answer, err := h.Node.Introspect(r.Context(), form.Get("token"))
-	if !app.Own && answer.Client != app.ID {
-		answer = node.Introspection{} // of others' tokens, others' apps learn nothing (RFC 7662, section 4)
+	result, err := h.Node.Introspect(r.Context(), form.Get("token"))
+	if !app.Own && result.Client != app.ID {
+		result = node.Introspection{}
 	}
-	return answer, err
+	return result, err
 }

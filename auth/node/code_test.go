@@ -7,8 +7,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// TestSharedCode: processes agree about an app and its codes. Of many who bring one code at once, to any process, one gets tokens; and as
-// it came more than once, these are good for nothing.
+// TestSharedCode checks that processes agree about an app and its codes. If several requests redeem
+// one code concurrently, one gets tokens, and the reuse revokes them.
 func TestSharedCode(t *testing.T) {
 	n := three(t, nil)
 	secret := must(n[0].Register(t.Context(),
@@ -18,8 +18,8 @@ func TestSharedCode(t *testing.T) {
 	grant := realm.Grant{User: ana, LogIn: session, Client: "shop", Scope: "openid"}
 	code := must(n[1].Grant(t.Context(), grant, true, at(1)))
 	alone := must(n[2].Redeem(t.Context(), app, Redemption{Code: code}, at(1)))
-	if hint, ours := n[0].Hint(alone.ID); !ours || hint.User != ana || hint.Client != "shop" {
-		t.Errorf("the ID token is %+v, ours: %v", hint, ours)
+	if hint, _ := n[0].ParseHint(alone.ID); !hint.Verified || hint.User != ana || hint.Client != "shop" {
+		t.Errorf("ParseHint returned %+v", hint)
 	}
 	next := must(n[0].RefreshFor(t.Context(),
 		RefreshRequest{Token: alone.Refresh, Client: "shop", Secret: secret}, at(1)))
@@ -38,6 +38,6 @@ func TestSharedCode(t *testing.T) {
 	})
 	_, err := n[0].RefreshFor(t.Context(),
 		RefreshRequest{Token: won.Load().Refresh, Client: "shop", Secret: secret}, at(1))
-	wantError(t, "refresh of a code that came again", err, ErrGrant)
+	wantError(t, "refresh of a code that was reused", err, ErrGrant)
 	n[0].check()
 }

@@ -4,31 +4,41 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"dongne/auth/realm"
+	"dongne/internal/token"
 )
 
-// signer signs ID tokens.
+// idTokenType is the typ in the header of an ID token.
+const idTokenType = "JWT"
+
+// A signer is a private key that signs JWTs.
 type signer interface {
 	SignAs(typ string, claims []byte) (string, error)
+	Key() *token.Key
 }
 
-// idToken tells a client who has logged in, and when (OpenID Connect Core, section 2). One that comes with a refreshed session says neither
-// when nor for which nonce (section 12.2).
-func (n *Node) idToken(app *realm.Client, u *realm.User, scope []string, result realm.Result, g *realm.Grant, loggedIn int64) (string, error) {
+// idToken returns the ID token for an app's session (OpenID Connect Core, section 2). The argument
+// loggedIn is the time of the login in Unix milliseconds. For a refresh, grant is nil, and the token
+// has no auth_time or nonce (section 12.2).
+func (n *Node) idToken(
+	app *realm.Client, user *realm.User, scope []string,
+	result realm.Result, grant *realm.Grant, loggedIn int64,
+) (string, error) {
 	issued := time.UnixMilli(min(result.At, n.config.Now().UnixMilli()))
-	claims := n.Known(u, scope)
-	claims["iss"], claims["aud"], claims["sid"] = n.config.Issuer, app.ID, result.Session.String()
-	claims["iat"], claims["exp"] = issued.Unix(), issued.Add(realm.AccessLife).Unix()
-	if g != nil {
+	claims := n.Known(user, scope)
+	claims["iss"] = n.config.Issuer
+	claims["aud"] = app.ID
+	claims["sid"] = result.Session.String()
+	claims["iat"] = issued.Unix()
+	claims["exp"] = issued.Add(realm.AccessLife).Unix()
+	if grant != nil {
 		claims["auth_time"] = loggedIn / 1000
-		if g.Nonce != "" {
-			claims["nonce"] = g.Nonce
+		if grant.Nonce != "" {
+			claims["nonce"] = grant.Nonce
 		}
 	}
 
@@ -36,10 +46,10 @@ func (n *Node) idToken(app *realm.Client, u *realm.User, scope []string, result 
 	if err != nil {
 		return "", err
 	}
-	return key.SignAs("JWT", must(json.Marshal(claims)))
+	return key.SignAs(idTokenType, must(json.Marshal(claims)))
 }
 
-// signerFor returns the key that signs ID tokens with an algorithm at a time of the log.
+// signerFor returns the key that signs ID tokens with alg at a time of the log, in milliseconds.
 func (n *Node) signerFor(alg string, at int64) (signer, error) {
 	if alg != realm.IDAlg {
 		return n.signing(at)
@@ -49,7 +59,8 @@ func (n *Node) signerFor(alg string, at int64) (signer, error) {
 	return n.unsealed(k)
 }
 
-// makeIDKey makes the first key for RS256, unless there is one. It takes longer than the others, and who has no client needs none.
+// makeIDKey generates the first RS256 key, unless there is one. Generating it is slow, so this waits
+// until an app is registered.
 func (n *Node) makeIDKey(ctx context.Context) error {
 	if n.hasIDKey() {
 		return nil
@@ -62,13 +73,15 @@ func (n *Node) hasIDKey() (known bool) {
 	return known
 }
 
+// rotateIDKey generates and publishes an RS256 key. The argument by is for the audit log.
 func (n *Node) rotateIDKey(ctx context.Context, by string) error {
 	key, err := generateRSAKey(n.config.RSAKeyBits)
 	if err != nil {
 		return err
 	}
 	private := must(x509.MarshalPKCS8PrivateKey(key.private))
-	return n.addKey(ctx, &realm.AddKey{ID: key.id, Alg: realm.IDAlg, Public: key.publicSet(), By: by}, private)
+	add := &realm.AddKey{ID: key.id, Alg: realm.IDAlg, Public: key.publicSet(), By: by}
+	return n.addKey(ctx, add, private)
 }
 
 // KeySet returns the public keys that are published now, as a JWK Set.
@@ -88,35 +101,4 @@ func (n *Node) KeySet() ([]byte, error) {
 		all.Keys = append(all.Keys, one.Keys...)
 	}
 	return json.Marshal(all)
-}
-
-// Hint is what an ID token of ours says that a client brings back; its time may be over.
-type Hint struct {
-	User    string `json:"sub"`
-	Client  string `json:"aud"`
-	Session string `json:"sid"`
-}
-
-// Hint reads an ID token. As the same claims always give the same token, it is ours if one of our keys would write it so.
-func (n *Node) Hint(text string) (h Hint, ours bool) {
-	parts := strings.Split(text, ".")
-	if len(parts) != 3 {
-		return h, false
-	}
-	claims, err := base64.RawURLEncoding.DecodeString(parts[1])
-	if err != nil || json.Unmarshal(claims, &h) != nil {
-		return h, false
-	}
-	var keys []realm.Key
-	n.Read(func(s *realm.State) { keys = slices.Concat(s.Keys(0), s.IDKeys(0)) })
-	for _, k := range keys {
-		key, err := n.unsealed(k)
-		if err != nil {
-			continue
-		}
-		if again, err := key.SignAs("JWT", claims); err == nil && again == text {
-			return h, true
-		}
-	}
-	return Hint{}, false
 }

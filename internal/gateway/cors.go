@@ -61,6 +61,8 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, ambient bool) 
 	case origin != "" && (listed || !ambient && p.router.allowsOrigin(p, origin)):
 		setCORSHeaders(w.Header(), r, listed)
 		markSameOrigin(r)
+	case !ambient && p.Name == authName && len(r.Header["Authorization"]) > 0:
+		r.Header.Set("Sec-Fetch-Site", "same-origin") // auth needs Origin for its own CORS policy
 	case !ambient && p.Backend != nil && len(r.Header["Authorization"]) > 0:
 		markSameOrigin(r) // a service would reject a cross-origin write even with a token
 	case ambient && identity.IsCrossOriginWrite(r.Method, r.Host, r.Header):

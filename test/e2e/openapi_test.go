@@ -271,7 +271,7 @@ const (
 
 // check holds one exchange against the contract and names the operation.
 func (c *contract) check(e servetest.Exchange) (operation string, err error) {
-	if e.IsErrorPage() {
+	if e.IsErrorPage() || e.IsPreflight() {
 		return ofShell, nil
 	}
 	if e.Route == "" {

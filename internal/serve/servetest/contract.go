@@ -68,7 +68,7 @@ func ReadDocument(text []byte) (*Document, error) {
 // serve.BuiltinRoutes. A request that reached no route must get a problem response, which must match
 // the schema Problem if the spec has one. Error pages for browsers are not checked.
 func (d *Document) Check(e Exchange) error {
-	if e.IsErrorPage() {
+	if e.IsErrorPage() || e.IsPreflight() {
 		return nil
 	}
 	if e.Route == "" {
@@ -93,6 +93,13 @@ func (d *Document) Check(e Exchange) error {
 		return fmt.Errorf("the operation on line %d does not list this status", operation.Line)
 	}
 	return d.checkResponse(response, e)
+}
+
+// IsPreflight reports whether the exchange is a successful CORS preflight. Specs do not list these,
+// because only browsers send them.
+func (e Exchange) IsPreflight() bool {
+	return e.Method == http.MethodOptions && e.Response.Status == http.StatusNoContent &&
+		e.Request.Header.Get("Access-Control-Request-Method") != ""
 }
 
 // IsErrorPage reports whether the response is an error that a browser received as a page. Specs do

@@ -1,0 +1,61 @@
+package api
+
+// This file implements CORS for apps that run in a browser. It never allows credentials, so a page
+// on another origin cannot use the session cookies.
+
+import (
+	"net/http"
+	"strings"
+
+	"dongne/auth/node"
+	"dongne/internal/serve"
+)
+
+// PreflightPattern is the dynamic route that Guard selects for an allowed CORS preflight request.
+const PreflightPattern = "preflight"
+
+// applyCORS sets the CORS headers, and reports whether it did. Any origin may read the discovery
+// documents and keys. Only the origins of registered redirect URIs may call the token, revocation
+// and userinfo endpoints. Those responses are never cached, so they need no Vary header.
+func (h Handlers) applyCORS(w http.ResponseWriter, r *http.Request) (allowed bool, err error) {
+	origin := r.Header.Get("Origin")
+	isPreflight := r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != ""
+	switch {
+	case strings.HasPrefix(r.URL.Path, "/.well-known/"):
+		origin = "*"
+	case !isAppEndpoint(r.URL.Path) || origin == "" || strings.HasSuffix(origin, "://"+r.Host):
+		return false, nil
+	default:
+		registered, err := h.Node.IsAppOrigin(r.Context(), origin)
+		if err != nil {
+			return false, Problem(err)
+		}
+		if !registered && (isPreflight || serve.CrossOrigin(r) != nil) {
+			return false, serve.Problem(http.StatusForbidden, "cross-origin",
+				"no app has a redirect URI on the origin %q; add one to the app's redirect_uris", origin)
+		}
+		if !registered {
+			return false, nil
+		}
+		w.Header().Set("Access-Control-Expose-Headers", "Retry-After, WWW-Authenticate")
+	}
+	w.Header().Set("Access-Control-Allow-Origin", origin)
+	if isPreflight {
+		r.Pattern = PreflightPattern
+	}
+	return true, nil
+}
+
+// isAppEndpoint reports whether path is an endpoint that an app calls with a code or token.
+func isAppEndpoint(path string) bool {
+	return path == tokenPath || path == revocationPath || path == node.UserInfoPath
+}
+
+// Preflight responds to a preflight request that Guard has allowed.
+func Preflight(w http.ResponseWriter, _ *http.Request) error {
+	w.Header().Set("Access-Control-Allow-Methods", "GET, POST")
+	w.Header().Set("Access-Control-Allow-Headers", "Authorization, *") // * excludes Authorization
+	w.Header().Set("Access-Control-Max-Age", "600")
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}

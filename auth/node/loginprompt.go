@@ -1,0 +1,49 @@
+package node
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"dongne/auth/realm"
+)
+
+// LoginPrompt returns a value that records that an authorization request is sending the browser to
+// the login page now, and which session the browser has, if any. The request carries it through the
+// login, so auth stores nothing. A MAC ties it to the request.
+func (n *Node) LoginPrompt(request string, current realm.SessionID) (string, error) {
+	return n.signLoginPrompt(request, n.config.Now().UnixMilli(), current.String())
+}
+
+// LoggedInAfter reports whether prompt is a LoginPrompt for request, and session was created after it.
+func (n *Node) LoggedInAfter(prompt, request string, session realm.Session) bool {
+	parts := strings.Split(prompt, ".")
+	if len(parts) != 3 {
+		return false
+	}
+	at, err := strconv.ParseInt(parts[0], 10, 64)
+	if err != nil {
+		return false
+	}
+	previous := parts[1]
+	want, err := n.signLoginPrompt(request, at, previous)
+	if err != nil || !hmac.Equal([]byte(prompt), []byte(want)) {
+		return false
+	}
+	// The time is not enough, because the log's time can be ahead of this node's clock.
+	return session.Created >= at && session.ID.String() != previous
+}
+
+// signLoginPrompt returns "TIME.SESSION.MAC". The MAC's key is the private key that signs tokens at
+// that time, because all processes have it even without AUTH_KEY.
+func (n *Node) signLoginPrompt(request string, at int64, session string) (string, error) {
+	key, err := n.signing(at)
+	if err != nil {
+		return "", err
+	}
+	mac := hmac.New(sha256.New, must(key.Marshal()))
+	fmt.Fprintf(mac, "dongne auth login prompt 1\n%d\n%s\n%s", at, session, request)
+	return fmt.Sprintf("%d.%s.%s", at, session, encodeBase64(mac.Sum(nil))), nil
+}

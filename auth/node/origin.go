@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"dongne/auth/realm"
+)
+
+// IsAppOrigin reports whether origin, the value of an Origin header, is the origin of a registered
+// redirect URI. The error is the log's.
+func (n *Node) IsAppOrigin(ctx context.Context, origin string) (bool, error) {
+	matches := func(app realm.Client) bool { return hasOrigin(&app, origin) }
+	for _, c := range n.clients {
+		if matches(c.App) {
+			return true, nil
+		}
+	}
+	found := false
+	err := n.find(ctx, func(s *realm.State) bool {
+		found = slices.ContainsFunc(s.Clients(), matches)
+		return found
+	})
+	return found, err
+}
+
+// hasOrigin reports whether one of an app's redirect URIs has an origin. As in [Redirects], a public
+// client's loopback URI matches any port.
+func hasOrigin(app *realm.Client, origin string) bool {
+	loopback := ""
+	if app.Public() {
+		loopback = withoutPort(origin)
+	}
+	return slices.ContainsFunc(app.Redirects, func(uri string) bool {
+		registered := originOf(uri)
+		if registered == "" {
+			return false
+		}
+		return registered == origin || loopback != "" && withoutPort(registered) == loopback
+	})
+}
+
+// originOf returns the origin of an http or https URI in the form that browsers send (RFC 6454,
+// section 6.2). It returns "" for other schemes.
+func originOf(uri string) string {
+	scheme, host, _ := strings.Cut(strings.ToLower(uri), "://")
+	if end := strings.IndexAny(host, "/?"); end >= 0 {
+		host = host[:end]
+	}
+	switch scheme {
+	case "http":
+		return "http://" + strings.TrimSuffix(host, ":80")
+	case "https":
+		return "https://" + strings.TrimSuffix(host, ":443")
+	}
+	return ""
+}

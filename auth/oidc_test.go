@@ -1,0 +1,234 @@
+package main
+
+import (
+	"html"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+var (
+	formAction  = regexp.MustCompile(`<form method="post" action="([^"]*)">`)
+	hiddenField = regexp.MustCompile(`<input type="hidden" name="([^"]*)" value="([^"]*)">`)
+)
+
+// postedForm returns the action and the fields of the form on a page.
+func postedForm(page reply) (action string, fields url.Values) {
+	page.Want(200).WantText("<form")
+	fields = url.Values{}
+	for _, match := range hiddenField.FindAllStringSubmatch(page.Body, -1) {
+		fields.Add(match[1], html.UnescapeString(match[2]))
+	}
+	return html.UnescapeString(formAction.FindStringSubmatch(page.Body)[1]), fields
+}
+
+// boardTokens logs the browser's user in to the first-party app board.
+func (b *browser) boardTokens(more ...string) pair {
+	return tokens(b.auth.redeem("board", b.authorize("board", more...).Query().Get("code"), ""))
+}
+
+// wantOutcome checks whether a redirect leads to the login page ("login"), or to the app with a code
+// ("code") or with an error.
+func wantOutcome(t *testing.T, to *url.URL, want string) {
+	t.Helper()
+	got := to.Query().Get("error")
+	if to.Path == "/login" {
+		got = "login"
+	} else if to.Query().Has("code") {
+		got = "code"
+	}
+	if got != want {
+		t.Errorf("redirected to %v, want %s", to, want)
+	}
+}
+
+func TestFormPost(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	a.Get("/.well-known/openid-configuration").WantText(`"response_modes_supported":["query","form_post"]`)
+	bo := a.browserOf("bo")
+	const state = `"><script>&`
+	request := question("board", "response_mode", "form_post", "state", state)
+
+	page := bo.Get("/authorize?"+request).WantHeader("Cache-Control", "no-store")
+	action, fields := postedForm(page)
+	want := form("code", fields.Get("code"), "state", state, "iss", a.URL)
+	if diff := cmp.Diff(want, fields); diff != "" || action != "https://board.example/in?a=b" {
+		t.Errorf("the form posts to %s (-want +got):\n%s", action, diff)
+	}
+	tokens(a.redeem("board", fields.Get("code"), ""))
+	if policy := page.Header.Get("Content-Security-Policy"); strings.Contains(policy, "form-action") {
+		t.Errorf("the policy %q restricts the app's redirects", policy)
+	}
+
+	for code, page := range map[string]reply{
+		"invalid_request": bo.Get("/authorize?" + request + "&max_age=x"),
+		"login_required":  a.Get("/authorize?" + request + "&prompt=none"),
+		"access_denied":   bo.Post("/consent", form("request", request, "answer", "no")),
+	} {
+		if _, fields := postedForm(page); fields.Get("error") != code || fields.Get("state") != state {
+			t.Errorf("the form has %v, want the error %s", fields, code)
+		}
+	}
+
+	a.as("root").Put("/clients/native", object{"redirect_uris": []string{"com.example.app:/back"}}).Want(200)
+	wantOutcome(t, bo.authorize("native", "response_mode", "form_post"), "invalid_request")
+}
+
+func TestSeveralResources(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	request := must(url.ParseQuery(question("board")))
+	request["resource"] = []string{"https://a.example", "https://b.example"}
+	a.Post("/authorize", request).Want(303)
+	code := a.browserOf("bo").open("/authorize?" + request.Encode()).Query().Get("code")
+	redemption := form("grant_type", "authorization_code", "code", code, "code_verifier", proof,
+		"client_id", "board", "client_secret", secret)
+	redemption["resource"] = request["resource"]
+	tokens(a.Post("/oauth2/token", redemption))
+}
+
+func TestErrorDescriptionIsASCII(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	name := url.QueryEscape("\"é\n")
+	to := a.browser().open("/authorize?" + question("board") + "&" + name + "=1&" + name + "=2")
+	if got, want := to.Query().Get("error_description"), "'?? must not be repeated"; got != want {
+		t.Errorf("error_description is %q, want %q", got, want)
+	}
+}
+
+func TestIDTokenHint(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	bo, ana := a.browserOf("bo"), a.browserOf("ana")
+	got := bo.boardTokens()
+	wantOutcome(t, bo.authorize("board", "id_token_hint", got.ID, "prompt", "none"), "code")
+	wantOutcome(t, ana.authorize("board", "id_token_hint", got.ID, "prompt", "none"), "login_required")
+	for _, invalid := range []string{"x", got.Access, got.ID[:len(got.ID)-9] + "AAAAAAAAA"} {
+		wantOutcome(t, bo.authorize("board", "id_token_hint", invalid), "invalid_request")
+	}
+
+	to := ana.authorize("board", "id_token_hint", got.ID)
+	wantOutcome(t, to, "login")
+	ana.logIn("ana")
+	wantOutcome(t, ana.open(to.Query().Get("next")), "login_required")
+	ana.logIn("bo")
+	wantOutcome(t, ana.open(to.Query().Get("next")), "code")
+}
+
+// TestLoginPromptCannotBeSkipped checks that after_log_in counts only for the request that it was
+// issued for, and only after a new login.
+func TestLoginPromptCannotBeSkipped(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	for _, param := range [][]string{{"prompt", "login"}, {"max_age", "0"}} {
+		promptFor := func(state string) string {
+			to := a.browser().authorize("board", param[0], param[1], "state", state)
+			return must(url.Parse(to.Query().Get("next"))).Query().Get("after_log_in")
+		}
+		beforeLogin, otherRequest := promptFor("1"), promptFor("2")
+		bo := a.browserOf("bo")
+		a.advance(time.Second)
+		afterLogin := promptFor("1")
+		_, withoutTime, _ := strings.Cut(afterLogin, ".")
+		resume := func(prompt string) *url.URL {
+			return bo.authorize("board", param[0], param[1], "state", "1", "after_log_in", prompt)
+		}
+		for _, prompt := range []string{"x", "none", "0.x.y", otherRequest, afterLogin, "0." + withoutTime} {
+			wantOutcome(t, resume(prompt), "login")
+		}
+		a.restart()
+		wantOutcome(t, resume(beforeLogin), "code")
+		a.advance(10 * time.Minute)
+		wantOutcome(t, resume(beforeLogin), "login")
+	}
+}
+
+// TestHintAfterKeyRotation uses an ID token whose key auth has deleted.
+func TestHintAfterKeyRotation(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	bo := a.browserOf("bo")
+	to := bo.answer("/consent", question("shop", "scope", "openid offline_access"), "yes")
+	old := tokens(a.redeem("shop", to.Query().Get("code"), ""))
+	for range 2 {
+		a.as("root").Post("/keys/rotate", nil)
+		a.advance(time.Hour)
+	}
+	ana := a.browserOf("ana")
+	if hint, ok := a.node.ParseHint(old.ID); !ok || hint.Verified {
+		t.Fatalf("ParseHint = %+v, %t; want an unverified hint", hint, ok)
+	}
+	wantOutcome(t, bo.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "code")
+	wantOutcome(t, ana.authorize("board", "id_token_hint", old.ID, "prompt", "none"), "login_required")
+
+	// Anyone could have forged the hint, so only its user's confirmation revokes the app's session.
+	const home = "https://shop.example/"
+	request := form("id_token_hint", old.ID, "post_logout_redirect_uri", home).Encode()
+	a.browser().Get("/logout?"+request).Want(303).WantHeader("Location", home)
+	ana.answer("/logout", request, "yes")
+	bo.Get("/logout?" + request).Want(200).WantText("Log out?")
+	refreshed := tokens(a.refreshAs("shop", old.Refresh, ""))
+	if to := bo.answer("/logout", request, "yes"); to.String() != home {
+		t.Errorf("redirected to %v, want %s", to, home)
+	}
+	wantOAuthError(a.refreshAs("shop", refreshed.Refresh, ""), "invalid_grant")
+	wantOutcome(t, bo.authorize("board"), "login")
+}
+
+func TestRevocationChecksClient(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	bo := a.browserOf("bo")
+	revoke := func(token, client, secret string) reply {
+		return a.Post("/oauth2/revoke", form("token", token, "client_id", client, "client_secret", secret))
+	}
+	got := bo.boardTokens()
+	for _, token := range []string{got.Access, got.Refresh} {
+		wantOAuthError(revoke(token, "board", "wrong"), "invalid_client")
+		wantOAuthError(revoke(token, "board", ""), "invalid_client")
+		wantOAuthError(revoke(token, "shop", secret), "invalid_grant")
+		wantOAuthError(revoke(token, "cli", ""), "invalid_grant")
+	}
+	wantOAuthError(revoke("unknown", "board", "wrong"), "invalid_client")
+	revoke("unknown", "board", secret).Want(200)
+	a.Bearer(got.Access).Get("/userinfo").Want(200)
+
+	for _, c := range []struct {
+		tokens         pair
+		client, secret string
+	}{
+		{got, "board", secret},
+		{bo.boardTokens(), "", ""},
+		{a.logIn("ana"), "dongne", ""}, // the client_id claim of a login session
+		{a.logIn("ana"), "shop", secret},
+	} {
+		revoke(c.tokens.Refresh, c.client, c.secret).Want(200)
+		a.wantRejected(c.tokens.Access)
+	}
+}
+
+// TestErrorPages checks that a browser gets a page that tells the user what to do.
+func TestErrorPages(t *testing.T) {
+	a := start(t, "CLIENTS", apps)
+	bo := a.browserOf("bo")
+	hint := bo.boardTokens().ID
+	tab := bo.With("Sec-Fetch-Mode", "navigate")
+	tab.Check = nil // it expects errors in JSON
+	const home = "post_logout_redirect_uri=https://shop.example/"
+	for _, c := range []struct {
+		page reply
+		want string
+	}{
+		{tab.Get("/authorize?client_id=nobody"), "you cannot log in to this app"},
+		{tab.Get("/authorize?client_id=shop&redirect_uri=x"), "you cannot log in to Shop"},
+		{tab.Get("/authorize?%"), "go back to the app"},
+		{tab.Post("/authorize", object{}), "go back to the app"},
+		{tab.Post("/consent", object{}), "go back to the app"},
+		{tab.Get("/logout?%"), "go back to the app"},
+		{tab.Get("/logout?" + home), "needs a client_id"},
+		{tab.Get("/logout?client_id=board&" + home), "you were not logged out"},
+		{tab.Get("/logout?client_id=shop&id_token_hint=" + hint), "was not issued to"},
+	} {
+		c.page.Want(400).WantHeader("Content-Type", "text/html; charset=utf-8").WantText(c.want)
+	}
+	wantOutcome(t, bo.authorize("board"), "code")
+}
