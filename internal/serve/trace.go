@@ -12,17 +12,21 @@ import (
 )
 
 // A traceContext is a request's position in a distributed trace, as defined by W3C Trace Context
-// (level 1).
+// (level 2).
 type traceContext struct {
 	id      [16]byte
 	span    [8]byte // this service's span, which is the parent of its outgoing requests
 	parent  [8]byte // the caller's span, or zero if this service started the trace
 	sampled bool
-	state   string // the tracestate header to forward; "" if it is absent, invalid or too long
+	random  bool   // the caller has declared that the trace ID is random
+	state   string // the tracestate header to forward; "" if it is absent or invalid
 }
 
-// maxTracestateBytes is the size of tracestate that the specification asks vendors to propagate.
-const maxTracestateBytes = 512
+// The bits of the flags in traceparent. All other bits are forwarded as zero.
+const (
+	flagSampled = 1 << iota
+	flagRandom
+)
 
 // newTrace continues the trace in h. It starts a new trace if the traceparent header is missing,
 // invalid or repeated.
@@ -33,11 +37,10 @@ func newTrace(h http.Header, random func() uint64) traceContext {
 		valid = t.parse(values[0])
 	}
 	if valid {
-		state := strings.Join(h["Tracestate"], ",")
-		if len(state) <= maxTracestateBytes {
-			t.state = state
-		}
+		t.state = cleanTracestate(h["Tracestate"])
 	} else {
+		// flagRandom is optional and stays unset. Older versions of OpenTelemetry for Go discard a
+		// traceparent with the flags 03.
 		t = traceContext{id: newTraceID(random), sampled: true}
 	}
 	t.span = newSpanID(random)
@@ -80,7 +83,8 @@ func (t *traceContext) parse(s string) bool {
 	if len(s) > length && (version[0] == 0 || s[length] != '-') {
 		return false
 	}
-	t.sampled = flags[0]&1 == 1
+	t.sampled = flags[0]&flagSampled != 0
+	t.random = flags[0]&flagRandom != 0
 	return t.id != [16]byte{} && t.parent != [8]byte{}
 }
 
@@ -93,16 +97,19 @@ func decodeLowerHex(dst []byte, src string) bool {
 
 // traceparent returns the traceparent header for an outgoing request with the given client span.
 func (t *traceContext) traceparent(span [8]byte) string {
-	flags := byte('0')
+	var flags byte
 	if t.sampled {
-		flags = '1'
+		flags |= flagSampled
+	}
+	if t.random {
+		flags |= flagRandom
 	}
 	b := make([]byte, 0, 55)
 	b = append(b, "00-"...)
 	b = hex.AppendEncode(b, t.id[:])
 	b = append(b, '-')
 	b = hex.AppendEncode(b, span[:])
-	return string(append(b, '-', '0', flags))
+	return string(append(b, '-', '0', '0'+flags))
 }
 
 // TraceID returns the request's trace ID as 32 hex digits, or "" if ctx does not belong to a request.
