@@ -14,10 +14,9 @@ import (
 )
 
 const (
-	boxBytes       = 4 << 10                // as much as net/http reads at a time
-	lingerMax      = 256                    // refused connections whose peer still has to read the answer, of a listener
-	lingerTime     = 500 * time.Millisecond // as long as net/http itself does
-	lingerBytesMax = 256 << 10
+	boxBytes   = 4 << 10 // as much as net/http reads at a time
+	lingerMax  = 256     // lingering connections per listener; see Conn.Close
+	lingerTime = 10 * time.Second
 )
 
 // watch is what the connections of a listener share.
@@ -72,6 +71,7 @@ type Conn struct {
 	opaque        bool
 
 	refused atomic.Bool // for Close
+	inBody  atomic.Bool // for Close; the client has not finished sending a request body
 	closed  atomic.Bool
 }
 
@@ -101,7 +101,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 		if n == 0 {
 			return 0, err
 		}
-		passed := c.scan.scan(p[:n])
+		passed := c.validate(p[:n])
 		if passed == n && c.scan.refused == nil {
 			return n, err
 		}
@@ -111,6 +111,13 @@ func (c *Conn) Read(p []byte) (int, error) {
 			return passed, nil
 		}
 	}
+}
+
+// validate scans b, and returns the number of bytes that may be passed on.
+func (c *Conn) validate(b []byte) int {
+	n := c.scan.scan(b)
+	c.inBody.Store(c.scan.state >= inBody)
+	return n
 }
 
 // give hands on from held.
@@ -157,7 +164,7 @@ func (c *Conn) readHeld() error {
 	}
 	c.failed = err
 	c.held = c.held[:len(c.held)+n]
-	c.judged = c.scan.scan(c.held)
+	c.judged = c.validate(c.held)
 	c.substitute()
 	return nil
 }
@@ -182,11 +189,13 @@ func (c *Conn) CloseWrite() error {
 	return nil
 }
 
-// Close closes the connection. When its last request was refused, the peer may still be sending it, and closing at
-// once would reset the connection under the answer: then the rest is read and forgotten for a moment, in the
-// background.
+// Close closes the connection. If the last request was rejected or its body is incomplete, the
+// client may still be sending, and closing would reset the connection before the client has read the
+// response. Close then lingers in the background: it discards incoming data for up to lingerTime.
 func (c *Conn) Close() error {
-	if !c.refused.Load() || c.closed.Swap(true) {
+	wasClosed := c.closed.Swap(true)
+	maySend := c.refused.Load() || c.inBody.Load()
+	if wasClosed || !maySend {
 		return c.Conn.Close()
 	}
 	select {
@@ -199,7 +208,7 @@ func (c *Conn) Close() error {
 		defer c.Conn.Close()
 		c.Conn.SetReadDeadline(time.Now().Add(lingerTime))
 		if c.CloseWrite() == nil {
-			io.CopyN(io.Discard, c.Conn, lingerBytesMax) // ends with the peer, the time or the bytes
+			io.Copy(io.Discard, c.Conn)
 		}
 	}()
 	return nil

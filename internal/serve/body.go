@@ -1,9 +1,9 @@
 package serve
 
 import (
-	"errors"
 	"io"
 	"net/http"
+	"sync/atomic"
 )
 
 // A requestBody is a request body with a size limit and a read timeout. It records its first error,
@@ -13,8 +13,9 @@ type requestBody struct {
 	declared      int64 // the Content-Length, or -1 if it is unknown
 	maxBytes      int64
 	deadlines     *deadlines
-	done          bool  // a read has returned an error or io.EOF
-	err           error // the first error other than io.EOF
+	done          bool        // a read has returned an error or io.EOF
+	atEOF         atomic.Bool // a read has returned io.EOF; another goroutine may be the reader
+	err           error       // the first error other than io.EOF
 }
 
 // Read implements io.Reader. If the Content-Length exceeds the limit, it fails without reading.
@@ -32,7 +33,9 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	}
 	n, err := b.ReadCloser.Read(p)
 	b.done = err != nil
-	if err != nil && err != io.EOF {
+	if err == io.EOF {
+		b.atEOF.Store(true)
+	} else if err != nil {
 		b.err = err
 	}
 	return n, err
@@ -61,19 +64,5 @@ func unwrapWriter(w http.ResponseWriter) http.ResponseWriter {
 			return w
 		}
 		w = wrapper.Unwrap()
-	}
-}
-
-// maxDiscardBytes is how much of an oversized body discardOversizedBody reads.
-const maxDiscardBytes = 4 << 20
-
-// discardOversizedBody reads and discards the rest of a body that is too large. If the connection
-// closed while the client was still sending, the client would see a broken pipe instead of the 413.
-// A client that waits for 100 Continue has sent nothing, so nothing is read from it.
-func (x *exchange) discardOversizedBody() {
-	_, tooLarge := errors.AsType[*http.MaxBytesError](x.body.err)
-	awaitsContinue := x.body.declared > x.body.maxBytes && x.request.Header.Get("Expect") != ""
-	if tooLarge && !awaitsContinue {
-		io.CopyN(io.Discard, x.request.Body, maxDiscardBytes) // the request fails in any case
 	}
 }

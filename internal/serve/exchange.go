@@ -39,6 +39,7 @@ type exchange struct {
 	bytes      int64     // the size of the response body so far
 	firstWrite time.Time // when the body started; set only if the caller has a token
 	conn       net.Conn  // set by Hijack
+	lingers    bool      // finish must discard the rest of the request body; see linger.go
 
 	problem *Error // why the request failed, even if it was too late to send it
 	stack   []byte // the stack trace, if the handler panicked
@@ -215,7 +216,6 @@ func markNotApplied(r *http.Request, err error) error {
 // aborted instead, so that the client cannot mistake a partial response for a complete one.
 func (x *exchange) fail(r *http.Request, err error) {
 	x.pastMux = true
-	x.discardOversizedBody()
 	x.problem = x.toProblem(r, err)
 	switch {
 	case x.conn != nil: // the handler has hijacked the connection
@@ -229,7 +229,7 @@ func (x *exchange) fail(r *http.Request, err error) {
 }
 
 // finish is deferred for every request. It recovers from a panic, records the request, and releases
-// its resources. It then aborts the connection if the response is incomplete.
+// its resources. It then lingers after an early response, or aborts an incomplete one.
 func (x *exchange) finish(r *http.Request) {
 	if p := recover(); p != nil {
 		x.handlePanic(r, p)
@@ -241,6 +241,9 @@ func (x *exchange) finish(r *http.Request) {
 	}
 	if x.slots != nil {
 		x.slots.release()
+	}
+	if x.lingers && !x.aborted {
+		x.aborted = !x.linger()
 	}
 	if x.aborted {
 		panic(http.ErrAbortHandler) // net/http aborts the connection without logging
@@ -341,6 +344,9 @@ func (x *exchange) WriteHeader(status int) {
 	if !x.pastMux && status >= 400 {
 		x.muxStatus = status
 		return
+	}
+	if x.status == 0 && x.isEarly(status) {
+		x.prepareEarlyResponse()
 	}
 	x.ResponseWriter.WriteHeader(status) // panics before an invalid status can be recorded
 	isFinal := status >= 200 || status == http.StatusSwitchingProtocols

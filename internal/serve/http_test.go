@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -173,7 +174,7 @@ func TestBodyLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := handler(t, Service{Routes: bodyRoutes})
 		for path, limit := range map[string]int{"/json": maxBodyBytes, "/raw": maxBodyBytes, "/20": 20} {
-			for _, size := range []int{limit, limit + 1, maxDiscardBytes} {
+			for _, size := range []int{limit, limit + 1, 4 * maxBodyBytes} {
 				body := "1" + strings.Repeat(" ", size-1)
 				chunked := io.MultiReader(strings.NewReader(body))
 				for _, reply := range []*testhttp.Reply{c.Post(path, body), c.Post(path, chunked)} {
@@ -185,9 +186,27 @@ func TestBodyLimit(t *testing.T) {
 				}
 			}
 		}
-		// A client that is still sending would see a closed connection instead of its response.
-		if c.Open("POST", "/raw", make([]byte, maxDiscardBytes)).Close {
-			t.Error("the connection is closed after a body of known length")
+	})
+}
+
+// The 413 does not wait for the body, and the client can go on sending for lingerTimeout.
+func TestLinger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn := start(t, Service{Routes: bodyRoutes}).
+			dial("POST /raw HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\nx")
+		defer conn.Close()
+		sent := time.Now()
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil || response.StatusCode != 413 || !response.Close || time.Since(sent) > 0 {
+			t.Fatalf("got %v, %v after %v; want an immediate 413 that closes", response, err, time.Since(sent))
+		}
+		time.Sleep(lingerTimeout - time.Second)
+		if _, err := conn.Write(make([]byte, 5_000_000)); err != nil {
+			t.Errorf("write while the server lingers: %v", err)
+		}
+		time.Sleep(2 * time.Second)
+		if _, err := conn.Write([]byte("x")); err == nil {
+			t.Error("the connection is still open after lingerTimeout")
 		}
 	})
 }
