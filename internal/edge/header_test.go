@@ -15,7 +15,7 @@ var (
 	outsiders = []string{"Accept", "Accept-Encoding", "Authorization", "Content-Length", "Content-Type", "Cookie", "Date",
 		"Idempotency-Key", "If-Match", "Last-Event-Id", "Origin", "Referer", "Sec-Fetch-Site", "Sec-Websocket-Key",
 		"Traceparent", "Tracestate", "User-Agent", "X-Requested-With", "X-Csrf-Token", "X-Request-Id", "X-Usage",
-		"Remoteness"}
+		"Remoteness", "Expect"}
 	insiders = []string{"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-User",
 		"X-User-Id", "X-Email",
 		"X-Groups", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-User", "X-Forwarded-Prefix",
@@ -26,7 +26,7 @@ var (
 		"X-Goog-Authenticated-User-Email", "X-Amzn-Oidc-Identity", "X-Ms-Client-Principal-Name", "X-Ssl-Client-Verify",
 		"Ssl-Client-Cert", "Tailscale-User-Login", "X-Http-Method-Override", "X-Http-Method", "X-Method-Override",
 		"X-Rewrite-Url", "X-Host", "X-Scheme", "Front-End-Https", "X-Accel-Redirect", "X-Sendfile-Type", "Proxy",
-		"X-Middleware-Subrequest", "X-Auth-Request-Preferred-Username", "X_user", "X_forwarded_for", "Content_length", "_", "Expect", "Http2-Settings",
+		"X-Middleware-Subrequest", "X-Auth-Request-Preferred-Username", "X_user", "X_forwarded_for", "Content_length", "_", "Http2-Settings",
 		refusedField}
 )
 

@@ -224,5 +224,5 @@ func mayTrail(name []byte) bool {
 		"Upgrade", refusedField:
 		return false
 	}
-	return !insider(key)
+	return !isProxyHeader(key)
 }

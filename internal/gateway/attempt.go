@@ -17,16 +17,17 @@ import (
 
 // A proxyRequest holds the state of one client request across all of its attempts.
 type proxyRequest struct {
-	proxy      *Proxy
-	w          http.ResponseWriter
-	r          *http.Request // the client's request
-	decision   control.Decision
-	subject    string   // the caller's user ID, or "" for an anonymous caller
-	targets    []target // in order of preference
-	body       []byte   // the buffered body, which can be sent again
-	upload     *upload  // the streamed body, or nil if the body is buffered
-	shadowCall *shadow.Call
-	inFlight   *atomic.Int64 // the counter that includes this request, or nil
+	proxy         *Proxy
+	w             http.ResponseWriter
+	r             *http.Request // the client's request
+	decision      control.Decision
+	subject       string   // the caller's user ID, or "" for an anonymous caller
+	targets       []target // in order of preference
+	body          []byte   // the buffered body, which can be sent again
+	upload        *upload  // the streamed body, or nil if the body is buffered
+	forwardExpect bool     // the upstream gets the client's "Expect: 100-continue"
+	shadowCall    *shadow.Call
+	inFlight      *atomic.Int64 // the counter that includes this request, or nil
 
 	ctx      context.Context // the context of the upstream requests
 	cancel   context.CancelCauseFunc
@@ -96,9 +97,25 @@ func (req *proxyRequest) pickTarget(now time.Time) *target {
 	return best
 }
 
-// sendAttempt sends the request to a target once.
+// sendAttempt sends the request to a target. If the target does not support Expect, it sends the
+// request again without that header (RFC 9110, section 10.1.1), which does not count as a retry.
 func (req *proxyRequest) sendAttempt(to *target) (*http.Response, error) {
 	to.tried = true
+	response, err := req.send(to)
+	if err != nil || !req.forwardExpect || response.StatusCode != http.StatusExpectationFailed {
+		return response, err
+	}
+	rewound := req.upload.rewind()
+	if !rewound {
+		return response, nil
+	}
+	response.Body.Close()
+	req.forwardExpect = false
+	return req.send(to)
+}
+
+// send sends the request to a target once.
+func (req *proxyRequest) send(to *target) (*http.Response, error) {
 	response, err := serve.SendTraced(req.proxy.pool, req.upstreamRequest(to))
 	if err != nil && req.r.Context().Err() != nil {
 		req.upload.awaitRead()
@@ -153,13 +170,18 @@ func isTimeout(err error) bool {
 }
 
 // reserveRetry returns the target for another attempt, and charges the retry to the shared budget.
-// It returns nil if the request must not be retried or the budget is used up.
+// It returns nil if the request must not be retried, part of its body is no longer available, or
+// the budget is used up.
 func (req *proxyRequest) reserveRetry(attempts int, result attemptResult) *target {
 	if attempts >= req.proxy.Retries.Attempts || !req.mayRetry(result) {
 		return nil
 	}
 	next := req.pickTarget(time.Now())
 	if next == nil || !req.mayRetryAt(next) {
+		return nil
+	}
+	rewound := req.upload.rewind()
+	if !rewound {
 		return nil
 	}
 	granted := req.proxy.router.retryBudget.Retry(time.Now())
@@ -171,9 +193,9 @@ func (req *proxyRequest) reserveRetry(attempts int, result attemptResult) *targe
 
 // mayRetry reports whether the request may be sent again. That is safe if nothing was sent, its
 // method is idempotent, or the service recognizes a duplicate by its Idempotency-Key. A request is
-// never retried after a timeout, a cancellation, or the first read of a streamed body.
+// never retried after a timeout or a cancellation.
 func (req *proxyRequest) mayRetry(result attemptResult) bool {
-	if req.ctx.Err() != nil || req.upload.hasStarted() {
+	if req.ctx.Err() != nil {
 		return false
 	}
 	if result == resultNotSent {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net/http"
@@ -16,6 +17,9 @@ const maxReadWait = time.Second
 // prepareBody buffers a small request body, so that a retry can send it again. A body that is
 // larger or has an unknown length becomes an upload. It fails if the declared length exceeds the
 // route's limit, or if a small body cannot be read.
+//
+// The first read of a body sends 100 Continue to a client that waits for it. Such a body becomes an
+// upload too, so that it is read only when the upstream asks for it.
 func (req *proxyRequest) prepareBody() error {
 	length := req.r.ContentLength
 	if length > req.proxy.MaxBodyBytes {
@@ -24,13 +28,25 @@ func (req *proxyRequest) prepareBody() error {
 		_, err := req.r.Body.Read(make([]byte, 1))
 		return err
 	}
-	if 0 <= length && length <= req.proxy.Retries.MaxBodyBytes {
+	isSmall := 0 <= length && length <= req.proxy.Retries.MaxBodyBytes
+	req.forwardExpect = expectsContinue(req.r)
+	if isSmall && !req.forwardExpect {
 		req.body = make([]byte, length)
 		_, err := io.ReadFull(req.r.Body, req.body)
 		return err
 	}
 	req.upload = req.newUpload()
+	if isSmall {
+		req.upload.saved = make([]byte, 0, length)
+	}
 	return nil
+}
+
+// expectsContinue reports whether the client waits for 100 Continue before it sends its body. The
+// expectation must be ignored in HTTP/1.0 (RFC 9110, section 10.1.1). In HTTP/2, net/http removes
+// the header, so the result is false.
+func expectsContinue(r *http.Request) bool {
+	return hasToken(r.Header["Expect"], "100-continue") && r.ContentLength != 0 && r.ProtoAtLeast(1, 1)
 }
 
 // A responseTimer cancels a request if the upstream's response header does not arrive in time. It
@@ -75,17 +91,18 @@ func (t *responseTimer) stop() bool {
 
 // An upload is a request body that is streamed to the upstream, possibly by another goroutine. It
 // records a read error, so that the gateway does not blame the upstream for it. All methods except
-// Read accept a nil upload, which stands for a buffered body.
+// Read and newReader accept a nil upload, which stands for a buffered body.
 type upload struct {
 	io.ReadCloser
-	timer   *responseTimer
-	cancel  context.CancelCauseFunc // cancels the upstream request after a read error
-	started atomic.Bool
-	done    atomic.Bool // the body has been read to its end, has failed, or stop was called
+	timer  *responseTimer
+	cancel context.CancelCauseFunc // cancels the upstream request after a read error
+	reader *uploadReader           // of the latest attempt
+	done   atomic.Bool             // the body has been read to its end, has failed, or stop was called
 
 	readErr  atomic.Pointer[error]
 	readLock chan struct{} // held during Read; a channel, so that awaitRead can time out
-	atEOF    bool          // guarded by readLock
+	atEOF    atomic.Bool
+	saved    []byte // a copy of a small body, or nil; guarded by readLock until atEOF is set
 }
 
 // newUpload returns the upload for the client's body. It enables full duplex, because net/http
@@ -104,17 +121,19 @@ func (req *proxyRequest) newUpload() *upload {
 func (u *upload) Read(p []byte) (int, error) {
 	u.readLock <- struct{}{}
 	defer func() { <-u.readLock }()
-	if u.atEOF {
+	if u.atEOF.Load() {
 		return 0, io.EOF // Request.Write reads once more after Content-Length bytes
 	}
 	if u.done.Load() {
 		return 0, http.ErrBodyReadAfterClose
 	}
-	u.started.Store(true)
 	u.timer.setPaused(true)
 	n, err := u.ReadCloser.Read(p)
 	u.timer.setPaused(false)
-	u.atEOF = err == io.EOF
+	if u.saved != nil {
+		u.saved = append(u.saved, p[:n]...)
+	}
+	u.atEOF.Store(err == io.EOF)
 	if err != nil {
 		u.done.Store(true)
 	}
@@ -125,8 +144,48 @@ func (u *upload) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// hasStarted reports whether part of the body may have been consumed, which rules out a retry.
-func (u *upload) hasStarted() bool { return u != nil && u.started.Load() }
+// An uploadReader is one attempt's access to an upload. The goroutine that sends the body may
+// outlive its attempt, and must not take bytes from the next one.
+type uploadReader struct {
+	upload *upload
+	state  atomic.Int32
+}
+
+// The states of an uploadReader.
+const (
+	readerUnused = iota
+	readerStarted
+	readerRevoked
+)
+
+// Read reads from the upload. It returns http.ErrBodyReadAfterClose if the reader is revoked.
+func (r *uploadReader) Read(p []byte) (int, error) {
+	r.state.CompareAndSwap(readerUnused, readerStarted)
+	if r.state.Load() == readerRevoked {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	return r.upload.Read(p)
+}
+
+// newReader returns the body for an attempt. Before any further attempt, rewind must succeed.
+func (u *upload) newReader() io.Reader {
+	if u.isSaved() {
+		return bytes.NewReader(u.saved)
+	}
+	u.reader = &uploadReader{upload: u}
+	return u.reader
+}
+
+// rewind prepares the body for another attempt, and reports whether that is possible. It is if the
+// entire body is in memory, or if none of it has been read.
+func (u *upload) rewind() bool {
+	if u == nil || u.isSaved() {
+		return true
+	}
+	return u.reader.state.CompareAndSwap(readerUnused, readerRevoked)
+}
+
+func (u *upload) isSaved() bool { return u != nil && u.atEOF.Load() && u.saved != nil }
 
 // isPending reports whether the client may still be sending the body.
 func (u *upload) isPending() bool { return u != nil && !u.done.Load() }

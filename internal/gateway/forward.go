@@ -40,6 +40,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 
 	protocol := upgradeProtocol(response.Header) // before the hop-by-hop headers are removed
 	removeHopByHop(response.Header)
+	delete(req.w.Header(), "X-Content-Type-Options") // the upstream decides about its own content
 	for name := range req.w.Header() {
 		// The gateway's own headers replace the upstream's, except for these two lists.
 		if name != "Set-Cookie" && name != "Vary" {
@@ -93,6 +94,13 @@ func (req *proxyRequest) writeStream(response *http.Response, protocol string) e
 func (req *proxyRequest) writeResponse(response *http.Response, useGzip bool) error {
 	header := req.w.Header()
 	addHeaders(header, response.Header)
+	if header["Content-Type"] == nil {
+		header["Content-Type"] = nil // keeps net/http from guessing a type
+	}
+	if req.upload.isPending() && req.r.ProtoMajor == 1 {
+		// The rest of the upload may never be read, and must not be parsed as the next request.
+		header.Set("Connection", "close")
+	}
 	announced := len(response.Trailer)
 	if announced > 0 {
 		header.Add("Trailer", strings.Join(slices.Sorted(maps.Keys(response.Trailer)), ", "))

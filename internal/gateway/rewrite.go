@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"maps"
 	"net/http"
@@ -25,7 +26,7 @@ func (req *proxyRequest) upstreamRequest(to *target) *http.Request {
 	out.TransferEncoding = nil
 	switch {
 	case req.upload != nil:
-		out.Body = io.NopCloser(req.upload)
+		out.Body = io.NopCloser(req.upload.newReader())
 	case len(req.body) == 0:
 		out.Body = nil
 	default:
@@ -36,6 +37,9 @@ func (req *proxyRequest) upstreamRequest(to *target) *http.Request {
 	maps.Copy(out.Header, in.Header)
 	removeHopByHop(out.Header)
 	restoreTags(out.Header)
+	if !req.forwardExpect || req.upload.isSaved() {
+		delete(out.Header, "Expect")
+	}
 	if hasToken(in.Header["Te"], "trailers") {
 		out.Header["Te"] = []string{"trailers"}
 	}
@@ -117,26 +121,48 @@ func stripPrefix(path string) string {
 	return "/" + rest
 }
 
-// rewriteResponse translates the upstream's paths in Set-Cookie and Location to the gateway's
-// paths. It does not change a Location that is relative or points to another host.
+// rewriteResponse translates the upstream's URLs and paths in Set-Cookie and Location to the
+// gateway's.
 func (p *Proxy) rewriteResponse(response *http.Response, base *url.URL) {
 	p.rewriteCookies(response.Header)
-	location, err := url.Parse(response.Header.Get("Location"))
-	if err != nil || !strings.HasPrefix(location.Path, "/") {
-		return
+	if values := response.Header["Location"]; len(values) > 0 {
+		values[0] = p.rewriteLocation(values[0], response.Request, base)
 	}
-	sameHost := location.Host == "" || location.Host == base.Host ||
-		p.KeepHost && location.Host == response.Request.Host
-	if !sameHost {
-		return
+}
+
+// rewriteLocation returns the gateway's path for a Location that points to the upstream at base,
+// with the query and fragment unchanged. out is the request that the upstream received. Any other
+// Location, such as a relative path or the custom scheme of a mobile app, is returned as it is.
+func (p *Proxy) rewriteLocation(value string, out *http.Request, base *url.URL) string {
+	location, err := url.Parse(value)
+	if err != nil {
+		return value
 	}
-	path := strings.TrimPrefix(location.EscapedPath(), strings.TrimSuffix(base.EscapedPath(), "/"))
+	isWeb := location.Scheme == "" || location.Scheme == "http" || location.Scheme == "https"
+	isPath := location.Host == "" && strings.HasPrefix(location.Path, "/")
+	isGatewayHost := p.KeepHost && location.Host == out.Host
+	if !isWeb || !isPath && !isGatewayHost && location.Host != base.Host {
+		return value
+	}
+
+	path := location.EscapedPath()
+	rest, hasBase := strings.CutPrefix(path, strings.TrimSuffix(base.EscapedPath(), "/"))
+	if hasBase && (rest == "" || rest[0] == '/') {
+		path = rest
+	}
 	if !p.KeepPrefix {
 		path = "/" + p.Name + path
 	}
-	if strings.HasPrefix(path, "//") {
-		path = "/." + path // a browser would read "//name" as a host
+	path = cmp.Or(path, "/")
+	if i := strings.IndexAny(value, "?#"); i >= 0 {
+		path += value[i:]
 	}
-	suffix := url.URL{RawQuery: location.RawQuery, Fragment: location.Fragment}
-	response.Header.Set("Location", path+suffix.String())
+
+	switch {
+	case isGatewayHost && location.Scheme == "https" && out.Header.Get("X-Forwarded-Proto") != "https":
+		return "https://" + location.Host + path // a path would make a redirect to HTTPS loop
+	case strings.HasPrefix(path, "//"):
+		return "/." + path // a browser would read "//name" as a host
+	}
+	return path
 }

@@ -5,6 +5,7 @@
 //
 // A Pool does not support proxies, redirects, compression or HTTP/2, and it delegates https URLs to
 // an http.Transport. It sends a request only once, and leaves retries and timeouts to the caller.
+// If a request has "Expect: 100-continue", its body is not read until the service asks for it.
 //
 // Before it reuses an idle connection, a Pool checks that the service has not closed it. If a
 // reused connection breaks anyway, the Pool closes its other idle connections to that service, so
@@ -138,6 +139,7 @@ func (p *Pool) tlsTransport() *http.Transport {
 		p.tls = &http.Transport{
 			DialContext:            p.open,
 			TLSHandshakeTimeout:    dialTimeout,
+			ExpectContinueTimeout:  continueTimeout,
 			IdleConnTimeout:        idleTimeout,
 			MaxIdleConnsPerHost:    maxIdlePerHost,
 			DisableCompression:     true,
@@ -242,12 +244,14 @@ func (p *Pool) CloseIdleConnections() {
 func (c *conn) exchange(r *http.Request) (response *http.Response, noResponse bool, err error) {
 	// Until the response body is finished, canceling the request interrupts the connection.
 	stop := context.AfterFunc(r.Context(), func() { c.SetDeadline(pastDeadline) })
-	sent, err := c.send(r)
+	r, held := holdBody(r)
+	defer held.decide(false)
+	sent, err := c.send(r, held != nil)
 	if err != nil && sent == nil {
 		stop()
 		return nil, true, err
 	}
-	response, noResponse, err = c.receive(r)
+	response, noResponse, err = c.receive(r, held)
 	if err != nil {
 		stop()
 		return nil, noResponse, err // RoundTrip closes the connection, which stops the upload
@@ -264,16 +268,17 @@ var alreadySent = func() chan error {
 }()
 
 // send writes a request. The channel that it returns is ready when the body is no longer in use.
-// It is nil if no response can arrive.
-func (c *conn) send(r *http.Request) (<-chan error, error) {
+// It is nil if no response can arrive. A body that is held or large is written in the background.
+func (c *conn) send(r *http.Request, isHeld bool) (<-chan error, error) {
 	write := func() error {
 		if err := r.Write(c.w); err != nil {
 			return err
 		}
 		return c.w.Flush()
 	}
-	noBody := r.Body == nil || r.Body == http.NoBody
-	if noBody || 0 <= r.ContentLength && r.ContentLength <= maxInlineBytes {
+	noBody := !hasBody(r)
+	isSmall := 0 <= r.ContentLength && r.ContentLength <= maxInlineBytes
+	if noBody || isSmall && !isHeld {
 		err := write()
 		if err != nil && noBody {
 			return nil, err
@@ -285,9 +290,9 @@ func (c *conn) send(r *http.Request) (<-chan error, error) {
 	return done, nil
 }
 
-// receive reads the header of the final response, and skips 1xx responses other than 101. Its
-// results are the same as for exchange.
-func (c *conn) receive(r *http.Request) (*http.Response, bool, error) {
+// receive reads the header of the final response, and skips 1xx responses other than 101. It
+// releases a held body that the service wants. Its results are the same as for exchange.
+func (c *conn) receive(r *http.Request, held *heldBody) (*http.Response, bool, error) {
 	c.readLimit = maxHeaderBytes
 	if _, err := c.r.Peek(1); err != nil {
 		return nil, true, err
@@ -296,6 +301,9 @@ func (c *conn) receive(r *http.Request) (*http.Response, bool, error) {
 		response, err := http.ReadResponse(c.r, r)
 		if err != nil {
 			return nil, false, err
+		}
+		if wantsBody(response) {
+			held.decide(true)
 		}
 		if response.StatusCode >= 200 || response.StatusCode == http.StatusSwitchingProtocols {
 			c.readLimit = math.MaxInt64

@@ -1,0 +1,180 @@
+package gateway
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+const expectContinue = "Expect: 100-continue"
+
+// bodyHeaders declare a body that could be buffered, one that is too large for that, and one with
+// an unknown length.
+var bodyHeaders = []string{"Content-Length: 5", "Content-Length: 900000", "Transfer-Encoding: chunked"}
+
+// mirror responds with the request's Expect header and body.
+func mirror(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	fmt.Fprintf(w, "%q %s", r.Header.Get("Expect"), body)
+}
+
+func wantElapsed(t *world, start time.Time, want time.Duration) {
+	t.Helper()
+	if got := time.Since(start); got != want {
+		t.Errorf("the response took %v, want %v", got, want)
+	}
+}
+
+// A rejection is the first response and does not wait for the body, with or without Expect.
+func TestRejectionDoesNotWaitForBody(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{
+			targets: targets{"chat": failing(t, 401), "small": reading(t), "private": reading(t)},
+			routes:  `{"routes":{"small":{"body_bytes_max":4},"private":{"auth":"required"}}}`,
+		})
+		start := time.Now()
+		for _, body := range bodyHeaders {
+			g.dial(head("POST /chat/", body, expectContinue)).reply().Want(401)
+			for _, expect := range []string{expectContinue, "X-No-Expect: 1"} {
+				g.dial(head("POST /private/", body, expect)).reply().WantProblem(401, "unauthenticated")
+				g.dial(head("POST /nowhere/", body, expect)).reply().Want(404)
+				if strings.HasPrefix(body, "Content-Length") {
+					g.dial(head("POST /small/", body, expect)).reply().WantProblem(413, "body-too-large")
+				}
+			}
+		}
+		wantElapsed(t, start, 0)
+	})
+}
+
+// A client that reads only after it has sent its entire body still gets an early response.
+func TestUploadAfterEarlyResponse(t *testing.T) {
+	const size, pieces = 900_000, 9
+	simulate(t, func(t *world) {
+		chunked := rawService(t, func(c rawConn, r *http.Request) {
+			c.send("HTTP/1.1 403 No\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nno\r\n0\r\n\r\n")
+		})
+		g := open(t, setup{
+			targets: targets{"chat": chunked, "small": reading(t)},
+			routes:  `{"routes":{"small":{"body_bytes_max":4}}}`,
+		})
+		for path, status := range map[string]int{"/small/": 413, "/chat/": 403} {
+			c := g.dial(head("POST "+path, fmt.Sprint("Content-Length: ", size)))
+			for range pieces {
+				time.Sleep(time.Second)
+				_, err := c.Write(make([]byte, size/pieces))
+				check(t, err)
+			}
+			if response := c.response(status); !response.Close {
+				t.Errorf("%s: the response does not close the connection", path)
+			}
+		}
+	})
+}
+
+// The unread rest of a body is never parsed as a request.
+func TestConnectionAfterEarlyResponse(t *testing.T) {
+	request := head("GET /chat/")
+	length := fmt.Sprint("Content-Length: ", len(request))
+	simulate(t, func(t *world) {
+		early := rawService(t, func(c rawConn, r *http.Request) {
+			c.send("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+		})
+		g := openChat(t, early)
+
+		c := g.dial(head("POST /nowhere/", length))
+		c.reply().Want(404)
+		c.send(request + head("GET /nowhere/"))
+		c.reply().Want(404) // a small body is discarded, and the connection is reused
+
+		c = g.dial(head("POST /nowhere/", length))
+		c.reply().Want(404)
+		pass(11 * time.Second)
+		c.send(request)
+		wantEnd(t, c.in, nil)
+
+		const sent = 100_000
+		c = g.dial(head("POST /chat/", fmt.Sprint("Content-Length: ", sent+len(request))))
+		c.send(strings.Repeat("x", 1000))
+		c.reply().Want(200)
+		pass(time.Second)
+		c.send(request)
+		wantEnd(t, c.in, nil)
+	})
+}
+
+func TestExpectContinue(t *testing.T) {
+	simulate(t, func(t *world) {
+		ignoring := rawService(t, func(c rawConn, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			c.send("HTTP/1.0 200 OK\r\n\r\n" + string(body))
+		})
+		rejecting := service(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Header["Expect"] != nil {
+				w.WriteHeader(http.StatusExpectationFailed)
+				return
+			}
+			mirror(w, r)
+		})
+		g := open(t, setup{targets: targets{"chat": service(t, mirror), "old": ignoring, "odd": rejecting}})
+		for _, c := range []struct {
+			path, want string
+			wait       time.Duration
+		}{
+			{"/chat/", `"100-continue" hello`, 0},
+			{"/old/", "hello", 500 * time.Millisecond},
+			{"/odd/", `"" hello`, 0},
+		} {
+			start := time.Now()
+			conn := g.dial(head("POST "+c.path, "Content-Length: 5", expectContinue))
+			conn.response(100)
+			conn.send("hello")
+			conn.reply().Want(200).WantBody(c.want)
+			wantElapsed(t, start, c.wait)
+		}
+
+		// The expectation is ignored in HTTP/1.0 and without a body.
+		old := strings.Replace(head("POST /chat/", "Content-Length: 5", expectContinue), "1.1", "1.0", 1)
+		g.dial(old + "hello").reply().Want(200).WantBody(`"" hello`)
+		g.dial(head("POST /chat/", "Content-Length: 0", expectContinue)).reply().WantBody(`"" `)
+	})
+}
+
+// A request with Expect is retried if its body has not been read or is small.
+func TestExpectContinueRetries(t *testing.T) {
+	large := strings.Repeat("x", 100_000)
+	for _, c := range []struct {
+		name, body string
+		readFirst  bool // the first attempt fails after the upstream has read the body
+		status     int
+		want       string
+	}{
+		{"large and unread", large, false, 200, `"100-continue" ` + large},
+		{"small and read", "hello", true, 200, `"" hello`},
+		{"large and read", large, true, 503, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulate(t, func(t *world) {
+				attempts := 0
+				g := openChat(t, service(t, func(w http.ResponseWriter, r *http.Request) {
+					attempts++
+					if attempts > 1 {
+						mirror(w, r)
+						return
+					}
+					if c.readFirst {
+						io.Copy(io.Discard, r.Body)
+					}
+					w.WriteHeader(http.StatusServiceUnavailable)
+				}))
+				conn := g.dial(head("PUT /chat/", fmt.Sprint("Content-Length: ", len(c.body)), expectContinue))
+				conn.response(100)
+				conn.send(c.body)
+				conn.reply().Want(c.status).WantBody(c.want)
+			})
+		})
+	}
+}
