@@ -8,10 +8,10 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 	"dongne/internal/token"
 	"dongne/internal/verify"
@@ -204,7 +204,7 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 
 // checkAccess returns the caller of a request, or the reason why the rule rejects it.
 func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
-	anonymous := len(r.Header["Authorization"]) == 0 || rule.oauth && bearer(r) == ""
+	anonymous := len(r.Header["Authorization"]) == 0 || rule.oauth && identity.Bearer(r.Header) == ""
 	if anonymous && rule.allow&noCredential != 0 {
 		return caller{kind: noCredential}, nil
 	}
@@ -235,12 +235,12 @@ func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
 // identify verifies the credential of a request and finds its kind. It also rejects a token whose
 // revocation has not reached the verifier yet.
 func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
-	identity, err := serve.Authenticate(r)
-	claims := identity.Claims
+	authenticated, err := serve.Authenticate(r)
+	claims := authenticated.Claims
 	if err == nil {
 		err = h.Node.Good(r.Context(), claims)
 	} else if rule.allow&thirdPartyToken != 0 {
-		userInfoClaims, userInfoErr := h.Node.ForUserInfo(r.Context(), bearer(r))
+		userInfoClaims, userInfoErr := h.Node.ForUserInfo(r.Context(), identity.Bearer(r.Header))
 		if userInfoErr == nil {
 			claims, err = userInfoClaims, nil
 		}
@@ -274,13 +274,4 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 		c.kind |= upstreamToken
 	}
 	return c, nil
-}
-
-// bearer returns the bearer token of a request, or "" if it has none.
-func bearer(r *http.Request) string {
-	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		return ""
-	}
-	return strings.TrimLeft(text, " ")
 }

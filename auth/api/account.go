@@ -11,10 +11,10 @@ import (
 	"dongne/internal/serve"
 )
 
-// DeparturesScope is what a service's token needs to hear which users have left, so that it can forget them, too.
+// DeparturesScope lets a service list the deleted users, so that it can delete their data too.
 const DeparturesScope = "auth:departures"
 
-// Profile is the body of PATCH /account. What is absent stays as it is.
+// Profile is the body of PATCH /account. An absent field is not changed.
 type Profile struct {
 	node.Profile
 	Password string `json:"password"`
@@ -30,7 +30,7 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password, From(r)); err != nil {
 		return err
 	}
-	return h.tell(w, user)
+	return h.writeUser(w, user)
 }
 
 // DeleteAccount is DELETE /account.
@@ -44,7 +44,7 @@ func (h Handlers) DeleteAccount(w http.ResponseWriter, r *http.Request) error {
 
 // RemoveUser is DELETE /users/{user}.
 func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
-	id, err := h.whom(r)
+	id, err := h.userInPath(r)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (h Handlers) departures(after uint64) (page feedPage[Left]) {
 	return page
 }
 
-// Departures is GET /departures: who has left, as a list or as a stream.
+// Departures is GET /departures. It returns the deleted users as a list or as an event stream.
 func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
 	after, stream, err := following(r)
 	if err != nil {
@@ -114,7 +114,7 @@ func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, h.departures(after))
 }
 
-// followDepartures looks once a second, as nobody waits for it.
+// followDepartures streams the deleted users. It polls once a second, because they are not urgent.
 func (h Handlers) followDepartures(w http.ResponseWriter, r *http.Request, after uint64) error {
 	if err := serve.Stream(r); err != nil {
 		return err

@@ -14,10 +14,20 @@ import (
 	"dongne/auth/password"
 	"dongne/auth/realm"
 	"dongne/internal/serve"
+	"dongne/internal/session"
 	"dongne/internal/sharedlog"
 	"dongne/internal/sharedlog/live"
 	"dongne/internal/verify"
 )
+
+// adminScope is the scope of administrators.
+const adminScope = "admin"
+
+// Handlers has the HTTP handlers of a node. Create it with NewHandlers.
+type Handlers struct {
+	Node    *node.Node
+	Browser *session.Manager
+}
 
 // The bodies of requests.
 type (
@@ -31,7 +41,7 @@ type (
 		RemoveFactor bool   `json:"remove_second_factor"`
 		Code         string `json:"code"`
 	}
-	// Confirmation is the body of what wants the password again.
+	// Confirmation is the body of a request that needs the current password.
 	Confirmation struct {
 		Password string `json:"password"`
 	}
@@ -49,25 +59,27 @@ type (
 	}
 )
 
-// Handle is a handler whose errors are what Problem says.
+// Handle returns a handler that converts the errors of handle with Problem.
 func Handle(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := Problem(handle(w, r))
-		var problem *serve.Error
-		if errors.As(err, &problem) && problem.Status() == http.StatusUnauthorized && w.Header().Get("WWW-Authenticate") == "" {
-			w.Header().Set("WWW-Authenticate", "Bearer") // RFC 9110, section 15.5.2; the shell's own says more, in its place
+		problem, ok := errors.AsType[*serve.Error](err)
+		unauthorized := ok && problem.Status() == http.StatusUnauthorized
+		if unauthorized && w.Header().Get("WWW-Authenticate") == "" {
+			// RFC 9110, section 15.5.2, requires a challenge. The problem's own replaces this one.
+			w.Header().Set("WWW-Authenticate", "Bearer")
 		}
 		return err
 	}
 }
 
-// From says where a request comes from.
+// From returns the address, user agent and session of a request's sender.
 func From(r *http.Request) node.From {
 	return node.From{Address: serve.Address(r), Agent: r.UserAgent(), Session: callerOf(r).session}
 }
 
-// refused are the statuses of the realm's refusals; the others are conflicts.
-var refused = map[realm.Code]int{
+// rejectionStatuses maps the realm's rejections to HTTP statuses. The default is 409.
+var rejectionStatuses = map[realm.Code]int{
 	realm.UserUnknown:     http.StatusNotFound,
 	realm.Unknown:         http.StatusNotFound,
 	realm.LegacyUnknown:   http.StatusNotFound,
@@ -110,7 +122,8 @@ var logFailures = []live.Failure{
 }
 
 func storeUnavailable(err error, detail string) live.Failure {
-	return live.Failure{Err: err, Status: http.StatusServiceUnavailable, Code: "store-unavailable", Detail: detail}
+	return live.Failure{Err: err, Status: http.StatusServiceUnavailable, Code: "store-unavailable",
+		Detail: detail}
 }
 
 // Problem returns the response for an error of the node. It returns any other error unchanged.
@@ -145,8 +158,9 @@ func Problem(err error) error {
 			return serve.Problem(p.status, p.code, "%v", p.err)
 		}
 	}
-	if no, ok := errors.AsType[*node.Refused](err); ok {
-		return serve.Problem(cmp.Or(refused[no.Code], http.StatusConflict), no.Code.String(), "%s", details[no.Code])
+	if rejection, ok := errors.AsType[*node.Refused](err); ok {
+		status := cmp.Or(rejectionStatuses[rejection.Code], http.StatusConflict)
+		return serve.Problem(status, rejection.Code.String(), "%s", details[rejection.Code])
 	}
 	return err
 }
@@ -163,6 +177,14 @@ func badRequest(code, format string, args ...any) *serve.Error {
 func (h Handlers) submit(w http.ResponseWriter, r *http.Request, q realm.Request) error {
 	_, err := h.Node.Do(r.Context(), q)
 	return noContent(w, err)
+}
+
+// noContent responds with 204 if err is nil, and returns err.
+func noContent(w http.ResponseWriter, err error) error {
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
 }
 
 // details are the problem details for the realm's rejections that can reach a client.

@@ -90,7 +90,7 @@ func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node
 		if session.User == "" {
 			continue
 		}
-		err := h.end(r, session.ID, session.User)
+		err := h.revokeSession(r, session.ID, session.User)
 		if err := node.IgnoreRefusal(err, realm.Unknown); err != nil {
 			return err
 		}

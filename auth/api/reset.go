@@ -11,7 +11,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// ResetScope is what a service's token needs to make codes for users who forgot their password, so that it can mail them.
+// ResetScope lets a service create reset codes, so that it can send them to users.
 const ResetScope = "auth:reset"
 
 // AddResetCode is POST /users/{user}/reset-code. A caller that has ResetScope but is not an
@@ -22,7 +22,7 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	id, err := h.whom(r)
+	id, err := h.userInPath(r)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 	}
 	code, until, err := h.Node.AddReset(r.Context(), node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: c.user, Code: body.Code}, From(r))
 	if err == nil {
-		err = check() // what groups he had when it was made; later ones make it useless
+		err = check() // the groups may have changed meanwhile; a later change invalidates the code
 	}
 	if err != nil {
 		return err

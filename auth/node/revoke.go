@@ -10,6 +10,52 @@ import (
 // ErrOtherClient means that a client tried to revoke another client's token.
 var ErrOtherClient = errors.New("the token was issued to another client")
 
+// revocationsMax is the number of revocations at which Revoke rejects access tokens. Any user can
+// revoke thousands of them per second, and verifiers store only 262,144 revocations, which must
+// always have space for revoked sessions.
+const revocationsMax = 1 << 16
+
+// Revoke revokes an access token, or the session of a refresh token or API key. It does nothing for
+// an unknown or invalid token (RFC 7009, section 2.2).
+func (n *Node) Revoke(ctx context.Context, text string, from From) error {
+	old, ok := realm.ParseToken(text)
+	if !ok {
+		old, ok = realm.ParseAPIKey(text)
+	}
+	if ok {
+		session, known, err := n.genuine(ctx, old)
+		if err != nil || !known || session.Ended != 0 {
+			return err
+		}
+		_, err = n.Do(ctx, &realm.EndSession{Session: session.ID, By: session.User, Address: from.IP()})
+		return IgnoreRefusal(err, realm.SessionEnded, realm.Unknown)
+	}
+	claims, err := n.verifyAny(ctx, text)
+	if undecided(err) {
+		return err
+	}
+	if err != nil {
+		return nil
+	}
+	if claims.Actor != "" {
+		return ErrUpstreamToken
+	}
+	id, ok := realm.ParseTokenID(claims.ID)
+	if !ok {
+		return nil
+	}
+	full := false
+	n.Read(func(s *realm.State) {
+		full = s.Counts().Revocations >= revocationsMax && !s.RevokedToken(id)
+	})
+	if full {
+		return &Refused{realm.Full}
+	}
+	_, err = n.Do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(),
+		User: claims.Subject, By: claims.Subject, Address: from.IP()})
+	return err
+}
+
 // RevokeFor is like Revoke, but first checks the client that the request names (RFC 7009, section
 // 2.1). It returns ErrClient if the secret is wrong or missing, and ErrOtherClient if the token was
 // issued to another client.

@@ -2,22 +2,11 @@ package api
 
 import (
 	"net/http"
-	"slices"
 
 	"dongne/auth/node"
 	"dongne/auth/realm"
 	"dongne/internal/serve"
-	"dongne/internal/session"
 )
-
-// adminScope is what an administrator's token has.
-const adminScope = "admin"
-
-// Handlers are what people, and administrators, ask of a node.
-type Handlers struct {
-	Node    *node.Node
-	Browser *session.Manager
-}
 
 // SignUp is POST /signup.
 func (h Handlers) SignUp(w http.ResponseWriter, r *http.Request) error {
@@ -44,13 +33,13 @@ func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, pair)
 }
 
-// LogOut is POST /logout: of who calls, or as a form what Leave is.
+// LogOut is POST /logout. It revokes the caller's session. A form is an app's logout request instead.
 func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if isForm(r) {
 		return h.logOutByForm(w, r)
 	}
 	c := callerOf(r)
-	err := h.end(r, c.session, c.user)
+	err := h.revokeSession(r, c.session, c.user)
 	if err == nil {
 		h.Browser.Clear(w, r)
 	}
@@ -64,7 +53,8 @@ func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	c := callerOf(r)
-	return noContent(w, h.Node.SetPassword(r.Context(), c.user, body.Password, body.NewPassword, c.session, From(r)))
+	err := h.Node.SetPassword(r.Context(), c.user, body.Password, body.NewPassword, c.session, From(r))
+	return noContent(w, err)
 }
 
 // Sessions is GET /sessions.
@@ -88,11 +78,11 @@ func (h Handlers) EndSession(w http.ResponseWriter, r *http.Request) error {
 	if !ok {
 		return serve.Problem(http.StatusNotFound, "unknown", "the session does not exist")
 	}
-	return noContent(w, h.end(r, id, callerOf(r).user))
+	return noContent(w, h.revokeSession(r, id, callerOf(r).user))
 }
 
-// end ends a session of a user's. That it has ended before is what he wanted.
-func (h Handlers) end(r *http.Request, id realm.SessionID, user string) error {
+// revokeSession revokes one of a user's sessions. It succeeds if the session is already revoked.
+func (h Handlers) revokeSession(r *http.Request, id realm.SessionID, user string) error {
 	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, By: user, Address: From(r).IP()})
 	return node.IgnoreRefusal(err, realm.SessionEnded)
 }
@@ -103,7 +93,8 @@ func (h Handlers) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	return h.submit(w, r, &realm.EndSessions{User: user, By: user, Address: From(r).IP()})
 }
 
-// UserInfo is GET and POST /userinfo: all of who calls, or for a client what its scope lets it know (OpenID Connect Core, section 5.3).
+// UserInfo is GET and POST /userinfo. An app gets only the claims that its scope allows (OpenID
+// Connect Core, section 5.3).
 func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
 	claims := c.claims
@@ -119,7 +110,7 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 		trustedEmail = s.TrustedEmail(claims.Subject)
 	})
 	if !x.App() {
-		return h.tell(w, u.ID)
+		return h.writeUser(w, u.ID)
 	}
 	info := h.Node.Known(&u, claims.Scope)
 	// The gateway reads trusted_email, and only the tokens of first-party apps pass the gateway.
@@ -129,7 +120,8 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, info)
 }
 
-func (h Handlers) tell(w http.ResponseWriter, user string) error {
+// writeUser responds with everything that auth knows about a user.
+func (h Handlers) writeUser(w http.ResponseWriter, user string) error {
 	var person Person
 	h.Node.Read(func(s *realm.State) {
 		u, _ := s.User(user)
@@ -144,11 +136,11 @@ func (h Handlers) AddSecondFactor(w http.ResponseWriter, r *http.Request) error 
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	enrolment, err := h.Node.Enrol(r.Context(), callerOf(r).user, body.Password, From(r))
+	enrollment, err := h.Node.Enrol(r.Context(), callerOf(r).user, body.Password, From(r))
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusCreated, enrolment)
+	return serve.JSON(w, http.StatusCreated, enrollment)
 }
 
 // ConfirmSecondFactor is POST /second-factor/confirm.
@@ -171,93 +163,4 @@ func (h Handlers) RemoveSecondFactor(w http.ResponseWriter, r *http.Request) err
 		return err
 	}
 	return noContent(w, h.Node.Unenrol(r.Context(), callerOf(r).user, body.Password, From(r)))
-}
-
-// whom returns the id of the user whom a path names by his id or login.
-func (h Handlers) whom(r *http.Request) (id string, err error) {
-	if err := h.Node.Fresh(r.Context()); err != nil {
-		return "", err
-	}
-	id = h.Node.UserID(r.PathValue("user"))
-	if id == "" {
-		return "", &node.Refused{Code: realm.UserUnknown}
-	}
-	return id, nil
-}
-
-// User is GET /users/{user}.
-func (h Handlers) User(w http.ResponseWriter, r *http.Request) error {
-	id, err := h.whom(r)
-	if err != nil {
-		return err
-	}
-	return h.tell(w, id)
-}
-
-// Disable is PUT, or with false DELETE, /users/{user}/disabled.
-func (h Handlers) Disable(disabled bool) serve.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
-		id, err := h.whom(r)
-		if err != nil {
-			return err
-		}
-		return h.submit(w, r, &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user,
-			Address: From(r).IP()})
-	}
-}
-
-// SetGroups is PUT /users/{user}/groups.
-func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
-	var body Groups
-	if err := serve.Decode(r, &body); err != nil {
-		return err
-	}
-	if body.Groups == nil { // which would take them all away
-		return badRequest("groups-invalid", "groups is missing; send an array, or [] to remove all groups")
-	}
-	if err := node.CheckGroups(body.Groups); err != nil {
-		return err
-	}
-	slices.Sort(body.Groups)
-	id, err := h.whom(r)
-	if err != nil {
-		return err
-	}
-	groups := slices.Compact(body.Groups)
-	return h.submit(w, r, &realm.SetGroups{User: id, Groups: groups, By: callerOf(r).user, Address: From(r).IP()})
-}
-
-// SetEmail is PUT /users/{user}/email.
-func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
-	var body struct {
-		Email *string `json:"email"`
-	}
-	if err := serve.Decode(r, &body); err != nil {
-		return err
-	}
-	if body.Email == nil {
-		return badRequest("email-invalid",
-			`email is missing; send an address, or "" to remove it`)
-	}
-	id, err := h.whom(r)
-	if err != nil {
-		return err
-	}
-	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, callerOf(r).user, From(r)))
-}
-
-// RotateKey is POST /keys/rotate.
-func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request) error {
-	id, err := h.Node.RotateKey(r.Context(), callerOf(r).user)
-	if err != nil {
-		return err
-	}
-	return serve.JSON(w, http.StatusCreated, map[string]string{"kid": id})
-}
-
-func noContent(w http.ResponseWriter, err error) error {
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
 }

@@ -1,0 +1,92 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+
+	"dongne/auth/node"
+	"dongne/auth/realm"
+	"dongne/internal/serve"
+)
+
+// userInPath returns the ID of the user whose ID or login is in the request's path.
+func (h Handlers) userInPath(r *http.Request) (id string, err error) {
+	if err := h.Node.Fresh(r.Context()); err != nil {
+		return "", err
+	}
+	id = h.Node.UserID(r.PathValue("user"))
+	if id == "" {
+		return "", &node.Refused{Code: realm.UserUnknown}
+	}
+	return id, nil
+}
+
+// User is GET /users/{user}.
+func (h Handlers) User(w http.ResponseWriter, r *http.Request) error {
+	id, err := h.userInPath(r)
+	if err != nil {
+		return err
+	}
+	return h.writeUser(w, id)
+}
+
+// Disable returns the handler of PUT /users/{user}/disabled, or of DELETE if disabled is false.
+func (h Handlers) Disable(disabled bool) serve.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		id, err := h.userInPath(r)
+		if err != nil {
+			return err
+		}
+		return h.submit(w, r, &realm.SetDisabled{User: id, Disabled: disabled, By: callerOf(r).user,
+			Address: From(r).IP()})
+	}
+}
+
+// SetGroups is PUT /users/{user}/groups.
+func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
+	var body Groups
+	if err := serve.Decode(r, &body); err != nil {
+		return err
+	}
+	if body.Groups == nil { // a forgotten field must not remove all groups
+		return badRequest("groups-invalid", "groups is missing; send an array, or [] to remove all groups")
+	}
+	if err := node.CheckGroups(body.Groups); err != nil {
+		return err
+	}
+	slices.Sort(body.Groups)
+	id, err := h.userInPath(r)
+	if err != nil {
+		return err
+	}
+	return h.submit(w, r, &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups),
+		By: callerOf(r).user, Address: From(r).IP()})
+}
+
+// SetEmail is PUT /users/{user}/email.
+func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
+	var body struct {
+		Email *string `json:"email"`
+	}
+	if err := serve.Decode(r, &body); err != nil {
+		return err
+	}
+	if body.Email == nil {
+		return badRequest("email-invalid",
+			`email is missing; send an address, or "" to remove it`)
+	}
+	id, err := h.userInPath(r)
+	if err != nil {
+		return err
+	}
+	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, callerOf(r).user, From(r)))
+}
+
+// RotateKey is POST /keys/rotate.
+func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request) error {
+	id, err := h.Node.RotateKey(r.Context(), callerOf(r).user)
+	if err != nil {
+		return err
+	}
+	return serve.JSON(w, http.StatusCreated, map[string]string{"kid": id})
+}
