@@ -45,6 +45,9 @@
 // together with its login session. The state retains a revoked session as long as its revocation,
 // and an expired session for ExpiredKept.
 //
+// When an app's session is revoked, or deleted after its expiry, the state queues a [Logout] if the
+// app has a [LogoutEndpoint].
+//
 // # Logins
 //
 // The caller checks a password outside the state machine, against a copy of the [User], and passes
@@ -82,103 +85,128 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// Spans of time.
+// Lifetimes and retention periods.
 const (
-	AccessLife  = 5 * time.Minute      // of an access token
-	Skew        = time.Minute          // by which clocks of ours may differ
-	Grace       = 10 * time.Second     // in which the token before the current one gets the sealed successor
-	IdleLife    = 30 * 24 * time.Hour  // of a session without a rotation
-	SessionLife = 180 * 24 * time.Hour // of a session, however often it is rotated
-	ExpiredKept = 24 * time.Hour       // what has expired is known as such
-	// UsedKept is how long after its expiry a token of the older system is known that was revoked or exchanged, in case it
-	// is imported again with a later one.
+	AccessLife  = 5 * time.Minute      // lifetime of an access token
+	Skew        = time.Minute          // maximum difference between the servers' clocks
+	Grace       = 10 * time.Second     // how long an encrypted successor is retained
+	IdleLife    = 30 * 24 * time.Hour  // lifetime of a session that is not refreshed
+	SessionLife = 180 * 24 * time.Hour // maximum lifetime of any session
+	ExpiredKept = 24 * time.Hour       // retention of expired sessions and legacy tokens
+	// UsedKept is how long a revoked or exchanged legacy token is retained after it expires, in case
+	// it is imported again with a later expiry.
 	UsedKept = 180 * 24 * time.Hour
-	// LegacyLifeMax is how far in the future such a token may expire; what is later is cut to this.
+	// LegacyLifeMax is how far in the future a legacy token can expire. Imports cap it to this.
 	LegacyLifeMax = 180 * 24 * time.Hour
-	// TokenAheadMax is how far in the future a token may expire that RevokeToken is about.
+	// TokenAheadMax is how far in the future the token in RevokeToken can expire.
 	TokenAheadMax = time.Hour
 )
 
-// Limits of the state. A request beyond them gets Full.
+// Limits of the state. A request that would exceed one fails with Full.
 const (
 	UsersMax           = 5_000_000
 	SessionsMax        = 20_000_000
-	SessionsPerUserMax = 100 // the next one ends another
+	SessionsPerUserMax = 100 // a further login revokes the least recently used session
 	KeysMax            = 16
-	RevocationsMax     = 1_000_000 // for RevokeToken; a session's end is always revoked
+	RevocationsMax     = 1_000_000 // limits only RevokeToken; sessions can always be revoked
 	LegacyMax          = 5_000_000
-	RoutesMax          = 256     // with a stage
-	EventsMax          = 100_000 // in memory; older ones are dropped there
+	RoutesMax          = 256     // routes that have a stage
+	EventsMax          = 100_000 // events in memory; older ones are dropped
 )
 
-// Limits of requests, in bytes unless they say otherwise. Encode refuses what is beyond them.
+// Limits of the fields of requests. Encode rejects a request that exceeds one.
 const (
-	UserBytesMax     = 64 // of a user's id
+	UserBytesMax     = 64 // a user ID
 	LoginBytesMax    = 64
 	NameBytesMax     = 128
 	EmailBytesMax    = 254
-	PasswordBytesMax = 256 // of a password's hash
+	PasswordBytesMax = 256 // a password hash
 	GroupBytesMax    = 64
-	GroupsMax        = 32  // of a user
-	SecretBytesMax   = 256 // of a sealed TOTP secret, or a sealed successor
-	RecoveryMax      = 16  // codes of a user
+	GroupsMax        = 32  // groups per user
+	SecretBytesMax   = 256 // an encrypted TOTP secret or successor
+	RecoveryMax      = 16  // recovery codes per user
 	ClientBytesMax   = 64
 	ScopeBytesMax    = 256
 	AgentBytesMax    = 256
 	AddressBytesMax  = 64
 	KeyIDBytesMax    = 64
 	AlgBytesMax      = 16
-	KeyBytesMax      = 2048 // of a public key, or a sealed private one
+	KeyBytesMax      = 2048 // a public key, or an encrypted private key
 	RouteBytesMax    = 64
-	EventBytesMax    = 32  // of an event's kind
-	DetailBytesMax   = 256 // of an event
+	EventBytesMax    = 32  // an event's kind
+	DetailBytesMax   = 256 // an event's detail
 	RowsMax          = 1000
 )
 
-// Code says what came of a request.
+// A Code is the outcome of a request.
 type Code uint8
 
-// Codes. Done and Same are successes, all others refusals, which changed nothing but the audit trail; Reuse ended a
-// session.
+// Done and Same are successes. All other codes are errors, after which only the audit log has
+// changed. The exception is Reuse, which revokes a session.
 const (
 	Done    Code = iota
-	Same         // Refresh, ExchangeLegacy: it was done before; Result.Sealed is what came of it
-	Reuse        // Refresh: an old token came back; the family has ended
-	Unknown      // no such session or token, or not the caller's
+	Same         // the request was already applied
+	Reuse        // a refresh token or code was reused, so its session is revoked
+	Unknown      // the session or token does not exist, or is not the caller's
 	SessionExpired
 	SessionEnded
 	UserUnknown
 	UserDisabled
-	UserExists // the id is another's
+	UserExists // another user has the ID
 	LoginTaken
 	Stale           // the password or the second factor changed since they were checked
-	FactorNeeded    // the user's, or one that a short password needs
+	FactorNeeded    // the login lacks a second factor
 	StepUsed        // this TOTP step, or a later one, was used before
-	RecoveryUnknown // no such recovery code; it may have been used
-	ResetUnknown    // no such code of AddReset: it was used or replaced, or is too old
-	PasswordShort   // too short without a second factor
-	NotPending      // no such second factor waits to be confirmed
+	RecoveryUnknown // the recovery code is wrong or was used
+	ResetUnknown    // the reset code is wrong, used, replaced or expired
+	PasswordShort   // the password is too short without a second factor
+	NotPending      // this second factor is not awaiting confirmation
 	LegacyUnknown
 	LegacyExpired
 	LegacyRevoked
 	LegacyExchanged
 	Full          // a limit of the state is reached
-	Invalid       // the request cannot be meant: a bug of whoever made it
-	CodeUnknown   // no such code of AddCode: it was used or is too old, or there were too many wrong ones
-	CodeWrong     // not the code that was sent
-	IdentityTaken // it is another user's
+	Invalid       // the request is malformed, which is a bug in the caller
+	CodeUnknown   // the login code is used or expired, or had too many wrong attempts
+	CodeWrong     // the login code differs from the code that was sent
+	IdentityTaken // another user has verified the identity
 	IdentityLast  // the user would have no way to log in
-	InviteUnknown // no such code of an invitation: it was used, taken back, or is too old
+	InviteUnknown // the invitation is unknown, used, revoked or expired
 	codes
 )
 
-var codeTexts = [codes]string{"done", "same", "refresh-reuse", "unknown", "session-expired", "session-ended",
-	"user-unknown", "user-disabled", "user-exists", "login-taken", "stale", "second-factor-needed", "totp-step-used",
-	"recovery-code-unknown", "reset-code-unknown", "password-short", "not-pending", "legacy-unknown", "legacy-expired",
-	"legacy-revoked", "legacy-exchanged", "full", "invalid", "login-code-unknown",
-	"login-code-wrong", "identity-taken", "identity-last", "invitation-unknown"}
+var codeTexts = [codes]string{
+	Done:            "done",
+	Same:            "same",
+	Reuse:           "refresh-reuse",
+	Unknown:         "unknown",
+	SessionExpired:  "session-expired",
+	SessionEnded:    "session-ended",
+	UserUnknown:     "user-unknown",
+	UserDisabled:    "user-disabled",
+	UserExists:      "user-exists",
+	LoginTaken:      "login-taken",
+	Stale:           "stale",
+	FactorNeeded:    "second-factor-needed",
+	StepUsed:        "totp-step-used",
+	RecoveryUnknown: "recovery-code-unknown",
+	ResetUnknown:    "reset-code-unknown",
+	PasswordShort:   "password-short",
+	NotPending:      "not-pending",
+	LegacyUnknown:   "legacy-unknown",
+	LegacyExpired:   "legacy-expired",
+	LegacyRevoked:   "legacy-revoked",
+	LegacyExchanged: "legacy-exchanged",
+	Full:            "full",
+	Invalid:         "invalid",
+	CodeUnknown:     "login-code-unknown",
+	CodeWrong:       "login-code-wrong",
+	IdentityTaken:   "identity-taken",
+	IdentityLast:    "identity-last",
+	InviteUnknown:   "invitation-unknown",
+}
 
-// String returns the code as the API and the audit trail have it: "second-factor-needed".
+// String returns the code's name in the API and the audit log, such as "second-factor-needed".
 func (c Code) String() string {
 	if c < codes {
 		return codeTexts[c]
@@ -186,42 +214,43 @@ func (c Code) String() string {
 	return "code-" + strconv.Itoa(int(c))
 }
 
-// OK says whether the request was done, now or before.
+// OK reports whether the request was applied, now or earlier.
 func (c Code) OK() bool { return c == Done || c == Same }
 
-// Result is what came of a request. Beside Code and At, it has what its request's documentation says.
+// A Result describes the outcome of a request. Code, At and Seq are always set. The documentation
+// of each request lists the other fields that it sets.
 type Result struct {
 	Code       Code
-	At         int64     // time of the slot, Unix milliseconds: the iat of tokens that are made for it
-	User       string    // whom it was about
-	Session    SessionID // that was opened, rotated or ended
-	Generation uint32    // of the session's current refresh token
-	Scope      string    // of the session
-	Groups     []string  // of the user; not to be changed
-	Sealed     []byte    // with Same: the successor, as sealed by whoever made it; not to be changed
-	Ended      int       // sessions that ended by it
-	Added      int       // rows of a batch that were new,
-	Kept       int       // that were there,
-	Refused    int       // and that could not be taken
-	Seq        uint64    // of the newest revocation after it
+	At         int64     // the slot's time in Unix milliseconds, and the iat of new tokens
+	User       string    // the affected user
+	Session    SessionID // the session that was opened, refreshed or revoked
+	Generation uint32    // the generation of the session's current refresh token
+	Scope      string    // the session's scope
+	Groups     []string  // the user's groups; do not modify
+	Sealed     []byte    // with Same, the encrypted successor; do not modify
+	Ended      int       // the number of revoked sessions
+	Added      int       // the number of rows that were new
+	Kept       int       // the number of rows that already existed
+	Refused    int       // the number of rejected rows
+	Seq        uint64    // the sequence number of the newest revocation
 }
 
-// Stage says which tokens count on a route while it moves to this realm.
+// A Stage determines which tokens are valid on a route during a migration from a legacy system.
 type Stage uint8
 
-// Stages, in the order of a migration; any may follow any.
+// The stages are listed in the order of a migration, but any stage can follow any other.
 const (
 	StageUnset  Stage = iota // never set
-	StageLegacy              // the older system decides alone
-	StageShadow              // it decides; this realm's verdict is compared
-	StageDual                // tokens of both count
-	StageNew                 // this realm decides alone
+	StageLegacy              // only the legacy system decides
+	StageShadow              // the legacy system decides, and auth compares its own result
+	StageDual                // tokens of both systems are valid
+	StageNew                 // only auth decides
 	stages
 )
 
 var stageTexts = [stages]string{"", "legacy", "shadow", "dual", "new"}
 
-// String returns "legacy", "shadow", "dual" or "new"; "" of one that was never set.
+// String returns "legacy", "shadow", "dual" or "new", or "" for StageUnset.
 func (g Stage) String() string {
 	if g < stages {
 		return stageTexts[g]
@@ -229,7 +258,7 @@ func (g Stage) String() string {
 	return "stage-" + strconv.Itoa(int(g))
 }
 
-// ParseStage reads what String wrote; false for anything else, and for "".
+// ParseStage is the inverse of Stage.String. It returns false for "" and for unknown names.
 func ParseStage(text string) (Stage, bool) {
 	for g := StageLegacy; g < stages; g++ {
 		if stageTexts[g] == text {
@@ -239,75 +268,75 @@ func ParseStage(text string) (Stage, bool) {
 	return StageUnset, false
 }
 
-// limits are those of the state, smaller in tests.
+// limits holds the limits of the state, so that tests can lower them.
 type limits struct{ users, sessions, perUser, keys, revocations, legacy, routes, events int }
 
-// State is a realm after some slot.
+// A State is the realm after a slot of the log.
 type State struct {
 	position    sharedlog.Position
 	clock       sharedlog.Clock
-	now         int64  // of position, in milliseconds
-	requests    uint64 // applied: says what came first within a millisecond
+	now         int64  // the position's time in milliseconds
+	requests    uint64 // counts requests, to order them within a millisecond
 	users       map[string]*user
 	byLogin     map[string]*user
-	sessions    map[SessionID]*session // also ended ones, as long as their revocations
-	due         deadlines[*session]    // each session that has not ended
-	grace       []graced               // in order of time: what is sealed
+	sessions    map[SessionID]*session // revoked ones are retained as long as their revocations
+	due         deadlines[*session]    // all sessions that are not revoked
+	grace       []graced               // sessions with an encrypted successor, oldest first
 	keys        []Key                  // in the order in which they sign
-	revocations []Revocation           // by Seq, without gaps; what was appended never changes
-	revoked     map[TokenID]bool       // those of revocations that are about a token
-	seq         uint64                 // of the newest revocation ever
+	revocations []Revocation           // ordered by Seq, without gaps; entries never change
+	revoked     map[TokenID]bool       // the tokens in revocations
+	seq         uint64                 // the sequence number of the newest revocation
 	legacy      map[Hash]*legacy
 	legacyDue   deadlines[*legacy]
-	identities  map[string][]Proven // by the id of the user
+	identities  map[string][]Proven // by user ID
 	byIdentity  map[Identity]*user
 	codes       map[Hash]*code
 	codesDue    deadlines[*code]
 	stages      map[string]Stage
 	clients     map[string]Client
-	consents    map[string]consents // by user; none is empty
+	consents    map[string]consents // by user ID; no value is empty
 	grants      map[SessionID]*Grant
-	grantsDue   []SessionID // those and used ones, oldest first
-	idKeys      []Key       // of ID tokens, as keys
+	grantsDue   []SessionID // the IDs of grants, including used ones, oldest first
+	idKeys      []Key       // like keys, but for ID tokens
 	names       names
-	invitations map[Hash]*Invitation // by their codes; also some that are over
-	order       []*user              // as compareUsers has them
-	events      []Event              // by Seq, without gaps; RemoveUser alone takes something out of them
+	invitations map[Hash]*Invitation // by code; may include expired ones
+	order       []*user              // sorted by compareUsers
+	events      []Event              // ordered by Seq, without gaps; only RemoveUser redacts them
 	eventSeq    uint64
 	limits      limits
 
-	format int // the newest format that the state has data of, or 0; see SnapshotIn
+	format int // the newest format of any data in the state, or 0; see SnapshotIn
 
-	operatorEmails map[string]bool         // ids of the users whose Email an operator entered
+	operatorEmails map[string]bool         // IDs of the users whose Email an operator entered
 	boundTo        map[SessionID]SessionID // the login session with which an app session ends
 
 	logoutEndpoints map[string]LogoutEndpoint // by client ID
 	logoutQueues    map[string]*logoutQueue   // by client ID
 }
 
-// user is a User with what is not shown: in all 256 bytes, for which the allocator has a size.
+// user adds private fields to User. It has 256 bytes, which is a size class of Go's allocator.
 type user struct {
 	User
-	cut   uint64     // the older system's tokens that became known before this request are revoked
-	reset *reset     // nil: none
-	alive []*session // that have not ended; in no order that counts
+	cut   uint64     // legacy tokens imported before this request number are revoked
+	reset *reset     // the latest reset code, or nil
+	alive []*session // the sessions that are not revoked, in any order
 }
 
-// session is a Session with its place among the deadlines.
+// session is a Session with its index in the heap of deadlines.
 type session struct {
 	Session
 	place int
 }
 
-// legacy is a token of an older system.
+// legacy is a legacy token with its index in the heap of deadlines.
 type legacy struct {
 	Legacy
 	hash  Hash
-	known uint64 // the request that made it known
+	known uint64 // the number of the request that imported it
 	place int
 }
 
-// graced is a session with a sealed successor, and when it was rotated.
+// graced is a session with an encrypted successor, and the time of that rotation.
 type graced struct {
 	session *session
 	rotated int64
@@ -315,17 +344,39 @@ type graced struct {
 
 // New returns the state before slot 1.
 func New() *State {
-	return &State{users: map[string]*user{}, byLogin: map[string]*user{}, sessions: map[SessionID]*session{},
-		revoked: map[TokenID]bool{}, legacy: map[Hash]*legacy{}, stages: map[string]Stage{},
-		clients: map[string]Client{}, consents: map[string]consents{}, grants: map[SessionID]*Grant{},
-		identities: map[string][]Proven{}, byIdentity: map[Identity]*user{}, codes: map[Hash]*code{},
-		names: names{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}}, invitations: map[Hash]*Invitation{},
-		operatorEmails: map[string]bool{}, boundTo: map[SessionID]SessionID{},
-		logoutEndpoints: map[string]LogoutEndpoint{}, logoutQueues: map[string]*logoutQueue{},
-		limits: limits{UsersMax, SessionsMax, SessionsPerUserMax, KeysMax, RevocationsMax, LegacyMax, RoutesMax, EventsMax}}
+	return &State{
+		users:           map[string]*user{},
+		byLogin:         map[string]*user{},
+		sessions:        map[SessionID]*session{},
+		revoked:         map[TokenID]bool{},
+		legacy:          map[Hash]*legacy{},
+		identities:      map[string][]Proven{},
+		byIdentity:      map[Identity]*user{},
+		codes:           map[Hash]*code{},
+		stages:          map[string]Stage{},
+		clients:         map[string]Client{},
+		consents:        map[string]consents{},
+		grants:          map[SessionID]*Grant{},
+		names:           names{reserved: map[Hash]*reservation{}, retired: map[Hash]bool{}},
+		invitations:     map[Hash]*Invitation{},
+		operatorEmails:  map[string]bool{},
+		boundTo:         map[SessionID]SessionID{},
+		logoutEndpoints: map[string]LogoutEndpoint{},
+		logoutQueues:    map[string]*logoutQueue{},
+		limits: limits{
+			users:       UsersMax,
+			sessions:    SessionsMax,
+			perUser:     SessionsPerUserMax,
+			keys:        KeysMax,
+			revocations: RevocationsMax,
+			legacy:      LegacyMax,
+			routes:      RoutesMax,
+			events:      EventsMax,
+		},
+	}
 }
 
-// Apply does a request at a place in the log. Places never go back in time.
+// Apply applies a request at a position in the log. The state's time never decreases.
 func (s *State) Apply(at sharedlog.Position, q Request) Result {
 	s.advance(at)
 	s.requests++
@@ -335,13 +386,13 @@ func (s *State) Apply(at sharedlog.Position, q Request) Result {
 	return result
 }
 
-// advance moves to a slot, and forgets what is over by its time.
+// advance moves the state to a slot, and deletes everything that has expired by its time.
 func (s *State) advance(at sharedlog.Position) {
 	s.position, s.now = at, max(s.now, at.Time/int64(time.Millisecond))
-	s.unseal()
+	s.dropSealedTokens()
 	s.forgetRevocations()
 	for s.due.until(s.now) {
-		s.drop(s.due.pop())
+		s.dropExpired(s.due.pop())
 	}
 	for s.legacyDue.until(s.now) {
 		s.forgetLegacy(s.legacyDue.pop())
@@ -358,5 +409,5 @@ func (s *State) advance(at sharedlog.Position) {
 	s.forgetNames()
 }
 
-// refuse is a refusal of what a user asked for.
+// refuse returns a result that has only an error code.
 func refuse(c Code) Result { return Result{Code: c} }

@@ -2,66 +2,75 @@ package realm
 
 import "reflect"
 
-// Request is one thing to do: a pointer to one of the types of this file, or of a file of its own. Unless a comment says otherwise, texts may be
-// empty, By is who asked for it ("" for the service itself), and Address where from; both are for the audit trail.
+// A Request is a change to the state. It is a pointer to one of the types in requestTypes.
+//
+// Strings may be empty unless a comment says otherwise. By is the user who sent the request, or ""
+// for auth itself, and Address is their IP address. Both are for the audit log. In the comment on a
+// request, "Errors" lists the codes with which it can fail, and "Result" lists the fields of
+// [Result] that it sets.
 type Request interface {
 	fields(c *coder)
 	apply(s *State) Result
 }
 
-// SignUp makes a user. Refused: UserExists, LoginTaken, PasswordShort, Full. The same again, while it was not changed,
-// is Same. Result: User.
+// SignUp creates a user. A retry gets Same unless the user has changed. Errors: UserExists,
+// LoginTaken, PasswordShort, Full. Result: User.
 type SignUp struct {
-	User     string // his new id: see ValidUser
+	User     string // the new user's ID; see ValidUser
 	Login    string // see NormalLogin
 	Name     string
 	Email    string
-	Password string // its hash; "": he cannot log in by password
+	Password string // the hash, or "" for a user without a password
 	Short    bool   // the password is too short without a second factor
 	By       string
 	Address  string
 }
 
-// Opening is the session that a request opens.
+// An Opening describes the session that a request opens.
 type Opening struct {
 	Session SessionID
 	Key     FamilyKey
-	Token   Hash // of its first refresh token
+	Token   Hash // the hash of the first refresh token
 	Client  string
 	Scope   string // space-separated
-	Agent   string // the user agent, for people to tell their sessions apart
+	Agent   string // the user agent, by which users recognize their sessions
 	Address string
 }
 
-// LogIn opens a session for a user whose password was checked. Refused: UserUnknown, UserDisabled, Stale, FactorNeeded,
-// StepUsed, RecoveryUnknown, Full; each but the first makes an event. The same again, while its session was not
-// refreshed, is Same. Result: User, Session, Generation, Scope, Groups;
-// Ended, of sessions that made room.
+// LogIn opens a session for a user whose password was checked. A retry gets Same until the session
+// is refreshed.
+//
+// Errors: UserUnknown, UserDisabled, Stale, FactorNeeded, StepUsed, RecoveryUnknown, Full. All
+// except the first add an audit event. Result: User, Session, Generation, Scope, Groups, and Ended
+// if a session was evicted.
 type LogIn struct {
 	User     string
-	Checked  uint32 // the user's Version as it was when the password was checked
-	Step     uint64 // the TOTP step whose code was right; 0: none
-	Recovery Hash   // of a recovery code, instead; zero: none
-	Rehash   string // the password's hash, made anew; "": it stays
+	Checked  uint32 // the user's Version when the password was checked
+	Step     uint64 // the TOTP step of a valid code, or 0
+	Recovery Hash   // the hash of a recovery code that replaces the TOTP code, or zero
+	Rehash   string // a new hash of the password, or "" to leave it unchanged
 	Opening
 }
 
-// Refresh presents a genuine refresh token and brings a successor. Done: it was the current one, or the one before, and
-// Next is current now. Same: it was the one before, within Grace; Sealed is the successor that was made then. Refused:
-// Unknown, UserDisabled, SessionEnded, SessionExpired, Reuse. Result: User, Session, Generation, Scope, Groups; with Reuse
-// also Ended.
+// Refresh replaces a refresh token whose tag was verified with its successor. The code is Done if
+// the token is the current one, or if it is the previous one and Next is already current. It is
+// Same if the previous token arrives with another Next within Grace. Result.Sealed is then the
+// original successor.
+//
+// Errors: Unknown, UserDisabled, SessionEnded, SessionExpired, Reuse. Result: User, Session,
+// Generation, Scope, Groups, and Ended with Reuse.
 type Refresh struct {
 	Session    SessionID
-	Generation uint32 // of the token that was presented
-	Token      Hash   // of it
-	Next       Hash   // of the successor, of the next generation
-	Sealed     []byte // the successor, sealed under the token that was presented
-	Agent      string // "": as it was
-	Address    string // "": as it was
+	Generation uint32 // the generation of the presented token
+	Token      Hash   // the hash of the presented token
+	Next       Hash   // the hash of its successor
+	Sealed     []byte // the successor, encrypted with the presented token
+	Agent      string // unchanged if empty
+	Address    string // unchanged if empty
 }
 
-// EndSession ends a session: By's own, or with Any anybody's. Refused: Unknown, SessionEnded. Result: User, Session,
-// Ended.
+// EndSession revokes a session, which must belong to By unless Any is set. Errors: Unknown,
+// SessionEnded. Result: User, Session, Ended.
 type EndSession struct {
 	Session SessionID
 	Any     bool
@@ -69,46 +78,48 @@ type EndSession struct {
 	Address string
 }
 
-// EndSessions ends all sessions of a user but one, and revokes his tokens of the older system. Refused: UserUnknown.
-// Result: User, Ended.
+// EndSessions revokes a user's legacy tokens, and all their sessions except Keep. Errors:
+// UserUnknown. Result: User, Ended.
 type EndSessions struct {
 	User    string
-	Keep    SessionID // zero: none
+	Keep    SessionID // optional
 	By      string
 	Address string
 }
 
-// RevokeToken revokes one access token. Whether it has expired is for who asks: by his clock, it counts still. The same
-// again is Same. Refused: Full; Invalid when it expires later than TokenAheadMax.
+// RevokeToken revokes one access token. It accepts an expired token, because the caller's clock may
+// differ. A retry gets Same. Errors: Full, or Invalid if the token expires later than TokenAheadMax
+// from now.
 type RevokeToken struct {
 	ID      TokenID
-	Expires int64 // its exp, Unix milliseconds
+	Expires int64 // the token's exp claim, in Unix milliseconds
 	User    string
 	By      string
 	Address string
 }
 
-// SetPassword changes a password, ends all sessions of the user but one, and revokes his tokens of the older system.
-// Refused: UserUnknown, Stale, PasswordShort. Result: User, Ended.
+// SetPassword changes a user's password. It revokes their legacy tokens, and all their sessions
+// except Keep. Errors: UserUnknown, Stale, PasswordShort. Result: User, Ended.
 type SetPassword struct {
 	User     string
-	Checked  uint32 // the user's Version as it was when the old password was checked; 0: it was not
-	Password string // the hash of the new one
-	Short    bool   // it is too short without a second factor
+	Checked  uint32 // the user's Version when the old password was checked, or 0 if it was not
+	Password string // the hash of the new password
+	Short    bool   // the password is too short without a second factor
 	Keep     SessionID
 	By       string
 	Address  string
 }
 
-// Rehash replaces a password's hash by another one of the same password. Refused: UserUnknown, Stale. Result: User.
+// Rehash replaces a password hash with a new hash of the same password. Errors: UserUnknown, Stale.
+// Result: User.
 type Rehash struct {
 	User     string
-	Checked  uint32 // the user's Version as it was when the password was checked
+	Checked  uint32 // the user's Version when the password was checked
 	Password string
 }
 
-// SetDisabled disables a user, which ends all his sessions and revokes his tokens of the older system, or enables him.
-// As he is: Same. Refused: UserUnknown. Result: User, Ended.
+// SetDisabled disables or enables a user. Disabling revokes their sessions and legacy tokens. The
+// code is Same if nothing changes. Errors: UserUnknown. Result: User, Ended.
 type SetDisabled struct {
 	User     string
 	Disabled bool
@@ -116,8 +127,9 @@ type SetDisabled struct {
 	Address  string
 }
 
-// SetGroups replaces a user's groups. They are in access tokens from the next refresh on; to take a right away at once,
-// end his sessions too. Refused: UserUnknown. Result: User, Groups.
+// SetGroups replaces a user's groups. Access tokens have the new groups after the next refresh. To
+// remove a permission immediately, also revoke the user's sessions. Errors: UserUnknown. Result:
+// User, Groups.
 type SetGroups struct {
 	User    string
 	Groups  []string
@@ -125,29 +137,30 @@ type SetGroups struct {
 	Address string
 }
 
-// AddTOTP keeps a secret that waits to be confirmed, in place of one that did. Refused: UserUnknown, Stale. Result:
-// User.
+// AddTOTP stores a pending TOTP secret, and replaces any earlier pending one. Errors: UserUnknown,
+// Stale. Result: User.
 type AddTOTP struct {
 	User    string
-	Checked uint32 // the user's Version as it was when the password was checked; 0: it was not
-	Secret  []byte // sealed; not empty
+	Checked uint32 // the user's Version when the password was checked, or 0 if it was not
+	Secret  []byte // encrypted; must not be empty
 	By      string
 	Address string
 }
 
-// ConfirmTOTP makes the secret that waits the user's second factor, in place of the one he had; its recovery codes too.
-// Refused: UserUnknown, NotPending. Result: User.
+// ConfirmTOTP makes the pending secret the user's second factor, and replaces their recovery codes.
+// Errors: UserUnknown, NotPending. Result: User.
 type ConfirmTOTP struct {
 	User     string
-	Secret   []byte // that was checked: must be the one that waits
-	Step     uint64 // whose code was right; it is used thereby
-	Recovery []Hash // of the new recovery codes
+	Secret   []byte // the secret that was checked, which must be the pending one
+	Step     uint64 // the step of the valid code, which then counts as used
+	Recovery []Hash // the hashes of the new recovery codes
 	By       string
 	Address  string
 }
 
-// RemoveTOTP takes the second factor away, and what waits. Refused: UserUnknown, Stale, NotPending when there is none,
-// PasswordShort when the password needs it. Result: User.
+// RemoveTOTP removes the user's second factor and any pending secret. Errors: UserUnknown, Stale,
+// NotPending if there is neither, and PasswordShort if the password requires a second factor.
+// Result: User.
 type RemoveTOTP struct {
 	User    string
 	Checked uint32 // as in AddTOTP
@@ -155,14 +168,16 @@ type RemoveTOTP struct {
 	Address string
 }
 
-// AddKey publishes a signing key: one of the algorithm RS256 for ID tokens, others for access tokens. It signs after Cache, when everybody has it; the first one at once. The one before is
-// published for AccessLife + Skew longer. A key that is known: Same. Refused: Full.
+// AddKey publishes a signing key. An RS256 key signs ID tokens, and any other key signs access
+// tokens. The first key signs immediately. A later key signs after Cache, when all verifiers have
+// it, and its predecessor stays published for another AccessLife + Skew. The code is Same if the
+// key exists. Errors: Full.
 type AddKey struct {
 	ID     string // kid
 	Alg    string
 	Public []byte // JWK
-	Sealed []byte // the private key
-	Cache  int64  // milliseconds for which verifiers keep a key set
+	Sealed []byte // the encrypted private key
+	Cache  int64  // how long verifiers cache the key set, in milliseconds
 	By     string
 }
 
@@ -174,40 +189,45 @@ type LegacyToken struct {
 	Revoked bool
 }
 
-// ImportLegacy makes tokens of the older system known. A token that is known stays as it is, but that it may become
-// revoked, or expire later, at most LegacyLifeMax ahead. Result: Added; Kept: known, or expired; Refused: of unknown
-// users, or beyond LegacyMax.
+// ImportLegacy imports legacy tokens. Importing a token again can only revoke it, or extend its
+// expiry up to LegacyLifeMax from now.
+//
+// Result: Added, Kept for tokens that exist or have expired, and Refused for tokens that have an
+// unknown user or exceed LegacyMax.
 type ImportLegacy struct {
 	Tokens []LegacyToken // at most RowsMax
 	By     string
 }
 
-// RevokeLegacy revokes a token of the older system. One that is unknown is remembered as revoked until Expires, in case
-// it is imported later (so Expires must not be before the token's own); without Expires it is refused: LegacyUnknown.
-// Revoked before: Same. A session that it was exchanged for stays. Refused: Full. Result: User.
+// RevokeLegacy revokes a legacy token, but not a session for which it was exchanged. An unknown
+// token is stored as revoked until Expires, in case it is imported later. Expires must therefore
+// not be earlier than the token's own expiry. The code is Same if the token is already revoked.
+//
+// Errors: Full, or LegacyUnknown for an unknown token without Expires. Result: User.
 type RevokeLegacy struct {
 	Hash    Hash
-	Expires int64 // Unix milliseconds; 0: it must be known
+	Expires int64 // Unix milliseconds; if 0, the token must exist
 	By      string
 	Address string
 }
 
-// ExchangeLegacy opens a session for a token of the older system, once. Done and Same are as with Refresh. Refused:
-// LegacyUnknown, LegacyRevoked, LegacyExchanged, LegacyExpired, UserDisabled, Full. Result: as of LogIn; Sealed.
+// ExchangeLegacy opens a session for a legacy token, once. Done and Same have the same meaning as
+// for Refresh. Errors: LegacyUnknown, LegacyRevoked, LegacyExchanged, LegacyExpired, UserDisabled,
+// Full. Result: the same as for LogIn, and Sealed.
 type ExchangeLegacy struct {
 	Hash   Hash
-	Sealed []byte // the session's first refresh token, sealed under the token
+	Sealed []byte // the session's first refresh token, encrypted with the legacy token
 	Opening
 }
 
-// SetStage moves a route to a stage. Refused: Full, Invalid.
+// SetStage sets a route's migration stage. Errors: Full, Invalid.
 type SetStage struct {
 	Route string
-	Stage Stage // StageUnset: it is forgotten
+	Stage Stage // StageUnset deletes the route
 	By    string
 }
 
-// Seed makes users, as far as neither their id nor their login is there. Result: Added, Kept.
+// Seed creates users, and skips those whose ID or login already exists. Result: Added, Kept.
 type Seed struct {
 	Users []SeedUser // at most RowsMax
 	By    string
@@ -219,13 +239,13 @@ type SeedUser struct {
 	Login    string
 	Name     string
 	Email    string
-	Password string // its hash; "": he cannot log in by password
+	Password string // the hash, or "" for a user without a password
 	Groups   []string
 }
 
-// Note adds an event to the audit trail that is about nothing in the state, like a log-in whose password was wrong.
+// Note adds an audit event that changes nothing else, such as a login with a wrong password.
 type Note struct {
-	Kind    string // 1 to EventBytesMax of a-z, 0-9 and "-_./"
+	Kind    string // 1 to EventBytesMax characters from a-z, 0-9 and "-_./"
 	User    string
 	By      string
 	Session SessionID

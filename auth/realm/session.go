@@ -7,10 +7,10 @@ import (
 	"strconv"
 )
 
-// Why a session ended, as the detail of its event.
+// These are the reasons for revoking a session. They appear as the detail of its audit event.
 const (
 	endedByLogOut   = "log-out"
-	endedByOther    = "other"      // someone else ended it
+	endedByOther    = "other"      // another user revoked it
 	endedByAll      = "everywhere" // EndSessions
 	endedByPassword = "password"
 	endedByDisabled = "disabled"
@@ -46,11 +46,13 @@ func (q *LogIn) apply(s *State) Result {
 	}
 	u.LoggedIn = s.now
 	result := s.open(u, &q.Opening, nil)
-	s.event(Event{Kind: EventLogIn, User: u.ID, Session: q.Session, Address: q.Address, Detail: q.Client})
+	s.event(Event{Kind: EventLogIn, User: u.ID, Session: q.Session,
+		Address: q.Address, Detail: q.Client})
 	return result
 }
 
-// admits says whether what was checked, and the second factor, let the user in.
+// admits returns Done if the user may log in. checked is the Version against which the password was
+// checked, and step or recovery is the second factor.
 func (u *user) admits(checked uint32, step uint64, recovery Hash) Code {
 	switch {
 	case u.Disabled:
@@ -71,13 +73,13 @@ func (u *user) admits(checked uint32, step uint64, recovery Hash) Code {
 	return Done
 }
 
-// spend uses up what proved the second factor.
+// spend marks a TOTP step or a recovery code as used.
 func (u *user) spend(step uint64, recovery Hash) {
 	if recovery == (Hash{}) {
 		u.TOTP.Step = step
 		return
 	}
-	var left []Hash // what views hold stays
+	var left []Hash // a new slice, because readers may still hold the old one
 	for _, h := range u.Recovery {
 		if h != recovery {
 			left = append(left, h)
@@ -86,7 +88,7 @@ func (u *user) spend(step uint64, recovery Hash) {
 	u.Recovery = left
 }
 
-// room says whether one more session can be opened.
+// room returns Done if the session is valid and the state has space for it.
 func (s *State) room(o *Opening) Code {
 	switch {
 	case o.Session == SessionID{} || o.Token == Hash{}:
@@ -97,7 +99,8 @@ func (s *State) room(o *Opening) Code {
 	return Done
 }
 
-// opened is the answer to a request that opens a session that is there: Same if the request came twice.
+// opened returns the result of opening a session that already exists. That is Same for a retry, and
+// otherwise Invalid.
 func (s *State) opened(u *user, x *session, o *Opening) Result {
 	if x.User != u.ID || x.Ended != 0 || x.Generation != 1 || x.Current != o.Token {
 		return refuse(Invalid)
@@ -108,13 +111,14 @@ func (s *State) opened(u *user, x *session, o *Opening) Result {
 // result returns a result that names the session and its user.
 func (x *session) result(c Code) Result { return Result{Code: c, User: x.User, Session: x.ID} }
 
-// about is a result of a session that is alive.
+// about returns a result with the details of an active session.
 func (s *State) about(c Code, x *session) Result {
 	return Result{Code: c, User: x.User, Session: x.ID, Generation: x.Generation, Scope: x.Scope,
 		Groups: s.users[x.User].Groups, Sealed: x.Sealed}
 }
 
-// open opens a session, which has room. sealed is its first token, if its client may have to ask again.
+// open opens a session that room has accepted. If the user is at the limit, it first revokes their
+// least recently used session. sealed is the encrypted first refresh token, or nil.
 func (s *State) open(u *user, o *Opening, sealed []byte) Result {
 	ended := 0
 	if len(u.alive) >= s.limits.perUser {
@@ -124,15 +128,30 @@ func (s *State) open(u *user, o *Opening, sealed []byte) Result {
 		s.end(oldest, endedByLimit, u.ID, o.Address)
 		ended = 1
 	}
-	result := s.addSession(u, o, sealed, s.now+IdleLife.Milliseconds(), s.now+SessionLife.Milliseconds())
+	expires, end := s.now+IdleLife.Milliseconds(), s.now+SessionLife.Milliseconds()
+	result := s.addSession(u, o, sealed, expires, end)
 	result.Ended = ended
 	return result
 }
 
-// addSession adds a session that expires, if it is not used, and ends.
+// addSession adds a session that is valid until expires. Refreshes can extend it up to end.
 func (s *State) addSession(u *user, o *Opening, sealed []byte, expires, end int64) Result {
-	x := &session{Session: Session{ID: o.Session, User: u.ID, Client: o.Client, Scope: o.Scope, Agent: o.Agent, Address: o.Address,
-		Created: s.now, Used: s.now, Rotated: s.now, Expires: expires, End: end, Generation: 1, Key: o.Key, Current: o.Token}}
+	x := &session{Session: Session{
+		ID:         o.Session,
+		User:       u.ID,
+		Client:     o.Client,
+		Scope:      o.Scope,
+		Agent:      o.Agent,
+		Address:    o.Address,
+		Created:    s.now,
+		Used:       s.now,
+		Rotated:    s.now,
+		Expires:    expires,
+		End:        end,
+		Generation: 1,
+		Key:        o.Key,
+		Current:    o.Token,
+	}}
 	s.sessions[x.ID] = x
 	u.alive = append(u.alive, x)
 	s.due.add(x)
@@ -142,7 +161,8 @@ func (s *State) addSession(u *user, o *Opening, sealed []byte, expires, end int6
 	return result
 }
 
-// lastUse is when a session was used, as far as that is known: of an API key it is not.
+// lastUse returns the time by which sessions are evicted. The uses of an API key are not recorded,
+// so it is evicted last.
 func (x *session) lastUse() int64 {
 	if x.APIKey() {
 		return math.MaxInt64
@@ -150,7 +170,7 @@ func (x *session) lastUse() int64 {
 	return x.Used
 }
 
-// sessions returns a copy of the user's sessions that have not ended, oldest first.
+// sessions returns a copy of the user's sessions that are not revoked, oldest first.
 func (u *user) sessions() []*session {
 	return slices.SortedFunc(slices.Values(u.alive), compareSessions)
 }
@@ -164,7 +184,7 @@ func compareSessions(a, b *session) int {
 	return cmp.Or(cmp.Compare(a.Created, b.Created), slices.Compare(a.ID[:], b.ID[:]))
 }
 
-// seal keeps the sealed successor of a session that was rotated now.
+// seal stores the encrypted successor of a session that has just been rotated.
 func (s *State) seal(x *session, sealed []byte) {
 	x.Sealed = nil
 	if len(sealed) > 0 {
@@ -173,13 +193,13 @@ func (s *State) seal(x *session, sealed []byte) {
 	}
 }
 
-// inGrace says whether the rotation of a session may be asked for again.
+// inGrace reports whether a retry can still get the session's encrypted successor.
 func (s *State) inGrace(x *session) bool {
 	return x.Sealed != nil && s.now < x.Rotated+Grace.Milliseconds()
 }
 
-// unseal forgets the sealed successors that nobody may ask for any more.
-func (s *State) unseal() {
+// dropSealedTokens deletes the encrypted successors that are older than Grace.
+func (s *State) dropSealedTokens() {
 	for len(s.grace) > 0 && s.grace[0].rotated+Grace.Milliseconds() <= s.now {
 		if g := s.grace[0]; g.session.Rotated == g.rotated {
 			g.session.Sealed = nil
@@ -207,7 +227,7 @@ func (q *Refresh) apply(s *State) Result {
 	case q.Generation == x.Generation && q.Token == x.Current:
 		return s.rotate(x, q)
 	case q.Generation == x.Generation-1 && q.Token == x.Previous && q.Next == x.Current:
-		return s.about(Done, x) // the same request again
+		return s.about(Done, x) // a retry
 	case q.Generation == x.Generation-1 && q.Token == x.Previous && s.inGrace(x):
 		x.Used = s.now
 		return s.about(Same, x)
@@ -238,20 +258,22 @@ func (s *State) rotate(x *session, q *Refresh) Result {
 	return result
 }
 
-// end ends and revokes a session that has not ended, and the app sessions that are bound to it.
+// end revokes a session that is not revoked yet, and the app sessions that are bound to it. Every
+// revocation of a session goes through here.
 func (s *State) end(x *session, why, by, address string) {
 	s.users[x.User].removeSession(x)
 	s.due.remove(x)
 	x.Ended, x.Sealed = max(1, s.now), nil
 	s.revoke(RevokedSession, x.ID, 0)
-	s.event(Event{Kind: EventSessionEnded, User: x.User, By: by, Session: x.ID, Address: address, Detail: why})
+	s.event(Event{Kind: EventSessionEnded, User: x.User, By: by, Session: x.ID,
+		Address: address, Detail: why})
 	s.queueLogout(x)
 	delete(s.boundTo, x.ID)
 	s.endBound(x, by, address)
 }
 
-// endAll ends the sessions of a user but one, oldest first, revokes his tokens of the older system, and returns how
-// many sessions that were.
+// endAll revokes the user's legacy tokens, and all their sessions except keep, oldest first. It
+// returns the number of revoked sessions.
 func (s *State) endAll(u *user, keep SessionID, why, by, address string) int {
 	u.cut = s.requests
 	ended := 0
@@ -267,8 +289,9 @@ func (s *State) endAll(u *user, keep SessionID, why, by, address string) int {
 	return ended
 }
 
-// drop forgets a session that expired long ago, and that no deadline holds any more.
-func (s *State) drop(x *session) {
+// dropExpired deletes an expired session that has been removed from the deadlines. It logs the user
+// out of the session's app, because that would be impossible later.
+func (s *State) dropExpired(x *session) {
 	s.users[x.User].removeSession(x)
 	delete(s.sessions, x.ID)
 	delete(s.boundTo, x.ID)
@@ -311,13 +334,14 @@ func (q *RevokeToken) apply(s *State) Result {
 	}
 	s.revoked[q.ID] = true
 	s.revoke(RevokedToken, q.ID, q.Expires)
-	s.event(Event{Kind: EventTokenRevoked, User: q.User, By: q.By, Address: q.Address, Detail: q.ID.String()})
+	s.event(Event{Kind: EventTokenRevoked, User: q.User, By: q.By,
+		Address: q.Address, Detail: q.ID.String()})
 	return Result{User: q.User}
 }
 
-// revoke appends a revocation, which is kept until no token that it is about can count any more. tokenExpires is the
-// latest exp of one, where it is known. Revocations are forgotten in their order, so none is kept shorter than the one
-// before it.
+// revoke appends a revocation, which is retained until every affected token has expired.
+// tokenExpires is the latest expiry of such a token, or 0 if it is unknown. Revocations are deleted
+// in order, so each is retained at least as long as the previous one.
 func (s *State) revoke(kind RevocationKind, id [16]byte, tokenExpires int64) {
 	expires := max(s.now+AccessLife.Milliseconds(), tokenExpires) + Skew.Milliseconds()
 	if n := len(s.revocations); n > 0 {
@@ -327,7 +351,7 @@ func (s *State) revoke(kind RevocationKind, id [16]byte, tokenExpires int64) {
 	s.revocations = append(s.revocations, Revocation{s.seq, kind, id, expires})
 }
 
-// forgetRevocations forgets those that are over, and the sessions that they ended.
+// forgetRevocations deletes the expired revocations, and the sessions that they revoked.
 func (s *State) forgetRevocations() {
 	for len(s.revocations) > 0 && s.revocations[0].Expires < s.now {
 		if r := s.revocations[0]; r.Kind == RevokedSession {

@@ -12,15 +12,20 @@ import (
 	"dongne/internal/wire"
 )
 
-// The form of a snapshot: "dRM1"; then fields as in a command: slot, time (nanoseconds, milliseconds), requests; users,
-// sessions, keys, revocations, tokens of the older system, stages, events and, if there are any or a section follows, codes of
-// AddReset that are good, each with their number before them, sorted by id, by sequence number, keys as they sign; then the
-// sections that are not empty, each behind its number; then CRC-32C of all that, little endian.
+// A snapshot starts with snapshotMagic. The following fields are encoded as in a command:
 //
-// Equal states have equal snapshots, so its SHA-256 is the hash of the state.
+//   - the slot, its time in nanoseconds, the state's time in milliseconds, and the request count
+//   - users, sessions, keys, revocations, legacy tokens, stages and events
+//   - the valid reset codes, if there are any or if a section follows
+//   - the sections that are not empty, each after its number
+//   - the CRC-32C of all preceding bytes, in little-endian order
+//
+// Each list starts with its length, and is sorted by ID or sequence number. Keys are in the order
+// in which they sign. Equal states have equal snapshots, so a snapshot's SHA-256 identifies the
+// state.
 const snapshotMagic = "dRM1"
 
-// The least bytes that rows take.
+// The minimum and typical sizes of rows.
 const (
 	userBytesMin        = 19
 	sessionBytesMin     = 128
@@ -34,10 +39,11 @@ const (
 	sessionBytesTypical = 320
 )
 
-// Snapshot returns the state's bytes.
+// Snapshot returns the encoded state.
 func (s *State) Snapshot() []byte {
-	c := &coder{out: make([]byte, 0, 1024+len(s.users)*userBytesTypical+len(s.sessions)*sessionBytesTypical+
-		len(s.events)*96+len(s.legacy)*96+len(s.revocations)*32)}
+	estimate := 1024 + len(s.users)*userBytesTypical + len(s.sessions)*sessionBytesTypical +
+		len(s.events)*96 + len(s.legacy)*96 + len(s.revocations)*32
+	c := &coder{out: make([]byte, 0, estimate)}
 	c.out = append(c.out, snapshotMagic...)
 	s.rows(c)
 	if c.Err() != nil {
@@ -46,8 +52,8 @@ func (s *State) Snapshot() []byte {
 	return wire.AppendChecksum(c.out, 0)
 }
 
-// Restore replaces the state by one that Snapshot wrote. The error says what is wrong with it; the state is then as it
-// was.
+// Restore replaces the state with a snapshot. If the snapshot is invalid, it returns an error and
+// leaves the state unchanged.
 func (s *State) Restore(snapshot []byte) error {
 	if !bytes.HasPrefix(snapshot, []byte(snapshotMagic)) {
 		return errors.New("realm: the data is not an auth snapshot")
@@ -77,7 +83,7 @@ func (s *State) Restore(snapshot []byte) error {
 	return nil
 }
 
-// rows codes the whole state.
+// rows encodes or decodes the entire state.
 func (s *State) rows(c *coder) {
 	number(c, &s.position.Slot)
 	number(c, &s.position.Time)
@@ -103,7 +109,8 @@ func (s *State) rows(c *coder) {
 	s.sectionRows(c)
 }
 
-// section is a part of a snapshot that is there if it has rows: so snapshots of before there were any are read, too.
+// A section is a part of a snapshot that is omitted if it has no rows. Snapshots from before a
+// section was introduced are therefore still valid.
 type section struct {
 	rows int
 	code func(c *coder)
@@ -114,13 +121,14 @@ func (x section) hasRows() bool { return x.rows > 0 }
 // format1Sections is the number of sections that format 1 has.
 const format1Sections = 8
 
-// sections are by their number, from 1; none is ever used for something else.
+// sections returns the sections in the order of their numbers, which start at 1 and are never
+// reused.
 func (s *State) sections() []section {
 	return []section{
 		{len(s.clients), s.clientRows},
 		{len(s.consents), s.consentRows},
 		{len(s.grants), s.grantRows},
-		{len(s.idKeys), func(c *coder) { list(c, &s.idKeys, "keys", math.MaxInt32, keyBytesMin, keyRow) }},
+		{len(s.idKeys), s.idKeyRows},
 		{len(s.byIdentity), s.identityRows},
 		{len(s.codes), s.codeRows},
 		{len(s.names.reserved) + int(s.names.departure), s.nameRows},
@@ -130,6 +138,10 @@ func (s *State) sections() []section {
 		{len(s.logoutEndpoints), s.logoutEndpointRows},
 		{len(s.logoutQueues), s.logoutQueueRows},
 	}
+}
+
+func (s *State) idKeyRows(c *coder) {
+	list(c, &s.idKeys, "keys", math.MaxInt32, keyBytesMin, keyRow)
 }
 
 func (s *State) sectionRows(c *coder) {
@@ -147,9 +159,9 @@ func (s *State) sectionRows(c *coder) {
 	}
 }
 
-// resetRow is a user's code of AddReset.
+// resetRow is a user's reset code in a snapshot.
 type resetRow struct {
-	user uint32 // his place among the sorted users
+	user uint32 // the index in the sorted list of users
 	reset
 }
 
@@ -162,7 +174,7 @@ func (s *State) resetRows(c *coder, users []*user) {
 	}
 	follows := slices.ContainsFunc(s.sections(), section.hasRows)
 	if len(rows) == 0 && c.Len() == 0 && !follows {
-		return // also in snapshots of before there were any
+		return // snapshots from before reset codes existed also end here
 	}
 	list(c, &rows, "reset codes", len(users), resetBytesMin, func(c *coder, r *resetRow) {
 		number(c, &r.user)
@@ -190,8 +202,9 @@ func sorted[K comparable, V any](m map[K]V, compare func(a, b V) int) []V {
 	return all
 }
 
-// index fills what is found by key or by time from rows that were read.
-func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*legacy, routes []RouteStage) {
+// index builds the state's maps and deadlines from decoded rows.
+func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*legacy,
+	routes []RouteStage) {
 	for _, u := range users {
 		s.users[u.ID], s.byLogin[u.Login] = u, u
 	}
@@ -231,8 +244,8 @@ func (s *State) index(c *coder, users []*user, sessions []*session, legacies []*
 	for _, r := range routes {
 		s.stages[r.Route] = r.Stage
 	}
-	if len(s.users) != len(users) || len(s.sessions) != len(sessions) || len(s.legacy) != len(legacies) ||
-		len(s.stages) != len(routes) {
+	if len(s.users) != len(users) || len(s.sessions) != len(sessions) ||
+		len(s.legacy) != len(legacies) || len(s.stages) != len(routes) {
 		c.Failf("duplicate row")
 	}
 }
