@@ -12,11 +12,11 @@ import (
 // registration is the body of PUT /clients/{client}.
 type registration struct {
 	node.Registration
-	Fresh bool `json:"new_secret"`
+	NewSecret bool `json:"new_secret"`
 }
 
-// clientOf returns the view of a client, without its secret.
-func (h Handlers) clientOf(c realm.Client) node.Registration {
+// clientView returns an app's registration, without its secret.
+func (h Handlers) clientView(c realm.Client) node.Registration {
 	logout := h.Node.LogoutEndpoint(c.ID)
 	r := node.Registration{
 		ID:             c.ID,
@@ -41,7 +41,7 @@ func (h Handlers) Clients(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return serve.List(w, viewsOf(apps, h.clientOf), "")
+	return serve.List(w, viewsOf(apps, h.clientView), "")
 }
 
 // SetClient is PUT /clients/{client}.
@@ -51,9 +51,10 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	body.ID = r.PathValue("client")
-	secret, err := h.Node.Register(r.Context(), body.Registration, body.Fresh, callerOf(r).user, From(r))
-	if wrong, is := errors.AsType[node.ErrRegistration](err); is {
-		return badRequest("client-invalid", "%v", wrong)
+	admin := callerOf(r).user
+	secret, err := h.Node.Register(r.Context(), body.Registration, body.NewSecret, admin, From(r))
+	if invalid, ok := errors.AsType[node.ErrRegistration](err); ok {
+		return badRequest("client-invalid", "%v", invalid)
 	}
 	if err != nil {
 		return err
@@ -62,7 +63,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	view := h.clientOf(app)
+	view := h.clientView(app)
 	view.Secret = secret
 	return serve.JSON(w, http.StatusOK, view)
 }
@@ -77,7 +78,7 @@ func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, err)
 }
 
-// Consents is GET /consents: the apps that the user has allowed to know who he is.
+// Consents is GET /consents. It lists the apps to which the user has given consent.
 func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 	var consents []realm.Consent
 	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) { consents = s.Consents(callerOf(r).user) })

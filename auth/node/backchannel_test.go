@@ -240,7 +240,8 @@ func TestLogoutEndpointsFollowClients(t *testing.T) {
 		s.config.Clients = s.config.Clients[:1]
 		s.config.Clients[0].Logout.URI = "https://shop/new"
 		s.restart()
-		for id, want := range map[string]string{"shop": "https://shop/new", "wiki": "", "blog": blog.LogoutURI} {
+		uris := map[string]string{"shop": "https://shop/new", "wiki": "", "blog": blog.LogoutURI}
+		for id, want := range uris {
 			if got := s.LogoutEndpoint(id).URI; got != want {
 				t.Errorf("the endpoint of %s is %q, want %q", id, got, want)
 			}

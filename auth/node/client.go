@@ -14,37 +14,39 @@ import (
 	"dongne/internal/serve"
 )
 
-// A Client is a program that auth knows: a service with tokens of its own, an app that people log in to, or both.
+// A Client is an OAuth client. It is a service that gets its own tokens, an app that users log in
+// to, or both.
 type Client struct {
 	ID     string
 	Secret string
-	Scope  []string     // of a service's own tokens
-	App    realm.Client // without Redirects nobody logs in to it
+	Scope  []string     // the scope of a service's own tokens
+	App    realm.Client // has no Redirects if the client is only a service
 
 	Logout realm.LogoutEndpoint // only for a client in CLIENTS
 }
 
-// secretBytesMin is the least that a client's secret has: nobody is slowed who guesses.
-const secretBytesMin = 32
+// minSecretBytes is the minimum length of a client secret. Guessing one is not throttled.
+const minSecretBytes = 32
 
-// A Registration is an app as administrators and CLIENTS describe it, by the names of RFC 7591, section 2, and OpenID Connect Dynamic Client
-// Registration, section 2.
+// A Registration describes a client in the API and in CLIENTS. The JSON names are from RFC 7591,
+// section 2, and from the OpenID Connect specifications.
 type Registration struct {
 	ID        string   `json:"client_id"`
 	Name      string   `json:"client_name"`
 	Secret    string   `json:"client_secret,omitempty"`
-	Public    string   `json:"token_endpoint_auth_method,omitempty"` // "none" of a public one
+	Public    string   `json:"token_endpoint_auth_method,omitempty"` // "none" for a public client
 	Redirects []string `json:"redirect_uris"`
 	Leaves    []string `json:"post_logout_redirect_uris,omitempty"`
 	Alg       string   `json:"id_token_signed_response_alg,omitempty"`
-	Scope     string   `json:"scope,omitempty"` // of tokens of its own; in CLIENTS alone
+	Scope     string   `json:"scope,omitempty"` // for service tokens; only in CLIENTS
 	Own       bool     `json:"first_party"`
 
 	LogoutURI      string `json:"backchannel_logout_uri,omitempty"`
 	LogoutNeedsSID bool   `json:"backchannel_logout_session_required,omitempty"`
 }
 
-// ReadClients reads CLIENTS: id:secret:scope scope,… of services, or a JSON array of registrations. The errors do not repeat secrets.
+// ReadClients parses CLIENTS, which is either a comma-separated list of id:secret:scopes or a JSON
+// array of registrations. Its errors never contain a secret.
 func ReadClients(text string) (all []Client, err error) {
 	if text == "" {
 		return nil, nil
@@ -71,10 +73,10 @@ func ReadClients(text string) (all []Client, err error) {
 func readServices(text string) (all []Client, err error) {
 	for i, item := range strings.Split(text, ",") {
 		parts := strings.SplitN(item, ":", 3)
-		if len(parts) != 3 || realm.ValidUser(parts[0]) != nil || len(parts[1]) < secretBytesMin {
+		if len(parts) != 3 || realm.ValidUser(parts[0]) != nil || len(parts[1]) < minSecretBytes {
 			return nil, fmt.Errorf(
 				"item %d must have the form id:secret:scopes, with a secret of at least %d bytes",
-				i+1, secretBytesMin)
+				i+1, minSecretBytes)
 		}
 		all = append(all, Client{ID: parts[0], Secret: parts[1], Scope: strings.Fields(parts[2])})
 	}
@@ -88,17 +90,17 @@ func readRegistrations(text string) (all []Client, err error) {
 	}
 	for i, row := range rows {
 		c := Client{ID: row.ID, Secret: row.Secret, Scope: strings.Fields(row.Scope)}
-		service := len(row.Redirects) == 0 && row.Public != publicMethod
-		if service {
+		isService := len(row.Redirects) == 0 && row.Public != publicMethod
+		if isService {
 			err = realm.ValidClient(row.ID)
 		} else {
-			c.App, err = row.app()
+			c.App, err = row.toClient()
 		}
 		if err == nil {
 			c.Logout, err = row.logoutEndpoint()
 		}
-		if err == nil && row.Public != publicMethod && len(row.Secret) < secretBytesMin {
-			err = fmt.Errorf("client_secret: must have at least %d bytes", secretBytesMin)
+		if err == nil && row.Public != publicMethod && len(row.Secret) < minSecretBytes {
+			err = fmt.Errorf("client_secret: must have at least %d bytes", minSecretBytes)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("item %d, %q: %w", i+1, row.ID, err)
@@ -108,12 +110,21 @@ func readRegistrations(text string) (all []Client, err error) {
 	return all, nil
 }
 
+// publicMethod is the token_endpoint_auth_method of a public client.
 const publicMethod = "none"
 
-// app checks what a registration says, and returns the client without its secret.
-func (r *Registration) app() (realm.Client, error) {
-	c := realm.Client{ID: r.ID, Name: r.Name, Redirects: r.Redirects, Leaves: r.Leaves, Own: r.Own, Alg: r.Alg}
+// toClient validates a registration, and returns the app without its secret.
+func (r *Registration) toClient() (realm.Client, error) {
+	c := realm.Client{
+		ID:        r.ID,
+		Name:      r.Name,
+		Redirects: r.Redirects,
+		Leaves:    r.Leaves,
+		Own:       r.Own,
+		Alg:       r.Alg,
+	}
 	public := r.Public == publicMethod
+	methods := []string{"", publicMethod, "client_secret_basic", "client_secret_post"}
 	switch {
 	case realm.ValidClient(r.ID) != nil || r.ID == serve.Audience:
 		return c, errors.New(
@@ -121,7 +132,7 @@ func (r *Registration) app() (realm.Client, error) {
 				"and must not be " + serve.Audience)
 	case checkName(r.Name) != nil:
 		return c, checkName(r.Name)
-	case !slices.Contains([]string{"", publicMethod, "client_secret_basic", "client_secret_post"}, r.Public):
+	case !slices.Contains(methods, r.Public):
 		return c, errors.New(
 			"token_endpoint_auth_method: must be client_secret_basic, client_secret_post or none")
 	case public && r.Secret != "":
@@ -140,8 +151,9 @@ func (r *Registration) app() (realm.Client, error) {
 	return c, nil
 }
 
-// checkRedirect says whether browsers may be sent to an address. One of http is for this machine, or for a client whose secret makes
-// a code useless to who reads it on the way; one of an app's own scheme has a domain's name for it (RFC 8252, section 7.1).
+// checkRedirect returns an error if auth must not redirect browsers to a URI. It allows http on
+// loopback, and for a confidential client, whose codes are useless without its secret. A
+// private-use scheme must be a reversed domain name (RFC 8252, section 7.1).
 func checkRedirect(to string, public bool) error {
 	u, err := url.Parse(to)
 	switch {
@@ -149,7 +161,9 @@ func checkRedirect(to string, public bool) error {
 		return errors.New("the URI is malformed or too long")
 	case strings.Contains(to, "#"):
 		return errors.New("the URI must not have a fragment")
-	case u.Scheme == "https" && u.Host != "", u.Scheme == "http" && (isLoopback(u) || !public && u.Host != ""), strings.Contains(u.Scheme, "."):
+	case u.Scheme == "https" && u.Host != "",
+		u.Scheme == "http" && (isLoopback(u) || !public && u.Host != ""),
+		strings.Contains(u.Scheme, "."):
 		return nil
 	}
 	return errors.New(
@@ -162,15 +176,23 @@ func isLoopback(u *url.URL) bool {
 	return u.Hostname() == "localhost" || err == nil && address.IsLoopback()
 }
 
-// Redirects says whether a client registered an address to which a code is to go: this very text, or of a public client, which is an
-// app on somebody's machine, the same with any port there (RFC 8252, section 7.3).
+// Redirects reports whether a client has registered a redirect URI. The match is exact, except that
+// a public client can use any port on a loopback address (RFC 8252, section 7.3).
 func Redirects(c *realm.Client, to string) bool {
+	if slices.Contains(c.Redirects, to) {
+		return true
+	}
+	loopback := withoutPort(to)
+	if !c.Public() || loopback == "" {
+		return false
+	}
 	return slices.ContainsFunc(c.Redirects, func(registered string) bool {
-		return registered == to || c.Public() && withoutPort(registered) != "" && withoutPort(registered) == withoutPort(to)
+		return withoutPort(registered) == loopback
 	})
 }
 
-// withoutPort returns an address of http on this machine without its port; "" of any other.
+// withoutPort returns a key for an http loopback URI that ignores its port. It returns ""
+// for any other URI.
 func withoutPort(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" || u.User != nil || !isLoopback(u) {
@@ -180,8 +202,8 @@ func withoutPort(text string) string {
 	return u.Hostname() + " " + rest
 }
 
-// client returns a client from CLIENTS, or one that an administrator has registered. An unknown
-// one has nothing but its id.
+// client returns a client from CLIENTS, or one that an administrator has registered. For an unknown
+// client, only ID is set.
 func (n *Node) client(s *realm.State, id string) Client {
 	if c, known := n.clients[id]; known {
 		return c
@@ -190,7 +212,7 @@ func (n *Node) client(s *realm.State, id string) Client {
 	return Client{ID: id, App: app}
 }
 
-// App returns a client that people can log in to.
+// App returns a client that users can log in to, and whether it exists.
 func (n *Node) App(ctx context.Context, id string) (realm.Client, bool, error) {
 	var c Client
 	err := n.find(ctx, func(s *realm.State) bool {
@@ -200,7 +222,7 @@ func (n *Node) App(ctx context.Context, id string) (realm.Client, bool, error) {
 	return c.App, c.App.Redirects != nil, err
 }
 
-// Apps returns the clients that people can log in to: first those of CLIENTS.
+// Apps returns the clients that users can log in to, starting with those in CLIENTS.
 func (n *Node) Apps(ctx context.Context) ([]realm.Client, error) {
 	var all []realm.Client
 	for _, c := range n.config.Clients {
@@ -212,8 +234,8 @@ func (n *Node) Apps(ctx context.Context) ([]realm.Client, error) {
 	return all, err
 }
 
-// Party returns the client that asks for a code's tokens, or for the next ones: it knows its secret, or is a public one. The error is
-// ErrClient, or that of the log.
+// Party authenticates an app that redeems a code or refreshes its tokens. A public client sends no
+// secret. The error is ErrClient, or the log's error.
 func (n *Node) Party(ctx context.Context, id, secret string, from From) (realm.Client, error) {
 	app, known, err := n.App(ctx, id)
 	if err != nil || known && app.Public() && secret == "" {
@@ -226,25 +248,15 @@ func (n *Node) Party(ctx context.Context, id, secret string, from From) (realm.C
 	return c.App, err
 }
 
-// ErrRegistration is what is wrong with a Registration.
+// ErrRegistration is the error for an invalid Registration.
 type ErrRegistration struct{ error }
 
-// Register adds or changes a client. A confidential one gets a secret if it has none, or is to have a new one: nobody can tell it later.
-func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by string, from From) (secret string, err error) {
-	app, err := r.app()
-	if err == nil && r.Scope != "" {
-		err = errors.New("scope: only clients that are defined in CLIENTS can get service tokens")
-	}
-	if _, taken := n.clients[r.ID]; err == nil && taken {
-		err = errors.New("client_id: this client is defined in CLIENTS; change it there")
-	}
-	if err == nil && app.Alg != "" && app.Alg != realm.IDAlg && app.Alg != string(n.config.Alg) {
-		err = fmt.Errorf("id_token_signed_response_alg: must be %s or %s", realm.IDAlg, n.config.Alg)
-	}
-	if err != nil {
-		return "", ErrRegistration{err}
-	}
-	endpoint, err := r.logoutEndpoint()
+// Register adds or replaces an app. If a confidential app has no secret yet, or if replaceSecret is
+// set, it creates and returns one. Only the secret's hash is stored. It returns an ErrRegistration
+// if r is invalid. After any other error, r may be partly applied, and the call can be repeated.
+func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool, by string,
+	from From) (secret string, err error) {
+	app, endpoint, err := n.checkRegistration(&r)
 	if err != nil {
 		return "", ErrRegistration{err}
 	}
@@ -253,16 +265,16 @@ func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by stri
 			return "", err
 		}
 	}
-	if err := n.Fresh(ctx); err != nil {
-		return "", err
-	}
-	n.Read(func(s *realm.State) {
+	err = n.ReadFresh(ctx, func(s *realm.State) {
 		before, _ := s.Client(r.ID)
 		app.Secret = before.Secret
 	})
+	if err != nil {
+		return "", err
+	}
 	if r.Public == publicMethod {
 		app.Secret = realm.Hash{}
-	} else if fresh || app.Public() {
+	} else if replaceSecret || app.Public() {
 		secret = n.newSecret()
 		app.Secret = realm.HashOf(secret)
 	}
@@ -276,13 +288,30 @@ func (n *Node) Register(ctx context.Context, r Registration, fresh bool, by stri
 	return secret, n.setLogoutEndpoint(ctx, r.ID, endpoint)
 }
 
-func (n *Node) newSecret() string {
-	var luck [32]byte
-	n.random(luck[:])
-	return encodeBase64(luck[:])
+// checkRegistration validates an administrator's registration, and returns the app and its endpoint.
+func (n *Node) checkRegistration(r *Registration) (realm.Client, realm.LogoutEndpoint, error) {
+	app, appErr := r.toClient()
+	endpoint, endpointErr := r.logoutEndpoint()
+	_, inClients := n.clients[r.ID]
+	var err error
+	switch {
+	case r.Scope != "":
+		err = errors.New("scope: only clients that are defined in CLIENTS can get service tokens")
+	case inClients:
+		err = errors.New("client_id: this client is defined in CLIENTS; change it there")
+	case app.Alg != "" && app.Alg != realm.IDAlg && app.Alg != string(n.config.Alg):
+		err = fmt.Errorf("id_token_signed_response_alg: must be %s or %s", realm.IDAlg, n.config.Alg)
+	}
+	return app, endpoint, cmp.Or(appErr, err, endpointErr)
 }
 
-// AppName is what people call a client.
+func (n *Node) newSecret() string {
+	var secret [32]byte
+	n.random(secret[:])
+	return encodeBase64(secret[:])
+}
+
+// AppName returns an app's display name, or its ID if it has none.
 func (n *Node) AppName(id string) (name string) {
 	n.Read(func(s *realm.State) { name = cmp.Or(n.client(s, id).App.Name, id) })
 	return name

@@ -40,24 +40,24 @@ import (
 	"dongne/internal/wait"
 )
 
-// Config is what a node is told at the start.
+// Config holds a node's settings and dependencies.
 type Config struct {
-	Store    string // "file" or "etcd://host:port,…"
+	Store    string // the value of STORE, such as "file"
 	Dir      string
 	Issuer   string
-	Domain   string // whose hosts share one log-in; "": each has its own
+	Domain   string // the domain whose hosts share one login; optional
 	Alg      token.Alg
-	Secret   []byte // that seals what must not lie open in the log; nil: it lies open
+	Secret   []byte // encrypts secrets at rest; if nil, they are stored unencrypted
 	Hasher   password.Config
-	Workers  int // that hash passwords; 0: half of the processors
+	Workers  int // the number of password hashers; if 0, half of the CPUs
 	Clients  []Client
 	Seeds    []Seed
-	KeyCache time.Duration // for which verifiers keep a key set
+	KeyCache time.Duration // how long verifiers cache the key set
 	Policy   password.Policy
 	SignUps  SignUps
-	Country  string        // whose code phone numbers have that are typed without one: "82"
-	Sender   *mail.Sender  // nil: nothing is sent
-	NameKept time.Duration // for which nobody gets the login of who has left
+	Country  string        // the default country calling code, such as "82"
+	Sender   *mail.Sender  // if nil, no messages are sent
+	NameKept time.Duration // how long a deleted or renamed user's login stays reserved
 	Now      func() time.Time
 	Rand     io.Reader
 	Logger   *slog.Logger
@@ -65,13 +65,13 @@ type Config struct {
 	Providers  []*provider.Provider // for social login
 	LoginHosts []string             // host names, besides ISSUER's, to which a social login may return
 
-	RSAKeyBits int           // of keys for ID tokens; 0: 2048. Fewer are only for tests
-	AnswerMax  time.Duration // timeout of a proposal, after which its outcome is unknown; 0: 5 s
+	RSAKeyBits int           // the size of keys for ID tokens; if 0, 2048; only tests use fewer
+	AnswerMax  time.Duration // the timeout of a write, whose outcome is then unknown; if 0, 5 s
 
 	LogoutTransport http.RoundTripper // sends logout tokens; if nil, the network is used
 }
 
-// A Seed is a user who is there from the start. ReadSeeds returns valid ones.
+// A Seed is a user who is created at startup. ReadSeeds validates them.
 type Seed struct {
 	Login    string   `json:"login"`
 	Password string   `json:"password"`
@@ -80,21 +80,21 @@ type Seed struct {
 	Groups   []string `json:"groups"`
 }
 
-// From says where a request comes from.
+// From describes the sender of a request.
 type From struct {
 	Address netip.Addr
 	Agent   string
-	Session realm.SessionID // zero: it does not matter, or there is none
+	Session realm.SessionID // the caller's session; optional
 }
 
 const (
-	answerMax  = 5 * time.Second // see Config.AnswerMax
-	pollEvery  = 25 * time.Millisecond
-	aliveEvery = time.Second // how often a node makes sure, for all who follow its feed, that it misses nothing
-	provenMax  = 3 * aliveEvery / 2
+	defaultTimeout = 5 * time.Second // see Config.AnswerMax
+	pollInterval   = 25 * time.Millisecond
+	aliveEvery     = time.Second // how often a node confirms that its revocations are complete
+	provenMax      = 3 * aliveEvery / 2
 )
 
-// Node is a running node. Its methods may be called by any number of goroutines.
+// A Node is a running auth process. It is safe for concurrent use.
 type Node struct {
 	config   Config
 	store    *store.Store
@@ -111,7 +111,7 @@ type Node struct {
 
 	throttleMu sync.Mutex
 	throttle   *throttle.Throttle // guarded by throttleMu
-	codes      *throttle.Throttle // for codes that are sent; guarded by throttleMu
+	codes      *throttle.Throttle // limits the sending of codes; guarded by throttleMu
 
 	together together
 
@@ -124,7 +124,8 @@ type Node struct {
 	shadow   shadowCounts
 }
 
-// Open brings the realm up to the end of its log, makes the first key if there is none, and the users that are to be there.
+// Open reads the log and starts a node. It creates the first signing key if there is none, and the
+// users in config.Seeds that do not exist yet.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	s, err := store.Open(config.Store, config.Dir, "auth")
 	if err != nil {
@@ -135,15 +136,22 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("PEPPERS: %w", err)
 	}
-	config.AnswerMax = cmp.Or(config.AnswerMax, answerMax)
+	config.AnswerMax = cmp.Or(config.AnswerMax, defaultTimeout)
 	if config.Sender == nil {
 		config.Sender = mail.New(mail.Config{Logger: config.Logger})
 	}
-	n := &Node{config: config, store: s, sealer: newSealer(config.Secret),
-		workers: password.NewWorkers(hasher, config.Workers, 0),
-		clients: map[string]Client{}, state: realm.New(), signers: map[string]signer{},
-		throttle: throttle.New(), codes: throttle.NewWith(codeLimits),
-		feed: feed{alive: make(chan struct{}), more: make(chan struct{})}}
+	n := &Node{
+		config:   config,
+		store:    s,
+		workers:  password.NewWorkers(hasher, config.Workers, 0),
+		sealer:   newSealer(config.Secret),
+		clients:  map[string]Client{},
+		state:    realm.New(),
+		throttle: throttle.New(),
+		codes:    throttle.NewWith(codeLimits),
+		signers:  map[string]signer{},
+		feed:     feed{alive: make(chan struct{}), more: make(chan struct{})},
+	}
 	n.logouts = newLogoutSender(n)
 	for _, c := range config.Clients {
 		c.App.ID = c.ID
@@ -158,6 +166,7 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 	return n, nil
 }
 
+// open reads the log, applies the configuration to it, and starts the background work.
 func (n *Node) open(ctx context.Context) error {
 	if err := n.store.Await(ctx, n.config.Logger); err != nil {
 		return err
@@ -179,11 +188,31 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	snapshots := n.snapshotPolicy()
 	n.config.Logger.Info("log opened", "found", report, "slot", n.state.Position().Slot)
-	if ahead := time.UnixMilli(n.state.Now()).Sub(n.config.Now()); ahead > realm.Skew {
+	ahead := time.UnixMilli(n.state.Now()).Sub(n.config.Now())
+	if ahead > realm.Skew {
 		n.config.Logger.Warn(
 			"the clock is behind the log, so sessions and revocations will not expire until it catches up",
 			"by", ahead.String())
 	}
+	if err := n.applyConfig(ctx); err != nil {
+		return err
+	}
+	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
+	n.stop = stop
+	n.prove(ctx)
+	options := verify.Options{Audience: serve.Audience, Limited: true, Now: n.config.Now}
+	n.verifier = verify.Start(loops, source{n}, options)
+	n.log.KeepSnapshots(snapshots)
+	n.log.PollEvery(pollInterval)
+	n.loops.Go(func() { wait.Every(loops, aliveEvery, n.prove) })
+	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
+	n.loops.Go(func() { n.logouts.run(loops) })
+	return nil
+}
+
+// applyConfig checks the configuration against the state, and writes the keys, logout endpoints and
+// users that are missing.
+func (n *Node) applyConfig(ctx context.Context) error {
 	if err := n.checkClients(); err != nil {
 		return err
 	}
@@ -201,19 +230,10 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.seed(ctx); err != nil {
 		return fmt.Errorf("SEED: %w", err)
 	}
-	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
-	n.stop = stop
-	n.prove(ctx)
-	n.verifier = verify.Start(loops, source{n}, verify.Options{Audience: serve.Audience, Limited: true, Now: n.config.Now})
-	n.log.KeepSnapshots(snapshots)
-	n.log.PollEvery(pollEvery)
-	n.loops.Go(func() { wait.Every(loops, aliveEvery, n.prove) })
-	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
-	n.loops.Go(func() { n.logouts.run(loops) })
 	return nil
 }
 
-// Close lets what is under way finish, stores a snapshot, and closes the log.
+// Close waits for work in progress, saves a snapshot, and closes the log.
 func (n *Node) Close() error {
 	n.workers.Close()
 	n.config.Sender.Close()
@@ -228,12 +248,13 @@ func (n *Node) Close() error {
 	return n.log.Close()
 }
 
-// Read calls f while the state does not change. f must be quick, and must not call n.
+// Read calls f with the state, which does not change during the call. f must be quick, and must not
+// call the methods of n.
 func (n *Node) Read(f func(s *realm.State)) {
 	n.log.Read(func() { f(n.state) })
 }
 
-// ReadFresh is Read after Fresh.
+// ReadFresh calls Fresh and then Read.
 func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
 	err := n.Fresh(ctx)
 	if err == nil {
@@ -242,18 +263,18 @@ func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
 	return err
 }
 
-// find calls look as Read does. If look returns false, another process may have just written what
-// it looks for, so find catches up with a shared log and calls it once more.
-func (n *Node) find(ctx context.Context, look func(s *realm.State) bool) error {
+// find calls lookUp as Read does. If lookUp returns false, another process may have just written
+// the data, so find catches up with a shared log and calls it once more.
+func (n *Node) find(ctx context.Context, lookUp func(s *realm.State) bool) error {
 	found := false
-	n.Read(func(s *realm.State) { found = look(s) })
+	n.Read(func(s *realm.State) { found = lookUp(s) })
 	if found || !n.store.Shared() {
 		return nil
 	}
-	return n.ReadFresh(ctx, func(s *realm.State) { look(s) })
+	return n.ReadFresh(ctx, func(s *realm.State) { lookUp(s) })
 }
 
-// User returns the user with an id, or the zero User.
+// User returns the user with an ID, or the zero User.
 func (n *Node) User(id string) (u realm.User) {
 	n.Read(func(s *realm.State) { u, _ = s.User(id) })
 	return u
@@ -262,20 +283,20 @@ func (n *Node) User(id string) (u realm.User) {
 // Fresh returns once the state has every write that any process acknowledged before the call.
 func (n *Node) Fresh(ctx context.Context) error {
 	if !n.store.Shared() {
-		return nil // what is acknowledged was applied here
+		return nil // this process has applied every acknowledged write
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.config.AnswerMax)
 	defer cancel()
 	return n.log.Fresh(ctx)
 }
 
-// propose puts a request into the log and returns its result once it is durable.
+// propose appends a request to the log, and returns its result once it is durable.
 func (n *Node) propose(ctx context.Context, q realm.Request) (realm.Result, error) {
 	call, err := realm.NewCall(q)
 	if err != nil {
 		return realm.Result{}, serve.Problem(400, "request-invalid", "%v", err)
 	}
-	if n.stop != nil { // or it starts, and nobody waits: to end because the log is slow would help nobody
+	if n.stop != nil { // there is no timeout during startup, so that a slow log cannot prevent it
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, n.config.AnswerMax)
 		defer cancel()
@@ -295,17 +316,17 @@ func (n *Node) Do(ctx context.Context, q realm.Request) (realm.Result, error) {
 	return result, err
 }
 
-// Refused says that the realm did not do what was asked.
+// Refused is the error for a request that the realm rejected.
 type Refused struct{ Code realm.Code }
 
-// Error is the code.
+// Error returns the name of the code.
 func (e *Refused) Error() string { return e.Code.String() }
 
 func (n *Node) random(b []byte) { must(io.ReadFull(n.config.Rand, b)) }
 
-// trim shortens a text that clients send as they like.
-func trim(text string, bytesMax int) string {
-	return strings.ToValidUTF8(text[:min(len(text), bytesMax)], "")
+// trim shortens a string from a client to at most maxBytes of valid UTF-8.
+func trim(text string, maxBytes int) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
 }
 
 // IP returns the address as text, or "" if it is unknown.

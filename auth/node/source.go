@@ -12,7 +12,7 @@ import (
 	"dongne/internal/verify"
 )
 
-// source is what other services learn over HTTP, for the verifier of this one.
+// source supplies auth's own verifier with the data that other services fetch over HTTP.
 type source struct{ *Node }
 
 // Metadata implements verify.Source.
@@ -25,7 +25,7 @@ func (s source) Keys(context.Context) (token.Set, time.Duration, error) {
 }
 
 // Access implements verify.APIKeys.
-func (s source) Access(ctx context.Context, apiKey string) (access string, expires time.Duration, err error) {
+func (s source) Access(ctx context.Context, apiKey string) (string, time.Duration, error) {
 	pair, err := s.Refresh(ctx, apiKey, From{})
 	if errors.Is(err, ErrGrant) {
 		err = verify.ErrAPIKey
@@ -60,7 +60,7 @@ func (s source) Follow(ctx context.Context, after uint64, on func(verify.Event))
 	}
 }
 
-// Metrics writes how much there is in Prometheus text.
+// Metrics writes the node's metrics in the Prometheus text format.
 func (n *Node) Metrics(w io.Writer) {
 	var c realm.Counts
 	n.Read(func(s *realm.State) { c = s.Counts() })
@@ -77,7 +77,11 @@ func (n *Node) Metrics(w io.Writer) {
 	shadow := metrics.Counter(w, "auth_shadow_total",
 		"Token comparisons in the shadow stage of a migration, by outcome.")
 	shadow.SampleBy("outcome", map[string]uint64{
-		"same": s.Same, "only_legacy": s.OnlyLegacy, "only_new": s.OnlyNew, "other_user": s.OtherUser})
+		"same":        s.Same,
+		"only_legacy": s.OnlyLegacy,
+		"only_new":    s.OnlyNew,
+		"other_user":  s.OtherUser,
+	})
 	n.logouts.writeMetrics(w)
 	n.config.Sender.Metrics(w)
 	n.logs().Metrics(w)

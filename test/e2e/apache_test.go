@@ -125,7 +125,8 @@ func logInToApache(t *testing.T, auth *authority, appURL, login, password string
 		return c
 	}
 	v := apacheVisitor{newClient(auth.issuer), newClient(appURL).With("Accept", "text/html")}
-	v.auth.Post("/session", map[string]string{"refresh_token": auth.logIn(t, login, password).Refresh}).Want(204)
+	refreshToken := auth.logIn(t, login, password).Refresh
+	v.auth.Post("/session", map[string]string{"refresh_token": refreshToken}).Want(204)
 
 	_, request, _ := strings.Cut(v.app.Get("/page").Want(302).Header.Get("Location"), "/authorize?")
 	page := v.auth.Post("/consent", url.Values{"request": {request}, "answer": {"yes"}}).Want(200)
