@@ -25,8 +25,8 @@ import (
 // Back-Channel Logout 1.0, https://openid.net/specs/openid-connect-backchannel-1_0.html.
 //
 // A logout stays in the realm until a process reports it as finished, so it survives restarts.
-// Every process delivers, without a lease. Each checks the queues on its own timer, so the first
-// one has usually finished a logout before the next one looks. Otherwise the app gets it twice.
+// Every process delivers, without a lease. A process that sees a logout before another one has
+// finished it sends a duplicate, which is harmless.
 
 const (
 	logoutPollInterval = 250 * time.Millisecond
