@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	boxBytes   = 4 << 10 // as much as net/http reads at a time
+	boxBytes   = 4 << 10 // the size of net/http's reads
 	lingerMax  = 256     // lingering connections per listener; see Conn.Close
 	lingerTime = 10 * time.Second
 )
 
-// watch is what the connections of a listener share.
+// A watch holds the state that a listener's connections share.
 type watch struct {
 	boxes     sync.Pool // of *[boxBytes]byte
 	lingering chan struct{}
@@ -32,7 +32,7 @@ func newWatch() *watch {
 	}
 }
 
-// Listener returns inner, whose connections are all *Conn.
+// Listener wraps inner so that it accepts connections of type *Conn.
 func Listener(inner net.Listener) net.Listener { return listener{inner, newWatch()} }
 
 type listener struct {
@@ -48,7 +48,7 @@ func (l listener) Accept() (net.Conn, error) {
 	return &Conn{Conn: conn, watch: l.watch}, nil
 }
 
-// secureConn is a Conn over TLS: net/http asks a connection that is no *tls.Conn for its ConnectionState.
+// A secureConn is a Conn over TLS. net/http calls its ConnectionState method to set Request.TLS.
 type secureConn struct {
 	*Conn
 	tls *tls.Conn
@@ -56,18 +56,19 @@ type secureConn struct {
 
 func (c *secureConn) ConnectionState() tls.ConnectionState { return c.tls.ConnectionState() }
 
-// A Conn is a connection whose Read hands on only what the scanner let pass. Read must not be called by two
-// goroutines at a time, and is not by net/http; everything else may.
+// A Conn is a connection whose Read returns only the bytes that the scanner has accepted. Its
+// methods are safe for concurrent use, except for Read, which net/http never calls concurrently.
 type Conn struct {
 	net.Conn
 	watch *watch
 	scan  scanner
 
-	// held[given:judged] is to be handed on, held[judged:] is not judged yet. It begins in box, from the pool.
+	// held[given:judged] is ready for Read, and held[judged:] has not been validated yet. held uses
+	// the memory of box, which is from the pool, until it outgrows it.
 	held          []byte
 	given, judged int
 	box           *[boxBytes]byte
-	failed        error // what came with the last bytes read, to be returned behind them
+	failed        error // the error of the last read, which is returned after the held bytes
 	opaque        bool
 
 	refused atomic.Bool // for Close
@@ -75,7 +76,7 @@ type Conn struct {
 	closed  atomic.Bool
 }
 
-// Read reads what may be handed on.
+// Read implements io.Reader. It blocks until the scanner has accepted some bytes.
 func (c *Conn) Read(p []byte) (int, error) {
 	if c.opaque || len(p) == 0 {
 		return c.Conn.Read(p)
@@ -84,7 +85,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 		if c.given < c.judged {
 			return c.give(p), nil
 		}
-		if err := c.failed; err != nil {
+		if c.failed != nil {
+			err := c.failed
 			c.failed = nil
 			return 0, err
 		}
@@ -120,7 +122,7 @@ func (c *Conn) validate(b []byte) int {
 	return n
 }
 
-// give hands on from held.
+// give moves validated bytes from held to p, and returns their number.
 func (c *Conn) give(p []byte) int {
 	n := copy(p, c.held[c.given:c.judged])
 	c.given += n
@@ -134,14 +136,14 @@ func (c *Conn) give(p []byte) int {
 	return n
 }
 
-// hold keeps b, which has been scanned and not passed; after a refusal, what stands in for it.
+// hold stores b, which the scanner has not accepted yet, or its substitute after a rejection.
 func (c *Conn) hold(b []byte) {
 	c.box = c.watch.boxes.Get().(*[boxBytes]byte)
 	c.held = append(c.box[:0], b...)
 	c.substitute()
 }
 
-// substitute replaces what is not judged, if it is refused.
+// substitute replaces the bytes that have not been validated, if the scanner has rejected them.
 func (c *Conn) substitute() {
 	if c.scan.refused == nil {
 		return
@@ -151,7 +153,7 @@ func (c *Conn) substitute() {
 	c.refused.Store(true)
 }
 
-// readHeld reads more behind what is held and not judged, and judges it. The limits of the scanner bound what is held.
+// readHeld appends one read to held and validates it. The scanner's limits bound the size of held.
 func (c *Conn) readHeld() error {
 	if c.given > 0 {
 		c.held = append(c.held[:0], c.held[c.given:]...)
@@ -169,8 +171,8 @@ func (c *Conn) readHeld() error {
 	return nil
 }
 
-// discard reads on after a refusal and forgets what comes: net/http gets a byte that begins no request, for it closes
-// the connection before it looks at another one.
+// discard reads and drops data after a rejection. It returns a zero byte in its place, which cannot
+// start a request. net/http closes the connection before it parses that byte.
 func (c *Conn) discard(p []byte) (int, error) {
 	var b [512]byte
 	n, err := c.Conn.Read(b[:])
@@ -181,7 +183,7 @@ func (c *Conn) discard(p []byte) (int, error) {
 	return 1, nil
 }
 
-// CloseWrite ends the sending side; net/http calls it when it closes a connection that may still receive.
+// CloseWrite closes the sending side. net/http calls it if the client may still be sending.
 func (c *Conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -216,8 +218,9 @@ func (c *Conn) Close() error {
 
 var errEarly = errors.New("edge: the client sent data before the protocol upgrade finished")
 
-// Opaque ends the scanning: from here on the bytes are not HTTP. No Read may be under way, as after a Hijack. The
-// error says that bytes came already, which nobody can tell the protocol of; the connection is of no use then.
+// Opaque stops the scanning, because the following bytes are not HTTP. Call it when no Read is in
+// progress, such as after Hijack. It fails if data has already arrived, because that data could
+// belong to either protocol. The caller must then close the connection.
 func (c *Conn) Opaque() error {
 	if len(c.held) > 0 || c.scan.refused != nil || c.scan.state != atStart {
 		return errEarly
@@ -226,9 +229,9 @@ func (c *Conn) Opaque() error {
 	return nil
 }
 
-// Upgradable returns w, whose Hijack makes the connection opaque (see [Conn.Opaque]); connections that are no *Conn
-// stay as they are. Hijack fails, and has closed the connection, when the client has sent bytes before it knew that
-// the protocol is switched. A reverse proxy that passes upgrades on is to be called with it.
+// Upgradable wraps w so that Hijack calls [Conn.Opaque] if the connection is a *Conn. Use it in a
+// reverse proxy that forwards upgrades. Hijack fails and closes the connection if the client has
+// sent data before the 101 response.
 func Upgradable(w http.ResponseWriter) http.ResponseWriter { return upgradable{w} }
 
 type upgradable struct{ http.ResponseWriter }
