@@ -7,7 +7,7 @@ import (
 	"net/textproto"
 )
 
-// isToken has the bytes of a token (RFC 9110 section 5.6.2).
+// isToken marks the bytes that are allowed in a token (RFC 9110, section 5.6.2).
 var isToken = func() (is [256]bool) {
 	for c := '0'; c <= 'z'; c++ {
 		is[c] = '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
@@ -18,7 +18,7 @@ var isToken = func() (is [256]bool) {
 	return is
 }()
 
-// isMethodByte: what nginx accepts, which is less than a token.
+// isMethodByte reports whether nginx allows a byte in a method. That is stricter than a token.
 func isMethodByte(c byte) bool { return 'A' <= c && c <= 'Z' || c == '_' || c == '-' }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
@@ -36,7 +36,8 @@ func hex(c byte) int {
 	return -1
 }
 
-// fold tells whether b is lower, which is of letters in lower case, digits and '-', in any case.
+// fold reports whether b equals lower, ignoring case. lower may contain only lowercase letters,
+// digits and hyphens.
 func fold(b []byte, lower string) bool {
 	if len(b) != len(lower) {
 		return false
@@ -52,7 +53,7 @@ func fold(b []byte, lower string) bool {
 	return true
 }
 
-// trim cuts spaces and tabs off both ends.
+// trim removes leading and trailing spaces and tabs.
 func trim(b []byte) []byte {
 	for len(b) > 0 && (b[0] == ' ' || b[0] == '\t') {
 		b = b[1:]
@@ -63,11 +64,12 @@ func trim(b []byte) []byte {
 	return b
 }
 
-// hasTab: nginx takes a tab beside a value for a part of it, so no field that frames a request may have one.
+// hasTab reports whether b contains a tab. nginx treats a tab next to a value as part of it, so
+// headers that frame a request must not have one.
 func hasTab(line []byte) bool { return bytes.IndexByte(line, '\t') >= 0 }
 
-// control returns the first control byte of b other than a tab, or -1. It looks at eight bytes at a time: subtracting
-// 0x20 from each byte borrows from its high bit where the byte is smaller, subtracting 1 where it is zero.
+// control returns the first control byte of b other than a tab, or -1. It checks eight bytes at a
+// time. Subtracting 0x20 from a smaller byte sets its high bit, as does subtracting 1 from zero.
 func control(b []byte) int {
 	const (
 		ones  = 0x0101010101010101
@@ -77,7 +79,7 @@ func control(b []byte) int {
 		w := binary.LittleEndian.Uint64(b)
 		del := w ^ 0x7f*ones
 		if ((w-0x20*ones)&^w|(del-ones)&^del)&highs != 0 {
-			break // one of these eight, unless it is a tab: look closer
+			break // one of these eight bytes is a control byte, which may be a tab
 		}
 		b = b[8:]
 	}
@@ -89,12 +91,12 @@ func control(b []byte) int {
 	return -1
 }
 
-// isVersion tells whether b has the shape of an HTTP version.
+// isVersion reports whether b has the syntax of an HTTP version.
 func isVersion(b []byte) bool {
 	return len(b) == 8 && string(b[:5]) == "HTTP/" && isDigit(b[5]) && b[6] == '.' && isDigit(b[7])
 }
 
-// schemeLen returns the length of "http://" or "https://", in any case, at the beginning of b; 0 for neither.
+// schemeLen returns the length of the prefix "http://" or "https://" of b, ignoring case, or 0.
 func schemeLen(b []byte) int {
 	for _, scheme := range [...]string{"http", "https"} {
 		n := len(scheme) + len("://")
@@ -105,7 +107,7 @@ func schemeLen(b []byte) int {
 	return 0
 }
 
-// isEscaped tells whether each '%' before the query begins an escape.
+// isEscaped reports whether each '%' before the query starts a valid escape.
 func isEscaped(path []byte) bool {
 	for i := 0; i < len(path) && path[i] != '?'; i++ {
 		if path[i] != '%' {
@@ -119,9 +121,9 @@ func isEscaped(path []byte) bool {
 	return true
 }
 
-// isHost tells whether b is a host name, an IPv4 address or an IPv6 one in brackets, with a port or without. Of RFC
-// 3986's reg-name it leaves out escapes and sub-delimiters, which no name in use has, and empty labels, as nginx
-// does.
+// isHost reports whether b is a host name, an IPv4 address or a bracketed IPv6 address, with an
+// optional port. Unlike RFC 3986, it rejects escapes and sub-delimiters, which real names do not
+// have. Like nginx, it rejects empty labels.
 func isHost(b []byte) bool {
 	if len(b) > 0 && b[0] == '[' {
 		end := bytes.IndexByte(b, ']')
@@ -150,7 +152,7 @@ func isHost(b []byte) bool {
 	return len(b) > 0
 }
 
-// isOptionalPort tells whether b is nothing, or a colon and a port of at most five digits.
+// isOptionalPort reports whether b is empty, or a colon and a port of at most five digits.
 func isOptionalPort(b []byte) bool {
 	if len(b) == 0 {
 		return true
@@ -168,7 +170,7 @@ func isOptionalPort(b []byte) bool {
 	return b[0] == ':' && 2 <= len(b) && len(b) <= 6
 }
 
-// parseLength parses a Content-Length: digits alone, below 2^63.
+// parseLength parses a Content-Length, which must consist of digits and be less than 2^63.
 func parseLength(b []byte) (n int64, ok bool) {
 	if len(b) == 0 || len(b) > lengthDigitsMax {
 		return 0, false
@@ -185,8 +187,8 @@ func parseLength(b []byte) (n int64, ok bool) {
 	return n, true
 }
 
-// parseChunkSize parses a chunk's size line without its CRLF. An extension may have anything but control bytes; white
-// space before it, which RFC 9112 calls bad, is refused, as net/http does.
+// parseChunkSize parses a chunk's size line without its CRLF. An extension may contain any byte
+// except control bytes. Like net/http, it rejects whitespace before an extension.
 func parseChunkSize(line []byte) (n int64, ok bool) {
 	digits := 0
 	for digits < len(line) && hex(line[digits]) >= 0 {
@@ -203,7 +205,7 @@ func parseChunkSize(line []byte) (n int64, ok bool) {
 	return n, digits > 0 && n <= chunkBytesMax
 }
 
-// announced judges the value of a Trailer field.
+// announced validates the value of a Trailer header. It returns nil if all names are allowed.
 func announced(value []byte) *Refusal {
 	for name := range bytes.SplitSeq(value, []byte(",")) {
 		if name = trim(name); len(name) > 0 && !mayTrail(name) {
@@ -213,8 +215,8 @@ func announced(value []byte) *Refusal {
 	return nil
 }
 
-// mayTrail tells whether a trailer field may have this name: not if it frames, routes, modifies or authorizes the
-// request (RFC 9110 section 6.5.1), or is stripped from heads.
+// mayTrail reports whether a name is allowed in a trailer. It is not if it frames, routes, modifies
+// or authorizes the request (RFC 9110, section 6.5.1), or if Strip removes it.
 func mayTrail(name []byte) bool {
 	key := textproto.CanonicalMIMEHeaderKey(string(name))
 	switch key {
