@@ -48,6 +48,7 @@ func newBrowser(t *testing.T) context.Context {
 		"disable-dev-shm-usage", "disable-backgrounding-occluded-windows", "disable-background-timer-throttling", "disable-renderer-backgrounding"} {
 		options = append(options, chromedp.Flag(name, true))
 	}
+	options = append(options, chromedp.Flag("host-resolver-rules", "MAP *.oidc.test 127.0.0.1"))
 	ctx, endProcess := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, end := chromedp.NewContext(ctx, chromedp.WithErrorf(stdlog.Printf))
 	shared.endBrowser = func() { end(); endProcess() }

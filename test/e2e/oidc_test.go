@@ -7,12 +7,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/security"
 	"github.com/chromedp/chromedp"
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
@@ -22,112 +22,317 @@ import (
 
 const appSecret = "thirty-two bytes or more of an app"
 
-// apps are those in the folder oidc, installed in dir, by the names of their libraries: where they are.
-func apps(t *testing.T, dir, issuer string, passport *relay) map[string]string {
-	t.Helper()
-	node, _, stop := launchNode(t, dir, "apps.mjs", issuer, passport.url(), appSecret)
-	t.Cleanup(stop)
-	where := map[string]string{}
-	if err := json.Unmarshal([]byte(node.AwaitLine(t, `^\{.*`)[0]), &where); err != nil {
-		t.Fatal(err)
+// publicAppName is the name of the client cli. Pages must show its markup as text.
+const publicAppName = "A <b>program</b>"
+
+// TestApps logs in to apps that use third-party OpenID Connect libraries.
+func TestApps(t *testing.T) {
+	t.Parallel()
+	browser, dir := newBrowser(t), installNode(t, "oidc")
+	for name, test := range map[string]func(*testing.T, context.Context, string){
+		"alone":                testAppsOfAuth,
+		"gateway":              testAppsBehindGateway,
+		"form_post":            testFormPost,
+		"plain http":           testConsentOverHTTP,
+		"browser app":          testBrowserAppOfAuth,
+		"browser app, gateway": testBrowserAppBehindGateway,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, browser, dir)
+		})
 	}
-	passport.lead(strings.TrimPrefix(where["passport"], "http://"))
-	return where
 }
 
-// A confidential app has a secret, and is at an address that it knew before it ran.
-type confidential struct {
-	name  string
-	at    *relay
-	back  string // the path to which codes go
-	shows string // of who has logged in
+// testAppsOfAuth checks that one login is enough for all apps, and that an app can log the user out.
+func testAppsOfAuth(t *testing.T, browser context.Context, dir string) {
+	passport := confidentialApp{"passport", newRelay(t), "/back", `"displayName":"민지"`}
+	goApp := confidentialApp{"go-oidc", newRelay(t), "/back", "minji is minji@example.com"}
+	proxy := confidentialApp{"oauth2-proxy", newRelay(t), "/oauth2/callback", "admitted minji, minji@example.com"}
+	auth := startAuth(t, clientsVariable(t, passport, goApp, proxy))
+	urls := startNodeApps(t, dir, auth.issuer, passport.relay)
+	startGoApp(t, auth.issuer, goApp.relay)
+	running := []confidentialApp{passport, goApp}
+	if startOAuth2Proxy(t, auth.issuer, proxy.relay) {
+		running = append(running, proxy)
+	}
+
+	minji := newTab(t, browser, "minji", urls["openid-client"]+"/?login_hint=minji")
+	minji.untilLoginForm()
+	minji.until("the login hint", "$('login').value === 'minji'")
+	minji.screens("log-in")
+	minji.fill("password", minjiPassword)
+	minji.until("the consent page", "document.querySelector('button[value=yes]')")
+	minji.screens("consent")
+	minji.allow(publicAppName)
+	minji.shows(`"email":"minji@example.com"`)
+	minji.shows(`"refreshed":"minji"`)
+	logoutURL := eval[string](minji, "JSON.parse(document.body.textContent).logoutURL")
+
+	for _, app := range running {
+		minji.do(chromedp.Navigate(app.relay.url()))
+		minji.allow(app.name)
+		minji.shows(app.wantText)
+	}
+	minji.do(chromedp.Navigate(urls["oauth4webapi"]))
+	minji.allow("own")
+	minji.shows(`"client_id":"own"`)
+	minji.shows(`"apiUser":"minji"`)
+
+	minji.do(chromedp.Navigate(logoutURL))
+	minji.shows("/logged-out")
+	minji.do(chromedp.Navigate(goApp.relay.url()))
+	minji.untilLoginForm()
 }
 
-// clients is CLIENTS for all apps.
-func clients(t *testing.T, others ...confidential) string {
+// testAppsBehindGateway uses an issuer that has a path, and cookies that the gateway handles.
+func testAppsBehindGateway(t *testing.T, browser context.Context, dir string) {
+	passport := confidentialApp{name: "passport", relay: newRelay(t), callback: "/back"}
+	gatewayURL := startAuthBehindGateway(t, clientsVariable(t, passport))
+	urls := startNodeApps(t, dir, gatewayURL+"/auth", passport.relay)
+
+	minji := logInToApp(t, browser, urls["oauth4webapi"])
+	minji.allow("own")
+	minji.shows(`"apiUser":"minji"`)
+	minji.do(chromedp.Navigate(urls["openid-client"]))
+	minji.allow(publicAppName)
+	minji.shows(`"email":"minji@example.com"`)
+	minji.do(chromedp.Navigate(eval[string](minji, "JSON.parse(document.body.textContent).logoutURL")))
+	minji.shows("/logged-out")
+	minji.do(chromedp.Navigate(urls["oauth4webapi"]))
+	minji.untilLoginForm()
+}
+
+// testFormPost receives an error and a code by form_post, in an app that then redirects to another
+// origin.
+func testFormPost(t *testing.T, browser context.Context, dir string) {
+	passport := confidentialApp{name: "passport", relay: newRelay(t), callback: "/back"}
+	auth := startAuth(t, clientsVariable(t, passport))
+	urls := startNodeApps(t, dir, auth.issuer, passport.relay)
+	start := urls["openid-client"] + "/?response_mode=form_post"
+
+	minji := logInToApp(t, browser, start)
+	minji.until("the consent page", "document.querySelector('button[value=no]')")
+	minji.do(chromedp.Click(chromedp.CSS("button[value=no]")))
+	minji.shows(`{"error":"access_denied"}`)
+	minji.do(chromedp.Navigate(start + "&prompt=login"))
+	minji.untilLoginForm()
+	minji.fill("login", "minji", "password", minjiPassword)
+	minji.allow(publicAppName)
+	minji.shows(`"refreshed":"minji"`)
+	minji.until("the other origin", "location.hostname === 'localhost'")
+}
+
+// testConsentOverHTTP posts the consent form to a host for which browsers send no Sec-Fetch-Site.
+func testConsentOverHTTP(t *testing.T, browser context.Context, _ string) {
+	front := newRelay(t)
+	issuer := withTestHost(front.url(), "auth")
+	app := confidentialApp{name: "wiki", relay: front, callback: "/health"}
+	front.lead(startAuth(t, clientsVariable(t, app), "ISSUER="+issuer).Addr)
+
+	minji := logInToApp(t, browser, issuer+"/authorize?client_id=wiki&response_type=code&scope=openid")
+	minji.allow("wiki")
+	minji.until("a code", "location.pathname === '/health' && location.search.includes('code=')")
+}
+
+func testBrowserAppOfAuth(t *testing.T, browser context.Context, dir string) {
+	page, clients := startBrowserApp(t, dir)
+	useBrowserApp(t, browser, page, startAuth(t, clients).issuer)
+}
+
+func testBrowserAppBehindGateway(t *testing.T, browser context.Context, dir string) {
+	page, clients := startBrowserApp(t, dir)
+	useBrowserApp(t, browser, page, startAuthBehindGateway(t, clients)+"/auth")
+}
+
+// startBrowserApp serves oidc/browser-app.html over HTTPS, on another site than auth. It returns the
+// page's URL, and the variable CLIENTS that registers it.
+func startBrowserApp(t *testing.T, dir string) (page, clients string) {
+	server := httptest.NewTLSServer(http.FileServer(http.Dir(dir)))
+	t.Cleanup(server.Close)
+	page = withTestHost(server.URL, "app") + "/browser-app.html"
+	const format = `CLIENTS=[{"client_id":"browser-app","token_endpoint_auth_method":"none","redirect_uris":[%q]}]`
+	return page, fmt.Sprintf(format, page)
+}
+
+func useBrowserApp(t *testing.T, browser context.Context, page, issuer string) {
+	minji := newTab(t, browser, "minji", "about:blank")
+	call(minji, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
+	minji.do(chromedp.Navigate(page + "?issuer=" + issuer))
+	minji.untilLoginForm()
+	minji.fill("login", "minji", "password", minjiPassword)
+	minji.allow("browser-app")
+	minji.shows(`{"user":"minji","hasKeys":true,"afterRevocation":401,"metadata":200}`)
+}
+
+// withTestHost replaces 127.0.0.1 in a URL with a name that only the browser resolves to it.
+func withTestHost(url, name string) string {
+	return strings.Replace(url, "127.0.0.1", name+".oidc.test", 1)
+}
+
+// startAuthBehindGateway starts auth with the given CLIENTS, and a gateway whose other services are
+// down. It returns the gateway's URL.
+func startAuthBehindGateway(t *testing.T, clients string) string {
+	front, down := newRelay(t), newRelay(t)
+	auth := startAuth(t, clients, "ISSUER="+front.url()+"/auth", "TRUSTED_PROXIES=127.0.0.1")
+	env := []string{gatewayData(t)}
+	for _, name := range services(t) {
+		env = append(env, serve.VariablePrefix(name)+"URL="+down.url())
+	}
+	env = append(env, "AUTH_URL=http://"+auth.Addr)
+	front.lead(startGateway(t, env...).Addr)
+	return front.url()
+}
+
+// A confidentialApp is a client with a secret. It listens behind a relay, so that its redirect URI is
+// known before it starts.
+type confidentialApp struct {
+	name     string
+	relay    *relay
+	callback string // the path of its redirect URI
+	wantText string // on its page after the login
+}
+
+// clientsVariable returns the variable CLIENTS for the public clients in oidc/apps.mjs and for apps.
+// A logout returns to the first of apps.
+func clientsVariable(t *testing.T, apps ...confidentialApp) string {
 	t.Helper()
-	type object = map[string]any
-	all := []object{
-		{"client_id": "cli", "client_name": "A <b>program</b>", "token_endpoint_auth_method": "none", "redirect_uris": []string{"http://127.0.0.1/back"},
-			"post_logout_redirect_uris": []string{others[0].at.url() + "/left"}},
-		{"client_id": "own", "token_endpoint_auth_method": "none", "redirect_uris": []string{"http://127.0.0.1/back"}, "first_party": true, "id_token_signed_response_alg": "ES256"},
+	clients := []map[string]any{{
+		"client_id":                  "cli",
+		"client_name":                publicAppName,
+		"token_endpoint_auth_method": "none",
+		"redirect_uris":              []string{"http://127.0.0.1/back"},
+		"post_logout_redirect_uris":  []string{apps[0].relay.url() + "/logged-out"},
+	}, {
+		"client_id":                    "own",
+		"token_endpoint_auth_method":   "none",
+		"redirect_uris":                []string{"http://127.0.0.1/back"},
+		"first_party":                  true,
+		"id_token_signed_response_alg": "ES256",
+	}}
+	for _, app := range apps {
+		clients = append(clients, map[string]any{
+			"client_id":     app.name,
+			"client_secret": appSecret,
+			"redirect_uris": []string{app.relay.url() + app.callback},
+		})
 	}
-	for _, app := range others {
-		all = append(all, object{"client_id": app.name, "client_secret": appSecret, "redirect_uris": []string{app.at.url() + app.back}})
-	}
-	text, err := json.Marshal(all)
+	text, err := json.Marshal(clients)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return "CLIENTS=" + string(text)
 }
 
-// goApp is an app with github.com/coreos/go-oidc.
-func goApp(t *testing.T, issuer string, at *relay) {
+// startNodeApps runs oidc/apps.mjs, which is installed in dir. It returns the apps' URLs by the names
+// of their libraries.
+func startNodeApps(t *testing.T, dir, issuer string, passport *relay) map[string]string {
+	t.Helper()
+	node, _, stop := launchNode(t, dir, "apps.mjs", issuer, passport.url(), appSecret)
+	t.Cleanup(stop)
+	urls := map[string]string{}
+	if err := json.Unmarshal([]byte(node.AwaitLine(t, `^\{.*`)[0]), &urls); err != nil {
+		t.Fatal(err)
+	}
+	passport.lead(strings.TrimPrefix(urls["passport"], "http://"))
+	return urls
+}
+
+// startGoApp runs an app that uses github.com/coreos/go-oidc.
+func startGoApp(t *testing.T, issuer string, front *relay) {
 	provider, err := oidc.NewProvider(t.Context(), issuer)
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := oauth2.Config{ClientID: "go-oidc", ClientSecret: appSecret, Endpoint: provider.Endpoint(), RedirectURL: at.url() + "/back", Scopes: []string{oidc.ScopeOpenID, "email"}}
+	config := oauth2.Config{
+		ClientID:     "go-oidc",
+		ClientSecret: appSecret,
+		Endpoint:     provider.Endpoint(),
+		RedirectURL:  front.url() + "/back",
+		Scopes:       []string{oidc.ScopeOpenID, "email"},
+	}
 	verifier := oauth2.GenerateVerifier()
-	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/back" {
-			http.Redirect(w, r, config.AuthCodeURL("state", oauth2.S256ChallengeOption(verifier), oidc.Nonce("nonce")), http.StatusFound)
-			return
-		}
-		tokens, err := config.Exchange(r.Context(), r.URL.Query().Get("code"), oauth2.VerifierOption(verifier))
+	finishLogin := func(ctx context.Context, code string) (string, error) {
+		tokens, err := config.Exchange(ctx, code, oauth2.VerifierOption(verifier))
 		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadGateway)
-			return
+			return "", err
 		}
 		raw, _ := tokens.Extra("id_token").(string)
-		id, err := provider.Verifier(&oidc.Config{ClientID: config.ClientID}).Verify(r.Context(), raw)
-		if err != nil || id.Nonce != "nonce" {
-			http.Error(w, fmt.Sprint(err), http.StatusBadGateway)
-			return
+		id, err := provider.Verifier(&oidc.Config{ClientID: config.ClientID}).Verify(ctx, raw)
+		if err != nil {
+			return "", err
 		}
-		info, err := provider.UserInfo(r.Context(), config.TokenSource(r.Context(), tokens))
+		if id.Nonce != "nonce" {
+			return "", fmt.Errorf("wrong nonce %q", id.Nonce)
+		}
+		info, err := provider.UserInfo(ctx, config.TokenSource(ctx, tokens))
+		if err != nil {
+			return "", err
+		}
+		return id.Subject + " is " + info.Email, nil
+	}
+	loginURL := config.AuthCodeURL("state", oauth2.S256ChallengeOption(verifier), oidc.Nonce("nonce"))
+	mux := http.NewServeMux()
+	mux.Handle("/", http.RedirectHandler(loginURL, http.StatusFound))
+	mux.HandleFunc("/back", func(w http.ResponseWriter, r *http.Request) {
+		text, err := finishLogin(r.Context(), r.URL.Query().Get("code"))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 			return
 		}
-		fmt.Fprintf(w, "%s is %s", id.Subject, info.Email)
-	}))
+		fmt.Fprint(w, text)
+	})
+	app := httptest.NewServer(mux)
 	t.Cleanup(app.Close)
-	at.lead(strings.TrimPrefix(app.URL, "http://"))
+	front.lead(app.Listener.Addr().String())
 }
 
-// oauth2Proxy is the program of that name before a page that shows who it lets in. It takes its listener as from systemd, which it wants to
-// name its process (sd_listen_fds(3)): so no port is guessed.
-func oauth2Proxy(t *testing.T, issuer string, at *relay) (runs bool) {
+// startOAuth2Proxy runs oauth2-proxy in front of a page that shows the user. It reports false if the
+// program is not installed. To avoid guessing a port, it passes a listener as systemd does, which
+// requires the process ID in LISTEN_PID (see sd_listen_fds(3)).
+func startOAuth2Proxy(t *testing.T, issuer string, front *relay) bool {
 	t.Helper()
 	if _, err := exec.LookPath("oauth2-proxy"); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal(err)
 		}
-		t.Log("without oauth2-proxy: go install github.com/oauth2-proxy/oauth2-proxy/v7@latest")
+		t.Log("skipping oauth2-proxy: go install github.com/oauth2-proxy/oauth2-proxy/v7@latest")
 		return false
 	}
-	behind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprintf(w, "oauth2-proxy lets in %s, %s", r.Header.Get("X-Forwarded-Preferred-Username"), r.Header.Get("X-Forwarded-Email"))
+	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "admitted %s, %s",
+			r.Header.Get("X-Forwarded-Preferred-Username"), r.Header.Get("X-Forwarded-Email"))
 	}))
-	t.Cleanup(behind.Close)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	t.Cleanup(upstream.Close)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	file, err := l.(*net.TCPListener).File()
+	defer listener.Close()
+	file, err := listener.(*net.TCPListener).File()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	cmd := exec.Command("sh", "-c", `LISTEN_PID=$$ exec oauth2-proxy "$@"`, "", "--http-address=fd:3", "--provider=oidc", "--oidc-issuer-url="+issuer,
-		"--client-id=oauth2-proxy", "--client-secret="+appSecret, "--redirect-url="+at.url()+"/oauth2/callback", "--code-challenge-method=S256",
-		"--cookie-secret=0123456789abcdef0123456789abcdef", "--cookie-secure=false", "--email-domain=*", "--skip-provider-button", "--insecure-oidc-allow-unverified-email", "--upstream="+behind.URL)
-	cmd.Env, cmd.ExtraFiles = append(os.Environ(), "LISTEN_FDS=1"), []*os.File{file}
-	var said strings.Builder
-	cmd.Stdout, cmd.Stderr = &said, &said
+	cmd := exec.Command("sh", "-c", `LISTEN_PID=$$ exec oauth2-proxy "$@"`, "",
+		"--http-address=fd:3",
+		"--provider=oidc",
+		"--oidc-issuer-url="+issuer,
+		"--client-id=oauth2-proxy",
+		"--client-secret="+appSecret,
+		"--redirect-url="+front.url()+"/oauth2/callback",
+		"--code-challenge-method=S256",
+		"--cookie-secret=0123456789abcdef0123456789abcdef",
+		"--cookie-secure=false",
+		"--email-domain=*",
+		"--skip-provider-button",
+		"--insecure-oidc-allow-unverified-email",
+		"--upstream="+upstream.URL)
+	cmd.Env = append(os.Environ(), "LISTEN_FDS=1")
+	cmd.ExtraFiles = []*os.File{file}
+	var output strings.Builder
+	cmd.Stdout = &output
+	cmd.Stderr = &output
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -135,107 +340,37 @@ func oauth2Proxy(t *testing.T, issuer string, at *relay) (runs bool) {
 		cmd.Process.Kill()
 		cmd.Wait()
 		if t.Failed() {
-			t.Logf("oauth2-proxy: %s", &said)
+			t.Logf("oauth2-proxy: %s", &output)
 		}
 	})
-	at.lead(l.Addr().String())
+	front.lead(listener.Addr().String())
 	return true
 }
 
-// allow says yes to an app that wants to know who one is.
+// logInToApp opens a URL that redirects to the login page, and logs in as minji.
+func logInToApp(t *testing.T, browser context.Context, url string) *tab {
+	t.Helper()
+	minji := newTab(t, browser, "minji", url)
+	minji.untilLoginForm()
+	minji.fill("login", "minji", "password", minjiPassword)
+	return minji
+}
+
+func (p *tab) untilLoginForm() {
+	p.t.Helper()
+	p.until("the login form", "document.getElementById('sign-in')?.hidden === false")
+}
+
+// allow gives consent to the named app.
 func (p *tab) allow(name string) {
 	p.t.Helper()
-	p.until(name+" asks", "document.querySelector('button[value=yes]') && document.title.includes("+quoted(name)+")")
+	p.until("the consent page of "+name,
+		"document.querySelector('button[value=yes]') && document.title.includes("+quoted(name)+")")
 	p.do(chromedp.Click(chromedp.CSS("button[value=yes]")))
 }
 
-// shows waits for what an app shows.
+// shows waits until the page contains text.
 func (p *tab) shows(text string) {
 	p.t.Helper()
 	p.until(text, "document.body.textContent.includes("+quoted(text)+")")
-}
-
-// TestApps: people log in to apps with libraries of others.
-func TestApps(t *testing.T) {
-	t.Parallel()
-	browser, dir := newBrowser(t), installNode(t, "oidc")
-	t.Run("alone", func(t *testing.T) {
-		t.Parallel()
-		appsOfAuth(t, browser, dir)
-	})
-	t.Run("gateway", func(t *testing.T) {
-		t.Parallel()
-		appsBehindGateway(t, browser, dir)
-	})
-}
-
-// appsBehindGateway: the issuer has a path there, and the gateway has the cookies.
-func appsBehindGateway(t *testing.T, browser context.Context, dir string) {
-	front, passport, nowhere := newRelay(t), newRelay(t), newRelay(t)
-	issuer := front.url() + "/auth"
-	auth := startAuth(t, clients(t, confidential{"passport", passport, "/back", ""}), "ISSUER="+issuer, "TRUSTED_PROXIES=127.0.0.1")
-	env := []string{gatewayData(t)}
-	for _, name := range services(t) {
-		env = append(env, serve.VariablePrefix(name)+"URL="+nowhere.url())
-	}
-	gateway := startGateway(t, append(env, "AUTH_URL=http://"+auth.Addr)...)
-	front.lead(gateway.Addr)
-	where := apps(t, dir, issuer, passport)
-
-	minji := newTab(t, browser, "minji", where["oauth4webapi"])
-	minji.until("the log-in form", "document.getElementById('sign-in')?.hidden === false")
-	minji.fill("login", "minji", "password", minjiPassword)
-	minji.allow("own")
-	minji.shows(`"served":"minji"`)
-	minji.do(chromedp.Navigate(where["openid-client"]))
-	minji.allow("A <b>program</b>")
-	minji.shows(`"email":"minji@example.com"`)
-	minji.do(chromedp.Navigate(eval[string](minji, "JSON.parse(document.body.textContent).leave")))
-	minji.shows("/left")
-	minji.do(chromedp.Navigate(front.url()))
-	minji.until("nobody", "!$('log-in').hidden")
-}
-
-// appsOfAuth: somebody logs in once for all of them.
-func appsOfAuth(t *testing.T, browser context.Context, dir string) {
-	others := []confidential{
-		{"passport", newRelay(t), "/back", `"displayName":"민지"`},
-		{"go-oidc", newRelay(t), "/back", "minji is minji@example.com"},
-		{"oauth2-proxy", newRelay(t), "/oauth2/callback", "oauth2-proxy lets in minji, minji@example.com"},
-	}
-	auth := startAuth(t, clients(t, others...))
-	where := apps(t, dir, auth.issuer, others[0].at)
-	goApp(t, auth.issuer, others[1].at)
-	if !oauth2Proxy(t, auth.issuer, others[2].at) {
-		others = others[:2]
-	}
-
-	minji := newTab(t, browser, "minji", where["openid-client"]+"/?login_hint=minji")
-	minji.until("the log-in form", "document.getElementById('sign-in')?.hidden === false && $('login').value === 'minji'")
-	minji.screens("log-in")
-	minji.fill("password", minjiPassword)
-	minji.until("the question", "document.querySelector('button[value=yes]')")
-	minji.screens("consent")
-	minji.allow("A <b>program</b>")
-	minji.shows(`"email":"minji@example.com"`)
-	minji.shows(`"again":"minji"`)
-	leave := eval[string](minji, "JSON.parse(document.body.textContent).leave")
-
-	for _, app := range others {
-		minji.do(chromedp.Navigate(app.at.url()))
-		minji.allow(app.name)
-		minji.shows(app.shows)
-	}
-	minji.do(chromedp.Navigate(where["oauth4webapi"]))
-	minji.allow("own")
-	minji.shows(`"client_id":"own"`)
-	minji.shows(`"served":"minji"`)
-
-	if u, err := url.Parse(leave); err != nil || u.Path != "/logout" {
-		t.Fatalf("end of session at %q, %v", leave, err)
-	}
-	minji.do(chromedp.Navigate(leave))
-	minji.shows("/left")
-	minji.do(chromedp.Navigate(others[1].at.url()))
-	minji.until("the log-in form", "document.getElementById('sign-in')?.hidden === false")
 }

@@ -1,11 +1,12 @@
-// Apps in which people log in at an issuer, each with a library that knows nothing of dongne. An app's first page sends the browser to the
-// issuer; where that sends it back, the app shows as JSON what it has learned.
+// Runs apps that log users in with third-party OpenID Connect libraries. An app's first page
+// redirects to the issuer, and its callback shows the result as JSON.
 //
-//	node apps.mjs <issuer> <passport's URL> <passport's secret>
+//	node apps.mjs ISSUER PASSPORT_URL PASSPORT_SECRET
 //
-// The only line of output is a JSON object: the names of the libraries, and where their apps are.
+// It prints one JSON object that maps each library's name to its app's URL.
 
 import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
 import * as openid from 'openid-client';
 import * as oauth from 'oauth4webapi';
 import express from 'express';
@@ -17,78 +18,163 @@ import { auth } from 'express-oauth2-jwt-bearer';
 const [issuer, passportURL, passportSecret] = process.argv.slice(2);
 const scope = 'openid profile email';
 
-// app answers requests with what handle returns: an address to go to, or what there is to show.
-function app(handle) {
-  let own;
-  return createServer(async (request, answer) => {
+// Returns a server for an app. On the first request, it calls configure with its origin to get two
+// functions: loginURL returns the authorization URL, and callback returns the result of a login.
+function createApp(configure) {
+  let app;
+  let postedResult;
+  return createServer(async (request, response) => {
     const url = new URL(request.url, `http://${request.headers.host}`);
     try {
-      own ??= await handle(url.origin);
-      const said = url.pathname === '/back' ? await own.back(url) : await own.begin(url);
-      if (said instanceof URL) answer.writeHead(302, { location: said.href }).end();
-      else answer.end(JSON.stringify(said));
+      app ??= await configure(url.origin);
+      if (url.pathname === '/result') {
+        response.end(JSON.stringify(postedResult));
+      } else if (url.pathname !== '/back') {
+        response.writeHead(302, { location: (await app.loginURL(url)).href }).end();
+      } else if (request.method === 'GET') {
+        response.end(JSON.stringify(await app.callback(url)));
+      } else {
+        const headers = { 'content-type': request.headers['content-type'] };
+        const posted = new Request(url, { method: 'POST', headers, body: await text(request) });
+        postedResult = await app.callback(posted).catch((error) => ({ error: error.error }));
+        // This is another origin, so a form-action policy on auth's page could block the redirect.
+        response.writeHead(303, { location: `http://localhost:${url.port}/result` }).end();
+      }
     } catch (error) {
-      answer.writeHead(500).end(`${error.stack}\n${JSON.stringify(error.cause)}`);
+      response.writeHead(500).end(`${error.stack}\n${JSON.stringify(error.cause)}`);
     }
   });
 }
 
-// A public client: anything but its id proves nothing.
-const openidClient = app(async (origin) => {
-  const config = await openid.discovery(new URL(issuer), 'cli', undefined, openid.None(), { execute: [openid.allowInsecureRequests] });
-  const checks = { pkceCodeVerifier: openid.randomPKCECodeVerifier(), expectedState: openid.randomState(), expectedNonce: openid.randomNonce() };
+// This app is a public client. It adds its first page's query to the authorization request.
+const openidClient = createApp(async (origin) => {
+  const config = await openid.discovery(new URL(issuer), 'cli', undefined, openid.None(), {
+    execute: [openid.allowInsecureRequests],
+  });
+  const checks = {
+    pkceCodeVerifier: openid.randomPKCECodeVerifier(),
+    expectedState: openid.randomState(),
+    expectedNonce: openid.randomNonce(),
+  };
   return {
-    begin: async (url) => openid.buildAuthorizationUrl(config, {
-      redirect_uri: origin + '/back', scope, state: checks.expectedState, nonce: checks.expectedNonce, code_challenge_method: 'S256',
-      code_challenge: await openid.calculatePKCECodeChallenge(checks.pkceCodeVerifier), ...Object.fromEntries(url.searchParams),
-    }),
-    back: async (url) => {
-      const first = await openid.authorizationCodeGrant(config, url, checks);
+    async loginURL(url) {
+      return openid.buildAuthorizationUrl(config, {
+        redirect_uri: origin + '/back',
+        scope,
+        state: checks.expectedState,
+        nonce: checks.expectedNonce,
+        code_challenge_method: 'S256',
+        code_challenge: await openid.calculatePKCECodeChallenge(checks.pkceCodeVerifier),
+        ...Object.fromEntries(url.searchParams),
+      });
+    },
+    async callback(request) {
+      const first = await openid.authorizationCodeGrant(config, request, checks);
       const next = await openid.refreshTokenGrant(config, first.refresh_token);
       const info = await openid.fetchUserInfo(config, next.access_token, first.claims().sub);
-      return { claims: first.claims(), again: next.claims().sub, info, leave: openid.buildEndSessionUrl(config, { id_token_hint: first.id_token, post_logout_redirect_uri: passportURL + '/left' }).href };
+      const logoutURL = openid.buildEndSessionUrl(config, {
+        id_token_hint: first.id_token,
+        post_logout_redirect_uri: passportURL + '/logged-out',
+      });
+      return { claims: first.claims(), refreshed: next.claims().sub, info, logoutURL };
     },
   };
 });
 
-const oauth4webapi = app(async (origin) => {
-  const insecure = { [oauth.allowInsecureRequests]: true }, client = { client_id: 'own' };
-  const documents = await Promise.all(['oidc', 'oauth2'].map(async (algorithm) =>
-    oauth.processDiscoveryResponse(new URL(issuer), await oauth.discoveryRequest(new URL(issuer), { ...insecure, algorithm }))));
-  const as = documents[1], verifier = oauth.generateRandomCodeVerifier(), state = oauth.generateRandomState(), nonce = oauth.generateRandomNonce();
+// This app is a first-party client. It calls the API below with its access token.
+const oauth4webapi = createApp(async (origin) => {
+  const insecure = { [oauth.allowInsecureRequests]: true };
+  const client = { client_id: 'own' };
+  const redirectURI = origin + '/back';
+  const discover = async (algorithm) => {
+    const response = await oauth.discoveryRequest(new URL(issuer), { ...insecure, algorithm });
+    return oauth.processDiscoveryResponse(new URL(issuer), response);
+  };
+  await discover('oidc');
+  const server = await discover('oauth2');
+  const verifier = oauth.generateRandomCodeVerifier();
+  const state = oauth.generateRandomState();
+  const nonce = oauth.generateRandomNonce();
   return {
-    begin: async () => {
-      const to = new URL(as.authorization_endpoint);
-      to.search = new URLSearchParams({ client_id: client.client_id, response_type: 'code', redirect_uri: origin + '/back', scope, state, nonce,
-        code_challenge: await oauth.calculatePKCECodeChallenge(verifier), code_challenge_method: 'S256' });
-      return to;
+    async loginURL() {
+      const url = new URL(server.authorization_endpoint);
+      url.search = new URLSearchParams({
+        client_id: client.client_id,
+        response_type: 'code',
+        redirect_uri: redirectURI,
+        scope,
+        state,
+        nonce,
+        code_challenge: await oauth.calculatePKCECodeChallenge(verifier),
+        code_challenge_method: 'S256',
+      });
+      return url;
     },
-    back: async (url) => {
-      const parameters = oauth.validateAuthResponse(as, client, url, state);
-      const answer = await oauth.authorizationCodeGrantRequest(as, client, oauth.None(), parameters, origin + '/back', verifier, insecure);
-      const tokens = await oauth.processAuthorizationCodeResponse(as, client, answer, { expectedNonce: nonce, requireIdToken: true });
-      const asked = new Request(origin, { headers: { authorization: 'Bearer ' + tokens.access_token } });
-      const access = await oauth.validateJwtAccessToken(as, asked, 'dongne', insecure);
-      const served = await fetch(`http://127.0.0.1:${api.address().port}/`, { headers: asked.headers });
-      return { claims: oauth.getValidatedIdTokenClaims(tokens), access, served: await served.text() };
+    async callback(url) {
+      const params = oauth.validateAuthResponse(server, client, url, state);
+      const response = await oauth.authorizationCodeGrantRequest(
+        server,
+        client,
+        oauth.None(),
+        params,
+        redirectURI,
+        verifier,
+        insecure,
+      );
+      const tokens = await oauth.processAuthorizationCodeResponse(server, client, response, {
+        expectedNonce: nonce,
+        requireIdToken: true,
+      });
+      const request = new Request(urlOf(api), {
+        headers: { authorization: 'Bearer ' + tokens.access_token },
+      });
+      const access = await oauth.validateJwtAccessToken(server, request, 'dongne', insecure);
+      const apiUser = await (await fetch(request)).text();
+      return { claims: oauth.getValidatedIdTokenClaims(tokens), access, apiUser };
     },
   };
 });
 
+const passportOptions = {
+  issuer,
+  authorizationURL: issuer + '/authorize',
+  tokenURL: issuer + '/oauth2/token',
+  userInfoURL: issuer + '/userinfo',
+  clientID: 'passport',
+  clientSecret: passportSecret,
+  callbackURL: passportURL + '/back',
+  scope: ['profile', 'email'],
+};
+passport.use(new OpenIDConnectStrategy(passportOptions, (_, profile, done) => done(null, profile)));
 const passportApp = express()
-  .use(session({ secret: 'of this test', resave: false, saveUninitialized: true }), passport.initialize())
+  .use(session({ secret: 'test secret', resave: false, saveUninitialized: true }))
+  .use(passport.initialize())
   .get('/', passport.authenticate('openidconnect'))
-  .get('/back', passport.authenticate('openidconnect', { session: false }), (request, answer) => answer.json(request.user));
-passport.use(new OpenIDConnectStrategy({
-  issuer, authorizationURL: issuer + '/authorize', tokenURL: issuer + '/oauth2/token', userInfoURL: issuer + '/userinfo',
-  clientID: 'passport', clientSecret: passportSecret, callbackURL: passportURL + '/back', scope: ['profile', 'email'],
-}, (_, profile, done) => done(null, profile)));
+  .get('/back', passport.authenticate('openidconnect', { session: false }), (request, response) =>
+    response.json(request.user),
+  );
 
-// An API that takes access tokens of the issuer in the strict mode of RFC 9068.
-const api = createServer(express().use(auth({ issuerBaseURL: issuer, audience: 'dongne', strict: true }))
-  .get('/', (request, answer) => answer.send(request.auth.payload.sub)));
+// This API verifies access tokens strictly by RFC 9068, and returns their subject.
+const api = createServer(
+  express()
+    .use(auth({ issuerBaseURL: issuer, audience: 'dongne', strict: true }))
+    .get('/', (request, response) => response.send(request.auth.payload.sub)),
+);
 
-const apps = { 'openid-client': openidClient, oauth4webapi, passport: createServer(passportApp), api };
-await Promise.all(Object.values(apps).map((server) => new Promise((done) => server.listen(0, '127.0.0.1', done))));
-console.log(JSON.stringify(Object.fromEntries(Object.entries(apps).map(([name, server]) => [name, `http://127.0.0.1:${server.address().port}`]))));
+function urlOf(server) {
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+const servers = {
+  'openid-client': openidClient,
+  oauth4webapi,
+  passport: createServer(passportApp),
+  api,
+};
+const urls = {};
+for (const [name, server] of Object.entries(servers)) {
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  urls[name] = urlOf(server);
+}
+console.log(JSON.stringify(urls));
 process.stdin.resume().on('end', () => process.exit());
