@@ -123,9 +123,10 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 		return err
 	}
 	byCookie := credentials.Bearer == "" && !caller.Legacy
-	if byCookie && identity.IsCrossOriginWrite(q.Method, q.Host, r.Header) {
+	_, _, byPassword := r.BasicAuth() // a browser adds a saved API key to any page's requests
+	if (byCookie || byPassword) && identity.IsCrossOriginWrite(q.Method, q.Host, r.Header) {
 		return serve.Problem(http.StatusForbidden, "cross-origin",
-			"this origin may not send this request with a cookie; use a bearer token")
+			"this origin may not send this request with a cookie or a password; use a bearer token")
 	}
 	if err := caller.Admit(q.Groups); err != nil {
 		return err

@@ -7,7 +7,7 @@
 //     session cookies identify the caller, and the app receives the header unchanged.
 //  2. A request that identifies nobody gets the login page if [NeedsLogin] is true, and otherwise
 //     the problem from [Unauthenticated].
-//  3. Cookies do not count for a request for which [IsCrossOriginWrite] is true.
+//  3. Cookies and Basic credentials do not count if [IsCrossOriginWrite] is true.
 //  4. [Caller.Admit] applies the required groups, and the scopes of a limited API key.
 //  5. [Caller.Value] returns the values of the identity headers.
 package identity
@@ -22,9 +22,13 @@ import (
 	"dongne/internal/verify"
 )
 
-// Credential returns the access token or API key of dongne that is in the Authorization header,
-// whatever the header's scheme. It returns "" if there is no such header, or if it holds something
-// else, which then belongs to the app. The credential is not verified, and may be invalid.
+// refreshTokenPrefix starts auth's refresh tokens. They are not valid in Authorization, but an app
+// that received one could take over the session.
+const refreshTokenPrefix = "dr_"
+
+// Credential returns the token or API key of dongne that is in the Authorization header, whatever
+// the header's scheme. It returns "" if there is no such header, or if it holds something else,
+// which then belongs to the app. The credential is not verified, and may be invalid.
 func Credential(h http.Header) string {
 	authorization := h.Get("Authorization")
 	credential := authorization[strings.LastIndexAny(authorization, " \t")+1:]
@@ -32,7 +36,7 @@ func Credential(h http.Header) string {
 	if _, password, ok := request.BasicAuth(); ok {
 		credential = password
 	}
-	if verify.IsAPIKey(credential) {
+	if verify.IsAPIKey(credential) || strings.HasPrefix(credential, refreshTokenPrefix) {
 		return credential
 	}
 	claims := token.Unverified(credential)

@@ -21,7 +21,7 @@ func basic(password string) string {
 
 func TestCredential(t *testing.T) {
 	for _, credential := range []string{
-		"dk_1", jwt(`{"aud":"dongne"}`), jwt(`{"aud":["a","dongne"],"exp":1}`), jwt(`{"aud":"dongne:limited"}`),
+		"dk_1", "dr_1", jwt(`{"aud":"dongne"}`), jwt(`{"aud":["a","dongne"],"exp":1}`), jwt(`{"aud":"dongne:limited"}`),
 	} {
 		for _, value := range []string{"Bearer " + credential, "token  " + credential, credential, basic(credential)} {
 			if got := Credential(http.Header{"Authorization": {value}}); got != credential {
