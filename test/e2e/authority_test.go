@@ -33,7 +33,6 @@ func startAuth(t *testing.T, env ...string) *authority {
 type tokens struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
-	issuer  string
 }
 
 // logIn logs a user in.
@@ -52,9 +51,7 @@ func (a *authority) refresh(t *testing.T, old tokens) tokens {
 func (a *authority) requestTokens(t *testing.T, path string, body any) tokens {
 	t.Helper()
 	reply := servetest.NewClient(t, a.issuer).Post(path, body).Want(200)
-	pair := servetest.Decode[tokens](reply.WantText(`"access_token"`, `"refresh_token"`))
-	pair.issuer = a.issuer
-	return pair
+	return servetest.Decode[tokens](reply.WantText(`"access_token"`, `"refresh_token"`))
 }
 
 // order asks for what is answered with success, with an access token.

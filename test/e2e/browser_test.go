@@ -30,9 +30,16 @@ func newBrowser(t *testing.T) context.Context {
 	t.Helper()
 	shared.Lock()
 	defer shared.Unlock()
-	if shared.browser != nil {
-		return shared.browser
+	if shared.browser == nil {
+		shared.browser, shared.endBrowser = launchBrowser(t,
+			chromedp.Flag("host-resolver-rules", "MAP *.oidc.test 127.0.0.1"))
 	}
+	return shared.browser
+}
+
+// launchBrowser starts Chromium with additional options, and returns a function that stops it.
+func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (context.Context, func()) {
+	t.Helper()
 	program := "" // the headless shell needs half the CPU: it draws no window around a page
 	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil && program == "" {
@@ -42,21 +49,20 @@ func newBrowser(t *testing.T) context.Context {
 	if program == "" {
 		missing(t, "Chromium", "chromium-headless-shell")
 	}
-	options := []chromedp.ExecAllocatorOption{chromedp.ExecPath(program)} // chromedp makes a new user data directory
+	options = append(options, chromedp.ExecPath(program)) // chromedp makes a new user data directory
 	for _, name := range []string{"headless", "no-sandbox", "disable-gpu", "disable-quic", "no-first-run",
 		"disable-background-networking", "disable-component-update", "disable-sync", "mute-audio", "hide-scrollbars",
 		"disable-dev-shm-usage", "disable-backgrounding-occluded-windows", "disable-background-timer-throttling", "disable-renderer-backgrounding"} {
 		options = append(options, chromedp.Flag(name, true))
 	}
-	options = append(options, chromedp.Flag("host-resolver-rules", "MAP *.oidc.test 127.0.0.1"))
 	ctx, endProcess := chromedp.NewExecAllocator(context.Background(), options...)
 	ctx, end := chromedp.NewContext(ctx, chromedp.WithErrorf(stdlog.Printf))
-	shared.endBrowser = func() { end(); endProcess() }
+	stop := func() { end(); endProcess() }
 	if err := chromedp.Do(ctx); err != nil {
+		stop()
 		t.Fatalf("start %s: %v", program, err)
 	}
-	shared.browser = ctx
-	return ctx
+	return ctx, stop
 }
 
 // A tab is one page in a browser context of its own: nothing is shared with another tab but the browser's process.

@@ -52,9 +52,9 @@ func gatewayData(t *testing.T) string {
 }
 
 // missing reports that a program is not installed. That skips the test, but fails it in CI.
-func missing(t *testing.T, program, debian string) {
+func missing(t *testing.T, program, pkg string) {
 	t.Helper()
-	text := program + " is not on the PATH; on Debian: apt-get install " + debian
+	text := program + " is not on the PATH; install the package " + pkg + " (see CONTRIBUTING.md)"
 	if os.Getenv("CI") != "" {
 		t.Fatal(text)
 	}
@@ -62,10 +62,10 @@ func missing(t *testing.T, program, debian string) {
 }
 
 // need calls missing unless the program is on the PATH.
-func need(t *testing.T, program, debian string) {
+func need(t *testing.T, program, pkg string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
-		missing(t, program, debian)
+		missing(t, program, pkg)
 	}
 }
 

@@ -1,0 +1,105 @@
+package e2e
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"dongne/auth/provider/providertest"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+)
+
+// TestTraefikExample follows the example in docs/auth-proxies.md in a browser. It changes only the
+// ports, the directory of the files, and the provider.
+func TestTraefikExample(t *testing.T) {
+	t.Parallel()
+	need(t, "openssl", "openssl")
+	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "%s for %s, cookies: %q",
+			r.URL, r.Header.Get("X-Auth-Request-Email"), r.Header.Get("Cookie"))
+	}))
+	t.Cleanup(app.Close)
+	provider := providertest.Start(t, time.Now)
+	provider.Claims = map[string]any{"sub": "1158", "email": "junho@example.com", "email_verified": true}
+	registerRedirectURI(provider, documented(t, "Register dongne with the provider", "text")[0])
+
+	settings := replace(t, documented(t, "Start dongne", "sh")[0], "'", "", "AUTH_PORT=8081\n", "",
+		"https://sso.example.com", provider.URL,
+		"CLIENT_ID", providertest.ClientID, "CLIENT_SECRET", providertest.Secret)
+	env := strings.Split(strings.TrimSpace(settings), "\n")
+	gateway, auth := startGatewayWithAuth(t, append(env, "SEED=[]")...)
+
+	dir := t.TempDir()
+	command := documented(t, "Get a certificate", "sh")[0]
+	in(t, dir, nil, "sh", "-c", replace(t, command, "/etc/traefik", dir))
+	config := documented(t, "Configure Traefik", "yaml")
+	writeConfig(t, dir, "routes.yml", replace(t, config[1], "/etc/traefik", dir, "127.0.0.1:8080", gateway,
+		"127.0.0.1:8081", auth, "http://127.0.0.1:8082", app.URL))
+	traefik := launchTraefik(t, replace(t, config[0], "/etc/traefik", dir))
+
+	browser, stop := launchBrowser(t,
+		chromedp.Flag("host-resolver-rules",
+			"MAP *.example.com "+traefik+", MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+		chromedp.Flag("ignore-certificate-errors-spki-list", awaitCertificate(t, traefik, dir)))
+	t.Cleanup(stop)
+	const target = "https://shop.example.com/orders/a%2Fb?page=2"
+	p := newTab(t, browser, "junho", target)
+	p.until("the login page",
+		"location.host === 'id.example.com' && $('providers').innerText === 'Continue with Work'")
+	p.save("login")
+	p.do(chromedp.Click(chromedp.CSS("#providers button")))
+	p.until("the app", "location.href === "+quoted(target)+" && document.body.textContent === "+
+		quoted(`/orders/a%2Fb?page=2 for junho@example.com, cookies: ""`))
+
+	p.do(chromedp.Navigate("https://id.example.com/auth/"))
+	p.until("the account page", "!$('app').hidden")
+	p.press("log-out")
+	p.until("the login page", "location.pathname === '/auth/login' && $('providers').innerText")
+	p.do(chromedp.Navigate(target))
+	p.until("the login page after the logout", "location.host === 'id.example.com'")
+}
+
+// registerRedirectURI makes the provider reject logins with any other redirect URI.
+func registerRedirectURI(provider *providertest.Provider, uri string) {
+	routes := provider.Config.Handler
+	provider.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		got := r.URL.Query().Get("redirect_uri")
+		if r.URL.Path == "/authorize" && got != strings.TrimSpace(uri) {
+			http.Error(w, "the redirect URI is not registered: "+got, http.StatusBadRequest)
+			return
+		}
+		routes.ServeHTTP(w, r)
+	})
+}
+
+// awaitCertificate waits until Traefik serves the certificate in dir. It returns the hash of its
+// public key, with which Chromium trusts only that certificate.
+func awaitCertificate(t *testing.T, traefik, dir string) string {
+	t.Helper()
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
+	testcheck.NoError(t, err)
+	roots := x509.NewCertPool()
+	roots.AddCert(pair.Leaf)
+	client := &http.Client{Transport: &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: roots, ServerName: shopHost},
+	}}
+	front := servetest.Client{T: t, URL: "https://" + traefik, HTTP: client}
+	testwait.Eventually(t, "Traefik has its certificate and routes", func() bool {
+		reply, err := front.Try("GET", "/", nil, "Host", shopHost)
+		return err == nil && reply.Status == http.StatusUnauthorized
+	})
+	sum := sha256.Sum256(pair.Leaf.RawSubjectPublicKeyInfo)
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
