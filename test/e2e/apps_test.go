@@ -37,8 +37,7 @@ func TestAppAndOtherSites(t *testing.T) {
 	app := "http://shop.localhost:" + port
 
 	p := newTab(t, browser, "minji", app+"/cart")
-	p.until("the log-in", "location.pathname === '/gateway/login' && !$('log-in').hidden")
-	eval[bool](p, fmt.Sprintf("(() => { const f = $('log-in'); f.login.value = 'minji'; f.password.value = %s; f.requestSubmit(); return true; })()", quoted(w.passwords["minji"])))
+	p.logIn("minji", w.passwords["minji"])
 	p.until("the app", "document.body.innerText === '/cart for minji'")
 
 	// A payment page is of another site, so its form comes without cookies; what the answer leads to is asked for with them.

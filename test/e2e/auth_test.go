@@ -1,21 +1,21 @@
 package e2e
 
 import (
+	"context"
 	"encoding/base32"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"dongne/auth/password"
 )
 
-const passes = "five grey herons wade" // everybody's
+const passes = "five grey herons wade" // the password of all test users
 
-// fill writes into fields of a page, given as pairs of ids and texts, in place of what is there, and presses Enter in the last.
+// fill replaces the texts of inputs, given as pairs of ID and text, and presses Enter in the last.
 func (p *tab) fill(fields ...string) {
 	p.t.Helper()
 	for i := 0; i < len(fields); i += 2 {
@@ -30,7 +30,57 @@ func (p *tab) press(id string) {
 	p.do(chromedp.Click(chromedp.CSS("#" + id)))
 }
 
-// TestAuth: auth's page alone: sign up, log in, a second factor, sessions, and what an administrator does.
+// untilStatus waits until a section of the login or account page reports a success.
+func (p *tab) untilStatus(section, text string) {
+	p.t.Helper()
+	p.until(text, fmt.Sprintf("$('%s-status').textContent.includes(%s)", section, quoted(text)))
+}
+
+// enrollSecondFactor turns on two-factor authentication on the account page, and returns the
+// recovery codes. The password is "" for a user who has none.
+func (p *tab) enrollSecondFactor(userPassword string) []string {
+	p.t.Helper()
+	p.until("the account", "$('factor-state').textContent === 'off'")
+	if userPassword == "" {
+		eval[bool](p, "$('enroll-button').click(), true")
+	} else {
+		p.fill("enroll-password", userPassword)
+	}
+	p.until("the secret", "!$('confirm').hidden && $('uri').href.startsWith('otpauth://totp/')")
+	p.save("secret")
+	encoded := eval[string](p, "$('secret').textContent.replaceAll(' ', '')")
+	secret, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(encoded)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.fill("confirm-code", password.TOTPCode(secret, password.TOTPStep(time.Now())))
+	p.until("the recovery codes", "!$('recovery').hidden && $('codes').children.length > 5 && "+
+		"$('confirm').hidden && $('secret').textContent === ''")
+	p.save("recovery")
+	return eval[[]string](p, "[...$('codes').children].map((c) => c.textContent)")
+}
+
+// checkKorean reloads the page in Korean, waits for a condition, and fails the test for each English
+// phrase. It then switches back to English.
+func (p *tab) checkKorean(name, condition string) {
+	p.t.Helper()
+	p.speak("ko-KR")
+	p.do(chromedp.Reload())
+	p.until("the page in Korean", condition)
+	p.screens(name + "-korean")
+	english := eval[[]string](p, `[...document.querySelectorAll('body :not(script, noscript, code, option, h1, li *)')]
+		.flatMap((e) => [...e.childNodes])
+		.filter((n) => n.nodeType === Node.TEXT_NODE && /[A-Za-z]{3,} [a-z]{2,}/.test(n.data))
+		.map((n) => n.data)`)
+	if len(english) > 0 {
+		p.t.Errorf("%s: not in Korean: %q", name, english)
+	}
+	p.speak("en-US")
+	p.do(chromedp.EmulateViewport(1280, 800), chromedp.Reload())
+}
+
+// TestAuth uses the login page and the account page of a standalone auth, as a user and as an
+// administrator.
 func TestAuth(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -38,98 +88,129 @@ func TestAuth(t *testing.T) {
 		fmt.Sprintf(`SEED=[{"login":"root","password":%q,"name":"Root","groups":["admin"]}]`, passes))
 	base := service.URL() + "/"
 	minji := newTab(t, browser, "minji", base)
-	minji.until("the log-in form", "!$('sign-in').hidden")
-	minji.speak("ko-KR")
-	minji.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
-	minji.until("Korean", "!$('sign-in').hidden && $('come-in').textContent === '로그인' && document.documentElement.scrollWidth <= 390")
-	minji.save("korean")
-	if english := eval[[]string](minji, `[...document.querySelectorAll('body :not(script, code, option, h1)')].flatMap((e) => [...e.childNodes])
-		.filter((n) => n.nodeType === Node.TEXT_NODE && /[A-Za-z]{3,} [a-z]{2,}/.test(n.data)).map((n) => n.data)`); len(english) > 0 {
-		t.Errorf("not in Korean: %q", english)
-	}
-	minji.speak("en-US")
-	minji.do(chromedp.EmulateViewport(1280, 800), chromedp.Reload())
-	minji.until("the log-in form", "!$('sign-in').hidden && $('come-in').textContent === 'Log in'")
-	minji.press("other-way")
+	minji.until("the login page", atLoginForm)
+	minji.checkKorean("login", atLoginForm+" && $('log-in-button').textContent === '로그인'")
+	minji.until("the login page", atLoginForm+" && $('log-in-button').textContent === 'Log in'")
+	minji.press("to-signup")
 	minji.fill("login", "minji", "password", "too short")
-	minji.until("a refusal", "$('sign-in-error').textContent.includes('at least 15')")
+	minji.untilError("at least 15")
+	minji.save("signup")
 	minji.fill("login", "minji", "name", "<b>민지</b>", "password", passes)
-	minji.until("signed up", "$('sign-in-said').textContent.includes('log in')")
-	minji.fill("login", "minji", "password", "some other words here")
-	minji.until("a refusal", "$('sign-in-error').textContent === 'the login or the password is wrong'")
-	minji.save("log-in")
+	minji.untilStatus("sign-in", "You can now log in")
+	minji.logIn("minji", "some other words here")
+	minji.untilError("Incorrect username or password.")
 	minji.fill("password", passes)
-	minji.until("in", "!$('app').hidden && $('me').textContent === '<b>민지</b> · minji' && $('sessions').children.length === 1")
-	minji.until("no administrator's parts", "$('users-part').hidden && $('events-part').hidden")
-
-	minji.fill("enrol-password", passes)
-	minji.until("a secret", "!$('confirm').hidden && $('uri').href.startsWith('otpauth://totp/')")
-	minji.save("enrolment")
-	secret, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(eval[string](minji, "$('secret').textContent.replaceAll(' ', '')"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	minji.fill("confirm-code", password.TOTPCode(secret, password.TOTPStep(time.Now())))
-	minji.until("recovery codes", "!$('recovery').hidden && $('codes').children.length > 5 && $('confirm').hidden && $('secret').textContent === ''")
-	minji.save("recovery")
-	codes := eval[[]string](minji, "[...$('codes').children].map((c) => c.textContent)")
+	minji.until("the account", "$('me').textContent === '<b>민지</b> · minji' && "+
+		"$('sessions').children.length === 1 && !document.querySelector('[data-admin]:not([hidden])')")
+	codes := minji.enrollSecondFactor(passes)
 
 	phone := newTab(t, browser, "phone", base)
-	phone.until("the log-in form", "!$('sign-in').hidden")
-	phone.fill("login", "minji", "password", passes)
-	phone.until("the code's field", "!$('code-part').hidden")
+	phone.logIn("minji", passes)
+	phone.until("the code field", "$('code').checkVisibility()")
 	phone.fill("code", codes[0])
-	phone.until("in", "!$('app').hidden && $('sessions').children.length === 2")
-	phone.until("a code less", fmt.Sprintf("$('factor-state').textContent === 'on · %d recovery codes left'", len(codes)-1))
+	phone.until("two sessions", "$('sessions').children.length === 2")
+	state := fmt.Sprintf("on · %d recovery codes left", len(codes)-1)
+	phone.until("one code fewer", "$('factor-state').textContent === "+quoted(state))
 	phone.do(chromedp.Click(chromedp.CSS("#sessions button")))
 	phone.until("one session", "$('sessions').children.length === 1")
-	minji.press("everywhere") // with a token whose session the phone has ended
-	minji.until("out", "!$('sign-in').hidden && $('app').hidden")
+	minji.press("log-out-everywhere") // the phone has revoked this tab's session
+	minji.until("the login page", atLoginForm)
 
 	root := newTab(t, browser, "root", base)
-	root.until("the log-in form", "!$('sign-in').hidden")
-	root.fill("login", "root", "password", passes)
-	root.until("in, as an administrator", "!$('events-part').hidden && $('events').children.length > 5")
+	root.logIn("root", passes)
+	root.until("the audit log", "$('events').checkVisibility() && $('events').children.length > 5")
 	root.fill("find-id", "nobody")
-	root.until("nobody", "$('users-error').textContent === 'No users found.'")
+	root.untilError("No users found.")
 	root.fill("find-id", "minji")
 	root.until("minji", "!$('found').hidden && $('found-name').textContent === '<b>민지</b> · minji'")
 	root.fill("groups-text", "moderators")
-	root.until("set", "$('users-said').textContent === 'Saved. The groups apply from the next token refresh.'")
+	root.untilStatus("users", "Saved.")
 	root.press("disable")
-	root.until("disabled", "$('found-state').textContent.startsWith('disabled') && $('users-said').textContent === 'Disabled.'")
-	phone.fill("before", passes, "after", "nine loud magpies sing")
-	phone.until("out", "!$('sign-in').hidden && $('app').hidden")
+	root.untilStatus("users", "Disabled.")
+	phone.fill("old-password", passes, "new-password", "nine loud magpies sing")
+	phone.until("the login page", atLoginForm)
+
+	createKeysAndClient(root)
+	root.press("rotate")
+	root.untilStatus("system", "is published")
+	root.fill("stage-route", "chat")
+	root.until("the stage", "$('stages').textContent === 'chatlegacy'")
+	root.press("refresh-events")
+	root.until("the new event", "$('events').textContent.includes('stage-set')")
+	inviteGuest(t, browser, root, base)
+	root.screens("administrator")
+	root.checkKorean("administrator", "$('factor-state').textContent === '꺼짐'")
+	root.until("the account", "$('factor-state').textContent === 'off'")
+	root.press("log-out")
+	root.until("the login page", atLoginForm)
+	root.screens("login")
+}
+
+func createKeysAndClient(root *tab) {
 	root.fill("key-name", "Nothing")
-	root.until("no key without rights", "$('key-error').textContent.startsWith('Select at least one')")
+	root.untilError("Select at least one")
 	root.press("key-unlimited")
 	root.fill("key-name", "Bot")
 	root.until("an unlimited key", "$('sessions').textContent.includes('BotUnlimited API key')")
 	root.do(chromedp.Click(chromedp.CSS("#key-scope input")))
 	root.fill("key-name", "Grafana")
-	root.until("a limited key", "$('key-text').textContent.startsWith('dk_') && $('sessions').textContent.includes('GrafanaLimited API key · admin')")
-	root.press("rotate")
-	root.until("a key", "$('system-said').textContent.includes('is published')")
-	root.fill("stage-route", "chat")
-	root.until("a stage", "$('stages').textContent === 'chatlegacy'")
-	root.press("again")
-	root.until("the trail", "[...$('events').querySelectorAll('b')].some((b) => b.textContent === 'stage-set')")
-	comesAndLeaves(t, browser, root, base)
-	root.screens("administrator")
-	root.press("leave")
-	root.until("out", "!$('sign-in').hidden && $('app').hidden")
-	root.screens("log-in")
+	root.until("a limited key", "$('key-text').textContent.startsWith('dk_') && "+
+		"$('sessions').textContent.includes('GrafanaLimited API key · admin')")
+
+	const logoutURI = "https://shop.example/logout"
+	root.fill("client-id", "shop", "client-redirects", "https://shop.example/callback",
+		"client-backchannel", logoutURI)
+	root.untilStatus("clients", "Users can now log in to shop.")
+	if got := root.fetched("clients"); !strings.Contains(got, `"backchannel_logout_uri":"`+logoutURI) {
+		root.t.Errorf("GET /clients = %s, want the back-channel logout URI", got)
+	}
 }
 
-// screens takes pictures of a page as people have it: wide and narrow, light and dark.
+// inviteGuest has an administrator invite a user, who signs up, changes their name, resets their
+// password, and deletes their account.
+func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) {
+	root.do(chromedp.Click(chromedp.CSS("#invite button")))
+	root.until("the link", "!$('invited').hidden && $('invitations').children.length === 1")
+	fragment := eval[string](root, "new URL($('invited-url').textContent).hash")
+	guest := newTab(t, browser, "guest", base+fragment)
+	guest.until("the sign-up form", atLoginForm+" && $('log-in-button').textContent === 'Sign up'")
+	guest.save("invited")
+	guest.fill("login", "guest", "password", passes)
+	guest.until("the account", "$('profile-login').value === 'guest'")
+	guest.fill("profile-name", "손님")
+	guest.until("the new name", "$('me').textContent === '손님 · guest'")
+
+	root.fill("find-id", "손님")
+	root.until("the guest", "!$('found').hidden && $('users').children.length === 1")
+	root.do(chromedp.Click(chromedp.CSS("#reset button")))
+	root.until("the reset code", "!$('reset-created').hidden")
+	code := eval[string](root, "$('reset-code').textContent")
+	eval[bool](guest, "location.hash = "+quoted("login=guest&reset="+code)+", true")
+	guest.until("the reset form", atLoginForm+" && location.hash === ''")
+	guest.save("reset")
+	guest.fill("password", "nine loud magpies sing")
+	guest.untilStatus("sign-in", "Your password has been reset.")
+	guest.press("log-in-button")
+	guest.until("the account", "$('profile-login').value === 'guest'")
+
+	guest.press("delete-account")
+	guest.until("the confirmation", "$('sure').open")
+	guest.save("confirmation")
+	guest.press("sure-yes")
+	guest.until("the login page", atLoginForm)
+	root.fill("find-id", "손님")
+	root.untilError("No users found.")
+}
+
+// screens checks a page for overflow and saves screenshots: wide and narrow, light and dark.
 func (p *tab) screens(name string) {
 	p.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
 		p.prefer(scheme)
 		for kind, width := range map[string]int64{"wide": 1280, "narrow": 390} {
-			call(p, emulation.SetDeviceMetricsOverride, emulation.SetDeviceMetricsOverrideParams{Width: width, Height: 1000, DeviceScaleFactor: 1})
+			p.do(chromedp.EmulateViewport(width, 1000))
 			if over := eval[int](p, "document.documentElement.scrollWidth - innerWidth"); over > 0 {
-				p.t.Errorf("%s %s: %d pixels stand out", kind, name, over)
+				p.t.Errorf("%s %s: the page is %d px too wide", kind, name, over)
 			}
 			p.save(strings.Join([]string{name, kind, scheme}, "-"))
 		}

@@ -50,9 +50,7 @@ func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 	p.sendForm("401")
 
 	p.do(chromedp.Click(chromedp.CSS("#try a")))
-	p.until("the login form", "!$('log-in').hidden")
-	p.do(chromedp.SendKeys(chromedp.CSS("[name=login]"), "minji"),
-		chromedp.SendKeys(chromedp.CSS("[name=password]"), w.passwords["minji"]), enter)
+	p.logIn("minji", w.passwords["minji"])
 	p.until("the same operation", "$('try').textContent.includes('session as minji')")
 	p.fillField("Body", `{"kind": "group", "name": "Neighbors"}`)
 	p.sendForm("201", `"owner": "minji"`)

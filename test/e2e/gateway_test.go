@@ -67,13 +67,6 @@ func (w *whole) visit(t *testing.T, browser context.Context, login, path string)
 	return p
 }
 
-// logIn fills in the form of the log-in page with the keyboard.
-func (p *tab) logIn(login, password string) {
-	p.t.Helper()
-	p.until("the form", "location.pathname === '/' && !$('log-in').hidden")
-	p.do(chromedp.SendKeys(chromedp.CSS("#log-in [name=login]"), login), chromedp.SendKeys(chromedp.CSS("#log-in [name=password]"), password), enter)
-}
-
 // routeJS finds a route on the gateway's page.
 func routeJS(name string) string {
 	return fmt.Sprintf("[...document.querySelectorAll('#routes li')].find((l) => l.querySelector('h2').textContent === %s)", quoted(name))
@@ -114,19 +107,18 @@ func (p *tab) fetched(path string) string {
 func TestGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	hook, sent := codes(t)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "the shop at %s", r.URL) }))
 	t.Cleanup(shop.Close)
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	if err := os.WriteFile(routes, []byte(`{"routes":{"shop":{"upstream":"`+shop.URL+`","auth":"required"}}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := startWhole(t, "ROUTES="+routes, "MESSAGES_URL="+hook, "MESSAGES_SECRET="+hookSecret)
+	w := startWhole(t, "ROUTES="+routes)
 	for _, part := range []struct {
 		name string
 		test func(*testing.T, context.Context, *whole)
 	}{
-		{"code", codeBehindGateway(sent)}, {"chat", neighboursWrite}, {"log-in", comesBack(shop.URL)}, {"pay", payBehindGateway}, {"operators", operatorsOperate}, {"switch", switchMeetsChat}, {"looks", gatewayLooks},
+		{"chat", neighboursWrite}, {"log-in", comesBack(shop.URL)}, {"pay", payBehindGateway}, {"operators", operatorsOperate}, {"switch", switchMeetsChat}, {"looks", gatewayLooks},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, browser, w) })
 	}
@@ -138,9 +130,8 @@ func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
 	p := newTab(t, browser, "stranger", w.base)
 	p.until("the services", routeJS("chat")+".className === 'up' && "+routeJS("pay")+".className === 'up'")
 	p.logIn("minji", "not her password")
-	p.until("the refusal", "$('refused')?.textContent === 'Incorrect username or password.'")
-	p.save("refused")
-	p.untroubled(signedOut)
+	p.untilError("Incorrect username or password.")
+	p.untroubled(signedOut, "/login: Failed to load resource")
 
 	minji := w.visit(t, browser, "minji", "/chat/")
 	junho := w.visit(t, browser, "junho", "/chat/")
@@ -172,7 +163,7 @@ func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
 		t.Error("who is no operator can operate")
 	}
 	minji.do(chromedp.Click(chromedp.CSS("form[action=logout] button")))
-	minji.until("the form", "!$('log-in').hidden && $('who').hidden")
+	minji.until("the login link", "!$('log-in-link').hidden && $('who').hidden")
 	if got := minji.fetched("/chat/rooms"); !strings.HasPrefix(got, "401 ") {
 		t.Errorf("after the log-out: %s", got)
 	}
@@ -189,9 +180,7 @@ func comesBack(elsewhere string) func(t *testing.T, browser context.Context, w *
 			{w.base + "/gateway/login?next=" + url.QueryEscape(elsewhere+"/a?b=c"), elsewhere + "/a?b=c"},
 		} {
 			p := newTab(t, browser, fmt.Sprint("comes back ", i), way.opens)
-			p.until("the log-in page", "location.pathname === '/gateway/login' && !$('log-in').hidden")
-			p.save("log-in")
-			p.do(chromedp.SendKeys(chromedp.CSS("#log-in [name=login]"), "minji"), chromedp.SendKeys(chromedp.CSS("#log-in [name=password]"), w.passwords["minji"]), enter)
+			p.logIn("minji", w.passwords["minji"])
 			p.until("the shop", "location.href === "+quoted(way.comesTo)+" && document.body.textContent === 'the shop at /a?b=c'")
 		}
 	}
@@ -281,11 +270,6 @@ func switchMeetsChat(t *testing.T, browser context.Context, w *whole) {
 // than the window, all text stands out from its background.
 func gatewayLooks(t *testing.T, browser context.Context, w *whole) {
 	stranger, admin := newTab(t, browser, "stranger", w.base), w.visit(t, browser, "admin", "/")
-	stranger.logIn("minji", "not her password")
-	stranger.until("the refusal", "$('refused')?.textContent !== ''")
-	stranger.speak("ko-KR")
-	stranger.do(chromedp.Reload())
-	stranger.until("the log-in in Korean", "$('refused').textContent === '아이디나 비밀번호가 맞지 않아요.' && !$('ways').hidden && !/[a-z]/i.test($('log-in').innerText)")
 	admin.until("what runs where",
 		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7") // and the examples
 	if eval[bool](stranger, "!$('processes').hidden || $('inventory').tBodies.length > 0") {

@@ -1,12 +1,16 @@
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,77 +21,244 @@ import (
 	"dongne/internal/webhook"
 )
 
-const hookSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
-
-// codes is a company that sends text messages and mail, from which the codes can be had.
-func codes(t *testing.T) (address string, sent <-chan string) {
+// receiveCodes starts a webhook for auth's messages. It returns the settings that make auth use it,
+// and a channel with the code of each message.
+func receiveCodes(t *testing.T) (env []string, codes <-chan string) {
 	t.Helper()
-	all := make(chan string, 10)
+	received := make(chan string, 10)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var event webhook.CloudEvent[mail.Message]
 		if err := json.NewDecoder(r.Body).Decode(&event); err != nil {
 			t.Error(err)
 		}
-		all <- event.Data.Code
+		received <- event.Data.Code
 	}))
 	t.Cleanup(hook.Close)
-	return hook.URL, all
+	return []string{"MESSAGES_URL=" + hook.URL, "MESSAGES_SECRET=" + hookSecret}, received
 }
 
-// TestLogInWithoutPassword: people sign up and log in by phone and with an account elsewhere, on auth's own page.
+const hookSecret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
+
+// startWorkProvider starts a mock provider that logs everyone in as Junho. It also returns the
+// setting that adds it to auth.
+func startWorkProvider(t *testing.T) (provider *providertest.Provider, setting string) {
+	provider = providertest.Start(t, time.Now)
+	provider.Claims = map[string]any{"sub": "1158", "name": "Junho"}
+	const format = `PROVIDERS=[{"id":"work","name":"Work","issuer":%q,"client_id":%q,"client_secret":%q}]`
+	return provider, fmt.Sprintf(format, provider.URL, providertest.ClientID, providertest.Secret)
+}
+
+// atLoginForm is true once the login page shows its password form.
+const atLoginForm = "$('log-in').checkVisibility()"
+
+// logIn enters a password on the login page. On the gateway's start page, it first follows the link
+// to the login page.
+func (p *tab) logIn(login, password string) {
+	p.t.Helper()
+	p.until("the login form", "$('log-in-link')?.checkVisibility() || "+atLoginForm)
+	eval[bool](p, "$('log-in-link')?.click(), true")
+	p.until("the login form", atLoginForm)
+	p.fill("login", login, "password", password)
+}
+
+// logInWithCode logs in with the next code that auth sends to a phone number.
+func (p *tab) logInWithCode(phone string, codes <-chan string) {
+	p.t.Helper()
+	p.until("the address field", "$('address').checkVisibility()")
+	p.fill("address", phone)
+	p.until("the code field", "$('sent-code').checkVisibility()")
+	p.fill("sent-code", <-codes)
+}
+
+func (p *tab) pressProvider() {
+	p.t.Helper()
+	p.until("the provider's button", "$('providers').firstChild.checkVisibility()")
+	p.do(chromedp.Click(chromedp.CSS("#providers button")))
+}
+
+func (p *tab) untilError(text string) {
+	p.t.Helper()
+	p.until("an error", "[...document.querySelectorAll('.error')].some((e) => "+
+		"e.checkVisibility() && e.textContent.includes("+quoted(text)+"))")
+}
+
+// Users of a standalone auth sign up by phone or with a provider, and add more login methods.
 func TestLogInWithoutPassword(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	hook, sent := codes(t)
-	other := providertest.Start(t, time.Now)
-	other.Claims = map[string]any{"sub": "1158", "name": "Junho"}
+	env, codes := receiveCodes(t)
+	provider, providers := startWorkProvider(t)
 	front := newRelay(t)
-	service := start(t, "auth", "ISSUER="+front.url(), "MESSAGES_URL="+hook, "MESSAGES_SECRET="+hookSecret,
-		fmt.Sprintf(`PROVIDERS=[{"id":"own","name":"Work","issuer":%q,"client_id":%q,"client_secret":%q}]`, other.URL, providertest.ClientID, providertest.Secret))
-	front.lead(service.Addr)
+	front.lead(start(t, "auth", append(env, "ISSUER="+front.url(), providers)...).Addr)
+	hasMethods := func(n int) string {
+		return fmt.Sprintf("!$('app').hidden && $('methods').children.length === %d", n)
+	}
 
 	minji := newTab(t, browser, "minji", front.url()+"/")
-	minji.until("the ways to log in", "!$('sign-in').hidden && !$('code-ways').hidden && $('providers').children.length === 1")
-	minji.screens("ways")
-	minji.fill("ask-to", "010-1234-5678")
-	minji.until("where the code goes", "!$('answer').hidden && $('answer-label').textContent.includes('010-1234-5678')")
-	minji.fill("answer-code", "000000x")
-	minji.until("a refusal", "$('code-error').textContent.includes('code is wrong')")
+	minji.until("the login page", atLoginForm)
+	minji.screens("methods")
+	minji.fill("address", "010-1234-5678")
+	minji.until("the code field", "$('verify').innerText.includes('Code sent to 010-1234-5678')")
+	minji.fill("sent-code", "000000x")
+	minji.untilError("The code is incorrect")
 	minji.save("code")
-	minji.fill("answer-code", <-sent)
-	minji.until("in", "!$('app').hidden && $('own').children.length === 1 && $('me').textContent === '+821012345678' && $('before-part').hidden")
-	minji.screens("own")
-	minji.fill("own-to", "minji@example.com")
-	minji.until("the field for the code", "!$('own-answer').hidden")
-	minji.fill("own-code", <-sent)
-	minji.until("two ways", "$('own').children.length === 2 && $('me').textContent === 'minji@example.com'")
+	minji.fill("sent-code", <-codes)
+	minji.until("the account", hasMethods(1)+
+		" && $('me').textContent === '+821012345678' && !$('old-password').checkVisibility()")
+	minji.screens("account")
+	minji.fill("address", "minji@example.com")
+	minji.until("the code field", "!$('verify').hidden")
+	minji.fill("sent-code", <-codes)
+	minji.until("the new address", hasMethods(2)+" && $('me').textContent === 'minji@example.com'")
 
-	junho := newTab(t, browser, "junho", front.url()+"/")
-	junho.until("the ways to log in", "$('providers').children.length === 1")
-	junho.do(chromedp.Click(chromedp.CSS("#providers button")))
-	junho.until("back, and in", "!$('app').hidden && $('me').textContent.startsWith('Junho') && $('own').children.length === 1 && location.hash === ''")
-	forged := newTab(t, browser, "forged", front.url()+"/#code=somebody-elses")
-	forged.until("a refusal", "$('code-error').textContent.includes('started in another tab')")
+	// Earlier releases linked to a provider with this fragment.
+	junho := newTab(t, browser, "junho", front.url()+"/?next=%2F#with=work")
+	junho.until("the account", hasMethods(1)+
+		" && $('me').textContent.startsWith('Junho') && location.hash === ''")
+	newTab(t, browser, "stranger", front.url()+"/#code=x").untilError("started in another tab")
 
-	other.Claims = map[string]any{"sub": "666"}
-	minji.do(chromedp.Click(chromedp.CSS("#own-providers button")))
-	minji.until("three ways", "!$('app').hidden && $('own').children.length === 3 && $('own-error').textContent === ''")
+	provider.Claims = map[string]any{"sub": "666"}
+	minji.pressProvider()
+	minji.until("the linked provider", hasMethods(3)+" && $('methods-error').textContent === ''")
 }
 
-// codeBehindGateway: who wants a page and has no password gets there with a code that is sent.
-func codeBehindGateway(sent <-chan string) func(*testing.T, context.Context, *whole) {
-	return func(t *testing.T, browser context.Context, w *whole) {
-		p := newTab(t, browser, "phone", w.base+"/chat/")
-		p.until("a way without a password", "!$('ways').hidden && $('ways').textContent.includes('code by phone')")
-		p.screens("ways")
-		p.do(chromedp.Click(chromedp.CSS("#ways a")))
-		p.until("auth's page", "location.pathname === '/auth/' && !$('code-ways').hidden")
-		p.fill("ask-to", "010-1234-5678")
-		p.until("the field for the code", "!$('answer').hidden")
-		p.fill("answer-code", <-sent)
-		p.until("the page that was wanted", "location.pathname === '/chat/'")
-		if who := p.fetched("/whoami"); !strings.Contains(who, `"user":"u_`) {
-			t.Errorf("it is %s", who)
-		}
+// Every login method works on an app's own host, and returns to the URL that the user opened.
+func TestLogInOnAppHost(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	wiki := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "wiki for %s", r.Header.Get("X-Auth-Request-User"))
+	}))
+	t.Cleanup(wiki.Close)
+	routes := filepath.Join(t.TempDir(), "routes.json")
+	const format = `{"routes":{"wiki":{"upstream":%q,"host":"wiki.localhost","auth":"required"}}}`
+	if err := os.WriteFile(routes, fmt.Appendf(nil, format, wiki.URL), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	env, codes := receiveCodes(t)
+	_, providers := startWorkProvider(t)
+	w := startWhole(t, append(env, "auth", "ROUTES="+routes, providers, "ADMIN_ADDR=127.0.0.1:0")...)
+	origin := strings.Replace(w.base, "127.0.0.1", "wiki.localhost", 1)
+	article := origin + "/a%20b?c=d&e=%26#code=f"
+	open := func(t *testing.T) *tab { return newTab(t, browser, "user", article) }
+	untilArticle := func(p *tab, userPrefix string) {
+		p.t.Helper()
+		p.until("the article", "location.href === "+quoted(article)+
+			" && document.body.innerText.startsWith("+quoted("wiki for "+userPrefix)+")")
+	}
+
+	t.Run("password", func(t *testing.T) {
+		p := open(t)
+		p.until("the login page", atLoginForm)
+		p.checkLooks(loadAxe(t), "login")
+		p.logIn("minji", w.passwords["minji"])
+		untilArticle(p, "minji")
+
+		p.do(chromedp.Navigate(origin + "/gateway/login"))
+		p.until("the session", "$('session').innerText.includes('logged in as minji')")
+		p.press("log-out")
+		p.until("the login page", atLoginForm)
+	})
+	t.Run("second factor", func(t *testing.T) {
+		account := w.visit(t, browser, "junho", "/auth/")
+		recoveryCodes := account.enrollSecondFactor(w.passwords["junho"])
+		p := open(t)
+		p.logIn("junho", w.passwords["junho"])
+		p.until("the code field", "$('code').checkVisibility()")
+		p.fill("code", "abcd")
+		p.untilError("The code is incorrect")
+		p.fill("code", recoveryCodes[0])
+		untilArticle(p, "junho")
+	})
+	t.Run("code", func(t *testing.T) {
+		p := open(t)
+		p.logInWithCode("010-1234-5678", codes)
+		untilArticle(p, "u_")
+	})
+	t.Run("provider", func(t *testing.T) {
+		logIn := func() *tab {
+			p := open(t)
+			p.pressProvider()
+			p.until("the confirmation", "document.body.innerText.includes('Continue to wiki.localhost')")
+			p.do(chromedp.Click(chromedp.CSS("main a")))
+			return p
+		}
+		untilArticle(logIn(), "u_")
+
+		account := newTab(t, browser, "account", w.base+"/auth/")
+		account.pressProvider()
+		recoveryCodes := account.enrollSecondFactor("")
+		p := logIn()
+		p.until("the second factor's field", "$('second-factor').checkVisibility()")
+		p.fill("second-factor", recoveryCodes[0])
+		untilArticle(p, "u_")
+	})
+	t.Run("admin port", func(t *testing.T) {
+		admin := fmt.Sprint("http://", w.AwaitLog(t, "admin listening")["addr"], "/")
+		p := newTab(t, browser, "admin", admin)
+		p.logIn("admin", w.passwords["admin"])
+		p.until("the processes", "location.href === "+quoted(admin)+" && !$('processes').hidden")
+	})
+	t.Run("form route", func(t *testing.T) {
+		p := newTab(t, browser, "user", origin+"/gateway/login?refused=second-factor-needed")
+		p.untilError("two-factor code")
+		p.until("the code field", "$('code').checkVisibility()")
+	})
+}
+
+// The login page explains each failure that would otherwise only show the form again.
+func TestLoginPageExplainsFailures(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	var down, dropCookies atomic.Bool
+	var auth atomic.Pointer[url.URL]
+	proxy := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(auth.Load())
+			r.Out.Host = r.In.Host
+		},
+		ModifyResponse: func(response *http.Response) error {
+			if dropCookies.Load() {
+				response.Header.Del("Set-Cookie")
+			}
+			return nil
+		},
+	}
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path == "/app": // never recognizes the session
+			http.Redirect(w, r, "/login?next=/app", http.StatusSeeOther)
+		case r.URL.Path == "/login/ways" && down.Load():
+			w.WriteHeader(http.StatusBadGateway)
+		default:
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	t.Cleanup(front.Close)
+	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, passes)
+	auth.Store(&url.URL{Scheme: "http", Host: start(t, "auth", "ISSUER="+front.URL, seed).Addr})
+
+	down.Store(true)
+	p := newTab(t, browser, "minji", front.URL+"/app")
+	p.untilError("The login service is unavailable")
+	down.Store(false)
+
+	dropCookies.Store(true)
+	p.logIn("minji", passes)
+	p.untilError("the browser did not keep the session")
+	dropCookies.Store(false)
+
+	p.logIn("minji", passes)
+	p.untilError("the app did not receive the session")
+	p.screens("loop")
+
+	p.do(chromedp.Navigate(front.URL + "/login?next=https://other.example/"))
+	p.untilError("you will not return to it")
+	p.press("continue")
+	p.until("the account page", "location.pathname === '/' && !$('app').hidden")
+
+	// An app can require a new login from a user who has a session.
+	p.do(chromedp.Navigate(front.URL + "/login?app=Shop&next=/whoami"))
+	p.logIn("minji", passes)
+	p.until("the next page", "location.pathname === '/whoami'")
 }
