@@ -194,7 +194,7 @@ func TestLogInOnAppHost(t *testing.T) {
 		untilArticle(p, "u_")
 	})
 	t.Run("admin port", func(t *testing.T) {
-		admin := fmt.Sprint("http://", w.AwaitLog(t, "admin listening")["addr"], "/")
+		admin := "http://" + w.AwaitLog(t, "admin listening").Addr + "/"
 		p := newTab(t, browser, "admin", admin)
 		p.logIn("admin", w.passwords["admin"])
 		p.until("the processes", "location.href === "+quoted(admin)+" && !$('processes').hidden")
