@@ -80,7 +80,7 @@ func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	site := sessions.Site(r)
 	next := sessions.Next(r)
 	if _, isDefault := p.router.hostFor(r.Host); isDefault || !sessions.UsesLoginURL(site) {
-		return login.Serve(w, r, loginAPIPrefix, next)
+		return login.Serve(w, loginAPIPrefix, next)
 	}
 	if next == "" || strings.HasPrefix(next, "/") {
 		next = site.Origin() + next

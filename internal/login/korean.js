@@ -5,12 +5,13 @@ const korean = {
   'Log in': '로그인',
   'One login for the whole neighborhood.': '로그인 한 번으로 동네의 모든 서비스를 이용하세요.',
   Continue: '계속하기',
+  'Continue to {0}': '{0}(으)로 이동',
   'Log out': '로그아웃',
   'Send me a code': '코드 받기',
   'New here? This also creates your account.': '처음이신가요? 인증하면 바로 가입돼요.',
   'No sender is configured, so codes appear in auth’s log.':
     '발송 설정이 없어 코드가 auth 로그에 기록돼요.',
-  'or with a password': '또는 비밀번호로',
+  or: '또는',
   'The code expires in five minutes. Do not share it with anyone.':
     '코드는 5분 동안 유효해요. 다른 사람에게 알려 주지 마세요.',
   'Authenticator code or recovery code': '인증 앱 코드 또는 복구 코드',
@@ -21,7 +22,6 @@ const korean = {
   'Reset code': '재설정 코드',
   Name: '이름',
   'E-mail (optional)': '이메일(선택)',
-  'Sign up instead': '가입하기',
   'Forgot your password?': '비밀번호를 잊으셨나요?',
   'An administrator can give you a reset code, which works once and expires in an hour. Resetting your password logs you out everywhere.':
     '관리자에게 재설정 코드를 받을 수 있어요. 코드는 1시간 동안 한 번만 사용할 수 있어요. 비밀번호를 재설정하면 모든 기기에서 로그아웃돼요.',

@@ -21,16 +21,19 @@ import (
 //go:embed page.html page.css *.js
 var files embed.FS
 
-var page = web.Page(files)
+var (
+	page      = web.Page(files)
+	writePage = serve.PageWriter(page, "form-action 'none'")
+)
 
 // Serve writes the login page. The page calls auth's login endpoints under apiPrefix, which is "" if
 // they are next to the page. The endpoints whoami and logout must always be next to the page.
 //
 // The page opens next after the login, so the caller must have validated it. If next is "", the page
 // opens auth's account page, or the root of the host if there is an apiPrefix.
-func Serve(w http.ResponseWriter, r *http.Request, apiPrefix, next string) error {
+func Serve(w http.ResponseWriter, apiPrefix, next string) error {
 	body := fmt.Appendf(nil, `<body data-api-prefix="%s" data-next="%s">`,
 		html.EscapeString(apiPrefix), html.EscapeString(next))
 	w.Header().Set("Cache-Control", "no-store")
-	return serve.Page(bytes.Replace(page, []byte("<body>"), body, 1))(w, r)
+	return writePage(w, bytes.Replace(page, []byte("<body>"), body, 1))
 }

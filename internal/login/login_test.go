@@ -9,7 +9,7 @@ import (
 func TestServeEscapesNext(t *testing.T) {
 	record := func(next string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
-		if err := Serve(w, httptest.NewRequest("GET", "/login", nil), "/api/", next); err != nil {
+		if err := Serve(w, "/api/", next); err != nil {
 			t.Fatal(err)
 		}
 		return w

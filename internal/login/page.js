@@ -24,7 +24,8 @@ const post = (path, json) => request('POST', apiPrefix + path, json);
 // ---- Modes ----
 
 // setMode switches to login, signup, reset, verify (a sent code or a provider's result) or session
-// (the user is logged in). An element lists the modes that show it in data-modes.
+// (the user is logged in). An element lists the modes that show it in data-modes, so any other mode
+// shows only messages.
 function setMode(newMode) {
   mode = newMode;
   for (const element of document.querySelectorAll('[data-modes]')) {
@@ -163,7 +164,7 @@ async function logInWithProof(isNew = false) {
   }
 }
 
-onSubmit('send-code', 'page', async () => {
+onSubmit('send-code', 'passwordless', async () => {
   const to = $('address').value.trim();
   const { challenge } = await post('login/code', { to, invitation });
   proof = { challenge };
@@ -183,7 +184,7 @@ async function loadMethods() {
   const methods = await request('GET', apiPrefix + 'login/ways');
   const canSend = methods.phone || methods.email;
   const canSignUp = methods.sign_up === 'open' || invitation !== '';
-  showMethods(methods, 'page', logInWithProvider);
+  showMethods(methods, 'passwordless', logInWithProvider);
   $('passwordless').hidden = !canSend && methods.providers.length === 0;
   $('send-reset-code').hidden = !canSend;
   $('to-signup').hidden = !canSignUp;
@@ -222,8 +223,11 @@ function takeLink() {
 function showGreeting() {
   const url = new URL(next || '/', location.href);
   const target = query.get('app') || (url.host === location.host ? url.pathname : url.host);
+  if (target !== '/') {
+    $('greeting').textContent = t('Log in to continue to {0}.', target);
+    $('continue').textContent = t('Continue to {0}', target);
+  }
   if (invitation) $('greeting').textContent = t('You have been invited. Create your account.');
-  else if (target !== '/') $('greeting').textContent = t('Log in to continue to {0}.', target);
 }
 
 // explainArrival returns a message if the browser is here because something failed, or else "".
@@ -259,7 +263,8 @@ async function start() {
   if (proof) await runAction('page', null, logInWithProof);
   else if (provider) await runAction('page', null, () => logInWithProvider(provider.id));
   $('sign-in').hidden = false;
-  [...document.querySelectorAll('input, button')].find((e) => e.offsetParent)?.focus();
+  const controls = [...document.querySelectorAll('input, button')];
+  controls.find((control) => control.offsetParent && !control.value)?.focus();
 }
 
 start();

@@ -25,6 +25,13 @@ func Page(html []byte) Handler { return PageWith(html, "form-action 'none'") }
 // example, "form-action 'self'" lets forms post to the service, and
 // "form-action 'none'; img-src 'self' data: https:" allows images from a CDN.
 func PageWith(html []byte, rules string) Handler {
+	write := PageWriter(html, rules)
+	return func(w http.ResponseWriter, r *http.Request) error { return write(w, html) }
+}
+
+// PageWriter is like PageWith for a page whose markup differs between requests. It returns a
+// function that writes one variant of the page, with the policy for html's scripts and styles.
+func PageWriter(html []byte, rules string) func(w http.ResponseWriter, variant []byte) error {
 	sources := map[string][]string{
 		"script": inlineHashes(html, "script"),
 		"style":  inlineHashes(html, "style"),
@@ -41,11 +48,11 @@ func PageWith(html []byte, rules string) Handler {
 			policy += "; " + kind + "-src " + strings.Join(sources[kind], " ")
 		}
 	}
-	return func(w http.ResponseWriter, r *http.Request) error {
+	return func(w http.ResponseWriter, variant []byte) error {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Content-Security-Policy", policy)
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		_, err := w.Write(html)
+		_, err := w.Write(variant)
 		return err
 	}
 }

@@ -130,13 +130,20 @@ func (v *visitor) pages(w *whole) {
 	}
 	v.ask(http.StatusOK, "GET", "/status", "", "Accept: text/event-stream")
 	v.ask(http.StatusUnauthorized, "GET", "/whoami", "")
+	for want, e := range map[int]servetest.Exchange{
+		http.StatusOK:         v.exchange("GET", "/gateway/auth/login/ways", "", nil),
+		http.StatusBadRequest: v.exchange("POST", "/gateway/auth/session", "{}", []string{"Content-Type: application/json"}),
+	} {
+		e.Route = e.Method + " /gateway/auth/{endpoint...}"
+		v.hold(want, e)
+	}
 	v.ask(http.StatusUnauthorized, "POST", "/gossip", "signed by nobody", "Content-Type: application/octet-stream")
 	v.ask(http.StatusUnauthorized, "POST", "/peer/process", "signed by nobody", "Content-Type: application/octet-stream")
 	v.ask(http.StatusForbidden, "POST", "/login", "login=minji", "Content-Type: application/x-www-form-urlencoded", "Sec-Fetch-Site: cross-site")
 	const form = "Content-Type: application/x-www-form-urlencoded"
 	fields := url.Values{"login": {"minji"}, "password": {"not her password"}, "next": {"/chat/"}}
 	header, _ := v.ask(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
-	if to := header.Get("Location"); to != "/?next=%2Fchat%2F&refused=credentials-wrong" || len(header["Set-Cookie"]) > 0 {
+	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" || len(header["Set-Cookie"]) > 0 {
 		v.t.Errorf("a wrong password leads to %q, with cookies %q", to, header["Set-Cookie"])
 	}
 	fields.Set("password", w.passwords["minji"])
