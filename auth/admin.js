@@ -103,7 +103,7 @@ onSubmit('find', 'users', async () => {
 onSubmit('groups', 'users', async () => {
   await api('PUT', userPath(selected.sub) + '/groups', { groups: wordsOf('groups-text') });
   await selectUser(selected.sub);
-  return t('Saved. The groups apply from the next token refresh.');
+  return t('groupsSaved');
 });
 
 onClick('disable', 'users', async () => {
@@ -115,7 +115,7 @@ onClick('disable', 'users', async () => {
 onClick('delete-user', 'users', async () => {
   const confirmed = await confirmDelete(
     t('Delete the account of {0}?', selected.preferred_username),
-    t('The user will be logged out everywhere. This cannot be undone.'),
+    t('deleteUserWarning'),
   );
   if (!confirmed) return;
   await api('DELETE', userPath(selected.sub));
@@ -140,7 +140,7 @@ onSubmit('reset', 'users', async () => {
   $('reset').reset();
   $('reset-code').textContent = reset.code;
   $('reset-hint').textContent = t(
-    'Give this code only to {0}. They can enter it under “Forgot your password?” on the login page until {1}.',
+    'resetCodeHint',
     reset.preferred_username,
     formatDate(reset.expires_at),
   );
@@ -178,10 +178,7 @@ onSubmit('invite', 'invite', async () => {
 
 onClick('rotate', 'system', async () => {
   const { kid } = await api('POST', 'keys/rotate');
-  return t(
-    'Key {0}… is published. It will sign tokens once every verifier has it.',
-    kid.slice(0, 8),
-  );
+  return t('keyRotated', kid.slice(0, 8));
 });
 
 async function loadMigration() {
@@ -193,7 +190,7 @@ async function loadMigration() {
   $('shadow').textContent =
     tokens || rows.length > 0
       ? t(
-          'Imported legacy tokens: {0}. Shadow comparisons: {1} matched, {2} legacy only, {3} new only, {4} different user.',
+          'migrationCounts',
           tokens,
           shadow.same,
           shadow.only_legacy,
@@ -207,7 +204,7 @@ onSubmit('stage', 'system', async () => {
   const route = encodeURIComponent($('stage-route').value);
   await api('PUT', 'migrate/routes/' + route, { stage: $('stage-name').value });
   await loadMigration();
-  return t('Saved. The stage applies from the next request.');
+  return t('stageSaved');
 });
 
 // ---- Audit log ----

@@ -1,4 +1,4 @@
-// The account page's texts in Korean.
+// The account page's texts in Korean. The longest ones have a short key, and their English text too.
 'use strict';
 
 const korean = {
@@ -99,14 +99,18 @@ const korean = {
   off: '꺼짐',
   'Set up again': '다시 설정하기',
   'Saved.': '저장했어요.',
-  'You will be logged out everywhere. This cannot be undone.':
+  deleteAccountWarning: [
+    'You will be logged out everywhere. This cannot be undone.',
     '모든 기기에서 로그아웃되며, 되돌릴 수 없어요.',
+  ],
   'Delete your account?': '내 계정을 삭제할까요?',
   Remove: '삭제',
   'since {0}': '{0}부터',
   'Login method added.': '로그인 방법을 추가했어요.',
-  'Two-factor authentication is on. You will need a code to log in.':
+  factorEnabled: [
+    'Two-factor authentication is on. You will need a code to log in.',
     '2단계 인증을 켰어요. 이제 로그인할 때 코드가 필요해요.',
+  ],
   'Two-factor authentication is off.': '2단계 인증을 껐어요.',
   'Revoke access': '연결 해제',
   'first-party': '자사 앱',
@@ -119,23 +123,36 @@ const korean = {
   'Disable and log out': '이용 정지 및 로그아웃',
   Open: '열기',
   'No users found.': '사용자를 찾을 수 없어요.',
-  'Saved. The groups apply from the next token refresh.':
+  groupsSaved: [
+    'Saved. The groups apply from the next token refresh.',
     '저장했어요. 다음 토큰 갱신부터 적용돼요.',
+  ],
   'Disabled.': '이용을 정지했어요.',
   'The user can log in again.': '이용 정지를 해제했어요.',
   'Delete the account of {0}?': '{0} 님의 계정을 삭제할까요?',
-  'The user will be logged out everywhere. This cannot be undone.':
+  deleteUserWarning: [
+    'The user will be logged out everywhere. This cannot be undone.',
     '모든 기기에서 로그아웃되며, 되돌릴 수 없어요.',
+  ],
   'Deleted.': '삭제했어요.',
-  'Give this code only to {0}. They can enter it under “Forgot your password?” on the login page until {1}.':
+  resetCodeHint: [
+    'Give this code only to {0}. They can enter it under “Forgot your password?” on the login page until {1}.',
     '{0} 님에게만 전달해 주세요. {1}까지 로그인 화면의 “비밀번호를 잊으셨나요?”에서 사용할 수 있어요.',
+  ],
   'Revoke invitation': '초대 취소',
   'Created by {0}': '초대한 사람 {0}',
-  'Key {0}… is published. It will sign tokens once every verifier has it.':
+  keyRotated: [
+    'Key {0}… is published. It will sign tokens once every verifier has it.',
     '키 {0}…를 공개했어요. 모든 서비스에 전달되면 서명에 사용돼요.',
-  'Imported legacy tokens: {0}. Shadow comparisons: {1} matched, {2} legacy only, {3} new only, {4} different user.':
+  ],
+  migrationCounts: [
+    'Imported legacy tokens: {0}. Shadow comparisons: {1} matched, {2} legacy only, {3} new only, {4} different user.',
     '가져온 기존 토큰 {0}개. 비교 결과: 일치 {1}, 기존만 유효 {2}, 신규만 유효 {3}, 사용자 불일치 {4}.',
+  ],
   'No migration is in progress.': '진행 중인 마이그레이션이 없어요.',
-  'Saved. The stage applies from the next request.': '저장했어요. 다음 요청부터 적용돼요.',
+  stageSaved: [
+    'Saved. The stage applies from the next request.',
+    '저장했어요. 다음 요청부터 적용돼요.',
+  ],
   ' by {0}': ' · 처리자 {0}',
 };

@@ -135,7 +135,7 @@ onSubmit('profile', 'profile', async () => {
 });
 
 onClick('delete-account', 'profile', async () => {
-  const warning = t('You will be logged out everywhere. This cannot be undone.');
+  const warning = t('deleteAccountWarning');
   const confirmed = await confirmDelete(t('Delete your account?'), warning);
   if (!confirmed) return;
   await api('DELETE', 'account', { password: $('profile-password').value });
@@ -225,7 +225,7 @@ onSubmit('confirm', 'factor', async () => {
   $('codes').replaceChildren(...result.recovery_codes.map((code) => make('li', {}, code)));
   $('recovery').hidden = false;
   await loadProfile();
-  return t('Two-factor authentication is on. You will need a code to log in.');
+  return t('factorEnabled');
 });
 
 onClick('unenroll', 'factor', async () => {

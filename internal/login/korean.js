@@ -36,15 +36,23 @@ const korean = {
     'Your login was correct, but the browser did not keep the session. Allow cookies for this site. If they are allowed, ask the operator to check ISSUER, COOKIE_DOMAIN and TRUSTED_PROXIES.',
     '로그인 정보는 맞지만 브라우저가 세션을 저장하지 않았어요. 이 사이트의 쿠키를 허용해 주세요. 이미 허용했다면 운영자에게 ISSUER, COOKIE_DOMAIN, TRUSTED_PROXIES 설정 확인을 요청해 주세요.',
   ],
-  'If this username was available, your account has been created. You can now log in.':
+  signedUp: [
+    'If this username was available, your account has been created. You can now log in.',
     '사용 가능한 아이디였다면 가입이 완료됐어요. 로그인해 주세요.',
-  'Your password has been reset. You can now log in with it.':
+  ],
+  passwordReset: [
+    'Your password has been reset. You can now log in with it.',
     '비밀번호를 재설정했어요. 새 비밀번호로 로그인해 주세요.',
-  'If your account has a verified address, we have sent a code to it.':
+  ],
+  resetCodeSent: [
+    'If your account has a verified address, we have sent a code to it.',
     '인증된 연락처가 있다면 코드를 보내 드렸어요.',
+  ],
   'Code sent to {0}': '{0}(으)로 보낸 코드',
-  'Use at least {0} characters. A few unrelated words work well.':
+  passwordHint: [
+    'Use at least {0} characters. A few unrelated words work well.',
     '{0}자 이상 입력해 주세요. 서로 관련 없는 단어를 조합하면 좋아요.',
+  ],
   'You have been invited. Create your account.': '초대를 받으셨어요. 계정을 만들어 주세요.',
   'Log in to continue to {0}.': '로그인하면 {0}(으)로 이동해요.',
   loop: [

@@ -112,14 +112,14 @@ async function signUp(login, password) {
   }
   await post('signup', account);
   setMode('login');
-  return t('If this username was available, your account has been created. You can now log in.');
+  return t('signedUp');
 }
 
 async function resetPassword(login, password) {
   await post('password/reset', { login, code: $('reset-code').value, new_password: password });
   $('reset-code').value = '';
   setMode('login');
-  return t('Your password has been reset. You can now log in with it.');
+  return t('passwordReset');
 }
 
 onSubmit('log-in', 'sign-in', () => {
@@ -130,7 +130,7 @@ onSubmit('log-in', 'sign-in', () => {
 onClick('send-reset-code', 'sign-in', async () => {
   if (!$('login').reportValidity()) return;
   await post('password/forgotten', { login: $('login').value });
-  return t('If your account has a verified address, we have sent a code to it.');
+  return t('resetCodeSent');
 });
 
 // ---- Codes and providers ----
@@ -190,10 +190,7 @@ async function loadMethods() {
   $('to-signup').hidden = !canSignUp;
   $('new-user-hint').hidden = !canSignUp;
   $('codes-logged-hint').hidden = !methods.codes_logged;
-  $('password-hint').textContent = t(
-    'Use at least {0} characters. A few unrelated words work well.',
-    methods.password_min,
-  );
+  $('password-hint').textContent = t('passwordHint', methods.password_min);
   return methods.providers;
 }
 

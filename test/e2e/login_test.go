@@ -137,7 +137,10 @@ func TestLogInOnAppHost(t *testing.T) {
 	}
 	env, codes := receiveCodes(t)
 	_, providers := startWorkProvider(t)
-	w := startWhole(t, append(env, "auth", "ROUTES="+routes, providers, "ADMIN_ADDR=127.0.0.1:0")...)
+	front := newRelay(t) // ISSUER must be known before the gateway has a port
+	env = append(env, providers, "ROUTES="+routes, "ISSUER="+front.url()+"/auth")
+	w := startWhole(t, append(env, "ADMIN_ADDR=127.0.0.1:0", "auth")...)
+	front.lead(w.Addr)
 	origin := strings.Replace(w.base, "127.0.0.1", "wiki.localhost", 1)
 	article := origin + "/a%20b?c=d&e=%26#code=f"
 	open := func(t *testing.T) *tab { return newTab(t, browser, "user", article) }

@@ -40,8 +40,10 @@ const problemTexts = {
 };
 const authText = translator({
   ...problemTexts,
-  'This login has expired or was started in another tab. Try again.':
+  loginExpired: [
+    'This login has expired or was started in another tab. Try again.',
     '로그인 시간이 지났거나 다른 탭에서 시작한 로그인이에요. 다시 시도해 주세요.',
+  ],
   'Phone number': '전화번호',
   'E-mail address': '이메일 주소',
   'Phone number or e-mail address': '전화번호 또는 이메일 주소',
@@ -159,10 +161,7 @@ function takeProviderResult() {
       proof: { challenge: started.challenge, code: result.get('code') },
     };
   }
-  const error =
-    result.get('refused') === 'provider-refused'
-      ? 'provider-refused'
-      : 'This login has expired or was started in another tab. Try again.';
+  const error = result.get('refused') === 'provider-refused' ? 'provider-refused' : 'loginExpired';
   return { state: started?.state, error: authText(error) };
 }
 
