@@ -85,7 +85,7 @@ func startWithAllScopes(t *testing.T) *auth {
 // appTokens logs a user's browser in to an app that has the common secret.
 func (b *browser) appTokens(client, scope string) pair {
 	b.T.Helper()
-	to := b.answer("/consent", question(client, "scope", scope), "yes")
+	to := b.answer("/consent", authQuery(client, "scope", scope), "yes")
 	return tokens(b.auth.redeem(client, to.Query().Get("code"), ""))
 }
 
@@ -244,7 +244,7 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 		if to.Query().Has("code") != isLogin {
 			t.Errorf("%s: /authorize leads to %v", credential.name, to)
 		}
-		to = b.answer("/consent", question("shop"), "yes")
+		to = b.answer("/consent", authQuery("shop"), "yes")
 		if to.Query().Has("code") != isLogin {
 			t.Errorf("%s: /consent leads to %v", credential.name, to)
 		}

@@ -51,7 +51,7 @@ func TestFormPost(t *testing.T) {
 	a.Get("/.well-known/openid-configuration").WantText(`"response_modes_supported":["query","form_post"]`)
 	bo := a.browserOf("bo")
 	const state = `"><script>&`
-	request := question("board", "response_mode", "form_post", "state", state)
+	request := authQuery("board", "response_mode", "form_post", "state", state)
 
 	page := bo.Get("/authorize?"+request).WantHeader("Cache-Control", "no-store")
 	action, fields := postedForm(page)
@@ -80,7 +80,7 @@ func TestFormPost(t *testing.T) {
 
 func TestSeveralResources(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
-	request := must(url.ParseQuery(question("board")))
+	request := must(url.ParseQuery(authQuery("board")))
 	request["resource"] = []string{"https://a.example", "https://b.example"}
 	a.Post("/authorize", request).Want(303)
 	code := a.browserOf("bo").open("/authorize?" + request.Encode()).Query().Get("code")
@@ -93,7 +93,7 @@ func TestSeveralResources(t *testing.T) {
 func TestErrorDescriptionIsASCII(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
 	name := url.QueryEscape("\"é\n")
-	to := a.browser().open("/authorize?" + question("board") + "&" + name + "=1&" + name + "=2")
+	to := a.browser().open("/authorize?" + authQuery("board") + "&" + name + "=1&" + name + "=2")
 	if got, want := to.Query().Get("error_description"), "'?? must not be repeated"; got != want {
 		t.Errorf("error_description is %q, want %q", got, want)
 	}
@@ -148,7 +148,7 @@ func TestLoginPromptCannotBeSkipped(t *testing.T) {
 func TestHintAfterKeyRotation(t *testing.T) {
 	a := start(t, "CLIENTS", apps)
 	bo := a.browserOf("bo")
-	to := bo.answer("/consent", question("shop", "scope", "openid offline_access"), "yes")
+	to := bo.answer("/consent", authQuery("shop", "scope", "openid offline_access"), "yes")
 	old := tokens(a.redeem("shop", to.Query().Get("code"), ""))
 	for range 2 {
 		a.as("root").Post("/keys/rotate", nil)
