@@ -97,7 +97,8 @@ func (req *authRequest) validate(n *node.Node) error {
 	case get("response_type") != "code":
 		return newOAuthError("unsupported_response_type", "response_type: must be code")
 	case get("response_mode") != "" && get("response_mode") != "query" && !req.formPost:
-		return invalidRequest("response_mode: must be query, or form_post with an http or https redirect_uri")
+		return invalidRequest(
+			"response_mode: must be query, or form_post with an http or https redirect_uri")
 	case len(get("nonce")) > realm.NonceBytesMax:
 		return invalidRequest(fmt.Sprintf("nonce: must have at most %d bytes", realm.NonceBytesMax))
 	case len(req.prompts) > 1 && req.hasPrompt("none"):
@@ -145,7 +146,9 @@ func (req *authRequest) hasPrompt(value string) bool { return slices.Contains(re
 func (req *authRequest) appName() string { return cmp.Or(req.app.Name, req.app.ID) }
 
 // respond sends the browser to the app with a code or an error, and adds state and iss (RFC 9207).
-func (h Handlers) respond(w http.ResponseWriter, r *http.Request, req *authRequest, response url.Values) error {
+func (h Handlers) respond(
+	w http.ResponseWriter, r *http.Request, req *authRequest, response url.Values,
+) error {
 	response.Set("iss", h.Node.Issuer())
 	if state := req.params.Get("state"); state != "" {
 		response.Set("state", state)
@@ -158,7 +161,9 @@ func (h Handlers) respond(w http.ResponseWriter, r *http.Request, req *authReque
 }
 
 // respondWithError is like respond for an *oauthError. It returns any other error unchanged.
-func (h Handlers) respondWithError(w http.ResponseWriter, r *http.Request, req *authRequest, err error) error {
+func (h Handlers) respondWithError(
+	w http.ResponseWriter, r *http.Request, req *authRequest, err error,
+) error {
 	e, ok := errors.AsType[*oauthError](err)
 	if !ok {
 		return err
