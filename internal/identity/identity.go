@@ -14,6 +14,7 @@ package identity
 
 import (
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,9 +23,9 @@ import (
 	"dongne/internal/verify"
 )
 
-// refreshTokenPrefix starts auth's refresh tokens. They are not valid in Authorization, but an app
-// that received one could take over the session.
-const refreshTokenPrefix = "dr_"
+// refreshToken matches auth's refresh tokens. They are not valid in Authorization, but an app that
+// received one could take over the session.
+var refreshToken = regexp.MustCompile(`^dr_[\w-]{70}$`)
 
 // Credential returns the token or API key of dongne that is in the Authorization header, whatever
 // the header's scheme. It returns "" if there is no such header, or if it holds something else,
@@ -36,7 +37,7 @@ func Credential(h http.Header) string {
 	if _, password, ok := request.BasicAuth(); ok {
 		credential = password
 	}
-	if verify.IsAPIKey(credential) || strings.HasPrefix(credential, refreshTokenPrefix) {
+	if verify.IsAPIKey(credential) || refreshToken.MatchString(credential) {
 		return credential
 	}
 	claims := token.Unverified(credential)

@@ -21,7 +21,8 @@ func basic(password string) string {
 
 func TestCredential(t *testing.T) {
 	for _, credential := range []string{
-		"dk_1", "dr_1", jwt(`{"aud":"dongne"}`), jwt(`{"aud":["a","dongne"],"exp":1}`), jwt(`{"aud":"dongne:limited"}`),
+		"dk_1", "dr_" + strings.Repeat("A", 70),
+		jwt(`{"aud":"dongne"}`), jwt(`{"aud":["a","dongne"],"exp":1}`), jwt(`{"aud":"dongne:limited"}`),
 	} {
 		for _, value := range []string{"Bearer " + credential, "token  " + credential, credential, basic(credential)} {
 			if got := Credential(http.Header{"Authorization": {value}}); got != credential {
@@ -29,7 +30,7 @@ func TestCredential(t *testing.T) {
 			}
 		}
 	}
-	for _, value := range []string{"", "Bearer", "Bearer of-the-app", "Bearer a.b.c", basic("secret"),
+	for _, value := range []string{"", "Bearer", "Bearer dr_of-the-app", "Bearer a.b.c", basic("secret"),
 		"Bearer " + jwt(`{"aud":"wiki"}`), "Bearer " + jwt(`{"aud":[7]}`), "Bearer " + jwt(`[]`)} {
 		if got := Credential(http.Header{"Authorization": {value}}); got != "" {
 			t.Errorf("Credential(%q) = %q, but that is the app's own", value, got)
