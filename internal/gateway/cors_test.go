@@ -162,3 +162,14 @@ func TestOriginsOutside(t *testing.T) {
 		}
 	})
 }
+
+// A login provider on the same site posts its callback with the user's cookies. The request reaches
+// auth, but the gateway still rejects such a request for auth's other routes.
+func TestLoginCallbackFromAnotherOrigin(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{})
+		provider := g.from(foreign).With("Cookie", g.logIn())
+		provider.Post("/auth/login/callback", nil).Want(200).WantBody("auth /login/callback")
+		provider.Post("/auth/identities", nil).WantProblem(403, "cross-origin")
+	})
+}

@@ -187,7 +187,9 @@ func (rt *Router) sanitizeHeaders(r *http.Request) {
 
 // guardRoute applies the session and the CORS policy to a request that will be proxied.
 func (rt *Router) guardRoute(w http.ResponseWriter, r *http.Request, proxy *Proxy) error {
-	if proxy.Auth == AuthNone {
+	// A login provider may post its callback from another origin, and the callback needs no session.
+	isLoginCallback := proxy.Name == authName && r.URL.Path == "/auth/login/callback"
+	if proxy.Auth == AuthNone || isLoginCallback {
 		session.Strip(r.Header)
 		return proxy.applyCORS(w, r, false)
 	}
