@@ -37,6 +37,7 @@ var routePrivileges = map[privilege][]string{
 	anyone: {"GET /{$}", "POST /signup", "POST /login", "POST /password/reset", "POST /password/forgotten",
 		"GET /login",
 		"GET /login/ways", "POST /login/by-code", "POST /login/providers/{provider}", "GET /login/callback",
+		"POST /login/callback",
 		"POST /session", "POST /invitations/accept", "POST /oauth2/token", "POST /oauth2/revoke",
 		"GET /.well-known/jwks.json", "GET /.well-known/openid-configuration",
 		"GET /.well-known/oauth-authorization-server", "GET /.well-known/oauth-authorization-server/{path...}",

@@ -168,6 +168,7 @@ func service(n *node.Node, config node.Config, proxies api.Proxies) serve.Servic
 		"POST /login/by-code":              h.LogInByCode,
 		"POST /login/providers/{provider}": h.StartSocialLogin,
 		"GET /login/callback":              h.SocialLoginCallback,
+		"POST /login/callback":             h.SocialLoginCallback,
 		"GET /identities":                  h.Identities,
 		"POST /identities":                 h.AddIdentity,
 		"DELETE /identities/{identity}":    h.RemoveIdentity,

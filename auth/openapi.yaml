@@ -626,11 +626,26 @@ paths:
             type: string
       responses:
         "200":
-          description: The login started on another host than the issuer's. The page asks the user to continue there.
-          content:
-            text/html:
-              schema:
-                type: string
+          $ref: "#/components/responses/ContinueToHost"
+        "303":
+          description: A redirect to the page that started the login.
+        default:
+          $ref: "#/components/responses/ProblemAnswer"
+    post:
+      operationId: receiveCallbackForm
+      tags: [Passwordless login]
+      summary: Receive a provider's OAuth callback as a form
+      description: |
+        This is the same as `GET /login/callback`, for providers that use `response_mode=form_post`, such as Apple. The
+        form may come from any origin. Auth reads the user's name from Apple's field `user`.
+
+        Errors: 400 `request-invalid`; 409 `login-code-unknown`.
+      security: []
+      requestBody:
+        $ref: "#/components/requestBodies/Form"
+      responses:
+        "200":
+          $ref: "#/components/responses/ContinueToHost"
         "303":
           description: A redirect to the page that started the login.
         default:
@@ -2481,6 +2496,12 @@ components:
       schema:
         type: string
   responses:
+    ContinueToHost:
+      description: The login started on another host than the issuer's. The page asks the user to continue there.
+      content:
+        text/html:
+          schema:
+            type: string
     Allowed:
       description: |
         The request is allowed. The proxy must overwrite the client's headers with these. All four `X-Auth-Request`

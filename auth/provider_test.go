@@ -12,118 +12,180 @@ import (
 	"dongne/auth/provider/providertest"
 )
 
-// elsewhere brings up a service where people can log in with an account at another provider.
-func elsewhere(t *testing.T, env ...string) (*auth, *providertest.Provider) {
+// startWithProvider starts auth with one social login provider, whose ID is work.
+func startWithProvider(t *testing.T, env ...string) (*auth, *providertest.Provider) {
 	t.Helper()
-	other := providertest.Start(t, time.Now)
-	setting := must(json.Marshal([]object{{"id": "own", "name": "Work", "issuer": other.URL, "email_proven": true,
-		"client_id": providertest.ClientID, "client_secret": providertest.Secret}}))
-	return start(t, append(env, "PROVIDERS", string(setting))...), other
+	upstream := providertest.Start(t, time.Now)
+	setting := must(json.Marshal([]object{{
+		"id":            "work",
+		"issuer":        upstream.URL,
+		"email_proven":  true,
+		"client_id":     providertest.ClientID,
+		"client_secret": providertest.Secret,
+	}}))
+	return start(t, append(env, "PROVIDERS", string(setting))...), upstream
 }
 
-// goThere logs in at the other provider, and returns the body with which to log in here.
-func (a *auth) goThere(back string) object {
+// visitProvider logs in at the provider, and returns the body for POST /login/by-code.
+func (a *auth) visitProvider(returnPath string) object {
 	a.T.Helper()
-	left := created[struct{ Challenge, URL string }](a.Post("/login/providers/own", object{"return": back}))
-	callback := destination(a.Get(left.URL))
+	login := created[node.SocialLogin](a.Post("/login/providers/work", object{"return": returnPath}))
+	callback := destination(a.Get(login.URL))
 	page := destination(a.Get(callback.String()))
-	if !strings.HasPrefix(page.String(), a.URL+back+"#") {
-		a.T.Errorf("the browser comes back to %s", page)
+	if !strings.HasPrefix(page.String(), a.URL+returnPath+"#") {
+		a.T.Errorf("the browser returns to %s", page)
 	}
-	return object{"challenge": left.Challenge, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
+	return object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
 }
 
-// TestLogInElsewhere: an account at another provider is one's own from the first log-in on, and its address, if it is free.
-func TestLogInElsewhere(t *testing.T) {
-	a, other := elsewhere(t)
-	other.Claims = object{"sub": "1158", "name": "민지", "email": "Minji@example.com", "email_verified": true}
-	proof := a.goThere("/")
-	first := tokens(a.Post("/login/by-code", proof))
-	info := decode[person](a.Bearer(first.Access).Get("/userinfo"))
-	if info.Email != "minji@example.com" || !info.Proven || info.Sub == "1158" {
-		t.Errorf("who comes from there is %+v", info)
+// The first login creates an account with the profile from userinfo, and later logins find it.
+func TestSocialLogin(t *testing.T) {
+	a, upstream := startWithProvider(t)
+	upstream.Claims = object{"sub": "1158"}
+	upstream.UserInfo = object{
+		"sub": "1158", "name": "민지", "email": "Minji@example.com", "email_verified": true,
 	}
+	proof := a.visitProvider("/")
+	first := tokens(a.Post("/login/by-code", proof))
+	a.Bearer(first.Access).Get("/userinfo").
+		WantText(`"sub":"u_`, `"name":"민지"`, `"email":"minji@example.com"`, `"email_verified":true`)
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
-	proof = a.goThere("/somewhere/")
-	if again := tokens(a.Post("/login/by-code", proof)); again.User != first.User {
-		t.Errorf("the second time it is %s, not %s", again.User, first.User)
+
+	upstream.Requests.Store(0)
+	if again := tokens(a.Post("/login/by-code", a.visitProvider("/somewhere/"))); again.User != first.User {
+		t.Errorf("the second login is for %s, want %s", again.User, first.User)
+	}
+	if got := upstream.Requests.Load(); got != 1 {
+		t.Errorf("the second login sent %d requests, want only the token request", got)
 	}
 
-	// Somebody else there says the same address. He gets an account of his own, if he wants, and not that one.
-	other.Claims = object{"sub": "666", "email": "minji@example.com", "email_verified": true}
-	proof = a.goThere("/")
+	// Another user with the same address can create an account, but does not get the first one.
+	upstream.Claims = object{"sub": "666"}
+	upstream.UserInfo = object{"sub": "666", "email": "minji@example.com", "email_verified": true}
+	proof = a.visitProvider("/")
 	a.Post("/login/by-code", proof).WantProblem(409, "address-elsewhere")
 	proof["new"] = true
 	second := tokens(a.Post("/login/by-code", proof))
-	if info := decode[person](a.Bearer(second.Access).Get("/userinfo")); second.User == first.User || info.Proven {
-		t.Errorf("somebody else is %+v", info)
+	a.Bearer(second.Access).Get("/userinfo").WantText(`"email_verified":false`)
+	if second.User == first.User {
+		t.Error("the second user got the first user's account")
+	}
+
+	// Unusable userinfo does not prevent a login.
+	upstream.Claims = object{"sub": "7", "name": "Junho"}
+	third := tokens(a.Post("/login/by-code", a.visitProvider("/")))
+	a.Bearer(third.Access).Get("/userinfo").WantText(`"name":"Junho"`)
+}
+
+// A provider's username becomes the user ID only if anyone could have signed up with it.
+func TestSocialLoginUsername(t *testing.T) {
+	a, upstream := startWithProvider(t)
+	a.as("ana").Patch("/account", object{"login": "anna"}).Want(200)
+	a.as("root").Delete("/users/bo").Want(204)
+	logIn := func(subject, username string) string {
+		upstream.Claims = object{"sub": subject, "preferred_username": username}
+		return tokens(a.Post("/login/by-code", a.visitProvider("/"))).User
+	}
+	if got := logIn("1", "Kim.Lee"); got != "kim.lee" {
+		t.Errorf("got the user %q, want kim.lee", got)
+	}
+	if got := logIn("1", "renamed"); got != "kim.lee" {
+		t.Errorf("after a rename at the provider: got the user %q, want kim.lee", got)
+	}
+	for reason, username := range map[string]string{
+		"the first user's":         "kim.lee",
+		"an administrator":         "ROOT",
+		"a login":                  "anna",
+		"the ID of a renamed user": "ana",
+		"a deleted user":           "bo",
+		"a client":                 "mailer",
+		"a generated ID":           "u_1",
+		"an e-mail address":        "kim@example.com",
+		"a phone number":           "010-1234-5678",
+		"a Cyrillic letter":        "r\u043e\u043et",
+		"a path segment":           "..",
+		"too long":                 strings.Repeat("a", 5000),
+	} {
+		if got := logIn(reason, username); !strings.HasPrefix(got, "u_") || got == username {
+			t.Errorf("%s: got the user %q, want a generated ID", reason, got)
+		}
 	}
 }
 
-// TestLinkElsewhere: who is logged in adds the account there to his ways, and nobody can make him add another's.
-func TestLinkElsewhere(t *testing.T) {
-	a, other := elsewhere(t)
+func TestSocialLoginFormPost(t *testing.T) {
+	a, upstream := startWithProvider(t)
+	upstream.Claims = object{"sub": "1158"}
+	login := created[node.SocialLogin](a.Post("/login/providers/work", object{}))
+	form := destination(a.Get(login.URL)).Query()
+	form.Set("user", `{"name":{"firstName":"민지","lastName":"김"}}`)
+	browser := a.With("Origin", "https://provider.example", "Sec-Fetch-Site", "cross-site")
+	page := destination(browser.Post("/login/callback", form).Want(303))
+	proof := object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
+	a.Bearer(tokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").WantText(`"name":"김민지"`)
+
+	browser.Post("/login/callback", form).WantHeader("Location", a.URL+"/#refused=login-code-wrong")
+	form.Add("state", "another")
+	browser.Post("/login/callback", form).WantProblem(400, "request-invalid")
+}
+
+// A user can link a provider's account, but cannot be tricked into linking another user's.
+func TestLinkProvider(t *testing.T) {
+	a, upstream := startWithProvider(t)
 	ana := a.as("ana")
-	other.Claims = object{"sub": "666"}
-	forged := a.goThere("/")
-	mine := created[struct{ Challenge string }](ana.Post("/login/providers/own", object{}))
-	ana.Post("/identities", object{"challenge": mine.Challenge, "code": forged["code"]}).WantProblem(401,
-		"login-code-wrong")
+	upstream.Claims = object{"sub": "666"}
+	forged := a.visitProvider("/")
+	forged["challenge"] = created[node.SocialLogin](ana.Post("/login/providers/work", object{})).Secret
+	ana.Post("/identities", forged).WantProblem(401, "login-code-wrong")
 
-	other.Claims = object{"sub": "1158"}
-	proof := a.goThere("/")
-	ana.Post("/identities", proof).Want(204)
-	proof = a.goThere("/")
-	if p := tokens(a.Post("/login/by-code", proof)); p.User != "ana" {
-		t.Errorf("ana's account there logs %s in", p.User)
+	upstream.Claims = object{"sub": "1158"}
+	ana.Post("/identities", a.visitProvider("/")).Want(204)
+	if got := tokens(a.Post("/login/by-code", a.visitProvider("/"))).User; got != "ana" {
+		t.Errorf("the linked account logs in %s, want ana", got)
 	}
 }
 
-// TestElsewhereRefused: who changes his mind there, or comes with what is none of ours, is sent to a page that says so.
-func TestElsewhereRefused(t *testing.T) {
-	a, other := elsewhere(t)
+func TestSocialLoginFailures(t *testing.T) {
+	a, upstream := startWithProvider(t)
 	a.Post("/login/providers/google", object{}).WantProblem(404, "provider-unknown")
-	for _, back := range []string{"//evil.example/", "https://evil.example/", `/\evil.example`, "evil", "/#"} {
-		a.Post("/login/providers/own", object{"return": back}).WantProblem(400, "return-invalid")
-	}
-	left := created[struct{ URL string }](a.Post("/login/providers/own", object{"return": "/x"}))
-	state := "&state=" + must(url.Parse(left.URL)).Query().Get("state")
+	login := created[node.SocialLogin](a.Post("/login/providers/work", object{"return": "/x"}))
+	valid := destination(a.Get(login.URL)).Query()
+	state := "&state=" + valid.Get("state")
 	for query, want := range map[string]string{
-		"error=access_denied" + state:             "/x#refused=provider-refused",
-		"code=x" + state:                          "/x#refused=provider-refused",
-		"code=x&iss=https://evil.example" + state: "/x#refused=provider-refused",
-		"code=x&state=x":                          "/#refused=login-code-wrong",
-		"":                                        "/#refused=login-code-wrong",
+		"error=access_denied" + state:                 "/x#refused=provider-refused",
+		"code=x" + state:                              "/x#refused=provider-refused",
+		"iss=https://other.example&" + valid.Encode(): "/x#refused=provider-refused",
+		"code=x&state=x":                              "/#refused=login-code-wrong",
+		"":                                            "/#refused=login-code-wrong",
 	} {
 		a.Get("/login/callback?"+query).WantHeader("Location", a.URL+want)
 	}
-	other.Close()
+	upstream.Close()
 	a.restart()
-	a.Post("/login/providers/own", object{}).WantProblem(502, "provider-away")
+	a.Post("/login/providers/work", object{}).WantProblem(502, "provider-away")
 }
 
-// TestOtherAuth: another auth is the provider, which signs with RS256.
-func TestOtherAuth(t *testing.T) {
-	there := start(t)
-	there.adjust = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
-	there.restart()
-	here := start(t, "PROVIDERS", `[{"id":"there","issuer":"`+there.URL+`","client_id":"here"}]`)
-	there.as("root").Put("/clients/here", object{"redirect_uris": []string{here.URL + "/login/callback"},
-		"token_endpoint_auth_method": "none", "first_party": true}).Want(200)
-	left := created[struct{ Challenge, URL string }](here.Post("/login/providers/there", object{}))
-	bo := there.browserOf("bo")
-	_, query, _ := strings.Cut(left.URL, "?")
-	back := bo.answer("/consent", query, "yes") // which programs on this machine ask for each time
-	if back == nil || !strings.HasPrefix(back.String(), here.URL+"/login/callback?") {
-		t.Fatalf("bo is sent to %v", back)
+// Another auth can be the provider, with a client that has no secret.
+func TestAuthAsProvider(t *testing.T) {
+	upstream := start(t)
+	upstream.adjust = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
+	upstream.restart()
+	a := start(t, "PROVIDERS", `[{"id":"work","issuer":"`+upstream.URL+`","client_id":"app"}]`)
+	upstream.as("root").Put("/clients/app", object{
+		"redirect_uris":              []string{a.URL + "/login/callback"},
+		"token_endpoint_auth_method": "none",
+		"first_party":                true,
+	}).Want(200)
+	login := created[node.SocialLogin](a.Post("/login/providers/work", object{}))
+	_, query, _ := strings.Cut(login.URL, "?")
+	callback := upstream.browserOf("bo").answer("/consent", query, "yes")
+	if callback == nil || !strings.HasPrefix(callback.String(), a.URL+"/login/callback?") {
+		t.Fatalf("the browser is redirected to %v", callback)
 	}
-	back = here.browser().open(back.RequestURI())
-	said := must(url.ParseQuery(back.Fragment))
-	p := tokens(here.Post("/login/by-code", object{"challenge": left.Challenge, "code": said.Get("code")}))
-	if info := decode[person](here.Bearer(p.Access).Get("/userinfo")); info.Email != "bo@example.com" ||
-		info.Proven || info.Sub == "bo" {
-		t.Errorf("who comes from there is %+v", info)
-	}
+	page := a.browser().open(callback.RequestURI())
+	proof := object{"challenge": login.Secret, "code": must(url.ParseQuery(page.Fragment)).Get("code")}
+	// This auth has its own user bo, so the new user gets a generated ID.
+	a.Bearer(tokens(a.Post("/login/by-code", proof)).Access).Get("/userinfo").
+		WantText(`"sub":"u_`, `"email":"bo@example.com"`, `"email_verified":false`)
 }
 
 func TestSocialLoginReturnHosts(t *testing.T) {
@@ -147,24 +209,24 @@ func TestSocialLoginReturnHosts(t *testing.T) {
 			`http://other.example\.localhost/`},
 	}}
 	for _, test := range tests {
-		a, _ := elsewhere(t, "LOGIN_HOSTS", "shop.example, Wiki.example")
+		a, _ := startWithProvider(t, "LOGIN_HOSTS", "shop.example, Wiki.example")
 		a.env["ISSUER"] = test.issuer
 		a.restart()
 		for _, page := range test.allowed {
-			a.Post("/login/providers/own", object{"return": page}).Want(201)
+			a.Post("/login/providers/work", object{"return": page}).Want(201)
 		}
 		for _, page := range test.rejected {
-			a.Post("/login/providers/own", object{"return": page}).WantProblem(400, "return-invalid")
+			a.Post("/login/providers/work", object{"return": page}).WantProblem(400, "return-invalid")
 		}
 	}
 }
 
 // The code goes to another host only after a click on a page that cannot be framed.
 func TestSocialLoginOnAnotherHost(t *testing.T) {
-	a, upstream := elsewhere(t, "LOGIN_HOSTS", "shop.example")
+	a, upstream := startWithProvider(t, "LOGIN_HOSTS", "shop.example")
 	upstream.Claims = object{"sub": "1158"}
-	start := object{"return": "https://shop.example/login"}
-	login := created[node.SocialLogin](a.Post("/login/providers/own", start))
+	body := object{"return": "https://shop.example/login"}
+	login := created[node.SocialLogin](a.Post("/login/providers/work", body))
 	page := a.Get(destination(a.Get(login.URL)).String()).Want(200)
 	page.WantText("Continue to shop.example?").WantHeader("Cache-Control", "no-store")
 	if to := destination(page); to != nil {
@@ -182,7 +244,7 @@ func TestSocialLoginOnAnotherHost(t *testing.T) {
 	a.Post("/login/by-code", object{"challenge": login.Secret, "code": match[1]}).Want(200)
 
 	// A failed login has no code to protect.
-	login = created[node.SocialLogin](a.Post("/login/providers/own", start))
+	login = created[node.SocialLogin](a.Post("/login/providers/work", body))
 	state := must(url.Parse(login.URL)).Query().Get("state")
 	a.Get("/login/callback?error=access_denied&state="+state).
 		WantHeader("Location", "https://shop.example/login#refused=provider-refused")

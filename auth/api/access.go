@@ -81,6 +81,7 @@ var access = map[string]rule{
 	"POST /login/by-code":              public,
 	"POST /login/providers/{provider}": public,
 	"GET /login/callback":              public,
+	"POST /login/callback":             public,
 	"POST /password/forgotten":         public,
 	"POST /password/reset":             public,
 	"POST /session":                    public,

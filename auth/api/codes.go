@@ -8,63 +8,56 @@ import (
 	"dongne/internal/serve"
 )
 
-// The bodies of requests and answers about codes that are sent, and what they prove.
-type (
-	// CodeAsked is the body of POST /login/code.
-	CodeAsked struct {
-		To         string `json:"to"`
-		Invitation string `json:"invitation"`
-	}
-	// Proof is the body of POST /identities.
-	Proof struct {
-		Challenge string `json:"challenge"`
-		Code      string `json:"code"`
-	}
-	// Forgotten is the body of POST /password/forgotten.
-	Forgotten struct {
-		Login string `json:"login"`
-	}
-	// Identity is a way to log in that a user has proven.
-	Identity struct {
-		ID    string `json:"id"`
-		Kind  string `json:"kind"`
-		Value string `json:"value"`
-		Since string `json:"since"`
-	}
-	// Person is a User with what is proven of where he can be reached: see OpenID Connect Core, section 5.1.
-	Person struct {
-		User
-		EmailProven  *bool  `json:"email_verified,omitempty"` // nil: there is no address
-		TrustedEmail string `json:"trusted_email,omitempty"`  // see realm.State.TrustedEmail
-		Phone        string `json:"phone_number,omitempty"`
-		PhoneProven  bool   `json:"phone_number_verified,omitempty"`
-		NoPassword   bool   `json:"no_password,omitempty"`
-	}
-)
+// Identity is a verified address or a linked provider account, in the response of GET /identities.
+type Identity struct {
+	ID    string `json:"id"`
+	Kind  string `json:"kind"`
+	Value string `json:"value"`
+	Since string `json:"since"`
+}
 
-func personOf(u realm.User, c realm.Contact, trustedEmail string) Person {
-	u.Email = c.Email
-	var proven *bool
-	if c.Email != "" {
-		proven = &c.EmailProven
+// Person is a User with their contact details, as in OpenID Connect Core, section 5.1.
+type Person struct {
+	User
+	EmailVerified *bool  `json:"email_verified,omitempty"` // nil if there is no address
+	TrustedEmail  string `json:"trusted_email,omitempty"`  // see realm.State.TrustedEmail
+	Phone         string `json:"phone_number,omitempty"`
+	PhoneVerified bool   `json:"phone_number_verified,omitempty"`
+	NoPassword    bool   `json:"no_password,omitempty"`
+}
+
+func personOf(u realm.User, contact realm.Contact, trustedEmail string) Person {
+	u.Email = contact.Email
+	person := Person{
+		User:          UserOf(u),
+		TrustedEmail:  trustedEmail,
+		Phone:         contact.Phone,
+		PhoneVerified: contact.Phone != "",
+		NoPassword:    u.Password == "",
 	}
-	return Person{UserOf(u), proven, trustedEmail, c.Phone, c.Phone != "", u.Password == ""}
+	if contact.Email != "" {
+		person.EmailVerified = &contact.EmailProven
+	}
+	return person
 }
 
 // LoginMethods is GET /login/ways.
 func (h Handlers) LoginMethods(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Cache-Control", "no-cache")
-	return serve.JSON(w, http.StatusOK, h.Node.Ways())
+	return serve.JSON(w, http.StatusOK, h.Node.LoginMethods())
 }
 
 // SendLoginCode is POST /login/code. It sends a code for logging in or, if the caller is logged in,
 // for adding an address to their account.
 func (h Handlers) SendLoginCode(w http.ResponseWriter, r *http.Request) error {
-	var body CodeAsked
+	var body struct {
+		To         string `json:"to"`
+		Invitation string `json:"invitation"`
+	}
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	challenge, err := h.Node.AskCode(r.Context(), body.To, callerOf(r).user, body.Invitation, From(r))
+	challenge, err := h.Node.SendCode(r.Context(), body.To, callerOf(r).user, body.Invitation, From(r))
 	if err != nil {
 		return err
 	}
@@ -86,7 +79,9 @@ func (h Handlers) LogInByCode(w http.ResponseWriter, r *http.Request) error {
 
 // SendResetCode is POST /password/forgotten.
 func (h Handlers) SendResetCode(w http.ResponseWriter, r *http.Request) error {
-	var body Forgotten
+	var body struct {
+		Login string `json:"login"`
+	}
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
@@ -112,7 +107,10 @@ func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
 
 // AddIdentity is POST /identities.
 func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
-	var body Proof
+	var body struct {
+		Challenge string `json:"challenge"`
+		Code      string `json:"code"`
+	}
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
@@ -122,5 +120,6 @@ func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 
 // RemoveIdentity is DELETE /identities/{identity}.
 func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
-	return noContent(w, h.Node.RemoveIdentity(r.Context(), callerOf(r).user, r.PathValue("identity"), From(r)))
+	err := h.Node.RemoveIdentity(r.Context(), callerOf(r).user, r.PathValue("identity"), From(r))
+	return noContent(w, err)
 }

@@ -17,7 +17,7 @@ func (h Handlers) StartSocialLogin(w http.ResponseWriter, r *http.Request) error
 	}
 	page, err := h.Node.ParseReturnPage(body.Return)
 	if err != nil {
-		return badRequest("return-invalid", "return: "+err.Error())
+		return badRequest("return-invalid", "return: %v", err)
 	}
 	login, err := h.Node.StartSocialLogin(r.Context(), r.PathValue("provider"), page, From(r))
 	if err != nil {
@@ -26,10 +26,18 @@ func (h Handlers) StartSocialLogin(w http.ResponseWriter, r *http.Request) error
 	return serve.JSON(w, http.StatusCreated, login)
 }
 
-// SocialLoginCallback is GET /login/callback, the redirect URI that is registered with providers.
-// It sends the browser to the page that started the login.
+// SocialLoginCallback is GET and POST /login/callback, the redirect URI that is registered with
+// providers. It sends the browser to the page that started the login.
 func (h Handlers) SocialLoginCallback(w http.ResponseWriter, r *http.Request) error {
-	result, err := h.Node.FinishSocialLogin(r.Context(), r.URL.Query())
+	params := r.URL.Query()
+	if r.Method == http.MethodPost { // response_mode=form_post
+		var err error
+		params, err = readForm(r)
+		if err != nil {
+			return formProblem(err)
+		}
+	}
+	result, err := h.Node.FinishSocialLogin(r.Context(), params)
 	if err != nil {
 		return err
 	}

@@ -11,59 +11,69 @@ import (
 
 	"dongne/auth/mail"
 	"dongne/auth/password"
+	"dongne/auth/provider"
 	"dongne/auth/realm"
 	"dongne/auth/throttle"
 )
 
-// Errors of log-ins by code.
+// Errors of logins by code.
 var (
-	// ErrCode: all that a client learns of a code that is none.
+	// ErrCode means that a code is not valid. Clients are not told why.
 	ErrCode = errors.New(
 		"the code is wrong, was already used or has expired; after five wrong attempts, request a new code")
-	// ErrElsewhere: the address is proven, and an account goes by it that has not proven it, or was proved otherwise.
+	// ErrElsewhere means that a new user has verified an address that an existing account uses, as its
+	// login or as another login method.
 	ErrElsewhere = errors.New(
 		"another account uses this address; " +
 			"log in to that account and add this login method there, or create a new account")
 )
 
-// codeLimits slow down who has codes sent: each of them costs, and annoys whoever did not ask. A log-in takes them back.
+// codeLimits throttle requests for codes, because messages cost money and can annoy their recipient.
+// A successful login resets the count. The limit per IP address is high, because many users may
+// share one.
 var codeLimits = throttle.Config{
-	Address: throttle.Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute}, // many people may share an address
+	Address: throttle.Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute},
 	User:    throttle.Limit{Free: 5, Base: 30 * time.Second, Cap: 15 * time.Minute},
 	Known:   throttle.Limit{Free: 5, Base: 30 * time.Second, Cap: 15 * time.Minute},
 	KeysMax: throttle.KeysMax,
 }
 
 const (
-	codeDigits    = 6
-	codeDigitsMax = 2 * codeDigits // as people copy it
+	codeDigits        = 6
+	maxTypedCodeBytes = 2 * codeDigits // users may add spaces or hyphens
 )
 
-// A Challenge is what whoever asked for a code says with it.
+// A Challenge is a secret that is returned to the client that requests a code. The code is valid
+// only together with it.
 type Challenge struct {
 	Secret  string `json:"challenge"`
 	Expires int    `json:"expires_in"` // seconds
 }
 
-// AskCode sends a code to an address. The answer, and the time that it takes, is the same whoever's it is; where nobody may sign up,
-// nothing is sent to a stranger. user is who wants to add the address to his, "" for a log-in. The error is that of a text that is no
-// address, a *Throttled, or that of the log.
-func (n *Node) AskCode(ctx context.Context, typed, user, invitation string, from From) (Challenge, error) {
-	to, err := realm.ReadAddress(typed, n.config.Country)
+// SendCode sends a code to an e-mail address or a phone number. The argument user is the user who
+// wants to add the address, or "" for a login. If the address is unknown and may not sign up, nothing
+// is sent, but the result and its timing are the same. SendCode fails with a *password.Weak for an
+// invalid address, a *Throttled or an error of the log.
+func (n *Node) SendCode(
+	ctx context.Context, address, user, invitation string, from From,
+) (Challenge, error) {
+	to, err := realm.ReadAddress(address, n.config.Country)
 	if err == nil && !n.config.Sender.Reaches(channelOf(to)) {
 		err = errors.New("this server is not configured to send codes to this kind of address")
 	}
 	if err != nil {
 		return Challenge{}, &password.Weak{Field: "to", Code: "address-invalid", Detail: err.Error()}
 	}
-	if err := n.admitCode(askedFor(to, realm.Hash{}), from); err != nil {
+	if err := n.admitCode(codeThrottleKey(to, realm.Hash{}), from); err != nil {
 		return Challenge{}, err
 	}
 	if err := n.Fresh(ctx); err != nil {
 		return Challenge{}, err
 	}
-	secret, code := n.newSecret(), n.newCode()
-	result, err := n.Do(ctx, &realm.AddCode{ID: realm.HashOf(secret), Identity: to, Code: realm.CodeHash(secret, code)})
+	secret := n.newSecret()
+	code := n.newCode()
+	add := &realm.AddCode{ID: realm.HashOf(secret), Identity: to, Code: realm.CodeHash(secret, code)}
+	result, err := n.Do(ctx, add)
 	if err != nil {
 		return Challenge{}, err
 	}
@@ -75,46 +85,48 @@ func (n *Node) AskCode(ctx context.Context, typed, user, invitation string, from
 	return Challenge{secret, int(realm.CodeLife / time.Second)}, nil
 }
 
-func channelOf(i realm.Identity) mail.Channel {
-	if i.Kind() == realm.Phone {
+// channelOf returns the channel that delivers messages to an address.
+func channelOf(address realm.Identity) mail.Channel {
+	if address.Kind() == realm.Phone {
 		return mail.SMS
 	}
 	return mail.Email
 }
 
-// newCode draws six digits, each code as likely as any other.
+// newCode returns six uniformly random digits.
 func (n *Node) newCode() string {
 	return fmt.Sprintf("%0*d", codeDigits, must(rand.Int(n.config.Rand, big.NewInt(1_000_000))))
 }
 
-// admitCode counts a code that is to be sent.
-func (n *Node) admitCode(to string, from From) error {
+// admitCode counts a request for a code. It returns a *Throttled if there were too many.
+func (n *Node) admitCode(key string, from From) error {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	now := n.config.Now()
-	if wait := n.codes.Check(to, from.Address, now); wait > 0 {
+	if wait := n.codes.Check(key, from.Address, now); wait > 0 {
 		return &Throttled{wait}
 	}
-	n.codes.Failed(to, from.Address, now)
+	n.codes.Failed(key, from.Address, now)
 	return nil
 }
 
-// cameIn takes back the codes that a log-in needed.
-func (n *Node) cameIn(by realm.Identity, id realm.Hash, from From) {
+// resetCodeThrottle forgets the requests for codes that led to a successful login.
+func (n *Node) resetCodeThrottle(key string, from From) {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
-	n.codes.Succeeded(askedFor(by, id), from.Address, n.config.Now())
+	n.codes.Succeeded(key, from.Address, n.config.Now())
 }
 
-// askedFor is what a code is counted for: its address or, where another provider brings it, itself.
-func askedFor(i realm.Identity, id realm.Hash) string {
-	if i.Address() {
-		return string(i)
+// codeThrottleKey returns the key under which a code is counted: the address that it is sent to or,
+// for a social login, its ID.
+func codeThrottleKey(identity realm.Identity, id realm.Hash) string {
+	if identity.Address() {
+		return string(identity)
 	}
 	return string(id[:])
 }
 
-// ByCode is what a user says who got a code.
+// ByCode is a request to log in with a code.
 type ByCode struct {
 	Challenge  string `json:"challenge"`
 	Code       string `json:"code"`
@@ -124,15 +136,16 @@ type ByCode struct {
 }
 
 func (q *ByCode) proof() realm.Proof {
-	if len(q.Code) > codeDigitsMax { // of another provider
+	if len(q.Code) > maxTypedCodeBytes {
 		return providerProof(realm.HashOf(q.Challenge), q.Code)
 	}
-	code := strings.ReplaceAll(unspaced(q.Code), "-", "") // as people copy it
+	code := strings.ReplaceAll(unspaced(q.Code), "-", "")
 	return realm.Proof{ID: realm.HashOf(q.Challenge), Code: realm.CodeHash(q.Challenge, code)}
 }
 
-// LogInByCode opens a session for whose the address is that the code was sent to, and makes him if he is new. The error is ErrCode,
-// ErrElsewhere, ErrFactorNeeded, ErrFactor, ErrSignUp, a *Throttled, or that of the log.
+// LogInByCode opens a session for the user whose identity the code verifies, and creates the user if
+// they are new. It fails with ErrCode, ErrElsewhere, ErrFactorNeeded, ErrFactor, ErrSignUp, a
+// *Refused, a *Throttled or an error of the log.
 func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, error) {
 	try, err := n.admit("code "+from.IP(), from)
 	if err != nil {
@@ -142,16 +155,30 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 	if err := n.Fresh(ctx); err != nil {
 		return Pair{}, err
 	}
-	open := &realm.LogInByCode{Proof: q.proof()}
-	x := n.claimed(open.Proof)
-	if x.proves {
-		if err := n.prepare(ctx, open, &x, q, from); err != nil {
-			return Pair{}, err
-		}
+	login := &realm.LogInByCode{Proof: q.proof()}
+	owner := n.findCodeOwner(login.Proof)
+	switch {
+	case !owner.verified: // the realm counts the wrong attempt, and rejects it
+	case owner.exists:
+		login.Checked = owner.user.Version
+		login.Step, login.Recovery, err = n.secondAgain(ctx, &owner.user, q.Factor, from)
+	case owner.addressTaken && !q.New:
+		err = ErrElsewhere
+	default:
+		err = n.prepareSignUp(login, owner.profile, q.Invitation)
 	}
+	if err != nil {
+		return Pair{}, err
+	}
+
 	var refresh realm.Token
-	open.Opening, refresh = n.opening("", x.user.Groups, from)
-	result, err := n.propose(ctx, open)
+	login.Opening, refresh = n.opening("", owner.user.Groups, from)
+	result, err := n.propose(ctx, login)
+	if err == nil && result.Code == realm.LoginTaken {
+		// The provider's username is in use or reserved. The code is still valid.
+		login.User = n.newUserID()
+		result, err = n.propose(ctx, login)
+	}
 	switch {
 	case err != nil:
 		return Pair{}, err
@@ -164,63 +191,66 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 		return Pair{}, ErrCode
 	}
 	try.succeeded()
-	n.cameIn(x.identity, open.ID, from)
+	n.resetCodeThrottle(codeThrottleKey(owner.identity, login.ID), from)
 	return n.pair(result, refresh, nil)
 }
 
-// claim is what a code proves.
-type claim struct {
-	proves   bool
-	identity realm.Identity
-	profile  profile
-	known    bool
-	user     realm.User // zero: he is new
-	taken    bool       // an account goes by the address otherwise
+// A codeOwner is the person whose identity a code verifies.
+type codeOwner struct {
+	verified     bool // false if the code is wrong; the other fields are then empty
+	identity     realm.Identity
+	profile      provider.Profile // from a social login
+	exists       bool             // whether the identity belongs to user
+	user         realm.User
+	addressTaken bool // the person is new, but an account uses their verified address
 }
 
-// claimed reads all of a claim from one state. Otherwise a concurrent login with the same code could
-// create the account in between, and it would look like another user's.
-func (n *Node) claimed(p realm.Proof) (x claim) {
+// findCodeOwner returns the owner of a code. It reads everything from one state. Otherwise a
+// concurrent login with the same code could create the account in between, and it would look like
+// another user's.
+func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
+	var owner codeOwner
 	n.Read(func(s *realm.State) {
 		var sealed []byte
-		x.identity, sealed, x.proves = s.Proves(p)
-		x.user, x.known = s.UserByIdentity(x.identity)
-		x.profile = openSealed[profile](n, profileLabel, sealed)
-		address := x.identity
+		owner.identity, sealed, owner.verified = s.Proves(proof)
+		owner.user, owner.exists = s.UserByIdentity(owner.identity)
+		owner.profile = openSealed[provider.Profile](n, profileLabel, sealed)
+		address := owner.identity
 		if !address.Address() {
-			address = x.profile.verifiedEmail()
+			address = verifiedEmail(owner.profile)
 		}
-		_, login := s.UserByLogin(address.Value())
-		_, proven := s.UserByIdentity(address)
-		x.taken = !x.known && (login || proven)
+		_, isLogin := s.UserByLogin(address.Value())
+		_, isIdentity := s.UserByIdentity(address)
+		owner.addressTaken = !owner.exists && (isLogin || isIdentity)
 	})
-	return x
+	return owner
 }
 
-// prepare fills in who comes, or is to be made.
-func (n *Node) prepare(ctx context.Context, open *realm.LogInByCode, x *claim, q ByCode, from From) (err error) {
-	if x.known {
-		open.Checked = x.user.Version
-		open.Step, open.Recovery, err = n.secondAgain(ctx, &x.user, q.Factor, from)
+// prepareSignUp fills in the account that login creates. It fails if sign-up is closed or the
+// invitation is malformed.
+func (n *Node) prepareSignUp(login *realm.LogInByCode, profile provider.Profile, invitation string) error {
+	if err := n.maySignUp(invitation); err != nil {
 		return err
 	}
-	if x.taken && !q.New {
-		return ErrElsewhere
+	if profile.Username != "" {
+		login.User = n.userID(profile.Username)
+	} else {
+		login.User = n.newUserID()
 	}
-	if err := n.maySignUp(q.Invitation); err != nil {
-		return err
-	}
-	open.User, open.Name, open.Email, open.Also = n.userID("@"), x.profile.Name, x.profile.Email, x.profile.verifiedEmail()
-	if q.Invitation != "" {
-		open.Invite = password.HashCode(q.Invitation)
-		if open.Invite == (realm.Hash{}) {
+	login.Name = profile.Name
+	login.Email = profile.Email
+	login.Also = verifiedEmail(profile)
+	if invitation != "" {
+		login.Invite = password.HashCode(invitation)
+		if login.Invite == (realm.Hash{}) {
 			return &Refused{realm.InviteUnknown}
 		}
 	}
 	return nil
 }
 
-// AddIdentity gives a user who has logged in of late what a code proves.
+// AddIdentity adds the identity that a code verifies to a user. It fails unless the user has logged
+// in recently.
 func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From) error {
 	try, err := n.admit("code "+from.IP(), from)
 	if err != nil {
@@ -230,7 +260,8 @@ func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From
 	if err := n.recent(from); err != nil {
 		return err
 	}
-	result, err := n.propose(ctx, &realm.AddIdentity{User: user, Proof: q.proof(), By: user, Address: from.IP()})
+	add := &realm.AddIdentity{User: user, Proof: q.proof(), By: user, Address: from.IP()}
+	result, err := n.propose(ctx, add)
 	switch {
 	case err != nil:
 		return err
@@ -244,19 +275,20 @@ func (n *Node) AddIdentity(ctx context.Context, user string, q ByCode, from From
 	return nil
 }
 
-// RemoveIdentity takes an identity from a user who has logged in of late; key is its Key.
+// RemoveIdentity removes the user's identity with this key. It fails unless the user has logged in
+// recently.
 func (n *Node) RemoveIdentity(ctx context.Context, user, key string, from From) error {
 	if err := n.recent(from); err != nil {
 		return err
 	}
-	q := &realm.RemoveIdentity{User: user, By: user, Address: from.IP()}
+	remove := &realm.RemoveIdentity{User: user, By: user, Address: from.IP()}
 	n.Read(func(s *realm.State) {
-		for _, p := range s.Identities(user) {
-			if p.Key() == key {
-				q.Identity = p.Identity
+		for _, verified := range s.Identities(user) {
+			if verified.Key() == key {
+				remove.Identity = verified.Identity
 			}
 		}
 	})
-	_, err := n.Do(ctx, q)
+	_, err := n.Do(ctx, remove)
 	return err
 }

@@ -28,7 +28,7 @@ func TestSharedCodes(t *testing.T) {
 	first := ""
 	for i := range testsize.Fewer(6) {
 		a, b, c := n[i%3], n[(i+1)%3], n[(i+2)%3]
-		asked := must(a.AskCode(t.Context(), "minji@example.com", "", "", at(1)))
+		asked := must(a.SendCode(t.Context(), "minji@example.com", "", "", at(1)))
 		proof := ByCode{Challenge: asked.Secret, Code: <-codes}
 		p := must(b.LogInByCode(t.Context(), proof, at(1)))
 		if first == "" {
@@ -46,7 +46,7 @@ func TestSharedCodes(t *testing.T) {
 func TestCodesRace(t *testing.T) {
 	codes := make(logged, 1)
 	s := open(t, codes.sendTo)
-	asked := must(s.AskCode(t.Context(), "+82 10-1234-5678", ana, "", at(1)))
+	asked := must(s.SendCode(t.Context(), "+82 10-1234-5678", ana, "", at(1)))
 	proof := ByCode{Challenge: asked.Secret, Code: <-codes}
 	wantOne(t, "one code", 8, ErrCode, func(i int) error {
 		_, err := s.LogInByCode(t.Context(), proof, at(i))

@@ -3,8 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"encoding/base32"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -114,21 +112,6 @@ func (n *Node) checkSignUp(q SignUp) (login string, err error) {
 		return "", err
 	}
 	return login, cmp.Or(n.config.Policy.Check("password", login, q.Password, false), checkName(q.Name), checkEmail(q.Email))
-}
-
-// userID is the id of a new user: the login itself where it can be one, so that people know each other; otherwise, as of
-// an e-mail address, which is nobody's business, or of a client's id, which would be taken for the client, or of what was the id of somebody who has left, a new one that
-// sorts by time.
-func (n *Node) userID(login string) string {
-	_, taken := n.clients[login]
-	n.Read(func(s *realm.State) { taken = taken || s.Retired(login) })
-	if !taken && !strings.ContainsAny(login, "@+") && !strings.HasPrefix(login, "u_") && realm.ValidUser(login) == nil {
-		return login
-	}
-	var id [12]byte
-	binary.BigEndian.PutUint64(id[:], uint64(n.config.Now().UnixMilli())<<16)
-	n.random(id[6:])
-	return "u_" + strings.ToLower(base32.HexEncoding.WithPadding(base32.NoPadding).EncodeToString(id[:]))
 }
 
 // LogIn is what a user says to come in.

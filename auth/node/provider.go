@@ -41,22 +41,6 @@ type pendingLogin struct {
 	Flow provider.Flow
 }
 
-// profile is the provider's description of a user. It is stored until the code is redeemed.
-type profile struct {
-	Name          string
-	Email         string
-	EmailVerified bool `json:"Proven"`
-}
-
-// verifiedEmail returns the e-mail address as an identity, or "" if it is not verified.
-func (p profile) verifiedEmail() realm.Identity {
-	address, err := realm.ReadAddress(p.Email, "")
-	if err != nil || !p.EmailVerified || address.Kind() != realm.Mail {
-		return ""
-	}
-	return address
-}
-
 // StartSocialLogin starts a login at the provider with this ID. The page must be a result of
 // ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *Throttled or an error of the log.
 func (n *Node) StartSocialLogin(
@@ -68,7 +52,7 @@ func (n *Node) StartSocialLogin(
 	}
 	secret := n.newSecret()
 	hash := realm.HashOf(secret)
-	if err := n.admitCode(askedFor("", hash), from); err != nil {
+	if err := n.admitCode(codeThrottleKey("", hash), from); err != nil {
 		return SocialLogin{}, err
 	}
 	flow := provider.Flow{
@@ -77,7 +61,7 @@ func (n *Node) StartSocialLogin(
 		Verifier: n.newSecret(),
 		Redirect: n.config.Issuer + "/login/callback",
 	}
-	loginURL, err := p.Begin(ctx, flow)
+	loginURL, err := p.LoginURL(ctx, flow)
 	if err != nil {
 		n.config.Logger.Warn("social login failed", "provider", id, "error", err.Error())
 		return SocialLogin{}, ErrProvider
@@ -115,29 +99,26 @@ func (n *Node) FinishSocialLogin(ctx context.Context, params url.Values) (Social
 	if err := n.Fresh(ctx); err != nil {
 		return SocialLoginResult{}, err
 	}
-	id, login := n.findPendingLogin(params.Get("state"))
-	page := n.returnURL(login.ReturnPage)
-	p := n.findProvider(login.Provider)
+	id, pending := n.findPendingLogin(params.Get("state"))
+	page := n.returnURL(pending.ReturnPage)
+	p := n.findProvider(pending.Provider)
 	if p == nil {
 		return SocialLoginResult{URL: page.String() + "#refused=login-code-wrong"}, nil
 	}
-	refused := SocialLoginResult{URL: page.String() + "#refused=provider-refused"}
-	issuer := params.Get("iss") // RFC 9207
-	if params.Get("code") == "" || issuer != "" && !p.Is(issuer) {
-		return refused, nil
-	}
-	person, err := p.Finish(ctx, login.Flow, params.Get("code"))
+	login, err := p.HandleCallback(ctx, pending.Flow, params)
 	if err != nil {
 		n.config.Logger.Warn("social login failed", "provider", p.ID, "error", err.Error())
-		return refused, nil
+		return SocialLoginResult{URL: page.String() + "#refused=provider-refused"}, nil
 	}
 
+	identity := realm.Identity(p.ID + ":" + login.Subject)
+	profile := n.fetchProfile(ctx, p, login, identity)
 	code := n.newSecret()
 	_, err = n.Do(ctx, &realm.AddCode{
 		ID:       id,
-		Identity: realm.Identity(p.ID + ":" + person.Subject),
+		Identity: identity,
 		Code:     providerProof(id, code).Code,
-		Sealed:   n.sealJSON(profileLabel, profileOf(person)),
+		Sealed:   n.sealJSON(profileLabel, profile),
 		Second:   true,
 	})
 	if err != nil {
@@ -163,17 +144,53 @@ func (n *Node) findPendingLogin(state string) (realm.Hash, pendingLogin) {
 	return id, openSealed[pendingLogin](n, pendingLoginLabel, sealed)
 }
 
-// profileOf returns the person's profile without the values that an account cannot have.
-func profileOf(person provider.Person) profile {
-	var p profile
-	if checkName(person.Name) == nil {
-		p.Name = person.Name
+// fetchProfile returns the profile for a new account, without the values that an account cannot
+// have. It returns an empty profile if the identity already has an account.
+func (n *Node) fetchProfile(
+	ctx context.Context, p *provider.Provider, login provider.Login, identity realm.Identity,
+) provider.Profile {
+	exists := false
+	n.Read(func(s *realm.State) { _, exists = s.UserByIdentity(identity) })
+	if exists {
+		return provider.Profile{}
 	}
-	if checkEmail(person.Email) == nil {
-		p.Email = person.Email
-		p.EmailVerified = person.EmailProven
+	profile, err := p.CompleteProfile(ctx, login)
+	if err != nil {
+		// The ID token has proved who the user is, and they can edit their profile later.
+		n.config.Logger.Warn("cannot use the provider's userinfo; continuing with the ID token's claims",
+			"provider", p.ID, "error", err.Error())
 	}
-	return p
+	if checkName(profile.Name) != nil {
+		profile.Name = ""
+	}
+	if checkEmail(profile.Email) != nil {
+		profile.Email = ""
+		profile.EmailVerified = false
+	}
+	profile.Username = n.usernameAsLogin(profile.Username)
+	return profile
+}
+
+// usernameAsLogin returns a provider's username as a login, or "" if it is not a valid one. It also
+// rejects e-mail addresses and phone numbers, because their real owners could then not log in with them.
+func (n *Node) usernameAsLogin(username string) string {
+	login, err := realm.NormalLogin(username)
+	if err != nil {
+		return ""
+	}
+	if _, err := realm.ReadAddress(login, n.config.Country); err == nil {
+		return ""
+	}
+	return login
+}
+
+// verifiedEmail returns the profile's e-mail address as an identity, or "" if it is not verified.
+func verifiedEmail(profile provider.Profile) realm.Identity {
+	address, err := realm.ReadAddress(profile.Email, "")
+	if err != nil || !profile.EmailVerified || address.Kind() != realm.Mail {
+		return ""
+	}
+	return address
 }
 
 // providerProof returns the proof for a code from FinishSocialLogin. Such a code has 128 random

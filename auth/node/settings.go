@@ -46,7 +46,7 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 		env.Reject("PHONE_COUNTRY", "must be a country calling code, such as 82")
 	}
 	var err error
-	c.Providers, err = provider.Read(env.String("PROVIDERS"), c.Now)
+	c.Providers, err = provider.Parse(env.String("PROVIDERS"), c.Now)
 	env.Check("PROVIDERS", err)
 	c.LoginHosts = serve.Parse(env, "LOGIN_HOSTS", parseLoginHosts)
 

@@ -2,27 +2,31 @@ package node
 
 import (
 	"cmp"
+	"encoding/base32"
+	"encoding/binary"
 	"errors"
+	"strings"
 
 	"dongne/auth/mail"
 	"dongne/auth/password"
 	"dongne/auth/realm"
 )
 
-// SignUps says who may become a user by himself.
+// SignUps is the setting SIGNUP, which decides who can create an account.
 type SignUps string
 
-// Who may. The zero value is SignUpsOpen.
+// The values of SIGNUP. The zero value means SignUpsOpen.
 const (
-	SignUpsOpen    SignUps = "open"    // everybody
-	SignUpsInvited SignUps = "invited" // who has an invitation
-	SignUpsOff     SignUps = "off"     // nobody: SEED makes users
+	SignUpsOpen    SignUps = "open"    // anyone
+	SignUpsInvited SignUps = "invited" // anyone who has an invitation
+	SignUpsOff     SignUps = "off"     // no one; SEED creates the users
 )
 
-// ErrSignUp: there is no account, and none is made.
+// ErrSignUp means that the caller has no account and may not create one.
 var ErrSignUp = errors.New("public sign-up is closed; ask an administrator for an invitation")
 
-// maySignUp is nil, or ErrSignUp. invitation is the code of one, or "".
+// maySignUp returns ErrSignUp unless a caller with this invitation code, which may be empty, can
+// create an account.
 func (n *Node) maySignUp(invitation string) error {
 	invited := false
 	n.Read(func(s *realm.State) { invited = s.Invited(password.HashCode(invitation)) })
@@ -32,28 +36,56 @@ func (n *Node) maySignUp(invitation string) error {
 	return nil
 }
 
-// Ways are the ways to log in that a page offers.
-type Ways struct {
-	Email       bool          `json:"email"` // by a code that is sent there
-	Phone       bool          `json:"phone"`
-	CodesLogged bool          `json:"codes_logged"` // and not sent: this is development
-	SignUp      SignUps       `json:"sign_up"`
-	PasswordMin int           `json:"password_min"` // characters
-	Providers   []ProviderWay `json:"providers"`
+// userID returns the ID for a new user with this login. That is the login itself, which is easy to
+// recognize, unless it is an address, which is private, or could be mistaken for a client, a deleted
+// user or a generated ID.
+func (n *Node) userID(login string) string {
+	_, taken := n.clients[login]
+	n.Read(func(s *realm.State) { taken = taken || s.Retired(login) })
+	isAddress := strings.ContainsAny(login, "@+")
+	if taken || isAddress || strings.HasPrefix(login, "u_") || realm.ValidUser(login) != nil {
+		return n.newUserID()
+	}
+	return login
 }
 
-// ProviderWay is another provider as a button has it.
-type ProviderWay struct {
+// newUserID returns a random user ID that sorts by time.
+func (n *Node) newUserID() string {
+	var id [12]byte
+	binary.BigEndian.PutUint64(id[:], uint64(n.config.Now().UnixMilli())<<16)
+	n.random(id[6:])
+	encoding := base32.HexEncoding.WithPadding(base32.NoPadding)
+	return "u_" + strings.ToLower(encoding.EncodeToString(id[:]))
+}
+
+// LoginMethods describes the methods that the login page offers.
+type LoginMethods struct {
+	Email       bool             `json:"email"`        // codes can be sent by e-mail
+	Phone       bool             `json:"phone"`        // codes can be sent by SMS
+	CodesLogged bool             `json:"codes_logged"` // in development, codes are logged instead
+	SignUp      SignUps          `json:"sign_up"`
+	PasswordMin int              `json:"password_min"` // characters
+	Providers   []ProviderButton `json:"providers"`
+}
+
+// A ProviderButton describes a social login provider on the login page.
+type ProviderButton struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 }
 
-// Ways returns those that are switched on.
-func (n *Node) Ways() Ways {
-	s, others := n.config.Sender, []ProviderWay{}
+// LoginMethods returns the login methods that are enabled.
+func (n *Node) LoginMethods() LoginMethods {
+	buttons := []ProviderButton{}
 	for _, p := range n.config.Providers {
-		others = append(others, ProviderWay{p.ID, p.Name})
+		buttons = append(buttons, ProviderButton{p.ID, p.Name})
 	}
-	return Ways{Email: s.Reaches(mail.Email), Phone: s.Reaches(mail.SMS), CodesLogged: s.Logs(), SignUp: cmp.Or(n.config.SignUps, SignUpsOpen),
-		PasswordMin: n.config.Policy.Min(false), Providers: others}
+	return LoginMethods{
+		Email:       n.config.Sender.Reaches(mail.Email),
+		Phone:       n.config.Sender.Reaches(mail.SMS),
+		CodesLogged: n.config.Sender.Logs(),
+		SignUp:      cmp.Or(n.config.SignUps, SignUpsOpen),
+		PasswordMin: n.config.Policy.Min(false),
+		Providers:   buttons,
+	}
 }

@@ -1,7 +1,6 @@
 package provider
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,125 +14,203 @@ import (
 )
 
 const (
-	answerMax      = 10 * time.Second // that an answer takes
-	answerBytesMax = 1 << 20
-	readEvery      = time.Hour       // that endpoints are kept
-	failedMin      = 5 * time.Second // until who did not answer is asked again
-	keysReadMin    = time.Minute     // between two looks for a key that is not known
+	requestTimeout      = 10 * time.Second
+	maxResponseBytes    = 1 << 20
+	metadataLifetime    = time.Hour
+	discoveryRetryDelay = 5 * time.Second
 )
 
-// endpoints is what is used of a discovery document (OpenID Connect Discovery, section 3).
-type endpoints struct {
-	Issuer    string   `json:"issuer"`
-	Authorize string   `json:"authorization_endpoint"`
-	Token     string   `json:"token_endpoint"`
-	UserInfo  string   `json:"userinfo_endpoint"`
-	Keys      string   `json:"jwks_uri"`
-	Clients   []string `json:"token_endpoint_auth_methods_supported"`
+// metadata is the part of a discovery document that is used (OpenID Connect Discovery, section 3).
+type metadata struct {
+	Issuer           string       `json:"issuer"`
+	AuthorizationURL string       `json:"authorization_endpoint"`
+	TokenURL         string       `json:"token_endpoint"`
+	UserInfoURL      string       `json:"userinfo_endpoint"`
+	KeysURL          string       `json:"jwks_uri"`
+	AuthMethods      []authMethod `json:"token_endpoint_auth_methods_supported"`
 }
 
-// discover returns the endpoints. While the provider does not answer, those of before hold.
-func (p *Provider) discover(ctx context.Context) (endpoints, error) {
+// An authMethod is a way to send the client secret to the token endpoint.
+type authMethod string
+
+const (
+	secretBasic authMethod = "client_secret_basic"
+	secretPost  authMethod = "client_secret_post"
+)
+
+// discover returns the provider's metadata. If the cached metadata has expired and the provider is
+// unavailable, it keeps using the cached metadata.
+func (p *Provider) discover(ctx context.Context) (metadata, error) {
+	if p.Issuer == "" {
+		return metadata{
+			AuthorizationURL: p.AuthorizationURL,
+			TokenURL:         p.TokenURL,
+			UserInfoURL:      p.UserInfoURL,
+			AuthMethods:      []authMethod{secretPost},
+		}, nil
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	age := p.now().Sub(p.read)
-	switch {
-	case p.Issuer == "", p.endpoints.Token != "" && age < readEvery:
-		return p.endpoints, nil
-	case p.failed != nil && age < failedMin:
-		return endpoints{}, p.failed
+	lifetime := metadataLifetime
+	if p.discoveryErr != nil {
+		lifetime = discoveryRetryDelay
 	}
-	var fresh endpoints
-	err := p.get(context.WithoutCancel(ctx), p.Issuer+"/.well-known/openid-configuration", "", &fresh)
-	if err == nil && !p.Is(fresh.Issuer) { // section 4.3
-		err = fmt.Errorf("the discovery document of %s has a different issuer, %q", p.Issuer, fresh.Issuer)
-	}
-	for _, text := range []string{fresh.Authorize, fresh.Token, fresh.Keys} {
-		if err == nil {
-			err = safe(text)
+	if p.now().Sub(p.discoveredAt) >= lifetime {
+		// The result is shared, so one caller's cancellation must not fail it.
+		meta, err := p.fetchMetadata(context.WithoutCancel(ctx))
+		p.discoveredAt = p.now()
+		if err == nil || p.metadata.Issuer == "" {
+			p.metadata = meta
+			p.discoveryErr = err
 		}
 	}
-	p.read = p.now()
-	if err == nil {
-		p.endpoints = fresh
-	}
-	p.failed = err
-	if p.endpoints.Token != "" {
-		p.failed = nil
-	}
-	return p.endpoints, p.failed
+	return p.metadata, p.discoveryErr
 }
 
-// get reads JSON, with an access token if there is one.
-func (p *Provider) get(ctx context.Context, from, access string, into any) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
+// fetchMetadata requests and validates the discovery document.
+func (p *Provider) fetchMetadata(ctx context.Context) (metadata, error) {
+	body, err := p.get(ctx, p.Issuer+"/.well-known/openid-configuration", "")
 	if err != nil {
-		return err
+		return metadata{}, err
 	}
-	if access != "" {
-		r.Header.Set("Authorization", "Bearer "+access)
+	var meta metadata
+	if err := json.Unmarshal(body, &meta); err != nil {
+		return metadata{}, fmt.Errorf("decode the discovery document: %w", err)
 	}
-	return p.do(r, into)
+	if !p.isIssuer(meta.Issuer) { // OpenID Connect Discovery, section 4.3
+		return metadata{}, fmt.Errorf("the discovery document of %s has a different issuer, %q",
+			p.Issuer, meta.Issuer)
+	}
+	if err := checkHTTPS(meta.AuthorizationURL, meta.TokenURL, meta.KeysURL); err != nil {
+		return metadata{}, fmt.Errorf("the discovery document has an invalid endpoint: %w", err)
+	}
+	return meta, nil
 }
 
-func (p *Provider) do(r *http.Request, into any) error {
-	r.Header.Set("Accept", "application/json")
-	answer, err := p.client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(answer.Body, answerBytesMax))
-	if err != nil {
-		return err
-	}
-	var problem struct{ Error string } // RFC 6749, section 5.2; Naver sends it with 200
-	_ = json.Unmarshal(data, &problem)
-	if answer.StatusCode != http.StatusOK || problem.Error != "" {
-		return fmt.Errorf("%s responded with %d %s", r.URL.Host, answer.StatusCode, problem.Error)
-	}
-	return unmarshal(data, into)
-}
-
-// unmarshal reads numbers as json.Number, because ids may have more digits than a float64.
-func unmarshal(data []byte, into any) error {
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.UseNumber()
-	return decoder.Decode(into)
-}
-
+// tokens is a response of the token endpoint.
 type tokens struct {
 	Access string `json:"access_token"`
 	ID     string `json:"id_token"`
 }
 
-// exchange gives the code for tokens. The client's secret goes into the form where the provider takes it there, as Google, Kakao and Apple
-// do; otherwise by Basic, which is what a discovery document means that says nothing (section 3).
-func (p *Provider) exchange(ctx context.Context, e endpoints, f Flow, code string) (t tokens, err error) {
-	form := url.Values{"grant_type": {"authorization_code"}, "code": {code}, "redirect_uri": {f.Redirect}, "code_verifier": {f.Verifier}, "client_id": {p.ClientID}}
-	if p.Issuer == "" {
-		form.Set("state", f.State) // Naver wants it
+// redeemCode exchanges an authorization code for tokens.
+//
+// The metadata lists the authentication methods that the provider supports, but not the one that
+// this client is registered with. If the provider rejects the client, redeemCode therefore tries the
+// other method, and uses the accepted one from then on. The code survives the first attempt, because
+// a provider authenticates the client before it looks up the code.
+func (p *Provider) redeemCode(ctx context.Context, meta metadata, flow Flow, code string) (tokens, error) {
+	method := secretBasic // the default of OpenID Connect Discovery, section 3
+	if accepted := p.authMethod.Load(); accepted != nil {
+		method = *accepted
+	} else if slices.Contains(meta.AuthMethods, secretPost) {
+		method = secretPost
 	}
-	secret := p.Secret
-	if p.secret != nil {
-		if secret, err = p.secret(p.now()); err != nil {
-			return t, err
+	body, err := p.requestTokens(ctx, meta, flow, code, method)
+	if isClientRejected(err) && p.Secret != "" {
+		if method == secretBasic {
+			method = secretPost
+		} else {
+			method = secretBasic
 		}
+		body, err = p.requestTokens(ctx, meta, flow, code, method)
 	}
-	inForm := p.Issuer == "" || slices.Contains(e.Clients, "client_secret_post")
-	if inForm && secret != "" {
+	if isClientRejected(err) {
+		return tokens{}, fmt.Errorf("%w; check the client's ID and secret in PROVIDERS", err)
+	}
+	if err != nil {
+		return tokens{}, err
+	}
+	p.authMethod.Store(&method)
+	var result tokens
+	err = json.Unmarshal(body, &result)
+	return result, err
+}
+
+// requestTokens sends one token request, and returns the body of the response.
+func (p *Provider) requestTokens(
+	ctx context.Context, meta metadata, flow Flow, code string, method authMethod,
+) ([]byte, error) {
+	secret, err := p.clientSecret()
+	if err != nil {
+		return nil, err
+	}
+	form := url.Values{
+		"grant_type":    {"authorization_code"},
+		"code":          {code},
+		"redirect_uri":  {flow.Redirect},
+		"code_verifier": {flow.Verifier},
+		"client_id":     {p.ClientID},
+	}
+	if p.Issuer == "" {
+		form.Set("state", flow.State) // Naver requires it
+	}
+	if secret != "" && method == secretPost {
 		form.Set("client_secret", secret)
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, e.Token, strings.NewReader(form.Encode()))
+	body := strings.NewReader(form.Encode())
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, meta.TokenURL, body)
 	if err != nil {
-		return t, err
+		return nil, err
 	}
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if !inForm && secret != "" {
+	if secret != "" && method == secretBasic {
+		// Both parts are form-encoded first (RFC 6749, section 2.3.1).
 		r.SetBasicAuth(url.QueryEscape(p.ClientID), url.QueryEscape(secret))
 	}
-	if err = p.do(r, &t); err == nil && t.Access == "" && t.ID == "" {
-		err = errors.New("the provider's response has no tokens")
+	return p.send(r)
+}
+
+// get returns the body at target. It sends accessToken as a bearer token unless that is empty.
+func (p *Provider) get(ctx context.Context, target, accessToken string) ([]byte, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return nil, err
 	}
-	return t, err
+	if accessToken != "" {
+		r.Header.Set("Authorization", "Bearer "+accessToken)
+	}
+	return p.send(r)
+}
+
+// send returns the body of a successful response. An error response is a *responseError.
+func (p *Provider) send(r *http.Request) ([]byte, error) {
+	r.Header.Set("Accept", "application/json")
+	response, err := p.client.Do(r)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
+	if err != nil {
+		return nil, err
+	}
+	var failure struct{ Error string }
+	_ = json.Unmarshal(body, &failure) // the body need not be JSON
+	// Naver sends errors with status 200.
+	if response.StatusCode != http.StatusOK || failure.Error != "" {
+		return nil, &responseError{r.URL.String(), response.StatusCode, failure.Error}
+	}
+	return body, nil
+}
+
+// A responseError is an error response from a provider.
+type responseError struct {
+	url    string
+	status int
+	code   string // RFC 6749, section 5.2; may be empty
+}
+
+func (e *responseError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("%s responded with %d %.100s", e.url, e.status, e.code))
+}
+
+// isClientRejected reports whether err means that client authentication failed.
+func isClientRejected(err error) bool {
+	e, ok := errors.AsType[*responseError](err)
+	if !ok {
+		return false
+	}
+	return e.status == http.StatusUnauthorized ||
+		e.code == "invalid_client" || e.code == "unauthorized_client"
 }

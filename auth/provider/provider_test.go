@@ -5,7 +5,9 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/pem"
+	"maps"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -18,139 +20,361 @@ import (
 	"dongne/internal/token"
 )
 
+type object = map[string]any
+
 func clock() time.Time { return time.Unix(1_790_000_000, 0) }
 
-var flow = Flow{State: "s", Nonce: "n", Verifier: strings.Repeat("v", 43), Redirect: "http://127.0.0.1:1/login/callback"}
+var flow = Flow{
+	State:    "s",
+	Nonce:    "n",
+	Verifier: strings.Repeat("v", 43),
+	Redirect: "http://127.0.0.1:1/login/callback",
+}
 
-// visit logs in at a provider, and returns what it sends back.
-func visit(t *testing.T, p *Provider) url.Values {
+// start starts an upstream provider whose user is kim, and returns it with a client for it.
+func start(t *testing.T) (*providertest.Provider, *Provider) {
+	upstream := providertest.Start(t, clock)
+	upstream.Claims = object{"sub": "kim"}
+	return upstream, must(New(Config{
+		ID:         "work",
+		Issuer:     upstream.URL + "/",
+		ClientID:   providertest.ClientID,
+		Secret:     providertest.Secret,
+		TrustEmail: true,
+	}, clock))
+}
+
+// authorize opens the provider's login page, and returns the parameters of the callback.
+func authorize(t *testing.T, p *Provider) url.Values {
 	t.Helper()
-	reply := testhttp.NewClient(t, "").Get(must(p.Begin(t.Context(), flow)))
+	reply := testhttp.NewClient(t, "").Get(must(p.LoginURL(t.Context(), flow)))
 	return must(url.Parse(reply.Header.Get("Location"))).Query()
 }
 
-func setting(other *providertest.Provider) Setting {
-	return Setting{ID: "own", Issuer: other.URL, ClientID: providertest.ClientID, Secret: providertest.Secret}
+func logIn(t *testing.T, p *Provider) (Login, error) {
+	t.Helper()
+	return p.HandleCallback(t.Context(), flow, authorize(t, p))
 }
 
-func TestLogIn(t *testing.T) {
-	other := providertest.Start(t, clock)
-	other.Claims = map[string]any{"sub": "1158", "name": "민지", "email": "minji@example.com", "email_verified": true}
-	for believed, s := range map[bool]Setting{false: setting(other), true: {ID: "own", Issuer: other.URL + "/", ClientID: providertest.ClientID, Secret: providertest.Secret, EmailProven: true}} {
-		p := must(New(s, clock))
-		who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code"))
-		if want := (Person{"1158", "민지", "minji@example.com", believed}); err != nil || who != want {
-			t.Errorf("it is %+v, %v, want %+v", who, err, want)
-		}
+func TestCodeIsBoundToFlow(t *testing.T) {
+	_, p := start(t)
+	other := flow
+	other.Verifier = "x"
+	if login, err := p.HandleCallback(t.Context(), other, authorize(t, p)); err == nil {
+		t.Errorf("with another verifier: got %+v", login)
 	}
-	p := must(New(setting(other), clock))
-	code := visit(t, p).Get("code")
-	if who, err := p.Finish(t.Context(), Flow{Nonce: "n", Verifier: "x", Redirect: flow.Redirect}, code); err == nil {
-		t.Errorf("with another verifier it is %+v", who)
+	params := authorize(t, p)
+	if login, err := p.HandleCallback(t.Context(), flow, params); login.Subject != "kim" {
+		t.Errorf("got %+v, %v", login, err)
 	}
-	if who, err := p.Finish(t.Context(), flow, code); err == nil {
-		t.Errorf("with a code that was used it is %+v", who)
+	if login, err := p.HandleCallback(t.Context(), flow, params); err == nil {
+		t.Errorf("with a used code: got %+v", login)
 	}
 }
 
-// TestIDTokenRefused: each claim of an ID token that is wrong, and a header that lies, keeps people out.
-func TestIDTokenRefused(t *testing.T) {
-	for name, wrong := range map[string]map[string]any{
-		"another issuer": {"iss": "https://accounts.example"}, "another client": {"aud": "another"}, "two clients": {"aud": []string{"dongne", "another"}},
-		"another log-in": {"nonce": "another"}, "an old one": {"exp": clock().Add(-2 * time.Minute).Unix()}, "one of tomorrow": {"iat": clock().Add(time.Hour).Unix()},
-		"nobody": {"sub": ""}, "a subject without end": {"sub": strings.Repeat("x", 256)}, "no nonce": {"nonce": nil}, "none": {"alg": "none"}, "a symmetric one": {"alg": "HS256"},
+func TestIDToken(t *testing.T) {
+	twoClients := []string{"dongne", "another"}
+	for name, test := range map[string]struct {
+		header, claims object
+		wantErr        string
+	}{
+		"no kid":               {header: object{"kid": nil}},
+		"two audiences, azp":   {claims: object{"aud": twoClients, "azp": "dongne"}},
+		"within the skew":      {claims: object{"exp": float64(clock().Unix()) - 30.5}},
+		"two audiences":        {nil, object{"aud": twoClients}, "another client"},
+		"another audience":     {nil, object{"aud": "another"}, "audience"},
+		"another issuer":       {nil, object{"iss": "https://accounts.example"}, "issuer"},
+		"Google's bare issuer": {nil, object{"iss": "accounts.google.com"}, "issuer"},
+		"another nonce":        {nil, object{"nonce": "another"}, "nonce"},
+		"no nonce":             {nil, object{"nonce": nil}, "nonce"},
+		"expired":              {nil, object{"exp": clock().Unix() - 120}, "expired"},
+		"no exp":               {nil, object{"exp": nil}, "expired"},
+		"issued in the future": {nil, object{"iat": clock().Unix() + 120}, "not valid yet"},
+		"no subject":           {nil, object{"sub": ""}, "user ID"},
+		"long subject":         {nil, object{"sub": strings.Repeat("x", 256)}, "user ID"},
+		"unknown key":          {object{"kid": "2"}, nil, token.ErrUnknownKey.Error()},
+		"alg none":             {object{"alg": "none"}, nil, token.ErrAlgorithm.Error()},
+		"alg HS256":            {object{"alg": "HS256"}, nil, token.ErrAlgorithm.Error()},
 	} {
-		other := providertest.Start(t, clock)
-		other.Claims = map[string]any{"sub": "1"}
-		for claim, value := range wrong {
-			other.Claims[claim] = value
+		upstream, p := start(t)
+		upstream.Header = test.header
+		maps.Copy(upstream.Claims, test.claims)
+		if _, err := logIn(t, p); !matchesError(err, test.wantErr) {
+			t.Errorf("%s: got error %v, want %q", name, err, test.wantErr)
 		}
-		other.Alg, _ = wrong["alg"].(string)
-		p := must(New(setting(other), clock))
-		if who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code")); err == nil {
-			t.Errorf("%s: it is %+v", name, who)
-		}
-	}
-	other := providertest.Start(t, clock)
-	other.Claims = map[string]any{"sub": "1", "aud": []string{"dongne", "another"}, "azp": "dongne"}
-	p := must(New(setting(other), clock))
-	if _, err := p.Finish(t.Context(), flow, visit(t, p).Get("code")); err != nil {
-		t.Errorf("a token for two clients, above all ours: %v", err)
 	}
 }
 
-// TestMapping: a provider of OAuth 2 says who it is in its own words.
-func TestMapping(t *testing.T) {
-	other := providertest.Start(t, clock)
-	other.Claims = map[string]any{"id": 12345678901234567, "email": "minji@example.com", "name": "민지"}
-	p := must(New(Setting{ID: "naver", ClientID: providertest.ClientID, Secret: providertest.Secret,
-		Authorize: other.URL + "/authorize", Token: other.URL + "/token", UserInfo: other.URL + "/me"}, clock))
-	who, err := p.Finish(t.Context(), flow, visit(t, p).Get("code"))
-	if want := (Person{"12345678901234567", "민지", "minji@example.com", false}); err != nil || who != want {
-		t.Errorf("it is %+v, %v, want %+v", who, err, want)
+func TestKeyRotation(t *testing.T) {
+	upstream, p := start(t)
+	must(logIn(t, p))
+	upstream.KeyID = "2"
+	if _, err := logIn(t, p); err != nil {
+		t.Error(err)
 	}
 }
 
-// TestAway: of a provider that does not answer what it said before holds, and it is not asked again at once.
-func TestAway(t *testing.T) {
+func TestGoogleIssuer(t *testing.T) {
+	p := must(New(Config{ID: "google", ClientID: "g"}, clock))
+	if !p.isIssuer("accounts.google.com") || p.isIssuer("http://accounts.google.com") {
+		t.Error("Google's issuer must have the scheme https or none")
+	}
+}
+
+// A client that is registered with either method works whatever the provider lists. A wrong first
+// choice costs one extra request, once.
+func TestClientAuthentication(t *testing.T) {
+	both := []authMethod{secretBasic, secretPost}
+	for _, test := range []struct {
+		listed       []authMethod
+		registered   authMethod
+		wantRequests int32 // for two logins
+	}{
+		{nil, secretBasic, 2},
+		{nil, secretPost, 3},
+		{[]authMethod{secretPost}, secretPost, 2},
+		{both, secretPost, 2},
+		{both, secretBasic, 3},
+	} {
+		upstream, p := start(t)
+		upstream.Metadata = object{"token_endpoint_auth_methods_supported": test.listed}
+		upstream.SecretPost = test.registered == secretPost
+		for range 2 {
+			if _, err := logIn(t, p); err != nil {
+				t.Errorf("%v: %v", test, err)
+			}
+		}
+		if got := upstream.Requests.Load(); got != test.wantRequests {
+			t.Errorf("%v: got %d requests", test, got)
+		}
+	}
+	_, p := start(t)
+	p.Secret = "wrong"
+	if _, err := logIn(t, p); !matchesError(err, "invalid_client; check the client's ID and secret") {
+		t.Errorf("with a wrong secret: %v", err)
+	}
+}
+
+func TestProfile(t *testing.T) {
+	const a, b = "a@example.com", "b@example.com"
+	full := object{"name": "Kim", "preferred_username": "k", "email": a, "email_verified": true}
+	fullProfile := Profile{"Kim", "k", a, true}
+	for name, test := range map[string]struct {
+		idToken, userInfo object
+		want              Profile
+		wantErr           string
+	}{
+		"complete ID token": {full, object{"name": "not requested"}, fullProfile, ""},
+		"userinfo only":     {nil, full, fullProfile, ""},
+		"no endpoint":       {object{"name": "Kim"}, nil, Profile{Name: "Kim"}, ""},
+		"given and family": {object{"given_name": "Ana", "family_name": "Lee", "nickname": "x"}, nil,
+			Profile{Name: "Ana Lee"}, ""},
+		"Korean name": {object{"given_name": "민지", "family_name": "김"}, nil, Profile{Name: "김민지"}, ""},
+		"nickname":    {object{"nickname": "ana"}, nil, Profile{Name: "ana"}, ""},
+		"verified as a string": {object{"email": a, "email_verified": "true"}, nil,
+			Profile{Email: a, EmailVerified: true}, ""},
+		"verified only in userinfo": {object{"email": a}, object{"email": b, "email_verified": true},
+			Profile{Email: b, EmailVerified: true}, ""},
+		"flag without address in userinfo": {object{"email": a}, object{"email_verified": true},
+			Profile{Email: a}, ""},
+		"flag without address in ID token": {object{"email_verified": true}, object{"email": b},
+			Profile{Email: b}, ""},
+		"unverified in userinfo": {object{"email": a, "email_verified": true}, object{"email": b},
+			Profile{Email: a, EmailVerified: true}, ""},
+		"another subject": {object{"name": "Kim"}, object{"sub": "lee", "name": "Lee", "email": b},
+			Profile{Name: "Kim"}, `"lee"`},
+		"no subject": {nil, object{"sub": nil, "name": "Lee"}, Profile{}, "userinfo describes"},
+		"error": {object{"name": "Kim"}, object{"error": "server_error"},
+			Profile{Name: "Kim"}, "server_error"},
+	} {
+		upstream, p := start(t)
+		maps.Copy(upstream.Claims, test.idToken)
+		if test.userInfo != nil {
+			userInfo := object{"sub": "kim"}
+			maps.Copy(userInfo, test.userInfo)
+			upstream.UserInfo = userInfo
+		}
+		got, err := p.CompleteProfile(t.Context(), must(logIn(t, p)))
+		if got != test.want || !matchesError(err, test.wantErr) {
+			t.Errorf("%s: got %+v, %v; want %+v, %q", name, got, err, test.want, test.wantErr)
+		}
+	}
+}
+
+func TestUntrustedEmail(t *testing.T) {
+	upstream, p := start(t)
+	p.TrustEmail = false
+	upstream.Claims = object{"sub": "kim", "email": "a@example.com", "email_verified": true}
+	if got := must(logIn(t, p)).Profile; got != (Profile{Email: "a@example.com"}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestSignedUserInfo(t *testing.T) {
+	upstream, p := start(t)
+	valid := upstream.Sign(object{"sub": "kim", "name": "Kim"})
+	other := upstream.Sign(object{"sub": "kim", "name": "Kim", "aud": "another"})
+	forged := valid[:strings.LastIndex(valid, ".")] + other[strings.LastIndex(other, "."):]
+	for jwt, wantErr := range map[string]string{
+		valid: "", other: "audience", forged: token.ErrSignature.Error(),
+	} {
+		upstream.UserInfo = jwt
+		got, err := p.CompleteProfile(t.Context(), must(logIn(t, p)))
+		if !matchesError(err, wantErr) || (got.Name == "Kim") != (wantErr == "") {
+			t.Errorf("got %+v, %v; want error %q", got, err, wantErr)
+		}
+	}
+}
+
+// The subject of userinfo is compared with the claim sub, even if another claim identifies users.
+func TestMappedSubject(t *testing.T) {
+	upstream, p := start(t)
+	p.Claims = map[string]string{"sub": "oid"}
+	upstream.Claims["oid"] = "7"
+	upstream.UserInfo = object{"sub": "kim", "name": "Kim"}
+	login := must(logIn(t, p))
+	if got, err := p.CompleteProfile(t.Context(), login); login.Subject != "7" || got.Name != "Kim" {
+		t.Errorf("got %q, %+v, %v", login.Subject, got, err)
+	}
+}
+
+func TestPlainOAuth(t *testing.T) {
+	upstream := providertest.Start(t, clock)
+	upstream.SecretPost = true
+	upstream.UserInfo = object{
+		"response": object{"id": 12345678901234567, "email": "minji@example.com", "name": "민지"},
+	}
+	p := must(New(Config{
+		ID:               "naver",
+		ClientID:         providertest.ClientID,
+		Secret:           providertest.Secret,
+		AuthorizationURL: upstream.URL + "/authorize?tenant=1",
+		TokenURL:         upstream.URL + "/token",
+		UserInfoURL:      upstream.URL + "/userinfo",
+	}, clock))
+	params := authorize(t, p)
+	params.Set("iss", "https://other.example")
+	if _, err := p.HandleCallback(t.Context(), flow, params); !matchesError(err, "another issuer") {
+		t.Errorf("with another issuer: %v", err)
+	}
+	params.Set("iss", upstream.URL+"/oauth")
+	login := must(p.HandleCallback(t.Context(), flow, params))
+	got := must(p.CompleteProfile(t.Context(), login))
+	if login.Subject != "12345678901234567" || got != (Profile{Name: "민지", Email: "minji@example.com"}) {
+		t.Errorf("got %q, %+v", login.Subject, got)
+	}
+	if got := upstream.Requests.Load(); got != 2 {
+		t.Errorf("got %d requests, want one for tokens and one for userinfo", got)
+	}
+}
+
+func TestDiscovery(t *testing.T) {
+	upstream, p := start(t)
 	now := clock()
-	other := providertest.Start(t, clock)
-	known := must(New(setting(other), func() time.Time { return now }))
-	must(known.Begin(t.Context(), flow))
-	other.Close()
-	now = now.Add(2 * time.Hour)
-	if _, err := known.Begin(t.Context(), flow); err != nil {
-		t.Errorf("when it is away: %v", err)
-	}
-	unknown := must(New(setting(other), clock))
-	if to, err := unknown.Begin(t.Context(), flow); err == nil {
-		t.Errorf("nobody has said where to send people, but they go to %s", to)
-	}
-}
-
-// TestSignedSecret: Apple's clients sign their secret.
-func TestSignedSecret(t *testing.T) {
-	private := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	der := must(x509.MarshalPKCS8PrivateKey(private))
-	file := filepath.Join(t.TempDir(), "AuthKey.p8")
-	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p := must(New(Setting{ID: "apple", ClientID: "com.example.dongne", TeamID: "DEF123GHIJ",
-		KeyID: "ABC123DEFG", Key: file}, clock))
-	secret := must(p.secret(clock()))
-	var header, claims map[string]any
-	parts := strings.Split(secret, ".")
-	if err := decode(parts[0], &header); err != nil || header["kid"] != "ABC123DEFG" || header["alg"] != "ES256" {
-		t.Errorf("header %v, %v", header, err)
-	}
-	if err := decode(parts[1], &claims); err != nil || claims["iss"] != "DEF123GHIJ" || claims["sub"] != "com.example.dongne" || claims["aud"] != "https://appleid.apple.com" {
-		t.Errorf("claims %v, %v", claims, err)
-	}
-	public := must(token.NewKey(private.Public()))
-	set := must(token.Set{public}.Encode())
-	var keys struct{ Keys []key }
-	if err := decode(encode(set), &keys); err != nil {
-		t.Fatal(err)
-	}
-	signature, err := base64url.DecodeString(parts[2])
-	if err != nil || !keys.Keys[0].signed("ES256", parts[0]+"."+parts[1], signature) {
-		t.Errorf("the secret's signature is wrong: %v", err)
-	}
-}
-
-func TestRead(t *testing.T) {
-	all, err := Read(`[{"id":"google","client_id":"g","client_secret":"x"},{"id":"kakao","client_id":"k"},{"id":"naver","client_id":"n"},{"id":"work","name":"Work","issuer":"https://sso.example","client_id":"w"}]`, clock)
-	if err != nil || len(all) != 4 || all[0].Issuer != "https://accounts.google.com" || all[1].Name != "카카오" || all[3].Scope != "openid email profile" {
-		t.Errorf("%+v, %v", all, err)
-	}
-	for _, text := range []string{"{}", "/nowhere", `[{"id":"google"}]`, `[{"id":"x","client_id":"s3cret"}]`, `[{"id":"x","issuer":"http://sso.example","client_id":"s3cret"}]`,
-		`[{"id":"mailto","issuer":"https://sso.example","client_id":"x"}]`, `[{"id":"google","client_id":"x"},{"id":"google","client_id":"x"}]`, `[{"id":"google","client_id":"x","secret":"s3cret"}]`,
-		`[{"id":"apple","client_id":"x","key":"s3cret"}]`, `[{"id":"Google","client_id":"x"}]`} {
-		if all, err := Read(text, clock); err == nil || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("%s: %+v, %v", text, all, err)
+	p.now = func() time.Time { return now }
+	for _, step := range []struct {
+		metadata object
+		advance  time.Duration
+		wantErr  string
+	}{
+		{object{"issuer": "https://other.example"}, 0, "different issuer"},
+		{nil, time.Second, "different issuer"}, // the failure is cached
+		{object{"token_endpoint": "http://other.example"}, discoveryRetryDelay, "not an https URL"},
+		{nil, discoveryRetryDelay, ""},
+		{object{"issuer": "https://other.example"}, metadataLifetime, ""}, // the old metadata is kept
+	} {
+		upstream.Metadata = step.metadata
+		now = now.Add(step.advance)
+		if _, err := p.LoginURL(t.Context(), flow); !matchesError(err, step.wantErr) {
+			t.Errorf("%v: got error %v", step, err)
 		}
 	}
+}
+
+func TestAppleProfile(t *testing.T) {
+	upstream := providertest.Start(t, clock)
+	upstream.Claims = object{"sub": "001", "email": "relay@example.com"}
+	p := must(New(Config{
+		ID: "apple", Issuer: upstream.URL, ClientID: providertest.ClientID, Secret: providertest.Secret,
+	}, clock))
+	loginURL := must(p.LoginURL(t.Context(), flow))
+	if !strings.Contains(loginURL, "&scope=name%20email&") ||
+		!strings.Contains(loginURL, "&response_mode=form_post&") {
+		t.Errorf("got %s", loginURL)
+	}
+	for user, wantName := range map[string]string{
+		`{"name":{"firstName":"Ana","lastName":"Lee"},"email":"forged@example.com"}`: "Ana Lee",
+		`{"name":[]}`: "", `{`: "", ``: "",
+	} {
+		params := authorize(t, p)
+		params.Set("user", user)
+		got := must(p.HandleCallback(t.Context(), flow, params)).Profile
+		if got != (Profile{Name: wantName, Email: "relay@example.com"}) {
+			t.Errorf("user %s: got %+v", user, got)
+		}
+	}
+}
+
+func TestAppleSecret(t *testing.T) {
+	private := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	block := &pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(private))}
+	file := filepath.Join(t.TempDir(), "AuthKey.p8")
+	if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := must(New(Config{
+		ID: "apple", ClientID: "com.example.dongne", TeamID: "TEAM", KeyID: "KEY", Key: file,
+	}, clock))
+	secret := must(p.clientSecret())
+	header := must(base64.RawURLEncoding.DecodeString(strings.Split(secret, ".")[0]))
+	if want := `{"alg":"ES256","kid":"KEY"}`; string(header) != want {
+		t.Errorf("got header %s, want %s", header, want)
+	}
+	keys := token.Set{{ID: "KEY", Alg: token.ES256, Public: private.Public()}}
+	payload, err := keys.VerifyJWS(secret)
+	const want = `{"aud":"https://appleid.apple.com","exp":1790000300,"iat":1790000000,` +
+		`"iss":"TEAM","sub":"com.example.dongne"}`
+	if string(payload) != want {
+		t.Errorf("got %s, %v; want %s", payload, err, want)
+	}
+}
+
+func TestParse(t *testing.T) {
+	all := must(Parse(`[
+		{"id":"google","client_id":"g","client_secret":"x"},
+		{"id":"kakao","client_id":"k"},
+		{"id":"naver","client_id":"n"},
+		{"id":"work","issuer":"https://sso.example","client_id":"w"}]`, clock))
+	if all[0].Issuer != googleIssuer || all[1].Name != "카카오" || all[2].Scope != "" ||
+		all[3].Scope != defaultScope {
+		t.Errorf("got %+v", all)
+	}
+	for _, text := range []string{
+		`{}`,
+		`/nowhere`,
+		`[{"id":"google"}]`,
+		`[{"id":"Google","client_id":"x"}]`,
+		`[{"id":"x","client_id":"s3cret"}]`,
+		`[{"id":"x","client_id":"s3cret","claims":{"sub":"id"}}]`,
+		`[{"id":"x","issuer":"http://sso.example","client_id":"s3cret"}]`,
+		`[{"id":"mailto","issuer":"https://sso.example","client_id":"x"}]`,
+		`[{"id":"google","client_id":"x"},{"id":"google","client_id":"x"}]`,
+		`[{"id":"google","client_id":"x","secret":"s3cret"}]`,
+		`[{"id":"google","client_id":"x","response_mode":"fragment"}]`,
+		`[{"id":"apple","client_id":"x","key":"s3cret","team_id":"t","key_id":"k"}]`,
+	} {
+		if all, err := Parse(text, clock); err == nil || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%s: got %+v, %v", text, all, err)
+		}
+	}
+}
+
+// matchesError reports whether err contains want or, if want is empty, whether err is nil.
+func matchesError(err error, want string) bool {
+	if want == "" {
+		return err == nil
+	}
+	return err != nil && strings.Contains(err.Error(), want)
 }
 
 // must is for setup that is not expected to fail.

@@ -10,137 +10,191 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"io"
+	"maps"
 	"math/big"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// The client that it knows.
+// The credentials of the provider's only client.
 const (
 	ClientID = "dongne"
 	Secret   = "a secret & more"
 )
 
-// Provider is one. Set its fields before somebody logs in.
+const accessToken = "opaque"
+
+// A Provider is a running provider. Set its fields before a login, not during one.
 type Provider struct {
 	*httptest.Server
-	Claims map[string]any // of who logs in; they win over the others of the ID token
-	Now    func() time.Time
-	Alg    string // in the header of ID tokens; "": RS256
+	Claims     map[string]any // added to the ID token; they override its standard claims
+	Header     map[string]any // added to the header of every JWT
+	KeyID      string         // the ID of the signing key
+	Metadata   map[string]any // added to the discovery document
+	SecretPost bool           // the client must use client_secret_post, not client_secret_basic
 
-	t    testing.TB
-	key  *rsa.PrivateKey
-	mu   sync.Mutex
-	asks map[string]url.Values // by code, what was asked for; guarded by mu
+	// UserInfo is the userinfo response: a string is sent as a JWT, and any other value as JSON. If it
+	// is nil, the provider has no userinfo endpoint.
+	UserInfo any
+
+	// Requests counts the requests to the token and userinfo endpoints.
+	Requests atomic.Int32
+
+	t     testing.TB
+	now   func() time.Time
+	key   *rsa.PrivateKey
+	mu    sync.Mutex
+	codes map[string]url.Values // the authorization request of each unused code; guarded by mu
 }
 
-var key = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
+var generateKey = sync.OnceValues(func() (*rsa.PrivateKey, error) {
+	return rsa.GenerateKey(rand.Reader, 2048)
+})
 
-// Start starts one, which ends with the test.
+// Start starts a provider that stops at the end of the test.
 func Start(t testing.TB, now func() time.Time) *Provider {
 	t.Helper()
-	private, err := key()
+	key, err := generateKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Provider{t: t, Now: now, key: private, asks: map[string]url.Values{}}
+	p := &Provider{KeyID: "1", t: t, now: now, key: key, codes: map[string]url.Values{}}
 	routes := http.NewServeMux()
-	routes.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, 200, map[string]any{"issuer": p.URL, "authorization_endpoint": p.URL + "/authorize?tenant=1", "token_endpoint": p.URL + "/token",
-			"userinfo_endpoint": p.URL + "/me", "jwks_uri": p.URL + "/keys"})
-	})
-	routes.HandleFunc("GET /authorize", p.authorize)
-	routes.HandleFunc("POST /token", p.token)
-	routes.HandleFunc("GET /keys", p.keys)
-	routes.HandleFunc("GET /me", p.me)
+	routes.HandleFunc("GET /.well-known/openid-configuration", p.serveMetadata)
+	routes.HandleFunc("GET /authorize", p.serveAuthorize)
+	routes.HandleFunc("POST /token", p.serveToken)
+	routes.HandleFunc("GET /keys", p.serveKeys)
+	routes.HandleFunc("GET /userinfo", p.serveUserInfo)
 	p.Server = httptest.NewServer(routes)
 	t.Cleanup(p.Close)
 	return p
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // a client that has gone does not matter
-}
-
-func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	if q.Get("client_id") != ClientID || q.Get("response_type") != "code" || q.Get("tenant") == "" && q.Get("nonce") != "" && q.Get("scope") != "" ||
-		q.Get("state") == "" || q.Get("code_challenge_method") != "S256" {
-		p.t.Errorf("invalid authorization request: %v", q)
-	}
-	code := rand.Text()
-	p.mu.Lock()
-	p.asks[code] = q
-	p.mu.Unlock()
-	http.Redirect(w, r, q.Get("redirect_uri")+"?"+url.Values{"code": {code}, "state": {q.Get("state")}}.Encode(), http.StatusFound)
-}
-
-func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
-	code := r.PostFormValue("code")
-	p.mu.Lock()
-	asked := p.asks[code]
-	delete(p.asks, code)
-	p.mu.Unlock()
-	user, secret, basic := r.BasicAuth()
-	id, idErr := url.QueryUnescape(user)
-	known, secretErr := url.QueryUnescape(secret)
-	if !basic {
-		id, known = r.PostFormValue("client_id"), r.PostFormValue("client_secret")
-	}
-	challenge := sha256.Sum256([]byte(r.PostFormValue("code_verifier")))
-	switch {
-	case idErr != nil, secretErr != nil, id != ClientID, known != Secret:
-		answer(w, 401, map[string]string{"error": "invalid_client"})
-	case asked == nil, r.PostFormValue("redirect_uri") != asked.Get("redirect_uri"), encode(challenge[:]) != asked.Get("code_challenge"):
-		answer(w, 400, map[string]string{"error": "invalid_grant"})
-	default:
-		answer(w, 200, map[string]string{"access_token": "opaque", "token_type": "Bearer", "id_token": p.idToken(asked.Get("nonce"))})
-	}
-}
-
-func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
-
-func (p *Provider) idToken(nonce string) string {
-	claims := map[string]any{"iss": p.URL, "aud": ClientID, "iat": p.Now().Unix(), "exp": p.Now().Add(time.Hour).Unix(), "nonce": nonce}
-	for name, value := range p.Claims {
-		claims[name] = value
-	}
-	alg := p.Alg
-	if alg == "" {
-		alg = "RS256"
-	}
-	header, _ := json.Marshal(map[string]string{"alg": alg, "kid": "1", "typ": "JWT"})
-	body, err := json.Marshal(claims)
-	if err != nil {
-		p.t.Error(err)
-	}
-	text := encode(header) + "." + encode(body)
-	digest := sha256.Sum256([]byte(text))
+// Sign returns a JWT for the client with these claims.
+func (p *Provider) Sign(claims map[string]any) string {
+	header := map[string]any{"alg": "RS256", "kid": p.KeyID, "typ": "JWT"}
+	maps.Copy(header, p.Header)
+	payload := map[string]any{"iss": p.URL, "aud": ClientID}
+	maps.Copy(payload, claims)
+	signed := p.encodeJSON(header) + "." + p.encodeJSON(payload)
+	digest := sha256.Sum256([]byte(signed))
 	signature, err := rsa.SignPKCS1v15(nil, p.key, crypto.SHA256, digest[:])
 	if err != nil {
 		p.t.Error(err)
 	}
-	return text + "." + encode(signature)
+	return signed + "." + encode(signature)
 }
 
-func (p *Provider) keys(w http.ResponseWriter, _ *http.Request) {
-	answer(w, 200, map[string]any{"keys": []any{
-		map[string]string{"kty": "oct", "kid": "0"},
-		map[string]string{"kty": "RSA", "use": "sig", "kid": "1", "n": encode(p.key.N.Bytes()), "e": encode(big.NewInt(int64(p.key.E)).Bytes())},
+func (p *Provider) serveMetadata(w http.ResponseWriter, _ *http.Request) {
+	metadata := map[string]any{
+		"issuer":                 p.URL,
+		"authorization_endpoint": p.URL + "/authorize?tenant=1",
+		"token_endpoint":         p.URL + "/token",
+		"jwks_uri":               p.URL + "/keys",
+	}
+	if p.UserInfo != nil {
+		metadata["userinfo_endpoint"] = p.URL + "/userinfo"
+	}
+	maps.Copy(metadata, p.Metadata)
+	writeJSON(w, http.StatusOK, metadata)
+}
+
+func (p *Provider) serveAuthorize(w http.ResponseWriter, r *http.Request) {
+	query := r.URL.Query()
+	for name, want := range map[string]string{
+		"client_id": ClientID, "response_type": "code", "code_challenge_method": "S256", "tenant": "1",
+	} {
+		if query.Get(name) != want {
+			p.t.Errorf("authorization request: %s is %q, want %q", name, query.Get(name), want)
+		}
+	}
+	code := rand.Text()
+	p.mu.Lock()
+	p.codes[code] = query
+	p.mu.Unlock()
+	params := url.Values{"code": {code}, "state": {query.Get("state")}}
+	http.Redirect(w, r, query.Get("redirect_uri")+"?"+params.Encode(), http.StatusFound)
+}
+
+func (p *Provider) serveToken(w http.ResponseWriter, r *http.Request) {
+	p.Requests.Add(1)
+	if !p.isClient(r) {
+		writeJSON(w, http.StatusUnauthorized, map[string]string{"error": "invalid_client"})
+		return
+	}
+	code := r.PostFormValue("code")
+	p.mu.Lock()
+	request := p.codes[code]
+	delete(p.codes, code)
+	p.mu.Unlock()
+	challenge := sha256.Sum256([]byte(r.PostFormValue("code_verifier")))
+	if encode(challenge[:]) != request.Get("code_challenge") ||
+		r.PostFormValue("redirect_uri") != request.Get("redirect_uri") {
+		writeJSON(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
+		return
+	}
+	claims := map[string]any{
+		"iat":   p.now().Unix(),
+		"exp":   p.now().Add(time.Hour).Unix(),
+		"nonce": request.Get("nonce"),
+	}
+	maps.Copy(claims, p.Claims)
+	writeJSON(w, http.StatusOK, map[string]string{
+		"access_token": accessToken, "token_type": "Bearer", "id_token": p.Sign(claims),
+	})
+}
+
+// isClient reports whether r has the client's credentials, by the registered method and no other.
+func (p *Provider) isClient(r *http.Request) bool {
+	user, password, isBasic := r.BasicAuth()
+	if p.SecretPost {
+		return !isBasic &&
+			r.PostFormValue("client_id") == ClientID && r.PostFormValue("client_secret") == Secret
+	}
+	return user == ClientID && password == url.QueryEscape(Secret) &&
+		r.PostFormValue("client_secret") == ""
+}
+
+func (p *Provider) serveKeys(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, map[string]any{"keys": []map[string]string{
+		{"kty": "oct", "kid": "0"},
+		{"kty": "RSA", "use": "sig", "kid": p.KeyID,
+			"n": encode(p.key.N.Bytes()), "e": encode(big.NewInt(int64(p.key.E)).Bytes())},
 	}})
 }
 
-// me answers as Naver does, whose members are in another.
-func (p *Provider) me(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Authorization") != "Bearer opaque" {
-		answer(w, 401, map[string]string{"error": "invalid_token"})
+func (p *Provider) serveUserInfo(w http.ResponseWriter, r *http.Request) {
+	p.Requests.Add(1)
+	if r.Header.Get("Authorization") != "Bearer "+accessToken {
+		writeJSON(w, http.StatusUnauthorized, map[string]string{"error": "invalid_token"})
 		return
 	}
-	answer(w, 200, map[string]any{"resultcode": "00", "response": p.Claims})
+	if jwt, ok := p.UserInfo.(string); ok {
+		w.Header().Set("Content-Type", "application/jwt")
+		_, _ = io.WriteString(w, jwt) // the client may have disconnected
+		return
+	}
+	writeJSON(w, http.StatusOK, p.UserInfo)
+}
+
+func (p *Provider) encodeJSON(v any) string {
+	data, err := json.Marshal(v)
+	if err != nil {
+		p.t.Error(err)
+	}
+	return encode(data)
+}
+
+func encode(data []byte) string { return base64.RawURLEncoding.EncodeToString(data) }
+
+func writeJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // the client may have disconnected
 }
