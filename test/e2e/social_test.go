@@ -1,0 +1,73 @@
+package e2e
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"dongne/internal/serve"
+	"dongne/internal/serve/servetest"
+)
+
+// TestSocialLogin logs in through the gateway with the npm package oidc-provider, in a browser.
+func TestSocialLogin(t *testing.T) {
+	t.Parallel()
+	const secret = "100% secret: a+b & c" // changes when it is form-encoded
+	browser := newBrowser(t)
+	front := newRelay(t)
+	issuer := front.url() + "/auth"
+	upstream, _, stop := launchNode(t, installNode(t, "provider"),
+		"server.mjs", issuer+"/login/callback", secret)
+	t.Cleanup(stop)
+	providers := fmt.Sprintf(`[
+		{"id":"query","name":"Query","issuer":%[1]q,"client_id":"default","client_secret":%[2]q,
+			"email_proven":true},
+		{"id":"form","name":"Form","issuer":%[1]q,"client_id":"signed","client_secret":%[2]q,
+			"email_proven":true,"response_mode":"form_post"}]`,
+		upstream.AwaitLine(t, `^issuer (\S+)`)[1], secret)
+
+	auth := startAuth(t, "ISSUER="+issuer, "TRUSTED_PROXIES=127.0.0.1", "PROVIDERS="+providers)
+	env := []string{gatewayData(t)}
+	nowhere := newRelay(t)
+	for _, name := range services(t) {
+		env = append(env, serve.VariablePrefix(name)+"URL="+nowhere.url())
+	}
+	gateway := startGateway(t, append(env, "AUTH_URL=http://"+auth.Addr)...)
+	front.lead(gateway.Addr)
+	servetest.NewClient(t, issuer).AwaitReady()
+
+	for button, login := range map[string]string{"Query": "Ana", "Form": "Bo"} {
+		p := newTab(t, browser, login, issuer+"/login?next="+url.QueryEscape("/auth/userinfo"))
+		p.logInAtProvider("#providers", button, login)
+		lower := strings.ToLower(login)
+		p.shows(`"sub":"` + lower + `.lee"`)
+		p.shows(`"name":"` + login + ` Lee"`)
+		p.shows(`"email":"` + lower + `@example.com"`)
+		p.shows(`"email_verified":true`)
+	}
+
+	// The provider is on the same site as auth, so its form arrives with the user's session cookies.
+	minji := newTab(t, browser, "minji", issuer+"/")
+	minji.until("the login form", "document.getElementById('log-in')?.checkVisibility()")
+	minji.fill("login", "minji", "password", minjiPassword)
+	minji.logInAtProvider("[aria-labelledby=methods-title]", "Form", "Minji")
+	minji.until("the linked account", "document.getElementById('methods')?.textContent.includes('Form')")
+}
+
+// logInAtProvider clicks a provider's button in a container, and logs in on oidc-provider's pages.
+func (p *tab) logInAtProvider(container, name, login string) {
+	p.t.Helper()
+	button := fmt.Sprintf(
+		"[...document.querySelectorAll('%s button')].find((b) => b.textContent.includes(%s))",
+		container, quoted(name))
+	p.until("the button "+name, button)
+	eval[bool](p, button+".click(), true")
+	p.until("the provider's login form", "document.querySelector('[name=prompt][value=login]')")
+	p.do(chromedp.SendKeys(chromedp.CSS("[name=login]"), login),
+		chromedp.SendKeys(chromedp.CSS("[name=password]"), "any"), enter)
+	p.until("the provider's consent form", "document.querySelector('[name=prompt][value=consent]')")
+	p.do(chromedp.Click(chromedp.CSS("button[type=submit]")))
+}
