@@ -102,14 +102,12 @@ async function loadUser() {
 const up = /\/gateway\/\w*$/.test(location.pathname) ? '../' : '';
 if (up) $('log-in-link').search = '?next=/gateway/';
 
-function getOrCreateRow(route) {
-  let row = rows.get(route.name);
-  if (row) return row;
-  const at = route.host
+function createRow(route) {
+  const url = route.host
     ? `//${route.host}${location.port && ':' + location.port}${route.path}`
     : up + route.path.slice(1) || './';
-  const link = make('a', { href: at, textContent: route.name });
-  row = {
+  const link = (text, path = '') => make('a', { href: url + path }, text);
+  const row = {
     summary: make('p'),
     state: make('span', { className: 'state' }),
     figures: make('p', { className: 'figures' }),
@@ -117,33 +115,20 @@ function getOrCreateRow(route) {
     operate: make('div', { className: 'operate', hidden: true }),
   };
   if (route.name === 'docs') $('docs').href = '/gateway/docs'; // the route has /docs
-  const links = make(
-    'nav',
-    { ariaLabel: route.name },
-    ...['Open', 'API reference', 'Health']
-      .slice(0, route.summary ? 3 : 1)
-      .map((what, i) => make('a', { textContent: t(what), href: at + ['', 'docs', 'health'][i] })),
-  );
-  row.item = make(
-    'li',
-    {},
-    make('header', {}, make('h2', {}, link), row.state),
-    row.summary,
-    links,
-    row.figures,
-    row.troubles,
-    row.operate,
-  );
+  const links = make('nav', { ariaLabel: route.name }, link(t('Open')));
+  if (route.summary) links.append(link(t('API reference'), 'docs'), link(t('Health'), 'health'));
+  const header = make('header', {}, make('h2', {}, link(route.name)), row.state);
+  row.item = make('li', {}, header, row.summary, links, row.figures, row.troubles, row.operate);
   addControls(route.name, row);
   $('routes').append(row.item);
-  rows.set(route.name, row);
   return row;
 }
 
 function showRoutes(routes) {
   for (const route of routes) {
-    const row = getOrCreateRow(route),
-      mode = route.mode ?? 'on';
+    if (!rows.has(route.name)) rows.set(route.name, createRow(route));
+    const row = rows.get(route.name);
+    const mode = route.mode ?? 'on';
     row.item.className = mode !== 'on' ? 'off' : route.up ? 'up' : '';
     row.state.textContent = mode !== 'on' ? t(`switched ${mode}`) : route.up ? t('up') : route.why;
     row.summary.textContent = route.summary ?? t('App at {0}', (route.host ?? '') + route.path);
@@ -173,8 +158,8 @@ function showTroubles(at, troubles) {
 }
 
 function describeStats(route) {
-  const s = route.stats,
-    parts = [t('{0} requests', s.requests), t('{0} errors', s.errors)];
+  const s = route.stats;
+  const parts = [t('{0} requests', s.requests), t('{0} errors', s.errors)];
   if (s.requests)
     parts.push(t('{0} ms median', s.median_ms.toFixed(1)), t('{0} ms p99', s.p99_ms.toFixed(1)));
   if (s.limited) parts.push(t('{0} rate-limited', s.limited));
@@ -227,11 +212,9 @@ function confirmSwitchOff(name) {
 }
 
 function addControls(name, row) {
-  const button = (text, act) =>
-    make('button', { type: 'button', textContent: t(text), onclick: act });
   const set = (body) => changeRoute('PUT', name + '/switch', body);
   const step = (body) => changeRoute('POST', name + '/canary', body);
-  const toggle = button('Switch off', async () => {
+  const toggle = button(t('Switch off'), async () => {
     if (row.mode !== 'on') set({ mode: 'on' });
     else if (await confirmSwitchOff(name)) set({ mode: 'off' });
   });
@@ -248,12 +231,12 @@ function addControls(name, row) {
     ariaLabel: t('Canary percentage for {0}', name),
   });
   const steps = {
-    lock: button('Start a release', () => step({ do: 'lock' })),
-    stage: button('Stage', () => step({ do: 'stage', candidate: candidate.value })),
-    canary: button('Set canary %', () => step({ do: 'canary', weight: Number(weight.value) })),
-    all: button('Roll out to all', () => step({ do: 'all' })),
-    unlock: button('Finish', () => step({ do: 'unlock' })),
-    rollback: button('Roll back', () => step({ do: 'rollback' })),
+    lock: button(t('Start a release'), () => step({ do: 'lock' })),
+    stage: button(t('Stage'), () => step({ do: 'stage', candidate: candidate.value })),
+    canary: button(t('Set canary %'), () => step({ do: 'canary', weight: Number(weight.value) })),
+    all: button(t('Roll out to all'), () => step({ do: 'all' })),
+    unlock: button(t('Finish'), () => step({ do: 'unlock' })),
+    rollback: button(t('Roll back'), () => step({ do: 'rollback' })),
   };
   row.operate.append(
     toggle,
@@ -286,6 +269,9 @@ function addControls(name, row) {
 
 // ---- Processes ----
 
+const formatDate = (text) =>
+  new Date(text).toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' });
+
 let inventory = ''; // the JSON that the table shows
 
 async function pollInventory() {
@@ -306,65 +292,43 @@ async function pollInventory() {
   setTimeout(pollInventory, 10000);
 }
 
+function renderSettings(settings) {
+  const title = t(settings.length === 1 ? '1 setting' : '{0} settings', settings.length);
+  const entries = settings.flatMap(({ name, secret, value }) => [
+    make('dt', {}, name),
+    make('dd', {}, secret ? t('(hidden)') : value),
+  ]);
+  return make('details', {}, make('summary', {}, title), make('dl', {}, entries));
+}
+
 function renderProcess(p) {
-  const cell = (tag, ...inside) =>
-    make(tag, { role: tag === 'th' ? 'rowheader' : 'cell' }, ...inside);
-  const small = (text) => make('small', { textContent: text });
-  const build = cell(
-    'td',
-    p.commit === 'unknown' ? t('commit unknown') : (p.commit?.slice(0, 12) ?? ''),
-    small([p.version, p.go].filter(Boolean).join(', ')),
+  const cell = (className, ...children) => make('td', { role: 'cell', className }, ...children);
+  const address = cell(
+    '',
+    p.address,
+    make('small', {}, p.pid ? t('{0}, PID {1}', p.host ?? '', p.pid) : ''),
   );
-  build.className = 'build';
-  if (p.differs) build.prepend(make('strong', { textContent: t('Builds differ: ') }));
-  const since = p.started_at
-    ? [
-        make('time', {
-          dateTime: p.started_at,
-          textContent: new Date(p.started_at).toLocaleString(undefined, {
-            dateStyle: 'medium',
-            timeStyle: 'short',
-          }),
-        }),
-      ]
-    : [];
-  const more = cell('td');
+  const build = cell(
+    'build',
+    p.differs && make('strong', {}, t('Builds differ: ')),
+    p.commit === 'unknown' ? t('commit unknown') : p.commit?.slice(0, 12),
+    make('small', {}, [p.version, p.go].filter(Boolean).join(', ')),
+  );
+  const started = cell(
+    '',
+    p.started_at && make('time', { dateTime: p.started_at }, formatDate(p.started_at)),
+  );
+  const more = cell(
+    'more',
+    p.why && make('span', { className: 'why' }, t('Details unavailable: {0}', p.why)),
+  );
   more.colSpan = 4;
-  more.className = 'more';
-  if (p.why)
-    more.append(
-      make('span', { className: 'why', textContent: t('Details unavailable: {0}', p.why) }),
-    );
-  if (p.settings?.length) {
-    more.append(
-      make(
-        'details',
-        {},
-        make('summary', {
-          textContent: t(p.settings.length === 1 ? '1 setting' : '{0} settings', p.settings.length),
-        }),
-        make(
-          'dl',
-          {},
-          ...p.settings.flatMap((s) => [
-            make('dt', { textContent: s.name }),
-            make('dd', { textContent: s.secret ? t('(hidden)') : s.value }),
-          ]),
-        ),
-      ),
-    );
-  }
+  if (p.settings?.length) more.append(renderSettings(p.settings));
+  const name = make('th', { role: 'rowheader' }, p.service);
   return make(
     'tbody',
     { className: p.differs ? 'differs' : '', role: 'rowgroup' },
-    make(
-      'tr',
-      { role: 'row' },
-      cell('th', p.service),
-      cell('td', p.address ?? '', small(p.pid ? t('{0}, PID {1}', p.host ?? '', p.pid) : '')),
-      build,
-      cell('td', ...since),
-    ),
+    make('tr', { role: 'row' }, name, address, build, started),
     make('tr', { role: 'row' }, more),
   );
 }

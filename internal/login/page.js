@@ -36,6 +36,8 @@ function setMode(newMode) {
   showField('email', mode === 'signup');
   showField('reset-code', mode === 'reset');
   showField('code', false);
+  // A user may also log in with an e-mail address.
+  $('login').pattern = mode === 'signup' ? ' *[A-Za-z0-9._+@\\-]+ *' : '.*';
   $('password').autocomplete = mode === 'login' ? 'current-password' : 'new-password';
   $('password-label').textContent = t(mode === 'reset' ? 'New password' : 'Password');
   const labels = { signup: 'Sign up', reset: 'Reset password' };

@@ -5,7 +5,8 @@
 //	<link rel="stylesheet" href="shared/service.css">  text, controls and the header
 //	<script src="shared/base.js"></script>             helpers for elements, languages and requests
 //
-// The login page and auth's account page also share panel.css and auth.js.
+// The login page and auth's account page also share auth.js and panel.css. The gateway's start page
+// uses panel.css too.
 //
 // A page is sent as one document, so it needs no routes for its parts, and serve.Page can allow
 // exactly its scripts and styles by their hashes.

@@ -19,9 +19,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// The whole system as go run . starts it: one URL, log-ins, and every service behind it.
+// These tests use the entire system as `go run .` starts it.
 
-// A whole is the gateway with all services, and the passwords that it announced, by login.
+// A whole is a gateway with all services, and the passwords that it printed, by username.
 type whole struct {
 	*servetest.Process
 	base      string
@@ -30,13 +30,13 @@ type whole struct {
 
 var announced = regexp.MustCompile(`log in as (\S+) +with (\S+)\n`)
 
-// startWhole starts everything, and waits until the gateway says to people that it is up.
+// startWhole starts everything, and waits until the gateway prints that it is up.
 func startWhole(t *testing.T, env ...string) *whole {
 	t.Helper()
 	return startWholeWith(t, func(string) {}, env...)
 }
 
-// startWholeWith is startWhole with services that are started beside it, once the gateway listens at base.
+// startWholeWith is like startWhole, but calls others to start more services once the gateway listens.
 func startWholeWith(t *testing.T, others func(base string), env ...string) *whole {
 	t.Helper()
 	w := &whole{Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
@@ -52,11 +52,10 @@ func startWholeWith(t *testing.T, others func(base string), env ...string) *whol
 	return w
 }
 
-// signedOut is what the console shows of a page that asks who its reader is when nobody has logged in.
+// signedOut is the console error of a page that calls whoami without a session.
 const signedOut = "/whoami: Failed to load resource: the server responded with a status of 401"
 
-// visit opens an address of the whole in a browser context of its own, is led to the form, logs in there, and comes to where
-// it wanted to go.
+// visit opens a path in a new browser context, logs in, and waits until the browser is back there.
 func (w *whole) visit(t *testing.T, browser context.Context, login, path string) *tab {
 	t.Helper()
 	p := newTab(t, browser, login, w.base+path)
@@ -72,7 +71,7 @@ func routeJS(name string) string {
 	return fmt.Sprintf("[...document.querySelectorAll('#routes li')].find((l) => l.querySelector('h2').textContent === %s)", quoted(name))
 }
 
-// untilRoute waits until what the page says of a route contains text.
+// untilRoute waits until a route's panel contains text.
 func (p *tab) untilRoute(name, text string) {
 	p.t.Helper()
 	p.until(fmt.Sprintf("%s with %q", name, text), fmt.Sprintf("%s.textContent.includes(%s)", routeJS(name), quoted(text)))
@@ -86,24 +85,24 @@ func (p *tab) operate(name, label string) {
 	eval[bool](p, button+".click(), true")
 }
 
-// switchOff switches a service off, which the page does once it has asked.
+// switchOff switches a service off. It cancels the confirmation once, and then accepts it.
 func (p *tab) switchOff(name string) {
 	p.t.Helper()
 	p.operate(name, "Switch off")
 	p.until("the question", "$('sure').open && $('sure-title').textContent === 'Switch "+name+" off?'")
 	p.save("sure-" + name)
-	eval[bool](p, "$('sure-not').click(), true") // on second thoughts
+	eval[bool](p, "$('sure-not').click(), true")
 	p.operate(name, "Switch off")
 	p.do(chromedp.Click(chromedp.CSS("#sure-off")))
 }
 
-// fetched is what a request of the page is answered with: the status and the body.
+// fetched sends a GET request from the page, and returns the response's status and body.
 func (p *tab) fetched(path string) string {
 	p.t.Helper()
 	return eval[string](p, fmt.Sprintf("fetch(%s, { cache: 'no-store' }).then(async (a) => a.status + ' ' + await a.text())", quoted(path)))
 }
 
-// TestGateway looks at one system as people see it who come to its one URL.
+// TestGateway uses one system through the gateway's URL, in a browser.
 func TestGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -125,7 +124,7 @@ func TestGateway(t *testing.T) {
 	w.End(t)
 }
 
-// neighboursWrite: two neighbours log in and write to each other in chat, and see pay.
+// neighboursWrite has two users log in, write to each other in chat, and open pay.
 func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
 	p := newTab(t, browser, "stranger", w.base)
 	p.until("the services", routeJS("chat")+".className === 'up' && "+routeJS("pay")+".className === 'up'")
@@ -151,7 +150,7 @@ func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
 	minji.do(chromedp.Navigate(w.base + "/pay/"))
 	minji.until("pay", "loaded && me === 'minji'")
 	minji.save("pay")
-	minji.do(chromedp.Navigate(w.base + "/chat")) // without the slash it leads there all the same
+	minji.do(chromedp.Navigate(w.base + "/chat")) // redirects to /chat/
 	minji.open("junho")
 	minji.untilTexts(both...)
 	minji.untroubled()
@@ -160,19 +159,19 @@ func neighboursWrite(t *testing.T, browser context.Context, w *whole) {
 	minji.do(chromedp.Navigate(w.base + "/?services"))
 	minji.until("her name", "$('user').textContent === 'minji'")
 	if eval[int](minji, "document.querySelectorAll('.operate:not([hidden])').length") != 0 {
-		t.Error("who is no operator can operate")
+		t.Error("a user who is not an operator sees the controls")
 	}
 	minji.do(chromedp.Click(chromedp.CSS("form[action=logout] button")))
 	minji.until("the login link", "!$('log-in-link').hidden && $('who').hidden")
 	if got := minji.fetched("/chat/rooms"); !strings.HasPrefix(got, "401 ") {
-		t.Errorf("after the log-out: %s", got)
+		t.Errorf("after the logout: %s", got)
 	}
 	junho.say("are you there?")
 	junho.untilTexts("안녕하세요", "hello", "are you there?")
 }
 
-// comesBack: who opens a page that needs a log-in is sent to the log-in page, and is there afterwards; also where that is at another port,
-// as behind a proxy that asks auth.
+// comesBack checks that the login page returns to the page that the user opened. That page may be on
+// another port, as it is behind a proxy with forward auth.
 func comesBack(elsewhere string) func(t *testing.T, browser context.Context, w *whole) {
 	return func(t *testing.T, browser context.Context, w *whole) {
 		for i, way := range []struct{ opens, comesTo string }{
@@ -186,7 +185,7 @@ func comesBack(elsewhere string) func(t *testing.T, browser context.Context, w *
 	}
 }
 
-// operatorsOperate: an operator switches a service off and on, and brings out a new version of it, on the start page.
+// operatorsOperate has an operator switch a service off and on, and release a new version of it.
 func operatorsOperate(t *testing.T, browser context.Context, w *whole) {
 	admin, minji := w.visit(t, browser, "admin", "/"), w.visit(t, browser, "minji", "/search/")
 	admin.untilRoute("chat", "requests")
@@ -250,7 +249,7 @@ func operatorsOperate(t *testing.T, browser context.Context, w *whole) {
 	admin.untroubled()
 }
 
-// switchMeetsChat: what is written while chat is switched off arrives when it is back.
+// switchMeetsChat checks that a message written while chat is switched off is delivered afterwards.
 func switchMeetsChat(t *testing.T, browser context.Context, w *whole) {
 	admin, minji := w.visit(t, browser, "admin", "/"), w.visit(t, browser, "minji", "/chat/")
 	minji.until("the page", "loaded")
@@ -266,8 +265,8 @@ func switchMeetsChat(t *testing.T, browser context.Context, w *whole) {
 	minji.untilTexts("before", "while it is off")
 }
 
-// gatewayLooks: the start page in light and dark, wide and narrow, for who has logged in and who has not: nothing is wider
-// than the window, all text stands out from its background.
+// gatewayLooks checks the start page for overflow and contrast: light and dark, wide and narrow, for
+// an operator and for a visitor.
 func gatewayLooks(t *testing.T, browser context.Context, w *whole) {
 	stranger, admin := newTab(t, browser, "stranger", w.base), w.visit(t, browser, "admin", "/")
 	admin.until("what runs where",
