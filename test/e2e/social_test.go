@@ -49,6 +49,15 @@ func TestSocialLogin(t *testing.T) {
 		p.shows(`"email_verified":true`)
 	}
 
+	// A login on another host returns there after a click, and gets a session for that host.
+	otherHost := strings.Replace(front.url(), "127.0.0.1", "localhost", 1)
+	junho := newTab(t, browser, "junho", otherHost+"/gateway/login?next=%2Fwhoami")
+	junho.logInAtProvider("#providers", "Form", "Junho")
+	junho.shows("Continue to localhost:")
+	junho.do(chromedp.Click(chromedp.CSS("main a")))
+	junho.shows(`"junho.lee"`)
+	junho.until("the first host", "location.origin === "+quoted(otherHost))
+
 	// The provider is on the same site as auth, so its form arrives with the user's session cookies.
 	minji := newTab(t, browser, "minji", issuer+"/")
 	minji.until("the login form", "document.getElementById('log-in')?.checkVisibility()")
