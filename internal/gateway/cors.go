@@ -100,6 +100,16 @@ func isCrossOrigin(r *http.Request) bool {
 	return true
 }
 
+// isOpenIDForm reports whether an app or a login provider has posted one of the forms of OpenID
+// Connect to auth. Those need no session, but have its cookies if the sender is on the same site.
+func isOpenIDForm(r *http.Request) bool {
+	switch r.URL.Path {
+	case "/auth/authorize", "/auth/logout", "/auth/login/callback":
+		return isCrossOrigin(r) && strings.HasPrefix(r.Header.Get("Content-Type"), formType)
+	}
+	return false
+}
+
 // isSameOrigin reports whether an origin has the given host and port. It ignores the scheme, because
 // a proxy in front of the gateway may terminate TLS without reporting that.
 func isSameOrigin(origin, host string) bool {

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"dongne/internal/serve/servetest"
 )
@@ -163,13 +164,21 @@ func TestOriginsOutside(t *testing.T) {
 	})
 }
 
-// A login provider on the same site posts its callback with the user's cookies. The request reaches
-// auth, but the gateway still rejects such a request for auth's other routes.
-func TestLoginCallbackFromAnotherOrigin(t *testing.T) {
+// An app or a login provider on the same site posts its form with the user's cookies. The form reaches
+// auth without the session, and the gateway still rejects such a request for auth's other routes.
+func TestOpenIDFormFromAnotherOrigin(t *testing.T) {
 	simulate(t, func(t *world) {
 		g := open(t, setup{})
 		provider := g.from(foreign).With("Cookie", g.logIn())
-		provider.Post("/auth/login/callback", nil).Want(200).WantBody("auth /login/callback")
+		for _, path := range []string{"/login/callback", "/authorize"} {
+			provider.Post("/auth"+path, "a=b", "Content-Type", formType).Want(200).WantBody("auth " + path)
+		}
+		provider.Post("/auth/logout", "a=b", "Content-Type", formType).Want(204)
+		synctest.Wait()
+		if got := t.auth.last.Get("Authorization"); got != "" {
+			t.Errorf("another origin has logged the user out with %.20s", got)
+		}
+		provider.Post("/auth/logout", "{}").WantProblem(403, "cross-origin")
 		provider.Post("/auth/identities", nil).WantProblem(403, "cross-origin")
 	})
 }

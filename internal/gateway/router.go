@@ -187,9 +187,7 @@ func (rt *Router) sanitizeHeaders(r *http.Request) {
 
 // guardRoute applies the session and the CORS policy to a request that will be proxied.
 func (rt *Router) guardRoute(w http.ResponseWriter, r *http.Request, proxy *Proxy) error {
-	// A login provider may post its callback from another origin, and the callback needs no session.
-	isLoginCallback := proxy.Name == authName && r.URL.Path == "/auth/login/callback"
-	if proxy.Auth == AuthNone || isLoginCallback {
+	if proxy.Auth == AuthNone || proxy.Name == authName && isOpenIDForm(r) {
 		session.Strip(r.Header)
 		return proxy.applyCORS(w, r, false)
 	}
