@@ -41,6 +41,10 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// Close does nothing. Closing net/http's body would wait for its unread rest and delay the response.
+// net/http closes it after the handler has returned.
+func (b *requestBody) Close() error { return nil }
+
 // LimitBody sets the maximum size of the body of r. The default is 1 MiB. Call it before the first
 // read of the body.
 func LimitBody(r *http.Request, maxBytes int64) {

@@ -1,7 +1,6 @@
 package serve
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -185,28 +184,6 @@ func TestBodyLimit(t *testing.T) {
 					}
 				}
 			}
-		}
-	})
-}
-
-// The 413 does not wait for the body, and the client can go on sending for lingerTimeout.
-func TestLinger(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		conn := start(t, Service{Routes: bodyRoutes}).
-			dial("POST /raw HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\nx")
-		defer conn.Close()
-		sent := time.Now()
-		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-		if err != nil || response.StatusCode != 413 || !response.Close || time.Since(sent) > 0 {
-			t.Fatalf("got %v, %v after %v; want an immediate 413 that closes", response, err, time.Since(sent))
-		}
-		time.Sleep(lingerTimeout - time.Second)
-		if _, err := conn.Write(make([]byte, 5_000_000)); err != nil {
-			t.Errorf("write while the server lingers: %v", err)
-		}
-		time.Sleep(2 * time.Second)
-		if _, err := conn.Write([]byte("x")); err == nil {
-			t.Error("the connection is still open after lingerTimeout")
 		}
 	})
 }

@@ -32,7 +32,7 @@ func (x *exchange) isEarly(status int) bool {
 }
 
 // prepareEarlyResponse must be called before the header of an early response is written. Unless the
-// body is small, it sets "Connection: close", which tells the client to stop uploading.
+// connection can be reused, it sets "Connection: close", which tells the client to stop uploading.
 func (x *exchange) prepareEarlyResponse() {
 	x.deadlines.conn.EnableFullDuplex() // otherwise net/http waits for the body before it responds
 
@@ -40,7 +40,10 @@ func (x *exchange) prepareEarlyResponse() {
 	// delay its end. net/http then waits for half a second before it closes the connection.
 	x.lingers = x.Header().Get("Content-Length") != ""
 	isSmall := 0 <= x.body.declared && x.body.declared <= maxKeepAliveBodyBytes
-	if !isSmall || !x.lingers {
+
+	// After a failed read, net/http cancels the context of every request on the connection.
+	isBroken := x.request.Context().Err() != nil
+	if !isSmall || !x.lingers || isBroken {
 		x.Header().Set("Connection", "close")
 	}
 }
@@ -54,5 +57,5 @@ func (x *exchange) linger() bool {
 	}
 	x.deadlines.conn.SetReadDeadline(time.Now().Add(lingerTimeout))
 	_, err := io.Copy(io.Discard, x.request.Body)
-	return err == nil || err == http.ErrBodyReadAfterClose || x.Header().Get("Connection") == "close"
+	return err == nil || x.Header().Get("Connection") == "close"
 }
