@@ -188,7 +188,15 @@ func (u *upload) rewind() bool {
 func (u *upload) isSaved() bool { return u != nil && u.atEOF.Load() && u.saved != nil }
 
 // isPending reports whether the client may still be sending the body.
-func (u *upload) isPending() bool { return u != nil && !u.done.Load() }
+func (u *upload) isPending() bool { return u != nil && !u.atEOF.Load() }
+
+// closeIfUploadPending sets "Connection: close" on an HTTP/1 response if the upload is incomplete.
+// The rest of the upload may never be read, and must not be parsed as the next request.
+func (req *proxyRequest) closeIfUploadPending() {
+	if req.upload.isPending() && req.r.ProtoMajor == 1 {
+		req.w.Header().Set("Connection", "close")
+	}
+}
 
 // awaitRead waits up to maxReadWait for a Read in progress. When a read fails, net/http cancels the
 // request's context before Read returns. Without this wait, readError could miss the failure, and

@@ -106,6 +106,28 @@ func TestConnectionAfterEarlyResponse(t *testing.T) {
 	})
 }
 
+// If the upstream fails during an upload, the connection is closed after the gateway's response.
+func TestConnectionAfterFailedUpload(t *testing.T) {
+	for name, c := range map[string]struct {
+		head   string
+		status int
+	}{
+		"problem": {head("POST /chat/", "Content-Length: 100000"), 502},
+		"retry event": {head("GET /chat/", "Content-Length: 100000",
+			"Accept: text/event-stream", "Cache-Control: no-cache"), 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *world) {
+				crashing := rawService(t, func(rawConn, *http.Request) { time.Sleep(time.Second) })
+				response := openChat(t, crashing).dial(c.head).response(c.status)
+				if !response.Close {
+					t.Error("the response does not close the connection")
+				}
+			})
+		})
+	}
+}
+
 func TestExpectContinue(t *testing.T) {
 	simulate(t, func(t *world) {
 		ignoring := rawService(t, func(c rawConn, r *http.Request) {

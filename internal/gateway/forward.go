@@ -97,10 +97,7 @@ func (req *proxyRequest) writeResponse(response *http.Response, useGzip bool) er
 	if header["Content-Type"] == nil {
 		header["Content-Type"] = nil // keeps net/http from guessing a type
 	}
-	if req.upload.isPending() && req.r.ProtoMajor == 1 {
-		// The rest of the upload may never be read, and must not be parsed as the next request.
-		header.Set("Connection", "close")
-	}
+	req.closeIfUploadPending()
 	announced := len(response.Trailer)
 	if announced > 0 {
 		header.Add("Trailer", strings.Join(slices.Sorted(maps.Keys(response.Trailer)), ", "))

@@ -195,6 +195,7 @@ func (p *Proxy) forward(req *proxyRequest) error {
 		return err
 	}
 	defer req.upload.stop(req.w)
+	defer req.closeIfUploadPending() // for the response to an error
 
 	req.start = time.Now()
 	req.shadowCall = p.startShadow(req)
