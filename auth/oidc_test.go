@@ -184,9 +184,7 @@ func TestRevocationChecksClient(t *testing.T) {
 	got := bo.boardTokens()
 	for _, token := range []string{got.Access, got.Refresh} {
 		wantOAuthError(revoke(token, "board", "wrong"), "invalid_client")
-		wantOAuthError(revoke(token, "board", ""), "invalid_client")
 		wantOAuthError(revoke(token, "shop", secret), "invalid_grant")
-		wantOAuthError(revoke(token, "cli", ""), "invalid_grant")
 	}
 	wantOAuthError(revoke("unknown", "board", "wrong"), "invalid_client")
 	revoke("unknown", "board", secret).Want(200)
@@ -198,6 +196,7 @@ func TestRevocationChecksClient(t *testing.T) {
 	}{
 		{got, "board", secret},
 		{bo.boardTokens(), "", ""},
+		{bo.boardTokens(), "board", ""}, // released versions accept this
 		{a.logIn("ana"), "dongne", ""}, // the client_id claim of a login session
 		{a.logIn("ana"), "shop", secret},
 	} {

@@ -1611,13 +1611,13 @@ paths:
         The revocation endpoint (RFC 7009). Anyone who has a token can revoke it. Revoking a refresh token, even a used
         one, revokes its session. Revoking an access token affects only that token. An unknown token also gets a 200.
 
-        Client authentication is optional. If the request names a client, auth checks its credentials as the token
-        endpoint does, and checks that the token was not issued to another client.
+        Client authentication is optional. If the request has a client secret, auth checks it as the token endpoint
+        does, and checks that the token was not issued to another client.
 
         Errors:
 
         - 400 `invalid_grant`: the token was issued to another client.
-        - 401 `invalid_client`: the client's secret is wrong or missing.
+        - 401 `invalid_client`: the client's secret is wrong.
         - 400 `unsupported_token_type`: the token is an upstream token. Revoke its subject token instead.
         - 507 `full`: too many access tokens were revoked in the last few minutes. You can still revoke the session.
       security: []

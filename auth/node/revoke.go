@@ -56,25 +56,21 @@ func (n *Node) Revoke(ctx context.Context, text string, from From) error {
 	return err
 }
 
-// RevokeFor is like Revoke, but first checks the client that the request names (RFC 7009, section
-// 2.1). It returns ErrClient if the secret is wrong or missing, and ErrOtherClient if the token was
-// issued to another client.
+// RevokeFor is like Revoke, but first checks a client that sends a secret (RFC 7009, section 2.1).
+// It returns ErrClient if the secret is wrong, and ErrOtherClient if the token was issued to
+// another client.
 //
-// A request does not have to name a client. Login sessions and API keys have none, and anyone who
-// finds a leaked token must be able to revoke it.
+// A request without a secret is anonymous, whatever its client ID. Login sessions and API keys have
+// no client, and anyone who finds a leaked token must be able to revoke it.
 func (n *Node) RevokeFor(ctx context.Context, text, clientID, secret string, from From) error {
-	if clientID == "" && secret == "" {
+	if secret == "" {
 		return n.Revoke(ctx, text, from)
 	}
 	if err := n.Fresh(ctx); err != nil {
 		return err
 	}
-	var client Client
-	n.Read(func(s *realm.State) { client = n.client(s, clientID) })
-	if secret != "" || !client.App.Public() {
-		if _, err := n.Client(ctx, clientID, secret, from); err != nil {
-			return err
-		}
+	if _, err := n.Client(ctx, clientID, secret, from); err != nil {
+		return err
 	}
 	owner, err := n.issuedTo(ctx, text)
 	if err != nil {
