@@ -38,7 +38,8 @@ type logoutQueue struct {
 }
 
 // SetLogoutEndpoint sets or removes an app's endpoint. The app need not be registered with
-// PutClient. A new endpoint also receives the logouts that are pending. Errors: Invalid, Full.
+// PutClient. A new endpoint also receives the logouts that are pending, and removing the endpoint
+// cancels them. Errors: Invalid, Full.
 type SetLogoutEndpoint struct {
 	Client string
 	LogoutEndpoint
@@ -75,6 +76,7 @@ func (q *SetLogoutEndpoint) apply(s *State) Result {
 		return refuse(Invalid)
 	case q.URI == "":
 		delete(s.logoutEndpoints, q.Client)
+		delete(s.logoutQueues, q.Client)
 		return Result{}
 	case !known && len(s.logoutEndpoints) >= ClientsMax:
 		return refuse(Full)

@@ -96,6 +96,14 @@ func TestNoLogoutWithoutEndpoint(t *testing.T) {
 	y.wantLogouts(LogoutEndpoint{})
 }
 
+// An administrator who removes a wrong URL must not have user IDs sent there for three more days.
+func TestRemovingEndpointCancelsLogouts(t *testing.T) {
+	y := shopWithEndpoint(t)
+	y.do(0, &EndSessions{User: "ana"}, Done)
+	y.do(0, &SetLogoutEndpoint{Client: "shop"}, Done)
+	y.wantLogouts(LogoutEndpoint{})
+}
+
 func TestFullLogoutQueueIsAudited(t *testing.T) {
 	y := shopWithEndpoint(t)
 	y.s.logoutQueues["shop"] = &logoutQueue{shopEndpoint, make([]Logout, LogoutsPerClientMax)}
