@@ -97,8 +97,8 @@ type tokens struct {
 //
 // The metadata lists the authentication methods that the provider supports, but not the one that
 // this client is registered with. If the provider rejects the client, redeemCode therefore tries the
-// other method, and uses the accepted one from then on. The code survives the first attempt, because
-// a provider authenticates the client before it looks up the code.
+// other method, and uses the accepted one from then on. A provider normally authenticates the client
+// before it looks up the code. If the first attempt does invalidate the code, only this login fails.
 func (p *Provider) redeemCode(ctx context.Context, meta metadata, flow Flow, code string) (tokens, error) {
 	method := secretBasic // the default of OpenID Connect Discovery, section 3
 	if accepted := p.authMethod.Load(); accepted != nil {
@@ -118,10 +118,10 @@ func (p *Provider) redeemCode(ctx context.Context, meta metadata, flow Flow, cod
 	if isClientRejected(err) {
 		return tokens{}, fmt.Errorf("%w; check the client's ID and secret in PROVIDERS", err)
 	}
+	p.authMethod.Store(&method)
 	if err != nil {
 		return tokens{}, err
 	}
-	p.authMethod.Store(&method)
 	var result tokens
 	err = json.Unmarshal(body, &result)
 	return result, err

@@ -34,7 +34,7 @@ type Provider struct {
 	now        func() time.Time
 
 	keys       atomic.Pointer[token.Set]  // nil until the first token is verified
-	authMethod atomic.Pointer[authMethod] // the method that the provider last accepted, or nil
+	authMethod atomic.Pointer[authMethod] // the last method that was not rejected, or nil
 
 	mu           sync.Mutex // guards the fields below
 	metadata     metadata

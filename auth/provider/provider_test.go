@@ -155,6 +155,20 @@ func TestClientAuthentication(t *testing.T) {
 	}
 }
 
+// A provider that invalidates the code together with a rejected client must cost only one login.
+func TestClientAuthenticationIsRememberedAfterInvalidCode(t *testing.T) {
+	upstream, p := start(t)
+	upstream.SecretPost = true
+	_, err := p.HandleCallback(t.Context(), flow, url.Values{"code": {"invalidated"}})
+	if !matchesError(err, "invalid_grant") {
+		t.Fatalf("got %v, want invalid_grant", err)
+	}
+	upstream.Requests.Store(0)
+	if _, err := logIn(t, p); err != nil || upstream.Requests.Load() != 1 {
+		t.Errorf("the next login: got %v after %d requests, want 1", err, upstream.Requests.Load())
+	}
+}
+
 func TestProfile(t *testing.T) {
 	const a, b = "a@example.com", "b@example.com"
 	full := object{"name": "Kim", "preferred_username": "k", "email": a, "email_verified": true}
