@@ -197,7 +197,7 @@ func TestRevocationChecksClient(t *testing.T) {
 		{got, "board", secret},
 		{bo.boardTokens(), "", ""},
 		{bo.boardTokens(), "board", ""}, // released versions accept this
-		{a.logIn("ana"), "dongne", ""}, // the client_id claim of a login session
+		{a.logIn("ana"), "dongne", ""},  // the client_id claim of a login session
 		{a.logIn("ana"), "shop", secret},
 	} {
 		revoke(c.tokens.Refresh, c.client, c.secret).Want(200)
