@@ -100,7 +100,8 @@ func startGateway(program, auth string) starter {
 
 // nginxConfig is a format whose arguments are a directory, the addresses of nginx, the upstream and
 // auth, and the directives that call auth. It follows docs/auth-proxies.md, with two differences
-// that favor nginx. It reuses its connections, and it copies only one header from auth's response.
+// that favor nginx. It also reuses its connections to the upstream, and it copies only the user's
+// ID from auth's response.
 const nginxConfig = `daemon off;
 user root;
 worker_processes auto;
