@@ -97,7 +97,7 @@ func (e Endpoint) Parse(r *http.Request) (Request, error) {
 	if err != nil {
 		return Request{}, badRequest("%v", err)
 	}
-	q.Groups, err = e.parseGroups(r)
+	q.Groups, err = e.parseGroups(r, q.Target)
 	if err != nil {
 		return Request{}, err
 	}
@@ -118,7 +118,8 @@ func (e Endpoint) read(r *http.Request) (Request, error) {
 	var q Request
 	switch e.Dialect {
 	case ExtAuthz:
-		return Request{Method: r.Method, Host: r.Host, Target: withLeadingSlash(e.rest)}, nil
+		target := "/" + strings.TrimPrefix(e.rest, "/")
+		return Request{Method: r.Method, Host: r.Host, Target: target}, nil
 	case AuthRequest:
 		q = splitURL(header("X-Original-URL"))
 		q.Method = header("X-Original-Method")
@@ -142,17 +143,13 @@ func (e Endpoint) read(r *http.Request) (Request, error) {
 	return q, nil
 }
 
-// splitURL splits a URL without decoding it.
+// splitURL splits a URL without decoding it. Only a slash ends the host, because nginx lets a client
+// put "?" in Host, which would turn the path into a query.
 func splitURL(text string) Request {
 	scheme, rest, _ := strings.Cut(text, "://")
-	end := strings.IndexAny(rest, "/?#")
-	if end < 0 {
-		end = len(rest)
-	}
-	return Request{Scheme: scheme, Host: rest[:end], Target: withLeadingSlash(rest[end:])}
+	host, target, _ := strings.Cut(rest, "/")
+	return Request{Scheme: scheme, Host: host, Target: "/" + target}
 }
-
-func withLeadingSlash(target string) string { return "/" + strings.TrimPrefix(target, "/") }
 
 func (q Request) validate() error {
 	invalidInTarget := func(c rune) bool { return c <= ' ' || c == 0x7f || c == '#' }
@@ -190,10 +187,11 @@ func (e Endpoint) checkHeaders(h http.Header) error {
 	return nil
 }
 
-// parseGroups returns the groups that the endpoint requires.
-func (e Endpoint) parseGroups(r *http.Request) ([]string, error) {
-	// Only with these two dialects is the query certain to be the operator's.
-	operatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest
+// parseGroups returns the groups that the endpoint requires. target is the client's path and query.
+func (e Endpoint) parseGroups(r *http.Request, target string) ([]string, error) {
+	// Envoy always passes the client's query on. Caddy does so unless the operator has set one.
+	operatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest ||
+		e.Dialect == Caddy && !strings.HasSuffix(target, "?"+r.URL.RawQuery)
 	if query := r.URL.Query(); operatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {
 		return nil, badRequest("groups must be in the path, as in /authz/groups/staff/%s", e.Dialect)
 	}

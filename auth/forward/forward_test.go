@@ -98,8 +98,10 @@ func TestEndpoints(t *testing.T) {
 		{"/authz/ext-authz", 200, ""},
 		{"/authz/ext-authz?groups=a", 200, ""},
 		{"/authz/ext-authz/groups/a/traefik", 200, ""},
-		{"/authz/caddy?groups=a", 200, ""}, // the client's query
-		{"/authz/groups/a/caddy?groups=b", 200, "a"},
+		{"/authz/caddy?groups=client", 200, ""}, // the client's query
+		{"/authz/groups/a/caddy?groups=client", 200, "a"},
+		{"/authz/caddy?groups=a", 400, ""},
+		{"/authz/traefik?groups=client", 400, ""},
 		{"/authz/groups/a,pay%3Awrite/traefik", 200, "a pay:write"},
 		{"/authz/groups/caddy/ext-authz/x", 200, "caddy"},
 		{"/authz/traefik?groups=a", 400, ""},
@@ -115,6 +117,7 @@ func TestEndpoints(t *testing.T) {
 	} {
 		r := httptest.NewRequest(http.MethodGet, c.uri, nil)
 		r.Header = encode(Traefik, ordinary).Header
+		r.Header.Set("X-Forwarded-Uri", "/?groups=client")
 		if q := wantStatus(t, r, c.status); !slices.Equal(q.Groups, strings.Fields(c.groups)) {
 			t.Errorf("%s requires the groups %q, want %q", c.uri, q.Groups, c.groups)
 		}
@@ -170,7 +173,7 @@ func TestSchemeAndTarget(t *testing.T) {
 		{Traefik, "wss", "/", 200, "https/"},
 		{Traefik, "HTTP", "/", 400, ""},
 		{AuthRequest, "ftp", "/", 400, ""},
-		{AuthRequest, "http", "?a=b", 200, "http/?a=b"},
+		{AuthRequest, "http", "?/admin", 400, ""}, // the client has ended its Host with "?"
 		{ExtAuthz, "", "?a=b", 200, "/?a=b"},
 		{Traefik, "http", "?a=b", 400, ""},
 		{Caddy, "http", "http://x/a", 400, ""},
