@@ -245,8 +245,8 @@ func (g *Gateway) pageRoutes() map[string]serve.Handler {
 		"POST /login":  g.router.Sessions.LogIn,
 		"POST /logout": g.router.Sessions.LogOut,
 
-		"GET " + loginAPIPrefix + "{endpoint...}":  g.router.Sessions.serveLoginAPI,
-		"POST " + loginAPIPrefix + "{endpoint...}": g.router.Sessions.serveLoginAPI,
+		"GET " + loginAPIPrefix + "{endpoint...}":  g.router.serveLoginAPI,
+		"POST " + loginAPIPrefix + "{endpoint...}": g.router.serveLoginAPI,
 	}
 }
 

@@ -9,7 +9,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
+	"dongne/internal/gateway/control"
 	"dongne/internal/identity"
 	"dongne/internal/serve"
 	"dongne/internal/session"
@@ -46,9 +48,10 @@ func (s *Sessions) redirectToLogin(w http.ResponseWriter, r *http.Request, authE
 }
 
 // serveLoginAPI handles the requests of the login page. It starts a session itself, because the
-// cookies depend on the host. It forwards loginEndpoints to auth without any credentials, and
-// regardless of auth's route, so that operators can log in while that is switched off.
-func (s *Sessions) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
+// cookies depend on the host. It forwards loginEndpoints to auth without any credentials. A login
+// with a password bypasses auth's route, so that operators can log in while that is switched off.
+func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
+	s := rt.Sessions
 	endpoint := r.PathValue("endpoint")
 	pattern := r.Method + " " + endpoint
 	if id, found := strings.CutPrefix(endpoint, "login/providers/"); found && !strings.Contains(id, "/") {
@@ -61,6 +64,10 @@ func (s *Sessions) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 		return s.HandleStart(w, r)
 	case !slices.Contains(loginEndpoints, pattern):
 		return errNoPath
+	case pattern != "GET login/ways" && pattern != "POST login":
+		if err := rt.checkAuthRoute(w, r); err != nil {
+			return err
+		}
 	}
 	serve.LimitBody(r, maxAuthBodyBytes)
 	body, err := io.ReadAll(r.Body)
@@ -85,6 +92,24 @@ func (s *Sessions) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	w.WriteHeader(response.StatusCode)
 	_, err = w.Write(body)
 	return err
+}
+
+// checkAuthRoute applies the rate limits and the kill switch of auth's route to an anonymous request.
+// Operators rely on them to stop a flood of sign-ups or text messages.
+func (rt *Router) checkAuthRoute(w http.ResponseWriter, r *http.Request) error {
+	route := rt.Proxy(authName)
+	if route == nil {
+		return errNoPath
+	}
+	now := time.Now()
+	if err := route.checkRates(w, r, "", now); err != nil {
+		return err
+	}
+	mode := rt.Control().Route(authName).Decide(now, clientAddress(r)).Mode
+	if mode == control.Off || mode == control.Static {
+		return route.switchedOff(r)
+	}
+	return nil
 }
 
 // LogIn handles a login form on an app's own page, which has these fields:

@@ -84,6 +84,41 @@ func TestLoginAPI(t *testing.T) {
 	})
 }
 
+// The limits and the kill switch of auth's route also apply under /gateway/auth/, except to the
+// requests with which an operator logs in.
+func TestLoginAPIObeysRoute(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{routes: `{"routes":{"auth":{
+			"rates":[{"by":"route","requests":1,"window":"1m","burst":1}]}}}`})
+		g.Post("/gateway/auth/login/code", "{}").Want(200)
+		g.Post("/gateway/auth/login/code", "{}").WantProblem(429, "rate-limited")
+		g.Post("/gateway/auth/login", `{"login":"ana","password":"right"}`).Want(200)
+
+		pass(time.Minute)
+		g.operate("PUT", "auth/switch", `{"mode":"off"}`)
+		g.Post("/gateway/auth/signup", "{}").WantProblem(503, "switched-off")
+		g.Get("/gateway/auth/login/ways").Want(200)
+		t.wantCount("/login/code", 1)
+		t.wantCount("/signup", 0)
+	})
+}
+
+// A browser sends an app's saved password to the gateway's endpoints on that host too. It must not
+// hide the session from the login page, or from a logout.
+func TestLoginWithSavedPassword(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{})
+		browser := g.With("Cookie", g.logIn(), "Authorization", "Basic YTpi")
+		browser.Get("/gateway/whoami").Want(200).WantText("minji")
+		wantCleared(browser.Post("/gateway/logout", nil))
+		t.auth.set(func() {
+			if got := t.auth.last.Get("Authorization"); !strings.HasPrefix(got, "Bearer ") {
+				t.Errorf("the logout reached auth with %q, want the session's token", got)
+			}
+		})
+	})
+}
+
 // A host that shares the issuer's session uses the login page there. Its cookies are Secure even if
 // the proxy in front is not trusted, and the log says what to set.
 func TestLoginBehindUntrustedProxy(t *testing.T) {
@@ -91,8 +126,10 @@ func TestLoginBehindUntrustedProxy(t *testing.T) {
 		g := open(t, setup{env: texts{"COOKIE_DOMAIN": "auth.example"},
 			routes: fmt.Sprintf(`{"routes":{"shop":{"upstream":%q,"host":"shop.auth.example"}}}`, echo(t))})
 		shop := g.With("Host", "shop.auth.example", "X-Forwarded-Proto", "https")
+		shop.Get("/gateway/login").Want(200) // auth has its own host, and may lack COOKIE_DOMAIN
+		g.router.Sessions.Issuer = func() string { return fakeIssuer + "/auth" }
 		shop.Get("/gateway/login?next=%2Fcart").Want(303).
-			WantHeader("Location", fakeIssuer+"/login?next=https%3A%2F%2Fshop.auth.example%2Fcart")
+			WantHeader("Location", fakeIssuer+"/gateway/login?next=https%3A%2F%2Fshop.auth.example%2Fcart")
 		reply := g.form().Post("/login", rightPassword, "Host", "auth.example", "X-Forwarded-Proto", "https")
 		if cookies := setCookies(reply); len(cookies) != 2 || !cookies[0].Secure || !cookies[1].Secure {
 			t.Errorf("the cookies are not Secure: %v", reply.Header)

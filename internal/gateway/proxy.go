@@ -121,9 +121,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 	decision := p.router.Control().Route(p.Name).Decide(now, key)
 	switch decision.Mode {
 	case control.Off:
-		problem := serve.Problem(http.StatusServiceUnavailable, "switched-off",
-			"%s is switched off", p.Name)
-		return withOutcome(r, "not_applied", problem.RetryAfter(retryAfter))
+		return p.switchedOff(r)
 	case control.Static:
 		decision.ServeStatic(w)
 		return nil
@@ -138,6 +136,13 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 		decision = p.router.Control().Route(p.Name).Unswitched(key)
 	}
 	return p.forward(&proxyRequest{proxy: p, w: w, r: r, decision: decision, subject: caller.User})
+}
+
+// switchedOff returns the 503 problem for a request that the kill switch rejects.
+func (p *Proxy) switchedOff(r *http.Request) error {
+	problem := serve.Problem(http.StatusServiceUnavailable, "switched-off",
+		"%s is switched off", p.Name)
+	return withOutcome(r, "not_applied", problem.RetryAfter(retryAfter))
 }
 
 // fallbackLocation returns the request's URL on the fallback, or "" if the request must be proxied

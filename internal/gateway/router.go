@@ -13,6 +13,7 @@ import (
 	"dongne/internal/edge"
 	"dongne/internal/gateway/control"
 	"dongne/internal/gateway/quota"
+	"dongne/internal/identity"
 	"dongne/internal/serve"
 	"dongne/internal/session"
 )
@@ -213,6 +214,10 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 	}
 	if strings.HasPrefix(r.URL.Path, loginAPIPrefix) {
 		return nil
+	}
+	// A browser sends an app's saved password with every request to that host.
+	if _, _, ok := r.BasicAuth(); ok && identity.Credential(r.Header) == "" {
+		r.Header.Del("Authorization")
 	}
 	_, err := rt.applySession(w, r)
 	if r.URL.Path == "/status" {

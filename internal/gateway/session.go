@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"dongne/internal/serve"
@@ -18,6 +19,9 @@ const (
 	// refreshCacheTTL is how long the result of a refresh is reused. For the same time, auth
 	// returns the same successor for a refresh token.
 	refreshCacheTTL = 10 * time.Second
+
+	// maxConcurrentRefreshes keeps the requests that wait for a hanging auth from filling the server.
+	maxConcurrentRefreshes = 256
 
 	authTimeout      = 5 * time.Second // for a request to auth
 	maxAuthBodyBytes = 16 << 10        // for auth's responses and for requests to log in
@@ -35,6 +39,7 @@ type Sessions struct {
 	// Transport sends requests to auth. It is nil if there is no auth.
 	Transport http.RoundTripper
 
+	refreshing     atomic.Int64 // counts the running refreshes
 	refreshes      tokencache.Cache[session.Tokens]
 	profiles       tokencache.Cache[profile]
 	upstreamTokens tokencache.Cache[string]
@@ -80,6 +85,11 @@ func (rt *Router) refreshSession(r *http.Request, refreshToken string) (session.
 // requestTokens sends a browser's refresh token to auth and returns the new tokens. It returns
 // session.ErrInvalid if auth rejects the token.
 func (s *Sessions) requestTokens(r *http.Request, refreshToken string) (session.Tokens, error) {
+	running := s.refreshing.Add(1)
+	defer s.refreshing.Add(-1)
+	if running > maxConcurrentRefreshes {
+		return session.Tokens{}, fmt.Errorf("%d refreshes are already running", maxConcurrentRefreshes)
+	}
 	// Other requests may share this call, so it continues if this client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), authTimeout)
 	defer cancel()

@@ -263,6 +263,24 @@ func TestRefreshFlood(t *testing.T) {
 	})
 }
 
+// While auth hangs, only a limited number of refreshes wait for it.
+func TestConcurrentRefreshes(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{env: texts{"TRUSTED_PROXIES": "127.0.0.1"}})
+		t.auth.set(func() { t.auth.gate = make(chan struct{}) })
+		var requests sync.WaitGroup
+		for i := range maxConcurrentRefreshes + 1 {
+			browser := g.With("X-Forwarded-For", fmt.Sprint("192.0.2.", i%2),
+				"Cookie", fmt.Sprint(refreshCookie, "=dr_", i))
+			requests.Go(func() { browser.Get("/whoami").WantProblem(503, codeAuthUnavailable) })
+		}
+		requests.Wait()
+		t.wantCount("/oauth2/token", maxConcurrentRefreshes)
+		t.auth.set(func() { t.auth.gate = nil })
+		g.Get("/whoami", "Cookie", refreshCookie+"=dr_0").Want(401)
+	})
+}
+
 // Only auth can set the session's cookies, and a service's cookies are limited to its own path.
 func TestUpstreamCookies(t *testing.T) {
 	simulate(t, func(t *world) {

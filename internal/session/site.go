@@ -106,9 +106,11 @@ func (m *Manager) LoginURL() string {
 
 // UsesLoginURL reports whether the users of a site should log in at LoginURL instead of on the site
 // itself. That is true for another host that shares the session, and keeps passwords off its pages.
+// It is false if auth is not behind a gateway, because auth may then have another cookie domain.
 func (m *Manager) UsesLoginURL(site Site) bool {
-	issuer := m.installation().site
-	return Hostname(site.Host) != Hostname(issuer.Host) && m.sharesSession(site, issuer)
+	in := m.installation()
+	otherHost := Hostname(site.Host) != Hostname(in.site.Host)
+	return otherHost && strings.HasSuffix(in.issuer, "/auth") && m.sharesSession(site, in.site)
 }
 
 // CheckLoginURL returns a problem if a login at LoginURL would not be valid on a site, so that a
