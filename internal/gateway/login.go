@@ -94,12 +94,16 @@ func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// checkAuthRoute applies the rate limits and the kill switch of auth's route to an anonymous request.
-// Operators rely on them to stop a flood of sign-ups or text messages.
+// checkAuthRoute applies the access rules, rate limits and kill switch of auth's route to an anonymous
+// request. Operators rely on them to prevent sign-ups, or to stop a flood of text messages.
 func (rt *Router) checkAuthRoute(w http.ResponseWriter, r *http.Request) error {
 	route := rt.Proxy(authName)
 	if route == nil {
 		return errNoPath
+	}
+	if route.Auth == AuthRequired {
+		return serve.Problem(http.StatusForbidden, "unauthenticated",
+			"only a password login is available, because auth's route requires a login")
 	}
 	now := time.Now()
 	if err := route.checkRates(w, r, "", now); err != nil {

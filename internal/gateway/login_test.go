@@ -103,6 +103,17 @@ func TestLoginAPIObeysRoute(t *testing.T) {
 	})
 }
 
+// If auth's route requires a login, the login page must not offer a way around that to sign up.
+func TestLoginAPIWithPrivateAuth(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{routes: `{"defaults":{"auth":"required"}}`})
+		g.Post("/auth/signup", "{}").Want(401)
+		g.Post("/gateway/auth/signup", "{}").WantProblem(403, "unauthenticated")
+		g.Post("/gateway/auth/login", `{"login":"minji","password":"right"}`).Want(200)
+		t.wantCount("/signup", 0)
+	})
+}
+
 // A browser sends an app's saved password to the gateway's endpoints on that host too. It must not
 // hide the session from the login page, or from a logout.
 func TestLoginWithSavedPassword(t *testing.T) {
