@@ -44,3 +44,13 @@ func TestLoginPage(t *testing.T) {
 		g.Get("/gateway/?next=/shop/").WantHeader("Location", "/gateway/login?next=/shop/")
 	})
 }
+
+// With another identity provider, the gateway has no login page to offer.
+func TestLoginPageWithOtherProvider(t *testing.T) {
+	simulate(t, func(t *world) {
+		g := open(t, setup{env: texts{"AUDIENCE": "shop"}})
+		for _, path := range []string{"/", "/?next=/shop/", "/login?next=/shop/"} {
+			g.Get(path).Want(200).WantText("<body data-other-provider>")
+		}
+	})
+}
