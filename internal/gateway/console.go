@@ -26,7 +26,7 @@ type Console struct {
 
 // NewConsole returns a Console for two outputs, either of which may be a terminal.
 func NewConsole(stdout, stderr io.Writer) *Console {
-	c := &Console{log: &logBatcher{out: stdout}, errors: stderr}
+	c := &Console{log: stdout, errors: stderr}
 	if terminal.IsTerminal(stdout) {
 		c.log = nil
 		c.people = stdout
