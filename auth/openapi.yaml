@@ -516,6 +516,7 @@ paths:
         - 403 `sign-up-closed`: the address belongs to no user, and sign-up is not open.
         - 409 `address-elsewhere`: the address is the login of an account that has not verified it. Log in to that
           account with its password and add the address there, or set `new`.
+        - 409 `user-disabled`: the code is correct, but an administrator has disabled the user.
         - 429 `throttled`: wait for the time in `Retry-After`.
       security: []
       requestBody:

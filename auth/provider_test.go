@@ -221,6 +221,17 @@ func TestSocialLoginReturnHosts(t *testing.T) {
 	}
 }
 
+func TestSocialLoginOfDisabledUser(t *testing.T) {
+	a, upstream := startWithProvider(t)
+	upstream.Claims = object{"sub": "1158"}
+	user := tokens(a.Post("/login/by-code", a.visitProvider("/"))).User
+	a.as("root").Put("/users/"+user+"/disabled", nil).Want(204)
+	proof := a.visitProvider("/")
+	guess := object{"challenge": proof["challenge"], "code": "123456"}
+	a.Post("/login/by-code", guess).WantProblem(401, "login-code-wrong")
+	a.Post("/login/by-code", proof).WantProblem(409, "user-disabled")
+}
+
 // The code goes to another host only after a click on a page that cannot be framed.
 func TestSocialLoginOnAnotherHost(t *testing.T) {
 	a, upstream := startWithProvider(t, "LOGIN_HOSTS", "shop.example")

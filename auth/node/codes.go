@@ -186,6 +186,8 @@ func (n *Node) LogInByCode(ctx context.Context, q ByCode, from From) (Pair, erro
 		return Pair{}, ErrFactor
 	case result.Code == realm.Full, result.Code == realm.InviteUnknown:
 		return Pair{}, &Refused{result.Code}
+	case result.Code == realm.UserDisabled && owner.verified: // only the account's owner sees this
+		return Pair{}, &Refused{result.Code}
 	case !result.Code.OK():
 		try.failed()
 		return Pair{}, ErrCode

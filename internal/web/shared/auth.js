@@ -32,6 +32,7 @@ const problemTexts = {
     'The code is incorrect or has expired.',
     '코드가 올바르지 않거나 만료되었어요.',
   ],
+  'user-disabled': ['This account is disabled.', '이용이 정지된 계정이에요.'],
   'provider-away': ['The login provider is unavailable.', '지금은 소셜 로그인을 이용할 수 없어요.'],
   'provider-refused': [
     'The provider did not confirm your login. Try again.',
