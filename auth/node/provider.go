@@ -61,6 +61,7 @@ func (n *Node) StartSocialLogin(
 		Verifier: n.newSecret(),
 		Redirect: n.config.Issuer + "/login/callback",
 	}
+	n.logSocialLogin(id, page, flow.Redirect)
 	loginURL, err := p.LoginURL(ctx, flow)
 	if err != nil {
 		n.config.Logger.Warn("social login failed", "provider", id, "error", err.Error())
@@ -69,6 +70,20 @@ func (n *Node) StartSocialLogin(
 	sealed := n.sealJSON(pendingLoginLabel, pendingLogin{id, page, flow})
 	_, err = n.Do(ctx, &realm.AddCode{ID: hash, Sealed: sealed})
 	return SocialLogin{Challenge{secret, int(realm.ProviderLife / time.Second)}, loginURL}, err
+}
+
+// logSocialLogin logs the redirect URI of a new login, because a provider that rejects the URI never
+// calls back. The line is a warning if the page suggests that ISSUER is not auth's public URL.
+func (n *Node) logSocialLogin(id string, page ReturnPage, redirectURI string) {
+	log := n.config.Logger.With("provider", id, "redirect_uri", redirectURI)
+	issuer := n.issuerURL()
+	from := n.returnURL(page)
+	unreachable := isLoopbackName(issuer.Hostname()) && !isLoopbackName(from.Hostname())
+	if unreachable || issuer.Scheme != from.Scheme {
+		log.Warn("the redirect URI may be wrong; set ISSUER to auth's public URL", "page", from.String())
+		return
+	}
+	log.Info("social login started")
 }
 
 // findProvider returns the provider with this ID, or nil.

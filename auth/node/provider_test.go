@@ -2,6 +2,8 @@ package node
 
 import (
 	"encoding/json"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"dongne/auth/provider"
@@ -25,6 +27,25 @@ func TestStoredSocialLogin(t *testing.T) {
 	} {
 		if got := string(must(json.Marshal(test.value))); got != test.want {
 			t.Errorf("got %s, want %s", got, test.want)
+		}
+	}
+}
+
+func TestLogSocialLogin(t *testing.T) {
+	const info, warning = "level=INFO", "set ISSUER"
+	for _, test := range []struct{ issuer, origin, want string }{
+		{"https://id.example/auth", "", info},
+		{"https://id.example/auth", "https://shop.example", info},
+		{"http://127.0.0.1:8080/auth", "http://shop.localhost:8080", info},
+		{"http://127.0.0.1:8080/auth", "http://shop.example", warning},
+		{"http://id.example/auth", "https://shop.example", warning},
+	} {
+		var log strings.Builder
+		n := &Node{config: Config{Issuer: test.issuer, Logger: slog.New(slog.NewTextHandler(&log, nil))}}
+		n.logSocialLogin("work", ReturnPage{Origin: test.origin}, "uri")
+		line := log.String()
+		if !strings.Contains(line, test.want) || !strings.Contains(line, "redirect_uri=uri") {
+			t.Errorf("ISSUER %s, origin %q: got %s, want %q", test.issuer, test.origin, line, test.want)
 		}
 	}
 }
