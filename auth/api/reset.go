@@ -40,7 +40,8 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 	if err := check(); err != nil {
 		return err
 	}
-	code, until, err := h.Node.AddReset(r.Context(), node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: c.user, Code: body.Code}, From(r))
+	request := node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: c.user, Code: body.Code}
+	code, until, err := h.Node.AddReset(r.Context(), request, From(r))
 	if err == nil {
 		err = check() // the groups may have changed meanwhile; a later change invalidates the code
 	}

@@ -4,38 +4,25 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/netip"
-	"slices"
 	"strings"
-	"time"
 
 	"dongne/auth/password"
 	"dongne/auth/realm"
-	"dongne/auth/throttle"
 )
 
-// Errors of log-ins. What they say is all that a client learns.
+// The errors of a login. A client learns nothing beyond their text.
 var (
-	// ErrCredentials: the login or the password is wrong, or the user is disabled.
+	// ErrCredentials means that the login or the password is wrong, or the user is disabled.
 	ErrCredentials = errors.New("the login or the password is wrong")
-	// ErrFactorNeeded: the password is right, and the user has a second factor.
+	// ErrFactorNeeded means that the password is correct, but the second factor is missing.
 	ErrFactorNeeded = errors.New(
 		"this account has two-factor authentication; also send a code from the authenticator app")
-	// ErrFactor: the code is wrong, or was used before.
+	// ErrFactor means that the second factor is wrong or was already used.
 	ErrFactor = errors.New("the two-factor code is wrong or was already used")
 )
 
-// Throttled says that there were too many wrong passwords of late.
-type Throttled struct{ Wait time.Duration }
-
-// Error says for how long.
-func (t *Throttled) Error() string {
-	return fmt.Sprintf("too many attempts; try again in %v", (t.Wait + time.Second - 1).Truncate(time.Second))
-}
-
-// normalLogin is realm.NormalLogin of what was typed: phones put a space after a completed word.
-// The error is a *password.Weak.
+// normalLogin is like realm.NormalLogin, but first trims the space that phones add after a word. The
+// error is a *password.Weak.
 func normalLogin(typed string) (string, error) {
 	login, err := realm.NormalLogin(strings.TrimSpace(typed))
 	if err != nil {
@@ -44,7 +31,8 @@ func normalLogin(typed string) (string, error) {
 	return login, nil
 }
 
-// anyLogin is normalLogin, or of what cannot be a login nobody's, which is found out as slowly as with any other.
+// anyLogin is like normalLogin, but maps an invalid login to one that no user can have. Rejecting it
+// then takes as long as rejecting any other.
 func anyLogin(typed string) string {
 	login, err := normalLogin(typed)
 	if err != nil {
@@ -53,7 +41,7 @@ func anyLogin(typed string) string {
 	return login
 }
 
-// SignUp is what a new user says.
+// SignUp is a request to create an account.
 type SignUp struct {
 	Login    string `json:"login"`
 	Password string `json:"password"`
@@ -61,8 +49,9 @@ type SignUp struct {
 	Email    string `json:"email"`
 }
 
-// SignUp makes a user, unless the login is taken, which it does not tell: a sign-up of either kind takes the same time and
-// gets the same answer. The error is that of a login or a password that cannot be, a *Throttled, or that of the log.
+// SignUp creates a user, unless the login is taken. Both cases take the same time and return nil, so
+// that a client cannot tell them apart. It fails for an invalid field, with a *Throttled, or with an
+// error of the log.
 func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 	if err := n.maySignUp(""); err != nil {
 		return err
@@ -71,7 +60,7 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 	if err != nil {
 		return err
 	}
-	// Whoever signs up often, maybe to find out who is here, is slowed like one who guesses passwords.
+	// Sign-ups are throttled like wrong passwords, because they could be used to probe for logins.
 	try, err := n.admit("sign-up "+from.IP(), from)
 	if err != nil {
 		return err
@@ -91,37 +80,40 @@ func (n *Node) SignUp(ctx context.Context, q SignUp, from From) error {
 	n.Read(func(s *realm.State) { taken = !s.Free(login) })
 	refused := &realm.Note{Kind: "sign-up-refused", Address: from.IP(),
 		Detail: login + ": " + realm.LoginTaken.String()}
-	if taken { // one entry of the log, as for a login that is free: so both take the same time
+	if taken { // this writes one log entry too, so that both cases take the same time
 		_, err = n.propose(ctx, refused)
 		return err
 	}
-	result, err := n.propose(ctx, &realm.SignUp{User: n.userID(login), Login: login, Name: q.Name, Email: q.Email,
-		Password: hash, Address: from.IP()})
+	result, err := n.propose(ctx, &realm.SignUp{User: n.userID(login), Login: login, Name: q.Name,
+		Email: q.Email, Password: hash, Address: from.IP()})
 	switch {
 	case err == nil && result.Code == realm.Full:
 		return &Refused{result.Code}
-	case err == nil && !result.Code.OK(): // taken a moment ago
+	case err == nil && !result.Code.OK(): // the login was taken in the meantime
 		_, err = n.propose(ctx, refused)
 	}
 	return err
 }
 
-// checkSignUp returns the login, or says what is wrong with what a new user says.
+// checkSignUp returns the normalized login, or the error for the first invalid field.
 func (n *Node) checkSignUp(q SignUp) (login string, err error) {
-	if login, err = normalLogin(q.Login); err != nil {
+	login, err = normalLogin(q.Login)
+	if err != nil {
 		return "", err
 	}
-	return login, cmp.Or(n.config.Policy.Check("password", login, q.Password, false), checkName(q.Name), checkEmail(q.Email))
+	passwordErr := n.config.Policy.Check("password", login, q.Password, false)
+	return login, cmp.Or(passwordErr, checkName(q.Name), checkEmail(q.Email))
 }
 
-// LogIn is what a user says to come in.
+// LogIn is a request to log in with a password.
 type LogIn struct {
 	Login    string `json:"login"`
 	Password string `json:"password"`
 	Code     string `json:"code"`
 }
 
-// logIn is LogIn for the first of those that come together. open is what let him in.
+// logIn checks the credentials for the first of several identical concurrent logins. It also returns
+// the request that opened the session, so that the others can open theirs without another check.
 func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open realm.LogIn, err error) {
 	login := n.loginOf(q.Login)
 	try, err := n.admit(login, from)
@@ -146,7 +138,8 @@ func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open real
 		return p, open, err
 	}
 	if n.workers.NeedsRehash(u.Password) {
-		if open.Rehash, err = n.workers.Hash(ctx, q.Password); err != nil {
+		open.Rehash, err = n.workers.Hash(ctx, q.Password)
+		if err != nil {
 			return p, open, err
 		}
 	}
@@ -159,7 +152,7 @@ func (n *Node) logIn(ctx context.Context, q LogIn, from From) (p Pair, open real
 	return p, open, err
 }
 
-// enter opens a session for who was let in.
+// enter opens a session for a user whose credentials have been checked.
 func (n *Node) enter(ctx context.Context, open realm.LogIn, from From) (Pair, error) {
 	var refresh realm.Token
 	open.Opening, refresh = n.opening("", n.User(open.User).Groups, from)
@@ -182,18 +175,19 @@ func wrongFactor(c realm.Code) bool {
 	return c == realm.StepUsed || c == realm.RecoveryUnknown || c == realm.FactorNeeded
 }
 
-// refuseLogIn counts a failure and notes it. What was sent as the login of nobody is not noted: people mistype, and there
-// passwords come too.
+// refuseLogIn counts a failure and records it in the audit trail. It omits an unknown login, because
+// users sometimes type their password there.
 func (n *Node) refuseLogIn(ctx context.Context, try *attempt, user, what string, err error) error {
 	try.failed()
 	if user == "" {
 		what = "unknown login"
 	}
-	_, failed := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user, Address: try.from.IP(), Detail: what})
+	_, failed := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user,
+		Address: try.from.IP(), Detail: what})
 	return errors.Join(err, failed)
 }
 
-// printable is a client's id as the audit trail may have it.
+// printable replaces the control characters in a text for the audit trail.
 func printable(login string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
@@ -211,7 +205,7 @@ func (n *Node) verify(ctx context.Context, login, text string) (u realm.User, ri
 		return u, false, err
 	}
 	if len(text) > password.BytesMax {
-		text = "" // hashed all the same, for the time it takes
+		text = "" // it is still hashed, so that the rejection takes the usual time
 	}
 	if u.Password == "" || text == "" {
 		return u, false, n.workers.VerifyUnknown(ctx, text)
@@ -220,7 +214,8 @@ func (n *Node) verify(ctx context.Context, login, text string) (u realm.User, ri
 	return u, right, err
 }
 
-// second checks the second factor of a user who has one, and returns the step or the recovery code that proved it.
+// second checks a user's second factor, if they have one. It returns the TOTP step or the hash of the
+// recovery code that matched.
 func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.Hash, err error) {
 	if u.TOTP.Secret == nil {
 		return 0, recovery, nil
@@ -241,23 +236,26 @@ func (n *Node) second(u *realm.User, code string) (step uint64, recovery realm.H
 	return 0, recovery, ErrFactor
 }
 
-// unspaced is a code without the space that authenticators show in its middle.
+// unspaced removes the space that authenticator apps show in the middle of a code.
 func unspaced(code string) string { return strings.ReplaceAll(code, " ", "") }
 
-// opening makes what a new session needs.
+// opening generates the ID, the key and the first refresh token of a new session.
 func (n *Node) opening(client string, scope []string, from From) (realm.Opening, realm.Token) {
-	o := realm.Opening{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(), Address: from.IP()}
-	var luck [16]byte
+	o := realm.Opening{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
+		Address: from.IP()}
+	var nonce [16]byte
 	n.random(o.Session[:])
 	n.random(o.Key[:])
-	n.random(luck[:])
-	refresh := realm.MakeToken(o.Key, o.Session, 1, luck)
+	n.random(nonce[:])
+	refresh := realm.MakeToken(o.Key, o.Session, 1, nonce)
 	o.Token = refresh.Hash()
 	return o, refresh
 }
 
-// SetPassword changes the password of a user who knows the one before, and ends his other sessions.
-func (n *Node) SetPassword(ctx context.Context, user, before, after string, keep realm.SessionID, from From) error {
+// SetPassword changes a user's password from before to after, and revokes all their sessions except
+// keep.
+func (n *Node) SetPassword(ctx context.Context, user, before, after string, keep realm.SessionID,
+	from From) error {
 	u, err := n.confirm(ctx, user, before, from)
 	if err != nil {
 		return err
@@ -275,7 +273,8 @@ func (n *Node) SetPassword(ctx context.Context, user, before, after string, keep
 	return err
 }
 
-// confirm has a user who is logged in say his password again. One who has none must have logged in a moment ago.
+// confirm checks the password of a user who is already logged in. A user without a password must have
+// logged in recently.
 func (n *Node) confirm(ctx context.Context, user, text string, from From) (realm.User, error) {
 	if err := n.Fresh(ctx); err != nil {
 		return realm.User{}, err
@@ -303,123 +302,3 @@ func (n *Node) confirm(ctx context.Context, user, text string, from From) (realm
 	}
 	return u, err
 }
-
-// An Enrolment is a second factor that waits to be confirmed.
-type Enrolment struct {
-	Secret string `json:"secret"` // base32, for an authenticator
-	URI    string `json:"uri"`    // the same as otpauth://
-}
-
-// Enrol gives a user a secret, which becomes his second factor when Confirm proves that he has it.
-func (n *Node) Enrol(ctx context.Context, user, text string, from From) (Enrolment, error) {
-	u, err := n.confirm(ctx, user, text, from)
-	if err != nil {
-		return Enrolment{}, err
-	}
-	secret := make([]byte, password.TOTPSecretBytes)
-	n.random(secret)
-	_, err = n.Do(ctx, &realm.AddTOTP{User: user, Checked: u.Version,
-		Secret: n.sealer.seal("totp "+user, secret), By: user, Address: from.IP()})
-	return Enrolment{password.TOTPSecretText(secret), password.TOTPURI("dongne", u.Login, secret)}, err
-}
-
-// Confirm makes the secret that waits the second factor, and returns its recovery codes, which nobody can tell later.
-func (n *Node) Confirm(ctx context.Context, user, code string, from From) (codes []string, err error) {
-	try, err := n.admit("second factor of "+user, from)
-	if err != nil {
-		return nil, err
-	}
-	defer try.end()
-	if err := n.Fresh(ctx); err != nil {
-		return nil, err
-	}
-	u := n.User(user)
-	if u.TOTP.Pending == nil {
-		return nil, &Refused{realm.NotPending}
-	}
-	secret, err := n.sealer.open("totp "+user, u.TOTP.Pending)
-	if err != nil {
-		return nil, err
-	}
-	step, right := password.VerifyTOTP(secret, unspaced(code), n.config.Now())
-	if !right {
-		try.failed()
-		return nil, ErrFactor
-	}
-
-	q := &realm.ConfirmTOTP{User: user, Secret: u.TOTP.Pending, Step: uint64(step), By: user, Address: from.IP()}
-	for range password.RecoveryCodes {
-		code, hash := n.newOneTimeCode()
-		codes = append(codes, code)
-		q.Recovery = append(q.Recovery, hash)
-	}
-	_, err = n.Do(ctx, q)
-	return codes, err
-}
-
-// Unenrol takes the second factor away.
-func (n *Node) Unenrol(ctx context.Context, user, text string, from From) error {
-	u, err := n.confirm(ctx, user, text, from)
-	if err == nil {
-		_, err = n.Do(ctx, &realm.RemoveTOTP{User: user, Checked: u.Version, By: user, Address: from.IP()})
-	}
-	return err
-}
-
-// An attempt is one that was admitted. It ends once.
-type attempt struct {
-	node  *Node
-	login string
-	from  From
-	over  bool
-}
-
-// admit refuses who must wait after wrong passwords. The attempt must end.
-func (n *Node) admit(login string, from From) (*attempt, error) {
-	now := n.config.Now()
-	here := false // has he been here before, in the life of another process maybe?
-	n.Read(func(s *realm.State) {
-		u, _ := s.UserByLogin(login)
-		here = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()),
-			func(x realm.Session) bool { return x.Address == from.IP() })
-	})
-	n.throttleMu.Lock()
-	defer n.throttleMu.Unlock()
-	if here {
-		n.throttle.Remember(login, from.Address, now)
-	}
-	if wait := n.throttle.Check(login, from.Address, now); wait > 0 {
-		return nil, &Throttled{wait}
-	}
-	return &attempt{node: n, login: login, from: from}, nil
-}
-
-func (a *attempt) close(how func(t *throttle.Throttle, login string, address netip.Addr, now time.Time)) {
-	a.node.throttleMu.Lock()
-	defer a.node.throttleMu.Unlock()
-	if !a.over {
-		a.over = true
-		how(a.node.throttle, a.login, a.from.Address, a.node.config.Now())
-	}
-}
-
-// failed: what was said was wrong.
-func (a *attempt) failed() {
-	a.close(func(t *throttle.Throttle, login string, address netip.Addr, now time.Time) {
-		t.Failed(login, address, now)
-	})
-}
-
-// succeeded: he is who he says.
-func (a *attempt) succeeded() { a.close((*throttle.Throttle).Succeeded) }
-
-// left counts an attempt whose password was being looked at, and whose client did not wait for the verdict, as one that
-// failed: otherwise whoever hangs up in time could try as often as he likes.
-func (a *attempt) left(ctx context.Context) {
-	if ctx.Err() != nil {
-		a.failed()
-	}
-}
-
-// end is for what was neither.
-func (a *attempt) end() { a.close((*throttle.Throttle).Dropped) }

@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// tries are what a newcomer may look at first; triesMax of those that are there are shown.
-var tries = []struct{ service, what, as string }{ // as whom, if people log in
+// tries lists the pages that the welcome text suggests. It shows the first triesMax that exist.
+var tries = []struct{ service, what, as string }{ // as names an account, if there is auth
 	{"chat", "rooms and messages", "; the account minji has a room with junho"},
 	{"geo", "a map of the neighborhoods", ""},
 	{"logs", "the logs of all services", "; use the account admin"},
@@ -29,7 +29,8 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 	}
 	people := d.logIn(ctx) // while the others start
 	for _, b := range d.Supervised {
-		AwaitReady(ctx, func(ctx context.Context) error { return b.Ready(ctx, nil) }) // g keeps its answers for a while
+		// This asks the service itself, because g.Ready caches its results.
+		AwaitReady(ctx, func(ctx context.Context) error { return b.Ready(ctx, nil) })
 	}
 	if AwaitReady(ctx, g.Ready) != nil {
 		return
@@ -47,13 +48,13 @@ func (d *Development) announce(ctx context.Context, g *Gateway) {
 	}
 }
 
-// welcome is where to go, and as whom.
+// welcome returns the text with the gateway's URL, the sample users and the pages to try.
 func (d *Development) welcome(people []*person, services []*Backend, docsPath string) string {
 	var text strings.Builder
 	logins := filepath.Join(d.Dir, loginsFile)
 	fmt.Fprintf(&text, "\ndongne is up: %s (press Ctrl-C to stop)\n", d.url())
 	for _, p := range people {
-		if errors.Is(p.refused, errWrong) { // it was changed since, or the file was lost and made anew
+		if errors.Is(p.refused, errWrong) { // the password was changed, or the file was recreated
 			fmt.Fprintf(&text, "  the password of %s does not match the one in %s\n", p.Login.Login, logins)
 			continue
 		}
@@ -70,13 +71,14 @@ func (d *Development) welcome(people []*person, services []*Backend, docsPath st
 	}
 	text.WriteString("try first:\n")
 	shown := 0
-	if at := slices.IndexFunc(services, func(b *Backend) bool { return b.about.home }); at >= 0 && len(people) > 1 {
+	home := slices.IndexFunc(services, func(b *Backend) bool { return b.about.home })
+	if home >= 0 && len(people) > 1 {
 		fmt.Fprintf(&text, "  %s/        %s; use the account %s\n",
-			d.url(), services[at].about.summary, people[1].Login.Login)
+			d.url(), services[home].about.summary, people[1].Login.Login)
 		shown++
 	}
 	for _, try := range tries {
-		if shown == triesMax || !slices.ContainsFunc(services, func(b *Backend) bool { return b.Name == try.service }) {
+		if shown == triesMax || findBackend(services, try.service) == nil {
 			continue
 		}
 		if len(people) == 0 {
@@ -89,9 +91,13 @@ func (d *Development) welcome(people []*person, services []*Backend, docsPath st
 	return text.String() + "\n"
 }
 
-// logIn logs the people of development in, all at once, as soon as auth answers.
+// logIn logs the sample users in concurrently, as soon as auth is ready.
 func (d *Development) logIn(ctx context.Context) []*person {
-	if len(d.logins) == 0 || AwaitReady(ctx, func(ctx context.Context) error { return d.Auth.Ready(ctx, nil) }) != nil {
+	if len(d.logins) == 0 {
+		return nil
+	}
+	authReady := func(ctx context.Context) error { return d.Auth.Ready(ctx, nil) }
+	if err := AwaitReady(ctx, authReady); err != nil {
 		return nil
 	}
 	people := make([]*person, len(d.logins))

@@ -19,8 +19,8 @@ const (
 // Attributes lists all attributes.
 var Attributes = [...]Attribute{User, Name, Email, Groups}
 
-// Header returns the name of the attribute's header, or "" for an unknown attribute. The names are
-// those of oauth2-proxy (--set-xauthrequest), which many apps support.
+// Header returns the name of the attribute's header, or "" for an unknown attribute. Many apps support
+// these names, because oauth2-proxy uses them (--set-xauthrequest).
 func (a Attribute) Header() string {
 	switch a {
 	case User:

@@ -1,11 +1,11 @@
-// Package identity decides who sent a request to an app, whether the caller is admitted, and what
-// the app is told. The gateway and auth's endpoints for nginx, Caddy, Traefik and Envoy all follow
-// these steps, and differ only in how they verify a token:
+// Package identity decides who sent a request to an app, whether the caller is admitted, and which
+// headers the app receives. The gateway and auth's endpoints for nginx, Caddy, Traefik and Envoy
+// all follow these steps, and differ only in how they verify a token:
 //
 //  1. [Credential] finds a token or API key of dongne in the Authorization header. If there is one,
 //     it identifies the caller, and the app receives an upstream token in its place. Otherwise the
 //     session cookies identify the caller, and the app receives the header unchanged.
-//  2. A request that identifies nobody gets the login page if [NeedsLogin] is true, and otherwise
+//  2. An unauthenticated request gets the login page if [NeedsLogin] is true, and otherwise
 //     the problem from [Unauthenticated].
 //  3. Cookies and Basic credentials do not count if [IsCrossOriginWrite] is true.
 //  4. [Caller.Admit] applies the required groups, and the scopes of a limited API key.
@@ -60,11 +60,11 @@ func Bearer(h http.Header) string {
 // count, because a browser adds a saved password to all requests for an app.
 func hasToken(h http.Header) bool { return Bearer(h) != "" || Credential(h) != "" }
 
-// NeedsLogin reports whether a request that identifies nobody is from a person who opens a page,
+// NeedsLogin reports whether an unauthenticated request is from a person who opens a page,
 // and should be redirected to the login page.
 func NeedsLogin(h http.Header) bool { return serve.Navigates(h) && !hasToken(h) }
 
-// Unauthenticated returns the 401 problem for a request that identifies nobody, and sets its
+// Unauthenticated returns the 401 problem for a request without a valid credential, and sets its
 // challenge in the response (RFC 6750, section 3).
 func Unauthenticated(w http.ResponseWriter, h http.Header) error {
 	if hasToken(h) {

@@ -13,7 +13,7 @@ const (
 	hostPrefix   = "__Host-"
 	securePrefix = "__Secure-"
 
-	cookieLifetime = 30 * 24 * time.Hour // that of a refresh token
+	cookieLifetime = 30 * 24 * time.Hour // as long as a refresh token is valid
 )
 
 // Tokens are the tokens of a login session.
@@ -73,8 +73,8 @@ func (c *Cookies) pick(found map[string]string) (tokens Tokens, released bool) {
 // Strip removes the session cookies of all installations from a request's header.
 func Strip(h http.Header) { take(h) }
 
-// take is like Strip, and returns the removed cookies by name, or nil if there were none. Of two
-// cookies with the same name, it returns the first. It does not reformat the other cookies.
+// take is like Strip, and returns the removed cookies by name, or nil if there were none. If two
+// have the same name, it returns the first. It does not reformat the other cookies.
 func take(h http.Header) map[string]string {
 	var remaining []string
 	var found map[string]string
