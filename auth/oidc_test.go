@@ -65,7 +65,7 @@ func TestFormPost(t *testing.T) {
 	}
 
 	for code, page := range map[string]reply{
-		"invalid_request": bo.Get("/authorize?" + request + "&max_age=x"),
+		"invalid_request": bo.Get("/authorize?" + request + "&prompt=none+login"),
 		"login_required":  a.Get("/authorize?" + request + "&prompt=none"),
 		"access_denied":   bo.Post("/consent", form("request", request, "answer", "no")),
 	} {

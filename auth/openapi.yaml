@@ -1883,6 +1883,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
     post:
@@ -1893,6 +1895,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
     put:
@@ -1903,6 +1907,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
     patch:
@@ -1913,6 +1919,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
     delete:
@@ -1923,6 +1931,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
     options:
@@ -1933,6 +1943,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
   /authz/auth-request:
@@ -1962,6 +1974,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
   /authz/caddy:
@@ -1976,6 +1990,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
   /authz/groups/{groups}/{endpoint}:
@@ -2001,6 +2017,8 @@ paths:
       responses:
         "200":
           $ref: "#/components/responses/Allowed"
+        "303":
+          $ref: "#/components/responses/LoginRedirect"
         default:
           $ref: "#/components/responses/Denied"
   /users:
@@ -2527,12 +2545,18 @@ components:
           description: The request's cookies, without the session cookies.
           schema:
             type: string
+    LoginRedirect:
+      description: A browser without a session is navigating to a page, and must log in first.
+      headers:
+        Location:
+          schema:
+            type: string
     Denied:
       description: |
-        The request is denied. Except for the redirect, the body is a problem.
+        The request is denied:
 
-        - 401, with `WWW-Authenticate` (RFC 6750), if there is no valid token or session.
-        - 303 to the login page instead, if a browser is navigating to a page. For nginx, this is a 401 with `Location`.
+        - 401, with `WWW-Authenticate` (RFC 6750), if there is no valid token or session. nginx cannot pass on a redirect,
+          so it also gets this status, with `Location`, for a browser that must log in.
         - 403 if the caller lacks the group, uses a cookie from another origin, or has groups that do not fit in a
           header. The code `login-misconfigured` means that a login would not be valid on the app's host.
         - 400 if the request is malformed, or has an identity header other than the four that the proxy overwrites.

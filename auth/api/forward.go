@@ -161,7 +161,9 @@ func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.
 		h.Set(attribute.Header(), caller.Value(attribute))
 	}
 	h.Set("Cookie", strings.Join(r.Header["Cookie"], "; "))
-	h["Authorization"] = authorization
+	if authorization != nil {
+		h["Authorization"] = authorization
+	}
 	w.WriteHeader(http.StatusOK)
 	return nil
 }

@@ -307,10 +307,10 @@ func requestOf(e servetest.Exchange) (*http.Request, error) {
 		return nil, err
 	}
 	if _, pattern, ok := strings.Cut(e.Route, "/"); ok && strings.HasSuffix(pattern, "...}") { // which the library does not know
-		prefix := "/" + pattern[:strings.LastIndex(pattern, "{")]
-		if rest, ok := strings.CutPrefix(r.URL.Path, prefix); ok {
-			r.URL.Path, r.URL.RawPath = prefix+strings.ReplaceAll(rest, "/", "~"), ""
-		}
+		segments := strings.SplitN(r.URL.Path, "/", strings.Count(pattern, "/")+2)
+		last := len(segments) - 1
+		segments[last] = strings.ReplaceAll(segments[last], "/", "~")
+		r.URL.Path, r.URL.RawPath = strings.Join(segments, "/"), ""
 	}
 	r.Header = e.Request.Header.Clone()
 	return r, nil

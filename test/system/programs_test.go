@@ -27,7 +27,7 @@ func TestLifecycle(t *testing.T) {
 	firstChat := g.awaitChild("chat")
 	c := g.awaitUp()
 
-	c.Get("/").Want(200).WantText(`action="login"`)
+	c.Get("/").Want(200).WantText(`id="log-in-link"`)
 	testwait.Eventually(t, "/status reports every service as up", func() bool {
 		return strings.Count(c.Get("/status").Want(200).Body, `"up":true`) == len(serviceDirs())
 	})
