@@ -1,0 +1,307 @@
+package record
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"dongne/logs/format"
+	"dongne/logs/line"
+)
+
+// maxReusedNames is the size above which the set of names is replaced, because clearing a large map
+// would slow down every later line.
+const maxReusedNames = 1000
+
+// Builder turns events into records. It reuses its memory, so each goroutine needs its own.
+type Builder struct {
+	Reader *format.Reader // parses text lines, and has the zone of times without one; required
+	Now    int64          // when the events arrived, in Unix nanoseconds
+
+	objects [1 + maxInnerObjects]object
+	shapes  shapeCache
+	derived []byte // the derived section of the current record
+
+	outer *shape          // of the current line, or nil if it is not an object
+	taken map[string]bool // names in the current record, besides those of outer
+}
+
+// IsPlain reports whether [Builder.Append] would add no field to a JSON object that has no envelope
+// and no whitespace around it. The caller can then use [AppendPlain], which spares most JSON lines
+// a second scan. The cells must be those from line.Scan.
+func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
+	if b.Reader.Zone() != nil {
+		return false
+	}
+	for _, cell := range cells {
+		if cell.Kind != line.String {
+			continue
+		}
+		if startsLikeObject(object[cell.Start:cell.End]) || mayFollowLogKey(object[:cell.Start-1]) {
+			return false
+		}
+	}
+	return true
+}
+
+// mayFollowLogKey reports whether the last string in a part of a JSON text ends with log.
+func mayFollowLogKey(before []byte) bool {
+	end := len(before)
+	for end > 0 && before[end-1] != '"' {
+		end--
+	}
+	return bytes.HasSuffix(before[:end], []byte(`log"`))
+}
+
+// AppendPlain returns the record of an object for which [Builder.IsPlain] is true, and the extended
+// buffer. Most objects are their own record, and are not copied to the buffer.
+func AppendPlain(buffer, object []byte) (record, extended []byte) {
+	if !bytes.HasPrefix(object, []byte(textPrefix)) {
+		return object, buffer
+	}
+	extended = appendBare(buffer, object)
+	return extended[len(buffer):], extended
+}
+
+// Append appends the record of an event to dst. The record may exceed line.BytesMax or
+// line.DepthMax if the event does, so validate it with line.Scan.
+func (b *Builder) Append(dst []byte, e Event) []byte {
+	start := len(dst)
+	dst = b.appendRecord(dst, &e, true)
+	if len(dst)-start > line.BytesMax {
+		dst = b.appendRecord(dst[:start], &e, false)
+	}
+	return dst
+}
+
+// appendRecord appends a record, with or without the fields that are derived from its text.
+func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
+	c := b.parse(e, derive)
+	b.startRecord(&c)
+	b.deriveFields(&c)
+	b.deriveLevel(&c, e)
+	ns := c.time(e.Time, line.Clock{Zone: b.Reader.Zone(), Now: b.Now})
+	timeKey := b.reserveTimeKey(&c, ns)
+
+	isObject := len(c.objects) > 0
+	isExact := isObject && len(c.objects[0].raw) == len(e.Text) && bytes.IndexByte(e.Text, '\n') < 0
+	if isExact && timeKey == "" && len(e.Labels)+len(e.Metadata)+len(b.derived) == 0 {
+		return appendBare(dst, e.Text)
+	}
+	isExact = isExact && bytes.IndexByte(e.Text, separator) < 0
+
+	w := writer{buffer: append(dst, '{')}
+	switch {
+	case !isObject, !isExact && !derive:
+		w.key("msg")
+		w.buffer = AppendString(w.buffer, e.Text)
+		isObject = false
+	case !isExact:
+		b.taken["_text"] = true
+		w.key("_text")
+		w.buffer = AppendString(w.buffer, e.Text)
+	}
+	if timeKey != "" {
+		w.key(timeKey)
+		w.time(ns)
+	}
+	if isObject {
+		w.objectSection(c.objects[0])
+	} else {
+		w.nextSection()
+	}
+	b.writeEnvelope(&w, e.Labels, Labels)
+	b.writeEnvelope(&w, e.Metadata, Metadata)
+	w.nextSection()
+	if len(b.derived) > 0 {
+		w.comma()
+		w.buffer = append(w.buffer, b.derived...)
+	}
+	return append(w.buffer, '}', separator)
+}
+
+// appendBare appends the record of an object to which nothing is added.
+func appendBare(dst, object []byte) []byte {
+	dst = append(dst, object...)
+	if bytes.HasPrefix(object, []byte(textPrefix)) {
+		dst = append(dst, bareMarker)
+	}
+	return dst
+}
+
+// startRecord resets the names that are taken to those of the line itself.
+func (b *Builder) startRecord(c *content) {
+	if b.taken == nil || len(b.taken) > maxReusedNames {
+		b.taken = map[string]bool{}
+	}
+	clear(b.taken)
+	b.outer = nil
+	if len(c.objects) > 0 {
+		b.outer = c.objects[0].shape
+	} else {
+		b.taken["msg"] = true
+	}
+}
+
+func (b *Builder) isTaken(name string) bool {
+	return b.taken[name] || b.outer != nil && b.outer.hasName(name)
+}
+
+// takeName reserves a name and returns it. If the name is taken, it gets group as a prefix.
+func (b *Builder) takeName(group Group, name string) string {
+	if b.isTaken(name) {
+		name = string(group) + "." + name
+	}
+	b.taken[name] = true
+	return name
+}
+
+// deriveFields starts the derived section with the members of the inner objects and the fields of
+// the text.
+func (b *Builder) deriveFields(c *content) {
+	const group = "text"
+	w := writer{buffer: b.derived[:0]}
+	for i := 1; i < len(c.objects); i++ {
+		for m := range members(c.objects[i].raw) {
+			w.key(b.takeName(group, string(m.key)))
+			w.buffer = appendJSON(w.buffer, m.value)
+		}
+	}
+	for _, f := range c.fields {
+		w.key(b.takeName(group, f.Name))
+		if f.Number {
+			w.buffer = append(w.buffer, f.Value...)
+		} else {
+			w.buffer = AppendString(w.buffer, strings.ToValidUTF8(f.Value, "\uFFFD"))
+		}
+	}
+	b.derived = w.buffer
+}
+
+// deriveLevel adds the shipper's level, unless the line has a level field. In that case, it
+// reserves the name level, so that a label of that name cannot override the line's level.
+func (b *Builder) deriveLevel(c *content, e *Event) {
+	isLevel := func(f Field) bool { return f.Name == "level" }
+	if e.Level == "" && !slices.ContainsFunc(e.Labels, isLevel) &&
+		!slices.ContainsFunc(e.Metadata, isLevel) {
+		return
+	}
+	if c.hasLevelField() {
+		b.taken["level"] = true
+		return
+	}
+	if e.Level == "" {
+		return
+	}
+	name := "level"
+	if b.isTaken(name) { // by something that is not a level, such as a water level
+		name = "severity"
+	}
+	w := writer{buffer: b.derived, hasMembers: len(b.derived) > 0}
+	w.key(b.takeName(Metadata, name))
+	b.derived = AppendString(w.buffer, e.Level)
+}
+
+// reserveTimeKey returns the key under which the head must have the time ns, or "" if a reader
+// finds that time without it. It reserves the names that would override the time.
+func (b *Builder) reserveTimeKey(c *content, ns int64) string {
+	if ns == 0 {
+		return ""
+	}
+	if b.readerFindsTime(c, ns) {
+		for _, name := range line.TimeFields {
+			b.taken[name] = true
+		}
+		return ""
+	}
+	key := "time"
+	hasStamps := slices.ContainsFunc(c.objects, func(o object) bool { return len(o.stamps) > 0 })
+	if hasStamps || b.isTaken("time") || b.isTaken("@timestamp") {
+		key = "@timestamp" // it has the highest rank, and of two such keys the first counts
+	}
+	b.taken["time"], b.taken["@timestamp"] = true, true
+	return key
+}
+
+// readerFindsTime reports whether the line's own fields yield the time ns in UTC, and no derived
+// field can override them.
+func (b *Builder) readerFindsTime(c *content, ns int64) bool {
+	if len(c.objects) == 0 || c.objects[0].time(line.Clock{Now: b.Now}) != ns {
+		return false
+	}
+	outer := c.objects[0]
+	if len(b.derived) == 0 {
+		return true
+	}
+	paths := slices.Clone(outer.paths)
+	for _, o := range c.objects[1:] {
+		paths = append(paths, o.paths...)
+	}
+	for _, f := range c.fields {
+		paths = append(paths, f.Name)
+	}
+	stamps := line.Stamps(paths)
+	if stamps[0].At >= len(outer.paths) || stamps[0].Nanos >= len(outer.paths) {
+		return false
+	}
+	first, _ := line.Clock{Now: b.Now}.Written(outer.raw, outer.cells, stamps[:1])
+	return first == ns
+}
+
+// writeEnvelope writes the next section, which holds the labels or the metadata.
+func (b *Builder) writeEnvelope(w *writer, fields []Field, section Group) {
+	w.nextSection()
+	for _, f := range fields {
+		name := f.Name
+		if name != IndexField || section != Metadata {
+			name = b.takeName(cmp.Or(f.Group, section), name)
+		}
+		w.comma()
+		if name != f.Name {
+			w.buffer = append(w.buffer, ' ')
+		}
+		w.buffer = append(AppendString(w.buffer, name), ':')
+		w.buffer = appendJSON(w.buffer, f.Value)
+	}
+}
+
+// writer appends the members of an object, and the commas between them.
+type writer struct {
+	buffer     []byte
+	hasMembers bool
+}
+
+// comma prepares for another member.
+func (w *writer) comma() {
+	if w.hasMembers {
+		w.buffer = append(w.buffer, ',')
+	}
+	w.hasMembers = true
+}
+
+func (w *writer) key(name string) {
+	w.comma()
+	w.buffer = append(AppendString(w.buffer, name), ':')
+}
+
+func (w *writer) time(ns int64) {
+	w.buffer = append(w.buffer, '"')
+	w.buffer = time.Unix(0, ns).UTC().AppendFormat(w.buffer, time.RFC3339Nano)
+	w.buffer = append(w.buffer, '"')
+}
+
+func (w *writer) nextSection() {
+	w.buffer = append(w.buffer, separator)
+}
+
+// objectSection ends the head and writes the members of o. The comma before them belongs to the
+// head, so that the section has nothing but the line's own bytes.
+func (w *writer) objectSection(o object) {
+	if len(o.cells) > 0 {
+		w.comma()
+	}
+	w.nextSection()
+	w.buffer = appendJSON(w.buffer, o.raw[1:len(o.raw)-1])
+}

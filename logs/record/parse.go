@@ -1,0 +1,137 @@
+package record
+
+import (
+	"bytes"
+	"cmp"
+	"time"
+
+	"dongne/logs/format"
+	"dongne/logs/line"
+)
+
+// maxInnerObjects is how many JSON objects are parsed if each is a string in the previous one.
+const maxInnerObjects = 3
+
+// object is a JSON object that line.Scan has accepted.
+type object struct {
+	*shape
+	raw   []byte
+	cells []line.Cell
+}
+
+// content is what a line contains: JSON objects, each a string in the previous one, and at most one
+// text. The text is the line itself, or a string in the last object.
+type content struct {
+	objects  []object
+	fields   []format.Field // parsed from the text
+	textTime int64          // parsed from the text, or 0
+}
+
+// parse returns the content of an event's text. Without derive, it only checks whether the text is
+// an object. The content is valid until the next call.
+func (b *Builder) parse(e *Event, derive bool) content {
+	c := content{objects: b.objects[:0]}
+	text, readFormats := e.Text, derive
+	for text != nil && len(c.objects) < len(b.objects) {
+		o, ok := b.scanObject(text, len(c.objects))
+		if !ok {
+			if readFormats {
+				c.fields, c.textTime = b.Reader.Read(text, b.Now)
+			}
+			break
+		}
+		c.objects = append(c.objects, o)
+		if !derive {
+			break
+		}
+		text, readFormats = o.innerLine(e.IsDocument && len(c.objects) == 1)
+	}
+	return c
+}
+
+// scanObject returns text as an object, if it is one. It reuses the memory of the given depth.
+func (b *Builder) scanObject(text []byte, depth int) (o object, ok bool) {
+	o.raw = bytes.TrimSpace(text)
+	if len(o.raw) == 0 || o.raw[0] != '{' {
+		return o, false
+	}
+	var err error
+	o.cells, err = line.Scan(o.raw, b.objects[depth].cells[:0])
+	if err != nil {
+		return o, false
+	}
+	o.shape = b.shapes.get(o.raw, o.cells)
+	return o, true
+}
+
+// innerLine returns the line that an object carries in a string, or nil if there is none. If that
+// line is not JSON, readFormats reports whether to parse it as text. An ordinary message is not
+// parsed, because a program that writes JSON has already put its data into fields.
+func (o object) innerLine(isDocument bool) (text []byte, readFormats bool) {
+	for i, path := range o.paths {
+		if o.cells[i].Kind != line.String || path != "log" && path != "message" && path != "msg" {
+			continue
+		}
+		value := o.raw[o.cells[i].Start:o.cells[i].End]
+		isText := path == "log" || isDocument
+		if startsLikeObject(value) {
+			return line.Plain(value, nil), isText
+		}
+		if isText && text == nil {
+			text = line.Plain(value, nil)
+		}
+	}
+	return text, true
+}
+
+// startsLikeObject reports whether the content of a JSON string may be a JSON object.
+func startsLikeObject(value []byte) bool {
+	return len(value) > 0 && value[0] == '{'
+}
+
+// oddZone is a zone in which every time without a zone differs from the same time in UTC.
+var oddZone = time.FixedZone("", 1)
+
+// time returns the time of a record, or 0 if it has none. The package comment has the rules.
+func (c *content) time(shipperTime int64, clock line.Clock) int64 {
+	var first int64
+	for _, o := range c.objects {
+		ns := o.time(clock)
+		if ns != 0 && (shipperTime == 0 || o.hasZone(clock.Now)) {
+			first = ns
+			break
+		}
+	}
+	return cmp.Or(first, shipperTime, c.textTime)
+}
+
+// time returns the time in the object's fields, or 0 if there is none.
+func (o object) time(clock line.Clock) int64 {
+	ns, _ := clock.Written(o.raw, o.cells, o.stamps)
+	return ns
+}
+
+// hasZone reports whether the object's time is the same in every zone.
+func (o object) hasZone(now int64) bool {
+	return o.time(line.Clock{Now: now}) == o.time(line.Clock{Zone: oddZone, Now: now})
+}
+
+// hasLevelField reports whether the line states its level in a field.
+func (c *content) hasLevelField() bool {
+	for _, o := range c.objects {
+		if line.Level(o.raw, o.cells, o.levelCells[:o.levelFields], o.levelFields) != "" {
+			return true
+		}
+	}
+	names := make([]string, len(c.fields))
+	for i, f := range c.fields {
+		names[i] = f.Name
+	}
+	cells, fields := line.LevelCells(names)
+	for _, i := range cells[:fields] {
+		if line.LevelNamed(c.fields[i].Value) != "" {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,173 @@
+// Package record defines how a log line is stored. A [Builder] turns an [Event], which is what a
+// shipper sent, into a record. A [Viewer] turns a record back into the line's text, labels and
+// metadata. Every ingestion route uses the same Builder, so a line gets the same fields, time and
+// level on all of them.
+//
+// # Layout
+//
+// A record is one JSON object on one line. The index and the query language see only its members.
+// The structure is marked with whitespace, which JSON readers ignore, and which a split stores once
+// for all similar lines. The record's last byte gives its kind:
+//
+//	tab     A record with five sections, separated by four tabs. It contains no other tabs.
+//	space   An object that arrived without an envelope, and whose first member is a string "msg".
+//	}       Any other object that arrived without an envelope, or a record of an earlier version.
+//
+// An object without an envelope is its own text. Earlier versions stored a text line as an object
+// that starts with {"msg":" and wrote no markers, so that string is the text of an unmarked record.
+//
+// The five sections hold the members of the object, in this order:
+//
+//	head      The text as the string "msg", unless it is a JSON object. If it is an object that has
+//	          tabs, newlines or whitespace around it, the text as the string "_text". Then the time
+//	          as "time" or "@timestamp", unless a reader finds the same time in the next section.
+//	object    The members of the text, if it is a JSON object. If the head does not have the text,
+//	          the text is this section in braces, byte for byte.
+//	labels    The labels of the line's stream.
+//	metadata  The structured metadata of the line.
+//	derived   The fields that were parsed from the text, and the shipper's level.
+//
+// With → for a tab, a text line and a JSON line with a label look like this:
+//
+//	{"msg":"level=warn took=3","time":"2026-03-04T09:00:00Z"→→,"job":"db"→→,"level":"warn","took":3}→
+//	{"time":"2026-03-04T09:00:00Z",→"host":"shop"→, "labels.host":"node1"→→}→
+//
+// # Name clashes
+//
+// The line's own fields keep their names. A label or a metadata field whose name is taken gets its
+// [Group] as a prefix, as in labels.host. A space before its key marks it as renamed.
+//
+// # Lines in strings
+//
+// Many shippers pass a line on as a string in a field named log, message or msg. If that string is
+// a JSON object, its members are added to the derived section. The same applies to the fields that
+// package format parses from log, and from message or msg in an Elasticsearch document. The outer
+// object is stored unchanged, so an inner field whose name is taken gets the prefix "text.".
+//
+// Strings are parsed up to three levels deep. If the derived fields would make a record longer than
+// line.BytesMax, they are left out.
+//
+// # Time
+//
+// A record has the first of these times that exists:
+//
+//  1. A time field of a JSON line that has a zone or is a Unix time, from the outermost object on.
+//  2. The shipper's timestamp.
+//  3. Any other time in the line, in the reader's zone.
+//
+// # Level
+//
+// A level field of the line wins over the shipper's level, which wins over a level that is only a
+// word in the message (see line.Level).
+package record
+
+import (
+	"bytes"
+	"strings"
+)
+
+// Event is a log line together with its envelope, which is everything else that the shipper sent.
+type Event struct {
+	Time     int64  // the shipper's timestamp in Unix nanoseconds, or 0 if there is none
+	Text     []byte // the line, in valid UTF-8
+	Level    string // the shipper's level, if it is not among the labels
+	Labels   []Field
+	Metadata []Field
+
+	// IsDocument marks an Elasticsearch document, whose message field may hold a line from a file.
+	IsDocument bool
+}
+
+// Field is a label or a metadata field of an [Event].
+type Field struct {
+	Name  string
+	Value []byte // valid JSON
+	Group Group  // if empty, the field's section
+}
+
+// StringField returns a field whose value is a string. The value must be valid UTF-8.
+func StringField[T string | []byte](name string, value T) Field {
+	return Field{Name: name, Value: AppendString(nil, value)}
+}
+
+// Group is the prefix that a field gets if its name is taken.
+type Group string
+
+// The groups of an envelope. Resource and Attributes are for OpenTelemetry.
+const (
+	Labels     Group = "labels"
+	Metadata   Group = "metadata"
+	Resource   Group = "resource"
+	Attributes Group = "attributes"
+)
+
+// IndexField is the metadata field with the name of the Elasticsearch index that a document was
+// sent to. It is never renamed, because searches select an index by it.
+const IndexField = "_index"
+
+const (
+	separator   = '\t'
+	bareMarker  = ' '
+	textPrefix  = `{"msg":"`
+	exactPrefix = `{"_text":"`
+)
+
+// The sections of a record.
+const (
+	headSection = iota
+	objectSection
+	labelsSection
+	metadataSection
+	derivedSection
+	sectionCount
+)
+
+// hasSections reports whether a record is divided into sections.
+func hasSections(raw []byte) bool {
+	return len(raw) > 0 && raw[len(raw)-1] == separator &&
+		bytes.Count(raw, []byte{separator}) == sectionCount
+}
+
+// Unmarked returns a record without the tabs that mark its sections, and without its final marker.
+// Use it to show a record to users. The result may share memory with raw.
+func Unmarked(raw []byte) []byte {
+	if hasSections(raw) {
+		return bytes.ReplaceAll(raw, []byte{separator}, nil)
+	}
+	return bytes.TrimSuffix(raw, []byte{bareMarker})
+}
+
+// LabelName returns the LogQL name of a field. As in Loki's parsers, http.status is http_status.
+func LabelName(path string) string {
+	return string(appendLabelName(nil, []byte(path), true))
+}
+
+// appendLabelName appends a key with an underscore for each character that LogQL does not allow in
+// a name. isFirst is false for a key that continues a name, which may start with a digit.
+func appendLabelName(dst, key []byte, isFirst bool) []byte {
+	if isFirst && (len(key) == 0 || key[0] >= '0' && key[0] <= '9') {
+		dst = append(dst, '_')
+	}
+	for _, r := range string(key) {
+		if r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
+			dst = append(dst, byte(r))
+		} else {
+			dst = append(dst, '_')
+		}
+	}
+	return dst
+}
+
+// MayHoldLabel reports whether the field at path can be the label, the metadata or the other field
+// that has the given LogQL name. An index query for a name must search all such paths.
+func MayHoldLabel(path, name string) bool {
+	if LabelName(path) == name {
+		return true
+	}
+	group, rest, _ := strings.Cut(path, ".")
+	switch Group(group) {
+	case Labels, Metadata, Resource, Attributes:
+		return LabelName(rest) == name
+	}
+	return false
+}
