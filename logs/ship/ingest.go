@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -14,26 +15,37 @@ import (
 	"dongne/logs/store"
 )
 
-// between is what may stand between two values: an array of objects is as good as the objects.
-const between = " \t\r\n,[]"
+// ingestResponse is the response to POST /ingest.
+type ingestResponse struct {
+	Accepted      int     `json:"accepted"`
+	Duplicates    int     `json:"duplicates"` // accepted lines that were already stored
+	Rejected      []fault `json:"rejected"`
+	RejectedTotal int     `json:"rejected_total"`
+	WithoutTime   int     `json:"without_time,omitempty"`
+	NotUTF8       *fault  `json:"not_utf8,omitempty"`
+	AmbiguousTime *fault  `json:"ambiguous_time,omitempty"`
+}
 
-// ingest answers POST /ingest.
+// ingest handles POST /ingest.
 func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) error {
-	data, err := b.decodeBody(r, '\n')
+	body, err := b.decodeBody(r, '\n')
 	if err != nil {
 		return err
 	}
-	data = bytes.TrimPrefix(data, mark)
-	if !bytes.Contains(data, []byte("\n")) { // then lines end as on old Macs, and in logs of serial ports
-		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
+	if !bytes.Contains(body, []byte("\n")) { // classic Mac OS and serial ports end lines with CR
+		body = bytes.ReplaceAll(body, []byte("\r"), []byte("\n"))
 	}
-	if table := b.reader.Table(data, b.now); table != nil {
-		b.records(data, table)
-	} else if r.URL.Query().Get("format") == "csv" && len(bytes.TrimSpace(data)) > 0 {
+	var ambiguousTime *fault
+	table := b.reader.Table(body, b.now)
+	switch {
+	case table != nil:
+		b.addTable(body, table)
+	case r.URL.Query().Get("format") == "csv" && len(bytes.TrimSpace(body)) > 0:
 		return serve.Problem(http.StatusBadRequest, "csv-header",
 			"no CSV header found; want a row of column names near the top, followed by the records")
-	} else {
-		b.parse(data)
+	default:
+		ambiguousTime = b.parse(body)
 	}
 	appended, err := h.keep(r, b, "")
 	if err != nil {
@@ -43,155 +55,147 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		return serve.Problem(http.StatusBadRequest, "no-lines",
 			"all lines (%d) were rejected; the first error is: %s", b.rejected, b.faults[0].Reason)
 	}
-	answer := struct {
-		Accepted   int     `json:"accepted"`
-		Duplicates int     `json:"duplicates"` // of the accepted ones, those that were there already
-		Rejected   []fault `json:"rejected"`
-		Total      int     `json:"rejected_total"`
-		Untimed    int     `json:"without_time,omitempty"` // that were kept and do not say when they were written
-		Foreign    *fault  `json:"not_utf8,omitempty"`     // see batch.foreign
-	}{b.accepted(), 0, append([]fault{}, b.faults...), b.rejected, appended.Untimed, b.foreign}
+	response := ingestResponse{
+		Accepted:      b.accepted(),
+		Rejected:      append([]fault{}, b.faults...),
+		RejectedTotal: b.rejected,
+		WithoutTime:   appended.Untimed,
+		NotUTF8:       b.foreign,
+		AmbiguousTime: ambiguousTime,
+	}
 	if appended.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
-		answer.Duplicates = answer.Accepted
+		response.Duplicates = response.Accepted
 	}
-	return serve.JSON(w, http.StatusOK, answer)
+	return serve.JSON(w, http.StatusOK, response)
 }
 
-// mark is the byte-order mark, which a file may begin with, and so a line where files were put together.
-var mark = []byte("\uFEFF")
-
-// arrayHead is how an array begins that is empty or has an object first, and hardly a text: [main] and [{'a': 1}] do not.
-var arrayHead = regexp.MustCompile(`^\[\s*(\]|\{\s*["}])`)
-
-// parse finds the lines of a body: each is one. But in arrays at its beginning objects stand in any way.
-func (b *batch) parse(body []byte) {
-	data := body
-	for b.err == nil {
-		start := bytes.TrimLeft(data, " \t\r\n,")
-		if !arrayHead.Match(start) && !(bytes.HasPrefix(start, []byte("[")) && bytes.Contains(start, []byte("{")) && json.Valid(start)) {
+// parse adds the events of a body that is not a table. It returns a warning about the first
+// timestamp that was not used because it is ambiguous, or nil.
+func (b *batch) parse(body []byte) (ambiguousTime *fault) {
+	text := b.addLeadingArrays(body)
+	skipped := len(body) - len(text)
+	for event := range b.reader.Events(text, b.now) {
+		err := b.addEvent(event)
+		if err != nil {
+			b.rejectAt(body, skipped+event.Start, err)
+		}
+		if event.AmbiguousTime != nil && ambiguousTime == nil {
+			ambiguousTime = &fault{lineNumber(body, skipped+event.Start), fmt.Sprintf(
+				"the order of day, month and year in %q is ambiguous, so the line has the time "+
+					"of its arrival; specify a layout, for example with -time-layout "+
+					"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", event.AmbiguousTime)}
+		}
+		if b.err != nil {
 			break
 		}
-		array, rest := value(start)
-		if rest == nil { // it does not end: no more than a line is surely of it
-			array, data, _ = bytes.Cut(start, []byte("\n"))
-			b.values(array)
-			break
-		}
-		if next := bytes.TrimLeft(rest, " \t\r,"); len(next) > 0 && !bytes.ContainsAny(next[:1], "\n[{") {
-			break // a text that begins like an array
-		}
-		b.values(array)
-		data = rest
 	}
-	b.byLine(body, data)
+	return ambiguousTime
 }
 
-// records keeps those of a table.
-func (b *batch) records(body []byte, table *format.Table) {
-	for at := table.Start; at < len(body) && b.err == nil; {
-		text := body[at:][:table.Next(body[at:], false)]
+// addEvent adds one event, or returns why it is rejected.
+func (b *batch) addEvent(event format.Event) error {
+	if !event.JSON {
+		return b.addFileText(event)
+	}
+	if bytes.IndexByte(event.Text, '\n') < 0 {
+		err := b.enter(bytes.TrimSuffix(event.Text, []byte(",")), "")
+		if err == nil || errors.Is(err, store.ErrOld) {
+			b.count()
+			return err
+		}
+	}
+	if format.IsJSONObjects(event.Text) {
+		b.addValues(event.Text)
+		return nil
+	}
+	return b.addFileText(event)
+}
+
+// addFileText adds an event that is not a bare JSON object.
+func (b *batch) addFileText(event format.Event) error {
+	if len(event.Text) > line.BytesMax {
+		return b.add(event.Text, "") // which reports the limit
+	}
+	p := pushed{ns: event.Time, text: event.Text}
+	for _, field := range event.Labels {
+		p.labels = append(p.labels, label{field.Name, appendString(nil, field.Value)})
+	}
+	return b.add(b.lineOf(p), "")
+}
+
+// addTable adds the records of a table.
+func (b *batch) addTable(body []byte, table *format.Table) {
+	for offset := table.Start; offset < len(body) && b.err == nil; {
+		text := body[offset:][:table.Next(body[offset:], false)]
 		if !table.Blank(text) {
-			number := func() int { return 1 + bytes.Count(body[:at], []byte("\n")) }
-			b.said(bytes.ReplaceAll(bytes.TrimRight(text, "\r\n"), []byte("\r\n"), []byte("\n")), number)
+			row := bytes.ReplaceAll(bytes.TrimRight(text, "\r\n"), []byte("\r\n"), []byte("\n"))
+			if err := b.addFileText(format.Event{Text: row}); err != nil {
+				b.rejectAt(body, offset, err)
+			}
 		}
-		at += len(text)
+		offset += len(text)
 	}
 }
 
+// rejectAt rejects the line that starts at an offset of body.
+func (b *batch) rejectAt(body []byte, offset int, reason error) {
+	number := 0
+	if len(b.faults) < faultsMax { // counting is slow, and later numbers are not reported
+		number = lineNumber(body, offset)
+	}
+	b.reject(number, reason)
+}
+
+func lineNumber(body []byte, offset int) int { return 1 + bytes.Count(body[:offset], []byte("\n")) }
+
+// object reports whether raw is a JSON object, and leaves its scalars in b.cells.
 func (b *batch) object(raw []byte) bool {
 	var err error
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	return err == nil
 }
 
-// byLine keeps the lines of data, the end of body. It is the way that must be fast.
-func (b *batch) byLine(body, data []byte) {
-	objects := false // came before: then a bracket ends their array, of which the beginning was in another body
-	for len(data) > 0 && b.err == nil {
-		text, rest, _ := bytes.Cut(data, []byte("\n"))
-		text = bytes.TrimPrefix(text, mark)
-		raw := bytes.TrimSpace(text)
-		number := func() int { return 1 + bytes.Count(body[:len(body)-len(data)], []byte("\n")) }
-		switch {
-		case len(raw) == 0 || objects && string(raw) == "]":
-		case b.wrapped(raw, number):
-		case raw[0] == '{' && b.alone(bytes.TrimSuffix(raw, []byte(",")), number):
-			objects = true
-		case (raw[0] == '{' || raw[0] == '[') && b.several(data, &rest):
-			objects = true
-		default:
-			if n := len(data) - len(rest); len(rest) > 0 && text[0] != '{' {
-				if end := joined(data, n); end > n {
-					text, rest = bytes.ReplaceAll(bytes.TrimSuffix(bytes.TrimPrefix(data[:end], mark), []byte("\n")), []byte("\r\n"), []byte("\n")), data[end:]
-				}
-			}
-			b.said(bytes.TrimSuffix(text, []byte("\r")), number)
-			objects = false
+// arrayStart matches an array that is empty or starts with an object. It does not match text such
+// as [main] or [{'a': 1}].
+var arrayStart = regexp.MustCompile(`^\[\s*(\]|\{\s*["}])`)
+
+// addLeadingArrays adds the elements of the JSON arrays that body starts with, and returns the rest.
+func (b *batch) addLeadingArrays(body []byte) []byte {
+	for b.err == nil {
+		start := bytes.TrimLeft(body, " \t\r\n,")
+		if !startsWithArray(start) {
+			break
 		}
-		data = rest
+		array, rest := value(start)
+		if rest == nil { // the array does not end, so only its first line is known to be part of it
+			array, rest, _ = bytes.Cut(start, []byte("\n"))
+			b.addValues(array)
+			return rest
+		}
+		next := bytes.TrimLeft(rest, " \t\r,")
+		if len(next) > 0 && !bytes.ContainsAny(next[:1], "\n[{") {
+			break // a line of text that starts like an array
+		}
+		b.addValues(array)
+		body = rest
 	}
+	return body
 }
 
-// alone keeps an object that has its line for itself, or rejects it for its age; false: it is none.
-func (b *batch) alone(raw []byte, number func() int) bool {
-	err := b.enter(raw, "")
-	if errors.Is(err, store.ErrOld) {
-		b.reject(number(), err)
-	} else if err != nil {
+func startsWithArray(text []byte) bool {
+	if !bytes.HasPrefix(text, []byte("[")) {
 		return false
 	}
-	b.count()
-	return true
+	return arrayStart.Match(text) || bytes.Contains(text, []byte("{")) && json.Valid(text)
 }
 
-// several keeps the objects that data begins with if they end where a line does, behind which is rest: one may be written over many lines, and
-// several stand in one, for curl -d takes the ends of lines away.
-func (b *batch) several(data []byte, rest *[]byte) bool {
-	for next := data; ; {
-		next = bytes.TrimLeft(next, between)
-		n := line.Object(next)
-		if n == 0 {
-			return false
-		}
-		if next = bytes.TrimLeft(next[n:], " \t\r,]"); len(next) == 0 || next[0] == '\n' {
-			b.values(data[:len(data)-len(next)])
-			*rest = next
-			return true
-		}
-	}
-}
-
-// said keeps a line that is no object.
-func (b *batch) said(text []byte, number func() int) {
-	if len(text) <= line.BytesMax { // else add says so
-		text = b.lineOf(pushed{text: text})
-	}
-	if err := b.add(text, ""); err != nil {
-		b.reject(number(), err)
-	}
-}
-
-// wrapped keeps the line of a container if raw is one in which its runtime keeps it.
-func (b *batch) wrapped(raw []byte, number func() int) bool {
-	if raw[0] != '{' && raw[0] != '2' || raw[0] == '{' && !bytes.HasPrefix(raw, []byte(`{"log":"`)) {
-		return false
-	}
-	p, ok := b.unwrapped(raw)
-	if !ok {
-		return false
-	}
-	if err := b.add(b.lineOf(p), ""); err != nil {
-		b.reject(number(), err)
-	}
-	return true
-}
-
-// values takes them as they stand, and gives each a line of its own.
-func (b *batch) values(data []byte) {
+// addValues adds a sequence or an array of JSON values, each as one line.
+func (b *batch) addValues(data []byte) {
 	before := len(b.entries)
 	for number := 1; b.err == nil; number++ {
-		if data = bytes.TrimLeft(data, between); len(data) == 0 {
+		data = bytes.TrimLeft(data, format.JSONSeparators)
+		if len(data) == 0 {
 			break
 		}
 		var raw []byte
@@ -205,7 +209,8 @@ func (b *batch) values(data []byte) {
 	}
 }
 
-// value returns the value that data begins with, as far as its brackets tell, and what follows it.
+// value splits data after its first JSON value, which it finds by counting brackets. rest is nil if
+// the value does not end.
 func value(data []byte) (raw, rest []byte) {
 	depth := 0
 	for i := 0; i < len(data); i++ {
@@ -213,12 +218,13 @@ func value(data []byte) (raw, rest []byte) {
 		switch {
 		case c == '"':
 			i = closing(data, i)
-		case depth == 0 && i > 0 && strings.IndexByte(between, c) >= 0:
+		case depth == 0 && i > 0 && strings.IndexByte(format.JSONSeparators, c) >= 0:
 			return data[:i], data[i:]
 		case c == '{' || c == '[':
 			depth++
 		case c == '}' || c == ']':
-			if depth--; depth <= 0 {
+			depth--
+			if depth <= 0 {
 				return data[:i+1], data[i+1:]
 			}
 		}

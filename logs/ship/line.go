@@ -2,7 +2,6 @@ package ship
 
 import (
 	"bytes"
-	"regexp"
 	"strings"
 
 	"dongne/logs/format"
@@ -100,59 +99,4 @@ func (b *batch) zoned(raw []byte) []byte {
 	b.made = appendTime(append(b.made, `{"@timestamp":`...), there)
 	b.made = append(append(b.made, ','), bytes.TrimLeft(raw, "{ \t\r\n")...)
 	return b.made[begin:]
-}
-
-// contained is a line of a file that Kubernetes' container runtimes write (its CRI log format): time, stream, whether it is whole, and the text.
-var contained = regexp.MustCompile(`^(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)) (stdout|stderr) [FP] `)
-
-// unwrapped returns the line that a container wrote, out of the one in which CRI or Docker (json-file) keeps it.
-func (b *batch) unwrapped(raw []byte) (p pushed, ok bool) {
-	if m := contained.FindSubmatch(raw); m != nil {
-		ns, _ := line.Time(line.String, m[1])
-		return pushed{ns, raw[len(m[0]):], []label{{"stream", appendString(nil, m[2])}}, nil}, true
-	}
-	if !bytes.HasPrefix(raw, []byte(`{"log":"`)) || !b.object(raw) {
-		return p, false
-	}
-	for i, path := range line.Paths(raw, b.cells) {
-		cell := b.cells[i]
-		text := raw[cell.Start:cell.End]
-		switch {
-		case cell.Kind != line.String:
-			return p, false
-		case path == "log":
-			p.text = bytes.TrimRight(line.Plain(text, nil), "\r\n")
-		case path == "time":
-			p.ns, _ = line.Time(line.String, text)
-		case path == "stream" || strings.HasPrefix(path, "attrs."):
-			p.labels = append(p.labels, label{path, raw[cell.Start-1 : cell.End+1]})
-		default:
-			return p, false
-		}
-	}
-	return p, p.ns != 0 && len(p.labels) > 0
-}
-
-// exception is how Python's stack traces end.
-var exception = regexp.MustCompile(`^[A-Za-z_][\w.]*(:|\s*$)`)
-
-// joined returns how much of data is one text: its first line, of which n bytes are known, and those that belong to it.
-func joined(data []byte, n int) int {
-	traced := bytes.HasPrefix(data, []byte("Traceback"))
-	for n < len(data) {
-		next, _, _ := bytes.Cut(data[n:], []byte("\n"))
-		object := bytes.HasPrefix(bytes.TrimSpace(next), []byte("{")) && bytes.HasSuffix(bytes.TrimSpace(next), []byte("}"))
-		switch {
-		case n+len(next) > line.BytesMax/2 || object: // in JSON it may be longer
-			return n
-		case format.Continues(next):
-			traced = traced || bytes.HasPrefix(next, []byte("Traceback"))
-		case traced && exception.Match(next):
-			traced = false
-		default:
-			return n
-		}
-		n = min(n+len(next)+1, len(data))
-	}
-	return n
 }

@@ -292,7 +292,7 @@ func FuzzIngest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		b := &batch{room: new(atomic.Int64), reader: new(format.Reader)}
 		if table := b.reader.Table(body, 0); table != nil {
-			b.records(slices.Clone(body), table)
+			b.addTable(slices.Clone(body), table)
 		} else {
 			b.parse(slices.Clone(body))
 		}

@@ -1,0 +1,134 @@
+package format
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+
+	"dongne/logs/line"
+)
+
+// output is one line that a program wrote, without the envelope that a container runtime adds.
+type output struct {
+	text    []byte
+	stream  string  // "" if the line had no envelope
+	labels  []Field // from the envelope
+	time    int64   // from the envelope, in Unix ns, or 0
+	partial bool    // the runtime split the line, and the rest follows in the same stream
+}
+
+// unwrap removes the envelope of CRI, Docker or Compose from a line. A line without an envelope is
+// returned unchanged.
+func (s *splitter) unwrap(text []byte) output {
+	var out output
+	switch {
+	case len(text) == 0:
+	case text[0] == '{':
+		out = s.unwrapDocker(text)
+	case isDigit(text[0]):
+		out = unwrapCRI(text)
+	case s.reader.only != "text":
+		out = unwrapCompose(text)
+	}
+	if out.stream == "" {
+		return output{text: text}
+	}
+	return out
+}
+
+// unwrapCRI parses "TIME STREAM TAG TEXT", where the tag is P for a partial line and F for a full
+// one. See parseCRILog in Kubernetes' cri-client.
+func unwrapCRI(text []byte) output {
+	stamp, rest, _ := bytes.Cut(text, []byte(" "))
+	stream, rest, _ := bytes.Cut(rest, []byte(" "))
+	if string(stream) != "stdout" && string(stream) != "stderr" {
+		return output{}
+	}
+	tag, rest, _ := bytes.Cut(rest, []byte(" "))
+	ns, ok := line.Time(line.String, stamp)
+	if !ok || string(tag) != "F" && string(tag) != "P" {
+		return output{}
+	}
+	out := output{text: rest, stream: string(stream), time: ns, partial: tag[0] == 'P'}
+	out.labels = []Field{{Name: "stream", Value: out.stream}}
+	return out
+}
+
+// unwrapDocker parses a line of Docker's json-file driver. The text of a partial line does not end
+// with a newline.
+func (s *splitter) unwrapDocker(raw []byte) output {
+	if !bytes.HasPrefix(raw, []byte(`{"log":"`)) {
+		return output{}
+	}
+	var err error
+	s.cells, err = line.Scan(raw, s.cells[:0])
+	if err != nil {
+		return output{}
+	}
+	var out output
+	for i, path := range line.Paths(raw, s.cells) {
+		cell := s.cells[i]
+		if cell.Kind != line.String {
+			return output{}
+		}
+		value := line.Plain(raw[cell.Start:cell.End], nil)
+		switch {
+		case path == "log":
+			out.partial = len(value) >= minDockerPartBytes && !bytes.HasSuffix(value, []byte("\n"))
+			out.text = bytes.TrimRight(value, "\r\n")
+		case path == "time":
+			out.time, _ = line.Time(line.String, value)
+		case path == "stream":
+			out.stream = string(value)
+			out.labels = append(out.labels, Field{Name: path, Value: out.stream})
+		case strings.HasPrefix(path, "attrs."):
+			out.labels = append(out.labels, Field{Name: path, Value: string(value)})
+		default:
+			return output{}
+		}
+	}
+	if out.time == 0 {
+		return output{}
+	}
+	return out
+}
+
+// minDockerPartBytes is the size of the smallest partial line. Docker splits lines at 16 KiB. Some
+// shippers write the same envelope around whole lines without their newline, and those lines must
+// not be concatenated.
+const minDockerPartBytes = 8 << 10
+
+// maxComposePrefixBytes limits the padded container name in the output of "docker compose logs".
+const maxComposePrefixBytes = 80
+
+// unwrapCompose parses "shop-1  | TEXT", as "docker compose logs" prints it. With --timestamps, the
+// text starts with the runtime's time.
+func unwrapCompose(text []byte) output {
+	bar := bytes.IndexByte(text[:min(len(text), maxComposePrefixBytes)], '|')
+	if bar < 1 || text[bar-1] != ' ' {
+		return output{}
+	}
+	name := bytes.TrimRight(line.Uncoloured(text[:bar]), " ")
+	if !composeName.Match(name) {
+		return output{}
+	}
+	rest := bytes.TrimPrefix(text[bar+1:], []byte(resetColor))
+	rest = bytes.TrimPrefix(rest, []byte(" "))
+	rest = bytes.TrimPrefix(rest, []byte(resetColor))
+	out := output{text: rest, stream: string(name)}
+	out.labels = []Field{{Name: "container", Value: out.stream}}
+	stamp, message, _ := bytes.Cut(rest, []byte(" "))
+	if len(stamp) == len("2006-01-02T15:04:05.000000000Z") && stamp[len(stamp)-1] == 'Z' {
+		if ns, ok := line.Time(line.String, stamp); ok {
+			out.text, out.time = message, ns
+		}
+	}
+	return out
+}
+
+const resetColor = "\x1b[0m"
+
+// composeName matches the name of a service followed by the number of its replica.
+var composeName = regexp.MustCompile(`^[a-z][\w.-]*[-_]\d{1,3}$`)
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }

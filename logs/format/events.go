@@ -1,0 +1,400 @@
+package format
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"time"
+
+	"dongne/logs/line"
+)
+
+const (
+	maxEventLines = 1000
+	maxEventBytes = 256 << 10 // of the file, from the start of an event to its last line
+	maxLineBytes  = 512 << 10 // of the file, for a line that a container runtime split into parts
+	maxStreams    = 64        // that are joined at the same time
+
+	// maxPause is the longest pause within an event, if a container runtime recorded the times.
+	maxPause = int64(5 * time.Second)
+
+	// JSONSeparators may appear between JSON objects, so that arrays of objects are accepted too.
+	JSONSeparators = " \t\r\n,[]"
+)
+
+var byteOrderMark = []byte("\uFEFF")
+
+// Event is one log event of a file: a line, and the lines that continue it.
+type Event struct {
+	// Text has the event's lines, separated by "\n" and without container envelopes.
+	Text []byte
+	// Start and End are the offsets of the event in the file. The events of different container
+	// streams can overlap.
+	Start, End int
+	// Time is the container runtime's time, in Unix ns. Without one, it is the time of the previous
+	// event if Text has no timestamp. Otherwise it is 0.
+	Time int64
+	// Labels are the fields of the container envelope, such as stream.
+	Labels []Field
+	// JSON reports that Text looks like one or more JSON objects without an envelope. They have not
+	// been validated.
+	JSON bool
+	// AmbiguousTime is the event's timestamp if the order of its day and month is unknown.
+	AmbiguousTime []byte
+
+	dependent bool // Time is from the previous event
+}
+
+// Events splits text into events, and yields them in the order of their first lines. now is the
+// time of arrival in Unix ns. The rules apply to each container stream separately:
+//
+//   - A JSON object on a line of its own is an event.
+//   - A line with a timestamp starts an event, and so does the report of a crash, such as a panic.
+//   - Any other line continues an event that has a timestamp.
+//   - It continues an event without a timestamp only if it is indented or part of a stack trace.
+//   - An event ends at maxEventLines or maxEventBytes.
+//
+// Blank lines between events are dropped.
+func (r *Reader) Events(text []byte, now int64) iter.Seq[Event] {
+	return func(yield func(Event) bool) {
+		s := splitter{reader: r, file: text, now: now, yield: yield}
+		s.split()
+		s.flush(true)
+	}
+}
+
+// Cut returns the length of a prefix of text that has only complete events, whatever is appended to
+// text later. It returns 0 if there is no such prefix, unless text is longer than any event. If it
+// can, it leaves an event with a timestamp at the start of the rest, for later events to take their
+// time from.
+func (r *Reader) Cut(text []byte, now int64) int {
+	lines := text[:bytes.LastIndexByte(text, '\n')+1]
+	var cut, independentCut, end int
+	consider := func(e Event) bool {
+		if e.Start >= end {
+			cut = e.Start
+			if !e.dependent {
+				independentCut = e.Start
+			}
+		}
+		end = max(end, e.End)
+		return true
+	}
+	s := splitter{reader: r, file: lines, now: now, yield: consider, growing: true}
+	s.split()
+	if len(s.queue) > 0 {
+		consider(s.queue[0].Event)
+	}
+	switch {
+	case independentCut > 0:
+		return independentCut
+	case cut == 0 && len(text) >= maxLineBytes:
+		return len(lines)
+	}
+	return cut
+}
+
+// splitter holds the state of one call to Events or Cut.
+type splitter struct {
+	reader  *Reader
+	file    []byte
+	now     int64
+	growing bool // more text may be appended to file
+	yield   func(Event) bool
+	stopped bool // yield returned false
+
+	offset  int        // of the end of the current line
+	latest  int64      // the last time that a container runtime recorded
+	queue   []*pending // events that were not yielded yet, in the order of their first lines
+	streams []*stream
+	cells   []line.Cell
+}
+
+// stream is the output of one container stream, or the lines without an envelope.
+type stream struct {
+	name  string
+	event *pending // the last event
+	parts *pending // a line whose last part has not arrived
+
+	previous     []byte // the last event that may have a timestamp, until it is parsed
+	previousTime int64
+}
+
+// pending is an event that later lines may continue.
+type pending struct {
+	Event
+	closed bool
+	copied bool // Text is not a slice of the file
+	lines  int
+	blanks int   // blank lines after the last line
+	latest int64 // the runtime's time of the last line
+	stamp  stamp
+	trace  trace
+}
+
+func (s *splitter) split() {
+	afterJSON := false
+	for s.offset < len(s.file) && !s.stopped {
+		start := s.offset
+		text, _, _ := bytes.Cut(s.file[start:], []byte("\n"))
+		s.offset = min(start+len(text)+1, len(s.file))
+		text = bytes.TrimSuffix(bytes.TrimPrefix(text, byteOrderMark), []byte("\r"))
+		out := s.unwrap(text)
+		from := s.findStream(out.stream)
+		trimmed := bytes.TrimSpace(text)
+		switch {
+		case out.stream != "":
+			s.addPart(from, out, start)
+		case afterJSON && string(trimmed) == "]": // the array started in an earlier batch
+		case s.addJSON(from, text, start):
+			afterJSON = true
+		case s.growing && string(trimmed) == "{" && len(s.file)-start < maxEventBytes:
+			s.addLine(from, out, start)
+			return // the rest of the object may not have been written yet
+		default:
+			s.addLine(from, out, start)
+			afterJSON = afterJSON && len(trimmed) == 0
+		}
+		s.flush(false)
+	}
+}
+
+// findStream returns the stream with a name, and creates it if necessary.
+func (s *splitter) findStream(name string) *stream {
+	for _, known := range s.streams {
+		if known.name == name {
+			return known
+		}
+	}
+	if len(s.streams) == maxStreams {
+		s.streams = slices.Delete(s.streams, 0, 1)
+	}
+	created := &stream{name: name}
+	s.streams = append(s.streams, created)
+	return created
+}
+
+// flush yields the events at the head of the queue that are complete, or all events.
+func (s *splitter) flush(all bool) {
+	done := 0
+	for _, e := range s.queue {
+		if s.stopped || !all && s.isOpen(e) {
+			break
+		}
+		e.closed = true
+		if e.lines > 0 {
+			s.stopped = !s.yield(e.Event)
+		}
+		done++
+	}
+	if done == len(s.queue) {
+		s.queue = s.queue[:0]
+	} else {
+		s.queue = s.queue[done:]
+	}
+}
+
+// isOpen reports whether the current line may still be added to an event.
+func (s *splitter) isOpen(e *pending) bool {
+	switch {
+	case e.closed:
+		return false
+	case e.stamp == partialLine:
+		return s.offset-e.Start <= maxLineBytes
+	case e.latest != 0 && s.latest-e.latest > maxPause:
+		return false
+	}
+	return e.lines+e.blanks < maxEventLines && s.offset-e.Start <= maxEventBytes
+}
+
+// addJSON adds the JSON objects that start on a line without an envelope, and reports whether there
+// are any. An object may span lines, unless it is part of an event with a timestamp.
+func (s *splitter) addJSON(from *stream, text []byte, start int) bool {
+	trimmed := bytes.TrimSpace(text)
+	if len(trimmed) == 0 || trimmed[0] != '{' && trimmed[0] != '[' {
+		return false
+	}
+	inEvent := from.event != nil && s.isOpen(from.event) && from.event.stamp != noStamp
+	if inEvent && text[0] != '{' {
+		return false
+	}
+	// This check avoids scanning each line of a JSON file twice.
+	rest := s.file[s.offset:]
+	whole := looksLikeObject(trimmed) && (len(rest) == 0 || rest[0] == '{')
+	if !whole {
+		first := len(s.file) - len(bytes.TrimPrefix(s.file[start:], byteOrderMark))
+		end := first + measureObjects(s.file[first:])
+		switch {
+		case end > s.offset && !inEvent:
+			trimmed = bytes.TrimSpace(s.file[first:end])
+			s.offset = end
+		case end != s.offset && !looksLikeObject(trimmed):
+			return false
+		}
+	}
+	from.closeEvent()
+	from.previous = trimmed
+	event := Event{Text: trimmed, Start: start, End: s.offset, JSON: true}
+	if len(s.queue) == 0 {
+		s.stopped = !s.yield(event)
+	} else {
+		s.queue = append(s.queue, &pending{Event: event, closed: true, lines: 1})
+	}
+	return true
+}
+
+// looksLikeObject reports whether text starts and ends like a JSON object, or like one in an array.
+func looksLikeObject(text []byte) bool {
+	text = bytes.TrimSuffix(text, []byte(","))
+	if len(text) < 2 || text[0] != '{' || text[len(text)-1] != '}' {
+		return false
+	}
+	first := bytes.TrimSpace(text[1:])[0]
+	return first == '"' || first == '}'
+}
+
+// IsJSONObjects reports whether text consists of valid JSON objects and separators.
+func IsJSONObjects(text []byte) bool { return measureObjects(text) == len(text) }
+
+// measureObjects returns the length of the JSON objects that text starts with, up to the end of a
+// line, or 0 if other text follows them. A line can have several, because curl -d removes newlines.
+func measureObjects(text []byte) int {
+	for rest := text; ; {
+		rest = bytes.TrimLeft(rest, JSONSeparators)
+		n := line.Object(rest)
+		if n == 0 {
+			return 0
+		}
+		rest = bytes.TrimLeft(rest[n:], " \t\r,]")
+		if len(rest) == 0 || rest[0] == '\n' {
+			return min(len(text)-len(rest)+1, len(text))
+		}
+	}
+}
+
+// addPart adds a line from a container, or a part of one. Until the last part arrives, the parts
+// wait in the queue as an event of their own, which is yielded if the file ends first.
+func (s *splitter) addPart(from *stream, out output, start int) {
+	s.latest = out.time
+	parts := from.parts
+	if parts == nil || !s.isOpen(parts) {
+		if !out.partial {
+			s.addLine(from, out, start)
+			return
+		}
+		parts = &pending{stamp: partialLine, lines: 1}
+		parts.Event = Event{Start: start, Time: out.time, Labels: out.labels}
+		from.parts = parts
+		s.queue = append(s.queue, parts)
+	}
+	parts.Text = append(parts.Text, out.text...)
+	parts.End = s.offset
+	if out.partial {
+		return
+	}
+	parts.closed = true
+	parts.lines = 0 // so that it is not yielded
+	out.text, out.time = parts.Text, parts.Time
+	queued := len(s.queue)
+	s.addLine(from, out, parts.Start)
+	if len(s.queue) > queued { // the line started an event, which takes the place of its parts
+		s.queue[slices.Index(s.queue, parts)] = from.event
+		s.queue = s.queue[:queued]
+	}
+}
+
+// addLine adds a whole line to the last event of its stream, or starts an event with it.
+func (s *splitter) addLine(from *stream, out output, start int) {
+	e := from.event
+	open := e != nil && s.isOpen(e)
+	trimmed := bytes.TrimSpace(out.text)
+	if len(trimmed) == 0 {
+		if open {
+			e.blanks++
+		}
+		return
+	}
+	// An indented line continues an event even if it has a timestamp, so don't look for one.
+	var found stamp
+	var ambiguous []byte
+	if !open || !isIndented(out.text) || e.blanks > 0 {
+		found, ambiguous = s.reader.findStamp(out.text, s.now)
+	}
+	isObject := looksLikeObject(trimmed) && (!open || e.stamp == noStamp || !isIndented(out.text))
+	if open && !isObject && e.isContinuedBy(out.text, found) {
+		e.appendLine(out, s.offset)
+		return
+	}
+	from.closeEvent()
+	e = &pending{lines: 1, latest: out.time, stamp: found, closed: isObject}
+	e.Event = Event{Text: out.text, Start: start, End: s.offset, Time: out.time, Labels: out.labels}
+	e.trace = noTrace.after(out.text)
+	switch {
+	case out.time != 0:
+	case found != noStamp || isObject:
+		e.AmbiguousTime = ambiguous
+		from.previous = out.text
+	default:
+		e.Time = s.previousTime(from)
+		e.dependent = e.Time != 0
+	}
+	from.event = e
+	s.queue = append(s.queue, e)
+}
+
+// previousTime returns the time of the last event of a stream that had a timestamp or was JSON. It
+// returns 0 if that event had no usable time.
+func (s *splitter) previousTime(from *stream) int64 {
+	if from.previous == nil {
+		return from.previousTime
+	}
+	text := bytes.Trim(from.previous, " \t\r\n,")
+	cells, err := line.Scan(text, nil)
+	var ns int64
+	ok := true
+	if err == nil {
+		ns, ok = s.reader.Clock(s.now).Written(text, cells, line.Stamps(line.Paths(text, cells)))
+	} else {
+		_, ns = s.reader.Read(from.previous, s.now)
+	}
+	if !ok {
+		ns = 0
+	}
+	from.previous, from.previousTime = nil, ns
+	return ns
+}
+
+func (from *stream) closeEvent() {
+	if from.event != nil {
+		from.event.closed = true
+	}
+}
+
+// isContinuedBy reports whether a line that is neither blank nor JSON belongs to the event.
+func (e *pending) isContinuedBy(text []byte, found stamp) bool {
+	switch {
+	case found == labeledStamp && e.stamp == plainStamp: // such as "Date: ..." in an HTTP response
+		return true
+	case found != noStamp:
+		return continuesPostgres(e.Text, text)
+	case hasAnyPrefix(text, crashPrefixes):
+		return false
+	}
+	return e.stamp != noStamp || e.continuesTrace(text)
+}
+
+func (e *pending) appendLine(out output, end int) {
+	if !e.copied {
+		e.Text = slices.Clone(e.Text)
+		e.copied = true
+	}
+	for range e.blanks + 1 {
+		e.Text = append(e.Text, '\n')
+	}
+	e.Text = append(e.Text, out.text...)
+	e.lines += e.blanks + 1
+	e.blanks = 0
+	e.End = end
+	e.latest = out.time
+	e.trace = e.trace.after(out.text)
+}

@@ -1,0 +1,104 @@
+package format
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+
+	"dongne/logs/line"
+)
+
+// trace is the kind of stack trace that an event ends with. It matters only in events without a
+// timestamp, where the shape of a line is the only sign that it continues the event.
+type trace int
+
+const (
+	noTrace         trace = iota
+	pythonFrames          // the exception follows the frames
+	pythonException       // a chained traceback may follow
+	goTrace
+)
+
+var (
+	// crashPrefixes start the report of a runtime that is about to exit. The report is unrelated to
+	// the last line that the program logged, so it starts an event.
+	crashPrefixes = []string{"panic: ", "fatal error: ", "Exception in thread ", "Unhandled exception. "}
+
+	framePrefixes = []string{"at ", "Caused by", "Traceback", "Stack trace:", "--- End of "}
+	goPrefixes    = []string{"goroutine ", "created by ", "[signal ", "runtime stack:", "exit status ", "..."}
+	chainPrefixes = []string{
+		"Traceback",
+		"The above exception was the direct cause",
+		"During handling of the above exception",
+	}
+
+	// postgresParts are the parts of a PostgreSQL message that follow its first line.
+	postgresParts = []string{"DETAIL", "HINT", "QUERY", "CONTEXT", "LOCATION", "STATEMENT"}
+
+	pythonExceptionLine = regexp.MustCompile(`^[A-Za-z_][\w.]*(:|\s*$)`)
+	exceptionLine       = regexp.MustCompile(`^[\w.$]*(Exception|Error|Throwable)(: |$)`)
+	goFunctionLine      = regexp.MustCompile(`^\S+\(.*\)$`)
+)
+
+// continuesTrace reports whether a line without a timestamp continues an event without one.
+func (e *pending) continuesTrace(text []byte) bool {
+	switch {
+	case e.trace == goTrace:
+		return isIndented(text) || hasAnyPrefix(text, goPrefixes) || goFunctionLine.Match(text)
+	case e.trace == pythonException && hasAnyPrefix(text, chainPrefixes):
+		return true
+	case e.blanks > 0:
+		return false
+	case isIndented(text) || hasAnyPrefix(text, framePrefixes):
+		return true
+	case e.trace == pythonFrames:
+		return pythonExceptionLine.Match(text)
+	}
+	// Loggers print an exception on the line after the message that reports it.
+	return e.lines == 1 && exceptionLine.Match(text) && reportsFailure(e.Text)
+}
+
+// after returns the kind of trace that an event ends with after text is added to it.
+func (t trace) after(text []byte) trace {
+	switch {
+	case bytes.HasPrefix(text, []byte("Traceback")):
+		return pythonFrames
+	case hasAnyPrefix(text, []string{"panic: ", "fatal error: "}):
+		return goTrace
+	case bytes.HasPrefix(text, []byte("goroutine ")) && bytes.HasSuffix(text, []byte("]:")):
+		return goTrace
+	case t == pythonFrames && !isIndented(text):
+		return pythonException
+	}
+	return t
+}
+
+// continuesPostgres reports whether text is a part of the PostgreSQL message that starts event.
+// PostgreSQL repeats the line prefix, including its timestamp, before every part.
+func continuesPostgres(event, text []byte) bool {
+	prefix, _, found := bytes.Cut(text, []byte(":  "))
+	if !found {
+		return false
+	}
+	for _, part := range postgresParts {
+		if shared, ok := bytes.CutSuffix(prefix, []byte(part)); ok {
+			return bytes.HasPrefix(event, shared)
+		}
+	}
+	return false
+}
+
+func reportsFailure(text []byte) bool {
+	return slices.Contains([]string{"warn", "error", "fatal"}, line.LevelIn(text))
+}
+
+func isIndented(text []byte) bool { return len(text) > 0 && (text[0] == ' ' || text[0] == '\t') }
+
+func hasAnyPrefix(text []byte, prefixes []string) bool {
+	for _, prefix := range prefixes {
+		if len(text) >= len(prefix) && string(text[:len(prefix)]) == prefix {
+			return true
+		}
+	}
+	return false
+}
