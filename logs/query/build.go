@@ -1,18 +1,68 @@
 package query
 
-import "regexp"
+import (
+	"regexp"
+	"slices"
 
-// What follows makes queries for those who read another language than that of Parse.
+	"dongne/logs/line"
+)
 
-// Has returns the test for a field, whatever it holds.
-func Has(path string) *Node { return &Node{Op: Term, Leaf: &Leaf{Path: path, test: exists}} }
+// The functions in this file build queries without Parse, for readers of other query languages. A
+// path of "" stands for every field except the timestamp fields, as in a term without a field.
 
-// Matches returns the test for a match of a regular expression in a field, or with path "" in any field but those of except.
-func Matches(path string, pattern *regexp.Regexp, except ...string) *Node {
-	return &Node{Op: Term, Leaf: &Leaf{Path: path, test: matches, pattern: pattern, low: bound{text: pattern.String()}, except: except}}
+// Has returns a term that matches lines that have the field, whatever its value.
+func Has(path string) *Node { return newTerm(Leaf{Path: path, test: exists}) }
+
+// Equals returns a term that matches a string, number, true, false or null whose text is
+// identical to text. It uses the index.
+func Equals(path, text string) *Node {
+	return newTerm(Leaf{Path: path, test: equals, low: bound{text: text}})
 }
 
-// Join returns what holds when all nodes do (And), or any (Or). Without a node it holds for every line.
+// Contains returns a term that matches a string, number, true, false or null whose text contains
+// text, case-sensitively and regardless of word boundaries. Escapes in a string are resolved first.
+// The term cannot use the index, but skips columns that lack one of its letters.
+func Contains(path, text string) *Node {
+	return newTerm(Leaf{Path: path, test: contains, low: bound{text: text}})
+}
+
+// Satisfies returns a term that matches the values for which accept returns true. Its arguments
+// are those of [Leaf.Match], and it is not called for [] and {}. It must be deterministic and safe
+// for concurrent use, and must not retain plain.
+func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Node {
+	return newTerm(Leaf{Path: path, test: satisfies, accept: accept})
+}
+
+// Matches returns a term that matches the values that contain a match of pattern. If path is "",
+// it skips the fields in except.
+func Matches(path string, pattern *regexp.Regexp, except ...string) *Node {
+	term := newTerm(Leaf{Path: path, test: matches, pattern: pattern, low: bound{text: pattern.String()}})
+	if path != "" || len(except) == 0 {
+		return term
+	}
+	return InFields(term, func(path string) bool {
+		return !isTimeField(path) && !slices.Contains(except, path)
+	})
+}
+
+// InFields returns a copy of a term that tests every stored field for which include returns true,
+// instead of the term's own field. It never tests the level that is derived from a line. If include
+// accepts a timestamp field, the term cannot use the index. include must be deterministic and safe
+// for concurrent use.
+func InFields(term *Node, include func(path string) bool) *Node {
+	leaf := *term.Leaf
+	leaf.Path = ""
+	leaf.include = include
+	if slices.ContainsFunc(line.TimeFields, include) {
+		leaf.words, leaf.whole = nil, nil
+	} else {
+		leaf.words, leaf.whole = leaf.necessary(true), leaf.necessary(false)
+	}
+	return &Node{Op: Term, Leaf: &leaf}
+}
+
+// Join returns a node that matches if all nodes match (And) or if any does (Or). Without nodes, it
+// matches every line.
 func Join(op Op, nodes ...*Node) *Node {
 	if len(nodes) == 0 {
 		return &Node{Op: All}
@@ -20,10 +70,17 @@ func Join(op Op, nodes ...*Node) *Node {
 	return join(op, nodes)
 }
 
-// Negate returns what holds when a node does not.
+// Negate returns a node that matches the lines that n does not match.
 func Negate(n *Node) *Node {
 	if n.Op == Not {
 		return n.Kids[0]
 	}
 	return &Node{Op: Not, Kids: []*Node{n}}
 }
+
+func newTerm(leaf Leaf) *Node {
+	leaf.prepare()
+	return &Node{Op: Term, Leaf: &leaf}
+}
+
+func isTimeField(path string) bool { return slices.Contains(line.TimeFields, path) }

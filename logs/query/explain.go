@@ -43,6 +43,10 @@ func (l *Leaf) explain() string {
 	case within:
 		l.writeRange(&b)
 		return fmt.Sprintf("a value %s in %s", b.String(), where)
+	case contains:
+		return fmt.Sprintf("the substring %s in %s", Quote(l.low.text), where)
+	case satisfies:
+		return "a value that a function accepts in " + where
 	case matches:
 		return fmt.Sprintf("the regular expression %s in %s", l.low.text, where)
 	}

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,8 +20,9 @@ type Leaf struct {
 	words   [][]uint32
 	whole   [][]uint32 // of an index that does not have the beginnings of words
 
-	pattern *regexp.Regexp // of matches
-	except  []string       // fields that it is not about, if Path is ""
+	pattern *regexp.Regexp               // for matches
+	accept  func(line.Kind, []byte) bool // for satisfies
+	include func(path string) bool       // selects the fields instead of Path; see InFields
 
 	low, high bound // of within; equals has its text in low
 	numbers   bool  // the bounds are numbers
@@ -34,6 +36,8 @@ const (
 	equals
 	within
 	matches
+	contains
+	satisfies
 )
 
 // bound is an end of a range.
@@ -52,7 +56,13 @@ func (l *Leaf) Exists() bool { return l.test == exists }
 
 // About says whether the leaf is about the values of a field.
 func (l *Leaf) About(path string) bool {
-	return l.Path == path && path != "" || l.Path == "" && !slices.Contains(line.TimeFields, path) && !slices.Contains(l.except, path)
+	switch {
+	case l.include != nil:
+		return l.include(path)
+	case l.Path == "":
+		return !isTimeField(path)
+	}
+	return l.Path == path
 }
 
 // Words returns what a line must have to match: for one of the alternatives, words (in any field that the leaf is about) with all of
@@ -79,6 +89,10 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 		return l.within(kind, plain)
 	case l.test == matches:
 		return l.pattern.Match(plain)
+	case l.test == contains:
+		return bytes.Contains(plain, []byte(l.low.text))
+	case l.test == satisfies:
+		return l.accept(kind, plain)
 	case l.first != nil:
 		return l.lookUp(kind, plain)
 	}
@@ -196,6 +210,10 @@ func (l *Leaf) write(b *strings.Builder) {
 		l.writeRange(b)
 	case l.test == matches:
 		b.WriteString(`~"` + l.low.text + `"`)
+	case l.test == contains:
+		b.WriteString(`~` + Quote(regexp.QuoteMeta(l.low.text)))
+	case l.test == satisfies:
+		b.WriteString("(function)")
 	default:
 		l.writePhrases(b)
 	}

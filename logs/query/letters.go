@@ -1,38 +1,47 @@
 package query
 
-// allLetters are the letters a to z, a bit each.
+// allLetters is the set of the letters a to z, with one bit for each.
 const allLetters = 1<<26 - 1
 
-// Letters returns the letters from a to z, a bit each, that every value which matches has, whatever their case: a reader that knows which
-// letters a column is made of need not look at most of them.
+// Letters returns the set of the letters a to z that every matching value contains, ignoring case.
+// A reader can skip a column that lacks one of them.
 func (l *Leaf) Letters() uint32 {
+	if l.test == contains {
+		return asciiLetters(l.low.text)
+	}
 	if l.test != finds && l.test != equals {
 		return 0
 	}
 	common := uint32(allLetters)
 	for i := range l.phrases {
-		in := uint32(0)
+		letters := uint32(0)
 		for _, w := range l.phrases[i].words {
-			for i := range len(w.pattern) {
-				in |= letterBits[w.pattern[i]] & allLetters
-			}
+			letters |= asciiLetters(w.pattern)
 		}
-		common &= in
+		common &= letters
 	}
 	return common
 }
 
-// LettersOf returns the letters of a text; all, if it may have some that do not show: beyond ASCII there are characters that count as
-// letters of ASCII, and a backslash begins an escape.
-func LettersOf(text []byte) uint32 {
-	in := uint32(0)
-	for _, c := range text {
-		in |= letterBits[c]
+func asciiLetters(text string) uint32 {
+	letters := uint32(0)
+	for i := range len(text) {
+		letters |= letterBits[text[i]]
 	}
-	if in > allLetters {
+	return letters & allLetters
+}
+
+// LettersOf returns the set of letters that JSON text may contain. It returns all letters if the
+// text has an escape or a character outside ASCII, because either can stand for an ASCII letter.
+func LettersOf(text []byte) uint32 {
+	letters := uint32(0)
+	for _, c := range text {
+		letters |= letterBits[c]
+	}
+	if letters > allLetters {
 		return allLetters
 	}
-	return in
+	return letters
 }
 
 var letterBits = func() (table [256]uint32) {

@@ -257,7 +257,7 @@ func (p *Piece) columnsOf(path string) (found []int) {
 			if path == levelPath {
 				found = slices.Insert(found, 0, i)
 			}
-		case c.form == whole, path != "" && c.path == path, path == "" && c.searchable():
+		case c.form == whole, path == "", c.path == path:
 			found = append(found, i)
 		}
 	}

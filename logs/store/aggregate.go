@@ -12,12 +12,14 @@ import (
 	"dongne/logs/split"
 )
 
-// bucketsMax is how many buckets of time one answer may have.
+// bucketsMax is the maximum number of time buckets in a result.
 const bucketsMax = 10_000
 
-// Aggregate counts the lines that match.
+// Aggregate counts the matching lines by group. It returns [ErrTooMuch] if there are too many
+// groups or time buckets.
 func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error) {
-	closed := q.From > math.MinInt64 && q.To < math.MaxInt64 // or else it is the groups that are bounded
+	// An open-ended time range is bounded by the limit on groups instead.
+	closed := q.From > math.MinInt64 && q.To < math.MaxInt64
 	if q.Interval > 0 && closed && uint64(q.To-q.From)/uint64(q.Interval) > bucketsMax {
 		return Aggregated{}, fmt.Errorf(
 			"%w: more than %d time buckets; use a longer interval or a shorter time range",
@@ -43,50 +45,37 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (Aggregated, error
 // blockCounter adds the lines of a block to a tally.
 type blockCounter func(block place, t *split.Tally) error
 
-// count counts all blocks that may have lines of interest, several concurrently.
+// count adds up all blocks that may contain matches. It fails if there are too many groups, and
+// records unreadable blocks in the coverage.
 func (l *look) count(ctx context.Context, countBlock blockCounter) (*split.Tally, error) {
-	places, err := l.places(ctx)
-	if err != nil {
-		return nil, cmp.Or(over(ctx), err)
-	}
-	tallies, errs := make([]*split.Tally, l.atATime), make([]error, l.atATime)
-	for i := range tallies {
-		tallies[i] = split.NewTally()
-	}
-	together(l.atATime, len(places), func(worker, i int) {
-		if errs[worker] == nil && ctx.Err() == nil {
-			errs[worker] = l.countPlace(ctx, places[i], countBlock, tallies[worker])
+	var tallies []*split.Tally
+	err := l.eachBlock(ctx, func() blockReader {
+		tally := split.NewTally()
+		tallies = append(tallies, tally)
+		return func(block place) error {
+			err := countBlock(block, tally)
+			if err != nil && !errors.Is(err, split.ErrGroups) {
+				l.fail(block.split.ID, err)
+				return nil
+			}
+			return err
 		}
 	})
-	for _, t := range tallies[1:] {
-		if err := tallies[0].Merge(t); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if len(tallies) == 0 {
+		return split.NewTally(), nil
+	}
+	for _, tally := range tallies[1:] {
+		if err := tallies[0].Merge(tally); err != nil {
 			return nil, err
 		}
 	}
-	return tallies[0], cmp.Or(errors.Join(errs...), over(ctx))
+	return tallies[0], nil
 }
 
-// countPlace counts a block, or all of a split. Only too many groups are an error; what cannot be read is noted.
-func (l *look) countPlace(ctx context.Context, p place, countBlock blockCounter, t *split.Tally) (err error) {
-	if p.piece == nil {
-		var places []place
-		l.do(ctx, p.split.ID, func() { places = l.expand(ctx, p) })
-		for _, inside := range places {
-			if err := l.countPlace(ctx, inside, countBlock, t); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	l.do(ctx, p.split.ID, func() { err = countBlock(p, t) })
-	if err != nil && !errors.Is(err, split.ErrGroups) {
-		l.fail(p.split.ID, err)
-		return nil
-	}
-	return err
-}
-
-// aggregated puts the groups into order: by time, then the largest first.
+// aggregated sorts the groups by time and then by descending count, and applies the limit.
 func aggregated(t *split.Tally, q *Aggregation) Aggregated {
 	out := Aggregated{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
 	for key, g := range t.Groups {
@@ -94,7 +83,11 @@ func aggregated(t *split.Tally, q *Aggregation) Aggregated {
 		if len(q.By) > len(key.By) {
 			by = append(by[:1], strings.Split(key.By[1], "\n")...)
 		}
-		group := Group{Time: key.Time, By: by, Count: g.Count, Numbers: g.N, Min: g.Min, Max: g.Max, Sum: g.Sum, Percentiles: g.Percentiles(q.Percentiles)}
+		group := Group{
+			Time: key.Time, By: by, Count: g.Count,
+			Numbers: g.N, Min: g.Min, Max: g.Max, Sum: g.Sum,
+			Percentiles: g.Percentiles(q.Percentiles),
+		}
 		if g.N == 0 {
 			group.Min, group.Max, group.Sum = math.NaN(), math.NaN(), math.NaN()
 		}

@@ -44,6 +44,10 @@ func deleting(t *testing.T) {
 		for i, s := range stores {
 			found, err := s.Aggregate(t.Context(), Aggregation{Query: parse(t, "user:*"), By: []string{"user"}, Limit: 9})
 			testcheck.NoError(t, err)
+			scanned, _ := scanLines(t, s, Scan{Query: parse(t, "user:*")})
+			if int64(len(scanned)) != found.Total {
+				t.Errorf("%s: process %d scans %d lines, want %d", when, i, len(scanned), found.Total)
+			}
 			of := map[string]int64{}
 			for _, g := range found.Groups {
 				of[g.By[0]] = g.Count

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -187,10 +186,10 @@ func (l luck) ask(rows []row, term func([]row) string) (a asked) {
 			break
 		}
 	}
-	if l.IntN(10) == 0 { // what Parse has no words for
-		pattern := query.Matches("", regexp.MustCompile(l.pick("pay", "a", "refused|[0-9]{3}")), "service", "msg")
-		a.text = "other than service and msg: " + a.text
-		a.Search.Query = &query.Query{Root: query.Join(query.And, a.Search.Query.Root, pattern)}
+	if l.IntN(4) == 0 {
+		built := l.builtTerm(rows)
+		a.Search.Query = &query.Query{Root: query.Join(query.And, a.Search.Query.Root, built)}
+		a.text = "with a built term: " + a.Search.Query.String()
 	}
 	if l.IntN(2) == 0 {
 		a.Search.From = firstTime + l.Int64N(1400e9)
@@ -221,6 +220,7 @@ func (l luck) ask(rows []row, term func([]row) string) (a asked) {
 func (a *asked) check(t testing.TB, s *Store) {
 	t.Helper()
 	a.checkLines(t, s)
+	a.checkScan(t, s)
 	a.checkNumbers(t, s)
 }
 

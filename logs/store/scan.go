@@ -1,0 +1,109 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"dongne/logs/query"
+	"dongne/logs/split"
+)
+
+// Scan selects the lines that [Store.Scan] reads.
+type Scan struct {
+	Query    *query.Query
+	From, To int64 // Unix ns, To exclusive; both 0 for all time
+}
+
+// Scan passes every matching line and its time to a visitor, once and in no particular order. It
+// takes turns with searches, and holds one block per worker in memory.
+//
+// Scan calls newVisitor at most once for each of its workers, and never concurrently. Different
+// visitors run concurrently, but none runs after Scan returns. A visitor must not modify or retain
+// raw, block, or call the store.
+//
+// Scan stops at the first error of a visitor and returns it. It also fails if ctx is canceled, and
+// with [ErrAsked] if too many queries are running. If a split is unreadable or the deadline of ctx
+// passes, lines are missing: the error is nil, and the coverage is incomplete.
+func (s *Store) Scan(
+	ctx context.Context, q Scan, newVisitor func() func(time int64, raw []byte) error,
+) (Coverage, error) {
+	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
+	defer end()
+	err := l.eachBlock(ctx, func() blockReader {
+		visit := newVisitor()
+		var lines split.LineReader
+		return func(block place) error {
+			if err := lines.Open(ctx, block.piece, &l.question, block.granules); err != nil {
+				l.fail(block.split.ID, err)
+				return nil
+			}
+			return lines.Each(visit)
+		}
+	})
+	if err != nil {
+		return Coverage{}, err
+	}
+	return l.done(ctx), nil
+}
+
+// blockReader processes one block. An error stops the query.
+type blockReader func(block place) error
+
+// eachBlock passes every block that may contain matches to a reader. Each worker has its own
+// reader, and the calls of newReader are not concurrent. eachBlock returns the first error of a
+// reader, or the reason why the query was canceled.
+func (l *look) eachBlock(ctx context.Context, newReader func() blockReader) error {
+	places, err := l.places(ctx)
+	if err != nil {
+		return cmp.Or(over(ctx), err)
+	}
+	readers := make([]blockReader, l.atATime)
+	var creating sync.Mutex
+	var failure atomic.Pointer[error]
+	stopped := func() bool { return failure.Load() != nil || ctx.Err() != nil }
+	read := func(worker int, block place) {
+		if readers[worker] == nil {
+			creating.Lock()
+			readers[worker] = newReader()
+			creating.Unlock()
+		}
+		if err := readers[worker](block); err != nil {
+			failure.CompareAndSwap(nil, &err)
+		}
+	}
+	for len(places) > 0 && !stopped() {
+		var blocks []place
+		blocks, places = l.nextBlocks(ctx, places)
+		together(l.atATime, len(blocks), func(worker, i int) {
+			block := blocks[i]
+			blocks[i] = place{} // release the decoded columns when the block is done
+			if !stopped() {
+				l.do(ctx, block.split.ID, func() { read(worker, block) })
+			}
+		})
+	}
+	if err := failure.Load(); err != nil {
+		return *err
+	}
+	return over(ctx)
+}
+
+// nextBlocks returns the blocks of the first few places, and the remaining places. It opens at most
+// one split per worker, so that a query does not hold the footers of all splits.
+func (l *look) nextBlocks(ctx context.Context, places []place) (blocks, rest []place) {
+	inMemory := 0
+	for inMemory < len(places) && places[inMemory].piece != nil {
+		inMemory++
+	}
+	if inMemory > 0 {
+		return places[:inMemory], places[inMemory:]
+	}
+	opened := make([][]place, min(l.atATime, len(places)))
+	together(l.atATime, len(opened), func(_, i int) {
+		l.do(ctx, places[i].split.ID, func() { opened[i] = l.expand(ctx, places[i]) })
+	})
+	return slices.Concat(opened...), places[len(opened):]
+}

@@ -1,0 +1,190 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
+	"dongne/logs/line"
+	"dongne/logs/query"
+	"dongne/logs/split"
+)
+
+type visitor = func(time int64, raw []byte) error
+
+// scanLines returns the scanned lines, each after its time, in sorted order.
+func scanLines(t testing.TB, s *Store, q Scan) ([]string, Coverage) {
+	t.Helper()
+	var byWorker []*[]string
+	coverage, err := s.Scan(t.Context(), q, func() visitor {
+		lines := new([]string)
+		byWorker = append(byWorker, lines)
+		return func(time int64, raw []byte) error {
+			*lines = append(*lines, fmt.Sprint(time, " ", string(raw)))
+			return nil
+		}
+	})
+	testcheck.NoError(t, err)
+	var all []string
+	for _, lines := range byWorker {
+		all = append(all, *lines...)
+	}
+	slices.Sort(all)
+	return all, coverage
+}
+
+// checkScan compares a scan with the naive result.
+func (a *asked) checkScan(t testing.TB, s *Store) {
+	t.Helper()
+	var want []string
+	for _, r := range a.want {
+		want = append(want, fmt.Sprint(r.at, " ", r.raw))
+	}
+	slices.Sort(want)
+	got, coverage := scanLines(t, s, Scan{a.Search.Query, a.Search.From, a.Search.To})
+	if !slices.Equal(want, got) || !coverage.Complete {
+		t.Errorf("scan of %q: %+v (-want +got):\n%.2000s", a.text, coverage, cmp.Diff(want, got))
+	}
+}
+
+// builtTerm returns a random term that the query language cannot express.
+func (l luck) builtTerm(rows []row) *query.Node {
+	var cell query.Cell
+	for len(cell.Plain) == 0 {
+		cells := rows[l.IntN(len(rows))].cells
+		if len(cells) > 0 {
+			cell = cells[l.IntN(len(cells))]
+		}
+	}
+	path := l.pick(cell.Path, "")
+	start := l.IntN(len(cell.Plain))
+	part := cell.Plain[start : start+1+l.IntN(len(cell.Plain)-start)]
+	terms := []*query.Node{
+		query.Has(cell.Path),
+		query.Equals(path, string(cell.Plain)),
+		query.Contains(path, string(part)),
+		query.Satisfies(path, func(kind line.Kind, plain []byte) bool {
+			return kind == cell.Kind && bytes.HasSuffix(plain, part)
+		}),
+		query.Matches("", regexp.MustCompile("refused|[0-9]{3}"), "service", "msg"),
+	}
+	term := terms[l.IntN(len(terms))]
+	if l.IntN(2) == 0 {
+		return term
+	}
+	prefix := cell.Path[:l.IntN(len(cell.Path)+1)]
+	return query.InFields(term, func(path string) bool { return strings.HasPrefix(path, prefix) })
+}
+
+func TestBuiltTermsMatchNaiveEvaluation(t *testing.T) {
+	l := luck{rand.New(rand.NewPCG(testsize.Seed(t), 2))}
+	var rows []row
+	for i := range 600 {
+		rows = append(rows, rowOf(t, l.line(i), arrivedAt))
+	}
+	s := open(t, t.TempDir(), func(o *Options) {
+		o.Now = func() time.Time { return time.Unix(0, arrivedAt) }
+	})
+	publish(t, s, rawLines(rows[:500])...)
+	appendLines(t, s, rawLines(rows[500:])...)
+	for range testsize.Fewer(200) {
+		q := &query.Query{Root: l.builtTerm(rows)}
+		a := asked{Search: Search{Query: q}, text: q.String()}
+		for i := range rows {
+			if q.MatchRow(rows[i].cells, rows[i].named...) {
+				a.want = append(a.want, &rows[i])
+			}
+		}
+		a.checkScan(t, s)
+	}
+}
+
+func batchLines(batch, count int) (lines []string) {
+	for i := range count {
+		lines = append(lines, fmt.Sprintf(`{"batch":%d,"n":%d,"time":%d}`, batch, i, 1766000000+batch))
+	}
+	return lines
+}
+
+func TestScanReportsDamagedSplit(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir, nil)
+	publish(t, s, batchLines(0, 100)...)
+	publish(t, s, batchLines(1, 30)...)
+	splits, err := s.Splits(t.Context())
+	testcheck.NoError(t, err)
+	id := splits[0].ID
+	path := filepath.Join(dir, "splits", "splits", id)
+	intact, err := os.ReadFile(path)
+	testcheck.NoError(t, err)
+	for _, offset := range []int{len(intact) / 10, len(intact) - 20} { // a block, and the footer
+		damaged := bytes.Clone(intact)
+		damaged[offset] ^= 1
+		testcheck.NoError(t, os.WriteFile(path, damaged, 0o600))
+		uncached := open(t, t.TempDir(), func(o *Options) { o.Bucket = s.options.Bucket })
+		lines, c := scanLines(t, uncached, Scan{Query: parse(t, "")})
+		if len(lines) != 100 || c.Complete || len(c.Failed) != 1 || c.Failed[0].Split != id {
+			t.Errorf("byte %d: got %d lines and %+v, want 100 and a failure of %s", offset, len(lines), c, id)
+		}
+	}
+}
+
+func TestScanStops(t *testing.T) {
+	s := open(t, t.TempDir(), nil)
+	const blocks = 6
+	publish(t, s, batchLines(0, blocks*split.BlockRows)...)
+	all := Scan{Query: parse(t, "")}
+	scan := func(ctx context.Context, visit func() error) (visited int64, c Coverage, err error) {
+		var count atomic.Int64
+		c, err = s.Scan(ctx, all, func() visitor {
+			return func(int64, []byte) error {
+				count.Add(1)
+				return visit()
+			}
+		})
+		return count.Load(), c, err
+	}
+
+	errLimit := errors.New("too many series")
+	visited, _, err := scan(t.Context(), func() error { return errLimit })
+	if err != errLimit || visited > blocks {
+		t.Errorf("failing visitor: visited %d lines, error %v", visited, err)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	_, _, err = scan(ctx, func() error {
+		cancel()
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("canceled: got error %v", err)
+	}
+
+	ctx, cancel = context.WithDeadline(t.Context(), time.Unix(0, 0))
+	defer cancel()
+	visited, coverage, err := scan(ctx, func() error { return nil })
+	if err != nil || coverage.Complete || visited > 0 {
+		t.Errorf("after the deadline: visited %d lines, %+v, error %v", visited, coverage, err)
+	}
+
+	s.turns.asked.Add(askedMax)
+	visited, _, err = scan(t.Context(), func() error { return nil })
+	if !errors.Is(err, ErrAsked) || visited > 0 {
+		t.Errorf("too many queries: visited %d lines, error %v", visited, err)
+	}
+}
