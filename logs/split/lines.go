@@ -36,3 +36,24 @@ func (r *LineReader) Each(visit func(time int64, raw []byte) error) (err error) 
 	})
 	return err
 }
+
+// Filter returns the rows whose lines are accepted, in the memory of rows. A line is valid only
+// until accept returns. Filter fails if a line cannot be read.
+func Filter(ctx context.Context, rows []Row, accept func(time int64, raw []byte) bool) ([]Row, error) {
+	accepted := rows[:0]
+	var loaded *Piece
+	var raw []byte
+	for _, row := range rows {
+		if row.piece != loaded {
+			if err := row.piece.all(ctx); err != nil {
+				return nil, err
+			}
+			loaded = row.piece
+		}
+		raw = row.piece.line(raw[:0], row.row)
+		if accept(row.Time, raw) {
+			accepted = append(accepted, row)
+		}
+	}
+	return accepted, nil
+}

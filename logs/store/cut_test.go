@@ -200,8 +200,8 @@ func deletionLikeNaive(t *testing.T, l luck, rows []row) {
 		s, left := openWithRows(t, rows, layout, nil), rows
 		for range 4 {
 			a := l.ask(left, l.cutTerm)
-			if strings.HasPrefix(a.text, "other than") || len(a.want) == len(left) {
-				continue // the query has no text, or nothing would be left to compare
+			if len(a.want) == len(left) {
+				continue // nothing would be left to compare
 			}
 			from, to := a.Search.From, a.Search.To
 			if to == 0 {

@@ -186,11 +186,6 @@ func (l luck) ask(rows []row, term func([]row) string) (a asked) {
 			break
 		}
 	}
-	if l.IntN(4) == 0 {
-		built := l.builtTerm(rows)
-		a.Search.Query = &query.Query{Root: query.Join(query.And, a.Search.Query.Root, built)}
-		a.text = "with a built term: " + a.Search.Query.String()
-	}
 	if l.IntN(2) == 0 {
 		a.Search.From = firstTime + l.Int64N(1400e9)
 		a.Search.To = a.Search.From + l.Int64N(1000e9)

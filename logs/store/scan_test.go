@@ -188,3 +188,18 @@ func TestScanStops(t *testing.T) {
 		t.Errorf("too many queries: visited %d lines, error %v", visited, err)
 	}
 }
+
+func TestSearchPagesCountAcceptedLines(t *testing.T) {
+	s := open(t, t.TempDir(), nil)
+	published, recent := batchLines(0, 2*split.BlockRows), batchLines(1, 200)
+	publish(t, s, published...)
+	appendLines(t, s, recent...)
+	accept := func(_ int64, raw []byte) bool { return bytes.Contains(raw, []byte(`77,"time"`)) }
+	want := slices.DeleteFunc(slices.Concat(published, recent), func(line string) bool {
+		return !accept(0, []byte(line))
+	})
+	got := pages(t, s, Search{Query: parse(t, ""), Limit: 5, Ascending: true, Accept: accept})
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

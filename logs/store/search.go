@@ -177,7 +177,7 @@ func (l *look) expand(ctx context.Context, p place) []place {
 func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
 	defer end()
-	f := finder{look: l, limit: q.Limit, ascending: q.Ascending}
+	f := finder{look: l, limit: q.Limit, ascending: q.Ascending, accept: q.Accept}
 	if q.Cursor != "" {
 		after, err := readCursor(q.Cursor)
 		if err != nil {
@@ -217,9 +217,10 @@ type finder struct {
 	*look
 	limit     int
 	ascending bool
-	after     *split.Row // lines up to this one were on earlier pages; nil: none were
-	places    []place    // not looked at yet
-	sorted    bool       // places are, by first
+	accept    func(time int64, raw []byte) bool // nil accepts all lines
+	after     *split.Row                        // lines up to this one were on earlier pages; nil: none were
+	places    []place                           // not looked at yet
+	sorted    bool                              // places are, by first
 	rows      []split.Row
 	rounds    int
 }
@@ -266,6 +267,9 @@ func (f *finder) step(ctx context.Context) bool {
 			return
 		}
 		rows, err := now[i].piece.Find(ctx, &f.question, now[i].granules, true)
+		if err == nil && f.accept != nil {
+			rows, err = split.Filter(ctx, rows, f.accept)
+		}
 		if err != nil {
 			f.fail(now[i].split.ID, err)
 		}

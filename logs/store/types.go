@@ -50,6 +50,11 @@ type Search struct {
 	Limit     int
 	Ascending bool   // oldest first instead of newest first
 	Cursor    string // Found.Next of the page before; "" for the first page
+
+	// Accept, if it is not nil, decides which of the query's matches are returned and count
+	// towards Limit. It is called concurrently, also for lines beyond the page, and must follow
+	// the rules for a visitor of [Store.Scan].
+	Accept func(time int64, raw []byte) bool
 }
 
 // Hit is a line that was found.
