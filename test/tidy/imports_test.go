@@ -15,7 +15,7 @@ const porcupine = "github.com/anishathalye/porcupine"
 // import.
 var cores = strings.Fields(`
 	auth/realm auth/throttle chat/room pay/ledger
-	geo/narrow geo/region geo/source geo/tile logs/line logs/query search/query search/rank search/shard
+	geo/narrow geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
 	internal/charset internal/country internal/gossip internal/history internal/limit internal/nfc internal/queue
 	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
@@ -28,7 +28,8 @@ var pureImports = strings.Fields(`
 	bufio bytes cmp container/heap crypto crypto/ecdsa crypto/ed25519 crypto/elliptic crypto/hmac
 	crypto/rsa crypto/sha256 crypto/x509 encoding encoding/base32 encoding/base64 encoding/binary
 	encoding/hex encoding/json errors fmt hash hash/crc32 hash/fnv html io iter maps math math/big
-	math/bits math/rand/v2 net/netip net/url reflect regexp slices sort strconv strings time unicode
+	math/bits math/rand/v2 net/netip net/url reflect regexp regexp/syntax slices sort strconv strings
+	text/template text/template/parse time unicode
 	unicode/utf16 unicode/utf8 ` + porcupine)
 
 // impureNames are what a core may not use of those packages.

@@ -1,0 +1,115 @@
+package logql
+
+import "strings"
+
+// Conditions hold for every entry that a query keeps. An index can use any of them to skip entries,
+// but only a Pipeline decides which entries match.
+type Conditions struct {
+	// Labels hold for the entry's label of that name, or else for its metadata or field.
+	Labels []*Matcher
+
+	// Text has a list for each line filter. The original text contains one literal of each list.
+	Text [][]Literal
+
+	Extracted []Extracted
+}
+
+// Literal is a string that is not empty.
+type Literal struct {
+	Text       string
+	IgnoreCase bool // with Unicode's simple case folding, as in strings.EqualFold
+}
+
+// Extracted is a matcher that holds either as in Conditions.Labels, or for the label that a parser
+// extracts from the original text. It does not match the empty string.
+type Extracted struct {
+	*Matcher
+	Parser string // json or logfmt without expressions, pattern, or regexp
+}
+
+// Conditions returns the conditions that follow from the selector and the filters.
+func (q *LogQuery) Conditions() Conditions {
+	c := Conditions{Labels: append([]*Matcher(nil), q.Selector...)}
+	c.addLineFilters(q.stages)
+	c.addLabelFilters(q.stages)
+	return c
+}
+
+// addLineFilters adds the line filters that precede any change of the text.
+func (c *Conditions) addLineFilters(stages []stage) {
+	for _, s := range stages {
+		switch s := s.(type) {
+		case lineFormat, decolorize, unpackParser:
+			return
+		case *lineFilter:
+			if literals := s.literals(); literals != nil {
+				c.Text = append(c.Text, literals)
+			}
+		}
+	}
+}
+
+func (f *lineFilter) literals() []Literal {
+	var all []Literal
+	for _, m := range f.alternatives {
+		literals := m.literals()
+		if f.negated || literals == nil {
+			return nil
+		}
+		all = append(all, literals...)
+	}
+	return all
+}
+
+// addLabelFilters adds the matchers that follow only filters and at most one parser.
+func (c *Conditions) addLabelFilters(stages []stage) {
+	parser := ""
+	for _, s := range stages {
+		if _, ok := s.(*lineFilter); ok || isLabelFilter(s) {
+			c.addMatchers(s, parser)
+			continue
+		}
+		if parser != "" || parserName(s) == "" {
+			return
+		}
+		parser = parserName(s)
+	}
+}
+
+func (c *Conditions) addMatchers(s stage, parser string) {
+	switch s := s.(type) {
+	case allFilter:
+		for _, filter := range s {
+			c.addMatchers(filter, parser)
+		}
+	case *Matcher:
+		switch {
+		case s.Name == errorLabel || s.Name == errorDetailsLabel:
+		case strings.HasSuffix(s.Name, clashSuffix): // the entry has it under another name
+		case parser == "":
+			c.Labels = append(c.Labels, s)
+		case !s.Matches(nil):
+			c.Extracted = append(c.Extracted, Extracted{s, parser})
+		}
+	}
+}
+
+// parserName returns the value for Extracted.Parser, or "" for any other stage.
+func parserName(s stage) string {
+	switch s := s.(type) {
+	case jsonParser:
+		return "json"
+	case *logfmtParser:
+		if s.extractions == nil {
+			return "logfmt"
+		}
+	case *patternParser:
+		return "pattern"
+	case *regexpParser:
+		return "regexp"
+	}
+	return ""
+}
+
+// HasStages reports whether anything follows the selector.
+func (q *LogQuery) HasStages() bool { return len(q.stages) > 0 }

@@ -1,0 +1,212 @@
+package logql
+
+import (
+	"bytes"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// lineFilter keeps the lines that match any of its alternatives, or none if it is negated.
+type lineFilter struct {
+	alternatives []textMatcher
+	negated      bool
+}
+
+type textMatcher interface {
+	matches(text []byte) bool
+
+	// literals returns strings of which every matching text contains at least one, or nil.
+	literals() []Literal
+}
+
+func (f *lineFilter) run(p *Pipeline) bool {
+	for _, m := range f.alternatives {
+		if m.matches(p.text) {
+			return !f.negated
+		}
+	}
+	return f.negated
+}
+
+// substring is the operand of |= and !=.
+type substring []byte
+
+func (s substring) matches(text []byte) bool { return bytes.Contains(text, s) }
+
+func (s substring) literals() []Literal {
+	if len(s) == 0 {
+		return nil
+	}
+	return []Literal{{Text: string(s)}}
+}
+
+// regexpMatcher is the operand of |~ and !~, which is not anchored. It searches for the
+// expression's literals first, because that is much faster than running the expression.
+type regexpMatcher struct {
+	re       *regexp.Regexp
+	required []Literal
+	needles  [][]byte // the texts of required
+}
+
+func newRegexpMatcher(re *regexp.Regexp) *regexpMatcher {
+	tree, _ := syntax.Parse(re.String(), syntax.Perl) // it has compiled
+	m := &regexpMatcher{re: re, required: requiredLiterals(tree)}
+	for _, l := range m.required {
+		m.needles = append(m.needles, []byte(l.Text))
+	}
+	return m
+}
+
+func (m *regexpMatcher) literals() []Literal { return m.required }
+
+func (m *regexpMatcher) matches(text []byte) bool { return m.mayMatch(text) && m.re.Match(text) }
+
+func (m *regexpMatcher) mayMatch(text []byte) bool {
+	for i, l := range m.required {
+		if l.IgnoreCase && mayContainFold(text, l.Text) || bytes.Contains(text, m.needles[i]) {
+			return true
+		}
+	}
+	return m.required == nil
+}
+
+// mayContainFold reports whether text contains a lowercase string in any case. It also returns true
+// for text that is not ASCII, where case folding is more complex.
+func mayContainFold(text []byte, lower string) bool {
+	for start, c := range text {
+		if c >= utf8.RuneSelf {
+			return true
+		}
+		n := 0
+		for n < len(lower) && start+n < len(text) && lowerASCII(text[start+n]) == lower[n] {
+			n++
+		}
+		if n == len(lower) {
+			return true
+		}
+	}
+	return false
+}
+
+// requiredLiterals returns strings of which every match of re contains at least one, or nil.
+func requiredLiterals(re *syntax.Regexp) []Literal {
+	var literals []Literal
+	switch re.Op {
+	case syntax.OpLiteral:
+		if slices.Contains(re.Rune, utf8.RuneError) { // which also matches any invalid byte
+			return nil
+		}
+		l := Literal{Text: string(re.Rune), IgnoreCase: re.Flags&syntax.FoldCase != 0}
+		if l.IgnoreCase {
+			l.Text = strings.Map(lowerIfASCII, l.Text)
+		}
+		return []Literal{l}
+	case syntax.OpCapture, syntax.OpPlus:
+		return requiredLiterals(re.Sub[0])
+	case syntax.OpConcat:
+		for _, sub := range re.Sub {
+			if candidate := requiredLiterals(sub); shortest(candidate) > shortest(literals) {
+				literals = candidate
+			}
+		}
+	case syntax.OpAlternate:
+		for _, sub := range re.Sub {
+			alternatives := requiredLiterals(sub)
+			if alternatives == nil {
+				return nil
+			}
+			literals = append(literals, alternatives...)
+		}
+	}
+	return literals
+}
+
+func lowerIfASCII(r rune) rune {
+	if r < utf8.RuneSelf {
+		return rune(lowerASCII(byte(r)))
+	}
+	return r
+}
+
+// shortest returns the length of the shortest literal, or 0 if there are none.
+func shortest(literals []Literal) int {
+	if literals == nil {
+		return 0
+	}
+	return len(slices.MinFunc(literals, func(a, b Literal) int { return len(a.Text) - len(b.Text) }).Text)
+}
+
+func isLabelFilter(s stage) bool {
+	switch s.(type) {
+	case *Matcher, *numberFilter, *ipFilter, allFilter, anyFilter:
+		return true
+	}
+	return false
+}
+
+// run makes a Matcher a label filter.
+func (m *Matcher) run(p *Pipeline) bool {
+	value, _ := p.get(m.Name)
+	return m.Matches(value)
+}
+
+// numberFilter compares a label with a number, duration or size. It drops an entry that lacks the
+// label. It keeps an entry whose label cannot be converted, and sets __error__.
+type numberFilter struct {
+	label, op string
+	value     float64
+	convert   converter
+}
+
+func (f *numberFilter) run(p *Pipeline) bool {
+	text, ok := p.get(f.label)
+	if !ok || f.label == errorLabel {
+		return false
+	}
+	n, err := f.convert(text)
+	if err != nil {
+		if len(p.errorKind) == 0 {
+			p.setError("LabelFilterErr", err)
+		}
+		return true
+	}
+	switch f.op {
+	case "!=":
+		return n != f.value
+	case ">":
+		return n > f.value
+	case ">=":
+		return n >= f.value
+	case "<":
+		return n < f.value
+	case "<=":
+		return n <= f.value
+	}
+	return n == f.value
+}
+
+// allFilter joins label filters with and. As in Loki, all of them run, and any may set __error__.
+type allFilter []stage
+
+func (filters allFilter) run(p *Pipeline) bool {
+	keep := true
+	for _, f := range filters {
+		keep = f.run(p) && keep
+	}
+	return keep
+}
+
+// anyFilter joins label filters with or.
+type anyFilter []stage
+
+func (filters anyFilter) run(p *Pipeline) bool {
+	for _, f := range filters {
+		if f.run(p) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,92 @@
+package logql
+
+import (
+	"bytes"
+	"regexp"
+)
+
+const templateError = "TemplateFormatErr"
+
+// lineFormat is the stage line_format. If its template fails, the text does not change.
+type lineFormat struct{ format *format }
+
+func (s lineFormat) run(p *Pipeline) bool {
+	text, err := p.render(s.format)
+	if err != nil {
+		p.setError(templateError, err)
+	} else {
+		p.text = text
+	}
+	return true
+}
+
+// labelFormat is the stage label_format.
+type labelFormat []assignment
+
+// assignment sets a label from a template or, if format is nil, by renaming the source label.
+type assignment struct {
+	label  []byte
+	format *format
+	source string
+}
+
+// rendering is the result of a template.
+type rendering struct {
+	text []byte
+	err  error
+}
+
+// run applies the assignments in order. As in Loki (log/fmt.go), all templates of one stage see the
+// labels as they are when the first template is reached.
+func (s labelFormat) run(p *Pipeline) bool {
+	var pending []rendering
+	for i, a := range s {
+		if a.format == nil {
+			p.rename(a.source, a.label)
+			continue
+		}
+		if pending == nil {
+			pending = p.renderAll(s[i:])
+		}
+		if result := pending[0]; result.err != nil {
+			p.setError(templateError, result.err)
+		} else {
+			p.set(a.label, result.text)
+		}
+		pending = pending[1:]
+	}
+	return true
+}
+
+func (p *Pipeline) renderAll(assignments []assignment) []rendering {
+	p.rendered = p.rendered[:0]
+	for _, a := range assignments {
+		if a.format != nil {
+			text, err := p.render(a.format)
+			p.rendered = append(p.rendered, rendering{text, err})
+		}
+	}
+	return p.rendered
+}
+
+func (p *Pipeline) rename(source string, destination []byte) {
+	if value, ok := p.get(source); ok && source != errorLabel {
+		p.set(destination, value)
+		p.remove(source)
+	}
+}
+
+// decolorize is the stage that removes terminal control sequences.
+type decolorize struct{}
+
+// controlSequence matches CSI sequences such as colors, OSC strings such as window titles, and the
+// selection of a character set (ECMA-48, sections 5.4 and 5.6; ECMA-35, section 14.3).
+var controlSequence = regexp.MustCompile(
+	`(?:\x1b\[|\x{9b})[0-?]*[ -/]*[@-~]|\x1b\][^\a\x1b]*\a|\x1b[()][0-9A-B]`)
+
+func (decolorize) run(p *Pipeline) bool {
+	if bytes.IndexByte(p.text, 0x1b) >= 0 || bytes.IndexByte(p.text, 0x9b) >= 0 {
+		p.text = controlSequence.ReplaceAll(p.text, nil)
+	}
+	return true
+}

@@ -1,0 +1,80 @@
+package logql
+
+import (
+	"bytes"
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// ipRange is the argument of ip(): a CIDR prefix if that is valid, and otherwise an inclusive range.
+type ipRange struct {
+	prefix      netip.Prefix
+	first, last netip.Addr
+}
+
+func newIPRange(text string) (ipRange, error) {
+	if prefix, err := netip.ParsePrefix(text); err == nil {
+		return ipRange{prefix: prefix}, nil
+	}
+	from, to, isRange := strings.Cut(text, "-")
+	if !isRange {
+		to = from
+	}
+	first, _ := netip.ParseAddr(from)
+	last, _ := netip.ParseAddr(to)
+	if !first.IsValid() || first.BitLen() != last.BitLen() || last.Less(first) {
+		return ipRange{}, fmt.Errorf("invalid ip(%q); use an address, a range such as "+
+			"192.0.2.1-192.0.2.9, or a prefix such as 192.0.2.0/24", text)
+	}
+	return ipRange{first: first, last: last}, nil
+}
+
+func (r ipRange) contains(text []byte) bool {
+	a, err := netip.ParseAddr(string(text))
+	if err != nil {
+		return false
+	}
+	if r.prefix.IsValid() {
+		return r.prefix.Contains(a)
+	}
+	return r.first.Compare(a) <= 0 && a.Compare(r.last) <= 0
+}
+
+// matches reports whether text contains an address in the range. An address is a longest run of the
+// characters that its family allows.
+func (r ipRange) matches(text []byte) bool {
+	alphabet, separator := "0123456789.", byte('.')
+	if r.prefix.Addr().Is6() || r.first.Is6() {
+		alphabet, separator = "0123456789abcdefABCDEF:.", ':'
+	}
+	for {
+		start := bytes.IndexAny(text, alphabet)
+		if start < 0 {
+			return false
+		}
+		rest := bytes.TrimLeft(text[start:], alphabet)
+		run := text[start : len(text)-len(rest)]
+		if bytes.Count(run, []byte{separator}) >= 2 && r.contains(run) {
+			return true
+		}
+		text = rest
+	}
+}
+
+func (ipRange) literals() []Literal { return nil }
+
+// ipFilter is a label filter with ip(). As in Loki (log/ip.go), it keeps entries that have an error.
+type ipFilter struct {
+	label     string
+	addresses ipRange
+	negated   bool
+}
+
+func (f *ipFilter) run(p *Pipeline) bool {
+	if len(p.errorKind) > 0 {
+		return true
+	}
+	value, ok := p.get(f.label)
+	return ok && f.addresses.matches(value) != f.negated
+}

@@ -1,0 +1,303 @@
+package logql
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"slices"
+	"unicode/utf8"
+)
+
+const (
+	errorLabel        = "__error__"
+	errorDetailsLabel = "__error_details__"
+
+	// clashSuffix is added to an extracted label if the entry already has that name.
+	clashSuffix = "_extracted"
+
+	maxLabels         = 4096
+	maxLabelNameBytes = 1024
+)
+
+var errTooManyLabels = fmt.Errorf("the line has more than %d labels, or a name of more than %d bytes",
+	maxLabels, maxLabelNameBytes)
+
+// Kind is the origin of a label.
+type Kind uint8
+
+const (
+	Stream   Kind = iota // one of Entry.Labels, or an inferred field
+	Metadata             // one of Entry.Metadata, or another field
+	Parsed               // set by a stage
+)
+
+// ResultLabel is a label of an entry that has passed through a pipeline.
+type ResultLabel struct {
+	Label
+	Kind Kind
+}
+
+// slot holds a label of the current entry. A removed label keeps its slot, which hides the field of
+// the same name.
+type slot struct {
+	ResultLabel
+	removed bool
+}
+
+func findLabel[T string | []byte](labels []Label, name T) ([]byte, bool) {
+	for i := range labels {
+		if string(labels[i].Name) == string(name) {
+			return labels[i].Value, true
+		}
+	}
+	return nil, false
+}
+
+// findSlot returns nil if there is no such slot.
+func findSlot[T string | []byte](p *Pipeline, name T) *slot {
+	for i := range p.labels {
+		if string(p.labels[i].Name) == string(name) {
+			return &p.labels[i]
+		}
+	}
+	return nil
+}
+
+func containsName(names []string, name []byte) bool {
+	for _, n := range names {
+		if n == string(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// get returns the current value of a label, or else of the entry's field with that name.
+func (p *Pipeline) get(name string) ([]byte, bool) {
+	switch name {
+	case errorLabel:
+		return p.errorKind, len(p.errorKind) > 0
+	case errorDetailsLabel:
+		return p.errorDetails, len(p.errorDetails) > 0
+	}
+	if s := findSlot(p, name); s != nil {
+		return s.Value, !s.removed
+	}
+	if p.entry.Field == nil || p.fieldsHidden {
+		return nil, false
+	}
+	return p.entry.Field(name)
+}
+
+// set adds or overwrites a label. The name and the value must be valid until the next entry.
+func (p *Pipeline) set(name, value []byte) {
+	p.setSlot(findSlot(p, name), name, value)
+}
+
+// setSlot is set for a caller that has already looked for the slot.
+func (p *Pipeline) setSlot(s *slot, name, value []byte) {
+	if s == nil {
+		p.labels = append(p.labels, slot{})
+		s = &p.labels[len(p.labels)-1]
+	}
+	if s.Kind != Parsed && containsName(p.wanted, name) {
+		p.missing--
+	}
+	*s = slot{ResultLabel: ResultLabel{Label{name, value}, Parsed}}
+}
+
+// extract adds a label that a parser has found. If the entry came with that name, the label gets
+// the clash suffix. If the label was extracted before, the first value stays.
+func (p *Pipeline) extract(name, value []byte) {
+	s := findSlot(p, name)
+	if p.clashes(s) {
+		name = p.addClashSuffix(name)
+		s = findSlot(p, name)
+	}
+	if s == nil || s.Kind != Parsed {
+		p.setSlot(s, name, value)
+	}
+}
+
+// overwrite is extract for a parser with expressions, which replaces an earlier value.
+func (p *Pipeline) overwrite(name, value []byte) {
+	if p.clashes(findSlot(p, name)) {
+		name = p.addClashSuffix(name)
+	}
+	p.set(name, value)
+}
+
+// clashes reports whether s, which may be nil, is metadata or has the name of a stream label. As in
+// Loki, a stream label clashes even after it has been dropped or overwritten.
+func (p *Pipeline) clashes(s *slot) bool {
+	if s == nil {
+		return false
+	}
+	_, inStream := findLabel(p.entry.Labels, s.Name)
+	_, inMetadata := findLabel(p.entry.Metadata, s.Name)
+	return inStream || inMetadata && s.Kind == Metadata && !s.removed
+}
+
+func (p *Pipeline) addClashSuffix(name []byte) []byte {
+	start := len(p.scratch)
+	p.scratch = append(p.scratch, name...)
+	p.scratch = append(p.scratch, clashSuffix...)
+	return p.scratchFrom(start)
+}
+
+// remove removes a label, and hides the field of that name.
+func (p *Pipeline) remove(name string) {
+	switch s := findSlot(p, name); {
+	case name == errorLabel:
+		p.errorKind = nil
+	case name == errorDetailsLabel:
+		p.errorDetails = nil
+	case s == nil:
+		p.hideField(save(p, name))
+	default:
+		p.removeSlot(s)
+	}
+}
+
+func (p *Pipeline) removeSlot(s *slot) {
+	if s.Kind == Parsed && containsName(p.wanted, s.Name) {
+		p.missing++
+	}
+	s.Kind, s.Value, s.removed = Metadata, nil, true
+}
+
+// hideField stops a name from falling back to Entry.Field. A parser that names its labels calls it
+// for those that it did not find, so that an unrelated field cannot pass for its result.
+func (p *Pipeline) hideField(name []byte) {
+	if findSlot(p, name) == nil {
+		p.labels = append(p.labels, slot{ResultLabel{Label{Name: name}, Metadata}, true})
+	}
+}
+
+// promoteField adds the entry's field with the given name to the labels, unless it is hidden.
+func (p *Pipeline) promoteField(name string) {
+	if findSlot(p, name) != nil || name == errorLabel || name == errorDetailsLabel {
+		return
+	}
+	value, ok := p.get(name)
+	if !ok {
+		return
+	}
+	kind := Metadata
+	if name != "detected_level" && slices.Contains(p.entry.Inferred, name) {
+		kind = Stream
+	}
+	p.labels = append(p.labels, slot{ResultLabel: ResultLabel{Label{save(p, name), value}, kind}})
+}
+
+func (p *Pipeline) promoteFields(names []string) {
+	for _, name := range names {
+		p.promoteField(name)
+	}
+}
+
+// appendLabels appends all current labels, in no particular order.
+func (p *Pipeline) appendLabels(dst []ResultLabel) []ResultLabel {
+	for i := range p.labels {
+		if !p.labels[i].removed {
+			dst = append(dst, p.labels[i].ResultLabel)
+		}
+	}
+	if len(p.errorKind) == 0 {
+		return dst
+	}
+	dst = append(dst, ResultLabel{Label{save(p, errorLabel), p.errorKind}, Parsed})
+	if len(p.errorDetails) > 0 {
+		dst = append(dst, ResultLabel{Label{save(p, errorDetailsLabel), p.errorDetails}, Parsed})
+	}
+	return dst
+}
+
+// wants reports whether the query needs a label.
+func (p *Pipeline) wants(name []byte) bool {
+	return p.wantsAll || containsName(p.wanted, name)
+}
+
+// hasWanted reports whether every label that the query needs has been extracted. Parsers then stop,
+// as Loki's do, and so do not report errors in the rest of the line.
+func (p *Pipeline) hasWanted() bool { return !p.wantsAll && p.missing == 0 }
+
+// hasRoomFor reports whether a parser may add a label with this name.
+func (p *Pipeline) hasRoomFor(name []byte) bool {
+	return len(p.labels) < maxLabels && len(name) <= maxLabelNameBytes
+}
+
+// appendLabelName appends key to the start of a label name, with an underscore between them. It
+// trims spaces from key, and replaces each character that Prometheus does not allow in a name.
+func appendLabelName(name, key []byte) []byte {
+	key = bytes.TrimSpace(key)
+	if len(key) == 0 {
+		return name
+	}
+	if len(name) > 0 || isDigit(key[0]) {
+		name = append(name, '_')
+	}
+	for len(key) > 0 {
+		c, size := key[0], 1
+		if c >= utf8.RuneSelf {
+			_, size = utf8.DecodeRune(key)
+		}
+		if !isNameByte(c) {
+			c = '_'
+		}
+		name = append(name, c)
+		key = key[size:]
+	}
+	return name
+}
+
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }
+
+func isNameByte(c byte) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || isDigit(c) || c == '_'
+}
+
+// replaceInvalidUTF8 replaces invalid bytes and U+FFFD with spaces, as Loki does in label values.
+func replaceInvalidUTF8(value []byte) []byte {
+	if utf8.Valid(value) && !bytes.Contains(value, []byte("\uFFFD")) {
+		return value
+	}
+	return bytes.Map(func(r rune) rune {
+		if r == utf8.RuneError {
+			return ' '
+		}
+		return r
+	}, value)
+}
+
+var anyValue = regexp.MustCompile(`^(?s:.*)$`)
+
+// dropLabels is the stage drop.
+type dropLabels []*Matcher
+
+func (d dropLabels) run(p *Pipeline) bool {
+	for _, m := range d {
+		if m.run(p) {
+			p.remove(m.Name)
+		}
+	}
+	return true
+}
+
+// keepLabels is the stage keep. It never removes an error.
+type keepLabels []*Matcher
+
+func (k keepLabels) run(p *Pipeline) bool {
+	for _, m := range k {
+		p.promoteField(m.Name)
+	}
+	p.fieldsHidden = true
+	for i := range p.labels {
+		s := &p.labels[i]
+		matches := func(m *Matcher) bool { return m.Name == string(s.Name) && m.Matches(s.Value) }
+		if !s.removed && !slices.ContainsFunc(k, matches) {
+			p.removeSlot(s)
+		}
+	}
+	return true
+}

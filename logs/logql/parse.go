@@ -1,0 +1,190 @@
+package logql
+
+import (
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	maxQueryBytes         = 128 << 10 // as in Loki
+	maxNestingDepth       = 50
+	maxOperands           = 500
+	maxRegexpInstructions = 200_000 // of all regular expressions in a query
+)
+
+// Parse parses and validates a log query or a metric query. Any error is an *Error.
+func Parse(query string) (Expr, error) {
+	if len(query) > maxQueryBytes {
+		message := fmt.Sprintf("the query has %d bytes; the limit is %d", len(query), maxQueryBytes)
+		return nil, newError(query, 0, message)
+	}
+	tokens, err := lex(query)
+	if err != nil {
+		return nil, err
+	}
+	p := &parser{query: query, tokens: tokens}
+	e := p.parseBinary(0)
+	p.expectKind(endToken, "the end of the query")
+	if p.err != nil {
+		return nil, p.err
+	}
+	recordOuterLabels(e, nil)
+	return e, nil
+}
+
+// parser is a recursive descent parser. It records the first error and then skips to the end of
+// the query, so its methods return incomplete values instead of errors, and every loop stops.
+type parser struct {
+	query  string
+	tokens []token // not consumed yet; the endToken always remains
+	err    *Error
+
+	depth, operands, regexpInstructions int
+}
+
+func (p *parser) failf(at token, format string, args ...any) {
+	if p.err == nil {
+		p.err = newError(p.query, at.offset, fmt.Sprintf(format, args...))
+	}
+	p.tokens = p.tokens[len(p.tokens)-1:]
+}
+
+// check fails at a token if err is not nil.
+func (p *parser) check(at token, err error) {
+	if err != nil {
+		p.failf(at, "%v", err)
+	}
+}
+
+func (p *parser) peek() token { return p.tokens[0] }
+
+func (p *parser) next() token {
+	t := p.peek()
+	if t.kind != endToken {
+		p.tokens = p.tokens[1:]
+	}
+	return t
+}
+
+// is reports whether t is one of the symbols or keywords. Keywords ignore case.
+func (t token) is(texts ...string) bool {
+	if t.kind != symbolToken && t.kind != nameToken {
+		return false
+	}
+	return slices.Contains(texts, strings.ToLower(t.text))
+}
+
+// accept consumes a symbol or keyword if it is next.
+func (p *parser) accept(texts ...string) bool {
+	found := p.peek().is(texts...)
+	if found {
+		p.next()
+	}
+	return found
+}
+
+func (p *parser) expect(symbol string) {
+	if !p.accept(symbol) {
+		p.failf(p.peek(), "expected %q, found %s", symbol, p.peek())
+	}
+}
+
+func (p *parser) expectKind(kind tokenKind, description string) token {
+	t := p.next()
+	if t.kind != kind {
+		p.failf(t, "expected %s, found %s", description, t)
+	}
+	return t
+}
+
+func (p *parser) expectLabel() token  { return p.expectKind(nameToken, "a label name") }
+func (p *parser) expectString() token { return p.expectKind(stringToken, "a quoted string") }
+
+// open consumes an opening parenthesis, and close consumes the matching one.
+func (p *parser) open() {
+	p.depth++
+	if p.depth > maxNestingDepth {
+		p.failf(p.peek(), "parentheses are nested more than %d levels deep", maxNestingDepth)
+	}
+	p.expect("(")
+}
+
+func (p *parser) close() {
+	p.depth--
+	p.expect(")")
+}
+
+// parseList calls parseItem for each item of a comma-separated list, up to a closing symbol that
+// it does not consume. The list may be empty and may end with a comma.
+func (p *parser) parseList(closing string, parseItem func()) {
+	for !p.peek().is(closing) {
+		parseItem()
+		if !p.accept(",") {
+			return
+		}
+	}
+}
+
+// parseSigned returns a number token with its optional sign as a part of the text.
+func (p *parser) parseSigned(description string) token {
+	sign := p.peek()
+	p.accept("+", "-")
+	t := p.expectKind(numberToken, description)
+	if sign.is("-") {
+		t.text = "-" + t.text
+	}
+	return t
+}
+
+func (p *parser) parseNumber() float64 {
+	t := p.parseSigned("a number")
+	n, err := strconv.ParseFloat(t.text, 64)
+	if err != nil {
+		p.failf(t, "expected a number, found %s", t)
+	}
+	return n
+}
+
+func (p *parser) parseDuration() time.Duration {
+	t := p.parseSigned("a duration such as 5m")
+	d, ok := ParseDuration(t.text)
+	if !ok {
+		p.failf(t, "expected a duration such as 5m, of at most 100y, found %s", t)
+	}
+	return d
+}
+
+// compileRegexp compiles the regular expression in t with a prefix and a suffix around it. It
+// returns nil if parsing has failed.
+func (p *parser) compileRegexp(t token, prefix, suffix string) *regexp.Regexp {
+	tree, err := syntax.Parse(t.text, syntax.Perl)
+	p.check(t, err)
+	if p.err != nil {
+		return nil
+	}
+	p.regexpInstructions += estimateInstructions(tree)
+	if p.regexpInstructions > maxRegexpInstructions {
+		p.failf(t, "the regular expressions are too large; use smaller repeat counts")
+		return nil
+	}
+	re, err := regexp.Compile(prefix + t.text + suffix)
+	p.check(t, err)
+	return re
+}
+
+// estimateInstructions returns roughly the size of the compiled form of re.
+func estimateInstructions(re *syntax.Regexp) int {
+	size := 1
+	if re.Op == syntax.OpLiteral {
+		size = len(re.Rune)
+	}
+	for _, sub := range re.Sub {
+		size += estimateInstructions(sub)
+	}
+	return size * max(1, re.Min, re.Max)
+}

@@ -1,0 +1,311 @@
+package logql
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+)
+
+// maxScratchBytes limits the text and labels that the stages may produce for one entry.
+const maxScratchBytes = 16 << 20
+
+// Label is a name and a value.
+type Label = struct{ Name, Value []byte }
+
+// Entry is one log line. A pipeline does not modify it.
+type Entry struct {
+	Time     int64 // Unix nanoseconds
+	Text     []byte
+	Labels   []Label // the stream's labels
+	Metadata []Label // structured metadata
+
+	// Field, if not nil, looks up a name that the query uses but that is not a label, is not
+	// metadata, and has not been extracted. A field never causes a parser to rename a label. The
+	// value must remain valid until the pipeline processes the next entry.
+	Field func(name string) (value []byte, ok bool)
+
+	// Inferred names the fields that results show although the query does not mention them. They
+	// count as stream labels, except for detected_level, which is metadata in Loki.
+	Inferred []string
+}
+
+// Env is the part of the outside world that templates can use.
+type Env struct {
+	Now          time.Time
+	LoadLocation func(name string) (*time.Location, error) // if nil, only UTC is available
+}
+
+// A stage is one step of a pipeline. It is immutable, so pipelines can share it.
+type stage interface {
+	// run processes the pipeline's current entry and reports whether to keep it.
+	run(p *Pipeline) bool
+}
+
+// Pipeline runs a query on one entry at a time. It is not safe for concurrent use, but any number
+// of pipelines can share a syntax tree.
+type Pipeline struct {
+	query       *LogQuery
+	aggregation *RangeAggregation // nil for a log query
+	env         Env
+
+	// If wantsAll is false, parsers extract only the wanted labels.
+	wantsAll bool
+	wanted   []string
+
+	// The state of the current entry.
+	entry        *Entry
+	text         []byte
+	value        float64
+	labels       []slot
+	missing      int    // the number of wanted labels that have not been extracted
+	fieldsHidden bool   // keep has run, so Entry.Field no longer applies
+	errorKind    []byte // the value of __error__
+	errorDetails []byte
+	errorWanted  bool  // the error is from a parser, and the query asks for such errors
+	limitErr     error // fails the query
+
+	// Buffers that are reused for each entry.
+	scratch  []byte // only grows during an entry, so slices of it stay valid
+	name     []byte // the label name that a parser is building
+	rendered []rendering
+	result   []ResultLabel
+
+	templates map[*format]*template.Template
+	steps     int // of templates, for the current entry
+}
+
+// NewPipeline returns a pipeline for a log query.
+func NewPipeline(q *LogQuery, env Env) *Pipeline {
+	return &Pipeline{query: q, env: env, wantsAll: true}
+}
+
+// NewSampler returns a pipeline that produces the samples for a range aggregation.
+func NewSampler(r *RangeAggregation, env Env) *Pipeline {
+	if r.Op == "absent_over_time" { // which ignores the labels of its samples
+		ungrouped := *r
+		ungrouped.Grouping = &Grouping{}
+		r = &ungrouped
+	}
+	p := &Pipeline{query: r.Query, aggregation: r, env: env, wantsAll: true}
+	if r.Grouping == nil || r.Grouping.Without {
+		return p
+	}
+	usage := labelUsage{names: slices.Clone(r.Grouping.Labels)}
+	usage.addStages(r.Query.stages)
+	if r.Unwrap != nil {
+		usage.names = append(usage.names, r.Unwrap.Label)
+		usage.addStages(r.Unwrap.filters)
+	}
+	for _, name := range usage.names {
+		p.wanted = append(p.wanted, name, strings.TrimSuffix(name, clashSuffix))
+	}
+	p.wanted = sortedSet(p.wanted)
+	p.wantsAll = usage.all
+	return p
+}
+
+// Process runs the selector and the stages on e, and reports whether the query keeps the entry. It
+// returns an error if a stage exceeds a limit, or if a sample has the label __error__. Either error
+// should fail the query.
+func (p *Pipeline) Process(e *Entry) (bool, error) {
+	if !p.query.selects(e) {
+		return false, nil
+	}
+	p.reset(e)
+	for _, s := range p.query.stages {
+		keep := s.run(p)
+		if len(p.scratch) > maxScratchBytes {
+			p.limitErr = errTooMuchOutput
+		}
+		if !keep || p.limitErr != nil {
+			return false, p.limitErr
+		}
+	}
+	if p.aggregation == nil {
+		return true, nil
+	}
+	if !p.takeSample() {
+		return false, nil
+	}
+	if len(p.errorKind) > 0 && !p.errorWanted {
+		return false, p.sampleError()
+	}
+	return true, nil
+}
+
+var errTooMuchOutput = errors.New(
+	"the pipeline produces more than 16 MiB of text for one line; shorten its templates")
+
+// Text returns the text of the entry that Process kept. It is valid until the next call of Process.
+func (p *Pipeline) Text() []byte { return p.text }
+
+// Value returns the sample that Process kept: the unwrapped value, the size of the text for
+// bytes_over_time and bytes_rate, or else 1.
+func (p *Pipeline) Value() float64 { return p.value }
+
+// selects reports whether e satisfies the selector.
+func (q *LogQuery) selects(e *Entry) bool {
+	for _, m := range q.Selector {
+		value, ok := findLabel(e.Labels, m.Name)
+		if !ok {
+			value, ok = findLabel(e.Metadata, m.Name)
+		}
+		if !ok && e.Field != nil {
+			value, _ = e.Field(m.Name)
+		}
+		if !m.Matches(value) {
+			return false
+		}
+	}
+	return true
+}
+
+func (p *Pipeline) reset(e *Entry) {
+	p.entry = e
+	p.text = e.Text
+	p.missing = len(p.wanted)
+	p.fieldsHidden = false
+	p.errorKind, p.errorDetails, p.errorWanted = nil, nil, false
+	p.limitErr = nil
+	p.steps = 0
+	p.scratch = p.scratch[:0]
+	p.labels = p.labels[:0]
+	for _, l := range e.Labels {
+		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Stream}})
+	}
+	for _, l := range e.Metadata {
+		if _, clash := findLabel(e.Labels, l.Name); clash {
+			l.Name = p.addClashSuffix(l.Name)
+		}
+		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Metadata}})
+	}
+}
+
+// takeSample sets p.value, and reports whether the entry has a sample.
+func (p *Pipeline) takeSample() bool {
+	unwrap := p.aggregation.Unwrap
+	if unwrap == nil {
+		p.value = 1
+		if strings.HasPrefix(p.aggregation.Op, "bytes_") {
+			p.value = float64(len(p.text))
+		}
+		return true
+	}
+	text, _ := p.get(unwrap.Label)
+	if len(text) == 0 {
+		return false
+	}
+	value, err := unwrap.convert(text)
+	if err != nil {
+		p.setError("SampleExtractionErr", err)
+	}
+	p.value = value
+	return allFilter(unwrap.filters).run(p)
+}
+
+// sampleError describes a sample that has an error. Its start is the same as in Loki.
+func (p *Pipeline) sampleError() error {
+	var series []string
+	for _, l := range p.entry.Labels {
+		series = append(series, fmt.Sprintf("%s=%q", l.Name, l.Value))
+	}
+	return fmt.Errorf(`pipeline error: '%s' for series: '{%s}': %.200s. To skip such lines, `+
+		`add | __error__="" at the end of the pipeline`,
+		p.errorKind, strings.Join(series, ", "), p.errorDetails)
+}
+
+// setError sets the labels __error__ and __error_details__.
+func (p *Pipeline) setError(kind string, details error) {
+	p.errorKind = save(p, kind)
+	p.errorDetails = save(p, details.Error())
+}
+
+// setParserError is setError for a parser. As in Loki (log/parser_hints.go), such an error does not
+// fail a grouped metric query that refers to __error__, so that the query can count errors.
+func (p *Pipeline) setParserError(kind string, details error) {
+	p.setError(kind, details)
+	p.errorWanted = slices.Contains(p.wanted, errorLabel)
+}
+
+// save returns a copy of text that is valid until the next entry.
+func save[T string | []byte](p *Pipeline, text T) []byte {
+	start := len(p.scratch)
+	p.scratch = append(p.scratch, text...)
+	return p.scratchFrom(start)
+}
+
+func (p *Pipeline) scratchFrom(start int) []byte { return slices.Clip(p.scratch[start:]) }
+
+// Labels returns the labels of the entry that Process kept, sorted by name. For a sampler, they are
+// the labels of the series, which have no empty values. They are valid until the next call of Process.
+func (p *Pipeline) Labels() []ResultLabel {
+	p.result = p.result[:0]
+	r := p.aggregation
+	if r != nil && r.Grouping != nil && !r.Grouping.Without {
+		for _, name := range r.Grouping.Labels {
+			if value, _ := p.get(name); len(value) > 0 {
+				p.result = append(p.result, ResultLabel{Label{save(p, name), value}, Parsed})
+			}
+		}
+		return p.result
+	}
+	p.promoteFields(p.entry.Inferred)
+	if r != nil {
+		p.promoteFields(r.outerLabels)
+	}
+	p.result = p.appendLabels(p.result)
+	if r != nil {
+		p.result = slices.DeleteFunc(p.result, r.omits)
+	}
+	slices.SortFunc(p.result, func(a, b ResultLabel) int { return bytes.Compare(a.Name, b.Name) })
+	return p.result
+}
+
+// omits reports whether the series of an aggregation that has no by clause omit a label.
+func (r *RangeAggregation) omits(l ResultLabel) bool {
+	return len(l.Value) == 0 ||
+		r.Unwrap != nil && r.Unwrap.Label == string(l.Name) ||
+		r.Grouping != nil && containsName(r.Grouping.Labels, l.Name)
+}
+
+// labelUsage collects the labels that stages read.
+type labelUsage struct {
+	names []string
+	all   bool // a template reads the complete set
+}
+
+func (u *labelUsage) addStages(stages []stage) {
+	for _, s := range stages {
+		switch s := s.(type) {
+		case *Matcher:
+			u.names = append(u.names, s.Name)
+		case *numberFilter:
+			u.names = append(u.names, s.label)
+		case *ipFilter:
+			u.names = append(u.names, s.label)
+		case allFilter:
+			u.addStages(s)
+		case anyFilter:
+			u.addStages(s)
+		case lineFormat:
+			u.addFormat(s.format)
+		case labelFormat:
+			for _, a := range s {
+				if a.format != nil {
+					u.addFormat(a.format)
+				} else {
+					u.names = append(u.names, a.source)
+				}
+			}
+		}
+	}
+}
+
+func (u *labelUsage) addFormat(f *format) {
+	u.names = append(u.names, f.usage.names...)
+	u.all = u.all || f.usage.all
+}

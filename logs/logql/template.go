@@ -1,0 +1,224 @@
+package logql
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"text/template"
+	"text/template/parse"
+)
+
+const (
+	maxTemplateArguments = 64 // of one function call
+
+	// maxTemplateSteps limits the time that templates take for one entry. A function call and an
+	// iteration of a loop each cost a step, and so does every bytesPerStep of the strings involved.
+	maxTemplateSteps = 100_000
+	bytesPerStep     = 128
+
+	// meterFunction is the name under which instrumented templates call Pipeline.meter.
+	meterFunction = "_meter"
+)
+
+var errTooManySteps = errors.New(
+	"a template does too much work for one line; remove loops, or shorten its strings with trunc")
+
+// format is a parsed template of line_format or label_format.
+type format struct {
+	tree  *parse.Tree
+	usage labelUsage
+
+	// If the template consists only of text and labels, it is rendered from these pieces, which
+	// does not allocate.
+	simple bool
+	pieces []piece
+}
+
+// piece is some text or, if label is not empty, the value of a label.
+type piece struct{ text, label string }
+
+func newFormat(source string) (*format, error) {
+	t, err := template.New("line").Funcs(new(Pipeline).templateFunctions()).Parse(source)
+	if err != nil {
+		return nil, fmt.Errorf("invalid %w", err) // the message starts with "template:"
+	}
+	if len(t.Templates()) > 1 {
+		return nil, errors.New("the template actions define and block are not supported")
+	}
+	f := &format{tree: t.Tree}
+	f.pieces, f.simple = splitSimple(t.Root)
+	return f, f.instrument(t.Root)
+}
+
+// splitSimple returns the pieces of a template, and false if it has other kinds of nodes.
+func splitSimple(root *parse.ListNode) ([]piece, bool) {
+	var pieces []piece
+	for _, node := range root.Nodes {
+		if text, ok := node.(*parse.TextNode); ok {
+			pieces = append(pieces, piece{text: string(text.Text)})
+			continue
+		}
+		action, ok := node.(*parse.ActionNode)
+		if !ok || action.Pipe.Decl != nil || len(action.Pipe.Cmds) != 1 {
+			return nil, false
+		}
+		args := action.Pipe.Cmds[0].Args
+		field, ok := args[0].(*parse.FieldNode)
+		if !ok || len(args) != 1 || len(field.Ident) != 1 {
+			return nil, false
+		}
+		pieces = append(pieces, piece{label: field.Ident[0]})
+	}
+	return pieces, true
+}
+
+// instrument records the labels that the nodes read, and inserts calls of the meter after every
+// command and at the start of every loop body. text/template has no other way to stop a template.
+func (f *format) instrument(nodes ...parse.Node) error {
+	for _, node := range nodes {
+		var children []parse.Node
+		switch n := node.(type) {
+		case *parse.TemplateNode:
+			return errors.New("the template action template is not supported")
+		case *parse.FieldNode:
+			f.usage.names = append(f.usage.names, n.Ident[0])
+		case *parse.DotNode:
+			f.usage.all = true
+		case *parse.VariableNode:
+			if n.Ident[0] == "$" {
+				f.usage.all = true
+				f.usage.names = append(f.usage.names, n.Ident[1:]...)
+			}
+		case *parse.ListNode:
+			if n != nil {
+				children = n.Nodes
+			}
+		case *parse.ActionNode:
+			children = []parse.Node{n.Pipe}
+		case *parse.ChainNode:
+			children = []parse.Node{n.Node}
+		case *parse.IfNode:
+			children = []parse.Node{n.Pipe, n.List, n.ElseList}
+		case *parse.WithNode:
+			children = []parse.Node{n.Pipe, n.List, n.ElseList}
+		case *parse.RangeNode:
+			n.List.Nodes = slices.Insert(n.List.Nodes, 0, newEmptyAction())
+			children = []parse.Node{n.Pipe, n.List, n.ElseList}
+		case *parse.PipeNode:
+			var metered []*parse.CommandNode
+			for _, command := range n.Cmds {
+				if len(command.Args) > 1+maxTemplateArguments {
+					return fmt.Errorf("a template function has more than %d arguments", maxTemplateArguments)
+				}
+				children = append(children, command.Args...)
+				metered = append(metered, command, newCommand(parse.NewIdentifier(meterFunction)))
+			}
+			n.Cmds = metered
+		}
+		if err := f.instrument(children...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func newCommand(argument parse.Node) *parse.CommandNode {
+	return &parse.CommandNode{NodeType: parse.NodeCommand, Args: []parse.Node{argument}}
+}
+
+// newEmptyAction returns {{""}}, which prints nothing but is metered like any other action.
+func newEmptyAction() parse.Node {
+	empty := &parse.StringNode{NodeType: parse.NodeString, Quoted: `""`}
+	pipe := &parse.PipeNode{NodeType: parse.NodePipe, Cmds: []*parse.CommandNode{newCommand(empty)}}
+	return &parse.ActionNode{NodeType: parse.NodeAction, Pipe: pipe}
+}
+
+// meter charges for the result of a command, and passes it on.
+func (p *Pipeline) meter(result any) (any, error) {
+	size := 0
+	switch v := reflect.ValueOf(result); v.Kind() {
+	case reflect.String:
+		size = v.Len()
+	case reflect.Map, reflect.Slice:
+		size = v.Len() * bytesPerStep
+	}
+	return result, p.charge(float64(size))
+}
+
+// charge counts a step that handles size bytes. If that exceeds the limit, the query fails. The
+// size is a float so that callers can multiply without overflow.
+func (p *Pipeline) charge(size float64) error {
+	p.steps += 1 + int(min(max(size, 0)/bytesPerStep, maxTemplateSteps))
+	if p.steps > maxTemplateSteps {
+		p.limitErr = errTooManySteps
+	}
+	return p.limitErr
+}
+
+// render executes a template for the current entry. A label that the entry lacks is empty.
+func (p *Pipeline) render(f *format) ([]byte, error) {
+	if !f.simple {
+		return p.execute(f)
+	}
+	start := len(p.scratch)
+	for _, piece := range f.pieces {
+		if piece.label == "" {
+			p.scratch = append(p.scratch, piece.text...)
+			continue
+		}
+		value, _ := p.get(piece.label)
+		if _, err := (scratchWriter{p}).Write(value); err != nil {
+			return nil, err
+		}
+	}
+	return p.scratchFrom(start), nil
+}
+
+func (p *Pipeline) execute(f *format) ([]byte, error) {
+	t, err := p.bindTemplate(f)
+	if err != nil {
+		return nil, err
+	}
+	labels := map[string]string{}
+	if f.usage.all {
+		p.promoteFields(p.entry.Inferred)
+		for _, l := range p.appendLabels(nil) {
+			labels[string(l.Name)] = string(l.Value)
+		}
+	}
+	for _, name := range f.usage.names {
+		if value, ok := p.get(name); ok {
+			labels[name] = string(value)
+		}
+	}
+	start := len(p.scratch)
+	err = t.Execute(scratchWriter{p}, labels)
+	return p.scratchFrom(start), err
+}
+
+// bindTemplate returns f as a template whose functions belong to p.
+func (p *Pipeline) bindTemplate(f *format) (*template.Template, error) {
+	if t := p.templates[f]; t != nil {
+		return t, nil
+	}
+	t := template.New("line").Option("missingkey=zero").Funcs(p.templateFunctions())
+	t, err := t.AddParseTree("line", f.tree)
+	if p.templates == nil {
+		p.templates = map[*format]*template.Template{}
+	}
+	p.templates[f] = t
+	return t, err
+}
+
+// scratchWriter appends to a pipeline's scratch buffer, up to its limit.
+type scratchWriter struct{ p *Pipeline }
+
+func (w scratchWriter) Write(text []byte) (int, error) {
+	if len(w.p.scratch)+len(text) > maxScratchBytes {
+		w.p.limitErr = errTooMuchOutput
+		return 0, errTooMuchOutput
+	}
+	w.p.scratch = append(w.p.scratch, text...)
+	return len(text), nil
+}
