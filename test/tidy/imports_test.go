@@ -20,7 +20,7 @@ var cores = strings.Fields(`
 	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
 	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
-	geo/diff geo/outline`)
+	geo/diff geo/outline logs/logql/metric`)
 
 // pureImports are the packages that a core may import. The result of porcupine's search depends
 // only on the history, unless its caller sets a timeout.
