@@ -167,6 +167,15 @@ func TestKeys(t *testing.T) {
 	}
 }
 
+// TestLokiQueryByPost checks that a form needs only the scope for reading.
+func TestLokiQueryByPost(t *testing.T) {
+	authority := servetest.NewAuth(t)
+	c := start(t, "AUTH_URL", authority.URL).With("Content-Type", "application/x-www-form-urlencoded")
+	for scope, status := range map[string]int{"logs:read": 200, "logs:write": 403} {
+		c.Bearer(authority.LimitedKey("kim", scope)).Post("/loki/api/v1/query", "query=vector(1)").Want(status)
+	}
+}
+
 // TestSettings: what cannot be meant stops the start, and is named.
 func TestSettings(t *testing.T) {
 	for name, value := range map[string]string{

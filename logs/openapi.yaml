@@ -61,7 +61,7 @@ tags:
   - name: Elasticsearch
     description: A subset of the Elasticsearch API, for existing log shippers and search clients.
   - name: Loki
-    description: A subset of the Grafana Loki API, for Grafana and for shippers that push to Loki.
+    description: A subset of the Grafana Loki API, for Grafana and for shippers that push to Loki. `X-Scope-OrgID` is ignored.
   - name: OpenTelemetry
     description: The OTLP/HTTP endpoint for OpenTelemetry log exporters.
 paths:
@@ -922,8 +922,8 @@ paths:
       x-compatibility: true
       summary: Run a LogQL log or metric query over a time range
       description: |
-        The supported subset of LogQL is described in docs/logs-clients.md. An unsupported feature is rejected with an
-        error that gives its name and position.
+        LogQL is described in docs/logs-logql.md. An unsupported feature is rejected with an error that gives its name
+        and position. A query that exceeds a limit fails, and never returns a partial result.
       parameters:
         - name: limit
           in: query
@@ -957,6 +957,18 @@ paths:
           $ref: "#/components/responses/LokiResult"
         default:
           $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiQueryRangeByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: Run a LogQL query over a time range, with the parameters in a form
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiResult"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
   /loki/api/v1/query:
     get:
       operationId: lokiQuery
@@ -984,18 +996,44 @@ paths:
           $ref: "#/components/responses/LokiResult"
         default:
           $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiQueryByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: Run a LogQL metric query at a single time, with the parameters in a form
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiResult"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
   /loki/api/v1/labels:
     get:
       operationId: lokiLabels
       tags: [Loki]
       x-compatibility: true
       summary: List labels
-      description: A label is a field whose values are shared by many lines. Selectors can also use any other field.
+      description: |
+        Lists the labels that senders declared. For lines without any, it lists the fields whose values are shared by
+        many lines. Selectors can also use any other field.
       parameters:
         - $ref: "#/components/parameters/LokiQuery"
         - $ref: "#/components/parameters/LokiStart"
         - $ref: "#/components/parameters/LokiEnd"
         - $ref: "#/components/parameters/LokiSince"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiList"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiLabelsByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: List labels, with the parameters in a form
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
       responses:
         "200":
           $ref: "#/components/responses/LokiList"
@@ -1017,6 +1055,24 @@ paths:
         - $ref: "#/components/parameters/LokiStart"
         - $ref: "#/components/parameters/LokiEnd"
         - $ref: "#/components/parameters/LokiSince"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiList"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiLabelValuesByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: List the values of a label, with the parameters in a form
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
       responses:
         "200":
           $ref: "#/components/responses/LokiList"
@@ -1045,6 +1101,18 @@ paths:
           $ref: "#/components/responses/LokiList"
         default:
           $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiSeriesByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: List streams, with the parameters in a form
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiList"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
   /loki/api/v1/index/stats:
     get:
       operationId: lokiStats
@@ -1058,22 +1126,19 @@ paths:
         - $ref: "#/components/parameters/LokiSince"
       responses:
         "200":
-          description: The counts. The number of bytes is an estimate.
-          content:
-            application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [streams, chunks, entries, bytes]
-                properties:
-                  streams:
-                    type: integer
-                  chunks:
-                    type: integer
-                  entries:
-                    type: integer
-                  bytes:
-                    type: integer
+          $ref: "#/components/responses/LokiStats"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiStatsByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: Count the lines and bytes that match a selector, with the parameters in a form
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiStats"
         default:
           $ref: "#/components/responses/LokiRefusal"
   /loki/api/v1/index/volume:
@@ -1081,7 +1146,7 @@ paths:
       operationId: lokiVolume
       tags: [Loki]
       x-compatibility: true
-      summary: Estimate the log volume in bytes, by label
+      summary: Count the bytes that match a selector, by label
       parameters:
         - name: limit
           in: query
@@ -1104,6 +1169,18 @@ paths:
         - $ref: "#/components/parameters/LokiStart"
         - $ref: "#/components/parameters/LokiEnd"
         - $ref: "#/components/parameters/LokiSince"
+      responses:
+        "200":
+          $ref: "#/components/responses/LokiResult"
+        default:
+          $ref: "#/components/responses/LokiRefusal"
+    post:
+      operationId: lokiVolumeByPost
+      tags: [Loki]
+      x-compatibility: true
+      summary: Count bytes by label, with the parameters in a form
+      requestBody:
+        $ref: "#/components/requestBodies/LokiForm"
       responses:
         "200":
           $ref: "#/components/responses/LokiResult"
@@ -1564,6 +1641,12 @@ components:
         type: string
       example: orders
   requestBodies:
+    LokiForm:
+      description: The same parameters as for GET. They can also be in the URL.
+      content:
+        application/x-www-form-urlencoded:
+          schema:
+            type: object
     Any:
       content:
         "*/*": {}
@@ -1662,28 +1745,41 @@ components:
             properties:
               status:
                 const: success
-              warnings:
-                description: The reasons why the results are incomplete.
-                type: array
-                items:
-                  type: string
               data:
                 type: object
                 additionalProperties: false
                 required: [resultType, result, stats]
                 properties:
                   resultType:
-                    enum: [streams, matrix, vector]
+                    enum: [streams, matrix, vector, scalar]
                   encodingFlags:
                     type: array
                     items:
                       type: string
                   result:
+                    description: Streams or series. For a scalar, the time and the value.
                     type: array
                     items:
-                      type: object
+                      type: [object, number, string]
                   stats:
                     type: object
+    LokiStats:
+      description: The counts. `chunks` is the number of splits that were read.
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            required: [streams, chunks, entries, bytes]
+            properties:
+              streams:
+                type: integer
+              chunks:
+                type: integer
+              entries:
+                type: integer
+              bytes:
+                type: integer
     LokiList:
       description: A list of label names, label values or label sets.
       content:

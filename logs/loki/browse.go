@@ -3,167 +3,204 @@ package loki
 import (
 	"cmp"
 	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
 
 	"dongne/internal/serve"
-	"dongne/logs/api"
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/logs/logql"
+	"dongne/logs/logql/metric"
 )
 
-var errSelector = serve.Invalid("query", `want a stream selector such as {service="pay"}`)
+// size is the number of lines in a group, and the length of their texts.
+type size struct{ lines, bytes int64 }
 
-// labels answers with the names of the labels that lines have.
-func (h *handlers) labels(w http.ResponseWriter, r *http.Request) error {
-	s, root, err := h.selected(r, r.URL.Query()["query"])
-	if err != nil {
-		return err
+// groups holds the sizes of groups of lines, by the labels that each group has in common.
+type groups map[metric.Labels]*size
+
+func (g groups) merge(other groups) {
+	for labels, s := range other {
+		if g[labels] == nil {
+			g[labels] = &size{}
+		}
+		g[labels].lines += s.lines
+		g[labels].bytes += s.bytes
 	}
-	fields, err := h.labelsOf(r.Context(), root, s)
-	if err != nil {
-		return err
-	}
-	all := labelNames(fields)
-	slices.Sort(all)
-	return list(w, slices.Compact(all))
 }
 
-// selected reads a span of time, and selectors, any of which will do; without one it is about all lines.
-func (h *handlers) selected(r *http.Request, selectors []string) (s span, root *query.Node, err error) {
-	if s, err = within(r.URL.Query(), h.now()); err != nil {
-		return s, nil, err
-	}
-	known := newNames(r.Context(), h.engine, s)
-	var any []*query.Node
-	for _, text := range selectors {
-		if text == "" {
-			continue
-		}
-		a, err := read(text, known)
-		if err = cmp.Or(known.err, err); err != nil {
-			return s, nil, err
-		}
-		if a.lines == nil {
-			return s, nil, errSelector
-		}
-		any = append(any, a.lines.root)
-	}
-	return s, query.Join(query.Or, any...), nil
+func (g groups) sortedLabels() []metric.Labels {
+	return slices.SortedFunc(maps.Keys(g), metric.Labels.Compare)
 }
 
-func list(w http.ResponseWriter, data any) error {
-	return write(w, append(api.AppendJSON([]byte(`{"status":"success","data":`), data), "}\n"...))
-}
-
-// values answers with the values of one label.
-func (h *handlers) values(w http.ResponseWriter, r *http.Request) error {
-	s, root, err := h.selected(r, r.URL.Query()["query"])
+// countLines groups the lines in the request's time range that match a selector. It groups them by
+// the given labels, or by stream if there are none.
+func (r *request) countLines(selector string, by ...string) (groups, error) {
+	times, err := r.timeRange()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	known := newNames(r.Context(), h.engine, s)
-	found, err := h.count(r, root, s, []string{known.path(r.PathValue("name"))})
-	if err = cmp.Or(known.err, err); err != nil {
-		return err
+	q, err := parseLogQuery(selector)
+	if err != nil {
+		return nil, err
 	}
-	all := map[string]bool{}
-	for _, g := range found.Groups {
-		if value := plain(g.By[0]); value != "" {
-			all[value] = true
+	aggregation := &logql.RangeAggregation{Op: "bytes_over_time", Query: q}
+	var inferred []string
+	if len(by) > 0 {
+		aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(by)))}
+	} else {
+		inferred, err = r.inferLabels(q, times)
+		if err != nil {
+			return nil, err
 		}
 	}
-	return list(w, append([]string{}, slices.Sorted(maps.Keys(all))...))
-}
-
-// count counts lines by fields.
-func (h *handlers) count(r *http.Request, root *query.Node, s span, by []string) (store.Aggregated, error) {
-	return h.engine.Aggregate(r.Context(), store.Aggregation{Query: &query.Query{Root: root}, From: s.from, To: s.to, By: by, Limit: entriesMax})
-}
-
-// streamsBy counts lines by their labels.
-func (h *handlers) streamsBy(r *http.Request, selectors []string) (by []string, found store.Aggregated, err error) {
-	s, root, err := h.selected(r, selectors)
-	if err != nil {
-		return nil, found, err
+	var parts []groups
+	err = r.scan(q, times, func() func(int64, []byte) error {
+		reader := newReader(logql.NewSampler(aggregation, r.env()), inferred)
+		part := groups{}
+		parts = append(parts, part)
+		var labels []byte
+		return func(time int64, raw []byte) error {
+			reader.load(time, raw)
+			if matches, err := reader.process(); !matches {
+				return err
+			}
+			labels = labels[:0]
+			for _, label := range reader.pipeline.Labels() {
+				if len(by) > 0 || label.Kind == logql.Stream {
+					labels = metric.AppendLabel(labels, label.Name, label.Value)
+				}
+			}
+			return r.addLine(part, labels, int64(reader.pipeline.Value()))
+		}
+	})
+	all := groups{}
+	for _, part := range parts {
+		all.merge(part)
 	}
-	if by, err = h.labelsOf(r.Context(), root, s); err != nil {
-		return nil, found, err
-	}
-	found, err = h.count(r, root, s, by)
-	return by, found, err
+	return all, err
 }
 
-// series answers with the labels of all streams.
-func (h *handlers) series(w http.ResponseWriter, r *http.Request) error {
-	values := r.URL.Query()
-	by, found, err := h.streamsBy(r, slices.Concat(values["match"], values["match[]"]))
-	if err != nil {
-		return err
+func (r *request) addLine(g groups, labels []byte, bytes int64) error {
+	s := g[metric.Labels(labels)]
+	if s == nil {
+		// The response holds the labels in a map, and then as JSON.
+		if err := r.Reserve(8*labelBytes + 3*len(labels)); err != nil {
+			return err
+		}
+		s = &size{}
+		g[metric.Labels(labels)] = s
 	}
-	all := map[string]bool{}
-	for _, g := range found.Groups {
-		all[key(labelSet(labelNames(by), g.By))] = true
-	}
-	return write(w, append(append([]byte(`{"status":"success","data":[`), strings.Join(slices.Sorted(maps.Keys(all)), ",")...), "]}\n"...))
+	s.lines++
+	s.bytes += bytes
+	return nil
 }
 
-// stats answers with how much a selector finds. The bytes are estimated: lines of the usual length.
-func (h *handlers) stats(w http.ResponseWriter, r *http.Request) error {
-	_, found, err := h.streamsBy(r, r.URL.Query()["query"])
-	if err != nil {
-		return err
-	}
-	return write(w, append(api.AppendJSON(nil, map[string]int64{
-		"streams": int64(len(found.Groups)), "chunks": int64(found.Coverage.Searched), "entries": found.Total, "bytes": int64(h.bytesOf(found.Total)),
-	}), '\n'))
-}
-
-// bytesOf estimates how long some lines are: as long as all are on average.
-func (h *handlers) bytesOf(lines int64) float64 {
-	about := h.engine.Stats()
-	return math.Round(float64(lines) * float64(about.Bytes) / float64(max(1, about.Lines)))
-}
-
-// volume answers with the bytes of lines, which are estimated, by the labels of a selector or by those that are named; the most first.
-func (h *handlers) volume(w http.ResponseWriter, r *http.Request) error {
-	began, values := h.now(), r.URL.Query()
-	s, err := within(values, began)
+// labels responds with the names of all stream labels.
+func (r *request) labels(w http.ResponseWriter) error {
+	streams, err := r.countLines(r.form.Get("query"))
 	if err != nil {
 		return err
 	}
-	limit, err := limitOf(values.Get("limit"))
+	names := map[string]string{}
+	for labels := range streams {
+		maps.Insert(names, labels.All())
+	}
+	return writeData(w, append([]string{}, slices.Sorted(maps.Keys(names))...))
+}
+
+// labelValues responds with the values of a label, or of any other field.
+func (r *request) labelValues(w http.ResponseWriter) error {
+	name := r.http.PathValue("name")
+	byValue, err := r.countLines(r.form.Get("query"), name)
 	if err != nil {
 		return err
 	}
-	if by := values.Get("aggregateBy"); by != "" && by != "series" {
-		return serve.Invalid("aggregateBy", "only series is supported")
-	}
-	a, err := h.asked(r, s)
-	if err == nil && a.lines == nil {
-		err = errSelector
-	}
-	if err != nil {
-		return err
-	}
-	by := a.lines.selected
-	if named := values.Get("targetLabels"); named != "" {
-		by = nil
-		for label := range strings.SplitSeq(named, ",") {
-			by = append(by, a.lines.path(label))
+	values := []string{}
+	for _, labels := range byValue.sortedLabels() {
+		if labels != "" {
+			values = append(values, labels.Get(name))
 		}
 	}
-	found, err := h.count(r, a.lines.root, s, by)
+	return writeData(w, values)
+}
+
+// series responds with the labels of the streams that match any of the selectors.
+func (r *request) series(w http.ResponseWriter) error {
+	selectors := slices.Concat(r.form["match"], r.form["match[]"])
+	if len(selectors) == 0 {
+		selectors = []string{"{}"}
+	}
+	all := groups{}
+	for _, selector := range selectors {
+		streams, err := r.countLines(selector)
+		if err != nil {
+			return err
+		}
+		all.merge(streams)
+	}
+	result := []map[string]string{}
+	for _, labels := range all.sortedLabels() {
+		result = append(result, maps.Collect(labels.All()))
+	}
+	return writeData(w, result)
+}
+
+// stats responds with the number of streams, lines and bytes that match a selector. It reports the
+// splits that it has read as chunks.
+func (r *request) stats(w http.ResponseWriter) error {
+	streams, err := r.countLines(r.form.Get("query"))
 	if err != nil {
 		return err
 	}
-	all := make([]series, min(limit, len(found.Groups)))
-	for i := range all {
-		all[i] = series{labelSet(labelNames(by), found.Groups[i].By), []float64{h.bytesOf(found.Groups[i].Count)}}
+	stats := map[string]int64{
+		"streams": int64(len(streams)), "chunks": int64(r.splitsScanned), "entries": 0, "bytes": 0,
 	}
-	e := evaluation{start: s.to}
-	e.coverage.add(found.Coverage)
-	return h.success(w, r, "vector", &e.coverage, began, func(b []byte) []byte { return e.appendSeries(b, all, "value") })
+	for _, s := range streams {
+		stats["entries"] += s.lines
+		stats["bytes"] += s.bytes
+	}
+	return writeJSON(w, stats)
+}
+
+// volume responds with the bytes that match a selector, largest group first. It groups them by
+// targetLabels, or else by the labels in the selector.
+func (r *request) volume(w http.ResponseWriter) error {
+	if by := r.form.Get("aggregateBy"); by != "" && by != "series" {
+		return serve.Invalid("aggregateBy", "only series is supported, not %.40q", by)
+	}
+	limit, err := r.limit()
+	if err != nil {
+		return err
+	}
+	times, err := r.timeRange()
+	if err != nil {
+		return err
+	}
+	q, err := parseLogQuery(r.form.Get("query"))
+	if err != nil {
+		return err
+	}
+	targets := strings.FieldsFunc(r.form.Get("targetLabels"), func(c rune) bool { return c == ',' })
+	by := targets
+	if len(targets) == 0 {
+		for _, matcher := range q.Selector {
+			by = append(by, matcher.Name)
+		}
+	}
+	sizes, err := r.countLines(r.form.Get("query"), by...)
+	if err != nil {
+		return err
+	}
+	var series []metric.Series
+	for _, labels := range sizes.sortedLabels() {
+		// As in Loki, a line counts only if it has all target labels.
+		if !slices.ContainsFunc(targets, func(name string) bool { return labels.Get(name) == "" }) {
+			point := metric.Point{Time: times.to, Value: float64(sizes[labels].bytes)}
+			series = append(series, metric.Series{Labels: labels, Points: []metric.Point{point}})
+		}
+	}
+	slices.SortStableFunc(series, func(a, b metric.Series) int {
+		return cmp.Compare(b.Points[0].Value, a.Points[0].Value)
+	})
+	return r.writeResult(w, "vector", vectorJSON(series[:min(limit, len(series))]))
 }

@@ -1,184 +1,223 @@
-// Package loki implements a subset of Grafana Loki's query API, for Grafana's Loki data source and
-// for logcli. It translates LogQL into the terms of package query, and computes series from the
-// store's aggregations. Start with [Routes], and then read parse.go.
+// Package loki implements Grafana Loki's query API, for Grafana's Loki data source and for logcli.
+// Parameters and responses follow https://grafana.com/docs/loki/latest/reference/loki-http-api/.
 //
-//	GET /loki/api/v1/query_range           a log query, or a metric query over a time range
-//	GET /loki/api/v1/query                 a metric query at a single time
-//	GET /loki/api/v1/labels                the labels in a time range
-//	GET /loki/api/v1/label/{name}/values   the values of a label
-//	GET /loki/api/v1/series                the streams, which are the distinct sets of labels
-//	GET /loki/api/v1/index/stats           the number of lines and bytes that match a selector
-//	GET /loki/api/v1/index/volume          the number of bytes by label
-//	GET /loki/api/v1/tail                  new lines as they arrive, over a WebSocket
+// Every route reads lines in the same three steps:
 //
-// Parameters, responses and the grammar follow Loki 3 (its loghttp, marshal and syntax packages,
-// and "Loki HTTP API" in its manual).
+//  1. The index selects candidates (candidates.go). It may select too many lines, but never too few.
+//  2. Package record restores each candidate's original text, labels and metadata (reader.go).
+//  3. Package logql runs the query's pipeline on them. Only this step decides what matches.
 //
-// # Labels
+// A log query returns the first lines that match (logs.go), and tail.go follows new ones. A metric
+// query passes all matches to package metric (metrics.go), and browse.go counts them by stream. If
+// a line cannot be read or a limit is exceeded, the request fails instead of returning a partial
+// result.
 //
-// In Loki, senders declare a stream's labels. Here, labels are stored as ordinary fields, and many
-// lines are not sent by Loki clients at all, so labels are inferred from a sample of the selected
-// lines. A string field is a label if its number of distinct values is at most the average number
-// of lines per value, which allows 31 values in 1,000 lines. This selects fields such as service
-// and host, but not IDs. level is always a label if any line has a level, and detected_level is an
-// alias for it.
-//
-// This rule decides only which labels are listed and how series are distinguished. Selectors, by
-// (…) and filters after a | can use any field. In a field's path, characters other than letters,
-// digits and _ are replaced by _, so http.status becomes http_status.
-//
-// # Lines
-//
-// A line that was sent as text is returned as that text, with its fields as structured metadata.
-// Any other line is returned as the JSON object that was sent. The parsers (json, logfmt, pattern,
-// regexp and unpack) extract nothing, because the fields already exist. After a parser, the fields
-// are also labels of the line.
-//
-// A line filter searches for exact text within a single value. It skips the fields that the
-// selector uses, so {app="pay"} |= "pay" does not match the app label itself. Text that spans
-// several fields of an object does not match.
+// Start with [Routes].
 package loki
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
-	"strconv"
-	"strings"
+	"net/url"
 	"sync/atomic"
 	"time"
 
 	"dongne/internal/serve"
 	"dongne/logs/api"
+	"dongne/logs/logql"
+	"dongne/logs/logql/metric"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
 
-// waitingBytesMax limits the lines in unwritten responses. A response takes three times as much.
-const waitingBytesMax = 64 << 20
+// These limit the memory for series, samples and responses.
+const (
+	maxRequestBytes = 256 << 20
+	maxTotalBytes   = 512 << 20 // of all requests
+)
 
-// Engine is what this package needs of a store.
+// Engine is the part of a store that this package uses.
 type Engine interface {
 	Search(context.Context, store.Search) (store.Found, error)
-	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
-	HasField(ctx context.Context, path string, from, to int64) (bool, error)
-	Fields(context.Context) ([]store.Field, error)
-	Tail(ctx context.Context, q *query.Query, last string, emit func(hits []store.Hit, at string, reset bool) error) error
-	Stats() store.Stats
+	Scan(ctx context.Context, scan store.Scan,
+		newVisitor func() func(time int64, raw []byte) error) (store.Coverage, error)
+	Tail(ctx context.Context, q *query.Query, last string,
+		emit func(hits []store.Hit, at string, reset bool) error) error
 }
 
-// Streams are those of the Routes that are streams.
+// Streams lists the routes that have no time limit.
 var Streams = []string{"GET /loki/api/v1/tail"}
 
-// Routes are the handlers of everything that clients of Loki ask.
-func Routes(engine Engine) map[string]serve.Handler { return routes(engine, time.Now) }
+// Routes returns the handlers of Loki's query API. Like Loki with auth_enabled: false, they ignore
+// the header X-Scope-OrgID.
+func Routes(engine Engine) map[string]serve.Handler {
+	s := &server{engine: engine, now: time.Now, maxRequestBytes: maxRequestBytes}
+	return s.routes()
+}
 
-func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
-	h := &handlers{engine: engine, now: now}
-	return map[string]serve.Handler{
-		"GET /loki/api/v1/query_range":         answers(h.queryRange),
-		"GET /loki/api/v1/query":               answers(h.query),
-		"GET /loki/api/v1/labels":              answers(h.labels),
-		"GET /loki/api/v1/label/{name}/values": answers(h.values),
-		"GET /loki/api/v1/series":              answers(h.series),
-		"GET /loki/api/v1/index/stats":         answers(h.stats),
-		"GET /loki/api/v1/index/volume":        answers(h.volume),
-		"GET /loki/api/v1/tail":                allowed(h.tail),
+type server struct {
+	engine          Engine
+	now             func() time.Time
+	maxRequestBytes int64
+	reservedBytes   atomic.Int64
+	tails           atomic.Int64
+}
+
+func (s *server) routes() map[string]serve.Handler {
+	routes := map[string]serve.Handler{"GET /loki/api/v1/tail": s.handler((*request).tail)}
+	for path, handle := range map[string]func(*request, http.ResponseWriter) error{
+		"query_range":         (*request).queryRange,
+		"query":               (*request).queryInstant,
+		"labels":              (*request).labels,
+		"label/{name}/values": (*request).labelValues,
+		"series":              (*request).series,
+		"index/stats":         (*request).stats,
+		"index/volume":        (*request).volume,
+	} {
+		handler := api.WithTimeout(s.handler(handle))
+		routes["GET /loki/api/v1/"+path] = handler
+		routes["POST /loki/api/v1/"+path] = handler
 	}
+	return routes
 }
 
-type handlers struct {
-	engine  Engine
-	now     func() time.Time
-	waiting atomic.Int64 // bytes of lines that are not written yet
-	tails   atomic.Int64
+// request holds the parameters of a request, and counts the resources that it uses.
+type request struct {
+	server  *server
+	http    *http.Request
+	form    url.Values
+	started time.Time
+
+	bytesRead     int64 // from the storage
+	splitsScanned int
+	reservedBytes atomic.Int64
 }
 
-// answers is the handler of a question that is answered at once.
-func answers(handle serve.Handler) serve.Handler { return allowed(api.WithTimeout(handle)) }
-
-// allowed is a handler for who may search. What is refused after that is told as text, as Loki does: Grafana shows that to people.
-func allowed(handle serve.Handler) serve.Handler {
-	return serve.Scoped(api.Read, func(w http.ResponseWriter, r *http.Request) error {
-		err := handle(w, r)
-		status, text := http.StatusBadRequest, ""
-		if f, ok := errors.AsType[*fault](err); ok {
-			text = f.Error()
-		} else if p, ok := errors.AsType[*serve.Error](api.Problem(err)); ok {
-			status, text = p.Status(), serve.Detail(p)
-		} else {
+// handler checks the caller's scope and runs handle. Like Loki, it returns errors as plain text,
+// which Grafana shows to the user.
+func (s *server) handler(handle func(*request, http.ResponseWriter) error) serve.Handler {
+	return serve.Scoped(api.Read, func(w http.ResponseWriter, httpRequest *http.Request) error {
+		form, err := parseForm(httpRequest)
+		if err == nil {
+			r := &request{server: s, http: httpRequest, form: form, started: s.now()}
+			defer r.release()
+			err = handle(r, w)
+		}
+		problem, ok := errors.AsType[*serve.Error](toProblem(err))
+		if !ok {
 			return err
 		}
+		status := problem.Status()
 		if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 			w.Header().Set("Retry-After", "1")
 		}
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.WriteHeader(status)
-		_, err = io.WriteString(w, text+"\n")
+		_, err = io.WriteString(w, serve.Detail(problem)+"\n")
 		return err
 	})
 }
 
-// coverage collects on how much an answer rests.
-type coverage struct {
-	bytes   int64
-	partial bool
-	failed  []store.Failure
-	cut     bool // lines are left out that were asked for
+// toProblem gives an error the status that a client should see. It returns unexpected errors
+// unchanged.
+func toProblem(err error) error {
+	_, isSyntax := errors.AsType[*logql.Error](err)
+	_, isMetric := errors.AsType[*metric.Error](err)
+	switch {
+	case isSyntax || isMetric:
+		return invalidQuery(err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return serve.Problem(http.StatusServiceUnavailable, "too-slow", "the query timed out; "+
+			"use a shorter time range, a narrower selector or a line filter")
+	}
+	return api.Problem(err)
 }
 
-func (c *coverage) add(o store.Coverage) {
-	c.bytes += o.BytesRead
-	c.partial = c.partial || !o.Complete
-	if len(o.Failed) > len(c.failed) {
-		c.failed = o.Failed
-	}
+func invalidQuery(err error) error {
+	return serve.Problem(http.StatusBadRequest, "query-invalid", "%v", err)
 }
 
-// warnings says what is missing, for people.
-func (c *coverage) warnings() (all []string) {
-	if c.partial && len(c.failed) == 0 {
-		all = append(all, "the query timed out before all lines were read; the results are partial")
+// Reserve counts memory that the request is about to use. It fails if a limit is exceeded or the
+// request's time is up, and is safe for concurrent use.
+func (r *request) Reserve(bytes int) error {
+	own := r.reservedBytes.Add(int64(bytes))
+	total := r.server.reservedBytes.Add(int64(bytes))
+	if own > r.server.maxRequestBytes {
+		return fmt.Errorf("%w: the query needs more than %d MiB of memory; use a shorter time range "+
+			"or a lower limit, or group by fewer labels", store.ErrTooMuch, r.server.maxRequestBytes>>20)
 	}
-	if len(c.failed) > 0 {
-		all = append(all, strconv.Itoa(len(c.failed))+
-			" damaged or unreadable splits are missing from the results; the first is "+
-			c.failed[0].Split+": "+c.failed[0].Reason)
+	if total > maxTotalBytes {
+		return store.ErrAsked
 	}
-	if c.cut {
-		all = append(all, "the response reached its size limit; some lines were omitted")
-	}
-	return all
+	return r.http.Context().Err()
 }
 
-// success writes an answer: what result appends, with its type.
-func (h *handlers) success(w http.ResponseWriter, r *http.Request, kind string, c *coverage, began time.Time, result func([]byte) []byte) error {
-	b := []byte(`{"status":"success",`)
-	if warnings := c.warnings(); warnings != nil {
-		b = append(api.AppendJSON(append(b, `"warnings":`...), warnings), ',')
+// release returns all memory that the request has reserved.
+func (r *request) release() { r.server.reservedBytes.Add(-r.reservedBytes.Swap(0)) }
+
+// checkCoverage counts what the store has read, and fails if it has skipped any lines.
+func (r *request) checkCoverage(c store.Coverage) error {
+	r.bytesRead += c.BytesRead
+	if c.Complete {
+		return nil
 	}
-	b = append(append(append(b, `"data":{"resultType":"`...), kind...), '"')
-	if categorized(r) && kind == "streams" {
-		b = append(b, `,"encodingFlags":["`+categorize+`"]`...)
+	if err := r.http.Context().Err(); err != nil || len(c.Failed) == 0 {
+		return cmp.Or(err, context.DeadlineExceeded)
 	}
-	b = result(append(b, `,"result":`...))
-	b = api.AppendJSON(append(b, `,"stats":`...), map[string]any{"summary": map[string]any{
-		"execTime": h.now().Sub(began).Seconds(), "totalBytesProcessed": c.bytes,
-	}})
-	return write(w, append(b, "}}\n"...))
+	return serve.Problem(http.StatusServiceUnavailable, "unavailable",
+		"cannot read %d of the splits that the query needs, including %s: %s; "+
+			"retry, or choose a time range without them",
+		len(c.Failed), c.Failed[0].Split, c.Failed[0].Reason)
 }
 
-func write(w http.ResponseWriter, body []byte) error {
-	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	w.Header().Set("Cache-Control", "no-store")
-	_, err := w.Write(body)
-	return err
+// queryRange runs a log query or a metric query over a time range.
+func (r *request) queryRange(w http.ResponseWriter) error {
+	times, err := r.timeRange()
+	if err != nil {
+		return err
+	}
+	expr, err := logql.Parse(r.form.Get("query"))
+	if err != nil {
+		return err
+	}
+	if q, ok := expr.(*logql.LogQuery); ok {
+		return r.queryLogs(w, q, times)
+	}
+	steps, err := r.steps(times)
+	if err != nil {
+		return err
+	}
+	series, err := metric.Evaluate(expr, steps, r)
+	if err != nil {
+		return err
+	}
+	return r.writeResult(w, "matrix", matrixJSON(series))
 }
 
-// categorize is the flag of clients that want to know which labels are of the stream, and which of a line.
-const categorize = "categorize-labels"
-
-func categorized(r *http.Request) bool {
-	return strings.Contains(r.Header.Get("X-Loki-Response-Encoding-Flags"), categorize)
+// queryInstant runs a metric query at a single time.
+func (r *request) queryInstant(w http.ResponseWriter) error {
+	at, err := r.timeParam("time", r.started.UnixNano())
+	if err != nil {
+		return err
+	}
+	expr, err := logql.Parse(r.form.Get("query"))
+	if err != nil {
+		return err
+	}
+	if _, ok := expr.(*logql.LogQuery); ok {
+		return serve.Invalid("query", "a log query needs a time range; send it to query_range")
+	}
+	series, err := metric.Evaluate(expr, metric.Steps{Start: at, Interval: 1, Count: 1}, r)
+	if err != nil {
+		return err
+	}
+	if logql.IsScalar(expr) {
+		return r.writeResult(w, "scalar", pointJSON(series[0].Points[0]))
+	}
+	return r.writeResult(w, "vector", vectorJSON(series))
 }

@@ -2,9 +2,11 @@ package loki
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"maps"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,31 +21,43 @@ import (
 	"dongne/logs/store"
 )
 
-// now is when all tests run, in Unix seconds, and what it is in nanoseconds begins with it.
+// now is the time of all tests, in Unix seconds.
 const now = 1766003600
 
-// start serves an empty store on a TCP port, which the tests of WebSockets need.
-func start(t *testing.T) servetest.Client {
+func clock() time.Time { return time.Unix(now, 0) }
+
+func openStore(t *testing.T) *store.Store {
 	t.Helper()
-	clock := func() time.Time { return time.Unix(now, 0) }
 	dir := t.TempDir()
 	files, err := bucket.Open("dir", filepath.Join(dir, "lines"), func(string) string { return "" })
 	testcheck.NoError(t, err)
 	lines, err := store.Open(t.Context(), store.Options{Dir: dir, Bucket: files, Now: clock})
 	testcheck.NoError(t, err)
-	all := routes(lines, clock)
-	maps.Copy(all, ship.Routes(lines, ship.Keys{}, nil))
-	service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard, serve.Service{Name: "logs", Routes: all, Streams: Streams})
+	t.Cleanup(func() { testcheck.NoError(t, lines.Close()) })
+	return lines
+}
+
+// start serves an empty store on a TCP port, which the tests of WebSockets need. The options can
+// change the server first.
+func start(t *testing.T, options ...func(*server)) servetest.Client {
+	t.Helper()
+	lines := openStore(t)
+	s := &server{engine: lines, now: clock, maxRequestBytes: maxRequestBytes}
+	for _, option := range options {
+		option(s)
+	}
+	routes := s.routes()
+	maps.Copy(routes, ship.Routes(lines, ship.Keys{}, nil))
+	getenv := serve.Env(nil, func(string) string { return "" })
+	service, err := serve.New(t.Context(), getenv, io.Discard,
+		serve.Service{Name: "logs", Routes: routes, Streams: Streams})
 	testcheck.NoError(t, err)
 	front := httptest.NewServer(servetest.Record(t, "logs", service))
-	t.Cleanup(func() {
-		front.Close()
-		testcheck.NoError(t, lines.Close())
-	})
+	t.Cleanup(front.Close)
 	return servetest.NewClient(t, front.URL)
 }
 
-// sent are the lines of the tests: two streams of a client of Loki, and objects of others.
+// Most tests use these lines: two streams from a Loki client, and objects without declared labels.
 const (
 	streamsSent = `{"streams":[
 {"stream":{"app":"shop","env":"prod"},"values":[
@@ -60,8 +74,8 @@ func send(c servetest.Client) {
 	c.Post("/ingest", objectsSent, "Content-Type", "").Want(200)
 }
 
-// TestClients: requests that Loki's clients make get the answers that they understand. A file has what each is for, the request, its headers, and
-// the answer.
+// TestClients sends the requests of Loki's clients, by GET and by POST. Each paragraph of a file has
+// a comment, the request, its headers and the response.
 func TestClients(t *testing.T) {
 	c := start(t)
 	send(c)
@@ -70,14 +84,20 @@ func TestClients(t *testing.T) {
 		testcheck.NoError(t, err)
 		for exchange := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 			lines := strings.Split(exchange, "\n")
-			what, path, want := lines[0], lines[1], lines[len(lines)-1]
+			comment, path, want := lines[0], lines[1], lines[len(lines)-1]
 			var headers []string
 			for _, header := range lines[2 : len(lines)-1] {
 				name, value, _ := strings.Cut(header, ": ")
 				headers = append(headers, name, value)
 			}
-			if got := strings.TrimSpace(c.Get(path, headers...).Body); got != want {
-				t.Errorf("%s: %s\n%s\n got %s\nwant %s", client, what, path, got, want)
+			got := c.Get(path, headers...).Body
+			if strings.TrimSpace(got) != want {
+				t.Errorf("%s: %s\n%s\n got %swant %s", client, comment, path, got, want)
+			}
+			route, form, _ := strings.Cut(path, "?")
+			headers = append(headers, "Content-Type", "application/x-www-form-urlencoded")
+			if posted := c.Post(route, form, headers...).Body; posted != got {
+				t.Errorf("%s: %s\n POST %s  GET %s", client, comment, posted, got)
 			}
 		}
 	}
@@ -90,30 +110,109 @@ func TestEmptyRange(t *testing.T) {
 	c.Get("/loki/api/v1/query_range?query=%7B%7D&start=0&end=0").Want(200).WantText(`"result":[]`)
 }
 
-// partial is a store that reads a part of what there is.
-type partial struct {
+func rangeURL(query string, parameters ...string) string {
+	return "/loki/api/v1/query_range?query=" + url.QueryEscape(query) + "&" + strings.Join(parameters, "&")
+}
+
+// TestPipelineError checks that a line with __error__ fails a query only if it is in a window.
+func TestPipelineError(t *testing.T) {
+	c := start(t)
+	send(c)
+	const query = `sum by (ms) (count_over_time({} | json [5s]))`
+	c.Get(rangeURL(query, "start=1766000010", "end=1766000130", "step=60")).Want(200)
+	c.Get(rangeURL(query, "start=1766000010", "end=1766000130", "step=10")).
+		Want(400).WantText("pipeline error: 'JSONParserErr'")
+}
+
+func TestPostNeedsAForm(t *testing.T) {
+	start(t).Post("/loki/api/v1/labels", `{"query":"{}"}`).Want(400).WantText("x-www-form-urlencoded")
+}
+
+func TestTenantHeaderIsIgnored(t *testing.T) {
+	c := start(t)
+	c.Post("/loki/api/v1/push", streamsSent, "X-Scope-OrgID", "a").Want(204)
+	c.Get("/loki/api/v1/label/app/values", "X-Scope-OrgID", "b").WantText(`["shop","till"]`)
+}
+
+// hookedEngine changes the searches of a store, and the coverage that it reports.
+type hookedEngine struct {
 	Engine
-	coverage store.Coverage
+	pageLines int
+	coverage  store.Coverage
 }
 
-func (p partial) Search(context.Context, store.Search) (store.Found, error) {
-	return store.Found{Hits: []store.Hit{{Time: 1, Line: []byte(`{"msg":"long"}`)}}, Next: "more", Coverage: p.coverage}, nil
+func (e hookedEngine) Search(ctx context.Context, search store.Search) (store.Found, error) {
+	search.Limit = min(search.Limit, e.pageLines)
+	found, err := e.Engine.Search(ctx, search)
+	found.Coverage = e.coverage
+	return found, err
 }
 
-// TestWarnings: an answer says what is missing from it.
-func TestWarnings(t *testing.T) {
-	for _, test := range []struct {
-		coverage store.Coverage
-		want     string
-	}{
-		{store.Coverage{Complete: true}, `"warnings":["the response reached its size limit; some lines were omitted"]`},
-		{store.Coverage{}, `"warnings":["the query timed out`},
-		{store.Coverage{Failed: []store.Failure{{Split: "s1", Reason: "damaged"}}},
-			`"warnings":["1 damaged or unreadable splits are missing from the results; the first is s1: damaged"`},
+func (e hookedEngine) Scan(
+	ctx context.Context, scan store.Scan, newVisitor func() func(int64, []byte) error,
+) (store.Coverage, error) {
+	_, err := e.Engine.Scan(ctx, scan, newVisitor)
+	return e.coverage, err
+}
+
+// TestLimitIsFilled checks that neither short pages nor rejected candidates shorten a result.
+func TestLimitIsFilled(t *testing.T) {
+	c := start(t, func(s *server) { s.engine = hookedEngine{s.engine, 2, store.Coverage{Complete: true}} })
+	var lines strings.Builder
+	for i := range 3000 {
+		fmt.Fprintf(&lines, `{"time":%d,"n":%d}`+"\n", now-3000+i, i)
+	}
+	c.Post("/ingest", lines.String(), "Content-Type", "").Want(200)
+	const query = `{} | line_format "{{.n}}" |~ "^.?500$|^7.?$"`
+	for direction, want := range map[string]string{
+		"forward":  "7 70 71 72 73",
+		"backward": "2500 1500 500 79 78",
 	} {
-		service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard,
-			serve.Service{Name: "logs", Routes: Routes(partial{coverage: test.coverage})})
-		testcheck.NoError(t, err)
-		servetest.Serve(t, service).Get("/loki/api/v1/query_range?query=%7B%7D").WantText(test.want)
+		response := servetest.Decode[struct {
+			Data struct{ Result []struct{ Values [][]string } }
+		}](c.Get(rangeURL(query, "limit=5", "direction="+direction)).Want(200))
+		var got []string
+		for _, value := range response.Data.Result[0].Values {
+			got = append(got, value[1])
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %v, want %s", direction, got, want)
+		}
+	}
+}
+
+func TestNoPartialResults(t *testing.T) {
+	withCoverage := func(c store.Coverage) func(*server) {
+		return func(s *server) { s.engine = hookedEngine{s.engine, maxLimit, c} }
+	}
+	damaged := store.Coverage{Failed: []store.Failure{{Split: "s1", Reason: "damaged"}}}
+	for _, test := range []struct {
+		option func(*server)
+		status int
+		want   string
+	}{
+		{withCoverage(store.Coverage{}), 503, "the query timed out"},
+		{withCoverage(damaged), 503, "including s1: damaged"},
+		{func(s *server) { s.maxRequestBytes = 100 }, 400, "MiB of memory"},
+		{func(s *server) { s.reservedBytes.Store(maxTotalBytes) }, 429, "retry later"},
+	} {
+		c := start(t, test.option)
+		send(c)
+		for _, path := range []string{rangeURL(`{}`), rangeURL(`sum(rate({}[1h]))`), "/loki/api/v1/labels"} {
+			c.Get(path).Want(test.status).WantText(test.want)
+		}
+	}
+}
+
+func TestMemoryIsReleased(t *testing.T) {
+	s := &server{engine: openStore(t), now: clock, maxRequestBytes: 1000}
+	service, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }),
+		io.Discard, serve.Service{Name: "logs", Routes: s.routes()})
+	testcheck.NoError(t, err)
+	for step, status := range map[string]int{"step=1h": 200, "step=1s": 400} {
+		servetest.Serve(t, service).Get(rangeURL(`vector(1)`, step)).Want(status)
+		if bytes := s.reservedBytes.Load(); bytes != 0 {
+			t.Errorf("%s leaves %d bytes reserved", step, bytes)
+		}
 	}
 }

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	frameBytesMax = 64 << 10         // of what a client sends, which means nothing here
-	writeWithin   = 10 * time.Second // or the client is taken for gone
+	maxFrameBytes = 64 << 10 // from the client
+	writeTimeout  = 10 * time.Second
 )
 
-// What a frame is (RFC 6455, section 5.2).
+// These are the opcodes of RFC 6455, section 5.2.
 const (
 	frameText  = 1
 	frameClose = 8
@@ -29,53 +29,62 @@ const (
 	framePong  = 10
 )
 
+// These are the status codes of RFC 6455, section 7.4.1.
+const (
+	closeNormal = 1000
+	closeError  = 1011
+)
+
 var errFrame = errors.New("invalid WebSocket frame from the client")
 
-// socket is a WebSocket that a client has opened (RFC 6455). Texts go to the client; of what comes only closing and pings mean anything.
+// socket is the server's end of a WebSocket (RFC 6455). It sends text messages, and ignores all of
+// the client's frames except ping and close.
 type socket struct {
-	conn net.Conn
-	from *bufio.Reader
-	mu   sync.Mutex // of writes
+	conn    net.Conn
+	reader  *bufio.Reader
+	writeMu sync.Mutex
 }
 
-// open makes a request a WebSocket. A page of another site must not: browsers would let it, and send what it needs to be let in.
-func open(w http.ResponseWriter, r *http.Request) (*socket, error) {
-	asks := *r
-	asks.Method = http.MethodPost // a GET may come from anywhere
-	if err := http.NewCrossOriginProtection().Check(&asks); err != nil {
-		return nil, serve.Problem(http.StatusForbidden, "cross-origin",
-			"this request is not allowed from a page on another origin")
+// upgrade turns a request into a WebSocket. It rejects pages from other origins, because browsers
+// let them open WebSockets with the user's credentials.
+func upgrade(w http.ResponseWriter, r *http.Request) (*socket, error) {
+	asPost := *r
+	asPost.Method = http.MethodPost // The check allows every GET.
+	if err := serve.CrossOrigin(&asPost); err != nil {
+		return nil, err
 	}
 	key := r.Header.Get("Sec-WebSocket-Key")
-	if !strings.EqualFold(r.Header.Get("Upgrade"), "websocket") || r.Header.Get("Sec-WebSocket-Version") != "13" || key == "" {
+	if !strings.EqualFold(r.Header.Get("Upgrade"), "websocket") ||
+		r.Header.Get("Sec-WebSocket-Version") != "13" || key == "" {
 		return nil, serve.Problem(http.StatusBadRequest, "websocket-wanted",
 			"this route requires a WebSocket upgrade, version 13")
 	}
-	conn, both, err := http.NewResponseController(w).Hijack()
+	conn, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return nil, err
 	}
 	sum := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
-	s := &socket{conn: conn, from: both.Reader}
-	err = s.send([]byte("HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
-		base64.StdEncoding.EncodeToString(sum[:]) + "\r\n\r\n"))
+	s := &socket{conn: conn, reader: buffered.Reader}
+	err = s.write([]byte("HTTP/1.1 101 Switching Protocols\r\n" +
+		"Upgrade: websocket\r\nConnection: Upgrade\r\n" +
+		"Sec-WebSocket-Accept: " + base64.StdEncoding.EncodeToString(sum[:]) + "\r\n\r\n"))
 	if err != nil {
 		conn.Close()
 	}
 	return s, err
 }
 
-func (s *socket) send(b []byte) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.conn.SetWriteDeadline(time.Now().Add(writeWithin)) // an error would show in the write
-	_, err := s.conn.Write(b)
+func (s *socket) write(data []byte) error {
+	s.writeMu.Lock()
+	defer s.writeMu.Unlock()
+	s.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // If this fails, so does Write.
+	_, err := s.conn.Write(data)
 	return err
 }
 
-// write sends a frame that is a whole message.
-func (s *socket) write(kind byte, payload []byte) error {
-	frame := []byte{1<<7 | kind}
+// writeFrame sends a message in a single frame.
+func (s *socket) writeFrame(opcode byte, payload []byte) error {
+	frame := []byte{1<<7 | opcode}
 	switch n := len(payload); {
 	case n < 126:
 		frame = append(frame, byte(n))
@@ -84,51 +93,56 @@ func (s *socket) write(kind byte, payload []byte) error {
 	default:
 		frame = binary.BigEndian.AppendUint64(append(frame, 127), uint64(n))
 	}
-	return s.send(append(frame, payload...))
+	return s.write(append(frame, payload...))
 }
 
-// listen answers pings until the client closes the socket, or has gone.
+// close sends a close frame if the client is still there, and closes the connection.
+func (s *socket) close(status uint16, reason string) {
+	const maxReasonBytes = 123 // A control frame has at most 125 bytes.
+	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
+	s.writeFrame(frameClose, append(binary.BigEndian.AppendUint16(nil, status), reason...))
+	s.conn.Close()
+}
+
+// listen responds to pings until the client closes the socket or the connection fails.
 func (s *socket) listen() error {
 	for {
-		kind, payload, err := s.read()
-		if err == nil && kind == framePing {
-			err = s.write(framePong, payload)
+		opcode, payload, err := s.readFrame()
+		if err == nil && opcode == framePing {
+			err = s.writeFrame(framePong, payload)
 		}
-		if err != nil || kind == frameClose {
+		if err != nil || opcode == frameClose {
 			return err
 		}
 	}
 }
 
-// read reads a frame; those of clients are masked.
-func (s *socket) read() (kind byte, payload []byte, err error) {
-	var head [14]byte
-	if _, err := io.ReadFull(s.from, head[:2]); err != nil {
+// readFrame reads and unmasks a frame. It fails if the frame is unmasked or too long.
+func (s *socket) readFrame() (opcode byte, payload []byte, err error) {
+	var header [2]byte
+	if _, err := io.ReadFull(s.reader, header[:]); err != nil {
 		return 0, nil, err
 	}
-	n, rest := uint64(head[1]&127), 4
-	if head[1]>>7 == 0 {
-		return 0, nil, errFrame
-	}
-	if n >= 126 {
-		rest += map[uint64]int{126: 2, 127: 8}[n]
-	}
-	if _, err := io.ReadFull(s.from, head[2:2+rest]); err != nil {
-		return 0, nil, err
-	}
-	switch n {
+	masked, length := header[1]>>7 == 1, uint64(header[1]&127)
+	switch length {
 	case 126:
-		n = uint64(binary.BigEndian.Uint16(head[2:]))
+		var short uint16
+		err = binary.Read(s.reader, binary.BigEndian, &short)
+		length = uint64(short)
 	case 127:
-		n = binary.BigEndian.Uint64(head[2:])
+		err = binary.Read(s.reader, binary.BigEndian, &length)
 	}
-	if n > frameBytesMax {
+	if err != nil {
+		return 0, nil, err
+	}
+	if !masked || length > maxFrameBytes {
 		return 0, nil, errFrame
 	}
-	payload = make([]byte, n)
-	_, err = io.ReadFull(s.from, payload)
+	data := make([]byte, 4+length)
+	_, err = io.ReadFull(s.reader, data)
+	mask, payload := data[:4], data[4:]
 	for i := range payload {
-		payload[i] ^= head[2+rest-4+i%4]
+		payload[i] ^= mask[i%4]
 	}
-	return head[0] & 15, payload, err
+	return header[0] & 15, payload, err
 }

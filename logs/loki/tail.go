@@ -2,117 +2,132 @@ package loki
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"math"
 	"net/http"
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"dongne/internal/serve"
 	"dongne/logs/api"
-	"dongne/logs/query"
+	"dongne/logs/logql"
 	"dongne/logs/store"
 )
 
-const tailsMax = 256 // concurrent streams
+const maxTails = 256 // concurrent WebSockets
 
-// tail sends the newest lines of the time from start on, and then those that come.
-func (h *handlers) tail(w http.ResponseWriter, r *http.Request) error {
-	v, first, err := h.tailed(r)
-	if err != nil {
-		return err
-	}
-	defer h.tails.Add(-1)
-	if h.tails.Add(1) > tailsMax {
+// tail sends the newest lines that match over a WebSocket, and then each new line that matches.
+func (r *request) tail(w http.ResponseWriter) error {
+	defer r.server.tails.Add(-1)
+	if r.server.tails.Add(1) > maxTails {
 		return store.ErrAsked
 	}
-	to, err := open(w, r)
+	f, err := r.newFollower()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(r.Context())
-	var beside sync.WaitGroup
-	beside.Go(func() { to.listen(); cancel() }) // whatever ended it
-	beside.Go(func() {
-		api.KeepAlive(ctx, func() error { return to.write(framePing, nil) })
-		cancel()
+	f.socket, err = upgrade(w, r.http)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(r.http.Context())
+	defer cancel()
+	r.http = r.http.WithContext(ctx)
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() {
+		defer cancel()
+		f.socket.listen()
 	})
-	f := follower{viewer: v, to: to, categories: categorized(r)}
-	h.engine.Tail(ctx, first.Query, "", func(hits []store.Hit, _ string, reset bool) error { // ends as the socket does
-		if f.sent != nil {
-			return f.send(hits, reset)
-		}
-		found, err := h.engine.Search(ctx, first)
-		if err != nil {
-			return err
-		}
-		slices.Reverse(found.Hits)
-		return f.begin(found.Hits)
+	background.Go(func() {
+		defer cancel()
+		api.KeepAlive(ctx, func() error { return f.socket.writeFrame(framePing, nil) })
 	})
-	to.write(frameClose, []byte{1000 >> 8, 1000 & 255}) // a normal end; who has gone does not hear it
-	cancel()
-	to.conn.Close()
-	beside.Wait()
+
+	err = r.server.engine.Tail(ctx, candidates(f.query), "", f.receive)
+	if problem, ok := errors.AsType[*serve.Error](toProblem(err)); ok {
+		f.socket.close(closeError, serve.Detail(problem))
+	} else if ctx.Err() == nil {
+		f.socket.close(closeError, "cannot read new lines")
+	} else {
+		f.socket.close(closeNormal, "")
+	}
 	return nil
 }
 
-// tailed reads which lines are wanted, and the question for those that come first.
-func (h *handlers) tailed(r *http.Request) (v *viewer, first store.Search, err error) {
-	values := r.URL.Query()
-	s, err := within(values, h.now())
-	if err != nil {
-		return nil, first, err
-	}
-	if first.Limit, err = limitOf(values.Get("limit")); err != nil {
-		return nil, first, err
-	}
-	if delay := values.Get("delay_for"); delay != "" && delay != "0" {
-		return nil, first, serve.Invalid("delay_for", "only 0 is supported")
-	}
-	a, err := h.asked(r, s)
-	if err == nil && a.lines == nil {
-		err = serve.Invalid("query", "want a log query, not a metric query")
-	}
-	if err != nil {
-		return nil, first, err
-	}
-	first.Query, first.From, first.To = &query.Query{Root: a.lines.root}, s.from, math.MaxInt64
-	v = &viewer{asked: a.lines}
-	v.labels, err = h.labelsOf(r.Context(), a.lines.selector, s)
-	return v, first, err
-}
-
-// follower sends lines as they come.
+// follower sends the lines of one tail request.
 type follower struct {
-	*viewer
-	to         *socket
-	categories bool
-	sent       map[string]bool // lines that were there at the beginning: some may come again
+	request *request
+	query   *logql.LogQuery
+	from    int64
+	reader  *reader
+	socket  *socket
+	initial map[string]bool // the IDs of the lines in the first message, which Tail may repeat
 }
 
-// begin sends the lines that are there already.
-func (f *follower) begin(hits []store.Hit) error {
-	err := f.send(hits, false)
-	f.sent = map[string]bool{}
+// newFollower validates the parameters, while an error can still be an HTTP response.
+func (r *request) newFollower() (*follower, error) {
+	times, err := r.timeRange()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := r.limit(); err != nil {
+		return nil, err
+	}
+	if err := r.rejectUnlessZero("delay_for"); err != nil {
+		return nil, err
+	}
+	q, err := parseLogQuery(r.form.Get("query"))
+	if err != nil {
+		return nil, err
+	}
+	inferred, err := r.inferLabels(q, times)
+	if err != nil {
+		return nil, err
+	}
+	reader := newReader(logql.NewPipeline(q, r.env()), inferred)
+	return &follower{request: r, query: q, from: times.from, reader: reader}, nil
+}
+
+// receive is the callback of [store.Store.Tail]. Its first call has no lines. Only then does it
+// search for existing lines, so that no line falls between the search and the tail.
+func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
+	defer f.request.release()
+	if f.initial != nil {
+		return f.send(slices.DeleteFunc(hits, func(h store.Hit) bool { return f.initial[h.ID] }), skipped)
+	}
+	hits, err := f.request.findLines(f.query, timeRange{f.from, math.MaxInt64}, false)
+	if err != nil {
+		return err
+	}
+	slices.Reverse(hits)
+	f.initial = map[string]bool{}
 	for _, hit := range hits {
-		f.sent[hit.ID] = true
+		f.initial[hit.ID] = true
 	}
-	return err
+	return f.send(hits, false)
 }
 
-// send sends lines; skipped says that others before them are missing.
+// send sends the lines that match. If skipped is set, it also reports that lines are missing.
 func (f *follower) send(hits []store.Hit, skipped bool) error {
-	hits = slices.DeleteFunc(hits, func(hit store.Hit) bool { return f.sent[hit.ID] })
-	if len(hits) == 0 && !skipped {
-		return nil
+	streams, err := f.request.groupByStream(f.reader, hits)
+	if err != nil || len(streams) == 0 && !skipped {
+		return err
 	}
-	b := f.streamsOf(hits, f.categories).append([]byte(`{"streams":`))
+	message := struct {
+		Streams       []*streamJSON    `json:"streams"`
+		Dropped       []map[string]any `json:"dropped_entries,omitempty"`
+		EncodingFlags []string         `json:"encodingFlags,omitempty"`
+	}{Streams: streams, EncodingFlags: f.request.encodingFlags()}
 	if skipped {
-		b = append(strconv.AppendInt(append(b, `,"dropped_entries":[{"timestamp":"`...), time.Now().UnixNano(), 10), `","labels":{}}]`...)
+		now := strconv.FormatInt(f.request.server.now().UnixNano(), 10)
+		message.Dropped = []map[string]any{{"timestamp": now, "labels": struct{}{}}}
 	}
-	if f.categories {
-		b = append(b, `,"encodingFlags":["`+categorize+`"]`...)
+	text, err := json.Marshal(message)
+	if err != nil {
+		return err
 	}
-	return f.to.write(frameText, append(b, '}'))
+	return f.socket.writeFrame(frameText, text)
 }

@@ -13,7 +13,7 @@ import (
 	"dongne/internal/testcheck"
 )
 
-// client is the other end of a socket.
+// client is the client's end of a WebSocket.
 type client struct {
 	t    *testing.T
 	conn net.Conn
@@ -25,18 +25,18 @@ func dial(t *testing.T, url, path string) *client {
 	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
-	// The key and its answer are the example of RFC 6455, section 1.3.
+	// The key and its hash are the example in RFC 6455, section 1.3.
 	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n", path, conn.RemoteAddr())
 	c := &client{t, conn, bufio.NewReader(conn)}
-	answer, err := http.ReadResponse(c.from, nil)
-	if err != nil || answer.StatusCode != 101 || answer.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
-		t.Fatalf("%v %+v", err, answer)
+	response, err := http.ReadResponse(c.from, nil)
+	if err != nil || response.StatusCode != 101 || response.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
+		t.Fatalf("%v %+v", err, response)
 	}
 	return c
 }
 
-// send sends a frame, masked.
+// send sends a masked frame.
 func (c *client) send(kind byte, text string) {
 	c.t.Helper()
 	frame := []byte{0x80 | kind, 0x80 | byte(len(text)), 1, 2, 3, 4}
@@ -52,7 +52,7 @@ func (c *client) send(kind byte, text string) {
 	}
 }
 
-// want reads a frame.
+// want reads a frame, and fails the test if it is not the given one.
 func (c *client) want(kind byte, text string) {
 	c.t.Helper()
 	head := make([]byte, 2)
@@ -73,7 +73,7 @@ func (c *client) want(kind byte, text string) {
 	}
 }
 
-// TestTail: the newest lines come first, and then those that are sent, once each.
+// TestTail checks that the newest lines arrive first, and then each new line once.
 func TestTail(t *testing.T) {
 	server := start(t)
 	send(server)
@@ -86,7 +86,7 @@ func TestTail(t *testing.T) {
 	c.want(frameText, `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
 	c.send(framePing, "are you there?")
 	c.want(framePong, "are you there?")
-	c.send(frameText, strings.Repeat("means nothing ", 20))
+	c.send(frameText, strings.Repeat("is ignored ...", 20))
 	c.send(frameClose, "\x03\xe8")
 	c.want(frameClose, "\x03\xe8")
 	if _, err := c.from.ReadByte(); err != io.EOF {
@@ -94,8 +94,8 @@ func TestTail(t *testing.T) {
 	}
 }
 
-// TestTailRefused: nothing but a WebSocket of this site gets a tail, or of a program, which says no origin.
-func TestTailRefused(t *testing.T) {
+// TestTailRejected checks that a tail needs a WebSocket, a log query and the same origin.
+func TestTailRejected(t *testing.T) {
 	server := start(t)
 	socket := []string{"Upgrade", "websocket", "Connection", "Upgrade", "Sec-WebSocket-Key", "x", "Sec-WebSocket-Version", "13"}
 	for _, test := range []struct {
@@ -103,7 +103,9 @@ func TestTailRefused(t *testing.T) {
 		headers []string
 		status  int
 	}{
-		{"query=%7B%7D", nil, 400}, {"query=%7B%7D", append([]string{"Origin", "http://a.example"}, socket...), 403}, {"query=rate(%7B%7D[1m])", socket, 400},
+		{"query=%7B%7D", nil, 400},
+		{"query=%7B%7D", append([]string{"Origin", "http://a.example"}, socket...), 403},
+		{"query=rate(%7B%7D[1m])", socket, 400},
 		{"query=%7B%7D&delay_for=3", socket, 400},
 	} {
 		server.Get("/loki/api/v1/tail?"+test.query, test.headers...).Want(test.status)

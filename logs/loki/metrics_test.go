@@ -14,7 +14,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// point is a number at a time, as Loki's clients read it.
+// point is a value at a time, as Loki's clients decode it.
 type point struct {
 	at    float64
 	value string
@@ -25,21 +25,24 @@ func (p *point) UnmarshalJSON(text []byte) error {
 	return json.Unmarshal(text, &[]any{&p.at, &p.value})
 }
 
-// TestRanges: a range has the lines after its beginning up to its end, at each time from start to end, whatever their distance.
+// TestRanges checks that a window excludes its start and includes its end, for any step and range.
 func TestRanges(t *testing.T) {
 	server := start(t)
-	luck := rand.New(rand.NewPCG(1, 1))
+	random := rand.New(rand.NewPCG(1, 1))
 	var lines strings.Builder
 	times := map[string][]int64{}
 	for range 300 {
-		at, level := now*1000-600_000+luck.Int64N(600_000)/250*250, []string{"info", "error"}[luck.IntN(2)]
+		at := now*1000 - 600_000 + random.Int64N(600_000)/250*250
+		level := []string{"info", "error"}[random.IntN(2)]
 		times[level] = append(times[level], at)
 		fmt.Fprintf(&lines, `{"time":%d,"level":%q}`+"\n", at, level)
 	}
 	server.Post("/ingest", lines.String(), "Content-Type", "").Want(200)
 	for range 50 {
-		from, step, window, offset := now*1000-700_000+luck.Int64N(500_000)/250*250, 250*(1+luck.Int64N(200)), 250*(1+luck.Int64N(400)), 1000*luck.Int64N(2)
-		to := from + luck.Int64N(300_000)
+		from := now*1000 - 700_000 + random.Int64N(500_000)/250*250
+		step, window := 250*(1+random.Int64N(200)), 250*(1+random.Int64N(400))
+		offset := 1000 * random.Int64N(2)
+		to := from + random.Int64N(300_000)
 		q := fmt.Sprintf("sum by (level) (count_over_time({}[%dms]", window)
 		if offset > 0 {
 			q += " offset 1s"
@@ -58,7 +61,12 @@ func TestRanges(t *testing.T) {
 				}
 			}
 		}
-		parameters := url.Values{"query": {q + "))"}, "start": {fmt.Sprintf("%d000000", from)}, "end": {fmt.Sprintf("%d000000", to)}, "step": {fmt.Sprintf("%dms", step)}}
+		parameters := url.Values{
+			"query": {q + "))"},
+			"start": {fmt.Sprintf("%d000000", from)},
+			"end":   {fmt.Sprintf("%d000000", to)},
+			"step":  {fmt.Sprintf("%dms", step)},
+		}
 		got := servetest.Decode[struct {
 			Data struct {
 				Result []struct {

@@ -1,0 +1,207 @@
+package loki
+
+import (
+	"bytes"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"dongne/logs/line"
+	"dongne/logs/logql"
+	"dongne/logs/query"
+	"dongne/logs/record"
+)
+
+const (
+	maxFragments = 4     // of a line filter's text that the index looks for
+	textField    = "msg" // holds the text of a line that is not a JSON object
+)
+
+// candidates returns an index query that selects at least every record that matches q.
+func candidates(q *logql.LogQuery) *query.Query {
+	conditions := q.Conditions()
+	var terms []*query.Node
+	for _, matcher := range conditions.Labels {
+		terms = append(terms, labelCandidates(matcher))
+	}
+	for _, alternatives := range conditions.Text {
+		var options []*query.Node
+		for _, literal := range alternatives {
+			options = append(options, textCandidates(literal))
+		}
+		terms = append(terms, anyOf(options...))
+	}
+	for _, extracted := range conditions.Extracted {
+		terms = append(terms, extractedCandidates(extracted))
+	}
+	return &query.Query{Root: allOf(terms...)}
+}
+
+func everything() *query.Node { return &query.Node{Op: query.All} }
+
+func isEverything(node *query.Node) bool { return node.Op == query.All }
+
+func allOf(nodes ...*query.Node) *query.Node {
+	return query.Join(query.And, slices.DeleteFunc(nodes, isEverything)...)
+}
+
+func anyOf(nodes ...*query.Node) *query.Node {
+	if slices.ContainsFunc(nodes, isEverything) {
+		return everything()
+	}
+	return query.Join(query.Or, nodes...)
+}
+
+func satisfies(accept func(value []byte) bool) *query.Node {
+	return query.Satisfies("", func(_ line.Kind, value []byte) bool { return accept(value) })
+}
+
+// labelCandidates selects the records in which a label, metadata or another field may satisfy m.
+func labelCandidates(m *logql.Matcher) *query.Node {
+	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") { // Such a label need not be stored.
+		return everything()
+	}
+	var value *query.Node
+	switch {
+	case mayMatchArray(m): // The label is the array's JSON, but the index has only its elements.
+		value = query.Has("")
+	case m.Regexp == nil:
+		value = query.Equals("", m.Value)
+	default:
+		value = satisfies(m.Matches)
+	}
+	stored := query.InFields(value, func(path string) bool { return record.MayHoldLabel(path, m.Name) })
+	if m.Name == "level" || m.Name == "detected_level" {
+		return anyOf(stored, levelCandidates(m))
+	}
+	return stored
+}
+
+// mayMatchArray reports whether m may match a value that starts with a bracket.
+func mayMatchArray(m *logql.Matcher) bool {
+	if m.Negated {
+		return true
+	}
+	if m.Regexp == nil {
+		return strings.HasPrefix(m.Value, "[")
+	}
+	parsed, err := syntax.Parse(m.Regexp.String(), syntax.Perl)
+	if err != nil {
+		return true
+	}
+	program, err := syntax.Compile(parsed.Simplify())
+	if err != nil {
+		return true
+	}
+	// Follow every path from the start to the first instruction that consumes a character.
+	visited := map[uint32]bool{}
+	for pending := []uint32{uint32(program.Start)}; len(pending) > 0; pending = pending[1:] {
+		if visited[pending[0]] {
+			continue
+		}
+		visited[pending[0]] = true
+		switch inst := program.Inst[pending[0]]; inst.Op {
+		case syntax.InstAlt, syntax.InstAltMatch:
+			pending = append(pending, inst.Out, inst.Arg)
+		case syntax.InstCapture, syntax.InstEmptyWidth, syntax.InstNop:
+			pending = append(pending, inst.Out)
+		case syntax.InstRune, syntax.InstRune1, syntax.InstRuneAny, syntax.InstRuneAnyNotNL:
+			if inst.MatchRune('[') {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// levelCandidates selects the records whose level may satisfy m. It does not use the index's column
+// of levels, because an earlier version may have filled that by different rules.
+func levelCandidates(m *logql.Matcher) *query.Node {
+	isLevel := func(path string) bool {
+		_, levelFields := line.LevelCells([]string{path})
+		return levelFields > 0
+	}
+	isMessage := func(path string) bool {
+		cells, levelFields := line.LevelCells([]string{path})
+		return len(cells) > levelFields
+	}
+	named := satisfies(func(v []byte) bool { return m.Matches([]byte(line.LevelNamed(string(v)))) })
+	inMessage := satisfies(func(v []byte) bool { return m.Matches([]byte(line.LevelIn(v))) })
+	return anyOf(query.InFields(named, isLevel), query.InFields(inMessage, isMessage))
+}
+
+// textCandidates selects the records whose text may contain a literal. The index has only the paths
+// and the unescaped values of a JSON line, so it looks for each fragment in both.
+func textCandidates(literal logql.Literal) *query.Node {
+	var terms []*query.Node
+	for _, fragment := range fragments(literal.Text) {
+		inValue := query.Contains("", fragment)
+		inPath := func(path string) bool { return strings.Contains(path, fragment) }
+		if literal.IgnoreCase {
+			pattern := regexp.MustCompile("(?i)" + regexp.QuoteMeta(fragment))
+			inValue, inPath = satisfies(pattern.Match), pattern.MatchString
+		}
+		terms = append(terms, anyOf(
+			query.InFields(query.Has(""), inPath),
+			query.InFields(inValue, func(string) bool { return true }),
+		))
+	}
+	return allOf(terms...)
+}
+
+// escapeEnd matches the start of a text as far as it could be the end of a JSON escape sequence.
+var escapeEnd = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
+
+// fragments returns the longest parts of a text that, wherever the text appears in JSON, lie within
+// one key or value and outside any escape sequence.
+func fragments(text string) []string {
+	var parts []string
+	for afterBackslash := range strings.SplitSeq(text, `\`) { // The text itself may follow one.
+		unescaped := afterBackslash[len(escapeEnd.FindString(afterBackslash)):]
+		isDelimiter := func(c rune) bool { return c == utf8.RuneError || strings.ContainsRune(`"{}[]:,`, c) }
+		for part := range strings.FieldsFuncSeq(unescaped, isDelimiter) {
+			if trimmed := strings.TrimSpace(part); trimmed != "" {
+				parts = append(parts, trimmed)
+			}
+		}
+	}
+	slices.SortStableFunc(parts, func(a, b string) int { return len(b) - len(a) })
+	return parts[:min(len(parts), maxFragments)]
+}
+
+// extractedCandidates selects the records in which a matcher may hold after a parser has run. The
+// label is then either the record's own, or comes from its text.
+func extractedCandidates(e logql.Extracted) *query.Node {
+	if e.Parser == "json" {
+		return anyOf(labelCandidates(e.Matcher), memberCandidates(e.Name, e.Matches))
+	}
+	if e.Regexp != nil || e.Negated {
+		return everything()
+	}
+	// A parser may have replaced invalid characters with spaces, so split the value there too.
+	inText := textCandidates(logql.Literal{Text: strings.ReplaceAll(e.Value, " ", ",")})
+	if e.Parser == "logfmt" { // It resolves escape sequences in quoted values.
+		inText = anyOf(inText, query.Contains(textField, `\`))
+	}
+	return anyOf(labelCandidates(e.Matcher), inText)
+}
+
+// memberCandidates selects the records from whose text json may extract a label that accept accepts.
+func memberCandidates(name string, accept func(value []byte) bool) *query.Node {
+	// The parser trims keys and skips empty ones, so compare only letters and digits.
+	want := alphanumeric(name)
+	hasName := func(path string) bool { return alphanumeric(path) == want }
+	value := satisfies(func(v []byte) bool { return accept(v) || bytes.ContainsRune(v, utf8.RuneError) })
+	// It also extracts the start of a broken object, which is stored as text.
+	brokenObject := query.Satisfies(textField, func(_ line.Kind, text []byte) bool {
+		return bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
+	})
+	return anyOf(query.InFields(value, hasName), brokenObject)
+}
+
+// alphanumeric returns the ASCII letters and digits of a text.
+func alphanumeric(text string) string {
+	return strings.ReplaceAll(record.LabelName(text), "_", "")
+}

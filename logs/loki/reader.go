@@ -1,0 +1,79 @@
+package loki
+
+import (
+	"time"
+
+	"dongne/logs/logql"
+	"dongne/logs/record"
+	"dongne/logs/store"
+)
+
+// reader runs a pipeline on stored records. It is not safe for concurrent use.
+type reader struct {
+	pipeline *logql.Pipeline
+	inferred []string // the stream labels of lines that have no declared labels
+	viewer   record.Viewer
+	view     *record.Entry
+	entry    logql.Entry
+}
+
+func newReader(pipeline *logql.Pipeline, inferred []string) *reader {
+	r := &reader{pipeline: pipeline, inferred: inferred}
+	r.entry.Field = func(name string) ([]byte, bool) { return r.view.Field(name) }
+	return r
+}
+
+// env returns what the request's templates can see of the outside world.
+func (r *request) env() logql.Env {
+	return logql.Env{Now: r.started, LoadLocation: time.LoadLocation}
+}
+
+// load makes a record the current entry.
+func (r *reader) load(time int64, raw []byte) {
+	r.view = r.viewer.View(raw)
+	r.entry.Time = time
+	r.entry.Text = r.view.Text
+	r.entry.Labels = r.view.Labels
+	r.entry.Metadata = r.view.Metadata
+	r.entry.Inferred = nil
+	if len(r.view.Labels) == 0 {
+		r.entry.Inferred = r.inferred
+	}
+}
+
+// process runs the pipeline on the current entry, and reports whether the entry matches.
+func (r *reader) process() (bool, error) {
+	matches, err := r.pipeline.Process(&r.entry)
+	if err != nil {
+		return false, invalidQuery(err)
+	}
+	return matches, nil
+}
+
+// scan passes every candidate for a query to a visitor. See [store.Store.Scan].
+func (r *request) scan(
+	q *logql.LogQuery, times timeRange, newVisitor func() func(time int64, raw []byte) error,
+) error {
+	if times.from == times.to { // The store would take 0 to 0 to mean all time.
+		return nil
+	}
+	scan := store.Scan{Query: candidates(q), From: times.from, To: times.to}
+	coverage, err := r.server.engine.Scan(r.http.Context(), scan, newVisitor)
+	if err != nil {
+		return err
+	}
+	r.splitsScanned += coverage.Searched
+	return r.checkCoverage(coverage)
+}
+
+// search returns one page of a search.
+func (r *request) search(search store.Search) (store.Found, error) {
+	if search.From == search.To {
+		return store.Found{}, nil
+	}
+	found, err := r.server.engine.Search(r.http.Context(), search)
+	if err != nil {
+		return store.Found{}, err
+	}
+	return found, r.checkCoverage(found.Coverage)
+}
