@@ -486,7 +486,8 @@ paths:
         have up to 32 MiB after decompression, and each line may have up to 1 MiB.
 
         A line that is not a JSON object is stored as text in the `msg` field, along with any fields that can be parsed
-        from it. The same applies to each record of a CSV file with a header.
+        from it. The same applies to each record of a CSV file with a header. A stack trace or other continuation is
+        stored with its first line, and counts as one line in the response.
 
         UTF-8, UTF-16 and Korean text in CP949 are detected. Declare a single-byte encoding in Content-Type, as in
         `text/plain; charset=windows-1252`. The labels utf-8, us-ascii and iso-8859-1, which libraries send by default,
@@ -502,6 +503,13 @@ paths:
         - name: time_zone
           in: query
           description: The time zone of timestamps without an offset, such as Asia/Seoul. Defaults to UTC.
+          schema:
+            type: string
+        - name: time_layout
+          in: query
+          description: |
+            The layout of timestamps in strftime notation, such as `%d/%m/%Y %H:%M:%S`. It is tried before the layouts
+            that are detected, in text, in CSV and in the timestamp fields of JSON.
           schema:
             type: string
         - $ref: "#/components/parameters/IdempotencyKey"
@@ -556,6 +564,19 @@ paths:
                     description: |
                       The first line with bytes that could not be decoded and were stored as escapes such as `\xb0`. If
                       there is none, the first line that was detected as CP949.
+                    additionalProperties: false
+                    required: [line, reason]
+                    properties:
+                      line:
+                        type: integer
+                        minimum: 1
+                      reason:
+                        type: string
+                  ambiguous_time:
+                    type: object
+                    description: |
+                      The first text line whose timestamp was not used because its date is ambiguous, as in 03/04/2026.
+                      Set `time_layout` to use such timestamps.
                     additionalProperties: false
                     required: [line, reason]
                     properties:

@@ -35,7 +35,7 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	if r.only != "" && r.only != "csv" || len(start) == 0 || r.only == "" && (start[0] == '{' || start[0] == '[' || start[0] == '<') {
 		return nil
 	}
-	clock := line.Clock{Zone: r.zone, Now: now}
+	clock := r.Clock(now)
 	text = text[:min(len(text), sampleBytes)]
 	var likely, possible *Table
 	for i := range len(separators) {
@@ -102,12 +102,17 @@ func (t *Table) fits(text []byte, clock line.Clock) bool {
 		rows++
 		cells := t.cells(record, len(t.columns))
 		_, ns, _ := t.time(cells, clock)
-		_, leading := line.Leading(record, clock) // 10:00:00,250 is no column
-		if ns != 0 && len(cells) == len(t.columns) && (leading == 0 || leading <= len(cells[0])) {
+		if ns != 0 && len(cells) == len(t.columns) && !splitsFraction(record, cells[0], clock) {
 			good++
 		}
 	}
 	return rows > 0 && 2*good >= rows
+}
+
+// splitsFraction reports whether the first cell ends within a timestamp, as in 10:00:00,250.
+func splitsFraction(record []byte, first string, clock line.Clock) bool {
+	found, ok := clock.Leading(record)
+	return ok && found.End > len(first) && strings.Contains(first, ":")
 }
 
 // Next returns the length of the first record of a text, with the end of its line. If more is to come behind the text, that may be 0: not known yet.

@@ -123,13 +123,14 @@ type stream struct {
 // pending is an event that later lines may continue.
 type pending struct {
 	Event
-	closed bool
-	copied bool // Text is not a slice of the file
-	lines  int
-	blanks int   // blank lines after the last line
-	latest int64 // the runtime's time of the last line
-	stamp  stamp
-	trace  trace
+	closed  bool
+	partial bool // Text is the first parts of a line
+	copied  bool // Text is not a slice of the file
+	lines   int
+	blanks  int   // blank lines after the last line
+	latest  int64 // the runtime's time of the last line
+	stamp   stamp
+	trace   trace
 }
 
 func (s *splitter) split() {
@@ -199,7 +200,7 @@ func (s *splitter) isOpen(e *pending) bool {
 	switch {
 	case e.closed:
 		return false
-	case e.stamp == partialLine:
+	case e.partial:
 		return s.offset-e.Start <= maxLineBytes
 	case e.latest != 0 && s.latest-e.latest > maxPause:
 		return false
@@ -282,7 +283,7 @@ func (s *splitter) addPart(from *stream, out output, start int) {
 			s.addLine(from, out, start)
 			return
 		}
-		parts = &pending{stamp: partialLine, lines: 1}
+		parts = &pending{partial: true, lines: 1}
 		parts.Event = Event{Start: start, Time: out.time, Labels: out.labels}
 		from.parts = parts
 		s.queue = append(s.queue, parts)

@@ -1,10 +1,11 @@
-// Package format parses text log lines in the formats of common programs, and returns their fields
-// in the order in which they appear. Start with [New] and [Reader]. [Table] handles CSV.
+// Package format splits log files into events, and parses text in the formats of common programs.
+// Start with [New]. [Reader.Events] decides where an event ends, [Reader.Read] returns the fields
+// and the time of an event, and [Table] handles CSV.
 //
-// A format is a regular expression whose group names are field names. Each line is parsed
-// independently, with the first format that matches it. A group named time holds the line's time
-// instead of a field. A group named level is used only if its text is a known level. The value "-"
-// means that a field is absent.
+// A format is a regular expression whose group names are field names. Each event is parsed
+// independently, with the first format that matches its first line. A group named time holds the
+// event's time instead of a field. A group named level is normalized. The value "-" means that a
+// field is absent.
 package format
 
 import (
@@ -19,60 +20,27 @@ import (
 	"dongne/logs/line"
 )
 
-// Field is one thing that a line says.
+// Field is a name and a value that were parsed from a line.
 type Field struct {
 	Name, Value string
 	Number      bool // Value is a JSON number
 }
 
-// Reader reads lines. The zero value knows all formats, and takes times without an offset for UTC.
+// Reader parses lines. The zero value detects all formats, and assumes UTC for times without an
+// offset.
 type Reader struct {
-	only  string // the name of a format; "" for any
-	zone  *time.Location
-	table *Table // nil, unless the text is one
+	only   string // the name of a format, or "" to detect it
+	zone   *time.Location
+	layout *line.Layout
+	table  *Table // nil unless the text is a table
 }
 
-type format struct {
-	name    string
-	begin   string // with one of these a line begins, if there are any: most lines need no expression to be none of a format
-	has     string // and this is in it
-	pattern *regexp.Regexp
-	time    []string // spellings of times that only this format has
-}
-
-const (
-	levels = `(?:TRACE|DEBUG\d?|INFO|NOTICE|LOG|WARN|WARNING|ERROR|SEVERE|FATAL|CRITICAL|PANIC|Trace|Debug|Info|Warn|Warning|Error|Fatal)`
-	digits = "0123456789"
-	months = "JFMASOND" // as they begin
-	iso    = `\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[+-]\d\d:?\d\d| [A-Z]{3,4}\b)?`
-)
-
-// formats are tried in this order. Sources: Apache's mod_log_config (common, combined) and core (ErrorLogFormat), nginx's ngx_log.c, RFC 5424
-// section 6, RFC 3164 section 4.1, Kubernetes' klog and CRI log format, Android's logcat, PostgreSQL's log_line_prefix of Debian and by default.
-var formats = []format{
-	{"access", "", `] "`, regexp.MustCompile(`^(?P<client>[\w.:-]+) \S+ (?P<user>\S+) \[(?P<time>\d\d/[A-Z][a-z]{2}/\d{4}:[^\]]+)\] "(?:(?P<method>[A-Z]+) (?P<path>\S+)(?: [^"]*)?|(?:[^"\\]|\\.)*)" ` +
-		`(?P<status>\d{3}) (?P<bytes>\d+|-)(?: "(?P<referrer>(?:[^"\\]|\\.)*)" "(?P<user_agent>(?:[^"\\]|\\.)*)")?`), nil},
-	{"apache-error", "[", "", regexp.MustCompile(`^\[(?P<time>[A-Z][a-z]{2} [A-Z][a-z]{2} [ \d]\d [\d:.]+ \d{4})\] \[(?:(?P<module>\w*):)?(?P<level>\w+)\](?: \[pid (?P<pid>\d+)(?::tid \d+)?\])?(?: \[client (?P<client>[^\]]+)\])?`), nil},
-	{"nginx-error", digits, "#", regexp.MustCompile(`^(?P<time>\d{4}/\d\d/\d\d [\d:]+) \[(?P<level>\w+)\] (?P<pid>\d+)#\d+: (?:.*, client: (?P<client>[^,\s]+))?`), nil},
-	{"syslog", "<", "", regexp.MustCompile(`^<(?P<priority>\d{1,3})>1 (?P<time>\S+) (?P<host>\S+) (?P<service>\S+) (?P<pid>\S+) (?P<message_id>\S+) (?:-|(?P<data>\[(?:[^"\]]|"(?:[^"\\]|\\.)*")*\]))`), nil},
-	{"syslog", "<" + months, "", regexp.MustCompile(`^(?:<(?P<priority>\d{1,3})>)?(?P<time>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d) (?P<host>\S*[^\s:\]]) (?P<service>[^\s:\[(]+)(?:\([^)]*\))?(?:\[(?P<pid>\d+)\])?: `), nil},
-	{"syslog", "<", "", regexp.MustCompile(`^<(?P<priority>\d{1,3})>(?P<time>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d) (?P<service>[^\s:\[(]+)(?:\[(?P<pid>\d+)\])?: `), nil}, // glibc's: without the host
-	{"syslog", digits, "T", regexp.MustCompile(`^(?P<time>\d{4}-\d\d-\d\dT\S+) (?P<host>[\w.-]+) (?P<service>[^\s:\[]+)(?:\[(?P<pid>\d+)\]:|:) `), nil},
-	{"klog", "IWEF", "", regexp.MustCompile(`^(?P<level>[IWEF])(?P<time>\d{4} \d\d:\d\d:\d\d\.\d+) +(?P<pid>\d+) (?P<source>[^\s\]]+:\d+)\]`), []string{"md H:M:Sf"}},
-	{"android", digits, "", regexp.MustCompile(`^(?P<time>\d\d-\d\d \d\d:\d\d:\d\d\.\d+) +(?P<pid>\d+) +(?P<thread>\d+) (?P<level>[VDIWEFA]) (?P<service>[^:]*[^:\s]) *:`), []string{"m-d H:M:Sf"}},
-	{"postgresql", digits, "] ", regexp.MustCompile(`^(?P<time>` + iso + `) \[(?P<pid>\d+)(?:-\d+)?\] (?:(?P<user>[^@\s]+)@(?P<database>\S+) )?(?P<level>` + levels + `|DETAIL|HINT|STATEMENT|CONTEXT): `), nil},
-	{"log4j", digits, "", regexp.MustCompile(`^(?P<time>` + iso + `|\d\d/\d\d/\d\d \d\d:\d\d:\d\d|\d\d:\d\d:\d\d[.,]\d{3})(?: -|,)? +(?:\[(?P<thread>[^\]]*)\] +)?\[?(?P<level>` + levels + `)\b\]?:? *(?:(?P<pid>\d+) --- )?(?:\[[^\]]*\] *)*(?:- )?(?:(?P<logger>[\w$.]+) *(?:-|:) )?`), nil},
-	{"log4j", digits, "", regexp.MustCompile(`^(?P<time>\d{6} \d{6}) (?P<thread>\d+) (?P<level>` + levels + `) (?P<logger>[\w$.]+): `), []string{"ymd HMS"}},
-	{"epoch", "-1", "", regexp.MustCompile(`^(?:- )?(?P<time>1\d{9}(?:\.\d+)?) `), nil},
-	{"python", digits + "DIWEC", "", regexp.MustCompile(`^(?:(?P<time>` + iso + `) - (?P<logger>[\w.]+) - )?(?P<level>DEBUG|INFO|WARNING|ERROR|CRITICAL)(?: - |:(?P<logger>[\w.]+):)`), nil},
-	{"logfmt", "", "=", regexp.MustCompile(`^(?:[A-Za-z_][\w.@/-]*=(?:"(?:[^"\\]|\\.)*"|[^\s"]*)(?: +|$)){2,}`), nil},
-}
-
-// pair is a name and its value in logfmt, and in the structured data of syslog.
+// pair matches a name and its value in logfmt, and in the structured data of syslog.
 var pair = regexp.MustCompile(`([A-Za-z_][\w.@/-]*)=(?:"((?:[^"\\]|\\.)*)"|([^\s"\]]*))`)
 
-// New returns a reader of one format, or of all if name is "" or auto; text knows none. zone is the name of the time zone in which times without an
-// offset are, as in Europe/Paris; "" for UTC.
+// New returns a reader for the named format. "" and "auto" detect the format, and "text" parses
+// nothing. zone names the time zone of times without an offset, such as Europe/Paris, and "" means
+// UTC. New fails if either name is unknown.
 func New(name, zone string) (*Reader, error) {
 	r := &Reader{only: name}
 	if name == "auto" {
@@ -83,14 +51,15 @@ func New(name, zone string) (*Reader, error) {
 	}
 	if zone != "" && zone != "UTC" {
 		var err error
-		if r.zone, err = time.LoadLocation(zone); err != nil || zone == "Local" {
+		r.zone, err = time.LoadLocation(zone)
+		if err != nil || zone == "Local" {
 			return nil, fmt.Errorf("unknown time zone %q; want a name such as Asia/Seoul", zone)
 		}
 	}
 	return r, nil
 }
 
-// Names returns what New knows.
+// Names returns the format names that New accepts.
 func Names() []string {
 	names := []string{"auto", "text", "csv"}
 	for _, f := range formats {
@@ -101,53 +70,111 @@ func Names() []string {
 	return names
 }
 
-// Zone returns the zone of times without an offset; nil: UTC.
+// SetTimeLayout sets a strftime layout that is tried before all detected ones. "" sets none. It fails
+// if the layout is invalid.
+func (r *Reader) SetTimeLayout(layout string) (err error) {
+	r.layout = nil
+	if layout != "" {
+		r.layout, err = line.ParseLayout(layout)
+	}
+	return err
+}
+
+// Zone returns the time zone of times without an offset. Nil means UTC.
 func (r *Reader) Zone() *time.Location { return r.zone }
 
-// Read returns what a line says, and its time (Unix ns), 0 if it says none. now is when the line came.
+// HasTimeSettings reports whether the reader has a time zone or a time layout.
+func (r *Reader) HasTimeSettings() bool { return r.zone != nil || r.layout != nil }
+
+// Clock returns the settings for parsing the times of lines that arrived at now, in Unix ns.
+func (r *Reader) Clock(now int64) line.Clock {
+	return line.Clock{Zone: r.zone, Now: now, Layout: r.layout}
+}
+
+// Read returns the fields of an event, and its time in Unix ns, which is 0 if it has none. now is
+// the time of its arrival.
 func (r *Reader) Read(text []byte, now int64) (fields []Field, ns int64) {
-	clock := line.Clock{Zone: r.zone, Now: now}
+	clock := r.Clock(now)
 	if r.table != nil {
 		return r.table.read(text, clock)
 	}
-	first, _, _ := bytes.Cut(text, []byte("\n")) // what follows belongs to the message
+	first, _, _ := bytes.Cut(text, []byte("\n"))
 	first = line.Uncoloured(first)
-	for i := range formats {
-		if f := &formats[i]; (r.only == "" || r.only == f.name) && f.may(first) {
-			if fields, ns, ok := f.read(first, clock); ok {
-				return fields, ns
-			}
-		}
-	}
+	specified, hasSpecified := clock.FindLayout(first)
 	if r.only == "text" {
-		return nil, 0
+		return nil, specified.Time
 	}
-	ns, _ = line.Leading(bytes.TrimLeft(first, "["), clock)
-	return nil, ns
+	clock.Layout = nil // it has been tried
+	fields, ns = r.readFormat(first, clock)
+	if fields == nil {
+		fields = readLevelColumn(first)
+	}
+	switch {
+	case hasSpecified:
+		ns = specified.Time
+	case ns == 0:
+		found, _ := clock.Find(first)
+		ns = found.Time
+	}
+	return fields, ns
 }
 
-// priority is all that some programs write before their text (RFC 3164, section 4.3.3).
-var priority = format{"syslog", "<", "", regexp.MustCompile(`^<(?P<priority>\d{1,3})>`), nil}
+// readFormat parses a line with the first format that matches it.
+func (r *Reader) readFormat(text []byte, clock line.Clock) (fields []Field, ns int64) {
+	for i := range formats {
+		f := &formats[i]
+		if r.only != "" && r.only != f.name || !f.mayMatch(text) {
+			continue
+		}
+		if fields, ns, ok := f.read(text, clock); ok {
+			return fields, ns
+		}
+	}
+	return nil, 0
+}
 
-// Syslog reads the head of a message of syslog, and returns what follows it: the text itself.
+// readLevelColumn returns a level that is the first or second of several tab-separated columns, as
+// in zap's console format. Elsewhere in a text, a lowercase word such as "error" is not a level.
+func readLevelColumn(text []byte) []Field {
+	for range 2 {
+		column, rest, found := bytes.Cut(text, []byte("\t"))
+		if !found {
+			break
+		}
+		if len(column) >= 3 && !isDigit(column[0]) {
+			if level := line.LevelNamed(string(column)); level != "" {
+				return []Field{{Name: "level", Value: level}}
+			}
+		}
+		text = rest
+	}
+	return nil
+}
+
+// Syslog parses the header of a syslog message, and returns its fields, its time and the text after
+// it.
 func Syslog(message []byte, clock line.Clock) (fields []Field, ns int64, text []byte) {
-	for _, f := range append(formats[:len(formats):len(formats)], priority) {
-		if f.name != "syslog" || !f.may(message) {
+	for _, f := range append(slices.Clip(formats), priorityOnly) {
+		if f.name != "syslog" || !f.mayMatch(message) {
 			continue
 		}
 		if fields, ns, ok := f.read(message, clock); ok {
 			text = bytes.TrimPrefix(message[len(f.pattern.Find(message)):], []byte(" "))
-			return fields, ns, bytes.TrimPrefix(text, []byte("\uFEFF"))
+			return fields, ns, bytes.TrimPrefix(text, byteOrderMark)
 		}
 	}
 	return nil, 0, message
 }
 
-// may says whether it is worth to look closer at a line.
-func (f *format) may(text []byte) bool {
-	return len(text) > 0 && (f.begin == "" || strings.IndexByte(f.begin, text[0]) >= 0) && (f.has == "" || bytes.Contains(text, []byte(f.has)))
+// mayMatch is a cheap test that is false for most lines that the pattern does not match.
+func (f *format) mayMatch(text []byte) bool {
+	if len(text) == 0 || f.firstBytes != "" && strings.IndexByte(f.firstBytes, text[0]) < 0 {
+		return false
+	}
+	return f.contains == "" || bytes.Contains(text, []byte(f.contains))
 }
 
+// read parses a line. It fails if the pattern does not match or the time is invalid.
 func (f *format) read(text []byte, clock line.Clock) (fields []Field, ns int64, ok bool) {
 	m := f.pattern.FindSubmatch(text)
 	if m == nil {
@@ -158,16 +185,21 @@ func (f *format) read(text []byte, clock line.Clock) (fields []Field, ns int64, 
 		return fields, ns, true
 	}
 	for i, name := range f.pattern.SubexpNames() {
+		if name == "" {
+			continue
+		}
 		value := string(m[i])
 		switch {
-		case i == 0 || name == "" || value == "" || value == "-":
+		case value == "" || value == "-":
 		case name == "time":
-			if ns = f.when(m[i], clock); ns == 0 {
+			ns, ok = f.parseTime(m[i], clock)
+			if !ok {
 				return nil, 0, false
 			}
-		case name == "priority": // RFC 5424, section 6.2.1: the facility times 8, and the severity
+		case name == "priority":
 			n, _ := strconv.Atoi(value)
-			fields = append(fields, Field{"level", line.LevelNamed(strconv.Itoa(n % 8)), false}, Field{"facility", strconv.Itoa(n / 8), true})
+			fields = append(fields,
+				Field{"level", line.SyslogLevel(n), false}, Field{"facility", strconv.Itoa(n / 8), true})
 		case name == "data":
 			more, _ := pairs(m[i], clock)
 			fields = append(fields, more...)
@@ -178,26 +210,23 @@ func (f *format) read(text []byte, clock line.Clock) (fields []Field, ns int64, 
 	return fields, ns, true
 }
 
-// when reads the time of a line; 0: it is none.
-func (f *format) when(text []byte, clock line.Clock) int64 {
-	for _, spelling := range f.time {
-		if ns, n := clock.Read(spelling, text); n == len(text) {
-			return ns
-		}
+func (f *format) parseTime(text []byte, clock line.Clock) (ns int64, ok bool) {
+	if f.layout != nil {
+		return f.layout.Parse(text, clock)
 	}
 	if ns, ok := clock.Time(line.String, text); ok {
-		return ns
+		return ns, true
 	}
-	ns, _ := clock.Typed(string(text)) // logback writes the time of day alone
-	return ns
+	return clock.Typed(string(text)) // logback's default has only the time of day
 }
 
-// pairs reads name=value, of which one may be the time.
+// pairs parses name=value pairs, one of which may be the time.
 func pairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
 	for _, m := range pair.FindAllSubmatch(text, -1) {
 		name, value := string(m[1]), string(m[3])
 		if m[2] != nil {
-			if value = string(m[2]); strings.Contains(value, `\`) {
+			value = string(m[2])
+			if strings.Contains(value, `\`) {
 				if plain, err := strconv.Unquote(`"` + value + `"`); err == nil {
 					value = plain
 				}
@@ -209,7 +238,7 @@ func pairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
 				continue
 			}
 		}
-		if name != "msg" && value != "" { // which the line has, word by word
+		if name != "msg" && value != "" { // the line's text already has the message
 			fields = add(fields, name, value)
 		}
 	}
@@ -218,6 +247,7 @@ func pairs(text []byte, clock line.Clock) (fields []Field, ns int64) {
 
 var decimal = regexp.MustCompile(`^-?(0|[1-9]\d{0,15})(\.\d{1,15})?$`)
 
+// add appends a field, and normalizes its value if it is the level.
 func add(fields []Field, name, value string) []Field {
 	if name == "level" {
 		if level := line.LevelNamed(value); level != "" {

@@ -1,6 +1,10 @@
 package format
 
-import "dongne/logs/line"
+import (
+	"bytes"
+
+	"dongne/logs/line"
+)
 
 // stamp is the kind of timestamp that a line has.
 type stamp int
@@ -8,22 +12,49 @@ type stamp int
 const (
 	noStamp stamp = iota
 	plainStamp
-	labeledStamp
-	partialLine
+	labeledStamp // see line.Timestamp.Labeled
 )
 
-// Clock returns the settings for parsing the times of lines that arrived at now, in Unix ns.
-func (r *Reader) Clock(now int64) line.Clock { return line.Clock{Zone: r.zone, Now: now} }
-
-// HasTimeSettings reports whether the reader has a time zone or a time layout.
-func (r *Reader) HasTimeSettings() bool { return r.zone != nil }
-
-// SetTimeLayout sets the strftime layout of timestamps.
-func (r *Reader) SetTimeLayout(layout string) error { return nil }
-
-func (r *Reader) findStamp(text []byte, now int64) (found stamp, ambiguous []byte) {
-	if _, ns := r.Read(text, now); ns != 0 {
+// findStamp returns the kind of timestamp that a line has, and its text if Read does not use it
+// because it is ambiguous. For most lines, it is much faster than Read.
+func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte) {
+	text = line.Uncoloured(text)
+	clock := r.Clock(now)
+	if r.only == "text" {
+		if _, ok := clock.FindLayout(text); ok {
+			return plainStamp, nil
+		}
+		return noStamp, nil
+	}
+	found, ok := clock.Find(text)
+	switch {
+	case ok && found.Labeled:
+		kind = labeledStamp
+	case ok:
+		kind = plainStamp
+	}
+	if ok && !found.Ambiguous || !ok && isUntimedLogfmt(text) {
+		return kind, nil
+	}
+	if _, ns := r.readFormat(text, clock); ns != 0 { // some formats have a layout of their own
 		return plainStamp, nil
 	}
-	return noStamp, nil
+	if ok {
+		ambiguous = text[found.Start:found.End]
+	}
+	return kind, ambiguous
+}
+
+// isUntimedLogfmt reports whether a line starts with name=value and has no name for a time.
+func isUntimedLogfmt(text []byte) bool {
+	first, _, _ := bytes.Cut(text, []byte(" "))
+	if bytes.IndexByte(first, '=') < 0 {
+		return false
+	}
+	for _, name := range line.TimeFields {
+		if bytes.Contains(text, []byte(name+"=")) {
+			return false
+		}
+	}
+	return true
 }

@@ -1,126 +1,203 @@
 package line
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
-// Levels are those that a line may have, the worst last. What a program calls otherwise is the nearest of them.
+// Levels are the normalized levels, from the least to the most severe.
 var Levels = []string{"trace", "debug", "info", "warn", "error", "fatal"}
 
-// levelOf are the words for levels, in small letters: of loggers, of syslog (RFC 5424, section 6.2.1), PostgreSQL's and the single letters of klog,
-// Android and MongoDB.
+// levelOf maps lowercase words to levels. It has the words of common loggers, syslog (RFC 5424,
+// section 6.2.1) and PostgreSQL, and the single letters of klog, Android and MongoDB.
 var levelOf = map[string]string{
 	"trace": "trace", "verbose": "trace", "finest": "trace", "finer": "trace", "v": "trace",
-	"debug": "debug", "dbg": "debug", "fine": "debug", "d": "debug", "debug1": "debug", "debug2": "debug", "debug3": "debug", "debug4": "debug", "debug5": "debug",
-	"info": "info", "information": "info", "informational": "info", "inf": "info", "notice": "info", "log": "info", "config": "info", "i": "info",
+	"debug": "debug", "dbg": "debug", "fine": "debug", "d": "debug",
+	"debug1": "debug", "debug2": "debug", "debug3": "debug", "debug4": "debug", "debug5": "debug",
+	"info": "info", "information": "info", "informational": "info", "inf": "info",
+	"notice": "info", "log": "info", "config": "info", "i": "info",
 	"warn": "warn", "warning": "warn", "wrn": "warn", "w": "warn",
 	"error": "error", "err": "error", "severe": "error", "e": "error",
-	"fatal": "fatal", "ftl": "fatal", "critical": "fatal", "crit": "fatal", "alert": "fatal", "emerg": "fatal", "emergency": "fatal", "panic": "fatal", "dpanic": "fatal", "f": "fatal",
+	"fatal": "fatal", "ftl": "fatal", "critical": "fatal", "crit": "fatal", "alert": "fatal",
+	"emerg": "fatal", "emergency": "fatal", "panic": "fatal", "dpanic": "fatal", "f": "fatal",
 }
 
-// severities are the levels of syslog by their numbers.
-var severities = []string{"fatal", "fatal", "fatal", "error", "warn", "info", "info", "debug"}
+const maxLevelBytes = len("informational")
 
-// LevelNamed returns the level that a word or a number stands for, "" if it is none. Numbers from 0 to 7 are syslog's, as in GELF and the journal,
-// from 10 on those of pino and bunyan, and from 100 on those of Monolog.
-func LevelNamed(text string) string {
-	if n := number([]byte(text)); n >= 0 && text != "" && len(text) <= 3 {
-		switch {
-		case n < len(severities):
-			return severities[n]
-		case n >= 100 && n <= 600:
-			return [...]string{"debug", "info", "warn", "error", "fatal", "fatal"}[n/100-1]
-		case n >= 10 && n < 70:
-			return Levels[n/10-1]
+// scale determines what a number in a level field means.
+type scale uint8
+
+const (
+	commonScale    scale = iota // the numbers on which loggers mostly agree
+	syslogScale                 // commonScale and all of syslog's severities
+	priorityScale               // a syslog priority, which may include the facility
+	nextcloudScale              // 0 (debug) to 4 (fatal)
+	noScale                     // only words are levels
+	messageScale                // the scalar is a message, which may have a level near its start
+)
+
+// commonLevels has syslog's severities from 3, and the levels of pino, bunyan and Monolog. It lacks
+// 0 to 2, which are fatal in syslog but are the least severe levels in most other loggers.
+var commonLevels = map[int]string{
+	3: "error", 4: "warn", 5: "info", 6: "info", 7: "debug",
+	10: "trace", 20: "debug", 30: "info", 40: "warn", 50: "error", 60: "fatal",
+	100: "debug", 200: "info", 250: "info", 300: "warn", 400: "error",
+	500: "fatal", 550: "fatal", 600: "fatal",
+}
+
+// SyslogLevel returns the level of a syslog priority, which is the facility times 8 plus the
+// severity (RFC 5424, section 6.2.1). The priority must not be negative.
+func SyslogLevel(priority int) string {
+	return [...]string{"fatal", "fatal", "fatal", "error", "warn", "info", "info", "debug"}[priority%8]
+}
+
+// LevelNamed returns the level that a word or a number means, or "" if it has no common meaning.
+func LevelNamed(text string) string { return commonScale.level(text) }
+
+func (s scale) level(text string) string {
+	if text == "" || len(text) > maxLevelBytes {
+		return ""
+	}
+	n := number([]byte(text))
+	switch {
+	case n < 0:
+		var lower [maxLevelBytes]byte // unlike strings.ToLower, this does not allocate
+		for i := range len(text) {
+			lower[i] = text[i]
+			if isLetter(text[i]) {
+				lower[i] |= 0x20
+			}
 		}
-		return ""
+		return levelOf[string(lower[:len(text)])]
+	case s == syslogScale && n < 8, s == priorityScale && n < 192:
+		return SyslogLevel(n)
+	case s == nextcloudScale && n <= 4:
+		return Levels[n+1]
+	case s == commonScale, s == syslogScale:
+		return commonLevels[n]
 	}
-	if len(text) > len("informational") {
-		return ""
-	}
-	if level, ok := levelOf[text]; ok {
-		return level
-	}
-	return levelOf[strings.ToLower(text)]
+	return ""
 }
 
-// levelNames are the fields that say a line's level, in small letters; the first that has one does.
-var levelNames = []string{"level", "severity", "levelname", "level_name", "log.level", "loglevel", "log_level", "lvl", "error_severity", "severity_text", "priority", "@l", "s"}
+// These lists have lowercase field names. The first two are in order of precedence.
+var (
+	levelRanks = ranks([]string{
+		"level", "severity", "levelname", "level_name", "log.level", "loglevel", "log_level", "lvl",
+		"error_severity", "severity_text", "priority", "@l", "s",
+	})
+	messageRanks = ranks([]string{"msg", "message", "@m", "log", "body", "event"})
 
-// messageNames are the fields with a text for people, which may have a level among its first words.
-var messageNames = []string{"msg", "message", "@m", "log", "body", "event"}
+	// syslogFields show that a line is from syslog, GELF or the systemd journal.
+	syslogFields = ranks([]string{
+		"facility", "syslog_facility", "syslogfacility", "syslog_identifier", "short_message",
+		"__realtime_timestamp",
+	})
+	// levelNameFields have the name of a level whose number may be in another field.
+	levelNameFields = ranks([]string{"levelname", "level_name"})
+)
 
-var levelRanks, messageRanks = ranks(levelNames), ranks(messageNames)
-
-// LevelCells returns which scalars of a line with these paths may say its level, the most telling first: fields, and from texts on messages.
-func LevelCells(paths []string) (cells []int, texts int) {
-	cells = named(paths, levelRanks)
-	return append(cells, named(paths, messageRanks)...), len(cells)
+// LevelCell is a scalar that may have the level of a line.
+type LevelCell struct {
+	At    int // the index of the scalar
+	scale scale
 }
 
-// Level returns a line's level, one of Levels, or "" if it has none. It is the one place that decides that. which and texts are of LevelCells.
-func Level(raw []byte, cells []Cell, which []int, texts int) string {
-	for i, at := range which {
-		if level := CellLevel(raw, cells[at], i >= texts); level != "" {
+// LevelCells returns the scalars that may have the level of a line, in order of precedence, and how
+// many of the first ones are level fields. The rest are messages.
+func LevelCells(paths []string) (cells []LevelCell, fields int) {
+	for _, at := range named(paths, levelRanks) {
+		cells = append(cells, LevelCell{at, scaleOf(paths[at], paths)})
+	}
+	fields = len(cells)
+	for _, at := range named(paths, messageRanks) {
+		cells = append(cells, LevelCell{at, messageScale})
+	}
+	return cells, fields
+}
+
+// scaleOf returns the scale of a level field, which depends on the other fields of its line.
+func scaleOf(path string, paths []string) scale {
+	isSyslog := path == "PRIORITY" || len(named(paths, syslogFields)) > 0
+	isPriority := strings.EqualFold(path, "priority")
+	switch {
+	case isPriority && isSyslog:
+		return priorityScale
+	case isPriority, strings.EqualFold(path, "s"), len(named(paths, levelNameFields)) > 0:
+		return noScale
+	case isSyslog:
+		return syslogScale
+	case slices.Contains(paths, "reqId") && slices.Contains(paths, "remoteAddr"):
+		return nextcloudScale
+	}
+	return commonScale
+}
+
+// Level returns the level in the scalar, or "" if it has none.
+func (c LevelCell) Level(raw []byte, cell Cell) string {
+	if cell.Kind != String && cell.Kind != Number {
+		return ""
+	}
+	text := raw[cell.Start:cell.End]
+	if c.scale == messageScale {
+		return LevelIn(Plain(text, nil))
+	}
+	return c.scale.level(string(text))
+}
+
+// Level returns the level of a line, which is one of Levels, or "" if it has none. candidates is the
+// result of LevelCells.
+func Level(raw []byte, cells []Cell, candidates []LevelCell) string {
+	for _, candidate := range candidates {
+		if level := candidate.Level(raw, cells[candidate.At]); level != "" {
 			return level
 		}
 	}
 	return ""
 }
 
-// CellLevel returns the level in one scalar of a line, or "" if it has none. The scalar is either a
-// message or the value of a field for the level.
-func CellLevel(raw []byte, cell Cell, isMessage bool) string {
-	if cell.Kind != String && cell.Kind != Number {
-		return ""
-	}
-	text := raw[cell.Start:cell.End]
-	if isMessage {
-		return LevelIn(Plain(text, nil))
-	}
-	return LevelNamed(string(text))
-}
-
-// LevelOf returns the level of a line that was not scanned yet, "" if it has none.
+// LevelOf is Level for a line that has not been scanned.
 func LevelOf(raw []byte) string {
 	cells, err := Scan(raw, nil)
 	if err != nil {
 		return ""
 	}
-	which, texts := LevelCells(Paths(raw, cells))
-	return Level(raw, cells, which, texts)
+	candidates, _ := LevelCells(Paths(raw, cells))
+	return Level(raw, cells, candidates)
 }
 
-// headBytes is how much of a text may say its level: what stands before the message itself.
-const headBytes = 200
+// maxLevelPrefixBytes limits the part of a message that is searched for a level.
+const maxLevelPrefixBytes = 200
 
-// LevelIn returns the level that a text says: the first word among its head that is one in capitals, in brackets, or before a colon.
+// LevelIn returns the first level near the start of a message that is in uppercase, in brackets or
+// followed by a colon. It returns "" if there is none.
 func LevelIn(text []byte) string {
-	text = text[:min(len(text), headBytes)]
+	text = text[:min(len(text), maxLevelPrefixBytes)]
 	for start, end := NextWord(text, 0); start < len(text); start, end = NextWord(text, end) {
-		if n := end - start; n < 3 || n > len("informational") || !capitals(text[start:end]) && !marked(text, start, end) {
-			continue // so are most words, and to look them up takes longer
-		}
 		word := text[start:end]
-		if level := LevelNamed(string(word)); level != "" && number(word) < 0 {
+		if len(word) < 3 || len(word) > maxLevelBytes {
+			continue
+		}
+		if !isUppercase(word) && !isMarked(text, start, end) {
+			continue
+		}
+		if level := noScale.level(string(word)); level != "" {
 			return level
 		}
 	}
 	return ""
 }
 
-// capitals says whether a word has no small letter of ASCII, as those of levels are.
-func capitals(word []byte) bool {
-	for _, c := range word {
-		if c >= 'a' && c <= 'z' {
-			return false
-		}
-	}
-	return true
+func isUppercase(word []byte) bool {
+	return !slices.ContainsFunc(word, func(c byte) bool { return c >= 'a' && c <= 'z' })
 }
 
-// marked says whether the word between two places is in brackets or before a colon.
-func marked(text []byte, start, end int) bool {
+// isMarked reports whether text[start:end] is in brackets or followed by a colon.
+func isMarked(text []byte, start, end int) bool {
 	if end == len(text) {
 		return false
 	}
-	return text[end] == ':' && (end+1 == len(text) || text[end+1] == ' ') || start > 0 && text[start-1] == '[' && text[end] == ']'
+	if text[end] == ':' {
+		return end+1 == len(text) || text[end+1] == ' '
+	}
+	return start > 0 && text[start-1] == '[' && text[end] == ']'
 }

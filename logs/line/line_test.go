@@ -233,7 +233,7 @@ func TestTime(t *testing.T) {
 
 func TestEveryDay(t *testing.T) {
 	for day := time.Date(1678, 1, 1, 0, 0, 0, 0, time.UTC); day.Year() < 2262; day = day.AddDate(0, 0, 1) {
-		if got := days(day.Year(), int(day.Month()), day.Day()); got*86400 != day.Unix() {
+		if got := daysSinceEpoch(day.Year(), int(day.Month()), day.Day()); got*86400 != day.Unix() {
 			t.Fatalf("%v: %d", day, got)
 		}
 	}

@@ -7,18 +7,22 @@ import (
 	"time"
 )
 
-// TimeFields are the top-level fields that say first when a line was written. Their words are in no index.
+// TimeFields are the top-level fields that are tried first for the time of a line. Their words are
+// not indexed.
 var TimeFields = []string{"@timestamp", "time", "timestamp", "ts", "_time"}
 
-// timeNames are all fields that may say it, in small letters; the first that reads as a time does. Behind those that most programs write come the
-// ones of Serilog, Python, Monolog, Fluent Bit, log4j, AWS, MongoDB, systemd, Google Cloud, elasticdump, nginx, and Envoy.
-var timeNames = append(slices.Clone(TimeFields), "@t", "asctime", "datetime", "date", "timemillis", "instant.epochsecond", "eventtime", "event_time", "t.$date", "t",
-	"__realtime_timestamp", "_source_realtime_timestamp", "timestamp.seconds", "time.seconds", "timeunixnano", "_source.@timestamp", "time_iso8601", "time_local",
-	"log_time", "logtime", "start_time")
+// timeNames are all fields that may have the time, in lowercase and in order of precedence. After
+// TimeFields, they are those of Serilog, Python, Monolog, Fluent Bit, log4j, AWS, MongoDB, systemd,
+// Google Cloud, elasticdump, nginx and Envoy.
+var timeNames = append(slices.Clone(TimeFields),
+	"@t", "asctime", "datetime", "date", "timemillis", "instant.epochsecond", "eventtime",
+	"event_time", "t.$date", "t", "__realtime_timestamp", "_source_realtime_timestamp",
+	"timestamp.seconds", "time.seconds", "timeunixnano", "_source.@timestamp", "time_iso8601",
+	"time_local", "log_time", "logtime", "start_time")
 
 var timeRanks = ranks(timeNames)
 
-// ranks returns the place of each name.
+// ranks maps each name to its index.
 func ranks(names []string) map[string]int {
 	all := make(map[string]int, len(names))
 	for i, name := range names {
@@ -27,10 +31,11 @@ func ranks(names []string) map[string]int {
 	return all
 }
 
-// named returns which of the paths are among names, in whatever case, in the order of those; of several the first.
+// named returns the indexes of the paths that are among names, ignoring case, ordered by rank. If a
+// name occurs twice, only the first path is returned.
 func named(paths []string, names map[string]int) (found []int) {
 	var buf [32]byte
-	var at [32]int // by rank, 1 + the path
+	var at [32]int // for each rank, the path's index plus one
 	for i, path := range paths {
 		if len(path) > len(buf) {
 			continue
@@ -52,29 +57,35 @@ func named(paths []string, names map[string]int) (found []int) {
 	return found
 }
 
-// Stamp is where a line may say its time: a scalar, and one that counts the nanoseconds of its second, or -1.
+// Stamp is the index of a scalar that may have the time of a line. Nanos is the index of a scalar
+// with its nanoseconds, or -1.
 type Stamp struct{ At, Nanos int }
 
-// Stamps returns where a line with these paths may say its time, the most telling first.
+// Stamps returns the scalars that may have the time of a line, in order of precedence.
 func Stamps(paths []string) (all []Stamp) {
 	for _, at := range named(paths, timeRanks) {
 		s := Stamp{at, -1}
 		if whole, ok := strings.CutSuffix(strings.ToLower(paths[at]), ".seconds"); ok {
-			s.Nanos = slices.IndexFunc(paths, func(path string) bool { return strings.EqualFold(path, whole+".nanos") })
+			s.Nanos = indexFold(paths, whole+".nanos")
 		} else if strings.EqualFold(paths[at], "instant.epochSecond") {
-			s.Nanos = slices.IndexFunc(paths, func(path string) bool { return strings.EqualFold(path, "instant.nanoOfSecond") })
+			s.Nanos = indexFold(paths, "instant.nanoOfSecond")
 		}
 		all = append(all, s)
 	}
 	return all
 }
 
-// Written returns the time that a line says, by the first of its stamps that reads as one.
+func indexFold(paths []string, name string) int {
+	return slices.IndexFunc(paths, func(path string) bool { return strings.EqualFold(path, name) })
+}
+
+// Written returns the time in the first of a line's stamps that is a valid time.
 func (clock Clock) Written(raw []byte, cells []Cell, stamps []Stamp) (ns int64, ok bool) {
 	var buf [64]byte
 	for _, s := range stamps {
 		cell := cells[s.At]
-		if ns, ok = clock.Time(cell.Kind, Plain(raw[cell.Start:cell.End], buf[:])); !ok {
+		ns, ok = clock.Time(cell.Kind, Plain(raw[cell.Start:cell.End], buf[:]))
+		if !ok {
 			continue
 		}
 		if s.Nanos >= 0 {
@@ -87,110 +98,76 @@ func (clock Clock) Written(raw []byte, cells []Cell, stamps []Stamp) (ns int64, 
 	return 0, false
 }
 
-// AheadMax is how much later than it came a line may say that it was written, in ns. Clocks that are set differ by less.
+// AheadMax is how far the time of a line may be ahead of its arrival, in ns. Synchronized clocks
+// differ by less.
 const AheadMax = int64(30 * time.Minute)
 
-// clockMin is the beginning of 2026, in Unix ns: a clock here that shows an earlier time is not set, and says nothing about lines from this year.
-const clockMin = 1767225600 * int64(time.Second)
+// minClockTime is the start of 2026 in Unix ns. If the server's clock is earlier, it is not set.
+const minClockTime = 1767225600 * int64(time.Second)
 
-// Ahead says whether a line that came at one time cannot have been written at the other (Unix ns), as it is too far ahead. It is of the time at
-// which it came, then: else it would stand before the lines of today, and stay, for as long as its clock is wrong.
-func Ahead(written, came int64) bool { return written-AheadMax > max(came, clockMin) }
+// Ahead reports whether the time of a line is too far ahead of its arrival, both in Unix ns. Such a
+// line is indexed by its arrival, because it would otherwise sort before all current lines and
+// outlive the retention period.
+func Ahead(written, arrival int64) bool { return written-AheadMax > max(arrival, minClockTime) }
 
-// unixMin is the least number that is a time: the beginning of 1990, in Unix ns. A smaller one counts something else, such as how long a request
-// took, or the time since a start.
-const unixMin = 631152000 * int64(time.Second)
+// minUnixTime is the start of 1990 in Unix ns. A smaller number is probably a duration.
+const minUnixTime = 631152000 * int64(time.Second)
 
-// Time reads a time that says all: see Clock.Time.
+// Time is [Clock.Time] for a timestamp that has its year, in UTC unless it has an offset.
 func Time(kind Kind, plain []byte) (ns int64, ok bool) { return Clock{}.Time(kind, plain) }
 
-// Time reads a time in any of the spellings, or a Unix time, whose magnitude tells whether it counts seconds, milliseconds, microseconds or
-// nanoseconds. What lies outside of the years 1678 to 2261, which nanoseconds in 64 bits can count, is no time.
+// Time parses a scalar that consists of a timestamp (see [Clock.Leading]) or a Unix time (see
+// [Unix]). It fails for an ambiguous date, and outside the years 1678 to 2261.
 func (clock Clock) Time(kind Kind, plain []byte) (ns int64, ok bool) {
 	if kind != Number && kind != String {
 		return 0, false
 	}
-	if ns, ok = Unix(plain); ok || kind == Number {
-		return ns, ok && ns >= unixMin
-	}
-	if clock.Zone == nil && len(plain) >= len("2006-01-02T15:04:05") && plain[4] == '-' {
-		if ns, ok = calendar(plain); ok { // the usual one, which must be fast
+	if clock.Layout != nil {
+		if ns, ok := clock.Layout.Parse(plain, clock); ok {
 			return ns, true
 		}
 	}
-	ns, n := Leading(plain, clock)
-	return ns, n > 0 && n == len(plain)
+	if ns, ok := parseRFC3339(plain); ok {
+		return ns, true
+	}
+	if ns, ok := Unix(plain); ok || kind == Number {
+		return ns, ok && ns >= minUnixTime
+	}
+	found, ok := clock.Leading(plain)
+	return found.Time, ok && !found.Ambiguous && found.End == len(plain)
 }
 
-// number reads the few digits of text; -1 if there is anything else.
+// number parses a few decimal digits. It returns -1 if text has any other character.
 func number(text []byte) int {
 	n := 0
 	for _, c := range text {
-		if c -= '0'; c > 9 {
+		if !isDigit(c) {
 			return -1
 		}
-		n = n*10 + int(c)
+		n = n*10 + int(c-'0')
 	}
 	return n
 }
 
-func calendar(text []byte) (int64, bool) {
-	year, month, day := number(text[:4]), number(text[5:7]), number(text[8:10])
-	hour, minute, second := number(text[11:13]), number(text[14:16]), number(text[17:19])
-	if text[7] != '-' || text[10]|0x20 != 't' && text[10] != ' ' || text[13] != ':' || text[16] != ':' ||
-		year < 1678 || year > 2261 || month < 1 || month > 12 || day < 1 || day > daysOf(year, month) ||
-		uint(hour) > 23 || uint(minute) > 59 || uint(second) > 60 {
+// parseRFC3339 is a faster way to parse the most common timestamps, which have an offset or Z.
+func parseRFC3339(text []byte) (int64, bool) {
+	const seconds = len("2006-01-02T15:04:05")
+	if len(text) <= seconds || text[4] != '-' || text[7] != '-' || text[10] != 'T' ||
+		text[13] != ':' || text[16] != ':' {
 		return 0, false
 	}
-	var m moment
-	rest := text[19:]
-	if len(rest) > 0 && rest[0] == '.' {
-		rest = rest[m.fraction(rest):]
-	}
-	offset, ok := zone(rest)
-	seconds := days(year, month, day)*86400 + int64(hour*3600+minute*60+second-offset)
-	return seconds*1e9 + m.ns, ok
-}
-
-// zone reads Z, nothing, +hh:mm or +hhmm as seconds east of UTC.
-func zone(text []byte) (seconds int, ok bool) {
-	switch {
-	case len(text) == 0, len(text) == 1 && text[0]|0x20 == 'z':
-		return 0, true
-	case text[0] != '+' && text[0] != '-':
-		return 0, false
-	case len(text) == 6 && text[3] == ':':
-		text = append([]byte{text[0], text[1], text[2]}, text[4:]...)
-	case len(text) == 3:
-		text = append(text[:3:3], "00"...)
-	case len(text) != 5:
+	s := timeScanner{text: text, at: seconds}
+	s.year, s.month, s.day = number(text[:4]), number(text[5:7]), number(text[8:10])
+	s.hour, s.minute, s.second = number(text[11:13]), number(text[14:16]), number(text[17:19])
+	s.readFraction()
+	if !s.skip("Z") && !s.readOffset() || s.at < len(text) || min(s.hour, s.minute, s.second) < 0 {
 		return 0, false
 	}
-	hours, minutes := number(text[1:3]), number(text[3:5])
-	seconds = hours*3600 + minutes*60
-	if text[0] == '-' {
-		seconds = -seconds
-	}
-	return seconds, uint(hours) < 24 && uint(minutes) < 60
+	return s.unixNano(Clock{})
 }
 
-func daysOf(year, month int) int {
-	if month == 2 && year%4 == 0 && (year%100 != 0 || year%400 == 0) {
-		return 29
-	}
-	return [...]int{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}[month-1]
-}
-
-// days counts the days since 1970 in the Gregorian calendar: years begin in March, so that the leap day is their last
-// (Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms").
-func days(year, month, day int) int64 {
-	if month <= 2 {
-		year, month = year-1, month+12
-	}
-	return int64(365*year + year/4 - year/100 + year/400 + (153*(month-3)+2)/5 + day - 1 - 719468)
-}
-
-// Unix reads a Unix time, whatever its unit: a decimal number without an exponent.
+// Unix parses a Unix time that is a decimal number without an exponent. Its magnitude determines
+// whether it counts seconds, milliseconds, microseconds or nanoseconds.
 func Unix(text []byte) (int64, bool) {
 	negative := len(text) > 0 && text[0] == '-'
 	if negative {

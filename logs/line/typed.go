@@ -1,31 +1,25 @@
 package line
 
-import (
-	"cmp"
-	"time"
-)
+// typedLayouts are the layouts that users type in queries, in addition to complete timestamps.
+var typedLayouts = []*Layout{
+	MustParseLayout("%F"),
+	MustParseLayout("%Y/%m/%d"),
+	MustParseLayout("%d %b %Y"),
+	MustParseLayout("%d %b %R"),
+	MustParseLayout("%d %b"),
+	MustParseLayout("%T"),
+	MustParseLayout("%R"),
+}
 
-// typed are the ways in which people write a time when they ask, besides spellings: as it is printed, a day alone for its beginning, or a time
-// of day.
-var typed = []string{"Y-m-d", "Y/m/d", "d b Y H:M:Sf", "d b Y H:M", "d b Y", "d b H:M:Sf", "d b H:M", "d b"}
-
-// Typed reads a time that somebody asks about: one in any spelling, or as in typed. A time of day is the last one until now.
+// Typed parses a time that a user typed. A date alone means the start of that day, and a time of
+// day means the latest such time up to clock.Now.
 func (clock Clock) Typed(text string) (ns int64, ok bool) {
-	if ns, n := Leading([]byte(text), clock); n > 0 && n == len(text) {
-		return ns, true
+	if found, ok := clock.Leading([]byte(text)); ok && found.End == len(text) {
+		return found.Time, !found.Ambiguous
 	}
-	for _, spelling := range typed {
-		if ns, n := clock.Read(spelling, []byte(text)); n > 0 && n == len(text) {
+	for _, layout := range typedLayouts {
+		if ns, ok := layout.Parse([]byte(text), clock); ok {
 			return ns, true
-		}
-	}
-	now := time.Unix(0, clock.Now).In(cmp.Or(clock.Zone, time.UTC))
-	for day := range 2 {
-		date := []byte(now.AddDate(0, 0, -day).Format("2006-01-02 "))
-		for _, spelling := range []string{"Y-m-d H:M:Sf", "Y-m-d H:M"} {
-			if ns, n := clock.Read(spelling, append(date, text...)); n == len(date)+len(text) && ns <= clock.Now {
-				return ns, true
-			}
 		}
 	}
 	return 0, false

@@ -119,7 +119,7 @@ func (o object) hasZone(now int64) bool {
 // hasLevelField reports whether the line states its level in a field.
 func (c *content) hasLevelField() bool {
 	for _, o := range c.objects {
-		if line.Level(o.raw, o.cells, o.levelCells[:o.levelFields], o.levelFields) != "" {
+		if line.Level(o.raw, o.cells, o.levelCells[:o.levelFields]) != "" {
 			return true
 		}
 	}
@@ -128,8 +128,8 @@ func (c *content) hasLevelField() bool {
 		names[i] = f.Name
 	}
 	cells, fields := line.LevelCells(names)
-	for _, i := range cells[:fields] {
-		if line.LevelNamed(c.fields[i].Value) != "" {
+	for _, cell := range cells[:fields] {
+		if line.LevelNamed(c.fields[cell.At].Value) != "" {
 			return true
 		}
 	}

@@ -13,8 +13,8 @@ const maxShapeCacheBytes = 256 << 10
 type shape struct {
 	paths       []string // of each scalar
 	stamps      []line.Stamp
-	levelCells  []int // the scalars that may hold the level; see line.LevelCells
-	levelFields int   // how many of levelCells are level fields rather than messages
+	levelCells  []line.LevelCell // the scalars that may hold the level; see line.LevelCells
+	levelFields int              // how many of levelCells are level fields rather than messages
 
 	names []string        // the LogQL name of each scalar; set by labelNames
 	keys  map[string]bool // the paths and their first parts; set by hasName

@@ -124,7 +124,7 @@ func (e *Entry) appendLabel(labels []Label, name, value []byte) []Label {
 // Level returns the level of the line, which is one of line.Levels, or "" if it has none.
 func (e *Entry) Level() string {
 	e.scan()
-	return line.Level(e.raw, e.cells, e.shape.levelCells, e.shape.levelFields)
+	return line.Level(e.raw, e.cells, e.shape.levelCells)
 }
 
 // Field returns the first value with the given LogQL name that is not a label or metadata. The

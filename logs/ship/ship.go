@@ -59,7 +59,6 @@ import (
 	"time"
 
 	"dongne/internal/serve"
-	"dongne/logs/format"
 	"dongne/logs/line"
 	"dongne/logs/store"
 )
@@ -118,7 +117,7 @@ func (h *handlers) receives(take func(http.ResponseWriter, *http.Request, *batch
 	}
 }
 
-// readBatch authorizes a request, and reads its body and the parameters format and time_zone.
+// readBatch authorizes a request, and reads its body and the parameters for parsing text.
 func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (err error) {
 	if err := h.authorize(w, r); err != nil {
 		return err
@@ -127,8 +126,7 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 		return err
 	}
 	b.now = h.now().UnixNano()
-	query := r.URL.Query()
-	b.reader, err = format.New(query.Get("format"), query.Get("time_zone"))
+	b.reader, err = newReader(r)
 	if err != nil {
 		return serve.Problem(http.StatusBadRequest, "format-unknown", "%v", err)
 	}

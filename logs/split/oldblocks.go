@@ -51,7 +51,7 @@ func (p *Piece) deriveLevels(ctx context.Context, number int) error {
 // levelSources are the columns that may contain the level of a line, in order of precedence.
 type levelSources struct {
 	columns []int
-	fields  int // how many of the first ones are fields for the level; the others are messages
+	cells   []line.LevelCell // for each column, unless the column has whole lines
 }
 
 func (p *Piece) levelSourcesOf(s shape) levelSources {
@@ -62,10 +62,10 @@ func (p *Piece) levelSourcesOf(s shape) levelSources {
 		}
 		paths = append(paths, p.Block.columns[column].path)
 	}
-	cells, fields := line.LevelCells(paths)
-	sources := levelSources{fields: fields}
+	cells, _ := line.LevelCells(paths)
+	sources := levelSources{cells: cells}
 	for _, cell := range cells {
-		sources.columns = append(sources.columns, s.columns[cell])
+		sources.columns = append(sources.columns, s.columns[cell.At])
 	}
 	return sources
 }
@@ -84,7 +84,7 @@ func (p *Piece) levelOf(ctx context.Context, row int, sources levelSources, buf 
 			return line.LevelOf(text), nil
 		}
 		cell := line.Cell{End: uint32(len(text)), Kind: c.form.kind(text)}
-		if level := line.CellLevel(text, cell, i >= sources.fields); level != "" {
+		if level := sources.cells[i].Level(text, cell); level != "" {
 			return level, nil
 		}
 	}

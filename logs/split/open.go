@@ -118,9 +118,8 @@ type shape struct {
 type known struct {
 	shape
 	fields []field
-	times  []line.Stamp // where the line may say its time
-	levels []int        // its level, and
-	texts  int          // from which of them on in a text
+	times  []line.Stamp     // where the line may say its time
+	levels []line.LevelCell // and its level
 	block  *content
 	id     uint16
 }
@@ -212,7 +211,7 @@ func (b *Builder) add(writer, number uint64, raw []byte, when func([]line.Cell, 
 		k.find(line.Paths(raw, cells))
 	}
 	row, block, at := len(b.block.times), b.block, when(cells, k.times)
-	block.columns[levelColumn].values().add([]byte(line.Level(raw, cells, k.levels, k.texts)))
+	block.columns[levelColumn].values().add([]byte(line.Level(raw, cells, k.levels)))
 	if !fits {
 		k = b.whole()
 		cells = append(cells[:0], line.Cell{End: uint32(len(raw))})
@@ -291,7 +290,7 @@ func newShape(raw []byte, cells []line.Cell) *known {
 // find notes where lines with these paths say their time and level.
 func (k *known) find(paths []string) {
 	k.times = line.Stamps(paths)
-	k.levels, k.texts = line.LevelCells(paths)
+	k.levels, _ = line.LevelCells(paths)
 }
 
 // fits says whether a line has this shape.

@@ -49,8 +49,8 @@ func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 	for i, c := range cells {
 		values[i] = query.Cell{Path: paths[i], Kind: c.Kind, Plain: line.Plain(raw[c.Start:c.End], nil)}
 	}
-	which, texts := line.LevelCells(paths)
-	if level := line.Level(raw, cells, which, texts); level != "" {
+	which, _ := line.LevelCells(paths)
+	if level := line.Level(raw, cells, which); level != "" {
 		named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
 	return values, named, nil

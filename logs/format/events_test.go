@@ -1,0 +1,171 @@
+package format
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	_ "dongne/internal/testsize"
+)
+
+const (
+	first  = "2026-12-21 11:00:01 ERROR first"
+	second = "2026-12-21 11:00:02 INFO second"
+
+	javaTrace   = "java.lang.IllegalStateException: no stock\n\tat a.B(C.java:1)\nCaused by: x\n\t... 2 more"
+	goPanic     = "panic: no map\n\ngoroutine 1 [running]:\nmain.(*T).f(...)\n\t/a.go:3\ncreated by main.g\n\t/a.go:4"
+	pythonTrace = "Traceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 'k'"
+	pythonChain = pythonTrace + "\n\nDuring handling of the above exception, another exception occurred:\n\n" +
+		pythonTrace
+)
+
+// describeEvents returns the text of each event, after its labels and the second of its Time.
+func describeEvents(file string) (events []string) {
+	for e := range new(Reader).Events([]byte(file), now) {
+		prefix := ""
+		for _, label := range e.Labels {
+			prefix += label.Value + " "
+		}
+		if e.Time != 0 {
+			prefix += fmt.Sprintf("@%d ", time.Unix(0, e.Time).Second())
+		}
+		events = append(events, prefix+string(e.Text))
+	}
+	return events
+}
+
+func cri(second int, rest string) string {
+	return fmt.Sprintf("2026-12-21T11:00:%02d.5Z %s\n", second, rest)
+}
+
+func docker(text string) string {
+	return fmt.Sprintf(`{"log":%q,"stream":"stdout","time":"2026-12-21T11:00:03Z"}`+"\n", text)
+}
+
+// TestEventBoundaries joins events with newlines, and expects to get them back.
+func TestEventBoundaries(t *testing.T) {
+	const postgres = "2026-12-21 11:00:09.500 UTC [77] "
+	for name, events := range map[string][]string{
+		"any language":       {first + "\n" + javaTrace, second + "\n#0 index.php(3)\n\nno shape at all", first},
+		"Python":             {first + "\n" + pythonChain, second},
+		"times in a message": {first + "\nDate: Mon, 21 Dec 2026 10:00:00 GMT\n 2026-12-21 10:00:00\nit ended 2026-12-21 10:00:00"},
+		"JSON in a message":  {first + "\n{\n  \"a\": [\n    {\"b\":1}\n  ]\n}\n{'a': 1}", `{"a":1}`, second},
+		"formats with their own layout": {
+			"E1221 11:00:09.000001    1 main.go:7] x\nmore", "12-11 11:00:09.811 1 2 D a: x\nmore",
+			"a=1 b=2 c=3 d=4 e=5 f=6 ts=1797850809\nmore", "11:00:09.123 [main] INFO a - x\nmore",
+		},
+		"ambiguous dates": {"03/04/2026 11:00:01 x\nmore", "03/04/2026 11:00:02 y"},
+		"PostgreSQL": {
+			postgres + "ERROR:  x\n" + postgres + "DETAIL:  y\n" + postgres + "STATEMENT:  SELECT\n\t1",
+			postgres + "LOG:  z", "2026-12-21 11:00:09.500 UTC [78] DETAIL:  of another process",
+		},
+		"no timestamps": {
+			"one", "two", "ERROR three\n" + javaTrace, "INFO four", javaTrace, goPanic, "five",
+			"six\n" + pythonChain, "seven", "{\n\"a\":1\n}", "{\"a\":{}\n,\"b\":2}",
+		},
+	} {
+		for _, newline := range []string{"\n", "\r\n"} {
+			got := describeEvents(strings.ReplaceAll(strings.Join(events, "\n")+"\n\n", "\n", newline))
+			for i := range got {
+				if got[i][0] == '{' {
+					got[i] = strings.ReplaceAll(got[i], "\r", "")
+				}
+			}
+			if diff := cmp.Diff(events, got); diff != "" {
+				t.Errorf("%s (-want +got):\n%s", name, diff)
+			}
+		}
+	}
+}
+
+func TestEventTimesAndContainers(t *testing.T) {
+	const object = `{"time":"2026-12-21T11:00:07Z"}`
+	part := strings.Repeat("x", 16<<10)
+	long := first + strings.Repeat("\nx", maxEventLines-1)
+	wide := first + strings.Repeat("\n"+part, maxEventBytes/len(part)-1)
+	for _, test := range []struct {
+		name, file string
+		want       []string
+	}{
+		{"a crash", second + "\n" + goPanic, []string{second, "@2 " + goPanic}},
+		{"text after JSON", object + "\n" + javaTrace + "\nx\n{}\ny", []string{object, "@7 " + javaTrace, "@7 x", "{}", "y"}},
+		{"too many lines", long + "\ny\n\tz\n" + second, []string{long, "@1 y\n\tz", second}},
+		{"too many bytes", wide + "\n" + part, []string{wide, "@1 " + part}},
+		{
+			"streams",
+			cri(1, "stderr F "+first) + cri(2, "stdout F a") + cri(2, "stderr F") + cri(3, "stderr F b") + cri(4, "stdout F "),
+			[]string{"stderr @1 " + first + "\n\nb", "stdout @2 a"},
+		},
+		{"a pause", cri(1, "stdout F "+first) + cri(9, "stdout F a"), []string{"stdout @1 " + first, "stdout @9 a"}},
+		{
+			"partial lines",
+			cri(1, `stdout P {"a":`) + cri(2, "stderr F x") + cri(3, "stdout P 1") + cri(4, "stdout F }") +
+				cri(5, "stderr P \tat ") + cri(5, "stderr F y") + cri(6, "stdout P unfinished"),
+			[]string{`stdout @1 {"a":1}`, "stderr @2 x\n\tat y", "stdout @6 unfinished"},
+		},
+		{
+			"Docker",
+			docker(part) + docker("end\n") + docker(first+"\n") + docker("\n") + docker("a\n") + docker(second) + docker(first),
+			[]string{"stdout @3 " + part + "end", "stdout @3 " + first + "\n\na", "stdout @3 " + second, "stdout @3 " + first},
+		},
+		{
+			"Compose",
+			"shop-1  | " + first + "\n\x1b[36mdb-1    | \x1b[0mready\nshop-1  | a\n" +
+				"db-1    | 2026-12-21T11:00:05.000000000Z {}\nINFO | b",
+			[]string{"shop-1 " + first + "\na", "db-1 ready", "db-1 @5 {}", "INFO | b"},
+		},
+	} {
+		if diff := cmp.Diff(test.want, describeEvents(test.file)); diff != "" {
+			t.Errorf("%s (-want +got):\n%.2000s", test.name, diff)
+		}
+	}
+}
+
+func TestCut(t *testing.T) {
+	for _, test := range []struct{ sent, held string }{
+		{"", "a"},
+		{"a\n", "b\nc"},
+		{"a\n", "b\n\tat x\n"},
+		{"{}\n", "{}\n"},
+		{"{}\n", "{\n \"a\": [\n  {}\n"},
+		{first + "\n", second + "\n" + javaTrace + "\n\n"},
+		{first + "\n", second + "\n" + goPanic + "\n"},
+		{cri(1, "stdout F a"), cri(1, "stdout F b") + cri(1, "stderr F c") + cri(1, "stderr F d")},
+		{cri(1, "stdout F a") + cri(1, "stderr F b"), cri(9, "stderr P c")},
+		{strings.Repeat("x", maxLineBytes) + "\n", "a"},
+	} {
+		if got := new(Reader).Cut([]byte(test.sent+test.held), now); got != len(test.sent) {
+			t.Errorf("%.200q: cut at %d, want %d", test.sent+test.held, got, len(test.sent))
+		}
+	}
+}
+
+// TestCutKeepsEvents checks that a file has the same events wherever a sender stops reading it.
+func TestCutKeepsEvents(t *testing.T) {
+	pieces := []string{
+		first + "\n", javaTrace + "\n", goPanic + "\n", pythonChain + "\n", "\n", "text\n", "{}\n",
+		cri(1, "stdout F "+first), cri(1, "stdout F a"), cri(1, "stdout P b"), cri(1, "stdout F"),
+		cri(1, "stderr F \tc"), cri(1, "stderr P d"), cri(9, "stderr F e"), docker("f\n"), "db-1 | g\n",
+	}
+	texts := func(file string) (all []string) {
+		for e := range new(Reader).Events([]byte(file), now) {
+			all = append(all, string(e.Text))
+		}
+		return all
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		file := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 4, 20).Draw(t, "pieces"), "")
+		want := texts(file)
+		for end := 0; end < len(file); end += 1 + len(file)/8 {
+			cut := new(Reader).Cut([]byte(file[:end]), now)
+			if diff := cmp.Diff(want, slices.Concat(texts(file[:cut]), texts(file[cut:]))); diff != "" {
+				t.Fatalf("cut at %d of %d (-want +got):\n%s", cut, end, diff)
+			}
+		}
+	})
+}

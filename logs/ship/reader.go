@@ -1,0 +1,24 @@
+package ship
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"dongne/logs/format"
+)
+
+// newReader returns a reader with the parameters format, time_zone and time_layout of a request. It
+// fails if one of them is invalid.
+func newReader(r *http.Request) (*format.Reader, error) {
+	query := r.URL.Query()
+	// Query drops a parameter with an invalid escape, such as the %Y of a layout.
+	if !query.Has("time_layout") && strings.Contains("&"+r.URL.RawQuery, "&time_layout=") {
+		return nil, errors.New("time_layout is not URL-encoded; write %25 for each %, as in %25Y")
+	}
+	reader, err := format.New(query.Get("format"), query.Get("time_zone"))
+	if err != nil {
+		return nil, err
+	}
+	return reader, reader.SetTimeLayout(query.Get("time_layout"))
+}
