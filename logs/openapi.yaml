@@ -487,7 +487,9 @@ paths:
 
         A line that is not a JSON object is stored as text in the `msg` field, along with any fields that can be parsed
         from it. The same applies to each record of a CSV file with a header. A stack trace or other continuation is
-        stored with its first line, and counts as one line in the response.
+        stored with its first line, and counts as one line in the response. If an object's `log`, `message` or `msg`
+        field is a string that contains a JSON object, its members become fields too. A body without any valid line is
+        rejected with `no-lines`.
 
         UTF-8, UTF-16 and Korean text in CP949 are detected. Declare a single-byte encoding in Content-Type, as in
         `text/plain; charset=windows-1252`. The labels utf-8, us-ascii and iso-8859-1, which libraries send by default,
@@ -873,51 +875,37 @@ paths:
       x-compatibility: true
       summary: Ingest OTLP/HTTP logs as JSON or protobuf
       description: |
-        Each log record becomes a line with the fields `time`, `level`, `msg`, `trace_id` and `span_id`. Record and
-        resource attributes become fields with their original names.
+        The body of each log record is parsed like a line that is sent to `/ingest`. The record's time, severity,
+        `trace_id`, `span_id` and attributes, and the attributes of its resource, become fields of the line. If the line
+        has a field with the same name, an attribute gets the prefix `attributes.` or `resource.`.
+
+        An empty export succeeds. The response is a 400 if all records are rejected, or if the body is not an export of
+        logs.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
         $ref: "#/components/requestBodies/Any"
       responses:
         "200":
-          description: The records were stored, except for any that `partialSuccess` reports as rejected.
-          content:
-            application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                properties:
-                  partialSuccess:
-                    type: object
-                    additionalProperties: false
-                    required: [rejectedLogRecords, errorMessage]
-                    properties:
-                      rejectedLogRecords:
-                        type: string
-                      errorMessage:
-                        type: string
-            application/x-protobuf: {}
+          $ref: "#/components/responses/OTLPExported"
         default:
-          description: An error, as a `google.rpc.Status` or in the format of RFC 9457.
-          headers:
-            Retry-After:
-              $ref: "#/components/headers/RetryAfter"
-          content:
-            application/json:
-              schema:
-                type: object
-                additionalProperties: false
-                required: [code, message]
-                properties:
-                  code:
-                    type: integer
-                  message:
-                    type: string
-            application/x-protobuf: {}
-            application/problem+json:
-              schema:
-                $ref: "#/components/schemas/Problem"
+          $ref: "#/components/responses/OTLPError"
+  /otlp/v1/logs:
+    post:
+      operationId: lokiOTLPLogs
+      tags: [Loki]
+      x-compatibility: true
+      summary: Ingest OTLP/HTTP logs at Loki's path
+      description: This is the same as `POST /v1/logs`.
+      parameters:
+        - $ref: "#/components/parameters/IdempotencyKey"
+      requestBody:
+        $ref: "#/components/requestBodies/Any"
+      responses:
+        "200":
+          $ref: "#/components/responses/OTLPExported"
+        default:
+          $ref: "#/components/responses/OTLPError"
   /loki/api/v1/push:
     post:
       operationId: lokiPush
@@ -926,7 +914,7 @@ paths:
       summary: Ingest lines in Loki's push format, as JSON or protobuf
       description: |
         Labels and structured metadata become fields of the line. If some lines are invalid, the valid lines are stored,
-        and the response is a 400 with the reason.
+        and the response is a 400 with the reason. `X-Scope-OrgID` is ignored, so tenants are not isolated.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
@@ -1672,6 +1660,44 @@ components:
       content:
         "*/*": {}
   responses:
+    OTLPExported:
+      description: The records were stored, except for any that `partialSuccess` reports as rejected.
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              partialSuccess:
+                type: object
+                additionalProperties: false
+                required: [rejectedLogRecords, errorMessage]
+                properties:
+                  rejectedLogRecords:
+                    type: string
+                  errorMessage:
+                    type: string
+        application/x-protobuf: {}
+    OTLPError:
+      description: An error, as a `google.rpc.Status` or in the format of RFC 9457.
+      headers:
+        Retry-After:
+          $ref: "#/components/headers/RetryAfter"
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            required: [code, message]
+            properties:
+              code:
+                type: integer
+              message:
+                type: string
+        application/x-protobuf: {}
+        application/problem+json:
+          schema:
+            $ref: "#/components/schemas/Problem"
     Lines:
       description: A page of results. Each item is on its own line of the response body.
       content:

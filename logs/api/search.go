@@ -12,6 +12,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/logs/line"
 	"dongne/logs/query"
+	"dongne/logs/record"
 	"dongne/logs/store"
 )
 
@@ -139,7 +140,7 @@ func appendItem(b []byte, hit store.Hit) []byte {
 		b = append(append(append(b, `,"level":"`...), level...), '"')
 	}
 	b = append(b, `,"line":`...)
-	b = appendLine(b, hit.Line)
+	b = appendLine(b, record.Unmarked(hit.Line))
 	return append(b, '}')
 }
 

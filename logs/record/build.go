@@ -24,15 +24,16 @@ type Builder struct {
 	shapes  shapeCache
 	derived []byte // the derived section of the current record
 
-	outer *shape          // of the current line, or nil if it is not an object
-	taken map[string]bool // names in the current record, besides those of outer
+	outer   *shape          // of the current line, or nil if it is not an object
+	taken   map[string]bool // names in the current record, besides those of outer
+	hasTime bool            // the current record has a time, so line.TimeFields are taken too
 }
 
 // IsPlain reports whether [Builder.Append] would add no field to a JSON object that has no envelope
 // and no whitespace around it. The caller can then use [AppendPlain], which spares most JSON lines
 // a second scan. The cells must be those from line.Scan.
 func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
-	if b.Reader.Zone() != nil {
+	if b.Reader.HasTimeSettings() {
 		return false
 	}
 	for _, cell := range cells {
@@ -76,14 +77,19 @@ func (b *Builder) Append(dst []byte, e Event) []byte {
 	return dst
 }
 
+// Release drops the Builder's references to events, and any large buffers. Call it before you put
+// a Builder into a pool.
+func (b *Builder) Release() {
+	b.objects, b.derived = [1 + maxInnerObjects]object{}, nil
+}
+
 // appendRecord appends a record, with or without the fields that are derived from its text.
 func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	c := b.parse(e, derive)
 	b.startRecord(&c)
 	b.deriveFields(&c)
 	b.deriveLevel(&c, e)
-	ns := c.time(e.Time, line.Clock{Zone: b.Reader.Zone(), Now: b.Now})
-	timeKey := b.reserveTimeKey(&c, ns)
+	timeKey, ns := b.deriveTime(&c, e)
 
 	isObject := len(c.objects) > 0
 	isExact := isObject && len(c.objects[0].raw) == len(e.Text) && bytes.IndexByte(e.Text, '\n') < 0
@@ -137,7 +143,7 @@ func (b *Builder) startRecord(c *content) {
 		b.taken = map[string]bool{}
 	}
 	clear(b.taken)
-	b.outer = nil
+	b.outer, b.hasTime = nil, false
 	if len(c.objects) > 0 {
 		b.outer = c.objects[0].shape
 	} else {
@@ -146,7 +152,8 @@ func (b *Builder) startRecord(c *content) {
 }
 
 func (b *Builder) isTaken(name string) bool {
-	return b.taken[name] || b.outer != nil && b.outer.hasName(name)
+	return b.taken[name] || b.outer != nil && b.outer.hasName(name) ||
+		b.hasTime && slices.Contains(line.TimeFields, name)
 }
 
 // takeName reserves a name and returns it. If the name is taken, it gets group as a prefix.
@@ -204,25 +211,24 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 	b.derived = AppendString(w.buffer, e.Level)
 }
 
-// reserveTimeKey returns the key under which the head must have the time ns, or "" if a reader
-// finds that time without it. It reserves the names that would override the time.
-func (b *Builder) reserveTimeKey(c *content, ns int64) string {
-	if ns == 0 {
-		return ""
-	}
-	if b.readerFindsTime(c, ns) {
-		for _, name := range line.TimeFields {
-			b.taken[name] = true
-		}
-		return ""
-	}
-	key := "time"
+// deriveTime returns the record's time, and its key in the head. The key is empty if there is no
+// time, or if a reader finds it without that. It reserves the names that could override the time.
+func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	hasStamps := slices.ContainsFunc(c.objects, func(o object) bool { return len(o.stamps) > 0 })
-	if hasStamps || b.isTaken("time") || b.isTaken("@timestamp") {
-		key = "@timestamp" // it has the highest rank, and of two such keys the first counts
+	if e.Time == 0 && c.textTime == 0 && len(b.derived) == 0 && !b.Reader.HasTimeSettings() {
+		b.hasTime = hasStamps // only the object can have a time, so there is no need to parse it
+		return "", 0
 	}
-	b.taken["time"], b.taken["@timestamp"] = true, true
-	return key
+	ns = c.time(e.Time, b.Reader.Clock(b.Now))
+	switch {
+	case ns == 0 || b.readerFindsTime(c, ns):
+	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):
+		key = "@timestamp" // it has the highest rank, and of two such keys the first counts
+	default:
+		key = "time"
+	}
+	b.hasTime = ns != 0
+	return key, ns
 }
 
 // readerFindsTime reports whether the line's own fields yield the time ns in UTC, and no derived

@@ -69,6 +69,9 @@ func members(object []byte) iter.Seq[member] {
 			m.key = line.Plain(rest[1:n-1], nil)
 			rest = bytes.TrimLeft(rest[n:], ": \t\r\n")
 			n = valueLength(rest)
+			if n == 0 {
+				return
+			}
 			m.value, rest = rest[:n], rest[n:]
 			if !yield(m) {
 				return
@@ -93,7 +96,7 @@ func stringLength(data []byte) int {
 
 // valueLength returns the length of the valid JSON value that data starts with.
 func valueLength(data []byte) int {
-	if data[0] == '"' {
+	if len(data) > 0 && data[0] == '"' {
 		return stringLength(data)
 	}
 	depth := 0

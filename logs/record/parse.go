@@ -94,15 +94,13 @@ var oddZone = time.FixedZone("", 1)
 
 // time returns the time of a record, or 0 if it has none. The package comment has the rules.
 func (c *content) time(shipperTime int64, clock line.Clock) int64 {
-	var first int64
 	for _, o := range c.objects {
 		ns := o.time(clock)
-		if ns != 0 && (shipperTime == 0 || o.hasZone(clock.Now)) {
-			first = ns
-			break
+		if ns != 0 && (shipperTime == 0 || o.hasZone(clock)) {
+			return ns
 		}
 	}
-	return cmp.Or(first, shipperTime, c.textTime)
+	return cmp.Or(shipperTime, c.textTime)
 }
 
 // time returns the time in the object's fields, or 0 if there is none.
@@ -112,8 +110,10 @@ func (o object) time(clock line.Clock) int64 {
 }
 
 // hasZone reports whether the object's time is the same in every zone.
-func (o object) hasZone(now int64) bool {
-	return o.time(line.Clock{Now: now}) == o.time(line.Clock{Zone: oddZone, Now: now})
+func (o object) hasZone(clock line.Clock) bool {
+	utc, odd := clock, clock
+	utc.Zone, odd.Zone = nil, oddZone
+	return o.time(utc) == o.time(odd)
 }
 
 // hasLevelField reports whether the line states its level in a field.

@@ -3,22 +3,20 @@ package ship
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"compress/flate"
 	"compress/gzip"
 	"compress/zlib"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
-	"unicode/utf8"
 
 	"dongne/internal/serve"
 	"dongne/logs/format"
 	"dongne/logs/line"
+	"dongne/logs/record"
 	"dongne/logs/store"
 )
 
@@ -30,7 +28,6 @@ const (
 	faultsMax      = 100       // rejected lines that are explained
 	partsMax       = 1 << 20   // values of a JSON text that is read as a whole
 	partBytes      = 80        // that each counts for among all batches: it may take 300, so of the largest there is one at a time
-	keysMax        = 1000      // of a map that is used again
 	keptBytesMax   = 4 << 20   // of a buffer that is used again
 	keptEntriesMax = 1 << 16
 )
@@ -51,10 +48,12 @@ type batch struct {
 	reader *format.Reader // of texts
 	now    int64          // when the batch came, Unix ns
 
-	made  []byte // lines that do not stand in body as they are kept
-	cells []line.Cell
-	keys  map[string]bool // of the line that is being made
-	gzip  gzip.Reader
+	made    []byte // lines that do not stand in body as they are kept
+	cells   []line.Cell
+	builder record.Builder
+	labels  []record.Field // of every line in the batch
+	merged  []record.Field // labels, followed by those of the current line
+	gzip    gzip.Reader
 
 	check   func(raw []byte, cells []line.Cell) error // says whether a line is too old; nil: none is
 	room    *atomic.Int64                             // bytes that all batches take
@@ -79,7 +78,8 @@ func (h *handlers) recycle(b *batch) {
 	b.body.Reset()
 	b.entries, b.made, b.faults = b.entries[:0], b.made[:0], nil
 	b.old, b.lines, b.rejected, b.took, b.charged, b.parts, b.err, b.foreign = 0, 0, 0, 0, 0, 0, nil, nil
-	b.decoded = false
+	b.decoded, b.labels, b.merged = false, nil, nil
+	b.builder.Release()
 	h.batches.Put(b)
 }
 
@@ -168,41 +168,6 @@ func (m *metered) Read(p []byte) (int, error) {
 		return n, m.err
 	}
 	return n, err
-}
-
-// add keeps a line, or says what is wrong with it. raw must stay as it is until the batch is kept.
-func (b *batch) add(raw []byte, id string) error {
-	b.count()
-	return b.enter(raw, id)
-}
-
-// enter is add, but counts nothing.
-func (b *batch) enter(raw []byte, id string) (err error) {
-	if b.cells, err = line.Scan(raw, b.cells[:0]); err != nil && len(raw) <= line.BytesMax && !utf8.Valid(raw) {
-		begin := len(b.made)
-		b.made = append(b.made, escapeJSON(b.decodeText(raw))...)
-		raw = b.made[begin:]
-		b.cells, err = line.Scan(raw, b.cells[:0])
-	}
-	if err == nil && b.reader.Zone() != nil {
-		raw = b.zoned(raw)
-		b.cells, err = line.Scan(raw, b.cells[:0])
-	}
-	if err == nil && b.check != nil {
-		err = b.check(raw, b.cells)
-	}
-	if made := len(b.made) - b.charged; made > 0 { // few bytes may become many lines with long labels
-		b.charged += made
-		b.err = cmp.Or(b.err, b.take(made, batchBytesMax))
-	}
-	old := errors.Is(err, store.ErrOld)
-	if err == nil || old {
-		b.entries = append(b.entries, store.Entry{Line: raw, ID: id, Old: old})
-	}
-	if old {
-		b.old++
-	}
-	return err
 }
 
 // accepted returns how many lines are to be kept.

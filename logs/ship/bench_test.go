@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dongne/logs/line"
+	"dongne/logs/record"
 	"dongne/logs/store"
 )
 
@@ -37,7 +38,7 @@ func BenchmarkReceive(b *testing.B) {
 		"/ingest?array":     "[" + strings.Repeat(doc+",", 2000) + "]",
 		"/_bulk":            strings.Repeat(`{"create":{"_index":"app"}}`+"\n"+sample, 2000),
 		"/v1/logs":          `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.TrimSuffix(strings.Repeat(`{"timeUnixNano":"1734485153123456789","severityNumber":9,"body":{"stringValue":"captured the hold"},"attributes":[{"key":"user","value":{"stringValue":"u104233"}}]},`, 2000), ",") + `]}]}]}`,
-		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` + strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+string(appendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
+		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` + strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+string(record.AppendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
 	} {
 		b.Run(name, func(b *testing.B) {
 			s := newHandler(b, nowhere{}, Keys{}, "", io.Discard)

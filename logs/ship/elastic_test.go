@@ -19,7 +19,7 @@ func TestBulk(t *testing.T) {
 {"index":{"_index": "b\"c","_type":"_doc","_id":"7"}}
 { }
 `, `{"errors":false,"items":[{"create":{"_index":"app","status":201}},{"index":{"_index":"b\"c","_id":"7","status":201}}]}`,
-			[]string{`{"msg":"one","_index":"app"}`, `{"_index":"b\"c"}`}},
+			[]string{`{"msg":"one","_index":"app"}`, `{ "_index":"b\"c"}`}},
 		{"the path's index, no end of line", "/logs-x/_bulk", "{\"create\":{}}\n{\"a\":1}\r\n{\"create\":{}}\n{\"a\":2}",
 			`{"errors":false,"items":[{"create":{"_index":"logs-x","status":201}},{"create":{"_index":"logs-x","status":201}}]}`,
 			[]string{`{"a":1,"_index":"logs-x"}`, `{"a":2,"_index":"logs-x"}`}},
@@ -89,7 +89,7 @@ func TestSingle(t *testing.T) {
 	} {
 		c.Post(test.path, test.body).Want(test.status).WantText(test.answer)
 	}
-	m.wantLines(t, `{   "a": 1,"_index":"app"}`, `{"a":2,"_index":"app"}`)
+	m.wantLines(t, `{   "a": 1 ,"_index":"app"}`, `{"a":2,"_index":"app"}`)
 }
 
 // TestBulkPressure: each kind of shipper is told to come again so that it does.

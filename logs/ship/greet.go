@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dongne/internal/serve"
+	"dongne/logs/record"
 )
 
 // What the shippers of Elasticsearch ask before they send anything. They look for a version, a licence, and the templates and policies
@@ -98,7 +99,7 @@ func writeElastic(w http.ResponseWriter, status int, media string, body []byte) 
 }
 
 func elasticError(w http.ResponseWriter, status int, kind, reason string) error {
-	body := appendString([]byte(`{"error":{"type":`), kind)
-	body = appendString(append(body, `,"reason":`...), reason)
+	body := record.AppendString([]byte(`{"error":{"type":`), kind)
+	body = record.AppendString(append(body, `,"reason":`...), reason)
 	return writeElastic(w, status, "application/json", fmt.Appendf(body, `},"status":%d}`, status))
 }

@@ -12,6 +12,7 @@ import (
 	"dongne/internal/serve"
 	"dongne/logs/format"
 	"dongne/logs/line"
+	"dongne/logs/record"
 	"dongne/logs/store"
 )
 
@@ -51,9 +52,8 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	if err != nil {
 		return err
 	}
-	if b.accepted() == 0 && b.rejected > 0 {
-		return serve.Problem(http.StatusBadRequest, "no-lines",
-			"all lines (%d) were rejected; the first error is: %s", b.rejected, b.faults[0].Reason)
+	if b.accepted() == 0 {
+		return b.noLinesError("JSON objects or lines of text")
 	}
 	response := ingestResponse{
 		Accepted:      b.accepted(),
@@ -114,14 +114,11 @@ func (b *batch) addEvent(event format.Event) error {
 
 // addFileText adds an event that is not a bare JSON object.
 func (b *batch) addFileText(event format.Event) error {
-	if len(event.Text) > line.BytesMax {
-		return b.add(event.Text, "") // which reports the limit
-	}
-	p := pushed{ns: event.Time, text: event.Text}
+	var labels []record.Field
 	for _, field := range event.Labels {
-		p.labels = append(p.labels, label{field.Name, appendString(nil, field.Value)})
+		labels = append(labels, record.StringField(field.Name, field.Value))
 	}
-	return b.add(b.lineOf(p), "")
+	return b.addRecord(record.Event{Time: event.Time, Text: event.Text, Labels: labels}, "")
 }
 
 // addTable adds the records of a table.

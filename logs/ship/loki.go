@@ -12,186 +12,174 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/logs/line"
+	"dongne/logs/record"
 )
 
 var (
-	errPushed = errors.New(`want ["Unix ns","text"]`)
-	errMeta   = errors.New("want an object with structured metadata after the text")
+	errLokiValue    = errors.New(`want ["Unix ns","text"]`)
+	errLokiMetadata = errors.New("want an object with structured metadata after the text")
 )
 
-// loki answers Loki's push.
+// loki handles Loki's push API. Like Loki with auth_enabled: false, it ignores X-Scope-OrgID.
 func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error {
-	var times times
-	number := 0
-	each := func(p pushed, err error) {
-		if b.err != nil {
-			return
-		}
-		if number++; err == nil {
-			times.add(p.ns)
-			err = b.add(b.lineOf(p), "")
-		}
-		if err != nil {
-			b.reject(number, err)
-		}
-	}
 	body, err := b.protoOrJSON(r)
 	if err != nil {
 		return err
 	}
-	read := b.lokiJSON
+	read := b.readLokiJSON
 	if isProto(r) {
-		read = b.lokiProto
+		read = b.readLokiProto
 	}
-	if err := read(body, each); err != nil {
+	var times times
+	if err := read(body, b.eventAdder(&times)); err != nil {
 		return err
 	}
 	if _, err := h.keep(r, b, times.key(b)); err != nil {
 		return err
 	}
-	switch {
-	case b.accepted() > 0:
-	case b.rejected > 0:
-		return serve.Problem(http.StatusBadRequest, "no-lines",
-			"all lines (%d) were rejected; the first error is: %s", b.rejected, b.faults[0].Reason)
-	default:
-		return serve.Problem(http.StatusBadRequest, "no-lines",
-			`the request contains no lines; want {"streams":[{"stream":{},"values":[["Unix ns","text"]]}]}`)
+	if b.accepted() == 0 {
+		return b.noLinesError(`{"streams":[{"stream":{},"values":[["Unix ns","text"]]}]}`)
 	}
-	if b.rejected > 0 { // Loki's distributor says it so, too; its clients log the reason, and send nothing again that has a 4xx but 429
+	if b.rejected > 0 {
+		// Loki's distributor responds in the same way. Its clients log the reason, and do not retry
+		// after any 4xx status except 429.
 		return serve.Problem(http.StatusBadRequest, "lines-rejected",
 			"%d lines were stored, and the rest were rejected; the first error is in line %d: %s",
-			len(b.entries), b.faults[0].Line, b.faults[0].Reason).Outcome("applied")
+			b.accepted(), b.faults[0].Line, b.faults[0].Reason).Outcome("applied")
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// lokiJSON reads {"streams":[{"stream":{label: value},"values":[["ns","text",{name: value}]]}]}.
-func (b *batch) lokiJSON(body []byte, each func(pushed, error)) error {
-	var sent struct {
+// readLokiJSON reads {"streams":[{"stream":{label: value},"values":[["ns","text",{name: value}]]}]}.
+func (b *batch) readLokiJSON(body []byte, each eventFunc) error {
+	var request struct {
 		Streams []struct {
 			Stream map[string]json.RawMessage
 			Values [][]json.RawMessage
 		}
 	}
-	warning, err := b.readJSON(body, &sent)
+	skipped, err := b.readJSON(body, &request)
 	if err != nil {
 		return err
 	}
-	for _, s := range sent.Streams {
-		labels := labelsOf(s.Stream)
-		for _, v := range s.Values {
-			if len(v) < 2 {
-				each(pushed{}, errPushed)
-				continue
+	for _, stream := range request.Streams {
+		labels := sortedFields(stream.Stream)
+		for _, value := range stream.Values {
+			if err := each(parseLokiValue(value, labels)); err != nil {
+				return err
 			}
-			p := pushed{text: v[1], labels: labels}
-			if v[1][0] == '"' {
-				p.text = line.Plain(v[1][1:len(v[1])-1], nil)
-			}
-			var err error
-			if p.ns, err = strconv.ParseInt(unquoted(v[0]), 10, 64); err != nil {
-				err = errPushed
-			}
-			if len(v) > 2 && err == nil {
-				var meta map[string]json.RawMessage
-				if json.Unmarshal(v[2], &meta) != nil {
-					err = errMeta
-				}
-				p.meta = labelsOf(meta)
-			}
-			each(p, err)
 		}
 	}
-	if warning != nil { // something was left out
-		each(pushed{}, warning)
+	if skipped != nil {
+		return each(record.Event{}, skipped)
 	}
 	return nil
 }
 
-// labelsOf returns them in the order of their names: the same body must make the same lines.
-func labelsOf(all map[string]json.RawMessage) (labels []label) {
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		labels = append(labels, label{name, all[name]})
+// parseLokiValue parses the elements of ["ns","text",{name: value}]. The last one is optional.
+func parseLokiValue(value []json.RawMessage, labels []record.Field) (record.Event, error) {
+	if len(value) < 2 {
+		return record.Event{}, errLokiValue
 	}
-	return labels
-}
-
-// lokiProto reads a PushRequest (loki's push.proto) in a block of snappy, as Promtail and Alloy send it.
-func (b *batch) lokiProto(body []byte, each func(pushed, error)) error {
-	message, err := unsnap(body, func(n int) error { return b.take(n, batchBytesMax) })
-	if err != nil && err != errSnappy {
-		return err
-	}
-	if err == nil {
-		err = protoParts(message, 1, func(stream []byte) error { return readStream(stream, each) })
-	}
+	ns, err := strconv.ParseInt(unquoted(value[0]), 10, 64)
 	if err != nil {
-		return serve.Problem(http.StatusBadRequest, "protobuf-invalid", "%v", err)
+		return record.Event{}, errLokiValue
 	}
-	return nil
+	event := record.Event{Time: ns, Text: value[1], Labels: labels}
+	if event.Text[0] == '"' {
+		event.Text = line.Plain(event.Text[1:len(event.Text)-1], nil)
+	}
+	if len(value) > 2 {
+		var metadata map[string]json.RawMessage
+		if err := json.Unmarshal(value[2], &metadata); err != nil {
+			return record.Event{}, errLokiMetadata
+		}
+		event.Metadata = sortedFields(metadata)
+	}
+	return event, nil
 }
 
-func readStream(message []byte, each func(pushed, error)) error {
-	var labels []label
-	odd := protoParts(message, 1, func(data []byte) (err error) { // which costs this stream, and no other
-		labels, err = parseLabels(string(appendEscaped(nil, data, `\x`, false))) // Unquote would lose invalid bytes
+// sortedFields returns fields in the order of their names, so that a retry produces the same lines.
+func sortedFields(values map[string]json.RawMessage) (fields []record.Field) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		fields = append(fields, record.Field{Name: name, Value: values[name]})
+	}
+	return fields
+}
+
+// readLokiProto reads a Snappy-compressed PushRequest, as defined in Loki's push.proto.
+func (b *batch) readLokiProto(body []byte, each eventFunc) error {
+	message, err := unsnap(body, func(n int) error { return b.take(n, batchBytesMax) })
+	if err == nil {
+		err = protoParts(message, 1, func(stream []byte) error { return readLokiStream(stream, each) })
+	}
+	return protoProblem(err)
+}
+
+// readLokiStream reads a StreamAdapter. If its labels are invalid, only its own lines are rejected.
+func readLokiStream(message []byte, each eventFunc) error {
+	var labels []record.Field
+	labelsErr := protoParts(message, 1, func(data []byte) (err error) {
+		// Without the escapes, strconv.Unquote would replace invalid bytes with U+FFFD.
+		labels, err = parseLokiLabels(string(appendEscaped(nil, data, `\x`, false)))
 		return err
 	})
 	return protoParts(message, 2, func(data []byte) error {
-		p := pushed{labels: labels}
-		err := cmp.Or(odd, p.read(data))
-		each(p, err)
-		return nil
+		event := record.Event{Labels: labels}
+		err := readLokiEntry(&event, data)
+		return each(event, cmp.Or(labelsErr, err))
 	})
 }
 
-func (p *pushed) read(message []byte) error {
+// readLokiEntry reads an EntryAdapter into event.
+func readLokiEntry(event *record.Event, message []byte) error {
 	return lineFields(message, func(field int, _ uint64, data []byte) error {
 		switch field {
 		case 1:
 			return fields(data, func(field int, number uint64, _ []byte) error {
-				if field == 1 {
+				if field == 1 { // the seconds of a google.protobuf.Timestamp
 					number *= 1e9
 				}
-				p.ns += int64(number)
+				event.Time += int64(number)
 				return nil
 			})
 		case 2:
-			p.text = data
+			event.Text = data
 		case 3:
-			var l label
+			var name, value []byte
 			err := fields(data, func(field int, _ uint64, data []byte) error {
 				if field == 1 {
-					l.name = string(data)
+					name = data
 				} else {
-					l.value = appendString(nil, data)
+					value = data
 				}
 				return nil
 			})
-			p.meta = append(p.meta, l)
+			event.Metadata = append(event.Metadata, record.StringField(string(name), value))
 			return err
 		}
 		return nil
 	})
 }
 
-// parseLabels reads {name="value", name="value"}; the values are quoted as in Go.
-func parseLabels(text string) (labels []label, err error) {
+// parseLokiLabels parses {name="value", name="value"}, in which the values are quoted as in Go.
+func parseLokiLabels(text string) (labels []record.Field, err error) {
 	if len(text) > line.BytesMax {
 		return nil, errLong
 	}
-	const between = "{,} "
-	for text = strings.TrimLeft(text, between); text != ""; text = strings.TrimLeft(text, between) {
+	for {
+		text = strings.TrimLeft(text, "{,} ")
+		if text == "" {
+			return labels, nil
+		}
 		name, rest, _ := strings.Cut(text, "=")
 		quoted, err := strconv.QuotedPrefix(rest)
 		if err != nil {
 			return nil, errWire
 		}
 		value, _ := strconv.Unquote(quoted)
-		labels = append(labels, label{name, appendString(nil, value)})
+		labels = append(labels, record.StringField(name, value))
 		text = rest[len(quoted):]
 	}
-	return labels, nil
 }

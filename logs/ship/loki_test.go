@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"dongne/logs/format"
+	"dongne/logs/record"
 )
 
 var lokiLines = []string{
-	`{"msg":"plain \"text\"","time":"2024-12-18T01:25:53.123456789Z","app":"a","level":"info","metadata.app":"m","user":"u1"}`,
-	`{"time":1734485153000,"level":30,"msg":"kept","app":"a","labels.level":"info"}`,
-	`{"time":"soon","@timestamp":"2024-12-18T01:25:54Z","app":"a","level":"info"}`,
+	`{"msg":"plain \"text\"","time":"2024-12-18T01:25:53.123456789Z","app":"a","level":"info", "metadata.app":"m","user":"u1"}`,
+	`{"time":1734485153000,"level":30,"msg":"kept","app":"a", "labels.level":"info"}`,
+	`{"@timestamp":"2024-12-18T01:25:54Z","time":"soon" ,"app":"a","level":"info"}`,
 	`{"msg":"{\"half\":","time":"2024-12-18T01:25:54Z"}`,
 }
 
@@ -90,12 +91,16 @@ func FuzzLoki(f *testing.F) {
 	f.Add([]byte(`{"msg":"a=1 b=2 \\u00`), "a")
 	f.Fuzz(func(t *testing.T, text []byte, name string) {
 		b := &batch{room: new(atomic.Int64), reader: new(format.Reader)}
-		quoted := appendString(nil, "v")
-		if err := b.add(b.lineOf(pushed{ns: 1, text: text, labels: []label{{name, quoted}}, meta: []label{{name, quoted}}}), ""); err != nil && len(text) < 100_000 {
+		fields := []record.Field{record.StringField(name, "v")}
+		err := b.addRecord(record.Event{Time: 1, Text: text, Labels: fields, Metadata: fields}, "")
+		if err != nil && len(text) < 100_000 {
 			t.Errorf("%q, %q: %v", text, name, err)
 		}
-		if doc := bytes.TrimSpace(escapeJSON(text)); b.object(doc) != (b.document(action{index: name}, doc) == nil) {
-			t.Errorf("%q: with its index it is a line, or without", doc)
+		document := bytes.TrimSpace(escapeJSON(text))
+		isObject := b.object(document)
+		err = b.addDocument(document, action{index: name}.metadata(), "")
+		if isObject != (err == nil) {
+			t.Errorf("document %q: got error %v, but isObject is %t", document, err, isObject)
 		}
 	})
 }

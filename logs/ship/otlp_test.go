@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"dongne/logs/record"
 	"dongne/logs/store"
 )
 
@@ -19,11 +20,14 @@ const exported = `{"resourceLogs":[{"resource":{"attributes":[{"key":"service.na
 ]}]}]}`
 
 var exportedLines = []string{
-	`{"time":"2024-12-18T01:25:53.123456789Z","level":"INFO","severity_number":9,"msg":"a \"text\"\n","trace_id":"4bf92f3577b34da6a3ce929d0e0e4736",` +
-		`"span_id":"00f067aa0ba902b7","attributes.msg":-9007199254740993,"host":0.5,"ok":true,"all":["x",{"k":"AAE="},null],` +
-		`"service.name":"pay","resource.host":"r","scope":{"name":"lib","version":"1.2"}}`,
-	`{"time":"2024-12-18T01:25:54Z","level":"notice","severity_number":10,"msg":{"a":1},"event_name":"e",` +
-		`"service.name":"pay","host":"r","scope":{"name":"lib","version":"1.2"}}`,
+	`{"msg":"a \"text\"\n","time":"2024-12-18T01:25:53.123456789Z","service.name":"pay",` +
+		`"severity_number":9,"trace_id":"4bf92f3577b34da6a3ce929d0e0e4736",` +
+		`"span_id":"00f067aa0ba902b7", "attributes.msg":-9007199254740993,"host":0.5,"ok":true,` +
+		`"all":["x",{"k":"AAE="},null], "resource.host":"r","scope":{"name":"lib","version":"1.2"},` +
+		`"level":"INFO"}`,
+	`{"time":"2024-12-18T01:25:54Z","a":1,"service.name":"pay","severity_number":10,` +
+		`"severity_text":"notice","event_name":"e","host":"r","scope":{"name":"lib","version":"1.2"},` +
+		`"level":"notice"}`,
 }
 
 // message makes a protobuf message of fields: a number and what it holds.
@@ -89,9 +93,9 @@ func TestOTLPRejects(t *testing.T) {
 	c.Post("/v1/logs", string(odd)+exportedProto(), protobuf...).Want(200)
 	m.wantLines(t, exportedLines...)
 	arrays := strings.Repeat(`{"arrayValue":{"values":[`, 100) + strings.Repeat("]}}", 100)
-	body = strings.Replace(exported, `{"stringValue":"a \"text\"\n"}`, arrays, 1)
+	body = strings.Replace(exported, `{"boolValue":true}`, arrays, 1)
 	c.Post("/v1/logs", body).Want(200).
-		WantText(`{"partialSuccess":{"rejectedLogRecords":"1","errorMessage":"record 1: byte 146: nested deeper`)
+		WantText(`{"partialSuccess":{"rejectedLogRecords":"1","errorMessage":"record 1: byte 297: nested deeper`)
 	c.Post("/v1/logs", strings.Replace(exported, `"severityNumber":9`, `"severityNumber":"SEVERITY_NUMBER_INFO"`, 1)).
 		Want(200).
 		WantText(`{"partialSuccess":{"rejectedLogRecords":"0","errorMessage":"ResourceLogs`)
@@ -117,6 +121,6 @@ func TestOTLPPressure(t *testing.T) {
 func FuzzProto(f *testing.F) {
 	f.Add([]byte(exportedProto()))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		exportProto(body, func(*scope, *scope, *record, error) {}) // an error is fine
+		readOTLPProto(body, func(record.Event, error) error { return nil }) // an error is fine
 	})
 }

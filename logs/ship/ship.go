@@ -82,6 +82,7 @@ func Routes(to Store, keys Keys, searches map[string]serve.Handler) map[string]s
 	routes := elasticRoutes(h.receives(h.bulk, refuseBulk), h.receives(h.single, refuseBulk), searches)
 	routes["POST /ingest"] = h.receives(h.ingest, refuse)
 	routes["POST /v1/logs"] = otlpProblems(h.receives(h.otlp, refuseOTLP))
+	routes["POST /otlp/v1/logs"] = routes["POST /v1/logs"] // Loki's path for OTLP
 	routes["POST /loki/api/v1/push"] = h.receives(h.loki, refuse)
 	return routes
 }

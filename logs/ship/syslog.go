@@ -9,24 +9,29 @@ import (
 
 	"dongne/logs/format"
 	"dongne/logs/line"
+	"dongne/logs/record"
 )
 
-// Syslog keeps messages of syslog as lines: what follows a message's head is the text, the head's parts are fields. Who sends no host has that of its address.
+// Syslog returns a function that stores syslog messages as lines. Syslog has no responses, so it
+// logs a warning about messages that are rejected or are not UTF-8.
 func Syslog(to Store, logger *slog.Logger) Keep {
 	room := new(atomic.Int64)
 	return func(messages []Message) error {
 		b := &batch{room: room, reader: new(format.Reader), now: time.Now().UnixNano()}
 		defer func() { room.Add(-int64(b.took)) }()
 		for i, m := range messages {
-			if err := b.add(b.lineOf(b.syslog(m)), ""); err != nil {
+			if err := b.addRecord(b.syslogEvent(m), ""); err != nil {
 				b.reject(i, err)
 			}
 		}
 		if b.rejected > 0 {
-			logger.Warn("syslog: messages rejected", "messages", b.rejected, "from", messages[b.faults[0].Line].From, "reason", b.faults[0].Reason)
+			first := b.faults[0]
+			logger.Warn("syslog: messages rejected",
+				"messages", b.rejected, "from", messages[first.Line].From, "reason", first.Reason)
 		}
 		if b.foreign != nil {
-			logger.Warn("syslog: text is not UTF-8", "from", messages[min(b.foreign.Line, len(messages))-1].From, "reason", b.foreign.Reason)
+			from := messages[min(b.foreign.Line, len(messages))-1].From
+			logger.Warn("syslog: text is not UTF-8", "from", from, "reason", b.foreign.Reason)
 		}
 		if b.err != nil || len(b.entries) == 0 {
 			return b.err
@@ -36,22 +41,29 @@ func Syslog(to Store, logger *slog.Logger) Keep {
 	}
 }
 
-// syslog reads the head of a message. Times without a zone are of this machine's, as syslog is for machines nearby.
-func (b *batch) syslog(m Message) pushed {
-	text := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
-	said, ns, text := format.Syslog(text, line.Clock{Zone: time.Local, Now: b.now})
-	p := pushed{ns: ns, text: text}
-	hosted := false
-	for _, f := range said {
-		value := []byte(f.Value)
+// syslogEvent splits a message into its header and its text. The host, the service, the facility
+// and the level become labels, and the rest of the header becomes metadata. The host defaults to
+// the sender's address. A time without a zone is local, because syslog senders are usually nearby.
+func (b *batch) syslogEvent(m Message) record.Event {
+	message := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
+	header, ns, text := format.Syslog(message, line.Clock{Zone: time.Local, Now: b.now})
+	event := record.Event{Time: ns, Text: text}
+	hasHost := false
+	for _, f := range header {
+		field := record.Field{Name: f.Name, Value: []byte(f.Value)}
 		if !f.Number {
-			value = appendText(nil, value)
+			field.Value = record.AppendString(nil, appendEscaped(nil, field.Value, `\x`, false))
 		}
-		p.labels = append(p.labels, label{f.Name, value})
-		hosted = hosted || f.Name == "host"
+		switch f.Name {
+		case "host", "service", "facility", "level":
+			event.Labels = append(event.Labels, field)
+		default:
+			event.Metadata = append(event.Metadata, field)
+		}
+		hasHost = hasHost || f.Name == "host"
 	}
-	if !hosted {
-		p.labels = append(p.labels, label{"host", appendString(nil, m.From)})
+	if !hasHost {
+		event.Labels = append(event.Labels, record.StringField("host", m.From))
 	}
-	return p
+	return event
 }

@@ -14,41 +14,66 @@ import (
 	"dongne/logs/line"
 )
 
-// valueDepthMax is how deep a value may be nested.
-const valueDepthMax = 64
+// maxValueDepth limits the nesting of an AnyValue.
+const maxValueDepth = 64
 
 var (
 	errDeep = errors.New("the value is nested too deeply")
 	errLong = fmt.Errorf("the line exceeds the limit of %d bytes", line.BytesMax)
 )
 
-// exportProto is exportJSON for protobuf. Only one record is there at a time: in memory they are much larger.
-func exportProto(body []byte, each func(resource, from *scope, r *record, err error)) (warning, err error) {
-	err = protoParts(body, 1, func(logs []byte) error {
-		var resource scope
-		odd := protoParts(logs, 1, func(data []byte) error { // which costs its own records, and no others
-			if len(data) > line.BytesMax {
-				return errLong
-			}
-			return protoParts(data, 1, func(data []byte) error { return readAttribute(&resource.Attributes, data, 0) })
-		})
-		return protoParts(logs, 2, func(logs []byte) error {
-			var from scope
-			odd := cmp.Or(odd, protoParts(logs, 1, from.read))
-			return protoParts(logs, 2, func(data []byte) error {
-				var r record
-				each(&resource, &from, &r, cmp.Or(odd, r.read(data)))
-				return nil
+// readOTLPProto calls each for every record of an ExportLogsServiceRequest. It decodes one record
+// at a time, because decoded records are much larger. If a resource or a scope is invalid, only its
+// own records are rejected.
+func readOTLPProto(body []byte, each eventFunc) (warning, err error) {
+	var converter otlpConverter
+	records := 0
+	err = protoParts(body, 1, func(resourceLogs []byte) error {
+		attributes, resourceErr := readResource(resourceLogs)
+		converter.setResource(attributes)
+		return protoParts(resourceLogs, 2, func(scopeLogs []byte) error {
+			var s scope
+			scopeErr := protoParts(scopeLogs, 1, s.read)
+			converter.setScope(&s)
+			return protoParts(scopeLogs, 2, func(data []byte) error {
+				var r logRecord
+				recordErr := r.read(data)
+				records++
+				return each(converter.event(&r), cmp.Or(resourceErr, scopeErr, recordErr))
 			})
 		})
 	})
 	if err != nil {
-		return nil, serve.Problem(http.StatusBadRequest, "protobuf-invalid", "%v", err)
+		return nil, protoProblem(err)
+	}
+	if records == 0 && len(body) > 0 {
+		return errNoRecords, nil
 	}
 	return nil, nil
 }
 
-// lineFields is fields for a message that becomes part of a line. It fails if that is too long.
+// protoProblem returns the response for an error that ended the reading of a protobuf message.
+func protoProblem(err error) error {
+	if err == errWire || err == errSnappy {
+		return serve.Problem(http.StatusBadRequest, "protobuf-invalid", "%v", err)
+	}
+	return err
+}
+
+// readResource returns the attributes of the resource in a ResourceLogs message.
+func readResource(resourceLogs []byte) (attributes []attribute, err error) {
+	err = protoParts(resourceLogs, 1, func(resource []byte) error {
+		if len(resource) > line.BytesMax {
+			return errLong
+		}
+		return protoParts(resource, 1, func(data []byte) error {
+			return readAttribute(&attributes, data, 0)
+		})
+	})
+	return attributes, err
+}
+
+// lineFields is like fields, but fails if the message is too long to become part of a line.
 func lineFields(message []byte, f func(field int, number uint64, data []byte) error) error {
 	if len(message) > line.BytesMax {
 		return errLong
@@ -56,7 +81,7 @@ func lineFields(message []byte, f func(field int, number uint64, data []byte) er
 	return fields(message, f)
 }
 
-// protoParts calls f for each field of a number, which must be of the kind that has a length.
+// protoParts calls f for each length-delimited field with the given number, until it fails.
 func protoParts(message []byte, number int, f func([]byte) error) error {
 	return fields(message, func(field int, _ uint64, data []byte) error {
 		if field != number {
@@ -66,6 +91,7 @@ func protoParts(message []byte, number int, f func([]byte) error) error {
 	})
 }
 
+// read reads an InstrumentationScope.
 func (s *scope) read(message []byte) error {
 	return lineFields(message, func(field int, _ uint64, data []byte) error {
 		switch field {
@@ -80,7 +106,8 @@ func (s *scope) read(message []byte) error {
 	})
 }
 
-func (r *record) read(message []byte) error {
+// read reads a LogRecord.
+func (r *logRecord) read(message []byte) error {
 	return lineFields(message, func(field int, number uint64, data []byte) error {
 		switch field {
 		case 1:
@@ -124,7 +151,7 @@ func readAttribute(to *[]attribute, message []byte, depth int) error {
 
 // read reads an AnyValue.
 func (v *anyValue) read(message []byte, depth int) error {
-	if depth == valueDepthMax {
+	if depth == maxValueDepth {
 		return errDeep
 	}
 	return fields(message, func(field int, number uint64, data []byte) error {
@@ -148,7 +175,9 @@ func (v *anyValue) read(message []byte, depth int) error {
 			})
 		case 6:
 			v.KvlistValue = &struct{ Values []attribute }{}
-			return protoParts(data, 1, func(data []byte) error { return readAttribute(&v.KvlistValue.Values, data, depth+1) })
+			return protoParts(data, 1, func(data []byte) error {
+				return readAttribute(&v.KvlistValue.Values, data, depth+1)
+			})
 		case 7:
 			v.BytesValue = new(base64.StdEncoding.EncodeToString(data))
 		}
@@ -156,7 +185,7 @@ func (v *anyValue) read(message []byte, depth int) error {
 	})
 }
 
-// floatJSON returns a number as JSON; what JSON has no number for is a string.
+// floatJSON returns a number as JSON. NaN and the infinities become strings.
 func floatJSON(f float64) []byte {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return fmt.Appendf(nil, "%q", fmt.Sprint(f))

@@ -1,0 +1,153 @@
+package ship
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"net/http"
+	"unicode/utf8"
+
+	"dongne/internal/serve"
+	"dongne/logs/line"
+	"dongne/logs/record"
+	"dongne/logs/store"
+)
+
+// The methods in this file turn the lines of every route into records. They return the reason if a
+// line is rejected. id is the line's ID for deduplication, or "" if it has none.
+
+// add counts and adds a JSON object that has no envelope. The batch may refer to raw.
+func (b *batch) add(raw []byte, id string) error {
+	b.count()
+	return b.enter(raw, id)
+}
+
+// enter is like add, but does not count the line. It is the fast path for plain JSON.
+func (b *batch) enter(raw []byte, id string) error {
+	raw, err := b.scan(raw)
+	if err != nil {
+		return err
+	}
+	raw = bytes.TrimRight(raw, " \t\r\n")
+	b.builder.Reader, b.builder.Now = b.reader, b.now
+	if len(b.labels) > 0 || !b.builder.IsPlain(raw, b.cells) {
+		oneLine(raw)
+		return b.build(record.Event{Text: bytes.TrimSpace(raw)}, id)
+	}
+	raw, b.made = record.AppendPlain(b.made, raw)
+	return b.appendEntry(raw, id)
+}
+
+// addRecord counts and adds a line of any format, with its envelope. The text may have any encoding.
+func (b *batch) addRecord(event record.Event, id string) error {
+	if len(event.Text) > line.BytesMax {
+		return b.add(event.Text, id) // which reports the limit
+	}
+	event.Text = b.toUTF8(event.Text)
+	b.count()
+	return b.build(event, id)
+}
+
+// eventFunc receives each event of a request, or the reason why the event is invalid. It returns an
+// error if the entire request has failed.
+type eventFunc func(record.Event, error) error
+
+// eventAdder returns a function that adds events to the batch, and notes their timestamps in t.
+func (b *batch) eventAdder(t *times) eventFunc {
+	number := 0
+	return func(event record.Event, err error) error {
+		number++
+		if err == nil {
+			t.add(event.Time)
+			err = b.addRecord(event, "")
+		} else {
+			b.count()
+		}
+		if err != nil {
+			b.reject(number, err)
+		}
+		return b.err
+	}
+}
+
+// build adds the record of an event whose text is valid UTF-8.
+func (b *batch) build(event record.Event, id string) error {
+	if len(b.labels) > 0 {
+		b.merged = append(b.merged[:0], b.labels...)
+		b.merged = append(b.merged, event.Labels...)
+		event.Labels = b.merged
+	}
+	start := len(b.made)
+	b.builder.Reader, b.builder.Now = b.reader, b.now
+	b.made = b.builder.Append(b.made, event)
+	raw, err := b.scan(b.made[start:]) // the envelope has not been validated yet
+	if err != nil {
+		b.reserveMade()
+		return err
+	}
+	return b.appendEntry(raw, id)
+}
+
+// scan validates a JSON object, and leaves its scalars in b.cells. If the object is not valid UTF-8,
+// it returns a converted copy.
+func (b *batch) scan(raw []byte) (_ []byte, err error) {
+	b.cells, err = line.Scan(raw, b.cells[:0])
+	if err == nil || len(raw) > line.BytesMax || utf8.Valid(raw) {
+		return raw, err
+	}
+	start := len(b.made)
+	b.made = append(b.made, escapeJSON(b.decodeText(raw))...)
+	b.reserveMade()
+	raw = b.made[start:]
+	b.cells, err = line.Scan(raw, b.cells[:0])
+	return raw, err
+}
+
+// toUTF8 returns text in UTF-8, with each byte that cannot be decoded as an escape such as \xb0.
+func (b *batch) toUTF8(text []byte) []byte {
+	if utf8.Valid(text) {
+		return text
+	}
+	text = b.decodeText(text)
+	if object := escapeJSON(text); b.object(object) {
+		return object
+	}
+	return appendEscaped(nil, text, `\x`, false)
+}
+
+// appendEntry adds a record whose scalars are in b.cells. A record that is too old is added as well
+// as rejected, so that a retry of the batch has the same checksum.
+func (b *batch) appendEntry(raw []byte, id string) error {
+	b.reserveMade()
+	var err error
+	if b.check != nil {
+		err = b.check(raw, b.cells)
+	}
+	isOld := errors.Is(err, store.ErrOld)
+	if err == nil || isOld {
+		b.entries = append(b.entries, store.Entry{Line: raw, ID: id, Old: isOld})
+	}
+	if isOld {
+		b.old++
+	}
+	return err
+}
+
+// reserveMade reserves memory for the bytes that were added to b.made, and fails the batch if there
+// is not enough. A small body can expand into many lines with long labels.
+func (b *batch) reserveMade() {
+	if n := len(b.made) - b.charged; n > 0 {
+		b.charged += n
+		b.err = cmp.Or(b.err, b.take(n, batchBytesMax))
+	}
+}
+
+// noLinesError returns the error for a batch that has no line to store. want describes a valid body.
+func (b *batch) noLinesError(want string) error {
+	if b.rejected > 0 {
+		return serve.Problem(http.StatusBadRequest, "no-lines",
+			"all lines (%d) were rejected; the first error is: %s", b.rejected, b.faults[0].Reason)
+	}
+	return serve.Problem(http.StatusBadRequest, "no-lines",
+		"the request contains no lines; want %s", want)
+}

@@ -1,0 +1,85 @@
+package ship
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"dongne/internal/serve"
+	"dongne/logs/store"
+)
+
+// readJSON decodes body into v, after it has reserved memory for the decoded values. A value of the
+// wrong type is skipped, and the first such value is reported in warning.
+func (b *batch) readJSON(body []byte, v any) (warning, err error) {
+	body, err = b.escapeBody(body)
+	if err != nil {
+		return nil, err
+	}
+	n := estimateValues(body)
+	if n > partsMax {
+		return nil, serve.Problem(http.StatusRequestEntityTooLarge, "too-many-parts",
+			"the JSON has more than %d values", partsMax)
+	}
+	b.parts = n
+	reserved := b.room.Add(int64(n * partBytes))
+	if reserved > allBytesMax {
+		return nil, store.ErrBusy
+	}
+	err = json.Unmarshal(body, v)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return fmt.Errorf("%s: unexpected JSON %s", cmp.Or(wrong.Field, "the body"), wrong.Value), nil
+	}
+	if err != nil {
+		return nil, serve.Problem(http.StatusBadRequest, "json-invalid", "%v", err)
+	}
+	return nil, nil
+}
+
+// estimateValues returns an upper bound for the number of nested values in a JSON text.
+func estimateValues(text []byte) (n int) {
+	for i := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i = closing(text, i)
+		case ',', '{', '[':
+			n++
+		}
+	}
+	return n
+}
+
+// closing returns the position of the closing quote of the string that starts at i. The result is
+// at least len(text) if the string does not end.
+func closing(text []byte, i int) int {
+	for i++; i < len(text) && text[i] != '"'; i++ {
+		if text[i] == '\\' {
+			i++
+		}
+	}
+	return i
+}
+
+// unquoted returns a JSON value without its quotes, if it has any.
+func unquoted(value json.RawMessage) string {
+	if len(value) >= 2 && value[0] == '"' {
+		value = value[1 : len(value)-1]
+	}
+	return string(value)
+}
+
+// oneLine replaces the newlines in valid JSON with spaces, in place. This does not change its
+// value, because a JSON string cannot contain a raw newline.
+func oneLine(raw []byte) {
+	for {
+		i := bytes.IndexByte(raw, '\n')
+		if i < 0 {
+			return
+		}
+		raw[i] = ' '
+		raw = raw[i+1:]
+	}
+}

@@ -1,0 +1,220 @@
+package ship
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+
+	"dongne/logs/line"
+	"dongne/logs/record"
+)
+
+// These types mirror logs.proto and common.proto of opentelemetry-proto, in their JSON form. There,
+// a 64-bit integer may be a string.
+type (
+	exportRequest struct {
+		ResourceLogs []struct {
+			Resource  struct{ Attributes []attribute }
+			ScopeLogs []struct {
+				Scope      scope
+				LogRecords []logRecord
+			}
+		}
+	}
+	scope struct {
+		Name, Version string
+		Attributes    []attribute
+	}
+	logRecord struct {
+		TimeUnixNano, ObservedTimeUnixNano json.RawMessage
+		SeverityNumber                     int
+		SeverityText                       string
+		Body                               anyValue
+		Attributes                         []attribute
+		TraceID, SpanID, EventName         string
+	}
+	attribute struct {
+		Key   string
+		Value anyValue
+	}
+	anyValue struct {
+		StringValue, BytesValue *string // the bytes are in base64
+		BoolValue               *bool
+		IntValue, DoubleValue   json.RawMessage
+		ArrayValue              *struct{ Values []anyValue }
+		KvlistValue             *struct{ Values []attribute }
+	}
+)
+
+// labelAttributes are the resource attributes that become stream labels. They are those that Loki
+// uses by default (https://grafana.com/docs/loki/latest/send-data/otel/).
+var labelAttributes = []string{
+	"cloud.availability_zone", "cloud.region", "container.name", "deployment.environment",
+	"deployment.environment.name", "k8s.cluster.name", "k8s.container.name", "k8s.cronjob.name",
+	"k8s.daemonset.name", "k8s.deployment.name", "k8s.job.name", "k8s.namespace.name",
+	"k8s.pod.name", "k8s.replicaset.name", "k8s.statefulset.name", "service.instance.id",
+	"service.name", "service.namespace",
+}
+
+// otlpConverter converts log records to events. Each event is valid until the next call of event.
+type otlpConverter struct {
+	labels, resourceMetadata, scopeMetadata []record.Field
+
+	metadata []record.Field // of the current event
+	buffer   []byte         // its text and the values of its own metadata
+}
+
+// setResource sets the resource of the following records.
+func (c *otlpConverter) setResource(attributes []attribute) {
+	c.labels, c.resourceMetadata = nil, nil
+	for _, a := range attributes {
+		field := record.Field{Name: a.Key, Value: a.Value.appendJSON(nil), Group: record.Resource}
+		if slices.Contains(labelAttributes, a.Key) {
+			c.labels = append(c.labels, field)
+		} else {
+			c.resourceMetadata = append(c.resourceMetadata, field)
+		}
+	}
+}
+
+// setScope sets the scope of the following records. It becomes the object in their field scope.
+func (c *otlpConverter) setScope(s *scope) {
+	c.scopeMetadata = nil
+	if s.Name == "" && len(s.Attributes) == 0 {
+		return
+	}
+	members := []attribute{
+		{"name", anyValue{StringValue: &s.Name}},
+		{"version", anyValue{StringValue: &s.Version}},
+	}
+	value := appendAttributes(nil, append(members, s.Attributes...))
+	c.scopeMetadata = []record.Field{{Name: "scope", Value: value}}
+}
+
+// event returns the event of a record. As in Loki, a body that is not a string becomes JSON text.
+func (c *otlpConverter) event(r *logRecord) record.Event {
+	c.metadata, c.buffer = c.metadata[:0], c.buffer[:0]
+	switch {
+	case r.Body.StringValue != nil:
+		c.buffer = append(c.buffer, *r.Body.StringValue...)
+	case r.Body.BytesValue != nil:
+		c.buffer = append(c.buffer, *r.Body.BytesValue...)
+	default:
+		c.buffer = r.Body.appendJSON(c.buffer)
+		if string(c.buffer) == "null" { // the record has no body
+			c.buffer = c.buffer[:0]
+		}
+	}
+	text := c.buffer
+
+	if r.SeverityNumber != 0 {
+		c.addMetadata("severity_number", "", anyValue{
+			IntValue: strconv.AppendInt(nil, int64(r.SeverityNumber), 10),
+		})
+	}
+	c.addString("severity_text", &r.SeverityText)
+	c.addString("trace_id", &r.TraceID)
+	c.addString("span_id", &r.SpanID)
+	c.addString("event_name", &r.EventName)
+	for _, a := range r.Attributes {
+		c.addMetadata(a.Key, record.Attributes, a.Value)
+	}
+	c.metadata = append(c.metadata, c.resourceMetadata...)
+	c.metadata = append(c.metadata, c.scopeMetadata...)
+	return record.Event{
+		Time: r.time(), Text: text, Level: r.level(), Labels: c.labels, Metadata: c.metadata,
+	}
+}
+
+func (c *otlpConverter) addMetadata(name string, group record.Group, value anyValue) {
+	start := len(c.buffer)
+	c.buffer = value.appendJSON(c.buffer)
+	c.metadata = append(c.metadata, record.Field{Name: name, Value: c.buffer[start:], Group: group})
+}
+
+// addString adds a metadata field, unless its value is empty.
+func (c *otlpConverter) addString(name string, value *string) {
+	if *value != "" {
+		c.addMetadata(name, "", anyValue{StringValue: value})
+	}
+}
+
+// time returns when the event occurred, or else when it was observed, or else 0.
+func (r *logRecord) time() int64 {
+	for _, text := range []json.RawMessage{r.TimeUnixNano, r.ObservedTimeUnixNano} {
+		if len(text) == 0 {
+			continue
+		}
+		ns, err := strconv.ParseInt(unquoted(text), 10, 64)
+		if err == nil && ns != 0 {
+			return ns
+		}
+	}
+	return 0
+}
+
+// level returns the severity text if it is the name of a level, and otherwise the name of the
+// severity number. The Logs Data Model assigns four numbers to each level, starting at 1. A text
+// that is a number has no known scale, so it counts only if there is no severity number.
+func (r *logRecord) level() string {
+	names := [...]string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
+	if r.SeverityNumber < 1 || r.SeverityNumber > 4*len(names) {
+		return r.SeverityText
+	}
+	if line.LevelNamed(r.SeverityText) != "" && r.SeverityText[0] > '9' {
+		return r.SeverityText
+	}
+	return names[(r.SeverityNumber-1)/4]
+}
+
+// appendAttributes appends attributes as a JSON object.
+func appendAttributes(dst []byte, attributes []attribute) []byte {
+	dst = append(dst, '{')
+	for i, a := range attributes {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = record.AppendString(dst, a.Key)
+		dst = append(dst, ':')
+		dst = a.Value.appendJSON(dst)
+	}
+	return append(dst, '}')
+}
+
+// appendJSON appends the value as plain JSON.
+func (v *anyValue) appendJSON(dst []byte) []byte {
+	switch {
+	case v.StringValue != nil:
+		return record.AppendString(dst, *v.StringValue)
+	case v.BytesValue != nil:
+		return record.AppendString(dst, *v.BytesValue)
+	case v.BoolValue != nil:
+		return strconv.AppendBool(dst, *v.BoolValue)
+	case v.IntValue != nil:
+		return appendInt(dst, v.IntValue)
+	case v.DoubleValue != nil:
+		return append(dst, v.DoubleValue...) // "NaN" and "Infinity" remain strings
+	case v.KvlistValue != nil:
+		return appendAttributes(dst, v.KvlistValue.Values)
+	case v.ArrayValue != nil:
+		dst = append(dst, '[')
+		for i := range v.ArrayValue.Values {
+			if i > 0 {
+				dst = append(dst, ',')
+			}
+			dst = v.ArrayValue.Values[i].appendJSON(dst)
+		}
+		return append(dst, ']')
+	}
+	return append(dst, "null"...)
+}
+
+// appendInt appends an intValue as a JSON number. If it is not a 64-bit integer, it is appended as
+// it was sent.
+func appendInt(dst []byte, value json.RawMessage) []byte {
+	n, err := strconv.ParseInt(unquoted(value), 10, 64)
+	if err != nil {
+		return append(dst, value...)
+	}
+	return strconv.AppendInt(dst, n, 10)
+}
