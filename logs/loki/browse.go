@@ -32,9 +32,16 @@ func (g groups) sortedLabels() []metric.Labels {
 	return slices.SortedFunc(maps.Keys(g), metric.Labels.Compare)
 }
 
+// These are the operations of countLines. Only withBytes has to read the lines' texts, and the
+// sizes of withoutBytes have no meaningful bytes.
+const (
+	withBytes    = "bytes_over_time"
+	withoutBytes = "count_over_time"
+)
+
 // countLines groups the lines in the request's time range that match a selector. It groups them by
-// the given labels, or by stream if there are none.
-func (r *request) countLines(selector string, by ...string) (groups, error) {
+// the given labels, or by stream if there are none. op is withBytes or withoutBytes.
+func (r *request) countLines(op, selector string, by ...string) (groups, error) {
 	times, err := r.timeRange()
 	if err != nil {
 		return nil, err
@@ -43,34 +50,24 @@ func (r *request) countLines(selector string, by ...string) (groups, error) {
 	if err != nil {
 		return nil, err
 	}
-	aggregation := &logql.RangeAggregation{Op: "bytes_over_time", Query: q}
-	var inferred []string
+	s := sampling{aggregation: &logql.RangeAggregation{Op: op, Query: q}, times: times}
 	if len(by) > 0 {
-		aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(by)))}
+		s.aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(by)))}
+		s.needs = needsOf(s.aggregation)
 	} else {
-		inferred, err = r.inferLabels(q, times)
+		s.inferred, err = r.inferLabels(q, times)
 		if err != nil {
 			return nil, err
 		}
+		s.streamsOnly = true
+		s.needs = streamNeeds(s.aggregation, s.inferred)
 	}
 	var parts []groups
-	err = r.scan(q, times, func() func(int64, []byte) error {
-		reader := newReader(logql.NewSampler(aggregation, r.env()), inferred)
+	err = r.readSamples(s, func() sampleVisitor {
 		part := groups{}
 		parts = append(parts, part)
-		var labels []byte
-		return func(time int64, raw []byte) error {
-			reader.load(time, raw)
-			if matches, err := reader.process(); !matches {
-				return err
-			}
-			labels = labels[:0]
-			for _, label := range reader.pipeline.Labels() {
-				if len(by) > 0 || label.Kind == logql.Stream {
-					labels = metric.AppendLabel(labels, label.Name, label.Value)
-				}
-			}
-			return r.addLine(part, labels, int64(reader.pipeline.Value()))
+		return func(times []int64, s sample) error {
+			return r.addLines(part, s.labels, int64(len(times)), int64(s.value))
 		}
 	})
 	all := groups{}
@@ -80,7 +77,7 @@ func (r *request) countLines(selector string, by ...string) (groups, error) {
 	return all, err
 }
 
-func (r *request) addLine(g groups, labels []byte, bytes int64) error {
+func (r *request) addLines(g groups, labels []byte, lines, bytesPerLine int64) error {
 	s := g[metric.Labels(labels)]
 	if s == nil {
 		// The response holds the labels in a map, and then as JSON.
@@ -90,14 +87,14 @@ func (r *request) addLine(g groups, labels []byte, bytes int64) error {
 		s = &size{}
 		g[metric.Labels(labels)] = s
 	}
-	s.lines++
-	s.bytes += bytes
+	s.lines += lines
+	s.bytes += lines * bytesPerLine
 	return nil
 }
 
 // labels responds with the names of all stream labels.
 func (r *request) labels(w http.ResponseWriter) error {
-	streams, err := r.countLines(r.form.Get("query"))
+	streams, err := r.countLines(withoutBytes, r.form.Get("query"))
 	if err != nil {
 		return err
 	}
@@ -111,7 +108,7 @@ func (r *request) labels(w http.ResponseWriter) error {
 // labelValues responds with the values of a label, or of any other field.
 func (r *request) labelValues(w http.ResponseWriter) error {
 	name := r.http.PathValue("name")
-	byValue, err := r.countLines(r.form.Get("query"), name)
+	byValue, err := r.countLines(withoutBytes, r.form.Get("query"), name)
 	if err != nil {
 		return err
 	}
@@ -132,7 +129,7 @@ func (r *request) series(w http.ResponseWriter) error {
 	}
 	all := groups{}
 	for _, selector := range selectors {
-		streams, err := r.countLines(selector)
+		streams, err := r.countLines(withoutBytes, selector)
 		if err != nil {
 			return err
 		}
@@ -148,7 +145,7 @@ func (r *request) series(w http.ResponseWriter) error {
 // stats responds with the number of streams, lines and bytes that match a selector. It reports the
 // splits that it has read as chunks.
 func (r *request) stats(w http.ResponseWriter) error {
-	streams, err := r.countLines(r.form.Get("query"))
+	streams, err := r.countLines(withBytes, r.form.Get("query"))
 	if err != nil {
 		return err
 	}
@@ -187,7 +184,7 @@ func (r *request) volume(w http.ResponseWriter) error {
 			by = append(by, matcher.Name)
 		}
 	}
-	sizes, err := r.countLines(r.form.Get("query"), by...)
+	sizes, err := r.countLines(withBytes, r.form.Get("query"), by...)
 	if err != nil {
 		return err
 	}

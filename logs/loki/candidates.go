@@ -143,13 +143,20 @@ func textCandidates(literal logql.Literal) *query.Node {
 			pattern := regexp.MustCompile("(?i)" + regexp.QuoteMeta(fragment))
 			inValue, inPath = satisfies(pattern.Match), pattern.MatchString
 		}
-		terms = append(terms, anyOf(
+		inText := query.InFields(inValue, func(path string) bool { return path == textField })
+		inObject := anyOf(
 			query.InFields(query.Has(""), inPath),
 			query.InFields(inValue, func(string) bool { return true }),
+		)
+		terms = append(terms, anyOf(
+			allOf(query.Shape(record.IsText), inText),
+			allOf(query.Shape(isObject), inObject),
 		))
 	}
 	return allOf(terms...)
 }
+
+func isObject(raw []byte) bool { return !record.IsText(raw) }
 
 // escapeEnd matches the start of a text as far as it could be the end of a JSON escape sequence.
 var escapeEnd = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
@@ -191,17 +198,12 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 // memberCandidates selects the records from whose text json may extract a label that accept accepts.
 func memberCandidates(name string, accept func(value []byte) bool) *query.Node {
 	// The parser trims keys and skips empty ones, so compare only letters and digits.
-	want := alphanumeric(name)
-	hasName := func(path string) bool { return alphanumeric(path) == want }
+	want := record.Alphanumeric(name)
+	hasName := func(path string) bool { return record.Alphanumeric(path) == want }
 	value := satisfies(func(v []byte) bool { return accept(v) || bytes.ContainsRune(v, utf8.RuneError) })
 	// It also extracts the start of a broken object, which is stored as text.
 	brokenObject := query.Satisfies(textField, func(_ line.Kind, text []byte) bool {
 		return bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
 	})
-	return anyOf(query.InFields(value, hasName), brokenObject)
-}
-
-// alphanumeric returns the ASCII letters and digits of a text.
-func alphanumeric(text string) string {
-	return strings.ReplaceAll(record.LabelName(text), "_", "")
+	return anyOf(query.InFields(value, hasName), allOf(query.Shape(record.IsText), brokenObject))
 }

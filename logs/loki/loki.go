@@ -43,8 +43,8 @@ const (
 // Engine is the part of a store that this package uses.
 type Engine interface {
 	Search(context.Context, store.Search) (store.Found, error)
-	Scan(ctx context.Context, scan store.Scan,
-		newVisitor func() func(time int64, raw []byte) error) (store.Coverage, error)
+	ScanValues(ctx context.Context, scan store.Scan, needed func(blank []byte) []bool,
+		newVisitor func() func(times []int64, raw []byte) error) (store.Coverage, error)
 	Tail(ctx context.Context, q *query.Query, last string,
 		emit func(hits []store.Hit, at string, reset bool) error) error
 }

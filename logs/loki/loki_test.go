@@ -148,10 +148,11 @@ func (e hookedEngine) Search(ctx context.Context, search store.Search) (store.Fo
 	return found, err
 }
 
-func (e hookedEngine) Scan(
-	ctx context.Context, scan store.Scan, newVisitor func() func(int64, []byte) error,
+func (e hookedEngine) ScanValues(
+	ctx context.Context, scan store.Scan, needed func([]byte) []bool,
+	newVisitor func() func([]int64, []byte) error,
 ) (store.Coverage, error) {
-	_, err := e.Engine.Scan(ctx, scan, newVisitor)
+	_, err := e.Engine.ScanValues(ctx, scan, needed, newVisitor)
 	return e.coverage, err
 }
 

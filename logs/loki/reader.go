@@ -50,22 +50,6 @@ func (r *reader) process() (bool, error) {
 	return matches, nil
 }
 
-// scan passes every candidate for a query to a visitor. See [store.Store.Scan].
-func (r *request) scan(
-	q *logql.LogQuery, times timeRange, newVisitor func() func(time int64, raw []byte) error,
-) error {
-	if times.from == times.to { // The store would take 0 to 0 to mean all time.
-		return nil
-	}
-	scan := store.Scan{Query: candidates(q), From: times.from, To: times.to}
-	coverage, err := r.server.engine.Scan(r.http.Context(), scan, newVisitor)
-	if err != nil {
-		return err
-	}
-	r.splitsScanned += coverage.Searched
-	return r.checkCoverage(coverage)
-}
-
 // search returns one page of a search.
 func (r *request) search(search store.Search) (store.Found, error) {
 	if search.From == search.To {

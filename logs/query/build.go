@@ -33,6 +33,14 @@ func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Nod
 	return newTerm(Leaf{Path: path, test: satisfies, accept: accept})
 }
 
+// Shape returns a term that selects candidates by their keys and layout, without reading values. It
+// passes accept a blank line, in which every string is empty, every number is 0, and true, false, []
+// and {} are null. Where that is not available, the term matches every line, so never negate it.
+// accept must be deterministic and safe for concurrent use.
+func Shape(accept func(blank []byte) bool) *Node {
+	return newTerm(Leaf{test: satisfies, AcceptShape: accept})
+}
+
 // Matches returns a term that matches the values that contain a match of pattern. If path is "",
 // it skips the fields in except.
 func Matches(path string, pattern *regexp.Regexp, except ...string) *Node {

@@ -14,6 +14,9 @@ type Leaf struct {
 	Path string // dotted, of the values that it is about; "" for those of any field
 	test test
 
+	// AcceptShape is set only by [Shape]. Such a leaf tests no values.
+	AcceptShape func(blank []byte) bool
+
 	phrases []phrase         // of finds, any of which will do
 	first   map[uint32][]int // of many phrases: those that begin with the word of a hash
 	rest    []int            // and those whose first word has wildcards

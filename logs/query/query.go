@@ -116,6 +116,9 @@ func (n *Node) match(row, named []Cell) bool {
 	case Not:
 		return !n.Kids[0].match(row, named)
 	case Term:
+		if n.Leaf.AcceptShape != nil {
+			return true
+		}
 		for i := range row {
 			if c := &row[i]; n.Leaf.About(c.Path) && n.Leaf.Match(c.Kind, c.Plain) {
 				return true

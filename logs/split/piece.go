@@ -289,9 +289,9 @@ func (p *Piece) match(ctx context.Context, node *query.Node, in lines) (out line
 	case query.All:
 		return in, nil
 	case query.And:
-		for _, named := range []bool{true, false} { // a named field costs least, and leaves fewer lines for the others
+		for _, cheap := range []bool{true, false} { // cheap terms leave fewer lines for the others
 			for _, kid := range node.Kids {
-				if (kid.Op == query.Term && kid.Leaf.Path != "") != named {
+				if isCheap(kid) != cheap {
 					continue
 				}
 				if in, err = p.match(ctx, kid, in); err != nil {
@@ -320,6 +320,9 @@ func (p *Piece) match(ctx context.Context, node *query.Node, in lines) (out line
 		}
 		return out, err
 	}
+	if node.Leaf.AcceptShape != nil {
+		return p.matchShapes(ctx, node.Leaf, in)
+	}
 	letters := node.Leaf.Letters()
 	columns := slices.DeleteFunc(p.columnsOf(node.Leaf.Path), func(i int) bool {
 		c := &p.Block.columns[i]
@@ -332,6 +335,11 @@ func (p *Piece) match(ctx context.Context, node *query.Node, in lines) (out line
 		p.content.columns[i].match(node.Leaf, &in, &out)
 	}
 	return out, nil
+}
+
+// isCheap reports whether a node reads only one field, or no values at all.
+func isCheap(node *query.Node) bool {
+	return node.Op == query.Term && (node.Leaf.Path != "" || node.Leaf.AcceptShape != nil)
 }
 
 // match adds to out the lines of in that have a cell which fulfils a leaf.

@@ -30,11 +30,34 @@ type Scan struct {
 func (s *Store) Scan(
 	ctx context.Context, q Scan, newVisitor func() func(time int64, raw []byte) error,
 ) (Coverage, error) {
+	return s.ScanValues(ctx, q, nil, func() func([]int64, []byte) error {
+		visit := newVisitor()
+		return func(times []int64, raw []byte) error {
+			for _, time := range times {
+				if err := visit(time, raw); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+	})
+}
+
+// ScanValues is a faster [Store.Scan] for callers that use only some values of each line. Given a
+// blank line (see [query.Shape]), needed returns whether each scalar of such lines is needed. It is
+// called concurrently. If it is nil, all scalars are needed.
+//
+// ScanValues may leave the other scalars blank. It may pass lines that are then identical in one
+// call, with the time of each.
+func (s *Store) ScanValues(
+	ctx context.Context, q Scan, needed func(blank []byte) []bool,
+	newVisitor func() func(times []int64, raw []byte) error,
+) (Coverage, error) {
 	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
 	defer end()
 	err := l.eachBlock(ctx, func() blockReader {
 		visit := newVisitor()
-		var lines split.LineReader
+		lines := split.LineReader{Needed: needed}
 		return func(block place) error {
 			if err := lines.Open(ctx, block.piece, &l.question, block.granules); err != nil {
 				l.fail(block.split.ID, err)

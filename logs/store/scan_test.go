@@ -55,7 +55,7 @@ func (a *asked) checkScan(t testing.TB, s *Store) {
 		want = append(want, fmt.Sprint(r.at, " ", r.raw))
 	}
 	slices.Sort(want)
-	got, coverage := scanLines(t, s, Scan{a.Search.Query, a.Search.From, a.Search.To})
+	got, coverage := scanLines(t, s, Scan{Query: a.Search.Query, From: a.Search.From, To: a.Search.To})
 	if !slices.Equal(want, got) || !coverage.Complete {
 		t.Errorf("scan of %q: %+v (-want +got):\n%.2000s", a.text, coverage, cmp.Diff(want, got))
 	}

@@ -1,0 +1,156 @@
+package loki
+
+import (
+	"bytes"
+
+	"dongne/logs/logql"
+	"dongne/logs/logql/metric"
+	"dongne/logs/record"
+	"dongne/logs/store"
+)
+
+const (
+	maxCacheBytes   = 1 << 20 // of the samples that one worker remembers
+	cacheEntryBytes = 96      // in addition to the record and the labels
+)
+
+// sample is the result of a pipeline for one record.
+type sample struct {
+	isKept bool
+	labels []byte // encoded by metric.AppendLabel
+	value  float64
+}
+
+// sampling describes which samples to read.
+type sampling struct {
+	aggregation *logql.RangeAggregation
+	times       timeRange
+	covers      func(time int64) bool // selects times within the range; nil selects all
+	inferred    []string              // see inferLabels
+	streamsOnly bool                  // samples have only their stream labels
+
+	// needs lists everything that a sample depends on. If it is nil, a sample may depend on the
+	// complete record and on its time.
+	needs *record.Needs
+}
+
+// needsOf returns the needs of an aggregation, or nil if they are not known.
+func needsOf(aggregation *logql.RangeAggregation) *record.Needs {
+	inputs, ok := aggregation.Inputs()
+	if !ok {
+		return nil
+	}
+	return &record.Needs{Names: inputs.Names, ReadsJSON: inputs.ReadsJSON, ReadsText: inputs.ReadsText}
+}
+
+// sampleVisitor receives a sample and its times, of which at least the first is covered.
+type sampleVisitor func(times []int64, s sample) error
+
+// readSamples passes the samples that the pipeline keeps to one visitor per worker.
+//
+// The store reads only the values that the query needs, and leaves the others blank. Most records
+// are then identical to an earlier one, so the pipeline runs only on the few distinct ones.
+func (r *request) readSamples(s sampling, newVisitor func() sampleVisitor) error {
+	if s.times.from == s.times.to { // The store would take 0 to 0 to mean all time.
+		return nil
+	}
+	var needed func(blank []byte) []bool
+	if s.needs != nil {
+		needed = s.needs.Scalars
+	}
+	scan := store.Scan{Query: candidates(s.aggregation.Query), From: s.times.from, To: s.times.to}
+	coverage, err := r.server.engine.ScanValues(r.http.Context(), scan, needed,
+		func() func([]int64, []byte) error {
+			reader := newReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
+			worker := &sampler{sampling: s, reader: reader, visit: newVisitor()}
+			return worker.read
+		})
+	if err != nil {
+		return err
+	}
+	r.splitsScanned += coverage.Searched
+	return r.checkCoverage(coverage)
+}
+
+// sampler turns the records of one worker into samples.
+type sampler struct {
+	sampling
+	reader     *reader
+	visit      sampleVisitor
+	labels     []byte
+	cache      map[string]sample // by record
+	cacheBytes int
+}
+
+// read visits the samples of a record that occurs at the given times.
+func (s *sampler) read(times []int64, raw []byte) error {
+	for len(times) > 0 {
+		if s.covers != nil && !s.covers(times[0]) {
+			times = times[1:]
+			continue
+		}
+		shared := len(times)
+		if s.needs == nil {
+			shared = 1
+		}
+		result, err := s.lookUp(times[0], raw)
+		if err == nil && result.isKept {
+			err = s.visit(times[:shared], result)
+		}
+		if err != nil {
+			return err
+		}
+		times = times[shared:]
+	}
+	return nil
+}
+
+// lookUp returns the sample of a record, from the cache if possible.
+func (s *sampler) lookUp(time int64, raw []byte) (sample, error) {
+	if s.needs == nil || s.needs.ReadsText { // Complete texts rarely repeat.
+		return s.evaluate(time, raw)
+	}
+	if cached, ok := s.cache[string(raw)]; ok {
+		return cached, nil
+	}
+	result, err := s.evaluate(time, raw)
+	size := cacheEntryBytes + len(raw) + len(result.labels)
+	if err != nil || size > maxCacheBytes {
+		return result, err
+	}
+	if s.cache == nil || s.cacheBytes+size > maxCacheBytes {
+		s.cache, s.cacheBytes = map[string]sample{}, 0
+	}
+	result.labels = bytes.Clone(result.labels)
+	s.cache[string(raw)] = result
+	s.cacheBytes += size
+	return result, nil
+}
+
+// evaluate runs the pipeline. The sample's labels are valid until the next call.
+func (s *sampler) evaluate(time int64, raw []byte) (sample, error) {
+	s.reader.load(time, raw)
+	if matches, err := s.reader.process(); !matches {
+		return sample{}, err
+	}
+	s.labels = s.labels[:0]
+	for _, label := range s.reader.pipeline.Labels() {
+		if !s.streamsOnly || label.Kind == logql.Stream {
+			s.labels = metric.AppendLabel(s.labels, label.Name, label.Value)
+		}
+	}
+	return sample{true, s.labels, s.reader.pipeline.Value()}, nil
+}
+
+// streamNeeds returns the needs of an aggregation without a by clause, if only the stream labels of
+// its samples are used. It returns nil if the query has stages.
+func streamNeeds(aggregation *logql.RangeAggregation, inferred []string) *record.Needs {
+	if aggregation.Query.HasStages() {
+		return nil
+	}
+	ungrouped := *aggregation
+	ungrouped.Grouping = &logql.Grouping{}
+	needs := needsOf(&ungrouped)
+	needs.Inferred = inferred
+	return needs
+}

@@ -1,0 +1,157 @@
+package loki
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
+	"dongne/logs/format"
+	"dongne/logs/logql"
+	"dongne/logs/logql/metric"
+	"dongne/logs/record"
+	"dongne/logs/store"
+)
+
+// aggregation returns a metric query that is likely to produce a sample from the given record.
+func (g generator) aggregation(raw []byte) string {
+	name := func() string {
+		key := record.LabelName(unescape(pick(g, testKeys...)))
+		return pick(g, key, key, key+"_extracted", "detected_level", "__error__", "x")
+	}
+	query := pick(g, g.query(raw), "{}", "{} | json", "{} | json") + pick(g, "", "", "", "",
+		`| json x="http.status"`, `| json x="app[0].host"`, "| unpack", "| keep "+name(),
+		"| drop "+name(), "| drop __error__", `| label_format x="{{__timestamp__}}"`,
+		fmt.Sprintf(`| %s != "pay" or %s > 200`, name(), name()))
+	query += pick(g, "", `| __error__=""`, `| __error__=""`)
+	by := strings.Join([]string{name(), name()}[:g.IntN(3)], ",")
+	return pick(g,
+		fmt.Sprintf("sum by (%s) (count_over_time(%s [1h]))", by, query),
+		fmt.Sprintf("sum by (%s) (count_over_time(%s [1h]))", by, query),
+		fmt.Sprintf("sum by (%s) (bytes_over_time(%s [1h]))", by, query),
+		fmt.Sprintf(`sum by (%s) (sum_over_time(%s | unwrap status | __error__="" [1h]))`, by, query))
+}
+
+// TestSamplesMatchPlainEvaluation compares readSamples, which skips columns and reuses samples,
+// with a run of the pipeline on every complete record.
+func TestSamplesMatchPlainEvaluation(t *testing.T) {
+	for _, seed := range testsize.Seeds(t, 1, 64) {
+		g := generator{rand.New(rand.NewPCG(seed, 1))}
+		lines := openStore(t)
+		records := g.fill(t, lines)
+		found, err := lines.Search(t.Context(), store.Search{Query: candidates(&logql.LogQuery{}), Limit: maxLimit})
+		testcheck.NoError(t, err)
+		r := &request{server: &server{engine: lines}, http: httptest.NewRequest("GET", "/", nil)}
+
+		const queries = 600
+		var shortened int
+		for range queries {
+			text := g.aggregation(pick(g, records...))
+			expr, err := logql.Parse(text)
+			if err != nil {
+				t.Fatalf("%s: %v", text, err)
+			}
+			s := sampling{times: timeRange{-1 << 62, 1 << 62}}
+			s.aggregation = expr.(*logql.VectorAggregation).Operand.(*logql.RangeAggregation)
+			s.needs = needsOf(s.aggregation)
+			if g.IntN(8) == 0 {
+				s.aggregation.Grouping = nil
+				s.inferred, s.streamsOnly = []string{"app", "level"}, true
+				s.needs = streamNeeds(s.aggregation, s.inferred)
+			}
+			want, wantErrors := plainSamples(s, found.Hits)
+			got, err := collectSamples(r, s)
+			if err != nil || len(wantErrors) > 0 {
+				if err == nil || !slices.Contains(wantErrors, err.Error()) {
+					t.Fatalf("seed %d: %s: got error %v, want one of %q", seed, text, err, wantErrors)
+				}
+				continue
+			}
+			if !slices.Equal(want, got) {
+				t.Fatalf("seed %d: %s (-want +got):\n%s", seed, text, cmp.Diff(want, got))
+			}
+			if s.needs != nil && len(want) > 0 {
+				shortened++
+			}
+		}
+		if shortened < queries/4 {
+			t.Errorf("only %d queries skip columns and have samples", shortened)
+		}
+	}
+}
+
+// fill stores random records, some in a split and some in memory. Each has copies with other
+// values, so that columns get dictionaries.
+func (g generator) fill(t *testing.T, lines *store.Store) (records [][]byte) {
+	reader, err := format.New("", "")
+	testcheck.NoError(t, err)
+	builder := record.Builder{Reader: reader, Now: now * 1e9}
+	for batch := range 2 {
+		var entries []store.Entry
+		for range 70 {
+			raw := string(g.record(&builder))
+			for range 1 + g.IntN(5) {
+				similar := strings.Replace(raw, `"pay"`, pick(g, `"pay"`, `"warn"`), 1)
+				similar = strings.Replace(similar, ":500", pick(g, ":500", ":404"), 1)
+				similar = strings.Replace(similar, `20:33:20Z"`, pick(g, `20:33:20Z"`, `20:33:19Z"`), 1)
+				records = append(records, []byte(similar))
+				entries = append(entries, store.Entry{Line: []byte(similar)})
+			}
+		}
+		_, err := lines.Append(t.Context(), "", entries)
+		testcheck.NoError(t, err)
+		if batch == 0 {
+			testcheck.NoError(t, lines.Compact(t.Context()))
+		}
+	}
+	return records
+}
+
+func plainSamples(s sampling, hits []store.Hit) (samples, errors []string) {
+	reader := newReader(logql.NewSampler(s.aggregation, logql.Env{}), s.inferred)
+	for _, hit := range hits {
+		reader.load(hit.Time, hit.Line)
+		matches, err := reader.process()
+		if err != nil {
+			errors = append(errors, err.Error())
+		}
+		if !matches {
+			continue
+		}
+		var labels []byte
+		for _, label := range reader.pipeline.Labels() {
+			if !s.streamsOnly || label.Kind == logql.Stream {
+				labels = metric.AppendLabel(labels, label.Name, label.Value)
+			}
+		}
+		samples = append(samples, fmt.Sprintf("%d %q %v", hit.Time, labels, reader.pipeline.Value()))
+	}
+	slices.Sort(samples)
+	return samples, errors
+}
+
+func collectSamples(r *request, s sampling) ([]string, error) {
+	var byWorker []*[]string
+	err := r.readSamples(s, func() sampleVisitor {
+		samples := new([]string)
+		byWorker = append(byWorker, samples)
+		return func(times []int64, s sample) error {
+			for _, time := range times {
+				*samples = append(*samples, fmt.Sprintf("%d %q %v", time, s.labels, s.value))
+			}
+			return nil
+		}
+	})
+	var all []string
+	for _, samples := range byWorker {
+		all = append(all, *samples...)
+	}
+	slices.Sort(all)
+	return all, err
+}

@@ -1,0 +1,67 @@
+package record
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"dongne/logs/line"
+)
+
+// Needs lists the parts of an [Entry] that a reader uses, besides its labels.
+type Needs struct {
+	Names     []string // of metadata, of fields, and of the members of a JSON text
+	Inferred  []string // further names, for records without labels
+	ReadsJSON bool     // the reader parses the text as JSON, but uses only the named members
+	ReadsText bool     // the reader uses any part of the text
+}
+
+// Scalars reports for each scalar of a record whether the reader may depend on its value. The
+// result is the same for all records that differ only in their scalars, and errs towards true.
+func (n Needs) Scalars(raw []byte) []bool {
+	e := new(Viewer).View(raw)
+	e.scan()
+	// A blank label may stand for {}, which is no label.
+	if !slices.ContainsFunc(e.Labels, func(l Label) bool { return l.Value != nil }) {
+		n.Names = slices.Concat(n.Names, n.Inferred)
+	}
+	needed := make([]bool, len(e.cells))
+	for i, cell := range e.cells {
+		section := bytes.Count(raw[:cell.Start], []byte{separator})
+		switch {
+		case cell.Kind != line.String && cell.Kind != line.Number:
+			needed[i] = true // [] and {} are part of the structure.
+		case section == labelsSection && hasSections(raw):
+			needed[i] = true
+		case int(cell.Start) < e.textEnd:
+			needed[i] = n.ReadsText || n.ReadsJSON
+		case e.IsObject && n.ReadsText:
+			needed[i] = true
+		}
+		needed[i] = needed[i] || n.mayName(e.shape.paths[i])
+	}
+	if slices.Contains(n.Names, "level") || slices.Contains(n.Names, "detected_level") {
+		for _, cell := range e.shape.levelCells {
+			needed[cell.At] = true
+		}
+	}
+	return needed
+}
+
+// mayName reports whether a name may refer to the value at path, or to an array or object that
+// contains it. Readers differ in their prefixes and punctuation, so it ignores both.
+func (n Needs) mayName(path string) bool {
+	letters := Alphanumeric(path)
+	return slices.ContainsFunc(n.Names, func(name string) bool {
+		return strings.Contains(letters, Alphanumeric(name))
+	})
+}
+
+// IsText reports whether the line of a record is plain text, and not a JSON object. The result is
+// the same for all records that differ only in their scalars.
+func IsText(raw []byte) bool {
+	return bytes.HasPrefix(raw, []byte(textPrefix)) && raw[len(raw)-1] != bareMarker
+}
+
+// Alphanumeric returns the ASCII letters and digits of a path or a name.
+func Alphanumeric(name string) string { return strings.ReplaceAll(LabelName(name), "_", "") }
