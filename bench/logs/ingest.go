@@ -16,8 +16,8 @@ import (
 
 const (
 	batchBytes = 1_000_000
-	clients    = 4                      // that send batches, one at a time each
-	busyTime   = 100 * time.Millisecond // before a batch that was refused for now is sent again
+	clients    = 4                      // each sends one batch at a time
+	busyTime   = 100 * time.Millisecond // the delay before a retry after status 429
 )
 
 // ingest sends all lines, and returns the first batch and the cost so far.
@@ -32,9 +32,13 @@ func (s *service) ingest(ctx context.Context, d *dataset, post poster) (first ba
 	return first, l, errors.Join(err, s.connect(ctx))
 }
 
-// load sends all lines, lets the service put them in order, and fails unless it then has each once.
+// load sends all lines and compacts them. It fails unless the service then has each line once.
 func (s *service) load(ctx context.Context, d *dataset) (loaded, error) {
-	first, l, err := s.ingest(ctx, d, batch.post)
+	post := batch.post
+	if d.pushed {
+		post = pushTo("/loki/api/v1/push")
+	}
+	first, l, err := s.ingest(ctx, d, post)
 	if err != nil {
 		return l, err
 	}
@@ -46,8 +50,10 @@ func (s *service) load(ctx context.Context, d *dataset) (loaded, error) {
 		return l, err
 	}
 	l.settled = cpu.Seconds()
-	if err := first.post(ctx, s.conn); err != nil {
-		return l, fmt.Errorf("resend the first batch: %w", err)
+	if !d.pushed { // Only /ingest batches are sent with an idempotency key.
+		if err := first.post(ctx, s.conn); err != nil {
+			return l, fmt.Errorf("resend the first batch: %w", err)
+		}
 	}
 	text, err := s.conn.Get("/stats")
 	if err != nil {
@@ -133,7 +139,7 @@ func (b batch) post(ctx context.Context, conn *load.HTTP) error {
 	if err != nil {
 		return err
 	}
-	var got struct{ Accepted int } // those that the service had before included
+	var got struct{ Accepted int } // includes duplicates
 	if err := json.Unmarshal(body, &got); err != nil || status != http.StatusOK || got.Accepted != b.lines {
 		return fmt.Errorf("batch %d of %d lines: status %d: %.500s", b.number, b.lines, status, body)
 	}

@@ -9,6 +9,8 @@
 //     FTS5. If -peer-lines gives the peers fewer lines, dongne is measured again on those lines.
 //   - cold: finding a trace ID with empty caches, in a bucket that takes 50 ms per request.
 //   - victoria: the CPU time of ingestion and queries, compared with VictoriaLogs.
+//   - logql: the CPU time of two LogQL dashboard queries, one with json and one with pattern,
+//     compared with VictoriaLogs. Both systems receive the same requests of Loki's push API.
 //
 // Every query result is compared with a naive scan of the lines. The peers run as their own
 // command-line programs, and are skipped if they are not installed. SQLite is not configured to
@@ -39,16 +41,16 @@ import (
 type options struct {
 	report.Options
 	lines     int
-	peerLines int // 0: as many
-	asks      int // of a question, at most
+	peerLines int // 0 for the same as lines
+	asks      int // the maximum number of runs of a query
 	seed      uint64
 	profile   string
-	public    string // folder
+	public    string // a directory
 }
 
 func main() {
 	var o options
-	o.Register(0.5, "ours", "victoria", "peers", "cold")
+	o.Register(0.5, "ours", "victoria", "logql", "peers", "cold")
 	flag.IntVar(&o.lines, "lines", 100_000, "number of log lines to generate")
 	flag.IntVar(&o.peerLines, "peer-lines", 0,
 		"number of log lines in the peers part; if 0, the same as -lines")
@@ -63,7 +65,7 @@ func main() {
 	report.Main("logs", o.Options, o.run)
 }
 
-// run measures and prints. What goes wrong with a system stands in its row, and in the error.
+// run measures and prints the results. A system's failure appears in its row and in the error.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	r.Step("building logs")
 	program, err := proc.Build(ctx, r.Dir, "dongne/logs")
@@ -89,6 +91,7 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 	}
 	r.Part("cold", 1, func(ctx context.Context) error { return b.cold(ctx, d) })
 	r.Part("victoria", 4, b.versus)
+	r.Part("logql", 3, b.dashboards)
 	r.Part("peers", 6, func(ctx context.Context) error {
 		few := d
 		if apart {

@@ -9,30 +9,32 @@ import (
 	"dongne/bench/logs/day"
 )
 
-// question is one query, in the words of every system, and its true answer.
+// question is one query in the language of every system, with its true result.
 type question struct {
 	name string
-	goal float64 // ms that ours may take; 0: no goal
-	path string  // of ours
-	// grep is a shell command with $READ, which greps in compressed files, $DAY, $HOUR and $LAST; sql is a statement, and logsql a query of VictoriaLogs.
-	// They print as many lines as truth.rows says; empty: the system is not asked.
+	goal float64 // the latency goal of the logs service in ms, or 0
+	path string  // the request to the logs service
+	// grep is a shell command that can use $READ, which searches compressed files, $DAY, $HOUR and
+	// $LAST. sql is for SQLite, and logsql for VictoriaLogs. Each prints truth.rows lines. A system
+	// is skipped if its query is empty.
 	grep, sql, logsql string
 	truth             truth
 }
 
-// truth learns from every line what the answer is.
+// truth computes the expected result of a query from all lines.
 type truth interface {
 	add(e *entry)
-	check(a *answer) error // of ours
-	rows() int             // of a peer's answer
+	check(a *answer) error // verifies a response of the logs service
+	rows() int             // the number of rows in a peer's response
 }
 
 // dataset is the lines of a run and the questions on them.
 type dataset struct {
 	seed      uint64
-	source    func() source // of the same lines each time
+	source    func() source // returns the same lines each time
 	lines     int
 	bytes     int
+	pushed    bool // the lines are sent with labels, by Loki's push API
 	questions []*question
 }
 
@@ -40,13 +42,13 @@ type dataset struct {
 type source interface{ Append(dst []byte) []byte }
 
 const (
-	hour      = "14" // of the question on one hour
+	hour      = "14" // for queries that cover one hour
 	foundMax  = 10_000
 	newestMax = 100
 	wordsFrom = " from words join log on log.rowid = words.rowid where words match "
 )
 
-// gather writes the lines of a day once and learns the answers.
+// gather generates the lines of a day, and computes the expected results.
 func gather(ctx context.Context, seed uint64, lines int) (*dataset, error) {
 	d := &dataset{seed: seed, lines: lines, questions: questions(day.TraceID(seed, uint64(lines/5)))}
 	d.source = func() source { return day.New(seed, lines) }
@@ -78,7 +80,7 @@ func (d *dataset) each(f func(line []byte) error) error {
 	return nil
 }
 
-// questions are all that is asked.
+// questions returns the queries for the generated lines.
 func questions(trace string) []*question {
 	const absent = "xylophone"
 	return []*question{

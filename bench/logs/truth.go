@@ -12,27 +12,35 @@ import (
 	"time"
 )
 
-// answer is what ours says to any question.
+// answer is a response of the logs service to any query.
 type answer struct {
 	Items []struct {
 		Time          time.Time
-		Line          json.RawMessage   // of a search
-		By            map[string]string // of an aggregation, as all that follows
+		Line          json.RawMessage   // for a search
+		By            map[string]string // for an aggregation, like the remaining fields
 		Count         int
 		Min, Max, Sum float64
 		P             map[string]float64
 	}
 	Total    int
 	Coverage struct{ Complete bool }
+
+	Status string // Loki's API has only Status and Data.
+	Data   struct {
+		Result []struct {
+			Metric map[string]string
+			Values [][2]json.Number
+		}
+	}
 }
 
-// check compares an answer of ours with the truth.
+// check compares a response of the logs service with the true result.
 func (q *question) check(body []byte) error {
 	var a answer
 	if err := json.Unmarshal(body, &a); err != nil {
 		return fmt.Errorf("decode the response: %w: %.200q", err, body)
 	}
-	if !a.Coverage.Complete {
+	if !a.Coverage.Complete && a.Status != "success" {
 		return fmt.Errorf("the response is incomplete: %.200q", body)
 	}
 	return q.truth.check(&a)
@@ -72,7 +80,7 @@ func compare(count int, sum uint64, wantCount int, wantSum uint64) error {
 	return nil
 }
 
-// newest is the lines with the latest times, the first the latest.
+// newest is the most recent lines, newest first.
 type newest []timed
 
 type timed struct {
@@ -133,7 +141,7 @@ func (t *total) check(a *answer) error {
 
 // groups counts lines by time and a field.
 type groups struct {
-	interval int // minutes; 0: one for the day
+	interval int // in minutes; 0 for the entire day
 	by       string
 	counts   map[group]int
 }
@@ -175,7 +183,7 @@ func (g *groups) check(a *answer) error {
 	return nil
 }
 
-// spread is how a field's numbers are spread.
+// spread is the distribution of a field's numbers.
 type spread struct {
 	key     string
 	numbers []float64
@@ -183,8 +191,8 @@ type spread struct {
 }
 
 const (
-	rankTolerance  = 0.002 // of all numbers, that a percentile may be off
-	valueTolerance = 0.01  // of the number, beyond that
+	rankTolerance  = 0.002 // the allowed error of a percentile's rank, as a fraction
+	valueTolerance = 0.01  // the allowed relative error of its value
 	sumTolerance   = 1e-9
 )
 

@@ -18,10 +18,10 @@ const (
 	victoriaModule  = "github.com/VictoriaMetrics/VictoriaLogs"
 	victoriaVersion = "v1.52.2"
 
-	mergeTime = 500 * time.Millisecond // in which a merge that was asked for begins
+	mergeTime = 500 * time.Millisecond // the time that a requested merge needs to start
 )
 
-// victoria builds VictoriaLogs. It acknowledges lines before they are on disk, which is in its favour.
+// victoria builds VictoriaLogs. It acknowledges lines before they are on disk, which favors it.
 func victoria(ctx context.Context, dir string) system {
 	program, err := proc.Install(ctx, dir, victoriaModule+"/app/victoria-logs", victoriaVersion)
 	if err != nil {
@@ -55,9 +55,13 @@ func postVictoria(b batch, _ context.Context, conn *load.HTTP) error {
 	return err
 }
 
-// loadVictoria sends all lines, and has them merged.
+// loadVictoria sends all lines, and waits until they are merged.
 func (s *service) loadVictoria(ctx context.Context, d *dataset) (loaded, error) {
-	_, l, err := s.ingest(ctx, d, postVictoria)
+	post := postVictoria
+	if d.pushed {
+		post = pushTo("/insert/loki/api/v1/push?_msg_field=msg")
+	}
+	_, l, err := s.ingest(ctx, d, post)
 	if err != nil {
 		return l, err
 	}
@@ -96,6 +100,9 @@ func (s *service) askVictoria(_ context.Context, q *question) (time.Duration, er
 	}
 	if t, ok := q.truth.(*total); ok && !bytes.Contains(answer, fmt.Appendf(nil, `"%d"`, t.count)) {
 		return 0, fmt.Errorf("got %s, want %d", answer, t.count)
+	}
+	if p, ok := q.truth.(*panel); ok {
+		return took, p.checkVictoria(answer)
 	}
 	return took, nil
 }

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"dongne/bench/logs/day"
+)
+
+const (
+	panelStep     = 5 * time.Minute
+	accessPattern = `<ip> - <user> [<_>] "<method> <path> <_>" <status> <size> "<_>" "<agent>"`
+)
+
+// panels returns the queries of two dashboard panels. VictoriaLogs splits JSON lines into fields
+// when it receives them, so its first query needs no parser. Its word filters use its index.
+func panels() []*question {
+	return []*question{
+		{
+			name: "json",
+			path: rangeQuery(`sum by (service, status) (count_over_time(` +
+				`{job="app"} | json | status >= 400 [5m]))`),
+			logsql: `{job="app"} status:>=400 | stats by (_time:5m, service, status) count() lines`,
+			truth: newPanel([]string{"service", "status"}, func(e *entry) bool {
+				return !isAccessLine(e) && string(e.get("status")) >= "400"
+			}),
+		},
+		{
+			name: "pattern",
+			path: rangeQuery(`sum by (status) (count_over_time({job="nginx"} |= "/listings" ` +
+				"| pattern `" + accessPattern + "` " + `| method = "GET" [5m]))`),
+			logsql: `{job="nginx"} "/listings" | extract '` + accessPattern + `' ` +
+				`| filter method:=GET | stats by (_time:5m, status) count() lines`,
+			truth: newPanel([]string{"status"}, func(e *entry) bool {
+				return isAccessLine(e) && string(e.get("method")) == "GET" &&
+					bytes.Contains(e.get("path"), []byte("/listings"))
+			}),
+		},
+	}
+}
+
+// rangeQuery returns the path of a LogQL query whose windows cover the day.
+func rangeQuery(query string) string {
+	midnight, _ := time.Parse(time.DateOnly, day.Date)
+	return fmt.Sprintf("/loki/api/v1/query_range?start=%d&end=%d&step=%s&query=%s",
+		midnight.UnixNano(), midnight.Add(24*time.Hour).UnixNano(), panelStep, url.QueryEscape(query))
+}
+
+// gatherPanels returns generated lines that are pushed with labels, and the panels' true results.
+func gatherPanels(ctx context.Context, seed uint64, lines int) (*dataset, error) {
+	d := &dataset{seed: seed, lines: lines, pushed: true, questions: panels()}
+	d.source = func() source { return day.New(seed, lines) }
+	return d, d.learn(ctx)
+}
+
+// dashboards compares the CPU time of LogQL queries with that of their equivalents in VictoriaLogs.
+func (b *benchmark) dashboards(ctx context.Context) error {
+	d, err := gatherPanels(ctx, b.seed, b.lines)
+	if err != nil {
+		return err
+	}
+	b.Step("building VictoriaLogs")
+	peer := victoria(ctx, b.Dir)
+	results := b.measureAll(ctx, []system{ours(b.program, ""), peer}, d)
+	results.Table("ms of CPU time per dashboard query; every result is verified",
+		d.columns("cpu", twoDecimals)...)
+	for _, q := range d.questions {
+		ratio := results.Ratio(oursName, peer.name, q.name+" cpu")
+		b.Goal("dongne ÷ "+victoriaName+", CPU for LogQL with "+q.name, "≤", ratio, 1)
+	}
+	return nil
+}
+
+// panel is the true result of a query that counts lines by time and by some fields. A LogQL window
+// includes its end, and a bucket of VictoriaLogs includes its start, so it counts both ways.
+type panel struct {
+	by               []string
+	match            func(e *entry) bool
+	windows, buckets map[point]int
+}
+
+// point identifies one count of a panel.
+type point struct {
+	unixSeconds int64  // the end of a window, or the start of a bucket
+	series      string // the values of the fields
+}
+
+func newPanel(by []string, match func(e *entry) bool) *panel {
+	return &panel{by: by, match: match, windows: map[point]int{}, buckets: map[point]int{}}
+}
+
+func (p *panel) series(get func(field string) string) string {
+	var values []string
+	for _, field := range p.by {
+		values = append(values, get(field))
+	}
+	return strings.Join(values, " ")
+}
+
+func (p *panel) add(e *entry) {
+	if !p.match(e) {
+		return
+	}
+	at, _ := time.Parse(time.RFC3339Nano, string(e.get("time"))) // pushBody checks it
+	series := p.series(func(field string) string { return string(e.get(field)) })
+	p.windows[point{at.Add(panelStep - 1).Truncate(panelStep).Unix(), series}]++
+	p.buckets[point{at.Truncate(panelStep).Unix(), series}]++
+}
+
+func (p *panel) rows() int { return len(p.buckets) }
+
+// check compares a response of Loki's API with the true result.
+func (p *panel) check(a *answer) error {
+	got := map[point]int{}
+	for _, result := range a.Data.Result {
+		series := p.series(func(field string) string { return result.Metric[field] })
+		for _, value := range result.Values {
+			seconds, _ := value[0].Int64() // An invalid number fails the comparison.
+			count, _ := value[1].Int64()
+			got[point{seconds, series}] += int(count)
+		}
+	}
+	return comparePoints(got, p.windows)
+}
+
+// checkVictoria compares a response of VictoriaLogs with the true result.
+func (p *panel) checkVictoria(body []byte) error {
+	got := map[point]int{}
+	for line := range bytes.Lines(body) {
+		var row map[string]string
+		if err := json.Unmarshal(line, &row); err != nil {
+			return fmt.Errorf("decode %q: %w", line, err)
+		}
+		start, _ := time.Parse(time.RFC3339, row["_time"]) // An invalid value fails the comparison.
+		count, _ := strconv.Atoi(row["lines"])
+		got[point{start.Unix(), p.series(func(field string) string { return row[field] })}] += count
+	}
+	return comparePoints(got, p.buckets)
+}
+
+func comparePoints(got, want map[point]int) error {
+	if !maps.Equal(got, want) {
+		return fmt.Errorf("got %d points, which differ from the %d expected points", len(got), len(want))
+	}
+	return nil
+}

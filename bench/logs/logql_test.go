@@ -1,0 +1,28 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"dongne/bench/proc"
+)
+
+func TestPanelsAreVerified(t *testing.T) {
+	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/logs")
+	if err != nil {
+		t.Fatal(err)
+	}
+	d, err := gatherPanels(t.Context(), 1, 3000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := measureSystem(t.Context(), ours(program, ""), t.TempDir(), d, tiny); err != nil {
+		t.Fatal(err)
+	}
+	for _, q := range d.questions {
+		err := q.check([]byte(`{"status":"success","data":{"result":[]}}`))
+		if err == nil || !strings.Contains(err.Error(), "expected points") {
+			t.Errorf("%s: an empty result gives the error %v", q.name, err)
+		}
+	}
+}
