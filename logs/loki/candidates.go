@@ -164,10 +164,10 @@ var escapeEnd = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
 // fragments returns the longest parts of a text that, wherever the text appears in JSON, lie within
 // one key or value and outside any escape sequence.
 func fragments(text string) []string {
+	isDelimiter := func(c rune) bool { return c == utf8.RuneError || strings.ContainsRune(`"{}[]:,`, c) }
 	var parts []string
 	for afterBackslash := range strings.SplitSeq(text, `\`) { // The text itself may follow one.
 		unescaped := afterBackslash[len(escapeEnd.FindString(afterBackslash)):]
-		isDelimiter := func(c rune) bool { return c == utf8.RuneError || strings.ContainsRune(`"{}[]:,`, c) }
 		for part := range strings.FieldsFuncSeq(unescaped, isDelimiter) {
 			if trimmed := strings.TrimSpace(part); trimmed != "" {
 				parts = append(parts, trimmed)

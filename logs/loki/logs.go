@@ -10,6 +10,7 @@ import (
 
 	"dongne/logs/logql"
 	"dongne/logs/logql/metric"
+	"dongne/logs/record"
 	"dongne/logs/store"
 )
 
@@ -26,9 +27,14 @@ func (r *request) queryLogs(w http.ResponseWriter, q *logql.LogQuery, times time
 	if err != nil {
 		return err
 	}
-	inferred, err := r.inferLabels(q, times)
-	if err != nil {
-		return err
+	var inferred []string
+	var viewer record.Viewer
+	needsLabels := func(hit store.Hit) bool { return len(viewer.View(hit.Line).Labels) == 0 }
+	if slices.ContainsFunc(hits, needsLabels) {
+		inferred, err = r.inferLabels(q, times)
+		if err != nil {
+			return err
+		}
 	}
 	streams, err := r.groupByStream(newReader(logql.NewPipeline(q, r.env()), inferred), hits)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"dongne/internal/serve"
 	"dongne/logs/api"
@@ -16,7 +17,10 @@ import (
 	"dongne/logs/store"
 )
 
-const maxTails = 256 // concurrent WebSockets
+const (
+	maxTails           = 256              // concurrent WebSockets
+	firstSearchTimeout = 30 * time.Second // for the lines that exist when a tail starts
+)
 
 // tail sends the newest lines that match over a WebSocket, and then each new line that matches.
 func (r *request) tail(w http.ResponseWriter) error {
@@ -96,9 +100,15 @@ func (r *request) newFollower() (*follower, error) {
 func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	defer f.request.release()
 	if f.initial != nil {
-		return f.send(slices.DeleteFunc(hits, func(h store.Hit) bool { return f.initial[h.ID] }), skipped)
+		wasSent := func(hit store.Hit) bool { return f.initial[hit.ID] }
+		return f.send(slices.DeleteFunc(hits, wasSent), skipped)
 	}
-	hits, err := f.request.findLines(f.query, timeRange{f.from, math.MaxInt64}, false)
+	r := f.request
+	ctx, cancel := context.WithTimeout(r.http.Context(), firstSearchTimeout)
+	defer cancel()
+	search := &request{server: r.server, http: r.http.WithContext(ctx), form: r.form, started: r.started}
+	defer search.release()
+	hits, err := search.findLines(f.query, timeRange{f.from, math.MaxInt64}, false)
 	if err != nil {
 		return err
 	}

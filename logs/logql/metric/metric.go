@@ -6,7 +6,7 @@
 // per step. Then the vector aggregations (aggregate.go) and binary operators (binary.go) run one
 // step at a time.
 //
-// The semantics are those of https://grafana.com/docs/loki/latest/query/metric_queries/. Where that
+// The results are defined by https://grafana.com/docs/loki/latest/query/metric_queries/. Where that
 // page is silent, the comments cite files in Loki's pkg/logql.
 package metric
 
