@@ -54,6 +54,15 @@ func SyslogLevel(priority int) string {
 // LevelNamed returns the level that a word or a number means, or "" if it has no common meaning.
 func LevelNamed(text string) string { return commonScale.level(text) }
 
+// PossibleLevels returns every level that the value of a level field can mean. For a number, that
+// depends on the other fields of its line. The result may have duplicates and empty strings.
+func PossibleLevels(text string) (levels [messageScale]string) {
+	for s := range messageScale {
+		levels[s] = s.level(text)
+	}
+	return levels
+}
+
 func (s scale) level(text string) string {
 	if text == "" || len(text) > maxLevelBytes {
 		return ""

@@ -127,8 +127,12 @@ func levelCandidates(m *logql.Matcher) *query.Node {
 		cells, levelFields := line.LevelCells([]string{path})
 		return len(cells) > levelFields
 	}
-	named := satisfies(func(v []byte) bool { return m.Matches([]byte(line.LevelNamed(string(v)))) })
-	inMessage := satisfies(func(v []byte) bool { return m.Matches([]byte(line.LevelIn(v))) })
+	isWanted := func(level string) bool { return m.Matches([]byte(level)) }
+	named := satisfies(func(value []byte) bool {
+		levels := line.PossibleLevels(string(value))
+		return slices.ContainsFunc(levels[:], isWanted)
+	})
+	inMessage := satisfies(func(value []byte) bool { return isWanted(line.LevelIn(value)) })
 	return anyOf(query.InFields(named, isLevel), query.InFields(inMessage, isMessage))
 }
 

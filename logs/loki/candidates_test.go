@@ -84,9 +84,12 @@ func (g generator) fields() (fields []record.Field) {
 
 // record returns a record of this version or of an earlier one.
 func (g generator) record(builder *record.Builder) []byte {
-	switch g.IntN(5) {
+	switch g.IntN(6) {
 	case 0:
 		return []byte(g.object(0))
+	case 2: // The meaning of a numeric level depends on the other fields.
+		return fmt.Appendf(nil, `{%q:%d,%s}`, pick(g, "level", "PRIORITY"), g.IntN(12),
+			pick(g, `"facility":1`, `"reqId":1,"remoteAddr":1`, `"a":1`))
 	case 1:
 		return fmt.Appendf(nil, `{"msg":%s,%s`, record.AppendString(nil, g.text()), g.object(0)[1:])
 	}
@@ -123,7 +126,8 @@ func (g generator) query(raw []byte) string {
 		"{"+matcher+"}", "{}"+parser+"|"+matcher, "{}"+parser+"|"+matcher,
 		fmt.Sprintf("{} %s | %s %s", parser, label.Name, pick(g, ">= 500", "< 1", "> 1s", "!= 0")),
 		fmt.Sprintf("{} |= %q", part), fmt.Sprintf(`{} |= "absent" or %q`, part),
-		fmt.Sprintf("{} != %q", part), fmt.Sprintf("{} |~ %q", "(?i)"+regexp.QuoteMeta(strings.ToUpper(part))),
+		fmt.Sprintf("{} != %q", part),
+		fmt.Sprintf("{} |~ %q", "(?i)"+regexp.QuoteMeta(strings.ToUpper(part))),
 		fmt.Sprintf(`{} | json | line_format "{{.app}}" |= %q`, part))
 }
 

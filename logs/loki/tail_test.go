@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -20,17 +21,18 @@ type client struct {
 	from *bufio.Reader
 }
 
-func dial(t *testing.T, url, path string) *client {
+func dial(t *testing.T, base, path string) *client {
 	t.Helper()
-	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
+	conn, err := net.Dial("tcp", strings.TrimPrefix(base, "http://"))
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	// The key and its hash are the example in RFC 6455, section 1.3.
+	const key, hash = "dGhlIHNhbXBsZSBub25jZQ==", "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
 	fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
-		"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n", path, conn.RemoteAddr())
+		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n\r\n", path, conn.RemoteAddr(), key)
 	c := &client{t, conn, bufio.NewReader(conn)}
 	response, err := http.ReadResponse(c.from, nil)
-	if err != nil || response.StatusCode != 101 || response.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
+	if err != nil || response.StatusCode != 101 || response.Header.Get("Sec-WebSocket-Accept") != hash {
 		t.Fatalf("%v %+v", err, response)
 	}
 	return c
@@ -73,11 +75,13 @@ func (c *client) want(kind byte, text string) {
 	}
 }
 
+func tailURL(query string) string { return "/loki/api/v1/tail?query=" + url.QueryEscape(query) }
+
 // TestTail checks that the newest lines arrive first, and then each new line once.
 func TestTail(t *testing.T) {
 	server := start(t)
 	send(server)
-	c := dial(t, server.URL, "/loki/api/v1/tail?query=%7Benv%3D%22prod%22%7D+%7C%3D+%60paid%60&limit=1&start=1766000000000000000")
+	c := dial(t, server.URL, tailURL(`{env="prod"} |= "paid"`)+"&limit=1&start=1766000000")
 	c.want(frameText, `{"streams":[{"stream":{"app":"shop","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
 	for _, text := range []string{"order 4 refused", "order 5 paid"} {
 		push := `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","` + text + `"]]}]}`
@@ -94,10 +98,24 @@ func TestTail(t *testing.T) {
 	}
 }
 
+// TestTailReportsErrors checks that a failure closes the socket with the reason.
+func TestTailReportsErrors(t *testing.T) {
+	server := start(t, func(s *server) { s.maxRequestBytes = 1 })
+	send(server)
+	c := dial(t, server.URL, tailURL(`{}`))
+	frame, err := io.ReadAll(c.from)
+	if err != nil || !strings.Contains(string(frame), "\x03\xf3a limit is exceeded") {
+		t.Errorf("got %q and %v, want a close frame with status 1011 and the reason", frame, err)
+	}
+}
+
 // TestTailRejected checks that a tail needs a WebSocket, a log query and the same origin.
 func TestTailRejected(t *testing.T) {
 	server := start(t)
-	socket := []string{"Upgrade", "websocket", "Connection", "Upgrade", "Sec-WebSocket-Key", "x", "Sec-WebSocket-Version", "13"}
+	socket := []string{
+		"Upgrade", "websocket", "Connection", "Upgrade",
+		"Sec-WebSocket-Key", "x", "Sec-WebSocket-Version", "13",
+	}
 	for _, test := range []struct {
 		query   string
 		headers []string
