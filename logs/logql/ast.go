@@ -8,7 +8,12 @@
 // The language is defined by https://grafana.com/docs/loki/latest/query/. Where that is silent, the
 // comments cite files in Loki's pkg/logql. We extend it in three ways: a selector may match every
 // stream, as {} does; a label that an entry lacks falls back to [Entry.Field]; and the grammar
-// accepts a few more spellings, such as a trailing comma.
+// accepts a few harmless forms that Loki rejects, such as a trailing comma or a pattern that
+// captures nothing.
+//
+// Where Loki's code contradicts its documentation, we follow the documentation: the regular
+// expression of a label filter is always anchored, a comma binds more tightly than or, and a line
+// filter after decolorize sees the text without colors.
 package logql
 
 import (
@@ -46,7 +51,7 @@ type RangeAggregation struct {
 type Unwrap struct {
 	Label   string
 	convert converter
-	filters []stage // label filters that run after the conversion
+	stages  []stage // that run after the conversion; Loki allows only label filters
 }
 
 // VectorAggregation aggregates series at each step.

@@ -136,7 +136,8 @@ func shortest(literals []Literal) int {
 	if literals == nil {
 		return 0
 	}
-	return len(slices.MinFunc(literals, func(a, b Literal) int { return len(a.Text) - len(b.Text) }).Text)
+	byLength := func(a, b Literal) int { return len(a.Text) - len(b.Text) }
+	return len(slices.MinFunc(literals, byLength).Text)
 }
 
 func isLabelFilter(s stage) bool {

@@ -3,43 +3,34 @@ package logql
 import (
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"math/big"
 	"net/url"
-	"reflect"
 	"regexp"
 	"regexp/syntax"
-	"strconv"
 	"strings"
 	"text/template"
-	"time"
 	"unicode"
 	"unicode/utf8"
 )
 
-const (
-	maxTemplateRegexpInstructions = 2000
-	maxCachedRegexps              = 32
-	maxCachedLocations            = 32
-)
+const maxCachedRegexps = 32
 
-// templateFunctions returns the functions in https://grafana.com/docs/loki/latest/query/template_functions/.
-// Loki takes many of them from the library Sprig, whose argument order and lenient conversions we
-// follow. text/template turns a panic, such as a division by zero, into an error.
+// templateFunctions returns the functions that templates can call. They are documented at
+// https://grafana.com/docs/loki/latest/query/template_functions/. Loki takes many of them from the
+// library Sprig, whose lenient conversions we follow. text/template turns a panic, such as a
+// division by zero, into an error.
 func (p *Pipeline) templateFunctions() template.FuncMap {
 	functions := template.FuncMap{
 		meterFunction: p.meter,
 		"__line__":    func() string { return string(p.text) },
+		"count":       p.countMatches,
 		"default":     defaultValue,
 		"fromJson":    fromJSON,
 	}
 	maps.Copy(functions, stringFunctions)
 	maps.Copy(functions, numberFunctions)
 	maps.Copy(functions, p.expandingFunctions())
-	maps.Copy(functions, p.regexpFunctions())
 	maps.Copy(functions, p.timeFunctions())
 	return functions
 }
@@ -156,7 +147,11 @@ func (p *Pipeline) expandingFunctions() template.FuncMap {
 			padding, err := p.repeat(max(width, len(runes))-len(runes), " ")
 			return padding + s, err
 		},
-		"printf": p.printf,
+		"printf":          p.printf,
+		"regexReplaceAll": p.replaceMatches,
+		"regexReplaceAllLiteral": func(expression, s, replacement string) (string, error) {
+			return p.replaceMatches(expression, s, strings.ReplaceAll(replacement, "$", "$$"))
+		},
 	}
 }
 
@@ -183,239 +178,82 @@ func (p *Pipeline) indent(spaces int, s string) (string, error) {
 	return padding + indented, err
 }
 
-// verbSyntax matches a formatting verb up to its letter, and captures the width and the precision.
-var verbSyntax = regexp.MustCompile(`%[-+# 0]*(\d*)\.?(\d*)[\[\]\d.*]*`)
+// verbSyntax matches a formatting verb up to its letter.
+var verbSyntax = regexp.MustCompile(`%[-+#.*\[\] \d]*`)
 
 func (p *Pipeline) printf(layout string, args ...any) (string, error) {
 	const maxFmtWidth = 1e6 // the package fmt rejects larger widths
-	largest, mostValues := 0, 1
-	for _, arg := range args {
-		text := fmt.Sprint(arg)
-		largest = max(largest, len(text))
-		if kind := reflect.ValueOf(arg).Kind(); kind == reflect.Map || kind == reflect.Slice {
-			mostValues = max(mostValues, len(text)) // a width applies to each element
+	isSeparator := func(r rune) bool { return !unicode.IsDigit(r) }
+	size, values := measure(args)
+	for _, verb := range verbSyntax.FindAllString(layout, -1) {
+		width := float64(strings.Count(verb, "*")) * maxFmtWidth
+		for digits := range strings.FieldsFuncSeq(verb, isSeparator) {
+			width += toFloat(digits)
 		}
-	}
-	for _, verb := range verbSyntax.FindAllStringSubmatch(layout, -1) {
-		width := toFloat(verb[1]) + toFloat(verb[2])
-		if strings.ContainsAny(verb[0], "*[") {
-			width = maxFmtWidth
+		cost := width * float64(values)  // a width applies to each element of a list
+		if strings.Contains(verb, "[") { // an index can repeat an argument
+			cost += float64(size)
 		}
-		if err := p.charge(float64(largest) + width*float64(mostValues)); err != nil {
+		if err := p.charge(cost); err != nil {
 			return "", err
 		}
 	}
 	return fmt.Sprintf(layout, args...), nil
 }
 
-func (p *Pipeline) regexpFunctions() template.FuncMap {
-	cache := map[string]*regexp.Regexp{}
-	compile := func(expression string) (*regexp.Regexp, error) {
-		if re := cache[expression]; re != nil {
-			return re, nil
-		}
-		tree, err := syntax.Parse(expression, syntax.Perl)
-		if err != nil {
-			return nil, err
-		}
-		if estimateInstructions(tree) > maxTemplateRegexpInstructions {
-			p.limitErr = errors.New("a regular expression in a template is too large; shorten it")
-			return nil, p.limitErr
-		}
-		if len(cache) == maxCachedRegexps {
-			clear(cache)
-		}
-		cache[expression], err = regexp.Compile(expression)
-		return cache[expression], err
-	}
-	count := func(expression, s string) (int, error) {
-		re, err := compile(expression)
-		if err != nil {
-			return 0, err
-		}
-		if err := p.charge(float64(len(s))); err != nil {
-			return 0, err
-		}
-		matches := len(re.FindAllStringIndex(s, maxTemplateSteps))
-		return matches, p.charge(float64(matches) * bytesPerStep)
-	}
-	replacer := func(replace func(re *regexp.Regexp, s, replacement string) string) any {
-		return func(expression, s, replacement string) (string, error) {
-			matches, err := count(expression, s)
-			if err != nil {
-				return "", err
-			}
-			references := float64(strings.Count(replacement, "$"))
-			size := float64(matches)*float64(len(replacement)) + references*float64(len(s))
-			if err := p.charge(size); err != nil {
-				return "", err
-			}
-			return replace(cache[expression], s, replacement), nil
-		}
-	}
-	return template.FuncMap{
-		"count":                  count,
-		"regexReplaceAll":        replacer((*regexp.Regexp).ReplaceAllString),
-		"regexReplaceAllLiteral": replacer((*regexp.Regexp).ReplaceAllLiteralString),
-	}
+// templateRegexp is a compiled regular expression and its size.
+type templateRegexp struct {
+	*regexp.Regexp
+	instructions int
 }
 
-// timeFunctions returns the functions for times, which are in UTC unless they name a zone.
-func (p *Pipeline) timeFunctions() template.FuncMap {
-	cache := map[string]*time.Location{}
-	loadLocation := func(name string) *time.Location {
-		if cache[name] != nil {
-			return cache[name]
-		}
-		if len(cache) == maxCachedLocations {
-			clear(cache)
-		}
-		cache[name] = time.UTC // as in Loki, also for an unknown zone
-		if p.env.LoadLocation != nil {
-			if location, err := p.env.LoadLocation(name); err == nil {
-				cache[name] = location
-			}
-		}
-		return cache[name]
+// compileTemplateRegexp compiles an expression, or returns it from the cache.
+func (p *Pipeline) compileTemplateRegexp(expression string) (templateRegexp, error) {
+	if re, ok := p.regexps[expression]; ok {
+		return re, nil
 	}
-	parseTime := func(layout, zone, s string) time.Time {
-		t, _ := time.ParseInLocation(layout, s, loadLocation(zone)) // as in Loki, zero if invalid
-		return t
-	}
-	return template.FuncMap{
-		"__timestamp__":   func() time.Time { return time.Unix(0, p.entry.Time).UTC() },
-		"now":             func() time.Time { return p.env.Now.UTC() },
-		"date":            p.formatTime,
-		"toDate":          func(layout, s string) time.Time { return parseTime(layout, "UTC", s) },
-		"toDateInZone":    parseTime,
-		"unixEpoch":       func(t time.Time) string { return strconv.FormatInt(t.Unix(), 10) },
-		"unixEpochMillis": func(t time.Time) string { return strconv.FormatInt(t.UnixMilli(), 10) },
-		"unixEpochNanos":  func(t time.Time) string { return strconv.FormatInt(t.UnixNano(), 10) },
-		"unixToTime":      unixToTime,
-	}
-}
-
-// formatTime formats a time or Unix seconds. As in Loki, any other value stands for the current time.
-func (p *Pipeline) formatTime(layout string, value any) string {
-	t := p.env.Now
-	switch value := value.(type) {
-	case time.Time:
-		t = value
-	case int, int64:
-		t = time.Unix(toInt(value), 0)
-	}
-	return t.UTC().Format(layout)
-}
-
-// unixToTime parses a Unix time, whose unit depends on the number of digits.
-func unixToTime(s string) (time.Time, error) {
-	n, err := strconv.ParseInt(s, 10, 64)
-	switch {
-	case err != nil:
-	case len(s) == 5:
-		return time.Unix(n*int64(day/time.Second), 0).UTC(), nil
-	case len(s) == 10:
-		return time.Unix(n, 0).UTC(), nil
-	case len(s) == 13:
-		return time.UnixMilli(n).UTC(), nil
-	case len(s) == 16:
-		return time.UnixMicro(n).UTC(), nil
-	case len(s) == 19:
-		return time.Unix(0, n).UTC(), nil
-	}
-	return time.Time{}, fmt.Errorf("%q is not a Unix time of 5, 10, 13, 16 or 19 digits", s)
-}
-
-var numberFunctions = template.FuncMap{
-	"int":     func(v any) int { return int(toInt(v)) },
-	"float64": toFloat,
-
-	"add": fold(toInt, func(a, b int64) int64 { return a + b }),
-	"mul": fold(toInt, func(a, b int64) int64 { return a * b }),
-	"max": fold(toInt, func(a, b int64) int64 { return max(a, b) }),
-	"min": fold(toInt, func(a, b int64) int64 { return min(a, b) }),
-	"sub": func(a, b any) int64 { return toInt(a) - toInt(b) },
-	"div": func(a, b any) int64 { return toInt(a) / toInt(b) },
-	"mod": func(a, b any) int64 { return toInt(a) % toInt(b) },
-
-	"addf":  foldDecimal((*big.Rat).Add),
-	"subf":  foldDecimal((*big.Rat).Sub),
-	"mulf":  foldDecimal((*big.Rat).Mul),
-	"divf":  foldDecimal(divideDecimal),
-	"maxf":  fold(toFloat, math.Max),
-	"minf":  fold(toFloat, math.Min),
-	"ceil":  func(v any) float64 { return math.Ceil(toFloat(v)) },
-	"floor": func(v any) float64 { return math.Floor(toFloat(v)) },
-	"round": round,
-
-	"bytes":            func(s string) (float64, error) { return convertBytes([]byte(s)) },
-	"duration":         func(s string) (float64, error) { return convertDuration([]byte(s)) },
-	"duration_seconds": func(s string) (float64, error) { return convertDuration([]byte(s)) },
-}
-
-// toFloat returns 0 for a value that is not a number.
-func toFloat(v any) float64 {
-	if v == true {
-		return 1
-	}
-	n, err := strconv.ParseFloat(fmt.Sprint(v), 64)
+	tree, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {
-		return 0
+		return templateRegexp{}, err
 	}
-	return n
+	re := templateRegexp{instructions: estimateInstructions(tree)}
+	if err := p.charge(float64(re.instructions) * bytesPerStep); err != nil {
+		return re, err
+	}
+	re.Regexp, err = regexp.Compile(expression)
+	if err != nil {
+		return re, err
+	}
+	if p.regexps == nil || len(p.regexps) == maxCachedRegexps {
+		p.regexps = map[string]templateRegexp{}
+	}
+	p.regexps[expression] = re
+	return re, nil
 }
 
-// toInt drops any fraction, and returns 0 for a value that is not a number.
-func toInt(v any) int64 {
-	switch v.(type) {
-	case float64, bool:
-		return int64(toFloat(v))
+func (p *Pipeline) countMatches(expression, s string) (int, error) {
+	const typicalInstructions = 16 // a search with this many costs as much as other functions
+	re, err := p.compileTemplateRegexp(expression)
+	if err != nil {
+		return 0, err
 	}
-	whole, fraction, _ := strings.Cut(fmt.Sprint(v), ".")
-	n, err := strconv.ParseInt(whole, 0, 64)
-	if err != nil || strings.Trim(fraction, "0123456789") != "" {
-		return 0
+	if err := p.charge(float64(len(s)) * float64(re.instructions) / typicalInstructions); err != nil {
+		return 0, err
 	}
-	return n
+	matches := len(re.FindAllStringIndex(s, maxTemplateSteps))
+	return matches, p.charge(float64(matches) * bytesPerStep)
 }
 
-// fold returns a function that converts its arguments and combines them from left to right.
-func fold[T any](convert func(any) T, combine func(a, b T) T) func(any, ...any) T {
-	return func(first any, rest ...any) T {
-		result := convert(first)
-		for _, v := range rest {
-			result = combine(result, convert(v))
-		}
-		return result
+// replaceMatches replaces the matches of an expression, and expands references such as $1.
+func (p *Pipeline) replaceMatches(expression, s, replacement string) (string, error) {
+	matches, err := p.countMatches(expression, s)
+	if err != nil {
+		return "", err
 	}
-}
-
-// foldDecimal is fold in decimal arithmetic, in which 0.1 + 0.2 is 0.3.
-func foldDecimal(operation func(result, a, b *big.Rat) *big.Rat) func(any, ...any) float64 {
-	toDecimal := func(v any) *big.Rat {
-		r, _ := new(big.Rat).SetString(fmt.Sprint(toFloat(v)))
-		return r
+	references := float64(strings.Count(replacement, "$"))
+	size := float64(matches)*float64(len(replacement)) + references*float64(len(s))
+	if err := p.charge(size); err != nil {
+		return "", err
 	}
-	combine := fold(toDecimal, func(a, b *big.Rat) *big.Rat { return operation(a, a, b) })
-	return func(first any, rest ...any) float64 {
-		result, _ := combine(first, rest...).Float64()
-		return result
-	}
-}
-
-// divideDecimal rounds the quotient to 16 decimal places, as Sprig does.
-func divideDecimal(result, a, b *big.Rat) *big.Rat {
-	result.SetString(result.Quo(a, b).FloatString(16))
-	return result
-}
-
-// round rounds to some decimal places. It rounds up from the given fraction, by default 0.5.
-func round(v any, places int, threshold ...float64) float64 {
-	threshold = append(threshold, 0.5)
-	scale := math.Pow10(places)
-	scaled := toFloat(v) * scale
-	if _, fraction := math.Modf(scaled); fraction >= threshold[0] {
-		return math.Ceil(scaled) / scale
-	}
-	return math.Floor(scaled) / scale
+	return p.regexps[expression].ReplaceAllString(s, replacement), nil
 }

@@ -37,6 +37,9 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 		if !s.next() {
 			return s.err
 		}
+		if prefixSize == 0 && !p.mayWant(s.key) {
+			continue
+		}
 		key, ok := p.unescape(s.key)
 		if !ok {
 			return errInvalidJSON
@@ -93,9 +96,9 @@ type jsonStep struct {
 	index int
 }
 
-// jsonStepSyntax matches .key, ["key"] and [0].
+// jsonStepSyntax matches .key, ["key"] and [0]. Loki requires the brackets for a key such as a-b.
 var jsonStepSyntax = regexp.MustCompile(
-	`^\s*(?:\.\s*([A-Za-z_]\w*)|\[\s*(?:"([^"]*)"|(\d{1,9}))\s*\])\s*`)
+	`^\s*(?:\.\s*([^\s."\[\]]+)|\[\s*(?:"([^"]*)"|(\d{1,9}))\s*\])\s*`)
 
 // parseJSONPath parses an expression such as servers[0].headers["User-Agent"].
 func parseJSONPath(expression string) ([]jsonStep, error) {

@@ -124,15 +124,20 @@ func endOfValue(text []byte, i int) int {
 
 // endOfString returns the offset after the quote that closes the one at i, or -1.
 func endOfString(text []byte, i int) int {
-	for i++; i < len(text); i++ {
-		switch text[i] {
-		case '"':
+	for {
+		n := bytes.IndexByte(text[i+1:], '"')
+		if n < 0 {
+			return -1
+		}
+		i += 1 + n
+		backslashes := 0
+		for text[i-1-backslashes] == '\\' {
+			backslashes++
+		}
+		if backslashes%2 == 0 {
 			return i + 1
-		case '\\':
-			i++
 		}
 	}
-	return -1
 }
 
 // endOfBlock returns the offset after the bracket that closes the one at i, or -1.

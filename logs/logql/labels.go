@@ -218,6 +218,21 @@ func (p *Pipeline) wants(name []byte) bool {
 	return p.wantsAll || containsName(p.wanted, name)
 }
 
+// mayWant reports whether the query may need a label whose name starts with a key. It lets parsers
+// skip most keys without converting them to names.
+func (p *Pipeline) mayWant(key []byte) bool {
+	first := byteAt(key, 0)
+	if p.wantsAll || !isNameByte(first) || isDigit(first) {
+		return true
+	}
+	for _, name := range p.wanted {
+		if name != "" && name[0] == first {
+			return true
+		}
+	}
+	return false
+}
+
 // hasWanted reports whether every label that the query needs has been extracted. Parsers then stop,
 // as Loki's do, and so do not report errors in the rest of the line.
 func (p *Pipeline) hasWanted() bool { return !p.wantsAll && p.missing == 0 }

@@ -59,6 +59,9 @@ func (s *logfmtParser) extractPair(p *Pipeline, pair logfmtPair) error {
 			return errLogfmtQuote
 		}
 	}
+	if s.extractions == nil && !p.mayWant(pair.key) {
+		return nil
+	}
 	p.name = appendLabelName(p.name[:0], pair.key)
 	for _, e := range s.extractions {
 		if bytes.Equal(e.key, p.name) {

@@ -47,13 +47,10 @@ func (p *parser) parseStages(q *LogQuery, r *RangeAggregation) {
 		} else {
 			s = p.parseLineFilter(op)
 		}
-		switch {
-		case r == nil || r.Unwrap == nil:
+		if r != nil && r.Unwrap != nil {
+			r.Unwrap.stages = append(r.Unwrap.stages, s)
+		} else {
 			q.stages = append(q.stages, s)
-		case isLabelFilter(s):
-			r.Unwrap.filters = append(r.Unwrap.filters, s)
-		default:
-			p.failf(start, "only label filters may follow unwrap; move this stage before it")
 		}
 	}
 }

@@ -50,23 +50,17 @@ func newPatternParser(text string) (*patternParser, error) {
 	for _, c := range p.captures {
 		names = append(names, c.name)
 	}
-	return &patternParser{p}, checkCaptureNames(names, "<name>")
+	return &patternParser{p}, checkDistinct(names)
 }
 
-// checkCaptureNames returns an error unless some names are not nil, and those are distinct.
-func checkCaptureNames(names [][]byte, example string) error {
+// checkDistinct returns an error if two captures have the same name.
+func checkDistinct(names [][]byte) error {
 	seen := map[string]bool{}
 	for _, name := range names {
-		if name == nil {
-			continue
-		}
-		if seen[string(name)] {
+		if name != nil && seen[string(name)] {
 			return fmt.Errorf("the capture %q appears twice; rename one", name)
 		}
 		seen[string(name)] = true
-	}
-	if len(seen) == 0 {
-		return fmt.Errorf("the expression needs at least one named capture, such as %s", example)
 	}
 	return nil
 }
@@ -151,7 +145,7 @@ func newRegexpParser(re *regexp.Regexp) (*regexpParser, error) {
 	for _, name := range re.SubexpNames() {
 		s.names = append(s.names, appendLabelName(nil, []byte(name)))
 	}
-	return s, checkCaptureNames(s.names, `(?P<name>\w+)`)
+	return s, checkDistinct(s.names)
 }
 
 func (s *regexpParser) run(p *Pipeline) bool {

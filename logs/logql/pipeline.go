@@ -2,7 +2,6 @@ package logql
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +11,9 @@ import (
 
 // maxScratchBytes limits the text and labels that the stages may produce for one entry.
 const maxScratchBytes = 16 << 20
+
+var errTooMuchOutput = fmt.Errorf(
+	"the pipeline produces more than %d MiB for one line; shorten its templates", maxScratchBytes>>20)
 
 // Label is a name and a value.
 type Label = struct{ Name, Value []byte }
@@ -75,6 +77,7 @@ type Pipeline struct {
 	result   []ResultLabel
 
 	templates map[*format]*template.Template
+	regexps   map[string]templateRegexp
 	steps     int // of templates, for the current entry
 }
 
@@ -98,7 +101,7 @@ func NewSampler(r *RangeAggregation, env Env) *Pipeline {
 	usage.addStages(r.Query.stages)
 	if r.Unwrap != nil {
 		usage.names = append(usage.names, r.Unwrap.Label)
-		usage.addStages(r.Unwrap.filters)
+		usage.addStages(r.Unwrap.stages)
 	}
 	for _, name := range usage.names {
 		p.wanted = append(p.wanted, name, strings.TrimSuffix(name, clashSuffix))
@@ -116,20 +119,14 @@ func (p *Pipeline) Process(e *Entry) (bool, error) {
 		return false, nil
 	}
 	p.reset(e)
-	for _, s := range p.query.stages {
-		keep := s.run(p)
-		if len(p.scratch) > maxScratchBytes {
-			p.limitErr = errTooMuchOutput
-		}
-		if !keep || p.limitErr != nil {
-			return false, p.limitErr
-		}
+	if !p.runStages(p.query.stages) {
+		return false, p.limitErr
 	}
 	if p.aggregation == nil {
 		return true, nil
 	}
 	if !p.takeSample() {
-		return false, nil
+		return false, p.limitErr
 	}
 	if len(p.errorKind) > 0 && !p.errorWanted {
 		return false, p.sampleError()
@@ -137,8 +134,19 @@ func (p *Pipeline) Process(e *Entry) (bool, error) {
 	return true, nil
 }
 
-var errTooMuchOutput = errors.New(
-	"the pipeline produces more than 16 MiB of text for one line; shorten its templates")
+// runStages returns false if a stage drops the entry or exceeds a limit.
+func (p *Pipeline) runStages(stages []stage) bool {
+	for _, s := range stages {
+		keep := s.run(p)
+		if len(p.scratch) > maxScratchBytes {
+			p.limitErr = errTooMuchOutput
+		}
+		if !keep || p.limitErr != nil {
+			return false
+		}
+	}
+	return true
+}
 
 // Text returns the text of the entry that Process kept. It is valid until the next call of Process.
 func (p *Pipeline) Text() []byte { return p.text }
@@ -204,7 +212,7 @@ func (p *Pipeline) takeSample() bool {
 		p.setError("SampleExtractionErr", err)
 	}
 	p.value = value
-	return allFilter(unwrap.filters).run(p)
+	return p.runStages(unwrap.stages)
 }
 
 // sampleError describes a sample that has an error. Its start is the same as in Loki.

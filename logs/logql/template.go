@@ -3,7 +3,6 @@ package logql
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"text/template"
 	"text/template/parse"
@@ -73,8 +72,8 @@ func splitSimple(root *parse.ListNode) ([]piece, bool) {
 	return pieces, true
 }
 
-// instrument records the labels that the nodes read, and inserts calls of the meter after every
-// command and at the start of every loop body. text/template has no other way to stop a template.
+// instrument records the labels that the nodes read, and makes every pipeline and every iteration of
+// a loop call the meter. text/template has no other way to stop a template.
 func (f *format) instrument(nodes ...parse.Node) error {
 	for _, node := range nodes {
 		var children []parse.Node
@@ -106,15 +105,13 @@ func (f *format) instrument(nodes ...parse.Node) error {
 			n.List.Nodes = slices.Insert(n.List.Nodes, 0, newEmptyAction())
 			children = []parse.Node{n.Pipe, n.List, n.ElseList}
 		case *parse.PipeNode:
-			var metered []*parse.CommandNode
 			for _, command := range n.Cmds {
 				if len(command.Args) > 1+maxTemplateArguments {
-					return fmt.Errorf("a template function has more than %d arguments", maxTemplateArguments)
+					return fmt.Errorf("a call has more than %d arguments", maxTemplateArguments)
 				}
 				children = append(children, command.Args...)
-				metered = append(metered, command, newCommand(parse.NewIdentifier(meterFunction)))
 			}
-			n.Cmds = metered
+			insertMeters(n)
 		}
 		if err := f.instrument(children...); err != nil {
 			return err
@@ -123,27 +120,80 @@ func (f *format) instrument(nodes ...parse.Node) error {
 	return nil
 }
 
+// insertMeters turns {{f .a | g}} into {{f (.a | _meter) | _meter | g | _meter}}.
+func insertMeters(pipe *parse.PipeNode) {
+	var commands []*parse.CommandNode
+	for _, command := range pipe.Cmds {
+		for i, argument := range command.Args {
+			if i > 0 && mayBeLarge(argument) {
+				command.Args[i] = newPipe(newCommand(argument), newMeterCommand())
+			}
+		}
+		commands = append(commands, command, newMeterCommand())
+	}
+	pipe.Cmds = commands
+}
+
+// mayBeLarge reports whether an argument needs a meter. A pipeline has its own.
+func mayBeLarge(argument parse.Node) bool {
+	switch n := argument.(type) {
+	case *parse.NumberNode, *parse.BoolNode, *parse.NilNode, *parse.PipeNode:
+		return false
+	case *parse.StringNode:
+		return len(n.Text) > bytesPerStep
+	}
+	return true
+}
+
+func newPipe(commands ...*parse.CommandNode) *parse.PipeNode {
+	return &parse.PipeNode{NodeType: parse.NodePipe, Cmds: commands}
+}
+
 func newCommand(argument parse.Node) *parse.CommandNode {
 	return &parse.CommandNode{NodeType: parse.NodeCommand, Args: []parse.Node{argument}}
 }
 
+func newMeterCommand() *parse.CommandNode { return newCommand(parse.NewIdentifier(meterFunction)) }
+
 // newEmptyAction returns {{""}}, which prints nothing but is metered like any other action.
 func newEmptyAction() parse.Node {
 	empty := &parse.StringNode{NodeType: parse.NodeString, Quoted: `""`}
-	pipe := &parse.PipeNode{NodeType: parse.NodePipe, Cmds: []*parse.CommandNode{newCommand(empty)}}
-	return &parse.ActionNode{NodeType: parse.NodeAction, Pipe: pipe}
+	return &parse.ActionNode{NodeType: parse.NodeAction, Pipe: newPipe(newCommand(empty))}
 }
 
-// meter charges for the result of a command, and passes it on.
-func (p *Pipeline) meter(result any) (any, error) {
-	size := 0
-	switch v := reflect.ValueOf(result); v.Kind() {
-	case reflect.String:
-		size = v.Len()
-	case reflect.Map, reflect.Slice:
-		size = v.Len() * bytesPerStep
+// meter charges for a value, and passes it on.
+func (p *Pipeline) meter(value any) (any, error) {
+	size, _ := measure(value)
+	return value, p.charge(float64(size))
+}
+
+// measure returns roughly the bytes in a value, and the number of keys and values that it contains.
+func measure(value any) (size, count int) {
+	add := func(v any) {
+		s, c := measure(v)
+		size += s
+		count += c
 	}
-	return result, p.charge(float64(size))
+	switch value := value.(type) {
+	case string:
+		size = len(value)
+	case []any:
+		for _, element := range value {
+			add(element)
+		}
+	case map[string]any:
+		for key, element := range value {
+			add(key)
+			add(element)
+		}
+	case map[string]string:
+		for key, element := range value {
+			add(key)
+			add(element)
+		}
+	}
+	const overheadBytes = 16
+	return size + overheadBytes, count + 1
 }
 
 // charge counts a step that handles size bytes. If that exceeds the limit, the query fails. The
