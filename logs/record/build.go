@@ -166,23 +166,35 @@ func (b *Builder) takeName(group Group, name string) string {
 }
 
 // deriveFields starts the derived section with the members of the inner objects and the fields of
-// the text.
+// the text. It skips those that the outer object has too, because the shipper has parsed them.
 func (b *Builder) deriveFields(c *content) {
-	const group = "text"
 	w := writer{buffer: b.derived[:0]}
+	var outer map[string][]byte // the members of the outer object, from the first clash on
+	add := func(name string, value []byte) {
+		if b.outer != nil && b.outer.hasName(name) {
+			if outer == nil {
+				outer = c.objects[0].memberValues()
+			}
+			if bytes.Equal(outer[name], value) {
+				return
+			}
+		}
+		w.key(b.takeName("text", name))
+		w.buffer = appendJSON(w.buffer, value)
+	}
 	for i := 1; i < len(c.objects); i++ {
 		for m := range members(c.objects[i].raw) {
-			w.key(b.takeName(group, string(m.key)))
-			w.buffer = appendJSON(w.buffer, m.value)
+			add(string(m.key), m.value)
 		}
 	}
+	var value []byte
 	for _, f := range c.fields {
-		w.key(b.takeName(group, f.Name))
 		if f.Number {
-			w.buffer = append(w.buffer, f.Value...)
+			value = append(value[:0], f.Value...)
 		} else {
-			w.buffer = AppendString(w.buffer, strings.ToValidUTF8(f.Value, "\uFFFD"))
+			value = AppendString(value[:0], strings.ToValidUTF8(f.Value, "\uFFFD"))
 		}
+		add(f.Name, value)
 	}
 	b.derived = w.buffer
 }

@@ -84,6 +84,15 @@ func (o object) innerLine(isDocument bool) (text []byte, readFormats bool) {
 	return text, true
 }
 
+// memberValues returns the value of each top-level key, as JSON.
+func (o object) memberValues() map[string][]byte {
+	values := map[string][]byte{}
+	for m := range members(o.raw) {
+		values[string(m.key)] = m.value
+	}
+	return values
+}
+
 // startsLikeObject reports whether the content of a JSON string may be a JSON object.
 func startsLikeObject(value []byte) bool {
 	return len(value) > 0 && value[0] == '{'

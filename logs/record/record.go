@@ -42,7 +42,8 @@
 // Many shippers pass a line on as a string in a field named log, message or msg. If that string is
 // a JSON object, its members are added to the derived section. The same applies to the fields that
 // package format parses from log, and from message or msg in an Elasticsearch document. The outer
-// object is stored unchanged, so an inner field whose name is taken gets the prefix "text.".
+// object is stored unchanged, so an inner field whose name is taken gets the prefix "text.", or
+// is left out if the outer field has the same value.
 //
 // Strings are parsed up to three levels deep. If the derived fields would make a record longer than
 // line.BytesMax, they are left out.
