@@ -21,54 +21,54 @@ import (
 )
 
 const (
-	bodyBytesMax   = 32 << 20  // of a body, as it comes and inflated
-	batchBytesMax  = 80 << 20  // of a body and the lines that are made of it
-	allBytesMax    = 160 << 20 // of all batches that are in work
-	linesMax       = 1 << 19   // of a batch
-	faultsMax      = 100       // rejected lines that are explained
-	partsMax       = 1 << 20   // values of a JSON text that is read as a whole
-	partBytes      = 80        // that each counts for among all batches: it may take 300, so of the largest there is one at a time
-	keptBytesMax   = 4 << 20   // of a buffer that is used again
+	bodyBytesMax   = 32 << 20  // for a body, both before and after decompression
+	batchBytesMax  = 80 << 20  // for a body plus the records that are built from it
+	allBytesMax    = 160 << 20 // for all batches in progress
+	linesMax       = 1 << 19   // per batch
+	faultsMax      = 100       // rejected lines whose reason is reported
+	partsMax       = 1 << 20   // values in a JSON body that is decoded in one piece
+	partBytes      = 80        // reserved per value; one can use 300, so the largest bodies run singly
+	keptBytesMax   = 4 << 20   // for a buffer that is reused
 	keptEntriesMax = 1 << 16
 )
 
-// batch is a body and the lines that are found in it. Its buffers are used for one request after another.
+// batch is a request body and its lines. Later requests reuse its buffers.
 type batch struct {
-	body    bytes.Buffer // inflated
+	body    bytes.Buffer // decompressed
 	entries []store.Entry
-	old     int   // of the entries, that are refused for their age
-	lines   int   // found, good or not
-	err     error // why none of them can be kept
+	old     int   // entries that are rejected for their age
+	lines   int   // lines found, including rejected ones
+	err     error // fails the entire batch
 
 	rejected int
-	faults   []fault // the first of them
+	faults   []fault // the first faultsMax rejected lines
 	foreign  *fault  // the first line with escaped bytes, or else the first that was detected as CP949
 	decoded  bool    // decodeBody has handled the encoding of all lines
 
-	reader *format.Reader // of texts
-	now    int64          // when the batch came, Unix ns
+	reader *format.Reader // parses text lines
+	now    int64          // the arrival time in Unix nanoseconds
 
-	made    []byte // lines that do not stand in body as they are kept
+	made    []byte // the records that are not slices of body
 	cells   []line.Cell
 	builder record.Builder
-	labels  []record.Field // of every line in the batch
+	labels  []record.Field // added to every line of the batch
 	merged  []record.Field // labels, followed by those of the current line
 	gzip    gzip.Reader
 
-	check   func(raw []byte, cells []line.Cell) error // says whether a line is too old; nil: none is
-	room    *atomic.Int64                             // bytes that all batches take
-	took    int                                       // of them
-	charged int                                       // of made, that are in took
-	parts   int                                       // of a JSON text that was read as a whole
+	check   func(raw []byte, cells []line.Cell) error // rejects old lines; may be nil
+	room    *atomic.Int64                             // bytes reserved by all batches
+	took    int                                       // bytes reserved by this batch
+	charged int                                       // bytes of made that are in took
+	parts   int                                       // values reserved by readJSON
 }
 
-// fault is a line that was not kept.
+// fault is a rejection or a warning for one line.
 type fault struct {
-	Line   int    `json:"line"` // its number, from 1; in an array the element's
+	Line   int    `json:"line"` // the number of the line or the array element, starting at 1
 	Reason string `json:"reason"`
 }
 
-// recycle gives back what b took.
+// recycle releases the memory that b reserved, and returns b to the pool unless it is large.
 func (h *handlers) recycle(b *batch) {
 	h.room.Add(-int64(b.took + b.parts*partBytes))
 	if b.body.Cap() > keptBytesMax || cap(b.made) > keptBytesMax || cap(b.entries) > keptEntriesMax {
@@ -83,7 +83,8 @@ func (h *handlers) recycle(b *batch) {
 	h.batches.Put(b)
 }
 
-// take makes room for n bytes more, if this batch and all together may have them.
+// take reserves n more bytes. It fails if this batch then exceeds most, or all batches exceed
+// allBytesMax.
 func (b *batch) take(n, most int) error {
 	b.took += n
 	all := b.room.Add(int64(n))
@@ -99,14 +100,14 @@ func (b *batch) take(n, most int) error {
 	return nil
 }
 
-// read reads and inflates the body.
+// read reads and decompresses the body.
 func (b *batch) read(r *http.Request) error {
 	serve.LimitBody(r, bodyBytesMax)
 	sent := &source{Reader: r.Body}
 	var plain io.Reader = sent
 	var err error
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
-	case "", "identity", "snappy": // this one is part of Loki's own format
+	case "", "identity", "snappy": // Snappy is part of Loki's format, which decodes it later
 	case "gzip", "x-gzip":
 		plain, err = &b.gzip, b.gzip.Reset(sent)
 	case "deflate":
@@ -121,7 +122,7 @@ func (b *batch) read(r *http.Request) error {
 	}
 	switch {
 	case sent.err != nil:
-		return sent.err // whatever the inflater made of it
+		return sent.err // the cause, which the decompressor may have hidden
 	case room.err != nil:
 		return room.err
 	case err != nil:
@@ -130,10 +131,12 @@ func (b *batch) read(r *http.Request) error {
 	return nil
 }
 
-// deflated inflates zlib's format, which HTTP calls deflate, or what is in it, which some send.
+// deflated decompresses the zlib format, which HTTP calls deflate, or the raw deflate format, which
+// some clients send instead.
 func deflated(sent io.Reader) (io.Reader, error) {
 	peeked := bufio.NewReader(sent)
-	if head, _ := peeked.Peek(2); len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 {
+	head, _ := peeked.Peek(2)
+	if len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 { // RFC 1950, 2.2
 		return zlib.NewReader(peeked)
 	}
 	return flate.NewReader(peeked), nil
@@ -154,7 +157,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// metered makes room for what is read, and remembers why there was none.
+// metered reserves memory for the bytes that it reads, and remembers why that failed.
 type metered struct {
 	io.Reader
 	batch *batch
@@ -164,31 +167,34 @@ type metered struct {
 // Read implements io.Reader.
 func (m *metered) Read(p []byte) (int, error) {
 	n, err := m.Reader.Read(p)
-	if m.err = m.batch.take(n, bodyBytesMax); m.err != nil {
+	m.err = m.batch.take(n, bodyBytesMax)
+	if m.err != nil {
 		return n, m.err
 	}
 	return n, err
 }
 
-// accepted returns how many lines are to be kept.
+// accepted returns the number of lines to store.
 func (b *batch) accepted() int { return len(b.entries) - b.old }
 
-// count counts a line, good or not.
+// count counts a valid or invalid line, and fails the batch if it has too many.
 func (b *batch) count() {
-	if b.lines++; b.lines > linesMax {
+	b.lines++
+	if b.lines > linesMax {
 		b.err = serve.Problem(http.StatusRequestEntityTooLarge, "too-many-lines",
 			"the batch exceeds the limit of %d lines", linesMax)
 	}
 }
 
-// reject counts a line that is not kept.
+// reject records that a line is rejected.
 func (b *batch) reject(number int, reason error) {
-	if b.rejected++; len(b.faults) < faultsMax {
+	b.rejected++
+	if len(b.faults) < faultsMax {
 		b.faults = append(b.faults, fault{number, reason.Error()})
 	}
 }
 
-// times are the first and the last time of a batch's lines.
+// times is the range of the shipper's timestamps in a batch.
 type times struct {
 	min, max int64
 	some     bool
@@ -201,8 +207,8 @@ func (t *times) add(ns int64) {
 	t.min, t.max = min(t.min, ns), max(t.max, ns)
 }
 
-// key returns a key for the batch that is the same if it comes again, or "" if another batch may have the same bytes: one whose lines
-// are of one time alone, or do not say theirs (0).
+// key returns an idempotency key that is derived from the body. It returns "" if a different batch
+// could have the same body, because all lines have the same timestamp or a line has none.
 func (t *times) key(b *batch) string {
 	if t.min == t.max || t.min == 0 {
 		return ""

@@ -9,12 +9,14 @@ import (
 	"dongne/logs/record"
 )
 
-// What the shippers of Elasticsearch ask before they send anything. They look for a version, a licence, and the templates and policies
-// that they would set up, which mean nothing here: those are there already, whatever their names.
+// Before they send anything, Elasticsearch shippers check the version, the license, and the templates
+// and policies that they would set up. These have no meaning here, so every name is reported to exist.
 const (
-	elasticVersion = `{"name":"dongne","cluster_name":"dongne","cluster_uuid":"dongne","version":{"number":"8.19.0","build_flavor":"default",` +
+	elasticVersion = `{"name":"dongne","cluster_name":"dongne","cluster_uuid":"dongne",` +
+		`"version":{"number":"8.19.0","build_flavor":"default",` +
 		`"minimum_wire_compatibility_version":"7.17.0","minimum_index_compatibility_version":"7.0.0"}}`
-	elasticShards = `{"_shards":{"total":1,"successful":1,"failed":0}}` // there is nothing to refresh: lines are found at once
+	// elasticShards is the response to a refresh, which does nothing: lines are searchable immediately.
+	elasticShards = `{"_shards":{"total":1,"successful":1,"failed":0}}`
 )
 
 var elasticAnswers = map[string]string{
@@ -27,8 +29,8 @@ var elasticAnswers = map[string]string{
 	"_refresh":        elasticShards,
 }
 
-// elasticRoutes are those of Elasticsearch's. Below an index there is one for all actions: a mux that has /{index}/_bulk has no place for
-// another like /queue/{topic}. An action that is none of sending may be one of searches.
+// elasticRoutes returns Elasticsearch's routes. One pattern covers all actions under an index,
+// because http.ServeMux rejects /{index}/_bulk as a conflict with /queue/{topic}.
 func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handler) map[string]serve.Handler {
 	action := func(w http.ResponseWriter, r *http.Request) error {
 		name := r.PathValue("action")
@@ -54,7 +56,7 @@ func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handl
 	}
 }
 
-// elasticQuestion answers by the part of the path that is a name of Elasticsearch's.
+// elasticQuestion sends the fixed response for the first segment of the path that has one.
 func elasticQuestion(w http.ResponseWriter, r *http.Request) error {
 	for part := range strings.SplitSeq(r.URL.Path, "/") {
 		answer, ok := elasticAnswers[part]
@@ -68,15 +70,17 @@ func elasticQuestion(w http.ResponseWriter, r *http.Request) error {
 	return serve.Problem(http.StatusNotFound, "not-found", "no route matches this path")
 }
 
-// Elastic answers GET / (and HEAD) as Elasticsearch does, with a version.
+// Elastic responds to GET / and HEAD / with Elasticsearch's version information.
 func Elastic(w http.ResponseWriter, r *http.Request) error {
 	return elasticJSON(w, r, http.StatusOK, []byte(elasticVersion))
 }
 
-// IsElastic says whether GET / is from a client of Elasticsearch, or from another program: browsers ask for HTML.
-func IsElastic(r *http.Request) bool { return !strings.Contains(r.Header.Get("Accept"), "text/html") }
+// IsElastic reports whether GET / may be from an Elasticsearch client. Only browsers request HTML.
+func IsElastic(r *http.Request) bool {
+	return !strings.Contains(r.Header.Get("Accept"), "text/html")
+}
 
-// ElasticMedia returns the media type that a client of Elasticsearch asks for. Some read no other.
+// ElasticMedia returns the media type that an Elasticsearch client requests. Some accept no other.
 func ElasticMedia(r *http.Request) string {
 	asked := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
 	for _, version := range []string{"8", "9"} {

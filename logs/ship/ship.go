@@ -4,7 +4,7 @@
 //
 //	POST /ingest                          JSON objects (one per line, concatenated or in an array), or text
 //	POST, PUT /_bulk and /{index}/_bulk   Elasticsearch; /{index}/_doc accepts a single document
-//	POST /v1/logs                         OpenTelemetry (OTLP/HTTP), as JSON or protobuf
+//	POST /v1/logs and /otlp/v1/logs       OpenTelemetry (OTLP/HTTP), as JSON or protobuf
 //	POST /loki/api/v1/push                Loki, as JSON or protobuf
 //
 // # Batches
@@ -23,11 +23,11 @@
 //
 // # Lines
 //
-// A line that is not a JSON object is stored as text in the msg field, along with the fields that
-// package format parses from it. lineOf does this for every protocol. An invalid line does not
-// affect the rest of the batch. It is rejected, with its number and the reason if the protocol can
-// report them. Content-Type is ignored unless the protocol needs it. Edge cases are handled as
-// follows:
+// Each protocol only decodes its requests into events. Package record turns these into stored lines
+// (see add.go). An invalid line does not affect the rest of the batch. It is rejected, with its
+// number and the reason if the protocol can report them. A request without any valid line never
+// gets a plain success, unless it is an empty OpenTelemetry export. Content-Type is ignored unless
+// the protocol needs it. Edge cases are handled as follows:
 //
 //   - Text is decoded by the rules of package charset. Bytes that cannot be decoded are stored as
 //     escapes such as \xb0, and are reported (see encoding.go). A lone surrogate (\ud800) is stored
@@ -64,18 +64,19 @@ import (
 )
 
 const (
-	right     = "logs:write" // the scope of tokens that may send lines
-	retryWait = time.Second  // the Retry-After of a store that is busy
+	right     = "logs:write" // the scope that a token needs to send lines
+	retryWait = time.Second  // the Retry-After if the store is busy
 )
 
-// Store keeps lines; see store.Store.
+// Store is the part of store.Store that ingestion needs.
 type Store interface {
 	Append(ctx context.Context, key string, entries []store.Entry) (store.Appended, error)
 	Check(raw []byte, cells []line.Cell) error
 }
 
-// Routes are the handlers of everything that sends lines, and of what it asks before. Besides those whom a token gives the right, those
-// may send who have one of keys. searches are Elasticsearch's, such as "POST /_search", which are also there below the name of an index.
+// Routes returns the ingestion handlers, and those for the requests that shippers make at startup.
+// A sender needs a token with the scope logs:write, or one of keys. searches holds Elasticsearch's
+// search routes, such as "POST /_search", which are then also served under an index name.
 func Routes(to Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: to, keys: keys, now: time.Now}
 	h.batches.New = func() any { return &batch{room: &h.room, check: to.Check} }
@@ -91,12 +92,12 @@ type handlers struct {
 	store   Store
 	keys    Keys
 	now     func() time.Time
-	room    atomic.Int64 // bytes of all batches that are in work
+	room    atomic.Int64 // bytes reserved by all batches in progress
 	batches sync.Pool    // of *batch
 }
 
-// receives is the handler of a protocol: take makes lines of the body, keeps them and answers; refused says in the protocol's own way
-// why the store did not keep them.
+// receives returns the handler for a protocol. take converts the body to lines, stores them and
+// responds. refused reports a store error in the protocol's format.
 func (h *handlers) receives(take func(http.ResponseWriter, *http.Request, *batch) error,
 	refused func(http.ResponseWriter, *http.Request, refusal) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -134,7 +135,7 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 	return nil
 }
 
-// keep stores the batch, durably.
+// keep stores the batch durably. key is its idempotency key if the request has none.
 func (h *handlers) keep(r *http.Request, b *batch, key string) (store.Appended, error) {
 	given, err := serve.IdempotencyKey(r)
 	if err != nil {
@@ -146,7 +147,7 @@ func (h *handlers) keep(r *http.Request, b *batch, key string) (store.Appended, 
 	return h.store.Append(r.Context(), cmp.Or(given, key), b.entries)
 }
 
-// refusal is an error of the store, and what it is over HTTP.
+// refusal maps a store error to an HTTP response.
 type refusal struct {
 	err     error
 	status  int
@@ -162,9 +163,10 @@ var refusals = []refusal{
 	{store.ErrTooLarge, http.StatusRequestEntityTooLarge, "batch-too-large", "not_applied"},
 }
 
-// again says whether the same batch may be kept later.
+// again reports whether a retry of the batch may succeed.
 func (f refusal) again() bool { return f.status == http.StatusTooManyRequests || f.status >= 500 }
 
+// refuse reports a store error as a problem.
 func refuse(_ http.ResponseWriter, _ *http.Request, f refusal) error {
 	p := serve.Problem(f.status, f.code, "%v", f.err).Outcome(f.outcome)
 	if f.again() {
