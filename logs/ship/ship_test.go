@@ -33,7 +33,7 @@ import (
 // memory is a Store in memory.
 type memory struct {
 	mu    sync.Mutex
-	lines []string        // guarded by mu
+	lines [][]byte        // guarded by mu
 	seen  map[string]bool // IDs and keys; guarded by mu
 	err   error           // what Append answers; guarded by mu
 }
@@ -58,17 +58,26 @@ func (m *memory) Append(_ context.Context, key string, entries []store.Entry) (s
 		seen := e.ID != "" && m.seen[e.ID]
 		answer.Seen = append(answer.Seen, seen)
 		if !seen {
-			m.lines = append(m.lines, string(record.Unmarked(e.Line)))
+			m.lines = append(m.lines, bytes.Clone(e.Line))
 		}
 		m.seen[e.ID] = true
 	}
 	return answer, nil
 }
 
-func (m *memory) take() (lines []string) {
+// takeRecords returns the records that were appended since the last call.
+func (m *memory) takeRecords() (records [][]byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	lines, m.lines = m.lines, nil
+	records, m.lines = m.lines, nil
+	return records
+}
+
+// take is like takeRecords, but returns the records as users see them.
+func (m *memory) take() (lines []string) {
+	for _, raw := range m.takeRecords() {
+		lines = append(lines, string(record.Unmarked(raw)))
+	}
 	return lines
 }
 

@@ -1,0 +1,252 @@
+package ship
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/logs/line"
+	"dongne/logs/record"
+)
+
+// shipped is a line with the shipper's timestamp, which is zero if the shipper sends none.
+type shipped struct {
+	text string
+	time time.Time
+}
+
+func (s shipped) quoted() string { return string(record.AppendString(nil, s.text)) }
+
+func (s shipped) nanoseconds() int64 {
+	if s.time.IsZero() {
+		return 0
+	}
+	return s.time.UnixNano()
+}
+
+// document returns the object in which a shipper such as Filebeat passes the line on under key.
+func (s shipped) document(key string) string {
+	timestamp := ""
+	if !s.time.IsZero() {
+		timestamp = `"@timestamp":"` + s.time.Format(time.RFC3339Nano) + `",`
+	}
+	return `{` + timestamp + `"` + key + `":` + s.quoted() + `,"host":"node1"}`
+}
+
+// route is one way to send a line. Except for plain /ingest, the shipper adds host=node1.
+type route struct {
+	name        string
+	send        func(c servetest.Client, m *memory, s shipped)
+	adds        []string // other fields that the route adds
+	clashedHost string   // the path of the shipper's host if the line has a host too
+	carrier     string   // the field of a document that carries the line, if any
+}
+
+var matrixRoutes = []route{
+	{name: "ingest", send: func(c servetest.Client, _ *memory, s shipped) {
+		c.Post("/ingest", s.text).Want(200)
+	}},
+	{name: "ingest in log", carrier: "log", send: func(c servetest.Client, _ *memory, s shipped) {
+		c.Post("/ingest", s.document("log")).Want(200)
+	}},
+	{name: "_bulk in log", carrier: "log", adds: []string{"_index"},
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			c.Post("/pods/_bulk", `{"create":{}}`+"\n"+s.document("log")).WantText(`"errors":false`)
+		}},
+	{name: "_doc in message", carrier: "message", adds: []string{"_index"},
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			c.Post("/pods/_doc", s.document("message")).Want(201)
+		}},
+	{name: "OTLP JSON", clashedHost: "resource.host",
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			c.Post("/v1/logs", fmt.Sprintf(`{"resourceLogs":[{
+				"resource":{"attributes":[{"key":"host","value":{"stringValue":"node1"}}]},
+				"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d","body":{"stringValue":%s}}]}]}]}`,
+				s.nanoseconds(), s.quoted())).WantBody("{}")
+		}},
+	{name: "OTLP protobuf", clashedHost: "attributes.host",
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			logRecord := message(1, uint64(s.nanoseconds()), 5, message(1, s.text),
+				6, message(1, "host", 2, message(1, "node1")))
+			body := message(1, message(2, message(2, logRecord)))
+			c.Post("/otlp/v1/logs", string(body), protobuf...).Want(200).WantBody("")
+		}},
+	{name: "Loki JSON", clashedHost: "labels.host",
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			body := fmt.Sprintf(`{"streams":[{"stream":{"host":"node1"},"values":[["%d",%s]]}]}`,
+				s.nanoseconds(), s.quoted())
+			c.Post("/loki/api/v1/push", body, "X-Scope-OrgID", "ignored").Want(204)
+		}},
+	{name: "Loki protobuf", clashedHost: "metadata.host",
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			entry := message(1, message(1, int(s.nanoseconds()/1e9), 2, int(s.nanoseconds()%1e9)),
+				2, s.text, 3, message(1, "host", 2, "node1"))
+			body := message(1, message(1, "{}", 2, entry))
+			c.Post("/loki/api/v1/push", literal(body), protobuf...).Want(204)
+		}},
+	{name: "syslog", clashedHost: "labels.host", adds: []string{"facility", "labels.level"},
+		send: func(c servetest.Client, m *memory, s shipped) {
+			text := s.text // without a header, the host is the sender's address
+			if !s.time.IsZero() {
+				text = "<14>1 " + s.time.Format(time.RFC3339Nano) + " node1 - - - - " + s.text
+			}
+			keep := Syslog(m, slog.New(slog.DiscardHandler))
+			testcheck.NoError(c.T, keep([]Message{{Text: []byte(text), From: "node1"}}))
+		}},
+}
+
+// TestRouteMatrix sends the same lines by every route, with and without a shipper's timestamp.
+func TestRouteMatrix(t *testing.T) {
+	const own = "2026-03-04T09:00:01.123Z"
+	shipperTime := time.Date(2026, 3, 4, 17, 0, 1, 123456789, time.UTC)
+	for _, test := range []struct {
+		name, text  string
+		fields      map[string]string // besides level and the fields for the text and the time
+		time, level string
+	}{
+		{"JSON", `{"level":"error","order":{"id":17},"paid":false}`,
+			map[string]string{"order.id": "17", "paid": "false"}, "", "error"},
+		{"JSON with a time", `{"asctime":"2026-03-04 09:00:01,123","severity":"WARNING"}`,
+			map[string]string{"asctime": "2026-03-04 09:00:01,123", "severity": "WARNING"}, own, "warn"},
+		{"JSON as a string", `{"msg":"{\"level\":50,\"order\":17}","stream":"stdout"}`,
+			map[string]string{"order": "17", "stream": "stdout"}, "", "error"},
+		{"logfmt", `level=warn order=17 user="Kim J"`,
+			map[string]string{"order": "17", "user": "Kim J"}, "", "warn"},
+		{"text with a time", `2026-03-04 09:00:01.123 [main] INFO shop.Till: paid`,
+			map[string]string{"thread": "main", "logger": "shop.Till"}, own, "info"},
+		{"text without a time", `INFO the "till" is open`, map[string]string{}, "", "info"},
+		{"stack trace", "2026-03-04 09:00:01.123 ERROR order 17 failed\n" +
+			"java.lang.IllegalStateException: no stock\n\tat shop.Till.pay(Till.java:9)",
+			map[string]string{}, own, "error"},
+		{"JSON with a clash", `{"level":"debug","host":"shop"}`,
+			map[string]string{"host": "shop"}, "", "debug"},
+		{"logfmt with a clash", `level=debug host=shop`,
+			map[string]string{"host": "shop"}, "", "debug"},
+	} {
+		c, m := service(t)
+		for _, r := range matrixRoutes {
+			for _, s := range []shipped{{text: test.text}, {test.text, shipperTime}} {
+				want := stored{Text: test.text, Fields: r.wantFields(test.fields)}
+				want.Time, want.Level = test.time, test.level
+				if !s.time.IsZero() && r.name != "ingest" {
+					want.Time = s.time.Format(time.RFC3339Nano)
+				}
+				r.send(c, m, s)
+				if diff := cmp.Diff([]stored{want}, r.takeStored(t, m)); diff != "" {
+					t.Errorf("%s by %s at %v (-want +got):\n%s", test.name, r.name, s.time, diff)
+				}
+			}
+		}
+	}
+}
+
+// wantFields returns the fields of a line together with the shipper's host.
+func (r route) wantFields(own map[string]string) map[string]string {
+	fields := maps.Clone(own)
+	host, clashes := own["host"]
+	switch {
+	case r.name == "ingest":
+	case !clashes:
+		fields["host"] = "node1"
+	case r.carrier != "": // a document is stored as it was sent
+		fields["host"], fields["text.host"] = "node1", host
+	default:
+		fields[r.clashedHost] = "node1"
+	}
+	return fields
+}
+
+// stored is what the store and the queries see of a record.
+type stored struct {
+	Text, Time, Level string
+	Fields            map[string]string
+}
+
+// takeStored returns the records that were appended since the last call.
+func (r route) takeStored(t *testing.T, m *memory) (all []stored) {
+	ignored := append([]string{"msg", "time", "@timestamp", "level", r.carrier}, r.adds...)
+	for _, raw := range m.takeRecords() {
+		entry := new(record.Viewer).View(raw)
+		s := stored{Text: string(entry.Text), Level: entry.Level(), Fields: map[string]string{}}
+		if r.carrier != "" {
+			var document map[string]string
+			testcheck.NoError(t, json.Unmarshal(entry.Text, &document))
+			s.Text = document[r.carrier]
+		}
+		cells, _ := line.Scan(raw, nil)
+		paths := line.Paths(raw, cells)
+		if ns, ok := (line.Clock{}).Written(raw, cells, line.Stamps(paths)); ok {
+			s.Time = time.Unix(0, ns).UTC().Format(time.RFC3339Nano)
+		}
+		for i, path := range paths {
+			if !slices.Contains(ignored, path) {
+				s.Fields[path] = string(raw[cells[i].Start:cells[i].End])
+			}
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+func TestOTLPSeverity(t *testing.T) {
+	c, m := service(t)
+	for _, test := range []struct {
+		text   string
+		number int
+		want   string
+	}{
+		{"Fehler", 17, "error"},
+		{"", 21, "fatal"},
+		{"40", 17, "error"}, // Python's ERROR, but pino's WARN
+		{"warning", 0, "warn"},
+		{"Fehler", 0, ""},
+	} {
+		c.Post("/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"severityText":"`+test.text+
+			`","severityNumber":`+strconv.Itoa(test.number)+`}]}]}]}`).Want(200)
+		raw := m.takeRecords()[0]
+		if got := line.LevelOf(raw); got != test.want || !strings.Contains(string(raw), test.text) {
+			t.Errorf("%s: got level %q, want %q and the original text", raw, got, test.want)
+		}
+	}
+}
+
+// TestNothingStored checks that only an empty OTLP export gets a plain 200 without storing a line.
+func TestNothingStored(t *testing.T) {
+	c, m := service(t)
+	tooLong := `{"body":{"stringValue":"` + strings.Repeat("x", line.BytesMax) + `"}}`
+	for _, test := range []struct {
+		path, body string
+		status     int
+		want       string
+	}{
+		{"/ingest", "", 400, "no-lines"},
+		{"/ingest", "\n \n", 400, "no-lines"},
+		{"/ingest", " [ ]\n", 400, "no-lines"},
+		{"/loki/api/v1/push", `{"streams":[]}`, 400, "no-lines"},
+		{"/_bulk", `{"msg":"a document without an action"}`, 200, `"errors":true`},
+		{"/v1/logs", `{"resourceSpans":[{}]}`, 400, "resourceSpans"},
+		{"/v1/logs", `{"resource_logs":[{}]}`, 400, "resource_logs"},
+		{"/v1/logs", `[{"msg":"paid"}]`, 400, "unexpected JSON array"},
+		{"/v1/logs", `null`, 400, "no-lines"},
+		{"/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + tooLong + `]}]}]}`,
+			400, "all lines (1) were rejected"},
+		{"/v1/logs", `{"resourceLogs":[{"instrumentationLibraryLogs":[{}]}]}`, 200, "nothing was stored"},
+	} {
+		c.Post(test.path, test.body).Want(test.status).WantText(test.want)
+	}
+	c.Post("/v1/logs", string(message(1, "")), protobuf...).Want(200).WantText("nothing was stored")
+	c.Post("/v1/logs", `{}`).Want(200).WantBody("{}")
+	c.Post("/v1/logs", `{"resourceLogs":[]}`).Want(200).WantBody("{}")
+	c.Post("/v1/logs", "", protobuf...).Want(200).WantBody("")
+	m.wantLines(t)
+}
