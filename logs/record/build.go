@@ -25,7 +25,7 @@ type Builder struct {
 	derived []byte // the derived section of the current record
 
 	outer   *shape          // of the current line, or nil if it is not an object
-	taken   map[string]bool // names in the current record, besides those of outer
+	taken   map[string]bool // names in the current record, besides the names in outer
 	hasTime bool            // the current record has a time, so line.TimeFields are taken too
 }
 
@@ -137,7 +137,7 @@ func appendBare(dst, object []byte) []byte {
 	return dst
 }
 
-// startRecord resets the names that are taken to those of the line itself.
+// startRecord releases all names that the line itself does not use.
 func (b *Builder) startRecord(c *content) {
 	if b.taken == nil || len(b.taken) > maxReusedNames {
 		b.taken = map[string]bool{}

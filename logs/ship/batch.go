@@ -52,7 +52,7 @@ type batch struct {
 	cells   []line.Cell
 	builder record.Builder
 	labels  []record.Field // added to every line of the batch
-	merged  []record.Field // labels, followed by those of the current line
+	merged  []record.Field // labels, followed by the labels of the current line
 	gzip    gzip.Reader
 
 	check   func(raw []byte, cells []line.Cell) error // rejects old lines; may be nil
