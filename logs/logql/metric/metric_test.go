@@ -245,7 +245,6 @@ func TestOperators(t *testing.T) {
 		`absent_over_time({job="none", a="1", a="2", b=~"x"}[1m])`: `{job="none"} 1`,
 		`absent_over_time({job="total"}[1m])`:                      ``,
 		`rate_counter({job="counter"} | unwrap v [1m])`:            `{} 1`,
-		`rate({job="total"}[200y] offset 200y)`:                    `error: the range`,
 	} {
 		text := query
 		for name := range maps.Keys(samples) {
@@ -293,5 +292,12 @@ func TestLimits(t *testing.T) {
 		if !strings.HasPrefix(fmt.Sprint(err), test.want) {
 			t.Errorf("%.60s: got %v, want %s", test.query, err, test.want)
 		}
+	}
+}
+
+func TestWindowsMustNotOverflow(t *testing.T) {
+	_, err := run(t, `rate({job="a"}[100y] offset 100y)`, Steps{-4e18, 1, 1}, &testSource{})
+	if _, ok := errors.AsType[*Error](err); !ok {
+		t.Errorf("got %v, want an *Error", err)
 	}
 }
