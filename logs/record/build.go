@@ -92,11 +92,13 @@ func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	timeKey, ns := b.deriveTime(&c, e)
 
 	isObject := len(c.objects) > 0
-	isExact := isObject && len(c.objects[0].raw) == len(e.Text) && bytes.IndexByte(e.Text, '\n') < 0
-	if isExact && timeKey == "" && len(e.Labels)+len(e.Metadata)+len(b.derived) == 0 {
-		return appendBare(dst, e.Text)
+	text, endsWithNewline := bytes.CutSuffix(e.Text, []byte("\n"))
+	isExact := isObject && len(c.objects[0].raw) == len(text) && bytes.IndexByte(text, '\n') < 0
+	addsFields := timeKey != "" || len(e.Labels)+len(e.Metadata)+len(b.derived) > 0
+	if isExact && !addsFields && !endsWithNewline {
+		return appendBare(dst, text)
 	}
-	isExact = isExact && bytes.IndexByte(e.Text, separator) < 0
+	isExact = isExact && bytes.IndexByte(text, separator) < 0
 
 	w := writer{buffer: append(dst, '{')}
 	switch {
@@ -124,6 +126,9 @@ func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	if len(b.derived) > 0 {
 		w.comma()
 		w.buffer = append(w.buffer, b.derived...)
+	}
+	if isExact && endsWithNewline {
+		return append(w.buffer, newlineEnding...)
 	}
 	return append(w.buffer, '}', separator)
 }

@@ -18,11 +18,12 @@
 //
 // The five sections hold the members of the object, in this order:
 //
-//	head      The text as the string "msg", unless it is a JSON object. If it is an object that has
-//	          tabs, newlines or whitespace around it, the text as the string "_text". Then the time
-//	          as "time" or "@timestamp", unless a reader finds the same time in the next section.
+//	head      The text as the string "msg", unless it is a JSON object. If it is an object that the
+//	          next section cannot reproduce, because of its whitespace, the text as "_text". Then the
+//	          time as "time" or "@timestamp", unless a reader finds the same in the next section.
 //	object    The members of the text, if it is a JSON object. If the head does not have the text,
-//	          the text is this section in braces, byte for byte.
+//	          the text is this section in braces, byte for byte. It ends with a newline if a space
+//	          precedes the record's closing brace.
 //	labels    The labels of the line's stream.
 //	metadata  The structured metadata of the line.
 //	derived   The fields that were parsed from the text, and the shipper's level.
@@ -107,10 +108,11 @@ const (
 const IndexField = "_index"
 
 const (
-	separator   = '\t'
-	bareMarker  = ' '
-	textPrefix  = `{"msg":"`
-	exactPrefix = `{"_text":"`
+	separator     = '\t'
+	bareMarker    = ' '
+	textPrefix    = `{"msg":"`
+	exactPrefix   = `{"_text":"`
+	newlineEnding = " }\t" // ends a record whose text is its object section plus a newline
 )
 
 // The sections of a record.

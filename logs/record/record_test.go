@@ -226,7 +226,7 @@ func TestLimits(t *testing.T) {
 		"over the depth limit":     {nested(maxInnerObjects + 1), false},
 		"fits twice":               {inString("log", padded(line.BytesMax/3)), true},
 		"fits once":                {inString("log", padded(line.BytesMax*2/3)), false},
-		"fits once, with newlines": {padded(line.BytesMax*2/3) + "\n", false},
+		"fits once, with newlines": {padded(line.BytesMax*2/3) + "\n\n", false},
 	} {
 		raw := newBuilder(t, "").Append(nil, Event{Text: []byte(test.text), Time: noon})
 		entry := new(Viewer).View(raw)

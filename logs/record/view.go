@@ -75,6 +75,9 @@ func (e *Entry) readSections() {
 		e.buffer = append(e.buffer, '{')
 		e.buffer = append(e.buffer, sections[objectSection]...)
 		e.buffer = append(e.buffer, '}')
+		if bytes.HasSuffix(e.raw, []byte(newlineEnding)) {
+			e.buffer = append(e.buffer, '\n')
+		}
 		e.Text = e.bufferFrom(0)
 	}
 	e.Labels = e.appendSection(e.Labels, sections[labelsSection])

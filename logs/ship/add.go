@@ -31,7 +31,10 @@ func (b *batch) enter(raw []byte, id string) error {
 	raw = bytes.TrimRight(raw, " \t\r\n")
 	b.builder.Reader, b.builder.Now = b.reader, b.now
 	if len(b.labels) > 0 || !b.builder.IsPlain(raw, b.cells) {
-		oneLine(raw)
+		if bytes.IndexByte(raw, '\n') >= 0 { // the indentation is not part of the line
+			replaceWithSpaces(raw, '\n')
+			replaceWithSpaces(raw, '\t')
+		}
 		return b.build(record.Event{Text: bytes.TrimSpace(raw)}, id)
 	}
 	raw, b.made = record.AppendPlain(b.made, raw)

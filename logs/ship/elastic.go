@@ -234,7 +234,8 @@ func (b *batch) addDocument(document []byte, metadata []record.Field, id string)
 	if err != nil {
 		return err
 	}
-	oneLine(document)
+	replaceWithSpaces(document, '\n')
+	replaceWithSpaces(document, '\t') // or else _source would also have the field _text
 	return b.build(record.Event{Text: document, Metadata: metadata, IsDocument: true}, id)
 }
 

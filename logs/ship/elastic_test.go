@@ -79,7 +79,7 @@ func TestSingle(t *testing.T) {
 		status     int
 		answer     string
 	}{
-		{"/app/_doc", "{\n  \"a\": 1\n}\n", 201, `"result":"created","_shards":{"total":1`},
+		{"/app/_doc", "{\n \t\"a\": 1\n}\n", 201, `"result":"created","_shards":{"total":1`},
 		{"/app/_doc/7", `{"a":2}`, 201, `{"_index":"app","_id":"7","_version":1,"result":"created"`},
 		{"/app/_doc/7", `{"a":2}`, 200, `"result":"noop"`},
 		{"/app/_create/7", `{"a":2}`, 409, `"version_conflict_engine_exception"`},

@@ -202,7 +202,7 @@ func (b *batch) addValues(data []byte) {
 		}
 	}
 	for _, entry := range b.entries[before:] {
-		oneLine(entry.Line)
+		replaceWithSpaces(entry.Line, '\n')
 	}
 }
 

@@ -71,11 +71,11 @@ func unquoted(value json.RawMessage) string {
 	return string(value)
 }
 
-// oneLine replaces the newlines in valid JSON with spaces, in place. This does not change its
-// value, because a JSON string cannot contain a raw newline.
-func oneLine(raw []byte) {
+// replaceWithSpaces replaces every newline or every tab in valid JSON, in place. This does not
+// change its value, because a JSON string cannot contain either unescaped.
+func replaceWithSpaces(raw []byte, whitespace byte) {
 	for {
-		i := bytes.IndexByte(raw, '\n')
+		i := bytes.IndexByte(raw, whitespace)
 		if i < 0 {
 			return
 		}
