@@ -638,8 +638,9 @@ paths:
         Supports the following subset of Elasticsearch. Anything else is rejected with an error that names it.
 
         - **Queries:** `bool`, `match_all`, `match_none`, `match`, `match_phrase`, `multi_match`, `term`, `terms`,
-          `exists`, `prefix`, `wildcard`, `range`, `constant_score`, and `query_string` in the syntax of `/search`. A
+          `exists`, `prefix`, `wildcard`, `regexp`, `range`, `constant_score`, and `query_string` in Lucene's syntax. A
           `range` on a timestamp field applies to the line's time, and supports date math.
+        - **Fields:** as in OpenSearch's dynamic mapping, a string is a `text` field with the subfield `.keyword`.
         - **Aggregations:** `terms`, `date_histogram`, `filters`, `filter`, `missing`, `min`, `max`, `avg`, `sum`,
           `stats`, `value_count`, `cardinality` and `percentiles`. They can be nested.
         - **Sorting and pagination:** hits are sorted by time. Use `search_after` to continue after a hit.

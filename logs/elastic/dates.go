@@ -1,8 +1,10 @@
 package elastic
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -12,42 +14,85 @@ import (
 
 const day = 24 * time.Hour
 
-// span is a range of time in Unix ns, without its end.
+// A span is a range of Unix nanoseconds that excludes its end.
 type span struct{ from, to int64 }
 
-var always = span{math.MinInt64, math.MaxInt64}
+var allTime = span{math.MinInt64, math.MaxInt64}
 
-func (s span) and(o span) span { return span{max(s.from, o.from), min(s.to, o.to)} }
+func (s span) isEmpty() bool { return s.from >= s.to }
 
-// calendar reads the times of a request.
+func (s span) contains(ns int64) bool { return s.from <= ns && ns < s.to }
+
+func (s span) intersect(o span) span { return span{max(s.from, o.from), min(s.to, o.to)} }
+
+// cover returns the shortest span that contains both spans.
+func (s span) cover(o span) span {
+	if s.isEmpty() {
+		return o
+	}
+	if o.isEmpty() {
+		return s
+	}
+	return span{min(s.from, o.from), max(s.to, o.to)}
+}
+
+// A calendar parses and formats the dates of a request.
 type calendar struct {
 	now    time.Time
-	zone   *time.Location // of times that do not say theirs, and of what is rounded
-	format string         // of Elasticsearch's; "": any that is known by its looks
+	zone   *time.Location // for rounding, and for dates without an offset
+	format string         // in Elasticsearch's syntax; empty for the default
 }
 
-// instants returns what a text means: a time up to the next that could be written so. So now/d is a day, and 10:30 a minute, at whose end gt
-// begins and lte ends, and at whose beginning gte begins and lt ends.
-//
-// That, and the maths, such as now-1d/d and 2026-12-21||+1M/d, are as Elasticsearch's documentation has them: "Date math", and of the range query
-// "Missing date components" and "Date math and rounding".
-func (c *calendar) instants(text string) (span, error) {
-	anchor, maths, ok := strings.Cut(text, "||")
-	if !ok && strings.HasPrefix(text, "now") {
-		anchor, maths = "now", text[len("now"):]
+// with returns the calendar for the options format and time_zone. A zone is an offset such as
+// +09:00, or a name such as Asia/Seoul.
+func (c calendar) with(format, zone string) (calendar, error) {
+	c.format = format
+	c.zone = time.UTC
+	if zone == "" || zone == "Z" {
+		return c, nil
 	}
-	from, to, err := c.anchor(anchor)
-	for err == nil && maths != "" {
-		from, to, maths, err = c.step(from, to, maths)
+	if t, err := time.Parse("-07:00", zone); err == nil {
+		_, offset := t.Zone()
+		c.zone = time.FixedZone(zone, offset)
+		return c, nil
+	}
+	location, err := time.LoadLocation(zone)
+	if err != nil || zone == "Local" {
+		return c, illegalArgument("unknown time zone [%s]", zone)
+	}
+	c.zone = location
+	return c, nil
+}
+
+// parse returns the period that a date stands for. For example, now/d is a day, and 2026-12-21T10:30
+// is a minute. The bounds gte and lt are at the start of the period, and gt and lte are at its end.
+//
+// See "Date math" in Elasticsearch's reference, and "Missing date components" and "Date math and
+// rounding" on the page about the range query.
+func (c calendar) parse(text string) (span, error) {
+	anchor, steps, hasMath := strings.Cut(text, "||")
+	if !hasMath && strings.HasPrefix(text, "now") {
+		anchor, steps = "now", strings.TrimPrefix(text, "now")
+	}
+	from, length, err := c.parseAnchor(anchor)
+	if hasMath {
+		length = min(length, time.Millisecond) // missing components are not rounded up
+	}
+	last := from.Add(length - 1)
+	for err == nil && steps != "" {
+		var step dateStep
+		step, steps, err = cutDateStep(steps)
+		from = step.apply(from.In(c.zone), false)
+		last = step.apply(last.In(c.zone), true)
 	}
 	if err != nil {
-		return span{}, refuse("parse_exception", "failed to parse date field [%s]: %v", text, err)
+		return span{}, badRequest("parse_exception", "failed to parse date field [%s]: %v", text, err)
 	}
-	return span{nanoseconds(from), nanoseconds(to)}, nil
+	return span{unixNano(from), unixNano(last.Add(1))}, nil
 }
 
-// nanoseconds is a time as Unix ns, or the nearest that there is.
-func nanoseconds(t time.Time) int64 {
+// unixNano is like Time.UnixNano, but returns the nearest value for a time that does not fit.
+func unixNano(t time.Time) int64 {
 	switch year := t.Year(); {
 	case year < 1678:
 		return math.MinInt64
@@ -57,99 +102,148 @@ func nanoseconds(t time.Time) int64 {
 	return t.UnixNano()
 }
 
-// incomplete are times without their last parts, and what the missing ones may be: months and days are the first.
-var incomplete = []struct {
-	layout string
-	length time.Duration
-}{
-	{"2006", day}, {"2006-01", day}, {"2006-01-02", day}, {"2006-01-02T15", time.Hour}, {"2006-01-02T15Z07:00", time.Hour},
-	{"2006-01-02T15:04", time.Minute}, {"2006-01-02T15:04Z07:00", time.Minute},
+// isoLayouts are the forms of strict_date_optional_time. Go's parser accepts a fraction after the
+// seconds even if the layout has none.
+var isoLayouts = []string{
+	"2006-01-02T15:04:05Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05",
+	"2006-01-02T15:04Z07:00", "2006-01-02T15:04", "2006-01-02T15Z07:00", "2006-01-02T15",
+	"2006-01-02", "2006-01", "2006",
 }
 
-func (c *calendar) anchor(text string) (from, to time.Time, err error) {
+// parseAnchor parses a date without date math. It returns the start and length of its period.
+func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if text == "now" {
-		return c.now, c.now.Add(1), nil
+		return c.now, 1, nil
 	}
-	if ago, ok := duration(strings.TrimPrefix(text, "-")); ok && ago > 0 { // as in our own searches, where 15m and -15m are now-15m
-		from = c.now.Add(-ago)
-		return from, from.Add(1), nil
-	}
-	if millis, err := strconv.ParseInt(text, 10, 64); err == nil && strings.Contains(c.format, "epoch_millis") {
-		from = time.UnixMilli(millis)
-		return from, from.Add(time.Millisecond), nil
-	}
-	for _, format := range strings.Split(c.format, "||") {
-		if layout, ok := layoutOf(format); ok {
-			if from, err = time.ParseInLocation(layout, text, c.zone); err == nil {
-				return from, from.Add(lengthOf(layout)), nil
+	number, err := strconv.ParseInt(text, 10, 64)
+	isNumber := err == nil
+	var layouts []string
+	for format := range strings.SplitSeq(c.format, "||") {
+		switch layout, isPattern := goLayout(format); {
+		case format == "epoch_millis" && isNumber:
+			return c.unixTime(time.UnixMilli(number), time.Millisecond)
+		case format == "epoch_second" && isNumber:
+			return c.unixTime(time.Unix(number, 0), time.Second)
+		case isPattern:
+			if t, err := time.ParseInLocation(layout, text, c.zone); err == nil {
+				return t, precision(layout, text), nil
 			}
+		case namedLayouts[format] != "", strings.HasPrefix(format, "epoch_"):
+			layouts = isoLayouts
+		default:
+			return time.Time{}, 0, fmt.Errorf("the date format [%s] is not supported", format)
 		}
 	}
-	for _, i := range incomplete {
-		if from, err := time.ParseInLocation(i.layout, text, c.zone); err == nil {
-			return from, from.Add(i.length), nil
+	for _, layout := range layouts {
+		if t, err := time.ParseInLocation(layout, text, c.zone); err == nil {
+			return t, precision(layout, text), nil
 		}
 	}
-	ns, ok := line.Unix([]byte(text))
-	length := time.Second
-	if digits := strings.TrimLeft(text, "-0123456789"); ok && digits == "" { // the more digits, the less the last of them is
-		for n := len(text); n > 11 && length > 1; n -= 3 {
-			length /= 1000
-		}
+	if c.format != "" {
+		return time.Time{}, 0, fmt.Errorf("want a date in the format [%s]", c.format)
 	}
-	if !ok {
-		if ns, ok = (line.Clock{Zone: c.zone, Now: c.now.UnixNano()}).Typed(text); !ok {
-			return from, to, fmt.Errorf("want a time such as 2026-12-21T10:30:00Z, a Unix time in ms, or now-1h/h")
-		}
+	if isNumber {
+		return c.unixTime(time.UnixMilli(number), time.Millisecond)
 	}
-	if _, fraction, ok := strings.Cut(strings.Replace(text, ",", ".", 1), "."); ok {
-		digits := len(fraction) - len(strings.TrimLeft(fraction, "0123456789"))
-		length = max(1, time.Duration(math.Pow10(9-min(digits, 9))))
+	// OpenSearch rejects the remaining forms, which are the ones of /search, such as 15m.
+	if ago, ok := parseDuration(strings.TrimPrefix(text, "-")); ok && ago > 0 {
+		return c.now.Add(-ago), 1, nil
 	}
-	from = time.Unix(0, ns)
-	return from, from.Add(length), nil
+	if ns, ok := (line.Clock{Zone: c.zone, Now: c.now.UnixNano()}).Typed(text); ok {
+		return time.Unix(0, ns), precision("05", text), nil
+	}
+	return time.Time{}, 0, errors.New(
+		"want a time such as 2026-12-21T10:30:00Z, a Unix time in milliseconds, or now-1h/h")
 }
 
-// step takes the first step of date maths: +1d, -2h or /M.
-func (c *calendar) step(from, to time.Time, maths string) (time.Time, time.Time, string, error) {
-	operator, rest := maths[0], maths[1:]
-	digits := len(rest) - len(strings.TrimLeft(rest, "0123456789"))
-	n := 1
-	if digits > 0 && operator != '/' {
-		var err error
-		if n, err = strconv.Atoi(rest[:digits]); err != nil || n > 1e6 {
-			return from, to, "", fmt.Errorf("the number %s is too large", rest[:digits])
-		}
-		rest = rest[digits:]
+// unixTime returns its arguments, unless the calendar has a time zone. OpenSearch would then shift
+// the Unix time by the zone's offset, which no client can intend.
+func (c calendar) unixTime(t time.Time, length time.Duration) (time.Time, time.Duration, error) {
+	if _, offset := t.In(c.zone).Zone(); offset != 0 {
+		return t, 0, errors.New("a Unix time is not supported with time_zone; remove time_zone")
 	}
-	if rest == "" || !strings.Contains("yMwdhHms", rest[:1]) || !strings.ContainsRune("+-/", rune(operator)) {
-		return from, to, "", fmt.Errorf(
-			"want date math such as +1d, -2h or /M, with the unit y, M, w, d, h, m or s, not %q",
-			maths)
-	}
-	unit := rest[0]
-	switch operator {
-	case '/':
-		from = floor(from.In(c.zone), unit)
-		to = shift(from, unit, 1)
-	case '-':
-		n = -n
-		fallthrough
-	default:
-		from, to = shift(from.In(c.zone), unit, n), shift(to.In(c.zone), unit, n)
-	}
-	return from, to, rest[1:], nil
+	return t, length, nil
 }
 
-// shift adds so many units to a time.
-func shift(t time.Time, unit byte, n int) time.Time {
+var fractionSyntax = regexp.MustCompile(`:\d\d[.,](\d+)`)
+
+// precision returns the length of the last component of a date. It is at most a day, because a
+// missing month or day means the first one.
+func precision(layout, text string) time.Duration {
+	if fraction := fractionSyntax.FindStringSubmatch(text); fraction != nil {
+		digits := min(max(len(fraction[1]), 3), 9)
+		return time.Duration(math.Pow10(9 - digits))
+	}
+	switch {
+	case strings.Contains(layout, "05"):
+		return time.Second
+	case strings.Contains(layout, "04"):
+		return time.Minute
+	case strings.Contains(layout, "15"):
+		return time.Hour
+	}
+	return day
+}
+
+// detectDate parses a string that OpenSearch's dynamic mapping would treat as a date.
+func detectDate(text string) (ns int64, ok bool) {
+	if len(text) < len(time.DateOnly) || text[4] != '-' || text[7] != '-' {
+		return 0, false
+	}
+	for _, layout := range isoLayouts {
+		if t, err := time.Parse(layout, text); err == nil {
+			return unixNano(t), true
+		}
+	}
+	return 0, false
+}
+
+// A dateStep is one operation of date math, such as +1d or /M.
+type dateStep struct {
+	round bool
+	count int
+	unit  byte
+}
+
+var dateStepSyntax = regexp.MustCompile(`^(?:/|([+-])(\d{0,6}))([yMwdhHms])`)
+
+// cutDateStep parses the first step of date math, and returns the remaining steps.
+func cutDateStep(steps string) (step dateStep, rest string, err error) {
+	parts := dateStepSyntax.FindStringSubmatch(steps)
+	if parts == nil {
+		return step, "", fmt.Errorf(
+			"want date math such as +1d, -2h or /M, with the unit y, M, w, d, h, m or s, not %q", steps)
+	}
+	step = dateStep{round: parts[1] == "", count: 1, unit: parts[3][0]}
+	if parts[2] != "" {
+		step.count, _ = strconv.Atoi(parts[2]) // at most six digits
+	}
+	if parts[1] == "-" {
+		step.count = -step.count
+	}
+	return step, steps[len(parts[0]):], nil
+}
+
+// apply applies the step to a time. roundUp selects the last instant of a unit, not the first.
+func (s dateStep) apply(t time.Time, roundUp bool) time.Time {
+	switch {
+	case !s.round:
+		return addUnits(t, s.unit, s.count)
+	case roundUp:
+		return addUnits(startOfUnit(t, s.unit), s.unit, 1).Add(-1)
+	}
+	return startOfUnit(t, s.unit)
+}
+
+// addUnits adds n calendar units to a time.
+func addUnits(t time.Time, unit byte, n int) time.Time {
 	switch unit {
 	case 'y':
-		return t.AddDate(n, 0, 0)
+		return addMonths(t, 12*n)
 	case 'q':
-		return t.AddDate(0, 3*n, 0)
+		return addMonths(t, 3*n)
 	case 'M':
-		return t.AddDate(0, n, 0)
+		return addMonths(t, n)
 	case 'w':
 		return t.AddDate(0, 0, 7*n)
 	case 'd':
@@ -162,113 +256,43 @@ func shift(t time.Time, unit byte, n int) time.Time {
 	return t.Add(time.Duration(n) * time.Hour)
 }
 
-// floor returns the beginning of the unit that a time is in. Weeks begin on Monday.
-func floor(t time.Time, unit byte) time.Time {
+// addMonths adds months as Java does: one month after January 31 is the last day of February.
+func addMonths(t time.Time, n int) time.Time {
+	sum := t.AddDate(0, n, 0)
+	if sum.Day() != t.Day() {
+		return sum.AddDate(0, 0, -sum.Day())
+	}
+	return sum
+}
+
+// startOfUnit returns the start of the calendar unit that contains a time. Weeks start on Monday.
+func startOfUnit(t time.Time, unit byte) time.Time {
 	year, month, date := t.Date()
-	hour, minute, second := t.Clock()
 	switch unit {
 	case 'y':
-		month, date, hour, minute, second = 1, 1, 0, 0, 0
+		month, date = time.January, 1
 	case 'q':
-		month, date, hour, minute, second = month-(month-1)%3, 1, 0, 0, 0
+		month, date = month-(month-1)%3, 1
 	case 'M':
-		date, hour, minute, second = 1, 0, 0, 0
+		date = 1
 	case 'w':
-		date, hour, minute, second = date-(int(t.Weekday())+6)%7, 0, 0, 0
-	case 'd':
-		hour, minute, second = 0, 0, 0
-	case 'm':
-		second = 0
+		date -= (int(t.Weekday()) + 6) % 7
 	case 's':
-	default:
-		minute, second = 0, 0
+		return t.Truncate(time.Second)
+	case 'm':
+		return t.Truncate(time.Minute)
+	case 'h', 'H':
+		return t.Truncate(time.Minute).Add(-time.Duration(t.Minute()) * time.Minute)
 	}
-	return time.Date(year, month, date, hour, minute, second, 0, t.Location())
+	return time.Date(year, month, date, 0, 0, 0, 0, t.Location())
 }
 
-// layouts are Go's names for Elasticsearch's formats of times.
-var layouts = map[string]string{
-	"": "2006-01-02T15:04:05.000Z", "strict_date_optional_time": "2006-01-02T15:04:05.000Z", "date_optional_time": "2006-01-02T15:04:05.000Z",
-	"strict_date_time": "2006-01-02T15:04:05.000Z", "date_time": "2006-01-02T15:04:05.000Z", "strict_date_optional_time_nanos": "2006-01-02T15:04:05.000000000Z",
-	"iso8601": "2006-01-02T15:04:05.000Z",
-}
-
-// letters are those of Java's DateTimeFormatter that have a counterpart in Go's layouts.
-var letters = []struct{ java, layout string }{
-	{"yyyy", "2006"}, {"uuuu", "2006"}, {"MM", "01"}, {"dd", "02"}, {"HH", "15"}, {"mm", "04"}, {"ss", "05"}, {"SSSSSSSSS", "000000000"}, {"SSSSSS", "000000"},
-	{"SSS", "000"}, {"XXX", "Z07:00"}, {"'T'", "T"}, {"'Z'", "Z"},
-}
-
-// layoutOf makes a layout of a pattern, such as yyyy-MM-dd HH:mm.
-func layoutOf(format string) (layout string, ok bool) {
-	for rest := format; rest != ""; {
-		found := false
-		for _, l := range letters {
-			if after, ok := strings.CutPrefix(rest, l.java); ok {
-				layout, rest, found = layout+l.layout, after, true
-				break
-			}
-		}
-		if !found {
-			if !strings.Contains("-/.:, T", rest[:1]) {
-				return "", false
-			}
-			layout, rest = layout+rest[:1], rest[1:]
-		}
+// parseDuration parses a duration such as 1000ms, 30s, 5m, -1h or 1d.
+func parseDuration(text string) (time.Duration, bool) {
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		n, err := strconv.Atoi(days)
+		return time.Duration(n) * day, err == nil && n > -36500 && n < 36500
 	}
-	return layout, layout != ""
-}
-
-// lengthOf is how much the last part of a layout stands for.
-func lengthOf(layout string) time.Duration {
-	switch {
-	case strings.Contains(layout, ".000000000"):
-		return 1
-	case strings.Contains(layout, ".000000"):
-		return time.Microsecond
-	case strings.Contains(layout, ".000"):
-		return time.Millisecond
-	case strings.Contains(layout, "05"):
-		return time.Second
-	case strings.Contains(layout, "04"):
-		return time.Minute
-	case strings.Contains(layout, "15"):
-		return time.Hour
-	}
-	return day
-}
-
-// writer writes times in a format, the first of those with || between them.
-func (c *calendar) writer() (func(ns int64) string, error) {
-	format, _, _ := strings.Cut(c.format, "||")
-	layout, ok := layouts[format]
-	switch {
-	case format == "epoch_millis":
-		return func(ns int64) string { return strconv.FormatInt(time.Unix(0, ns).UnixMilli(), 10) }, nil
-	case format == "epoch_second":
-		return func(ns int64) string { return strconv.FormatInt(time.Unix(0, ns).Unix(), 10) }, nil
-	case !ok:
-		if layout, ok = layoutOf(format); !ok {
-			return nil, unsupported("the date format [%s] is not supported", format)
-		}
-	case c.zone != time.UTC:
-		layout = strings.TrimSuffix(layout, "Z") + "Z07:00"
-	}
-	return func(ns int64) string { return time.Unix(0, ns).In(c.zone).Format(layout) }, nil
-}
-
-// zoneOf reads a time zone: an offset such as +09:00, or a name such as Asia/Seoul.
-func zoneOf(name string) (*time.Location, error) {
-	if name == "" || name == "Z" {
-		return time.UTC, nil
-	}
-	if at, err := time.Parse("-07:00", name); err == nil {
-		_, offset := at.Zone()
-		return time.FixedZone(name, offset), nil
-	}
-	zone, err := time.LoadLocation(name)
-	if err != nil || name == "Local" {
-		return nil, refuse("illegal_argument_exception", "unknown time zone [%s]", name)
-	}
-	return zone, nil
+	d, err := time.ParseDuration(text)
+	return d, err == nil
 }

@@ -1,30 +1,24 @@
 // Package elastic implements a subset of Elasticsearch's search API, for Elasticsearch and
-// OpenSearch clients and for Grafana. It translates each request into the language of package
-// query, and runs it on the store. Nested aggregations may need several store queries. Start with
-// [Routes].
+// OpenSearch clients and for Grafana. A request gets the result that OpenSearch gives with its
+// dynamic mapping, or a 400 error that names the unsupported feature. docs/logs-elasticsearch.md
+// lists the exceptions, and opensearch_test.go compares the two products.
 //
-//	GET, POST  /_search, /_count, /_msearch, /_field_caps   for all lines, or under /{index} for one index
-//	GET        /_mapping
+// Start with [Routes]. A request passes through three steps:
 //
-// An unsupported feature is rejected with a 400 error that names it. Supported features behave as
-// in Elasticsearch, with these differences:
+//  1. A parser turns the query (query.go, querystring.go) into a condition, and reads the
+//     aggregations (aggs.go).
+//  2. The store's index selects candidate lines for the condition (search.go).
+//  3. Each candidate is decoded into a document. If the condition matches the document, the line
+//     becomes a hit and is added to the aggregations.
 //
-//   - Hits are sorted by time, newest first unless sort specifies otherwise. There is no scoring or
-//     highlighting.
-//   - Every timestamp field name (line.TimeFields) refers to the line's time, regardless of which
-//     name the line uses.
-//   - Strings are keywords for term, terms, prefix, wildcard and buckets, while match and
-//     match_phrase search for words in them. The suffix .keyword is ignored.
-//   - exists matches a field that has a value, but not an object that contains fields.
-//   - query_string and the URL parameter q use the language of package query, so adjacent terms
-//     must all match.
-//   - A line's index is its _index field, or "logs" if it has none.
+// There is no stored mapping, so each value has the type of its JSON token. A string is a text
+// field, which is searched by its tokens (analyzer.go). It also has the subfield .keyword, which is
+// searched by its entire value.
 package elastic
 
 import (
 	"compress/gzip"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -38,184 +32,132 @@ import (
 )
 
 const (
-	answersBytesMax = 128 << 20 // of lines in responses that are not written yet
-	bodyBytesMax    = 1 << 20   // when it is inflated; the shell has the same limit for others
+	maxHeldBytes = 128 << 20 // of hits in all responses that have not been written yet
+	maxBodyBytes = 1 << 20   // of a request body after decompression
 )
 
-// Engine is what this package needs of a store.
+// Engine is the part of a store that this package uses.
 type Engine interface {
 	Search(context.Context, store.Search) (store.Found, error)
+	Scan(context.Context, store.Scan, func() func(int64, []byte) error) (store.Coverage, error)
 	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
 	Fields(context.Context) ([]store.Field, error)
 }
 
 type handlers struct {
-	engine Engine
-	now    func() time.Time
-	held   *atomic.Int64 // bytes of lines that are not written yet
+	engine    Engine
+	now       func() time.Time
+	heldBytes atomic.Int64
 }
 
-// Routes are the handlers. Each keeps to the indices of a path value "index", if there is one.
+// Routes returns the handlers for _search, _count, _msearch, _field_caps and _mapping. If a request
+// has the path value "index", its handler searches only those indices.
 func Routes(engine Engine) map[string]serve.Handler { return routes(engine, time.Now) }
 
 func routes(engine Engine, now func() time.Time) map[string]serve.Handler {
-	h := &handlers{engine, now, new(atomic.Int64)}
-	all := map[string]serve.Handler{"GET /_mapping": answers(h.mapping)}
+	h := &handlers{engine: engine, now: now}
+	all := map[string]serve.Handler{"GET /_mapping": wrap(h.mapping)}
 	for path, handle := range map[string]serve.Handler{
-		"/_search": h.search, "/_count": h.count, "/_msearch": h.searches, "/_field_caps": h.capabilities,
+		"/_search":     h.search,
+		"/_count":      h.count,
+		"/_msearch":    h.multiSearch,
+		"/_field_caps": h.fieldCaps,
 	} {
-		all["GET "+path], all["POST "+path] = answers(handle), answers(handle)
+		all["GET "+path] = wrap(handle)
+		all["POST "+path] = wrap(handle)
 	}
 	return all
 }
 
-// answers is a handler whose errors clients of Elasticsearch understand.
-func answers(handle serve.Handler) serve.Handler {
+// wrap adds authorization and a timeout to a handler, and writes its errors in Elasticsearch's
+// format.
+func wrap(handle serve.Handler) serve.Handler {
 	return serve.Scoped(api.Read, func(w http.ResponseWriter, r *http.Request) error {
-		w.Header().Set("X-Elastic-Product", "Elasticsearch") // its clients talk to nothing else
+		w.Header().Set("X-Elastic-Product", "Elasticsearch") // Elastic's clients require it
 		err := api.WithTimeout(handle)(w, r)
-		f := faultOf(err)
-		if f == nil {
+		e := toRequestError(err)
+		if e == nil {
 			return err
 		}
-		if f.status == http.StatusTooManyRequests || f.status == http.StatusServiceUnavailable {
+		if e.status == http.StatusTooManyRequests || e.status == http.StatusServiceUnavailable {
 			w.Header().Set("Retry-After", "1")
 		}
-		return serve.JSON(w, f.status, f.answer())
+		return serve.JSON(w, e.status, e.response())
 	})
 }
 
-// fault is what is wrong with a request, as Elasticsearch says it.
-type fault struct {
-	status       int
-	kind, reason string
-}
-
-// Error implements error.
-func (f *fault) Error() string { return f.reason }
-
-func refuse(kind, format string, args ...any) error {
-	return &fault{http.StatusBadRequest, kind, fmt.Sprintf(format, args...)}
-}
-
-// unsupported refuses what Elasticsearch would not.
-func unsupported(format string, args ...any) error {
-	return refuse("parsing_exception", format, args...)
-}
-
-// faults are what the store's errors are.
-var faults = []struct {
-	err    error
-	status int
-	kind   string
-}{
-	{store.ErrTooMuch, http.StatusBadRequest, "too_many_buckets_exception"},
-	{store.ErrCursor, http.StatusBadRequest, "illegal_argument_exception"},
-	{store.ErrAsked, http.StatusTooManyRequests, "es_rejected_execution_exception"},
-	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout_exception"}, // where the store has no part of an answer to give
-}
-
-// faultOf returns what a client may read of an error; nil: nothing in particular.
-func faultOf(err error) *fault {
-	if f, ok := errors.AsType[*fault](err); ok {
-		return f
-	}
-	for _, known := range faults {
-		if errors.Is(err, known.err) {
-			return &fault{known.status, known.kind, err.Error()}
-		}
-	}
-	return nil
-}
-
-type cause struct {
-	Type   string `json:"type"`
-	Reason string `json:"reason"`
-}
-
-type refusal struct {
-	Error struct {
-		RootCause []cause `json:"root_cause"`
-		cause
-	} `json:"error"`
-	Status int `json:"status"`
-}
-
-func (f *fault) answer() (r refusal) {
-	r.Error.cause, r.Status = cause{f.kind, f.reason}, f.status
-	r.Error.RootCause = []cause{r.Error.cause}
-	return r
-}
-
-// write answers with JSON.
-func write(w http.ResponseWriter, r *http.Request, v any) error {
-	out := api.Begin(w, ship.ElasticMedia(r))
-	out.Write(append(api.AppendJSON(nil, v), '\n'))
-	return out.Flush()
-}
-
-// bodyOf reads a request's body, which some clients compress.
-func bodyOf(r *http.Request) ([]byte, error) {
-	switch encoding := r.Header.Get("Content-Encoding"); encoding {
-	case "", "identity":
-		return io.ReadAll(r.Body)
-	case "gzip":
-		inflated, err := gzip.NewReader(r.Body)
-		if err != nil {
-			return nil, unsupported("the request body is not valid gzip: %v", err)
-		}
-		body, err := io.ReadAll(io.LimitReader(inflated, bodyBytesMax+1))
-		if len(body) > bodyBytesMax {
-			err = &fault{http.StatusRequestEntityTooLarge, "content_too_long_exception", fmt.Sprintf(
-				"the request body exceeds the limit of %d bytes", bodyBytesMax)}
-		}
-		return body, err
-	default:
-		return nil, unsupported("Content-Encoding [%s] is not supported", encoding)
-	}
-}
-
-// asked reads the search of a request.
-func (h *handlers) asked(r *http.Request) (*search, error) {
-	body, err := bodyOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return h.read(r.PathValue("index"), r.URL.Query(), body)
-}
-
-// search answers _search.
+// search handles _search.
 func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
-	s, err := h.asked(r)
+	s, err := h.readSearch(r)
 	if err != nil {
 		return err
 	}
-	a, err := h.find(r.Context(), s)
+	result, err := h.run(r.Context(), s)
 	if err != nil {
 		return err
 	}
-	defer h.release(a)
+	defer h.release(result)
 	out := api.Begin(w, ship.ElasticMedia(r))
-	a.write(out, 0)
+	result.write(out)
 	out.WriteByte('\n')
-	return out.Flush() // has the first error of all writes
+	return out.Flush() // returns the first error of all writes
 }
 
-// count answers _count.
+// count handles _count.
 func (h *handlers) count(w http.ResponseWriter, r *http.Request) error {
-	s, err := h.asked(r)
+	s, err := h.readSearch(r)
 	if err != nil {
 		return err
 	}
 	if len(s.aggregations) > 0 || s.after != nil {
-		return unsupported("request [_count] supports only a query")
+		return parseError("request [_count] supports only a query")
 	}
-	a := &answer{}
-	if err := h.total(r.Context(), s, a); err != nil {
+	s.size = 0
+	s.trackTotal = true
+	result, err := h.run(r.Context(), s)
+	if err != nil {
 		return err
 	}
-	return write(w, r, struct {
+	if result.TimedOut { // this response has no field that could mark a count as partial
+		return context.DeadlineExceeded
+	}
+	return writeJSON(w, r, struct {
 		Count  int64  `json:"count"`
 		Shards shards `json:"_shards"`
-	}{a.total, a.Shards})
+	}{result.total, result.Shards})
+}
+
+func (h *handlers) readSearch(r *http.Request) (*search, error) {
+	body, err := readBody(r)
+	if err != nil {
+		return nil, err
+	}
+	return parseSearch(r.PathValue("index"), r.URL.Query(), body, h.now())
+}
+
+// readBody returns the body of a request, and decompresses it if necessary.
+func readBody(r *http.Request) ([]byte, error) {
+	switch encoding := r.Header.Get("Content-Encoding"); encoding {
+	case "", "identity":
+		return io.ReadAll(r.Body)
+	case "gzip":
+		decompressed, err := gzip.NewReader(r.Body)
+		if err != nil {
+			return nil, parseError("the request body is not valid gzip: %v", err)
+		}
+		body, err := io.ReadAll(io.LimitReader(decompressed, maxBodyBytes+1))
+		if len(body) > maxBodyBytes {
+			reason := fmt.Sprintf("the request body exceeds the limit of %d bytes", maxBodyBytes)
+			err = &requestError{http.StatusRequestEntityTooLarge, "content_too_long_exception", reason}
+		}
+		return body, err
+	default:
+		return nil, parseError("Content-Encoding [%s] is not supported", encoding)
+	}
+}
+
+func writeJSON(w http.ResponseWriter, r *http.Request, v any) error {
+	out := api.Begin(w, ship.ElasticMedia(r))
+	out.Write(append(api.AppendJSON(nil, v), '\n'))
+	return out.Flush()
 }

@@ -1,116 +1,239 @@
 package elastic
 
 import (
-	"math"
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
 	"time"
-
-	"dongne/logs/store"
 )
 
-const monthsMax = 400 // buckets that are questions of their own
+// histogram is the aggregation date_histogram, which has a bucket for each interval of time.
+type histogram struct {
+	interval, origin int64 // nanoseconds: the length of every bucket, and the start of any one
+	unit             byte  // instead, a calendar unit whose length varies; otherwise 0
+	zone             *time.Location
 
-// histogram answers with the buckets of time, the empty ones too unless they are not wanted.
-func (c *counter) histogram(l level, a *aggregation) (result, error) {
-	if l.interval != 0 {
-		return nil, unsupported("aggs: a date_histogram cannot be nested in another date_histogram")
+	minDocCount int64
+	bounds      []int64 // times that must have a bucket if empty buckets are included
+	format      timeFormatter
+	subs        []*aggregation
+}
+
+// calendarUnits are the values of calendar_interval, with their units in date math.
+var calendarUnits = map[string]byte{
+	"second": 's', "1s": 's', "minute": 'm', "1m": 'm', "hour": 'h', "1h": 'h',
+	"day": 'd', "1d": 'd', "week": 'w', "1w": 'w', "month": 'M', "1M": 'M',
+	"quarter": 'q', "1q": 'q', "year": 'y', "1y": 'y',
+}
+
+// unitLengths are the lengths of calendar units, while the offset of the time zone is constant.
+var unitLengths = map[byte]time.Duration{
+	's': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': day, 'w': 7 * day,
+}
+
+type histogramOptions struct {
+	Field, Interval, Format, Offset string
+	FixedInterval                   string                             `json:"fixed_interval"`
+	CalendarInterval                string                             `json:"calendar_interval"`
+	MinDocCount                     int64                              `json:"min_doc_count"`
+	TimeZone                        string                             `json:"time_zone"`
+	Bounds                          struct{ Min, Max json.RawMessage } `json:"extended_bounds"`
+	Keyed                           bool
+}
+
+func (p *parser) parseHistogram(raw json.RawMessage, subs []*aggregation) (*histogram, error) {
+	var options histogramOptions
+	if err := decode(raw, &options, "date_histogram"); err != nil {
+		return nil, err
 	}
-	h := a.histogram
+	if !isTime(options.Field) {
+		return nil, parseError("date_histogram: want the time field, not [%s]", options.Field)
+	}
+	if options.Keyed {
+		return nil, parseError("date_histogram: keyed is not supported")
+	}
+	c, err := p.calendar.with(options.Format, options.TimeZone)
+	if err != nil {
+		return nil, err
+	}
+	h := &histogram{zone: c.zone, minDocCount: options.MinDocCount, subs: subs}
+	h.format, err = c.formatter()
+	within := p.span // if it is open, assume that the lines are from the last ten years
+	if within.to == allTime.to {
+		within.to = c.now.UnixNano()
+	}
+	if within.from == allTime.from {
+		within.from = unixNano(time.Unix(0, within.to).AddDate(-10, 0, 0))
+	}
+	return h, cmp.Or(
+		err,
+		h.parseInterval(&options, within),
+		h.parseOffset(options.Offset),
+		h.parseBounds(c, options.Bounds.Min, options.Bounds.Max),
+	)
+}
+
+// parseInterval sets the interval or the unit, for lines in a span.
+func (h *histogram) parseInterval(options *histogramOptions, within span) error {
+	text := cmp.Or(options.FixedInterval, options.CalendarInterval, options.Interval)
+	interval, ok := parseDuration(text)
+	var unit byte
+	if options.FixedInterval == "" {
+		unit = calendarUnits[text]
+	}
+	if unit != 0 {
+		interval = unitLengths[unit]
+	} else if !ok || interval < time.Millisecond {
+		return parseError("date_histogram: want a fixed_interval such as 30s, "+
+			"or a calendar_interval such as day or month, not [%s]", text)
+	}
+	offset, isRegular := zoneOffset(h.zone, within, interval)
+	switch {
+	case isRegular:
+		h.interval = int64(interval)
+		h.origin = -int64(offset)
+		if unit == 'w' {
+			h.origin += int64(4 * day) // the first Monday after the Unix epoch
+		}
+	case unit != 0:
+		h.unit = unit
+	default:
+		return parseError("date_histogram: in the time zone [%s], a fixed_interval of [%s] "+
+			"shifts with daylight saving time; use a calendar_interval", options.TimeZone, text)
+	}
+	return nil
+}
+
+// zoneOffset returns the offset of a zone at the start of a span. It also reports whether intervals
+// of a length are regular in the span, which means that the offset changes only by their multiples.
+func zoneOffset(zone *time.Location, within span, interval time.Duration) (time.Duration, bool) {
+	if interval == 0 {
+		return 0, false
+	}
+	t := time.Unix(0, within.from).In(zone)
+	_, first := t.Zone()
+	for ; !t.IsZero() && unixNano(t) < within.to; _, t = t.ZoneBounds() {
+		if _, current := t.Zone(); time.Duration(current-first)*time.Second%interval != 0 {
+			return 0, false
+		}
+	}
+	return time.Duration(first) * time.Second, true
+}
+
+func (h *histogram) parseOffset(text string) error {
+	if text == "" {
+		return nil
+	}
+	offset, ok := parseDuration(strings.TrimPrefix(text, "+"))
+	if !ok || h.unit != 0 {
+		return parseError("date_histogram: unsupported offset [%s]; want one such as +6h, "+
+			"and no offset with a calendar_interval that varies in length", text)
+	}
+	h.origin += int64(offset)
+	return nil
+}
+
+func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
+	for _, raw := range slices.DeleteFunc(bounds, isAbsent) {
+		text, err := decodeScalar(raw, "extended_bounds")
+		if err != nil {
+			return err
+		}
+		own := c
+		if raw[0] != '"' {
+			own = calendar{now: c.now, zone: time.UTC, format: "epoch_millis"}
+		}
+		s, err := own.parse(text)
+		if err != nil {
+			return err
+		}
+		if year := time.Unix(0, s.from).Year(); year < 1800 || year > 2100 {
+			return illegalArgument("extended_bounds: want a year from 1800 to 2100, not [%s]", text)
+		}
+		h.bounds = append(h.bounds, s.from)
+	}
+	if !slices.IsSorted(h.bounds) {
+		return illegalArgument("[extended_bounds.min] cannot be greater than [extended_bounds.max]")
+	}
+	return nil
+}
+
+// startOf returns the start of the bucket that contains a time.
+func (h *histogram) startOf(ns int64) int64 {
 	if h.unit != 0 {
-		return c.months(l, a)
+		return unixNano(startOfUnit(time.Unix(0, ns).In(h.zone), h.unit))
 	}
-	l.interval, l.offset = h.interval, h.offset
-	groups, err := c.groups(l, "", nil)
-	if err != nil {
-		return nil, err
-	}
-	subs, err := c.all(l, a.subs)
-	if err != nil {
-		return nil, err
-	}
-	found := map[key][]store.Group{} // by bucket around them, in the order of time
-	for _, g := range groups {
-		around := keyOf(&g)
-		around.time = 0
-		found[around] = append(found[around], g)
-	}
-	return func(in key) any {
-		buckets := []any{}
-		add := func(at, count int64) {
-			if count >= int64(h.least) {
-				inside := in
-				inside.time = at
-				bucket := map[string]any{"key": at / 1e6, "key_as_string": h.write(at), "doc_count": count}
-				buckets = append(buckets, c.within(bucket, a.subs, subs, inside))
-			}
-		}
-		next, end := int64(math.MaxInt64), int64(math.MinInt64) // what is empty
-		if h.least == 0 && h.bounds.from < h.bounds.to {
-			next, end = h.begin(h.bounds.from), h.bounds.to
-		}
-		for _, g := range found[in] {
-			for ; h.least == 0 && next < g.Time && c.buckets <= bucketsMax; next += h.interval {
-				add(next, 0)
-			}
-			add(g.Time, g.Count)
-			next = g.Time + h.interval
-		}
-		for ; next < end && c.buckets <= bucketsMax; next += h.interval {
-			add(next, 0)
-		}
-		return map[string]any{"buckets": buckets}
-	}, nil
+	return ns - ((ns-h.origin)%h.interval+h.interval)%h.interval
 }
 
-// begin returns the beginning of the bucket that a time is in.
-func (h *histogram) begin(at int64) int64 {
-	return at - ((at-h.offset)%h.interval+h.interval)%h.interval
+// next returns the start of the following bucket.
+func (h *histogram) next(start int64) int64 {
+	if h.unit == 0 {
+		return start + h.interval
+	}
+	next := unixNano(addUnits(time.Unix(0, start).In(h.zone), h.unit, 1))
+	if rounded := h.startOf(next); rounded > start { // daylight saving time can skip a midnight
+		return rounded
+	}
+	return next
 }
 
-// months answers with buckets that are not all as long: each is a question of its own.
-func (c *counter) months(l level, a *aggregation) (result, error) {
-	h, within := a.histogram, l.span
-	for _, end := range []struct {
-		ns        *int64
-		open      int64
-		ascending bool
-	}{{&within.from, always.from, true}, {&within.to, always.to, false}} {
-		if *end.ns != end.open {
-			continue
-		}
-		line, err := c.edge(l, end.ascending)
-		if err != nil || line == nil {
-			return func(key) any { return map[string]any{"buckets": []any{}} }, err
-		}
-		*end.ns = line.Time
+func (h *histogram) newCollector() collector {
+	return &histogramCollector{h, map[int64]*bucket{}}
+}
+
+type histogramCollector struct {
+	*histogram
+	buckets map[int64]*bucket // by start
+}
+
+func (c *histogramCollector) typeName() string { return "date_histogram" }
+
+// bucketAt returns the bucket that contains a time, and creates it if necessary.
+func (c *histogramCollector) bucketAt(ns int64, state *aggregationState) *bucket {
+	start := c.startOf(ns)
+	b := c.buckets[start]
+	if b == nil {
+		b = state.newBucket(c.subs, entryBytes)
+		c.buckets[start] = b
 	}
-	if h.bounds.from < h.bounds.to {
-		within.from, within.to = min(within.from, h.bounds.from), max(within.to, h.bounds.to)
+	return b
+}
+
+func (c *histogramCollector) collect(d *document, state *aggregationState) {
+	c.bucketAt(d.time, state).collect(d, state)
+}
+
+func (c *histogramCollector) result(state *aggregationState) map[string]any {
+	if c.minDocCount == 0 {
+		c.addEmptyBuckets(state)
 	}
-	var filters []filtered
-	for at := floor(time.Unix(0, within.from).In(h.zone), h.unit); nanoseconds(at) <= within.to; {
-		next := shift(at, h.unit, 1)
-		filters = append(filters, filtered{clause: clause{span: span{nanoseconds(at), nanoseconds(next)}}})
-		if at = next; len(filters) > monthsMax {
-			return nil, refuse("too_many_buckets_exception",
-				"date_histogram: at most %d buckets are supported if they vary in length", monthsMax)
+	results := []map[string]any{}
+	for _, start := range slices.Sorted(maps.Keys(c.buckets)) {
+		if b := c.buckets[start]; b.count >= c.minDocCount && state.err == nil {
+			result := b.result(state)
+			result["key"] = unixMilli(start)
+			result["key_as_string"] = c.format(start)
+			results = append(results, result)
 		}
 	}
-	parts, err := c.parts(l, filters, a.subs)
-	return func(in key) any {
-		first, last := len(parts), -1 // that has lines
-		for i := range parts {
-			if parts[i].counts[in] > 0 {
-				first, last = min(first, i), i
-			}
+	return map[string]any{"buckets": results}
+}
+
+// addEmptyBuckets fills the gaps between the buckets, and extends them to the bounds.
+func (c *histogramCollector) addEmptyBuckets(state *aggregationState) {
+	times := slices.AppendSeq(slices.Clone(c.bounds), maps.Keys(c.buckets))
+	if len(times) == 0 {
+		return
+	}
+	last := c.startOf(slices.Max(times))
+	c.bucketAt(last, state)
+	for start := c.startOf(slices.Min(times)); start < last; start = c.next(start) {
+		if state.err != nil || len(c.buckets) > maxResponseBuckets { // the search will be rejected
+			return
 		}
-		buckets := []any{}
-		for i, f := range filters {
-			count, asked := parts[i].counts[in], f.span.from < h.bounds.to && f.span.to > h.bounds.from && h.bounds.from < h.bounds.to
-			if count >= int64(h.least) && (first <= i && i <= last || asked) {
-				bucket := map[string]any{"key": f.span.from / 1e6, "key_as_string": h.write(f.span.from), "doc_count": count}
-				buckets = append(buckets, c.within(bucket, a.subs, parts[i].subs, in))
-			}
-		}
-		return map[string]any{"buckets": buckets}
-	}, err
+		c.bucketAt(start, state)
+	}
 }

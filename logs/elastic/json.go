@@ -5,56 +5,92 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 )
 
-// strictly decodes JSON into v, and refuses what v has no place for.
-func strictly(raw []byte, v any, where string) error {
+// The functions in this file take the name of the request's part, which they put in errors.
+
+// decode decodes JSON into v. It rejects unknown members, so that no option is silently ignored.
+func decode(raw []byte, v any, part string) error {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.DisallowUnknownFields()
-	err := d.Decode(v)
-	if err == nil {
-		if _, err = d.Token(); errors.Is(err, io.EOF) {
-			return nil
-		}
-		err = errors.New("unexpected data after the JSON value")
+	if err := d.Decode(v); err != nil {
+		return parseError("%s: %s", part, strings.TrimPrefix(err.Error(), "json: "))
 	}
-	return unsupported("%s: %s", where, strings.TrimPrefix(err.Error(), "json: "))
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return parseError("%s: unexpected data after the JSON value", part)
+	}
+	return nil
 }
 
-// only returns the one key of an object, and its value.
-func only(raw json.RawMessage, where string) (key string, value json.RawMessage, err error) {
+// decodeMember returns the name and value of an object's only member, apart from the ignored names.
+func decodeMember(raw []byte, part string, ignored ...string) (string, json.RawMessage, error) {
 	var object map[string]json.RawMessage
-	if err := strictly(raw, &object, where); err != nil {
+	if err := decode(raw, &object, part); err != nil {
 		return "", nil, err
 	}
+	for _, name := range ignored {
+		delete(object, name)
+	}
 	if len(object) != 1 {
-		return "", nil, unsupported("%s: want an object with exactly one key, not %d", where, len(object))
+		return "", nil, parseError("%s: want an object with exactly one key, not %d", part, len(object))
 	}
-	for key, value = range object {
-	}
-	return key, value, nil
+	name := slices.Collect(maps.Keys(object))[0]
+	return name, object[name], nil
 }
 
-// list returns the elements of an array; anything else is an element itself.
-func list(raw json.RawMessage, where string) (all []json.RawMessage, err error) {
-	if len(raw) == 0 || string(raw) == "null" {
+// decodeList returns the elements of an array. Any other value except null is a list of one.
+func decodeList(raw json.RawMessage, part string) ([]json.RawMessage, error) {
+	if isAbsent(raw) {
 		return nil, nil
 	}
 	if raw[0] != '[' {
 		return []json.RawMessage{raw}, nil
 	}
-	return all, strictly(raw, &all, where)
+	var elements []json.RawMessage
+	err := decode(raw, &elements, part)
+	return elements, err
 }
 
-// scalar reads a string, a number or a truth value as its text.
-func scalar(raw json.RawMessage, where string) (string, error) {
-	if len(raw) == 0 || raw[0] == '{' || raw[0] == '[' || raw[0] == 'n' {
-		return "", unsupported("%s: want a string, a number, true or false", where)
+// decodeScalar returns the text of a string, number or boolean.
+func decodeScalar(raw json.RawMessage, part string) (string, error) {
+	if isAbsent(raw) || raw[0] == '{' || raw[0] == '[' {
+		return "", parseError("%s: want a string, a number, true or false", part)
 	}
 	if raw[0] != '"' {
 		return string(raw), nil
 	}
 	var text string
-	return text, strictly(raw, &text, where)
+	err := decode(raw, &text, part)
+	return text, err
+}
+
+func isAbsent(raw json.RawMessage) bool { return len(raw) == 0 || string(raw) == "null" }
+
+func isObject(raw json.RawMessage) bool { return len(raw) > 0 && raw[0] == '{' }
+
+// firstPresent returns the first value that is present, for members that have several names.
+func firstPresent(values ...json.RawMessage) json.RawMessage {
+	for _, raw := range values {
+		if !isAbsent(raw) {
+			return raw
+		}
+	}
+	return nil
+}
+
+// A nameList is a comma-separated list of names. In JSON, it can also be an array.
+type nameList string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *nameList) UnmarshalJSON(text []byte) error {
+	if text[0] != '[' {
+		return json.Unmarshal(text, (*string)(n))
+	}
+	var names []string
+	err := json.Unmarshal(text, &names)
+	*n = nameList(strings.Join(names, ","))
+	return err
 }

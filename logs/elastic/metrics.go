@@ -1,6 +1,8 @@
 package elastic
 
 import (
+	"cmp"
+	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
@@ -8,158 +10,200 @@ import (
 	"time"
 
 	"dongne/logs/api"
-	"dongne/logs/store"
+	"dongne/logs/line"
+	"dongne/logs/split"
 )
 
-// metric answers with numbers about a field.
-func (c *counter) metric(l level, a *aggregation) (result, error) {
-	m := a.metric
+// metric is an aggregation that summarizes the values of a field, such as avg or cardinality.
+type metric struct {
+	kind, field string
+	percents    []float64
+	keyed       bool // percentiles are an object, rather than an array
+}
+
+var statsValues = []string{"count", "min", "max", "avg", "sum"}
+
+func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) {
+	options := struct {
+		Field    string
+		Percents []json.Number
+		Keyed    bool
+	}{Percents: []json.Number{"1", "5", "25", "50", "75", "95", "99"}, Keyed: true}
+	err := cmp.Or(decode(raw, &options, kind), checkAggregatedField(kind, options.Field))
+	if err != nil {
+		return nil, err
+	}
+	m := &metric{kind: kind, field: options.Field, keyed: options.Keyed}
+	for _, text := range options.Percents {
+		percent, err := text.Float64()
+		if err != nil || percent < 0 || percent > 100 || len(options.Percents) > maxAggregations {
+			return nil, illegalArgument(
+				"percentiles: want at most %d percents from 0 to 100", maxAggregations)
+		}
+		m.percents = append(m.percents, percent)
+	}
 	switch {
-	case a.kind == "value_count":
-		return c.valueCount(l, m.Field)
-	case a.kind == "cardinality":
-		return c.cardinality(l, m.Field)
-	case isTime(m.Field):
-		return c.ends(l, a)
-	}
-	var percents []float64
-	if a.kind == "percentiles" {
-		percents = m.percents
-	}
-	groups, err := c.groups(l, m.Field, percents)
-	if err != nil {
-		return nil, err
-	}
-	found := map[key]store.Group{}
-	for _, g := range groups {
-		found[keyOf(&g)] = g
-	}
-	return func(in key) any {
-		g, ok := found[in]
-		if !ok || g.Numbers == 0 {
-			g = store.Group{Min: math.NaN(), Max: math.NaN(), Percentiles: slices.Repeat([]float64{math.NaN()}, len(percents))}
+	case kind == "value_count":
+	case isTime(m.field):
+		if kind != "min" && kind != "max" {
+			return nil, parseError("%s: the time field supports only min, max and value_count", kind)
 		}
-		return m.says(a.kind, &g)
-	}, nil
+	case kind != "cardinality":
+		p.requireType(typeCheck{strings.TrimSuffix(m.field, keywordSuffix), false, true, true})
+	}
+	return m, nil
 }
 
-// says is the answer of a metric, null where there is no number.
-func (m *metric) says(kind string, g *store.Group) any {
-	average := api.Finite(g.Sum / float64(g.Numbers))
-	switch kind {
+// findMetric resolves a path such as "latency" or "latency.avg" in a terms order. It returns the
+// position of the metric, and the name of its value.
+func findMetric(aggregations []*aggregation, path string) (int, string, error) {
+	name, valueName, _ := strings.Cut(path, ".")
+	for i, a := range aggregations {
+		m, isMetric := a.definition.(*metric)
+		if a.name != name || !isMetric {
+			continue
+		}
+		percent, err := strconv.ParseFloat(valueName, 64)
+		switch {
+		case m.kind == "stats" && slices.Contains(statsValues, valueName),
+			m.kind == "percentiles" && err == nil && percent >= 0 && percent <= 100:
+			return i, valueName, nil
+		case m.kind != "stats" && m.kind != "percentiles" && cmp.Or(valueName, "value") == "value":
+			return i, m.kind, nil
+		}
+	}
+	return 0, "", badRequest("aggregation_execution_exception",
+		"Invalid aggregation order path [%s]; want _count, _key or a nested metric", path)
+}
+
+func (m *metric) newCollector() collector {
+	return &metricCollector{metric: m, min: math.Inf(1), max: math.Inf(-1)}
+}
+
+type metricCollector struct {
+	*metric
+	count         int64
+	min, max, sum float64
+	sketch        split.Numbers    // only for percentiles
+	distinct      map[termKey]bool // only for cardinality
+}
+
+func (c *metricCollector) collect(d *document, state *aggregationState) {
+	if isTime(c.field) || c.field == "_id" {
+		c.addNumber(float64(unixMilli(d.time)), state)
+		return
+	}
+	var buffer [4]value
+	values := d.appendFieldValues(buffer[:0], c.field)
+	if c.kind == "value_count" { // a keyword that an array repeats counts once, but a number does not
+		slices.SortFunc(values, func(a, b value) int { return cmp.Compare(a.text, b.text) })
+		values = slices.CompactFunc(values, func(a, b value) bool {
+			return a == b && a.kind == line.String
+		})
+		c.count += int64(len(values))
+		return
+	}
+	for _, v := range values {
+		switch {
+		case c.kind == "cardinality":
+			c.addDistinct(keyOf(v), state)
+		case v.kind == line.True:
+			c.addNumber(1, state)
+		case v.kind == line.False:
+			c.addNumber(0, state)
+		default: // a string counts if it contains only a number
+			n, err := strconv.ParseFloat(v.text, 64)
+			if err == nil && api.Finite(n) != nil {
+				c.addNumber(n, state)
+			}
+		}
+	}
+}
+
+func (c *metricCollector) addNumber(n float64, state *aggregationState) {
+	c.count++
+	c.sum += n
+	c.min = min(c.min, n)
+	c.max = max(c.max, n)
+	if c.kind == "percentiles" {
+		bins := c.sketch.Bins()
+		c.sketch.Add(n)
+		state.reserve(entryBytes * (c.sketch.Bins() - bins))
+	}
+}
+
+func (c *metricCollector) addDistinct(key termKey, state *aggregationState) {
+	if c.distinct[key] {
+		return
+	}
+	if c.distinct == nil {
+		c.distinct = map[termKey]bool{}
+	}
+	state.reserve(entryBytes + len(key.text))
+	key.text = strings.Clone(key.text)
+	c.distinct[key] = true
+}
+
+// value returns one value of the metric, such as "avg" or the percentile "99". It is not finite if
+// there were no numbers to compute it from.
+func (c *metricCollector) value(name string) float64 {
+	switch name {
+	case "count", "value_count":
+		return float64(c.count)
+	case "cardinality":
+		return float64(len(c.distinct))
 	case "min":
-		return map[string]any{"value": api.Finite(g.Min)}
+		return c.min
 	case "max":
-		return map[string]any{"value": api.Finite(g.Max)}
+		return c.max
 	case "sum":
-		return map[string]any{"value": api.Finite(g.Sum)}
+		return c.sum
 	case "avg":
-		return map[string]any{"value": average}
+		return c.sum / float64(c.count)
+	}
+	percent, _ := strconv.ParseFloat(name, 64) // findMetric has checked it
+	return c.sketch.Percentiles([]float64{percent})[0]
+}
+
+func (c *metricCollector) typeName() string {
+	if c.kind == "percentiles" {
+		return "tdigest_percentiles"
+	}
+	return c.kind
+}
+
+func (c *metricCollector) result(*aggregationState) map[string]any {
+	result := map[string]any{}
+	switch c.kind {
 	case "stats":
-		return map[string]any{
-			"count": g.Numbers,
-			"min":   api.Finite(g.Min),
-			"max":   api.Finite(g.Max),
-			"avg":   average,
-			"sum":   api.Finite(g.Sum),
+		for _, name := range statsValues {
+			result[name] = api.Finite(c.value(name))
+		}
+	case "percentiles":
+		result["values"] = c.percentiles()
+	default:
+		result["value"] = api.Finite(c.value(c.kind))
+		if isTime(c.field) && c.kind != "value_count" && c.count > 0 {
+			t := time.UnixMilli(int64(c.value(c.kind)))
+			result["value_as_string"] = t.UTC().Format(defaultLayout)
 		}
 	}
-	named, inOrder := map[string]any{}, []any{}
-	for i, p := range m.percents {
-		value := api.Finite(g.Percentiles[i])
-		named[percentName(p)] = value
-		inOrder = append(inOrder, map[string]any{"key": p, "value": value})
-	}
-	if m.Keyed != nil && !*m.Keyed {
-		return map[string]any{"values": inOrder}
-	}
-	return map[string]any{"values": named}
+	return result
 }
 
-// percentName writes a percentage as Elasticsearch does, with a point.
-func percentName(p float64) string {
-	text := strconv.FormatFloat(p, 'f', -1, 64)
-	if !strings.Contains(text, ".") {
-		text += ".0"
-	}
-	return text
-}
-
-// numberIn returns the number of a metric by which buckets are ordered; part is "" or one of several. What has none is the least.
-func numberIn(says any, part string) float64 {
-	answer, _ := says.(map[string]any)
-	if values, ok := answer["values"].(map[string]any); ok {
-		answer = values
-		if p, err := strconv.ParseFloat(part, 64); err == nil {
-			part = percentName(p)
+func (c *metricCollector) percentiles() any {
+	byName := map[string]any{}
+	var list []any
+	for i, n := range c.sketch.Percentiles(c.percents) {
+		name := strconv.FormatFloat(c.percents[i], 'f', -1, 64)
+		if !strings.Contains(name, ".") {
+			name += ".0" // as Java formats it
 		}
-	} else if part == "" {
-		part = "value"
+		byName[name] = api.Finite(n)
+		list = append(list, map[string]any{"key": c.percents[i], "value": api.Finite(n)})
 	}
-	switch n := answer[part].(type) {
-	case *float64:
-		if n != nil {
-			return *n
-		}
-	case int64:
-		return float64(n)
+	if c.keyed {
+		return byName
 	}
-	return math.Inf(-1)
-}
-
-// valueCount counts the lines that have a value.
-func (c *counter) valueCount(l level, field string) (result, error) {
-	l.clause = all(l.clause, clause{exists(field), always})
-	found, err := c.counts(l)
-	return func(in key) any { return map[string]any{"value": found[in]} }, err
-}
-
-// cardinality counts the values of a field, exactly.
-func (c *counter) cardinality(l level, field string) (result, error) {
-	if isTime(field) {
-		return nil, unsupported("cardinality: the time field is not supported")
-	}
-	at := len(l.by)
-	l.clause = all(l.clause, clause{exists(field), always})
-	l.by = append(slices.Clip(l.by), field)
-	groups, err := c.groups(l, "", nil)
-	found := map[key]int64{}
-	for _, g := range groups {
-		around := keyOf(&g)
-		around.by[at] = ""
-		found[around]++
-	}
-	return func(in key) any { return map[string]any{"value": found[in]} }, err
-}
-
-// ends answers when the first or the last line was.
-func (c *counter) ends(l level, a *aggregation) (result, error) {
-	if a.kind != "min" && a.kind != "max" || len(l.by) > 0 || l.interval != 0 {
-		return nil, unsupported("%s: the time field supports only min and max, and only outside of buckets", a.kind)
-	}
-	line, err := c.edge(l, a.kind == "min")
-	says := map[string]any{"value": nil}
-	if line != nil {
-		at := time.Unix(0, line.Time).UTC()
-		says = map[string]any{"value": at.UnixMilli(), "value_as_string": at.Format(layouts[""])}
-	}
-	return func(key) any { return says }, err
-}
-
-// edge returns the first or the last line of a level; nil: there is none.
-func (c *counter) edge(l level, ascending bool) (*store.Hit, error) {
-	q, err := l.question()
-	if err != nil {
-		return nil, err
-	}
-	q.Limit, q.Ascending = 1, ascending
-	found, err := c.engine.Search(c.ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	c.answer.cover(found.Coverage)
-	if len(found.Hits) == 0 {
-		return nil, nil
-	}
-	return &found.Hits[0], nil
+	return list
 }

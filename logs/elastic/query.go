@@ -1,364 +1,371 @@
 package elastic
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"dongne/logs/line"
-	"dongne/logs/query"
 )
 
-// clause reads a query.
-func (c *calendar) clause(raw json.RawMessage, depth int) (clause, error) {
-	every := clause{span: always}
-	if depth > depthMax {
-		return every, unsupported("query: queries are nested more than %d levels deep", depthMax)
+const (
+	maxDepth   = 50   // of nested queries
+	maxClauses = 1024 // OpenSearch's default for indices.query.bool.max_clause_count
+)
+
+// A parser parses the queries and aggregations of one search.
+type parser struct {
+	calendar     calendar
+	span         span // of the search, once its query is parsed
+	clauses      int
+	aggregations int
+	typeChecks   []typeCheck // must pass before the search runs
+}
+
+// countClauses adds to the number of clauses, and fails if the search has too many.
+func (p *parser) countClauses(n int) error {
+	p.clauses += n
+	if p.clauses > maxClauses {
+		return badRequest("too_many_clauses", "a search may have at most %d terms", maxClauses)
 	}
-	kind, body, err := only(raw, "query")
+	return nil
+}
+
+func (p *parser) requireType(check typeCheck) {
+	if !slices.Contains(p.typeChecks, check) {
+		p.typeChecks = append(p.typeChecks, check)
+	}
+}
+
+// scoring has the option that every query accepts, and that affects only the score.
+type scoring struct{ Boost any }
+
+// parseQuery parses a query of the JSON query DSL.
+func (p *parser) parseQuery(raw json.RawMessage, depth int) (*condition, error) {
+	if depth > maxDepth {
+		return nil, parseError("query: queries are nested more than %d levels deep", maxDepth)
+	}
+	kind, body, err := decodeMember(raw, "query")
 	if err != nil {
-		return every, err
+		return nil, err
 	}
 	switch kind {
 	case "match_all":
-		return every, strictly(body, &struct{ Boost any }{}, kind)
+		return matchAll(), cmp.Or(decode(body, &scoring{}, kind), p.countClauses(1))
 	case "match_none":
-		return clause{nothing, always}, strictly(body, &struct{ Boost any }{}, kind)
-	case "query_string":
-		return queryString(body)
-	case "multi_match":
-		return c.multiMatch(body)
+		return matchNone(), cmp.Or(decode(body, &scoring{}, kind), p.countClauses(1))
 	case "bool":
-		return c.bool(body, depth)
+		return p.parseBool(body, depth)
 	case "constant_score":
-		var asked struct {
+		var options struct {
+			scoring
 			Filter json.RawMessage
-			Boost  any
 		}
-		if err := strictly(body, &asked, kind); err != nil {
-			return every, err
+		if err := decode(body, &options, kind); err != nil {
+			return nil, err
 		}
-		return c.clause(asked.Filter, depth+1)
+		return p.parseQuery(options.Filter, depth+1)
 	case "exists":
-		var asked struct {
+		var options struct {
+			scoring
 			Field string
-			Boost any
 		}
-		err := strictly(body, &asked, kind)
-		return clause{exists(fieldName(asked.Field)), always}, err
-	case "terms":
-		return c.terms(body)
-	case "range":
-		return c.rangeOf(body)
-	case "term", "prefix", "wildcard", "match", "match_phrase":
-		field, value, err := only(body, kind)
-		if err != nil {
-			return every, err
+		if err := decode(body, &options, kind); err != nil {
+			return nil, err
 		}
-		return c.value(kind, fieldName(field), value)
+		return p.exists(options.Field)
+	case "query_string":
+		return p.parseQueryString(body)
+	case "multi_match":
+		return p.parseMultiMatch(body)
+	case "match", "match_phrase", "term", "terms", "prefix", "wildcard", "regexp", "range":
+		return p.parseFieldQuery(kind, body)
 	}
-	return every, unsupported("query: [%s] is not supported", kind)
+	return nil, parseError("query: [%s] is not supported", kind)
 }
 
-func (c *calendar) clauses(raw json.RawMessage, depth int) (read []clause, err error) {
-	each, err := list(raw, "bool")
-	for _, one := range each {
-		next, err := c.clause(one, depth)
+// parseQueries parses one query or an array of queries.
+func (p *parser) parseQueries(raw json.RawMessage, depth int) ([]*condition, error) {
+	queries, err := decodeList(raw, "bool")
+	if err != nil {
+		return nil, err
+	}
+	conditions := make([]*condition, len(queries))
+	for i, raw := range queries {
+		conditions[i], err = p.parseQuery(raw, depth)
 		if err != nil {
 			return nil, err
 		}
-		read = append(read, next)
 	}
-	return read, err
+	return conditions, nil
 }
 
-func (c *calendar) bool(raw json.RawMessage, depth int) (clause, error) {
-	var body struct {
+func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
+	var options struct {
+		scoring
 		Must, Filter, Should json.RawMessage
 		MustNot              json.RawMessage `json:"must_not"`
-		Minimum              json.Number     `json:"minimum_should_match"`
-		Boost                any
-		AdjustPureNegative   any `json:"adjust_pure_negative"`
+		MinShould            json.RawMessage `json:"minimum_should_match"`
+		AdjustPureNegative   *bool           `json:"adjust_pure_negative"`
 	}
-	if err := strictly(raw, &body, "bool"); err != nil {
-		return clause{}, err
+	if err := cmp.Or(decode(raw, &options, "bool"), p.countClauses(1)); err != nil {
+		return nil, err
 	}
-	var read [4][]clause
-	var err error
-	for i, raw := range []json.RawMessage{body.Must, body.Filter, body.Should, body.MustNot} {
-		if read[i], err = c.clauses(raw, depth+1); err != nil {
-			return clause{}, err
-		}
+	if options.AdjustPureNegative != nil && !*options.AdjustPureNegative {
+		return nil, parseError("bool: adjust_pure_negative must be true")
 	}
-	must, should, but := append(read[0], read[1]...), read[2], read[3]
-	minimum := 0 // of should: it then only says what is better
-	if len(must) == 0 && len(should) > 0 {
-		minimum = 1
+	must, mustErr := p.parseQueries(options.Must, depth+1)
+	filter, filterErr := p.parseQueries(options.Filter, depth+1)
+	should, shouldErr := p.parseQueries(options.Should, depth+1)
+	mustNot, mustNotErr := p.parseQueries(options.MustNot, depth+1)
+	minShould, minErr := parseMinShould(options.MinShould, len(should))
+	if err := cmp.Or(mustErr, filterErr, shouldErr, mustNotErr, minErr); err != nil {
+		return nil, err
 	}
-	if body.Minimum != "" {
-		if minimum, err = strconv.Atoi(string(body.Minimum)); err != nil {
-			return clause{}, unsupported("bool: minimum_should_match must be an integer, not [%s]", body.Minimum)
-		}
-		if minimum < 0 {
-			minimum = max(0, minimum+len(should))
-		}
+	if len(must)+len(filter)+len(should) == 0 {
+		minShould = 0 // as in OpenSearch
 	}
-	switch {
-	case minimum == 0:
-	case minimum == len(should):
-		must = append(must, should...)
-	case minimum == 1:
-		one, err := anyOf(should...)
-		if err != nil {
-			return clause{}, err
-		}
-		must = append(must, one)
-	case minimum > len(should):
-		return clause{nothing, always}, nil
-	default:
-		return clause{}, unsupported(
-			"bool: minimum_should_match must require one or all of the should clauses, not %d of %d",
-			minimum, len(should))
-	}
-	for _, one := range but {
-		if one, err = one.not(); err != nil {
-			return clause{}, err
-		}
-		must = append(must, one)
-	}
-	return all(must...), nil
+	b := boolQuery{append(must, filter...), should, mustNot, minShould}
+	return b.condition(), nil
 }
 
-// lucene are the words of Lucene's language that ours has other ones for.
-var lucene = regexp.MustCompile(`(^|[\s(+-])_exists_:([\w.@-]+)`)
-
-func queryString(raw json.RawMessage) (clause, error) {
-	var body struct {
-		Query                           string
-		DefaultOperator                 string `json:"default_operator"`
-		DefaultField                    string `json:"default_field"`
-		AnalyzeWildcard                 any    `json:"analyze_wildcard"`
-		AllowLeadingWildcard            any    `json:"allow_leading_wildcard"`
-		Lenient, Boost                  any
-		AutoGenerateSynonymsPhraseQuery any `json:"auto_generate_synonyms_phrase_query"`
+// parseMinShould returns how many should clauses must match. A negative value of
+// minimum_should_match is the number or percentage that may be missing.
+func parseMinShould(raw json.RawMessage, clauses int) (int, error) {
+	if isAbsent(raw) {
+		return 0, nil
 	}
-	if err := strictly(raw, &body, "query_string"); err != nil {
-		return clause{}, err
-	}
-	if body.DefaultOperator != "" && !strings.EqualFold(body.DefaultOperator, "and") {
-		return clause{}, unsupported("query_string: default_operator must be AND; write OR between the terms instead")
-	}
-	if body.DefaultField != "" && body.DefaultField != "*" {
-		return clause{}, unsupported(
-			"query_string: default_field is not supported; prefix each term with %s: instead",
-			body.DefaultField)
-	}
-	parsed, err := query.Parse(lucene.ReplaceAllString(body.Query, "$1$2:*"))
+	text, isPercent := strings.CutSuffix(strings.Trim(string(raw), `"`), "%")
+	parsed, err := strconv.ParseInt(text, 10, 16)
 	if err != nil {
-		return clause{}, refuse("query_shard_exception", "Failed to parse query [%s]: %v", body.Query, err)
+		return 0, parseError(
+			"bool: minimum_should_match must be an integer or a percentage, not %s", raw)
 	}
-	if parsed.Root.Op == query.All {
-		return clause{span: always}, nil
+	n := int(parsed)
+	if isPercent {
+		n = n * clauses / 100
 	}
-	return clause{"(" + parsed.String() + ")", always}, nil
+	if parsed < 0 {
+		return max(0, clauses+n), nil
+	}
+	return n, nil
 }
 
-// value reads {"field": value}, or {"field": {"value": value}} with more that is asked of it.
-func (c *calendar) value(kind, field string, raw json.RawMessage) (clause, error) {
-	var body struct {
-		Value, Query, Wildcard json.RawMessage
-		CaseInsensitive        bool `json:"case_insensitive"`
-		Operator               string
-		Slop                   int
-		Boost, Lenient         any
+// parseFieldQuery parses a query of the form {"field": value} or {"field": {options}}.
+func (p *parser) parseFieldQuery(kind string, raw json.RawMessage) (*condition, error) {
+	var ignored []string
+	if kind == "terms" {
+		ignored = []string{"boost"}
 	}
-	if len(raw) > 0 && raw[0] == '{' {
-		if err := strictly(raw, &body, kind); err != nil {
-			return clause{}, err
-		}
-		raw = slices.Concat(body.Value, body.Query, body.Wildcard) // of which there is one
-	}
-	text, err := scalar(raw, kind)
+	name, body, err := decodeMember(raw, kind, ignored...)
 	if err != nil {
-		return clause{}, err
+		return nil, err
 	}
-	if isTime(field) {
-		at, err := c.instants(text)
-		return clause{span: at}, err
+	f := field{name: name}
+	if name == "" || f.isPattern() {
+		return nil, parseError("%s: want the name of one field, not [%s]", kind, name)
 	}
-	if field == indexField {
-		return inIndices(text)
-	}
-	pattern := ""
 	switch kind {
 	case "match", "match_phrase":
-		found, err := words(kind, query.Quote(field)+":", text, body.Operator, body.Slop)
-		return clause{found, always}, err
-	case "prefix":
-		pattern = "^" + regexp.QuoteMeta(text)
-	case "wildcard":
-		pattern = wildcard(text)
-	default:
-		if !body.CaseInsensitive && text != "null" { // = would also find JSON's null
-			return clause{query.Quote(field) + ":=" + query.Quote(text), always}, nil
-		}
-		pattern = "^" + regexp.QuoteMeta(text) + "$"
+		return p.parseMatch(kind, f, body)
+	case "terms":
+		return p.parseTerms(f, body)
+	case "range":
+		return p.parseRange(f, body)
 	}
-	if body.CaseInsensitive {
-		pattern = "(?i)" + pattern
-	}
-	found := clause{matching(field, pattern), always}
-	like, err := compiled(pattern)
-	if err != nil {
-		return found, err
-	}
-	if like.MatchString("null") { // which is no value
-		found = all(found, clause{exists(field), always})
-	}
-	return found, nil
+	return p.parseTermLevel(kind, f, body)
 }
 
-// words finds a text by its words in a field: any of them, all, or, for a phrase, all in this order, with slop others among them at most.
-func words(kind, field, text, operator string, slop int) (string, error) {
-	var each []string
-	for start, end := line.NextWord([]byte(text), 0); start < len(text); start, end = line.NextWord([]byte(text), end) {
-		each = append(each, query.Quote(text[start:end]))
+// fullTextOptions are the options of match, match_phrase and multi_match.
+type fullTextOptions struct {
+	scoring
+	Query    json.RawMessage
+	Operator string
+	Slop     int
+	Lenient  bool
+}
+
+func (p *parser) parseMatch(kind string, f field, raw json.RawMessage) (*condition, error) {
+	var options fullTextOptions
+	if !isObject(raw) {
+		options.Query = raw
+	} else if err := decode(raw, &options, kind); err != nil {
+		return nil, err
 	}
+	f.lenient = options.Lenient
+	return p.matchFullText(kind, []field{f}, options, kind == "match_phrase")
+}
+
+func (p *parser) parseMultiMatch(raw json.RawMessage) (*condition, error) {
+	var options struct {
+		fullTextOptions
+		Fields     []string
+		Type       string
+		TieBreaker any `json:"tie_breaker"`
+	}
+	if err := decode(raw, &options, "multi_match"); err != nil {
+		return nil, err
+	}
+	if !slices.Contains([]string{"", "best_fields", "most_fields", "phrase"}, options.Type) {
+		return nil, parseError("multi_match: the type [%s] is not supported", options.Type)
+	}
+	fields := parseFields(options.Fields, options.Lenient)
+	return p.matchFullText("multi_match", fields, options.fullTextOptions, options.Type == "phrase")
+}
+
+func (p *parser) matchFullText(
+	kind string, fields []field, options fullTextOptions, phrase bool,
+) (*condition, error) {
+	text, textErr := decodeScalar(options.Query, kind)
+	all, operatorErr := parseOperator(options.Operator)
+	if err := cmp.Or(textErr, operatorErr); err != nil {
+		return nil, err
+	}
+	c, err := inAnyField(fields, func(f field) (*condition, error) {
+		return p.match(f, text, matchOptions{all: all, phrase: phrase, slop: options.Slop})
+	})
+	return cmp.Or(c, matchNone()), err
+}
+
+// parseFields parses a list of field names with optional boosts. The default is every field.
+func parseFields(names []string, lenient bool) []field {
+	if len(names) == 0 {
+		names = []string{"*"}
+	}
+	var fields []field
+	for _, name := range names {
+		name, _, _ = strings.Cut(name, "^")
+		fields = append(fields, field{name, lenient})
+	}
+	return fields
+}
+
+// inAnyField combines the conditions that build returns for the fields. It ignores nil conditions,
+// and returns nil if there are no others.
+func inAnyField(fields []field, build func(field) (*condition, error)) (*condition, error) {
+	if len(fields) > maxClauses {
+		return nil, parseError("a query may name at most %d fields", maxClauses)
+	}
+	var conditions []*condition
+	for _, f := range fields {
+		c, err := build(f)
+		if err != nil {
+			return nil, err
+		}
+		if c != nil {
+			conditions = append(conditions, c)
+		}
+	}
+	if len(conditions) == 0 {
+		return nil, nil
+	}
+	return anyOf(conditions...), nil
+}
+
+// parseOperator reports whether an operator is AND. The default is OR.
+func parseOperator(name string) (isAnd bool, err error) {
+	isAnd = strings.EqualFold(name, "and")
+	if !isAnd && name != "" && !strings.EqualFold(name, "or") {
+		return false, parseError("the operator must be AND or OR, not [%s]", name)
+	}
+	return isAnd, nil
+}
+
+// parseTermLevel parses a term, prefix, wildcard or regexp query.
+func (p *parser) parseTermLevel(kind string, f field, raw json.RawMessage) (*condition, error) {
+	var options struct {
+		scoring
+		Value, Wildcard json.RawMessage
+		CaseInsensitive bool `json:"case_insensitive"`
+	}
+	if !isObject(raw) {
+		options.Value = raw
+	} else if err := decode(raw, &options, kind); err != nil {
+		return nil, err
+	}
+	text, err := decodeScalar(firstPresent(options.Value, options.Wildcard), kind)
+	if err != nil {
+		return nil, err
+	}
+	var syntax patternSyntax
 	switch {
-	case len(each) == 0:
-		return "", unsupported("%s: [%s] contains no words to search for", kind, text)
-	case kind == "match_phrase":
-		return fmt.Sprintf("%s%s~%d", field, query.Quote(text), slop), nil
-	case strings.EqualFold(operator, "and"):
-		return field + "(" + strings.Join(each, " ") + ")", nil
+	case kind == "term", kind == "wildcard" && f.name == indexField:
+		return p.term(f, text, options.CaseInsensitive)
+	case kind == "prefix" && f.name == indexField:
+		return p.term(f, text+"*", false)
+	case kind == "prefix":
+		syntax = prefixSyntax
+	case kind == "wildcard":
+		syntax = wildcardSyntax
+	default:
+		syntax = regexpSyntax
 	}
-	return field + "IN [" + strings.Join(each, " ") + "]", nil
+	compiled, err := compilePattern(syntax, text, options.CaseInsensitive)
+	if err != nil {
+		return nil, err
+	}
+	return p.matchPatterns(f, compiled, compiled)
 }
 
-// multiMatch looks in several fields, or in any.
-func (c *calendar) multiMatch(raw json.RawMessage) (clause, error) {
-	var body struct {
-		Query          json.RawMessage
-		Fields         []string
-		Type, Operator string
-		Slop           int
-		Boost, Lenient any
-		TieBreaker     any `json:"tie_breaker"`
+func (p *parser) parseTerms(f field, raw json.RawMessage) (*condition, error) {
+	if raw[0] != '[' {
+		return nil, parseError("terms: want an array of values")
 	}
-	if err := strictly(raw, &body, "multi_match"); err != nil {
-		return clause{}, err
-	}
-	text, err := scalar(body.Query, "multi_match")
+	values, err := decodeList(raw, "terms")
 	if err != nil {
-		return clause{}, err
+		return nil, err
 	}
-	kind, ok := map[string]string{"": "match", "best_fields": "match", "most_fields": "match", "phrase": "match_phrase"}[body.Type]
-	if !ok {
-		return clause{}, unsupported("multi_match: the type [%s] is not supported", body.Type)
-	}
-	if len(body.Fields) == 0 {
-		body.Fields = []string{"*"}
-	}
-	var each []clause
-	for _, name := range body.Fields {
-		name, _, _ = strings.Cut(name, "^") // what follows is its weight
-		field := query.Quote(fieldName(name)) + ":"
-		switch {
-		case name == "*":
-			field = "*:"
-		case strings.Contains(name, "*"):
-			return clause{}, unsupported("multi_match: want a complete field name or *, not [%s]", name)
-		}
-		found, err := words(kind, field, text, body.Operator, body.Slop)
+	conditions := make([]*condition, len(values))
+	for i, raw := range values {
+		text, err := decodeScalar(raw, "terms")
 		if err != nil {
-			return clause{}, err
+			return nil, err
 		}
-		each = append(each, clause{found, always})
+		conditions[i], err = p.term(f, text, false)
+		if err != nil {
+			return nil, err
+		}
 	}
-	return anyOf(each...)
+	return anyOf(conditions...), nil
 }
 
-// terms reads {"field": [value, …]}.
-func (c *calendar) terms(raw json.RawMessage) (clause, error) {
-	var body map[string]json.RawMessage
-	if err := strictly(raw, &body, "terms"); err != nil {
-		return clause{}, err
+func (p *parser) parseRange(f field, raw json.RawMessage) (*condition, error) {
+	options := struct {
+		scoring
+		GT, GTE, LT, LTE, From, To json.RawMessage
+		IncludeLower               bool `json:"include_lower"`
+		IncludeUpper               bool `json:"include_upper"`
+		Format                     string
+		TimeZone                   string `json:"time_zone"`
+	}{IncludeLower: true, IncludeUpper: true}
+	if err := decode(raw, &options, "range"); err != nil {
+		return nil, err
 	}
-	delete(body, "boost")
-	if len(body) != 1 {
-		return clause{}, unsupported("terms: want one field, not %d", len(body))
+	low, lowErr := parseBound(options.GT, options.GTE, options.From, options.IncludeLower)
+	high, highErr := parseBound(options.LT, options.LTE, options.To, options.IncludeUpper)
+	c, zoneErr := p.calendar.with(options.Format, options.TimeZone)
+	if err := cmp.Or(lowErr, highErr, zoneErr); err != nil {
+		return nil, err
 	}
-	field := slices.Collect(maps.Keys(body))[0]
-	if raw = body[field]; len(raw) == 0 || raw[0] != '[' {
-		return clause{}, unsupported("terms: want an array of values")
+	if !low.set && !high.set {
+		return p.exists(f.name)
 	}
-	values, err := list(raw, "terms")
-	if err != nil {
-		return clause{}, err
-	}
-	var each []clause
-	for _, value := range values {
-		if len(value) > 0 && value[0] == '{' {
-			return clause{}, unsupported("terms: want a string, a number, true or false")
-		}
-		one, err := c.value("term", fieldName(field), value)
-		if err != nil {
-			return clause{}, err
-		}
-		each = append(each, one)
-	}
-	return anyOf(each...)
+	r := valueRange{low, high}
+	return p.matchRange(f, r, r, c)
 }
 
-func (c *calendar) rangeOf(raw json.RawMessage) (clause, error) {
-	name, raw, err := only(raw, "range")
-	if err != nil {
-		return clause{}, err
+// parseBound parses one end of a range, which has three spellings such as gt, gte and from.
+func parseBound(exclusive, inclusive, either json.RawMessage, include bool) (bound, error) {
+	present := slices.DeleteFunc([]json.RawMessage{exclusive, inclusive, either}, isAbsent)
+	if len(present) == 0 {
+		return bound{}, nil
 	}
-	var body struct {
-		GT, GTE, LT, LTE json.RawMessage
-		Format           string
-		TimeZone         string `json:"time_zone"`
-		Boost            any
+	if len(present) > 1 {
+		return bound{}, parseError("range: want at most one lower bound and one upper bound")
 	}
-	if err := strictly(raw, &body, "range"); err != nil {
-		return clause{}, err
+	text, err := decodeScalar(present[0], "range")
+	if isAbsent(either) {
+		include = isAbsent(exclusive)
 	}
-	own := calendar{now: c.now, format: body.Format}
-	if own.zone, err = zoneOf(body.TimeZone); err != nil {
-		return clause{}, err
-	}
-	field, found := fieldName(name), []clause{}
-	for _, bound := range []struct {
-		operator string
-		value    json.RawMessage
-	}{{">", body.GT}, {">=", body.GTE}, {"<", body.LT}, {"<=", body.LTE}} {
-		if len(bound.value) == 0 || string(bound.value) == "null" {
-			continue
-		}
-		text, err := scalar(bound.value, "range")
-		if err != nil {
-			return clause{}, err
-		}
-		if !isTime(field) {
-			if strings.HasPrefix(text, "now") || strings.Contains(text, "||") {
-				return clause{}, unsupported(
-					"range: date math is supported only for the time field, not for [%s]", name)
-			}
-			found = append(found, clause{query.Quote(field) + ":" + bound.operator + query.Quote(text), always})
-			continue
-		}
-		at, err := own.instants(text)
-		if err != nil {
-			return clause{}, err
-		}
-		found = append(found, clause{span: map[string]span{
-			">": {at.to, always.to}, ">=": {at.from, always.to}, "<": {always.from, at.from}, "<=": {always.from, at.to},
-		}[bound.operator]})
-	}
-	return all(found...), nil
+	return bound{text: text, set: true, inclusive: include}, err
 }

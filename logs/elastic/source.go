@@ -4,213 +4,206 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"maps"
-	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"dongne/logs/api"
 	"dongne/logs/line"
-	"dongne/logs/store"
 )
 
-const patternsMax = 100 // names with * in them, and fields beside a line, of one search
+const maxPatterns = 100 // in one list of _source, and in fields
 
-// filter says which fields of a line an answer has. nil: all, and the line as it came.
-type filter struct {
-	none     bool
-	includes *names // nil: all
-	excludes *names // nil: none
+// A sourceFilter selects the parts of a line that are in a hit's _source.
+type sourceFilter struct {
+	disabled           bool
+	includes, excludes pathSet // an empty includes selects everything
 }
 
-// names are those of fields, and mean all that is in these, too.
-type names struct {
-	whole map[string]bool
-	like  *regexp.Regexp // of names with *; nil: there are none
+// A pathSet is a set of dotted paths. A path also stands for all paths under it.
+type pathSet struct {
+	exact    map[string]bool
+	patterns []string // with *
 }
 
-func (n *names) has(path string) bool {
-	for at := len(path); at >= 0; at = strings.LastIndexByte(path[:at], '.') {
-		if n.whole[path[:at]] {
+func (s *pathSet) isEmpty() bool { return len(s.exact) == 0 }
+
+func (s *pathSet) contains(path string) bool {
+	for end := len(path); end >= 0; end = strings.LastIndexByte(path[:end], '.') {
+		matches := func(pattern string) bool { return matchStars(pattern, path[:end]) }
+		if s.exact[path[:end]] || slices.ContainsFunc(s.patterns, matches) {
 			return true
 		}
 	}
-	return n.like != nil && n.like.MatchString(path)
+	return false
 }
 
-// sourceOf reads a _source: true, false, names of fields, or {"includes": names, "excludes": names}.
-func sourceOf(raw json.RawMessage) (f *filter, err error) {
-	switch string(raw) {
-	case "", "null", "true":
-		return nil, nil
-	case "false":
-		return &filter{none: true}, nil
+// parseSource parses true, false, a list of paths, or {"includes": paths, "excludes": paths}.
+func (s *search) parseSource(raw json.RawMessage) error {
+	var options struct{ Includes, Excludes, Include, Exclude json.RawMessage }
+	switch {
+	case isAbsent(raw), string(raw) == "true":
+		return nil
+	case string(raw) == "false":
+		s.source = &sourceFilter{disabled: true}
+		return nil
+	case isObject(raw):
+		if err := decode(raw, &options, "_source"); err != nil {
+			return err
+		}
+	default:
+		options.Includes = raw
 	}
-	var body struct{ Includes, Excludes, Include, Exclude json.RawMessage }
-	if raw[0] != '{' {
-		body.Includes = raw
-	} else if err := strictly(raw, &body, "_source"); err != nil {
-		return nil, err
+	includes, includesErr := parsePathSet(firstPresent(options.Includes, options.Include))
+	excludes, excludesErr := parsePathSet(firstPresent(options.Excludes, options.Exclude))
+	if !includes.isEmpty() || !excludes.isEmpty() {
+		s.source = &sourceFilter{includes: includes, excludes: excludes}
 	}
-	f = &filter{}
-	if f.includes, err = namesOf(cmp.Or(string(body.Includes), string(body.Include))); err == nil {
-		f.excludes, err = namesOf(cmp.Or(string(body.Excludes), string(body.Exclude)))
-	}
-	if *f == (filter{}) {
-		f = nil
-	}
-	return f, err
+	return cmp.Or(includesErr, excludesErr)
 }
 
-func namesOf(raw string) (*names, error) {
-	each, err := list(json.RawMessage(raw), "_source")
-	if err != nil || len(each) == 0 {
-		return nil, err
+func parsePathSet(raw json.RawMessage) (pathSet, error) {
+	set := pathSet{exact: map[string]bool{}}
+	elements, err := decodeList(raw, "_source")
+	if err != nil {
+		return set, err
 	}
-	n := &names{whole: map[string]bool{}}
-	var patterns []string
-	for _, one := range each {
-		text, err := scalar(one, "_source")
+	for _, element := range elements {
+		path, err := decodeScalar(element, "_source")
 		if err != nil {
-			return nil, err
+			return set, err
 		}
-		if n.whole[text] = true; strings.Contains(text, "*") {
-			patterns = append(patterns, strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*"))
+		set.exact[path] = true
+		if strings.Contains(path, "*") {
+			set.patterns = append(set.patterns, path)
 		}
 	}
-	if len(patterns) > patternsMax {
-		return nil, unsupported("_source: at most %d wildcard patterns are supported", patternsMax)
+	if len(set.patterns) > maxPatterns {
+		return set, parseError("_source: at most %d wildcard patterns are supported", maxPatterns)
 	}
-	if len(patterns) > 0 {
-		n.like, err = compiled(`(?s)^(?:` + strings.Join(patterns, "|") + `)(?:\..*)?$`)
-	}
-	return n, err
+	return set, nil
 }
 
-// append appends what a line has of the fields. The values stay as they came.
-func (f *filter) append(out, raw []byte, path string) []byte {
-	d := json.NewDecoder(bytes.NewReader(raw))
-	open, _ := d.Token() // that this is JSON was seen when the line came
-	closing := map[json.Delim]byte{'{': '}', '[': ']'}[open.(json.Delim)]
-	out = append(out, byte(open.(json.Delim)))
-	for begin := len(out); d.More(); {
-		at, key := path, []byte(nil)
-		if closing == '}' {
-			name, _ := d.Token()
-			if at = name.(string); path != "" {
-				at = path + "." + at
+// appendFiltered appends the selected parts of the object or array at a path. It does not reformat
+// their values. raw comes from the store, so it is valid JSON.
+func (f *sourceFilter) appendFiltered(out, raw []byte, path string) []byte {
+	raw = bytes.TrimSpace(raw)
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	decoder.Token() // the opening bracket
+	out = append(out, raw[0])
+	start := len(out)
+	for decoder.More() {
+		memberPath := path
+		var key []byte
+		if isObject(raw) {
+			token, _ := decoder.Token()
+			memberPath, _ = token.(string)
+			key = append(api.AppendJSON(nil, memberPath), ':')
+			if path != "" {
+				memberPath = path + "." + memberPath
 			}
-			key = append(api.AppendJSON(nil, name.(string)), ':')
 		}
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
+		var member json.RawMessage
+		if err := decoder.Decode(&member); err != nil {
 			break
 		}
-		kept := f.includes == nil || f.includes.has(at)
-		switch {
-		case f.excludes != nil && f.excludes.has(at):
-			continue
-		case value[0] == '{' || value[0] == '[':
-			if !kept || f.excludes != nil {
-				if value = f.append(nil, value, at); len(value) == 2 && !kept {
-					continue
-				}
-			}
-		case !kept:
+		member = f.filterMember(member, memberPath)
+		if member == nil {
 			continue
 		}
-		if len(out) > begin {
+		if len(out) > start {
 			out = append(out, ',')
 		}
-		out = append(append(out, key...), value...)
+		out = append(append(out, key...), member...)
 	}
-	return append(out, closing)
+	return append(out, raw[len(raw)-1])
 }
 
-// field is one of those that an answer has beside the line, as an array of its values.
-type field struct {
-	name  string
-	like  *regexp.Regexp        // of a name with *
-	write func(ns int64) string // of a line's time
+// filterMember returns the selected parts of a value, or nil if there are none.
+func (f *sourceFilter) filterMember(raw json.RawMessage, path string) json.RawMessage {
+	if f.excludes.contains(path) {
+		return nil
+	}
+	included := f.includes.isEmpty() || f.includes.contains(path)
+	isContainer := raw[0] == '{' || raw[0] == '['
+	if included && (!isContainer || f.excludes.isEmpty()) {
+		return raw
+	}
+	if !isContainer {
+		return nil
+	}
+	filtered := f.appendFiltered(nil, raw, path)
+	if !included && len(filtered) == len("{}") {
+		return nil
+	}
+	return filtered
 }
 
-// addFields reads names, or {"field": name, "format": format}.
-func (s *search) addFields(raw json.RawMessage) error {
-	asked, err := list(raw, "fields")
-	if err != nil {
-		return err
-	}
-	if len(asked)+len(s.fields) > patternsMax {
-		return unsupported("fields: at most %d fields are supported", patternsMax)
-	}
-	for _, one := range asked {
-		var body struct {
-			Field, Format   string
-			IncludeUnmapped any `json:"include_unmapped"`
-		}
-		if len(one) > 0 && one[0] == '{' {
-			err = strictly(one, &body, "fields")
-		} else {
-			err = strictly(one, &body.Field, "fields")
-		}
+// A hitField is a field whose values each hit lists separately from its _source.
+type hitField struct {
+	name   string        // may contain *
+	format timeFormatter // only for the time
+}
+
+// parseHitFields parses lists of names, or of {"field": name, "format": format}.
+func (s *search) parseHitFields(lists ...json.RawMessage) error {
+	var elements []json.RawMessage
+	for _, raw := range lists {
+		list, err := decodeList(raw, "fields")
 		if err != nil {
 			return err
 		}
-		c := calendar{zone: time.UTC, format: body.Format}
-		f := field{name: body.Field}
-		if strings.Contains(f.name, "*") {
-			if f.like, err = compiled(wildcard(f.name)); err != nil {
-				return err
-			}
+		elements = append(elements, list...)
+	}
+	if len(elements) > maxPatterns {
+		return parseError("fields: at most %d fields are supported", maxPatterns)
+	}
+	for _, element := range elements {
+		var options struct {
+			Field, Format   string
+			IncludeUnmapped any `json:"include_unmapped"`
 		}
-		if isTime(body.Field) {
-			if f.write, err = c.writer(); err != nil {
-				return err
-			}
+		var target any = &options.Field
+		if isObject(element) {
+			target = &options
+		}
+		err := decode(element, target, "fields")
+		f := hitField{name: options.Field}
+		if err == nil && isTime(f.name) {
+			f.format, err = calendar{zone: time.UTC, format: options.Format}.formatter()
+		}
+		if err != nil {
+			return err
 		}
 		s.fields = append(s.fields, f)
 	}
 	return nil
 }
 
-// fieldsOf returns the fields of a hit that were asked for.
-func (s *search) fieldsOf(hit *store.Hit) map[string][]json.RawMessage {
-	found := map[string][]json.RawMessage{}
-	cells, err := line.Scan(hit.Line, nil)
-	if err != nil {
-		return found // it was read when it came
-	}
-	paths := line.Paths(hit.Line, cells)
-	for _, f := range s.fields {
-		if f.write != nil {
-			found[f.name] = []json.RawMessage{api.AppendJSON(nil, f.write(hit.Time))}
+// hitFieldValues returns the values of the fields in a document, by name.
+func hitFieldValues(fields []hitField, d *document) map[string][]any {
+	found := map[string][]any{}
+	for _, f := range fields {
+		if f.format != nil {
+			found[f.name] = []any{f.format(d.time)}
 			continue
 		}
-		values := map[string][]json.RawMessage{}
-		for i, cell := range cells {
-			if paths[i] != f.name && (f.like == nil || !f.like.MatchString(paths[i])) || cell.Kind == line.Empty {
-				continue
-			}
-			value := hit.Line[cell.Start:cell.End]
-			if cell.Kind == line.String {
-				value = hit.Line[cell.Start-1 : cell.End+1]
-			}
-			values[paths[i]] = append(values[paths[i]], json.RawMessage(value))
+		names := []string{f.name}
+		if strings.Contains(f.name, "*") {
+			names = slices.DeleteFunc(slices.Clone(d.layout.paths), func(path string) bool {
+				return !matchStars(f.name, path)
+			})
 		}
-		maps.Copy(found, values)
+		for _, name := range names {
+			delete(found, name) // an earlier field may have selected it too
+			for _, v := range d.appendFieldValues(nil, name) {
+				var encoded any = json.RawMessage(v.text)
+				if v.kind == line.String {
+					encoded = v.text
+				}
+				found[name] = append(found[name], encoded)
+			}
+		}
 	}
 	return found
-}
-
-// indexOf returns the index that a line came for.
-func indexOf(raw []byte) string {
-	if bytes.Contains(raw, []byte(`"`+indexField+`"`)) {
-		cells, _ := line.Scan(raw, nil)
-		for i, path := range line.Paths(raw, cells) {
-			if path == indexField && cells[i].Kind == line.String {
-				return string(line.Plain(raw[cells[i].Start:cells[i].End], nil))
-			}
-		}
-	}
-	return index
 }

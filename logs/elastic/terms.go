@@ -3,144 +3,259 @@ package elastic
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 
-	"dongne/logs/query"
-	"dongne/logs/store"
+	"dongne/logs/line"
 )
 
-const narrowMax = 100 // values that a question about what is in their buckets names
+// terms is the aggregation terms, which has a bucket for each value of a field.
+type terms struct {
+	field       string
+	size        int
+	minDocCount int64
+	missing     *termKey // the key for documents without a value; nil to leave them out
+	order       []termOrder
+	subs        []*aggregation
+}
 
-// terms answers with the largest buckets, or the first in another order.
-func (c *counter) terms(l level, a *aggregation) (result, error) {
-	inner := l
-	inner.by = append(slices.Clip(l.by), a.terms.Field)
-	groups, err := c.groups(inner, "", nil)
+// A termKey identifies a value. Equal numbers have the same key, whatever their spelling.
+type termKey struct {
+	kind line.Kind
+	text string
+}
+
+func keyOf(v value) termKey {
+	if v.kind == line.Number && strings.ContainsAny(v.text, ".eE") {
+		if n, err := strconv.ParseFloat(v.text, 64); err == nil {
+			return termKey{v.kind, strconv.FormatFloat(n, 'f', -1, 64)}
+		}
+	}
+	return termKey{v.kind, v.text}
+}
+
+// compare orders numbers by value, and all other keys by their bytes after the numbers.
+func (k termKey) compare(o termKey) int {
+	switch {
+	case k.kind == line.Number && o.kind == line.Number:
+		return cmp.Or(compareNumbers(k.text, o.text), cmp.Compare(k.text, o.text))
+	case k.kind == line.Number:
+		return -1
+	case o.kind == line.Number:
+		return 1
+	}
+	return cmp.Or(cmp.Compare(k.text, o.text), cmp.Compare(k.kind, o.kind))
+}
+
+// A termOrder is one criterion for the order of buckets.
+type termOrder struct {
+	by         string // _count, _key, or the name of a value in the metric
+	metric     int    // the position of a nested aggregation, or -1
+	descending bool
+}
+
+func parseTermsAggregation(raw json.RawMessage, subs []*aggregation) (*terms, error) {
+	options := struct {
+		Field          string
+		Size           json.Number
+		MinDocCount    json.Number `json:"min_doc_count"`
+		Order, Missing json.RawMessage
+
+		// These members have no effect.
+		ShardSize     any `json:"shard_size"`
+		ShowError     any `json:"show_term_doc_count_error"`
+		CollectMode   any `json:"collect_mode"`
+		ExecutionHint any `json:"execution_hint"`
+	}{Size: json.Number(strconv.Itoa(defaultSize)), MinDocCount: "1"}
+	err := cmp.Or(decode(raw, &options, "terms"), checkAggregatedField("terms", options.Field))
 	if err != nil {
 		return nil, err
 	}
-	found := map[key][]store.Group{} // by bucket around them
-	empty := map[key]int64{}         // lines without a value
-	for _, g := range groups {
-		around, value := keyOf(&g), g.By[len(l.by)]
-		around.by[len(l.by)] = ""
-		if value == "" || strings.ContainsRune("n[{", rune(value[0])) {
-			empty[around] += g.Count
-		} else {
-			found[around] = append(found[around], g)
-		}
+	if isTime(options.Field) {
+		return nil, parseError("terms: the time field is not supported; use a date_histogram")
 	}
-	other := map[key]int64{}
-	cut := func(compare func(a, b *store.Group) int) {
-		for around, groups := range found {
-			groups = slices.DeleteFunc(groups, func(g store.Group) bool { return g.Count < int64(a.terms.least) })
-			slices.SortFunc(groups, func(x, y store.Group) int { return compare(&x, &y) })
-			size := min(len(groups), a.terms.size)
-			for _, g := range groups[size:] {
-				other[around] += g.Count
-			}
-			found[around] = groups[:size]
-		}
+	t := &terms{field: options.Field, subs: subs}
+	t.size, err = strconv.Atoi(string(options.Size))
+	if err != nil || t.size < 1 {
+		return nil, illegalArgument("[size] must be a positive integer. Found [%s]", options.Size)
 	}
-	order := a.terms.compare(len(l.by), nil)
-	if order != nil {
-		cut(order)
-		inner.text = narrowed(inner.text, a.terms.Field, len(l.by), found)
-	}
-	subs, err := c.all(inner, a.subs)
+	t.minDocCount, err = options.MinDocCount.Int64()
 	if err != nil {
-		return nil, err
+		return nil, illegalArgument("[min_doc_count] must be an integer. Found [%s]", options.MinDocCount)
 	}
-	if order == nil {
-		name, part, _ := strings.Cut(a.terms.by, ".")
-		if subs[name] == nil {
-			return nil, refuse("aggregation_execution_exception", "Invalid aggregation order path [%s]", a.terms.by)
-		}
-		cut(a.terms.compare(len(l.by), func(g *store.Group) float64 { return numberIn(subs[name](keyOf(g)), part) }))
-	}
-	var subsOfEmpty map[string]result
-	if a.terms.Missing != nil && len(empty) > 0 {
-		without, _ := clause{exists(a.terms.Field), always}.not()
-		outer := l
-		outer.clause = all(l.clause, without)
-		if subsOfEmpty, err = c.all(outer, a.subs); err != nil {
+	if !isAbsent(options.Missing) {
+		text, err := decodeScalar(options.Missing, "missing")
+		if err != nil {
 			return nil, err
 		}
+		t.missing = new(missingKey(t.field, text))
 	}
-	return func(in key) any {
-		buckets := []any{}
-		for _, g := range found[in] {
-			buckets = append(buckets, c.within(termBucket(g.By[len(l.by)], g.Count), a.subs, subs, keyOf(&g)))
-		}
-		if n := empty[in]; n > 0 && a.terms.Missing != nil {
-			buckets = append(buckets, c.within(termBucket(string(a.terms.Missing), n), a.subs, subsOfEmpty, in))
-		}
-		return map[string]any{"doc_count_error_upper_bound": 0, "sum_other_doc_count": other[in], "buckets": buckets}
-	}, nil
+	return t, t.parseOrder(options.Order)
 }
 
-// narrowed adds to a question that a field has one of the values of some groups, if they are few: the store then has fewer lines to look at, and
-// fewer groups to keep.
-func narrowed(text, field string, at int, found map[key][]store.Group) string {
-	var values []string
-	for _, groups := range found {
-		for _, g := range groups {
-			value := g.By[at]
-			if value[0] == '"' {
-				if json.Unmarshal([]byte(value), &value) != nil {
-					return text
-				}
-			}
-			values = append(values, query.Quote(field)+":="+query.Quote(value))
-		}
-	}
-	slices.Sort(values)
-	values = slices.Compact(values)
-	if len(values) == 0 || len(values) > narrowMax {
-		return text
-	}
-	return text + " (" + strings.Join(values, " OR ") + ")"
-}
-
-// compare orders buckets; nil: by a metric, whose value a caller must give.
-func (t *terms) compare(at int, value func(*store.Group) float64) func(a, b *store.Group) int {
-	byKey := func(a, b *store.Group) int { return compareJSON(a.By[at], b.By[at]) }
-	var by func(a, b *store.Group) int
+// missingKey returns the key for the option missing. OpenSearch converts it to the field's type,
+// and Grafana sends it as a string for every type.
+func missingKey(fieldName, text string) termKey {
+	v := value{kind: line.String, text: text}
 	switch {
-	case t.by == "_key":
-		by = byKey
-	case t.by == "_count":
-		by = func(a, b *store.Group) int { return cmp.Compare(a.Count, b.Count) }
-	case value == nil:
-		return nil
-	default:
-		by = func(a, b *store.Group) int { return cmp.Compare(value(a), value(b)) }
+	case strings.HasSuffix(fieldName, keywordSuffix):
+	case isNumber(text) && json.Valid([]byte(text)):
+		v.kind = line.Number
+	case text == "true":
+		v.kind = line.True
+	case text == "false":
+		v.kind = line.False
 	}
-	return func(a, b *store.Group) int {
-		first := by(a, b)
-		if !t.ascending {
-			first = -first
+	return keyOf(v)
+}
+
+// parseOrder parses {"_count": "desc"}, or an array of such criteria. Keys break remaining ties.
+func (t *terms) parseOrder(raw json.RawMessage) error {
+	if isAbsent(raw) || string(raw) == "{}" {
+		raw = json.RawMessage(`{"_count":"desc"}`)
+	}
+	criteria, err := decodeList(raw, "order")
+	if err != nil {
+		return err
+	}
+	if len(criteria) > maxAggregations {
+		return parseError("order: at most %d criteria are supported", maxAggregations)
+	}
+	for _, criterion := range criteria {
+		by, direction, err := decodeMember(criterion, "order")
+		if err != nil {
+			return err
 		}
-		return cmp.Or(first, byKey(a, b))
+		order := termOrder{by: by, metric: -1, descending: strings.EqualFold(string(direction), `"desc"`)}
+		if !order.descending && !strings.EqualFold(string(direction), `"asc"`) {
+			return parseError("order: want asc or desc, not %s", direction)
+		}
+		if by != "_count" && by != "_key" && by != "_term" {
+			order.metric, order.by, err = findMetric(t.subs, by)
+			if err != nil {
+				return err
+			}
+		}
+		t.order = append(t.order, order)
+	}
+	t.order = append(t.order, termOrder{by: "_key", metric: -1})
+	return nil
+}
+
+func (t *terms) newCollector() collector {
+	return &termsCollector{terms: t, buckets: map[termKey]*termBucket{}}
+}
+
+type termsCollector struct {
+	*terms
+	buckets   map[termKey]*termBucket
+	documents int64   // collected so far
+	values    []value // reused for each document
+}
+
+type termBucket struct {
+	*bucket
+	key          termKey
+	lastDocument int64 // so that a document counts once, even if an array repeats the value
+}
+
+func (c *termsCollector) collect(d *document, state *aggregationState) {
+	c.documents++
+	c.values = d.appendFieldValues(c.values[:0], c.field)
+	if len(c.values) == 0 && c.missing != nil {
+		c.collectKey(*c.missing, d, state)
+	}
+	for _, v := range c.values {
+		c.collectKey(keyOf(v), d, state)
+	}
+	clear(c.values) // they refer to the entire line
+}
+
+func (c *termsCollector) collectKey(key termKey, d *document, state *aggregationState) {
+	b := c.buckets[key]
+	if b == nil {
+		key.text = strings.Clone(key.text)
+		b = &termBucket{bucket: state.newBucket(c.subs, entryBytes+len(key.text)), key: key}
+		c.buckets[key] = b
+	}
+	if b.lastDocument != c.documents {
+		b.lastDocument = c.documents
+		b.collect(d, state)
 	}
 }
 
-// compareJSON orders numbers by their size, before texts.
-func compareJSON(a, b string) int {
-	var x, y json.Number
-	if a[0] != '"' && b[0] != '"' && json.Unmarshal([]byte(a), &x) == nil && json.Unmarshal([]byte(b), &y) == nil {
-		left, _ := x.Float64() // one beyond them is infinite, and last
-		right, _ := y.Float64()
-		return cmp.Or(cmp.Compare(left, right), cmp.Compare(a, b))
+func (c *termsCollector) typeName() string {
+	name := "sterms"
+	for key := range c.buckets {
+		switch {
+		case key.kind == line.String:
+			return "sterms"
+		case key.kind == line.Number && strings.ContainsAny(key.text, ".eE"):
+			name = "dterms"
+		case name == "sterms":
+			name = "lterms"
+		}
 	}
-	return cmp.Or(cmp.Compare(b[0], a[0]), cmp.Compare(a, b)) // the quote is before all digits
+	return name
 }
 
-// termBucket has the JSON text of a value as its key; Elasticsearch's truth values are numbers.
-func termBucket(value string, count int64) map[string]any {
-	if number, ok := map[string]string{"true": "1", "false": "0"}[value]; ok {
-		return map[string]any{"key": json.RawMessage(number), "key_as_string": value, "doc_count": count}
+func (c *termsCollector) result(state *aggregationState) map[string]any {
+	results := []map[string]any{}
+	var other int64
+	for _, b := range slices.SortedFunc(maps.Values(c.buckets), c.compare) {
+		if b.count < c.minDocCount {
+			continue
+		}
+		if len(results) == c.size || state.err != nil {
+			other += b.count
+			continue
+		}
+		result := b.result(state)
+		switch b.key.kind {
+		case line.String:
+			result["key"] = b.key.text
+		case line.Number:
+			result["key"] = json.RawMessage(b.key.text)
+		case line.True:
+			result["key"], result["key_as_string"] = 1, "true"
+		case line.False:
+			result["key"], result["key_as_string"] = 0, "false"
+		}
+		results = append(results, result)
 	}
-	return map[string]any{"key": json.RawMessage(value), "doc_count": count}
+	return map[string]any{
+		"doc_count_error_upper_bound": 0,
+		"sum_other_doc_count":         other,
+		"buckets":                     results,
+	}
+}
+
+// compare orders buckets. A bucket without a value for a metric is last in both directions.
+func (t *terms) compare(a, b *termBucket) int {
+	for _, order := range t.order {
+		var result int
+		switch {
+		case order.metric >= 0:
+			x := a.collectors[order.metric].(*metricCollector).value(order.by)
+			y := b.collectors[order.metric].(*metricCollector).value(order.by)
+			result = cmp.Compare(x, y)
+			if result != 0 && (math.IsNaN(x) || math.IsNaN(y)) {
+				return -result
+			}
+		case order.by == "_count":
+			result = cmp.Compare(a.count, b.count)
+		default:
+			result = a.key.compare(b.key)
+		}
+		if order.descending {
+			result = -result
+		}
+		if result != 0 {
+			return result
+		}
+	}
+	return 0
 }

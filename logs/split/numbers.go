@@ -44,7 +44,11 @@ func valueOf(bin int32) float64 {
 	return math.Exp(float64(bin-binZero)*logGamma) * 2 / (1 + gamma)
 }
 
-func (n *Numbers) add(v float64) {
+// Bins returns the number of bins in use, which determines the size in memory.
+func (n *Numbers) Bins() int { return len(n.bins) }
+
+// Add adds a finite number.
+func (n *Numbers) Add(v float64) {
 	if n.N == 0 {
 		n.Min, n.Max, n.bins = v, v, map[int32]int64{}
 	}

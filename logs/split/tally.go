@@ -154,7 +154,7 @@ func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) e
 		}
 		g.Count++
 		if numbers != nil && !math.IsNaN(numbers[row]) {
-			g.add(numbers[row])
+			g.Add(numbers[row])
 		}
 	})
 	return err

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// soldLines came for three indices, all at one time.
+// soldLines are lines for three indices, all with the same time.
 const soldLines = `{"index":{"_index":"shop-a"}}
 {"@timestamp":"2026-12-21T10:00:00Z","n":1,"service":"pay","ms":2,"msg":"connection refused by the bank","order":{"id":7,"sum":3}}
 {"index":{"_index":"shop-a"}}
@@ -22,13 +22,14 @@ const soldLines = `{"index":{"_index":"shop-a"}}
 {"@timestamp":"2026-12-21T10:00:00Z","n":5,"service":"pay","msg":"refused by the bank"}
 `
 
-// TestSearchClients: what the official clients of Elasticsearch and OpenSearch understand of the answers to their searches.
+// TestSearchClients checks that the official clients of Elasticsearch and OpenSearch can decode the
+// responses to their searches.
 func TestSearchClients(t *testing.T) {
 	t.Parallel()
 	dir, service := installNode(t, "shippers"), start(t, "logs")
 	service.Client(t).Post("/_bulk", soldLines, "Content-Type", ndjson).Want(200)
 	const want = `{"total":2,"found":[{"n":1,"order":{"id":7}},{"n":2,"order":{"id":8}}],"count":2,"pages":[5,4,3,2,1],
-		"average":[["pay",3,4],["chat",1,4],["geo",1,null]],"several":[2,"query: [fuzzy] is not supported"],"fields":[["ms","double"],["service","keyword"]],"mapping":"double",
+		"average":[["pay",3,4],["chat",1,4],["geo",1,null]],"several":[2,"query: [fuzzy] is not supported"],"fields":[["ms","double"],["service","text"]],"mapping":"double",
 		"refused":["ResponseError",400,"parsing_exception","query: [more_like_this] is not supported"]}`
 	for _, kind := range []string{"elasticsearch", "opensearch"} {
 		text := (&servetest.Process{Binary: "node", Dir: dir}).MustRun(t, "search.mjs", service.URL(), kind)

@@ -1,0 +1,108 @@
+package elastic
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"dongne/logs/line"
+	"dongne/logs/query"
+)
+
+// This file builds the index queries that select candidate lines, in the language of package query.
+
+func everyLine() *query.Node { return &query.Node{Op: query.All} }
+
+func isEveryLine(n *query.Node) bool { return n.Op == query.All }
+
+func intersection(nodes ...*query.Node) *query.Node {
+	return query.Join(query.And, slices.DeleteFunc(nodes, isEveryLine)...)
+}
+
+// union selects the lines that any node selects. It needs at least one node.
+func union(nodes ...*query.Node) *query.Node {
+	if slices.ContainsFunc(nodes, isEveryLine) {
+		return everyLine()
+	}
+	return query.Join(query.Or, nodes...)
+}
+
+// A selector is the path of the values that an index query tests. If it is empty, the query tests
+// all values except timestamps.
+type selector string
+
+// term selects the lines that match a term of package query. If the term exceeds a limit of that
+// language, it selects every line.
+func (s selector) term(term string) *query.Node {
+	path := "*"
+	if s != "" {
+		path = query.Quote(string(s))
+	}
+	parsed, err := query.Parse(path + ":" + term)
+	if err != nil {
+		return everyLine()
+	}
+	return parsed.Root
+}
+
+// ofKind selects the lines with a value of one of the kinds.
+func (s selector) ofKind(kinds ...line.Kind) *query.Node {
+	return query.Satisfies(string(s), func(kind line.Kind, _ []byte) bool {
+		return slices.Contains(kinds, kind)
+	})
+}
+
+func (s selector) anyString() *query.Node { return s.ofKind(line.String) }
+
+func (s selector) equal(text string) *query.Node { return query.Equals(string(s), text) }
+
+// token selects the lines that have a token of the standard analyzer. A token consists of whole
+// words of the index, except in scripts without spaces, where it is part of a word.
+func (s selector) token(token string) *query.Node {
+	class, _ := firstClass(token)
+	if class == single || class == katakana || class == unspaced || len(token) >= maxTokenRunes {
+		return s.substring(token)
+	}
+	var words []*query.Node
+	for _, word := range splitWords(token) {
+		words = append(words, s.term(query.Quote(word)))
+	}
+	return intersection(words...)
+}
+
+// substring selects the lines with a string that contains a text, in any case.
+func (s selector) substring(text string) *query.Node {
+	longest := ""
+	for _, word := range splitWords(text) {
+		if len(word) > len(longest) {
+			longest = word
+		}
+	}
+	if longest == "" || strings.ContainsFunc(longest, unicode.IsMark) {
+		return s.anyString()
+	}
+	return s.term("*" + longest + "*")
+}
+
+// splitWords returns the words of a text, as the index defines them.
+func splitWords(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return !line.InWord(r) })
+}
+
+// matchValues returns the exact condition that a value in one of the included fields passes a test.
+// The store runs the test on its columns. hint must select at least the lines that match.
+func matchValues(include func(path string) bool, test func(value) bool, hint *query.Node) *condition {
+	inStore := query.Satisfies("", func(kind line.Kind, text []byte) bool {
+		return test(value{kind: kind, text: string(text)})
+	})
+	return &condition{
+		matches: func(d *document) bool {
+			return slices.ContainsFunc(d.layout.paths, func(path string) bool {
+				return include(path) && slices.ContainsFunc(d.get(path), test)
+			})
+		},
+		candidates: intersection(hint, query.InFields(inStore, include)),
+		span:       allTime,
+		exact:      true,
+	}
+}

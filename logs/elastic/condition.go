@@ -1,0 +1,115 @@
+package elastic
+
+import (
+	"slices"
+
+	"dongne/logs/query"
+)
+
+// A condition is a parsed query. Its matches function decides which documents match. The other
+// fields let the store skip lines that cannot match.
+type condition struct {
+	matches    func(*document) bool
+	candidates *query.Node // selects at least the lines that match
+	span       span        // contains at least the times of the lines that match
+	exact      bool        // every candidate in the span matches, so no line needs to be decoded
+}
+
+func matchAll() *condition { return matchSpan(allTime) }
+
+func matchNone() *condition { return matchSpan(span{}) }
+
+// matchSpan matches the lines whose time is in a span.
+func matchSpan(s span) *condition {
+	return &condition{
+		matches:    func(d *document) bool { return s.contains(d.time) },
+		candidates: everyLine(),
+		span:       s,
+		exact:      true,
+	}
+}
+
+// allOf matches the documents that all conditions match.
+func allOf(conditions ...*condition) *condition {
+	all := matchAll()
+	var candidates []*query.Node
+	for _, c := range conditions {
+		candidates = append(candidates, c.candidates)
+		all.span = all.span.intersect(c.span)
+		all.exact = all.exact && c.exact
+	}
+	all.candidates = intersection(candidates...)
+	all.matches = func(d *document) bool {
+		return !slices.ContainsFunc(conditions, func(c *condition) bool { return !c.matches(d) })
+	}
+	return all
+}
+
+// anyOf matches the documents that one or more conditions match.
+func anyOf(conditions ...*condition) *condition { return atLeast(1, conditions) }
+
+// atLeast matches the documents that n or more conditions match. n must be positive.
+func atLeast(n int, conditions []*condition) *condition {
+	if n > len(conditions) {
+		return matchNone()
+	}
+	if n == len(conditions) {
+		return allOf(conditions...)
+	}
+	some := &condition{span: conditions[0].span, exact: n == 1}
+	var candidates []*query.Node
+	for _, c := range conditions {
+		candidates = append(candidates, c.candidates)
+		some.span = some.span.cover(c.span)
+		some.exact = some.exact && c.exact && c.span == conditions[0].span
+	}
+	some.candidates = union(candidates...)
+	some.matches = func(d *document) bool {
+		missing := n
+		for _, c := range conditions {
+			if c.matches(d) {
+				missing--
+			}
+			if missing == 0 {
+				return true
+			}
+		}
+		return false
+	}
+	return some
+}
+
+// not matches the documents that c does not match.
+func not(c *condition) *condition {
+	negated := &condition{
+		matches:    func(d *document) bool { return !c.matches(d) },
+		candidates: everyLine(), // a candidate of c may not match c, so it cannot be skipped
+		span:       allTime,
+	}
+	if c.exact && c.span == allTime {
+		negated.candidates = query.Negate(c.candidates)
+		negated.exact = true
+	}
+	return negated
+}
+
+// A boolQuery is Lucene's BooleanQuery.
+type boolQuery struct {
+	must, should, mustNot []*condition
+	minShould             int
+}
+
+func (b *boolQuery) condition() *condition {
+	required := slices.Clone(b.must)
+	minShould := b.minShould
+	if len(b.must) == 0 && len(b.should) > 0 {
+		minShould = max(minShould, 1)
+	}
+	if minShould > 0 { // otherwise, the should clauses affect only the score
+		required = append(required, atLeast(minShould, b.should))
+	}
+	for _, c := range b.mustNot {
+		required = append(required, not(c))
+	}
+	return allOf(required...)
+}

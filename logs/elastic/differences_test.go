@@ -1,0 +1,65 @@
+package elastic
+
+import (
+	"fmt"
+	"testing"
+)
+
+// A difference is an example of a result that intentionally differs from OpenSearch's.
+// docs/logs-elasticsearch.md lists them, and TestOpenSearch checks that they differ.
+type difference struct {
+	name    string
+	members []string // of each document, apart from its time and number
+	search  string
+	want    string // our outcome, as JSON
+}
+
+func (d difference) documents() []string {
+	var documents []string
+	for n, members := range d.members {
+		documents = append(documents,
+			fmt.Sprintf(`{"@timestamp":"2026-02-01T00:00:0%dZ","n":%d,%s}`, n, n, members))
+	}
+	return documents
+}
+
+var differences = []difference{
+	{
+		"a value has its own type", []string{`"a":1`, `"a":"2"`}, `a.keyword:2`,
+		`{"Total":1,"Hits":[1]}`,
+	},
+	{
+		"term matches an entire text", []string{`"a":"/users/0"`}, `{"query":{"term":{"a":"/users/0"}}}`,
+		`{"Total":1,"Hits":[0]}`,
+	},
+	{
+		"text can be aggregated", []string{`"a":"x y"`}, `{"aggs":{"a":{"cardinality":{"field":"a"}}}}`,
+		`{"Total":1,"Hits":[0],"Aggregations":{"a":{"value":1}}}`,
+	},
+	{"all time fields are the same", []string{`"a":1`}, `ts:2026-02-01`, `{"Total":1,"Hits":[0]}`},
+	{"a term without a field skips the time", []string{`"a":1`}, `2026-02-01`, `{}`},
+	{"the index lacks attached words", []string{`"a":"连接timeout"`}, `timeout`, `{}`},
+	{
+		"numbers keep their precision", []string{`"a":0.1`}, `{"aggs":{"a":{"max":{"field":"a"}}}}`,
+		`{"Total":1,"Hits":[0],"Aggregations":{"a":{"value":0.1}}}`,
+	},
+	{
+		"percentiles are approximate", []string{`"a":100`, `"a":200`, `"a":300`},
+		`{"aggs":{"a":{"percentiles":{"field":"a","percents":[50]}}}}`,
+		`{"Total":3,"Hits":[0,1,2],"Aggregations":{"a":{"values":{"50.0":199.76741893480744}}}}`,
+	},
+	{
+		"terms has no empty buckets", []string{`"a":1`},
+		`{"query":{"match_none":{}},"aggs":{"a":{"terms":{"field":"a","min_doc_count":0}}}}`,
+		`{"Aggregations":{"a":{"buckets":[],"sum_other_doc_count":0}}}`,
+	},
+}
+
+func TestDifferences(t *testing.T) {
+	for _, d := range differences {
+		got, _ := runSearch(open(t, d.documents()...), defaultIndex, d.search)
+		if toJSON(got) != d.want {
+			t.Errorf("%s: got %s, want %s", d.name, toJSON(got), d.want)
+		}
+	}
+}

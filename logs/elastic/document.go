@@ -1,0 +1,151 @@
+package elastic
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf16"
+
+	"dongne/logs/line"
+)
+
+const (
+	indexField   = "_index"
+	defaultIndex = "logs" // of lines that were sent without an index
+
+	keywordSuffix = ".keyword"
+	ignoreAbove   = 256 // longer strings have no keyword, as in OpenSearch's dynamic mapping
+
+	maxLayoutBytes = 256 << 10 // of the keys in one document's cache of layouts
+)
+
+// A document is a decoded line. It reuses its memory for the next line, so each goroutine needs its
+// own.
+type document struct {
+	time   int64 // Unix nanoseconds
+	layout *layout
+	values []value // grouped by path, as the layout describes
+
+	cells       []line.Cell
+	skeleton    []byte             // the line without its values
+	layouts     map[string]*layout // by skeleton
+	layoutBytes int
+}
+
+// A layout describes all lines that have the same keys in the same order.
+type layout struct {
+	paths  []string
+	bounds map[string][2]int // by path: the start and end of its values
+	cells  []int             // by value: its position in the line
+}
+
+// A value is a scalar in a document.
+type value struct {
+	kind line.Kind
+	text string // the content of a string, or the JSON token of any other kind
+}
+
+// load replaces the content of the document with a stored line.
+func (d *document) load(time int64, raw []byte) {
+	d.time = time
+	d.cells, _ = line.Scan(raw, d.cells[:0]) // the store accepts only valid lines
+	d.layout = d.findLayout(raw)
+	d.values = slices.Grow(d.values[:0], len(d.layout.cells))[:len(d.layout.cells)]
+	text := string(raw)
+	for i, at := range d.layout.cells {
+		cell := d.cells[at]
+		v := &d.values[i]
+		*v = value{kind: cell.Kind, text: text[cell.Start:cell.End]}
+		if v.kind == line.String && strings.IndexByte(v.text, '\\') >= 0 {
+			v.text = string(line.Plain(raw[cell.Start:cell.End], nil))
+		}
+	}
+}
+
+// findLayout returns the layout of a line. Most lines share a few layouts, so it caches them.
+func (d *document) findLayout(raw []byte) *layout {
+	d.skeleton = d.skeleton[:0]
+	end := uint32(0)
+	for _, cell := range d.cells {
+		d.skeleton = append(d.skeleton, raw[end:cell.Start]...)
+		d.skeleton = append(d.skeleton, 0)
+		end = cell.End
+	}
+	if l := d.layouts[string(d.skeleton)]; l != nil {
+		return l
+	}
+	if d.layouts == nil || d.layoutBytes > maxLayoutBytes {
+		d.layouts = map[string]*layout{}
+		d.layoutBytes = 0
+	}
+	l := newLayout(line.Paths(raw, d.cells))
+	d.layouts[string(d.skeleton)] = l
+	d.layoutBytes += len(d.skeleton)
+	return l
+}
+
+func newLayout(cellPaths []string) *layout {
+	l := &layout{bounds: map[string][2]int{}}
+	cells := map[string][]int{}
+	for i, path := range cellPaths {
+		if cells[path] == nil {
+			l.paths = append(l.paths, path)
+		}
+		cells[path] = append(cells[path], i)
+	}
+	for _, path := range l.paths {
+		start := len(l.cells)
+		l.cells = append(l.cells, cells[path]...)
+		l.bounds[path] = [2]int{start, len(l.cells)}
+	}
+	return l
+}
+
+// get returns the values at a dotted path. An array has one value for each element.
+func (d *document) get(path string) []value {
+	bounds := d.layout.bounds[path]
+	return d.values[bounds[0]:bounds[1]]
+}
+
+// index returns the name of the index that the line was sent to.
+func (d *document) index() string {
+	for _, v := range d.get(indexField) {
+		if v.kind == line.String {
+			return v.text
+		}
+	}
+	return defaultIndex
+}
+
+// appendFieldValues appends the values of a field or keyword subfield, without nulls.
+func (d *document) appendFieldValues(values []value, name string) []value {
+	if name == indexField {
+		return append(values, value{kind: line.String, text: d.index()})
+	}
+	for _, v := range d.get(name) {
+		if v.exists() {
+			values = append(values, v)
+		}
+	}
+	if parent, ok := strings.CutSuffix(name, keywordSuffix); ok {
+		for _, v := range d.get(parent) {
+			if v.hasKeyword() {
+				values = append(values, v)
+			}
+		}
+	}
+	return values
+}
+
+// exists reports whether the value is something other than null, [] and {}.
+func (v value) exists() bool { return v.kind != line.Null && v.kind != line.Empty }
+
+// hasKeyword reports whether the value is in the keyword subfield. Java counts UTF-16 code units.
+func (v value) hasKeyword() bool {
+	if v.kind != line.String || len(v.text) > 3*ignoreAbove {
+		return false
+	}
+	return len(v.text) <= ignoreAbove || len(utf16.Encode([]rune(v.text))) <= ignoreAbove
+}
+
+// isTime reports whether a field name refers to the line's time.
+func isTime(name string) bool { return slices.Contains(line.TimeFields, name) }

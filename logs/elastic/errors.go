@@ -1,0 +1,76 @@
+package elastic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"dongne/logs/store"
+)
+
+// A requestError is an error that the client receives in Elasticsearch's format.
+type requestError struct {
+	status       int
+	kind, reason string
+}
+
+// Error returns the reason.
+func (e *requestError) Error() string { return e.reason }
+
+func badRequest(kind, format string, args ...any) error {
+	return &requestError{http.StatusBadRequest, kind, fmt.Sprintf(format, args...)}
+}
+
+// parseError returns the error for a request that is malformed or uses an unsupported feature.
+func parseError(format string, args ...any) error {
+	return badRequest("parsing_exception", format, args...)
+}
+
+func illegalArgument(format string, args ...any) error {
+	return badRequest("illegal_argument_exception", format, args...)
+}
+
+var storeErrors = []struct {
+	err    error
+	status int
+	kind   string
+}{
+	{store.ErrTooMuch, http.StatusBadRequest, "too_many_buckets_exception"},
+	{store.ErrCursor, http.StatusBadRequest, "illegal_argument_exception"},
+	{store.ErrAsked, http.StatusTooManyRequests, "es_rejected_execution_exception"},
+	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout_exception"},
+}
+
+// toRequestError returns the client's view of an error. It returns nil for an internal error.
+func toRequestError(err error) *requestError {
+	if e, ok := errors.AsType[*requestError](err); ok {
+		return e
+	}
+	for _, known := range storeErrors {
+		if errors.Is(err, known.err) {
+			return &requestError{known.status, known.kind, err.Error()}
+		}
+	}
+	return nil
+}
+
+type cause struct {
+	Type   string `json:"type"`
+	Reason string `json:"reason"`
+}
+
+type errorResponse struct {
+	Error struct {
+		RootCause []cause `json:"root_cause"`
+		cause
+	} `json:"error"`
+	Status int `json:"status"`
+}
+
+func (e *requestError) response() errorResponse {
+	r := errorResponse{Status: e.status}
+	r.Error.cause = cause{e.kind, e.reason}
+	r.Error.RootCause = []cause{r.Error.cause}
+	return r
+}

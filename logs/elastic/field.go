@@ -1,0 +1,166 @@
+package elastic
+
+import (
+	"slices"
+	"strings"
+
+	"dongne/logs/line"
+	"dongne/logs/query"
+)
+
+// A field is a field name in a query. It can end with .keyword, and it can be a pattern with *.
+type field struct {
+	name    string
+	lenient bool // a value of the wrong type for the field is not an error
+}
+
+func (f field) isPattern() bool { return strings.Contains(f.name, "*") }
+
+// isText reports whether the name refers to one field, and not to a keyword subfield.
+func (f field) isText() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
+
+// includes reports whether the name refers to the values at a path, or with a suffix, to a subfield.
+func (f field) includes(path, suffix string) bool {
+	if f.isPattern() && (isTime(path) || path == indexField) {
+		return false
+	}
+	return f.name == "*" || matchStars(f.name, path+suffix)
+}
+
+// selector returns a selector that covers the values at the name without a suffix.
+func (f field) selector(suffix string) selector {
+	if f.isPattern() {
+		return ""
+	}
+	return selector(strings.TrimSuffix(f.name, suffix))
+}
+
+// A fieldTest describes which values of a field match, for each type. The tests for numbers and
+// dates are nil if the query's text is not valid for that type.
+type fieldTest struct {
+	text    func(string) bool // tests the tokens of a string
+	keyword func(string) bool
+	number  func(token string) bool
+	date    func(ns int64) bool // replaces text for strings that are dates
+	boolean string              // "true" or "false", or "" if neither matches
+
+	// allTokens is for queries that require several tokens, which may be in different elements of
+	// an array. Each test must accept a token of the field, and text only selects candidates.
+	allTokens []func(string) bool
+
+	// These functions select the candidates for text and keyword.
+	textCandidates, keywordCandidates func(selector) *query.Node
+}
+
+// matchField returns the condition that a field passes a test.
+func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
+	if isTime(f.name) || f.name == indexField || f.name == "_id" {
+		return nil, parseError("this kind of query is not supported on the field [%s]", f.name)
+	}
+	if err := p.countClauses(1); err != nil {
+		return nil, err
+	}
+	include := func(path string) bool { return f.includes(path, "") }
+	c := matchValues(include, t.matches, t.candidates(f.selector("")))
+	if len(t.allTokens) > 1 {
+		c.exact = false
+		c.matches = func(d *document) bool {
+			return slices.ContainsFunc(d.layout.paths, func(path string) bool {
+				return include(path) && t.matchesTogether(d.get(path))
+			})
+		}
+	}
+	if f.isText() {
+		if !f.lenient {
+			p.requireType(typeCheck{f.name, true, t.number != nil, t.boolean != ""})
+		}
+		return c, nil
+	}
+	// c also applies to a.keyword, because an object can have a member with that name.
+	return anyOf(c, matchValues(
+		func(path string) bool { return f.includes(path, keywordSuffix) },
+		func(v value) bool { return v.hasKeyword() && t.keyword(v.text) },
+		t.keywordCandidates(f.selector(keywordSuffix)),
+	)), nil
+}
+
+func (t *fieldTest) candidates(s selector) *query.Node {
+	nodes := []*query.Node{t.textCandidates(s)}
+	if t.date != nil {
+		nodes = append(nodes, s.anyString())
+	}
+	if t.number != nil {
+		nodes = append(nodes, s.ofKind(line.Number))
+	}
+	if t.boolean != "" {
+		nodes = append(nodes, s.equal(t.boolean))
+	}
+	return union(nodes...)
+}
+
+func (t *fieldTest) matches(v value) bool {
+	switch v.kind {
+	case line.Number:
+		return t.number != nil && t.number(v.text)
+	case line.True, line.False:
+		return v.text == t.boolean
+	case line.String:
+		if t.date != nil {
+			if ns, isDate := detectDate(v.text); isDate {
+				return t.date(ns)
+			}
+		}
+		return t.text(v.text)
+	}
+	return false
+}
+
+// matchesTogether tests all values of a field, for a test with allTokens.
+func (t *fieldTest) matchesTogether(values []value) bool {
+	for _, test := range t.allTokens {
+		passes := func(v value) bool {
+			if v.kind == line.String {
+				return anyToken(v.text, test)
+			}
+			return t.matches(v)
+		}
+		if !slices.ContainsFunc(values, passes) {
+			return false
+		}
+	}
+	return true
+}
+
+// A typeCheck lists the types of a field that a query or aggregation can work with. A request is
+// rejected if the field has values, but none of those types. Without this check, status:5* on
+// numbers would silently match nothing.
+type typeCheck struct {
+	path                       string
+	strings, numbers, booleans bool
+}
+
+// selectLines selects the lines with a value that passes the check, or with one that fails it. A
+// string that contains only a number passes as a number.
+func (c typeCheck) selectLines(passing bool) *query.Node {
+	test := func(v value) bool {
+		switch v.kind {
+		case line.String:
+			return passing == (c.strings || isNumber(v.text))
+		case line.Number:
+			return passing == c.numbers
+		case line.True, line.False:
+			return passing == c.booleans
+		}
+		return false
+	}
+	return matchValues(func(path string) bool { return path == c.path }, test, everyLine()).candidates
+}
+
+func (c typeCheck) failure() error {
+	if !c.strings {
+		return illegalArgument("the aggregation needs numbers, but the field [%s] has none", c.path)
+	}
+	return badRequest("query_shard_exception",
+		"failed to create query: the field [%s] has only numbers or booleans; "+
+			"search it for one value of its type, or for a range of numbers", c.path)
+}

@@ -1,0 +1,57 @@
+package elastic
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"dongne/logs/line"
+	"dongne/logs/query"
+)
+
+const maxIndexNames = 1000
+
+// matchIndices returns the condition for a comma-separated list of index names. A name can contain
+// *, and a - before it excludes it. The empty list matches every line.
+func matchIndices(names string) (*condition, error) {
+	if strings.Count(names, ",") >= maxIndexNames {
+		return nil, parseError("the list of indices is too long; use a pattern such as logs-*")
+	}
+	if !utf8.ValidString(names) {
+		return nil, parseError("the index name %q is not valid UTF-8", names)
+	}
+	var indices boolQuery
+	for name := range strings.SplitSeq(names, ",") {
+		name, excluded := strings.CutPrefix(name, "-")
+		if strings.HasPrefix(name, "<") {
+			return nil, parseError("index [%s]: date math in index names is not supported", name)
+		}
+		if name == "" || name == "_all" {
+			name = "*"
+		}
+		if excluded {
+			indices.mustNot = append(indices.mustNot, matchIndex(name))
+		} else {
+			indices.should = append(indices.should, matchIndex(name))
+		}
+	}
+	return indices.condition(), nil
+}
+
+// matchIndex returns the condition for one index name, which can contain *.
+func matchIndex(name string) *condition {
+	if name == "*" {
+		return matchAll()
+	}
+	candidates := query.Satisfies(indexField, func(kind line.Kind, text []byte) bool {
+		return kind == line.String && matchStars(name, string(text))
+	})
+	if matchStars(name, defaultIndex) {
+		candidates = union(candidates, query.Negate(selector(indexField).anyString()))
+	}
+	return &condition{
+		matches:    func(d *document) bool { return matchStars(name, d.index()) },
+		candidates: candidates,
+		span:       allTime,
+		exact:      true,
+	}
+}

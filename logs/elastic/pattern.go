@@ -1,0 +1,140 @@
+package elastic
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const maxPatternBytes = 1000 // OpenSearch's default for index.max_regex_length
+
+// A pattern matches entire tokens or keywords.
+type pattern struct {
+	*regexp.Regexp
+	literal string // is contained in every match, apart from case
+}
+
+// A patternSyntax translates a pattern to Go's syntax. It also returns a literal part of the
+// pattern, which may be empty.
+type patternSyntax func(text string) (expression, literal string, err error)
+
+func compilePattern(syntax patternSyntax, text string, ignoreCase bool) (*pattern, error) {
+	if len(text) > maxPatternBytes {
+		return nil, parseError("the pattern exceeds the limit of %d bytes", maxPatternBytes)
+	}
+	expression, literal, err := syntax(text)
+	if err != nil {
+		return nil, err
+	}
+	flags := "(?s)"
+	if ignoreCase {
+		flags = "(?si)"
+	}
+	if _, err := regexp.Compile(expression); err != nil { // a)(b would be valid inside parentheses
+		return nil, parseError("invalid regular expression [%s]: %v", text, err)
+	}
+	compiled, err := regexp.Compile(flags + "^(?:" + expression + ")$")
+	if err != nil {
+		return nil, parseError("invalid regular expression [%s]: %v", text, err)
+	}
+	return &pattern{compiled, literal}, nil
+}
+
+func prefixSyntax(text string) (expression, literal string, err error) {
+	return regexp.QuoteMeta(text) + ".*", text, nil
+}
+
+// wildcardSyntax translates a pattern in which * is any text, ? is any character, and a backslash
+// escapes the next character.
+func wildcardSyntax(text string) (expression, literal string, err error) {
+	run := "" // the characters since the last wildcard
+	escaped := false
+	for i, r := range text {
+		switch {
+		case r == '\\' && !escaped && i < len(text)-1:
+			escaped = true
+			continue
+		case r == '*' && !escaped:
+			expression += ".*"
+			run = ""
+		case r == '?' && !escaped:
+			expression += "."
+			run = ""
+		default:
+			expression += regexp.QuoteMeta(string(r))
+			run += string(r)
+		}
+		escaped = false
+		if len(run) > len(literal) {
+			literal = run
+		}
+	}
+	return expression, literal, nil
+}
+
+// regexpSyntax translates the regular expressions of Lucene's class RegExp. It rejects the
+// operators that Go lacks, and the forms that Go would read differently.
+func regexpSyntax(text string) (expression, literal string, err error) {
+	inClass := false
+	previous := rune(0) // the previous character, or 0 if it was escaped
+	for rest := text; rest != ""; {
+		r, size := utf8.DecodeRuneInString(rest)
+		rest = rest[size:]
+		next, nextSize := utf8.DecodeRuneInString(rest)
+		translated := string(r)
+		supported := true
+		switch {
+		case r == '\\':
+			rest = rest[nextSize:]
+			translated = `\` + string(next)
+			supported = next < utf8.RuneSelf && !unicode.IsLetter(next) && !unicode.IsDigit(next) ||
+				strings.ContainsRune("dDsSwW", next)
+			r = 0
+		case inClass:
+			inClass = r != ']'
+			supported = r != '[' && (r != ']' || previous != '[' && previous != '^')
+		case r == '[':
+			inClass = true
+		case r == '^' || r == '$':
+			translated = `\` + translated // Lucene has no anchors
+		case r == '{':
+			supported = unicode.IsDigit(next)
+		case r == '?':
+			supported = !strings.ContainsRune("(*+?}", previous)
+		case r == '|':
+			supported = len(expression) > 0 && previous != '(' && previous != '|' &&
+				rest != "" && next != ')'
+		default:
+			supported = !strings.ContainsRune(`@&~<#"`, r)
+		}
+		if !supported {
+			return "", "", parseError("[%s] is not supported in the regular expression [%s]; "+
+				"escape punctuation with a backslash to match it literally", translated, text)
+		}
+		expression += translated
+		previous = r
+	}
+	if compiled, err := regexp.Compile(expression); err == nil {
+		literal, _ = compiled.LiteralPrefix()
+	}
+	return expression, literal, nil
+}
+
+// matchStars reports whether a name matches a pattern in which * is any text.
+func matchStars(pattern, name string) bool {
+	prefix, pattern, found := strings.Cut(pattern, "*")
+	if !found {
+		return name == prefix
+	}
+	name, found = strings.CutPrefix(name, prefix)
+	for found {
+		part, rest, more := strings.Cut(pattern, "*")
+		if !more {
+			return strings.HasSuffix(name, part)
+		}
+		_, name, found = strings.Cut(name, part)
+		pattern = rest
+	}
+	return false
+}

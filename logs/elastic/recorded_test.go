@@ -1,0 +1,131 @@
+package elastic
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+)
+
+// recordedFile has searches, each followed by a tab and the digest of OpenSearch's result. To add a
+// search, add its line and run TestOpenSearch/recorded with -update.
+const recordedFile = "testdata/opensearch.txt"
+
+// recordedDocuments returns the documents that the recorded searches ran on.
+func recordedDocuments() []string { return newGenerator(1).documents(120) }
+
+// An outcome is the part of a response that must be the same as OpenSearch's.
+type outcome struct {
+	Rejected     bool  `json:",omitempty"`
+	Total        int   `json:",omitempty"`
+	Hits         []int `json:",omitempty"` // the field n of each hit
+	Aggregations any   `json:",omitempty"`
+}
+
+// runSearch runs a search, which is a JSON body or the text of a query_string. It also returns the
+// response if the search is rejected.
+func runSearch(c servetest.Client, index, search string) (o outcome, rejection string) {
+	c.T.Helper()
+	if !strings.HasPrefix(search, "{") {
+		search = toJSON(object{"query": object{"query_string": object{"query": search}}})
+	}
+	// OpenSearch is much faster if it does not have to load the documents.
+	const options = `{"size":1000,"sort":"@timestamp","stored_fields":"_none_","docvalue_fields":["n"],`
+	reply := c.Post("/"+index+"/_search", options+search[1:], "Content-Type", "application/json")
+	if reply.Status != 200 {
+		return outcome{Rejected: true}, fmt.Sprintf("%d %.400s", reply.Status, reply.Body)
+	}
+	var response struct {
+		Hits struct {
+			Total struct{ Value int }
+			Hits  []struct{ Fields struct{ N []int } }
+		}
+		Aggregations any
+	}
+	testcheck.NoError(c.T, json.Unmarshal([]byte(reply.Body), &response))
+	removeInternals(response.Aggregations)
+	o = outcome{Total: response.Hits.Total.Value, Aggregations: response.Aggregations}
+	for _, hit := range response.Hits.Hits {
+		o.Hits = append(o.Hits, hit.Fields.N...)
+	}
+	return o, ""
+}
+
+// removeInternals removes the members of aggregations that describe only how OpenSearch ran them.
+func removeInternals(v any) {
+	switch v := v.(type) {
+	case object:
+		delete(v, "meta")
+		delete(v, "doc_count_error_upper_bound")
+		for _, member := range v {
+			removeInternals(member)
+		}
+	case []any:
+		for _, element := range v {
+			removeInternals(element)
+		}
+	}
+}
+
+// digest returns the total of an outcome, and a hash of the rest.
+func (o outcome) digest() string {
+	if o.Rejected {
+		return "rejected"
+	}
+	return fmt.Sprintf("%d %.4x", o.Total, sha256.Sum256([]byte(toJSON(o))))
+}
+
+// readLines returns the lines of a file, without comments and empty lines.
+func readLines(t *testing.T, name string) []string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	testcheck.NoError(t, err)
+	var lines []string
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if line != "" && !strings.HasPrefix(line, "#") {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// TestRecorded compares our results with the results that were recorded from a real OpenSearch.
+func TestRecorded(t *testing.T) {
+	c := open(t, recordedDocuments()...)
+	for _, line := range readLines(t, recordedFile) {
+		search, want, _ := strings.Cut(line, "\t")
+		got, rejection := runSearch(c, defaultIndex, search)
+		if got.digest() != want || got.Rejected && !strings.HasPrefix(rejection, "400") {
+			t.Errorf("%s: got %s, want %s\n%+v %s", search, got.digest(), want, got, rejection)
+		}
+	}
+}
+
+// TestStoreAgreesWithDocuments checks the candidates of generated queries against a scan that
+// decodes and tests every line.
+func TestStoreAgreesWithDocuments(t *testing.T) {
+	g := newGenerator(2)
+	documents := g.documents(120)
+	c := open(t, documents...)
+	for range 150 {
+		query := g.query(2)
+		selected, _ := runSearch(c, defaultIndex, toJSON(object{"query": query}))
+		if selected.Rejected {
+			continue
+		}
+		filter := object{"aggs": object{"a": object{"filter": query}}}
+		scanned, _ := runSearch(c, defaultIndex, toJSON(filter))
+		want := object{"a": object{"doc_count": float64(selected.Total)}}
+		diff := cmp.Diff(want, scanned.Aggregations)
+		if !scanned.Rejected && diff != "" || len(selected.Hits) != selected.Total {
+			t.Errorf("%s: %d hits (-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)
+		}
+	}
+}
