@@ -53,7 +53,7 @@ func TestTooOld(t *testing.T) {
 		{"/ingest?time_zone=Asia/Seoul", lines, 200, `{"accepted":2,"duplicates":0,"rejected":[{"line":2,`},
 		{"/shop/_bulk", fmt.Sprintf("{\"index\":{}}\n{\"@timestamp\":%q}\n{\"index\":{}}\n{}\n", old),
 			200, `"status":400,"error":{"type":"document_parsing_exception","reason":"the line is older than RETENTION`},
-		{"/v1/logs", fmt.Sprintf(`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d"}]}]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 400, `older than RETENTION`},
+		{"/v1/logs", fmt.Sprintf(`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d"}]}]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 200, `older than RETENTION`},
 		{"/loki/api/v1/push", fmt.Sprintf(`{"streams":[{"stream":{"a":"b"},"values":[["%d","x"]]}]}`, time.Now().Add(-49*time.Hour).UnixNano()), 400, `older than RETENTION`},
 	} {
 		client.Post(c.path, c.body).Want(c.status).WantText(c.want)

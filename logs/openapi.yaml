@@ -880,8 +880,8 @@ paths:
         `trace_id`, `span_id` and attributes, and the attributes of its resource, become fields of the line. If the line
         has a field with the same name, an attribute gets the prefix `attributes.` or `resource.`.
 
-        An empty export succeeds. The response is a 400 if all records are rejected, or if the body is not an export of
-        logs.
+        An empty export succeeds. `partialSuccess` reports rejected records, even if all of them are rejected. The
+        response is a 400 if the body is not an export of logs.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:

@@ -239,7 +239,7 @@ func TestNothingStored(t *testing.T) {
 		{"/v1/logs", `[{"msg":"paid"}]`, 400, "unexpected JSON array"},
 		{"/v1/logs", `null`, 400, "no-lines"},
 		{"/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + tooLong + `]}]}]}`,
-			400, "all lines (1) were rejected"},
+			200, `"rejectedLogRecords":"1"`},
 		{"/v1/logs", `{"resourceLogs":[{"instrumentationLibraryLogs":[{}]}]}`, 200, "nothing was stored"},
 	} {
 		c.Post(test.path, test.body).Want(test.status).WantText(test.want)

@@ -21,6 +21,8 @@ const otlpExample = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"str
 //
 // The OTLP specification asks for a successful response to an empty export. An export that has no
 // records but is not empty gets a warning, or a 400 if it is evidently some other kind of data.
+// Rejected records are a partial success even if none was stored, because a Collector that reads
+// from Kafka stops at a message that gets a 400.
 func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error {
 	body, err := b.protoOrJSON(r)
 	if err != nil {
@@ -39,8 +41,6 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 		return err
 	}
 	switch {
-	case b.rejected > 0 && b.accepted() == 0:
-		return b.noLinesError(otlpExample)
 	case b.rejected > 0:
 		warning = fmt.Errorf("record %d: %s", b.faults[0].Line, b.faults[0].Reason)
 	case warning == nil && b.foreign != nil:
