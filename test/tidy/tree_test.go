@@ -68,10 +68,14 @@ var allFiles = sync.OnceValue(func() (files []file) {
 	return files
 })
 
+// nestedModules are the directories that have their own go.mod.
+var nestedModules = []string{"bench", "test/collector", "test/e2e"}
+
 // goFiles returns the tests, or the other Go files, of the main module.
 func goFiles(tests bool) (files []file) {
 	for _, f := range allFiles() {
-		nested := strings.HasPrefix(f.name, "bench/") || strings.HasPrefix(f.name, "test/e2e/")
+		contains := func(dir string) bool { return strings.HasPrefix(f.name, dir+"/") }
+		nested := slices.ContainsFunc(nestedModules, contains)
 		if path.Ext(f.name) == ".go" && !nested && f.isTest() == tests {
 			files = append(files, f)
 		}
