@@ -514,6 +514,18 @@ paths:
             that are detected, in text, in CSV and in the timestamp fields of JSON.
           schema:
             type: string
+        - name: label
+          in: query
+          description: |
+            A label for every line, as `name=value`. Repeat the parameter for each label. A name has up to 128 letters,
+            digits and underscores, and does not start with a digit. A value has up to 4,096 bytes, and an empty one is
+            ignored. If a line has a field with the same name, the label is stored as `labels.name`. An invalid or
+            duplicate label is rejected with 400 `request-invalid`.
+          schema:
+            type: array
+            maxItems: 32
+            items:
+              type: string
         - $ref: "#/components/parameters/IdempotencyKey"
       requestBody:
         content:

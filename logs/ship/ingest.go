@@ -29,6 +29,11 @@ type ingestResponse struct {
 
 // ingest handles POST /ingest.
 func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) error {
+	labels, err := readLabelParameters(r)
+	if err != nil {
+		return err
+	}
+	b.labels = labels
 	body, err := b.decodeBody(r, '\n')
 	if err != nil {
 		return err

@@ -141,6 +141,11 @@ func (h *handlers) keep(r *http.Request, b *batch, key string) (store.Appended, 
 	if err != nil {
 		return store.Appended{}, err
 	}
+	if given != "" && b.body.Len() == 0 {
+		// An empty body uses its key like any other, so that a client can ask whether a key was used
+		// for lines. The store skips an old entry.
+		return h.store.Append(r.Context(), given, []store.Entry{{Old: true}})
+	}
 	if b.err != nil || len(b.entries) == 0 {
 		return store.Appended{}, b.err
 	}
