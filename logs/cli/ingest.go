@@ -1,12 +1,12 @@
 package cli
 
 import (
-	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
+	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -17,101 +17,97 @@ import (
 	"dongne/internal/charset"
 	"dongne/internal/terminal"
 	"dongne/logs/format"
+	"dongne/logs/ship"
 )
 
-const (
-	senders     = 4  // pieces on their way at a time
-	faultsShown = 10 // rejected lines that are told one by one
-)
-
-// ingest is one run of the command.
+// ingest is one run of the ingest command.
 type ingest struct {
 	*terminal.Command
 	meter
-	format, zone string // of texts, and of times without an offset
-	reader       *format.Reader
-	encoding     charset.Encoding
 
-	mu                 sync.Mutex
-	rejected, repeated int64 // guarded by mu
-	untimed            int64 // lines that do not say when they were written; guarded by mu
+	format, zone, layout string
+	encoding             charset.Encoding
+	labels               map[string]string // an empty value removes the label
+	follow, resend       bool
+	positionsDir         string
 
-	warned map[[2]string]bool // files and the warnings about their encoding that were shown; guarded by mu
+	skipped int64 // lines that an earlier run sent
+
+	mu         sync.Mutex // guards the fields below, and the order of messages
+	rejected   int64
+	duplicates int64           // lines that the service already had
+	untimed    int64           // lines without a timestamp
+	warned     map[string]bool // the warnings that are shown once per file
 }
 
 func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	in := &ingest{Command: c, meter: meter{began: time.Now()}, warned: map[[2]string]bool{}}
-	flags := flag.NewFlagSet("ingest", flag.ContinueOnError)
-	flags.StringVar(&in.format, "format", "auto",
-		"format of lines that are not JSON: "+strings.Join(format.Names(), ", "))
-	flags.StringVar(&in.zone, "time-zone", hereZone(),
-		"time zone of timestamps without an offset, such as Asia/Seoul; "+
-			"if unset, this machine's time zone")
-	flags.Var(&in.encoding, "encoding", charset.FlagUsage)
-	follow := flags.Bool("f", false, "follow the files and send new lines, across log rotation and restarts")
-	positions := flags.String("positions", "",
-		"`directory` in which -f saves its position in each file; if unset, "+
-			"dongne/ingest in the user's configuration directory")
-	files, err := c.Parse(flags, args)
+	in := &ingest{Command: c, meter: meter{began: time.Now()}, warned: map[string]bool{}}
+	names, err := in.parseFlags(args)
 	if err != nil {
 		return terminal.Failed, err
 	}
-	if len(files) == 0 || *follow && slices.Contains(files, "-") {
-		return terminal.Failed, errors.New(
-			"specify the files to ingest, or - for standard input (which cannot be used with -f)")
-	}
-	if in.reader, err = format.New(in.format, in.zone); err != nil {
+	files, streams, err := parseInputs(names, in.follow)
+	if err != nil {
 		return terminal.Failed, err
 	}
-	if *follow {
-		if err := in.watch(ctx, files, *positions); err != nil {
-			return terminal.Failed, err
-		}
-		return in.report(), nil
+	in.endless = len(streams) > 0
+	if !in.follow {
+		in.startProgress(c)
 	}
-	for _, file := range files {
-		if about, err := os.Stat(file); err == nil {
-			in.size += about.Size()
-		} else if file != "-" {
-			return terminal.Failed, err
-		} else {
-			in.endless = true
-		}
+	err = in.sendInputs(ctx, files, streams)
+	in.stopProgress()
+	if err != nil {
+		return terminal.Failed, err
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	pieces := make(chan piece)
-	var work sync.WaitGroup
-	for range senders {
-		work.Go(func() {
-			for p := range pieces {
-				if err := in.keep(ctx, &p); err != nil {
-					cancel(err)
-				}
-			}
-		})
-	}
-	shown := in.show(c)
-	for _, file := range files {
-		if err := in.read(ctx, file, pieces); err != nil {
-			cancel(err)
-		}
-	}
-	close(pieces)
-	work.Wait()
-	shown()
-	if err := context.Cause(ctx); err != nil {
-		return terminal.Failed, fmt.Errorf(
-			"%w; %s ingested so far. You can safely send the same files again: duplicates are skipped",
-			err, lines(in.lines.Load()))
-	}
-	return in.report(), nil
+	return in.printSummary(), nil
 }
 
-// hereZone returns the name of this machine's time zone, "UTC" if it is not known.
-func hereZone() string {
+// parseFlags validates the flags, and returns the other arguments.
+func (in *ingest) parseFlags(args []string) ([]string, error) {
+	host, _ := os.Hostname() // without a name, the label is omitted
+	in.labels = map[string]string{"host": host}
+	flags := flag.NewFlagSet("ingest", flag.ContinueOnError)
+	flags.StringVar(&in.format, "format", "auto",
+		"format of lines that are not JSON: "+strings.Join(format.Names(), ", "))
+	flags.StringVar(&in.zone, "time-zone", localZoneName(),
+		"time zone of timestamps without an offset, such as Asia/Seoul; "+
+			"if unset, this machine's time zone")
+	flags.StringVar(&in.layout, "time-layout", "",
+		"strftime `layout` of the timestamps, such as '%d/%m/%Y %H:%M:%S'; if unset, it is detected")
+	flags.Var(&in.encoding, "encoding", charset.FlagUsage)
+	flags.Func("label", "add a label to each line, as `name=value`; can be repeated, "+
+		"and overrides file and host (an empty value removes them)", in.setLabel)
+	flags.BoolVar(&in.follow, "f", false,
+		"keep running and send new lines and new files, across log rotation and restarts")
+	flags.BoolVar(&in.resend, "resend", false,
+		"send the files from their start, even if they were sent before")
+	flags.StringVar(&in.positionsDir, "positions", "",
+		"`directory` that records how much of each file was sent; if unset, "+
+			"dongne/ingest in the user's configuration directory")
+	names, err := in.Parse(flags, args)
+	if err != nil {
+		return nil, err
+	}
+	if len(names) == 0 {
+		return nil, errors.New("specify the files to ingest, or - for standard input")
+	}
+	_, err = in.newReader()
+	return names, err
+}
+
+func (in *ingest) setLabel(text string) error {
+	name, value, err := ship.ParseLabel(text)
+	if err != nil {
+		return err
+	}
+	in.labels[name] = value
+	return nil
+}
+
+// localZoneName returns the name of this machine's time zone, or "UTC" if it is unknown.
+func localZoneName() string {
 	name := time.Local.String()
-	if name == "Local" { // the name that Go gives to whatever /etc/localtime is
+	if name == "Local" { // Go's name for the zone in /etc/localtime
 		path, _ := os.Readlink("/etc/localtime")
 		_, name, _ = strings.Cut(path, "zoneinfo/")
 	}
@@ -121,22 +117,49 @@ func hereZone() string {
 	return name
 }
 
-// way returns what the service is asked beside lines in a format; "" for what it does unasked.
-func (in *ingest) way(format string) string {
-	ask := url.Values{}
-	if format != "auto" {
-		ask.Set("format", format)
+// newReader returns a reader that parses lines as the service will.
+func (in *ingest) newReader() (*format.Reader, error) {
+	reader, err := format.New(in.format, in.zone)
+	if err != nil {
+		return nil, err
 	}
-	if in.zone != "UTC" {
-		ask.Set("time_zone", in.zone)
-	}
-	if len(ask) == 0 {
-		return ""
-	}
-	return "?" + ask.Encode()
+	return reader, reader.SetTimeLayout(in.layout)
 }
 
-// charsetParameter returns what Content-Type needs for the service to decode the files.
+// parseQuery returns the query string that tells the service how to parse lines in a format,
+// with its question mark, or "" for the defaults. It is part of the idempotency keys.
+func (in *ingest) parseQuery(format string) string {
+	query := url.Values{}
+	if format != "auto" {
+		query.Set("format", format)
+	}
+	if in.zone != "UTC" {
+		query.Set("time_zone", in.zone)
+	}
+	if in.layout != "" {
+		query.Set("time_layout", in.layout)
+	}
+	if len(query) == 0 {
+		return ""
+	}
+	return "?" + query.Encode()
+}
+
+// labelQuery returns the query parameters with the labels of a file's lines. The path is empty for
+// standard input.
+func (in *ingest) labelQuery(path string) string {
+	labels := map[string]string{"file": path}
+	maps.Copy(labels, in.labels)
+	query := url.Values{}
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		if labels[name] != "" {
+			query.Add("label", name+"="+labels[name])
+		}
+	}
+	return query.Encode()
+}
+
+// charsetParameter returns the suffix of Content-Type that declares the encoding, if there is one.
 func (in *ingest) charsetParameter() string {
 	if !in.encoding.IsDeclared() {
 		return ""
@@ -144,79 +167,91 @@ func (in *ingest) charsetParameter() string {
 	return "; charset=" + in.encoding.String()
 }
 
-// report says what became of everything.
-func (in *ingest) report() int {
-	fmt.Fprintf(in.Stderr, "%s ingested in %v", lines(in.lines.Load()), time.Since(in.began).Round(10*time.Millisecond))
-	if in.repeated > 0 {
-		fmt.Fprintf(in.Stderr, ", %s of which were already stored", terminal.Grouped(in.repeated))
+// newPosition returns the position at the start of a file. Without -f, its ID depends only on the
+// path and the labels, so that the service recognizes a repeated import even without a position.
+func (in *ingest) newPosition(path string) *position {
+	id := hashBytes([]byte(path + "\n" + in.labelQuery(path)))
+	if in.follow || in.resend || path == "" {
+		id = rand.Text()
 	}
-	if in.untimed > 0 {
-		fmt.Fprintf(in.Stderr, "; %s without a timestamp, indexed by arrival time", terminal.Grouped(in.untimed))
-	}
-	if in.rejected == 0 {
-		fmt.Fprintln(in.Stderr)
-		return terminal.Good
-	}
-	fmt.Fprintf(in.Stderr, "; %s rejected\n", terminal.Grouped(in.rejected))
-	return terminal.Poor
+	options := in.parseQuery(in.format) + in.charsetParameter()
+	now := in.Now()
+	return &position{File: path, ID: id, Line: 1, Options: options, Since: now, used: now}
 }
 
-// keep sends a piece until it is kept, or cannot be.
-func (in *ingest) keep(ctx context.Context, p *piece) error {
-	if len(bytes.TrimSpace(p.text)) == 0 {
-		return nil
+// sendInputs sends the files and then the streams. With -f, it runs until ctx is canceled.
+func (in *ingest) sendInputs(ctx context.Context, files *fileSet, streams []string) error {
+	if !files.isEmpty() {
+		if err := in.trackFiles(ctx, files); err != nil {
+			return err
+		}
 	}
-	defer in.bytes.Add(p.read)
-	return in.Insist(ctx, func() error { return in.try(ctx, p) })
-}
-
-func (in *ingest) try(ctx context.Context, p *piece) error {
-	var kept struct {
-		Accepted, Duplicates int64
-		Rejected             []fault
-		Total                int64  `json:"rejected_total"`
-		Untimed              int64  `json:"without_time"`
-		Foreign              *fault `json:"not_utf8"`
-	}
-	header := http.Header{"Idempotency-Key": {p.key}, "Content-Type": {"application/x-ndjson" + p.charset}}
-	err := in.Ask(ctx, http.MethodPost, "/ingest"+p.ask, p.text, header, &kept)
-	if refused, ok := errors.AsType[*terminal.Refusal](err); ok && refused.Code == "no-lines" {
-		in.reject(p, 1+int64(bytes.Count(bytes.TrimSpace(p.text), []byte{'\n'})), []fault{{1, refused.Detail}})
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	in.lines.Add(kept.Accepted)
-	in.reject(p, kept.Total, kept.Rejected)
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.repeated, in.untimed = in.repeated+kept.Duplicates, in.untimed+kept.Untimed
-	if f := kept.Foreign; f != nil && !in.warned[[2]string{p.file, f.Reason}] {
-		in.warned[[2]string{p.file, f.Reason}] = true
-		in.say(p, *f)
+	for _, name := range streams {
+		if err := in.sendStream(ctx, name); err != nil {
+			return fmt.Errorf("%w; %s ingested so far", err, lines(in.lines.Load()))
+		}
 	}
 	return nil
 }
 
-// fault is a line that was rejected.
-type fault struct {
-	Line   int64
-	Reason string
+// sendStream sends standard input or a pipe. They cannot be read again, so no position is saved.
+func (in *ingest) sendStream(ctx context.Context, name string) error {
+	source, label := in.Stdin, ""
+	if name != "-" {
+		pipe, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer pipe.Close()
+		source, label = pipe, printablePath(name)
+	}
+	text := &streamContent{encoding: in.encoding}
+	if err := text.start(source); err != nil {
+		return err
+	}
+	u := upload{ingest: in, name: label, text: text, position: in.newPosition(label), flush: flushAll}
+	if name == "-" {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		text.reader = newLiveReader(ctx, text.reader)
+		u.name = "standard input"
+	}
+	return u.run(ctx)
 }
 
-func (in *ingest) reject(p *piece, total int64, faults []fault) {
+// printSummary prints the totals, and returns the exit code.
+func (in *ingest) printSummary() int {
+	elapsed := time.Since(in.began).Round(10 * time.Millisecond)
+	summary := fmt.Sprintf("%s ingested in %v", lines(in.lines.Load()), elapsed)
+	if in.duplicates > 0 {
+		summary += fmt.Sprintf(", %s of which were already stored", terminal.Grouped(in.duplicates))
+	}
+	if in.untimed > 0 {
+		summary += fmt.Sprintf("; %s without a timestamp, indexed by arrival time",
+			terminal.Grouped(in.untimed))
+	}
+	if in.rejected > 0 {
+		summary += fmt.Sprintf("; %s rejected", terminal.Grouped(in.rejected))
+	}
+	in.printf("%s", summary)
+	if in.skipped > 0 && !in.follow {
+		in.printf("Skipped %s that an earlier run sent. To send them again, use -resend.",
+			lines(in.skipped))
+	}
+	if in.rejected > 0 {
+		return terminal.Poor
+	}
+	return terminal.Good
+}
+
+// printf prints a line on standard error, in place of the progress bar.
+func (in *ingest) printf(format string, args ...any) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for i, f := range faults {
-		if in.rejected+int64(i) < faultsShown {
-			in.say(p, f)
-		}
-	}
-	in.rejected += total
+	in.printLocked(format, args...)
 }
 
-func (in *ingest) say(p *piece, f fault) {
+func (in *ingest) printLocked(format string, args ...any) {
 	in.Clear()
-	fmt.Fprintf(in.Stderr, "%s:%d: %s\n", p.file, p.line+f.Line-1, f.Reason)
+	fmt.Fprintln(in.Stderr, terminal.Harmless(fmt.Sprintf(format, args...), ""))
 }

@@ -7,23 +7,32 @@ import (
 	"time"
 )
 
-const quietAfter = time.Second // without more, after which what came is sent
+const (
+	liveChunkBytes = 64 << 10
+	liveInterval   = 2 * time.Second // between batches of a stream that is slow but never quiet
+)
 
-var errQuiet = errors.New("no input is available yet")
+// A liveReader returns these errors when the input so far should be sent. Reading can continue.
+var (
+	errQuiet    = errors.New("the input has paused")
+	errInterval = errors.New("the next batch is due")
+)
 
-// live is a stream of a program that may go on for ever, such as docker logs -f.
-type live struct {
-	ctx    context.Context // ends the waiting
+// liveReader reads the output of a running program, such as docker logs -f.
+type liveReader struct {
+	ctx    context.Context
+	ticks  <-chan time.Time
 	chunks chan []byte
-	rest   []byte
-	err    error // of the stream, once chunks is closed
+	unread []byte
+	err    error // from the stream; valid once chunks is closed
 }
 
-func newLive(ctx context.Context, stream io.Reader) *live {
-	l := &live{ctx: ctx, chunks: make(chan []byte)}
+// newLiveReader reads a stream in the background, until it ends or ctx is canceled.
+func newLiveReader(ctx context.Context, stream io.Reader) *liveReader {
+	l := &liveReader{ctx: ctx, ticks: time.Tick(liveInterval), chunks: make(chan []byte)}
 	go func() {
 		for l.err == nil {
-			chunk := make([]byte, 64<<10)
+			chunk := make([]byte, liveChunkBytes)
 			var n int
 			n, l.err = stream.Read(chunk)
 			select {
@@ -37,28 +46,25 @@ func newLive(ctx context.Context, stream io.Reader) *live {
 	return l
 }
 
-// fill reads as io.ReadFull does. But if nothing more comes for a moment it returns what has come, and errQuiet.
-func (l *live) fill(buf []byte) (n int, err error) {
-	for n < len(buf) {
-		if len(l.rest) == 0 {
-			var quiet <-chan time.Time
-			if n > 0 {
-				quiet = time.After(quietAfter)
+// Read implements io.Reader. It returns errQuiet if nothing arrives for quietTime, and errInterval
+// every liveInterval.
+func (l *liveReader) Read(p []byte) (int, error) {
+	if len(l.unread) == 0 {
+		select {
+		case chunk, open := <-l.chunks:
+			if !open {
+				return 0, l.err
 			}
-			var open bool
-			select {
-			case l.rest, open = <-l.chunks:
-				if !open {
-					return n, l.err
-				}
-			case <-l.ctx.Done():
-				return n, context.Cause(l.ctx)
-			case <-quiet:
-				return n, errQuiet
-			}
+			l.unread = chunk
+		case <-l.ctx.Done():
+			return 0, context.Cause(l.ctx)
+		case <-time.After(quietTime):
+			return 0, errQuiet
+		case <-l.ticks:
+			return 0, errInterval
 		}
-		copied := copy(buf[n:], l.rest)
-		n, l.rest = n+copied, l.rest[copied:]
 	}
+	n := copy(p, l.unread)
+	l.unread = l.unread[n:]
 	return n, nil
 }

@@ -11,43 +11,50 @@ import (
 	"dongne/internal/wait"
 )
 
-const showEvery = 200 * time.Millisecond
+const progressInterval = 200 * time.Millisecond
 
-// meter counts what was read and kept.
+// meter measures the progress of the ingest command.
 type meter struct {
 	began   time.Time
-	size    int64 // bytes of all files
-	endless bool  // there is the standard input, too
-	bytes   atomic.Int64
-	lines   atomic.Int64
+	endless bool         // an input has an unknown size
+	size    atomic.Int64 // bytes to send
+	bytes   atomic.Int64 // bytes that were sent, as they are in the files
+	lines   atomic.Int64 // lines that the service accepted
+
+	cancel  context.CancelFunc
+	showing sync.WaitGroup
 }
 
-// show shows a bar on a terminal until the returned function is called.
-func (m *meter) show(c *terminal.Command) (stop func()) {
+// startProgress shows a progress bar until stopProgress, if standard error is a terminal.
+func (m *meter) startProgress(c *terminal.Command) {
 	if !c.Progress {
-		return func() {}
+		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	var showing sync.WaitGroup
-	showing.Go(func() {
-		wait.Every(ctx, showEvery, func(context.Context) {
+	m.cancel = cancel
+	m.showing.Go(func() {
+		wait.Every(ctx, progressInterval, func(context.Context) {
 			c.Clear()
-			fmt.Fprint(c.Stderr, m.bar(time.Since(m.began)))
+			fmt.Fprint(c.Stderr, m.formatBar(time.Since(m.began)))
 		})
 		c.Clear()
 	})
-	return func() {
-		cancel()
-		showing.Wait()
+}
+
+func (m *meter) stopProgress() {
+	if m.cancel != nil {
+		m.cancel()
+		m.showing.Wait()
 	}
 }
 
-// bar says how far it is after a time.
-func (m *meter) bar(after time.Duration) string {
-	read := float64(m.bytes.Load())
-	text := fmt.Sprintf("%s, %.1f MB/s", lines(m.lines.Load()), read/max(after.Seconds(), 1e-3)/1e6)
-	if m.endless || m.size == 0 || read == 0 {
+// formatBar returns the progress bar, or only the totals if the size of the input is unknown.
+func (m *meter) formatBar(elapsed time.Duration) string {
+	sent, size := float64(m.bytes.Load()), float64(m.size.Load())
+	rate := sent / max(elapsed.Seconds(), 1e-3) / 1e6
+	text := fmt.Sprintf("%s, %.1f MB/s", lines(m.lines.Load()), rate)
+	if m.endless || size == 0 || sent == 0 {
 		return text
 	}
-	return terminal.Share(read/float64(m.size), after, text, true)
+	return terminal.Share(sent/size, elapsed, text, true)
 }

@@ -6,9 +6,9 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"io"
-	"io/fs"
+	"fmt"
 	"os"
+	"os/user"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,81 +18,225 @@ import (
 	"dongne/internal/disk"
 )
 
-// beforeBytes is how much of what a file has before a position tells whether it is that file.
-const beforeBytes = 4 << 10
+// fingerprintBytes is the length of the parts of a file whose hashes identify it.
+const fingerprintBytes = 4 << 10
 
-// position is how far a file is sent. It is a file of its own, in JSON.
+// position records how much of one file was sent, and follows that file when it is rotated. It is
+// saved as a JSON file. Release 69627d4 wrote only the first group of fields.
 type position struct {
-	File    string // its path, for people
-	ID      string // of this file: another one that comes to the same path has another
-	Line    int64  // number of the next one, from 1
-	Sent    int64  // bytes that are kept
-	Sending int64  // to there they may be, under the key that they are sent with again
-	Before  string // hash of the last bytes before that
-	Head    string // the header, if the file is a table
+	File    string // the path at which the file was first found; the value of the file label
+	ID      string // part of the idempotency keys
+	Line    int64  // the number of the line at Sent, from 1
+	Sent    int64  // the service has stored the text up to here
+	Sending int64  // the end of the batches in flight, which the service may have stored
+	Before  string // the hash of the fingerprintBytes before Sending
+	Head    string // the header of a CSV file
+
+	Cuts     []int64   `json:",omitempty"` // the boundaries between the batches in flight
+	Start    string    `json:",omitempty"` // the hash of the first fingerprintBytes, once sent
+	Options  string    `json:",omitempty"` // the flags that affect parsing
+	Since    time.Time `json:",omitzero"`  // when the file was first found
+	Done     string    `json:",omitempty"` // the file's size and time when all of it was sent
+	Skipping bool      `json:",omitempty"` // Sent is inside a line that is too long
+	Replaced bool      `json:",omitempty"` // a newer file was found at File
+
+	path    string    // of the JSON file; empty if the position is not saved
+	used    time.Time // when the file was last known to exist
+	dirty   bool      // the JSON file is out of date
+	resumed bool      // this run has found the file
+	holder  *file     // the file that is being sent from this position, or nil
 }
 
-// begin is the position of a file of which nothing is sent.
-func begin(file string) position { return position{File: file, ID: rand.Text(), Line: 1} }
+func (p *position) end() int64 { return max(p.Sent, p.Sending) }
 
-// before returns the hash that a file has in the place of Before.
-func (p *position) before(file io.ReaderAt) (string, error) {
-	end := max(p.Sent, p.Sending)
-	if end == 0 {
-		return "", nil
+// begin records that the batches that end at cuts are in flight.
+func (p *position) begin(w window, cuts []int64) {
+	last := len(cuts) - 1
+	p.Cuts, p.Sending = cuts[:last], cuts[last]
+	p.Before = w.fingerprint(p.Sending)
+	p.Done = ""
+	if w.start == 0 && p.Sending >= fingerprintBytes {
+		p.Start = w.fingerprint(fingerprintBytes)
 	}
-	text := make([]byte, min(end, beforeBytes))
-	if _, err := file.ReadAt(text, end-int64(len(text))); err != nil {
-		return "", err
-	}
-	sum := sha256.Sum256(text)
-	return hex.EncodeToString(sum[:]), nil
 }
 
-// of says whether a file is the one that the position is of: it may have grown, and have another name, but what was sent is there.
-func (p *position) of(file io.ReaderAt) bool {
-	before, err := p.before(file)
-	return err == nil && before == p.Before
+// commit records that the batches in flight were stored.
+func (p *position) commit(w window) {
+	p.Line += countNewlines(w.slice(p.Sent, p.Sending))
+	p.Sent, p.Cuts = p.Sending, nil
+	p.dirty = true
 }
 
-func load(path string) (p position, err error) {
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return p, nil
+// save writes the position atomically and durably.
+func (p *position) save() error {
+	if p.path == "" {
+		return nil
 	}
-	if err == nil {
-		err = json.Unmarshal(text, &p)
-	}
-	return p, err
-}
-
-// save replaces the file as a whole, durably.
-func (p *position) save(path string) error {
 	text, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
-	return disk.WriteFile(path, text, disk.Options{Suffix: ".new", Perm: 0o666})
+	err = disk.WriteFile(p.path, text, disk.Options{Suffix: ".new", Perm: 0o666})
+	if err != nil {
+		return fmt.Errorf("cannot save the position of %s: %w", p.File, err)
+	}
+	p.dirty = false
+	return nil
 }
 
-// rotatedName is what logrotate, and most programs that do it themselves, add to a file's name.
-var rotatedName = regexp.MustCompile(`^[.-]\d[\d.T_-]*$`)
+func loadPosition(path string) (*position, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	p := &position{path: path, used: info.ModTime()}
+	err = json.Unmarshal(text, p)
+	offsets := slices.Concat([]int64{0, p.Sent}, p.Cuts, []int64{p.end()})
+	if err == nil && (!slices.IsSorted(offsets) || p.end()-p.Sent > 2*maxLineBytes) {
+		err = errors.New("invalid offsets")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the position file %s is damaged: %w; "+
+			"delete it to send its log file from the start", path, err)
+	}
+	return p, nil
+}
 
-// rotated returns the names that older files of a path have now, the oldest first.
-func rotated(path string) (names []string) {
-	written := map[string]time.Time{}
-	entries, _ := os.ReadDir(filepath.Dir(path))
-	base := filepath.Base(path)
-	for _, e := range entries {
-		suffix, ok := strings.CutPrefix(e.Name(), base)
-		if !ok || !rotatedName.MatchString(suffix) {
+// hashBytes returns the SHA-256 of text in hexadecimal, or "" if text is empty.
+func hashBytes(text []byte) string {
+	if len(text) == 0 {
+		return ""
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:])
+}
+
+// positionName matches the name of a position file: a hash of the service's URL and File, and a
+// random part, because a path has a position for each of its rotated files. 69627d4 had only one.
+var positionName = regexp.MustCompile(`^([0-9a-f]{32})(-[A-Z2-7]+)?\.json$`)
+
+// positionStore holds the positions for one logs service. With an empty dir, it saves nothing.
+type positionStore struct {
+	dir        string
+	serviceURL string
+	lock       *os.File
+	byDir      map[string][]*position // by the directory of File
+}
+
+// defaultPositionsDir returns dongne/ingest in the user's configuration directory.
+func defaultPositionsDir() (string, error) {
+	config, err := os.UserConfigDir()
+	if err != nil { // system services often run without HOME
+		account, lookupErr := user.Current()
+		if lookupErr != nil || account.HomeDir == "" {
+			return "", err
+		}
+		config = filepath.Join(account.HomeDir, ".config")
+	}
+	return filepath.Join(config, "dongne", "ingest"), nil
+}
+
+// lockDir creates dir, or the default directory if dir is empty, and takes the lock with a name.
+func (s *positionStore) lockDir(dir, lockName string) (err error) {
+	if dir == "" {
+		dir, err = defaultPositionsDir()
+	} else {
+		dir, err = filepath.Abs(dir)
+	}
+	if err != nil {
+		return err
+	}
+	if err := disk.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	s.lock, err = disk.Lock(filepath.Join(dir, s.hashName(lockName)+".lock"), 0o600)
+	if err != nil {
+		return err
+	}
+	s.dir = dir
+	return nil
+}
+
+func (s *positionStore) hashName(name string) string {
+	return hashBytes([]byte(s.serviceURL + "\n" + name))[:32]
+}
+
+// load reads the service's positions from the directory.
+func (s *positionStore) load() error {
+	entries, err := os.ReadDir(s.dir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		name := positionName.FindStringSubmatch(entry.Name())
+		if name == nil {
 			continue
 		}
-		if about, err := e.Info(); err == nil && about.Mode().IsRegular() {
-			name := filepath.Join(filepath.Dir(path), e.Name())
-			names, written[name] = append(names, name), about.ModTime()
+		p, err := loadPosition(filepath.Join(s.dir, entry.Name()))
+		if errors.Is(err, os.ErrNotExist) {
+			continue // another command has removed it
+		}
+		if err != nil {
+			return err
+		}
+		if name[1] == s.hashName(p.File) {
+			s.add(p)
 		}
 	}
-	slices.SortStableFunc(names, func(a, b string) int { return written[a].Compare(written[b]) })
-	return names
+	return nil
+}
+
+// add adds a position. A new one is saved with its first batch.
+func (s *positionStore) add(p *position) {
+	if p.path == "" && s.dir != "" {
+		p.path = filepath.Join(s.dir, s.hashName(p.File)+"-"+rand.Text()+".json")
+	}
+	dir := filepath.Dir(p.File)
+	s.byDir[dir] = append(s.byDir[dir], p)
+}
+
+// near returns the positions of the files that were found in the same directory as path.
+func (s *positionStore) near(path string) []*position {
+	return s.byDir[filepath.Dir(path)]
+}
+
+func (s *positionStore) all() (all []*position) {
+	for _, positions := range s.byDir {
+		all = append(all, positions...)
+	}
+	return all
+}
+
+// remove deletes a position and its file.
+func (s *positionStore) remove(p *position) {
+	os.Remove(p.path) // if this fails, the next run tries again
+	dir := filepath.Dir(p.File)
+	s.byDir[dir] = slices.DeleteFunc(s.byDir[dir], func(other *position) bool { return other == p })
+	if len(s.byDir[dir]) == 0 {
+		delete(s.byDir, dir)
+	}
+}
+
+// contains reports whether a path is one of the store's own files, which a pattern must not match.
+func (s *positionStore) contains(path string) bool {
+	name := strings.TrimSuffix(filepath.Base(path), ".new")
+	return filepath.Dir(path) == s.dir && positionName.MatchString(name)
+}
+
+// close saves the positions that have changed, and releases the lock.
+func (s *positionStore) close() (err error) {
+	for _, p := range s.all() {
+		if p.dirty && err == nil {
+			err = p.save()
+		}
+	}
+	if s.lock != nil {
+		os.Remove(s.lock.Name())
+		s.lock.Close()
+	}
+	return err
 }

@@ -94,6 +94,17 @@ func (r *Reader) Cut(text []byte, now int64) int {
 	return cut
 }
 
+// HasPartialLine reports whether text has a line that a container runtime split into parts, and
+// whose last part is still missing.
+func (r *Reader) HasPartialLine(text []byte, now int64) bool {
+	lines := text[:bytes.LastIndexByte(text, '\n')+1]
+	s := splitter{reader: r, file: lines, now: now, yield: func(Event) bool { return true }}
+	s.split()
+	return slices.ContainsFunc(s.streams, func(from *stream) bool {
+		return from.parts != nil && s.isOpen(from.parts)
+	})
+}
+
 // splitter holds the state of one call to Events or Cut.
 type splitter struct {
 	reader  *Reader

@@ -256,13 +256,3 @@ func add(fields []Field, name, value string) []Field {
 	}
 	return append(fields, Field{name, value, decimal.MatchString(value)})
 }
-
-// Continues says whether a line of text belongs to the one before it: to a stack trace, or to a message of several lines.
-func Continues(text []byte) bool {
-	for _, start := range []string{" ", "\t", "at ", "Caused by", "Traceback"} {
-		if bytes.HasPrefix(text, []byte(start)) {
-			return len(bytes.TrimSpace(text)) > 0
-		}
-	}
-	return false
-}

@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"bufio"
+	"io"
+	"slices"
+
+	"dongne/internal/charset"
+	"dongne/internal/terminal"
+)
+
+const gzipMagic = "\x1f\x8b"
+
+// content is the text of an input, after decompression and conversion from UTF-16. Positions are
+// offsets in this text.
+type content interface {
+	// read returns the text from start to end. It returns an error, such as io.EOF, if and only if
+	// it returns less than that.
+	read(start, end int64) ([]byte, error)
+	// consumed returns how many bytes of the input were needed for the text up to an offset.
+	consumed(offset int64) int64
+}
+
+// openContent returns the text of the first size bytes of a file.
+func openContent(file io.ReaderAt, size int64, encoding charset.Encoding) (content, error) {
+	head := bufio.NewReader(io.NewSectionReader(file, 0, size))
+	magic, _ := head.Peek(len(gzipMagic))
+	section := io.NewSectionReader(file, 0, size)
+	if string(magic) != gzipMagic && charset.ConvertUTF16(head, encoding) == head {
+		return plainContent{section}, nil
+	}
+	text := &streamContent{file: section, encoding: encoding}
+	return text, text.start(section)
+}
+
+// plainContent is a file that needs no decoding, and can be read at any offset.
+type plainContent struct{ file *io.SectionReader }
+
+func (c plainContent) read(start, end int64) ([]byte, error) {
+	text := make([]byte, max(0, min(end, c.file.Size())-start))
+	n, err := c.file.ReadAt(text, start)
+	if int64(n) == end-start {
+		return text, nil
+	}
+	if err == nil {
+		err = io.EOF
+	}
+	return text[:n], err
+}
+
+func (c plainContent) consumed(offset int64) int64 { return offset }
+
+// streamContent is an input that must be read in order. It buffers the text from the start of the
+// last read. To go back further, it decodes the file again.
+type streamContent struct {
+	file     *io.SectionReader // nil for a pipe
+	encoding charset.Encoding
+
+	reader     io.Reader
+	fromUTF16  bool
+	inputBytes int64
+	buffer     []byte
+	offset     int64 // of buffer
+}
+
+// start begins to decode source, which is at the start of the input.
+func (c *streamContent) start(source io.Reader) error {
+	c.inputBytes, c.buffer, c.offset = 0, nil, 0
+	if c.file != nil {
+		source = terminal.Counted{Reader: source, Bytes: &c.inputBytes}
+	}
+	inflated, err := terminal.Inflated(source)
+	if err != nil {
+		return err
+	}
+	converted := charset.ConvertUTF16(inflated, c.encoding)
+	c.reader, c.fromUTF16 = converted, converted != inflated
+	return nil
+}
+
+func (c *streamContent) read(start, end int64) ([]byte, error) {
+	if start < c.offset {
+		if err := c.start(io.NewSectionReader(c.file, 0, c.file.Size())); err != nil {
+			return nil, err
+		}
+	}
+	dropped := min(start-c.offset, int64(len(c.buffer)))
+	c.buffer = c.buffer[dropped:]
+	c.offset += dropped
+	if start > c.offset {
+		n, err := io.CopyN(io.Discard, c.reader, start-c.offset)
+		c.offset += n
+		if err != nil {
+			return nil, err
+		}
+	}
+	size := int(end - start)
+	c.buffer = slices.Grow(c.buffer, max(0, size-len(c.buffer)))
+	for len(c.buffer) < size {
+		n, err := c.reader.Read(c.buffer[len(c.buffer):size])
+		c.buffer = c.buffer[:len(c.buffer)+n]
+		if err != nil && len(c.buffer) < size {
+			return c.buffer, err
+		}
+	}
+	return c.buffer[:size], nil
+}
+
+func (c *streamContent) consumed(offset int64) int64 {
+	if c.file == nil {
+		return offset
+	}
+	return c.inputBytes
+}

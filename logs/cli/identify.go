@@ -1,0 +1,224 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+)
+
+// A file is recognized by its contents, because rotation renames, copies and compresses it. Two
+// small files can have the same contents by chance, so until fingerprintBytes of a file were sent,
+// its name must fit too.
+
+// match is the result of comparing a file with a position.
+type match int
+
+const (
+	matchNone    match = iota
+	matchPartial       // the file has the same start, but ends before the position
+	matchFull          // the file has the text that was sent
+)
+
+// compareText reports whether text is the one that a position describes.
+func compareText(p *position, text content) (match, error) {
+	before, err := text.read(max(0, p.end()-fingerprintBytes), p.end())
+	switch {
+	case err == io.EOF && p.Start != "":
+		return matchPartial, nil
+	case err != nil && err != io.EOF:
+		return matchNone, err
+	case err == nil && hashBytes(before) == p.Before:
+		return matchFull, nil
+	}
+	return matchNone, nil
+}
+
+// stamp identifies the current version of a file without reading it.
+func (f *file) stamp() string {
+	return fmt.Sprintf("%d %d", f.info.Size(), f.info.ModTime().UnixNano())
+}
+
+// holds reports whether a file has the text that was sent from a position.
+func (t *tracker) holds(f *file, p *position) bool {
+	result := matchNone
+	t.withContent(f, func(text content) (err error) { // after an error, the file is identified again
+		result, err = compareText(p, text)
+		return err
+	})
+	return result == matchFull
+}
+
+// identify gives a file its position: an existing one, or a new one if the file should be sent. A
+// copy of another file gets none.
+func (t *tracker) identify(f *file, text content) error {
+	if f.decoded && !f.isQuiet() { // it may be only partly compressed
+		return nil
+	}
+	f.idle, f.copyOf = true, nil
+	if f.info.Size() == 0 {
+		return nil
+	}
+	head, err := text.read(0, fingerprintBytes)
+	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF { // a cut-off gzip file has lines too
+		return readError{err}
+	}
+	start := hashBytes(head)
+	for _, p := range t.findCandidates(f, start) {
+		result := matchFull
+		if p.Start == "" || p.Done != f.stamp() { // avoids decompressing a finished file
+			result, err = compareText(p, text)
+		}
+		if err != nil {
+			return readError{err}
+		}
+		if result != matchNone {
+			t.claim(f, p, result)
+		}
+		if f.position != nil && p.end() >= fingerprintBytes {
+			p.Start = start // 69627d4 did not save it
+		}
+		if f.position != nil || f.copyOf != nil {
+			return nil
+		}
+	}
+	if t.follow && f.rotated && f.age < quietTime { // it may be the start of a copy
+		f.idle = false
+	} else if f.listed || t.isNewRotation(f) {
+		t.startFile(f)
+	}
+	return nil
+}
+
+// findCandidates returns the positions that a file may belong to, with the most likely first.
+func (t *tracker) findCandidates(f *file, start string) (candidates []*position) {
+	name := printablePath(f.path)
+	for _, p := range t.positions.near(name) {
+		likely := p.Start == start
+		if p.Start == "" && p.File == name {
+			likely = !p.Replaced
+		} else if p.Start == "" {
+			likely = isRotatedName(p.File, name)
+		}
+		if likely && p.end() > 0 {
+			candidates = append(candidates, p)
+		}
+	}
+	rank := func(p *position) int {
+		switch {
+		case p.holder != nil:
+			return 2
+		case p.File != name:
+			return 1
+		}
+		return 0
+	}
+	slices.SortFunc(candidates, func(a, b *position) int {
+		return cmp.Or(cmp.Compare(b.end(), a.end()), cmp.Compare(rank(a), rank(b)))
+	})
+	return candidates
+}
+
+// claim decides what it means that a file matches a position. The file continues from the position,
+// or is a copy with nothing new, or is a different file, in which case nothing changes.
+func (t *tracker) claim(f *file, p *position, result match) {
+	name := printablePath(f.path)
+	rotated := name != p.File && isRotatedName(p.File, name)
+	if result == matchPartial {
+		if rotated { // the original grew between the copy and the truncation
+			f.copyOf = p
+		}
+		return
+	}
+	original := t.findOriginal(f, p)
+	switch {
+	case original == nil:
+		t.resumeFile(f, p)
+	case original.gone && name == p.File && (p.Start != "" || f.info.Size() > original.info.Size()):
+		t.resumeFile(f, p) // a longer version has replaced the file, as with rsync
+	case rotated && (f.decoded || original.decoded || f.info.Size() <= original.info.Size()):
+		f.copyOf = p // it takes over when the original is truncated or deleted
+	}
+}
+
+// findOriginal returns the file other than f that has a position's text right now, or nil.
+func (t *tracker) findOriginal(f *file, p *position) *file {
+	original := file{path: p.File}
+	if p.holder != nil {
+		original = *p.holder
+	} else if p.Replaced {
+		return nil
+	}
+	original.info = original.stat()
+	if original.info == nil || os.SameFile(original.info, f.info) || !t.holds(&original, p) {
+		return nil
+	}
+	return &original
+}
+
+// resumeFile continues a file from a saved position, unless the flags ask to start again.
+func (t *tracker) resumeFile(f *file, p *position) {
+	if p.holder != nil {
+		p.holder.superseded = p.holder.gone
+		t.release(p.holder)
+	}
+	fresh := t.newPosition(p.File)
+	if p.Since.IsZero() { // written by 69627d4
+		p.Since, p.Options = f.info.ModTime(), fresh.Options
+		p.dirty = true
+	}
+	if f.listed && !p.resumed {
+		reparse := !t.follow && p.Options != fresh.Options
+		if reparse {
+			t.printf("%s was sent with other flags before; sending it from the start", f.path)
+		}
+		if reparse || t.resend {
+			fresh.path, fresh.Since, fresh.Replaced = p.path, p.Since, p.Replaced
+			*p = *fresh
+		}
+		t.skipped += p.Line - 1
+	}
+	p.Options = fresh.Options
+	f.attach(p)
+}
+
+// isNewRotation reports whether a rotated file that no argument names has lines from after the time
+// when its origin was first read.
+func (t *tracker) isNewRotation(f *file) bool {
+	modified := f.info.ModTime()
+	if t.follow && modified.After(t.started) {
+		return true
+	}
+	return slices.ContainsFunc(t.positions.near(f.label), func(p *position) bool {
+		return p.File == f.label && !p.Since.IsZero() && modified.After(p.Since)
+	})
+}
+
+// startFile creates the position of a new file.
+func (t *tracker) startFile(f *file) {
+	for _, p := range t.positions.near(f.label) {
+		if p.File == f.label && !p.Replaced && f.listed && !f.gone {
+			p.Replaced, p.dirty = true, true
+			t.replaced = append(t.replaced, p)
+		}
+	}
+	p := t.newPosition(f.label)
+	t.positions.add(p)
+	f.attach(p)
+}
+
+func (f *file) attach(p *position) {
+	f.position, f.idle = p, false
+	p.holder, p.resumed = f, true
+}
+
+// release takes a file's position away, so that a copy of the file can continue from it.
+func (t *tracker) release(f *file) {
+	if f.position == nil {
+		return
+	}
+	f.position.holder = nil
+	f.position = nil
+	t.released = true
+}

@@ -1,0 +1,181 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"dongne/internal/terminal"
+)
+
+const (
+	maxPrintedRejections = 10
+	maxWarnings          = 10_000 // that are remembered, so that they are not repeated
+	outageRetryDelay     = 10 * time.Second
+)
+
+// batch is one request to /ingest.
+type batch struct {
+	name      string // of the input, for messages
+	firstLine int64  // the line of the input that corresponds to the first line of text
+	lines     int64  // that are not blank, without a repeated CSV header
+	target    string // the path and query
+	charset   string // the suffix of Content-Type
+	key       string
+	text      []byte
+}
+
+// lineError is a rejection or a warning. Line counts from the start of a batch.
+type lineError struct {
+	Line   int64
+	Reason string
+}
+
+// ingestResponse is the response of /ingest.
+type ingestResponse struct {
+	Accepted      int64       `json:"accepted"`
+	Duplicates    int64       `json:"duplicates"`
+	Rejected      []lineError `json:"rejected"`
+	RejectedTotal int64       `json:"rejected_total"`
+	WithoutTime   int64       `json:"without_time"`
+	NotUTF8       *lineError  `json:"not_utf8"`
+	AmbiguousTime *lineError  `json:"ambiguous_time"`
+}
+
+// batchKey returns the Idempotency-Key of the text at an offset of a stream. It must not change
+// between releases, because a saved position may have batches that an older release sent.
+func batchKey(stream string, offset int64, text []byte) string {
+	sum := sha256.New()
+	io.WriteString(sum, stream)
+	sum.Write(binary.BigEndian.AppendUint64(nil, uint64(offset)))
+	sum.Write(text)
+	return "cli:" + hex.EncodeToString(sum.Sum(nil))
+}
+
+// sendBatch sends a batch and records the result. With -f, it waits for as long as the service is
+// unavailable.
+func (in *ingest) sendBatch(ctx context.Context, b *batch) error {
+	if b.lines == 0 {
+		return nil
+	}
+	for {
+		response, err := in.postBatch(ctx, b)
+		if err == nil {
+			in.recordResponse(b, response)
+			return nil
+		}
+		if !in.follow || ctx.Err() != nil || isPermanent(err) {
+			return err
+		}
+		in.printf("%s: %v; retrying in %v", in.Service, err, outageRetryDelay)
+		if err := in.Sleep(ctx, outageRetryDelay); err != nil {
+			return err
+		}
+	}
+}
+
+// postBatch sends a batch with a limited number of retries. An error response that settles what
+// happened to the lines is returned as a result.
+func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, error) {
+	var response ingestResponse
+	header := http.Header{
+		"Idempotency-Key": {b.key},
+		"Content-Type":    {"application/x-ndjson" + b.charset},
+	}
+	err := in.Insist(ctx, func() error {
+		return in.Ask(ctx, http.MethodPost, b.target, b.text, header, &response)
+	})
+	problem, ok := errors.AsType[*terminal.Refusal](err)
+	switch {
+	case !ok:
+		return response, err
+	case isKeyReused(err):
+		// The key is a hash of the text, so the text was stored, with other labels or by another
+		// release of the service.
+		return ingestResponse{Accepted: b.lines, Duplicates: b.lines}, nil
+	case problem.Code == "no-lines" && strings.Contains(problem.Detail, "contains no lines"):
+		return ingestResponse{}, nil // such as a CSV header
+	case problem.Code == "no-lines", in.follow && problem.Status == http.StatusRequestEntityTooLarge:
+		rejected := []lineError{{Line: 1, Reason: problem.Detail}}
+		return ingestResponse{Rejected: rejected, RejectedTotal: b.lines}, nil
+	}
+	return response, err
+}
+
+// isKeyTaken reports whether the service has recently stored lines under an idempotency key. It
+// asks with an empty batch, which stores nothing and conflicts only with a batch that had lines.
+func (in *ingest) isKeyTaken(ctx context.Context, key string) (bool, error) {
+	header := http.Header{"Idempotency-Key": {key}}
+	err := in.Insist(ctx, func() error {
+		return in.Ask(ctx, http.MethodPost, "/ingest", nil, header, nil)
+	})
+	if isPermanent(err) {
+		return isKeyReused(err), nil
+	}
+	return false, err
+}
+
+// isPermanent reports whether the service rejected a request, so that a retry would fail too.
+func isPermanent(err error) bool {
+	problem, ok := errors.AsType[*terminal.Refusal](err)
+	return ok && problem.Status < 500 && problem.Status != http.StatusTooManyRequests
+}
+
+func isKeyReused(err error) bool {
+	problem, ok := errors.AsType[*terminal.Refusal](err)
+	return ok && problem.Code == "idempotency-key-reused"
+}
+
+// recordResponse adds a response to the totals, and prints its rejections and warnings.
+func (in *ingest) recordResponse(b *batch, response ingestResponse) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for i, e := range response.Rejected {
+		if in.rejected+int64(i) < maxPrintedRejections {
+			in.printLocked("%s:%d: %s", b.name, b.firstLine+e.Line-1, e.Reason)
+		}
+	}
+	in.lines.Add(response.Accepted)
+	in.rejected += response.RejectedTotal
+	in.duplicates += response.Duplicates
+	in.untimed += response.WithoutTime
+	if response.NotUTF8 != nil {
+		in.warnOnce(b, response.NotUTF8.Reason, response.NotUTF8)
+	}
+	if response.AmbiguousTime != nil {
+		in.warnOnce(b, "ambiguous time", response.AmbiguousTime)
+	}
+}
+
+// warnOnce prints the first warning of a kind about an input. The caller holds in.mu.
+func (in *ingest) warnOnce(b *batch, kind string, warning *lineError) {
+	key := b.name + "\n" + kind
+	if in.warned[key] {
+		return
+	}
+	if len(in.warned) == maxWarnings {
+		clear(in.warned)
+	}
+	in.warned[key] = true
+	in.printLocked("%s:%d: %s", b.name, b.firstLine+warning.Line-1, warning.Reason)
+}
+
+func countNonBlankLines(text []byte) (n int64) {
+	for line := range bytes.Lines(text) {
+		if len(bytes.TrimSpace(line)) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+func countNewlines(text []byte) int64 {
+	return int64(bytes.Count(text, []byte("\n")))
+}

@@ -1,0 +1,475 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"dongne/internal/disk"
+	"dongne/internal/terminal"
+)
+
+const (
+	pollInterval = 250 * time.Millisecond
+
+	quietTime        = time.Second      // without a change, after which the last event is complete
+	maxHoldTime      = 10 * time.Second // for an event that is incomplete or keeps growing
+	rotatedQuietTime = 5 * time.Second  // without a change, after which a rotated file is complete
+	goneQuietTime    = time.Minute      // without a change, after which a deleted file is closed
+	errorRetryDelay  = 10 * time.Second // for a file that cannot be read
+	unfinishedTime   = time.Hour        // for which a writer may still finish a JSON line
+
+	pruneInterval = time.Hour
+	positionTTL   = 30 * 24 * time.Hour // for the position of a file that no longer exists
+
+	// maxOpenFiles limits the files that stay open, which allows reading them to their end after they
+	// are moved or deleted. Any further files are opened for each read.
+	maxOpenFiles = 256
+)
+
+// file is one log file, under whatever name it has now.
+type file struct {
+	path    string
+	label   string // the value of the file label, if the file gets a new position
+	info    fs.FileInfo
+	handle  *os.File // nil if the file is opened for each read
+	listed  bool     // an argument has named it
+	rotated bool     // it has moved, or has the name of a rotated file
+	gone    bool     // it was deleted or moved elsewhere, and only the handle remains
+	decoded bool     // it is compressed or UTF-16
+
+	position   *position // nil until the file is identified
+	copyOf     *position // the position of the file that this is a copy of
+	superseded bool      // another file continues from its position
+
+	// These times are counted in polls, so they do not advance while the service is unavailable.
+	age   time.Duration // since the file was found
+	quiet time.Duration // since the file changed
+	held  time.Duration // since the position moved, while there was more to send
+
+	idle      bool // there is nothing to do until the file changes
+	lastError string
+}
+
+func (f *file) isQuiet() bool { return f.quiet >= quietTime }
+
+// stat returns the file's current state, or nil if it does not exist.
+func (f *file) stat() fs.FileInfo {
+	if f.handle == nil {
+		return statRegular(f.path)
+	}
+	info, _ := f.handle.Stat()
+	return info
+}
+
+// tracker sends the files of a fileSet.
+type tracker struct {
+	*ingest
+	set       *fileSet
+	positions *positionStore
+	started   time.Time
+
+	files     []*file
+	openFiles int
+	released  bool        // a position has lost its file, so a copy may take it over
+	replaced  []*position // whose paths have a new file, since the last warnAboutLostFiles
+}
+
+// trackFiles sends the new lines of the files: once, or with -f until ctx is canceled.
+func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
+	positions, err := in.openPositions(set)
+	if err != nil {
+		return err
+	}
+	t := &tracker{ingest: in, set: set, positions: positions, started: in.Now()}
+	defer func() {
+		for _, f := range t.files {
+			t.closeFile(f)
+		}
+		if closeErr := positions.close(); err == nil {
+			err = closeErr
+		}
+	}()
+	if in.follow {
+		return t.followFiles(ctx)
+	}
+	if err := t.sendOnce(ctx); err != nil {
+		return fmt.Errorf("%w; %s ingested so far. Run the command again to send the rest",
+			err, lines(in.lines.Load()))
+	}
+	return nil
+}
+
+// openPositions loads the saved positions. An import works without the default directory.
+func (in *ingest) openPositions(set *fileSet) (*positionStore, error) {
+	s := &positionStore{serviceURL: in.Base, byDir: map[string][]*position{}}
+	err := s.lockDir(in.positionsDir, set.String())
+	switch {
+	case errors.Is(err, disk.ErrLocked):
+		return nil, errors.New("another ingest command is already sending these files")
+	case err != nil && (in.follow || in.positionsDir != ""):
+		return nil, fmt.Errorf("cannot save positions: %w; specify a directory with -positions", err)
+	case err != nil:
+		in.printf("cannot save positions: %v; a later run may send the same lines again, "+
+			"unless you specify a directory with -positions", err)
+		return s, nil
+	}
+	if err := s.load(); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (t *tracker) followFiles(ctx context.Context) error {
+	for _, arg := range t.set.missing {
+		t.printf("no file matches %q yet; waiting for one", arg)
+	}
+	for elapsed := time.Duration(0); ; elapsed += pollInterval {
+		t.scan()
+		err := t.sendFiles(ctx)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if elapsed%pruneInterval == goneQuietTime {
+			t.prunePositions()
+		}
+		if t.Sleep(ctx, pollInterval) != nil {
+			return nil
+		}
+	}
+}
+
+// sendOnce sends the files as they are now. If one has just changed, it first waits to see whether
+// the file is still being written.
+func (t *tracker) sendOnce(ctx context.Context) error {
+	t.scan()
+	var wait time.Duration
+	for _, f := range t.files {
+		f.quiet = quietTime
+		if age := t.Now().Sub(f.info.ModTime()); age.Abs() < quietTime {
+			wait = max(wait, min(quietTime-age, quietTime))
+		}
+	}
+	if wait > 0 {
+		if err := t.Sleep(ctx, wait); err != nil {
+			return err
+		}
+		t.scan()
+	}
+	for _, f := range t.files {
+		t.size.Add(f.info.Size())
+	}
+	if err := t.sendFiles(ctx); err != nil {
+		return err
+	}
+	t.prunePositions()
+	return t.reportUnsent()
+}
+
+// reportUnsent explains what sendOnce did not send. It fails if a listed file could not be read.
+func (t *tracker) reportUnsent() error {
+	var failed int64
+	for _, f := range t.files {
+		switch {
+		case !f.listed || f.superseded || f.info.Size() == 0:
+		case f.lastError != "":
+			failed++
+		case f.copyOf != nil:
+			t.printf("%s: skipped, because it is a copy of %s", f.path, f.copyOf.File)
+		case f.position == nil:
+			t.printf("%s: skipped, because it is still being written", f.path)
+		case f.position.Done != f.stamp():
+			t.printf("%s:%d: this line is still being written, and is left for the next run",
+				f.path, f.position.Line)
+		}
+	}
+	if failed > 0 {
+		return fmt.Errorf("cannot read %s", terminal.Count(failed, "file"))
+	}
+	return nil
+}
+
+// scan updates the list of files and their states, and sorts it with the oldest file first.
+func (t *tracker) scan() {
+	var known []string
+	for _, p := range t.positions.all() {
+		if !p.Replaced {
+			known = append(known, p.File)
+		}
+	}
+	byPath := map[string]*file{}
+	for _, f := range t.files {
+		if !f.gone {
+			byPath[f.path] = f
+		}
+	}
+	seen := map[*file]fs.FileInfo{}
+	var others []foundFile
+	for _, found := range t.set.find(known) {
+		f := byPath[found.path]
+		if f != nil && os.SameFile(f.info, found.info) {
+			seen[f] = found.info
+		} else if !t.positions.contains(found.path) {
+			others = append(others, found)
+		}
+	}
+	for _, found := range others {
+		t.addFile(found, seen)
+	}
+	t.files = slices.DeleteFunc(t.files, func(f *file) bool { return !t.updateFile(f, seen[f]) })
+	slices.SortStableFunc(t.files, func(a, b *file) int {
+		return a.info.ModTime().Compare(b.info.ModTime())
+	})
+}
+
+// addFile adds a file to the list and to seen, unless it is a known file under another name. The
+// inode of a file that is neither open nor seen may have been reused, so it proves nothing.
+func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
+	for _, f := range t.files {
+		if !os.SameFile(f.info, found.info) {
+			continue
+		}
+		if seen[f] != nil { // a link
+			return
+		}
+		if f.handle != nil {
+			f.path = found.path
+			f.rotated = printablePath(f.path) != f.label
+			seen[f] = found.info
+			return
+		}
+	}
+	f := &file{path: found.path, info: found.info, listed: found.listed, rotated: found.origin != ""}
+	f.label = printablePath(found.path)
+	if !found.listed {
+		f.label = printablePath(found.origin)
+	}
+	f.quiet = -pollInterval // updateFile counts this poll
+	if !f.rotated && t.openFiles < maxOpenFiles {
+		f.handle, _ = openSameFile(f.path, f.info) // withContent reports the error
+	}
+	if f.handle != nil {
+		t.openFiles++
+	}
+	t.files = append(t.files, f)
+	seen[f] = found.info
+}
+
+// updateFile records a file's new state, which is nil if the scan did not find it. It returns false
+// if the file is no longer needed.
+func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
+	if info == nil && !f.gone { // the writer may still have it open, so wait again
+		f.quiet, f.idle = 0, false
+	}
+	f.gone = info == nil
+	if f.gone && f.handle != nil && !f.superseded && f.quiet < goneQuietTime {
+		info = f.stat()
+	}
+	if info == nil {
+		t.release(f)
+		t.closeFile(f)
+		return false
+	}
+	before := f.stamp()
+	f.info = info
+	f.age += pollInterval
+	f.quiet += pollInterval
+	if f.stamp() != before {
+		f.quiet, f.idle = 0, false
+		if f.position != nil && (f.decoded || !t.holds(f, f.position)) {
+			t.release(f)
+		}
+	}
+	if f.lastError != "" && f.quiet%errorRetryDelay == 0 {
+		f.idle = false
+	}
+	if f.rotated && !f.gone && f.quiet >= rotatedQuietTime {
+		t.closeFile(f)
+	}
+	return true
+}
+
+// warnAboutLostFiles prints a warning for each followed file that was replaced and cannot be found.
+func (t *tracker) warnAboutLostFiles() {
+	if slices.ContainsFunc(t.files, func(f *file) bool { return f.decoded && !f.isQuiet() }) {
+		return // this may turn out to be the file
+	}
+	for _, p := range t.replaced {
+		isCopy := func(f *file) bool { return f.copyOf == p }
+		if t.follow && p.holder == nil && !slices.ContainsFunc(t.files, isCopy) {
+			t.printf("%s was replaced and the previous file cannot be found, "+
+				"so its last lines may be missing", p.File)
+		}
+	}
+	t.replaced = nil
+}
+
+// sendFiles sends the new lines of each file. It fails only if it cannot send lines or save a
+// position.
+func (t *tracker) sendFiles(ctx context.Context) error {
+	released := t.released
+	t.released = false
+	for _, f := range t.files {
+		before := t.bytes.Load()
+		if !f.superseded && (!f.idle || released && f.position == nil) {
+			err := t.withContent(f, func(text content) error { return t.sendFile(ctx, f, text) })
+			if _, ok := errors.AsType[readError](err); err != nil && !ok {
+				return err
+			}
+			t.recordError(f, err)
+		}
+		t.size.Add(t.bytes.Load() - before - f.info.Size()) // remove what did not have to be sent
+		if f.position != nil && f.position.dirty && f.isQuiet() {
+			if err := f.position.save(); err != nil {
+				return err
+			}
+		}
+	}
+	t.warnAboutLostFiles()
+	return nil
+}
+
+func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
+	if f.position == nil {
+		if err := t.identify(f, text); err != nil || f.position == nil {
+			return err
+		}
+	}
+	p := f.position
+	if p.Done == f.stamp() {
+		f.idle = true
+		return nil
+	}
+	u := upload{ingest: t.ingest, name: f.path, text: text, position: p, flush: t.chooseFlush(f)}
+	before := p.Sent
+	if err := u.run(ctx); err != nil {
+		return err
+	}
+	f.held += pollInterval
+	if p.Sent > before || !u.unsent {
+		f.held = 0
+	}
+	if !u.unsent {
+		p.Done, p.dirty = f.stamp(), true
+	}
+	f.idle = !u.unsent || f.held > maxHoldTime && f.quiet >= rotatedQuietTime
+	return nil
+}
+
+// chooseFlush decides how much of the end of a file is complete.
+func (t *tracker) chooseFlush(f *file) flush {
+	switch {
+	case (f.rotated || f.gone || f.decoded) && f.quiet >= rotatedQuietTime:
+		return flushAll
+	case f.held >= maxHoldTime:
+		return flushOverdue
+	case !f.isQuiet():
+		return flushEvents
+	case t.follow:
+		return flushLines
+	case !f.rotated && t.Now().Sub(f.info.ModTime()) < unfinishedTime:
+		return flushFinished
+	}
+	return flushAll
+}
+
+// withContent calls use with the text that a file had at the last scan. It returns use's error, or
+// a readError.
+func (t *tracker) withContent(f *file, use func(content) error) error {
+	handle := f.handle
+	if handle == nil {
+		var err error
+		handle, err = openSameFile(f.path, f.info)
+		if err != nil {
+			return readError{err}
+		}
+		defer handle.Close()
+	}
+	text, err := openContent(handle, f.info.Size(), t.encoding)
+	_, f.decoded = text.(*streamContent)
+	if err != nil {
+		return readError{err}
+	}
+	return use(text)
+}
+
+// openSameFile opens a path, and returns errChanged if it is no longer the file that info describes.
+func openSameFile(path string, info fs.FileInfo) (*os.File, error) {
+	handle, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errChanged
+	}
+	if err != nil {
+		return nil, err
+	}
+	opened, err := handle.Stat()
+	if err != nil || !os.SameFile(opened, info) {
+		handle.Close()
+		return nil, errChanged
+	}
+	return handle, nil
+}
+
+func (t *tracker) closeFile(f *file) {
+	if f.handle != nil {
+		f.handle.Close()
+		f.handle = nil
+		t.openFiles--
+	}
+}
+
+// recordError prints the error of reading a file, unless it is the same as the last time.
+func (t *tracker) recordError(f *file, err error) {
+	if errors.Is(err, errChanged) && t.follow { // this is normal during rotation
+		t.release(f)
+		f.idle = false
+		return
+	}
+	if err == nil {
+		if f.idle {
+			f.lastError = ""
+		}
+		return
+	}
+	if cause, ok := errors.AsType[*fs.PathError](err); ok {
+		err = cause.Err
+	}
+	if err.Error() != f.lastError {
+		t.printf("cannot read %s: %v", f.path, err)
+	}
+	f.lastError, f.idle = err.Error(), true
+}
+
+// prunePositions removes the old positions of files that no longer exist.
+func (t *tracker) prunePositions() {
+	used := map[*position]bool{}
+	uncertainDirs := map[string]bool{}
+	for _, f := range t.files {
+		used[f.position], used[f.copyOf] = true, true
+		if f.lastError != "" || f.position == nil && f.decoded && !f.idle {
+			uncertainDirs[filepath.Dir(f.path)] = true
+		}
+	}
+	for _, p := range t.positions.all() {
+		if used[p] {
+			p.used = t.Now()
+		}
+		if t.Now().Sub(p.used) < positionTTL || uncertainDirs[filepath.Dir(p.File)] {
+			continue
+		}
+		// The position of a file outside the set belongs to another command.
+		_, err := os.Stat(p.File)
+		if t.set.includes(p.File) || errors.Is(err, fs.ErrNotExist) {
+			t.positions.remove(p)
+		}
+	}
+}

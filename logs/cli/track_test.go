@@ -1,0 +1,277 @@
+package cli
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dongne/internal/terminal"
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
+)
+
+// rotator writes numbered lines to a.log, and rotates it in the ways that logrotate does.
+type rotator struct {
+	*machine
+	random  *rand.Rand
+	written strings.Builder
+	older   []string // the suffixes of a.log.1, a.log.2 and so on: "" or ".gz"
+}
+
+func (r *rotator) writeLines(name string) {
+	for range 1 + r.random.IntN(4) {
+		line := fmt.Sprintf("line %d %s\n", r.written.Len(), strings.Repeat("x", r.random.IntN(1500)))
+		r.written.WriteString(line)
+		r.write(name, line)
+	}
+}
+
+// shift renames the rotated files to make room for a.log.1, and may compress the previous one.
+func (r *rotator) shift() {
+	for i := len(r.older); i > 0; i-- {
+		suffix := r.older[i-1]
+		r.rename(fmt.Sprintf("a.log.%d%s", i, suffix), fmt.Sprintf("a.log.%d%s", i+1, suffix))
+	}
+	r.older = append([]string{""}, r.older...)
+	if len(r.older) > 1 && r.random.IntN(2) == 0 {
+		r.write("a.log.2.gz", compress(r.read("a.log.2")))
+		r.remove("a.log.2")
+		r.older[1] = ".gz"
+	}
+}
+
+func (r *rotator) step() {
+	switch r.random.IntN(12) {
+	case 0: // the program writes to the renamed file until it gets a signal
+		r.shift()
+		r.rename("a.log", "a.log.1")
+		r.writeLines("a.log.1")
+		r.write("a.log", "")
+	case 1:
+		r.shift()
+		r.write("a.log.1", r.read("a.log"))
+		r.truncate("a.log")
+	case 2:
+		r.mu.Lock()
+		r.faults = []int{[]int{dropResponse, 503, 429}[r.random.IntN(3)]}
+		r.mu.Unlock()
+	case 3, 4, 5, 6:
+		r.writeLines("a.log")
+	}
+}
+
+// runAndKill runs the command while the file changes. After a random number of batches, it restores
+// the positions as they were before the response, as if the command had been killed.
+func (r *rotator) runAndKill(args ...string) {
+	batches, polls := r.random.IntN(8), 20
+	survivors := ""
+	r.stored = func() {
+		batches--
+		if batches == 0 {
+			survivors = r.t.TempDir()
+			testcheck.NoError(r.t, os.CopyFS(survivors, os.DirFS(r.positions)))
+			r.cancel()
+		}
+	}
+	r.run(func() {
+		r.step()
+		polls--
+		if polls == 0 {
+			r.cancel()
+		}
+	}, args...)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stored = nil
+	if survivors != "" {
+		r.positions = survivors
+	}
+}
+
+// TestRotation checks that each line is stored once, whatever happens to the file and the command.
+func TestRotation(t *testing.T) {
+	for _, seed := range testsize.Seeds(t, 6, 200) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := &rotator{machine: newMachine(t), random: rand.New(rand.NewPCG(seed, 1))}
+			name := []string{"a.log", "a.log*"}[seed%2]
+			r.writeLines("a.log")
+			r.ingest(name)
+			for range 5 {
+				r.runAndKill(fmt.Sprintf("-f=%t", r.random.IntN(3) > 0), name)
+				for r.random.IntN(8) > 0 {
+					r.step()
+				}
+			}
+			r.follow(30, nil, name)
+			r.wantLines(r.written.String())
+			r.forgetKeys()
+			r.ingest(name)
+			r.wantLines(r.written.String())
+		})
+	}
+}
+
+func TestFollowPattern(t *testing.T) {
+	m := newMachine(t)
+	output := m.follow(50, map[int]func(){
+		1: func() { m.write("a.log", "starting\n") },
+		8: func() { m.write("b.log", "starting\n") },
+		16: func() { // as lumberjack rotates
+			m.write("a.log", "last\n")
+			m.rename("a.log", "a-2026-03-04T09-00-00.000.log")
+			m.write("a.log", "starting\nagain\n")
+		},
+		17: func() {
+			m.write("b.log", "no newline")
+			m.remove("b.log")
+		},
+	}, "*.log")
+	wantOutput(t, output, `no file matches "*.log" yet`)
+	m.forgetKeys()
+	m.follow(10, nil, "*.log")
+	m.wantLines("starting\nstarting\nlast\nstarting\nagain\nno newline")
+}
+
+func TestFollowIgnoresOldRotatedFiles(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log", "new\n")
+	m.write("a.log.1", "old\n")
+	m.follow(10, nil, "a.log")
+	m.follow(10, nil, "a.log")
+	m.wantBodies("new\n")
+}
+
+// TestSlowCopyTruncate polls during the copy, and between the copy and the truncation.
+func TestSlowCopyTruncate(t *testing.T) {
+	m := newMachine(t)
+	text := jsonLines("a", 4*fingerprintBytes)
+	m.write("a.log", text)
+	output := m.follow(50, map[int]func(){
+		8:  func() { m.write("a.log.1", text[:100]) },
+		9:  func() { m.write("a.log.1", text[100:2*fingerprintBytes]) },
+		16: func() { m.write("a.log.1", text[2*fingerprintBytes:]) },
+		22: func() { m.write("a.log", "after the copy\n") },
+		30: func() {
+			m.truncate("a.log")
+			m.write("a.log", "new\n")
+		},
+	}, "a.log*")
+	m.forgetKeys()
+	m.ingest("a.log*")
+	m.wantLines(text + "after the copy\nnew\n")
+	if strings.Contains(output, "may be missing") {
+		t.Error(output)
+	}
+}
+
+func TestReplacedFile(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log", "one\n")
+	output := m.follow(24, map[int]func(){
+		8: func() { // as rsync updates a file
+			m.write(".a.log.tmp", "one\ntwo\n")
+			m.rename(".a.log.tmp", "a.log")
+		},
+		16: func() {
+			m.truncate("a.log")
+			m.write("a.log", "other text\n")
+		},
+	}, "a.log")
+	m.wantBodies("one\n", "two\n", "other text\n")
+	if strings.Count(output, "a.log was replaced") != 1 {
+		t.Errorf("want one warning: %s", output)
+	}
+}
+
+func TestFollowHoldsIncompleteEvents(t *testing.T) {
+	const part, rest = "2026-03-04T09:00:01Z stdout P one \n", "2026-03-04T09:00:04Z stdout F line\n"
+	m := newMachine(t)
+	m.write("a.log", firstEvent+errorLine)
+	m.follow(100, map[int]func(){
+		2:  func() { m.write("a.log", traceLines) },
+		10: func() { m.write("a.log", nextEvent[:25]) },
+		20: func() { m.write("a.log", nextEvent[25:]) },
+		26: func() { m.write("b.log", part) },
+		38: func() { m.write("b.log", rest) },
+		50: func() { m.write("b.log", part) },
+	}, "*.log")
+	m.wantBodies(firstEvent, errorLine+traceLines, nextEvent, part+rest, part)
+}
+
+func TestManyFiles(t *testing.T) {
+	m := newMachine(t)
+	var want strings.Builder
+	for i := range maxOpenFiles + 10 {
+		m.write(fmt.Sprintf("%03d.log", i), "")
+	}
+	before, _ := os.ReadDir("/proc/self/fd")
+	m.follow(8, map[int]func(){1: func() {
+		during, _ := os.ReadDir("/proc/self/fd")
+		if open := len(during) - len(before); open > maxOpenFiles+1 { // and the lock
+			t.Errorf("%d files are open", open)
+		}
+		for i := maxOpenFiles - 2; i < maxOpenFiles+10; i++ {
+			m.write(fmt.Sprintf("%03d.log", i), fmt.Sprintln(i))
+			fmt.Fprintln(&want, i)
+		}
+	}}, "*.log")
+	m.wantLines(want.String())
+}
+
+func TestSameCommandTwice(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log", "one\n")
+	m.follow(2, map[int]func(){1: func() {
+		cancel := m.cancel
+		code, output := m.run(func() {}, "a.log")
+		m.cancel = cancel
+		if code != terminal.Failed || !strings.Contains(output, "already sending these files") {
+			t.Errorf("exit code %d: %s", code, output)
+		}
+	}}, "a.log")
+}
+
+func TestOldPositionsAreRemoved(t *testing.T) {
+	m := newMachine(t)
+	for _, name := range []string{"deleted.log", "idle.log", "other.txt"} {
+		m.write(name, name+"\n")
+	}
+	m.ingest("*")
+	m.remove("deleted.log")
+	m.forgetKeys()
+	m.now = m.now.Add(positionTTL + time.Hour)
+	m.ingest("*.log")
+	if left, _ := os.ReadDir(m.positions); len(left) != 2 {
+		t.Errorf("%d positions are left, want 2", len(left))
+	}
+	m.ingest("*")
+	m.wantLines("deleted.log\nidle.log\nother.txt\n")
+}
+
+// TestPositionOf69627d4 continues from a file that 69627d4 wrote after sending two lines.
+func TestPositionOf69627d4(t *testing.T) {
+	fixture, err := os.ReadFile("testdata/69627d4.json")
+	testcheck.NoError(t, err)
+	for _, inFlight := range []bool{false, true} {
+		m := newMachine(t)
+		path := filepath.Join(m.dir, "app.log")
+		saved := strings.Replace(string(fixture), "/var/log/app.log", filepath.ToSlash(path), 1)
+		if inFlight {
+			saved = strings.Replace(saved, `"Line":3,"Sent":8`, `"Line":1,"Sent":0`, 1)
+			const key = "cli:ec7d7b7b30c30d1a64f431a35079e052ee578b4b164dcf77e8c6e8415f7a0086"
+			m.keys = map[string]storedBatch{key: {body: "one\ntwo\n"}}
+		}
+		name := hashBytes([]byte(m.url + "\n" + path))[:32] + ".json"
+		m.write(filepath.Join(m.positions, name), saved)
+		m.write("app.log.3", "zero\n")
+		m.write("app.log.2", "one\ntwo\nthree\n")
+		m.write("app.log.1", "four\n")
+		m.write("app.log", "five\n")
+		m.follow(10, nil, "app.log")
+		m.wantLines("three\nfour\nfive\n")
+	}
+}

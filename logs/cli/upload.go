@@ -1,0 +1,339 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"dongne/logs/format"
+)
+
+const (
+	batchBytes      = 512 << 10 // the usual size of a batch; the gateway accepts 1 MiB
+	maxLineBytes    = 16 << 20  // one line can hold an entire JSON array
+	parallelBatches = 4         // without -f
+)
+
+// flush specifies how much of the end of a text is sent. The rest waits for more text.
+type flush int
+
+const (
+	flushEvents   flush = iota // all but the last event, which later lines may continue
+	flushLines                 // like flushOverdue, unless a container's line is partial
+	flushOverdue               // all lines that end with a newline
+	flushFinished              // everything, unless a container's line or a JSON object is partial
+	flushAll
+)
+
+// errChanged means that a file was truncated or replaced since it was last checked.
+var errChanged = errors.New("the file was truncated or replaced while it was being read")
+
+// readError is a failure to read one input, which does not affect the other inputs.
+type readError struct{ error }
+
+func (e readError) Unwrap() error { return e.error }
+
+// upload sends a text from its position to its end, in rounds of concurrent batches. The batches of
+// a round are saved in the position before they are sent. After a crash, they are therefore sent
+// again with the same keys, and the service ignores the ones that it has.
+type upload struct {
+	*ingest
+	name     string // for messages
+	text     content
+	position *position
+	flush    flush
+
+	reader *format.Reader
+	table  *format.Table // nil unless the text is CSV
+	unsent bool          // run has left the end of the text for later
+}
+
+// window is a part of a text that includes the position, and the fingerprint before it.
+type window struct {
+	start int64
+	text  []byte
+	err   error // from content.read, if the text was shorter than requested
+}
+
+func (w window) end() int64 { return w.start + int64(len(w.text)) }
+
+func (w window) slice(start, end int64) []byte { return w.text[start-w.start : end-w.start] }
+
+// fingerprint returns the hash of the bytes before an offset.
+func (w window) fingerprint(end int64) string {
+	return hashBytes(w.slice(max(0, end-fingerprintBytes), end))
+}
+
+// run sends the text. It returns a readError if the text cannot be read.
+func (u *upload) run(ctx context.Context) error {
+	u.reader, _ = u.newReader() // parseFlags has validated the settings
+	p := u.position
+	if p.Sent > 0 && (p.Head != "" || p.Sent < batchBytes) { // a header alone is not detected
+		head, _ := u.text.read(0, batchBytes) // readWindow reports the error
+		u.detectTable(head)
+	}
+	consumed := u.text.consumed(p.Sent)
+	for size := int64(0); ; {
+		w, err := u.readWindow(size)
+		if err != nil {
+			return err
+		}
+		before := p.Sent
+		if err := u.sendRound(ctx, w); err != nil {
+			return err
+		}
+		u.bytes.Add(u.text.consumed(p.Sent) - consumed)
+		consumed = u.text.consumed(p.Sent)
+		switch {
+		case p.Sent > before:
+			size = 0
+		case w.err == nil: // the window does not contain the end of a line
+			size = min(2*(w.end()-p.Sent), maxLineBytes)
+		case w.err == io.EOF:
+			u.unsent = w.end() > p.Sent
+			return nil
+		case w.err != errQuiet && w.err != errInterval:
+			return readError{w.err}
+		}
+	}
+}
+
+// maxBatches returns the number of batches in a round. With -f, lines are sent in order, because
+// those without a timestamp are sorted by their arrival.
+func (u *upload) maxBatches() int {
+	if u.follow {
+		return 1
+	}
+	return parallelBatches
+}
+
+// firstBoundary returns the offset at or before which the next batch ends. Boundaries are multiples
+// of batchBytes, so that the batches of a file and their keys are the same in every run.
+func (u *upload) firstBoundary() int64 {
+	return (u.position.Sent+batchBytes/2)/batchBytes*batchBytes + batchBytes
+}
+
+// readWindow reads the text for one round, and at least minSize bytes. It fails if the text before
+// the position is not the one that was sent.
+func (u *upload) readWindow(minSize int64) (window, error) {
+	p := u.position
+	end := u.firstBoundary() + int64(u.maxBatches()-1)*batchBytes
+	w := window{start: max(0, p.Sent-fingerprintBytes)}
+	w.text, w.err = u.text.read(w.start, max(end, p.Sent+minSize, p.Sending))
+	switch {
+	case w.end() < p.end() && w.err != io.EOF:
+		return w, readError{w.err}
+	case w.end() < p.end() || w.fingerprint(p.end()) != p.Before:
+		return w, readError{errChanged}
+	}
+	return w, nil
+}
+
+// sendRound sends the batches that the position has in flight, or else the next ones in a window.
+func (u *upload) sendRound(ctx context.Context, w window) error {
+	p := u.position
+	if p.Sent == 0 {
+		u.detectTable(w.text[:min(len(w.text), batchBytes)])
+	}
+	if p.Sending <= p.Sent {
+		var cuts []int64
+		if !p.Skipping {
+			cuts = u.cutBatches(w)
+		}
+		if len(cuts) == 0 {
+			u.skipLongLine(w)
+			return nil
+		}
+		if err := u.checkEarlierImport(ctx, w, cuts[0]); err != nil {
+			return err
+		}
+		u.warnIfTorn(w)
+		p.begin(w, cuts)
+		if err := p.save(); err != nil {
+			return err
+		}
+	}
+	batches := u.buildBatches(w)
+	errs := make([]error, len(batches))
+	var senders sync.WaitGroup
+	for i, b := range batches {
+		senders.Go(func() { errs[i] = u.sendBatch(ctx, b) })
+	}
+	senders.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return err
+	}
+	p.commit(w)
+	return nil
+}
+
+func (u *upload) detectTable(head []byte) {
+	u.table = u.reader.Table(head, u.Now().UnixNano())
+	if u.table != nil {
+		u.position.Head = string(u.table.Head)
+	}
+}
+
+// cutBatches returns the ends of the next batches in a window.
+func (u *upload) cutBatches(w window) (cuts []int64) {
+	start := u.position.Sent
+	for end := u.firstBoundary(); len(cuts) < u.maxBatches(); end += batchBytes {
+		mode := flushEvents
+		if end >= w.end() {
+			end, mode = w.end(), u.flushAtEnd(w)
+		}
+		if n := u.measureBatch(w.slice(start, end), mode); n > 0 {
+			start += int64(n)
+			cuts = append(cuts, start)
+		}
+		if end == w.end() {
+			break
+		}
+	}
+	return cuts
+}
+
+func (u *upload) flushAtEnd(w window) flush {
+	switch w.err {
+	case nil, errInterval:
+		return flushEvents
+	case io.EOF:
+		return u.flush
+	}
+	return flushLines // the input has paused, or is damaged from here on
+}
+
+// measureBatch returns how many bytes from the start of text can be sent.
+func (u *upload) measureBatch(text []byte, mode flush) int {
+	now := u.Now().UnixNano()
+	wholeLines := bytes.LastIndexByte(text, '\n') + 1
+	if (mode == flushLines || mode == flushFinished) && u.reader.HasPartialLine(text, now) {
+		mode = flushEvents
+	}
+	switch {
+	case mode == flushAll, mode == flushFinished && !isUnfinishedJSON(text[wholeLines:]):
+		return len(text)
+	case mode != flushEvents:
+		return wholeLines
+	case u.table == nil:
+		return u.reader.Cut(text, now)
+	}
+	size := 0
+	for {
+		record := u.table.Next(text[size:], true)
+		if record == 0 {
+			return size
+		}
+		size += record
+	}
+}
+
+// isUnfinishedJSON reports whether a line is a JSON object whose end is missing.
+func isUnfinishedJSON(line []byte) bool {
+	if !bytes.HasPrefix(line, []byte("{")) {
+		return false
+	}
+	err := json.NewDecoder(bytes.NewReader(line)).Decode(new(json.RawMessage))
+	return err == io.ErrUnexpectedEOF
+}
+
+// skipLongLine rejects the line at the position if it exceeds maxLineBytes, and skips the part of
+// such a line that is in the window.
+func (u *upload) skipLongLine(w window) {
+	p := u.position
+	text := w.slice(p.Sent, w.end())
+	if !p.Skipping && len(text) >= maxLineBytes {
+		reason := fmt.Sprintf("the line exceeds the limit of %d MiB", maxLineBytes>>20)
+		response := ingestResponse{Rejected: []lineError{{1, reason}}, RejectedTotal: 1}
+		u.recordResponse(&batch{name: u.name, firstLine: p.Line}, response)
+		p.Skipping = true
+	}
+	if !p.Skipping || len(text) == 0 {
+		return
+	}
+	_, rest, found := bytes.Cut(text, []byte("\n"))
+	p.Skipping = !found
+	p.begin(w, []int64{w.end() - int64(len(rest))})
+	p.commit(w)
+}
+
+// warnIfTorn prints a warning if the text continues a line that was sent without its end.
+func (u *upload) warnIfTorn(w window) {
+	p := u.position
+	if p.Sent == 0 || w.slice(p.Sent-1, p.Sent)[0] == '\n' {
+		return
+	}
+	rest, _, _ := bytes.Cut(w.slice(p.Sent, w.end()), []byte("\n"))
+	if len(bytes.TrimSpace(rest)) > 0 {
+		u.printf("%s:%d: this line has grown since it was sent; the rest is stored as a new line",
+			u.name, p.Line)
+	}
+}
+
+// checkEarlierImport switches a new position to the keys of release 69627d4 if that release has
+// just sent the file's first batch. Without -f, it saved no position and its keys had no ID.
+func (u *upload) checkEarlierImport(ctx context.Context, w window, firstCut int64) error {
+	p := u.position
+	if p.Sent > 0 || p.File == "" || u.follow || u.resend {
+		return nil
+	}
+	taken, err := u.isKeyTaken(ctx, batchKey(u.keyPrefix(""), 0, w.slice(0, firstCut)))
+	if taken {
+		p.ID = ""
+	}
+	return err
+}
+
+// keyPrefix returns the input of the idempotency keys that is the same for all batches.
+func (u *upload) keyPrefix(id string) string {
+	if id == "" {
+		return u.parseQuery(u.format) + u.textCharset()
+	}
+	return id + u.parseQuery(u.textFormat()) + u.textCharset()
+}
+
+func (u *upload) textFormat() string {
+	if u.position.Head != "" {
+		return "csv"
+	}
+	return u.format
+}
+
+func (u *upload) textCharset() string {
+	if stream, ok := u.text.(*streamContent); ok && stream.fromUTF16 {
+		return ""
+	}
+	return u.charsetParameter()
+}
+
+// buildBatches returns the batches that the position has in flight.
+func (u *upload) buildBatches(w window) (batches []*batch) {
+	p := u.position
+	target := "/ingest" + u.parseQuery(u.textFormat())
+	if target == "/ingest" {
+		target += "?" + u.labelQuery(p.File)
+	} else {
+		target += "&" + u.labelQuery(p.File)
+	}
+	start, line := p.Sent, p.Line
+	for _, end := range slices.Concat(p.Cuts, []int64{p.Sending}) {
+		text := w.slice(start, end)
+		b := &batch{name: u.name, firstLine: line, target: target, charset: u.textCharset()}
+		b.text, b.lines = text, countNonBlankLines(text)
+		if start > 0 && p.Head != "" {
+			b.text = slices.Concat([]byte(p.Head), text)
+			b.firstLine -= countNewlines([]byte(p.Head))
+		}
+		b.key = batchKey(u.keyPrefix(p.ID), start, b.text)
+		batches = append(batches, b)
+		start = end
+		line += countNewlines(text)
+	}
+	return batches
+}
