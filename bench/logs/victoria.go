@@ -48,7 +48,7 @@ func victoria(ctx context.Context, dir string) system {
 	}}
 }
 
-// postVictoria sends a batch to its endpoint for JSON lines. Each service is a stream of its own.
+// postVictoria sends a batch to the endpoint for JSON lines, with one stream for each service.
 func postVictoria(b batch, _ context.Context, conn *load.HTTP) error {
 	_, err := conn.Post("/insert/jsonline?_stream_fields=service&_time_field=time&_msg_field=msg",
 		"Content-Type: application/stream+json\r\n", b.body)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Explain says in words how the query was read.
+// Explain describes in English how the query was parsed.
 func (q *Query) Explain() string { return q.Root.explain() }
 
 func (n *Node) explain() string {
@@ -67,7 +67,8 @@ func (l *Leaf) explain() string {
 	return strings.Join(texts, " or ") + " in " + where
 }
 
-// Like returns queries like this one that may find more, the nearest first. text is the query as it was typed.
+// Like returns broader queries that are similar to this one, the most similar first. text is the
+// query as it was typed.
 func (q *Query) Like(text string) (all []string) {
 	kids := []*Node{q.Root}
 	if q.Root.Op == And {
@@ -78,7 +79,7 @@ func (q *Query) Like(text string) (all []string) {
 			all = append(all, like)
 		}
 	}
-	if text = Quote(strings.TrimSpace(text)); q.Root.Op != Term { // an operator may have been a part of it
+	if text = Quote(strings.TrimSpace(text)); q.Root.Op != Term { // an operator may have been meant as text
 		add(text)
 		add(text + "~0")
 	}
@@ -112,7 +113,8 @@ func (q *Query) Like(text string) (all []string) {
 	return all
 }
 
-// wider returns terms that find what the leaf does, and more: the words without the signs among them, parts of words, any field.
+// wider returns broader terms than the leaf. They ignore punctuation, match parts of words, or
+// search all fields.
 func (l *Leaf) wider() (all []string) {
 	field := ""
 	if l.Path != "" {

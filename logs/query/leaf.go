@@ -9,25 +9,25 @@ import (
 	"dongne/logs/line"
 )
 
-// Leaf is one term: a test of single values.
+// Leaf is a term of a query. It tests one value at a time.
 type Leaf struct {
-	Path string // dotted, of the values that it is about; "" for those of any field
+	Path string // the dotted path of the field, or "" for any field
 	test test
 
 	// AcceptShape is set only by [Shape]. Such a leaf tests no values.
 	AcceptShape func(blank []byte) bool
 
-	phrases []phrase         // of finds, any of which will do
-	first   map[uint32][]int // of many phrases: those that begin with the word of a hash
-	rest    []int            // and those whose first word has wildcards
+	phrases []phrase         // for finds; one of them must match
+	first   map[uint32][]int // for long lists: the phrases by the hash of their first word
+	rest    []int            // for long lists: the phrases that are not in first
 	words   [][]uint32
-	whole   [][]uint32 // of an index that does not have the beginnings of words
+	whole   [][]uint32 // replaces words if the index has no word prefixes
 
 	pattern *regexp.Regexp               // for matches
 	accept  func(line.Kind, []byte) bool // for satisfies
 	include func(path string) bool       // selects the fields instead of Path; see InFields
 
-	low, high bound // of within; equals has its text in low
+	low, high bound // for within; equals and contains keep their text in low
 	numbers   bool  // the bounds are numbers
 }
 
@@ -43,7 +43,7 @@ const (
 	satisfies
 )
 
-// bound is an end of a range.
+// bound is one end of a range.
 type bound struct {
 	text      string
 	set       bool
@@ -51,13 +51,14 @@ type bound struct {
 	number    decimal
 }
 
-// phrasesLinear is how many phrases are looked for one after the other; more than these are looked up by the words of the value.
+// phrasesLinear is the maximum number of phrases that are tried one after another. Longer lists are
+// looked up by the words of the value.
 const phrasesLinear = 10
 
-// Exists says whether the leaf asks only if the field is there, whatever it holds.
+// Exists reports whether the leaf tests only that the field is present.
 func (l *Leaf) Exists() bool { return l.test == exists }
 
-// About says whether the leaf is about the values of a field.
+// About reports whether the leaf applies to the values of a field.
 func (l *Leaf) About(path string) bool {
 	switch {
 	case l.include != nil:
@@ -68,9 +69,9 @@ func (l *Leaf) About(path string) bool {
 	return l.Path == path
 }
 
-// Words returns what a line must have to match: for one of the alternatives, words (in any field that the leaf is about) with all of
-// its hashes. nil means that any line might match. The caller must not change it. beginnings says whether the index has the Beginnings of
-// words, too.
+// Words returns alternative lists of word hashes. A matching line contains all words of at least
+// one list, in the fields that the leaf applies to. If the result is nil, any line may match. The
+// caller must not modify it. Set beginnings if the index has word prefixes (see [Beginnings]).
 func (l *Leaf) Words(beginnings bool) [][]uint32 {
 	if beginnings {
 		return l.words
@@ -78,8 +79,8 @@ func (l *Leaf) Words(beginnings bool) [][]uint32 {
 	return l.whole
 }
 
-// Match says whether a value matches. plain is what line.Plain returns of a String, and the token of any other kind. It does not
-// allocate, but to take the colours out of a text.
+// Match reports whether a value matches. plain is the result of line.Plain for a string, and the
+// JSON token for any other kind. Match allocates only to remove color codes.
 func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	switch {
 	case l.test == exists:
@@ -107,7 +108,7 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 	return false
 }
 
-// lookUp tries each phrase at most once, if its first word is there.
+// lookUp tries each phrase whose first word is in the value, at most once.
 func (l *Leaf) lookUp(kind line.Kind, plain []byte) bool {
 	var tried [spellingsMax*WordsMax/64 + 1]uint64
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
@@ -152,7 +153,7 @@ func (l *Leaf) within(kind line.Kind, plain []byte) bool {
 	return true
 }
 
-// prepare works out once what Match and Words need.
+// prepare computes the fields that Match and Words use.
 func (l *Leaf) prepare() {
 	l.numbers = l.test == within
 	for _, b := range []*bound{&l.low, &l.high} {
@@ -164,7 +165,7 @@ func (l *Leaf) prepare() {
 	}
 	switch l.test {
 	case exists:
-		l.phrases = nil // of a list with a * in it
+		l.phrases = nil // left over from a list that contains *
 	case equals:
 		l.phrases = []phrase{newPhrase(l.low.text)} // for its words
 	}
@@ -183,7 +184,8 @@ func (l *Leaf) prepare() {
 	}
 }
 
-// necessary returns the hashes for Words, without the alternatives that need all of another.
+// necessary returns the hashes for Words. It omits an alternative spelling that requires all words
+// of the previous one.
 func (l *Leaf) necessary(beginnings bool) (all [][]uint32) {
 	for i := range l.phrases {
 		words := l.phrases[i].hashes(beginnings)
@@ -233,7 +235,7 @@ func (l *Leaf) writePhrases(b *strings.Builder) {
 	case len(texts) > 1:
 		b.WriteString("IN [" + strings.Join(texts, " ") + "]")
 	case l.Path != "" && strings.HasPrefix(texts[0], "//"):
-		b.WriteString(" " + texts[0]) // or else the colon would belong to the word
+		b.WriteString(" " + texts[0]) // without the space, the colon would be part of the word
 	default:
 		b.WriteString(texts[0])
 	}
@@ -252,7 +254,7 @@ func (l *Leaf) writeRange(b *strings.Builder) {
 	}
 }
 
-// bareOrQuoted writes a text as a word if that is plain to see, and in quotes otherwise.
+// bareOrQuoted returns text unchanged if it is a simple word, and in quotes otherwise.
 func bareOrQuoted(text string) string {
 	if text == "" || slices.Contains(keywords, text) {
 		return Quote(text)
@@ -265,12 +267,12 @@ func bareOrQuoted(text string) string {
 	return text
 }
 
-// Quote returns a text in quotes, which Parse reads as that text.
+// Quote returns text as a quoted phrase for Parse.
 func Quote(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(text) + `"`
 }
 
-// plain says whether a character needs no escape at a place of a word.
+// plain reports whether a character can appear unescaped at an offset in a word.
 func plain(at int, r rune) bool {
 	return r == '.' || r == '/' || r == '@' || r == '-' && at > 0 || line.InWord(r)
 }

@@ -67,23 +67,23 @@ import (
 	"dongne/logs/line"
 )
 
-// Error is what is wrong with a query.
+// Error is a syntax error in a query.
 type Error struct {
-	Column int // of the character at fault, the first being 1
+	Column int // of the invalid character, starting at 1
 	Text   string
 }
 
-// Error says where and what.
+// Error returns the column and the message.
 func (e *Error) Error() string { return fmt.Sprintf("column %d: %s", e.Column, e.Text) }
 
-// Query is a query that was understood. It does not change, and any number of goroutines may use it.
+// Query is a parsed query. It is immutable and safe for concurrent use.
 type Query struct{ Root *Node }
 
-// Op is what a node does.
+// Op is the operator of a node.
 type Op uint8
 
-// All holds for every line, And for those of all of its kids, Or for those of any, Not for those that its only kid does not hold
-// for, and Leaf for those with a value that matches.
+// All matches every line. And matches if all children match, Or if any child matches, and Not if
+// its only child does not. Term matches if one of the line's values matches its leaf.
 const (
 	All Op = iota
 	And
@@ -92,7 +92,8 @@ const (
 	Term
 )
 
-// Node is a part of a query. And and Or have two kids or more, none with their own Op; the kid of Not is not a Not.
+// Node is a part of a query. And and Or have at least two children. A child never has the same
+// operator as its parent.
 type Node struct {
 	Op   Op
 	Kids []*Node
@@ -106,7 +107,8 @@ type Cell struct {
 	Plain []byte // as from line.Plain, or the token's text
 }
 
-// MatchRow says whether a line with these values matches. What is named is found only by a query that names its field.
+// MatchRow reports whether a line with the values in row matches. The values in named match only
+// terms that name their field.
 func (q *Query) MatchRow(row []Cell, named ...Cell) bool { return q.Root.match(row, named) }
 
 func (n *Node) match(row, named []Cell) bool {
@@ -134,7 +136,8 @@ func (n *Node) match(row, named []Cell) bool {
 	return n.Op == And
 }
 
-// String returns the query in one way of writing it, which Parse reads as the same query, if it is not longer than TextBytesMax.
+// String returns the canonical form of the query. Parse reads it as the same query, unless it is
+// longer than TextBytesMax.
 func (q *Query) String() string {
 	var b strings.Builder
 	q.Root.write(&b)
@@ -160,7 +163,7 @@ func (n *Node) write(b *strings.Builder) {
 	}
 }
 
-// writeWithin adds parentheses if an operator around the node would take it apart.
+// writeWithin writes the node, in parentheses if the enclosing operator binds more tightly.
 func (n *Node) writeWithin(b *strings.Builder, around Op) {
 	if n.Op == Or || n.Op == And && around == Not {
 		b.WriteByte('(')

@@ -6,20 +6,21 @@ import (
 	"slices"
 )
 
-// Numbers summarises numbers: their least, greatest, and sum, and how they are spread, in bins whose bounds grow by gamma, so that a
-// percentile is off by at most 1 % of its value (DDSketch, Masson et al. 2019). The zero value is empty.
+// Numbers summarizes numbers by their minimum, maximum, sum and distribution. The distribution is a
+// histogram whose bin bounds grow by the factor gamma, so a percentile has a relative error of at
+// most 1% (DDSketch, Masson et al. 2019). The zero value is empty.
 type Numbers struct {
 	N             int64
 	Min, Max, Sum float64
-	bins          map[int32]int64 // number of the bin, by sign and magnitude → how many
+	bins          map[int32]int64 // counts by bin number
 }
 
 const gamma = 1.02 // (1+a)/(1-a) for a relative error a of 1 %
 
 var logGamma = math.Log(gamma)
 
-// The bins: 0 for zero, k for gamma^(k-1-binZero) to gamma^(k-binZero), -k for the same below zero. binZero keeps k above 0 for every
-// float64 that is not zero.
+// Bin 0 holds zero, bin k holds gamma^(k-1-binZero) to gamma^(k-binZero), and bin -k holds the same
+// negative values. binZero keeps k positive for every nonzero float64.
 const binZero = 40_000
 
 func binOf(v float64) int32 {
@@ -33,7 +34,7 @@ func binOf(v float64) int32 {
 	return k
 }
 
-// valueOf returns the middle of a bin, which is off by the same share of every value in it.
+// valueOf returns the value that has the same relative error for both bounds of a bin.
 func valueOf(bin int32) float64 {
 	switch {
 	case bin == 0:
@@ -72,8 +73,8 @@ func (n *Numbers) merge(o *Numbers) {
 	}
 }
 
-// Percentiles returns the numbers below which p percent of all are, by nearest rank; NaN when there are none. They are the least
-// number for 0 and the greatest for 100, and between them off by 1 % at most.
+// Percentiles returns the given percentiles by nearest rank, or NaN if there are no numbers. Each
+// has a relative error of at most 1%, and percentile 0 is the exact minimum.
 func (n *Numbers) Percentiles(ps []float64) []float64 {
 	out := slices.Repeat([]float64{math.NaN()}, len(ps))
 	if n.N == 0 {

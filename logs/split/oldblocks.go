@@ -11,8 +11,8 @@ import (
 )
 
 // Splits of the first version lack two things that a search relies on. Their blocks have no column
-// of levels, so it is derived from the lines. Their index took the end of a colour code for the
-// start of the next word, "31mfatal" for "fatal", so it cannot rule out a block that has colours.
+// of levels, so it is derived from the lines. Their index took the end of a color code for the
+// start of the next word, "31mfatal" for "fatal", so it cannot rule out a block that has colors.
 
 // addLevelColumn lists a derived column of levels in a block that was written without one.
 func (b *Block) addLevelColumn() {
@@ -91,7 +91,7 @@ func (p *Piece) levelOf(ctx context.Context, row int, sources levelSources, buf 
 	return "", nil
 }
 
-// distrustIndex marks the columns of an old split that may have colour codes.
+// distrustIndex marks the columns of an old split that may have color codes.
 func (s *Split) distrustIndex() {
 	for _, b := range s.Blocks {
 		for i := range b.columns {
@@ -105,7 +105,7 @@ func (s *Split) distrustIndex() {
 }
 
 // trustIndexUnlessColoured clears the mark of distrustIndex if the column, which has just been
-// decoded, has no colour code. Only the first search of an old split has to read all of it.
+// decoded, has no color code. Only the first search of an old split has to read all of it.
 func (c *Column) trustIndexUnlessColoured(decoded texts) {
 	if c.unindexed == nil || !c.unindexed.Load() {
 		return

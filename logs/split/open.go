@@ -10,25 +10,26 @@ import (
 )
 
 const (
-	// BlockRows is how many lines a block holds, GranuleRows how many of them the index tells apart.
+	// BlockRows is the maximum number of lines in a block. The index locates a word to within a
+	// granule of GranuleRows lines.
 	BlockRows   = 1024
 	GranuleRows = 128
 
-	blockBytesMax  = 4 << 20 // of lines in a block, but for the last one
-	cellsMax       = 256     // of a line that is kept by columns; one with more is kept as it is
+	blockBytesMax  = 4 << 20 // of a block's lines, not counting the last line
+	cellsMax       = 256     // a line with more scalars is stored entire
 	shapesMax      = 128     // of the lines in a block
 	columnsMax     = 1024    // of a block
 	shapesKnownMax = 4096    // that a Builder remembers from block to block
 )
 
-// form is how a column's texts stand in their lines.
+// form is the way in which a column's values appear in their lines.
 type form uint8
 
 const (
 	quoted  form = iota // strings, without their quotes
 	number              // numbers
-	literal             // true, false, null, and what is empty
-	whole               // whole lines that fit no column
+	literal             // true, false, null, [] and {}
+	whole               // entire lines that do not fit into columns
 )
 
 // formOf returns the form of a scalar.
@@ -47,7 +48,7 @@ type field struct {
 	form form
 }
 
-// kind returns what a text of a column is.
+// kind returns the JSON type of a value of this form.
 func (f form) kind(text []byte) line.Kind {
 	switch f {
 	case quoted:
@@ -70,11 +71,11 @@ func (f form) kind(text []byte) line.Kind {
 type column struct {
 	field
 	texts          // its values
-	ids   *ids     // by cell, which of the values it is; nil: cell i has value i
-	rows  []uint16 // by cell, its line; nil: cell i is line i's
+	ids   *ids     // the value of each cell; if nil, cell i has value i
+	rows  []uint16 // the line of each cell; if nil, cell i belongs to line i
 }
 
-// values returns the texts of a column that is, or was, open.
+// values returns the values of a column that a Builder created.
 func (c *column) values() *values { return c.texts.(*values) }
 
 func (c *column) cells() int {
@@ -98,7 +99,7 @@ func (c *column) row(cell int) int {
 	return cell
 }
 
-// cellOf returns the first cell of a line that has one.
+// cellOf returns the first cell of a line, which must have one.
 func (c *column) cellOf(row int) int {
 	if c.rows == nil {
 		return row
@@ -107,24 +108,24 @@ func (c *column) cellOf(row int) int {
 	return i
 }
 
-// shape is what lines have in common: all text but their scalars.
+// shape is the text around the scalars of a line.
 type shape struct {
-	pieces  texts // before each scalar, and after the last, from first on
+	pieces  texts // from index first: the text before each scalar, and after the last
 	first   int
-	columns []int // of the block, by scalar
+	columns []int // the block's column for each scalar
 }
 
-// known is a shape that a Builder has met, and its place in the open block.
+// known is a shape that a Builder has seen, with its position in the open block.
 type known struct {
 	shape
 	fields []field
-	times  []line.Stamp     // where the line may say its time
-	levels []line.LevelCell // and its level
+	times  []line.Stamp     // the scalars that may hold the line's time
+	levels []line.LevelCell // the scalars that may hold its level
 	block  *content
 	id     uint16
 }
 
-// content is what a block says, by columns.
+// content holds the decoded lines of a block, by column.
 type content struct {
 	times   []int64
 	shapes  []shape
@@ -132,27 +133,28 @@ type content struct {
 	columns []*column
 }
 
-// Run is a number of lines that one writer took in one after the other.
+// Run is a sequence of consecutive lines from one writer.
 type Run struct {
 	Writer uint64
 	First  uint64 // number of the first line
 	Lines  int
 }
 
-// Builder makes blocks of lines. It is used by one goroutine; what it hands out may be read by others meanwhile.
+// Builder collects lines into blocks. It is not safe for concurrent use, but other goroutines may
+// read the blocks that it has returned.
 type Builder struct {
 	shapes  map[uint64]*known
 	last    *known
-	odd     known         // of lines that are kept as they are
-	fields  map[field]int // column of the open block
+	odd     known         // the shape of lines that are stored entire
+	fields  map[field]int // the columns of the open block
 	block   *content
-	before  *content // the block that was open before
+	before  *content // the previous block
 	runs    []Run
 	raw     int64
 	scanned []line.Cell
 }
 
-// NewBuilder returns an empty one.
+// NewBuilder returns an empty Builder.
 func NewBuilder() *Builder {
 	b := &Builder{shapes: map[uint64]*known{}, odd: known{fields: []field{{"", whole}}}}
 	b.odd.pieces = &values{ends: []uint32{0, 0}}
@@ -166,7 +168,8 @@ func (b *Builder) begin() {
 	b.addColumn(levelField)
 }
 
-// addColumn adds a column to the open block, with room for as much as it had in the block before, and returns its place.
+// addColumn adds a column to the open block, and returns its number. It preallocates as much memory
+// as the column used in the previous block.
 func (b *Builder) addColumn(f field) (at int) {
 	at, v := len(b.block.columns), &values{}
 	if b.before != nil && at < len(b.before.columns) && b.before.columns[at].field == f {
@@ -177,14 +180,15 @@ func (b *Builder) addColumn(f field) (at int) {
 	return at
 }
 
-// Lines returns how many lines the open block has.
+// Lines returns the number of lines in the open block.
 func (b *Builder) Lines() int { return len(b.block.times) }
 
-// Full says that the open block takes no more lines.
+// Full reports whether the open block has no space for another line.
 func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.raw >= blockBytesMax }
 
-// Add appends a line to the open block: the line number of a writer, which came at arrival (Unix ns): its time if it
-// names none that can be, and then timed is false. The error is line.Scan's.
+// Add appends a writer's line with the given number to the open block. If the line has no usable
+// time, it gets the time arrival (Unix ns). timed reports whether the line contains a time. Add
+// fails if line.Scan rejects the line.
 func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed bool, err error) {
 	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.Stamp) (at int64) {
 		at, timed = timeOf(raw, cells, stamps, arrival)
@@ -193,7 +197,7 @@ func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed b
 	return timed, err
 }
 
-// AddAt appends a line of which the time is known.
+// AddAt appends a line whose time is known.
 func (b *Builder) AddAt(writer, number uint64, raw []byte, at int64) error {
 	return b.add(writer, number, raw, func([]line.Cell, []line.Stamp) int64 { return at })
 }
@@ -240,7 +244,7 @@ func (b *Builder) add(writer, number uint64, raw []byte, when func([]line.Cell, 
 	return nil
 }
 
-// timeOf returns the time that a line names, or arrival if there is none or it is too far ahead of that.
+// timeOf returns the time in a line, or arrival if there is none or it is too far in the future.
 func timeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (at int64, timed bool) {
 	ns, ok := line.Clock{Now: arrival}.Written(raw, cells, stamps)
 	if !ok || line.Ahead(ns, arrival) {
@@ -249,7 +253,7 @@ func timeOf(raw []byte, cells []line.Cell, stamps []line.Stamp, arrival int64) (
 	return ns, true
 }
 
-// shapeOf returns the shape of a line; nil for one that has too many scalars.
+// shapeOf returns the shape of a line, or nil if the line must be stored entire.
 func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *known {
 	if len(cells) > cellsMax {
 		return nil
@@ -260,7 +264,7 @@ func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *known {
 	sum := skeleton(raw, cells)
 	k := b.shapes[sum]
 	if k != nil && !k.fits(raw, cells) {
-		return nil // two shapes with one sum: the second goes without columns
+		return nil // a hash collision
 	}
 	if k == nil {
 		if len(b.shapes) == shapesKnownMax {
@@ -287,13 +291,13 @@ func newShape(raw []byte, cells []line.Cell) *known {
 	return k
 }
 
-// find notes where lines with these paths say their time and level.
+// find records which of the paths may hold a line's time and level.
 func (k *known) find(paths []string) {
 	k.times = line.Stamps(paths)
 	k.levels, _ = line.LevelCells(paths)
 }
 
-// fits says whether a line has this shape.
+// fits reports whether a line has this shape.
 func (k *known) fits(raw []byte, cells []line.Cell) bool {
 	if len(cells) != len(k.fields) {
 		return false
@@ -308,7 +312,7 @@ func (k *known) fits(raw []byte, cells []line.Cell) bool {
 	return bytes.Equal(pieces.at(len(cells)), raw[start:])
 }
 
-// skeleton hashes all that is not a scalar, and the forms of those.
+// skeleton hashes the text around the scalars, and the form of each scalar.
 func skeleton(raw []byte, cells []line.Cell) uint64 {
 	const k = 0x9e3779b97f4a7c15
 	sum, start := uint64(len(cells)), uint32(0)
@@ -332,7 +336,8 @@ func skeleton(raw []byte, cells []line.Cell) uint64 {
 	return sum
 }
 
-// enter makes the shape one of the open block; false: the block has too many already.
+// enter adds a shape to the open block. It returns false if the block has too many shapes or
+// columns.
 func (b *Builder) enter(k *known) bool {
 	if k.block == b.block {
 		return true
@@ -340,7 +345,7 @@ func (b *Builder) enter(k *known) bool {
 	if len(b.block.shapes) >= shapesMax || len(b.block.columns)+len(k.fields) > columnsMax {
 		return false
 	}
-	k.columns = make([]int, len(k.fields)) // a new one: readers may have the old
+	k.columns = make([]int, len(k.fields)) // readers may still use the old slice
 	for i, f := range k.fields {
 		at, ok := b.fields[f]
 		if !ok {
@@ -354,7 +359,8 @@ func (b *Builder) enter(k *known) bool {
 	return true
 }
 
-// whole returns the shape of lines that are kept as they are; there is always room for it.
+// whole returns the shape of lines that are stored entire. The limits of a block do not apply to
+// it.
 func (b *Builder) whole() *known {
 	k := &b.odd
 	if k.block != b.block {
@@ -364,7 +370,7 @@ func (b *Builder) whole() *known {
 	return k
 }
 
-// snapshot returns the content as it is now; it stays so while lines are added.
+// snapshot returns a view of the content that does not change when lines are added.
 func (c *content) snapshot() *content {
 	s := *c
 	s.columns = make([]*column, len(c.columns))
@@ -376,7 +382,7 @@ func (c *content) snapshot() *content {
 	return &s
 }
 
-// line puts a line together again.
+// line appends the original text of a line to dst.
 func (c *content) line(dst []byte, row int) []byte {
 	s := &c.shapes[c.shapeOf[row]]
 	var buf [64]byte

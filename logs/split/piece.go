@@ -9,7 +9,7 @@ import (
 	"dongne/logs/query"
 )
 
-// Piece is a block that is being asked. It is used by one goroutine.
+// Piece is a block that a query is reading. It is not safe for concurrent use.
 type Piece struct {
 	*Block
 	source *Source
@@ -17,11 +17,11 @@ type Piece struct {
 	key    int   // number of the block in its source
 	words  func(ctx context.Context, path string) (*lexicon, error)
 
-	content  // as far as it was loaded; whole for an open block
+	content  // the parts that have been loaded; complete for an open block
 	isLoaded []bool
 }
 
-// piece returns an open block as it is now.
+// piece returns a snapshot of an open block.
 func (o *Open) piece() *Piece {
 	c := o.content.snapshot()
 	p := &Piece{Block: &Block{Runs: slices.Clone(o.runs), Lines: len(c.times), Bytes: o.raw}, content: *c}
@@ -34,18 +34,19 @@ func (o *Open) piece() *Piece {
 	return p
 }
 
-// Peek returns what the open block has now; it is not disturbed by lines that are added, but Peek and Add need a lock between them.
+// Peek returns a snapshot of the open block, which does not change when lines are added. Peek and
+// Add must not run concurrently.
 func (b *Builder) Peek() *Open {
 	return &Open{b.block.snapshot(), slices.Clone(b.runs), b.raw}
 }
 
-// Parts of a block that are no column.
+// These are the parts of a block that are not columns.
 const (
 	partTimes  = -2
 	partShapes = -1
 )
 
-// part returns where a part of the block is.
+// part returns the position of a part within the block.
 func (p *Piece) part(i int) (offset int64, length int) {
 	switch i {
 	case partTimes:
@@ -60,7 +61,8 @@ func (p *Piece) part(i int) (offset int64, length int) {
 	return offset, p.Block.columns[i].bytes
 }
 
-// load reads and decodes parts, unless they are there. Times and shapes come along where columns need them.
+// load reads and decodes the parts that are not loaded yet. It also loads the times and shapes if a
+// column needs them.
 func (p *Piece) load(ctx context.Context, parts []int) error {
 	if p.source == nil {
 		return nil
@@ -102,7 +104,7 @@ func (p *Piece) load(ctx context.Context, parts []int) error {
 	return nil
 }
 
-// chunks reads the chunks of parts, those that are close to each other at once.
+// chunks reads the chunks of some parts. It reads neighboring parts with one request.
 func (p *Piece) chunks(ctx context.Context, parts []int) (chunks [][]byte, err error) {
 	for len(parts) > 0 {
 		n := 1
@@ -131,7 +133,7 @@ func (p *Piece) chunks(ctx context.Context, parts []int) (chunks [][]byte, err e
 	return chunks, nil
 }
 
-// lexicons returns what columns share with those of other blocks.
+// lexicons returns the templates that the parts share with other blocks, by field.
 func (p *Piece) lexicons(ctx context.Context, parts []int) (map[string]*lexicon, error) {
 	var paths []string
 	for _, i := range parts {
@@ -159,7 +161,7 @@ func (p *Piece) lexicons(ctx context.Context, parts []int) (map[string]*lexicon,
 	return lexicons, err
 }
 
-// missing appends a part unless it is there or in the cache.
+// missing appends part i to parts, unless it is loaded or in the cache.
 func (p *Piece) missing(i int, parts []int) []int {
 	if p.isLoaded[i+2] {
 		return parts
@@ -228,7 +230,7 @@ func (p *Piece) decode(i int, data []byte, lexicons map[string]*lexicon) error {
 	return nil
 }
 
-// rowsOf tells the line of each cell of a column from the lines' shapes.
+// rowsOf computes the line of each cell of a column from the lines' shapes.
 func (p *Piece) rowsOf(column, cells int) []uint16 {
 	has := make([]int, len(p.content.shapes)) // by shape
 	for i := range p.content.shapes {
@@ -264,7 +266,7 @@ func (p *Piece) columnsOf(path string) (found []int) {
 	return found
 }
 
-// between returns the lines in [from, to) of some granules.
+// between returns the lines of some granules whose times are in [from, to).
 func (p *Piece) between(ctx context.Context, from, to int64, granules uint8) (in lines, err error) {
 	inside := from <= p.Min && p.Max < to
 	if !inside {
@@ -280,7 +282,7 @@ func (p *Piece) between(ctx context.Context, from, to int64, granules uint8) (in
 	return in, nil
 }
 
-// match returns the lines of in that match.
+// match returns the subset of in that matches a node.
 func (p *Piece) match(ctx context.Context, node *query.Node, in lines) (out lines, err error) {
 	if in == (lines{}) {
 		return in, nil
@@ -342,7 +344,7 @@ func isCheap(node *query.Node) bool {
 	return node.Op == query.Term && (node.Leaf.Path != "" || node.Leaf.AcceptShape != nil)
 }
 
-// match adds to out the lines of in that have a cell which fulfils a leaf.
+// match adds to out the lines of in that have a cell that matches a leaf.
 func (c *column) match(leaf *query.Leaf, in, out *lines) {
 	if t, ok := c.texts.(*templated); ok && c.ids == nil {
 		c.matchTemplates(t, leaf, in, out)
@@ -350,7 +352,7 @@ func (c *column) match(leaf *query.Leaf, in, out *lines) {
 	}
 	buf := new(scratch)
 	const unknown, no, yes = 0, 1, 2
-	var verdicts []uint8 // by value, where cells share them
+	var verdicts []uint8 // by value, if the column has a dictionary
 	if c.ids != nil {
 		verdicts = make([]uint8, c.len())
 	}
@@ -378,12 +380,13 @@ func (c *column) match(leaf *query.Leaf, in, out *lines) {
 	}
 }
 
-// matchTemplates is match for texts by templates, which mostly say themselves whether a text matches.
+// matchTemplates is match for strings that are encoded by templates. The template usually decides
+// the result, so that the variables need not be decompressed.
 func (c *column) matchTemplates(t *templated, leaf *query.Leaf, in, out *lines) {
 	buf, templates := new(scratch), t.lexicon.matches(leaf)
-	whole := uint32(notAsked) // whether texts match that are kept as they are
-	var having []uint64       // texts with the word of the leaf, as far as
-	var known []*variables    // it was looked for
+	whole := uint32(notAsked) // the verdict for strings that are stored verbatim
+	var having []uint64       // the strings that contain the leaf's word
+	var known []*variables    // the groups of variables that having covers
 	for i, place := range t.of {
 		row := c.row(i)
 		if !in.has(row) || out.has(row) {
@@ -415,10 +418,10 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, in, out *lines) 
 	}
 }
 
-// scratch is room for a text, and for what it says without escapes.
+// scratch holds a value and its unescaped form.
 type scratch struct{ text, plain [512]byte }
 
-// fulfils says whether a value of the column does.
+// fulfils reports whether a value of the column matches a leaf.
 func (c *column) fulfils(leaf *query.Leaf, value int, buf *scratch) bool {
 	text := c.text(value, buf.text[:])
 	if c.field == levelField && len(text) == 0 {

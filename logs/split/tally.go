@@ -12,46 +12,47 @@ import (
 )
 
 const (
-	// GroupsMax is how many groups a Tally may hold.
+	// GroupsMax is the maximum number of groups in a Tally.
 	GroupsMax = 100_000
 
-	namesBytesMax = 32 << 20      // of the values by which it groups
-	pairsMax      = 4 * BlockRows // of two fields' values in a block, whose groups are at hand
+	namesBytesMax = 32 << 20      // the total length of the groups' values
+	pairsMax      = 4 * BlockRows // value pairs of a block whose groups are cached
 )
 
-// ErrGroups: there are more groups than a Tally may hold.
+// ErrGroups means that a Tally has exceeded its limits.
 var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group values", GroupsMax, namesBytesMax>>20)
 
-// Count says what is to be counted.
+// Count describes an aggregation.
 type Count struct {
 	Question
-	Interval int64    // ns; 0: no buckets of time
-	Origin   int64    // where one of the buckets begins, Unix ns
+	Interval int64    // the length of a time bucket in ns, or 0 for none
+	Origin   int64    // the start of any one bucket, in Unix ns
 	By       []string // fields
-	Of       string   // a field whose numbers are summarised; "": none
+	Of       string   // a field whose numbers are summarized, or ""
 }
 
-// Key is a group: the start of its bucket of time, and the JSON texts of its fields' first values, "" for none. Behind the second are those of
-// all further fields, each after a line break, which no JSON text has.
+// Key identifies a group by the start of its time bucket and the first value of each field. A value
+// is JSON, or "" if it is missing. By[1] holds the second and all further values, separated by
+// newlines.
 type Key struct {
 	Time int64
 	By   [2]string
 }
 
-// Tally is what was counted of some blocks. It is used by one goroutine.
+// Tally holds the counts of some blocks. It is not safe for concurrent use.
 type Tally struct {
 	Groups map[Key]*Group
 	Total  int64
 	names  int // bytes of the groups' values
 }
 
-// Group is what was counted of one group.
+// Group holds the count and the numbers of one group.
 type Group struct {
 	Count int64
 	Numbers
 }
 
-// NewTally returns an empty one.
+// NewTally returns an empty Tally.
 func NewTally() *Tally { return &Tally{Groups: map[Key]*Group{}} }
 
 func (t *Tally) group(key Key) (*Group, error) {
@@ -68,7 +69,7 @@ func (t *Tally) group(key Key) (*Group, error) {
 	return g, nil
 }
 
-// Merge adds what another counted, which is not used after that.
+// Merge adds the counts of o, which must not be used afterwards. It fails with ErrGroups.
 func (t *Tally) Merge(o *Tally) error {
 	t.Total += o.Total
 	for key, group := range o.Groups {
@@ -82,7 +83,7 @@ func (t *Tally) Merge(o *Tally) error {
 	return nil
 }
 
-// bucket returns the start of the bucket of time that t is in.
+// bucket returns the start of the time bucket that contains t.
 func (c *Count) bucket(t int64) int64 {
 	if c.Interval == 0 {
 		return 0
@@ -90,7 +91,8 @@ func (c *Count) bucket(t int64) int64 {
 	return t - ((t-c.Origin%c.Interval)%c.Interval+c.Interval)%c.Interval
 }
 
-// Count counts the lines of some granules that match.
+// Count adds the matching lines of some granules to t. It fails if the block cannot be read, or
+// with ErrGroups.
 func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
 	if done, err := p.countAhead(c, t); done || err != nil {
 		return err
@@ -119,7 +121,7 @@ func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) e
 	if err != nil {
 		return err
 	}
-	var groups []*Group // of the bucket, unless it would take longer to forget them for each than to find them
+	var groups []*Group // caches the current bucket's groups, if clearing it is cheap
 	if pairs := len(labels[0].names) * len(labels[1].names); pairs <= pairsMax {
 		groups = make([]*Group, pairs)
 	}
@@ -129,7 +131,7 @@ func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) e
 			return err
 		}
 	}
-	t.Total += int64(in.count()) // only now that nothing can fail: what cannot be read counts nowhere
+	t.Total += int64(in.count()) // after all reads, so that an unreadable block adds nothing
 	in.each(func(row int) {
 		if several {
 			if at := c.bucket(p.content.times[row]); at != bucket {
@@ -160,7 +162,8 @@ func (p *Piece) Count(ctx context.Context, c *Count, granules uint8, t *Tally) e
 	return err
 }
 
-// countAhead counts a block of which every line matches without reading it, if what was counted when it was written is enough.
+// countAhead counts a block without reading it. This is possible if all its lines match and the
+// footer has the necessary counts.
 func (p *Piece) countAhead(c *Count, t *Tally) (done bool, err error) {
 	if c.Root.Op != query.All || c.From > p.Min || p.Max >= c.To || c.Of != "" || len(c.By) > 1 || c.bucket(p.Min) != c.bucket(p.Max) || p.Lines == 0 {
 		return false, nil
@@ -191,9 +194,9 @@ func (p *Piece) countAhead(c *Count, t *Tally) (done bool, err error) {
 	return true, nil
 }
 
-// groupName returns the name in a Key of a field's value, which is given as JSON.
+// groupName returns the form that a field's JSON value has in a Key.
 func groupName(path, value string) string {
-	if value[0] == '[' || value[0] == '{' { // empty, but there may be a line break inside
+	if value[0] == '[' || value[0] == '{' { // it is empty, but may contain a newline
 		return value[:1] + value[len(value)-1:]
 	}
 	if path == levelPath {
@@ -205,7 +208,7 @@ func groupName(path, value string) string {
 // labels are the values of a field in a block's lines.
 type labels struct {
 	names []string // JSON; the first is "", for lines without a value
-	of    []uint16 // by line; nil: all have the first
+	of    []uint16 // an index into names for each line; nil if all are 0
 }
 
 func (l *labels) at(row int) int {
@@ -215,7 +218,7 @@ func (l *labels) at(row int) int {
 	return int(l.of[row])
 }
 
-// with returns the pairs of the values of two fields, as names of one.
+// with combines the values of two fields into one name for each distinct pair.
 func (l *labels) with(o *labels) labels {
 	both, ids := labels{of: make([]uint16, len(l.of))}, map[[2]uint16]uint16{}
 	for row := range l.of {
@@ -270,13 +273,14 @@ func (p *Piece) labels(ctx context.Context, path string) (labels, error) {
 	return l, nil
 }
 
-// numbers returns a field's number in each line, NaN for none; nil for no field.
+// numbers returns each line's number in a field, or NaN if the line has none. It returns nil if
+// path is "".
 func (p *Piece) numbers(ctx context.Context, path string) ([]float64, error) {
 	if path == "" {
 		return nil, nil
 	}
 	found := slices.Repeat([]float64{math.NaN()}, p.Lines)
-	note := func(row int, text []byte) { // a line counts with its first number
+	note := func(row int, text []byte) { // only a line's first number counts
 		if n, err := strconv.ParseFloat(string(text), 64); err == nil && math.IsNaN(found[row]) {
 			found[row] = n
 		}
@@ -310,7 +314,8 @@ func (p *Piece) numbers(ctx context.Context, path string) ([]float64, error) {
 	return found, nil
 }
 
-// first returns a value of the column, or, within a whole line, the scalar at path that counts: one of the least form.
+// first returns a value of the column. For an entire line, it returns the scalar at path that takes
+// precedence (see byForm).
 func (c *column) first(path string, value int) (f form, text []byte, ok bool) {
 	if c.form != whole {
 		text = c.text(value, nil)
@@ -324,8 +329,8 @@ func (c *column) first(path string, value int) (f form, text []byte, ok bool) {
 	return f, text, ok
 }
 
-// byForm returns the columns of a field, so that the first value of a line that is met is the one that counts: a string, or else a number,
-// or else what there is.
+// byForm returns the columns of a field in order of precedence: strings, numbers, and then all
+// other values.
 func (p *Piece) byForm(path string) []int {
 	columns := p.columnsOf(path)
 	slices.SortStableFunc(columns, func(a, b int) int { return cmp.Compare(p.Block.columns[a].form, p.Block.columns[b].form) })

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	pageBytesMax = 32 << 20 // of lines on one page, beyond which it ends early
+	pageBytesMax = 32 << 20 // a page ends early after this many bytes
 
-	widthMax      = 64      // places that are looked at between two looks at the page
-	remoteGap     = 1 << 20 // bytes that may be read for nothing to spare a request over a network
-	remoteAtATime = 32      // requests over a network that are under way for one question
+	widthMax      = 64      // places that a search reads in one round
+	remoteGap     = 1 << 20 // unneeded bytes that may be read to save a network request
+	remoteAtATime = 32      // concurrent network requests for one query
 	localGap      = 16 << 10
 )
 
-// look is one question on its way through the store: what there was when it was asked, and what was looked at.
+// look is a running query. It holds a snapshot of the store, and records what has been read.
 type look struct {
 	store    *Store
 	memory   *split.Memory
@@ -35,8 +35,8 @@ type look struct {
 	cost     split.Cost
 	atATime  int
 	question split.Question
-	share    *share // of the store's turns
-	far      *share // of those at splits
+	share    *share // the query's share of the turns for memory
+	far      *share // its share of the turns for splits
 
 	mu       sync.Mutex
 	coverage Coverage // guarded by mu
@@ -58,7 +58,7 @@ func (s *Store) begin(root *query.Node, from, to int64) *look {
 	return l
 }
 
-// inMemory returns the blocks of generations, and the open one. It needs mu.
+// inMemory returns the blocks of some generations, and the open block. The caller must hold mu.
 func (s *Store) inMemory(generations []*generation) *split.Memory {
 	m := &split.Memory{Cache: s.cache}
 	for _, g := range generations {
@@ -88,7 +88,7 @@ func (s *Store) open(ctx context.Context, about *catalog.Split) (*split.File, er
 	return split.OpenFile(ctx, source, about.Bytes, about.Footer)
 }
 
-// fail notes that a split is missing from the answer.
+// fail records that a split is missing from the result.
 func (l *look) fail(id string, err error) {
 	id = cmp.Or(id, "memory")
 	l.mu.Lock()
@@ -108,7 +108,7 @@ func (l *look) searched(pruned bool) {
 	}
 }
 
-// done returns how much was looked at.
+// done returns the query's coverage.
 func (l *look) done(ctx context.Context) Coverage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,15 +117,15 @@ func (l *look) done(ctx context.Context) Coverage {
 	return l.coverage
 }
 
-// place is a part of the store that may hold lines of interest: a split that was not opened, or a block.
+// place is an unopened split or a block that may contain matches.
 type place struct {
 	min, max int64
-	split    *catalog.Split // that it is, or is in; of memory one without an ID
-	piece    *split.Piece   // nil: the split was not opened
+	split    *catalog.Split // has no ID for a block in memory
+	piece    *split.Piece   // nil for an unopened split
 	granules uint8
 }
 
-// places returns all that may hold lines of the time in question.
+// places returns the blocks in memory and the splits that may contain matches.
 func (l *look) places(ctx context.Context) ([]place, error) {
 	if err := over(ctx); err != nil {
 		return nil, err
@@ -142,7 +142,7 @@ func (l *look) places(ctx context.Context) ([]place, error) {
 	return places, err
 }
 
-// blocks returns the blocks of a set that may hold lines of interest.
+// blocks returns the blocks of a set that may contain matches.
 func (l *look) blocks(ctx context.Context, set split.Set, of *catalog.Split) (places []place, err error) {
 	candidates, err := split.Candidates(ctx, set, l.question.Root)
 	if err != nil {
@@ -173,7 +173,8 @@ func (l *look) expand(ctx context.Context, p place) []place {
 	return nil
 }
 
-// Search returns a page of the lines that match. It looks at blocks in the order of their times, and only as far as it must.
+// Search returns a page of matching lines. It reads blocks in time order, and stops when the page
+// cannot change any more.
 func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
 	defer end()
@@ -200,7 +201,7 @@ func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 		return Found{}, err
 	}
 	var found Found
-	source := "" // "" only if the whole page is in memory
+	source := "" // stays empty if the entire page is in memory
 	for i := range f.rows {
 		source = cmp.Or(source, f.rows[i].Source())
 	}
@@ -212,20 +213,20 @@ func (s *Store) Search(ctx context.Context, q Search) (Found, error) {
 	return found, nil
 }
 
-// finder finds the first lines in the order that is wanted.
+// finder finds the first lines in the requested order.
 type finder struct {
 	*look
 	limit     int
 	ascending bool
 	accept    func(time int64, raw []byte) bool // nil accepts all lines
-	after     *split.Row                        // lines up to this one were on earlier pages; nil: none were
-	places    []place                           // not looked at yet
-	sorted    bool                              // places are, by first
+	after     *split.Row                        // the last line of the previous page, or nil
+	places    []place                           // not read yet
+	sorted    bool                              // places is sorted by first
 	rows      []split.Row
 	rounds    int
 }
 
-// compare orders rows as they are wanted.
+// compare compares rows in the requested order.
 func (f *finder) compare(a, b *split.Row) int {
 	if f.ascending {
 		return a.Compare(b)
@@ -233,7 +234,7 @@ func (f *finder) compare(a, b *split.Row) int {
 	return b.Compare(a)
 }
 
-// first is where a place's lines begin, in that order.
+// first returns a sort key that puts places in the requested order.
 func (f *finder) first(p *place) int64 {
 	if f.ascending {
 		return p.min
@@ -241,7 +242,7 @@ func (f *finder) first(p *place) int64 {
 	return -p.max
 }
 
-// step looks at the places that come first, some at a time; false: nothing can change the page any more.
+// step reads the next few places concurrently. It returns false if the page cannot change any more.
 func (f *finder) step(ctx context.Context) bool {
 	if len(f.places) == 0 || ctx.Err() != nil {
 		return false
@@ -286,8 +287,8 @@ func (f *finder) step(ctx context.Context) bool {
 	return true
 }
 
-// width is how many places are looked at before the page is looked at again: few at first, since the page may be full soon. Over a network
-// all splits are opened together, for each look would take another round.
+// width returns how many places to read in this round. It starts small, because the page may fill
+// soon. Remote splits are opened together, because each round costs a round trip.
 func (f *finder) width(p *place) int {
 	if p.piece == nil && f.store.options.Remote {
 		return widthMax
@@ -312,7 +313,7 @@ func together(workers, n int, do func(worker, i int)) {
 	group.Wait()
 }
 
-// wanted says whether a place may have lines for the page.
+// wanted reports whether a place may contain lines for the page.
 func (f *finder) wanted(p *place) bool {
 	if len(f.rows) <= f.limit {
 		return true
@@ -324,7 +325,7 @@ func (f *finder) wanted(p *place) bool {
 	return p.max >= last
 }
 
-// add adds rows, of which it keeps one more than a page has: that one says that there is a next page.
+// add adds rows to the page. It retains one extra row, which shows that there is a next page.
 func (f *finder) add(rows []split.Row) {
 	for i := range rows {
 		if f.after == nil || f.compare(&rows[i], f.after) > 0 {
@@ -359,7 +360,7 @@ func hitOf(row *split.Row, raw []byte) Hit {
 	return Hit{row.Time, fmt.Sprintf("%016x-%d", row.Writer, row.Number), raw}
 }
 
-// cursorOf names a row, after which the next page begins.
+// cursorOf returns the cursor of the page that starts after a row.
 func cursorOf(row *split.Row) string {
 	data := binary.BigEndian.AppendUint64(nil, uint64(row.Time))
 	data = binary.BigEndian.AppendUint64(data, row.Writer)

@@ -9,47 +9,47 @@ import (
 	"dongne/logs/split"
 )
 
-// What the store refuses, and why.
+// These are the errors with which the store rejects a request.
 var (
-	// ErrBusy: more waits to be written than may; the same batch may succeed in a moment.
+	// ErrBusy means that too many writes are waiting. The same batch may succeed later.
 	ErrBusy = errors.New("too many writes are pending; retry later")
-	// ErrFull: the disk has no space left; nothing of the batch was kept.
+	// ErrFull means that the disk has no space left. No line of the batch was stored.
 	ErrFull = errors.New("the disk is full")
-	// ErrStopped: the store writes nothing more until it is started anew.
+	// ErrStopped means that the store rejects all writes until it is restarted.
 	ErrStopped = errors.New("the store rejects writes until the service is restarted")
-	// ErrKeyReused: the key came before with other lines.
+	// ErrKeyReused means that an earlier batch had the same key and different lines.
 	ErrKeyReused = errors.New("the idempotency key was already used with different lines")
-	// ErrTooLarge: a batch is over BatchBytesMax.
+	// ErrTooLarge means that a batch exceeds BatchBytesMax.
 	ErrTooLarge = errors.New("the batch is too large")
-	// ErrTooMuch: the question asks for more than one answer may hold.
+	// ErrTooMuch means that a query or its result exceeds a limit.
 	ErrTooMuch = errors.New("a limit is exceeded")
-	// ErrOld: a line is older than RETENTION lets it get.
+	// ErrOld means that a line is older than RETENTION allows.
 	ErrOld = errors.New("the line is older than RETENTION allows")
-	// ErrCursor: the cursor is none of this store's.
+	// ErrCursor means that a cursor is malformed.
 	ErrCursor = errors.New("invalid cursor")
 )
 
-// Entry is one line to keep.
+// Entry is a line to store.
 type Entry struct {
 	Line []byte // a JSON object that line.Scan accepts; the store copies it
-	ID   string // "" for none; a line whose ID was seen before is not kept again
-	Old  bool   // Check refused it: it is not kept, and is here since a batch must be the same when it comes again
+	ID   string // optional; a line with a duplicate ID is not stored again
+	Old  bool   // Check rejected it; it is not stored, but helps to identify a retried batch
 }
 
-// Appended says what became of a batch.
+// Appended is the result of storing a batch.
 type Appended struct {
-	Replayed bool   // its key came before with the same entries: nothing was added
-	Seen     []bool // by entry: its ID was there before; nil: none was
-	Untimed  int    // lines that were added and do not say when they were written
+	Replayed bool   // the batch is a retry, so nothing was added
+	Seen     []bool // whether each entry's ID is a duplicate; nil if none is
+	Untimed  int    // the number of added lines that contain no time
 }
 
-// Search asks for lines.
+// Search describes a page of matching lines.
 type Search struct {
 	Query     *query.Query
-	From, To  int64 // Unix ns, To exclusive; both 0: all time
+	From, To  int64 // Unix ns, To exclusive; both 0 for all time
 	Limit     int
 	Ascending bool   // oldest first instead of newest first
-	Cursor    string // Found.Next of the page before; "" for the first page
+	Cursor    string // Found.Next of the previous page, or "" for the first page
 
 	// Accept, if it is not nil, decides which of the query's matches are returned and count
 	// towards Limit. It is called concurrently, also for lines beyond the page, and must follow
@@ -72,12 +72,12 @@ func LineBytes(hits []Hit) (bytes int64) {
 	return bytes
 }
 
-// Cursor names a hit: a page may begin behind it.
+// Cursor returns the cursor of the page that starts after the hit.
 func (h *Hit) Cursor() string {
 	var row split.Row
 	writer, number, _ := strings.Cut(h.ID, "-")
 	row.Time = h.Time
-	row.Writer, _ = strconv.ParseUint(writer, 16, 64) // of this package's own making, as is the next
+	row.Writer, _ = strconv.ParseUint(writer, 16, 64) // hitOf created the ID, so it is valid
 	row.Number, _ = strconv.ParseUint(number, 10, 64)
 	return cursorOf(&row)
 }
@@ -89,57 +89,57 @@ type Found struct {
 	Coverage Coverage
 }
 
-// Coverage says how much of the store an answer rests on.
+// Coverage reports how much of the store a query has read.
 type Coverage struct {
-	Splits    int       `json:"splits"`     // that there are
-	Searched  int       `json:"searched"`   // whose contents were looked at
-	Pruned    int       `json:"pruned"`     // that could hold nothing of interest by their time or index
+	Splits    int       `json:"splits"`     // in the store
+	Searched  int       `json:"searched"`   // whose contents were read
+	Pruned    int       `json:"pruned"`     // that their time range or index ruled out
 	Failed    []Failure `json:"failed"`     // that are damaged or could not be read
 	BytesRead int64     `json:"bytes_read"` // from the storage
 	Gets      int64     `json:"gets"`       // reads of the storage
-	Complete  bool      `json:"complete"`   // nothing failed, and the deadline did not end it early
+	Complete  bool      `json:"complete"`   // no split failed, and the deadline did not pass
 }
 
-// Failure names a split that is missing from an answer.
+// Failure identifies a split that is missing from a result.
 type Failure struct {
 	Split  string `json:"split"`
 	Reason string `json:"reason"`
 }
 
-// Aggregation asks for numbers.
+// Aggregation describes counts and statistics of the matching lines.
 type Aggregation struct {
 	Query       *query.Query
 	From, To    int64     // as in Search
-	Interval    int64     // ns of a bucket of time; 0: no histogram
-	Origin      int64     // where one of the buckets begins, Unix ns; 0: all do at multiples of Interval
+	Interval    int64     // the length of a time bucket in ns, or 0 for none
+	Origin      int64     // the start of any one bucket, in Unix ns
 	By          []string  // fields to group by
-	Of          string    // a field whose numbers are summarised; "" for none
+	Of          string    // a field whose numbers are summarized, or ""
 	Percentiles []float64 // of Of, from 0 to 100
-	Limit       int       // groups in the answer: the largest, or with Interval those of the earliest times
+	Limit       int       // the maximum number of groups: the largest, or with Interval the earliest
 }
 
 // Group is one row of an Aggregated.
 type Group struct {
 	Time          int64    // start of the bucket, Unix ns
-	By            []string // JSON texts of the values; "" where a line has none
+	By            []string // the values as JSON, or "" for a missing value
 	Count         int64
 	Numbers       int64   // lines with a number in Of
-	Min, Max, Sum float64 // of Of; NaN when no line has a number there
+	Min, Max, Sum float64 // of the field Of; NaN if Numbers is 0
 	Percentiles   []float64
 }
 
-// Aggregated answers an Aggregation.
+// Aggregated is the result of an Aggregation.
 type Aggregated struct {
 	Groups   []Group
 	Total    int64 // lines that match
-	Other    int64 // of them in groups beyond the limit
+	Other    int64 // matching lines in groups beyond the limit
 	Coverage Coverage
 }
 
-// Field is a field that lines have.
+// Field describes a field of the stored lines.
 type Field struct {
 	Path  string   `json:"path"`
-	Rows  int64    `json:"rows"`  // values, about
+	Rows  int64    `json:"rows"`  // the approximate number of values
 	Kinds []string `json:"kinds"` // "string", "number", "literal": true, false, null, [] or {}
 }
 
@@ -154,7 +154,7 @@ type SplitInfo struct {
 	Blocks   int    `json:"blocks"`
 }
 
-// Stats are the store's own figures.
+// Stats holds the store's sizes and counters.
 type Stats struct {
 	Lines        int64 `json:"lines"`
 	Bytes        int64 `json:"bytes"`        // of the lines as they were sent
@@ -163,6 +163,6 @@ type Stats struct {
 	MemoryLines  int64 `json:"memory_lines"` // durable in the journal, not in a split yet
 	JournalBytes int64 `json:"journal_bytes"`
 	Published    int64 `json:"published"` // splits, since the start
-	Merged       int64 `json:"merged"`    // splits that went into larger ones, since the start
+	Merged       int64 `json:"merged"`    // splits that were merged into larger ones, since the start
 	Retained     int64 `json:"retained"`  // splits that retention removed, since the start
 }
