@@ -1169,6 +1169,7 @@ paths:
       tags: [Loki]
       x-compatibility: true
       summary: Count the bytes that match a selector, by label
+      description: If 50,000 or more lines match, the sizes are estimated from a sample.
       parameters:
         - name: limit
           in: query
@@ -1824,7 +1825,7 @@ components:
                   stats:
                     type: object
     LokiStats:
-      description: The counts. `chunks` is the number of splits that were read.
+      description: The counts. `chunks` is the number of splits that were read. From 50,000 lines on, `bytes` is an estimate.
       content:
         application/json:
           schema:

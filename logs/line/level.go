@@ -54,15 +54,6 @@ func SyslogLevel(priority int) string {
 // LevelNamed returns the level that a word or a number means, or "" if it has no common meaning.
 func LevelNamed(text string) string { return commonScale.level(text) }
 
-// PossibleLevels returns every level that the value of a level field can mean. For a number, that
-// depends on the other fields of its line. The result may have duplicates and empty strings.
-func PossibleLevels(text string) (levels [messageScale]string) {
-	for s := range messageScale {
-		levels[s] = s.level(text)
-	}
-	return levels
-}
-
 func (s scale) level(text string) string {
 	if text == "" || len(text) > maxLevelBytes {
 		return ""
@@ -154,7 +145,8 @@ func (c LevelCell) Level(raw []byte, cell Cell) string {
 }
 
 // Level returns the level of a line, which is one of Levels, or "" if it has none. candidates is the
-// result of LevelCells.
+// result of LevelCells. Splits store the level, so a change of the rules must also change
+// currentLevels in package split.
 func Level(raw []byte, cells []Cell, candidates []LevelCell) string {
 	for _, candidate := range candidates {
 		if level := candidate.Level(raw, cells[candidate.At]); level != "" {

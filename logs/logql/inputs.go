@@ -1,6 +1,9 @@
 package logql
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Inputs are the parts of an entry, other than its time, that decide which sample it produces.
 type Inputs struct {
@@ -10,32 +13,47 @@ type Inputs struct {
 
 	ReadsJSON bool // a json stage reads the named members of the text, or reports its errors
 	ReadsText bool // another stage reads any part of the text
+	KeepsAll  bool // the sample has all labels, metadata and inferred fields, not only the named ones
 }
 
-// Inputs returns the inputs of a range aggregation. It returns false if the aggregation may depend
-// on the complete entry, because it keeps all labels or has a stage that rewrites the entry.
+// Inputs returns the inputs of a range aggregation. It returns false if the aggregation has a stage
+// that rewrites the entry, and may therefore depend on all of it.
 func (r *RangeAggregation) Inputs() (in Inputs, ok bool) {
-	sampler := NewSampler(r, Env{})
-	if sampler.wantsAll {
-		return Inputs{}, false
+	stages := r.Query.stages
+	usage := labelUsage{names: slices.Clone(r.outerLabels)}
+	if r.Unwrap != nil {
+		stages = slices.Concat(stages, r.Unwrap.stages)
+		usage.names = append(usage.names, r.Unwrap.Label)
 	}
-	in.Names = sampler.wanted
-	in.ReadsText = strings.HasPrefix(r.Op, "bytes_")
+	if r.Grouping != nil {
+		usage.names = append(usage.names, r.Grouping.Labels...)
+	}
+	usage.addStages(stages)
+	for _, name := range usage.names {
+		in.Names = append(in.Names, name, strings.TrimSuffix(name, clashSuffix))
+	}
 	for _, m := range r.Query.Selector {
 		in.Names = append(in.Names, m.Name)
 	}
-	for _, s := range r.Query.stages {
+	in.KeepsAll = NewSampler(r, Env{}).wantsAll
+	in.ReadsText = strings.HasPrefix(r.Op, "bytes_")
+	for _, s := range stages {
 		switch s := s.(type) {
 		case *lineFilter, *logfmtParser, *patternParser, *regexpParser:
 			in.ReadsText = true
 		case jsonParser:
 			in.ReadsJSON = true
+			in.ReadsText = in.ReadsText || in.KeepsAll
 		case jsonPathParser:
 			in.ReadsJSON = true
 			for _, e := range s {
 				in.Names = append(in.Names, e.memberName())
 			}
-		case dropLabels, keepLabels: // They change only the labels that they test.
+		case dropLabels: // It changes only the labels that it tests.
+		case keepLabels:
+			for _, m := range s {
+				in.Names = append(in.Names, m.Name)
+			}
 		default:
 			if !isLabelFilter(s) {
 				return Inputs{}, false

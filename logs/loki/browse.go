@@ -28,42 +28,87 @@ func (g groups) merge(other groups) {
 	}
 }
 
+func (g groups) total() (total size) {
+	for _, s := range g {
+		total.lines += s.lines
+		total.bytes += s.bytes
+	}
+	return total
+}
+
 func (g groups) sortedLabels() []metric.Labels {
 	return slices.SortedFunc(maps.Keys(g), metric.Labels.Compare)
 }
 
-// These are the operations of countLines. Only withBytes has to read the lines' texts, and the
-// sizes of withoutBytes have no meaningful bytes.
-const (
-	withBytes    = "bytes_over_time"
-	withoutBytes = "count_over_time"
-)
+// sizeSampleLines is about how many lines measureLines reads to estimate sizes.
+const sizeSampleLines = 25_000
 
-// countLines groups the lines in the request's time range that match a selector. It groups them by
-// the given labels, or by stream if there are none. op is withBytes or withoutBytes.
-func (r *request) countLines(op, selector string, by ...string) (groups, error) {
+// selectLines describes the lines in the request's time range that match a selector. They are
+// grouped by the given labels, or by stream if there are none.
+func (r *request) selectLines(selector string, by ...string) (sampling, error) {
 	times, err := r.timeRange()
 	if err != nil {
-		return nil, err
+		return sampling{}, err
 	}
 	q, err := parseLogQuery(selector)
 	if err != nil {
-		return nil, err
+		return sampling{}, err
 	}
-	s := sampling{aggregation: &logql.RangeAggregation{Op: op, Query: q}, times: times}
+	s := sampling{aggregation: &logql.RangeAggregation{Op: "count_over_time", Query: q}, times: times}
 	if len(by) > 0 {
 		s.aggregation.Grouping = &logql.Grouping{Labels: slices.Compact(slices.Sorted(slices.Values(by)))}
-		s.needs = needsOf(s.aggregation)
-	} else {
-		s.inferred, err = r.inferLabels(q, times)
-		if err != nil {
-			return nil, err
-		}
-		s.streamsOnly = true
-		s.needs = streamNeeds(s.aggregation, s.inferred)
+		return s, nil
 	}
+	s.streamsOnly = true
+	s.inferred, err = r.inferLabels(q, times)
+	return s, err
+}
+
+// countLines counts the lines of selectLines. The bytes in its result have no meaning.
+func (r *request) countLines(selector string, by ...string) (groups, error) {
+	s, err := r.selectLines(selector, by...)
+	if err != nil {
+		return nil, err
+	}
+	return r.readGroups(s)
+}
+
+// measureLines is countLines with the bytes of each group. Reading a line's text takes many times as
+// long as counting the line, so it estimates the bytes from a sample if there are many lines.
+func (r *request) measureLines(selector string, by ...string) (groups, error) {
+	s, err := r.selectLines(selector, by...)
+	if err != nil {
+		return nil, err
+	}
+	all, err := r.readGroups(s)
+	if err != nil || len(all) == 0 {
+		return all, err
+	}
+	splits := r.splitsScanned
+	s.aggregation.Op = "bytes_over_time"
+	var sampled groups
+	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
+		sampled, err = r.readGroups(s)
+		r.splitsScanned = splits
+		if err != nil || s.oneIn <= 1 {
+			return sampled, err
+		}
+		if len(sampled) > 0 {
+			break
+		}
+	}
+	total := sampled.total()
+	for labels, group := range all {
+		known := cmp.Or(sampled[labels], &total)
+		group.bytes = int64(float64(group.lines) * float64(known.bytes) / float64(known.lines))
+	}
+	return all, nil
+}
+
+// readGroups counts the samples of each group, and adds up their values as its bytes.
+func (r *request) readGroups(s sampling) (groups, error) {
 	var parts []groups
-	err = r.readSamples(s, func() sampleVisitor {
+	err := r.readSamples(s, func() sampleVisitor {
 		part := groups{}
 		parts = append(parts, part)
 		return func(times []int64, s sample) error {
@@ -94,11 +139,24 @@ func (r *request) addLines(g groups, labels []byte, lines, bytesPerLine int64) e
 
 // labels responds with the names of all stream labels.
 func (r *request) labels(w http.ResponseWriter) error {
-	streams, err := r.countLines(withoutBytes, r.form.Get("query"))
+	s, err := r.selectLines(r.form.Get("query"))
 	if err != nil {
 		return err
 	}
 	names := map[string]string{}
+	if !s.aggregation.Query.HasStages() {
+		// An inferred label occurs in the sample, except perhaps for the level. Reading the others
+		// from every line would only multiply the number of groups.
+		for _, name := range s.inferred {
+			names[name] = ""
+		}
+		delete(names, "level")
+		s.inferred = []string{"level"}
+	}
+	streams, err := r.readGroups(s)
+	if err != nil {
+		return err
+	}
 	for labels := range streams {
 		maps.Insert(names, labels.All())
 	}
@@ -108,7 +166,7 @@ func (r *request) labels(w http.ResponseWriter) error {
 // labelValues responds with the values of a label, or of any other field.
 func (r *request) labelValues(w http.ResponseWriter) error {
 	name := r.http.PathValue("name")
-	byValue, err := r.countLines(withoutBytes, r.form.Get("query"), name)
+	byValue, err := r.countLines(r.form.Get("query"), name)
 	if err != nil {
 		return err
 	}
@@ -129,7 +187,7 @@ func (r *request) series(w http.ResponseWriter) error {
 	}
 	all := groups{}
 	for _, selector := range selectors {
-		streams, err := r.countLines(withoutBytes, selector)
+		streams, err := r.countLines(selector)
 		if err != nil {
 			return err
 		}
@@ -145,18 +203,15 @@ func (r *request) series(w http.ResponseWriter) error {
 // stats responds with the number of streams, lines and bytes that match a selector. It reports the
 // splits that it has read as chunks.
 func (r *request) stats(w http.ResponseWriter) error {
-	streams, err := r.countLines(withBytes, r.form.Get("query"))
+	streams, err := r.measureLines(r.form.Get("query"))
 	if err != nil {
 		return err
 	}
-	stats := map[string]int64{
-		"streams": int64(len(streams)), "chunks": int64(r.splitsScanned), "entries": 0, "bytes": 0,
-	}
-	for _, s := range streams {
-		stats["entries"] += s.lines
-		stats["bytes"] += s.bytes
-	}
-	return writeJSON(w, stats)
+	total := streams.total()
+	return writeJSON(w, map[string]int64{
+		"streams": int64(len(streams)), "chunks": int64(r.splitsScanned),
+		"entries": total.lines, "bytes": total.bytes,
+	})
 }
 
 // volume responds with the bytes that match a selector, largest group first. It groups them by
@@ -184,7 +239,7 @@ func (r *request) volume(w http.ResponseWriter) error {
 			by = append(by, matcher.Name)
 		}
 	}
-	sizes, err := r.countLines(withBytes, r.form.Get("query"), by...)
+	sizes, err := r.measureLines(r.form.Get("query"), by...)
 	if err != nil {
 		return err
 	}

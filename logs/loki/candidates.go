@@ -74,7 +74,7 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	}
 	stored := query.InFields(value, func(path string) bool { return record.MayHoldLabel(path, m.Name) })
 	if m.Name == "level" || m.Name == "detected_level" {
-		return anyOf(stored, levelCandidates(m))
+		return anyOf(stored, query.Level(m.Matches))
 	}
 	return stored
 }
@@ -114,26 +114,6 @@ func mayMatchArray(m *logql.Matcher) bool {
 		}
 	}
 	return false
-}
-
-// levelCandidates selects the records whose level may satisfy m. It does not use the index's column
-// of levels, because an earlier version may have filled that by different rules.
-func levelCandidates(m *logql.Matcher) *query.Node {
-	isLevel := func(path string) bool {
-		_, levelFields := line.LevelCells([]string{path})
-		return levelFields > 0
-	}
-	isMessage := func(path string) bool {
-		cells, levelFields := line.LevelCells([]string{path})
-		return len(cells) > levelFields
-	}
-	isWanted := func(level string) bool { return m.Matches([]byte(level)) }
-	named := satisfies(func(value []byte) bool {
-		levels := line.PossibleLevels(string(value))
-		return slices.ContainsFunc(levels[:], isWanted)
-	})
-	inMessage := satisfies(func(value []byte) bool { return isWanted(line.LevelIn(value)) })
-	return anyOf(query.InFields(named, isLevel), query.InFields(inMessage, isMessage))
 }
 
 // textCandidates selects the records whose text may contain a literal. The index has only the paths

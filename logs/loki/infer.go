@@ -73,7 +73,7 @@ type fieldValues struct {
 
 func (s fieldSample) add(fields []record.Label) {
 	for _, field := range fields {
-		if json.Valid(field.Value) { // a number or a Boolean
+		if len(field.Value) == 0 || json.Valid(field.Value) { // empty, a number or a Boolean
 			continue
 		}
 		f := s[string(field.Name)]

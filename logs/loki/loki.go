@@ -43,7 +43,7 @@ const (
 // Engine is the part of a store that this package uses.
 type Engine interface {
 	Search(context.Context, store.Search) (store.Found, error)
-	ScanValues(ctx context.Context, scan store.Scan, needed func(blank []byte) []bool,
+	ScanValues(ctx context.Context, scan store.Scan,
 		newVisitor func() func(times []int64, raw []byte) error) (store.Coverage, error)
 	Tail(ctx context.Context, q *query.Query, last string,
 		emit func(hits []store.Hit, at string, reset bool) error) error

@@ -149,10 +149,10 @@ func (e hookedEngine) Search(ctx context.Context, search store.Search) (store.Fo
 }
 
 func (e hookedEngine) ScanValues(
-	ctx context.Context, scan store.Scan, needed func([]byte) []bool,
+	ctx context.Context, scan store.Scan,
 	newVisitor func() func([]int64, []byte) error,
 ) (store.Coverage, error) {
-	_, err := e.Engine.ScanValues(ctx, scan, needed, newVisitor)
+	_, err := e.Engine.ScanValues(ctx, scan, newVisitor)
 	return e.coverage, err
 }
 

@@ -2,6 +2,7 @@ package loki
 
 import (
 	"bytes"
+	"sync/atomic"
 
 	"dongne/logs/logql"
 	"dongne/logs/logql/metric"
@@ -10,8 +11,8 @@ import (
 )
 
 const (
-	maxCacheBytes   = 1 << 20 // of the samples that one worker remembers
-	cacheEntryBytes = 96      // in addition to the record and the labels
+	maxCacheBytes   = 16 << 20 // of the samples that all workers of a scan remember
+	cacheEntryBytes = 96       // in addition to the record and the labels
 )
 
 // sample is the result of a pipeline for one record.
@@ -28,19 +29,23 @@ type sampling struct {
 	covers      func(time int64) bool // selects times within the range; nil selects all
 	inferred    []string              // see inferLabels
 	streamsOnly bool                  // samples have only their stream labels
-
-	// needs lists everything that a sample depends on. If it is nil, a sample may depend on the
-	// complete record and on its time.
-	needs *record.Needs
+	oneIn       int                   // see store.Scan
 }
 
-// needsOf returns the needs of an aggregation, or nil if they are not known.
-func needsOf(aggregation *logql.RangeAggregation) *record.Needs {
-	inputs, ok := aggregation.Inputs()
+// needs returns everything that a sample depends on, or nil if it may depend on the complete record
+// and on its time.
+func (s *sampling) needs() *record.Needs {
+	inputs, ok := s.aggregation.Inputs()
 	if !ok {
 		return nil
 	}
-	return &record.Needs{Names: inputs.Names, ReadsJSON: inputs.ReadsJSON, ReadsText: inputs.ReadsText}
+	return &record.Needs{
+		Names:         inputs.Names,
+		Inferred:      s.inferred,
+		ReadsJSON:     inputs.ReadsJSON,
+		ReadsText:     inputs.ReadsText,
+		ReadsMetadata: inputs.KeepsAll && !s.streamsOnly,
+	}
 }
 
 // sampleVisitor receives a sample and its times, of which at least the first is covered.
@@ -54,15 +59,19 @@ func (r *request) readSamples(s sampling, newVisitor func() sampleVisitor) error
 	if s.times.from == s.times.to { // The store would take 0 to 0 to mean all time.
 		return nil
 	}
-	var needed func(blank []byte) []bool
-	if s.needs != nil {
-		needed = s.needs.Scalars
+	scan := store.Scan{
+		Query: candidates(s.aggregation.Query), From: s.times.from, To: s.times.to, OneIn: s.oneIn,
 	}
-	scan := store.Scan{Query: candidates(s.aggregation.Query), From: s.times.from, To: s.times.to}
-	coverage, err := r.server.engine.ScanValues(r.http.Context(), scan, needed,
+	needs := s.needs()
+	if needs != nil {
+		scan.Needed = needs.Scalars
+	}
+	var cachedBytes atomic.Int64
+	coverage, err := r.server.engine.ScanValues(r.http.Context(), scan,
 		func() func([]int64, []byte) error {
-			reader := newReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
-			worker := &sampler{sampling: s, reader: reader, visit: newVisitor()}
+			worker := &sampler{sampling: s, needs: needs, visit: newVisitor()}
+			worker.reader = newReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
+			worker.allCacheBytes = &cachedBytes
 			return worker.read
 		})
 	if err != nil {
@@ -75,11 +84,13 @@ func (r *request) readSamples(s sampling, newVisitor func() sampleVisitor) error
 // sampler turns the records of one worker into samples.
 type sampler struct {
 	sampling
-	reader     *reader
-	visit      sampleVisitor
-	labels     []byte
-	cache      map[string]sample // by record
-	cacheBytes int
+	needs         *record.Needs
+	reader        *reader
+	visit         sampleVisitor
+	labels        []byte
+	cache         map[string]sample // by record
+	cacheBytes    int64
+	allCacheBytes *atomic.Int64 // of all workers
 }
 
 // read visits the samples of a record that occurs at the given times.
@@ -114,11 +125,12 @@ func (s *sampler) lookUp(time int64, raw []byte) (sample, error) {
 		return cached, nil
 	}
 	result, err := s.evaluate(time, raw)
-	size := cacheEntryBytes + len(raw) + len(result.labels)
-	if err != nil || size > maxCacheBytes {
+	if err != nil {
 		return result, err
 	}
-	if s.cache == nil || s.cacheBytes+size > maxCacheBytes {
+	size := int64(cacheEntryBytes + len(raw) + len(result.labels))
+	if s.allCacheBytes.Add(size) > maxCacheBytes || s.cache == nil {
+		s.allCacheBytes.Add(-s.cacheBytes)
 		s.cache, s.cacheBytes = map[string]sample{}, 0
 	}
 	result.labels = bytes.Clone(result.labels)
@@ -140,17 +152,4 @@ func (s *sampler) evaluate(time int64, raw []byte) (sample, error) {
 		}
 	}
 	return sample{true, s.labels, s.reader.pipeline.Value()}, nil
-}
-
-// streamNeeds returns the needs of an aggregation without a by clause, if only the stream labels of
-// its samples are used. It returns nil if the query has stages.
-func streamNeeds(aggregation *logql.RangeAggregation, inferred []string) *record.Needs {
-	if aggregation.Query.HasStages() {
-		return nil
-	}
-	ungrouped := *aggregation
-	ungrouped.Grouping = &logql.Grouping{}
-	needs := needsOf(&ungrouped)
-	needs.Inferred = inferred
-	return needs
 }

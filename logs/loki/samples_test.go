@@ -35,7 +35,8 @@ func (g generator) aggregation(raw []byte) string {
 		fmt.Sprintf("sum by (%s) (count_over_time(%s [1h]))", by, query),
 		fmt.Sprintf("sum by (%s) (count_over_time(%s [1h]))", by, query),
 		fmt.Sprintf("sum by (%s) (bytes_over_time(%s [1h]))", by, query),
-		fmt.Sprintf(`sum by (%s) (sum_over_time(%s | unwrap status | __error__="" [1h]))`, by, query))
+		fmt.Sprintf(`sum by (%s) (sum_over_time(%s | unwrap status %s | __error__="" [1h]))`,
+			by, query, pick(g, "", "", `|= "pay"`, "| json", "| logfmt")))
 }
 
 // TestSamplesMatchPlainEvaluation compares readSamples, which skips columns and reuses samples,
@@ -59,11 +60,9 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 			}
 			s := sampling{times: timeRange{-1 << 62, 1 << 62}}
 			s.aggregation = expr.(*logql.VectorAggregation).Operand.(*logql.RangeAggregation)
-			s.needs = needsOf(s.aggregation)
-			if g.IntN(8) == 0 {
-				s.aggregation.Grouping = nil
-				s.inferred, s.streamsOnly = []string{"app", "level"}, true
-				s.needs = streamNeeds(s.aggregation, s.inferred)
+			if g.IntN(4) == 0 {
+				s.aggregation.Grouping = pick(g, nil, &logql.Grouping{Without: true, Labels: []string{"host"}})
+				s.inferred, s.streamsOnly = []string{"app", "level"}, g.IntN(2) == 0
 			}
 			want, wantErrors := plainSamples(s, found.Hits)
 			got, err := collectSamples(r, s)
@@ -76,7 +75,7 @@ func TestSamplesMatchPlainEvaluation(t *testing.T) {
 			if !slices.Equal(want, got) {
 				t.Fatalf("seed %d: %s (-want +got):\n%s", seed, text, cmp.Diff(want, got))
 			}
-			if s.needs != nil && len(want) > 0 {
+			if s.needs() != nil && len(want) > 0 {
 				shortened++
 			}
 		}

@@ -41,16 +41,18 @@ func Shape(accept func(blank []byte) bool) *Node {
 	return newTerm(Leaf{test: satisfies, AcceptShape: accept})
 }
 
-// Matches returns a term that matches the values that contain a match of pattern. If path is "",
-// it skips the fields in except.
-func Matches(path string, pattern *regexp.Regexp, except ...string) *Node {
-	term := newTerm(Leaf{Path: path, test: matches, pattern: pattern, low: bound{text: pattern.String()}})
-	if path != "" || len(except) == 0 {
-		return term
-	}
-	return InFields(term, func(path string) bool {
-		return !isTimeField(path) && !slices.Contains(except, path)
-	})
+// Level returns a term that selects candidates by the level of their line (see line.Level). Where
+// that is not available, the term matches every line, so never negate it. accept is not called for
+// lines without a level, and must be deterministic and safe for concurrent use.
+func Level(accept func(level []byte) bool) *Node {
+	term := Satisfies("", func(_ line.Kind, level []byte) bool { return accept(level) })
+	term.Leaf.IsLevel = true
+	return term
+}
+
+// Matches returns a term that matches the values that contain a match of pattern.
+func Matches(path string, pattern *regexp.Regexp) *Node {
+	return newTerm(Leaf{Path: path, test: matches, pattern: pattern, low: bound{text: pattern.String()}})
 }
 
 // InFields returns a copy of a term that tests every stored field for which include returns true,

@@ -16,6 +16,8 @@ type Leaf struct {
 
 	// AcceptShape is set only by [Shape]. Such a leaf tests no values.
 	AcceptShape func(blank []byte) bool
+	// IsLevel is set only by [Level]. Such a leaf tests the line's level instead of its values.
+	IsLevel bool
 
 	phrases []phrase         // for finds; one of them must match
 	first   map[uint32][]int // for long lists: the phrases by the hash of their first word
@@ -57,6 +59,14 @@ const phrasesLinear = 10
 
 // Exists reports whether the leaf tests only that the field is present.
 func (l *Leaf) Exists() bool { return l.test == exists }
+
+// Substring returns the text of a leaf from [Contains], and "" for any other leaf.
+func (l *Leaf) Substring() string {
+	if l.test != contains {
+		return ""
+	}
+	return l.low.text
+}
 
 // About reports whether the leaf applies to the values of a field.
 func (l *Leaf) About(path string) bool {

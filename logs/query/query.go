@@ -118,7 +118,7 @@ func (n *Node) match(row, named []Cell) bool {
 	case Not:
 		return !n.Kids[0].match(row, named)
 	case Term:
-		if n.Leaf.AcceptShape != nil {
+		if n.Leaf.AcceptShape != nil || n.Leaf.IsLevel {
 			return true
 		}
 		for i := range row {

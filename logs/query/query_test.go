@@ -257,7 +257,7 @@ func TestBuild(t *testing.T) {
 		node *Node
 		want bool
 	}{
-		{Matches("", regexp.MustCompile("^pay$")), true}, {Matches("", regexp.MustCompile("pay"), "app"), false}, {Matches("", regexp.MustCompile("P"), "app"), true},
+		{Matches("", regexp.MustCompile("^pay$")), true}, {Matches("", regexp.MustCompile("^paid")), false},
 		{Matches("msg", regexp.MustCompile("pay")), false}, {Matches("app", regexp.MustCompile("pay")), true}, {Has("app"), true}, {Has("host"), false},
 	} {
 		if got := (&Query{test.node}).MatchRow(row); got != test.want {

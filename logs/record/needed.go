@@ -10,28 +10,32 @@ import (
 
 // Needs lists the parts of an [Entry] that a reader uses, besides its labels.
 type Needs struct {
-	Names     []string // of metadata, of fields, and of the members of a JSON text
-	Inferred  []string // further names, for records without labels
-	ReadsJSON bool     // the reader parses the text as JSON, but uses only the named members
-	ReadsText bool     // the reader uses any part of the text
+	Names         []string // of metadata, of fields, and of the members of a JSON text
+	Inferred      []string // further names, for records without labels
+	ReadsJSON     bool     // the reader parses the text as JSON, but uses only the named members
+	ReadsText     bool     // the reader uses any part of the text
+	ReadsMetadata bool     // the reader uses all metadata
 }
 
-// Scalars reports for each scalar of a record whether the reader may depend on its value. The
-// result is the same for all records that differ only in their scalars, and errs towards true.
-func (n Needs) Scalars(raw []byte) []bool {
+// Scalars reports for each scalar of a record whether the reader may depend on its value, and
+// whether it may depend on the record's level. The result is the same for all records that differ
+// only in their scalars, and errs towards true.
+func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 	e := new(Viewer).View(raw)
 	e.scan()
 	// A blank label may stand for {}, which is no label.
 	if !slices.ContainsFunc(e.Labels, func(l Label) bool { return l.Value != nil }) {
 		n.Names = slices.Concat(n.Names, n.Inferred)
 	}
-	needed := make([]bool, len(e.cells))
+	needed = make([]bool, len(e.cells))
 	for i, cell := range e.cells {
 		section := bytes.Count(raw[:cell.Start], []byte{separator})
 		switch {
 		case cell.Kind != line.String && cell.Kind != line.Number:
 			needed[i] = true // [] and {} are part of the structure.
 		case section == labelsSection && hasSections(raw):
+			needed[i] = true
+		case section == metadataSection && hasSections(raw) && n.ReadsMetadata:
 			needed[i] = true
 		case int(cell.Start) < e.textEnd:
 			needed[i] = n.ReadsText || n.ReadsJSON
@@ -40,12 +44,7 @@ func (n Needs) Scalars(raw []byte) []bool {
 		}
 		needed[i] = needed[i] || n.mayName(e.shape.paths[i])
 	}
-	if slices.Contains(n.Names, "level") || slices.Contains(n.Names, "detected_level") {
-		for _, cell := range e.shape.levelCells {
-			needed[cell.At] = true
-		}
-	}
-	return needed
+	return needed, slices.Contains(n.Names, "level") || slices.Contains(n.Names, "detected_level")
 }
 
 // mayName reports whether a name may refer to the value at path, or to an array or object that

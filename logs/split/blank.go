@@ -9,6 +9,14 @@ import (
 // blank returns the text that stands for any scalar of this form in a blank line.
 func (f form) blank() string { return [...]string{quoted: "", number: "0", literal: "null"}[f] }
 
+// blankLines returns the blank line of each shape. The shapes must be loaded.
+func (p *Piece) blankLines() [][]byte {
+	for i := len(p.blanks); i < len(p.content.shapes); i++ {
+		p.blanks = append(p.blanks, p.blankLine(&p.content.shapes[i]))
+	}
+	return p.blanks
+}
+
 // blankLine returns the blank line of a shape, or nil for the shape of lines that are stored entire.
 func (p *Piece) blankLine(s *shape) []byte {
 	blank := make([]byte, 0, 256)
@@ -29,8 +37,7 @@ func (p *Piece) matchShapes(ctx context.Context, leaf *query.Leaf, in lines) (ou
 		return out, err
 	}
 	accepted := make([]bool, len(p.content.shapes))
-	for i := range accepted {
-		blank := p.blankLine(&p.content.shapes[i])
+	for i, blank := range p.blankLines() {
 		accepted[i] = blank == nil || leaf.AcceptShape(blank)
 	}
 	in.each(func(row int) {

@@ -166,16 +166,6 @@ func (l *ints) all() []int64 {
 	return values
 }
 
-// ids are numbers of values in a dictionary, by cell.
-type ids struct {
-	data     []byte
-	width, n int
-	values   int
-}
-
-// at returns the value of a cell.
-func (l *ids) at(i int) int { return min(int(bitsAt(l.data, i*l.width, l.width)), l.values-1) }
-
 // bitsAt reads a number of width bits; beyond the end of data there are zeros.
 func bitsAt(data []byte, at, width int) uint64 {
 	r := bitReader{data, at}

@@ -1,21 +1,47 @@
 package split
 
 import (
+	"context"
 	"strings"
 
 	"dongne/logs/line"
+	"dongne/logs/query"
 )
 
-// levelField is the column of the lines' levels (line.Level), "" for none, which is the first of a block and in no shape. Its name is no JSON text.
-// The field level is about it, too. In splits of the first version it is derived: see addLevelColumn.
+// levelField is the column with each line's level (line.Level), or "" if the line has none. It
+// belongs to no shape, and its name is not valid in JSON. A query for the field level also reads
+// it. Splits of the first version lack it; see addLevelColumn.
 var levelField = field{"\xfe", quoted}
 
 const (
-	levelColumn = 0       // its place in a block that was made here
-	levelPath   = "level" // the field that asks for it
+	levelColumn = 0       // its number, unless it is derived
+	levelPath   = "level" // the field name under which queries see it
+
+	// currentLevels is set in the letters of a level column that was filled by the current rules of
+	// line.Level. Earlier versions ignore the bit. If the rules change, use the next higher bit.
+	currentLevels = 1 << 26
 )
 
-// levelName returns a value of the field level as the column would have it, both as JSON; "" for "".
+// hasCurrentLevels reports whether the level column agrees with line.Level.
+func (p *Piece) hasCurrentLevels() bool {
+	columns := p.Block.columns
+	return p.source == nil || len(columns) > 0 && columns[levelColumn].has&currentLevels != 0
+}
+
+// matchLevels returns the lines of in that a term from query.Level matches.
+func (p *Piece) matchLevels(ctx context.Context, leaf *query.Leaf, in lines) (out lines, err error) {
+	if !p.hasCurrentLevels() {
+		return in, nil
+	}
+	if err := p.load(ctx, []int{levelColumn}); err != nil {
+		return out, err
+	}
+	p.content.columns[levelColumn].match(leaf, &in, &out)
+	return out, nil
+}
+
+// levelName normalizes a value of the field level, like the level column. The value and the result
+// are JSON, except that the result for an empty string is "".
 func levelName(text string) string {
 	if level := line.LevelNamed(strings.Trim(text, `"`)); level != "" {
 		return `"` + level + `"`
@@ -26,14 +52,14 @@ func levelName(text string) string {
 	return text
 }
 
-// levelCounts returns how many lines have each level, if that was counted for all of them when the block was written.
+// levelCounts returns the number of lines with each level, or nil if the footer lacks any of them.
 func (p *Piece) levelCounts() []valueCount {
 	columns := p.columnsOf(levelPath)
 	c := &p.Block.columns[columns[0]]
 	counts := make([]valueCount, 0, len(c.counts))
 	for _, value := range c.counts {
 		if value.text = levelName(value.text); value.text == "" && len(columns) > 1 {
-			return nil // another column may say what is no level
+			return nil // a field may hold a value that is not a known level
 		}
 		counts = append(counts, value)
 	}

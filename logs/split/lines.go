@@ -3,31 +3,47 @@ package split
 import (
 	"context"
 	"slices"
+
+	"dongne/logs/line"
 )
 
 const (
 	maxNeededShapes = 256 // results of Needed that a LineReader remembers
 	shapeBits       = 16  // of a group's key
+	slotBits        = 12  // of a position in the hash table, which must have more slots than BlockRows
 )
+
+// Needed lets a reader skip columns. Given a blank line (see query.Shape), it returns whether each
+// scalar of such lines is needed, and whether their level is. Other scalars may be left blank. If
+// the level is needed, a message that is not may be replaced by a text with the same level.
+type Needed func(blank []byte) (scalars []bool, level bool)
 
 // LineReader reconstructs the matching lines of one block after another. It is not safe for
 // concurrent use.
 type LineReader struct {
-	// Needed, if it is not nil, lets the reader skip columns. Given a blank line (see query.Shape),
-	// it returns whether each scalar of such lines is needed. Other scalars may be left blank.
-	Needed func(blank []byte) []bool
+	Needed Needed // if nil, all scalars are needed
 
-	needed  map[string][]bool // by blank line
+	uses    map[string][]use // by blank line
 	block   *content
 	matches lines
 	recipes []*recipe // by shape; nil if no match has the shape
 	line    []byte
 	groups  []lineGroup
-	byKey   map[uint64]int // positions in groups
+	table   [1 << slotBits]uint16 // 1 + a position in groups, by the hash of its key; 0 if free
 }
+
+// use is how a reader uses a scalar.
+type use uint8
+
+const (
+	unused use = iota
+	usedAsValue
+	usedAsLevel // the scalar is a message, of which only the level matters
+)
 
 // lineGroup is a line that several rows of a block may have in common.
 type lineGroup struct {
+	key    uint64
 	recipe *recipe
 	row    int
 	times  []int64
@@ -47,53 +63,86 @@ func (r *LineReader) Open(ctx context.Context, p *Piece, q *Question, granules u
 	used := make([]bool, len(p.content.shapes))
 	matches.each(func(row int) { used[p.shapeOf[row]] = true })
 
-	needed := make([][]bool, len(used))
+	sources := make([][]int, len(used))
 	var columns []int
 	for id := range used {
-		if !used[id] {
-			continue
-		}
-		needed[id] = r.neededScalars(p, &p.content.shapes[id])
-		for i, column := range p.content.shapes[id].columns {
-			if needed[id][i] {
-				columns = append(columns, column)
-			}
+		if used[id] {
+			sources[id] = r.sources(p, id)
+			columns = append(columns, sources[id]...)
 		}
 	}
+	slices.Sort(columns)
+	columns = slices.DeleteFunc(slices.Compact(columns), func(c int) bool { return c == noColumn })
 	if err := p.load(ctx, columns); err != nil {
 		return err
 	}
 	r.recipes = make([]*recipe, len(used))
 	for id := range used {
 		if used[id] {
-			r.recipes[id] = newRecipe(p, &p.content.shapes[id], needed[id])
+			r.recipes[id] = newRecipe(p, &p.content.shapes[id], sources[id])
 		}
 	}
 	r.block, r.matches = &p.content, matches
 	return nil
 }
 
-// neededScalars returns whether each scalar of a shape is needed.
-func (r *LineReader) neededScalars(p *Piece, s *shape) []bool {
-	blank := p.blankLine(s)
-	if r.Needed == nil || blank == nil {
-		return slices.Repeat([]bool{true}, len(s.columns))
+// sources returns the column to read for each scalar of a shape, or noColumn to leave it blank.
+func (r *LineReader) sources(p *Piece, shape int) []int {
+	columns := p.content.shapes[shape].columns
+	if r.Needed == nil || p.blankLines()[shape] == nil {
+		return columns
 	}
-	needed, ok := r.needed[string(blank)]
-	if !ok {
-		if r.needed == nil || len(r.needed) == maxNeededShapes {
-			r.needed = map[string][]bool{}
+	sources := slices.Clone(columns)
+	for i, use := range r.usesOf(p, shape) {
+		switch {
+		case use == unused:
+			sources[i] = noColumn
+		case use == usedAsLevel && p.hasCurrentLevels():
+			sources[i] = levelColumn
 		}
-		needed = r.Needed(blank)
-		r.needed[string(blank)] = needed
 	}
-	return needed
+	return sources
+}
+
+// usesOf returns the use of each scalar of a shape.
+func (r *LineReader) usesOf(p *Piece, shape int) []use {
+	blank := p.blankLines()[shape]
+	if uses, ok := r.uses[string(blank)]; ok {
+		return uses
+	}
+	columns := p.content.shapes[shape].columns
+	scalars, level := r.Needed(blank)
+	uses := make([]use, len(columns))
+	if level {
+		var paths []string
+		for _, column := range columns {
+			paths = append(paths, p.Block.columns[column].path)
+		}
+		cells, levelFields := line.LevelCells(paths)
+		for i, cell := range cells {
+			uses[cell.At] = usedAsValue
+			if i >= levelFields && p.Block.columns[columns[cell.At]].form == quoted {
+				uses[cell.At] = usedAsLevel
+			}
+		}
+	}
+	for i := range uses {
+		if scalars[i] {
+			uses[i] = usedAsValue
+		}
+	}
+	if r.uses == nil || len(r.uses) == maxNeededShapes {
+		r.uses = map[string][]use{}
+	}
+	r.uses[string(blank)] = uses
+	return uses
 }
 
 // Each calls visit with the lines that Open found, and stops at the first error. It may pass
 // identical lines in one call, with the time of each. The arguments are valid until visit returns.
 func (r *LineReader) Each(visit func(times []int64, raw []byte) error) (err error) {
-	r.groups, r.byKey = r.groups[:0], map[uint64]int{}
+	r.groups = r.groups[:0]
+	clear(r.table[:])
 	r.matches.each(func(row int) {
 		shape := r.block.shapeOf[row]
 		recipe := r.recipes[shape]
@@ -112,15 +161,29 @@ func (r *LineReader) Each(visit func(times []int64, raw []byte) error) (err erro
 	return err
 }
 
+// addToGroup adds a row to the group with a key. It runs for every line, and a map would take about
+// as long as all other work on the line.
 func (r *LineReader) addToGroup(key uint64, recipe *recipe, row int) {
-	i, ok := r.byKey[key]
-	if !ok {
-		i = len(r.groups)
-		r.byKey[key] = i
-		r.groups = slices.Grow(r.groups, 1)[:i+1]
-		r.groups[i] = lineGroup{recipe, row, r.groups[i].times[:0]} // reuses an earlier block's memory
+	slot := scatter(key) >> (64 - slotBits)
+	for r.table[slot] != 0 && r.groups[r.table[slot]-1].key != key {
+		slot = (slot + 1) % uint64(len(r.table))
 	}
-	r.groups[i].times = append(r.groups[i].times, r.block.times[row])
+	if r.table[slot] == 0 {
+		i := len(r.groups)
+		r.groups = slices.Grow(r.groups, 1)[:i+1]
+		r.groups[i] = lineGroup{key, recipe, row, r.groups[i].times[:0]} // reuses an earlier block's memory
+		r.table[slot] = uint16(i + 1)
+	}
+	group := &r.groups[r.table[slot]-1]
+	group.times = append(group.times, r.block.times[row])
+}
+
+// scatter returns a number whose high bits are a hash of n (Fibonacci hashing).
+func scatter(n uint64) uint64 { return n * 0x9e3779b97f4a7c15 }
+
+// IsSampled reports whether a block belongs to a fixed sample of about one in n blocks.
+func (b *Block) IsSampled(n int) bool {
+	return scatter(scatter(uint64(b.Min))^uint64(b.Max)^uint64(b.Bytes))>>32%uint64(n) == 0
 }
 
 // Filter returns the rows whose lines are accepted, in the memory of rows. A line is valid only

@@ -19,6 +19,7 @@ type Piece struct {
 
 	content  // the parts that have been loaded; complete for an open block
 	isLoaded []bool
+	blanks   [][]byte // by shape; see blankLines
 }
 
 // piece returns a snapshot of an open block.
@@ -274,6 +275,12 @@ func (p *Piece) between(ctx context.Context, from, to int64, granules uint8) (in
 			return in, err
 		}
 	}
+	if inside && granules == everywhere {
+		for i := 0; i < p.Lines; i += 64 {
+			in[i/64] = 1<<min(64, p.Lines-i) - 1
+		}
+		return in, nil
+	}
 	for i := range p.Lines {
 		if granules>>(i/GranuleRows)&1 == 1 && (inside || from <= p.content.times[i] && p.content.times[i] < to) {
 			in.add(i)
@@ -324,6 +331,9 @@ func (p *Piece) match(ctx context.Context, node *query.Node, in lines) (out line
 	}
 	if node.Leaf.AcceptShape != nil {
 		return p.matchShapes(ctx, node.Leaf, in)
+	}
+	if node.Leaf.IsLevel {
+		return p.matchLevels(ctx, node.Leaf, in)
 	}
 	letters := node.Leaf.Letters()
 	columns := slices.DeleteFunc(p.columnsOf(node.Leaf.Path), func(i int) bool {
@@ -387,6 +397,7 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, in, out *lines) 
 	whole := uint32(notAsked) // the verdict for strings that are stored verbatim
 	var having []uint64       // the strings that contain the leaf's word
 	var known []*variables    // the groups of variables that having covers
+	overlaps := map[*variables]uint32{}
 	for i, place := range t.of {
 		row := c.row(i)
 		if !in.has(row) || out.has(row) {
@@ -398,6 +409,14 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, in, out *lines) 
 		} else if whole == notAsked {
 			whole = t.matchesWhole(leaf)
 			matches = whole
+		}
+		if matches == ifOverlaps {
+			t.once.Do(t.group)
+			group := t.groups[place].in
+			if _, ok := overlaps[group]; !ok {
+				overlaps[group] = group.mayOverlap(leaf.Substring())
+			}
+			matches = overlaps[group]
 		}
 		if matches == ifGiven {
 			t.once.Do(t.group)

@@ -4,6 +4,7 @@ package split
 type recipe struct {
 	steps   []step
 	suffix  []byte
+	keyBits int
 	hasKeys bool // every step has a dictionary, and their indexes fit into a key
 }
 
@@ -15,31 +16,47 @@ type step struct {
 	cursor int // the first cell of the previous line
 }
 
-// newRecipe returns the recipe for a shape, which leaves the scalars that are not needed blank. The
-// columns of the other scalars must be loaded.
-func newRecipe(p *Piece, s *shape, needed []bool) *recipe {
-	r := &recipe{hasKeys: true}
-	repeats := make([]int, len(p.Block.columns))
-	keyBits := shapeBits
-	for i, number := range s.columns {
+// noColumn is the source of a scalar that is left blank.
+const noColumn = -1
+
+// newRecipe returns the recipe for a shape. sources has the column to read for each scalar, which
+// must be loaded, or noColumn.
+func newRecipe(p *Piece, s *shape, sources []int) *recipe {
+	r := &recipe{hasKeys: true, suffix: make([]byte, 0, 512)}
+	for i, source := range sources {
 		r.suffix = append(r.suffix, s.pieces.text(s.first+i, nil)...)
-		switch c := p.content.columns[number]; {
-		case !needed[i]:
-			r.suffix = append(r.suffix, p.Block.columns[number].form.blank()...)
-		case c.len() == 1:
-			r.suffix = append(r.suffix, c.text(0, nil)...)
-		default:
-			r.steps = append(r.steps, step{prefix: r.suffix, column: c, repeat: repeats[number]})
-			r.suffix = nil
-			if c.ids != nil {
-				keyBits += c.ids.width
+		switch source {
+		case noColumn:
+			r.suffix = append(r.suffix, p.Block.columns[s.columns[i]].form.blank()...)
+		case s.columns[i]:
+			repeat := 0
+			for _, earlier := range s.columns[:i] {
+				if earlier == source {
+					repeat++
+				}
 			}
-			r.hasKeys = r.hasKeys && c.ids != nil && keyBits <= 64
+			r.addColumn(p.content.columns[source], repeat)
+		default: // The level column replaces a message. line.LevelIn recognizes "error:".
+			r.addColumn(p.content.columns[source], 0)
+			r.suffix = append(r.suffix, ':')
 		}
-		repeats[number]++
 	}
 	r.suffix = append(r.suffix, s.pieces.text(s.first+len(s.columns), nil)...)
 	return r
+}
+
+// addColumn adds a step, unless the column has only one value.
+func (r *recipe) addColumn(c *column, repeat int) {
+	if c.len() == 1 {
+		r.suffix = append(r.suffix, c.text(0, nil)...)
+		return
+	}
+	r.steps = append(r.steps, step{prefix: r.suffix, column: c, repeat: repeat})
+	r.suffix = r.suffix[len(r.suffix):]
+	if c.ids != nil {
+		r.keyBits += c.ids.width
+	}
+	r.hasKeys = r.hasKeys && c.ids != nil && r.keyBits+shapeBits <= 64
 }
 
 // appendLine appends the line in a row.

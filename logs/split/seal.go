@@ -94,6 +94,7 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 		part.bytes = chunk(func(dst []byte) []byte { return s.appendColumn(dst, column, c.times, &part) })
 		out.columns = append(out.columns, part)
 	}
+	out.columns[levelColumn].has |= currentLevels
 	for path, t := range s.templates {
 		out.lexicons[path] = &lexicon{texts: t.texts}
 	}

@@ -40,8 +40,9 @@ const (
 	notAsked = iota
 	no
 	yes
-	maybe   // it depends on the variables,
-	ifGiven // of which one must be the leaf's Word
+	maybe      // it depends on the variables,
+	ifGiven    // of which one must be the leaf's Word
+	ifOverlaps // a variable must overlap the leaf's substring
 )
 
 func (l *lexicon) matches(leaf *query.Leaf) *matches {
@@ -71,6 +72,9 @@ func (m *matches) template(number int, text []byte, buf *scratch) uint32 {
 func (m *matches) ask(template []byte, buf *scratch) uint32 {
 	leaf := m.leaf
 	if bytes.IndexByte(template, hole) >= 0 {
+		if leaf.Substring() != "" {
+			return m.askSubstring(template, buf)
+		}
 		if m.blurred == nil || !m.blurred.Exact && !ascii(template) {
 			return maybe
 		}
@@ -201,16 +205,24 @@ func (v *variables) all() []byte {
 	return v.values.data
 }
 
-// at returns a variable; "" if there are none to read.
-func (v *variables) at(i int) []byte {
-	v.divided.Do(func() {
-		v.ends = make([]uint32, 0, v.n)
-		for at, c := range v.all() {
-			if c == variableEnd {
-				v.ends = append(v.ends, uint32(at+1))
-			}
+// divide decompresses the variables, and finds the end of each.
+func (v *variables) divide() {
+	data := v.all()
+	if data == nil {
+		return
+	}
+	ends, n := make([]uint32, v.n), 0
+	for at, c := range data { // all has checked the count. This form compiles to a loop without branches.
+		ends[n] = uint32(at + 1)
+		if c == variableEnd {
+			n++
 		}
-	})
+	}
+	v.ends = ends
+}
+
+// at returns a variable, or nil if the variables are damaged. divide must have run.
+func (v *variables) at(i int) []byte {
 	if i >= len(v.ends) {
 		return nil
 	}
@@ -221,22 +233,26 @@ func (v *variables) at(i int) []byte {
 func (t *templated) text(i int, buf []byte) []byte {
 	place := t.of[i]
 	template := t.template(place)
-	at := bytes.IndexByte(template, hole)
-	if at < 0 {
+	if bytes.IndexByte(template, hole) < 0 {
 		return template
 	}
 	t.once.Do(t.group)
 	g := &t.groups[place]
+	g.in.divided.Do(g.in.divide)
+	next := g.variable + int(t.nth[i])
 	if place == asItIs {
-		return g.in.at(int(t.nth[i]))
+		return g.in.at(next)
 	}
 	buf = buf[:0]
-	for next := g.variable + int(t.nth[i]); at >= 0; next += g.texts {
-		buf = append(append(buf, template[:at]...), g.in.at(next)...)
-		template = template[at+1:]
-		at = bytes.IndexByte(template, hole)
+	for _, c := range template { // The text between holes is too short for IndexByte to pay off.
+		if c != hole {
+			buf = append(buf, c)
+			continue
+		}
+		buf = append(buf, g.in.at(next)...)
+		next += g.texts
 	}
-	return append(buf, template...)
+	return buf
 }
 
 // matchesWhole says whether a leaf may match a text that is kept as it is: maybe, or no if its words are in none.

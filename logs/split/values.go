@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"io"
 	"math"
-	"math/bits"
 	"slices"
 	"strconv"
 	"sync"
@@ -347,25 +346,4 @@ func (h *hexes) text(i int, buf []byte) []byte {
 		}
 	}
 	return buf
-}
-
-// appendIDs writes how many values a dictionary has, and which of them each cell has. The values follow.
-func appendIDs(dst []byte, values int, ids []uint16) []byte {
-	width := bits.Len(uint(values - 1))
-	w := bitWriter{dst: binary.AppendUvarint(dst, uint64(values))}
-	for _, id := range ids {
-		w.write(uint64(id), width)
-	}
-	return w.close()
-}
-
-func (r *reader) dictionary(n int, l *lexicon) (texts, *ids) {
-	different := r.upTo(n)
-	if different == 0 {
-		r.Failf("the dictionary is empty")
-		return &values{}, nil
-	}
-	width := bits.Len(uint(different - 1))
-	of := &ids{r.Next((width*n + 7) / 8), width, n, different}
-	return r.values(different, l), of
 }

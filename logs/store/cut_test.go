@@ -17,6 +17,7 @@ import (
 
 	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
+	"dongne/logs/line"
 	"dongne/logs/query"
 	"dongne/logs/split"
 )
@@ -182,11 +183,19 @@ func searchLikeNaive(t *testing.T, l luck, rows []row) {
 	for i := range questions {
 		questions[i] = l.ask(rows, l.cutTerm)
 	}
+	built := make([]asked, testsize.Fewer(320))
+	for i := range built {
+		built[i] = l.askBuilt(rows)
+	}
 	for _, layout := range layouts {
 		s := openWithRows(t, rows, layout, nil)
 		for i := range questions {
 			questions[i].check(t, s)
 		}
+		for i := range built {
+			built[i].checkScan(t, s)
+		}
+		checkScannedLevels(t, s, rows)
 		if t.Failed() {
 			t.Fatal("the lines were in", layout)
 		}
@@ -264,6 +273,12 @@ func TestReleasedSplitsLikeNaive(t *testing.T) {
 		}
 		if len(rows) != 400 {
 			t.Fatalf("%s: %d lines, want 400", release, len(rows))
+		}
+		checkScannedLevels(t, s, rows)
+		for i := range rows {
+			if release == "69627d4" && strings.Contains(rows[i].raw, `"level":0,`) { // It stored that level.
+				rows[i].named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte("fatal")}}
+			}
 		}
 		l := luck{rand.New(rand.NewPCG(1, 4))}
 		for range testsize.Fewer(800) {

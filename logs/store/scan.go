@@ -15,6 +15,13 @@ import (
 type Scan struct {
 	Query    *query.Query
 	From, To int64 // Unix ns, To exclusive; both 0 for all time
+
+	// Needed, if it is not nil, lets the scan skip values that the visitors do not use. It is called
+	// concurrently.
+	Needed split.Needed
+
+	// OneIn, if it is greater than 1, makes the scan a sample of about one in that many blocks.
+	OneIn int
 }
 
 // Scan passes every matching line and its time to a visitor, once and in no particular order. It
@@ -30,7 +37,7 @@ type Scan struct {
 func (s *Store) Scan(
 	ctx context.Context, q Scan, newVisitor func() func(time int64, raw []byte) error,
 ) (Coverage, error) {
-	return s.ScanValues(ctx, q, nil, func() func([]int64, []byte) error {
+	return s.ScanValues(ctx, q, func() func([]int64, []byte) error {
 		visit := newVisitor()
 		return func(times []int64, raw []byte) error {
 			for _, time := range times {
@@ -43,22 +50,20 @@ func (s *Store) Scan(
 	})
 }
 
-// ScanValues is a faster [Store.Scan] for callers that use only some values of each line. Given a
-// blank line (see [query.Shape]), needed returns whether each scalar of such lines is needed. It is
-// called concurrently. If it is nil, all scalars are needed.
-//
-// ScanValues may leave the other scalars blank. It may pass lines that are then identical in one
-// call, with the time of each.
+// ScanValues is like [Store.Scan], but may pass identical lines in one call, with the time of each.
+// Many lines are identical if q.Needed leaves most of their values blank.
 func (s *Store) ScanValues(
-	ctx context.Context, q Scan, needed func(blank []byte) []bool,
-	newVisitor func() func(times []int64, raw []byte) error,
+	ctx context.Context, q Scan, newVisitor func() func(times []int64, raw []byte) error,
 ) (Coverage, error) {
 	l, ctx, end := s.ask(ctx, q.Query.Root, q.From, q.To)
 	defer end()
 	err := l.eachBlock(ctx, func() blockReader {
 		visit := newVisitor()
-		lines := split.LineReader{Needed: needed}
+		lines := split.LineReader{Needed: q.Needed}
 		return func(block place) error {
+			if q.OneIn > 1 && !block.piece.IsSampled(q.OneIn) {
+				return nil
+			}
 			if err := lines.Open(ctx, block.piece, &l.question, block.granules); err != nil {
 				l.fail(block.split.ID, err)
 				return nil

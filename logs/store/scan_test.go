@@ -64,7 +64,8 @@ func (a *asked) checkScan(t testing.TB, s *Store) {
 // builtTerm returns a random term that the query language cannot express.
 func (l luck) builtTerm(rows []row) *query.Node {
 	var cell query.Cell
-	for len(cell.Plain) == 0 {
+	wantsMessage := l.IntN(2) == 0 // which is stored by templates
+	for len(cell.Plain) == 0 || wantsMessage && cell.Path != "msg" {
 		cells := rows[l.IntN(len(rows))].cells
 		if len(cells) > 0 {
 			cell = cells[l.IntN(len(cells))]
@@ -77,10 +78,11 @@ func (l luck) builtTerm(rows []row) *query.Node {
 		query.Has(cell.Path),
 		query.Equals(path, string(cell.Plain)),
 		query.Contains(path, string(part)),
+		query.Contains(path, string(part[:min(len(part), 1+l.IntN(6))])),
 		query.Satisfies(path, func(kind line.Kind, plain []byte) bool {
 			return kind == cell.Kind && bytes.HasSuffix(plain, part)
 		}),
-		query.Matches("", regexp.MustCompile("refused|[0-9]{3}"), "service", "msg"),
+		query.Matches("", regexp.MustCompile("refused|[0-9]{3}")),
 	}
 	term := terms[l.IntN(len(terms))]
 	if l.IntN(2) == 0 {
@@ -102,14 +104,47 @@ func TestBuiltTermsMatchNaiveEvaluation(t *testing.T) {
 	publish(t, s, rawLines(rows[:500])...)
 	appendLines(t, s, rawLines(rows[500:])...)
 	for range testsize.Fewer(200) {
-		q := &query.Query{Root: l.builtTerm(rows)}
-		a := asked{Search: Search{Query: q}, text: q.String()}
-		for i := range rows {
-			if q.MatchRow(rows[i].cells, rows[i].named...) {
-				a.want = append(a.want, &rows[i])
+		a := l.askBuilt(rows)
+		a.checkScan(t, s)
+	}
+}
+
+// askBuilt returns a query from builtTerm, with its naive result.
+func (l luck) askBuilt(rows []row) asked {
+	q := &query.Query{Root: l.builtTerm(rows)}
+	a := asked{Search: Search{Query: q}, text: q.String()}
+	for i := range rows {
+		if q.MatchRow(rows[i].cells, rows[i].named...) {
+			a.want = append(a.want, &rows[i])
+		}
+	}
+	return a
+}
+
+// checkScannedLevels checks that a scan that reads nothing but levels finds the lines of each level
+// by today's rules, whichever version stored them.
+func checkScannedLevels(t *testing.T, s *Store, rows []row) {
+	t.Helper()
+	onlyLevel := func(blank []byte) ([]bool, bool) {
+		cells, _ := line.Scan(blank, nil)
+		return make([]bool, len(cells)), true
+	}
+	for _, level := range line.Levels {
+		var want int
+		for _, r := range rows {
+			if line.LevelOf([]byte(r.raw)) == level {
+				want++
 			}
 		}
-		a.checkScan(t, s)
+		term := query.Level(func(text []byte) bool { return string(text) == level })
+		scanned, _ := scanLines(t, s, Scan{Query: &query.Query{Root: term}, Needed: onlyLevel})
+		scanned = slices.DeleteFunc(scanned, func(text string) bool {
+			_, raw, _ := strings.Cut(text, " ")
+			return line.LevelOf([]byte(raw)) != level
+		})
+		if len(scanned) != want {
+			t.Errorf("scanned %d lines with the level %s, want %d", len(scanned), level, want)
+		}
 	}
 }
 

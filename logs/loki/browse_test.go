@@ -1,0 +1,35 @@
+package loki
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// TestSizesOfManyLines checks that the counts stay exact when the bytes come from a sample, and
+// that each group has its own average length.
+func TestSizesOfManyLines(t *testing.T) {
+	c := start(t)
+	const pairs = sizeSampleLines + 5000
+	const short, long = `{"time":%d,"app":"a"}`, `{"time":%d,"app":"b","msg":"a longer line"}`
+	var body strings.Builder
+	for i := range pairs {
+		second := now - 3000 + i/20
+		fmt.Fprintf(&body, short+"\n"+long+"\n", second, second)
+	}
+	c.Post("/ingest", body.String(), "Content-Type", "").Want(200)
+
+	shortBytes, longBytes := pairs*len(fmt.Sprintf(short, now)), pairs*len(fmt.Sprintf(long, now))
+	c.Get("/loki/api/v1/index/stats?query={}").Want(200).WantText(fmt.Sprintf(
+		`{"bytes":%d,"chunks":0,"entries":%d,"streams":2}`, shortBytes+longBytes, 2*pairs))
+	c.Get("/loki/api/v1/index/volume?query={}&targetLabels=app").Want(200).
+		WantText(fmt.Sprintf(`{"app":"a"},"value":[%d,"%d"]`, now, shortBytes)).
+		WantText(fmt.Sprintf(`{"app":"b"},"value":[%d,"%d"]`, now, longBytes))
+}
+
+func TestLabelsOmitEmptyFields(t *testing.T) {
+	c := start(t)
+	text := fmt.Sprintf(`{"time":%d,"app":"a","zone":""}`+"\n", now-1)
+	c.Post("/ingest", text, "Content-Type", "").Want(200)
+	c.Get("/loki/api/v1/labels").Want(200).WantText(`"data":["app"]`)
+}

@@ -1,0 +1,45 @@
+package split
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"slices"
+)
+
+// ids holds the position of each cell's value in a dictionary.
+type ids struct {
+	data   []byte // padded, so that at can always read four bytes
+	width  int    // of a position, in bits
+	n      int    // the number of cells
+	values int    // the size of the dictionary
+}
+
+// at returns the position of a cell's value. Scans call it for every line, so keep it inlinable.
+func (l *ids) at(cell int) int {
+	bit := uint(cell * l.width)
+	word := binary.LittleEndian.Uint32(l.data[bit/8:]) >> (bit % 8)
+	return min(int(word&(1<<(l.width&31)-1)), l.values-1)
+}
+
+// appendIDs appends the size of a dictionary and the position of each cell's value. The caller
+// appends the values next.
+func appendIDs(dst []byte, values int, ids []uint16) []byte {
+	width := bits.Len(uint(values - 1))
+	w := bitWriter{dst: binary.AppendUvarint(dst, uint64(values))}
+	for _, id := range ids {
+		w.write(uint64(id), width)
+	}
+	return w.close()
+}
+
+// dictionary reads the distinct values and the positions of n cells.
+func (r *reader) dictionary(n int, l *lexicon) (texts, *ids) {
+	distinct := r.upTo(n)
+	if distinct == 0 {
+		r.Failf("the dictionary is empty")
+		return &values{}, nil
+	}
+	width := bits.Len(uint(distinct - 1))
+	padded := slices.Concat(r.Next((width*n+7)/8), make([]byte, 4))
+	return r.values(distinct, l), &ids{padded, width, n, distinct}
+}

@@ -1,0 +1,34 @@
+package split
+
+import (
+	"bytes"
+	"strings"
+)
+
+// These functions decide a term from query.Contains without reconstructing most strings. An
+// occurrence of the substring either lies within the constant text of a template, or overlaps a
+// variable. Variables are complete words, so in the second case a variable contains one of the
+// substring's words.
+
+// askSubstring returns the verdict for the strings whose template has holes.
+func (m *matches) askSubstring(template []byte, buf *scratch) uint32 {
+	if strings.IndexByte(m.leaf.Substring(), hole) >= 0 {
+		return maybe
+	}
+	if fulfils(m.leaf, quoted, template, buf) {
+		return yes
+	}
+	return ifOverlaps
+}
+
+// mayOverlap returns maybe if an occurrence of substring may overlap one of the variables, and no
+// otherwise.
+func (v *variables) mayOverlap(substring string) uint32 {
+	isDelimiter := func(c rune) bool { return c >= 0x80 || !inVariable[c] }
+	for word := range strings.FieldsFuncSeq(substring, isDelimiter) {
+		if bytes.Contains(v.all(), []byte(word)) {
+			return maybe
+		}
+	}
+	return no
+}
