@@ -126,7 +126,7 @@ Traceback (most recent call last):
     raise OutOfStock(item) from error
 shop.errors.OutOfStock: pear`
 
-func TestStackTraces(t *testing.T) {
+func TestTextLines(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t)
 	_, uncaught, _ := strings.Cut(pythonTrace, "\n")
@@ -145,8 +145,11 @@ func TestStackTraces(t *testing.T) {
 	mixed.print(t, "stdout", "still serving")
 	mixed.print(t, "stderr", tail)
 	events["mixed"] = []string{uncaught, "still serving"}
+	// The agent does not decode lines, and invalid UTF-8 must not make its message unreadable.
+	p.newContainer(t, "shop", "cart-1", "binary").print(t, "stdout", "bad \xff byte")
+	events["binary"] = []string{`bad \xff byte`}
 	p.startCollectors(t)
-	p.logs.awaitCount(t, "", 12)
+	p.logs.awaitCount(t, "", 13)
 
 	for name, want := range events {
 		var got []string
@@ -161,18 +164,6 @@ func TestStackTraces(t *testing.T) {
 		if got := p.logs.count(t, query); got != 1 {
 			t.Errorf("%q matches %d events, want 1", query, got)
 		}
-	}
-}
-
-// The agent passes bytes on without decoding them, which must not make a message unreadable.
-func TestInvalidUTF8(t *testing.T) {
-	t.Parallel()
-	p := newPipeline(t)
-	p.newContainer(t, "shop", "cart-1", "cart").print(t, "stdout", "bad \xff byte")
-	p.startCollectors(t)
-	p.logs.awaitCount(t, "", 1)
-	if got, want := p.logs.search(t, "")[0].Line.Msg, `bad \xff byte`; got != want {
-		t.Errorf("the line is %q, want %q", got, want)
 	}
 }
 

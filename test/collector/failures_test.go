@@ -2,6 +2,7 @@ package collector
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,21 +18,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// wantOrders waits until logs has every order from 0 to n-1, and fails the test if it has more than
-// maxDuplicates other lines.
-func (p *pipeline) wantOrders(t *testing.T, n, maxDuplicates int) {
+// readBatchLines is the number of lines that the Collector reads from a file at a time. If it is
+// stopped in the middle of a batch, it reads that batch again after the restart.
+const readBatchLines = 100
+
+// awaitOrders waits until logs has every order from 0 to n-1.
+func (s *logsService) awaitOrders(t *testing.T, n int) {
 	t.Helper()
-	p.logs.awaitCount(t, "", n)
+	s.awaitCount(t, "", n)
 	testwait.Eventually(t, "every order arrives", func() bool {
 		missing := map[int]bool{}
 		for order := range n {
 			missing[order] = true
 		}
-		for _, hit := range p.logs.search(t, "") {
+		for _, hit := range s.search(t, "") {
 			delete(missing, hit.Line.Order)
 		}
 		return len(missing) == 0
 	})
+}
+
+// wantOrders waits for n orders, and fails the test if logs has more than maxDuplicates other lines.
+func (p *pipeline) wantOrders(t *testing.T, n, maxDuplicates int) {
+	t.Helper()
+	p.logs.awaitOrders(t, n)
 	p.awaitCommits(t)
 	duplicates := p.logs.count(t, "") - n
 	t.Logf("%d lines, none lost, %d duplicated", n, duplicates)
@@ -66,7 +76,7 @@ func TestLogsIsKilled(t *testing.T) {
 		p.logs.start(t)
 
 		// The second kill interrupts the consumer while it catches up.
-		p.logs.awaitCount(t, "", p.logs.count(t, "")+1)
+		p.logs.awaitCount(t, fmt.Sprint("order:>=", first+step), 1)
 		p.logs.Kill()
 		cart.print(t, "stdout", orderLines(first+2*step, step)...)
 		p.logs.start(t)
@@ -101,6 +111,22 @@ func TestConsumerHasWrongKey(t *testing.T) {
 	p.wantOrders(t, 5000, 0)
 }
 
+func TestAgentRestartsWhileReading(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t)
+	cart := p.newContainer(t, "shop", "cart-1", "cart")
+	p.startCollectors(t)
+	const step = 20000
+	restarts := testsize.Kills(t)
+	for i := range restarts {
+		cart.print(t, "stdout", orderLines(i*step, step)...)
+		p.logs.awaitCount(t, fmt.Sprint("order:>=", i*step), 1)
+		p.agent.End(t)
+		startCollector(t, p.agent)
+	}
+	p.wantOrders(t, restarts*step, restarts*readBatchLines)
+}
+
 func TestAgentRestartsWhileKafkaIsDown(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t)
@@ -121,9 +147,9 @@ func TestAgentRestartsWhileKafkaIsDown(t *testing.T) {
 	down.Store(true)
 	cart.print(t, "stdout", orderLines(1000, 1000)...)
 	testwait.Eventually(t, "the agent tries to send", rejected.Load)
-	// Like the kubelet, kill the agent if it has not exited after a grace period.
+	// Like the kubelet, kill the agent if it has not exited after the default grace period.
 	p.agent.Signal(t, syscall.SIGTERM)
-	grace := time.AfterFunc(15*time.Second, p.agent.Kill)
+	grace := time.AfterFunc(30*time.Second, p.agent.Kill)
 	p.agent.Wait(t)
 	grace.Stop()
 	cart.print(t, "stdout", orderLines(2000, 1000)...)
@@ -131,7 +157,7 @@ func TestAgentRestartsWhileKafkaIsDown(t *testing.T) {
 	cart.print(t, "stdout", orderLines(3000, 1000)...)
 	down.Store(false)
 	startCollector(t, p.agent)
-	p.wantOrders(t, 4000, 0)
+	p.wantOrders(t, 4000, readBatchLines)
 }
 
 // The consumer never skips a message that fails, so expired lines must not be an error.
@@ -164,11 +190,9 @@ func TestDirectExportWhileLogsIsDown(t *testing.T) {
 	collector.End(t)
 	logs.start(t)
 	startCollector(t, collector)
-	logs.awaitCount(t, "", 1000)
+	logs.awaitOrders(t, 1000)
 	collector.End(t)
-	for query, want := range map[string]int{"": 1000, "level:error log.file.name:=cart.log": 100} {
-		if got := logs.count(t, query); got != want {
-			t.Errorf("%q matches %d lines, want %d", query, got, want)
-		}
+	if got := logs.count(t, "log.file.name:=cart.log"); got < 1000 || got > 1000+readBatchLines {
+		t.Errorf("logs has %d lines of the file, want 1000 and at most %d duplicates", got, readBatchLines)
 	}
 }

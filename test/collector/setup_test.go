@@ -1,8 +1,7 @@
 // Package collector tests the OpenTelemetry Collector configurations in docs/logs-kubernetes.md and
 // docs/logs-clients.md. The tests read them from those pages, and replace only paths and addresses.
 //
-// This is a module of its own because the Collector needs about 200 modules, and takes minutes
-// to build. Only ".ci/run long" runs it.
+// The first build of the Collector takes minutes, so only ".ci/run long" runs these tests.
 package collector
 
 import (
@@ -50,14 +49,15 @@ func readConfig(t *testing.T, page, heading string, replacements ...string) stri
 	return strings.NewReplacer(replacements...).Replace(config)
 }
 
-// newCollector returns a Collector that has not been started yet.
+// newCollector returns a Collector that has not been started yet. Its own metrics are turned off,
+// so it does not listen on any port.
 func newCollector(t *testing.T, config string) *servetest.Process {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "config.yaml")
 	testcheck.NoError(t, os.WriteFile(path, []byte(config), 0o600))
 	return &servetest.Process{
-		Binary: servetest.Program(t, "./otelcol"),
-		Args:   []string{"--config=" + path},
+		Binary: collectorBinary,
+		Args:   []string{"--config=" + path, "--set=service.telemetry.metrics.level=none"},
 		Env:    []string{"LOGS_KEY=" + ingestKey},
 	}
 }
@@ -135,8 +135,7 @@ func (s *logsService) awaitCount(t *testing.T, query string, n int) {
 
 // A hit is a stored line, with the fields that the tests compare.
 type hit struct {
-	Level string
-	Line  struct {
+	Line struct {
 		Msg   string
 		Order int
 	}

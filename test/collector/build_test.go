@@ -1,0 +1,46 @@
+package collector
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+const builder = "go.opentelemetry.io/collector/cmd/builder@v0.165.0"
+
+// collectorBinary is the path of the Collector that TestMain has built.
+var collectorBinary string
+
+func TestMain(m *testing.M) {
+	if err := buildAndRun(m); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// buildAndRun builds the Collector that builder.yaml describes, and runs the tests.
+func buildAndRun(m *testing.M) error {
+	dir, err := os.MkdirTemp("", "otelcol")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	sources := filepath.Join(dir, "src")
+	collectorBinary = filepath.Join(dir, "otelcol")
+
+	// The builder would compile without cgo, and so could not share the build cache with the tests.
+	generate := exec.Command("go", "run", builder, "--config=builder.yaml", "--skip-compilation")
+	generate.Env = append(os.Environ(), "dist.output_path="+sources)
+	generate.Env = append(generate.Env, "TMPDIR="+dir) // the builder leaves a directory there
+	compile := exec.Command("go", "build", "-C", sources, "-o", collectorBinary)
+	for _, cmd := range []*exec.Cmd{generate, compile} {
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			return fmt.Errorf("%v: %w\n%s", cmd, err, out)
+		}
+	}
+	m.Run() // the test binary exits with its result
+	return nil
+}
