@@ -589,8 +589,8 @@ paths:
                   ambiguous_time:
                     type: object
                     description: |
-                      The first text line whose timestamp was not used because its date is ambiguous, as in 03/04/2026.
-                      Set `time_layout` to use such timestamps.
+                      The first text or CSV line whose timestamp was not used because its date is ambiguous, as in
+                      03/04/2026. Set `time_layout` to use such timestamps.
                     additionalProperties: false
                     required: [line, reason]
                     properties:

@@ -9,30 +9,35 @@ import (
 )
 
 const (
-	separators    = ",;\t|"
-	titleRowsMax  = 10 // above a header, empty ones too
-	sampleRows    = 20 // below it, that show whether it is one
-	sampleBytes   = 256 << 10
-	quotedMax     = 64 << 10 // bytes of a value in quotes; in a longer one the quote is a sign like others
-	nameBytesMax  = 100
-	notInNames    = ":=\"{}[]\n"
-	notFirstInOne = "0123456789+-."
+	separators       = ",;\t|"
+	maxTitleRows     = 10 // above the header, including empty ones
+	sampleRows       = 20 // that are checked to decide whether a text is a table
+	sampleBytes      = 256 << 10
+	maxQuotedBytes   = 64 << 10 // in a longer value, the quote is an ordinary character
+	maxNameBytes     = 100
+	notInName        = ":=\"{}[]\n"
+	notAtStartOfName = "0123456789+-."
 )
 
-// Table is a text with columns (RFC 4180, or with other separators) under a header. Each record is a line, whose fields are called as the header says.
+// Table is CSV with a header (RFC 4180, or with another separator). Each record is an event whose
+// fields are named by the header.
 type Table struct {
-	Head      []byte // the header, as it stands
-	Start     int    // where the records begin
+	Head      []byte // the header row
+	Start     int    // the offset of the first record
 	separator byte
 	columns   []string
-	times     []int // the columns that may say when it was written, the most telling first
+	times     []int // the columns whose names suggest a time, in order of precedence
 }
 
-// Table returns the table that a text is, and reads its records from then on; nil if it is none. Unless the format is said to be csv, at least half of the first
-// records must have a time in a column of its own. Titles and empty rows may stand above the header.
+// Table returns the table in text, or nil if there is none. If there is one, [Reader.Read] parses
+// its records from then on. Unless the format is csv, at least half of the first records must have
+// a time in a column of its own. Titles and empty rows may precede the header.
 func (r *Reader) Table(text []byte, now int64) *Table {
 	start := bytes.TrimLeft(text, "\uFEFF \t\r\n")
-	if r.only != "" && r.only != "csv" || len(start) == 0 || r.only == "" && (start[0] == '{' || start[0] == '[' || start[0] == '<') {
+	if len(start) == 0 {
+		return nil
+	}
+	if r.only != "csv" && (r.only != "" || bytes.ContainsAny(start[:1], "{[<")) {
 		return nil
 	}
 	clock := r.Clock(now)
@@ -40,39 +45,44 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	var likely, possible *Table
 	for i := range len(separators) {
 		at := 0
-		for range titleRowsMax {
+		for range maxTitleRows {
 			t := &Table{separator: separators[i]}
 			t.Start = at + t.Next(text[at:], false)
 			t.Head = text[at:t.Start]
-			if at = t.Start; at == len(text) {
+			at = t.Start
+			if at == len(text) {
 				break
 			}
-			if !t.named() {
+			if !t.parseHeader() {
 				continue
 			}
 			if t.fits(text[at:], clock) && (likely == nil || len(t.columns) > len(likely.columns)) {
 				likely = t
 			}
-			if possible == nil || t.Start < possible.Start || t.Start == possible.Start && len(t.columns) > len(possible.columns) {
+			if possible == nil || t.Start < possible.Start ||
+				t.Start == possible.Start && len(t.columns) > len(possible.columns) {
 				possible = t
 			}
 		}
 	}
-	if r.table = likely; likely == nil && r.only == "csv" {
+	r.table = likely
+	if likely == nil && r.only == "csv" {
 		r.table = possible
 	}
 	return r.table
 }
 
-// named takes the names of the columns, if the header has several, and nothing else. One may have none, as pandas' index has.
-func (t *Table) named() bool {
+// parseHeader stores the column names, and reports whether the row has at least two names and
+// nothing else. A name may be empty, as it is for the index column of pandas.
+func (t *Table) parseHeader() bool {
 	names := 0
 	for _, cell := range t.cells(t.Head, 0) {
 		cell = strings.TrimSpace(strings.TrimPrefix(cell, "\uFEFF"))
 		if cell != "" {
 			names++
 		}
-		if len(cell) > nameBytesMax || strings.ContainsAny(cell, notInNames) || cell != "" && strings.Contains(notFirstInOne, cell[:1]) {
+		if len(cell) > maxNameBytes || strings.ContainsAny(cell, notInName) ||
+			cell != "" && strings.Contains(notAtStartOfName, cell[:1]) {
 			return false
 		}
 		t.columns = append(t.columns, cell)
@@ -90,19 +100,21 @@ func decodeNames(columns []string) []string {
 	return strings.Split(string(names), "\n")
 }
 
-// fits says whether the first records have as many values as there are columns, and a time.
+// fits reports whether at least half of the first records have a time and a value for each column.
 func (t *Table) fits(text []byte, clock line.Clock) bool {
 	rows, good := 0, 0
 	for len(text) > 0 && rows < sampleRows {
 		n := t.Next(text, false)
 		record := bytes.TrimRight(text[:n], "\r\n")
-		if text = text[n:]; t.Blank(record) {
+		text = text[n:]
+		if t.Blank(record) {
 			continue
 		}
 		rows++
 		cells := t.cells(record, len(t.columns))
 		_, ns, _ := t.time(cells, clock)
-		if ns != 0 && len(cells) == len(t.columns) && !splitsFraction(record, cells[0], clock) {
+		hasTime := ns != 0 || t.AmbiguousTime(record, clock) != nil
+		if hasTime && len(cells) == len(t.columns) && !splitsFraction(record, cells[0], clock) {
 			good++
 		}
 	}
@@ -115,15 +127,16 @@ func splitsFraction(record []byte, first string, clock line.Clock) bool {
 	return ok && found.End > len(first) && strings.Contains(first, ":")
 }
 
-// Next returns the length of the first record of a text, with the end of its line. If more is to come behind the text, that may be 0: not known yet.
+// Next returns the length of the first record of text, including its newline. If more text may
+// follow, it returns 0 for a record that may be incomplete.
 func (t *Table) Next(text []byte, more bool) int {
-	first := true // of a value
+	first := true // at the start of a value
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\n':
 			return i + 1
 		case c == '"' && first:
-			end := t.quoted(text[i:])
+			end := t.findClosingQuote(text[i:])
 			if more && i+max(end, 0)+1 >= len(text) || more && end < 0 {
 				return 0
 			}
@@ -137,15 +150,17 @@ func (t *Table) Next(text []byte, more bool) int {
 	return len(text)
 }
 
-// quoted returns where the value in quotes ends that text begins with: 0 if that is none, and the quote a sign like others, -1 if text ends before that is sure.
-func (t *Table) quoted(text []byte) int {
-	within := text[:min(len(text), quotedMax)]
+// findClosingQuote returns the index of the quote that ends the value at the start of text. It
+// returns 0 if the opening quote is an ordinary character, and -1 if text ends before that is known.
+func (t *Table) findClosingQuote(text []byte) int {
+	within := text[:min(len(text), maxQuotedBytes)]
 	for i := 1; i < len(within); i++ {
 		next := bytes.IndexByte(within[i:], '"')
 		if next < 0 {
 			break
 		}
-		if i += next; i+1 < len(text) && text[i+1] == '"' {
+		i += next
+		if i+1 < len(text) && text[i+1] == '"' {
 			i++
 			continue
 		}
@@ -154,19 +169,20 @@ func (t *Table) quoted(text []byte) int {
 		}
 		return 0
 	}
-	if len(text) < quotedMax {
+	if len(text) < maxQuotedBytes {
 		return -1
 	}
 	return 0
 }
 
-// cells returns the values of a record; of more than most the last one is all that is left, since many programs write commas without quotes. 0: any number.
+// cells returns the values of a record. Unless most is 0, the last of that many values has the rest
+// of the record, because many programs do not quote commas.
 func (t *Table) cells(record []byte, most int) (cells []string) {
 	record = bytes.TrimRight(record, "\r\n")
 	for {
 		end := 0
 		if len(record) > 0 && record[0] == '"' {
-			end = max(t.quoted(record), 0)
+			end = max(t.findClosingQuote(record), 0)
 		}
 		rest := bytes.IndexByte(record[end:], t.separator)
 		if len(cells)+1 == most || rest < 0 {
@@ -176,20 +192,22 @@ func (t *Table) cells(record []byte, most int) (cells []string) {
 		if end > 0 && rest <= 1 {
 			cell = strings.ReplaceAll(cell[1:end], `""`, `"`)
 		}
-		if cells = append(cells, cell); end+rest == len(record) {
+		cells = append(cells, cell)
+		if end+rest == len(record) {
 			return cells
 		}
 		record = record[end+rest+1:]
 	}
 }
 
-// Blank says whether a record has no value.
+// Blank reports whether a record has no values.
 func (t *Table) Blank(record []byte) bool {
 	return len(bytes.Trim(record, " \t\r\n\""+string(t.separator))) == 0
 }
 
-// time returns the time of a record, and which columns say it: one, or the days and behind them the time of day. Without a name that tells it is the first that
-// is no number.
+// time returns the time of a record, and the first and the number of the columns that hold it. The
+// date and the time of day may be adjacent columns. If no column name suggests a time, it uses the
+// first timestamp that is not a number.
 func (t *Table) time(cells []string, clock line.Clock) (column int, ns int64, columns int) {
 	read := func(text string) int64 {
 		if ns, ok := clock.Time(line.String, []byte(strings.TrimSpace(text))); ok {
@@ -220,12 +238,28 @@ func (t *Table) time(cells []string, clock line.Clock) (column int, ns int64, co
 	return 0, 0, 0
 }
 
-// read returns what a record says.
+// AmbiguousTime returns the first timestamp of a record whose date is ambiguous. It returns nil if
+// there is none, or if the record has a usable time.
+func (t *Table) AmbiguousTime(record []byte, clock line.Clock) []byte {
+	for cell := range bytes.SplitSeq(record, []byte{t.separator}) {
+		cell = bytes.Trim(cell, ` "`)
+		if found, ok := clock.Leading(cell); !ok || !found.Ambiguous || found.End < len(cell) {
+			continue
+		}
+		if _, ns := t.read(record, clock); ns == 0 {
+			return cell
+		}
+	}
+	return nil
+}
+
+// read returns the fields and the time of a record.
 func (t *Table) read(record []byte, clock line.Clock) (fields []Field, ns int64) {
 	cells := t.cells(record, len(t.columns))
 	column, ns, columns := t.time(cells, clock)
 	for i, cell := range cells {
-		if cell = strings.TrimSpace(cell); cell != "" && t.columns[i] != "" && (i < column || i >= column+columns) {
+		cell = strings.TrimSpace(cell)
+		if cell != "" && t.columns[i] != "" && (i < column || i >= column+columns) {
 			fields = add(fields, t.columns[i], cell)
 		}
 	}

@@ -67,7 +67,7 @@ func TestTable(t *testing.T) {
 		"a,b\n\"open,2\n3,4\n": "0[{a \"open false} {b 2 true}]\n0[{a 3 true} {b 4 true}]\n",
 		"a,b\n\"x\" y,2\n":     "0[{a \"x\" y false} {b 2 true}]\n",
 		"x\na,b\n":             "",
-		"a,b\n" + strings.Repeat("x", quotedMax+9) + ",1": "0[{a " + strings.Repeat("x", quotedMax+9) + " false} {b 1 true}]\n",
+		"a,b\n" + strings.Repeat("x", maxQuotedBytes+9) + ",1": "0[{a " + strings.Repeat("x", maxQuotedBytes+9) + " false} {b 1 true}]\n",
 	} {
 		if got := rows(t, "csv", text); got != want {
 			t.Errorf("%.50q, said to be csv: %.200s, want %.200s", text, got, want)

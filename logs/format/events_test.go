@@ -169,3 +169,22 @@ func TestCutKeepsEvents(t *testing.T) {
 		}
 	})
 }
+
+// TestEventsLoseNothing checks that the events of any text have all of its characters, in order.
+func TestEventsLoseNothing(t *testing.T) {
+	fragments := []string{
+		"\n", "\n", "\r\n", " ", "\t", "{", "}", "[", `"a"`, ":", "1", "03", "2026", "-", ".", "/", "Mar",
+		"PM", "+09", "09:00:01", "panic: ", "Traceback", "\x1b[", "\xff", `{"a":1}`, first,
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		file := strings.Join(rapid.SliceOfN(rapid.SampledFrom(fragments), 10, 60).Draw(t, "fragments"), "")
+		var got []string
+		for e := range new(Reader).Events([]byte(file), now) {
+			new(Reader).Read(e.Text, now)
+			got = append(got, strings.Fields(string(e.Text))...)
+		}
+		if want := strings.Fields(file); !slices.Equal(want, got) {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+	})
+}

@@ -80,9 +80,6 @@ func (r *Reader) SetTimeLayout(layout string) (err error) {
 	return err
 }
 
-// Zone returns the time zone of times without an offset. Nil means UTC.
-func (r *Reader) Zone() *time.Location { return r.zone }
-
 // HasTimeSettings reports whether the reader has a time zone or a time layout.
 func (r *Reader) HasTimeSettings() bool { return r.zone != nil || r.layout != nil }
 
@@ -121,8 +118,10 @@ func (r *Reader) Read(text []byte, now int64) (fields []Field, ns int64) {
 
 // readFormat parses a line with the first format that matches it.
 func (r *Reader) readFormat(text []byte, clock line.Clock) (fields []Field, ns int64) {
-	for i := range formats {
-		f := &formats[i]
+	if len(text) == 0 {
+		return nil, 0
+	}
+	for _, f := range formatsByFirstByte[text[0]] {
 		if r.only != "" && r.only != f.name || !f.mayMatch(text) {
 			continue
 		}

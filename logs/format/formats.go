@@ -115,5 +115,17 @@ var formats = []format{
 	},
 }
 
+// formatsByFirstByte lists the formats that a line may have, given its first byte.
+var formatsByFirstByte = func() (index [256][]*format) {
+	for c := range index {
+		for i, f := range formats {
+			if f.firstBytes == "" || strings.IndexByte(f.firstBytes, byte(c)) >= 0 {
+				index[c] = append(index[c], &formats[i])
+			}
+		}
+	}
+	return index
+}()
+
 // priorityOnly matches a syslog message that has no other header (RFC 3164, section 4.3.3).
 var priorityOnly = format{name: "syslog", firstBytes: "<", pattern: regexp.MustCompile(`^` + priority)}

@@ -36,7 +36,6 @@ var (
 	postgresParts = []string{"DETAIL", "HINT", "QUERY", "CONTEXT", "LOCATION", "STATEMENT"}
 
 	pythonExceptionLine = regexp.MustCompile(`^[A-Za-z_][\w.]*(:|\s*$)`)
-	exceptionLine       = regexp.MustCompile(`^[\w.$]*(Exception|Error|Throwable)(: |$)`)
 	goFunctionLine      = regexp.MustCompile(`^\S+\(.*\)$`)
 )
 
@@ -55,7 +54,7 @@ func (e *pending) continuesTrace(text []byte) bool {
 		return pythonExceptionLine.Match(text)
 	}
 	// Loggers print an exception on the line after the message that reports it.
-	return e.lines == 1 && exceptionLine.Match(text) && reportsFailure(e.Text)
+	return e.lines == 1 && namesException(text) && reportsFailure(e.Text)
 }
 
 // after returns the kind of trace that an event ends with after text is added to it.
@@ -88,6 +87,13 @@ func continuesPostgres(event, text []byte) bool {
 	return false
 }
 
+// namesException reports whether text starts like "java.io.IOException: ..." or "TypeError".
+func namesException(text []byte) bool {
+	name, _, _ := bytes.Cut(text, []byte(" "))
+	name = bytes.TrimSuffix(name, []byte(":"))
+	return bytes.HasSuffix(name, []byte("Exception")) || bytes.HasSuffix(name, []byte("Error"))
+}
+
 func reportsFailure(text []byte) bool {
 	return slices.Contains([]string{"warn", "error", "fatal"}, line.LevelIn(text))
 }
@@ -96,7 +102,7 @@ func isIndented(text []byte) bool { return len(text) > 0 && (text[0] == ' ' || t
 
 func hasAnyPrefix(text []byte, prefixes []string) bool {
 	for _, prefix := range prefixes {
-		if len(text) >= len(prefix) && string(text[:len(prefix)]) == prefix {
+		if len(text) >= len(prefix) && text[0] == prefix[0] && string(text[:len(prefix)]) == prefix {
 			return true
 		}
 	}

@@ -3,6 +3,7 @@ package line
 import (
 	"bytes"
 	"slices"
+	"unicode/utf8"
 )
 
 // Timestamp is a date and time that was found in a text.
@@ -84,7 +85,7 @@ func (h *header) add(field []byte) {
 	name, hasColon := bytes.CutSuffix(field, []byte(":"))
 	letters := 0
 	for _, c := range name {
-		if isLetter(c) || c >= 0x80 {
+		if isLetter(c) || c >= utf8.RuneSelf {
 			letters++
 		}
 	}
@@ -228,7 +229,8 @@ func (s *dateScanner) readYearFirst() bool {
 	separator := s.readSeparator()
 	switch {
 	case s.readMonthName():
-		s.skipAny("  ", separator)
+		s.skip(separator)
+		s.skip(" ") // which pads the day
 	case separator == "" || separator == " " || !s.readNumber(1, 2, &s.month) || !s.skip(separator):
 		return false
 	}
@@ -296,7 +298,8 @@ func (s *dateScanner) readShortYear(separator string) bool {
 
 // readTimeOfDay reads the separator after a date, and the time of day.
 func (s *dateScanner) readTimeOfDay() bool {
-	separated := s.skipAny("T", " - ", " at ", " @ ", "  ", " ", ", ", "\t", "-", "_", ":", "|", "t")
+	separated := s.skipAny(
+		"T", " - ", " at ", " @ ", "  ", " ", ", ", "\t", "\u00a0", "-", "_", ":", "|", "t")
 	if s.readMeridiem() {
 		s.skip(" ")
 	}

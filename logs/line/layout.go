@@ -18,7 +18,7 @@ type Layout struct {
 type layoutStep struct{ directive, literal byte }
 
 // directiveParts maps each directive to the part of a timestamp that it sets. %f is Python's name
-// for a fraction of a second, %L is Ruby's, and %N is that of GNU date.
+// for a fraction of a second, %L is Ruby's, and %N is GNU date's.
 var directiveParts = map[byte]string{
 	'Y': "year", 'y': "year", 'm': "month", 'b': "month", 'B': "month", 'h': "month",
 	'd': "day", 'e': "day", 'j': "day of the year", 'a': "weekday", 'A': "weekday",

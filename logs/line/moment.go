@@ -159,10 +159,10 @@ func (s *timeScanner) skip(literal string) bool {
 	return true
 }
 
-// skipAny skips the first of the literals that matches.
+// skipAny skips the first of the literals that matches. They must not be empty.
 func (s *timeScanner) skipAny(literals ...string) bool {
 	for _, literal := range literals {
-		if s.skip(literal) {
+		if s.peek(0) == literal[0] && s.skip(literal) {
 			return true
 		}
 	}
@@ -231,15 +231,16 @@ var (
 // readName reads one of the names, or at least its first three letters, and stores its position
 // counted from 1.
 func (s *timeScanner) readName(names []string, into *int) bool {
-	word := s.word()
-	if len(word) < 3 {
+	first, second, third := s.peek(0)|0x20, s.peek(1)|0x20, s.peek(2)|0x20
+	if !isLetter(first) {
 		return false
 	}
 	for i, name := range names {
-		if word[0]|0x20 != name[0] || len(word) > len(name) {
+		if first != name[0] || second != name[1] || third != name[2] {
 			continue
 		}
-		if bytes.EqualFold(word, []byte(name[:len(word)])) {
+		word := s.word()
+		if len(word) <= len(name) && bytes.EqualFold(word, []byte(name[:len(word)])) {
 			s.at += len(word)
 			*into = i + 1
 			return true
@@ -267,7 +268,7 @@ func (s *timeScanner) readMeridiem() bool {
 // readSuffix reads AM or PM and a zone after a time of day, if they are present.
 func (s *timeScanner) readSuffix(local *time.Location) {
 	start := s.at
-	s.skipAny(" ", "\u202f") // Unicode's locale data has a narrow no-break space before AM
+	s.skipAny(" ", "\u00a0", "\u202f") // some locales have a no-break space before AM
 	// After an hour such as 15, "PM" is the start of the message, as in the kernel's "PM: suspend".
 	if s.meridiem != 0 || s.hour < 1 || s.hour > 12 || s.peek(2) == ':' || !s.readMeridiem() {
 		s.at = start

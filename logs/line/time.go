@@ -12,8 +12,8 @@ import (
 var TimeFields = []string{"@timestamp", "time", "timestamp", "ts", "_time"}
 
 // timeNames are all fields that may have the time, in lowercase and in order of precedence. After
-// TimeFields, they are those of Serilog, Python, Monolog, Fluent Bit, log4j, AWS, MongoDB, systemd,
-// Google Cloud, elasticdump, nginx and Envoy.
+// TimeFields, the names come from Serilog, Python, Monolog, Fluent Bit, log4j, AWS, MongoDB,
+// systemd, Google Cloud, elasticdump, nginx and Envoy.
 var timeNames = append(slices.Clone(TimeFields),
 	"@t", "asctime", "datetime", "date", "timemillis", "instant.epochsecond", "eventtime",
 	"event_time", "t.$date", "t", "__realtime_timestamp", "_source_realtime_timestamp",

@@ -46,7 +46,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	table := b.reader.Table(body, b.now)
 	switch {
 	case table != nil:
-		b.addTable(body, table)
+		ambiguousTime = b.addTable(body, table)
 	case r.URL.Query().Get("format") == "csv" && len(bytes.TrimSpace(body)) > 0:
 		return serve.Problem(http.StatusBadRequest, "csv-header",
 			"no CSV header found; want a row of column names near the top, followed by the records")
@@ -86,16 +86,19 @@ func (b *batch) parse(body []byte) (ambiguousTime *fault) {
 			b.rejectAt(body, skipped+event.Start, err)
 		}
 		if event.AmbiguousTime != nil && ambiguousTime == nil {
-			ambiguousTime = &fault{lineNumber(body, skipped+event.Start), fmt.Sprintf(
-				"the order of day, month and year in %q is ambiguous, so the line has the time "+
-					"of its arrival; specify a layout, for example with -time-layout "+
-					"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", event.AmbiguousTime)}
+			ambiguousTime = warnAmbiguous(lineNumber(body, skipped+event.Start), event.AmbiguousTime)
 		}
 		if b.err != nil {
 			break
 		}
 	}
 	return ambiguousTime
+}
+
+func warnAmbiguous(number int, timestamp []byte) *fault {
+	return &fault{number, fmt.Sprintf("the order of day, month and year in %q is ambiguous, so the "+
+		"line is indexed by its arrival time; specify a layout, for example with -time-layout "+
+		"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", timestamp)}
 }
 
 // addEvent adds one event, or returns why it is rejected.
@@ -126,8 +129,8 @@ func (b *batch) addFileText(event format.Event) error {
 	return b.addRecord(record.Event{Time: event.Time, Text: event.Text, Labels: labels}, "")
 }
 
-// addTable adds the records of a table.
-func (b *batch) addTable(body []byte, table *format.Table) {
+// addTable adds the records of a table, and returns the same warning as parse.
+func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *fault) {
 	for offset := table.Start; offset < len(body) && b.err == nil; {
 		text := body[offset:][:table.Next(body[offset:], false)]
 		if !table.Blank(text) {
@@ -135,9 +138,14 @@ func (b *batch) addTable(body []byte, table *format.Table) {
 			if err := b.addFileText(format.Event{Text: row}); err != nil {
 				b.rejectAt(body, offset, err)
 			}
+			timestamp := table.AmbiguousTime(row, b.reader.Clock(b.now))
+			if timestamp != nil && ambiguousTime == nil {
+				ambiguousTime = warnAmbiguous(lineNumber(body, offset), timestamp)
+			}
 		}
 		offset += len(text)
 	}
+	return ambiguousTime
 }
 
 // rejectAt rejects the line that starts at an offset of body.
