@@ -50,6 +50,7 @@ type Event struct {
 //
 //   - A JSON object on a line of its own is an event.
 //   - A line with a timestamp starts an event, and so does the report of a crash, such as a panic.
+//   - So does a line that starts with a level or a time of day.
 //   - Any other line continues an event that has a timestamp.
 //   - It continues an event without a timestamp only if it is indented or part of a stack trace.
 //   - An event ends at maxEventLines or maxEventBytes.
@@ -115,6 +116,7 @@ type splitter struct {
 	stopped bool // yield returned false
 
 	offset  int        // of the end of the current line
+	scanned int        // no sequence of JSON objects starts between the current line and this offset
 	latest  int64      // the last time that a container runtime recorded
 	queue   []*pending // events that were not yielded yet, in the order of their first lines
 	streams []*stream
@@ -235,7 +237,7 @@ func (s *splitter) addJSON(from *stream, text []byte, start int) bool {
 	whole := looksLikeObject(trimmed) && (len(rest) == 0 || rest[0] == '{')
 	if !whole {
 		first := len(s.file) - len(bytes.TrimPrefix(s.file[start:], byteOrderMark))
-		end := first + measureObjects(s.file[first:])
+		end := s.findObjectsEnd(first)
 		switch {
 		case end > s.offset && !inEvent:
 			trimmed = bytes.TrimSpace(s.file[first:end])
@@ -255,6 +257,21 @@ func (s *splitter) addJSON(from *stream, text []byte, start int) bool {
 	return true
 }
 
+// findObjectsEnd returns the end of the JSON objects at an offset of the file, or that offset if
+// there are none. It remembers how far a failed scan got, because repeating that scan from each of
+// the following lines would take quadratic time.
+func (s *splitter) findObjectsEnd(start int) int {
+	if start < s.scanned {
+		return start
+	}
+	length, ok := measureObjects(s.file[start:])
+	if !ok {
+		s.scanned = start + length
+		return start
+	}
+	return start + length
+}
+
 // looksLikeObject reports whether text starts and ends like a JSON object, or like one in an array.
 func looksLikeObject(text []byte) bool {
 	text = bytes.TrimSuffix(text, []byte(","))
@@ -266,20 +283,24 @@ func looksLikeObject(text []byte) bool {
 }
 
 // IsJSONObjects reports whether text consists of valid JSON objects and separators.
-func IsJSONObjects(text []byte) bool { return measureObjects(text) == len(text) }
+func IsJSONObjects(text []byte) bool {
+	length, ok := measureObjects(text)
+	return ok && length == len(text)
+}
 
 // measureObjects returns the length of the JSON objects that text starts with, up to the end of a
-// line, or 0 if other text follows them. A line can have several, because curl -d removes newlines.
-func measureObjects(text []byte) int {
+// line. A line can have several, because curl -d removes newlines. If other text comes first, it
+// fails and returns the offset of that text.
+func measureObjects(text []byte) (length int, ok bool) {
 	for rest := text; ; {
 		rest = bytes.TrimLeft(rest, JSONSeparators)
 		n := line.Object(rest)
 		if n == 0 {
-			return 0
+			return len(text) - len(rest), false
 		}
 		rest = bytes.TrimLeft(rest[n:], " \t\r,]")
 		if len(rest) == 0 || rest[0] == '\n' {
-			return min(len(text)-len(rest)+1, len(text))
+			return min(len(text)-len(rest)+1, len(text)), true
 		}
 	}
 }
@@ -326,10 +347,10 @@ func (s *splitter) addLine(from *stream, out output, start int) {
 		}
 		return
 	}
-	// An indented line continues an event even if it has a timestamp, so don't look for one.
+	// An indented line continues an event even if it has a timestamp, unless the event is indented too.
 	var found stamp
 	var ambiguous []byte
-	if !open || !isIndented(out.text) || e.blanks > 0 {
+	if !open || !isIndented(out.text) || isIndented(e.Text) || e.blanks > 0 {
 		found, ambiguous = s.reader.findStamp(out.text, s.now)
 	}
 	isObject := looksLikeObject(trimmed) && (!open || e.stamp == noStamp || !isIndented(out.text))
@@ -391,8 +412,10 @@ func (e *pending) isContinuedBy(text []byte, found stamp) bool {
 		return continuesPostgres(e.Text, text)
 	case hasAnyPrefix(text, crashPrefixes):
 		return false
+	case e.stamp != noStamp:
+		return !e.startsMessage(text)
 	}
-	return e.stamp != noStamp || e.continuesTrace(text)
+	return e.continuesTrace(text)
 }
 
 func (e *pending) appendLine(out output, end int) {

@@ -59,7 +59,12 @@ func TestEventBoundaries(t *testing.T) {
 			"E1221 11:00:09.000001    1 main.go:7] x\nmore", "12-11 11:00:09.811 1 2 D a: x\nmore",
 			"a=1 b=2 c=3 d=4 e=5 f=6 ts=1797850809\nmore", "11:00:09.123 [main] INFO a - x\nmore",
 		},
-		"ambiguous dates": {"03/04/2026 11:00:01 x\nmore", "03/04/2026 11:00:02 y"},
+		"padded levels": {
+			"ERROR 2026-12-21 11:00:01 x\n more", " INFO 2026-12-21 11:00:02 y", " WARN 2026-12-21 11:00:03 z",
+		},
+		"an indented file":  {"  " + first + "\n    more", "  " + second},
+		"java.util.logging": {"Dec 21, 2026 11:00:01 AM a.B run\nSEVERE: failed\n" + javaTrace, second},
+		"ambiguous dates":   {"03/04/2026 11:00:01 x\nmore", "03/04/2026 11:00:02 y"},
 		"PostgreSQL": {
 			postgres + "ERROR:  x\n" + postgres + "DETAIL:  y\n" + postgres + "STATEMENT:  SELECT\n\t1",
 			postgres + "LOG:  z", "2026-12-21 11:00:09.500 UTC [78] DETAIL:  of another process",
@@ -94,6 +99,15 @@ func TestEventTimesAndContainers(t *testing.T) {
 	}{
 		{"a crash", second + "\n" + goPanic, []string{second, "@2 " + goPanic}},
 		{"text after JSON", object + "\n" + javaTrace + "\nx\n{}\ny", []string{object, "@7 " + javaTrace, "@7 x", "{}", "y"}},
+		{
+			"a logger without timestamps",
+			second + "\nERROR:root:a\n" + pythonTrace + "\n" + second + "\nINFO:     b\n" + second +
+				"\n\x1b[33m[WARN]\x1b[0m c\n" + second + "\nlevel=error msg=d\n" + second + "\n[11:00:03 INF] e",
+			[]string{
+				second, "@2 ERROR:root:a\n" + pythonTrace, second, "@2 INFO:     b", second,
+				"@2 \x1b[33m[WARN]\x1b[0m c", second, "@2 level=error msg=d", second, "@2 [11:00:03 INF] e",
+			},
+		},
 		{"too many lines", long + "\ny\n\tz\n" + second, []string{long, "@1 y\n\tz", second}},
 		{"too many bytes", wide + "\n" + part, []string{wide, "@1 " + part}},
 		{
@@ -123,6 +137,19 @@ func TestEventTimesAndContainers(t *testing.T) {
 		if diff := cmp.Diff(test.want, describeEvents(test.file)); diff != "" {
 			t.Errorf("%s (-want +got):\n%.2000s", test.name, diff)
 		}
+	}
+}
+
+// TestEventsTakeLinearTime has lines that all look like the start of the same JSON text. It would
+// take many minutes to scan the rest of the file from each of them.
+func TestEventsTakeLinearTime(t *testing.T) {
+	const lines = 200_000
+	events := 0
+	for range new(Reader).Events([]byte(strings.Repeat("{} {} {} [\n", lines)+"x"), now) {
+		events++
+	}
+	if events != lines+1 {
+		t.Errorf("got %d events, want %d", events, lines+1)
 	}
 }
 

@@ -40,6 +40,8 @@ func TestRead(t *testing.T) {
 		`[2026-12-21 11:00:09] the till is open`:                                        "11:00:09",
 		`261221 110009 148 INFO dfs.DataNode$Responder: x`:                              "11:00:09 thread:148 level=info logger=dfs.DataNode$Responder",
 		`1797850809.250 17 192.0.2.7 TCP_MISS/200`:                                      "11:00:09.25",
+		`KERNDTLB 1797850809 2026.12.21 R30 2026-12-21-03.00.09.581048 R30 RAS`:         "11:00:09",
+		`ORDER 1797850809 is paid`:                                                      "-",
 		"2026-12-21T11:00:09.123Z\terror\tcontroller\tcannot reconcile":                 "11:00:09.123 level=error",
 		"1797850809.25\tdpanic\tit broke":                                               "11:00:09.25 level=fatal",
 		`2026-12-21 11:00:09 config loaded`:                                             "11:00:09",

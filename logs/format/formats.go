@@ -104,6 +104,10 @@ var formats = []format{
 		name: "epoch", firstBytes: "-1",
 		pattern: regexp.MustCompile(`^(?:- )?(?P<time>1\d{9}(?:\.\d+)?)[ \t]`),
 	},
+	{ // supercomputers, whose alerts have a category in place of the "-"
+		name: "epoch", firstBytes: "ABCDEFGHIJKLMNOPQRSTUVWXYZ", contains: " 1",
+		pattern: regexp.MustCompile(`^[A-Z_]+ (?P<time>1\d{9}) \d{4}\.\d\d\.\d\d `),
+	},
 	{
 		name: "python", firstBytes: digits + "DIWEC",
 		pattern: regexp.MustCompile(`^(?:(?P<time>` + isoTime + `) - (?P<logger>[\w.]+) - )?` +

@@ -22,7 +22,9 @@ const (
 var (
 	// crashPrefixes start the report of a runtime that is about to exit. The report is unrelated to
 	// the last line that the program logged, so it starts an event.
-	crashPrefixes = []string{"panic: ", "fatal error: ", "Exception in thread ", "Unhandled exception. "}
+	crashPrefixes = []string{
+		"panic: ", "fatal error: ", "Exception in thread ", "Unhandled exception. ",
+	}
 
 	framePrefixes = []string{"at ", "Caused by", "Traceback", "Stack trace:", "--- End of "}
 	goPrefixes    = []string{"goroutine ", "created by ", "[signal ", "runtime stack:", "exit status ", "..."}
@@ -37,7 +39,22 @@ var (
 
 	pythonExceptionLine = regexp.MustCompile(`^[A-Za-z_][\w.]*(:|\s*$)`)
 	goFunctionLine      = regexp.MustCompile(`^\S+\(.*\)$`)
+
+	// messageHeader matches a level or a time of day at the start of a line.
+	messageHeader = regexp.MustCompile(`^(?:level=|[ \[]?(?:\d\d:\d\d:\d\d|` +
+		`TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|FATAL|CRITICAL)\b)`)
 )
+
+// startsMessage reports whether a line without a timestamp is from a logger that writes none, and
+// so is unrelated to the event before it.
+func (e *pending) startsMessage(text []byte) bool {
+	if isIndented(text) || !messageHeader.Match(line.Uncoloured(text)) {
+		return false
+	}
+	// java.util.logging writes the time on one line, and "LEVEL: message" on the next.
+	level, _, _ := bytes.Cut(text, []byte(": "))
+	return e.lines > 1 || line.LevelNamed(string(level)) == "" || line.LevelIn(e.Text) != ""
+}
 
 // continuesTrace reports whether a line without a timestamp continues an event without one.
 func (e *pending) continuesTrace(text []byte) bool {
@@ -90,15 +107,20 @@ func continuesPostgres(event, text []byte) bool {
 // namesException reports whether text starts like "java.io.IOException: ..." or "TypeError".
 func namesException(text []byte) bool {
 	name, _, _ := bytes.Cut(text, []byte(" "))
-	name = bytes.TrimSuffix(name, []byte(":"))
-	return bytes.HasSuffix(name, []byte("Exception")) || bytes.HasSuffix(name, []byte("Error"))
+	return line.IsExceptionName(bytes.TrimSuffix(name, []byte(":")))
 }
 
 func reportsFailure(text []byte) bool {
 	return slices.Contains([]string{"warn", "error", "fatal"}, line.LevelIn(text))
 }
 
-func isIndented(text []byte) bool { return len(text) > 0 && (text[0] == ' ' || text[0] == '\t') }
+// isIndented reports whether text starts with whitespace that is not the padding of a level.
+func isIndented(text []byte) bool {
+	if len(text) == 0 || text[0] != ' ' && text[0] != '\t' {
+		return false
+	}
+	return !hasAnyPrefix(text, []string{" INFO ", " WARN "})
+}
 
 func hasAnyPrefix(text []byte, prefixes []string) bool {
 	for _, prefix := range prefixes {

@@ -3,6 +3,7 @@ package line
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -37,6 +38,7 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	for at := 0; at < min(len(text), maxPrefixBytes); {
 		switch text[at] {
 		case '[', '(', '{', '<':
+			prefix.inSentence = prefix.inSentence && text[at] == '('
 			if depth == 0 {
 				outside = prefix
 			}
@@ -50,7 +52,10 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 			depth = max(depth-1, 0)
 			at++
 			continue
-		case ' ', '\t', '|', ',':
+		case '\t', '|':
+			prefix.inSentence = false
+			fallthrough
+		case ' ', ',':
 			at++
 			continue
 		}
@@ -64,9 +69,12 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 			if found, ok := clock.Leading(text[start:]); ok {
 				found.Start, found.End = start, start+found.End
 				found.Labeled = prefix.labeled
+				if !prefix.accepts(text, found) {
+					return Timestamp{}, false
+				}
 				return found, true
 			}
-			prefix.add(field)
+			prefix.add(field, depth > 0)
 		}
 		at += len(field)
 	}
@@ -75,13 +83,15 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 
 // header describes the fields at the start of a line.
 type header struct {
-	fields   int
-	labeled  bool // a field ends with a colon and is not a level
-	wordSeen bool // a further word would be part of the message
-	ended    bool // the message has started
+	fields     int
+	labeled    bool // a field ends with a colon and is not a level
+	timeLabel  bool // the last field is a label such as "Time:"
+	wordSeen   bool // a further word would be part of the message
+	inSentence bool // no level or separator has followed an ordinary word
+	ended      bool // the message has started
 }
 
-func (h *header) add(field []byte) {
+func (h *header) add(field []byte, inBrackets bool) {
 	name, hasColon := bytes.CutSuffix(field, []byte(":"))
 	letters := 0
 	for _, c := range name {
@@ -89,15 +99,52 @@ func (h *header) add(field []byte) {
 			letters++
 		}
 	}
-	if letters == 0 && !slices.ContainsFunc(name, isDigit) {
-		return // punctuation
+	if letters == 0 && !slices.ContainsFunc(name, isDigit) { // punctuation
+		h.inSentence = false
+		return
 	}
 	isWord := letters == len(name) && letters > 1
 	isLevel := isWord && LevelNamed(string(name)) != ""
+	isLabel := hasColon && letters > 0 && !isLevel
 	h.fields++
-	h.ended = h.fields > maxPrefixFields || isWord && !isLevel && h.wordSeen
-	h.labeled = h.labeled || hasColon && letters > 0 && !isLevel
+	h.ended = h.fields > maxPrefixFields || isWord && !isLevel && h.wordSeen ||
+		isLabel && IsExceptionName(name)
+	h.labeled = h.labeled || isLabel
+	h.timeLabel = isLabel && slices.Contains(TimeFields, strings.ToLower(string(name)))
 	h.wordSeen = h.wordSeen || isWord || h.labeled
+	switch {
+	case isLevel || isLabel:
+		h.inSentence = false
+	case isWord && !inBrackets && !isAbbreviation(name):
+		h.inSentence = true
+	}
+}
+
+// accepts reports whether the timestamp after the header is the time of its line, rather than a
+// value that the line mentions.
+func (h *header) accepts(text []byte, found Timestamp) bool {
+	stamp, rest := text[found.Start:found.End], text[found.End:]
+	switch {
+	case h.inSentence: // "Deleted 2026-03-04 09:00:01"
+		return false
+	case h.labeled && !h.timeLabel && len(bytes.TrimSpace(rest)) == 0: // "Expires: ..."
+		return false
+	case bytes.IndexByte(stamp, ':') >= 0:
+		return true
+	case len(rest) > 1 && (rest[0] == '.' || rest[0] == '_') && isLetter(rest[1]): // a file name
+		return false
+	}
+	return found.Start <= len("[") || number(stamp) < 0 // a number within a line may be an ID
+}
+
+// isAbbreviation reports whether a word has only uppercase ASCII letters.
+func isAbbreviation(word []byte) bool {
+	return !slices.ContainsFunc(word, func(c byte) bool { return c < 'A' || c > 'Z' })
+}
+
+// IsExceptionName reports whether a name ends like java.io.IOException or TypeError.
+func IsExceptionName(name []byte) bool {
+	return bytes.HasSuffix(name, []byte("Exception")) || bytes.HasSuffix(name, []byte("Error"))
 }
 
 // measureField returns the length of the text before the next space, separator or bracket.

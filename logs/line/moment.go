@@ -270,7 +270,8 @@ func (s *timeScanner) readSuffix(local *time.Location) {
 	start := s.at
 	s.skipAny(" ", "\u00a0", "\u202f") // some locales have a no-break space before AM
 	// After an hour such as 15, "PM" is the start of the message, as in the kernel's "PM: suspend".
-	if s.meridiem != 0 || s.hour < 1 || s.hour > 12 || s.peek(2) == ':' || !s.readMeridiem() {
+	isHalfDay := s.meridiem == 0 && s.hour >= 1 && s.hour <= 12
+	if !isHalfDay || s.peek(2) == ':' || s.atLowercaseName() || !s.readMeridiem() {
 		s.at = start
 	}
 	if s.hasOffset || s.skip("Z") || s.skip("z") {
@@ -282,6 +283,15 @@ func (s *timeScanner) readSuffix(local *time.Location) {
 	if s.peek(0) == 'Z' || !s.readZone(local) {
 		s.at = start
 	}
+}
+
+// atLowercaseName reports whether a name such as pm2, pm-01 or pm.Worker follows.
+func (s *timeScanner) atLowercaseName() bool {
+	next := s.peek(2)
+	if next == '.' || next == '-' || next == '_' {
+		next = s.peek(3)
+	}
+	return s.peek(1) == 'm' && (isLetter(next) || isDigit(next))
 }
 
 // zoneHours has the offsets of the zone names in RFC 5322, section 4.3, and of a few others that
