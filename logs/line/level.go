@@ -36,11 +36,13 @@ const (
 	messageScale                // the scalar is a message, which may have a level near its start
 )
 
-// commonLevels has syslog's severities from 3, and the levels of pino, bunyan and Monolog. It lacks
-// 0 to 2, which are fatal in syslog but are the least severe levels in most other loggers.
+// commonLevels has syslog's severities from 3, the levels of pino and bunyan with the custom levels
+// between them, and Monolog's levels. It lacks 0 to 2, which are fatal in syslog but are the least
+// severe levels in most other loggers.
 var commonLevels = map[int]string{
 	3: "error", 4: "warn", 5: "info", 6: "info", 7: "debug",
 	10: "trace", 20: "debug", 30: "info", 40: "warn", 50: "error", 60: "fatal",
+	15: "trace", 25: "debug", 35: "info", 45: "warn", 55: "error",
 	100: "debug", 200: "info", 250: "info", 300: "warn", 400: "error",
 	500: "fatal", 550: "fatal", 600: "fatal",
 }

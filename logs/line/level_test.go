@@ -12,7 +12,7 @@ func TestLevel(t *testing.T) {
 		`{"PRIORITY":"2"}`: "fatal", `{"priority":11,"facility":1}`: "error", `{"severity":1,"facility":4}`: "fatal",
 		`{"level":1}`: "", `{"level":0}`: "", `{"level":42}`: "", `{"level":404}`: "", `{"level":1,"short_message":"GELF"}`: "fatal",
 		`{"reqId":"a","level":1,"remoteAddr":""}`: "info", `{"reqId":"a","level":4,"remoteAddr":""}`: "fatal",
-		`{"level":40,"levelname":"ERROR"}`: "error",
+		`{"level":40,"levelname":"ERROR"}`: "error", `{"level":35}`: "info", `{"level":55}`: "error",
 
 		`{"level":"house","msg":"ERROR: roof"}`: "error", `{"level":null}`: "", `{"level":9000}`: "", `{}`: "",
 		`{"msg":"\u001b[31mFATAL\u001b[0m bank gone"}`: "fatal", `{"msg":"2026-12-21 10:00:00 ERROR payment failed"}`: "error", `{"msg":"[Sun Dec 04 04:47:44 2005] [notice] done"}`: "info",
