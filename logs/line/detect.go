@@ -359,12 +359,13 @@ func (s *dateScanner) readTimeOfDay() bool {
 		}
 		return true
 	}
+	afterSpace := s.text[s.at-1] == ' '
 	if !separated || !s.readNumber(1, 2, &s.hour) {
 		return false
 	}
 	certain := s.year != 0 && !s.ambiguous // a less typical time of day needs a complete date
 	if separator := s.peek(0); separator == '.' || separator == '-' {
-		return certain && s.readAfterHour(string(separator))
+		return certain && s.readAfterHour(string(separator), afterSpace)
 	}
 	if !s.skip(":") {
 		return false
@@ -384,12 +385,13 @@ func (s *dateScanner) readTimeOfDay() bool {
 	return true
 }
 
-// readAfterHour reads the rest of a time of day such as 09-00-01 or 09.00.01.
-func (s *dateScanner) readAfterHour(separator string) bool {
+// readAfterHour reads the rest of a time of day such as 09-00-01 or 09.00.01. It fails if the time
+// follows a space and could be an IPv4 address.
+func (s *dateScanner) readAfterHour(separator string, afterSpace bool) bool {
 	ok := s.skip(separator) && s.readNumber(2, 2, &s.minute) &&
 		s.skip(separator) && s.readNumber(2, 2, &s.second)
 	start := s.at
-	isAddress := s.readFraction() && separator == "." && s.at-start <= len(".255")
+	isAddress := s.readFraction() && afterSpace && separator == "." && s.at-start <= len(".255")
 	return ok && !isAddress
 }
 
