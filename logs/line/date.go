@@ -1,0 +1,254 @@
+package line
+
+// Leading returns the timestamp that text starts with. A timestamp has a date and a time of day:
+//
+//	[weekday] date [AM|PM] time [AM|PM] [zone] [year]
+//
+// The date has numbers or an English month name, in any common order, and may lack the year. A date
+// or a time of day alone is not a timestamp, because it could be a version or a duration.
+func (clock Clock) Leading(text []byte) (Timestamp, bool) {
+	s := dateScanner{timeScanner: timeScanner{text: text}}
+	if s.readName(weekdayNames, new(int)) {
+		s.skipAny(", ", " ")
+	}
+	if !s.readDate() || !s.readTimeOfDay() {
+		return Timestamp{}, false
+	}
+	s.readSuffix(clock.Zone)
+	if s.year == 0 && s.hasMonthName {
+		s.readTrailingYear(clock)
+	}
+	if isDigit(s.peek(0)) || s.compact && isLetter(s.peek(0)) {
+		return Timestamp{}, false
+	}
+	ns, ok := s.unixNano(clock)
+	if s.ambiguous {
+		return Timestamp{End: s.at, Ambiguous: true}, ok
+	}
+	return Timestamp{End: s.at, Time: ns}, ok
+}
+
+// dateScanner detects the layout of a timestamp. After a method fails, the scanner is not usable.
+type dateScanner struct {
+	timeScanner
+	compact      bool // the date has no separators
+	hasMonthName bool
+	ambiguous    bool // the date is a placeholder, because its order is unknown
+}
+
+func (s *dateScanner) readDate() bool {
+	switch digits := s.countDigits(); {
+	case digits == 0:
+		return s.readMonthFirst()
+	case digits <= 2:
+		return s.readSmallNumberFirst()
+	case digits == 4:
+		return s.readYearFirst()
+	case digits == 6:
+		s.at += digits
+		return s.markAmbiguous()
+	case digits == 8 || digits == 14 || digits == 17: // with the time, and milliseconds
+		s.compact = true
+		s.readNumber(4, 4, &s.year)
+		s.readNumber(2, 2, &s.month)
+		s.readNumber(2, 2, &s.day)
+		return isRecentYear(s.year)
+	}
+	return false
+}
+
+// isRecentYear tells years from other numbers, where the layout does not.
+func isRecentYear(year int) bool { return year >= 1970 && year < 2100 }
+
+func (s *dateScanner) markAmbiguous() bool {
+	s.ambiguous = true
+	s.year, s.month, s.day = 2000, 1, 1
+	return true
+}
+
+func (s *dateScanner) readMonthName() bool {
+	s.hasMonthName = s.readName(monthNames, &s.month)
+	return s.hasMonthName
+}
+
+// readMonthFirst reads dates such as "Mar  4", "March 4th, 2026" and "Mar-04-2026".
+func (s *dateScanner) readMonthFirst() bool {
+	if !s.readMonthName() {
+		return false
+	}
+	s.skipAny("  ", " ", ". ", "-", "/")
+	if !s.readNumber(1, 2, &s.day) || isDigit(s.peek(0)) {
+		return false
+	}
+	s.skipAny("st", "nd", "rd", "th")
+	s.readYear()
+	return true
+}
+
+// readYear reads a separator and a year of four digits, if they are present.
+func (s *dateScanner) readYear() bool {
+	start := s.at
+	s.skipAny(", ", " ", "-", "/", ".")
+	if s.countDigits() != 4 || s.peek(0) == '0' {
+		s.at = start
+		return false
+	}
+	return s.readNumber(4, 4, &s.year)
+}
+
+// readYearFirst reads dates such as "2026-03-04", "2026. 3. 4.", "2026 Mar  4" and "2026년 3월 4일".
+func (s *dateScanner) readYearFirst() bool {
+	s.readNumber(4, 4, &s.year)
+	if s.year == 0 {
+		return false
+	}
+	if s.skipAny("년 ", "년", "年") {
+		return s.readNumber(1, 2, &s.month) && s.skipAny("월 ", "월", "月") &&
+			s.readNumber(1, 2, &s.day) && s.skipAny("일", "日")
+	}
+	separator := s.readSeparator()
+	switch {
+	case s.readMonthName():
+		s.skip(separator)
+		s.skip(" ") // which pads the day
+	case separator == "" || separator == " " || !s.readNumber(1, 2, &s.month) || !s.skip(separator):
+		return false
+	}
+	if !s.readNumber(1, 2, &s.day) {
+		return false
+	}
+	if separator == ". " {
+		s.skip(".")
+	}
+	return true
+}
+
+// readSeparator reads the separator between the parts of a date, and returns it.
+func (s *dateScanner) readSeparator() string {
+	for _, separator := range [...]string{"-", "/", ". ", ".", " "} {
+		if s.skip(separator) {
+			return separator
+		}
+	}
+	return ""
+}
+
+// readSmallNumberFirst reads dates such as "4 Mar 2026", "04-Mar-26", "24.03.2026" and "03-24".
+func (s *dateScanner) readSmallNumberFirst() bool {
+	var first, second int
+	s.readNumber(1, 2, &first)
+	separator := s.readSeparator()
+	if s.readMonthName() {
+		s.day = first
+		if !s.readYear() && separator != " " {
+			s.readShortYear(separator)
+		}
+		return true
+	}
+	if separator == "" || separator == " " || !s.readNumber(1, 2, &second) {
+		return false
+	}
+	switch {
+	case s.peek(0) != separator[0]:
+		// Without a year, only padded numbers are a date: 1.25 is more likely a version.
+		if s.at < len("01-02") || !isDigit(s.text[s.at-len("01-02")]) || !isDigit(s.text[s.at-2]) {
+			return false
+		}
+	case s.readShortYear(separator):
+		return second >= 1 && second <= 31 && s.markAmbiguous() // the year may also be first
+	case !s.readYear():
+		return false
+	}
+	s.month, s.day = min(first, second), max(first, second)
+	s.ambiguous = s.day <= 12 && s.day != s.month
+	return true
+}
+
+// readShortYear reads a separator and a year of two digits, if they are present.
+func (s *dateScanner) readShortYear(separator string) bool {
+	start := s.at
+	if !s.skip(separator) || s.countDigits() != 2 {
+		s.at = start
+		return false
+	}
+	s.readNumber(2, 2, &s.year)
+	s.year = expandYear(s.year)
+	return true
+}
+
+// readTimeOfDay reads the separator after a date, and the time of day.
+func (s *dateScanner) readTimeOfDay() bool {
+	separated := s.skipAny(
+		"T", " - ", " at ", " @ ", "  ", " ", ", ", "\t", "\u00a0", "-", "_", ":", "|", "t")
+	if s.readMeridiem() {
+		s.skip(" ")
+	}
+	if digits := s.countDigits(); s.compact && (digits == 6 || digits == 9) {
+		s.readNumber(2, 2, &s.hour)
+		s.readNumber(2, 2, &s.minute)
+		s.readNumber(2, 2, &s.second)
+		if !s.readDecimals() {
+			s.readFraction()
+		}
+		return true
+	}
+	afterSpace := s.text[s.at-1] == ' '
+	if !separated || !s.readNumber(1, 2, &s.hour) {
+		return false
+	}
+	certain := s.year != 0 && !s.ambiguous // a less typical time of day needs a complete date
+	if separator := s.peek(0); separator == '.' || separator == '-' {
+		return certain && s.readAfterHour(string(separator), afterSpace)
+	}
+	if !s.skip(":") {
+		return false
+	}
+	padded := s.countDigits() == 2
+	if !s.readNumber(1, 2, &s.minute) {
+		return false
+	}
+	if s.peek(0) != ':' || !isDigit(s.peek(1)) {
+		return s.year != 0 && padded
+	}
+	s.at++
+	s.readNumber(1, 2, &s.second)
+	if !s.readFraction() {
+		s.readMilliseconds()
+	}
+	return true
+}
+
+// readAfterHour reads the rest of a time of day such as 09-00-01 or 09.00.01. It fails if the time
+// follows a space and could be an IPv4 address.
+func (s *dateScanner) readAfterHour(separator string, afterSpace bool) bool {
+	ok := s.skip(separator) && s.readNumber(2, 2, &s.minute) &&
+		s.skip(separator) && s.readNumber(2, 2, &s.second)
+	start := s.at
+	isAddress := s.readFraction() && afterSpace && separator == "." && s.at-start <= len(".255")
+	return ok && !isAddress
+}
+
+// readMilliseconds reads a colon and a number of milliseconds, if they are present.
+func (s *dateScanner) readMilliseconds() {
+	start := s.at
+	var millis int
+	if s.skip(":") && s.countDigits() <= 3 && s.readNumber(1, 3, &millis) {
+		s.nanos = int64(millis) * 1e6
+		return
+	}
+	s.at = start
+}
+
+// readTrailingYear reads the year of "Mar  4 09:00:01 2026", and a zone after it, if present.
+func (s *dateScanner) readTrailingYear(clock Clock) {
+	start := s.at
+	var year int
+	if !s.skip(" ") || s.countDigits() != 4 || !s.readNumber(4, 4, &year) || !isRecentYear(year) {
+		s.at = start
+		return
+	}
+	s.year = year
+	if !s.hasOffset {
+		s.readSuffix(clock.Zone)
+	}
+}
