@@ -59,7 +59,7 @@ func mayFollowLogKey(before []byte) bool {
 // AppendPlain returns the record of an object for which [Builder.IsPlain] is true, and the extended
 // buffer. Most objects are their own record, and are not copied to the buffer.
 func AppendPlain(buffer, object []byte) (record, extended []byte) {
-	if !bytes.HasPrefix(object, []byte(textPrefix)) {
+	if !needsBareMarker(object) {
 		return object, buffer
 	}
 	extended = appendBare(buffer, object)
@@ -136,10 +136,16 @@ func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 // appendBare appends the record of an object to which nothing is added.
 func appendBare(dst, object []byte) []byte {
 	dst = append(dst, object...)
-	if bytes.HasPrefix(object, []byte(textPrefix)) {
+	if needsBareMarker(object) {
 		dst = append(dst, bareMarker)
 	}
 	return dst
+}
+
+// needsBareMarker reports whether an object could be mistaken for a text line of an earlier version.
+// An object of the maximum length has no room for the marker, so LogQL shows only its message.
+func needsBareMarker(object []byte) bool {
+	return bytes.HasPrefix(object, []byte(textPrefix)) && len(object) < line.BytesMax
 }
 
 // startRecord releases all names that the line itself does not use.

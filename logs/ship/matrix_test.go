@@ -250,3 +250,13 @@ func TestNothingStored(t *testing.T) {
 	c.Post("/v1/logs", "", protobuf...).Want(200).WantBody("")
 	m.wantLines(t)
 }
+
+// TestLongestLine checks that a marker does not make a line too long for the store.
+func TestLongestLine(t *testing.T) {
+	c, m := service(t)
+	longest := `{"msg":"` + strings.Repeat("x", line.BytesMax-len(`{"msg":""}`)) + `"}`
+	for _, path := range []string{"/ingest", "/ingest?time_zone=Asia/Seoul"} {
+		c.Post(path, longest).Want(200)
+		m.wantLines(t, longest)
+	}
+}
