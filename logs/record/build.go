@@ -24,9 +24,10 @@ type Builder struct {
 	shapes  shapeCache
 	derived []byte // the derived section of the current record
 
-	outer   *shape          // of the current line, or nil if it is not an object
-	taken   map[string]bool // names in the current record, besides the names in outer
-	hasTime bool            // the current record has a time, so line.TimeFields are taken too
+	outer    *shape          // of the current line, or nil if it is not an object
+	taken    map[string]bool // names in the current record, besides the names in outer
+	hasTime  bool            // the current record has a time, so line.TimeFields are taken too
+	hasIndex bool            // the current record is a document, so IndexField is taken too
 }
 
 // IsPlain reports whether [Builder.Append] would add no field to a JSON object that has no envelope
@@ -86,7 +87,7 @@ func (b *Builder) Release() {
 // appendRecord appends a record, with or without the fields that are derived from its text.
 func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	c := b.parse(e, derive)
-	b.startRecord(&c)
+	b.startRecord(&c, e)
 	b.deriveFields(&c)
 	b.deriveLevel(&c, e)
 	timeKey, ns := b.deriveTime(&c, e)
@@ -148,8 +149,9 @@ func needsBareMarker(object []byte) bool {
 	return bytes.HasPrefix(object, []byte(textPrefix)) && len(object) < line.BytesMax
 }
 
-// startRecord releases all names that the line itself does not use.
-func (b *Builder) startRecord(c *content) {
+// startRecord releases all names that the line itself does not use. It reserves IndexField, so that
+// a field in a document's message cannot put the document into a second index.
+func (b *Builder) startRecord(c *content, e *Event) {
 	if b.taken == nil || len(b.taken) > maxReusedNames {
 		b.taken = map[string]bool{}
 	}
@@ -160,10 +162,12 @@ func (b *Builder) startRecord(c *content) {
 	} else {
 		b.taken["msg"] = true
 	}
+	b.hasIndex = e.IsDocument
 }
 
 func (b *Builder) isTaken(name string) bool {
 	return b.taken[name] || b.outer != nil && b.outer.hasName(name) ||
+		b.hasIndex && name == IndexField ||
 		b.hasTime && slices.Contains(line.TimeFields, name)
 }
 

@@ -209,6 +209,20 @@ func TestParsedByShipper(t *testing.T) {
 	}
 }
 
+func TestIndexInMessage(t *testing.T) {
+	for _, message := range []string{`{"_index":"audit"}`, `_index=audit result=created`} {
+		raw := newBuilder(t, "").Append(nil, Event{
+			Text:       []byte(inString("message", message)),
+			Metadata:   []Field{StringField(IndexField, "app")},
+			IsDocument: true,
+		})
+		if !bytes.Contains(raw, []byte(`"_index":"app"`)) ||
+			!bytes.Contains(raw, []byte(`"text._index":"audit"`)) {
+			t.Errorf("got %s, want _index app and text._index audit", raw)
+		}
+	}
+}
+
 func TestLimits(t *testing.T) {
 	padded := func(n int) string { return `{"order":17,"pad":"` + strings.Repeat("x", n) + `"}` }
 	nested := func(depth int) string {
