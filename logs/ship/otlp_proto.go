@@ -12,6 +12,7 @@ import (
 
 	"dongne/internal/serve"
 	"dongne/logs/line"
+	"dongne/logs/record"
 )
 
 // maxValueDepth limits the nesting of an AnyValue.
@@ -36,10 +37,14 @@ func readOTLPProto(body []byte, each eventFunc) (warning, err error) {
 			scopeErr := protoParts(scopeLogs, 1, s.read)
 			converter.setScope(&s)
 			return protoParts(scopeLogs, 2, func(data []byte) error {
+				records++
 				var r logRecord
 				recordErr := r.read(data)
-				records++
-				return each(converter.event(&r), cmp.Or(resourceErr, scopeErr, recordErr))
+				if err := cmp.Or(resourceErr, scopeErr, recordErr); err != nil {
+					// Converting it would copy the resource's attributes, with no limit on the total.
+					return each(record.Event{}, err)
+				}
+				return each(converter.event(&r), nil)
 			})
 		})
 	})
