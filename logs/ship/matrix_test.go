@@ -17,6 +17,7 @@ import (
 	"dongne/internal/testcheck"
 	"dongne/logs/line"
 	"dongne/logs/record"
+	"dongne/logs/store"
 )
 
 // shipped is a line with the shipper's timestamp, which is zero if the shipper sends none.
@@ -259,4 +260,17 @@ func TestLongestLine(t *testing.T) {
 		c.Post(path, longest).Want(200)
 		m.wantLines(t, longest)
 	}
+}
+
+// TestRetryWithOtherRecords retries a body from which an earlier version built different records.
+func TestRetryWithOtherRecords(t *testing.T) {
+	c, m := service(t)
+	m.err = store.ErrKeyReused
+	const push = `{"streams":[{"values":[["1772614800000000000","a"],["1772614800000000001","b"]]}]}`
+	c.Post("/loki/api/v1/push", push).Want(204)
+	c.Post("/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[
+		{"timeUnixNano":"1772614800000000000"},{"timeUnixNano":"1772614800000000001"}]}]}]}`).
+		Want(200).WantBody("{}")
+	c.Post("/loki/api/v1/push", push, "Idempotency-Key", "k").
+		WantProblem(422, "idempotency-key-reused")
 }

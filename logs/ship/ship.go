@@ -135,8 +135,9 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 	return nil
 }
 
-// keep stores the batch durably. key is its idempotency key if the request has none.
-func (h *handlers) keep(r *http.Request, b *batch, key string) (store.Appended, error) {
+// keep stores the batch durably. If the request has no idempotency key, it uses bodyKey, which is a
+// hash of the body or "".
+func (h *handlers) keep(r *http.Request, b *batch, bodyKey string) (store.Appended, error) {
 	given, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return store.Appended{}, err
@@ -149,7 +150,12 @@ func (h *handlers) keep(r *http.Request, b *batch, key string) (store.Appended, 
 	if b.err != nil || len(b.entries) == 0 {
 		return store.Appended{}, b.err
 	}
-	return h.store.Append(r.Context(), cmp.Or(given, key), b.entries)
+	appended, err := h.store.Append(r.Context(), cmp.Or(given, bodyKey), b.entries)
+	if given == "" && errors.Is(err, store.ErrKeyReused) {
+		// The body is the same, so this is a retry, although an earlier version built other records.
+		return store.Appended{Replayed: true}, nil
+	}
+	return appended, err
 }
 
 // refusal maps a store error to an HTTP response.

@@ -6,16 +6,17 @@ import (
 	"hash/crc32"
 
 	"dongne/internal/wire"
+	"dongne/logs/record"
 )
 
-// A slot of the journal holds the lines of one or more Appends, and the IDs and keys that are to be remembered with them. Integers are
-// little endian:
+// A slot of the journal holds the lines of one or more Appends, and the IDs and idempotency keys
+// that arrived with them. Integers are little-endian:
 //
 //	 0  8   number of the first line
-//	 8  8   when they came, Unix ns
-//	16  4   bytes of the lines
+//	 8  8   their arrival time in Unix ns
+//	16  4   length of the lines in bytes
 //	20  …   each line: its length (uvarint) and its bytes
-//	…   …   each ID: 16 bytes, and a sum of 4
+//	…   …   each ID: 16 bytes, and a checksum of 4 bytes
 const slotHeadBytes = 20
 
 type slot struct {
@@ -26,7 +27,7 @@ type slot struct {
 	ids     []byte
 }
 
-// remembered is an ID or a key and the sum of what came with it.
+// remembered is an ID or an idempotency key, with the checksum of its lines.
 type remembered struct {
 	id  id
 	sum uint32
@@ -42,16 +43,18 @@ func readRemembered(data []byte) remembered {
 	return remembered{id(data[:16]), binary.LittleEndian.Uint32(data[16:])}
 }
 
-// sumOf tells batches apart that come with one key.
+// sumOf returns the checksum that distinguishes a retry from another batch with the same key. It
+// ignores the records' markers, so that it also recognizes a batch that an earlier version stored.
 func sumOf(entries []Entry) uint32 {
 	sum := uint32(len(entries))
 	for _, e := range entries {
-		sum = crc32.Update(crc32.Update(sum, wire.Castagnoli, e.Line), wire.Castagnoli, []byte{'\n'})
+		sum = crc32.Update(sum, wire.Castagnoli, record.Unmarked(e.Line))
+		sum = crc32.Update(sum, wire.Castagnoli, []byte{'\n'})
 	}
 	return sum
 }
 
-// beginSlot begins a slot, to which wire.AppendString adds lines before endSlot.
+// beginSlot starts a slot. Add its lines with wire.AppendString, and then call endSlot.
 func beginSlot(dst []byte, first uint64, arrival int64) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, first)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(arrival))
@@ -66,7 +69,7 @@ func endSlot(data []byte, ids []remembered) []byte {
 	return data
 }
 
-// readSlot fails if the slot or one of its lines is cut off.
+// readSlot fails if the slot or one of its lines is truncated.
 func readSlot(data []byte) (*slot, error) {
 	r := wire.NewReader(data)
 	s := &slot{first: r.Uint64(), arrival: int64(r.Uint64()), lines: r.Next(int(r.Uint32()))}

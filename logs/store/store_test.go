@@ -139,6 +139,16 @@ func TestNothingIsKeptTwice(t *testing.T) {
 	again()
 }
 
+func TestRetryOfUnmarkedBatch(t *testing.T) {
+	s := open(t, t.TempDir(), nil)
+	_, err := s.Append(t.Context(), "k", entries(`{"msg":"a"}`, `{"msg":"n=1","n":1}`))
+	testcheck.NoError(t, err)
+	marked := entries(`{"msg":"a"} `, "{\"msg\":\"n=1\"\t\t\t\t,\"n\":1}\t")
+	if got, err := s.Append(t.Context(), "k", marked); !got.Replayed || err != nil {
+		t.Errorf("got %+v, %v; want a replay", got, err)
+	}
+}
+
 // A process ends after its lines were published and before they left the journal: they are not taken in again, and what the journal says
 // beside lines still holds.
 func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
