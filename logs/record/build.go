@@ -41,20 +41,34 @@ func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
 		if cell.Kind != line.String {
 			continue
 		}
-		if startsLikeObject(object[cell.Start:cell.End]) || mayFollowLogKey(object[:cell.Start-1]) {
+		value := object[cell.Start:cell.End]
+		if startsLikeObject(value) || mayFollowTextKey(object[:cell.Start-1]) && b.hasContent(value) {
 			return false
 		}
 	}
 	return true
 }
 
-// mayFollowLogKey reports whether the last string in a part of a JSON text ends with log.
-func mayFollowLogKey(before []byte) bool {
-	end := len(before)
-	for end > 0 && before[end-1] != '"' {
-		end--
+// mayFollowTextKey reports whether the last string in a part of a JSON text ends with log or message.
+func mayFollowTextKey(before []byte) bool {
+	quote := len(before) - 1
+	for before[quote] != '"' {
+		quote--
 	}
-	return bytes.HasSuffix(before[:end], []byte(`log"`))
+	switch before[quote-1] { // this test alone rules out most keys
+	case 'g':
+		return bytes.HasSuffix(before[:quote], []byte("log"))
+	case 'e':
+		return bytes.HasSuffix(before[:quote], []byte("message"))
+	}
+	return false
+}
+
+// hasContent reports whether fields or a time may be parsed from the content of a JSON string.
+func (b *Builder) hasContent(value []byte) bool {
+	text := line.Plain(value, nil)
+	fields, ns := b.Reader.Read(text, b.Now)
+	return len(fields) > 0 || ns != 0 || startsLikeObject(bytes.TrimSpace(text))
 }
 
 // AppendPlain returns the record of an object for which [Builder.IsPlain] is true, and the extended
@@ -246,7 +260,7 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 		b.hasTime = hasStamps // only the object can have a time, so there is no need to parse it
 		return "", 0
 	}
-	ns = c.time(e.Time, b.Reader.Clock(b.Now))
+	ns = c.time(e, b.Reader.Clock(b.Now))
 	switch {
 	case ns == 0 || b.readerFindsTime(c, ns):
 	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):

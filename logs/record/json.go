@@ -39,6 +39,9 @@ func AppendString[T string | []byte](dst []byte, text T) []byte {
 func appendJSON(dst, value []byte) []byte {
 	start := len(dst)
 	dst = append(dst, value...)
+	if bytes.IndexByte(value, '\t') < 0 && bytes.IndexByte(value, '\n') < 0 {
+		return dst
+	}
 	for i := start; i < len(dst); i++ {
 		if dst[i] == '\t' || dst[i] == '\n' {
 			dst[i] = ' '

@@ -24,6 +24,7 @@ type object struct {
 type content struct {
 	objects  []object
 	fields   []format.Field // parsed from the text
+	text     []byte         // set only if it was parsed
 	textTime int64          // parsed from the text, or 0
 }
 
@@ -33,9 +34,10 @@ func (b *Builder) parse(e *Event, derive bool) content {
 	c := content{objects: b.objects[:0]}
 	text, readFormats := e.Text, derive
 	for text != nil && len(c.objects) < len(b.objects) {
-		o, ok := b.scanObject(text, len(c.objects))
+		o, ok := b.scanObject(e, text, len(c.objects))
 		if !ok {
 			if readFormats {
+				c.text = text
 				c.fields, c.textTime = b.Reader.Read(text, b.Now)
 			}
 			break
@@ -50,13 +52,18 @@ func (b *Builder) parse(e *Event, derive bool) content {
 }
 
 // scanObject returns text as an object, if it is one. It reuses the memory of the given depth.
-func (b *Builder) scanObject(text []byte, depth int) (o object, ok bool) {
+func (b *Builder) scanObject(e *Event, text []byte, depth int) (o object, ok bool) {
 	o.raw = bytes.TrimSpace(text)
 	if len(o.raw) == 0 || o.raw[0] != '{' {
 		return o, false
 	}
 	var err error
-	o.cells, err = line.Scan(o.raw, b.objects[depth].cells[:0])
+	o.cells = b.objects[depth].cells[:0]
+	if depth == 0 && e.Cells != nil && len(o.raw) == len(text) {
+		o.cells = append(o.cells, e.Cells...)
+	} else {
+		o.cells, err = line.Scan(o.raw, o.cells)
+	}
 	if err != nil {
 		return o, false
 	}
@@ -65,19 +72,19 @@ func (b *Builder) scanObject(text []byte, depth int) (o object, ok bool) {
 }
 
 // innerLine returns the line that an object carries in a string, or nil if there is none. If that
-// line is not JSON, readFormats reports whether to parse it as text. An ordinary message is not
-// parsed, because a program that writes JSON has already put its data into fields.
+// line is not JSON, readFormats reports whether to parse it as text. The package comment has
+// the rules.
 func (o object) innerLine(isDocument bool) (text []byte, readFormats bool) {
 	for i, path := range o.paths {
 		if o.cells[i].Kind != line.String || path != "log" && path != "message" && path != "msg" {
 			continue
 		}
 		value := o.raw[o.cells[i].Start:o.cells[i].End]
-		isText := path == "log" || isDocument
+		isText := path != "msg" || isDocument
 		if startsLikeObject(value) {
 			return line.Plain(value, nil), isText
 		}
-		if isText && text == nil {
+		if isText && (text == nil || path == "log") {
 			text = line.Plain(value, nil)
 		}
 	}
@@ -102,14 +109,27 @@ func startsLikeObject(value []byte) bool {
 var oddZone = time.FixedZone("", 1)
 
 // time returns the time of a record, or 0 if it has none. The package comment has the rules.
-func (c *content) time(shipperTime int64, clock line.Clock) int64 {
+func (c *content) time(e *Event, clock line.Clock) int64 {
 	for _, o := range c.objects {
 		ns := o.time(clock)
-		if ns != 0 && (shipperTime == 0 || o.hasZone(clock)) {
+		if ns != 0 && (e.Time == 0 || o.hasZone(clock)) {
 			return ns
 		}
 	}
-	return cmp.Or(shipperTime, c.textTime)
+	if e.IsObservedTime && c.textHasZone(clock) {
+		return c.textTime
+	}
+	return cmp.Or(e.Time, c.textTime)
+}
+
+// textHasZone reports whether the text has a timestamp that is the same in every zone.
+func (c *content) textHasZone(clock line.Clock) bool {
+	if c.textTime == 0 {
+		return false
+	}
+	clock.Zone = oddZone
+	found, _ := clock.Find(line.Uncoloured(c.text))
+	return found.Time == c.textTime
 }
 
 // time returns the time in the object's fields, or 0 if there is none.

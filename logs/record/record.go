@@ -42,9 +42,12 @@
 //
 // Many shippers pass a line on as a string in a field named log, message or msg. If that string is
 // a JSON object, its members are added to the derived section. The same applies to the fields that
-// package format parses from log, and from message or msg in an Elasticsearch document. The outer
-// object is stored unchanged, so an inner field whose name is taken gets the prefix "text.", or
-// is left out if the outer field has the same value.
+// package format parses from log or message. The outer object is stored unchanged, so an inner
+// field whose name is taken gets the prefix "text.", or is left out if the outer field has the
+// same value.
+//
+// Text in msg is parsed only in an Elasticsearch document, because rsyslog puts a line there. In other
+// objects, msg is the message of a structured logger, or the text of a record that was exported.
 //
 // Strings are parsed up to three levels deep. If the derived fields would make a record longer than
 // line.BytesMax, they are left out.
@@ -57,6 +60,9 @@
 //  2. The shipper's timestamp.
 //  3. Any other time in the line, in the reader's zone.
 //
+// A time in a text ranks below the shipper's even if it has a zone, as in Loki, because it often
+// has only whole seconds. However, a time with a zone ranks above [Event.IsObservedTime].
+//
 // # Level
 //
 // A level field of the line wins over the shipper's level, which wins over a level that is only a
@@ -66,6 +72,8 @@ package record
 import (
 	"bytes"
 	"strings"
+
+	"dongne/logs/line"
 )
 
 // Event is a log line together with its envelope, which is everything else that the shipper sent.
@@ -76,8 +84,14 @@ type Event struct {
 	Labels   []Field
 	Metadata []Field
 
-	// IsDocument marks an Elasticsearch document, whose message field may hold a line from a file.
+	// IsObservedTime means that Time is when the shipper read the line, not when it was written.
+	IsObservedTime bool
+
+	// IsDocument marks an Elasticsearch document.
 	IsDocument bool
+
+	// Cells is the result of line.Scan for Text, if the caller has it. This saves a second scan.
+	Cells []line.Cell
 }
 
 // Field is a label or a metadata field of an [Event].

@@ -35,7 +35,11 @@ func (b *batch) enter(raw []byte, id string) error {
 			replaceWithSpaces(raw, '\n')
 			replaceWithSpaces(raw, '\t')
 		}
-		return b.build(record.Event{Text: bytes.TrimSpace(raw)}, id)
+		event := record.Event{Text: bytes.TrimSpace(raw)}
+		if len(event.Text) == len(raw) {
+			event.Cells = b.cells
+		}
+		return b.build(event, id)
 	}
 	raw, b.made = record.AppendPlain(b.made, raw)
 	return b.appendEntry(raw, id)

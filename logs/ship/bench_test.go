@@ -31,6 +31,7 @@ func BenchmarkReceive(b *testing.B) {
 	doc := strings.TrimSpace(sample)
 	for name, body := range map[string]string{
 		"/ingest":           strings.Repeat(sample, 2000),
+		"/ingest?label=a=b": strings.Repeat(sample, 2000),
 		"/ingest?log4j":     strings.Repeat("2026-12-18 01:25:53,123 INFO [main] c.e.Till: captured the hold for order 17\n", 2000),
 		"/ingest?timed":     strings.Repeat("[2026-12-18 01:25:53] captured the hold for order 17 at the station\n", 2000),
 		"/ingest?untimed":   strings.Repeat("captured the hold for order 17 after 12.873 ms, from 10.3.7.19\n", 2000),

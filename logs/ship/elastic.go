@@ -236,7 +236,8 @@ func (b *batch) addDocument(document []byte, metadata []record.Field, id string)
 	}
 	replaceWithSpaces(document, '\n')
 	replaceWithSpaces(document, '\t') // or else _source would also have the field _text
-	return b.build(record.Event{Text: document, Metadata: metadata, IsDocument: true}, id)
+	event := record.Event{Text: document, Cells: b.cells, Metadata: metadata, IsDocument: true}
+	return b.build(event, id)
 }
 
 // single handles the requests for one document: /{index}/_doc and /{index}/_create, with or without

@@ -60,6 +60,10 @@ var matrixRoutes = []route{
 	{name: "ingest in log", carrier: "log", send: func(c servetest.Client, _ *memory, s shipped) {
 		c.Post("/ingest", s.document("log")).Want(200)
 	}},
+	{name: "ingest in message", carrier: "message",
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			c.Post("/ingest", s.document("message")).Want(200)
+		}},
 	{name: "_bulk in log", carrier: "log", adds: []string{"_index"},
 		send: func(c servetest.Client, _ *memory, s shipped) {
 			c.Post("/pods/_bulk", `{"create":{}}`+"\n"+s.document("log")).WantText(`"errors":false`)
@@ -67,6 +71,10 @@ var matrixRoutes = []route{
 	{name: "_doc in message", carrier: "message", adds: []string{"_index"},
 		send: func(c servetest.Client, _ *memory, s shipped) {
 			c.Post("/pods/_doc", s.document("message")).Want(201)
+		}},
+	{name: "_doc in msg", carrier: "msg", adds: []string{"_index"},
+		send: func(c servetest.Client, _ *memory, s shipped) {
+			c.Post("/pods/_doc", s.document("msg")).Want(201)
 		}},
 	{name: "OTLP JSON", clashedHost: "resource.host",
 		send: func(c servetest.Client, _ *memory, s shipped) {
@@ -125,6 +133,12 @@ func TestRouteMatrix(t *testing.T) {
 			map[string]string{"order": "17", "user": "Kim J"}, "", "warn"},
 		{"text with a time", `2026-03-04 09:00:01.123 [main] INFO shop.Till: paid`,
 			map[string]string{"thread": "main", "logger": "shop.Till"}, own, "info"},
+		{"text with a zone", `2026-03-04T18:00:01.123+09:00 WARN no stock`,
+			map[string]string{}, own, "warn"},
+		{"JSON with a zone", `{"ts":"2026-03-04T18:00:01.123+09:00","level":"warn"}`,
+			map[string]string{"ts": "2026-03-04T18:00:01.123+09:00"}, own, "warn"},
+		{"logfmt in message", `{"message":"level=warn order=17"}`,
+			map[string]string{"order": "17"}, "", "warn"},
 		{"text without a time", `INFO the "till" is open`, map[string]string{}, "", "info"},
 		{"stack trace", "2026-03-04 09:00:01.123 ERROR order 17 failed\n" +
 			"java.lang.IllegalStateException: no stock\n\tat shop.Till.pay(Till.java:9)",
@@ -139,7 +153,8 @@ func TestRouteMatrix(t *testing.T) {
 			for _, s := range []shipped{{text: test.text}, {test.text, shipperTime}} {
 				want := stored{Text: test.text, Fields: r.wantFields(test.fields)}
 				want.Time, want.Level = test.time, test.level
-				if !s.time.IsZero() && r.name != "ingest" {
+				keepsOwnTime := r.name == "ingest" || test.name == "JSON with a zone" && r.carrier == ""
+				if !s.time.IsZero() && !keepsOwnTime {
 					want.Time = s.time.Format(time.RFC3339Nano)
 				}
 				r.send(c, m, s)
@@ -175,7 +190,8 @@ type stored struct {
 
 // takeStored returns the records that were appended since the last call.
 func (r route) takeStored(t *testing.T, m *memory) (all []stored) {
-	ignored := append([]string{"msg", "time", "@timestamp", "level", r.carrier}, r.adds...)
+	ignored := append([]string{"time", "@timestamp", "level", r.carrier}, r.adds...)
+	ignored = append(ignored, "msg", "message", "text.msg", "text.message")
 	for _, raw := range m.takeRecords() {
 		entry := new(record.Viewer).View(raw)
 		s := stored{Text: string(entry.Text), Level: entry.Level(), Fields: map[string]string{}}
@@ -197,6 +213,35 @@ func (r route) takeStored(t *testing.T, m *memory) (all []stored) {
 		all = append(all, s)
 	}
 	return all
+}
+
+// TestTextInMsg checks the one field that is parsed only in Elasticsearch documents.
+func TestTextInMsg(t *testing.T) {
+	c, m := service(t)
+	const object = `{"msg":"user=kim order=17"}`
+	c.Post("/ingest", object).Want(200)
+	c.Post("/pods/_doc", object).Want(201)
+	m.wantLines(t, object, `{"msg":"user=kim order=17","_index":"pods","user":"kim","order":17}`)
+}
+
+// TestObservedTime sends lines as a Collector does that reads a file without parsing its times.
+func TestObservedTime(t *testing.T) {
+	c, m := service(t)
+	const own, observed = "2026-03-04T09:00:01Z", "2026-03-04T17:00:00Z"
+	for text, want := range map[string]string{
+		`2026-03-04T09:00:01Z ERROR no stock`:                               own,
+		`ts=2026-03-04T18:00:01+09:00 level=warn`:                           own,
+		`192.0.2.7 - - [04/Mar/2026:09:00:01 +0000] "GET / HTTP/1.1" 200 1`: own,
+		`2026-03-04 09:00:01 ERROR no stock`:                                observed,
+		`no stock`:                                                          observed,
+	} {
+		c.Post("/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{
+			"observedTimeUnixNano":"1772643600000000000",
+			"body":{"stringValue":`+shipped{text: text}.quoted()+`}}]}]}]}`).Want(200)
+		if got := (route{}).takeStored(t, m)[0].Time; got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
 }
 
 func TestOTLPSeverity(t *testing.T) {

@@ -121,9 +121,12 @@ func (c *otlpConverter) event(r *logRecord) record.Event {
 	}
 	c.metadata = append(c.metadata, c.resourceMetadata...)
 	c.metadata = append(c.metadata, c.scopeMetadata...)
-	return record.Event{
-		Time: r.time(), Text: text, Level: r.level(), Labels: c.labels, Metadata: c.metadata,
+	event := record.Event{Text: text, Level: r.level(), Labels: c.labels, Metadata: c.metadata}
+	event.Time = parseUnixNano(r.TimeUnixNano)
+	if event.Time == 0 {
+		event.Time, event.IsObservedTime = parseUnixNano(r.ObservedTimeUnixNano), true
 	}
+	return event
 }
 
 func (c *otlpConverter) addMetadata(name string, group record.Group, value anyValue) {
@@ -139,18 +142,16 @@ func (c *otlpConverter) addString(name string, value *string) {
 	}
 }
 
-// time returns when the event occurred, or else when it was observed, or else 0.
-func (r *logRecord) time() int64 {
-	for _, text := range []json.RawMessage{r.TimeUnixNano, r.ObservedTimeUnixNano} {
-		if len(text) == 0 {
-			continue
-		}
-		ns, err := strconv.ParseInt(unquoted(text), 10, 64)
-		if err == nil && ns != 0 {
-			return ns
-		}
+// parseUnixNano returns a timestamp, or 0 if it is missing or invalid.
+func parseUnixNano(value json.RawMessage) int64 {
+	if len(value) == 0 {
+		return 0 // without allocating an error
 	}
-	return 0
+	ns, err := strconv.ParseInt(unquoted(value), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return ns
 }
 
 // level returns the severity text if it is the name of a level, and otherwise the name of the
