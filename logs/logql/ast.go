@@ -119,6 +119,14 @@ type Matcher struct {
 	Name, Value string
 	Negated     bool           // the operator is != or !~
 	Regexp      *regexp.Regexp // Value anchored at both ends, for =~ and !~; otherwise nil
+
+	instructions int // of Regexp
+}
+
+// MayMatch is Matches for an index. It also returns true for a value that is too long to test, so
+// that a Pipeline gets to report the error.
+func (m *Matcher) MayMatch(value []byte) bool {
+	return int64(m.instructions)*int64(len(value)) > maxScannedBytes || m.Matches(value)
 }
 
 // Matches reports whether a label's value satisfies m.

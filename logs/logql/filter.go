@@ -2,7 +2,6 @@ package logql
 
 import (
 	"bytes"
-	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strings"
@@ -18,13 +17,16 @@ type lineFilter struct {
 type textMatcher interface {
 	matches(text []byte) bool
 
+	// passes returns how many passes over the text matches can cost; see maxScannedBytes.
+	passes() int
+
 	// literals returns strings of which every matching text contains at least one, or nil.
 	literals() []Literal
 }
 
 func (f *lineFilter) run(p *Pipeline) bool {
 	for _, m := range f.alternatives {
-		if m.matches(p.text) {
+		if p.chargeScan(m.passes(), len(p.text)) && m.matches(p.text) {
 			return !f.negated
 		}
 	}
@@ -36,6 +38,8 @@ type substring []byte
 
 func (s substring) matches(text []byte) bool { return bytes.Contains(text, s) }
 
+func (substring) passes() int { return 1 }
+
 func (s substring) literals() []Literal {
 	if len(s) == 0 {
 		return nil
@@ -46,12 +50,12 @@ func (s substring) literals() []Literal {
 // regexpMatcher is the operand of |~ and !~, which is not anchored. It searches for the
 // expression's literals first, because that is much faster than running the expression.
 type regexpMatcher struct {
-	re       *regexp.Regexp
+	re       sizedRegexp
 	required []Literal
 	needles  [][]byte // the texts of required
 }
 
-func newRegexpMatcher(re *regexp.Regexp) *regexpMatcher {
+func newRegexpMatcher(re sizedRegexp) *regexpMatcher {
 	tree, _ := syntax.Parse(re.String(), syntax.Perl) // it has compiled
 	m := &regexpMatcher{re: re, required: requiredLiterals(tree)}
 	for _, l := range m.required {
@@ -59,6 +63,8 @@ func newRegexpMatcher(re *regexp.Regexp) *regexpMatcher {
 	}
 	return m
 }
+
+func (m *regexpMatcher) passes() int { return m.re.instructions }
 
 func (m *regexpMatcher) literals() []Literal { return m.required }
 
@@ -151,7 +157,12 @@ func isLabelFilter(s stage) bool {
 // run makes a Matcher a label filter.
 func (m *Matcher) run(p *Pipeline) bool {
 	value, _ := p.get(m.Name)
-	return m.Matches(value)
+	return p.matches(m, value)
+}
+
+// matches is Matcher.Matches within the pipeline's limits.
+func (p *Pipeline) matches(m *Matcher, value []byte) bool {
+	return p.chargeScan(m.instructions, len(value)) && m.Matches(value)
 }
 
 // numberFilter compares a label with a number, duration or size. It drops an entry that lacks the
@@ -164,7 +175,7 @@ type numberFilter struct {
 
 func (f *numberFilter) run(p *Pipeline) bool {
 	text, ok := p.get(f.label)
-	if !ok || f.label == errorLabel {
+	if !ok || f.label == errorLabel || !p.chargeScan(1, len(text)) {
 		return false
 	}
 	n, err := f.convert(text)

@@ -7,14 +7,19 @@ import (
 	"maps"
 	"net/url"
 	"regexp"
-	"regexp/syntax"
 	"strings"
 	"text/template"
 	"unicode"
 	"unicode/utf8"
 )
 
-const maxCachedRegexps = 32
+const (
+	maxCachedRegexps = 32
+
+	// maxTemplateRegexpSize limits both the bytes and the instructions of a regular expression in a
+	// template, which may compute a different one for each line.
+	maxTemplateRegexpSize = 10_000
+)
 
 // templateFunctions returns the functions that templates can call. They are documented at
 // https://grafana.com/docs/loki/latest/query/template_functions/. Loki takes many of them from the
@@ -27,6 +32,7 @@ func (p *Pipeline) templateFunctions() template.FuncMap {
 		"count":       p.countMatches,
 		"default":     defaultValue,
 		"fromJson":    fromJSON,
+		"trimAll":     p.trimAll,
 	}
 	maps.Copy(functions, stringFunctions)
 	maps.Copy(functions, numberFunctions)
@@ -40,7 +46,6 @@ var stringFunctions = template.FuncMap{
 	"upper":      strings.ToUpper,
 	"title":      title,
 	"trim":       strings.TrimSpace,
-	"trimAll":    func(cutset, s string) string { return strings.Trim(s, cutset) },
 	"trimPrefix": func(prefix, s string) string { return strings.TrimPrefix(s, prefix) },
 	"trimSuffix": func(suffix, s string) string { return strings.TrimSuffix(s, suffix) },
 	"contains":   func(part, s string) bool { return strings.Contains(s, part) },
@@ -53,15 +58,9 @@ var stringFunctions = template.FuncMap{
 	"b64enc":     func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) },
 	"b64dec":     decodeBase64,
 
-	// Loki has deprecated these.
-	"ToLower":    strings.ToLower,
-	"ToUpper":    strings.ToUpper,
-	"Trim":       strings.Trim,
-	"TrimLeft":   strings.TrimLeft,
-	"TrimRight":  strings.TrimRight,
-	"TrimPrefix": strings.TrimPrefix,
-	"TrimSuffix": strings.TrimSuffix,
-	"TrimSpace":  strings.TrimSpace,
+	// Loki no longer documents these older names, but still accepts them.
+	"ToLower": strings.ToLower,
+	"ToUpper": strings.ToUpper,
 }
 
 // title converts the first letter of each word to title case.
@@ -74,6 +73,13 @@ func title(s string) string {
 		inWord = isNameRune(r) || r >= utf8.RuneSelf && !unicode.IsSpace(r)
 		return r
 	}, s)
+}
+
+func (p *Pipeline) trimAll(cutset, s string) (string, error) {
+	if !p.chargeScan(len(cutset), len(s)) {
+		return "", p.limitErr
+	}
+	return strings.Trim(s, cutset), nil
 }
 
 // trunc returns the first n bytes of s, or the last -n.
@@ -124,8 +130,7 @@ func fromJSON(s string) any {
 func (p *Pipeline) expandingFunctions() template.FuncMap {
 	return template.FuncMap{
 		"repeat":  p.repeat,
-		"Replace": p.replace,
-		"replace": func(old, new, s string) (string, error) { return p.replace(s, old, new, -1) },
+		"replace": p.replace,
 		"indent":  p.indent,
 		"nindent": func(spaces int, s string) (string, error) {
 			indented, err := p.indent(spaces, s)
@@ -156,17 +161,17 @@ func (p *Pipeline) expandingFunctions() template.FuncMap {
 }
 
 func (p *Pipeline) repeat(count int, s string) (string, error) {
-	if err := p.charge(float64(count) * float64(len(s))); err != nil {
+	if err := p.chargeStep(float64(count) * float64(len(s))); err != nil {
 		return "", err
 	}
 	return strings.Repeat(s, count), nil
 }
 
-func (p *Pipeline) replace(s, old, new string, limit int) (string, error) {
-	if err := p.charge(float64(strings.Count(s, old)) * float64(len(new))); err != nil {
+func (p *Pipeline) replace(old, new, s string) (string, error) {
+	if err := p.chargeStep(float64(strings.Count(s, old)) * float64(len(new))); err != nil {
 		return "", err
 	}
-	return strings.Replace(s, old, new, limit), nil
+	return strings.ReplaceAll(s, old, new), nil
 }
 
 func (p *Pipeline) indent(spaces int, s string) (string, error) {
@@ -174,7 +179,7 @@ func (p *Pipeline) indent(spaces int, s string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	indented, err := p.replace(s, "\n", "\n"+padding, -1)
+	indented, err := p.replace("\n", "\n"+padding, s)
 	return padding + indented, err
 }
 
@@ -194,54 +199,55 @@ func (p *Pipeline) printf(layout string, args ...any) (string, error) {
 		if strings.Contains(verb, "[") { // an index can repeat an argument
 			cost += float64(size)
 		}
-		if err := p.charge(cost); err != nil {
+		if err := p.chargeStep(cost); err != nil {
 			return "", err
 		}
 	}
 	return fmt.Sprintf(layout, args...), nil
 }
 
-// templateRegexp is a compiled regular expression and its size.
-type templateRegexp struct {
-	*regexp.Regexp
-	instructions int
-}
-
 // compileTemplateRegexp compiles an expression, or returns it from the cache.
-func (p *Pipeline) compileTemplateRegexp(expression string) (templateRegexp, error) {
+func (p *Pipeline) compileTemplateRegexp(expression string) (sizedRegexp, error) {
 	if re, ok := p.regexps[expression]; ok {
 		return re, nil
 	}
-	tree, err := syntax.Parse(expression, syntax.Perl)
-	if err != nil {
-		return templateRegexp{}, err
+	if len(expression) > maxTemplateRegexpSize {
+		p.limitErr = errRegexpTooLarge
+		return sizedRegexp{}, p.limitErr
 	}
-	re := templateRegexp{instructions: estimateInstructions(tree)}
-	if err := p.charge(float64(re.instructions) * bytesPerStep); err != nil {
-		return re, err
+	re, err := compileSized("", expression, "", maxTemplateRegexpSize)
+	if err == errRegexpTooLarge {
+		p.limitErr = err
 	}
-	re.Regexp, err = regexp.Compile(expression)
 	if err != nil {
 		return re, err
 	}
 	if p.regexps == nil || len(p.regexps) == maxCachedRegexps {
-		p.regexps = map[string]templateRegexp{}
+		p.regexps = map[string]sizedRegexp{}
 	}
 	p.regexps[expression] = re
 	return re, nil
 }
 
 func (p *Pipeline) countMatches(expression, s string) (int, error) {
-	const typicalInstructions = 16 // a search with this many costs as much as other functions
 	re, err := p.compileTemplateRegexp(expression)
 	if err != nil {
 		return 0, err
 	}
-	if err := p.charge(float64(len(s)) * float64(re.instructions) / typicalInstructions); err != nil {
-		return 0, err
+	if !p.chargeScan(re.instructions, len(s)) {
+		return 0, p.limitErr
 	}
-	matches := len(re.FindAllStringIndex(s, maxTemplateSteps))
-	return matches, p.charge(float64(matches) * bytesPerStep)
+	// The search for each match can read all of s, as it does for x*y|x, and cannot be interrupted.
+	// Doubling the number of searches lets a canceled query stop.
+	limit := 1 + maxScannedBytes/(re.instructions*len(s)+1)
+	for {
+		limit = min(limit, maxTemplateSteps)
+		matches := len(re.FindAllStringIndex(s, limit))
+		if matches < limit || matches == maxTemplateSteps || p.hasFailed() {
+			return matches, p.chargeStep(float64(matches) * bytesPerStep)
+		}
+		limit *= 2
+	}
 }
 
 // replaceMatches replaces the matches of an expression, and expands references such as $1.
@@ -252,7 +258,7 @@ func (p *Pipeline) replaceMatches(expression, s, replacement string) (string, er
 	}
 	references := float64(strings.Count(replacement, "$"))
 	size := float64(matches)*float64(len(replacement)) + references*float64(len(s))
-	if err := p.charge(size); err != nil {
+	if err := p.chargeStep(size); err != nil {
 		return "", err
 	}
 	return p.regexps[expression].ReplaceAllString(s, replacement), nil

@@ -62,6 +62,8 @@ func (r ipRange) matches(text []byte) bool {
 	}
 }
 
+func (ipRange) passes() int { return 1 }
+
 func (ipRange) literals() []Literal { return nil }
 
 // ipFilter is a label filter with ip(). As in Loki (log/ip.go), it keeps entries that have an error.
@@ -76,5 +78,5 @@ func (f *ipFilter) run(p *Pipeline) bool {
 		return true
 	}
 	value, ok := p.get(f.label)
-	return ok && f.addresses.matches(value) != f.negated
+	return ok && p.chargeScan(1, len(value)) && f.addresses.matches(value) != f.negated
 }

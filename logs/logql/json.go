@@ -51,8 +51,8 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 				return err
 			}
 		case first == '{' || first == '[' || first == 'n' || len(p.name) == 0 || !p.wants(p.name):
-		case !p.hasRoomFor(p.name):
-			return errTooManyLabels
+		case len(p.scratch) > maxScratchBytes: // Every name repeats the prefix.
+			return errTooMuchOutput
 		default:
 			p.extract(save(p, p.name), p.decodeJSON(s.value))
 		}
@@ -125,6 +125,9 @@ func parseJSONPath(expression string) ([]jsonStep, error) {
 func (extractions jsonPathParser) run(p *Pipeline) bool {
 	if !p.wantsAll && len(p.wanted) == 0 {
 		return true
+	}
+	if !p.chargeScan(len(extractions), len(p.text)) {
+		return false
 	}
 	// Loki (log/parser.go) checks only the first byte here.
 	if first := byteAt(p.text, 0); first != '{' && first != '[' && first != '"' {
@@ -216,9 +219,6 @@ func (p *Pipeline) unpack() error {
 		p.name = appendLabelName(p.name[:0], key)
 		if s.value[0] != '"' || string(key) == packedTextKey || len(p.name) == 0 || !p.wants(p.name) {
 			continue
-		}
-		if !p.hasRoomFor(p.name) {
-			return errTooManyLabels
 		}
 		p.extract(save(p, p.name), p.decodeJSON(s.value))
 	}

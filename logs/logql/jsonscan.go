@@ -3,11 +3,12 @@ package logql
 import (
 	"bytes"
 	"errors"
-	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"dongne/logs/line"
 )
+
+const hexDigits = "0123456789abcdefABCDEF"
 
 var (
 	errNotJSONObject = errors.New("the line is not a JSON object")
@@ -167,45 +168,25 @@ func (p *Pipeline) unescape(text []byte) ([]byte, bool) {
 	if bytes.IndexByte(text, '\\') < 0 {
 		return text, true
 	}
+	if !hasValidEscapes(text) {
+		return nil, false
+	}
 	start := len(p.scratch)
+	p.scratch = append(p.scratch, line.Plain(text, p.scratch[start:])...)
+	return p.scratchFrom(start), true
+}
+
+func hasValidEscapes(text []byte) bool {
 	for {
-		i := bytes.IndexByte(text, '\\')
-		if i < 0 {
-			p.scratch = append(p.scratch, text...)
-			return p.scratchFrom(start), true
+		_, rest, found := bytes.Cut(text, []byte(`\`))
+		if !found {
+			return true
 		}
-		r, size := decodeEscape(text[i:])
-		if size == 0 {
-			return nil, false
+		isSimple := strings.IndexByte(`"\/bfnrt`, byteAt(rest, 0)) >= 0
+		isUTF16 := len(rest) >= 5 && rest[0] == 'u' && len(bytes.Trim(rest[1:5], hexDigits)) == 0
+		if !isSimple && !isUTF16 {
+			return false
 		}
-		p.scratch = append(p.scratch, text[:i]...)
-		p.scratch = utf8.AppendRune(p.scratch, r)
-		text = text[i+size:]
+		text = rest[1:]
 	}
-}
-
-// decodeEscape decodes the escape sequence at the start of text. Its size is 0 if it is invalid.
-func decodeEscape(text []byte) (r rune, size int) {
-	if i := strings.IndexByte(`"\/bfnrt`, byteAt(text, 1)); i >= 0 {
-		return rune("\"\\/\b\f\n\r\t"[i]), 2
-	}
-	r, ok := decodeUTF16Escape(text)
-	if !ok {
-		return 0, 0
-	}
-	if utf16.IsSurrogate(r) {
-		low, _ := decodeUTF16Escape(text[6:])
-		if pair := utf16.DecodeRune(r, low); pair != utf8.RuneError {
-			return pair, 12
-		}
-	}
-	return r, 6
-}
-
-func decodeUTF16Escape(text []byte) (rune, bool) {
-	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
-		return 0, false
-	}
-	n, err := strconv.ParseUint(string(text[2:6]), 16, 16)
-	return rune(n), err == nil
 }

@@ -2,7 +2,6 @@ package logql
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
 	"slices"
 	"unicode/utf8"
@@ -15,12 +14,9 @@ const (
 	// clashSuffix is added to an extracted label if the entry already has that name.
 	clashSuffix = "_extracted"
 
-	maxLabels         = 4096
-	maxLabelNameBytes = 1024
+	// maxUnindexedSlots is the number of labels up to which a linear search is faster than a map.
+	maxUnindexedSlots = 128
 )
-
-var errTooManyLabels = fmt.Errorf("the line has more than %d labels, or a name of more than %d bytes",
-	maxLabels, maxLabelNameBytes)
 
 // Kind is the origin of a label.
 type Kind uint8
@@ -42,11 +38,14 @@ type ResultLabel struct {
 type slot struct {
 	ResultLabel
 	removed bool
+
+	// The entry came with a stream label or with metadata of this name.
+	inStream, inMetadata bool
 }
 
-func findLabel[T string | []byte](labels []Label, name T) ([]byte, bool) {
+func findLabel(labels []Label, name string) ([]byte, bool) {
 	for i := range labels {
-		if string(labels[i].Name) == string(name) {
+		if string(labels[i].Name) == name {
 			return labels[i].Value, true
 		}
 	}
@@ -55,10 +54,30 @@ func findLabel[T string | []byte](labels []Label, name T) ([]byte, bool) {
 
 // findSlot returns nil if there is no such slot.
 func findSlot[T string | []byte](p *Pipeline, name T) *slot {
+	if len(p.labels) > maxUnindexedSlots {
+		return p.findIndexedSlot(string(name))
+	}
 	for i := range p.labels {
 		if string(p.labels[i].Name) == string(name) {
 			return &p.labels[i]
 		}
+	}
+	return nil
+}
+
+// findIndexedSlot adds any new slots to the index, and looks a name up in it.
+func (p *Pipeline) findIndexedSlot(name string) *slot {
+	if p.slotIndex == nil {
+		p.slotIndex = map[string]int{}
+	}
+	for ; p.indexedSlots < len(p.labels); p.indexedSlots++ {
+		key := string(p.labels[p.indexedSlots].Name)
+		if _, duplicate := p.slotIndex[key]; !duplicate {
+			p.slotIndex[key] = p.indexedSlots
+		}
+	}
+	if i, ok := p.slotIndex[name]; ok {
+		return &p.labels[i]
 	}
 	return nil
 }
@@ -103,14 +122,15 @@ func (p *Pipeline) setSlot(s *slot, name, value []byte) {
 	if s.Kind != Parsed && containsName(p.wanted, name) {
 		p.missing--
 	}
-	*s = slot{ResultLabel: ResultLabel{Label{name, value}, Parsed}}
+	s.ResultLabel = ResultLabel{Label{name, value}, Parsed}
+	s.removed = false
 }
 
 // extract adds a label that a parser has found. If the entry came with that name, the label gets
 // the clash suffix. If the label was extracted before, the first value stays.
 func (p *Pipeline) extract(name, value []byte) {
 	s := findSlot(p, name)
-	if p.clashes(s) {
+	if s.clashes() {
 		name = p.addClashSuffix(name)
 		s = findSlot(p, name)
 	}
@@ -121,7 +141,7 @@ func (p *Pipeline) extract(name, value []byte) {
 
 // overwrite is extract for a parser with expressions, which replaces an earlier value.
 func (p *Pipeline) overwrite(name, value []byte) {
-	if p.clashes(findSlot(p, name)) {
+	if findSlot(p, name).clashes() {
 		name = p.addClashSuffix(name)
 	}
 	p.set(name, value)
@@ -129,13 +149,8 @@ func (p *Pipeline) overwrite(name, value []byte) {
 
 // clashes reports whether s, which may be nil, is metadata or has the name of a stream label. As in
 // Loki, a stream label clashes even after it has been dropped or overwritten.
-func (p *Pipeline) clashes(s *slot) bool {
-	if s == nil {
-		return false
-	}
-	_, inStream := findLabel(p.entry.Labels, s.Name)
-	_, inMetadata := findLabel(p.entry.Metadata, s.Name)
-	return inStream || inMetadata && s.Kind == Metadata && !s.removed
+func (s *slot) clashes() bool {
+	return s != nil && (s.inStream || s.inMetadata && s.Kind == Metadata && !s.removed)
 }
 
 func (p *Pipeline) addClashSuffix(name []byte) []byte {
@@ -170,7 +185,7 @@ func (p *Pipeline) removeSlot(s *slot) {
 // for those that it did not find, so that an unrelated field cannot pass for its result.
 func (p *Pipeline) hideField(name []byte) {
 	if findSlot(p, name) == nil {
-		p.labels = append(p.labels, slot{ResultLabel{Label{Name: name}, Metadata}, true})
+		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{Label{Name: name}, Metadata}, removed: true})
 	}
 }
 
@@ -236,11 +251,6 @@ func (p *Pipeline) mayWant(key []byte) bool {
 // hasWanted reports whether every label that the query needs has been extracted. Parsers then stop,
 // as Loki's do, and so do not report errors in the rest of the line.
 func (p *Pipeline) hasWanted() bool { return !p.wantsAll && p.missing == 0 }
-
-// hasRoomFor reports whether a parser may add a label with this name.
-func (p *Pipeline) hasRoomFor(name []byte) bool {
-	return len(p.labels) < maxLabels && len(name) <= maxLabelNameBytes
-}
 
 // appendLabelName appends key to the start of a label name, with an underscore between them. It
 // trims spaces from key, and replaces each character that Prometheus does not allow in a name.
@@ -309,7 +319,7 @@ func (k keepLabels) run(p *Pipeline) bool {
 	p.fieldsHidden = true
 	for i := range p.labels {
 		s := &p.labels[i]
-		matches := func(m *Matcher) bool { return m.Name == string(s.Name) && m.Matches(s.Value) }
+		matches := func(m *Matcher) bool { return m.Name == string(s.Name) && p.matches(m, s.Value) }
 		if !s.removed && !slices.ContainsFunc(k, matches) {
 			p.removeSlot(s)
 		}

@@ -86,6 +86,9 @@ func lex(query string) ([]token, error) {
 		if source == "/" && strings.HasPrefix(rest, "/*") {
 			return nil, newError(query, offset, "unterminated comment")
 		}
+		if source == "." {
+			return nil, newError(query, offset, `a label name cannot contain "."; write a.b as a_b`)
+		}
 		text := source
 		if kind == stringToken {
 			text, _ = strconv.Unquote(source) // nextToken has validated it

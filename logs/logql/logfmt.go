@@ -24,8 +24,11 @@ func (s *logfmtParser) run(p *Pipeline) bool {
 	if !p.wantsAll && len(p.wanted) == 0 {
 		return true
 	}
+	if !p.chargeScan(len(s.extractions), len(p.text)) {
+		return false
+	}
 	for _, e := range s.extractions {
-		if !p.clashes(findSlot(p, e.label)) {
+		if !findSlot(p, e.label).clashes() {
 			p.set(e.label, nil)
 		}
 	}
@@ -42,7 +45,7 @@ func (s *logfmtParser) run(p *Pipeline) bool {
 		if err == nil {
 			err = s.extractPair(p, pair)
 		}
-		if err != nil && s.strict || err == errTooManyLabels {
+		if err != nil && s.strict {
 			p.setParserError("LogfmtParserErr", err)
 			break
 		}
@@ -70,9 +73,6 @@ func (s *logfmtParser) extractPair(p *Pipeline, pair logfmtPair) error {
 	}
 	if s.extractions != nil || len(p.name) == 0 || !p.wants(p.name) || len(value) == 0 && !s.keepEmpty {
 		return nil
-	}
-	if !p.hasRoomFor(p.name) {
-		return errTooManyLabels
 	}
 	p.extract(save(p, p.name), replaceInvalidUTF8(value))
 	return nil

@@ -2,8 +2,6 @@ package logql
 
 import (
 	"fmt"
-	"regexp"
-	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,32 +157,11 @@ func (p *parser) parseDuration() time.Duration {
 	return d
 }
 
-// compileRegexp compiles the regular expression in t with a prefix and a suffix around it. It
-// returns nil if parsing has failed.
-func (p *parser) compileRegexp(t token, prefix, suffix string) *regexp.Regexp {
-	tree, err := syntax.Parse(t.text, syntax.Perl)
+// compileRegexp compiles the regular expression in t with a prefix and a suffix around it. The
+// result is valid only if parsing has not failed.
+func (p *parser) compileRegexp(t token, prefix, suffix string) sizedRegexp {
+	re, err := compileSized(prefix, t.text, suffix, maxRegexpInstructions-p.regexpInstructions)
 	p.check(t, err)
-	if p.err != nil {
-		return nil
-	}
-	p.regexpInstructions += estimateInstructions(tree)
-	if p.regexpInstructions > maxRegexpInstructions {
-		p.failf(t, "the regular expressions are too large; use smaller repeat counts")
-		return nil
-	}
-	re, err := regexp.Compile(prefix + t.text + suffix)
-	p.check(t, err)
+	p.regexpInstructions += re.instructions
 	return re
-}
-
-// estimateInstructions returns roughly the size of the compiled form of re.
-func estimateInstructions(re *syntax.Regexp) int {
-	size := 1
-	if re.Op == syntax.OpLiteral {
-		size = len(re.Rune)
-	}
-	for _, sub := range re.Sub {
-		size += estimateInstructions(sub)
-	}
-	return size * max(1, re.Min, re.Max)
 }

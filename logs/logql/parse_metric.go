@@ -236,7 +236,7 @@ func (p *parser) parseLabelReplace(name token) Expr {
 		*argument = p.expectString().text
 	}
 	p.expect(",")
-	l.Regexp = p.compileRegexp(p.expectString(), "^(?:", ")$")
+	l.Regexp = p.compileRegexp(p.expectString(), "^(?:", ")$").Regexp
 	p.close()
 	return l
 }

@@ -27,7 +27,8 @@ func (p *parser) parseMatcher(label token) *Matcher {
 	value := p.expectString()
 	m := &Matcher{Name: label.text, Value: value.text, Negated: op.is("!=", "!~")}
 	if op.is("=~", "!~") {
-		m.Regexp = p.compileRegexp(value, "^(?s:", ")$") // as in Prometheus 3
+		re := p.compileRegexp(value, "^(?s:", ")$") // as in Prometheus 3
+		m.Regexp, m.instructions = re.Regexp, re.instructions
 	}
 	return m
 }
@@ -129,7 +130,7 @@ func (p *parser) parseTextMatcher(op token) textMatcher {
 	switch {
 	case op.is("|~", "!~"):
 		re := p.compileRegexp(t, "", "")
-		if re == nil {
+		if p.err != nil {
 			return nil
 		}
 		return newRegexpMatcher(re)
@@ -205,7 +206,7 @@ func (p *parser) parseLogfmt() stage {
 func (p *parser) parseRegexp() stage {
 	t := p.expectString()
 	re := p.compileRegexp(t, "", "")
-	if re == nil {
+	if p.err != nil {
 		return nil
 	}
 	s, err := newRegexpParser(re)

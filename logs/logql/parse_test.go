@@ -88,6 +88,7 @@ func TestParseErrors(t *testing.T) {
 		{`{a="b"`, `col 7: expected "}"`},
 		{`{a=~"\d"}`, "col 5: unterminated string or invalid escape sequence"},
 		{`{a=~"a)(b"}`, "col 5: error parsing regexp"},
+		{`{} | http.status=5`, `col 10: a label name cannot contain "."`},
 		{`{} /* a`, "col 4: unterminated comment"},
 		{`{} |~ ip("::1")`, "col 4: ip() needs the operator |= or !="},
 		{`{} | a = ip("::1-1.1.1.1")`, "col 13: invalid ip("},

@@ -124,6 +124,8 @@ func (m *patternMatcher) matches(text []byte) bool {
 	return len(rest) == 0
 }
 
+func (*patternMatcher) passes() int { return 1 }
+
 func (m *patternMatcher) literals() []Literal {
 	longest := m.prefix
 	for _, c := range m.captures {
@@ -140,7 +142,7 @@ type regexpParser struct {
 	names [][]byte // by group number; nil for a group without a name
 }
 
-func newRegexpParser(re *regexp.Regexp) (*regexpParser, error) {
+func newRegexpParser(re sizedRegexp) (*regexpParser, error) {
 	s := &regexpParser{regexpMatcher: newRegexpMatcher(re)}
 	for _, name := range re.SubexpNames() {
 		s.names = append(s.names, appendLabelName(nil, []byte(name)))
@@ -153,7 +155,7 @@ func (s *regexpParser) run(p *Pipeline) bool {
 		return true
 	}
 	var bounds []int
-	if s.mayMatch(p.text) {
+	if p.chargeScan(s.passes(), len(p.text)) && s.mayMatch(p.text) {
 		bounds = s.re.FindSubmatchIndex(p.text)
 	}
 	for i, name := range s.names {

@@ -9,12 +9,6 @@ import (
 	"time"
 )
 
-// maxScratchBytes limits the text and labels that the stages may produce for one entry.
-const maxScratchBytes = 16 << 20
-
-var errTooMuchOutput = fmt.Errorf(
-	"the pipeline produces more than %d MiB for one line; shorten its templates", maxScratchBytes>>20)
-
 // Label is a name and a value.
 type Label = struct{ Name, Value []byte }
 
@@ -35,10 +29,13 @@ type Entry struct {
 	Inferred []string
 }
 
-// Env is the part of the outside world that templates can use.
+// Env is the part of the outside world that a pipeline uses.
 type Env struct {
 	Now          time.Time
 	LoadLocation func(name string) (*time.Location, error) // if nil, only UTC is available
+
+	// Canceled, if not nil, is called between stages and template steps. Any error stops Process.
+	Canceled func() error
 }
 
 // A stage is one step of a pipeline. It is immutable, so pipelines can share it.
@@ -63,12 +60,16 @@ type Pipeline struct {
 	text         []byte
 	value        float64
 	labels       []slot
+	slotIndex    map[string]int // the positions of labels[:indexedSlots], if there are many
+	indexedSlots int
 	missing      int    // the number of wanted labels that have not been extracted
 	fieldsHidden bool   // keep has run, so Entry.Field no longer applies
 	errorKind    []byte // the value of __error__
 	errorDetails []byte
 	errorWanted  bool  // the error is from a parser, and the query asks for such errors
 	limitErr     error // fails the query
+	steps        int   // see chargeStep
+	scannedBytes int64 // see chargeScan
 
 	// Buffers that are reused for each entry.
 	scratch  []byte // only grows during an entry, so slices of it stay valid
@@ -76,9 +77,8 @@ type Pipeline struct {
 	rendered []rendering
 	result   []ResultLabel
 
-	templates map[*format]*template.Template
-	regexps   map[string]templateRegexp
-	steps     int // of templates, for the current entry
+	template *template.Template // has the functions of this pipeline; created on first use
+	regexps  map[string]sizedRegexp
 }
 
 // NewPipeline returns a pipeline for a log query.
@@ -112,11 +112,12 @@ func NewSampler(r *RangeAggregation, env Env) *Pipeline {
 }
 
 // Process runs the selector and the stages on e, and reports whether the query keeps the entry. It
-// returns an error if a stage exceeds a limit, or if a sample has the label __error__. Either error
-// should fail the query.
+// returns an error if the query is canceled, if a stage exceeds a limit, or if a sample has the label
+// __error__. Any error should fail the query.
 func (p *Pipeline) Process(e *Entry) (bool, error) {
-	if !p.query.selects(e) {
-		return false, nil
+	p.limitErr, p.steps, p.scannedBytes = nil, 0, 0
+	if !p.selects(e) {
+		return false, p.limitErr
 	}
 	p.reset(e)
 	if !p.runStages(p.query.stages) {
@@ -141,7 +142,7 @@ func (p *Pipeline) runStages(stages []stage) bool {
 		if len(p.scratch) > maxScratchBytes {
 			p.limitErr = errTooMuchOutput
 		}
-		if !keep || p.limitErr != nil {
+		if p.hasFailed() || !keep {
 			return false
 		}
 	}
@@ -156,8 +157,8 @@ func (p *Pipeline) Text() []byte { return p.text }
 func (p *Pipeline) Value() float64 { return p.value }
 
 // selects reports whether e satisfies the selector.
-func (q *LogQuery) selects(e *Entry) bool {
-	for _, m := range q.Selector {
+func (p *Pipeline) selects(e *Entry) bool {
+	for _, m := range p.query.Selector {
 		value, ok := findLabel(e.Labels, m.Name)
 		if !ok {
 			value, ok = findLabel(e.Metadata, m.Name)
@@ -165,7 +166,7 @@ func (q *LogQuery) selects(e *Entry) bool {
 		if !ok && e.Field != nil {
 			value, _ = e.Field(m.Name)
 		}
-		if !m.Matches(value) {
+		if !p.matches(m, value) {
 			return false
 		}
 	}
@@ -178,18 +179,17 @@ func (p *Pipeline) reset(e *Entry) {
 	p.missing = len(p.wanted)
 	p.fieldsHidden = false
 	p.errorKind, p.errorDetails, p.errorWanted = nil, nil, false
-	p.limitErr = nil
-	p.steps = 0
 	p.scratch = p.scratch[:0]
 	p.labels = p.labels[:0]
+	p.slotIndex, p.indexedSlots = nil, 0
 	for _, l := range e.Labels {
-		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Stream}})
+		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Stream}, inStream: true})
 	}
 	for _, l := range e.Metadata {
-		if _, clash := findLabel(e.Labels, l.Name); clash {
+		if s := findSlot(p, l.Name); s != nil && s.inStream {
 			l.Name = p.addClashSuffix(l.Name)
 		}
-		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Metadata}})
+		p.labels = append(p.labels, slot{ResultLabel: ResultLabel{l, Metadata}, inMetadata: true})
 	}
 }
 

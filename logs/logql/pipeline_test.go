@@ -95,6 +95,7 @@ func TestParsers(t *testing.T) {
 		{`| json`, ` { "1st" : "\u00e9\ud83d\ude00\"" , " é x ":-1 } tail`, `_1st=é😀" __x=-1 job=api`},
 		{`| json`, `{"job":"cron","a":1,"a":2}`, "a=1 job=api job_extracted=cron"},
 		{`| json`, "{\"a\":\"x\xffy\",\"b\":\"\\q\"}", "a=x y b= job=api"},
+		{`| json`, `{"a":"\\u\ud83d!","b":"\u00g0","c":"\u12"}`, `a=\u ! b= c= job=api`},
 		{`| json`, `{"a":1,"b":"cut`, "__error__=JSONParserErr a=1 job=api"},
 		{`| json`, `[1]`, "__error__=JSONParserErr job=api"},
 		{`| json`, ``, "__error__=JSONParserErr job=api"},
@@ -244,17 +245,6 @@ func TestMetadataAndFields(t *testing.T) {
 		if l.Kind != want[string(l.Name)] {
 			t.Errorf("%s has the kind %d, want %d", l.Name, l.Kind, want[string(l.Name)])
 		}
-	}
-}
-
-func TestTooManyLabels(t *testing.T) {
-	var text strings.Builder
-	for i := range maxLabels {
-		fmt.Fprintf(&text, "k%d=1 ", i)
-	}
-	got := describe(t, `{} | logfmt | keep job`, newEntry(text.String()))
-	if want := "__error__=LogfmtParserErr job=api"; got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

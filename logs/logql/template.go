@@ -6,22 +6,15 @@ import (
 	"slices"
 	"text/template"
 	"text/template/parse"
+	"time"
 )
 
 const (
 	maxTemplateArguments = 64 // of one function call
 
-	// maxTemplateSteps limits the time that templates take for one entry. A function call and an
-	// iteration of a loop each cost a step, and so does every bytesPerStep of the strings involved.
-	maxTemplateSteps = 100_000
-	bytesPerStep     = 128
-
 	// meterFunction is the name under which instrumented templates call Pipeline.meter.
 	meterFunction = "_meter"
 )
-
-var errTooManySteps = errors.New(
-	"a template does too much work for one line; remove loops, or shorten its strings with trunc")
 
 // format is a parsed template of line_format or label_format.
 type format struct {
@@ -164,7 +157,7 @@ func newEmptyAction() parse.Node {
 // meter charges for a value, and passes it on.
 func (p *Pipeline) meter(value any) (any, error) {
 	size, _ := measure(value)
-	return value, p.charge(float64(size))
+	return value, p.chargeStep(float64(size))
 }
 
 // measure returns roughly the bytes in a value, and the number of keys and values that it contains.
@@ -177,6 +170,10 @@ func measure(value any) (size, count int) {
 	switch value := value.(type) {
 	case string:
 		size = len(value)
+	case []byte: // from methods such as Time.AppendFormat
+		size, count = len(value), len(value)
+	case *time.Location: // Its tables have a few thousand fields.
+		size, count = 1<<16, 1<<12
 	case []any:
 		for _, element := range value {
 			add(element)
@@ -194,16 +191,6 @@ func measure(value any) (size, count int) {
 	}
 	const overheadBytes = 16
 	return size + overheadBytes, count + 1
-}
-
-// charge counts a step that handles size bytes. If that exceeds the limit, the query fails. The
-// size is a float so that callers can multiply without overflow.
-func (p *Pipeline) charge(size float64) error {
-	p.steps += 1 + int(min(max(size, 0)/bytesPerStep, maxTemplateSteps))
-	if p.steps > maxTemplateSteps {
-		p.limitErr = errTooManySteps
-	}
-	return p.limitErr
 }
 
 // render executes a template for the current entry. A label that the entry lacks is empty.
@@ -249,16 +236,10 @@ func (p *Pipeline) execute(f *format) ([]byte, error) {
 
 // bindTemplate returns f as a template whose functions belong to p.
 func (p *Pipeline) bindTemplate(f *format) (*template.Template, error) {
-	if t := p.templates[f]; t != nil {
-		return t, nil
+	if p.template == nil {
+		p.template = template.New("line").Option("missingkey=zero").Funcs(p.templateFunctions())
 	}
-	t := template.New("line").Option("missingkey=zero").Funcs(p.templateFunctions())
-	t, err := t.AddParseTree("line", f.tree)
-	if p.templates == nil {
-		p.templates = map[*format]*template.Template{}
-	}
-	p.templates[f] = t
-	return t, err
+	return p.template.AddParseTree("line", f.tree) // replaces the previous tree
 }
 
 // scratchWriter appends to a pipeline's scratch buffer, up to its limit.

@@ -1,8 +1,6 @@
 package logql
 
 import (
-	"errors"
-	"strings"
 	"testing"
 )
 
@@ -28,7 +26,7 @@ func TestTemplates(t *testing.T) {
 		`{{substr 1 5 .path}} {{substr 6 99 .path}}`:                                "Shop cart",
 		`{{lower .path}} {{ToUpper .job}} {{title "a b-c d_e"}}`:                    "/shop/cart API A B-C D_e",
 		`{{trim " a "}} {{trimAll "/t" .path}} {{.path | trimPrefix "/Shop"}}`:      "a Shop/car /cart",
-		`{{.path | replace "/" "_"}} {{Replace .path "/" "" 1}}`:                    "_Shop_cart Shop/cart",
+		`{{.path | replace "/" "_"}}`:                                               "_Shop_cart",
 		`{{alignLeft 4 "é"}}|{{alignRight 4 "é"}}|{{alignRight 2 .path}}`:           "é   |   é|rt",
 		`{{repeat 2 "ab"}}{{nindent 1 "a\nb"}}`:                                     "abab\n a\n b",
 		`{{printf "%-5s|%5.1f|%[1]s" .job 2.25}}`:                                   "api  |  2.2|api",
@@ -53,28 +51,6 @@ func TestTemplates(t *testing.T) {
 	} {
 		if got, err := formatLine(t, template, text); got != want || err != nil {
 			t.Errorf("%s:\n got %q, %v\nwant %q", template, got, err, want)
-		}
-	}
-}
-
-func TestTemplateLimits(t *testing.T) {
-	text := "a=" + strings.Repeat("x", 100_000)
-	for template, want := range map[string]error{
-		`{{range 1000000000000}}{{end}}`:                           errTooManySteps,
-		`{{range 1000}}{{if eq $.a $.a}}{{end}}{{end}}`:            errTooManySteps,
-		`{{$s := "x"}}{{range 60}}{{$s = print $s $s}}{{end}}`:     errTooManySteps,
-		`{{repeat 9000000000000000000 "xx"}}`:                      errTooManySteps,
-		`{{indent 1000000000000 "x"}}`:                             errTooManySteps,
-		`{{alignLeft 1000000000000 "x"}}`:                          errTooManySteps,
-		`{{replace "x" .a .a}}`:                                    errTooManySteps,
-		`{{regexReplaceAll "x{99}" .a .a}}`:                        errTooManySteps,
-		`{{count (repeat 500 "x{1000}") ""}}`:                      errTooManySteps,
-		`{{printf (repeat 100 "%999999[1]d") 1}}`:                  errTooManySteps,
-		`{{range 1000}}` + strings.Repeat("x", 20_000) + `{{end}}`: errTooMuchOutput,
-		strings.Repeat("{{.a}}", 200):                              errTooMuchOutput,
-	} {
-		if _, err := formatLine(t, template, text); !errors.Is(err, want) {
-			t.Errorf("%.60s: got %v, want %v", template, err, want)
 		}
 	}
 }

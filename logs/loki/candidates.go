@@ -70,7 +70,7 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	case m.Regexp == nil:
 		value = query.Equals("", m.Value)
 	default:
-		value = satisfies(m.Matches)
+		value = satisfies(m.MayMatch)
 	}
 	stored := query.InFields(value, func(path string) bool { return record.MayHoldLabel(path, m.Name) })
 	if m.Name == "level" || m.Name == "detected_level" {
@@ -166,7 +166,7 @@ func fragments(text string) []string {
 // label is then either the record's own, or comes from its text.
 func extractedCandidates(e logql.Extracted) *query.Node {
 	if e.Parser == "json" {
-		return anyOf(labelCandidates(e.Matcher), memberCandidates(e.Name, e.Matches))
+		return anyOf(labelCandidates(e.Matcher), memberCandidates(e.Name, e.MayMatch))
 	}
 	if e.Regexp != nil || e.Negated {
 		return everything()

@@ -1,6 +1,8 @@
 package loki
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"dongne/logs/logql"
@@ -23,9 +25,9 @@ func newReader(pipeline *logql.Pipeline, inferred []string) *reader {
 	return r
 }
 
-// env returns what the request's templates can see of the outside world.
+// env returns the environment of the request's pipelines.
 func (r *request) env() logql.Env {
-	return logql.Env{Now: r.started, LoadLocation: time.LoadLocation}
+	return logql.Env{Now: r.started, LoadLocation: time.LoadLocation, Canceled: r.http.Context().Err}
 }
 
 // load makes a record the current entry.
@@ -44,6 +46,9 @@ func (r *reader) load(time int64, raw []byte) {
 // process runs the pipeline on the current entry, and reports whether the entry matches.
 func (r *reader) process() (bool, error) {
 	matches, err := r.pipeline.Process(&r.entry)
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return false, err
+	}
 	if err != nil {
 		return false, invalidQuery(err)
 	}

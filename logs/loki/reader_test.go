@@ -1,0 +1,25 @@
+package loki
+
+import (
+	"context"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"dongne/internal/testcheck"
+	"dongne/logs/logql"
+)
+
+// The store checks the deadline only between blocks, and a slow pipeline can take hours for one.
+func TestReaderStopsAtTheDeadline(t *testing.T) {
+	ctx, cancel := context.WithDeadline(t.Context(), time.Time{})
+	defer cancel()
+	r := &request{http: httptest.NewRequestWithContext(ctx, "GET", "/", nil)}
+	q, err := parseLogQuery(`{} | json`)
+	testcheck.NoError(t, err)
+	reader := newReader(logql.NewPipeline(q, r.env()), nil)
+	reader.load(1, []byte(`{"a":1}`))
+	if matches, err := reader.process(); matches || err != context.DeadlineExceeded {
+		t.Errorf("got %v, %v; want %v", matches, err, context.DeadlineExceeded)
+	}
+}
