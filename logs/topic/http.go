@@ -13,28 +13,30 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// Rights that a token may have as scopes.
+// The scopes that a token needs.
 const (
-	Read  = "logs:read"  // to read messages, and to note how far one has come
-	Write = "logs:write" // to send them, and to change topics
+	Read  = "logs:read"  // to read messages, and to commit offsets
+	Write = "logs:write" // to send messages, and to change topics
 )
 
-// Routes are the handlers of the queue.
+// Routes returns the queue's handlers.
 func (q *Queue) Routes() map[string]serve.Handler {
 	return map[string]serve.Handler{
 		"GET /queue":                 allowed(Read, q.listTopics),
-		"PUT /queue/{topic}":         allowed(Write, q.putTopic),
+		"PUT /queue/{topic}":         allowed(Write, rejectElasticsearch(q.putTopic)),
 		"DELETE /queue/{topic}":      allowed(Write, q.dropTopic),
-		"POST /queue/{topic}":        allowed(Write, q.send),
+		"POST /queue/{topic}":        allowed(Write, rejectElasticsearch(q.send)),
 		"GET /queue/{topic}":         allowed(Read, q.poll),
 		"POST /queue/{topic}/commit": allowed(Read, q.commit),
 		"GET /queue/{topic}/offsets": allowed(Read, q.offsets),
 	}
 }
 
-// allowed is a handler for callers with a right.
-func allowed(right string, handle serve.Handler) serve.Handler {
-	return serve.Scoped(right, func(w http.ResponseWriter, r *http.Request) error { return problemOf(handle(w, r)) })
+// allowed wraps a handler so that it requires a scope, and converts its errors to problems.
+func allowed(scope string, handle serve.Handler) serve.Handler {
+	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error {
+		return problemOf(handle(w, r))
+	})
 }
 
 // failures are the queue's additions to the common table of log errors, and its own codes.
@@ -51,7 +53,7 @@ var failures = []live.Failure{
 
 const closing = "the topic is being deleted, or the service is shutting down"
 
-// problemOf makes an error what the client may read of it.
+// problemOf converts a storage error to a problem, and returns any other error unchanged.
 func problemOf(err error) error {
 	if _, ok := errors.AsType[*serve.Error](err); ok {
 		return err
@@ -68,7 +70,7 @@ func problemOf(err error) error {
 	return err
 }
 
-// refused is the problem of a request that the queue refused.
+// refused returns the problem for a request that the queue rejected.
 func refused(why queue.Refused) error {
 	switch why {
 	case queue.IDReused:

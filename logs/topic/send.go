@@ -30,9 +30,6 @@ const (
 
 // send takes messages: a body that is one JSON value is one, of any other every line is. What is no JSON is taken for a text.
 func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
-	if err := checkNotElasticsearch(r); err != nil {
-		return err
-	}
 	id, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return err

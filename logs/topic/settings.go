@@ -92,9 +92,6 @@ func invalid(format string, args ...any) error {
 }
 
 func (q *Queue) putTopic(w http.ResponseWriter, r *http.Request) error {
-	if err := checkNotElasticsearch(r); err != nil {
-		return err
-	}
 	var body settings
 	if r.ContentLength != 0 {
 		if err := serve.Decode(r, &body); err != nil {
