@@ -19,11 +19,11 @@ import (
 // add counts and adds a JSON object that has no envelope. The batch may refer to raw.
 func (b *batch) add(raw []byte, id string) error {
 	b.count()
-	return b.enter(raw, id)
+	return b.addObject(raw, id)
 }
 
-// enter is like add, but does not count the line. It is the fast path for plain JSON.
-func (b *batch) enter(raw []byte, id string) error {
+// addObject is like add, but does not count the line. It is the fast path for plain JSON.
+func (b *batch) addObject(raw []byte, id string) error {
 	raw, err := b.scan(raw)
 	if err != nil {
 		return err
@@ -41,7 +41,7 @@ func (b *batch) enter(raw []byte, id string) error {
 		}
 		return b.build(event, id)
 	}
-	raw, b.made = record.AppendPlain(b.made, raw)
+	raw, b.records = record.AppendPlain(b.records, raw)
 	return b.appendEntry(raw, id)
 }
 
@@ -84,12 +84,12 @@ func (b *batch) build(event record.Event, id string) error {
 		b.merged = append(b.merged, event.Labels...)
 		event.Labels = b.merged
 	}
-	start := len(b.made)
+	start := len(b.records)
 	b.builder.Reader, b.builder.Now = b.reader, b.now
-	b.made = b.builder.Append(b.made, event)
-	raw, err := b.scan(b.made[start:]) // the envelope has not been validated yet
+	b.records = b.builder.Append(b.records, event)
+	raw, err := b.scan(b.records[start:]) // the envelope has not been validated yet
 	if err != nil {
-		b.reserveMade()
+		b.reserveRecords()
 		return err
 	}
 	return b.appendEntry(raw, id)
@@ -102,10 +102,10 @@ func (b *batch) scan(raw []byte) (_ []byte, err error) {
 	if err == nil || len(raw) > line.BytesMax || utf8.Valid(raw) {
 		return raw, err
 	}
-	start := len(b.made)
-	b.made = append(b.made, escapeJSON(b.decodeText(raw))...)
-	b.reserveMade()
-	raw = b.made[start:]
+	start := len(b.records)
+	b.records = append(b.records, escapeJSON(b.decodeText(raw))...)
+	b.reserveRecords()
+	raw = b.records[start:]
 	b.cells, err = line.Scan(raw, b.cells[:0])
 	return raw, err
 }
@@ -125,7 +125,7 @@ func (b *batch) toUTF8(text []byte) []byte {
 // appendEntry adds a record whose scalars are in b.cells. A record that is too old is added as well
 // as rejected, so that a retry of the batch has the same checksum.
 func (b *batch) appendEntry(raw []byte, id string) error {
-	b.reserveMade()
+	b.reserveRecords()
 	var err error
 	if b.check != nil {
 		err = b.check(raw, b.cells)
@@ -140,12 +140,12 @@ func (b *batch) appendEntry(raw []byte, id string) error {
 	return err
 }
 
-// reserveMade reserves memory for the bytes that were added to b.made, and fails the batch if there
-// is not enough. A small body can expand into many lines with long labels.
-func (b *batch) reserveMade() {
-	if n := len(b.made) - b.charged; n > 0 {
-		b.charged += n
-		b.err = cmp.Or(b.err, b.take(n, batchBytesMax))
+// reserveRecords reserves memory for the bytes that were added to b.records, and fails the batch
+// if there is not enough. A small body can expand into many lines with long labels.
+func (b *batch) reserveRecords() {
+	if n := len(b.records) - b.reservedRecordBytes; n > 0 {
+		b.reservedRecordBytes += n
+		b.err = cmp.Or(b.err, b.reserve(n, maxBatchBytes))
 	}
 }
 
@@ -153,7 +153,7 @@ func (b *batch) reserveMade() {
 func (b *batch) noLinesError(want string) error {
 	if b.rejected > 0 {
 		return serve.Problem(http.StatusBadRequest, "no-lines",
-			"all lines (%d) were rejected; the first error is: %s", b.rejected, b.faults[0].Reason)
+			"all lines (%d) were rejected; the first error is: %s", b.rejected, b.lineErrors[0].Reason)
 	}
 	return serve.Problem(http.StatusBadRequest, "no-lines",
 		"the request contains no lines; want %s", want)

@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	bodyBytesMax   = 32 << 20  // for a body, both before and after decompression
-	batchBytesMax  = 80 << 20  // for a body plus the records that are built from it
-	allBytesMax    = 160 << 20 // for all batches in progress
-	linesMax       = 1 << 19   // per batch
-	faultsMax      = 100       // rejected lines whose reason is reported
-	partsMax       = 1 << 20   // values in a JSON body that is decoded in one piece
-	partBytes      = 80        // reserved per value; one can use 300, so the largest bodies run singly
-	keptBytesMax   = 4 << 20   // for a buffer that is reused
-	keptEntriesMax = 1 << 16
+	maxBodyBytes      = 32 << 20  // for a body, both before and after decompression
+	maxBatchBytes     = 80 << 20  // for a body plus the records that are built from it
+	maxTotalBytes     = 160 << 20 // for all batches in progress
+	maxLines          = 1 << 19   // per batch
+	maxReportedErrors = 100       // rejected lines whose reason is reported
+	maxJSONValues     = 1 << 20   // values in a JSON body that is decoded in one piece
+	bytesPerJSONValue = 80        // reserved per value; one can use 300, so the largest bodies run singly
+	maxReusedBytes    = 4 << 20   // for a buffer that is reused
+	maxReusedEntries  = 1 << 16
 )
 
 // batch is a request body and its lines. Later requests reuse its buffers.
@@ -40,61 +40,63 @@ type batch struct {
 	lines   int   // lines found, including rejected ones
 	err     error // fails the entire batch
 
-	rejected int
-	faults   []fault // the first faultsMax rejected lines
-	foreign  *fault  // the first line with escaped bytes, or else the first that was detected as CP949
-	decoded  bool    // decodeBody has handled the encoding of all lines
+	rejected        int
+	lineErrors      []lineError // the first maxReportedErrors rejected lines
+	encodingWarning *lineError  // the first line with escaped bytes, or else the first in CP949
+	decoded         bool        // decodeBody has handled the encoding of all lines
 
 	reader *format.Reader // parses text lines
 	now    int64          // the arrival time in Unix nanoseconds
 
-	made    []byte // the records that are not slices of body
+	records []byte // the records that are not slices of body
 	cells   []line.Cell
 	builder record.Builder
 	labels  []record.Field // added to every line of the batch
 	merged  []record.Field // labels, followed by the labels of the current line
 	gzip    gzip.Reader
 
-	check   func(raw []byte, cells []line.Cell) error // rejects old lines; may be nil
-	room    *atomic.Int64                             // bytes reserved by all batches
-	took    int                                       // bytes reserved by this batch
-	charged int                                       // bytes of made that are in took
-	parts   int                                       // values reserved by readJSON
+	check func(raw []byte, cells []line.Cell) error // rejects old lines; may be nil
+
+	totalReserved       *atomic.Int64 // bytes reserved by all batches
+	reservedBytes       int           // bytes reserved by this batch
+	reservedRecordBytes int           // the part of reservedBytes that is for records
+	jsonValues          int           // values reserved by readJSON
 }
 
-// fault is a rejection or a warning for one line.
-type fault struct {
+// lineError is a rejection or a warning for one line.
+type lineError struct {
 	Line   int    `json:"line"` // the number of the line or the array element, starting at 1
 	Reason string `json:"reason"`
 }
 
-// recycle releases the memory that b reserved, and returns b to the pool unless it is large.
-func (h *handlers) recycle(b *batch) {
-	h.room.Add(-int64(b.took + b.parts*partBytes))
-	if b.body.Cap() > keptBytesMax || cap(b.made) > keptBytesMax || cap(b.entries) > keptEntriesMax {
+// recycleBatch releases the memory that b reserved, and returns b to the pool unless it is large.
+func (h *handlers) recycleBatch(b *batch) {
+	h.totalReserved.Add(-int64(b.reservedBytes + b.jsonValues*bytesPerJSONValue))
+	if b.body.Cap() > maxReusedBytes || cap(b.records) > maxReusedBytes || cap(b.entries) > maxReusedEntries {
 		return
 	}
 	clear(b.entries)
 	b.body.Reset()
-	b.entries, b.made, b.faults = b.entries[:0], b.made[:0], nil
-	b.old, b.lines, b.rejected, b.took, b.charged, b.parts, b.err, b.foreign = 0, 0, 0, 0, 0, 0, nil, nil
-	b.decoded, b.labels, b.merged = false, nil, nil
 	b.builder.Release()
+	*b = batch{
+		body: b.body, entries: b.entries[:0], records: b.records[:0], cells: b.cells,
+		builder: b.builder, gzip: b.gzip, check: b.check, totalReserved: b.totalReserved,
+	}
 	h.batches.Put(b)
 }
 
-// take reserves n more bytes. It fails if this batch then exceeds most, or all batches exceed
-// allBytesMax.
-func (b *batch) take(n, most int) error {
-	b.took += n
-	all := b.room.Add(int64(n))
+// reserve reserves n more bytes. It fails if this batch then exceeds limit, or all batches exceed
+// maxTotalBytes.
+func (b *batch) reserve(n, limit int) error {
+	b.reservedBytes += n
+	all := b.totalReserved.Add(int64(n))
 	switch {
-	case b.took > most:
+	case b.reservedBytes > limit:
 		return serve.Problem(http.StatusRequestEntityTooLarge, "body-too-large",
 			"the request body exceeds the limit of %d bytes after decompression, "+
 				"or %d bytes after conversion to lines",
-			bodyBytesMax, batchBytesMax)
-	case all > allBytesMax:
+			maxBodyBytes, maxBatchBytes)
+	case all > maxTotalBytes:
 		return store.ErrBusy
 	}
 	return nil
@@ -102,8 +104,8 @@ func (b *batch) take(n, most int) error {
 
 // read reads and decompresses the body.
 func (b *batch) read(r *http.Request) error {
-	serve.LimitBody(r, bodyBytesMax)
-	sent := &source{Reader: r.Body}
+	serve.LimitBody(r, maxBodyBytes)
+	sent := &bodyReader{Reader: r.Body}
 	var plain io.Reader = sent
 	var err error
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
@@ -111,29 +113,29 @@ func (b *batch) read(r *http.Request) error {
 	case "gzip", "x-gzip":
 		plain, err = &b.gzip, b.gzip.Reset(sent)
 	case "deflate":
-		plain, err = deflated(sent)
+		plain, err = newDeflateReader(sent)
 	default:
 		return serve.Problem(http.StatusUnsupportedMediaType, "content-encoding",
 			"Content-Encoding %q is not supported; use gzip or deflate", encoding)
 	}
-	room := &metered{Reader: plain, batch: b}
+	limited := &meteredReader{Reader: plain, batch: b}
 	if err == nil {
-		_, err = b.body.ReadFrom(room)
+		_, err = b.body.ReadFrom(limited)
 	}
 	switch {
 	case sent.err != nil:
 		return sent.err // the cause, which the decompressor may have hidden
-	case room.err != nil:
-		return room.err
+	case limited.err != nil:
+		return limited.err
 	case err != nil:
 		return serve.Problem(http.StatusBadRequest, "body-damaged", "cannot decompress the request body").Because(err)
 	}
 	return nil
 }
 
-// deflated decompresses the zlib format, which HTTP calls deflate, or the raw deflate format, which
-// some clients send instead.
-func deflated(sent io.Reader) (io.Reader, error) {
+// newDeflateReader decompresses the zlib format, which HTTP calls deflate, or the raw deflate
+// format, which some clients send instead.
+func newDeflateReader(sent io.Reader) (io.Reader, error) {
 	peeked := bufio.NewReader(sent)
 	head, _ := peeked.Peek(2)
 	if len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 { // RFC 1950, 2.2
@@ -142,14 +144,14 @@ func deflated(sent io.Reader) (io.Reader, error) {
 	return flate.NewReader(peeked), nil
 }
 
-// source remembers why a body could not be read.
-type source struct {
+// bodyReader remembers why a body could not be read.
+type bodyReader struct {
 	io.Reader
 	err error
 }
 
 // Read implements io.Reader.
-func (s *source) Read(p []byte) (int, error) {
+func (s *bodyReader) Read(p []byte) (int, error) {
 	n, err := s.Reader.Read(p)
 	if err != nil && err != io.EOF {
 		s.err = err
@@ -157,17 +159,17 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// metered reserves memory for the bytes that it reads, and remembers why that failed.
-type metered struct {
+// meteredReader reserves memory for the bytes that it reads, and remembers why that failed.
+type meteredReader struct {
 	io.Reader
 	batch *batch
 	err   error
 }
 
 // Read implements io.Reader.
-func (m *metered) Read(p []byte) (int, error) {
+func (m *meteredReader) Read(p []byte) (int, error) {
 	n, err := m.Reader.Read(p)
-	m.err = m.batch.take(n, bodyBytesMax)
+	m.err = m.batch.reserve(n, maxBodyBytes)
 	if m.err != nil {
 		return n, m.err
 	}
@@ -180,28 +182,28 @@ func (b *batch) accepted() int { return len(b.entries) - b.old }
 // count counts a valid or invalid line, and fails the batch if it has too many.
 func (b *batch) count() {
 	b.lines++
-	if b.lines > linesMax {
+	if b.lines > maxLines {
 		b.err = serve.Problem(http.StatusRequestEntityTooLarge, "too-many-lines",
-			"the batch exceeds the limit of %d lines", linesMax)
+			"the batch exceeds the limit of %d lines", maxLines)
 	}
 }
 
 // reject records that a line is rejected.
 func (b *batch) reject(number int, reason error) {
 	b.rejected++
-	if len(b.faults) < faultsMax {
-		b.faults = append(b.faults, fault{number, reason.Error()})
+	if len(b.lineErrors) < maxReportedErrors {
+		b.lineErrors = append(b.lineErrors, lineError{number, reason.Error()})
 	}
 }
 
 // times is the range of the shipper's timestamps in a batch.
 type times struct {
 	min, max int64
-	some     bool
+	isSet    bool
 }
 
 func (t *times) add(ns int64) {
-	if !t.some {
+	if !t.isSet {
 		*t = times{ns, ns, true}
 	}
 	t.min, t.max = min(t.min, ns), max(t.max, ns)

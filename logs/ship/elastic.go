@@ -45,8 +45,8 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 		return elasticError(w, http.StatusBadRequest, "parse_exception",
 			"the request body contains no actions")
 	}
-	appended, err := h.keep(r, b, "")
-	retryItems := r.Header.Get("X-Elastic-Client-Meta") != "" && // see refuseBulk
+	appended, err := h.storeBatch(r, b, "")
+	retryItems := r.Header.Get("X-Elastic-Client-Meta") != "" && // see writeBulkFailure
 		(errors.Is(err, store.ErrBusy) || errors.Is(err, store.ErrFull))
 	if err != nil && !retryItems {
 		return err
@@ -71,8 +71,8 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 
 // bulkResponse encodes the response to a bulk request. The order of the members and the lack of
 // spaces matter: Fluent Bit searches for "errors":false,"items":[ if a response exceeds its buffer.
-func bulkResponse(took time.Duration, hasErrors bool, items []bulkItem) []byte {
-	text := fmt.Appendf(nil, `{"took":%d,"errors":%t,"items":[`, took.Milliseconds(), hasErrors)
+func bulkResponse(elapsed time.Duration, hasErrors bool, items []bulkItem) []byte {
+	text := fmt.Appendf(nil, `{"took":%d,"errors":%t,"items":[`, elapsed.Milliseconds(), hasErrors)
 	for i, item := range items {
 		if i > 0 {
 			text = append(text, ',')
@@ -240,9 +240,9 @@ func (b *batch) addDocument(document []byte, metadata []record.Field, id string)
 	return b.build(event, id)
 }
 
-// single handles the requests for one document: /{index}/_doc and /{index}/_create, with or without
-// an _id.
-func (h *handlers) single(w http.ResponseWriter, r *http.Request, b *batch) error {
+// singleDocument handles the requests for one document: /{index}/_doc and /{index}/_create, with
+// or without an _id.
+func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *batch) error {
 	a := action{r.PathValue("action"), r.PathValue("index"), r.PathValue("id")}
 	body, err := b.decodeBody(r, '\n')
 	if err != nil {
@@ -252,7 +252,7 @@ func (h *handlers) single(w http.ResponseWriter, r *http.Request, b *batch) erro
 	if err != nil {
 		return elasticError(w, http.StatusBadRequest, elasticTypes[http.StatusBadRequest], err.Error())
 	}
-	appended, err := h.keep(r, b, "")
+	appended, err := h.storeBatch(r, b, "")
 	if err != nil {
 		return err
 	}
@@ -270,20 +270,21 @@ func (h *handlers) single(w http.ResponseWriter, r *http.Request, b *batch) erro
 	return elasticJSON(w, r, status, text)
 }
 
-// refuseBulk reports a store error so that the shipper retries. No single response does that for all:
+// writeBulkFailure reports a store error so that the shipper retries. No single response does that
+// for all shippers:
 //
 //   - rsyslog treats any response as final, so its connection is closed instead. It is the only
 //     shipper that sends no User-Agent.
 //   - Elastic's own clients give up after the status 429 or 507, but retry the items that have their
 //     own 429. bulk handles this case.
 //   - All other shippers retry because of the status, and Vector checks nothing else.
-func refuseBulk(w http.ResponseWriter, r *http.Request, f refusal) error {
-	if f.again() && r.UserAgent() == "" {
+func writeBulkFailure(w http.ResponseWriter, r *http.Request, f storeFailure) error {
+	if f.isRetryable() && r.UserAgent() == "" {
 		panic(http.ErrAbortHandler)
 	}
 	kind := strings.ReplaceAll(f.code, "-", "_") + "_exception"
-	if f.again() {
-		w.Header().Set("Retry-After", strconv.Itoa(int(retryWait.Seconds())))
+	if f.isRetryable() {
+		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
 	}
 	return elasticError(w, f.status, kind, f.err.Error())
 }

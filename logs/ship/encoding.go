@@ -31,7 +31,7 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	declared := charset.Label(media["charset"])
 	sent := bufio.NewReader(bytes.NewReader(body))
 	if text := charset.ConvertUTF16(sent, declared); text != sent {
-		if err := b.take(len(body)/2*3, batchBytesMax); err != nil { // no unit takes more than three bytes
+		if err := b.reserve(len(body)/2*3, maxBatchBytes); err != nil { // no unit takes more than three bytes
 			return nil, err
 		}
 		body, _ = io.ReadAll(text) // it is in memory
@@ -49,7 +49,7 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	if bytes.Equal(text, body) {
 		return body, nil
 	}
-	return text, b.take(len(text), batchBytesMax)
+	return text, b.reserve(len(text), maxBatchBytes)
 }
 
 // protoOrJSON returns the body of a protocol that has both forms. JSON is often a single line, so it
@@ -77,8 +77,8 @@ func (b *batch) decodeText(text []byte) []byte {
 
 // warn remembers the first warning about an encoding, or the first that bytes were escaped.
 func (b *batch) warn(number int, warning string) {
-	if b.foreign == nil || b.foreign.Reason == warningCP949 && warning == warningEscaped {
-		b.foreign = &fault{number, warning}
+	if b.encodingWarning == nil || b.encodingWarning.Reason == warningCP949 && warning == warningEscaped {
+		b.encodingWarning = &lineError{number, warning}
 	}
 }
 
@@ -93,7 +93,7 @@ func (b *batch) escapeBody(body []byte) ([]byte, error) {
 			size += len(`\\xNN`) - 1
 		}
 	}
-	if err := b.take(size, batchBytesMax); err != nil {
+	if err := b.reserve(size, maxBatchBytes); err != nil {
 		return nil, err
 	}
 	return escapeJSON(body), nil

@@ -19,7 +19,7 @@ const (
 	elasticShards = `{"_shards":{"total":1,"successful":1,"failed":0}}`
 )
 
-var elasticAnswers = map[string]string{
+var fixedElasticResponses = map[string]string{
 	"_license":        `{"license":{"uid":"dongne","type":"basic","status":"active"}}`,
 	"_cluster":        `{"cluster_name":"dongne","status":"green"}`,
 	"_cat":            `[{"cluster":"dongne","status":"green"}]`,
@@ -45,26 +45,31 @@ func elasticRoutes(bulk, document serve.Handler, searches map[string]serve.Handl
 		if search := searches[r.Method+" /"+name]; search != nil {
 			return search(w, r)
 		}
-		return elasticQuestion(w, r)
+		return writeFixedElasticResponse(w, r)
 	}
 	return map[string]serve.Handler{
-		"POST /_bulk": bulk, "POST /{index}/{action}": action,
-		"PUT /_bulk": bulk, "PUT /{index}/{action}": action,
-		"POST /{index}/{action}/{id}": action, "PUT /{index}/{action}/{id}": action,
-		"GET /_license": elasticQuestion, "GET /{index}/{action}": action, "GET /_ilm/policy/{name}": elasticQuestion,
-		"POST /_refresh": elasticQuestion,
+		"POST /_bulk":                 bulk,
+		"PUT /_bulk":                  bulk,
+		"GET /{index}/{action}":       action,
+		"POST /{index}/{action}":      action,
+		"PUT /{index}/{action}":       action,
+		"POST /{index}/{action}/{id}": action,
+		"PUT /{index}/{action}/{id}":  action,
+		"GET /_license":               writeFixedElasticResponse,
+		"GET /_ilm/policy/{name}":     writeFixedElasticResponse,
+		"POST /_refresh":              writeFixedElasticResponse,
 	}
 }
 
-// elasticQuestion sends the fixed response for the first segment of the path that has one.
-func elasticQuestion(w http.ResponseWriter, r *http.Request) error {
+// writeFixedElasticResponse sends the fixed response for the first segment of the path that has one.
+func writeFixedElasticResponse(w http.ResponseWriter, r *http.Request) error {
 	for part := range strings.SplitSeq(r.URL.Path, "/") {
-		answer, ok := elasticAnswers[part]
+		response, ok := fixedElasticResponses[part]
 		if ok && r.Method == http.MethodPut {
-			answer = `{"acknowledged":true}` // as if it had been set up
+			response = `{"acknowledged":true}` // as if it had been set up
 		}
 		if ok {
-			return elasticJSON(w, r, http.StatusOK, []byte(answer))
+			return elasticJSON(w, r, http.StatusOK, []byte(response))
 		}
 	}
 	return serve.Problem(http.StatusNotFound, "not-found", "no route matches this path")
@@ -82,10 +87,10 @@ func IsElastic(r *http.Request) bool {
 
 // ElasticMedia returns the media type that an Elasticsearch client requests. Some accept no other.
 func ElasticMedia(r *http.Request) string {
-	asked := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
+	accept := strings.ReplaceAll(r.Header.Get("Accept"), " ", "")
 	for _, version := range []string{"8", "9"} {
 		media := "application/vnd.elasticsearch+json;compatible-with=" + version
-		if strings.Contains(asked, media) {
+		if strings.Contains(accept, media) {
 			return media
 		}
 	}

@@ -18,13 +18,13 @@ import (
 
 // ingestResponse is the response to POST /ingest.
 type ingestResponse struct {
-	Accepted      int     `json:"accepted"`
-	Duplicates    int     `json:"duplicates"` // accepted lines that were already stored
-	Rejected      []fault `json:"rejected"`
-	RejectedTotal int     `json:"rejected_total"`
-	WithoutTime   int     `json:"without_time,omitempty"`
-	NotUTF8       *fault  `json:"not_utf8,omitempty"`
-	AmbiguousTime *fault  `json:"ambiguous_time,omitempty"`
+	Accepted      int         `json:"accepted"`
+	Duplicates    int         `json:"duplicates"` // accepted lines that were already stored
+	Rejected      []lineError `json:"rejected"`
+	RejectedTotal int         `json:"rejected_total"`
+	WithoutTime   int         `json:"without_time,omitempty"`
+	NotUTF8       *lineError  `json:"not_utf8,omitempty"`
+	AmbiguousTime *lineError  `json:"ambiguous_time,omitempty"`
 }
 
 // ingest handles POST /ingest.
@@ -42,7 +42,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	if !bytes.Contains(body, []byte("\n")) { // classic Mac OS and serial ports end lines with CR
 		body = bytes.ReplaceAll(body, []byte("\r"), []byte("\n"))
 	}
-	var ambiguousTime *fault
+	var ambiguousTime *lineError
 	table := b.reader.Table(body, b.now)
 	switch {
 	case table != nil:
@@ -53,7 +53,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	default:
 		ambiguousTime = b.parse(body)
 	}
-	appended, err := h.keep(r, b, "")
+	appended, err := h.storeBatch(r, b, "")
 	if err != nil {
 		return err
 	}
@@ -62,10 +62,10 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 	}
 	response := ingestResponse{
 		Accepted:      b.accepted(),
-		Rejected:      append([]fault{}, b.faults...),
+		Rejected:      append([]lineError{}, b.lineErrors...),
 		RejectedTotal: b.rejected,
 		WithoutTime:   appended.Untimed,
-		NotUTF8:       b.foreign,
+		NotUTF8:       b.encodingWarning,
 		AmbiguousTime: ambiguousTime,
 	}
 	if appended.Replayed {
@@ -77,7 +77,7 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 
 // parse adds the events of a body that is not a table. It returns a warning about the first
 // timestamp that was not used because it is ambiguous, or nil.
-func (b *batch) parse(body []byte) (ambiguousTime *fault) {
+func (b *batch) parse(body []byte) (ambiguousTime *lineError) {
 	text := b.addLeadingArrays(body)
 	skipped := len(body) - len(text)
 	for event := range b.reader.Events(text, b.now) {
@@ -95,8 +95,8 @@ func (b *batch) parse(body []byte) (ambiguousTime *fault) {
 	return ambiguousTime
 }
 
-func warnAmbiguous(number int, timestamp []byte) *fault {
-	return &fault{number, fmt.Sprintf("the order of day, month and year in %q is ambiguous, so the "+
+func warnAmbiguous(number int, timestamp []byte) *lineError {
+	return &lineError{number, fmt.Sprintf("the order of day, month and year in %q is ambiguous, so the "+
 		"line is indexed by its arrival time; specify a layout, for example with -time-layout "+
 		"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", timestamp)}
 }
@@ -107,7 +107,7 @@ func (b *batch) addEvent(event format.Event) error {
 		return b.addFileText(event)
 	}
 	if bytes.IndexByte(event.Text, '\n') < 0 {
-		err := b.enter(bytes.TrimSuffix(event.Text, []byte(",")), "")
+		err := b.addObject(bytes.TrimSuffix(event.Text, []byte(",")), "")
 		if err == nil || errors.Is(err, store.ErrOld) {
 			b.count()
 			return err
@@ -130,7 +130,7 @@ func (b *batch) addFileText(event format.Event) error {
 }
 
 // addTable adds the records of a table, and returns the same warning as parse.
-func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *fault) {
+func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *lineError) {
 	for offset := table.Start; offset < len(body) && b.err == nil; {
 		text := body[offset:][:table.Next(body[offset:], false)]
 		if !table.Blank(text) {
@@ -151,7 +151,7 @@ func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *fault
 // rejectAt rejects the line that starts at an offset of body.
 func (b *batch) rejectAt(body []byte, offset int, reason error) {
 	number := 0
-	if len(b.faults) < faultsMax { // counting is slow, and later numbers are not reported
+	if len(b.lineErrors) < maxReportedErrors { // counting is slow, and later numbers are not reported
 		number = lineNumber(body, offset)
 	}
 	b.reject(number, reason)
@@ -227,7 +227,7 @@ func value(data []byte) (raw, rest []byte) {
 		c := data[i]
 		switch {
 		case c == '"':
-			i = closing(data, i)
+			i = closingQuote(data, i)
 		case depth == 0 && i > 0 && strings.IndexByte(format.JSONSeparators, c) >= 0:
 			return data[:i], data[i:]
 		case c == '{' || c == '[':

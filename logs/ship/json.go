@@ -20,13 +20,13 @@ func (b *batch) readJSON(body []byte, v any) (warning, err error) {
 		return nil, err
 	}
 	n := estimateValues(body)
-	if n > partsMax {
+	if n > maxJSONValues {
 		return nil, serve.Problem(http.StatusRequestEntityTooLarge, "too-many-parts",
-			"the JSON has more than %d values", partsMax)
+			"the JSON has more than %d values", maxJSONValues)
 	}
-	b.parts = n
-	reserved := b.room.Add(int64(n * partBytes))
-	if reserved > allBytesMax {
+	b.jsonValues = n
+	reserved := b.totalReserved.Add(int64(n * bytesPerJSONValue))
+	if reserved > maxTotalBytes {
 		return nil, store.ErrBusy
 	}
 	err = json.Unmarshal(body, v)
@@ -44,7 +44,7 @@ func estimateValues(text []byte) (n int) {
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
-			i = closing(text, i)
+			i = closingQuote(text, i)
 		case ',', '{', '[':
 			n++
 		}
@@ -52,9 +52,9 @@ func estimateValues(text []byte) (n int) {
 	return n
 }
 
-// closing returns the position of the closing quote of the string that starts at i. The result is
+// closingQuote returns the position of the closing quote of the string that starts at i. The result is
 // at least len(text) if the string does not end.
-func closing(text []byte, i int) int {
+func closingQuote(text []byte, i int) int {
 	for i++; i < len(text) && text[i] != '"'; i++ {
 		if text[i] == '\\' {
 			i++

@@ -11,9 +11,10 @@ import (
 	"dongne/internal/serve"
 )
 
-const keyBytesMin = 16
+const minKeyBytes = 16
 
-// Keys are secrets, each of which gives the right to send lines and no other: shippers cannot renew tokens. The zero value has none.
+// Keys are secrets that allow only sending lines, for shippers that cannot refresh tokens. The zero
+// value has no keys.
 type Keys struct{ sums [][sha256.Size]byte }
 
 // ParseKeys reads the keys of INGEST_KEYS, which are separated by commas.
@@ -24,15 +25,15 @@ func ParseKeys(list string) (Keys, error) {
 		if key == "" {
 			continue
 		}
-		if len(key) < keyBytesMin {
-			return Keys{}, fmt.Errorf("INGEST_KEYS: key %d has %d bytes; want at least %d", i+1, len(key), keyBytesMin)
+		if len(key) < minKeyBytes {
+			return Keys{}, fmt.Errorf("INGEST_KEYS: key %d has %d bytes; want at least %d", i+1, len(key), minKeyBytes)
 		}
 		k.sums = append(k.sums, sha256.Sum256([]byte(key)))
 	}
 	return k, nil
 }
 
-// has takes the same time for every secret of a length.
+// has reports whether secret is a key. It takes the same time for all secrets of the same length.
 func (k Keys) has(secret string) bool {
 	sum, found := sha256.Sum256([]byte(secret)), 0
 	for i := range k.sums {
@@ -41,8 +42,8 @@ func (k Keys) has(secret string) bool {
 	return found == 1
 }
 
-// sent says whether an Authorization header has a key: as Bearer or ApiKey, as Basic's password, or as Elastic's shippers pack it, in
-// an ApiKey that is the base64 of id:key.
+// sent reports whether an Authorization header contains a key. It can be a Bearer token, an ApiKey or
+// a Basic password. Elastic's shippers send an ApiKey that is id:key in base64.
 func (k Keys) sent(authorization string) bool {
 	scheme, secret, _ := strings.Cut(authorization, " ")
 	scheme, secret = strings.ToLower(scheme), strings.TrimSpace(secret)
@@ -61,9 +62,9 @@ func (h *handlers) authorize(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	if len(r.Header["X-User"]) == 0 {
-		r.Header.Set("X-User", "shipper") // where callers have tokens this header means nothing
+		r.Header.Set("X-User", "shipper") // ignored if callers need tokens
 	}
-	_, err := serve.Scope(r, right)
+	_, err := serve.Scope(r, writeScope)
 	if scheme, _, _ := strings.Cut(authorization, " "); err != nil && authorization != "" && !strings.EqualFold(scheme, "bearer") {
 		w.Header().Set("WWW-Authenticate", `Basic realm="logs"`)
 		return serve.Problem(http.StatusUnauthorized, "key-unknown",

@@ -17,15 +17,15 @@ func TestAmplified(t *testing.T) {
 		{"long labels", "/v1/logs", "application/x-protobuf",
 			string(message(1, message(1, message(1, label), 2, records))),
 			"the request body exceeds the limit of"},
-		{"many records", "/v1/logs", "", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", partsMax) + "1]}]}]}", "too-many-parts"},
-		{"many values", "/loki/api/v1/push", "", `{"streams":[{"values":[` + strings.Repeat("[],", partsMax) + "1]}]}", "too-many-parts"},
-		{"many lines", "/_bulk", "", strings.Repeat("{\"delete\":{}}\n", linesMax+1), "too-many-lines"},
+		{"many records", "/v1/logs", "", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + strings.Repeat("1,", maxJSONValues) + "1]}]}]}", "too-many-parts"},
+		{"many values", "/loki/api/v1/push", "", `{"streams":[{"values":[` + strings.Repeat("[],", maxJSONValues) + "1]}]}", "too-many-parts"},
+		{"many lines", "/_bulk", "", strings.Repeat("{\"delete\":{}}\n", maxLines+1), "too-many-lines"},
 	} {
 		c.Post(test.path, test.body, "Content-Type", test.media).Want(413).WantText(test.want)
 	}
-	bomb := strings.Repeat(squeezed(t, strings.Repeat(" ", 1<<20), gzipped), bodyBytesMax>>20+1)
+	bomb := strings.Repeat(squeezed(t, strings.Repeat(" ", 1<<20), gzipped), maxBodyBytes>>20+1)
 	c.Post("/ingest", bomb, "Content-Encoding", "gzip").Want(413)
-	c.Post("/ingest", strings.Repeat(" ", bodyBytesMax+1)).Want(413)
-	c.Post("/ingest", strings.Repeat("{}\n", linesMax+1)).Want(413)
+	c.Post("/ingest", strings.Repeat(" ", maxBodyBytes+1)).Want(413)
+	c.Post("/ingest", strings.Repeat("{}\n", maxLines+1)).Want(413)
 	m.wantLines(t)
 }

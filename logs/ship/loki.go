@@ -34,7 +34,7 @@ func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error 
 	if err := read(body, b.eventAdder(&times)); err != nil {
 		return err
 	}
-	if _, err := h.keep(r, b, times.key(b)); err != nil {
+	if _, err := h.storeBatch(r, b, times.key(b)); err != nil {
 		return err
 	}
 	if b.accepted() == 0 {
@@ -45,7 +45,7 @@ func (h *handlers) loki(w http.ResponseWriter, r *http.Request, b *batch) error 
 		// after any 4xx status except 429.
 		return serve.Problem(http.StatusBadRequest, "lines-rejected",
 			"%d lines were stored, and the rest were rejected; the first error is in line %d: %s",
-			b.accepted(), b.faults[0].Line, b.faults[0].Reason).Outcome("applied")
+			b.accepted(), b.lineErrors[0].Line, b.lineErrors[0].Reason).Outcome("applied")
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
@@ -110,9 +110,9 @@ func sortedFields(values map[string]json.RawMessage) (fields []record.Field) {
 
 // readLokiProto reads a Snappy-compressed PushRequest, as defined in Loki's push.proto.
 func (b *batch) readLokiProto(body []byte, each eventFunc) error {
-	message, err := unsnap(body, func(n int) error { return b.take(n, batchBytesMax) })
+	message, err := unsnap(body, func(n int) error { return b.reserve(n, maxBatchBytes) })
 	if err == nil {
-		err = protoParts(message, 1, func(stream []byte) error { return readLokiStream(stream, each) })
+		err = forEachMessage(message, 1, func(stream []byte) error { return readLokiStream(stream, each) })
 	}
 	return protoProblem(err)
 }
@@ -120,12 +120,12 @@ func (b *batch) readLokiProto(body []byte, each eventFunc) error {
 // readLokiStream reads a StreamAdapter. If its labels are invalid, only its own lines are rejected.
 func readLokiStream(message []byte, each eventFunc) error {
 	var labels []record.Field
-	labelsErr := protoParts(message, 1, func(data []byte) (err error) {
+	labelsErr := forEachMessage(message, 1, func(data []byte) (err error) {
 		// Without the escapes, strconv.Unquote would replace invalid bytes with U+FFFD.
 		labels, err = parseLokiLabels(string(appendEscaped(nil, data, `\x`, false)))
 		return err
 	})
-	return protoParts(message, 2, func(data []byte) error {
+	return forEachMessage(message, 2, func(data []byte) error {
 		event := record.Event{Labels: labels}
 		err := readLokiEntry(&event, data)
 		return each(event, cmp.Or(labelsErr, err))

@@ -66,17 +66,17 @@ func literal(text []byte) string {
 }
 
 func TestUnsnap(t *testing.T) {
-	take := func(int) error { return nil }
+	reserve := func(int) error { return nil }
 	for _, test := range []struct{ block, want string }{
 		{"\x00", ""}, {"\x03\x08abc", "abc"}, {"\x03\xf0\x02abc", "abc"}, {"\x0a\x08abc\x0d\x03", "abcabcabca"[:10]},
 		{"\x0c\x04ab\x26\x02\x00", "abababababab"}, {"\x0c\x04ab\x27\x02\x00\x00\x00", "abababababab"},
 	} {
-		if got, err := unsnap([]byte(test.block), take); string(got) != test.want || err != nil {
+		if got, err := unsnap([]byte(test.block), reserve); string(got) != test.want || err != nil {
 			t.Errorf("%q: %q %v, want %q", test.block, got, err, test.want)
 		}
 	}
 	for _, block := range []string{"", "\xff", "\x03", "\x03\x08ab", "\x02\x08abc", "\x04\x08abc", "\x08\x08abc\x05\x00", "\x08\x08abc\x05\x04", "\x08\x08abc\x05", "\x08\xf4", "\xff\xff\xff\xff\x0f"} {
-		if got, err := unsnap([]byte(block), take); !errors.Is(err, errSnappy) {
+		if got, err := unsnap([]byte(block), reserve); !errors.Is(err, errSnappy) {
 			t.Errorf("%q: %q %v", block, got, err)
 		}
 	}
@@ -90,7 +90,7 @@ func FuzzLoki(f *testing.F) {
 	f.Add([]byte(`{"a":{"b":1}, "time":"x"}`), "a")
 	f.Add([]byte(`{"msg":"a=1 b=2 \\u00`), "a")
 	f.Fuzz(func(t *testing.T, text []byte, name string) {
-		b := &batch{room: new(atomic.Int64), reader: new(format.Reader)}
+		b := &batch{totalReserved: new(atomic.Int64), reader: new(format.Reader)}
 		fields := []record.Field{record.StringField(name, "v")}
 		err := b.addRecord(record.Event{Time: 1, Text: text, Labels: fields, Metadata: fields}, "")
 		if err != nil && len(text) < 100_000 {

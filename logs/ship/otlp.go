@@ -37,14 +37,14 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 	if err != nil {
 		return err
 	}
-	if _, err := h.keep(r, b, times.key(b)); err != nil {
+	if _, err := h.storeBatch(r, b, times.key(b)); err != nil {
 		return err
 	}
 	switch {
 	case b.rejected > 0:
-		warning = fmt.Errorf("record %d: %s", b.faults[0].Line, b.faults[0].Reason)
-	case warning == nil && b.foreign != nil:
-		warning = errors.New(b.foreign.Reason)
+		warning = fmt.Errorf("record %d: %s", b.lineErrors[0].Line, b.lineErrors[0].Reason)
+	case warning == nil && b.encodingWarning != nil:
+		warning = errors.New(b.encodingWarning.Reason)
 	}
 	return writeOTLPResponse(w, r, b.rejected, warning)
 }
@@ -127,16 +127,16 @@ func writeOTLPResponse(w http.ResponseWriter, r *http.Request, rejected int, war
 	return serve.JSON(w, http.StatusOK, response)
 }
 
-// refuseOTLP reports a store error as a google.rpc.Status. Exporters retry only after the statuses
+// writeOTLPFailure reports a store error as a google.rpc.Status. Exporters retry only after the statuses
 // 429, 502, 503 and 504, so a full disk is reported as 503.
-func refuseOTLP(w http.ResponseWriter, r *http.Request, f refusal) error {
+func writeOTLPFailure(w http.ResponseWriter, r *http.Request, f storeFailure) error {
 	if f.status == http.StatusInsufficientStorage {
 		f.status = http.StatusServiceUnavailable
 	}
 	code := codeInvalid
-	if f.again() {
+	if f.isRetryable() {
 		code = codeUnavailable
-		w.Header().Set("Retry-After", strconv.Itoa(int(retryWait.Seconds())))
+		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter.Seconds())))
 	}
 	if isProto(r) {
 		return writeProto(w, f.status, protoStatus(code, f.err.Error()))

@@ -29,14 +29,14 @@ var (
 func readOTLPProto(body []byte, each eventFunc) (warning, err error) {
 	var converter otlpConverter
 	records := 0
-	err = protoParts(body, 1, func(resourceLogs []byte) error {
+	err = forEachMessage(body, 1, func(resourceLogs []byte) error {
 		attributes, resourceErr := readResource(resourceLogs)
 		converter.setResource(attributes)
-		return protoParts(resourceLogs, 2, func(scopeLogs []byte) error {
+		return forEachMessage(resourceLogs, 2, func(scopeLogs []byte) error {
 			var s scope
-			scopeErr := protoParts(scopeLogs, 1, s.read)
+			scopeErr := forEachMessage(scopeLogs, 1, s.read)
 			converter.setScope(&s)
-			return protoParts(scopeLogs, 2, func(data []byte) error {
+			return forEachMessage(scopeLogs, 2, func(data []byte) error {
 				records++
 				var r logRecord
 				recordErr := r.read(data)
@@ -67,11 +67,11 @@ func protoProblem(err error) error {
 
 // readResource returns the attributes of the resource in a ResourceLogs message.
 func readResource(resourceLogs []byte) (attributes []attribute, err error) {
-	err = protoParts(resourceLogs, 1, func(resource []byte) error {
+	err = forEachMessage(resourceLogs, 1, func(resource []byte) error {
 		if len(resource) > line.BytesMax {
 			return errLong
 		}
-		return protoParts(resource, 1, func(data []byte) error {
+		return forEachMessage(resource, 1, func(data []byte) error {
 			return readAttribute(&attributes, data, 0)
 		})
 	})
@@ -86,8 +86,8 @@ func lineFields(message []byte, f func(field int, number uint64, data []byte) er
 	return fields(message, f)
 }
 
-// protoParts calls f for each length-delimited field with the given number, until it fails.
-func protoParts(message []byte, number int, f func([]byte) error) error {
+// forEachMessage calls f for each length-delimited field with the given number, until it fails.
+func forEachMessage(message []byte, number int, f func([]byte) error) error {
 	return fields(message, func(field int, _ uint64, data []byte) error {
 		if field != number {
 			return nil
@@ -172,7 +172,7 @@ func (v *anyValue) read(message []byte, depth int) error {
 			v.DoubleValue = floatJSON(math.Float64frombits(number))
 		case 5:
 			v.ArrayValue = &struct{ Values []anyValue }{}
-			return protoParts(data, 1, func(data []byte) error {
+			return forEachMessage(data, 1, func(data []byte) error {
 				var item anyValue
 				err := item.read(data, depth+1)
 				v.ArrayValue.Values = append(v.ArrayValue.Values, item)
@@ -180,7 +180,7 @@ func (v *anyValue) read(message []byte, depth int) error {
 			})
 		case 6:
 			v.KvlistValue = &struct{ Values []attribute }{}
-			return protoParts(data, 1, func(data []byte) error {
+			return forEachMessage(data, 1, func(data []byte) error {
 				return readAttribute(&v.KvlistValue.Values, data, depth+1)
 			})
 		case 7:

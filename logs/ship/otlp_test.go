@@ -31,10 +31,10 @@ var exportedLines = []string{
 }
 
 // message makes a protobuf message of fields: a number and what it holds.
-func message(parts ...any) (out []byte) {
-	for i := 0; i < len(parts); i += 2 {
-		field := parts[i].(int)
-		switch v := parts[i+1].(type) {
+func message(jsonValues ...any) (out []byte) {
+	for i := 0; i < len(jsonValues); i += 2 {
+		field := jsonValues[i].(int)
+		switch v := jsonValues[i+1].(type) {
 		case string:
 			out = appendField(out, field, []byte(v))
 		case []byte:

@@ -45,7 +45,7 @@
 //
 // If lines arrive faster than they can be written, or the disk is full, nothing of the batch is
 // stored. The response has a status that makes the sender retry: 429 or 507, or 503 for
-// OpenTelemetry. For Elasticsearch, see refuseBulk.
+// OpenTelemetry. For Elasticsearch, see writeBulkFailure.
 package ship
 
 import (
@@ -64,8 +64,8 @@ import (
 )
 
 const (
-	right     = "logs:write" // the scope that a token needs to send lines
-	retryWait = time.Second  // the Retry-After if the store is busy
+	writeScope = "logs:write" // the scope that a token needs to send lines
+	retryAfter = time.Second  // the Retry-After if the store is busy
 )
 
 // Store is the part of store.Store that ingestion needs.
@@ -79,40 +79,42 @@ type Store interface {
 // search routes, such as "POST /_search", which are then also served under an index name.
 func Routes(to Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: to, keys: keys, now: time.Now}
-	h.batches.New = func() any { return &batch{room: &h.room, check: to.Check} }
-	routes := elasticRoutes(h.receives(h.bulk, refuseBulk), h.receives(h.single, refuseBulk), searches)
-	routes["POST /ingest"] = h.receives(h.ingest, refuse)
-	routes["POST /v1/logs"] = otlpProblems(h.receives(h.otlp, refuseOTLP))
+	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: to.Check} }
+	bulk := h.newHandler(h.bulk, writeBulkFailure)
+	document := h.newHandler(h.singleDocument, writeBulkFailure)
+	routes := elasticRoutes(bulk, document, searches)
+	routes["POST /ingest"] = h.newHandler(h.ingest, writeFailure)
+	routes["POST /v1/logs"] = otlpProblems(h.newHandler(h.otlp, writeOTLPFailure))
 	routes["POST /otlp/v1/logs"] = routes["POST /v1/logs"] // Loki's path for OTLP
-	routes["POST /loki/api/v1/push"] = h.receives(h.loki, refuse)
+	routes["POST /loki/api/v1/push"] = h.newHandler(h.loki, writeFailure)
 	return routes
 }
 
 type handlers struct {
-	store   Store
-	keys    Keys
-	now     func() time.Time
-	room    atomic.Int64 // bytes reserved by all batches in progress
-	batches sync.Pool    // of *batch
+	store         Store
+	keys          Keys
+	now           func() time.Time
+	totalReserved atomic.Int64 // bytes reserved by all batches in progress
+	batches       sync.Pool    // of *batch
 }
 
-// receives returns the handler for a protocol. take converts the body to lines, stores them and
-// responds. refused reports a store error in the protocol's format.
-func (h *handlers) receives(take func(http.ResponseWriter, *http.Request, *batch) error,
-	refused func(http.ResponseWriter, *http.Request, refusal) error) serve.Handler {
+// newHandler returns the handler for a protocol. handle converts the body to lines, stores them and
+// responds. reportFailure reports a store error in the protocol's format.
+func (h *handlers) newHandler(handle func(http.ResponseWriter, *http.Request, *batch) error,
+	reportFailure func(http.ResponseWriter, *http.Request, storeFailure) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		b := h.batches.Get().(*batch)
-		defer h.recycle(b)
+		defer h.recycleBatch(b)
 		err := h.readBatch(w, r, b)
 		if err == nil {
-			err = take(w, r, b)
+			err = handle(w, r, b)
 		}
-		if b.foreign != nil {
-			serve.Logger(r.Context()).Warn("text is not UTF-8", "reason", b.foreign.Reason)
+		if b.encodingWarning != nil {
+			serve.Logger(r.Context()).Warn("text is not UTF-8", "reason", b.encodingWarning.Reason)
 		}
-		for _, f := range refusals {
+		for _, f := range storeFailures {
 			if errors.Is(err, f.err) {
-				return refused(w, r, f)
+				return reportFailure(w, r, f)
 			}
 		}
 		return err
@@ -135,9 +137,9 @@ func (h *handlers) readBatch(w http.ResponseWriter, r *http.Request, b *batch) (
 	return nil
 }
 
-// keep stores the batch durably. If the request has no idempotency key, it uses bodyKey, which is a
-// hash of the body or "".
-func (h *handlers) keep(r *http.Request, b *batch, bodyKey string) (store.Appended, error) {
+// storeBatch stores the batch durably. If the request has no idempotency key, it uses bodyKey,
+// which is a hash of the body or "".
+func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.Appended, error) {
 	given, err := serve.IdempotencyKey(r)
 	if err != nil {
 		return store.Appended{}, err
@@ -158,15 +160,15 @@ func (h *handlers) keep(r *http.Request, b *batch, bodyKey string) (store.Append
 	return appended, err
 }
 
-// refusal maps a store error to an HTTP response.
-type refusal struct {
+// storeFailure maps a store error to an HTTP response.
+type storeFailure struct {
 	err     error
 	status  int
 	code    string
 	outcome string
 }
 
-var refusals = []refusal{
+var storeFailures = []storeFailure{
 	{store.ErrBusy, http.StatusTooManyRequests, "busy", "not_applied"},
 	{store.ErrFull, http.StatusInsufficientStorage, "disk-full", "not_applied"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped", "unknown"},
@@ -174,14 +176,16 @@ var refusals = []refusal{
 	{store.ErrTooLarge, http.StatusRequestEntityTooLarge, "batch-too-large", "not_applied"},
 }
 
-// again reports whether a retry of the batch may succeed.
-func (f refusal) again() bool { return f.status == http.StatusTooManyRequests || f.status >= 500 }
+// isRetryable reports whether a retry of the batch may succeed.
+func (f storeFailure) isRetryable() bool {
+	return f.status == http.StatusTooManyRequests || f.status >= 500
+}
 
-// refuse reports a store error as a problem.
-func refuse(_ http.ResponseWriter, _ *http.Request, f refusal) error {
+// writeFailure reports a store error as a problem.
+func writeFailure(_ http.ResponseWriter, _ *http.Request, f storeFailure) error {
 	p := serve.Problem(f.status, f.code, "%v", f.err).Outcome(f.outcome)
-	if f.again() {
-		p = p.RetryAfter(retryWait)
+	if f.isRetryable() {
+		p = p.RetryAfter(retryAfter)
 	}
 	return p
 }

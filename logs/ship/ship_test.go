@@ -220,21 +220,21 @@ func TestEncodings(t *testing.T) {
 // TestRoom: all bodies together have a limit, and each gives back what it took.
 func TestRoom(t *testing.T) {
 	h := &handlers{}
-	h.batches.New = func() any { return &batch{room: &h.room} }
+	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved} }
 	var all []*batch
-	for range allBytesMax / bodyBytesMax {
+	for range maxTotalBytes / maxBodyBytes {
 		b := h.batches.New().(*batch)
-		testcheck.NoError(t, b.take(bodyBytesMax, bodyBytesMax))
+		testcheck.NoError(t, b.reserve(maxBodyBytes, maxBodyBytes))
 		all = append(all, b)
 	}
 	late := h.batches.New().(*batch)
-	if err := late.take(1, bodyBytesMax); err != store.ErrBusy {
+	if err := late.reserve(1, maxBodyBytes); err != store.ErrBusy {
 		t.Errorf("one byte more: %v", err)
 	}
 	for _, b := range append(all, late) {
-		h.recycle(b)
+		h.recycleBatch(b)
 	}
-	if left := h.room.Load(); left != 0 {
+	if left := h.totalReserved.Load(); left != 0 {
 		t.Errorf("%d bytes are still taken", left)
 	}
 }
@@ -242,12 +242,12 @@ func TestRoom(t *testing.T) {
 // TestRoomOfJSON: values that are read as a whole take far more room than their text, which is given back, too.
 func TestRoomOfJSON(t *testing.T) {
 	h := &handlers{}
-	text := []byte("[" + strings.Repeat("0,", partsMax-1) + "0]")
+	text := []byte("[" + strings.Repeat("0,", maxJSONValues-1) + "0]")
 	var all []*batch
 	read := func() error {
-		b := &batch{room: &h.room}
+		b := &batch{totalReserved: &h.totalReserved}
 		all = append(all, b)
-		err := b.take(len(text), bodyBytesMax)
+		err := b.reserve(len(text), maxBodyBytes)
 		if err == nil {
 			_, err = b.readJSON(text, new(string))
 		}
@@ -257,9 +257,9 @@ func TestRoomOfJSON(t *testing.T) {
 		t.Errorf("two of the largest at once: %v, %v; want the second to be refused", first, second)
 	}
 	for _, b := range all {
-		h.recycle(b)
+		h.recycleBatch(b)
 	}
-	if left := h.room.Load(); left != 0 {
+	if left := h.totalReserved.Load(); left != 0 {
 		t.Errorf("%d bytes are still taken", left)
 	}
 }
@@ -298,7 +298,7 @@ func FuzzIngest(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		b := &batch{room: new(atomic.Int64), reader: new(format.Reader)}
+		b := &batch{totalReserved: new(atomic.Int64), reader: new(format.Reader)}
 		if table := b.reader.Table(body, 0); table != nil {
 			b.addTable(slices.Clone(body), table)
 		} else {

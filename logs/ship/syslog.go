@@ -15,23 +15,23 @@ import (
 // Syslog returns a function that stores syslog messages as lines. Syslog has no responses, so it
 // logs a warning about messages that are rejected or are not UTF-8.
 func Syslog(to Store, logger *slog.Logger) Keep {
-	room := new(atomic.Int64)
+	totalReserved := new(atomic.Int64)
 	return func(messages []Message) error {
-		b := &batch{room: room, reader: new(format.Reader), now: time.Now().UnixNano()}
-		defer func() { room.Add(-int64(b.took)) }()
+		b := &batch{totalReserved: totalReserved, reader: new(format.Reader), now: time.Now().UnixNano()}
+		defer func() { totalReserved.Add(-int64(b.reservedBytes)) }()
 		for i, m := range messages {
 			if err := b.addRecord(b.syslogEvent(m), ""); err != nil {
 				b.reject(i, err)
 			}
 		}
 		if b.rejected > 0 {
-			first := b.faults[0]
+			first := b.lineErrors[0]
 			logger.Warn("syslog: messages rejected",
 				"messages", b.rejected, "from", messages[first.Line].From, "reason", first.Reason)
 		}
-		if b.foreign != nil {
-			from := messages[min(b.foreign.Line, len(messages))-1].From
-			logger.Warn("syslog: text is not UTF-8", "from", from, "reason", b.foreign.Reason)
+		if b.encodingWarning != nil {
+			from := messages[min(b.encodingWarning.Line, len(messages))-1].From
+			logger.Warn("syslog: text is not UTF-8", "from", from, "reason", b.encodingWarning.Reason)
 		}
 		if b.err != nil || len(b.entries) == 0 {
 			return b.err

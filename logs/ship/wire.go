@@ -12,8 +12,8 @@ var (
 	errSnappy = errors.New("invalid Snappy data")
 )
 
-// fields calls f for each field of a message in the encoding of Protocol Buffers, until it fails: with data for what has a length, with
-// number for everything else.
+// fields calls f for each field of a protobuf message, until f fails. It passes a length-delimited
+// value as data, and any other value as number.
 func fields(message []byte, f func(field int, number uint64, data []byte) error) error {
 	for r := wire.NewReader(message); r.Len() > 0; {
 		var number uint64
@@ -49,13 +49,14 @@ func appendField(dst []byte, field int, data []byte) []byte {
 	return wire.AppendString(binary.AppendUvarint(dst, uint64(field)<<3|2), data)
 }
 
-// unsnap decompresses a block of snappy (github.com/google/snappy, format_description.txt), if take agrees to its length.
-func unsnap(data []byte, take func(n int) error) ([]byte, error) {
+// unsnap decompresses a Snappy block (github.com/google/snappy, format_description.txt). It first
+// calls reserve with the decompressed length, and fails if that fails.
+func unsnap(data []byte, reserve func(n int) error) ([]byte, error) {
 	length, n := binary.Uvarint(data)
-	if n <= 0 || length > bodyBytesMax {
+	if n <= 0 || length > maxBodyBytes {
 		return nil, errSnappy
 	}
-	if err := take(int(length)); err != nil {
+	if err := reserve(int(length)); err != nil {
 		return nil, err
 	}
 	out := make([]byte, 0, length)
@@ -80,7 +81,8 @@ func unsnap(data []byte, take func(n int) error) ([]byte, error) {
 	return out, nil
 }
 
-// snapElement reads how many bytes come next and from how far back; with an offset of 0 they stand in rest. rest is nil at a fault.
+// snapElement returns the size of the next element, and how far back its bytes are copied from. If
+// offset is 0, they are at the start of rest. If the element is invalid, rest is nil.
 func snapElement(data []byte) (size, offset int, rest []byte) {
 	tag := data[0]
 	size, extra := int(tag>>2)+1, 0 // extra: bytes of a number after the tag
