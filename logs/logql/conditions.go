@@ -12,6 +12,15 @@ type Conditions struct {
 	Text [][]Literal
 
 	Extracted []Extracted
+	Numbers   []Comparison
+}
+
+// Comparison is a filter on a number, duration or size. An entry must have the label, and Keeps must
+// accept its value.
+type Comparison struct {
+	Name   string
+	Keeps  func(value []byte) bool
+	Parser string // as in Extracted, or "" if no parser precedes the filter
 }
 
 // Literal is a string that is not empty.
@@ -81,6 +90,10 @@ func (c *Conditions) addMatchers(s stage, parser string) {
 	case allFilter:
 		for _, filter := range s {
 			c.addMatchers(filter, parser)
+		}
+	case *numberFilter:
+		if !strings.HasSuffix(s.label, clashSuffix) {
+			c.Numbers = append(c.Numbers, Comparison{s.label, s.keeps, parser})
 		}
 	case *Matcher:
 		switch {

@@ -185,6 +185,16 @@ func (f *numberFilter) run(p *Pipeline) bool {
 		}
 		return true
 	}
+	return f.compare(n)
+}
+
+// keeps reports whether the filter keeps an entry whose label has a value.
+func (f *numberFilter) keeps(value []byte) bool {
+	n, err := f.convert(value)
+	return err != nil || f.compare(n)
+}
+
+func (f *numberFilter) compare(n float64) bool {
 	switch f.op {
 	case "!=":
 		return n != f.value

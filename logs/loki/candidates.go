@@ -36,6 +36,9 @@ func candidates(q *logql.LogQuery) *query.Query {
 	for _, extracted := range conditions.Extracted {
 		terms = append(terms, extractedCandidates(extracted))
 	}
+	for _, comparison := range conditions.Numbers {
+		terms = append(terms, comparisonCandidates(comparison))
+	}
 	return &query.Query{Root: allOf(terms...)}
 }
 
@@ -72,7 +75,8 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	default:
 		value = satisfies(m.MayMatch)
 	}
-	stored := query.InFields(value, func(path string) bool { return record.MayHoldLabel(path, m.Name) })
+	mayHold := memoize(func(path string) bool { return record.MayHoldLabel(path, m.Name) })
+	stored := query.InFields(value, mayHold)
 	if m.Name == "level" || m.Name == "detected_level" {
 		return anyOf(stored, query.Level(m.Matches))
 	}
@@ -179,11 +183,27 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 	return anyOf(labelCandidates(e.Matcher), inText)
 }
 
+// comparisonCandidates selects the records that a comparison with a number may keep.
+func comparisonCandidates(c logql.Comparison) *query.Node {
+	isDerived := strings.HasPrefix(c.Name, "__") || c.Name == "level" || c.Name == "detected_level"
+	if isDerived || c.Parser != "" && c.Parser != "json" {
+		return everything()
+	}
+	// A label or metadata may be an array, of which the index has only the elements.
+	isDeclared := memoize(func(blank []byte) bool {
+		view := new(record.Viewer).View(blank)
+		hasName := func(label record.Label) bool { return string(label.Name) == c.Name }
+		return slices.ContainsFunc(view.Labels, hasName) || slices.ContainsFunc(view.Metadata, hasName)
+	})
+	// This also covers a field that no parser has extracted.
+	return anyOf(query.Shape(isDeclared), memberCandidates(c.Name, c.Keeps))
+}
+
 // memberCandidates selects the records from whose text json may extract a label that accept accepts.
 func memberCandidates(name string, accept func(value []byte) bool) *query.Node {
 	// The parser trims keys and skips empty ones, so compare only letters and digits.
 	want := record.Alphanumeric(name)
-	hasName := func(path string) bool { return record.Alphanumeric(path) == want }
+	hasName := memoize(func(path string) bool { return record.Alphanumeric(path) == want })
 	value := satisfies(func(v []byte) bool { return accept(v) || bytes.ContainsRune(v, utf8.RuneError) })
 	// It also extracts the start of a broken object, which is stored as text.
 	brokenObject := query.Satisfies(textField, func(_ line.Kind, text []byte) bool {

@@ -3,6 +3,7 @@ package loki
 import (
 	"encoding/json"
 	"maps"
+	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -60,25 +61,46 @@ type pointJSON metric.Point
 
 // MarshalJSON implements json.Marshaler.
 func (p pointJSON) MarshalJSON() ([]byte, error) {
-	text := strconv.AppendFloat([]byte("["), float64(p.Time/1e6)/1e3, 'f', -1, 64)
-	text = append(text, `,"`...)
-	text = strconv.AppendFloat(text, p.Value, 'f', -1, 64)
-	return append(text, `"]`...), nil
+	return appendPoint(nil, metric.Point(p)), nil
+}
+
+// pointsJSON is encoded as an array of pointJSON, which is faster than encoding them one by one.
+type pointsJSON []metric.Point
+
+// MarshalJSON implements json.Marshaler. The list must not be empty.
+func (points pointsJSON) MarshalJSON() ([]byte, error) {
+	text := append(make([]byte, 0, 24*len(points)), '[')
+	for _, p := range points {
+		text = append(appendPoint(text, p), ',')
+	}
+	text[len(text)-1] = ']'
+	return text, nil
+}
+
+func appendPoint(text []byte, p metric.Point) []byte {
+	text = appendNumber(append(text, '['), float64(p.Time/1e6)/1e3)
+	text = appendNumber(append(text, `,"`...), p.Value)
+	return append(text, `"]`...)
+}
+
+func appendNumber(text []byte, n float64) []byte {
+	if n >= 1 && n < 1<<53 && n == math.Trunc(n) { // AppendInt is faster.
+		return strconv.AppendInt(text, int64(n), 10)
+	}
+	return strconv.AppendFloat(text, n, 'f', -1, 64)
 }
 
 type seriesJSON struct {
 	Metric map[string]string `json:"metric"`
 	Value  *pointJSON        `json:"value,omitempty"`
-	Values []pointJSON       `json:"values,omitempty"`
+	Values pointsJSON        `json:"values,omitempty"`
 }
 
 func matrixJSON(series []metric.Series) []seriesJSON {
 	result := make([]seriesJSON, len(series))
 	for i, s := range series {
 		result[i].Metric = maps.Collect(s.Labels.All())
-		for _, point := range s.Points {
-			result[i].Values = append(result[i].Values, pointJSON(point))
-		}
+		result[i].Values = s.Points
 	}
 	return result
 }

@@ -27,6 +27,7 @@ type Entry struct {
 	shape  *shape // nil until scan is called
 	cells  []line.Cell
 	shapes shapeCache
+	stream *Entry // the most recent labels section as raw, and its Labels
 	fields []Label
 	buffer []byte // holds names and values that are not in raw as they are
 }
@@ -80,8 +81,21 @@ func (e *Entry) readSections() {
 		}
 		e.Text = e.bufferFrom(0)
 	}
-	e.Labels = e.appendSection(e.Labels, sections[labelsSection])
+	e.Labels = append(e.Labels, e.streamLabels(sections[labelsSection])...)
 	e.Metadata = e.appendSection(e.Metadata, sections[metadataSection])
+}
+
+// streamLabels returns the labels in a labels section. Consecutive records usually belong to the
+// same stream, so it parses a section only if it differs from the previous one.
+func (e *Entry) streamLabels(section []byte) []Label {
+	if e.stream == nil {
+		e.stream = &Entry{}
+	}
+	if s := e.stream; !bytes.Equal(s.raw, section) {
+		s.raw, s.buffer = append(s.raw[:0], section...), s.buffer[:0]
+		s.Labels = s.appendSection(s.Labels[:0], s.raw)
+	}
+	return e.stream.Labels
 }
 
 // readQuotedText sets Text to the string whose opening quote is the last byte of prefix.

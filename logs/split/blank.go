@@ -2,6 +2,7 @@ package split
 
 import (
 	"context"
+	"slices"
 
 	"dongne/logs/query"
 )
@@ -19,7 +20,7 @@ func (p *Piece) blankLines() [][]byte {
 
 // blankLine returns the blank line of a shape, or nil for the shape of lines that are stored entire.
 func (p *Piece) blankLine(s *shape) []byte {
-	blank := make([]byte, 0, 256)
+	blank := make([]byte, 0, 384)
 	for i, column := range s.columns {
 		form := p.Block.columns[column].form
 		if form == whole {
@@ -36,14 +37,20 @@ func (p *Piece) matchShapes(ctx context.Context, leaf *query.Leaf, in lines) (ou
 	if err := p.load(ctx, []int{partShapes}); err != nil {
 		return out, err
 	}
-	accepted := make([]bool, len(p.content.shapes))
+	verdicts := make([]uint64, len(p.content.shapes))
 	for i, blank := range p.blankLines() {
-		accepted[i] = blank == nil || leaf.AcceptShape(blank)
-	}
-	in.each(func(row int) {
-		if accepted[p.shapeOf[row]] {
-			out.add(row)
+		if blank == nil || leaf.AcceptShape(blank) {
+			verdicts[i] = 1
 		}
-	})
+	}
+	if !slices.Contains(verdicts, 1) {
+		return out, nil
+	}
+	for row, shape := range p.shapeOf {
+		out[uint(row)/64] |= verdicts[shape] << (uint(row) % 64)
+	}
+	for i := range out {
+		out[i] &= in[i]
+	}
 	return out, nil
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
+
+	"dongne/logs/query"
 )
 
 // ids holds the position of each cell's value in a dictionary.
@@ -19,6 +21,36 @@ func (l *ids) at(cell int) int {
 	bit := uint(cell * l.width)
 	word := binary.LittleEndian.Uint32(l.data[bit/8:]) >> (bit % 8)
 	return min(int(word&(1<<(l.width&31)-1)), l.values-1)
+}
+
+// linesPerValueMin is the number of lines per distinct value from which it is faster to test all
+// values of a dictionary than to find out which ones the lines have.
+const linesPerValueMin = 8
+
+// matchDictionary is match for a column with few distinct values.
+func (c *column) matchDictionary(leaf *query.Leaf, in, out *lines, buf *scratch) {
+	verdicts := make([]uint64, c.len())
+	for value := range verdicts {
+		if c.fulfils(leaf, value, buf) {
+			verdicts[value] = 1
+		}
+	}
+	// The loop has no branch that depends on a value, and collects 64 lines in a register.
+	ids, rows := *c.ids, c.rows
+	var at uint
+	var found uint64
+	for cell := range ids.n {
+		row := uint(cell)
+		if rows != nil {
+			row = uint(rows[cell])
+		}
+		if row/64 != at {
+			out[at] |= found & in[at]
+			at, found = row/64, 0
+		}
+		found |= verdicts[ids.at(cell)] << (row % 64)
+	}
+	out[at] |= found & in[at]
 }
 
 // appendIDs appends the size of a dictionary and the position of each cell's value. The caller

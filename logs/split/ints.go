@@ -7,20 +7,20 @@ import (
 	"sync/atomic"
 )
 
-// groupInts is how many integers share a base and a width.
+// groupInts is the number of integers that share a base and a width.
 const groupInts = 128
 
-// How integers are written: a byte, then
+// These are the encodings of a list of integers, which its first byte selects.
 const (
-	asNumbered    = iota // groups of them: see packGroups
-	asDifferences        // groups of the differences to the one before
-	asVarints            // these differences as zigzag varints, packed: for times of which many are close together, and some are not
+	asNumbered    = iota // groups of integers; see packGroups
+	asDifferences        // groups of the differences between consecutive integers
+	asVarints            // those differences as packed zigzag varints, for bursts of times
 )
 
-// packedFrom is from how many bytes on it is worth a try.
+// packedFrom is the size in bytes from which asVarints is tried.
 const packedFrom = 128
 
-// appendInts appends integers, whose number the reader knows, in the way that is shortest.
+// appendInts appends integers in the shortest encoding. It does not store their count.
 func (e *encoder) appendInts(dst []byte, values []int64) []byte {
 	differences := make([]int64, len(values))
 	for i, v := range values {
@@ -42,7 +42,7 @@ func (e *encoder) appendInts(dst []byte, values []int64) []byte {
 	for _, v := range differences {
 		e.varints = binary.AppendVarint(e.varints, v)
 	}
-	if out := e.appendPacked(append(dst, asVarints), e.varints); len(out)-len(dst) < (len(dst)-start)*7/8 { // a little room is worth less than time
+	if out := e.appendPacked(append(dst, asVarints), e.varints); len(out)-len(dst) < (len(dst)-start)*7/8 { // a small saving is not worth the slower decoding
 		return append(dst[:start], out[len(dst):]...)
 	}
 	return dst
@@ -66,8 +66,8 @@ func packedBits(values []int64) (n int) {
 	return n
 }
 
-// packGroups writes, for each groupInts of them, the least (zigzag varint), the bits that the others need above it (a byte), and those, from the lowest
-// bit up.
+// packGroups encodes each group of groupInts integers as its minimum (a zigzag varint), a width in
+// bits (one byte), and each integer's distance from the minimum.
 func packGroups(dst []byte, values []int64) []byte {
 	for len(values) > 0 {
 		group := values[:min(groupInts, len(values))]
@@ -83,11 +83,11 @@ func packGroups(dst []byte, values []int64) []byte {
 	return dst
 }
 
-// ints are integers of which each is read when somebody wants it. Any number of goroutines may read them.
+// ints is a list of integers that are decoded on demand. It is safe for concurrent use.
 type ints struct {
 	n      int
 	groups []intGroup
-	summed atomic.Pointer[[]int64] // all, once they were read
+	summed atomic.Pointer[[]int64] // the result of all
 	differ bool
 }
 
@@ -97,7 +97,7 @@ type intGroup struct {
 	data  []byte
 }
 
-// ints reads where n integers are.
+// ints reads a list of n integers without decoding them.
 func (r *reader) ints(n int) *ints {
 	how := r.Byte()
 	if how == asVarints {
@@ -118,7 +118,7 @@ func (r *reader) ints(n int) *ints {
 	return l
 }
 
-// varints reads n integers from differences that are packed.
+// varints decodes n integers from packed differences.
 func (r *reader) varints(n int) *ints {
 	l, all, packed := &ints{n: n}, make([]int64, n), r.packed()
 	l.summed.Store(&all)
@@ -150,7 +150,7 @@ func (l *ints) at(i int) int64 {
 	return l.all()[i]
 }
 
-// all returns all of them, which the caller must not change.
+// all returns all integers. The caller must not modify them.
 func (l *ints) all() []int64 {
 	if summed := l.summed.Load(); summed != nil {
 		return *summed
@@ -166,7 +166,7 @@ func (l *ints) all() []int64 {
 	return values
 }
 
-// bitsAt reads a number of width bits; beyond the end of data there are zeros.
+// bitsAt returns width bits from a bit offset. Bits beyond the end of data are zero.
 func bitsAt(data []byte, at, width int) uint64 {
 	r := bitReader{data, at}
 	return r.read(width)
@@ -190,7 +190,7 @@ func (w *bitWriter) write(v uint64, width int) {
 	w.n += width - 64
 }
 
-// close ends the last byte.
+// close pads the last byte, and returns the output.
 func (w *bitWriter) close() []byte {
 	for ; w.n > 0; w.n -= 8 {
 		w.dst = append(w.dst, byte(w.word))
@@ -199,7 +199,7 @@ func (w *bitWriter) close() []byte {
 	return w.dst
 }
 
-// bitReader reads what a bitWriter wrote; beyond the end it reads zeros.
+// bitReader reads the output of a bitWriter. Bits beyond the end are zero.
 type bitReader struct {
 	data []byte
 	at   int // in bits
@@ -226,7 +226,7 @@ func (r *bitReader) read(width int) uint64 {
 	return v & (1<<width - 1) // 1<<64 is 0, and 0-1 all ones
 }
 
-// rice writes a number as its quotient by 1<<k in ones and a zero, and the k bits of the rest: short for numbers around 1<<k
+// rice writes v>>k in unary, followed by the k low bits. This code is short for numbers around 1<<k
 // (Golomb 1966, Rice 1979).
 func (w *bitWriter) rice(v uint64, k int) {
 	quotient := v >> k
@@ -251,7 +251,7 @@ func (r *bitReader) rice(k int) uint64 {
 	return math.MaxUint32
 }
 
-// peek returns what comes next: 57 bits at least, zeros beyond the end.
+// peek returns at least the next 57 bits without consuming them.
 func (r *bitReader) peek() uint64 {
 	if at := r.at / 8; at+8 <= len(r.data) {
 		return binary.LittleEndian.Uint64(r.data[at:]) >> (r.at % 8)
@@ -260,7 +260,8 @@ func (r *bitReader) peek() uint64 {
 	return ahead.read(57)
 }
 
-// gamma writes a number from 1 on: how many bits it has, and those but for the highest (Elias 1975).
+// gamma writes a positive number as its bit length, followed by all bits except the highest (Elias
+// 1975).
 func (w *bitWriter) gamma(v uint64) {
 	n := bits.Len64(v) - 1
 	w.rice(uint64(n), 0)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"dongne/logs/line"
 	"dongne/logs/query"
@@ -87,6 +88,9 @@ func (p *Piece) load(ctx context.Context, parts []int) error {
 			return err
 		}
 		return p.load(ctx, parts) // the rest
+	}
+	if len(missing) == 0 {
+		return nil
 	}
 	slices.Sort(missing)
 	missing = slices.Compact(missing)
@@ -253,6 +257,9 @@ func (p *Piece) rowsOf(column, cells int) []uint16 {
 // columnsOf returns the columns of a field, or of any field if path is "". The column of levels
 // comes first, because it takes precedence in groups.
 func (p *Piece) columnsOf(path string) (found []int) {
+	if path == "" {
+		found = make([]int, 0, len(p.Block.columns))
+	}
 	for i := range p.Block.columns {
 		c := &p.Block.columns[i]
 		switch {
@@ -360,7 +367,12 @@ func (c *column) match(leaf *query.Leaf, in, out *lines) {
 		c.matchTemplates(t, leaf, in, out)
 		return
 	}
-	buf := new(scratch)
+	buf := scratches.Get().(*scratch)
+	defer scratches.Put(buf)
+	if c.ids != nil && c.len()*linesPerValueMin <= in.count() {
+		c.matchDictionary(leaf, in, out, buf)
+		return
+	}
 	const unknown, no, yes = 0, 1, 2
 	var verdicts []uint8 // by value, if the column has a dictionary
 	if c.ids != nil {
@@ -439,6 +451,8 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, in, out *lines) 
 
 // scratch holds a value and its unescaped form.
 type scratch struct{ text, plain [512]byte }
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
 // fulfils reports whether a value of the column matches a leaf.
 func (c *column) fulfils(leaf *query.Leaf, value int, buf *scratch) bool {

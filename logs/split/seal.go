@@ -17,36 +17,36 @@ import (
 // A Sealed block is one whose lines are compressed and will not change.
 type Sealed struct {
 	Block
-	ID        uint64                // of this block alone, in the cache
+	ID        uint64                // identifies the block in the cache
 	data      []byte                // chunks: the times, the shapes, each column
-	tokens    []uint64              // hash of a word << 8 | granules that have it, a bit each; sorted
-	lexicons  map[string]*lexicon   // by field: the templates as far as this block needs them
+	tokens    []uint64              // sorted; a word's hash << 8 | the set of granules that contain it
+	lexicons  map[string]*lexicon   // by field: the templates that existed when the block was sealed
 	templates map[string]*templates // by field, of all blocks of the split
 }
 
-// encoder holds what sealing needs again and again.
+// encoder holds the buffers that sealing reuses.
 type encoder struct {
 	ints, behind []int64
 	varints      []byte
 	deflate      *flate.Writer
 	deflated     bytes.Buffer
 	seed         maphash.Seed
-	table        []uint16 // of distinct: 1 + number of a value, by hash; 0: free
+	table        []uint16 // for distinct: 1 + a value's number, by hash; 0 if free
 	different    values
 	ids          []uint16
 	words        wordTable
-	cutText      []byte // of cut,
-	spans        []span // and the places of the variables
+	cutText      []byte // the template that cut returns
+	spans        []span // the positions of the variables that cut finds
 	variables    []byte // of appendTemplated
 }
 
-// Sealer compresses the blocks of one split after the other. It is used by one goroutine.
+// Sealer compresses blocks, for one split after another. It is not safe for concurrent use.
 type Sealer struct {
 	e         encoder
 	templates map[string]*templates // by field
 }
 
-// deflateLevel gives nearly what the highest level does, in half of the time.
+// deflateLevel compresses almost as well as the highest level, in half the time.
 const deflateLevel = 4
 
 func newEncoder() encoder {
@@ -57,20 +57,20 @@ func newEncoder() encoder {
 	return encoder{deflate: deflate, seed: maphash.MakeSeed(), table: make([]uint16, 1<<13)}
 }
 
-// NewSealer returns one.
+// NewSealer returns a Sealer for a new split.
 func NewSealer() *Sealer { return &Sealer{newEncoder(), map[string]*templates{}} }
 
-// Next says that the next block belongs to another split.
+// Next starts a new split, which does not share templates with the previous one.
 func (s *Sealer) Next() { s.templates = map[string]*templates{} }
 
-// Open is a block that is taken out of its Builder, full or not.
+// Open is an uncompressed block from a Builder. It need not be full.
 type Open struct {
 	content *content
 	runs    []Run
 	raw     int64
 }
 
-// Take ends the open block; the next line begins another.
+// Take returns the open block, and starts a new one.
 func (b *Builder) Take() *Open {
 	o := &Open{b.block, b.runs, b.raw}
 	b.begin()
@@ -102,7 +102,7 @@ func (s *Sealer) Seal(o *Open) *Sealed {
 	return out
 }
 
-// units are what times are often whole numbers of, in ns.
+// units lists the units in which times can be stored, in ns.
 var units = []int64{1e9, 1e6, 1e3, 1}
 
 func (e *encoder) appendTimes(dst []byte, times []int64) []byte {
@@ -129,7 +129,8 @@ func (r *reader) times(n int) []int64 {
 	return times
 }
 
-// shapesField is the field of the text around scalars, among those that have words. It is no JSON text.
+// shapesField is the field whose templates encode the text around scalars. Its name is not valid in
+// JSON.
 const shapesField = "\xff"
 
 // appendShapes writes the columns of each shape's scalars, the shape of each line, and the text around the scalars.
@@ -183,11 +184,11 @@ func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
 	return shapes, of
 }
 
-// How a column is written: a byte, then
+// These are the encodings of a column, which its first byte selects.
 const (
 	asValues     = iota // the values
-	asDictionary        // different values, and which of them each cell has
-	asTime              // digits of the second's fraction: the values are the lines' times in RFC 3339, UTC
+	asDictionary        // the distinct values, and each cell's position among them
+	asTime              // the lines' times in RFC 3339 and UTC, with a number of fractional digits
 )
 
 func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, part *Column) []byte {
@@ -234,13 +235,14 @@ func (s *Sealer) appendColumn(dst []byte, c *column, times []int64, part *Column
 	return e.appendText(dst, distinct)
 }
 
-// templatedMin is from how many bytes on texts are worth templates.
+// templatedMin is the total size in bytes from which strings are encoded by templates.
 const templatedMin = 256
 
-// anyLetter stands for all letters.
+// anyLetter is the set of all letters.
 const anyLetter = 1<<26 - 1
 
-// appendStrings writes strings of a field by its templates, which blocks share, or, where they are few, as they are. The index learns the words of cells.
+// appendStrings appends the strings of a field, by templates unless they are short, and reports
+// whether it used templates. If cells is not nil, it also indexes their words.
 func (s *Sealer) appendStrings(dst []byte, path string, v *values, cells *column) (out []byte, shared bool) {
 	if len(v.data) < templatedMin || bytes.IndexByte(v.data, variableEnd) >= 0 {
 		if cells != nil {
@@ -283,10 +285,11 @@ func (c *column) ofLines(times []int64) []int64 {
 	return of
 }
 
-// shortest stands for a fraction of a second without zeros at its end, as Go's time.RFC3339Nano has it.
+// shortest is the number of digits that stands for a fraction without trailing zeros, as in
+// time.RFC3339Nano.
 const shortest = 10
 
-// timeTexts are the lines' times.
+// timeTexts formats the lines' times as strings.
 type timeTexts struct {
 	times  []int64
 	digits byte
@@ -312,7 +315,8 @@ func appendTime(dst []byte, t int64, digits byte) []byte {
 	return append(dst, 'Z')
 }
 
-// timeDigits tells how the texts of a column follow from the lines' times, if they do.
+// timeDigits reports whether a column's values are the lines' times, and with how many fractional
+// digits.
 func timeDigits(c *column, times []int64) (digits byte, ok bool) {
 	if c.form != quoted || !isTime(c.path) {
 		return 0, false
@@ -333,10 +337,11 @@ func timeDigits(c *column, times []int64) (digits byte, ok bool) {
 	return shortest, all(shortest)
 }
 
-// distinct returns the different texts among v in the order of their first place, and which of them each is; nil if too many differ
-// for that to be shorter. They are valid until the next call.
+// distinct returns the distinct strings in order of first appearance, and each string's position
+// among them. It returns nil if a dictionary would not save space. The results are valid until the
+// next call.
 func (e *encoder) distinct(v *values) (*values, []uint16) {
-	const glance = 256 // texts after which a column of different ones is given up
+	const glance = 256 // give up early if this many strings hardly repeat
 	if v.len() > math.MaxUint16/2 {
 		return nil, nil
 	}
@@ -368,7 +373,7 @@ func (e *encoder) distinct(v *values) (*values, []uint16) {
 	return distinct, ids
 }
 
-// Block says what a sealed block holds, and where in it.
+// Block describes a sealed block and the sizes of its parts.
 type Block struct {
 	Runs     []Run
 	Lines    int
@@ -380,15 +385,15 @@ type Block struct {
 	columns  []Column
 }
 
-// Column says what one column of a block holds.
+// Column describes one column of a block.
 type Column struct {
 	field
 	cells  int
 	bytes  int          // of the chunk
-	full   bool         // each line has exactly one
-	shared bool         // its texts have something in common with those of other blocks: see lexicon
-	has    uint32       // letters that its texts may have: see query.LettersOf
-	counts []valueCount // of a column with few values, such as a level or a service: how often each is there
+	full   bool         // each line has exactly one cell
+	shared bool         // it uses the split's templates; see lexicon
+	has    uint32       // the letters that its strings may contain; see query.LettersOf
+	counts []valueCount // the lines with each value, if there are few distinct values
 
 	derived   bool         // it is not in the file, but computed by deriveLevels
 	unindexed *atomic.Bool // the index of an old split may lack some of its words; nil means false
@@ -400,8 +405,8 @@ type valueCount struct {
 }
 
 const (
-	countsMax      = 12  // different values that are counted in advance
-	countsBytesMax = 128 // of them
+	countsMax      = 12  // distinct values that are counted in the footer
+	countsBytesMax = 128 // their total length
 )
 
 func (b *Block) size() int64 {

@@ -11,10 +11,11 @@ import (
 	"dongne/logs/query"
 )
 
-// lexicon is what the texts of a field have in common, in all blocks of a split: templates, or in an old split words and their code.
+// lexicon holds the templates that all blocks of a split share for a field. In a split of the first
+// version, it holds words and their code instead.
 type lexicon struct {
 	texts values
-	code  *code // nil: they are templates
+	code  *code // nil for templates
 
 	mu      sync.Mutex
 	matched map[*query.Leaf]*matches // guarded by mu
@@ -26,22 +27,22 @@ func (r *reader) lexicon() *lexicon {
 	return &lexicon{texts: *r.texts(n)}
 }
 
-// matchesMax is for how many leaves a lexicon remembers which templates match.
+// matchesMax is the number of leaves for which a lexicon remembers its verdicts.
 const matchesMax = 16
 
-// matches are the templates whose texts match a leaf.
+// matches holds the verdicts of a leaf on the templates of a lexicon.
 type matches struct {
 	leaf       *query.Leaf
 	blurred    *query.Blurred
-	byTemplate []atomic.Uint32 // as far as they were asked for:
+	byTemplate []atomic.Uint32 // the constants below
 }
 
 const (
 	notAsked = iota
 	no
 	yes
-	maybe      // it depends on the variables,
-	ifGiven    // of which one must be the leaf's Word
+	maybe      // the result depends on the variables
+	ifGiven    // one of the variables must be the leaf's Word
 	ifOverlaps // a variable must overlap the leaf's substring
 )
 
@@ -59,7 +60,7 @@ func (l *lexicon) matches(leaf *query.Leaf) *matches {
 	return m
 }
 
-// template says whether the texts with a template match.
+// template returns the verdict for the strings that have a template.
 func (m *matches) template(number int, text []byte, buf *scratch) uint32 {
 	matches := m.byTemplate[number].Load()
 	if matches == notAsked {
@@ -91,37 +92,38 @@ func (m *matches) ask(template []byte, buf *scratch) uint32 {
 	return maybe
 }
 
-// templated are texts by their templates. Their variables are inflated when somebody wants them.
+// templated is a list of strings that are encoded by templates. Their variables are decompressed on
+// demand.
 type templated struct {
 	lexicon *lexicon
-	of      []uint16     // by text, its template's place among those here; 0: asItIs
-	numbers []int        // of the templates here
-	filter  packed       // of the words in texts that are kept as they are; empty: it is not known
-	parts   []*variables // the first are these texts
+	of      []uint16     // for each string, its template's position in numbers, or asItIs
+	numbers []int        // the lexicon's numbers of the templates that these strings use
+	filter  packed       // the words of the verbatim strings; empty if they are unknown
+	parts   []*variables // the first part holds the verbatim strings
 
 	once   sync.Once
-	order  []uint32 // texts by template, and in order
-	nth    []uint32 // by text, its place among those of its template
-	groups []group  // by template here
+	order  []uint32 // the strings, sorted by template
+	nth    []uint32 // for each string, its position among the strings with its template
+	groups []group  // by position in numbers
 }
 
-// group is what texts with one template have.
+// group locates the strings that have one template.
 type group struct {
-	texts, first int        // how many there are, and where they begin in order
-	in           *variables // of a part, from
-	variable     int        // on
+	texts, first int        // their number, and their start in order
+	in           *variables // the part that holds their variables
+	variable     int        // their first variable in that part
 }
 
-// variables of some templates are inflated once.
+// variables is a compressed part with the variables of some templates.
 type variables struct {
 	packed
-	first, end        int // of the templates here
-	n                 int // set before they are asked for
+	first, end        int // the range of its templates, as positions in numbers
+	n                 int // the number of variables; set by group
 	inflated, divided sync.Once
 	values
 }
 
-// templated reads what appendTemplated wrote.
+// templated decodes the output of appendTemplated.
 func (r *reader) templated(l *lexicon, n int) texts {
 	t := &templated{lexicon: l, numbers: make([]int, r.upTo(math.MaxUint16)+1), of: make([]uint16, n)}
 	for i := range t.numbers[1:] {
@@ -171,10 +173,10 @@ func (t *templated) bytes() int {
 	return n
 }
 
-// template returns the text of one by its place among those here.
+// template returns a template by its position in numbers.
 func (t *templated) template(place uint16) []byte { return t.lexicon.texts.at(t.numbers[place]) }
 
-// group finds out where each text's variables are.
+// group computes the position of each string's variables.
 func (t *templated) group() {
 	t.order, t.nth, t.groups = make([]uint32, len(t.of)), make([]uint32, len(t.of)), make([]group, len(t.numbers))
 	for i, place := range t.of {
@@ -195,7 +197,8 @@ func (t *templated) group() {
 	}
 }
 
-// all returns the variables, each with its end; nil if they are not what was written, though their sum is right.
+// all returns the variables, each followed by variableEnd. It returns nil if they are malformed
+// despite a valid checksum.
 func (v *variables) all() []byte {
 	v.inflated.Do(func() {
 		if data, err := v.open(); err == nil && bytes.Count(data, []byte{variableEnd}) == v.n && bytes.HasSuffix(data, []byte{variableEnd}) {
@@ -255,7 +258,8 @@ func (t *templated) text(i int, buf []byte) []byte {
 	return buf
 }
 
-// matchesWhole says whether a leaf may match a text that is kept as it is: maybe, or no if its words are in none.
+// matchesWhole returns no if the filter shows that no verbatim string matches a leaf, and maybe
+// otherwise.
 func (t *templated) matchesWhole(leaf *query.Leaf) uint32 {
 	alternatives := leaf.Words(true)
 	if t.filter.size != filterBytes || alternatives == nil {
@@ -273,13 +277,13 @@ func (t *templated) matchesWhole(leaf *query.Leaf) uint32 {
 	return no
 }
 
-// having adds the texts that have a word among some variables to those found before, a bit each.
+// having adds to the bit set found the strings that have word among the variables in v.
 func (t *templated) having(word string, v *variables, found []uint64) []uint64 {
 	if found == nil {
 		found = make([]uint64, (len(t.of)+63)/64)
 	}
 	data := v.all()
-	first := strings.IndexAny(word, "0123456789") // to look for a digit and what follows is as good as for the word, and needs no look at letters' case
+	first := strings.IndexAny(word, "0123456789") // search for digits, which have no case
 	end := first + 1
 	for end < len(word) && word[end] <= '9' {
 		end++
@@ -289,7 +293,7 @@ func (t *templated) having(word string, v *variables, found []uint64) []uint64 {
 		digits = append(digits, variableEnd)
 	}
 	place, variable := v.first, 0
-	for from := 0; ; { // a variable begins there
+	for from := 0; ; { // from is the start of a variable
 		at := bytes.Index(data[from:], digits)
 		if at < 0 {
 			return found

@@ -14,16 +14,16 @@ import (
 	"dongne/internal/wire"
 )
 
-// texts is a list of texts. Any number of goroutines may read it.
+// texts is a list of strings. It is safe for concurrent use.
 type texts interface {
 	len() int
-	// text returns one of them; in buf, if it has to be put together and there is room.
+	// text returns a string. It may use buf to assemble it.
 	text(i int, buf []byte) []byte
-	// bytes is how much memory they take, about.
+	// bytes returns the approximate size in memory.
 	bytes() int
 }
 
-// values are texts that stand one behind the other.
+// values is a list of strings that are stored consecutively.
 type values struct {
 	data []byte
 	ends []uint32 // of each text in data
@@ -48,19 +48,21 @@ func (v *values) add(text []byte) {
 	v.end()
 }
 
-// end ends a text that was appended to data.
+// end completes a string that was appended to data.
 func (v *values) end() { v.ends = append(v.ends, uint32(len(v.data))) }
 
-// How a list of texts is written: a byte that says it, then
+// These are the encodings of a list of strings, which its first byte selects. The package comment
+// describes them.
 const (
-	asText      = iota // lengths; all bytes, packed
-	asNumbers          // a prefix that all share; digits behind the point of each; the numbers without their point
-	asHex              // the first text, with a zero for each hexadecimal digit; the digits of all, two a byte
+	asText      = iota // lengths and packed bytes
+	asNumbers          // decimal numbers with a common prefix
+	asHex              // hexadecimal IDs with a common pattern
 	asWords            // by words: see oldWords
 	asTemplates        // by templates
 )
 
-// appendPatterned writes texts that are all numbers, or all hexadecimal; false: they are not.
+// appendPatterned appends strings that are all numbers or all hexadecimal IDs. It returns false if
+// they are not.
 func (e *encoder) appendPatterned(dst []byte, v *values) ([]byte, bool) {
 	if out, ok := e.appendNumbers(dst, v); ok {
 		return out, true
@@ -91,7 +93,7 @@ func (r *reader) values(n int, l *lexicon) texts {
 	}
 }
 
-// packMin is from how many bytes on deflating is worth a try.
+// packMin is the size in bytes from which compression is tried.
 const packMin = 64
 
 func (e *encoder) appendText(dst []byte, v *values) []byte {
@@ -104,7 +106,8 @@ func (e *encoder) appendText(dst []byte, v *values) []byte {
 	return e.appendPacked(e.appendInts(append(dst, asText), lengths), v.data)
 }
 
-// appendPacked writes how many bytes there are, and these: deflated, with their new length, if that is shorter; a byte says so.
+// appendPacked appends the size of data and its bytes, which are deflated if that makes them
+// shorter.
 func (e *encoder) appendPacked(dst, data []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(data)))
 	if len(data) >= packMin {
@@ -120,15 +123,15 @@ func (e *encoder) appendPacked(dst, data []byte) []byte {
 func (e *encoder) compress(data []byte) []byte {
 	e.deflated.Reset()
 	e.deflate.Reset(&e.deflated)
-	e.deflate.Write(data) // into memory: it does not fail
+	e.deflate.Write(data) // writing to memory cannot fail
 	e.deflate.Close()
 	return e.deflated.Bytes()
 }
 
-// packed is what appendPacked wrote.
+// packed is the output of appendPacked.
 type packed struct {
 	data     []byte
-	size     int // of it when it is open
+	size     int // uncompressed
 	deflated bool
 }
 
@@ -185,11 +188,11 @@ func (r *reader) texts(n int) *values {
 	return v
 }
 
-// digitsMax is how many digits of a number surely fit into an int64.
+// digitsMax is the number of decimal digits that always fit into an int64.
 const digitsMax = 18
 
-// decimal reads [-]digits[.digits] without leading zeros, as a whole number and how many of its digits stand behind the point.
-// Minus zero is none.
+// decimal parses [-]digits[.digits]. It returns the digits as an integer, and how many of them
+// follow the decimal point. It rejects leading zeros and negative zero.
 func decimal(text []byte) (n int64, behind int, ok bool) {
 	negative := len(text) > 0 && text[0] == '-'
 	if negative {
@@ -223,13 +226,13 @@ func appendDecimal(dst []byte, n int64, behind int) []byte {
 	}
 	start := len(dst)
 	dst = strconv.AppendInt(dst, n, 10)
-	for len(dst)-start <= behind { // 0.05 is 5 with two digits behind the point
+	for len(dst)-start <= behind { // 0.05 is 5 with two decimal places
 		dst = slices.Insert(dst, start, '0')
 	}
 	return slices.Insert(dst, len(dst)-behind, '.')
 }
 
-// prefix returns what all texts begin with, up to their first digit or sign.
+// prefix returns the start of the first string, up to its first digit or minus sign.
 func (v *values) prefix() []byte {
 	first := v.at(0)
 	if n := bytes.IndexAny(first, "-0123456789"); n >= 0 {
@@ -257,11 +260,11 @@ func (e *encoder) appendNumbers(dst []byte, v *values) ([]byte, bool) {
 	return e.appendInts(e.appendInts(dst, behind), digits), true
 }
 
-// numbers are texts that are a prefix and a number each.
+// numbers is a list of strings that each consist of a common prefix and a number.
 type numbers struct {
 	prefix []byte
-	behind *ints // digits behind the point
-	digits *ints // without it
+	behind *ints // the number of decimal places
+	digits *ints // the numbers without their decimal point
 }
 
 func (n *numbers) len() int   { return n.digits.n }
@@ -271,10 +274,10 @@ func (n *numbers) text(i int, buf []byte) []byte {
 	return appendDecimal(append(buf[:0], n.prefix...), n.digits.at(i), n.scale(i))
 }
 
-// scale returns how many digits of a number are behind its point.
+// scale returns the decimal places of a number.
 func (n *numbers) scale(i int) int { return int(min(uint64(n.behind.at(i)), digitsMax)) }
 
-// float returns a number as strconv.ParseFloat would, if two floats that are exact make it.
+// float returns the same result as strconv.ParseFloat, if one exact division produces it.
 func (n *numbers) float(i int) (v float64, ok bool) {
 	const exact = 1 << 53
 	d := n.digits.at(i)
@@ -283,8 +286,9 @@ func (n *numbers) float(i int) (v float64, ok bool) {
 
 func hexDigit(c byte) bool { return c-'0' < 10 || c-'a' < 6 }
 
-// appendHex writes texts of one length whose letters are hexadecimal digits, small ones, but for signs such as '-' that all have at the
-// same places: trace ids, UUIDs, hashes.
+// appendHex appends strings such as trace IDs, UUIDs and hashes. They must have the same length,
+// and consist of lowercase hexadecimal digits and of other characters that are identical in all of
+// them.
 func appendHex(dst []byte, v *values) ([]byte, bool) {
 	const shortest = 8
 	mask := bytes.Clone(v.at(0))
@@ -319,7 +323,7 @@ func appendHex(dst []byte, v *values) ([]byte, bool) {
 	return out, true
 }
 
-// hexes are texts of one length, all letters of which are hexadecimal digits but for some that all have.
+// hexes is a list of strings that appendHex has encoded.
 type hexes struct {
 	mask   []byte // the text, with a zero for each digit
 	digits int    // of each text

@@ -11,16 +11,16 @@ import (
 	"dongne/logs/split"
 )
 
-// ErrAsked: too much is asked at once; the same question may be answered in a moment.
+// ErrAsked means that too many queries are running. The same query may succeed later.
 var ErrAsked = errors.New("too many concurrent searches; retry later")
 
 const (
-	askedMax   = 64                    // questions under way
-	longFrom   = 20 * time.Millisecond // of work, after which a question is a long one
-	turnWithin = 5 * time.Second       // a long one gets its place, or is refused
+	askedMax   = 64                    // running queries
+	longFrom   = 20 * time.Millisecond // a query that has worked for this long is a long query
+	turnWithin = 5 * time.Second       // a long query is rejected if it waits longer for a slot
 )
 
-// semaphore has room for so many at a time. All wait alike.
+// semaphore admits a limited number of holders, in order of arrival.
 type semaphore chan struct{}
 
 func (s semaphore) take(ctx context.Context) error {
@@ -34,24 +34,25 @@ func (s semaphore) take(ctx context.Context) error {
 
 func (s semaphore) give() { <-s }
 
-// turns have questions answered part by part, as many parts at a time as there are processors. Long questions, which may hold much memory, need one of few
-// places, too, and keep it to their end.
+// turns schedules queries in small parts, with as many parts at a time as there are processors. A
+// long query may use a lot of memory, so it also needs one of a few slots, which it holds until it
+// finishes.
 type turns struct {
 	parts, long semaphore
 	within      time.Duration
-	asked       atomic.Int64 // questions under way
+	asked       atomic.Int64 // running queries
 }
 
-// share is what a question has had.
+// share records what a query has used.
 type share struct {
 	refuse context.CancelCauseFunc
 	had    atomic.Int64 // ns of work
-	one    semaphore    // for one of its parts, which gets it a place among the long ones
-	long   bool         // it has that; guarded by one
+	one    semaphore    // lets only one of its parts wait for a slot
+	long   atomic.Bool  // it holds a slot for long queries
 }
 
-// newTurns returns the turns at memory and those at splits. Over a network these are others, since they are for the most part waits: a
-// bucket that does not answer must not keep anybody from what is in memory.
+// newTurns returns the schedulers for blocks in memory and for splits. Remote splits have their
+// own, so that an unresponsive bucket does not block queries on lines in memory.
 func newTurns(remote bool) (memory, splits *turns) {
 	processors := runtime.GOMAXPROCS(0)
 	memory = &turns{parts: make(semaphore, processors), long: make(semaphore, 2*processors), within: turnWithin}
@@ -61,7 +62,8 @@ func newTurns(remote bool) (memory, splits *turns) {
 	return memory, &turns{parts: make(semaphore, remoteAtATime), long: make(semaphore, remoteAtATime/4), within: turnWithin}
 }
 
-// begin begins a question, until end. Its context ends with ErrAsked as the cause when it is refused.
+// begin starts a query, which the caller must finish with end. If the query is rejected, the
+// context is canceled with the cause ErrAsked.
 func (t *turns) begin(ctx context.Context) (context.Context, *share) {
 	ctx, refuse := context.WithCancelCause(ctx)
 	if t.asked.Add(1) > askedMax {
@@ -73,14 +75,15 @@ func (t *turns) begin(ctx context.Context) (context.Context, *share) {
 func (t *turns) end(s *share) {
 	s.refuse(nil)
 	t.asked.Add(-1)
-	if s.long {
+	if s.long.Load() {
 		t.long.give()
 	}
 }
 
-// do does a part of a question when it is its turn. The error is ErrAsked when that does not come, or that of ctx.
+// do waits for a turn, and then runs one part of a query. It fails with ErrAsked if a long query
+// gets no slot, or with the error of ctx.
 func (t *turns) do(ctx context.Context, s *share, part func()) error {
-	if s.had.Load() > int64(longFrom) {
+	if s.had.Load() > int64(longFrom) && !s.long.Load() {
 		if err := t.place(ctx, s); err != nil {
 			return err
 		}
@@ -95,7 +98,7 @@ func (t *turns) do(ctx context.Context, s *share, part func()) error {
 	return nil
 }
 
-// place gets a question a place among the long ones, unless it has one.
+// place acquires a slot for a long query, unless it has one.
 func (t *turns) place(ctx context.Context, s *share) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, t.within, ErrAsked)
 	defer cancel()
@@ -103,15 +106,16 @@ func (t *turns) place(ctx context.Context, s *share) error {
 		return err
 	}
 	defer s.one.give()
-	if s.long {
+	if s.long.Load() {
 		return nil
 	}
 	err := t.long.take(ctx)
-	s.long = err == nil
+	s.long.Store(err == nil)
 	return err
 }
 
-// ask begins a question that takes turns, until the function is called. The context ends with ErrAsked as the cause when it is refused.
+// ask starts a scheduled query, and returns the function that finishes it. If the query is
+// rejected, the context is canceled with the cause ErrAsked.
 func (s *Store) ask(ctx context.Context, root *query.Node, from, to int64) (*look, context.Context, func()) {
 	l := s.begin(root, from, to)
 	ctx, l.share = s.turns.begin(split.WithCost(ctx, &l.cost))
@@ -123,7 +127,8 @@ func (s *Store) ask(ctx context.Context, root *query.Node, from, to int64) (*loo
 	return l, ctx, func() { s.turns.end(l.share); s.far.end(l.far) }
 }
 
-// do does a part of the question, in a split or in memory (""), when it is its turn. If that does not come the question is refused.
+// do waits for a turn, and then runs one part of the query. split is "" for a block in memory. If
+// there is no turn, the query is rejected.
 func (l *look) do(ctx context.Context, split string, part func()) error {
 	turns, share := l.store.turns, l.share
 	if split != "" {
@@ -136,7 +141,8 @@ func (l *look) do(ctx context.Context, split string, part func()) error {
 	return err
 }
 
-// over returns why a question gets no answer: it was refused, or nobody waits any more. After a deadline it gets what was found.
+// over returns an error if the query was rejected or canceled. It returns nil after a deadline,
+// because the query then returns a partial result.
 func over(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return context.Cause(ctx)

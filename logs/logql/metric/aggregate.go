@@ -13,6 +13,9 @@ func (e *evaluator) compileAggregation(expr *logql.VectorAggregation) (operator,
 	if err != nil {
 		return nil, err
 	}
+	if isRedundant(expr) {
+		return operand, nil
+	}
 	if expr.Op == "sort" || expr.Op == "sort_desc" {
 		e.sorted = true
 	}
@@ -31,6 +34,15 @@ func (e *evaluator) compileAggregation(expr *logql.VectorAggregation) (operator,
 		}
 		return aggregate(values, expr.Grouping, expr.Op), nil
 	}, nil
+}
+
+// isRedundant reports whether expr is a sum whose operand already has one series for each group.
+// That is the usual case, because the parser copies the by clause of a sum to its operand.
+func isRedundant(expr *logql.VectorAggregation) bool {
+	r, ok := expr.Operand.(*logql.RangeAggregation)
+	return ok && expr.Op == "sum" && r.Op != "absent_over_time" && r.Grouping != nil &&
+		!r.Grouping.Without && !expr.Grouping.Without &&
+		slices.Equal(r.Grouping.Labels, expr.Grouping.Labels)
 }
 
 // sortByValue sorts a vector, with NaN last in both directions.
