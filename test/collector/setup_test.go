@@ -144,7 +144,7 @@ type hit struct {
 // search returns all lines that match a query, oldest first.
 func (s *logsService) search(t *testing.T, query string) (hits []hit) {
 	t.Helper()
-	parameters := url.Values{"q": {query}, "limit": {"1000"}}
+	parameters := url.Values{"q": {query}, "limit": {"10000"}}
 	for {
 		page := servetest.Decode[struct {
 			Items []hit
