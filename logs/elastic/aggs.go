@@ -31,7 +31,8 @@ type definition interface {
 
 // A collector computes an aggregation of the documents in one bucket.
 type collector interface {
-	collect(*document, *aggregationState)
+	// collect adds one copy of a document for each of the times, of which there is at least one.
+	collect(d *document, times []int64, state *aggregationState)
 	result(*aggregationState) map[string]any
 	// typeName returns the prefix of the aggregation's name for typed_keys.
 	typeName() string
@@ -70,11 +71,11 @@ func (s *aggregationState) newBucket(aggregations []*aggregation, keyBytes int) 
 	return b
 }
 
-func (b *bucket) collect(d *document, state *aggregationState) {
-	b.count++
+func (b *bucket) collect(d *document, times []int64, state *aggregationState) {
+	b.count += int64(len(times))
 	for _, c := range b.collectors {
-		if state.err == nil {
-			c.collect(d, state)
+		if state.err == nil && len(times) > 0 {
+			c.collect(d, times, state)
 		}
 	}
 }
@@ -156,7 +157,7 @@ func (p *parser) parseDefinition(
 ) (definition, error) {
 	switch kind {
 	case "terms":
-		return parseTermsAggregation(raw, subs)
+		return p.parseTermsAggregation(raw, subs)
 	case "date_histogram":
 		return p.parseHistogram(raw, subs)
 	case "filter", "filters", "missing":
@@ -171,13 +172,26 @@ func (p *parser) parseDefinition(
 	return nil, parseError("aggs: [%s] is not supported", kind)
 }
 
-// checkAggregatedField fails unless a name refers to one field that documents contain.
-func checkAggregatedField(kind, name string) error {
+// useField records that an aggregation reads a field. It fails unless the name refers to one field
+// that documents contain.
+func (p *parser) useField(kind, name string) error {
 	if name == "" {
 		return parseError("%s: a field is required", kind)
 	}
 	if name == "_id" && kind != "value_count" || strings.Contains(name, "*") {
 		return parseError("%s: the field [%s] is not supported", kind, name)
 	}
+	if !isTime(name) {
+		p.fieldNames = append(p.fieldNames, name)
+	}
 	return nil
+}
+
+// parseMinDocCount parses min_doc_count, which Grafana may send as a string.
+func parseMinDocCount(text json.Number) (int64, error) {
+	n, err := text.Int64()
+	if err != nil {
+		return 0, illegalArgument("[min_doc_count] must be an integer. Found [%s]", text)
+	}
+	return n, nil
 }

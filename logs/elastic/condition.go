@@ -13,6 +13,21 @@ type condition struct {
 	candidates *query.Node // selects at least the lines that match
 	span       span        // contains at least the times of the lines that match
 	exact      bool        // every candidate in the span matches, so no line needs to be decoded
+	readsTime  bool        // matches depends on the document's time
+}
+
+// matchingTimes returns the times at which a document matches. It changes the document's time.
+func (c *condition) matchingTimes(d *document, times []int64) []int64 {
+	if !c.readsTime {
+		if c.matches(d) {
+			return times
+		}
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(times), func(time int64) bool {
+		d.time = time
+		return !c.matches(d)
+	})
 }
 
 func matchAll() *condition { return matchSpan(allTime) }
@@ -26,6 +41,7 @@ func matchSpan(s span) *condition {
 		candidates: everyLine(),
 		span:       s,
 		exact:      true,
+		readsTime:  s != allTime,
 	}
 }
 
@@ -37,6 +53,7 @@ func allOf(conditions ...*condition) *condition {
 		candidates = append(candidates, c.candidates)
 		all.span = all.span.intersect(c.span)
 		all.exact = all.exact && c.exact
+		all.readsTime = all.readsTime || c.readsTime
 	}
 	all.candidates = intersection(candidates...)
 	all.matches = func(d *document) bool {
@@ -62,6 +79,7 @@ func atLeast(n int, conditions []*condition) *condition {
 		candidates = append(candidates, c.candidates)
 		some.span = some.span.cover(c.span)
 		some.exact = some.exact && c.exact && c.span == conditions[0].span
+		some.readsTime = some.readsTime || c.readsTime
 	}
 	some.candidates = union(candidates...)
 	some.matches = func(d *document) bool {
@@ -85,6 +103,7 @@ func not(c *condition) *condition {
 		matches:    func(d *document) bool { return !c.matches(d) },
 		candidates: everyLine(), // a candidate of c may not match c, so it cannot be skipped
 		span:       allTime,
+		readsTime:  c.readsTime,
 	}
 	if c.exact && c.span == allTime {
 		negated.candidates = query.Negate(c.candidates)

@@ -115,15 +115,14 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if text == "now" {
 		return c.now, 1, nil
 	}
-	number, err := strconv.ParseInt(text, 10, 64)
-	isNumber := err == nil
+	isNumber := unixTimeSyntax.MatchString(text)
 	var layouts []string
 	for format := range strings.SplitSeq(c.format, "||") {
 		switch layout, isPattern := goLayout(format); {
 		case format == "epoch_millis" && isNumber:
-			return c.unixTime(time.UnixMilli(number), time.Millisecond)
+			return parseUnixTime(text, time.Millisecond)
 		case format == "epoch_second" && isNumber:
-			return c.unixTime(time.Unix(number, 0), time.Second)
+			return parseUnixTime(text, time.Second)
 		case isPattern:
 			if t, err := time.ParseInLocation(layout, text, c.zone); err == nil {
 				return t, precision(layout, text), nil
@@ -143,7 +142,7 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 		return time.Time{}, 0, fmt.Errorf("want a date in the format [%s]", c.format)
 	}
 	if isNumber {
-		return c.unixTime(time.UnixMilli(number), time.Millisecond)
+		return parseUnixTime(text, time.Millisecond)
 	}
 	// OpenSearch rejects the remaining forms, which are the ones of /search, such as 15m.
 	if ago, ok := parseDuration(strings.TrimPrefix(text, "-")); ok && ago > 0 {
@@ -156,13 +155,23 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 		"want a time such as 2026-12-21T10:30:00Z, a Unix time in milliseconds, or now-1h/h")
 }
 
-// unixTime returns its arguments, unless the calendar has a time zone. OpenSearch would then shift
-// the Unix time by the zone's offset, which no client can intend.
-func (c calendar) unixTime(t time.Time, length time.Duration) (time.Time, time.Duration, error) {
-	if _, offset := t.In(c.zone).Zone(); offset != 0 {
-		return t, 0, errors.New("a Unix time is not supported with time_zone; remove time_zone")
+var unixTimeSyntax = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
+
+// parseUnixTime parses a number of seconds or milliseconds, and returns the start and length of its
+// period. The calendar's zone has no effect. OpenSearch 3.5 shifts the time by the zone's
+// offset, which no client can intend.
+func parseUnixTime(text string, unit time.Duration) (time.Time, time.Duration, error) {
+	whole, fraction, _ := strings.Cut(text, ".")
+	n, err := strconv.ParseInt(whole, 10, 64)
+	t := time.Unix(n, 0)
+	if unit == time.Millisecond {
+		t = time.UnixMilli(n)
 	}
-	return t, length, nil
+	if fraction == "" {
+		return t, unit, err
+	}
+	part, _ := strconv.ParseFloat(strings.TrimRight(whole, "0123456789")+"0."+fraction, 64)
+	return t.Add(time.Duration(math.Round(part * float64(unit)))), 1, err
 }
 
 var fractionSyntax = regexp.MustCompile(`:\d\d[.,](\d+)`)
@@ -240,8 +249,6 @@ func addUnits(t time.Time, unit byte, n int) time.Time {
 	switch unit {
 	case 'y':
 		return addMonths(t, 12*n)
-	case 'q':
-		return addMonths(t, 3*n)
 	case 'M':
 		return addMonths(t, n)
 	case 'w':

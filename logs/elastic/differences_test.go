@@ -39,6 +39,12 @@ var differences = []difference{
 	{"all time fields are the same", []string{`"a":1`}, `ts:2026-02-01`, `{"Total":1,"Hits":[0]}`},
 	{"a term without a field skips the time", []string{`"a":1`}, `2026-02-01`, `{}`},
 	{"the index lacks attached words", []string{`"a":"连接timeout"`}, `timeout`, `{}`},
+	{"the index lacks color codes", []string{`"a":"\u001b[31mred"`}, `31mred`, `{}`},
+	{
+		"time_zone does not shift a Unix time", []string{`"a":1`},
+		`{"query":{"range":{"@timestamp":{"lte":1769904000000,"time_zone":"+09:00"}}}}`,
+		`{"Total":1,"Hits":[0]}`,
+	},
 	{
 		"numbers keep their precision", []string{`"a":0.1`}, `{"aggs":{"a":{"max":{"field":"a"}}}}`,
 		`{"Total":1,"Hits":[0],"Aggregations":{"a":{"value":0.1}}}`,

@@ -147,5 +147,12 @@ func (v value) hasKeyword() bool {
 	return len(v.text) <= ignoreAbove || len(utf16.Encode([]rune(v.text))) <= ignoreAbove
 }
 
-// isTime reports whether a field name refers to the line's time.
+// isTime reports whether a field name is @timestamp or one of its aliases.
 func isTime(name string) bool { return slices.Contains(line.TimeFields, name) }
+
+// comparesTime reports whether comparing a field with a text refers to the line's time. An alias
+// such as time or ts may instead be a duration, or a Unix time in another unit. So a number is compared
+// with the alias's own value.
+func comparesTime(name, text string) bool {
+	return name == line.TimeFields[0] || isTime(name) && !isNumber(text)
+}

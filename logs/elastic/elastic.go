@@ -39,7 +39,8 @@ const (
 // Engine is the part of a store that this package uses.
 type Engine interface {
 	Search(context.Context, store.Search) (store.Found, error)
-	Scan(context.Context, store.Scan, func() func(int64, []byte) error) (store.Coverage, error)
+	ScanValues(ctx context.Context, scan store.Scan,
+		newVisitor func() func(times []int64, raw []byte) error) (store.Coverage, error)
 	Aggregate(context.Context, store.Aggregation) (store.Aggregated, error)
 	Fields(context.Context) ([]store.Field, error)
 }
@@ -117,9 +118,6 @@ func (h *handlers) count(w http.ResponseWriter, r *http.Request) error {
 	result, err := h.run(r.Context(), s)
 	if err != nil {
 		return err
-	}
-	if result.TimedOut { // this response has no field that could mark a count as partial
-		return context.DeadlineExceeded
 	}
 	return writeJSON(w, r, struct {
 		Count  int64  `json:"count"`

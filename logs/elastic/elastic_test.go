@@ -56,6 +56,11 @@ func newClient(t testing.TB, s *store.Store, authURL string) servetest.Client {
 	t.Helper()
 	all := routes(s, func() time.Time { return now })
 	maps.Copy(all, ship.Routes(s, ship.Keys{}, all)) // adds _bulk and the routes under /{index}
+	return serveRoutes(t, all, authURL)
+}
+
+func serveRoutes(t testing.TB, all map[string]serve.Handler, authURL string) servetest.Client {
+	t.Helper()
 	getenv := func(name string) string { return map[string]string{"AUTH_URL": authURL}[name] }
 	service := serve.Service{Name: "logs", Routes: all}
 	handler, err := serve.New(t.Context(), serve.Env(nil, getenv), io.Discard, service)

@@ -31,28 +31,23 @@ func illegalArgument(format string, args ...any) error {
 	return badRequest("illegal_argument_exception", format, args...)
 }
 
-var storeErrors = []struct {
-	err    error
-	status int
-	kind   string
-}{
-	{store.ErrTooMuch, http.StatusBadRequest, "too_many_buckets_exception"},
-	{store.ErrCursor, http.StatusBadRequest, "illegal_argument_exception"},
-	{store.ErrAsked, http.StatusTooManyRequests, "es_rejected_execution_exception"},
-	{context.DeadlineExceeded, http.StatusServiceUnavailable, "timeout_exception"},
-}
+var errTimeout = &requestError{http.StatusServiceUnavailable, "timeout_exception",
+	"the search exceeded its time limit; use a shorter time range or a more selective query"}
 
 // toRequestError returns the client's view of an error. It returns nil for an internal error.
 func toRequestError(err error) *requestError {
-	if e, ok := errors.AsType[*requestError](err); ok {
-		return e
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return errTimeout
+	case errors.Is(err, store.ErrTooMuch):
+		return &requestError{http.StatusBadRequest, "too_many_buckets_exception", err.Error()}
+	case errors.Is(err, store.ErrCursor):
+		return &requestError{http.StatusBadRequest, "illegal_argument_exception", err.Error()}
+	case errors.Is(err, store.ErrAsked):
+		return &requestError{http.StatusTooManyRequests, "es_rejected_execution_exception", err.Error()}
 	}
-	for _, known := range storeErrors {
-		if errors.Is(err, known.err) {
-			return &requestError{known.status, known.kind, err.Error()}
-		}
-	}
-	return nil
+	e, _ := errors.AsType[*requestError](err)
+	return e
 }
 
 type cause struct {

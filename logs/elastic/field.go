@@ -54,12 +54,13 @@ type fieldTest struct {
 
 // matchField returns the condition that a field passes a test.
 func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
-	if isTime(f.name) || f.name == indexField || f.name == "_id" {
+	if isTime(f.name) && t.number == nil || f.name == indexField || f.name == "_id" {
 		return nil, parseError("this kind of query is not supported on the field [%s]", f.name)
 	}
 	if err := p.countClauses(1); err != nil {
 		return nil, err
 	}
+	p.fieldNames = append(p.fieldNames, f.name)
 	include := func(path string) bool { return f.includes(path, "") }
 	c := matchValues(include, t.matches, t.candidates(f.selector("")))
 	if len(t.allTokens) > 1 {

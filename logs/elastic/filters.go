@@ -16,7 +16,9 @@ type filters struct {
 	subs       []*aggregation
 }
 
-func (p *parser) parseFilters(kind string, raw json.RawMessage, subs []*aggregation) (*filters, error) {
+func (p *parser) parseFilters(
+	kind string, raw json.RawMessage, subs []*aggregation,
+) (*filters, error) {
 	f := &filters{kind: kind, subs: subs}
 	switch kind {
 	case "filter":
@@ -25,7 +27,7 @@ func (p *parser) parseFilters(kind string, raw json.RawMessage, subs []*aggregat
 		return f, err
 	case "missing":
 		var options struct{ Field string }
-		err := cmp.Or(decode(raw, &options, kind), checkAggregatedField(kind, options.Field))
+		err := cmp.Or(decode(raw, &options, kind), p.useField(kind, options.Field))
 		if err != nil {
 			return nil, err
 		}
@@ -83,11 +85,9 @@ func (c *filtersCollector) bucket(i int, state *aggregationState) *bucket {
 	return c.buckets[i]
 }
 
-func (c *filtersCollector) collect(d *document, state *aggregationState) {
+func (c *filtersCollector) collect(d *document, times []int64, state *aggregationState) {
 	for i, condition := range c.conditions {
-		if condition.matches(d) {
-			c.bucket(i, state).collect(d, state)
-		}
+		c.bucket(i, state).collect(d, condition.matchingTimes(d, times), state)
 	}
 }
 

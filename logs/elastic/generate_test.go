@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -30,6 +31,8 @@ func toJSON(v any) string {
 
 var (
 	firstTime = time.Date(2025, 10, 20, 0, 0, 0, 0, time.UTC) // Europe's clocks change on the 26th
+
+	unixMillis = regexp.MustCompile(`\d{13}`) // OpenSearch shifts these by time_zone
 
 	words = []string{
 		"refused", "Timeout", "timed", "out", "connection", "user_id", "user", "10.0.0.1", "10.0.0.12",
@@ -216,7 +219,9 @@ func (g generator) queryString() object {
 	options := object{"query": g.lucene(func() string { return g.luceneClause(2) })}
 	g.maybe(options, "default_operator", "AND", "or")
 	g.maybe(options, "analyze_wildcard", true)
-	g.maybe(options, "time_zone", "+09:00")
+	if !unixMillis.MatchString(options["query"].(string)) {
+		g.maybe(options, "time_zone", "+09:00")
+	}
 	if g.IntN(2) == 0 {
 		g.maybe(options, "default_field", "message", "level.keyword", "*")
 	} else {
@@ -267,8 +272,11 @@ func (g generator) query(depth int) object {
 			object{"range": object{numberField: object{pick(g, "gt", "gte", "lt", "lte", "from"): number}}},
 			object{"range": object{name: object{pick(g, "gt", "gte"): text, "lt": "s"}}})
 	case 7:
-		options := object{pick(g, "gt", "gte", "lt", "lte"): g.date()}
-		g.maybe(options, "time_zone", "+09:00", "Europe/Paris")
+		date := g.date()
+		options := object{pick(g, "gt", "gte", "lt", "lte"): date}
+		if !unixMillis.MatchString(date) {
+			g.maybe(options, "time_zone", "+09:00", "Europe/Paris")
+		}
 		return object{"range": object{"@timestamp": options}}
 	case 8, 9:
 		return g.queryString()
@@ -289,6 +297,7 @@ func (g generator) metric() object {
 		object{pick(g, "min", "max", "avg", "sum", "value_count"): object{"field": name}},
 		object{pick(g, "min", "max"): object{"field": pick(g, name, "@timestamp")}},
 		object{"cardinality": object{"field": pick(g, name, "tags.keyword", "level.keyword")}},
+		object{"stats": object{"field": name, "missing": "2"}},
 		object{"stats": object{"field": name}})
 }
 
@@ -316,9 +325,10 @@ func (g generator) aggregation(depth int) object {
 		return object{"terms": options, "aggs": subs}
 	case 2:
 		options := pick(g,
-			object{"field": "@timestamp", "fixed_interval": pick(g, "36h", "7d", "5000m")},
+			object{"field": "@timestamp", "fixed_interval": pick(g, "36h", "7d", "5000m", "1d", "150m", "2h")},
 			object{"field": "@timestamp", "calendar_interval": pick(g, "day", "week", "1M", "quarter")})
-		g.maybe(options, "time_zone", "+09:00", "Asia/Seoul", "Europe/Paris")
+		g.maybe(options, "time_zone", "+09:00", "Asia/Seoul", "Europe/Paris", "America/New_York")
+		g.maybe(options, "offset", "+6h", "-30m")
 		g.maybe(options, "min_doc_count", 1)
 		g.maybe(options, "extended_bounds", object{"min": "2025-10-18", "max": 1762560000000})
 		a["date_histogram"] = options

@@ -11,9 +11,10 @@ import (
 
 // histogram is the aggregation date_histogram, which has a bucket for each interval of time.
 type histogram struct {
-	interval, origin int64 // nanoseconds: the length of every bucket, and the start of any one
-	unit             byte  // instead, a calendar unit whose length varies; otherwise 0
-	zone             *time.Location
+	unit     byte  // of date math, for a calendar_interval; otherwise 0
+	interval int64 // nanoseconds, for a fixed_interval
+	offset   int64 // nanoseconds by which all buckets are shifted
+	zone     *time.Location
 
 	minDocCount int64
 	bounds      []int64 // times that must have a bucket if empty buckets are included
@@ -28,23 +29,18 @@ var calendarUnits = map[string]byte{
 	"quarter": 'q', "1q": 'q', "year": 'y', "1y": 'y',
 }
 
-// unitLengths are the lengths of calendar units, while the offset of the time zone is constant.
-var unitLengths = map[byte]time.Duration{
-	's': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': day, 'w': 7 * day,
-}
-
 type histogramOptions struct {
 	Field, Interval, Format, Offset string
 	FixedInterval                   string                             `json:"fixed_interval"`
 	CalendarInterval                string                             `json:"calendar_interval"`
-	MinDocCount                     int64                              `json:"min_doc_count"`
+	MinDocCount                     json.Number                        `json:"min_doc_count"`
 	TimeZone                        string                             `json:"time_zone"`
 	Bounds                          struct{ Min, Max json.RawMessage } `json:"extended_bounds"`
 	Keyed                           bool
 }
 
 func (p *parser) parseHistogram(raw json.RawMessage, subs []*aggregation) (*histogram, error) {
-	var options histogramOptions
+	options := histogramOptions{MinDocCount: "0"}
 	if err := decode(raw, &options, "date_histogram"); err != nil {
 		return nil, err
 	}
@@ -58,80 +54,36 @@ func (p *parser) parseHistogram(raw json.RawMessage, subs []*aggregation) (*hist
 	if err != nil {
 		return nil, err
 	}
-	h := &histogram{zone: c.zone, minDocCount: options.MinDocCount, subs: subs}
-	h.format, err = c.formatter()
-	within := p.span // if it is open, assume that the lines are from the last ten years
-	if within.to == allTime.to {
-		within.to = c.now.UnixNano()
-	}
-	if within.from == allTime.from {
-		within.from = unixNano(time.Unix(0, within.to).AddDate(-10, 0, 0))
-	}
+	h := &histogram{zone: c.zone, subs: subs}
+	var formatErr, countErr error
+	h.format, formatErr = c.formatter()
+	h.minDocCount, countErr = parseMinDocCount(options.MinDocCount)
 	return h, cmp.Or(
-		err,
-		h.parseInterval(&options, within),
-		h.parseOffset(options.Offset),
+		formatErr,
+		countErr,
+		h.parseInterval(&options),
 		h.parseBounds(c, options.Bounds.Min, options.Bounds.Max),
 	)
 }
 
-// parseInterval sets the interval or the unit, for lines in a span.
-func (h *histogram) parseInterval(options *histogramOptions, within span) error {
-	text := cmp.Or(options.FixedInterval, options.CalendarInterval, options.Interval)
-	interval, ok := parseDuration(text)
-	var unit byte
-	if options.FixedInterval == "" {
-		unit = calendarUnits[text]
+// parseInterval sets the offset, and the unit or the interval.
+func (h *histogram) parseInterval(options *histogramOptions) error {
+	offset, ok := parseDuration(cmp.Or(strings.TrimPrefix(options.Offset, "+"), "0"))
+	if !ok {
+		return parseError("date_histogram: want an offset such as +6h, not [%s]", options.Offset)
 	}
-	if unit != 0 {
-		interval = unitLengths[unit]
-	} else if !ok || interval < time.Millisecond {
+	h.offset = int64(offset)
+	text := cmp.Or(options.FixedInterval, options.CalendarInterval, options.Interval)
+	if options.FixedInterval == "" && calendarUnits[text] != 0 {
+		h.unit = calendarUnits[text]
+		return nil
+	}
+	interval, ok := parseDuration(text)
+	if !ok || interval < time.Millisecond {
 		return parseError("date_histogram: want a fixed_interval such as 30s, "+
 			"or a calendar_interval such as day or month, not [%s]", text)
 	}
-	offset, isRegular := zoneOffset(h.zone, within, interval)
-	switch {
-	case isRegular:
-		h.interval = int64(interval)
-		h.origin = -int64(offset)
-		if unit == 'w' {
-			h.origin += int64(4 * day) // the first Monday after the Unix epoch
-		}
-	case unit != 0:
-		h.unit = unit
-	default:
-		return parseError("date_histogram: in the time zone [%s], a fixed_interval of [%s] "+
-			"shifts with daylight saving time; use a calendar_interval", options.TimeZone, text)
-	}
-	return nil
-}
-
-// zoneOffset returns the offset of a zone at the start of a span. It also reports whether intervals
-// of a length are regular in the span, which means that the offset changes only by their multiples.
-func zoneOffset(zone *time.Location, within span, interval time.Duration) (time.Duration, bool) {
-	if interval == 0 {
-		return 0, false
-	}
-	t := time.Unix(0, within.from).In(zone)
-	_, first := t.Zone()
-	for ; !t.IsZero() && unixNano(t) < within.to; _, t = t.ZoneBounds() {
-		if _, current := t.Zone(); time.Duration(current-first)*time.Second%interval != 0 {
-			return 0, false
-		}
-	}
-	return time.Duration(first) * time.Second, true
-}
-
-func (h *histogram) parseOffset(text string) error {
-	if text == "" {
-		return nil
-	}
-	offset, ok := parseDuration(strings.TrimPrefix(text, "+"))
-	if !ok || h.unit != 0 {
-		return parseError("date_histogram: unsupported offset [%s]; want one such as +6h, "+
-			"and no offset with a calendar_interval that varies in length", text)
-	}
-	h.origin += int64(offset)
+	h.interval = int64(interval)
 	return nil
 }
 
@@ -143,7 +95,7 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 		}
 		own := c
 		if raw[0] != '"' {
-			own = calendar{now: c.now, zone: time.UTC, format: "epoch_millis"}
+			own.format = "epoch_millis"
 		}
 		s, err := own.parse(text)
 		if err != nil {
@@ -162,22 +114,28 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 
 // startOf returns the start of the bucket that contains a time.
 func (h *histogram) startOf(ns int64) int64 {
-	if h.unit != 0 {
-		return unixNano(startOfUnit(time.Unix(0, ns).In(h.zone), h.unit))
+	if h.unit == 0 {
+		return startOfInterval(ns-h.offset, h.interval, h.zone) + h.offset
 	}
-	return ns - ((ns-h.origin)%h.interval+h.interval)%h.interval
+	return unixNano(startOfUnit(time.Unix(0, ns-h.offset).In(h.zone), h.unit)) + h.offset
 }
 
-// next returns the start of the following bucket.
-func (h *histogram) next(start int64) int64 {
-	if h.unit == 0 {
-		return start + h.interval
+// startOfInterval returns the latest time up to ns at which the local time is a multiple of the
+// interval, or at which the clocks skip a multiple. OpenSearch's TimeIntervalRounding does the same.
+func startOfInterval(ns, interval int64, zone *time.Location) int64 {
+	t := time.Unix(0, ns).In(zone)
+	_, offset := t.Zone()
+	local := ns + int64(offset)*1e9
+	start := ns - (local%interval+interval)%interval
+	changed, _ := t.ZoneBounds()
+	if changed.IsZero() || start >= unixNano(changed) {
+		return start
 	}
-	next := unixNano(addUnits(time.Unix(0, start).In(h.zone), h.unit, 1))
-	if rounded := h.startOf(next); rounded > start { // daylight saving time can skip a midnight
-		return rounded
+	_, previousOffset := changed.Add(-1).Zone()
+	if start+int64(offset-previousOffset)*1e9 >= unixNano(changed) {
+		return unixNano(changed)
 	}
-	return next
+	return startOfInterval(unixNano(changed)-1, interval, zone)
 }
 
 func (h *histogram) newCollector() collector {
@@ -191,9 +149,8 @@ type histogramCollector struct {
 
 func (c *histogramCollector) typeName() string { return "date_histogram" }
 
-// bucketAt returns the bucket that contains a time, and creates it if necessary.
-func (c *histogramCollector) bucketAt(ns int64, state *aggregationState) *bucket {
-	start := c.startOf(ns)
+// bucketAt returns the bucket that starts at a time, and creates it if necessary.
+func (c *histogramCollector) bucketAt(start int64, state *aggregationState) *bucket {
 	b := c.buckets[start]
 	if b == nil {
 		b = state.newBucket(c.subs, entryBytes)
@@ -202,8 +159,16 @@ func (c *histogramCollector) bucketAt(ns int64, state *aggregationState) *bucket
 	return b
 }
 
-func (c *histogramCollector) collect(d *document, state *aggregationState) {
-	c.bucketAt(d.time, state).collect(d, state)
+// collect halves the times until each part is in one bucket. They are usually in order, so it
+// computes far fewer starts than there are times.
+func (c *histogramCollector) collect(d *document, times []int64, state *aggregationState) {
+	start := c.startOf(slices.Max(times))
+	if slices.Min(times) >= start || len(times) == 1 {
+		c.bucketAt(start, state).collect(d, times, state)
+		return
+	}
+	c.collect(d, times[:len(times)/2], state)
+	c.collect(d, times[len(times)/2:], state)
 }
 
 func (c *histogramCollector) result(state *aggregationState) map[string]any {
@@ -228,12 +193,16 @@ func (c *histogramCollector) addEmptyBuckets(state *aggregationState) {
 	if len(times) == 0 {
 		return
 	}
-	last := c.startOf(slices.Max(times))
-	c.bucketAt(last, state)
-	for start := c.startOf(slices.Min(times)); start < last; start = c.next(start) {
-		if state.err != nil || len(c.buckets) > maxResponseBuckets { // the search will be rejected
+	first := c.startOf(slices.Min(times))
+	start := c.startOf(slices.Max(times))
+	c.bucketAt(start, state)
+	// A search that exceeds one of the limits will be rejected.
+	for start > first && state.err == nil && len(c.buckets) <= maxResponseBuckets {
+		previous := c.startOf(start - 1)
+		if previous >= start { // at the earliest time that Unix nanoseconds can represent
 			return
 		}
+		start = previous
 		c.bucketAt(start, state)
 	}
 }

@@ -94,3 +94,11 @@ func (n *nameList) UnmarshalJSON(text []byte) error {
 	*n = nameList(strings.Join(names, ","))
 	return err
 }
+
+// A boolOption is a boolean option. In JSON, it can also be the string "true" or "false".
+type boolOption bool
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (f *boolOption) UnmarshalJSON(text []byte) error {
+	return json.Unmarshal(bytes.Trim(text, `"`), (*bool)(f))
+}

@@ -113,7 +113,7 @@ func containsPhrase(tokens, phrase []string, slop int) bool {
 
 // term returns the condition of a term query, whose text is not analyzed.
 func (p *parser) term(f field, text string, ignoreCase bool) (*condition, error) {
-	if isTime(f.name) {
+	if comparesTime(f.name, text) {
 		s, err := p.calendar.parse(text)
 		if err != nil {
 			return nil, err
@@ -149,7 +149,8 @@ func (p *parser) equalTest(f field, text string) *fieldTest {
 	if text == "true" || text == "false" {
 		t.boolean = text
 	}
-	if _, ok := detectDate(text); ok && !f.isPattern() {
+	_, isDate := detectDate(text)
+	if isDate && !f.isPattern() || isTime(f.name) {
 		if s, err := p.calendar.parse(text); err == nil {
 			t.date = s.contains
 		}
@@ -177,6 +178,7 @@ func (p *parser) exists(name string) (*condition, error) {
 		return matchAll(), p.countClauses(1)
 	}
 	f, members := field{name: name}, name+".*"
+	p.fieldNames = append(p.fieldNames, name, members)
 	isField := func(path string) bool { return f.includes(path, "") || matchStars(members, path) }
 	isKeyword := func(path string) bool { return f.includes(path, keywordSuffix) }
 	return anyOf(

@@ -17,6 +17,7 @@ import (
 // metric is an aggregation that summarizes the values of a field, such as avg or cardinality.
 type metric struct {
 	kind, field string
+	missing     string // the number for documents without a value; empty to leave them out
 	percents    []float64
 	keyed       bool // percentiles are an object, rather than an array
 }
@@ -25,15 +26,21 @@ var statsValues = []string{"count", "min", "max", "avg", "sum"}
 
 func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) {
 	options := struct {
-		Field    string
-		Percents []json.Number
-		Keyed    bool
+		Field     string
+		Percents  []json.Number
+		Keyed     bool
+		Missing   json.Number
+		Precision any `json:"precision_threshold"` // cardinality is exact
 	}{Percents: []json.Number{"1", "5", "25", "50", "75", "95", "99"}, Keyed: true}
-	err := cmp.Or(decode(raw, &options, kind), checkAggregatedField(kind, options.Field))
+	err := cmp.Or(decode(raw, &options, kind), p.useField(kind, options.Field))
 	if err != nil {
 		return nil, err
 	}
 	m := &metric{kind: kind, field: options.Field, keyed: options.Keyed}
+	m.missing = string(options.Missing)
+	if m.missing != "" && kind == "cardinality" { // the field's type would decide what it equals
+		return nil, parseError("cardinality: missing is not supported")
+	}
 	for _, text := range options.Percents {
 		percent, err := text.Float64()
 		if err != nil || percent < 0 || percent > 100 || len(options.Percents) > maxAggregations {
@@ -54,10 +61,13 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 	return m, nil
 }
 
-// findMetric resolves a path such as "latency" or "latency.avg" in a terms order. It returns the
-// position of the metric, and the name of its value.
+// findMetric resolves a path such as "latency", "latency.avg" or "latency[99.9]" in a terms order.
+// It returns the position of the metric, and the name of its value.
 func findMetric(aggregations []*aggregation, path string) (int, string, error) {
-	name, valueName, _ := strings.Cut(path, ".")
+	name, valueName, hasBrackets := strings.Cut(strings.TrimSuffix(path, "]"), "[")
+	if !hasBrackets {
+		name, valueName, _ = strings.Cut(path, ".")
+	}
 	for i, a := range aggregations {
 		m, isMetric := a.definition.(*metric)
 		if a.name != name || !isMetric {
@@ -88,46 +98,57 @@ type metricCollector struct {
 	distinct      map[termKey]bool // only for cardinality
 }
 
-func (c *metricCollector) collect(d *document, state *aggregationState) {
+func (c *metricCollector) collect(d *document, times []int64, state *aggregationState) {
 	if isTime(c.field) || c.field == "_id" {
-		c.addNumber(float64(unixMilli(d.time)), state)
+		for _, ns := range times {
+			c.addNumber(float64(unixMilli(ns)), 1, state)
+		}
 		return
 	}
 	var buffer [4]value
 	values := d.appendFieldValues(buffer[:0], c.field)
+	if len(values) == 0 && c.missing != "" {
+		values = append(values, value{line.Number, c.missing})
+	}
 	if c.kind == "value_count" { // a keyword that an array repeats counts once, but a number does not
 		slices.SortFunc(values, func(a, b value) int { return cmp.Compare(a.text, b.text) })
 		values = slices.CompactFunc(values, func(a, b value) bool {
 			return a == b && a.kind == line.String
 		})
-		c.count += int64(len(values))
+		c.count += int64(len(values) * len(times))
 		return
 	}
 	for _, v := range values {
-		switch {
-		case c.kind == "cardinality":
+		if c.kind == "cardinality" {
 			c.addDistinct(keyOf(v), state)
-		case v.kind == line.True:
-			c.addNumber(1, state)
-		case v.kind == line.False:
-			c.addNumber(0, state)
-		default: // a string counts if it contains only a number
-			n, err := strconv.ParseFloat(v.text, 64)
-			if err == nil && api.Finite(n) != nil {
-				c.addNumber(n, state)
-			}
+		} else if n, ok := v.number(); ok {
+			c.addNumber(n, len(times), state)
 		}
 	}
 }
 
-func (c *metricCollector) addNumber(n float64, state *aggregationState) {
-	c.count++
-	c.sum += n
+// number converts a number, a boolean, or a string that contains only a number.
+func (v value) number() (float64, bool) {
+	switch v.kind {
+	case line.True:
+		return 1, true
+	case line.False:
+		return 0, true
+	}
+	n, err := strconv.ParseFloat(v.text, 64)
+	return n, err == nil && !math.IsInf(n, 0) && !math.IsNaN(n)
+}
+
+func (c *metricCollector) addNumber(n float64, copies int, state *aggregationState) {
+	c.count += int64(copies)
+	c.sum += n * float64(copies)
 	c.min = min(c.min, n)
 	c.max = max(c.max, n)
 	if c.kind == "percentiles" {
 		bins := c.sketch.Bins()
-		c.sketch.Add(n)
+		for range copies {
+			c.sketch.Add(n)
+		}
 		state.reserve(entryBytes * (c.sketch.Bins() - bins))
 	}
 }

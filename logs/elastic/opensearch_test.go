@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "record OpenSearch's results in "+recordedFile)
 
-const maxRejectedPercent = 3 // of the generated searches that OpenSearch accepts
+const maxRejectedPercent = 1 // of the generated searches that OpenSearch accepts
 
 // TestOpenSearch loads the same documents into logs and into a real OpenSearch, and compares their
 // results. DONGNE_OPENSEARCH is the directory in which conda-forge's package is installed.
@@ -106,15 +106,6 @@ func testRecorded(t *testing.T, url string) {
 	}
 }
 
-// load adds documents to an index. OpenSearch creates it with one shard and a dynamic mapping.
-func load(c servetest.Client, index string, documents []string) {
-	c.T.Helper()
-	const action = "{\"index\":{}}\n"
-	body := action + strings.Join(documents, "\n"+action) + "\n"
-	c.Post("/"+index+"/_bulk?refresh=true", body, "Content-Type", "application/x-ndjson").
-		Want(200).WantText(`"errors":false`)
-}
-
 // startOpenSearch starts one node on a free loopback port, and returns its URL.
 func startOpenSearch(t *testing.T) string {
 	prefix := os.Getenv("DONGNE_OPENSEARCH")
@@ -129,8 +120,9 @@ func startOpenSearch(t *testing.T) string {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	config := filepath.Join(dir, "config")
 	testcheck.NoError(t, os.CopyFS(config, os.DirFS(filepath.Join(home, "config"))))
-	// The default options write logs of the garbage collector into the installation.
-	options := "-Xms512m\n-Xmx512m\n"
+	// The optimizing compiler would only slow the start. The default options are filtered, because
+	// they write logs of the garbage collector into the installation.
+	options := "-Xms512m\n-Xmx512m\n-XX:TieredStopAtLevel=1\n"
 	defaults, err := os.ReadFile(filepath.Join(config, "jvm.options"))
 	testcheck.NoError(t, err)
 	for line := range strings.Lines(string(defaults)) {

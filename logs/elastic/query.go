@@ -16,10 +16,10 @@ const (
 // A parser parses the queries and aggregations of one search.
 type parser struct {
 	calendar     calendar
-	span         span // of the search, once its query is parsed
 	clauses      int
 	aggregations int
 	typeChecks   []typeCheck // must pass before the search runs
+	fieldNames   []string    // and patterns, of all fields that have been used
 }
 
 // countClauses adds to the number of clauses, and fails if the search has too many.
@@ -101,18 +101,15 @@ func (p *parser) parseQueries(raw json.RawMessage, depth int) ([]*condition, err
 }
 
 func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
-	var options struct {
+	options := struct {
 		scoring
 		Must, Filter, Should json.RawMessage
 		MustNot              json.RawMessage `json:"must_not"`
 		MinShould            json.RawMessage `json:"minimum_should_match"`
-		AdjustPureNegative   *bool           `json:"adjust_pure_negative"`
-	}
+		AdjustPureNegative   boolOption      `json:"adjust_pure_negative"`
+	}{AdjustPureNegative: true}
 	if err := cmp.Or(decode(raw, &options, "bool"), p.countClauses(1)); err != nil {
 		return nil, err
-	}
-	if options.AdjustPureNegative != nil && !*options.AdjustPureNegative {
-		return nil, parseError("bool: adjust_pure_negative must be true")
 	}
 	must, mustErr := p.parseQueries(options.Must, depth+1)
 	filter, filterErr := p.parseQueries(options.Filter, depth+1)
@@ -123,6 +120,9 @@ func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
 		return nil, err
 	}
 	if len(must)+len(filter)+len(should) == 0 {
+		if len(mustNot) > 0 && !options.AdjustPureNegative {
+			return matchNone(), nil
+		}
 		minShould = 0 // as in OpenSearch
 	}
 	b := boolQuery{append(must, filter...), should, mustNot, minShould}
@@ -182,7 +182,7 @@ type fullTextOptions struct {
 	Query    json.RawMessage
 	Operator string
 	Slop     int
-	Lenient  bool
+	Lenient  boolOption
 }
 
 func (p *parser) parseMatch(kind string, f field, raw json.RawMessage) (*condition, error) {
@@ -192,7 +192,7 @@ func (p *parser) parseMatch(kind string, f field, raw json.RawMessage) (*conditi
 	} else if err := decode(raw, &options, kind); err != nil {
 		return nil, err
 	}
-	f.lenient = options.Lenient
+	f.lenient = bool(options.Lenient)
 	return p.matchFullText(kind, []field{f}, options, kind == "match_phrase")
 }
 
@@ -209,7 +209,7 @@ func (p *parser) parseMultiMatch(raw json.RawMessage) (*condition, error) {
 	if !slices.Contains([]string{"", "best_fields", "most_fields", "phrase"}, options.Type) {
 		return nil, parseError("multi_match: the type [%s] is not supported", options.Type)
 	}
-	fields := parseFields(options.Fields, options.Lenient)
+	fields := parseFields(options.Fields, bool(options.Lenient))
 	return p.matchFullText("multi_match", fields, options.fullTextOptions, options.Type == "phrase")
 }
 

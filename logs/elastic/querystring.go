@@ -17,12 +17,12 @@ type queryStringOptions struct {
 	Query                *string
 	DefaultField         string `json:"default_field"`
 	Fields               []string
-	DefaultOperator      string `json:"default_operator"`
-	AnalyzeWildcard      bool   `json:"analyze_wildcard"`
-	AllowLeadingWildcard bool   `json:"allow_leading_wildcard"`
-	PhraseSlop           int    `json:"phrase_slop"`
-	TimeZone             string `json:"time_zone"`
-	Lenient              bool
+	DefaultOperator      string     `json:"default_operator"`
+	AnalyzeWildcard      boolOption `json:"analyze_wildcard"`
+	AllowLeadingWildcard boolOption `json:"allow_leading_wildcard"`
+	PhraseSlop           int        `json:"phrase_slop"`
+	TimeZone             string     `json:"time_zone"`
+	Lenient              boolOption
 	Synonyms             any `json:"auto_generate_synonyms_phrase_query"` // there are no synonyms
 }
 
@@ -75,7 +75,7 @@ func (l *luceneParser) parse(text string) (*condition, error) {
 	if err != nil || len(l.lexemes) == 0 {
 		return nil, err
 	}
-	c, err := l.parseClauses(parseFields(l.options.Fields, l.options.Lenient), 0)
+	c, err := l.parseClauses(parseFields(l.options.Fields, bool(l.options.Lenient)), 0)
 	if err == nil && l.peek(0) != lexEnd {
 		return nil, errors.New("unmatched )")
 	}
@@ -188,7 +188,7 @@ func (l *luceneParser) parseClause(fields []field, depth int) (*condition, error
 			return nil, err
 		}
 		l.next()
-		fields = []field{{name, l.options.Lenient}}
+		fields = []field{{name, bool(l.options.Lenient)}}
 	}
 	term := l.next()
 	if term.kind == lexOpen {
@@ -228,7 +228,7 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 	case lexPrefix:
 		return l.prefixCondition(f, strings.TrimSuffix(term.text, "*"))
 	case lexWildcard:
-		if !l.options.AllowLeadingWildcard && strings.ContainsAny(term.text[:1], "*?") {
+		if !bool(l.options.AllowLeadingWildcard) && strings.ContainsAny(term.text[:1], "*?") {
 			return nil, fmt.Errorf("[%s] starts with a wildcard, which is not allowed", term.text)
 		}
 		return l.patternCondition(f, wildcardSyntax, term.text)
@@ -259,6 +259,11 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 	case !options.phrase && isTime(f.name):
 		b := bound{text: text, set: true, inclusive: true}
 		return l.matchLuceneRange(f, valueRange{b, b})
+	}
+	// Without fields, OpenSearch is lenient. One value of the wrong type really is in no line, as in
+	// status:(500 OR unknown). Several values, as in status:(500 503), are probably a mistake.
+	if len(l.options.Fields) == 0 && (options.phrase || !strings.Contains(text, " ")) {
+		f.lenient = true
 	}
 	return l.match(f, text, options)
 }

@@ -64,7 +64,7 @@ func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*con
 		return nil, parseError("a range needs the name of one field, not [%s]", f.name)
 	}
 	dates, err := r.span(c)
-	if isTime(f.name) {
+	if comparesTime(f.name, cmp.Or(r.low.text, r.high.text)) || isTime(f.name) && c.format != "" {
 		return matchSpan(dates), cmp.Or(err, p.countClauses(1))
 	}
 	containsToken := func(token string) bool { return tokenRange.contains(token, strings.Compare) }

@@ -29,6 +29,15 @@ type outcome struct {
 	Aggregations any   `json:",omitempty"`
 }
 
+// load adds documents to an index. OpenSearch creates it with one shard and a dynamic mapping.
+func load(c servetest.Client, index string, documents []string) {
+	c.T.Helper()
+	const action = "{\"index\":{}}\n"
+	body := action + strings.Join(documents, "\n"+action) + "\n"
+	c.Post("/"+index+"/_bulk?refresh=true", body, "Content-Type", "application/x-ndjson").
+		Want(200).WantText(`"errors":false`)
+}
+
 // runSearch runs a search, which is a JSON body or the text of a query_string. It also returns the
 // response if the search is rejected.
 func runSearch(c servetest.Client, index, search string) (o outcome, rejection string) {
@@ -98,7 +107,11 @@ func readLines(t *testing.T, name string) []string {
 
 // TestRecorded compares our results with the results that were recorded from a real OpenSearch.
 func TestRecorded(t *testing.T) {
-	c := open(t, recordedDocuments()...)
+	documents := recordedDocuments()
+	s := newStore(t, documents[:80]...)
+	testcheck.NoError(t, s.Compact(t.Context())) // so that there are lines in a split and in memory
+	c := newClient(t, s, "")
+	load(c, defaultIndex, documents[80:])
 	for _, line := range readLines(t, recordedFile) {
 		search, want, _ := strings.Cut(line, "\t")
 		got, rejection := runSearch(c, defaultIndex, search)

@@ -44,10 +44,11 @@ type searchBody struct {
 
 // A search is a parsed search request.
 type search struct {
-	start        time.Time
-	condition    *condition
-	aggregations []*aggregation
-	typeChecks   []typeCheck
+	start         time.Time
+	condition     *condition
+	aggregations  []*aggregation
+	typeChecks    []typeCheck
+	scannedFields []string // names and patterns of the fields that counting and aggregating read
 
 	size, from int
 	sortKeys   []sortKey
@@ -112,9 +113,12 @@ func (s *search) parseQueryAndAggregations(indices string, body *searchBody) err
 		}
 		s.condition = allOf(s.condition, c)
 	}
-	p.span = s.condition.span
+	if s.condition.exact {
+		p.fieldNames = nil // the store evaluates the query
+	}
 	s.aggregations, err = p.parseAggregations(firstPresent(body.Aggs, body.Aggregations), 0)
 	s.typeChecks = p.typeChecks
+	s.scannedFields = p.fieldNames
 	return err
 }
 

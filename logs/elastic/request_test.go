@@ -3,6 +3,7 @@ package elastic
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"fmt"
 	"net/url"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
 	"dongne/logs/api"
+	"dongne/logs/store"
 )
 
 // TestPagination checks that search_after returns each line once, although many have the same time.
@@ -95,12 +97,16 @@ func TestIndices(t *testing.T) {
 // TestFieldNames covers the fields that the generated documents lack.
 func TestFieldNames(t *testing.T) {
 	c := open(t,
-		`{"n":1,"search":{"keyword":"Red bike"},"seen":"2026-03-01T20:30:00+09:00"}`,
-		`{"n":2,"search":"bike","seen":"2026-02-01T00:00:00Z"}`)
+		`{"n":1,"search":{"keyword":"Red bike"},"seen":"2026-03-01T20:30:00+09:00","ts":3,"@timestamp":"2026-02-01T00:00:00Z"}`,
+		`{"n":2,"search":"bike","@timestamp":"2026-02-02T00:00:00Z","ts":70,"seen":"2026-02-01T00:00:00Z"}`)
 	for q, want := range map[string][]int{
 		`search.keyword:bike`:            {1, 2},
 		`search.keyword.keyword:Red\ b*`: {1},
 		`seen:[now-1h TO now]`:           {1},
+		`ts:>5`:                          {2},
+		`ts:3`:                           {1},
+		`ts:[2026-02-02 TO *]`:           {2},
+		`n:(1 OR unknown)`:               {1},
 		`seen:2026-02-01`:                {2},
 	} {
 		got := postSearch(c, "/_search?sort=time&q="+url.QueryEscape(q), "").numbers()
@@ -178,7 +184,6 @@ func TestRejections(t *testing.T) {
 		{lucene(`>5`), "a range needs the name of one field"},
 		{lucene(`n:(1 2)`), "[n] has only numbers or booleans"},
 		{lucene(`time:[yesterday TO now]`), "failed to parse date field [yesterday]"},
-		{query(`{"range":{"time":{"gt":1,"time_zone":"+09:00"}}}`), "remove time_zone"},
 		{lucene(`n:1*`), "[n] has only numbers or booleans"},
 		{lucene(`time:20*`), "not supported on the field [time]"},
 		{lucene(strings.Repeat("a", maxPatternBytes+1) + "*"), "exceeds the limit of 1000 bytes"},
@@ -191,7 +196,6 @@ func TestRejections(t *testing.T) {
 		{agg(`{"avg":{"field":"s"}}`), "needs numbers, but the field [s] has none"},
 		{agg(`{"avg":{"field":"n"},"aggs":{"b":{"avg":{"field":"n"}}}}`), "cannot accept sub-agg"},
 		{histogram(`"calendar_interval":"decade"`), "want a fixed_interval"},
-		{histogram(`"fixed_interval":"1d","time_zone":"Europe/Paris"`), "in the time zone [Europe/"},
 		{histogram(`"fixed_interval":"1ms","extended_bounds":{"min":0}`), "too many buckets"},
 	} {
 		response := servetest.Decode[errorResponse](c.Post("/_search", test.body).Want(400))
@@ -223,6 +227,43 @@ func TestAggregationMemoryLimit(t *testing.T) {
 	c := open(t, `{"a":[`+strings.Join(values, ",")+`]}`)
 	const pairs = `{"aggs":{"a":{"terms":{"field":"a"},"aggs":{"b":{"terms":{"field":"a"}}}}}}`
 	c.Post("/_search", pairs).Want(400).WantText("the aggregations need more than 64 MiB")
+}
+
+// incompleteStore reports a coverage instead of the real one.
+type incompleteStore struct {
+	*store.Store
+	coverage store.Coverage
+}
+
+func (s incompleteStore) Search(context.Context, store.Search) (store.Found, error) {
+	return store.Found{Coverage: s.coverage}, nil
+}
+
+func (s incompleteStore) Aggregate(context.Context, store.Aggregation) (store.Aggregated, error) {
+	return store.Aggregated{Coverage: s.coverage}, nil
+}
+
+func (s incompleteStore) ScanValues(
+	context.Context, store.Scan, func() func([]int64, []byte) error,
+) (store.Coverage, error) {
+	return s.coverage, nil
+}
+
+// TestIncompleteCoverage checks that a search fails instead of returning a partial result.
+func TestIncompleteCoverage(t *testing.T) {
+	for want, coverage := range map[string]store.Coverage{
+		"exceeded its time limit": {},
+		"split s1 is unreadable":  {Failed: []store.Failure{{Split: "s1", Reason: "damaged"}}},
+	} {
+		c := serveRoutes(t, Routes(incompleteStore{coverage: coverage}), "")
+		for _, body := range []string{
+			`{"track_total_hits":false}`, `{"size":0}`, `{"size":0,"aggs":{"a":{"terms":{"field":"a"}}}}`,
+		} {
+			c.Post("/_search", body).Want(503).WantText(want)
+			c.Post("/_msearch", "{}\n"+body).WantText(want, `"status":503`)
+		}
+		c.Get("/_count").Want(503).WantText(want)
+	}
 }
 
 func TestCount(t *testing.T) {

@@ -3,6 +3,7 @@ package elastic
 import (
 	"bufio"
 	"fmt"
+	"net/http"
 
 	"dongne/logs/api"
 	"dongne/logs/record"
@@ -12,7 +13,7 @@ import (
 // A result is the result of a search. Its exported fields are the start of the response.
 type result struct {
 	Took         int64          `json:"took"`
-	TimedOut     bool           `json:"timed_out"`
+	TimedOut     bool           `json:"timed_out"` // always false
 	Shards       shards         `json:"_shards"`
 	Aggregations map[string]any `json:"aggregations,omitempty"`
 	Status       int            `json:"status,omitempty"` // only in _msearch
@@ -25,35 +26,25 @@ type result struct {
 
 // shards reports the store's coverage. Each split is a shard, and so are the lines in memory.
 type shards struct {
-	Total      int            `json:"total"`
-	Successful int            `json:"successful"`
-	Skipped    int            `json:"skipped"`
-	Failed     int            `json:"failed"`
-	Failures   []shardFailure `json:"failures,omitempty"`
+	Total      int `json:"total"`
+	Successful int `json:"successful"`
+	Skipped    int `json:"skipped"`
+	Failed     int `json:"failed"` // always 0
 }
 
-type shardFailure struct {
-	Shard  string `json:"shard"`
-	Index  string `json:"index"`
-	Reason cause  `json:"reason"`
-}
-
-// addCoverage records the coverage of one store query. The result reports the worst one.
-func (r *result) addCoverage(c store.Coverage) {
-	r.TimedOut = r.TimedOut || !c.Complete && len(c.Failed) == 0
-	if r.Shards.Total > 0 && len(c.Failed) <= r.Shards.Failed {
-		return
+// checkCoverage records the coverage of a store query, and fails if any lines were skipped.
+// OpenSearch would mark the result as partial, but clients such as Grafana ignore that.
+func (r *result) checkCoverage(c store.Coverage) error {
+	if len(c.Failed) > 0 {
+		reason := fmt.Sprintf("split %s is unreadable: %s; use /search to get the remaining lines",
+			c.Failed[0].Split, c.Failed[0].Reason)
+		return &requestError{http.StatusServiceUnavailable, "search_phase_execution_exception", reason}
 	}
-	r.Shards = shards{
-		Total:      c.Splits + 1,
-		Successful: c.Splits + 1 - len(c.Failed),
-		Skipped:    c.Pruned,
-		Failed:     len(c.Failed),
+	if !c.Complete {
+		return errTimeout
 	}
-	for _, f := range c.Failed {
-		failure := shardFailure{f.Split, defaultIndex, cause{"split_unreadable", f.Reason}}
-		r.Shards.Failures = append(r.Shards.Failures, failure)
-	}
+	r.Shards = shards{Total: c.Splits + 1, Successful: c.Splits + 1, Skipped: c.Pruned}
+	return nil
 }
 
 // write writes the response. It does not use encoding/json for hits, which would reformat the lines.

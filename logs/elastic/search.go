@@ -1,10 +1,12 @@
 package elastic
 
 import (
+	"cmp"
 	"context"
-	"math"
+	"slices"
 	"sync"
 
+	"dongne/logs/line"
 	"dongne/logs/query"
 	"dongne/logs/store"
 )
@@ -12,7 +14,7 @@ import (
 // run runs a search. If it succeeds, the caller must release the result.
 func (h *handlers) run(ctx context.Context, s *search) (*result, error) {
 	r := &result{search: s}
-	err := h.checkTypes(ctx, s)
+	err := h.checkTypes(ctx, r)
 	if err == nil {
 		err = h.findHits(ctx, r)
 	}
@@ -39,11 +41,12 @@ func storeQuery(candidates *query.Node, within span) (q *query.Query, from, to i
 }
 
 // checkTypes fails if, in the search's time range, a field has only values of the wrong types.
-func (h *handlers) checkTypes(ctx context.Context, s *search) error {
+func (h *handlers) checkTypes(ctx context.Context, r *result) error {
+	s := r.search
 	hasLine := func(candidates *query.Node) (bool, error) {
 		q, from, to := storeQuery(candidates, s.condition.span)
 		found, err := h.engine.Search(ctx, store.Search{Query: q, From: from, To: to, Limit: 1})
-		return len(found.Hits) > 0, err
+		return len(found.Hits) > 0, cmp.Or(err, r.checkCoverage(found.Coverage))
 	}
 	for _, check := range s.typeChecks {
 		passes, err := hasLine(check.selectLines(true))
@@ -79,7 +82,7 @@ func (h *handlers) findHits(ctx context.Context, r *result) error {
 	for s.size > 0 && len(r.hits) < s.from+s.size { // the store shortens pages of long lines
 		q.Limit = s.from + s.size - len(r.hits)
 		found, err := h.engine.Search(ctx, q)
-		if err != nil {
+		if err := cmp.Or(err, r.checkCoverage(found.Coverage)); err != nil {
 			return err
 		}
 		bytes := store.LineBytes(found.Hits)
@@ -88,9 +91,8 @@ func (h *handlers) findHits(ctx context.Context, r *result) error {
 			return store.ErrAsked
 		}
 		r.hits = append(r.hits, found.Hits...)
-		r.addCoverage(found.Coverage)
 		q.Cursor = found.Next
-		if q.Cursor == "" || !found.Coverage.Complete {
+		if q.Cursor == "" {
 			break
 		}
 	}
@@ -116,73 +118,49 @@ func acceptLine(c *condition) func(time int64, raw []byte) bool {
 // aggregate adds the total and the aggregations to a result.
 func (h *handlers) aggregate(ctx context.Context, r *result) error {
 	s := r.search
+	q, from, to := storeQuery(s.condition.candidates, s.condition.span)
+	if s.condition.exact && len(s.aggregations) == 0 { // the store can count without reading lines
+		counted, err := h.engine.Aggregate(ctx, store.Aggregation{Query: q, From: from, To: to})
+		r.total = counted.Total
+		return cmp.Or(err, r.checkCoverage(counted.Coverage))
+	}
 	state := &aggregationState{typedKeys: s.typedKeys}
 	root := state.newBucket(s.aggregations, 0)
-	fill := h.scanDocuments
-	if s.condition.exact && needsOnlyCounts(s.aggregations) {
-		fill = h.countLines
+	// The workers decode and test lines in parallel. They share the buckets, so that memory does not
+	// grow with the number of workers.
+	var mu sync.Mutex
+	newVisitor := func() func([]int64, []byte) error {
+		d := new(document)
+		return func(times []int64, raw []byte) error {
+			d.load(times[0], raw)
+			if !s.condition.exact {
+				times = s.condition.matchingTimes(d, times)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			root.collect(d, times, state)
+			return state.err
+		}
 	}
-	coverage, err := fill(ctx, s.condition, root, state)
-	if err != nil {
+	scan := store.Scan{Query: q, From: from, To: to, Needed: s.neededValues}
+	coverage, err := h.engine.ScanValues(ctx, scan, newVisitor)
+	if err := cmp.Or(err, r.checkCoverage(coverage)); err != nil {
 		return err
 	}
-	r.addCoverage(coverage)
 	r.total = root.count
 	r.Aggregations = root.addResults(map[string]any{}, state)
 	return state.err
 }
 
-// scanDocuments adds every matching document to a bucket. The workers decode and test lines in
-// parallel, and share the buckets, so memory does not grow with the number of workers.
-func (h *handlers) scanDocuments(
-	ctx context.Context, c *condition, root *bucket, state *aggregationState,
-) (store.Coverage, error) {
-	var mu sync.Mutex
-	newVisitor := func() func(int64, []byte) error {
-		d := new(document)
-		return func(time int64, raw []byte) error {
-			d.load(time, raw)
-			if !c.matches(d) {
-				return nil
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			root.collect(d, state)
-			return state.err
-		}
+// neededValues reports for each value of a line whether aggregate reads it. The store leaves the
+// other values blank, so most lines become identical and are decoded only once.
+func (s *search) neededValues(raw []byte) (needed []bool, level bool) {
+	cells, _ := line.Scan(raw, nil) // the store accepts only valid lines
+	needed = make([]bool, len(cells))
+	for i, path := range line.Paths(raw, cells) {
+		needed[i] = path == indexField || slices.ContainsFunc(s.scannedFields, func(name string) bool {
+			return matchStars(name, path) || matchStars(name, path+keywordSuffix)
+		})
 	}
-	q, from, to := storeQuery(c.candidates, c.span)
-	return h.engine.Scan(ctx, store.Scan{Query: q, From: from, To: to}, newVisitor)
-}
-
-// needsOnlyCounts reports whether countLines can compute the aggregations. That is the case without
-// any, and for one date_histogram of equal intervals with nothing in it.
-func needsOnlyCounts(aggregations []*aggregation) bool {
-	if len(aggregations) != 1 {
-		return len(aggregations) == 0
-	}
-	h, ok := aggregations[0].definition.(*histogram)
-	return ok && h.unit == 0 && len(h.subs) == 0
-}
-
-// countLines is the fast form of scanDocuments for an exact condition. The store counts the lines
-// without reading them.
-func (h *handlers) countLines(
-	ctx context.Context, c *condition, root *bucket, state *aggregationState,
-) (store.Coverage, error) {
-	q := store.Aggregation{Limit: math.MaxInt}
-	q.Query, q.From, q.To = storeQuery(c.candidates, c.span)
-	if len(root.collectors) == 0 {
-		counted, err := h.engine.Aggregate(ctx, q)
-		root.count = counted.Total
-		return counted.Coverage, err
-	}
-	histogram := root.collectors[0].(*histogramCollector)
-	q.Interval, q.Origin = histogram.interval, histogram.origin
-	counted, err := h.engine.Aggregate(ctx, q)
-	root.count = counted.Total
-	for _, group := range counted.Groups {
-		histogram.bucketAt(group.Time, state).count = group.Count
-	}
-	return counted.Coverage, err
+	return needed, false
 }

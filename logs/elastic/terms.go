@@ -57,7 +57,7 @@ type termOrder struct {
 	descending bool
 }
 
-func parseTermsAggregation(raw json.RawMessage, subs []*aggregation) (*terms, error) {
+func (p *parser) parseTermsAggregation(raw json.RawMessage, subs []*aggregation) (*terms, error) {
 	options := struct {
 		Field          string
 		Size           json.Number
@@ -70,7 +70,7 @@ func parseTermsAggregation(raw json.RawMessage, subs []*aggregation) (*terms, er
 		CollectMode   any `json:"collect_mode"`
 		ExecutionHint any `json:"execution_hint"`
 	}{Size: json.Number(strconv.Itoa(defaultSize)), MinDocCount: "1"}
-	err := cmp.Or(decode(raw, &options, "terms"), checkAggregatedField("terms", options.Field))
+	err := cmp.Or(decode(raw, &options, "terms"), p.useField("terms", options.Field))
 	if err != nil {
 		return nil, err
 	}
@@ -82,9 +82,9 @@ func parseTermsAggregation(raw json.RawMessage, subs []*aggregation) (*terms, er
 	if err != nil || t.size < 1 {
 		return nil, illegalArgument("[size] must be a positive integer. Found [%s]", options.Size)
 	}
-	t.minDocCount, err = options.MinDocCount.Int64()
+	t.minDocCount, err = parseMinDocCount(options.MinDocCount)
 	if err != nil {
-		return nil, illegalArgument("[min_doc_count] must be an integer. Found [%s]", options.MinDocCount)
+		return nil, err
 	}
 	if !isAbsent(options.Missing) {
 		text, err := decodeScalar(options.Missing, "missing")
@@ -162,19 +162,21 @@ type termBucket struct {
 	lastDocument int64 // so that a document counts once, even if an array repeats the value
 }
 
-func (c *termsCollector) collect(d *document, state *aggregationState) {
+func (c *termsCollector) collect(d *document, times []int64, state *aggregationState) {
 	c.documents++
 	c.values = d.appendFieldValues(c.values[:0], c.field)
 	if len(c.values) == 0 && c.missing != nil {
-		c.collectKey(*c.missing, d, state)
+		c.collectKey(*c.missing, d, times, state)
 	}
 	for _, v := range c.values {
-		c.collectKey(keyOf(v), d, state)
+		c.collectKey(keyOf(v), d, times, state)
 	}
 	clear(c.values) // they refer to the entire line
 }
 
-func (c *termsCollector) collectKey(key termKey, d *document, state *aggregationState) {
+func (c *termsCollector) collectKey(
+	key termKey, d *document, times []int64, state *aggregationState,
+) {
 	b := c.buckets[key]
 	if b == nil {
 		key.text = strings.Clone(key.text)
@@ -183,7 +185,7 @@ func (c *termsCollector) collectKey(key termKey, d *document, state *aggregation
 	}
 	if b.lastDocument != c.documents {
 		b.lastDocument = c.documents
-		b.collect(d, state)
+		b.collect(d, times, state)
 	}
 }
 
