@@ -60,7 +60,7 @@ func gatherPanels(ctx context.Context, seed uint64, lines int) (*dataset, error)
 	return d, d.learn(ctx)
 }
 
-// dashboards compares the CPU time of LogQL queries with that of their equivalents in VictoriaLogs.
+// dashboards compares the CPU time of LogQL queries and their equivalents in VictoriaLogs.
 func (b *benchmark) dashboards(ctx context.Context) error {
 	d, err := gatherPanels(ctx, b.seed, b.lines)
 	if err != nil {

@@ -26,8 +26,8 @@ func Contains(path, text string) *Node {
 	return newTerm(Leaf{Path: path, test: contains, low: bound{text: text}})
 }
 
-// Satisfies returns a term that matches the values for which accept returns true. Its arguments
-// are those of [Leaf.Match], and it is not called for [] and {}. It must be deterministic and safe
+// Satisfies returns a term that matches the values for which accept returns true. It has the same
+// arguments as [Leaf.Match], and is not called for [] and {}. It must be deterministic and safe
 // for concurrent use, and must not retain plain.
 func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Node {
 	return newTerm(Leaf{Path: path, test: satisfies, accept: accept})
