@@ -112,9 +112,12 @@ func (t *Table) fits(text []byte, clock line.Clock) bool {
 		}
 		rows++
 		cells := t.cells(record, len(t.columns))
+		if len(cells) != len(t.columns) {
+			continue
+		}
 		_, ns, _ := t.time(cells, clock)
 		hasTime := ns != 0 || t.AmbiguousTime(record, clock) != nil
-		if hasTime && len(cells) == len(t.columns) && !splitsFraction(record, cells[0], clock) {
+		if hasTime && !splitsFraction(record, cells[0], clock) {
 			good++
 		}
 	}

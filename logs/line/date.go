@@ -1,5 +1,7 @@
 package line
 
+import "slices"
+
 // Leading returns the timestamp that text starts with. A timestamp has a date and a time of day:
 //
 //	[weekday] date [AM|PM] time [AM|PM] [zone] [year]
@@ -7,11 +9,11 @@ package line
 // The date has numbers or an English month name, in any common order, and may lack the year. A date
 // or a time of day alone is not a timestamp, because it could be a version or a duration.
 func (clock Clock) Leading(text []byte) (Timestamp, bool) {
-	s := dateScanner{timeScanner: timeScanner{text: text}}
-	if s.readName(weekdayNames, new(int)) {
-		s.skipAny(", ", " ")
+	if !mayStartDate(text) {
+		return Timestamp{}, false
 	}
-	if !s.readDate() || !s.readTimeOfDay() {
+	s := dateScanner{timeScanner: timeScanner{text: text}}
+	if !s.readISO() && !s.readDateAndTime() {
 		return Timestamp{}, false
 	}
 	s.readSuffix(clock.Zone)
@@ -28,12 +30,50 @@ func (clock Clock) Leading(text []byte) (Timestamp, bool) {
 	return Timestamp{End: s.at, Time: ns}, ok
 }
 
+// nameStarts has a bit for the second letter of each month and weekday, indexed by its first letter.
+var nameStarts = func() (table [26]uint32) {
+	for _, name := range slices.Concat(monthNames, weekdayNames) {
+		table[name[0]-'a'] |= 1 << (name[1] - 'a')
+	}
+	return table
+}()
+
+// mayStartDate is a cheap test that is false for most words.
+func mayStartDate(text []byte) bool {
+	if len(text) < 2 {
+		return false
+	}
+	first, second := (text[0]|0x20)-'a', (text[1]|0x20)-'a'
+	return isDigit(text[0]) || first < 26 && nameStarts[first]>>second&1 == 1
+}
+
 // dateScanner detects the layout of a timestamp. After a method fails, the scanner is not usable.
 type dateScanner struct {
 	timeScanner
 	compact      bool // the date has no separators
 	hasMonthName bool
 	ambiguous    bool // the date is a placeholder, because its order is unknown
+}
+
+func (s *dateScanner) readDateAndTime() bool {
+	if s.readName(weekdayNames, new(int)) {
+		s.skipAny(", ", " ")
+	}
+	return s.readDate() && s.readTimeOfDay()
+}
+
+// readISO is a faster readDateAndTime for the most common layout, 2006-01-02 15:04:05. If it fails,
+// the scanner is unchanged.
+func (s *dateScanner) readISO() bool {
+	m, ok := parseISO(s.text)
+	if !ok {
+		return false
+	}
+	s.moment, s.at = m, isoBytes
+	if !s.readFraction() {
+		s.readMilliseconds()
+	}
+	return true
 }
 
 func (s *dateScanner) readDate() bool {

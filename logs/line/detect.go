@@ -150,19 +150,23 @@ func IsExceptionName(name []byte) bool {
 // measureField returns the length of the text before the next space, separator or bracket.
 func measureField(text []byte) int {
 	for i, c := range text {
-		switch c {
-		case ' ', '\t', '|', ',', '[', ']', '(', ')', '{', '}', '<', '>':
+		if endsField[c] {
 			return i
 		}
 	}
 	return len(text)
 }
 
+var endsField = [256]bool{
+	' ': true, '\t': true, '|': true, ',': true,
+	'[': true, ']': true, '(': true, ')': true, '{': true, '}': true, '<': true, '>': true,
+}
+
 // measureTimeKey returns the length of a prefix such as time=" in a field, or 0 if it has none.
 func measureTimeKey(field []byte) int {
-	key, value, found := bytes.Cut(field, []byte("="))
-	if !found || !slices.Contains(TimeFields, string(key)) {
+	equals := bytes.IndexByte(field, '=')
+	if equals < 0 || !slices.Contains(TimeFields, string(field[:equals])) {
 		return 0
 	}
-	return len(field) - len(bytes.TrimPrefix(value, []byte(`"`)))
+	return len(field) - len(bytes.TrimPrefix(field[equals+1:], []byte(`"`)))
 }

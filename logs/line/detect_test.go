@@ -82,6 +82,25 @@ func TestFind(t *testing.T) {
 	}
 }
 
+// TestReadISO compares the fast path with the general scanner.
+func TestReadISO(t *testing.T) {
+	const valid = "2026-03-04 09:00:01.5"
+	for i := range len(valid) {
+		for _, c := range []byte("09T :-.,x") {
+			text := []byte(valid)
+			text[i] = c
+			fast := dateScanner{timeScanner: timeScanner{text: text}}
+			general := fast
+			if !fast.readISO() {
+				continue
+			}
+			if !general.readDateAndTime() || fast.moment != general.moment || fast.at != general.at {
+				t.Errorf("%s: got %+v, want %+v", text, fast, general)
+			}
+		}
+	}
+}
+
 func TestLayout(t *testing.T) {
 	for _, test := range []struct{ layout, text, want string }{
 		{"%d/%m/%Y %H:%M:%S", "03/04/2026 09:00:01 x", "04-03 09:00:01"},

@@ -149,18 +149,28 @@ func number(text []byte) int {
 	return n
 }
 
+const isoBytes = len("2006-01-02T15:04:05")
+
+// parseISO parses the first isoBytes of text as a date and a time, separated by T or a space.
+func parseISO(text []byte) (m moment, ok bool) {
+	if len(text) < isoBytes || text[4] != '-' || text[7] != '-' || text[10] != 'T' && text[10] != ' ' ||
+		text[13] != ':' || text[16] != ':' {
+		return m, false
+	}
+	m.year, m.month, m.day = number(text[:4]), number(text[5:7]), number(text[8:10])
+	m.hour, m.minute, m.second = number(text[11:13]), number(text[14:16]), number(text[17:19])
+	return m, m.year > 0 && min(m.month, m.day, m.hour, m.minute, m.second) >= 0
+}
+
 // parseRFC3339 is a faster way to parse the most common timestamps, which have an offset or Z.
 func parseRFC3339(text []byte) (int64, bool) {
-	const seconds = len("2006-01-02T15:04:05")
-	if len(text) <= seconds || text[4] != '-' || text[7] != '-' || text[10] != 'T' ||
-		text[13] != ':' || text[16] != ':' {
+	m, ok := parseISO(text)
+	if !ok {
 		return 0, false
 	}
-	s := timeScanner{text: text, at: seconds}
-	s.year, s.month, s.day = number(text[:4]), number(text[5:7]), number(text[8:10])
-	s.hour, s.minute, s.second = number(text[11:13]), number(text[14:16]), number(text[17:19])
+	s := timeScanner{moment: m, text: text, at: isoBytes}
 	s.readFraction()
-	if !s.skip("Z") && !s.readOffset() || s.at < len(text) || min(s.hour, s.minute, s.second) < 0 {
+	if !s.skip("Z") && !s.readOffset() || s.at < len(text) {
 		return 0, false
 	}
 	return s.unixNano(Clock{})
