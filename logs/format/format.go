@@ -170,6 +170,9 @@ func (f *format) mayMatch(text []byte) bool {
 	if len(text) == 0 || f.firstBytes != "" && strings.IndexByte(f.firstBytes, text[0]) < 0 {
 		return false
 	}
+	if f.check != nil && !f.check(text) {
+		return false
+	}
 	return f.contains == "" || bytes.Contains(text, []byte(f.contains))
 }
 

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"regexp"
 	"strings"
 
@@ -9,8 +10,9 @@ import (
 
 type format struct {
 	name       string
-	firstBytes string // a line starts with one of these bytes, unless it is ""
-	contains   string // a line contains this text
+	firstBytes string            // a line starts with one of these bytes, unless it is ""
+	contains   string            // a line contains this text
+	check      func([]byte) bool // a line passes this test, unless it is nil
 	pattern    *regexp.Regexp
 	layout     *line.Layout // of the time, if it cannot be detected
 }
@@ -54,7 +56,7 @@ var formats = []format{
 			`(?P<pid>\S+) (?P<message_id>\S+) (?:-|(?P<data>\[(?:[^"\]]|"` + quotedText + `")*\]))`),
 	},
 	{ // RFC 3164, section 4.1
-		name: "syslog", firstBytes: "<" + monthInitials,
+		name: "syslog", firstBytes: "<" + monthInitials, contains: ": ",
 		pattern: regexp.MustCompile(`^(?:` + priority + `)?` + syslogTime + ` (?P<host>\S*[^\s:\]]) ` +
 			`(?P<service>[^\s:\[(]+)(?:\([^)]*\))?(?:\[(?P<pid>\d+)\])?: `),
 	},
@@ -69,7 +71,7 @@ var formats = []format{
 			`(?P<service>[^\s:\[]+)(?:\[(?P<pid>\d+)\]:|:) `),
 	},
 	{
-		name: "klog", firstBytes: "IWEF", layout: line.MustParseLayout("%m%d %T"),
+		name: "klog", firstBytes: "IWEF", contains: "]", layout: line.MustParseLayout("%m%d %T"),
 		pattern: regexp.MustCompile(`^(?P<level>[IWEF])(?P<time>\d{4} \d\d:\d\d:\d\d\.\d+) +` +
 			`(?P<pid>\d+) (?P<source>[^\s\]]+:\d+)\]`),
 	},
@@ -105,18 +107,27 @@ var formats = []format{
 		pattern: regexp.MustCompile(`^(?:- )?(?P<time>1\d{9}(?:\.\d+)?)[ \t]`),
 	},
 	{ // supercomputers, whose alerts have a category in place of the "-"
-		name: "epoch", firstBytes: "ABCDEFGHIJKLMNOPQRSTUVWXYZ", contains: " 1",
+		name: "epoch", firstBytes: "ABCDEFGHIJKLMNOPQRSTUVWXYZ", check: startsWithCapitalsOrDigits,
 		pattern: regexp.MustCompile(`^[A-Z_]+ (?P<time>1\d{9}) \d{4}\.\d\d\.\d\d `),
 	},
 	{
-		name: "python", firstBytes: digits + "DIWEC",
+		name: "python", firstBytes: digits + "DIWEC", check: startsWithCapitalsOrDigits,
 		pattern: regexp.MustCompile(`^(?:(?P<time>` + isoTime + `) - (?P<logger>[\w.]+) - )?` +
 			`(?P<level>DEBUG|INFO|WARNING|ERROR|CRITICAL)(?: - |:(?P<logger>[\w.]+):)`),
 	},
 	{
-		name: "logfmt", contains: "=",
+		name: "logfmt", check: startsWithPair,
 		pattern: regexp.MustCompile(`^(?:[A-Za-z_][\w.@/-]*=(?:"` + quotedText + `"|[^\s"]*)(?: +|$)){2,}`),
 	},
+}
+
+// startsWithCapitalsOrDigits tells a level or a year from a capitalized word.
+func startsWithCapitalsOrDigits(text []byte) bool { return len(text) > 1 && text[1] < 'a' }
+
+// startsWithPair reports whether the first word of text has an equals sign.
+func startsWithPair(text []byte) bool {
+	first, _, _ := bytes.Cut(text, []byte(" "))
+	return bytes.IndexByte(first, '=') >= 0
 }
 
 // formatsByFirstByte lists the formats that a line may have, given its first byte.

@@ -47,8 +47,7 @@ func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte
 
 // isUntimedLogfmt reports whether a line starts with name=value and has no name for a time.
 func isUntimedLogfmt(text []byte) bool {
-	first, _, _ := bytes.Cut(text, []byte(" "))
-	if bytes.IndexByte(first, '=') < 0 {
+	if !startsWithPair(text) {
 		return false
 	}
 	for _, name := range line.TimeFields {
