@@ -50,9 +50,20 @@ func TestEmptyBatchChecksKey(t *testing.T) {
 	client := start(t)
 	client.Post("/ingest", "text", "Idempotency-Key", "used").Want(200)
 	client.Post("/ingest", "", "Idempotency-Key", "used").Want(422)
-	for range 2 {
-		client.Post("/ingest", "", "Idempotency-Key", "unused").Want(400)
-	}
+	client.Post("/ingest", "", "Idempotency-Key", "unused").Want(400)
+	client.Post("/ingest", "text", "Idempotency-Key", "unused").Want(200)
+	client.Get("/aggregate?q=*").WantText(`"total":2`)
+}
+
+// TestCommandKeyIsAlwaysReplayed covers a batch that an earlier ingest command repeats after the
+// service was upgraded. The label stands in for the new release's different records.
+func TestCommandKeyIsAlwaysReplayed(t *testing.T) {
+	client := start(t)
+	key := "cli:" + strings.Repeat("0f", 32)
+	client.Post("/ingest", "text", "Idempotency-Key", key).Want(200)
+	client.Post("/ingest?label=a=b", "text", "Idempotency-Key", key).
+		Want(200).WantText(`"duplicates":1`)
+	client.Post("/ingest", "", "Idempotency-Key", key).Want(422)
 	client.Get("/aggregate?q=*").WantText(`"total":1`)
 }
 

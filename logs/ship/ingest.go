@@ -54,6 +54,9 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		ambiguousTime = b.parse(body)
 	}
 	appended, err := h.storeBatch(r, b, "")
+	if errors.Is(err, store.ErrKeyReused) && len(body) > 0 && hasCommandKey(r) {
+		appended, err = store.Appended{Replayed: true}, nil
+	}
 	if err != nil {
 		return err
 	}
@@ -73,6 +76,15 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 		response.Duplicates = response.Accepted
 	}
 	return serve.JSON(w, http.StatusOK, response)
+}
+
+// commandKey matches the idempotency keys of the ingest command.
+var commandKey = regexp.MustCompile(`^cli:[0-9a-f]{64}$`)
+
+// hasCommandKey reports whether the ingest command sent a request. Its keys are hashes of the body,
+// so a known key means a retry, even if an earlier release built other records from that body.
+func hasCommandKey(r *http.Request) bool {
+	return commandKey.MatchString(r.Header.Get("Idempotency-Key"))
 }
 
 // parse adds the events of a body that is not a table. It returns a warning about the first

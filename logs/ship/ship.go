@@ -145,8 +145,8 @@ func (h *handlers) storeBatch(r *http.Request, b *batch, bodyKey string) (store.
 		return store.Appended{}, err
 	}
 	if given != "" && b.body.Len() == 0 {
-		// An empty body uses its key like any other, so that a client can ask whether a key was used
-		// for lines. The store skips an old entry.
+		// With an empty body, a client checks whether a key was used. The store skips an old entry,
+		// and does not remember its key.
 		return h.store.Append(r.Context(), given, []store.Entry{{Old: true}})
 	}
 	if b.err != nil || len(b.entries) == 0 {

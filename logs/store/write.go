@@ -134,6 +134,9 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 				}
 				continue
 			}
+			if !slices.ContainsFunc(r.entries, func(e Entry) bool { return !e.Old }) {
+				continue // a batch that stores nothing does not use up its key
+			}
 			ids, pending[key.id] = append(ids, key), key.sum
 		}
 		r.first = s.next + uint64(lines)
