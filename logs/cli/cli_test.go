@@ -68,11 +68,11 @@ func (s *service) ingest(w http.ResponseWriter, r *http.Request) {
 	if s.keys == nil {
 		s.keys = map[string]storedBatch{}
 	}
-	s.keys[key] = b
 	if len(body) == 0 {
 		http.Error(w, `{"code":"no-lines"}`, http.StatusBadRequest)
 		return
 	}
+	s.keys[key] = b
 	if !replayed {
 		s.batches = append(s.batches, b)
 	}

@@ -17,6 +17,8 @@ type content interface {
 	// read returns the text from start to end. It returns an error, such as io.EOF, if and only if
 	// it returns less than that.
 	read(start, end int64) ([]byte, error)
+	// size returns the length of the text.
+	size() (int64, error)
 	// consumed returns how many bytes of the input were needed for the text up to an offset.
 	consumed(offset int64) int64
 }
@@ -47,6 +49,8 @@ func (c plainContent) read(start, end int64) ([]byte, error) {
 	}
 	return text[:n], err
 }
+
+func (c plainContent) size() (int64, error) { return c.file.Size(), nil }
 
 func (c plainContent) consumed(offset int64) int64 { return offset }
 
@@ -104,6 +108,13 @@ func (c *streamContent) read(start, end int64) ([]byte, error) {
 		}
 	}
 	return c.buffer[:size], nil
+}
+
+func (c *streamContent) size() (int64, error) {
+	n, err := io.Copy(io.Discard, c.reader)
+	c.offset += int64(len(c.buffer)) + n
+	c.buffer = nil
+	return c.offset, err
 }
 
 func (c *streamContent) consumed(offset int64) int64 {

@@ -10,7 +10,8 @@ import (
 
 // A file is recognized by its contents, because rotation renames, copies and compresses it. Two
 // small files can have the same contents by chance, so until fingerprintBytes of a file were sent,
-// its name must fit too.
+// its name must fit too. Different files can start with the same header or banner, so a file counts
+// as a copy only if its end matches as well.
 
 // match is the result of comparing a file with a position.
 type match int
@@ -70,11 +71,11 @@ func (t *tracker) identify(f *file, text content) error {
 		if p.Start == "" || p.Done != f.stamp() { // avoids decompressing a finished file
 			result, err = compareText(p, text)
 		}
+		if err == nil && result != matchNone {
+			err = t.claim(f, text, p, result)
+		}
 		if err != nil {
 			return readError{err}
-		}
-		if result != matchNone {
-			t.claim(f, p, result)
 		}
 		if f.position != nil && p.end() >= fingerprintBytes {
 			p.Start = start // 69627d4 did not save it
@@ -121,29 +122,45 @@ func (t *tracker) findCandidates(f *file, start string) (candidates []*position)
 }
 
 // claim decides what it means that a file matches a position. The file continues from the position,
-// or is a copy with nothing new, or is a different file, in which case nothing changes.
-func (t *tracker) claim(f *file, p *position, result match) {
+// or is a copy with nothing new, or is a different file that only starts in the same way, in which
+// case nothing changes.
+func (t *tracker) claim(f *file, text content, p *position, result match) error {
 	name := printablePath(f.path)
 	rotated := name != p.File && isRotatedName(p.File, name)
-	if result == matchPartial {
-		if rotated { // the original grew between the copy and the truncation
+	original := findOriginal(f, p)
+	isCopy := false
+	if original != nil && (rotated || original.gone && name != p.File) {
+		end, err := findEnd(text)
+		if err != nil {
+			return err
+		}
+		isCopy = t.holds(original, end)
+	}
+	// This check comes second, because the original can be truncated during the comparison.
+	if original != nil && !t.holds(original, p) {
+		original = nil
+	}
+	switch {
+	case original == nil && result == matchFull:
+		t.resumeFile(f, p)
+	case original == nil:
+		// With copytruncate, the original can grow between the copy and the truncation.
+		modified := f.info.ModTime()
+		if rotated && !modified.Before(p.Since) && !modified.After(p.Modified) {
 			f.copyOf = p
 		}
-		return
-	}
-	original := t.findOriginal(f, p)
-	switch {
-	case original == nil:
-		t.resumeFile(f, p)
-	case original.gone && name == p.File && (p.Start != "" || f.info.Size() > original.info.Size()):
-		t.resumeFile(f, p) // a longer version has replaced the file, as with rsync
-	case rotated && (f.decoded || original.decoded || f.info.Size() <= original.info.Size()):
+	case isCopy:
 		f.copyOf = p // it takes over when the original is truncated or deleted
+	case original.gone && name == p.File && (p.Start != "" || f.info.Size() > original.info.Size()):
+		if t.startsWith(text, original) { // a new version has replaced the file, as with rsync
+			t.resumeFile(f, p)
+		}
 	}
+	return nil
 }
 
-// findOriginal returns the file other than f that has a position's text right now, or nil.
-func (t *tracker) findOriginal(f *file, p *position) *file {
+// findOriginal returns the file other than f that was last known to have a position's text, or nil.
+func findOriginal(f *file, p *position) *file {
 	original := file{path: p.File}
 	if p.holder != nil {
 		original = *p.holder
@@ -151,10 +168,33 @@ func (t *tracker) findOriginal(f *file, p *position) *file {
 		return nil
 	}
 	original.info = original.stat()
-	if original.info == nil || os.SameFile(original.info, f.info) || !t.holds(&original, p) {
+	if original.info == nil || os.SameFile(original.info, f.info) {
 		return nil
 	}
 	return &original
+}
+
+// findEnd returns a position at the end of a text, to compare other files with.
+func findEnd(text content) (*position, error) {
+	size, err := text.size()
+	if err != nil {
+		return nil, err
+	}
+	last, err := text.read(max(0, size-fingerprintBytes), size)
+	return &position{Sent: size, Before: hashBytes(last)}, err
+}
+
+// startsWith reports whether text has the last bytes of a file at the same offset.
+func (t *tracker) startsWith(text content, f *file) bool {
+	result := matchNone
+	t.withContent(f, func(prefix content) error {
+		end, err := findEnd(prefix)
+		if err == nil {
+			result, err = compareText(end, text)
+		}
+		return err
+	})
+	return result == matchFull
 }
 
 // resumeFile continues a file from a saved position, unless the flags ask to start again.
@@ -163,7 +203,7 @@ func (t *tracker) resumeFile(f *file, p *position) {
 		p.holder.superseded = p.holder.gone
 		t.release(p.holder)
 	}
-	fresh := t.newPosition(p.File)
+	fresh := t.newPosition(p.File, false)
 	if p.Since.IsZero() { // written by 69627d4
 		p.Since, p.Options = f.info.ModTime(), fresh.Options
 		p.dirty = true
@@ -197,13 +237,18 @@ func (t *tracker) isNewRotation(f *file) bool {
 
 // startFile creates the position of a new file.
 func (t *tracker) startFile(f *file) {
+	hasPredecessor := false // which may have started with the same lines
 	for _, p := range t.positions.near(f.label) {
-		if p.File == f.label && !p.Replaced && f.listed && !f.gone {
+		if p.File != f.label {
+			continue
+		}
+		hasPredecessor = true
+		if !p.Replaced && f.listed && !f.gone {
 			p.Replaced, p.dirty = true, true
 			t.replaced = append(t.replaced, p)
 		}
 	}
-	p := t.newPosition(f.label)
+	p := t.newPosition(f.label, hasPredecessor)
 	t.positions.add(p)
 	f.attach(p)
 }

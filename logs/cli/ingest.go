@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -30,6 +31,7 @@ type ingest struct {
 	labels               map[string]string // an empty value removes the label
 	follow, resend       bool
 	positionsDir         string
+	hostname             string
 
 	skipped int64 // lines that an earlier run sent
 
@@ -64,8 +66,8 @@ func ingestFiles(ctx context.Context, c *terminal.Command, args []string) (int, 
 
 // parseFlags validates the flags, and returns the other arguments.
 func (in *ingest) parseFlags(args []string) ([]string, error) {
-	host, _ := os.Hostname() // without a name, the label is omitted
-	in.labels = map[string]string{"host": host}
+	in.hostname, _ = os.Hostname() // without a name, the label is omitted
+	in.labels = map[string]string{"host": in.hostname}
 	flags := flag.NewFlagSet("ingest", flag.ContinueOnError)
 	flags.StringVar(&in.format, "format", "auto",
 		"format of lines that are not JSON: "+strings.Join(format.Names(), ", "))
@@ -167,11 +169,13 @@ func (in *ingest) charsetParameter() string {
 	return "; charset=" + in.encoding.String()
 }
 
-// newPosition returns the position at the start of a file. Without -f, its ID depends only on the
-// path and the labels, so that the service recognizes a repeated import even without a position.
-func (in *ingest) newPosition(path string) *position {
-	id := hashBytes([]byte(path + "\n" + in.labelQuery(path)))
-	if in.follow || in.resend || path == "" {
+// newPosition returns the position at the start of a file. Unless unique is set, its ID depends only
+// on the path, the labels and the machine, so that the service recognizes a repeated import even if
+// the position was lost.
+func (in *ingest) newPosition(path string, unique bool) *position {
+	host := cmp.Or(in.labels["host"], in.hostname)
+	id := hashBytes([]byte(host + "\n" + path + "\n" + in.labelQuery(path)))
+	if unique || in.resend {
 		id = rand.Text()
 	}
 	options := in.parseQuery(in.format) + in.charsetParameter()
@@ -188,7 +192,7 @@ func (in *ingest) sendInputs(ctx context.Context, files *fileSet, streams []stri
 	}
 	for _, name := range streams {
 		if err := in.sendStream(ctx, name); err != nil {
-			return fmt.Errorf("%w; %s ingested so far", err, lines(in.lines.Load()))
+			return fmt.Errorf("cannot send %q: %w; %s ingested so far", name, err, lines(in.lines.Load()))
 		}
 	}
 	return nil
@@ -209,7 +213,8 @@ func (in *ingest) sendStream(ctx context.Context, name string) error {
 	if err := text.start(source); err != nil {
 		return err
 	}
-	u := upload{ingest: in, name: label, text: text, position: in.newPosition(label), flush: flushAll}
+	u := upload{ingest: in, name: label, text: text, flush: flushAll}
+	u.position = in.newPosition(label, name == "-")
 	if name == "-" {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()

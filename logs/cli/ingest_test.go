@@ -124,22 +124,32 @@ func TestImportAgainOnRequest(t *testing.T) {
 func TestImportWithoutSavedPosition(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", firstEvent)
-	m.ingest("a.log")
+	m.follow(10, nil, "a.log")
 	m.positions = t.TempDir()
 	wantOutput(t, m.ingest("a.log"), "1 of which were already stored")
 	m.ingest("-positions", t.TempDir(), "-label", "host=other", "a.log")
 	m.wantBodies(firstEvent, firstEvent)
 }
 
-// TestImportAfter69627d4 uses the key that 69627d4 sent for a file with this text.
+// TestImportAfter69627d4 uses the keys that 69627d4 sent for files with these texts.
 func TestImportAfter69627d4(t *testing.T) {
-	const key = "cli:8f971f21aa5619ce77aa84e000a27e6192d1cfc70de4a914857caa43d1fd1341"
 	m := newMachine(t)
-	m.keys = map[string]storedBatch{key: {body: "one\ntwo\n"}}
+	m.keys = map[string]storedBatch{}
+	for _, hash := range []string{
+		"8f971f21aa5619ce77aa84e000a27e6192d1cfc70de4a914857caa43d1fd1341",
+		"fcbb3abb07e0980d69ed7eccd97d72c1be25027965c293f07b6c7043977f8d4d",
+		"c5add286dadc3c0bfa375aa054345203bbe3074bf1c6e79d7da203340a29c2c3",
+		"d24b60094a892b5f5fd263dc15d65a5bfe5af70bd8f1dd9ef35d0f6bde0ea9fa",
+		"218d42344aee5db35bed191b66e2fa1fc9035d142e74b258f6b09a22b7a5e934",
+	} {
+		m.keys["cli:"+hash] = storedBatch{body: "some lines"}
+	}
 	m.write("a.log", "one\ntwo\n")
-	wantOutput(t, m.ingest("a.log"), "2 of which were already stored")
+	m.write("b.log.gz", compress(strings.Repeat(errorLine+traceLines, 6000)))
+	m.write("c.csv", "time,n\n"+strings.Repeat("2026-03-04T09:00:01Z,1\n", 25000))
+	wantOutput(t, m.ingest("*"), "0 lines ingested", "Skipped 43,003 lines")
 	m.write("a.log", "three\n")
-	m.ingest("a.log")
+	m.ingest("*")
 	m.wantBodies("three\n")
 }
 

@@ -36,6 +36,7 @@ type position struct {
 	Start    string    `json:",omitempty"` // the hash of the first fingerprintBytes, once sent
 	Options  string    `json:",omitempty"` // the flags that affect parsing
 	Since    time.Time `json:",omitzero"`  // when the file was first found
+	Modified time.Time `json:",omitzero"`  // the file's modification time when it was last read
 	Done     string    `json:",omitempty"` // the file's size and time when all of it was sent
 	Skipping bool      `json:",omitempty"` // Sent is inside a line that is too long
 	Replaced bool      `json:",omitempty"` // a newer file was found at File

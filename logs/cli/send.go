@@ -97,8 +97,7 @@ func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, erro
 	case !ok:
 		return response, err
 	case isKeyReused(err):
-		// The key is a hash of the text, so the text was stored, with other labels or by another
-		// release of the service.
+		// The key is a hash of the text, so another release of the service has stored the text.
 		return ingestResponse{Accepted: b.lines, Duplicates: b.lines}, nil
 	case problem.Code == "no-lines" && strings.Contains(problem.Detail, "contains no lines"):
 		return ingestResponse{}, nil // such as a CSV header
@@ -107,19 +106,6 @@ func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, erro
 		return ingestResponse{Rejected: rejected, RejectedTotal: b.lines}, nil
 	}
 	return response, err
-}
-
-// isKeyTaken reports whether the service has recently stored lines under an idempotency key. It
-// asks with an empty batch, which stores nothing and conflicts only with a batch that had lines.
-func (in *ingest) isKeyTaken(ctx context.Context, key string) (bool, error) {
-	header := http.Header{"Idempotency-Key": {key}}
-	err := in.Insist(ctx, func() error {
-		return in.Ask(ctx, http.MethodPost, "/ingest", nil, header, nil)
-	})
-	if isPermanent(err) {
-		return isKeyReused(err), nil
-	}
-	return false, err
 }
 
 // isPermanent reports whether the service rejected a request, so that a retry would fail too.

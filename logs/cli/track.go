@@ -350,6 +350,7 @@ func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
 		return nil
 	}
 	u := upload{ingest: t.ingest, name: f.path, text: text, position: p, flush: t.chooseFlush(f)}
+	p.Modified = f.info.ModTime()
 	before := p.Sent
 	if err := u.run(ctx); err != nil {
 		return err

@@ -168,6 +168,65 @@ func TestSlowCopyTruncate(t *testing.T) {
 	}
 }
 
+// TestSameStart checks that files are not mistaken for copies because they start in the same way.
+func TestSameStart(t *testing.T) {
+	for name, banner := range map[string]string{
+		"short": "starting\n",
+		"long":  jsonLines("banner", 2*fingerprintBytes),
+	} {
+		t.Run(name+" import", func(t *testing.T) {
+			m := newMachine(t)
+			m.write("a.log.4.gz", compress(banner))
+			m.write("a.log.3.gz", compress(banner+"a long line\n"))
+			m.write("a.log.2", banner+"shorter\n")
+			m.write("a.log.1", banner+"last\n")
+			for range 2 {
+				m.ingest("a.log*")
+				m.forgetKeys()
+			}
+			m.wantLines(strings.Repeat(banner, 4) + "a long line\nshorter\nlast\n")
+		})
+		t.Run(name+" rotation", func(t *testing.T) {
+			m := newMachine(t)
+			m.write("a.log", banner)
+			m.ingest("a.log")
+			m.write("a.log", "a long line\n")
+			m.rename("a.log", "a.log.1")
+			m.write("a.log", banner+"an even longer line\n")
+			m.ingest("a.log")
+			m.forgetKeys()
+			m.remove("a.log")
+			m.rename("a.log.1", "a.log.2")
+			m.write("a.log.1", banner+"short\n")
+			m.write("a.log", banner+"last\n")
+			m.ingest("a.log")
+			m.wantLines(strings.Repeat(banner, 4) + "a long line\nan even longer line\nshort\nlast\n")
+		})
+		t.Run(name+" recreated", func(t *testing.T) {
+			m := newMachine(t)
+			m.write("a.log", banner)
+			m.follow(40, map[int]func(){8: func() {
+				m.write("a.log", "old\n")
+				m.remove("a.log")
+				m.write("a.log", banner+"new and longer\n")
+			}}, "a.log")
+			m.wantLines(banner + "old\n" + banner + "new and longer\n")
+		})
+	}
+}
+
+// TestCompressedUnderOtherName uses a name that is not known as the name of a rotated file.
+func TestCompressedUnderOtherName(t *testing.T) {
+	m := newMachine(t)
+	text := jsonLines("a", 2*fingerprintBytes)
+	m.write("a.log", text)
+	m.follow(300, map[int]func(){8: func() {
+		m.write("old_a.gz", compress(text))
+		m.remove("a.log")
+	}}, "*")
+	m.wantLines(text)
+}
+
 func TestReplacedFile(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "one\n")

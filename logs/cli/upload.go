@@ -78,6 +78,11 @@ func (u *upload) run(ctx context.Context) error {
 		head, _ := u.text.read(0, batchBytes) // readWindow reports the error
 		u.detectTable(head)
 	}
+	if p.end() == 0 && p.File != "" && !u.follow && !u.resend {
+		if err := u.skipLegacyImport(ctx); err != nil {
+			return err
+		}
+	}
 	consumed := u.text.consumed(p.Sent)
 	for size := int64(0); ; {
 		w, err := u.readWindow(size)
@@ -150,9 +155,6 @@ func (u *upload) sendRound(ctx context.Context, w window) error {
 			u.skipLongLine(w)
 			return nil
 		}
-		if err := u.checkEarlierImport(ctx, w, cuts[0]); err != nil {
-			return err
-		}
 		u.warnIfTorn(w)
 		p.begin(w, cuts)
 		if err := p.save(); err != nil {
@@ -211,6 +213,9 @@ func (u *upload) flushAtEnd(w window) flush {
 
 // measureBatch returns how many bytes from the start of text can be sent.
 func (u *upload) measureBatch(text []byte, mode flush) int {
+	if mode == flushEvents && bytes.IndexByte(text, '\n') < 0 { // a fast path for very long lines
+		return 0
+	}
 	now := u.Now().UnixNano()
 	wholeLines := bytes.LastIndexByte(text, '\n') + 1
 	if (mode == flushLines || mode == flushFinished) && u.reader.HasPartialLine(text, now) {
@@ -224,7 +229,11 @@ func (u *upload) measureBatch(text []byte, mode flush) int {
 	case u.table == nil:
 		return u.reader.Cut(text, now)
 	}
-	size := 0
+	return u.measureRecords(text)
+}
+
+// measureRecords returns the length of the complete CSV records at the start of text.
+func (u *upload) measureRecords(text []byte) (size int) {
 	for {
 		record := u.table.Next(text[size:], true)
 		if record == 0 {
@@ -276,28 +285,6 @@ func (u *upload) warnIfTorn(w window) {
 	}
 }
 
-// checkEarlierImport switches a new position to the keys of release 69627d4 if that release has
-// just sent the file's first batch. Without -f, it saved no position and its keys had no ID.
-func (u *upload) checkEarlierImport(ctx context.Context, w window, firstCut int64) error {
-	p := u.position
-	if p.Sent > 0 || p.File == "" || u.follow || u.resend {
-		return nil
-	}
-	taken, err := u.isKeyTaken(ctx, batchKey(u.keyPrefix(""), 0, w.slice(0, firstCut)))
-	if taken {
-		p.ID = ""
-	}
-	return err
-}
-
-// keyPrefix returns the input of the idempotency keys that is the same for all batches.
-func (u *upload) keyPrefix(id string) string {
-	if id == "" {
-		return u.parseQuery(u.format) + u.textCharset()
-	}
-	return id + u.parseQuery(u.textFormat()) + u.textCharset()
-}
-
 func (u *upload) textFormat() string {
 	if u.position.Head != "" {
 		return "csv"
@@ -315,11 +302,10 @@ func (u *upload) textCharset() string {
 // buildBatches returns the batches that the position has in flight.
 func (u *upload) buildBatches(w window) (batches []*batch) {
 	p := u.position
-	target := "/ingest" + u.parseQuery(u.textFormat())
-	if target == "/ingest" {
-		target += "?" + u.labelQuery(p.File)
-	} else {
-		target += "&" + u.labelQuery(p.File)
+	query := u.parseQuery(u.textFormat())
+	target := "/ingest?" + u.labelQuery(p.File)
+	if query != "" {
+		target = "/ingest" + query + "&" + u.labelQuery(p.File)
 	}
 	start, line := p.Sent, p.Line
 	for _, end := range slices.Concat(p.Cuts, []int64{p.Sending}) {
@@ -330,7 +316,7 @@ func (u *upload) buildBatches(w window) (batches []*batch) {
 			b.text = slices.Concat([]byte(p.Head), text)
 			b.firstLine -= countNewlines([]byte(p.Head))
 		}
-		b.key = batchKey(u.keyPrefix(p.ID), start, b.text)
+		b.key = batchKey(p.ID+query+b.charset, start, b.text)
 		batches = append(batches, b)
 		start = end
 		line += countNewlines(text)

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"slices"
+)
+
+// Without -f, releases up to 69627d4 saved no position. They derived each idempotency key from the
+// text, so the service recognized a repeated import for twelve hours. This file keeps that guarantee
+// across an upgrade.
+
+// skipLegacyImport moves a new position past the batches that such a release has recently sent.
+func (u *upload) skipLegacyImport(ctx context.Context) error {
+	p := u.position
+	for end := int64(batchBytes); end-p.Sent <= maxLineBytes; end += batchBytes {
+		w := window{start: max(0, p.Sent-fingerprintBytes)}
+		w.text, w.err = u.text.read(w.start, end)
+		if w.end() <= p.Sent {
+			break
+		}
+		text := w.slice(p.Sent, w.end())
+		if p.Sent == 0 {
+			u.detectTable(text)
+		}
+		if w.err == nil {
+			text = text[:u.measureLegacyBatch(text)]
+		}
+		if len(text) == 0 {
+			continue
+		}
+		body := text
+		if p.Sent > 0 {
+			body = slices.Concat([]byte(p.Head), text)
+		}
+		used, err := u.isKeyUsed(ctx, batchKey(u.parseQuery(u.format)+u.textCharset(), p.Sent, body))
+		if !used {
+			return err
+		}
+		p.begin(w, []int64{p.Sent + int64(len(text))})
+		p.commit(w)
+		u.skipped += countNewlines(text)
+	}
+	return nil
+}
+
+// measureLegacyBatch returns where 69627d4 cut a text: before the last line that starts an event.
+func (u *upload) measureLegacyBatch(text []byte) int {
+	if u.table != nil {
+		return u.measureRecords(text)
+	}
+	end := bytes.LastIndexByte(text, '\n') + 1
+	for cut := end; cut > 0; cut = bytes.LastIndexByte(text[:cut-1], '\n') + 1 {
+		rest := text[cut:]
+		continues := slices.ContainsFunc([]string{" ", "\t", "at ", "Caused by", "Traceback"},
+			func(prefix string) bool { return bytes.HasPrefix(rest, []byte(prefix)) })
+		if continues && len(bytes.TrimSpace(rest)) > 0 {
+			continue
+		}
+		if len(rest) > 0 && rest[0] != '\n' && rest[0] != '\r' {
+			return cut
+		}
+	}
+	return end
+}
+
+// isKeyUsed reports whether the service has recently stored lines under an idempotency key. It sends
+// an empty batch, which stores nothing and conflicts only with a batch that had lines.
+func (in *ingest) isKeyUsed(ctx context.Context, key string) (bool, error) {
+	header := http.Header{"Idempotency-Key": {key}}
+	err := in.Insist(ctx, func() error {
+		return in.Ask(ctx, http.MethodPost, "/ingest", nil, header, nil)
+	})
+	if isPermanent(err) {
+		return isKeyReused(err), nil
+	}
+	return false, err
+}
