@@ -127,6 +127,9 @@ func TestImportWithoutSavedPosition(t *testing.T) {
 	m.follow(10, nil, "a.log")
 	m.positions = t.TempDir()
 	wantOutput(t, m.ingest("a.log"), "1 of which were already stored")
+	saved, _ := filepath.Glob(filepath.Join(m.positions, "*.json"))
+	m.truncate(saved[0]) // as after a power failure
+	wantOutput(t, m.ingest("a.log"), "1 of which were already stored")
 	m.ingest("-positions", t.TempDir(), "-label", "host=other", "a.log")
 	m.wantBodies(firstEvent, firstEvent)
 }

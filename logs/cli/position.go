@@ -68,8 +68,9 @@ func (p *position) commit(w window) {
 	p.dirty = true
 }
 
-// save writes the position atomically and durably.
-func (p *position) save() error {
+// save writes the position atomically. Only -f needs it to be durable, because the batches of an
+// import have the same keys in every run. Syncing would make an import of many files very slow.
+func (p *position) save(durable bool) error {
 	if p.path == "" {
 		return nil
 	}
@@ -77,7 +78,11 @@ func (p *position) save() error {
 	if err != nil {
 		return err
 	}
-	err = disk.WriteFile(p.path, text, disk.Options{Suffix: ".new", Perm: 0o666})
+	if durable {
+		err = disk.WriteFile(p.path, text, disk.Options{Suffix: ".new", Perm: 0o666})
+	} else if err = os.WriteFile(p.path+".new", text, 0o666); err == nil {
+		err = os.Rename(p.path+".new", p.path)
+	}
 	if err != nil {
 		return fmt.Errorf("cannot save the position of %s: %w", p.File, err)
 	}
@@ -93,6 +98,10 @@ func loadPosition(path string) (*position, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
+	}
+	if len(text) == 0 { // a power failure came before the data reached the disk
+		os.Remove(path)
+		return nil, os.ErrNotExist
 	}
 	p := &position{path: path, used: info.ModTime()}
 	err = json.Unmarshal(text, p)
@@ -179,7 +188,7 @@ func (s *positionStore) load() error {
 		}
 		p, err := loadPosition(filepath.Join(s.dir, entry.Name()))
 		if errors.Is(err, os.ErrNotExist) {
-			continue // another command has removed it
+			continue // it was empty, or another command has removed it
 		}
 		if err != nil {
 			return err
@@ -229,10 +238,10 @@ func (s *positionStore) contains(path string) bool {
 }
 
 // close saves the positions that have changed, and releases the lock.
-func (s *positionStore) close() (err error) {
+func (s *positionStore) close(durable bool) (err error) {
 	for _, p := range s.all() {
 		if p.dirty && err == nil {
-			err = p.save()
+			err = p.save(durable)
 		}
 	}
 	if s.lock != nil {

@@ -91,7 +91,7 @@ func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
 		for _, f := range t.files {
 			t.closeFile(f)
 		}
-		if closeErr := positions.close(); err == nil {
+		if closeErr := positions.close(in.follow); err == nil {
 			err = closeErr
 		}
 	}()
@@ -120,7 +120,7 @@ func (in *ingest) openPositions(set *fileSet) (*positionStore, error) {
 		return s, nil
 	}
 	if err := s.load(); err != nil {
-		s.close()
+		s.close(false)
 		return nil, err
 	}
 	return s, nil
@@ -329,7 +329,7 @@ func (t *tracker) sendFiles(ctx context.Context) error {
 		}
 		t.size.Add(t.bytes.Load() - before - f.info.Size()) // remove what did not have to be sent
 		if f.position != nil && f.position.dirty && f.isQuiet() {
-			if err := f.position.save(); err != nil {
+			if err := f.position.save(t.follow); err != nil {
 				return err
 			}
 		}

@@ -157,7 +157,7 @@ func (u *upload) sendRound(ctx context.Context, w window) error {
 		}
 		u.warnIfTorn(w)
 		p.begin(w, cuts)
-		if err := p.save(); err != nil {
+		if err := p.save(u.follow); err != nil {
 			return err
 		}
 	}
