@@ -300,7 +300,8 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 
 // warnAboutLostFiles prints a warning for each followed file that was replaced and cannot be found.
 func (t *tracker) warnAboutLostFiles() {
-	if slices.ContainsFunc(t.files, func(f *file) bool { return f.decoded && !f.isQuiet() }) {
+	isUnread := func(f *file) bool { return f.position == nil && !f.idle }
+	if slices.ContainsFunc(t.files, isUnread) {
 		return // this may turn out to be the file
 	}
 	for _, p := range t.replaced {

@@ -227,6 +227,25 @@ func TestCompressedUnderOtherName(t *testing.T) {
 	m.wantLines(text)
 }
 
+// TestRenamedDuringPoll renames a rotated file after the scan has found it and before it is read.
+func TestRenamedDuringPoll(t *testing.T) {
+	m := newMachine(t)
+	m.write("a.log", "one\n")
+	m.ingest("a.log")
+	m.write("a.log", "two\n")
+	m.rename("a.log", "a.log.1")
+	m.write("a.log", "three\nfour\n")
+	testcheck.NoError(t, os.Chtimes("a.log", time.Time{}, m.now.Add(-time.Minute))) // read first
+	m.stored = func() {
+		m.stored = nil
+		m.rename("a.log.1", "a.log.2")
+	}
+	if output := m.follow(30, nil, "a.log"); strings.Contains(output, "may be missing") {
+		t.Error(output)
+	}
+	m.wantLines("one\ntwo\nthree\nfour\n")
+}
+
 func TestReplacedFile(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "one\n")
