@@ -244,7 +244,7 @@ func TestOperators(t *testing.T) {
 
 		`absent_over_time({job="none", a="1", a="2", b=~"x"}[1m])`: `{job="none"} 1`,
 		`absent_over_time({job="total"}[1m])`:                      ``,
-		`rate_counter({job="counter"} | unwrap v [1m])`:            `{} 1`,
+		`rate_counter({job="counter"} | unwrap v [100s])`:          `{} 0.5`,
 	} {
 		text := query
 		for name := range maps.Keys(samples) {

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 )
 
 // reduce calls emit with a series' value at each step whose window has samples.
@@ -84,7 +83,7 @@ func (r *Range) reduceSamples(samples []Point, emit func(step int, value float64
 			end++
 		}
 		if r.Aggregation.Op == "rate_counter" {
-			emit(step, counterRate(samples[start:end], r.windowEnd(step), r.Aggregation.Range))
+			emit(step, counterIncrease(samples[start:end])/r.Aggregation.Range.Seconds())
 			continue
 		}
 		sorted.remove(samples[oldStart:start])
@@ -149,33 +148,14 @@ func (s sortedValues) quantile(q float64) float64 {
 	return s[below]*(1-fraction) + s[above]*fraction
 }
 
-// counterRate returns the per-second increase of a counter, which restarts from zero whenever it
-// decreases. Like PromQL's rate, it extends the observed increase to each end of the window that is
-// within 1.1 average gaps of a sample, and otherwise by half a gap. It never extends the counter to
-// below zero. Loki's range_vector.go returns 0 for a single sample.
-func counterRate(samples []Point, windowEnd int64, window time.Duration) float64 {
-	if len(samples) < 2 {
-		return 0
-	}
-	first, last := samples[0], samples[len(samples)-1]
-	increase := last.Value - first.Value
+// counterIncrease returns the increase of a counter, which restarts from zero whenever it decreases.
+// Unlike PromQL's rate, Loki's rate_counter does not extend the increase to the ends of the window.
+func counterIncrease(samples []Point) float64 {
+	increase := samples[len(samples)-1].Value - samples[0].Value
 	for i, previous := range samples[:len(samples)-1] {
 		if samples[i+1].Value < previous.Value {
 			increase += previous.Value
 		}
 	}
-	observed := float64(last.Time - first.Time)
-	gap := observed / float64(len(samples)-1)
-	extend := func(toEdge int64) float64 {
-		if float64(toEdge) < 1.1*gap {
-			return float64(toEdge)
-		}
-		return gap / 2
-	}
-	before := extend(first.Time - (windowEnd - int64(window)))
-	after := extend(windowEnd - last.Time)
-	if increase > 0 && first.Value >= 0 {
-		before = min(before, observed*first.Value/increase)
-	}
-	return increase * (before + observed + after) / observed / window.Seconds()
+	return increase
 }
