@@ -130,7 +130,8 @@ func fromJSON(s string) any {
 func (p *Pipeline) expandingFunctions() template.FuncMap {
 	return template.FuncMap{
 		"repeat":  p.repeat,
-		"replace": p.replace,
+		"replace": func(old, new, s string) (string, error) { return p.replace(s, old, new, -1) },
+		"Replace": p.replace, // an older form, which Loki's query examples still use
 		"indent":  p.indent,
 		"nindent": func(spaces int, s string) (string, error) {
 			indented, err := p.indent(spaces, s)
@@ -167,11 +168,11 @@ func (p *Pipeline) repeat(count int, s string) (string, error) {
 	return strings.Repeat(s, count), nil
 }
 
-func (p *Pipeline) replace(old, new, s string) (string, error) {
+func (p *Pipeline) replace(s, old, new string, n int) (string, error) {
 	if err := p.chargeStep(float64(strings.Count(s, old)) * float64(len(new))); err != nil {
 		return "", err
 	}
-	return strings.ReplaceAll(s, old, new), nil
+	return strings.Replace(s, old, new, n), nil
 }
 
 func (p *Pipeline) indent(spaces int, s string) (string, error) {
@@ -179,7 +180,7 @@ func (p *Pipeline) indent(spaces int, s string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	indented, err := p.replace("\n", "\n"+padding, s)
+	indented, err := p.replace(s, "\n", "\n"+padding, -1)
 	return padding + indented, err
 }
 

@@ -26,6 +26,7 @@ func TestTemplates(t *testing.T) {
 		`{{substr 1 5 .path}} {{substr 6 99 .path}}`:                                "Shop cart",
 		`{{lower .path}} {{ToUpper .job}} {{title "a b-c d_e"}}`:                    "/shop/cart API A B-C D_e",
 		`{{trim " a "}} {{trimAll "/t" .path}} {{.path | trimPrefix "/Shop"}}`:      "a Shop/car /cart",
+		`{{Replace .path "/" "_" 1}}`:                                               "_Shop/cart",
 		`{{.path | replace "/" "_"}}`:                                               "_Shop_cart",
 		`{{alignLeft 4 "é"}}|{{alignRight 4 "é"}}|{{alignRight 2 .path}}`:           "é   |   é|rt",
 		`{{repeat 2 "ab"}}{{nindent 1 "a\nb"}}`:                                     "abab\n a\n b",
