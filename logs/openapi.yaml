@@ -962,7 +962,9 @@ paths:
             type: string
         - name: step
           in: query
-          description: The time between the points of a metric query, as a duration or a number of seconds.
+          description: |
+            The time between the points of a metric query, as a duration or a number of seconds. `start` is rounded
+            down and `end` up to multiples of it.
           schema:
             type: string
         - name: interval

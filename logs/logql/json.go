@@ -19,6 +19,7 @@ var errJSONTooDeep = fmt.Errorf("the line has more than %d levels of JSON object
 type jsonParser struct{}
 
 func (jsonParser) run(p *Pipeline) bool {
+	p.parsed = true
 	p.name = p.name[:0]
 	if err := p.extractObject(p.text, 1); err != nil {
 		p.setParserError(jsonError, err)

@@ -105,6 +105,11 @@ func (p *Pipeline) get(name string) ([]byte, bool) {
 	if p.entry.Field == nil || p.fieldsHidden {
 		return nil, false
 	}
+	// A query that parses a labeled stream must see only what it would see in Loki. Otherwise,
+	// json | status="500" would also select logfmt lines, and then fail on their parser errors.
+	if p.parsed && len(p.entry.Labels) > 0 && name != "detected_level" && name != "service_name" {
+		return nil, false
+	}
 	return p.entry.Field(name)
 }
 

@@ -21,6 +21,7 @@ type logfmtParser struct {
 type logfmtExtraction struct{ label, key []byte }
 
 func (s *logfmtParser) run(p *Pipeline) bool {
+	p.parsed = p.parsed || s.extractions == nil
 	if !p.wantsAll && len(p.wanted) == 0 {
 		return true
 	}

@@ -64,6 +64,7 @@ type Pipeline struct {
 	indexedSlots int
 	missing      int    // the number of wanted labels that have not been extracted
 	fieldsHidden bool   // keep has run, so Entry.Field no longer applies
+	parsed       bool   // json or logfmt has run without expressions
 	errorKind    []byte // the value of __error__
 	errorDetails []byte
 	errorWanted  bool  // the error is from a parser, and the query asks for such errors
@@ -177,7 +178,7 @@ func (p *Pipeline) reset(e *Entry) {
 	p.entry = e
 	p.text = e.Text
 	p.missing = len(p.wanted)
-	p.fieldsHidden = false
+	p.fieldsHidden, p.parsed = false, false
 	p.errorKind, p.errorDetails, p.errorWanted = nil, nil, false
 	p.scratch = p.scratch[:0]
 	p.labels = p.labels[:0]

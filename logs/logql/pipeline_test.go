@@ -218,7 +218,7 @@ func TestMetadataAndFields(t *testing.T) {
 		`{job="api", trace="t", host="field"}`: own + " zone=z",
 		`{job="field"}`:                        "dropped",
 		`{} | ms > 2 | drop zone`:              own,
-		`{} | logfmt`:                          "host=parsed " + own + " trace_extracted=parsed zone=z",
+		`{} | logfmt`:                          "host=parsed " + own + " trace_extracted=parsed",
 		`{} | keep host`:                       "host=field",
 		`{} | keep job | ms="3"`:               "dropped",
 		`{} | drop ms | ms="3"`:                "dropped",

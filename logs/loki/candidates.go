@@ -66,6 +66,10 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") { // Such a label need not be stored.
 		return everything()
 	}
+	if m.Name == serviceLabel && m.Matches([]byte(unknownService)) ||
+		m.Name == levelLabel && m.Matches([]byte(unknownLevel)) {
+		return everything()
+	}
 	var value *query.Node
 	switch {
 	case mayMatchArray(m): // The label is the array's JSON, but the index has only its elements.
@@ -75,9 +79,14 @@ func labelCandidates(m *logql.Matcher) *query.Node {
 	default:
 		value = satisfies(m.MayMatch)
 	}
-	mayHold := memoize(func(path string) bool { return record.MayHoldLabel(path, m.Name) })
-	stored := query.InFields(value, mayHold)
-	if m.Name == "level" || m.Name == "detected_level" {
+	names := []string{m.Name}
+	if m.Name == serviceLabel {
+		names = append(names, serviceSources...)
+	}
+	stored := query.InFields(value, memoize(func(path string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return record.MayHoldLabel(path, name) })
+	}))
+	if m.Name == "level" || m.Name == levelLabel {
 		return anyOf(stored, query.Level(m.Matches))
 	}
 	return stored
@@ -185,7 +194,8 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 
 // comparisonCandidates selects the records that a comparison with a number may keep.
 func comparisonCandidates(c logql.Comparison) *query.Node {
-	isDerived := strings.HasPrefix(c.Name, "__") || c.Name == "level" || c.Name == "detected_level"
+	isDerived := strings.HasPrefix(c.Name, "__") ||
+		c.Name == "level" || c.Name == levelLabel || c.Name == serviceLabel
 	if isDerived || c.Parser != "" && c.Parser != "json" {
 		return everything()
 	}

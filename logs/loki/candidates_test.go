@@ -103,7 +103,10 @@ func (g generator) query(raw []byte) string {
 	parser := pick(g, "", "", "| json", "| json", "| logfmt", `| pattern "<app> <status>"`)
 	labels := append(view.Fields(), view.Labels...)
 	labels = append(labels, view.Metadata...)
-	labels = append(labels, record.Label{Name: []byte("level"), Value: []byte(view.Level())})
+	for _, name := range []string{"level", levelLabel, serviceLabel} {
+		value, _ := fieldOrDefault(view, name)
+		labels = append(labels, record.Label{Name: []byte(name), Value: value})
+	}
 	if parser != "" {
 		q, _ := parseLogQuery("{}" + parser)
 		reader := newReader(logql.NewPipeline(q, logql.Env{}), nil)

@@ -140,7 +140,7 @@ const labelBytes = 64
 // without them gets all its fields, because earlier versions stored labels and metadata as fields.
 func (r *reader) showExtraFields() {
 	if len(r.view.Labels) > 0 {
-		r.entry.Inferred = []string{"detected_level"}
+		r.entry.Inferred = []string{levelLabel}
 	} else if !r.view.IsObject {
 		r.entry.Inferred = slices.Clone(r.inferred)
 		for _, field := range r.view.Fields() {

@@ -26,6 +26,7 @@ func (p *point) UnmarshalJSON(text []byte) error {
 }
 
 // TestRanges checks that a window excludes its start and includes its end, for any step and range.
+// The points are at multiples of the step, and reach at least to both ends of the request's range.
 func TestRanges(t *testing.T) {
 	server := start(t)
 	random := rand.New(rand.NewPCG(1, 1))
@@ -49,7 +50,7 @@ func TestRanges(t *testing.T) {
 		}
 		want := map[string][]point{}
 		for level, all := range times {
-			for at := from; at <= to; at += step {
+			for at := from - from%step; at < to+step; at += step {
 				n := 0
 				for _, line := range all {
 					if line > at-offset-window && line <= at-offset {

@@ -106,8 +106,9 @@ func (r *request) timeRange() (timeRange, error) {
 	return timeRange{from, to}, nil
 }
 
-// steps returns the times from the start of a range up to and including its end. See "Step versus
-// interval" in Loki's HTTP API reference.
+// steps returns the times at which to evaluate a metric query. Like Loki's query frontend
+// (alignStartEnd in queryrange/splitters.go), it rounds the start down and the end up to multiples
+// of the step. The last point therefore includes the newest lines.
 func (r *request) steps(times timeRange) (metric.Steps, error) {
 	length := time.Duration(times.to - times.from)
 	defaultStep := max(time.Second, (length / defaultSteps).Truncate(time.Second))
@@ -119,7 +120,12 @@ func (r *request) steps(times timeRange) (metric.Steps, error) {
 		return metric.Steps{}, serve.Invalid("step", "want at least 1ms, and at most %d steps "+
 			"between start and end, but the step is %v", maxSteps, step)
 	}
-	return metric.Steps{Start: times.from, Interval: int64(step), Count: int(length/step) + 1}, nil
+	interval := int64(step)
+	if times.to > math.MaxInt64-interval {
+		return metric.Steps{}, serve.Invalid("end", "must be at least one step before April 2262")
+	}
+	first, last := times.from/interval, (times.to+interval-1)/interval
+	return metric.Steps{Start: first * interval, Interval: interval, Count: int(last-first) + 1}, nil
 }
 
 func (r *request) limit() (int, error) {

@@ -3,6 +3,7 @@ package loki
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"dongne/logs/logql"
@@ -21,7 +22,7 @@ type reader struct {
 
 func newReader(pipeline *logql.Pipeline, inferred []string) *reader {
 	r := &reader{pipeline: pipeline, inferred: inferred}
-	r.entry.Field = func(name string) ([]byte, bool) { return r.view.Field(name) }
+	r.entry.Field = func(name string) ([]byte, bool) { return fieldOrDefault(r.view, name) }
 	return r
 }
 
@@ -36,6 +37,8 @@ func (r *reader) load(time int64, raw []byte) {
 	r.entry.Time = time
 	r.entry.Text = r.view.Text
 	r.entry.Labels = r.view.Labels
+	isEmpty := func(l record.Label) bool { return len(l.Value) == 0 } // Loki does not store these.
+	r.view.Metadata = slices.DeleteFunc(r.view.Metadata, isEmpty)
 	r.entry.Metadata = r.view.Metadata
 	r.entry.Inferred = nil
 	if len(r.view.Labels) == 0 {

@@ -82,12 +82,12 @@ func TestTail(t *testing.T) {
 	server := start(t)
 	send(server)
 	c := dial(t, server.URL, tailURL(`{env="prod"} |= "paid"`)+"&limit=1&start=1766000000")
-	c.want(frameText, `{"streams":[{"stream":{"app":"shop","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
+	c.want(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod","order":"3"},"values":[["1766000120000000000","order 3 paid by card"]]}]}`)
 	for _, text := range []string{"order 4 refused", "order 5 paid"} {
 		push := `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","` + text + `"]]}]}`
 		server.Post("/loki/api/v1/push", push).Want(204)
 	}
-	c.want(frameText, `{"streams":[{"stream":{"app":"shop","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
+	c.want(frameText, `{"streams":[{"stream":{"app":"shop","detected_level":"unknown","env":"prod"},"values":[["1766003600000000000","order 5 paid"]]}]}`)
 	c.send(framePing, "are you there?")
 	c.want(framePong, "are you there?")
 	c.send(frameText, strings.Repeat("is ignored ...", 20))

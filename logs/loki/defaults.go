@@ -1,0 +1,49 @@
+package loki
+
+import (
+	"slices"
+
+	"dongne/logs/record"
+)
+
+// Loki adds these two labels when it receives a line (discover_service_name and discover_log_levels
+// in its limits_config). Dashboards rely on them, so we compute them when a query names them.
+const (
+	serviceLabel, unknownService = "service_name", "unknown_service"
+	levelLabel, unknownLevel     = "detected_level", "unknown"
+)
+
+// serviceSources are the stream labels that provide service_name, in Loki's order of preference.
+var serviceSources = []string{
+	"service", "app", "application", "app_name", "name", "app_kubernetes_io_name", "container",
+	"container_name", "k8s_container_name", "component", "workload", "job", "k8s_job_name",
+}
+
+// fieldOrDefault returns a field of an entry. If the entry has declared labels but not that field,
+// it returns the value that Loki would have added, if there is one.
+func fieldOrDefault(entry *record.Entry, name string) ([]byte, bool) {
+	if name == textField && !entry.IsObject && len(entry.Labels) > 0 {
+		return nil, false // This is only where we store the text. It must not pass for logfmt's msg.
+	}
+	value, found := entry.Field(name)
+	if found || len(entry.Labels) == 0 {
+		return value, found
+	}
+	switch name {
+	case levelLabel:
+		return []byte(unknownLevel), true
+	case serviceLabel:
+		return serviceName(entry.Labels), true
+	}
+	return nil, false
+}
+
+func serviceName(labels []record.Label) []byte {
+	for _, source := range serviceSources {
+		i := slices.IndexFunc(labels, func(l record.Label) bool { return string(l.Name) == source })
+		if i >= 0 && len(labels[i].Value) > 0 {
+			return labels[i].Value
+		}
+	}
+	return []byte(unknownService)
+}
