@@ -291,7 +291,11 @@ func startOfUnit(t time.Time, unit byte) time.Time {
 	case 'h', 'H':
 		return t.Truncate(time.Minute).Add(-time.Duration(t.Minute()) * time.Minute)
 	}
-	return time.Date(year, month, date, 0, 0, 0, 0, t.Location())
+	start := time.Date(year, month, date, 0, 0, 0, 0, t.Location())
+	if start.Hour() == 23 { // the clocks skip this midnight, and Date chose the hour before it
+		_, start = start.ZoneBounds()
+	}
+	return start
 }
 
 // parseDuration parses a duration such as 1000ms, 30s, 5m, -1h or 1d.
