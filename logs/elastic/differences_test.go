@@ -46,6 +46,11 @@ var differences = []difference{
 		`{"Total":1,"Hits":[0]}`,
 	},
 	{
+		"case_insensitive matches an empty keyword", []string{`"a":""`},
+		`{"query":{"term":{"a.keyword":{"value":"","case_insensitive":true}}}}`,
+		`{"Total":1,"Hits":[0]}`,
+	},
+	{
 		"numbers keep their precision", []string{`"a":0.1`}, `{"aggs":{"a":{"max":{"field":"a"}}}}`,
 		`{"Total":1,"Hits":[0],"Aggregations":{"a":{"value":0.1}}}`,
 	},

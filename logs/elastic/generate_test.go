@@ -252,8 +252,9 @@ func (g generator) query(depth int) object {
 		g.maybe(options, "operator", "and")
 		return object{"multi_match": options}
 	case 3:
+		ignoreCase := g.IntN(3) == 0 && text != ""
 		return pick(g,
-			object{"term": object{keyword: object{"value": text, "case_insensitive": g.IntN(3) == 0}}},
+			object{"term": object{keyword: object{"value": text, "case_insensitive": ignoreCase}}},
 			object{"term": object{"message": pick(g, "refused", "timeout", "10.0.0.1", "결제", "연")}},
 			object{"term": object{numberField: json.Number(number)}},
 			object{"term": object{"ok": pick[any](g, true, "false")}},

@@ -104,7 +104,7 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 		if year := time.Unix(0, s.from).Year(); year < 1800 || year > 2100 {
 			return illegalArgument("extended_bounds: want a year from 1800 to 2100, not [%s]", text)
 		}
-		h.bounds = append(h.bounds, s.from)
+		h.bounds = append(h.bounds, s.from+h.offset) // OpenSearch rounds a bound without the offset
 	}
 	if !slices.IsSorted(h.bounds) {
 		return illegalArgument("[extended_bounds.min] cannot be greater than [extended_bounds.max]")

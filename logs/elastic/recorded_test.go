@@ -121,6 +121,15 @@ func TestRecorded(t *testing.T) {
 	}
 }
 
+// TestFilterWithinQuery checks a filter that must decode lines, in a query that the store evaluates.
+func TestFilterWithinQuery(t *testing.T) {
+	s := newStore(t, `{"a":"x","b":"y z"}`, `{"a":"x","b":"y"}`, `{"a":"w","b":"y z"}`)
+	testcheck.NoError(t, s.Compact(t.Context()))
+	newClient(t, s, "").Post("/_search?q=a:x&size=0",
+		`{"aggs":{"f":{"filter":{"match":{"b":{"query":"y z","operator":"and"}}}}}}`).
+		WantText(`"f":{"doc_count":1}`)
+}
+
 // TestStoreAgreesWithDocuments checks the candidates of generated queries against a scan that
 // decodes and tests every line.
 func TestStoreAgreesWithDocuments(t *testing.T) {
@@ -133,9 +142,10 @@ func TestStoreAgreesWithDocuments(t *testing.T) {
 		if selected.Rejected {
 			continue
 		}
-		filter := object{"aggs": object{"a": object{"filter": query}}}
+		scan := object{"value_count": object{"field": "none"}} // prevents the use of the index
+		filter := object{"aggs": object{"a": object{"filter": query}, "b": scan}}
 		scanned, _ := runSearch(c, defaultIndex, toJSON(filter))
-		want := object{"a": object{"doc_count": float64(selected.Total)}}
+		want := object{"a": object{"doc_count": float64(selected.Total)}, "b": object{"value": 0.0}}
 		diff := cmp.Diff(want, scanned.Aggregations)
 		if !scanned.Rejected && diff != "" || len(selected.Hits) != selected.Total {
 			t.Errorf("%s: %d hits (-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)

@@ -118,33 +118,9 @@ func acceptLine(c *condition) func(time int64, raw []byte) bool {
 // aggregate adds the total and the aggregations to a result.
 func (h *handlers) aggregate(ctx context.Context, r *result) error {
 	s := r.search
-	q, from, to := storeQuery(s.condition.candidates, s.condition.span)
-	if s.condition.exact && len(s.aggregations) == 0 { // the store can count without reading lines
-		counted, err := h.engine.Aggregate(ctx, store.Aggregation{Query: q, From: from, To: to})
-		r.total = counted.Total
-		return cmp.Or(err, r.checkCoverage(counted.Coverage))
-	}
 	state := &aggregationState{typedKeys: s.typedKeys}
 	root := state.newBucket(s.aggregations, 0)
-	// The workers decode and test lines in parallel. They share the buckets, so that memory does not
-	// grow with the number of workers.
-	var mu sync.Mutex
-	newVisitor := func() func([]int64, []byte) error {
-		d := new(document)
-		return func(times []int64, raw []byte) error {
-			d.load(times[0], raw)
-			if !s.condition.exact {
-				times = s.condition.matchingTimes(d, times)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			root.collect(d, times, state)
-			return state.err
-		}
-	}
-	scan := store.Scan{Query: q, From: from, To: to, Needed: s.neededValues}
-	coverage, err := h.engine.ScanValues(ctx, scan, newVisitor)
-	if err := cmp.Or(err, r.checkCoverage(coverage)); err != nil {
+	if err := h.fillBucket(ctx, r, s.condition, root, state); err != nil {
 		return err
 	}
 	r.total = root.count
@@ -152,7 +128,65 @@ func (h *handlers) aggregate(ctx context.Context, r *result) error {
 	return state.err
 }
 
-// neededValues reports for each value of a line whether aggregate reads it. The store leaves the
+// fillBucket adds the lines that match a condition to a bucket. If the bucket has no aggregations
+// except exact filters, the store counts the lines without reading them, and each filter becomes a
+// query of its own, which can use the index.
+func (h *handlers) fillBucket(
+	ctx context.Context, r *result, c *condition, b *bucket, state *aggregationState,
+) error {
+	if !c.exact || slices.ContainsFunc(b.collectors, readsLines) {
+		return h.scanIntoBucket(ctx, r, c, b, state)
+	}
+	q, from, to := storeQuery(c.candidates, c.span)
+	counted, err := h.engine.Aggregate(ctx, store.Aggregation{Query: q, From: from, To: to})
+	if err := cmp.Or(err, r.checkCoverage(counted.Coverage)); err != nil {
+		return err
+	}
+	b.count = counted.Total
+	for _, collector := range b.collectors {
+		f := collector.(*filtersCollector)
+		for i, filter := range f.conditions {
+			if err := h.fillBucket(ctx, r, allOf(c, filter), f.bucket(i, state), state); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readsLines reports whether a collector is anything other than filters with exact conditions.
+func readsLines(c collector) bool {
+	f, ok := c.(*filtersCollector)
+	return !ok || slices.ContainsFunc(f.conditions, func(c *condition) bool { return !c.exact })
+}
+
+// scanIntoBucket decodes the lines that match a condition, and adds them to a bucket.
+func (h *handlers) scanIntoBucket(
+	ctx context.Context, r *result, c *condition, b *bucket, state *aggregationState,
+) error {
+	// The workers decode and test lines in parallel. They share the buckets, so that memory does not
+	// grow with the number of workers.
+	var mu sync.Mutex
+	newVisitor := func() func([]int64, []byte) error {
+		d := new(document)
+		return func(times []int64, raw []byte) error {
+			d.load(times[0], raw)
+			if !c.exact {
+				times = c.matchingTimes(d, times)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			b.collect(d, times, state)
+			return state.err
+		}
+	}
+	q, from, to := storeQuery(c.candidates, c.span)
+	scan := store.Scan{Query: q, From: from, To: to, Needed: r.search.neededValues}
+	coverage, err := h.engine.ScanValues(ctx, scan, newVisitor)
+	return cmp.Or(err, r.checkCoverage(coverage))
+}
+
+// neededValues reports for each value of a line whether a scan reads it. The store leaves the
 // other values blank, so most lines become identical and are decoded only once.
 func (s *search) neededValues(raw []byte) (needed []bool, level bool) {
 	cells, _ := line.Scan(raw, nil) // the store accepts only valid lines
