@@ -34,7 +34,7 @@ func keyOf(v value) termKey {
 			return termKey{v.kind, strconv.FormatFloat(n, 'f', -1, 64)}
 		}
 	}
-	return termKey{v.kind, v.text}
+	return termKey(v)
 }
 
 // compare orders numbers by value, and all other keys by their bytes after the numbers.
