@@ -2182,6 +2182,7 @@ components:
         - topic-invalid
         - topic-unknown
         - unauthenticated
+        - unavailable
         - uri-too-long
         - user-invalid
         - websocket-wanted
