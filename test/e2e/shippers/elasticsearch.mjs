@@ -12,6 +12,9 @@ const client = new Client({ node: process.argv[2], maxRetries: 1000, retryBackof
 const done = await client.helpers.bulk({
   datasource: createInterface({ input: process.stdin }),
   onDocument: (line) => ({ create: { _index: 'node', _id: String(JSON.parse(line).n) } }),
+  // The helper remembers only one batch that waits for a free slot, and loses it if the flush timer
+  // and the input both add one (buildSemaphore in lib/helpers.js). With this limit, no batch waits.
+  concurrency: 1000,
   flushBytes: 10_000,
   flushInterval: 200, // ms
   wait: 50, // ms, before it sends again what was refused
