@@ -76,7 +76,7 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 					func(k tileKey) ([]byte, error) { return b.postgis.tile(ctx, k) })
 			}
 			return encode(proc.Own, tiles, b.Duration(), func(k tileKey) ([]byte, error) {
-				return tile.Encode(b.country.coverage, []int{finest}, k.z, k.x, k.y), nil
+				return tile.Encode(b.country.coverage, []int{finest}, k.z, k.x, k.y)
 			})
 		})
 	results.Table(fmt.Sprintf("%d uncached tiles at zoom %d", len(tiles), zoom),

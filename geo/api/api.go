@@ -41,7 +41,7 @@ var Streams = []string{"POST /datasets"}
 type handlers struct {
 	archive *archive.Archive
 	page    serve.Handler
-	tiles   tiles
+	tiles   tileCache
 	last    comparison
 }
 

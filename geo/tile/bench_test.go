@@ -17,7 +17,7 @@ func BenchmarkEncode(b *testing.B) {
 			size := 0
 			defer testsize.ReportCPU(b, testsize.CPUTime(b))
 			for b.Loop() {
-				size = len(tile.Encode(c, []int{0}, z, x, y))
+				size = len(encode(b, c, []int{0}, z, x, y))
 			}
 			b.ReportMetric(float64(size), "B/tile")
 		})

@@ -3,11 +3,12 @@ package tile
 import (
 	"encoding/binary"
 
+	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/internal/wire"
 )
 
-// Fields of the messages in vector_tile.proto: number<<3, and 2 where a length and bytes follow.
+// The keys of the fields in vector_tile.proto: number<<3, plus 2 if the field has a length.
 const (
 	tileLayer = 3<<3 | 2
 
@@ -27,82 +28,93 @@ const (
 )
 
 const (
-	version     = 2 // of the format
-	polygonType = 3
+	formatVersion = 2
+	polygonType   = 3
 )
 
-// keys are the names of attributes; a feature names them by number.
-var keys = [...]string{"id", "name", "parent"}
+// The commands of a geometry. A command's count is in the bits above the lowest three.
+const (
+	moveToCommand    = 1 | 1<<3
+	lineToCommand    = 2
+	closePathCommand = 7 | 1<<3
+)
 
-// appendField appends a field that has a length.
-func appendField[T string | []byte](message []byte, field uint64, value T) []byte {
-	return wire.AppendString(binary.AppendUvarint(message, field), value)
-}
+// attributeNames are the keys of a layer. A feature refers to them by index.
+var attributeNames = [...]string{"id", "name", "parent"}
 
-// appendNumber appends a field that is a number.
-func appendNumber(message []byte, field, value uint64) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(message, field), value)
-}
-
-// appendLayer appends a layer to a tile, if it has anything there.
-func (e *encoder) appendLayer(tile []byte, number int) []byte {
-	layer := &e.Layers()[number]
-	message := appendField(appendNumber(make([]byte, 0, bytesUsual), layerVersion, version), layerName, layer.Name)
-	empty := len(message)
-	var feature, tags, geometry []byte
-	values := values{numbers: map[string]uint64{}}
-	for i := range e.Within(number, e.box) {
-		if geometry = e.appendGeometry(geometry[:0], number, i); len(geometry) > 0 {
-			feature = appendNumber(feature[:0], featureID, uint64(i)+1)
-			tags = e.appendTags(tags[:0], &values, number, i)
-			feature = appendField(feature, featureTags, tags)
-			feature = appendNumber(feature, featureType, polygonType)
-			feature = appendField(feature, featureGeometry, geometry)
-			message = appendField(message, layerFeature, feature)
+// encodeLayer returns the message for a layer.
+func encodeLayer(c *region.Coverage, layer int, features []feature) []byte {
+	message := appendNumber(nil, layerVersion, formatVersion)
+	message = appendField(message, layerName, c.Layers()[layer].Name)
+	values := valueTable{indexes: map[string]uint64{}}
+	for _, f := range features {
+		r := c.Region(layer, f.region)
+		attributes := []string{r.ID, r.Name}
+		if r.Parent != region.None {
+			attributes = append(attributes, c.Region(layer+1, r.Parent).ID)
 		}
+		var tags []byte
+		for key, value := range attributes {
+			tags = binary.AppendUvarint(tags, uint64(key))
+			tags = binary.AppendUvarint(tags, values.add(value))
+		}
+		encoded := appendNumber(nil, featureID, uint64(f.region)+1)
+		encoded = appendField(encoded, featureTags, tags)
+		encoded = appendNumber(encoded, featureType, polygonType)
+		encoded = appendField(encoded, featureGeometry, encodeGeometry(f.rings))
+		message = appendField(message, layerFeature, encoded)
 	}
-	if len(message) == empty {
-		return tile
-	}
-	for _, key := range keys {
-		message = appendField(message, layerKey, key)
+	for _, name := range attributeNames {
+		message = appendField(message, layerKey, name)
 	}
 	message = append(message, values.fields...)
-	return appendField(tile, tileLayer, appendNumber(message, layerExtent, extent))
+	return appendNumber(message, layerExtent, extent)
 }
 
-// appendTags appends the attributes of a region: numbers of keys, each with that of its value.
-func (e *encoder) appendTags(tags []byte, v *values, layer int, number int32) []byte {
-	r := e.Region(layer, number)
-	tags = binary.AppendUvarint(append(tags, 0), v.add(r.ID))
-	tags = binary.AppendUvarint(append(tags, 1), v.number(r.Name))
-	if r.Parent != region.None {
-		tags = binary.AppendUvarint(append(tags, 2), v.number(e.Region(layer+1, r.Parent).ID))
+// encodeGeometry returns the commands that draw closed rings. A shell from region.Trace has a
+// positive area, as the format requires.
+func encodeGeometry(rings [][]plane.Point) (commands []byte) {
+	var cursor plane.Point
+	for _, ring := range rings {
+		corners := ring[:len(ring)-1]
+		commands = append(commands, moveToCommand)
+		for i, p := range corners {
+			if i == 1 {
+				commands = binary.AppendUvarint(commands, uint64(len(corners)-1)<<3|lineToCommand)
+			}
+			// AppendVarint uses the same zigzag encoding as Protocol Buffers.
+			commands = binary.AppendVarint(commands, int64(p.X-cursor.X))
+			commands = binary.AppendVarint(commands, int64(p.Y-cursor.Y))
+			cursor = p
+		}
+		commands = append(commands, closePathCommand)
 	}
-	return tags
+	return commands
 }
 
-// values are what attributes have in a layer.
-type values struct {
-	fields  []byte
-	field   []byte // the last one
-	count   uint64
-	numbers map[string]uint64 // of those that may come again
+// valueTable collects the distinct attribute values of a layer.
+type valueTable struct {
+	fields  []byte // encoded
+	indexes map[string]uint64
 }
 
-// add returns the number of a value that has not come before.
-func (v *values) add(value string) uint64 {
-	v.field = appendField(v.field[:0], valueString, value)
-	v.fields = appendField(v.fields, layerValue, v.field)
-	v.count++
-	return v.count - 1
-}
-
-func (v *values) number(value string) uint64 {
-	number, known := v.numbers[value]
-	if !known {
-		number = v.add(value)
-		v.numbers[value] = number
+// add returns the index of a value, and adds the value if it is new.
+func (t *valueTable) add(value string) uint64 {
+	index, ok := t.indexes[value]
+	if !ok {
+		index = uint64(len(t.indexes))
+		t.indexes[value] = index
+		t.fields = appendField(t.fields, layerValue, appendField(nil, valueString, value))
 	}
-	return number
+	return index
+}
+
+// appendField appends a field that has a length.
+func appendField[T string | []byte](message []byte, key uint64, value T) []byte {
+	return wire.AppendString(binary.AppendUvarint(message, key), value)
+}
+
+// appendNumber appends a varint field.
+func appendNumber(message []byte, key, value uint64) []byte {
+	return binary.AppendUvarint(binary.AppendUvarint(message, key), value)
 }

@@ -1,141 +1,90 @@
 package tile
 
 import (
-	"slices"
+	"fmt"
 
 	"dongne/geo/plane"
 	"dongne/geo/region"
 )
 
-// Encode returns a tile of some layers of a coverage as a Mapbox Vector Tile 2.1: Web Mercator, 4096 units wide, with a buffer of 64. A
-// layer has a feature for each region that is there; its id is the region's number + 1, its attributes are the region's id and name and the
-// parent's id. What is too small to be seen is left out, and so are layers without features: a tile without land is empty.
+// Encode returns some layers of a coverage as a Mapbox Vector Tile 2.1 in Web Mercator, 4096 units
+// wide and with a buffer of 64 units. A feature's ID is its region's number plus one, and its
+// attributes are the region's ID and name and its parent's ID. Regions that are too small to see and
+// layers without features are omitted, so a tile without land is empty.
 //
-// Regions that touch have the same points along their common border, in this tile and in those beside it, also across the antimeridian.
-func Encode(c *region.Coverage, layers []int, z, x, y int) []byte {
-	e := encoder{Coverage: c, box: plane.Nowhere}
-	world := 1 << z // in tiles
-	e.add(z, x, y)
+// Every polygon is valid (section 4.3.4.4 of the specification). Adjacent regions have identical
+// points along their border, in this tile and in the adjacent ones, also across the antimeridian.
+//
+// Encode fails if rounding makes more borders cross than [plane.Arrange] allows.
+func Encode(c *region.Coverage, layers []int, z, x, y int) ([]byte, error) {
+	sheets := []*sheet{newSheet(c, z, x, y)}
+	columns := 1 << z
 	if x == 0 {
-		e.add(z, world, y)
+		sheets = append(sheets, newSheet(c, z, columns, y))
 	}
-	if x == world-1 {
-		e.add(z, -1, y)
+	if x == columns-1 {
+		sheets = append(sheets, newSheet(c, z, -1, y))
 	}
 	var tile []byte
 	for _, layer := range layers {
-		tile = e.appendLayer(tile, layer)
-	}
-	return tile
-}
-
-type encoder struct {
-	*region.Coverage
-	sheets []sheet
-	box    plane.Box // of what all of them show
-	ring   ring
-}
-
-// sheet is the map of the world, laid on the tile. One more lies beside it if the tile's buffer goes across the antimeridian.
-type sheet struct {
-	grid
-	zoom  uint8
-	pen   pen
-	lines map[int32]span // of each arc that was drawn, in the pen's points
-}
-
-type span struct{ first, end int32 }
-
-// What a tile has, about.
-const (
-	linesUsual  = 256
-	pointsUsual = 2048
-	bytesUsual  = 16 << 10
-)
-
-// add lays one more sheet on the tile, which is in a column of it, or in the first one beyond.
-func (e *encoder) add(z, x, y int) {
-	s := sheet{grid: newGrid(z, x, y), zoom: uint8(min(z, region.ZoomMax)), lines: make(map[int32]span, linesUsual)}
-	s.pen.points = make([]point, 0, pointsUsual)
-	e.sheets, e.box = append(e.sheets, s), e.box.Add(s.box.Min, s.box.Max)
-}
-
-// line returns an arc as it is drawn.
-func (s *sheet) line(c *region.Coverage, arc int32) []point {
-	line, drawn := s.lines[arc]
-	if !drawn {
-		s.draw(c.Arc(arc))
-		line = span{int32(s.pen.first), int32(len(s.pen.points))}
-		s.lines[arc] = line
-	}
-	return s.pen.points[line.first:line.end]
-}
-
-// draw draws both ends, and leaves out points between others that all lie beyond the same side of the tile.
-func (s *sheet) draw(a region.Arc) {
-	s.pen.start()
-	last, lastSides := a.Points[0], s.beyond(a.Points[0])
-	sides := uint8(0) // beyond which all points from the one drawn last to the last one lie
-	for i, p := range a.Points[1:] {
-		if a.Zooms[i+1] > s.zoom {
-			continue
+		features, err := drawLayer(c, layer, sheets)
+		if err != nil {
+			return nil, fmt.Errorf("tile %d/%d/%d: %w", z, x, y, err)
 		}
-		now := s.beyond(p)
-		if sides&now == 0 {
-			s.pen.line(s.at(last))
-			sides = lastSides
+		if len(features) > 0 {
+			tile = appendField(tile, tileLayer, encodeLayer(c, layer, features))
 		}
-		last, lastSides, sides = p, now, sides&now
 	}
-	s.pen.line(s.at(last))
+	return tile, nil
 }
 
-// appendGeometry appends the commands that draw a region, if there is anything to see.
-func (e *encoder) appendGeometry(commands []byte, layer int, number int32) []byte {
-	at := point{}
-	for i := range e.sheets {
-		if s := &e.sheets[i]; s.box.Meets(e.Facts(layer, number).Box) {
-			for _, polygon := range e.Polygons(layer, number) {
-				commands, at = e.appendPolygon(commands, at, s, polygon)
+// feature is the visible part of a region.
+type feature struct {
+	region int32
+	rings  [][]plane.Point // closed, in tile coordinates; each shell is followed by its holes
+}
+
+// drawLayer returns the features of a layer, in the order of their regions.
+//
+// Rounding can make borders touch or cross, and clipping can divide a region into parts that are
+// connected only along the edge of the buffer. The rings are therefore arranged into faces, as when
+// a dataset is built, and the polygons are traced from those faces. Doing this for the entire layer
+// at once repairs a border in the same way for the regions on both of its sides.
+func drawLayer(c *region.Coverage, layer int, sheets []*sheet) ([]feature, error) {
+	box := plane.Nowhere
+	for _, s := range sheets {
+		box = box.Add(s.box.Min, s.box.Max)
+	}
+	var regions []int32 // by the Area of a line
+	var lines []plane.Line
+	for number := range c.Within(layer, box) {
+		for _, s := range sheets {
+			for _, ring := range s.drawRegion(layer, number) {
+				lines = append(lines, plane.Line{Points: ring, Area: int32(len(regions))})
 			}
 		}
+		regions = append(regions, number)
 	}
-	return commands
-}
-
-// appendPolygon does so for a part of it, and returns where it ends.
-func (e *encoder) appendPolygon(commands []byte, at point, s *sheet, polygon region.Polygon) ([]byte, point) {
-	before, from, size := len(commands), at, int64(0)
-	for i, r := range polygon {
-		e.outline(s, r)
-		area := e.ring.area()
-		if i == 0 && area <= 0 {
-			break // and so are its holes
-		}
-		if i == 0 || area < 0 {
-			commands, at = e.ring.append(commands, at)
-			size += area
+	arrangement, err := plane.Arrange(lines)
+	if err != nil {
+		return nil, err
+	}
+	owners := make([]int32, len(arrangement.Faces))
+	for i, face := range arrangement.Faces {
+		owners[i] = region.None
+		if len(face.Areas) > 0 { // Several areas cover only a sliver between borders that cross.
+			owners[i] = face.Areas[0]
 		}
 	}
-	if size <= 0 { // the holes have all of it
-		return commands[:before], from
+	shapes, err := region.Trace(arrangement.Borders(owners), len(regions))
+	if err != nil {
+		return nil, err
 	}
-	return commands, at
-}
-
-// outline makes the ring of a region. On a tile, where y grows to the south, a shell has to run the other way round.
-func (e *encoder) outline(s *sheet, r region.Ring) {
-	e.ring = e.ring[:0]
-	for _, arc := range slices.Backward(r) {
-		if line := s.line(e.Coverage, max(arc, ^arc)); arc < 0 {
-			for _, p := range line {
-				e.ring.add(p)
-			}
-		} else {
-			for _, p := range slices.Backward(line) {
-				e.ring.add(p)
-			}
+	var features []feature
+	for i, rings := range shapes {
+		if len(rings) > 0 {
+			features = append(features, feature{regions[i], rings})
 		}
 	}
-	e.ring.close()
+	return features, nil
 }

@@ -81,9 +81,16 @@ func at(lon, lat float64, z int) (x, y int, inside point) {
 	return int(across), int(down), point{int((across - math.Floor(across)) * 4096), int((down - math.Floor(down)) * 4096)}
 }
 
+func encode(t testing.TB, c *region.Coverage, layers []int, z, x, y int) []byte {
+	t.Helper()
+	data, err := tile.Encode(c, layers, z, x, y)
+	testcheck.NoError(t, err)
+	return data
+}
+
 func get(t *testing.T, c *region.Coverage, z, x, y int) []mvtLayer {
 	t.Helper()
-	layers, err := decode(tile.Encode(c, []int{0, 1}, z, x, y))
+	layers, err := decode(encode(t, c, []int{0, 1}, z, x, y))
 	if err != nil {
 		t.Fatalf("tile %d/%d/%d: %v", z, x, y, err)
 	}
@@ -186,7 +193,7 @@ func TestAntimeridian(t *testing.T) {
 		_, y, _ := at(180, 5, z)
 		var found [2]map[edge]int
 		for i, x := range []int{1<<z - 1, 0} {
-			layers, err := decode(tile.Encode(c, []int{0}, z, x, y))
+			layers, err := decode(encode(t, c, []int{0}, z, x, y))
 			if err != nil || len(layers) != 1 || len(layers[0].features) != 1 {
 				t.Fatalf("tile %d/%d/%d has %v, %v", z, x, y, layers, err)
 			}
@@ -289,14 +296,14 @@ func TestAttributes(t *testing.T) {
 			}
 		}
 	}
-	if got := tile.Encode(c, []int{1}, 5, 3, 3); len(got) > 0 {
+	if got := encode(t, c, []int{1}, 5, 3, 3); len(got) > 0 {
 		t.Errorf("a tile without land has %d bytes", len(got))
 	}
 }
 
 // The decoder that judges all of this takes no damaged tile.
 func TestDecoder(t *testing.T) {
-	good := tile.Encode(land(), []int{1}, 10, 880, 400)
+	good := encode(t, land(), []int{1}, 10, 880, 400)
 	if len(good) < 100 {
 		t.Fatalf("a tile of %d bytes says nothing", len(good))
 	}

@@ -148,6 +148,14 @@ func TestWorld(t *testing.T) {
 		}
 	}
 	t.Logf("%d regions, %d pairs of neighbours", len(got), pairs/2)
+	// These tiles have coasts that rounding folds over, and countries that clipping divides.
+	for _, tile := range []string{"0/0/0", "1/0/0", "2/2/1", "3/6/3", "4/8/4"} {
+		const query = "SELECT count(*) > 0 AS drawn, min(ST_IsValid(geometry)) AS valid FROM neighbourhood"
+		out := ogr(t, "-oo", "CLIP=NO", "-dialect", "SQLite", "-sql", query, "MVT:"+base+"tiles/all/"+tile+".mvt")
+		if strings.Count(out, "(Integer) = 1\n") != 2 {
+			t.Errorf("tile %s: want only valid polygons:\n%s", tile, out)
+		}
+	}
 	for place, want := range map[[2]float64]string{
 		{126.978, 37.567}: "South Korea", {125.75, 39.03}: "North Korea", {2.35, 48.86}: "France", {-52.6, 4}: "France", {27.6, -29.5}: "Lesotho",
 		{28.2, -25.7}: "South Africa", {-149.9, 61.2}: "United States of America", {-179, 67.5}: "Russia", {179, 67.5}: "Russia", {180, 67.5}: "Russia",

@@ -1,0 +1,29 @@
+package region
+
+import "dongne/geo/plane"
+
+// Trace joins borders into polygons, without building the indexes of a [Coverage]. The sides of the
+// borders are region numbers below count, or [None]. For each region, Trace returns the closed rings
+// of its polygons: each shell counterclockwise, followed by its holes. A ring never touches itself.
+// Trace fails if the borders of a region do not close.
+func Trace(borders []plane.Arc, count int) ([][][]plane.Point, error) {
+	arcs := make([]Arc, len(borders))
+	for i, b := range borders {
+		zooms := make([]uint8, len(b.Points))
+		arcs[i] = Arc{Points: b.Points, Zooms: zooms, Left: b.Left, Right: b.Right}
+	}
+	c := &Coverage{layers: []Layer{{Regions: make([]Region, count)}}}
+	if err := c.take(arcs); err != nil {
+		return nil, err
+	}
+	shapes, err := c.trace(0, c.moments())
+	if err != nil {
+		return nil, err
+	}
+	c.shapes = [][]shape{shapes}
+	rings := make([][][]plane.Point, count)
+	for i := range rings {
+		rings[i] = c.Rings(0, int32(i), ZoomMax)
+	}
+	return rings, nil
+}

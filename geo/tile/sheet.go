@@ -1,0 +1,111 @@
+package tile
+
+import (
+	"slices"
+
+	"dongne/geo/plane"
+	"dongne/geo/region"
+)
+
+// sheet projects a coverage onto a tile. A tile whose buffer crosses the antimeridian has a second
+// sheet for the copy of the world on the other side.
+type sheet struct {
+	grid
+	coverage *region.Coverage
+	zoom     uint8
+	arcs     map[int32][]plane.Point // the arcs that were already drawn
+}
+
+// newSheet returns the sheet for a tile. The column x may be just outside of the world.
+func newSheet(c *region.Coverage, z, x, y int) *sheet {
+	zoom := uint8(min(z, region.ZoomMax))
+	return &sheet{grid: newGrid(z, x, y), coverage: c, zoom: zoom, arcs: map[int32][]plane.Point{}}
+}
+
+// drawRegion returns the closed rings of a region, rounded and clipped. They may be invalid.
+func (s *sheet) drawRegion(layer int, number int32) (rings [][]plane.Point) {
+	if !s.box.Meets(s.coverage.Facts(layer, number).Box) {
+		return nil
+	}
+	for _, polygon := range s.coverage.Polygons(layer, number) {
+		for _, ring := range polygon {
+			if points := s.drawRing(ring); len(points) > 0 {
+				rings = append(rings, points)
+			}
+		}
+	}
+	return rings
+}
+
+// drawRing returns the points of a closed ring, or nil if nothing remains of it.
+func (s *sheet) drawRing(ring region.Ring) []plane.Point {
+	var points []plane.Point
+	for _, arc := range ring {
+		order := slices.All[[]plane.Point]
+		if arc < 0 {
+			arc, order = ^arc, slices.Backward
+		}
+		for _, p := range order(s.drawArc(arc)) {
+			points = appendCorner(points, p)
+		}
+	}
+	// Redundant points can also occur where the ends of the ring meet.
+	for len(points) > 2 {
+		last := len(points) - 1
+		switch {
+		case points[last] == points[0] || isRedundant(points[last-1], points[last], points[0]):
+			points = points[:last]
+		case isRedundant(points[last], points[0], points[1]):
+			points = points[1:]
+		default:
+			return append(points, points[0])
+		}
+	}
+	return nil
+}
+
+// appendCorner appends p, and removes the earlier points that it makes redundant.
+func appendCorner(points []plane.Point, p plane.Point) []plane.Point {
+	for n := len(points); n > 0; n-- {
+		if points[n-1] != p && (n == 1 || !isRedundant(points[n-2], points[n-1], p)) {
+			break
+		}
+		points = points[:n-1]
+	}
+	return append(points, p)
+}
+
+// isRedundant reports whether b is the tip of a spike, or is on a straight edge of the buffer.
+func isRedundant(a, b, c plane.Point) bool {
+	onVerticalEdge := a.X == b.X && b.X == c.X && (b.X == minCoordinate || b.X == maxCoordinate)
+	onHorizontalEdge := a.Y == b.Y && b.Y == c.Y && (b.Y == minCoordinate || b.Y == maxCoordinate)
+	return a == c || onVerticalEdge || onHorizontalEdge
+}
+
+// drawArc returns the points of an arc on the tile. Of consecutive points that are all outside of
+// the same side of the tile, it projects only the first and the last.
+func (s *sheet) drawArc(number int32) []plane.Point {
+	if points, ok := s.arcs[number]; ok {
+		return points
+	}
+	arc := s.coverage.Arc(number)
+	var path path
+	previous := arc.Points[0]
+	previousSides := s.outsideSides(previous)
+	commonSides := uint8(0) // of all points since the last one that was drawn
+	for i, p := range arc.Points[1:] {
+		if arc.Zooms[i+1] > s.zoom {
+			continue
+		}
+		sides := s.outsideSides(p)
+		if commonSides&sides == 0 {
+			path.lineTo(s.project(previous))
+			commonSides = previousSides
+		}
+		commonSides &= sides
+		previous, previousSides = p, sides
+	}
+	path.lineTo(s.project(previous))
+	s.arcs[number] = path.points
+	return path.points
+}
