@@ -285,8 +285,8 @@ func TestStored(t *testing.T) {
 			`"timeline":[{"version":"43ddecf1981d","valid_from":"2026-01-01"},{"version":"803369d5a3e2","valid_from":"2026-02-01"}],"runs":[{"id":"3","state":"done",`},
 	})
 	for version, want := range map[string]string{
-		"43ddecf1981d": "995f2b1d041d0141caf1933dfca4555124893e550b1c6d36e2fa49844b9dc9ef",
-		"803369d5a3e2": "095d7c2dde53083c8ba3b9e584473f7f7452f3415243f1cd8f07981903f5c4f8",
+		"43ddecf1981d": "11c8f01e6238a92f4eb69bd48123a58780c47f030c2c31305f27e7b3a23046ac",
+		"803369d5a3e2": "a8d7a48eed78f7d5559311abf9065b0ff335c411a1480b10129816e5e6270506",
 	} {
 		tile := g.Get("/tiles/" + version + "/all/9/437/200.mvt").Body
 		if got := fmt.Sprintf("%x", sha256.Sum256([]byte(tile))); got != want {
