@@ -9,9 +9,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
-	"strconv"
 	"syscall"
 
 	"dongne/internal/daemon"
@@ -30,7 +28,7 @@ type instance struct {
 
 // prepare chooses the user that runs program, and creates a directory for it in parent.
 func (in *instance) prepare(program, parent string, output io.Writer) error {
-	owner, err := unprivilegedUser()
+	owner, err := daemon.UnprivilegedUser()
 	if err != nil {
 		return err
 	}
@@ -49,20 +47,6 @@ func (in *instance) prepare(program, parent string, output io.Writer) error {
 		return errors.Join(err, os.Remove(dir))
 	}
 	return nil
-}
-
-// unprivilegedUser returns the user nobody if this process is root, and nil otherwise.
-func unprivilegedUser() (*subprocess.User, error) {
-	if os.Geteuid() != 0 {
-		return nil, nil
-	}
-	nobody, err := user.Lookup("nobody")
-	if err != nil {
-		return nil, fmt.Errorf("PostgreSQL does not run as root: %w", err)
-	}
-	uid, uidErr := strconv.Atoi(nobody.Uid)
-	gid, gidErr := strconv.Atoi(nobody.Gid)
-	return &subprocess.User{UID: uid, GID: gid}, errors.Join(uidErr, gidErr)
 }
 
 func (in *instance) chown(path string) error {

@@ -6,13 +6,13 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"dongne/internal/opensearch/opensearchtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
 	"dongne/internal/testsize"
@@ -23,9 +23,9 @@ var update = flag.Bool("update", false, "record OpenSearch's results in "+record
 const maxRejectedPercent = 1 // of the generated searches that OpenSearch accepts
 
 // TestOpenSearch loads the same documents into logs and into a real OpenSearch, and compares their
-// results. DONGNE_OPENSEARCH is the directory in which conda-forge's package is installed.
+// results.
 func TestOpenSearch(t *testing.T) {
-	theirs := startOpenSearch(t)
+	theirs := opensearchtest.Start(t).URL()
 	t.Run("recorded", func(t *testing.T) { testRecorded(t, theirs) })
 	t.Run("generated", func(t *testing.T) { testGenerated(t, theirs) })
 }
@@ -104,52 +104,4 @@ func testRecorded(t *testing.T, url string) {
 			t.Errorf("%s: OpenSearch also returns %s", d.name, d.want)
 		}
 	}
-}
-
-// startOpenSearch starts one node on a free loopback port, and returns its URL.
-func startOpenSearch(t *testing.T) string {
-	prefix := os.Getenv("DONGNE_OPENSEARCH")
-	if prefix == "" {
-		t.Fatal("run micromamba create -p DIR -c conda-forge opensearch, and set DONGNE_OPENSEARCH=DIR")
-	}
-	home := filepath.Join(prefix, "libexec", "opensearch")
-	plugins := filepath.Join(home, "plugins") // required, but missing from the package
-	testcheck.NoError(t, os.MkdirAll(plugins, 0o755))
-	dir, err := os.MkdirTemp("", "opensearch") // another user cannot enter t.TempDir
-	testcheck.NoError(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	config := filepath.Join(dir, "config")
-	testcheck.NoError(t, os.CopyFS(config, os.DirFS(filepath.Join(home, "config"))))
-	// The optimizing compiler would only slow the start. The default options are filtered, because
-	// they write logs of the garbage collector into the installation.
-	options := "-Xms512m\n-Xmx512m\n-XX:TieredStopAtLevel=1\n"
-	defaults, err := os.ReadFile(filepath.Join(config, "jvm.options"))
-	testcheck.NoError(t, err)
-	for line := range strings.Lines(string(defaults)) {
-		if !strings.Contains(line, "Xlog") && !strings.HasPrefix(line, "-Xm") {
-			options += line
-		}
-	}
-	testcheck.NoError(t, os.WriteFile(filepath.Join(config, "jvm.options"), []byte(options), 0o644))
-	command := []string{
-		filepath.Join(home, "bin", "opensearch"),
-		"-Ediscovery.type=single-node", "-Enetwork.host=127.0.0.1",
-		"-Ehttp.port=0", "-Etransport.port=0",
-		"-Epath.data=" + filepath.Join(dir, "data"), "-Epath.logs=" + filepath.Join(dir, "logs"),
-		"-Ecluster.routing.allocation.disk.threshold_enabled=false",
-	}
-	if os.Geteuid() == 0 { // OpenSearch does not run as root
-		(&servetest.Process{Binary: "chown"}).MustRun(t, "-R", "nobody", dir)
-		setpriv := []string{"setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"}
-		command = append(setpriv, command...)
-	}
-	node := &servetest.Process{Binary: command[0], Args: command[1:], Dir: dir, Env: []string{
-		"OPENSEARCH_JAVA_HOME=" + filepath.Join(prefix, "lib", "jvm"),
-		"OPENSEARCH_PATH_CONF=" + config,
-		"OPENSEARCH_TMPDIR=" + dir,
-	}}
-	node.Launch(t)
-	address := node.AwaitLine(t, `HttpServerTransport.*publish_address \{([^}]+)\}`)[1]
-	node.AwaitLine(t, `recovered \[0\] indices`)
-	return "http://" + address
 }
