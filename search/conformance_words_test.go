@@ -1,0 +1,233 @@
+package main
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// testSyntax covers "Query syntax" in docs/search.md, and the edge cases of searches.
+func testSyntax(t *testing.T, s *subject) {
+	s.load(
+		titled("plain", "자전거 팝니다"),
+		titled("object", "자전거를 찾아요"),
+		titled("subject", "자전거가 남아요"),
+		titled("electric", "전기자전거 배터리"),
+		titled("helmet", "자전거 헬멧"),
+		titled("parts", "자전거 부품"),
+		titled("folding", "접이식 자전거"),
+		titled("reversed", "자전거 접이식"),
+		titled("scooter", "킥보드 헬멧"),
+		titled("dictionary", "한자 자전"),
+		titled("cat", "고양이 사료"), titled("cats", "고양이를 맡아요"),
+		titled("town1", "고양 화정"), titled("town2", "고양 일산"), titled("town3", "고양 행신"),
+		titled("monitor", "ＬＧ 27인치 모니터"),
+		titled("decomposed", "\u110e\u1162\u11a8\u1109\u1161\u11bc"), // 책상
+		titled("operator", "now OR never"),
+		`{"id":"body","title":"원목 선반","body":"서랍장 포함, 직거래만","region":"r1"}`,
+	)
+	const bicycles = "plain object subject electric helmet parts folding reversed"
+	s.check([]searchCase{
+		{q: "자전거", want: bicycles},
+		{q: "자전거가", want: "subject > plain object electric helmet parts folding reversed"},
+		{q: "고양이", want: "cat cats"},
+		{q: "ㅈㅈㄱ", want: bicycles},
+		{q: "자전ㄱ", want: bicycles},
+		{q: "자전거 헬멧", want: "helmet > scooter-자전거"},
+		{q: "헬멧 OR 사료", want: "helmet scooter cat"},
+		{q: "자전거 -부품", want: "plain object subject electric helmet folding reversed"},
+		{q: "헬멧 -자전거", want: "scooter"},
+		{q: `"접이식 자전거"`, want: "folding"},
+		{q: `"자전거 접이식"`, want: "reversed"},
+		{q: `접이식 -"접이식 자전거"`, want: "reversed"},
+		{q: "자전*", want: "plain object subject helmet parts folding reversed dictionary"},
+		{q: "(자전거 OR 킥보드) 헬멧", want: "helmet scooter"},
+		{q: "헬멧 -(자전거 OR 부품)", want: "scooter"},
+		{q: "자전거", with: "match=words", want: "plain helmet parts folding reversed"},
+
+		{q: "서랍장", want: "body"},
+		{q: "선반 서랍장", want: "body"},
+		{q: `"서랍장 포함"`, want: "body"},
+		{q: `"선반 서랍장"`, want: ""}, // a phrase does not continue from the title into the body
+		{q: "lg", want: "monitor"},
+		{q: "책상", want: "decomposed"},
+		{q: `27"`, want: "monitor"},
+		{q: "*모니터*", want: "monitor"},
+		{q: `("킥보드`, want: "scooter"},
+		{q: "킥보드 -", want: "scooter"},
+		{q: "OR", want: "operator"},
+		{q: "ㅈ", want: ""},
+		{q: "냉장고", want: ""},
+		{q: "자전거", with: "region=empty", want: ""},
+	}...)
+
+	for _, q := range []string{"!!!", strings.Repeat("가 ", 33), strings.Repeat("a", 2001)} {
+		s.search(q, "").Want(400).WantText(`"detail":"q: column`)
+	}
+}
+
+// testCorrections covers "Typos and corrections" in docs/search.md.
+func testCorrections(t *testing.T, s *subject) {
+	chairs, chairIDs := copies(3, "chair", "사무용 의자")
+	strollers, strollerIDs := copies(50, "stroller", "유모차")
+	enough, enoughIDs := copies(20, "enough", "유머차")
+	few, fewIDs := copies(19, "few", "유모챠")
+	s.load(slices.Concat(chairs, strollers, enough, few, []string{
+		titled("rare", "사무옹 책상"),
+		titled("phone", "아이폰 케이스"), titled("charger", "iPhone 충전기"),
+		titled("golf", "골프 아이언"), titled("computer", "아이맥"),
+		titled("s24", "갤럭시 s24"), titled("s23", "갤럭시 s23"),
+		titled("joined", "접이식자전거"), titled("spaced", "접이식 자전거"),
+		titled("apart", "자전거 가벼운 접이식"),
+		titled("tent2", "캠핑 텐트 소형"), titled("tent4", "캠핑 텐트 대형"), titled("house", "텐트 대형"),
+		titled("vest", "등산조끼"), titled("fish", "조기 두름"),
+	})...)
+	s.check([]searchCase{
+		// Step 1 tries the other keyboard layout.
+		{q: "dkdlvhs", want: "phone charger", corrected: true},
+		{q: "ㅑㅔㅙㅜㄷ", want: "phone charger", corrected: true},
+		{q: "whRl", want: "vest", corrected: true},
+		{q: "whrl", want: "fish", corrected: true},
+		{q: `"dkdlvhs"`, want: ""},
+
+		// Step 2 splits words, and completes the last syllable.
+		{q: "접이식자전거", want: "joined spaced apart"},
+		{q: "자저", want: "spaced apart"},
+
+		// Step 3 tries words that differ by one letter. A different syllable or digit is not a typo.
+		{q: "자젼거", want: "joined spaced apart", corrected: true},
+		{q: "사무옹", want: "rare >" + chairIDs},
+		{q: "사무용", want: chairIDs},
+		{q: "아이폰", want: "phone > charger"},
+		{q: "s24", want: "s24"},
+		{q: "유모챠", want: fewIDs + " >" + strollerIDs},
+		{q: "유머차", want: enoughIDs},
+
+		// Step 4 includes listings that lack a word.
+		{q: "캠핑 텐트 대형", want: "tent4 > tent2-대형 house-캠핑"},
+		{q: "캠핑 소형 급처", want: "tent2-급처"},
+		{q: "갤럭시 s24", want: "s24"},
+
+		// A query with an operator is broadened only if nothing matches.
+		{q: `"사무옹"`, want: "rare"},
+		{q: "사무옹 -텐트", want: "rare"},
+		{q: "사무옹 OR 골프", want: "rare golf"},
+		{q: `"캠핑 텐트" 대형`, want: "tent4"},
+		{q: "자젼거 -가벼운", want: "joined spaced", corrected: true},
+		{q: "사무옹", with: "match=words", want: "rare"},
+	}...)
+}
+
+func testSynonyms(t *testing.T, s *subject) {
+	s.load(
+		titled("hangul", "아이폰 충전기"), titled("latin", "iPhone 충전기"), titled("slang", "사과폰 충전기"),
+		titled("ring", "악세사리 반지"), titled("chain", "액세서리 목걸이"),
+		titled("console", "nintendo switch"), titled("carrot", "당근 인형"),
+	)
+	s.Get("/synonyms").Want(200).WantText(`{"groups":[]}`)
+	s.check([]searchCase{
+		{q: "아이폰", want: "hangul > latin"},
+		{q: "iphone", want: "latin > hangul"},
+		{q: `"iphone"`, want: "latin"},
+		{q: "악세사리", want: "ring > chain"},
+		{q: "닌텐도스위치", want: "console"},
+		{q: "사과폰", want: "slang"},
+	}...)
+
+	s.Put("/synonyms", `{"groups":[["아이폰","사과폰"]]}`).Want(204)
+	s.Put("/synonyms", `{"groups":[["두 단어","단어"]]}`).WantProblem(400, "synonyms-invalid")
+	s.Get("/synonyms").Want(200).WantText(`{"groups":[["아이폰","사과폰"]]}`)
+	s.check([]searchCase{
+		{q: "사과폰", want: "slang > hangul"},
+		{q: "아이폰", want: "hangul > latin slang"},
+	}...)
+
+	// A request replaces the custom groups, and keeps the built-in ones.
+	s.Put("/synonyms", `{"groups":[["당근","캐럿"]]}`).Want(204)
+	s.check([]searchCase{
+		{q: "캐럿", want: "carrot"},
+		{q: "아이폰", want: "hangul > latin"},
+	}...)
+}
+
+func testPlaceNames(t *testing.T, s *subject) {
+	s.Put("/regions", `{"items":[
+		{"id":"r0","name":"역삼1동","parent":"서울특별시 강남구","lon":127.0,"lat":37},
+		{"id":"r1","name":"역삼2동","parent":"서울특별시 강남구","lon":127.1,"lat":37},
+		{"id":"r2","name":"삼성동","parent":"서울특별시 강남구","lon":127.2,"lat":37},
+		{"id":"r3","name":"삼성동","parent":"대전광역시 동구","lon":127.3,"lat":37},
+		{"id":"r4","name":"전동","parent":"전주시","lon":127.4,"lat":37},
+		{"id":"r5","name":"Harlem","parent":"New York","lon":127.5,"lat":37}]}`).Want(204)
+	s.load(
+		located("a", "r0", "자전거"), located("b", "r1", "접이식 자전거"),
+		located("c", "r2", "자전거 역삼동 직거래"), located("d", "r3", "자전거"),
+		located("e", "r4", "어린이 킥보드"), located("f", "r0", "전동 킥보드"), located("g", "r2", "전동 킥보드"),
+		located("h", "r5", "bike"), located("i", "r5", "old bike"), located("j", "r0", "new bike"),
+	)
+	s.check([]searchCase{
+		{q: "역삼동 자전거", want: "a b", places: []string{"역삼동"}},
+		{q: "자전거 역삼2동", want: "b", places: []string{"역삼2동"}},
+		{q: "역삼동 자젼거", want: "a b", places: []string{"역삼동"}, corrected: true},
+		{q: "역삼동 자전거", with: "region=r1,r3", want: "b", places: []string{"역삼동"}},
+		{q: "삼성동 자전거", want: "c d", places: []string{"삼성동"}},
+		{q: "강남구 삼성동 자전거", want: "c", places: []string{"강남구", "삼성동"}},
+		{q: "전동 킥보드 역삼동", want: "f", places: []string{"역삼동"}},
+		{q: "harlem bike", want: "h i", places: []string{"harlem"}},
+		{q: "전동 킥보드", want: "f g"},
+		{q: "new bike", want: "j"},
+		{q: `"역삼동" 자전거`, want: "c"},
+		{q: "역삼동", want: "c"},
+	}...)
+	if page := s.page("역삼동 자전거", ""); page.Total != 0 {
+		t.Errorf("without count=true, the response has the total %d", page.Total)
+	}
+}
+
+func testSuggestions(t *testing.T, s *subject) {
+	s.load(
+		titled("a", "자전거"), titled("b", "자전거 헬멧"), titled("c", "자전거 자전거 펌프"),
+		titled("d", "자전거를 찾아요"), titled("e", "자전거도로 지도"), titled("f", "전기자전거"),
+		titled("g", "iPhone"), titled("h", "iphone 케이스"), titled("i", "iPad"),
+	)
+	s.page("", "") // waits for the write, because /suggest has no min_position
+	const bicycle = `{"value":"자전거","count":3}`
+	for query, want := range map[string]string{
+		"q=자전":                         bicycle + `,{"value":"자전거도로","count":1}`,
+		"q=자전ㄱ&limit=1":                bicycle,
+		"q=" + url.QueryEscape("중고 헬"): `{"value":"헬멧","count":1}`,
+		"q=IP":                         `{"value":"iphone","count":2},{"value":"ipad","count":1}`,
+		"q=냉장":                         "",
+	} {
+		s.Get("/suggest?" + query).Want(200).WantText(`{"items":[` + want + `]`)
+	}
+}
+
+func testHighlights(t *testing.T, s *subject) {
+	s.load(
+		`{"id":"a","title":"삼천리 접이식자전거 팝니다","body":"이 자전거를 <b>싸게</b>","region":"r0"}`,
+		titled("b", "새 iPhone 충전기"),
+	)
+	bicycle := map[string][]string{
+		"title": {"삼천리 ", "접이식자전거", " 팝니다"},
+		"body":  {"이 ", "자전거를", " <b>싸게</b>"},
+	}
+	phone := map[string][]string{"title": {"새 ", "iPhone", " 충전기"}}
+	for q, want := range map[string]map[string][]string{
+		"자전ㄱ":         bicycle,
+		"자젼거":         bicycle,
+		"아이폰":         phone,
+		"dkdlvhs":     phone,
+		"iphone -케이스": phone,
+	} {
+		items := s.page(q, "highlight=true").Items
+		if len(items) != 1 {
+			t.Fatalf("%s finds %d listings, want 1", q, len(items))
+		}
+		if diff := cmp.Diff(want, items[0].Highlights); diff != "" {
+			t.Errorf("highlights of %s (-want +got):\n%s", q, diff)
+		}
+	}
+}
