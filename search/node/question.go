@@ -10,6 +10,7 @@ import (
 
 	"dongne/internal/text"
 	"dongne/internal/wait"
+	"dongne/search/interpret"
 	"dongne/search/query"
 	"dongne/search/rank"
 	"dongne/search/segment"
@@ -34,17 +35,9 @@ type question struct {
 	ID      string          // not empty: only the document of this name is wanted, as it is now
 	Shards  []string        // keys
 
-	query  *query.Query
-	filter query.Filter
-	how    `json:"-"`
-}
-
-// how a question was read, which other nodes need not know.
-type how struct {
-	Corrected bool      `json:",omitempty"` // similar words were taken, as nothing else answered
-	Parts     []operand `json:",omitempty"` // one of these may be missing
-	Places    []string  `json:",omitempty"` // words that were taken as places: they are not in Q, and Regions lie in them
-	All       string    `json:",omitempty"` // the question without that: its listings are those that are counted
+	query   *query.Query
+	filter  query.Filter
+	reading interpret.Reading
 }
 
 // parse reads the texts. Errors are those of package query.

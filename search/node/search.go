@@ -16,6 +16,7 @@ import (
 
 	"dongne/internal/limit"
 	"dongne/internal/text"
+	"dongne/search/interpret"
 	"dongne/search/query"
 	"dongne/search/rank"
 	"dongne/search/segment"
@@ -51,7 +52,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if q.After == nil && q.Sort == segment.Relevance && q.Match != text.Whole && q.query.Root != nil {
 		q.Scoring.Now = n.config.Now().UnixMilli()
 	}
-	a, err := n.readPlaces(ctx, q)
+	a, err := n.runInterpreted(ctx, q)
 	if err != nil {
 		return Found{}, err
 	}
@@ -114,22 +115,21 @@ func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
 	case c.At < n.earliest.Load():
 		err = ErrForgotten
 	default:
-		q.At, q.After, q.Scoring, q.Q, q.how = c.At, &c.After, c.Scoring, cmp.Or(c.Q, s.Q), c.how
-		q.Regions = n.narrowed(s.Regions, c.Places)
+		q.At, q.After, q.Scoring, q.Q, q.reading = c.At, &c.After, c.Scoring, cmp.Or(c.Q, s.Q), c.Reading
 	}
 	return err
 }
 
 // show makes the answer of what was found.
 func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Found {
-	found := Found{Items: []Item{}, Total: -1, Facets: f.Facets, Coverage: coverage, Corrected: q.Corrected && len(f.Hits) > 0, Places: q.Places}
+	found := Found{Items: []Item{}, Total: -1, Facets: f.Facets, Coverage: coverage, Corrected: q.reading.Corrected && len(f.Hits) > 0, Places: q.reading.Places}
 	if s.Count {
 		found.Total = f.Total
 	}
 	if len(f.Hits) > s.Limit || !coverage.Complete { // the shards that did not answer may have more
 		next := cursor{First: true, Search: s.print()}
 		if f.Hits = f.Hits[:min(len(f.Hits), s.Limit)]; len(f.Hits) > 0 {
-			next = cursor{At: q.At, After: f.Hits[len(f.Hits)-1].Key, Scoring: q.Scoring, Search: next.Search, how: q.how}
+			next = cursor{At: q.At, After: f.Hits[len(f.Hits)-1].Key, Scoring: q.Scoring, Search: next.Search, Reading: q.reading}
 		}
 		if q.Q != s.Q {
 			next.Q = q.Q
@@ -140,9 +140,10 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 	if s.Explain {
 		scorer = rank.New(q.Scoring)
 	}
+	interpreted := interpret.Query{Match: q.Match, Reading: q.reading}
 	for _, h := range f.Hits {
 		item := NewItem(h.Document, s, q.query)
-		item.Lacks, item.MoreBySeller = q.lacks(&h.Document), f.Others[h.Offer].Count
+		item.Lacks, item.MoreBySeller = interpreted.Lacks(&h.Document), f.Others[h.Offer].Count
 		if q.Sort == segment.Relevance {
 			item.Score = float64(-h.Value) / rank.Unit
 		}
@@ -220,7 +221,7 @@ type cursor struct {
 	Scoring rank.Scoring
 	Q       string `json:",omitempty"` // if it was reworded
 	Search  digest // of what was searched for
-	how
+	interpret.Reading
 	released
 }
 

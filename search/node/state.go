@@ -13,6 +13,7 @@ import (
 
 	"dongne/internal/sharedlog"
 	"dongne/internal/wire"
+	"dongne/search/interpret"
 	"dongne/search/segment"
 	"dongne/search/shard"
 )
@@ -101,11 +102,11 @@ type state struct {
 
 	Synonyms [][]string `json:",omitempty"` // that somebody gave
 
-	clock   sharedlog.Clock
-	centres map[string]*shard.Region // by ID
-	named   map[string][]string      // IDs of regions, see regionsByName
-	extents map[string]*extent       // by region
-	same    synonymSet               // Synonyms, and the common ones
+	clock    sharedlog.Clock
+	centres  map[string]*shard.Region // by ID
+	places   interpret.Places
+	extents  map[string]*extent // by region
+	synonyms interpret.Synonyms // Synonyms and the built-in groups
 }
 
 // extent is the box around all places that a region's documents ever had, in degrees.
@@ -115,7 +116,7 @@ type extent struct {
 }
 
 func newState() *state {
-	return &state{extents: map[string]*extent{}, Keys: keys{by: map[digest]keyUse{}}, same: newSynonyms(commonSynonyms)}
+	return &state{extents: map[string]*extent{}, Keys: keys{by: map[digest]keyUse{}}, synonyms: interpret.NewSynonyms(nil)}
 }
 
 // apply applies the commands of a slot. It fails at the first one that it cannot decode.
@@ -168,11 +169,11 @@ func (s *state) index() {
 	for i := range s.Regions {
 		s.centres[s.Regions[i].ID] = &s.Regions[i]
 	}
-	s.named = regionsByName(s.Regions)
+	s.places = interpret.NewPlaces(s.Regions)
 	for _, e := range s.Extents {
 		s.extents[e.Region] = e
 	}
-	s.same = newSynonyms(s.Synonyms, commonSynonyms)
+	s.synonyms = interpret.NewSynonyms(s.Synonyms)
 	for _, t := range s.Tables {
 		if t.keys == nil {
 			t.keys = t.Table.Keys()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dongne/internal/sharedlog"
+	"dongne/search/interpret"
 	"dongne/search/segment"
 	"dongne/search/shard"
 )
@@ -166,7 +167,7 @@ func (n *Node) Regions() (regions []shard.Region) {
 // SetSynonyms replaces the groups of words that mean the same, which count beside the common ones: from the next search on, on every node once it has heard
 // of them. The error is about the groups.
 func (n *Node) SetSynonyms(ctx context.Context, groups [][]string) error {
-	if err := checkSynonyms(groups); err != nil {
+	if err := interpret.CheckSynonyms(groups); err != nil {
 		return fmt.Errorf("%w: %w", ErrSynonyms, err)
 	}
 	return n.proposeChange(ctx, &change{Synonyms: &groups})
@@ -176,11 +177,6 @@ func (n *Node) SetSynonyms(ctx context.Context, groups [][]string) error {
 func (n *Node) Synonyms() (groups [][]string) {
 	n.log.Read(func() { groups = n.state.Synonyms })
 	return groups
-}
-
-func (n *Node) synonyms() (set synonymSet) {
-	n.log.Read(func() { set = n.state.same })
-	return set
 }
 
 // Plan computes a plan, which every node then knows. Where there are documents their true numbers count.

@@ -82,6 +82,10 @@ func TestCoresArePure(t *testing.T) {
 	pure().check(t, withDependencies(goFiles(false), cores...))
 	// Many goroutines count in this package, but what they count depends only on their calls.
 	pure("sync", "sync/atomic").check(t, withDependencies(goFiles(false), "internal/gateway/quota"))
+	// Package interpret uses only the in-memory types of package segment, which also reads files.
+	pure("embed").check(t, slices.DeleteFunc(goFiles(false), func(f file) bool {
+		return !strings.HasPrefix(f.name, "search/interpret/")
+	}))
 
 	pure("sync").wantProblems(t, file{"core.go", `package core
 		import ("fmt"; "os"; "sync"; clock "time"; "math/rand/v2")

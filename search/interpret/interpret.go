@@ -1,0 +1,209 @@
+// Package interpret decides what a search query means. It does no I/O, and every search engine
+// calls it, so that all engines find the same listings.
+//
+// Start at FirstPage. It rewrites the query in the syntax of package query, and has the engine run
+// each version until there are enough hits. Each step only adds alternatives for the typed words,
+// so the earlier hits remain and score higher. The steps are:
+//
+//  1. Equivalents: 자전거 for 자전거가, iphone for 아이폰, "아이폰 케이스" for 아이폰케이스.
+//  2. The other keyboard layout: 아이폰 for dkdlvhs.
+//  3. Unfinished words, and the parts of a joined word anywhere in a listing.
+//  4. Words that differ in one letter.
+//  5. Listings that lack one of the words.
+//
+// Words that name regions are also tried as places. The engine stores the chosen query's Text,
+// Scoring and Reading in its cursor, and passes them to NextPage.
+package interpret
+
+import (
+	"dongne/internal/text"
+	"dongne/search/query"
+	"dongne/search/rank"
+	"dongne/search/segment"
+)
+
+// enoughHits is the number of hits at which a plain query is not widened further. A query with
+// quotes, OR or - is widened only if it has no hits.
+const enoughHits = 20
+
+// Vocabulary has the words of a collection and the number of listings that contain each. See
+// segment.Lexicon, which implements it.
+type Vocabulary interface {
+	Documents() int64
+	Frequency(p *text.Pattern) int64
+	Suggest(p *text.Pattern, limit int) []segment.Facet
+	Scoring(q *query.Query) rank.Scoring
+}
+
+// Index is the information about a collection of listings that interpretation depends on.
+type Index struct {
+	Words    Vocabulary
+	Synonyms Synonyms
+	Places   Places
+}
+
+// Query is a query as it was typed, or one of its rewritten versions.
+type Query struct {
+	Text    string
+	Match   text.Mode
+	Regions []string // nil means all regions
+	Limit   int      // a rewritten query may have a higher limit than the typed one
+	Count   bool
+	Facets  []string
+	Scoring rank.Scoring // FirstPage fills in the statistics and keeps the other fields
+	Reading
+
+	// These fields are set in the queries that an engine is asked to run.
+	Parsed    *query.Query
+	CountOnly bool // the engine must ignore its cursor, and only Total and Facets are used
+}
+
+// Reading records how a query was interpreted. Its JSON encoding is part of released cursors.
+type Reading struct {
+	// Corrected is set if the typed words matched nothing, and other words were used instead.
+	Corrected bool `json:",omitempty"`
+	// Parts are the words of the query if a listing may lack one of them.
+	Parts []Operand `json:",omitempty"`
+	// Places are the words that were removed from the text and used to select regions.
+	Places []string `json:",omitempty"`
+	// All is the query that requires all Parts. Only its matches are counted.
+	All string `json:",omitempty"`
+}
+
+// Operand is a word that a listing may lack.
+type Operand struct {
+	Typed string
+	Any   string // a query for the word and its alternatives
+}
+
+// Result is the outcome of running one query.
+type Result[P any] struct {
+	Page    P   // the engine's own representation of the hits
+	Hits    int // the number of hits in Page
+	Total   int64
+	Facets  map[string][]segment.Facet
+	Partial bool // some shards did not respond
+}
+
+// FirstPage interprets a typed query. It calls run for one or more rewritten queries, and returns
+// the one that it chose with its result. It fails if the query cannot be parsed, or if run fails
+// before anything was found.
+func FirstPage[P any](
+	index Index, typed Query, run func(Query) (Result[P], error),
+) (Query, Result[P], error) {
+	if err := typed.parse(); err != nil {
+		return Query{}, Result[P]{}, err
+	}
+	candidates := append([]Query{typed}, index.Places.candidates(typed)...)
+	var best Query
+	var bestResult Result[P]
+	for i, candidate := range candidates {
+		candidate.Count = candidate.Count || len(candidates) > 1
+		q, result, err := widen(index, candidate, run)
+		if err != nil {
+			return Query{}, Result[P]{}, err
+		}
+		// Many place names are also ordinary words: 전동 is a neighborhood, but 전동 킥보드 is an
+		// electric scooter. A word is a place only if that finds at least as many listings.
+		if i == 0 || result.Total >= max(bestResult.Total, 1) {
+			best, bestResult = q, result
+		}
+	}
+	return best, bestResult, nil
+}
+
+// NextPage runs a query that FirstPage chose, for a later page. Text, Scoring and Reading come
+// from the cursor, and all other fields from the client's request.
+func NextPage[P any](
+	index Index, q Query, run func(Query) (Result[P], error),
+) (Query, Result[P], error) {
+	if err := q.parse(); err != nil {
+		return Query{}, Result[P]{}, err
+	}
+	q.Regions = index.Places.narrow(q.Regions, q.Places)
+	result, err := run(q)
+	if err != nil || q.All == "" || !q.Count && len(q.Facets) == 0 {
+		return q, result, err
+	}
+
+	all := q
+	all.Text, all.Limit, all.CountOnly = q.All, 1, true
+	if err := all.parse(); err != nil {
+		return Query{}, Result[P]{}, err
+	}
+	all.Scoring = index.Words.Scoring(all.Parsed)
+	counted, err := run(all)
+	result.Total, result.Facets = counted.Total, counted.Facets
+	return q, result, err
+}
+
+// widen runs a query, and then wider versions of it until there are enough hits.
+func widen[P any](
+	index Index, typed Query, run func(Query) (Result[P], error),
+) (Query, Result[P], error) {
+	wanted := 1
+	if typed.Parsed.Plain() {
+		wanted = enoughHits
+	}
+	typed.Limit = max(typed.Limit, wanted)
+
+	r := newRewriter(index, typed)
+	r.addEquivalents()
+	q, err := r.rewrite()
+	if err != nil { // the alternatives made the query too long
+		r = newRewriter(index, typed)
+		q, err = r.rewrite()
+	}
+	if err != nil {
+		return Query{}, Result[P]{}, err
+	}
+	result, err := run(q)
+
+	steps := []func(found bool) bool{r.addOtherLayout, r.addSplits, r.addSimilar, r.allowMissing}
+	for _, step := range steps {
+		if err != nil || result.Partial || result.Hits >= wanted {
+			break
+		}
+		found := result.Hits > 0
+		changed := step(found)
+		if !changed {
+			continue
+		}
+		wider, tooLong := r.rewrite()
+		if tooLong != nil {
+			continue
+		}
+		more, failure := run(wider)
+		if found && (failure != nil || more.Partial) {
+			continue // keep the complete result of the narrower query
+		}
+		if wider.Parts != nil {
+			wider.All = q.Text
+			more.Total, more.Facets = result.Total, result.Facets
+		}
+		q, result, err = wider, more, failure
+	}
+	return q, result, err
+}
+
+func (q *Query) parse() (err error) {
+	q.Parsed, err = query.ParseReworded(q.Text, q.Match)
+	return err
+}
+
+// Lacks returns the typed words that a listing does not contain in any of their accepted forms.
+func (q Query) Lacks(d *segment.Document) []string {
+	var words []string
+	for _, part := range q.Parts {
+		parsed, err := query.ParseReworded(part.Any, q.Match)
+		if err != nil {
+			continue
+		}
+		scorer := rank.New(rank.Scoring{Frequencies: make([]int64, len(parsed.Patterns))})
+		matches, _, _ := scorer.Explain(parsed, rank.Document{Title: d.Title, Body: d.Body})
+		if !matches {
+			words = append(words, part.Typed)
+		}
+	}
+	return words
+}

@@ -1,0 +1,91 @@
+package interpret
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"dongne/internal/text"
+)
+
+const (
+	maxJoinedRunes = 20 // a longer word is not split
+	minPieceRunes  = 2  // single characters occur in too many words
+	maxPhrases     = 8  // for one joined word
+	maxRarity      = 10 // a one-character piece may be this many times rarer than the joined word
+)
+
+// phrases returns quoted phrases that write a joined word as separate words or their synonyms,
+// such as "nintendo switch" for 닌텐도스위치. A single character is accepted as a piece only if it is
+// often used as a word, as in "골프 채".
+func (r *rewriter) phrases(word string) []string {
+	joined := r.frequency(word, text.Parts)
+	short := utf8.RuneCountInString(word) <= minPieceRunes
+	pieces, _ := r.split(word, 1, func(piece string) int64 {
+		var highest int64
+		for _, form := range r.Synonyms.including(piece) {
+			highest = max(highest, r.frequency(form, text.Whole))
+		}
+		if utf8.RuneCountInString(piece) < minPieceRunes && (short || highest*maxRarity < joined) {
+			return 0
+		}
+		return highest
+	})
+	if pieces == nil {
+		return nil
+	}
+
+	phrases := []string{""}
+	for _, piece := range pieces {
+		var longer []string
+		for _, start := range phrases {
+			for _, form := range r.Synonyms.including(piece) {
+				if r.frequency(form, text.Whole) > 0 {
+					longer = append(longer, strings.TrimSpace(start+" "+form))
+				}
+			}
+		}
+		phrases = longer[:min(len(longer), maxPhrases)]
+	}
+	for i, phrase := range phrases {
+		phrases[i] = `"` + phrase + `"`
+	}
+	return phrases
+}
+
+// split returns the likeliest way to cut a word into two or more pieces of at least minRunes
+// characters, and the frequency of the rarest piece. It returns nil if every way has a piece with
+// a frequency of 0. The method is from Norvig, "Natural Language Corpus Data" (2009).
+func (r *rewriter) split(
+	word string, minRunes int, frequency func(piece string) int64,
+) (pieces []string, rarest int64) {
+	runes := []rune(word)
+	if len(runes) > maxJoinedRunes {
+		return nil, 0
+	}
+	// best[n] is the likeliest split of the first n characters.
+	best := make([]struct {
+		pieces []string
+		cost   float64
+		rarest int64
+	}, len(runes)+1)
+	best[0].rarest = math.MaxInt64
+	for end := 1; end <= len(runes); end++ {
+		best[end].cost = math.Inf(1)
+		for start := 0; start <= end-minRunes; start++ {
+			if math.IsInf(best[start].cost, 1) || end-start == len(runes) {
+				continue
+			}
+			piece := string(runes[start:end])
+			count := frequency(piece)
+			cost := best[start].cost + math.Log(float64(r.Words.Documents())/float64(count))
+			if cost < best[end].cost {
+				best[end].pieces = append(slices.Clip(best[start].pieces), piece)
+				best[end].cost = cost
+				best[end].rarest = min(best[start].rarest, count)
+			}
+		}
+	}
+	return best[len(runes)].pieces, best[len(runes)].rarest
+}

@@ -1,0 +1,182 @@
+package interpret
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"dongne/internal/text"
+	"dongne/search/query"
+)
+
+// This file has the steps that the package comment lists. Each step after the first takes whether
+// the previous query had hits, and reports whether it changed the query.
+
+const (
+	maxCorrections = 2 // the number of words that are tried for a misspelled word
+	maxParts       = 5 // the number of words in a query of which a listing may lack one
+)
+
+// addEquivalents adds the noun for a word that ends in a particle. In a plain query it also adds
+// synonyms, and the phrases that a joined word consists of.
+func (r *rewriter) addEquivalents() {
+	for i, word := range r.words {
+		if r.hasParticle(word) {
+			word = text.Bare(word)
+			r.add(i, word)
+		}
+		if r.typed.Parsed.Plain() {
+			r.add(i, r.Synonyms[word]...)
+			r.add(i, r.phrases(word)...)
+		}
+	}
+}
+
+// hasParticle reports whether a word is a noun followed by a particle. That is the case if the
+// noun mostly occurs in other forms, and the word never takes a particle itself. For example,
+// 고양이 (cat) is not a form of 고양 (a city).
+func (r *rewriter) hasParticle(word string) bool {
+	noun := text.Bare(word)
+	if noun == word {
+		return false
+	}
+	exact := r.frequency(word, text.Whole)
+	return r.nounFrequency(word) == exact && r.nounFrequency(noun) > 2*exact
+}
+
+// nounFrequency counts the listings that have a word by itself or with a common particle.
+func (r *rewriter) nounFrequency(noun string) int64 {
+	var sum int64
+	for _, particle := range []string{"", "이", "가", "은", "는", "을", "를"} {
+		sum += r.frequency(noun+particle, text.Whole)
+	}
+	return sum
+}
+
+// addOtherLayout handles words that no listing has. It adds what the same keys produce in the
+// other keyboard layout, Korean or English, if listings have that.
+func (r *rewriter) addOtherLayout(found bool) bool {
+	added := false
+	for i, word := range r.words {
+		if r.frequency(word, text.Parts) > 0 {
+			continue
+		}
+		// Shift selects a different Korean letter, but phones also capitalize automatically.
+		candidates := []string{
+			text.InHangul(r.originalCase(word)),
+			text.InHangul(word),
+			strings.ToLower(text.InLatin(word)),
+		}
+		for _, candidate := range candidates {
+			forms := r.formsInUse(candidate)
+			if candidate != word && len(forms) > 0 {
+				r.add(i, forms...)
+				added = true
+				break
+			}
+		}
+	}
+	if added {
+		r.corrected = !found
+	}
+	return added
+}
+
+// originalCase returns a folded word of the query as it was typed.
+func (r *rewriter) originalCase(word string) string {
+	typed := r.typed.Text
+	for start, end := text.Next(typed, 0); start < len(typed); start, end = text.Next(typed, end) {
+		if strings.EqualFold(typed[start:end], word) {
+			return typed[start:end]
+		}
+	}
+	return word
+}
+
+// formsInUse returns the ways to write a word that occur in listings. A Latin word or a single
+// syllable must occur as a whole word, because it is part of too many others.
+func (r *rewriter) formsInUse(word string) []string {
+	var forms []string
+	for _, form := range r.Synonyms.including(word) {
+		mode := text.Parts
+		if !isHangul(form) || utf8.RuneCountInString(form) < minPieceRunes {
+			mode = text.Whole
+		}
+		if r.frequency(form, mode) > 0 {
+			forms = append(forms, form)
+		}
+	}
+	return append(forms, r.phrases(word)...)
+}
+
+// addSplits adds the completions of an unfinished word (자전거 for 자저), or else the pieces of a
+// joined word (접이식자전거). If there already are hits, each piece must be more frequent than the
+// joined word: 아이패드 (iPad) is not a 패드 (pad) for an 아이 (child).
+func (r *rewriter) addSplits(found bool) bool {
+	added := false
+	for i, word := range r.words {
+		frequency := r.frequency(word, text.Parts)
+		if frequency == 0 && r.frequency(word, text.Prefix) > 0 {
+			r.add(i, word+"*")
+			added = true
+			continue
+		}
+		pieces, rarest := r.split(word, minPieceRunes, func(piece string) int64 {
+			return r.frequency(piece, text.Whole)
+		})
+		if pieces != nil && (!found || rarest > frequency) {
+			r.add(i, strings.Join(pieces, " "))
+			added = true
+		}
+	}
+	return added
+}
+
+// addSimilar adds words that differ in one letter, if the typed word is in no listing or is much
+// rarer than they are.
+func (r *rewriter) addSimilar(found bool) bool {
+	added := false
+	for i, word := range r.words {
+		frequency := r.frequency(word, text.Parts)
+		rare := r.typed.Parsed.Plain() && r.frequency(word, text.Similar) > 2*frequency
+		if frequency > 0 && !rare {
+			continue
+		}
+		r.add(i, word+query.SimilarSign)
+		// Naming the likeliest corrections also finds their synonyms and their compounds.
+		for _, similar := range r.Words.Suggest(text.Compile(word, text.Similar), maxCorrections) {
+			if similar.Value != word && similar.Count > frequency {
+				r.add(i, r.Synonyms.including(similar.Value)...)
+			}
+		}
+		added = true
+	}
+	if added && !found {
+		r.corrected = true
+	}
+	return added
+}
+
+// allowMissing lets a listing lack one of the words. If a query of two words already has hits,
+// only the more frequent word may be missing, such as 팝니다 (for sale).
+func (r *rewriter) allowMissing(found bool) bool {
+	root := r.typed.Parsed.Root
+	if !r.typed.Parsed.Plain() || root.Op != query.And || len(root.Kids) > maxParts {
+		return false
+	}
+	if !found { // the corrections did not help
+		r.corrected = false
+	}
+	replacements := r.replacements()
+	var frequencies []int64
+	for _, kid := range root.Kids {
+		r.parts = append(r.parts, Operand{Typed: kid.String(), Any: kid.Reworded(replacements)})
+		frequencies = append(frequencies, r.frequency(kid.Leaf.Patterns[0].Word, text.Parts))
+	}
+	if found && len(r.parts) == 2 {
+		r.required = 1
+		if frequencies[0] < frequencies[1] {
+			r.required = 0
+		}
+	}
+	return true
+}

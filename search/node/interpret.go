@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+
+	"dongne/search/interpret"
+)
+
+// searched is the result of one rewritten query, with the shards that were needed for it.
+type searched struct {
+	question *question
+	spots    []spot
+	coverage Coverage
+	findings *findings
+}
+
+// runInterpreted has package interpret choose the meaning of a query, and returns the result
+// of the chosen version.
+func (n *Node) runInterpreted(ctx context.Context, base *question) (searched, error) {
+	index := interpret.Index{Words: n.lexicon(ctx)}
+	n.log.Read(func() { index.Synonyms, index.Places = n.state.synonyms, n.state.places })
+
+	run := func(rewritten interpret.Query) (interpret.Result[searched], error) {
+		q := *base
+		q.Q, q.query, q.Scoring = rewritten.Text, rewritten.Parsed, rewritten.Scoring
+		q.Regions, q.Limit, q.Count = rewritten.Regions, rewritten.Limit, rewritten.Count
+		if rewritten.CountOnly {
+			q.After = nil
+		}
+		spots, coverage := n.where(&Search{Regions: q.Regions, Near: q.Near})
+		f, err := n.spread(ctx, &q, spots, nil)
+		return interpret.Result[searched]{
+			Page:    searched{&q, spots, coverage, f},
+			Hits:    len(f.Hits),
+			Total:   f.Total,
+			Facets:  f.Facets,
+			Partial: len(f.Missing) > 0,
+		}, err
+	}
+
+	page := interpret.FirstPage[searched]
+	if base.After != nil {
+		page = interpret.NextPage[searched]
+	}
+	chosen, result, err := page(index, interpret.Query{
+		Text: base.Q, Match: base.Match, Regions: base.Regions, Limit: base.Limit,
+		Count: base.Count, Facets: base.Facets, Scoring: base.Scoring, Reading: base.reading,
+	}, run)
+	if err != nil {
+		return searched{}, err
+	}
+	result.Page.question.reading = chosen.Reading
+	result.Page.findings.Total, result.Page.findings.Facets = result.Total, result.Facets
+	return result.Page, nil
+}
