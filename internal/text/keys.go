@@ -1,103 +1,161 @@
 package text
 
-import "unicode/utf8"
-
-// What a key is about.
-const (
-	side    uint32 = iota // two characters side by side, the first 0 at the beginning of a word
-	sounds                // the consonants with which two syllables side by side begin
-	opening               // the first syllable of a word, without its final consonant
-	single                // a character
-	frontOf               // the first half of a word's letters, and how many it has
-	backOf                // the second half
+import (
+	"slices"
+	"unicode/utf8"
 )
 
-func hash(about, a, b uint32) uint32 {
-	h := (uint64(about)<<58 ^ uint64(a)<<26 ^ uint64(b)) * 0x9e3779b97f4a7c15
+// The kinds of dictionary keys. Keys exist only in memory, so they can change between releases.
+const (
+	pairKey      uint32 = iota // two adjacent characters; the first is 0 at the start of a word
+	initialsKey                // the initial consonants of two adjacent syllables
+	openingKey                 // the first syllable of a word, without its final consonant
+	characterKey               // one character
+	frontKey                   // the first half of a word's letters, and the number of letters
+	backKey                    // the second half, and the number of letters
+)
+
+func hash(kind, a, b uint32) uint32 {
+	h := (uint64(kind)<<58 ^ uint64(a)<<26 ^ uint64(b)) * 0x9e3779b97f4a7c15
 	h = (h ^ h>>32) * 0xd6e8feb86659fd93
 	return uint32(h >> 32)
 }
 
-// AppendKeys appends the keys under which a folded word is listed in a dictionary.
+func hashPair(a, b rune) uint32   { return hash(pairKey, uint32(a), uint32(b)) }
+func hashCharacter(r rune) uint32 { return hash(characterKey, 0, uint32(r)) }
+
+// AppendKeys appends the keys under which a dictionary lists a folded word. Keys may repeat.
 func AppendKeys(keys []uint32, word []byte) []uint32 {
 	before := rune(0)
+	respelled := false // whether the skeleton may differ from the word
 	for at := 0; at < len(word); {
 		r, n := utf8.DecodeRune(word[at:])
 		at += n
-		keys = append(keys, hash(side, uint32(before), uint32(r)), hash(single, 0, uint32(r)))
+		keys = append(keys, hashPair(before, r), hashCharacter(r))
 		if a, b := initial(before), initial(r); a != 0 && b != 0 {
-			keys = append(keys, hash(sounds, uint32(a), uint32(b)))
+			keys = append(keys, hash(initialsKey, uint32(a), uint32(b)))
 		} else if before == 0 && isSyllable(r) {
-			keys = append(keys, hash(opening, 0, uint32(r-(r-syllable0)%finals)))
+			keys = append(keys, hash(openingKey, 0, uint32(r-(r-syllable0)%finals)))
+		}
+		if n > 1 && !isSyllable(r) || r == 'e' && takesUmlaut(before) {
+			respelled = true
 		}
 		before = r
 	}
+	if respelled {
+		keys = appendSkeletonKeys(keys, word)
+	}
 	var buf [3 * WordRunesMax]rune
-	if all := letters(buf[:0], stem(word)); len(all) >= lettersMin {
-		keys = append(keys, front(all, len(all)), back(all, len(all)))
+	if all := appendTypoLetters(buf[:0], stem(word)); len(all) >= minTypoLetters {
+		keys = append(keys, hashFront(all, len(all)), hashBack(all, len(all)))
 	}
 	return keys
 }
 
-// Keys returns alternatives: a word that the pattern matches has, for at least one of them, all of its keys among those
-// that AppendKeys gives for the word. nil: any word may match. The caller must not change it.
+// appendSkeletonKeys appends the keys with which variants find a word in any spelling.
+func appendSkeletonKeys(keys []uint32, word []byte) []uint32 {
+	var buf [maxPlainRunes]rune
+	plain := appendPlain(buf[:0], word)
+	if slices.Contains(plain, 'e') { // the skeleton may lose it
+		keys = append(keys, hashCharacter('e'))
+	}
+	before := rune(0)
+	for _, r := range skeleton(plain) {
+		keys = append(keys, hashPair(before, r), hashCharacter(r))
+		before = r
+	}
+	return keys
+}
+
+// Keys returns alternative sets of keys. If the pattern matches a word, AppendKeys returns all keys
+// of at least one set for that word. A nil result means that any word may match. The caller must
+// not modify the result.
 func (p *Pattern) Keys() [][]uint32 { return p.keys }
 
-// keys returns alternatives as Keys does.
-func (f form) keys(begins bool) [][]uint32 {
-	if begins && len(f) == 1 && !f.exact() {
-		return f[0].openings()
+// variantKeys returns keys that every word has that contains one of the variants.
+func variantKeys(variants []variant, prefix bool) []uint32 {
+	shared := skeleton(slices.Clone(variants[0].letters))
+	for _, v := range variants[1:] {
+		other := skeleton(slices.Clone(v.letters))
+		n := 0
+		for n < min(len(shared), len(other)) && shared[n] == other[n] {
+			n++
+		}
+		shared = shared[:n]
+	}
+	if prefix {
+		shared = slices.Insert(shared, 0, 0)
+	}
+	for len(shared) > 1 && shared[0] == 'e' { // the skeleton of Baueimer lacks the e of Eimer
+		shared = shared[1:]
+	}
+	if len(shared) == 1 {
+		return []uint32{hashCharacter(shared[0])}
+	}
+	var keys []uint32
+	for i := 1; i < len(shared); i++ {
+		keys = append(keys, hashPair(shared[i-1], shared[i]))
+	}
+	return keys
+}
+
+// keys returns alternative sets of keys for the form, as described at Pattern.Keys.
+func (f form) keys(prefix bool) [][]uint32 {
+	if prefix && len(f) == 1 && !f.exact() {
+		return f[0].openingKeys()
 	}
 	var keys []uint32
 	before := element{}
 	for i, e := range f {
-		if i > 0 || begins {
+		if i > 0 || prefix {
 			if before.exact() && e.exact() {
-				keys = append(keys, hash(side, uint32(before.first), uint32(e.first)))
+				keys = append(keys, hashPair(before.first, e.first))
 			} else if a, b := initial(before.first), initial(e.first); a != 0 && b != 0 {
-				keys = append(keys, hash(sounds, uint32(a), uint32(b)))
+				keys = append(keys, hash(initialsKey, uint32(a), uint32(b)))
 			}
 		}
 		before = e
 	}
 	for _, e := range f {
 		if e.exact() && (len(keys) == 0 || !f.exact()) {
-			keys = append(keys, hash(single, 0, uint32(e.first)))
+			keys = append(keys, hashCharacter(e.first))
 		}
 	}
 	return [][]uint32{keys}
 }
 
-// openings returns the keys of words that begin with one of many syllables, or with the consonant alone.
-func (e element) openings() [][]uint32 {
-	keys := [][]uint32{{hash(side, 0, uint32(e.other))}}
+// openingKeys returns the keys of the words that start with a character that the element matches.
+func (e element) openingKeys() [][]uint32 {
+	keys := [][]uint32{{hashPair(0, e.other)}}
 	for r := e.first - (e.first-syllable0)%finals; r <= e.last; r += finals {
-		keys = append(keys, []uint32{hash(opening, 0, uint32(r))})
+		keys = append(keys, []uint32{hash(openingKey, 0, uint32(r))})
 	}
 	return keys
 }
 
-// front is the key of the first half of a word of n letters that begins like all, and back that of the second half of one that ends so.
-func front(all []rune, n int) uint32 { return half(frontOf, n, all[:n/2]) }
-func back(all []rune, n int) uint32  { return half(backOf, n, all[len(all)-(n-n/2):]) }
+// hashFront returns the key for the first half of a word of n letters that starts like all.
+func hashFront(all []rune, n int) uint32 { return hashHalf(frontKey, n, all[:n/2]) }
 
-func half(about uint32, n int, letters []rune) uint32 {
+// hashBack returns the key for the second half of a word of n letters that ends like all.
+func hashBack(all []rune, n int) uint32 { return hashHalf(backKey, n, all[len(all)-(n-n/2):]) }
+
+func hashHalf(kind uint32, n int, letters []rune) uint32 {
 	h := uint32(n)
 	for _, r := range letters {
-		h = hash(about, h, uint32(r))
+		h = hash(kind, h, uint32(r))
 	}
 	return h
 }
 
-// similar returns the keys of the words that almost are all: where one letter differs, one half is the same. If the two that have changed
-// places are of both halves, the word is known.
-func similar(all []rune) [][]uint32 {
+// typoKeys returns the keys of the words that are within one edit of all. An edit leaves one half
+// unchanged, unless it swaps the two letters in the middle.
+func typoKeys(all []rune) [][]uint32 {
 	var keys [][]uint32
-	for n := max(len(all)-1, lettersMin); n <= len(all)+1; n++ {
-		keys = append(keys, []uint32{front(all, n)}, []uint32{back(all, n)})
+	for n := max(len(all)-1, minTypoLetters); n <= len(all)+1; n++ {
+		keys = append(keys, []uint32{hashFront(all, n)}, []uint32{hashBack(all, n)})
 	}
 	i := len(all) / 2
-	swapped := append([]rune(nil), all...)
+	swapped := slices.Clone(all)
 	swapped[i-1], swapped[i] = swapped[i], swapped[i-1]
-	return append(keys, []uint32{front(swapped, len(all)), back(swapped, len(all))})
+	return append(keys, []uint32{hashFront(swapped, len(all)), hashBack(swapped, len(all))})
 }

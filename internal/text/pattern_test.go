@@ -49,7 +49,7 @@ func TestMatch(t *testing.T) {
 		{"집을", Parts, map[string]Class{"집": None}},
 		{"책", Parts, map[string]Class{"책을": Inflected, "공책": Part, "책상": Part}},
 		{"14", Parts, map[string]Class{"아이폰14": Part, "2014": None, "14인치": Part, "145": None, "a14b": Part}},
-		{"phone", Parts, map[string]Class{"iphone": None, "phone을": Inflected, "phone14": Part, "phones": None, "갤럭시phone": Part}},
+		{"phone", Parts, map[string]Class{"iphone": None, "phone을": Inflected, "phone14": Part, "phones": Plural, "갤럭시phone": Part}},
 		{"아이폰14", Parts, map[string]Class{"아이폰14를": Inflected, "아이폰145": None, "아이폰14pro": Part}},
 		{"ㅈㅈㄱ", Parts, map[string]Class{"자전거": Inflected, "전기자전거": Part, "ㅈㅈㄱ": Exact, "자전": None, "전기": None}},
 		{"ㄳㄱ", Parts, map[string]Class{"가습기": Inflected, "ㄳㄱ": Exact, "가습": None}},

@@ -37,7 +37,7 @@ func TestKeysFindWhatMatches(t *testing.T) {
 			sought = string(runes)
 		}
 		keys := AppendKeys(nil, []byte(word))
-		if most := 3*utf8.RuneCountInString(word) + 2; len(keys) > most {
+		if most := 5*utf8.RuneCountInString(word) + 3; len(keys) > most {
 			t.Fatalf("AppendKeys(%q): %d keys, want at most %d", word, len(keys), most)
 		}
 		for mode := Whole; mode <= Similar; mode++ {
@@ -155,9 +155,9 @@ func TestTyping(t *testing.T) {
 	})
 }
 
-// almost agrees with a search through everything that one mistake makes of a word.
-func TestAlmost(t *testing.T) {
-	letters := rapid.SliceOfN(rapid.SampledFrom([]rune("abc1")), lettersMin, 6)
+// withinOneEdit agrees with a search through everything that one mistake makes of a word.
+func TestWithinOneEdit(t *testing.T) {
+	letters := rapid.SliceOfN(rapid.SampledFrom([]rune("abc1")), minTypoLetters, 6)
 	check(t, func(t *rapid.T) {
 		a, b := letters.Draw(t, "a"), letters.Draw(t, "b")
 		want := slices.Equal(a, b)
@@ -183,8 +183,8 @@ func TestAlmost(t *testing.T) {
 				try(other, a[i], a[i-1])
 			}
 		}
-		if got := almost(a, b); got != want {
-			t.Fatalf("almost(%q, %q) = %v, want %v", string(a), string(b), got, want)
+		if got := withinOneEdit(a, b); got != want {
+			t.Fatalf("withinOneEdit(%q, %q) = %v, want %v", string(a), string(b), got, want)
 		}
 	})
 }

@@ -1,0 +1,164 @@
+package text
+
+import (
+	"slices"
+	"strings"
+)
+
+// A variant is a plain spelling that a pattern with Latin letters or kana looks for: the typed
+// word, or a singular or plural of it.
+type variant struct {
+	letters     []rune
+	class       Class    // the class of a word that consists of the variant
+	positions   position // where it may be part of a compound
+	needsUmlaut bool     // its last umlaut marks a plural, so a plain vowel does not match it
+}
+
+// minLooseLetters is the length from which a plain vowel matches ae, oe or ue, so that kuhlschrank
+// matches kuehlschrank, but pot does not match poet.
+const minLooseLetters = 5
+
+// compileVariants returns the variants of a folded word, with the word itself first. It returns nil
+// if the word contains Hangul, or contains neither Latin letters nor kana.
+func compileVariants(word []byte, mode Mode) []variant {
+	plain := appendPlain(nil, word)
+	hasVariants := slices.ContainsFunc(plain, isLatin) || slices.ContainsFunc(plain, isHiragana)
+	if !hasVariants || slices.ContainsFunc(plain, func(r rune) bool { return initial(r) != 0 }) {
+		return nil
+	}
+	all := []variant{{letters: plain, class: Respelled}}
+	if mode == Prefix || slices.ContainsFunc(plain, func(r rune) bool { return !isLatin(r) }) {
+		return all
+	}
+	typed := string(plain)
+	all[0].positions = partPositions(typed)
+	for _, plural := range plurals(typed) {
+		plural.class = Plural
+		plural.positions = all[0].positions & atEnd
+		all = append(all, plural)
+	}
+	for _, singular := range singulars(typed) {
+		v := variant{letters: []rune(singular), class: Plural, positions: partPositions(singular)}
+		if !strings.HasSuffix(typed, "s") {
+			// Many singulars also end in e, en or er, so this is a guess: Kette is not in Parkett.
+			v.positions &= atEnd
+			if len(v.letters) < longPartLetters && !slices.Contains(shortHeads, singular) {
+				v.positions = 0
+			}
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// findVariant returns the best match of the pattern's variants in a folded word. The range refers
+// to the word's plain spelling.
+func (p *Pattern) findVariant(word []byte) (class Class, first, limit int) {
+	var buf [maxPlainRunes]rune
+	plain := appendPlain(buf[:0], word)
+	opening := withoutUmlaut(p.variants[0].letters[0]) // all variants start with the same letter
+	for start, r := range plain {
+		if start > 0 && p.Mode == Prefix {
+			break
+		}
+		if withoutUmlaut(r) != opening {
+			continue
+		}
+		for i := range p.variants {
+			c, end := p.matchVariant(&p.variants[i], word, plain, start)
+			if c > class {
+				class, first, limit = c, start, end
+			}
+		}
+	}
+	return class, first, limit
+}
+
+// matchVariant returns the class and the end of a variant that starts at plain[start].
+func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int) (Class, int) {
+	typedLetters := len(p.variants[0].letters)
+	n, lostUmlaut := v.matchLetters(plain[start:], typedLetters)
+	end := start + n
+	switch {
+	case n == 0:
+		return None, 0
+	case n == len(plain):
+		return v.class, end
+	case start == 0 && isSyllable(plain[end]):
+		_, at := byteRange(word, start, end)
+		if endsWithParticle(n, plain[end-1], word[at:]) {
+			return min(v.class, Inflected), end
+		}
+	}
+	joinsLeft := start > 0 && continuesWord(plain[start-1], plain[start])
+	joinsRight := end < len(plain) && continuesWord(plain[end-1], plain[end])
+	if p.Mode == Prefix || !joinsLeft && !joinsRight {
+		return Part, end
+	}
+	left, right := latinAround(plain, start, end)
+	switch {
+	case joinsLeft && len(left) == 0, joinsRight && len(right) == 0:
+		return None, 0 // the word continues in another alphabet
+	case lostUmlaut && typedLetters <= longPartLetters:
+		return None, 0 // Tür is not part of Tastatur
+	case isCompound(left, plain[start:end], right, v.positions):
+		return Part, end
+	}
+	return None, 0
+}
+
+// latinAround returns the Latin letters immediately before and after plain[start:end].
+func latinAround(plain []rune, start, end int) (left, right []rune) {
+	from, to := start, end
+	for from > 0 && isLatin(plain[from-1]) {
+		from--
+	}
+	for to < len(plain) && isLatin(plain[to]) {
+		to++
+	}
+	return plain[from:start], plain[end:to]
+}
+
+// matchLetters returns how many characters at the start of a plain spelling match the variant, or
+// 0 if it does not start with the variant. lostUmlaut reports that an umlaut of the variant matched
+// a plain vowel.
+func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlaut bool) {
+	lastLost := false
+	for i := 0; i < len(v.letters); i++ {
+		want := v.letters[i]
+		if n == len(plain) || withoutUmlaut(want) != withoutUmlaut(plain[n]) {
+			return 0, false
+		}
+		got := plain[n]
+		if takesUmlaut(withoutUmlaut(want)) {
+			wantE, gotE := precedesE(v.letters, i), precedesE(plain, n)
+			if isUmlaut(want) {
+				lastLost = !isUmlaut(got) && !gotE
+				lostUmlaut = lostUmlaut || lastLost
+			}
+			switch {
+			case wantE && !gotE && (isUmlaut(got) || mayBeUmlaut(v.letters, i, typedLetters-1)):
+				i++
+			case gotE && !wantE && (isUmlaut(want) || mayBeUmlaut(plain, n, typedLetters)):
+				n++
+			}
+		}
+		n++
+	}
+	if v.needsUmlaut && lastLost {
+		return 0, false
+	}
+	return n, lostUmlaut
+}
+
+func precedesE(letters []rune, i int) bool { return i+1 < len(letters) && letters[i+1] == 'e' }
+
+// mayBeUmlaut reports whether the ae, oe or ue at letters[i] probably stands for an umlaut, in a
+// word of the given length. It does not in short words, near the end (statues), or after q or a
+// vowel (Bauer).
+func mayBeUmlaut(letters []rune, i, length int) bool {
+	if length < minLooseLetters || i+4 > len(letters) {
+		return false
+	}
+	return i == 0 || letters[i-1] != 'q' && !isVowel(letters[i-1])
+}
