@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
+
+	iso4217 "dongne/internal/currency"
 )
 
 // This file formats the cells of a statement with format=spreadsheet. CSV has no types, so a
@@ -17,29 +19,12 @@ const (
 	maxLiteralRunes = 127
 )
 
-// The currencies whose minor unit in ISO 4217 is not a hundredth. page.js has the same lists.
-const (
-	zeroDecimalCurrencies  = "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF"
-	threeDecimalCurrencies = "BHD IQD JOD KWD LYD OMR TND"
-)
-
-// currencyDecimals returns the number of digits after the decimal point in a currency's amounts.
-func currencyDecimals(currency string) int {
-	switch {
-	case strings.Contains(zeroDecimalCurrencies, currency):
-		return 0
-	case strings.Contains(threeDecimalCurrencies, currency):
-		return 3
-	}
-	return 2
-}
-
 // spreadsheetAmount converts an integer of minor units to a decimal number, such as 12.50 for 1250
 // EUR. If a spreadsheet would round that number, the cell is text instead.
-func spreadsheetAmount(minorUnits, currency string) string {
+func spreadsheetAmount(minorUnits, code string) string {
 	digits, negative := strings.CutPrefix(minorUnits, "-")
 	number := digits
-	if decimals := currencyDecimals(currency); decimals > 0 {
+	if decimals := iso4217.Code(code).Decimals(); decimals > 0 {
 		padded := strings.Repeat("0", max(0, decimals+1-len(digits))) + digits
 		point := len(padded) - decimals
 		number = padded[:point] + "." + padded[point:]

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	iso4217 "dongne/internal/currency"
 )
 
 func TestSpreadsheetAmount(t *testing.T) {
@@ -46,7 +48,7 @@ func TestPageUsesSameDecimals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, list := range []string{zeroDecimalCurrencies, threeDecimalCurrencies} {
+	for _, list := range []string{iso4217.ZeroDecimalCodes, iso4217.ThreeDecimalCodes} {
 		if !strings.Contains(string(script), "'"+list+"'") {
 			t.Errorf("page.js does not contain the list %s", list)
 		}

@@ -16,7 +16,8 @@ const porcupine = "github.com/anishathalye/porcupine"
 var cores = strings.Fields(`
 	auth/realm auth/throttle chat/room pay/ledger
 	geo/narrow geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
-	internal/charset internal/country internal/gossip internal/history internal/limit internal/nfc internal/queue
+	internal/charset internal/country internal/currency internal/gossip internal/history
+	internal/limit internal/nfc internal/queue
 	internal/sharedlog internal/sim internal/text internal/token internal/wire internal/yaml
 	maelstrom/check maelstrom/elle maelstrom/explain maelstrom/interpreter maelstrom/mutant
 	maelstrom/network maelstrom/node maelstrom/shrink maelstrom/simulate maelstrom/workload
