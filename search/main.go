@@ -178,7 +178,7 @@ func service(e engine, geoClient *geo.Service) serve.Service {
 	s := serve.Service{
 		Name:          "search",
 		OpenAPI:       openapi,
-		Routes:        api.Routes(e, lookUpRegions),
+		Routes:        api.Routes(e, lookUpRegions, ""),
 		ErrorMappings: api.ErrorMappings,
 	}
 	s.Routes["GET /{$}"] = serve.Page(page)

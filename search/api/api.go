@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"dongne/internal/currency"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/live"
 	"dongne/search/node"
@@ -20,7 +21,7 @@ import (
 	"dongne/search/shard"
 )
 
-// Write is the right, as a token's scope, to change documents, regions and plans. Who has a token may search.
+// Write is the scope that permits changing listings, regions and plans. Any valid token can search.
 const Write = "search:write"
 
 // answerWithin is the time that a search may take; then its context ends.
@@ -65,9 +66,11 @@ var ErrorMappings = []serve.ErrorMapping{
 var tooSlow = live.Failure{Err: context.DeadlineExceeded, Status: http.StatusServiceUnavailable,
 	Code: "too-slow", Detail: "the write timed out while waiting for the log"}
 
-// Routes are the handlers of everything but the page and what nodes ask each other. places has the regions of documents that name none; nil: they are refused.
-func Routes(engine Engine, places node.Places) map[string]serve.Handler {
-	h := &handlers{engine: engine, places: places, now: time.Now}
+// Routes returns all handlers except the page and the routes between nodes. places looks up the
+// region of a listing that has only coordinates; if it is nil, such a listing is rejected. code is
+// the currency of all prices, and may be empty.
+func Routes(engine Engine, places node.Places, code currency.Code) map[string]serve.Handler {
+	h := &handlers{engine: engine, places: places, currency: code, now: time.Now}
 	return map[string]serve.Handler{
 		"POST /documents:bulk":             writes(h.bulk),
 		"PUT /documents/{id}":              writes(h.put),
@@ -93,10 +96,11 @@ func Routes(engine Engine, places node.Places) map[string]serve.Handler {
 }
 
 type handlers struct {
-	engine  Engine
-	places  node.Places
-	now     func() time.Time
-	loading sync.Mutex // held while the demo set is loaded
+	engine   Engine
+	places   node.Places
+	currency currency.Code
+	now      func() time.Time
+	loading  sync.Mutex // held while the demo set is loaded
 }
 
 // writes is a handler for callers who may change things. Its failures tell what is known of their effect.

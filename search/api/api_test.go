@@ -75,7 +75,7 @@ func start(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	set := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
 	getenv := serve.Env(serve.Common("search", 8084), func(name string) string { return set[name] })
 	handler, err := serve.New(t.Context(), getenv, io.Discard,
-		serve.Service{Name: "search", Routes: Routes(engine, nil), ErrorMappings: ErrorMappings})
+		serve.Service{Name: "search", Routes: Routes(engine, nil, ""), ErrorMappings: ErrorMappings})
 	testcheck.NoError(t, err)
 	return servetest.Serve(t, handler)
 }

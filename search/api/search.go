@@ -206,6 +206,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
 	answer, err := h.engine.Search(r.Context(), q)
 	if fault, ok := errors.AsType[*query.Error](err); ok {
 		if _, err := query.ParseFilter(q.Filter, time.Local); err != nil {

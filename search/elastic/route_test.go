@@ -21,7 +21,7 @@ func TestTable(t *testing.T) {
 		return regions, nil
 	}
 	handler, err := serve.New(t.Context(), serve.Env(serve.Common("search", 8084), func(string) string { return "" }), io.Discard,
-		serve.Service{Name: "search", Routes: api.Routes(e, places), ErrorMappings: api.ErrorMappings})
+		serve.Service{Name: "search", Routes: api.Routes(e, places, ""), ErrorMappings: api.ErrorMappings})
 	testcheck.NoError(t, err)
 	const table = "번호;상품명;경도;위도\n1;의자;127,05;37,5\n2;;1;1\n"
 	servetest.Serve(t, handler).Post("/documents:bulk", table, "Content-Type", "text/csv").WantText(`{"accepted":1,`)

@@ -129,7 +129,11 @@ func sizeOf(w *Write) int64 {
 	if w.Document == nil {
 		return fixed
 	}
-	return 3*fixed + int64(len(w.Document.Title)+len(w.Document.Body)+64*len(w.Document.Fields))
+	size := 3*fixed + len(w.Document.Title) + len(w.Document.Body)
+	for _, f := range w.Document.Fields {
+		size += max(64, len(f.Name)+len(f.Value))
+	}
+	return int64(size)
 }
 
 // Search adds what the index has to f. ErrForgotten: f's position is too long ago.

@@ -51,6 +51,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	}
 	if q.After == nil && q.Sort == segment.Relevance && q.Match != text.Whole && q.query.Root != nil {
 		q.Scoring.Now = n.config.Now().UnixMilli()
+		q.Scoring.IgnorePrice = s.IgnorePrice
 	}
 	a, err := n.runInterpreted(ctx, q)
 	if err != nil {

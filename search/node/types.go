@@ -52,6 +52,9 @@ type Search struct {
 	Cursor                                     string
 	Count, Highlight, Explain, RequireComplete bool
 	MinPosition                                string
+
+	// IgnorePrice is copied to rank.Scoring.
+	IgnorePrice bool `json:",omitempty"`
 }
 
 // Found is the answer.

@@ -1,43 +1,46 @@
 package rank
 
-// What counts besides the words, in percent of what these add together: so it decides between documents that answer about equally well.
+// Age and price adjust a score by a percentage of its text score, so they decide only between
+// listings that match about equally well.
 const (
-	newPercent    = 4  // more in the first week, and one less in each week that follows
-	madeUpPercent = 20 // less for a price that nobody means
-	week          = 7 * 24 * 60 * 60 * 1000
+	newBonusPercent           = 4 // in the first week; it falls by one in each following week
+	placeholderPenaltyPercent = 20
+	weekMillis                = 7 * 24 * 60 * 60 * 1000
 )
 
-// Total returns the score of a document, in units, of what its words add together, when it was made (Unix ms) and its price.
-func (r *Scorer) Total(words, created, price int64) int64 {
+// Total returns a listing's score in units, given its text score, its creation time in Unix
+// milliseconds, and its price.
+func (r *Scorer) Total(textScore, created, price int64) int64 {
 	if r.now == 0 {
-		return words
+		return textScore
 	}
-	return words + r.forAge(words, created) - forPrice(words, price)
+	return textScore + r.ageBonus(textScore, created) - r.pricePenalty(textScore, price)
 }
 
-// Least returns what words must add for a total: less is never enough.
+// Least returns a lower bound for the text score of a listing whose Total is at least total.
 func (r *Scorer) Least(total int64) int64 {
 	if r.now == 0 || total <= 0 {
 		return total
 	}
-	return total / (100 + newPercent) * 100
+	return total / (100 + newBonusPercent) * 100
 }
 
-func (r *Scorer) forAge(words, created int64) int64 {
-	weeks := max(r.now-created, 0) / week
-	return words * max(newPercent-weeks, 0) / 100
+func (r *Scorer) ageBonus(textScore, created int64) int64 {
+	weeks := max(r.now-created, 0) / weekMillis
+	return textScore * max(newBonusPercent-weeks, 0) / 100
 }
 
-func forPrice(words, price int64) int64 {
-	if madeUp(price) {
-		return words * madeUpPercent / 100
+func (r *Scorer) pricePenalty(textScore, price int64) int64 {
+	if r.ignorePrice || !isPlaceholder(price) {
+		return 0
 	}
-	return 0
+	return textScore * placeholderPenaltyPercent / 100
 }
 
-// madeUp says whether a price is one that stands there because there has to be one: 1, 11 and so on; or at least three digits that are all the same, as
-// in 999999, or count up from 1, as in 1234. Free things cost 0.
-func madeUp(price int64) bool {
+// isPlaceholder reports whether a price in won was probably entered only because one is required.
+// That is true for 1 and 11, and for three or more digits that are all the same, as in 999999, or
+// count up from 1, as in 1234. A free item costs 0, which is not a placeholder.
+func isPlaceholder(price int64) bool {
 	last := price % 10
 	if price <= 0 || last == 0 { // most prices are round
 		return false

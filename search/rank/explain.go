@@ -30,7 +30,7 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 	if matches, score = e.node(q.Root); r.now == 0 {
 		return matches, score, e.parts
 	}
-	age, price := r.forAge(score, d.Created), -forPrice(score, d.Price)
+	age, price := r.ageBonus(score, d.Created), -r.pricePenalty(score, d.Price)
 	for _, p := range []Part{{Besides: "age", Score: float64(age) / Unit}, {Besides: "price", Score: float64(price) / Unit}} {
 		if p.Score != 0 {
 			e.parts = append(e.parts, p)

@@ -55,6 +55,9 @@ type Scoring struct {
 	Words       [Fields]int64 `json:"words"`         // of all titles, of all bodies
 	Frequencies []int64       `json:"frequencies"`   // of each pattern of the question: documents
 	Now         int64         `json:"now,omitempty"` // from which ages are counted, Unix ms; 0: words alone count
+
+	// IgnorePrice turns off the penalty for placeholder prices, which suits only prices in won.
+	IgnorePrice bool `json:"ignore_price,omitempty"`
 }
 
 // Scorer scores. It does not change.
@@ -63,11 +66,13 @@ type Scorer struct {
 	idf         []float64
 	average     [Fields]float64
 	now         int64
+	ignorePrice bool
 }
 
 // New returns the scorer of a question.
 func New(s Scoring) *Scorer {
 	r := &Scorer{frequencies: s.Frequencies, idf: make([]float64, len(s.Frequencies)), now: s.Now}
+	r.ignorePrice = s.IgnorePrice
 	for i, n := range s.Frequencies {
 		n = min(max(n, 1), s.Documents)
 		r.idf[i] = max(math.Log((float64(s.Documents-n)+0.5)/(float64(n)+0.5)), 1e-6)

@@ -74,7 +74,7 @@ func (b *builder) add(v *Version) {
 		b.key(n, "", DerivedField, "region")
 	}
 	for _, f := range d.Fields {
-		b.key(n, "fields.", f.Name, f.Value)
+		b.key(n, "fields.", f.Name, f.Term())
 	}
 	b.columns.add(row{size, v.Seq, lengths, d.Price, d.Created, sumOf(d.ID), pointOf(d)})
 }

@@ -10,28 +10,49 @@ import (
 
 // Document is one listing.
 type Document struct {
-	ID       string // 1 to 128 bytes, chosen by who wrote it
+	ID       string // 1 to 128 bytes, chosen by the client
 	Title    string // 1 to 500 bytes
 	Body     string // at most 20,000 bytes
 	Category string // at most 100 bytes
 	Region   string // 1 to 100 bytes
-	Price    int64  // whole units of the market's currency; -1: none
-	Placed   bool   // Lon and Lat are known
+	Price    int64  // in minor units of the installation's currency, or -1 if there is no price
+	Placed   bool   // Lon and Lat are set
 	Lon, Lat float64
-	Derived  bool    // Region is where Lon and Lat lie by somebody's borders, and changes with them; only if Placed
-	Created  int64   // Unix ms
+	Derived  bool    // Region was looked up from Lon and Lat, and changes with the borders
+	Created  int64   // Unix time in milliseconds
 	Fields   []Field // sorted by name
 }
 
-// Field is an attribute that only filters and facets know: at most 32 of a document, name and value at most 100 bytes each.
+// Field is a custom attribute of a listing. Filters and facets use it, but queries do not.
 type Field struct{ Name, Value string }
 
-// ErrDocument: bytes are not an encoded document.
+const (
+	// MaxTermBytes is the length of the longest field value that is indexed.
+	MaxTermBytes = 100
+
+	// LongValue is indexed in place of a longer value, so that a facet still counts the listing.
+	LongValue = "(longer than 100 bytes)"
+)
+
+// Term returns the value that filters and facets see: the field's value, or LongValue.
+func (f Field) Term() string {
+	if len(f.Value) > MaxTermBytes {
+		return LongValue
+	}
+	return f.Value
+}
+
+// ErrDocument means that the bytes are not an encoded document.
 var ErrDocument = errors.New("invalid document encoding")
 
-// Append appends the document's encoding: uvarint-counted texts in the order of the struct, price + 1 as a uvarint, a byte that says
-// whether 16 bytes of place follow (0: no, 1: yes, 2: yes, and the region was derived from it), the time as a varint, the number of
-// fields and their texts.
+// Append appends the document's encoding to buf. A string is its length as a uvarint, followed by
+// its bytes. The encoding consists of:
+//
+//   - the ID, title, body, category and region
+//   - the price plus 1, as a uvarint
+//   - a byte that is 0, placed or derived; unless it is 0, two little-endian float64 values follow
+//   - the creation time, as a varint
+//   - the number of fields, and the name and value of each
 func (d *Document) Append(buf []byte) []byte {
 	for _, s := range [...]string{d.ID, d.Title, d.Body, d.Category, d.Region} {
 		buf = wire.AppendString(buf, s)
@@ -55,13 +76,14 @@ func (d *Document) Append(buf []byte) []byte {
 	return buf
 }
 
-// How a document's place is encoded.
+// The values of the byte that precedes a document's coordinates.
 const (
 	placed  = 1
 	derived = 2
 )
 
-// Decode reads what Append wrote, and nothing else. The texts share one string with the rest of data.
+// Decode returns the document that Append encoded, or ErrDocument. All of its strings share one
+// copy of data.
 func Decode(data []byte) (Document, error) {
 	r, all := wire.NewReader(data), string(data)
 	text := func() string {
@@ -70,8 +92,8 @@ func Decode(data []byte) (Document, error) {
 	}
 	d := Document{ID: text(), Title: text(), Body: text(), Category: text(), Region: text()}
 	d.Price = int64(r.Uvarint()) - 1
-	how := r.Byte()
-	d.Placed, d.Derived = how == placed || how == derived, how == derived
+	kind := r.Byte()
+	d.Placed, d.Derived = kind == placed || kind == derived, kind == derived
 	if d.Placed {
 		d.Lon, d.Lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
 	}
