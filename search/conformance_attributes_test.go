@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"testing"
 
 	"dongne/search/api"
 	"dongne/search/segment"
@@ -13,7 +12,7 @@ import (
 
 // testAttributes covers filters, areas, sort orders and facets. The times are at least two days
 // away from the dates in the filters, so the machine's time zone does not matter.
-func testAttributes(t *testing.T, s *subject) {
+func testAttributes(s *subject) {
 	s.Put("/regions", `{"items":[{"id":"north","lon":127,"lat":37.1}]}`).Want(204)
 	s.load(
 		`{"id":"a","title":"자전거","category":"자전거","price":0,"region":"south","lon":127,"lat":37,`+
@@ -103,7 +102,7 @@ func checkFacets(s *subject) {
 
 // testLargeFacet has thousands of values whose listings are spread across the shards. It also has
 // more listings than a cluster counts by default, which is 10,000.
-func testLargeFacet(t *testing.T, s *subject) {
+func testLargeFacet(s *subject) {
 	const postcodes = 3400
 	var lines []string
 	var want []segment.Facet
@@ -125,16 +124,16 @@ func testLargeFacet(t *testing.T, s *subject) {
 
 	page := s.page("golf", "facet=fields.postcode&count=true&limit=1")
 	if page.Total != 10_200 {
-		t.Errorf("the total is %d, want 10200", page.Total)
+		s.t.Errorf("the total is %d, want 10200", page.Total)
 	}
 	if got := page.Facets["fields.postcode"]; !slices.Equal(got, want) {
-		t.Errorf("got %d values, want %d with exact counts: %.200s", len(got), len(want), fmt.Sprint(got))
+		s.t.Errorf("got %d values, want %d with exact counts: %.200s", len(got), len(want), fmt.Sprint(got))
 	}
 	s.search("golf", "facet=fields.serial").WantProblem(400, "too-much")
 }
 
 // testPagination has listings that tie in every sort order.
-func testPagination(t *testing.T, s *subject) {
+func testPagination(s *subject) {
 	var lines, want []string
 	for i := range 45 {
 		id := fmt.Sprintf("%02d", i)
@@ -149,21 +148,21 @@ func testPagination(t *testing.T, s *subject) {
 		parameters := "facet=region&lon=127&lat=37.01&km=5&sort=" + order
 		onePage := s.readAll("의자", parameters, 100).Hits
 		if got := slices.Sorted(slices.Values(onePage)); !slices.Equal(got, want) {
-			t.Errorf("sort=%s finds %q, want %q", order, got, want)
+			s.t.Errorf("sort=%s finds %q, want %q", order, got, want)
 		}
 		for _, pageSize := range []int{7, 15} {
 			if got := s.readAll("의자", parameters, pageSize).Hits; !slices.Equal(got, onePage) {
-				t.Errorf("sort=%s&limit=%d finds %q, want %q", order, pageSize, got, onePage)
+				s.t.Errorf("sort=%s&limit=%d finds %q, want %q", order, pageSize, got, onePage)
 			}
 		}
 	}
 
 	first := s.page("의자", "")
 	if len(first.Items) != 20 {
-		t.Errorf("the default page has %d listings, want 20", len(first.Items))
+		s.t.Errorf("the default page has %d listings, want 20", len(first.Items))
 	}
 	if page := s.page("의자", "limit=45"); page.Next != "" {
-		t.Error("a full last page has a cursor")
+		s.t.Error("a full last page has a cursor")
 	}
 	s.search("책상", "cursor="+first.Next).WantProblem(400, "cursor-invalid")
 	s.search("의자", "sort=newest&cursor="+first.Next).WantProblem(400, "cursor-invalid")

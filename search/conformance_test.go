@@ -25,8 +25,10 @@ func TestConformance(t *testing.T) { runConformance(t, startBuiltIn) }
 
 // runConformance runs each test of the suite on a new, empty service.
 func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
-	tests := map[string]func(*testing.T, *subject){
+	tests := map[string]func(*subject){
 		"Syntax":           testSyntax,
+		"Particles":        testParticles,
+		"JoinedWords":      testJoinedWords,
 		"Corrections":      testCorrections,
 		"Synonyms":         testSynonyms,
 		"PlaceNames":       testPlaceNames,
@@ -40,7 +42,7 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"ConcurrentWrites": testConcurrentWrites,
 	}
 	for _, name := range slices.Sorted(maps.Keys(tests)) {
-		t.Run(name, func(t *testing.T) { tests[name](t, startEmpty(t)) })
+		t.Run(name, func(t *testing.T) { tests[name](startEmpty(t)) })
 	}
 }
 

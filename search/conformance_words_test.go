@@ -4,13 +4,12 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"testing"
 
 	"github.com/google/go-cmp/cmp"
 )
 
 // testSyntax covers "Query syntax" in docs/search.md, and the edge cases of searches.
-func testSyntax(t *testing.T, s *subject) {
+func testSyntax(s *subject) {
 	s.load(
 		titled("plain", "자전거 팝니다"),
 		titled("object", "자전거를 찾아요"),
@@ -22,8 +21,7 @@ func testSyntax(t *testing.T, s *subject) {
 		titled("reversed", "자전거 접이식"),
 		titled("scooter", "킥보드 헬멧"),
 		titled("dictionary", "한자 자전"),
-		titled("cat", "고양이 사료"), titled("cats", "고양이를 맡아요"),
-		titled("town1", "고양 화정"), titled("town2", "고양 일산"), titled("town3", "고양 행신"),
+		titled("cat", "고양이 사료"),
 		titled("monitor", "ＬＧ 27인치 모니터"),
 		titled("decomposed", "\u110e\u1162\u11a8\u1109\u1161\u11bc"), // 책상
 		titled("operator", "now OR never"),
@@ -33,7 +31,6 @@ func testSyntax(t *testing.T, s *subject) {
 	s.check([]searchCase{
 		{q: "자전거", want: bicycles},
 		{q: "자전거가", want: "subject > plain object electric helmet parts folding reversed"},
-		{q: "고양이", want: "cat cats"},
 		{q: "ㅈㅈㄱ", want: bicycles},
 		{q: "자전ㄱ", want: bicycles},
 		{q: "자전거 헬멧", want: "helmet > scooter-자전거"},
@@ -69,8 +66,43 @@ func testSyntax(t *testing.T, s *subject) {
 	}
 }
 
+// testParticles checks that a word loses its last syllable only if the listings use that as a particle.
+func testParticles(s *subject) {
+	s.load(
+		titled("a", "자전거가 남아요"), titled("b", "자전거 팝니다"), titled("c", "자전거를 팝니다"),
+		titled("d", "자전거 헬멧"), titled("cat", "고양이 사료"), titled("cats", "고양이를 찾아요"),
+		titled("town1", "고양 화정"), titled("town2", "고양 일산"), titled("town3", "고양 행신"),
+		titled("blanket", "전기요"),
+		titled("kettle", "전기 포트"), titled("grill", "전기 그릴"), titled("cooker", "전기 밥솥"),
+	)
+	s.check([]searchCase{
+		{q: "자전거도", want: "a b c d"},
+		{q: "자전거가 팝니다", want: "b c > a-팝니다 d-팝니다"},
+		{q: "자전거가 -헬멧", want: "a > b c"},
+		{q: `"자전거가"`, want: "a"},
+		{q: "고양이", want: "cat cats"},
+		{q: "전기요", want: "blanket"},
+		{q: "의자가", want: ""},
+	}...)
+}
+
+// testJoinedWords checks that a word also finds its parts as a phrase, even if it has enough hits.
+func testJoinedWords(s *subject) {
+	bicycles, bicycleIDs := copies(25, "bicycle", "자전거")
+	consoles, consoleIDs := copies(25, "console", "닌텐도스위치")
+	s.load(slices.Concat(bicycles, consoles, []string{
+		titled("latin", "nintendo switch"), titled("hangul", "닌텐도 스위치"),
+		titled("clubs", "골프 채 세트"), titled("noise", "자전 거 팝니다"),
+	})...)
+	s.check([]searchCase{
+		{q: "닌텐도스위치", want: "latin hangul" + consoleIDs},
+		{q: "골프채", want: "clubs"},
+		{q: "자전거", want: bicycleIDs}, // 거 is too rare to be a word
+	}...)
+}
+
 // testCorrections covers "Typos and corrections" in docs/search.md.
-func testCorrections(t *testing.T, s *subject) {
+func testCorrections(s *subject) {
 	chairs, chairIDs := copies(3, "chair", "사무용 의자")
 	strollers, strollerIDs := copies(50, "stroller", "유모차")
 	enough, enoughIDs := copies(20, "enough", "유머차")
@@ -84,6 +116,7 @@ func testCorrections(t *testing.T, s *subject) {
 		titled("apart", "자전거 가벼운 접이식"),
 		titled("tent2", "캠핑 텐트 소형"), titled("tent4", "캠핑 텐트 대형"), titled("house", "텐트 대형"),
 		titled("vest", "등산조끼"), titled("fish", "조기 두름"),
+		titled("book", "책 열 권"), titled("model", "모델 rk 키보드"), titled("go", "가 보세요"),
 	})...)
 	s.check([]searchCase{
 		// Step 1 tries the other keyboard layout.
@@ -91,6 +124,14 @@ func testCorrections(t *testing.T, s *subject) {
 		{q: "ㅑㅔㅙㅜㄷ", want: "phone charger", corrected: true},
 		{q: "whRl", want: "vest", corrected: true},
 		{q: "whrl", want: "fish", corrected: true},
+		{q: "dkdlvhszpdltm", want: "phone", corrected: true},
+		{q: "dkdlvhs 충전기", want: "charger > phone-충전기", corrected: true},
+		{q: "cor", want: "book rare", corrected: true},
+		{q: "Wkwjsrj", want: "joined spaced apart", corrected: true},
+		{q: "WKWJSRJ", want: "joined spaced apart", corrected: true},
+		{q: "wkwjsr", want: "joined spaced apart", corrected: true},
+		{q: "rk", want: "model"},
+		{q: "sodwkdrh", want: ""},
 		{q: `"dkdlvhs"`, want: ""},
 
 		// Step 2 splits words, and completes the last syllable.
@@ -101,6 +142,8 @@ func testCorrections(t *testing.T, s *subject) {
 		{q: "자젼거", want: "joined spaced apart", corrected: true},
 		{q: "사무옹", want: "rare >" + chairIDs},
 		{q: "사무용", want: chairIDs},
+		{q: "사무옹", with: "region=r0&sort=newest", want: "rare" + chairIDs},
+		{q: "아이폰 캐이스", want: "phone", corrected: true},
 		{q: "아이폰", want: "phone > charger"},
 		{q: "s24", want: "s24"},
 		{q: "유모챠", want: fewIDs + " >" + strollerIDs},
@@ -121,7 +164,7 @@ func testCorrections(t *testing.T, s *subject) {
 	}...)
 }
 
-func testSynonyms(t *testing.T, s *subject) {
+func testSynonyms(s *subject) {
 	s.load(
 		titled("hangul", "아이폰 충전기"), titled("latin", "iPhone 충전기"), titled("slang", "사과폰 충전기"),
 		titled("ring", "악세사리 반지"), titled("chain", "액세서리 목걸이"),
@@ -153,7 +196,7 @@ func testSynonyms(t *testing.T, s *subject) {
 	}...)
 }
 
-func testPlaceNames(t *testing.T, s *subject) {
+func testPlaceNames(s *subject) {
 	s.Put("/regions", `{"items":[
 		{"id":"r0","name":"역삼1동","parent":"서울특별시 강남구","lon":127.0,"lat":37},
 		{"id":"r1","name":"역삼2동","parent":"서울특별시 강남구","lon":127.1,"lat":37},
@@ -182,11 +225,11 @@ func testPlaceNames(t *testing.T, s *subject) {
 		{q: "역삼동", want: "c"},
 	}...)
 	if page := s.page("역삼동 자전거", ""); page.Total != 0 {
-		t.Errorf("without count=true, the response has the total %d", page.Total)
+		s.t.Errorf("without count=true, the response has the total %d", page.Total)
 	}
 }
 
-func testSuggestions(t *testing.T, s *subject) {
+func testSuggestions(s *subject) {
 	s.load(
 		titled("a", "자전거"), titled("b", "자전거 헬멧"), titled("c", "자전거 자전거 펌프"),
 		titled("d", "자전거를 찾아요"), titled("e", "자전거도로 지도"), titled("f", "전기자전거"),
@@ -205,7 +248,7 @@ func testSuggestions(t *testing.T, s *subject) {
 	}
 }
 
-func testHighlights(t *testing.T, s *subject) {
+func testHighlights(s *subject) {
 	s.load(
 		`{"id":"a","title":"삼천리 접이식자전거 팝니다","body":"이 자전거를 <b>싸게</b>","region":"r0"}`,
 		titled("b", "새 iPhone 충전기"),
@@ -224,10 +267,10 @@ func testHighlights(t *testing.T, s *subject) {
 	} {
 		items := s.page(q, "highlight=true").Items
 		if len(items) != 1 {
-			t.Fatalf("%s finds %d listings, want 1", q, len(items))
+			s.t.Fatalf("%s finds %d listings, want 1", q, len(items))
 		}
 		if diff := cmp.Diff(want, items[0].Highlights); diff != "" {
-			t.Errorf("highlights of %s (-want +got):\n%s", q, diff)
+			s.t.Errorf("highlights of %s (-want +got):\n%s", q, diff)
 		}
 	}
 }

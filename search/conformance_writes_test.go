@@ -4,13 +4,12 @@ import (
 	"fmt"
 	"net/url"
 	"sync"
-	"testing"
 
 	"dongne/internal/serve/servetest"
 	"dongne/search/api"
 )
 
-func testWrites(t *testing.T, s *subject) {
+func testWrites(s *subject) {
 	s.check(searchCase{q: "의자", want: ""}, searchCase{want: ""})
 	s.Get("/documents/a").WantProblem(404, "unknown")
 
@@ -49,7 +48,7 @@ func testWrites(t *testing.T, s *subject) {
 		path := "/documents/" + url.PathEscape(id)
 		s.Put(path, `{"title":"거울","region":"r0"}`).Want(200)
 		if got := servetest.Decode[api.Document](s.Get(path).Want(200)); got.ID != id {
-			t.Errorf("GET %s returns the listing %q", path, got.ID)
+			s.t.Errorf("GET %s returns the listing %q", path, got.ID)
 		}
 		s.Delete(path).Want(204)
 		s.Get(path).WantProblem(404, "unknown")
@@ -62,7 +61,7 @@ func testWrites(t *testing.T, s *subject) {
 
 // testLateRegions defines the regions after the first write, as geo does at the first start, and
 // then replaces them.
-func testLateRegions(_ *testing.T, s *subject) {
+func testLateRegions(s *subject) {
 	s.load(located("a", "r0", "자전거"), located("b", "r1", "자전거"))
 	s.Get("/regions").Want(200).WantText(`"items":[]`)
 
@@ -86,7 +85,7 @@ func testLateRegions(_ *testing.T, s *subject) {
 
 // testConcurrentWrites writes each listing to several regions concurrently. Exactly one version must
 // remain.
-func testConcurrentWrites(t *testing.T, s *subject) {
+func testConcurrentWrites(s *subject) {
 	const listings, writers = 15, 4
 	var ids string
 	for i := range listings {
@@ -97,7 +96,7 @@ func testConcurrentWrites(t *testing.T, s *subject) {
 				body := fmt.Sprintf(`{"title":"의자","region":"r%d"}`, writer)
 				reply, err := s.Try("PUT", fmt.Sprint("/documents/", i), body)
 				if err != nil || reply.Status != 200 {
-					t.Errorf("concurrent write: %v, %v", reply, err)
+					s.t.Errorf("concurrent write: %v, %v", reply, err)
 				}
 			})
 		}
