@@ -29,6 +29,7 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"Syntax":           testSyntax,
 		"Particles":        testParticles,
 		"JoinedWords":      testJoinedWords,
+		"Variants":         testVariants,
 		"Corrections":      testCorrections,
 		"Synonyms":         testSynonyms,
 		"PlaceNames":       testPlaceNames,

@@ -164,6 +164,43 @@ func testCorrections(s *subject) {
 	}...)
 }
 
+// testVariants covers accents, plurals, compounds and kana. An exact match ranks first, and none of
+// these matches is a correction.
+func testVariants(s *subject) {
+	s.load(
+		titled("umlaut", "Kühlschrank"), titled("digraph", "Kuehlschrank"), titled("bare", "Kuhlschrank"),
+		titled("ball", "Fußball"), titled("shirt", "Áo thun"), titled("city", "Łódź"),
+		titled("sister", "søster"), titled("sheets", "sábanas"),
+		titled("bag", "leather bag"), titled("bags", "leather bags"), titled("handbag", "red handbag"),
+		titled("cabbage", "cabbage"), titled("boxes", "boxes"), titled("cell", "battery"),
+		titled("bike", "Fahrrad"), titled("bikes", "Fahrräder"),
+		titled("child", "Kinderfahrrad"), titled("helmet", "Fahrradhelm"),
+		titled("ring", "Goldring"), titled("spring", "spring"),
+		titled("hiragana", "りんご"), titled("katakana", "リンゴ"), titled("juice", "青りんごジュース"),
+	)
+	s.check([]searchCase{
+		{q: "kühlschrank", want: "umlaut > digraph bare"},
+		{q: "kuehlschrank", want: "digraph > umlaut bare"},
+		{q: "kuhlschrank", want: "bare > umlaut digraph"},
+		{q: "kühl*", want: "umlaut digraph bare"},
+		{q: "kühlschrank", with: "match=words", want: "umlaut"},
+		{q: "fussball", want: "ball"},
+		{q: "ao thun", want: "shirt"},
+		{q: "lodz", want: "city"},
+		{q: "soster", want: "sister"},
+		{q: "sabana", want: "sheets"},
+		{q: "bags", want: "bags > bag > handbag"},
+		{q: "leather -bag", want: ""},
+		{q: "box", want: "boxes"},
+		{q: "batteries", want: "cell"},
+		{q: "fahrrad", want: "bike > bikes > child helmet"},
+		{q: "schrank", want: "umlaut digraph bare"},
+		{q: "ring", want: "ring"},
+		{q: "リンゴ", want: "katakana > hiragana > juice"},
+		{q: "りんご", want: "hiragana > katakana > juice"},
+	}...)
+}
+
 func testSynonyms(s *subject) {
 	s.load(
 		titled("hangul", "아이폰 충전기"), titled("latin", "iPhone 충전기"), titled("slang", "사과폰 충전기"),
