@@ -21,7 +21,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"time"
 
 	"dongne/internal/backup"
 	"dongne/internal/peer"
@@ -78,6 +77,7 @@ const about = `search: full-text and location search for marketplace listings
 
 Without arguments, search starts the server. "search generate" writes sample listings,
 "search load FILE..." sends listings to a running server, and "search find QUERY" searches it.
+"search rebuild NEW_INDEX" copies the index in ENGINE into the current format.
 `
 
 func main() {
@@ -85,7 +85,7 @@ func main() {
 	serve.Program{
 		About:    about + backup.Help,
 		Vars:     vars,
-		Commands: []serve.Command{cli.Commands.Dispatch, backupCommand},
+		Commands: []serve.Command{cli.Commands.Dispatch, rebuildCommand, backupCommand},
 		Run:      run,
 	}.Main()
 }
@@ -110,10 +110,17 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	}
 
 	if address := clusterAddress(getenv); address != "" {
-		cluster, err := elastic.Open(ctx, address, config.Shards, config.Client, time.Now)
+		cluster, err := elastic.Open(ctx, elastic.Config{
+			Address:  address,
+			Shards:   config.Shards,
+			Patience: config.Patience,
+			Client:   config.Client,
+			Logger:   config.Logger,
+		})
 		if err != nil {
 			return fmt.Errorf("ENGINE: %w", err)
 		}
+		defer cluster.Close()
 		return serveEngine(cluster)
 	}
 
@@ -167,6 +174,8 @@ func clusterAddress(getenv func(string) string) string {
 type engine interface {
 	api.Engine
 	geo.Engine
+	Ready(context.Context) error
+	WriteFailure() string
 }
 
 // service describes search to the server framework. geoClient may be nil.
@@ -180,16 +189,16 @@ func service(e engine, geoClient *geo.Service) serve.Service {
 		OpenAPI:       openapi,
 		Routes:        api.Routes(e, lookUpRegions, ""),
 		ErrorMappings: api.ErrorMappings,
+		Ready:         e.Ready,
+		WriteFailure:  e.WriteFailure,
 	}
 	s.Routes["GET /{$}"] = serve.Page(page)
 
-	// Only the built-in engine has peers, metrics and a log.
+	// Only the built-in engine has peers and metrics.
 	if n, ok := e.(*node.Node); ok {
 		s.Routes[peerPattern] = n.Receive
 		s.DebugLogRoutes = []string{peerPattern}
 		s.Metrics = n.Metrics
-		s.Ready = n.Ready
-		s.WriteFailure = n.WriteFailure
 	}
 	return s
 }

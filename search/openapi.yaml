@@ -746,7 +746,8 @@ paths:
         "200":
           description: |
             The `routing` value that selects the region's shard in an Elasticsearch or OpenSearch index with the same
-            number of shards.
+            number of shards. It is for an index that your application writes. The index in `ENGINE` is routed by
+            listing ID.
           content:
             application/json:
               schema:
@@ -1053,7 +1054,8 @@ components:
           `outcome`.
         - Regions and shards: 400 `plan-invalid` and `regions-invalid`; 404 `plan-unknown`.
         - Sample listings: 409 `not-empty` and `demo-loading`.
-        - With Elasticsearch or OpenSearch: 501 `not-supported`.
+        - With Elasticsearch or OpenSearch: 503 `cluster-unavailable`, `index-closed` and `index-read-only`; 500
+          `index-missing` and `cluster-error`, which are not retryable; 501 `not-supported`.
         - Authorization: 401; 403 `scope-missing`.
       headers:
         Retry-After:
@@ -1430,6 +1432,8 @@ components:
         - body-unreadable
         - busy
         - client-gone
+        - cluster-error
+        - cluster-unavailable
         - content-encoding
         - content-type
         - cross-origin
@@ -1446,6 +1450,9 @@ components:
         - idempotency-key-invalid
         - idempotency-key-reused
         - incomplete
+        - index-closed
+        - index-missing
+        - index-read-only
         - internal
         - json-depth
         - json-duplicate

@@ -1,212 +1,148 @@
-// Package elastic stores listings in an existing Elasticsearch (7.10 or later) or OpenSearch
-// cluster instead of search's built-in indexes. It has never been run against a real cluster. It
-// has only been run against the fake server in its tests, which checks each request against both
-// products' documentation.
+// Package elastic stores listings in an OpenSearch or Elasticsearch (7.10 or later) cluster instead
+// of search's built-in indexes. It is tested against OpenSearch. Start reading at Open, and then at
+// Engine.Search.
 //
-// Start reading at Open, which returns an Engine. write.go and search.go translate the requests.
+// # Matching
 //
-// # Routing
+// The cluster does not analyze text. Package text splits each listing into folded words, and the
+// cluster stores those words. The engine holds the index's vocabulary (every word, and the number
+// of listings that contain it) in memory. Package interpret rewrites a query, the vocabulary
+// expands each of its patterns to the words that match, and the cluster looks up exactly those
+// words. Both engines therefore find the same listings. sync.go keeps the vocabulary current.
 //
-// A cluster uses a string, the routing value, to select the shard that stores a listing and the
-// shards that a search queries. The engine finds one routing value for each shard, and uses the
-// value for the shard of the listing's region (see package shard). A search in a few regions
-// therefore queries only their shards. The mapping from routing values to shards depends on the
-// index's settings and on the version that created it: since 9.4, Elasticsearch uses the hash
-// modulo the number of shards. For that reason, the engine discovers the mapping with
-// _search_shards at startup.
+// # Storage
 //
-// The shard table is stored in a second index. It is created by the first write of listings or
-// regions, and never changes. To change the regions or the number of shards, use a new index.
+// Everything is in one index. Listings are routed by ID, so each has exactly one copy, and every
+// search queries all shards. The regions and the custom synonyms are one document each. The
+// mapping's _meta records the versions of the mapping and of package text. Open rejects an index
+// with other versions, and Rebuild copies such an index into a new one.
 //
-// # Moving a listing
-//
-// A cluster identifies a listing by its ID and its routing value, so a listing that moved to a
-// region on another shard would exist twice. To prevent this, a write first looks up the ID on
-// every shard with _mget, which, unlike a search, sees recent writes. This costs one extra request
-// per batch, and one lookup per shard for each listing.
-//
-// The old copy is deleted after the new one is written, so both exist briefly. If both are on the
-// same page of results, only the newer one is returned. Both copies remain until the listing's next
-// write if the process exits between the two steps, or if two clients concurrently write the
-// listing to different shards.
-//
-// # Differences from the built-in engine
-//
-//   - Words are split and normalized by package text, and matched by the cluster. Parts of two or
-//     more characters match, and typos are corrected by entire syllables. Initial consonants,
-//     partly typed syllables and different particles do not match.
-//   - Scores depend on which shards were queried. Age, price and seller are ignored.
-//   - A search around a location queries all shards.
-//   - A cursor records the last item, not a point in time. A listing that is written between two
-//     pages may appear twice or not at all.
-//   - A write becomes searchable after the index's refresh interval, which is one second by
-//     default.
-//   - A request with a repeated Idempotency-Key is written again.
+// Writes go to the alias NAME-write with require_alias. The alias is deleted with the index, so a
+// write cannot make the cluster create an index without our mapping.
 package elastic
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"log/slog"
 	"net/http"
-	"net/url"
-	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"dongne/search/node"
-	"dongne/search/shard"
+	"dongne/internal/serve"
+	"dongne/internal/wait"
 )
 
-const answerBytesMax = 64 << 20
+// Config contains the settings of an Engine.
+type Config struct {
+	// Address is elasticsearch://[user:password@]host:9200/index, with ?tls=true for HTTPS.
+	Address  string
+	Shards   int // used only if the index does not exist
+	Patience int // multiplier for timeouts; 0 means 1
+	Client   *http.Client
+	Logger   *slog.Logger
+}
 
-// Engine is an index of a cluster. Any number of goroutines and processes may use it.
+// Engine stores and searches listings in one index of a cluster. Any number of goroutines and
+// processes can use the same index. Failures of the cluster are returned as *serve.Error.
 type Engine struct {
-	base     url.URL // of the cluster
-	user     *url.Userinfo
-	index    string
-	client   *http.Client
-	now      func() time.Time
-	routings []string               // of each shard, one that leads to it
-	layout   atomic.Pointer[layout] // once there is one
+	*cluster
+	index  string
+	logger *slog.Logger
+
+	snapshot     atomic.Pointer[snapshot]
+	syncRequests chan chan<- error
+	writes       atomic.Int64 // the number of writes by this process
+	syncedWrites atomic.Int64 // how many of them the snapshot includes
+	writeBlocked atomic.Bool  // as of the last call to Ready
+
+	stop       context.CancelFunc
+	background sync.WaitGroup
 }
 
-// Error is what the cluster answered instead of what was asked.
-type Error struct {
-	Status       int
-	Type, Reason string // as it says
-}
-
-// Error says what the cluster says.
-func (e *Error) Error() string {
-	return fmt.Sprintf("elastic: the cluster returned %d %s: %s", e.Status, e.Type, e.Reason)
-}
-
-// Is says what some answers mean to those who ask.
-func (e *Error) Is(target error) bool {
-	return target == node.ErrBusy && e.Status == http.StatusTooManyRequests ||
-		target == node.ErrIncomplete && e.Status == http.StatusServiceUnavailable
-}
-
-// Open finds the index at elasticsearch://user:password@host:9200/index, with ?tls=true by HTTPS, or makes one of so many shards.
-func Open(ctx context.Context, address string, shards int, client *http.Client, now func() time.Time) (*Engine, error) {
-	u, err := url.Parse(address)
-	if err != nil {
-		return nil, errors.New("elastic: the address is not a valid URL") // the error would tell the password
-	}
-	index := u.Path[min(1, len(u.Path)):]
-	tls := u.Query().Get("tls")
-	if u.Scheme != "elasticsearch" || u.Host == "" || !indexName.MatchString(index) || u.RawQuery != "" && u.RawQuery != "tls="+tls {
-		return nil, fmt.Errorf("elastic: invalid address %s; "+
-			"use elasticsearch://[user:password@]host:9200/index[?tls=true]",
-			u.Redacted())
-	}
-	e := &Engine{base: url.URL{Scheme: "http", Host: u.Host}, user: u.User, index: index, client: client, now: now}
-	if tls == "true" {
-		e.base.Scheme = "https"
-	}
-	n, err := e.prepare(ctx, shards)
-	if err == nil {
-		err = e.findRoutings(ctx, n)
-	}
-	if err == nil {
-		_, err = e.arranged(ctx, false) // for Regions
-	}
+// Open connects to the index, creates it if it does not exist, and loads its vocabulary. It fails
+// if the cluster is unavailable or the index must be rebuilt. The caller must call Close.
+func Open(ctx context.Context, config Config) (*Engine, error) {
+	c, index, err := connect(config)
 	if err != nil {
 		return nil, err
 	}
+	if err := c.prepareIndex(ctx, index, config.Shards); err != nil {
+		return nil, err
+	}
+	e := &Engine{
+		cluster:      c,
+		index:        index,
+		logger:       cmp.Or(config.Logger, slog.Default()),
+		syncRequests: make(chan chan<- error),
+	}
+	if err := e.loadFirstSnapshot(ctx); err != nil {
+		return nil, err
+	}
+	ctx, e.stop = context.WithCancel(context.WithoutCancel(ctx))
+	e.background.Go(func() { e.follow(ctx) })
 	return e, nil
 }
 
-// findRoutings finds a routing for each shard. Every process finds the same.
-func (e *Engine) findRoutings(ctx context.Context, shards int) error {
-	e.routings = make([]string, shards)
-	missing := shards
-	for try := 0; missing > 0; try++ {
-		routing := strconv.Itoa(try - shards)
-		if try < shards {
-			routing = shard.RoutingValue(try, shards) // right for most indexes
-		} else if try > 32*shards {
-			return fmt.Errorf("elastic: cannot find a routing value for %d of the %d shards of %s",
-				missing, shards, e.index)
+// loadFirstSnapshot waits briefly for shards, because another process may have just created them.
+func (e *Engine) loadFirstSnapshot(ctx context.Context) error {
+	deadline := time.Now().Add(e.timeout)
+	for {
+		loaded, err := e.advance(ctx, &snapshot{}, nil)
+		if err == nil {
+			e.snapshot.Store(loaded)
+			return nil
 		}
-		var answer struct {
-			Shards [][]struct{ Shard int }
-		}
-		if err := e.call(ctx, http.MethodGet, e.index+"/_search_shards", url.Values{"routing": {routing}}, nil, &answer); err != nil {
+		if !errors.Is(err, errShardsUnavailable) || time.Now().After(deadline) {
 			return err
 		}
-		if len(answer.Shards) != 1 || len(answer.Shards[0]) == 0 || answer.Shards[0][0].Shard >= shards {
-			return fmt.Errorf("elastic: the routing value %s does not select exactly one shard of %s", routing, e.index)
-		}
-		if at := &e.routings[answer.Shards[0][0].Shard]; *at == "" {
-			*at = routing
-			missing--
+		if err := wait.Sleep(ctx, syncInterval); err != nil {
+			return err
 		}
 	}
-	return nil
 }
 
-// call sends a request: body is nil, lines of JSON as bytes, or what becomes JSON.
-func (e *Engine) call(ctx context.Context, method, path string, query url.Values, body, answer any) error {
-	data, kind := []byte(nil), "application/json"
-	switch b := body.(type) {
-	case nil:
-	case []byte:
-		data, kind = b, "application/x-ndjson"
-	default:
-		var err error
-		if data, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("elastic: %w", err)
-		}
+// Close stops the engine's background work.
+func (e *Engine) Close() {
+	e.stop()
+	e.background.Wait()
+}
+
+// Ready queries the cluster, and returns a 503 problem if the index cannot be searched.
+func (e *Engine) Ready(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, e.timeout/2)
+	defer cancel()
+	err := e.probe(ctx)
+	if err == nil {
+		return nil
 	}
-	u := e.base
-	u.Path, u.RawQuery = "/"+path, query.Encode()
-	r, err := http.NewRequestWithContext(ctx, method, u.String(), bytes.NewReader(data))
+	code := "cluster-unavailable"
+	if problem, ok := errors.AsType[*serve.Error](err); ok {
+		code = problem.Code()
+	}
+	return serve.Problem(http.StatusServiceUnavailable, code, "%s", serve.Detail(err)).Because(err)
+}
+
+func (e *Engine) probe(ctx context.Context) error {
+	info, err := e.describeIndex(ctx, e.index)
 	if err != nil {
-		return fmt.Errorf("elastic: %w", err)
+		return err
 	}
-	if len(data) > 0 {
-		r.Header.Set("Content-Type", kind)
+	if err := info.checkUsable(); err != nil {
+		return err
 	}
-	if e.user != nil {
-		password, _ := e.user.Password()
-		r.SetBasicAuth(e.user.Username(), password)
-	}
-	response, err := e.client.Do(r)
-	if err != nil {
-		return fmt.Errorf("elastic: %w", err)
-	}
-	defer response.Body.Close()
-	data, err = io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
-	switch {
-	case err != nil:
-		return fmt.Errorf("elastic: %s %s: %w", method, u.Path, err)
-	case len(data) > answerBytesMax:
-		return fmt.Errorf("elastic: %s %s: the response exceeds %d bytes", method, u.Path, answerBytesMax)
-	case response.StatusCode >= 300:
-		return refusal(response.StatusCode, data)
-	}
-	if err := json.Unmarshal(data, answer); err != nil {
-		return fmt.Errorf("elastic: %s %s: %w", method, u.Path, err)
-	}
-	return nil
+	e.writeBlocked.Store(info.writeBlocked())
+	_, err = e.search(ctx, e.index, nil, object{"size": 0, "track_total_hits": false})
+	return err
 }
 
-// refusal reads an error, which is an object or, from proxies and for some paths, something else.
-func refusal(status int, data []byte) error {
-	var body struct{ Error struct{ Type, Reason string } }
-	if json.Unmarshal(data, &body) != nil || body.Error.Type == "" {
-		body.Error.Reason = fmt.Sprintf("%.200q", data)
+// WriteFailure returns the reason why writes fail, or "". It uses the result of the last Ready.
+func (e *Engine) WriteFailure() string {
+	if e.writeBlocked.Load() {
+		return fmt.Sprintf("the index %s is blocked for writes", e.index)
 	}
-	return &Error{status, body.Error.Type, body.Error.Reason}
-}
-
-// is says whether an error is an answer with this status.
-func is(err error, status int) bool {
-	e, ok := errors.AsType[*Error](err)
-	return ok && e.Status == status
+	return ""
 }

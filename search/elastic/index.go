@@ -2,138 +2,213 @@ package elastic
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
+	"net/url"
 	"strconv"
 
-	"dongne/search/shard"
+	"dongne/internal/text"
 )
 
-// indexName is what this package takes of the names that a cluster takes.
-var indexName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
+// mappingVersion is the version of indexDefinition. Version 1 routed listings by region, and had
+// the cluster split words into n-grams.
+const mappingVersion = 2
 
-// format is the version of the mapping below, in its _meta.
-const format = 1
+// indexMeta is the _meta of the mapping.
+type indexMeta struct {
+	Mapping  int `json:"dongne_search"`
+	Analysis int `json:"analysis"` // the text.Version that produced the stored words
 
-// object is one in JSON.
-type object = map[string]any
+	RebuiltFrom string `json:"rebuilt_from,omitempty"` // the UUID of the index that Rebuild copied
+	Incomplete  bool   `json:"incomplete,omitempty"`   // Rebuild has not finished
+}
 
-// definition is an index for listings. "words" are those of title and body, folded, with a space between each: so the cluster has
-// no opinion of its own on them. "pairs" are pairs of neighbouring characters, of which every part of a word consists.
-func definition(shards int) object {
-	keyword, long, kept := object{"type": "keyword"}, object{"type": "long"}, object{"type": "text", "index": false}
-	words := object{"type": "text", "analyzer": "whitespace", "fields": object{"pairs": object{"type": "text", "analyzer": "pairs"}}}
-	return object{
-		"settings": object{"number_of_shards": shards, "analysis": object{
-			"analyzer":  object{"pairs": object{"type": "custom", "tokenizer": "pairs"}},
-			"tokenizer": object{"pairs": object{"type": "ngram", "min_gram": 2, "max_gram": 2, "token_chars": []string{"letter", "digit"}}},
+func currentMeta() indexMeta { return indexMeta{Mapping: mappingVersion, Analysis: text.Version} }
+
+func writeAlias(index string) string { return index + "-write" }
+
+// indexDefinition returns the request body that creates an index. Type source describes the fields.
+func indexDefinition(name string, shards int, meta indexMeta) object {
+	keyword := object{"type": "keyword"}
+	long := object{"type": "long"}
+	weight := object{"type": "float", "index": false}
+	unindexed := object{"type": "text", "index": false}
+	words := object{"type": "text", "analyzer": "whitespace", "norms": false}
+	properties := object{
+		"id":         keyword,
+		"title":      unindexed,
+		"body":       unindexed,
+		"category":   keyword,
+		"region":     keyword,
+		"derived":    object{"type": "boolean"},
+		"price":      long,
+		"place":      object{"type": "geo_point"},
+		"created_at": long,
+		"fields":     unindexed,
+		"written":    long,
+		"search": object{"properties": object{
+			"title":        words,
+			"body":         words,
+			"words":        keyword,
+			"fields":       keyword,
+			"title_weight": weight,
+			"body_weight":  weight,
+			"price_weight": weight,
 		}},
-		"mappings": object{"dynamic": "strict", "_meta": object{"dongne_search": format}, "_routing": object{"required": true},
-			"properties": object{
-				"id": keyword, "category": keyword, "region": keyword, "fields": keyword, "price": long, "created_at": long, "written": long,
-				"place": object{"type": "geo_point"}, "title": kept, "body": kept,
-				"words": object{"properties": object{"title": words, "body": words}},
-			}},
+		"setting": object{"type": "object", "enabled": false},
+	}
+	return object{
+		"settings": object{"number_of_shards": shards},
+		"aliases":  object{writeAlias(name): object{}},
+		"mappings": object{"dynamic": "strict", "_meta": meta, "properties": properties},
 	}
 }
 
-// prepare makes the index if there is none, and returns how many shards it has.
-func (e *Engine) prepare(ctx context.Context, shards int) (int, error) {
-	var indexes map[string]struct {
-		Settings struct {
-			Index struct {
-				Shards    string `json:"number_of_shards"`
-				Partition string `json:"routing_partition_size"`
-			}
-		}
-		Mappings struct {
-			Meta struct {
-				Format int `json:"dongne_search"`
-			} `json:"_meta"`
+// indexInfo describes an existing index.
+type indexInfo struct {
+	name     string // never an alias
+	Aliases  map[string]struct{}
+	Settings map[string]any
+	Mappings struct {
+		Meta indexMeta `json:"_meta"`
+	}
+}
+
+func (i *indexInfo) setting(name string) string {
+	value, _ := i.Settings["index."+name].(string)
+	return value
+}
+
+func (i *indexInfo) shards() int {
+	n, _ := strconv.Atoi(i.setting("number_of_shards"))
+	return n
+}
+
+func (i *indexInfo) writeBlocked() bool {
+	return i.setting("blocks.write") == "true" ||
+		i.setting("blocks.read_only") == "true" ||
+		i.setting("blocks.read_only_allow_delete") == "true"
+}
+
+// checkKnown fails unless this or an earlier version of search created and completed the index.
+func (i *indexInfo) checkKnown() error {
+	switch meta := i.Mappings.Meta; {
+	case meta.Mapping == 0:
+		return fmt.Errorf("the index %s was not created by search; "+
+			"use a name that does not exist yet", i.name)
+	case meta.Mapping > mappingVersion || meta.Analysis > text.Version:
+		return fmt.Errorf("the index %s was created by a newer version of search; "+
+			"upgrade search", i.name)
+	case meta.Incomplete:
+		return fmt.Errorf("the rebuild of the index %s did not finish; "+
+			`set ENGINE to the old index and run "search rebuild %[1]s" again`, i.name)
+	}
+	return nil
+}
+
+// checkUsable fails unless the engine can serve the index.
+func (i *indexInfo) checkUsable() error {
+	if err := i.checkKnown(); err != nil {
+		return err
+	}
+	if meta := i.Mappings.Meta; meta.Mapping != mappingVersion || meta.Analysis != text.Version {
+		return fmt.Errorf("the index %s was created by an earlier version of search; "+
+			`run "search rebuild %[1]s-2" to copy it into a new index, and then put that name in ENGINE`,
+			i.name)
+	}
+	return nil
+}
+
+// describeIndex returns the index with the given name or alias.
+func (c *cluster) describeIndex(ctx context.Context, name string) (*indexInfo, error) {
+	var indexes map[string]*indexInfo
+	query := url.Values{"flat_settings": {"true"}}
+	err := c.call(ctx, request{method: http.MethodGet, path: name, query: query}, &indexes)
+	if err != nil {
+		return nil, err
+	}
+	for actualName, info := range indexes {
+		if len(indexes) == 1 && info != nil {
+			info.name = actualName
+			return info, nil
 		}
 	}
-	err := e.call(ctx, http.MethodGet, e.index, nil, nil, &indexes)
-	if is(err, http.StatusNotFound) {
-		if err := e.create(ctx, e.index, definition(shards)); err != nil {
-			return 0, err
+	return nil, fmt.Errorf("%s refers to %d indexes, want exactly one", name, len(indexes))
+}
+
+func (c *cluster) createIndex(ctx context.Context, name string, shards int, meta indexMeta) error {
+	patient := *c
+	patient.timeout *= 5 // the cluster waits up to 30 seconds for the shards to start
+	body := indexDefinition(name, shards, meta)
+	return patient.call(ctx, request{method: http.MethodPut, path: name, body: body}, nil)
+}
+
+// prepareIndex creates the index if it does not exist, and fails if it is not usable.
+func (c *cluster) prepareIndex(ctx context.Context, name string, shards int) error {
+	info, err := c.describeIndex(ctx, name)
+	if isIndexMissing(err) {
+		err = c.createIndex(ctx, name, shards, currentMeta())
+		if err != nil && !hasType(err, "resource_already_exists_exception") {
+			return err
 		}
-		err = e.call(ctx, http.MethodGet, e.index, nil, nil, &indexes)
+		info, err = c.describeIndex(ctx, name)
 	}
 	if err != nil {
-		return 0, err
+		return err
 	}
-	if len(indexes) != 1 {
-		return 0, fmt.Errorf("elastic: %s refers to %d indexes, want exactly one", e.index, len(indexes))
+	if err := info.checkUsable(); err != nil {
+		return err
 	}
-	for name, index := range indexes { // under its own name, if ours is an alias
-		n, err := strconv.Atoi(index.Settings.Index.Shards)
-		switch {
-		case index.Mappings.Meta.Format != format:
-			return 0, fmt.Errorf("elastic: the index %s was not created by search; "+
-				"use a name that does not exist yet", name)
-		case err != nil || n < 1:
-			return 0, fmt.Errorf("elastic: the index %s has an invalid number of shards, %q",
-				name, index.Settings.Index.Shards)
-		case index.Settings.Index.Partition != "" && index.Settings.Index.Partition != "1":
-			return 0, fmt.Errorf("elastic: the index %s has routing_partition_size %s, want 1", name, index.Settings.Index.Partition)
-		}
-		shards = n
-	}
-	return shards, e.create(ctx, e.tableIndex(), object{"settings": object{"number_of_shards": 1}, "mappings": object{"enabled": false}})
-}
-
-// create makes an index unless it is there.
-func (e *Engine) create(ctx context.Context, name string, definition object) error {
-	err := e.call(ctx, http.MethodPut, name, nil, definition, &struct{}{})
-	if refused, ok := errors.AsType[*Error](err); ok && refused.Type == "resource_already_exists_exception" {
+	alias := writeAlias(info.name)
+	if _, ok := info.Aliases[alias]; ok {
 		return nil
 	}
-	return err
+	// An index that was restored from a snapshot may lack the alias.
+	return c.call(ctx, request{method: http.MethodPut, path: info.name + "/_alias/" + alias}, nil)
 }
 
-func (e *Engine) tableIndex() string { return e.index + "-regions" }
-
-// layout says where regions are. It does not change.
-type layout struct {
-	Regions []shard.Region `json:"regions"`
-	Table   *shard.Table   `json:"table"`
+// shardStats describes the primary copy of a shard.
+type shardStats struct {
+	Routing struct{ Primary bool }
+	Docs    struct{ Count int64 }
+	Store   struct {
+		Bytes int64 `json:"size_in_bytes"`
+	}
+	// A shard numbers its writes. All copies have applied the writes up to the global checkpoint.
+	SeqNo struct {
+		Max        int64 `json:"max_seq_no"`
+		Checkpoint int64 `json:"global_checkpoint"`
+	} `json:"seq_no"`
 }
 
-// byHash is the layout without regions: each goes by its hash.
-func (e *Engine) byHash() *layout {
-	return &layout{Table: shard.NewTable(1, &shard.Plan{K: len(e.routings)}, []string{e.base.Host}, 1, nil)}
+// indexStats contains the UUID of an index, and its available shards by number.
+type indexStats struct {
+	uuid   string
+	shards map[int]shardStats
 }
 
-// arranged returns the layout of the index. With settle there is one from now on.
-func (e *Engine) arranged(ctx context.Context, settle bool) (*layout, error) {
-	if known := e.layout.Load(); known != nil {
-		return known, nil
+func (c *cluster) readStats(ctx context.Context, index string) (indexStats, error) {
+	var response struct {
+		Indices map[string]struct {
+			UUID   string
+			Shards map[int][]shardStats
+		}
 	}
-	var answer struct {
-		Source *layout `json:"_source"`
+	query := url.Values{"level": {"shards"}}
+	r := request{method: http.MethodGet, path: index + "/_stats/docs,store", query: query}
+	if err := c.call(ctx, r, &response); err != nil {
+		return indexStats{}, err
 	}
-	err := e.call(ctx, http.MethodGet, e.tableIndex()+"/_doc/table", nil, nil, &answer)
-	switch {
-	case is(err, http.StatusNotFound) && settle:
-		return e.settle(ctx, e.byHash())
-	case is(err, http.StatusNotFound):
-		return e.byHash(), nil
-	case err != nil:
-		return nil, err
-	case answer.Source == nil || answer.Source.Table == nil || len(answer.Source.Table.Shards) != len(e.routings):
-		return nil, fmt.Errorf("elastic: the shard table in %s does not match the index %s", e.tableIndex(), e.index)
+	stats := indexStats{shards: map[int]shardStats{}}
+	for _, one := range response.Indices {
+		stats.uuid = one.UUID
+		for number, copies := range one.Shards {
+			for _, shardCopy := range copies {
+				if shardCopy.Routing.Primary {
+					stats.shards[number] = shardCopy
+				}
+			}
+		}
 	}
-	e.layout.Store(answer.Source)
-	return answer.Source, nil
-}
-
-// settle proposes a layout, and returns the one that there is afterwards: the first.
-func (e *Engine) settle(ctx context.Context, l *layout) (*layout, error) {
-	err := e.call(ctx, http.MethodPut, e.tableIndex()+"/_create/table", nil, l, &struct{}{})
-	if err != nil && !is(err, http.StatusConflict) {
-		return nil, err
-	}
-	return e.arranged(ctx, false)
+	return stats, nil
 }

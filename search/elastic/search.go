@@ -2,39 +2,30 @@ package elastic
 
 import (
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/fnv"
-	"maps"
-	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"dongne/internal/text"
+	"dongne/search/interpret"
 	"dongne/search/node"
 	"dongne/search/query"
 	"dongne/search/segment"
 )
 
-const (
-	facetValuesMax = 100
-	shardTime      = "3s" // that a shard has; then it answers with what it found
-	enough         = 20   // listings; a question of words alone that finds less also takes similar ones, as in package node
-)
+// positionBase is the number base of positions.
+const positionBase = 36
 
-// Search finds documents.
+// Search returns a page of listings. It fails with node.ErrIncomplete if shards are missing and
+// the page would be empty or s.RequireComplete is set.
 func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) {
-	if s.Explain || s.MinPosition != "" || s.Sort == segment.Nearest && s.Near == nil {
-		return node.Found{}, fmt.Errorf(
-			"%w: explain, min_position, and sort=nearest without a location are not available with Elasticsearch",
-			errors.ErrUnsupported)
+	if s.Explain {
+		return node.Found{}, fmt.Errorf("%w: explain is not available with ENGINE", errors.ErrUnsupported)
 	}
-	q, err := query.Parse(s.Q, s.Match)
+	parsed, err := query.Parse(s.Q, s.Match)
 	if err != nil {
 		return node.Found{}, err
 	}
@@ -42,237 +33,201 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) 
 	if err != nil {
 		return node.Found{}, err
 	}
-	from, err := readCursor(&s)
+	ctx, cancel := context.WithTimeout(ctx, e.timeout)
+	defer cancel()
+	current, err := e.snapshotAt(ctx, s.MinPosition)
 	if err != nil {
 		return node.Found{}, err
 	}
-	loose := slices.DeleteFunc(q.Wanted(), func(i int) bool { return q.Patterns[i].Mode != text.Parts })
-	if from.Similar {
-		q = q.With(text.Similar, loose)
+
+	s.Limit = max(s.Limit, 1)
+	q := interpret.Query{
+		Text:    s.Q,
+		Match:   s.Match,
+		Regions: s.Regions,
+		Limit:   s.Limit + 1, // the extra hit shows that there is another page
+		Count:   s.Count,
+		Facets:  s.Facets,
 	}
-	least := int64(1)
-	if q.Plain() {
-		least = enough
+	if s.Sort == segment.Relevance && s.Match != text.Whole && parsed.Root != nil {
+		q.Scoring.Now, q.Scoring.IgnorePrice = time.Now().UnixMilli(), s.IgnorePrice
 	}
-	found, err := e.search(ctx, &s, q, filter, from)
-	if err == nil && found.Total < least && s.Cursor == "" && len(loose) > 0 {
-		from.Similar, from.Exact = true, found.Total > 0
-		similar, failed := e.search(ctx, &s, q.With(text.Similar, loose), filter, from)
-		if !from.Exact || failed == nil { // or what was found stands
-			found, err = similar, failed
+	p := pager{engine: e, snapshot: current, search: &s, filter: filter}
+	readPage := interpret.FirstPage[*searchResponse]
+	if s.Cursor != "" {
+		c, err := p.decodeCursor(s.Cursor)
+		if err != nil {
+			return node.Found{}, err
 		}
+		q.Text, q.Scoring, q.Reading, p.after = c.Text, c.Scoring, c.Reading, c.After
+		readPage = interpret.NextPage[*searchResponse]
 	}
-	found.Corrected = from.Similar && !from.Exact && len(found.Items) > 0
-	if !s.Count {
-		found.Total = -1
-	}
-	if err == nil && s.RequireComplete && !found.Coverage.Complete {
-		err = node.ErrIncomplete
-	}
-	return found, err
-}
-
-// cursor is the place behind the last item of a page.
-type cursor struct {
-	Question uint64            `json:"question"`
-	Similar  bool              `json:"similar,omitempty"` // the page has similar words
-	Exact    bool              `json:"exact,omitempty"`   // but some listings have those of the question
-	After    []json.RawMessage `json:"after"`
-}
-
-// readCursor returns the cursor of a search, or that of its first page.
-func readCursor(s *node.Search) (c cursor, err error) {
-	asked, err := json.Marshal([]any{s.Q, s.Match, s.Filter, s.Regions, s.Near, s.Sort})
+	q, r, err := readPage(current.index, q, func(q interpret.Query) (result, error) {
+		return p.run(ctx, q)
+	})
 	if err != nil {
-		return c, fmt.Errorf("elastic: %w", err)
+		return node.Found{}, err
 	}
-	h := fnv.New64a()
-	h.Write(asked)
-	if s.Cursor == "" {
-		return cursor{Question: h.Sum64()}, nil
-	}
-	data, err := base64.RawURLEncoding.DecodeString(s.Cursor)
-	if err != nil || json.Unmarshal(data, &c) != nil || c.Question != h.Sum64() {
-		return c, node.ErrCursor
-	}
-	return c, nil
+	return p.buildPage(q, r)
 }
 
-func (c cursor) String() string {
-	data, err := json.Marshal(c)
+// Suggest returns words that start with the last word of q, most frequent first.
+func (e *Engine) Suggest(ctx context.Context, q string, limit int) ([]segment.Facet, error) {
+	parsed, err := query.Parse(q, text.Prefix)
+	if err != nil || len(parsed.Patterns) == 0 {
+		return nil, err
+	}
+	current, err := e.snapshotAt(ctx, "")
 	if err != nil {
-		panic("elastic: " + err.Error()) // its parts were read from JSON
+		return nil, err
 	}
-	return base64.RawURLEncoding.EncodeToString(data)
+	return current.words.Suggest(parsed.Patterns[len(parsed.Patterns)-1], limit), nil
 }
 
-// answer is what _search answers.
-type answer struct {
-	TimedOut bool `json:"timed_out"`
-	Shards   struct {
-		Total, Successful int
-	} `json:"_shards"`
-	Hits struct {
-		Total struct{ Value int64 }
-		Hits  []hit
-	}
-	Aggregations map[string]struct {
-		Buckets []struct {
-			Key   string
-			Count int64 `json:"doc_count"`
+// snapshotAt returns a snapshot that includes the write that returned position, unless that is "".
+func (e *Engine) snapshotAt(ctx context.Context, position string) (*snapshot, error) {
+	if position != "" {
+		if _, err := strconv.ParseUint(position, positionBase, 64); err != nil {
+			return nil, fmt.Errorf("%w: %.20q", node.ErrPosition, position)
 		}
+		if err := e.sync(ctx); err != nil {
+			return nil, err
+		}
+	} else if e.syncedWrites.Load() < e.writes.Load() && e.snapshot.Load().isSmall() {
+		// It is cheap to show this process's own writes immediately. If the sync fails, the search
+		// reports the cause or returns partial results.
+		_ = e.sync(ctx)
 	}
+	return e.snapshot.Load(), nil
 }
 
-type hit struct {
-	Score  float64 `json:"_score"` // null, which is 0 here, when it is not needed
-	Source source  `json:"_source"`
-	Sort   []json.RawMessage
+type result = interpret.Result[*searchResponse]
+
+// pager produces one page of a search.
+type pager struct {
+	engine   *Engine
+	snapshot *snapshot
+	search   *node.Search
+	filter   query.Filter
+	after    []json.RawMessage // the sort values of the previous page's last hit
+
 }
 
-// search asks the shards of the regions for a page, and for one document more, which says whether there is another page.
-func (e *Engine) search(ctx context.Context, s *node.Search, q *query.Query, f query.Filter, from cursor) (found node.Found, err error) {
-	l, err := e.arranged(ctx, false)
+// run sends one rewritten query to the cluster.
+func (p *pager) run(ctx context.Context, q interpret.Query) (result, error) {
+	s := p.search
+	ranked := s.Sort == segment.Relevance && !q.CountOnly
+	clause, err := translateQuery(q, p.snapshot.words, ranked)
 	if err != nil {
-		return found, err
+		return result{}, err
 	}
-	// Every page comes from the same copies of the shards, as scores differ among them.
-	parameters := url.Values{"preference": {strconv.FormatUint(from.Question, 16)}}
-	if s.Regions != nil {
-		needed := map[string]bool{}
-		for _, region := range s.Regions {
-			needed[e.routings[l.Table.Shard(region)]] = true
+	must, mustNot := translateFilter(p.filter, q.Regions, s.Near)
+	body := object{
+		"query":            object{"bool": object{"must": clause, "filter": must, "must_not": mustNot}},
+		"sort":             translateSort(s.Sort, s.Near),
+		"size":             q.Limit,
+		"track_total_hits": q.Count,
+		"timeout":          p.engine.shardTimeout(),
+		"_source":          object{"excludes": derivedFields},
+	}
+	if p.after != nil && !q.CountOnly {
+		body["search_after"] = p.after
+	}
+	aggregations := object{}
+	for i, attribute := range q.Facets {
+		aggregations[strconv.Itoa(i)] = translateFacet(attribute)
+	}
+	if len(aggregations) > 0 {
+		body["aggs"] = aggregations
+	}
+	response, err := p.engine.search(ctx, p.engine.index, nil, body)
+	if err != nil {
+		return result{}, err
+	}
+	if q.CountOnly && !response.complete() {
+		return result{}, errShardsUnavailable
+	}
+	facets, err := readFacets(response, q.Facets)
+	return result{
+		Page:    response,
+		Hits:    len(response.Hits.Hits),
+		Total:   response.Hits.Total.Value,
+		Facets:  facets,
+		Partial: !response.complete(),
+	}, err
+}
+
+// readFacets returns the counts of all values, or segment.ErrTooMuch if the cluster omitted some.
+func readFacets(r *searchResponse, attributes []string) (map[string][]segment.Facet, error) {
+	facets := map[string][]segment.Facet{}
+	for i, attribute := range attributes {
+		values := r.Aggregations[strconv.Itoa(i)]
+		if values.OtherCount != 0 || values.ErrorBound != 0 {
+			return nil, segment.ErrTooMuch
 		}
-		parameters.Set("routing", strings.Join(slices.Sorted(maps.Keys(needed)), ","))
-	}
-	var a answer
-	if err := e.call(ctx, http.MethodPost, e.index+"/_search", parameters, request(s, q, f, from), &a); err != nil {
-		if s.Cursor != "" && is(err, http.StatusBadRequest) {
-			err = node.ErrCursor
+		_, prefix := locateAttribute(attribute)
+		counts := map[string]int64{}
+		for _, bucket := range values.Buckets {
+			var value string
+			if err := json.Unmarshal(bucket.Key, &value); err != nil {
+				return nil, fmt.Errorf("decode a value of %s: %w", attribute, err)
+			}
+			counts[strings.TrimPrefix(value, prefix)] = bucket.Count
 		}
-		return found, err
+		facets[attribute] = segment.SortedFacets(counts)
 	}
-	if len(a.Hits.Hits) == 0 && (a.TimedOut || a.Shards.Total > 0 && a.Shards.Successful == 0) { // perhaps no shard has answered
-		return found, node.ErrIncomplete
+	return facets, nil
+}
+
+// buildPage converts the result of the chosen query.
+func (p *pager) buildPage(q interpret.Query, r result) (node.Found, error) {
+	s, hits := p.search, r.Page.Hits.Hits
+	coverage := readCoverage(r.Page, len(q.Regions))
+	if !coverage.Complete && (len(hits) == 0 || s.RequireComplete) {
+		return node.Found{}, fmt.Errorf("%w: %d of %d responded",
+			node.ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
-	found.Total = a.Hits.Total.Value
-	found.Coverage = a.coverage(len(s.Regions), l.Table.Version)
-	found.Facets = a.facets(s.Facets)
-	if len(a.Hits.Hits) > s.Limit {
-		a.Hits.Hits = a.Hits.Hits[:s.Limit]
-		from.After = a.Hits.Hits[s.Limit-1].Sort
-		found.Next = from.String()
+	found := node.Found{
+		Items:     []node.Item{},
+		Total:     -1,
+		Facets:    r.Facets,
+		Coverage:  coverage,
+		Corrected: q.Corrected && len(hits) > 0,
+		Places:    q.Places,
 	}
-	found.Items = items(a.Hits.Hits, s, q)
+	if s.Count {
+		found.Total = r.Total
+	}
+	if len(hits) > s.Limit || !coverage.Complete { // the missing shards may have more
+		hits = hits[:min(len(hits), s.Limit)]
+		next, err := p.encodeCursor(cursor{q.Text, q.Scoring, q.Reading, hits[len(hits)-1].Sort})
+		if err != nil {
+			return node.Found{}, err
+		}
+		found.Next = next
+	}
+	for _, h := range hits {
+		item := node.NewItem(h.Source.document(), s, q.Parsed)
+		item.Score, item.Lacks = h.Score, q.Lacks(&item.Document)
+		found.Items = append(found.Items, item)
+	}
 	return found, nil
 }
 
-func request(s *node.Search, q *query.Query, filter query.Filter, from cursor) object {
-	must, not := conditions(filter)
-	if s.Regions != nil {
-		must = append(must, object{"terms": object{"region": s.Regions}})
+// readCoverage reports which shards responded. The cluster does not report how many shards timed
+// out, so a timeout counts as one.
+func readCoverage(r *searchResponse, regions int) node.Coverage {
+	c := node.Coverage{
+		Regions:     regions,
+		ShardsTotal: r.Shards.Total,
+		Failed:      max(r.Shards.Failed, r.Shards.Total-r.Shards.Successful),
+		Complete:    r.complete(),
+		Table:       tableVersion,
 	}
-	if s.Near != nil {
-		distance := strconv.FormatFloat(s.Near.Km, 'f', -1, 64) + "km"
-		must = append(must, object{"geo_distance": object{"distance": distance, "place": place{s.Near.Lat, s.Near.Lon}}})
-	}
-	asked := object{"match_all": object{}}
-	if q.Root != nil {
-		asked = clause(q.Root)
-	}
-	r := object{
-		"query": object{"bool": object{"must": asked, "filter": must, "must_not": not}}, "sort": order(s.Sort, s.Near),
-		"size": s.Limit + 1, "track_total_hits": enough, "timeout": shardTime, "_source": object{"excludes": []string{"words"}},
-	}
-	if s.Count {
-		r["track_total_hits"] = true // all of them
-	}
-	if from.After != nil {
-		r["search_after"] = from.After
-	}
-	if len(s.Facets) > 0 {
-		all := object{}
-		for i, field := range s.Facets {
-			all[strconv.Itoa(i)] = facet(field)
-		}
-		r["aggs"] = all
-	}
-	return r
-}
-
-// coverage takes the shards to be of one size. How many were too slow the cluster does not say: at least one.
-func (a *answer) coverage(regions int, table uint64) node.Coverage {
-	c := node.Coverage{Regions: regions, ShardsTotal: a.Shards.Total, Answered: a.Shards.Successful, Table: table}
-	c.Failed = c.ShardsTotal - c.Answered
-	if a.TimedOut && c.Answered > 0 {
+	if r.TimedOut && c.Failed < c.ShardsTotal {
 		c.TimedOut = 1
-		c.Answered--
 	}
-	c.DocShare = float64(c.Answered) / float64(max(c.ShardsTotal, 1))
-	c.Complete = c.Answered == c.ShardsTotal
+	c.Answered = c.ShardsTotal - c.Failed - c.TimedOut
+	c.DocShare = float64(c.Answered) / float64(max(c.ShardsTotal, 1)) // IDs spread evenly
 	return c
-}
-
-func (a *answer) facets(fields []string) map[string][]segment.Facet {
-	if len(fields) == 0 {
-		return nil
-	}
-	facets := map[string][]segment.Facet{}
-	for i, field := range fields {
-		values := []segment.Facet{}
-		for _, b := range a.Aggregations[strconv.Itoa(i)].Buckets {
-			if name, ok := strings.CutPrefix(field, "fields."); ok {
-				b.Key = strings.TrimPrefix(b.Key, name+fieldSeparator)
-			}
-			values = append(values, segment.Facet{Value: b.Key, Count: b.Count})
-		}
-		facets[field] = values
-	}
-	return facets
-}
-
-// items leaves out the older of two copies of a document that is moving.
-func items(hits []hit, s *node.Search, q *query.Query) []node.Item {
-	written := map[string]int64{}
-	for _, h := range hits {
-		written[h.Source.ID] = max(written[h.Source.ID], h.Source.Written)
-	}
-	items := []node.Item{}
-	for _, h := range hits {
-		if h.Source.Written < written[h.Source.ID] {
-			continue
-		}
-		item := node.NewItem(h.Source.document(), s, q)
-		item.Score = h.Score
-		items = append(items, item)
-	}
-	return items
-}
-
-// suggestFrom is how many titles suggestions are taken from.
-const suggestFrom = 200
-
-// Suggest returns words that begin with the last one of q, the most frequent first: those of the newest titles that have one.
-func (e *Engine) Suggest(ctx context.Context, q string, limit int) ([]segment.Facet, error) {
-	asked, err := query.Parse(q, text.Prefix)
-	if err != nil || len(asked.Patterns) == 0 {
-		return nil, err
-	}
-	last := asked.Patterns[len(asked.Patterns)-1]
-	r := object{"query": object{"prefix": object{"words.title": object{"value": last.Word}}}, "sort": []object{{"written": "desc"}},
-		"size": suggestFrom, "track_total_hits": false, "timeout": shardTime, "_source": []string{"words.title"}}
-	var a answer
-	if err := e.call(ctx, http.MethodPost, e.index+"/_search", nil, r, &a); err != nil {
-		return nil, err
-	}
-	counts := map[string]int64{}
-	for _, h := range a.Hits.Hits {
-		for word := range strings.FieldsSeq(h.Source.Words.Title) {
-			if strings.HasPrefix(word, last.Word) {
-				counts[word]++
-			}
-		}
-	}
-	words := segment.SortedFacets(counts)
-	return words[:min(limit, len(words))], nil
 }

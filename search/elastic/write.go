@@ -4,250 +4,182 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
+	"strconv"
+	"time"
 
-	"dongne/internal/text"
+	"dongne/internal/serve"
 	"dongne/search/node"
 	"dongne/search/segment"
 )
 
-// What one request has at most: documents, so that it stays within some megabytes, and look-ups.
-const (
-	documentsMax = 200
-	lookupsMax   = 10_000
-)
+// maxBulkActions limits a bulk request to a few megabytes of typical listings.
+const maxBulkActions = 200
 
-// source is a document as the cluster keeps it.
-type source struct {
-	ID       string   `json:"id"`
-	Title    string   `json:"title"`
-	Body     string   `json:"body,omitempty"`
-	Category string   `json:"category,omitempty"`
-	Region   string   `json:"region"`
-	Price    *int64   `json:"price,omitempty"`
-	Place    *place   `json:"place,omitempty"`
-	Created  int64    `json:"created_at"`       // Unix ms
-	Fields   []string `json:"fields,omitempty"` // name, fieldSeparator, value
-	Written  int64    `json:"written"`          // Unix µs, later than that of any copy before it
-	Words    *words   `json:"words,omitempty"`
-}
-
-type place struct {
-	Lat float64 `json:"lat"`
-	Lon float64 `json:"lon"`
-}
-
-type words struct {
-	Title string `json:"title"`
-	Body  string `json:"body,omitempty"`
-}
-
-// fieldSeparator is a control character, which neither names nor values have.
-const fieldSeparator = "\x1f"
-
-func sourceOf(d *segment.Document, written int64) *source {
-	s := &source{ID: d.ID, Title: d.Title, Body: d.Body, Category: d.Category, Region: d.Region, Created: d.Created, Written: written,
-		Words: &words{spaced(d.Title), spaced(d.Body)}}
-	if d.Price >= 0 {
-		s.Price = &d.Price
-	}
-	if d.Placed {
-		s.Place = &place{d.Lat, d.Lon}
-	}
-	for _, f := range d.Fields {
-		s.Fields = append(s.Fields, f.Name+fieldSeparator+f.Value)
-	}
-	return s
-}
-
-// spaced returns the words of a text, folded, with a space between each.
-func spaced(s string) string {
-	folded := text.Fold(nil, s)
-	var all []byte
-	for start, end := text.Next(folded, 0); start < len(folded); start, end = text.Next(folded, end) {
-		all = append(append(all, folded[start:end]...), ' ')
-	}
-	return string(bytes.TrimSuffix(all, []byte(" ")))
-}
-
-func (s *source) document() segment.Document {
-	d := segment.Document{ID: s.ID, Title: s.Title, Body: s.Body, Category: s.Category, Region: s.Region, Price: -1, Created: s.Created}
-	if s.Price != nil {
-		d.Price = *s.Price
-	}
-	if s.Place != nil {
-		d.Placed, d.Lon, d.Lat = true, s.Place.Lon, s.Place.Lat
-	}
-	for _, f := range s.Fields {
-		name, value, _ := strings.Cut(f, fieldSeparator)
-		d.Fields = append(d.Fields, segment.Field{Name: name, Value: value})
-	}
-	return d
-}
-
-// found is a copy of a document on one of the shards.
-type found struct {
-	ID     string `json:"_id"`
-	Found  bool
-	SeqNo  int64           `json:"_seq_no"`
-	Term   int64           `json:"_primary_term"`
-	Source source          `json:"_source"`
-	Error  json.RawMessage // instead of all that
-	shard  int
-}
-
-// find returns all copies of documents; which says what of them: _source_includes or _source_excludes, and a field.
-func (e *Engine) find(ctx context.Context, ids []string, which, field string) (map[string][]found, error) {
-	docs := make([]object, 0, len(ids)*len(e.routings))
-	for _, id := range ids {
-		for _, routing := range e.routings {
-			docs = append(docs, object{"_id": id, "routing": routing})
-		}
-	}
-	var answer struct{ Docs []found }
-	if err := e.call(ctx, http.MethodPost, e.index+"/_mget", url.Values{which: {field}}, object{"docs": docs}, &answer); err != nil {
-		return nil, err
-	}
-	if len(answer.Docs) != len(docs) {
-		return nil, fmt.Errorf("elastic: got %d results for %d lookups", len(answer.Docs), len(docs))
-	}
-	copies := map[string][]found{}
-	for i, doc := range answer.Docs {
-		if doc.Error != nil {
-			return nil, fmt.Errorf("elastic: look up listing %q: %.500s", doc.ID, doc.Error)
-		}
-		if doc.Found {
-			doc.shard = i % len(e.routings)
-			copies[doc.ID] = append(copies[doc.ID], doc)
-		}
-	}
-	return copies, nil
-}
-
-// Document returns a document, also one that was written a moment ago.
+// Document returns a listing, even if it is not searchable yet, or node.ErrUnknown.
 func (e *Engine) Document(ctx context.Context, id string) (segment.Document, error) {
-	copies, err := e.find(ctx, []string{id}, "_source_excludes", "words")
+	stored, err := e.get(ctx, e.index, id, object{"excludes": derivedFields})
 	if err != nil {
 		return segment.Document{}, err
 	}
-	if len(copies[id]) == 0 {
+	if !stored.Found || id == regionsID || id == synonymsID {
 		return segment.Document{}, node.ErrUnknown
 	}
-	newest := slices.MaxFunc(copies[id], func(a, b found) int { return int(a.Source.Written - b.Source.Written) })
-	return newest.Source.document(), nil
+	var s source
+	if err := json.Unmarshal(stored.Source, &s); err != nil {
+		return segment.Document{}, fmt.Errorf("decode listing %q: %w", id, err)
+	}
+	return s.document(), nil
 }
 
-// Write writes and deletes documents; of several writes of one the last counts. After an error some may have been done, and all
-// can be repeated. There are no positions.
+// Write stores and deletes listings in order. It is not atomic, but it is safe to repeat after an
+// error. The idempotency key is ignored.
 func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node.Written, error) {
-	l, err := e.arranged(ctx, true)
-	if err != nil {
+	// Listings in one request get increasing times, which end at the current time.
+	written := time.Now().UnixMicro() - int64(len(writes))
+	actions := make([]action, len(writes))
+	for i, w := range writes {
+		written++
+		if w.Document == nil {
+			actions[i] = action{Delete: &documentRef{ID: w.ID}}
+		} else {
+			actions[i] = action{Index: &documentRef{ID: w.ID}, source: newSource(w.Document, written)}
+		}
+	}
+	if _, err := e.write(ctx, actions); err != nil {
 		return node.Written{}, err
 	}
-	last := map[string]int{}
-	for i, w := range writes {
-		last[w.ID] = i
-	}
-	var each []node.Write
-	for i, w := range writes {
-		if last[w.ID] == i {
-			each = append(each, w)
-		}
-	}
-	for some := range slices.Chunk(each, min(documentsMax, max(lookupsMax/len(e.routings), 1))) {
-		if err := e.write(ctx, l, some); err != nil {
-			return node.Written{}, err
-		}
-	}
-	return node.Written{}, nil
+	// A search with any position waits for a sync, so the value only has to be well-formed.
+	return node.Written{Position: strconv.FormatInt(written, positionBase)}, nil
 }
 
-func (e *Engine) write(ctx context.Context, l *layout, writes []node.Write) error {
-	ids := make([]string, len(writes))
-	for i, w := range writes {
-		ids[i] = w.ID
-	}
-	copies, err := e.find(ctx, ids, "_source_includes", "written")
-	if err != nil {
-		return err
-	}
-	var puts, deletes []action
-	for _, w := range writes {
-		at := -1
-		if w.Document != nil {
-			written := e.now().UnixMicro()
-			for _, c := range copies[w.ID] {
-				written = max(written, c.Source.Written+1)
-			}
-			at = l.Table.Shard(w.Document.Region)
-			puts = append(puts, action{Index: &target{ID: w.ID, Routing: e.routings[at]}, source: sourceOf(w.Document, written)})
-		}
-		for _, c := range copies[w.ID] {
-			if c.shard != at {
-				deletes = append(deletes, action{Delete: &target{w.ID, e.routings[c.shard], &c.SeqNo, &c.Term}})
-			}
-		}
-	}
-	if err := e.bulk(ctx, puts); err != nil {
-		return err // nothing was deleted: a document that has not arrived stays where it was
-	}
-	return e.bulk(ctx, deletes)
+// write applies actions to the engine's index, and returns the number that took effect.
+func (e *Engine) write(ctx context.Context, actions []action) (int, error) {
+	defer e.writes.Add(1)
+	return e.bulk(ctx, e.snapshot.Load().indexName, actions)
 }
 
-// action is what _bulk is to do.
+// action is an operation of _bulk. Either Index or Delete is set.
 type action struct {
-	Index  *target `json:"index,omitempty"`
-	Delete *target `json:"delete,omitempty"` // unless it was written since it was found
-	source *source
+	Index  *documentRef `json:"index,omitempty"`
+	Delete *documentRef `json:"delete,omitempty"`
+	source any
 }
 
-type target struct {
-	ID      string `json:"_id"`
-	Routing string `json:"routing"`
-	SeqNo   *int64 `json:"if_seq_no,omitempty"`
-	Term    *int64 `json:"if_primary_term,omitempty"`
+// documentRef selects a document. With SeqNo, the action is skipped if the document has changed.
+type documentRef struct {
+	ID          string `json:"_id"`
+	SeqNo       *int64 `json:"if_seq_no,omitempty"`
+	PrimaryTerm *int64 `json:"if_primary_term,omitempty"`
 }
 
-func (e *Engine) bulk(ctx context.Context, actions []action) error {
-	if len(actions) == 0 {
-		return nil
+// bulk applies actions through the index's write alias, and returns the number that took effect.
+// It stops after the first request in which an action failed.
+func (c *cluster) bulk(ctx context.Context, index string, actions []action) (applied int, _ error) {
+	for batch := range slices.Chunk(actions, maxBulkActions) {
+		n, err := c.sendBatch(ctx, index, batch)
+		applied += n
+		if err != nil {
+			return applied, withOutcome(err, applied)
+		}
 	}
+	return applied, nil
+}
+
+func (c *cluster) sendBatch(ctx context.Context, index string, actions []action) (int, error) {
 	var body bytes.Buffer
-	lines := json.NewEncoder(&body)
+	encoder := json.NewEncoder(&body)
 	for _, a := range actions {
-		err := lines.Encode(a)
+		err := encoder.Encode(a)
 		if err == nil && a.source != nil {
-			err = lines.Encode(a.source)
+			err = encoder.Encode(a.source)
 		}
 		if err != nil {
-			return fmt.Errorf("elastic: %w", err)
+			return 0, err
 		}
 	}
-	type outcome struct {
-		ID     string `json:"_id"`
-		Status int
-		Error  struct{ Type, Reason string }
+	var response struct {
+		Items []map[string]struct {
+			Status int
+			Error  json.RawMessage
+		}
 	}
-	var answer struct {
-		Items []struct{ Index, Delete *outcome }
+	query := url.Values{"require_alias": {"true"}, "timeout": {c.shardTimeout()}}
+	r := request{http.MethodPost, writeAlias(index) + "/_bulk", query, body.Bytes()}
+	if err := c.call(ctx, r, &response); err != nil {
+		return 0, err
 	}
-	if err := e.call(ctx, http.MethodPost, e.index+"/_bulk", nil, body.Bytes(), &answer); err != nil {
+	if len(response.Items) != len(actions) {
+		return 0, fmt.Errorf("got %d results for %d writes", len(response.Items), len(actions))
+	}
+	applied := 0
+	var failure error
+	for _, item := range response.Items {
+		for _, result := range item {
+			if result.Error == nil {
+				applied++
+			} else if result.Status != http.StatusConflict && failure == nil {
+				failure = itemProblem(result.Status, result.Error)
+			}
+		}
+	}
+	return applied, failure
+}
+
+// withOutcome adds to a problem whether the write may have taken effect.
+func withOutcome(err error, applied int) error {
+	problem, ok := errors.AsType[*serve.Error](err)
+	if !ok {
 		return err
 	}
-	if len(answer.Items) != len(actions) {
-		return fmt.Errorf("elastic: got %d results for %d writes", len(answer.Items), len(actions))
+	rejected := isIndexMissing(err) ||
+		hasType(err, "index_closed_exception") ||
+		hasType(err, "cluster_block_exception")
+	if rejected && applied == 0 {
+		return problem.Outcome("not_applied")
 	}
-	for _, item := range answer.Items {
-		if o := item.Index; o != nil && o.Status >= 300 {
-			return fmt.Errorf("listing %q: %w", o.ID, &Error{o.Status, o.Error.Type, o.Error.Reason})
-		}
-		if o := item.Delete; o != nil && o.Status >= 300 && o.Status != http.StatusNotFound && o.Status != http.StatusConflict {
-			return fmt.Errorf("listing %q: %w", o.ID, &Error{o.Status, o.Error.Type, o.Error.Reason})
-		}
+	return problem.Outcome("unknown")
+}
+
+// Relocate updates the listings whose region was looked up from their coordinates, and returns the
+// number that moved. It skips a listing that is written meanwhile, so several processes can run it
+// concurrently.
+func (e *Engine) Relocate(ctx context.Context, places node.Places, _ bool) (moved int, _ error) {
+	if err := e.refresh(ctx, e.index); err != nil {
+		return 0, err
 	}
-	return nil
+	body := object{
+		"query":               object{"term": object{"derived": true}},
+		"sort":                []string{"id"},
+		"seq_no_primary_term": true,
+	}
+	err := e.scan(ctx, e.index, nil, body, func(hits []hit) error {
+		points := make([][2]float64, len(hits))
+		for i, h := range hits {
+			d := h.Source.document()
+			points[i] = [2]float64{d.Lon, d.Lat}
+		}
+		regions, err := places(ctx, points)
+		if err != nil {
+			return err
+		}
+		var actions []action
+		for i, h := range hits {
+			d := h.Source.document()
+			if regions[i] == "" || regions[i] == d.Region {
+				continue
+			}
+			d.Region = regions[i]
+			unchanged := &documentRef{ID: d.ID, SeqNo: &h.SeqNo, PrimaryTerm: &h.PrimaryTerm}
+			actions = append(actions, action{Index: unchanged, source: newSource(&d, h.Source.Written)})
+		}
+		n, err := e.write(ctx, actions)
+		moved += n
+		return err
+	})
+	return moved, err
 }

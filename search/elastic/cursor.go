@@ -1,0 +1,58 @@
+package elastic
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+
+	"dongne/search/interpret"
+	"dongne/search/node"
+	"dongne/search/rank"
+)
+
+// cursor contains the query that the first page chose, and the sort values of the last hit.
+type cursor struct {
+	Text    string
+	Scoring rank.Scoring
+	Reading interpret.Reading
+	After   []json.RawMessage
+}
+
+const signatureBytes = 16
+
+// signCursor ties a cursor to its search. The key is the index's UUID, which all processes know
+// and clients do not.
+func (p *pager) signCursor(data []byte) ([]byte, error) {
+	s := p.search
+	mac := hmac.New(sha256.New, []byte(p.snapshot.uuid))
+	err := json.NewEncoder(mac).Encode([]any{s.Q, s.Match, s.Filter, s.Regions, s.Near, s.Sort, data})
+	return mac.Sum(nil)[:signatureBytes], err
+}
+
+func (p *pager) encodeCursor(c cursor) (string, error) {
+	data, err := json.Marshal(c)
+	if err != nil {
+		return "", err
+	}
+	signature, err := p.signCursor(data)
+	return base64.RawURLEncoding.EncodeToString(append(signature, data...)), err
+}
+
+// decodeCursor fails with node.ErrCursor unless encodeCursor returned encoded for the same search.
+func (p *pager) decodeCursor(encoded string) (cursor, error) {
+	signed, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
+	if err != nil || len(signed) < signatureBytes {
+		return cursor{}, node.ErrCursor
+	}
+	data := signed[signatureBytes:]
+	signature, err := p.signCursor(data)
+	if err != nil || !hmac.Equal(signature, signed[:signatureBytes]) {
+		return cursor{}, node.ErrCursor
+	}
+	var c cursor
+	if json.Unmarshal(data, &c) != nil {
+		return cursor{}, node.ErrCursor
+	}
+	return c, nil
+}

@@ -1,0 +1,101 @@
+package elastic
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"dongne/internal/serve"
+	"dongne/search/segment"
+)
+
+var errShardsUnavailable = serve.Problem(http.StatusServiceUnavailable, "incomplete",
+	"some shards of the index are unavailable; try again later").RetryAfter(time.Second)
+
+// clusterError is an error response of the cluster. It is logged, but not sent to clients.
+type clusterError struct {
+	status int
+	Type   string
+	Reason string
+}
+
+func (e *clusterError) Error() string {
+	return fmt.Sprintf("the cluster returned %d %s: %.500s", e.status, e.Type, e.Reason)
+}
+
+// hasType reports whether err was caused by an error response of the given type.
+func hasType(err error, errorType string) bool {
+	cause, ok := errors.AsType[*clusterError](err)
+	return ok && cause.Type == errorType
+}
+
+func isIndexMissing(err error) bool { return hasType(err, "index_not_found_exception") }
+
+// transportProblem returns the error for a request that got no response.
+func transportProblem(err error) error {
+	if errors.Is(err, context.Canceled) {
+		return err
+	}
+	// The cause is flattened, or package api would report a timeout as a failure of the log.
+	return serve.Problem(http.StatusServiceUnavailable, "cluster-unavailable",
+		"the search cluster is not responding; try again later").
+		RetryAfter(time.Second).Because(errors.New(err.Error()))
+}
+
+// responseProblem returns the error for an error response. Proxies send bodies that are not JSON.
+func responseProblem(status int, body []byte) error {
+	var response struct{ Error json.RawMessage }
+	if json.Unmarshal(body, &response) != nil || response.Error == nil {
+		return itemProblem(status, body)
+	}
+	return itemProblem(status, response.Error)
+}
+
+// itemProblem returns the error for the cluster's error object.
+func itemProblem(status int, errorObject []byte) error {
+	cause := &clusterError{status: status}
+	if json.Unmarshal(errorObject, cause) != nil || cause.Type == "" {
+		cause.Reason = fmt.Sprintf("%.200q", errorObject)
+	}
+	// These types are nested at different depths, depending on the phase that failed.
+	for _, limit := range []string{"too_many_buckets", "too_many_clauses", "too_many_nested_clauses"} {
+		if bytes.Contains(errorObject, []byte(`"type":"`+limit)) {
+			return segment.ErrTooMuch
+		}
+	}
+	problem := classify(cause)
+	if problem.Status() != http.StatusInternalServerError {
+		problem = problem.RetryAfter(time.Second)
+	}
+	return problem.Because(cause)
+}
+
+func classify(e *clusterError) *serve.Error {
+	switch {
+	case e.Type == "index_not_found_exception":
+		return serve.Problem(http.StatusInternalServerError, "index-missing",
+			"the search index was deleted; restore it, or restart search to create an empty one")
+	case e.Type == "index_closed_exception":
+		return serve.Problem(http.StatusServiceUnavailable, "index-closed",
+			"the search index is closed; try again after it has been opened")
+	case e.Type == "cluster_block_exception" && e.status != http.StatusServiceUnavailable:
+		return serve.Problem(http.StatusServiceUnavailable, "index-read-only",
+			"the search index is blocked, for example because the cluster's disk is full; "+
+				"try again after the block has been removed")
+	case e.status == http.StatusTooManyRequests:
+		return serve.Problem(http.StatusTooManyRequests, "busy",
+			"the search cluster is overloaded; try again later")
+	case e.status == http.StatusUnauthorized || e.status == http.StatusForbidden:
+		return serve.Problem(http.StatusInternalServerError, "cluster-error",
+			"the search cluster denied access; check the credentials in ENGINE and their permissions")
+	case e.status > http.StatusInternalServerError:
+		return serve.Problem(http.StatusServiceUnavailable, "cluster-unavailable",
+			"the search cluster is unavailable; try again later")
+	}
+	return serve.Problem(http.StatusInternalServerError, "cluster-error",
+		"the search cluster rejected the request with status %d; see the log of search", e.status)
+}

@@ -1,0 +1,277 @@
+package elastic
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dongne/internal/text"
+	"dongne/search/interpret"
+	"dongne/search/query"
+	"dongne/search/rank"
+	"dongne/search/segment"
+)
+
+const (
+	// maxWordsPerClause is the default of index.max_terms_count.
+	maxWordsPerClause = 65_536
+	// maxWordsPerQuery limits the size of a request to several megabytes.
+	maxWordsPerQuery = 500_000
+	// maxClauses is the default of indices.query.bool.max_clause_count, less room for filters.
+	maxClauses = 1024 - 2*query.ConditionsMax
+
+	// bodyShare is the part of a body's score that counts if the title matches, too.
+	bodyShare = 0.3
+
+	// Package rank lowers its bonus for new listings once a week, ageSteps times.
+	ageSteps = 4
+	week     = 7 * 24 * 60 * 60 * 1000 // in ms
+)
+
+// fieldNames are the names of the fields with words, in the order of package rank.
+var fieldNames = [rank.Fields]string{rank.Title: "search.title", rank.Body: "search.body"}
+
+// translator converts a parsed query to the cluster's query language.
+type translator struct {
+	scorer  *rank.Scorer
+	matches []map[int][]string // for each pattern, the matching words by text.Class.Eighths
+	clauses int                // the number of leaf clauses so far
+}
+
+// translateQuery returns a clause that matches exactly the listings that q matches. If ranked is
+// set, its score approximates package rank. It fails with segment.ErrTooMuch if the patterns match
+// too many words.
+func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, error) {
+	root := q.Parsed.Root
+	if root == nil {
+		return object{"bool": object{"filter": isListing()}}, nil
+	}
+	// An average length of 1 cancels the length normalization, which the stored weights replace.
+	scoring := q.Scoring
+	scoring.Words = [rank.Fields]int64{scoring.Documents, scoring.Documents}
+	t := translator{scorer: rank.New(scoring)}
+	total := 0
+	for _, p := range q.Parsed.Patterns {
+		matches, count := expandPattern(p, words)
+		t.matches = append(t.matches, matches)
+		total += count
+	}
+	if total > maxWordsPerQuery {
+		return nil, segment.ErrTooMuch
+	}
+	clause := t.translateNode(root, ranked)
+	if t.clauses > maxClauses {
+		clause = t.translateNode(root, false)
+	}
+	if q.Scoring.Now != 0 {
+		clause = weighAgeAndPrice(clause, q.Scoring)
+	}
+	return clause, nil
+}
+
+// expandPattern returns the words that match p, grouped by their weight, and their number. The
+// typed word is always included, so it matches even before the vocabulary has it.
+func expandPattern(p *text.Pattern, words vocabulary) (matches map[int][]string, count int) {
+	matches = map[int][]string{text.Exact.Eighths(): {p.Word}}
+	found := words.Suggest(p, math.MaxInt)
+	for _, word := range found {
+		if word.Value != p.Word {
+			eighths := p.Match([]byte(word.Value)).Eighths()
+			matches[eighths] = append(matches[eighths], word.Value)
+		}
+	}
+	return matches, len(found)
+}
+
+// translateNode translates n. If detailed is false, it needs only one clause per word, because the
+// score does not depend on where and how well the word matches.
+func (t *translator) translateNode(n *query.Node, detailed bool) object {
+	var children []object
+	for _, child := range n.Kids {
+		children = append(children, t.translateNode(child, detailed && n.Op != query.Not))
+	}
+	switch {
+	case n.Op == query.And:
+		return object{"bool": object{"must": children}}
+	case n.Op == query.Or:
+		return object{"bool": object{"should": children}}
+	case n.Op == query.Not:
+		return object{"bool": object{"must_not": children}}
+	case len(n.Leaf.Patterns) > 1:
+		return t.translatePhrase(n.Leaf)
+	case detailed:
+		return t.translateWord(n.Leaf.First)
+	}
+	pattern := n.Leaf.First
+	anyWord := t.matchWords("search.words", t.allMatches(pattern))
+	return constantScore(anyWord, t.score(pattern, rank.Title, text.Exact.Eighths()))
+}
+
+// translateWord scores a listing by the best match in each field.
+func (t *translator) translateWord(pattern int) object {
+	var fields []object
+	for field, name := range fieldNames {
+		var classes []object
+		for _, eighths := range slices.Sorted(maps.Keys(t.matches[pattern])) {
+			anyWord := t.matchWords(name, t.matches[pattern][eighths])
+			classes = append(classes, constantScore(anyWord, t.score(pattern, field, eighths)))
+		}
+		fields = append(fields, weighLength(object{"dis_max": object{"queries": classes}}, name))
+	}
+	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
+}
+
+// translatePhrase matches adjacent words in one field.
+func (t *translator) translatePhrase(leaf *query.Leaf) object {
+	var fields []object
+	for field, name := range fieldNames {
+		var positions []object
+		score := 0.0
+		for i := range leaf.Patterns {
+			var words []object
+			for _, word := range t.allMatches(leaf.First + i) {
+				words = append(words, object{"span_term": object{name: word}})
+			}
+			t.clauses += len(words)
+			positions = append(positions, object{"span_or": object{"clauses": words}})
+			score += t.score(leaf.First+i, field, text.Exact.Eighths())
+		}
+		phrase := object{"span_near": object{"clauses": positions, "slop": 0, "in_order": true}}
+		fields = append(fields, weighLength(constantScore(phrase, score), name))
+	}
+	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
+}
+
+func (t *translator) allMatches(pattern int) []string {
+	return slices.Concat(slices.Collect(maps.Values(t.matches[pattern]))...)
+}
+
+// matchWords matches the listings that have one of the words in the field.
+func (t *translator) matchWords(field string, words []string) object {
+	var clauses []object
+	for chunk := range slices.Chunk(words, maxWordsPerClause) {
+		clauses = append(clauses, object{"terms": object{field: chunk}})
+	}
+	t.clauses += len(clauses)
+	return object{"bool": object{"should": clauses}}
+}
+
+// score returns the score of one match in a field of typical length.
+func (t *translator) score(pattern, field, eighths int) float64 {
+	var occurrences [rank.Fields]int
+	occurrences[field] = eighths
+	return float64(t.scorer.Add(pattern, occurrences, [rank.Fields]int{1, 1})) / rank.Unit
+}
+
+func constantScore(filter object, score float64) object {
+	return object{"constant_score": object{"filter": filter, "boost": score}}
+}
+
+func storedWeight(field string) object { return object{"field": field, "missing": 1} }
+
+func weighLength(clause object, field string) object {
+	weight := storedWeight(field + "_weight")
+	return object{"function_score": object{"query": clause, "field_value_factor": weight}}
+}
+
+func weighAgeAndPrice(clause object, scoring rank.Scoring) object {
+	var functions []object
+	for step := range int64(ageSteps) {
+		created := object{"gt": scoring.Now - (step+1)*week}
+		if step > 0 {
+			created["lte"] = scoring.Now - step*week
+		}
+		functions = append(functions, object{
+			"filter": object{"range": object{"created_at": created}},
+			"weight": rankWeight(step*week, -1),
+		})
+	}
+	if !scoring.IgnorePrice {
+		functions = append(functions, object{"field_value_factor": storedWeight("search.price_weight")})
+	}
+	return object{"function_score": object{"query": clause, "functions": functions}}
+}
+
+// translateFilter returns the clauses that a listing must match, and those that it must not match.
+func translateFilter(f query.Filter, regions []string, near *segment.Near) (must, mustNot []object) {
+	must, mustNot = []object{isListing()}, []object{}
+	for _, condition := range f {
+		if condition.Not {
+			mustNot = append(mustNot, translateCondition(condition))
+		} else {
+			must = append(must, translateCondition(condition))
+		}
+	}
+	if regions != nil {
+		must = append(must, object{"terms": object{"region": regions}})
+	}
+	if near != nil {
+		must = append(must, object{"geo_distance": object{
+			"distance": strconv.FormatFloat(near.Km, 'f', -1, 64) + "km",
+			"place":    place{Lat: near.Lat, Lon: near.Lon},
+		}})
+	}
+	return must, mustNot
+}
+
+func translateCondition(c query.Condition) object {
+	if c.Values == nil {
+		return object{"range": object{c.Field: object{"gte": c.Min, "lte": c.Max}}}
+	}
+	field, prefix := locateAttribute(c.Field)
+	values := make([]string, len(c.Values))
+	for i, value := range c.Values {
+		values[i] = prefix + value
+	}
+	return object{"terms": object{field: values}}
+}
+
+// locateAttribute returns the field that indexes an attribute, and the prefix of its values there.
+func locateAttribute(attribute string) (field, prefix string) {
+	if name, ok := strings.CutPrefix(attribute, "fields."); ok {
+		return "search.fields", name + fieldSeparator
+	}
+	return attribute, ""
+}
+
+// translateSort returns a total order. Among equals, the newest write comes first.
+func translateSort(s segment.Sort, near *segment.Near) []object {
+	first := object{"_score": "desc"}
+	switch s {
+	case segment.Newest:
+		first = object{"created_at": "desc"}
+	case segment.Cheapest:
+		first = object{"price": object{"order": "asc", "missing": "_last"}}
+	case segment.Dearest:
+		first = object{"price": object{"order": "desc", "missing": "_last"}}
+	case segment.Nearest:
+		origin := place{Lat: near.Lat, Lon: near.Lon}
+		first = object{"_geo_distance": object{"place": origin, "order": "asc", "unit": "km"}}
+	}
+	return []object{first, {"written": "desc"}, {"id": "asc"}}
+}
+
+// translateFacet returns an aggregation in which each shard reports all of its values, unless
+// there are more than segment.FacetsMax.
+func translateFacet(attribute string) object {
+	field, prefix := locateAttribute(attribute)
+	terms := object{"field": field, "size": segment.FacetsMax, "shard_size": segment.FacetsMax + 1}
+	if prefix != "" {
+		terms["include"] = quoteRegexp(prefix) + ".*"
+	}
+	return object{"terms": terms}
+}
+
+// quoteRegexp escapes the reserved characters of Lucene's regular expressions.
+func quoteRegexp(s string) string {
+	var b strings.Builder
+	for _, r := range s {
+		if strings.ContainsRune(`.?+*|{}[]()"\#@&<>~`, r) {
+			b.WriteByte('\\')
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
+}
