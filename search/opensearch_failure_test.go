@@ -1,0 +1,152 @@
+//go:build system
+
+package main
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"dongne/internal/opensearch"
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testcheck"
+	"dongne/internal/testwait"
+	"dongne/search/elastic"
+)
+
+// These tests measure no durations. A request that waited for a timeout has a different problem code
+// than one that failed immediately.
+
+type request struct{ method, path, body string }
+
+var writeRequests = []request{
+	{"PUT", "/documents/desk", `{"title":"책상","region":"r0"}`},
+	{"DELETE", "/documents/lamp", ""},
+	{"PUT", "/synonyms", `{"groups":[["의자","걸상"]]}`},
+	{"PUT", "/regions", `{"items":[{"id":"r0","lon":127,"lat":37}]}`},
+}
+
+var allRequests = append([]request{
+	{"GET", "/search?q=의자", ""},
+	{"GET", "/documents/chair", ""},
+}, writeRequests...)
+
+// A failure is the expected problem in a response.
+type failure struct {
+	Status    int
+	Code      string
+	Retryable bool
+}
+
+// wantFailure sends the requests concurrently. Each must fail with the problem, and explain it.
+func (s *subject) wantFailure(want failure, requests ...request) {
+	s.t.Helper()
+	replies := make([]*servetest.Reply, len(requests))
+	errs := make([]error, len(requests))
+	var group sync.WaitGroup
+	for i, r := range requests {
+		group.Go(func() { replies[i], errs[i] = s.Try(r.method, r.path, r.body) })
+	}
+	group.Wait()
+	for i, reply := range replies {
+		testcheck.NoError(s.t, errs[i])
+		if got := servetest.Decode[failure](reply.Want(want.Status)); got != want {
+			s.t.Errorf("%v, want %+v", reply, want)
+		}
+		reply.WantText(`"detail":"`)
+	}
+}
+
+// await repeats a GET until its response contains text.
+func (s *subject) await(path, text string) {
+	s.t.Helper()
+	testwait.Eventually(s.t, path+" has "+text, func() bool {
+		return strings.Contains(s.Get(path).Body, text)
+	})
+}
+
+func (s *subject) awaitNotReady() {
+	s.t.Helper()
+	testwait.Eventually(s.t, "search is not ready", func() bool {
+		return s.Get("/ready").Status == 503
+	})
+}
+
+// awaitRecovery waits until search works again, without a restart and with its earlier listing.
+func (s *subject) awaitRecovery() {
+	s.t.Helper()
+	s.AwaitReady()
+	testwait.Eventually(s.t, "a write succeeds", func() bool {
+		return s.Put("/documents/stool", `{"title":"보조의자","region":"r0"}`).Status == 200
+	})
+	s.await("/search?q=의자&count=true", `"total":2`)
+}
+
+// startWithChair starts search with one searchable listing.
+func (index *testIndex) startWithChair() *subject {
+	s := index.start()
+	s.load(titled("chair", "의자"))
+	s.check(searchCase{q: "의자", want: "chair"})
+	s.Get("/ready").Want(200)
+	return s
+}
+
+func testPaused(t *testing.T, server *opensearch.Server) {
+	index := newIndex(t, server.Addr())
+	index.startWithChair()
+	// The test waits for the default timeouts. A busy machine can also exceed them, so Open is retried.
+	index.config.Patience = 1
+	var engine *elastic.Engine
+	testwait.Eventually(t, "the engine opens", func() bool {
+		var err error
+		engine, err = elastic.Open(t.Context(), index.config)
+		return err == nil
+	})
+	s := serveEngine(t, engine)
+
+	testcheck.NoError(t, server.Pause())
+	defer server.Resume() // also after a failure, so that the index can be deleted
+	s.wantFailure(failure{503, "cluster-unavailable", true}, allRequests...)
+	s.Get("/ready").Want(503)
+
+	testcheck.NoError(t, server.Resume())
+	s.awaitRecovery()
+}
+
+func testClosed(index *testIndex) {
+	s := index.startWithChair()
+	index.cluster.Post(index.path+"/_close", nil).Want(200)
+	s.wantFailure(failure{503, "index-closed", true}, allRequests...)
+	s.awaitNotReady()
+
+	index.cluster.Post(index.path+"/_open", nil).Want(200)
+	s.awaitRecovery()
+}
+
+// testWriteBlocked sets the block that an operator would set. A cluster with a full disk sets
+// another one, which a node with free space removes at an unpredictable time.
+func testWriteBlocked(index *testIndex) {
+	s := index.startWithChair()
+	index.cluster.Put(index.path+"/_settings", `{"index.blocks.write":true}`).Want(200)
+	s.wantFailure(failure{503, "index-read-only", true}, writeRequests...)
+	s.check(searchCase{q: "의자", want: "chair"})
+	s.Get("/ready").Want(200) // a load balancer must still send it searches
+
+	index.cluster.Put(index.path+"/_settings", `{"index.blocks.write":null}`).Want(200)
+	s.awaitRecovery()
+}
+
+func testDeleted(index *testIndex) {
+	s := index.startWithChair()
+	index.cluster.Delete(index.path).Want(200)
+	s.wantFailure(failure{500, "index-missing", false}, allRequests...)
+	s.awaitNotReady()
+	// The writes did not make the cluster create an index with guessed mappings.
+	index.cluster.Get(index.path + "*").Want(200).WantBody("{}")
+
+	index.config.Shards++
+	restarted := index.start()
+	restarted.check(searchCase{want: ""})
+	restarted.load(titled("chair", "의자"))
+	s.awaitRecovery()
+}
