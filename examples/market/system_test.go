@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"dongne/internal/opensearch/opensearchtest"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testwait"
 )
@@ -41,6 +42,11 @@ const neighbourhood = `{"type":"Feature","properties":{"id":"a","name":"역삼�
 
 func newTown(t *testing.T) *town {
 	t.Parallel()
+	return startTown(t)
+}
+
+// startTown starts the services, with env added to their environment.
+func startTown(t *testing.T, env ...string) *town {
 	town := &town{t: t, dir: t.TempDir()}
 	mux := http.NewServeMux()
 	for _, name := range []string{"chat", "geo", "pay", "search"} {
@@ -49,7 +55,7 @@ func newTown(t *testing.T) *town {
 		}
 		p := &servetest.Process{
 			Binary: servetest.Program(t, "../../"+name),
-			Env:    []string{"DATA_DIR=" + t.TempDir(), "SENDS_PER_SECOND=1000"},
+			Env:    append([]string{"DATA_DIR=" + t.TempDir(), "SENDS_PER_SECOND=1000"}, env...),
 		}
 		p.Start(t)
 		p.Client(t).AwaitReady()
@@ -137,8 +143,20 @@ func (town *town) killAt(pattern string, applied bool) (killed *atomic.Bool) {
 }
 
 // TestWithRealServices covers what depends on their responses. TestListing has the market's rules.
-func TestWithRealServices(t *testing.T) {
-	town := newTown(t)
+func TestWithRealServices(t *testing.T) { newTown(t).trade() }
+
+// TestWithOpenSearch runs the same scenario, and a complete sale, with search's listings in a cluster.
+func TestWithOpenSearch(t *testing.T) {
+	t.Parallel()
+	cluster := opensearchtest.Start(t)
+	town := startTown(t, "ENGINE=elasticsearch://"+cluster.Addr()+"/listings", "PATIENCE=10")
+	town.trade()
+	town.await(servetest.NewClient(t, cluster.URL()), "/listings/_search", "책상")
+	town.sell()
+}
+
+// trade lists a bicycle, finds it, and buys and refunds it.
+func (town *town) trade() {
 	minji, junho := town.As("minji"), town.As("junho")
 	id := town.offer("90000", "200000")
 	path := "/listings/" + id
@@ -155,7 +173,7 @@ func TestWithRealServices(t *testing.T) {
 	}
 
 	// After an older backup is restored, search must not take new messages for repeated ones.
-	town.dir = t.TempDir()
+	town.dir = town.t.TempDir()
 	town.dead.Store(true)
 	town.revive()
 	town.await(town.As("junho"), "/listings?q="+url.QueryEscape("책상"), town.offer("접이식 자전거", "책상"))
