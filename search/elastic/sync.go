@@ -31,6 +31,7 @@ type snapshot struct {
 	recent   wordCounts // the content of words.recent
 	inexact  bool       // the index has changed since the last full count
 	regions  setting[[]shard.Region]
+	centers map[string]place // by region ID
 	synonyms setting[[][]string]
 	index    interpret.Index
 }
@@ -238,6 +239,10 @@ func (e *Engine) loadSettings(ctx context.Context, s *snapshot) error {
 	}
 	if regions.version != s.regions.version {
 		s.regions, s.index.Places = regions, interpret.NewPlaces(regions.value)
+		s.centers = map[string]place{}
+		for _, region := range regions.value {
+			s.centers[region.ID] = place{Lat: region.Lat, Lon: region.Lon}
+		}
 	}
 	synonyms, err := loadSetting(ctx, e.cluster, e.index, synonymsID, s.synonyms)
 	if err != nil {

@@ -36,19 +36,24 @@ func (e *Engine) Document(ctx context.Context, id string) (segment.Document, err
 	return s.document(), nil
 }
 
-// Write stores and deletes listings in order. It is not atomic, but it is safe to repeat after an
-// error. The idempotency key is ignored.
+// Write stores and deletes listings in order. A listing without coordinates gets the center of its
+// region. Write is not atomic, but it is safe to repeat. The idempotency key is ignored.
 func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node.Written, error) {
 	// Listings in one request get increasing times, which end at the current time.
 	written := time.Now().UnixMicro() - int64(len(writes))
+	centers := e.snapshot.Load().centers
 	actions := make([]action, len(writes))
 	for i, w := range writes {
 		written++
 		if w.Document == nil {
 			actions[i] = action{Delete: &documentRef{ID: w.ID}}
-		} else {
-			actions[i] = action{Index: &documentRef{ID: w.ID}, source: newSource(w.Document, written)}
+			continue
 		}
+		d := *w.Document
+		if center, ok := centers[d.Region]; ok && !d.Placed {
+			d.Placed, d.Lon, d.Lat = true, center.Lon, center.Lat
+		}
+		actions[i] = action{Index: &documentRef{ID: w.ID}, source: newSource(&d, written)}
 	}
 	if _, err := e.write(ctx, actions); err != nil {
 		return node.Written{}, err
