@@ -2,10 +2,12 @@
 // belongs to more than one region of a layer, and records each repair in the dataset's report.
 //
 // Start reading at [Files], which detects each file's format and combines administrative levels. It
-// then calls [Build], which runs the geometry stages.
+// then calls [Build], which runs the geometry stages. [KeepIDs] carries region IDs over from an
+// earlier dataset.
 package build
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,26 +18,30 @@ import (
 	"dongne/geo/dataset"
 	"dongne/geo/narrow"
 	"dongne/geo/outline"
+	"dongne/geo/plane"
 	"dongne/geo/region"
 	"dongne/geo/source"
 )
 
-// Progress is told which stage begins, and how far all is, from 0 to 1.
+// Progress receives the current stage and the completed fraction of the build, from 0 to 1.
 type Progress func(stage string, share float64)
 
-// Build makes the data set that holds from a day on. The report has what the source found. Where there are buildings the regions are divided
-// further, by what people do not walk across.
+// Build builds a dataset that starts on validFrom, and adds its repairs to found, which becomes the
+// dataset's report. If data has buildings, the regions are also split into blocks.
 func Build(ctx context.Context, data *source.Data, found *source.Report, validFrom string,
 	progress Progress) (*dataset.Dataset, error) {
 	if len(data.Regions) == 0 {
-		why := "" // of a feature that could have been one
-		if i := slices.IndexFunc(found.Findings, func(f source.Finding) bool { return f.Refused }); i >= 0 {
+		why := "" // the reason why the first feature was dropped
+		i := slices.IndexFunc(found.Findings, func(f source.Finding) bool { return f.Refused })
+		if i >= 0 {
 			why = " (" + found.Findings[i].Detail + ")"
 		}
 		return nil, fmt.Errorf("build: the input has no regions%s", why)
 	}
 	regions := slices.Clone(data.Regions)
-	slices.SortStableFunc(regions, func(a, b source.Region) int { return strings.Compare(a.Places[0].ID, b.Places[0].ID) })
+	slices.SortStableFunc(regions, func(a, b source.Region) int {
+		return strings.Compare(a.Places[0].ID, b.Places[0].ID)
+	})
 	progress("arrange", 0)
 	land, err := arrange(regions)
 	if err != nil || ctx.Err() != nil {
@@ -52,39 +58,55 @@ func Build(ctx context.Context, data *source.Data, found *source.Report, validFr
 	d := &dataset.Dataset{ValidFrom: validFrom, Coverage: c}
 	if len(data.Buildings) > 0 {
 		progress("narrow", 0.7)
-		blocks, pictures, err := narrow.Divide(c, data.Barriers, data.Buildings, narrow.Options{})
+		blocks, pictures, err := splitIntoBlocks(c, data)
 		if err != nil {
 			return nil, fmt.Errorf("narrow: %w", err)
 		}
 		d.Pictures = pictures
-		if len(blocks.Layers()[0].Regions) > len(c.Layers()[0].Regions) { // else some points on the map divide nothing
+		// A few stray points split no region, and do not justify another layer.
+		if len(blocks.Layers()[0].Regions) > len(c.Layers()[0].Regions) {
 			d.Coverage = blocks
 		}
 	}
 	progress("check", 0.95)
 	d.Report = *found
 	d.Report.Repaired.Share = shareOf(d.Coverage, found.Repaired.Area)
-	return d, check(d.Coverage)
+	return d, checkLabels(d.Coverage)
 }
 
-// shareOf returns which share of all land an area is: at most 1, though several repairs may concern the same land.
-func shareOf(c *region.Coverage, squareMetres int64) float64 {
+// splitIntoBlocks adds a layer of blocks to c. It sorts the barriers and buildings first, because
+// their order breaks ties, and the blocks must not depend on the order of the file.
+func splitIntoBlocks(c *region.Coverage,
+	data *source.Data) (*region.Coverage, []dataset.Picture, error) {
+	slices.SortFunc(data.Barriers, func(a, b source.Barrier) int {
+		return slices.CompareFunc(a.Points, b.Points, plane.Point.Compare)
+	})
+	slices.SortFunc(data.Buildings, func(a, b source.Building) int {
+		return cmp.Or(a.Point.Compare(b.Point), cmp.Compare(a.Weight, b.Weight))
+	})
+	return narrow.Divide(c, data.Barriers, data.Buildings, narrow.Options{})
+}
+
+// shareOf returns an area as a fraction of all land. The result is capped at 1, because several
+// repairs may affect the same land. It is rounded, because it is part of the version's hash.
+func shareOf(c *region.Coverage, squareMeters int64) float64 {
 	all := 0.0
 	for i := range c.Layers()[0].Regions {
 		all += c.Facts(0, int32(i)).Area
 	}
-	return min(math.Round(1e6*float64(squareMetres)/max(all, 1))/1e6, 1) // rounded, as it becomes a part of the version
+	return min(math.Round(1e6*float64(squareMeters)/max(all, 1))/1e6, 1)
 }
 
-// tinySquareMetres is the area of a region in which there may be no point of the grid.
-const tinySquareMetres = 1
+// tinySquareMeters is the area up to which a region may contain no grid point.
+const tinySquareMeters = 1
 
-// check asks every region for the place of its label, which is a long way round: through arcs, rings, and back through the cells.
-func check(c *region.Coverage) error {
+// checkLabels verifies that a lookup of each region's label returns that region. This exercises the
+// arcs, the rings and the lookup grid.
+func checkLabels(c *region.Coverage) error {
 	for layer, l := range c.Layers() {
 		for i, r := range l.Regions {
 			f := c.Facts(layer, int32(i))
-			if at := c.Above(layer, c.Locate(f.Label)); at != int32(i) && f.Area > tinySquareMetres {
+			if at := c.Above(layer, c.Locate(f.Label)); at != int32(i) && f.Area > tinySquareMeters {
 				return fmt.Errorf("build: internal error: the label of %s %q is in region %d, not %d",
 					l.Name, r.ID, at, i)
 			}

@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 
+	"dongne/geo/source"
 	"dongne/internal/charset"
 )
 
@@ -24,10 +25,10 @@ import (
 // source.ParseCRS accepts.
 type File struct {
 	io.ReadCloser
-	Name string // of the file, if it has one
+	Name string // the file's name, if it has one
 	CRS  string
 
-	IsUTF8 bool // it is decoded already
+	IsUTF8 bool // the text is already decoded
 }
 
 // Shapefile opens the shapefile of that name, such as borders.shp, and the files next to it: .dbf
@@ -59,25 +60,25 @@ func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error
 	return File{ReadCloser: features, Name: path.Base(name), CRS: crs, IsUTF8: true}, nil
 }
 
-// openSibling opens a file of the same name with another ending, in whatever case.
-func openSibling(files fs.FS, base, ending string) (fs.File, error) {
+// openSibling opens the file with the same base name and another extension, ignoring case.
+func openSibling(files fs.FS, base, extension string) (fs.File, error) {
 	entries, err := fs.ReadDir(files, path.Dir(base))
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
-		if strings.EqualFold(e.Name(), path.Base(base)+ending) {
+		if strings.EqualFold(e.Name(), path.Base(base)+extension) {
 			return files.Open(path.Join(path.Dir(base), e.Name()))
 		}
 	}
-	return nil, fmt.Errorf("%s: %w", path.Base(base)+ending, fs.ErrNotExist)
+	return nil, fmt.Errorf("%s: %w", path.Base(base)+extension, fs.ErrNotExist)
 }
 
-const noteBytesMax = 64 << 10 // of a .prj or .cpg
+const maxSiblingBytes = 64 << 10 // the limit for a .prj or .cpg file
 
-// readSibling returns the text of a small one, or "" if there is none.
-func readSibling(files fs.FS, base, ending string) (string, error) {
-	f, err := openSibling(files, base, ending)
+// readSibling returns the text of a small sibling file, or "" if it does not exist.
+func readSibling(files fs.FS, base, extension string) (string, error) {
+	f, err := openSibling(files, base, extension)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -85,35 +86,36 @@ func readSibling(files fs.FS, base, ending string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, noteBytesMax))
+	text, err := io.ReadAll(io.LimitReader(f, maxSiblingBytes))
 	return strings.TrimSpace(string(text)), err
 }
 
-// FilesMax is how many files of borders one data set may be made of.
+// FilesMax is the maximum number of border files in one dataset.
 const FilesMax = 8
 
-// Archive calls each for every file of borders in a ZIP archive, which it reads to its end first, as the list of its files is there. Shapefiles are GeoJSON
-// then; other files are as they are. Beside shapefiles others do not count, and beside GeoJSON tables do not.
+// Archive calls each for every border file in a ZIP archive. It converts shapefiles to GeoJSON, and
+// passes other files on unchanged. It first copies the archive to a temporary file, because the
+// list of files is at the end.
 func Archive(from io.Reader, declared charset.Encoding, each func(File) error) error {
-	kept, err := os.CreateTemp("", "geo-*.zip")
+	temp, err := os.CreateTemp("", "geo-*.zip")
 	if err != nil {
 		return err
 	}
-	defer kept.Close()
-	os.Remove(kept.Name()) // it goes when it is closed
-	bytes, err := io.Copy(kept, from)
+	defer temp.Close()
+	os.Remove(temp.Name()) // the space is freed when the file is closed
+	bytes, err := io.Copy(temp, from)
 	if err != nil {
 		return err
 	}
-	files, err := zip.NewReader(kept, bytes)
+	files, err := zip.NewReader(temp, bytes)
 	if err != nil {
 		return fmt.Errorf("read the ZIP archive: %w", err)
 	}
 	decodeNames(files, declared)
-	names := borders(files)
+	names := borderFiles(files)
 	switch {
 	case len(names) == 0:
-		return errors.New("the ZIP archive has no shapefile, GeoJSON or CSV")
+		return noBordersError(files)
 	case len(names) > FilesMax:
 		return fmt.Errorf("the ZIP archive has %d border files, but the limit is %d: %.1000s",
 			len(names), FilesMax, strings.Join(names, ", "))
@@ -130,12 +132,28 @@ func Archive(from io.Reader, declared charset.Encoding, each func(File) error) e
 	return nil
 }
 
-// borders returns the names of the files that count.
-func borders(files *zip.Reader) (names []string) {
-	for _, endings := range [][]string{{".shp"}, {".geojson", ".json", ".topojson"}, {".csv"}} {
+// noBordersError returns the error for a ZIP archive without a supported file.
+func noBordersError(files *zip.Reader) error {
+	for _, f := range files.File {
+		switch strings.ToLower(path.Ext(f.Name)) {
+		case ".kml":
+			return source.UnsupportedFormat("KMZ (KML in a ZIP archive)")
+		case ".gpkg":
+			return fmt.Errorf("extract %.200q from the ZIP archive: %w",
+				f.Name, source.UnsupportedFormat("a GeoPackage"))
+		}
+	}
+	return errors.New("the ZIP archive has no shapefile, GeoJSON or CSV")
+}
+
+// borderFiles returns the names of the archive's shapefiles. If there are none, it returns the JSON
+// files, or else the CSV files.
+func borderFiles(files *zip.Reader) (names []string) {
+	for _, extensions := range [][]string{{".shp"}, {".geojson", ".json", ".topojson"}, {".csv"}} {
 		for _, f := range files.File {
-			hidden := strings.HasPrefix(path.Base(f.Name), ".") || strings.HasPrefix(f.Name, "__MACOSX/") // a Mac's own notes
-			if slices.Contains(endings, strings.ToLower(path.Ext(f.Name))) && !hidden {
+			hidden := strings.HasPrefix(path.Base(f.Name), ".") ||
+				strings.HasPrefix(f.Name, "__MACOSX/") // macOS metadata
+			if slices.Contains(extensions, strings.ToLower(path.Ext(f.Name))) && !hidden {
 				names = append(names, f.Name)
 			}
 		}
@@ -154,7 +172,7 @@ func open(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	return File{ReadCloser: f, Name: path.Base(name)}, err
 }
 
-// piped is what a function writes. Closing it waits for the function, which has files open.
+// piped reads a function's output. Close waits for the function, which may have files open.
 type piped struct {
 	*io.PipeReader
 	done chan struct{}

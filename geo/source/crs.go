@@ -1,24 +1,31 @@
 package source
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 
 	"dongne/geo/plane"
 )
 
-// declare reads a crs, which the first GeoJSON had (2008) and ogr2ogr still writes, unless the system is known already. What is not known is reported;
-// the coordinates may be degrees.
+// declare reads a crs member, which the 2008 version of GeoJSON had and ogr2ogr still writes. It
+// does nothing if the system is already set. An unsupported system is only reported, because the
+// coordinates may be degrees.
 func (r *reader) declare(text []byte) {
 	var crs struct {
 		Properties struct {
-			Name string `json:"name"`
+			Name string      `json:"name"`
+			Code json.Number `json:"code"` // older files have an EPSG code instead of a name
 		} `json:"properties"`
 	}
-	if r.system != nil || json.Unmarshal(text, &crs) != nil || crs.Properties.Name == "" {
+	if r.system != nil || json.Unmarshal(text, &crs) != nil {
 		return
 	}
-	system, err := ParseCRS(crs.Properties.Name)
+	name := cmp.Or(crs.Properties.Name, crs.Properties.Code.String())
+	if name == "" {
+		return
+	}
+	system, err := ParseCRS(name)
 	if err != nil {
 		r.found.Add(Finding{Kind: "crs", Detail: err.Error()})
 		return
@@ -26,8 +33,8 @@ func (r *reader) declare(text []byte) {
 	r.system = system
 }
 
-// project makes degrees of a feature's coordinates. Numbers that could be degrees are, whatever the file says: in metres they would be all within 180 m
-// of the system's origin.
+// project converts a feature's coordinates to degrees. Coordinates that are all valid as degrees
+// are left as they are, because as meters they would be within 180 m of the system's origin.
 func (r *reader) project(f *feature) {
 	if r.system == nil {
 		return
@@ -47,7 +54,7 @@ func (r *reader) unproject(f *feature) {
 		for i, s := range *ring {
 			lon, lat := r.system.LonLat(float64(s.x)/plane.Unit, float64(s.y)/plane.Unit)
 			if math.IsNaN(lon + lat) {
-				lon = degreesMax // nowhere
+				lon = degreesMax // out of range, so the position is dropped
 			}
 			(*ring)[i] = spot{units(lon * plane.Unit), units(lat * plane.Unit)}
 		}

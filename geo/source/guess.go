@@ -3,45 +3,26 @@ package source
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"unicode"
+
+	"dongne/geo/plane"
 )
 
-// columns knows which properties there are.
-type columns struct {
-	subjects []subject
-	names    []string          // of the first region: one that tells all apart is among them
-	plain    []string          // those of them that are no colours or styles
-	byLower  map[string]string // by name in lower case
-}
-
-func columnsOf(subjects []subject) columns {
-	c := columns{subjects: subjects, byLower: map[string]string{}}
-	for _, s := range subjects {
-		for _, f := range s.fields {
-			if lower := strings.ToLower(f.name); c.byLower[lower] == "" {
-				c.byLower[lower] = f.name
-			}
-		}
-	}
-	for _, f := range subjects[0].fields {
-		if c.names = append(c.names, f.name); !calledStyle(f.name) && !c.hasColours(f.name) {
-			c.plain = append(c.plain, f.name)
-		}
-	}
-	return c
-}
-
-// check finds a property that is asked for and that no region has.
-func (c columns) check(keys []key) error {
+// checkProperties fails if keys name a property that no subject has.
+func checkProperties(subjects []subject, keys []key) error {
 	for _, k := range keys {
 		for _, name := range []string{k.id, k.name} {
-			if name != "" && !has(c.subjects, name) {
-				return fmt.Errorf("no region has the property %.100q; the first region has %.1000s",
-					name, strings.Join(c.names, ", "))
+			if name == "" || has(subjects, name) {
+				continue
 			}
+			var names []string
+			for _, f := range subjects[0].fields {
+				names = append(names, f.name)
+			}
+			return fmt.Errorf("no region has the property %.100q; the first region has %.1000s",
+				name, strings.Join(names, ", "))
 		}
 	}
 	return nil
@@ -51,7 +32,42 @@ func has(subjects []subject, property string) bool {
 	return slices.ContainsFunc(subjects, func(s subject) bool { return raw(s.fields, property) != "" })
 }
 
-// count returns how many regions have a property, and how many values it has.
+// columns is a view of the subjects' properties as a table.
+type columns struct {
+	subjects []subject
+	byLower  map[string]string // property names, by their lowercase form
+
+	// candidates are the properties that most subjects have, except styles and row counters.
+	candidates []string
+}
+
+func columnsOf(subjects []subject) columns {
+	c := columns{subjects: subjects, byLower: map[string]string{}}
+	uses := map[string]int{}
+	var names []string
+	for _, s := range subjects {
+		for _, f := range s.fields {
+			uses[f.name]++
+			if uses[f.name] == 1 {
+				names = append(names, f.name)
+				lower := strings.ToLower(f.name)
+				c.byLower[lower] = cmp.Or(c.byLower[lower], f.name)
+			}
+		}
+	}
+	for _, name := range names {
+		switch {
+		case 2*uses[name] <= len(subjects):
+		case c.isRowCounter(name):
+			delete(c.byLower, strings.ToLower(name))
+		case !calledStyle(name) && !c.hasColors(name):
+			c.candidates = append(c.candidates, name)
+		}
+	}
+	return c
+}
+
+// count returns the number of subjects that have a property, and its number of distinct values.
 func (c columns) count(name string) (filled, values int) {
 	distinct := map[string]bool{}
 	for _, s := range c.subjects {
@@ -63,8 +79,19 @@ func (c columns) count(name string) (filled, values int) {
 	return filled, len(distinct)
 }
 
-// first returns the first of some properties that nearly all regions have, else what most of them have, and how many values it has.
-func (c columns) first(names string) (name string, values int) {
+// countMatching returns the number of subjects whose value of a property satisfies match.
+func (c columns) countMatching(name string, match func(value string) bool) (n int) {
+	for _, s := range c.subjects {
+		if match(value(s.fields, name)) {
+			n++
+		}
+	}
+	return n
+}
+
+// firstPresent returns the first of the space-separated properties that nearly all subjects have,
+// or else the most common one that more than half have. It also returns its number of values.
+func (c columns) firstPresent(names string) (name string, values int) {
 	most := len(c.subjects) / 2
 	for lower := range strings.FieldsSeq(names) {
 		next := c.byLower[lower]
@@ -78,62 +105,178 @@ func (c columns) first(names string) (name string, values int) {
 	return name, values
 }
 
-// unique returns the first property that tells all regions apart, if it is called a code or the like, or any text; or "".
-func (c columns) unique(code bool) string {
-	for _, name := range c.plain {
-		lower := strings.ToLower(name)
-		if code && !strings.HasSuffix(lower, "id") && !strings.HasSuffix(lower, "cd") && !strings.Contains(lower, "code") {
+// guessLayers returns the properties of the finest layer and of its parents.
+func (c columns) guessLayers(o Options) []key {
+	name, _ := c.firstPresent(levels[0].names + " " + levels[1].names)
+	name = cmp.Or(name, c.guessName())
+	finest, level := key{"neighbourhood", o.ID, name}, 1
+	if o.ID == "" {
+		finest, level = c.guessFinest(name)
+	}
+	keys := []key{finest}
+	for _, l := range levels[max(level, 1)+1:] {
+		if id, _ := c.firstPresent(l.ids); id != "" && id != finest.id && id != finest.name {
+			name, _ := c.firstPresent(l.names)
+			keys = append(keys, key{l.layer, id, cmp.Or(name, id)})
+		}
+	}
+	if c.isCategory(finest.name, finest.id) {
+		finest.name = ""
+	}
+	keys[0].name = cmp.Or(o.Name, finest.name, finest.id)
+	return keys
+}
+
+// guessFinest returns the properties of the finest layer, and its index in levels. The argument is
+// the property that most likely holds the regions' names.
+//
+// It prefers the first well-known ID that is distinct for most subjects. If that ID belongs to a
+// coarse level with another name property, the subjects are smaller regions within that level,
+// unless every subject has its own ID.
+func (c columns) guessFinest(name string) (key, int) {
+	guessed := c.guessKey(name)
+	for i, l := range levels {
+		id, values := c.firstPresent(l.ids)
+		if 2*values <= len(c.subjects) {
 			continue
 		}
-		if _, values := c.count(name); values == len(c.subjects) && (code || strings.HasPrefix(raw(c.subjects[0].fields, name), `"`)) {
+		levelName, _ := c.firstPresent(l.names)
+		levelName = cmp.Or(levelName, name, id)
+		isUnique := id != levelName && values == len(c.subjects)
+		if i > 1 && name != "" && name != levelName && !isUnique {
+			break
+		}
+		if strings.EqualFold(id, "id") && guessed != "" && c.countsFrom(id, 1) {
+			break // the values may be row numbers, and there is another key
+		}
+		return key{l.layer, id, levelName}, i
+	}
+	id := cmp.Or(guessed, name, c.firstUniqueText(), c.firstCalledName())
+	return key{"neighbourhood", id, name}, 1
+}
+
+// guessKey returns the property that most likely identifies the regions, or "" if there is none. It
+// prefers the key with the most values, so that a ward's number wins over its zone's number.
+func (c columns) guessKey(name string) (best string) {
+	bestValues, bestRank := 0, notKey
+	for _, candidate := range c.candidates {
+		rank := keyRank(candidate)
+		if rank == notKey || strings.EqualFold(candidate, "id") && c.countsFrom(candidate, 1) {
+			continue
+		}
+		_, values := c.count(candidate)
+		isBetter := values > bestValues || values == bestValues && rank > bestRank
+		if isBetter && c.isKey(candidate, name, values) {
+			best, bestValues, bestRank = candidate, values, rank
+		}
+	}
+	return best
+}
+
+// isKey reports whether a property with the given number of values identifies regions. A value may
+// repeat for the parts of one region, which have the same name. Real files have a few missing or
+// wrong keys, so each condition must hold for only nine tenths of the data.
+func (c columns) isKey(property, name string, values int) bool {
+	isValid := isCode
+	if keyRank(property) == numberKey {
+		isValid = isNumbered
+	}
+	if 10*c.countMatching(property, isValid) < 9*len(c.subjects) {
+		return false
+	}
+	pairs := map[Place]bool{}
+	for _, s := range c.subjects {
+		if id := value(s.fields, property); id != "" {
+			pairs[Place{id, value(s.fields, name)}] = true
+		}
+	}
+	if 10*values < 9*len(pairs) {
+		return false
+	}
+	return 2*values > len(c.subjects) || values > 1 && c.groupsIslands(property)
+}
+
+// groupsIslands reports whether subjects with the same value of a property rarely touch. The
+// islands of one region do not touch, but the wards of one zone do. To limit memory, it checks only
+// a few points of each subject.
+func (c columns) groupsIslands(property string) bool {
+	const samplesPerSubject = 4
+	type sample struct {
+		value string
+		point plane.Point
+	}
+	owners := map[sample]int{}
+	for i, s := range c.subjects {
+		points := s.largestRing().points
+		for n := range samplesPerSubject {
+			owners[sample{value(s.fields, property), points[n*len(points)/samplesPerSubject]}] = i
+		}
+	}
+	touching := map[int]bool{}
+	for i, s := range c.subjects {
+		v := value(s.fields, property)
+		for _, p := range s.largestRing().points {
+			if owner, sampled := owners[sample{v, p}]; sampled && owner != i {
+				touching[i], touching[owner] = true, true
+			}
+		}
+	}
+	return 2*len(touching) < len(c.subjects)
+}
+
+// isRowCounter reports whether a property only numbers the rows of the file. It does not compare
+// the values with the rows' positions, because the result would then depend on the file's order.
+func (c columns) isRowCounter(name string) bool {
+	if !strings.EqualFold(name, "id") {
+		return calledRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.subjects)
+	}
+	// GeoPandas writes its zero-based row index as the id, and ArcGIS copies OBJECTID to it.
+	return c.countsFrom(name, 0) || !slices.ContainsFunc(c.subjects, func(s subject) bool {
+		id := value(s.fields, name)
+		return !isInteger(id) || !slices.ContainsFunc(s.fields, func(f field) bool {
+			return textOf(f.value) == id && calledRowCounter(f.name)
+		})
+	})
+}
+
+// countsFrom reports whether a property's values are the consecutive integers from first, each
+// exactly once and in any order.
+func (c columns) countsFrom(name string, first int) bool {
+	seen := make([]bool, len(c.subjects))
+	for _, s := range c.subjects {
+		n, err := strconv.Atoi(value(s.fields, name))
+		if err != nil || n < first || n-first >= len(seen) || seen[n-first] {
+			return false
+		}
+		seen[n-first] = true
+	}
+	return true
+}
+
+// firstUniqueText returns the first string property whose values are all distinct, or "".
+func (c columns) firstUniqueText() string {
+	for _, name := range c.candidates {
+		_, values := c.count(name)
+		if values == len(c.subjects) && strings.HasPrefix(raw(c.subjects[0].fields, name), `"`) {
 			return name
 		}
 	}
 	return ""
 }
 
-// guess finds the layers: the regions themselves, and what they lie in.
-func (c columns) guess(o Options) []key {
-	name, _ := c.first(levels[0].names + " " + levels[1].names)
-	name = cmp.Or(name, c.name())
-	finest, level := key{"neighbourhood", o.ID, cmp.Or(name, o.ID)}, 1
-	if o.ID == "" {
-		finest, level = c.finest(name)
+// firstCalledName returns the first property that is called a name, whatever its values, or "".
+func (c columns) firstCalledName() string {
+	if i := slices.IndexFunc(c.candidates, calledName); i >= 0 {
+		return c.candidates[i]
 	}
-	keys := []key{finest}
-	for _, l := range levels[max(level, 1)+1:] {
-		if id, _ := c.first(l.ids); id != "" && id != finest.id && id != finest.name {
-			name, _ := c.first(l.names)
-			keys = append(keys, key{l.layer, id, cmp.Or(name, id)})
-		}
-	}
-	keys[0].name = cmp.Or(o.Name, finest.name, finest.id)
-	return keys
+	return ""
 }
 
-// finest returns what tells the regions apart, and its level: the first of the known ids of which most regions have one of their own. name is
-// what they seem to be called; if the level has another one, they are regions within it, unless each has an id of the level and a name for it.
-func (c columns) finest(name string) (key, int) {
-	for i, l := range levels {
-		id, values := c.first(l.ids)
-		if 2*values <= len(c.subjects) {
-			continue
-		}
-		own, _ := c.first(l.names)
-		own = cmp.Or(own, name, id)
-		if its := id != own && values == len(c.subjects); i > 1 && name != "" && name != own && !its {
-			break
-		}
-		return key{l.layer, id, own}, i
-	}
-	return key{"neighbourhood", cmp.Or(c.unique(true), name, c.unique(false)), name}, 1
-}
-
-// name returns the property that most likely is what regions are called, or "": of those with texts the one with most values, where one that is
-// called like a name counts twice.
-func (c columns) name() (best string) {
-	most := 0
-	for _, name := range c.plain {
+// guessName returns the text property with the most values, or "" if there is none. A property that
+// is called a name counts twice, and properties that describe people are skipped.
+func (c columns) guessName() (best string) {
+	bestScore := 0
+	for _, name := range c.candidates {
 		texts, distinct := 0, map[string]bool{}
 		for _, s := range c.subjects {
 			if v := value(s.fields, name); isText(v) && strings.HasPrefix(raw(s.fields, name), `"`) {
@@ -145,55 +288,30 @@ func (c columns) name() (best string) {
 		if calledName(name) {
 			score *= 2
 		}
-		if 2*texts > len(c.subjects) && score > most {
-			best, most = name, score
+		if 2*texts > len(c.subjects) && score > bestScore && !calledPerson(name) {
+			best, bestScore = name, score
 		}
 	}
 	return best
 }
 
-const nameBytesMax = 200 // what is longer describes
-
-// isText says whether a value has words: codes, colours, dates and addresses of web pages have none.
-func isText(value string) bool {
-	letters, all := 0, 0
-	for _, c := range value {
-		if all++; unicode.IsLetter(c) {
-			letters++
-		}
-	}
-	return 2*letters > all && len(value) <= nameBytesMax && value[0] != '#' && !strings.Contains(value, "://")
+// isCategory reports whether a property is too coarse to name the regions that id identifies: it is
+// not called a name, and has less than half as many values.
+func (c columns) isCategory(property, id string) bool {
+	_, values := c.count(property)
+	_, regions := c.count(id)
+	return !calledName(property) && 2*values < regions
 }
 
-var (
-	colour = regexp.MustCompile(`(?i)^(#([0-9a-f]{3}|[0-9a-f]{6}|[0-9a-f]{8})$|(rgb|hsl)a?\()`)
-	words  = regexp.MustCompile(`\p{Lu}?\p{Ll}+|\p{Lu}+|\p{Lo}+`) // of fill-opacity, fillColor, OGR_STYLE or 색상
-)
-
-// hasColours says whether all values of a property are colours as CSS writes them. #101 and #102 alone are numbers.
-func (c columns) hasColours(name string) (sure bool) {
+// hasColors reports whether all values of a property are CSS colors. Values such as #101 and #102
+// could be house numbers, so at least one value must be longer or contain a letter.
+func (c columns) hasColors(name string) (certain bool) {
 	for _, s := range c.subjects {
 		v := value(s.fields, name)
-		if v != "" && !colour.MatchString(v) {
+		if v != "" && !colorPattern.MatchString(v) {
 			return false
 		}
-		sure = sure || len(v) > len("#101") || strings.ContainsFunc(v, unicode.IsLetter)
+		certain = certain || v != "" && (len(v) > len("#101") || !isInteger(v[1:]))
 	}
-	return sure
-}
-
-// calledStyle says whether a property is called like one that says how to draw a region, as in simplestyle, KML, Leaflet and GDAL.
-func calledStyle(property string) bool {
-	styles := strings.Fields("fill stroke style styleurl stylehash icon opacity farbe couleur 색 색상 색깔 色")
-	return strings.HasPrefix(property, "marker-") || slices.ContainsFunc(words.FindAllString(property, -1), func(word string) bool {
-		word = strings.ToLower(word)
-		return slices.Contains(styles, word) || strings.HasSuffix(word, "color") || strings.HasSuffix(word, "colour")
-	})
-}
-
-// calledName says whether a property is called a name in one of the languages of which public files are.
-func calledName(property string) bool {
-	lower := strings.TrimRight(strings.ToLower(property), "0123456789_")
-	return slices.ContainsFunc(strings.Fields("nam naam nazw naziv nimi navn libel label title 이름 명 名"), func(word string) bool { return strings.Contains(lower, word) }) ||
-		strings.HasPrefix(lower, "nom") || strings.HasSuffix(lower, "nom") || strings.HasSuffix(lower, "nm") || lower == "gen"
+	return certain
 }

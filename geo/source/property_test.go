@@ -21,7 +21,7 @@ import (
 // positions returns points as a JSON array.
 func positions(points []plane.Point) json.RawMessage { return plane.AppendLine(nil, points) }
 
-// write returns data as GeoJSON, a feature a line.
+// write returns data as GeoJSON, one feature per line.
 func write(data *source.Data) string {
 	var lines []string
 	add := func(kind string, coordinates any, properties map[string]any) {
@@ -64,7 +64,7 @@ func box(x, y, size int32, hole bool) []plane.Point {
 	return ring
 }
 
-// TestWrittenIsRead: data without faults comes back as it was.
+// TestWrittenIsRead checks that data without defects is read back unchanged.
 func TestWrittenIsRead(t *testing.T) {
 	words := rapid.StringOfN(rapid.SampledFrom([]rune("가힣ab é\"\\/\n<한/1")), 0, 6, -1)
 	rapid.Check(t, func(t *rapid.T) {
@@ -95,20 +95,21 @@ func TestWrittenIsRead(t *testing.T) {
 		if err != nil || len(found.Findings) > 0 {
 			t.Fatalf("%v, %v\n%s", err, found.Findings, text)
 		}
+		sortByID(got)
 		if diff := cmp.Diff(data, got); diff != "" {
 			t.Fatalf("(-written +read):\n%s\n%s", diff, text)
 		}
 	})
 }
 
-// meets says whether two edges have a point in common, from its definition: ends on the other edge, or ends on both sides of it.
+// meets reports whether two edges have a point in common, from its definition: ends on the other edge, or ends on both sides of it.
 func meets(a, b, c, d plane.Point) bool {
 	on := func(p, a, b plane.Point) bool { return plane.Orient(a, b, p) == 0 && plane.Nowhere.Add(a, b).Has(p) }
 	return on(a, c, d) || on(b, c, d) || on(c, a, b) || on(d, a, b) ||
 		plane.Orient(a, b, c)*plane.Orient(a, b, d) < 0 && plane.Orient(c, d, a)*plane.Orient(c, d, b) < 0
 }
 
-// tangled says whether rings meet, or one meets itself beyond its corners.
+// tangled reports whether rings meet, or one meets itself beyond its corners.
 func tangled(rings [][]plane.Point) bool {
 	for r, ring := range rings {
 		for i := range len(ring) - 1 {

@@ -12,24 +12,23 @@ import (
 	"dongne/geo/plane"
 )
 
-// Nameless begins the ids of regions that have neither an id nor a name.
-const Nameless = "feature-"
-
-// finish makes regions of the subjects: it gives them their places, one for each layer. A property that none of them has is an error.
-func (r *reader) finish(keys []key, o Options) error {
+// buildRegions turns the subjects into regions, with one place per layer. It guesses the layers if
+// keys is nil, and fails if no subject has a property that keys or o specifies.
+func (r *reader) buildRegions(keys []key, o Options) error {
 	for i := range r.subjects {
-		if s := &r.subjects[i]; s.id != "" && raw(s.fields, "id") == "" { // GeoJSON's own
+		if s := &r.subjects[i]; s.id != "" && raw(s.fields, "id") == "" { // the feature's id member
 			text, _ := json.Marshal(s.id)
 			s.fields = append(s.fields, field{"id", string(text)})
 		}
 	}
 	if len(r.subjects) > 0 {
-		all := columnsOf(r.subjects)
-		if err := all.check(append(keys, key{id: o.ID, name: o.Name})); err != nil {
+		err := checkProperties(r.subjects, append(keys, key{id: o.ID, name: o.Name}))
+		if err != nil {
 			return err
 		}
+		sortSubjects(r.subjects)
 		if keys == nil {
-			keys = all.guess(o)
+			keys = columnsOf(r.subjects).guessLayers(o)
 			r.found.Add(Finding{Kind: "guessed", Detail: "the layers are " + describe(keys)})
 		}
 	}
@@ -38,127 +37,113 @@ func (r *reader) finish(keys []key, o Options) error {
 		r.data.Layers = append(r.data.Layers, k.layer)
 	}
 	for i := range r.subjects {
-		r.subjects[i].places = r.places(&r.subjects[i], keys)
+		r.subjects[i].places = r.readPlaces(&r.subjects[i], keys)
 	}
 	if err := r.legible(); err != nil {
 		return err
 	}
+	if len(keys) == 0 {
+		return nil
+	}
+	finest := keys[0]
 	for _, s := range r.lost {
-		if len(keys) > 0 {
-			r.ids["#"+strconv.Itoa(s.number)] = cmp.Or(value(s.fields, keys[0].id), s.id, value(s.fields, keys[0].name))
-		}
+		id := cmp.Or(value(s.fields, finest.id), s.id, value(s.fields, finest.name))
+		r.ids["#"+strconv.Itoa(s.number)] = id
 	}
 	for level := len(keys) - 1; level > 0; level-- {
-		r.agree(level, keys[level].id == keys[level].name)
+		r.reconcileParents(level, keys[level].id == keys[level].name)
 	}
-	for _, same := range r.groups(len(keys) > 1 || len(keys) == 1 && keys[0].id != keys[0].name) {
-		r.region(same, keys)
+	// Without a key or a parent, two features with the same name may be unrelated places.
+	merge := len(keys) > 1 || finest.id != finest.name || keyRank(finest.id) != notKey
+	regions := groupParts(r.subjects, merge)
+	r.deriveIDs(regions)
+	for _, parts := range regions {
+		r.addRegion(parts, keys)
 	}
 	return nil
 }
 
-// about reports something on a region.
+// about adds a finding about a subject.
 func (r *reader) about(s *subject, kind, detail string) {
 	r.note(&feature{number: s.number}, kind, &s.outlines[0].points[0], detail)
 }
 
-// places reads what a subject says of itself and of what it lies in.
-func (r *reader) places(s *subject, keys []key) []Place {
-	all := make([]Place, len(keys))
+// readPlaces returns a subject's own ID and name, followed by its parents' IDs and names.
+func (r *reader) readPlaces(s *subject, keys []key) []Place {
+	places := make([]Place, len(keys))
 	for level := len(keys) - 1; level >= 0; level-- {
 		p := Place{r.text(s, keys[level].id), r.text(s, keys[level].name)}
 		p.ID = cmp.Or(p.ID, p.Name)
-		if p.ID == "" && level == 0 {
-			p.ID = Nameless + strconv.Itoa(s.number)
-			r.about(s, "no-id", "a region without an id and a name: called "+p.ID)
-		}
 		p.Name = cmp.Or(p.Name, p.ID)
-		for _, above := range slices.Backward(all[level+1:]) { // 서울특별시 종로구 사직동
-			if short, ok := strings.CutPrefix(p.Name, above.Name+" "); ok && above.Name != "" {
-				p.Name = short
+		for _, parent := range slices.Backward(places[level+1:]) { // 서울특별시 종로구 사직동
+			if parent.Name != "" {
+				p.Name = strings.TrimPrefix(p.Name, parent.Name+" ")
 			}
 		}
-		all[level] = p
+		places[level] = p
 	}
-	return all
+	return places
 }
 
-// agree makes all regions that lie in one place of a level say the same of it. Where names are ids, two places may have one: then what they lie in
-// becomes a part of their ids.
-func (r *reader) agree(level int, named bool) {
-	first, twice := map[string][]Place{}, map[string]bool{}
+// reconcileParents gives each place of a level one name and one parent, which the westernmost
+// feature determines. If the level's IDs are names, places with the same name and different parents
+// are distinct instead, and the parent's ID is prepended to their IDs.
+func (r *reader) reconcileParents(level int, idsAreNames bool) {
+	first, ambiguous := map[string][]Place{}, map[string]bool{}
 	for _, s := range r.subjects {
-		all := s.places[level:]
-		if before, ok := first[all[0].ID]; !ok {
-			first[all[0].ID] = all
-		} else if len(all) > 1 && before[1].ID != all[1].ID {
-			twice[all[0].ID] = true
+		places := s.places[level:]
+		if earlier, seen := first[places[0].ID]; !seen {
+			first[places[0].ID] = places
+		} else if len(places) > 1 && earlier[1].ID != places[1].ID {
+			ambiguous[places[0].ID] = true
 		}
 	}
 	for i := range r.subjects {
 		s := &r.subjects[i]
-		switch here := &s.places[level]; {
-		case here.ID == "":
-		case !twice[here.ID]:
-			here.Name = first[here.ID][0].Name
-		case named && s.places[level+1].ID != "":
-			here.ID = s.places[level+1].ID + " " + here.ID
-		case s.places[level+1].ID != first[here.ID][1].ID:
-			r.about(s, "parents", fmt.Sprintf("%s lies in %q, and in %q elsewhere: the latter", here.ID, s.places[level+1].ID, first[here.ID][1].ID))
-			copy(s.places[level:], first[here.ID])
+		switch place := &s.places[level]; {
+		case place.ID == "":
+		case !ambiguous[place.ID]:
+			place.Name = first[place.ID][0].Name
+		case idsAreNames && s.places[level+1].ID != "":
+			place.ID = s.places[level+1].ID + " " + place.ID
+		case s.places[level+1].ID != first[place.ID][1].ID:
+			r.about(s, "parents", fmt.Sprintf(
+				"this feature puts %s in %q, but another puts it in %q, which is used",
+				place.ID, s.places[level+1].ID, first[place.ID][1].ID))
+			copy(s.places[level:], first[place.ID])
 		}
 	}
 }
 
-// groups returns subjects that are one region: with the same id and, if that is sure to mean the same region, the same name and parents. To
-// others it gives ids of their own.
-func (r *reader) groups(sure bool) (all [][]*subject) {
-	number, copies := map[string]int{}, map[string]int{}
-	for i := range r.subjects {
-		s := &r.subjects[i]
-		id := s.places[0].ID
-		if n, again := number[id]; again && sure && slices.Equal(s.places, all[n][0].places) {
-			all[n] = append(all[n], s)
-			continue
-		}
-		for again := true; again; _, again = number[s.places[0].ID] {
-			if copies[id]++; copies[id] > 1 {
-				s.places[0].ID = id + "-" + strconv.Itoa(copies[id])
-			}
-		}
-		if s.places[0].ID != id {
-			r.about(s, "duplicate-id", fmt.Sprintf("another region is %s, too: this one is called %s", id, s.places[0].ID))
-		}
-		number[s.places[0].ID] = len(all)
-		all = append(all, []*subject{s})
-	}
-	return all
-}
-
-// region adds what one or more subjects are together.
-func (r *reader) region(same []*subject, keys []key) {
-	s := same[0]
-	if len(same) > 1 {
-		var all []outline
-		for i, part := range same {
+// addRegion adds the region that consists of parts. It has the first part's properties.
+func (r *reader) addRegion(parts []*subject, keys []key) {
+	s := parts[0]
+	if len(parts) > 1 {
+		var outlines []outline
+		for i, part := range parts {
 			for _, o := range part.outlines {
-				o.polygon = len(same)*o.polygon + i
-				all = append(all, o)
+				o.polygon = len(parts)*o.polygon + i
+				outlines = append(outlines, o)
 			}
 		}
-		r.about(s, "duplicate-id", fmt.Sprintf("%d features are %s: taken as its parts", len(same), s.places[0].ID))
-		s.outlines = r.fit(&feature{number: s.number}, all)
+		r.about(s, "duplicate-id",
+			fmt.Sprintf("%d features are %s: taken as its parts", len(parts), s.places[0].ID))
+		s.outlines = r.fit(&feature{number: s.number}, outlines)
 	}
 	if len(s.outlines) == 0 {
-		return // refused
+		return // fit dropped the region and reported it
 	}
-	r.data.Regions = append(r.data.Regions, Region{Places: s.places, Properties: rest(s.fields, keys), Polygons: polygonsOf(s.outlines)})
-	for _, part := range same {
+	r.data.Regions = append(r.data.Regions, Region{
+		Places:     s.places,
+		Properties: otherProperties(s.fields, keys),
+		Polygons:   polygonsOf(s.outlines),
+	})
+	for _, part := range parts {
 		r.ids["#"+strconv.Itoa(part.number)] = s.places[0].ID
 	}
 }
 
-// polygonsOf returns the rings of each polygon, in the order in which they come.
+// polygonsOf returns the rings of each polygon, in their original order.
 func polygonsOf(outlines []outline) (all [][][]plane.Point) {
 	number := map[int]int{}
 	for _, o := range outlines {
@@ -172,23 +157,25 @@ func polygonsOf(outlines []outline) (all [][][]plane.Point) {
 	return all
 }
 
-// rest returns the properties that are in no layer, as a JSON object.
-func rest(fields []field, keys []key) string {
+// otherProperties returns the properties that no layer uses, as a JSON object.
+func otherProperties(fields []field, keys []key) string {
 	others := map[string]json.RawMessage{}
 	for _, f := range fields {
-		if !slices.ContainsFunc(keys, func(k key) bool { return k.id == f.name || k.name == f.name }) {
+		uses := func(k key) bool { return k.id == f.name || k.name == f.name }
+		if !slices.ContainsFunc(keys, uses) {
 			others[f.name] = json.RawMessage(f.value)
 		}
 	}
 	text, err := json.Marshal(others)
 	if err != nil {
-		panic("source: " + err.Error()) // they were valid
+		panic("source: " + err.Error()) // fieldsOf validated every value
 	}
 	return string(text)
 }
 
-// suspect reports regions that lie far from the others, but near them with longitude and latitude swapped, if the others lie close together.
-func (r *reader) suspect() {
+// reportSwapped reports outliers that would be near the other regions if their longitude and
+// latitude were swapped. It does nothing unless most regions are close together.
+func (r *reader) reportSwapped() {
 	var lons, lats []float64
 	for _, region := range r.data.Regions {
 		lon, lat := region.Polygons[0][0][0].LonLat()
@@ -203,9 +190,16 @@ func (r *reader) suspect() {
 	lon0, lat0 := lons[n/2], lats[n/2]
 	for _, region := range r.data.Regions {
 		lon, lat := region.Polygons[0][0][0].LonLat()
-		if far := math.Hypot(lon-lon0, lat-lat0); far > 10 && math.Hypot(lat-lon0, lon-lat0) < far/4 {
-			r.found.Add(Finding{Kind: "swapped-suspected", Feature: region.Places[0].ID, Lon: lon, Lat: lat,
-				Detail: "far from the others, but near them if longitude and latitude were swapped: kept"})
+		distance := math.Hypot(lon-lon0, lat-lat0)
+		if distance > 10 && math.Hypot(lat-lon0, lon-lat0) < distance/4 {
+			r.found.Add(Finding{
+				Kind:    "swapped-suspected",
+				Feature: region.Places[0].ID,
+				Lon:     lon,
+				Lat:     lat,
+				Detail: "the region is far from the other regions, but would be near them " +
+					"if longitude and latitude were swapped; it is not changed",
+			})
 		}
 	}
 }

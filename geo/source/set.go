@@ -8,20 +8,20 @@ import (
 	"slices"
 )
 
-// Set is the features of a file, or of an object of a Topology.
+// A Set holds the features of a file, or of one object of a TopoJSON file.
 type Set struct {
-	Name string // of the object
+	Name string // the object's name
 	*reader
 }
 
-// spent is how much of the limits all sets have used that are read for one data set.
+// spent counts how much of the limits all sets of one dataset have used.
 type spent struct {
 	points int
 	kept   int // bytes of properties
 }
 
-// Scan reads UTF-8 text to its end and returns its features: of a Topology those of the object that has most, and then those of each other one. What they
-// mean is up to Data. before are the sets of other files of the same data set: there are limits for all.
+// Scan reads UTF-8 text and returns its features. For TopoJSON it returns one set per object, the
+// largest first. The limits are shared with before, the sets of the dataset's earlier files.
 func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 	known, err := parseLayers(o)
 	if err != nil {
@@ -31,21 +31,27 @@ func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
 	if len(before) > 0 {
 		r.spent = before[0].spent
 	}
-	if r.id = o.ID; len(known) > 0 {
+	r.id = o.ID
+	if len(known) > 0 {
 		r.id = known[0].id
 	}
 	if o.CRS != "" {
-		if r.system, err = ParseCRS(o.CRS); err != nil {
+		r.system, err = ParseCRS(o.CRS)
+		if err != nil {
 			return nil, fmt.Errorf("source: crs: %w", err)
 		}
 	}
 	first := &Set{reader: r}
-	isJSON := r.recognise()
+	isJSON := r.checkStart()
 	for r.peek() != 0 {
-		r.feature(0)
+		if r.peek() == '[' { // a bare array of features, as jq .features prints it
+			r.elements(func() { r.feature(1) })
+		} else {
+			r.feature(0)
+		}
 		r.resolve(first)
 	}
-	if !isJSON && r.features == 0 { // else what is before the first feature, such as a comment, does no harm
+	if !isJSON && r.features == 0 { // a comment before the first feature is allowed
 		return nil, errors.New("source: unknown file format; want GeoJSON, TopoJSON, a shapefile, " +
 			"or CSV with a column of geometries such as POLYGON ((127 37, …))")
 	}
@@ -62,7 +68,7 @@ func newReader(s *scanner, sum *spent) *reader {
 	return &reader{scanner: s, spent: sum, found: &Report{}, data: &Data{}, ids: map[string]string{}}
 }
 
-// Only returns the options that the set can follow: an id or a name that none of its regions has is to be guessed.
+// Only returns o without the ID and name properties that none of the set's regions has.
 func (s *Set) Only(o Options) Options {
 	if !has(s.subjects, o.ID) {
 		o.ID = ""
@@ -73,7 +79,7 @@ func (s *Set) Only(o Options) Options {
 	return o
 }
 
-// Keys returns which properties have the ids and names of the set's regions, as Options.Layers has them for a layer. It is known after Data.
+// Keys returns the set's ID and name properties in the syntax of Options.Layers. Call Data first.
 func (s *Set) Keys(layer string) string {
 	if len(s.keys) == 0 {
 		return layer
@@ -81,10 +87,10 @@ func (s *Set) Keys(layer string) string {
 	return key{layer, s.keys[0].id, s.keys[0].name}.String()
 }
 
-// Regions returns how many features seem to be regions.
+// Regions returns the number of features that are regions.
 func (s *Set) Regions() int { return len(s.subjects) }
 
-// Size returns how large a region is, in square units: half of them are larger.
+// Size returns the median area of the regions, in square units.
 func (s *Set) Size() float64 {
 	if len(s.subjects) == 0 {
 		return 0
@@ -103,7 +109,7 @@ func (s *Set) Size() float64 {
 	return sizes[len(sizes)/2]
 }
 
-// LeftOut is the finding that an object is not read, but another one of its Topology.
+// LeftOut returns the finding that this TopoJSON object was skipped in favor of read.
 func (s *Set) LeftOut(read *Set) Finding {
 	return leftOut(s.Name, s.features, read.Name, read.features)
 }
@@ -116,21 +122,19 @@ func leftOut(name string, features int, read string, most int) Finding {
 	}
 }
 
-// Data returns what the set says, and adds to found what was wrong with it. It is to be called once.
+// Data interprets the set's features, and adds their defects to found. Call it only once.
 func (s *Set) Data(o Options, found *Report) (*Data, error) {
 	known, err := parseLayers(o)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
 	if 2*s.astray > s.features {
-		return nil, fmt.Errorf("source: %d of %d features have coordinates out of range, such as %v; "+
-			"if these are meters, specify the coordinate system, such as -crs EPSG:5186 "+
-			"or crs=EPSG:5186 in the URL", s.astray, s.features, s.outside)
+		return nil, s.outOfRangeError()
 	}
-	if err := s.finish(known, o); err != nil {
+	if err := s.buildRegions(known, o); err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
-	s.suspect()
+	s.reportSwapped()
 	for _, findings := range [][]Finding{s.found.Findings, s.found.Repaired.Largest} {
 		for i, f := range findings {
 			findings[i].Feature = cmp.Or(s.ids[f.Feature], f.Feature)
@@ -138,4 +142,15 @@ func (s *Set) Data(o Options, found *Report) (*Data, error) {
 	}
 	found.Join(s.found)
 	return s.data, nil
+}
+
+// outOfRangeError explains why most of the set's coordinates are not degrees.
+func (s *Set) outOfRangeError() error {
+	if s.found.Counts["crs"] > 0 {
+		i := slices.IndexFunc(s.found.Findings, func(f Finding) bool { return f.Kind == "crs" })
+		return fmt.Errorf("source: the file's crs: %s", s.found.Findings[i].Detail)
+	}
+	return fmt.Errorf("source: %d of %d features have coordinates out of range, such as %v; "+
+		"if these are meters, specify the coordinate system, such as -crs EPSG:5186 "+
+		"or crs=EPSG:5186 in the URL", s.astray, s.features, s.outside)
 }

@@ -15,88 +15,61 @@
 package source
 
 import (
-	"bytes"
-	"fmt"
-
 	"dongne/geo/plane"
 	"dongne/internal/charset"
 )
 
-// Data is what a file says.
+// Data is the content of a file.
 type Data struct {
-	Layers    []string // names of the layers of regions, the finest first
+	Layers    []string // layer names, from finest to coarsest
 	Regions   []Region
 	Barriers  []Barrier
 	Buildings []Building
 }
 
-// Region is a region of the finest layer.
+// A Region is a region of the finest layer.
 type Region struct {
-	Places     []Place           // itself, and what it lies in: one for each layer
-	Properties string            // what else is said, a JSON object
-	Polygons   [][][]plane.Point // each of rings, closed, of at least four points, of which an odd number surround what it has; the region has what any polygon has
-	Rest       bool              // it has only what no other region has
+	Places     []Place // the region itself and its parents, one per layer
+	Properties string  // the remaining properties, as a JSON object
+
+	// Polygons are lists of closed rings with at least four points. A polygon contains the points
+	// that an odd number of its rings enclose, and the region is the union of its polygons.
+	Polygons [][][]plane.Point
+
+	Rest bool // the region gets only the land that belongs to no other region
 }
 
-// Place is an entry of a layer. An empty ID: none.
+// A Place identifies a region of one layer. Its ID is empty if there is no such region.
 type Place struct{ ID, Name string }
 
-// Barrier is what people do not walk across, or a way across it.
+// A Barrier is a line that people cannot walk across, or a bridge over such a line.
 type Barrier struct {
-	Kind   string // river, railway, road, park, …
-	Bridge bool   // here one can cross what this line crosses
+	Kind   string // such as river, railway, road or park
+	Bridge bool   // people can cross the barriers that this line crosses
 	Points []plane.Point
 }
 
-// Building is where people are.
+// A Building is a location where people live.
 type Building struct {
 	plane.Point
 	Weight float64
 }
 
-// Options say which properties name the regions. What is empty is guessed, and the guess is reported.
+// Options specify how to read a file. Unset properties are guessed, and the guess is reported.
 type Options struct {
-	ID, Name string // of the finest layer; not needed with Layers
-	Layers   string // as neighbourhood=adm_cd:adm_nm,district=sgg:sggnm: the finest first, each with its id and, if there is one, its name
-	CRS      string // the coordinate system, for ParseCRS; by default the file's crs, or degrees
+	ID, Name string // properties of the finest layer; not needed with Layers
 
-	Encoding charset.Encoding // of the files, for package build, which decodes them before Scan
+	// Layers lists the layers from finest to coarsest, each with its ID property and an optional
+	// name property, such as neighbourhood=adm_cd:adm_nm,district=sgg:sggnm.
+	Layers string
+
+	CRS      string           // the coordinate system for ParseCRS; overrides the file's crs
+	Encoding charset.Encoding // used by package build, which decodes files before Scan
 }
 
-// foreign are other forms of geographic data, by how they begin.
-var foreign = []struct{ begin, name string }{
-	{"SQLite format 3", "a GeoPackage"},
-	{"<", "XML or HTML"},
-}
-
-// pointsMax is how many points all that is read may have.
-const pointsMax = 100_000_000
-
-// propertyBytesMax is how much all regions may say of themselves; each counts as featureBytes more.
+// Limits for all files of a dataset together.
 const (
+	pointsMax        = 100_000_000
 	propertyBytesMax = 256 << 20
-	featureBytes     = 300
+	featureBytes     = 300 // each region counts this much toward propertyBytesMax
 )
-
-// CheckFormat fails if head is the start of a file in another known format.
-func CheckFormat(head []byte) error {
-	head = bytes.TrimLeft(head, " \t\r\n")
-	for _, f := range foreign {
-		if bytes.HasPrefix(head, []byte(f.begin)) {
-			return fmt.Errorf("the file is %s, which is not supported; "+
-				"convert it to GeoJSON, a shapefile or CSV, for example with ogr2ogr", f.name)
-		}
-	}
-	return nil
-}
-
-// recognise fails if the file is of another known form. It returns false if the file begins with what is no JSON.
-func (r *reader) recognise() bool {
-	first := r.peek()
-	r.ahead()
-	if err := CheckFormat(r.buf[r.at:]); err != nil {
-		r.fail("%w", err)
-		return true
-	}
-	return first == 0 || first == '{' || first == '['
-}

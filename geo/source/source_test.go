@@ -23,7 +23,13 @@ func read(t *testing.T, text string, o source.Options) (*source.Data, *source.Re
 	return data, found
 }
 
-// kinds returns what was found, but for the guess that every file without Options has.
+func sortByID(data *source.Data) {
+	slices.SortFunc(data.Regions, func(a, b source.Region) int {
+		return strings.Compare(a.Places[0].ID, b.Places[0].ID)
+	})
+}
+
+// kinds returns the count of each kind of finding, except the guess that every file has.
 func kinds(found *source.Report) (all []string) {
 	for _, k := range found.Kinds() {
 		if k != "guessed" {
@@ -110,7 +116,8 @@ func TestFaults(t *testing.T) {
 			if len(data.Regions) != 3 {
 				t.Fatalf("%d regions, want 3; %v", len(data.Regions), found.Findings)
 			}
-			if diff := cmp.Diff(test.want, draw(data.Regions[1].Polygons)); diff != "" {
+			sortByID(data)
+			if diff := cmp.Diff(test.want, draw(data.Regions[0].Polygons)); diff != "" {
 				t.Errorf("rings (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(strings.Fields(test.kinds), kinds(found)); diff != "" && test.kinds+strings.Join(kinds(found), "") != "" {
@@ -138,7 +145,7 @@ func TestPole(t *testing.T) {
 	}
 }
 
-// covers says whether an odd number of the rings of some polygon surrounds a point.
+// covers reports whether an odd number of the rings of some polygon surrounds a point.
 func covers(polygons [][][]plane.Point, p plane.Point) bool {
 	return slices.ContainsFunc(polygons, func(rings [][]plane.Point) (in bool) {
 		for _, ring := range rings {
@@ -148,7 +155,7 @@ func covers(polygons [][][]plane.Point, p plane.Point) bool {
 	})
 }
 
-// surrounds says whether a ring goes round a point: whether more of its edges to the east of that run up than down, or fewer.
+// surrounds reports whether a ring's winding number around a point is not zero.
 func surrounds(ring []plane.Point, p plane.Point) bool {
 	times := 0
 	for i, b := range ring[1:] {

@@ -1,0 +1,149 @@
+package source
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dongne/geo/plane"
+)
+
+// derivedMark separates the two parts of a derived ID, such as Warth~u0qyf8d. It needs no escaping
+// in a URL.
+const derivedMark = "~"
+
+var derivedSuffix = regexp.MustCompile(derivedMark + `[0-9b-hjkmnp-z]{7}(-[0-9]+)?$`)
+
+// Nameless is the prefix of the ID of a region that has neither an ID nor a name.
+const Nameless = namelessBase + derivedMark
+
+const namelessBase = "feature"
+
+// DeriveID returns base followed by the geohash of a location. If taken contains that ID, it also
+// appends a number. It adds the result to taken.
+func DeriveID(base string, location plane.Point, taken map[string]bool) string {
+	prefix := base + derivedMark + geohash(location)
+	id := prefix
+	for n := 2; taken[id]; n++ {
+		id = prefix + "-" + strconv.Itoa(n)
+	}
+	taken[id] = true
+	return id
+}
+
+// CutDerivedID returns the base of an ID that DeriveID created, and reports whether id is one.
+func CutDerivedID(id string) (base string, derived bool) {
+	base = derivedSuffix.ReplaceAllLiteralString(id, "")
+	return base, base != id
+}
+
+// geohash returns the seven-character geohash of p, which names a cell about 150 m wide.
+func geohash(p plane.Point) string {
+	const (
+		alphabet    = "0123456789bcdefghjkmnpqrstuvwxyz"
+		length      = 7
+		bitsPerChar = 5
+	)
+	lon, lat := p.LonLat()
+	fractions := [2]float64{(lon + 180) / 360, (lat + 90) / 180}
+	var digits [length]byte
+	for bit := range length * bitsPerChar {
+		fraction, digit := &fractions[bit%2], &digits[bit/bitsPerChar]
+		*fraction *= 2
+		*digit *= 2
+		if *fraction >= 1 {
+			*fraction--
+			*digit++
+		}
+	}
+	for i, digit := range digits {
+		digits[i] = alphabet[digit]
+	}
+	return string(digits[:])
+}
+
+// largestRing returns the subject's outline with the largest area.
+func (s *subject) largestRing() outline {
+	return slices.MaxFunc(s.outlines, func(a, b outline) int { return cmp.Compare(a.size, b.size) })
+}
+
+// sortSubjects sorts features from west to east, and breaks ties by their shapes and properties.
+// Every later step that prefers one feature to another is then independent of the file's order.
+func sortSubjects(subjects []subject) {
+	slices.SortFunc(subjects, func(a, b subject) int {
+		if order := a.outlines[0].box.Min.Compare(b.outlines[0].box.Min); order != 0 {
+			return order
+		}
+		return cmp.Or(
+			slices.CompareFunc(a.outlines, b.outlines, compareOutlines),
+			slices.CompareFunc(a.fields, b.fields, compareFields),
+			strings.Compare(raw(a.fields, "id"), raw(b.fields, "id")),
+		)
+	})
+}
+
+func compareOutlines(a, b outline) int {
+	return slices.CompareFunc(a.points, b.points, plane.Point.Compare)
+}
+
+// compareFields compares two properties, but ignores values that may be row numbers.
+func compareFields(a, b field) int {
+	if a.name != b.name || a.name == "id" || calledRowCounter(a.name) {
+		return strings.Compare(a.name, b.name)
+	}
+	return strings.Compare(a.value, b.value)
+}
+
+// groupParts returns the features of each region, the largest first. If merge is true, features
+// with the same ID, name and parents are parts of one region. Otherwise each feature is a region.
+func groupParts(subjects []subject, merge bool) (regions [][]*subject) {
+	indexes := map[string]int{}
+	for i := range subjects {
+		s := &subjects[i]
+		var identity []byte
+		for _, p := range s.places {
+			identity = strconv.AppendQuote(strconv.AppendQuote(identity, p.ID), p.Name)
+		}
+		index, seen := indexes[string(identity)]
+		if !seen || !merge || s.places[0].ID == "" {
+			index = len(regions)
+			indexes[string(identity)] = index
+			regions = append(regions, nil)
+		}
+		regions[index] = append(regions[index], s)
+	}
+	for _, parts := range regions {
+		slices.SortStableFunc(parts, func(a, b *subject) int {
+			return cmp.Compare(b.largestRing().size, a.largestRing().size)
+		})
+	}
+	return regions
+}
+
+// deriveIDs assigns a derived ID to each region that has no ID, or that shares its ID with another
+// region. No region retains a shared ID, because the file does not specify its owner.
+func (r *reader) deriveIDs(regions [][]*subject) {
+	uses, taken := map[string]int{}, map[string]bool{}
+	for _, parts := range regions {
+		id := parts[0].places[0].ID
+		uses[id]++
+		taken[id] = true
+	}
+	for _, parts := range regions {
+		s := parts[0]
+		place, center := &s.places[0], s.largestRing().box.Middle()
+		switch id := place.ID; {
+		case id == "":
+			place.ID = DeriveID(namelessBase, center, taken)
+			place.Name = place.ID
+			r.about(s, "no-id", "the region has no ID or name; its ID is derived from its location")
+		case uses[id] > 1:
+			place.ID = DeriveID(id, center, taken)
+			r.about(s, "duplicate-id", fmt.Sprintf(
+				"%d regions have the ID %q; each one's location is appended to it", uses[id], id))
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package source_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"dongne/geo/plane"
+	"dongne/geo/source"
+)
+
+// table returns one feature per row. Columns and values are separated by spaces.
+func table(columns string, rows ...string) string {
+	var properties []string
+	for _, row := range rows {
+		var fields []string
+		values := strings.Fields(row)
+		for i, column := range strings.Fields(columns) {
+			fields = append(fields, fmt.Sprintf("%q:%q", column, values[i]))
+		}
+		properties = append(properties, strings.Join(fields, ","))
+	}
+	return features(properties...)
+}
+
+func TestGuessKey(t *testing.T) {
+	// Moving each triangle's western corner separates it from its neighbor.
+	islands := strings.NewReplacer("[1,0],[2,0],[2,1],[1,0]", "[1.5,0],[2,0],[2,1],[1.5,0]",
+		"[2,0],[3,0],[3,1],[2,0]", "[2.5,0],[3,0],[3,1],[2.5,0]").Replace
+	for _, test := range []struct {
+		name, file, want string
+		regions          int
+	}{
+		{"ward number", table("Zone_No Ward_No Zone_Name", "I 7 North", "I 3 North", "II 1 South"),
+			"Ward_No:Zone_Name", 3},
+		{"iso", table("name iso", "Warth 80239", "Warth 31843"), "iso:name", 2},
+		{"row counter before a key", table("OBJECTID WARD_NO", "1 76", "2 34"), "WARD_NO", 2},
+		{"row counter and a name", table("FID name", "7 East", "9 West"), "name", 2},
+		{"zero-based id", table("id name", "1 East", "0 West"), "name", 2},
+		{"id that copies OBJECTID", table("id OBJECTID name", "4 4 East", "9 9 West"), "name", 2},
+		{"consecutive id", table("id name", "1 East", "2 West"), "id:name", 2},
+		{"consecutive id and a key", table("id wardnum", "1 8", "2 5"), "wardnum", 2},
+		{"councilors", table("sno wardno municipalzone nameofthecorporator ContactNo",
+			"1 W9 North First 101", "2 W25 North Second 102", "3 W4 North Third 103"), "wardno", 3},
+		{"parts", table("VILLAGEID VILLAGENAM", "11 East", "11 East", "12 West"),
+			"VILLAGEID:VILLAGENAM", 2},
+		{"parts without names", table("Ward_No", "1", "1", "2"), "Ward_No", 2},
+		{"mostly islands", islands(table("iso name", "A Isles", "A Isles", "A Isles", "B Main")),
+			"iso:name", 2},
+		{"wards of two zones", table("Zone_No Zone_Name", "1 A", "1 A", "2 B", "2 B"), "Zone_Name", 4},
+		{"a parent's code", table("town_code name", "1 East", "1 West", "2 South"), "name", 3},
+		{"a word that ends in no", table("terreno name", "flat East", "steep West"), "name", 2},
+	} {
+		data, found := read(t, test.file, source.Options{})
+		want := "the layers are neighbourhood=" + test.want
+		if got := found.Findings[0].Detail; got != want || len(data.Regions) != test.regions {
+			t.Errorf("%s: %s, %d regions; want %s, %d", test.name, got, len(data.Regions), want, test.regions)
+		}
+	}
+}
+
+func TestDeriveID(t *testing.T) {
+	taken := map[string]bool{}
+	for _, want := range []string{"a~u4pruyd", "a~u4pruyd-2"} { // the usual example of a geohash
+		got := source.DeriveID("a", plane.At(10.40744, 57.64911), taken)
+		if base, derived := source.CutDerivedID(got); got != want || base != "a" || !derived {
+			t.Errorf("DeriveID = %s with the base %s, want %s", got, base, want)
+		}
+	}
+}
+
+func TestArrayOfFeatures(t *testing.T) {
+	array := "[" + strings.ReplaceAll(table("name", "East", "West"), "\n", ",") + "]"
+	if data, _ := read(t, array, source.Options{}); len(data.Regions) != 2 {
+		t.Errorf("got %d regions, want 2", len(data.Regions))
+	}
+}
