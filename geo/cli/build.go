@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"dongne/geo/build"
 	"dongne/geo/dataset"
 	"dongne/geo/region"
 	"dongne/geo/source"
@@ -20,15 +22,17 @@ import (
 	"dongne/internal/terminal"
 )
 
-const findingsShown = 3 // of each kind
+const findingsShown = 3 // per kind
 
-// buildFile makes a data set, and says what was wrong with its source.
+// buildFile builds a dataset and prints its report.
 func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags, f := flag.NewFlagSet("build", flag.ContinueOnError), input{}
 	f.in(flags)
 	flags.StringVar(&f.validFrom, "valid-from", "",
 		"first `date` on which the dataset is valid, such as 2026-01-31; if unset, today")
 	out := flags.String("out", "", "write the dataset to this `file`; if unset, only print the report")
+	previous := flags.String("previous", "",
+		"keep the IDs that unchanged regions have in this `dataset`, as an upload does")
 	rest, err := c.Parse(flags, args)
 	if err != nil {
 		return terminal.Failed, err
@@ -42,14 +46,20 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 	if err != nil {
 		return terminal.Failed, err
 	}
-	d.ValidFrom = cmp.Or(f.validFrom, d.ValidFrom) // a data set keeps its own, unless another one is asked for
+	if *previous != "" {
+		d, err = keepIDs(d, *previous, f.Options)
+		if err != nil {
+			return terminal.Failed, fmt.Errorf("-previous %s: %w", *previous, err)
+		}
+	}
+	d.ValidFrom = cmp.Or(f.validFrom, d.ValidFrom) // a built dataset already has a start date
 	var layers []string
 	for _, l := range d.Coverage.Layers() {
 		layers = append(layers, l.Name+" "+terminal.Grouped(int64(len(l.Regions))))
 	}
 	fmt.Fprintf(c.Stderr, "%s; built in %v\n",
 		strings.Join(layers, ", "), c.Now().Sub(began).Round(10*time.Millisecond))
-	code := tell(c, &d.Report)
+	code := printReport(c, &d.Report)
 	if *out == "" {
 		return code, nil
 	}
@@ -57,12 +67,31 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 	if err := os.WriteFile(*out, data, 0o644); err != nil {
 		return terminal.Failed, err
 	}
-	fmt.Fprintf(c.Stderr, "%s: version %s, %.1f MB\n", *out, dataset.VersionOf(data), float64(len(data))/1e6)
+	fmt.Fprintf(c.Stderr, "%s: version %s, %.1f MB\n",
+		*out, dataset.VersionOf(data), float64(len(data))/1e6)
 	return code, nil
 }
 
-// tell says what was found: how often, the first ones, and how much land was repaired. The code is Poor if something was left out.
-func tell(c *terminal.Command, r *source.Report) (code int) {
+// keepIDs returns d with the IDs that its regions have in the dataset at path.
+func keepIDs(d *dataset.Dataset, path string, o source.Options) (*dataset.Dataset, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if !bytes.HasPrefix(data, []byte(dataset.Magic)) {
+		return nil, errors.New("the file is not a built dataset; " +
+			"use the output of geo build -out, or a file from DATA_DIR/versions")
+	}
+	previous, err := dataset.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	return build.KeepIDs(d, previous, o)
+}
+
+// printReport prints the count and the first findings of each kind, and the repaired area. It
+// returns terminal.Poor if a feature was dropped.
+func printReport(c *terminal.Command, r *source.Report) (code int) {
 	for _, kind := range r.Kinds() {
 		fmt.Fprintf(c.Stderr, "%8s  %s\n", terminal.Grouped(int64(r.Counts[kind])), kind)
 		shown := 0
@@ -75,7 +104,7 @@ func tell(c *terminal.Command, r *source.Report) (code int) {
 			}
 			shown++
 			where, text := f.Feature, f.Detail
-			if f.Lon != 0 || f.Lat != 0 { // else it is nowhere
+			if f.Lon != 0 || f.Lat != 0 { // 0,0 means that the finding has no location
 				where += fmt.Sprintf(" at %v,%v", f.Lon, f.Lat)
 			}
 			if where != "" {
@@ -90,7 +119,7 @@ func tell(c *terminal.Command, r *source.Report) (code int) {
 	return code
 }
 
-// narrow writes the finest layer of a data set, and how it came to be.
+// narrow writes a dataset's blocks as GeoJSON, and optionally a picture of each stage.
 func narrow(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags, f := flag.NewFlagSet("narrow", flag.ContinueOnError), input{}
 	f.in(flags)
@@ -111,7 +140,8 @@ func narrow(ctx context.Context, c *terminal.Command, args []string) (int, error
 	}
 	if *pictures != "" {
 		for _, p := range d.Pictures {
-			if err := os.WriteFile(filepath.Join(*pictures, p.Name+".svg"), []byte(p.SVG), 0o644); err != nil {
+			path := filepath.Join(*pictures, p.Name+".svg")
+			if err := os.WriteFile(path, []byte(p.SVG), 0o644); err != nil {
 				return terminal.Failed, err
 			}
 		}
@@ -126,19 +156,20 @@ func narrow(ctx context.Context, c *terminal.Command, args []string) (int, error
 	return terminal.Good, errors.Join(writeFeatures(bufio.NewWriter(file), d.Coverage), file.Close())
 }
 
-// writeFeatures writes the regions of the finest layer, a feature a line.
+// writeFeatures writes the regions of the finest layer, one feature per line.
 func writeFeatures(to *bufio.Writer, c *region.Coverage) error {
 	for number, r := range c.Layers()[0].Regions {
-		said := map[string]string{"id": r.ID, "name": r.Name}
+		fields := map[string]string{"id": r.ID, "name": r.Name}
 		for i, up := 1, r.Parent; up != region.None; i++ {
 			l := c.Layers()[i]
-			said[l.Name], up = l.Regions[up].ID, l.Regions[up].Parent
+			fields[l.Name], up = l.Regions[up].ID, l.Regions[up].Parent
 		}
-		properties, err := json.Marshal(said)
+		properties, err := json.Marshal(fields)
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", properties, tile.GeoJSON(nil, c, 0, int32(number), region.ZoomMax))
+		geometry := tile.GeoJSON(nil, c, 0, int32(number), region.ZoomMax)
+		fmt.Fprintf(to, `{"type":"Feature","properties":%s,"geometry":%s}`+"\n", properties, geometry)
 	}
 	return to.Flush()
 }

@@ -1,0 +1,199 @@
+package build
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"dongne/geo/dataset"
+	"dongne/geo/narrow"
+	"dongne/geo/region"
+	"dongne/geo/source"
+)
+
+// sourceIDProperty holds the ID from the file, in a region that has a different ID in the dataset.
+const sourceIDProperty = "source_id"
+
+// KeepIDs returns d with the region IDs of an earlier dataset, which clients may have stored. It
+// does not modify its arguments, and returns d itself if previous is nil or no ID needs to change.
+//
+// A region that also exists in previous gets the ID that it has there. Any other region whose ID is
+// used in previous gets a derived ID, so that a stored ID does not refer to a different place. The
+// report lists both cases. In a layer whose ID property o specifies, the file's IDs win.
+func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, error) {
+	if previous == nil {
+		return d, nil
+	}
+	levels, err := o.Levels()
+	if err != nil {
+		return nil, err
+	}
+	result := *d
+	result.Report.Counts = maps.Clone(d.Report.Counts)
+	result.Report.Findings = slices.Clone(d.Report.Findings)
+
+	layers := slices.Clone(d.Coverage.Layers())
+	changed := false
+	for i, layer := range slices.Backward(d.Coverage.Layers()) { // a block needs its parent's ID
+		m := matcher{
+			before:   layerView{previous.Coverage, previousLayer(previous.Coverage, d.Coverage, i)},
+			after:    layerView{d.Coverage, i},
+			regions:  slices.Clone(layer.Regions),
+			blocks:   i == 0 && layer.Name == narrow.Layer && len(d.Pictures) > 0 && len(layers) > 1,
+			explicit: hasExplicitIDs(layer.Name, o.ID, levels, &d.Report),
+		}
+		if m.blocks {
+			renameBlocks(m.regions, d.Coverage.Layers()[1].Regions, layers[1].Regions)
+		}
+		if m.before.layer >= 0 {
+			m.assignIDs(&result.Report)
+		}
+		layers[i].Regions = m.regions
+		changed = changed || !slices.Equal(m.regions, layer.Regions)
+	}
+	if !changed {
+		return d, nil
+	}
+	result.Coverage, err = withLayers(d.Coverage, layers)
+	if err != nil {
+		return nil, fmt.Errorf("build: keep the previous IDs: %w", err)
+	}
+	return &result, nil
+}
+
+// previousLayer returns the index of the layer in before that corresponds to a layer of after, or
+// -1. Layers correspond if they have the same name, or if one was renamed in the same position.
+func previousLayer(before, after *region.Coverage, layer int) int {
+	if i := before.LayerNumber(after.Layers()[layer].Name); i >= 0 {
+		return i
+	}
+	sameCount := len(before.Layers()) == len(after.Layers())
+	if sameCount && after.LayerNumber(before.Layers()[layer].Name) < 0 {
+		return layer
+	}
+	return -1
+}
+
+// hasExplicitIDs reports whether the options specify the property that holds a layer's IDs. With
+// several files, the id option applies to each file that has the property. The report's "guessed"
+// finding records which layers used it.
+func hasExplicitIDs(layer, id string, levels []source.Level, report *source.Report) bool {
+	inLayers := slices.ContainsFunc(levels, func(l source.Level) bool {
+		return l.Name == layer && l.Layers != ""
+	})
+	return inLayers || id != "" && slices.ContainsFunc(report.Findings, func(f source.Finding) bool {
+		return f.Kind == "guessed" && strings.Contains(f.Detail, layer+"="+id)
+	})
+}
+
+// renameBlocks replaces the parent's ID at the start of each block's ID.
+func renameBlocks(blocks, oldParents, newParents []region.Region) {
+	for i, b := range blocks {
+		blocks[i].ID = newParents[b.Parent].ID + strings.TrimPrefix(b.ID, oldParents[b.Parent].ID)
+	}
+}
+
+// assignIDs sets the final ID of each region, and reports each one that differs from the file's.
+func (m *matcher) assignIDs(report *source.Report) {
+	matches := m.match()
+	oldIDs := map[string]bool{}
+	for _, old := range m.before.regions() {
+		oldIDs[old.ID] = true
+	}
+	taken := maps.Clone(oldIDs)
+	for _, r := range m.regions {
+		taken[r.ID] = true
+	}
+	for i := range m.regions {
+		r, label := &m.regions[i], m.after.facts(int32(i)).Label
+		fileID, finding := r.ID, source.Finding{}
+		_, derived := source.CutDerivedID(fileID)
+		switch {
+		case matches[i] != region.None:
+			old := m.before.regions()[matches[i]]
+			r.ID = old.ID
+			if strings.HasPrefix(r.Name, source.Nameless) {
+				r.Name = old.Name
+			}
+			finding.Kind = "id-kept"
+			finding.Detail = "keeps its ID from the previous dataset"
+		case oldIDs[r.ID] && (!m.explicit || derived):
+			r.ID = source.DeriveID(r.ID, label, taken)
+			finding.Kind = "id-taken"
+			finding.Detail = "is a different place in the previous dataset, so it gets a derived ID"
+		}
+		if r.ID == fileID {
+			continue
+		}
+		finding.Feature = r.ID
+		finding.Lon, finding.Lat = label.LonLat()
+		finding.Detail = fmt.Sprintf("%s %q %s", m.after.name(), fileID, finding.Detail)
+		if !m.blocks && !derived {
+			r.Properties = withSourceID(r.Properties, fileID)
+			finding.Detail += "; to use the file's IDs, set the option id or layers"
+		}
+		report.Add(finding)
+	}
+}
+
+// withSourceID adds sourceIDProperty to a JSON object, unless the file already has that property.
+func withSourceID(properties, id string) string {
+	fields := map[string]json.RawMessage{}
+	err := json.Unmarshal([]byte(cmp.Or(properties, "{}")), &fields)
+	if err != nil || fields[sourceIDProperty] != nil {
+		return properties
+	}
+	fields[sourceIDProperty], _ = json.Marshal(id) // a string always encodes
+	encoded, _ := json.Marshal(fields)             // every value was just decoded or encoded
+	return string(encoded)
+}
+
+// indexByFileID maps each region's ID, and the ID that it had in its file, to its number.
+func indexByFileID(regions []region.Region) map[string]int32 {
+	numbers := map[string]int32{}
+	for n, r := range regions {
+		numbers[r.ID] = int32(n)
+	}
+	for n, r := range regions {
+		var fields map[string]any
+		json.Unmarshal([]byte(r.Properties), &fields) // fails if the region has no properties
+		if id, ok := fields[sourceIDProperty].(string); ok {
+			numbers[id] = int32(n)
+		}
+	}
+	return numbers
+}
+
+// withLayers returns c with layers in place of its own, whose regions must be in the same order. A
+// coverage numbers regions by ID, so withLayers sorts them and updates all references.
+func withLayers(c *region.Coverage, layers []region.Layer) (*region.Coverage, error) {
+	var numbers []int32 // the new number of each region in the layer that was sorted last
+	renumber := func(n int32) int32 {
+		if n == region.None {
+			return n
+		}
+		return numbers[n]
+	}
+	for i, layer := range slices.Backward(layers) {
+		sorted := region.Layer{Name: layer.Name, Regions: slices.Clone(layer.Regions)}
+		for n, r := range sorted.Regions {
+			sorted.Regions[n].Parent = renumber(r.Parent)
+		}
+		slices.SortFunc(sorted.Regions, func(a, b region.Region) int { return cmp.Compare(a.ID, b.ID) })
+		numbers = make([]int32, len(layer.Regions))
+		for n, r := range layer.Regions {
+			numbers[n] = sorted.Find(r.ID)
+		}
+		layers[i] = sorted
+	}
+	arcs := make([]region.Arc, c.Arcs())
+	for i := range arcs {
+		arc := c.Arc(int32(i))
+		arc.Left, arc.Right = renumber(arc.Left), renumber(arc.Right)
+		arcs[i] = arc
+	}
+	return region.New(arcs, layers)
+}

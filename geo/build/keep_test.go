@@ -1,0 +1,173 @@
+package build_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"dongne/geo/build"
+	"dongne/geo/dataset"
+	"dongne/geo/demo"
+	"dongne/geo/plane"
+	"dongne/geo/region"
+	"dongne/geo/source"
+	"dongne/internal/testcheck"
+	"dongne/internal/testsize"
+)
+
+// strip returns a feature that extends from west to east, in hundredths of a degree.
+func strip(west, east int, properties string) string {
+	feature := square("", west, 0, east, 0, east, 4, west, 4)
+	return strings.Replace(feature, `"id":""`, properties, 1)
+}
+
+// describeRegions returns each region's layer, ID, name, parent and bounding box.
+func describeRegions(d *dataset.Dataset) (lines []string) {
+	for i, layer := range d.Coverage.Layers() {
+		for n, r := range layer.Regions {
+			box := d.Coverage.Facts(i, int32(n)).Box
+			lines = append(lines, fmt.Sprint(layer.Name, " ", r.ID, " ", r.Name, " ", r.Parent, box))
+		}
+	}
+	return lines
+}
+
+func shuffled(random *rand.Rand, features []string) []string {
+	features = slices.Clone(features)
+	random.Shuffle(len(features), func(i, j int) { features[i], features[j] = features[j], features[i] })
+	return features
+}
+
+// TestIDsIgnoreOrder builds random files with missing, repeated and contradictory properties in two
+// orders. A row counter is renumbered, as it would be by an export.
+func TestIDsIgnoreOrder(t *testing.T) {
+	columns := []string{"id", "Ward_No", "iso", "name", "label", "sgg", "sggnm", "district", "province"}
+	for seed := range uint64(testsize.Fewer(2000)) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		used := shuffled(random, columns)[:random.IntN(5)]
+		values := 1 + random.IntN(20)
+		var features []string
+		for range 2 + random.IntN(8) {
+			properties := `"FID":ROW`
+			for _, column := range shuffled(random, used) {
+				if random.IntN(12) > 0 {
+					properties += fmt.Sprintf(`,%q:"no%d"`, column, random.IntN(values))
+				}
+			}
+			west := random.IntN(12)
+			features = append(features, strip(west, west+1+random.IntN(2), properties))
+		}
+		var results [2][]string
+		for i := range results {
+			file := ""
+			for row, feature := range shuffled(random, features) {
+				file += strings.Replace(feature, "ROW", fmt.Sprint(row), 1)
+			}
+			results[i] = describeRegions(built(t, file))
+		}
+		if diff := cmp.Diff(results[0], results[1]); diff != "" {
+			t.Fatalf("seed %d:\n%s\n%s", seed, diff, strings.Join(features, ""))
+		}
+	}
+}
+
+func TestBlockIDs(t *testing.T) {
+	var file bytes.Buffer
+	testcheck.NoError(t, demo.Write(&file, demo.Options{Seed: 1, Regions: 12, Buildings: 1500}))
+	first := built(t, file.String())
+	if got := first.Coverage.Layers()[0].Name; got != "block" {
+		t.Fatalf("the finest layer is %s, want block", got)
+	}
+	lines := shuffled(rand.New(rand.NewPCG(1, 0)), slices.Collect(strings.Lines(file.String())))
+	reordered := strings.Join(lines, "")
+	if diff := cmp.Diff(describeRegions(first), describeRegions(built(t, reordered))); diff != "" {
+		t.Errorf("after shuffling:\n%s", diff)
+	}
+	recoded := built(t, strings.ReplaceAll(reordered, `"r0`, `"x0`))
+	kept, err := build.KeepIDs(recoded, first, source.Options{})
+	testcheck.NoError(t, err)
+	if diff := cmp.Diff(describeRegions(first), describeRegions(kept)); diff != "" || kept == recoded {
+		t.Errorf("after recoding (unmodified: %v):\n%s", kept == recoded, diff)
+	}
+}
+
+// idsAlongStrips returns the IDs of the regions and their parents, from west to east.
+func idsAlongStrips(d *dataset.Dataset) string {
+	var all []string
+	for x := range 40 {
+		finest := d.Coverage.Locate(plane.At((float64(x)+0.5)/100, 0.02))
+		if finest == region.None {
+			continue
+		}
+		var ids []string
+		for layer := range d.Coverage.Layers() {
+			ids = append(ids, d.Coverage.Region(layer, d.Coverage.Above(layer, finest)).ID)
+		}
+		all = append(all, strings.Join(ids, "/"))
+	}
+	return strings.Join(slices.Compact(all), " ")
+}
+
+func TestKeepIDs(t *testing.T) {
+	// The released versions numbered regions with the same name in the order of the file.
+	released := strip(0, 4, `"id":"North-2","name":"North"`) + strip(4, 8, `"id":"North","name":"North"`)
+	ward := func(west, east, number int) string {
+		return strip(west, east, fmt.Sprintf(`"Ward_No":%d,"Zone_Name":"North"`, number))
+	}
+	wards := ward(0, 4, 1) + ward(4, 8, 2)
+	named := func(west, east int, name string) string { return strip(west, east, `"name":"`+name+`"`) }
+	for _, test := range []struct {
+		name    string
+		files   []string // built one after the other
+		options source.Options
+		want    string
+		kept    int // the number of id-kept findings
+		taken   int
+	}{
+		{name: "same file", files: []string{wards, wards}, want: "1 2"},
+		{name: "another column", files: []string{released, wards}, want: "North-2 North", kept: 2},
+		{name: "third upload", files: []string{released, wards, wards}, want: "North-2 North", kept: 2},
+		{name: "explicit id", files: []string{released, wards},
+			options: source.Options{ID: "Ward_No"}, want: "1 2"},
+		{name: "explicit layers", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 1)},
+			options: source.Options{Layers: "neighbourhood=Ward_No"}, want: "2 1"},
+		{name: "explicit id with duplicates", files: []string{released, named(0, 4, "North") + named(4, 8, "North")},
+			options: source.Options{ID: "name"}, want: "North-2 North", kept: 2},
+		{name: "renumbered", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 3) + ward(8, 12, 1)},
+			want: "1 2 1~s000478", kept: 2, taken: 1},
+		{name: "redrawn after a carry-over", want: "North-2 North", kept: 2, files: []string{released, wards,
+			strip(0, 5, `"Ward_No":1`) + strip(5, 8, `"Ward_No":2`)}},
+		{name: "split", files: []string{ward(0, 8, 1), ward(0, 5, 1) + ward(5, 8, 2)}, want: "1 2"},
+		{name: "a namesake appears", files: []string{named(0, 4, "A"), named(0, 4, "A") + named(8, 12, "A")},
+			want: "A A~s000478", kept: 1},
+		{name: "a namesake replaces it", files: []string{named(0, 4, "A"), named(8, 12, "A")},
+			want: "A~s000478", taken: 1},
+		{name: "corrected coordinates", files: []string{ward(0, 4, 1), ward(20, 24, 1)}, want: "1"},
+		{name: "renamed parent", want: "a/Old b/Z", kept: 1, files: []string{
+			strip(0, 4, `"id":"a","district":"Old"`) + strip(4, 8, `"id":"b","district":"Z"`),
+			strip(0, 4, `"id":"a","district":"Zz"`) + strip(4, 8, `"id":"b","district":"Z"`)}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			d := built(t, test.files[0])
+			for _, file := range test.files[1:] {
+				next, err := build.File(t.Context(), strings.NewReader(file), 0, test.options,
+					"2026-01-01", func(string, float64) {})
+				testcheck.NoError(t, err)
+				next, err = build.KeepIDs(next, d, test.options)
+				testcheck.NoError(t, err)
+				d, err = dataset.Decode(dataset.Encode(next))
+				testcheck.NoError(t, err)
+			}
+			got, counts := idsAlongStrips(d), d.Report.Counts
+			if got != test.want || counts["id-kept"] != test.kept || counts["id-taken"] != test.taken {
+				t.Errorf("got %s with %v; want %s, %d kept and %d taken",
+					got, counts, test.want, test.kept, test.taken)
+			}
+		})
+	}
+}

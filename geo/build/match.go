@@ -1,0 +1,130 @@
+package build
+
+import (
+	"slices"
+	"strings"
+
+	"dongne/geo/plane"
+	"dongne/geo/region"
+	"dongne/geo/source"
+)
+
+// A layerView is one layer of a coverage.
+type layerView struct {
+	coverage *region.Coverage
+	layer    int
+}
+
+func (v layerView) name() string                { return v.coverage.Layers()[v.layer].Name }
+func (v layerView) regions() []region.Region    { return v.coverage.Layers()[v.layer].Regions }
+func (v layerView) facts(n int32) *region.Facts { return v.coverage.Facts(v.layer, n) }
+
+func (v layerView) locate(p plane.Point) int32 {
+	return v.coverage.Above(v.layer, v.coverage.Locate(p))
+}
+
+// A matcher finds the regions of a new layer in the same layer of the previous dataset.
+type matcher struct {
+	before, after layerView
+	regions       []region.Region // a copy of after's regions, which receives the final IDs
+	blocks        bool            // the regions are generated blocks
+	explicit      bool            // the options specify the ID property
+}
+
+// A rule proposes a previous region for region n, or region.None, and decides whether it matches.
+type rule struct {
+	candidate func(n int32) int32
+	accept    func(old, n int32) bool
+}
+
+// rules returns the rules for matching regions, the strongest first.
+func (m *matcher) rules() []rule {
+	byFileID := indexByFileID(m.before.regions())
+	byBox := map[plane.Box]int32{}
+	for old := range int32(len(m.before.regions())) {
+		byBox[m.before.facts(old).Box] = old
+	}
+	nameUses := map[string]int{}
+	for _, r := range m.regions {
+		nameUses[r.Name]++
+	}
+	withSameID := func(n int32) int32 { return findRegion(byFileID, m.regions[n].ID) }
+	withSameBox := func(n int32) int32 { return findRegion(byBox, m.after.facts(n).Box) }
+	atLabel := func(n int32) int32 { return m.before.locate(m.after.facts(n).Label) }
+	return []rule{
+		{atLabel, m.hasSameShape},
+		{withSameBox, m.isSameSliver},
+		{withSameID, m.overlaps},
+		{atLabel, func(old, n int32) bool { return m.hasSameName(old, n) && m.containsLabel(old, n) }},
+		// A key and a unique name identify a region even if its coordinates were corrected.
+		{withSameID, func(old, n int32) bool {
+			r := m.regions[n]
+			hasKey := !m.blocks && !strings.HasSuffix(r.ID, r.Name)
+			return hasKey && m.hasSameName(old, n) && nameUses[r.Name] == 1
+		}},
+	}
+}
+
+func findRegion[K comparable](numbers map[K]int32, key K) int32 {
+	if n, found := numbers[key]; found {
+		return n
+	}
+	return region.None
+}
+
+// match returns the number of each region in the previous layer, or region.None. No previous region
+// is matched twice. It applies each rule to all regions before it tries the next rule.
+func (m *matcher) match() []int32 {
+	matches := slices.Repeat([]int32{region.None}, len(m.regions))
+	claimed := map[int32]bool{}
+	for _, rule := range m.rules() {
+		for n := range int32(len(matches)) {
+			if matches[n] != region.None {
+				continue
+			}
+			old := rule.candidate(n)
+			if old != region.None && !claimed[old] && rule.accept(old, n) && m.mayKeepID(old, n) {
+				matches[n], claimed[old] = old, true
+			}
+		}
+	}
+	return matches
+}
+
+// mayKeepID reports whether region n may have a previous region's ID. If the ID property is
+// explicit, only an ID that was derived from a missing or duplicate value may be replaced, and only
+// by another variant of that value.
+func (m *matcher) mayKeepID(old, n int32) bool {
+	oldID, id := m.before.regions()[old].ID, m.regions[n].ID
+	if !m.explicit || oldID == id {
+		return true
+	}
+	value, derived := source.CutDerivedID(id)
+	usedInFile := m.after.coverage.Layers()[m.after.layer].Find(oldID) != region.None
+	return derived && strings.HasPrefix(oldID, value) && !usedInFile
+}
+
+// hasSameShape reports whether region n has roughly the shape of the previous region at its label.
+func (m *matcher) hasSameShape(old, n int32) bool {
+	return m.before.facts(old).Alike(m.after.facts(n)) && m.containsLabel(old, n)
+}
+
+// isSameSliver reports whether two regions with the same bounding box are too small to contain
+// their labels.
+func (m *matcher) isSameSliver(old, n int32) bool {
+	return max(m.before.facts(old).Area, m.after.facts(n).Area) <= tinySquareMeters
+}
+
+// overlaps reports whether either region contains the other's label, as after a split or a merger.
+func (m *matcher) overlaps(old, n int32) bool {
+	return m.containsLabel(old, n) || m.before.locate(m.after.facts(n).Label) == old
+}
+
+// containsLabel reports whether region n contains a previous region's label.
+func (m *matcher) containsLabel(old, n int32) bool {
+	return m.after.locate(m.before.facts(old).Label) == n
+}
+
+func (m *matcher) hasSameName(old, n int32) bool {
+	return m.before.regions()[old].Name == m.regions[n].Name
+}
