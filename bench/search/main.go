@@ -11,7 +11,8 @@
 //     replaced. It measures only dongne.
 //   - route: searching only the shards of the relevant regions, compared with searching all shards.
 //   - meaning: relevance for Korean queries, compared with the peers in their configurations for
-//     Korean. The relevance judgments are model-labelled.
+//     Korean. With -language and -titles, it uses public English or German product titles, whose
+//     sources are listed in the judgments directory. All relevance judgments are model-labelled.
 //   - service: the service over HTTP, with concurrent writes and deliberately slow queries.
 //
 // With -titles FILE, the titles and word parts use real titles. Results are compared with a naive
@@ -37,13 +38,14 @@ import (
 type options struct {
 	report.Options
 	documents int
-	asks      int // different questions of a kind
+	asks      int // number of different queries of each kind
 	seed      uint64
 	profile   string
 	file      string // of titles
+	language  string // of the titles, if they have relevance judgments
 }
 
-// quick is what a test has time for.
+// quick contains the options of a smoke test.
 var quick = options{Options: report.Options{Seconds: 0.05, Rounds: 1}, documents: 5000, asks: 50, seed: 1}
 
 func main() {
@@ -55,6 +57,8 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", 1, "random seed for the listings and queries")
 	flag.StringVar(&o.file, "titles", "",
 		"file with one real title per line, for the titles and word parts; if unset, titles are generated")
+	flag.StringVar(&o.language, "language", "",
+		"language of -titles (en or de), for the meaning part; if unset, it generates Korean titles")
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for CPU profiles of dongne's search engine; if unset, none are saved")
 	small := flag.Bool("quick", false,
@@ -66,16 +70,17 @@ func main() {
 	report.Main("search", o.Options, o.run)
 }
 
-// benchmark measures and prints.
+// benchmark is the state that all parts share.
 type benchmark struct {
 	*report.Report
 	options
-	program string // ours
+	program string // path of the search binary
 }
 
 func (o options) source() source { return source{o.file, o.seed, o.documents} }
 
-// run measures and prints. What goes wrong with a system stands in its row, and in the error.
+// run measures the selected parts and prints the results. If an engine fails, its row and the
+// returned error report the failure.
 func (o options) run(ctx context.Context, r *report.Report) error {
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 

@@ -5,82 +5,99 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"unsafe"
 
 	"github.com/blevesearch/bleve/v2"
-	_ "github.com/blevesearch/bleve/v2/analysis/lang/cjk" // pairs of characters, for Chinese, Japanese and Korean
+	_ "github.com/blevesearch/bleve/v2/analysis/lang/cjk" // Registers the analyzer, as do the next two.
+	_ "github.com/blevesearch/bleve/v2/analysis/lang/de"
+	_ "github.com/blevesearch/bleve/v2/analysis/lang/en"
+	"github.com/blevesearch/bleve/v2/search/query"
 )
 
-// bleveMeaning asks Bleve with the analyser that it has for Korean, and its usual question.
-func bleveMeaning(dir string, j *judged) (quality, error) {
+// bleveAnalyzer returns the name of Bleve's analyzer for the collection's language.
+func (c *collection) bleveAnalyzer() string {
+	if c.language == korean {
+		return "cjk"
+	}
+	return c.language
+}
+
+// evaluateBleve measures the relevance of Bleve's match query. A hit must have all of the words,
+// except in Korean, where the analyzer produces character pairs and any of them may match.
+func evaluateBleve(dir string, c *collection) (quality, error) {
 	mapping := bleve.NewIndexMapping()
-	mapping.DefaultAnalyzer = "cjk"
-	x, err := bleve.New(filepath.Join(dir, "bleve"), mapping)
+	mapping.DefaultAnalyzer = c.bleveAnalyzer()
+	index, err := bleve.New(filepath.Join(dir, "bleve"), mapping)
 	if err != nil {
 		return quality{}, err
 	}
-	defer x.Close()
-	batch := x.NewBatch()
-	for i, title := range j.titles {
+	defer index.Close()
+	batch := index.NewBatch()
+	for i, title := range c.titles {
 		if err := batch.Index(strconv.Itoa(i), map[string]string{bleveField: title}); err != nil {
 			return quality{}, err
 		}
 	}
-	if err := x.Batch(batch); err != nil {
+	if err := index.Batch(batch); err != nil {
 		return quality{}, err
 	}
-	return j.measure(func(q string) (found []int, err error) {
-		answer, err := x.Search(bleve.NewSearchRequestOptions(bleve.NewMatchQuery(q), foundMax, 0, false))
+	return c.evaluate(func(text string) (hits []int, err error) {
+		match := bleve.NewMatchQuery(text)
+		if c.language != korean {
+			match.SetOperator(query.MatchQueryOperatorAnd)
+		}
+		result, err := index.Search(bleve.NewSearchRequestOptions(match, c.maxHits, 0, false))
 		if err != nil {
 			return nil, err
 		}
-		for _, h := range answer.Hits {
+		for _, h := range result.Hits {
 			number, err := strconv.Atoi(h.ID)
 			if err != nil {
 				return nil, err
 			}
-			found = append(found, number)
+			hits = append(hits, number)
 		}
-		return found, nil
+		return hits, nil
 	})
 }
 
-// sqliteMeaning asks FTS5 for titles that have words which begin with those of the question: so particles behind them do not matter.
-func sqliteMeaning(dir string, j *judged) (m quality, err error) {
+// evaluateSQLite measures the relevance of FTS5 with prefix queries, which also match words that
+// end in a Korean particle or a plural suffix. FTS5 removes accents, and stems English words
+// (https://www.sqlite.org/fts5.html#tokenizers).
+func evaluateSQLite(dir string, c *collection) (quality, error) {
 	e, err := openSQLite(dir)
 	if err != nil {
-		return m, err
+		return quality{}, err
 	}
 	s := e.(*sqlite)
 	defer s.close()
-	if err := s.add(0, j.titles); err != nil {
-		return m, err
+	tokenizer := "unicode61 remove_diacritics 2"
+	if c.language == "en" {
+		tokenizer = "porter " + tokenizer
 	}
-	pages := make([]unsafe.Pointer, foundMax/top)
-	for i := range pages {
-		sql := fmt.Sprintf("select rowid, rank, title from titles where titles match ? order by rank limit %d offset %d", top, i*top)
-		if pages[i], err = s.prepare(sql); err != nil {
-			return m, err
-		}
-		defer s.finalize(pages[i])
+	create := fmt.Sprintf("create virtual table titles using fts5(title, tokenize = '%s')", tokenizer)
+	if err := s.exec("drop table titles; " + create); err != nil {
+		return quality{}, err
 	}
-	return j.measure(func(q string) (found []int, err error) {
-		words := split(q)
-		if len(words) == 0 {
-			return nil, nil
-		}
-		for _, page := range pages {
-			rows, err := s.rowsOf(page, `"`+strings.Join(words, `"* AND "`)+`"*`)
+	if err := s.add(0, c.titles); err != nil {
+		return quality{}, err
+	}
+	return c.evaluate(func(text string) (hits []int, err error) {
+		match := `"` + strings.Join(split(text), `"* AND "`) + `"*`
+		for len(hits) < c.maxHits {
+			page, err := s.prepare(fmt.Sprintf("select rowid, rank, title from titles "+
+				"where titles match ? order by rank limit %d offset %d", top, len(hits)))
 			if err != nil {
 				return nil, err
 			}
+			rows, err := s.rowsOf(page, match)
+			s.finalize(page)
 			for _, id := range s.rows.ids[:rows] {
-				found = append(found, int(id))
+				hits = append(hits, int(id))
 			}
 			if rows < top {
-				break
+				return hits, err
 			}
 		}
-		return found, nil
+		return hits, nil
 	})
 }

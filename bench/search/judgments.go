@@ -1,0 +1,108 @@
+package main
+
+import (
+	"embed"
+	"fmt"
+	"os"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// judgmentFiles contains the judgments for public product titles, in one file per language. They
+// judge words, so that the titles need not be copied. A line is "key: value", with these keys:
+//
+//   - topic starts something that shoppers search for. The topic "a + b" combines two earlier
+//     topics, and gives each title the lower of its two grades.
+//   - queries lists queries for the topic. held-out lists queries that were not used to develop the
+//     matching, and that should stay unused.
+//   - names, synonyms and related list the words and phrases that give a title each grade. They are
+//     in lowercase, and must occur in the title exactly, apart from digits and punctuation.
+//
+//go:embed judgments/*.txt
+var judgmentFiles embed.FS
+
+// loadCollection returns the titles in a file, with the queries and judgments for a language. It
+// skips titles that are very long or contain control characters, because the service rejects them.
+func loadCollection(titlesFile, language string) (*collection, error) {
+	judgments, err := judgmentFiles.ReadFile("judgments/" + language + ".txt")
+	if err != nil {
+		return nil, fmt.Errorf("there are no judgments for -language %q; use en or de", language)
+	}
+	data, err := os.ReadFile(titlesFile)
+	if err != nil {
+		return nil, fmt.Errorf("-language needs a file in -titles: %w", err)
+	}
+	if !utf8.Valid(data) {
+		return nil, fmt.Errorf("%s is not valid UTF-8", titlesFile)
+	}
+	c := &collection{language: language}
+	for line := range strings.Lines(string(data)) {
+		title := strings.TrimSpace(line)
+		if title != "" && len(title) <= titleBytesMax && !strings.ContainsFunc(title, unicode.IsControl) {
+			c.titles = append(c.titles, title)
+		}
+	}
+	c.maxHits = len(c.titles)
+	c.queries, err = applyJudgments(string(judgments), c.titles)
+	return c, err
+}
+
+// applyJudgments returns the queries of a judgments file, with the grades of the titles. It fails
+// if no title names the topic of a query, because recall is then undefined.
+func applyJudgments(judgments string, titles []string) (queries []judgedQuery, err error) {
+	gradeOf := map[string]grade{"names": named, "synonyms": synonym, "related": related}
+	normalized := normalizeTitles(titles)
+	topics := map[string]map[int]grade{}
+	var grades map[int]grade // of the current topic
+	for line := range strings.Lines(judgments) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		switch {
+		case key == "" || key[0] == '#':
+		case key == "topic":
+			grades = map[int]grade{}
+			first, second, _ := strings.Cut(value, " + ")
+			for number, g := range topics[first] {
+				grades[number] = min(g, topics[second][number])
+			}
+			topics[value] = grades
+		case grades != nil && (key == "queries" || key == "held-out"):
+			for _, text := range splitList(value, ",") {
+				queries = append(queries, judgedQuery{text, key == "held-out", grades})
+			}
+		case grades != nil && gradeOf[key] != unrelated:
+			for _, phrase := range splitList(value, ",") {
+				gradeTitles(grades, normalized, " "+phrase+" ", gradeOf[key])
+			}
+		default:
+			return nil, fmt.Errorf("judgments: unknown key or missing topic in line %q", line)
+		}
+	}
+	for _, q := range queries {
+		if q.countTitles(named) == 0 {
+			return nil, fmt.Errorf("no title is relevant to %q; "+
+				"use the titles that the file in search/judgments lists", q.text)
+		}
+	}
+	return queries, nil
+}
+
+// normalizeTitles returns the lowercase words of each title, with a space around every word. It
+// does not use package text, so that the judgments are independent of the code that they test.
+func normalizeTitles(titles []string) (normalized []string) {
+	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) }
+	for _, title := range titles {
+		words := strings.FieldsFunc(strings.ToLower(title), isSeparator)
+		normalized = append(normalized, " "+strings.Join(words, " ")+" ")
+	}
+	return normalized
+}
+
+// gradeTitles raises the grade of each title that contains the phrase to at least g.
+func gradeTitles(grades map[int]grade, titles []string, phrase string, g grade) {
+	for number, title := range titles {
+		if strings.Contains(title, phrase) {
+			grades[number] = max(grades[number], g)
+		}
+	}
+}

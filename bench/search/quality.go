@@ -1,0 +1,119 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"dongne/bench/report"
+)
+
+// korean is the language of the synthetic collection.
+const korean = "ko"
+
+// ndcgDepth is the number of hits that count toward NDCG.
+const ndcgDepth = 10
+
+// grade is the relevance of a title to a query.
+type grade int
+
+const (
+	unrelated grade = iota
+	related         // an accessory, or a product that is made from the requested one
+	synonym         // the requested product, under another name or an abbreviation
+	named           // the requested product, under a form of the query's words
+)
+
+// gain returns the grade's contribution to NDCG.
+func (g grade) gain() float64 { return [...]float64{related: 1, synonym: 7, named: 7}[g] }
+
+// collection is a set of titles, and queries with relevance judgments for them.
+type collection struct {
+	language string // ISO 639-1 code
+	titles   []string
+	queries  []judgedQuery
+	maxHits  int // number of hits to request for each query
+}
+
+// judgedQuery is a query with its relevance judgments.
+type judgedQuery struct {
+	text    string
+	heldOut bool
+	grades  map[int]grade // by title number
+}
+
+// countTitles returns the number of titles that have at least the given grade.
+func (q judgedQuery) countTitles(least grade) (count float64) {
+	for _, g := range q.grades {
+		if g >= least {
+			count++
+		}
+	}
+	return count
+}
+
+// score returns the figures for the hits of the query, which are title numbers in ranked order.
+// NDCG is the normalized discounted cumulative gain (Järvelin and Kekäläinen, 2002).
+func (q judgedQuery) score(hits []int) report.Figures {
+	var grades []grade
+	var atLeast [named + 1]float64 // number of hits, by minimum grade
+	for _, number := range hits {
+		grades = append(grades, q.grades[number])
+		for g := range q.grades[number] + 1 {
+			atLeast[g]++
+		}
+	}
+	ideal := slices.Sorted(maps.Values(q.grades))
+	slices.Reverse(ideal)
+	return report.Figures{
+		"recall":               atLeast[named] / q.countTitles(named),
+		"recall with synonyms": atLeast[synonym] / q.countTitles(synonym),
+		"precision":            atLeast[related] / max(atLeast[unrelated], 1),
+		"NDCG@10":              sumGains(grades) / sumGains(ideal),
+	}
+}
+
+// sumGains returns the discounted cumulative gain of a ranking.
+func sumGains(ranking []grade) (sum float64) {
+	for rank, g := range ranking[:min(len(ranking), ndcgDepth)] {
+		sum += g.gain() / math.Log2(float64(rank+2))
+	}
+	return sum
+}
+
+// quality is the result of evaluating one engine.
+type quality struct {
+	figures report.Figures // means over the queries
+	worst   []string       // queries that miss half of their titles or more, unless held out
+}
+
+// evaluate runs every query through search, which returns title numbers in ranked order. Precision
+// is the mean over the queries that have hits.
+func (c *collection) evaluate(search func(query string) ([]int, error)) (quality, error) {
+	result := quality{figures: report.Figures{}}
+	counts := map[string]float64{}
+	for _, q := range c.queries {
+		hits, err := search(q.text)
+		if err != nil {
+			return quality{}, fmt.Errorf("%q: %w", q.text, err)
+		}
+		figures := q.score(hits)
+		if len(hits) == 0 {
+			delete(figures, "precision")
+		}
+		if q.heldOut {
+			figures.Add("held-out ", maps.Clone(figures))
+		} else if figures["recall"] <= 0.5 {
+			result.worst = append(result.worst, fmt.Sprintf("%s %.2f", q.text, figures["recall"]))
+		}
+		for name, value := range figures {
+			result.figures[name] += value
+			counts[name]++
+		}
+	}
+	for name, count := range counts {
+		result.figures[name] /= count
+	}
+	return result, nil
+}
