@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 
+	"dongne/internal/memory"
 	"dongne/internal/sharedlog"
 	"dongne/internal/terminal"
 )
@@ -151,7 +152,7 @@ func (t *tally) summary() string {
 // into an error, and gives up before the Counter uses more than half of the available memory.
 type guardedCounter struct {
 	counter        Counter
-	maxMemoryBytes int64 // 0 if it is unknown
+	maxMemoryBytes int64
 	uncheckedBytes int64 // of the items since the last check
 	failure        error
 }
@@ -159,7 +160,7 @@ type guardedCounter struct {
 const checkMemoryEveryBytes = 1 << 20
 
 func guard(counter Counter) *guardedCounter {
-	return &guardedCounter{counter: counter, maxMemoryBytes: availableMemory(os.DirFS("/")) / 2}
+	return &guardedCounter{counter: counter, maxMemoryBytes: memory.Available(os.DirFS("/")) / 2}
 }
 
 func (g *guardedCounter) Add(item Item) (err error) {
@@ -170,9 +171,9 @@ func (g *guardedCounter) Add(item Item) (err error) {
 		g.failure = cmp.Or(g.failure, err)
 	}()
 	g.uncheckedBytes += item.Size
-	if g.maxMemoryBytes > 0 && g.uncheckedBytes >= checkMemoryEveryBytes {
+	if g.uncheckedBytes >= checkMemoryEveryBytes {
 		g.uncheckedBytes = 0
-		if usedMemory() > g.maxMemoryBytes {
+		if memory.Used() > g.maxMemoryBytes {
 			return errors.New("counting needs more than half of the available memory")
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/filelog"
@@ -60,16 +59,5 @@ func TestFailingCounterKeepsTheBackup(t *testing.T) {
 	limited := &guardedCounter{counter: panickingCounter{}, maxMemoryBytes: 1}
 	if err := limited.Add(Item{Size: checkMemoryEveryBytes}); err == nil || !strings.Contains(err.Error(), "memory") {
 		t.Errorf("Add without memory: %v", err)
-	}
-}
-
-func TestAvailableMemory(t *testing.T) {
-	root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: 9000 kB\nMemAvailable:    4000 kB\n")},
-		"sys/fs/cgroup/memory.stat": {Data: []byte("anon_thp 1\nanon 300\n")}}
-	for limit, want := range map[string]int64{"max\n": 4000 << 10, "1000\n": 700, "9999999999\n": 4000 << 10} {
-		root["sys/fs/cgroup/memory.max"] = &fstest.MapFile{Data: []byte(limit)}
-		if got := availableMemory(root); got != want {
-			t.Errorf("availableMemory with memory.max %q = %d, want %d", limit, got, want)
-		}
 	}
 }

@@ -1,0 +1,105 @@
+// Package memory reports how much memory a process can still use. It reads the files that Linux
+// provides, so it finds no limits on other systems. See proc_meminfo(5), proc_pid_limits(5), and
+// the kernel's Documentation/admin-guide/cgroup-v2.rst and cgroup-v1/memory.rst.
+//
+// The argument root is os.DirFS("/"), except in tests.
+package memory
+
+import (
+	"io/fs"
+	"math"
+	"path"
+	"runtime"
+	"strconv"
+	"strings"
+)
+
+// Unlimited is returned if there is no limit, or if the limit is unknown.
+const Unlimited int64 = math.MaxInt64
+
+// Available returns the number of bytes that are left on the machine and in every cgroup of this
+// process. Other processes compete for them. The page cache counts as available, and swap does not.
+func Available(root fs.FS) int64 {
+	available := Unlimited
+	if kiB := findNumber(readFile(root, "proc/meminfo"), "MemAvailable:"); kiB > 0 {
+		available = kiB << 10
+	}
+	for line := range strings.Lines(readFile(root, "proc/self/cgroup")) {
+		parts := strings.SplitN(strings.TrimSpace(line), ":", 3) // id:controllers:path
+		if len(parts) != 3 || (parts[1] != "" && parts[1] != "memory") {
+			continue
+		}
+		// The limits of parent groups also apply. Inside a container the path may be the host's,
+		// which does not exist here, and the container's group is then the root.
+		for group := path.Clean("/" + parts[2]); ; group = path.Dir(group) {
+			dir := path.Join("sys/fs/cgroup", parts[1], group)
+			available = min(available, availableInGroup(root, dir))
+			if group == "/" {
+				break
+			}
+		}
+	}
+	return available
+}
+
+// availableInGroup returns the number of bytes that are left in one cgroup of either version.
+func availableInGroup(root fs.FS, dir string) int64 {
+	for _, version := range []struct{ limit, anonymous, shared string }{
+		{"memory.max", "anon ", "shmem "},
+		{"memory.limit_in_bytes", "total_rss ", "total_shmem "},
+	} {
+		limit := findNumber(readFile(root, path.Join(dir, version.limit)), "")
+		if limit > 0 && limit < 1<<62 { // version 1 represents "no limit" as a huge number
+			stat := readFile(root, path.Join(dir, "memory.stat"))
+			used := findNumber(stat, version.anonymous) + findNumber(stat, version.shared)
+			return max(0, limit-used)
+		}
+	}
+	return Unlimited
+}
+
+// DataLimit returns this process's RLIMIT_DATA in bytes, as set by ulimit -d or prlimit --data. A
+// child process inherits the limit, but does not share it.
+func DataLimit(root fs.FS) int64 {
+	if limit := findNumber(readFile(root, "proc/self/limits"), "Max data size"); limit > 0 {
+		return limit
+	}
+	return Unlimited
+}
+
+// DataOverhead returns the number of bytes that count toward [DataLimit] although the Go runtime
+// does not manage them, such as the stacks of C threads.
+func DataOverhead(root fs.FS) int64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	mapped := findNumber(readFile(root, "proc/self/status"), "VmData:") << 10
+	return max(0, mapped-int64(stats.Sys))
+}
+
+// Used returns the number of bytes that the Go runtime has from the system.
+func Used() int64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.Sys - stats.HeapReleased)
+}
+
+// readFile returns the content of a file, or "" if it cannot be read.
+func readFile(root fs.FS, name string) string {
+	text, _ := fs.ReadFile(root, name)
+	return string(text)
+}
+
+// findNumber returns the number that follows a label at the start of a line. It returns 0 if there
+// is no such line, or if the value is a word such as "max" or "unlimited".
+func findNumber(text, label string) int64 {
+	for line := range strings.Lines(text) {
+		rest, found := strings.CutPrefix(line, label)
+		if !found {
+			continue
+		}
+		value, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
+		number, _ := strconv.ParseInt(value, 10, 64)
+		return number
+	}
+	return 0
+}
