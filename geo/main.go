@@ -7,7 +7,7 @@
 //
 // Run geo -h for the settings and commands. To read the code, start with run below. Package api has
 // the routes, archive stores the datasets and their timeline, build creates a dataset from files,
-// and region looks up points.
+// worker runs each build in a child process, and region looks up points.
 package main
 
 import (
@@ -21,14 +21,9 @@ import (
 
 	"dongne/geo/api"
 	"dongne/geo/archive"
-	"dongne/geo/build"
 	"dongne/geo/cli"
-	"dongne/geo/dataset"
-	"dongne/geo/diff"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/geo/worker"
 	"dongne/internal/backup"
-	"dongne/internal/charset"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
 	"dongne/internal/web"
@@ -67,6 +62,7 @@ func main() {
 		Run:  run,
 		Commands: []serve.Command{
 			cli.Commands.Dispatch,
+			worker.Command,
 			backup.Command("geo", vars, &datasetCounter{}),
 		},
 	}.Main()
@@ -84,6 +80,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	if err := store.ClaimDirectory(ctx, config.Dir, "geo"); err != nil {
 		return err
 	}
+	worker.LimitHeap()
 	a, err := archive.Open(config)
 	if err != nil {
 		return err
@@ -107,35 +104,17 @@ func readConfig(env *serve.Settings, stdout io.Writer) archive.Config {
 	} else if env.String("SCHEDULE") != "" && env.String("SOURCE") == "" {
 		env.Check("SOURCE", errors.New("a directory is required when SCHEDULE is set"))
 	}
+	workers := worker.Pool{TempDir: env.String("DATA_DIR"), Logger: env.Logger(stdout)}
 	return archive.Config{
 		Dir:         env.String("DATA_DIR"),
 		Schedule:    schedule,
 		Source:      env.String("SOURCE"),
-		ChangedMax:  float64(env.Int("CHANGE_MAX", 0, 100)) / 100,
-		RepairedMax: float64(env.Int("REPAIR_MAX", 0, 100)) / 100,
-		Logger:      env.Logger(stdout),
-		Build:       buildFile,
-		Changed:     reassignedShare,
+		MaxChanged:  float64(env.Int("CHANGE_MAX", 0, 100)) / 100,
+		MaxRepaired: float64(env.Int("REPAIR_MAX", 0, 100)) / 100,
+		Logger:      workers.Logger,
+		Build:       workers.Build,
+		Compare:     workers.Compare,
 	}
-}
-
-// buildFile builds a dataset from an uploaded file. The archive calls it for each run.
-func buildFile(ctx context.Context, file io.Reader, upload archive.Options,
-	progress func(stage string, share float64)) (*dataset.Dataset, error) {
-	options := source.Options{
-		ID:       upload.ID,
-		Name:     upload.Name,
-		Layers:   upload.Layers,
-		CRS:      upload.CRS,
-		Encoding: charset.Label(upload.Charset),
-	}
-	return build.File(ctx, file, upload.Bytes, options, upload.ValidFrom, progress)
-}
-
-// reassignedShare returns the fraction of the land, from 0 to 1, whose region differs between
-// before and after.
-func reassignedShare(before, after *region.Coverage) float64 {
-	return diff.Compare(before, after).Changed
 }
 
 // service describes geo to the server framework.

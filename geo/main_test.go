@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"dongne/geo/archive"
 	"dongne/geo/demo"
+	"dongne/geo/worker"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
@@ -30,6 +32,8 @@ func newHandler(t testing.TB, dir string, extra map[string]serve.Handler) http.H
 	set := map[string]string{"DATA_DIR": dir, "CHANGE_MAX": "60"}
 	getenv := serve.Env(vars, func(name string) string { return set[name] })
 	config := readConfig(serve.NewSettings(getenv), io.Discard)
+	workers := worker.Pool{InProcess: true}
+	config.Build, config.Compare = workers.Build, workers.Compare
 	config.Now = func() time.Time { return time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC) }
 	a, err := archive.Open(config)
 	testcheck.NoError(t, err)
@@ -111,6 +115,14 @@ func TestUploads(t *testing.T) {
 	g.Post("/datasets", "x", "Content-Digest", "sha-256=:"+strings.Repeat("A", 43)+"=:").
 		WantProblem(400, "upload-incomplete")
 	g.Post("/demo", nil).WantProblem(409, "not-empty")
+
+	large := httptest.NewRequest("POST", "http://127.0.0.1/datasets", strings.NewReader("x"))
+	large.ContentLength = archive.UploadBytesMax + 1
+	response := httptest.NewRecorder()
+	newHandler(t, t.TempDir(), nil).ServeHTTP(response, large)
+	if response.Code != 413 || !strings.Contains(response.Body.String(), "the limit is 1073741824") {
+		t.Errorf("got %d %s, want 413 with the limit", response.Code, response.Body)
+	}
 }
 
 // All settings are validated before the data directory is created.

@@ -1251,6 +1251,7 @@ components:
         - 413 `upload-too-large`: the file is larger than 1 GiB.
         - 429 `busy`: 8 runs are already queued or in progress.
         - 507 `disk-full`: there is no disk space left.
+        - 507 `out-of-memory`: there is not enough memory to compare the two datasets.
 
         An invalid date returns 400 `day-invalid`, and an invalid JSON body returns a code that starts with `json-`.
       headers:
@@ -1644,6 +1645,7 @@ components:
         - not-activated-last
         - not-empty
         - not-found
+        - out-of-memory
         - overloaded
         - point-invalid
         - query-invalid

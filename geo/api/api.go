@@ -17,10 +17,10 @@ import (
 	"dongne/internal/serve"
 )
 
-// Write is the right, as a token's scope, to change data sets. Everybody may read.
+// Write is the scope that a token needs to change datasets. Reading needs no token.
 const Write = "geo:write"
 
-// ErrorMappings are what the errors of the archive are over HTTP.
+// ErrorMappings maps the archive's errors to HTTP responses.
 var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(archive.ErrNone, http.StatusNotFound, "no-dataset"),
 	serve.MapError(archive.ErrDay, http.StatusBadRequest, "day-invalid"),
@@ -32,10 +32,11 @@ var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(archive.ErrLarge, http.StatusRequestEntityTooLarge, "upload-too-large"),
 	serve.MapError(archive.ErrBusy, http.StatusTooManyRequests, "busy"),
 	serve.MapError(archive.ErrFull, http.StatusInsufficientStorage, "disk-full"),
+	serve.MapError(archive.ErrMemory, http.StatusInsufficientStorage, "out-of-memory"),
 	serve.MapError(dataset.ErrDamaged, http.StatusInternalServerError, "damaged"),
 }
 
-// Streams are the routes whose bodies may take their time.
+// Streams are the routes whose request bodies may take a long time to arrive.
 var Streams = []string{"POST /datasets"}
 
 type handlers struct {
@@ -45,11 +46,11 @@ type handlers struct {
 	last    comparison
 }
 
-// Routes are the handlers of everything; page shows the map.
+// Routes returns the route table. The handler page serves the map.
 func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 	h := &handlers{archive: a, page: page}
 	writes := func(handle serve.Handler) serve.Handler { return serve.Scoped(Write, handle) }
-	changes := func(handle serve.Handler) serve.Handler { return writes(plain(handle)) }
+	changes := func(handle serve.Handler) serve.Handler { return writes(rejectQuery(handle)) }
 	routes := map[string]serve.Handler{
 		"GET /{$}":                    h.home,
 		"GET /lookup":                 h.lookup,
@@ -83,14 +84,14 @@ func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 	}
 	for pattern, handle := range routes {
 		if strings.HasPrefix(pattern, "GET ") {
-			routes[pattern] = shared(handle)
+			routes[pattern] = allowAnyOrigin(handle)
 		}
 	}
 	return routes
 }
 
-// plain refuses parameters in the URL: the path says all, or the body does.
-func plain(handle serve.Handler) serve.Handler {
+// rejectQuery wraps a handler of a route that has no query parameters.
+func rejectQuery(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if r.URL.RawQuery != "" {
 			return serve.Problem(http.StatusBadRequest, "query-invalid",
@@ -102,27 +103,30 @@ func plain(handle serve.Handler) serve.Handler {
 
 var anyOrigin = []string{"*"}
 
-// shared lets pages of other origins read what a route answers, as everybody may: maps ask for tiles from where they are.
-func shared(handle serve.Handler) serve.Handler {
+// allowAnyOrigin lets pages on any origin read the responses of a handler, as map libraries need.
+func allowAnyOrigin(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		w.Header()["Access-Control-Allow-Origin"] = anyOrigin
 		return handle(w, r)
 	}
 }
 
-// demoBuildings are those of the demo set, which is the country in which search's demo listings are.
+// demoBuildings is the number of buildings in the demo country, which search's demo also uses.
 const demoBuildings = 60_000
 
-// Demo builds the demo set and puts it into force, unless there is a data set, or will be.
+// Demo queues a run that builds and activates the demo dataset. It fails if a dataset exists or is
+// being built.
 func Demo(a *archive.Archive) (archive.Run, error) {
-	if len(a.Versions()) > 0 || slices.ContainsFunc(a.Runs(), func(r archive.Run) bool { return r.State == archive.Running }) {
+	isRunning := func(r archive.Run) bool { return r.State == archive.Running }
+	if len(a.Versions()) > 0 || slices.ContainsFunc(a.Runs(), isRunning) {
 		return archive.Run{}, serve.Problem(http.StatusConflict, "not-empty",
 			"the demo dataset can be built only if no dataset exists or is being built")
 	}
 	from, to := io.Pipe()
 	go func() {
-		to.CloseWithError(demo.Write(to, demo.Options{Seed: country.DemoSeed, Regions: country.DemoRegions, Buildings: demoBuildings}))
+		o := demo.Options{Seed: country.DemoSeed, Regions: country.DemoRegions, Buildings: demoBuildings}
+		to.CloseWithError(demo.Write(to, o))
 	}()
-	defer from.Close() // ends the writer, whatever happened
+	defer from.Close() // stops the writer if Add fails
 	return a.Add(from, archive.Options{Source: "demo", Activate: true})
 }

@@ -2,27 +2,29 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"maps"
 	"mime"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
 
 	"dongne/geo/archive"
-	"dongne/geo/dataset"
-	"dongne/geo/diff"
 	"dongne/geo/source"
 	"dongne/internal/charset"
 	"dongne/internal/serve"
 )
 
+// datasets lists the datasets, the timeline and the recent runs.
 func (h *handlers) datasets(w http.ResponseWriter, _ *http.Request) error {
 	runs := h.archive.Runs()
 	for i := range runs {
-		fill(&runs[i])
+		fillRun(&runs[i])
 	}
 	return serve.JSON(w, http.StatusOK, struct {
 		Items    []archive.Version `json:"items"`
@@ -32,38 +34,33 @@ func (h *handlers) datasets(w http.ResponseWriter, _ *http.Request) error {
 	}{h.archive.Versions(), h.timeline(), runs, h.archive.Damaged()})
 }
 
+// timeline returns the entries of the timeline. The result is never nil.
 func (h *handlers) timeline() []archive.Entry {
 	return append([]archive.Entry{}, h.archive.View().Entries...)
 }
 
-// fill makes empty lists of those that are not there yet: clients need not tell them apart.
-func fill(r *archive.Run) {
+// fillRun replaces the nil collections of a run with empty ones, so that its JSON has no null.
+func fillRun(r *archive.Run) {
 	r.Stages = append([]archive.Stage{}, r.Stages...)
 	if r.Findings == nil {
 		r.Findings = map[string]int{}
 	}
 }
 
+// sendRun responds with a run, or returns err if it is not nil.
 func sendRun(w http.ResponseWriter, status int, r archive.Run, err error) error {
 	if err != nil {
 		return err
 	}
-	fill(&r)
+	fillRun(&r)
 	return serve.JSON(w, status, r)
 }
 
-// upload keeps a file and begins to build a data set of it.
+// upload stores a file and queues a run that builds a dataset from it.
 func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
-	values, err := serve.Parameters(r, []string{"valid_from", "id", "name", "layers", "crs", "source", "activate", "force"})
+	o, err := parseUploadQuery(r)
 	if err != nil {
 		return err
-	}
-	o := archive.Options{Source: values.Get("source"), ValidFrom: values.Get("valid_from"), ID: values.Get("id"), Name: values.Get("name"),
-		Layers: values.Get("layers"), CRS: values.Get("crs"), Bytes: max(r.ContentLength, 0)}
-	for name, to := range map[string]*bool{"activate": &o.Activate, "force": &o.Force} {
-		if *to, err = strconv.ParseBool(values.Get(name)); err != nil && values.Get(name) != "" {
-			return serve.Invalid(name, "%.100q must be true or false", values.Get(name))
-		}
 	}
 	if strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/") {
 		return serve.Problem(http.StatusUnsupportedMediaType, "content-type",
@@ -74,19 +71,57 @@ func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
 	if charset.Label(media["charset"]) != (charset.Encoding{}) {
 		o.Charset = media["charset"]
 	}
-	if o.SHA256, err = digest(r.Header.Get("Content-Digest")); err != nil {
+	o.SHA256, err = parseDigest(r.Header.Get("Content-Digest"))
+	if err != nil {
 		return err
 	}
+	o.Bytes = max(r.ContentLength, 0)
 	if o.Bytes > archive.UploadBytesMax {
-		return archive.ErrLarge
+		return fmt.Errorf("%w: it has %d bytes, but the limit is %d (1 GiB); compress it with gzip, "+
+			"or run \"geo build FILE -out land.geo\" and upload land.geo",
+			archive.ErrLarge, o.Bytes, archive.UploadBytesMax)
 	}
-	serve.LimitBody(r, archive.UploadBytesMax+1) // the archive knows the limit
+	serve.LimitBody(r, archive.UploadBytesMax+1) // the archive enforces the limit
 	run, err := h.archive.Add(r.Body, o)
 	return sendRun(w, http.StatusAccepted, run, err)
 }
 
-// digest reads what RFC 9530 calls Content-Digest, and returns the SHA-256 in hexadecimal digits, or nothing.
-func digest(header string) (string, error) {
+// parseUploadQuery returns the options in the URL of an upload.
+func parseUploadQuery(r *http.Request) (archive.Options, error) {
+	values, err := serve.Parameters(r,
+		[]string{"valid_from", "id", "name", "layers", "crs", "source", "activate", "force"})
+	if err != nil {
+		return archive.Options{}, err
+	}
+	activate, activateErr := parseBool(values, "activate")
+	force, forceErr := parseBool(values, "force")
+	return archive.Options{
+		Source:    values.Get("source"),
+		ValidFrom: values.Get("valid_from"),
+		ID:        values.Get("id"),
+		Name:      values.Get("name"),
+		Layers:    values.Get("layers"),
+		CRS:       values.Get("crs"),
+		Activate:  activate,
+		Force:     force,
+	}, cmp.Or(activateErr, forceErr)
+}
+
+// parseBool returns the value of a Boolean query parameter, which defaults to false.
+func parseBool(values url.Values, name string) (bool, error) {
+	if values.Get(name) == "" {
+		return false, nil
+	}
+	value, err := strconv.ParseBool(values.Get(name))
+	if err != nil {
+		return false, serve.Invalid(name, "%.100q must be true or false", values.Get(name))
+	}
+	return value, nil
+}
+
+// parseDigest returns the hexadecimal SHA-256 in a Content-Digest header (RFC 9530), or "" if the
+// header has none.
+func parseDigest(header string) (string, error) {
 	for part := range strings.SplitSeq(header, ",") {
 		text, ok := strings.CutPrefix(strings.TrimSpace(part), "sha-256=:")
 		if !ok {
@@ -102,34 +137,38 @@ func digest(header string) (string, error) {
 	return "", nil
 }
 
+// run responds with one run.
 func (h *handlers) run(w http.ResponseWriter, r *http.Request) error {
 	run, err := h.archive.Run(r.PathValue("id"))
 	return sendRun(w, http.StatusOK, run, err)
 }
 
+// demo queues a run that builds the demo dataset.
 func (h *handlers) demo(w http.ResponseWriter, _ *http.Request) error {
 	run, err := Demo(h.archive)
 	return sendRun(w, http.StatusAccepted, run, err)
 }
 
+// report responds with a dataset's build report.
 func (h *handlers) report(w http.ResponseWriter, r *http.Request) error {
 	d, err := h.archive.Dataset(r.PathValue("version"))
 	if err != nil {
 		return err
 	}
-	answer := struct {
+	response := struct {
 		Counts   map[string]int   `json:"counts"`
 		Findings []source.Finding `json:"findings"`
 		Repaired source.Repaired  `json:"repaired,omitzero"`
 		Pictures []string         `json:"pictures"`
 	}{map[string]int{}, append([]source.Finding{}, d.Report.Findings...), d.Report.Repaired, []string{}}
-	maps.Copy(answer.Counts, d.Report.Counts)
+	maps.Copy(response.Counts, d.Report.Counts)
 	for _, p := range d.Pictures {
-		answer.Pictures = append(answer.Pictures, p.Name)
+		response.Pictures = append(response.Pictures, p.Name)
 	}
-	return serve.JSON(w, http.StatusOK, answer)
+	return serve.JSON(w, http.StatusOK, response)
 }
 
+// picture responds with a picture of one stage of splitting neighborhoods into blocks.
 func (h *handlers) picture(w http.ResponseWriter, r *http.Request) error {
 	d, err := h.archive.Dataset(r.PathValue("version"))
 	if err != nil {
@@ -137,7 +176,8 @@ func (h *handlers) picture(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, p := range d.Pictures {
 		if p.Name == r.PathValue("name") {
-			w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // names of regions come from outside
+			// The picture contains region names from an upload.
+			w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
 			w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 			return send(w, []string{"image/svg+xml"}, []byte(p.SVG))
 		}
@@ -146,83 +186,85 @@ func (h *handlers) picture(w http.ResponseWriter, r *http.Request) error {
 		"picture %.100q does not exist", r.PathValue("name"))
 }
 
+// diff responds with the changes between two datasets.
 func (h *handlers) diff(w http.ResponseWriter, r *http.Request) error {
 	values, err := serve.Parameters(r, []string{"from"})
 	if err != nil {
 		return err
 	}
-	after, err := h.archive.Dataset(r.PathValue("version"))
+	to := r.PathValue("version")
+	day, err := h.archive.StartDate(to)
 	if err != nil {
 		return err
 	}
-	from := cmp.Or(values.Get("from"), previous(h.archive.View().Entries, after))
+	from := cmp.Or(values.Get("from"), findPrevious(h.archive.View().Entries, to, day))
 	if from == "" {
 		return serve.Invalid("from",
-			"no other dataset is active on %s; specify the version to compare with", after.ValidFrom)
+			"no other dataset is active on %s; specify the version to compare with", day)
 	}
-	before, err := h.archive.Dataset(from)
-	if err != nil {
+	if _, err := h.archive.StartDate(from); err != nil { // it must exist even for a cached response
 		return err
 	}
-	if notModified(w, r, `"`+before.Version+"-"+after.Version+`"`, "no-cache") {
+	if notModified(w, r, `"`+from+"-"+to+`"`, "no-cache") {
 		return nil
 	}
-	body, err := h.last.of(before, after)
+	body, err := h.last.get(r.Context(), h.archive, from, to)
 	if err != nil {
 		return err
 	}
 	return send(w, typeJSON, body)
 }
 
-// previous returns the version that holds on the first day of a data set, or would without it; empty: none.
-func previous(entries []archive.Entry, d *dataset.Dataset) (version string) {
+// findPrevious returns the version that would be active on a day without the given version, or "".
+func findPrevious(entries []archive.Entry, version, day string) (previous string) {
 	for _, e := range entries {
-		if e.ValidFrom <= d.ValidFrom && e.Version != d.Version {
-			version = e.Version
+		if e.ValidFrom <= day && e.Version != version {
+			previous = e.Version
 		}
 	}
-	return version
+	return previous
 }
 
-// comparison is the last one. Those of whole countries take a second, so they are made one at a time: lookups need the other processors.
+// A comparison caches the most recent diff. Comparing two countries takes about a second, so only
+// one diff is computed at a time, which leaves the other CPUs for lookups.
 type comparison struct {
-	mu   sync.Mutex
-	pair [2]string // versions
-	said []byte
+	mu       sync.Mutex
+	from, to string
+	body     []byte
 }
 
-func (c *comparison) of(before, after *dataset.Dataset) ([]byte, error) {
+// get returns the diff between two versions as JSON.
+func (c *comparison) get(ctx context.Context, a *archive.Archive, from, to string) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if pair := [2]string{before.Version, after.Version}; pair != c.pair {
-		said, err := marshal(struct {
-			From string `json:"from"`
-			*diff.Diff
-		}{before.Version, diff.Compare(before.Coverage, after.Coverage)})
+	if from != c.from || to != c.to {
+		changes, err := a.Diff(ctx, from, to)
 		if err != nil {
 			return nil, err
 		}
-		c.pair, c.said = pair, append(said, '\n')
+		c.from, c.to, c.body = from, to, changes.Diff
 	}
-	return c.said, nil
+	return c.body, nil
 }
 
+// activate adds a dataset to the timeline, and responds with the new timeline.
 func (h *handlers) activate(w http.ResponseWriter, r *http.Request) error {
-	var asked struct {
+	var request struct {
 		Force bool `json:"force"`
 	}
 	if r.ContentLength != 0 {
-		if err := serve.Decode(r, &asked); err != nil {
+		if err := serve.Decode(r, &request); err != nil {
 			return err
 		}
 	}
-	if err := h.archive.Activate(r.PathValue("version"), asked.Force); err != nil {
+	if err := h.archive.Activate(r.PathValue("version"), request.Force); err != nil {
 		return err
 	}
 	return serve.List(w, h.timeline(), "")
 }
 
-// change returns the handler of what is done to a version. It answers what holds when after that.
+// change returns a handler that applies do to the version in the path, and responds with the new
+// timeline.
 func (h *handlers) change(do func(a *archive.Archive, version string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := do(h.archive, r.PathValue("version")); err != nil {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -8,10 +9,12 @@ import (
 	"dongne/geo/dataset"
 )
 
-// Activate lets a version hold from its first day on, until that of the next one; it replaces one that begins on the same day. It is refused when
-// more of the land than Config.ChangedMax changes hands against what held on that day, or repairs took or gave more than Config.RepairedMax
-// (ErrChanges), unless forced. After an error everything is as before; only if the disk fails in the last moment, the next start may find the
-// version activated.
+// Activate adds a version to the timeline at its start date, and replaces any version with the same
+// start date. Unless force is set, it returns ErrChanges if the version exceeds Config.MaxChanged
+// or Config.MaxRepaired, and ErrMemory if there is not enough memory to check that.
+//
+// After an error the timeline is unchanged. The one exception is a disk failure in the last step,
+// after which the version may be active at the next start.
 func (a *Archive) Activate(version string, force bool) error {
 	a.change.Lock()
 	defer a.change.Unlock()
@@ -28,41 +31,53 @@ func (a *Archive) Activate(version string, force bool) error {
 		a.view.Store(a.look(a.timelines)) // its file may have been damaged until now
 		return nil
 	}
-	if len(entries) > entriesMax {
-		return fmt.Errorf("archive: the timeline is limited to %d datasets; withdraw one first", entriesMax)
+	if len(entries) > maxEntries {
+		return fmt.Errorf("archive: the timeline is limited to %d datasets; withdraw one first", maxEntries)
 	}
 	if !force {
-		if err := a.compare(d); err != nil {
+		if err := a.checkChanges(d); err != nil {
 			return fmt.Errorf("archive: activate version %s: %w", version, err)
 		}
 	}
 	return a.replace(append(a.timelines, timeline{version, entries}))
 }
 
-// compare refuses a data set with too many changes, by its repairs or against the one in force.
-func (a *Archive) compare(d *dataset.Dataset) error {
-	if r := d.Report.Repaired; r.Share > a.RepairedMax {
+// checkChanges returns ErrChanges if a dataset's repairs affect too much land, or if it differs too
+// much from the dataset that is active on its start date. The caller holds a.change.
+func (a *Archive) checkChanges(d *dataset.Dataset) error {
+	if r := d.Report.Repaired; r.Share > a.MaxRepaired {
 		return fmt.Errorf("%w: %v; REPAIR_MAX allows %.0f %%; "+
-			"fix the defects that the report lists, or force the activation", ErrChanges, r, 100*a.RepairedMax)
+			"fix the defects that the report lists, or force the activation",
+			ErrChanges, r, 100*a.MaxRepaired)
 	}
 	v := a.View()
 	i := on(v.Entries, d.ValidFrom)
 	if i < 0 {
 		return nil
 	}
-	before, err := a.Dataset(v.Entries[i].Version)
+	previous := v.Entries[i].Version
+	previousPath, previousErr := a.verifyFile(previous)
+	nextPath, nextErr := a.verifyFile(d.Version)
+	if err := errors.Join(previousErr, nextErr); err != nil {
+		return err
+	}
+	changes, err := a.Compare(a.ctx, previousPath, nextPath)
+	if errors.Is(err, ErrMemory) {
+		return fmt.Errorf("%w; give geo more memory, or force the activation to skip the comparison", err)
+	}
 	if err != nil {
 		return err
 	}
-	if share := a.Changed(before.Coverage, d.Coverage); share > a.ChangedMax {
+	if changes.Changed > a.MaxChanged {
 		return fmt.Errorf("%w: %.1f %% of the land would be reassigned compared with version %s; "+
 			"CHANGE_MAX allows %.1f %%; check the diff, and force the activation if it is correct",
-			ErrChanges, 100*share, before.Version, 100*a.ChangedMax)
+			ErrChanges, 100*changes.Changed, previous, 100*a.MaxChanged)
 	}
 	return nil
 }
 
-// Rollback undoes the last change of the timeline, which was that of this version: what held before holds again.
+// Rollback undoes the last change to the timeline. It returns ErrRollback unless that change
+// activated or withdrew the given version.
 func (a *Archive) Rollback(version string) error {
 	a.change.Lock()
 	defer a.change.Unlock()
@@ -78,7 +93,7 @@ func (a *Archive) Rollback(version string) error {
 	return a.restore(a.timelines[:last])
 }
 
-// restore replaces the timeline by one in which another version may hold today, if that can be read.
+// restore is like replace, but fails if the dataset that would be active today cannot be read.
 func (a *Archive) restore(timelines []timeline) error {
 	entries := inForce(timelines).Entries
 	if i := on(entries, a.View().Today); i >= 0 {
@@ -89,9 +104,9 @@ func (a *Archive) restore(timelines []timeline) error {
 	return a.replace(timelines)
 }
 
-// replace makes the last timeline the one in force: on the disk, and then for everybody at once.
+// replace makes the last of timelines the current one, first on disk and then for all readers.
 func (a *Archive) replace(timelines []timeline) error {
-	timelines = slices.Clone(timelines[max(0, len(timelines)-timelinesMax):])
+	timelines = slices.Clone(timelines[max(0, len(timelines)-maxTimelines):])
 	v := a.look(timelines)
 	if err := a.save(timelineName, timelines); err != nil {
 		return fmt.Errorf("archive: change the timeline: %w", err)

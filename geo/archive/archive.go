@@ -35,73 +35,78 @@ import (
 	"time"
 
 	"dongne/geo/dataset"
-	"dongne/geo/region"
 	"dongne/internal/disk"
 )
 
 var (
-	// ErrNone: no data set holds on that day.
+	// ErrNone means that no dataset is active on the requested date.
 	ErrNone = errors.New("no dataset is active on this date")
-	// ErrDay: that is no day.
+	// ErrDay means that a date is invalid.
 	ErrDay = errors.New("want a date such as 2026-01-31 or a time such as 2026-01-31T09:00:00Z")
-	// ErrAbsent: there is no such version, or no such run.
+	// ErrAbsent means that a version or a run does not exist.
 	ErrAbsent = errors.New("not found")
-	// ErrChanges: too much of the land would change hands, or did by repairs.
+	// ErrChanges means that a dataset reassigns too much land, or that its repairs affect too much.
 	ErrChanges = errors.New("too many changes")
-	// ErrRollback: only what was activated or withdrawn last can be rolled back, and only to something.
+	// ErrRollback means that a change was not the last one, or that there is no earlier timeline.
 	ErrRollback = errors.New("cannot be undone")
-	// ErrTimeline: on some day this version, or any version, has to hold.
+	// ErrTimeline means that the timeline does not allow a dataset to be withdrawn or deleted.
 	ErrTimeline = errors.New("conflict with the timeline")
-	// ErrUpload: an upload has ended too early, or is not what its sender says.
+	// ErrUpload means that an upload is truncated or does not match its digest.
 	ErrUpload = errors.New("the upload is incomplete or corrupt")
-	// ErrLarge: an upload has too many bytes.
+	// ErrLarge means that an upload exceeds UploadBytesMax.
 	ErrLarge = errors.New("the upload is too large")
-	// ErrBusy: too many runs wait.
+	// ErrBusy means that the queue of runs is full.
 	ErrBusy = errors.New("too many runs are queued; try again later")
-	// ErrFull: the disk has no room.
+	// ErrFull means that the disk has no space left.
 	ErrFull = errors.New("the disk is full")
+	// ErrMemory means that a build or a comparison needs more memory than is available.
+	ErrMemory = errors.New("out of memory")
 )
 
-// Config is what an archive needs.
+// Config configures an archive.
 type Config struct {
 	Dir string
-	// Build makes a data set of a file. It is called again for the same file when the process ended meanwhile.
-	Build func(ctx context.Context, file io.Reader, o Options, progress func(stage string, share float64)) (*dataset.Dataset, error)
-	// Changed returns which share of the land changes hands, from 0 to 1.
-	Changed     func(before, after *region.Coverage) float64
-	ChangedMax  float64 // beyond which Activate refuses a version
-	RepairedMax float64 // the same for the share of the land that repairs took or gave
+	// Build builds a dataset from an uploaded file. It is called again for the same file if the
+	// process exits before the run finishes.
+	Build func(ctx context.Context, file io.Reader, o Options,
+		progress func(stage string, share float64)) (*dataset.Dataset, error)
+	// Compare compares the dataset files at two paths.
+	Compare func(ctx context.Context, previous, next string) (Comparison, error)
+
+	MaxChanged  float64 // the share of the land that an unforced activation may reassign
+	MaxRepaired float64 // the share of the land that repairs may affect, unless activation is forced
 	Schedule    Schedule
-	Source      string           // the folder whose newest file is built by the schedule
-	Now         func() time.Time // time.Now; its location says when a day begins
-	Logger      *slog.Logger     // none
+	Source      string           // the directory whose newest file is built on schedule
+	Now         func() time.Time // time.Now by default; its location determines when a day starts
+	Logger      *slog.Logger     // discards everything by default
 }
 
-// Archive may be used by many goroutines.
+// An Archive stores datasets in a directory. Its methods may be called concurrently.
 type Archive struct {
 	Config
 	lock    io.Closer
-	end     context.CancelFunc
+	ctx     context.Context // canceled by Close
+	cancel  context.CancelFunc
 	working sync.WaitGroup
-	wake    chan struct{} // a run waits
+	wake    chan struct{} // signals that a run is queued
 
 	view   atomic.Pointer[View]
 	loaded shelf[*dataset.Dataset]
 
-	change    sync.Mutex // held while the timeline changes, and taken before mu
-	timelines []timeline // the last one is in force; guarded by change
+	change    sync.Mutex // held while the timeline changes; lock it before mu
+	timelines []timeline // the last one is current; guarded by change
 
-	saving sync.Mutex // held while runs are written, and taken before mu
+	saving sync.Mutex // held while runs are written; lock it before mu
 
-	mu      sync.Mutex
-	known   map[string]*known // of all versions; nil: it should be there, and cannot be read; guarded by mu
-	damaged map[string]string // file → what is wrong with it; guarded by mu
-	runs    []*Run            // the newest first; guarded by mu
-	last    int               // number of a run; guarded by mu
-	coming  int               // uploads under way; guarded by mu
+	mu      sync.Mutex        // guards the following fields
+	known   map[string]*known // by version; nil if the file should exist but cannot be read
+	damaged map[string]string // the error of each damaged file
+	runs    []*Run            // newest first
+	last    int               // the highest run number
+	coming  int               // the number of uploads in progress
 }
 
-// known is what is remembered of a version.
+// known holds the metadata of a version, which stays in memory.
 type known struct {
 	*dataset.Summary
 	bytes int
@@ -113,15 +118,24 @@ const (
 	suffix       = ".geo"
 	timelineName = "timeline.json"
 	runsName     = "runs.json"
-	loadedMax    = 2 // data sets, beside the present one
-	timelinesMax = 20
-	entriesMax   = 1000
+	maxTimelines = 20
+	maxEntries   = 1000
 )
 
-// Open opens the archive in a folder, which it makes if need be, and goes on with what was interrupted. What is damaged is left out: see Damaged.
+// MaxLoaded is the number of datasets that an archive holds in memory: the active one, and the
+// most recently used other ones.
+const MaxLoaded = 3
+
+// Open opens the archive in c.Dir, which it creates if necessary, and restarts interrupted runs.
+// It skips damaged files; see [Archive.Damaged].
 func Open(c Config) (*Archive, error) {
-	a := &Archive{Config: c, wake: make(chan struct{}, 1), loaded: shelf[*dataset.Dataset]{size: loadedMax},
-		known: map[string]*known{}, damaged: map[string]string{}}
+	a := &Archive{
+		Config:  c,
+		wake:    make(chan struct{}, 1),
+		loaded:  shelf[*dataset.Dataset]{size: MaxLoaded - 1},
+		known:   map[string]*known{},
+		damaged: map[string]string{},
+	}
 	if a.Now == nil {
 		a.Now = time.Now
 	}
@@ -131,20 +145,21 @@ func Open(c Config) (*Archive, error) {
 	if err := a.open(); err != nil {
 		return nil, fmt.Errorf("archive: open %s: %w", c.Dir, err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	a.end = cancel
-	a.working.Go(func() { a.work(ctx) })
-	a.working.Go(func() { a.watch(ctx) })
+	a.ctx, a.cancel = context.WithCancel(context.Background())
+	a.working.Go(func() { a.processRuns(a.ctx) })
+	a.working.Go(func() { a.watch(a.ctx) })
 	return a, nil
 }
 
+// open locks the directory and reads its files.
 func (a *Archive) open() (err error) {
 	for _, dir := range []string{versionsDir, uploadsDir} {
 		if err := disk.MkdirAll(filepath.Join(a.Dir, dir), 0o700); err != nil {
 			return err
 		}
 	}
-	if a.lock, err = disk.Lock(filepath.Join(a.Dir, "LOCK"), 0o600); err != nil {
+	a.lock, err = disk.Lock(filepath.Join(a.Dir, "LOCK"), 0o600)
+	if err != nil {
 		return err
 	}
 	defer func() {
@@ -152,18 +167,19 @@ func (a *Archive) open() (err error) {
 			a.lock.Close()
 		}
 	}()
-	if err := errors.Join(a.load(timelineName, &a.timelines), a.load(runsName, &a.runs), a.clean()); err != nil {
+	err = errors.Join(a.load(timelineName, &a.timelines), a.load(runsName, &a.runs), a.clean())
+	if err != nil {
 		return err
 	}
 	for _, e := range inForce(a.timelines).Entries {
-		a.known[e.Version] = nil // a missing one is damage
+		a.known[e.Version] = nil // so that a missing file is reported as damaged
 	}
 	err = a.inspectAll(nil)
 	a.view.Store(a.look(a.timelines))
 	return err
 }
 
-// clean removes what nobody waits for.
+// clean removes temporary files and the uploads of finished runs. It also sets a.last.
 func (a *Archive) clean() error {
 	waiting := map[string]bool{}
 	for _, r := range a.runs {
@@ -171,18 +187,21 @@ func (a *Archive) clean() error {
 		a.last = max(a.last, number)
 		waiting[r.ID] = r.State == Running
 	}
-	return errors.Join(sweep(a.Dir, isUnfinished), sweep(filepath.Join(a.Dir, versionsDir), isUnfinished),
-		sweep(filepath.Join(a.Dir, uploadsDir), func(name string) bool { return !waiting[name] }))
+	return errors.Join(
+		sweep(a.Dir, isUnfinished),
+		sweep(filepath.Join(a.Dir, versionsDir), isUnfinished),
+		sweep(filepath.Join(a.Dir, uploadsDir), func(name string) bool { return !waiting[name] }),
+	)
 }
 
-// Close ends what happens in the background. A run that has not ended begins anew after the next Open.
+// Close stops the background work. An unfinished run restarts after the next Open.
 func (a *Archive) Close() error {
-	a.end()
+	a.cancel()
 	a.working.Wait()
 	return a.lock.Close()
 }
 
-// Damaged returns which files are not what they were, and in what.
+// Damaged returns the error of each damaged file, by file name.
 func (a *Archive) Damaged() map[string]string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -55,8 +55,21 @@ func strips(_ context.Context, file io.Reader, o Options, progress func(string, 
 	return &dataset.Dataset{ValidFrom: o.ValidFrom, Coverage: c}, err
 }
 
-// changed compares the areas of regions of the same id.
-func changed(before, after *region.Coverage) float64 {
+// compareAreas compares the areas of the regions that have the same ID in two dataset files.
+func compareAreas(_ context.Context, previous, next string) (Comparison, error) {
+	var coverages []*region.Coverage
+	for _, path := range []string{previous, next} {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			return Comparison{}, err
+		}
+		d, err := dataset.Decode(data)
+		if err != nil {
+			return Comparison{}, err
+		}
+		coverages = append(coverages, d.Coverage)
+	}
+	before, after := coverages[0], coverages[1]
 	areas, all := map[string]float64{}, 0.0
 	for i, r := range before.Layers()[0].Regions {
 		areas[r.ID] = before.Facts(0, int32(i)).Area
@@ -66,12 +79,12 @@ func changed(before, after *region.Coverage) float64 {
 	for i, r := range after.Layers()[0].Regions {
 		moved += math.Max(0, after.Facts(0, int32(i)).Area-areas[r.ID])
 	}
-	return moved / all
+	return Comparison{Changed: moved / all}, nil
 }
 
 func open(t *testing.T, dir string, set ...func(*Config)) *Archive {
 	t.Helper()
-	c := Config{Dir: dir, Build: strips, Changed: changed, ChangedMax: 0.2, Now: func() time.Time { return time.Now().UTC() }}
+	c := Config{Dir: dir, Build: strips, Compare: compareAreas, MaxChanged: 0.2, Now: func() time.Time { return time.Now().UTC() }}
 	for _, s := range set {
 		s(&c)
 	}
@@ -242,12 +255,12 @@ func TestRuns(t *testing.T) {
 			t.Errorf("%+v, %+v", bug, bad)
 		}
 		a.mu.Lock()
-		for range runsMax {
+		for range maxRuns {
 			a.runs = slices.Insert(a.runs, 0, &Run{State: Failed})
 		}
 		a.mu.Unlock()
 		built(t, a, "?", Options{})
-		if _, err := a.Run(r.ID); !errors.Is(err, ErrAbsent) || len(a.Runs()) != runsMax || len(a.Versions()) != 0 {
+		if _, err := a.Run(r.ID); !errors.Is(err, ErrAbsent) || len(a.Runs()) != maxRuns || len(a.Versions()) != 0 {
 			t.Errorf("a run of long ago: %v; %d runs, versions %v", err, len(a.Runs()), a.Versions())
 		}
 		wantNoUploads(t, a)
@@ -273,7 +286,7 @@ func TestInterrupted(t *testing.T) {
 		if _, err := a.Add(strings.NewReader("a"), Options{}); !errors.Is(err, ErrBusy) {
 			t.Errorf("one more: %v", err)
 		}
-		for range attemptsMax + 1 {
+		for range maxAttempts + 1 {
 			synctest.Wait()
 			testcheck.NoError(t, a.Close())
 			a = open(t, dir, stuck)

@@ -7,63 +7,72 @@ import (
 	"time"
 )
 
-// State is how a run stands.
+// State is the state of a run.
 type State string
 
 // The states of a run.
 const (
-	Running State = "running" // or waits
+	Running State = "running" // or queued
 	Done    State = "done"
 	Failed  State = "failed"
-	Refused State = "refused" // there is a version, but it was not activated
+	Refused State = "refused" // the dataset was built, but not activated
 )
 
-// Options of a run.
+// Options are the options of a run.
 type Options struct {
-	Source    string `json:"source,omitempty"`     // the file's name, for people
-	Bytes     int64  `json:"bytes"`                // of the file; 0: not known to the sender
-	SHA256    string `json:"sha256"`               // of the file, 64 hexadecimal digits; empty: not known to the sender
-	ValidFrom string `json:"valid_from,omitempty"` // the first day; empty: that of a data set that is one already, or else today
-	ID        string `json:"id,omitempty"`         // the four are those of source.Options
-	Name      string `json:"name,omitempty"`
-	Layers    string `json:"layers,omitempty"`
-	CRS       string `json:"crs,omitempty"`
-	Charset   string `json:"charset,omitempty"` // the parameter of the upload's Content-Type
-	Activate  bool   `json:"activate"`
-	Force     bool   `json:"force,omitempty"`     // however much changes
-	Scheduled bool   `json:"scheduled,omitempty"` // nothing is built if the file is that of the last scheduled run
+	Source string `json:"source,omitempty"` // the file's name, for display
+	Bytes  int64  `json:"bytes"`            // the file's size; 0 if the client did not send it
+	SHA256 string `json:"sha256"`           // in hexadecimal; empty if the client did not send it
+
+	// ValidFrom is the start date. The default is today, or the date in an uploaded dataset.
+	ValidFrom string `json:"valid_from,omitempty"`
+
+	// These fields are passed on to source.Options.
+	ID      string `json:"id,omitempty"`
+	Name    string `json:"name,omitempty"`
+	Layers  string `json:"layers,omitempty"`
+	CRS     string `json:"crs,omitempty"`
+	Charset string `json:"charset,omitempty"` // from the upload's Content-Type
+
+	Activate  bool `json:"activate"`
+	Force     bool `json:"force,omitempty"`     // activate regardless of the amount of change
+	Scheduled bool `json:"scheduled,omitempty"` // skip the file if the last scheduled run built it
+
+	// Previous is the path of the dataset whose region IDs the build keeps, or empty. The archive
+	// sets it when it calls Config.Build.
+	Previous string `json:"-"`
 }
 
-// Run is the making of a data set, from an upload to its activation.
+// A Run builds a dataset from an upload, and optionally activates it.
 type Run struct {
 	ID        string         `json:"id"` // a number
 	State     State          `json:"state"`
-	Stage     string         `json:"stage"` // the present one, or in which it failed
-	Share     float64        `json:"share"` // of the stage, from 0 to 1
+	Stage     string         `json:"stage"` // the current stage, or the stage that failed
+	Share     float64        `json:"share"` // the progress, from 0 to 1
 	Stages    []Stage        `json:"stages"`
 	Version   string         `json:"version,omitempty"`
 	Error     string         `json:"error,omitempty"`
 	StartedAt time.Time      `json:"started_at"`
 	EndedAt   time.Time      `json:"ended_at,omitzero"`
-	Unchanged bool           `json:"unchanged,omitempty"` // the file is the one of the last scheduled run, and so is the version
-	Findings  map[string]int `json:"findings"`            // how many of each kind
+	Unchanged bool           `json:"unchanged,omitempty"` // the last scheduled run built this file
+	Findings  map[string]int `json:"findings"`            // the number of findings of each kind
 	Options   Options        `json:"options"`
-	Attempts  int            `json:"attempts"` // more than one: the process ended meanwhile
+	Attempts  int            `json:"attempts"` // more than 1 if the service crashed during the run
 }
 
-// Stage is a part of a run that has ended.
+// A Stage is a completed step of a run.
 type Stage struct {
 	Name string `json:"name"`
 	MS   int64  `json:"ms"`
 }
 
 const (
-	runsMax     = 100 // are remembered
-	waitingMax  = 8   // runs, and uploads under way
-	attemptsMax = 3
+	maxRuns     = 100 // older runs are deleted
+	waitingMax  = 8   // the limit for unfinished runs and uploads together
+	maxAttempts = 3
 )
 
-// Runs returns the last runs, the newest first.
+// Runs returns the most recent runs, newest first.
 func (a *Archive) Runs() []Run {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -74,7 +83,7 @@ func (a *Archive) Runs() []Run {
 	return all
 }
 
-// Run returns one, or ErrAbsent.
+// Run returns the run with an ID, or ErrAbsent.
 func (a *Archive) Run(id string) (Run, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

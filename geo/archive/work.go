@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// work carries out runs, one after the other.
-func (a *Archive) work(ctx context.Context) {
+// processRuns executes the queued runs one at a time, until ctx is done.
+func (a *Archive) processRuns(ctx context.Context) {
 	for ctx.Err() == nil {
-		if r := a.next(); r != nil {
-			a.carryOut(ctx, r)
+		if r := a.nextRun(); r != nil {
+			a.executeRun(ctx, r)
 			continue
 		}
 		select {
@@ -26,8 +26,8 @@ func (a *Archive) work(ctx context.Context) {
 	}
 }
 
-// next returns the run that has waited for the longest time; nil: none waits.
-func (a *Archive) next() *Run {
+// nextRun returns the oldest unfinished run, or nil.
+func (a *Archive) nextRun() *Run {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, r := range slices.Backward(a.runs) {
@@ -38,19 +38,21 @@ func (a *Archive) next() *Run {
 	return nil
 }
 
-// carryOut brings a run to its end, unless the archive is closed meanwhile. An attempt is counted before it begins, so that one that ends the
-// process is not made for ever.
-func (a *Archive) carryOut(ctx context.Context, r *Run) {
-	a.update(r, func(r *Run) { r.Attempts, r.Stage, r.Stages = r.Attempts+1, "", nil })
-	err := fmt.Errorf("the process crashed or was killed %d times during this run", attemptsMax)
-	if r.Attempts <= attemptsMax {
-		err = a.build(ctx, r)
+// executeRun finishes a run, unless the archive is closed first.
+//
+// It counts each attempt beforehand, as a last defense against a crash loop. A build can still take
+// the service down if there is a memory limit that the service cannot read.
+func (a *Archive) executeRun(ctx context.Context, r *Run) {
+	a.updateRun(r, func(r *Run) { r.Attempts, r.Stage, r.Stages = r.Attempts+1, "", nil })
+	err := fmt.Errorf("the process crashed or was killed %d times during this run", maxAttempts)
+	if r.Attempts <= maxAttempts {
+		err = a.buildRun(ctx, r)
 	}
 	if err != nil && ctx.Err() != nil {
-		a.update(r, func(r *Run) { r.Attempts-- })
+		a.updateRun(r, func(r *Run) { r.Attempts-- })
 		return
 	}
-	saved := a.update(r, func(r *Run) {
+	saved := a.updateRun(r, func(r *Run) {
 		r.State, r.EndedAt = Done, a.Now()
 		if err != nil {
 			r.State, r.Error = Failed, err.Error()
@@ -60,19 +62,21 @@ func (a *Archive) carryOut(ctx context.Context, r *Run) {
 		}
 	})
 	if saved {
-		os.Remove(a.uploaded(r.ID)) // or at the next start
+		os.Remove(a.uploaded(r.ID)) // if this fails, the next start removes it
 	}
 	level := slog.LevelInfo
 	if r.State != Done {
-		level = slog.LevelWarn // nobody may be looking: it may be the one of the night
+		level = slog.LevelWarn // no client polls a scheduled run
 	}
-	a.Logger.Log(ctx, level, "run finished", "run", r.ID, "state", r.State, "version", r.Version, "error", r.Error)
-	a.forget()
+	a.Logger.Log(ctx, level, "run finished",
+		"run", r.ID, "state", r.State, "version", r.Version, "error", r.Error)
+	a.pruneRuns()
 }
 
-// update changes a run, and says whether that is on the disk. Others see it only then: whoever saw a run end may have activated another version, and
-// after a crash the run must not begin anew and undo that.
-func (a *Archive) update(r *Run, change func(*Run)) bool {
+// updateRun changes a run, and reports whether the change was saved. Readers see the change only
+// after the write. Otherwise a client could see a finished run and activate another version, and
+// after a crash the run would restart and undo that.
+func (a *Archive) updateRun(r *Run, change func(*Run)) bool {
 	a.saving.Lock()
 	defer a.saving.Unlock()
 	changed := r.clone()
@@ -93,13 +97,15 @@ func (a *Archive) update(r *Run, change func(*Run)) bool {
 	return err == nil
 }
 
+// saveRuns writes all runs to disk.
 func (a *Archive) saveRuns() error {
 	a.saving.Lock()
 	defer a.saving.Unlock()
 	return a.save(runsName, a.Runs())
 }
 
-func (a *Archive) build(ctx context.Context, r *Run) (err error) {
+// buildRun builds and stores the dataset of a run, and activates it if that was requested.
+func (a *Archive) buildRun(ctx context.Context, r *Run) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			a.Logger.Error("panic in a run", "run", r.ID, "panic", p, "stack", string(debug.Stack()))
@@ -111,12 +117,17 @@ func (a *Archive) build(ctx context.Context, r *Run) (err error) {
 		return err
 	}
 	defer f.Close()
-	progress := a.progress(r)
-	d, err := a.Build(ctx, f, r.Options, progress)
+	progress := a.trackProgress(r)
+	options, today := r.Options, r.StartedAt.Format(time.DateOnly)
+	options.Previous, err = a.previousFile(cmp.Or(options.ValidFrom, today))
 	if err != nil {
 		return err
 	}
-	d.ValidFrom = cmp.Or(r.Options.ValidFrom, d.ValidFrom, r.StartedAt.Format(time.DateOnly))
+	d, err := a.Build(ctx, f, options, progress)
+	if err != nil {
+		return err
+	}
+	d.ValidFrom = cmp.Or(r.Options.ValidFrom, d.ValidFrom, today)
 	progress("store", 0)
 	version, err := a.store(d)
 	if err != nil {
@@ -135,8 +146,8 @@ func (a *Archive) build(ctx context.Context, r *Run) (err error) {
 	return nil
 }
 
-// progress returns what notes how far a run is, and how long its stages took.
-func (a *Archive) progress(r *Run) func(stage string, share float64) {
+// trackProgress returns a function that records the progress of a run and the duration of its stages.
+func (a *Archive) trackProgress(r *Run) func(stage string, share float64) {
 	var since time.Time
 	return func(stage string, share float64) {
 		now := a.Now()
@@ -152,8 +163,9 @@ func (a *Archive) progress(r *Run) func(stage string, share float64) {
 	}
 }
 
-// forget drops the oldest runs, and what they made, unless it is, or just was, in the timeline.
-func (a *Archive) forget() {
+// pruneRuns deletes the oldest runs. It also deletes their datasets, unless they are in the current
+// timeline or in an earlier one that a rollback could restore.
+func (a *Archive) pruneRuns() {
 	a.change.Lock()
 	defer a.change.Unlock()
 	needed := map[string]bool{}
@@ -164,14 +176,14 @@ func (a *Archive) forget() {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	gone := a.runs[min(runsMax, len(a.runs)):]
+	gone := a.runs[min(maxRuns, len(a.runs)):]
 	a.runs = slices.Clone(a.runs[:len(a.runs)-len(gone)])
 	for _, r := range a.runs {
 		needed[r.Version] = true
 	}
 	for _, r := range gone {
 		if !needed[r.Version] {
-			a.drop(r.Version) // or, if the disk fails, somebody does
+			a.drop(r.Version) // if this fails, the dataset stays listed and can be deleted by hand
 		}
 	}
 }

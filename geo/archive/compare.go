@@ -1,0 +1,64 @@
+package archive
+
+import (
+	"context"
+	"errors"
+)
+
+// A Comparison describes the changes from one dataset to another.
+type Comparison struct {
+	Changed float64 // the share of the land that is reassigned, from 0 to 1
+	Diff    []byte  // all changes, as JSON
+}
+
+// Diff compares two versions without loading them into this process. It returns ErrAbsent,
+// dataset.ErrDamaged or ErrMemory if it cannot.
+func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error) {
+	a.change.Lock()
+	fromPath, fromErr := a.verifyFile(from)
+	toPath, toErr := a.verifyFile(to)
+	a.change.Unlock()
+	if err := errors.Join(fromErr, toErr); err != nil {
+		return Comparison{}, err
+	}
+	return a.Compare(ctx, fromPath, toPath)
+}
+
+// StartDate returns the first day of a version. It returns ErrAbsent or dataset.ErrDamaged if the
+// version cannot be read.
+func (a *Archive) StartDate(version string) (string, error) {
+	a.mu.Lock()
+	k := a.known[version]
+	a.mu.Unlock()
+	if k != nil {
+		return k.ValidFrom, nil
+	}
+	d, err := a.Dataset(version)
+	if err != nil {
+		return "", err
+	}
+	return d.ValidFrom, nil
+}
+
+// previousFile returns the path of the dataset that is active on a day, or else of the first
+// dataset in the timeline. It returns "" if the timeline is empty.
+func (a *Archive) previousFile(day string) (string, error) {
+	a.change.Lock()
+	defer a.change.Unlock()
+	entries := a.View().Entries
+	if len(entries) == 0 {
+		return "", nil
+	}
+	return a.verifyFile(entries[max(0, on(entries, day))].Version)
+}
+
+// verifyFile checks the file of a version and returns its path. If the active dataset's file is
+// damaged, it is first rewritten from memory. The caller holds a.change.
+func (a *Archive) verifyFile(version string) (string, error) {
+	err := a.inspect(version)
+	active := a.View().present
+	if err != nil && active != nil && active.Version == version {
+		_, err = a.keep(active.Dataset)
+	}
+	return a.path(version), err
+}

@@ -1,0 +1,125 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"time"
+
+	"dongne/geo/archive"
+	"dongne/geo/dataset"
+	"dongne/internal/memory"
+	"dongne/internal/wait"
+)
+
+const (
+	minReserveBytes = 24 << 20
+	minBudgetBytes  = 16 << 20 // a child needs this much to start
+
+	// pollInterval is how often the service checks the available memory during a job. A child must
+	// not be able to use up the reserve in this time.
+	pollInterval = 10 * time.Millisecond
+)
+
+// limits divides the memory that is available when a job starts.
+type limits struct {
+	reserveBytes  int64 // stays free; the child is killed if less is left
+	budgetBytes   int64 // for the child
+	capacityBytes int64 // for the service's datasets, once the child has exited
+}
+
+// measureLimits returns this process's unused memory to the system, and then computes the limits.
+func measureLimits() limits {
+	LimitHeap()
+	debug.FreeOSMemory()
+	root := os.DirFS("/")
+	return divideMemory(memory.Available(root), memory.Used(), heapLimit())
+}
+
+// divideMemory computes the limits from the bytes that are available to all processes, the bytes
+// that the service uses, and the bytes that any one process may use.
+func divideMemory(available, used, perProcess int64) limits {
+	if available == memory.Unlimited {
+		return limits{budgetBytes: perProcess, capacityBytes: perProcess}
+	}
+	reserve := max(minReserveBytes, min(available/10, 1<<30))
+	return limits{
+		reserveBytes: reserve,
+		// The service's heap doubles between two garbage collections.
+		budgetBytes: max(0, min(available-reserve-used, perProcess)),
+		// A quarter is left for requests and cached tiles.
+		capacityBytes: min(available+used, perProcess) / 4 * 3,
+	}
+}
+
+// heapLimit returns the number of bytes that RLIMIT_DATA leaves for the Go runtime.
+func heapLimit() int64 {
+	root := os.DirFS("/")
+	limit := memory.DataLimit(root)
+	if limit == memory.Unlimited {
+		return limit
+	}
+	return max(0, limit-memory.DataOverhead(root))
+}
+
+// LimitHeap makes the garbage collector respect this process's RLIMIT_DATA, if it has one. That
+// limit also counts the gaps in the heap, so the collector aims for three quarters of it.
+func LimitHeap() {
+	if limit := heapLimit(); limit != memory.Unlimited {
+		current := debug.SetMemoryLimit(-1) // a negative value only reads the limit
+		debug.SetMemoryLimit(min(current, limit/4*3))
+	}
+}
+
+// awaitLowMemory returns true when less than reserveBytes are available, or false when ctx is done.
+// The child's own limit is not enough: other processes may grow, and Linux lets a Go program exceed
+// RLIMIT_DATA by one allocation, because the runtime has reserved the addresses beforehand.
+func awaitLowMemory(ctx context.Context, reserveBytes int64) bool {
+	root := os.DirFS("/")
+	for ctx.Err() == nil {
+		if memory.Available(root) < reserveBytes {
+			return true
+		}
+		wait.Sleep(ctx, pollInterval)
+	}
+	return false
+}
+
+// budgetError returns the error for a job that needs more than its budget.
+func budgetError(budgetBytes int64) error {
+	if budgetBytes == memory.Unlimited {
+		return archive.ErrMemory
+	}
+	return fmt.Errorf("%w: it needs more than the %d MiB that are available",
+		archive.ErrMemory, budgetBytes>>20)
+}
+
+// checkCapacity loads a dataset file as the service does, and fails if the service would need more
+// than capacityBytes to serve datasets of that size. It measures the heap of the entire process.
+//
+// The service holds up to [archive.MaxLoaded] datasets while it loads the result of a build. Loading
+// also needs the file, a copy of its sections, and the decoded points, which are twice as large.
+func checkCapacity(file []byte, capacityBytes int64) error {
+	var before, after runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&before)
+	d, err := dataset.Decode(file)
+	if err != nil {
+		return err
+	}
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	runtime.KeepAlive(d)
+	runtime.KeepAlive(file)
+
+	loadedBytes := int64(after.HeapAlloc) - int64(before.HeapAlloc)
+	neededBytes := (archive.MaxLoaded+1)*loadedBytes + 4*int64(len(file))
+	if neededBytes > capacityBytes {
+		return fmt.Errorf("build: %w: serving this dataset needs %d MiB, but %d MiB are available; "+
+			"give geo more memory, or use fewer regions, simpler borders or fewer properties",
+			archive.ErrMemory, neededBytes>>20, capacityBytes>>20)
+	}
+	return nil
+}

@@ -1,0 +1,46 @@
+package worker
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"dongne/geo/archive"
+	"dongne/geo/dataset"
+	"dongne/internal/memory"
+	"dongne/internal/testcheck"
+)
+
+func TestDivideMemory(t *testing.T) {
+	const mib, none = 1 << 20, memory.Unlimited
+	tests := []struct {
+		name                        string
+		available, used, perProcess int64
+		want                        limits
+	}{
+		{"unknown", none, 20 * mib, none, limits{0, none, none}},
+		{"container", 500 * mib, 20 * mib, none, limits{50 * mib, 430 * mib, 390 * mib}},
+		{"full container", 30 * mib, 90 * mib, none, limits{24 * mib, 0, 90 * mib}},
+		{"RLIMIT_DATA", 20000 * mib, 20 * mib, 400 * mib, limits{1024 * mib, 400 * mib, 300 * mib}},
+	}
+	for _, test := range tests {
+		if got := divideMemory(test.available, test.used, test.perProcess); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
+		}
+	}
+}
+
+func TestCheckCapacity(t *testing.T) {
+	region := `{"type":"Feature","properties":{"id":"a","name":"A"},` +
+		`"geometry":{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,1]]]}}`
+	d, err := Pool{InProcess: true}.Build(t.Context(), strings.NewReader(region), archive.Options{},
+		func(string, float64) {})
+	testcheck.NoError(t, err)
+	testcheck.NoError(t, checkCapacity(dataset.Encode(d), 24<<20))
+
+	d.Pictures = []dataset.Picture{{Name: "large", SVG: strings.Repeat(" ", 4<<20)}}
+	err = checkCapacity(dataset.Encode(d), 24<<20)
+	if !errors.Is(err, archive.ErrMemory) || !strings.Contains(err.Error(), "24 MiB are available") {
+		t.Errorf("got %v, want ErrMemory with the capacity", err)
+	}
+}
