@@ -31,7 +31,7 @@ func runJob(ctx context.Context, r request, file io.Reader, progress build.Progr
 	return message{result: dataset.Encode(d)}, nil
 }
 
-// buildDataset builds the dataset of an upload.
+// buildDataset builds the dataset of an upload, and keeps the region IDs of the previous one.
 func buildDataset(ctx context.Context, r request, file io.Reader,
 	progress build.Progress) (*dataset.Dataset, error) {
 	options := source.Options{
@@ -46,7 +46,18 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 		return nil, fmt.Errorf("build: the gzip file contains a ZIP archive of more than %d MiB; "+
 			"upload the ZIP archive itself", archive.UploadBytesMax>>20)
 	}
-	return d, err
+	if err != nil {
+		return nil, err
+	}
+	wasBuiltElsewhere := d.Version != "" // an uploaded dataset keeps its own IDs
+	if r.Previous == "" || wasBuiltElsewhere {
+		return d, nil
+	}
+	previous, err := readDataset(r.Previous) // after the build, whose peak memory is the highest
+	if err != nil {
+		return nil, err
+	}
+	return build.KeepIDs(d, previous, options)
 }
 
 // compareFiles compares two dataset files. The result is the body of a diff response.
