@@ -23,6 +23,7 @@ import (
 	"sync"
 
 	"dongne/internal/backup"
+	"dongne/internal/currency"
 	"dongne/internal/peer"
 	"dongne/internal/serve"
 	"dongne/internal/sharedlog/store"
@@ -64,6 +65,9 @@ var vars = slices.Concat(serve.Common("search", 8084), store.Vars, []serve.Var{
 			"with fewer nodes, every node holds every shard"},
 	{Name: "PATIENCE", Default: "1",
 		Help: "multiplier for search and write timeouts; raise it on a slow machine"},
+	{Name: "CURRENCY",
+		Help: "ISO 4217 code of the currency of all prices, such as EUR; " +
+			"if unset, prices are whole numbers and the page shows them as won"},
 	{Name: "GEO_URL",
 		Help: "base URL of the geo service, which provides the regions and finds a listing's " +
 			"region from its coordinates; if unset, every listing must specify its region"},
@@ -97,6 +101,11 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return err
 	}
 
+	code, _ := parseCurrency(getenv("CURRENCY")) // readSettings has validated it
+	if err := recordCurrency(config.Dir, code, config.Logger); err != nil {
+		return err
+	}
+
 	// serveEngine serves the API. With GEO_URL, it also keeps the regions in sync with geo.
 	serveEngine := func(e engine) error {
 		if geoClient != nil {
@@ -106,7 +115,7 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 			defer cancel()
 			follower.Go(func() { geoClient.Follow(followCtx, e, config.Logger) })
 		}
-		return serve.Run(ctx, getenv, stdout, service(e, geoClient))
+		return serve.Run(ctx, getenv, stdout, service(e, geoClient, code))
 	}
 
 	if address := clusterAddress(getenv); address != "" {
@@ -151,6 +160,7 @@ func readSettings(getenv func(string) string, stdout io.Writer) (node.Config, *g
 	peers, err := peer.Parse(env.String("PEERS"), config.Name)
 	env.Check("PEERS", err)
 	config.Peers = peers
+	serve.Parse(env, "CURRENCY", parseCurrency)
 
 	var geoClient *geo.Service
 	if geoURL := env.URL("GEO_URL"); geoURL != nil {
@@ -179,7 +189,7 @@ type engine interface {
 }
 
 // service describes search to the server framework. geoClient may be nil.
-func service(e engine, geoClient *geo.Service) serve.Service {
+func service(e engine, geoClient *geo.Service, code currency.Code) serve.Service {
 	var lookUpRegions node.Places
 	if geoClient != nil {
 		lookUpRegions = geoClient.Regions
@@ -187,7 +197,7 @@ func service(e engine, geoClient *geo.Service) serve.Service {
 	s := serve.Service{
 		Name:          "search",
 		OpenAPI:       openapi,
-		Routes:        api.Routes(e, lookUpRegions, ""),
+		Routes:        api.Routes(e, lookUpRegions, code),
 		ErrorMappings: api.ErrorMappings,
 		Ready:         e.Ready,
 		WriteFailure:  e.WriteFailure,

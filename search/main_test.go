@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
-func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(&node.Node{}, nil).Routes) }
+func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(&node.Node{}, nil, "").Routes) }
 
 // start runs search in this process until the test ends.
 func start(t *testing.T, dir string, borders *geo.Service) (*node.Node, servetest.Client) {
@@ -29,7 +29,7 @@ func start(t *testing.T, dir string, borders *geo.Service) (*node.Node, servetes
 	n, err := node.Open(t.Context(), config)
 	testcheck.NoError(t, err)
 	t.Cleanup(func() { testcheck.NoError(t, n.Close()) })
-	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, borders))
+	handler, err := serve.New(t.Context(), getenv, io.Discard, service(n, borders, ""))
 	testcheck.NoError(t, err)
 	return n, servetest.Serve(t, servetest.Record(t, "search", handler))
 }

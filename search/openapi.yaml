@@ -28,7 +28,8 @@ info:
     matches.
 
     **Ranking.** When you sort by relevance, a listing scores slightly higher in its first four weeks, and lower if it
-    has a placeholder price such as 1, 1234 or 99999999. Listings with the same title and the same `fields.seller`
+    has a placeholder price such as 1, 1234 or 99999999 and `CURRENCY` is unset or KRW.
+    Listings with the same title and the same `fields.seller`
     appear once, and `more_by_seller` counts the duplicates. With `match=words`, only the text affects the ranking,
     and duplicates are shown.
 
@@ -85,7 +86,7 @@ paths:
         Invalid lines are reported in the response, and all valid lines are still written.
 
         **Limits.** The body can have up to 8 MiB and 10,000 lines. A line, or a CSV row after conversion to JSON, can
-        have up to 64 KiB. Column names are limited to 100 bytes each and 16 KiB in total. All rows together are
+        have up to 128 KiB. Column names are limited to 100 bytes each and 16 KiB in total. All rows together are
         limited to 16 MiB as JSON, which repeats the column names in each row.
 
         **Encodings.** UTF-8, UTF-16 and Korean text in CP949 are detected. Declare a single-byte encoding in
@@ -95,21 +96,59 @@ paths:
 
         **CSV.** Values can be separated by commas, semicolons, tabs or vertical bars, and title rows above the header
         are skipped. Columns are recognized by names such as `title`, `price`, 상품명 and 가격. Use `columns` to map other
-        names. Any remaining columns are stored in the listing's `fields`, and the response lists them. Dates and
-        times are read in the service's time zone (`TZ`). Without an ID column, the ID is derived from the row's
-        values, so identical rows become one listing.
+        names. Any remaining columns are stored in the listing's `fields`, and the response lists them. Without an ID
+        column, the ID is derived from the row's values, so identical rows become one listing. In Shopify's export,
+        each variant becomes a listing.
+
+        **Values.** A CSV cell is read like a JSON string. A price that is a JSON number is in minor units of the
+        service's `CURRENCY`, as in the rest of the API. A price that is text is in major units, such as `12.99`,
+        `12,99 €` or `5천원`. It is rejected if it is ambiguous or in another currency, or if it has cents and
+        `CURRENCY` is unset. Common date formats and Unix times are accepted. A date without an offset is read in the
+        service's time zone (`TZ`). A number can stand for text, as in `"id":7`, and `null` is a missing value.
       parameters:
         - $ref: "#/components/parameters/IdempotencyKey"
         - name: columns
           in: query
           description: |
             Maps listing attributes to CSV columns whose names are not recognized, as comma-separated
-            `attribute=column` pairs. `ignore=비고` skips the column 비고.
+            `attribute=column` pairs. `ignore=비고` skips the column 비고, and `body_html=설명` uses the text of an HTML
+            column as the body.
           schema:
             type: string
           examples:
             two:
               value: title=상품명,price=가격
+        - name: region
+          in: query
+          description: The region of every listing that does not specify one.
+          schema:
+            type: string
+        - name: dates
+          in: query
+          description: The order of day, month and year in dates such as `01/02/2026`, which are otherwise rejected.
+          schema:
+            type: string
+            enum: [dmy, mdy, ymd, ""]
+        - name: decimal
+          in: query
+          description: The decimal mark in prices such as `1.299`, which are otherwise rejected.
+          schema:
+            type: string
+            enum: [point, comma, ""]
+        - name: prices
+          in: query
+          description: The unit of all prices. By default, text is in major units and a JSON number is in minor units.
+          schema:
+            type: string
+            enum: [major, minor, ""]
+        - name: invalid
+          in: query
+          description: |
+            With `keep`, a price or date that cannot be read is stored in `fields.price` or `fields.created_at`. A
+            title that is too long is shortened, and stored in `fields.title`. By default, the listing is rejected.
+          schema:
+            type: string
+            enum: [reject, keep, ""]
       requestBody:
         required: true
         content:
@@ -159,6 +198,9 @@ paths:
                           type: string
                   rejected_total:
                     type: integer
+                  skipped:
+                    description: The number of rows in a Shopify export that were skipped because they only add an image.
+                    type: integer
                   position:
                     $ref: "#/components/schemas/Position"
                   causes:
@@ -190,7 +232,7 @@ paths:
                     items:
                       type: string
                   time_zone:
-                    description: The time zone in which the CSV dates and times were read.
+                    description: The time zone in which dates without an offset were read.
                     type: string
               example:
                 accepted: 2
@@ -916,6 +958,18 @@ components:
               time_zone:
                 type: string
                 description: The time zone in which the dates of a `created_at` filter were interpreted.
+              currency:
+                type: object
+                description: The currency of all prices. Absent if the service runs without `CURRENCY`.
+                additionalProperties: false
+                required: [code, decimals]
+                properties:
+                  code:
+                    type: string
+                    description: The ISO 4217 code, such as EUR.
+                  decimals:
+                    type: integer
+                    description: The number of decimal places. With 2, the price 1299 means 12.99.
               coverage:
                 $ref: "#/components/schemas/Coverage"
           example:
@@ -1130,7 +1184,7 @@ components:
           type: [integer, "null"]
           minimum: 0
           maximum: 9007199254740991
-          description: The price as an integer, in the marketplace's currency.
+          description: The price in minor units of the service's `CURRENCY`, such as 1299 for 12.99 EUR.
         region:
           type: string
           maxLength: 100
@@ -1160,14 +1214,15 @@ components:
         fields:
           type: [object, "null"]
           description: |
-            Up to 32 custom attributes, which filters and facets refer to as `fields.<name>`. Names and values can
-            have up to 100 bytes. `seller` identifies the seller: when results are sorted by relevance, listings with
-            the same seller and title appear once.
-          maxProperties: 32
+            Up to 256 custom attributes, which filters and facets refer to as `fields.<name>`. A name can have up to
+            100 bytes, and all names and values together up to 32 KiB. A value of more than 100 bytes is stored but not
+            indexed. Facets count it as `(longer than 100 bytes)`, and a filter for it is rejected. `seller` identifies
+            the seller, and can have up to 100 bytes. When results are sorted by relevance, listings with the same
+            seller and title appear once.
+          maxProperties: 256
           additionalProperties:
             type: string
             minLength: 1
-            maxLength: 100
     Document:
       type: object
       additionalProperties: false

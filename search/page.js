@@ -1,12 +1,12 @@
 'use strict';
 
 const pageSize = 20; // listings fetched at once
-const pause = 120; // ms without a key until what is typed is looked for
+const pause = 120; // ms after the last keystroke until the search starts
 const minute = 60_000,
   hour = 60 * minute,
   day = 24 * hour;
 
-// What the page says in English and Korean. Numbers and dates are as the browser's language has them.
+// The page's text in English and Korean. Numbers and dates follow the browser's locale.
 const words = {
   listingsPart: ['Listings', '물건'],
   shards: ['Shards', '샤드'],
@@ -100,13 +100,12 @@ const t = translator(words);
 fillMarkup(t);
 
 const count = new Intl.NumberFormat(locale);
-const won = new Intl.NumberFormat(locale, { style: 'currency', currency: 'KRW' });
 const percent = new Intl.NumberFormat(locale, { style: 'percent', maximumFractionDigits: 1 });
 const listings = (n) => t(n === 1 ? 'listing' : 'listings', count.format(n));
 
 // ---- The API -------------------------------------------------------------------------------------------------------
 
-// call makes a request; a problem becomes an error that says it.
+// call sends a request, and throws an error with the detail of a problem response.
 async function call(method, path, json, signal) {
   const response = await sendRequest(method, path, { json, signal });
   return requireOK(response, t('needToken'));
@@ -115,7 +114,7 @@ async function call(method, path, json, signal) {
 const get = async (path, signal) => (await call('GET', path, undefined, signal)).json();
 const post = async (path, body) => (await call('POST', path, body)).json();
 
-// attempt shows what goes wrong.
+// attempt runs work, and displays its error.
 async function attempt(work) {
   $('error').textContent = '';
   try {
@@ -125,21 +124,66 @@ async function attempt(work) {
   }
 }
 
-// ---- What is asked -------------------------------------------------------------------------------------------------
+// ---- Search state --------------------------------------------------------------------------------------------------
 
-const between = (low, high) => `${won.format(low)} – ${count.format(high)}`;
-const prices = [
-  ['0', t('free')],
-  ['1..10000', t('upTo', won.format(10_000))],
-  ['10000..50000', between(10_000, 50_000)],
-  ['50000..100000', between(50_000, 100_000)],
-  ['100000..300000', between(100_000, 300_000)],
-  ['300000..', t('over', won.format(300_000))],
-];
-let asked = {}; // as the address has it: q, place (a region's id), km, category (a list), price, sort
+let currency; // {code, decimals}, from the first search response
+
+// setCurrency takes the currency from a search response. Without CURRENCY, prices are shown as won.
+function setCurrency(response) {
+  currency = response.currency ?? { code: 'KRW', decimals: 0 };
+}
+
+// formatMoney formats an amount in major units.
+function formatMoney(amount, decimals) {
+  return new Intl.NumberFormat(locale, {
+    style: 'currency',
+    currency: currency.code,
+    minimumFractionDigits: decimals,
+    maximumFractionDigits: decimals,
+  }).format(amount);
+}
+
+// formatPrice formats a price in minor units. A string is formatted without rounding errors.
+const formatPrice = (price) => formatMoney(`${price}e-${currency.decimals}`, currency.decimals);
+
+// toMinorUnits converts a price range from the URL, such as 9.99..50, to the units of the API. It
+// leaves an invalid range for the server to reject.
+const toMinorUnits = (range) =>
+  range.replace(/(\d+)(?:\.(\d+))?/g, (number, whole, fraction = '') =>
+    fraction.length > currency.decimals ? number : whole + fraction.padEnd(currency.decimals, '0'),
+  );
+
+// The upper bound of the lowest price range, for currencies in which it is not 10.
+const priceSteps = {
+  100: 'CZK DKK EGP HKD INR MXN NOK PHP RUB SEK THB TRY TWD UAH ZAR',
+  1_000: 'HUF ISK JPY KES LKR PKR RSD',
+  10_000: 'ARS CLP COP KRW KZT NGN',
+  100_000: 'IDR PYG UZS VND',
+};
+
+// priceRanges returns the choices of the price filter, as pairs of a range in major units and a label.
+function priceRanges() {
+  const step = Number(
+    Object.keys(priceSteps).find((key) => priceSteps[key].includes(currency.code)) ?? 10,
+  );
+  const between = (low, high) => [
+    `${low}..${high}`,
+    `${formatMoney(low, 0)} – ${count.format(high)}`,
+  ];
+  return [
+    ['0', t('free')],
+    [`${1 / 10 ** currency.decimals}..${step}`, t('upTo', formatMoney(step, 0))],
+    between(step, 5 * step),
+    between(5 * step, 10 * step),
+    between(10 * step, 30 * step),
+    [`${30 * step}..`, t('over', formatMoney(30 * step, 0))],
+  ];
+}
+
+let asked = {}; // as in the URL: q, place (a region's id), km, category (a list), price, sort
 let regions = new Map(); // id → region
-let running = new AbortController(); // of the present search
-let next = ''; // the cursor of more
+let running = new AbortController(); // of the current search
+let next = ''; // the cursor of the next page
 
 function readAddress() {
   const address = new URLSearchParams(location.search);
@@ -152,7 +196,7 @@ function readAddress() {
   $('query').value = asked.q;
 }
 
-// ask changes what is asked, and the address with it. What is typed makes no steps to go back by.
+// ask changes the search and the URL. Typing does not add entries to the browser's history.
 function ask(change, typing = false) {
   clearTimeout(typed);
   Object.assign(asked, { q: $('query').value.trim() }, change);
@@ -172,7 +216,7 @@ function ask(change, typing = false) {
 
 const quote = (text) => '"' + text.replace(/[\\"]/g, '\\$&') + '"';
 
-// parameters are those of a search for what is asked, but for some of it.
+// parameters returns the query parameters of the current search, except for those in without.
 function parameters(without = []) {
   const { q, place, km, category, price, sort } = {
     ...asked,
@@ -187,7 +231,7 @@ function parameters(without = []) {
   else if (place) all.set('region', place);
   const filter = [
     category.length > 0 && 'category:' + category.map(quote).join(),
-    price && 'price:' + price,
+    price && 'price:' + toMinorUnits(price),
   ]
     .filter(Boolean)
     .join(' ');
@@ -205,6 +249,7 @@ async function search() {
   showQuestion();
   $('parts').ariaBusy = 'true';
   try {
+    if (asked.price && !currency) setCurrency(await get('search?limit=1', signal));
     const question = parameters();
     question.set('limit', pageSize);
     question.set('highlight', true);
@@ -214,6 +259,7 @@ async function search() {
       get('search?' + question, signal),
       asked.category.length ? get('search?' + others, signal) : null,
     ]);
+    setCurrency(found);
     $('error').textContent = '';
     $('query').ariaInvalid = 'false';
     $('results').replaceChildren();
@@ -228,7 +274,7 @@ async function search() {
   if (!signal.aborted) $('parts').ariaBusy = 'false';
 }
 
-// showQuestion brings the form in line with what is asked, but for the field of the words: a syllable may be in the making there.
+// showQuestion updates the form, except for the query field, where a syllable may be unfinished.
 function showQuestion() {
   const region = regions.get(asked.place);
   const place = region ? nameOf(region) : asked.place;
@@ -279,13 +325,13 @@ function showFilters(categories) {
       ),
   );
   $('prices').replaceChildren(
-    ...prices.map(([range, text]) =>
+    ...priceRanges().map(([range, text]) =>
       choice(text, asked.price === range, () => ask({ price: asked.price === range ? '' : range })),
     ),
   );
 }
 
-// showPage appends what was found.
+// showPage appends a page of results.
 function showPage(found) {
   next = found.next ?? '';
   $('results').append(...found.items.map(rowOf));
@@ -319,7 +365,7 @@ async function loadMore(event) {
   }
 }
 
-// showNothing helps when nothing was found.
+// showNothing offers ways to broaden a search that has no results.
 function showNothing({ items, coverage }) {
   const filtered = asked.category.length > 0 || asked.price;
   const nothing = items.length === 0 && coverage.complete;
@@ -337,10 +383,10 @@ function showNothing({ items, coverage }) {
 
 const nameOf = ({ id, name, parent }) => [name || id, parent].filter(Boolean).join(', ');
 
-// marked shows a text in pieces, of which every second was looked for.
+// marked highlights every second fragment.
 const marked = (pieces) => pieces.map((piece, i) => (i % 2 ? make('mark', {}, piece) : piece));
 
-// ago says how long ago something was.
+// ago formats a time relative to now.
 function ago(time) {
   const past = Date.now() - Date.parse(time);
   const [unit, size] = [
@@ -379,7 +425,7 @@ function rowOf({ document: d, highlights = {}, km, lacks, more_by_seller: more }
       make(
         'span',
         { className: 'price' },
-        d.price === undefined ? '' : d.price === 0 ? t('free') : won.format(d.price),
+        d.price === undefined ? '' : d.price === 0 ? t('free') : formatPrice(d.price),
       ),
       make('p', { className: 'about', title: region ? nameOf(region) : '' }, about),
       d.body && make('p', { className: 'excerpt' }, ...excerpt),
@@ -414,8 +460,8 @@ function wholeOf(d) {
 
 // ---- Typing --------------------------------------------------------------------------------------------------------
 
-// A syllable in the making is in the field already, and is looked for as it is. While it is being made nothing writes to the field, and
-// the keys belong to who makes it: otherwise letters would be lost, or come twice.
+// An unfinished syllable is already in the field, and is searched for as it is. During composition, the page must not
+// change the field or handle keys, because letters would be lost or duplicated.
 let typed = 0; // the timer until a search
 let suggesting = new AbortController();
 let choice = -1; // of the suggestions
@@ -441,7 +487,7 @@ async function suggest() {
     : [];
   if (signal.aborted) return;
   choice = -1;
-  $('suggestions').hidden = !$('query').value; // while somebody types its place is kept, so that nothing jumps
+  $('suggestions').hidden = !$('query').value; // reserves the space while the user types, so that the layout is stable
   $('suggestions').replaceChildren(
     ...found
       .filter((s) => s.value !== word)
@@ -566,7 +612,7 @@ $('plan-form').onsubmit = (event) => {
   });
 };
 
-let waiting = 0; // the timer until another look at shards that are being prepared
+let waiting = 0; // the timer that polls shards that are being prepared
 const plansMax = 3; // that are shown
 const figures = {
   [t('shards')]: (p) => count.format(p.k),
@@ -576,7 +622,7 @@ const figures = {
   [t('islands')]: (p) => count.format(p.measures.islands),
 };
 
-// showShards compares what is in force with the latest plans, all measured by the weights of the last of them.
+// showShards compares the active plan with the latest plans, using the weights of the newest plan.
 async function showShards(now) {
   $('compute').disabled = regions.size === 0;
   if (regions.size === 0) return $('maps').replaceChildren(make('p', {}, t('noRegions')));
@@ -619,7 +665,7 @@ async function showShards(now) {
 
 const change = (path) => attempt(async () => showShards(await post(path)));
 
-// mapOf is a card with a plan's map; version is for the browser, which keeps pictures.
+// mapOf returns a card with a plan's map. version invalidates the browser's cached image.
 function mapOf(name, plan, version, ...tools) {
   const src =
     `shards/plans/${encodeURIComponent(plan.id)}/map?` +
@@ -720,7 +766,7 @@ attempt(async () => {
   wide.onchange();
   showShares();
   readAddress();
-  const who = await get('whoami'); // first, as nobody may search without it: then he is on his way to log in
+  const who = await get('whoami'); // first, because it redirects a user who must log in
   $('home').hidden = who.open || location.pathname === '/';
   await loadRegions();
   showPart();

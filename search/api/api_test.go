@@ -102,9 +102,9 @@ func TestDocument(t *testing.T) {
 func TestBadIDs(t *testing.T) {
 	c, url := start(t, newFake()), "/documents/"
 	for id, want := range map[string]string{
-		"%FF":                        `id: \"\\xff\" is not valid UTF-8`,
-		"a%0A":                       "id: contains a control character (U+000A) at byte 1",
-		strings.Repeat("x", idMax+1): "id: must be 1 to 128 bytes long, got 129",
+		"%FF":                             `id: \"\\xff\" is not valid UTF-8`,
+		"a%0A":                            "id: contains a control character (U+000A) at byte 1",
+		strings.Repeat("x", maxIDBytes+1): "id: must be 1 to 128 bytes long, got 129",
 	} {
 		for method, body := range map[string]string{"PUT": `{"title":"t","region":"1"}`, "DELETE": ""} {
 			c.Do(method, url+id, body).Want(400).WantText(want)
@@ -121,23 +121,22 @@ func TestBulk(t *testing.T) {
 		{`{"delete":"gone"}`, ""},
 		{`not JSON`, "invalid character 'o' in literal null (expecting 'u'), at byte 1"},
 		{`{"title":"t","region":"1"}`, "id: must be 1 to 128 bytes long, got 0"},
-		{`{"id":"x","title":"t"}`, errRegion.Error()},
+		{`{"id":"x","title":"t"}`, errRegion.Error() + "; use the option region=ID to give a default"},
 		{`{"id":"x","title":" \u3000\u3164\u200b","region":"1"}`, "title: must contain a visible character"},
-		{with(`"price":"1"`), `"price": want an integer in range, got string`},
+		{with(`"price":true`), `"price": want a string or a number`},
 		{with(`"price":-1`), "price: -1 is not between 0 and 9007199254740991"},
 		{`{"id":"x","title":"t","lon":127,"lat":37.5}`, errRegion.Error()},
 		{with(`"lon":1`), "lon and lat: set both or neither"},
 		{with(`"lon":181,"lat":1`), "lon: 181 is not between -180 and 180"},
 		{with(`"created_at":"yesterday"`),
-			`created_at: "yesterday" is not an RFC 3339 time such as 2026-01-31T09:30:00+09:00`},
-		{with(`"fields":{"a":1}`), `"fields.a": want a string, got number`},
-		{with(`"fields":{"a":""}`), `fields.a: must be 1 to 100 bytes long, got 0`},
+			`created_at: "yesterday" is not a date such as 2026-01-31 or 2026-01-31 09:30; ` + keepHint},
 		{with(`"colour":"red"`), `"colour" is not a known field`},
 		{with(`"body":"\ud800"`), "unpaired surrogate at byte 43"},
 		{with(`"body":"a\u0007"`), "body: contains a control character (U+0007) at byte 1"},
-		{with(`"body":"` + strings.Repeat("x", bodyMax+1) + `"`), "body: must be 0 to 20000 bytes long, got 20001"},
-		{with(`"body":"` + strings.Repeat("x", 3*convert.LineBytesMax) + `"`),
-			"the line exceeds the limit of 65536 bytes"},
+		{with(`"body":"` + strings.Repeat("x", maxBodyBytes+1) + `"`),
+			"body: must be 0 to 20000 bytes long, got 20001" + ignoreHint},
+		{with(`"body":"` + strings.Repeat("x", 3*convert.MaxLineBytes) + `"`),
+			"the line exceeds the limit of 131072 bytes"},
 		{`{"delete":"a","id":"x","title":"t","region":"1"}`,
 			"delete: cannot be combined with id or title; use a separate line"},
 		{`{"delete":""}`, "delete: must be 1 to 128 bytes long, got 0"},
@@ -155,7 +154,7 @@ func TestBulk(t *testing.T) {
 		if l.reason != "" {
 			id := "x"
 			switch {
-			case !strings.Contains(l.line, `"id":"`) || len(l.line) > convert.LineBytesMax:
+			case !strings.Contains(l.line, `"id":"`) || len(l.line) > convert.MaxLineBytes:
 				id = ""
 			case strings.Contains(l.line, `..`):
 				id = ".."
@@ -164,7 +163,7 @@ func TestBulk(t *testing.T) {
 		}
 	}
 	engine := &fake{documents: map[string]segment.Document{"gone": {}}}
-	got := servetest.Decode[bulkAnswer](start(t, engine).Post("/documents:bulk", body.String()).Want(200))
+	got := servetest.Decode[bulkResponse](start(t, engine).Post("/documents:bulk", body.String()).Want(200))
 	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 || got.Total != len(want) || len(engine.documents) != 2 {
 		t.Errorf("accepted %d, rejected %d, kept %d; rejections mismatch (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
 	}
@@ -175,7 +174,7 @@ func TestBulkLimits(t *testing.T) {
 	engine := newFake()
 	c, url := start(t, engine), "/documents:bulk"
 	line := `{"id":"%d","title":"t","region":"1"}` + "\n"
-	many := make([]string, bulkLinesMax+1)
+	many := make([]string, maxBulkLines+1)
 	for i := range many {
 		many[i] = fmt.Sprintf(line, i)
 	}
@@ -185,7 +184,7 @@ func TestBulkLimits(t *testing.T) {
 		want   string
 	}{
 		{strings.Join(many, ""), 413, `"too-many-lines"`},
-		{strings.Repeat(strings.Repeat(" ", 1000)+"\n", bulkBytesMax/1000), 413, `"body-too-large"`},
+		{strings.Repeat(strings.Repeat(" ", 1000)+"\n", maxBulkBytes/1000), 413, `"body-too-large"`},
 		{"\n \r\n", 400, `"no-lines"`},
 		{"\ufeff\n", 400, `"no-lines"`},
 	} {
@@ -204,8 +203,8 @@ func TestBulkOfTables(t *testing.T) {
 	c, url := start(t, engine), "/documents:bulk"
 	c = c.With("Content-Type", "application/x-www-form-urlencoded") // as curl says
 	table := "내 물건\n\n번호;상품명;가격;지역;등록일;색\n7;의자;12만원;a;2026-01-31;빨강\n8;책상;문의;a;;\n"
-	want := `{"accepted":1,"rejected":[{"line":5,"id":"8","reason":"price: \"문의\" is not an integer such as 12000 or 12,000"}],"rejected_total":1,"position":"p1",` +
-		`"causes":[{"reason":"price: \"문의\" is not an integer such as 12000 or 12,000","count":1,"lines":[5]}],"fields":["색"],"time_zone":"` + zoneOf(time.Now()) + `"}`
+	want := `{"accepted":1,"rejected":[{"line":5,"id":"8","reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `"}],"rejected_total":1,"position":"p1",` +
+		`"causes":[{"reason":"price: \"문의\" is not a price such as 12000 or 12,000; ` + keepHint + `","count":1,"lines":[5]}],"fields":["색"],"time_zone":"` + zoneOf(time.Now()) + `"}`
 	c.Post(url, table).WantBody(want)
 	created := time.Date(2026, 1, 31, 0, 0, 0, 0, time.Local).UnixMilli()
 	chair := segment.Document{ID: "7", Title: "의자", Price: 120_000, Region: "a", Created: created, Fields: []segment.Field{{Name: "색", Value: "빨강"}}}
@@ -218,7 +217,7 @@ func TestBulkOfTables(t *testing.T) {
 	c.Post(url+columns, "품목,b\n의자,a\n").WantText(`{"accepted":1,"rejected":[],"rejected_total":0,"position"`)
 	many := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
 	answer := c.Post(url, many).WantText(`,"count":901,"lines":[2,3,4,5,6]}]}`).Body
-	if strings.Count(answer, `"line":`) != rejectionsMax {
+	if strings.Count(answer, `"line":`) != maxRejections {
 		t.Errorf("901 that are wrong: %s", answer)
 	}
 	for _, test := range []struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -17,144 +18,42 @@ import (
 )
 
 const (
-	bulkBytesMax  = 8 << 20
-	rowsBytesMax  = 2 * bulkBytesMax // of a table's rows, each with the names of its columns
-	bulkLinesMax  = 10_000           // that are not empty
-	rejectionsMax = 100              // told in one answer; all are counted
+	maxBulkBytes  = 8 << 20
+	maxRowsBytes  = 2 * maxBulkBytes // of CSV rows as JSON, which repeats the column names
+	maxBulkLines  = 10_000           // not counting empty lines
+	maxRejections = 100              // listed in a response; all of them are counted
 )
 
-// rejection is a line of a bulk that was not taken.
+// rejection describes a line that was not stored.
 type rejection struct {
 	Line   int64  `json:"line"`
-	ID     string `json:"id,omitempty"` // as far as it can be read
+	ID     string `json:"id,omitempty"`
 	Reason string `json:"reason"`
 }
 
-// bulk is what the lines of a request ask for.
+// bulkResponse is the response to a bulk request.
+type bulkResponse struct {
+	Accepted int              `json:"accepted"`
+	Rejected []rejection      `json:"rejected"`
+	Total    int              `json:"rejected_total"`
+	Skipped  int              `json:"skipped,omitempty"`
+	Position string           `json:"position,omitempty"`
+	Causes   []*convert.Cause `json:"causes,omitempty"`
+	Fields   []string         `json:"fields,omitempty"`
+	TimeZone string           `json:"time_zone,omitempty"`
+}
+
+// bulk is a parsed bulk request.
 type bulk struct {
-	writes     []node.Write
-	numbers    []int64 // of the lines with these
-	rejections []rejection
-	lines      int      // that are not empty
-	fields     []string // columns of a table that are kept as fields
-	zone       string   // in which its days are; empty: it has none
-}
+	options convert.Options
+	now     time.Time
 
-// body is a request's, and why it could not be read to its end.
-type body struct {
-	io.Reader
-	err error
-}
-
-// Read implements io.Reader.
-func (b *body) Read(p []byte) (int, error) {
-	n, err := b.Reader.Read(p)
-	if err != nil && err != io.EOF {
-		b.err = err
-	}
-	return n, err
-}
-
-// readBulk reads listings, in whatever form they come, and {"delete":"id"}. A line that is wrong costs no other; the error is about the whole.
-func readBulk(r *http.Request, now time.Time) (*bulk, error) {
-	from := &body{Reader: r.Body}
-	b, err := readLines(from, r, now)
-	if _, known := errors.AsType[*serve.Error](err); from.err != nil {
-		return nil, from.err
-	} else if err != nil && !known {
-		err = serve.Problem(http.StatusBadRequest, "listings-invalid", "%v", err)
-	}
-	return b, err
-}
-
-func readLines(from io.Reader, r *http.Request, now time.Time) (*bulk, error) {
-	asked, unknown := serve.Parameters(r, []string{"columns"})
-	columns, err := convert.ParseColumns(asked.Get("columns"))
-	if err != nil {
-		return nil, serve.Invalid("columns", "%v", err)
-	}
-	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	lines, err := convert.Open(from, convert.Options{
-		Columns: columns, Say: "?columns=", Zone: now.Location(), Encoding: charset.Label(media["charset"]),
-	})
-	if unknown != nil && (err != nil || lines.Table) { // JSON lines came with any before there were tables
-		return nil, unknown
-	} else if err != nil {
-		return nil, err
-	}
-	b, size := &bulk{fields: lines.Fields}, 0
-	if lines.Days {
-		b.zone = zoneOf(now)
-	}
-	for {
-		line, err := lines.Next()
-		if err == io.EOF {
-			return b, nil
-		} else if err != nil {
-			return nil, err
-		}
-		if b.lines++; b.lines > bulkLinesMax {
-			return nil, serve.Problem(http.StatusRequestEntityTooLarge, "too-many-lines",
-				"the body has more than %d lines; split it into several requests", bulkLinesMax)
-		}
-		if size += len(line.JSON); size > rowsBytesMax {
-			return nil, serve.Problem(http.StatusRequestEntityTooLarge, "body-too-large",
-				"the rows exceed %d bytes as JSON, which repeats the column names in each row; "+
-					"send fewer rows or shorten the names", rowsBytesMax)
-		}
-		write, err := node.Write{}, line.Err
-		if err == nil {
-			write, err = writeOf(line.JSON, now)
-		}
-		if err == nil {
-			b.writes, b.numbers = append(b.writes, write), append(b.numbers, line.Number)
-		} else {
-			b.rejections = append(b.rejections, rejection{line.Number, idOf(line.JSON), serve.Detail(err)})
-		}
-	}
-}
-
-// reject takes out the writes with which something is wrong.
-func (b *bulk) reject(wrong []error) {
-	good := b.writes[:0]
-	for i, write := range b.writes {
-		if wrong[i] == nil {
-			good = append(good, write)
-		} else {
-			b.rejections = append(b.rejections, rejection{b.numbers[i], write.ID, wrong[i].Error()})
-		}
-	}
-	b.writes = good
-	slices.SortStableFunc(b.rejections, func(a, b rejection) int { return cmp.Compare(a.Line, b.Line) })
-}
-
-// idOf returns the id of a line as far as it can be read.
-func idOf(line []byte) string {
-	var known struct{ ID string }
-	json.Unmarshal(line, &known) // as far as that goes
-	if len(known.ID) > idMax {
-		return ""
-	}
-	return known.ID
-}
-
-// writeOf reads one line.
-func writeOf(line []byte, now time.Time) (node.Write, error) {
-	var asked struct {
-		Delete *string `json:"delete"`
-		Document
-	}
-	if err := serve.Unmarshal(line, &asked); err != nil {
-		return node.Write{}, err
-	}
-	if asked.Delete == nil {
-		d, err := asked.segment(now)
-		return node.Write{ID: asked.ID, Document: d}, err
-	}
-	if asked.ID != "" || asked.Title != "" {
-		return node.Write{}, errors.New("delete: cannot be combined with id or title; use a separate line")
-	}
-	return node.Write{ID: *asked.Delete}, checkText("delete", *asked.Delete, 1, idMax)
+	writes      []node.Write
+	lineNumbers []int64 // of each write
+	rejections  []rejection
+	skipped     int
+	fields      []string // the CSV columns that are stored in fields
+	usesZone    bool     // a date may have been read in the server's time zone
 }
 
 func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
@@ -162,45 +61,205 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request) error {
 		return serve.Problem(http.StatusUnsupportedMediaType, "content-encoding",
 			"Content-Encoding %q is not supported; send the body uncompressed", coding)
 	}
-	serve.LimitBody(r, bulkBytesMax)
-	b, err := readBulk(r, h.now())
+	serve.LimitBody(r, maxBulkBytes)
+	b, err := h.readBulk(r)
 	if err != nil {
 		return err
 	}
-	if b.lines == 0 {
+	if len(b.writes)+len(b.rejections) == 0 {
 		return serve.Problem(http.StatusBadRequest, "no-lines",
 			"the body has no listings; send JSON lines, a JSON array, or CSV with at least one row")
 	}
-	wrong, err := h.locate(r.Context(), b.writes)
+	writeErrs, err := h.locate(r.Context(), b.writes)
 	if err != nil {
 		return err
 	}
-	b.reject(wrong)
+	b.rejectWrites(writeErrs)
 	var written node.Written
 	if len(b.writes) > 0 {
-		if written, err = h.write(w, r, b.writes); err != nil {
+		written, err = h.write(w, r, b.writes)
+		if err != nil {
 			return err
 		}
 	}
-	return serve.JSON(w, http.StatusOK, b.answer(written.Position))
+	return serve.JSON(w, http.StatusOK, b.response(written.Position))
 }
 
-// bulkAnswer says what came of a bulk.
-type bulkAnswer struct {
-	Accepted int              `json:"accepted"`
-	Rejected []rejection      `json:"rejected"`
-	Total    int              `json:"rejected_total"`
-	Position string           `json:"position,omitempty"`
-	Causes   []*convert.Cause `json:"causes,omitempty"`
-	Fields   []string         `json:"fields,omitempty"`
-	TimeZone string           `json:"time_zone,omitempty"`
+// errorRecorder remembers why a request's body could not be read to its end.
+type errorRecorder struct {
+	io.Reader
+	err error
 }
 
-func (b *bulk) answer(position string) bulkAnswer {
+// Read implements io.Reader.
+func (e *errorRecorder) Read(p []byte) (int, error) {
+	n, err := e.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		e.err = err
+	}
+	return n, err
+}
+
+// readBulk parses a request. An invalid line becomes a rejection, so an error concerns the entire
+// request.
+func (h *handlers) readBulk(r *http.Request) (*bulk, error) {
+	now := h.now()
+	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	b := &bulk{now: now, options: convert.Options{
+		Zone:     now.Location(),
+		Encoding: charset.Label(media["charset"]),
+		Currency: h.currency,
+		Prefix:   "?columns=",
+	}}
+	var names []string
+	for _, option := range convert.AllOptions {
+		names = append(names, option.Name)
+	}
+	parameters, parameterErr := serve.Parameters(r, names)
+	for _, name := range names {
+		if err := b.options.Set(name, parameters.Get(name)); err != nil {
+			return nil, serve.Invalid(name, "%v", err)
+		}
+	}
+
+	body := &errorRecorder{Reader: r.Body}
+	lines, err := convert.Open(body, &b.options)
+	// Released clients may send JSON with any parameter, such as ?pretty. Next to one of our
+	// options, an invalid parameter is a mistake that would change how values are read.
+	hasOption := slices.ContainsFunc(names[1:], r.URL.Query().Has)
+	if parameterErr != nil && (err != nil || lines.Table || hasOption) {
+		err = parameterErr
+	}
+	if err == nil {
+		err = b.readLines(lines)
+	}
+	if body.err != nil {
+		return nil, body.err
+	}
+	if _, isProblem := errors.AsType[*serve.Error](err); err != nil && !isProblem {
+		return nil, serve.Problem(http.StatusBadRequest, "listings-invalid", "%v", err)
+	}
+	return b, err
+}
+
+// readLines adds each line to the writes or the rejections. It fails if the body exceeds a limit.
+func (b *bulk) readLines(lines *convert.Reader) error {
+	b.fields, b.usesZone = lines.Fields, lines.HasDates
+	size := 0
+	for count := 1; ; count++ {
+		line, err := lines.Next()
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		size += len(line.JSON)
+		switch {
+		case count > maxBulkLines:
+			return serve.Problem(http.StatusRequestEntityTooLarge, "too-many-lines",
+				"the body has more than %d lines; split it into several requests", maxBulkLines)
+		case size > maxRowsBytes:
+			return serve.Problem(http.StatusRequestEntityTooLarge, "body-too-large",
+				"the rows exceed %d bytes as JSON, which repeats the column names in each row; "+
+					"send fewer rows or shorten the names", maxRowsBytes)
+		case line.Skipped:
+			b.skipped++
+			continue
+		}
+
+		write, err := node.Write{}, line.Err
+		if err == nil {
+			write, err = b.parseWrite(line.JSON)
+		}
+		if err != nil {
+			b.rejections = append(b.rejections, rejection{line.Number, readID(line.JSON), serve.Detail(err)})
+			continue
+		}
+		b.writes = append(b.writes, write)
+		b.lineNumbers = append(b.lineNumbers, line.Number)
+	}
+}
+
+// parseWrite parses and validates one line, which is a listing or {"delete":"ID"}.
+func (b *bulk) parseWrite(line []byte) (node.Write, error) {
+	var record convert.Record
+	if err := serve.Unmarshal(line, &record); err != nil {
+		return node.Write{}, err
+	}
+	if record.Delete != nil {
+		return parseDelete(&record)
+	}
+	listing, err := b.options.Interpret(&record)
+	if err != nil {
+		return node.Write{}, err
+	}
+	if listing.Created != record.Created.Text {
+		b.usesZone = true
+	}
+	document := Document(listing)
+	stored, err := document.toStored(b.now)
+	switch {
+	case errors.Is(err, errRegion):
+		err = fmt.Errorf("%w; use the option region=ID to give a default", err)
+	case len(document.Title) > maxTitleBytes:
+		err = fmt.Errorf("%w; use the option invalid=keep to shorten the title", err)
+	case errors.As(err, new(tooLargeError)):
+		err = fmt.Errorf("%w; to skip a CSV column, use the option columns=ignore=NAME", err)
+	}
+	return node.Write{ID: document.ID, Document: stored}, err
+}
+
+func parseDelete(record *convert.Record) (node.Write, error) {
+	if record.ID.Text != "" || record.Title.Text != "" {
+		return node.Write{}, errors.New("delete: cannot be combined with id or title; use a separate line")
+	}
+	id, err := record.Delete.Identifier()
+	if err != nil {
+		return node.Write{}, fmt.Errorf("delete: %w", err)
+	}
+	return node.Write{ID: id}, checkText("delete", id, 1, maxIDBytes)
+}
+
+// readID returns the ID in a rejected line, or "" if it cannot be read.
+func readID(line []byte) string {
+	var listing struct{ ID convert.Value }
+	json.Unmarshal(line, &listing) // the line may be invalid
+	if len(listing.ID.Text) > maxIDBytes {
+		return ""
+	}
+	return listing.ID.Text
+}
+
+// rejectWrites turns each write into a rejection if errs has an error at its index.
+func (b *bulk) rejectWrites(errs []error) {
+	valid := b.writes[:0]
+	for i, write := range b.writes {
+		if errs[i] == nil {
+			valid = append(valid, write)
+		} else {
+			b.rejections = append(b.rejections, rejection{b.lineNumbers[i], write.ID, errs[i].Error()})
+		}
+	}
+	b.writes = valid
+	slices.SortStableFunc(b.rejections, func(a, b rejection) int { return cmp.Compare(a.Line, b.Line) })
+}
+
+func (b *bulk) response(position string) bulkResponse {
 	var causes convert.Causes
 	for _, r := range b.rejections {
 		causes.Add(convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})
 	}
-	first := append([]rejection{}, b.rejections[:min(len(b.rejections), rejectionsMax)]...)
-	return bulkAnswer{len(b.writes), first, len(b.rejections), position, causes.All, b.fields, b.zone}
+	response := bulkResponse{
+		Accepted: len(b.writes),
+		Rejected: append([]rejection{}, b.rejections[:min(len(b.rejections), maxRejections)]...),
+		Total:    len(b.rejections),
+		Skipped:  b.skipped,
+		Position: position,
+		Causes:   causes.All,
+		Fields:   b.fields,
+	}
+	if b.usesZone {
+		response.TimeZone = zoneOf(b.now)
+	}
+	return response
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,19 +18,22 @@ import (
 	"dongne/search/segment"
 )
 
-// What a document may have at most, in bytes unless it says otherwise.
+// The limits of a listing.
 const (
-	idMax       = 128
-	titleMax    = 500
-	bodyMax     = 20_000
-	categoryMax = 100
-	regionMax   = 100
-	fieldsMax   = convert.FieldsMax // number
-	fieldMax    = convert.FieldBytesMax
-	priceMax    = 1<<53 - 1 // the largest that every reader of JSON keeps as it is
+	maxIDBytes       = convert.MaxIDBytes
+	maxTitleBytes    = convert.MaxTitleBytes
+	maxBodyBytes     = 20_000
+	maxCategoryBytes = 100
+	maxRegionBytes   = 100
+	maxFields        = 256
+	maxFieldsBytes   = 32 << 10  // of all names and values together
+	maxPrice         = 1<<53 - 1 // the largest integer that every JSON parser preserves
 )
 
-// Document is a segment.Document in JSON. An empty field is the same as a missing one.
+// tooLargeError is about an attribute that exceeds a limit, and that an import can omit.
+type tooLargeError struct{ error }
+
+// Document is a listing in JSON. An empty property is the same as a missing one.
 type Document struct {
 	ID       string            `json:"id"`
 	Title    string            `json:"title"`
@@ -37,16 +41,16 @@ type Document struct {
 	Category string            `json:"category,omitempty"`
 	Price    *int64            `json:"price,omitempty"`
 	Region   string            `json:"region"`
-	Derived  bool              `json:"region_derived,omitempty"` // Region is where Lon and Lat lie by the borders of geo, and changes with these
+	Derived  bool              `json:"region_derived,omitempty"` // see segment.Document
 	Lon      *float64          `json:"lon,omitempty"`
 	Lat      *float64          `json:"lat,omitempty"`
 	Created  string            `json:"created_at,omitempty"`
 	Fields   map[string]string `json:"fields,omitempty"`
 }
 
-// DocumentOf is how a document is shown.
+// DocumentOf returns the JSON form of a stored listing.
 func DocumentOf(d *segment.Document) Document {
-	shown := Document{
+	document := Document{
 		ID:       d.ID,
 		Title:    d.Title,
 		Body:     d.Body,
@@ -56,55 +60,46 @@ func DocumentOf(d *segment.Document) Document {
 		Created:  time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano),
 	}
 	if d.Price >= 0 {
-		shown.Price = &d.Price
+		document.Price = &d.Price
 	}
 	if d.Placed {
-		shown.Lon, shown.Lat = &d.Lon, &d.Lat
+		document.Lon, document.Lat = &d.Lon, &d.Lat
 	}
 	if len(d.Fields) > 0 {
-		shown.Fields = make(map[string]string, len(d.Fields))
+		document.Fields = make(map[string]string, len(d.Fields))
 		for _, f := range d.Fields {
-			shown.Fields[f.Name] = f.Value
+			document.Fields[f.Name] = f.Value
 		}
 	}
-	return shown
+	return document
 }
 
-// check says what is wrong with a document, if it is.
-func (d *Document) check() error {
-	texts := []struct {
-		name, text string
-		min, max   int
-	}{
-		{"id", d.ID, 1, idMax}, {"title", d.Title, 1, titleMax}, {"body", d.Body, 0, bodyMax},
-		{"category", d.Category, 0, categoryMax}, {"region", d.Region, 0, regionMax},
-	}
-	for _, t := range texts {
-		if err := checkText(t.name, t.text, t.min, t.max); err != nil {
-			return err
-		}
+// validate returns an error for the first attribute that is invalid.
+func (d *Document) validate() error {
+	err := cmp.Or(
+		checkText("id", d.ID, 1, maxIDBytes),
+		checkText("title", d.Title, 1, maxTitleBytes),
+		checkText("body", d.Body, 0, maxBodyBytes),
+		checkText("category", d.Category, 0, maxCategoryBytes),
+		checkText("region", d.Region, 0, maxRegionBytes),
+	)
+	if err != nil {
+		return err
 	}
 	switch {
-	case !strings.ContainsFunc(d.Title, visible):
+	case !strings.ContainsFunc(d.Title, isVisible):
 		return errors.New("title: must contain a visible character")
 	case d.ID == "." || d.ID == "..":
 		return fmt.Errorf("id: %q is not allowed, because it has a special meaning in a URL path", d.ID)
-	case d.Price != nil && (*d.Price < 0 || *d.Price > priceMax):
-		return fmt.Errorf("price: %d is not between 0 and %d", *d.Price, priceMax)
+	case d.Price != nil && (*d.Price < 0 || *d.Price > maxPrice):
+		return fmt.Errorf("price: %d is not between 0 and %d", *d.Price, maxPrice)
 	case (d.Lon == nil) != (d.Lat == nil):
 		return errors.New("lon and lat: set both or neither")
 	case d.Region == "" && d.Lon == nil:
 		return errRegion
-	case len(d.Fields) > fieldsMax:
-		return fmt.Errorf("fields: %d fields exceed the limit of %d", len(d.Fields), fieldsMax)
 	}
-	for _, name := range slices.Sorted(maps.Keys(d.Fields)) {
-		if err := checkText("field name", name, 1, fieldMax); err != nil {
-			return err
-		}
-		if err := checkText("fields."+name, d.Fields[name], 1, fieldMax); err != nil {
-			return err
-		}
+	if err := checkFields(d.Fields); err != nil {
+		return err
 	}
 	if d.Lon != nil {
 		return checkPlace(*d.Lon, *d.Lat)
@@ -112,11 +107,45 @@ func (d *Document) check() error {
 	return nil
 }
 
-func checkText(name, text string, least, most int) error {
+// checkFields fails if a field is invalid, or if the fields together exceed a limit.
+func checkFields(fields map[string]string) error {
+	if len(fields) > maxFields {
+		return tooLargeError{fmt.Errorf("fields: %d fields exceed the limit of %d", len(fields), maxFields)}
+	}
+	total, longest := 0, ""
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		value, limit := fields[name], maxFieldsBytes
+		if name == segment.SellerField { // duplicates are found through the index
+			limit = segment.MaxTermBytes
+		}
+		if err := checkText("field name", name, 1, convert.MaxFieldNameBytes); err != nil {
+			return err
+		}
+		if err := checkText("fields."+name, value, 1, limit); err != nil {
+			return err
+		}
+		total += len(name) + len(value)
+		if len(value) > len(fields[longest]) {
+			longest = name
+		}
+	}
+	if total > maxFieldsBytes {
+		return tooLargeError{fmt.Errorf("fields: %d bytes exceed the limit of %d, and fields.%s is longest",
+			total, maxFieldsBytes, longest)}
+	}
+	return nil
+}
+
+// checkText fails if an attribute has the errs length, invalid UTF-8 or a control character.
+func checkText(name, text string, minBytes, maxBytes int) error {
 	switch {
-	case len(text) < least || len(text) > most:
-		return fmt.Errorf("%s: must be %d to %d bytes long, got %d", name, least, most, len(text))
-	case !utf8.ValidString(text): // in a URL
+	case len(text) < minBytes || len(text) > maxBytes:
+		err := fmt.Errorf("%s: must be %d to %d bytes long, got %d", name, minBytes, maxBytes, len(text))
+		if text != "" && name != "title" && name != "delete" {
+			return tooLargeError{err}
+		}
+		return err
+	case !utf8.ValidString(text): // possible only in a URL
 		return fmt.Errorf("%s: %q is not valid UTF-8", name, text)
 	}
 	for i, r := range text {
@@ -127,13 +156,14 @@ func checkText(name, text string, least, most int) error {
 	return nil
 }
 
-// visible says whether somebody sees a character. Some that count as letters show nothing, such as the filler U+3164.
-func visible(r rune) bool {
-	return unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S) && !unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
+// isVisible reports whether a character is displayed. Some letters are not, such as the filler U+3164.
+func isVisible(r rune) bool {
+	return unicode.In(r, unicode.L, unicode.N, unicode.P, unicode.S) &&
+		!unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)
 }
 
 func checkPlace(lon, lat float64) error {
-	if !(lon >= -180 && lon <= 180) { // also what is no number
+	if !(lon >= -180 && lon <= 180) { // also rejects NaN
 		return fmt.Errorf("lon: %v is not between -180 and 180", lon)
 	}
 	if !(lat >= -90 && lat <= 90) {
@@ -142,12 +172,16 @@ func checkPlace(lon, lat float64) error {
 	return nil
 }
 
-// segment makes the document that an engine keeps; one without a time is from now.
-func (d *Document) segment(now time.Time) (*segment.Document, error) {
-	if err := d.check(); err != nil {
+// toStored validates a listing and returns it in the form that an engine stores. The creation time
+// defaults to now.
+func (d *Document) toStored(now time.Time) (*segment.Document, error) {
+	if err := d.validate(); err != nil {
 		return nil, err
 	}
-	s := &segment.Document{ID: d.ID, Title: d.Title, Body: d.Body, Category: d.Category, Region: d.Region, Price: -1, Created: now.UnixMilli()}
+	s := &segment.Document{
+		ID: d.ID, Title: d.Title, Body: d.Body, Category: d.Category, Region: d.Region,
+		Price: -1, Created: now.UnixMilli(),
+	}
 	if d.Price != nil {
 		s.Price = *d.Price
 	}
@@ -176,7 +210,7 @@ func (h *handlers) document(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, DocumentOf(&found))
 }
 
-// put writes one document. An engine need not know whether it was there before: the answer is the same.
+// put writes one listing. The response is the same for a new and a replaced listing.
 func (h *handlers) put(w http.ResponseWriter, r *http.Request) error {
 	var body Document
 	if err := serve.Decode(r, &body); err != nil {
@@ -188,15 +222,15 @@ func (h *handlers) put(w http.ResponseWriter, r *http.Request) error {
 		return serve.Problem(http.StatusBadRequest, "document-invalid",
 			"id: %q in the body does not match %q in the URL", body.ID, id)
 	}
-	kept, err := body.segment(h.now())
+	stored, err := body.toStored(h.now())
 	if err != nil {
 		return serve.Problem(http.StatusBadRequest, "document-invalid", "%v", err)
 	}
-	writes := []node.Write{{ID: kept.ID, Document: kept}}
-	if wrong, err := h.locate(r.Context(), writes); err != nil {
+	writes := []node.Write{{ID: stored.ID, Document: stored}}
+	if errs, err := h.locate(r.Context(), writes); err != nil {
 		return err
-	} else if wrong[0] != nil {
-		return serve.Problem(http.StatusBadRequest, "document-invalid", "%v", wrong[0])
+	} else if errs[0] != nil {
+		return serve.Problem(http.StatusBadRequest, "document-invalid", "%v", errs[0])
 	}
 	written, err := h.write(w, r, writes)
 	if err != nil {
@@ -205,10 +239,10 @@ func (h *handlers) put(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, written)
 }
 
-// delete is done when the document is not there, whether it was before or not.
+// delete deletes one listing. It also succeeds if the listing does not exist.
 func (h *handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("id")
-	if err := checkText("id", id, 1, idMax); err != nil {
+	if err := checkText("id", id, 1, maxIDBytes); err != nil {
 		return serve.Problem(http.StatusBadRequest, "document-invalid", "%v", err)
 	}
 	if _, err := h.write(w, r, []node.Write{{ID: id}}); err != nil {
@@ -218,7 +252,7 @@ func (h *handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// write gives writes to the engine, under the request's Idempotency-Key.
+// write passes writes to the engine, with the request's Idempotency-Key.
 func (h *handlers) write(w http.ResponseWriter, r *http.Request, all []node.Write) (node.Written, error) {
 	key, err := serve.IdempotencyKey(r)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"dongne/internal/currency"
 	"dongne/internal/serve"
 	"dongne/internal/text"
 	"dongne/search/node"
@@ -194,7 +195,29 @@ type found struct {
 	Corrected bool                       `json:"corrected,omitempty"`
 	Places    []string                   `json:"places,omitempty"`
 	TimeZone  string                     `json:"time_zone,omitempty"` // in which days of the filter are
+	Currency  *Currency                  `json:"currency,omitempty"`
 	Coverage  node.Coverage              `json:"coverage"`
+}
+
+// Currency tells a client how to format the prices in a response.
+type Currency struct {
+	Code     currency.Code `json:"code"`
+	Decimals int           `json:"decimals"`
+}
+
+// checkFilterValues rejects a filter for a field value that is too long to be indexed, because it
+// would not match a listing that has that value. The engine reports syntax errors.
+func checkFilterValues(filter string) error {
+	conditions, _ := query.ParseFilter(filter, time.UTC)
+	for _, c := range conditions {
+		for _, value := range c.Values {
+			if len(value) > segment.MaxTermBytes && strings.HasPrefix(c.Field, "fields.") {
+				return serve.Invalid("filter", "the value for %s is %d bytes long, but only values "+
+					"of up to %d bytes are indexed", c.Field, len(value), segment.MaxTermBytes)
+			}
+		}
+	}
+	return nil
 }
 
 func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
@@ -204,6 +227,9 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	}
 	q, err := asked.question()
 	if err != nil {
+		return err
+	}
+	if err := checkFilterValues(q.Filter); err != nil {
 		return err
 	}
 	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
@@ -220,6 +246,9 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	shown := found{Items: make([]item, len(answer.Items)), Next: answer.Next, Facets: answer.Facets, Corrected: answer.Corrected, Places: answer.Places, Coverage: answer.Coverage}
 	if strings.Contains(q.Filter, "created_at") {
 		shown.TimeZone = zoneOf(h.now())
+	}
+	if h.currency != "" {
+		shown.Currency = &Currency{h.currency, h.currency.Decimals()}
 	}
 	if answer.Total >= 0 {
 		shown.Total = &answer.Total

@@ -129,10 +129,10 @@ func TestGenerate(t *testing.T) {
 // TestLoad: whatever fails on the way, every line is sent once, and in order.
 func TestLoad(t *testing.T) {
 	var text strings.Builder
-	for i := 0; text.Len() < 5*pieceBytes/2; i++ {
+	for i := 0; text.Len() < 5*batchBytes/2; i++ {
 		fmt.Fprintf(&text, `{"id":"%d","title":"%s"}`+"\n", i, strings.Repeat("x", i%1000))
 	}
-	text.WriteString(strings.Repeat("{}\n", pieceLines) + `{"id":"no line end"}`)
+	text.WriteString(strings.Repeat("{}\n", batchLines) + `{"id":"no line end"}`)
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	io.WriteString(z, text.String())
@@ -194,17 +194,17 @@ func TestLoadSays(t *testing.T) {
 func TestLoadSaysOnce(t *testing.T) {
 	s := &service{}
 	var lines strings.Builder
-	for i := range pieceLines {
+	for i := range batchLines {
 		fmt.Fprintf(&lines, "{}\n\nbad %d\n", i)
 	}
 	const bad = ":3: no \\u001b[2J (5,000 lines like this: 3, 6, 9, 12, 15, …)\n5,000 listings stored in "
 	if _, _, said := run(t, s, lines.String(), "load", "-"); !strings.HasPrefix(said, "standard input"+bad) {
 		t.Errorf("it says %s", said)
 	}
-	_, _, said := run(t, s, "재고\n\n품명,동네,가격,색\n의자,a,문의,빨강\n책상,b,1,\n침대,b,12.000,\n장,b,?,\n", "load", "-")
+	_, _, said := run(t, s, "재고\n\n품명,동네,가격,색\n의자,a,#N/A,빨강\n책상,b,1,\n침대,b,1,#N/A\n장,b,#REF!,\n", "load", "-")
 	const want = `standard input: columns stored in fields: 색
-standard input:4: price: "문의" is not an integer such as 12000 or 12,000 (2 lines like this: 4, 7)
-standard input:6: price: "12.000" could mean 12.000 or 12000; write it without a period
+standard input:4: price: "#N/A" is a spreadsheet formula error; correct it, or skip the column with -columns ignore=가격 (2 lines like this: 4, 7)
+standard input:6: fields.색: "#N/A" is a spreadsheet formula error; correct it, or skip the column with -columns ignore=색
 1 listing stored in `
 	if !strings.HasPrefix(said, want) {
 		t.Errorf("it says %s\nwant %s", said, want)

@@ -11,7 +11,7 @@ import (
 
 func TestLoadEncodings(t *testing.T) {
 	t.Chdir(t.TempDir())
-	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*pieceLines)
+	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*batchLines)
 	late := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
 	for name, text := range map[string]string{"ascii": ascii, "late": late} {
 		testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))

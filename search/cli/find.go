@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"net/http"
 	"strconv"
 	"strings"
@@ -16,15 +17,16 @@ import (
 	"dongne/search/shard"
 )
 
-const pageMax = 100 // documents of one answer
+const maxPageSize = 100 // results in one response
 
-// found is an answer to a question.
+// found is the response to a search.
 type found struct {
 	Items     []json.RawMessage
 	Next      string
 	Total     int64
 	Corrected bool
 	Places    []string
+	Currency  *api.Currency
 	Coverage  struct {
 		Complete bool
 		Total    int     `json:"shards_total"`
@@ -33,18 +35,18 @@ type found struct {
 	}
 }
 
-// item is one of Items, as far as people see it.
+// item has the parts of a result that are printed.
 type item struct {
 	Document   api.Document
 	Score      float64
 	Km         *float64
 	Lacks      []string
 	More       int64                    `json:"more_by_seller"`
-	Highlights struct{ Title []string } // every second piece is what was looked for
+	Highlights struct{ Title []string } // every second fragment is a match
 }
 
-// question is what /search is asked.
-type question struct {
+// searchRequest is the body of POST /search.
+type searchRequest struct {
 	Q         string   `json:"q"`
 	Match     string   `json:"match,omitempty"`
 	Filter    string   `json:"filter,omitempty"`
@@ -60,7 +62,7 @@ type question struct {
 }
 
 func find(ctx context.Context, c *terminal.Command, args []string) (int, error) {
-	flags, q := flag.NewFlagSet("find", flag.ContinueOnError), question{}
+	flags, q := flag.NewFlagSet("find", flag.ContinueOnError), searchRequest{}
 	region := flags.String("region", "",
 		"search only these `places`: comma-separated region IDs, or names of neighborhoods, districts or provinces")
 	flags.Func("near", "search only within a circle, given as `lon,lat,km`", q.near)
@@ -69,15 +71,15 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	flags.StringVar(&q.Sort, "sort", "", "sort `order`: relevance (default), newest, cheapest, dearest or nearest")
 	flags.StringVar(&q.Match, "match", "",
 		"matching `mode`: parts (default) also matches parts of words; words matches only complete words")
-	most := flags.Int("n", 20, "maximum `number` of listings to print")
+	limit := flags.Int("n", 20, "maximum `number` of listings to print")
 	asJSON := flags.Bool("json", !c.People,
 		"print each result as a line of JSON; on by default if the output is not a terminal")
 	words, err := c.Parse(flags, args)
 	if err != nil {
 		return terminal.Failed, err
 	}
-	if *most < 1 {
-		return terminal.Failed, fmt.Errorf("-n must be at least 1, got %d", *most)
+	if *limit < 1 {
+		return terminal.Failed, fmt.Errorf("-n must be at least 1, got %d", *limit)
 	}
 	var country struct{ Items []shard.Region }
 	if *region != "" || !*asJSON {
@@ -86,15 +88,15 @@ func find(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 		}
 	}
 	if *region != "" {
-		if q.Region, err = regionsOf(*region, country.Items); err != nil {
+		if q.Region, err = resolveRegions(*region, country.Items); err != nil {
 			return terminal.Failed, err
 		}
 	}
 	q.Q, q.Count, q.Highlight = strings.Join(words, " "), !*asJSON, !*asJSON
-	return pages(ctx, c, &q, *most, *asJSON, country.Items)
+	return printResults(ctx, c, &q, *limit, *asJSON, country.Items)
 }
 
-func (q *question) near(text string) error {
+func (q *searchRequest) near(text string) error {
 	place := strings.Split(text, ",")
 	if len(place) != 3 {
 		return errors.New("want lon,lat,km, such as 126.99,37.55,6")
@@ -109,9 +111,9 @@ func (q *question) near(text string) error {
 	return nil
 }
 
-// regionsOf returns the ids of the regions that are meant by names or ids with commas between.
-func regionsOf(places string, country []shard.Region) (ids []string, err error) {
-	if len(country) == 0 { // search knows of regions only what the documents say
+// resolveRegions returns the IDs of the regions that a comma-separated list of names or IDs means.
+func resolveRegions(places string, country []shard.Region) (ids []string, err error) {
+	if len(country) == 0 { // no regions are defined, so these can only be IDs
 		return strings.Split(places, ","), nil
 	}
 	for place := range strings.SplitSeq(places, ",") {
@@ -128,15 +130,16 @@ func regionsOf(places string, country []shard.Region) (ids []string, err error) 
 	return ids, nil
 }
 
-// pages shows the answer, asking again while it goes on.
-func pages(ctx context.Context, c *terminal.Command, q *question, most int, asJSON bool, country []shard.Region) (int, error) {
+// printResults prints up to limit results, and requests as many pages as that needs.
+func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, limit int,
+	asJSON bool, country []shard.Region) (int, error) {
 	names := map[string]string{}
 	for _, r := range country {
 		names[r.ID] = r.Parent + " " + r.Name
 	}
 	code, shown := terminal.Good, 0
-	for first := true; shown < most && (first || q.Cursor != ""); first = false {
-		q.Limit = min(most-shown, pageMax)
+	for first := true; shown < limit && (first || q.Cursor != ""); first = false {
+		q.Limit = min(limit-shown, maxPageSize)
 		body, err := json.Marshal(q)
 		if err != nil {
 			return terminal.Failed, err
@@ -152,7 +155,7 @@ func pages(ctx context.Context, c *terminal.Command, q *question, most int, asJS
 			fmt.Fprintln(c.Stderr, "search: no exact matches; showing results for similar words")
 		}
 		for _, one := range f.Items {
-			if err := show(c, one, asJSON, names); err != nil {
+			if err := show(c, one, asJSON, names, f.Currency); err != nil {
 				return terminal.Failed, err
 			}
 		}
@@ -163,7 +166,7 @@ func pages(ctx context.Context, c *terminal.Command, q *question, most int, asJS
 			code = terminal.Failed
 		}
 		shown += len(f.Items)
-		if q.Cursor = f.Next; !asJSON && (q.Cursor == "" || shown >= most) {
+		if q.Cursor = f.Next; !asJSON && (q.Cursor == "" || shown >= limit) {
 			how := fmt.Sprintf("%s of %s found", terminal.Grouped(int64(shown)), terminal.Grouped(f.Total))
 			if int64(shown) > f.Total {
 				how = fmt.Sprintf("%s found, %s with all words", terminal.Grouped(int64(shown)), terminal.Grouped(f.Total))
@@ -177,8 +180,22 @@ func pages(ctx context.Context, c *terminal.Command, q *question, most int, asJS
 	return code, nil
 }
 
-// print writes a document as it came, or for people: score, price, title, where.
-func show(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[string]string) error {
+// formatPrice formats a price in minor units, such as 1,299.00 EUR. currency may be nil.
+func formatPrice(price int64, currency *api.Currency) string {
+	if currency == nil {
+		return terminal.Grouped(price)
+	}
+	unit := int64(math.Pow10(currency.Decimals))
+	text := terminal.Grouped(price / unit)
+	if currency.Decimals > 0 {
+		text += fmt.Sprintf(".%0*d", currency.Decimals, price%unit)
+	}
+	return text + " " + terminal.Harmless(string(currency.Code), "")
+}
+
+// show prints a result as JSON, or as a line with its score, price, title and region.
+func show(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[string]string,
+	currency *api.Currency) error {
 	if asJSON {
 		_, err := fmt.Fprintf(c.Stdout, "%s\n", raw)
 		return err
@@ -188,11 +205,14 @@ func show(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[strin
 		return fmt.Errorf("cannot decode the response: %w", err)
 	}
 	score, price, title, where := "", "-", "", cmp.Or(names[i.Document.Region], i.Document.Region)
-	if i.Score > 0 { // in another order there is none
+	if i.Score > 0 { // other sort orders have no score
 		score = fmt.Sprintf("%6.2f ", i.Score)
 	}
 	if i.Document.Price != nil {
-		price = terminal.Grouped(*i.Document.Price)
+		price = formatPrice(*i.Document.Price, currency)
+	}
+	if currency != nil {
+		price = fmt.Sprintf("%16s", price)
 	}
 	for n, piece := range i.Highlights.Title {
 		if piece = terminal.Harmless(piece, ""); n%2 == 1 {
@@ -209,6 +229,7 @@ func show(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[strin
 	if i.More > 0 {
 		where += fmt.Sprintf(", %s more by this seller", terminal.Grouped(i.More))
 	}
-	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price, cmp.Or(title, terminal.Harmless(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.Harmless(where, "")))
+	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price,
+		cmp.Or(title, terminal.Harmless(i.Document.Title, "")), c.Paint(terminal.Faint, terminal.Harmless(where, "")))
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -20,36 +21,54 @@ import (
 )
 
 const (
-	pieceBytes  = 512 << 10 // sent at once, or a line more: the gateway takes 1 MiB
-	pieceLines  = 5000
-	causesShown = 20 // of a file
+	batchBytes     = 512 << 10 // plus at most one line, which stays under the gateway's limit of 1 MiB
+	batchLines     = 5000
+	maxCausesShown = 20 // for each file
 )
 
-// loading is one run of the command.
-type loading struct {
+// loader is one run of the command load.
+type loader struct {
 	*terminal.Command
 	meter
-	run      string // no other has it
-	columns  map[string]string
-	encoding charset.Encoding
-	pieces   int
-	rejected int64
+	runID      string // makes the idempotency keys unique
+	options    convert.Options
+	parameters url.Values // the options that the server applies
+	batches    int
+	rejected   int64
+	skipped    int64
 }
 
-// piece is some lines of a file.
-type piece struct {
+// batch is the body of one bulk request.
+type batch struct {
 	text    []byte
-	numbers []int64 // of the file's lines on which they begin
+	numbers []int64 // the line number of each listing in its file
+}
+
+// addFlags defines a flag for each import option.
+func (l *loader) addFlags(flags *flag.FlagSet) {
+	flags.Var(&l.options.Encoding, "encoding", charset.FlagUsage)
+	for _, option := range convert.AllOptions {
+		flags.Func(option.Name, option.Help, func(value string) error {
+			if option.Name != "columns" { // the server receives JSON
+				l.parameters.Set(option.Name, value)
+			}
+			return l.options.Set(option.Name, value)
+		})
+	}
 }
 
 func load(ctx context.Context, c *terminal.Command, args []string) (int, error) {
+	l := &loader{
+		Command:    c,
+		meter:      meter{began: c.Now(), shown: c.Now()},
+		runID:      rand.Text(),
+		options:    convert.Options{Zone: c.Now().Location(), Prefix: "-columns "},
+		parameters: url.Values{},
+	}
 	flags := flag.NewFlagSet("load", flag.ContinueOnError)
-	columns := flags.String("columns", "",
-		"`mapping` from attributes to CSV columns, such as title=품목,region=매장; ignore=NAME skips a column")
+	l.addFlags(flags)
 	regions := flags.Bool("regions", false,
 		"load a JSON file of regions instead of listings; it replaces all existing regions")
-	var encoding charset.Encoding
-	flags.Var(&encoding, "encoding", charset.FlagUsage)
 	files, err := c.Parse(flags, args)
 	if err != nil {
 		return terminal.Failed, err
@@ -58,22 +77,41 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 		return terminal.Failed, errors.New(
 			"load requires one or more files (exactly one with -regions); use - for standard input")
 	}
-	l := &loading{Command: c, meter: meter{began: c.Now(), shown: c.Now()}, run: rand.Text(), encoding: encoding}
-	if l.columns, err = convert.ParseColumns(*columns); err != nil {
-		return terminal.Failed, fmt.Errorf("-columns: %w", err)
+	if err := l.checkFiles(files); err != nil {
+		return terminal.Failed, err
 	}
+	send := l.sendListings
+	if *regions {
+		send = l.sendRegions
+	}
+	for _, file := range files {
+		err := l.open(file, func(name string, text *bufio.Reader) error { return send(ctx, name, text) })
+		if err != nil {
+			c.Clear()
+			return terminal.Failed, l.describeFailure(err)
+		}
+	}
+	c.Clear()
+	if *regions {
+		return terminal.Good, nil
+	}
+	return l.printSummary(), nil
+}
+
+// checkFiles fails if a file is missing or cannot be decoded. It also sets the meter's total size.
+func (l *loader) checkFiles(files []string) error {
 	for _, file := range files {
 		if file == "-" {
 			continue
 		}
-		about, err := os.Stat(file)
+		info, err := os.Stat(file)
 		if err != nil {
-			return terminal.Failed, err
+			return err
 		}
-		l.size += about.Size()
-		if about.Mode().IsRegular() { // a pipe can be read only once
+		l.size += info.Size()
+		if info.Mode().IsRegular() { // a pipe can be read only once
 			if err := l.open(file, l.checkEncoding); err != nil {
-				return terminal.Failed, fmt.Errorf("%w\nNothing was stored", err)
+				return fmt.Errorf("%w\nNothing was stored", err)
 			}
 		}
 	}
@@ -81,33 +119,27 @@ func load(ctx context.Context, c *terminal.Command, args []string) (int, error) 
 	if slices.Contains(files, "-") {
 		l.size = 0
 	}
-	send := l.documentsOf
-	if *regions {
-		send = l.country
-	}
-	for _, file := range files {
-		if err := l.open(file, func(name string, text *bufio.Reader) error { return send(ctx, name, text) }); err != nil {
-			c.Clear()
-			return terminal.Failed, l.failure(err)
-		}
-	}
-	c.Clear()
-	if *regions {
-		return terminal.Good, nil
-	}
-	took := max(c.Now().Sub(l.began), time.Millisecond)
-	fmt.Fprintf(c.Stderr, "%s stored in %v, %s/s", terminal.Count(l.documents, "listing"),
-		took.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/took.Seconds())))
-	if l.rejected > 0 {
-		fmt.Fprintf(c.Stderr, "; %s rejected\n", terminal.Count(l.rejected, "line"))
-		return terminal.Poor, nil
-	}
-	fmt.Fprintln(c.Stderr)
-	return terminal.Good, nil
+	return nil
 }
 
-// failure adds to an error what was stored before it.
-func (l *loading) failure(err error) error {
+// printSummary prints the totals of all files, and returns the exit code.
+func (l *loader) printSummary() int {
+	took := max(l.Now().Sub(l.began), time.Millisecond)
+	fmt.Fprintf(l.Stderr, "%s stored in %v, %s/s", terminal.Count(l.documents, "listing"),
+		took.Round(10*time.Millisecond), terminal.Grouped(int64(float64(l.documents)/took.Seconds())))
+	if l.skipped > 0 {
+		fmt.Fprintf(l.Stderr, "; %s with only an extra image skipped", terminal.Count(l.skipped, "row"))
+	}
+	if l.rejected > 0 {
+		fmt.Fprintf(l.Stderr, "; %s rejected\n", terminal.Count(l.rejected, "line"))
+		return terminal.Poor
+	}
+	fmt.Fprintln(l.Stderr)
+	return terminal.Good
+}
+
+// describeFailure adds the number of listings that were already stored to an error.
+func (l *loader) describeFailure(err error) error {
 	separator := "; "
 	if _, ok := errors.AsType[*charset.Error](err); ok {
 		separator = "\n" // it ends with a command
@@ -117,10 +149,10 @@ func (l *loading) failure(err error) error {
 }
 
 // checkEncoding reads a file to its end, and fails if it cannot be decoded.
-func (l *loading) checkEncoding(name string, text *bufio.Reader) error {
+func (l *loader) checkEncoding(name string, text *bufio.Reader) error {
 	err := convert.CheckFormat(text)
 	if err == nil {
-		_, err = io.Copy(io.Discard, charset.NewDecoder(text, l.encoding))
+		_, err = io.Copy(io.Discard, charset.NewDecoder(text, l.options.Encoding))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -128,8 +160,8 @@ func (l *loading) checkEncoding(name string, text *bufio.Reader) error {
 	return nil
 }
 
-// open reads a file; what is in it, if it is packed.
-func (l *loading) open(file string, read func(name string, text *bufio.Reader) error) error {
+// open calls read with a file's content, which it decompresses if necessary.
+func (l *loader) open(file string, read func(name string, text *bufio.Reader) error) error {
 	name, source := file, l.Stdin
 	if file == "-" {
 		name = "standard input"
@@ -148,20 +180,20 @@ func (l *loading) open(file string, read func(name string, text *bufio.Reader) e
 	return read(name, text)
 }
 
-// country sends a file as it is.
-func (l *loading) country(ctx context.Context, name string, text *bufio.Reader) error {
-	all, err := io.ReadAll(charset.NewDecoder(text, l.encoding))
+// sendRegions replaces the server's regions with a file's content.
+func (l *loader) sendRegions(ctx context.Context, name string, text *bufio.Reader) error {
+	all, err := io.ReadAll(charset.NewDecoder(text, l.options.Encoding))
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	return l.send(ctx, http.MethodPut, "/regions", all, http.Header{"Content-Type": {"application/json"}}, nil)
+	header := http.Header{"Content-Type": {"application/json"}}
+	return l.send(ctx, http.MethodPut, "/regions", all, header, nil)
 }
 
-// documentsOf sends a file piece by piece. Each waits for the one before: of two lines about one document the last must win.
-func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Reader) error {
-	lines, err := convert.Open(text, convert.Options{
-		Columns: l.columns, Say: "-columns ", Zone: l.Now().Location(), Encoding: l.encoding,
-	})
+// sendListings sends a file in batches. It waits for each response, so that the last line about a
+// listing wins.
+func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Reader) error {
+	lines, err := convert.Open(text, &l.options)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -170,54 +202,62 @@ func (l *loading) documentsOf(ctx context.Context, name string, text *bufio.Read
 			name, terminal.Harmless(strings.Join(lines.Fields, ", "), ""))
 	}
 	var causes convert.Causes
-	defer func() { l.tell(name, &causes) }()
-	for p := (piece{}); ; {
-		line, end := lines.Next()
-		if end != nil && end != io.EOF {
-			return fmt.Errorf("%s: %w", name, end)
-		}
-		if line.Err != nil {
+	defer l.printCauses(name, &causes)
+	var b batch
+	for {
+		line, err := lines.Next()
+		ended := err == io.EOF
+		switch {
+		case ended:
+		case err != nil:
+			return fmt.Errorf("%s: %w", name, err)
+		case line.Skipped:
+			l.skipped++
+		case line.Err != nil:
 			l.rejected++
 			causes.Add(convert.Cause{Reason: line.Err.Error(), Count: 1, Lines: []int64{line.Number}})
-		} else if end == nil {
-			p.text, p.numbers = append(append(p.text, line.JSON...), '\n'), append(p.numbers, line.Number)
+		default:
+			b.text = append(append(b.text, l.options.ResolveDate(line.JSON)...), '\n')
+			b.numbers = append(b.numbers, line.Number)
 		}
-		if len(p.numbers) > 0 && (end != nil || len(p.numbers) == pieceLines || len(p.text) >= pieceBytes) {
+		if len(b.numbers) > 0 && (ended || len(b.numbers) == batchLines || len(b.text) >= batchBytes) {
 			if err := lines.CheckEncoding(); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
-			if err := l.keep(ctx, &p, &causes); err != nil {
+			if err := l.sendBatch(ctx, &b, &causes); err != nil {
 				return err
 			}
-			p = piece{text: make([]byte, 0, cap(p.text))} // the request before may still be read
+			b = batch{text: make([]byte, 0, cap(b.text))} // net/http may still read the old buffer
 		}
-		if end != nil {
+		if ended {
 			return nil
 		}
 	}
 }
 
-// tell says why lines of a file were rejected, once for each reason.
-func (l *loading) tell(file string, causes *convert.Causes) {
+// printCauses prints why lines of a file were rejected, once for each reason.
+func (l *loader) printCauses(file string, causes *convert.Causes) {
 	causes.Sort()
 	if len(causes.All) > 0 {
 		l.Clear()
 	}
-	for _, c := range causes.All[:min(len(causes.All), causesShown)] {
+	for _, c := range causes.All[:min(len(causes.All), maxCausesShown)] {
 		fmt.Fprintf(l.Stderr, "%s:%d: %s", file, c.Lines[0], terminal.Harmless(c.Reason, ""))
 		if c.Count > 1 {
 			more := ""
 			if c.Count > int64(len(c.Lines)) {
 				more = ", …"
 			}
-			fmt.Fprintf(l.Stderr, " (%s lines like this: %s%s)", terminal.Grouped(c.Count), strings.Trim(strings.ReplaceAll(fmt.Sprint(c.Lines), " ", ", "), "[]"), more)
+			numbers := strings.Trim(strings.ReplaceAll(fmt.Sprint(c.Lines), " ", ", "), "[]")
+			fmt.Fprintf(l.Stderr, " (%s lines like this: %s%s)", terminal.Grouped(c.Count), numbers, more)
 		}
 		fmt.Fprintln(l.Stderr)
 	}
 }
 
-func (l *loading) keep(ctx context.Context, p *piece, causes *convert.Causes) error {
-	var kept struct {
+// sendBatch sends one bulk request, and adds its rejected lines to causes.
+func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes) error {
+	var response struct {
 		Accepted int64
 		Rejected []struct {
 			Line   int64
@@ -226,30 +266,33 @@ func (l *loading) keep(ctx context.Context, p *piece, causes *convert.Causes) er
 		Total  int64 `json:"rejected_total"`
 		Causes []convert.Cause
 	}
-	l.pieces++
-	key := fmt.Sprintf("cli:%s:%d", l.run, l.pieces)
+	l.batches++
+	key := fmt.Sprintf("cli:%s:%d", l.runID, l.batches)
 	header := http.Header{"Content-Type": {"application/x-ndjson"}, "Idempotency-Key": {key}}
-	if err := l.send(ctx, http.MethodPost, "/documents:bulk", p.text, header, &kept); err != nil {
+	target := url.URL{Path: "/documents:bulk", RawQuery: l.parameters.Encode()}
+	if err := l.send(ctx, http.MethodPost, target.String(), b.text, header, &response); err != nil {
 		return err
 	}
-	if kept.Causes == nil { // of an older search
-		for _, r := range kept.Rejected {
-			kept.Causes = append(kept.Causes, convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}})
+	if response.Causes == nil { // from an older server
+		for _, r := range response.Rejected {
+			cause := convert.Cause{Reason: r.Reason, Count: 1, Lines: []int64{r.Line}}
+			response.Causes = append(response.Causes, cause)
 		}
 	}
-	for _, c := range kept.Causes {
+	for _, c := range response.Causes {
 		for i, line := range c.Lines {
-			c.Lines[i] = p.numbers[min(max(line, 1), int64(len(p.numbers)))-1]
+			c.Lines[i] = b.numbers[min(max(line, 1), int64(len(b.numbers)))-1]
 		}
 		causes.Add(c)
 	}
-	l.documents += kept.Accepted
-	l.rejected += kept.Total
+	l.documents += response.Accepted
+	l.rejected += response.Total
 	l.show(l.Command)
 	return nil
 }
 
-// send makes a request until it succeeds, or cannot.
-func (l *loading) send(ctx context.Context, method, path string, body []byte, header http.Header, answer any) error {
-	return l.Insist(ctx, func() error { return l.Ask(ctx, method, path, body, header, answer) })
+// send sends a request, and retries it after temporary failures.
+func (l *loader) send(ctx context.Context, method, path string, body []byte,
+	header http.Header, response any) error {
+	return l.Insist(ctx, func() error { return l.Ask(ctx, method, path, body, header, response) })
 }

@@ -1,8 +1,11 @@
-// Package convert reads listings from JSON lines, a JSON array, or a CSV file from a spreadsheet.
-// It detects the format from the content. Each listing is returned as JSON, in the form of a line
-// of POST /documents:bulk.
+// Package convert reads listings from JSON lines, a JSON array, or a CSV file, in two steps:
 //
-// Start reading at Open, which returns a Reader. Causes groups rejected lines by their reason.
+//  1. Open detects the format from the content, and its Reader returns each listing as a line of
+//     JSON. Every CSV cell becomes a JSON string. This step runs in search load and in the server.
+//  2. The server decodes a line into a Record, and Options.Interpret reads its prices, dates and
+//     other values. Both formats therefore follow the same rules, with the server's currency.
+//
+// Causes groups rejected lines by their reason.
 package convert
 
 import (
@@ -12,56 +15,48 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"time"
 
 	"dongne/internal/charset"
 	"dongne/internal/table"
 )
 
-// LineBytesMax is what a listing has at most, as JSON.
-const LineBytesMax = 64 << 10
+// MaxLineBytes limits the size of a listing as JSON. Any valid listing fits, also with escapes.
+const MaxLineBytes = 128 << 10
 
 const (
-	windowBytes = 64 << 10  // read ahead
-	sampleBytes = 256 << 10 // that tell whether a text is a table
+	bufferBytes = 64 << 10
+	sampleBytes = 256 << 10 // examined to decide whether the text is a table
 )
 
-// Options say what a table does not.
-type Options struct {
-	Columns map[string]string // what ParseColumns returns; columns that are not there are known by the usual names
-	Say     string            // how somebody names columns, for the error that asks for one: "-columns "
-	Zone    *time.Location    // of its days and times
+var errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", MaxLineBytes)
 
-	Encoding charset.Encoding // the zero value means that it is detected
-}
-
-// Reader reads listings, one after the other.
+// Reader reads listings one at a time.
 type Reader struct {
-	Table  bool     // the text is one
-	Fields []string // columns of a table that are no attribute of a listing, and are kept in its fields
-	Days   bool     // a table has days or times, which are in Options.Zone
+	Table    bool     // the text is CSV
+	Fields   []string // the CSV columns that are stored in fields because they are not attributes
+	HasDates bool     // the CSV has a column for created_at
 
 	next    func() (Line, error)
 	decoder *charset.Reader
 }
 
-// Line is what stands for one listing.
+// Line is one listing or deletion.
 type Line struct {
-	Number int64  // of the text's line on which it begins, from 1
-	JSON   []byte // without an end of line; good until the next call
-	Err    error  // why it is no listing; then JSON has what could be read, or nothing
+	Number  int64  // of the line on which it starts, from 1
+	JSON    []byte // without a line break; valid until the next call of Next
+	Err     error  // why the line is invalid; JSON then has the readable part, if any
+	Skipped bool   // the row only adds an image to a Shopify product, and JSON is empty
 }
 
-// Next returns the next listing. At the end the error is io.EOF; any other is about the text as a whole, or from whom it is read.
+// Next returns the next line, or io.EOF at the end. Any other error concerns the entire text.
 func (r *Reader) Next() (Line, error) { return r.next() }
 
 // CheckEncoding fails if the encoding of the listings so far is uncertain. Call it before you store
 // listings, unless Next has returned io.EOF.
 func (r *Reader) CheckEncoding() error { return r.decoder.Check() }
 
-// foreign are the beginnings of what is often sent in place of a table.
-var foreign = []struct{ magic, what string }{
+// unsupportedFormats lists the first bytes of files that are often mistaken for CSV.
+var unsupportedFormats = []struct{ magic, description string }{
 	{"PK\x03\x04", "this is an Excel workbook or another ZIP archive"},
 	{"\xd0\xcf\x11\xe0", "this is an Excel 97-2003 workbook"},
 	{"\x1f\x8b", "this file is gzip-compressed"},
@@ -73,22 +68,23 @@ var foreign = []struct{ magic, what string }{
 // It consumes nothing.
 func CheckFormat(text *bufio.Reader) error {
 	ahead, _ := text.Peek(4)
-	for _, f := range foreign {
+	for _, f := range unsupportedFormats {
 		if bytes.HasPrefix(ahead, []byte(f.magic)) {
-			return errors.New(f.what + "; convert it to plain CSV first")
+			return errors.New(f.description + "; convert it to plain CSV first")
 		}
 	}
 	return nil
 }
 
-// Open finds out what a text is. What is neither a table nor an array is read as lines, of which each may be wrong by itself.
-func Open(text io.Reader, o Options) (*Reader, error) {
-	plain := bufio.NewReaderSize(text, windowBytes)
-	if err := CheckFormat(plain); err != nil {
+// Open detects the format of text and returns a reader for it. Text that is neither CSV nor a JSON
+// array is read as JSON lines. It fails if the format is unsupported or a CSV header is unusable.
+func Open(text io.Reader, o *Options) (*Reader, error) {
+	buffered := bufio.NewReaderSize(text, bufferBytes)
+	if err := CheckFormat(buffered); err != nil {
 		return nil, err
 	}
-	decoder := charset.NewDecoder(plain, o.Encoding)
-	r, err := openDecoded(bufio.NewReaderSize(decoder, windowBytes), o)
+	decoder := charset.NewDecoder(buffered, o.Encoding)
+	r, err := openDecoded(bufio.NewReaderSize(decoder, bufferBytes), o)
 	if err != nil {
 		return nil, cmp.Or(decoder.Check(), err) // a misread header has no known columns
 	}
@@ -96,46 +92,46 @@ func Open(text io.Reader, o Options) (*Reader, error) {
 	return r, nil
 }
 
-func openDecoded(plain *bufio.Reader, o Options) (*Reader, error) {
-	switch first(plain) {
+func openDecoded(text *bufio.Reader, o *Options) (*Reader, error) {
+	switch peekFirstByte(text) {
 	case '{', 0:
-		return &Reader{next: (&lines{text: plain}).next}, nil
+		return &Reader{next: newLineReader(text).next}, nil
 	case '[':
-		before, _ := plain.ReadBytes('[')
-		return &Reader{next: (&array{text: plain, line: 1 + int64(bytes.Count(before, []byte("\n")))}).next}, nil
+		return &Reader{next: newArrayReader(text).next}, nil
 	}
-	plain = bufio.NewReaderSize(plain, sampleBytes)
-	sample, err := plain.Peek(sampleBytes)
+	text = bufio.NewReaderSize(text, sampleBytes)
+	sample, err := text.Peek(sampleBytes)
 	if err != nil && err != io.EOF {
 		return nil, err
 	}
-	if _, err := table.New(bytes.NewReader(sample)); err != nil || bytes.Contains(sample, []byte("\n{")) { // lines of which the first is damaged
-		return &Reader{next: (&lines{text: plain}).next}, nil
+	_, err = table.New(bytes.NewReader(sample))
+	if err != nil || jsonLinePattern.Match(sample) { // JSON lines whose first line is damaged
+		return &Reader{next: newLineReader(text).next}, nil
 	}
-	rows, err := table.New(plain)
+	rows, err := table.New(text)
 	if err != nil {
 		return nil, err
 	}
-	s, err := newSheet(rows, o)
+	r, err := newCSVReader(rows, o)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{Table: true, Fields: s.others, Days: slices.Contains(s.columns, "created_at"), next: s.next}, nil
+	hasDates := r.layout.has("created_at")
+	return &Reader{Table: true, Fields: r.layout.fields, HasDates: hasDates, next: r.next}, nil
 }
 
-// first returns the first byte that is no space; 0: there is none near the beginning. A [ counts only before a listing
-// or the end of an array: titles such as [재고] have one, too.
-func first(text *bufio.Reader) byte {
+// peekFirstByte returns the first byte that is not white space, or 0 if there is none near the
+// start. It skips a bracket that does not start an array of objects, as in the title row [재고].
+func peekFirstByte(text *bufio.Reader) byte {
 	const spaces = " \t\r\n"
 	ahead, _ := text.Peek(512)
 	ahead = bytes.TrimLeft(ahead, spaces)
 	if len(ahead) == 0 {
 		return 0
 	}
-	if within := bytes.TrimLeft(ahead[1:], spaces); ahead[0] == '[' && len(within) > 0 && within[0] != '{' && within[0] != ']' {
-		return within[0]
+	rest := bytes.TrimLeft(ahead[1:], spaces)
+	if ahead[0] == '[' && len(rest) > 0 && rest[0] != '{' && rest[0] != ']' {
+		return rest[0]
 	}
 	return ahead[0]
 }
-
-func errLong() error { return fmt.Errorf("the line exceeds the limit of %d bytes", LineBytesMax) }

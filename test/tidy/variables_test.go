@@ -73,8 +73,8 @@ func TestSecretsAreDeclared(t *testing.T) {
 }
 
 // sharedVariables can have one value for all services, or the gateway sets them for each.
-var sharedVariables = strings.Fields(`CLIENT_ID CLIENT_SECRET GATEWAY_URL NODE_ID PEERS PEER_SECRET
-	WEBHOOKS_PRIVATE`)
+var sharedVariables = strings.Fields(`CLIENT_ID CLIENT_SECRET CURRENCY GATEWAY_URL NODE_ID PEERS
+	PEER_SECRET WEBHOOKS_PRIVATE`)
 
 // If two services read the same variable, the gateway needs a way to set it for each.
 func TestVariablesDoNotClash(t *testing.T) {

@@ -1,0 +1,145 @@
+package convert
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dongne/internal/table"
+)
+
+// maxHeaderBytes limits a table's header as JSON, because each row repeats the column names.
+const maxHeaderBytes = 16 << 10
+
+// csvReader converts the rows of a table to JSON records whose values are strings.
+type csvReader struct {
+	rows    *table.Reader
+	layout  *layout
+	shopify *shopify // nil for any other table
+	prefix  string   // see Options
+	json    bytes.Buffer
+}
+
+func newCSVReader(rows *table.Reader, o *Options) (*csvReader, error) {
+	if header, _ := json.Marshal(rows.Header); len(header) > maxHeaderBytes {
+		return nil, fmt.Errorf("the header row is %d bytes long, which exceeds the limit of %d",
+			len(header), maxHeaderBytes)
+	}
+	l, err := newLayout(rows.Header, o)
+	if err != nil {
+		return nil, err
+	}
+	r := &csvReader{rows: rows, layout: l, prefix: o.Prefix}
+	if isShopify(rows.Header) {
+		r.shopify = newShopify(l)
+	}
+	return r, nil
+}
+
+func (r *csvReader) next() (Line, error) {
+	cells, number, err := r.rows.Next()
+	if err != nil {
+		return Line{}, err
+	}
+	line := Line{Number: int64(number)}
+	record := map[string]any{}
+	if !r.layout.has("id") {
+		record["id"] = hashID(cells...)
+	}
+	if r.shopify != nil {
+		if r.shopify.isImageRow(cells) {
+			line.Skipped = true
+			return line, nil
+		}
+		r.shopify.completeRow(cells, record)
+	}
+	line.Err = r.addCells(record, cells)
+
+	r.json.Reset()
+	encoder := json.NewEncoder(&r.json)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(record); err != nil {
+		return Line{}, err
+	}
+	line.JSON = bytes.TrimSuffix(r.json.Bytes(), []byte("\n"))
+	if len(line.JSON) > MaxLineBytes {
+		longest := slices.MaxFunc(cells, func(a, b string) int { return len(a) - len(b) })
+		line.JSON = nil
+		line.Err = fmt.Errorf("%w; skip its longest column with %signore=%s",
+			errLineTooLong, r.prefix, r.layout.header[slices.Index(cells, longest)])
+	}
+	return line, nil
+}
+
+// hashID derives an ID from values, so that loading the same row again replaces its listing.
+func hashID(values ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(values, "\x00")))
+	return hex.EncodeToString(sum[:12])
+}
+
+var (
+	formulaErrors = []string{"#N/A", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!"}
+
+	// Spreadsheets round long numbers to 8.8E+12, and pandas writes integers as 101.0.
+	roundedPattern   = regexp.MustCompile(`^\d(\.\d+)?E\+\d+$`)
+	pointZeroPattern = regexp.MustCompile(`^\d+\.0$`)
+)
+
+// addCells adds a row's cells to record, and undoes what spreadsheets do to them. It returns an
+// error for the first cell that a spreadsheet has damaged, and still adds the other cells.
+func (r *csvReader) addCells(record map[string]any, cells []string) error {
+	var first error
+	fields := map[string]string{}
+	for i, attribute := range r.layout.attributes {
+		cell := strings.TrimSpace(cells[i])
+		switch {
+		case cell == "" || attribute == "" || attribute == ignored:
+		case slices.Contains(formulaErrors, cell):
+			first = cmp.Or(first, fmt.Errorf("%s: %q is a spreadsheet formula error; correct it, "+
+				"or skip the column with %signore=%s", attribute, cell, r.prefix, r.layout.header[i]))
+		case attribute == "id" && roundedPattern.MatchString(cell):
+			first = cmp.Or(first, fmt.Errorf("id: %.100q was rounded by a spreadsheet; "+
+				"format the column as text and export it again", cell))
+		case attribute == "id" && pointZeroPattern.MatchString(cell):
+			record["id"] = strings.TrimSuffix(cell, ".0")
+		case attribute == htmlBody:
+			record["body"] = stripHTML(cell)
+		case strings.HasPrefix(attribute, fieldPrefix):
+			fields[attribute[len(fieldPrefix):]] = cell
+		default:
+			record[attribute] = cell
+		}
+	}
+	if len(fields) > 0 {
+		record["fields"] = fields
+	}
+	return first
+}
+
+var (
+	hiddenPattern = regexp.MustCompile(`(?is)<!--.*?-->|<script\b.*?</script>|<style\b.*?</style>`)
+	blockPattern  = regexp.MustCompile(`(?i)</?(p|div|br|hr|li|ul|ol|tr|table|h[1-6])\b[^<>]*>`)
+	cellPattern   = regexp.MustCompile(`(?i)</t[dh]>`)
+	tagPattern    = regexp.MustCompile(`</?[a-zA-Z!][^<>]*>`)
+)
+
+// stripHTML returns the text of an HTML fragment, with one line for each paragraph. The result is
+// for searching and is not safe to use as HTML.
+func stripHTML(markup string) string {
+	markup = joinLines(hiddenPattern.ReplaceAllString(markup, ""))
+	markup = cellPattern.ReplaceAllString(blockPattern.ReplaceAllString(markup, "\n"), " ")
+	var lines []string
+	for line := range strings.Lines(html.UnescapeString(tagPattern.ReplaceAllString(markup, ""))) {
+		if words := strings.Fields(line); len(words) > 0 {
+			lines = append(lines, strings.Join(words, " "))
+		}
+	}
+	return strings.Join(lines, "\n")
+}

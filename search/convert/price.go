@@ -1,0 +1,270 @@
+package convert
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/big"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"dongne/internal/currency"
+)
+
+// symbols lists the currencies that use each symbol, in upper case. The backslash is the won sign
+// in CP949, and the yen sign in Shift JIS.
+var symbols = map[string]string{
+	"$": "ARS AUD BBD BMD BND BSD BZD CAD CLP COP CUP DOP FJD GYD HKD JMD KYD LRD MXN NAD NZD " +
+		"SBD SGD SRD TTD TWD USD UYU XCD",
+	"US$": "USD", "C$": "CAD NIO", "CA$": "CAD", "A$": "AUD", "AU$": "AUD", "NZ$": "NZD",
+	"HK$": "HKD", "S$": "SGD", "NT$": "TWD", "MX$": "MXN", "R$": "BRL",
+	"€": "EUR", "EURO": "EUR", "£": "GBP EGP FKP GIP SHP", "￡": "GBP",
+	"₩": "KRW KPW", "￦": "KRW KPW", "원": "KRW KPW", `\`: "KRW JPY",
+	"¥": "JPY CNY", "￥": "JPY CNY", "円": "JPY", "元": "CNY TWD HKD",
+	"₹": "INR", "RS": "INR LKR NPR PKR", "₽": "RUB", "РУБ": "RUB BYN", "₴": "UAH", "ГРН": "UAH",
+	"₺": "TRY", "TL": "TRY", "₫": "VND", "Đ": "VND", "฿": "THB", "₱": "PHP", "₪": "ILS",
+	"₦": "NGN", "₸": "KZT", "ZŁ": "PLN", "KČ": "CZK", "FT": "HUF", "LEI": "RON MDL",
+	"KR": "DKK ISK NOK SEK", "FR": "CHF", "RP": "IDR", "RM": "MYR", "R": "ZAR", "S/": "PEN",
+}
+
+// decimalCommaCurrencies are commonly written with a decimal comma, so 1,299 is ambiguous in them.
+const decimalCommaCurrencies = "ARS BGN BRL BYN COP CZK DKK EUR HUF IDR KZT NOK PLN RON RSD RUB " +
+	"SEK TRY UAH"
+
+// numerals are the Korean, Chinese and Japanese multipliers in prices such as 1만5천원.
+var numerals = map[string]int64{
+	"": 1, "십": 10, "백": 100, "천": 1000, "千": 1000, "만": 1e4, "万": 1e4, "억": 1e8,
+}
+
+var (
+	freePattern = regexp.MustCompile(`(?i)^(무료|무료나눔|나눔|free|gratis|kostenlos|zuverschenken)$`)
+
+	// pricePattern splits a price into a sign, a symbol, an amount, a decimal mark that is followed
+	// by a dash, and another symbol. A symbol may end with a period, as in "Fr. 12.-".
+	pricePattern = regexp.MustCompile(`^([-+]?)(\pL+\.|[^-+.,\d]*)` +
+		`([-+]?[.,]?\d(?:[.,\d백천千만万십억]|[eE][-+]?\d)*?)(?:([.,])[-–])?` +
+		`([^-+.,\d백천千만万십억][^-+,\d]*)?$`)
+
+	// A grouped number has groups of three digits, or of two before the last as in India.
+	groupedPattern = regexp.MustCompile(`^[-+]?\d{1,3}((_\d{3})*|(_\d\d)+)_\d{3}(\.\d*)?$`)
+	numberPattern  = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d{1,3})?$`)
+
+	// oneMarkPattern matches a number whose only mark could separate thousands or decimals.
+	oneMarkPattern = regexp.MustCompile(`^[-+]?\d{1,3}[.,]\d{3}$`)
+)
+
+const (
+	maxPriceBytes = 100
+
+	// floatDigits is the number of decimal digits that a float64 always preserves.
+	floatDigits = 15
+)
+
+// Without a currency, these symbols may appear anywhere in a price, as in earlier releases.
+var ignoredSymbols = strings.NewReplacer("₩", "", "$", "", "원", "")
+
+var errNotPrice = errors.New("is not a price such as 12000 or 12,000; " + keepHint)
+
+// readPrice returns a listing's price in minor units, or nil if it has none. Text is in major
+// units, and a JSON number is in minor units, unless the option prices is set.
+func (o *Options) readPrice(v Value, fields map[string]string) (*int64, error) {
+	if v.Text == "" {
+		return nil, nil
+	}
+	major := o.prices == "major" || o.prices == "" && !v.number
+	if v.number && !major {
+		if price, err := strconv.ParseInt(v.Text, 10, 64); err == nil {
+			return &price, nil
+		}
+	}
+	if err := o.checkCurrencyField(fields); err != nil {
+		return nil, err
+	}
+	price, err := o.parsePrice(v, major)
+	if err != nil {
+		return nil, fmt.Errorf("%.100q %w", v.Text, err)
+	}
+	return &price, nil
+}
+
+// checkCurrencyField fails if a column named currency has the code of another currency.
+func (o *Options) checkCurrencyField(fields map[string]string) error {
+	for _, name := range []string{"currency", "Currency", "CURRENCY"} {
+		code, err := currency.Parse(strings.ToUpper(fields[name]))
+		if err == nil && o.Currency != "" && code != o.Currency {
+			return fmt.Errorf("the listing's currency is %q, but the server's CURRENCY is %s; "+
+				"convert the price, or %s", code, o.Currency, keepHint)
+		}
+	}
+	return nil
+}
+
+// parsePrice returns a price in minor units. Its errors continue a sentence about the price.
+func (o *Options) parsePrice(v Value, major bool) (int64, error) {
+	var amount *big.Rat
+	var err error
+	switch {
+	case len(v.Text) > maxPriceBytes:
+		err = errNotPrice
+	case v.number:
+		amount, err = parseNumber(v.Text)
+	default:
+		amount, err = o.parseAmount(v.Text)
+	}
+	if errors.Is(err, errNotPrice) && o.Currency == "" && len(v.Text) <= maxPriceBytes {
+		amount, err = o.parseAmount(ignoredSymbols.Replace(v.Text))
+	}
+	if err != nil {
+		return 0, err
+	}
+
+	decimals := o.Currency.Decimals()
+	if major {
+		for range decimals {
+			amount.Mul(amount, big.NewRat(10, 1))
+		}
+	}
+	switch {
+	case amount.IsInt() && amount.Num().IsInt64():
+		return amount.Num().Int64(), nil
+	case amount.IsInt():
+		return 0, errors.New("is too large; " + keepHint)
+	case o.Currency == "":
+		return 0, errors.New("has cents; start the server with CURRENCY set, such as CURRENCY=EUR")
+	case !major && decimals > 0:
+		return 0, errors.New("is not a whole number of minor units, which JSON numbers are by " +
+			"default; load all listings again with the option prices=major")
+	}
+	return 0, fmt.Errorf("has more decimals than the %d of %s; round it, or %s",
+		decimals, o.Currency, keepHint)
+}
+
+// parseAmount parses a price as people write it, such as "1.299,00 €", "5천원" or "free".
+func (o *Options) parseAmount(text string) (*big.Rat, error) {
+	text = strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) || strings.ContainsRune("'’_", r) { // these only group digits
+			return -1
+		}
+		return r
+	}, text)
+	if freePattern.MatchString(text) {
+		return new(big.Rat), nil
+	}
+	parts := pricePattern.FindStringSubmatch(text)
+	if parts == nil {
+		return nil, errNotPrice
+	}
+	sign, before, digits, mark, after := parts[1], parts[2], parts[3], parts[4], parts[5]
+	if mark != "" {
+		digits += mark + "0"
+	}
+	for _, symbol := range []string{before, after} {
+		if err := o.checkSymbol(symbol); err != nil {
+			return nil, err
+		}
+	}
+	return o.parseNumerals(sign + digits)
+}
+
+// checkSymbol fails unless symbol is empty or stands for the server's currency. Without a currency,
+// the dollar sign and the signs of the won are allowed.
+func (o *Options) checkSymbol(symbol string) error {
+	symbol = strings.ToUpper(strings.TrimSuffix(symbol, "."))
+	if symbol == "" {
+		return nil
+	}
+	codes := strings.Fields(symbols[symbol])
+	if code, err := currency.Parse(strings.TrimSuffix(symbol, "$")); err == nil {
+		codes = append(codes, string(code))
+	}
+	switch {
+	case len(codes) == 0:
+		return errNotPrice
+	case slices.Contains(codes, string(o.Currency)):
+		return nil
+	case o.Currency != "":
+		return fmt.Errorf("is not in %s, which is the server's CURRENCY; convert the price, or %s",
+			o.Currency, keepHint)
+	case symbol == "$" || slices.Contains(codes, "KRW"):
+		return nil
+	}
+	return fmt.Errorf("has a currency; start the server with CURRENCY set, such as CURRENCY=%s",
+		codes[0])
+}
+
+// parseNumerals parses a number that may contain numerals, such as 2천5백만. It splits the text at
+// the largest numeral, which multiplies everything before it.
+func (o *Options) parseNumerals(text string) (*big.Rat, error) {
+	largest := ""
+	for _, r := range text {
+		if numerals[string(r)] > numerals[largest] {
+			largest = string(r)
+		}
+	}
+	if largest == "" {
+		number, err := o.normalizeMarks(text)
+		if err != nil {
+			return nil, err
+		}
+		return parseNumber(number)
+	}
+
+	before, after, _ := strings.Cut(text, largest)
+	high, highErr := o.parseNumerals(before)
+	low, lowErr := o.parseNumerals(cmp.Or(after, "0"))
+	if err := cmp.Or(highErr, lowErr); err != nil {
+		return nil, err
+	}
+	multiplier := big.NewRat(numerals[largest], 1)
+	if low.Cmp(multiplier) >= 0 {
+		return nil, errNotPrice
+	}
+	return high.Add(high.Mul(high, multiplier), low), nil
+}
+
+// normalizeMarks removes a number's thousands separators, and makes its decimal mark a point. It
+// fails if the separators are misplaced, or if a mark could have either meaning.
+func (o *Options) normalizeMarks(number string) (string, error) {
+	points, commas := strings.Count(number, "."), strings.Count(number, ",")
+	var decimalComma bool
+	switch {
+	case o.decimal != "":
+		decimalComma = o.decimal == "comma"
+	case oneMarkPattern.MatchString(number):
+		if points == 1 || o.Currency.Decimals() == 3 ||
+			o.Currency != "" && strings.Contains(decimalCommaCurrencies, string(o.Currency)) {
+			return "", errors.New("is ambiguous, because its mark could separate thousands or " +
+				"decimals; use the option decimal=point or decimal=comma")
+		}
+	case points > 0 && commas > 0:
+		decimalComma = strings.LastIndex(number, ",") > strings.LastIndex(number, ".")
+	default:
+		decimalComma = commas == 1 || points > 1
+	}
+
+	if decimalComma {
+		number = strings.ReplaceAll(strings.ReplaceAll(number, ".", "_"), ",", ".")
+	} else {
+		number = strings.ReplaceAll(number, ",", "_")
+	}
+	if strings.Contains(number, "_") && !groupedPattern.MatchString(number) {
+		return "", errNotPrice
+	}
+	return strings.ReplaceAll(number, "_", ""), nil
+}
+
+// parseNumber parses a decimal number exactly. A fraction with more digits than a float64 preserves
+// is rounded, because it is the result of binary arithmetic, such as 19.989999999999998.
+func parseNumber(number string) (*big.Rat, error) {
+	if !numberPattern.MatchString(number) {
+		return nil, errNotPrice
+	}
+	amount, _ := new(big.Rat).SetString(number) // the pattern has validated it
+	if !amount.IsInt() && len(number) > floatDigits {
+		amount.SetString(new(big.Float).SetRat(amount).Text('e', floatDigits-1))
+	}
+	return amount, nil
+}

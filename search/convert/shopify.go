@@ -1,0 +1,101 @@
+package convert
+
+import (
+	"slices"
+	"strings"
+)
+
+// MaxIDBytes is the length limit of a listing's ID.
+const MaxIDBytes = 128
+
+// productColumns are the columns that Shopify fills only in a product's first row, apart from those
+// that are a listing's attributes.
+var productColumns = strings.Fields("vendor type productcategory tags published status " +
+	"option1name option2name option3name")
+
+// shopify completes the rows of Shopify's product export. Consecutive rows with the same handle
+// belong to one product. The first has the title, and each further row is another variant or has
+// only another image.
+type shopify struct {
+	layout        *layout
+	handle, title int   // column indexes
+	options       []int // the columns with a variant's option values
+	inherited     []int // the columns that a variant copies from the product's first row
+	product       []string
+}
+
+// isShopify reports whether a header is from Shopify's product export.
+func isShopify(header []string) bool {
+	return findColumn(header, "handle", "urlhandle") >= 0 && findColumn(header, "option1value") >= 0
+}
+
+func newShopify(l *layout) *shopify {
+	s := &shopify{
+		layout: l,
+		handle: findColumn(l.header, "handle", "urlhandle"),
+		title:  slices.Index(l.attributes, "title"),
+	}
+	shared := []string{"title", "body", htmlBody, "category", "region", "lon", "lat", "created_at"}
+	for i, name := range l.header {
+		switch name := normalizeName(name); {
+		case name == "option1value" || name == "option2value" || name == "option3value":
+			s.options = append(s.options, i)
+		case slices.Contains(productColumns, name) || slices.Contains(shared, l.attributes[i]):
+			s.inherited = append(s.inherited, i)
+		}
+	}
+	return s
+}
+
+// continuesProduct reports whether a row has no title and belongs to the previous product.
+func (s *shopify) continuesProduct(cells []string) bool {
+	return strings.TrimSpace(cells[s.title]) == "" && s.product != nil &&
+		cells[s.handle] == s.product[s.handle]
+}
+
+// isImageRow reports whether a row only adds an image to the previous product.
+func (s *shopify) isImageRow(cells []string) bool {
+	price := slices.Index(s.layout.attributes, "price")
+	hasPrice := price >= 0 && cells[price] != ""
+	return s.continuesProduct(cells) && len(s.optionValues(cells)) == 0 && !hasPrice
+}
+
+// optionValues returns the values that distinguish a variant, such as Gold and Large.
+func (s *shopify) optionValues(cells []string) []string {
+	var values []string
+	for _, i := range s.options {
+		value := strings.TrimSpace(cells[i])
+		if value != "" && value != "Default Title" { // of a product without variants
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// completeRow copies the product's cells to a variant's row. In a shop's layout, it also adds the
+// option values to the title, and sets a default ID in record that survives a change of price.
+func (s *shopify) completeRow(cells []string, record map[string]any) {
+	if s.continuesProduct(cells) {
+		for _, i := range s.inherited {
+			if cells[i] == "" {
+				cells[i] = s.product[i]
+			}
+		}
+	} else {
+		s.product = slices.Clone(cells)
+	}
+	handle := strings.TrimSpace(cells[s.handle])
+	if !s.layout.shop || handle == "" || cells[s.title] == "" {
+		return
+	}
+
+	values := s.optionValues(cells)
+	if len(values) > 0 {
+		cells[s.title] = strings.TrimSpace(cells[s.title]) + " (" + strings.Join(values, ", ") + ")"
+	}
+	id := strings.Join(append([]string{handle}, values...), ":")
+	if len(id) > MaxIDBytes {
+		id = hashID(id)
+	}
+	record["id"] = id
+}
