@@ -266,7 +266,9 @@ paths:
         - $ref: "#/components/parameters/Layer"
         - name: q
           in: query
-          description: Part of a region's name. Partly typed syllables (역삼ㄷ) and initial consonants (ㅇㅅㄷ) also match.
+          description: |
+            Part of a region's name. Partly typed syllables (역삼ㄷ), initial consonants (ㅇㅅㄷ) and other spellings
+            (schoneberg for Schöneberg) also match.
           schema:
             type: string
             maxLength: 200

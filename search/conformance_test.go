@@ -31,6 +31,8 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"JoinedWords":      testJoinedWords,
 		"Variants":         testVariants,
 		"Corrections":      testCorrections,
+		"Spellings":        testSpellings,
+		"Plurals":          testPluralsAndCompounds,
 		"Synonyms":         testSynonyms,
 		"PlaceNames":       testPlaceNames,
 		"Suggestions":      testSuggestions,

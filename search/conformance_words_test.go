@@ -197,7 +197,7 @@ func testVariants(s *subject) {
 		{q: "schrank", want: "umlaut digraph bare"},
 		{q: "ring", want: "ring"},
 		{q: "リンゴ", want: "katakana > hiragana > juice"},
-		{q: "りんご", want: "hiragana > katakana > juice"},
+		{q: "りんご", want: "hiragana > katakana juice"},
 	}...)
 }
 

@@ -18,8 +18,8 @@ info:
 
     **Queries.** `자전거 헬멧` matches both words, `자전거 OR 킥보드` either word, and `자전거 -아동용` the first word without the
     second. `"접이식 자전거"` is a phrase, and `자전*` is a prefix. By default, a query also matches parts of words, partly
-    typed words (`자전ㄱ`), initial consonants (`ㅈㅈㄱ`), and words with a different particle. Set `match=words` to match
-    only complete words.
+    typed words (`자전ㄱ`), initial consonants (`ㅈㅈㄱ`), and words with a different particle. It ignores accents and the
+    kind of kana, and matches regular plurals. Set `match=words` to match only complete words in the exact spelling.
 
     **Corrections.** If fewer than 20 listings match, the query is broadened step by step. Search tries the other
     keyboard layout (`dkdlvhs` for 아이폰), missing spaces (`접이식자전거`), more frequent words with a similar spelling (캐리어
@@ -341,8 +341,8 @@ paths:
         - name: match
           in: query
           description: |
-            `parts` also matches parts of words, partly typed words, initial consonants and different particles.
-            `words` matches only complete words.
+            `parts` also matches parts of words, partly typed words, initial consonants, different particles, other
+            spellings and plurals. `words` matches only complete words in the exact spelling.
           schema:
             type: string
             enum: [parts, words, ""]

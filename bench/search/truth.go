@@ -163,7 +163,11 @@ func (t *truth) occurrences(d read, worth []float64) (count float64, different i
 		if all == 0 {
 			continue
 		}
-		count += [...]float64{most, 0.4 * all}[f] / (0.25 + 0.75*float64(len(words))*t.count/t.words[f])
+		norm := 0.25 + 0.75*float64(len(words))*t.count/t.words[f]
+		if [...]float64{most, all}[f] <= 0.5 { // a weak match gains little from a short field
+			norm = max(norm, 0.9+norm/10)
+		}
+		count += [...]float64{most, 0.4 * all}[f] / norm
 	}
 	return count, len(seen)
 }

@@ -23,13 +23,13 @@ const (
 )
 
 // shortHeads are nouns that often end a compound, although they are too short for the general rule.
-var shortHeads = strings.Fields("bag bed box cup hut pad pot rad ring set tür tuer uhr")
+var shortHeads = strings.Fields("bag bed box cup hut öl oel pad pot rad ring set tür tuer uhr")
 
 // suffixes derive one word from another, so they are not parts of compounds: portable is not a
 // kind of port.
 var suffixes = strings.Fields(`able ably ables ability age ages ally ance ant ants ard ary ate
 	ated ation ations ative ator ent ers ery ful ial ian ible ical ier ies ine ing ings ion ions ique
-	ise ish ism ist ity ive ize less ment ments ness ory ous ship tion tions ure
+	ise ish ism ist ity ive ize less ment ments ness ning ory ous ship tion tions ure
 	bar bare chen ern haft heit ige iger iges isch ische keit lich liche ung ungen`)
 
 // partPositions returns the places at which a word may be part of a compound.

@@ -20,20 +20,25 @@ const (
 // Class is how well a word matches a pattern.
 type Class uint8
 
-// The classes, starting with the weakest.
+// The classes, starting with the least similar.
 const (
 	None      Class = iota // no match
 	Alike                  // one letter differs
+	Compound               // the pattern is part of a Latin compound, or a part in another spelling
 	Part                   // the pattern is part of the word
 	Plural                 // one is the plural of the other
-	Inflected              // they differ by a particle, or all initial consonants are the same
 	Respelled              // they differ only in accents, ae/oe/ue spellings or the kind of kana
+	Inflected              // they differ by a particle, or all initial consonants are the same
 	Exact
 )
 
+// MaxWeakEighths is the highest weight of a match that does not contain the word as it was typed,
+// or contains it only inside a Latin word. Ranking places these weak matches after exact ones.
+const MaxWeakEighths = 4
+
 // Eighths returns the weight of one occurrence of a word of this class. An exact match weighs 8.
 func (c Class) Eighths() int {
-	return [...]int{Alike: 2, Part: 5, Plural: 6, Inflected: 7, Respelled: 7, Exact: 8}[c]
+	return [...]int{Alike: 2, Compound: 3, Plural: 4, Respelled: 4, Part: 5, Inflected: 7, Exact: 8}[c]
 }
 
 // A Pattern is a compiled query word. It is immutable.
@@ -41,6 +46,7 @@ type Pattern struct {
 	Word string // folded
 	Mode Mode
 
+	sought   []byte    // Word without its Korean particle
 	variants []variant // for a word with Latin letters or kana, and no Hangul
 	forms    []form    // for any other word
 	letters  []rune    // for Similar, if the word is long enough
@@ -58,6 +64,7 @@ func Compile(word string, mode Mode) *Pattern {
 	if mode != Prefix {
 		sought = stem(sought)
 	}
+	p.sought = sought
 	p.variants = compileVariants(sought, mode)
 	switch {
 	case p.variants != nil:

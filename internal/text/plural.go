@@ -37,7 +37,7 @@ var pluralRules = []pluralRule{
 	{"", "e", regexp.MustCompile(`(..` + anyConsonant + `{2}|.` + anyVowel + `{2}` + anyConsonant +
 		`|` + anyVowel + `.+` + anyVowel + anyConsonant + `|...h)$`)},
 	// Only a few German nouns add er without an umlaut. A general rule would match flow and flower.
-	{"", "er", regexp.MustCompile(`(bild|brett|feld|kind|kleid|licht|lied|schild)$`)},
+	{"", "er", regexp.MustCompile(`(^ei|bild|brett|feld|kind|kleid|licht|lied|schild)$`)},
 }
 
 // falsePlurals are common words that look like the plural of another common word.

@@ -186,7 +186,7 @@ func BenchmarkMatch(b *testing.B) {
 		{"prefix", "자저", Prefix, "자전거", Part},
 		{"alike", "자잔거", Similar, "자전거", Alike},
 		{"not alike", "자잔거", Similar, "자전차용품", None},
-		{"latin", "phone", Parts, "smartphones", Part},
+		{"latin", "phone", Parts, "smartphones", Compound},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			p, word := Compile(c.sought, c.mode), []byte(c.word)

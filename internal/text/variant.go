@@ -1,6 +1,7 @@
 package text
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 )
@@ -32,19 +33,19 @@ func compileVariants(word []byte, mode Mode) []variant {
 	}
 	typed := string(plain)
 	all[0].positions = partPositions(typed)
+	// A compound has the number of its last part, so singulars and plurals match only at the end.
 	for _, plural := range plurals(typed) {
 		plural.class = Plural
 		plural.positions = all[0].positions & atEnd
 		all = append(all, plural)
 	}
 	for _, singular := range singulars(typed) {
-		v := variant{letters: []rune(singular), class: Plural, positions: partPositions(singular)}
-		if !strings.HasSuffix(typed, "s") {
-			// Many singulars also end in e, en or er, so this is a guess: Kette is not in Parkett.
-			v.positions &= atEnd
-			if len(v.letters) < longPartLetters && !slices.Contains(shortHeads, singular) {
-				v.positions = 0
-			}
+		v := variant{letters: []rune(singular), class: Plural}
+		// Many singulars also end in e, en or er. Without such an ending, a short word is only a
+		// guess, which must not match in compounds: Kette is not in Parkett.
+		isGuess := strings.HasPrefix(typed, singular) && !strings.HasSuffix(typed, "s")
+		if !isGuess || len(v.letters) >= longPartLetters || slices.Contains(shortHeads, singular) {
+			v.positions = partPositions(singular) & atEnd
 		}
 		all = append(all, v)
 	}
@@ -83,17 +84,20 @@ func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int)
 	case n == 0:
 		return None, 0
 	case n == len(plain):
-		return v.class, end
+		return p.wholeClass(v, word), end
 	case start == 0 && isSyllable(plain[end]):
 		_, at := byteRange(word, start, end)
 		if endsWithParticle(n, plain[end-1], word[at:]) {
-			return min(v.class, Inflected), end
+			return p.wholeClass(v, word[:at]), end
 		}
 	}
 	joinsLeft := start > 0 && continuesWord(plain[start-1], plain[start])
 	joinsRight := end < len(plain) && continuesWord(plain[end-1], plain[end])
 	if p.Mode == Prefix || !joinsLeft && !joinsRight {
-		return Part, end
+		if bytes.Contains(word, p.sought) {
+			return Part, end
+		}
+		return Compound, end
 	}
 	left, right := latinAround(plain, start, end)
 	switch {
@@ -102,9 +106,17 @@ func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int)
 	case lostUmlaut && typedLetters <= longPartLetters:
 		return None, 0 // Tür is not part of Tastatur
 	case isCompound(left, plain[start:end], right, v.positions):
-		return Part, end
+		return Compound, end
 	}
 	return None, 0
+}
+
+// wholeClass returns the class of a word that consists of a variant, apart from Korean particles.
+func (p *Pattern) wholeClass(v *variant, noun []byte) Class {
+	if bytes.Equal(noun, p.sought) {
+		return Inflected
+	}
+	return v.class
 }
 
 // latinAround returns the Latin letters immediately before and after plain[start:end].

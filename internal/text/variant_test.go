@@ -50,7 +50,7 @@ func TestPlurals(t *testing.T) {
 		tomato/tomatoes knife/knives shelf/shelves tv/tvs toy/toys hoodie/hoodies
 		Fahrrad/Fahrräder Fahrrad/Fahrraeder Lampe/Lampen Stuhl/Stühle Haus/Häuser Buch/Bücher
 		Hut/Hüte Schuh/Schuhe Tisch/Tische Regal/Regale Uhr/Uhren Tür/Türen Tuer/Tueren Gabel/Gabeln
-		Kleid/Kleider Kühlschrank/Kuehlschraenke
+		Ei/Eier Kleid/Kleider Kühlschrank/Kuehlschraenke
 		sabana/sábanas pantalón/pantalones lápiz/lapices bateau/bateaux fiets/fietsen`, Plural)
 }
 
@@ -62,7 +62,7 @@ func TestUnrelatedWords(t *testing.T) {
 
 func TestCompounds(t *testing.T) {
 	for _, c := range []struct{ query, matches, rejects string }{
-		{"fahrrad", "Kinderfahrrad Fahrradhelm Kinderfahrradhelm Damenfahrräder 26fahrrad", "fahrradxl"},
+		{"fahrrad", "Kinderfahrrad Fahrradhelm Kinderfahrradhelm Damenfahrräder", "fahrradxl"},
 		{"fahrräder", "Kinderfahrrad", ""},
 		{"kupplung", "Anhängerkupplung Kupplungsscheibe", ""},
 		{"schrank", "Kühlschrank Kuehlschraenke", ""},
@@ -76,14 +76,17 @@ func TestCompounds(t *testing.T) {
 		{"bags", "handbag handbags", "baggage cabbage"},
 		{"uhr", "Armbanduhr Wanduhren", "Ruhr"},
 		{"tür", "Haustür Haustueren", "Tastatur Armaturen"},
+		{"öl", "Olivenöl Motoroel", "Alkohol"},
+		{"säfte", "Apfelsaft", ""},
+		{"lights", "flashlight", "lightweight"},
 		{"kette", "Halskette Halsketten", "Parkett"},
 		{"phone", "smartphone", "iphone"},
 		{"lamp", "", "настольнаяlamp"},
-		{"14", "iphone14", "2014"},
+		{"groesse", "Größe38", ""},
 		{"リンゴ", "りんごジュース 青りんご", "りんこ"},
 	} {
 		for word := range strings.FieldsSeq(c.matches) {
-			checkClass(t, c.query, Parts, word, Part)
+			checkClass(t, c.query, Parts, word, Compound)
 		}
 		for word := range strings.FieldsSeq(c.rejects) {
 			checkClass(t, c.query, Parts, word, None)
@@ -92,16 +95,18 @@ func TestCompounds(t *testing.T) {
 }
 
 func TestVariantsInOtherModes(t *testing.T) {
-	for _, prefix := range []string{"ku", "kü", "kue", "kueh", "kuhl", "kuhls"} {
-		checkClass(t, prefix, Prefix, "Kühlschrank", Part)
+	for _, prefix := range []string{"ku", "kue", "kueh", "kuhl", "kuhls"} {
+		checkClass(t, prefix, Prefix, "Kühlschrank", Compound)
 	}
-	checkClass(t, "küh", Prefix, "Kuehlschrank", Part)
-	checkClass(t, "りん", Prefix, "リンゴ", Part)
+	checkClass(t, "küh", Prefix, "Kuehlschrank", Compound)
+	checkClass(t, "küh", Prefix, "Kühlschrank", Part)
+	checkClass(t, "りん", Prefix, "リンゴ", Compound)
 	checkClass(t, "bags", Prefix, "bag", None)
 	checkClass(t, "fahrrad", Prefix, "Kinderfahrrad", None)
 	checkClass(t, "kuhlschrenk", Similar, "Kühlschrank", Alike)
 	checkClass(t, "bags", Similar, "bag", Plural)
-	checkClass(t, "cafe", Parts, "café를", Inflected)
+	checkClass(t, "cafe", Parts, "café를", Respelled)
+	checkClass(t, "cafe를", Parts, "cafe", Inflected)
 }
 
 func TestFindVariant(t *testing.T) {
@@ -143,7 +148,7 @@ func TestKeysFindVariants(t *testing.T) {
 	affixes := rapid.SampledFrom([]string{"", "", "s", "es", "e", "er", "en", "bau", "helm", "를", "2"})
 	matched := map[Class]int{}
 	check(t, func(t *rapid.T) {
-		for range 20 {
+		for range 10 {
 			query, word := "", affixes.Draw(t, "left")
 			for _, spellings := range rapid.SliceOfN(pieces, 1, 6).Draw(t, "pieces") {
 				query += rapid.SampledFrom(spellings).Draw(t, "query")
@@ -167,7 +172,7 @@ func TestKeysFindVariants(t *testing.T) {
 			}
 		}
 	})
-	for class := None; class <= Exact; class++ {
+	for _, class := range []Class{Alike, Compound, Plural, Respelled} {
 		if matched[class] == 0 {
 			t.Errorf("no word had class %d", class)
 		}

@@ -1,9 +1,13 @@
-// Package text splits text into words and matches them against a word that a user typed, with
-// support for Korean particles, initial consonants and partly typed syllables.
+// Package text splits text into words and matches them against a word that a user typed.
 //
-// Fold normalizes text, and Next finds its words. Compile turns a typed word into a Pattern, and
-// Pattern.Match reports how well a word matches it. InLatin and InHangul convert text that was
-// typed with the wrong keyboard layout. Start reading at Pattern.
+// Fold normalizes text, and Next finds its words. Indexes store these words. Compile turns a typed
+// word into a Pattern, and Pattern.Match reports how well a stored word matches it. Start reading
+// at Pattern.
+//
+// A Korean pattern consists of forms (form.go), which handle particles, initial consonants and
+// partly typed syllables. A pattern with Latin letters or kana consists of variants (variant.go),
+// which handle other spellings, plurals and compound words. InLatin and InHangul convert text that
+// was typed with the wrong keyboard layout.
 package text
 
 import (
@@ -11,17 +15,18 @@ import (
 	"unicode"
 )
 
-// WordRunesMax is the most characters of a word: longer ones go on as the next word.
+// WordRunesMax is the maximum number of characters in a word. A longer word is split.
 const WordRunesMax = 63
 
-// Next returns the next word at or after at; start is len(text) when there is none. A word is letters, digits and marks without anything
-// between them, or one emoji. Folded or not, a text has the same words in the same order; at must be 0 or the end of a word.
+// Next returns the next word at or after at, which must be 0 or the end of a word. If there is
+// none, start is len(text). A word is a sequence of letters, digits and marks, or one emoji.
+// Folding does not change the number or the order of the words.
 func Next[T string | []byte](text T, at int) (start, end int) {
 	from := at
 	for at < len(text) && text[at] < 0x80 && !alphanumeric(text[at]) {
 		at++
 	}
-	from = max(from, at-1) // what follows may combine with it
+	from = max(from, at-1) // the next character may combine with this one
 	i, n := at, 0
 	for ; i < len(text) && n < WordRunesMax; n++ {
 		if text[i] < 0x80 {
@@ -66,8 +71,8 @@ func next[T string | []byte](text T, at int) (start, end int) {
 	return start, start
 }
 
-// sequence returns where the emoji ends whose first cluster is c and ends at end: with a colour of skin, the other half of a flag,
-// the letters of a region's flag, and what is joined to it.
+// sequence returns the end of an emoji whose first cluster is c and ends at end. The emoji includes
+// a skin tone, the second half of a flag, the letters of a regional flag, and any joined emoji.
 func sequence[T string | []byte](text T, end int, c *cluster) int {
 	n := c.n
 	flag := regional(c.runes[0])
@@ -98,17 +103,18 @@ const joiner = 0x200d
 
 func regional(r rune) bool { return r >= 0x1f1e6 && r <= 0x1f1ff }
 
-// kind is what a character is to words.
+// kind is the role of a character in splitting words.
 type kind uint8
 
 const (
 	separator kind = iota
 	letter
-	mark // goes on with a word, but does not begin one
+	mark // continues a word, but cannot start one
 	emoji
 )
 
-// pictures are the first and the last of neighbouring emoji below U+1F000; signs that often stand as bullets and arrows are none.
+// pictures has the first and last character of each range of emoji below U+1F000. It omits symbols
+// that are commonly used as bullets and arrows.
 var pictures = []rune("⌚⌛⌨⌨⏏⏏⏩⏳⏸⏺☀☄☎☎☔☕☘☘☝☝☠☠☢☣☦☦☪☪☮☯☸☺♈♓♠♠♣♣♥♦♨♨♻♻♾♿⚒⚗⚙⚙⚛⚜⚠⚡⚰⚱⚽⚾⛄⛅⛈⛈⛎⛏⛑⛑⛓⛔⛩⛪⛰⛵⛷⛺⛽⛽✂✂✅✅✈✍✏✏✒✒✨✨❄❄❣❤⭐⭐")
 
 func kindOf(r rune) kind {
@@ -117,7 +123,7 @@ func kindOf(r rune) kind {
 		return letter
 	case r >= 0x1f000 && r <= 0x1faff && !unicode.IsNumber(r):
 		return emoji
-	case r == 'ㆍ' || r == 0x3164: // called letters, but typed as a dot between words and, since it shows nothing, as a space
+	case r == 'ㆍ' || r == 0x3164: // letters that are used as a dot and as a space
 		return separator
 	case unicode.IsLetter(r) || unicode.IsNumber(r):
 		return letter

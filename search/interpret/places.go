@@ -16,7 +16,8 @@ const maxPlaces = 2
 // subdivision matches a numbered part of a neighborhood. People write 역삼동 for 역삼1동 and 역삼2동.
 var subdivision = regexp.MustCompile(`^(\p{Hangul}+?)제?[0-9][0-9.·,]*동$`)
 
-// Places maps folded place names to the IDs of their regions. It must not be modified.
+// Places maps place names to the IDs of their regions. Its keys are from text.PlainKey, so that
+// schoneberg finds Schöneberg. It must not be modified.
 type Places map[string][]string
 
 // NewPlaces lists each region under its own name and the names of the areas that contain it.
@@ -31,8 +32,8 @@ func NewPlaces(regions []shard.Region) Places {
 		}
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
-			folded := string(text.Fold(nil, name))
-			places[folded] = append(places[folded], r.ID)
+			key := text.PlainKey(string(text.Fold(nil, name)))
+			places[key] = append(places[key], r.ID)
 		}
 	}
 	return places
@@ -42,7 +43,7 @@ func NewPlaces(regions []shard.Region) Places {
 func (p Places) narrow(regions, names []string) []string {
 	for _, name := range names {
 		inside := []string{}
-		for _, id := range p[name] {
+		for _, id := range p[text.PlainKey(name)] {
 			if regions == nil || slices.Contains(regions, id) {
 				inside = append(inside, id)
 			}

@@ -15,6 +15,9 @@
 // the BM25 of SQLite's FTS5. The formula is from Robertson, Zaragoza and Taylor, "Simple BM25
 // extension to multiple weighted fields" (2004).
 //
+// A weak match, such as a plural or another spelling, gets only a tenth of the usual advantage of
+// a short field. It therefore does not outrank an exact match in a title of ordinary length.
+//
 // If Scoring.Now is set, age and price adjust the sum. In its first four weeks, a listing gains 4%,
 // 3%, 2% and 1%. A listing with a placeholder price, such as 1, 1234 or 99999999, loses 20%.
 //
@@ -22,45 +25,51 @@
 // depend on the order of addition, and bounds, ties and cursors are exactly the same on every node.
 package rank
 
-import "math"
+import (
+	"math"
 
-// K1 and B are BM25's parameters, and Weights what an occurrence in each field counts.
+	"dongne/internal/text"
+)
+
+// K1 and B are BM25's parameters.
 const (
 	K1 = 1.2
 	B  = 0.75
 )
 
-// Fields of a document that have words.
+// The fields of a listing that are searched.
 const (
 	Title = iota
 	Body
 	Fields
 )
 
+// weights has the weight of an occurrence in each field.
 var weights = [Fields]float64{1, 0.4}
 
-// Unit is how many units a score of 1 has.
+// Unit is the fixed-point representation of the score 1.
 const Unit = 1 << 32
 
-// What counts in a field at most: occurrences of a word, eighths of all words that answer a pattern, words.
+// These limits cap the occurrences of a word in a field, the total weight of the words that match
+// a pattern, and the number of words.
 const (
 	OccurrencesMax = 255
 	EighthsMax     = 1<<16 - 1
 	LengthMax      = 1<<16 - 1
 )
 
-// Scoring is what the scores of a question depend on besides the document: numbers of the whole collection at some moment.
+// Scoring holds the statistics of the entire collection that the scores of a query depend on.
 type Scoring struct {
 	Documents   int64         `json:"documents"`
-	Words       [Fields]int64 `json:"words"`         // of all titles, of all bodies
-	Frequencies []int64       `json:"frequencies"`   // of each pattern of the question: documents
-	Now         int64         `json:"now,omitempty"` // from which ages are counted, Unix ms; 0: words alone count
+	Words       [Fields]int64 `json:"words"`         // total words in titles and in bodies
+	Frequencies []int64       `json:"frequencies"`   // matching listings for each pattern
+	Now         int64         `json:"now,omitempty"` // Unix ms; 0 ignores age and price
 
 	// IgnorePrice turns off the penalty for placeholder prices, which suits only prices in won.
 	IgnorePrice bool `json:"ignore_price,omitempty"`
 }
 
-// Scorer scores. It does not change.
+// A Scorer computes the scores for one query. It is immutable.
 type Scorer struct {
 	frequencies []int64
 	idf         []float64
@@ -69,7 +78,7 @@ type Scorer struct {
 	ignorePrice bool
 }
 
-// New returns the scorer of a question.
+// New returns the scorer for a query.
 func New(s Scoring) *Scorer {
 	r := &Scorer{frequencies: s.Frequencies, idf: make([]float64, len(s.Frequencies)), now: s.Now}
 	r.ignorePrice = s.IgnorePrice
@@ -83,16 +92,21 @@ func New(s Scoring) *Scorer {
 	return r
 }
 
-// Add returns what pattern i adds to the score of a document, in units: eighths are the occurrences of its words in each field, each
-// counted as text.Class.Eighths says, lengths the fields' words. It never falls when eighths grow or lengths shrink.
+// Add returns the contribution of pattern i to a listing's score, in units. For each field, eighths
+// has the weight of the matching words (see text.Class.Eighths), and lengths has the number of
+// words. The result never decreases when eighths increase or lengths decrease.
 func (r *Scorer) Add(i int, eighths, lengths [Fields]int) int64 {
 	tf := 0.0
 	for f := range Fields {
 		if eighths[f] == 0 {
 			continue
 		}
-		tf += float64(eighths[f]) / 8 * (weights[f] / (1 - B + B*float64(lengths[f])/r.average[f]))
+		norm := 1 - B + B*float64(lengths[f])/r.average[f]
+		if eighths[f] <= text.MaxWeakEighths {
+			norm = max(norm, 0.9+norm/10)
+		}
+		tf += float64(eighths[f]) / 8 * (weights[f] / norm)
 	}
-	// In this form each step is monotone, also when it is rounded.
+	// In this form each step is monotonic, even after rounding.
 	return int64(math.Round(r.idf[i] * (K1 + 1) / (K1/tf + 1) * Unit))
 }
