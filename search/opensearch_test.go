@@ -41,6 +41,10 @@ func runClusterTests(t *testing.T, addr string) {
 	t.Run("Closed", func(t *testing.T) { testClosed(newIndex(t, addr)) })
 	t.Run("WriteBlocked", func(t *testing.T) { testWriteBlocked(newIndex(t, addr)) })
 	t.Run("Deleted", func(t *testing.T) { testDeleted(newIndex(t, addr)) })
+	t.Run("ManyWords", func(t *testing.T) { testManyWords(newIndex(t, addr)) })
+	t.Run("LargeIndex", func(t *testing.T) { testLargeIndex(newIndex(t, addr)) })
+	t.Run("Relocate", func(t *testing.T) { testRelocate(newIndex(t, addr)) })
+	t.Run("Rebuild", func(t *testing.T) { testRebuild(t, addr) })
 }
 
 // A testIndex is an index with a unique name. Search creates it, and it is deleted when the test ends.
