@@ -35,10 +35,16 @@ func testManyWords(index *testIndex) {
 // testLargeIndex uses an index that is too large for its words to be counted after each write.
 func testLargeIndex(index *testIndex) {
 	writer := index.start()
-	lines, _ := copies(2001, "chair", "의자")
+	const listings = 2100
+	var lines []string
+	for i := range listings {
+		lines = append(lines, titled(fmt.Sprint(i), fmt.Sprint("chair", i)))
+	}
 	writer.load(lines...)
 
 	reader := index.start()
+	reader.search("chair*", "count=true&limit=1").WantText(fmt.Sprintf(`"total":%d,`, listings))
+
 	writer.load(titled("new", "전기자전거"))
 	reader.position = writer.position
 	reader.check(searchCase{q: "ㅈㅈㄱ", want: "new"})

@@ -116,9 +116,10 @@ func (t *translator) translateWord(pattern int) object {
 		var classes []object
 		for _, eighths := range slices.Sorted(maps.Keys(t.matches[pattern])) {
 			anyWord := t.matchWords(name, t.matches[pattern][eighths])
-			classes = append(classes, constantScore(anyWord, t.score(pattern, field, eighths)))
+			clause := constantScore(anyWord, t.score(pattern, field, eighths))
+			classes = append(classes, weighLength(clause, name, eighths))
 		}
-		fields = append(fields, weighLength(object{"dis_max": object{"queries": classes}}, name))
+		fields = append(fields, object{"dis_max": object{"queries": classes}})
 	}
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
 }
@@ -139,7 +140,7 @@ func (t *translator) translatePhrase(leaf *query.Leaf) object {
 			score += t.score(leaf.First+i, field, text.Exact.Eighths())
 		}
 		phrase := object{"span_near": object{"clauses": positions, "slop": 0, "in_order": true}}
-		fields = append(fields, weighLength(constantScore(phrase, score), name))
+		fields = append(fields, weighLength(constantScore(phrase, score), name, text.Exact.Eighths()))
 	}
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
 }
@@ -171,9 +172,13 @@ func constantScore(filter object, score float64) object {
 
 func storedWeight(field string) object { return object{"field": field, "missing": 1} }
 
-func weighLength(clause object, field string) object {
-	weight := storedWeight(field + "_weight")
-	return object{"function_score": object{"query": clause, "field_value_factor": weight}}
+// weighLength favors short fields. As in package rank, a weak match gains little from them.
+func weighLength(clause object, field string, eighths int) object {
+	weighted := object{"query": clause, "field_value_factor": storedWeight(field + "_weight")}
+	if eighths <= text.Exact.Eighths()/2 {
+		weighted["max_boost"] = 1
+	}
+	return object{"function_score": weighted}
 }
 
 func weighAgeAndPrice(clause object, scoring rank.Scoring) object {

@@ -19,7 +19,7 @@ import (
 const (
 	maxCountedWords = 2_000_000
 	maxRecentWords  = 200_000
-	wordsPerPage    = 10_000
+	wordsPerPage    = 2000
 )
 
 // vocabulary contains the words of an index. It has two parts, so that a write does not require
@@ -80,21 +80,52 @@ func (w *wordCounts) trim(limit int) {
 	}
 }
 
+// collector returns a function for scan that counts the words of each hit, up to limit words.
+func (w *wordCounts) collector(limit int) func([]hit) error {
+	return func(hits []hit) error {
+		for _, h := range hits {
+			w.listings++
+			for _, word := range distinctWords(splitWords(h.Source.Title), splitWords(h.Source.Body)) {
+				w.counts[strings.Clone(word)]++ // a substring would retain the entire text
+			}
+		}
+		w.trim(limit)
+		return nil
+	}
+}
+
 func (w *wordCounts) lexicon() *segment.Lexicon {
 	lexicon := segment.NewLexicon(w.counts, w.listings)
 	lexicon.Prepare()
 	return lexicon
 }
 
-// countAllWords returns the words of all searchable listings. It pages through a composite
-// aggregation, whose counts are exact.
+// countAllWords returns the words of all searchable listings.
 func (e *Engine) countAllWords(ctx context.Context) (*segment.Lexicon, error) {
 	listings, err := e.countListings(ctx, e.index)
 	if err != nil {
 		return nil, err
 	}
-	all := wordCounts{listings: listings, counts: map[string]int64{}}
+	all := wordCounts{counts: map[string]int64{}}
+	if listings <= smallIndex { // reading a few listings is several times faster than aggregating
+		body := object{"query": isListing(), "sort": []string{"id"}}
+		err = e.scan(ctx, e.index, nil, body, all.collector(maxCountedWords))
+	} else {
+		all.listings = listings
+		err = e.aggregateWords(ctx, &all)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if all.dropped > 0 {
+		e.logger.Warn("the vocabulary is too large, so rare words match only when typed exactly",
+			"limit", maxCountedWords, "rare_up_to_listings", all.dropped)
+	}
+	return all.lexicon(), nil
+}
 
+// aggregateWords pages through a composite aggregation, whose counts are exact.
+func (e *Engine) aggregateWords(ctx context.Context, w *wordCounts) error {
 	composite := object{
 		"size":    wordsPerPage,
 		"sources": []object{{"word": object{"terms": object{"field": "search.words"}}}},
@@ -107,29 +138,24 @@ func (e *Engine) countAllWords(ctx context.Context) (*segment.Lexicon, error) {
 	for {
 		response, err := e.searchAllShards(ctx, e.index, url.Values{"request_cache": {"false"}}, body)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		page := response.Aggregations["words"]
 		for _, bucket := range page.Buckets {
 			var key struct{ Word string }
 			if err := json.Unmarshal(bucket.Key, &key); err != nil {
-				return nil, fmt.Errorf("decode a word: %w", err)
+				return fmt.Errorf("decode a word: %w", err)
 			}
-			if bucket.Count > all.dropped {
-				all.counts[key.Word] = bucket.Count
+			if bucket.Count > w.dropped {
+				w.counts[key.Word] = bucket.Count
 			}
 		}
-		all.trim(maxCountedWords)
+		w.trim(maxCountedWords)
 		if len(page.Buckets) < wordsPerPage {
-			break
+			return nil
 		}
 		composite["after"] = page.AfterKey
 	}
-	if all.dropped > 0 {
-		e.logger.Warn("the vocabulary is too large, so rare words match only when typed exactly",
-			"limit", maxCountedWords, "rare_up_to_listings", all.dropped)
-	}
-	return all.lexicon(), nil
 }
 
 // addWordsSince adds the listings that a shard stored after the given sequence number.
@@ -140,14 +166,5 @@ func (e *Engine) addWordsSince(ctx context.Context, w *wordCounts, shard int, se
 		"sort":  []string{"_seq_no"},
 	}
 	onlyShard := url.Values{"preference": {"_shards:" + strconv.Itoa(shard)}}
-	return e.scan(ctx, e.index, onlyShard, body, func(hits []hit) error {
-		for _, h := range hits {
-			w.listings++
-			for _, word := range distinctWords(splitWords(h.Source.Title), splitWords(h.Source.Body)) {
-				w.counts[strings.Clone(word)]++ // a substring would retain the entire text
-			}
-		}
-		w.trim(maxRecentWords)
-		return nil
-	})
+	return e.scan(ctx, e.index, onlyShard, body, w.collector(maxRecentWords))
 }
