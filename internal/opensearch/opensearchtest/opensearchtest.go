@@ -12,6 +12,10 @@ import (
 	"dongne/internal/testwait"
 )
 
+// startTimeout is longer than the usual watchdog, because a JVM that shares the CPUs with many other
+// tests can take minutes to start.
+const startTimeout = 3 * testwait.Timeout
+
 // Start starts a node from the installation in DONGNE_OPENSEARCH. It skips the test if that variable
 // is unset.
 func Start(t testing.TB) *opensearch.Server {
@@ -20,7 +24,7 @@ func Start(t testing.TB) *opensearch.Server {
 	if prefix == "" {
 		t.Skip("run micromamba create -p DIR -c conda-forge opensearch, and set DONGNE_OPENSEARCH=DIR")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	server, err := opensearch.Start(ctx, prefix)
 	testcheck.NoError(t, err)
