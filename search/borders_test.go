@@ -10,15 +10,10 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	geoapi "dongne/geo/api"
 	"dongne/geo/archive"
-	"dongne/geo/build"
-	"dongne/geo/dataset"
-	"dongne/geo/diff"
-	"dongne/geo/region"
-	"dongne/geo/source"
+	"dongne/geo/worker"
 	"dongne/internal/serve"
 	"dongne/internal/serve/servetest"
 	"dongne/internal/testcheck"
@@ -29,11 +24,10 @@ import (
 // startGeo brings up a geo in this process.
 func startGeo(t *testing.T) *httptest.Server {
 	t.Helper()
-	a, err := archive.Open(archive.Config{Dir: t.TempDir(), ChangedMax: 1, Now: time.Now,
-		Changed: func(before, after *region.Coverage) float64 { return diff.Compare(before, after).Changed },
-		Build: func(ctx context.Context, file io.Reader, o archive.Options, progress func(string, float64)) (*dataset.Dataset, error) {
-			return build.File(ctx, file, o.Bytes, source.Options{ID: o.ID, Name: o.Name, Layers: o.Layers, CRS: o.CRS}, o.ValidFrom, progress)
-		}})
+	workers := worker.Pool{InProcess: true}
+	a, err := archive.Open(archive.Config{
+		Dir: t.TempDir(), MaxChanged: 1, Build: workers.Build, Compare: workers.Compare,
+	})
 	testcheck.NoError(t, err)
 	handler, err := serve.New(t.Context(), serve.Env(serve.Common("geo", 8083), func(string) string { return "" }), io.Discard,
 		serve.Service{Name: "geo", Routes: geoapi.Routes(a, serve.Page(nil)),
@@ -56,7 +50,7 @@ func publish(t *testing.T, geo string, ids ...string) {
 		fmt.Fprintf(&file, `{"type":"Feature","properties":{"id":%q,"name":%[1]q},"geometry":{"type":"Polygon","coordinates":[[[%.1f,37],[%.1f,37],[%[3]v,37.1],[%[2]v,37.1],[%[2]v,37]]]}}`+"\n", id, west, west+0.1)
 	}
 	c := servetest.NewClient(t, geo)
-	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01", file.String(),
+	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01&id=id", file.String(),
 		"Content-Type", "application/geo+json").Want(http.StatusAccepted))
 	testwait.Eventually(t, "the run has ended", func() bool {
 		run = servetest.Decode[archive.Run](c.Get("/runs/" + run.ID))
