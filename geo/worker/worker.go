@@ -66,10 +66,15 @@ type message struct {
 // out of memory. It also fails if the dataset is too large for this process to serve.
 func (p Pool) Build(ctx context.Context, file io.Reader, upload archive.Options,
 	progress func(stage string, share float64)) (*dataset.Dataset, error) {
-	outcome, err := p.run(ctx, request{Upload: &upload, Previous: upload.Previous}, file, progress)
+	input := bufio.NewReader(file)
+	head, _ := input.Peek(len(dataset.Magic)) // the job reports a read error
+	advice := "give geo more memory"
+	if string(head) != dataset.Magic {
+		advice += `, or run "geo build FILE -out land.geo" on a larger machine and upload land.geo`
+	}
+	outcome, err := p.run(ctx, request{Upload: &upload, Previous: upload.Previous}, input, progress)
 	if errors.Is(err, archive.ErrMemory) {
-		return nil, fmt.Errorf("build: %w; give geo more memory, or run "+
-			"\"geo build FILE -out land.geo\" on a larger machine and upload land.geo", err)
+		return nil, fmt.Errorf("build: %w; %s", err, advice)
 	}
 	if err != nil {
 		return nil, err
