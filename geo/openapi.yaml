@@ -789,7 +789,9 @@ paths:
             $ref: "#/components/schemas/Day"
         - name: id
           in: query
-          description: The property that holds a region's ID. If omitted, it is guessed.
+          description: |
+            The property that holds a region's ID. If omitted, it is guessed, and regions that exist in the previous
+            dataset keep their IDs. The report lists these as `id-kept` if the file has other IDs for them.
           schema:
             type: string
         - name: name
