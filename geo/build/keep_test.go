@@ -142,6 +142,8 @@ func TestKeepIDs(t *testing.T) {
 			want: "1 2 1~s000478", kept: 2, taken: 1},
 		{name: "redrawn after a carry-over", want: "North-2 North", kept: 2, files: []string{released, wards,
 			strip(0, 5, `"Ward_No":1`) + strip(5, 8, `"Ward_No":2`)}},
+		{name: "an unrelated region with a similar area", want: "B",
+			files: []string{named(0, 26, "A"), named(2, 26, "B")}},
 		{name: "split", files: []string{ward(0, 8, 1), ward(0, 5, 1) + ward(5, 8, 2)}, want: "1 2"},
 		{name: "a namesake appears", files: []string{named(0, 4, "A"), named(0, 4, "A") + named(8, 12, "A")},
 			want: "A A~s000478", kept: 1},

@@ -1,6 +1,7 @@
 package build
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -105,8 +106,21 @@ func (m *matcher) mayKeepID(old, n int32) bool {
 }
 
 // hasSameShape reports whether region n has roughly the shape of the previous region at its label.
+// Two unrelated maps have some regions with similar areas and centroids by chance, so the bounding
+// boxes must also be similar, unless the areas are nearly equal.
 func (m *matcher) hasSameShape(old, n int32) bool {
-	return m.before.facts(old).Alike(m.after.facts(n)) && m.containsLabel(old, n)
+	const areaTolerance = 0.001
+	a, b := m.before.facts(old), m.after.facts(n)
+	sameArea := math.Abs(a.Area-b.Area) <= areaTolerance*a.Area
+	return a.Alike(b) && (sameArea || similarBoxes(a.Box, b.Box)) && m.containsLabel(old, n)
+}
+
+// similarBoxes reports whether no side of a box has moved by more than a twentieth of its extent.
+func similarBoxes(a, b plane.Box) bool {
+	distance := func(p, q int32) float64 { return math.Abs(float64(p) - float64(q)) }
+	dx := max(distance(a.Min.X, b.Min.X), distance(a.Max.X, b.Max.X))
+	dy := max(distance(a.Min.Y, b.Min.Y), distance(a.Max.Y, b.Max.Y))
+	return 20*dx <= distance(a.Min.X, a.Max.X) && 20*dy <= distance(a.Min.Y, a.Max.Y)
 }
 
 // isSameSliver reports whether two regions with the same bounding box are too small to contain
