@@ -175,7 +175,7 @@ func storedWeight(field string) object { return object{"field": field, "missing"
 // weighLength favors short fields. As in package rank, a weak match gains little from them.
 func weighLength(clause object, field string, eighths int) object {
 	weighted := object{"query": clause, "field_value_factor": storedWeight(field + "_weight")}
-	if eighths <= text.Exact.Eighths()/2 {
+	if eighths <= text.MaxWeakEighths {
 		weighted["max_boost"] = 1
 	}
 	return object{"function_score": weighted}
