@@ -24,10 +24,11 @@ import (
 // Write is the scope that permits changing listings, regions and plans. Any valid token can search.
 const Write = "search:write"
 
-// answerWithin is the time that a search may take; then its context ends.
-const answerWithin = 20 * time.Second
+// readTimeout limits the duration of a search or another read.
+const readTimeout = 20 * time.Second
 
-// Engine is what this package needs of whoever keeps the documents. What one cannot do is errors.ErrUnsupported.
+// Engine stores and searches listings. A method that it does not support returns
+// errors.ErrUnsupported.
 type Engine interface {
 	Write(ctx context.Context, key string, writes []node.Write) (node.Written, error)
 	Document(ctx context.Context, id string) (segment.Document, error)
@@ -45,7 +46,7 @@ type Engine interface {
 	Rollback(context.Context) error
 }
 
-// ErrorMappings are what the errors of engines are over HTTP.
+// ErrorMappings maps the errors of engines to HTTP responses.
 var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(node.ErrUnknown, http.StatusNotFound, "unknown"),
 	serve.MapError(node.ErrKeyReused, http.StatusUnprocessableEntity, "idempotency-key-reused"),
@@ -103,7 +104,7 @@ type handlers struct {
 	loading  sync.Mutex // held while the demo set is loaded
 }
 
-// writes is a handler for callers who may change things. Its failures tell what is known of their effect.
+// writes returns a handler that requires the scope Write. Its errors report the write's outcome.
 func writes(handle serve.Handler) serve.Handler {
 	return serve.Scoped(Write, func(w http.ResponseWriter, r *http.Request) error {
 		err := handle(w, r)
@@ -118,13 +119,13 @@ func writes(handle serve.Handler) serve.Handler {
 func reads(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if len(r.Header["X-User"]) == 0 {
-			r.Header.Set("X-User", "anybody") // where tokens count this header means nothing
+			r.Header.Set("X-User", "anybody") // ignored if the service verifies tokens
 		}
 		serve.AllowScopes(r, Write)
 		if _, err := serve.Caller(r); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
+		ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 		defer cancel()
 		err := handle(w, r.WithContext(ctx))
 		if errors.Is(err, context.DeadlineExceeded) {

@@ -21,12 +21,12 @@ import (
 )
 
 const (
-	itemsUsual, itemsMax             = 20, 100 // of one answer
+	itemsUsual, itemsMax             = 20, 100 // in one response
 	suggestionsUsual, suggestionsMax = 8, 50
-	regionsMax                       = 1000 // that a search names
+	regionsMax                       = 1000 // in one search
 	facetsMax                        = 8
-	kmMax                            = 20_100   // half around the Earth
-	excerptBytes, excerptBefore      = 400, 100 // of a body around what was found there, and before it
+	kmMax                            = 20_100   // half of the Earth's circumference
+	excerptBytes, excerptBefore      = 400, 100 // bytes in an excerpt, and before its first match
 )
 
 var (
@@ -35,7 +35,8 @@ var (
 	modes = map[string]text.Mode{"": text.Parts, "parts": text.Parts, "words": text.Whole}
 )
 
-// search is what /search is asked: parameters of a GET, or the body of a POST. What is empty is as absent.
+// search holds the parameters of GET /search, or the body of POST /search. An empty value is the
+// same as a missing one.
 type search struct {
 	Q               string   `json:"q"`
 	Match           string   `json:"match"`
@@ -56,7 +57,7 @@ type search struct {
 	MinPosition     string   `json:"min_position"`
 }
 
-// texts are one text with commas between its parts, or several.
+// texts is a list of strings. In JSON, it is an array or one comma-separated string.
 type texts []string
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -120,7 +121,7 @@ func searchOf(r *http.Request) (s search, err error) {
 	return s, err
 }
 
-// question makes what the engine is asked of it.
+// question validates the request and converts it to the engine's form.
 func (s *search) question() (q node.Search, err error) {
 	order, knownOrder := sorts[s.Sort]
 	mode, knownMode := modes[s.Match]
@@ -148,12 +149,12 @@ func (s *search) question() (q node.Search, err error) {
 	case s.Limit == 0:
 		s.Limit = itemsUsual
 	}
-	facets := slices.Compact(slices.Sorted(slices.Values(s.Facet))) // one that comes twice would be counted twice
+	facets := slices.Compact(slices.Sorted(slices.Values(s.Facet))) // a duplicate would be counted twice
 	return node.Search{Q: s.Q, Match: mode, Filter: s.Filter, Regions: s.Region, Near: near, Facets: facets, Sort: order, Limit: s.Limit,
 		Cursor: s.Cursor, Count: s.Count, Highlight: s.Highlight, Explain: s.Explain, RequireComplete: s.RequireComplete, MinPosition: s.MinPosition}, nil
 }
 
-// uncounted says whether an attribute is none whose values can be counted.
+// uncounted reports whether an attribute cannot be used as a facet.
 func uncounted(attribute string) bool {
 	name, isField := strings.CutPrefix(attribute, "fields.")
 	return attribute != "category" && attribute != "region" && (!isField || name == "")
@@ -174,7 +175,7 @@ func (s *search) near() (*segment.Near, error) {
 	return &segment.Near{Lon: *s.Lon, Lat: *s.Lat, Km: *s.Km}, nil
 }
 
-// item is a document that was found.
+// item is one search result.
 type item struct {
 	Document    Document            `json:"document"`
 	Score       float64             `json:"score"`
@@ -186,7 +187,7 @@ type item struct {
 	MoreBySeller int64 `json:"more_by_seller,omitempty"`
 }
 
-// found is the answer to a search.
+// found is the response to a search.
 type found struct {
 	Items     []item                     `json:"items"`
 	Next      string                     `json:"next,omitempty"`
@@ -194,7 +195,7 @@ type found struct {
 	Facets    map[string][]segment.Facet `json:"facets,omitempty"`
 	Corrected bool                       `json:"corrected,omitempty"`
 	Places    []string                   `json:"places,omitempty"`
-	TimeZone  string                     `json:"time_zone,omitempty"` // in which days of the filter are
+	TimeZone  string                     `json:"time_zone,omitempty"` // of the dates in the filter
 	Currency  *Currency                  `json:"currency,omitempty"`
 	Coverage  node.Coverage              `json:"coverage"`
 }
@@ -259,7 +260,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, shown)
 }
 
-// zoneOf returns the name of the time zone of this machine, or what it is ahead of UTC.
+// zoneOf returns the name of the server's time zone, or its offset from UTC.
 func zoneOf(now time.Time) string {
 	if name := now.Location().String(); name != "Local" {
 		return name
@@ -293,11 +294,11 @@ func itemOf(i *node.Item) item {
 	return shown
 }
 
-// marked cuts the part of a text from a byte to another into pieces, of which every second is what was looked for: in this form every language
-// can show them. The part begins and ends between two characters, and an ellipsis says that there is more.
+// marked splits whole[from:to] into fragments that alternate between unmatched and matched text.
+// It moves the bounds to character boundaries, and marks omitted text with an ellipsis.
 func marked(whole string, spans []query.Span, from, to int) (pieces []string) {
 	if from > 0 {
-		from += strings.IndexByte(whole[from:spans[0].Start], ' ') + 1 // a whole word, if there is one
+		from += strings.IndexByte(whole[from:spans[0].Start], ' ') + 1 // start at a word, if possible
 	}
 	for from > 0 && !utf8.RuneStart(whole[from]) {
 		from--
@@ -331,7 +332,7 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	words, err := h.engine.Suggest(r.Context(), values.Get("q"), 2*limit) // as some are left out
+	words, err := h.engine.Suggest(r.Context(), values.Get("q"), 2*limit) // distinct removes some
 	if fault, ok := errors.AsType[*query.Error](err); ok {
 		return serve.Invalid("q", "%v", fault)
 	}
@@ -342,7 +343,7 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, words[:min(limit, len(words))], "")
 }
 
-// distinct leaves out words that are an earlier one with a particle, such as 자전거를 after 자전거.
+// distinct removes each word that is an earlier word plus a particle, such as 자전거를 after 자전거.
 func distinct(words []segment.Facet) (left []segment.Facet) {
 	for _, w := range words {
 		inflected := text.Compile(w.Value, text.Parts)

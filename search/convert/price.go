@@ -43,8 +43,8 @@ var (
 	freePattern = regexp.MustCompile(`(?i)^(무료|무료나눔|나눔|free|gratis|kostenlos|zuverschenken)$`)
 
 	// pricePattern splits a price into a sign, a symbol, an amount, a decimal mark that is followed
-	// by a dash, and another symbol. A symbol may end with a period, as in "Fr. 12.-".
-	pricePattern = regexp.MustCompile(`^([-+]?)(\pL+\.|[^-+.,\d]*)` +
+	// by a dash, and another symbol. Some symbols end with a period, as in "Fr. 12.-".
+	pricePattern = regexp.MustCompile(`^([-+]?)((?i:fr|kr|rp|rs|s/)\.|[^-+.,\d]*)` +
 		`([-+]?[.,]?\d(?:[.,\d백천千만万십억]|[eE][-+]?\d)*?)(?:([.,])[-–])?` +
 		`([^-+.,\d백천千만万십억][^-+,\d]*)?$`)
 
