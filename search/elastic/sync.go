@@ -31,7 +31,7 @@ type snapshot struct {
 	recent   wordCounts // the content of words.recent
 	inexact  bool       // the index has changed since the last full count
 	regions  setting[[]shard.Region]
-	centers map[string]place // by region ID
+	centers  map[string]place // by region ID
 	synonyms setting[[][]string]
 	index    interpret.Index
 }
