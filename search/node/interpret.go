@@ -19,6 +19,9 @@ type searched struct {
 func (n *Node) runInterpreted(ctx context.Context, base *question) (searched, error) {
 	index := interpret.Index{Words: n.lexicon(ctx)}
 	n.log.Read(func() { index.Synonyms, index.Places = n.state.synonyms, n.state.places })
+	if base.After == nil {
+		base.Repeats = n.words.placeholderSeller.Load()
+	}
 
 	run := func(rewritten interpret.Query) (interpret.Result[searched], error) {
 		q := *base

@@ -30,6 +30,7 @@ type question struct {
 	Count   bool
 	Facets  []string
 	At      uint64
+	Repeats bool            `json:",omitempty"` // a seller's listings with the same title are all returned
 	Except  []uint64        `json:",omitempty"` // see segment.Request
 	Others  []segment.Offer `json:",omitempty"`
 	ID      string          // not empty: only the document of this name is wanted, as it is now
@@ -51,7 +52,7 @@ func (q *question) parse() (err error) {
 
 func (q *question) request() *segment.Request {
 	return &segment.Request{Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near, Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit,
-		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Once: q.Scoring.Now != 0, Except: q.Except, Others: q.Others}
+		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Once: q.Scoring.Now != 0 && !q.Repeats, Except: q.Except, Others: q.Others}
 }
 
 // findings are what some shards answered together.

@@ -117,6 +117,7 @@ func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
 		err = ErrForgotten
 	default:
 		q.At, q.After, q.Scoring, q.Q, q.reading = c.At, &c.After, c.Scoring, cmp.Or(c.Q, s.Q), c.Reading
+		q.Repeats = c.Repeats
 	}
 	return err
 }
@@ -130,7 +131,7 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 	if len(f.Hits) > s.Limit || !coverage.Complete { // the shards that did not answer may have more
 		next := cursor{First: true, Search: s.print()}
 		if f.Hits = f.Hits[:min(len(f.Hits), s.Limit)]; len(f.Hits) > 0 {
-			next = cursor{At: q.At, After: f.Hits[len(f.Hits)-1].Key, Scoring: q.Scoring, Search: next.Search, Reading: q.reading}
+			next = cursor{At: q.At, After: f.Hits[len(f.Hits)-1].Key, Scoring: q.Scoring, Repeats: q.Repeats, Search: next.Search, Reading: q.reading}
 		}
 		if q.Q != s.Q {
 			next.Q = q.Q
@@ -221,6 +222,7 @@ type cursor struct {
 	After   segment.Key
 	Scoring rank.Scoring
 	Q       string `json:",omitempty"` // if it was reworded
+	Repeats bool   `json:",omitempty"` // see question
 	Search  digest // of what was searched for
 	interpret.Reading
 	released

@@ -38,6 +38,8 @@ type words struct {
 	next     atomic.Int64  // when it may be made again, in ns since the start: somebody may set the clock back
 	quick    atomic.Bool   // that takes no time worth mentioning
 
+	placeholderSeller atomic.Bool // see hasPlaceholderSeller
+
 	mu     sync.Mutex
 	parts  map[string]*part // by key of the shard; guarded by mu
 	united []*part          // of which whole was made; guarded by mu
@@ -86,6 +88,7 @@ func (n *Node) unite() error {
 		}
 	}
 	w.parts = parts
+	w.placeholderSeller.Store(n.hasPlaceholderSeller(spots))
 	// While more are unknown than before, the numbers of before are nearer to the truth.
 	if known := float64(len(all)) / float64(len(spots)); w.whole.Load() == nil || known >= w.known && !slices.Equal(all, w.united) {
 		lexicons := make([]*segment.Lexicon, len(all))

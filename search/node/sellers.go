@@ -1,0 +1,28 @@
+package node
+
+// A seller value is a placeholder if it is in this share of at least this many listings.
+const (
+	placeholderPercent     = 90
+	minPlaceholderListings = 50
+)
+
+// hasPlaceholderSeller reports whether nearly all listings in this node's shards have the same
+// seller. Such a value, for example "private", does not identify anyone, so listings with the same
+// title are not duplicates.
+func (n *Node) hasPlaceholderSeller(spots []spot) bool {
+	counts, total := map[string]int{}, 0
+	for _, s := range spots {
+		h := n.use(s.key)
+		if h == nil {
+			continue
+		}
+		total += h.index.CountMainSellers(counts)
+		h.using.RUnlock()
+	}
+	for _, count := range counts {
+		if count >= minPlaceholderListings && 100*count >= placeholderPercent*total {
+			return true
+		}
+	}
+	return false
+}

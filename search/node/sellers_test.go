@@ -1,0 +1,43 @@
+package node_test
+
+import (
+	"fmt"
+	"testing"
+
+	"dongne/internal/text"
+	"dongne/search/node"
+	"dongne/search/segment"
+)
+
+// TestPlaceholderSeller checks that a seller value folds listings with the same title into one hit
+// only as long as it is not the value of nearly all listings.
+func TestPlaceholderSeller(t *testing.T) {
+	t.Parallel()
+	n := start(t, node.Config{Shards: 4})
+	add := func(count int, title, seller string) {
+		var documents []segment.Document
+		for i := range count {
+			d := listing(fmt.Sprint(title, i), fmt.Sprint("r", i%10), title)
+			d.Fields = []segment.Field{{Name: "seller", Value: seller}}
+			documents = append(documents, d)
+		}
+		writeCounted(t, n, documents...)
+	}
+	wantHits := func(want int) {
+		t.Helper()
+		hits := 0
+		for page := range pages(t, n, node.Search{Q: "golf", Match: text.Parts, Limit: 7}) {
+			hits += len(page.Items)
+		}
+		if hits != want {
+			t.Errorf("golf has %d hits, want %d", hits, want)
+		}
+	}
+	add(26, "golf", "privat")
+	wantHits(1) // too few listings to tell
+	add(40, "polo", "privat")
+	add(3, "passat", "gewerblich")
+	wantHits(26)
+	add(30, "astra", "dealer")
+	wantHits(1)
+}
