@@ -135,7 +135,7 @@ func testCorrections(s *subject) {
 		{q: `"dkdlvhs"`, want: ""},
 
 		// Step 2 splits words, and completes the last syllable.
-		{q: "접이식자전거", want: "joined spaced apart"},
+		{q: "접이식자전거", want: "joined > spaced apart"},
 		{q: "자저", want: "spaced apart"},
 
 		// Step 3 tries words that differ by one letter. A different syllable or digit is not a typo.

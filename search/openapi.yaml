@@ -947,7 +947,8 @@ components:
               corrected:
                 type: boolean
                 description: |
-                  True if nothing matched exactly, and the results match similar words or the other keyboard layout.
+                  True if nothing matched exactly, and the results match other spellings, similar words or the other
+                  keyboard layout.
               places:
                 type: array
                 description: |
@@ -1218,7 +1219,7 @@ components:
             100 bytes, and all names and values together up to 32 KiB. A value of more than 100 bytes is stored but not
             indexed. Facets count it as `(longer than 100 bytes)`, and a filter for it is rejected. `seller` identifies
             the seller, and can have up to 100 bytes. When results are sorted by relevance, listings with the same
-            seller and title appear once.
+            seller and title appear once, unless nearly all listings have the same seller.
           maxProperties: 256
           additionalProperties:
             type: string
@@ -1305,7 +1306,9 @@ components:
                 type: string
               frequency:
                 type: integer
-                description: The number of listings in all shards that contain the word.
+                description: |
+                  The number of listings in all shards that contain the word. It is overstated for a word that was not
+                  typed, such as a synonym, to lower its weight.
               title:
                 type: number
                 description: |

@@ -5,7 +5,8 @@
 // each version until there are enough hits. Each step only adds alternatives for the typed words,
 // so the earlier hits remain and score higher. The steps are:
 //
-//  1. Equivalents: 자전거 for 자전거가, iphone for 아이폰, "아이폰 케이스" for 아이폰케이스.
+//  1. Equivalents: 자전거 for 자전거가, iphone for 아이폰, 케익 for 케이크, and "아이폰 케이스" for
+//     아이폰케이스.
 //  2. The other keyboard layout: 아이폰 for dkdlvhs.
 //  3. Unfinished words, and the parts of a joined word anywhere in a listing.
 //  4. Words that differ in one letter.

@@ -1,6 +1,7 @@
 package interpret
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -16,13 +17,20 @@ type rewriter struct {
 	typed Query
 
 	alternatives map[int][]string // queries that may replace a word, by the index of its pattern
+	pieces       map[int][]string // the words that a joined word was split into, by the same index
 	corrected    bool
 	parts        []Operand // if not nil, a listing may lack one of these
 	required     int       // the index of the part that no listing may lack, or -1
 }
 
 func newRewriter(index Index, typed Query) *rewriter {
-	return &rewriter{Index: index, typed: typed, alternatives: map[int][]string{}, required: -1}
+	return &rewriter{
+		Index:        index,
+		typed:        typed,
+		alternatives: map[int][]string{},
+		pieces:       map[int][]string{},
+		required:     -1,
+	}
 }
 
 // words iterates over the words that may get alternatives, with the indexes of their patterns. It
@@ -62,10 +70,17 @@ func (r *rewriter) frequency(word string, mode text.Mode) int64 {
 func (r *rewriter) replacements() map[int]string {
 	replacements := map[int]string{}
 	for i, alternatives := range r.alternatives {
-		word := r.typed.Parsed.Patterns[i].Word
-		replacements[i] = "(" + word + " OR " + strings.Join(alternatives, " OR ") + ")"
+		replacements[i] = anyOf(r.typed.Parsed.Patterns[i].Word, alternatives)
 	}
 	return replacements
+}
+
+// anyOf returns a query for a word or any of its alternatives.
+func anyOf(word string, alternatives []string) string {
+	if len(alternatives) == 0 {
+		return word
+	}
+	return "(" + word + " OR " + strings.Join(alternatives, " OR ") + ")"
 }
 
 // rewrite returns the query with all alternatives so far. It fails if that query is too long.
@@ -100,8 +115,8 @@ func allButOne(parts []Operand, required int) string {
 	return strings.Join(branches, " OR ")
 }
 
-// scoring returns the statistics for a rewritten query. An alternative counts as at least twice as
-// frequent as the typed word, so that the typed word scores higher.
+// scoring returns the statistics for a rewritten query. It overstates the frequency of
+// alternatives, so that the typed word scores higher.
 func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 	type key struct {
 		word string
@@ -114,17 +129,19 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 			continue
 		}
 		frequency := r.frequency(word, text.Parts)
-		if frequency > 0 {
-			typed = append(typed, key{word, text.Parts})
+		if frequency == 0 {
+			continue
 		}
+		typed = append(typed, key{word, text.Parts})
 		for _, alternative := range r.alternatives[i] {
 			parsed, err := query.Parse(alternative, text.Parts)
 			if err != nil {
 				continue
 			}
+			floor := alternativeFrequency(frequency, r.Words.Documents(), countWords(parsed.Root))
 			for _, p := range parsed.Patterns {
 				k := key{p.Word, p.Mode}
-				floors[k] = max(floors[k], 2*frequency)
+				floors[k] = max(floors[k], floor)
 			}
 		}
 	}
@@ -141,4 +158,23 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 		}
 	}
 	return scoring
+}
+
+// alternativeFrequency returns the frequency at which the given number of words together weigh
+// half as much as a typed word. It solves package rank's formula for idf for the frequency.
+func alternativeFrequency(typed, documents int64, words int) int64 {
+	odds := (float64(max(documents-typed, 0)) + 0.5) / (float64(typed) + 0.5)
+	odds = math.Pow(odds, 1/float64(2*words))
+	return int64(math.Ceil(float64(documents+1)/(odds+1) - 0.5))
+}
+
+// countWords returns the number of words that a listing needs to match a query without NOT.
+func countWords(n *query.Node) int {
+	switch n.Op {
+	case query.Match:
+		return len(n.Leaf.Patterns)
+	case query.And:
+		return len(n.Kids)
+	}
+	return 1
 }

@@ -23,14 +23,11 @@ func (r *rewriter) phrases(word string) []string {
 	joined := r.frequency(word, text.Parts)
 	short := utf8.RuneCountInString(word) <= minPieceRunes
 	pieces, _ := r.split(word, 1, func(piece string) int64 {
-		var highest int64
-		for _, form := range r.Synonyms.including(piece) {
-			highest = max(highest, r.frequency(form, text.Whole))
-		}
-		if utf8.RuneCountInString(piece) < minPieceRunes && (short || highest*maxRarity < joined) {
+		count := r.wordFrequency(piece)
+		if utf8.RuneCountInString(piece) < minPieceRunes && (short || count*maxRarity < joined) {
 			return 0
 		}
-		return highest
+		return count
 	})
 	if pieces == nil {
 		return nil
@@ -52,6 +49,39 @@ func (r *rewriter) phrases(word string) []string {
 		phrases[i] = `"` + phrase + `"`
 	}
 	return phrases
+}
+
+// wordFrequency returns the number of listings that have a word as a whole word, or the number for
+// one of its synonyms if that is higher.
+func (r *rewriter) wordFrequency(word string) int64 {
+	highest := r.frequency(word, text.Whole)
+	for _, synonym := range r.Synonyms[word] {
+		highest = max(highest, r.frequency(synonym, text.Whole))
+	}
+	return highest
+}
+
+// splitOffKnown cuts a Korean word in two if listings have at least one of the pieces, and returns
+// nil otherwise. It prefers the longest known piece. A known piece of two syllables must be a whole
+// word and come last, where a compound has its main noun: 아이스크림 is not about an 아이 (child).
+func (r *rewriter) splitOffKnown(word string) []string {
+	runes := []rune(word)
+	if decompose(word) == nil || len(runes) > maxJoinedRunes {
+		return nil
+	}
+	for n := len(runes) - minPieceRunes; n >= minPieceRunes; n-- {
+		known := func(piece string) bool {
+			return r.wordFrequency(piece) > 0 || n > minPieceRunes && r.frequency(piece, text.Parts) > 0
+		}
+		cut := len(runes) - n
+		if known(string(runes[cut:])) {
+			return []string{string(runes[:cut]), string(runes[cut:])}
+		}
+		if n > minPieceRunes && known(string(runes[:n])) {
+			return []string{string(runes[:n]), string(runes[n:])}
+		}
+	}
+	return nil
 }
 
 // split returns the likeliest way to cut a word into two or more pieces of at least minRunes

@@ -17,16 +17,28 @@ const (
 )
 
 // addEquivalents adds the noun for a word that ends in a particle. In a plain query it also adds
-// synonyms, and the phrases that a joined word consists of.
+// synonyms, other spellings, and the phrases that a joined word consists of.
 func (r *rewriter) addEquivalents() {
 	for i, word := range r.words {
 		if r.hasParticle(word) {
 			word = text.Bare(word)
 			r.add(i, word)
 		}
-		if r.typed.Parsed.Plain() {
-			r.add(i, r.Synonyms[word]...)
-			r.add(i, r.phrases(word)...)
+		if !r.typed.Parsed.Plain() {
+			continue
+		}
+		equivalents, phrases := r.equivalents(word), r.phrases(word)
+		r.add(i, equivalents...)
+		r.add(i, phrases...)
+		if r.Synonyms[word] != nil || r.frequency(word, text.Parts) > 0 {
+			continue
+		}
+		// The word is unknown, so the user left out a space or used a spelling that no seller did.
+		if phrases != nil {
+			pieces, _ := r.split(word, minPieceRunes, r.wordFrequency)
+			r.addPieces(i, pieces)
+		} else if equivalents != nil {
+			r.corrected = true
 		}
 	}
 }
@@ -75,8 +87,8 @@ func (r *rewriter) addOtherLayout(found bool) bool {
 			}
 		}
 	}
-	if added {
-		r.corrected = !found
+	if added && !found {
+		r.corrected = true
 	}
 	return added
 }
@@ -120,15 +132,32 @@ func (r *rewriter) addSplits(found bool) bool {
 			added = true
 			continue
 		}
-		pieces, rarest := r.split(word, minPieceRunes, func(piece string) int64 {
-			return r.frequency(piece, text.Whole)
-		})
+		if r.pieces[i] != nil {
+			continue
+		}
+		pieces, rarest := r.split(word, minPieceRunes, r.wordFrequency)
+		if pieces == nil && frequency == 0 && !found {
+			pieces = r.splitOffKnown(word)
+		}
 		if pieces != nil && (!found || rarest > frequency) {
-			r.add(i, strings.Join(pieces, " "))
+			r.addPieces(i, pieces)
 			added = true
 		}
 	}
 	return added
+}
+
+// addPieces lets a listing have the pieces of a joined word anywhere, instead of the word.
+func (r *rewriter) addPieces(i int, pieces []string) {
+	if pieces == nil {
+		return
+	}
+	var all []string
+	for _, piece := range pieces {
+		all = append(all, anyOf(piece, r.equivalents(piece)))
+	}
+	r.add(i, strings.Join(all, " "))
+	r.pieces[i] = pieces
 }
 
 // addSimilar adds words that differ in one letter, if the typed word is in no listing or is much
@@ -159,24 +188,55 @@ func (r *rewriter) addSimilar(found bool) bool {
 // allowMissing lets a listing lack one of the words. If a query of two words already has hits,
 // only the more frequent word may be missing, such as 팝니다 (for sale).
 func (r *rewriter) allowMissing(found bool) bool {
-	root := r.typed.Parsed.Root
-	if !r.typed.Parsed.Plain() || root.Op != query.And || len(root.Kids) > maxParts {
+	if !r.typed.Parsed.Plain() {
 		return false
 	}
+	// If a correction has hits, the word was misspelled and only happens to contain other words.
+	parts := r.operands(!found || !r.corrected)
+	if len(parts) > maxParts {
+		parts = r.operands(false)
+	}
+	if len(parts) < 2 || len(parts) > maxParts {
+		return false
+	}
+	r.parts = parts
 	if !found { // the corrections did not help
 		r.corrected = false
 	}
-	replacements := r.replacements()
-	var frequencies []int64
-	for _, kid := range root.Kids {
-		r.parts = append(r.parts, Operand{Typed: kid.String(), Any: kid.Reworded(replacements)})
-		frequencies = append(frequencies, r.frequency(kid.Leaf.Patterns[0].Word, text.Parts))
-	}
-	if found && len(r.parts) == 2 {
+	if found && len(parts) == 2 {
 		r.required = 1
-		if frequencies[0] < frequencies[1] {
+		if r.partFrequency(parts[0]) < r.partFrequency(parts[1]) {
 			r.required = 0
 		}
 	}
 	return true
+}
+
+// operands returns the words of a plain query. If splitJoined is set, it returns the pieces of a
+// joined word instead of the word. A word with synonyms is a known word, and is never split.
+func (r *rewriter) operands(splitJoined bool) []Operand {
+	words := r.typed.Parsed.Root.Kids
+	if r.typed.Parsed.Root.Op == query.Match {
+		words = []*query.Node{r.typed.Parsed.Root}
+	}
+	replacements := r.replacements()
+	var operands []Operand
+	for _, word := range words {
+		whole := Operand{Typed: word.String(), Any: word.Reworded(replacements)}
+		pieces := r.pieces[word.Leaf.First]
+		if !splitJoined || pieces == nil || r.Synonyms[whole.Typed] != nil {
+			operands = append(operands, whole)
+			continue
+		}
+		for _, piece := range pieces {
+			// A listing that matches the joined word in any way lacks none of its pieces.
+			alternatives := append(r.equivalents(piece), whole.Any)
+			operands = append(operands, Operand{Typed: piece, Any: anyOf(piece, alternatives)})
+		}
+	}
+	return operands
+}
+
+func (r *rewriter) partFrequency(part Operand) int64 {
+	return r.frequency(strings.TrimSuffix(part.Typed, "*"), text.Parts)
 }

@@ -1,0 +1,69 @@
+package interpret
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"dongne/internal/text"
+)
+
+const (
+	maxSpellings = 6 // the number of other spellings that are searched for one word
+	maxCompounds = 8 // the number of words that are examined for one short spelling
+)
+
+// equivalents returns queries for the synonyms of a word and for its other spellings.
+func (r *rewriter) equivalents(word string) []string {
+	all := slices.Clone(r.Synonyms[word])
+	for _, other := range r.spellings(word) {
+		if !slices.Contains(all, other) {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+// spellings returns queries for the other spellings of a loanword that occur in listings.
+func (r *rewriter) spellings(word string) []string {
+	var queries []string
+	for _, other := range possibleSpellings(text.Stem(word)) {
+		switch {
+		case len(queries) >= maxSpellings:
+			return queries
+		case r.frequency(other, text.Parts) == 0:
+		case utf8.RuneCountInString(other) > minLoanwordSyllables:
+			queries = append(queries, other)
+		default:
+			queries = append(queries, r.shortSpelling(other)...)
+		}
+	}
+	return queries
+}
+
+// shortSpelling returns queries for a spelling of two syllables. These often occur by chance in
+// unrelated words, such as 베트 (for 배트, a bat) in 베트남 (Vietnam). If the most frequent words that
+// contain the spelling include such a word, the queries name only the others.
+func (r *rewriter) shortSpelling(spelling string) []string {
+	words := r.Words.Suggest(text.Compile(spelling, text.Parts), maxCompounds)
+	var queries []string
+	for _, word := range words {
+		if r.isComponent(spelling, word.Value) {
+			queries = append(queries, `"`+word.Value+`"`)
+		}
+	}
+	if len(queries) == len(words) {
+		return []string{spelling}
+	}
+	return queries
+}
+
+// isComponent reports whether a word ends in a part, apart from a particle, or continues after it
+// with another known word. 케익 is a component of 생일케익, 케익을 and 케익상자.
+func (r *rewriter) isComponent(part, word string) bool {
+	_, rest, _ := strings.Cut(word, part)
+	if text.Compile(part, text.Parts).Match([]byte(part+rest)) >= text.Inflected {
+		return true
+	}
+	return utf8.RuneCountInString(rest) >= minPieceRunes && r.frequency(rest, text.Whole) > 0
+}
