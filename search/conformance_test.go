@@ -30,6 +30,7 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"Particles":        testParticles,
 		"JoinedWords":      testJoinedWords,
 		"Variants":         testVariants,
+		"Loanwords":        testLoanwords,
 		"Corrections":      testCorrections,
 		"Spellings":        testSpellings,
 		"Plurals":          testPluralsAndCompounds,

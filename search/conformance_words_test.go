@@ -201,6 +201,24 @@ func testVariants(s *subject) {
 	}...)
 }
 
+// testLoanwords covers "Korean loanwords" in docs/search.md. The common spelling has enough hits, so
+// the rare one is not found as a typo.
+func testLoanwords(s *subject) {
+	cakes, cakeIDs := copies(25, "cake", "케이크")
+	s.load(append(cakes,
+		titled("rare", "케익"), titled("sofa", "가죽 쇼파"), titled("chocolate", "초콜렛"),
+		titled("dog", "개 목줄"), titled("crab", "게 통발"),
+	)...)
+	s.check([]searchCase{
+		{q: "케이크", want: "rare" + cakeIDs},
+		{q: "케익", want: "rare >" + cakeIDs},
+		{q: `"케이크"`, want: cakeIDs},
+		{q: "가죽 소파", want: "sofa"},
+		{q: "초콜릿", want: "chocolate", corrected: true},
+		{q: "개", want: "dog"},
+	}...)
+}
+
 func testSynonyms(s *subject) {
 	s.load(
 		titled("hangul", "아이폰 충전기"), titled("latin", "iPhone 충전기"), titled("slang", "사과폰 충전기"),
