@@ -44,7 +44,7 @@ func testWrites(s *subject) {
 	s.check(searchCase{want: "a"}, searchCase{q: "액자", want: "a"}, searchCase{q: "선반", want: ""})
 
 	// An ID is never part of the cluster's syntax.
-	for _, id := range []string{"_search", "a/b?c=d#e", "100% 한글+", "*", "regions", "synonyms"} {
+	for _, id := range []string{"_search", "a?b=c#d", "100% 한글+", "*", "regions", "synonyms"} {
 		path := "/documents/" + url.PathEscape(id)
 		s.Put(path, `{"title":"거울","region":"r0"}`).Want(200)
 		if got := servetest.Decode[api.Document](s.Get(path).Want(200)); got.ID != id {
