@@ -125,15 +125,19 @@ func TestUploads(t *testing.T) {
 	}
 }
 
-// An upload keeps the IDs of unchanged regions, unless its URL names the ID property.
+// An upload keeps the IDs of unchanged regions, unless the same key property has a new code, or the
+// URL names the ID property.
 func TestUploadKeepsIDs(t *testing.T) {
 	g := start(t, t.TempDir())
 	g.publish("valid_from=2026-01-01&activate=true", first, archive.Done)
 	recoded := strings.Replace(first, `"id":"a"`, `"id":"z"`, 1)
 	g.publish("valid_from=2026-02-01&activate=true", recoded, archive.Done)
-	g.Get("/lookup?lon=127.05&lat=37.05").WantText(`"id":"a"`)
-	g.publish("valid_from=2026-03-01&activate=true&id=id", recoded, archive.Done)
 	g.Get("/lookup?lon=127.05&lat=37.05").WantText(`"id":"z"`)
+	otherKey := strings.ReplaceAll(first, `"id":`, `"code":`)
+	g.publish("valid_from=2026-02-15&activate=true", otherKey, archive.Done)
+	g.Get("/lookup?lon=127.05&lat=37.05").WantText(`"id":"z"`)
+	g.publish("valid_from=2026-03-01&activate=true&id=code", otherKey, archive.Done)
+	g.Get("/lookup?lon=127.05&lat=37.05").WantText(`"id":"a"`)
 }
 
 // All settings are validated before the data directory is created.

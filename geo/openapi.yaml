@@ -791,7 +791,8 @@ paths:
           in: query
           description: |
             The property that holds a region's ID. If omitted, it is guessed, and regions that exist in the previous
-            dataset keep their IDs. The report lists these as `id-kept` if the file has other IDs for them.
+            dataset keep their IDs, unless the same key property has a new code for them. The report lists a region as
+            `id-kept` if the file has another ID for it.
           schema:
             type: string
         - name: name

@@ -50,7 +50,7 @@ func publish(t *testing.T, geo string, ids ...string) {
 		fmt.Fprintf(&file, `{"type":"Feature","properties":{"id":%q,"name":%[1]q},"geometry":{"type":"Polygon","coordinates":[[[%.1f,37],[%.1f,37],[%[3]v,37.1],[%[2]v,37.1],[%[2]v,37]]]}}`+"\n", id, west, west+0.1)
 	}
 	c := servetest.NewClient(t, geo)
-	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01&id=id", file.String(),
+	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01", file.String(),
 		"Content-Type", "application/geo+json").Want(http.StatusAccepted))
 	testwait.Eventually(t, "the run has ended", func() bool {
 		run = servetest.Decode[archive.Run](c.Get("/runs/" + run.ID))

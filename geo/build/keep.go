@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dongne/geo/dataset"
@@ -22,7 +23,8 @@ const sourceIDProperty = "source_id"
 //
 // A region that also exists in previous gets the ID that it has there. Any other region whose ID is
 // used in previous gets a derived ID, so that a stored ID does not refer to a different place. The
-// report lists both cases. In a layer whose ID property o specifies, the file's IDs win.
+// report lists both cases. However, the file's IDs win in a layer whose ID property o specifies, and
+// a new code wins if it is in the same key property as before.
 func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, error) {
 	if previous == nil {
 		return d, nil
@@ -46,9 +48,11 @@ func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, 
 			explicit: hasExplicitIDs(layer.Name, o.ID, levels, &d.Report),
 		}
 		if m.blocks {
-			renameBlocks(m.regions, d.Coverage.Layers()[1].Regions, layers[1].Regions)
+			m.parents = layers[1].Regions
+			renameBlocks(m.regions, d.Coverage.Layers()[1].Regions, m.parents)
 		}
 		if m.before.layer >= 0 {
+			m.sameKey = !m.blocks && m.hasSameKey(&previous.Report, &d.Report)
 			m.assignIDs(&result.Report)
 		}
 		layers[i].Regions = m.regions
@@ -89,6 +93,30 @@ func hasExplicitIDs(layer, id string, levels []source.Level, report *source.Repo
 	})
 }
 
+// hasSameKey reports whether the layer's IDs are in a guessed key property that also held them in
+// the previous file. Names and row numbers are not keys.
+func (m *matcher) hasSameKey(before, after *source.Report) bool {
+	key, _ := after.GuessedKey(m.after.name())
+	if key == "" || strings.EqualFold(key, "id") && countsFromOne(m.regions) {
+		return false
+	}
+	if oldKey, found := before.GuessedKey(m.before.name()); found {
+		return strings.EqualFold(oldKey, key)
+	}
+	// The options specified the previous key. A region stores only the properties that no layer uses.
+	return !slices.ContainsFunc(m.before.regions(), func(r region.Region) bool {
+		return decodeProperties(r)[key] != nil
+	})
+}
+
+// countsFromOne reports whether the regions' IDs are the consecutive integers from 1.
+func countsFromOne(regions []region.Region) bool {
+	return !slices.ContainsFunc(regions, func(r region.Region) bool {
+		n, err := strconv.Atoi(r.ID)
+		return err != nil || n < 1 || n > len(regions)
+	})
+}
+
 // renameBlocks replaces the parent's ID at the start of each block's ID.
 func renameBlocks(blocks, oldParents, newParents []region.Region) {
 	for i, b := range blocks {
@@ -103,14 +131,21 @@ func (m *matcher) assignIDs(report *source.Report) {
 	for _, old := range m.before.regions() {
 		oldIDs[old.ID] = true
 	}
+	keptIDs := map[string]bool{}
+	for _, old := range matches {
+		if old != region.None {
+			keptIDs[m.before.regions()[old].ID] = true
+		}
+	}
 	taken := maps.Clone(oldIDs)
 	for _, r := range m.regions {
 		taken[r.ID] = true
 	}
 	for i := range m.regions {
 		r, label := &m.regions[i], m.after.facts(int32(i)).Label
-		fileID, finding := r.ID, source.Finding{}
-		_, derived := source.CutDerivedID(fileID)
+		idInFile, finding := r.ID, source.Finding{}
+		value, derived := source.CutDerivedID(idInFile)
+		mayReuseID := (m.explicit || m.sameKey) && !derived && !keptIDs[r.ID]
 		switch {
 		case matches[i] != region.None:
 			old := m.before.regions()[matches[i]]
@@ -120,19 +155,20 @@ func (m *matcher) assignIDs(report *source.Report) {
 			}
 			finding.Kind = "id-kept"
 			finding.Detail = "keeps its ID from the previous dataset"
-		case oldIDs[r.ID] && (!m.explicit || derived):
+		case oldIDs[r.ID] && !mayReuseID:
 			r.ID = source.DeriveID(r.ID, label, taken)
 			finding.Kind = "id-taken"
 			finding.Detail = "is a different place in the previous dataset, so it gets a derived ID"
 		}
-		if r.ID == fileID {
+		if r.ID == idInFile {
 			continue
 		}
 		finding.Feature = r.ID
 		finding.Lon, finding.Lat = label.LonLat()
-		finding.Detail = fmt.Sprintf("%s %q %s", m.after.name(), fileID, finding.Detail)
-		if !m.blocks && !derived {
-			r.Properties = withSourceID(r.Properties, fileID)
+		finding.Detail = fmt.Sprintf("%s %q %s", m.after.name(), idInFile, finding.Detail)
+		isVariant := derived && strings.HasPrefix(r.ID, value)
+		if !m.blocks && !isVariant {
+			r.Properties = withSourceID(r.Properties, idInFile)
 			finding.Detail += "; to use the file's IDs, set the option id or layers"
 		}
 		report.Add(finding)
@@ -158,13 +194,22 @@ func indexByFileID(regions []region.Region) map[string]int32 {
 		numbers[r.ID] = int32(n)
 	}
 	for n, r := range regions {
-		var fields map[string]any
-		json.Unmarshal([]byte(r.Properties), &fields) // fails if the region has no properties
-		if id, ok := fields[sourceIDProperty].(string); ok {
+		if id := fileID(r); id != r.ID {
 			numbers[id] = int32(n)
 		}
 	}
 	return numbers
+}
+
+// fileID returns the ID that a region had in its file.
+func fileID(r region.Region) string {
+	id, _ := decodeProperties(r)[sourceIDProperty].(string)
+	return cmp.Or(id, r.ID)
+}
+
+func decodeProperties(r region.Region) (fields map[string]any) {
+	json.Unmarshal([]byte(r.Properties), &fields) // fails if the region has no properties
+	return fields
 }
 
 // withLayers returns c with layers in place of its own, whose regions must be in the same order. A

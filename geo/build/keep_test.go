@@ -88,11 +88,19 @@ func TestBlockIDs(t *testing.T) {
 	if diff := cmp.Diff(describeRegions(first), describeRegions(built(t, reordered))); diff != "" {
 		t.Errorf("after shuffling:\n%s", diff)
 	}
-	recoded := built(t, strings.ReplaceAll(reordered, `"r0`, `"x0`))
+	reordered = strings.ReplaceAll(reordered, `"r0`, `"x0`)
+	recoded := built(t, reordered)
 	kept, err := build.KeepIDs(recoded, first, source.Options{})
 	testcheck.NoError(t, err)
+	if diff := cmp.Diff(describeRegions(recoded), describeRegions(kept)); diff != "" {
+		t.Errorf("with new codes in the same property:\n%s", diff)
+	}
+	key, _ := first.Report.GuessedKey("neighbourhood")
+	recoded = built(t, strings.ReplaceAll(reordered, `"`+key+`":`, `"code":`))
+	kept, err = build.KeepIDs(recoded, first, source.Options{})
+	testcheck.NoError(t, err)
 	if diff := cmp.Diff(describeRegions(first), describeRegions(kept)); diff != "" || kept == recoded {
-		t.Errorf("after recoding (unmodified: %v):\n%s", kept == recoded, diff)
+		t.Errorf("with codes in another property (unmodified: %v):\n%s", kept == recoded, diff)
 	}
 }
 
@@ -139,7 +147,18 @@ func TestKeepIDs(t *testing.T) {
 		{name: "explicit id with duplicates", files: []string{released, named(0, 4, "North") + named(4, 8, "North")},
 			options: source.Options{ID: "name"}, want: "North-2 North", kept: 2},
 		{name: "renumbered", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 3) + ward(8, 12, 1)},
-			want: "1 2 1~s000478", kept: 2, taken: 1},
+			want: "2 3 1"},
+		{name: "renumbered in another column", want: "1 2 1~s000478", kept: 2, taken: 1, files: []string{wards,
+			strings.ReplaceAll(ward(0, 4, 2)+ward(4, 8, 3)+ward(8, 12, 1), "Ward_No", "code")}},
+		{name: "new code after a carry-over", want: "North-2 9", kept: 1,
+			files: []string{released, wards, ward(0, 4, 1) + ward(4, 8, 9)}},
+		{name: "a new code is a kept ID", want: "7 8 7~s000478", kept: 2, taken: 1, files: []string{
+			strip(0, 4, `"code":7`) + strip(4, 8, `"code":8`), wards, wards + ward(8, 12, 7)}},
+		{name: "row numbers", want: "1 2", kept: 2, files: []string{
+			strip(0, 4, `"id":1`) + strip(4, 8, `"id":2`), strip(0, 4, `"id":2`) + strip(4, 8, `"id":1`)}},
+		{name: "renamed without a key", files: []string{named(0, 4, "A"), named(0, 4, "B")}, want: "A", kept: 1},
+		{name: "an unrelated region with a similar box", want: "B",
+			files: []string{named(0, 26, "A"), named(1, 26, "B")}},
 		{name: "redrawn after a carry-over", want: "North-2 North", kept: 2, files: []string{released, wards,
 			strip(0, 5, `"Ward_No":1`) + strip(5, 8, `"Ward_No":2`)}},
 		{name: "an unrelated region with a similar area", want: "B",

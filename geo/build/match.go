@@ -29,7 +29,9 @@ type matcher struct {
 	before, after layerView
 	regions       []region.Region // a copy of after's regions, which receives the final IDs
 	blocks        bool            // the regions are generated blocks
+	parents       []region.Region // for blocks, the parent layer with its final IDs
 	explicit      bool            // the options specify the ID property
+	sameKey       bool            // both files have their IDs in the same key property
 }
 
 // A rule proposes a previous region for region n, or region.None, and decides whether it matches.
@@ -92,27 +94,40 @@ func (m *matcher) match() []int32 {
 	return matches
 }
 
-// mayKeepID reports whether region n may have a previous region's ID. If the ID property is
-// explicit, only an ID that was derived from a missing or duplicate value may be replaced, and only
-// by another variant of that value.
+// mayKeepID reports whether region n may have a previous region's ID.
+//
+// A new code wins if the ID property is explicit, or is the same key as before. An ID that was
+// derived from a missing or duplicate value may still be replaced by another variant of that value.
 func (m *matcher) mayKeepID(old, n int32) bool {
 	oldID, id := m.before.regions()[old].ID, m.regions[n].ID
-	if !m.explicit || oldID == id {
+	if m.blocks { // a block's ID starts with its parent's ID
+		return strings.HasPrefix(oldID, m.parents[m.regions[n].Parent].ID+"-")
+	}
+	if oldID == id || !m.explicit && !m.sameKey {
 		return true
 	}
 	value, derived := source.CutDerivedID(id)
+	oldValue, _ := source.CutDerivedID(fileID(m.before.regions()[old]))
+	if !m.explicit && oldValue == value {
+		return true
+	}
 	usedInFile := m.after.coverage.Layers()[m.after.layer].Find(oldID) != region.None
 	return derived && strings.HasPrefix(oldID, value) && !usedInFile
 }
 
 // hasSameShape reports whether region n has roughly the shape of the previous region at its label.
 // Two unrelated maps have some regions with similar areas and centroids by chance, so the bounding
-// boxes must also be similar, unless the areas are nearly equal.
+// boxes must also be similar, or the areas nearly equal. A region with another name needs both.
 func (m *matcher) hasSameShape(old, n int32) bool {
 	const areaTolerance = 0.001
 	a, b := m.before.facts(old), m.after.facts(n)
 	sameArea := math.Abs(a.Area-b.Area) <= areaTolerance*a.Area
-	return a.Alike(b) && (sameArea || similarBoxes(a.Box, b.Box)) && m.containsLabel(old, n)
+	similar := sameArea || similarBoxes(a.Box, b.Box)
+	hasName := !m.blocks && !strings.HasPrefix(m.regions[n].Name, source.Nameless)
+	if hasName && !m.hasSameName(old, n) {
+		similar = sameArea && similarBoxes(a.Box, b.Box)
+	}
+	return similar && a.Alike(b) && m.containsLabel(old, n)
 }
 
 // similarBoxes reports whether no side of a box has moved by more than a twentieth of its extent.
