@@ -159,3 +159,10 @@ func TestJoinedWordsBehaveLikeSeparateWords(t *testing.T) {
 	wantHits(t, among("접이식자전거", "접이식 자전거", "자전거 가벼운 접이식"), "접이식자전거",
 		"접이식자전거", "접이식 자전거", "자전거 가벼운 접이식")
 }
+
+func TestKnownLatinWordsNeedAllPieces(t *testing.T) {
+	others := append(often("toy car"), "pet bowl", "pet bed")
+	wantHits(t, among(append(others, "red carpet")...), "carpet", "red carpet")
+	wantHits(t, among("fahrrad blau", "fahrrad rot", "kinder", "kinder"), "kinderfahrrad",
+		"kinder -fahrrad", "fahrrad blau -kinder", "fahrrad rot -kinder")
+}

@@ -213,7 +213,7 @@ func (r *rewriter) allowMissing(found bool) bool {
 }
 
 // operands returns the words of a plain query. If splitJoined is set, it returns the pieces of a
-// joined word instead of the word. A word with synonyms is a known word, and is never split.
+// joined word instead of the word. It never splits an indivisible word.
 func (r *rewriter) operands(splitJoined bool) []Operand {
 	words := r.typed.Parsed.Root.Kids
 	if r.typed.Parsed.Root.Op == query.Match {
@@ -224,7 +224,7 @@ func (r *rewriter) operands(splitJoined bool) []Operand {
 	for _, word := range words {
 		whole := Operand{Typed: word.String(), Any: word.Reworded(replacements)}
 		pieces := r.pieces[word.Leaf.First]
-		if !splitJoined || pieces == nil || r.Synonyms[whole.Typed] != nil {
+		if !splitJoined || pieces == nil || r.isIndivisible(whole.Typed) {
 			operands = append(operands, whole)
 			continue
 		}
@@ -235,6 +235,13 @@ func (r *rewriter) operands(splitJoined bool) []Operand {
 		}
 	}
 	return operands
+}
+
+// isIndivisible reports whether a word is known to have its own meaning, which one of its pieces
+// does not share: a carpet is not a pet. That is the case if it has synonyms, or if listings have it
+// and it is not Korean. Korean sellers often leave out spaces, so their joined words prove nothing.
+func (r *rewriter) isIndivisible(word string) bool {
+	return r.Synonyms[word] != nil || !isHangul(word) && r.frequency(word, text.Parts) > 0
 }
 
 func (r *rewriter) partFrequency(part Operand) int64 {
