@@ -35,56 +35,57 @@ import (
 	"dongne/search/segment"
 )
 
-// Limits of what waits to become a segment. From the first on that is built in the background; at twice as much Apply does it.
+// Buffered writes become a segment in the background when they reach one of these limits. At twice
+// the limit, Apply builds the segment itself.
 const (
 	gatheredWritesMax = 8192
 	gatheredBytesMax  = 4 << 20
 )
 
-// ErrForgotten: nobody knows any more how the documents were at that position.
+// ErrForgotten means that the index no longer has the versions for the requested position.
 var ErrForgotten = errors.New("the cursor has expired; start again from the first page")
 
-// Write is a write to a document. Nobody changes the Document afterwards.
+// Write is a write to a listing. The Document must not be modified afterwards.
 type Write struct {
 	Seq      uint64
-	ID       string            // also the Document's
-	Document *segment.Document // nil: no longer here
+	ID       string            // equal to Document.ID
+	Document *segment.Document // nil if the listing was deleted or moved to another shard
 }
 
-// Options of Open.
+// Options configures Open.
 type Options struct {
 	Logger *slog.Logger // nil: nothing is logged
-	Turn   *sync.Mutex  // shared by the indexes of a process, of which one at a time merges or writes; nil: its own
+	Turn   *sync.Mutex  // if set, only one of the indexes that share it merges or writes at a time
 
-	manual     bool  // nothing happens in the background; for tests
-	smallBytes int64 // smallBytesMax; tests take less
+	manual     bool  // turns off background work, for tests
+	smallBytes int64 // smallBytesMax, or less in tests
 }
 
-// Index is the live index of a shard. It may be used by any number of goroutines, but for Apply.
+// Index is the live index of a shard. All methods except Apply are safe for concurrent use.
 type Index struct {
 	dir        string
 	logger     *slog.Logger
 	smallBytes int64
 
 	turn    *sync.Mutex // held to merge and to write files; taken before work
-	saved   saved       // what the manifest says; guarded by turn
-	listed  []listed    // by the manifest; guarded by turn
+	saved   saved       // the content of the manifest; guarded by turn
+	listed  []listed    // the segments in the manifest; guarded by turn
 	files   uint64      // the number of the newest file; guarded by turn
 	work    sync.Mutex  // held to change the list of parts and deaths; taken before mu
 	parts   atomic.Pointer[[]*part]
-	built   atomic.Uint64 // up to here everything is in parts
-	changes atomic.Uint64 // counts segments that were built of writes
+	built   atomic.Uint64 // parts contains all writes up to this position
+	changes atomic.Uint64 // the number of segments that were built from writes
 
 	forgotten atomic.Uint64
 	position  atomic.Uint64
 	mu        sync.Mutex
-	gathered  []Write  // beyond built; guarded by mu
-	bytes     int64    // of gathered; guarded by mu
+	gathered  []Write  // the writes after built; guarded by mu
+	bytes     int64    // the size of gathered; guarded by mu
 	damaged   []Damage // guarded by mu
 
 	counting sync.Mutex
 	lexicon  *segment.Lexicon // guarded by counting
-	counted  uint64           // the changes that lexicon knows; guarded by counting
+	counted  uint64           // the value of changes when lexicon was built; guarded by counting
 
 	merges    atomic.Int64
 	quiet     atomic.Bool // nothing was written between the last two checkpoints
@@ -94,10 +95,11 @@ type Index struct {
 	working   sync.WaitGroup
 }
 
-// Position returns up to where everything was applied.
+// Position returns the position up to which all writes were applied.
 func (x *Index) Position() uint64 { return x.position.Load() }
 
-// Apply takes the writes of the log up to a position, in order. What is not beyond Position is ignored. It is for one goroutine.
+// Apply adds the log's writes up to a position, which must be in order. It ignores writes that were
+// already applied. It must not be called concurrently.
 func (x *Index) Apply(position uint64, writes []Write) {
 	known := x.position.Load()
 	if position <= known {
@@ -123,7 +125,7 @@ func (x *Index) Apply(position uint64, writes []Write) {
 	}
 }
 
-// sizeOf is about how much memory a write takes.
+// sizeOf estimates the memory that a write uses.
 func sizeOf(w *Write) int64 {
 	const fixed = 100
 	if w.Document == nil {
@@ -136,7 +138,7 @@ func sizeOf(w *Write) int64 {
 	return int64(size)
 }
 
-// Search adds what the index has to f. ErrForgotten: f's position is too long ago.
+// Search adds the index's matches to f. It returns ErrForgotten if f's position is too old.
 func (x *Index) Search(ctx context.Context, f *segment.Found) error {
 	at := f.At()
 	if position := x.Position(); at > position {
@@ -144,7 +146,7 @@ func (x *Index) Search(ctx context.Context, f *segment.Found) error {
 	}
 	x.settle(at)
 	parts := *x.parts.Load()
-	if at < x.forgotten.Load() { // asked after the parts were taken: those may lack what this let go
+	if at < x.forgotten.Load() { // checked after loading the parts, because a merge may have removed versions from them
 		return fmt.Errorf("position %d: %w", at, ErrForgotten)
 	}
 	for _, p := range parts {
@@ -160,8 +162,8 @@ func (x *Index) Search(ctx context.Context, f *segment.Found) error {
 	return nil
 }
 
-// Document returns the newest version of a document, or nil. left is then the position at which it was deleted or went to another shard, for as
-// long as that is known.
+// Document returns the newest version of a listing, or nil. In that case, left is the position at
+// which the listing was deleted or moved to another shard, if that is still known.
 func (x *Index) Document(id string) (v *segment.Version, left uint64, err error) {
 	position := x.Position()
 	x.settle(position)
@@ -173,7 +175,7 @@ func (x *Index) Document(id string) (v *segment.Version, left uint64, err error)
 		if !ok {
 			continue
 		}
-		if died := p.deaths.Died(n); died != 0 && died <= position { // later: its successor may be in a segment that came after these
+		if died := p.deaths.Died(n); died != 0 && died <= position { // after a later death, the successor may be in a newer segment
 			return nil, died, nil
 		}
 		v, err := p.Version(n)
@@ -185,7 +187,7 @@ func (x *Index) Document(id string) (v *segment.Version, left uint64, err error)
 	return nil, 0, nil
 }
 
-// Newest says whether the version that a write made is the newest of its document, and here.
+// Newest reports whether the version that a write created is in this index and is still current.
 func (x *Index) Newest(seq uint64) bool {
 	x.settle(x.Position())
 	for _, p := range *x.parts.Load() {
@@ -197,7 +199,7 @@ func (x *Index) Newest(seq uint64) bool {
 	return false
 }
 
-// Forget says that nobody will ask for positions before this one.
+// Forget allows the index to remove versions that are visible only before a position.
 func (x *Index) Forget(before uint64) {
 	before = min(before, x.Position())
 	for known := x.forgotten.Load(); known < before; known = x.forgotten.Load() {
@@ -208,7 +210,8 @@ func (x *Index) Forget(before uint64) {
 	}
 }
 
-// Lexicon returns the words of the documents that are there at Position. Nothing is done if nothing has changed.
+// Lexicon returns the word counts of the listings at Position. The result is cached until they
+// change.
 func (x *Index) Lexicon() (*segment.Lexicon, error) {
 	x.counting.Lock()
 	defer x.counting.Unlock()
@@ -229,20 +232,22 @@ func (x *Index) Lexicon() (*segment.Lexicon, error) {
 	return x.lexicon, nil
 }
 
-// Damage is a file that is not what was written: documents may be missing, or cannot be read. Reason names the byte.
+// Damage describes a corrupt file, whose listings may be missing or unreadable. Reason includes the
+// byte offset.
 type Damage struct {
 	File   string `json:"file"`
 	Reason string `json:"reason"`
 }
 
-// Damaged returns what is damaged, also if that was found before the index was opened. Who sees some applies the log to a new index.
+// Damaged returns the damaged files, including those found before the index was opened. If there
+// are any, the caller must build a new index from the log.
 func (x *Index) Damaged() []Damage {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.Clone(x.damaged)
 }
 
-// damage notes that a part cannot be read, and returns why.
+// damage records that a part cannot be read, and returns reason.
 func (x *Index) damage(p *part, reason error) error {
 	x.note(Damage{p.place.Load().file, reason.Error()})
 	return reason
@@ -257,7 +262,8 @@ func (x *Index) note(d Damage) {
 	}
 }
 
-// Verify reads all documents, and returns what is damaged: who got ErrDamaged from segment.Found.Hits learns where.
+// Verify reads all listings and returns the damaged files. Call it to locate the damage after
+// segment.Found.Hits returns ErrDamaged.
 func (x *Index) Verify(ctx context.Context) []Damage {
 	for _, p := range *x.parts.Load() {
 		for n := range p.Len() {
@@ -273,18 +279,18 @@ func (x *Index) Verify(ctx context.Context) []Damage {
 	return x.Damaged()
 }
 
-// Stats is how an index is doing.
+// Stats has the size and activity of an index.
 type Stats struct {
-	Documents   int // but for those that wait to become a segment
+	Documents   int // excludes buffered writes
 	Versions    int
-	Waiting     int // writes
+	Waiting     int // the number of buffered writes
 	Segments    int
 	DiskBytes   int64
-	MemoryBytes int64 // of what is not on disk yet
+	MemoryBytes int64 // the size of the data that is not on disk yet
 	Merges      int64
 }
 
-// Stats returns how the index is doing.
+// Stats returns the current statistics.
 func (x *Index) Stats() Stats {
 	s := Stats{Merges: x.merges.Load()}
 	for _, p := range *x.parts.Load() {

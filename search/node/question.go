@@ -16,11 +16,11 @@ import (
 	"dongne/search/segment"
 )
 
-// question is a search as nodes ask each other.
+// question is a search request that nodes send to each other.
 type question struct {
-	Q       string // as it is read
+	Q       string // the rewritten query
 	Match   text.Mode
-	Filter  string // without days: nodes may be in different time zones
+	Filter  string // has absolute times, because nodes may be in different time zones
 	Regions []string
 	Near    *segment.Near
 	Sort    segment.Sort
@@ -33,15 +33,15 @@ type question struct {
 	Repeats bool            `json:",omitempty"` // a seller's listings with the same title are all returned
 	Except  []uint64        `json:",omitempty"` // see segment.Request
 	Others  []segment.Offer `json:",omitempty"`
-	ID      string          // not empty: only the document of this name is wanted, as it is now
-	Shards  []string        // keys
+	ID      string          // if set, the current version of this listing is looked up
+	Shards  []string        // the keys of the shards to search
 
 	query   *query.Query
 	filter  query.Filter
 	reading interpret.Reading
 }
 
-// parse reads the texts. Errors are those of package query.
+// parse parses the query and the filter. It returns the errors of package query.
 func (q *question) parse() (err error) {
 	if q.query, err = query.ParseReworded(q.Q, q.Match); err != nil {
 		return err
@@ -55,18 +55,18 @@ func (q *question) request() *segment.Request {
 		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At, Once: q.Scoring.Now != 0 && !q.Repeats, Except: q.Except, Others: q.Others}
 }
 
-// findings are what some shards answered together.
+// findings are the combined results of some shards.
 type findings struct {
 	Hits    []segment.Hit
 	Total   int64
 	Facets  map[string][]segment.Facet
 	Others  map[uint64]segment.Others `json:",omitempty"`
-	Left    uint64                    `json:",omitempty"` // the last position at which a document that was looked up left one of them
-	Missing []string                  // keys of shards that did not answer
-	Busy    bool                      // of these some because there were too many searches
+	Left    uint64                    `json:",omitempty"` // the last position at which the requested listing left one of the shards
+	Missing []string                  // the keys of the shards that did not respond
+	Busy    bool                      // some of them were running too many searches
 }
 
-// join adds what other shards answered.
+// join adds the results of other shards.
 func (f *findings) join(q *question, o *findings) {
 	f.Hits = append(f.Hits, o.Hits...)
 	slices.SortFunc(f.Hits, func(a, b segment.Hit) int { return a.Compare(b.Key) })
@@ -92,8 +92,8 @@ func (f *findings) join(q *question, o *findings) {
 	}
 }
 
-// look answers a question from shards that this node holds. One that it has not, or not yet, or that is damaged, is missing. The
-// error is about the question.
+// look runs a request on this node's shards. It reports a shard as missing if it is not here, is
+// not ready or is damaged. It fails only if the request is at fault.
 func (n *Node) look(ctx context.Context, q *question) (*findings, error) {
 	if n.reach(ctx, q.At) != nil {
 		return &findings{Missing: q.Shards}, nil
@@ -141,7 +141,7 @@ func (f *findings) gather(ctx context.Context, q *question, shards []*held) erro
 		if err := h.index.Search(ctx, found); err != nil {
 			return err
 		}
-		if time.Since(began) > turnUsual { // only a processor with nothing to do looks whether somebody else has asked
+		if time.Since(began) > turnUsual { // sleep, because only an idle processor polls for new requests
 			time.Sleep(turnRest)
 			began = time.Now()
 		}
@@ -165,7 +165,7 @@ func (f *findings) lookUp(id string, shards []*held) error {
 	return nil
 }
 
-// use returns a shard that this node holds, if it has all that was written; whoever gets it unlocks using.
+// use returns a local shard that is up to date, or nil. The caller must call using.RUnlock on it.
 func (n *Node) use(key string) *held {
 	for _, h := range n.shards() {
 		if h.key != key || !h.live.Load() || h.damaged.Load() || !h.using.TryRLock() {
@@ -179,7 +179,7 @@ func (n *Node) use(key string) *held {
 	return nil
 }
 
-// spoiled looks whether the shard is damaged; then the upkeep makes it anew.
+// spoiled reports whether the shard is damaged. If so, it marks the shard to be rebuilt.
 func (h *held) spoiled(ctx context.Context) bool {
 	if len(h.index.Damaged()) > 0 || len(h.index.Verify(ctx)) > 0 {
 		h.damaged.Store(true)
@@ -187,7 +187,7 @@ func (h *held) spoiled(ctx context.Context) bool {
 	return h.damaged.Load()
 }
 
-// reach returns once everything up to a position is in the shards here.
+// reach waits until the local shards have applied the log up to a position.
 func (n *Node) reach(ctx context.Context, position uint64) error {
 	if n.position.Load() >= position {
 		return nil
@@ -199,20 +199,20 @@ func (n *Node) reach(ctx context.Context, position uint64) error {
 }
 
 const (
-	turnUsual  = 500 * time.Microsecond // of the processor; after that a search rests
+	turnUsual  = 500 * time.Microsecond // a search pauses after running this long
 	turnRest   = 100 * time.Microsecond
-	waitingMax = 256 // searches, for their turn
+	waitingMax = 256 // the number of searches that may wait for their turn
 	turnMax    = 500 * time.Millisecond
 	lightMax   = 50 * time.Millisecond
 	lately     = time.Second
 )
 
-// asking bounds the searches that run at once: more would only make each other slower. Those that take long begin anew where few
-// others are let in, so that they leave room for the rest.
+// asking limits the number of concurrent searches, because more would only slow each other down. A
+// slow search restarts in a smaller pool, so that it does not block fast searches.
 type asking struct {
 	light, heavy chan struct{}
 	waiting      atomic.Int64
-	last         atomic.Int64 // when one began, Unix ns
+	last         atomic.Int64 // when the last search started, in Unix ns
 	turnMax      time.Duration
 }
 
@@ -221,7 +221,7 @@ func newAsking(patience int) *asking {
 	return &asking{light: make(chan struct{}, 2*processors), heavy: make(chan struct{}, (processors+1)/2), turnMax: turnMax * time.Duration(patience)}
 }
 
-// run runs a search when it is its turn, perhaps twice.
+// run waits for a free slot and runs a search. It runs a slow search a second time.
 func (a *asking) run(ctx context.Context, search func(context.Context) error) error {
 	a.last.Store(time.Now().UnixNano())
 	short, cancel := context.WithCancel(ctx)
@@ -264,7 +264,7 @@ func (a *asking) enter(ctx context.Context, lane chan struct{}) error {
 	return ErrBusy
 }
 
-// rest leaves the processor to searches, if there are any.
+// rest pauses background work if there was a recent search.
 func (n *Node) rest(ctx context.Context, d time.Duration) {
 	if d > 0 && time.Now().UnixNano()-n.asking.last.Load() <= int64(lately) {
 		wait.Sleep(ctx, d)

@@ -22,8 +22,8 @@ import (
 	"dongne/search/segment"
 )
 
-// Search answers a question as the documents stood at one position of the log. It asks the shards that can have an answer, each
-// at one of the nodes that hold it, and says which did not answer.
+// Search searches the listings as of one log position. It queries one replica of each shard that
+// may have matches, and reports the shards that did not respond.
 func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err := n.failed(); err != nil {
 		return Found{}, err
@@ -60,7 +60,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	return n.finish(ctx, &s, a)
 }
 
-// finish makes a page of what was found, unless too few shards had a part in it.
+// finish returns a page of results. It fails if too few shards responded.
 func (n *Node) finish(ctx context.Context, s *Search, a searched) (_ Found, err error) {
 	q, f, spots, coverage := a.question, a.findings, a.spots, a.coverage
 	if len(f.Missing) < len(spots) {
@@ -73,14 +73,15 @@ func (n *Node) finish(ctx context.Context, s *Search, a searched) (_ Found, err 
 		return Found{}, ErrBusy
 	}
 	n.cover(&coverage, spots, f.Missing, ctx.Err() != nil)
-	stuck := s.Cursor != "" && len(f.Hits) == 0 // or whoever follows Next would get empty pages for as long as a shard is away
+	stuck := s.Cursor != "" && len(f.Hits) == 0 // otherwise Next would return empty pages while a shard is down
 	if !coverage.Complete && (coverage.Answered == 0 || stuck || s.RequireComplete) {
 		return Found{}, fmt.Errorf("%w: %d of %d responded", ErrIncomplete, coverage.Answered, coverage.ShardsTotal)
 	}
 	return n.show(s, q, f, coverage), nil
 }
 
-// Document returns a document as it is now, or ErrUnknown. It sees what this node has answered to writes, wherever the document is.
+// Document returns the current version of a listing, or ErrUnknown. It sees all writes that this
+// node has acknowledged, regardless of their shard.
 func (n *Node) Document(ctx context.Context, id string) (segment.Document, error) {
 	ctx, cancel := n.within(ctx, answerMax)
 	defer cancel()
@@ -99,11 +100,11 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 		case f.Left <= position:
 			return segment.Document{}, ErrUnknown
 		}
-		position = f.Left // it may have moved, from a shard that had heard of that to one that had not
+		position = f.Left // it may have moved to a shard that had not yet applied the move
 	}
 }
 
-// begun sets where a question stands: behind a cursor, or at the beginning and at a position of its own.
+// begun sets where a request starts: after its cursor, or at the first hit of a recent position.
 func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
 	c := cursor{First: true}
 	if s.Cursor != "" {
@@ -122,13 +123,13 @@ func (n *Node) begun(ctx context.Context, s *Search, q *question) (err error) {
 	return err
 }
 
-// show makes the answer of what was found.
+// show converts the results of the shards to a page.
 func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Found {
 	found := Found{Items: []Item{}, Total: -1, Facets: f.Facets, Coverage: coverage, Corrected: q.reading.Corrected && len(f.Hits) > 0, Places: q.reading.Places}
 	if s.Count {
 		found.Total = f.Total
 	}
-	if len(f.Hits) > s.Limit || !coverage.Complete { // the shards that did not answer may have more
+	if len(f.Hits) > s.Limit || !coverage.Complete { // the shards that did not respond may have more
 		next := cursor{First: true, Search: s.print()}
 		if f.Hits = f.Hits[:min(len(f.Hits), s.Limit)]; len(f.Hits) > 0 {
 			next = cursor{At: q.At, After: f.Hits[len(f.Hits)-1].Key, Scoring: q.Scoring, Repeats: q.Repeats, Search: next.Search, Reading: q.reading}
@@ -160,12 +161,12 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 }
 
 const (
-	boxKmMax    = 300  // of a circle that is compared with boxes as if the Earth were flat
-	boxSlack    = 1.01 // which is that wrong at most
-	kmPerDegree = 111  // of latitude, or a little more
+	boxKmMax    = 300  // the largest radius for which the Earth is treated as flat
+	boxSlack    = 1.01 // covers the error of that approximation
+	kmPerDegree = 111  // a lower bound for one degree of latitude
 )
 
-// where returns the shards that can have an answer.
+// where returns the shards that may have matches.
 func (n *Node) where(s *Search) ([]spot, Coverage) {
 	t, regions := n.activeTable(), s.Regions
 	if s.Near != nil && s.Near.Km <= boxKmMax && regions == nil {
@@ -191,16 +192,16 @@ func (n *Node) where(s *Search) ([]spot, Coverage) {
 	return spots, Coverage{Regions: len(regions), ShardsTotal: len(spots), Table: t.Table.Version}
 }
 
-// near: the box and the circle may have a place in common.
+// near reports whether the box and the circle may overlap.
 func (e *extent) near(p *segment.Near) bool {
 	km := p.Km * boxSlack
-	if high := km / kmPerDegree; e.South > p.Lat+high || e.North < p.Lat-high { // most are, and that is quick
+	if high := km / kmPerDegree; e.South > p.Lat+high || e.North < p.Lat-high { // a cheap test that excludes most boxes
 		return false
 	}
 	return segment.Distance(p.Lon, p.Lat, min(max(p.Lon, e.West), e.East), min(max(p.Lat, e.South), e.North)) <= km
 }
 
-// cover says what an answer without some shards rests on.
+// cover records in c how many shards and listings were searched.
 func (n *Node) cover(c *Coverage, spots []spot, missing []string, late bool) {
 	c.Answered = c.ShardsTotal - len(missing)
 	c.Complete = len(missing) == 0
@@ -215,26 +216,27 @@ func (n *Node) cover(c *Coverage, spots []spot, missing []string, late bool) {
 	}
 }
 
-// cursor is where the next page begins.
+// cursor identifies the start of the next page.
 type cursor struct {
-	First   bool `json:",omitempty"` // nothing was shown yet: it begins anew
+	First   bool `json:",omitempty"` // no hits were returned yet, so the search restarts
 	At      uint64
 	After   segment.Key
 	Scoring rank.Scoring
-	Q       string `json:",omitempty"` // if it was reworded
+	Q       string `json:",omitempty"` // set if the query was rewritten
 	Repeats bool   `json:",omitempty"` // see question
-	Search  digest // of what was searched for
+	Search  digest // identifies the search parameters
 	interpret.Reading
 	released
 }
 
-// released is what the cursors of the first release have beside that: the places of words for which similar ones answer.
+// released has the fields that only the first release wrote to cursors. Similar has the indexes of
+// the patterns that also match similar words.
 type released struct {
 	Similar []int `json:",omitempty"`
 	Exact   bool  `json:",omitempty"`
 }
 
-// convert writes what a released cursor says as nodes do it now.
+// convert rewrites a cursor of the first release in the current form.
 func (c *cursor) convert(s *Search) error {
 	if len(c.Similar) == 0 {
 		return nil
@@ -254,11 +256,11 @@ func (c *cursor) convert(s *Search) error {
 	return nil
 }
 
-// print tells searches apart that have different answers.
+// print returns a digest of the parameters that determine the hits and their order.
 func (s *Search) print() digest {
 	c := *s
 	c.Limit, c.Cursor, c.MinPosition, c.Highlight, c.Explain, c.Count, c.RequireComplete, c.Facets = 0, "", "", false, false, false, false, nil
-	data, _ := json.Marshal(&c) // of numbers that are none: nothing, and then nothing was found either
+	data, _ := json.Marshal(&c) // fails only for NaN and infinity, which match nothing
 	sum := sha256.Sum256(data)
 	return digest(sum[:16])
 }
@@ -283,8 +285,8 @@ func (n *Node) readCursor(s *Search) (c cursor, err error) {
 	return c, c.convert(s)
 }
 
-// views chooses the positions at which searches look. Each new one makes a small segment of what was written since: so there are
-// some at once, but no more than 20 a second for long.
+// views chooses the log positions that searches read. Each new position creates a small segment
+// from the recent writes, so new positions are limited to 20 per second, with a burst of 20.
 type views struct {
 	mu   sync.Mutex
 	at   uint64
@@ -293,7 +295,7 @@ type views struct {
 
 var viewRate = limit.Rate{Interval: time.Second / 20, Burst: 20}
 
-// view returns the position of a search that begins now, at least the one that somebody was told of.
+// view returns the position for a new search. It is not before least, which a write returned.
 func (n *Node) view(ctx context.Context, least string) (uint64, error) {
 	want := uint64(0)
 	if least != "" {
@@ -319,7 +321,7 @@ func (n *Node) view(ctx context.Context, least string) (uint64, error) {
 	return v.at, nil
 }
 
-// Shards returns where everything is.
+// Shards returns the shard tables and the state of each shard.
 func (n *Node) Shards(context.Context) (Shards, error) {
 	var t *table
 	var states []TableState

@@ -18,11 +18,11 @@ import (
 	"dongne/search/shard"
 )
 
-// A command of the log begins with its kind:
+// The first byte of a log command is its kind:
 //
-//	w   a document as it is now; segment.Document.Append
-//	x   the ID of a document that is deleted
-//	k   an idempotency key: the first 16 bytes of its SHA-256 and of that of its request; the commands behind it are its writes
+//	w   the current version of a listing; see segment.Document.Append
+//	x   the ID of a deleted listing
+//	k   the digests of an idempotency key and of its request; the request's writes follow
 //	c   a change, as gzipped JSON
 const (
 	documentCommand = 'w'
@@ -31,22 +31,22 @@ const (
 	changeCommand   = 'c'
 )
 
-// Bounds of the state.
+// These constants limit the size of the state.
 const (
 	keysMax        = 100_000
 	plansMax       = 16
-	changeBytesMax = 64 << 20 // unpacked
+	changeBytesMax = 64 << 20 // after decompression
 )
 
-// change is what a command does to the state; one of these.
+// change is a command that modifies the state. It does only one of these things.
 type change struct {
 	Regions  *[]shard.Region `json:"regions,omitempty"`
 	Synonyms *[][]string     `json:"synonyms,omitempty"`
 	Plan     *shard.Plan     `json:"plan,omitempty"`
-	Table    *shard.Table    `json:"table,omitempty"`    // begins to be prepared, in place of another that was
-	Holds    string          `json:"holds,omitempty"`    // a node that holds all that the table of Version gives it
-	Activate bool            `json:"activate,omitempty"` // the table of Version
-	Drop     bool            `json:"drop,omitempty"`     // likewise
+	Table    *shard.Table    `json:"table,omitempty"`    // starts preparing this table, and replaces any other in preparation
+	Holds    string          `json:"holds,omitempty"`    // a node that has all its shards of the table with Version
+	Activate bool            `json:"activate,omitempty"` // activates the table with Version
+	Drop     bool            `json:"drop,omitempty"`     // removes the table with Version
 	Version  uint64          `json:"version,omitempty"`
 	Base     *baseChange     `json:"base,omitempty"`
 }
@@ -77,30 +77,30 @@ const (
 	old       = "old"
 )
 
-// table is one that is live, and how it stands.
+// table is a live shard table and its state.
 type table struct {
 	Table *shard.Table
 	State string
-	Since int64    // of State, or of the newest of Ready; Unix ns, by the log's time
+	Since int64    // when State or Ready last changed, in Unix ns of the log's clock
 	Ready []string // nodes, sorted
 
-	keys []string // of the shards
+	keys []string // the keys of the shards
 }
 
-// state is the little that every node knows of the whole collection. It depends on the log alone.
+// state is the metadata of the collection that every node has. It depends only on the log.
 type state struct {
 	Slot    uint64
-	Log     string // tells this log from others; "": it began before logs were told apart
+	Log     string // identifies the log; empty if the log is older than this field
 	Regions []shard.Region
-	Extents []*extent     // of each region that ever had a document
+	Extents []*extent     // one for each region that ever had a listing
 	Plans   []*shard.Plan // the newest last
-	Tables  []*table      // live, in the order of their versions; no more than one is preparing, and one active
-	Before  *shard.Table  // the one that was active before
-	Version uint64        // of the newest table ever
+	Tables  []*table      // ordered by version; at most one is preparing, and at most one is active
+	Before  *shard.Table  // the previously active table
+	Version uint64        // the highest table version so far
 	Keys    keys
 	Base    sharedBase
 
-	Synonyms [][]string `json:",omitempty"` // that somebody gave
+	Synonyms [][]string `json:",omitempty"` // the custom groups
 
 	clock    sharedlog.Clock
 	centres  map[string]*shard.Region // by ID
@@ -109,7 +109,7 @@ type state struct {
 	synonyms interpret.Synonyms // Synonyms and the built-in groups
 }
 
-// extent is the box around all places that a region's documents ever had, in degrees.
+// extent is the bounding box, in degrees, of all locations that a region's listings ever had.
 type extent struct {
 	Region                   string
 	West, South, East, North float64
@@ -163,7 +163,7 @@ func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
 	return nil
 }
 
-// index makes what a snapshot need not have.
+// index rebuilds the fields that a snapshot does not store.
 func (s *state) index() {
 	s.centres = make(map[string]*shard.Region, len(s.Regions))
 	for i := range s.Regions {
@@ -195,14 +195,14 @@ func (s *state) extend(p place) {
 	e.South, e.North = min(e.South, p.lat), max(e.North, p.lat)
 }
 
-// place is where an encoded document belongs.
+// place has the ID, the region and the location of an encoded listing.
 type place struct {
 	id, region []byte
 	placed     bool
 	lon, lat   float64
 }
 
-// placeOf reads that of a document without the rest.
+// placeOf reads the place of an encoded listing, and skips its other fields.
 func placeOf(data []byte) (p place, err error) {
 	r := wire.NewReader(data)
 	p.id = r.Bytes()
@@ -221,7 +221,7 @@ func placeOf(data []byte) (p place, err error) {
 	return p, nil
 }
 
-// change applies a change; one that no longer fits, as another node was quicker, does nothing.
+// change applies a change. It ignores a change that another node's change has made obsolete.
 func (s *state) change(c *change, now int64) {
 	t := s.table(c.Version)
 	switch {
@@ -274,13 +274,13 @@ func (s *state) in(which string) *table {
 	return nil
 }
 
-// active is the table by which searches go; nil before there is any.
+// active returns the table that searches use, or nil if there is none yet.
 func (s *state) active() *table { return s.in(active) }
 
 // digest is the first half of a SHA-256.
 type digest [16]byte
 
-// keys are the idempotency keys of late.
+// keys are the recent idempotency keys.
 type keys struct {
 	order []digest // the oldest first
 	by    map[digest]keyUse
@@ -300,7 +300,7 @@ func (k *keys) add(key digest, use keyUse) {
 	k.by[key] = use
 }
 
-// MarshalJSON writes key, request and slot of each, one behind the other, in base64.
+// MarshalJSON encodes the key, request and slot of each entry as one base64 string.
 func (k keys) MarshalJSON() ([]byte, error) {
 	var data []byte
 	for _, key := range k.order {
@@ -311,7 +311,7 @@ func (k keys) MarshalJSON() ([]byte, error) {
 	return json.Marshal(data)
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote.
+// UnmarshalJSON decodes the output of MarshalJSON.
 func (k *keys) UnmarshalJSON(text []byte) error {
 	var data []byte
 	if err := json.Unmarshal(text, &data); err != nil || len(data)%40 != 0 {

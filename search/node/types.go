@@ -11,8 +11,8 @@ import (
 	"dongne/search/shard"
 )
 
-// Errors of a node. Those of package query say where a question is wrong, segment.ErrTooMuch that it asks for too much, and a
-// *sharedlog.Error what is known of a write that failed.
+// These are the errors of a node. A node also returns the errors of package query for an invalid
+// query, segment.ErrTooMuch for an expensive one, and a *sharedlog.Error for a failed write.
 var (
 	ErrUnknown     = errors.New("no such listing")
 	ErrKeyReused   = errors.New("this idempotency key was already used for a different request")
@@ -27,25 +27,25 @@ var (
 	ErrSynonyms    = errors.New("invalid synonyms")
 )
 
-// Write is a change of one document.
+// Write creates, replaces or deletes one listing.
 type Write struct {
 	ID       string
 	Document *segment.Document // nil: delete
 }
 
-// Written is what came of writes.
+// Written is the result of a batch of writes.
 type Written struct {
 	Position string `json:"position"` // for Search.MinPosition, on any node
-	Replayed bool   `json:"-"`        // they were written before, under the same key
+	Replayed bool   `json:"-"`        // the writes were already applied under the same idempotency key
 }
 
-// Search is a question, every text as somebody gave it.
+// Search is a search request. Its strings are as the client sent them.
 type Search struct {
 	Q                                          string
 	Match                                      text.Mode
 	Filter                                     string
 	Regions                                    []string
-	Near                                       *segment.Near // Regions and Near nil: everywhere
+	Near                                       *segment.Near // if Regions and Near are nil, all listings are searched
 	Facets                                     []string
 	Sort                                       segment.Sort
 	Limit                                      int
@@ -57,30 +57,30 @@ type Search struct {
 	IgnorePrice bool `json:",omitempty"`
 }
 
-// Found is the answer.
+// Found is the result of a search.
 type Found struct {
 	Items     []Item
-	Next      string // cursor; empty: that was all
+	Next      string // the cursor for the next page, or empty on the last page
 	Total     int64  // -1: not counted
 	Facets    map[string][]segment.Facet
 	Coverage  Coverage
-	Corrected bool     // similar words were taken: nothing answered exactly
-	Places    []string // words of the question that were taken as places
+	Corrected bool     // nothing matched as typed, so other words were used
+	Places    []string // the query words that were used as places
 }
 
-// Item is a document that was found.
+// Item is a listing that matches a search.
 type Item struct {
 	Document    segment.Document
 	Score       float64
-	Km          float64                 // from Near; -1 without
-	Highlights  map[string][]query.Span // of "title" and "body"
+	Km          float64                 // the distance from Near, or -1
+	Highlights  map[string][]query.Span // for "title" and "body"
 	Explanation []rank.Part
-	Lacks       []string // words of the question that it has not
+	Lacks       []string // the query words that the listing does not contain
 
-	MoreBySeller int64 // other documents of the same seller with the same title that answer, too
+	MoreBySeller int64 // the number of other matches with the same seller and title
 }
 
-// NewItem returns the item for a document, with its distance and highlights if s asks for them.
+// NewItem returns the item for a listing, with its distance and highlights if s requests them.
 func NewItem(d segment.Document, s *Search, q *query.Query) Item {
 	item := Item{Document: d, Km: -1}
 	if s.Near != nil && d.Placed {
@@ -92,38 +92,38 @@ func NewItem(d segment.Document, s *Search, q *query.Query) Item {
 	return item
 }
 
-// Coverage says what an answer rests on.
+// Coverage reports how much of the collection a search examined.
 type Coverage struct {
-	Regions     int     `json:"regions"` // asked for; 0: all
+	Regions     int     `json:"regions"` // the number of requested regions; 0 means all
 	ShardsTotal int     `json:"shards_total"`
 	Answered    int     `json:"answered"`
 	Failed      int     `json:"failed"`
 	TimedOut    int     `json:"timed_out"`
-	DocShare    float64 `json:"doc_share"` // of the documents of the shards that were needed, how many were looked at
+	DocShare    float64 `json:"doc_share"` // the fraction of the needed shards' listings that was searched
 	Complete    bool    `json:"complete"`
 	Table       uint64  `json:"table"`
 }
 
-// Shards is where everything is.
+// Shards describes the shards and the nodes that store them.
 type Shards struct {
-	Table  *shard.Table `json:"table"`  // by which searches go
-	Shards []Shard      `json:"shards"` // of Table, in its order
-	Tables []TableState `json:"tables"` // all that are live
+	Table  *shard.Table `json:"table"`  // the table that searches use
+	Shards []Shard      `json:"shards"` // in the order of Table
+	Tables []TableState `json:"tables"` // all live tables
 }
 
-// TableState is a table that is live: being prepared, in force, or kept for a moment because another took its place.
+// TableState describes a live table, which is being prepared, is active, or was recently replaced.
 type TableState struct {
 	Version uint64   `json:"version"`
 	State   string   `json:"state"` // "preparing", "active", "old"
 	Shards  int      `json:"shards"`
-	Ready   []string `json:"ready"` // nodes that hold all that they should
+	Ready   []string `json:"ready"` // the nodes that have all their shards
 }
 
-// Shard is one shard, as the node that was asked sees it.
+// Shard is the state of one shard on the responding node.
 type Shard struct {
 	State     string  `json:"state"` // "live", "building", "elsewhere"
 	Documents int64   `json:"documents"`
-	Bytes     int64   `json:"bytes"`    // on disk, where it is held here
-	Searches  int64   `json:"searches"` // that asked it here, since the start
-	Load      float64 `json:"load"`     // documents; the mean of all shards is 1
+	Bytes     int64   `json:"bytes"`    // the size on disk, if this node stores the shard
+	Searches  int64   `json:"searches"` // the number of searches on this node since it started
+	Load      float64 `json:"load"`     // Documents divided by the mean of all shards
 }

@@ -18,32 +18,32 @@ import (
 )
 
 const (
-	countQuick = 5 * time.Millisecond // a count that takes no longer, or of so few documents, is made when somebody searches
+	countQuick = 5 * time.Millisecond // a search recounts the words if that is this fast, or if there are few listings
 	countFew   = 10_000
-	countShare = 20 // of the time, one part in so many is spent on counting
+	countShare = 20 // counting uses at most 1/countShare of the time
 	fetchMax   = time.Second
 )
 
-// part is the words of one shard. Its version changes when they do.
+// part has the word counts of one shard. Its version changes when they do.
 type part struct {
 	lexicon *segment.Lexicon
 	version int64
 }
 
-// words are those of the whole collection, on which scores depend: of the shards here, and of the others as their nodes said of
-// late.
+// words has the word counts of the entire collection, which scores depend on. The counts of remote
+// shards are the ones that their nodes last reported.
 type words struct {
 	whole    atomic.Pointer[segment.Lexicon]
-	position atomic.Uint64 // that whole knows, of the shards here
-	next     atomic.Int64  // when it may be made again, in ns since the start: somebody may set the clock back
-	quick    atomic.Bool   // that takes no time worth mentioning
+	position atomic.Uint64 // the position up to which whole includes the local shards
+	next     atomic.Int64  // the earliest time of the next count, in ns since the start, because the clock may be set back
+	quick    atomic.Bool   // counting is fast enough to do during a search
 
 	placeholderSeller atomic.Bool // see hasPlaceholderSeller
 
 	mu     sync.Mutex
-	parts  map[string]*part // by key of the shard; guarded by mu
-	united []*part          // of which whole was made; guarded by mu
-	known  float64          // share of the shards that these were; guarded by mu
+	parts  map[string]*part // by shard key; guarded by mu
+	united []*part          // the parts that whole was built from; guarded by mu
+	known  float64          // their share of all shards; guarded by mu
 }
 
 // lexicon returns the words of the collection.
@@ -54,7 +54,7 @@ func (n *Node) lexicon(ctx context.Context) *segment.Lexicon {
 	return n.words.whole.Load()
 }
 
-// count counts the words here, if there is news and the last time is long enough ago.
+// count recounts the words if something has changed and enough time has passed.
 func (n *Node) count(context.Context) error {
 	now, next := int64(n.config.Now().Sub(n.began)), n.words.next.Load()
 	if n.words.position.Load() == n.position.Load() || now < next || !n.words.next.CompareAndSwap(next, math.MaxInt64) {
@@ -63,10 +63,10 @@ func (n *Node) count(context.Context) error {
 	return n.unite()
 }
 
-// Count counts the words of all documents anew, so that scores depend on all that was written before the call.
+// Count recounts the words of all listings, so that scores reflect all earlier writes.
 func (n *Node) Count(ctx context.Context) error { return errors.Join(n.fetch(ctx), n.unite()) }
 
-// unite counts the words of the shards here and adds those that others told of theirs.
+// unite counts the words of the local shards, and adds the counts that other nodes reported.
 func (n *Node) unite() error {
 	w := &n.words
 	w.mu.Lock()
@@ -89,7 +89,7 @@ func (n *Node) unite() error {
 	}
 	w.parts = parts
 	w.placeholderSeller.Store(n.hasPlaceholderSeller(spots))
-	// While more are unknown than before, the numbers of before are nearer to the truth.
+	// If fewer shards are known than before, the previous counts are more accurate.
 	if known := float64(len(all)) / float64(len(spots)); w.whole.Load() == nil || known >= w.known && !slices.Equal(all, w.united) {
 		lexicons := make([]*segment.Lexicon, len(all))
 		for i, p := range all {
@@ -107,7 +107,7 @@ func (n *Node) unite() error {
 	return errors.Join(errs...)
 }
 
-// wordsOf counts those of a shard here.
+// wordsOf returns the word counts of a local shard.
 func (n *Node) wordsOf(h *held) (*part, error) {
 	l, err := h.index.Lexicon()
 	if err != nil {
@@ -124,17 +124,17 @@ func (n *Node) wordsOf(h *held) (*part, error) {
 	return p, nil
 }
 
-// wordsAnswer is the words of a shard that have changed, encoded.
+// wordsAnswer has the encoded word counts of a shard.
 type wordsAnswer struct {
 	Version int64
 	Data    []byte
 }
 
-// fetch asks other nodes for the words of shards that are not here, if they have changed.
+// fetch requests the word counts of remote shards, if they have changed.
 func (n *Node) fetch(ctx context.Context) error {
 	ctx, cancel := n.within(ctx, fetchMax)
 	defer cancel()
-	questions := map[string]map[string]int64{} // by node, of each shard the version that is known
+	questions := map[string]map[string]int64{} // the known version of each shard, by node
 	spots, _ := n.where(&Search{})
 	n.words.mu.Lock()
 	for _, s := range spots {
@@ -162,7 +162,7 @@ func (n *Node) fetch(ctx context.Context) error {
 	return errors.Join(all...)
 }
 
-// learn asks a node for the words of shards.
+// learn requests the word counts of some shards from one node, and stores them.
 func (n *Node) learn(ctx context.Context, node string, versions map[string]int64) error {
 	var answer map[string]wordsAnswer
 	if err := n.question(ctx, node, whatWords, versions, &answer); err != nil {
@@ -176,7 +176,7 @@ func (n *Node) learn(ctx context.Context, node string, versions map[string]int64
 		n.words.mu.Lock()
 		n.words.parts[key] = &part{l, a.Version}
 		n.words.mu.Unlock()
-		n.words.position.Store(0) // there is news
+		n.words.position.Store(0) // forces a recount
 	}
 	return nil
 }
@@ -214,8 +214,8 @@ func (w *words) documentsOf(key string) int64 {
 	return 0
 }
 
-// share returns how many of the documents of some shards are not in the missing ones. One of which nothing is known counts as much as the
-// others do on average.
+// share returns the fraction of the listings in some shards that are not in the missing shards. It
+// assumes that a shard of unknown size has the average size.
 func (w *words) share(keys, missing []string) float64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -238,7 +238,8 @@ func (w *words) share(keys, missing []string) float64 {
 	return 1 - gone/max(all, 1)
 }
 
-// Suggest returns words that begin with the last one of a text, and in how many documents they stand.
+// Suggest returns the words that start with the last word of q, and the number of listings for
+// each.
 func (n *Node) Suggest(ctx context.Context, q string, limit int) ([]segment.Facet, error) {
 	parsed, err := query.Parse(q, text.Prefix)
 	if err != nil || len(parsed.Patterns) == 0 {

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	requestBytesMax  = 1 << 20 // of a slot, for one request; more is written in several slots
+	requestBytesMax  = 1 << 20 // for one log slot; a larger batch uses several slots
 	requestWritesMax = 10_000
-	lengthBytesMax   = 3                // what the log adds to a command
-	writeMax         = 10 * time.Second // until the log has answered; later it is unknown
+	lengthBytesMax   = 3                // the log's overhead for each command
+	writeMax         = 10 * time.Second // after this timeout, the outcome of a write is unknown
 	activateWait     = 10 * time.Second
 	regionField      = "region"
 )
 
-// propose puts a request into the log and returns what came of it.
+// propose appends a request to the log and returns its result.
 func (n *Node) propose(ctx context.Context, q *request) (answer, error) {
 	ctx, cancel := n.within(ctx, writeMax)
 	defer cancel()
@@ -42,9 +42,10 @@ func (n *Node) proposeChange(ctx context.Context, c *change) error {
 	return err
 }
 
-// Write changes documents, in order. When it returns nil that is durable, and searches through this node see it. More than fits
-// in a slot of the log is written in several: after an error some of it may stand. The same key brings the rest, and nothing
-// twice; with another request it is ErrKeyReused.
+// Write applies writes in order. If it succeeds, they are durable and visible to searches on this
+// node. A large batch uses several log slots, so it may be partly applied after an error. A retry
+// with the same key applies only the rest. If the key was used for other writes, Write returns
+// ErrKeyReused.
 func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, error) {
 	if err := n.failed(); err != nil {
 		return Written{}, err
@@ -67,7 +68,7 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 		failed = errors.Join(failed, err, a.err)
 		last, replayed = max(last, a.slot), replayed && a.replayed
 	}
-	if failed != nil && last > 0 { // of several requests some were written
+	if failed != nil && last > 0 { // only some of the requests were written
 		failed = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: failed}
 	}
 	if failed != nil {
@@ -76,7 +77,7 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	return Written{strconv.FormatUint(after(last), 36), replayed}, nil
 }
 
-// requests encodes writes, in as many requests as they need.
+// requests encodes writes, and divides them into as many requests as necessary.
 func (n *Node) requests(key string, writes []Write) []*request {
 	var requests []*request
 	var q *request
@@ -100,8 +101,8 @@ func (n *Node) requests(key string, writes []Write) []*request {
 	return requests
 }
 
-// encode appends the command of a write. A document without a place gets the centre of its region: it keeps that, whatever
-// becomes of the region.
+// encode appends the command for a write. A listing without a location gets the center of its
+// region, and retains that location even if the region changes.
 func (n *Node) encode(buf []byte, w *Write) []byte {
 	if w.Document == nil {
 		return append(append(buf, deleteCommand), w.ID...)
@@ -118,18 +119,19 @@ func (n *Node) encode(buf []byte, w *Write) []byte {
 	return d.Append(append(buf, documentCommand))
 }
 
-// printOf tells requests apart, but for when documents were created: a client that does not say it means now, which is another
-// time when it tries again; nor for a region that nobody named. It is stored with the key, and so is its format.
+// printOf returns a digest that identifies a batch of writes. It ignores creation times and derived
+// regions, because they can differ in a retry. The digest is stored with the idempotency key, so
+// its format must not change.
 func printOf(writes []Write) digest {
 	sum := sha256.New()
 	var buf []byte
 	for _, w := range writes {
-		d := segment.Document{Price: -2} // none that there can be
+		d := segment.Document{Price: -2} // an impossible price marks a deletion
 		if w.Document != nil {
 			d = *w.Document
 		}
 		d.ID, d.Created = w.ID, 0
-		if d.Derived { // which region that is changes with the borders
+		if d.Derived { // a derived region changes with the borders
 			d.Region, d.Derived = "", false
 		}
 		buf = d.Append(buf[:0])
@@ -138,7 +140,8 @@ func printOf(writes []Write) digest {
 	return digest(sum.Sum(nil)[:16])
 }
 
-// SetRegions replaces the regions. The first time there are enough the shards are made of them.
+// SetRegions replaces the regions. The first time that there are enough of them, it also computes
+// and activates a plan that assigns them to shards.
 func (n *Node) SetRegions(ctx context.Context, regions []shard.Region) error {
 	if err := shard.Check(regions); err != nil {
 		return fmt.Errorf("%w: %w", ErrRegions, err)
@@ -164,8 +167,8 @@ func (n *Node) Regions() (regions []shard.Region) {
 	return regions
 }
 
-// SetSynonyms replaces the groups of words that mean the same, which count beside the common ones: from the next search on, on every node once it has heard
-// of them. The error is about the groups.
+// SetSynonyms replaces the custom synonym groups, which apply in addition to the built-in ones.
+// Each node uses them as soon as it has applied the change. Invalid groups cause ErrSynonyms.
 func (n *Node) SetSynonyms(ctx context.Context, groups [][]string) error {
 	if err := interpret.CheckSynonyms(groups); err != nil {
 		return fmt.Errorf("%w: %w", ErrSynonyms, err)
@@ -173,17 +176,18 @@ func (n *Node) SetSynonyms(ctx context.Context, groups [][]string) error {
 	return n.proposeChange(ctx, &change{Synonyms: &groups})
 }
 
-// Synonyms returns the groups that somebody gave.
+// Synonyms returns the custom synonym groups.
 func (n *Node) Synonyms() (groups [][]string) {
 	n.log.Read(func() { groups = n.state.Synonyms })
 	return groups
 }
 
-// Plan computes a plan, which every node then knows. Where there are documents their true numbers count.
+// Plan computes a plan and stores it on every node. If there are listings, it uses their actual
+// number in each region.
 func (n *Node) Plan(ctx context.Context, k int, w shard.Weights) (*shard.Plan, error) {
 	regions := slices.Clone(n.Regions())
 	counted, err := n.Search(ctx, Search{Facets: []string{regionField}, Limit: 1, Count: true, RequireComplete: true})
-	if err == nil && counted.Total > 0 { // otherwise there are too many regions, or some do not answer
+	if err == nil && counted.Total > 0 { // counting fails if there are too many regions, or a shard is down
 		of := map[string]int64{}
 		for _, f := range counted.Facets[regionField] {
 			of[f.Value] = f.Count
@@ -226,8 +230,8 @@ func (n *Node) signed(t *shard.Table) *shard.Table {
 	return t
 }
 
-// Activate makes a plan the one by which everything is spread, and returns when it is, or after 10 s while the nodes still fetch
-// what is new to them.
+// Activate starts to distribute the listings according to a plan. It returns when the plan is
+// active, or after 10 s if the nodes are still building their new shards.
 func (n *Node) Activate(ctx context.Context, plan string) error {
 	return n.activate(ctx, func(s *state) (*shard.Table, error) {
 		for _, p := range s.Plans {
@@ -239,7 +243,7 @@ func (n *Node) Activate(ctx context.Context, plan string) error {
 	})
 }
 
-// Rollback goes back to the table before, as Activate does.
+// Rollback activates the previous table. It waits like Activate.
 func (n *Node) Rollback(ctx context.Context) error {
 	return n.activate(ctx, func(s *state) (*shard.Table, error) {
 		if s.Before == nil {

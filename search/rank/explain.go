@@ -5,23 +5,24 @@ import (
 	"dongne/search/query"
 )
 
-// Part is what one word of a question adds to the score of a document, or something besides the words.
+// Part is the contribution of one query word, or of the age or price, to a listing's score.
 type Part struct {
 	Word      string  `json:"word"`
-	Frequency int64   `json:"frequency"` // documents of the whole collection that have it
-	Title     float64 `json:"title"`     // 1 for the word itself, less if only words that contain or resemble it are there
-	Body      float64 `json:"body"`      // the same, of all occurrences together
+	Frequency int64   `json:"frequency"` // the number of matching listings in the entire collection
+	Title     float64 `json:"title"`     // 1 for the word itself, less for a word that contains or resembles it
+	Body      float64 `json:"body"`      // the sum of these weights for all occurrences
 	Score     float64 `json:"score"`
-	Besides   string  `json:"besides,omitempty"` // "age" or "price"; then there is no word
+	Besides   string  `json:"besides,omitempty"` // "age" or "price" if this part is not for a word
 }
 
-// Document is what a score depends on besides the question.
+// Document has the parts of a listing that its score depends on.
 type Document struct {
 	Title, Body    string
-	Created, Price int64 // Unix ms; -1: none
+	Created, Price int64 // Created is in Unix ms; Price is -1 if there is none
 }
 
-// Explain scores a document from itself alone, without any index: whether it answers the question, its score in units, and what that is made of.
+// Explain scores a listing without an index. It returns whether the listing matches the query, its
+// score in units, and the parts of that score.
 func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64, parts []Part) {
 	e := explainer{Scorer: r, words: [Fields][][]byte{words(d.Title), words(d.Body)}}
 	if q.Root == nil {
@@ -105,7 +106,7 @@ func (e *explainer) leaf(l *query.Leaf) (bool, int64) {
 	return true, score
 }
 
-// together: the patterns have words that stand side by side in one field.
+// together reports whether the patterns match adjacent words in one field.
 func (e *explainer) together(patterns []*text.Pattern) bool {
 	for _, words := range e.words {
 	starts:

@@ -11,13 +11,13 @@ import (
 	"dongne/search/rank"
 )
 
-// Version is a document as one write made it.
+// Version is a listing as it was after one write.
 type Version struct {
 	Seq      uint64
 	Document Document
 }
 
-// builder makes a segment of versions that come one by one.
+// builder builds a segment from versions that are added one at a time.
 type builder struct {
 	words, keywords terms
 	columns
@@ -25,20 +25,22 @@ type builder struct {
 	folded, keyword []byte
 }
 
-// terms gathers where terms occur.
+// terms collects the occurrences of terms.
 type terms struct {
 	dictionary
 	found []occurrence
 }
 
-type occurrence struct{ term, doc, word uint32 } // word: which one of the title or, with inBody, of the body
+type occurrence struct{ term, doc, word uint32 } // word is the position in the title or, with inBody, in the body
 
-// place is the document of an occurrence (the upper half), and its word.
+// place has the document of an occurrence in its upper half, and the word position in its lower
+// half.
 type place uint64
 
 const inBody = 1 << 31
 
-// Build returns the bytes of a segment. The versions may come in any order, and several may be of one document; their Seqs are different.
+// Build returns an encoded segment. The versions may be in any order, and several may belong to the
+// same listing. Each must have a different Seq.
 func Build(versions []Version) []byte {
 	order := make([]*Version, len(versions))
 	for i := range versions {
@@ -54,14 +56,15 @@ func Build(versions []Version) []byte {
 	b.out.buffer = binary.AppendUvarint(b.out.buffer, uint64(len(b.lengths)))
 	b.out.write(b.rows)
 	b.writeTerms()
-	b.out.end(documents) // without an error: memory takes everything
+	b.out.end(documents) // cannot fail, because it writes to memory
 	return data.Bytes()
 }
 
-// DerivedField has the value "region" in documents that are Derived, for conditions of a Request. No filter that somebody types can name it.
+// DerivedField has the value "region" in listings that are Derived. The conditions of a Request can
+// use it, but a typed filter cannot.
 const DerivedField = "derived"
 
-// add takes a version that is older than all before it.
+// add adds a version, which must be older than all earlier ones.
 func (b *builder) add(v *Version) {
 	n, d, start := uint32(len(b.lengths)), &v.Document, b.out.length()
 	b.out.buffer = d.Append(b.out.buffer)
@@ -79,7 +82,7 @@ func (b *builder) add(v *Version) {
 	b.columns.add(row{size, v.Seq, lengths, d.Price, d.Created, sumOf(d.ID), pointOf(d)})
 }
 
-// text notes the words of a field, and returns how many there are.
+// text records the words of a field, and returns their number.
 func (b *builder) text(n uint32, s string, field uint32) uint16 {
 	if s == "" {
 		return 0
@@ -118,7 +121,8 @@ func (b *builder) writeTerms() {
 	l.write(&b.out)
 }
 
-// writeDictionaries writes the numbers of words and of keywords, then of both the length of each and their texts.
+// writeDictionaries writes the number of words and of keywords. Then, for each dictionary, it
+// writes the lengths of its terms and their text.
 func writeDictionaries(out *writer, words, keywords *dictionary) {
 	out.buffer = binary.AppendUvarint(out.buffer, uint64(words.len()))
 	out.buffer = binary.AppendUvarint(out.buffer, uint64(keywords.len()))
@@ -131,21 +135,21 @@ func writeDictionaries(out *writer, words, keywords *dictionary) {
 	}
 }
 
-// lists is the postings of terms, which come one after the other.
+// lists collects the postings of terms, one term at a time.
 type lists struct {
 	heads, postings, positions []byte
 
-	list  []posting // of this term
-	ends  []uint32  // of the positions of each
-	start int       // of its positions
+	list  []posting // the postings of the current term
+	ends  []uint32  // where the positions of each posting end
+	start int       // where the current term's positions start
 }
 
-// add takes the next posting of a term, whose positions were appended before.
+// add adds the next posting of the current term. Its positions must already be appended.
 func (l *lists) add(p posting) {
 	l.list, l.ends = append(l.list, p), append(l.ends, uint32(len(l.positions)-l.start))
 }
 
-// end ends a term.
+// end finishes the current term.
 func (l *lists) end(lengths [][rank.Fields]uint16) {
 	start := len(l.postings)
 	l.postings = appendList(l.postings, l.list, l.ends, lengths)
@@ -155,14 +159,16 @@ func (l *lists) end(lengths [][rank.Fields]uint16) {
 	l.list, l.ends, l.start = l.list[:0], l.ends[:0], len(l.positions)
 }
 
-// write writes of each term how many postings it has and how many bytes these and their positions take; then all postings, and all positions.
+// write writes each term's number of postings, and the sizes of its postings and positions. Then it
+// writes all postings and all positions.
 func (l *lists) write(out *writer) {
 	for _, data := range [][]byte{l.heads, l.postings, make([]byte, readAhead), l.positions} {
 		out.write(data)
 	}
 }
 
-// next takes the occurrences of one document off the front, and writes the gaps between them: of those in the title, then of those in the body.
+// next removes the first document's occurrences from found, and returns its posting. It appends the
+// gaps between the occurrences to positions, first for the title and then for the body.
 func next(found []place, positions []byte, placed bool) (posting, []byte, []place) {
 	p := posting{doc: uint32(found[0] >> 32)}
 	if !placed {
@@ -185,7 +191,7 @@ func next(found []place, positions []byte, placed bool) (posting, []byte, []plac
 	return p, positions, found
 }
 
-// grouped yields the places of each term, in the order of the terms, and of each in that of the documents.
+// grouped yields the places of each term in term order. A term's places are in document order.
 func (t *terms) grouped() iter.Seq[[]place] {
 	start := make([]uint32, t.len()+1)
 	for _, o := range t.found {
