@@ -3,6 +3,8 @@ package query
 import (
 	"cmp"
 	"slices"
+	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"dongne/internal/text"
@@ -58,10 +60,10 @@ func originalSpan(word string, folded []byte, part Span) Span {
 	if utf8.RuneCount(folded) != utf8.RuneCountInString(word) {
 		return Span{0, len(word)}
 	}
-	return Span{
-		Start: byteOffset(word, utf8.RuneCount(folded[:part.Start])),
-		End:   byteOffset(word, utf8.RuneCount(folded[:part.End])),
-	}
+	start := byteOffset(word, utf8.RuneCount(folded[:part.Start]))
+	end := byteOffset(word, utf8.RuneCount(folded[:part.End]))
+	rest := strings.TrimLeftFunc(word[end:], unicode.IsMark) // a letter keeps its combining marks
+	return Span{start, len(word) - len(rest)}
 }
 
 // byteOffset returns the number of bytes in the first n characters of s.

@@ -30,6 +30,7 @@ func TestHighlight(t *testing.T) {
 		{"ㅈㅈㄱ", "[전기자전거]"},
 		{"fussball", "[Fußbälle] und Kinder[fußball]schuhe"},
 		{"リンゴ", "青[りんご]ジュース"},
+		{"เก*", "[เก้]าอี้"}, // the tone mark stays with its letter
 		{`-헬멧 OR "새 자전거" -(장갑 -팝니다)`, "[새] 헬멧과 [자전거] 장갑 팝니다"},
 		{"", "자전거"},
 		{"-자전거", "자전거"},
