@@ -206,9 +206,10 @@ func (p *pager) buildPage(q interpret.Query, r result) (node.Found, error) {
 		}
 		found.Next = next
 	}
+	lacks := q.CompileLacks()
 	for _, h := range hits {
 		item := node.NewItem(h.Source.document(), s, q.Parsed)
-		item.Score, item.Lacks = h.Score, q.Lacks(&item.Document)
+		item.Score, item.Lacks = h.Score, lacks(&item.Document)
 		found.Items = append(found.Items, item)
 	}
 	return found, nil

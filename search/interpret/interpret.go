@@ -192,19 +192,31 @@ func (q *Query) parse() (err error) {
 	return err
 }
 
-// Lacks returns the typed words that a listing does not contain in any of their accepted forms.
-func (q Query) Lacks(d *segment.Document) []string {
-	var words []string
+// CompileLacks returns a function that lists the typed words that a listing does not contain in any
+// of their accepted forms. Call it once for a page, because it parses the query's parts.
+func (q Query) CompileLacks() func(*segment.Document) []string {
+	type compiledPart struct {
+		typed  string
+		parsed *query.Query
+	}
+	var parts []compiledPart
 	for _, part := range q.Parts {
 		parsed, err := query.ParseReworded(part.Any, q.Match)
 		if err != nil {
 			continue
 		}
-		scorer := rank.New(rank.Scoring{Frequencies: make([]int64, len(parsed.Patterns))})
-		matches, _, _ := scorer.Explain(parsed, rank.Document{Title: d.Title, Body: d.Body})
-		if !matches {
-			words = append(words, part.Typed)
-		}
+		parts = append(parts, compiledPart{part.Typed, parsed})
 	}
-	return words
+	return func(d *segment.Document) (words []string) {
+		if len(parts) == 0 {
+			return nil
+		}
+		matches := rank.Matcher(rank.Document{Title: d.Title, Body: d.Body})
+		for _, part := range parts {
+			if !matches(part.parsed) {
+				words = append(words, part.typed)
+			}
+		}
+		return words
+	}
 }

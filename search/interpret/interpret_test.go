@@ -80,7 +80,7 @@ func search(t *testing.T, titles []string, typed string) []string {
 	testcheck.NoError(t, err)
 	hits := slices.Compact(result.Page)
 	for i, title := range hits {
-		for _, word := range q.Lacks(&segment.Document{Title: title}) {
+		for _, word := range q.CompileLacks()(&segment.Document{Title: title}) {
 			hits[i] += " -" + word
 		}
 	}

@@ -21,6 +21,13 @@ type rewriter struct {
 	corrected    bool
 	parts        []Operand // if not nil, a listing may lack one of these
 	required     int       // the index of the part that no listing may lack, or -1
+
+	frequencies map[patternKey]int64 // a cache, because compiling a pattern is slow
+}
+
+type patternKey struct {
+	word string
+	mode text.Mode
 }
 
 func newRewriter(index Index, typed Query) *rewriter {
@@ -30,6 +37,7 @@ func newRewriter(index Index, typed Query) *rewriter {
 		alternatives: map[int][]string{},
 		pieces:       map[int][]string{},
 		required:     -1,
+		frequencies:  map[patternKey]int64{},
 	}
 }
 
@@ -63,7 +71,13 @@ func (r *rewriter) add(i int, alternatives ...string) {
 
 // frequency returns the number of listings that match a word.
 func (r *rewriter) frequency(word string, mode text.Mode) int64 {
-	return r.Words.Frequency(text.Compile(word, mode))
+	key := patternKey{word, mode}
+	count, ok := r.frequencies[key]
+	if !ok {
+		count = r.Words.Frequency(text.Compile(word, mode))
+		r.frequencies[key] = count
+	}
+	return count
 }
 
 // replacements returns a query for each word that has alternatives, by the index of its pattern.
@@ -118,12 +132,8 @@ func allButOne(parts []Operand, required int) string {
 // scoring returns the statistics for a rewritten query. It overstates the frequency of
 // alternatives, so that the typed word scores higher.
 func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
-	type key struct {
-		word string
-		mode text.Mode
-	}
-	floors := map[key]int64{}
-	var typed []key
+	floors := map[patternKey]int64{}
+	var typed []patternKey
 	for i, word := range r.words {
 		if r.alternatives[i] == nil {
 			continue
@@ -132,7 +142,7 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 		if frequency == 0 {
 			continue
 		}
-		typed = append(typed, key{word, text.Parts})
+		typed = append(typed, patternKey{word, text.Parts})
 		for _, alternative := range r.alternatives[i] {
 			parsed, err := query.Parse(alternative, text.Parts)
 			if err != nil {
@@ -140,7 +150,7 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 			}
 			floor := alternativeFrequency(frequency, r.Words.Documents(), countWords(parsed.Root))
 			for _, p := range parsed.Patterns {
-				k := key{p.Word, p.Mode}
+				k := patternKey{p.Word, p.Mode}
 				floors[k] = max(floors[k], floor)
 			}
 		}
@@ -152,7 +162,7 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 	scoring.Words = statistics.Words
 	scoring.Frequencies = statistics.Frequencies
 	for i, p := range rewritten.Patterns {
-		k := key{p.Word, p.Mode}
+		k := patternKey{p.Word, p.Mode}
 		if !slices.Contains(typed, k) {
 			scoring.Frequencies[i] = max(scoring.Frequencies[i], floors[k])
 		}

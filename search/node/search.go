@@ -143,10 +143,10 @@ func (n *Node) show(s *Search, q *question, f *findings, coverage Coverage) Foun
 	if s.Explain {
 		scorer = rank.New(q.Scoring)
 	}
-	interpreted := interpret.Query{Match: q.Match, Reading: q.reading}
+	lacks := interpret.Query{Match: q.Match, Reading: q.reading}.CompileLacks()
 	for _, h := range f.Hits {
 		item := NewItem(h.Document, s, q.query)
-		item.Lacks, item.MoreBySeller = interpreted.Lacks(&h.Document), f.Others[h.Offer].Count
+		item.Lacks, item.MoreBySeller = lacks(&h.Document), f.Others[h.Offer].Count
 		if q.Sort == segment.Relevance {
 			item.Score = float64(-h.Value) / rank.Unit
 		}

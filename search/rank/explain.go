@@ -1,6 +1,8 @@
 package rank
 
 import (
+	"slices"
+
 	"dongne/internal/text"
 	"dongne/search/query"
 )
@@ -40,6 +42,12 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 	return matches, score + age + price, e.parts
 }
 
+// Matcher returns a function that reports whether a listing matches a query, without scoring it.
+func Matcher(d Document) func(*query.Query) bool {
+	e := explainer{words: [Fields][][]byte{words(d.Title), words(d.Body)}}
+	return func(q *query.Query) bool { return q.Root == nil || e.matches(q.Root) }
+}
+
 type explainer struct {
 	*Scorer
 	words [Fields][][]byte
@@ -52,6 +60,18 @@ func words(s string) (words [][]byte) {
 		words = append(words, folded[start:end])
 	}
 	return words[:min(len(words), LengthMax)]
+}
+
+func (e *explainer) matches(n *query.Node) bool {
+	switch n.Op {
+	case query.Match:
+		return e.together(n.Leaf.Patterns)
+	case query.Not:
+		return !e.matches(n.Kids[0])
+	case query.Or:
+		return slices.ContainsFunc(n.Kids, e.matches)
+	}
+	return !slices.ContainsFunc(n.Kids, func(kid *query.Node) bool { return !e.matches(kid) })
 }
 
 func (e *explainer) node(n *query.Node) (matches bool, score int64) {
