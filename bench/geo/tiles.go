@@ -15,13 +15,13 @@ import (
 const (
 	adjacencyGoal = 10.0 // times as fast as ST_Touches
 	tileGoal      = 10.0 // times as fast as ST_AsMVT
-	tilesMax      = 60   // of a zoom
+	tilesMax      = 60   // for each zoom level
 )
 
 const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < b.number AND ST_Touches(a.geom, b.geom)"
 
-// adjacency compares how all pairs of neighbours are found. PostGIS counts those with one corner in common, too, and misses those where a corner of
-// one lies on an edge of the other.
+// adjacency compares finding all pairs of neighbors. PostGIS also counts regions that share only a
+// corner, and misses those where a corner of one is on an edge of the other.
 func (b *benchmark) adjacency(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
@@ -43,7 +43,7 @@ func (b *benchmark) adjacency(ctx context.Context) error {
 	return nil
 }
 
-// pairs counts the pairs of neighbours.
+// pairs counts the pairs of neighbors.
 func (c *country) pairs() (pairs int) {
 	for number := range int32(len(c.regions())) {
 		for _, near := range c.coverage.Neighbors(finest, number) {
@@ -57,8 +57,8 @@ func (c *country) pairs() (pairs int) {
 
 type tileKey struct{ z, x, y int }
 
-// tiles compares vector tiles that nobody has asked for before, with the same layer, attributes, extent and buffer. PostGIS has all corners at
-// every zoom; ours knows which ones show.
+// tiles compares encoding uncached vector tiles with the same layer, attributes, extent and buffer.
+// PostGIS draws every point at every zoom level, whereas dongne draws simplified borders.
 func (b *benchmark) tiles(ctx context.Context) error {
 	half, cancel := report.Share(ctx, 0.5)
 	defer cancel()
@@ -85,7 +85,7 @@ func (b *benchmark) tilesAt(ctx context.Context, zoom int) {
 		results.Ratio(postgisName, oursName, "CPU ms per tile"), tileGoal)
 }
 
-// encode makes all tiles, again and again.
+// encode encodes all tiles repeatedly, and returns the mean CPU time and size.
 func encode(clock proc.Clock, tiles []tileKey, d time.Duration,
 	make func(tileKey) ([]byte, error)) (report.Figures, error) {
 	var bytes int
@@ -116,7 +116,7 @@ func (p *postgis) tile(ctx context.Context, k tileKey) (made []byte, err error) 
 	return made, err
 }
 
-// tiles returns those of a zoom that have the middle of a region, or some of them if there are many.
+// tiles returns the tiles of a zoom level that contain the center of a region, or a sample of them.
 func (c *country) tiles(zoom int) (tiles []tileKey) {
 	seen := map[tileKey]bool{}
 	var all []tileKey
@@ -133,7 +133,7 @@ func (c *country) tiles(zoom int) (tiles []tileKey) {
 	return tiles
 }
 
-// tileOf returns the tile that has a place, in Web Mercator.
+// tileOf returns the Web Mercator tile that contains a location.
 func tileOf(lon, lat float64, zoom int) tileKey {
 	world := math.Ldexp(1, zoom)
 	y := (1 - math.Asinh(math.Tan(lat*math.Pi/180))/math.Pi) / 2

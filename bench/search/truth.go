@@ -13,30 +13,30 @@ import (
 // scoreTolerance is how far a score may be from the true one.
 const scoreTolerance = 1e-6
 
-// truth finds answers by reading all documents.
+// truth computes the expected results by reading all documents.
 type truth struct {
-	numbers   map[string]uint32 // of the words
-	documents []read            // by number; those without words do not count
-	count     float64           // of those that do
-	words     [fields]float64   // of all documents
+	numbers   map[string]uint32 // by word
+	documents []read            // by number
+	count     float64           // the number of documents that have words
+	words     [fields]float64   // the total number of words in each field
 }
 
-// read is a document, and the numbers of its words.
+// read is a document with the numbers of its words.
 type read struct {
 	*segment.Document
 	words [fields][]uint32
 }
 
-const fields = 2 // with words: title and body
+const fields = 2 // title and body
 
-// answer is the true one.
+// answer is the expected result of a query.
 type answer struct {
 	total       int       // documents that match
 	best        []float64 // the highest scores, in order
-	frequencies []float64 // of each word of the question: documents
+	frequencies []float64 // the number of documents for each word of the query
 }
 
-// learn learns documents that have titles and nothing else.
+// learn adds documents that have only titles.
 func learn(titles []string) *truth {
 	t := newTruth(len(titles))
 	for i, title := range titles {
@@ -49,7 +49,7 @@ func newTruth(documents int) *truth {
 	return &truth{numbers: map[string]uint32{}, documents: make([]read, documents)}
 }
 
-// set learns a document, in place of the one that had its number; nil: of none.
+// set replaces the document with a number. A nil document deletes it.
 func (t *truth) set(number int, d *segment.Document) {
 	r := &t.documents[number]
 	if r.Document != nil {
@@ -76,8 +76,8 @@ func (t *truth) set(number int, d *segment.Document) {
 	}
 }
 
-// worth returns what an occurrence of each word counts for a word of a question. In other modes than text.Whole that is the opinion of
-// package text, applied to every word.
+// worth returns the weight of each known word as a match for a query word. In modes other than
+// text.Whole, it uses package text to compare every word.
 func (t *truth) worth(word string, mode text.Mode) []float64 {
 	worth := make([]float64, len(t.numbers))
 	if mode == text.Whole {
@@ -100,7 +100,7 @@ func (t *truth) worths(q question) (worths [][]float64) {
 	return worths
 }
 
-// answer reads all documents: first to count, then to score.
+// answer reads all documents twice: first to count them, and then to score them.
 func (t *truth) answer(q question) answer {
 	worths := t.worths(q)
 	a := answer{frequencies: make([]float64, len(worths))}
@@ -121,7 +121,7 @@ func (t *truth) answer(q question) answer {
 	return a
 }
 
-// matches adds to the frequencies what a document has of each word, and reports whether it answers the question.
+// matches adds a document's words to the frequencies, and reports whether it matches the query.
 func (t *truth) matches(d read, q question, worths [][]float64, frequencies []float64) bool {
 	with := 0
 	for i, worth := range worths {
@@ -133,8 +133,9 @@ func (t *truth) matches(d read, q question, worths [][]float64, frequencies []fl
 	return (with == len(worths) || with > 0 && q.Any) && (q.keep == nil || q.keep(d.Document))
 }
 
-// score is BM25 as the documentation of FTS5 has it (https://www.sqlite.org/fts5.html#the_bm25_function): k1 1.2, b 0.75, an inverse document
-// frequency of at least 1e-6. A word in a body counts 0.4, and one in a title once, however often it is there. 0: none of the words is there.
+// score returns a document's BM25 score, or 0 if it has none of the words. It follows FTS5
+// (https://www.sqlite.org/fts5.html#the_bm25_function): k1 is 1.2, b is 0.75, and the inverse document
+// frequency is at least 1e-6. A word weighs 0.4 in a body, and counts only once in a title.
 func (t *truth) score(number int, worths [][]float64, frequencies []float64) (score float64) {
 	for i, worth := range worths {
 		count, _ := t.occurrences(t.documents[number], worth)
@@ -144,8 +145,8 @@ func (t *truth) score(number int, worths [][]float64, frequencies []float64) (sc
 	return score
 }
 
-// occurrences returns how often words that are worth something stand in a document, each occurrence as its worth over the length of its field,
-// and how many different ones there are.
+// occurrences returns the sum of the weights of a document's matching words, adjusted for the length
+// of their fields, and the number of different matching words.
 func (t *truth) occurrences(d read, worth []float64) (count float64, different int) {
 	var few [8]uint32
 	seen := few[:0]
@@ -172,8 +173,8 @@ func (t *truth) occurrences(d read, worth []float64) (count float64, different i
 	return count, len(seen)
 }
 
-// check compares what was found with the true answer, hit by hit, where those with equal scores may change places. Without scores, only what
-// and how much was found counts.
+// check compares a result with the expected one. Hits with equal scores may be in any order. Without
+// scores, it checks only which documents were found, and how many.
 func (t *truth) check(q question, a answer, f found, scores bool) error {
 	if f.Total != a.total || len(f.Hits) != len(a.best) {
 		return fmt.Errorf("got %d hits of %d, want %d of %d", len(f.Hits), f.Total, len(a.best), a.total)
