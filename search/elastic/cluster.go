@@ -23,6 +23,11 @@ const (
 // indexName matches the subset of the cluster's index names that this package accepts.
 var indexName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
 
+// errInvalidAddress omits the address, because URL.Redacted misses the password in a malformed one.
+var errInvalidAddress = errors.New("invalid address; " +
+	"use elasticsearch://[user:password@]host:9200/index[?tls=true], " +
+	"with a lowercase index name and a percent-encoded password")
+
 // object is a JSON object.
 type object = map[string]any
 
@@ -38,13 +43,12 @@ type cluster struct {
 func connect(config Config) (*cluster, string, error) {
 	u, err := url.Parse(config.Address)
 	if err != nil {
-		return nil, "", errors.New("the address is not a valid URL") // err contains the password
+		return nil, "", errInvalidAddress
 	}
 	index := strings.TrimPrefix(u.Path, "/")
 	scheme := map[string]string{"": "http", "tls=false": "http", "tls=true": "https"}[u.RawQuery]
 	if u.Scheme != "elasticsearch" || u.Host == "" || scheme == "" || !indexName.MatchString(index) {
-		return nil, "", fmt.Errorf("invalid address %s; "+
-			"use elasticsearch://[user:password@]host:9200/index[?tls=true]", u.Redacted())
+		return nil, "", errInvalidAddress
 	}
 	return &cluster{
 		base:    url.URL{Scheme: scheme, Host: u.Host},

@@ -110,6 +110,9 @@ func TestWriteFailures(t *testing.T) {
 func TestInvalidAddresses(t *testing.T) {
 	for _, address := range []string{
 		"http://me:secret@host/listings",
+		"me:secret@host/listings",
+		"elasticsearch://me:#secret@host/listings",
+		"elasticsearch://me:123/secret@host/listings",
 		"elasticsearch://me:secret@host",
 		"elasticsearch://me:secret@host/a,b",
 		"elasticsearch://me:secret@host/listings?tls=yes",
