@@ -49,3 +49,14 @@ func testPluralsAndCompounds(s *subject) {
 		{q: "rings", want: "ring"},
 	}...)
 }
+
+// testLongTitles checks that exact matches rank first in a shop where most titles are long.
+func testLongTitles(s *subject) {
+	const details = " for men and women, new with tags, brown or black, 40 x 30 cm, ships free today"
+	sofas, _ := copies(10, "sofa", "Sofa"+details)
+	s.load(append(sofas,
+		titled("exact", "Leather wallet"+details),
+		titled("plural", "Two wallets"),
+	)...)
+	s.check(searchCase{q: "wallet", want: "exact > plural"})
+}

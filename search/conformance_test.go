@@ -34,6 +34,7 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 		"Corrections":      testCorrections,
 		"Spellings":        testSpellings,
 		"Plurals":          testPluralsAndCompounds,
+		"LongTitles":       testLongTitles,
 		"Synonyms":         testSynonyms,
 		"PlaceNames":       testPlaceNames,
 		"Suggestions":      testSuggestions,

@@ -72,7 +72,7 @@ func newSource(d *segment.Document, written int64) *source {
 			Title:       strings.Join(title, " "),
 			Body:        strings.Join(body, " "),
 			Words:       distinctWords(title, body),
-			TitleWeight: lengthWeight(len(title), typicalTitleWords),
+			TitleWeight: titleWeight(len(title)),
 			BodyWeight:  lengthWeight(len(body), typicalBodyWords),
 			PriceWeight: rankWeight(ageSteps*week, d.Price),
 		},
@@ -138,6 +138,16 @@ func distinctWords(title, body []string) []string {
 // a field of typical length.
 func lengthWeight(words, typical int) float64 {
 	return (rank.K1 + 1) / (rank.K1*(1-rank.B+rank.B*float64(words)/float64(typical)) + 1)
+}
+
+// minTitleWeight is above the score of a weak match, such as a plural, relative to an exact one.
+const minTitleWeight = 0.7
+
+// titleWeight is like lengthWeight, but stays above minTitleWeight. An exact match therefore ranks
+// first even in a shop whose titles are much longer than typicalTitleWords.
+func titleWeight(words int) float64 {
+	weight := lengthWeight(words, typicalTitleWords)
+	return max(weight, minTitleWeight+(1-minTitleWeight)*weight)
 }
 
 // rankWeight returns the factor that package rank applies for a listing's age and price.
