@@ -110,7 +110,6 @@ type pager struct {
 	search   *node.Search
 	filter   query.Filter
 	after    []json.RawMessage // the sort values of the previous page's last hit
-
 }
 
 // run sends one rewritten query to the cluster.

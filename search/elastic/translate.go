@@ -124,22 +124,18 @@ func (t *translator) translateWord(pattern int) object {
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
 }
 
-// translatePhrase matches adjacent words in one field.
+// translatePhrase matches adjacent words in one field. The words of a phrase match only exactly.
 func (t *translator) translatePhrase(leaf *query.Leaf) object {
 	var fields []object
 	for field, name := range fieldNames {
-		var positions []object
+		var words []string
 		score := 0.0
-		for i := range leaf.Patterns {
-			var words []object
-			for _, word := range t.allMatches(leaf.First + i) {
-				words = append(words, object{"span_term": object{name: word}})
-			}
-			t.clauses += len(words)
-			positions = append(positions, object{"span_or": object{"clauses": words}})
+		for i, p := range leaf.Patterns {
+			words = append(words, p.Word)
 			score += t.score(leaf.First+i, field, text.Exact.Eighths())
 		}
-		phrase := object{"span_near": object{"clauses": positions, "slop": 0, "in_order": true}}
+		t.clauses += len(words)
+		phrase := object{"match_phrase": object{name: strings.Join(words, " ")}}
 		fields = append(fields, weighLength(constantScore(phrase, score), name, text.Exact.Eighths()))
 	}
 	return object{"dis_max": object{"queries": fields, "tie_breaker": bodyShare}}
