@@ -54,10 +54,16 @@ func TestShopInEuros(t *testing.T) {
 			t.Errorf("load printed %s, want %s", report, want)
 		}
 	}
+	majorUnits := `{"id":"e","title":"Pan","price":13}` + "\n" + `{"id":"f","title":"Pot","price":12.99}`
+	report = runCommand(majorUnits, "load", "-region", "shop", "-invalid", "keep", "-")
+	if !strings.Contains(report, "prices=major") || !strings.Contains(report, "0 listings stored") {
+		t.Errorf("load printed %s, want it to reject all listings and name prices=major", report)
+	}
 	line := `{"id":"d","title":"Red kettle","region":"shop","price":1099}`
 	position := servetest.Decode[struct{ Position string }](c.Post("/documents:bulk", line)).Position
 	c.Get("/documents/a").WantText(`"price":999,`, `"region":"shop"`, image)
 	c.Get("/documents/b").WantText(`"price":109900,`)
+	c.Get("/documents/e").Want(404)
 	c.Get("/documents/d").WantText(`"price":1099,`)
 
 	reply := c.Get("/search?q=kettle&facet=fields.image&min_position="+position).WantText(

@@ -137,7 +137,9 @@ paths:
             enum: [point, comma, ""]
         - name: prices
           in: query
-          description: The unit of all prices. By default, text is in major units and a JSON number is in minor units.
+          description: |
+            The unit of all prices. By default, text is in major units and a JSON number is in minor units. If the
+            currency has decimals, a number such as `12.99` then fails the entire request with `listings-invalid`.
           schema:
             type: string
             enum: [major, minor, ""]

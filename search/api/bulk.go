@@ -142,7 +142,8 @@ func (h *handlers) readBulk(r *http.Request) (*bulk, error) {
 	return b, err
 }
 
-// readLines adds each line to the writes or the rejections. It fails if the body exceeds a limit.
+// readLines adds each line to the writes or the rejections. It fails if the body exceeds a limit,
+// or if the unit of its prices is unclear.
 func (b *bulk) readLines(lines *convert.Reader) error {
 	b.fields, b.usesZone = lines.Fields, lines.HasDates
 	size := 0
@@ -170,6 +171,9 @@ func (b *bulk) readLines(lines *convert.Reader) error {
 		write, err := node.Write{}, line.Err
 		if err == nil {
 			write, err = b.parseWrite(line.JSON)
+		}
+		if errors.Is(err, convert.ErrPriceUnit) { // search load has other line numbers
+			return fmt.Errorf("listing %q: %w", readID(line.JSON), err)
 		}
 		if err != nil {
 			b.rejections = append(b.rejections, rejection{line.Number, readID(line.JSON), serve.Detail(err)})

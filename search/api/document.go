@@ -136,7 +136,7 @@ func checkFields(fields map[string]string) error {
 	return nil
 }
 
-// checkText fails if an attribute has the errs length, invalid UTF-8 or a control character.
+// checkText fails if an attribute has the wrong length, invalid UTF-8 or a control character.
 func checkText(name, text string, minBytes, maxBytes int) error {
 	switch {
 	case len(text) < minBytes || len(text) > maxBytes:

@@ -110,6 +110,10 @@ func TestOpen(t *testing.T) {
 			[]string{`2 {"id":"7","price":"1.36","title":"a"}`}},
 		"a table that loaded before": {"id,title,region,final_price\n7,a,r,1.36\n", "",
 			[]string{`2 {"fields":{"final_price":"1.36"},"id":"7","region":"r","title":"a"}`}},
+		"Shopify's handle as the ID": {"Handle,Title,region,Option1 Value\nmug,Mug,r,Red\nmug,,,Blue\n",
+			"columns=id=Handle", []string{
+				`2 {"fields":{"Option1 Value":"Red"},"id":"mug","region":"r","title":"Mug"}`,
+				`3 {"fields":{"Option1 Value":"Blue"},"id":"mug:Blue","region":"r","title":"Mug"}`}},
 		"Shopify": {shopifyExport, "region=r", []string{
 			`2 {"body":"Tea & coffee\n1 < 2","category":"Kitchen","fields":{"Option1 Value":"Red",` +
 				`"Vendor":"Acme"},"id":"mug:Red","price":"9.99","title":"Mug (Red)"}`,

@@ -50,6 +50,9 @@ func (o *Options) parseDate(text string) (string, error) {
 // parseTime parses the formats other than RFC 3339. Its errors continue a sentence about the text.
 func (o *Options) parseTime(text string) (time.Time, error) {
 	if unixPattern.MatchString(text) {
+		if _, err := time.Parse("2006010215", text); err == nil && strings.HasPrefix(text, "20") {
+			return time.Time{}, errNotDate // 2026013109 is more likely a date and hour than 2034
+		}
 		n, _ := strconv.ParseInt(text, 10, 64)
 		if len(text) == 10 {
 			n *= 1000

@@ -54,6 +54,14 @@ var (
 
 	// oneMarkPattern matches a number whose only mark could separate thousands or decimals.
 	oneMarkPattern = regexp.MustCompile(`^[-+]?\d{1,3}[.,]\d{3}$`)
+
+	// A comma before many digits, or before zeros in a currency without decimals, may be a
+	// misplaced thousands separator, as in 10,0000 and 12,00.
+	longCommaPattern = regexp.MustCompile(`^[-+]?\d+,\d{3,}$`)
+	zeroCommaPattern = regexp.MustCompile(`^[-+]?\d+,0+$`)
+
+	// gapPattern matches a space or apostrophe that does not separate thousands, as in 12'99.
+	gapPattern = regexp.MustCompile(`\d[\s\pZ'’_]+(\d\d?|\d{4,})(\D|$)`)
 )
 
 const (
@@ -63,10 +71,20 @@ const (
 	floatDigits = 15
 )
 
-// Without a currency, these symbols may appear anywhere in a price, as in earlier releases.
-var ignoredSymbols = strings.NewReplacer("₩", "", "$", "", "원", "")
+// Without a currency, these characters may appear anywhere in a price, as in earlier releases.
+var ignoredSymbols = strings.NewReplacer("₩", "", "$", "", "원", "",
+	" ", "", "\u00a0", "", "\u202f", "", "_", "")
 
-var errNotPrice = errors.New("is not a price such as 12000 or 12,000; " + keepHint)
+var (
+	errNotPrice  = errors.New("is not a price such as 12000 or 12,000; " + keepHint)
+	errAmbiguous = errors.New("is ambiguous, because its mark could separate thousands or " +
+		"decimals; use the option decimal=point or decimal=comma")
+)
+
+// ErrPriceUnit is wrapped by the error for a JSON number such as 12.99, if the option prices is not
+// set. The caller must reject all listings, because a 13 among them would be read as 0.13.
+var ErrPriceUnit = errors.New("has a fraction, but JSON numbers are minor units by default; " +
+	"if 13 means 13.00, load all listings with the option prices=major, or else use prices=minor")
 
 // readPrice returns a listing's price in minor units, or nil if it has none. Text is in major
 // units, and a JSON number is in minor units, unless the option prices is set.
@@ -134,9 +152,10 @@ func (o *Options) parsePrice(v Value, major bool) (int64, error) {
 		return 0, errors.New("is too large; " + keepHint)
 	case o.Currency == "":
 		return 0, errors.New("has cents; start the server with CURRENCY set, such as CURRENCY=EUR")
-	case !major && decimals > 0:
-		return 0, errors.New("is not a whole number of minor units, which JSON numbers are by " +
-			"default; load all listings again with the option prices=major")
+	case !major && decimals > 0 && o.prices == "":
+		return 0, ErrPriceUnit
+	case !major:
+		return 0, errors.New("is not a whole number of minor units; round it, or " + keepHint)
 	}
 	return 0, fmt.Errorf("has more decimals than the %d of %s; round it, or %s",
 		decimals, o.Currency, keepHint)
@@ -144,6 +163,9 @@ func (o *Options) parsePrice(v Value, major bool) (int64, error) {
 
 // parseAmount parses a price as people write it, such as "1.299,00 €", "5천원" or "free".
 func (o *Options) parseAmount(text string) (*big.Rat, error) {
+	if gapPattern.MatchString(text) {
+		return nil, errNotPrice
+	}
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || strings.ContainsRune("'’_", r) { // these only group digits
 			return -1
@@ -222,6 +244,11 @@ func (o *Options) parseNumerals(text string) (*big.Rat, error) {
 	if low.Cmp(multiplier) >= 0 {
 		return nil, errNotPrice
 	}
+	// People omit the last numeral, so 3만5 usually means 35,000 and 1억2천 means 120,000,000.
+	if low.Sign() != 0 && low.Cmp(big.NewRat(numerals[largest], 100)) < 0 {
+		return nil, errors.New("is ambiguous, because its last numeral may be omitted; " +
+			"write it in digits, or " + keepHint)
+	}
 	return high.Add(high.Mul(high, multiplier), low), nil
 }
 
@@ -236,9 +263,11 @@ func (o *Options) normalizeMarks(number string) (string, error) {
 	case oneMarkPattern.MatchString(number):
 		if points == 1 || o.Currency.Decimals() == 3 ||
 			o.Currency != "" && strings.Contains(decimalCommaCurrencies, string(o.Currency)) {
-			return "", errors.New("is ambiguous, because its mark could separate thousands or " +
-				"decimals; use the option decimal=point or decimal=comma")
+			return "", errAmbiguous
 		}
+	case longCommaPattern.MatchString(number),
+		o.Currency.Decimals() == 0 && zeroCommaPattern.MatchString(number):
+		return "", errAmbiguous
 	case points > 0 && commas > 0:
 		decimalComma = strings.LastIndex(number, ",") > strings.LastIndex(number, ".")
 	default:

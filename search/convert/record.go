@@ -115,6 +115,9 @@ func (o *Options) Interpret(r *Record) (Listing, error) {
 	l.Lon, lonErr = parseDegrees(r.Lon.Text)
 	l.Lat, latErr = parseDegrees(r.Lat.Text)
 	l.Price, priceErr = o.readPrice(r.Price, l.Fields)
+	if errors.Is(priceErr, ErrPriceUnit) {
+		return l, wrap("price", priceErr)
+	}
 	l.Created, dateErr = o.parseDate(r.Created.Text)
 	return l, cmp.Or(
 		wrap("id", idErr), wrap("region", regionErr), wrap("lon", lonErr), wrap("lat", latErr),

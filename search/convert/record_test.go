@@ -32,7 +32,16 @@ func TestPrices(t *testing.T) {
 		{"", "", "5000", []string{`"5천원"`}},
 		{"", "", "0", []string{`"무료 나눔"`, `"Free"`, `0`}},
 		{"", "", "CURRENCY=EUR", []string{`12.99`, `"12.99"`, `"$12.99"`, `"12,99 €"`, `"€12"`}},
-		{"", "", "is ambiguous", []string{`"12.000"`}},
+		{"", "", "is ambiguous", []string{`"12.000"`, `"10,0000"`, `"1234,000"`, `"12,00"`, `"3만5"`,
+			`"1억 2천"`}},
+		{"", "", "1299", []string{`"12 99"`, `"1_299"`}}, // as in earlier releases
+		{"", "", "10500", []string{`"1만500원"`}},
+		{"", "decimal=comma", "12", []string{`"12,00"`}},
+		{"", "", "is not a price", []string{`"12\n15"`}},
+		{"EUR", "", "is not a price", []string{`"12'99"`, `"12 99 €"`, `"15 1200"`}},
+		{"EUR", "", "1200", []string{`"12,00"`}},
+		{"EUR", "invalid=keep", "prices=major", []string{`12.99`}},
+		{"EUR", "prices=minor", "is not a whole number", []string{`12.99`, `"12.99"`}},
 		{"", "", "invalid=keep", []string{`"문의"`, `"1,23,4"`, `"1.2.3"`, `"10-20"`, `"5 or 6"`, `"만원"`,
 			`"1천5000"`, `"NaN"`, `"1e999"`, `1e99999`, `"12 kg"`, `"--1"`, `"12,.50"`}},
 		{"EUR", "", "1299", []string{`1299`, `1299.0`, `"12.99"`, `"12,99 €"`, `"EUR 12,99"`, `"€12.99"`,
@@ -93,7 +102,7 @@ func TestDates(t *testing.T) {
 		{"dates=mdy", "does not exist", []string{"31/1/2026", "2026-02-30", "2026-01-31 24:00",
 			"2026-01-31 09:60", "2026-foo-01"}},
 		{"", "unknown time zone", []string{"2026-01-31 09:05 IST", "2026-01-31 09:05 +99"}},
-		{"", "is not a date", []string{"12:34", "2026131", "yesterday", "46053"}},
+		{"", "is not a date", []string{"12:34", "2026131", "yesterday", "46053", "2026013109"}},
 	} {
 		o := newOptions(t, test.option)
 		for _, value := range test.values {

@@ -81,6 +81,9 @@ func (s *shopify) completeRow(cells []string, record map[string]any) {
 				cells[i] = s.product[i]
 			}
 		}
+		if s.layout.attributes[s.handle] == "id" { // the variant must not replace the first row
+			cells[s.handle] += ":" + strings.Join(s.optionValues(cells), ":")
+		}
 	} else {
 		s.product = slices.Clone(cells)
 	}
