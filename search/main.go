@@ -102,9 +102,6 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 	}
 
 	code, _ := parseCurrency(getenv("CURRENCY")) // readSettings has validated it
-	if err := recordCurrency(config.Dir, code, config.Logger); err != nil {
-		return err
-	}
 
 	// serveEngine serves the API. With GEO_URL, it also keeps the regions in sync with geo.
 	serveEngine := func(e engine) error {
@@ -133,6 +130,9 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return serveEngine(cluster)
 	}
 
+	if err := recordCurrency(config.Dir, code, config.Logger); err != nil {
+		return err
+	}
 	n, err := node.Open(ctx, config)
 	if err != nil {
 		return err
